@@ -59,6 +59,7 @@ func (p *Policy) validate(f *file, unread []strictyaml.Problem) []strictyaml.Pro
 	c.checkChannels(f)
 	c.checkVariables()
 	c.checkTrustedHTML()
+	c.checkExamples()
 	c.checkAttachments()
 	c.checkDurations()
 	c.checkRetry()

@@ -135,3 +135,24 @@ func (c *checker) checkTrustedHTML() {
 		}
 	}
 }
+
+// Examples returns the example value of each variable that has one, in the form of a request's data. Examples are for
+// checks and previews, and are never defaults for a request. Callers must not modify the lists and objects in the map.
+func (p *Policy) Examples() map[string]any { return maps.Clone(p.examples) }
+
+// checkExamples validates each example against the rules of its variable.
+func (c *checker) checkExamples() {
+	for _, name := range c.variableNames() {
+		path, d, example := at("data", name, "example"), c.Data[name], c.examples[name]
+		_, isString := example.(string)
+		switch {
+		case !c.own.Has(path...):
+		case d.Required && example == nil:
+			c.addError(path, "has no value, but the variable is required; provide a value or remove the field")
+		case d.Filled && isEmpty(example):
+			c.addError(path, "must not be empty, because the variable is marked filled")
+		case d.TrustedHTML && example != nil && !isString:
+			c.addError(path, "must be a string, because the variable is marked trusted_html")
+		}
+	}
+}

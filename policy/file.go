@@ -14,7 +14,7 @@ type file struct {
 	Description  string                 `yaml:"description"`
 	Channels     []fileChannel          `yaml:"channels"`
 	Route        Route                  `yaml:"route"`
-	Data         map[string]Datum       `yaml:"data"`
+	Data         map[string]fileDatum   `yaml:"data"`
 	Lease        time.Duration          `yaml:"lease"`
 	DedupeWindow time.Duration          `yaml:"dedupe_window"`
 	ExpiresAfter time.Duration          `yaml:"expires_after"`
@@ -41,6 +41,12 @@ type fileChannel struct {
 	SendTimeout time.Duration    `yaml:"send_timeout"`
 	GiveUpAfter time.Duration    `yaml:"give_up_after"`
 	SameHop     bool             `yaml:"same_hop"`
+}
+
+// fileDatum keeps the example out of Datum, which is comparable and is hashed into Policy.Version.
+type fileDatum struct {
+	Datum   `yaml:",inline"`
+	Example any `yaml:"example"`
 }
 
 type fileRetry struct {
@@ -93,12 +99,16 @@ func (p *Policy) fillFromFile(f *file) {
 	p.Attachments = f.Attachments
 	p.Retry = notifier.Retry(f.Retry)
 	p.Data = make(map[string]Datum, len(f.Data))
+	p.examples = map[string]any{}
 	for name, d := range f.Data {
 		// A typo such as "filled: yes" or "fillled: true" has already been reported. Treat the
 		// variable as required to avoid follow-on errors in templates and caps.
 		misspelled := p.own.HasUnknown("data", name) || p.own.Unread("data", name, "filled") || p.own.Unread("data", name, "required")
 		d.Secret, d.Required = d.Secret || d.Code, d.Required || d.Filled || misspelled
-		p.Data[name] = d
+		p.Data[name] = d.Datum
+		if d.Example != nil {
+			p.examples[name] = d.Example
+		}
 	}
 	for _, c := range f.Channels {
 		ch := Channel{Channel: c.Channel, Account: c.Account, Template: c.Template, Collapse: c.Collapse.Value,

@@ -62,6 +62,8 @@ type Policy struct {
 	own, defaults *strictyaml.Document
 	// quiet is the parsed form of QuietHours.
 	quiet notifier.QuietHours
+	// examples holds the example value of each variable that has one.
+	examples map[string]any
 	// undeclared holds the variables that a cap or collapse id uses but Data lacks.
 	undeclared map[string]bool
 }

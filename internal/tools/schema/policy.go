@@ -60,6 +60,7 @@ func policyFields() map[string]field {
 		"data.filled":   {doc: "Rejects requests in which the variable is missing or empty."},
 		"data.secret":   {doc: "Hides the value from logs, listings and the dashboard."},
 		"data.code":     {doc: "Marks a one-time code. Implies secret and requires expires_after."},
+		"data.example":  {doc: "A sample value of any type, for check, render and the dashboard. It is never sent."},
 		"data.delta":    {doc: "Marks a relative change. Only claim_first templates can use it."},
 
 		"data.trusted_html": {doc: "Marks HTML that emails print without escaping. At most one variable can set it."},

@@ -1,0 +1,87 @@
+package request
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/policy"
+)
+
+// Example is a sample request for a message type, built from the examples in its policy.
+type Example struct {
+	// Request has a placeholder address for each of the policy's channels, and no idempotency key. Pass it to
+	// Rules.Message for a preview.
+	Request *notifier.Request
+	// Missing lists the required variables without an example, sorted. Their value in the request is their name in
+	// upper case, which a template that expects a list or a number rejects.
+	Missing []string
+}
+
+// NewExample returns the sample request for p's type.
+func NewExample(p *policy.Policy) Example {
+	req := &notifier.Request{Type: p.Type, Recipient: "u_42", To: map[notifier.Channel][]notifier.Address{}, Data: p.Examples()}
+	for _, ch := range channelNames(p) {
+		req.To[ch] = []notifier.Address{exampleAddress(ch)}
+	}
+	e := Example{Request: req}
+	for name, d := range p.Data {
+		if d.Required && req.Data[name] == nil {
+			req.Data[name], e.Missing = strings.ToUpper(name), append(e.Missing, name)
+		}
+	}
+	slices.Sort(e.Missing)
+	return e
+}
+
+// exampleAddress returns a well-formed address that belongs to nobody.
+func exampleAddress(ch notifier.Channel) (a notifier.Address) {
+	switch ch {
+	case notifier.ChannelAPNs:
+		a.Value = strings.Repeat("0", 64)
+	case notifier.ChannelFCM:
+		a.Value = "REGISTRATION_TOKEN"
+	case notifier.ChannelWebPush:
+		// The keys are those of RFC 8291, section 5.
+		a.Value, a.Keys.Auth = "https://push.example.com/subscription", "BTBZMqHH6r4Tts7J_aSIgg"
+		a.Keys.P256dh = "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4"
+	case notifier.ChannelEmail:
+		a.Value = "ann@example.com"
+	case notifier.ChannelSMS:
+		a.Value = "+12025550123"
+	case notifier.ChannelWebhook:
+		a.Value = "https://hooks.example.com/notifier"
+	}
+	return a
+}
+
+// JSON returns the request as an indented body for POST /v1/notifications.
+func (e Example) JSON() ([]byte, error) {
+	body := struct {
+		Type      string                                `json:"type"`
+		Recipient string                                `json:"recipient"`
+		To        map[notifier.Channel][]map[string]any `json:"to"`
+		Data      map[string]any                        `json:"data,omitempty"`
+	}{e.Request.Type, e.Request.Recipient, map[notifier.Channel][]map[string]any{}, e.Request.Data}
+	for ch, addresses := range e.Request.To {
+		for _, a := range addresses {
+			object := map[string]any{channeltable.Rows[ch].Address.Value: a.Value}
+			if a.Keys.Auth != "" {
+				object[string(channeltable.FieldKeys)] = map[string]string{"p256dh": a.Keys.P256dh, "auth": a.Keys.Auth}
+			}
+			body.To[ch] = append(body.To[ch], object)
+		}
+	}
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false)
+	enc.SetIndent("", "  ")
+	if err := enc.Encode(body); err != nil {
+		return nil, fmt.Errorf("encode the example request of %s: %w", body.Type, err)
+	}
+	return bytes.TrimSpace(b.Bytes()), nil
+}

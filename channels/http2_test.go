@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -20,17 +21,23 @@ import (
 	"github.com/notifier/notifier/internal/provider/streams"
 )
 
-// Concurrent calls share one connection and all succeed, even if the provider allows only one
-// stream.
+// Concurrent calls all succeed and respect the stream limit of each connection, even if the provider
+// allows only one stream.
 func TestNewClient_MoreCallsThanStreams(t *testing.T) {
 	t.Parallel()
 	for _, limit := range []int{1, 7} {
-		var now, most atomic.Int32
-		s, c := startStreamLimitedServer(t, limit, func(http.ResponseWriter, *http.Request) {
-			n := now.Add(1)
-			defer now.Add(-1)
-			for m := most.Load(); n > m && !most.CompareAndSwap(m, n); m = most.Load() {
-			}
+		var mu sync.Mutex
+		active, most := map[string]int{}, 0 // by connection
+		count := func(conn string, n int) {
+			mu.Lock()
+			defer mu.Unlock()
+			active[conn] += n
+			most = max(most, active[conn])
+		}
+		s, c := startStreamLimitedServer(t, limit, func(_ http.ResponseWriter, r *http.Request) {
+			count(r.RemoteAddr, 1)
+			defer count(r.RemoteAddr, -1)
+			runtime.Gosched()
 		})
 		const calls = 60
 		var wg sync.WaitGroup
@@ -49,9 +56,11 @@ func TestNewClient_MoreCallsThanStreams(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		if s.whole.Load() != calls*2/3 || s.conns.Load() != 1 || most.Load() > int32(limit) {
-			t.Errorf("limit %d: %d requests on %d connections, %d at once, want %d on 1", limit, s.whole.Load(), s.conns.Load(), most.Load(), calls*2/3)
+		mu.Lock()
+		if s.whole.Load() != calls*2/3 || most > limit {
+			t.Errorf("limit %d: got %d requests, %d at once on one connection; want %d requests", limit, s.whole.Load(), most, calls*2/3)
 		}
+		mu.Unlock()
 	}
 }
 

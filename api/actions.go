@@ -98,11 +98,11 @@ func (h *handler) serveBulkAction(w *recorder, r *http.Request) error {
 }
 
 // readAction authorizes an action and decodes its body. If served is false, it returns 404 instead.
-func (h *handler) readAction(w *recorder, r *http.Request, served bool, scope Scope, allowed ...string) (*calls.Caller, calls.ActionParams, error) {
+func (h *handler) readAction(w *recorder, r *http.Request, served bool, needs calls.Permission, allowed ...string) (*calls.Caller, calls.ActionParams, error) {
 	if !served {
 		return nil, calls.ActionParams{}, notServedError("this server does not support this action")
 	}
-	who, err := h.authorize(r, scope)
+	who, err := h.authorize(r, needs)
 	if err != nil {
 		return nil, calls.ActionParams{}, err
 	}

@@ -232,8 +232,8 @@ func TestActions_Scopes(t *testing.T) {
 		code                    notifier.Code
 		field                   string
 	}{
-		{"operate", "DELETE", notification, "", 403, notifier.CodeForbidden, "Authorization"},
-		{"operate", "POST", "/v1/cancellations", `{"key":"order-42/shipped"}`, 403, notifier.CodeForbidden, "Authorization"},
+		{"read", "DELETE", notification, "", 403, notifier.CodeForbidden, "Authorization"},
+		{"read", "POST", "/v1/cancellations", `{"key":"order-42/shipped"}`, 403, notifier.CodeForbidden, "Authorization"},
 		{"send", "POST", delivery + "/resolve", `{"sent":true}`, 403, notifier.CodeForbidden, "Authorization"},
 		{"send", "POST", delivery + "/redrive", `{}`, 403, notifier.CodeForbidden, "Authorization"},
 		{"send", "POST", "/v1/redrives", `{"filter":{"state":"dead"}}`, 403, notifier.CodeForbidden, "Authorization"},

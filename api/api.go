@@ -34,6 +34,7 @@ const (
 	ScopeOperate = calls.ScopeOperate
 	ScopeEvents  = calls.ScopeEvents
 	ScopeMetrics = calls.ScopeMetrics
+	ScopeSupport = calls.ScopeSupport
 )
 
 // The interfaces that a handler depends on. delivery.Engine implements all of them.

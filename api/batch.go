@@ -11,7 +11,7 @@ import (
 // postBatch serves POST /v1/batches. It checks the syntax of the whole body first, so a
 // truncated or oversized batch stores nothing.
 func (h *handler) postBatch(w *recorder, r *http.Request) error {
-	who, err := h.authorize(r, ScopeSend)
+	who, err := h.authorize(r, calls.Send)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 // capList is the response to GET /v1/caps.
@@ -18,7 +19,7 @@ type capList struct {
 
 // listCaps serves GET /v1/caps.
 func (h *handler) listCaps(w *recorder, r *http.Request) error {
-	who, err := h.authorize(r, ScopeRead)
+	who, err := h.authorize(r, calls.Read)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 
 // postErasure serves POST /v1/erasures. The recipient is in the body to keep it out of access logs.
 func (h *handler) postErasure(w *recorder, r *http.Request) error {
-	who, err := h.authorize(r, ScopeOperate)
+	who, err := h.authorize(r, calls.Erase)
 	if err != nil {
 		return err
 	}

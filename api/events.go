@@ -1,10 +1,14 @@
 package api
 
-import "net/http"
+import (
+	"net/http"
+
+	"github.com/notifier/notifier/internal/ingress/calls"
+)
 
 // listEvents serves GET /v1/events.
 func (h *handler) listEvents(w *recorder, r *http.Request) error {
-	who, err := h.authorize(r, ScopeEvents)
+	who, err := h.authorize(r, calls.ReadEvents)
 	if err != nil {
 		return err
 	}

@@ -55,7 +55,7 @@ func (h *handler) serveGetFanout(w *recorder, r *http.Request) error {
 }
 
 func (h *handler) postFanout(w *recorder, r *http.Request) error {
-	who, err := h.authorize(r, ScopeSend)
+	who, err := h.authorize(r, calls.Send)
 	if err != nil {
 		return err
 	}

@@ -73,9 +73,9 @@ func (h *handler) listByKey(w *recorder, r *http.Request, who *calls.Caller) err
 	return writeJSON(w, http.StatusOK, &out)
 }
 
-// authorizeRead requires the read scope and validates the query parameters.
+// authorizeRead requires permission to read and validates the query parameters.
 func (h *handler) authorizeRead(r *http.Request, allowed, unsupported []string) (*calls.Caller, error) {
-	who, err := h.authorize(r, ScopeRead)
+	who, err := h.authorize(r, calls.Read)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func (h *handler) serveMetrics(w *recorder, r *http.Request) error {
 	if h.cfg.Metrics == nil {
 		return notServedError("metrics are not served on this listener")
 	}
-	if _, err := h.authorize(r, ScopeMetrics); err != nil {
+	if _, err := h.authorize(r, calls.ReadMetrics); err != nil {
 		return err
 	}
 	h.cfg.Metrics.ServeHTTP(w, r)

@@ -237,12 +237,12 @@ func (h *handler) serveNotifications(w *recorder, r *http.Request) error {
 	return h.listNotifications(w, r)
 }
 
-func (h *handler) authorize(r *http.Request, scope Scope) (*calls.Caller, error) {
+func (h *handler) authorize(r *http.Request, needs calls.Permission) (*calls.Caller, error) {
 	who, err := h.cfg.Ring.Authenticate(r.Header.Values("Authorization"), r.Host)
 	if err != nil {
 		return nil, err
 	}
-	return who, who.RequireScope(scope)
+	return who, who.Require(needs)
 }
 
 // notServedError returns the 404 error for a feature that this server lacks.

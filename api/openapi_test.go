@@ -147,31 +147,39 @@ func TestOpenAPI_Enums(t *testing.T) {
 	}
 }
 
-// Each operation requires exactly the scope that openapi.json names.
+// Each operation is allowed by exactly the scopes that openapi.json names. A forbidden error reports the first one.
 func TestOpenAPI_Scopes(t *testing.T) {
 	t.Parallel()
+	scopes := []Scope{ScopeSend, ScopeRead, ScopeOperate, ScopeEvents, ScopeMetrics, ScopeSupport, "none"}
+	placeholders := strings.NewReplacer("fanouts/{id}", "fanouts/fan_"+strings.Repeat("0", 32), "{", "", "}", "")
 	d := &fakeActions{}
 	s := newTestAPI(withKeys, func(c *Config) {
 		d.fakeEngine = c.Reader.(*fakeEngine)
 		c.Canceller, c.Resolver, c.Redriver, c.Pauser, c.Suppressor = d, d, d, &fakePauser{}, &fakeSuppressor{}
-		c.Receiver, c.Links = &fakeReceiver{}, &fakeUnsubscriber{}
-		c.Keys = append(c.Keys, secretKey("none", "shop", nil))
+		c.Receiver, c.Links, c.Keys = &fakeReceiver{}, &fakeUnsubscriber{}, nil
+		for _, scope := range scopes {
+			c.Keys = append(c.Keys, secretKey(string(scope), "shop", []Scope{scope}))
+		}
 	})
 	for path, item := range fetchOpenAPI(t).Paths.Map() {
 		for method, op := range item.Operations() {
-			var want string
+			var allowed []string
 			for _, one := range *op.Security {
-				if scopes, ok := one["apiKey"]; ok {
-					want = strings.Join(scopes, " ")
+				allowed = append(allowed, one["apiKey"]...)
+			}
+			for _, scope := range scopes {
+				var want string
+				if len(allowed) > 0 && !slices.Contains(allowed, string(scope)) {
+					want = allowed[0]
 				}
-			}
-			w := s.doRequest(method, strings.NewReplacer("{", "", "}", "").Replace(path), "", bearerHeader("none")...)
-			var got struct {
-				Scope string `json:"scope"`
-			}
-			_ = json.Unmarshal(w.Body.Bytes(), &got) // HTML pages have no scope
-			if got.Scope != want || (w.Code == http.StatusForbidden) != (want != "") {
-				t.Errorf("%s: got %d for want of the scope %q, want %q", op.OperationID, w.Code, got.Scope, want)
+				w := s.doRequest(method, placeholders.Replace(path), "", bearerHeader(string(scope))...)
+				var got struct {
+					Scope string `json:"scope"`
+				}
+				_ = json.Unmarshal(w.Body.Bytes(), &got) // HTML pages have no scope
+				if got.Scope != want || (w.Code == http.StatusForbidden) != (want != "") {
+					t.Errorf("%s with the scope %s: got %d and the missing scope %q, want %q", op.OperationID, scope, w.Code, got.Scope, want)
+				}
 			}
 		}
 	}

@@ -42,7 +42,7 @@ func (h *handler) authorizePauses(r *http.Request) (*calls.Caller, error) {
 	if h.cfg.Pauser == nil {
 		return nil, notServedError("this server does not support pauses")
 	}
-	return h.authorize(r, ScopeOperate)
+	return h.authorize(r, calls.ManagePauses)
 }
 
 func (h *handler) createPause(w *recorder, r *http.Request, who *calls.Caller) error {

@@ -13,7 +13,7 @@ import (
 // postNotification serves POST /v1/notifications. All validation precedes Accept, because a stored
 // request must never get a 4xx response.
 func (h *handler) postNotification(w *recorder, r *http.Request) error {
-	who, err := h.authorize(r, ScopeSend)
+	who, err := h.authorize(r, calls.Send)
 	if err != nil {
 		return err
 	}

@@ -63,12 +63,15 @@ func (h *handler) serveSuppressions(w *recorder, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, &page)
 }
 
-// authorizeSuppressions requires the operate scope and a server that supports suppressions.
+// authorizeSuppressions requires the permission for the request's method, and a server that supports suppressions.
 func (h *handler) authorizeSuppressions(r *http.Request) (*calls.Caller, error) {
 	if h.cfg.Suppressor == nil {
 		return nil, notServedError("this server does not support suppressions")
 	}
-	return h.authorize(r, ScopeOperate)
+	if r.Method == http.MethodGet || r.Method == http.MethodHead {
+		return h.authorize(r, calls.ListSuppressions)
+	}
+	return h.authorize(r, calls.ManageSuppressions)
 }
 
 func parseSuppressionFilter(r *http.Request) (notifier.SuppressionFilter, error) {

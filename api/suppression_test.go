@@ -212,7 +212,7 @@ func TestSuppressions_Scopes(t *testing.T) {
 		code                    notifier.Code
 		field                   string
 	}{
-		{"all", "GET", "/v1/suppressions", "", 403, notifier.CodeForbidden, "Authorization"},
+		{"send", "GET", "/v1/suppressions", "", 403, notifier.CodeForbidden, "Authorization"},
 		{"all", "POST", "/v1/suppressions", `{"recipient":"u_2"}`, 403, notifier.CodeForbidden, "Authorization"},
 		{"send", "DELETE", suppressionPath + all, "", 403, notifier.CodeForbidden, "Authorization"},
 		{"some", "POST", "/v1/suppressions", `{"recipient":"u_2"}`, 403, notifier.CodeForbidden, "type"},

@@ -8,7 +8,7 @@ import (
 
 // listTypes serves GET /v1/types.
 func (h *handler) listTypes(w *recorder, r *http.Request) error {
-	who, err := h.authorize(r, ScopeSend)
+	who, err := h.authorize(r, calls.Send)
 	if err != nil {
 		return err
 	}

@@ -32,6 +32,24 @@ var (
 	allActions = []action{resolveSent, resolveNotSent, resolveAndRedrive, redrive, dismiss}
 )
 
+// actionPermission returns the permission that the action with the given value requires.
+func actionPermission(value string) calls.Permission {
+	if value == redrive.Value {
+		return calls.Redrive
+	}
+	return calls.Resolve
+}
+
+func groupFormPermission(form url.Values) calls.Permission { return actionPermission(form.Get("act")) }
+
+func notificationFormPermission(form url.Values) calls.Permission {
+	name, _, _ := strings.Cut(form.Get("form"), " ")
+	if name == "cancel" {
+		return calls.Cancel
+	}
+	return actionPermission(name)
+}
+
 var redriveExpiries = []period{{Value: "1h", length: time.Hour}, {Value: "24h", length: 24 * time.Hour}}
 
 // availableActions returns the actions that the server would accept for d. If d failed but cannot be redriven, blocker

@@ -55,7 +55,9 @@ func (d *Dashboard) showGroup(v *request, g group) (result, error) {
 			available = append(available, actions...)
 		}
 	}
-	body.Actions = slices.DeleteFunc(slices.Clone(allActions), func(a action) bool { return !slices.Contains(available, a) })
+	body.Actions = slices.DeleteFunc(slices.Clone(allActions), func(a action) bool {
+		return !slices.Contains(available, a) || !v.who.May(actionPermission(a.Value))
+	})
 	return result{page: "group", title: g.Title(), body: body}, nil
 }
 

@@ -24,8 +24,8 @@ type page struct {
 	// Root is the relative path to the dashboard's root. Templates used only at the top level write "." instead.
 	Root string
 	// Who is nil until the user has signed in.
-	Who                    *calls.Caller
-	HasSession, MayOperate bool
+	Who        *calls.Caller
+	HasSession bool
 	// Token is the CSRF token.
 	Token string
 	// Flash confirms an action, and Problem reports an error.
@@ -40,8 +40,10 @@ type page struct {
 
 func (p *page) setCaller(d *Dashboard, who *calls.Caller, session string) {
 	p.Who, p.HasSession, p.Token = who, who != nil && session != "", d.csrfToken(session)
-	p.MayOperate = who != nil && who.RequireScope(calls.ScopeOperate) == nil
 }
+
+// May reports whether the user has a permission.
+func (p *page) May(permission calls.Permission) bool { return p.Who != nil && p.Who.May(permission) }
 
 // Now returns when the page was rendered.
 func (p *page) Now() timestamp { return p.At(p.now) }

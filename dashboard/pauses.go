@@ -63,7 +63,9 @@ func (d *Dashboard) eventStatus(v *request) (*events.Status, error) {
 	}
 }
 
-func (d *Dashboard) mayListPauses(v *request) bool { return d.desk.Pauser != nil && v.mayOperate() }
+func (d *Dashboard) mayListPauses(v *request) bool {
+	return d.desk.Pauser != nil && v.who.May(calls.ManagePauses)
+}
 
 // pauseScope describes the deliveries that a pause applies to.
 func pauseScope(p notifier.Pause) string {

@@ -38,7 +38,7 @@ type queueRow struct {
 
 // loadQueue returns the queue summary. It covers all tenants, so it is nil unless the caller may read metrics.
 func (d *Dashboard) loadQueue(v *request) (*queueView, error) {
-	if d.cfg.Queue == nil || v.who.RequireScope(calls.ScopeMetrics) != nil {
+	if d.cfg.Queue == nil || !v.who.May(calls.ReadMetrics) {
 		return nil, nil
 	}
 	counter, counted := d.cfg.Queue.(backlogCounter)

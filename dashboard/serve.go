@@ -32,8 +32,6 @@ type request struct {
 	now  time.Time
 }
 
-func (v *request) mayOperate() bool { return v.who.RequireScope(calls.ScopeOperate) == nil }
-
 // result is a handler's response: a page, a redirect or an email preview.
 type result struct {
 	// page names the template that renders body.
@@ -52,19 +50,24 @@ type endpoint struct {
 	// label is the page's name in the navigation.
 	label string
 	show  func(*Dashboard, *request) (result, error)
-	// submit requires the operate scope. It is nil if the page has no form.
+	// submit is nil if the page has no form. needs returns the permission that a submitted form requires.
 	submit func(*Dashboard, *request, url.Values) (result, error)
+	needs  func(url.Values) calls.Permission
+}
+
+func allFormsNeed(p calls.Permission) func(url.Values) calls.Permission {
+	return func(url.Values) calls.Permission { return p }
 }
 
 var endpoints = []endpoint{
-	{"/", "", "Overview", (*Dashboard).showOverview, nil},
-	{searchPath, "/find", "Notifications", (*Dashboard).showSearch, nil},
-	{notificationPath, "", "", (*Dashboard).showNotification, (*Dashboard).submitNotification},
-	{attentionPath, "/settle", "Needs attention", (*Dashboard).showAttention, (*Dashboard).submitGroup},
-	{fanoutsPath, "", "Fan-outs", (*Dashboard).showFanouts, (*Dashboard).cancelFanout},
-	{suppressionsPath, "", "Suppressions", (*Dashboard).showSuppressions, (*Dashboard).addOrRemoveSuppression},
-	{pausesPath, "/stopped", "Pauses", (*Dashboard).showPauses, (*Dashboard).submitPause},
-	{"/policies", "", "Policies", (*Dashboard).showPolicies, nil},
+	{"/", "", "Overview", (*Dashboard).showOverview, nil, nil},
+	{searchPath, "/find", "Notifications", (*Dashboard).showSearch, nil, nil},
+	{notificationPath, "", "", (*Dashboard).showNotification, (*Dashboard).submitNotification, notificationFormPermission},
+	{attentionPath, "/settle", "Needs attention", (*Dashboard).showAttention, (*Dashboard).submitGroup, groupFormPermission},
+	{fanoutsPath, "", "Fan-outs", (*Dashboard).showFanouts, (*Dashboard).cancelFanout, allFormsNeed(calls.Cancel)},
+	{suppressionsPath, "", "Suppressions", (*Dashboard).showSuppressions, (*Dashboard).addOrRemoveSuppression, allFormsNeed(calls.ManageSuppressions)},
+	{pausesPath, "/stopped", "Pauses", (*Dashboard).showPauses, (*Dashboard).submitPause, allFormsNeed(calls.ManagePauses)},
+	{"/policies", "", "Policies", (*Dashboard).showPolicies, nil, nil},
 }
 
 // endpointOf returns the endpoint of a path, or nil, and the value for request.rest.
@@ -119,7 +122,7 @@ func (d *Dashboard) serve(w http.ResponseWriter, r *http.Request, p *page) error
 	case who == nil:
 		return d.promptSignIn(w, r, p)
 	}
-	if err := who.RequireScope(calls.ScopeRead); err != nil {
+	if err := who.Require(calls.Read); err != nil {
 		return err
 	}
 	e, rest := endpointOf(r.URL.Path)
@@ -155,7 +158,7 @@ func (d *Dashboard) handleForm(w http.ResponseWriter, v *request, e *endpoint, p
 	}
 	form, err := d.readForm(w, v.Request, session)
 	if err == nil {
-		err = v.who.RequireScope(calls.ScopeOperate)
+		err = v.who.Require(e.needs(form))
 	}
 	var res result
 	if err == nil {

@@ -54,7 +54,7 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request, p *page, sess
 	key := strings.TrimSpace(form.Get("key"))
 	who, err := d.desk.Ring.Authenticate([]string{"Bearer " + key}, r.Host)
 	if err == nil {
-		err = who.RequireScope(calls.ScopeRead)
+		err = who.Require(calls.Read)
 	}
 	if err != nil {
 		e := d.reportError(r, err)

@@ -34,7 +34,7 @@ func TestSignIn(t *testing.T) {
 	}
 	s.submitForm(t, "/attention", "", url.Values{"key": {"wrong"}}).wantText(t, http.StatusUnauthorized, "Invalid API key.")
 	s.submitForm(t, "/attention", "", nil).wantText(t, http.StatusUnauthorized, "Enter an API key.")
-	s.submitForm(t, "/attention", "", url.Values{"key": {"sends"}}).wantText(t, http.StatusForbidden, "This request requires the read scope; the API key has send.")
+	s.submitForm(t, "/attention", "", url.Values{"key": {"sends"}}).wantText(t, http.StatusForbidden, "This request requires the read or support scope; the API key has send.")
 	if len(s.cookies) > 0 {
 		t.Errorf("got the cookies %v without a key", s.cookies)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 type suppressionsPage struct {
@@ -32,7 +33,7 @@ func (d *Dashboard) showSuppressions(v *request) (result, error) {
 		Channel: notifier.Channel(q.Get("channel")), Type: q.Get("type"), Cause: notifier.SuppressionCause(q.Get("cause")), Before: q.Get("cursor"), Limit: pageSize})
 	body.Pager, body.Error = newPager(suppressionsPath, q, next), d.sectionError(v, err)
 	for _, s := range list {
-		body.Rows = append(body.Rows, suppressionRow{s, v.mayOperate() && v.who.RequireType(s.Type) == nil})
+		body.Rows = append(body.Rows, suppressionRow{s, v.who.May(calls.ManageSuppressions) && v.who.RequireType(s.Type) == nil})
 	}
 	return out, nil
 }

@@ -46,7 +46,7 @@ func (c command) keys(_ context.Context, p *process, args []string) error {
 	var item keyEntry
 	f.StringVar(&item.Name, "name", "", "unique `name` of the API key, usually the calling service, such as orders")
 	f.StringVar(&item.Tenant, "tenant", "", "`tenant` that owns the API key; other tenants cannot see its notifications")
-	f.Func("scopes", "comma-separated `scopes` to grant: send, read, operate, events, metrics", func(s string) error {
+	f.Func("scopes", "comma-separated `scopes` to grant: send, read, operate, events, metrics, support", func(s string) error {
 		for _, scope := range splitCommas(s) {
 			item.Scopes = append(item.Scopes, api.Scope(scope))
 		}

@@ -54,10 +54,10 @@ type ActionParams struct {
 }
 
 // newCancellation attributes a cancel to the caller. The reason is ReasonOperator if the caller has
-// the operate scope, as all callers do on a server without API keys.
+// the operate or support scope, as all callers do on a server without API keys.
 func (c *Caller) newCancellation(why string) notifier.Cancellation {
 	by := notifier.Cancellation{Reason: notifier.ReasonCaller, By: c.Name, Why: why}
-	if c.RequireScope(ScopeOperate) == nil {
+	if c.hasAnyScope(ScopeOperate, ScopeSupport) {
 		by.Reason = notifier.ReasonOperator
 	}
 	return by

@@ -5,12 +5,13 @@ import (
 	"encoding/hex"
 	"fmt"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
 )
 
-// Scope is a permission of an API key.
+// Scope is a set of permissions that an API key can have.
 type Scope string
 
 // The scopes of API keys.
@@ -20,7 +21,10 @@ const (
 	ScopeOperate Scope = "operate"
 	ScopeEvents  Scope = "events"
 	ScopeMetrics Scope = "metrics"
+	ScopeSupport Scope = "support"
 )
+
+var allScopes = []Scope{ScopeSend, ScopeRead, ScopeOperate, ScopeEvents, ScopeMetrics, ScopeSupport}
 
 // Key is a configured API key. It holds the hash of the secret, not the secret.
 type Key struct {
@@ -55,11 +59,11 @@ func (k Key) Problems() []error {
 		wrong("tenant", "an API key requires a tenant")
 	}
 	if len(k.Scopes) == 0 {
-		wrong("scopes", "an API key requires at least one scope; allowed: send, read, operate, events, metrics")
+		wrong("scopes", "an API key requires at least one scope; allowed: %s", joinNames(allScopes))
 	}
 	for i, s := range k.Scopes {
-		if s != ScopeSend && s != ScopeRead && s != ScopeOperate && s != ScopeEvents && s != ScopeMetrics {
-			wrong(fmt.Sprintf("scopes[%d]", i), "unknown scope %q; allowed: send, read, operate, events, metrics", s)
+		if !slices.Contains(allScopes, s) {
+			wrong(fmt.Sprintf("scopes[%d]", i), "unknown scope %q; allowed: %s", s, joinNames(allScopes))
 		}
 	}
 	for i, p := range k.Types {

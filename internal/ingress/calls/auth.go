@@ -1,7 +1,6 @@
 package calls
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
@@ -33,16 +32,6 @@ type Caller struct {
 	TenantOnly bool
 	// home is the region named in the current request's home field. See WithHome.
 	home string
-}
-
-// RequireScope returns an error unless the caller has the scope. ScopeOperate includes
-// ScopeMetrics, except for a caller confined to its tenant: metrics span tenants.
-func (c *Caller) RequireScope(s Scope) error {
-	if slices.Contains(c.Scopes, s) || s == ScopeMetrics && !c.TenantOnly && slices.Contains(c.Scopes, ScopeOperate) {
-		return nil
-	}
-	return &notifier.Error{Code: notifier.CodeForbidden, Field: authorization, Details: map[string]any{"scope": string(s)},
-		Message: fmt.Sprintf("this request requires the %s scope; the API key has %s", s, cmp.Or(joinNames(c.Scopes), "none"))}
 }
 
 // RequireType returns an error unless the caller may send and read the type.

@@ -88,7 +88,7 @@ type Config struct {
 	Draining <-chan struct{}
 }
 
-// Service implements the calls for one API. That API must authenticate the caller and check the scope
+// Service implements the calls for one API. That API must authenticate the caller and call Caller.Require
 // before it reads a request.
 type Service struct {
 	Config

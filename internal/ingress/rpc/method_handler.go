@@ -19,9 +19,9 @@ import (
 type methodHandler struct {
 	server *Server
 	method grpc.MethodDesc
-	// needsKey is true if the method requires an API key that has the scope in the scope field.
+	// needsKey is true if the method requires an API key with the permission in needs.
 	needsKey bool
-	scope    calls.Scope
+	needs    calls.Permission
 }
 
 // serveCall handles one call. It converts errors and panics to a status with a notifier error code.
@@ -39,7 +39,7 @@ func (c methodHandler) serveCall(srv any, ctx context.Context, read func(any) er
 	}()
 	if c.needsKey {
 		// Reject unauthorized callers before reading their message.
-		who, err := c.server.authenticate(ctx, c.scope)
+		who, err := c.server.authenticate(ctx, c.needs)
 		if err != nil {
 			return nil, err
 		}
@@ -64,13 +64,13 @@ func callerOf(ctx context.Context) *calls.Caller {
 	return who
 }
 
-func (s *Server) authenticate(ctx context.Context, scope calls.Scope) (*calls.Caller, error) {
+func (s *Server) authenticate(ctx context.Context, needs calls.Permission) (*calls.Caller, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	who, err := s.svc.Ring.Authenticate(md.Get("authorization"), readAuthority(md))
 	if err != nil {
 		return nil, err
 	}
-	return who, who.RequireScope(scope)
+	return who, who.Require(needs)
 }
 
 // readAuthority returns the host name that the client connected to.

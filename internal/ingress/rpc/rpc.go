@@ -99,26 +99,26 @@ func New(cfg Config) *Server {
 		options = append(options, grpc.Creds(credentials.NewTLS(cfg.TLS)))
 	}
 	s.grpc = grpc.NewServer(options...)
-	s.grpc.RegisterService(s.wrapService(notifierv1.NotifierService_ServiceDesc, scopes), &notifierService{svc: s.svc})
-	s.grpc.RegisterService(s.wrapService(notifierv1.BatchService_ServiceDesc, scopes), &batchService{svc: s.svc})
-	s.grpc.RegisterService(s.wrapService(notifierv1.FanoutService_ServiceDesc, scopes), &fanoutService{svc: s.svc})
-	s.grpc.RegisterService(s.wrapService(notifierv1.CapService_ServiceDesc, scopes), &capService{svc: s.svc})
-	s.grpc.RegisterService(s.wrapService(notifierv1.PrivacyService_ServiceDesc, scopes), &privacyService{svc: s.svc})
-	s.grpc.RegisterService(s.wrapService(notifierv1.EventService_ServiceDesc, scopes), &eventService{svc: s.svc})
-	s.grpc.RegisterService(s.wrapService(notifierv1.DryRunService_ServiceDesc, scopes), &dryRunService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.NotifierService_ServiceDesc, permissions), &notifierService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.BatchService_ServiceDesc, permissions), &batchService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.FanoutService_ServiceDesc, permissions), &fanoutService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.CapService_ServiceDesc, permissions), &capService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.PrivacyService_ServiceDesc, permissions), &privacyService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.EventService_ServiceDesc, permissions), &eventService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.DryRunService_ServiceDesc, permissions), &dryRunService{svc: s.svc})
 	s.health = newHealth(s.svc, s.grpc)
 	s.grpc.RegisterService(s.wrapService(grpc_health_v1.Health_ServiceDesc, nil), s.health)
 	reflection.Register(s.grpc)
 	return s
 }
 
-// wrapService applies the limits to a service's unary methods. If scopes is not nil, each method
-// requires an API key with its scope, and a method without an entry rejects every caller.
-func (s *Server) wrapService(desc grpc.ServiceDesc, scopes map[string]calls.Scope) *grpc.ServiceDesc {
+// wrapService applies the limits to a service's unary methods. If permissions is not nil, each method
+// requires an API key with its permission, and a method without an entry rejects every caller.
+func (s *Server) wrapService(desc grpc.ServiceDesc, permissions map[string]calls.Permission) *grpc.ServiceDesc {
 	desc.Methods = slices.Clone(desc.Methods)
 	for i := range desc.Methods {
 		method := desc.Methods[i]
-		c := methodHandler{server: s, method: method, needsKey: scopes != nil, scope: scopes[method.MethodName]}
+		c := methodHandler{server: s, method: method, needsKey: permissions != nil, needs: permissions[method.MethodName]}
 		desc.Methods[i].Handler = c.serveCall
 	}
 	return &desc

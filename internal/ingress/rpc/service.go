@@ -12,31 +12,31 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// scopes maps each RPC to the scope it requires.
-var scopes = map[string]calls.Scope{
-	"Send":             calls.ScopeSend,
-	"SendBatch":        calls.ScopeSend,
-	"DryRun":           calls.ScopeSend,
-	"Get":              calls.ScopeRead,
-	"List":             calls.ScopeRead,
-	"ListCaps":         calls.ScopeRead,
-	"ListEvents":       calls.ScopeEvents,
-	"SendFanout":       calls.ScopeSend,
-	"GetFanout":        calls.ScopeRead,
-	"ListFanouts":      calls.ScopeRead,
-	"Cancel":           calls.ScopeSend,
-	"CancelAll":        calls.ScopeSend,
-	"Forget":           calls.ScopeOperate,
-	"Resolve":          calls.ScopeOperate,
-	"ResolveAll":       calls.ScopeOperate,
-	"Redrive":          calls.ScopeOperate,
-	"RedriveAll":       calls.ScopeOperate,
-	"ListPauses":       calls.ScopeOperate,
-	"Pause":            calls.ScopeOperate,
-	"Resume":           calls.ScopeOperate,
-	"ListSuppressions": calls.ScopeOperate,
-	"Suppress":         calls.ScopeOperate,
-	"Unsuppress":       calls.ScopeOperate,
+// permissions maps each RPC to the permission it requires.
+var permissions = map[string]calls.Permission{
+	"Send":             calls.Send,
+	"SendBatch":        calls.Send,
+	"DryRun":           calls.Send,
+	"Get":              calls.Read,
+	"List":             calls.Read,
+	"ListCaps":         calls.Read,
+	"ListEvents":       calls.ReadEvents,
+	"SendFanout":       calls.Send,
+	"GetFanout":        calls.Read,
+	"ListFanouts":      calls.Read,
+	"Cancel":           calls.Cancel,
+	"CancelAll":        calls.Cancel,
+	"Forget":           calls.Erase,
+	"Resolve":          calls.Resolve,
+	"ResolveAll":       calls.Resolve,
+	"Redrive":          calls.Redrive,
+	"RedriveAll":       calls.Redrive,
+	"ListPauses":       calls.ManagePauses,
+	"Pause":            calls.ManagePauses,
+	"Resume":           calls.ManagePauses,
+	"ListSuppressions": calls.ListSuppressions,
+	"Suppress":         calls.ManageSuppressions,
+	"Unsuppress":       calls.ManageSuppressions,
 }
 
 // notifierService implements notifier.v1.NotifierService. Its methods run after authorization and

@@ -34,9 +34,9 @@ type FanoutServiceClient interface {
 	// SendFanout adds recipients to the fan-out with an idempotency key. No recipient is
 	// added twice. Recipients fail independently, so check every result. Scope: send.
 	SendFanout(ctx context.Context, in *SendFanoutRequest, opts ...grpc.CallOption) (*SendFanoutResponse, error)
-	// GetFanout returns a fan-out with its progress. Scope: read.
+	// GetFanout returns a fan-out with its progress. Scope: read or support.
 	GetFanout(ctx context.Context, in *GetFanoutRequest, opts ...grpc.CallOption) (*GetFanoutResponse, error)
-	// ListFanouts returns the newest fan-outs without their progress. Scope: read.
+	// ListFanouts returns the newest fan-outs without their progress. Scope: read or support.
 	ListFanouts(ctx context.Context, in *ListFanoutsRequest, opts ...grpc.CallOption) (*ListFanoutsResponse, error)
 }
 
@@ -88,9 +88,9 @@ type FanoutServiceServer interface {
 	// SendFanout adds recipients to the fan-out with an idempotency key. No recipient is
 	// added twice. Recipients fail independently, so check every result. Scope: send.
 	SendFanout(context.Context, *SendFanoutRequest) (*SendFanoutResponse, error)
-	// GetFanout returns a fan-out with its progress. Scope: read.
+	// GetFanout returns a fan-out with its progress. Scope: read or support.
 	GetFanout(context.Context, *GetFanoutRequest) (*GetFanoutResponse, error)
-	// ListFanouts returns the newest fan-outs without their progress. Scope: read.
+	// ListFanouts returns the newest fan-outs without their progress. Scope: read or support.
 	ListFanouts(context.Context, *ListFanoutsRequest) (*ListFanoutsResponse, error)
 	mustEmbedUnimplementedFanoutServiceServer()
 }

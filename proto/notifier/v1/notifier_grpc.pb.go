@@ -77,14 +77,15 @@ type NotifierServiceClient interface {
 	// Send accepts a notification and returns once it is durably stored. A replay with the
 	// same idempotency key returns the existing notification. Scope: send.
 	Send(ctx context.Context, in *SendRequest, opts ...grpc.CallOption) (*SendResponse, error)
-	// Get returns a notification with its deliveries and attempts. Scope: read.
+	// Get returns a notification with its deliveries and attempts. Scope: read or support.
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (*GetResponse, error)
-	// List searches for notifications, newest first. Scope: read.
+	// List searches for notifications, newest first. Scope: read or support.
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*ListResponse, error)
-	// Cancel cancels a notification's pending deliveries. It is idempotent. Scope: send.
+	// Cancel cancels a notification's pending deliveries. It is idempotent.
+	// Scope: send, operate or support.
 	Cancel(ctx context.Context, in *CancelRequest, opts ...grpc.CallOption) (*CancelResponse, error)
 	// CancelAll cancels deliveries by filter. A large selection takes several calls. Scope:
-	// send.
+	// send, operate or support.
 	CancelAll(ctx context.Context, in *CancelAllRequest, opts ...grpc.CallOption) (*CancelAllResponse, error)
 	// Resolve records an operator's finding on whether an "unknown" delivery was sent, or
 	// that a "dead", "rejected" or "expired" one was not. It is idempotent. A conflicting
@@ -96,12 +97,12 @@ type NotifierServiceClient interface {
 	// Redrive resends a "dead", "unknown", "rejected" or "expired" delivery as a new delivery
 	// of the same notification, with the same IDs at the provider. It is idempotent. Under
 	// "claim_first", a delivery that may have arrived must first be resolved as not sent.
-	// Scope: operate.
 	// A "suppressed" delivery can be redriven if its reason is "suppression", "capped",
 	// "not_allowed" or "gave_up". An active suppression returns FAILED_PRECONDITION with its ID.
+	// Scope: operate or support.
 	Redrive(ctx context.Context, in *RedriveRequest, opts ...grpc.CallOption) (*RedriveResponse, error)
 	// RedriveAll redrives deliveries by filter. A large selection takes several calls. Scope:
-	// operate.
+	// operate or support.
 	RedriveAll(ctx context.Context, in *RedriveAllRequest, opts ...grpc.CallOption) (*RedriveAllResponse, error)
 	// ListPauses lists the pauses of all tenants. A tenant_only API key gets only its tenant's
 	// pauses and those that apply to every tenant. Scope: operate.
@@ -111,12 +112,13 @@ type NotifierServiceClient interface {
 	Pause(ctx context.Context, in *PauseRequest, opts ...grpc.CallOption) (*PauseResponse, error)
 	// Resume ends a pause. It is idempotent. Scope: operate.
 	Resume(ctx context.Context, in *ResumeRequest, opts ...grpc.CallOption) (*ResumeResponse, error)
-	// ListSuppressions lists the tenant's active suppressions, newest first. Scope: operate.
+	// ListSuppressions lists the tenant's active suppressions, newest first.
+	// Scope: read, operate or support.
 	ListSuppressions(ctx context.Context, in *ListSuppressionsRequest, opts ...grpc.CallOption) (*ListSuppressionsResponse, error)
 	// Suppress blocks deliveries to an address or recipient. It is idempotent. Scope:
-	// operate.
+	// operate or support.
 	Suppress(ctx context.Context, in *SuppressRequest, opts ...grpc.CallOption) (*SuppressResponse, error)
-	// Unsuppress removes a suppression. It is idempotent. Scope: operate.
+	// Unsuppress removes a suppression. It is idempotent. Scope: operate or support.
 	Unsuppress(ctx context.Context, in *UnsuppressRequest, opts ...grpc.CallOption) (*UnsuppressResponse, error)
 }
 
@@ -287,14 +289,15 @@ type NotifierServiceServer interface {
 	// Send accepts a notification and returns once it is durably stored. A replay with the
 	// same idempotency key returns the existing notification. Scope: send.
 	Send(context.Context, *SendRequest) (*SendResponse, error)
-	// Get returns a notification with its deliveries and attempts. Scope: read.
+	// Get returns a notification with its deliveries and attempts. Scope: read or support.
 	Get(context.Context, *GetRequest) (*GetResponse, error)
-	// List searches for notifications, newest first. Scope: read.
+	// List searches for notifications, newest first. Scope: read or support.
 	List(context.Context, *ListRequest) (*ListResponse, error)
-	// Cancel cancels a notification's pending deliveries. It is idempotent. Scope: send.
+	// Cancel cancels a notification's pending deliveries. It is idempotent.
+	// Scope: send, operate or support.
 	Cancel(context.Context, *CancelRequest) (*CancelResponse, error)
 	// CancelAll cancels deliveries by filter. A large selection takes several calls. Scope:
-	// send.
+	// send, operate or support.
 	CancelAll(context.Context, *CancelAllRequest) (*CancelAllResponse, error)
 	// Resolve records an operator's finding on whether an "unknown" delivery was sent, or
 	// that a "dead", "rejected" or "expired" one was not. It is idempotent. A conflicting
@@ -306,12 +309,12 @@ type NotifierServiceServer interface {
 	// Redrive resends a "dead", "unknown", "rejected" or "expired" delivery as a new delivery
 	// of the same notification, with the same IDs at the provider. It is idempotent. Under
 	// "claim_first", a delivery that may have arrived must first be resolved as not sent.
-	// Scope: operate.
 	// A "suppressed" delivery can be redriven if its reason is "suppression", "capped",
 	// "not_allowed" or "gave_up". An active suppression returns FAILED_PRECONDITION with its ID.
+	// Scope: operate or support.
 	Redrive(context.Context, *RedriveRequest) (*RedriveResponse, error)
 	// RedriveAll redrives deliveries by filter. A large selection takes several calls. Scope:
-	// operate.
+	// operate or support.
 	RedriveAll(context.Context, *RedriveAllRequest) (*RedriveAllResponse, error)
 	// ListPauses lists the pauses of all tenants. A tenant_only API key gets only its tenant's
 	// pauses and those that apply to every tenant. Scope: operate.
@@ -321,12 +324,13 @@ type NotifierServiceServer interface {
 	Pause(context.Context, *PauseRequest) (*PauseResponse, error)
 	// Resume ends a pause. It is idempotent. Scope: operate.
 	Resume(context.Context, *ResumeRequest) (*ResumeResponse, error)
-	// ListSuppressions lists the tenant's active suppressions, newest first. Scope: operate.
+	// ListSuppressions lists the tenant's active suppressions, newest first.
+	// Scope: read, operate or support.
 	ListSuppressions(context.Context, *ListSuppressionsRequest) (*ListSuppressionsResponse, error)
 	// Suppress blocks deliveries to an address or recipient. It is idempotent. Scope:
-	// operate.
+	// operate or support.
 	Suppress(context.Context, *SuppressRequest) (*SuppressResponse, error)
-	// Unsuppress removes a suppression. It is idempotent. Scope: operate.
+	// Unsuppress removes a suppression. It is idempotent. Scope: operate or support.
 	Unsuppress(context.Context, *UnsuppressRequest) (*UnsuppressResponse, error)
 	mustEmbedUnimplementedNotifierServiceServer()
 }
@@ -756,7 +760,7 @@ const (
 //
 // CapService reads frequency caps. Authentication and errors are as in NotifierService.
 type CapServiceClient interface {
-	// ListCaps lists a recipient's frequency cap counters. Scope: read.
+	// ListCaps lists a recipient's frequency cap counters. Scope: read or support.
 	ListCaps(ctx context.Context, in *ListCapsRequest, opts ...grpc.CallOption) (*ListCapsResponse, error)
 }
 
@@ -784,7 +788,7 @@ func (c *capServiceClient) ListCaps(ctx context.Context, in *ListCapsRequest, op
 //
 // CapService reads frequency caps. Authentication and errors are as in NotifierService.
 type CapServiceServer interface {
-	// ListCaps lists a recipient's frequency cap counters. Scope: read.
+	// ListCaps lists a recipient's frequency cap counters. Scope: read or support.
 	ListCaps(context.Context, *ListCapsRequest) (*ListCapsResponse, error)
 	mustEmbedUnimplementedCapServiceServer()
 }

@@ -1,0 +1,77 @@
+package calls
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/notifier/notifier"
+)
+
+// Permission is an operation that an API key's scopes can allow.
+type Permission string
+
+// The permissions. The dashboard's templates refer to them by value.
+const (
+	Send               Permission = "send"
+	Read               Permission = "read"
+	Cancel             Permission = "cancel"
+	Redrive            Permission = "redrive"
+	Resolve            Permission = "resolve"
+	ListSuppressions   Permission = "list_suppressions"
+	ManageSuppressions Permission = "manage_suppressions"
+	ManagePauses       Permission = "manage_pauses"
+	Erase              Permission = "erase"
+	ReadEvents         Permission = "read_events"
+	ReadMetrics        Permission = "read_metrics"
+)
+
+// grants lists the scopes that allow each operation over HTTP, over gRPC and in the dashboard.
+// The first one is reported in the "scope" detail of a forbidden error.
+//
+// ScopeSupport cannot resolve, because a wrong resolution lets a redrive duplicate a claim_first message.
+var grants = map[Permission][]Scope{
+	Send:               {ScopeSend},
+	Read:               {ScopeRead, ScopeSupport},
+	Cancel:             {ScopeSend, ScopeOperate, ScopeSupport},
+	Redrive:            {ScopeOperate, ScopeSupport},
+	Resolve:            {ScopeOperate},
+	ListSuppressions:   {ScopeOperate, ScopeSupport, ScopeRead},
+	ManageSuppressions: {ScopeOperate, ScopeSupport},
+	ManagePauses:       {ScopeOperate},
+	Erase:              {ScopeOperate},
+	ReadEvents:         {ScopeEvents},
+	ReadMetrics:        {ScopeMetrics, ScopeOperate},
+}
+
+// scopesFor returns the scopes that would give the caller a permission.
+func (c *Caller) scopesFor(p Permission) []Scope {
+	if p == ReadMetrics && c.TenantOnly { // metrics cover all tenants
+		return []Scope{ScopeMetrics}
+	}
+	return grants[p]
+}
+
+// May reports whether the caller has a permission.
+func (c *Caller) May(p Permission) bool { return c.hasAnyScope(c.scopesFor(p)...) }
+
+func (c *Caller) hasAnyScope(scopes ...Scope) bool {
+	return slices.ContainsFunc(scopes, func(s Scope) bool { return slices.Contains(c.Scopes, s) })
+}
+
+// Require returns an error unless the caller has a permission.
+func (c *Caller) Require(p Permission) error {
+	if c.May(p) {
+		return nil
+	}
+	scopes := c.scopesFor(p)
+	if len(scopes) == 0 {
+		return fmt.Errorf("unknown permission %q", p)
+	}
+	names := string(scopes[len(scopes)-1])
+	if len(scopes) > 1 {
+		names = joinNames(scopes[:len(scopes)-1]) + " or " + names
+	}
+	return &notifier.Error{Code: notifier.CodeForbidden, Field: authorization, Details: map[string]any{"scope": string(scopes[0])},
+		Message: fmt.Sprintf("this request requires the %s scope; the API key has %s", names, cmp.Or(joinNames(c.Scopes), "none"))}
+}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // maxServerWait is the longest time that the server holds a request open. With a longer -wait, the command then
@@ -126,6 +128,7 @@ func (c command) send(ctx context.Context, p *process, args []string) error {
 	})
 	dryRun := f.Bool("dry-run", false, "validate and render the notification on the server without storing or sending it")
 	wait := f.Duration("wait", 0, "wait up to this `duration` for all deliveries to finish; exit with code 3 unless the notification was sent")
+	asJSON := f.Bool("json", false, "print the response as JSON, which is the default unless the output is a terminal")
 	if _, err := c.parse(f, args); err != nil {
 		return err
 	}
@@ -155,12 +158,20 @@ func (c command) send(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	m.To, m.Data = to.to, data.data
-	return cl.send(ctx, p, &m, *wait, *dryRun)
+	return cl.send(ctx, p, &m, sendOptions{wait: *wait, dryRun: *dryRun, summary: !*asJSON && isTerminal(p.stdout)})
 }
 
-func (c *client) send(ctx context.Context, p *process, m *sendRequest, wait time.Duration, dryRun bool) error {
-	path := "/v1/notifications"
-	if dryRun {
+type sendOptions struct {
+	wait   time.Duration
+	dryRun bool
+	// summary replaces the JSON response with a line per delivery. A dry run ignores it, because its
+	// result is the rendered content.
+	summary bool
+}
+
+func (c *client) send(ctx context.Context, p *process, m *sendRequest, o sendOptions) error {
+	path, wait := "/v1/notifications", o.wait
+	if o.dryRun {
 		path += "?dry_run=true"
 	}
 	body, err := json.Marshal(m)
@@ -180,7 +191,7 @@ func (c *client) send(ctx context.Context, p *process, m *sendRequest, wait time
 	if err != nil {
 		return err
 	}
-	if dryRun {
+	if o.dryRun {
 		return printDryRun(p, a.Body)
 	}
 	n, err := parseNotification(a.Body)
@@ -190,6 +201,7 @@ func (c *client) send(ctx context.Context, p *process, m *sendRequest, wait time
 	if a.Replayed {
 		fmt.Fprintf(p.stderr, "send: %s was already accepted with this idempotency key; no new notification was created\n", n.ID)
 	}
+	ignored := n.Ignored // polling does not return it
 	done = p.showProgress(began, "send: %s is pending", n.ID)
 	for wait > 0 && err == nil && n.State == notifier.StatePending && time.Now().Before(deadline) {
 		n, a, err = c.pollNotification(ctx, n.ID, deadline)
@@ -198,7 +210,11 @@ func (c *client) send(ctx context.Context, p *process, m *sendRequest, wait time
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(p.stdout, "%s\n", a.Body)
+	if o.summary {
+		c.printSendSummary(p.stdout, n, ignored)
+	} else {
+		fmt.Fprintf(p.stdout, "%s\n", a.Body)
+	}
 	if wait > 0 && !slices.Contains([]notifier.State{notifier.StateSent, notifier.StateDelivered}, n.State) {
 		state := string(n.State)
 		if !n.State.Finished() {
@@ -209,12 +225,29 @@ func (c *client) send(ctx context.Context, p *process, m *sendRequest, wait time
 	return nil
 }
 
+// printSendSummary prints a notification's state, and each delivery's state and last provider response.
+func (c *client) printSendSummary(w io.Writer, n *notifier.Notification, ignored []string) {
+	fmt.Fprintf(w, "%s  %s  %s\n", n.ID, phrase.Printable(n.Type), n.State)
+	for i := range n.Deliveries {
+		d := &n.Deliveries[i]
+		fmt.Fprintf(w, "  %s  %s  %s", d.Channel, phrase.Printable(d.Address), phrase.WithReason(string(d.State), d.Reason))
+		if last := len(d.Attempts) - 1; last >= 0 && d.Attempts[last].ProviderStatus != "" {
+			fmt.Fprintf(w, "  %s", phrase.Printable(d.Attempts[last].ProviderStatus))
+		}
+		fmt.Fprintln(w)
+	}
+	if len(ignored) > 0 {
+		fmt.Fprintf(w, "ignored: %s\n", phrase.Printable(strings.Join(ignored, ", ")))
+	}
+	fmt.Fprintf(w, "details: %s\n", c.statusCommand(n.ID.String()))
+}
+
 func printDryRun(p *process, body []byte) error {
 	var result struct {
 		DryRun bool `json:"dry_run"`
 	}
 	if json.Unmarshal(body, &result) != nil || !result.DryRun {
-		return errors.New("the response is not a dry run, state the notification may have been sent; check whether a proxy removes the query string")
+		return errors.New("the response is not a dry run, so the notification may have been sent; check whether a proxy removes the query string")
 	}
 	fmt.Fprintf(p.stdout, "%s\n", body)
 	return nil

@@ -21,6 +21,7 @@ data:
 
 # A late code is useless: the user has already requested a new one.
 expires_after: 5m
+quiet_hours: {}   # overrides any in _defaults.yaml
 
 # Retry quickly to fit within five minutes. Provider timeouts are unaffected.
 retry: {initial: 1s, factor: 2, max: 20s}

@@ -19,6 +19,7 @@ data:
 attachments: {max_bytes: 2097152}   # 2 MiB, for the PDF
 
 expires_after: 72h
+retry: {max_attempts: 16}   # outlast a long outage
 
 caps:
   - {name: per-receipt, per: [recipient, order_id], limit: 3, window: 24h, then: suppress}

@@ -9,13 +9,6 @@ import (
 	"github.com/notifier/notifier/internal/tools/initial"
 )
 
-// The example types of a new project, which cover both orders. plainTypes use only channels that need no provider
-// sign-up. simulatedTypes, for "init -simulated", use all channels.
-var (
-	plainTypes     = [...]string{"payment_event", "weekly_digest"}
-	simulatedTypes = [...]string{"order_shipped", "weekly_digest", "payment_event"}
-)
-
 // initProject creates a project directory. If any file other than a schema already
 // exists, it writes nothing.
 func (c command) initProject(_ context.Context, p *process, args []string) error {
@@ -26,16 +19,14 @@ func (c command) initProject(_ context.Context, p *process, args []string) error
 	if err != nil {
 		return err
 	}
-	dir, types := got[0], plainTypes[:]
+	dir := got[0]
 	switch {
 	case *schemasOnly && *simulated:
 		return usageErrorf("init: specify -schemas or -simulated, not both")
 	case *schemasOnly:
 		return writeSchemas(p, dir)
-	case *simulated:
-		types = simulatedTypes[:]
 	}
-	files, err := initial.Examples(types...)
+	files, err := initial.ProjectExamples(*simulated)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ import (
 
 func TestInit_ProjectPassesCheck(t *testing.T) {
 	t.Parallel()
-	for want, args := range map[string][]string{"ok: 2 policies, ": {"init"}, "ok: 3 policies, ": {"init", "-simulated"}} {
+	for want, args := range map[string][]string{"ok: 4 policies, ": {"init"}, "ok: 5 policies, ": {"init", "-simulated"}} {
 		dir := filepath.Join(t.TempDir(), "new")
 		c := newCLI(t, nil)
 		c.mustRun(append(args, dir)...)
@@ -42,6 +42,17 @@ func TestInit_ProjectPassesCheck(t *testing.T) {
 		if got := info.Mode().Perm(); got != 0o600 {
 			t.Errorf("%v: the configuration has the mode %o, want 600: it holds secrets", args, got)
 		}
+	}
+}
+
+// A modeline in a layout would be sent to recipients.
+func TestInit_ReceiptHasNoModeline(t *testing.T) {
+	t.Parallel()
+	dir, c := t.TempDir(), newCLI(t, nil)
+	c.mustRun("init", dir)
+	out := c.mustRun("render", "receipt", "-config", filepath.Join(dir, configName), "-data", "@../../examples/data/receipt.json")
+	if !strings.Contains(out, "Example Roasters") || strings.Contains(out, "yaml-language-server") {
+		t.Errorf("got %s, want the shared layout without a modeline", out)
 	}
 }
 

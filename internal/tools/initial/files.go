@@ -1,6 +1,7 @@
 package initial
 
 import (
+	"embed"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,10 +23,36 @@ type File struct {
 	Secret bool
 }
 
+// plain holds a login code that is sent by email, for a project without push and SMS accounts.
+//
+//go:embed plain
+var plain embed.FS
+
+// ProjectExamples returns the policies and templates of a new project, which cover both orders. Unless
+// simulated is set, they use only email and webhooks, which need no provider sign-up.
+func ProjectExamples(simulated bool) ([]File, error) {
+	types := []string{"payment_event", "weekly_digest", "receipt", "_shared"}
+	if simulated {
+		return Examples(append(types, "order_shipped", "login_code")...)
+	}
+	files, err := Examples(types...)
+	if err != nil {
+		return nil, err
+	}
+	root, err := fs.Sub(plain, "plain")
+	if err != nil {
+		return nil, err
+	}
+	loginCode, err := readTypes(root, "login_code")
+	return append(files, loginCode...), err
+}
+
 // Examples returns the policies and templates of the given example types.
-func Examples(types ...string) ([]File, error) {
+func Examples(types ...string) ([]File, error) { return readTypes(examples.Files(), types...) }
+
+func readTypes(root fs.FS, types ...string) ([]File, error) {
 	var files []File
-	err := fs.WalkDir(examples.Files(), ".", func(name string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
@@ -37,7 +64,7 @@ func Examples(types ...string) ([]File, error) {
 		if !slices.Contains(types, typ) {
 			return nil
 		}
-		content, err := fs.ReadFile(examples.Files(), name)
+		content, err := fs.ReadFile(root, name)
 		files = append(files, File{Name: name, Content: content})
 		return err
 	})

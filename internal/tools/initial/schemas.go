@@ -41,8 +41,11 @@ func WriteSchemas(dir string) ([]string, error) {
 }
 
 // WithModeline returns f with a first line that points editors to its schema. f must be
-// the configuration or an example.
+// the configuration or an example. Files other than YAML, such as layouts, are unchanged.
 func (f File) WithModeline() File {
+	if path.Ext(f.Name) != ".yaml" {
+		return f
+	}
 	name := "config"
 	switch folder, _, _ := strings.Cut(f.Name, "/"); folder {
 	case examples.Policies:

@@ -1,0 +1,2 @@
+subject: Your login code
+text: "{{.code}} is your code. It is good for five minutes."

@@ -16,8 +16,8 @@ channels:
 unknown: lookup
 
 data:
-  at: {filled: true}       # formatted for display: "Tue 12 May, 14:30"
-  with: {filled: true}
+  at: {filled: true, example: "Tue 12 May, 14:30"}   # formatted for display
+  with: {filled: true, example: Dr Lee}
 
 # Stop trying after six hours.
 expires_after: 6h

@@ -17,7 +17,7 @@ channels:
 
 data:
   # code: hides the value in logs, the dashboard and lists. The type must expire.
-  code: {filled: true, code: true}
+  code: {filled: true, code: true, example: "314159"}
 
 # A late code is useless: the user has already requested a new one.
 expires_after: 5m

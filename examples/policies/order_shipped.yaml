@@ -21,9 +21,11 @@ channels:
 data:
   # filled: rejects a request in which the variable is missing or empty, which
   # prevents messages such as "Your order  is on its way".
-  order_id: {filled: true}
-  carrier: {filled: true}
-  tracking_url: {}          # optional
+  # example: the value with which "notifier check" and "notifier render" render the
+  # templates. It is never sent.
+  order_id: {filled: true, example: "42"}
+  carrier: {filled: true, example: DHL}
+  tracking_url: {example: "https://shop.example/track/42"}   # optional
 
 # Stop trying after a day. The expiry is also passed to the provider.
 expires_after: 24h

@@ -9,10 +9,10 @@ channels:
   - channel: webhook
 
 data:
-  payment_id: {filled: true}
-  status: {filled: true}
-  amount: {filled: true}     # in the smallest unit of the currency
-  currency: {filled: true}
+  payment_id: {filled: true, example: pay_77}
+  status: {filled: true, example: captured}
+  amount: {filled: true, example: 4200}   # in the smallest unit of the currency
+  currency: {filled: true, example: EUR}
 
 expires_after: 72h
 

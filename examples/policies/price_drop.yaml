@@ -11,12 +11,12 @@ channels:
     collapse: "price-{{.article_id}}"
 
 data:
-  article_id: {filled: true}
-  article: {filled: true}
-  price: {filled: true}
+  article_id: {filled: true, example: "9"}
+  article: {filled: true, example: Tent}
+  price: {filled: true, example: "$149.00"}
   # delta: the value is a change, not a state, so a duplicate would mislead the
   # recipient. Only claim_first templates may use it.
-  dropped_by: {delta: true}
+  dropped_by: {delta: true, example: "$50.00"}
 
 # Prices go out of date quickly.
 expires_after: 6h

@@ -9,12 +9,16 @@ channels:
   - channel: email
 
 data:
-  name: {filled: true}
-  order_id: {filled: true}
-  paid_at: {filled: true}    # RFC 3339
-  currency: {filled: true}   # ISO 4217
-  items: {filled: true}      # each has name, quantity, price and amount
-  total: {filled: true}
+  name: {filled: true, example: Anna}
+  order_id: {filled: true, example: "1042"}
+  paid_at: {filled: true, example: "2026-03-14T23:30:00Z"}   # RFC 3339
+  currency: {filled: true, example: EUR}                     # ISO 4217
+  items:
+    filled: true
+    example:
+      - {name: "Yirgacheffe, 500 g", quantity: 3, price: 18.90, amount: 56.70}
+      - {name: Barista Set, quantity: 2, price: 14.15, amount: 28.30}
+  total: {filled: true, example: 85.00}
 
 attachments: {max_bytes: 2097152}   # 2 MiB, for the PDF
 

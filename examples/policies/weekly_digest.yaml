@@ -10,9 +10,12 @@ channels:
   - channel: email
 
 data:
-  week: {filled: true}
-  articles: {filled: true}   # a list of {title, url}
-  name: {}
+  week: {filled: true, example: "49"}
+  articles:
+    filled: true
+    example:
+      - {title: How to brew filter coffee, url: "https://shop.example/blog/filter"}
+  name: {example: Ann}   # optional
 
 # Stop trying after two days.
 expires_after: 48h

@@ -34,8 +34,11 @@ type expander struct {
 	dir    string
 	getenv func(string) string
 	files  snapshot
+	// skipSecrets leaves a reference in place if its variable or file is missing, instead of reporting an error.
+	skipSecrets bool
 
-	problems []strictyaml.Problem
+	unavailable []unavailable
+	problems    []strictyaml.Problem
 	// secrets holds the expanded values, which are redacted from error messages.
 	secrets []string
 }
@@ -60,6 +63,7 @@ func (e *expander) expandAll(v reflect.Value, path []any) {
 			if f := v.Field(i); f.Kind() == reflect.String && strings.HasSuffix(name, "_file") {
 				f.SetString(e.resolvePath(f.String()))
 				e.files.record(f.String())
+				e.skipMissingFile(appendPath(path, name), f.String()) // the field's user reports the error
 			}
 		}
 	case reflect.Pointer:
@@ -96,7 +100,11 @@ func (e *expander) expandString(s string, path []any) string {
 		// Environment files saved on Windows leave a carriage return in each value.
 		value := strings.TrimRight(e.getenv(name), "\r\n")
 		if value == "" {
-			e.addError(path, "the environment variable %s is not set", name)
+			reason := "the environment variable " + name + " is not set"
+			if e.markUnavailable(path, reason) {
+				return ref
+			}
+			e.addError(path, "%s", reason)
 		}
 		e.addSecret(value)
 		return value
@@ -111,6 +119,9 @@ func (e *expander) expandString(s string, path []any) string {
 func (e *expander) readValueFile(name string, path []any) string {
 	name = e.resolvePath(strings.TrimPrefix(name, "//"))
 	e.files.record(name)
+	if e.skipMissingFile(path, name) {
+		return "file:" + name
+	}
 	b, err := os.ReadFile(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

@@ -11,7 +11,7 @@ import (
 // postBatch serves POST /v1/batches. It checks the syntax of the whole body first, so a
 // truncated or oversized batch stores nothing.
 func (h *handler) postBatch(w *recorder, r *http.Request) error {
-	who, err := h.authorize(r, calls.Send)
+	who, err := h.authorizeSend(w, r)
 	if err != nil {
 		return err
 	}
@@ -31,6 +31,9 @@ func (h *handler) postBatch(w *recorder, r *http.Request) error {
 	}
 	results := h.svc.AcceptAll(r.Context(), who, len(items), func(i int) calls.Item {
 		p, err := parseRequest(items[i])
+		if err != nil {
+			p.req.Type = peekType(items[i])
+		}
 		return calls.Item{Request: p.req, Size: len(items[i]), Err: err}
 	})
 	out := append(make([]byte, 0, 64*len(results)), `{"results":`...)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/go-json-experiment/json"
+
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
 	"github.com/notifier/notifier/internal/provider/channeltable"
@@ -31,6 +33,15 @@ func parseRequest(body []byte) (sendBody, error) {
 		return p, err
 	}
 	return p, request.Check(&p.req)
+}
+
+// peekType returns the type of a request that may be invalid, or "" if it has none.
+func peekType(body []byte) string {
+	var req struct {
+		Type string `json:"type"`
+	}
+	_ = json.Unmarshal(body, &req) // keeps what was read before an error
+	return req.Type
 }
 
 func (p *sendBody) decodeField(d *strictjson.Decoder, name string) error {

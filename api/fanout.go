@@ -55,7 +55,7 @@ func (h *handler) serveGetFanout(w *recorder, r *http.Request) error {
 }
 
 func (h *handler) postFanout(w *recorder, r *http.Request) error {
-	who, err := h.authorize(r, calls.Send)
+	who, err := h.authorizeSend(w, r)
 	if err != nil {
 		return err
 	}
@@ -69,11 +69,12 @@ func (h *handler) postFanout(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	w.sendBody = body
 	call, dryRun, err := readFanout(r, body)
 	if err != nil {
 		return err
 	}
-	if dryRun {
+	if w.isSend = !dryRun; dryRun {
 		return h.dryRunFanout(w, r, who, call)
 	}
 	id, results, err := h.svc.SendFanout(r.Context(), who, call)

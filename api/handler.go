@@ -184,6 +184,9 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			slog.Int("status", rec.status), slog.Duration("took", time.Since(start)))
 	}()
 	if err := h.serveEndpoint(rec, r, t); err != nil {
+		if rec.isSend {
+			h.svc.RecordRejection(rec.sender, peekType(rec.sendBody), err)
+		}
 		h.writeError(rec, r, err)
 	}
 }
@@ -245,6 +248,13 @@ func (h *handler) authorize(r *http.Request, needs calls.Permission) (*calls.Cal
 	return who, who.Require(needs)
 }
 
+// authorizeSend authorizes a send, batch or fan-out, and marks the request as one.
+func (h *handler) authorizeSend(w *recorder, r *http.Request) (who *calls.Caller, err error) {
+	w.isSend = true
+	w.sender, err = h.authorize(r, calls.Send)
+	return w.sender, err
+}
+
 // notServedError returns the 404 error for a feature that this server lacks.
 func notServedError(message string) error {
 	return &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: message}
@@ -274,6 +284,11 @@ type recorder struct {
 	slots chan struct{}
 	// releaseBody frees the memory reserved for a large request body. It may be nil.
 	releaseBody func()
+	// isSend is true for a send, batch or fan-out that is not a dry run. If it fails, it is recorded as a
+	// rejection with the sender and body that were read by then.
+	isSend   bool
+	sender   *calls.Caller
+	sendBody []byte
 }
 
 func (r *recorder) release() {

@@ -13,7 +13,7 @@ import (
 // postNotification serves POST /v1/notifications. All validation precedes Accept, because a stored
 // request must never get a 4xx response.
 func (h *handler) postNotification(w *recorder, r *http.Request) error {
-	who, err := h.authorize(r, calls.Send)
+	who, err := h.authorizeSend(w, r)
 	if err != nil {
 		return err
 	}
@@ -21,6 +21,7 @@ func (h *handler) postNotification(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	w.isSend = !dryRun
 	if err := checkJSONContentType(r.Header); err != nil {
 		return err
 	}
@@ -28,6 +29,7 @@ func (h *handler) postNotification(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	w.sendBody = body
 	start := time.Now()
 	req, err := readRequest(r, body)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // figures are sums of tallies. docs/dashboard.md defines them.
 type figures struct {
 	// Requests, by result.
-	Notifications, Replays, KeyConflicts int64
+	Notifications, Replays, Rejected, KeyConflicts int64
 	// Created counts new deliveries, including redrives.
 	Created int64
 	// Each finished delivery is in exactly one of these.
@@ -23,7 +23,8 @@ type figures struct {
 	// Subsets of the finished deliveries.
 	PossiblyDuplicated, PossiblyLost, Capped int64
 
-	timeToSend [len(tally.Buckets)]int64
+	rejectedByCode map[notifier.Reason]int64
+	timeToSend     [len(tally.Buckets)]int64
 }
 
 func (f *figures) add(t *notifier.Tally) {
@@ -33,6 +34,11 @@ func (f *figures) add(t *notifier.Tally) {
 		f.Notifications += t.Count
 	case "":
 		f.Replays += t.Count
+	case tally.RejectedRequests:
+		if f.Rejected += t.Count; f.rejectedByCode == nil {
+			f.rejectedByCode = map[notifier.Reason]int64{}
+		}
+		f.rejectedByCode[t.Reason] += t.Count
 	case tally.KeyConflicts:
 		f.KeyConflicts += t.Count
 	case notifier.StatePending:
@@ -66,6 +72,16 @@ func (f *figures) correctableCounts() [5]*int64 {
 
 // Finished returns the number of deliveries that ended.
 func (f *figures) Finished() int64 { return f.Sent + f.Unknown + f.Failed + f.Skipped }
+
+// TopRejection returns the most frequent error code of the rejected requests, or "" if there are none.
+func (f *figures) TopRejection() (top notifier.Reason) {
+	for code, n := range f.rejectedByCode {
+		if most := f.rejectedByCode[top]; n > most || n == most && code < top {
+			top = code
+		}
+	}
+	return top
+}
 
 // percentileBucket returns the bucket that holds a percentile of the time to send, or -1 if
 // there were no attempts.

@@ -113,6 +113,8 @@ func wantKnownLabels(t *testing.T, reg *prometheus.Registry) {
 		"reason":  append(toStrings(slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:], notifier.AttemptReasons[:])), ""),
 		"outcome": {"unknown", "sent", "rejected", "invalid_address", "not_sent"},
 		"order":   {"claim_first", "send_first"}, "effects": {"0", "1", "2", "more"},
+		"code": strings.Fields(`key_required key_reused invalid unknown_field unsupported_field data_missing template_failed no_address forbidden
+			state_conflict version_conflict request_too_large payload_too_large wrong_region rate_limited unknown_type unauthenticated unsupported_media_type`),
 		"priority":  {"high", "normal", "bulk"},
 		"hop":       {"api", "claim", "receipt"},
 		"cause":     append(toStrings(notifier.PauseCauses[:]), "reply_lost", "lease_lapsed", "ledger_rewound", "operator"),

@@ -202,6 +202,15 @@ groups:
           description: If the alert has a tenant label, check that tenant's webhook receiver. Otherwise check the nodes' logs.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiereventsdelayed
 
+      # Clients retry after rate_limited, and key_reused has its own alert.
+      - alert: NotifierRequestsRejected
+        expr: sum by (job, type, code) (increase(notifier_rejected_requests_total{code!~"rate_limited|key_reused"}[1h])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: requests of type {{ $labels.type }} were rejected with {{ $labels.code }}"
+          description: These notifications were not stored or sent. Search the log for "request rejected" to find the API key and the field.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierrequestsrejected
+
       - alert: NotifierKeysReused
         expr: sum by (job, type) (increase(notifier_fingerprint_mismatches_total[1h])) > 0
         labels: {severity: ticket}

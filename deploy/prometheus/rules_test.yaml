@@ -416,6 +416,22 @@ tests:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [
           {labels: '{alertname="NotifierNodeAway"}', value: 1}]}
 
+  - name: "NotifierRequestsRejected: not for a rate limit"
+    interval: 1m
+    input_series:
+      - {series: 'notifier_rejected_requests_total{job="notifier", instance="a", type="digest", code="template_failed"}', values: '0x15 1x40'}
+      - {series: 'notifier_rejected_requests_total{job="notifier", instance="a", type="digest", code="rate_limited"}', values: '0+9x55'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: NotifierRequestsRejected, exp_alerts: []}
+      - eval_time: 20m
+        alertname: NotifierRequestsRejected
+        exp_alerts:
+          - exp_labels: {job: notifier, type: digest, code: template_failed, severity: ticket}
+            exp_annotations:
+              summary: "notifier: requests of type digest were rejected with template_failed"
+              description: 'These notifications were not stored or sent. Search the log for "request rejected" to find the API key and the field.'
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierrequestsrejected"
+
   - name: "NotifierKeysReused: once is enough"
     interval: 1m
     input_series:

@@ -22,6 +22,8 @@ const (
 	Notifications notifier.State = "notifications"
 	// KeyConflicts counts requests that reused an idempotency key with different content.
 	KeyConflicts notifier.State = "key_conflicts"
+	// RejectedRequests counts sends that were refused, including KeyConflicts. The reason is the error code.
+	RejectedRequests notifier.State = "rejected_requests"
 	// ResolvedNotSent counts unknown deliveries that an operator resolved as not sent.
 	ResolvedNotSent notifier.State = "resolved_not_sent"
 	// PossiblyDuplicated and PossiblyLost count deliveries as docs/reconcile.md defines.

@@ -40,7 +40,7 @@ type Metrics struct {
 	ReceiptsUnmatched                      prometheus.Counter
 	Pauses                                 *prometheus.GaugeVec
 
-	accepted, attempts, finished                *prometheus.CounterVec
+	rejected, accepted, attempts, finished      *prometheus.CounterVec
 	repeats, possibleRepeats, lookalikeRequests *prometheus.CounterVec
 	effects                                     *prometheus.GaugeVec
 	repeatAge, acceptToSend, sendSeconds        *prometheus.HistogramVec
@@ -77,6 +77,7 @@ func newMetrics() *Metrics {
 	m := &Metrics{
 		accepted:          all.newCounter("accepted_total", "Notifications accepted.", "type"),
 		repeats:           all.newCounter("repeats_total", "Duplicate requests, attempts and receipts that were detected and stopped.", "hop", "type"),
+		rejected:          all.newCounter("rejected_requests_total", "Sends, batch items and fan-out recipients that were refused with a client error.", "type", "code"),
 		Mismatches:        all.newCounter("fingerprint_mismatches_total", "Requests rejected because their idempotency key was already used for different content.", "type"),
 		lookalikeRequests: all.newCounter("lookalikes_total", "Requests with the same content as a request in the last hour but a different idempotency key.", "type"),
 		attempts:          all.newCounter("attempts_total", "Provider calls.", "channel", "account", "outcome", "reason"),

@@ -14,7 +14,7 @@ const UnknownType = "unknown"
 // types and accounts. Prometheus sees no increase in a counter that first appears as 1, so
 // an alert would otherwise miss the first event.
 //
-// Each type gets 7 counters, 4 gauges and a histogram, plus up to 16 counters per channel.
+// Each type gets 22 counters, 4 gauges and a histogram, plus up to 16 counters per channel.
 // Each account gets up to 12 counters and a histogram.
 func (m *Metrics) InitSeries(rules *request.Rules) {
 	for _, hop := range []Hop{HopAPI, HopClaim, HopReceipt} {
@@ -22,6 +22,7 @@ func (m *Metrics) InitSeries(rules *request.Rules) {
 	}
 	m.repeats.WithLabelValues(string(HopAPI), UnknownType)
 	m.Mismatches.WithLabelValues(UnknownType)
+	m.initRejections(UnknownType, append(untypedRejectionCodes[:], rejectionCodes[:]...))
 	for _, typ := range rules.Policies.Types() {
 		m.initType(rules.Policies.Policy(typ))
 	}
@@ -39,6 +40,7 @@ func (m *Metrics) initType(p *policy.Policy) {
 		m.repeats.WithLabelValues(string(hop), p.Type)
 	}
 	m.Mismatches.WithLabelValues(p.Type)
+	m.initRejections(p.Type, rejectionCodes[:])
 	m.lookalikeRequests.WithLabelValues(p.Type)
 	m.LeasesLapsed.WithLabelValues(p.Type, string(p.Order))
 	m.acceptToSend.WithLabelValues(p.Type)

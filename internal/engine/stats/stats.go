@@ -19,12 +19,13 @@ import (
 type Recorder struct {
 	*Metrics
 
-	ledger     *store.Ledger
-	log        *slog.Logger
-	tallies    *tallies
-	lookalikes *lookalikes
-	watchers   watchers
-	deferred   deferredReads
+	ledger       *store.Ledger
+	log          *slog.Logger
+	tallies      *tallies
+	lookalikes   *lookalikes
+	watchers     watchers
+	deferred     deferredReads
+	rejectionLog rejectionLog
 	// unverified queues finished deliveries whose number of possible sends must be checked
 	// against the ledger.
 	unverified chan effectCount
@@ -35,9 +36,10 @@ type Recorder struct {
 func New(l *store.Ledger, owner notifier.Owner, embedded bool, log *slog.Logger) *Recorder {
 	r := &Recorder{
 		Metrics: newMetrics(), ledger: l, log: log,
-		tallies:    newTallies(l, owner, log),
-		lookalikes: newLookalikes(lookalikeGeneration),
-		unverified: make(chan effectCount, maxUnverified),
+		tallies:      newTallies(l, owner, log),
+		lookalikes:   newLookalikes(lookalikeGeneration),
+		rejectionLog: rejectionLog{lines: map[rejectionKey]rejectionLine{}},
+		unverified:   make(chan effectCount, maxUnverified),
 	}
 	if embedded {
 		r.tallies.interval = minFlushInterval // small writes are cheap without a network or other nodes

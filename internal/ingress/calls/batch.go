@@ -22,7 +22,7 @@ const (
 
 // Item is one decoded notification of a batch or fan-out.
 type Item struct {
-	// Request has passed request.Check, unless Err is set.
+	// Request has passed request.Check, unless Err is set. Its Type is set whenever it could be read.
 	Request notifier.Request
 	// DedupeID, if set, replaces Recipient as the item's identity within a fan-out.
 	DedupeID string
@@ -61,6 +61,18 @@ func CheckBatchSize(n int) error {
 // limited number of decoded items is in memory. Items that cannot start in time fail with
 // CodeOverloaded, possibly without being decoded.
 func (svc *Service) AcceptAll(ctx context.Context, who *Caller, n int, item func(i int) Item) []Result {
+	types := make([]string, n)
+	results := svc.acceptItems(ctx, who, n, func(i int) Item {
+		it := item(i)
+		types[i] = it.Request.Type
+		return it
+	})
+	svc.recordRejectedItems(who, results, func(i int) string { return types[i] })
+	return results
+}
+
+// acceptItems is AcceptAll without recording rejections.
+func (svc *Service) acceptItems(ctx context.Context, who *Caller, n int, item func(i int) Item) []Result {
 	results := make([]Result, n)
 	if !svc.Limits.batches.TryAcquire(1) {
 		rejectAll(results, "too many concurrent batches; retry this item later")

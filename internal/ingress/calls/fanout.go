@@ -76,6 +76,12 @@ func (c *FanoutCall) buildMember(id string, i int) Item {
 // SendFanout adds recipients to a fan-out and returns its ID and one result per recipient.
 // A fan-out is created with its first valid recipient; until then the ID is empty.
 func (svc *Service) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) (string, []Result, error) {
+	id, results, err := svc.addRecipients(ctx, who, c)
+	svc.recordRejectedItems(who, results, func(int) string { return c.Shared.Type })
+	return id, results, err
+}
+
+func (svc *Service) addRecipients(ctx context.Context, who *Caller, c *FanoutCall) (string, []Result, error) {
 	id, err := svc.authorizeFanout(who, c)
 	if hasCode(err, notifier.CodeWrongRegion) {
 		return svc.replayFanout(ctx, who, c, id, err)
@@ -96,7 +102,7 @@ func (svc *Service) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) 
 }
 
 func (svc *Service) acceptMembers(ctx context.Context, who *Caller, c *FanoutCall, id string) []Result {
-	results := svc.AcceptAll(ctx, who, c.Count, func(i int) Item { return c.buildMember(id, i) })
+	results := svc.acceptItems(ctx, who, c.Count, func(i int) Item { return c.buildMember(id, i) })
 	for i := range results {
 		if e := results[i].Err; e != nil && e.Code == notifier.CodeKeyReused {
 			results[i] = fanoutConflictResult(e)

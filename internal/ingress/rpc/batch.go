@@ -46,6 +46,7 @@ func readBatchItem(in *notifierv1.SendRequest) calls.Item {
 		item.Request, item.Err = readRequest(in)
 		item.Request.Key = in.Key
 	}
+	item.Request.Type = in.Type
 	return item
 }
 

@@ -27,11 +27,16 @@ type methodHandler struct {
 // serveCall handles one call. It converts errors and panics to a status with a notifier error code.
 func (c methodHandler) serveCall(srv any, ctx context.Context, read func(any) error, _ grpc.UnaryServerInterceptor) (response any, err error) {
 	start := time.Now()
+	var who *calls.Caller
+	var typ string
 	defer func() {
 		if p := recover(); p != nil {
 			response, err = nil, c.handlePanic(ctx, p)
 		}
 		if err != nil {
+			if c.needs == calls.Send && c.method.MethodName != "DryRun" {
+				c.server.svc.RecordRejection(who, typ, err)
+			}
 			err = c.convertError(ctx, err)
 		}
 		c.server.log.LogAttrs(ctx, slog.LevelDebug, "call", slog.String("method", c.method.MethodName),
@@ -39,8 +44,7 @@ func (c methodHandler) serveCall(srv any, ctx context.Context, read func(any) er
 	}()
 	if c.needsKey {
 		// Reject unauthorized callers before reading their message.
-		who, err := c.server.authenticate(ctx, c.needs)
-		if err != nil {
+		if who, err = c.server.authenticate(ctx, c.needs); err != nil {
 			return nil, err
 		}
 		ctx = context.WithValue(ctx, callerKey{}, who)
@@ -50,6 +54,9 @@ func (c methodHandler) serveCall(srv any, ctx context.Context, read func(any) er
 	return c.method.Handler(srv, ctx, func(in any) (err error) {
 		if err := c.server.receiveMessage(ctx, read, in.(proto.Message), c.server.messageLimit(ctx, c.method.MethodName)); err != nil {
 			return err
+		}
+		if typed, ok := in.(interface{ GetType() string }); ok {
+			typ = typed.GetType()
 		}
 		leave, err = c.server.acquireSlot(ctx)
 		return err

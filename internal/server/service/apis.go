@@ -104,3 +104,8 @@ func (b *backend) newCallHandler(ring *calls.Keyring, draining <-chan struct{}) 
 func (b *backend) DryRun(ctx context.Context, req notifier.Request) (*notifier.Notification, []notifier.Content, error) {
 	return delivery.DryRun(ctx, b.Engine, req)
 }
+
+// RecordRejection records the sends that the HTTP and gRPC APIs refuse.
+func (b *backend) RecordRejection(tenant, apiKey, typ string, err *notifier.Error) {
+	delivery.RecordRejection(b.Engine, tenant, apiKey, typ, err)
+}

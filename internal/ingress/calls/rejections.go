@@ -1,0 +1,32 @@
+package calls
+
+import "github.com/notifier/notifier"
+
+// rejectionRecorder is an optional capability of a Reader. See delivery.RecordRejection.
+type rejectionRecorder interface {
+	RecordRejection(tenant, apiKey, typ string, err *notifier.Error)
+}
+
+// RecordRejection records that a send of the given type failed with err. who is nil if authentication failed.
+// It ignores server errors, after which the client retries.
+//
+// An API calls it when a whole request fails. AcceptAll and SendFanout call it for their items.
+func (svc *Service) RecordRejection(who *Caller, typ string, err error) {
+	recorder, ok := svc.Reader.(rejectionRecorder)
+	e := asError(err)
+	if !ok || e == nil || IsServerError(e.Code) {
+		return
+	}
+	if who == nil {
+		who = &Caller{}
+	}
+	recorder.RecordRejection(who.Tenant, who.Name, typ, e)
+}
+
+func (svc *Service) recordRejectedItems(who *Caller, results []Result, typeOf func(i int) string) {
+	for i, r := range results {
+		if r.Err != nil {
+			svc.RecordRejection(who, typeOf(i), r.Err)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -126,7 +127,7 @@ func listManualPages(t *testing.T) []string {
 // Every shell block is either run by a test or exempted with a reason.
 func TestPages_EveryBlockIsRun(t *testing.T) {
 	t.Parallel()
-	typed := regexp.MustCompile(`^(readme|request|nodes|page|packages|none: .{10,})$`)
+	typed := regexp.MustCompile(`^(readme|request|nodes|live|page|packages|none: .{10,})$`)
 	for _, page := range listManualPages(t) {
 		for _, b := range readShellExamples(t, page) {
 			if !typed.MatchString(b.mark) {
@@ -229,4 +230,26 @@ func TestNodesPage(t *testing.T) {
 		}
 	}
 	wantSent(t, newHostTerminal(t).runCommands(t, lines))
+}
+
+// TestGoingLivePage rehearses the guide: the API key works, a receipt arrives, and the allowlist blocks the email.
+func TestGoingLivePage(t *testing.T) {
+	t.Parallel()
+	term := newTerminal(t)
+	var status string
+	for _, line := range markedCommands(t, repoPath("docs", "going-live.md"), "live") {
+		// Each command has its own shell, so the terminal must keep exported variables.
+		if assignment, ok := strings.CutPrefix(line, "export "); ok {
+			term.env = append(term.env, term.runCommands(t, []string{"printf %s " + assignment})["%s"])
+			continue
+		}
+		term.runCommands(t, []string{line})
+		if strings.HasPrefix(line, "notifier status") {
+			status = line
+		}
+	}
+	testkit.Eventually(t, "the SMS is delivered and the email is blocked", func() bool {
+		timeline := term.runCommands(t, []string{status})["status"]
+		return strings.Contains(timeline, "delivered") && strings.Contains(timeline, "not_allowed")
+	})
 }

@@ -1,6 +1,9 @@
 package notifier
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // This file declares the arguments and results of ledger transitions. Package ledger
 // documents the transitions and their numbers (T0 to T11).
@@ -77,6 +80,16 @@ type FirstLease struct {
 
 // Owner identifies a process for its lifetime. It is never reused.
 type Owner string
+
+// Via returns the owner under which process o leases a delivery that it sends through a backup
+// account. The ledger copies the owner to attempts and outcomes, so the account survives a crash.
+func (o Owner) Via(account string) Owner { return o + "@" + Owner(account) }
+
+// Split reverses [Owner.Via]. account is empty if o names no backup account.
+func (o Owner) Split() (process Owner, account string) {
+	id, account, _ := strings.Cut(string(o), "@")
+	return Owner(id), account
+}
 
 // Stored is the result of accepting an Intent.
 type Stored struct {

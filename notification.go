@@ -130,6 +130,8 @@ type AttemptView struct {
 	ProviderStatus string     `json:"provider_status"`
 	ProviderID     string     `json:"provider_id"`
 	Worker         string     `json:"worker"`
+	// Account is the account that the attempt used: the delivery's own, or its backup.
+	Account string `json:"account"`
 	// Late is true if the result came after the outcome was recorded, from a provider lookup or
 	// a worker that had lost its lease.
 	Late bool `json:"late"`

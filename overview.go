@@ -65,6 +65,10 @@ type AccountView struct {
 	// Limit is the current concurrency limit. It is below the configured MaxInFlight while the provider
 	// rejects additional concurrent requests.
 	Limit, MaxInFlight int
+	// FailedOverTo is the name of the backup account while it sends this account's deliveries. Forced is true if the
+	// configuration, and not an outage, is the cause.
+	FailedOverTo string
+	Forced       bool
 }
 
 // CapQuery selects the frequency cap counters of one recipient.

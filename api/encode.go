@@ -191,6 +191,7 @@ func appendAttempt(b []byte, a *notifier.AttemptView) []byte {
 	o.addString("provider_status", a.ProviderStatus)
 	o.addString("provider_id", a.ProviderID)
 	o.addString("worker", a.Worker)
+	o.addString("account", a.Account)
 	o.addBool("late", a.Late)
 	return append(o.b, '}')
 }

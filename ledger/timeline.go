@@ -154,8 +154,15 @@ func (t *timeline) build(order notifier.Order) error {
 // addAttempt appends a to the delivery's timeline. If the message may have arrived (maybe),
 // it also increments the delivery's PossibleEffects.
 func (t *timeline) addAttempt(a *notifier.AttemptView, maybe bool) {
-	t.shown.Attempts = append(t.shown.Attempts, *a)
+	t.shown.Attempts = append(t.shown.Attempts, t.withAccount(*a))
 	t.shown.PossibleEffects += boolToInt(maybe)
+}
+
+// withAccount splits the lease owner that is stored in a.Worker into a process and an account.
+func (t *timeline) withAccount(a notifier.AttemptView) notifier.AttemptView {
+	process, backup := notifier.Owner(a.Worker).Split()
+	a.Worker, a.Account = string(process), cmp.Or(backup, t.shown.Account)
+	return a
 }
 
 // addEvidence adds a receipt, operator action, late response or provider lookup result to
@@ -168,7 +175,7 @@ func (t *timeline) addEvidence(l *Learned) error {
 		return nil
 	}
 	if l.Kind == notifier.EvidenceLookupNone {
-		t.shown.LookupMiss = &l.Attempt
+		t.shown.LookupMiss = new(t.withAccount(a))
 		return nil
 	}
 	e := notifier.Evidence{Kind: l.Kind}

@@ -138,6 +138,8 @@ func TestRecords_ShowCopiesEveryField(t *testing.T) {
 			End:     &End{State: notifier.StateSent, Called: true, Attempt: newAttempt(1, notifier.OutcomeSent)},
 		},
 	}.Show(&n)
+	sent := newAttempt(1, notifier.OutcomeSent)
+	sent.Account = "main"
 	want := notifier.Notification{
 		Order: notifier.OrderSendFirst, State: notifier.StatePending, Counts: map[notifier.State]int{notifier.StatePending: 1, notifier.StateDelivered: 1},
 		Deliveries: []notifier.DeliveryState{
@@ -145,7 +147,7 @@ func TestRecords_ShowCopiesEveryField(t *testing.T) {
 			{
 				ID: id, Channel: notifier.ChannelSMS, Account: "main", Address: notifier.Redact("+15555550100"), State: notifier.StateDelivered,
 				RedriveOf: notifier.DeliveryID{Ordinal: 7}, PossibleEffects: 1, CollapseID: "order-42", Segments: 3,
-				Attempts: []notifier.AttemptView{newAttempt(1, notifier.OutcomeSent)},
+				Attempts: []notifier.AttemptView{sent},
 				Receipts: []notifier.ReceiptView{
 					{At: *minutesAfterNoon(19), State: notifier.StateDelivered, ProviderStatus: "ok", ProviderID: "m1"},
 					{At: *minutesAfterNoon(20), State: notifier.StateDelivered, Complaint: true, ProviderID: "m1"},

@@ -124,6 +124,9 @@ func printDelivery(w io.Writer, d *notifier.DeliveryState, step string) {
 			fmt.Fprintf(w, "  took %s", a.FinishedAt.Sub(*a.StartedAt).Round(time.Millisecond))
 		}
 		fmt.Fprintf(w, "  %s", phrase.WithReason(phrase.Printable(outcome), a.Reason))
+		if a.Account != "" && a.Account != d.Account {
+			fmt.Fprintf(w, "  via %s.%s", d.Channel, phrase.Printable(a.Account))
+		}
 		for _, s := range []string{a.ProviderStatus, a.ProviderID} {
 			if s != "" {
 				fmt.Fprintf(w, "  %s", phrase.Printable(s))

@@ -45,7 +45,7 @@ var completeRows = []row{
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		started, finished := c.Attempt.StartedAt, w.clock.Now()
 		wantEqual(w, "attempts", w.deliveryState(l.ID).Attempts, []notifier.AttemptView{{
-			Fence: 1, StartedAt: &started, FinishedAt: &finished, Outcome: "sent", ProviderStatus: "200", ProviderID: "p-1", Worker: string(me),
+			Fence: 1, StartedAt: &started, FinishedAt: &finished, Outcome: "sent", ProviderStatus: "200", ProviderID: "p-1", Worker: string(me), Account: lane.Account,
 		}})
 		w.wantNoLeases("finished deliveries", w.lease(10, you))
 	}},

@@ -39,7 +39,7 @@ var evidenceRows = []row{
 		got := w.deliveryState(l.ID).Attempts
 		wantEqual(w, "late attempt", got[len(got)-1], notifier.AttemptView{
 			Fence: l.Fence, StartedAt: &started, FinishedAt: &at, Outcome: "sent", ProviderStatus: "200", ProviderID: "p-late",
-			Worker: string(me), Late: true,
+			Worker: string(me), Account: lane.Account, Late: true,
 		})
 		if n := w.readNotification(l.ID.Notification); n.State != notifier.StateSent || n.Counts[notifier.StateSent] != 1 {
 			w.Errorf("got %q, %v; want sent", n.State, n.Counts)

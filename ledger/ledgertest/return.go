@@ -61,7 +61,7 @@ var returnRows = []row{
 		w.returnLease(you, notifier.Return{Hold: w.leaseHold(you), Reason: notifier.ReasonCap})
 		wantEqual(w, "attempts", w.deliveryState(l.ID).Attempts, []notifier.AttemptView{{
 			Fence: 1, StartedAt: &started, FinishedAt: &finished, Outcome: "not_sent", Reason: notifier.ReasonUnreachable,
-			ProviderStatus: "503", ProviderID: "p", Worker: string(me),
+			ProviderStatus: "503", ProviderID: "p", Worker: string(me), Account: lane.Account,
 		}})
 	}},
 	{"an attempt that may have arrived is a possible effect", func(w *world) {

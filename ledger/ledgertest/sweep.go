@@ -30,7 +30,7 @@ var sweepRows = []row{
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 0)
 		at := w.clock.Now()
 		wantEqual(w, "attempts", w.deliveryState(l.ID).Attempts, []notifier.AttemptView{{
-			Fence: 1, FinishedAt: &at, Outcome: "not_sent", Reason: notifier.ReasonLeaseLapsed, Worker: string(me),
+			Fence: 1, FinishedAt: &at, Outcome: "not_sent", Reason: notifier.ReasonLeaseLapsed, Worker: string(me), Account: lane.Account,
 		}})
 		if next := w.leaseOnlyDue(you); next.Fence != 2 || next.Tries != 1 || next.Maybe != 0 {
 			w.Errorf("got %+v, want fence 2, one try, none that may have arrived", next)

@@ -19,8 +19,8 @@ const (
 	// earlier releases, which write '' or 'level2'. The column has no other meaning until a lease ends.
 	levelTag = `'level3'`
 	// Rows of schema_version with these versions record finished upgrades. routesLevel enables the features of
-	// Intent.NeedsUpgrade, and currentLevel enables sub-lanes. Migrations stay below 900. currentLevel is below 1000 so
-	// that the release that added routesLevel treats it as a newer schema and does not start.
+	// Intent.NeedsUpgrade, and currentLevel enables sub-lanes and account failover. Migrations stay below 900. currentLevel
+	// is below 1000 so that the release that added routesLevel treats it as a newer schema and does not start.
 	routesLevel, currentLevel = `1002`, `903`
 )
 
@@ -34,6 +34,12 @@ var errUnfinished = errors.New(`the upgrade is not finished: run "notifier migra
 // Intent.NeedsUpgrade are locked out.
 func (l *Ledger) UpgradeFinished(ctx context.Context) (finished bool, err error) {
 	return l.hasFinishedUpgrade(ctx, &l.finishedOn, routesLevel)
+}
+
+// AllowsFailover reports whether the nodes that would attribute a backup's attempt to the primary
+// account are locked out. It is meant for the delivery engine.
+func (l *Ledger) AllowsFailover(ctx context.Context) (bool, error) {
+	return l.hasFinishedUpgrade(ctx, &l.currentOn, currentLevel)
 }
 
 // hasFinishedUpgrade reports whether an upgrade is finished. A true result is cached in seenOn until the

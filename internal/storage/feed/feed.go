@@ -30,6 +30,9 @@ type Change struct {
 	Tenant, Type, Account string
 	Channel               notifier.Channel
 	At                    time.Time
+	// Caller is the lease owner of the call that ended the delivery or, if none did, of the last attempt that may have
+	// arrived. If it names a backup account, Number replaces Account.
+	Caller notifier.Owner
 	// Result is initially the stored outcome. The function Number updates it from Evidence.
 	Result
 	ProviderID string
@@ -51,6 +54,9 @@ func Number(changes []Change) (events []Change, heads map[string]int64) {
 		c.Complaint = slices.ContainsFunc(c.Evidence, func(w ledger.Word) bool { return w.Kind == notifier.EvidenceComplaint })
 		if c.Result == c.Previous {
 			continue
+		}
+		if _, backup := c.Caller.Split(); backup != "" {
+			c.Account = backup
 		}
 		heads[c.Tenant] = max(heads[c.Tenant], c.Head) + 1
 		c.Position = Position{Sequence: heads[c.Tenant], Tag: rand.Int64()}

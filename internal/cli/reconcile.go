@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -83,7 +84,7 @@ func (r *reconciliation) defineFlags(f *flag.FlagSet, now time.Time) {
 	f.Func("until", "end of the range: a `time` in the same format as -since (default: now)", setTime(&r.Until))
 	f.DurationVar(&r.Slack, "slack", 15*time.Minute, "exclude this `duration` at both ends of the range and of the provider log")
 	f.DurationVar(&r.stuckAfter, "stuck-after", time.Hour, "report a delivery as stuck when it is overdue by this `duration`")
-	f.Func("provider-log", "compare with the provider's records in `FILE`, or - for standard input; repeatable", func(s string) error {
+	f.Func("provider-log", "compare with the provider's records in `FILE`, or - for standard input; repeatable; FORMAT:FILE overrides -format and -columns", func(s string) error {
 		r.files = append(r.files, s)
 		return nil
 	})
@@ -102,7 +103,7 @@ func (r *reconciliation) defineFlags(f *flag.FlagSet, now time.Time) {
 		return nil
 	})
 	f.StringVar((*string)(&r.Channel), "channel", "", "the `channel` that the log covers (default: the format's channel, or all)")
-	f.StringVar(&r.Account, "account", "", "the provider `account` that the log covers (default: all)")
+	f.StringVar(&r.Account, "account", "", "the provider `account` that the log covers, or a comma-separated list (default: all)")
 	f.BoolVar(&r.Exclusive, "exclusive", false, "treat messages that match no delivery as violations")
 	f.BoolVar(&r.Settle, "settle", false, "resolve unknown deliveries as sent if the log shows that they arrived")
 }
@@ -138,29 +139,50 @@ func (r *reconciliation) run(ctx context.Context, p *process, ledger *remoteLedg
 		}
 		defer r.Log.Close()
 	}
-	for _, name := range r.files {
+	formats, channels, morePages := map[string]*providerlog.Format{"": &r.format}, map[notifier.Channel]bool{}, false
+	for _, arg := range r.files {
+		formatName, name := splitLogArgument(arg)
+		if formats[formatName] == nil {
+			formats[formatName] = &providerlog.Format{Name: formatName, Zone: r.format.Zone}
+		}
+		format := formats[formatName]
 		done := p.showProgressFunc(began, func() string { return fmt.Sprintf("read %d log entries", r.Log.Entries()) })
-		err := r.loadProviderLog(ctx, p, name)
+		err := r.loadProviderLog(ctx, p, name, format)
 		if done(); err != nil {
 			return nil, err
 		}
+		channels[format.Channel()] = true
 	}
-	if r.format.MorePages {
+	for _, format := range formats {
+		morePages = morePages || format.MorePages
+	}
+	if morePages {
 		fmt.Fprintln(p.stderr, "reconcile: the log is incomplete, because its last page has a next_page_uri; download the remaining pages too")
 	}
-	r.Channel = cmp.Or(r.Channel, r.format.Channel())
+	// A log of custom columns is assumed to cover the same channel as the others.
+	if delete(channels, ""); len(channels) == 1 {
+		r.Channel = cmp.Or(r.Channel, slices.Collect(maps.Keys(channels))[0])
+	}
 	defer p.showProgressFunc(began, func() string { return fmt.Sprintf("checked %d notifications", ledger.read.Load()) })()
 	return reconcile.Run(ctx, ledger, r.Options)
 }
 
-func (r *reconciliation) loadProviderLog(ctx context.Context, p *process, name string) error {
+// splitLogArgument splits a value of -provider-log. format is empty unless the value starts with a format's name and a colon.
+func splitLogArgument(arg string) (format, file string) {
+	if format, file, ok := strings.Cut(arg, ":"); ok && slices.Contains(providerlog.Names(), format) {
+		return format, file
+	}
+	return "", arg
+}
+
+func (r *reconciliation) loadProviderLog(ctx context.Context, p *process, name string, format *providerlog.Format) error {
 	if name == "-" {
-		return r.Log.Load(ctx, "stdin", p.stdin, &r.format)
+		return r.Log.Load(ctx, "stdin", p.stdin, format)
 	}
 	file, err := os.Open(name)
 	if err != nil {
 		return fmt.Errorf("-provider-log: %w", err)
 	}
 	defer file.Close()
-	return r.Log.Load(ctx, name, file, &r.format)
+	return r.Log.Load(ctx, name, file, format)
 }

@@ -37,7 +37,7 @@ func (r *reconciler) matchProviderRecords(n *notifier.Notification) ([]match, er
 			return nil, err
 		}
 		matches[i] = r.summarizeRecords(records)
-		if r.logCoversAccount(d) {
+		if r.logCovers(d) {
 			r.report.covered = true
 			r.unidentified += max(0, d.PossibleEffects-max(len(ids), matches[i].messages))
 		}
@@ -88,11 +88,6 @@ func appendUnique(list []string, s string) []string {
 	return append(list, s)
 }
 
-// logCoversAccount reports whether a provider log was given for the delivery's channel and account.
-func (r *reconciler) logCoversAccount(d *notifier.DeliveryState) bool {
-	return r.Log != nil && (r.Channel == "" || r.Channel == d.Channel) && (r.Account == "" || r.Account == d.Account)
-}
-
 // checkDuplicates reports a violation if delivery i was sent more often than its order or
 // its attempts allow.
 func (r *reconciler) checkDuplicates(n *notifier.Notification, i int, matches []match) {
@@ -102,12 +97,16 @@ func (r *reconciler) checkDuplicates(n *notifier.Notification, i int, matches []
 	switch {
 	case atMostOnce && m.messages > 1:
 		r.report.addViolation(KindDuplicate, d.ID.String(), "%s has %d provider messages", n.Type, m.messages)
+	case atMostOnce && m.messages > 0 && r.sentOutsideLog(d):
+		r.report.addViolation(KindDuplicate, d.ID.String(), "%s has a provider message, but was also sent through account %s", n.Type, sendingAccount(d))
 	case atMostOnce && d.PossibleEffects > 1:
 		r.report.addViolation(KindDuplicate, d.ID.String(), "%s has %d attempts that may have arrived", n.Type, d.PossibleEffects)
 	case atMostOnce && arrived(i) && repeatCause(n, i, arrived) == causeFallback:
 		r.report.addViolation(KindDuplicate, d.ID.String(), "%s also arrived on an earlier hop of its route", n.Type)
 	case m.messages > d.PossibleEffects:
 		r.report.addViolation(KindExcess, d.ID.String(), "%s has %s, but possible_effects is %d", n.Type, phrase.Count(m.messages, "provider message"), d.PossibleEffects)
+	case m.messages > max(0, d.PossibleEffects-r.effectsOutsideLog(d)):
+		r.report.addViolation(KindExcess, d.ID.String(), "%s has %s, more than its attempts through account %s explain", n.Type, phrase.Count(m.messages, "provider message"), r.Account)
 	}
 }
 
@@ -120,20 +119,23 @@ func (r *reconciler) compareWithLog(n *notifier.Notification, i int, matches []m
 	c := row.Provider
 	c.Messages += m.messages
 	c.Duplicates += max(0, m.messages-1)
+	if m.arrived && r.sentOutsideLog(d) {
+		c.Duplicates++
+	}
 	repeat := repeatCause(n, i, func(j int) bool { return matches[j].arrived })
 	switch {
 	case m.arrived && repeat == notifier.ReasonOperator:
 		c.Requested++
 	case m.arrived && repeat == causeFallback:
 		c.Duplicates++
-	case m.messages > 0 || !d.Arrived():
+	case m.messages > 0 || !d.Arrived() || r.mayBeInOtherLog(d):
 	case r.mayBeDiscarded(n, i, matches) || !r.expectsRecord(d):
 		c.Unchecked++
 	default:
 		c.Missing++
-		r.report.addViolation(KindMissing, d.ID.String(), "%s was sent through %s account %s, but is not in the provider log", n.Type, d.Channel, d.Account)
+		r.report.addViolation(KindMissing, d.ID.String(), "%s was sent through %s account %s, but is not in the provider log", n.Type, d.Channel, sendingAccount(d))
 	}
-	if d.State != notifier.StateUnknown {
+	if d.State != notifier.StateUnknown || m.messages == 0 && d.PossibleEffects > 0 && r.effectsOutsideLog(d) >= d.PossibleEffects {
 		return
 	}
 	c.Unknown++
@@ -164,7 +166,7 @@ func (r *reconciler) expectsRecord(d *notifier.DeliveryState) bool {
 func (r *reconciler) logCoversAttempts(d *notifier.DeliveryState) (spanned bool) {
 	first, last := r.Log.summary.First.Add(r.Slack), r.Log.summary.Last.Add(-r.Slack)
 	for i := range d.Attempts {
-		if a := &d.Attempts[i]; mayHaveReachedProvider(a) {
+		if a := &d.Attempts[i]; mayHaveReachedProvider(a) && !r.isOutsideLog(d, a) {
 			if a.StartedAt == nil || a.FinishedAt == nil || a.StartedAt.Before(first) || a.FinishedAt.After(last) {
 				return false
 			}

@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier/internal/reconcile/providerlog"
 )
 
-// A Log holds a provider's records for one call of [Run]. They are stored in a temporary
+// A Log holds providers' records for one call of [Run]. They are stored in a temporary
 // SQLite database, so each record needs only one bit of memory.
 //
 // A record's key is its delivery ID or, if it has none, the provider's message ID.
@@ -24,7 +24,7 @@ type Log struct {
 	db             *sql.DB
 	tx             *sql.Tx
 	insert, lookup *sql.Stmt
-	// copies queries the emails that have a given Message-ID. It is nil unless the log is from Postfix.
+	// copies queries the emails that have a given Message-ID. It is nil unless the log has records from Postfix.
 	copies  *sql.Stmt
 	postfix bool
 
@@ -47,9 +47,9 @@ func NewLog() (*Log, error) {
 	if l.tx, err = db.Begin(); err != nil {
 		return nil, storageError(errors.Join(err, db.Close()))
 	}
-	_, err = l.tx.Exec(`PRAGMA cache_size = -4000; CREATE TABLE record (key TEXT, message TEXT, copy TEXT, at INTEGER, failed INTEGER)`)
+	_, err = l.tx.Exec(`PRAGMA cache_size = -4000; CREATE TABLE record (key TEXT, message TEXT, copy TEXT, at INTEGER, failed INTEGER, postfix INTEGER)`)
 	if err == nil {
-		l.insert, err = l.tx.Prepare(`INSERT INTO record VALUES (?, ?, ?, ?, ?)`)
+		l.insert, err = l.tx.Prepare(`INSERT INTO record VALUES (?, ?, ?, ?, ?, ?)`)
 	}
 	if err != nil {
 		return nil, storageError(errors.Join(err, l.Close()))
@@ -83,19 +83,20 @@ func (l *Log) Load(ctx context.Context, name string, r io.Reader, f *providerlog
 			s.Ignored++
 		}
 		for i := range e.Records {
-			if err := l.add(&e.Records[i]); err != nil {
+			if err := l.add(&e.Records[i], f.Name == providerlog.Postfix); err != nil {
 				return err
 			}
 		}
 		return ctx.Err()
 	})
-	if l.postfix = f.Name == providerlog.Postfix; err != nil {
+	if err != nil {
 		return fmt.Errorf("read %s: %w", name, err)
 	}
 	return nil
 }
 
-func (l *Log) add(r *providerlog.Record) error {
+func (l *Log) add(r *providerlog.Record, postfix bool) error {
+	l.postfix = l.postfix || postfix
 	s := &l.summary
 	if s.Records++; s.First.IsZero() || r.At.Before(s.First) {
 		s.First = r.At.UTC()
@@ -109,7 +110,7 @@ func (l *Log) add(r *providerlog.Record) error {
 	} else {
 		key, l.keyedByDelivery = r.Delivery.String(), true
 	}
-	_, err := l.insert.Exec(key, trimAngleBrackets(r.Message), r.Copy, r.At.UnixMicro(), r.Failed)
+	_, err := l.insert.Exec(key, trimAngleBrackets(r.Message), r.Copy, r.At.UnixMicro(), r.Failed, postfix)
 	return storageError(err)
 }
 
@@ -124,7 +125,7 @@ func (l *Log) buildIndex(ctx context.Context) error {
 	}
 	if err == nil && l.postfix {
 		if _, err = l.tx.ExecContext(ctx, `CREATE INDEX by_copy ON record (copy)`); err == nil {
-			l.copies, err = l.tx.Prepare(`SELECT message, at FROM record WHERE copy IN (SELECT ? UNION SELECT copy FROM record WHERE key = ?)`)
+			l.copies, err = l.tx.Prepare(`SELECT message, at FROM record WHERE postfix AND copy IN (SELECT ? UNION SELECT copy FROM record WHERE postfix AND key = ?)`)
 		}
 	}
 	l.taken = make([]uint64, l.summary.Records/64+1)

@@ -35,7 +35,8 @@ type Options struct {
 
 	// Log is the optional provider log. The remaining options apply only to it.
 	Log *Log
-	// Channel and Account, if set, limit the deliveries that the log must contain.
+	// Channel and Account, if set, limit the deliveries that the log must contain. Account may be a
+	// comma-separated list.
 	Channel notifier.Channel
 	Account string
 	// Exclusive declares that only this tenant sent the log's messages.
@@ -126,7 +127,7 @@ func (r *reconciler) reconcileNotification(n *notifier.Notification) error {
 			continue
 		}
 		r.checkDuplicates(n, i, matches)
-		if r.logCoversAccount(d) || matches[i].messages > 0 {
+		if r.logCovers(d) || matches[i].messages > 0 {
 			r.compareWithLog(n, i, matches)
 		}
 	}

@@ -40,6 +40,8 @@ type Format struct {
 	MorePages bool
 
 	highestPage int
+	// detected is true if Read set Name.
+	detected bool
 }
 
 // Channel returns the only channel that the format can describe, or "" if there are several.
@@ -55,16 +57,20 @@ func (f *Format) Channel() notifier.Channel {
 
 var twilioSID = regexp.MustCompile(`\b[SM]M[0-9a-f]{32}\b`)
 
+// detectFromContent detects the format of each file anew. If it cannot, it assumes that of the previous file.
 func (f *Format) detectFromContent(head []byte) error {
+	if f.Name != "" && !f.detected || f.Columns != nil {
+		return nil
+	}
+	f.detected = true
 	switch {
-	case f.Name != "" || f.Columns != nil:
 	case bytes.Contains(head, []byte(`"took_effect"`)):
 		f.Name = simulator
 	case postfixProgram.Match(head):
 		f.Name = Postfix
 	case twilioSID.Match(head):
 		f.Name = twilio
-	default:
+	case f.Name == "":
 		return fmt.Errorf("cannot detect the format; set -columns, or set -format to one of %s", strings.Join(Names(), ", "))
 	}
 	return nil

@@ -1,0 +1,81 @@
+package reconcile
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/notifier/notifier"
+)
+
+// After a failover, a delivery's attempts may have used different accounts, and a log may cover
+// only some of them.
+
+func (r *reconciler) coversAccount(name string) bool {
+	return r.Account == "" || slices.Contains(strings.Split(r.Account, ","), name)
+}
+
+// accountOf returns the account that an attempt used. Servers of earlier releases do not report it.
+func accountOf(d *notifier.DeliveryState, a *notifier.AttemptView) string {
+	return cmp.Or(a.Account, d.Account)
+}
+
+// logCovers reports whether a provider log was given for the delivery's channel, and for its own
+// account or one that it was attempted through.
+func (r *reconciler) logCovers(d *notifier.DeliveryState) bool {
+	return r.Log != nil && (r.Channel == "" || r.Channel == d.Channel) &&
+		(r.coversAccount(d.Account) || slices.ContainsFunc(d.Attempts, func(a notifier.AttemptView) bool { return r.coversAccount(accountOf(d, &a)) }))
+}
+
+// isOutsideLog reports whether attempt a of a covered delivery used an account that the log does not cover.
+func (r *reconciler) isOutsideLog(d *notifier.DeliveryState, a *notifier.AttemptView) bool {
+	return !r.coversAccount(accountOf(d, a)) && r.logCovers(d)
+}
+
+// effectsOutsideLog counts the attempts of d that may have arrived through accounts that the log does not cover.
+func (r *reconciler) effectsOutsideLog(d *notifier.DeliveryState) (n int) {
+	for i := range d.Attempts {
+		a := &d.Attempts[i]
+		retracted := func(late notifier.AttemptView) bool {
+			return late.Late && late.Fence == a.Fence && late.Outcome == notifier.OutcomeNotSent.String()
+		}
+		if !a.Late && mayHaveReachedProvider(a) && r.isOutsideLog(d, a) && !slices.ContainsFunc(d.Attempts, retracted) {
+			n++
+		}
+	}
+	return n
+}
+
+// confirmedSend returns the last attempt that a provider confirmed, or nil.
+func confirmedSend(d *notifier.DeliveryState) *notifier.AttemptView {
+	for i := range slices.Backward(d.Attempts) {
+		if a := &d.Attempts[i]; a.Outcome == notifier.OutcomeSent.String() {
+			return a
+		}
+	}
+	return nil
+}
+
+// sentOutsideLog reports whether an account that the log does not cover confirmed the send.
+func (r *reconciler) sentOutsideLog(d *notifier.DeliveryState) bool {
+	a := confirmedSend(d)
+	return a != nil && r.isOutsideLog(d, a)
+}
+
+// mayBeInOtherLog reports whether the message of a delivery that arrived need not be in this log.
+func (r *reconciler) mayBeInOtherLog(d *notifier.DeliveryState) bool {
+	return r.sentOutsideLog(d) || confirmedSend(d) == nil && r.effectsOutsideLog(d) > 0
+}
+
+// sendingAccount returns the account that confirmed the send, or else the last one that may have sent the delivery.
+func sendingAccount(d *notifier.DeliveryState) string {
+	if a := confirmedSend(d); a != nil {
+		return accountOf(d, a)
+	}
+	for i := range slices.Backward(d.Attempts) {
+		if a := &d.Attempts[i]; mayHaveReachedProvider(a) {
+			return accountOf(d, a)
+		}
+	}
+	return d.Account
+}

@@ -38,13 +38,15 @@ type AccountConfig struct {
 	// ten first attempts. Nil means DefaultRetryBudget.
 	RetryBudget *float64      `yaml:"retry_budget"`
 	Breaker     BreakerConfig `yaml:"breaker"`
+	// Failover is omitted from JSON, so that changing it does not count as a change of the connection settings.
+	Failover FailoverConfig `yaml:"failover" json:"-"`
 }
 
 // BreakerConfig configures the circuit breaker, which suspends requests to a
 // failing provider.
 type BreakerConfig struct {
 	// After is the number of consecutive failures that opens the breaker. Nil means
-	// DefaultBreakerAfter.
+	// DefaultBreakerAfter, or 1 for an account with a backup.
 	After *int `yaml:"after"`
 	// Probe is the interval between trial deliveries while the breaker is open. Nil
 	// means DefaultBreakerProbe.

@@ -25,6 +25,8 @@ type Account struct {
 	// allowed in addition. Zero means no limit.
 	RetryBudget float64
 	Breaker     Breaker
+	// Failover optionally names a backup for an email or SMS account. See also [Engine.ForceFailover].
+	Failover channels.FailoverConfig
 }
 
 // DefaultMaxInFlight is the default limit on an account's concurrent calls.
@@ -52,6 +54,14 @@ type liveAccount struct {
 	permitWindow chan struct{}
 	// lastWindowExit is when the permitWindow semaphore was last released, in Unix nanoseconds.
 	lastWindowExit atomic.Int64
+
+	// backup is the account that this one fails over to, or nil. primaries lists the accounts that fail over to this one.
+	backup    *liveAccount
+	primaries []*liveAccount
+	// turns counts each lane's leases, to rotate over this account and its primaries. Only the dispatcher uses it.
+	turns map[notifier.Priority]int
+	// loggedFailover is the failover state that was last logged. Only updateFailovers uses it.
+	loggedFailover bool
 }
 
 func openAccounts(cfg *Config) (map[account.Key]*liveAccount, error) {
@@ -76,7 +86,7 @@ func openAccounts(cfg *Config) (map[account.Key]*liveAccount, error) {
 			}
 		}
 	}
-	return accounts, nil
+	return accounts, linkBackups(cfg, accounts)
 }
 
 // destinationVisits returns the records that track each attempt against the limits of its destination
@@ -92,9 +102,9 @@ func (a *liveAccount) destinationVisits(attempts []*work) (visits []*account.Vis
 	return visits
 }
 
-// isBlocked reports whether a circuit breaker or throttling prevents this attempt's call.
+// isBlocked reports whether a circuit breaker, throttling or a failover prevents this attempt's call.
 func (w *work) isBlocked(now time.Time) bool {
-	return w.unusedCandidate || w.visit.PutOff() || !w.account.MayCall(w.probe, now)
+	return w.unusedCandidate || w.visit.PutOff() || !w.account.MayCall(w.probe, now) || w.primary != nil && w.e.pauses.Paused(&w.called.Delivery)
 }
 
 // blockedReason returns the reason and delay for requeuing a delivery that a circuit breaker or

@@ -29,13 +29,16 @@ var breakerDesc = prometheus.NewDesc("notifier_breaker_state", "State of each ac
 
 var limitDesc = prometheus.NewDesc("notifier_concurrency_limit", "Current concurrency limit of each account on this node.", []string{"channel", "account"}, nil)
 
-// accountCollector exports each account's circuit breaker and concurrency limit at scrape time.
+var failoverDesc = prometheus.NewDesc("notifier_account_failed_over", "1 while this node sends an account's deliveries through its backup.", []string{"channel", "account", "backup"}, nil)
+
+// accountCollector exports each account's circuit breaker, concurrency limit and failover state at scrape time.
 type accountCollector struct{ e *Engine }
 
 // Describe implements prometheus.Collector.
 func (accountCollector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- breakerDesc
 	ch <- limitDesc
+	ch <- failoverDesc
 }
 
 // Collect implements prometheus.Collector.
@@ -44,5 +47,12 @@ func (c accountCollector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(breakerDesc, prometheus.GaugeValue, float64(a.Breaker()), string(key.Channel), key.Name)
 		limit, _ := a.Limit()
 		ch <- prometheus.MustNewConstMetric(limitDesc, prometheus.GaugeValue, float64(limit), string(key.Channel), key.Name)
+		if a.backup != nil {
+			failedOver := 0.0
+			if a.FailedOver(time.Now()) {
+				failedOver = 1
+			}
+			ch <- prometheus.MustNewConstMetric(failoverDesc, prometheus.GaugeValue, failedOver, string(key.Channel), key.Name, a.backup.key.Name)
+		}
 	}
 }

@@ -43,12 +43,12 @@ func (w *work) callProvider() (channels.Result, notifier.Attempt) {
 		e.asserts.reportViolation(assertLateByte, l.Hold())
 	}
 	w.updateAccount(&res)
-	w.suppression = e.suppressions.ForResult(l, &res, w.callStart)
+	w.suppression = e.suppressions.ForResult(w.called, &res, w.callStart)
 	var firstByte time.Time
 	if pass != nil {
 		firstByte = pass.at
 	}
-	e.stats.RecordAttempt(l, &res, w.callStart, firstByte)
+	e.stats.RecordAttempt(w.called, &res, w.callStart, firstByte)
 	a := notifier.Attempt{
 		StartedAt: e.ledger.Clock.FromLocal(w.callStart), Outcome: res.Outcome, Reason: res.Reason,
 		ProviderStatus: res.ProviderStatus, ProviderID: res.ProviderID,
@@ -61,7 +61,7 @@ func (w *work) callProvider() (channels.Result, notifier.Attempt) {
 	if o := e.cfg.Observer; o != nil {
 		traced := a
 		traced.StartedAt = w.callStart
-		o.Called(l, traced, w.initialLease.Start.Time(), ended)
+		o.Called(w.called, traced, w.initialLease.Start.Time(), ended)
 	}
 	return res, a
 }
@@ -83,7 +83,7 @@ func (w *work) callChannel(ctx context.Context) (res channels.Result) {
 // withLocalExpiry returns the delivery with ExpiresAt converted from ledger time to local
 // time, from which channels compute the message's time to live.
 func (w *work) withLocalExpiry() *notifier.Delivery {
-	d := &w.lease.Delivery
+	d := &w.called.Delivery
 	if expires := w.e.ledger.Clock.ToLocal(d.ExpiresAt); !expires.Equal(d.ExpiresAt) {
 		converted := *d
 		converted.ExpiresAt = expires
@@ -110,7 +110,7 @@ func (w *work) startRenewing() (stop func()) {
 		ctx, cancel := store.WriteContext()
 		defer cancel()
 		next := l.Terms.Lease / 3
-		renewed, err := w.e.ledger.Renew(ctx, w.e.owner, []notifier.Hold{l.Hold()})
+		renewed, err := w.e.ledger.Renew(ctx, w.owner, []notifier.Hold{l.Hold()})
 		switch {
 		case err != nil:
 			next /= 4 // the lease may still be valid, so retry sooner

@@ -134,7 +134,7 @@ func (w *work) confirmLease() bool {
 	}
 	ctx, cancel := store.WriteContext()
 	defer cancel()
-	renewed, err := w.e.ledger.Renew(ctx, w.e.owner, []notifier.Hold{w.lease.Hold()})
+	renewed, err := w.e.ledger.Renew(ctx, w.owner, []notifier.Hold{w.lease.Hold()})
 	if err != nil {
 		w.e.log.Error("failed to confirm lease", "delivery", w.lease.ID.String(), "err", err)
 		w.requeueForClaim(time.Second, notifier.ReasonClaimHeld)

@@ -23,6 +23,7 @@
 //   - The gate is the final check before the first byte of a request is written.
 //   - The sweep is the background job that cleans up expired leases and permits.
 //   - A hop is one step of a route: a channel and account that is tried before the next.
+//   - A backup account borrows the deliveries of its primary while that is failed over.
 //   - A redrive is an operator's request to send a finished delivery again.
 //
 // To read the implementation, start with claim_first.go and send_first.go.
@@ -84,8 +85,8 @@ type Engine struct {
 	urgent    *batch.Batcher[notifier.Intent, notifier.Stored] // stores high-priority notifications
 	uploads   *batch.Batcher[notifier.Intent, notifier.Stored] // stores notifications with large attachments
 	permits   *batch.Batcher[*work, bool]
-	completes outcomeWriter[notifier.Completion]
-	returns   outcomeWriter[notifier.Return]
+	completes outcomeWriter[owned[notifier.Completion]]
+	returns   outcomeWriter[owned[notifier.Return]]
 	// High-priority notifications have their own budget, so that a fan-out cannot exhaust it.
 	budget, urgentBudget *renderBudget
 	// acceptDelayedAt is when the engine began holding back new notifications to let sending
@@ -250,6 +251,9 @@ func (e *Engine) Run(ctx context.Context) error {
 	}
 	if err := e.recoverAtStartup(ctx); err != nil {
 		return fmt.Errorf("recover the ledger: %w", err)
+	}
+	if !e.updateFailovers(ctx) {
+		e.log.Warn(`account failover is disabled until the upgrade is finished; upgrade all nodes, then run "notifier migrate -finish"`)
 	}
 	var loops, pauses sync.WaitGroup
 	// Pauses also apply while draining, so keep refreshing them until the last call ends.

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -84,13 +85,25 @@ func (e *Engine) leaseAndStart(a *liveAccount, slots account.Slots) error {
 
 // leaseDeliveries leases at most one due delivery per slot and returns the unstarted attempts.
 func (e *Engine) leaseDeliveries(a *liveAccount, slots account.Slots) ([]*work, error) {
+	if len(a.primaries) > 0 {
+		return e.leaseAsBackup(a, slots)
+	}
+	return e.leaseFrom(a, a, slots)
+}
+
+// leaseFrom leases deliveries from a lane of source, to be sent through a. source is a or one of its primaries.
+func (e *Engine) leaseFrom(source, a *liveAccount, slots account.Slots) ([]*work, error) {
+	owner := e.owner
+	if source != a {
+		owner = owner.Via(a.key.Name)
+	}
 	faultPoint(leaseBefore, nil)
 	// Start timing the lease before the query, so that this worker never considers a lease valid
 	// after it has expired in the ledger.
 	start := clock.Read()
 	ctx, cancel := store.WriteContext()
 	defer cancel()
-	leased, err := e.ledger.Lease(ctx, notifier.Lane{Channel: a.key.Channel, Account: a.key.Name, Priority: slots.Lane}, slots.N, e.owner)
+	leased, err := e.ledger.Lease(ctx, notifier.Lane{Channel: a.key.Channel, Account: source.key.Name, Priority: slots.Lane}, slots.N, owner)
 	if err != nil {
 		// If the leases were committed despite the error, the sweep recovers them.
 		a.log.Error("failed to lease deliveries", "err", err)
@@ -118,7 +131,7 @@ const probeCandidates = 64
 // priority first, because a failed test delays the chosen delivery.
 func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Duration, err error) {
 	var candidates []*work
-	var chosen *work
+	var chosen, spared *work
 	for higherLanes, lane := range slices.Backward(next.ProbeFrom) {
 		slots := a.TakeCandidates(lane, probeCandidates, higherLanes)
 		leased, err := e.leaseDeliveries(a, slots)
@@ -129,7 +142,11 @@ func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Durat
 		candidates = append(candidates, leased...)
 		a.PutOffShut(a.destinationVisits(leased)...)
 		for _, w := range leased {
-			if !w.visit.PutOff() && (chosen == nil || w.betterProbeThan(chosen)) {
+			switch {
+			case w.visit.PutOff() || chosen != nil && !w.betterProbeThan(chosen):
+			case w.isSavedForBackup():
+				spared = w
+			default:
 				chosen = w
 			}
 		}
@@ -138,13 +155,16 @@ func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Durat
 		}
 	}
 	sleep = next.Sleep
-	if chosen != nil {
-		a.Enter(&chosen.visit)
+	// If all candidates are left to the backup, one of them holds the probe without making a call. That delays the next
+	// probe until the backup has had time to lease them.
+	holder := cmp.Or(chosen, spared)
+	if holder != nil {
+		a.Enter(&holder.visit)
 		a.BeginProbe()
 		sleep = pollInterval
 	}
 	for _, w := range candidates {
-		w.probe, w.unusedCandidate = w == chosen, w != chosen
+		w.probe, w.unusedCandidate = w == holder, w != chosen
 		e.startAttempt(w)
 	}
 	return sleep, nil

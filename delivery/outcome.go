@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -38,6 +39,9 @@ func (w *work) retryUnsent(res channels.Result, a notifier.Attempt) {
 	default:
 		r.Fail = true
 		r.After = retryDelay(w.lease, res.RetryAfter, false)
+		if w.otherAccountCanRetry() {
+			r.After = 0
+		}
 	}
 	w.requeueAfterCall(r)
 }
@@ -74,7 +78,7 @@ func (w *work) requeueAfterCall(r notifier.Return) {
 func (w *work) finish(c notifier.Completion) {
 	c.Hold = w.lease.Hold()
 	c.State, c.Reason = keyedFinalState(w.lease, c.State, c.Reason)
-	result, ok := w.e.completes.write(w.e, c, func() time.Time {
+	result, ok := w.e.completes.write(w.e, owned[notifier.Completion]{w.owner, c}, func() time.Time {
 		w.extendTombstone(c.Attempt.Outcome)
 		return w.outcomeDeadline()
 	})
@@ -99,7 +103,7 @@ func (w *work) finish(c notifier.Completion) {
 // ends the delivery instead if it was cancelled or has no attempts left.
 func (w *work) requeue(r notifier.Return) {
 	r.Hold = w.lease.Hold()
-	result, ok := w.e.returns.write(w.e, r, w.outcomeDeadline)
+	result, ok := w.e.returns.write(w.e, owned[notifier.Return]{w.owner, r}, w.outcomeDeadline)
 	if !ok {
 		return
 	}
@@ -112,7 +116,7 @@ func (w *work) requeue(r notifier.Return) {
 		if r.Maybe {
 			w.e.stats.RecordPossibleDuplicate(w.lease.Type, w.lease.Lane.Channel, stats.CauseReplyLost)
 		}
-		w.account.DueAt(w.lease.Lane.Priority, time.Now().Add(r.After))
+		cmp.Or(w.primary, w.account).DueAt(w.lease.Lane.Priority, time.Now().Add(r.After))
 	case notifier.VerdictFenced:
 		if w.callStart.IsZero() && !r.Unsent {
 			return // there was no call and no permit, so there is nothing to report
@@ -127,7 +131,7 @@ func (w *work) requeue(r notifier.Return) {
 
 func (w *work) recordEnd(result notifier.Settled, mayHaveArrived bool, a *notifier.Attempt) {
 	w.ended = true
-	end := stats.EndOf(&w.lease.Delivery, result.State, result.Reason)
+	end := stats.EndOf(&w.called.Delivery, result.State, result.Reason)
 	end.ProviderStatus, end.ProviderID = a.ProviderStatus, a.ProviderID
 	end.EarlierEffects, end.LastEffect = w.lease.Maybe, mayHaveArrived
 	w.e.stats.RecordEnd(&end)
@@ -136,7 +140,7 @@ func (w *work) recordEnd(result notifier.Settled, mayHaveArrived bool, a *notifi
 // saveLateOutcome stores the result of an attempt that has lost its lease. The result is
 // kept as evidence next to the recorded outcome and does not overwrite it.
 func (w *work) saveLateOutcome(kind notifier.EvidenceKind, a notifier.Attempt) {
-	e, l := w.e, w.lease
+	e, l := w.e, w.called
 	e.stats.LateOutcomes.WithLabelValues(string(l.Lane.Channel)).Inc()
 	if !w.callStart.IsZero() {
 		e.stats.LogLateResponse(&l.Delivery, &a)
@@ -144,7 +148,7 @@ func (w *work) saveLateOutcome(kind notifier.EvidenceKind, a notifier.Attempt) {
 	ctx, cancel := store.WriteContext()
 	defer cancel()
 	previous := e.stats.PreviousState(ctx, l.ID, a.Outcome == notifier.OutcomeSent)
-	if err := e.ledger.Witness(ctx, e.owner, []notifier.Evidence{{Hold: l.Hold(), Kind: kind, Attempt: a}}); err != nil {
+	if err := e.ledger.Witness(ctx, w.owner, []notifier.Evidence{{Hold: l.Hold(), Kind: kind, Attempt: a}}); err != nil {
 		e.log.Error("failed to store late outcome", "delivery", l.ID.String(), "err", err)
 		return
 	}

@@ -21,11 +21,13 @@ type outcomeWriter[I any] struct {
 
 // outcomeConfig returns the configuration for writing outcomes in batches with the given ledger
 // method.
-func outcomeConfig[I any](e *Engine, write func(Ledger, context.Context, notifier.Owner, []I) ([]notifier.Settled, error)) batch.Config[I, notifier.Settled] {
-	return batch.Config[I, notifier.Settled]{
+func outcomeConfig[I any](e *Engine, write func(Ledger, context.Context, notifier.Owner, []I) ([]notifier.Settled, error)) batch.Config[owned[I], notifier.Settled] {
+	return batch.Config[owned[I], notifier.Settled]{
 		MaxSize: outcomeBatch, Timeout: store.Timeout, RetrySingly: true,
-		Write: func(ctx context.Context, outcomes []I) ([]notifier.Settled, error) {
-			results, err := write(e.ledger, ctx, e.owner, outcomes)
+		Write: func(ctx context.Context, outcomes []owned[I]) ([]notifier.Settled, error) {
+			results, err := writeByOwner(outcomes, func(owner notifier.Owner, group []I) ([]notifier.Settled, error) {
+				return write(e.ledger, ctx, owner, group)
+			})
 			e.health.ProbeOnError(err)
 			return results, err
 		},

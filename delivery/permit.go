@@ -3,7 +3,6 @@ package delivery
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -53,13 +52,13 @@ func (w *work) acquirePermit(ctx context.Context) bool {
 func (e *Engine) requestPermits(ctx context.Context, attempts []*work) ([]bool, error) {
 	e.accepts.Wake() // the permit queue is shorter now, so acceptLimit may allow a batch
 	start := clock.Read()
-	var permits []notifier.Permit
+	var permits []owned[notifier.Permit]
 	for _, w := range attempts {
 		if w.permitSkipped = w.precheck(); w.permitSkipped != nil {
 			w.leavePermitWindow()
 			continue
 		}
-		permits = append(permits, notifier.Permit{Hold: w.lease.Hold(), For: w.lease.Terms.SendTimeout + callGrace})
+		permits = append(permits, owned[notifier.Permit]{w.owner, notifier.Permit{Hold: w.lease.Hold(), For: w.lease.Terms.SendTimeout + callGrace}})
 	}
 	granted := make([]bool, len(attempts))
 	if len(permits) == 0 {
@@ -67,9 +66,6 @@ func (e *Engine) requestPermits(ctx context.Context, attempts []*work) ([]bool, 
 	}
 	results, err := e.writePermits(ctx, permits)
 	e.health.ProbeOnError(err)
-	if err == nil && len(results) != len(permits) {
-		err = fmt.Errorf("a request for %d permits returned %d results", len(permits), len(results))
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -85,11 +81,13 @@ func (e *Engine) requestPermits(ctx context.Context, attempts []*work) ([]bool, 
 	return granted, nil
 }
 
-func (e *Engine) writePermits(ctx context.Context, permits []notifier.Permit) ([]bool, error) {
+func (e *Engine) writePermits(ctx context.Context, permits []owned[notifier.Permit]) ([]bool, error) {
 	if skipPermits {
 		return slices.Repeat([]bool{true}, len(permits)), nil
 	}
-	return e.ledger.Permit(ctx, e.owner, permits)
+	return writeByOwner(permits, func(owner notifier.Owner, group []notifier.Permit) ([]bool, error) {
+		return e.ledger.Permit(ctx, owner, group)
+	})
 }
 
 // extendClaimForPermit makes the claim last as long as a tombstone would, so that it prevents

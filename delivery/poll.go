@@ -28,6 +28,7 @@ func (e *Engine) pollLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		e.updateFailovers(ctx)
 		lanes, err := store.Query(ctx, e.ledger.Lanes)
 		if err != nil && ctx.Err() == nil {
 			e.log.Error("failed to poll for due deliveries", "err", err)

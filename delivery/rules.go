@@ -17,13 +17,16 @@ import (
 // them in cfg ensures that no code reads outdated values after a reload.
 func extractRequestRules(cfg *Config) *request.Rules {
 	accounts := make(map[notifier.Channel]map[string]channels.Channel, len(cfg.Accounts))
+	defaults := map[notifier.Channel]string{}
 	for ch, byName := range cfg.Accounts {
 		accounts[ch] = make(map[string]channels.Channel, len(byName))
+		backupOf := map[string]string{}
 		for name, a := range byName {
-			accounts[ch][name] = a.Channel
+			accounts[ch][name], backupOf[name] = a.Channel, a.Failover.To
 		}
+		defaults[ch] = request.DefaultAccount(backupOf)
 	}
-	rules := &request.Rules{Policies: cfg.Policies, Templates: cfg.Templates, Kinds: cfg.Kinds, Accounts: accounts, PublicURL: cfg.PublicURL}
+	rules := &request.Rules{Policies: cfg.Policies, Templates: cfg.Templates, Kinds: cfg.Kinds, Accounts: accounts, Defaults: defaults, PublicURL: cfg.PublicURL}
 	cfg.Policies, cfg.Templates, cfg.Kinds, cfg.Accounts, cfg.PublicURL = nil, nil, nil, nil, ""
 	return rules
 }

@@ -15,9 +15,14 @@ import (
 
 // work is the state of one delivery attempt, from its lease to its recorded outcome.
 type work struct {
-	e        *Engine
-	account  *liveAccount
-	lease    *notifier.Leased
+	e *Engine
+	// account makes the call. If it is a backup that has borrowed the delivery, primary is the delivery's own account.
+	// Otherwise primary is nil.
+	account, primary *liveAccount
+	// lease is the delivery as stored. called is the same, except that its lane names the account that makes the call.
+	lease, called *notifier.Leased
+	// owner holds the lease and the claim.
+	owner    notifier.Owner
 	claim    coord.Claim
 	capUnits coord.CapUnits
 	// attachments is set while the attempt holds the delivery's files.
@@ -64,9 +69,12 @@ type work struct {
 
 // newWork returns the attempt for a lease. leaseStart is when the lease was requested.
 func newWork(e *Engine, a *liveAccount, l *notifier.Leased, leaseStart clock.Reading) *work {
-	w := &work{e: e, account: a, lease: l, initialLease: clock.Period{Start: leaseStart, Length: l.Terms.Lease}}
+	w := &work{e: e, account: a, lease: l, called: l, owner: e.owner, initialLease: clock.Period{Start: leaseStart, Length: l.Terms.Lease}}
+	if l.Lane.Account != a.key.Name {
+		w.primary, w.called, w.owner = e.accounts[account.KeyOf(l.Lane)], sentThrough(l, a), e.owner.Via(a.key.Name)
+	}
 	w.validity.Store(&w.initialLease)
-	w.claim = e.coord.NewClaim(l, e.owner, &w.validity)
+	w.claim = e.coord.NewClaim(l, w.owner, &w.validity)
 	w.capUnits = e.coord.NewCapUnits(l, &w.validity)
 	if account.HasManyOrigins(l.Lane.Channel) {
 		w.visit.Origin, w.visit.Repeats = spelling.Origin(l.Address.Value), l.Order == notifier.OrderSendFirst

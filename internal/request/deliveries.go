@@ -235,10 +235,7 @@ func hasSecretData(p *policy.Policy) bool {
 // setAddress sets a delivery's address and account, and the fields that depend on them.
 func (r *Rules) setAddress(d *notifier.Delivery, pc *policy.Channel, a *addressEntry, now time.Time) error {
 	accounts := r.Accounts[pc.Channel]
-	name := a.Account
-	if name == "" {
-		name = pc.Account
-	}
+	name := cmp.Or(a.Account, pc.Account, r.Defaults[pc.Channel])
 	if name == "" && len(accounts) == 1 {
 		for only := range accounts {
 			name = only

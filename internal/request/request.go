@@ -28,6 +28,8 @@ type Rules struct {
 	Kinds     map[notifier.Channel]channels.Kind
 	// Accounts are the channels' accounts by name. Only Intent needs them.
 	Accounts map[notifier.Channel]map[string]channels.Channel
+	// Defaults holds the result of DefaultAccount for each channel. A channel with one account needs no entry.
+	Defaults map[notifier.Channel]string
 	// PublicURL is the base URL of links in emails, without a trailing slash.
 	PublicURL string
 }

@@ -67,6 +67,8 @@ type Account struct {
 	refusals refusals
 	brake    brake
 	rates    Rates
+	// failover is nil if the account has no backup.
+	failover *failover
 
 	// calls counts the provider calls in flight.
 	calls atomic.Int32
@@ -124,10 +126,10 @@ func (a *Account) SetPaused(paused bool) {
 // Paused reports whether the whole account is paused.
 func (a *Account) Paused() bool { return a.paused.Load() }
 
-// MayCall reports whether throttling and the circuit breaker allow a call now. If probe is
-// true, only throttling is checked.
+// MayCall reports whether throttling, the circuit breaker and a forced failover allow a call now.
+// If probe is true, the breaker is not checked.
 func (a *Account) MayCall(probe bool, now time.Time) bool {
-	return a.throttle.timeRemaining(now) <= 0 && (probe || a.breaker.currentState() == BreakerClosed)
+	return a.throttle.timeRemaining(now) <= 0 && !a.isForced() && (probe || a.breaker.currentState() == BreakerClosed)
 }
 
 func (a *Account) isBlocked(now time.Time) bool { return !a.MayCall(false, now) }

@@ -81,6 +81,12 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 		v.Opened = a.breaker.openReason()
 		v.Closed = v.Opened == notifier.ReasonNone
 	}
+	if res.Outcome == notifier.OutcomeSent {
+		a.throttle.recordSuccess(now)
+	}
+	if v.Opened != notifier.ReasonNone || v.Throttled > 0 {
+		a.offerDueLanes(now)
+	}
 	switch res.Outcome {
 	case notifier.OutcomeSent, notifier.OutcomeRejected, notifier.OutcomeInvalidAddress:
 		a.brake.countResponse(now)

@@ -6,7 +6,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// DueAt records that a lane has a delivery due at local time t.
+// DueAt records that a lane has a delivery due at local time t. If the account is failed over, it
+// also notifies the backup.
 func (a *Account) DueAt(lane notifier.Priority, t time.Time) {
 	a.mu.Lock()
 	known, ok := a.due[lane]
@@ -16,6 +17,9 @@ func (a *Account) DueAt(lane notifier.Priority, t time.Time) {
 	a.mu.Unlock()
 	if !ok || t.Before(known) {
 		a.wake()
+	}
+	if a.failover != nil && a.FailedOver(time.Now()) {
+		a.failover.backup.DueAt(lane, t)
 	}
 }
 

@@ -62,8 +62,12 @@ func (a *Account) availableSlots(lane notifier.Priority, now time.Time) int {
 	return free
 }
 
-// CouldLease reports whether the account has a free slot and is neither paused nor blocked.
+// CouldLease reports whether the account has a free slot and is neither paused nor blocked. While
+// the account is failed over, it describes the backup.
 func (a *Account) CouldLease() bool {
+	if a.FailedOver(time.Now()) {
+		return !a.paused.Load() && a.failover.backup.CouldLease()
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.unusedSlots() > 0 && !a.paused.Load() && !a.isBlocked(time.Now())

@@ -14,6 +14,9 @@ func (a *Account) Refused() bool { return a.breaker.credentialsRejected.Load() }
 func (a *Account) View(now time.Time) notifier.AccountView {
 	v := notifier.AccountView{State: notifier.AccountWorking}
 	v.Limit, v.MaxInFlight = a.Limit()
+	if a.FailedOver(now) {
+		v.FailedOverTo, v.Forced = a.failover.name, a.isForced()
+	}
 	if v.Why, v.Until = a.ShutBy(now); v.Why == notifier.ReasonNone {
 		if v.Why, v.Since = a.totalOriginOutage(now); v.Why != notifier.ReasonNone {
 			v.State = notifier.AccountStopped

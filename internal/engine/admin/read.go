@@ -102,7 +102,7 @@ func (s *Service) annotateBlocked(d *notifier.DeliveryState) {
 	if a == nil {
 		return
 	}
-	reason, until := a.ShutBy(time.Now())
+	reason, until := a.WaitReason(time.Now())
 	if reason == notifier.ReasonNone {
 		return
 	}

@@ -2,13 +2,13 @@ package evidence
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"sync"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
-	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/stats"
 )
 
@@ -19,20 +19,19 @@ import (
 //   - AskAgain is positive: the message was not found, but this provider lists messages
 //     late. The caller should wait and call again. This happens once per unknown outcome.
 //   - The zero value: there is no evidence, so the retry should proceed.
-func (s *Lookups) BeforeRetry(ctx context.Context, l *notifier.Leased, timeout time.Duration) channels.Found {
-	looker, ok := s.providers[account.KeyOf(l.Lane)].(channels.Looker)
-	if !ok || l.Terms.Unknown != notifier.UnknownLookup {
-		return channels.Found{}
+func (s *Lookups) BeforeRetry(ctx context.Context, l *notifier.Leased, timeout time.Duration) Result {
+	if l.Terms.Unknown != notifier.UnknownLookup {
+		return Result{}
 	}
-	found, err := s.queryProvider(ctx, looker, &l.Delivery, min(lookupTimeout, timeout))
-	if err == nil && found.Sent {
+	found, err := s.queryProviders(ctx, &l.Delivery, min(lookupTimeout, timeout))
+	if found.Sent || errors.Is(err, channels.ErrNoLookup) {
 		return found
 	}
 	s.log.Info("provider lookup before retry found no message", "delivery", l.ID.String(), "found", false, "err", stats.RedactError(err, l.Address))
 	if err == nil && found.AskAgain > 0 && s.retryMisses.recordMiss(l, time.Now()) {
 		return found
 	}
-	return channels.Found{}
+	return Result{}
 }
 
 // retryMissTTL is how long a "not found" response is remembered.

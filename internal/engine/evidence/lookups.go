@@ -112,14 +112,14 @@ func (s *Lookups) lookUpBatch(ctx context.Context, progress *lookupScan) error {
 		misses := progress.misses[u.ID]
 		mu.Unlock()
 		progress.seen[u.ID] = true
-		provider, configured := s.providers[account.KeyOf(u.Lane)]
+		_, configured := s.providers[account.KeyOf(u.Lane)]
 		if !configured || s.ledger.Clock.Now().Sub(u.FinishedAt) < s.schedule.Delays[misses] {
 			continue
 		}
 		sem <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-sem }()
-			if missed := s.lookUpOne(ctx, provider, u, misses); missed {
+			if missed := s.lookUpOne(ctx, u, misses); missed {
 				mu.Lock()
 				defer mu.Unlock()
 				progress.misses[u.ID]++
@@ -139,12 +139,11 @@ func (s *Lookups) lookUpBatch(ctx context.Context, progress *lookupScan) error {
 
 // lookUpOne looks up one delivery and stores the result if it is final. It returns true if
 // the message was not found and the schedule has another lookup for it.
-func (s *Lookups) lookUpOne(ctx context.Context, provider channels.Channel, u *notifier.Unsettled, misses int) (missed bool) {
-	found, err := channels.Found{}, channels.ErrNoLookup
-	if looker, ok := provider.(channels.Looker); ok {
-		found, err = s.queryProvider(ctx, looker, &u.Delivery, lookupTimeout)
-	}
+func (s *Lookups) lookUpOne(ctx context.Context, u *notifier.Unsettled, misses int) (missed bool) {
+	found, err := s.queryProviders(ctx, &u.Delivery, lookupTimeout)
 	switch {
+	case errors.Is(err, errNotConfigured):
+		return false
 	case errors.Is(err, channels.ErrNoLookup):
 		// Store "not supported" as the result, so that the delivery is not looked up again.
 		found.ProviderStatus = err.Error()
@@ -166,22 +165,18 @@ func (s *Lookups) lookUpOne(ctx context.Context, provider channels.Channel, u *n
 	return false
 }
 
-// queryProvider searches the provider's records for d, among the messages sent since d first
-// became due.
-func (s *Lookups) queryProvider(ctx context.Context, looker channels.Looker, d *notifier.Delivery, timeout time.Duration) (channels.Found, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	return looker.Lookup(ctx, d, s.ledger.Clock.ToLocal(clock.Later(d.AcceptedAt, d.SendAt)))
-}
-
 // SaveResult stores a lookup result as evidence. If that fails, it logs the error and returns false.
-func (s *Lookups) SaveResult(ctx context.Context, h notifier.Hold, found channels.Found) bool {
+func (s *Lookups) SaveResult(ctx context.Context, h notifier.Hold, found Result) bool {
 	e := notifier.Evidence{Hold: h, Kind: notifier.EvidenceLookupNone}
 	e.Attempt.ProviderStatus = found.ProviderStatus
 	if found.Sent {
 		e.Kind, e.Attempt.Outcome, e.Attempt.ProviderID = notifier.EvidenceLookup, notifier.OutcomeSent, found.ProviderID
 	}
-	err := s.ledger.Witness(ctx, s.owner, []notifier.Evidence{e})
+	owner := s.owner
+	if found.backup != "" {
+		owner = owner.Via(found.backup)
+	}
+	err := s.ledger.Witness(ctx, owner, []notifier.Evidence{e})
 	if err != nil {
 		s.log.Error("failed to store lookup result", "delivery", h.ID.String(), "err", err)
 	}

@@ -139,7 +139,7 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 		return s.ledger.KeepReceipt(writeCtx, kept)
 	case err != nil:
 		return fmt.Errorf("find the delivery of a receipt: %w", err)
-	case d.Lane.Channel != r.Channel || d.Lane.Account != r.Account:
+	case d.Lane.Channel != r.Channel || !mayReport(r.Account, state):
 		// One account's signature does not authorize changes to another account's deliveries.
 		s.log.Warn("receipt ignored: the delivery belongs to another account", "delivery", d.ID.String(), "channel", string(r.Channel), "account", r.Account)
 		return nil
@@ -147,6 +147,7 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 		s.log.Info("receipt ignored: it is about another address", "delivery", d.ID.String(), "state", string(r.State))
 		return nil
 	}
+	d.Lane.Account = r.Account // logs and the limit on automatic suppression apply to the reporting account
 	if i := slices.IndexFunc(state.Receipts, func(v notifier.ReceiptView) bool { return v.Same(r) && v.Reason == r.Reason }); i >= 0 {
 		// An equivalent receipt is already stored, so skip this one. Count it in the duplicate
 		// metric only if the provider's status is identical too, because different statuses, such
@@ -250,7 +251,7 @@ func effectiveState(s *notifier.DeliveryState) (notifier.State, notifier.Reason)
 // Exist reports whether the delivery has a receipt, which proves that the provider got the
 // message. It returns false if the ledger cannot be read.
 func (s *Receipts) Exist(ctx context.Context, d *notifier.Delivery) bool {
-	if _, ok := s.providers[account.KeyOf(d.Lane)].(channels.Receiver); !ok {
+	if _, ok := s.providers[account.KeyOf(d.Lane)].(channels.Receiver); !ok && !s.providers.hasSeveral(d.Lane.Channel) {
 		return false
 	}
 	_, state, err := s.ledger.LoadDelivery(ctx, d.ID)

@@ -67,7 +67,7 @@ func (s *Receipts) findDelivery(ctx context.Context, r *notifier.Receipt) (found
 	if err != nil {
 		return false, err
 	}
-	filter := notifier.Filter{Channel: r.Channel, Account: r.Account, Address: r.Address, Since: s.ledger.Clock.Now().Add(-untaggedWindow)}
+	filter := notifier.Filter{Channel: r.Channel, Address: r.Address, Since: s.ledger.Clock.Now().Add(-untaggedWindow)}
 	for _, tenant := range tenants {
 		page, err := s.ledger.Searcher.Search(ctx, notifier.Search{Tenant: tenant, Filter: filter, Limit: untaggedCandidates})
 		if err != nil {
@@ -79,7 +79,7 @@ func (s *Receipts) findDelivery(ctx context.Context, r *notifier.Receipt) (found
 				return false, err
 			}
 			for i := range n.Deliveries {
-				if d := &n.Deliveries[i]; filter.Picks(d) && hasProviderID(d, r.ProviderID) {
+				if d := &n.Deliveries[i]; filter.Picks(d) && mayReport(r.Account, d) && hasProviderID(d, r.ProviderID) {
 					r.Delivery = d.ID
 					return true, nil
 				}

@@ -81,13 +81,14 @@ func (a *Advancer) Advance(ctx context.Context, id notifier.ID, reopen bool) boo
 	return true
 }
 
-// isFailing reports whether a lane's account is missing from this node's configuration, or is currently blocked.
+// isFailing reports whether a lane's account is missing from this node's configuration, or is currently blocked
+// and has no working backup.
 func (a *Advancer) isFailing(lane notifier.Lane) bool {
 	provider := a.Accounts[account.KeyOf(lane)]
 	if provider == nil {
 		return true
 	}
-	reason, _ := provider.ShutBy(time.Now())
+	reason, _ := provider.WaitReason(time.Now())
 	return reason != notifier.ReasonNone
 }
 

@@ -76,6 +76,9 @@ func (all accounts) close() {
 // withLimits combines a channel with its account's configured limits.
 func withLimits(ch channels.Channel, c channels.AccountConfig) delivery.Account {
 	after, probe := c.Breaker.Terms()
+	if c.Failover.To != "" && c.Breaker.After == nil {
+		after = 1 // with little traffic, several failures take minutes
+	}
 	return delivery.Account{Channel: ch, MaxInFlight: c.MaxInFlight, MaxPerSecond: c.PerSecond(), RetryBudget: c.Budget(),
-		Breaker: delivery.Breaker{After: after, Probe: probe}}
+		Breaker: delivery.Breaker{After: after, Probe: probe}, Failover: c.Failover}
 }

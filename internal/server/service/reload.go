@@ -41,6 +41,11 @@ func (s *Service) Reload(ctx context.Context, p *config.Project) error {
 	// Set the allowlist first, in case the same reload switches to a real provider.
 	s.setAllowlist(p.Settings)
 	commits{accounts, webhooks, certificates}.apply()
+	for _, of := range p.Channels.All() {
+		for name, a := range of.Accounts {
+			s.engine.ForceFailover(of.Kind.Channel(), name, a.Common.Failover.Force)
+		}
+	}
 	s.listeners.ring.Replace(p.APIKeys)
 	if s.listeners.ring.RejectsAll() {
 		s.log.Warn("last API key removed: all callers are rejected until you add a key and reload; restarting without api_keys disables authentication on loopback")

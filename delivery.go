@@ -115,6 +115,9 @@ type Terms struct {
 	Fanout bool `json:"fanout,omitzero"`
 	// Copy is true if the address has the role cc or bcc.
 	Copy bool `json:"copy,omitzero"`
+	// KeyRevision counts the redrives that have renewed the idempotency key. It is zero at
+	// acceptance. See Delivery.IdempotencyKey.
+	KeyRevision int `json:"key_revision,omitzero"`
 }
 
 // Delivery is a notification sent on one channel to one address. Leases, claims,

@@ -73,6 +73,7 @@ func Run(t *testing.T, open Open) {
 		{"T9 cancel by name", cancelForRows},
 		{"T10 expire", expireRows},
 		{"T11 redrive", redriveRows},
+		{"T11 redrive keys", redriveKeyRows},
 		{"bulk", bulkRows},
 		{"erasure", erasureRows},
 		{"entity", entityRows},

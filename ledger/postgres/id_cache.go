@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/notifier/notifier"
@@ -45,7 +46,7 @@ func newIDCache() idCache {
 
 // findOrInsert returns the ID that find selects, and runs insert if there is none. It selects
 // first because an insert consumes a sequence value even when it conflicts.
-func findOrInsert[ID int16 | int32](ctx context.Context, db *pgxpool.Pool, find, insert string, args ...any) (id ID, err error) {
+func findOrInsert[ID int16 | int32](ctx context.Context, db querier, find, insert string, args ...any) (id ID, err error) {
 	for {
 		if err := db.QueryRow(ctx, find, args...).Scan(&id); !errors.Is(err, pgx.ErrNoRows) {
 			return id, err
@@ -84,12 +85,13 @@ func (w *idCache) laneID(ctx context.Context, db *pgxpool.Pool, l notifier.Lane)
 	return id, nil
 }
 
+const (
+	insertTermsSQL = `INSERT INTO terms (body) VALUES ($1) ON CONFLICT DO NOTHING`
+	findTermsSQL   = `SELECT id FROM terms WHERE body = $1`
+)
+
 // termsID returns the ID of t without its caps, and inserts a row if it is new.
 func (w *idCache) termsID(ctx context.Context, db *pgxpool.Pool, t notifier.Terms) (int32, error) {
-	const (
-		insert = `INSERT INTO terms (body) VALUES ($1) ON CONFLICT DO NOTHING`
-		find   = `SELECT id FROM terms WHERE body = $1`
-	)
 	t.Caps = nil
 	k := ledger.KeyOfTerms(&t)
 	w.mu.Lock()
@@ -103,7 +105,7 @@ func (w *idCache) termsID(ctx context.Context, db *pgxpool.Pool, t notifier.Term
 	if err != nil {
 		return 0, fmt.Errorf("encode delivery policy settings: %w", err)
 	}
-	if id, err = findOrInsert[int32](ctx, db, find, insert, string(b)); err != nil {
+	if id, err = findOrInsert[int32](ctx, db, findTermsSQL, insertTermsSQL, string(b)); err != nil {
 		return 0, fmt.Errorf("store delivery policy settings: %w", err)
 	}
 	w.mu.Lock()
@@ -157,6 +159,7 @@ func (w *idCache) policyFor(ctx context.Context, db querier, id int32) (policyRo
 
 // querier is a pool, a connection or a transaction.
 type querier interface {
+	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }

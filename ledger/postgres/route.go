@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"time"
 
@@ -136,14 +137,14 @@ func (l *Ledger) storePlans(ctx context.Context, tx pgx.Tx, all loaded, now time
 // storeRedrives stores redrives that share a day and an operator. Even those that are due go into the later table,
 // because in q their old IDs would be below the watermark, where leases do not look.
 func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, now time.Time, why string) error {
-	const insert = `WITH s AS MATERIALIZED (SELECT d.*, s.next, s.ord, s.reason, s.due, s.expires_at, s.lease_ms
-			FROM unnest($1::uuid[], $2::int[], $3::int[], $4::text[], $5::text[], $6::timestamptz[], $7::timestamptz[], $8::int[])
-				AS s(nid, ch, next, ord, reason, due, expires_at, lease_ms)
+	const insert = `WITH s AS MATERIALIZED (SELECT d.*, s.next, s.ord, s.reason, s.due, s.expires_at, s.lease_ms, coalesce(nullif(s.renewed, 0), d.terms) AS new_terms
+			FROM unnest($1::uuid[], $2::int[], $3::int[], $4::text[], $5::text[], $6::timestamptz[], $7::timestamptz[], $8::int[], $10::int[])
+				AS s(nid, ch, next, ord, reason, due, expires_at, lease_ms, renewed)
 			CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) d),
 		d AS (INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, collapse_id, effect_key, redrive_of)
-			SELECT nid, $9, next, terms, lane, caps, address, content, collapse_id, effect_key, ch FROM s)
+			SELECT nid, $9, next, new_terms, lane, caps, address, content, collapse_id, effect_key, ch FROM s)
 		INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
-		SELECT lane, nid, next, ord, caps <> '', reason, 0, '', ` + levelTag + `, due, expires_at, lease_ms, terms, 0, 0, 0, '' FROM s`
+		SELECT lane, nid, next, ord, caps <> '', reason, 0, '', ` + levelTag + `, due, expires_at, lease_ms, new_terms, 0, 0, 0, '' FROM s`
 	if len(redrives) == 0 {
 		return nil
 	}
@@ -159,8 +160,12 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 		orders, reasons, notes = append(orders, string(d.Order)), append(reasons, string(d.View.Reason)), append(notes, d.RedriveNote())
 		due, expiries, leases = append(due, zeroToInfinity(d.Due)), append(expiries, zeroToInfinity(d.ExpiresAt)), append(leases, d.Terms.Lease.Milliseconds())
 	}
+	renewed, err := storeRenewedTerms(ctx, tx, redrives)
+	if err != nil {
+		return err
+	}
 	nids, chs := splitIDs(originals)
-	tag, err := tx.Exec(ctx, withDayBounds(insert, idDay(nids[0])), nids, chs, ordinals, orders, reasons, due, expiries, leases, now)
+	tag, err := tx.Exec(ctx, withDayBounds(insert, idDay(nids[0])), nids, chs, ordinals, orders, reasons, due, expiries, leases, now, renewed)
 	if err == nil && tag.RowsAffected() != int64(len(redrives)) {
 		err = errMissing
 	}
@@ -168,6 +173,26 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 		return fmt.Errorf("store redrives: %w", err)
 	}
 	return recordActions(ctx, tx, originals, notifier.EvidenceRedrive, notifier.OutcomeUnknown, now, redrives[0].By, why, notes...)
+}
+
+// storeRenewedTerms returns the terms ID of each redrive that has a key revision, and zero for the others. It bypasses
+// idCache, because tx may roll back and a second connection may not be available.
+func storeRenewedTerms(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery) ([]int32, error) {
+	ids, stored := make([]int32, len(redrives)), map[ledger.TermsKey]int32{}
+	for i, d := range redrives {
+		key := ledger.KeyOfTerms(&d.Terms)
+		if d.Terms.KeyRevision > 0 && stored[key] == 0 {
+			body, err := json.Marshal(d.Terms)
+			if err == nil {
+				stored[key], err = findOrInsert[int32](ctx, tx, findTermsSQL, insertTermsSQL, string(body))
+			}
+			if err != nil {
+				return nil, fmt.Errorf("store delivery policy settings: %w", err)
+			}
+		}
+		ids[i] = stored[key]
+	}
+	return ids, nil
 }
 
 // wakeRoute makes the route of a locked delivery due, if it has one.

@@ -107,6 +107,7 @@ type deliveryRow struct {
 	Cause                                         notifier.SuppressionCause
 	ProviderID                                    string
 	Maybe                                         int
+	HasUnknown, HasRejected                       bool
 }
 
 func (r *deliveryRow) id() notifier.DeliveryID {
@@ -119,7 +120,10 @@ func (l *Ledger) lockDeliveries(ctx context.Context, tx pgx.Tx, tenant string, n
 	const list = `SELECT d.nid, d.ch, d.redrive_of, n.tenant, n.policy, d.terms, d.lane, d.effect_key, d.content IS NULL, e.ch IS NOT NULL,
 			n.expires_at, d.send_at, r.due, coalesce(r.expires_at, q.expires_at), o.finished_at,
 			coalesce(o.state, ''), coalesce(o.reason, r.reason, ''), coalesce(o.attempt_reason, ''), coalesce(o.provider_id, ''),
-			coalesce(o.maybe + (o.called AND o.outcome IN ('sent', 'unknown'))::int, 0)
+			coalesce(o.maybe + (o.called AND o.outcome IN ('sent', 'unknown'))::int, 0),
+			coalesce(o.maybe > 0 OR o.called AND o.outcome = 'unknown', false),
+			coalesce(o.called AND o.outcome IN ('rejected', 'invalid_address') OR o.tries > 0 AND EXISTS (SELECT 1 FROM attempt_end f
+				WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = d.ch AND f.outcome = 'rejected' OFFSET 0), false)
 		FROM (SELECT DISTINCT unnest((SELECT $1::uuid[]))) s(nid)
 		CROSS JOIN LATERAL (SELECT * FROM notification f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND $2 IN ('', f.tenant) OFFSET 0) n
 		CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.nid BETWEEN $day OFFSET 0) d
@@ -154,7 +158,7 @@ func (l *Ledger) decodeDelivery(ctx context.Context, tx pgx.Tx, r *deliveryRow, 
 	if err != nil {
 		return nil, err
 	}
-	d := &route.Delivery{NoContent: r.NoContent, Due: timeOrZero(r.Due),
+	d := &route.Delivery{NoContent: r.NoContent, HasUnknown: r.HasUnknown, HasRejected: r.HasRejected, Due: timeOrZero(r.Due),
 		Delivery: notifier.Delivery{ID: r.id(), RedriveOf: originalDeliveryID(r.id(), r.RedriveOf), Tenant: r.Tenant, Type: policy.typ, Order: policy.order,
 			SendAt: timeOrZero(r.SendAt), ExpiresAt: timeOrZero(r.Expiry)},
 		View: notifier.DeliveryState{State: r.State, Reason: r.Reason, Cause: r.Cause, PossibleEffects: r.Maybe, EndedAt: timeOrZero(r.Done)}}

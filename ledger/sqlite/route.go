@@ -85,8 +85,10 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 		columns  = `SELECT q.ch, q.d, d.terms, d.effect_key, d.send_at, d.redrive_of + 1, l.channel, l.account, l.priority, n.tenant, n.type, n.ord,
 			n.expires_at, d.content IS NULL, `
 		joins = ` q CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` WHERE q.nid = ?`
-		list  = columns + `q.due, q.expires_at, 'pending', q.reason, '', '', 0, 0 FROM queue` + joins + ` UNION ALL ` + columns + `0, 0, q.state, q.reason,
-			q.attempt_reason, q.provider_id, q.finished_at, q.maybe + (q.called AND q.outcome IN ('sent', 'unknown')) FROM outcome` + joins + ` ORDER BY 1`
+		list  = columns + `q.due, q.expires_at, 'pending', q.reason, '', '', 0, 0, 0, 0 FROM queue` + joins + ` UNION ALL ` + columns + `0, 0, q.state, q.reason,
+			q.attempt_reason, q.provider_id, q.finished_at, q.maybe + (q.called AND q.outcome IN ('sent', 'unknown')),
+			q.maybe > 0 OR q.called AND q.outcome = 'unknown', q.called AND q.outcome IN ('rejected', 'invalid_address') OR
+			q.tries > 0 AND EXISTS (SELECT 1 FROM attempt a WHERE a.nid = q.nid AND a.ch = q.ch AND a.outcome = 'rejected') FROM outcome` + joins + ` ORDER BY 1`
 	)
 	n := &loaded{Notification: route.Notification{ID: id}}
 	at, err := w.queryRow(position, id[:])
@@ -110,6 +112,7 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 			Tenant: r.str(9), Type: r.str(10), Order: notifier.Order(r.str(11)), ExpiresAt: r.time(15),
 		}}
 		d.RedriveOf, n.ExpiresAt = originalDeliveryID(d.ID, r.int(5)), r.time(12)
+		d.HasUnknown, d.HasRejected = r.int(22) != 0, r.int(23) != 0
 		d.View = notifier.DeliveryState{State: notifier.State(r.str(16)), Reason: notifier.Reason(r.str(17)),
 			Cause: notifier.SuppressionCause(r.str(18)), EndedAt: r.time(20), PossibleEffects: int(r.int(21))}
 		deliveries, n.rows, terms, providerIDs = append(deliveries, d), append(n.rows, r.int(1)), append(terms, r.int(2)), append(providerIDs, r.str(19))
@@ -185,14 +188,18 @@ func (w *writer) storePlan(n *loaded, why string) error {
 func (w *writer) storeRedrive(d *route.Delivery, original int64, why string) error {
 	const (
 		insert = `INSERT INTO delivery (d, lane, terms, caps, address, content, collapse_id, effect_key, send_at, redrive_of)
-			SELECT ?, lane, terms, caps, address, content, collapse_id, effect_key, ?, ? FROM delivery WHERE d = ?`
+			SELECT ?, lane, ?, caps, address, content, collapse_id, effect_key, ?, ? FROM delivery WHERE d = ?`
 		queue = `INSERT INTO queue (nid, ch, d, lane, ord, capped, state, reason, timed, fence, owner, ended, leased_at, lease_until,
 				due, expires_at, tries, maybe, fails, cancel)
 			SELECT ?, ?, d, lane, ?, caps <> '', 'pending', ?, ?, 0, '', '', 0, 0, ?, ?, 0, 0, 0, '' FROM delivery WHERE d = ?`
 	)
 	ch, of, reason := int64(d.ID.Ordinal), int64(d.RedriveOf.Ordinal), d.View.Reason
 	row := redriveRowNumber(notificationRowNumber(original, of), ch)
-	if n, err := w.exec(insert, row, toMicros(d.SendAt), of, original); err != nil || n != 1 {
+	terms, err := w.findOrCreateTermsID(d.Terms)
+	if err != nil {
+		return err
+	}
+	if n, err := w.exec(insert, row, terms, toMicros(d.SendAt), of, original); err != nil || n != 1 {
 		return fmt.Errorf("store the new delivery: %w", errOrMissing(err))
 	}
 	n, err := w.exec(queue, d.ID.Notification[:], ch, string(d.Order), string(reason), ledger.WaitsForClock(reason), toMicros(d.Due), toMicrosOrNever(d.ExpiresAt), row)

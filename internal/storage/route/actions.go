@@ -35,9 +35,10 @@ func Resolve(r *notifier.Resolution) Action {
 }
 
 // Redrive returns the action that sends a delivery again. If the delivery's route has ended
-// without reaching the recipient, the route restarts at the delivery's hop. mayRestart is false
-// while nodes of earlier releases can run, because they would never start its later hops.
-func Redrive(r *notifier.Redrive, mayRestart bool) Action {
+// without reaching the recipient, the route restarts at the delivery's hop. upgraded is false
+// while nodes of earlier releases can run. They would never start the later hops, and would
+// retry a redrive that has a new idempotency key with the old one.
+func Redrive(r *notifier.Redrive, upgraded bool) Action {
 	return func(n *Notification, d *Delivery, now time.Time) (out action.Result) {
 		out.Maybe = d.standing.Maybe
 		if i := slices.IndexFunc(n.Deliveries, func(c *Delivery) bool { return c.RedriveOf == d.ID }); i >= 0 {
@@ -54,8 +55,15 @@ func Redrive(r *notifier.Redrive, mayRestart bool) Action {
 		if out.Err = err; err != nil {
 			return out
 		}
-		restarts := mayRestart && n.redriveRestartsRoute(d)
-		created := n.createRedrive(d, r.By, expires, now)
+		restarts := upgraded && n.redriveRestartsRoute(d)
+		redrive := func(original *Delivery) *Delivery {
+			created := n.createRedrive(original, r.By, expires, now)
+			if upgraded && n.needsNewKey(original) {
+				created.Terms.KeyRevision++
+			}
+			return created
+		}
+		created := redrive(d)
 		if out.Lane = created.Lane; !r.DryRun {
 			out.ID = created.ID
 		}
@@ -63,12 +71,23 @@ func Redrive(r *notifier.Redrive, mayRestart bool) Action {
 			return out
 		}
 		for _, later := range n.filterDeliveries(func(l *Delivery) bool { return l.Terms.Hop > d.Terms.Hop && !l.NoContent && l.View.Redrivable(l.Order) }) {
-			n.createRedrive(later, r.By, expires, now).waitForEarlierHop()
+			redrive(later).waitForEarlierHop()
 			out.Parked = append(out.Parked, later.Lane.Channel)
 		}
 		n.setPosition(Begin(&created.Delivery, now))
 		return out
 	}
+}
+
+// needsNewKey reports whether a redrive of d gets a new idempotency key, because a receiver that stores responses would
+// replay d's rejection. After an unknown attempt, the key is the only protection against a duplicate. It is then kept,
+// even if that attempt belongs to a delivery that d itself redrives.
+func (n *Notification) needsNewKey(d *Delivery) bool {
+	rejected := d.HasRejected || d.View.State == notifier.StateRejected // a failure receipt leaves no rejected attempt
+	for !d.HasUnknown && reach.IsRedrive(&d.View) {
+		d = n.Deliveries[d.RedriveOf.Ordinal]
+	}
+	return rejected && !d.HasUnknown
 }
 
 // redriveRestartsRoute reports whether a redrive of d restarts its route.

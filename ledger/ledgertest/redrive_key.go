@@ -1,0 +1,84 @@
+package ledgertest
+
+import (
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+// endChain ends a send_first delivery and each of its redrives with the next function, and returns the key revision
+// of every redrive.
+func (w *world) endChain(ends ...func(*world, notifier.Hold)) (revisions []int) {
+	w.Helper()
+	l := w.acceptLeased(sendFirst)
+	for _, end := range ends {
+		end(w, l.Hold())
+		_, err := w.actionLedger().Redrive(w.ctx, tenant, notifier.Redrive{ID: l.ID, By: "ann", ExpiresAt: w.clock.Now().Add(expiry)})
+		w.noError(err)
+		l = w.leaseOnlyDue(me)
+		revisions = append(revisions, l.Terms.KeyRevision)
+	}
+	return revisions
+}
+
+func endRejected(w *world, h notifier.Hold) {
+	w.complete(me, rejectedCompletion(h, notifier.ReasonRefused))
+}
+
+func endCapped(w *world, h notifier.Hold) { w.complete(me, cappedCompletion(h)) }
+
+func endBounced(w *world, h notifier.Hold) {
+	w.complete(me, w.sentCompletion(h))
+	w.storeReceipt(newReceipt(h.ID, "p-1", notifier.StateRejected, notifier.ReasonRefused))
+}
+
+func endUnknown(w *world, h notifier.Hold) {
+	w.complete(me, notifier.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true})
+}
+
+func endRejectedAfterCrash(w *world, _ notifier.Hold) {
+	w.advanceClock(leaseFor)
+	w.sweep(false)
+	w.advanceClock(time.Minute)
+	endRejected(w, w.leaseHold(me))
+}
+
+// expireAfter returns a function that lets a delivery expire after one attempt with the given outcome.
+func expireAfter(outcome notifier.Outcome) func(*world, notifier.Hold) {
+	return func(w *world, h notifier.Hold) {
+		w.returnLease(me, notifier.Return{Hold: h, Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Record: true,
+			Attempt: notifier.Attempt{Outcome: outcome}})
+		w.advanceClock(expiry)
+		w.expire()
+	}
+}
+
+var redriveKeyRows = []row{
+	{"every rejection renews the key", func(w *world) {
+		wantEqual(w, "revisions", w.endChain(endRejected, expireAfter(notifier.OutcomeRejected), endBounced), []int{1, 2, 3})
+	}},
+	{"a delivery that was not rejected passes its key on", func(w *world) {
+		wantEqual(w, "revisions", w.endChain(expireAfter(notifier.OutcomeNotSent), endRejected, endCapped, endRejected), []int{0, 1, 1, 2})
+	}},
+	{"an unknown attempt fixes the key for all later redrives", func(w *world) {
+		wantEqual(w, "revisions", w.endChain(endRejected, endUnknown, endRejected, endRejected), []int{1, 1, 1, 1})
+	}},
+	{"a rejection after a crash keeps the key", func(w *world) {
+		wantEqual(w, "revisions", w.endChain(endRejectedAfterCrash), []int{0})
+	}},
+	{"each hop of a restarted route has its own key revision", func(w *world) {
+		w.accept(w.routedIntent(sendFirst, 1, 2, 3))
+		first := w.finishHop(badContentCompletion)
+		w.finishHop(func(h notifier.Hold) notifier.Completion {
+			return notifier.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true}
+		})
+		w.finishHop(badContentCompletion)
+		w.noError(w.redriveInBulk(first))
+		for _, want := range []int{1, 0, 1} {
+			l := w.leaseOnlyDue(me)
+			wantEqual(w, "revision", l.Terms.KeyRevision, want)
+			endRejected(w, l.Hold())
+			w.advanceRoute(first.Notification, nil)
+		}
+	}},
+}

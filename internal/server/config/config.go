@@ -83,6 +83,10 @@ type Settings struct {
 	// unread is true if the file is not valid YAML.
 	unread  bool
 	secrets []string
+	// unavailable lists the settings whose environment variable or file is missing. They are not validated if
+	// skipSecrets is true.
+	unavailable []unavailable
+	skipSecrets bool
 	// files holds the digests of the files that were just loaded. retiredFiles holds those from earlier loads, because
 	// an account that a reload removed stays open until the next restart.
 	files, retiredFiles snapshot
@@ -116,9 +120,9 @@ func readSettings(from Sources, getenv func(string) string) (*Settings, []strict
 	var problems []strictyaml.Problem
 	c.doc, problems = strictyaml.Decode(file, src, c.File)
 	c.unread = c.doc.Empty() && len(problems) > 0
-	e := &expander{doc: c.doc, dir: filepath.Dir(file), getenv: getenv, files: files}
+	e := &expander{doc: c.doc, dir: filepath.Dir(file), getenv: getenv, files: files, skipSecrets: from.SkipSecrets}
 	e.expandAll(reflect.ValueOf(c.File).Elem(), nil)
-	c.secrets = e.secrets
+	c.secrets, c.unavailable, c.skipSecrets = e.secrets, e.unavailable, from.SkipSecrets
 	c.PoliciesDir, c.TemplatesDir = e.resolvePath(c.PoliciesDir), e.resolvePath(c.TemplatesDir)
 	if name, ok := strings.CutPrefix(c.Ledger, "sqlite:"); ok && name != "" {
 		c.LedgerFile = e.resolvePath(name)

@@ -29,6 +29,9 @@ type Sources struct {
 	Required bool
 	// PoliciesDir and TemplatesDir override the configured directories if they are not empty.
 	PoliciesDir, TemplatesDir string
+	// SkipSecrets skips the settings whose environment variable or file is missing. The result is only for
+	// "notifier check", because those settings hold placeholders.
+	SkipSecrets bool
 
 	// reloading is true if the project is read for a running server.
 	reloading bool

@@ -17,6 +17,17 @@ type accounts map[string]*openAccount
 type openAccount struct {
 	channel rotation.Channel
 	version config.Digest
+	secret  []byte // see openChannel
+}
+
+// openChannel opens an account. A channel that signs its callback URLs gets the ledger's secret, which is the
+// same on every node and survives a rotation of the account's credentials.
+func openChannel(a config.Account, secret []byte) (channels.Channel, error) {
+	ch, err := a.Open()
+	if signer, ok := ch.(interface{ SetReceiptSecret([]byte) }); ok && err == nil {
+		signer.SetReceiptSecret(secret)
+	}
+	return ch, err
 }
 
 func fullAccountName(ch config.Channel, name string) string {
@@ -25,16 +36,16 @@ func fullAccountName(ch config.Channel, name string) string {
 
 // openAll opens every configured account and adds it to all. It returns the accounts with their limits, for the
 // engine.
-func (all accounts) openAll(c *config.Settings) (map[notifier.Channel]map[string]delivery.Account, error) {
+func (all accounts) openAll(c *config.Settings, secret []byte) (map[notifier.Channel]map[string]delivery.Account, error) {
 	byChannel := map[notifier.Channel]map[string]delivery.Account{}
 	for _, of := range c.Channels.All() {
 		byName := map[string]delivery.Account{}
 		for name, a := range of.Accounts {
-			ch, err := a.Open()
+			ch, err := openChannel(a, secret)
 			if err != nil {
 				return nil, fmt.Errorf("open account %s: %w", fullAccountName(of, name), err)
 			}
-			opened := &openAccount{channel: rotation.Wrap(ch), version: c.AccountVersion(a)}
+			opened := &openAccount{channel: rotation.Wrap(ch), version: c.AccountVersion(a), secret: secret}
 			all[fullAccountName(of, name)], byName[name] = opened, withLimits(opened.channel, a.Common)
 		}
 		byChannel[of.Kind.Channel()] = byName
@@ -53,7 +64,7 @@ func (all accounts) prepareReload(c *config.Settings, log *slog.Logger) (commit 
 			if current == nil || current.version == version {
 				continue
 			}
-			ch, err := a.Open()
+			ch, err := openChannel(a, current.secret)
 			if err != nil {
 				return nil, fmt.Errorf("open account %s: %w", fullAccountName(of, name), err)
 			}

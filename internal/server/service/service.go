@@ -76,7 +76,7 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 		}
 	}
 
-	accounts, err := s.accounts.openAll(p.Settings)
+	accounts, err := s.accounts.openAll(p.Settings, s.stores.ledger.LinkSecret())
 	if err != nil {
 		return nil, err
 	}

@@ -146,6 +146,8 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 	case !matchesAddress(r, d.Address.Value):
 		s.log.Info("receipt ignored: it is about another address", "delivery", d.ID.String(), "state", string(r.State))
 		return nil
+	case followsFailedPart(r, state.Receipts):
+		return nil
 	}
 	d.Lane.Account = r.Account // logs and the limit on automatic suppression apply to the reporting account
 	if i := slices.IndexFunc(state.Receipts, func(v notifier.ReceiptView) bool { return v.Same(r) && v.Reason == r.Reason }); i >= 0 {
@@ -192,6 +194,14 @@ func (s *Receipts) advanceRoute(ctx context.Context, previous *notifier.Delivery
 		return nil
 	}
 	return fmt.Errorf("advance the route of %v after its receipt", r.Delivery)
+}
+
+// followsFailedPart reports whether r confirms one part of a long SMS of which another part has failed. The
+// recipient cannot read such a message, so the failure must remain the latest receipt. Gateways that report each
+// part separately yield receipts without a provider ID.
+func followsFailedPart(r *notifier.Receipt, stored []notifier.ReceiptView) bool {
+	return r.Channel == notifier.ChannelSMS && r.State == notifier.StateDelivered && r.ProviderID == "" &&
+		slices.ContainsFunc(stored, func(v notifier.ReceiptView) bool { return v.State == notifier.StateRejected && v.ProviderID == "" })
 }
 
 // matchesAddress reports whether r may be about the given delivery address. The delivery ID is not enough, because

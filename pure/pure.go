@@ -69,6 +69,8 @@ func (e *Error) Error() string { return e.Message }
 
 // Template is a parsed template. It is safe for concurrent use.
 type Template struct {
+	// text is the source, which Inspect parses again.
+	text    string
 	execute func(io.Writer, any) error
 	// plain is set if the template only concatenates text and variables. See renderPlain.
 	plain  []piece
@@ -122,7 +124,7 @@ func Parse(text string, form Form) (*Template, error) {
 			plain[i].urlPart, w.urlParts = w.urlParts[0], w.urlParts[1:]
 		}
 	}
-	t := &Template{plain: plain, uses: w.uses, single: isSingleAction(parsed.Root), lines: w.newlines, formats: w.formats}
+	t := &Template{text: text, plain: plain, uses: w.uses, single: isSingleAction(parsed.Root), lines: w.newlines, formats: w.formats}
 	for _, u := range w.uses {
 		t.names = append(t.names, u.Name)
 	}

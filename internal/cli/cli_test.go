@@ -272,7 +272,7 @@ func TestRun_CommonErrors(t *testing.T) {
 
 		"render, unknown type":     {[]string{"render", "ordr", "-config", config}, 1, `unknown message type "ordr" in ` + filepath.Join(dir, "policies") + "; available types: appointment"},
 		"negative key window":      {[]string{"simulate", "-dir", dir, "-key-window", "-1h"}, 2, "use a duration such as 24h"},
-		"render, missing datum":    {[]string{"render", "login_code", "-config", config}, 1, "data.code: message type login_code requires this variable; add -data code=VALUE"},
+		"render, missing datum":    {[]string{"render", "login_code", "-config", config, "-data", "code:=null"}, 1, "data.code: message type login_code requires this variable; add -data code=VALUE"},
 		"render, undeclared datum": {[]string{"render", "login_code", "-config", config, "-data", "cod=1"}, 1, "remove -data cod=…, or declare it in the policy"},
 
 		"send without a key":           {send(map[string]string{"-key": ""}), 2, "-key is missing: add -key"},

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path"
 	"slices"
@@ -23,7 +24,8 @@ import (
 	"github.com/notifier/notifier/templates"
 )
 
-// render prints the content that each channel of a type would send. It needs no server.
+// render prints the content that each channel of a type would send. It needs no server. The
+// policy's examples are the defaults for -data.
 func (c command) render(_ context.Context, p *process, args []string) error {
 	f := c.flags()
 	var from projectFlags
@@ -59,13 +61,15 @@ func (c command) render(_ context.Context, p *process, args []string) error {
 	if err := templateError(pr, pol); err != nil {
 		return err
 	}
-	if err := pol.CheckData(data.data); err != nil {
+	values := pol.Examples()
+	maps.Copy(values, data.data)
+	if err := pol.CheckData(values); err != nil {
 		return errors.New(withAdvice(err))
 	}
 	if err := request.CheckAttachments(pol, preview.files); err != nil {
 		return err
 	}
-	req := &notifier.Request{Data: data.data, Locale: *locale, TimeZone: *zone}
+	req := &notifier.Request{Data: values, Locale: *locale, TimeZone: *zone}
 	all := renderedType{Type: pol.Type}
 	for i := range pol.Channels {
 		one, err := renderChannel(pr.Rules(), pol, &pol.Channels[i], req)

@@ -13,7 +13,7 @@ import (
 func TestRender_EveryChannel(t *testing.T) {
 	t.Parallel()
 	got := newCLI(t, nil).mustRun("render", "order_shipped", "-policies", "../../examples/policies", "-templates", "../../examples/templates",
-		"-data", "order_id=42", "-data", "carrier=DHL & Sons", "-locale", "fr-CA")
+		"-data", "order_id=42", "-data", "carrier=DHL & Sons", "-data", "tracking_url:=null", "-locale", "fr-CA")
 	want := `apns, 174 bytes, from ../../examples/templates/order_shipped/fr/push.yaml
   collapse id: order-42
   {

@@ -24,19 +24,27 @@ func (c command) check(ctx context.Context, p *process, args []string) error {
 	strict := f.Bool("strict", false, "treat warnings as errors")
 	lint := f.Bool("lint", false, "also warn about valid policies that are likely to lose messages")
 	live := f.Bool("live", false, "verify each account's credentials with its provider, without sending a message")
+	f.BoolVar(&from.SkipSecrets, "skip-secrets", false, "skip the settings whose environment variable or file is missing, as in CI")
 	verbose := f.Bool("v", false, "print each type's retry schedule")
 	asJSON := f.Bool("json", false, "print the results as JSON")
 	if _, err := c.parse(f, args); err != nil {
 		return err
 	}
+	if *live && from.SkipSecrets {
+		return usageErrorf("check: -live needs the accounts' secrets, so it cannot be combined with -skip-secrets")
+	}
 	pr, err := from.load(p.getenv)
 	if err != nil {
 		return err
 	}
+	review := pr.Review(time.Now())
 	if *lint {
-		addLintWarnings(pr)
+		addLintWarnings(pr, review.Advice)
 	}
 	r := newCheckReport(pr.Problems)
+	if pr.Errors() == 0 { // they would bury the errors
+		r.addUnverified(review.Unverified)
+	}
 	if *verbose {
 		r.Schedules = describeSchedules(pr)
 	}
@@ -46,8 +54,11 @@ func (c command) check(ctx context.Context, p *process, args []string) error {
 	}
 	r.print(text)
 	err = projectCheckError(pr, *strict)
+	if pr.Errors() > 0 && pr.LacksSecrets() && !from.SkipSecrets && !*live {
+		err = &checkFailedError{err.Error() + "; on a machine without the secrets, add -skip-secrets"}
+	}
 	if err == nil && *live {
-		err = r.verifyAccounts(ctx, p, &pr.Channels, text)
+		err = r.verifyLive(ctx, p, pr, text)
 	}
 	if r.OK = err == nil; r.OK {
 		r.Summary = summarizeProject(pr)

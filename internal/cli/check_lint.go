@@ -9,12 +9,13 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// addLintWarnings adds the warnings of "check -lint" to the project's problems. The
+// addLintWarnings adds advice and the other warnings of "check -lint" to the project's problems. The
 // rules assume valid policies, so they are skipped if the project has errors.
-func addLintWarnings(pr *config.Project) {
+func addLintWarnings(pr *config.Project, advice []strictyaml.Problem) {
 	if pr.Errors() > 0 {
 		return
 	}
+	pr.Problems = append(pr.Problems, advice...)
 	for _, typ := range pr.Policies.Types() {
 		p := pr.Policies.Policy(typ)
 		for name, d := range p.Data {

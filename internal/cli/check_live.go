@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/text/phrase"
@@ -15,18 +16,25 @@ import (
 // liveTimeout is the timeout for verifying one account's credentials in "check -live".
 const liveTimeout = 20 * time.Second
 
-// verifyAccounts verifies the credentials of every account and prints a line for each.
-// The error reports how many failed.
-func (r *checkReport) verifyAccounts(ctx context.Context, p *process, c *config.Channels, w io.Writer) error {
-	for _, of := range c.All() {
+// verifyLive tests every account with its provider, and prints the results and what they do not cover. The error
+// reports how many accounts failed.
+func (r *checkReport) verifyLive(ctx context.Context, p *process, pr *config.Project, w io.Writer) error {
+	for _, of := range pr.Channels.All() {
 		for _, name := range of.AccountNames() {
-			result := accountResult{Account: fmt.Sprintf("%s.%s", of.Kind.Channel(), name)}
-			done := p.showProgress(time.Now(), "check: verifying %s with its provider", result.Account)
-			result.Message, result.OK = verifyAccount(ctx, of.Accounts[name])
+			account := fmt.Sprintf("%s.%s", of.Kind.Channel(), name)
+			done := p.showProgress(time.Now(), "check: verifying %s with its provider", account)
+			result := verifyAccount(ctx, of.Kind.Channel(), of.Accounts[name])
 			done()
+			result.Account = account
 			r.Accounts = append(r.Accounts, result)
-			fmt.Fprintf(w, "%s: %s\n", result.Account, result.Message)
+			fmt.Fprintf(w, "%s: %s\n", account, result.Message)
+			for _, note := range result.NotVerified {
+				fmt.Fprintf(w, "%s: not verified: %s\n", account, phrase.Printable(note))
+			}
 		}
+	}
+	for _, note := range r.addUnverified(pr.BeyondLiveCheck()) {
+		fmt.Fprintln(w, note)
 	}
 	if failed := r.countFailedAccounts(); failed > 0 {
 		return &checkFailedError{fmt.Sprintf("check: %s failed the live check; see the errors above", phrase.Count(failed, "account"))}
@@ -34,24 +42,46 @@ func (r *checkReport) verifyAccounts(ctx context.Context, p *process, c *config.
 	return nil
 }
 
-func verifyAccount(ctx context.Context, a config.Account) (message string, ok bool) {
+func verifyAccount(ctx context.Context, channel notifier.Channel, a config.Account) accountResult {
 	ch, err := a.Open()
 	if err != nil {
-		return err.Error(), false
+		return accountResult{Message: err.Error()}
 	}
 	defer ch.Close()
-	live, canCheck := ch.(channels.LiveChecker)
-	if !canCheck {
-		return "ok: skipped, because this channel cannot be verified without sending a message", true
-	}
 	ctx, cancel := context.WithTimeout(ctx, liveTimeout)
 	defer cancel()
-	if err := live.Check(ctx); err != nil {
-		message := err.Error()
-		if !a.Common.AllowPrivate && strings.Contains(message, channels.ErrForbiddenAddress.Error()) {
-			message += "; to allow private addresses, set allow_private: true on the account"
-		}
-		return message, false
+	result := accountResult{OK: true, Message: "ok", NotVerified: liveCheckLimits(channel)}
+	switch live := ch.(type) {
+	case channels.LiveVerifier:
+		result.NotVerified, err = live.Verify(ctx)
+	case channels.LiveChecker:
+		err = live.Check(ctx)
+	default:
+		result.Message = "ok: skipped, because this channel cannot be verified without sending a message"
 	}
-	return "ok", true
+	if err == nil {
+		return result
+	}
+	message := err.Error()
+	if !a.Common.AllowPrivate && strings.Contains(message, channels.ErrForbiddenAddress.Error()) {
+		message += "; to allow private addresses, set allow_private: true on the account"
+	}
+	return accountResult{Message: message}
+}
+
+// liveCheckLimits returns what a channel's test does not cover, unless the channel reports that itself as a
+// channels.LiveVerifier.
+func liveCheckLimits(ch notifier.Channel) []string {
+	switch ch {
+	case notifier.ChannelAPNs:
+		return []string{"topic and environment, because Apple compares them only with a real device token"}
+	case notifier.ChannelFCM:
+		return []string{"that your apps' registration tokens belong to this Firebase project"}
+	case notifier.ChannelWebPush:
+		return []string{"that browsers subscribed with this key, which was only validated locally"}
+	case notifier.ChannelWebhook:
+		return []string{"that receivers are reachable and have the signing secrets"}
+	case notifier.ChannelEmail, notifier.ChannelSMS:
+	}
+	return nil
 }

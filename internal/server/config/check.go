@@ -29,12 +29,19 @@ type checker struct {
 	problems []strictyaml.Problem
 }
 
-// addError records an error for the field at path, unless it already failed to decode.
+// addError records an error for the field at path, unless it already failed to decode or is skipped.
 func (c *checker) addError(path []any, format string, args ...any) {
-	if c.doc.Unread(path...) {
+	if c.doc.Unread(path...) || c.isSkipped(path...) {
 		return
 	}
 	c.problems = append(c.problems, c.doc.Problem(path, "%s: %s", strictyaml.Path(path...), fmt.Sprintf(format, args...)))
+}
+
+// addWarning records a warning for the field at path, unless it is skipped.
+func (c *checker) addWarning(path []any, format string, args ...any) {
+	if !c.isSkipped(path...) {
+		c.problems = append(c.problems, c.doc.Warning(path, "%s: %s", strictyaml.Path(path...), fmt.Sprintf(format, args...)))
+	}
 }
 
 func at(path ...any) []any { return path }
@@ -66,9 +73,15 @@ func isEmpty(v any) bool {
 	}
 }
 
+type listener struct{ name, address string }
+
+func (f *File) listeners() []listener {
+	return []listener{{"http", f.Listen.HTTP}, {"grpc", f.Listen.GRPC}, {"admin", f.Listen.Admin}}
+}
+
 func (c *checker) checkListeners() {
 	taken := map[string]string{}
-	for _, l := range []struct{ name, address string }{{"http", c.Listen.HTTP}, {"grpc", c.Listen.GRPC}, {"admin", c.Listen.Admin}} {
+	for _, l := range c.listeners() {
 		if l.address == "" && l.name != "http" {
 			continue
 		}
@@ -91,7 +104,7 @@ func (c *checker) checkListenAddress(listener, value string) {
 	case len(c.APIKeys) > 0 || isLoopback(host):
 	case c.reloading:
 		// Only warn: if the reload failed, the API keys that were just removed would stay valid.
-		c.problems = append(c.problems, c.doc.Warning(path, "%s: %s is not a loopback address and api_keys is empty; add an API key, or the next start will fail", strictyaml.Path(path...), value))
+		c.addWarning(path, "%s is not a loopback address and api_keys is empty; add an API key, or the next start will fail", value)
 	default:
 		c.addError(path, "%s is not a loopback address and api_keys is empty; add an API key or listen on 127.0.0.1", value)
 	}
@@ -104,6 +117,9 @@ const maxPublicURL = 200
 func (c *checker) checkPublicURL() {
 	if c.PublicURL == "" {
 		return
+	}
+	if c.isSkipped("public_url") {
+		c.PublicURL = "https://notify.example.com" // templates and accounts need a valid URL
 	}
 	u, err := url.Parse(c.PublicURL)
 	switch {
@@ -178,7 +194,7 @@ func (c *checker) checkClaims(shared bool) {
 
 // checkAcceptedSettings validates accepted_settings, which silences warnings about Postgres and Redis settings.
 func (c *checker) checkAcceptedSettings(shared bool) {
-	if len(c.AcceptedSettings) > 0 && !shared {
+	if len(c.AcceptedSettings) > 0 && !shared && !c.isSkipped("ledger") {
 		c.addError(at("accepted_settings"), "applies only to Postgres and Redis, which this configuration does not use; remove this setting")
 		return
 	}
@@ -199,8 +215,11 @@ func (c *checker) checkAccounts() {
 			if !accountName.MatchString(name) {
 				c.addError(path, "invalid account name: must be 1 to 64 characters from a-z, 0-9, - and _, starting with a letter or digit")
 			}
+			if c.isSkipped(appendPath(path, "provider")...) || c.isSkipped(appendPath(path, "receipt_provider")...) {
+				continue // the rules for the other fields depend on the provider
+			}
 			a := ch.Accounts[name]
-			wrong := a.Validate()
+			wrong := slices.DeleteFunc(a.Validate(), func(e *channels.FieldError) bool { return c.isSkipped(slices.Concat(path, fieldPath(e.Field))...) })
 			// Zero selects the default, so it is an error only if the file sets it.
 			if a.Common.MaxInFlight == 0 && c.doc.Has(appendPath(path, "max_in_flight")...) {
 				wrong = append(wrong, channels.Wrong("max_in_flight", "must be at least 1; omit it to use the default"))
@@ -212,10 +231,12 @@ func (c *checker) checkAccounts() {
 				continue
 			}
 			for _, e := range a.Warnings() {
-				field := slices.Concat(path, fieldPath(e.Field))
-				c.problems = append(c.problems, c.doc.Warning(field, "%s: %s", strictyaml.Path(field...), e.Message))
+				c.addWarning(slices.Concat(path, fieldPath(e.Field)), "%s", e.Message)
 			}
 			c.warnPrivateEndpoints(path, ch.Kind.Channel(), name, &a.Common)
+			if c.hasSkipped(path...) {
+				continue
+			}
 			opened, err := a.Open()
 			if err != nil {
 				c.addError(path, "%v", err)

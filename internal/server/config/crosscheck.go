@@ -29,11 +29,17 @@ type crossChecker struct {
 	// partial is true if some channel's templates could not be determined.
 	partial bool
 	found   []strictyaml.Problem
+	// unverified and advice become part of a Review.
+	unverified, advice []strictyaml.Problem
 }
 
 // crossCheck returns the inconsistencies between policies and templates. If accounts is true, it also checks the
 // policies against the configured accounts.
 func (p *Project) crossCheck(accounts bool) []strictyaml.Problem {
+	return p.runCrossChecks(accounts).found
+}
+
+func (p *Project) runCrossChecks(accounts bool) *crossChecker {
 	c := &crossChecker{Project: p, rules: p.Rules(), channels: map[notifier.Channel]Channel{}, accounts: accounts, used: map[*templates.Template]bool{}}
 	for _, ch := range p.Channels.All() {
 		c.channels[ch.Kind.Channel()] = ch
@@ -47,6 +53,7 @@ func (p *Project) crossCheck(accounts bool) []strictyaml.Problem {
 		for i := range pol.Channels {
 			complete = c.checkChannel(pol, i) && complete
 		}
+		c.checkRendering(pol)
 		if complete {
 			c.checkUnusedVariables(pol)
 		}
@@ -56,7 +63,7 @@ func (p *Project) crossCheck(accounts bool) []strictyaml.Problem {
 			c.found = append(c.found, warningAt(t.File, 1, "no policy uses this template"))
 		}
 	}
-	return c.found
+	return c
 }
 
 // checkCapRetention warns about frequency caps whose window is longer than the retention period. Lost counts are
@@ -118,9 +125,6 @@ func (c *crossChecker) checkChannel(p *policy.Policy, i int) bool {
 		c.used[t] = true
 		for file := range t.UsesByFile() {
 			c.checkVariables(p, t, file, renamed)
-		}
-		if !t.Misread() {
-			c.checkSampleRender(p, t, configured.Kind)
 		}
 	}
 	return c.templatesLoaded(ch)
@@ -247,8 +251,8 @@ type contentWarner interface {
 
 // checkSampleRender renders a template with sample data, once with all variables and once with the
 // required ones, and validates the result for the channel. It skips templates that cannot use the
-// samples, such as one that ranges over a list.
-func (c *crossChecker) checkSampleRender(p *policy.Policy, t *templates.Template, kind channels.Kind) {
+// samples, such as one that ranges over a list. It returns false if it reported an error.
+func (c *crossChecker) checkSampleRender(p *policy.Policy, t *templates.Template, kind channels.Kind) bool {
 	for _, sample := range []any{"1", pure.StrictInt(1)} {
 		all, required := map[string]any{}, map[string]any{}
 		for name, d := range p.Data {
@@ -263,12 +267,21 @@ func (c *crossChecker) checkSampleRender(p *policy.Policy, t *templates.Template
 		}
 		if _, err := kind.Prepare(fields); err != nil {
 			c.addError(t.File, 1, "rendered content is invalid for %s: %s", kind.Channel(), messageWithoutFile(err))
-		} else if _, err := c.rules.Fields(t, p, kind.Channel(), required); err != nil {
-			c.addError(t.File, 1, "rendering fails when a request omits optional data: %s; guard the variable with {{if}} or default, or declare it required", messageWithoutFile(err))
-		} else if d, ok := kind.(contentWarner); ok && d.Doubt(fields) != "" {
-			c.found = append(c.found, warningAt(t.File, 1, "%s: %s", kind.Channel(), d.Doubt(fields)))
+			return false
 		}
-		return
+		if _, err := c.rules.Fields(t, p, kind.Channel(), required); err != nil {
+			c.addError(t.File, 1, omitsOptionalData, messageWithoutFile(err))
+			return false
+		}
+		c.warnAboutContent(t, kind, fields)
+		break
+	}
+	return true
+}
+
+func (c *crossChecker) warnAboutContent(t *templates.Template, kind channels.Kind, fields map[string]any) {
+	if d, ok := kind.(contentWarner); ok && d.Doubt(fields) != "" {
+		c.found = append(c.found, warningAt(t.File, 1, "%s: %s", kind.Channel(), d.Doubt(fields)))
 	}
 }
 

@@ -63,7 +63,9 @@ func (e *expander) expandAll(v reflect.Value, path []any) {
 			if f := v.Field(i); f.Kind() == reflect.String && strings.HasSuffix(name, "_file") {
 				f.SetString(e.resolvePath(f.String()))
 				e.files.record(f.String())
-				e.skipMissingFile(appendPath(path, name), f.String()) // the field's user reports the error
+				if name != "definition_file" { // a gateway definition is part of the project, like a policy
+					e.skipMissingFile(appendPath(path, name), f.String()) // otherwise, opening the file reports the error
+				}
 			}
 		}
 	case reflect.Pointer:

@@ -5,7 +5,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
-	"github.com/notifier/notifier/strictyaml"
 )
 
 // warnPrivateEndpoints warns about private endpoints without allow_private, to which every request
@@ -20,9 +19,7 @@ func (c *checker) warnPrivateEndpoints(path []any, ch notifier.Channel, name str
 	}
 	for field, address := range called {
 		if u, err := url.Parse(address); err == nil && channels.NeverPublic(u.Hostname()) {
-			at := appendPath(path, field)
-			c.problems = append(c.problems, c.doc.Warning(at, "%s: %s is a private address, so requests to it are blocked; to allow them, set allow_private: true on this account",
-				strictyaml.Path(at...), u.Host))
+			c.addWarning(appendPath(path, field), "%s is a private address, so requests to it are blocked; to allow them, set allow_private: true on this account", u.Host)
 		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/webhook"
 	"github.com/notifier/notifier/internal/text/spelling"
-	"github.com/notifier/notifier/strictyaml"
 )
 
 // Tenant holds a tenant's settings.
@@ -48,8 +47,9 @@ func (c *checker) checkTenants() {
 	if len(c.APIKeys) > 0 {
 		known = nil
 	}
-	for _, k := range c.APIKeys {
-		known = append(known, k.Tenant)
+	skipped := false
+	for i, k := range c.APIKeys {
+		known, skipped = append(known, k.Tenant), skipped || c.isSkipped("api_keys", i, "tenant")
 	}
 	slices.Sort(known)
 	known = slices.Compact(known)
@@ -61,8 +61,8 @@ func (c *checker) checkTenants() {
 		if t.Events != nil && *t.Events != (Events{}) {
 			c.checkEventWebhook(appendPath(path, "events"), t.Events)
 		}
-		if !slices.Contains(known, name) && !c.doc.Unread(path...) {
-			c.problems = append(c.problems, c.doc.Warning(path, "%s: no API key belongs to this tenant; known tenants: %s", strictyaml.Path(path...), strings.Join(known, ", ")))
+		if !slices.Contains(known, name) && !skipped && !c.doc.Unread(path...) {
+			c.addWarning(path, "no API key belongs to this tenant; known tenants: %s", strings.Join(known, ", "))
 		}
 	}
 }

@@ -27,7 +27,7 @@ func (c *checker) checkTLS() {
 	case f.KeyFile == "":
 		c.addError(at("tls", "key_file"), "is required with cert_file; use a PEM file with the certificate's private key")
 	default:
-		if _, err := f.loadKeyPair(); err != nil {
+		if _, err := f.loadKeyPair(); err != nil && !c.isSkipped("tls", "key_file") {
 			c.addError(at("tls", "cert_file"), "%v", err)
 		}
 		if _, err := f.loadClientCAs(); err != nil {

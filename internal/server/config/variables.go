@@ -6,7 +6,6 @@ import (
 
 	"github.com/notifier/notifier/internal/text/nearest"
 	"github.com/notifier/notifier/policy"
-	"github.com/notifier/notifier/pure"
 )
 
 // checkUnusedVariables reports declared variables that no template, collapse ID or cap uses.
@@ -36,10 +35,8 @@ func (c *crossChecker) usedVariables(p *policy.Policy) map[string]bool {
 				read[name] = true
 			}
 		}
-		if id, err := pure.Parse(ch.Collapse, pure.Text); err == nil {
-			for _, u := range id.Uses() {
-				read[u.Name] = true
-			}
+		for _, name := range collapseVariables(ch) {
+			read[name] = true
 		}
 	}
 	for _, limit := range p.Caps {

@@ -1,0 +1,106 @@
+package config
+
+import (
+	"crypto/x509"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/strictyaml"
+)
+
+// Review holds the findings about a project that are not among its Problems.
+type Review struct {
+	// Unverified lists the settings that were skipped and the templates that could not be rendered in full.
+	Unverified []strictyaml.Problem
+	// Advice holds warnings about settings that earlier releases accept, so only "check -lint" reports them.
+	Advice []strictyaml.Problem
+}
+
+// Review returns the findings that only "notifier check" reports.
+func (p *Project) Review(now time.Time) Review {
+	c := p.runCrossChecks(false)
+	k := &checker{Settings: p.Settings}
+	k.adviseOnListeners()
+	k.adviseOnCertificate(now)
+	k.adviseOnLedgerFile()
+	k.adviseOnKeyTypes(p.Policies.Types())
+	return Review{
+		Unverified: strictyaml.Sort(append(c.unverified, p.skippedSettings()...)),
+		Advice:     strictyaml.Sort(append(c.advice, k.problems...)),
+	}
+}
+
+// BeyondLiveCheck lists the connections and senders that a test of the provider accounts does not cover.
+func (p *Project) BeyondLiveCheck() (notes []strictyaml.Problem) {
+	add := func(reason string, path ...any) {
+		notes = append(notes, p.doc.Problem(path, "%s, because %s", strictyaml.Path(path...), reason))
+	}
+	if p.LedgerFile == "" {
+		add("check does not connect to Postgres", "ledger")
+		add("check does not connect to Redis", "claims")
+	}
+	if p.PublicURL != "" {
+		add("only providers and recipients can show that it is reachable", "public_url")
+	}
+	for name, t := range p.Tenants {
+		if t.Events.hasWebhook() {
+			add("a test would send an event", "tenants", name, "events", "url")
+		}
+	}
+	for _, t := range p.Templates.All() {
+		if line := t.FieldLine("from"); line > 0 {
+			notes = append(notes, strictyaml.Problem{File: t.File, Line: line, Message: "from, because only the account's own sender is tested"})
+		}
+	}
+	return strictyaml.Sort(notes)
+}
+
+// adviseOnListeners warns about a port that two listeners share because one of them binds every interface.
+func (c *checker) adviseOnListeners() {
+	listeners := c.listeners()
+	for i, l := range listeners {
+		host, port, err := net.SplitHostPort(l.address)
+		for _, earlier := range listeners[:i] {
+			otherHost, otherPort, _ := net.SplitHostPort(earlier.address)
+			if err == nil && port != "0" && port == otherPort && (isWildcard(host) || isWildcard(otherHost)) {
+				c.addWarning(at("listen", l.name), "%s overlaps listen.%s, so the server may fail to start; choose another port", l.address, earlier.name)
+			}
+		}
+	}
+}
+
+func isWildcard(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
+
+func (c *checker) adviseOnCertificate(now time.Time) {
+	pair, err := c.TLS.loadKeyPair()
+	if err != nil {
+		return // TLS is off, or checkTLS has reported the error
+	}
+	if cert, err := x509.ParseCertificate(pair.Certificate[0]); err == nil && now.After(cert.NotAfter) {
+		c.addWarning(at("tls", "cert_file"), "the certificate expired on %s, so clients reject it; renew it", cert.NotAfter.Format(time.DateOnly))
+	}
+}
+
+func (c *checker) adviseOnLedgerFile() {
+	// Without secrets, this is not the machine that runs the server.
+	if c.LedgerFile == "" || c.skipSecrets {
+		return
+	}
+	if info, err := os.Stat(filepath.Dir(c.LedgerFile)); err != nil || !info.IsDir() {
+		c.addWarning(at("ledger"), "the directory %s does not exist, so the server cannot start; create it", filepath.Dir(c.LedgerFile))
+	}
+}
+
+func (c *checker) adviseOnKeyTypes(types []string) {
+	for i, k := range c.APIKeys {
+		for j, pattern := range k.Types {
+			if !slices.ContainsFunc(types, func(typ string) bool { return request.MatchType([]string{pattern}, typ) }) {
+				c.addWarning(at("api_keys", i, "types", j), "%q matches no message type; available types: %s", pattern, joinOrNone(types))
+			}
+		}
+	}
+}

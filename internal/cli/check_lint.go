@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/strictyaml"
 )
 
@@ -24,12 +26,24 @@ func addLintWarnings(pr *config.Project, advice []strictyaml.Problem) {
 					"order: claim_first (at-most-once) can lose the one-time code in data.%s; use send_first, because a duplicate code is harmless", name))
 			}
 		}
+		warnRepeatedChannels(pr, p)
 		if span, short := retriesEndWithin(p.Retry, p.ExpiresAfter/10); short {
 			pr.Problems = append(pr.Problems, p.Warning([]any{"retry"},
 				"retry: the retry delays total %s, less than a tenth of expires_after (%s), so a short outage can use up all attempts; increase retry.max_attempts or the delays", span, p.ExpiresAfter))
 		}
 	}
 	pr.Problems = strictyaml.Sort(pr.Problems)
+}
+
+// warnRepeatedChannels recommends account failover instead of a route that lists a channel twice.
+func warnRepeatedChannels(pr *config.Project, p *policy.Policy) {
+	for i, ch := range p.Channels {
+		if first := slices.IndexFunc(p.Channels, func(c policy.Channel) bool { return c.Channel == ch.Channel }); first < i {
+			pr.Problems = append(pr.Problems, p.Warning([]any{"channels", i},
+				"channels[%d]: a second %s account in a route waits for give_up_after and can send twice; list %[2]s once, and set failover: {to: %s} on account %s",
+				i, ch.Channel, ch.Account, p.Channels[first].Account))
+		}
+	}
 }
 
 // retriesEndWithin reports whether the maximum retry delays total less than limit, and

@@ -101,15 +101,13 @@ func (r *policyReport) add(value any, path ...any) {
 }
 
 func (r *policyReport) addChannels(configured []config.Channel) {
-	onlyAccount := map[notifier.Channel]string{}
+	defaults := map[notifier.Channel]string{}
 	for _, ch := range configured {
-		if names := ch.AccountNames(); len(names) == 1 {
-			onlyAccount[ch.Kind.Channel()] = names[0]
-		}
+		defaults[ch.Kind.Channel()] = ch.DefaultAccount()
 	}
 	for i, ch := range r.policy.Channels {
 		r.add(ch.Channel, "channels", i, "channel")
-		r.add(cmp.Or(ch.Account, onlyAccount[ch.Channel]), "channels", i, "account")
+		r.add(cmp.Or(ch.Account, defaults[ch.Channel]), "channels", i, "account")
 		r.add(ch.Template, "channels", i, "template")
 		r.add(ch.Collapse, "channels", i, "collapse")
 		r.add(cmp.Or(ch.SendTimeout, channeltable.Rows[ch.Channel].SendTimeout), "channels", i, "send_timeout")

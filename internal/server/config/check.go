@@ -55,6 +55,7 @@ func (c *Settings) validate() []strictyaml.Problem {
 	k.checkStores()
 	k.checkLog()
 	k.checkAccounts()
+	k.checkFailovers()
 	k.checkAPIKeys()
 	k.checkTenants()
 	k.checkAllowlist()

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -153,17 +154,14 @@ func (c *crossChecker) checkAccount(p *policy.Policy, i int, configured Channel)
 	case len(names) == 0 && c.accountsFailedToDecode(ch.Channel):
 	case len(names) == 0:
 		c.found = append(c.found, p.Problem(at("channels", i), "channels[%d]: no account for %s is configured; add one under %s", i, ch.Channel, where))
-	case ch.Account == "" && len(names) > 1:
+	case ch.Account == "" && configured.DefaultAccount() == "":
 		c.found = append(c.found, p.Problem(at("channels", i), "channels[%d]: %s has several accounts; select one with account: %s",
 			i, ch.Channel, strings.Join(names, " or ")))
 	case ch.Account != "" && !slices.Contains(names, ch.Account):
 		c.found = append(c.found, p.Problem(at("channels", i, "account"), "channels[%d].account: unknown account %q for %s; allowed: %s, or add it under %s",
 			i, ch.Account, ch.Channel, strings.Join(names, ", "), where))
 	default:
-		name := ch.Account
-		if name == "" {
-			name = names[0]
-		}
+		name := cmp.Or(ch.Account, configured.DefaultAccount())
 		if p.Unknown == notifier.UnknownResendKeyed && !configured.Accounts[name].Keyed {
 			c.found = append(c.found, p.Warning(at("unknown"), "unknown: resend_keyed: account %s.%s has no key_window, so its unknown outcomes are not retried; only email and webhook accounts can set one",
 				ch.Channel, name))

@@ -88,6 +88,9 @@ func accountFields() map[string]field {
 		"breaker":        {doc: "Circuit breaker settings."},
 		"breaker.after":  {doc: "The number of consecutive failures that opens the breaker.", min: "1"},
 		"breaker.probe":  {doc: "The probe interval while the breaker is open."},
+		"failover":       {doc: "A backup that sends this account's deliveries during an outage. Only for email and sms."},
+		"failover.to":    {doc: "The name of the backup, another account of this channel.", required: true},
+		"failover.force": {doc: "Sends through the backup even if this account appears to work."},
 	}
 }
 

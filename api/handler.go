@@ -136,7 +136,7 @@ func matchRoute(path string) endpoint {
 		return endpoint{suppressionPath + "{id}", remove, (*handler).removeSuppression, true}
 	}
 	if account, ok := strings.CutPrefix(path, receiptPath); ok && account != "" && !strings.Contains(account, "/") {
-		return endpoint{receiptPath + "{account}", post, (*handler).postReceipt, true}
+		return receiptEndpoint(account)
 	}
 	if strings.HasPrefix(path, notifier.UnsubscribePath) {
 		return endpoint{notifier.UnsubscribePath + "{link}", read + ", " + post, (*handler).serveUnsubscribe, false}

@@ -26,10 +26,19 @@ func ReceiptURL(publicURL string, channel notifier.Channel, account string) stri
 	return publicURL + receiptPath + string(channel) + "." + account
 }
 
-// postReceipt serves POST /v1/receipts/{account}. The request is in the provider's
-// format and is authenticated only by the provider's credentials, so it needs no API
-// key and may use a public Host header.
-func (h *handler) postReceipt(w *recorder, r *http.Request) error {
+// receiptEndpoint returns the route for an account's receipts. Some SMS gateways send them by GET.
+func receiptEndpoint(account string) endpoint {
+	methods := http.MethodPost
+	if strings.HasPrefix(account, string(notifier.ChannelSMS)+".") {
+		methods = http.MethodGet + ", " + http.MethodPost
+	}
+	return endpoint{receiptPath + "{account}", methods, (*handler).serveReceipt, true}
+}
+
+// serveReceipt serves /v1/receipts/{account}. The request is in the provider's format
+// and is authenticated by the account's channel, so it needs no API key and may use a
+// public Host header.
+func (h *handler) serveReceipt(w *recorder, r *http.Request) error {
 	if h.cfg.Receiver == nil {
 		return notServedError("this server does not support receipts")
 	}
@@ -37,9 +46,12 @@ func (h *handler) postReceipt(w *recorder, r *http.Request) error {
 	if strings.HasPrefix(account, string(notifier.ChannelEmail)+".") {
 		limit = maxEmailReceiptBytes
 	}
-	body, err := h.readBodyAndAcquireSlot(w, r, limit)
-	if err != nil {
-		return err
+	var body []byte
+	if r.Method == http.MethodPost { // a GET already has its slot
+		var err error
+		if body, err = h.readBodyAndAcquireSlot(w, r, limit); err != nil {
+			return err
+		}
 	}
 	if err := h.cfg.Receiver.Receive(r.Context(), account, h.cfg.PublicURL+r.URL.RequestURI(), r.Header, body); err != nil {
 		return err

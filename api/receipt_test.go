@@ -45,6 +45,21 @@ func TestReceipt(t *testing.T) {
 	}
 }
 
+func TestReceipt_GET(t *testing.T) {
+	t.Parallel()
+	const path = "/v1/receipts/sms.main?t=abc&status=delivered"
+	l := &fakeReceiver{}
+	a := newReceiptAPI(l)
+	for range maxInFlight + 1 { // each request must return its slot
+		if w := a.doRequest(http.MethodGet, path, "", "Host", "notify.example.com"); w.Code != http.StatusOK || w.Header().Get("Cache-Control") != "no-store" {
+			t.Fatalf("got %d %v, want 200 with no-store", w.Code, w.Header())
+		}
+	}
+	if want := (fakeReceiver{account: "sms.main", url: "https://notify.example.com/n" + path}); *l != want {
+		t.Errorf("got %+v, want %+v", *l, want)
+	}
+}
+
 func TestReceipt_Email(t *testing.T) {
 	t.Parallel()
 	const path = "/v1/receipts/email.main"
@@ -81,7 +96,8 @@ func TestReceipt_Rejected(t *testing.T) {
 	}
 	l := &fakeReceiver{}
 	wantProblem(t, newReceiptAPI(l).doRequest(http.MethodPost, path, strings.Repeat("a", maxBodyBytes+1)), 413, notifier.CodeRequestTooLarge, "body")
-	wantProblem(t, newReceiptAPI(l).doRequest(http.MethodGet, path, ""), 405, notifier.CodeInvalid, "method")
+	wantProblem(t, newReceiptAPI(l).doRequest(http.MethodHead, path, ""), 405, notifier.CodeInvalid, "method")
+	wantProblem(t, newReceiptAPI(l).doRequest(http.MethodGet, "/v1/receipts/email.main", ""), 405, notifier.CodeInvalid, "method")
 	wantProblem(t, newReceiptAPI(l).doRequest(http.MethodPost, path+"/more", "x"), 404, notifier.CodeNotFound, "path")
 	wantProblem(t, newTestAPI().doRequest(http.MethodPost, path, "x"), 404, notifier.CodeNotFound, "path")
 	if l.account != "" {

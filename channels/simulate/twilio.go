@@ -43,10 +43,12 @@ func newTwilioServer(s *Server) *twilioServer {
 	return t
 }
 
-// ServeHTTP handles requests under /2010-04-01/.
+// ServeHTTP handles requests under /2010-04-01/ and /v1/Services, and those of other SMS gateways.
 func (t *twilioServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	account := twilioPrefix + t.s.files.TwilioAccountSID
 	switch {
+	case r.Header.Get("X-Channel") == channelSMS:
+		t.serveGateway(w, r)
 	case r.URL.Path == account+"/Messages.json" && r.Method == http.MethodPost:
 		t.handleSend(w, r)
 	case !t.isAuthenticated(r):
@@ -56,6 +58,12 @@ func (t *twilioServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, map[string]string{"sid": t.s.files.TwilioAccountSID, "friendly_name": "Simulated", "status": "active", "type": "Full"})
 	case r.URL.Path == account+"/Messages.json" && r.Method == http.MethodGet:
 		t.handleList(w, r)
+	case r.URL.Path == account+"/IncomingPhoneNumbers.json":
+		writeJSON(w, jsonObject{"incoming_phone_numbers": []jsonObject{{"phone_number": t.s.files.TwilioFrom, "capabilities": jsonObject{"sms": true}}}})
+	case r.URL.Path == account+"/SMS/ShortCodes.json":
+		writeJSON(w, jsonObject{"short_codes": []jsonObject{}})
+	case strings.HasPrefix(r.URL.Path, "/v1/Services"): // every messaging service exists and has the account's number
+		writeJSON(w, jsonObject{"phone_numbers": []jsonObject{{"phone_number": t.s.files.TwilioFrom}}})
 	case r.URL.Path == account+".json" || r.URL.Path == account+"/Messages.json":
 		t.writeError(w, r, &response{status: 405, reason: "20004"})
 	default:

@@ -22,7 +22,14 @@ const (
 // the response.
 func (t *twilioServer) storeMessage(m *text) {
 	t.mu.Lock()
-	t.texts, t.queue = append(t.texts, m), append(t.queue, m)
+	t.texts = append(t.texts, m)
+	t.mu.Unlock()
+	t.queueCallbacks(m)
+}
+
+func (t *twilioServer) queueCallbacks(m *text) {
+	t.mu.Lock()
+	t.queue = append(t.queue, m)
 	t.mu.Unlock()
 	t.wakeCallbackLoop()
 }
@@ -75,6 +82,9 @@ func (t *twilioServer) runCallbacks() {
 	for m := t.awaitCallback(); m != nil; m = t.awaitCallback() {
 		if m.wait > 0 && !t.s.sleep(m.wait) {
 			return
+		}
+		for _, c := range m.receipts {
+			t.sendReceipt(ctx, c)
 		}
 		for _, status := range m.statusSequence() {
 			t.setStatus(m, status)

@@ -88,6 +88,8 @@ type text struct {
 	late, wait time.Duration
 	// unlisted is how long a new SMS takes to appear in the account's message list.
 	unlisted time.Duration
+	// receipts replaces the status callbacks of an SMS that another gateway accepted.
+	receipts []gatewayReceipt
 }
 
 var (

@@ -4,27 +4,153 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 )
 
-// Check fetches the Twilio account to verify that the credentials are valid and
-// the account is active. It sends no message.
-// https://www.twilio.com/docs/iam/api/account#fetch-an-account-resource
+// Check is like Verify, but returns only the error.
 func (s *Sender) Check(ctx context.Context) error {
+	_, err := s.Verify(ctx)
+	return err
+}
+
+// Verify queries the provider to verify the credentials and the sender, and lists what it could
+// not verify. It sends no message.
+func (s *Sender) Verify(ctx context.Context) (notVerified []string, err error) {
+	if s.gateway != nil {
+		return s.verifyGateway(ctx)
+	}
+	// https://www.twilio.com/docs/iam/api/account#fetch-an-account-resource
 	var account struct {
 		Status string `json:"status"`
+		Type   string `json:"type"`
 	}
-	err := s.fetchJSON(ctx, s.cfg.accountURL()+".json", &account)
+	err = s.fetchJSON(ctx, s.cfg.accountURL()+".json", &account)
 	var refused *statusError
 	switch {
 	case errors.As(err, &refused) && refused.Reason == notifier.ReasonBadCredentials:
-		return fmt.Errorf("%w: check that auth_token is the current token for account_sid", err)
+		return nil, fmt.Errorf("%w: check that auth_token is the current token for account_sid", err)
 	case err != nil:
-		return err
+		return nil, err
 	case account.Status != "active":
-		return fmt.Errorf("the Twilio account is %q: it must be active to send", channels.ShortStatus(account.Status))
+		return nil, fmt.Errorf("the Twilio account is %q: it must be active to send", channels.ShortStatus(account.Status))
 	}
-	return nil
+	problem, err := s.findSenderProblem(ctx)
+	switch {
+	case err != nil:
+		notVerified = append(notVerified, "the sender, because "+err.Error())
+	case problem != "" && account.Type == "Trial" && number.MatchString(s.cfg.From):
+		notVerified = append(notVerified, "the sender, because a trial account may use a number that Twilio does not list")
+	case problem != "":
+		return nil, errors.New(problem)
+	}
+	if account.Type == "Trial" {
+		notVerified = append(notVerified, "the recipients, because a trial account can send only to verified numbers")
+	}
+	return notVerified, nil
+}
+
+// findSenderProblem returns the reason why Twilio would reject the sender, or "" if there is none.
+// An error means that the sender could not be verified.
+func (s *Sender) findSenderProblem(ctx context.Context) (problem string, err error) {
+	switch from := s.cfg.From; {
+	case number.MatchString(from):
+		return s.findNumberProblem(ctx)
+	case shortCode.MatchString(from):
+		return s.findShortCodeProblem(ctx)
+	case serviceSID.MatchString(from):
+		return s.findServiceProblem(ctx)
+	}
+	return "", errors.New("each destination country has its own rules for sender names")
+}
+
+// https://www.twilio.com/docs/phone-numbers/api/incomingphonenumber-resource
+func (s *Sender) findNumberProblem(ctx context.Context) (string, error) {
+	var list struct {
+		Numbers []struct {
+			Number       string `json:"phone_number"`
+			Capabilities struct {
+				SMS *bool `json:"sms"`
+			} `json:"capabilities"`
+		} `json:"incoming_phone_numbers"`
+	}
+	err := s.fetchJSON(ctx, s.cfg.accountURL()+"/IncomingPhoneNumbers.json?PhoneNumber="+url.QueryEscape(s.cfg.From), &list)
+	if err != nil || list.Numbers == nil {
+		return "", listError("phone numbers", err)
+	}
+	for _, n := range list.Numbers { // the filter also matches longer numbers
+		switch {
+		case n.Number != s.cfg.From:
+		case n.Capabilities.SMS != nil && !*n.Capabilities.SMS:
+			return fmt.Sprintf("the number %s cannot send SMS: set from to a number with the SMS capability", s.cfg.From), nil
+		default:
+			return "", nil
+		}
+	}
+	return fmt.Sprintf("the Twilio account does not own the number %s: check from and account_sid", s.cfg.From), nil
+}
+
+// https://www.twilio.com/docs/messaging/api/short-code-resource
+func (s *Sender) findShortCodeProblem(ctx context.Context) (string, error) {
+	type entry struct {
+		Code string `json:"short_code"`
+	}
+	var list struct {
+		Codes []entry `json:"short_codes"`
+	}
+	err := s.fetchJSON(ctx, s.cfg.accountURL()+"/SMS/ShortCodes.json?ShortCode="+s.cfg.From, &list)
+	switch {
+	case err != nil || list.Codes == nil:
+		return "", listError("short codes", err)
+	case slices.Contains(list.Codes, entry{s.cfg.From}):
+		return "", nil
+	}
+	return fmt.Sprintf("the Twilio account does not own the short code %s: check from and account_sid", s.cfg.From), nil
+}
+
+// https://www.twilio.com/docs/messaging/api/service-resource
+func (s *Sender) findServiceProblem(ctx context.Context) (string, error) {
+	services := s.cfg.messagingURL() + "/v1/Services"
+	if err := s.fetchJSON(ctx, services+"/"+s.cfg.From, &struct{}{}); err != nil {
+		// An endpoint that does not serve this API also returns 404, but for the list too.
+		refused, ok := errors.AsType[*statusError](err)
+		if ok && refused.status == http.StatusNotFound && s.fetchJSON(ctx, services+"?PageSize=1", &struct{}{}) == nil {
+			return fmt.Sprintf("the Twilio account has no messaging service %s: check from and account_sid", s.cfg.From), nil
+		}
+		return "", listError("messaging services", err)
+	}
+	for _, pool := range []string{"PhoneNumbers", "ShortCodes", "AlphaSenders", "DestinationAlphaSenders", "ChannelSenders"} {
+		var page map[string]any // the name of the list differs between pools
+		if err := s.fetchJSON(ctx, services+"/"+s.cfg.From+"/"+pool+"?PageSize=1", &page); err != nil {
+			return "", listError("messaging service's senders", err)
+		}
+		for _, v := range page {
+			if senders, _ := v.([]any); len(senders) > 0 {
+				return "", nil
+			}
+		}
+	}
+	return fmt.Sprintf("the messaging service %s has no senders: add one to its sender pool", s.cfg.From), nil
+}
+
+func listError(what string, err error) error {
+	if err == nil {
+		err = errors.New("unexpected response")
+	}
+	return fmt.Errorf("the %s could not be listed (%w)", what, err)
+}
+
+// messagingURL returns the origin of Twilio's Messaging API, in the region of the account's
+// endpoint.
+func (c Config) messagingURL() string {
+	origin, _ := splitOrigin(c.accountURL())
+	if region, ok := strings.CutPrefix(origin, "https://api."); ok && strings.HasSuffix("."+region, ".twilio.com") {
+		return "https://messaging." + region
+	}
+	return origin
 }

@@ -9,18 +9,24 @@ import (
 )
 
 const (
-	twilio     = "twilio"
+	providerTwilio = "twilio"
+	providerVonage = "vonage"
+	providerTelnyx = "telnyx"
+	providerHTTP   = "http"
+)
+
+const (
 	twilioHost = "https://api.twilio.com"
 	apiVersion = "/2010-04-01"
 )
 
-// Config configures a Twilio account with one sender.
+// Config configures an account with one sender.
 type Config struct {
 	channels.AccountConfig `yaml:",inline"`
 
-	// Provider must be "twilio".
+	// Provider is "twilio", "vonage", "telnyx", or "http" for the gateway in DefinitionFile.
 	Provider string `yaml:"provider"`
-	// AccountSID and AuthToken are the credentials of an account or subaccount.
+	// AccountSID and AuthToken are the credentials of a Twilio account or subaccount.
 	// AuthToken also verifies status callbacks.
 	AccountSID string `yaml:"account_sid"`
 	AuthToken  string `yaml:"auth_token"`
@@ -28,6 +34,11 @@ type Config struct {
 	// such as 12345, a name such as "Shop", or the ID of a Twilio messaging service (a
 	// pool of numbers), which starts with MG.
 	From string `yaml:"from"`
+	// DefinitionFile is the YAML file that describes a gateway's HTTP API.
+	DefinitionFile string `yaml:"definition_file"`
+	// Vars holds the values of a definition's {vars.NAME} placeholders, such as credentials. It is a
+	// pointer to keep Config comparable.
+	Vars *map[string]string `yaml:"vars"`
 
 	// ReceiptURL is the public URL for status callbacks, without a query. The service
 	// derives it from public_url. Empty disables callbacks.
@@ -38,6 +49,9 @@ var (
 	accountSID = regexp.MustCompile(`^AC[0-9a-fA-F]{32}$`)
 	serviceSID = regexp.MustCompile(`^MG[0-9a-fA-F]{32}$`)
 	shortCode  = regexp.MustCompile(`^[0-9]{3,8}$`)
+	// bareNumber matches a phone number without +, such as a national number, which some gateways
+	// require as the sender.
+	bareNumber = regexp.MustCompile(`^[0-9]{9,15}$`)
 	// alphaSender matches a sender name, such as "Shop", that is shown instead of a phone
 	// number.
 	// https://www.twilio.com/docs/messaging/api/alphasender-resource
@@ -47,11 +61,22 @@ var (
 )
 
 // LooksUp reports whether the provider can be queried to find out if a message was
-// sent. That is always true for Twilio.
-func (Config) LooksUp() bool { return true }
+// sent. Only Twilio can.
+func (c Config) LooksUp() bool { return !c.isGateway() }
 
-// Validate returns all configuration errors. They never include secrets.
+func (c Config) isGateway() bool {
+	return c.Provider == providerVonage || c.Provider == providerTelnyx || c.Provider == providerHTTP
+}
+
+// Validate returns all configuration errors, including those in DefinitionFile, which it reads.
+// They never include secrets.
 func (c Config) Validate() []*channels.FieldError {
+	_, wrong := c.load()
+	return wrong
+}
+
+// load validates c and returns its definition, which is nil for Twilio.
+func (c Config) load() (*definition, []*channels.FieldError) {
 	wrong := c.AccountConfig.Validate()
 	if e := c.CheckEndpoint(true); e != nil {
 		wrong = append(wrong, e)
@@ -59,8 +84,22 @@ func (c Config) Validate() []*channels.FieldError {
 	if u, err := url.Parse(c.Endpoint); err == nil && strings.Trim(u.Path, "/") != "" {
 		wrong = append(wrong, channels.Wrong("endpoint", "must not contain a path: expected https://host:port"))
 	}
-	if c.Provider != twilio {
-		wrong = append(wrong, channels.Wrong("provider", "unknown provider %q: must be twilio", c.Provider))
+	switch {
+	case c.isGateway():
+		d, more := c.validateGateway()
+		return d, append(wrong, more...)
+	case c.Provider == providerTwilio:
+		return nil, append(wrong, c.validateTwilio()...)
+	}
+	return nil, append(wrong, channels.Wrong("provider", "unknown provider %q: must be twilio, vonage, telnyx, or http with a definition_file", c.Provider))
+}
+
+func (c Config) validateTwilio() (wrong []*channels.FieldError) {
+	if len(c.vars()) > 0 {
+		wrong = append(wrong, channels.Wrong("vars", "does not apply to twilio: use account_sid and auth_token"))
+	}
+	if c.DefinitionFile != "" {
+		wrong = append(wrong, channels.Wrong("definition_file", "requires provider: http"))
 	}
 	if !accountSID.MatchString(c.AccountSID) {
 		wrong = append(wrong, channels.Wrong("account_sid", "invalid account SID %q: must be AC followed by 32 hexadecimal digits", c.AccountSID))
@@ -71,15 +110,18 @@ func (c Config) Validate() []*channels.FieldError {
 	case !authToken.MatchString(c.AuthToken):
 		wrong = append(wrong, channels.Wrong("auth_token", "is too long or contains an invalid character: expected 32 hexadecimal digits"))
 	}
-	if !c.hasValidSender() {
-		wrong = append(wrong, channels.Wrong("from", "invalid sender %q: must be a number such as +15555550100, a short code, a messaging service SID (MG and 32 hexadecimal digits), or up to 11 characters from A-Z, a-z, 0-9, space and + - _ &, including a letter", c.From))
+	if !isPlainSender(c.From) && !serviceSID.MatchString(c.From) {
+		wrong = append(wrong, channels.Wrong("from", "invalid sender %q: must be a number such as +15555550100, a short code, a messaging service SID (MG and 32 hexadecimal digits), or %s", c.From, senderNameRule))
 	}
 	return wrong
 }
 
-func (c Config) hasValidSender() bool {
-	return number.MatchString(c.From) || shortCode.MatchString(c.From) || serviceSID.MatchString(c.From) ||
-		alphaSender.MatchString(c.From) && letter.MatchString(c.From) && strings.TrimSpace(c.From) == c.From
+const senderNameRule = "up to 11 characters from A-Z, a-z, 0-9, space and + - _ &, including a letter"
+
+// isPlainSender reports whether from is a phone number, short code or sender name.
+func isPlainSender(from string) bool {
+	return number.MatchString(from) || shortCode.MatchString(from) ||
+		alphaSender.MatchString(from) && letter.MatchString(from) && strings.TrimSpace(from) == from
 }
 
 // accountURL returns the account's API URL.

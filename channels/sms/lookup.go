@@ -47,13 +47,16 @@ type message struct {
 // Lookup searches Twilio's message list for an SMS with d's phone number and text. It
 // ignores messages created before since, allowing a minute of clock skew. Twilio does
 // not store our delivery ID, so identical messages sent to one number at about the
-// same time are indistinguishable.
+// same time are indistinguishable. Other providers return [channels.ErrNoLookup].
 //
 // Twilio can filter only by the date sent, which queued messages do not have yet.
 // Lookup therefore reads from newest to oldest, and stops at the first page on which
 // every message is too old.
 // https://www.twilio.com/docs/messaging/api/message-resource#read-multiple-message-resources
 func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, since time.Time) (channels.Found, error) {
+	if s.gateway != nil {
+		return channels.Found{}, channels.ErrNoLookup
+	}
 	var stored content
 	if err := json.Unmarshal(d.Content, &stored); err != nil || stored.Text == "" {
 		return channels.Found{}, errors.New("look up SMS: invalid stored content")
@@ -135,26 +138,14 @@ func (s *Sender) nextPageURL(next *string) (string, error) {
 	return s.cfg.accountURL() + rest, nil
 }
 
-// fetchJSON fetches and decodes a JSON resource from Twilio. The HTTP client requires a
-// Guard for every request, so this creates one even though it sends no SMS.
+// fetchJSON fetches and decodes a JSON resource from Twilio.
 func (s *Sender) fetchJSON(ctx context.Context, from string, into any) error {
-	g := &channels.Guard{}
-	req, err := http.NewRequestWithContext(channels.WithGuard(ctx, g), http.MethodGet, from, nil)
-	if err != nil {
-		return errors.New("cannot build the HTTP request")
-	}
-	s.setRequestHeaders(req)
-	resp, err := s.client.Do(req)
-	if err == nil {
-		resp.Body.Close()
-	}
-	a := g.Answer()
+	a, err := s.get(ctx, from, s.setTwilioHeaders)
 	switch {
-	case a == nil:
-		// Do not return err, whose URL contains the phone number.
-		return &statusError{channels.TransportResult(err, g)}
+	case err != nil:
+		return err
 	case a.Status != http.StatusOK:
-		return &statusError{s.cfg.classifyResponse(a, time.Now())}
+		return &statusError{s.cfg.classifyResponse(a, time.Now()), a.Status}
 	case a.Err != nil:
 		return fmt.Errorf("truncated response: %w", a.Err)
 	}
@@ -164,7 +155,10 @@ func (s *Sender) fetchJSON(ctx context.Context, from string, into any) error {
 	return nil
 }
 
-// statusError is an error response or transport failure from fetchJSON.
-type statusError struct{ channels.Result }
+// statusError is an error response or transport failure of a GET request.
+type statusError struct {
+	channels.Result
+	status int // zero without a response
+}
 
 func (e *statusError) Error() string { return string(e.Reason) + ": " + e.ProviderStatus }

@@ -20,11 +20,14 @@ const deliveryParameter = "delivery"
 
 const signatureHeader = "X-Twilio-Signature"
 
-// Receipts verifies and parses a Twilio status callback. The callback URL
-// identifies the delivery, and any callback proves that Twilio accepted the
-// message.
+// Receipts verifies and parses a status callback. Any callback proves that the provider
+// accepted the message. Twilio signs the callback, whose URL identifies the delivery. For
+// other providers, see [Sender.SetReceiptSecret].
 // https://www.twilio.com/docs/messaging/guides/track-outbound-message-status
 func (s *Sender) Receipts(callback string, header http.Header, body []byte) ([]notifier.Receipt, error) {
+	if s.gateway != nil {
+		return s.gateway.parseReceipt(callback, body)
+	}
 	params, err := url.ParseQuery(string(body))
 	if err != nil {
 		// The signature cannot be verified without a parsed form.

@@ -3,6 +3,7 @@ package sms
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -18,6 +19,8 @@ import (
 type Sender struct {
 	client *http.Client
 	cfg    Config
+	// gateway is nil for Twilio.
+	gateway *gateway
 	// named is true if requests include the X-Delivery and X-Attempt headers, which let a
 	// simulator or proxy log each attempt.
 	named bool
@@ -25,14 +28,19 @@ type Sender struct {
 
 // New validates cfg and returns a Sender, which connects on first use.
 func New(cfg Config) (*Sender, error) {
-	if wrong := cfg.Validate(); len(wrong) > 0 {
+	d, wrong := cfg.load()
+	if len(wrong) > 0 {
 		return nil, wrong[0]
 	}
 	hc, err := channels.NewClient(cfg.AccountConfig, channels.HTTP1)
 	if err != nil {
 		return nil, err
 	}
-	return &Sender{client: hc, cfg: cfg, named: cfg.Endpoint != ""}, nil
+	s := &Sender{client: hc, cfg: cfg, named: cfg.Endpoint != ""}
+	if d != nil {
+		s.gateway = newGateway(cfg, d)
+	}
+	return s, nil
 }
 
 // Close closes idle connections.
@@ -50,14 +58,10 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	if err := (Kind{}).CheckAddress(c.Delivery.Address); err != nil {
 		return rejectedResult(notifier.ReasonInvalidAddress, "the address is not a phone number")
 	}
-	form := s.buildForm(c.Delivery, stored.Text, time.Now())
-	req, err := http.NewRequestWithContext(channels.WithGuard(ctx, c.Guard), http.MethodPost,
-		s.cfg.accountURL()+"/Messages.json", strings.NewReader(form.Encode()))
+	req, err := s.sendRequest(channels.WithGuard(ctx, c.Guard), c.Delivery, stored.Text)
 	if err != nil {
 		return rejectedResult(notifier.ReasonRefused, "cannot build the HTTP request")
 	}
-	s.setRequestHeaders(req)
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	if s.named {
 		req.Header.Set("X-Delivery", c.Delivery.ID.String())
 		req.Header.Set("X-Attempt", strconv.FormatInt(c.Fence, 10))
@@ -66,19 +70,63 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	if err == nil {
 		resp.Body.Close()
 	}
-	if a := c.Guard.Answer(); a != nil {
+	switch a := c.Guard.Answer(); {
+	case a == nil:
+		return channels.TransportResult(err, c.Guard)
+	case s.gateway != nil:
+		return s.gateway.classify(a, time.Now())
+	default:
 		return s.cfg.VerifyRejection(s.cfg.classifyResponse(a, time.Now()), a, isTwilioError)
 	}
-	return channels.TransportResult(err, c.Guard)
 }
 
-func (s *Sender) setRequestHeaders(req *http.Request) {
+const formContentType = "application/x-www-form-urlencoded"
+
+func (s *Sender) sendRequest(ctx context.Context, d *notifier.Delivery, text string) (*http.Request, error) {
+	if s.gateway != nil {
+		return s.gateway.sendRequest(ctx, d, text)
+	}
+	form := s.buildForm(d, text, time.Now())
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.cfg.accountURL()+"/Messages.json", strings.NewReader(form.Encode()))
+	if err != nil {
+		return nil, err
+	}
+	s.setTwilioHeaders(req)
+	req.Header.Set("Content-Type", formContentType)
+	return req, nil
+}
+
+// get makes a GET request. The HTTP client requires a Guard for every request, so this creates one
+// even though it sends no SMS.
+func (s *Sender) get(ctx context.Context, from string, setHeaders func(*http.Request)) (*channels.Answer, error) {
+	g := &channels.Guard{}
+	req, err := http.NewRequestWithContext(channels.WithGuard(ctx, g), http.MethodGet, from, nil)
+	if err != nil {
+		return nil, errors.New("cannot build the HTTP request")
+	}
+	setHeaders(req)
+	resp, err := s.client.Do(req)
+	if err == nil {
+		resp.Body.Close()
+	}
+	if a := g.Answer(); a != nil {
+		return a, nil
+	}
+	// Do not return err, whose URL can contain a phone number or credentials.
+	return nil, &statusError{Result: channels.TransportResult(err, g)}
+}
+
+func (s *Sender) setTwilioHeaders(req *http.Request) {
 	req.SetBasicAuth(s.cfg.AccountSID, s.cfg.AuthToken)
+	setCommonHeaders(req)
+}
+
+func setCommonHeaders(req *http.Request) {
 	req.Header.Set("Accept", "application/json")
 	req.Header.Set("User-Agent", "notifier")
 }
 
-// buildForm builds the request body. Only ValidityPeriod differs between attempts.
+// buildForm builds Twilio's request body. Only ValidityPeriod differs between attempts.
 // https://www.twilio.com/docs/messaging/api/message-resource#create-a-message-resource
 func (s *Sender) buildForm(d *notifier.Delivery, text string, now time.Time) url.Values {
 	form := url.Values{

@@ -1,8 +1,9 @@
-// Package sms sends SMS through Twilio's Messages API.
+// Package sms sends SMS through Twilio's Messages API, or through a gateway whose
+// HTTP API is described by a YAML definition. Those of Vonage and Telnyx are embedded.
 //
-// Twilio has no idempotency key, so two accepted attempts produce two messages on
-// the phone. Two mechanisms can resolve an unknown outcome without a retry: status
-// callbacks, whose URL carries the delivery ID ([Sender.Receipts]), and a search
+// These providers have no idempotency key, so two accepted attempts produce two messages
+// on the phone. Two mechanisms can resolve an unknown outcome without a retry: status
+// callbacks, which carry the delivery ID ([Sender.Receipts]), and a search
 // of Twilio's message list ([Sender.Lookup]).
 //
 // The segment count is computed at acceptance and stored with the message. The

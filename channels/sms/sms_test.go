@@ -161,7 +161,7 @@ func TestConfig_Validate(t *testing.T) {
 		}
 	}
 	for field, edit := range map[string][]func(*Config){
-		"provider":    {func(c *Config) { c.Provider = "" }, func(c *Config) { c.Provider = "vonage" }},
+		"provider":    {func(c *Config) { c.Provider = "" }, func(c *Config) { c.Provider = "nexmo" }},
 		"account_sid": {func(c *Config) { c.AccountSID = "" }, func(c *Config) { c.AccountSID = "SK" + testSID[2:] }, func(c *Config) { c.AccountSID += "/x" }},
 		"auth_token":  {func(c *Config) { c.AuthToken = "" }, func(c *Config) { c.AuthToken = testToken + " x" }, func(c *Config) { c.AuthToken = testToken + "\n" }},
 		"from": {func(c *Config) { c.From = "" }, func(c *Config) { c.From = "15005550006000" }, func(c *Config) { c.From = "TwelveLetter" },

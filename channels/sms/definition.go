@@ -1,0 +1,133 @@
+package sms
+
+import (
+	"embed"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/strictyaml"
+)
+
+//go:embed gateways/*.yaml
+var embedded embed.FS
+
+// definition describes the HTTP API of an SMS gateway. docs/sms-gateways.md documents the format.
+type definition struct {
+	URL       string            `yaml:"url"`
+	BasicAuth []string          `yaml:"basic_auth"`
+	Headers   map[string]string `yaml:"headers"`
+	// Form and JSON are alternative request bodies. Their strings may contain placeholders.
+	Form      map[string]any `yaml:"form"`
+	JSON      map[string]any `yaml:"json"`
+	Encodings struct {
+		GSM     string `yaml:"gsm"`
+		Unicode string `yaml:"unicode"`
+	} `yaml:"encodings"`
+	OptionalVars []string `yaml:"optional_vars"`
+
+	Code      fieldPath     `yaml:"code"`
+	ID        fieldPath     `yaml:"id"`
+	Responses []gatewayRule `yaml:"responses"`
+
+	Receipts    *receiptFormat `yaml:"receipts"`
+	Check       string         `yaml:"check"`
+	SenderCheck *senderCheck   `yaml:"sender_check"`
+
+	// placeholders lists the names of the placeholders in use. Validation sets it.
+	placeholders []string
+}
+
+// gatewayRule maps responses to an outcome. A zero Status matches any 4xx except 408, and an
+// empty Code matches any code.
+type gatewayRule struct {
+	Status  int      `yaml:"status"`
+	Code    []string `yaml:"code"`
+	Outcome string   `yaml:"outcome"`
+}
+
+// receiptFormat describes a gateway's callbacks.
+type receiptFormat struct {
+	Status         fieldPath `yaml:"status"`
+	Delivered      []string  `yaml:"delivered"`
+	Failed         []string  `yaml:"failed"`
+	Code           fieldPath `yaml:"code"`
+	InvalidAddress []string  `yaml:"invalid_address"`
+	Stop           []string  `yaml:"stop"`
+	ID             fieldPath `yaml:"id"`
+	// Delivery is the field that returns {delivery}. If it is empty, the callback URL carries the ID.
+	Delivery fieldPath `yaml:"delivery"`
+	MaxURL   int       `yaml:"max_url"`
+}
+
+// senderCheck describes a query whose response has a value at Field if the account can send from
+// its phone number.
+type senderCheck struct {
+	URL   string    `yaml:"url"`
+	Field fieldPath `yaml:"field"`
+	// Optional is true if the gateway can also send from numbers that the query does not find.
+	Optional bool `yaml:"optional"`
+}
+
+const outcomeSent = "sent"
+
+// gatewayOutcomes maps the outcomes of a definition to results.
+var gatewayOutcomes = map[string]channels.Result{
+	outcomeSent:       {Outcome: sent},
+	"throttled":       {Outcome: notSent, Reason: notifier.ReasonThrottled, AccountWide: true},
+	"account":         {Outcome: notSent, Reason: notifier.ReasonBadCredentials},
+	"destination":     {Outcome: notSent, Reason: notifier.ReasonBadCredentials, AddressOnly: true},
+	"rejected":        {Outcome: rejected, Reason: notifier.ReasonRefused},
+	"invalid_address": {Outcome: dead, Reason: notifier.ReasonInvalidAddress},
+	"stop":            {Outcome: dead, Reason: notifier.ReasonInvalidAddress, Cause: notifier.CauseStop},
+}
+
+func isSuccess(status int) bool { return status/100 == 2 }
+
+// isClientError excludes 408, which a proxy can return after forwarding the request.
+func isClientError(status int) bool { return status/100 == 4 && status != http.StatusRequestTimeout }
+
+func (r gatewayRule) matchesStatus(status int) bool {
+	return r.Status == status || r.Status == 0 && isClientError(status)
+}
+
+// parseDefinition decodes and validates a definition. It returns nil if there are problems.
+func parseDefinition(file string, src []byte) (*definition, []strictyaml.Problem) {
+	d := &definition{}
+	doc, problems := strictyaml.Decode(file, src, d)
+	if !doc.Empty() || len(problems) == 0 {
+		problems = append(problems, validateDefinition(d, doc)...)
+	}
+	if len(problems) == 0 {
+		return d, nil
+	}
+	for i := range problems {
+		problems[i].Warning = false // an invisible character or an ambiguous number would change every request
+	}
+	return nil, strictyaml.Sort(problems)
+}
+
+// loadDefinition returns the account's definition, or the errors in it.
+func (c Config) loadDefinition() (*definition, []*channels.FieldError) {
+	file, read := c.DefinitionFile, os.ReadFile
+	if c.Provider != providerHTTP {
+		file, read = "gateways/"+c.Provider+".yaml", embedded.ReadFile
+	}
+	src, err := read(file)
+	if err != nil {
+		return nil, []*channels.FieldError{channels.Wrong("definition_file", "cannot read the definition: %v", err)}
+	}
+	d, problems := parseDefinition(file, src)
+	var wrong []*channels.FieldError
+	for _, p := range problems {
+		wrong = append(wrong, &channels.FieldError{Field: "definition_file", Message: fmt.Sprint(p)})
+	}
+	return d, wrong
+}
+
+func (d *definition) uses(placeholder string) bool {
+	return slices.Contains(d.placeholders, placeholder)
+}

@@ -1,0 +1,98 @@
+package sms
+
+import (
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/notifier/notifier/channels"
+)
+
+func (c Config) vars() map[string]string {
+	if c.Vars == nil {
+		return nil
+	}
+	return *c.Vars
+}
+
+// validateGateway loads the account's definition and validates the account against it.
+func (c Config) validateGateway() (*definition, []*channels.FieldError) {
+	var wrong []*channels.FieldError
+	if c.AccountSID != "" {
+		wrong = append(wrong, channels.Wrong("account_sid", "applies only to twilio: put the credentials under vars"))
+	}
+	if c.AuthToken != "" {
+		wrong = append(wrong, channels.Wrong("auth_token", "applies only to twilio: put the credentials under vars"))
+	}
+	if !isPlainSender(c.From) && !bareNumber.MatchString(c.From) {
+		wrong = append(wrong, channels.Wrong("from", "invalid sender %q: must be a number such as +15555550100, a short code, or %s", c.From, senderNameRule))
+	}
+	switch {
+	case c.Provider == providerHTTP && c.DefinitionFile == "":
+		return nil, append(wrong, channels.Wrong("definition_file", "is required with provider: http: the YAML file that describes the gateway"))
+	case c.Provider != providerHTTP && c.DefinitionFile != "":
+		return nil, append(wrong, channels.Wrong("definition_file", "requires provider: http"))
+	}
+	d, problems := c.loadDefinition()
+	if d == nil {
+		return nil, append(wrong, problems...)
+	}
+	wrong = slices.Concat(wrong, c.validateVars(d), c.validateOrigins(d))
+	if f := d.Receipts; f != nil && f.MaxURL > 0 && c.ReceiptURL != "" && f.urlLength(c.ReceiptURL) > f.MaxURL {
+		wrong = append(wrong, channels.Wrong("provider", "callback URLs would have %d characters, but this gateway allows %d: shorten public_url or the account's name",
+			f.urlLength(c.ReceiptURL), f.MaxURL))
+	}
+	return d, wrong
+}
+
+func (c Config) validateVars(d *definition) (wrong []*channels.FieldError) {
+	var names []string
+	for _, p := range d.placeholders {
+		if name, ok := strings.CutPrefix(p, varPrefix); ok && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	vars := c.vars()
+	for _, name := range names {
+		switch v := vars[name]; {
+		case v == "" && !slices.Contains(d.OptionalVars, name):
+			wrong = append(wrong, channels.Wrong(varPrefix+name, "is required by the gateway's definition"))
+		case strings.ContainsFunc(v, unicode.IsControl) || strings.TrimSpace(v) != v:
+			wrong = append(wrong, channels.Wrong(varPrefix+name, "must not contain control characters, or begin or end with a space"))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(vars)) {
+		switch {
+		case len(names) == 0:
+			wrong = append(wrong, channels.Wrong(varPrefix+name, "is not used: the gateway's definition has no {vars.NAME}"))
+		case !slices.Contains(names, name):
+			wrong = append(wrong, channels.Wrong(varPrefix+name, "is not used by the gateway's definition; allowed: %s", strings.Join(names, ", ")))
+		}
+	}
+	if c.Provider == providerTelnyx && letter.MatchString(c.From) && vars["profile"] == "" {
+		wrong = append(wrong, channels.Wrong("vars.profile", "is required with a sender name: the ID of a Telnyx messaging profile"))
+	}
+	return wrong
+}
+
+// validateOrigins rejects a definition whose requests would be blocked or would expose the
+// credentials.
+func (c Config) validateOrigins(d *definition) []*channels.FieldError {
+	if c.AllowPrivate || c.Endpoint != "" {
+		return nil
+	}
+	urls := []string{d.URL, d.Check}
+	if d.SenderCheck != nil {
+		urls = append(urls, d.SenderCheck.URL)
+	}
+	for _, s := range urls {
+		origin, _ := splitOrigin(s)
+		if u, err := url.Parse(origin); s != "" && err == nil && (u.Scheme != "https" || channels.NeverPublic(u.Hostname())) {
+			return []*channels.FieldError{channels.Wrong("definition_file", "%s must be a public https URL unless the account sets allow_private: true", origin)}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,38 @@
+# The Telnyx Messaging API. vars: key, and profile for a sender name.
+# https://developers.telnyx.com/docs/messaging
+url: https://api.telnyx.com/v2/messages
+headers: {Authorization: "Bearer {vars.key}"}
+json:
+  from: "{from}"
+  to: "{to}"
+  text: "{text}"
+  messaging_profile_id: "{vars.profile}"
+  webhook_url: "{receipt_url}"
+optional_vars: [profile]
+
+# Telnyx does not document the HTTP status of each code.
+code: errors.*.code
+id: data.id
+responses:
+  - {status: 200, outcome: sent}
+  - {code: ["40300"], outcome: stop}
+  - {code: ["10011", "40318"], outcome: throttled}
+  - {code: ["10009", "20100", "40305", "40306", "40312", "40314", "40333"], outcome: account}
+  - {code: ["40302", "40309", "40310", "40316", "40322"], outcome: rejected}
+  - {status: 401, outcome: account}
+  - {status: 402, outcome: account}
+  - {status: 429, outcome: throttled}
+
+receipts:
+  id: data.payload.id
+  status: data.payload.to.*.status
+  delivered: [delivered]
+  failed: [sending_failed, delivery_failed]
+  code: data.payload.errors.*.code
+  invalid_address: ["40001", "40012"]
+  stop: ["40300"]
+
+check: https://api.telnyx.com/v2/balance
+sender_check:
+  url: https://api.telnyx.com/v2/messaging_phone_numbers/{from}
+  field: data.messaging_profile_id

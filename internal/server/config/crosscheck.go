@@ -150,10 +150,12 @@ func (c *crossChecker) checkUnsubscribeURL(p *policy.Policy) {
 func (c *crossChecker) checkAccount(p *policy.Policy, i int, configured Channel) {
 	ch, names := &p.Channels[i], configured.AccountNames()
 	where := "channels." + string(ch.Channel) + " in " + c.configName()
+	backupSkipped := func(name string) bool { return c.isSkipped("channels", string(ch.Channel), name, "failover", "to") }
 	switch {
 	case len(names) == 0 && c.accountsFailedToDecode(ch.Channel):
 	case len(names) == 0:
 		c.found = append(c.found, p.Problem(at("channels", i), "channels[%d]: no account for %s is configured; add one under %s", i, ch.Channel, where))
+	case ch.Account == "" && slices.ContainsFunc(names, backupSkipped): // the default account is unknown
 	case ch.Account == "" && configured.DefaultAccount() == "":
 		c.found = append(c.found, p.Problem(at("channels", i), "channels[%d]: %s has several accounts; select one with account: %s",
 			i, ch.Channel, strings.Join(names, " or ")))

@@ -120,8 +120,12 @@ func TestAttachments_MissingFilesRejectTheEmail(t *testing.T) {
 	t.Parallel()
 	d := testDelivery
 	d.Content, d.Terms.Attachments = []byte(`{"subject":"s","text":"t"}`), true
-	_, res := shop.prepareMessage(&channels.Call{Delivery: &d, Guard: new(channels.Guard), Attachments: new([]notifier.Attachment)})
-	if res == nil || res.Reason != notifier.ReasonBadContent {
+	s, err := New(Config{SMTP: "smtp://127.0.0.1:1", From: "a@example.com"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	res := s.Send(t.Context(), &channels.Call{Delivery: &d, Guard: new(channels.Guard), Attachments: new([]notifier.Attachment)})
+	if res.Reason != notifier.ReasonBadContent {
 		t.Errorf("got %+v, want bad_content", res)
 	}
 }

@@ -10,8 +10,10 @@ import (
 
 // Check connects to the server, authenticates if the account has a user, and disconnects
 // without sending an email.
-func (s *Sender) Check(ctx context.Context) error {
-	c, at, err := openSession(ctx, s.server, s.tls)
+func (s *Sender) Check(ctx context.Context) error { return s.transport.check(ctx) }
+
+func (t *smtpTransport) check(ctx context.Context) error {
+	c, at, err := openSession(ctx, t.server, t.tls)
 	if err != nil {
 		res := classifyError(ctx, at, err, "")
 		return fmt.Errorf("%s: %s", res.Reason, res.ProviderStatus)

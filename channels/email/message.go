@@ -52,12 +52,10 @@ func (m *message) writeTo(w io.Writer) error {
 // is omitted if key_header is set, because a provider that deduplicates may require
 // identical content.
 func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error) {
-	d, from := call.Delivery, s.from
-	if c.From != "" {
-		var err error
-		if from, err = parseMailbox(c.From); err != nil {
-			return nil, err
-		}
+	d := call.Delivery
+	from, err := s.fromAddress(c)
+	if err != nil {
+		return nil, err
 	}
 	to := spelling.Mailbox(d.Address.Value)
 	w := &writer{}
@@ -77,25 +75,9 @@ func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error)
 	}
 	w.writeTextHeader("Subject", token.fillPlaceholders(c.Subject))
 	w.writeHeader("Date", messageDate(d).UTC().Format("Mon, 02 Jan 2006 15:04:05 -0700"))
-	w.writeHeader("Message-ID", messageID(d.EffectKey, from.Address))
-	if s.postmark {
-		w.writePostmarkKeepID(c.Headers)
-	}
-	if root := threadID(d); root != "" {
-		w.writeHeader("References", messageID(root, from.Address))
-	}
-	err := w.writeListHeaders(call.Unsubscribe, listID(d.Type, from.Address))
-	if err != nil {
+	if err := s.writeExtraHeaders(w, c, call, from.Address); err != nil {
 		return nil, err
 	}
-	w.writeHeader("X-Delivery", d.ID.String())
-	w.writeCustomHeader(s.id, idPlaceholder, d.ID.String())
-	if w.writeCustomHeader(s.key, keyPlaceholder, headerSafeKey(d.EffectKey)); s.key.name == "" {
-		w.writeHeader("X-Attempt", strconv.FormatInt(call.Fence, 10))
-	}
-	s.writeTemplateHeaders(w, c.Headers, token)
-	// Suppress out-of-office replies (RFC 3834 section 5).
-	w.writeHeader("Auto-Submitted", "auto-generated")
 	w.writeHeader("MIME-Version", "1.0")
 	m := &message{from: from.Address, to: to}
 	if d.Terms.Attachments {
@@ -108,6 +90,38 @@ func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error)
 	}
 	m.bytes = w.Bytes()
 	return m, nil
+}
+
+// writeExtraHeaders writes the headers other than the addresses, subject, date and MIME structure.
+func (s *Sender) writeExtraHeaders(w *writer, c *content, call *channels.Call, from string) error {
+	d := call.Delivery
+	w.writeHeader("Message-ID", messageID(d.EffectKey, from))
+	if s.postmark {
+		w.writePostmarkKeepID(c.Headers)
+	}
+	if root := threadID(d); root != "" {
+		w.writeHeader("References", messageID(root, from))
+	}
+	if err := w.writeListHeaders(call.Unsubscribe, listID(d.Type, from)); err != nil {
+		return err
+	}
+	w.writeHeader("X-Delivery", d.ID.String())
+	w.writeCustomHeader(s.id, idPlaceholder, d.ID.String())
+	if w.writeCustomHeader(s.key, keyPlaceholder, headerSafeKey(d.EffectKey)); s.key.name == "" {
+		w.writeHeader("X-Attempt", strconv.FormatInt(call.Fence, 10))
+	}
+	s.writeTemplateHeaders(w, c.Headers, unsubscribeTokenFromLink(call.Unsubscribe))
+	// Suppress out-of-office replies (RFC 3834 section 5).
+	w.writeHeader("Auto-Submitted", "auto-generated")
+	return nil
+}
+
+// fromAddress returns the template's sender, or else the account's.
+func (s *Sender) fromAddress(c *content) (*mail.Address, error) {
+	if c.From == "" {
+		return s.from, nil
+	}
+	return parseMailbox(c.From)
 }
 
 // messageDate returns the delivery's due time, which is the same for every attempt.

@@ -11,7 +11,11 @@ import (
 // sender is sender@example.com unless the content has its own.
 func Preview(w io.Writer, call *channels.Call) error {
 	s := Sender{from: &mail.Address{Address: "sender@example.com"}}
-	m, err := s.encodeContent(call)
+	c, err := decodeContent(call.Delivery)
+	if err != nil {
+		return err
+	}
+	m, err := s.buildMessage(c, call)
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func TestDeliver_DotWriteFails(t *testing.T) {
 			t.Fatal(err)
 		}
 		m := &message{from: "a@shop.example", to: "ann@example.com", bytes: mustBuildMessage(t, content{Subject: "s", Text: "t"}, testDelivery, 1)}
-		c, _, err := s.beginTransaction(t.Context(), m)
+		c, _, err := s.transport.(*smtpTransport).beginTransaction(t.Context(), m)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,0 +1,207 @@
+package email
+
+import (
+	"context"
+	"crypto/tls"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/emersion/go-smtp"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+)
+
+const (
+	// dotTimeout is the part of an attempt's timeout that is reserved for the server's
+	// reply to the complete email. Attempts with a short timeout reserve less.
+	dotTimeout = 10 * time.Minute
+	// openTimeout is the minimum time allowed for connecting, logging in and transmitting
+	// an email. However, those steps never get more than half of the attempt's timeout.
+	openTimeout = 2 * time.Minute
+	// idleTime is how long an idle connection is kept. It is below typical server timeouts.
+	idleTime = 20 * time.Second
+)
+
+// smtpTransport sends through an SMTP server. It reuses a connection after a 250 reply and
+// closes it after any other result.
+type smtpTransport struct {
+	sender *Sender
+	server server
+	tls    *tls.Config
+
+	mu     sync.Mutex
+	idle   []*session
+	closed bool
+}
+
+// configureSMTP sets up s to send through the server in cfg, which must be valid.
+func (s *Sender) configureSMTP(cfg Config) (err error) {
+	t := &smtpTransport{sender: s}
+	t.server, _ = cfg.parseServer()
+	s.transport = t
+	s.postmark = isPostmark(cfg.ReceiptProvider, t.server.host)
+	s.id, s.key, _ = cfg.parseCustomHeaders()
+	if s.keyWindow = cfg.KeyWindow; s.keyWindow > 0 {
+		// Leave the password out of this hash of the account settings, because the hash is stored in the ledger.
+		s.keyScope = notifier.Child(t.server.addr, t.server.user, s.from.String(), s.id.name, s.id.text, s.key.name, s.key.text)
+	}
+	host, _ := os.Hostname() // on error, helloName uses the sender's domain
+	t.server.hello = helloName(host, s.from.Address)
+	if t.server.tokens, err = newTokens(cfg); err != nil {
+		return err
+	}
+	if t.tls, err = cfg.AccountConfig.TLS(); err != nil {
+		return err
+	}
+	t.tls.ServerName = t.server.host
+	return nil
+}
+
+func (t *smtpTransport) close() {
+	t.mu.Lock()
+	idle := t.idle
+	t.idle, t.closed = nil, true
+	t.mu.Unlock()
+	for _, c := range idle {
+		c.close()
+	}
+}
+
+func (t *smtpTransport) send(ctx context.Context, stored *content, call *channels.Call) channels.Result {
+	s := t.sender
+	m, err := s.buildMessage(stored, call)
+	if err != nil {
+		return rejectContent(call, err)
+	}
+	// Connecting and transmitting the email get only part of the timeout, to leave time
+	// for the server's confirmation. A timeout during those steps is safe, because the
+	// server discards an incomplete email.
+	open, cancel := transmitContext(ctx)
+	defer cancel()
+	c, at, err := t.beginTransaction(open, m)
+	if err != nil {
+		call.Guard.ProveUnsent()
+		res := classifyError(ctx, at, err, m.to)
+		res.AddressOnly = s.templateSenderRejected(&res, m.from, at)
+		return res
+	}
+	res, ok := c.transmitMessage(ctx, open, call.Guard, m)
+	res.AddressOnly = s.templateSenderRejected(&res, m.from, stageDot)
+	if s.webhook != nil && !s.webhook.UsesReplyID() {
+		// This provider's events use a different message ID than its SMTP reply. Storing the reply's ID would make them
+		// appear to be about another copy of the email, so the delivery would stay sent after a bounce. ProviderStatus
+		// still has the reply.
+		res.ProviderID = ""
+	}
+	if ok {
+		t.releaseSession(c)
+	} else {
+		c.close()
+	}
+	return res
+}
+
+// templateSenderRejected reports whether the server rejected a sender address set by a template. Such
+// a rejection does not affect the account's other emails.
+func (s *Sender) templateSenderRejected(res *channels.Result, from string, at stage) bool {
+	return from != s.from.Address && res.Reason == notifier.ReasonBadCredentials && (res.AddressOnly || at == stageMail)
+}
+
+// transmitContext returns the context for connecting, logging in and transmitting an email. It
+// expires before ctx, to leave time for the server's confirmation.
+func transmitContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return context.WithTimeout(ctx, openTimeout)
+	}
+	return context.WithTimeout(ctx, sessionOpenTimeout(time.Until(deadline)))
+}
+
+func sessionOpenTimeout(total time.Duration) time.Duration {
+	return min(total/2, max(total-dotTimeout, openTimeout))
+}
+
+// beginTransaction returns a session that is ready for the message content. If MAIL reveals that the
+// server closed a pooled connection, it retries on a new one, which is safe because
+// nothing has been sent.
+func (t *smtpTransport) beginTransaction(ctx context.Context, m *message) (*session, stage, error) {
+	if c := t.takeSession(); c != nil {
+		at, err := c.sendEnvelope(ctx, m)
+		if err == nil {
+			return c, at, nil
+		}
+		c.close()
+		if !c.stale {
+			return nil, at, err
+		}
+	}
+	c, at, err := openSession(ctx, t.server, t.tls)
+	if err != nil {
+		return nil, at, err
+	}
+	if at, err = c.sendEnvelope(ctx, m); err != nil {
+		c.close()
+		return nil, at, err
+	}
+	return c, at, nil
+}
+
+// takeSession removes and returns the pool's most recently used connection, or nil if none is available.
+func (t *smtpTransport) takeSession() *session {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for len(t.idle) > 0 {
+		c := t.idle[len(t.idle)-1]
+		t.idle = t.idle[:len(t.idle)-1]
+		if c.expire.Stop() {
+			return c
+		}
+	}
+	return nil
+}
+
+// releaseSession returns a connection to the pool, or closes it if the Sender is closed. The pool
+// needs no size limit, because a connection is opened only when the pool is empty.
+func (t *smtpTransport) releaseSession(c *session) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.closed {
+		c.close()
+		return
+	}
+	c.expire = time.AfterFunc(idleTime, func() {
+		c.close()
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.idle = slices.DeleteFunc(t.idle, func(idle *session) bool { return idle == c })
+	})
+	t.idle = append(t.idle, c)
+}
+
+// sentResult builds the result for an accepted message, including the server's message ID.
+func sentResult(r *smtp.DataResponse, to string) channels.Result {
+	res := channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: channels.ShortStatus("250 " + redactMailbox(r.StatusText, to))}
+	for _, form := range queued {
+		if m := form.FindStringSubmatch(r.StatusText); m != nil && !strings.EqualFold(m[1], to) {
+			res.ProviderID = channels.ShortStatus(strings.TrimRight(m[1], ".,;"))
+			break
+		}
+	}
+	return res
+}
+
+// queued holds patterns that extract the ID that the server assigned to an email from
+// its 250 reply. Amazon SES replaces the Message-ID header with this ID and uses it in
+// its delivery reports.
+var queued = []*regexp.Regexp{
+	regexp.MustCompile(`(?i)\bqueued as (\S+)`), // Postfix, SendGrid
+	regexp.MustCompile(`\bid=(\S+)`),            // Exim
+	regexp.MustCompile(`<([^<>\s]+@[^<>\s]+)>`), // Microsoft 365, Exchange
+	// This pattern matches the replies of Amazon SES and Gmail. Gmail puts a timestamp before the message ID.
+	regexp.MustCompile(`(?i)^(?:2\.[0-9]\.[0-9] )?ok:? +(?:[0-9]{10} +)?([0-9a-z][0-9a-z._-]{15,})`),
+}

@@ -29,8 +29,9 @@ type entity struct {
 // addAttachments adds the MIME body with attachments to a message whose other headers are in w. The structure is
 // mixed(related(text, inline files), other files). A multipart with only one part is replaced by that part.
 func (m *message) addAttachments(w *writer, c *content, call *channels.Call, token unsubscribeToken) error {
-	if call.Attachments == nil || len(*call.Attachments) == 0 {
-		return errors.New("the attachments are no longer stored")
+	files, err := attachedFiles(call)
+	if err != nil {
+		return err
 	}
 	key := call.Delivery.EffectKey
 	root, err := textEntity(c, key, token)
@@ -38,9 +39,9 @@ func (m *message) addAttachments(w *writer, c *content, call *channels.Call, tok
 		return err
 	}
 	var related, mixed []entity
-	for _, f := range *call.Attachments {
+	for _, f := range files {
 		parts, disposition := &mixed, "attachment"
-		if f.ContentID != "" && c.HTML != "" {
+		if c.showsInline(f) {
 			parts, disposition = &related, "inline"
 		}
 		part, err := fileEntity(f, disposition)
@@ -57,6 +58,20 @@ func (m *message) addAttachments(w *writer, c *content, call *channels.Call, tok
 	m.writeRest = root.writeBody
 	return m.writeRest(&m.restSize)
 }
+
+// attachedFiles returns the files of a call, or an error if its delivery has lost them.
+func attachedFiles(call *channels.Call) ([]notifier.Attachment, error) {
+	switch {
+	case !call.Delivery.Terms.Attachments:
+		return nil, nil
+	case call.Attachments == nil || len(*call.Attachments) == 0:
+		return nil, errors.New("the attachments are no longer stored")
+	}
+	return *call.Attachments, nil
+}
+
+// showsInline reports whether f is displayed within the HTML body.
+func (c *content) showsInline(f notifier.Attachment) bool { return f.ContentID != "" && c.HTML != "" }
 
 type byteCounter int64
 

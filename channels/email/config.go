@@ -11,10 +11,22 @@ import (
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
-// Config configures one SMTP account. Because the operator chooses the server, it may be
+// Config configures one email account. Because the operator chooses an SMTP server, it may be
 // on a private network even without allow_private.
 type Config struct {
 	channels.AccountConfig `yaml:",inline"`
+
+	// Provider is "smtp" (the default), or "ses", "sendgrid", "mailgun", "postmark" or "resend"
+	// for that provider's HTTP API.
+	Provider string `yaml:"provider"`
+	// APIKey authenticates with every HTTP provider except SES.
+	APIKey string `yaml:"api_key"`
+	// Region is the AWS region of SES. For SendGrid and Mailgun, it is "us" (the default) or "eu".
+	Region string `yaml:"region"`
+	// Domain is the sending domain of a Mailgun account.
+	Domain string `yaml:"domain"`
+	// AWS holds the credentials for SES.
+	AWS *AWSConfig `yaml:"aws"`
 
 	// SMTP is the server URL, smtp://user:password@host:port. The password may contain any
 	// character. Without a user, authentication is skipped. The port defaults to 587, or
@@ -44,8 +56,8 @@ type Config struct {
 	// webhook or, without a provider, "whsec_" followed by base64. List two during rotation.
 	ReceiptSecrets []string `yaml:"receipt_secrets"`
 	// ReceiptProvider is "ses", "sendgrid", "mailgun", "postmark" or "resend". It selects the
-	// format and authentication of receipts, and the default IDHeader. If it is empty,
-	// receipts use notifier's own format.
+	// format and authentication of receipts, and the default IDHeader. It defaults to an HTTP
+	// Provider. Otherwise, if it is empty, receipts use notifier's own format.
 	ReceiptProvider string `yaml:"receipt_provider"`
 	// ReceiptTopics lists the ARNs of the SNS topics from which SES events are accepted.
 	ReceiptTopics []string `yaml:"receipt_topics"`
@@ -57,9 +69,30 @@ const (
 	tlsNone     = "none"
 )
 
-// Validate returns an error for each invalid field. Errors never include the password.
+// Validate returns an error for each invalid field. Errors never include the password or API key.
 func (c Config) Validate() []*channels.FieldError {
 	wrong := c.AccountConfig.Validate()
+	switch api, isAPI := apis[c.Provider]; {
+	case isAPI:
+		wrong = append(wrong, c.checkUnusedFields(api.fields)...)
+		wrong = append(wrong, c.checkAPI(api)...)
+	case c.Provider == "" || c.Provider == providerSMTP:
+		wrong = append(wrong, c.checkUnusedFields(smtpFields)...)
+		wrong = append(wrong, c.checkSMTP()...)
+	default:
+		wrong = append(wrong, channels.Wrong("provider", "invalid value %q: must be smtp, ses, sendgrid, mailgun, postmark or resend", c.Provider))
+	}
+	if c.From == "" {
+		wrong = append(wrong, channels.Wrong("from", "is required, for example Shop <no-reply@example.com>"))
+	} else if _, err := parseMailbox(c.From); err != nil {
+		wrong = append(wrong, channels.Wrong("from", "%v", err))
+	} else if spelling.SeveralMailboxes(c.From) {
+		wrong = append(wrong, channels.Wrong("from", "%q contains several addresses; specify one sender", c.From))
+	}
+	return append(wrong, c.checkReceipts()...)
+}
+
+func (c Config) checkSMTP() (wrong []*channels.FieldError) {
 	srv, bad := c.parseServer()
 	wrong = append(wrong, bad...)
 	if len(bad) == 0 {
@@ -79,14 +112,7 @@ func (c Config) Validate() []*channels.FieldError {
 	default:
 		wrong = append(wrong, channels.Wrong("tls", "invalid value %q: must be starttls, implicit or none", c.TLS))
 	}
-	if c.From == "" {
-		wrong = append(wrong, channels.Wrong("from", "is required, for example Shop <no-reply@example.com>"))
-	} else if _, err := parseMailbox(c.From); err != nil {
-		wrong = append(wrong, channels.Wrong("from", "%v", err))
-	} else if spelling.SeveralMailboxes(c.From) {
-		wrong = append(wrong, channels.Wrong("from", "%q contains several addresses; specify one sender", c.From))
-	}
-	return append(wrong, c.checkReceipts()...)
+	return wrong
 }
 
 // server contains the connection settings and credentials of an SMTP server.

@@ -1,13 +1,15 @@
-// Package email sends email through an SMTP server.
+// Package email sends email through an SMTP server, or through the HTTP API of Amazon SES,
+// SendGrid, Mailgun, Postmark or Resend.
 //
 // Each message has one envelope recipient, even if its headers list several. Retries are
 // identical except for the X-Attempt header: the Date is the delivery's due time, and the
 // Message-ID and MIME boundary derive from the effect key, which identifies a delivery
 // across attempts.
 //
-// The outcome of a failure depends on the final dot, the line that ends the DATA command.
+// Over SMTP, the outcome of a failure depends on the final dot, the line that ends the DATA command.
 // Before it is written, the message is provably unsent. Afterwards, only the server's
 // reply can determine the outcome (RFC 5321 section 4.2.5). See replies.go.
+// Each HTTP provider has a file with its encoder, response table and live check.
 //
 // SMTPUTF8 (RFC 6531) is not supported, because any relay without it would bounce the
 // message after it was recorded as sent. Local parts must be ASCII, international domains

@@ -49,8 +49,7 @@ func (m *message) writeTo(w io.Writer) error {
 }
 
 // buildMessage builds the message for one attempt. Attempts differ only in X-Attempt. That header
-// is omitted if key_header is set, because a provider that deduplicates may require
-// identical content.
+// is omitted if the provider deduplicates, because it may require identical content.
 func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error) {
 	d := call.Delivery
 	from, err := s.fromAddress(c)
@@ -107,7 +106,7 @@ func (s *Sender) writeExtraHeaders(w *writer, c *content, call *channels.Call, f
 	}
 	w.writeHeader("X-Delivery", d.ID.String())
 	w.writeCustomHeader(s.id, idPlaceholder, d.ID.String())
-	if w.writeCustomHeader(s.key, keyPlaceholder, headerSafeKey(d.EffectKey)); s.key.name == "" {
+	if w.writeCustomHeader(s.key, keyPlaceholder, headerSafeKey(d.IdempotencyKey())); s.key.name == "" && s.keyWindow == 0 {
 		w.writeHeader("X-Attempt", strconv.FormatInt(call.Fence, 10))
 	}
 	s.writeTemplateHeaders(w, c.Headers, unsubscribeTokenFromLink(call.Unsubscribe))

@@ -10,12 +10,16 @@ import (
 )
 
 func (c Config) webhookConfig() mailhook.Config {
-	return mailhook.Config{Provider: mailevent.Provider(c.ReceiptProvider), Secrets: c.ReceiptSecrets, Topics: c.ReceiptTopics}
+	provider := c.ReceiptProvider
+	if provider == "" && c.usesAPI() && len(c.ReceiptSecrets)+len(c.ReceiptTopics) > 0 {
+		provider = c.Provider
+	}
+	return mailhook.Config{Provider: mailevent.Provider(provider), Secrets: c.ReceiptSecrets, Topics: c.ReceiptTopics}
 }
 
 func (c Config) checkReceipts() (errs []*channels.FieldError) {
 	webhook := c.webhookConfig()
-	if c.ReceiptProvider == "" {
+	if webhook.Provider == "" {
 		_, errs = c.decodeReceiptSecrets()
 	} else {
 		_, errs = mailhook.New(webhook, nil)
@@ -35,7 +39,7 @@ func (c Config) checkReceipts() (errs []*channels.FieldError) {
 
 // configureReceipts applies the receipt settings of cfg, which must be valid.
 func (s *Sender) configureReceipts(cfg Config) error {
-	if cfg.ReceiptProvider == "" {
+	if cfg.webhookConfig().Provider == "" {
 		s.receiptKeys, _ = cfg.decodeReceiptSecrets()
 		return nil
 	}

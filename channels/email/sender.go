@@ -2,6 +2,7 @@ package email
 
 import (
 	"context"
+	"fmt"
 	"net/mail"
 	"time"
 
@@ -31,7 +32,7 @@ type Sender struct {
 type transport interface {
 	// send makes one attempt with valid content and a valid address.
 	send(ctx context.Context, c *content, call *channels.Call) channels.Result
-	check(ctx context.Context) error
+	verify(ctx context.Context) (notVerified []string, err error)
 	close()
 }
 
@@ -45,15 +46,19 @@ func New(cfg Config) (*Sender, error) {
 	if err := s.configureReceipts(cfg); err != nil {
 		return nil, err
 	}
-	if err := s.configureSMTP(cfg); err != nil {
+	configure := s.configureSMTP
+	if cfg.usesAPI() {
+		configure = s.configureAPI
+	}
+	if err := configure(cfg); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
 // KeyWindow returns how long the provider remembers an idempotency key. scope is a
-// hash of the server address, user, From address and custom headers. If any of those
-// change, the provider may not recognize a retry as a duplicate.
+// hash of the server address, user or API key, From address and custom headers. If any of
+// those change, the provider may not recognize a retry as a duplicate.
 func (s *Sender) KeyWindow() (window time.Duration, scope string) { return s.keyWindow, s.keyScope }
 
 // Close closes idle connections. Connections in use close when their attempt ends.
@@ -74,6 +79,44 @@ func (s *Sender) Send(ctx context.Context, call *channels.Call) channels.Result 
 		return rejectContent(call, err)
 	}
 	return s.transport.send(ctx, c, call)
+}
+
+// CheckAddress rejects the roles to and cc if the provider sends a copy to every address that
+// an email lists.
+func (s *Sender) CheckAddress(a notifier.Address) error {
+	if t, ok := s.transport.(*apiTransport); ok && !t.showsLists && (a.Role == notifier.RoleTo || a.Role == notifier.RoleCc) {
+		return &notifier.Error{Code: notifier.CodeInvalid, Field: "role", Message: fmt.Sprintf(
+			"%s cannot show To and Cc lists without sending duplicates; omit the role, use bcc, or send through smtp, ses or mailgun", t.name)}
+	}
+	return nil
+}
+
+// CheckCall returns an error if the provider cannot send the whole of an email that was accepted
+// for another account. It performs no I/O.
+func (s *Sender) CheckCall(call *channels.Call) error {
+	t, ok := s.transport.(*apiTransport)
+	if !ok || t.showsLists {
+		return nil
+	}
+	c, err := decodeContent(call.Delivery)
+	if err != nil {
+		return err
+	}
+	if len(c.To)+len(c.Cc) > 0 && call.Delivery.Address.Role != notifier.RoleBcc {
+		return fmt.Errorf("%s cannot show To and Cc lists", t.name)
+	}
+	_, err = t.provider.encode(c, call)
+	return err
+}
+
+// Lookup implements [channels.Looker]. It returns [channels.ErrNoLookup] unless the provider is Postmark.
+func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, _ time.Time) (channels.Found, error) {
+	if t, ok := s.transport.(*apiTransport); ok {
+		if p, ok := t.provider.(postmark); ok {
+			return p.lookUp(ctx, d)
+		}
+	}
+	return channels.Found{}, channels.ErrNoLookup
 }
 
 // rejectContent ends an attempt whose email cannot be built.

@@ -37,20 +37,20 @@ const (
 	FaultDropReply  FaultKind = "drop_reply"  // delivered; drops the connection without responding
 	FaultDropBefore FaultKind = "drop_before" // drops the connection before reading the request; not logged
 	FaultTruncate   FaultKind = "truncate"    // delivered; truncates the response
-	FaultCutHeaders FaultKind = "cut_headers" // delivered; truncates the response headers (not email)
-	FaultMalformed  FaultKind = "malformed"   // delivered; responds without a status (not email)
-	FaultStatus     FaultKind = "status"      // responds using Status, Reason, RetryAfter and HTML; for email, after the final dot
+	FaultCutHeaders FaultKind = "cut_headers" // delivered; truncates the response headers (not SMTP)
+	FaultMalformed  FaultKind = "malformed"   // delivered; responds without a status (not SMTP)
+	FaultStatus     FaultKind = "status"      // responds using Status, Reason, RetryAfter and HTML; for SMTP, after the final dot
 	FaultDeadToken  FaultKind = "dead_token"  // returns the provider's invalid-address error; for sms, Reason is the code (30005 arrives in a receipt)
-	FaultRedirect   FaultKind = "redirect"    // responds 307 with another simulator path (not email)
+	FaultRedirect   FaultKind = "redirect"    // responds 307 with another simulator path (not SMTP)
 	FaultRSTStream  FaultKind = "rst_stream"  // sends RST_STREAM with Code; delivered unless REFUSED_STREAM (apns, fcm)
 	FaultGoAway     FaultKind = "goaway"      // GOAWAY, see the GoAway constants (apns, fcm)
 
-	FaultCloseBeforeDot  FaultKind = "close_before_dot"  // disconnects after the message headers; not logged (email)
-	FaultCloseAfterDot   FaultKind = "close_after_dot"   // delivered; disconnects without replying (email)
-	FaultAcceptThenClose FaultKind = "accept_then_close" // delivered; replies 250 and disconnects (email)
-	FaultSlowDot         FaultKind = "slow_dot"          // delivered; replies 250 after Delay (email)
-	FaultReply           FaultKind = "reply"             // replies with Status and Reason at Stage (email)
-	FaultTerse           FaultKind = "terse"             // delivered; all replies on the connection are bare codes such as "250" (email)
+	FaultCloseBeforeDot  FaultKind = "close_before_dot"  // disconnects after the message headers; not logged (SMTP)
+	FaultCloseAfterDot   FaultKind = "close_after_dot"   // delivered; disconnects without replying (SMTP)
+	FaultAcceptThenClose FaultKind = "accept_then_close" // delivered; replies 250 and disconnects (SMTP)
+	FaultSlowDot         FaultKind = "slow_dot"          // delivered; replies 250 after Delay (SMTP)
+	FaultReply           FaultKind = "reply"             // replies with Status and Reason at Stage (SMTP)
+	FaultTerse           FaultKind = "terse"             // delivered; all replies on the connection are bare codes such as "250" (SMTP)
 
 	// FaultReceipt makes the simulator accept an SMS and wait for Fault.Delay before
 	// sending status callbacks. Fault.Reason sets the last status reported, such as
@@ -130,6 +130,9 @@ func CheckFaults(list []Fault) error {
 
 func (f *Fault) check() error {
 	kinds, ok := faultKinds(f.Channel)
+	if f.Channel == channelEmail { // over SMTP or HTTP
+		kinds = append(kinds, FaultCutHeaders, FaultMalformed, FaultRedirect)
+	}
 	switch {
 	case !ok:
 		return fmt.Errorf("channel %q: must be apns, fcm, fcm_token, webpush, email, sms or webhook, or omitted to match all", f.Channel)
@@ -224,6 +227,7 @@ func (f *Fault) takesEffect(byDefault bool) bool {
 type requestAttrs struct {
 	channel, address, delivery, typ, stage string
 	path                                   string // URL path; also matched against Fault.Address
+	emailAPI                               bool   // the email arrived over HTTP
 }
 
 type faults struct {
@@ -290,6 +294,11 @@ func (fs *faults) takeMatching(a requestAttrs) *Fault {
 
 func (f *Fault) matches(a requestAttrs) bool {
 	kinds, _ := faultKinds(a.channel)
-	return (f.Channel == "" && a.channel != channelFCMToken || f.Channel == a.channel) && slices.Contains(kinds, f.Kind) && f.smtpStage(a.channel) == a.stage &&
+	atStage := f.smtpStage(a.channel) == a.stage
+	if a.emailAPI {
+		kinds, _ = faultKinds(channelWebhook)
+		atStage = true
+	}
+	return (f.Channel == "" && a.channel != channelFCMToken || f.Channel == a.channel) && slices.Contains(kinds, f.Kind) && atStage &&
 		(f.Address == "" || f.Address == a.address || f.Address == a.path) && (f.Delivery == "" || f.Delivery == a.delivery) && (f.Type == "" || f.Type == a.typ)
 }

@@ -17,7 +17,7 @@ type Entry struct {
 	Time    time.Time `json:"time"`
 	Channel string    `json:"channel"`
 	// Account identifies the sender of the request, such as the app's bundle ID for APNs,
-	// the FCM project or the SMTP user. For webhooks it is always "default".
+	// the FCM project, the SMTP user or the name of an email API. For webhooks it is always "default".
 	Account string `json:"account"`
 	Address string `json:"address"`
 	// Delivery and Fence identify the attempt. They come from the request's X-Delivery and

@@ -1,5 +1,5 @@
 // Package simulate runs local simulators of APNs, FCM and its token endpoint, a
-// Web Push service and its browsers, an SMTP server, Twilio and a webhook
+// Web Push service and its browsers, an SMTP server, five email APIs, Twilio and a webhook
 // receiver. They validate headers, sizes, tokens and credentials, and support
 // fault injection (see [Fault]).
 //
@@ -41,7 +41,7 @@ type Config struct {
 	// Dir holds keys, certificates and the log. Init fills it when it is empty.
 	Dir string
 	// APNs, SMTP, HTTP and FCM are loopback listen addresses; empty selects a free
-	// port. HTTP serves webhooks, Web Push, Twilio and the control endpoints. FCM also
+	// port. HTTP serves webhooks, Web Push, Twilio, the email APIs and the control endpoints. FCM also
 	// serves the OAuth token endpoint.
 	APNs, SMTP, HTTP, FCM string
 	// Seed initializes the random number generator that decides which requests get a
@@ -241,7 +241,7 @@ func (s *Server) FCMURL() string { return "https://" + s.fcmL.Addr().String() }
 // SMTPAddr returns the host:port of the SMTP server.
 func (s *Server) SMTPAddr() string { return s.smtpL.Addr().String() }
 
-// HTTPURL returns the base URL of the Twilio API, webhook receiver and control
+// HTTPURL returns the base URL of the Twilio API, email APIs, webhook receiver and control
 // endpoints.
 func (s *Server) HTTPURL() string { return "http://" + s.httpL.Addr().String() }
 

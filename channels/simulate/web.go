@@ -21,7 +21,7 @@ const (
 	maxFaults  = 1 << 20
 )
 
-// newWebServer returns the plain HTTP server for Web Push, Twilio and the
+// newWebServer returns the plain HTTP server for Web Push, Twilio, the email APIs and the
 // control endpoints. All other paths receive webhooks.
 func newWebServer(s *Server) *http.Server {
 	mux := http.NewServeMux()
@@ -35,6 +35,7 @@ func newWebServer(s *Server) *http.Server {
 	mux.HandleFunc("/_simulate/", http.NotFound)
 	mux.HandleFunc(pushPath+"{token}", s.handleWebPush)
 	mux.Handle(twilioPath, newTwilioServer(s))
+	s.handleEmailAPIs(mux)
 	mux.HandleFunc("/", s.handleWebhook)
 	route := func(w http.ResponseWriter, r *http.Request) {
 		// Recognize webhooks by their header first, because a webhook can have any path, including one that the

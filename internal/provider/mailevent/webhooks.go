@@ -153,7 +153,9 @@ func parseResend(data []byte) ([]Event, error) {
 			EmailID string `json:"email_id"`
 			To      []string
 			Headers headers
-			Bounce  struct {
+			// Tags is an object, or an array in some versions of the API.
+			Tags   json.RawMessage
+			Bounce struct {
 				Type, SubType  string
 				DiagnosticCode []string
 			}
@@ -165,7 +167,9 @@ func parseResend(data []byte) ([]Event, error) {
 	if v.Type == "" || v.Data == nil {
 		return nil, errors.New("type and data are required")
 	}
-	e := Event{Delivery: v.Data.Headers.deliveryID(), MessageID: v.Data.EmailID, At: v.CreatedAt, Status: v.Type}
+	var tags struct{ Delivery string }
+	_ = json.Unmarshal(v.Data.Tags, &tags) // the header remains if the tags have another form
+	e := Event{Delivery: cmp.Or(v.Data.Headers.deliveryID(), tags.Delivery), MessageID: v.Data.EmailID, At: v.CreatedAt, Status: v.Type}
 	switch v.Type {
 	case "email.sent":
 		e.Kind = Accepted

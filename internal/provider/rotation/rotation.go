@@ -106,8 +106,17 @@ func (f *forwarder) CheckAddress(a notifier.Address) error {
 	return nil
 }
 
+func (f *forwarder) CheckCall(c *channels.Call) error {
+	g := f.acquire()
+	defer g.release()
+	if checker, ok := g.Channel.(interface{ CheckCall(*channels.Call) error }); ok {
+		return checker.CheckCall(c)
+	}
+	return nil
+}
+
 func (f *forwarder) KeyWindow() (window time.Duration, scope string) {
-	// CheckAddress runs in the pre-send check, which must not do I/O. Use the lock instead of acquire and release,
+	// KeyWindow runs in the pre-send check, which must not do I/O. Use the lock instead of acquire and release,
 	// because release may close the channel.
 	f.mu.RLock()
 	defer f.mu.RUnlock()

@@ -69,7 +69,7 @@ type Account struct {
 	Warnings func() []*channels.FieldError
 	// LooksUp is true if the provider supports status lookups.
 	LooksUp bool
-	// Keyed is true if the account sets key_window.
+	// Keyed is true if the account sets or implies key_window.
 	Keyed bool
 	// Open creates the account's client without connecting.
 	Open func() (channels.Channel, error)
@@ -164,11 +164,11 @@ func supportsLookup(c any) bool {
 	return ok && l.LooksUp()
 }
 
-// hasKeyWindow reports whether an account's configuration sets key_window.
+// hasKeyWindow reports whether an account's configuration sets or implies key_window.
 func hasKeyWindow(c any) bool {
 	switch c := c.(type) {
 	case email.Config:
-		return c.KeyWindow != 0
+		return c.Deduplicates()
 	case webhook.Config:
 		return c.KeyWindow != 0
 	}

@@ -1,0 +1,104 @@
+package email
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier/channels"
+)
+
+// The values of Config.Provider.
+const (
+	providerSMTP     = "smtp"
+	providerSES      = "ses"
+	providerSendGrid = "sendgrid"
+	providerMailgun  = "mailgun"
+	providerPostmark = "postmark"
+	providerResend   = "resend"
+)
+
+// api describes a provider's HTTP API.
+type api struct {
+	// fields lists the provider-specific settings that an account can have.
+	fields []string
+	// origins maps each region to its URL. The key "" is the default, and "*" is any region,
+	// whose name replaces {region}.
+	origins map[string]string
+	// showsLists is true if the API accepts a MIME message with a separate recipient. The other
+	// APIs deliver to every listed address, so their emails list only the recipient.
+	showsLists bool
+	// keyWindow is how long the API remembers an idempotency key, or zero if it takes none.
+	keyWindow time.Duration
+	responses []responseRule
+	open      func(*apiTransport) (provider, error)
+}
+
+var apis = map[string]*api{
+	providerSES: &sesAPI, providerSendGrid: &sendGridAPI, providerMailgun: &mailgunAPI, providerPostmark: &postmarkAPI, providerResend: &resendAPI,
+}
+
+var smtpFields = []string{"smtp", "tls", "oauth", "id_header", "key_header", "key_window"}
+
+func (c Config) usesAPI() bool { return apis[c.Provider] != nil }
+
+// LooksUp reports whether the provider can be queried for an email whose outcome is unknown.
+func (c Config) LooksUp() bool { return c.Provider == providerPostmark }
+
+// Deduplicates reports whether the provider discards an email that repeats an idempotency key.
+func (c Config) Deduplicates() bool {
+	return c.KeyWindow != 0 || c.usesAPI() && apis[c.Provider].keyWindow > 0
+}
+
+// checkUnusedFields returns an error for each provider-specific setting that is set but not in used.
+func (c Config) checkUnusedFields(used []string) (wrong []*channels.FieldError) {
+	for _, f := range []struct {
+		name string
+		set  bool
+	}{
+		{"smtp", c.SMTP != ""}, {"tls", c.TLS != ""}, {"oauth", c.OAuth != OAuthConfig{}},
+		{"id_header", c.IDHeader != ""}, {"key_header", c.KeyHeader != ""}, {"key_window", c.KeyWindow != 0},
+		{"api_key", c.APIKey != ""}, {"region", c.Region != ""}, {"domain", c.Domain != ""}, {"aws", c.AWS != nil},
+	} {
+		if f.set && !slices.Contains(used, f.name) {
+			wrong = append(wrong, channels.Wrong(f.name, "is not used with provider: %s, whose settings are %s; remove it or change provider",
+				cmp.Or(c.Provider, providerSMTP), strings.Join(used, ", ")))
+		}
+	}
+	return wrong
+}
+
+func (c Config) checkAPI(a *api) (wrong []*channels.FieldError) {
+	if bad := c.CheckEndpoint(true); bad != nil {
+		wrong = append(wrong, bad)
+	}
+	if c.ReceiptProvider != "" && c.ReceiptProvider != c.Provider {
+		wrong = append(wrong, channels.Wrong("receipt_provider", "differs from provider: %s; remove it", c.Provider))
+	}
+	if c.Provider == providerSES {
+		return append(wrong, c.checkAWS()...)
+	}
+	if c.APIKey == "" {
+		wrong = append(wrong, channels.Wrong("api_key", "is required with provider: %s", c.Provider))
+	} else if !isHeaderToken(c.APIKey) {
+		wrong = append(wrong, channels.Wrong("api_key", "must be one word of printable ASCII characters"))
+	}
+	if slices.Contains(a.fields, "region") && a.origins[c.Region] == "" {
+		wrong = append(wrong, channels.Wrong("region", "invalid value %q: must be us or eu", c.Region))
+	}
+	if slices.Contains(a.fields, "domain") && !isDomain(c.Domain) {
+		wrong = append(wrong, channels.Wrong("domain", "must be the account's sending domain, such as mg.example.com"))
+	}
+	return wrong
+}
+
+// isHeaderToken reports whether a credential can be sent in an HTTP header.
+func isHeaderToken(s string) bool {
+	return !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
+}
+
+// baseURL returns the URL that precedes the paths of a's requests.
+func (c Config) baseURL(a *api) string {
+	return strings.TrimSuffix(cmp.Or(c.Endpoint, a.origins[c.Region], strings.Replace(a.origins["*"], "{region}", c.Region, 1)), "/")
+}

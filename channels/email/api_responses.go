@@ -1,0 +1,132 @@
+package email
+
+import (
+	"bytes"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/text/spelling"
+)
+
+// apiReply is a provider's parsed response.
+type apiReply struct {
+	status int
+	// accepted is true if the response confirms the email. id is the provider's message ID, if any.
+	accepted bool
+	id       string
+	// code and message describe an error. Both are empty unless the response is in the provider's format.
+	code, message string
+}
+
+func (r apiReply) fromProvider() bool { return r.code != "" || r.message != "" }
+
+// verdict is the meaning of an error response.
+type verdict uint8
+
+const (
+	unknown      verdict = iota
+	accountError         // not sent because of the credentials or billing
+	senderError          // not sent because of the From address, or a recipient that a sandbox does not allow
+	throttled            // not sent because of a rate limit or quota
+	rejected             // not sent because of this email
+	tooLarge
+)
+
+// responseRule is a row of a response table. The first matching row applies, and a response
+// that matches none has an unknown outcome.
+type responseRule struct {
+	status int
+	// code, if set, must equal the error code. text, if set, must occur in the lowercased message.
+	code, text string
+	verdict    verdict
+	// wait is the retry delay if the response has none.
+	wait time.Duration
+}
+
+// gatewayStatuses lists the statuses whose rules also apply to a response that is not in the
+// provider's format. A gateway returns them before it forwards a request; for the exceptions,
+// see [channels.AccountConfig.VerifyRejection].
+var gatewayStatuses = []int{401, 403, 404, 406, 413, 429}
+
+func findResponseRule(rules []responseRule, r apiReply) responseRule {
+	if !r.fromProvider() && !slices.Contains(gatewayStatuses, r.status) {
+		return responseRule{}
+	}
+	// An address in the message must not match a rule's text.
+	text := strings.ToLower(addressOrURL.ReplaceAllString(r.message, ""))
+	for _, rule := range rules {
+		if rule.status == r.status && (rule.code == "" || rule.code == r.code) && strings.Contains(text, rule.text) {
+			return rule
+		}
+	}
+	return responseRule{}
+}
+
+func (t *apiTransport) parse(a *channels.Answer) apiReply {
+	r := t.provider.parse(a)
+	r.status = a.Status
+	// A success response that was cut short has lost only the message ID.
+	r.accepted = r.accepted || a.Status == http.StatusOK && a.Err != nil && bytes.HasPrefix(a.Body, []byte("{"))
+	return r
+}
+
+// classify returns the result of an email with the given sender and recipient.
+func (t *apiTransport) classify(a *channels.Answer, from, to string) channels.Result {
+	r := t.parse(a)
+	if r.accepted {
+		return channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: strconv.Itoa(r.status), ProviderID: channels.ShortStatus(r.id)}
+	}
+	to = spelling.Mailbox(to)
+	status := redactMailbox(strings.Join(strings.Fields(strconv.Itoa(r.status)+" "+r.code+" "+r.message), " "), to)
+	if t.cfg.APIKey != "" {
+		status = strings.ReplaceAll(status, t.cfg.APIKey, "[api_key]")
+	}
+	res := channels.Result{ProviderStatus: channels.ShortStatus(status), RetryAfter: retryDelay(a, time.Now())}
+	switch rule := findResponseRule(t.responses, r); rule.verdict {
+	case unknown:
+		res.Reason = notifier.ReasonProviderError
+	case accountError:
+		res.Outcome, res.Reason = notifier.OutcomeNotSent, notifier.ReasonBadCredentials
+	case senderError:
+		res.Outcome, res.Reason = notifier.OutcomeNotSent, notifier.ReasonBadCredentials
+		names := func(address string) bool {
+			return strings.Contains(strings.ToLower(r.message), strings.ToLower(address))
+		}
+		res.AddressOnly = from != t.sender.from.Address || names(to) && !names(from)
+	case throttled:
+		res.Outcome, res.Reason, res.AccountWide = notifier.OutcomeNotSent, notifier.ReasonThrottled, true
+		if res.RetryAfter == 0 {
+			res.RetryAfter = rule.wait
+		}
+	case rejected:
+		res.Outcome, res.Reason = notifier.OutcomeRejected, notifier.ReasonRefused
+	case tooLarge:
+		res.Outcome, res.Reason = notifier.OutcomeRejected, notifier.ReasonBadContent
+	}
+	return t.cfg.VerifyRejection(res, a, func([]byte) bool { return r.fromProvider() })
+}
+
+// maxResetDelay limits the effect of a wrong clock on a delay that is given as a time.
+const maxResetDelay = 10 * time.Minute
+
+// retryDelay returns the delay that a response requests, or zero.
+func retryDelay(a *channels.Answer, now time.Time) time.Duration {
+	if delay, ok := channels.ParseRetryAfter(a.Header.Get("Retry-After"), now); ok {
+		return delay
+	}
+	n, err := strconv.ParseInt(a.Header.Get("X-RateLimit-Reset"), 10, 64)
+	if err != nil || a.Status != http.StatusTooManyRequests {
+		return 0
+	}
+	// SendGrid uses Unix seconds. Mailgun documents milliseconds, but its SDK reads seconds.
+	reset := time.Unix(n, 0)
+	if n > 1e11 {
+		reset = time.UnixMilli(n)
+	}
+	return min(max(reset.Sub(now), 0), maxResetDelay)
+}

@@ -1,0 +1,115 @@
+package email
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"os"
+	"regexp"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/endpointcreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
+	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+
+	"github.com/notifier/notifier/channels"
+)
+
+// AWSConfig holds AWS credentials: either an access key or FromEnvironment.
+type AWSConfig struct {
+	AccessKeyID     string `yaml:"access_key_id"`
+	SecretAccessKey string `yaml:"secret_access_key"`
+	// SessionToken accompanies a temporary access key.
+	SessionToken string `yaml:"session_token"`
+	// FromEnvironment uses the first of these sources: the AWS_ACCESS_KEY_ID variable, a web
+	// identity token (EKS), the container's role (ECS, EKS Pod Identity) and the EC2 instance's role.
+	FromEnvironment bool `yaml:"from_environment"`
+}
+
+var awsRegion = regexp.MustCompile(`^[a-z]+(-[a-z]+)+-[0-9]+$`)
+
+func (c Config) checkAWS() (wrong []*channels.FieldError) {
+	if !awsRegion.MatchString(c.Region) {
+		wrong = append(wrong, channels.Wrong("region", "must be an AWS region, such as eu-west-1"))
+	}
+	switch a := c.AWS; {
+	case a == nil || !a.FromEnvironment && (a.AccessKeyID == "" || a.SecretAccessKey == ""):
+		wrong = append(wrong, channels.Wrong("aws", "must have access_key_id and secret_access_key, or from_environment: true"))
+	case a.FromEnvironment && *a != AWSConfig{FromEnvironment: true}:
+		wrong = append(wrong, channels.Wrong("aws.from_environment", "cannot be combined with other aws fields"))
+	case !isHeaderToken(a.AccessKeyID + a.SecretAccessKey + a.SessionToken):
+		wrong = append(wrong, channels.Wrong("aws", "each value must be one word of printable ASCII characters"))
+	}
+	return wrong
+}
+
+const (
+	// containerHost serves the credentials of an ECS task.
+	containerHost = "http://169.254.170.2"
+	// localTimeout limits a request to the container's or instance's credential service.
+	localTimeout = 2 * time.Second
+)
+
+// awsCredentials returns the account's source of credentials, without querying it. The SDK's
+// config package would also read profiles, but adds twice as much to the binary.
+func awsCredentials(cfg Config) (aws.CredentialsProvider, error) {
+	if a := cfg.AWS; !a.FromEnvironment {
+		return credentials.NewStaticCredentialsProvider(a.AccessKeyID, a.SecretAccessKey, a.SessionToken), nil
+	}
+	if id := os.Getenv("AWS_ACCESS_KEY_ID"); id != "" {
+		return credentials.NewStaticCredentialsProvider(id, os.Getenv("AWS_SECRET_ACCESS_KEY"), os.Getenv("AWS_SESSION_TOKEN")), nil
+	}
+	role, err := roleCredentials(cfg)
+	if err != nil {
+		return nil, err
+	}
+	return aws.NewCredentialsCache(role, func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = tokenMargin }), nil
+}
+
+func roleCredentials(cfg Config) (aws.CredentialsProvider, error) {
+	if file := os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE"); file != "" {
+		return webIdentityCredentials(cfg, file)
+	}
+	// These services are on private addresses, and must not be reached through a proxy.
+	local := &http.Client{Timeout: localTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
+	url := os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI")
+	if path := os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"); path != "" {
+		url = containerHost + path
+	}
+	if url == "" {
+		return ec2rolecreds.New(func(o *ec2rolecreds.Options) {
+			o.Client = imds.New(imds.Options{HTTPClient: local, Retryer: aws.NopRetryer{}})
+		}), nil
+	}
+	return endpointcreds.New(url, func(o *endpointcreds.Options) {
+		o.HTTPClient, o.Retryer, o.AuthorizationToken = local, aws.NopRetryer{}, os.Getenv("AWS_CONTAINER_AUTHORIZATION_TOKEN")
+		if file := os.Getenv("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"); file != "" {
+			o.AuthorizationTokenProvider = endpointcreds.TokenProviderFunc(func() (string, error) { return readToken(file) })
+		}
+	}), nil
+}
+
+func webIdentityCredentials(cfg Config, tokenFile string) (aws.CredentialsProvider, error) {
+	role := os.Getenv("AWS_ROLE_ARN")
+	if role == "" {
+		return nil, errors.New("load AWS credentials: AWS_WEB_IDENTITY_TOKEN_FILE is set without AWS_ROLE_ARN")
+	}
+	tlsConfig, err := cfg.AccountConfig.TLS()
+	if err != nil {
+		return nil, err
+	}
+	options := sts.Options{Region: cfg.Region, Retryer: aws.NopRetryer{}, HTTPClient: &http.Client{
+		Timeout:   tokenTimeout,
+		Transport: &http.Transport{DialContext: cfg.ProviderDialer(tlsConfig), TLSClientConfig: tlsConfig, DisableKeepAlives: true},
+	}}
+	if url := os.Getenv("AWS_ENDPOINT_URL_STS"); url != "" {
+		options.BaseEndpoint = &url
+	}
+	return stscreds.NewWebIdentityRoleProvider(sts.New(options), role, stscreds.IdentityTokenFile(tokenFile), func(o *stscreds.WebIdentityRoleOptions) {
+		o.RoleSessionName = cmp.Or(os.Getenv("AWS_ROLE_SESSION_NAME"), "notifier")
+	}), nil
+}

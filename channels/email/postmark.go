@@ -1,0 +1,165 @@
+package email
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+)
+
+// https://postmarkapp.com/developer/api/overview#error-codes
+var postmarkAPI = api{
+	fields:  []string{"api_key"},
+	origins: map[string]string{"": "https://api.postmarkapp.com"},
+	responses: []responseRule{
+		{status: 401, verdict: accountError},
+		{status: 413, verdict: tooLarge},
+		{status: 422, code: "10", verdict: accountError},  // invalid token
+		{status: 422, code: "300", verdict: rejected},     // invalid email
+		{status: 422, code: "400", verdict: senderError},  // no sender signature
+		{status: 422, code: "401", verdict: senderError},  // unconfirmed sender signature
+		{status: 422, code: "402", verdict: rejected},     // invalid JSON
+		{status: 422, code: "403", verdict: rejected},     // incompatible JSON
+		{status: 422, code: "405", verdict: accountError}, // not allowed to send
+		{status: 422, code: "406", verdict: rejected},     // inactive recipient, whose address may be valid
+		{status: 422, code: "411", verdict: rejected},     // forbidden attachment type
+		{status: 422, code: "412", verdict: accountError}, // approval pending
+		{status: 422, code: "413", verdict: accountError}, // blocked
+		{status: 422, code: "1235", verdict: rejected},    // unknown message stream
+		{status: 429, verdict: throttled},
+	},
+	open: func(t *apiTransport) (provider, error) { return postmark{t}, nil },
+}
+
+const (
+	postmarkMaxBytes = 10 << 20
+	// postmarkStream is the header that selects a message stream over SMTP. The API has a field for it.
+	postmarkStream = "x-pm-message-stream"
+	// postmarkListsWithin is the delay before a second lookup, because the search may lag.
+	postmarkListsWithin = time.Minute
+)
+
+type postmark struct{ t *apiTransport }
+
+type postmarkEmail struct {
+	From, To, Subject  string
+	ReplyTo            string `json:",omitempty"`
+	TextBody           string `json:",omitempty"`
+	HTMLBody           string `json:"HtmlBody,omitempty"`
+	MessageStream, Tag string `json:",omitempty"`
+	Headers            []postmarkHeader
+	Metadata           map[string]string
+}
+
+type postmarkHeader struct{ Name, Value string }
+
+type postmarkFile struct {
+	Name, ContentType string
+	ContentID         string `json:",omitempty"`
+}
+
+func (p postmark) encode(c *content, call *channels.Call) (*apiRequest, error) {
+	e, err := p.t.sender.buildFields(c, call)
+	if err != nil {
+		return nil, err
+	}
+	email := postmarkEmail{From: formatMailbox(e.from), To: formatMailbox(e.to), ReplyTo: formatMailbox(e.replyTo),
+		Subject: e.subject, TextBody: e.text, HTMLBody: e.html, Metadata: map[string]string{}}
+	for _, name := range slices.Sorted(maps.Keys(e.headers)) {
+		const metadata = "x-pm-metadata-"
+		switch lower, value := strings.ToLower(name), e.headers[name]; {
+		case lower == postmarkStream:
+			email.MessageStream = value
+		case lower == "x-pm-tag":
+			email.Tag = value
+		case lower == metadata+deliveryTag:
+		case strings.HasPrefix(lower, metadata):
+			email.Metadata[name[len(metadata):]] = value
+		default:
+			email.Headers = append(email.Headers, postmarkHeader{name, value})
+		}
+	}
+	email.Metadata[deliveryTag] = call.Delivery.ID.String()
+	b := emailBody(email, e.files, "Attachments", "Content", func(f notifier.Attachment) postmarkFile {
+		file := postmarkFile{Name: f.Filename, ContentType: f.ContentType}
+		if c.showsInline(f) {
+			file.ContentID = "cid:" + f.ContentID
+		}
+		return file
+	})
+	// Postmark could end a larger upload without a response, which would be an unknown outcome.
+	if size := b.size(); size > postmarkMaxBytes {
+		return nil, fmt.Errorf("the encoded email has %d bytes; Postmark allows at most %d", size, postmarkMaxBytes)
+	}
+	return jsonRequest("/email", b), nil
+}
+
+func (p postmark) authorize(_ context.Context, req *http.Request, _ body) error {
+	req.Header.Set("X-Postmark-Server-Token", p.t.cfg.APIKey)
+	return nil
+}
+
+func (postmark) parse(a *channels.Answer) apiReply {
+	var v struct {
+		ErrorCode          int // missing from a success response while Postmark is delayed
+		MessageID, Message string
+	}
+	if json.Unmarshal(a.Body, &v) != nil {
+		return apiReply{}
+	}
+	if v.ErrorCode != 0 {
+		return apiReply{code: strconv.Itoa(v.ErrorCode), message: v.Message}
+	}
+	return apiReply{accepted: a.Status == http.StatusOK && v.MessageID != "", id: v.MessageID}
+}
+
+func (p postmark) verify(ctx context.Context) ([]string, error) {
+	var server struct{ DeliveryType string }
+	if _, err := p.t.query(ctx, &apiRequest{path: "/server"}, &server); err != nil {
+		return nil, err
+	}
+	notes := []string{"the sender, because a server token cannot read sender signatures"}
+	if strings.EqualFold(server.DeliveryType, "sandbox") {
+		notes = append(notes, "delivery, because a Postmark sandbox server discards every email")
+	}
+	return notes, nil
+}
+
+// lookUp searches d's message stream for an email with d's ID in its metadata.
+func (p postmark) lookUp(ctx context.Context, d *notifier.Delivery) (channels.Found, error) {
+	c, err := decodeContent(d)
+	if err != nil {
+		return channels.Found{}, errors.New("look up email: invalid stored content")
+	}
+	q := url.Values{"count": {"1"}, "offset": {"0"}, "metadata_" + deliveryTag: {d.ID.String()}}
+	for name, value := range c.Headers {
+		if strings.EqualFold(name, postmarkStream) {
+			q.Set("messageStream", value)
+		}
+	}
+	var list struct {
+		Messages []struct {
+			MessageID, Status string
+			Metadata          struct{ Delivery string }
+		}
+	}
+	if _, err := p.t.query(ctx, &apiRequest{path: "/messages/outbound?" + q.Encode()}, &list); err != nil {
+		return channels.Found{}, fmt.Errorf("look up email: %w", err)
+	}
+	for _, m := range list.Messages {
+		if m.Metadata.Delivery == d.ID.String() { // an ignored filter must not count as a match
+			return channels.Found{Sent: true, ProviderID: channels.ShortStatus(m.MessageID), ProviderStatus: channels.ShortStatus(m.Status)}, nil
+		}
+	}
+	return channels.Found{AskAgain: postmarkListsWithin}, nil
+}

@@ -1,0 +1,136 @@
+package email
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"github.com/notifier/notifier/channels"
+)
+
+// https://docs.aws.amazon.com/ses/latest/APIReference-V2/API_SendEmail.html
+var sesAPI = api{
+	fields:     []string{"region", "aws"},
+	origins:    map[string]string{"*": "https://email.{region}.amazonaws.com"},
+	showsLists: true,
+	responses: []responseRule{
+		{status: 429, text: "sending rate exceeded", verdict: throttled, wait: time.Second},
+		{status: 429, verdict: throttled},
+		{status: 400, code: "ThrottlingException", verdict: throttled},
+		{status: 400, code: "LimitExceededException", verdict: throttled},
+		{status: 400, code: "AccountSuspendedException", verdict: accountError},
+		{status: 400, code: "SendingPausedException", verdict: accountError},
+		{status: 400, code: "MailFromDomainNotVerifiedException", verdict: senderError},
+		{status: 400, code: "MessageRejected", text: "not verified", verdict: senderError},
+		{status: 400, code: "MessageRejected", verdict: rejected},
+		{status: 400, code: "BadRequestException", verdict: rejected},
+		{status: 403, code: sesAccessDenied, verdict: senderError}, // a policy can allow only some senders
+		{status: 403, verdict: accountError},
+		{status: 404, code: sesNotFound, verdict: accountError},
+	},
+	open: func(t *apiTransport) (provider, error) {
+		credentials, err := awsCredentials(t.cfg)
+		return ses{t, credentials, v4.NewSigner()}, err
+	},
+}
+
+const (
+	sesAccessDenied = "AccessDeniedException"
+	sesNotFound     = "NotFoundException"
+)
+
+type ses struct {
+	t           *apiTransport
+	credentials aws.CredentialsProvider
+	signer      *v4.Signer
+}
+
+// encode omits FromEmailAddress, which would replace the From header. Destination overrides
+// the recipients in the headers.
+func (p ses) encode(c *content, call *channels.Call) (*apiRequest, error) {
+	m, err := p.t.sender.buildMessage(c, call)
+	if err != nil {
+		return nil, err
+	}
+	type tag struct{ Name, Value string }
+	var email struct {
+		Destination struct{ ToAddresses []string }
+		EmailTags   []tag
+	}
+	email.Destination.ToAddresses = []string{m.to}
+	email.EmailTags = []tag{{deliveryTag, call.Delivery.ID.String()}}
+	return jsonRequest("/v2/email/outbound-emails",
+		body{unclosedObject(email), literal(`,"Content":{"Raw":{"Data":"`), inBase64(m.writeTo), literal(`"}}}`)}), nil
+}
+
+func (p ses) authorize(ctx context.Context, req *http.Request, b body) error {
+	credentials, err := p.credentials.Retrieve(ctx)
+	if err != nil {
+		return fmt.Errorf("no AWS credentials: %w", err)
+	}
+	hash := sha256.New()
+	if err := b.writeTo(hash); err != nil {
+		return err
+	}
+	return p.signer.SignHTTP(ctx, credentials, req, hex.EncodeToString(hash.Sum(nil)), "ses", p.t.cfg.Region, time.Now())
+}
+
+func (ses) parse(a *channels.Answer) apiReply {
+	var v struct {
+		MessageID, Message string
+		Type               string `json:"__type"`
+	}
+	_ = json.Unmarshal(a.Body, &v) // any other body matches no rule
+	// The error name can have a namespace before it and a URL after it.
+	code, _, _ := strings.Cut(cmp.Or(a.Header.Get("X-Amzn-ErrorType"), v.Type), ":")
+	r := apiReply{accepted: a.Status == http.StatusOK && v.MessageID != "", id: v.MessageID, code: code[strings.LastIndexByte(code, '#')+1:]}
+	if r.code != "" {
+		r.message = v.Message
+	}
+	return r
+}
+
+// verify reads the account's status and the sender's identity. AccessDeniedException proves
+// that the signature is valid, so a send-only policy passes.
+func (p ses) verify(ctx context.Context) ([]string, error) {
+	notes := []string{"the permission to send, which SES checks only when sending"}
+	var account struct{ SendingEnabled, ProductionAccessEnabled bool }
+	switch reply, err := p.t.query(ctx, &apiRequest{path: "/v2/email/account"}, &account); {
+	case reply.code == sesAccessDenied:
+		notes = append(notes, "the account's status, because the credentials lack ses:GetAccount")
+	case err != nil:
+		return nil, err
+	case !account.SendingEnabled:
+		return nil, errors.New("sending is disabled for the SES account in " + p.t.cfg.Region)
+	case !account.ProductionAccessEnabled:
+		notes = append(notes, "the recipients, which must be verified identities while the account is in the SES sandbox")
+	}
+	// The address, its domain or any parent domain can be the verified identity.
+	from := p.t.sender.from.Address
+	for name, separator := from, "@"; strings.Contains(name, separator); {
+		var identity struct{ VerifiedForSendingStatus bool }
+		path := "/v2/email/identities/" + strings.ReplaceAll(url.QueryEscape(name), "+", "%20")
+		switch reply, err := p.t.query(ctx, &apiRequest{path: path}, &identity); {
+		case reply.code == sesAccessDenied:
+			return append(notes, "the sender, because the credentials lack ses:GetEmailIdentity"), nil
+		case err != nil && reply.code != sesNotFound:
+			return nil, err
+		case identity.VerifiedForSendingStatus:
+			return notes, nil
+		}
+		_, name, _ = strings.Cut(name, separator)
+		separator = "."
+	}
+	return nil, fmt.Errorf("neither the sender %s nor its domain is a verified SES identity in %s", from, p.t.cfg.Region)
+}

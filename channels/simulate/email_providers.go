@@ -1,0 +1,263 @@
+package simulate
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	netmail "net/mail"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// handleEmailAPIs registers each provider's send endpoint, and those that a live check or lookup reads.
+func (s *Server) handleEmailAPIs(mux *http.ServeMux) {
+	static := func(p *emailAPI, pattern string, status int, body string) {
+		mux.Handle(pattern, p.authenticate(s, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(status)
+			_, _ = io.WriteString(w, body) // the client may have disconnected
+		}))
+	}
+	ses, mailgun, postmark, resend := newSES(), newMailgun(), newPostmark(), newResend()
+	mux.Handle("POST /v2/email/outbound-emails", ses.handleSend(s))
+	static(ses, "GET /v2/email/account", 200, `{"SendingEnabled":true,"ProductionAccessEnabled":true}`)
+	static(ses, "GET /v2/email/identities/{name}", 200, `{"VerifiedForSendingStatus":true}`)
+	mux.Handle("POST /v3/mail/send", newSendGrid().handleSend(s))
+	mux.Handle("POST /v3/{domain}/messages.mime", mailgun.handleSend(s))
+	static(mailgun, "GET /v4/domains/{domain}", 200, `{"domain":{"state":"active"}}`)
+	mux.Handle("POST /email", postmark.handleSend(s))
+	mux.Handle("GET /messages/outbound", postmark.authenticate(s, s.handlePostmarkSearch))
+	static(postmark, "GET /server", 200, `{"DeliveryType":"Live"}`)
+	mux.Handle("POST /emails", resend.handleSend(s))
+	static(resend, "GET /domains", 401, `{"statusCode":401,"name":"restricted_api_key","message":"The API key can only send emails."}`)
+}
+
+func jsonString(s string) []byte {
+	b, _ := json.Marshal(s) // a string always encodes
+	return b
+}
+
+// splitErrorCode splits a reason into the provider's error code and its message.
+func splitErrorCode(reason string) (code, message string) {
+	code, message, _ = strings.Cut(reason, " ")
+	return code, cmp.Or(message, "Simulated error.")
+}
+
+func hasBearerKey(r *http.Request, f *Files) bool {
+	return r.Header.Get("Authorization") == "Bearer "+f.SMTPPassword
+}
+
+// parseRecipients returns the addresses in several address lists, or nil if a list is invalid.
+func parseRecipients(lists ...string) (recipients []string) {
+	for _, list := range lists {
+		addresses, err := netmail.ParseAddressList(list)
+		if err != nil && list != "" {
+			return nil
+		}
+		for _, a := range addresses {
+			recipients = append(recipients, a.Address)
+		}
+	}
+	return recipients
+}
+
+// plainMessage returns the message of an API that builds its own, or nil if a required field is empty.
+func plainMessage(from, subject string, headers map[string]string, text string) []byte {
+	if from == "" || subject == "" || text == "" {
+		return nil
+	}
+	b := fmt.Appendf(nil, "From: %s\r\nSubject: %s\r\n", from, subject)
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
+		b = fmt.Appendf(b, "%s: %s\r\n", name, headers[name])
+	}
+	return append(append(b, "\r\n"...), text...)
+}
+
+type nameValues []struct{ Name, Value string }
+
+func (list nameValues) toMap() map[string]string {
+	m := map[string]string{}
+	for _, each := range list {
+		m[each.Name] = each.Value
+	}
+	return m
+}
+
+// newSES simulates SES v2. The access key ID is the SMTP user, and the signature is not verified.
+func newSES() *emailAPI {
+	return &emailAPI{
+		name: "ses", accepted: 200,
+		unauthorized: response{status: 403, reason: "UnrecognizedClientException"}, invalid: response{status: 400, reason: "BadRequestException"},
+		authenticated: func(r *http.Request, f *Files) bool {
+			return strings.HasPrefix(r.Header.Get("Authorization"), "AWS4-HMAC-SHA256 Credential="+f.SMTPUser+"/")
+		},
+		decode: func(_ *http.Request, body []byte) *apiEmail {
+			var v struct {
+				Destination struct{ ToAddresses, CcAddresses, BccAddresses []string }
+				EmailTags   nameValues
+				Content     struct{ Raw struct{ Data []byte } }
+			}
+			if json.Unmarshal(body, &v) != nil {
+				return nil
+			}
+			to := slices.Concat(v.Destination.ToAddresses, v.Destination.CcAddresses, v.Destination.BccAddresses)
+			return &apiEmail{recipients: parseRecipients(to...), delivery: v.EmailTags.toMap()["delivery"], message: v.Content.Raw.Data}
+		},
+		confirm: func(_ http.Header, id string) []byte { return fmt.Appendf(nil, `{"MessageId":%q}`, id) },
+		reject: func(h http.Header, _ int, reason string) []byte {
+			code, message := splitErrorCode(reason)
+			h.Set("X-Amzn-ErrorType", code)
+			return fmt.Appendf(nil, `{"message":%s}`, jsonString(message))
+		},
+	}
+}
+
+func newSendGrid() *emailAPI {
+	return &emailAPI{
+		name: "sendgrid", accepted: 202, authenticated: hasBearerKey,
+		unauthorized: response{status: 401, reason: "Invalid API key"}, invalid: response{status: 400, reason: "Invalid request"},
+		decode: func(_ *http.Request, body []byte) *apiEmail {
+			type address struct{ Email string }
+			var v struct {
+				Personalizations []struct {
+					To, Cc, Bcc []address
+					Args        struct{ Delivery string } `json:"custom_args"`
+				}
+				From     address
+				Subject  string
+				Content  []struct{ Value string }
+				Headers  map[string]string
+				Settings struct {
+					Sandbox struct{ Enable bool } `json:"sandbox_mode"`
+				} `json:"mail_settings"`
+			}
+			if json.Unmarshal(body, &v) != nil || len(v.Content) == 0 {
+				return nil
+			}
+			m := &apiEmail{message: plainMessage(v.From.Email, v.Subject, v.Headers, v.Content[0].Value), sandbox: v.Settings.Sandbox.Enable}
+			for _, p := range v.Personalizations {
+				m.delivery = p.Args.Delivery
+				for _, a := range slices.Concat(p.To, p.Cc, p.Bcc) {
+					m.recipients = append(m.recipients, a.Email)
+				}
+			}
+			return m
+		},
+		confirm: func(h http.Header, id string) []byte {
+			h.Set("X-Message-Id", id)
+			return nil
+		},
+		reject: func(_ http.Header, _ int, reason string) []byte {
+			return fmt.Appendf(nil, `{"errors":[{"message":%s}]}`, jsonString(cmp.Or(reason, "Simulated error.")))
+		},
+	}
+}
+
+func newMailgun() *emailAPI {
+	return &emailAPI{
+		name: "mailgun", accepted: 200,
+		unauthorized: response{status: 401, reason: "Forbidden"}, invalid: response{status: 400, reason: "Invalid request"},
+		authenticated: func(r *http.Request, f *Files) bool {
+			user, password, _ := r.BasicAuth()
+			return user == "api" && password == f.SMTPPassword
+		},
+		decode: func(r *http.Request, body []byte) *apiEmail {
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			if r.ParseMultipartForm(maxEmailRequest) != nil {
+				return nil
+			}
+			file, _, err := r.FormFile("message")
+			if err != nil {
+				return nil
+			}
+			defer file.Close()
+			message, _ := io.ReadAll(file) // it is in memory
+			return &apiEmail{recipients: parseRecipients(r.Form["to"]...), delivery: r.FormValue("v:delivery"), message: message}
+		},
+		confirm: func(_ http.Header, id string) []byte {
+			return fmt.Appendf(nil, `{"id":"<%s@mailgun.example>","message":"Queued. Thank you."}`, id)
+		},
+		reject: func(_ http.Header, status int, reason string) []byte {
+			if status == 200 || status == 401 { // Mailgun responds with plain text
+				return []byte(reason)
+			}
+			return fmt.Appendf(nil, `{"message":%s}`, jsonString(cmp.Or(reason, "Simulated error.")))
+		},
+	}
+}
+
+func newPostmark() *emailAPI {
+	return &emailAPI{
+		name: "postmark", accepted: 200,
+		unauthorized: response{status: 401, reason: "10 Invalid server token"}, invalid: response{status: 422, reason: "300 Invalid request"},
+		authenticated: func(r *http.Request, f *Files) bool { return r.Header.Get("X-Postmark-Server-Token") == f.SMTPPassword },
+		decode: func(_ *http.Request, body []byte) *apiEmail {
+			var v struct {
+				From, To, Cc, Bcc, Subject, TextBody, HTMLBody string
+				Headers                                        nameValues
+				Metadata                                       struct{ Delivery string }
+			}
+			if json.Unmarshal(body, &v) != nil {
+				return nil
+			}
+			return &apiEmail{recipients: parseRecipients(v.To, v.Cc, v.Bcc), delivery: v.Metadata.Delivery,
+				message: plainMessage(v.From, v.Subject, v.Headers.toMap(), cmp.Or(v.TextBody, v.HTMLBody))}
+		},
+		confirm: func(_ http.Header, id string) []byte {
+			return fmt.Appendf(nil, `{"MessageID":%q,"ErrorCode":0,"Message":"OK"}`, id)
+		},
+		reject: func(_ http.Header, _ int, reason string) []byte {
+			code, message := splitErrorCode(reason)
+			n, _ := strconv.Atoi(code) // 0 if the fault gives no code
+			return fmt.Appendf(nil, `{"ErrorCode":%d,"Message":%s}`, n, jsonString(message))
+		},
+	}
+}
+
+// handlePostmarkSearch finds a delivered email by the delivery ID in its metadata.
+func (s *Server) handlePostmarkSearch(w http.ResponseWriter, r *http.Request) {
+	entries, err := ReadLog(s.journal.path)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	type message struct {
+		Status   string
+		Metadata map[string]string
+	}
+	found, id := []message{}, r.URL.Query().Get("metadata_delivery")
+	if slices.ContainsFunc(entries, func(e Entry) bool { return e.Account == "postmark" && e.Delivery == id && e.TookEffect }) {
+		found = append(found, message{"Sent", map[string]string{"delivery": id}})
+	}
+	writeJSON(w, map[string][]message{"Messages": found})
+}
+
+func newResend() *emailAPI {
+	return &emailAPI{
+		name: "resend", accepted: 200, authenticated: hasBearerKey, keys: &idempotencyKeys{},
+		unauthorized: response{status: 400, reason: "validation_error API key is invalid"}, invalid: response{status: 422, reason: "validation_error"},
+		decode: func(_ *http.Request, body []byte) *apiEmail {
+			var v struct {
+				From, Subject, Text, HTML string
+				To, Cc, Bcc               []string
+				Headers                   map[string]string
+				Tags                      nameValues
+			}
+			if json.Unmarshal(body, &v) != nil {
+				return nil
+			}
+			return &apiEmail{recipients: parseRecipients(slices.Concat(v.To, v.Cc, v.Bcc)...), delivery: v.Tags.toMap()["delivery"],
+				message: plainMessage(v.From, v.Subject, v.Headers, cmp.Or(v.Text, v.HTML))}
+		},
+		confirm: func(_ http.Header, id string) []byte { return fmt.Appendf(nil, `{"id":%q}`, id) },
+		reject: func(_ http.Header, status int, reason string) []byte {
+			code, message := splitErrorCode(reason)
+			return fmt.Appendf(nil, `{"statusCode":%d,"name":%s,"message":%s}`, status, jsonString(cmp.Or(code, "application_error")), jsonString(message))
+		},
+	}
+}

@@ -45,7 +45,7 @@ func findPython(t *testing.T) string {
 	return ""
 }
 
-// Each send program in docs/grpc.md sends one message, even when run twice, and the other programs
+// Each send program in docs/grpc.md sends one message, even when run twice, and the programs in testdata
 // exercise the remaining RPCs. The page's setup commands run first.
 func TestPages_CallersByGRPC(t *testing.T) {
 	t.Parallel()
@@ -54,9 +54,9 @@ func TestPages_CallersByGRPC(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names, others := extractPrograms(t, "grpc.md", dir)
-	if len(names) != 2 || len(others) != 2 {
-		t.Fatalf("the page has the programs %v and %v, want one in Go and one in Python of each", names, others)
+	names, others := extractPrograms(t, "grpc.md", dir), copyPrograms(t, dir, "grpc_calls.go", "grpc_calls.py")
+	if len(names) != 2 {
+		t.Fatalf("the page has the programs %v, want one in Go and one in Python", names)
 	}
 	if err := os.Symlink(filepath.Join(clone, "proto"), filepath.Join(dir, "proto")); err != nil {
 		t.Fatal(err)

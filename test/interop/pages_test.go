@@ -24,13 +24,13 @@ var program = regexp.MustCompile("(?s)<!-- interop:(\\S+) -->\n```[a-z]+\n(.*?\n
 var runners = map[string][]string{".py": {"python3"}, ".mjs": {"node"}, ".java": {"java"}, ".go": {"go", "run"}}
 
 // Each program in docs/clients.md sends one message, even when
-// run twice. calls.py exercises the other endpoints.
+// run twice. testdata/calls.py exercises the other endpoints.
 func TestPages_Callers(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	names, others := extractPrograms(t, "clients.md", dir)
-	if len(names) < len(runners) || len(others) != 1 {
-		t.Fatalf("the page has the programs %v, want one for each of %v; and %v, want one in Python", names, runners, others)
+	names, others := extractPrograms(t, "clients.md", dir), copyPrograms(t, dir, "calls.py")
+	if len(names) < len(runners) {
+		t.Fatalf("the page has the programs %v, want one for each of %v", names, runners)
 	}
 	url, providers := startInstallation(t)
 	for _, name := range names {
@@ -49,25 +49,35 @@ func TestPages_Callers(t *testing.T) {
 	}
 }
 
-// extractPrograms writes a page's programs to dir. It returns the names of those that send a
-// message, and of the others.
-func extractPrograms(t *testing.T, page, dir string) (names, others []string) {
+// extractPrograms writes a page's programs to dir and returns their names.
+func extractPrograms(t *testing.T, page, dir string) (names []string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("../..", "docs", page))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, found := range program.FindAllSubmatch(text, -1) {
-		if name := string(found[1]); strings.Contains(name, "calls.") {
-			others = append(others, name)
-		} else {
-			names = append(names, name)
-		}
+		names = append(names, string(found[1]))
 		if err := os.WriteFile(filepath.Join(dir, string(found[1])), found[2], 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return names, others
+	return names
+}
+
+// copyPrograms copies programs from testdata to dir and returns their names.
+func copyPrograms(t *testing.T, dir string, names ...string) []string {
+	t.Helper()
+	for _, name := range names {
+		text, err := os.ReadFile(filepath.Join("testdata", name))
+		if err == nil {
+			err = os.WriteFile(filepath.Join(dir, name), text, 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return names
 }
 
 // checkOutputAndCleanup checks that a program printed the words in order, and left its notification

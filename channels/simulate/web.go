@@ -34,7 +34,10 @@ func newWebServer(s *Server) *http.Server {
 	mux.HandleFunc("GET /_simulate/webhooks/{id}", s.handleWebhookLookup)
 	mux.HandleFunc("/_simulate/", http.NotFound)
 	mux.HandleFunc(pushPath+"{token}", s.handleWebPush)
-	mux.Handle(twilioPath, newTwilioServer(s))
+	sms := newTwilioServer(s)
+	mux.Handle(twilioPath, sms)
+	mux.Handle("/v1/Services", sms)
+	mux.Handle("/v1/Services/", sms)
 	s.handleEmailAPIs(mux)
 	mux.HandleFunc("/", s.handleWebhook)
 	route := func(w http.ResponseWriter, r *http.Request) {
@@ -42,6 +45,11 @@ func newWebServer(s *Server) *http.Server {
 		// mux would redirect or pass to another simulated provider.
 		if r.Method == http.MethodPost && r.Header.Get("Webhook-Id") != "" {
 			s.handleWebhook(w, r)
+			return
+		}
+		// So can the requests of an SMS gateway.
+		if r.Header.Get("X-Channel") == channelSMS {
+			sms.ServeHTTP(w, r)
 			return
 		}
 		mux.ServeHTTP(w, r)

@@ -55,8 +55,8 @@ func TestWrap_Capabilities(t *testing.T) {
 			t.Errorf("%T: got lookups and receipts %v, want %v", ch, got, want)
 		}
 		for i := range reflect.TypeOf(ch).NumMethod() {
-			// Check need not be forwarded: only "notifier check -live" calls it, on an unwrapped channel.
-			if name := reflect.TypeOf(ch).Method(i).Name; name != "Check" && !reflect.ValueOf(Wrap(ch)).MethodByName(name).IsValid() {
+			// Check and Verify need not be forwarded: only "notifier check -live" calls them, on an unwrapped channel.
+			if name := reflect.TypeOf(ch).Method(i).Name; name != "Check" && name != "Verify" && !reflect.ValueOf(Wrap(ch)).MethodByName(name).IsValid() {
 				t.Errorf("%T.%s is not forwarded", ch, name)
 			}
 		}

@@ -130,11 +130,13 @@ func providerFields() map[string]field {
 		"email.oauth.scope":         {doc: "Space-separated OAuth scopes."},
 		"email.oauth.token_file":    {doc: "A file with a valid access token, instead of the other fields."},
 
-		"sms":             {doc: "SMS accounts, by name."},
-		"sms.provider":    {doc: "The SMS provider.", required: true, enum: enumNames("twilio")},
-		"sms.account_sid": {doc: "The Twilio account SID.", required: true},
-		"sms.auth_token":  {doc: "The Twilio auth token.", required: true},
-		"sms.from":        {doc: "A number, short code, sender name or messaging service SID.", required: true},
+		"sms":                 {doc: "SMS accounts, by name."},
+		"sms.provider":        {doc: "The SMS provider. Use http for a gateway described by definition_file.", required: true, enum: enumNames("twilio", "vonage", "telnyx", "http")},
+		"sms.account_sid":     {doc: "The Twilio account SID."},
+		"sms.auth_token":      {doc: "The Twilio auth token."},
+		"sms.definition_file": {doc: "The gateway definition, for provider: http."},
+		"sms.vars":            {doc: "The gateway's credentials and settings, by name: key for Telnyx, key and secret for Vonage."},
+		"sms.from":            {doc: "A number, short code, sender name or messaging service SID.", required: true},
 
 		"webhook":                {doc: "Webhook accounts, by name."},
 		"webhook.secrets":        {doc: "Named lists of whsec_ signing secrets. An address that names none uses default.", required: true},

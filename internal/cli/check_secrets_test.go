@@ -29,13 +29,16 @@ ok: 1 policy`
 		code  int
 		want  string
 	}{
-		"valid":                   {project(config, "main"), "-skip-secrets -strict", 0, skipped},
-		"as JSON":                 {project(config, "main"), "-skip-secrets -json", 0, `"not_verified": [`},
-		"without the flag":        {project(config, "main"), "-strict", 3, "add -skip-secrets"},
-		"unknown account":         {project(config, "mian"), "-skip-secrets", 3, `policies/a.yaml:2: channels[0].account: unknown account "mian"`},
-		"error on the same line":  {project(strings.Replace(config, "a@example.com", "nobody", 1), "main"), "-skip-secrets", 3, "notifier.yaml:3: channels.email.main.from"},
-		"malformed reference":     {project(strings.Replace(config, "SMTP_PASSWORD", "SMTP PASSWORD", 1), "main"), "-skip-secrets", 3, "invalid environment variable reference"},
-		"placeholders stay local": {project(config, "main"), "-skip-secrets -live", 2, "cannot be combined"},
+		"valid":                  {project(config, "main"), "-skip-secrets -strict", 0, skipped},
+		"as JSON":                {project(config, "main"), "-skip-secrets -json", 0, `"not_verified": [`},
+		"without the flag":       {project(config, "main"), "-strict", 3, "add -skip-secrets"},
+		"unknown account":        {project(config, "mian"), "-skip-secrets", 3, `policies/a.yaml:2: channels[0].account: unknown account "mian"`},
+		"error on the same line": {project(strings.Replace(config, "a@example.com", "nobody", 1), "main"), "-skip-secrets", 3, "notifier.yaml:3: channels.email.main.from"},
+		"malformed reference":    {project(strings.Replace(config, "SMTP_PASSWORD", "SMTP PASSWORD", 1), "main"), "-skip-secrets", 3, "invalid environment variable reference"},
+		"missing gateway definition": {project(config+"  sms: {main: {provider: http, definition_file: acme.yaml, from: Shop, vars: {key: '${KEY}'}}}", "main"),
+			"-skip-secrets", 3, "notifier.yaml:8: channels.sms.main.definition_file"},
+		"unknown policy directory": {project(config+"policies: ${DIR}", "main"), "-skip-secrets", 3, "policies: the environment variable DIR is not set"},
+		"placeholders stay local":  {project(config, "main"), "-skip-secrets -live", 2, "cannot be combined"},
 	} {
 		if out, code := runCheck(t, tc.files, strings.Fields(tc.flags)...); code != tc.code || !strings.Contains(out, tc.want) {
 			t.Errorf("%s: got exit code %d and\n%swant %d and\n%s", name, code, out, tc.code, tc.want)

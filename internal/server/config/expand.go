@@ -34,7 +34,7 @@ type expander struct {
 	dir    string
 	getenv func(string) string
 	files  snapshot
-	// skipSecrets leaves a reference in place if its variable or file is missing, instead of reporting an error.
+	// skipSecrets replaces a missing variable or file with a placeholder, instead of reporting an error.
 	skipSecrets bool
 
 	unavailable []unavailable
@@ -104,7 +104,7 @@ func (e *expander) expandString(s string, path []any) string {
 		if value == "" {
 			reason := "the environment variable " + name + " is not set"
 			if e.markUnavailable(path, reason) {
-				return ref
+				return placeholder
 			}
 			e.addError(path, "%s", reason)
 		}
@@ -122,7 +122,7 @@ func (e *expander) readValueFile(name string, path []any) string {
 	name = e.resolvePath(strings.TrimPrefix(name, "//"))
 	e.files.record(name)
 	if e.skipMissingFile(path, name) {
-		return "file:" + name
+		return placeholder
 	}
 	b, err := os.ReadFile(name)
 	switch {

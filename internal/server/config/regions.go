@@ -56,7 +56,7 @@ func (c *checker) checkRegions() {
 	}
 	for _, tenant := range slices.Sorted(maps.Keys(all.Homes)) {
 		switch home := all.Homes[tenant]; {
-		case home == "":
+		case home == "", c.isSkipped("region") && len(c.Regions) == 0:
 		case c.Region == "":
 			c.addError(at("tenants", tenant, "home"), noRegion)
 		case !slices.Contains(all.Names(), home):

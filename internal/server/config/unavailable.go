@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/notifier/notifier/strictyaml"
 )
@@ -15,9 +16,16 @@ type unavailable struct {
 	reason string
 }
 
+// placeholder replaces a skipped value. It is not empty, so the setting counts as present, and it has no letters, which
+// would make an SMS sender a name with further requirements.
+const placeholder = "0"
+
 // markUnavailable records that the value at path is missing. It reports whether the value is skipped. Otherwise, the
 // caller reports an error.
 func (e *expander) markUnavailable(path []any, reason string) (skipped bool) {
+	if path[0] == "policies" || path[0] == "templates" {
+		return false // there would be nothing to check
+	}
 	if !slices.ContainsFunc(e.unavailable, func(u unavailable) bool { return slices.Equal(u.path, path) }) {
 		e.unavailable = append(e.unavailable, unavailable{path, reason})
 	}
@@ -49,8 +57,9 @@ func (c *Settings) LacksSecrets() bool { return len(c.unavailable) > 0 }
 // isSkipped reports whether the setting at path has a placeholder, or is a list that contains one.
 func (c *Settings) isSkipped(path ...any) bool {
 	return c.skipSecrets && slices.ContainsFunc(c.unavailable, func(u unavailable) bool {
-		_, isItem := u.path[len(u.path)-1].(int)
-		return slices.Equal(u.path, path) || isItem && slices.Equal(u.path[:len(u.path)-1], path)
+		// Compare the text, because fieldPath splits a key that contains dots, such as a URL.
+		rest, ok := strings.CutPrefix(strictyaml.Path(u.path...), strictyaml.Path(path...))
+		return ok && (rest == "" || rest[0] == '[' && !strings.Contains(rest, "."))
 	})
 }
 

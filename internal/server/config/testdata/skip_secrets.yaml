@@ -31,5 +31,7 @@ channels:
     postmark: {smtp: "smtp://smtp.example.com:587", from: "no-reply@example.com", receipt_provider: "postmark", receipt_secrets: ["hooks:a-long-enough-password"]}
   sms:
     main: {provider: "twilio", account_sid: "AC00000000000000000000000000000000", auth_token: "not-a-secret", from: "+15005550006", endpoint: "https://api.example.com"}
+    vonage: {provider: "vonage", from: "Shop", vars: {key: "key", secret: "secret"}, failover: {to: "telnyx"}}
+    telnyx: {provider: "telnyx", from: "+15005550006", vars: {key: "key"}}
   webhook:
     out: {secrets: {default: ["whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"]}, lookup_url: "https://example.com/{id}"}

@@ -96,6 +96,16 @@ groups:
           description: Deliveries are queued and resume automatically when the provider recovers. Check your network and DNS, then the provider's status page.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierproviderfails
 
+      - alert: NotifierFailedOver
+        expr: max by (job, channel, account, backup) (notifier_account_failed_over) > 0
+        for: 2m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.channel }}.{{ $labels.account }} has failed over to {{ $labels.backup }}"
+          description: The backup account is sending. Traffic returns when the provider recovers, unless "failover.force" is set.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierfailedover
+
       - alert: NotifierRedisAway
         expr: max by (job, part) (notifier_degraded{part=~"redis|redis_refuses"}) > 0
         for: 3m

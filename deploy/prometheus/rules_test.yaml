@@ -416,6 +416,21 @@ tests:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [
           {labels: '{alertname="NotifierNodeAway"}', value: 1}]}
 
+  - name: "NotifierFailedOver: not for a brief failure"
+    interval: 1m
+    input_series:
+      - {series: 'notifier_account_failed_over{job="notifier", instance="a", channel="sms", account="main", backup="spare"}', values: '0x4 1 0x9 1x20'}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: NotifierFailedOver, exp_alerts: []}
+      - eval_time: 20m
+        alertname: NotifierFailedOver
+        exp_alerts:
+          - exp_labels: {job: notifier, channel: sms, account: main, backup: spare, severity: ticket}
+            exp_annotations:
+              summary: "notifier: sms.main has failed over to spare"
+              description: 'The backup account is sending. Traffic returns when the provider recovers, unless "failover.force" is set.'
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierfailedover"
+
   - name: "NotifierRequestsRejected: not for a rate limit"
     interval: 1m
     input_series:

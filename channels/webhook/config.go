@@ -37,6 +37,15 @@ type Config struct {
 	// Idempotency-Key and discard duplicates. It is required for the policy setting
 	// "unknown: resend_keyed", which resends a webhook whose outcome is unknown.
 	KeyWindow time.Duration `yaml:"key_window"`
+
+	// Headers maps an origin, such as "https://api.example.com", to the headers that are added
+	// to webhooks and lookups for that scheme, host and port.
+	Headers map[string]map[string]string `yaml:"headers"`
+
+	// SuccessBody is for receivers that report errors with a 2xx status. It is a JSON object
+	// with one field, such as {"ok": true}. A response with another value of the same type in
+	// that field is a rejection. Any other response has an unknown outcome.
+	SuccessBody string `yaml:"success_body"`
 }
 
 // LooksUp reports whether the account has a URL for querying whether a webhook
@@ -53,6 +62,11 @@ func (c Config) Validate() []*channels.FieldError {
 		wrong = append(wrong, channels.Wrong("endpoint", "must not contain a path: the path comes from each webhook URL"))
 	}
 	if e := c.validateLookupURL(); e != nil {
+		wrong = append(wrong, e)
+	}
+	_, wrongHeaders := c.headersByOrigin()
+	wrong = append(wrong, wrongHeaders...)
+	if _, e := c.parseSuccessBody(); e != nil {
 		wrong = append(wrong, e)
 	}
 	if c.KeyWindow < 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/text/spelling"
 )
 
 // idPlace is the placeholder for the webhook-id in LookupURL.
@@ -25,13 +26,9 @@ func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, _ time.Time) 
 	}
 	id := messageID(d.EffectKey)
 	guard := &channels.Guard{}
-	req, err := http.NewRequestWithContext(channels.WithGuard(ctx, guard), http.MethodGet, strings.ReplaceAll(s.lookup, idPlace, id), nil)
+	req, err := http.NewRequestWithContext(channels.WithGuard(ctx, guard), http.MethodGet, spelling.URL(strings.ReplaceAll(s.lookup, idPlace, id)), nil)
 	if err != nil {
 		return channels.Found{}, fmt.Errorf("build lookup request: %w", err)
-	}
-	if s.via != nil {
-		req.Host = req.URL.Host
-		req.URL.Scheme, req.URL.Host = s.via.Scheme, s.via.Host
 	}
 	name := d.Address.Secret
 	if name == "" {
@@ -42,6 +39,7 @@ func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, _ time.Time) 
 	req.Header.Set(channels.HeaderWebhookID, id)
 	req.Header.Set(channels.HeaderWebhookTimestamp, at)
 	req.Header.Set(channels.HeaderWebhookSignature, channels.SignWebhook(s.keys[name], id, at, nil))
+	s.direct(req)
 	resp, err := s.client.Do(req)
 	if err == nil {
 		resp.Body.Close()

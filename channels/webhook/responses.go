@@ -51,11 +51,14 @@ func validateFinalStatus(field string, status int) *channels.FieldError {
 	return channels.Wrong(field, "invalid status %d: must be between 300 and 499, except 408, 409, 425 and 429", status)
 }
 
-// classifyResponse converts a webhook response to a result, ignoring its body. final lists the
+// classifyResponse converts a webhook response to a result. final lists the
 // HTTP statuses that the account is configured never to retry.
-func classifyResponse(a *channels.Answer, final []int, now time.Time) channels.Result {
+func classifyResponse(a *channels.Answer, final []int, success successField, now time.Time) channels.Result {
 	res := channels.Result{ProviderStatus: strconv.Itoa(a.Status)}
 	res.Outcome, res.Reason = outcomeForStatus(a.Status)
+	if res.Outcome == notifier.OutcomeSent {
+		res.Outcome, res.Reason = success.classify(a.Body)
+	}
 	res.Congested = a.Status == http.StatusTooManyRequests
 	// Standard Webhooks recommends retrying non-2xx responses. A proxy may return 404
 	// or a redirect while the receiver is being deployed.

@@ -28,6 +28,9 @@ type Sender struct {
 	plain  bool
 	lookup string
 	final  []int
+	// headers holds the account's headers by canonical origin.
+	headers map[string]http.Header
+	success successField
 
 	keyWindow time.Duration
 	keyScope  string
@@ -47,6 +50,8 @@ func New(cfg Config) (*Sender, error) {
 		return nil, err
 	}
 	s := &Sender{client: hc, keys: keys, plain: cfg.AllowPrivate, lookup: cfg.LookupURL, final: cfg.FinalStatuses}
+	s.headers, _ = cfg.headersByOrigin() // Validate has reported any errors
+	s.success, _ = cfg.parseSuccessBody()
 	if s.keyWindow = cfg.KeyWindow; s.keyWindow > 0 {
 		s.keyScope = notifier.Child(cfg.Endpoint)
 	}
@@ -80,7 +85,11 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 		resp.Body.Close()
 	}
 	if a := c.Guard.Answer(); a != nil {
-		return classifyResponse(a, s.final, time.Now())
+		res := classifyResponse(a, s.final, s.success, time.Now())
+		if showsResponse(c.Delivery, res.Outcome) {
+			res.ProviderStatus = channels.ShortStatus(res.ProviderStatus + " " + s.excerpt(a.Body, c.Delivery.Address.Value, req))
+		}
+		return res
 	}
 	res := channels.TransportResult(err, c.Guard)
 	if res.Outcome == notifier.OutcomeNotSent && errors.Is(err, channels.ErrForbiddenAddress) {
@@ -124,11 +133,8 @@ func (s *Sender) buildRequest(ctx context.Context, c *channels.Call, now time.Ti
 	if req.URL.Scheme != "https" && !s.plain {
 		return nil, localFailure(notifier.ReasonForbiddenAddress, "the URL must use https unless the account sets allow_private: true")
 	}
-	if s.via != nil {
-		req.Host = req.URL.Host
-		req.URL.Scheme, req.URL.Host = s.via.Scheme, s.via.Host
-	}
 	setHeaders(req.Header, c, keys, now)
+	s.direct(req)
 	return req, nil
 }
 

@@ -35,10 +35,14 @@ func testAddress(s *simulate.Server, n int) notifier.Address {
 func TestChannel(t *testing.T) {
 	t.Parallel()
 	answered := func(status int, o notifier.Outcome, r notifier.Reason) channelstest.Case {
+		text := fmt.Sprint(status)
+		if o != notifier.OutcomeSent {
+			text += webhook.SimulatedError
+		}
 		return channelstest.Case{
 			Name:     fmt.Sprint("status_", status),
 			Fault:    simulate.Fault{Kind: simulate.FaultStatus, Status: status},
-			Want:     channels.Result{Outcome: o, Reason: r, ProviderStatus: fmt.Sprint(status), NotFinal: r == notifier.ReasonRefused},
+			Want:     channels.Result{Outcome: o, Reason: r, ProviderStatus: text, NotFinal: r == notifier.ReasonRefused},
 			Received: 1,
 		}
 	}

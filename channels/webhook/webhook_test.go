@@ -280,7 +280,7 @@ func TestRead(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	for status := 200; status < 600; status++ {
-		got := classifyResponse(&channels.Answer{Status: status, Header: http.Header{"Retry-After": {"9"}}}, []int{404, 410}, now)
+		got := classifyResponse(&channels.Answer{Status: status, Header: http.Header{"Retry-After": {"9"}}}, []int{404, 410}, successField{}, now)
 		want := channels.Result{ProviderStatus: fmt.Sprint(status), RetryAfter: 9 * time.Second}
 		switch {
 		case status < 300:

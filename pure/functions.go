@@ -17,24 +17,25 @@ import (
 // text/template function of the same name.
 func customFunctions() texttemplate.FuncMap {
 	funcs := texttemplate.FuncMap{
-		"upper":   stringFunc(strings.ToUpper),
-		"lower":   stringFunc(strings.ToLower),
-		"trim":    stringFunc(strings.TrimSpace),
-		queryFunc: stringFunc(url.QueryEscape),
-		rawFunc:   stringFunc(identity),
-		"default": orDefault,
-		"join":    joinWith(identity),
-		"index":   index,
-		"slice":   slice,
-		"printf":  printfWith(identity),
-		"json":    toJSON,
-		"eq":      equal,
-		"ne":      notEqual,
-		"len":     length,
-		"lt":      func(a, b any) (bool, error) { return compareOrdered(a, b, func(c int) bool { return c < 0 }) },
-		"le":      func(a, b any) (bool, error) { return compareOrdered(a, b, func(c int) bool { return c <= 0 }) },
-		"gt":      func(a, b any) (bool, error) { return compareOrdered(a, b, func(c int) bool { return c > 0 }) },
-		"ge":      func(a, b any) (bool, error) { return compareOrdered(a, b, func(c int) bool { return c >= 0 }) },
+		"upper":       stringFunc(strings.ToUpper),
+		"lower":       stringFunc(strings.ToLower),
+		"trim":        stringFunc(strings.TrimSpace),
+		queryFunc:     stringFunc(url.QueryEscape),
+		rawFunc:       stringFunc(identity),
+		"slackescape": stringFunc(strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace),
+		"default":     orDefault,
+		"join":        joinWith(identity),
+		"index":       index,
+		"slice":       slice,
+		"printf":      printfWith(identity),
+		"json":        toJSON,
+		"eq":          equal,
+		"ne":          notEqual,
+		"len":         length,
+		"lt":          func(a, b any) (bool, error) { return compareOrdered(a, b, func(c int) bool { return c < 0 }) },
+		"le":          func(a, b any) (bool, error) { return compareOrdered(a, b, func(c int) bool { return c <= 0 }) },
+		"gt":          func(a, b any) (bool, error) { return compareOrdered(a, b, func(c int) bool { return c > 0 }) },
+		"ge":          func(a, b any) (bool, error) { return compareOrdered(a, b, func(c int) bool { return c >= 0 }) },
 	}
 	for name, f := range formats {
 		funcs[name] = f.call
@@ -52,6 +53,7 @@ var builtin = [...]string{"and", "not", "or"}
 //	join sep list              the items, separated by sep
 //	printf format v…           as in Go, with widths of at most 999
 //	urlquery s                 escaped for a URL's query
+//	slackescape s              s without the control characters of Slack's mentions and links
 //	rawurl s                   s without automatic URL encoding
 //	json v                     the value as JSON
 //	eq a b… ne lt le gt ge     comparisons; numbers compare by value

@@ -1,0 +1,214 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+const ownReceiverSecret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
+
+// loggingReceiver is a webhook receiver that logs a line of its handler's choice for each request.
+type loggingReceiver struct {
+	*httptest.Server
+	mu  sync.Mutex
+	log []string
+}
+
+// startLoggingReceiver serializes the calls of handle.
+func startLoggingReceiver(t *testing.T, handle func(w http.ResponseWriter, h http.Header, body string) (line string)) *loggingReceiver {
+	r := &loggingReceiver{}
+	r.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		body, _ := io.ReadAll(req.Body)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.log = append(r.log, handle(w, req.Header, string(body)))
+	}))
+	t.Cleanup(r.Close)
+	return r
+}
+
+// wantLog checks and clears the log.
+func (r *loggingReceiver) wantLog(t *testing.T, want ...string) {
+	t.Helper()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if diff := cmp.Diff(want, r.log); diff != "" {
+		t.Errorf("the receiver's log (-want +got):\n%s", diff)
+	}
+	r.log = nil
+}
+
+// newServerWithFiles returns a server for a project that lacks only a listen address.
+func newServerWithFiles(t *testing.T, files map[string]string, env ...string) *server {
+	t.Helper()
+	files[configName] += "\nlisten: {http: \"${" + listenVariable + "}\"}\n"
+	dir := t.TempDir()
+	testkit.WriteFiles(t, dir, files)
+	return newServer(t, testkit.Binary(t), dir, env...)
+}
+
+// mustPostJSON posts body, and decodes the successful response into a T.
+func mustPostJSON[T any](t *testing.T, url, body string) (response T) {
+	t.Helper()
+	res, err := testkit.Client.Post(url, "application/json", strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	text, _ := io.ReadAll(res.Body)
+	if res.StatusCode/100 != 2 || json.Unmarshal(text, &response) != nil {
+		t.Fatalf("%s: %s: %s", url, res.Status, text)
+	}
+	return response
+}
+
+// recipe holds the examples in one section of docs/recipes.md.
+type recipe struct {
+	files   map[string]string
+	request map[string]any
+}
+
+func readRecipe(t *testing.T, heading string) recipe {
+	t.Helper()
+	page, err := os.ReadFile(repoPath("docs", "recipes.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	r := recipe{files: map[string]string{}}
+	for _, block := range regexp.MustCompile("(?s)```yaml\n# (\\S+)\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		r.files[block[1]] = block[2]
+	}
+	_, request, _ := strings.Cut(section, "```json\n")
+	if err := json.NewDecoder(strings.NewReader(request)).Decode(&r.request); err != nil {
+		t.Fatalf("the request in %q: %v", heading, err)
+	}
+	return r
+}
+
+// send sends the recipe's request to a receiver, with some fields changed, and returns the notification's ID.
+func (r recipe) send(t *testing.T, s *server, to *loggingReceiver, changes map[string]any) string {
+	t.Helper()
+	request := maps.Clone(r.request)
+	request["to"] = json.RawMessage(`{"webhook": [{"url": "` + to.URL + `/api"}]}`)
+	maps.Copy(request, changes)
+	body, err := json.Marshal(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return mustPostJSON[notifier.Notification](t, s.url()+"/v1/notifications", string(body)).ID.String()
+}
+
+// startPlainType serves one claim_first webhook type, and a receiver that logs each body.
+func startPlainType(t *testing.T, name, policy, body string) (*server, *loggingReceiver) {
+	t.Helper()
+	s := newServerWithFiles(t, map[string]string{
+		configName:                            "channels: {webhook: {out: {allow_private: true, secrets: {default: [" + ownReceiverSecret + "]}}}}",
+		"policies/" + name + ".yaml":          "order: claim_first\nchannels: [{channel: webhook}]\n" + policy,
+		"templates/" + name + "/webhook.yaml": "body: " + body,
+	})
+	s.start()
+	return s, startLoggingReceiver(t, func(_ http.ResponseWriter, _ http.Header, body string) string { return body })
+}
+
+func wantRecipeResults(t *testing.T, s *server, ids []string, want ...string) {
+	t.Helper()
+	var got []string
+	for _, n := range s.awaitFinished(ids) {
+		got = append(got, strings.TrimSpace(fmt.Sprint(n.Deliveries[0].State, " ", n.Deliveries[0].Reason)))
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("results (-want +got):\n%s", diff)
+	}
+}
+
+func TestRecipes_Debounce(t *testing.T) {
+	t.Parallel()
+	r := readRecipe(t, "Debounce")
+	s, receiver := startPlainType(t, "comments", "data: {count: {required: true}}", `"{{.count}}"`)
+	// On a slow machine the burst can outlast the delay, so retry with a longer one.
+	for delay := 500 * time.Millisecond; ; delay *= 2 {
+		var ids []string
+		firstDue := time.Now().Add(delay)
+		for version := 1; version <= 3; version++ {
+			ids = append(ids, r.send(t, s, receiver, map[string]any{"key": fmt.Sprint(delay, version), "recipient": delay.String(),
+				"version": version, "send_at": time.Now().Add(delay), "data": map[string]int{"count": version}}))
+		}
+		if time.Now().Before(firstDue) {
+			wantRecipeResults(t, s, ids, "suppressed stale", "suppressed stale", "sent")
+			receiver.wantLog(t, "3")
+			return
+		}
+		s.awaitFinished(ids)
+		receiver.mu.Lock()
+		receiver.log = nil
+		receiver.mu.Unlock()
+	}
+}
+
+func TestRecipes_SendOnceEver(t *testing.T) {
+	t.Parallel()
+	r := readRecipe(t, "Send once ever")
+	s, receiver := startPlainType(t, "welcome", "", "Welcome")
+	send := func(key, want string) {
+		t.Helper()
+		wantRecipeResults(t, s, []string{r.send(t, s, receiver, map[string]any{"key": key})}, want)
+	}
+	r.send(t, s, receiver, map[string]any{"key": "cancelled", "send_at": time.Now().Add(time.Hour)})
+	mustPostJSON[struct{}](t, s.url()+"/v1/cancellations", `{"key": "cancelled"}`)
+	send("first", "sent")
+	send("second", "suppressed stale")
+	mustPostJSON[struct{}](t, s.url()+"/v1/erasures", `{"recipient": "u_42"}`)
+	s.kill() // loses the claims and caps
+	s.start()
+	send("third", "suppressed stale")
+	receiver.wantLog(t, `"Welcome"`)
+}
+
+func TestRecipes_ChatWebhooks(t *testing.T) {
+	t.Parallel()
+	r := readRecipe(t, "Chat webhooks")
+	chat := startLoggingReceiver(t, func(w http.ResponseWriter, h http.Header, body string) string {
+		if token := h.Get("Authorization"); strings.Contains(body, "archived") {
+			fmt.Fprintf(w, `{"ok":false,"error":"is_archived","token":%q}`, token)
+		} else {
+			fmt.Fprintf(w, `{"ok":%t}`, token == "Bearer xoxb-test-token")
+		}
+		return body
+	})
+	r.files[configName] = strings.Replace(r.files[configName], "https://slack.com", chat.URL, 1) + "      allow_private: true\n"
+	s := newServerWithFiles(t, r.files, "WEBHOOK_SECRET="+ownReceiverSecret, "SLACK_TOKEN=xoxb-test-token")
+	s.start()
+	wantRecipeResults(t, s, []string{r.send(t, s, chat, nil)}, "sent")
+	chat.wantLog(t, `{"channel":"C0123456789","mrkdwn":false,"text":"New ticket: &lt;!channel&gt; Q&amp;A"}`)
+
+	failed := []string{r.send(t, s, chat, map[string]any{"key": "other", "data": map[string]string{"title": "archived"}})}
+	wantRecipeResults(t, s, failed, "rejected refused")
+	status := func() string { return s.awaitFinished(failed)[0].Deliveries[0].Attempts[0].ProviderStatus }
+	if got, want := status(), `200 {"ok":false,"error":"is_archived","token":"…"}`; got != want {
+		t.Errorf("got the status %s, want %s", got, want)
+	}
+	mustPostJSON[struct{}](t, s.url()+"/v1/erasures", `{"recipient": "support"}`)
+	if got := status(); strings.Contains(got, "is_archived") {
+		t.Errorf("after erasure, got the status %s", got)
+	}
+	if log := s.readLog(); strings.Contains(log, "xoxb") {
+		t.Errorf("the log contains the token:\n%s", log)
+	}
+}

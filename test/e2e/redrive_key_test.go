@@ -1,0 +1,94 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"testing"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger/postgres"
+	"github.com/notifier/notifier/servertest"
+)
+
+// startStoringReceiver starts a receiver that replays the first response to each idempotency key. It handles new keys
+// with the given statuses in turn. A 504 stands for a processed request whose response, a 200, is lost.
+// The log numbers the webhook IDs and keys by first appearance.
+func startStoringReceiver(t *testing.T, statuses ...int) *loggingReceiver {
+	var ids, keys []string
+	number := func(seen *[]string, value string) int {
+		if !slices.Contains(*seen, value) {
+			*seen = append(*seen, value)
+		}
+		return slices.Index(*seen, value)
+	}
+	return startLoggingReceiver(t, func(w http.ResponseWriter, h http.Header, _ string) string {
+		known := len(keys)
+		key, action := number(&keys, h.Get("Idempotency-Key")), "handled"
+		status := statuses[min(key, len(statuses)-1)]
+		if key < known {
+			action = "replayed"
+			if status == http.StatusGatewayTimeout {
+				status = http.StatusOK
+			}
+		}
+		w.WriteHeader(status)
+		return fmt.Sprintf("id %d key %d %s %d", number(&ids, h.Get("Webhook-Id")), key, action, status)
+	})
+}
+
+func TestRedrive_ReceiverThatStoresResponses(t *testing.T) {
+	t.Parallel()
+	for _, ledger := range []string{"sqlite", "postgres"} {
+		t.Run(ledger, func(t *testing.T) {
+			t.Parallel()
+			const policy = "order: send_first\nexpires_after: 1h\nchannels: [{channel: webhook, template: note}]\n" +
+				"retry: {initial: 10ms, max_attempts: 2}\n"
+			settings := "channels: {webhook: {out: {allow_private: true, key_window: 24h, retry_budget: 1, breaker: {after: 100}, " +
+				"secrets: {default: [" + ownReceiverSecret + "]}}}}\n"
+			if ledger == "postgres" {
+				url := servertest.SharedPostgres(t).Database(t)
+				if _, err := postgres.Migrate(t.Context(), url); err != nil {
+					t.Fatal(err)
+				}
+				settings += fmt.Sprintf("ledger: %q\nclaims: %q\n", url, servertest.NewRedis(t).URL())
+			}
+			s := newServerWithFiles(t, map[string]string{configName: settings, "templates/note/webhook.yaml": "body: Hi",
+				"policies/stop.yaml": policy + "unknown: stop", "policies/keyed.yaml": policy + "unknown: resend_keyed"})
+			s.start()
+			send := func(typ string, to *loggingReceiver) []string {
+				return []string{s.mustSend(message{Key: typ, Type: typ, Recipient: "u_1", To: map[string][]map[string]string{"webhook": {{"url": to.URL}}}}, false)}
+			}
+			lastDelivery := func(id []string) notifier.DeliveryState {
+				all := s.awaitFinished(id)[0].Deliveries
+				return all[len(all)-1]
+			}
+
+			// The third delivery has an unknown outcome and passes its own key on. Retrying a redrive changes nothing.
+			receiver := startStoringReceiver(t, 422, 413, 504, 200)
+			id := send("stop", receiver)
+			for range 3 {
+				url := s.url() + "/v1/deliveries/" + lastDelivery(id).ID.String() + "/redrive"
+				mustPostJSON[struct{}](t, url, "{}")
+				mustPostJSON[struct{}](t, url, "{}")
+			}
+			if got := lastDelivery(id).State; got != notifier.StateSent {
+				t.Errorf("got %s, want sent", got)
+			}
+			receiver.wantLog(t, "id 0 key 0 handled 422", "id 0 key 0 replayed 422", "id 0 key 1 handled 413",
+				"id 0 key 2 handled 504", "id 0 key 2 replayed 200")
+
+			// After a restart, a bulk redrive renews the key, and its keyed resend uses the new one.
+			receiver = startStoringReceiver(t, 413, 504, 200)
+			id = send("keyed", receiver)
+			lastDelivery(id)
+			s.stop()
+			s.start()
+			mustPostJSON[struct{}](t, s.url()+"/v1/redrives", `{"filter": {"type": "keyed", "state": "rejected"}}`)
+			if got := lastDelivery(id).State; got != notifier.StateSent {
+				t.Errorf("got %s, want sent", got)
+			}
+			receiver.wantLog(t, "id 0 key 0 handled 413", "id 0 key 1 handled 504", "id 0 key 1 replayed 200")
+		})
+	}
+}

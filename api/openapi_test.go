@@ -67,6 +67,9 @@ func routedPaths(t *testing.T) (paths []string) {
 		if text, ok := n.(*ast.BasicLit); ok && strings.Contains(text.Value, "{") {
 			paths = append(paths, text.Value)
 		}
+		if name, ok := n.(*ast.Ident); ok && name.Name == "receiptEndpoint" {
+			paths = append(paths, receiptEndpoint("").name)
+		}
 		return true
 	})
 	return paths
@@ -81,7 +84,7 @@ func TestOpenAPI_EveryRoute(t *testing.T) {
 		for method := range item.Operations() {
 			methods = append(methods, method)
 		}
-		to := matchRoute(path)
+		to := matchRoute(strings.Replace(path, "{account}", "sms.main", 1)) // only SMS accounts accept GET
 		withoutHead := slices.DeleteFunc(strings.Split(to.methods, ", "), func(method string) bool { return method == http.MethodHead })
 		slices.Sort(methods)
 		slices.Sort(withoutHead)

@@ -95,6 +95,7 @@ func encodeAttempt(a *notifier.AttemptView) *notifierv1.Attempt {
 		ProviderId:     validUTF8(a.ProviderID),
 		Worker:         a.Worker,
 		Late:           a.Late,
+		Account:        a.Account,
 	}
 }
 

@@ -1776,7 +1776,9 @@ type Attempt struct {
 	// The ID of the worker process, as shown in the server log.
 	Worker string `protobuf:"bytes,8,opt,name=worker,proto3" json:"worker,omitempty"`
 	// True if the result arrived after an outcome had already been recorded.
-	Late          bool `protobuf:"varint,9,opt,name=late,proto3" json:"late,omitempty"`
+	Late bool `protobuf:"varint,9,opt,name=late,proto3" json:"late,omitempty"`
+	// The account that the attempt used: the delivery's own, or its backup.
+	Account       string `protobuf:"bytes,10,opt,name=account,proto3" json:"account,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1872,6 +1874,13 @@ func (x *Attempt) GetLate() bool {
 		return x.Late
 	}
 	return false
+}
+
+func (x *Attempt) GetAccount() string {
+	if x != nil {
+		return x.Account
+	}
+	return ""
 }
 
 // Receipt is a provider's asynchronous report on a message that it accepted.
@@ -4707,7 +4716,7 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x10\n" +
 	"\x03act\x18\x02 \x01(\tR\x03act\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x10\n" +
-	"\x03why\x18\x04 \x01(\tR\x03why\"\xbf\x02\n" +
+	"\x03why\x18\x04 \x01(\tR\x03why\"\xd9\x02\n" +
 	"\aAttempt\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x03R\x05fence\x129\n" +
 	"\n" +
@@ -4720,7 +4729,9 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\vprovider_id\x18\a \x01(\tR\n" +
 	"providerId\x12\x16\n" +
 	"\x06worker\x18\b \x01(\tR\x06worker\x12\x12\n" +
-	"\x04late\x18\t \x01(\bR\x04late\"\xcb\x01\n" +
+	"\x04late\x18\t \x01(\bR\x04late\x12\x18\n" +
+	"\aaccount\x18\n" +
+	" \x01(\tR\aaccount\"\xcb\x01\n" +
 	"\aReceipt\x12*\n" +
 	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +

@@ -88,7 +88,10 @@ func (d *Dashboard) accountAlerts(now time.Time) (all []alert) {
 		if !a.Since.IsZero() {
 			text += " " + formatRoundedDuration(now.Sub(a.Since)) + " ago"
 		}
-		all = append(all, healthAlert(a.Why != notifier.ReasonThrottled, text+": "+reasons[a.Why].meaning))
+		if text += ": " + reasons[a.Why].meaning; a.FailedOverTo != "" {
+			text += "; its deliveries are sent through " + a.FailedOverTo
+		}
+		all = append(all, healthAlert(a.Why != notifier.ReasonThrottled && a.FailedOverTo == "", text))
 	}
 	return all
 }

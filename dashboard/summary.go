@@ -233,7 +233,7 @@ var providers = map[notifier.Channel]string{
 	notifier.ChannelAPNs:    "APNs",
 	notifier.ChannelFCM:     "FCM",
 	notifier.ChannelWebPush: "the push service",
-	notifier.ChannelEmail:   "the mail server",
+	notifier.ChannelEmail:   "the email provider",
 	notifier.ChannelSMS:     "the SMS provider",
 	notifier.ChannelWebhook: "the receiver",
 }

@@ -30,7 +30,7 @@ func buildTimeline(n *notifier.Notification, d *notifier.DeliveryState) []event 
 	all := []event{creationEvent(n, d)}
 	endExplained := d.EndedAt.IsZero() || d.State == notifier.StateSent || len(d.Receipts) > 0 || reach.Has(d, notifier.ActCancel)
 	for i := range d.Attempts {
-		e := attemptEvent(providers[d.Channel], &d.Attempts[i])
+		e := attemptEvent(providerOf(d, &d.Attempts[i]), &d.Attempts[i])
 		e.At = cmp.Or(e.At, all[len(all)-1].At)
 		all, endExplained = append(all, e), endExplained || d.Attempts[i].Reason == d.Reason
 	}
@@ -38,7 +38,7 @@ func buildTimeline(n *notifier.Notification, d *notifier.DeliveryState) []event 
 		all = append(all, event{At: d.EndedAt, Tone: stateClass(d.State), Title: fmt.Sprintf("Ended as %s (%s)", d.State, d.Reason)})
 	}
 	if miss := d.LookupMiss; miss != nil && miss.FinishedAt != nil {
-		all = append(all, lookupMissEvent(providers[d.Channel], miss))
+		all = append(all, lookupMissEvent(providerOf(d, miss), miss))
 	}
 	for _, r := range d.Receipts {
 		e := event{At: r.At, Tone: stateClass(r.State), Title: "Receipt: " + string(r.State), Detail: maskAddresses(r.ProviderStatus)}
@@ -53,6 +53,14 @@ func buildTimeline(n *notifier.Notification, d *notifier.DeliveryState) []event 
 	// Sort by whole seconds. Many receipts have no finer timestamp, and would otherwise precede their attempt.
 	slices.SortStableFunc(all[1:], func(a, b event) int { return cmp.Compare(a.At.Unix(), b.At.Unix()) })
 	return all
+}
+
+// providerOf names the provider of an attempt, with its account if that is a backup.
+func providerOf(d *notifier.DeliveryState, a *notifier.AttemptView) string {
+	if a.Account != "" && a.Account != d.Account {
+		return providers[d.Channel] + " of the backup account " + a.Account
+	}
+	return providers[d.Channel]
 }
 
 func creationEvent(n *notifier.Notification, d *notifier.DeliveryState) event {

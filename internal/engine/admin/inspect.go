@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"math"
 
@@ -37,7 +38,11 @@ func (s *Service) Inspect(ctx context.Context, tenant string, d *notifier.Delive
 		return Details{}, err
 	}
 	details := Details{Address: stored.Address.Value, ContentRemoved: stored.Content == nil}
-	if account, ok := s.rules().Accounts[d.Channel][d.Account].(messageIdentifier); ok {
+	called := d.Account
+	if n := len(d.Attempts); n > 0 {
+		called = cmp.Or(d.Attempts[n-1].Account, called) // the Message-ID of a backup account differs
+	}
+	if account, ok := s.rules().Accounts[d.Channel][called].(messageIdentifier); ok {
 		details.MessageID = account.MessageID(stored)
 	}
 	if d.Reason == notifier.ReasonSuppression && !details.ContentRemoved && !reach.Has(d, notifier.ActRedrive) {

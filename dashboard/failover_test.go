@@ -1,0 +1,25 @@
+package dashboard_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+func TestFailover_IsShown(t *testing.T) {
+	t.Parallel()
+	f, now := newFake(t), time.Now()
+	f.accounts = []notifier.AccountView{
+		{Channel: notifier.ChannelEmail, Name: "main", State: notifier.AccountStopped, Why: notifier.ReasonBreaker, FailedOverTo: "spare"},
+		{Channel: notifier.ChannelSMS, Name: "main", State: notifier.AccountWorking, FailedOverTo: "other", Forced: true},
+	}
+	n := f.addNotification(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: now},
+		notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateSent, PossibleEffects: 1,
+			Attempts: []notifier.AttemptView{{StartedAt: &now, FinishedAt: &now, Outcome: "sent", Account: "spare"}}})
+	s := newSite(f.config())
+	s.get(t, "/").wantText(t, http.StatusOK, "its deliveries are sent through spare", "failed over to other (forced)")
+	s.get(t, "/pauses").wantText(t, http.StatusOK, "failed over to spare")
+	s.get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "Accepted by the email provider of the backup account spare")
+}

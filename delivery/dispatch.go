@@ -130,6 +130,7 @@ const probeCandidates = 64
 // several deliveries, sends the most suitable one and requeues the rest. It searches the lowest
 // priority first, because a failed test delays the chosen delivery.
 func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Duration, err error) {
+	defer a.EndProbeChoice()
 	var candidates []*work
 	var chosen, spared *work
 	for higherLanes, lane := range slices.Backward(next.ProbeFrom) {

@@ -88,6 +88,8 @@ type Account struct {
 	due map[notifier.Priority]time.Time
 	// lastFullLease holds the last time that each lane's lease query returned a full batch.
 	lastFullLease map[notifier.Priority]time.Time
+	// choosingProbe is true while the dispatcher leases probe candidates.
+	choosingProbe bool
 	// origins is nil unless Limits.ManyOrigins is set.
 	origins *origins
 }

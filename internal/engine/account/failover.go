@@ -103,10 +103,8 @@ func (a *Account) AwaitsProbe(lane notifier.Priority, now time.Time) bool {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if r := a.rateLimit; r != nil && r.timeUntilTokens(notifier.PriorityHigh, now) > maxProbeTokenWait {
-		return false
-	}
-	return a.isDue(lane, now) && a.unusedSlots() > 0
+	hasToken := a.rateLimit == nil || a.rateLimit.timeUntilTokens(notifier.PriorityHigh, now) <= maxProbeTokenWait
+	return a.choosingProbe || hasToken && a.isDue(lane, now) && a.unusedSlots() > 0
 }
 
 // WaitReason returns why the deliveries in the account's lanes cannot be sent, and until when. It is

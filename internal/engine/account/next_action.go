@@ -14,7 +14,7 @@ type Next struct {
 	// then calls Leased.
 	Lease Slots
 	// ProbeFrom lists the lanes to choose a probe from, highest priority first. The dispatcher
-	// calls TakeCandidates for them, and BeginProbe once it has chosen a delivery.
+	// calls TakeCandidates for them, BeginProbe if it chooses a delivery, and then EndProbeChoice.
 	ProbeFrom []notifier.Priority
 	// LacksStarts is true if the dispatcher must call AskForStarts for more rate limit tokens.
 	LacksStarts bool

@@ -30,15 +30,25 @@ func (a *Account) nextProbe() Next {
 			next.ProbeFrom = append(next.ProbeFrom, lane)
 		}
 	}
-	if len(next.ProbeFrom) == 0 || a.rateLimit == nil {
+	if len(next.ProbeFrom) == 0 {
 		return next
 	}
-	if a.rateLimit.usableTokens(notifier.PriorityHigh, now) == 0 {
-		sleep := a.planTokenRefill(notifier.PriorityHigh, now)
-		return Next{LacksStarts: a.poolToRefill != nil, Sleep: sleep}
+	if a.rateLimit != nil {
+		if a.rateLimit.usableTokens(notifier.PriorityHigh, now) == 0 {
+			sleep := a.planTokenRefill(notifier.PriorityHigh, now)
+			return Next{LacksStarts: a.poolToRefill != nil, Sleep: sleep}
+		}
+		a.rateLimit.consumeTokens(notifier.PriorityHigh, 1, now)
 	}
-	a.rateLimit.consumeTokens(notifier.PriorityHigh, 1, now)
+	a.choosingProbe = true
 	return next
+}
+
+// EndProbeChoice records that the dispatcher has finished leasing from Next.ProbeFrom.
+func (a *Account) EndProbeChoice() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.choosingProbe = false
 }
 
 // TakeCandidates reserves up to most slots for leasing a lane's probe candidates, ignoring per-lane reservations.

@@ -19,7 +19,7 @@ import (
 var featuresSeed = flag.Uint64("features.seed", 1, "seed of TestFeatures_Random")
 
 // TestFeatures_Random combines routes, caps, suppressions, receipts, copies, versions, rate
-// limits, restarts and operator actions. It judges each notification by the provider's log.
+// limits, failover, restarts and operator actions. It judges each notification by the provider's log.
 // The seed fixes the notifications and actions, but not how they interleave with attempts.
 func TestFeatures_Random(t *testing.T) {
 	t.Parallel()
@@ -39,6 +39,7 @@ func TestFeatures_Random(t *testing.T) {
 			if step == 15 {
 				m.restart()
 			}
+			m.engine.ForceFailover(notifier.ChannelEmail, "shop", step%6 < 3)
 			time.Sleep(mixDeadline / 8)
 		}
 		m.withLock(func() { m.recovered = time.Now() })
@@ -90,6 +91,7 @@ type mixCase struct {
 
 type mixRequest struct {
 	id                notifier.DeliveryID
+	account           string
 	at                time.Time
 	hop               int
 	isCopy, arrived   bool
@@ -155,6 +157,7 @@ func (m *featureMix) restart() {
 			c.Kinds[ch], c.Accounts[ch] = fakeKind{ch}, map[string]delivery.Account{"shop": {Channel: m}}
 		}
 		c.Accounts[notifier.ChannelAPNs]["slow"], c.Drain = delivery.Account{Channel: m, MaxPerSecond: 4}, time.Minute
+		c.Accounts[notifier.ChannelEmail] = map[string]delivery.Account{"shop": {Channel: m, Failover: channels.FailoverConfig{To: "backup"}}, "backup": {Channel: m}}
 		c.Rates = rates.NewMemory()
 	})
 }
@@ -214,7 +217,7 @@ func (m *featureMix) Send(_ context.Context, c *channels.Call) (res channels.Res
 	defer m.mu.Unlock()
 	d, p := c.Delivery, m.byKey[c.Delivery.Key]
 	i := slices.Index(mixChannels, d.Lane.Channel)
-	r := mixRequest{id: d.ID, at: time.Now(), hop: p.hops[i], fate: p.fates[i], isCopy: d.Address.Value == "archive@example.com", redriven: !m.redriven.IsZero()}
+	r := mixRequest{id: d.ID, account: d.Lane.Account, at: time.Now(), hop: p.hops[i], fate: p.fates[i], isCopy: d.Address.Value == "archive@example.com", redriven: !m.redriven.IsZero()}
 	res = channels.Result{Outcome: notifier.OutcomeSent, ProviderID: "m-1"}
 	switch faulty := m.recovered.IsZero(); {
 	case r.isCopy || r.redriven:
@@ -289,7 +292,7 @@ func (m *featureMix) postReceipts() (outstanding bool) {
 			if !r.arrived {
 				receipt.State, receipt.Reason = notifier.StateRejected, notifier.ReasonRefused
 			}
-			m.postReceipt(string(d.Channel)+".shop", receipt, receipt)
+			m.postReceipt(string(d.Channel)+"."+r.account, receipt, receipt)
 			m.withLock(func() { p.requests[i].reports = false })
 			if r.arrived {
 				m.forbidRequests(p, "a delivered receipt", func(later mixRequest) bool { return slices.Contains(p.hopsReached(), later.hop) })

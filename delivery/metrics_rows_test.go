@@ -104,6 +104,12 @@ var metricRows = []struct {
 		w.startOutage(newResult(notifier.OutcomeUnknown, notifier.ReasonProviderError))
 		w.accept(newRequest("nudge", "k"))
 	}},
+	{"notifier_account_failed_over", "shop", func(_ *testing.T, open engineStarter) {
+		w := open(func(c *delivery.Config, _ map[string]string) {
+			c.Accounts[notifier.ChannelSMS] = map[string]delivery.Account{"shop": {Failover: channels.FailoverConfig{To: "other"}}, "other": {}}
+		})
+		w.engine.ForceFailover(notifier.ChannelSMS, "shop", true)
+	}},
 	{"notifier_concurrency_limit", "shop", func(_ *testing.T, open engineStarter) {
 		w := open(func(c *delivery.Config, _ map[string]string) {
 			c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: &limitedProvider{capacity: 1, sent: map[string]int{}}}

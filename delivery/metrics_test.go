@@ -108,7 +108,7 @@ func readMetric(t *testing.T, reg *prometheus.Registry, name, value string) (sum
 func wantKnownLabels(t *testing.T, reg *prometheus.Registry) {
 	t.Helper()
 	known := map[string][]string{
-		"type": {"alert", "nudge", "unknown"}, "account": {"shop", "other"}, "cap": {"one"},
+		"type": {"alert", "nudge", "unknown"}, "account": {"shop", "other"}, "backup": {"other"}, "cap": {"one"},
 		"channel": toStrings(notifier.Channels[:]), "state": toStrings(notifier.States[:]),
 		"reason":  append(toStrings(slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:], notifier.AttemptReasons[:])), ""),
 		"outcome": {"unknown", "sent", "rejected", "invalid_address", "not_sent"},

@@ -88,6 +88,7 @@ func Run(t *testing.T, open Open) {
 		{"unsettled", unsettledRows},
 		{"receipt", receiptRows},
 		{"events", eventRows},
+		{"failover", failoverRows},
 		{"spent", spentRows},
 		{"read", readRows},
 		{"search", searchRows},

@@ -37,6 +37,15 @@ func TestFinishUpgrade(t *testing.T) {
 	stored, err := l.Accept(ctx, newIntents("plain", 1, notifier.OrderSendFirst))
 	wantError(err, "")
 
+	wantFailover := func(want bool) {
+		t.Helper()
+		if got, err := l.AllowsFailover(ctx); err != nil || got != want {
+			t.Errorf("failover: got %t, %v; want %t", got, err, want)
+		}
+	}
+	execSQL(t, url, `INSERT INTO schema_version (version, name) VALUES (1002, 'finished upgrade')`) // by the previous release
+	wantFailover(false)
+
 	old := connectDirectly(t, url)
 	_, err = old.Exec(ctx, `SET application_name = 'notifier'; `+earlierLease)
 	wantError(err, "")
@@ -45,6 +54,7 @@ func TestFinishUpgrade(t *testing.T) {
 	_, err = postgres.FinishUpgrade(ctx, url, true)
 	wantError(err, "")
 
+	wantFailover(true)
 	_, err = l.Accept(ctx, versioned)
 	wantError(err, "")
 	_, err = old.Exec(ctx, earlierLease)

@@ -1,0 +1,257 @@
+package delivery_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/policy"
+)
+
+func TestFailover_OutageAndRecovery(t *testing.T) {
+	t.Parallel()
+	for _, order := range []string{"claim_first", "send_first"} {
+		reg := prometheus.NewRegistry()
+		runPair(t, order, func(p *providerPair) {
+			wantMetric := func(name string, want float64) {
+				p.t.Helper()
+				if got, _ := readMetric(p.t, reg, name, "backup"); got != want {
+					p.t.Errorf("%s of the backup is %v, want %v", name, got, want)
+				}
+			}
+			p.main.set(unreachable)
+			first := p.send(pairMessage(order, "a"))
+			p.send(pairMessage(order, "b"))
+			p.wantLog("a:main a:backup b:backup")
+			p.wantTimeline(first, "sent: not_sent@main sent@backup")
+			wantMetric("notifier_attempts_total", 2)
+			wantMetric("notifier_account_failed_over", 1)
+
+			p.sleep(pairProbe)
+			p.send(pairMessage(order, "probe"))
+			p.main.set(working)
+			p.send(pairMessage(order, "c"))
+			p.wantLog("probe:main probe:backup c:backup")
+
+			p.sleep(pairProbe)
+			p.send(pairMessage(order, "probe2"))
+			p.send(pairMessage(order, "d"))
+			p.wantLog("probe2:main d:main")
+			wantMetric("notifier_account_failed_over", 0)
+		}, withRegistry(reg))
+	}
+}
+
+func TestFailover_Rules(t *testing.T) {
+	t.Parallel()
+	runPair(t, "an unknown claim_first outcome does not move", func(p *providerPair) {
+		p.main.set(losingReply)
+		id := p.send(pairMessage("claim_first", "a"))
+		p.sleep(10 * time.Minute)
+		p.wantLog("a:main")
+		p.wantTimeline(id, "unknown reply_lost: unknown@main")
+	})
+	runPair(t, "a rejection is final", func(p *providerPair) {
+		p.main.set(rejecting)
+		p.send(pairMessage("send_first", "a"))
+		p.send(pairMessage("send_first", "b"))
+		p.wantLog("a:main b:main")
+	})
+	runPair(t, "probes do not use up a delivery's unknown outcomes", func(p *providerPair) {
+		p.main.set(erroring)
+		id := p.send(pairMessage("send_first", "a"))
+		p.sleep(5 * time.Minute) // the retry is due after the probe
+		p.wantTimeline(id, "sent: unknown@main sent@backup")
+	})
+	runPair(t, "the lookup before a borrowed retry queries the primary", func(p *providerPair) {
+		p.main.set(losingReply)
+		id := p.send(pairMessage("send_first_lookup", "a"))
+		p.sleep(5 * time.Minute)
+		p.wantLog("a:main")
+		p.wantTimeline(id, "sent: unknown@main sent@main")
+	})
+	runPair(t, "short suspensions add up to 30 seconds", func(p *providerPair) {
+		p.main.set(throttling(7 * time.Second))
+		id := p.send(pairMessage("claim_first", "a"))
+		p.sleep(28 * time.Second)
+		p.wantLog("a:main a:main a:main a:main a:main")
+		p.sleep(3 * time.Second)
+		p.wantLog("a:backup")
+		p.main.set(working)
+		p.sleep(5 * time.Second)
+		p.send(pairMessage("claim_first", "b"))
+		p.main.set(throttling(7 * time.Second))
+		p.send(pairMessage("claim_first", "c"))
+		p.wantLog("b:main c:main")
+		if got := p.timeline(id); !strings.HasPrefix(got, "sent:") {
+			p.t.Errorf("got %q, want it sent", got)
+		}
+	})
+	runPair(t, "a long Retry-After does not hold the delivery", func(p *providerPair) {
+		p.main.set(throttling(30 * time.Minute))
+		p.send(pairMessage("send_first", "a"))
+		p.sleep(31 * time.Second)
+		p.wantLog("a:main a:backup")
+	})
+	runPair(t, "force makes no probes and can be lifted", func(p *providerPair) {
+		p.send(pairMessage("send_first", "a"))
+		p.sleep(2 * pairProbe)
+		p.send(pairMessage("claim_first", "b"))
+		if !slices.ContainsFunc(p.engine.AccountViews(), func(v notifier.AccountView) bool { return v.Name == "main" && v.FailedOverTo == "backup" && v.Forced }) {
+			p.t.Errorf("got %+v, want a forced failover", p.engine.AccountViews())
+		}
+		p.engine.ForceFailover(notifier.ChannelEmail, "main", false)
+		p.send(pairMessage("send_first", "c"))
+		p.wantLog("a:backup b:backup c:main")
+	}, forced)
+	runPair(t, "a failed backup probes with borrowed deliveries", func(p *providerPair) {
+		p.backup.set(unreachable)
+		id := p.send(pairMessage("claim_first", "a"))
+		p.wantTimeline(id, "pending breaker: not_sent@backup")
+		p.backup.set(working)
+		p.sleep(pairProbe)
+		p.wantTimeline(id, "sent: not_sent@backup sent@backup")
+	}, forced, withEmailAccount("backup", func(a *delivery.Account) { a.Breaker.After = 1 }))
+	runPair(t, "a throttled backup does not hold the delivery", func(p *providerPair) {
+		p.backup.set(throttling(30 * time.Minute))
+		p.send(pairMessage("send_first", "a"))
+		p.engine.ForceFailover(notifier.ChannelEmail, "main", false)
+		p.sleep(time.Second)
+		p.wantLog("a:backup a:main")
+	}, forced)
+}
+
+func TestFailover_SharesTheBackup(t *testing.T) {
+	t.Parallel()
+	slowBackup := withEmailAccount("backup", func(a *delivery.Account) { a.MaxPerSecond = 1 })
+	runPair(t, "with its own deliveries", func(p *providerPair) {
+		for i := range 20 {
+			p.accept(pairMessage("send_first", numberedKey(i)))
+			p.accept(pairMessage("direct", "own"+numberedKey(i)))
+		}
+		p.sleep(10 * time.Second)
+		all := p.requests()
+		own := len(slices.DeleteFunc(p.requests(), func(r pairRequest) bool { return !strings.HasPrefix(r.key, "own") }))
+		if len(all) > 11 || own < 4 || len(all)-own < 4 {
+			p.t.Errorf("got %v, want about five requests for each account", all)
+		}
+	}, forced, slowBackup)
+	runPair(t, "with deliveries that it cannot send", func(p *providerPair) {
+		for i := range 20 {
+			p.accept(pairMessage("keyed", numberedKey(i)))
+		}
+		p.send(pairMessage("send_first", "a"))
+		p.sleep(2 * time.Second)
+		p.wantLog("a:backup")
+	}, forced, slowBackup)
+	runPair(t, "with a bulk route, whose timer stays stopped", func(p *providerPair) {
+		var last notifier.ID
+		for i := range 10 {
+			last = p.accept(pairMessage("bulk_route", numberedKey(i))).ID
+		}
+		p.sleep(15 * time.Second)
+		p.wantTimeline(last, "sent: sent@backup")
+		if got := p.requests(); len(got) != 11 { // one request failed on the primary
+			p.t.Errorf("got %v, want no SMS", got)
+		}
+	}, slowBackup, func(c *delivery.Config, _ map[string]string) {
+		c.Accounts[notifier.ChannelEmail]["main"].Channel.(*pairProvider).set(unreachable)
+	}, withEmailAccount("main", func(a *delivery.Account) { a.MaxInFlight = 1 }))
+}
+
+// Each of these deliveries waits for the primary, and is sent when it returns.
+func TestFailover_NeverBorrowed(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		typ    string
+		change func(*providerPair, *notifier.Request)
+	}{
+		"resend_keyed":                   {"keyed", func(*providerPair, *notifier.Request) {}},
+		"the address names its account":  {"text", func(_ *providerPair, r *notifier.Request) { r.To[notifier.ChannelSMS][0].Account = "main" }},
+		"the backup rejects the address": {"send_first", func(_ *providerPair, r *notifier.Request) { r.To[notifier.ChannelEmail][0].Role = notifier.RoleTo }},
+		"the backup rejects the content": {"files", func(_ *providerPair, r *notifier.Request) {
+			r.Attachments = []notifier.Attachment{{Filename: "a.txt", ContentType: "text/plain", Content: []byte("large")}}
+		}},
+		"STOP to another type": {"text", func(p *providerPair, r *notifier.Request) {
+			stop := notifier.Suppression{Tenant: "default", Address: r.To[notifier.ChannelSMS][0], Channel: notifier.ChannelSMS, Type: "other", Cause: notifier.CauseStop}
+			if _, err := p.ledger.Suppress(p.t.Context(), stop); err != nil {
+				p.t.Fatal(err)
+			}
+		}},
+		"the backup is paused": {"send_first", func(p *providerPair, _ *notifier.Request) { p.pause(notifier.Pause{Account: "backup"}) }},
+		"the backup is paused for the type": {"send_first", func(p *providerPair, _ *notifier.Request) {
+			p.pause(notifier.Pause{Account: "backup", Type: "send_first"})
+		}},
+	} {
+		runPair(t, name, func(p *providerPair) {
+			force := func(on bool) {
+				p.engine.ForceFailover(notifier.ChannelEmail, "main", on)
+				p.engine.ForceFailover(notifier.ChannelSMS, "main", on)
+			}
+			force(true)
+			req := pairMessage(tc.typ, "a")
+			tc.change(p, &req)
+			id := p.send(req)
+			p.sleep(2 * time.Minute)
+			p.wantLog("")
+			force(false)
+			p.sleep(time.Minute)
+			p.wantTimeline(id, "sent: sent@main")
+		})
+	}
+	runPair(t, "a keyed resend is the probe", func(p *providerPair) {
+		p.main.set(losingReply)
+		id := p.send(pairMessage("keyed", "a"))
+		p.main.set(working)
+		p.sleep(5 * time.Minute)
+		p.wantTimeline(id, "sent: unknown@main sent@main")
+	})
+	for _, pause := range []notifier.Pause{{Account: "main"}, {Account: "main", Type: "send_first"}} {
+		runPair(t, "the primary is paused "+pause.Type, func(p *providerPair) {
+			p.pause(pause)
+			id := p.send(pairMessage("send_first", "a"))
+			p.sleep(time.Minute)
+			p.wantTimeline(id, "pending paused:")
+		}, forced)
+	}
+}
+
+// mixedReleaseLedger is a ledger that nodes of an earlier release use until the test locks them out.
+type mixedReleaseLedger struct {
+	*faultyLedger
+	finished atomic.Bool
+}
+
+func (l *mixedReleaseLedger) AllowsFailover(context.Context) (bool, error) { return l.finished.Load(), nil }
+
+func TestFailover_RequiresFinishedUpgrade(t *testing.T) {
+	t.Parallel()
+	l := new(mixedReleaseLedger)
+	runPair(t, "forced", func(p *providerPair) {
+		p.send(pairMessage("claim_first", "a"))
+		p.main.set(unreachable)
+		p.send(pairMessage("claim_first", "b"))
+		p.sleep(30 * time.Second)
+		p.wantLog("a:main b:main")
+		l.finished.Store(true)
+		p.sleep(2 * time.Second)
+		p.wantLog("b:backup")
+	}, forced, func(c *delivery.Config, _ map[string]string) { l.faultyLedger, c.Ledger = c.Ledger.(*faultyLedger), l })
+}
+
+func TestNew_RejectsInvalidBackup(t *testing.T) {
+	t.Parallel()
+	var main delivery.Account
+	main.Failover.To = "missing"
+	_, err := delivery.New(delivery.Config{Policies: new(policy.Set), Accounts: map[notifier.Channel]map[string]delivery.Account{notifier.ChannelSMS: {"main": main, "backup": {}}}})
+	if err == nil || !strings.Contains(err.Error(), `account sms.main: unknown sms account "missing"; allowed: backup`) {
+		t.Errorf("got %v, want an error that lists the accounts", err)
+	}
+}

@@ -1,0 +1,60 @@
+package ledgertest
+
+import (
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+// wantAccounts checks the accounts of a delivery's attempts, and the account in the feed's only event.
+func (w *feedWorld) wantAccounts(id notifier.DeliveryID, event string, attempts ...string) {
+	w.Helper()
+	var got []string
+	d := w.deliveryState(id)
+	for _, a := range d.Attempts {
+		got = append(got, a.Account)
+		wantEqual(w.world, "worker", a.Worker, string(me))
+	}
+	wantEqual(w.world, "accounts of the attempts", got, attempts)
+	wantEqual(w.world, "account of the delivery", d.Account, lane.Account)
+	events := w.readEvents("", 10).Events
+	if len(events) != 1 || events[0].Account != event {
+		w.Errorf("got the events %+v, want one for account %s", events, event)
+	}
+}
+
+func (w *feedWorld) loseResponse(owner notifier.Owner) {
+	w.returnLease(owner, notifier.Return{Hold: w.leaseHold(owner), Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Maybe: true, Record: true})
+	w.advanceClock(time.Second)
+}
+
+var failoverRows = []row{
+	{"the event names the account of the final call", withFeed(func(w *feedWorld) {
+		w.accept(w.newIntent("k", sendFirst, 1))
+		w.loseResponse(me)
+		h := w.leaseHold(me.Via("backup"))
+		w.complete(me.Via("backup"), w.sentCompletion(h))
+		w.wantAccounts(h.ID, "backup", lane.Account, "backup")
+	})},
+	{"without a final call, it names the account that may have sent the message", withFeed(func(w *feedWorld) {
+		w.accept(w.newIntent("k", sendFirst, 1))
+		w.loseResponse(me.Via("backup"))
+		h := w.leaseHold(me)
+		w.complete(me, notifier.Completion{Hold: h, State: notifier.StateSent})
+		w.wantAccounts(h.ID, "backup", "backup")
+	})},
+	{"a backup that made no call is not named", withFeed(func(w *feedWorld) {
+		w.accept(w.newIntent("k", sendFirst, 1))
+		h := w.leaseHold(me.Via("backup"))
+		w.complete(me.Via("backup"), cappedCompletion(h))
+		w.wantAccounts(h.ID, lane.Account)
+	})},
+	{"the sweep keeps the account of a lost call", withFeed(func(w *feedWorld) {
+		w.accept(w.newIntent("k", claimFirst, 1))
+		h := w.leaseHold(me.Via("backup"))
+		_, err := w.l.Permit(w.ctx, me.Via("backup"), []notifier.Permit{{Hold: h, For: time.Second}})
+		w.mustSucceed(err)
+		w.sweep(true)
+		w.wantAccounts(h.ID, "backup", "backup")
+	})},
+}

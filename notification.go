@@ -195,9 +195,11 @@ type Event struct {
 	Reason  Reason  `json:"reason,omitzero"`
 	// Complaint is true if the recipient reported the message as spam.
 	Complaint bool `json:"complaint,omitzero"`
+	// Unsubscribed is true if the recipient used the email's unsubscribe link.
+	Unsubscribed bool `json:"unsubscribed,omitzero"`
 
 	// Recipient and Address are empty if the notification was erased. After the retention period, Key is
-	// empty too. Address is not masked, and is set only if Reason is ReasonInvalidAddress.
+	// empty too. Address is not masked, and is set only if Reason is ReasonInvalidAddress or Unsubscribed is true.
 	Key       string `json:"key,omitzero"`
 	Recipient string `json:"recipient,omitzero"`
 	Address   string `json:"address,omitzero"`

@@ -124,6 +124,7 @@ GRANT SELECT, INSERT, DELETE ON revoked_session TO notifier_node;
 GRANT SELECT, DELETE ON event_inbox TO notifier_node;
 GRANT SELECT, INSERT, DELETE ON event TO notifier_node;
 GRANT SELECT, INSERT, UPDATE ON event_feed TO notifier_node;
+GRANT SELECT, INSERT, UPDATE (seq) ON unsubscription TO notifier_node;
 
 -- Nodes advance the mark every second to detect lost commits.
 GRANT SELECT, UPDATE ON mark TO notifier_node;

@@ -102,6 +102,9 @@ func printTimeline(w io.Writer, n *notifier.Notification) {
 // printDelivery prints a delivery's timeline. step describes its place in a route, if any.
 func printDelivery(w io.Writer, d *notifier.DeliveryState, step string) {
 	fmt.Fprintf(w, "\n%s.%s  %s  %s", d.Channel, phrase.Printable(d.Account), phrase.Printable(d.Address), phrase.WithReason(string(d.State), d.Reason))
+	if d.Cause != "" {
+		fmt.Fprintf(w, "  cause %s", phrase.Printable(string(d.Cause)))
+	}
 	fmt.Fprintf(w, "  %s that may have arrived", phrase.Count(d.PossibleEffects, "request"))
 	if d.NextAttemptAt != nil && !d.State.Finished() && d.Reason != notifier.ReasonNextChannel {
 		fmt.Fprintf(w, "  next attempt %s", formatTime(d.NextAttemptAt))

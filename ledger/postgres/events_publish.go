@@ -25,7 +25,8 @@ func (l *Ledger) withPublisherLock(ctx context.Context, do func(tx pgx.Tx, now t
 	})
 }
 
-// PublishEvents turns up to limit rows of the event_inbox table into events, and returns the number of rows consumed.
+// PublishEvents turns up to limit rows of the event_inbox table, and as many unsubscribes, into events. It returns the
+// number of rows consumed.
 func (l *Ledger) PublishEvents(ctx context.Context, limit int) (consumed int, err error) {
 	const take = `DELETE FROM event_inbox WHERE id = ANY (ARRAY(SELECT id FROM event_inbox ORDER BY id LIMIT $1)) RETURNING nid, ch, at`
 	err = l.withPublisherLock(ctx, func(tx pgx.Tx, now time.Time) error {
@@ -57,7 +58,12 @@ func (l *Ledger) PublishEvents(ctx context.Context, limit int) (consumed int, er
 			}
 		}
 		slices.SortFunc(changes, func(a, b feed.Change) int { return a.At.Compare(b.At) })
-		return appendEvents(ctx, tx, now, changes)
+		if _, err := appendEvents(ctx, tx, now, changes); err != nil {
+			return err
+		}
+		unsubscribes, err := publishUnsubscribes(ctx, tx, now, limit)
+		consumed += unsubscribes
+		return err
 	})
 	if err != nil {
 		return 0, fmt.Errorf("publish events: %w", err)
@@ -102,7 +108,8 @@ func readChanges(ctx context.Context, tx pgx.Tx, now time.Time, day int64, ids [
 	return changes, nil
 }
 
-func appendEvents(ctx context.Context, tx pgx.Tx, now time.Time, changes []feed.Change) error {
+// appendEvents stores and returns the events for changes.
+func appendEvents(ctx context.Context, tx pgx.Tx, now time.Time, changes []feed.Change) ([]feed.Change, error) {
 	const (
 		insert = `INSERT INTO event (published_at, seq, tag, at, nid, ch, complaint, tenant, type, channel, account, state, reason)
 			SELECT $1, * FROM unnest($2::bigint[], $3::bigint[], $4::timestamptz[], $5::uuid[], $6::int[], $7::boolean[],
@@ -111,7 +118,7 @@ func appendEvents(ctx context.Context, tx pgx.Tx, now time.Time, changes []feed.
 	)
 	events, heads := feed.Number(changes)
 	if len(events) == 0 {
-		return nil
+		return nil, nil
 	}
 	var (
 		sequences, tags                                     []int64
@@ -129,14 +136,14 @@ func appendEvents(ctx context.Context, tx pgx.Tx, now time.Time, changes []feed.
 		states, reasons, complaints = append(states, string(e.State)), append(reasons, string(e.Reason)), append(complaints, e.Complaint)
 	}
 	if _, err := tx.Exec(ctx, insert, now, sequences, tags, times, nids, ordinals, complaints, tenants, types, channels, accounts, states, reasons); err != nil {
-		return err
+		return nil, err
 	}
 	for tenant, head := range heads {
 		if _, err := tx.Exec(ctx, advance, tenant, head); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return events, nil
 }
 
 // TrimEvents deletes up to limit expired events per tenant, and returns their number.

@@ -44,21 +44,29 @@ var errSuppressionRemoved = errors.New("the suppression was repeatedly removed b
 // the same subject, channel, type and cause is active, it returns that one. A later
 // invalid-address report advances its Since.
 func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier.Suppression, error) {
+	saved, err := l.insertSuppression(ctx, l.hot, s)
+	if err != nil {
+		return notifier.Suppression{}, fmt.Errorf("suppress: %w", err)
+	}
+	l.commits.Add(1)
+	return saved, nil
+}
+
+func (l *Ledger) insertSuppression(ctx context.Context, db querier, s notifier.Suppression) (notifier.Suppression, error) {
 	const same = findSuppressionsSQL + ` WHERE s.channel = $2 AND s.type = $3 AND s.cause = $4`
 	for range suppressTries {
-		got, err := readSuppressions(ctx, l.hot, suppressSQL+` RETURNING `+suppressionColumns, l.suppressArgs(s)...)
+		got, err := readSuppressions(ctx, db, suppressSQL+` RETURNING `+suppressionColumns, l.suppressArgs(s)...)
 		if err == nil && len(got) == 0 {
-			got, err = readSuppressions(ctx, l.hot, same, append(s.FormerSubjects(), s.Subject()), s.Channel, s.Type, s.Cause)
+			got, err = readSuppressions(ctx, db, same, append(s.FormerSubjects(), s.Subject()), s.Channel, s.Type, s.Cause)
 		}
 		if err != nil {
-			return notifier.Suppression{}, fmt.Errorf("suppress: %w", err)
+			return notifier.Suppression{}, err
 		}
 		if len(got) > 0 {
-			l.commits.Add(1)
 			return got[0].Suppression, nil
 		}
 	}
-	return notifier.Suppression{}, fmt.Errorf("suppress: %w", errSuppressionRemoved)
+	return notifier.Suppression{}, errSuppressionRemoved
 }
 
 // SuppressMany is like calling Suppress for each entry, in one commit. It is meant for the

@@ -34,46 +34,67 @@ func (l *Ledger) RegisterFeeds(ctx context.Context, tenants []string) error {
 	return nil
 }
 
-// PublishEvents turns up to limit captured delivery changes into events, and returns the number consumed.
-func (l *Ledger) PublishEvents(ctx context.Context, limit int) (int, error) {
+// PublishEvents turns up to limit captured delivery changes, and as many unsubscribes, into events. It returns the
+// number consumed.
+func (l *Ledger) PublishEvents(ctx context.Context, limit int) (consumed int, err error) {
 	const (
-		insert = `INSERT INTO event (tenant, seq, tag, at, published_at, nid, ch, type, channel, account, state, reason, complaint)
-			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
-		advance = `UPDATE event_feed SET head = ? WHERE tenant = ?`
+		inbox   = `SELECT * FROM event_inbox ORDER BY id LIMIT ?`
 		consume = `DELETE FROM event_inbox WHERE id IN (SELECT id FROM event_inbox ORDER BY id LIMIT ?)`
 	)
-	var consumed int64
-	err := l.writeAndWait(ctx, func(w *writer) error {
-		changes, err := w.readChanges(limit)
+	err = l.writeAndWait(ctx, func(w *writer) error {
+		changes, err := w.readChanges(inbox, int64(limit))
 		if err != nil {
 			return err
 		}
-		events, heads := feed.Number(changes)
-		for _, e := range events {
-			if _, err := w.exec(insert, e.Tenant, e.Position.Sequence, e.Position.Tag, toMicros(e.At), toMicros(w.now), e.Delivery.Notification[:], int64(e.Delivery.Ordinal),
-				e.Type, string(e.Channel), e.Account, string(e.State), string(e.Reason), e.Complaint); err != nil {
-				return err
-			}
+		if _, err := w.appendEvents(changes); err != nil {
+			return err
 		}
-		for tenant, head := range heads {
-			if _, err := w.exec(advance, head, tenant); err != nil {
-				return err
-			}
+		deleted, err := w.exec(consume, int64(limit))
+		if err != nil {
+			return err
 		}
-		consumed, err = w.exec(consume, int64(limit))
+		unsubscribes, err := w.publishUnsubscribes(limit)
+		consumed = int(deleted) + unsubscribes
 		return err
 	})
 	if err != nil {
 		return 0, fmt.Errorf("publish events: %w", err)
 	}
-	return int(consumed), nil
+	return consumed, nil
 }
 
-// readChanges returns the finished deliveries among the oldest limit rows of the table event_inbox. It skips tenants
-// that have no active feed.
-func (w *writer) readChanges(limit int) (changes []feed.Change, err error) {
+// appendEvents stores and returns the events for changes.
+func (w *writer) appendEvents(changes []feed.Change) ([]feed.Change, error) {
 	const (
-		inbox    = ` FROM (SELECT nid, ch, max(at) AS at FROM (SELECT * FROM event_inbox ORDER BY id LIMIT ?) GROUP BY nid, ch) s`
+		insert = `INSERT INTO event (tenant, seq, tag, at, published_at, nid, ch, type, channel, account, state, reason, complaint)
+			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
+		advance = `UPDATE event_feed SET head = ? WHERE tenant = ?`
+	)
+	events, heads := feed.Number(changes)
+	for _, e := range events {
+		if _, err := w.exec(insert, e.Tenant, e.Position.Sequence, e.Position.Tag, toMicros(e.At), toMicros(w.now), e.Delivery.Notification[:], int64(e.Delivery.Ordinal),
+			e.Type, string(e.Channel), e.Account, string(e.State), string(e.Reason), e.Complaint); err != nil {
+			return nil, err
+		}
+	}
+	for tenant, head := range heads {
+		if _, err := w.exec(advance, head, tenant); err != nil {
+			return nil, err
+		}
+	}
+	return events, nil
+}
+
+// scanDeliveryID reads a delivery ID from the first two columns of r.
+func scanDeliveryID(r row) notifier.DeliveryID {
+	return notifier.DeliveryID{Notification: idFromBytes(r.bytes(0)), Ordinal: uint16(r.int(1))}
+}
+
+// readChanges returns the finished deliveries among the rows of source. It skips tenants that have no active feed.
+// source is a query with the columns nid, ch and at, and args are its arguments.
+func (w *writer) readChanges(source string, args ...any) (changes []feed.Change, err error) {
+	var (
+		inbox    = ` FROM (SELECT nid, ch, max(at) AS at FROM (` + source + `) GROUP BY nid, ch) s`
 		evidence = `SELECT s.nid, s.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at` + inbox + `
 			CROSS JOIN evidence e ON e.nid = s.nid AND e.ch = s.ch WHERE e.kind <> 'lookup_none' ORDER BY e.at`
 		outcomes = `SELECT s.nid, s.ch, s.at, n.tenant, n.type, l.channel, l.account, o.state, o.reason, o.provider_id, f.head, e.state, e.reason, e.complaint,
@@ -84,28 +105,25 @@ func (w *writer) readChanges(limit int) (changes []feed.Change, err error) {
 			LEFT JOIN event e ON e.tenant = n.tenant AND e.seq = (SELECT max(seq) FROM event WHERE nid = s.nid AND ch = s.ch)
 			ORDER BY s.at`
 	)
-	delivery := func(r row) notifier.DeliveryID {
-		return notifier.DeliveryID{Notification: idFromBytes(r.bytes(0)), Ordinal: uint16(r.int(1))}
-	}
 	words := map[notifier.DeliveryID][]ledger.Word{}
 	err = w.forEachRow(evidence, func(r row) error {
 		word := ledger.Word{Kind: notifier.EvidenceKind(r.str(2)), Reason: notifier.Reason(r.str(4)), Message: r.str(5), At: fromMicros(cmp.Or(r.int(6), r.int(7)))}
 		err := word.Outcome.UnmarshalText([]byte(r.str(3)))
-		words[delivery(r)] = append(words[delivery(r)], word)
+		words[scanDeliveryID(r)] = append(words[scanDeliveryID(r)], word)
 		return err
-	}, int64(limit))
+	}, args...)
 	if err != nil {
 		return nil, err
 	}
 	err = w.forEachRow(outcomes, func(r row) error {
 		changes = append(changes, feed.Change{
-			Delivery: delivery(r), At: r.time(2), Tenant: r.str(3), Type: r.str(4), Channel: notifier.Channel(r.str(5)), Account: r.str(6),
+			Delivery: scanDeliveryID(r), At: r.time(2), Tenant: r.str(3), Type: r.str(4), Channel: notifier.Channel(r.str(5)), Account: r.str(6),
 			Result:     feed.Result{State: notifier.State(r.str(7)), Reason: notifier.Reason(r.str(8))},
-			ProviderID: r.str(9), Evidence: words[delivery(r)], Head: r.int(10), Caller: notifier.Owner(r.str(14)),
+			ProviderID: r.str(9), Evidence: words[scanDeliveryID(r)], Head: r.int(10), Caller: notifier.Owner(r.str(14)),
 			Previous: feed.Result{State: notifier.State(r.str(11)), Reason: notifier.Reason(r.str(12)), Complaint: r.int(13) != 0},
 		})
 		return nil
-	}, int64(limit), toMicros(w.now))
+	}, append(args, toMicros(w.now))...)
 	return changes, err
 }
 

@@ -39,6 +39,8 @@ type Change struct {
 	Evidence   []ledger.Word
 	// Previous is the result in the delivery's last event, or zero if no event is retained.
 	Previous Result
+	// Unsubscribed is true if the change is an unsubscribe, which needs an event even if the result is the same.
+	Unsubscribed bool
 	// Head is the tenant's last sequence number before this batch.
 	Head int64
 	// Position is set by Number.
@@ -52,7 +54,7 @@ func Number(changes []Change) (events []Change, heads map[string]int64) {
 	for _, c := range changes {
 		c.State, c.Reason = ledger.Shown(c.State, c.Reason, c.ProviderID, c.Evidence)
 		c.Complaint = slices.ContainsFunc(c.Evidence, func(w ledger.Word) bool { return w.Kind == notifier.EvidenceComplaint })
-		if c.Result == c.Previous {
+		if c.Result == c.Previous && !c.Unsubscribed {
 			continue
 		}
 		if _, backup := c.Caller.Split(); backup != "" {
@@ -63,6 +65,26 @@ func Number(changes []Change) (events []Change, heads map[string]int64) {
 		events = append(events, c)
 	}
 	return events, heads
+}
+
+// Unsubscribes returns one change for each delivery in pending, whose elements have Delivery, Tenant, Type, At and Head
+// set. finished holds those of the deliveries that are still stored. The others are past retention, and all that is
+// known about them is that the email arrived.
+func Unsubscribes(pending, finished []Change) (changes []Change) {
+	for _, c := range pending {
+		same := func(other Change) bool { return other.Delivery == c.Delivery }
+		if slices.ContainsFunc(changes, same) {
+			continue
+		}
+		at := c.At
+		c.Channel, c.State = notifier.ChannelEmail, notifier.StateDelivered
+		if i := slices.IndexFunc(finished, same); i >= 0 {
+			c = finished[i]
+		}
+		c.At, c.Unsubscribed = at, true
+		changes = append(changes, c)
+	}
+	return changes
 }
 
 // Push is a lease on the next webhook of a tenant.
@@ -81,7 +103,8 @@ type Push struct {
 type Status struct {
 	// Capturing is false if the triggers are not installed.
 	Capturing bool
-	// Unpublished is true if changes are waiting to become events, and PublishLag is the age of the oldest.
+	// Unpublished is true if changes are waiting to become events. PublishLag is the age of the oldest, except for
+	// unsubscribes, which may be waiting for their delivery to finish.
 	Unpublished bool
 	PublishLag  time.Duration
 	Tenants     map[string]PushStatus

@@ -16,6 +16,7 @@ import (
 var (
 	varPlaceholder = regexp.MustCompile(`^vars\.[A-Za-z0-9_-]+$`)
 	headerName     = regexp.MustCompile(`^[A-Za-z0-9_.-]+$`)
+	visibleASCII   = regexp.MustCompile(`^[!-~]+$`)
 	pathSyntax     = regexp.MustCompile(`^[^.\s\[\]{}$]+(\.[^.\s\[\]{}]+)*$`)
 )
 
@@ -201,8 +202,8 @@ func (c *definitionChecker) checkPath(path []any, p fieldPath, purpose string) {
 	switch {
 	case p == "" && purpose != "":
 		c.addError(path, "is required: the path of %s", purpose)
-	case p != "" && !pathSyntax.MatchString(string(p)):
-		c.addError(path, "invalid path %q: must be field names separated by dots, with * for every item of a list, such as messages.*.status", p)
+	case p != "" && (!pathSyntax.MatchString(string(p)) || !visibleASCII.MatchString(string(p))):
+		c.addError(path, "invalid path %q: must be ASCII field names separated by dots, with * for every item of a list, such as messages.*.status", p)
 	}
 }
 
@@ -281,7 +282,13 @@ func (c *definitionChecker) checkReceipts() {
 	}
 }
 
-// containsAny reports whether list contains one of the non-empty values.
+// isListed reports whether list contains a status or code. It ignores case, because gateways often
+// differ from their documentation in that.
+func isListed(list []string, v string) bool {
+	return v != "" && slices.ContainsFunc(list, func(listed string) bool { return strings.EqualFold(listed, v) })
+}
+
+// containsAny reports whether one of values is listed.
 func containsAny(list, values []string) bool {
-	return slices.ContainsFunc(values, func(v string) bool { return v != "" && slices.Contains(list, v) })
+	return slices.ContainsFunc(values, func(v string) bool { return isListed(list, v) })
 }

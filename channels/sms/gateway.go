@@ -110,7 +110,7 @@ func (g *gateway) classify(a *channels.Answer, now time.Time) channels.Result {
 	res, note := g.applyRules(a, doc)
 	if res.Outcome == sent && g.ID != "" && len(g.ID.present(doc)) == 0 {
 		// A wrong URL can return a successful status too.
-		res, note = channels.Result{}, "without a message ID"
+		res, note = channels.Result{}, "without a message ID at "+string(g.ID)
 	}
 	if res.Outcome == unknown {
 		res.Reason = notifier.ReasonProviderError
@@ -137,7 +137,7 @@ func (g *gateway) applyRules(a *channels.Answer, doc any) (res channels.Result, 
 	}
 	for i, code := range g.Code.values(doc) {
 		n := slices.IndexFunc(g.Responses, func(r gatewayRule) bool {
-			return r.matchesStatus(a.Status) && (len(r.Code) == 0 || slices.Contains(r.Code, code))
+			return r.matchesStatus(a.Status) && (len(r.Code) == 0 || isListed(r.Code, code))
 		})
 		if n < 0 {
 			return channels.Result{}, "matches no rule"

@@ -100,7 +100,7 @@ func (g *gateway) parseReceipt(callback string, body []byte) ([]notifier.Receipt
 			r.Reason = notifier.ReasonInvalidAddress
 		}
 		status += " " + strings.Join(codes, ",")
-	case !slices.ContainsFunc(statuses, func(s string) bool { return !slices.Contains(f.Delivered, s) }):
+	case !slices.ContainsFunc(statuses, func(s string) bool { return !isListed(f.Delivered, s) }):
 		r.State = notifier.StateDelivered
 	}
 	r.ProviderStatus = g.sanitize(status)

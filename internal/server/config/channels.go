@@ -95,13 +95,15 @@ func (c *Settings) AccountVersion(a Account) Digest {
 	return Digest(h.Sum(nil))
 }
 
-// keyFile returns the file with an account's credentials, or "" if it has none.
+// keyFile returns the file with an account's credentials or gateway definition, or "" if it has none.
 func keyFile(c any) string {
 	switch c := c.(type) {
 	case apns.Config:
 		return c.KeyFile
 	case fcm.Config:
 		return c.CredentialsFile
+	case sms.Config:
+		return c.DefinitionFile
 	}
 	return ""
 }

@@ -79,11 +79,7 @@ func (c Config) checkAPI(a *api) (wrong []*channels.FieldError) {
 	if c.Provider == providerSES {
 		return append(wrong, c.checkAWS()...)
 	}
-	if c.APIKey == "" {
-		wrong = append(wrong, channels.Wrong("api_key", "is required with provider: %s", c.Provider))
-	} else if !isHeaderToken(c.APIKey) {
-		wrong = append(wrong, channels.Wrong("api_key", "must be one word of printable ASCII characters"))
-	}
+	wrong = append(wrong, checkCredential("api_key", c.APIKey)...)
 	if slices.Contains(a.fields, "region") && a.origins[c.Region] == "" {
 		wrong = append(wrong, channels.Wrong("region", "invalid value %q: must be us or eu", c.Region))
 	}
@@ -93,9 +89,15 @@ func (c Config) checkAPI(a *api) (wrong []*channels.FieldError) {
 	return wrong
 }
 
-// isHeaderToken reports whether a credential can be sent in an HTTP header.
-func isHeaderToken(s string) bool {
-	return !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
+// checkCredential requires a value that can be sent in an HTTP header.
+func checkCredential(field, value string) []*channels.FieldError {
+	switch {
+	case value == "":
+		return []*channels.FieldError{channels.Wrong(field, "is required with this provider")}
+	case strings.ContainsFunc(value, func(r rune) bool { return r <= ' ' || r > '~' }):
+		return []*channels.FieldError{channels.Wrong(field, "must be one word of printable ASCII characters")}
+	}
+	return nil
 }
 
 // baseURL returns the URL that precedes the paths of a's requests.

@@ -37,12 +37,16 @@ func (c Config) checkAWS() (wrong []*channels.FieldError) {
 		wrong = append(wrong, channels.Wrong("region", "must be an AWS region, such as eu-west-1"))
 	}
 	switch a := c.AWS; {
-	case a == nil || !a.FromEnvironment && (a.AccessKeyID == "" || a.SecretAccessKey == ""):
+	case a == nil:
 		wrong = append(wrong, channels.Wrong("aws", "must have access_key_id and secret_access_key, or from_environment: true"))
 	case a.FromEnvironment && *a != AWSConfig{FromEnvironment: true}:
 		wrong = append(wrong, channels.Wrong("aws.from_environment", "cannot be combined with other aws fields"))
-	case !isHeaderToken(a.AccessKeyID + a.SecretAccessKey + a.SessionToken):
-		wrong = append(wrong, channels.Wrong("aws", "each value must be one word of printable ASCII characters"))
+	case !a.FromEnvironment:
+		wrong = append(wrong, checkCredential("aws.access_key_id", a.AccessKeyID)...)
+		wrong = append(wrong, checkCredential("aws.secret_access_key", a.SecretAccessKey)...)
+		if a.SessionToken != "" {
+			wrong = append(wrong, checkCredential("aws.session_token", a.SessionToken)...)
+		}
 	}
 	return wrong
 }
@@ -51,7 +55,7 @@ const (
 	// containerHost serves the credentials of an ECS task.
 	containerHost = "http://169.254.170.2"
 	// localTimeout limits a request to the container's or instance's credential service.
-	localTimeout = 2 * time.Second
+	localTimeout = 3 * time.Second
 )
 
 // awsCredentials returns the account's source of credentials, without querying it. The SDK's

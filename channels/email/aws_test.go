@@ -1,0 +1,78 @@
+package email_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/email"
+)
+
+func TestSES_CredentialsFromEnvironment(t *testing.T) {
+	s := startServer(t)
+	tokenFile := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(tokenFile, []byte("a.token"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var requests atomic.Int32
+	expiry := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
+	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch requests.Add(1); {
+		case r.Header.Get("Authorization") == "a.token":
+			fmt.Fprintf(w, `{"AccessKeyId":"notifier","SecretAccessKey":"s","Token":"t","Expiration":%q}`, expiry)
+		case r.FormValue("WebIdentityToken") == "a.token":
+			fmt.Fprintf(w, `<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>notifier</AccessKeyId>
+				<SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>%s</Expiration>
+				</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`, expiry)
+		default:
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
+	defer source.Close()
+	for _, tc := range []struct {
+		name     string
+		env      map[string]string
+		want     notifier.Outcome
+		requests int32 // for two emails
+	}{
+		{"variables", map[string]string{"AWS_ACCESS_KEY_ID": "notifier", "AWS_SECRET_ACCESS_KEY": "s"}, notifier.OutcomeSent, 0},
+		{"container", map[string]string{"AWS_CONTAINER_CREDENTIALS_FULL_URI": source.URL, "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": tokenFile}, notifier.OutcomeSent, 1},
+		{"web identity", map[string]string{"AWS_ENDPOINT_URL_STS": source.URL, "AWS_WEB_IDENTITY_TOKEN_FILE": tokenFile,
+			"AWS_ROLE_ARN": "arn:aws:iam::123456789012:role/notifier"}, notifier.OutcomeSent, 1},
+		{"failing source", map[string]string{"AWS_CONTAINER_CREDENTIALS_FULL_URI": source.URL}, notifier.OutcomeNotSent, 2},
+		{"no source", nil, notifier.OutcomeNotSent, 0},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			for _, variable := range os.Environ() {
+				if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
+					t.Setenv(name, "")
+				}
+			}
+			t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+			t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", source.URL)
+			for name, value := range tc.env {
+				t.Setenv(name, value)
+			}
+			requests.Store(0)
+			cfg := apiAccount("ses", s.HTTPURL(), "")
+			cfg.AWS = &email.AWSConfig{FromEnvironment: true}
+			sender := openSender(t, cfg)
+			defer sender.Close()
+			for range 2 {
+				if got := sendAttempt(t, sender, smallDelivery(t), time.Minute, nil); got.Outcome != tc.want {
+					t.Errorf("got %+v, want %v", got, tc.want)
+				}
+			}
+			if n := requests.Load(); n != tc.requests {
+				t.Errorf("got %d requests for credentials, want %d", n, tc.requests)
+			}
+		})
+	}
+}

@@ -29,6 +29,11 @@ channels:
     token: {smtp: "smtp://shop@smtp.example.com:587", from: "no-reply@example.com", oauth: {token_file: "token.txt"}}
     ses: {smtp: "smtp://smtp.example.com:587", from: "no-reply@example.com", receipt_provider: "ses", receipt_topics: ["arn:aws:sns:eu-west-1:123456789012:events"]}
     postmark: {smtp: "smtp://smtp.example.com:587", from: "no-reply@example.com", receipt_provider: "postmark", receipt_secrets: ["hooks:a-long-enough-password"]}
+    ses-api: {provider: "ses", region: "eu-west-1", from: "no-reply@example.com", aws: {access_key_id: "AKIDEXAMPLE", secret_access_key: "secret", session_token: "token"}}
+    sendgrid-api: {provider: "sendgrid", region: "eu", api_key: "key", from: "no-reply@example.com"}
+    mailgun-api: {provider: "mailgun", domain: "example.com", api_key: "key", from: "no-reply@example.com", receipt_secrets: ["a-long-enough-signing-key"]}
+    postmark-api: {provider: "postmark", api_key: "key", from: "no-reply@example.com"}
+    resend-api: {provider: "resend", api_key: "key", from: "no-reply@example.com", receipt_secrets: ["whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"]}
   sms:
     main: {provider: "twilio", account_sid: "AC00000000000000000000000000000000", auth_token: "not-a-secret", from: "+15005550006", endpoint: "https://api.example.com"}
     vonage: {provider: "vonage", from: "Shop", vars: {key: "key", secret: "secret"}, failover: {to: "telnyx"}}

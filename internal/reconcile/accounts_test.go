@@ -32,18 +32,18 @@ func TestRun_AfterFailover(t *testing.T) {
 		want              Comparison
 		violation         string
 	}{
-		{claim, "sent id", "backup", 1, Comparison{Messages: 1}, ""},
-		{claim, "sent id", "main", 0, Comparison{}, ""},
-		{claim, "sent id", "main,backup", 1, Comparison{Messages: 1}, ""},
-		{claim, "sent id", "backup", 0, Comparison{Missing: 1}, "account backup, but is not in"},
-		{claim, "sent id", "", 0, Comparison{Missing: 1}, "account backup, but is not in"},
-		{claim, "sent id", "main", 1, Comparison{Messages: 1, Duplicates: 1}, "also sent through account backup"},
-		{claim, "sent id", "", 2, Comparison{Messages: 2, Duplicates: 1}, "2 provider messages"},
+		{claim, "sent id=a", "backup", 1, Comparison{Messages: 1}, ""},
+		{claim, "sent id=a", "main", 0, Comparison{}, ""},
+		{claim, "sent id=a", "main,backup", 1, Comparison{Messages: 1}, ""},
+		{claim, "sent id=a", "backup", 0, Comparison{Missing: 1}, "account backup, but is not in"},
+		{claim, "sent id=a", "", 0, Comparison{Missing: 1}, "account backup, but is not in"},
+		{claim, "sent id=a", "main", 1, Comparison{Messages: 1, Duplicates: 1}, "also sent through account backup"},
+		{claim, "sent id=a", "", 2, Comparison{Messages: 2, Duplicates: 1}, "2 provider messages"},
 		{claim, "unknown lost", "main", 0, Comparison{}, ""},
 		{claim, "unknown lost", "backup", 1, Comparison{Messages: 1, Unknown: 1, UnknownArrived: 1}, ""},
-		{send, "sent lost id", "main", 0, Comparison{}, ""},
-		{send, "sent lost id", "main", 1, Comparison{Messages: 1, Duplicates: 1}, ""},
-		{send, "sent lost id", "backup", 2, Comparison{Messages: 2, Duplicates: 1}, "more than its attempts through account backup"},
+		{send, "sent lost id=a", "main", 0, Comparison{}, ""},
+		{send, "sent lost id=a", "main", 1, Comparison{Messages: 1, Duplicates: 1}, ""},
+		{send, "sent lost id=a", "backup", 2, Comparison{Messages: 2, Duplicates: 1}, "more than its attempts through account backup"},
 		{send, "sent lost lost", "main", 0, Comparison{}, ""},
 	} {
 		n := notification(tc.order, tc.delivery)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/reach"
-	"github.com/notifier/notifier/internal/reconcile/providerlog"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -47,19 +46,22 @@ func (r *reconciler) matchProviderRecords(n *notifier.Notification) ([]match, er
 
 // summarizeRecords counts distinct messages, because a log can have several events for a message
 // and can repeat lines.
-func (r *reconciler) summarizeRecords(records []providerlog.Record) (m match) {
-	copies, failed := map[string][]string{}, map[string]bool{}
+func (r *reconciler) summarizeRecords(records []record) (m match) {
+	type message struct{ format, id string }
+	copies, failed, hasIDs := map[message][]string{}, map[message]bool{}, map[string]bool{}
 	for _, record := range records {
-		copies[record.Message] = appendUnique(copies[record.Message], record.Copy)
-		failed[record.Message] = failed[record.Message] || record.Failed
+		key := message{record.format, record.Message}
+		copies[key] = appendUnique(copies[key], record.Copy)
+		failed[key] = failed[key] || record.Failed
+		hasIDs[key.format] = hasIDs[key.format] || key.id != ""
 		m.inRange = m.inRange || r.report.inRange(record.At)
 	}
-	if len(copies) > 1 {
-		delete(copies, "") // an event without a message ID belongs to one of the other messages
-	}
-	for id := range copies {
-		m.messages += max(1, len(copies[id]))
-		m.arrived = m.arrived || !failed[id] && !failed[""]
+	for key := range copies {
+		if key.id == "" && hasIDs[key.format] {
+			continue // an event without a message ID belongs to one of that provider's other messages
+		}
+		m.messages += max(1, len(copies[key]))
+		m.arrived = m.arrived || !failed[key] && !failed[message{format: key.format}]
 	}
 	return m
 }

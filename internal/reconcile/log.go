@@ -36,6 +36,12 @@ type Log struct {
 	taken []uint64
 }
 
+// A record is a provider's record and the name of its log's format, which tells providers apart.
+type record struct {
+	providerlog.Record
+	format string
+}
+
 // NewLog returns an empty log. The caller must close it.
 func NewLog() (*Log, error) {
 	// An empty name creates an unlinked file, so even a killed process leaves nothing behind.
@@ -47,7 +53,7 @@ func NewLog() (*Log, error) {
 	if l.tx, err = db.Begin(); err != nil {
 		return nil, storageError(errors.Join(err, db.Close()))
 	}
-	_, err = l.tx.Exec(`PRAGMA cache_size = -4000; CREATE TABLE record (key TEXT, message TEXT, copy TEXT, at INTEGER, failed INTEGER, postfix INTEGER)`)
+	_, err = l.tx.Exec(`PRAGMA cache_size = -4000; CREATE TABLE record (key TEXT, message TEXT, copy TEXT, at INTEGER, failed INTEGER, format TEXT)`)
 	if err == nil {
 		l.insert, err = l.tx.Prepare(`INSERT INTO record VALUES (?, ?, ?, ?, ?, ?)`)
 	}
@@ -83,7 +89,7 @@ func (l *Log) Load(ctx context.Context, name string, r io.Reader, f *providerlog
 			s.Ignored++
 		}
 		for i := range e.Records {
-			if err := l.add(&e.Records[i], f.Name == providerlog.Postfix); err != nil {
+			if err := l.add(&e.Records[i], f.Name); err != nil {
 				return err
 			}
 		}
@@ -95,8 +101,8 @@ func (l *Log) Load(ctx context.Context, name string, r io.Reader, f *providerlog
 	return nil
 }
 
-func (l *Log) add(r *providerlog.Record, postfix bool) error {
-	l.postfix = l.postfix || postfix
+func (l *Log) add(r *providerlog.Record, format string) error {
+	l.postfix = l.postfix || format == providerlog.Postfix
 	s := &l.summary
 	if s.Records++; s.First.IsZero() || r.At.Before(s.First) {
 		s.First = r.At.UTC()
@@ -110,7 +116,7 @@ func (l *Log) add(r *providerlog.Record, postfix bool) error {
 	} else {
 		key, l.keyedByDelivery = r.Delivery.String(), true
 	}
-	_, err := l.insert.Exec(key, trimAngleBrackets(r.Message), r.Copy, r.At.UnixMicro(), r.Failed, postfix)
+	_, err := l.insert.Exec(key, trimAngleBrackets(r.Message), r.Copy, r.At.UnixMicro(), r.Failed, format)
 	return storageError(err)
 }
 
@@ -119,13 +125,14 @@ func trimAngleBrackets(id string) string { return strings.Trim(id, "<>") }
 
 // buildIndex sorts the records once, which is faster than inserting them in random order.
 func (l *Log) buildIndex(ctx context.Context) error {
-	_, err := l.tx.ExecContext(ctx, `CREATE INDEX by_key ON record (key, message, copy, at, failed)`)
+	_, err := l.tx.ExecContext(ctx, `CREATE INDEX by_key ON record (key, message, copy, at, failed, format)`)
 	if err == nil {
-		l.lookup, err = l.tx.Prepare(`SELECT rowid, message, copy, at, failed FROM record WHERE key = ?`)
+		l.lookup, err = l.tx.Prepare(`SELECT rowid, message, copy, at, failed, format FROM record WHERE key = ?`)
 	}
 	if err == nil && l.postfix {
 		if _, err = l.tx.ExecContext(ctx, `CREATE INDEX by_copy ON record (copy)`); err == nil {
-			l.copies, err = l.tx.Prepare(`SELECT message, at FROM record WHERE postfix AND copy IN (SELECT ? UNION SELECT copy FROM record WHERE postfix AND key = ?)`)
+			l.copies, err = l.tx.Prepare(`SELECT message, at FROM record WHERE format = 'postfix'
+				AND copy IN (SELECT ? UNION SELECT copy FROM record WHERE format = 'postfix' AND key = ?)`)
 		}
 	}
 	l.taken = make([]uint64, l.summary.Records/64+1)
@@ -133,7 +140,7 @@ func (l *Log) buildIndex(ctx context.Context) error {
 }
 
 // takeMatchingRecords returns the records of a delivery and marks them as matched.
-func (l *Log) takeMatchingRecords(id notifier.DeliveryID, providerIDs []string) (records []providerlog.Record, err error) {
+func (l *Log) takeMatchingRecords(id notifier.DeliveryID, providerIDs []string) (records []record, err error) {
 	if l.keyedByDelivery {
 		records, err = l.appendRecords(nil, id.String())
 	}
@@ -151,16 +158,16 @@ func (l *Log) takeMatchingRecords(id notifier.DeliveryID, providerIDs []string) 
 	return records, nil
 }
 
-func (l *Log) appendRecords(records []providerlog.Record, key string) ([]providerlog.Record, error) {
+func (l *Log) appendRecords(records []record, key string) ([]record, error) {
 	rows, err := l.lookup.Query(key)
 	if err != nil {
 		return nil, storageError(err)
 	}
 	defer rows.Close()
 	for rows.Next() {
-		var r providerlog.Record
+		var r record
 		var row, at int64
-		if err := rows.Scan(&row, &r.Message, &r.Copy, &at, &r.Failed); err != nil {
+		if err := rows.Scan(&row, &r.Message, &r.Copy, &at, &r.Failed, &r.format); err != nil {
 			return nil, storageError(err)
 		}
 		r.At = time.UnixMicro(at)

@@ -149,6 +149,8 @@ func providerFields() map[string]field {
 
 		"webhook":                {doc: "Webhook accounts, by name."},
 		"webhook.secrets":        {doc: "Named lists of whsec_ signing secrets. An address that names none uses default.", required: true},
+		"webhook.headers":        {doc: "Extra headers by origin, such as https://api.example.com. Only requests to that origin get them."},
+		"webhook.success_body":   {doc: `A JSON object with one field that a successful response has, such as {"ok": true}.`},
 		"webhook.lookup_url":     {doc: "The URL for lookups, containing {id}."},
 		"webhook.final_statuses": {doc: "HTTP statuses that are not retried, in addition to 410 and 413."},
 		"webhook.key_window":     {doc: "How long receivers remember a webhook-id. Used by unknown: resend_keyed."},

@@ -40,3 +40,6 @@ channels:
     telnyx: {provider: "telnyx", from: "+15005550006", vars: {key: "key"}}
   webhook:
     out: {secrets: {default: ["whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"]}, lookup_url: "https://example.com/{id}"}
+    chat:
+      secrets: {default: ["whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"]}
+      headers: {'https://api.example.com': {Authorization: "Bearer token"}}

@@ -1,0 +1,61 @@
+package config
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/notifier/notifier/internal/request"
+)
+
+func TestReview_ExpiredCertificate(t *testing.T) {
+	t.Parallel()
+	expiry := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	key, template := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), &x509.Certificate{NotAfter: expiry}
+	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, fstest.MapFS{
+		FileName:   {Data: []byte("tls: {cert_file: cert.pem, key_file: key.pem}")},
+		"cert.pem": {Data: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})},
+		"key.pem":  {Data: pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})},
+	}); err != nil {
+		t.Fatal(err)
+	}
+	p := loadProject(t, Sources{File: filepath.Join(dir, FileName)})
+	if advice := p.Review(expiry.Add(-time.Hour)).Advice; len(advice) > 0 {
+		t.Errorf("before the expiry: got %v", advice)
+	}
+	if advice := p.Review(expiry.Add(time.Hour)).Advice; len(advice) != 1 || !strings.Contains(advice[0].Message, "expired on 2030-01-01") {
+		t.Errorf("after the expiry: got %v", advice)
+	}
+}
+
+// The example project is rendered in full, and every channel accepts the address in its example requests.
+func TestReview_ExampleProject(t *testing.T) {
+	t.Parallel()
+	p := loadProject(t, Sources{File: FileName, PoliciesDir: "../../../examples/policies", TemplatesDir: "../../../examples/templates"})
+	if got := p.Review(time.Now()).Unverified; len(got) > 0 {
+		t.Errorf("not verified: %v", got)
+	}
+	for _, typ := range p.Policies.Types() {
+		for ch, to := range request.NewExample(p.Policies.Policy(typ)).Request.To {
+			if err := p.Channels.Kinds()[ch].CheckAddress(to[0]); err != nil {
+				t.Errorf("%s, %s: %v", typ, ch, err)
+			}
+		}
+	}
+}

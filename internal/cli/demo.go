@@ -17,13 +17,19 @@ import (
 func (c command) demo(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	once := f.Bool("once", false, "exit after the summary instead of serving on "+initial.HTTPAddress)
+	all := f.Bool("all", false, "run every scene instead of the main ones, and list every check")
 	only := f.String("scene", "", "run only the scene with this `NAME`: "+strings.Join(demo.SceneNames(), ", "))
 	if _, err := c.parse(f, args); err != nil {
 		return err
 	}
 	scenes := demo.Scenes()
-	if wasSet(f, "scene") {
+	switch named := wasSet(f, "scene"); {
+	case named && *all:
+		return usageErrorf("demo: specify -all or -scene, not both")
+	case named:
 		scenes = slices.DeleteFunc(scenes, func(s demo.Scene) bool { return s.Name != *only })
+	case !*all:
+		scenes = slices.DeleteFunc(scenes, func(s demo.Scene) bool { return !s.Main })
 	}
 	if len(scenes) == 0 {
 		return usageErrorf("demo: unknown scene %q: must be one of %s", *only, strings.Join(demo.SceneNames(), ", "))
@@ -34,7 +40,7 @@ func (c command) demo(ctx context.Context, p *process, args []string) error {
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	err := demo.Play(ctx, p.stdout, demo.Settings{Scenes: scenes, Once: *once})
+	err := demo.Play(ctx, p.stdout, demo.Settings{Scenes: scenes, Once: *once, ListChecks: *all})
 	if errors.As(err, new(*demo.Contradiction)) {
 		return &checkFailedError{err.Error()}
 	}

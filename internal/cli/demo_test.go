@@ -1,16 +1,19 @@
 package cli
 
 import (
-	"bytes"
+	"strings"
 	"testing"
 )
 
-func TestDemo_UnknownScene(t *testing.T) {
+func TestDemo_InvalidFlags(t *testing.T) {
 	t.Parallel()
-	var stdout, stderr bytes.Buffer
-	code := execute(t.Context(), newCLI(t, nil).newProcess(&stdout, &stderr), []string{"demo", "-scene", "finale"})
-	want := "notifier: demo: unknown scene \"finale\": must be one of repeats, key-reuse, lost-reply, retry-after, crash, cap, collapse, stale, fallback, fcm, webpush, sms\n"
-	if code != 2 || stderr.String() != want || stdout.Len() > 0 {
-		t.Errorf("exit code %d, stderr %q, want 2 and %q", code, stderr.String(), want)
+	for flags, want := range map[string]string{
+		"-scene finale":   `unknown scene "finale": must be one of repeats, lost-reply, crash, cap, collapse, key-reuse, retry-after, stale, fallback, fcm, webpush, sms`,
+		"-all -scene cap": "specify -all or -scene, not both",
+	} {
+		stdout, stderr, code := newCLI(t, nil).run(strings.Fields("demo " + flags)...)
+		if code != 2 || stderr != "notifier: demo: "+want+"\n" || stdout != "" {
+			t.Errorf("%s: exit code %d, stderr %q, want 2 and %q", flags, code, stderr, want)
+		}
 	}
 }

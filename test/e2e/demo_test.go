@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -152,6 +153,7 @@ func TestDemo(t *testing.T) {
 	t.Parallel()
 	bin := testkit.Binary(t)
 	for name, test := range map[string]func(*testing.T, string){
+		"runs the main scenes":           testDemoRunsMainScenes,
 		"runs all scenes":                testDemoRunsAllScenes,
 		"serves until interrupted":       testDemoServesUntilInterrupted,
 		"serves pages during the scenes": testDemoServesPagesDuringScenes,
@@ -168,33 +170,49 @@ func TestDemo(t *testing.T) {
 
 const terminalWidth = 80
 
-func testDemoRunsAllScenes(t *testing.T, bin string) {
+func testDemoRunsMainScenes(t *testing.T, bin string) {
 	r := startDemo(t, bin, "-once")
+	out := r.checkScenes(slices.DeleteFunc(demo.Scenes(), func(s demo.Scene) bool { return !s.Main }),
+		"price_drop claim_first 9 9 0 9 0 7",
+		"order_shipped send_first 12 22 19 22 8 1",
+	)
+	// Progress lines depend on the speed of the machine.
+	if n := strings.Count(out, "\n") - strings.Count(out, "waiting for"); n > 75 {
+		t.Errorf("%d lines, want at most 75:\n%s", n, out)
+	}
+}
+
+func testDemoRunsAllScenes(t *testing.T, bin string) {
+	startDemo(t, bin, "-once", "-all").checkScenes(demo.Scenes(),
+		"price_drop claim_first 11 12 0 11 0 8",
+		"appointment send_first 1 1 0 1 0 0",
+		"login_code send_first 2 3 0 2 0 0",
+		"order_shipped send_first 16 27 19 27 10 1",
+		"payment_event send_first 2 3 0 2 0 0",
+	)
+}
+
+// checkScenes waits for the demo to succeed, checks that it printed the scenes and the table rows, and returns its
+// output. The columns are type, order, accepted, requests, replays, arrived, possibly duplicated and possibly lost.
+func (r *demoRun) checkScenes(scenes []demo.Scene, rows ...string) string {
+	t := r.t
 	r.awaitExit(0)
 	out, stderr := r.readOutput()
 	if stderr != "" {
 		t.Errorf("stderr: %s", stderr)
 	}
-	for _, s := range demo.Scenes() {
-		if !strings.Contains(out, ", "+s.Name+": "+s.Title) || !strings.Contains(out, s.Moral) {
+	for i, s := range scenes {
+		if !strings.Contains(out, fmt.Sprintf("Scene %d of %d, %s: %s", i+1, len(scenes), s.Name, s.Title)) || !strings.Contains(out, s.Moral) {
 			t.Errorf("the output lacks the title or conclusion of scene %s", s.Name)
 		}
 	}
-	// The columns are type, order, accepted, requests, replays, effects, possibly duplicated and possibly lost.
-	for _, row := range []string{
-		"price_drop claim_first 11 12 0 11 0 8",
-		"weekly_digest claim_first 9 9 0 9 0 7",
-		"appointment send_first 1 1 0 1 0 0",
-		"login_code send_first 3 4 19 3 0 0",
-		"order_shipped send_first 16 28 4 28 10 1",
-		"payment_event send_first 2 3 0 2 0 0",
-	} {
+	for _, row := range rows {
 		if !regexp.MustCompile(`(?m)^` + strings.ReplaceAll(row, " ", " +") + `$`).MatchString(out) {
 			t.Errorf("the table has no row %q", row)
 		}
 	}
 	for _, line := range strings.Split(out, "\n") {
-		if n := utf8.RuneCountInString(line); n > terminalWidth && !strings.Contains(line, r.tmp) {
+		if n := utf8.RuneCountInString(line); n > terminalWidth {
 			t.Errorf("%d columns: %s", n, line)
 		}
 		if strings.Contains(line, "FAILED") {
@@ -206,19 +224,20 @@ func testDemoRunsAllScenes(t *testing.T, bin string) {
 	}
 	r.checkProcessesExited()
 	r.checkTempDirEmpty()
+	return out
 }
 
 // Without the permit, a crash makes claim_first send a duplicate. The demo must detect it.
 func TestDemo_SeesMissingPermit(t *testing.T) {
 	t.Parallel()
-	r := startDemo(t, testkit.Binary(t, "faultpoint", "mutant_no_permit"), "-once")
+	r := startDemo(t, testkit.Binary(t, "faultpoint", "mutant_no_permit"), "-once", "-scene", "crash")
 	r.awaitExit(3)
 	out, stderr := r.readOutput()
-	want := regexp.MustCompile(`^notifier: demo: the provider log violates a guarantee: claim_first: .* (price_drop|weekly_digest) \w+ dlv_\w+: 2 effects from 2 requests\n$`)
+	want := regexp.MustCompile(`^notifier: demo: the provider log violates a guarantee: claim_first: .* price_drop \w+ dlv_\w+: 2 effects from 2 requests\n$`)
 	if !want.MatchString(stderr) {
 		t.Errorf("stderr: got %q, want one line like %s", stderr, want)
 	}
-	if !regexp.MustCompile(`(?m)^price_drop +claim_first +11 +18 +0 +17 `).MatchString(out) {
+	if !regexp.MustCompile(`(?m)^price_drop +claim_first +8 +14 +0 +14 `).MatchString(out) {
 		t.Errorf("the table does not show the second effects:\n%s", out)
 	}
 	r.checkProcessesExited()
@@ -239,8 +258,8 @@ func testDemoServesUntilInterrupted(t *testing.T, bin string) {
 	if m == nil {
 		t.Fatalf("the output has no API URL:\n%s", out)
 	}
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, m[1]+"/v1/notifications", strings.NewReader(`{"type": "order_shipped",
-		"recipient": "u_you", "to": {"email": [{"address": "you@example.com"}]}, "data": {"order_id": "1", "carrier": "DHL"}}`))
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, m[1]+"/v1/notifications", strings.NewReader(`{"type": "login_code",
+		"recipient": "you", "to": {"sms": [{"number": "+15555550199"}]}, "data": {"code": "123456"}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -360,7 +379,7 @@ func runLabScenario(t *testing.T, printed string) {
 // The interrupt arrives during a scene, while retries are due.
 func testDemoInterruptedInScene(t *testing.T, bin string) {
 	r := startDemo(t, bin, "-once", "-scene", "cap")
-	r.awaitOutput("accepted, response lost")
+	r.awaitOutput("the response is lost")
 	// A second Ctrl-C must not prevent the cleanup.
 	for range 2 {
 		if err := r.cmd.Process.Signal(os.Interrupt); err != nil {
@@ -378,7 +397,7 @@ func testDemoInterruptedInScene(t *testing.T, bin string) {
 // A killed demo cannot clean up, but its child processes die with it.
 func testDemoKillStopsChildren(t *testing.T, bin string) {
 	r := startDemo(t, bin, "-once", "-scene", "cap")
-	r.awaitOutput("accepted, response lost")
+	r.awaitOutput("the response is lost")
 	if err := r.cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}

@@ -70,6 +70,8 @@ type checkResult struct {
 	// of describes how much was checked, such as "19 deliveries".
 	of         string
 	violations []string
+	// guarantee is true for the checks of at-most-once and at-least-once delivery.
+	guarantee bool
 }
 
 func (r *checkResult) addViolation(format string, args ...any) {
@@ -127,7 +129,7 @@ func (j *audit) deliveriesWithOrder(order notifier.Order) (some []*loggedDeliver
 // notification, channel and address. It relies on the provider log alone.
 func (j *audit) checkAtMostOnce() *checkResult {
 	some := j.deliveriesWithOrder(notifier.OrderClaimFirst)
-	r := &checkResult{rule: "claim_first: at most one effect each", of: phrase.Count(len(some), "delivery")}
+	r := &checkResult{rule: "claim_first: at most one message each", guarantee: true, of: phrase.Count(len(some), "delivery")}
 	type effect struct {
 		id               notifier.ID
 		channel, address string
@@ -151,7 +153,7 @@ func (j *audit) checkAtMostOnce() *checkResult {
 // having none.
 func (j *audit) checkAtLeastOnce() *checkResult {
 	some := j.deliveriesWithOrder(notifier.OrderSendFirst)
-	r := &checkResult{rule: "send_first: at least one effect each, or a reason", of: phrase.Count(len(some), "delivery")}
+	r := &checkResult{rule: "send_first: at least one message each, or a reason", guarantee: true, of: phrase.Count(len(some), "delivery")}
 	for _, c := range some {
 		if c.countEffects() > 0 {
 			continue
@@ -289,3 +291,6 @@ func (j *audit) checkCounts() *checkResult {
 func (j *audit) checkScenes() *checkResult {
 	return &checkResult{rule: "each had the expected result", of: phrase.Count(j.scenes, "scene"), violations: j.unexpected}
 }
+
+// isLookup reports whether a records a provider lookup rather than a send.
+func isLookup(a *notifier.AttemptView) bool { return a.Late && a.StartedAt == nil }

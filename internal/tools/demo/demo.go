@@ -22,6 +22,8 @@ type Settings struct {
 	Scenes []Scene
 	// Once ends the demo after the summary. Otherwise the server runs until ctx is cancelled.
 	Once bool
+	// ListChecks prints every final check. Otherwise, only the two guarantees and any failures are listed.
+	ListChecks bool
 }
 
 // Contradiction reports that the provider log violates a delivery guarantee.
@@ -61,7 +63,7 @@ func Play(ctx context.Context, w io.Writer, s Settings) (err error) {
 	if err := d.playScenes(ctx, s.Scenes); err != nil {
 		return err
 	}
-	if err := d.printAndCheckGuarantees(ctx); err != nil || s.Once {
+	if err := d.printAndCheckGuarantees(ctx, s.ListChecks); err != nil || s.Once {
 		return err
 	}
 	return d.serve(ctx)
@@ -107,30 +109,14 @@ func (d *demo) serve(ctx context.Context) error {
 	}
 	d.out.printf(`
 The API is available at %[1]s until Ctrl-C. In a browser:
-
-  %[1]s/  the dashboard: the outcome of each message
+  %[1]s/  the dashboard, with traffic from a simulated shop
   %[3]s/  the lab: inject a failure at each hop
-
-A simulated shop now sends light traffic with occasional faults for %.0[4]f hours.
-Its idempotency keys start with shop/.
-
-Run this twice in another terminal:
-
-  curl -i %[1]s/v1/notifications \
-    -H 'Content-Type: application/json' -H 'Prefer: wait=5' \
-    -H 'Idempotency-Key: demo/1' \
-    -d '{"type": "order_shipped", "recipient": "u_you",
-         "to": {"email": [{"address": "you@example.com"}]},
-         "data": {"order_id": "1", "carrier": "DHL"}}'
-
-The second request is a replay and sends nothing. To inspect the ledger, the
-provider log, the event feed and the metrics:
-
-  curl '%[1]s/v1/notifications?key=demo/1'
-  curl -s %[2]s/_simulate/effects | grep you@example.com
-  curl '%[1]s/v1/events?limit=3'
-  curl %[1]s/metrics
-`, d.Server.URL, d.Simulator.URL, d.lab.URL, trafficDuration.Hours())
+Send this twice, and check that the provider received one SMS:
+  curl %[1]s/v1/notifications -H 'Idempotency-Key: demo/1' \
+    -H 'Content-Type: application/json' -d '{"type": "login_code",
+    "recipient": "you", "to": {"sms": [{"number": "+15555550199"}]},
+    "data": {"code": "123456"}}'
+  curl -s %[2]s/_simulate/effects | grep 15555550199`, d.Server.URL, d.Simulator.URL, d.lab.URL)
 	ctx, cancel := context.WithCancel(ctx)
 	var traffic sync.WaitGroup
 	defer traffic.Wait()

@@ -71,8 +71,7 @@ func truncateList(list []string) []string {
 const (
 	byClient   = "client"
 	byProvider = "provider"
-	byServer   = "server"
-	byLedger   = "ledger"
+	byNotifier = "notifier"
 	byDevice   = "device"
 )
 
@@ -108,12 +107,4 @@ func wrapText(text string, width int) []string {
 		lines = append(lines, strings.TrimRight(text[:cut], " "))
 		text = strings.TrimLeft(text[cut:], " ")
 	}
-}
-
-func shortenID(id string) string {
-	const keep = 8
-	if len(id) <= keep {
-		return id
-	}
-	return id[:keep] + "…"
 }

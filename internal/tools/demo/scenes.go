@@ -7,7 +7,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -34,35 +33,37 @@ type Scene struct {
 	play        func(*demo, context.Context) error
 	// Moral is the conclusion, which is printed if the scene had the expected result.
 	Moral string
+	// Main scenes run by default.
+	Main bool
 }
 
 // Scenes returns all scenes in order.
 func Scenes() []Scene {
 	return []Scene{
-		{"repeats", "a client sends the same request many times", (*demo).playReplays,
-			"25 requests, 2 notifications, one message per address"},
-		{"key-reuse", "one idempotency key, two different requests", (*demo).playKeyReuse,
-			"the second request is rejected and sends nothing"},
+		{"repeats", "a client sends the same request 20 times", (*demo).playReplays,
+			"the idempotency key turns 20 requests into one email", true},
 		{"lost-reply", "the provider accepts, but its response is lost", (*demo).playLostResponse,
-			"the outcome is unknown: claim_first stops, send_first retries"},
-		{"retry-after", "the provider returns 429 with Retry-After", (*demo).playRetryAfter,
-			"a 429 proves nothing was sent, so both orders retry safely"},
-		{"crash", "the server is killed while sends are in flight", (*demo).playCrash,
-			"claim_first sent no duplicates; send_first lost no messages"},
+			"when in doubt, claim_first stops and send_first retries", true},
+		{"crash", "notifier is killed while sends are in flight", (*demo).playCrash,
+			"claim_first sent no duplicates; send_first lost no messages", true},
 		{"cap", "a frequency cap stops a retry storm", (*demo).playFrequencyCap,
-			"the cap allows three pushes, then suppresses the delivery"},
+			"retries count toward the cap, so the user gets three at most", true},
 		{"collapse", "a collapse id hides a duplicate push", (*demo).playCollapseID,
-			"two pushes arrived, and the phone shows one notification"},
+			"two pushes arrived, and the phone shows one notification", true},
+		{"key-reuse", "one idempotency key, two different requests", (*demo).playKeyReuse,
+			"the second request is rejected and sends nothing", false},
+		{"retry-after", "the provider returns 429 with Retry-After", (*demo).playRetryAfter,
+			"a 429 proves nothing was sent, so both orders retry safely", false},
 		{"stale", "an old version arrives after a newer one", (*demo).playStaleVersion,
-			"the old version is suppressed and cannot replace the new one"},
+			"the old version is suppressed and cannot replace the new one", false},
 		{"fallback", "a login code falls back from push to SMS", (*demo).playSMSFallback,
-			"the SMS is sent only when the push fails"},
+			"the SMS is sent only when the push fails", false},
 		{"fcm", "FCM returns 503 but delivers the message", (*demo).playFCMUnavailable,
-			"a 503 is an unknown outcome, so claim_first does not retry"},
+			"a 503 is an unknown outcome, so claim_first does not retry", false},
 		{"webpush", "a retry replaces the queued Web Push message", (*demo).playWebPushTopic,
-			"both copies share a Topic; the push service keeps the newest"},
+			"both copies share a Topic; the push service keeps the newest", false},
 		{"sms", "a provider lookup prevents a duplicate SMS", (*demo).playSMSLookup,
-			"the lookup found the SMS at Twilio, so it was not resent"},
+			"the lookup found the SMS at Twilio, so it was not resent", false},
 	}
 }
 
@@ -75,45 +76,21 @@ func SceneNames() []string {
 	return names
 }
 
-// playReplays repeats a request with the same idempotency key, first sequentially and then
-// concurrently.
+// playReplays sends one request many times at once, with the same idempotency key.
 func (d *demo) playReplays(ctx context.Context) error {
+	const key, requests = "order-1001/shipped", 20
 	m := orderMessage("u_ann", "1001")
-	m.To.Email = emailTo("ann@example.com").Email
-	const key = "order-1001/shipped"
-	var statuses []string
-	var first *intent
-	began := time.Now()
-	for range 5 {
-		r, err := d.post(ctx, key, m)
-		if err != nil {
-			return err
-		}
-		first = d.recordIntent(key, m, r)
-		status := "202"
-		if r.Replayed {
-			status = "200"
-		}
-		statuses = append(statuses, status)
-	}
-	d.out.printEventAt(began, byClient, "order_shipped by push and email, key %s", key)
-	d.out.printEventAt(began, byClient, "the same request five times: %s", strings.Join(statuses, " "))
-	if _, err := d.awaitFinalStates(ctx, false, first); err != nil {
-		return err
-	}
-	const login = "login/u_ann/1"
-	began = time.Now()
-	in, accepted, err := d.sendConcurrently(ctx, 20, login, &client.Message{Type: loginCode, Recipient: "u_ann", To: pushTo("u_ann"), Data: map[string]any{"code": "314159"}})
+	m.To = emailTo("ann@example.com")
+	d.out.printEvent(byClient, "%d × order_shipped at once, all with key %s", requests, key)
+	in, accepted, err := d.sendConcurrently(ctx, requests, key, m)
 	if err != nil {
 		return err
 	}
-	d.out.printEventAt(began, byClient, "login_code, key %s, 20 in parallel: %d × 202, %d × 200", login, accepted, 20-accepted)
+	d.expect(accepted == 1, "%d of %d identical requests were accepted as new, want 1", accepted, requests)
 	if _, err := d.awaitFinalStates(ctx, false, in); err != nil {
 		return err
 	}
-	d.expect(first.repeats == 4 && in.repeats == 19 && accepted == 1,
-		"of 5 and 20 identical requests, %d and %d were replays, want 4 and 19", first.repeats, in.repeats)
-	return d.expectRequests(map[*intent]int{first: 2, in: 1})
+	return d.expectRequests(map[*intent]int{in: 1})
 }
 
 // sendConcurrently sends n copies of a message at once, and counts those accepted as new.
@@ -169,8 +146,7 @@ func (d *demo) playLostResponse(ctx context.Context) error {
 	drop := simulate.Fault{Channel: "apns", Kind: simulate.FaultDropReply, Times: 1}
 	toBob, toCleo := drop, drop
 	toBob.Address, toCleo.Address = deviceToken("u_bob"), deviceToken("u_cleo")
-	mail := simulate.Fault{Channel: "email", Address: "bob@example.com", Kind: simulate.FaultCloseAfterDot, Times: 1}
-	if err := d.SetFaults(ctx, toBob, toCleo, mail); err != nil {
+	if err := d.SetFaults(ctx, toBob, toCleo); err != nil {
 		return err
 	}
 	want := map[*intent]int{}
@@ -181,9 +157,8 @@ func (d *demo) playLostResponse(ctx context.Context) error {
 		state    notifier.State
 		requests int
 	}{
-		{"drop-9/u_bob", priceDropMessage("u_bob"), "price_drop (claim_first, push); the response is lost", notifier.StateUnknown, 1},
-		{"digest-49/u_bob", digestMessage("bob@example.com"), "weekly_digest (claim_first, email); the response is lost", notifier.StateUnknown, 1},
-		{"order-1003/shipped", orderMessage("u_cleo", "1003"), "order_shipped (send_first, push); the first response is lost", notifier.StateSent, 2},
+		{"drop-9/u_bob", priceDropMessage("u_bob"), "price_drop, a claim_first type", notifier.StateUnknown, 1},
+		{"order-1003/shipped", orderMessage("u_cleo", "1003"), "order_shipped, a send_first type", notifier.StateSent, 2},
 	} {
 		d.out.printEvent(byClient, "%s", s.about)
 		in, err := d.send(ctx, s.key, s.m)
@@ -235,7 +210,7 @@ func (d *demo) playRetryAfter(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		d.out.printEvent(byProvider, "%-8sRetry-After was 1 s; the retry came after %.2f s", s.Channel, waited.Seconds())
+		d.out.printEvent(byProvider, "%s: Retry-After was 1 s; the retry came after %.2f s", describeChannel(s.Channel), waited.Seconds())
 		d.expect(waited >= time.Second, "Retry-After was 1 s, but the retry came after %s", waited)
 		d.expect(n.State == notifier.StateSent && s.PossibleEffects == 1,
 			"after a 429, %s is %s with %d possible effects, want sent with 1", n.Type, n.State, s.PossibleEffects)
@@ -262,7 +237,7 @@ func (d *demo) playFrequencyCap(ctx context.Context) error {
 	if err := d.SetFaults(ctx, always); err != nil {
 		return err
 	}
-	d.out.printEvent(byClient, "order_shipped, capped at 3 per hour; every response is lost")
+	d.out.printEvent(byClient, "order_shipped, which is limited to 3 per order and hour")
 	in, err := d.send(ctx, "order-1006/shipped", orderMessage("u_eve", "1006"))
 	if err != nil {
 		return err
@@ -283,7 +258,7 @@ func (d *demo) playCollapseID(ctx context.Context) error {
 	if err := d.SetFaults(ctx, once); err != nil {
 		return err
 	}
-	d.out.printEvent(byClient, "order_shipped, collapse: order-1007; the first response is lost")
+	d.out.printEvent(byClient, "order_shipped, with collapse id order-1007")
 	in, err := d.send(ctx, "order-1007/shipped", orderMessage("u_fay", "1007"))
 	if err != nil {
 		return err

@@ -132,7 +132,7 @@ func (d *demo) expectOneMessage(channel, address string, effects int) error {
 		messages, arrived = messages+1, arrived+m.Alerts
 		switch {
 		case channel == "webpush":
-			d.out.printEvent(byDevice, "the browser opens and shows %q once (#%d)", m.Title, m.Fence)
+			d.out.printEvent(byDevice, "the browser opens and shows %q once", m.Title)
 		case m.Alerts > 1:
 			d.out.printEvent(byDevice, "shows %q once, after %d alerts", m.Title, m.Alerts)
 		default:

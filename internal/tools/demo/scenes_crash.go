@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/client"
-	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // volley is a group of requests of one type, sent before the crash.
@@ -31,7 +31,6 @@ const (
 func (d *demo) playCrash(ctx context.Context) error {
 	volleys := []*volley{
 		{typ: priceDrop, order: notifier.OrderClaimFirst},
-		{typ: weeklyDigest, order: notifier.OrderClaimFirst},
 		{typ: orderShipped, order: notifier.OrderSendFirst},
 	}
 	if err := d.startVolleys(ctx, volleys); err != nil {
@@ -73,8 +72,8 @@ func (d *demo) startVolleys(ctx context.Context, volleys []*volley) error {
 	if err != nil {
 		return err
 	}
+	d.out.printEvent(byClient, "%d × %s and %[1]d × %[3]s", volleySize, volleys[0].typ, volleys[1].typ)
 	for _, v := range volleys {
-		d.out.printEvent(byClient, "%d × %s (%s)", volleySize, v.typ, v.order)
 		for i := range volleySize {
 			m, _ := v.message(i)
 			in, err := d.send(ctx, fmt.Sprintf("crash/%s/%d", v.typ, i), m)
@@ -98,7 +97,7 @@ func (d *demo) startVolleys(ctx context.Context, volleys []*volley) error {
 			return err
 		}
 	}
-	d.out.printEvent(byProvider, "accepted all %d messages and is delaying %d of the responses", volleySize*len(volleys), len(held))
+	d.out.printEvent(byProvider, "accepted all %d pushes, but has not yet responded to %d", volleySize*len(volleys), len(held))
 	return nil
 }
 
@@ -106,15 +105,10 @@ func (d *demo) startVolleys(ctx context.Context, volleys []*volley) error {
 func (v *volley) message(i int) (*client.Message, simulate.Fault) {
 	who := fmt.Sprintf("u_%s_%d", v.typ, i)
 	push := simulate.Fault{Channel: "apns", Address: deviceToken(who), Kind: simulate.FaultDelay, Delay: time.Hour}
-	switch v.typ {
-	case weeklyDigest:
-		address := who + "@example.com"
-		return digestMessage(address), simulate.Fault{Channel: "email", Address: address, Kind: simulate.FaultSlowDot, Delay: time.Hour}
-	case orderShipped:
+	if v.typ == orderShipped {
 		return orderMessage(who, fmt.Sprint(2000+i)), push
-	default:
-		return priceDropMessage(who), push
 	}
+	return priceDropMessage(who), push
 }
 
 // countsFlushTime is long enough for the server to store the dashboard's counts, which it does
@@ -130,18 +124,17 @@ func (d *demo) killAndRestart(ctx context.Context) error {
 	if err := d.addMetrics(ctx, &d.counted); err != nil {
 		return err
 	}
-	d.out.printEvent(byServer, "process %d: kill -9", d.Server.Pid)
 	d.Server.Kill()
-	began, url := time.Now(), d.Server.URL
+	url := d.Server.URL
 	if err := d.SetFaults(ctx); err != nil {
 		return err
 	}
 	if err := d.StartServer(ctx); err != nil {
 		return err
 	}
-	d.out.printEvent(byServer, "process %d restarted on the same ledger in %.2f s", d.Server.Pid, time.Since(began).Seconds())
-	if d.Server.URL != url {
-		d.out.printEvent(byServer, "the API and the dashboard moved to %s", d.Server.URL)
+	d.out.printEvent(byNotifier, "killed with SIGKILL and restarted as process %d", d.Server.Pid)
+	if d.lab != nil && d.Server.URL != url {
+		d.out.printEvent(byNotifier, "the API and the dashboard moved to %s", d.Server.URL)
 	}
 	return nil
 }
@@ -152,21 +145,24 @@ func (d *demo) reportAndCheckVolley(v *volley, entries []simulate.Entry) {
 	for i := range entries {
 		requests[entries[i].Delivery]++
 	}
-	ends, most, least := map[string]int{}, 0, len(entries)
+	ends, arrived, twice := map[string]int{}, 0, 0
 	for _, n := range v.ended {
 		s := &n.Deliveries[0]
-		ends[formatAttempts(s)]++
+		ends[string(s.State)]++
 		got := requests[s.ID.String()]
-		most, least = max(most, got), min(least, got)
+		if got > 0 {
+			arrived++
+		}
+		if got > 1 {
+			twice++
+		}
 	}
-	each := fmt.Sprintf("%d or %d requests", least, most)
-	if least == most {
-		each = phrase.Count(most, "request")
-	}
-	d.out.printEvent(byProvider, "%s (%s): %d messages, %s each", v.typ, v.order, len(v.ended), each)
+	var states []string
 	for _, end := range slices.Sorted(maps.Keys(ends)) {
-		d.out.printEvent(byLedger, "%d × %s", ends[end], end)
+		states = append(states, fmt.Sprintf("%d %s", ends[end], end))
 	}
+	d.out.printEvent(byNotifier, "%s (%s): %s", v.typ, v.order, strings.Join(states, ", "))
+	d.out.printEvent(byProvider, "received %d of %d, %d of them twice", arrived, len(v.ended), twice)
 	d.checkVolley(v, requests)
 }
 

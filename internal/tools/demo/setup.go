@@ -55,23 +55,11 @@ func (d *demo) start(ctx context.Context, listen string) error {
 	if err := d.StartServer(ctx); err != nil {
 		return err
 	}
-	d.out.printf(`
-  claim_first  at most once: records, then sends; a crash can lose a message
-  send_first   at least once: sends, then records; a crash can duplicate it
-
-  server       process %d on %s
-  providers    process %d: apns, fcm, webpush, email, sms, webhook;
-               they log each request before they respond
-  policies     examples/policies, with shorter retry delays
-  directory    %s (removed on exit)
-
-  ledger       the server's database of notifications and delivery attempts
-  #1, #2, …    attempt numbers, the same in the provider log and the ledger
-  id           the message id sent to the provider, the same in every attempt
-  effect       a message that a provider accepted and will deliver`,
-		d.Server.Pid, d.Server.URL, d.Simulator.Pid, d.Dir)
+	d.out.printf(`Each message type chooses an order: claim_first records and then sends (at most
+once), and send_first sends and then records (at least once).
+  notifier   process %d, with the simulated providers in process %d`, d.Server.Pid, d.Simulator.Pid)
 	if d.lab != nil {
-		d.out.printf("\n  dashboard    %s/\n  lab          %s/", d.Server.URL, d.lab.URL)
+		d.out.printf("  dashboard  %s/\n  lab        %s/", d.Server.URL, d.lab.URL)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -117,7 +118,7 @@ func (d *demo) awaitFinalStates(ctx context.Context, quiet bool, intents ...*int
 	}
 	for _, n := range ended {
 		for j := range n.Deliveries {
-			d.out.printEvent(byLedger, "%s", formatDelivery(&n.Deliveries[j]))
+			d.out.printEvent(byNotifier, "%s", formatDelivery(&n.Deliveries[j]))
 		}
 	}
 	return ended, nil
@@ -145,54 +146,39 @@ func (d *demo) newProviderLogPrinter(intents []*intent) func() error {
 }
 
 func formatRequest(e *simulate.Entry) string {
-	did, answer := "accepted", e.Answer
-	if !e.TookEffect {
-		did = "rejected"
+	result := "rejected (" + e.Answer + ")"
+	switch {
+	case e.TookEffect && e.Answer == "none":
+		result = "accepted, but the response is lost"
+	case e.TookEffect:
+		result = "accepted (" + e.Answer + ")"
 	}
-	if answer == "none" {
-		answer = "response lost"
+	return fmt.Sprintf("%s attempt %d: %s", describeChannel(notifier.Channel(e.Channel)), e.Fence, result)
+}
+
+// describeChannel returns a channel's name for readers who do not know the push providers.
+func describeChannel(c notifier.Channel) string {
+	if c == notifier.ChannelAPNs {
+		return "push"
 	}
-	line := fmt.Sprintf("%-8s#%d  %-33s", e.Channel, e.Fence, did+", "+answer)
-	if e.Channel == string(notifier.ChannelSMS) {
-		return strings.TrimRight(line, " ") // an SMS carries no message ID
-	}
-	return line + "  id " + shortenID(strings.TrimPrefix(e.EffectKey, "msg_"))
+	return string(c)
 }
 
 func formatDelivery(s *notifier.DeliveryState) string {
-	return fmt.Sprintf("%-8s%s", s.Channel, formatAttempts(s))
+	return describeChannel(s.Channel) + " recorded as " + formatAttempts(s)
 }
 
-// formatAttempts summarizes a delivery: its attempts, with consecutive equal outcomes merged, its
-// final state if that differs from the last outcome, and its possible effects.
+// formatAttempts summarizes a delivery: the outcomes of its attempts, with consecutive equal ones
+// merged, and its final state if that differs from the last outcome.
 func formatAttempts(s *notifier.DeliveryState) string {
 	var parts []string
-	for i := 0; i < len(s.Attempts); {
-		first, last := &s.Attempts[i], &s.Attempts[i]
-		if isLookup(first) {
-			parts = append(parts, "lookup: "+first.Outcome)
-			i++
-			continue
-		}
-		for i++; i < len(s.Attempts) && s.Attempts[i].Outcome == first.Outcome && s.Attempts[i].Reason == first.Reason; i++ {
-			last = &s.Attempts[i]
-		}
-		number := fmt.Sprintf("#%d", first.Fence)
-		if last != first {
-			number += fmt.Sprintf("-%d", last.Fence)
-		}
-		outcome := first.Outcome
+	for i := range s.Attempts {
+		a := &s.Attempts[i]
+		outcome := a.Outcome
 		if outcome == notifier.OutcomeInvalidAddress.String() {
 			outcome = notifier.OutcomeRejected.String() // the reason already names the address
 		}
-		parts = append(parts, number+" "+phrase.WithReason(outcome, first.Reason))
+		parts = append(parts, phrase.WithReason(outcome, a.Reason))
 	}
-	end := phrase.WithReason(string(s.State), s.Reason)
-	if n := len(parts); n == 0 || !strings.HasSuffix(parts[n-1], " "+end) {
-		parts = append(parts, end)
-	}
-	return strings.Join(parts, ", ") + "; " + phrase.Count(s.PossibleEffects, "possible effect")
+	return strings.Join(slices.Compact(append(parts, phrase.WithReason(string(s.State), s.Reason))), ", then ")
 }
-
-// isLookup reports whether a records a provider lookup rather than a send.
-func isLookup(a *notifier.AttemptView) bool { return a.Late && a.StartedAt == nil }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/reconcile"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 type tableRow struct {
@@ -51,33 +52,35 @@ func (s *printer) printTable(rows []*tableRow) {
 		line = "%-13s %-11s %8d %8d %7d %8d %10d %8d"
 	)
 	s.printf("")
-	s.printf(head, "", "", "", "provider", "API", "provider", "possibly", "possibly")
-	s.printf(head, "type", "order", "accepted", "requests", "replays", "effects", "duplicated", "lost")
+	s.printf(head, "", "", "", "provider", "API", "messages", "possibly", "possibly")
+	s.printf(head, "type", "order", "accepted", "requests", "replays", "arrived", "duplicated", "lost")
 	for _, t := range rows {
 		s.printf(line, t.typ, t.order, t.intents, t.requests, t.repeats, t.effects, t.possiblyRepeated, t.possiblyLost)
 	}
-	s.printf(`
-accepted, API replays        notifications created, and repeated API requests
-provider requests, effects   counted in the provider log
-possibly duplicated, lost    deliveries with an attempt of unknown outcome`)
+	s.printf(`"Possibly" means that notifier got no response, so only the provider knows.`)
 }
 
 // ruleMargin is the width of the columns before a guarantee's text.
 const ruleMargin = 28
 
-// printAndCheckGuarantees prints the summary table and the result of each check. It returns the first
+// printAndCheckGuarantees prints the summary table and the results of the checks. It returns the first
 // violation as a *Contradiction.
-func (d *demo) printAndCheckGuarantees(ctx context.Context) error {
+func (d *demo) printAndCheckGuarantees(ctx context.Context, listAll bool) error {
 	j, err := d.loadAudit(ctx)
 	if err != nil {
 		return err
 	}
 	d.out.printTable(j.countByType())
-	d.out.printf("\nGuarantees, checked against the provider log:")
+	d.out.printf("\nChecked against the providers' own logs:")
 	var first string
+	unlisted := 0
 	for _, r := range j.runChecks() {
 		if len(r.violations) == 0 && strings.HasPrefix(r.of, "0 ") {
 			continue // no scene exercised this guarantee
+		}
+		if len(r.violations) == 0 && !r.guarantee && !listAll {
+			unlisted++
+			continue
 		}
 		mark := "ok    "
 		if len(r.violations) > 0 {
@@ -90,6 +93,9 @@ func (d *demo) printAndCheckGuarantees(ctx context.Context) error {
 		for _, b := range truncateList(r.violations) {
 			d.out.printIndented(ruleMargin, b)
 		}
+	}
+	if unlisted > 0 {
+		d.out.printf("  ok     %17s  to list them and see every scene, add -all", phrase.Count(unlisted, "more check"))
 	}
 	if first != "" {
 		return &Contradiction{first}

@@ -174,17 +174,19 @@ func testDemoRunsMainScenes(t *testing.T, bin string) {
 	r := startDemo(t, bin, "-once")
 	out := r.checkScenes(slices.DeleteFunc(demo.Scenes(), func(s demo.Scene) bool { return !s.Main }),
 		"price_drop claim_first 9 9 0 9 0 7",
+		"weekly_digest claim_first [2-6] [2-6] 0 [2-6] 0 0",
 		"order_shipped send_first 12 22 19 22 8 1",
 	)
 	// Progress lines depend on the speed of the machine.
-	if n := strings.Count(out, "\n") - strings.Count(out, "waiting for"); n > 75 {
-		t.Errorf("%d lines, want at most 75:\n%s", n, out)
+	if n := strings.Count(out, "\n") - strings.Count(out, "waiting for"); n > 80 {
+		t.Errorf("%d lines, want at most 80:\n%s", n, out)
 	}
 }
 
 func testDemoRunsAllScenes(t *testing.T, bin string) {
 	startDemo(t, bin, "-once", "-all").checkScenes(demo.Scenes(),
 		"price_drop claim_first 11 12 0 11 0 8",
+		"weekly_digest claim_first [2-6] [2-6] 0 [2-6] 0 0",
 		"appointment send_first 1 1 0 1 0 0",
 		"login_code send_first 2 3 0 2 0 0",
 		"order_shipped send_first 16 27 19 27 10 1",

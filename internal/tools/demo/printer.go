@@ -71,6 +71,7 @@ func truncateList(list []string) []string {
 const (
 	byClient   = "client"
 	byProvider = "provider"
+	byBackup   = "backup"
 	byNotifier = "notifier"
 	byDevice   = "device"
 )

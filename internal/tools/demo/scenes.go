@@ -50,6 +50,8 @@ func Scenes() []Scene {
 			"retries count toward the cap, so the user gets three at most", true},
 		{"collapse", "a collapse id hides a duplicate push", (*demo).playCollapseID,
 			"two pushes arrived, and the phone shows one notification", true},
+		{"failover", "the email provider goes down, and a backup takes over", (*demo).playFailover,
+			"only provably unsent email moves, so at-most-once still holds", true},
 		{"key-reuse", "one idempotency key, two different requests", (*demo).playKeyReuse,
 			"the second request is rejected and sends nothing", false},
 		{"retry-after", "the provider returns 429 with Retry-After", (*demo).playRetryAfter,

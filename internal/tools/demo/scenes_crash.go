@@ -116,10 +116,8 @@ func (v *volley) message(i int) (*client.Message, simulate.Fault) {
 const countsFlushTime = 1500 * time.Millisecond
 
 func (d *demo) killAndRestart(ctx context.Context) error {
-	select {
-	case <-time.After(countsFlushTime):
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := sleep(ctx, countsFlushTime); err != nil {
+		return err
 	}
 	if err := d.addMetrics(ctx, &d.counted); err != nil {
 		return err

@@ -49,6 +49,9 @@ func (d *demo) start(ctx context.Context, listen string) error {
 	if err := d.Open(ctx, "notifier-demo-"); err != nil {
 		return err
 	}
+	if err := d.OpenBackup(); err != nil {
+		return err
+	}
 	if err := d.writeConfig(listen); err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/tools/stage"
 )
 
 // post sends a message once under the given idempotency key.
@@ -126,7 +126,7 @@ func (d *demo) awaitFinalStates(ctx context.Context, quiet bool, intents ...*int
 
 // newProviderLogPrinter returns a function that prints the new provider log entries of some notifications.
 func (d *demo) newProviderLogPrinter(intents []*intent) func() error {
-	seen, mine := 0, map[notifier.ID]bool{}
+	printed, mine := map[string]bool{}, map[notifier.ID]bool{}
 	for _, in := range intents {
 		mine[in.id] = true
 	}
@@ -135,11 +135,17 @@ func (d *demo) newProviderLogPrinter(intents []*intent) func() error {
 		if err != nil {
 			return err
 		}
-		for ; seen < len(entries); seen++ {
-			e := &entries[seen]
-			if id, err := notifier.ParseDeliveryID(e.Delivery); err == nil && mine[id.Notification] {
-				d.out.printEventAt(e.Time, byProvider, "%s", formatRequest(e))
+		for _, e := range entries {
+			key := fmt.Sprint(e.Delivery, "#", e.Fence)
+			if id, err := notifier.ParseDeliveryID(e.Delivery); err != nil || !mine[id.Notification] || printed[key] {
+				continue
 			}
+			printed[key] = true
+			who := byProvider
+			if e.Account == stage.BackupAccount {
+				who = byBackup
+			}
+			d.out.printEventAt(e.Time, who, "%s", formatRequest(&e))
 		}
 		return nil
 	}
@@ -165,7 +171,7 @@ func describeChannel(c notifier.Channel) string {
 }
 
 func formatDelivery(s *notifier.DeliveryState) string {
-	return describeChannel(s.Channel) + " recorded as " + formatAttempts(s)
+	return describeChannel(s.Channel) + " outcome: " + formatAttempts(s)
 }
 
 // formatAttempts summarizes a delivery: the outcomes of its attempts, with consecutive equal ones
@@ -180,5 +186,24 @@ func formatAttempts(s *notifier.DeliveryState) string {
 		}
 		parts = append(parts, phrase.WithReason(outcome, a.Reason))
 	}
-	return strings.Join(slices.Compact(append(parts, phrase.WithReason(string(s.State), s.Reason))), ", then ")
+	if end := phrase.WithReason(string(s.State), s.Reason); len(parts) == 0 || parts[len(parts)-1] != end {
+		parts = append(parts, end)
+	}
+	return strings.Join(countRuns(parts), ", then ")
+}
+
+// countRuns replaces each run of equal strings with one that states the count.
+func countRuns(parts []string) (merged []string) {
+	for len(parts) > 0 {
+		n := 1
+		for n < len(parts) && parts[n] == parts[0] {
+			n++
+		}
+		text := parts[0]
+		if n > 1 {
+			text = fmt.Sprintf("%d × %s", n, text)
+		}
+		merged, parts = append(merged, text), parts[n:]
+	}
+	return merged
 }

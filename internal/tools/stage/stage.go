@@ -32,6 +32,8 @@ type Stage struct {
 	Simulator, Server *child.Process
 	// API is a client of the running server.
 	API *client.Client
+
+	backup *simulate.Server // nil without OpenBackup
 }
 
 // Open creates a temporary directory with the given name prefix and starts the simulator. The
@@ -64,6 +66,9 @@ func (s *Stage) Configure(listen, extraYAML string, files ...initial.File) error
 	if listen != initial.HTTPAddress || CanListen(initial.GRPCAddress) != nil {
 		content = bytes.ReplaceAll(content, []byte(initial.GRPCAddress), []byte(AnyPort))
 	}
+	if s.backup != nil {
+		content = s.addBackup(content)
+	}
 	content = append(content, extraYAML...)
 	for _, file := range append(files, initial.File{Name: config.FileName, Content: content, Secret: true}) {
 		if err := file.Write(s.Dir); err != nil {
@@ -90,6 +95,9 @@ func (s *Stage) Close() error {
 			c.Stop()
 		}
 	}
+	if s.backup != nil {
+		_ = s.backup.Close() // its log is about to be removed
+	}
 	if s.Dir == "" {
 		return nil
 	}
@@ -99,9 +107,14 @@ func (s *Stage) Close() error {
 	return nil
 }
 
-// Log returns the simulator's log of provider requests.
+// Log returns the requests that the simulator received, followed by those of any backup provider.
 func (s *Stage) Log() ([]simulate.Entry, error) {
-	return simulate.ReadLog(filepath.Join(s.Dir, simulate.LogName))
+	entries, err := simulate.ReadLog(filepath.Join(s.Dir, simulate.LogName))
+	if err != nil || s.backup == nil {
+		return entries, err
+	}
+	more, err := s.backupLog()
+	return append(entries, more...), err
 }
 
 // Until polls condition until it is true or fails. description completes the phrase "waiting until"

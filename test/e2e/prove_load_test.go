@@ -35,6 +35,9 @@ func provePolicies() map[string]string {
 	return policies
 }
 
+// firstEmail is the first of the notifications, ten apart, that have only an email address.
+const firstEmail = 3
+
 // message returns notification number n. Each group of ten shares one order, claim_first or send_first.
 func (p *proof) message(n int) client.Message {
 	m := client.Message{Key: fmt.Sprint(n), Type: string(bothOrders[n/10%2]), Recipient: fmt.Sprint("u_", n), Data: map[string]any{"text": "hello"},
@@ -48,7 +51,7 @@ func (p *proof) message(n int) client.Message {
 		if n/20%2 == 0 {
 			m.To.APNs[0].Token = rejectedToken
 		}
-	case 3:
+	case firstEmail:
 		m.To = client.To{Email: email}
 	case 4:
 		m.To = client.To{Webhook: []client.Webhook{{URL: addressOf(p.sim, "webhook", n)}}}

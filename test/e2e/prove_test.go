@@ -24,7 +24,7 @@ import (
 )
 
 // Three nodes deliver a mixed load through random faults and operator actions. Both
-// "notifier reconcile" and checkLog then verify the guarantees from the provider's log.
+// "notifier reconcile" and checkLog then verify the guarantees from the providers' logs.
 func TestProve(t *testing.T) {
 	parallelUnlessMeasured(t)
 	p := newProof(t, testkit.Binary(t, "faultpoint"))
@@ -37,6 +37,7 @@ func TestProve(t *testing.T) {
 	if v.exitCode != 0 {
 		t.Errorf("reconcile exited with %d: %+v", v.exitCode, v.report.Violations)
 	}
+	p.checkFailover(v)
 	p.checkLedger()
 	t.Logf("\n%s", p.formatResultsMarkdown(v))
 }
@@ -57,6 +58,8 @@ func intFromEnv(t *testing.T, name string, fallback int) int {
 const (
 	proveNodes = 3
 	proveLease = 4 * time.Second
+	// proveProbe is short, so that a circuit breaker closes before the next fault.
+	proveProbe = time.Second
 	// proveWindow is the maximum number of rounds whose notifications are being submitted at once.
 	proveWindow = 4
 )
@@ -64,6 +67,11 @@ const (
 // A proof is one run of TestProve: a cluster, its load and the injected faults.
 type proof struct {
 	*arena
+	// primary is the email provider that flaps. arena.sim serves its backup and the other channels.
+	primary *simulate.Server
+	// emailsBeforeFaults is the length of the primary's log when the random faults began.
+	emailsBeforeFaults int
+
 	bin   string
 	began time.Time
 	// balancer is the URL through which the client, the relay and the operator reach the nodes.
@@ -90,12 +98,16 @@ type proof struct {
 func newProof(t *testing.T, bin string) *proof {
 	p := &proof{bin: bin, began: time.Now(), available: make(chan *server, proveNodes),
 		faults: map[string]int{}, actions: map[string]int{}, armed: map[<-chan struct{}]string{}}
-	sim := startProvidersWith(t, simulate.Config{Arrived: func(simulate.Entry) { p.requests.Add(1) }})
+	config := simulate.Config{Arrived: func(simulate.Entry) { p.requests.Add(1) }}
+	sim := startProvidersWith(t, config)
+	p.primary = startProvidersWith(t, config)
 	sim.SetFaults(baselineProviderFaults())
 	dir := writeInstallation(t, sim, 0, provePolicies())
+	breaker := fmt.Sprintf("breaker: {probe: %s}", proveProbe)
 	for _, account := range []string{"shop: {", "main: {", "out: {"} {
-		replaceInConfig(t, dir, account, account+"breaker: {probe: 1s}, ") // recover before the next fault
+		replaceInConfig(t, dir, account, account+breaker+", ")
 	}
+	providerPair{p.primary, sim}.addPrimary(t, dir, "email", breaker+", failover: {to: backup}")
 	p.arena = startArena(t, bin, dir, proveNodes, sim, false)
 	for _, s := range p.nodes {
 		p.available <- s
@@ -142,6 +154,10 @@ func (p *proof) startBalancer() {
 // run divides the load into one round per fault, and returns when every delivery has finished.
 func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 	p.notifications = notifications
+	p.failOverAndBack()
+	notifications = p.notifications
+	stopFlapping := p.flapPrimary()
+	defer stopFlapping()
 	stopOperator := p.startOperator()
 	defer stopOperator()
 	window := make(chan struct{}, proveWindow)
@@ -172,23 +188,15 @@ func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 	testkit.Eventually(p.t, "the outbox is empty", func() bool { return p.countOutbox() == 0 })
 	p.logProgress("all accepted")
 	stopOperator()
-	p.resumeAll()
-	p.awaitIdle()
+	stopFlapping()
+	p.sim.SetFaults(baselineProviderFaults()) // an unused fault must not reopen a circuit breaker
+	p.drain()
 	p.subtractUntriggeredFaults()
 	// A graceful shutdown records the late results of nodes that were suspended.
 	p.eachNode(func(s *server) { s.stop() })
 	p.nodes[0].start()
+	p.drain() // such a node can also apply a redrive late
 	p.logProgress("verifying")
-}
-
-// awaitIdle waits until the provider receives no more requests, and then until all deliveries have finished. A
-// restarted node has an empty retry budget, so it schedules its retries a second apart.
-func (p *proof) awaitIdle() {
-	for seen := int64(-1); seen != p.requests.Load(); {
-		seen = p.requests.Load()
-		time.Sleep(byScale(0, 3*time.Second))
-	}
-	p.awaitAllFinished()
 }
 
 func (p *proof) logProgress(stage string) {

@@ -35,16 +35,18 @@ type sharedTotals struct {
 
 type proveTotals struct {
 	sharedTotals
-	arrived, byFallback, withdrawn, lost int
+	arrived, byFallback, byBackup, withdrawn, lost int
 }
 
 func (p *proof) verify() *verdict {
 	url := p.nodes[0].url()
-	report, exit := runReconcile(p.t, p.bin, url, "-slack", "0s", "-stuck-after", "0s", "-exclusive", "-provider-log", providerLogPath(p.sim))
+	report, exit := runReconcile(p.t, p.bin, url, "-slack", "0s", "-stuck-after", "0s", "-exclusive",
+		"-provider-log", providerLogPath(p.primary), "-provider-log", providerLogPath(p.sim))
 	p.logProgress("reconciled")
 	v := &verdict{report: report, exitCode: exit.ExitCode(), totals: map[notifier.Order]*proveTotals{bothOrders[0]: {}, bothOrders[1]: {}}}
-	notifications, log := p.readAll(url), p.sim.Effects()
-	for _, b := range checkLog(log, notifications) {
+	notifications, primary, others := p.readAll(url), p.primary.Effects(), p.sim.Effects()
+	log := slices.Concat(primary, others)
+	for _, b := range append(checkLog(log, notifications), checkAccounts(primary, others, notifications)...) {
 		v.broken = append(v.broken, b.String())
 	}
 	effects := map[string]int{}
@@ -53,7 +55,16 @@ func (p *proof) verify() *verdict {
 			effects[log[i].Delivery]++
 		}
 	}
+	borrowed := map[string]bool{}
+	for i := range others {
+		if others[i].TookEffect && others[i].Channel == "email" {
+			borrowed[others[i].Delivery] = true
+		}
+	}
 	for i := range notifications {
+		if slices.ContainsFunc(notifications[i].Deliveries, func(d notifier.DeliveryState) bool { return borrowed[d.ID.String()] }) {
+			v.totals[notifications[i].Order].byBackup++
+		}
 		if problem := v.totals[notifications[i].Order].add(&notifications[i], effects, p.message(i).Version == 1); problem != "" {
 			timeline, _ := json.Marshal(notifications[i])
 			v.broken = append(v.broken, fmt.Sprintf("%s: %s", problem, timeline))
@@ -155,6 +166,7 @@ func (p *proof) formatResultsMarkdown(v *verdict) string {
 	row("Notifications", c.Notifications, s.Notifications)
 	row("Arrived", c.arrived, s.arrived)
 	row("Arrived through a fallback", c.byFallback, s.byFallback)
+	row("Arrived through the backup account", c.byBackup, s.byBackup)
 	row("Cancelled or superseded", c.withdrawn, s.withdrawn)
 	row("**Lost**", c.lost, s.lost)
 	row("**Duplicates**", c.Duplicates, s.Duplicates)

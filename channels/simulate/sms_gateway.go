@@ -47,7 +47,8 @@ type gatewayReceipt struct {
 
 type jsonObject = map[string]any
 
-// serveGateway simulates Vonage and Telnyx on their paths, and a generic gateway on all others.
+// serveGateway simulates Vonage, Telnyx or a generic gateway. A header selects it, because another
+// gateway's path can be the same as theirs.
 func (t *twilioServer) serveGateway(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodPost {
 		t.serveGatewayQuery(w, r)
@@ -59,10 +60,10 @@ func (t *twilioServer) serveGateway(w http.ResponseWriter, r *http.Request) {
 	}
 	t.s.reportHTTPRequest(channelSMS, r, body)
 	var m *gatewayMessage
-	switch r.URL.Path {
-	case "/sms/json":
+	switch r.Header.Get("X-Provider") + " " + r.URL.Path {
+	case "vonage /sms/json":
 		m = parseVonage(body)
-	case "/v2/messages":
+	case "telnyx /v2/messages":
 		m = parseTelnyx(r, body, t.s.files.TwilioFrom)
 	default:
 		m = parseGenericSMS(r, body)
@@ -254,7 +255,7 @@ var recipientField = regexp.MustCompile(`(?i)(?:^|[&"])(?:to|dst|recipients?|des
 func parseGenericSMS(r *http.Request, body []byte) *gatewayMessage {
 	var dump bytes.Buffer
 	dump.WriteString("POST " + r.URL.RequestURI() + "\n")
-	_ = r.Header.WriteSubset(&dump, map[string]bool{"X-Channel": true, "X-Delivery": true, "X-Attempt": true}) // a buffer cannot fail
+	_ = r.Header.WriteSubset(&dump, map[string]bool{"X-Channel": true, "X-Provider": true, "X-Delivery": true, "X-Attempt": true}) // a buffer cannot fail
 	m := &gatewayMessage{gateway: "http", request: dump.String() + "\n" + string(body), invalidNumber: &response{status: 400, reason: "invalid_number"}}
 	if found := recipientField.FindSubmatch(body); found != nil {
 		m.to = "+" + string(found[1])

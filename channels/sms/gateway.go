@@ -90,7 +90,9 @@ func (g *gateway) resolve(u string) string {
 func (g *gateway) setHeaders(req *http.Request, b bindings) {
 	setCommonHeaders(req)
 	if g.cfg.Endpoint != "" {
-		req.Header.Set("X-Channel", string(notifier.ChannelSMS)) // the simulator cannot recognize a gateway by its path
+		// The simulator cannot recognize a gateway by its path.
+		req.Header.Set("X-Channel", string(notifier.ChannelSMS))
+		req.Header.Set("X-Provider", g.cfg.Provider)
 	}
 	if len(g.BasicAuth) > 0 {
 		user, _ := b.fill(g.BasicAuth[0])

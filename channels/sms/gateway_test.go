@@ -296,3 +296,13 @@ func TestGateway_NoLookup(t *testing.T) {
 		t.Errorf("got %v and LooksUp %t, want no lookups", err, c.LooksUp())
 	}
 }
+
+// The simulator must not mistake a definition for Telnyx because of its path.
+func TestGateway_SimulatedWithTelnyxPath(t *testing.T) {
+	t.Parallel()
+	file := writeDefinition(t, strings.Replace(readText(t, "testdata/acme.yaml"), "/v1/messages", "/v2/messages", 1))
+	s := openSigning(t, gatewayAccount(file, startProvider(t).HTTPURL()))
+	if got := sendAttempt(t, s, newDelivery(t, "+15555550123", "Hi"), 1); got.Outcome != notifier.OutcomeSent {
+		t.Errorf("got %+v, want sent", got)
+	}
+}

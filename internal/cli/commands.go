@@ -39,8 +39,8 @@ func commands() []command {
 func projectCommands() []command {
 	return []command{
 		{
-			name: "demo", args: "[-once] [-scene NAME]", run: (command).demo,
-			about:   "demonstrates retries, lost responses and a crash against simulated providers",
+			name: "demo", args: "[-once] [-all | -scene NAME]", run: (command).demo,
+			about:   "demonstrates replays, lost responses, a crash and failover against simulated providers",
 			example: "notifier demo -once -scene key-reuse",
 			envVars: []envVar{envFolder},
 			choices: map[string][]string{"scene": demo.SceneNames()},
@@ -55,7 +55,7 @@ func projectCommands() []command {
 			envVars: []envVar{envConfig, envCerts},
 		}, {
 			name: "render", args: "TYPE [-data name=value] [-data name:=JSON] [-data @FILE] [-locale L] [-json]", run: (command).render,
-			about:   "previews the rendered templates of a message type",
+			about:   "previews a message type with its examples or your data",
 			example: "notifier render order_shipped -data order_id=42 -data carrier=DHL",
 			envVars: []envVar{envConfig},
 		}, {

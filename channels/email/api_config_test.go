@@ -1,6 +1,13 @@
 package email
 
-import "testing"
+import (
+	"errors"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier/channels"
+)
 
 func TestBaseURL(t *testing.T) {
 	t.Parallel()
@@ -10,6 +17,34 @@ func TestBaseURL(t *testing.T) {
 	} {
 		if got := (Config{Region: tc.region}).baseURL(apis[tc.provider]); got != "https://"+tc.host {
 			t.Errorf("%+v: got %s", tc, got)
+		}
+	}
+}
+
+// deadlineRecorder is an HTTP transport that records a request's deadline and sends nothing.
+type deadlineRecorder struct{ deadline time.Time }
+
+func (d *deadlineRecorder) RoundTrip(req *http.Request) (*http.Response, error) {
+	d.deadline, _ = req.Context().Deadline()
+	return nil, errors.New("not sent")
+}
+
+// An API replaces the default timeout, but not one that the policy sets.
+func TestAPI_Timeout(t *testing.T) {
+	t.Parallel()
+	for stored, replaced := range map[time.Duration]bool{Kind{}.SendTimeout(): true, 5 * time.Minute: false} {
+		cfg := Config{Provider: providerResend, APIKey: "key", From: "a@example.com"}
+		cfg.Endpoint = "https://127.0.0.1:1"
+		s, err := New(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		recorder, d := &deadlineRecorder{}, testDelivery
+		s.transport.(*apiTransport).client.Transport = recorder
+		d.Content, d.Terms.SendTimeout = []byte(`{"subject":"s","text":"t"}`), stored
+		s.Send(t.Context(), &channels.Call{Delivery: &d, Guard: &channels.Guard{}})
+		if recorder.deadline.IsZero() == replaced || time.Until(recorder.deadline) > apiTimeout {
+			t.Errorf("send_timeout %s: got the deadline %s", stored, recorder.deadline)
 		}
 	}
 }

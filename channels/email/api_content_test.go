@@ -165,6 +165,8 @@ func TestResend_IdempotencyKey(t *testing.T) {
 	send(2, notifier.OutcomeSent, 1)
 	d.ID.Ordinal++ // a redrive that keeps the key
 	send(1, notifier.OutcomeUnknown, 1)
+	d.Terms.KeyRevision++ // a redrive after a bounce
+	send(1, notifier.OutcomeSent, 2)
 
 	window, scope := sender.KeyWindow()
 	_, otherScope := openSender(t, apiAccount("resend", s.HTTPURL(), "another-team")).KeyWindow()

@@ -1,8 +1,11 @@
 package email
 
 import (
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/notifier/notifier/channels"
 )
 
 func TestKeyWindow_Scope(t *testing.T) {
@@ -28,5 +31,18 @@ func TestKeyWindow_Scope(t *testing.T) {
 		if same := scope(change) == scope(func(*Config) {}); same != (name == "password") {
 			t.Errorf("after changing %s: got same scope %v", name, same)
 		}
+	}
+}
+
+func TestKeyHeader_RenewedKey(t *testing.T) {
+	t.Parallel()
+	s, d := &Sender{from: shop.from, key: customHeader{"X-Key", keyPlaceholder}}, testDelivery
+	d.Terms.KeyRevision = 1
+	m, err := s.buildMessage(&content{Subject: "s", Text: "t"}, &channels.Call{Delivery: &d})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text := string(m.bytes); !strings.Contains(text, "X-Key: "+d.IdempotencyKey()) || !strings.Contains(text, "<"+d.EffectKey+"@") {
+		t.Errorf("want the new key and the original Message-ID in\n%s", text)
 	}
 }

@@ -102,3 +102,13 @@ func TestParse_ReportsInvalidElements(t *testing.T) {
 		}
 	}
 }
+
+func TestParse_ResendTags(t *testing.T) {
+	t.Parallel()
+	for tags, want := range map[string]string{`{"delivery": "dlv_1"}`: "dlv_1", `[{"name": "team", "value": "shop"}]`: "", `null`: ""} {
+		events, err := Parse(Resend, []byte(`{"type": "email.sent", "created_at": "2026-01-01T00:00:00Z", "data": {"tags": `+tags+`}}`))
+		if err != nil || len(events) != 1 || events[0].Delivery != want {
+			t.Errorf("%s: got %+v, %v", tags, events, err)
+		}
+	}
+}

@@ -64,6 +64,11 @@ type Suppression struct {
 	EndedAt  time.Time `json:"ended_at,omitzero"`
 	EndedBy  string    `json:"ended_by,omitempty"`
 	EndedWhy string    `json:"ended_why,omitempty"`
+	// Delivery is the delivery that caused an automatic suppression, and DeliveryRecipient its
+	// recipient, unless the address was a cc or bcc. They are not stored and do not affect what
+	// is blocked. Lists set them until the delivery is erased or past retention.
+	Delivery          DeliveryID `json:"delivery,omitzero"`
+	DeliveryRecipient string     `json:"delivery_recipient,omitempty"`
 }
 
 // Matches reports whether the suppression blocks d. A suppression for an invalid address

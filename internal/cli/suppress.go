@@ -29,7 +29,7 @@ func suppressionCommands() []command {
 		}, {
 			name: "unsuppress", args: "ID [-why TEXT] [-json]", run: (command).unsuppress,
 			about:   "removes a suppression, so that future deliveries are sent",
-			example: `notifier unsuppress "$(notifier suppressions -recipient u_7 | cut -d' ' -f1)" -why "resubscribed"`,
+			example: `notifier unsuppress "$(notifier suppressions -recipient u_7 -cause unsubscribe | cut -d' ' -f1)" -why "resubscribed"`,
 			envVars: reads,
 		}, {
 			name: "suppressions", args: "[-address A | -recipient R] [-channel C] [-type T] [-cause C] [-json]", run: (command).suppressions,
@@ -255,6 +255,9 @@ func printSuppression(w io.Writer, one *suppressionView) {
 		}
 	}
 	fmt.Fprintf(w, "  since %s  %s, by %s", formatTime(&one.Since), phrase.Printable(string(one.Cause)), phrase.Printable(one.By))
+	if one.DeliveryRecipient != "" {
+		fmt.Fprintf(w, " (message to %s)", phrase.Printable(one.DeliveryRecipient))
+	}
 	if one.Evidence != "" {
 		fmt.Fprintf(w, ": %s", phrase.Printable(one.Evidence))
 	}

@@ -69,7 +69,11 @@ func (w *feedWorld) wantEvents(cursor string, want ...string) {
 	w.Helper()
 	var got []string
 	for _, e := range w.readEvents(cursor, 100).Events {
-		got = append(got, fmt.Sprint(e.Sequence, " ", e.State))
+		text := fmt.Sprint(e.Sequence, " ", e.State)
+		if e.Unsubscribed {
+			text += " unsubscribed"
+		}
+		got = append(got, text)
 	}
 	wantEqual(w.world, "events", got, want)
 }
@@ -103,7 +107,61 @@ func (w *feedWorld) feedStatus() feed.Status {
 	return s
 }
 
+// unsubscribe uses the unsubscribe link of a delivery, and returns the suppression's ID.
+func (w *feedWorld) unsubscribe(tenant string, id notifier.DeliveryID) string {
+	w.Helper()
+	s, err := store.New(w.l).Unsubscribe(w.ctx, notifier.Suppression{Tenant: tenant, Address: notifier.Address{Value: "ann@example.com"},
+		Channel: notifier.ChannelEmail, Type: "order_shipped", Cause: notifier.CauseUnsubscribe, By: notifier.ByRecipient}, id)
+	w.mustSucceed(err)
+	return s.ID
+}
+
 var eventRows = []row{
+	{"an unsubscribe produces one event, and marks later ones", withFeed(func(w *feedWorld) {
+		l := w.acceptLeased(sendFirst)
+		w.complete(me, w.sentCompletion(l.Hold()))
+		w.wantEvents("", "1 sent")
+		w.advanceClock(time.Second)
+		first := w.unsubscribe(tenant, l.ID)
+		wantEqual(w.world, "suppression of a repeated click", w.unsubscribe(tenant, l.ID), first)
+		wantEqual(w.world, "unpublished", w.feedStatus().Unpublished, true)
+		page := w.readEvents("", 10)
+		wantEqual(w.world, "events", page.Events[1:], []notifier.Event{{ID: page.NextCursor, Sequence: 2, At: w.clock.Now(), Notification: l.ID.Notification,
+			Delivery: l.ID, Type: "order_shipped", Channel: lane.Channel, Account: lane.Account, State: notifier.StateSent, Unsubscribed: true,
+			Key: "k", Recipient: "u_42", Address: "token-of-k-a"}})
+		w.unsubscribe(tenant, l.ID)
+		wantEqual(w.world, "unpublished", w.feedStatus().Unpublished, false)
+		w.storeReceipt(newReceipt(l.ID, "p-1", delivered, noReason))
+		w.wantEvents("", "1 sent", "2 sent unsubscribed", "3 delivered unsubscribed")
+
+		w.unsuppress(first)
+		w.unsubscribe(tenant, l.ID)
+		w.wantEvents(page.NextCursor, "3 delivered unsubscribed", "4 delivered unsubscribed")
+		w.erase(l.ID.Notification)
+		for _, e := range w.readEvents("", 10).Events {
+			wantEqual(w.world, "personal data after erasure", e.Recipient+e.Address, "")
+		}
+	})},
+	{"an unsubscribe waits until its delivery has finished", withFeed(func(w *feedWorld) {
+		l := w.acceptLeased(sendFirst)
+		w.unsubscribe(tenant, l.ID)
+		w.wantEvents("")
+		w.complete(me, w.sentCompletion(l.Hold()))
+		w.wantEvents("", "1 sent", "2 sent unsubscribed")
+	})},
+	{"an unsubscribe is reported once after retention", withFeed(func(w *feedWorld) {
+		deleted := notifier.DeliveryID{Notification: notifier.ID{1}}
+		w.unsubscribe("unregistered", notifier.DeliveryID{Notification: notifier.ID{1}, Ordinal: 1})
+		w.unsubscribe(tenant, deleted)
+		page := w.readEvents("", 10)
+		wantEqual(w.world, "events", page.Events, []notifier.Event{{ID: page.NextCursor, Sequence: 1, At: w.clock.Now(), Notification: deleted.Notification,
+			Delivery: deleted, Type: "order_shipped", Channel: notifier.ChannelEmail, State: delivered, Unsubscribed: true}})
+		w.advanceClock(2 * feed.Retention)
+		w.mustSucceed(w.log.RegisterFeeds(w.ctx, []string{tenant}))
+		w.trimAndWantCount(10, 1)
+		w.unsubscribe(tenant, deleted)
+		w.wantEvents("")
+	})},
 	{"only an invalid address is shown", withFeed(func(w *feedWorld) {
 		l := w.acceptLeased(sendFirst)
 		w.wantEvents("")

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/addressee"
 )
 
 // suppress stores a suppression, by default for the suite's tenant and with CauseOperator.
@@ -92,6 +94,28 @@ func (w *world) acceptLeasedTo(key, address string) notifier.Leased {
 }
 
 var suppressionRows = []row{
+	{"addressees", func(w *world) {
+		book, ok := w.l.(store.AddressBook)
+		if !ok {
+			w.Skip("the ledger does not list addressees")
+		}
+		finished := w.acceptLeasedTo("finished", "ann")
+		w.complete(me, w.sentCompletion(finished.Hold()))
+		pending := w.acceptLeasedTo("pending", "bob")
+		want := func(tenant string, id notifier.ID, want ...addressee.Addressee) {
+			w.Helper()
+			got, err := book.Addressees(w.ctx, tenant, []notifier.ID{id, {1}})
+			if err != nil {
+				w.Fatal(err)
+			}
+			wantEqual(w, "addressees", got, want)
+		}
+		want(tenant, pending.ID.Notification, addressee.Addressee{Delivery: pending.ID, Type: "order_shipped", Recipient: "u_42", Address: "bob"})
+		want(tenant, finished.ID.Notification, addressee.Addressee{Delivery: finished.ID, Type: "order_shipped", Recipient: "u_42", Address: "ann"})
+		want("bank", finished.ID.Notification)
+		w.erase(finished.ID.Notification)
+		want(tenant, finished.ID.Notification, addressee.Addressee{Delivery: finished.ID, Type: "order_shipped"})
+	}},
 	{"ignoring complaints does not hide other suppressions", func(w *world) {
 		address := notifier.Address{Value: "a@example.com"}
 		exempt := func(key string) notifier.Intent {

@@ -16,7 +16,8 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 	const (
 		bounds = `SELECT trimmed, trimmed_tag, head FROM event_feed WHERE tenant = $1`
 		tagOf  = `SELECT tag FROM event WHERE tenant = $1 AND seq = $2`
-		list   = `SELECT seq, tag, at, nid, ch, type, channel, account, state, reason, complaint FROM event
+		list   = `SELECT seq, tag, at, nid, ch, type, channel, account, state, reason, complaint,
+				EXISTS (SELECT 1 FROM unsubscription u WHERE u.nid = e.nid AND u.ch = e.ch AND u.seq <= e.seq OFFSET 0) FROM event e
 			WHERE tenant = $1 AND seq > $2 AND seq <= $3 ORDER BY seq`
 	)
 	err = pgx.BeginTxFunc(ctx, l.reads, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
@@ -50,17 +51,18 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 
 func scanEvent(row pgx.CollectableRow) (e notifier.Event, err error) {
 	var p feed.Position
-	err = row.Scan(&p.Sequence, &p.Tag, &e.At, (*[16]byte)(&e.Notification), &e.Delivery.Ordinal, &e.Type, &e.Channel, &e.Account, &e.State, &e.Reason, &e.Complaint)
+	err = row.Scan(&p.Sequence, &p.Tag, &e.At, (*[16]byte)(&e.Notification), &e.Delivery.Ordinal, &e.Type, &e.Channel, &e.Account, &e.State, &e.Reason,
+		&e.Complaint, &e.Unsubscribed)
 	e.ID, e.Sequence, e.At, e.Delivery.Notification = p.String(), p.Sequence, e.At.UTC(), e.Notification
 	return e, err
 }
 
-// joinRecipients fills in each event's idempotency key, recipient and any invalid address, if its notification still
-// exists.
+// joinRecipients fills in each event's idempotency key, recipient and any invalid or unsubscribed address, if its
+// notification still exists.
 func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) error {
 	const join = `SELECT s.i - 1, n.key, n.recipient,
-			CASE WHEN s.invalid THEN (SELECT address FROM delivery WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day) END
-		FROM unnest($1::uuid[], $2::int[], $3::boolean[]) WITH ORDINALITY s(nid, ch, invalid, i)
+			CASE WHEN s.shown THEN (SELECT address FROM delivery WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day) END
+		FROM unnest($1::uuid[], $2::int[], $3::boolean[]) WITH ORDINALITY s(nid, ch, shown, i)
 		CROSS JOIN LATERAL (SELECT key, recipient FROM notification WHERE nid = s.nid AND nid BETWEEN $day OFFSET 0) n`
 	days := map[int64][]*notifier.Event{}
 	for i := range events {
@@ -68,11 +70,11 @@ func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) err
 		days[day] = append(days[day], &events[i])
 	}
 	for day, events := range days {
-		nids, ordinals, invalid := make([][16]byte, len(events)), make([]int32, len(events)), make([]bool, len(events))
+		nids, ordinals, shown := make([][16]byte, len(events)), make([]int32, len(events)), make([]bool, len(events))
 		for i, e := range events {
-			nids[i], ordinals[i], invalid[i] = e.Notification, int32(e.Delivery.Ordinal), e.Reason == notifier.ReasonInvalidAddress
+			nids[i], ordinals[i], shown[i] = e.Notification, int32(e.Delivery.Ordinal), e.Reason == notifier.ReasonInvalidAddress || e.Unsubscribed
 		}
-		rows, err := tx.Query(ctx, withDayBounds(join, day), nids, ordinals, invalid)
+		rows, err := tx.Query(ctx, withDayBounds(join, day), nids, ordinals, shown)
 		if err != nil {
 			return err
 		}
@@ -100,7 +102,8 @@ func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) err
 // FeedStatus returns the progress of publishing and of each tenant's webhooks.
 func (l *Ledger) FeedStatus(ctx context.Context) (feed.Status, error) {
 	const read = `SELECT ` + sqlNow + `, ` + capturingSQL + `, (SELECT at FROM event_inbox ORDER BY id LIMIT 1), f.tenant, f.head - f.pushed,
-			coalesce((SELECT at FROM event WHERE tenant = f.tenant AND seq = f.pushed + 1), ` + sqlNow + `), f.lease_until > ` + sqlNow + `, f.failures, f.last_error
+			coalesce((SELECT at FROM event WHERE tenant = f.tenant AND seq = f.pushed + 1), ` + sqlNow + `), f.lease_until > ` + sqlNow + `, f.failures, f.last_error,
+			EXISTS (SELECT 1` + unpublishedUnsubscribesSQL + ` AND f.active_until > ` + sqlNow + `)
 		FROM event_feed f`
 	var (
 		s             = feed.Status{Tenants: map[string]feed.PushStatus{}}
@@ -111,7 +114,7 @@ func (l *Ledger) FeedStatus(ctx context.Context) (feed.Status, error) {
 	)
 	rows, err := l.hot.Query(ctx, read, l.clockArgument())
 	if err == nil {
-		_, err = pgx.ForEachRow(rows, []any{&now, &s.Capturing, &unpublished, &tenant, &p.Pending, &unpushed, &p.Leased, &p.Failures, &p.LastError}, func() error {
+		_, err = pgx.ForEachRow(rows, []any{&now, &s.Capturing, &unpublished, &tenant, &p.Pending, &unpushed, &p.Leased, &p.Failures, &p.LastError, &s.Unpublished}, func() error {
 			p.PushLag = max(0, now.Sub(unpushed))
 			s.Tenants[tenant] = p
 			return nil

@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"os"
 	"testing"
 
 	"github.com/notifier/notifier"
@@ -43,5 +44,58 @@ func TestCaptureEvents(t *testing.T) {
 	page, err := l.Events(t.Context(), "shop", "", 10)
 	if err != nil || len(page.Events) != 1 || page.Events[0].Key+page.Events[0].Recipient+page.Events[0].Address != "" {
 		t.Errorf("after retention: got %+v, %v; want one event without personal data", page, err)
+	}
+}
+
+// A node of an earlier release would serve the event without its flag, so the event waits for the end of the upgrade.
+func TestUnsubscribe_WaitsForUpgrade(t *testing.T) {
+	t.Parallel()
+	url := privateDatabase(t)
+	execSQL(t, url, `DELETE FROM schema_version WHERE version = 903`)
+	l := openTestLedger(t, url)
+	if err := l.RegisterFeeds(t.Context(), []string{"shop"}); err != nil {
+		t.Fatal(err)
+	}
+	s := notifier.Suppression{Tenant: "shop", Address: notifier.Address{Value: "ann@example.com"}, Cause: notifier.CauseUnsubscribe}
+	if _, err := l.Unsubscribe(t.Context(), s, notifier.DeliveryID{Notification: notifier.ID{1}}); err != nil {
+		t.Fatal(err)
+	}
+	for want := range 2 {
+		if got, err := l.PublishEvents(t.Context(), 10); err != nil || got != want {
+			t.Fatalf("got %d events, %v; want %d", got, err, want)
+		}
+		if _, err := postgres.FinishUpgrade(t.Context(), url, false); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// The suppression and its event are one commit, and both work before roles.sql is run again.
+func TestUnsubscribe_Atomic(t *testing.T) {
+	t.Parallel()
+	owner := privateDatabase(t)
+	l := openTestLedger(t, nodeRoleURL(t, owner))
+	if err := l.RegisterFeeds(t.Context(), []string{"shop"}); err != nil {
+		t.Fatal(err)
+	}
+	s := notifier.Suppression{Tenant: "shop", Address: notifier.Address{Value: "ann@example.com"}, Cause: notifier.CauseUnsubscribe}
+	id := notifier.DeliveryID{Notification: notifier.ID{1}}
+	execSQL(t, owner, `DROP TABLE unsubscription`)
+	if _, err := l.Unsubscribe(t.Context(), s, id); err == nil {
+		t.Fatal("the unsubscribe succeeded without its table")
+	}
+	if list, err := l.Suppressions(t.Context(), notifier.SuppressionFilter{Tenant: "shop", Limit: 1}); err != nil || len(list) != 0 {
+		t.Fatalf("got %+v, %v; want no suppression without an event", list, err)
+	}
+	migration, err := os.ReadFile("schema/0021_unsubscriptions.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	execSQL(t, owner, string(migration))
+	if _, err := l.Unsubscribe(t.Context(), s, id); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := l.PublishEvents(t.Context(), 10); err != nil || got != 1 {
+		t.Errorf("got %d events, %v; want 1", got, err)
 	}
 }

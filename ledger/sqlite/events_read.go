@@ -13,10 +13,13 @@ import (
 // Events returns up to limit events of a registered tenant that follow cursor.
 func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (page notifier.EventPage, err error) {
 	const (
+		unsubscribed = `EXISTS (SELECT 1 FROM unsubscription u WHERE u.nid = e.nid AND u.ch = e.ch AND u.seq <= e.seq)`
+
 		bounds = `SELECT trimmed, trimmed_tag, head FROM event_feed WHERE tenant = ?`
 		tagOf  = `SELECT tag FROM event WHERE tenant = ? AND seq = ?`
-		list   = `SELECT e.seq, e.tag, e.at, e.nid, e.ch, e.type, e.channel, e.account, e.state, e.reason, e.complaint, coalesce(n.key, ''), coalesce(n.recipient, ''),
-				coalesce(CASE e.reason WHEN 'invalid_address' THEN (SELECT nullif(address, '') ->> '$.value' FROM delivery WHERE d = o.d) END, '')
+		list   = `SELECT e.seq, e.tag, e.at, e.nid, e.ch, e.type, e.channel, e.account, e.state, e.reason, e.complaint, ` + unsubscribed + `,
+				coalesce(n.key, ''), coalesce(n.recipient, ''),
+				coalesce(CASE WHEN e.reason = 'invalid_address' OR ` + unsubscribed + ` THEN (SELECT nullif(address, '') ->> '$.value' FROM delivery WHERE d = o.d) END, '')
 			FROM event e LEFT JOIN outcome o ON o.nid = e.nid AND o.ch = e.ch LEFT JOIN notification n ON n.n = ` + outcomeParentSQL + `
 			WHERE e.tenant = ? AND e.seq > ? ORDER BY e.seq LIMIT ?`
 	)
@@ -49,7 +52,7 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 			nid []byte
 		)
 		if err := scan(&p.Sequence, &p.Tag, &at, &nid, &e.Delivery.Ordinal, &e.Type, &e.Channel, &e.Account, &e.State, &e.Reason, &e.Complaint,
-			&e.Key, &e.Recipient, &e.Address); err != nil {
+			&e.Unsubscribed, &e.Key, &e.Recipient, &e.Address); err != nil {
 			return err
 		}
 		e.ID, e.Sequence, e.At = p.String(), p.Sequence, fromMicros(at)
@@ -63,7 +66,8 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 // FeedStatus returns the progress of publishing and of each tenant's webhooks.
 func (l *Ledger) FeedStatus(ctx context.Context) (feed.Status, error) {
 	const read = `SELECT (SELECT at FROM event_inbox ORDER BY id LIMIT 1), f.tenant, f.head - f.pushed,
-		(SELECT at FROM event WHERE tenant = f.tenant AND seq = f.pushed + 1), f.lease_until > ?, f.failures, f.last_error FROM event_feed f`
+		(SELECT at FROM event WHERE tenant = f.tenant AND seq = f.pushed + 1), f.lease_until > ?1, f.failures, f.last_error,
+		EXISTS (SELECT 1` + unpublishedUnsubscribesSQL + ` AND f.active_until > ?1) FROM event_feed f`
 	s, now := feed.Status{Capturing: true, Tenants: map[string]feed.PushStatus{}}, l.now()
 	err := queryEachRow(ctx, l.reads, read, func(scan func(...any) error) error {
 		var (
@@ -71,7 +75,7 @@ func (l *Ledger) FeedStatus(ctx context.Context) (feed.Status, error) {
 			tenant                string
 			p                     feed.PushStatus
 		)
-		if err := scan(&unpublished, &tenant, &p.Pending, &unpushed, &p.Leased, &p.Failures, &p.LastError); err != nil {
+		if err := scan(&unpublished, &tenant, &p.Pending, &unpushed, &p.Leased, &p.Failures, &p.LastError, &s.Unpublished); err != nil {
 			return err
 		}
 		if unpublished.Valid {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
@@ -119,7 +120,7 @@ func setUpUnsubscribe(t *testing.T, bin string) (dir, log string) {
 	}
 	made := strings.NewReplacer(simulate.DefaultSMTP, at["email"], `"http://127.0.0.1:8080"`, "https://notify.example.com/mail",
 		initial.HTTPAddress, "${"+listenVariable+"}", initial.GRPCAddress, anyPort).Replace(string(src))
-	testkit.WriteFiles(t, dir, map[string]string{configName: made})
+	testkit.WriteFiles(t, dir, map[string]string{configName: made + "\ntenants: {default: {events: {}}}\n"})
 	return dir, at["log"]
 }
 
@@ -158,10 +159,10 @@ func TestServe_OneClickUnsubscribe(t *testing.T) {
 		t.Errorf("got %+v, want no suppression yet", list)
 	}
 
-	// Links stay valid across a restart.
-	s.kill()
-	s.start()
+	// Links stay valid across a restart, and a crash right after a click neither loses nor repeats its event.
 	for range 3 {
+		s.kill()
+		s.start()
 		if status, page := s.requestUnsubscribeLink(http.MethodPost, link, "List-Unsubscribe=One-Click"); status != http.StatusOK {
 			t.Errorf("got %d, %s", status, page)
 		}
@@ -170,9 +171,26 @@ func TestServe_OneClickUnsubscribe(t *testing.T) {
 	if len(list) != 1 || list[0].Type != "digest" || list[0].By != notifier.ByRecipient || list[0].Evidence != "the link in "+mails[0].Delivery+", by one-click POST" {
 		t.Errorf("got %+v, want one, with the delivery %s", list, mails[0].Delivery)
 	}
+	if list[0].DeliveryRecipient != "u_ann@example.com" {
+		t.Errorf("the suppression names the recipient %q", list[0].DeliveryRecipient)
+	}
+	if out := newCLI(t, nil).mustRun("suppressions", "-server", s.url(), "-recipient", "u_ann@example.com"); !strings.Contains(out, "(message to u_ann@example.com)") {
+		t.Errorf("the command printed %q, want the suppression with its recipient", out)
+	}
 	want("digest", "week-3/ann", "ann@example.com", notifier.StateSuppressed)
 	want("digest", "week-3/bob", "bob@example.com", notifier.StateSent)
 	want("receipt", "order-42/receipt", "ann@example.com", notifier.StateSent)
+
+	var feed notifier.EventPage
+	isLast := func(e notifier.Event) bool { return e.Key == "order-42/receipt" }
+	testkit.Within(time.Minute, func() bool {
+		_, err := s.requestJSON(http.MethodGet, "/v1/events", "", &feed)
+		return err == nil && slices.ContainsFunc(feed.Events, isLast)
+	})
+	events := slices.DeleteFunc(feed.Events, func(e notifier.Event) bool { return !e.Unsubscribed })
+	if len(events) != 1 || events[0].Delivery.String() != mails[0].Delivery {
+		t.Errorf("got %+v, want one unsubscribe event for %s", events, mails[0].Delivery)
+	}
 
 	// A truncated link gets an error page.
 	if status, page := s.requestUnsubscribeLink(http.MethodPost, link[:len(link)-5], "List-Unsubscribe=One-Click"); status != http.StatusNotFound || !strings.Contains(page, "is not valid") {

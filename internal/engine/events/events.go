@@ -124,7 +124,7 @@ func (s *Service) runJobs(ctx context.Context) (more bool, err error) {
 	}
 	if status.Unpublished {
 		consumed, err := s.ledger.PublishEvents(ctx, batchSize)
-		return more || consumed == batchSize, err
+		return more || consumed >= batchSize, err
 	}
 	return more, s.checkCapturing()
 }

@@ -14,8 +14,8 @@ type EventLog interface {
 	// not registered again within feed.Retention. Registrations are stored so that a node with
 	// an older configuration does not discard another node's events.
 	RegisterFeeds(ctx context.Context, tenants []string) error
-	// PublishEvents turns up to limit recorded delivery changes into events, and returns how many changes it
-	// consumed. It returns 0 while another node is publishing.
+	// PublishEvents turns up to limit recorded delivery changes, and as many unsubscribes, into events. It returns how
+	// many it consumed, which is 0 while another node is publishing.
 	PublishEvents(ctx context.Context, limit int) (int, error)
 	// Events returns up to limit events of a registered tenant that follow cursor.
 	Events(ctx context.Context, tenant, cursor string, limit int) (notifier.EventPage, error)

@@ -46,7 +46,7 @@ func (m *Manager) Add(s notifier.Suppression) (notifier.Suppression, error) {
 	if err := m.prepareSuppression(&s); err != nil {
 		return notifier.Suppression{}, err
 	}
-	return m.saveSuppression(s)
+	return m.saveSuppression(func(ctx context.Context) (notifier.Suppression, error) { return m.ledger.Suppress(ctx, s) })
 }
 
 // Import stores a copy of s for each valid address, in one commit. It returns the reason
@@ -86,10 +86,10 @@ func (m *Manager) prepareSuppression(s *notifier.Suppression) error {
 	return validateSuppression(m.rules(), s)
 }
 
-func (m *Manager) saveSuppression(s notifier.Suppression) (notifier.Suppression, error) {
+func (m *Manager) saveSuppression(write func(context.Context) (notifier.Suppression, error)) (notifier.Suppression, error) {
 	ctx, cancel := store.WriteContext()
 	defer cancel()
-	saved, err := m.ledger.Suppress(ctx, s)
+	saved, err := write(ctx)
 	if err != nil {
 		return notifier.Suppression{}, store.WriteError(err)
 	}

@@ -1,6 +1,7 @@
 package suppression
 
 import (
+	"context"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hkdf"
@@ -39,24 +40,29 @@ func (m *Manager) Link(d *notifier.Delivery) string {
 // ParseToken returns the suppression that an unsubscribe link would create. The token is
 // the last path segment of the link. An invalid token yields CodeNotFound.
 func (m *Manager) ParseToken(token string) (notifier.Suppression, error) {
-	d, err := m.links.decrypt(token)
-	if err != nil {
-		return notifier.Suppression{}, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "unsubscribe link not found", Err: err}
-	}
-	s := newAddressSuppression(d, notifier.CauseUnsubscribe, "the link in "+d.ID.String(), time.Time{})
-	s.Type, s.By = d.Type, notifier.ByRecipient
-	return s, nil
+	s, _, err := m.parseToken(token)
+	return s, err
 }
 
-// Unsubscribe stores the suppression for a link's token, even if the notification type no
-// longer exists. method describes how the recipient unsubscribed. It is idempotent.
+func (m *Manager) parseToken(token string) (s notifier.Suppression, id notifier.DeliveryID, err error) {
+	d, err := m.links.decrypt(token)
+	if err != nil {
+		return s, id, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "unsubscribe link not found", Err: err}
+	}
+	s = newAddressSuppression(d, notifier.CauseUnsubscribe, "the link in "+d.ID.String(), time.Time{})
+	s.Type, s.By = d.Type, notifier.ByRecipient
+	return s, d.ID, nil
+}
+
+// Unsubscribe stores the suppression and the event for a link's token, even if the notification
+// or its type no longer exists. method describes how the recipient unsubscribed. It is idempotent.
 func (m *Manager) Unsubscribe(token, method string) (notifier.Suppression, error) {
-	s, err := m.ParseToken(token)
+	s, id, err := m.parseToken(token)
 	if err != nil {
 		return s, err
 	}
 	s.Evidence += ", " + method
-	return m.saveSuppression(s)
+	return m.saveSuppression(func(ctx context.Context) (notifier.Suppression, error) { return m.ledger.Unsubscribe(ctx, s, id) })
 }
 
 var errInvalidToken = errors.New("invalid unsubscribe token")

@@ -33,7 +33,7 @@ func (svc *Service) Suppressions(ctx context.Context, who *Caller, f notifier.Su
 		f.Limit = maxLimit + 1 // many rows may have types that the caller cannot see
 	}
 	for range maxPageQueries {
-		list, err := svc.Suppressor.Suppressions(ctx, f)
+		list, err := svc.searchSuppressions(ctx, who, f)
 		if err != nil {
 			return nil, "", fmt.Errorf("list suppressions: %w", err)
 		}
@@ -52,6 +52,18 @@ func (svc *Service) Suppressions(ctx context.Context, who *Caller, f notifier.Su
 		f.Before = list[len(list)-1].ID
 	}
 	return page, f.Before, nil
+}
+
+// suppressionSearcher is a Suppressor that relates the suppressions of addresses to recipients.
+type suppressionSearcher interface {
+	SearchSuppressions(ctx context.Context, f notifier.SuppressionFilter, types []string) ([]notifier.Suppression, error)
+}
+
+func (svc *Service) searchSuppressions(ctx context.Context, who *Caller, f notifier.SuppressionFilter) ([]notifier.Suppression, error) {
+	if engine, ok := svc.Suppressor.(suppressionSearcher); ok {
+		return engine.SearchSuppressions(ctx, f, who.Types)
+	}
+	return svc.Suppressor.Suppressions(ctx, f)
 }
 
 // canSeeSuppression reports whether a suppression applies to a type that the caller may send.

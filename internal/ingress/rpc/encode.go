@@ -147,5 +147,8 @@ func encodeSuppression(s *notifier.Suppression) *notifierv1.Suppression {
 	if s.Address.Value != "" {
 		out.Address = s.Address.String()
 	}
+	if !s.Delivery.Notification.IsZero() {
+		out.Delivery, out.DeliveryRecipient = s.Delivery.String(), s.DeliveryRecipient
+	}
 	return out
 }

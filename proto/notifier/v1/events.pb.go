@@ -163,8 +163,10 @@ type Event struct {
 	// erased or is past retention.
 	Key       string `protobuf:"bytes,12,opt,name=key,proto3" json:"key,omitempty"`
 	Recipient string `protobuf:"bytes,13,opt,name=recipient,proto3" json:"recipient,omitempty"`
-	// The full address, only if reason is "invalid_address".
-	Address       string `protobuf:"bytes,14,opt,name=address,proto3" json:"address,omitempty"`
+	// The full address, only if reason is "invalid_address" or unsubscribed is true.
+	Address string `protobuf:"bytes,14,opt,name=address,proto3" json:"address,omitempty"`
+	// True if the recipient used the email's unsubscribe link.
+	Unsubscribed  bool `protobuf:"varint,15,opt,name=unsubscribed,proto3" json:"unsubscribed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -297,6 +299,13 @@ func (x *Event) GetAddress() string {
 	return ""
 }
 
+func (x *Event) GetUnsubscribed() bool {
+	if x != nil {
+		return x.Unsubscribed
+	}
+	return false
+}
+
 var File_notifier_v1_events_proto protoreflect.FileDescriptor
 
 const file_notifier_v1_events_proto_rawDesc = "" +
@@ -309,7 +318,7 @@ const file_notifier_v1_events_proto_rawDesc = "" +
 	"\x06events\x18\x01 \x03(\v2\x12.notifier.v1.EventR\x06events\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
 	"nextCursor\x12\x19\n" +
-	"\bhas_more\x18\x03 \x01(\bR\ahasMore\"\xfd\x02\n" +
+	"\bhas_more\x18\x03 \x01(\bR\ahasMore\"\xa1\x03\n" +
 	"\x05Event\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x03R\bsequence\x12*\n" +
@@ -325,7 +334,8 @@ const file_notifier_v1_events_proto_rawDesc = "" +
 	"\tcomplaint\x18\v \x01(\bR\tcomplaint\x12\x10\n" +
 	"\x03key\x18\f \x01(\tR\x03key\x12\x1c\n" +
 	"\trecipient\x18\r \x01(\tR\trecipient\x12\x18\n" +
-	"\aaddress\x18\x0e \x01(\tR\aaddress2b\n" +
+	"\aaddress\x18\x0e \x01(\tR\aaddress\x12\"\n" +
+	"\funsubscribed\x18\x0f \x01(\bR\funsubscribed2b\n" +
 	"\fEventService\x12R\n" +
 	"\n" +
 	"ListEvents\x12\x1e.notifier.v1.ListEventsRequest\x1a\x1f.notifier.v1.ListEventsResponse\"\x03\x90\x02\x01BBP\x01Z>github.com/notifier/notifier/proto/notifier/v1;notifierv1b\x06proto3"

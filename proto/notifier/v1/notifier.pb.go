@@ -3771,7 +3771,8 @@ func (x *Pause) GetEndedWhy() string {
 // ListSuppressionsRequest filters suppressions. An empty field matches everything.
 type ListSuppressionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A full address or a recipient ID, but not both.
+	// A full address or a recipient ID, but not both. A recipient ID also matches the
+	// suppressions of the addresses in the recipient's recent notifications.
 	Address   string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	Recipient string `protobuf:"bytes,2,opt,name=recipient,proto3" json:"recipient,omitempty"`
 	Channel   string `protobuf:"bytes,3,opt,name=channel,proto3" json:"channel,omitempty"`
@@ -4193,11 +4194,16 @@ type Suppression struct {
 	// address with a later registered_at is not suppressed. Otherwise the creation time.
 	Since *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=since,proto3" json:"since,omitempty"`
 	// When the suppression was removed, by whom and why. Empty while it is active.
-	EndedAt       *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
-	EndedBy       string                 `protobuf:"bytes,12,opt,name=ended_by,json=endedBy,proto3" json:"ended_by,omitempty"`
-	EndedWhy      string                 `protobuf:"bytes,13,opt,name=ended_why,json=endedWhy,proto3" json:"ended_why,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	EndedAt  *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
+	EndedBy  string                 `protobuf:"bytes,12,opt,name=ended_by,json=endedBy,proto3" json:"ended_by,omitempty"`
+	EndedWhy string                 `protobuf:"bytes,13,opt,name=ended_why,json=endedWhy,proto3" json:"ended_why,omitempty"`
+	// In lists, the delivery that caused an automatic suppression, until it is erased or past
+	// retention.
+	Delivery string `protobuf:"bytes,14,opt,name=delivery,proto3" json:"delivery,omitempty"`
+	// That delivery's recipient, unless the address was a cc or bcc. Only the address is blocked.
+	DeliveryRecipient string `protobuf:"bytes,15,opt,name=delivery_recipient,json=deliveryRecipient,proto3" json:"delivery_recipient,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Suppression) Reset() {
@@ -4317,6 +4323,20 @@ func (x *Suppression) GetEndedBy() string {
 func (x *Suppression) GetEndedWhy() string {
 	if x != nil {
 		return x.EndedWhy
+	}
+	return ""
+}
+
+func (x *Suppression) GetDelivery() string {
+	if x != nil {
+		return x.Delivery
+	}
+	return ""
+}
+
+func (x *Suppression) GetDeliveryRecipient() string {
+	if x != nil {
+		return x.DeliveryRecipient
 	}
 	return ""
 }
@@ -4913,7 +4933,7 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x03why\x18\x02 \x01(\tR\x03why\x12\x12\n" +
 	"\x04home\x18\x03 \x01(\tR\x04home\"P\n" +
 	"\x12UnsuppressResponse\x12:\n" +
-	"\vsuppression\x18\x01 \x01(\v2\x18.notifier.v1.SuppressionR\vsuppression\"\x92\x03\n" +
+	"\vsuppression\x18\x01 \x01(\v2\x18.notifier.v1.SuppressionR\vsuppression\"\xdd\x03\n" +
 	"\vSuppression\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1c\n" +
@@ -4928,7 +4948,9 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x125\n" +
 	"\bended_at\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\aendedAt\x12\x19\n" +
 	"\bended_by\x18\f \x01(\tR\aendedBy\x12\x1b\n" +
-	"\tended_why\x18\r \x01(\tR\bendedWhy\"\xb8\x01\n" +
+	"\tended_why\x18\r \x01(\tR\bendedWhy\x12\x1a\n" +
+	"\bdelivery\x18\x0e \x01(\tR\bdelivery\x12-\n" +
+	"\x12delivery_recipient\x18\x0f \x01(\tR\x11deliveryRecipient\"\xb8\x01\n" +
 	"\x0fListCapsRequest\x12\x1c\n" +
 	"\trecipient\x18\x01 \x01(\tR\trecipient\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12:\n" +

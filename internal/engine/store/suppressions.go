@@ -1,0 +1,38 @@
+package store
+
+import (
+	"context"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/addressee"
+)
+
+// Unsubscriber stores an unsubscribe together with its event.
+type Unsubscriber interface {
+	// Unsubscribe is like Suppress. In the same commit, it records that the recipient used the link of delivery id,
+	// which need not exist any more. The feed reports each pair of a delivery and a suppression once.
+	Unsubscribe(ctx context.Context, s notifier.Suppression, id notifier.DeliveryID) (notifier.Suppression, error)
+}
+
+// Unsubscribe stores the suppression for a delivery's unsubscribe link and, if the ledger is an Unsubscriber, its event.
+func (l *Ledger) Unsubscribe(ctx context.Context, s notifier.Suppression, id notifier.DeliveryID) (notifier.Suppression, error) {
+	if u, ok := l.Ledger.(Unsubscriber); ok {
+		return u.Unsubscribe(ctx, s, id)
+	}
+	return l.Suppress(ctx, s)
+}
+
+// AddressBook relates addresses to recipients.
+type AddressBook interface {
+	// Addressees returns the addressee of each delivery of a tenant's notifications, in any order. It omits
+	// notifications that are not found.
+	Addressees(ctx context.Context, tenant string, ids []notifier.ID) ([]addressee.Addressee, error)
+}
+
+// Addressees returns nothing unless the ledger is an AddressBook.
+func (l *Ledger) Addressees(ctx context.Context, tenant string, ids []notifier.ID) ([]addressee.Addressee, error) {
+	if book, ok := l.Ledger.(AddressBook); ok && len(ids) > 0 {
+		return book.Addressees(ctx, tenant, ids)
+	}
+	return nil, nil
+}

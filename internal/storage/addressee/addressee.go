@@ -1,0 +1,13 @@
+// Package addressee holds the type through which both ledgers report who a delivery was for.
+package addressee
+
+import "github.com/notifier/notifier"
+
+// Addressee is the recipient and address of a delivery. Both are empty after erasure.
+type Addressee struct {
+	Delivery           notifier.DeliveryID
+	Type               string
+	Recipient, Address string
+	// Copy is true for a cc or bcc address, which is not the recipient's own.
+	Copy bool
+}

@@ -81,14 +81,14 @@ func availableActions(n *notifier.Notification, d *notifier.DeliveryState, detai
 	return actions, blocker
 }
 
-// redriveBlocker explains why the server would reject a redrive of d even after a resolution.
+// redriveBlocker explains why the server would reject or suppress a redrive of d even after a resolution.
 // It returns "" if there is no such cause.
 func redriveBlocker(n *notifier.Notification, d *notifier.DeliveryState, details admin.Details, bulk bool) string {
 	switch {
 	case details.ContentRemoved || isErased(n):
 		return "the content has been removed"
-	case details.Suppression != "":
-		return "the suppression " + details.Suppression + " is still active"
+	case details.BlockedBy != "":
+		return "the suppression " + details.BlockedBy + " is still active"
 	}
 	if err := reach.CheckRedrive(n.Order, n.Deliveries, int(d.ID.Ordinal), bulk); err != nil {
 		return calls.PublicError(err).Message

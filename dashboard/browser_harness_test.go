@@ -2,10 +2,16 @@ package dashboard_test
 
 import (
 	"context"
+	"flag"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/notifier/notifier/servertest/browser"
 )
 
 // browse opens a page. It retries if a reload of the previous page aborts the navigation.
@@ -29,4 +35,25 @@ func evaluate[T any](t *testing.T, ctx context.Context, expression string) T {
 		t.Fatalf("%s: %v", expression, err)
 	}
 	return v
+}
+
+var screenshotDir = flag.String("screenshots", "", "save screenshots of the browser tests in this `directory`")
+
+// screenshot saves the whole page if -screenshots is set.
+func screenshot(t *testing.T, ctx context.Context, name string) {
+	t.Helper()
+	if *screenshotDir == "" {
+		return
+	}
+	// Frames are painted only inside the window, so enlarge it.
+	size := evaluate[[3]int64](t, ctx, `[innerWidth, innerHeight, document.documentElement.scrollHeight]`)
+	browser.Do(t, ctx, chromedp.EmulateViewport(size[0], size[2]), chromedp.Sleep(time.Second))
+	defer browser.Do(t, ctx, chromedp.EmulateViewport(size[0], size[1]))
+	image, err := chromedp.Run(ctx, chromedp.CaptureScreenshot())
+	if err == nil {
+		err = os.WriteFile(filepath.Join(*screenshotDir, name+".png"), image, 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }

@@ -140,11 +140,11 @@ func (o *operator) addAndRemoveSuppression() {
 	o.followSidebarLink("/suppressions", "No suppressions found.")
 	o.click("#add summary")
 	o.submit("#add [name=address]", "ann@example.com")
-	o.waitForText("a***@example.com operator")
+	o.waitForText("a***@example.com – operator")
 	o.submit("[role=search] [name=address]", "bob@example.com")
 	o.waitForText("No suppressions found.")
 	o.submit("[role=search] [name=address]", "ann@example.com")
-	o.waitForText("a***@example.com operator")
+	o.waitForText("a***@example.com – operator")
 	o.click(".action summary", ".action button")
 	o.waitForText("Suppression removed.")
 	o.waitForText("No suppressions found.")
@@ -209,6 +209,10 @@ func checkVisibleRowCount(t *testing.T, ctx context.Context) {
 	if n := evaluate[int](t, ctx, `[...document.querySelectorAll("tbody tr")].filter((r) => r.getBoundingClientRect().bottom <= innerHeight).length`); n < 18 {
 		t.Errorf("got %d visible rows, want at least 18", n)
 	}
+	screenshot(t, ctx, "notifications")
+	browse(t, ctx, s.URL)
+	uitest.WaitForText(t, ctx, "limited to 3 of 16 requests at once")
+	screenshot(t, ctx, "overview-lowered-limit")
 }
 
 // No page overflows its window or has a serious accessibility violation, in either color scheme.

@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/engine/events"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	requests "github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -59,6 +60,7 @@ type Policies interface {
 // inspector is implemented by delivery.NewInspector.
 type inspector interface {
 	Inspect(ctx context.Context, tenant string, d *notifier.DeliveryState) (admin.Details, error)
+	Rules() *requests.Rules
 }
 
 // Config holds a dashboard's dependencies. If an interface is nil, the pages omit its data.
@@ -71,7 +73,7 @@ type Config struct {
 	Accounts Accounts
 	Queue    Queue
 	Policies Policies
-	// Inspector provides masked addresses and Message-IDs. See delivery.NewInspector.
+	// Inspector provides masked addresses, Message-IDs and the previews of policies. See delivery.NewInspector.
 	Inspector inspector
 	// Events, if not nil, reports the lag of the event feed.
 	Events *events.Service

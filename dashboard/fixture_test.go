@@ -47,7 +47,7 @@ func newIncidentFake(t testing.TB, now time.Time) *fake {
 	}
 	f.accounts = []notifier.AccountView{
 		{Channel: notifier.ChannelAPNs, Name: "shop", State: notifier.AccountWorking},
-		{Channel: notifier.ChannelEmail, Name: "main", State: notifier.AccountWorking},
+		{Channel: notifier.ChannelEmail, Name: "main", State: notifier.AccountWorking, Limit: 3, MaxInFlight: 16},
 		{Channel: notifier.ChannelSMS, Name: "main", State: notifier.AccountStopped, Why: notifier.ReasonBadCredentials, Since: now.Add(-8 * time.Minute)},
 	}
 	f.fanouts = []fanout.Fanout{{ID: fanout.ID("default", "k"), Key: "truck-7", Type: "order_shipped", CreatedAt: now, ClosesAt: now.Add(time.Hour)}}

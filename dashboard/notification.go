@@ -38,6 +38,8 @@ type identifier struct{ Label, Value string }
 type deliveryCard struct {
 	*notifier.DeliveryState
 	MaskedAddress, Summary, Advice string
+	// Suppression is nil unless a suppression ended the delivery or now blocks it.
+	Suppression *suppressionNote
 	// Step describes the delivery's place in a route, if any.
 	Step        string
 	Identifiers []identifier
@@ -51,6 +53,11 @@ type deliveryCard struct {
 	Timeline   []event
 	// Content is nil in an automatic refresh.
 	Content *contentView
+}
+
+// InDoubt reports whether a resolution is needed before the delivery can be redriven.
+func (c deliveryCard) InDoubt() bool {
+	return slices.Contains(c.Resolutions, resolveNotSent) && !c.Redrivable
 }
 
 func (d *Dashboard) showNotification(v *request) (result, error) {
@@ -102,7 +109,7 @@ func (d *Dashboard) loadDetails(ctx context.Context, v *request, delivery *notif
 
 func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, details admin.Details, s *summarizer) deliveryCard {
 	c := deliveryCard{DeliveryState: d, MaskedAddress: d.Address, Summary: s.describeDelivery(d), Step: reach.DescribeHop(n, d),
-		Identifiers: identifiersOf(d, details), Timeline: buildTimeline(n, d)}
+		Identifiers: identifiersOf(d, details), Timeline: buildTimeline(n, d), Suppression: newSuppressionNote(d, details)}
 	if details.Address != "" {
 		c.MaskedAddress = maskAddress(details.Address)
 	}

@@ -13,11 +13,14 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/engine/admin"
+	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
 )
 
 type fixedDetails admin.Details
+
+func (fixedDetails) Rules() *request.Rules { return nil }
 
 func (d fixedDetails) Inspect(context.Context, string, *notifier.DeliveryState) (admin.Details, error) {
 	return admin.Details(d), nil

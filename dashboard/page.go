@@ -67,6 +67,14 @@ func (p *page) Navigation() (links []navLink) {
 	return links
 }
 
+// Rooted returns the data for a partial template that needs the dashboard's root.
+func (p *page) Rooted(c *contentView) rootedContent { return rootedContent{c, p.Root} }
+
+type rootedContent struct {
+	*contentView
+	Root string
+}
+
 // formView is one of a page's forms. Its name is submitted in the field "form".
 type formView struct {
 	Name, Token string
@@ -137,7 +145,7 @@ func (p *page) write(w http.ResponseWriter, r *http.Request, status int, res res
 		return fmt.Errorf("render page %s: %w", res.page, err)
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	if res.page == "notification" { // for email previews
+	if res.page == "notification" || res.page == "policies" { // for email previews
 		w.Header().Set("Content-Security-Policy", w.Header().Get("Content-Security-Policy")+"; frame-src 'self'")
 	}
 	w.WriteHeader(status)
@@ -155,6 +163,9 @@ var templateFuncs = template.FuncMap{
 	"mask":        maskAddresses,
 	"maskAddress": maskAddress,
 	"pauseScope":  pauseScope,
+	"recipient":   newRecipientView,
+	"delivery":    deliveryPath,
+	"join":        strings.Join,
 	"select":      newSelect,
 	"reasons":     searchableReasons,
 	"channels":    func() []string { return toStrings(notifier.Channels[:]) },

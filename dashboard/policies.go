@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	requests "github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -22,6 +23,7 @@ type policiesPage struct {
 	Rows []policyRow
 	// Selected is the policy whose settings are listed, if any.
 	Selected *policyRow
+	Example  *policyExample
 }
 
 type policyRow struct {
@@ -41,16 +43,30 @@ func (r policyRow) Value(name string) string {
 func (r policyRow) CapDescriptions() []string { return describeCaps(r.Policy) }
 
 func (d *Dashboard) showPolicies(v *request) (result, error) {
-	body := &policiesPage{}
+	body, q := &policiesPage{}, v.URL.Query()
 	for _, name := range d.allowedTypes(v.who) {
 		p := d.policy(name)
 		if p == nil {
 			continue // removed by a concurrent reload
 		}
 		row := policyRow{p, settingsOf(p)}
-		if body.Rows = append(body.Rows, row); name == v.URL.Query().Get("type") {
+		if body.Rows = append(body.Rows, row); name == q.Get("type") {
 			body.Selected = &row
 		}
+	}
+	if body.Selected != nil {
+		var rules *requests.Rules
+		if d.cfg.Inspector != nil {
+			rules = d.cfg.Inspector.Rules()
+		}
+		_, anonymousErr := d.desk.Ring.Authenticate(nil, v.Host)
+		var err error
+		if body.Example, err = newPolicyExample(body.Selected.Policy, rules, q.Get("locale"), anonymousErr != nil); err != nil {
+			return result{}, err
+		}
+	}
+	if q.Has("frame") {
+		return body.Example.emailFrame(q.Get("frame"))
 	}
 	return result{page: "policies", title: "Policies", body: body}, nil
 }

@@ -77,12 +77,17 @@ func (d *Dashboard) showSearch(v *request) (result, error) {
 	q.Set("within", cmp.Or(q.Get("within"), "7d"))
 	body := &searchPage{Query: q, Types: d.allowedTypes(v.who), Ranges: searchRanges}
 	out := result{page: "search", title: "Notifications", body: body}
-	for _, name := range []string{"fanout", "account", "ended"} {
+	recipient, err := d.searchedRecipient(v, q, "q")
+	if err != nil {
+		return result{}, err
+	}
+	for _, name := range []string{recipientOf, "fanout", "account", "ended"} {
 		if q.Get(name) != "" {
 			body.Chips = append(body.Chips, filterChip{name, q.Get(name), linkWithParam(searchPath, q, name, "")})
 		}
 	}
 	filter, scope, err := parseFilter(q, v.now)
+	filter.Recipient = recipient
 	var found calls.SearchResult
 	if err == nil {
 		found, err = d.searchNotifications(v, filter, q.Get("cursor"))
@@ -110,12 +115,16 @@ func pagePathForID(text string) string {
 		return notificationPath + id.String()
 	}
 	if id, err := notifier.ParseDeliveryID(text); err == nil {
-		return notificationPath + id.Notification.String() + "#" + id.String()
+		return deliveryPath(id)
 	}
 	if fanout.ValidID(text) {
 		return link(fanoutsPath, "id", text)
 	}
 	return ""
+}
+
+func deliveryPath(id notifier.DeliveryID) string {
+	return notificationPath + id.Notification.String() + "#" + id.String()
 }
 
 // findByKey looks up the search text as an idempotency key, on the first page only.
@@ -126,11 +135,11 @@ func (d *Dashboard) findByKey(v *request, q url.Values) (*notifier.Notification,
 	return d.desk.ByKey(v.Context(), v.who, q.Get("q"))
 }
 
-// parseFilter returns a query's filter and a description of its time range. A day overrides
-// a relative range.
+// parseFilter returns a query's filter, without the recipient, and a description of its time range.
+// A day overrides a relative range.
 func parseFilter(q url.Values, now time.Time) (f notifier.Filter, scope string, err error) {
 	f = notifier.Filter{Type: q.Get("type"), Channel: notifier.Channel(q.Get("channel")), Account: q.Get("account"), State: notifier.State(q.Get("state")),
-		Reason: notifier.Reason(q.Get("reason")), Recipient: q.Get("q"), Address: q.Get("address"), Fanout: q.Get("fanout")}
+		Reason: notifier.Reason(q.Get("reason")), Address: q.Get("address"), Fanout: q.Get("fanout")}
 	within, err := parsePeriod("within", q.Get("within"), searchRanges)
 	scope = "Accepted in the " + strings.ToLower(within.Label)
 	switch {

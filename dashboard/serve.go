@@ -19,6 +19,7 @@ const (
 	fanoutsPath      = "/fanouts"
 	suppressionsPath = "/suppressions"
 	pausesPath       = "/pauses"
+	policiesPath     = "/policies"
 	signInPath       = "/sign-in"
 	signOutPath      = "/sign-out"
 )
@@ -67,7 +68,7 @@ var endpoints = []endpoint{
 	{fanoutsPath, "", "Fan-outs", (*Dashboard).showFanouts, (*Dashboard).cancelFanout, allFormsNeed(calls.Cancel)},
 	{suppressionsPath, "", "Suppressions", (*Dashboard).showSuppressions, (*Dashboard).addOrRemoveSuppression, allFormsNeed(calls.ManageSuppressions)},
 	{pausesPath, "/stopped", "Pauses", (*Dashboard).showPauses, (*Dashboard).submitPause, allFormsNeed(calls.ManagePauses)},
-	{"/policies", "", "Policies", (*Dashboard).showPolicies, nil, nil},
+	{policiesPath, "", "Policies", (*Dashboard).showPolicies, nil, nil},
 }
 
 // endpointOf returns the endpoint of a path, or nil, and the value for request.rest.

@@ -183,6 +183,8 @@ func (s *summarizer) describeReason(d *notifier.DeliveryState) string {
 		return reasons[d.Reason].meaning // it has no attempt scheduled
 	case d.Reason == notifier.ReasonGaveUp && d.RedriveOf == notifier.DeliveryID{}:
 		return "the route skipped or left this step"
+	case d.Reason == notifier.ReasonSuppression && causes[d.Cause] != "":
+		return "suppressed because " + causes[d.Cause]
 	}
 	why, next := reasons[d.Reason].meaning, ", next attempt at "
 	if why == "" {

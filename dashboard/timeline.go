@@ -15,6 +15,9 @@ import (
 type event struct {
 	At                          time.Time
 	Tone, Title, Detail, Advice string
+	// Related is the other delivery of a redrive, and Relation the words that precede its ID, if there is one.
+	Relation string
+	Related  notifier.DeliveryID
 }
 
 var actionTitles = map[notifier.ActKind]string{
@@ -35,7 +38,7 @@ func buildTimeline(n *notifier.Notification, d *notifier.DeliveryState) []event 
 		all, endExplained = append(all, e), endExplained || d.Attempts[i].Reason == d.Reason
 	}
 	if !endExplained {
-		all = append(all, event{At: d.EndedAt, Tone: stateClass(d.State), Title: fmt.Sprintf("Ended as %s (%s)", d.State, d.Reason)})
+		all = append(all, event{At: d.EndedAt, Tone: stateClass(d.State), Title: fmt.Sprintf("Ended as %s (%s)", d.State, endCause(d))})
 	}
 	if miss := d.LookupMiss; miss != nil && miss.FinishedAt != nil {
 		all = append(all, lookupMissEvent(providerOf(d, miss), miss))
@@ -48,11 +51,23 @@ func buildTimeline(n *notifier.Notification, d *notifier.DeliveryState) []event 
 		all = append(all, e)
 	}
 	for _, a := range d.Acts {
-		all = append(all, event{At: a.At, Tone: "wait", Title: actionTitles[a.Act] + " by " + a.By, Detail: maskAddresses(a.Why)})
+		e := event{At: a.At, Tone: "wait", Title: actionTitles[a.Act] + " by " + a.By, Detail: maskAddresses(a.Why)}
+		if i := slices.IndexFunc(n.Deliveries, func(o notifier.DeliveryState) bool { return o.RedriveOf == d.ID }); i >= 0 && a.Act == notifier.ActRedrive {
+			e.Relation, e.Related = "as", n.Deliveries[i].ID
+		}
+		all = append(all, e)
 	}
 	// Sort by whole seconds. Many receipts have no finer timestamp, and would otherwise precede their attempt.
 	slices.SortStableFunc(all[1:], func(a, b event) int { return cmp.Compare(a.At.Unix(), b.At.Unix()) })
 	return all
+}
+
+// endCause returns the cause of the suppression that ended d, or else its reason.
+func endCause(d *notifier.DeliveryState) string {
+	if d.Reason == notifier.ReasonSuppression && d.Cause != "" {
+		return string(d.Cause)
+	}
+	return string(d.Reason)
 }
 
 // providerOf names the provider of an attempt, with its account if that is a backup.
@@ -67,9 +82,9 @@ func creationEvent(n *notifier.Notification, d *notifier.DeliveryState) event {
 	e := event{At: n.AcceptedAt, Tone: "quiet", Title: "Queued"}
 	if reach.IsRedrive(d) {
 		created := reach.Action(&n.Deliveries[d.RedriveOf.Ordinal], notifier.ActRedrive)
-		e.At, e.Title, e.Detail = cmp.Or(created.At, e.At), "Queued as a redrive", "of "+d.RedriveOf.String()
+		e.At, e.Title, e.Relation, e.Related = cmp.Or(created.At, e.At), "Queued as a redrive", "of", d.RedriveOf
 		if created.By == reach.ByRoute {
-			e.Title, e.Detail = "Queued as a fallback", "after a failure receipt"
+			e.Title, e.Relation = "Queued as a fallback", "after a failure receipt for"
 		}
 	} else if d.Hop > 1 {
 		e.Title = "Queued as a fallback"

@@ -8,6 +8,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // Details holds the fields of a delivery that the dashboard needs and the API omits.
@@ -21,6 +22,10 @@ type Details struct {
 	// Suppression is the ID of an active suppression that prevents a redrive. It is set only
 	// if a suppression ended the delivery.
 	Suppression string
+	// BlockedBy is the ID of an active suppression that matches the delivery, and Cause is its cause. They are set
+	// only if a suppression or an invalid address ended the delivery, and it was not redriven.
+	BlockedBy string
+	Cause     notifier.SuppressionCause
 }
 
 type messageIdentifier interface {
@@ -45,17 +50,29 @@ func (s *Service) Inspect(ctx context.Context, tenant string, d *notifier.Delive
 	if account, ok := s.rules().Accounts[d.Channel][called].(messageIdentifier); ok {
 		details.MessageID = account.MessageID(stored)
 	}
-	if d.Reason == notifier.ReasonSuppression && !details.ContentRemoved && !reach.Has(d, notifier.ActRedrive) {
-		details.Suppression, err = store.Read(ctx, func(ctx context.Context) (string, error) { return s.findSuppression(ctx, stored) })
+	blocked := d.Reason == notifier.ReasonSuppression || d.Reason == notifier.ReasonInvalidAddress
+	if !blocked || details.Address == "" || reach.Has(d, notifier.ActRedrive) {
+		return details, nil
 	}
-	return details, err
+	l, err := store.Read(ctx, func(ctx context.Context) (notifier.Leased, error) { return s.matchSuppressions(ctx, stored) })
+	if err != nil {
+		return Details{}, err
+	}
+	details.BlockedBy, details.Cause = l.Suppressed, l.Cause
+	if d.Reason == notifier.ReasonSuppression && !details.ContentRemoved {
+		details.Suppression = l.Suppressed
+	}
+	return details, nil
 }
 
-// findSuppression returns the ID of an active suppression that matches a stored delivery, or "".
-func (s *Service) findSuppression(ctx context.Context, stored *notifier.Delivery) (string, error) {
+// Rules returns the current policies and templates, for previews.
+func (s *Service) Rules() *request.Rules { return s.rules() }
+
+// matchSuppressions returns a stored delivery with Suppressed and Cause set if an active suppression matches it.
+func (s *Service) matchSuppressions(ctx context.Context, stored *notifier.Delivery) (notifier.Leased, error) {
 	d, _, err := s.ledger.Delivery(ctx, stored.ID)
-	if err != nil {
-		return "", err
+	if err != nil || d.Recipient == "" { // erased in the meantime
+		return notifier.Leased{}, err
 	}
 	l := notifier.Leased{Delivery: *d}
 	l.Terms = stored.Terms
@@ -63,11 +80,11 @@ func (s *Service) findSuppression(ctx context.Context, stored *notifier.Delivery
 		f.Tenant, f.Limit = d.Tenant, math.MaxInt32
 		active, err := s.ledger.Suppressions(ctx, f)
 		if err != nil {
-			return "", err
+			return l, err
 		}
 		for i := range active {
 			reach.MarkSuppressed(&l, &active[i])
 		}
 	}
-	return l.Suppressed, nil
+	return l, nil
 }

@@ -1,0 +1,144 @@
+package dashboard
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+	requests "github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/policy"
+)
+
+// policyExample shows how to use a message type. It is built from the examples in the policy, so it has no personal
+// data or secrets.
+type policyExample struct {
+	Variables []variable
+	// Missing lists the required variables without an example.
+	Missing []string
+	// Command is a curl command that sends the example.
+	Command string
+	// Locales lists the type's translations, and Locale is the previewed one, or "" for the default.
+	Locales  []string
+	Locale   string
+	Previews []preview
+}
+
+type variable struct {
+	Name  string
+	Rules []string
+	// Example is JSON, or "" if there is none.
+	Example string
+}
+
+// preview is the example message on one channel.
+type preview struct {
+	Channel notifier.Channel
+	// File is the template's path.
+	File    string
+	Content *contentView
+	// Problem explains why Content is nil.
+	Problem string
+	html    string
+}
+
+// newPolicyExample builds the example for p in a locale. If rules is nil, it has no previews.
+func newPolicyExample(p *policy.Policy, rules *requests.Rules, locale string, needsKey bool) (*policyExample, error) {
+	example := requests.NewExample(p)
+	body, err := example.JSON()
+	if err != nil {
+		return nil, err
+	}
+	e := &policyExample{Missing: example.Missing, Command: curlCommand(p.Type, body, needsKey)}
+	if e.Variables, err = variablesOf(p); err != nil || rules == nil {
+		return e, err
+	}
+	if e.Locales = localesOf(p, rules); slices.Contains(e.Locales, locale) {
+		e.Locale, example.Request.Locale = locale, locale
+	}
+	for i := range p.Channels {
+		one := renderPreview(rules, p, &p.Channels[i], example.Request)
+		if one.html != "" {
+			one.Content.Frame = link(policiesPath, "type", p.Type, "locale", e.Locale, "frame", strconv.Itoa(i))
+		}
+		e.Previews = append(e.Previews, one)
+	}
+	return e, nil
+}
+
+// emailFrame returns the sanitized HTML of the preview with the given index.
+func (e *policyExample) emailFrame(index string) (result, error) {
+	i, err := strconv.Atoi(index)
+	if err != nil || e == nil || i < 0 || i >= len(e.Previews) || e.Previews[i].html == "" {
+		return result{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "email not found"}
+	}
+	return result{preview: sanitizeHTML(e.Previews[i].html)}, nil
+}
+
+func renderPreview(rules *requests.Rules, p *policy.Policy, c *policy.Channel, req *notifier.Request) preview {
+	m, err := rules.Message(p, c, req)
+	if invalid, ok := errors.AsType[*notifier.Error](err); ok {
+		return preview{Channel: c.Channel, Problem: invalid.Message}
+	} else if err != nil {
+		return preview{Channel: c.Channel, Problem: err.Error()}
+	}
+	content := parseContent(c.Channel, bytes.ReplaceAll(m.Content, []byte(channels.UnsubscribeSlot), []byte("example")))
+	return preview{Channel: c.Channel, File: m.File, Content: content, html: content.Frame}
+}
+
+func variablesOf(p *policy.Policy) (all []variable, err error) {
+	examples := p.Examples()
+	for _, name := range slices.Sorted(maps.Keys(p.Data)) {
+		v, d := variable{Name: name}, p.Data[name]
+		for _, rule := range []struct {
+			name string
+			set  bool
+		}{
+			{"optional", !d.Required && !d.Filled}, {"required", d.Required && !d.Filled}, {"filled", d.Filled},
+			{"secret", d.Secret}, {"code", d.Code}, {"delta", d.Delta}, {"trusted_html", d.TrustedHTML},
+		} {
+			if rule.set {
+				v.Rules = append(v.Rules, rule.name)
+			}
+		}
+		if value, ok := examples[name]; ok {
+			var text strings.Builder
+			enc := json.NewEncoder(&text)
+			enc.SetEscapeHTML(false) // the template escapes it
+			err = cmp.Or(err, enc.Encode(value))
+			v.Example = strings.TrimSpace(text.String())
+		}
+		all = append(all, v)
+	}
+	return all, err
+}
+
+// localesOf returns the locales into which any of a type's templates is translated, sorted.
+func localesOf(p *policy.Policy, rules *requests.Rules) (locales []string) {
+	for _, t := range rules.Templates.All() {
+		used := func(c policy.Channel) bool { return rules.Templates.Find(c.Template, c.Channel, t.Locale) == t }
+		if t.Locale != "" && slices.ContainsFunc(p.Channels, used) {
+			locales = append(locales, t.Locale)
+		}
+	}
+	slices.Sort(locales)
+	return slices.Compact(locales)
+}
+
+// curlCommand returns a shell command that posts a notification. It uses the CLI's environment variables, because the
+// API may be on another port or host than the dashboard.
+func curlCommand(typ string, body []byte, needsKey bool) string {
+	lines := []string{`curl "${NOTIFIER_SERVER:-http://127.0.0.1:8080}/v1/notifications"`}
+	if needsKey {
+		lines = append(lines, `-H "Authorization: Bearer $NOTIFIER_API_KEY"`)
+	}
+	quote := func(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
+	lines = append(lines, "-H 'Content-Type: application/json'", "-H "+quote("Idempotency-Key: example-1/"+typ), "-d "+quote(string(body)))
+	return strings.Join(lines, " \\\n  ")
+}

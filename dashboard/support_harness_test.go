@@ -1,0 +1,77 @@
+package dashboard_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/examples"
+	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/policy"
+)
+
+const (
+	supportKey = "key-of-support"
+	// ordersKey may access only order_shipped, and bankKey belongs to another tenant.
+	ordersKey = "key-of-orders"
+	bankKey   = "key-of-bank"
+)
+
+// shop is a service with the example policies and templates, and a type "news" with an unsubscribe link.
+type shop struct {
+	*running
+	t         *testing.T
+	providers *simulate.Server
+	policies  *policy.Set
+}
+
+func startShop(t *testing.T) *shop {
+	t.Helper()
+	dir := t.TempDir()
+	providers, text := startSimulator(t, dir)
+	if err := os.CopyFS(dir, examples.Files()); err != nil {
+		t.Fatal(err)
+	}
+	text += "\ntenants: {default: {events: {}}}\napi_keys:\n" + apiKeyConfigLine("on-call", apiKey, "send, read, operate, events") +
+		apiKeyConfigLine("sam", supportKey, "support") +
+		strings.Replace(apiKeyConfigLine("orders", ordersKey, "support"), "scopes", "types: [order_shipped], scopes", 1) +
+		strings.Replace(apiKeyConfigLine("bank", bankKey, "support"), "default", "bank", 1)
+	p := loadProject(t, dir, config.FileName, fstest.MapFS{
+		config.FileName:             {Data: []byte(text)},
+		"policies/news.yaml":        {Data: []byte("order: claim_first\nchannels: [{channel: email}]\nunsubscribe: true\n")},
+		"templates/news/email.yaml": {Data: []byte("subject: News\ntext: \"Unsubscribe: {{.unsubscribe_url}}\"\n")},
+	})
+	return &shop{&running{url: runService(t, p)}, t, providers, p.Policies}
+}
+
+// send sends a type's example data and waits for the result. to is the JSON object of addresses.
+func (s *shop) send(typ, key, recipient, to string) (n notifier.Notification) {
+	s.t.Helper()
+	data := s.policies.Policy(typ).Examples()
+	body, err := json.Marshal(map[string]any{"type": typ, "key": key, "recipient": recipient, "to": json.RawMessage(to), "data": data})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	eventually(s.t, func() bool {
+		if status := s.callAPI(s.t, apiKey, http.MethodPost, "/v1/notifications", string(body), &n, "Prefer", "wait=5"); status >= http.StatusMultipleChoices {
+			s.t.Fatalf("%s: got status %d", key, status)
+		}
+		return n.State.Finished()
+	}, func() string { return key + " has finished" })
+	return n
+}
+
+// bounce is like send, but the mail server rejects every mailbox as unknown.
+func (s *shop) bounce(typ, key, recipient, to string) notifier.Notification {
+	s.t.Helper()
+	s.providers.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultDeadToken}})
+	defer s.providers.SetFaults(nil)
+	return s.send(typ, key, recipient, to)
+}
+
+func emailTo(address string) string { return `{"email": [{"address": "` + address + `"}]}` }

@@ -2,7 +2,6 @@ package sms
 
 import (
 	"embed"
-	"fmt"
 	"net/http"
 	"os"
 	"slices"
@@ -123,7 +122,7 @@ func (c Config) loadDefinition() (*definition, []*channels.FieldError) {
 	d, problems := parseDefinition(file, src)
 	var wrong []*channels.FieldError
 	for _, p := range problems {
-		wrong = append(wrong, &channels.FieldError{Field: "definition_file", Message: fmt.Sprint(p)})
+		wrong = append(wrong, &channels.FieldError{Field: "definition_file", Message: p.String()})
 	}
 	return d, wrong
 }

@@ -19,17 +19,53 @@ import (
 // manifest has the fields of a Kubernetes object that are needed to run its pod locally.
 type manifest struct {
 	Kind     string
-	Metadata struct{ Name string }
+	Metadata metadata
 	Data     map[string]string
 	Spec     struct {
 		Template struct {
-			Metadata struct{ Annotations map[string]string }
+			Metadata metadata
 			Spec     podSpec
+		}
+		// The fields of a Service, ServiceMonitor or Ingress.
+		Selector struct {
+			MatchLabels map[string]string `yaml:"matchLabels"`
+			Labels      map[string]string `yaml:",inline"`
+		}
+		PublishNotReady bool `yaml:"publishNotReadyAddresses"`
+		Ports           []struct{ Name string }
+		Endpoints       []struct {
+			Port        string
+			Relabelings []struct{ Replacement string }
+		}
+		Rules []struct {
+			Host string
+			HTTP struct {
+				Paths []struct {
+					Backend struct {
+						Service struct {
+							Name string
+							Port struct{ Name string }
+						}
+					}
+				}
+			}
 		}
 	}
 }
 
+type metadata struct {
+	Name                string
+	Labels, Annotations map[string]string
+}
+
 type podSpec struct {
+	ServiceAccount string `yaml:"serviceAccountName"`
+	Affinity       map[string]any
+	Spread         []struct {
+		Selector struct {
+			MatchLabels map[string]string `yaml:"matchLabels"`
+		} `yaml:"labelSelector"`
+	} `yaml:"topologySpreadConstraints"`
 	GracePeriod    int         `yaml:"terminationGracePeriodSeconds"`
 	InitContainers []container `yaml:"initContainers"`
 	Containers     []container
@@ -49,8 +85,8 @@ type podSpec struct {
 type container struct {
 	Command, Args []string
 	Env           []struct {
-		Name string
-		From struct {
+		Name, Value string
+		From        struct {
 			Secret struct{ Name, Key string } `yaml:"secretKeyRef"`
 		} `yaml:"valueFrom"`
 	}
@@ -113,16 +149,16 @@ func (p localPod) mountVolume(release objects, spec podSpec) {
 	}
 }
 
-// envArgs returns the arguments with which env(1) runs the container.
-func (p localPod) envArgs(c container) (args []string) {
+// envArgs returns the arguments with which env(1) runs the container. replacements holds pairs of old and new text.
+func (p localPod) envArgs(c container, replacements ...string) (args []string) {
 	p.t.Helper()
 	if c.Command == nil {
 		bin := testkit.Binary(p.t)
 		c.Command = []string{bin}
 	}
-	pairs := []string{"/etc/notifier", p.config}
+	pairs := append(replacements, "/etc/notifier", p.config)
 	for _, v := range c.Env {
-		value := p.secrets[v.From.Secret.Name][v.From.Secret.Key]
+		value := v.Value + p.secrets[v.From.Secret.Name][v.From.Secret.Key]
 		args, pairs = append(args, v.Name+"="+value), append(pairs, "$("+v.Name+")", value)
 	}
 	expand := strings.NewReplacer(pairs...)

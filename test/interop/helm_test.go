@@ -42,7 +42,7 @@ func commandOutput(t *testing.T, name string, args ...string) string {
 
 func renderChart(t *testing.T, flags ...string) objects {
 	t.Helper()
-	out := commandOutput(t, installedPath(t, "helm"), append(helmArgs("template", flags...), "--name-template=notifier")...)
+	out := commandOutput(t, installedPath(t, "helm"), append(helmArgs("template", flags...), "--name-template=notifier", "--namespace=default")...)
 	release := objects{}
 	for decoder := yaml.NewDecoder(strings.NewReader(out)); ; {
 		var m manifest
@@ -72,13 +72,16 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			flags := append(c.flags, "--set=config.channels.webhook.out.allow_private=true", "--set-json=config.tenants.shop.events={}",
-				"--set=config.api_keys[0].scopes={send,events}")
+				"--set=config.api_keys[0].scopes={send,events}", "--set=relays.outbox.secret=relay")
 			commandOutput(t, installedPath(t, "helm"), append(helmArgs("lint", flags...), "--strict")...)
 			release := renderChart(t, flags...)
 			hash := func(key string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(key))) }
 			secrets := map[string]map[string]string{"notifier": {"orders.sha256": hash("old"), "webhook.secret": "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}}
 			if c.jobSteps > 0 {
 				runMigrationJob(t, release, secrets, c.jobSteps, c.role)
+			}
+			if out, err := runCheckHook(t, nil, release, secrets); err != nil {
+				t.Fatalf("the check hook: %v\n%s", err, out)
 			}
 
 			spec := release[c.workload].Spec.Template.Spec
@@ -113,6 +116,9 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 				testkit.Eventually(t, "the webhook contains "+want, func() bool { return strings.Contains(fmt.Sprint(received.Load()), want) })
 			}
 			deliver("old", "Hello, ")
+			runRelay(t, release, base, "old", fmt.Sprintf(`{"key": "relayed", "type": "hello", "recipient": "u_1", "data": {"name": "outbox"},
+				"to": {"webhook": [{"url": %q}]}}`, receiver.URL))
+			testkit.Eventually(t, "the relayed webhook arrives", func() bool { return strings.Contains(fmt.Sprint(received.Load()), "Hello, outbox") })
 
 			upgraded := renderChart(t, append(flags, `--set=files.templates/hello/webhook\.yaml=body: {text: Welcome}`)...)
 			if diff := cmp.Diff(release[c.workload], upgraded[c.workload]); diff != "" {
@@ -156,6 +162,27 @@ func runMigrationJob(t *testing.T, release objects, secrets map[string]map[strin
 	}
 }
 
+// runRelay starts the relay "outbox" on a new outbox table that contains message. server replaces the Service's URL.
+func runRelay(t *testing.T, release objects, server, apiKey, message string) {
+	t.Helper()
+	source := servertest.SharedPostgres(t).Database(t)
+	commandOutput(t, "psql", "-v", "ON_ERROR_STOP=1", "-c", commandOutput(t, testkit.Binary(t), "relay", "-schema"),
+		"-c", "INSERT INTO notifier_outbox (message) VALUES ('"+message+"')", source)
+	spec := release["Deployment/notifier-relay-outbox"].Spec.Template.Spec
+	pod := localPod{t, map[string]map[string]string{"relay": {"source-url": source, "api-key": apiKey}}, t.TempDir(), t.TempDir()}
+	pod.mountVolume(release, spec)
+	args := pod.envArgs(spec.Containers[0], "http://notifier:8080", server, "0.0.0.0:9090", "127.0.0.1:0")
+	if !slices.Contains(args, server) || !slices.Contains(args, "127.0.0.1:0") {
+		t.Fatalf("got %q, want the relay to use the Service and to listen on port 9090", args)
+	}
+	line, err := startProgram(t, pod.data, "env", args...).ReadString('\n')
+	if err != nil {
+		t.Fatalf("the relay did not start: %v", err)
+	}
+	probe := strings.TrimPrefix(strings.TrimSpace(line), "listening on ") + spec.Containers[0].Readiness.HTTP.Path
+	testkit.Eventually(t, "the relay is ready", func() bool { return requestStatusWithAPIKey(t, "", "GET", probe, "") == http.StatusOK })
+}
+
 func requestStatusWithAPIKey(t *testing.T, key, method, url, body string) int {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
@@ -191,17 +218,24 @@ func TestHelm_ProbesFollowTLS(t *testing.T) {
 func TestHelm_InvalidValues(t *testing.T) {
 	t.Parallel()
 	for flag, want := range map[string]string{
-		"--set-json=config.api_keys=[]":  "config.api_keys is required",
-		"--set=config.api_keys=null":     "api_keys",
-		"--set=config.listen.http=:80":   "config.listen is set by the chart",
-		"--set=image.tag=":               "image.tag is required",
-		"--set=mode=mysql":               "sqlite",
-		"--set=replicas=2":               "replicas",
-		"--set=files=null":               "files is required",
-		"--set=files.polices/hello=text": "polices/hello",
-		"--set=mode=postgres":            "postgres.secret is required",
-		"--set=postgres.secret=stores":   "requires mode: postgres",
-		"--set=mode=postgres,postgres.secret=a,postgres.ownerSecret=b": "postgres.rolesSQL",
+		"--set-json=config.api_keys=[]":                                 "config.api_keys is required",
+		"--set=config.api_keys=null":                                    "api_keys",
+		"--set=config.listen.http=:80":                                  "config.listen is set by the chart",
+		"--set=image.tag=":                                              "image.tag is required",
+		"--set=mode=mysql":                                              "sqlite",
+		"--set=replicas=2":                                              "replicas",
+		"--set=files=null":                                              "files is required",
+		"--set=files.polices/hello=text":                                "polices/hello",
+		"--set=mode=postgres":                                           "postgres.secret is required",
+		"--set=postgres.secret=stores":                                  "requires mode: postgres",
+		"--set=relays.outbox.replicas=2":                                "secret",
+		"--set=ingress.enabled=true":                                    "ingress.host is required",
+		"--set=serviceMonitor.enabled=true":                             "serviceMonitor.secret is required",
+		`--set=podLabels.app\.kubernetes\.io/name=x`:                    "set by the chart",
+		"--set=relays.outbox.secret=a,config.tls.client_ca_file=ca.crt": "relays.outbox.server is required",
+		`--set-json=existingConfigMaps=[{"name": "a", "items": [{"key": "k", "path": "policies/hello.yaml"}]}]`: "used twice",
+		`--set-json=existingConfigMaps=[{"name": "a", "items": [{"key": "k", "path": "notifier.yaml"}]}]`:       "notifier.yaml",
+		"--set=mode=postgres,postgres.secret=a,postgres.ownerSecret=b":                                          "postgres.rolesSQL",
 	} {
 		out, err := exec.CommandContext(t.Context(), installedPath(t, "helm"), helmArgs("template", flag)...).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), want) {

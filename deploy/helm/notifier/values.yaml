@@ -14,8 +14,15 @@ config: {}
 # Policies and templates, by their path relative to notifier.yaml.
 files: {}
 
+# Policies and templates in ConfigMaps that you manage. Each item maps a key to a path:
+# [{name: messages, items: [{key: hello.yaml, path: policies/hello.yaml}]}]
+existingConfigMaps: []
+
 # Names of existing Secrets. Each of their keys becomes a file beside notifier.yaml.
 secrets: []
+
+# Omits the job that runs "notifier check" before each installation and upgrade.
+skipCheck: false
 
 sqlite:
   size: 10Gi
@@ -34,10 +41,54 @@ postgres:
   # Runs "notifier migrate -finish" if it equals image.tag. This prevents a rollback.
   finishUpgrade: ""
 
+# Relays by name. Each is a Deployment.
+relays: {}
+#  outbox:
+#    # Required. An existing Secret with the keys source-url and api-key. All of its
+#    # keys are also files in /etc/notifier.
+#    secret: notifier-relay
+#    replicas: 1
+#    # The default is the release's Service.
+#    server: ""
+#    args: [-max-age=24h]
+#    env: []
+
+ingress:
+  enabled: false
+  className: ""
+  annotations: {}
+  # Required. The host of the HTTP API, receipts and unsubscribe links.
+  host: ""
+  # The path prefixes to expose on that host.
+  paths: [/]
+  # If set, this host serves the dashboard and /metrics.
+  adminHost: ""
+  # A Secret with a certificate for both hosts.
+  tlsSecret: ""
+
+# Requires the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  # Required. An existing Secret whose key api-key is an API key with the metrics scope.
+  secret: ""
+  # Labels by which your Prometheus selects ServiceMonitors.
+  labels: {}
+  # With config.tls: the CA, server name and client certificate for scraping.
+  tlsConfig: {}
+
+# Environment variables of the server and the jobs, such as OTEL_EXPORTER_OTLP_ENDPOINT.
+env: []
+
+# Constraints for the server and the relays. The chart adds labelSelector if it is omitted.
+# Empty prefers different nodes. To spread over zones too, list both topology keys.
+topologySpreadConstraints: []
+
+# The remaining values apply to every pod, including jobs and relays.
 resources:
   requests: {cpu: 100m, memory: 256Mi}
-# Environment variables of the server, such as OTEL_EXPORTER_OTLP_ENDPOINT.
-env: []
+# An existing service account. Without one, pods get no Kubernetes API token.
+serviceAccountName: ""
+podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

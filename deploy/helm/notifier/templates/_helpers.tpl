@@ -2,9 +2,19 @@
 {{ contains "notifier" .Release.Name | ternary .Release.Name (print .Release.Name "-notifier") | trunc 52 | trimSuffix "-" }}
 {{- end }}
 
-{{/* The labels of the server's pods. The migration pod must not match them. */}}
+{{/* The labels of the server's pods. Job and relay pods must not match them. */}}
 {{- define "notifier.labels" -}}
 {app.kubernetes.io/name: notifier, app.kubernetes.io/instance: {{ quote .Release.Name }}}
+{{- end }}
+
+{{/* The labels of the Service that includes pods that are not ready. */}}
+{{- define "notifier.adminLabels" -}}
+{app.kubernetes.io/name: notifier, app.kubernetes.io/instance: {{ quote .Release.Name }}, app.kubernetes.io/component: admin}
+{{- end }}
+
+{{/* The labels that all relay pods share. */}}
+{{- define "notifier.relayLabels" -}}
+{app.kubernetes.io/name: notifier-relay, app.kubernetes.io/instance: {{ quote .Release.Name }}}
 {{- end }}
 
 {{- define "notifier.image" -}}
@@ -16,8 +26,23 @@
 {{ replace "/" "." . }}-{{ sha256sum . | trunc 8 }}
 {{- end }}
 
+{{/* The labels and annotations of a pod. Takes the root context and the pod's own "labels" and "annotations". */}}
+{{- define "notifier.podMetadata" -}}
+{{- range list "name" "instance" "component" }}
+  {{- if hasKey ($.root.Values.podLabels | default dict) (print "app.kubernetes.io/" .) }}
+    {{- fail (printf "podLabels: app.kubernetes.io/%s is set by the chart: remove it" .) }}
+  {{- end }}
+{{- end -}}
+labels: {{ merge (.labels | default "{}" | fromYaml) (.root.Values.podLabels | default dict) | toJson }}
+annotations: {{ merge dict (.annotations | default dict) (.root.Values.podAnnotations | default dict) | toJson }}
+{{- end }}
+
 {{- define "notifier.podSettings" -}}
+{{- with .Values.serviceAccountName -}}
+serviceAccountName: {{ quote . }}
+{{- else -}}
 automountServiceAccountToken: false
+{{- end }}
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
@@ -26,7 +51,56 @@ securityContext:
   fsGroup: 65532
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
-{{ pick .Values "imagePullSecrets" "nodeSelector" "tolerations" | toYaml }}
+{{ pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "affinity" | toYaml }}
+{{- end }}
+
+{{/* Spreads the pods that have "labels". Each revision is spread separately, so that a rollout ends balanced. */}}
+{{- define "notifier.spread" -}}
+{{- $defaults := dict "maxSkew" 1 "whenUnsatisfiable" "ScheduleAnyway" "matchLabelKeys" (list "pod-template-hash") -}}
+topologySpreadConstraints:
+  {{- range .root.Values.topologySpreadConstraints | default (list (dict "topologyKey" "kubernetes.io/hostname")) }}
+  {{- $selector := .labelSelector | default (printf "matchLabels: %s" $.labels | fromYaml) }}
+  - {{ merge (dict "labelSelector" $selector) (deepCopy .) $defaults | toJson }}
+  {{- end }}
+{{- end }}
+
+{{/* The environment of the server and the jobs. "ledgerSecret" replaces the Secret that has the ledger's URL. */}}
+{{- define "notifier.env" -}}
+{{- $values := .root.Values -}}
+{{- if or (eq $values.mode "postgres") $values.env -}}
+env:
+  {{- if eq $values.mode "postgres" }}
+  - {name: LEDGER_URL, valueFrom: {secretKeyRef: {name: {{ .ledgerSecret | default $values.postgres.secret | quote }}, key: ledger-url}}}
+  - {name: REDIS_URL, valueFrom: {secretKeyRef: {name: {{ quote $values.postgres.secret }}, key: redis-url}}}
+  {{- end }}
+  {{- range $values.env }}
+  - {{ toJson . }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The annotations of a hook. Hooks run in the order of their weights. */}}
+{{- define "notifier.hook" -}}
+helm.sh/hook: pre-install,pre-upgrade
+helm.sh/hook-weight: {{ quote . }}
+helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{- end }}
+
+{{/* The ConfigMap entries for notifier.yaml and the files. */}}
+{{- define "notifier.configData" -}}
+notifier.yaml: |
+  listen: {http: "0.0.0.0:8080", admin: "0.0.0.0:8081", grpc: "0.0.0.0:8090"}
+  watch: true
+  {{- if eq .Values.mode "postgres" }}
+  ledger: ${LEDGER_URL}
+  claims: ${REDIS_URL}
+  {{- else }}
+  ledger: sqlite:/var/lib/notifier/notifier.db
+  {{- end }}
+  {{- toYaml .Values.config | nindent 2 }}
+{{- range $path, $text := .Values.files }}
+{{ include "notifier.fileKey" $path }}: {{ quote $text }}
+{{- end }}
 {{- end }}
 
 {{- define "notifier.containerSettings" -}}
@@ -42,6 +116,21 @@ resources: {{ toJson .Values.resources }}
     sources:
       {{- range .Values.secrets }}
       - secret: {name: {{ quote . }}}
+      {{- end }}
+{{- end }}
+
+{{/* The volume with the server's files. "name" is a ConfigMap with notifier.configData. */}}
+{{- define "notifier.serverVolume" -}}
+{{ include "notifier.configVolume" .root }}
+      - configMap:
+          name: {{ .name }}
+          items:
+            - {key: notifier.yaml, path: notifier.yaml}
+            {{- range $path, $_ := .root.Values.files }}
+            - {key: {{ include "notifier.fileKey" $path }}, path: {{ $path }}}
+            {{- end }}
+      {{- range .root.Values.existingConfigMaps }}
+      - configMap: {{ toJson . }}
       {{- end }}
 {{- end }}
 

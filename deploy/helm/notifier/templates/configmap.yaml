@@ -7,22 +7,22 @@
 {{- if and .Values.postgres.secret (ne .Values.mode "postgres") }}
   {{- fail "postgres.secret requires mode: postgres" }}
 {{- end }}
+{{- $paths := keys (.Values.files | default dict) }}
+{{- range .Values.existingConfigMaps }}
+  {{- range .items }}
+    {{- if has .path $paths }}
+      {{- fail (printf "existingConfigMaps: the path %s is used twice: remove one entry" .path) }}
+    {{- end }}
+    {{- $paths = append $paths .path }}
+  {{- end }}
+{{- end }}
+{{- if not $paths }}
+  {{- fail "files is required: add at least one policy and its templates, or list them in existingConfigMaps" }}
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "notifier.name" . }}
   labels: {{ include "notifier.labels" . }}
 data:
-  notifier.yaml: |
-    listen: {http: "0.0.0.0:8080", admin: "0.0.0.0:8081", grpc: "0.0.0.0:8090"}
-    watch: true
-    {{- if eq .Values.mode "postgres" }}
-    ledger: ${LEDGER_URL}
-    claims: ${REDIS_URL}
-    {{- else }}
-    ledger: sqlite:/var/lib/notifier/notifier.db
-    {{- end }}
-    {{- toYaml .Values.config | nindent 4 }}
-  {{- range $path, $text := required "files is required: add at least one policy and its templates" (.Values.files | default "") | default dict }}
-  {{ include "notifier.fileKey" $path }}: {{ quote $text }}
-  {{- end }}
+  {{- include "notifier.configData" . | nindent 2 }}

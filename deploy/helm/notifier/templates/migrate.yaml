@@ -27,9 +27,7 @@ kind: ConfigMap
 metadata:
   name: {{ $name }}
   annotations:
-    helm.sh/hook: pre-install,pre-upgrade
-    helm.sh/hook-weight: "-1"
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    {{- include "notifier.hook" -1 | nindent 4 }}
 data:
   notifier.yaml: |
     ledger: ${LEDGER_URL}
@@ -41,11 +39,12 @@ kind: Job
 metadata:
   name: {{ $name }}
   annotations:
-    helm.sh/hook: pre-install,pre-upgrade
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    {{- include "notifier.hook" 0 | nindent 4 }}
 spec:
   backoffLimit: 3
   template:
+    metadata:
+      {{- include "notifier.podMetadata" (dict "root" .) | nindent 6 }}
     spec:
       {{- include "notifier.podSettings" . | nindent 6 }}
       restartPolicy: Never
@@ -56,9 +55,7 @@ spec:
         {{- range $containers }}
         - {{ toYaml . | indent 10 | trim }}
           {{- include "notifier.containerSettings" $ | nindent 10 }}
-          env:
-            - {name: LEDGER_URL, valueFrom: {secretKeyRef: {name: {{ $pg.ownerSecret | default $pg.secret | quote }}, key: ledger-url}}}
-            - {name: REDIS_URL, valueFrom: {secretKeyRef: {name: {{ quote $pg.secret }}, key: redis-url}}}
+          {{- include "notifier.env" (dict "root" $ "ledgerSecret" $pg.ownerSecret) | nindent 10 }}
           volumeMounts:
             - {name: config, mountPath: /etc/notifier, readOnly: true}
         {{- end }}

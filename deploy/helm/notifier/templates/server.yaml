@@ -30,16 +30,14 @@ spec:
     matchLabels: {{ include "notifier.labels" . }}
   template:
     metadata:
-      labels: {{ include "notifier.labels" . }}
-      annotations:
-        # Replaces the pods after a change that may need a restart.
-        checksum/config: {{ omit .Values.config "api_keys" | toJson | sha256sum | quote }}
-        {{- with .Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+      {{- /* The checksum replaces the pods after a change that may need a restart. */}}
+      {{- $checksum := dict "checksum/config" (omit .Values.config "api_keys" | toJson | sha256sum) }}
+      {{- include "notifier.podMetadata" (dict "root" . "labels" (include "notifier.labels" .) "annotations" $checksum) | nindent 6 }}
     spec:
       {{- include "notifier.podSettings" . | nindent 6 }}
-      affinity: {{ toJson .Values.affinity }}
+      {{- if $postgres }}
+      {{- include "notifier.spread" (dict "root" . "labels" (include "notifier.labels" .)) | nindent 6 }}
+      {{- end }}
       # 5 s for the preStop hook and 45 s for the server to drain.
       terminationGracePeriodSeconds: 50
       containers:
@@ -47,16 +45,7 @@ spec:
           image: {{ include "notifier.image" . | quote }}
           args: [serve, -config, /etc/notifier/notifier.yaml]
           {{- include "notifier.containerSettings" . | nindent 10 }}
-          {{- if or $postgres .Values.env }}
-          env:
-            {{- if $postgres }}
-            - {name: LEDGER_URL, valueFrom: {secretKeyRef: {name: {{ quote .Values.postgres.secret }}, key: ledger-url}}}
-            - {name: REDIS_URL, valueFrom: {secretKeyRef: {name: {{ quote .Values.postgres.secret }}, key: redis-url}}}
-            {{- end }}
-            {{- range .Values.env }}
-            - {{ toJson . }}
-            {{- end }}
-          {{- end }}
+          {{- include "notifier.env" (dict "root" .) | nindent 10 }}
           ports:
             - {name: http, containerPort: 8080}
             - {name: admin, containerPort: 8081}
@@ -83,14 +72,7 @@ spec:
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
-        {{- include "notifier.configVolume" . | nindent 8 }}
-              - configMap:
-                  name: {{ include "notifier.name" . }}
-                  items:
-                    - {key: notifier.yaml, path: notifier.yaml}
-                    {{- range $path, $_ := .Values.files }}
-                    - {key: {{ include "notifier.fileKey" $path }}, path: {{ $path }}}
-                    {{- end }}
+        {{- include "notifier.serverVolume" (dict "root" . "name" (include "notifier.name" .)) | nindent 8 }}
 {{- if $postgres }}
 ---
 apiVersion: policy/v1

@@ -71,6 +71,8 @@ func (c Config) headersByOrigin() (map[string]http.Header, []*channels.FieldErro
 				fail("%s: %s is listed twice: header names ignore case", shown, name)
 			case value == "" || !httpguts.ValidHeaderFieldValue(value):
 				fail("%s: the value of %s must be one line of text", shown, name)
+			case strings.Contains(value, " file:"):
+				fail(`%s: %s: "file:" must start the value: put all of it, including "Bearer", in the file`, shown, name)
 			}
 			header.Set(name, value)
 		}

@@ -77,6 +77,7 @@ func TestHeaders_Invalid(t *testing.T) {
 		{headers{origin: {"Authorization: hunter2": "a"}}, "invalid header name"},
 		{headers{origin: {"X-Key": "hunter2\r\nHost: b"}}, "one line"},
 		{headers{origin: {"X-Key": " "}}, "one line"},
+		{headers{origin: {"Authorization": "Bearer file:token"}}, "must start the value"},
 		{headers{origin: {"HOST": "a"}}, "reserved"},
 		{headers{origin: {"Webhook-Signature": "a"}}, "reserved"},
 		{headers{origin: {"Idempotency-Key": "a"}}, "reserved"},

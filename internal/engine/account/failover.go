@@ -29,6 +29,11 @@ type failover struct {
 	enabled, forced atomic.Bool
 }
 
+// SupportsFailover reports whether a channel's addresses are valid with any provider.
+func SupportsFailover(ch notifier.Channel) bool {
+	return ch == notifier.ChannelEmail || ch == notifier.ChannelSMS
+}
+
 // CheckBackup returns an error if the account named primary may not fail over to its backup. backupOf
 // has an entry for each of the channel's accounts, whose value is the name of its backup or "".
 func CheckBackup(ch notifier.Channel, primary string, backupOf map[string]string) error {
@@ -36,7 +41,7 @@ func CheckBackup(ch notifier.Channel, primary string, backupOf map[string]string
 	next, exists := backupOf[backup]
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(backupOf)), func(name string) bool { return name == primary })
 	switch {
-	case ch != notifier.ChannelEmail && ch != notifier.ChannelSMS:
+	case !SupportsFailover(ch):
 		return fmt.Errorf("%s accounts cannot fail over: only email and sms accounts can", ch)
 	case len(others) == 0:
 		return fmt.Errorf("failover requires a second %s account: add one and name it here", ch)

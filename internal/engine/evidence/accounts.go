@@ -15,15 +15,15 @@ import (
 // After a failover, a delivery's attempts may have used different accounts. Evidence is therefore
 // matched with the accounts in the timeline, not with the current failover settings.
 
-// hasSeveral reports whether a channel has more than one account.
-func (p Providers) hasSeveral(ch notifier.Channel) bool {
+// mayBorrow reports whether a channel's attempts can have used another account than the delivery's.
+func (p Providers) mayBorrow(ch notifier.Channel) bool {
 	n := 0
 	for key := range p {
 		if key.Channel == ch {
 			n++
 		}
 	}
-	return n > 1
+	return n > 1 && account.SupportsFailover(ch)
 }
 
 // mayReport reports whether the named account may report on d: it is d's own account, or has made an attempt.
@@ -40,7 +40,7 @@ type Result struct {
 
 // unknownAccounts returns the accounts through which an attempt of d had an unknown outcome.
 func (s *Lookups) unknownAccounts(ctx context.Context, d *notifier.Delivery) (names []string, err error) {
-	if s.providers.hasSeveral(d.Lane.Channel) {
+	if s.providers.mayBorrow(d.Lane.Channel) {
 		_, state, err := s.ledger.LoadDelivery(ctx, d.ID)
 		if err != nil {
 			return nil, err

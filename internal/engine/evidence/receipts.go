@@ -261,7 +261,7 @@ func effectiveState(s *notifier.DeliveryState) (notifier.State, notifier.Reason)
 // Exist reports whether the delivery has a receipt, which proves that the provider got the
 // message. It returns false if the ledger cannot be read.
 func (s *Receipts) Exist(ctx context.Context, d *notifier.Delivery) bool {
-	if _, ok := s.providers[account.KeyOf(d.Lane)].(channels.Receiver); !ok && !s.providers.hasSeveral(d.Lane.Channel) {
+	if _, ok := s.providers[account.KeyOf(d.Lane)].(channels.Receiver); !ok && !s.providers.mayBorrow(d.Lane.Channel) {
 		return false
 	}
 	_, state, err := s.ledger.LoadDelivery(ctx, d.ID)

@@ -1,6 +1,8 @@
 package delivery_test
 
 import (
+	"bytes"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -110,9 +112,12 @@ func TestFailover_CrashDuringBorrowedCall(t *testing.T) {
 			noError(l.Permit(ctx, dead, []notifier.Permit{{Hold: d.Hold(), For: time.Minute}}))
 			p.log = append(p.log, pairRequest{d.Key, "backup", true})
 		}
-		noError(l.Sweep(ctx, 10, true))
 
-		w = p.startOn(t, l, sole, quickRetries, func(c *delivery.Config, _ map[string]string) { delivery.LookSoon(c) })
+		var log bytes.Buffer
+		w = p.startOn(t, l, true, quickRetries, func(c *delivery.Config, _ map[string]string) { // a sole owner sweeps all leases
+			delivery.LookSoon(c)
+			c.Log = slog.New(slog.NewTextHandler(&log, nil))
+		})
 		for _, typ := range []string{"claim_first", "send_first"} {
 			w.postReceipt("email.backup", newReceipt(notifier.DeliveryID{Notification: ids[typ]}, notifier.StateDelivered, ""))
 		}
@@ -125,6 +130,10 @@ func TestFailover_CrashDuringBorrowedCall(t *testing.T) {
 		}
 		if got := p.requests(); len(got) != len(ids) {
 			t.Errorf("got %v, want only the requests of the dead node", got)
+		}
+		w.stop()
+		if want := "reason=worker_lost type=claim_first tenant=default channel=email account=backup"; !strings.Contains(log.String(), want) {
+			t.Errorf("got the log %s, want %q", &log, want)
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/policy"
 )
@@ -221,6 +222,30 @@ func TestFailover_NeverBorrowed(t *testing.T) {
 			p.wantTimeline(id, "pending paused:")
 		}, forced)
 	}
+}
+
+// stuckClaims ignores the first release, like a node that dies before it.
+type stuckClaims struct {
+	delivery.Claims
+	ignored atomic.Bool
+}
+
+func (c *stuckClaims) Release(ctx context.Context, claim claims.Claim) error {
+	if !c.ignored.Swap(true) {
+		return nil
+	}
+	return c.Claims.Release(ctx, claim)
+}
+
+func TestFailover_ReleasesTheClaimOfAnUnsentAttempt(t *testing.T) {
+	t.Parallel()
+	runPair(t, "borrowed", func(p *providerPair) {
+		p.backup.set(throttling(time.Hour))
+		id := p.send(pairMessage("claim_first", "a"))
+		p.engine.ForceFailover(notifier.ChannelEmail, "main", false)
+		p.sleep(time.Second)
+		p.wantTimeline(id, "sent: not_sent@backup sent@main")
+	}, forced, func(c *delivery.Config, _ map[string]string) { c.Claims = &stuckClaims{Claims: c.Claims} })
 }
 
 // mixedReleaseLedger is a ledger that nodes of an earlier release use until the test locks them out.

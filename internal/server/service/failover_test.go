@@ -29,7 +29,7 @@ func TestFailover_ReloadAndOutage(t *testing.T) {
 	n.reload(settings("failover: {to: backup, force: true}"))
 	send("b", "backup")
 	n.expectResponse(`notifier_account_failed_over{account="main",backup="backup",channel="email"} 1`, "GET /metrics", "")
-	n.reload(settings(""), "channels.email.main.failover.to")
+	n.reload(fmt.Sprintf("channels: {email: {main: {%s}}}\n", account(primary)), "channels.email.backup", "channels.email.main.failover.to")
 	send("c", "main")
 
 	// The backup stays until a restart, and one failure opens the breaker.

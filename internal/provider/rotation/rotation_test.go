@@ -3,6 +3,7 @@ package rotation
 import (
 	"context"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/notifier/notifier/channels"
@@ -55,8 +56,9 @@ func TestWrap_Capabilities(t *testing.T) {
 			t.Errorf("%T: got lookups and receipts %v, want %v", ch, got, want)
 		}
 		for i := range reflect.TypeOf(ch).NumMethod() {
-			// Check and Verify need not be forwarded: only "notifier check -live" calls them, on an unwrapped channel.
-			if name := reflect.TypeOf(ch).Method(i).Name; name != "Check" && name != "Verify" && !reflect.ValueOf(Wrap(ch)).MethodByName(name).IsValid() {
+			// These methods are called only on an unwrapped channel: by "notifier check -live", or when it is opened.
+			unwrapped := []string{"Check", "Verify", "SetReceiptSecret"}
+			if name := reflect.TypeOf(ch).Method(i).Name; !slices.Contains(unwrapped, name) && !reflect.ValueOf(Wrap(ch)).MethodByName(name).IsValid() {
 				t.Errorf("%T.%s is not forwarded", ch, name)
 			}
 		}

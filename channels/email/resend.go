@@ -69,7 +69,7 @@ func (p resend) encode(c *content, call *channels.Call) (*apiRequest, error) {
 		}
 		return file
 	}))
-	r.header.Set("Idempotency-Key", headerSafeKey(call.Delivery.IdempotencyKey()))
+	r.header["idempotency-key"] = []string{headerSafeKey(call.Delivery.IdempotencyKey())} // lower case, or net/http may resend
 	return r, nil
 }
 

@@ -48,7 +48,9 @@ func TestMail_SESWithMoto(t *testing.T) {
 	endpoint := "http://" + addr
 	// moto checks signatures after the four calls below.
 	startProgram(t, t.TempDir(), "env", "INITIAL_NO_AUTH_ACTION_COUNT=4", "AWS_EC2_METADATA_DISABLED=true", installedPath(t, "moto_server"), "-H", host, "-p", port)
-	testkit.Eventually(t, "moto responds", func() bool { return requestJSON(t, http.MethodGet, endpoint+"/moto-api/", "", "", nil) == http.StatusOK })
+	testkit.Eventually(t, "moto responds", func() bool {
+		return requestJSON(t, http.MethodGet, endpoint+"/moto-api/", "", "", nil) == http.StatusOK
+	})
 	callMoto(t, endpoint, "ses", url.Values{"Action": {"VerifyDomainIdentity"}, "Domain": {"example.com"}})
 	callMoto(t, endpoint, "iam", url.Values{"Action": {"CreateUser"}, "UserName": {"notifier"}})
 	callMoto(t, endpoint, "iam", url.Values{"Action": {"PutUserPolicy"}, "UserName": {"notifier"}, "PolicyName": {"send"}, "PolicyDocument": {

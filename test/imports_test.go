@@ -83,7 +83,8 @@ var graph = map[string]imports{
 			"internal/text/serverurl", "internal/text/spelling", "internal/text/textfile",
 		},
 		theirs: []string{
-			"github.com/emersion/go-message", "github.com/emersion/go-sasl", "github.com/emersion/go-smtp", "golang.org/x/oauth2", jsonv2,
+			"github.com/aws/aws-sdk-go-v2", "github.com/emersion/go-message", "github.com/emersion/go-sasl",
+			"github.com/emersion/go-smtp", "golang.org/x/oauth2", jsonv2,
 		},
 		tests: []string{
 			"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest", "internal/request",
@@ -104,12 +105,15 @@ var graph = map[string]imports{
 		theirs: []string{"github.com/standard-webhooks/standard-webhooks/libraries", http2, jsonv2},
 	},
 	"channels/sms": {
-		ours:   []string{".", "channels", "internal/provider/channeltable", "internal/text/spelling"},
+		ours: []string{
+			".", "channels", "internal/provider/channeltable", "internal/text/serverurl", "internal/text/spelling", "strictyaml",
+		},
 		theirs: []string{"golang.org/x/text"},
 		tests:  []string{"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest"},
 	},
 	"channels/webhook": {
-		ours: []string{".", "channels", "internal/provider/channeltable", "internal/text/serverurl", "internal/text/spelling"},
+		ours:   []string{".", "channels", "internal/provider/channeltable", "internal/text/serverurl", "internal/text/spelling"},
+		theirs: []string{"golang.org/x/net"},
 		tests: []string{
 			"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest",
 			"github.com/standard-webhooks/standard-webhooks/libraries",
@@ -134,7 +138,7 @@ var graph = map[string]imports{
 	"dashboard": {
 		ours: []string{
 			".", "channels", "internal/engine/admin", "internal/engine/events", "internal/ingress/calls", "internal/reach",
-			"internal/storage/fanout", "internal/tally", "ledger", "policy",
+			"internal/request", "internal/storage/fanout", "internal/tally", "ledger", "policy",
 		},
 		theirs: []string{"golang.org/x/net"},
 		tests: []string{
@@ -162,7 +166,7 @@ var graph = map[string]imports{
 	"internal/cli": {
 		ours:   []string{everything},
 		theirs: []string{"golang.org/x/time", jsonv2},
-		tests:  []string{"github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/net", "golang.org/x/text", grpc, yaml},
+		tests:  []string{"github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/net", "golang.org/x/text", grpc, sys, yaml},
 	},
 	"internal/cli/addresslist": {
 		ours:   []string{".", "channels", "internal/text/phrase", "internal/text/table", "internal/text/textfile", "strictyaml"},
@@ -234,13 +238,15 @@ var graph = map[string]imports{
 	},
 	"internal/engine/store": {
 		ours: []string{
-			".", "internal/engine/clock", "internal/storage/action", "internal/storage/fanout", "internal/storage/feed",
-			"internal/storage/route", "ledger",
+			".", "internal/engine/clock", "internal/storage/action", "internal/storage/addressee", "internal/storage/fanout",
+			"internal/storage/feed", "internal/storage/route", "ledger",
 		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/engine/suppression": {
-		ours:  []string{".", "channels", "internal/engine/account", "internal/engine/store", "internal/request"},
+		ours: []string{
+			".", "channels", "internal/engine/account", "internal/engine/store", "internal/request", "internal/storage/addressee",
+		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/ingress/calls": {
@@ -312,10 +318,10 @@ var graph = map[string]imports{
 	"internal/server/config": {
 		ours: []string{
 			".", "api", "channels", "channels/apns", "channels/email", "channels/fcm", "channels/sms", "channels/webhook",
-			"channels/webpush", "internal/engine/allowlist", "internal/ingress/calls", "internal/provider/channeltable",
-			"internal/request", "internal/text/keyfile", "internal/text/nearest", "internal/text/serverurl", "internal/text/spelling",
-			"internal/text/textfile", "internal/text/timestamp", "ledger/postgres", "policy", "pure", "redisaudit", "redisscript",
-			"strictyaml", "templates",
+			"channels/webpush", "internal/engine/account", "internal/engine/allowlist", "internal/ingress/calls",
+			"internal/provider/channeltable", "internal/request", "internal/text/keyfile", "internal/text/nearest",
+			"internal/text/serverurl", "internal/text/spelling", "internal/text/textfile", "internal/text/timestamp", "ledger/postgres",
+			"policy", "pure", "redisaudit", "redisscript", "strictyaml", "templates",
 		},
 	},
 	"internal/server/service": {
@@ -334,6 +340,7 @@ var graph = map[string]imports{
 	},
 	"internal/server/tracing":     {ours: []string{".", "internal/ingress/calls", "internal/text/serverurl"}, theirs: []string{grpc, otel}},
 	"internal/storage/action":     {ours: []string{"."}},
+	"internal/storage/addressee":  {ours: []string{"."}},
 	"internal/storage/attachment": {ours: []string{"."}},
 	"internal/storage/fanout":     {ours: []string{".", "internal/reach", "ledger"}},
 	"internal/storage/feed":       {ours: []string{".", "ledger"}},
@@ -396,23 +403,24 @@ var graph = map[string]imports{
 	"ledger":                    {ours: []string{".", "internal/reach"}},
 	"ledger/ledgertest": {
 		ours: []string{
-			".", "internal/engine/store", "internal/storage/action", "internal/storage/fanout", "internal/storage/feed",
-			"internal/storage/route", "ledger",
+			".", "internal/engine/store", "internal/storage/action", "internal/storage/addressee", "internal/storage/fanout",
+			"internal/storage/feed", "internal/storage/route", "ledger",
 		},
 		theirs: []string{gocmp},
 	},
 	"ledger/postgres": {
 		ours: []string{
-			".", "internal/reach", "internal/storage/action", "internal/storage/attachment", "internal/storage/fanout",
-			"internal/storage/feed", "internal/storage/flow", "internal/storage/route", "internal/text/serverurl", "ledger",
+			".", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
+			"internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/route",
+			"internal/text/serverurl", "ledger",
 		},
 		theirs: []string{pgx, sys},
 		tests:  []string{"internal/testkit", "ledger/ledgertest", "servertest"},
 	},
 	"ledger/sqlite": {
 		ours: []string{
-			".", "internal/reach", "internal/storage/action", "internal/storage/attachment", "internal/storage/fanout",
-			"internal/storage/feed", "internal/storage/flow", "internal/storage/route", "ledger",
+			".", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
+			"internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/route", "ledger",
 		},
 		theirs: []string{"github.com/klauspost/compress", "modernc.org/libc", "modernc.org/sqlite", sys},
 		tests:  []string{"internal/testkit", "ledger/ledgertest"},
@@ -469,8 +477,8 @@ var graph = map[string]imports{
 	},
 	"test/interop": {
 		tests: []string{
-			".", "channels/simulate", "internal/testkit", "internal/text/localize", "servertest",
-			"github.com/standard-webhooks/standard-webhooks/libraries", "golang.org/x/oauth2", yaml,
+			".", "channels", "channels/email", "channels/simulate", "internal/testkit", "internal/text/localize", "servertest",
+			"github.com/standard-webhooks/standard-webhooks/libraries", "golang.org/x/oauth2", openapi, yaml,
 		},
 	},
 }

@@ -254,7 +254,9 @@ type mixedReleaseLedger struct {
 	finished atomic.Bool
 }
 
-func (l *mixedReleaseLedger) AllowsFailover(context.Context) (bool, error) { return l.finished.Load(), nil }
+func (l *mixedReleaseLedger) AllowsFailover(context.Context) (bool, error) {
+	return l.finished.Load(), nil
+}
 
 func TestFailover_RequiresFinishedUpgrade(t *testing.T) {
 	t.Parallel()

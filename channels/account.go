@@ -19,7 +19,7 @@ type AccountConfig struct {
 	// rejection proves that the message was not sent. An HTTP proxy, in contrast, can
 	// forward a request and still return an error. Unless TrustEndpoint is set, such
 	// errors count as unknown outcomes. The setting has no effect without Endpoint, or on
-	// email and webhook accounts.
+	// SMTP and webhook accounts.
 	TrustEndpoint bool `yaml:"trust_endpoint"`
 	// Proxy is the http or https URL of an outbound proxy, optionally with a user and
 	// password. All of the account's HTTP requests are tunnelled through it with CONNECT.

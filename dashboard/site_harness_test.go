@@ -127,7 +127,8 @@ func (s *site) submitForm(t testing.TB, path, name string, fields url.Values) re
 		}
 		w := s.do(t, http.MethodPost, to, sent)
 		if w.Code == http.StatusSeeOther {
-			return s.get(t, w.Header().Get("Location"))
+			to, _, _ := strings.Cut(w.Header().Get("Location"), "#")
+			return s.get(t, to)
 		}
 		return w
 	}

@@ -108,6 +108,12 @@ func TestLinks_MaskRecipient(t *testing.T) {
 	for _, id := range []string{"sup_0", "sup_zz", "other"} {
 		open("/suppressions?id="+id, http.StatusOK, 0)
 	}
+	site.submitForm(t, bounce.link("View the suppression"), findFormName(t, suppression, "remove"), nil).wantText(t, http.StatusOK, "Suppression removed.")
+	before := len(s.providers.Effects())
+	site.submitForm(t, "/notifications/"+n.ID.String(), "redrive "+id, nil).wantText(t, http.StatusOK, "Delivery redriven.")
+	if n := s.send("receipt", "bounce", "annabel@example.com", emailTo("annabel@example.com")); n.State != notifier.StateSent || len(s.providers.Effects()) != before+1 {
+		t.Errorf("got %s and %d more emails, want one sent", n.State, len(s.providers.Effects())-before)
+	}
 	s.callAPI(t, apiKey, http.MethodPost, "/v1/erasures", `{"recipient": "annabel@example.com"}`, nil)
 	open(bounce.link("a***@example.com"), http.StatusNotFound, 0)
 }

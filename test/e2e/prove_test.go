@@ -193,7 +193,10 @@ func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 	p.drain()
 	p.subtractUntriggeredFaults()
 	// A graceful shutdown records the late results of nodes that were suspended.
-	p.eachNode(func(s *server) { s.stop() })
+	p.eachNode(func(s *server) {
+		s.stop()
+		s.kill() // clears its URL, which removes it from the balancer
+	})
 	p.nodes[0].start()
 	p.drain() // such a node can also apply a redrive late
 	p.logProgress("verifying")

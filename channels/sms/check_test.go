@@ -119,6 +119,7 @@ func TestVerify_GatewayResponses(t *testing.T) {
 		{"telnyx", bodies{}, "error: the credential check returned 404"},
 		{"telnyx", bodies{"balance": "{}"}, "not verified: the sender, because its lookup returned 404"},
 		{"telnyx", bodies{"balance": "{}", "+15005550006": `{"data":{"messaging_profile_id":null}}`}, "error: the account does not own"},
+		{"telnyx", bodies{"balance": "{}", "+15005550006": `{"data":{"messaging_profile_id":false}}`}, "error: the account does not own"},
 		{"vonage", bodies{"get-balance": `{"messages":[{"status":"4"}]}`}, "error: bad_credentials: 200 4"},
 		{writeDefinition(t, unchecked), bodies{}, "not verified: the credentials, because the definition has no check; the sender"},
 	} {

@@ -62,8 +62,8 @@ type receiptFormat struct {
 	MaxURL   int       `yaml:"max_url"`
 }
 
-// senderCheck describes a query whose response has a value at Field if the account can send from
-// its phone number.
+// senderCheck describes a query whose response has a value other than false at Field if the account
+// can send from its phone number.
 type senderCheck struct {
 	URL   string    `yaml:"url"`
 	Field fieldPath `yaml:"field"`
@@ -71,13 +71,16 @@ type senderCheck struct {
 	Optional bool `yaml:"optional"`
 }
 
-const outcomeSent = "sent"
+const (
+	outcomeSent    = "sent"
+	outcomeAccount = "account"
+)
 
 // gatewayOutcomes maps the outcomes of a definition to results.
 var gatewayOutcomes = map[string]channels.Result{
 	outcomeSent:       {Outcome: sent},
 	"throttled":       {Outcome: notSent, Reason: notifier.ReasonThrottled, AccountWide: true},
-	"account":         {Outcome: notSent, Reason: notifier.ReasonBadCredentials},
+	outcomeAccount:    {Outcome: notSent, Reason: notifier.ReasonBadCredentials},
 	"destination":     {Outcome: notSent, Reason: notifier.ReasonBadCredentials, AddressOnly: true},
 	"rejected":        {Outcome: rejected, Reason: notifier.ReasonRefused},
 	"invalid_address": {Outcome: dead, Reason: notifier.ReasonInvalidAddress},

@@ -203,7 +203,7 @@ func (c *definitionChecker) checkPath(path []any, p fieldPath, purpose string) {
 	case p == "" && purpose != "":
 		c.addError(path, "is required: the path of %s", purpose)
 	case p != "" && (!pathSyntax.MatchString(string(p)) || !visibleASCII.MatchString(string(p))):
-		c.addError(path, "invalid path %q: must be ASCII field names separated by dots, with * for every item of a list, such as messages.*.status", p)
+		c.addError(path, "invalid path %q: must be ASCII field names, list indexes or * for all items, separated by dots, such as ids.0 or messages.*.status", p)
 	}
 }
 
@@ -215,8 +215,15 @@ func (c *definitionChecker) checkResponses() {
 			purpose = "the response field that the rules' codes are compared with"
 		}
 	}
-	if len(c.problems) == before && !slices.ContainsFunc(c.Responses, func(r gatewayRule) bool { return r.Outcome == outcomeSent }) {
+	has := func(outcome string) bool {
+		return slices.ContainsFunc(c.Responses, func(r gatewayRule) bool { return r.Outcome == outcome })
+	}
+	switch {
+	case len(c.problems) > before:
+	case !has(outcomeSent):
 		c.addError(at("responses"), "needs a rule for success, such as {status: 200, outcome: sent}")
+	case !has(outcomeAccount):
+		c.addError(at("responses"), "needs a rule for wrong credentials, such as {status: 401, outcome: account}; otherwise they would lose claim_first messages")
 	}
 	c.checkPath(at("code"), c.Code, purpose)
 	c.checkPath(at("id"), c.ID, "")

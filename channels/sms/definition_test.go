@@ -55,6 +55,7 @@ func TestDefinition_Errors(t *testing.T) {
 		{"status: 429, ", "", "16: responses[5]: needs a status"},
 		{"200", "409", "11: responses[0].status: the outcome sent requires"},
 		{"  - {status: 200, outcome: sent}\n", "", "10: responses: needs a rule for success"},
+		{"  - {status: 401, outcome: account}\n", "", "10: responses: needs a rule for wrong credentials"},
 		{`"{receipt_url}"`, "x", `17: receipts: requires a field of json with the value "{receipt_url}"`},
 		{"status: state", "status: state, stop: [x]", "17: receipts.code: is required"},
 		{"status: state", "status: state, delivery: ref", "17: receipts.delivery: requires a field"},

@@ -106,8 +106,8 @@ func (g *gateway) setHeaders(req *http.Request, b bindings) {
 	}
 }
 
-// classify converts the response to a message to a Result.
-func (g *gateway) classify(a *channels.Answer, now time.Time) channels.Result {
+// classify returns the Result of a message to the given number.
+func (g *gateway) classify(a *channels.Answer, to string, now time.Time) channels.Result {
 	doc := parseJSON(a.Body)
 	res, note := g.applyRules(a, doc)
 	if res.Outcome == sent && g.ID != "" && len(g.ID.present(doc)) == 0 {
@@ -121,7 +121,7 @@ func (g *gateway) classify(a *channels.Answer, now time.Time) channels.Result {
 		// The parts of a long SMS may have an ID each, none of which identifies the message.
 		res.ProviderID = g.sanitize(g.ID.single(doc))
 	}
-	res.ProviderStatus = g.sanitize(g.describe(a, doc) + " " + note)
+	res.ProviderStatus = g.sanitize(strings.ReplaceAll(g.describe(a, doc), strings.TrimPrefix(spelling.Number(to), "+"), "…") + " " + note)
 	res.RetryAfter, _ = channels.ParseRetryAfter(a.Header.Get("Retry-After"), now)
 	res.Congested = res.Reason == notifier.ReasonThrottled && a.Status == http.StatusTooManyRequests
 	return g.cfg.VerifyRejection(res, a, func([]byte) bool { return g.hasListedCode(doc) })

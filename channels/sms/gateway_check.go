@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -63,7 +64,7 @@ func (s *Sender) verifyGatewaySender(ctx context.Context) (why string, err error
 	switch {
 	case !notFound && (!isSuccess(a.Status) || doc == nil):
 		return "its lookup returned " + g.sanitize(g.describe(a, doc)), nil
-	case !notFound && len(g.SenderCheck.Field.present(doc)) > 0:
+	case !notFound && slices.ContainsFunc(g.SenderCheck.Field.present(doc), func(v string) bool { return v != "false" }):
 		return "", nil
 	case g.SenderCheck.Optional:
 		return "the account does not own " + s.cfg.From + ", which some countries require", nil

@@ -218,6 +218,7 @@ receipts: {status: s, delivered: [d], failed: [f]}`)
 		{byCode, 200, `{}`, wantSent, "200", ""},
 		{byCode, 200, `{"error":17}`, wantRejected, "200 17", ""},
 		{byCode, 200, `{"error":17`, wantUnknown, "200 with a truncated or non-JSON body", ""},
+		{byCode, 500, `{"error":"+15555550123 failed"}`, wantUnknown, "500 +… failed", ""},
 		{byCode, 403, `<html>`, wantUnknown, "403 from a proxy, which may have forwarded the request", ""},
 		{byCode, 500, fmt.Sprintf(`{"error":"%s, %s, /sms.main?t=dlv_1.abc"}`, gatewaySecret, url.QueryEscape(gatewaySecret)), wantUnknown, "500 …, …, /sms.main…", ""},
 	} {
@@ -244,7 +245,7 @@ url: https://api.plivo.com/v1/Account/{vars.token}/Message/
 basic_auth: [MA1, "{vars.token}"]
 json: {src: "{from}", dst: "{to}", text: "{text}", url: "{receipt_url}", log: false}
 id: message_uuid.*
-responses: [{status: 202, outcome: sent}]
+responses: [{status: 202, outcome: sent}, {status: 401, outcome: account}]
 receipts: {id: MessageUUID, status: Status, delivered: [delivered], failed: [failed, undelivered]}`,
 			"/v1/Account/s3cret%26value/Message/", 202, `{"message_uuid":["m1"]}`, "", "MessageUUID=m1&Status=delivered"},
 		"sinch": {`
@@ -252,7 +253,7 @@ url: https://us.sms.api.sinch.com/xms/v1/plan/batches
 headers: {Authorization: "Bearer {vars.token}"}
 json: {from: "{from}", to: ["{to}"], body: "{text}", delivery_report: per_recipient, callback_url: "{receipt_url}"}
 id: id
-responses: [{status: 201, outcome: sent}]
+responses: [{status: 201, outcome: sent}, {status: 401, outcome: account}]
 receipts: {id: batch_id, status: status, delivered: [Delivered], failed: [Failed, Aborted, Rejected, Expired]}`,
 			"/xms/v1/plan/batches", 201, `{"id":"m1"}`, "", `{"batch_id":"m1","status":"Delivered","code":0}`},
 		"infobip": {`
@@ -261,7 +262,7 @@ headers: {Authorization: "App {vars.token}"}
 json: {messages: [{from: "{from}", destinations: [{to: "{to_digits}"}], text: "{text}", notifyUrl: "{receipt_url}"}]}
 id: messages.0.messageId
 code: messages.*.status.groupName
-responses: [{status: 200, code: [PENDING], outcome: sent}, {status: 200, code: [REJECTED], outcome: rejected}]
+responses: [{status: 200, code: [PENDING], outcome: sent}, {status: 200, code: [REJECTED], outcome: rejected}, {status: 401, outcome: account}]
 receipts: {id: results.*.messageId, status: results.*.status.groupName, delivered: [DELIVERED], failed: [UNDELIVERABLE, EXPIRED, REJECTED]}`,
 			"/sms/2/text/advanced", 200, `{"messages":[{"messageId":"m1","status":{"groupName":"PENDING"}}]}`,
 			"", `{"results":[{"messageId":"m1","status":{"groupName":"DELIVERED"}}]}`},
@@ -271,7 +272,7 @@ headers: {Authorization: "AccessKey {vars.token}"}
 form: {originator: "{from}", recipients: "{to_digits}", body: "{text}", datacoding: "{encoding}", reference: "{delivery}", reportUrl: "{receipt_url}"}
 encodings: {gsm: plain, unicode: unicode}
 id: id
-responses: [{status: 201, outcome: sent}]
+responses: [{status: 201, outcome: sent}, {status: 401, outcome: account}]
 receipts: {id: id, status: status, delivered: [delivered], failed: [delivery_failed, expired]}`,
 			"/messages", 201, `{"id":"m1"}`, "&id=m1&status=delivered", ""},
 	} {

@@ -74,7 +74,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	case a == nil:
 		return channels.TransportResult(err, c.Guard)
 	case s.gateway != nil:
-		return s.gateway.classify(a, time.Now())
+		return s.gateway.classify(a, c.Delivery.Address.Value, time.Now())
 	default:
 		return s.cfg.VerifyRejection(s.cfg.classifyResponse(a, time.Now()), a, isTwilioError)
 	}

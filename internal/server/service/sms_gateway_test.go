@@ -78,7 +78,7 @@ func TestSMSGateway_DefinitionReload(t *testing.T) {
 	requests := watchSMS(sim)
 	file := filepath.Join(t.TempDir(), "gateway.yaml")
 	define := func(path string) {
-		noError(t, os.WriteFile(file, []byte("url: https://a.example"+path+"\nform: {to: '{to}', text: '{text}'}\nresponses: [{status: 200, outcome: sent}]\n"), 0o600))
+		noError(t, os.WriteFile(file, []byte("url: https://a.example"+path+"\nform: {to: '{to}', text: '{text}'}\nresponses: [{status: 200, outcome: sent}, {status: 401, outcome: account}]\n"), 0o600))
 	}
 	define("/old")
 	settings := gatewaySettings(sim, fmt.Sprintf("provider: http, definition_file: %q", file))

@@ -2,8 +2,10 @@ package evidence
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,6 +26,8 @@ type fakeProvider struct {
 	found   channels.Found
 	receipt notifier.Receipt
 	lookups int
+	// rejection is the error of Receipts.
+	rejection error
 }
 
 func (p *fakeProvider) Lookup(context.Context, *notifier.Delivery, time.Time) (channels.Found, error) {
@@ -32,7 +36,7 @@ func (p *fakeProvider) Lookup(context.Context, *notifier.Delivery, time.Time) (c
 }
 
 func (p *fakeProvider) Receipts(string, http.Header, []byte) ([]notifier.Receipt, error) {
-	return []notifier.Receipt{p.receipt}, nil
+	return []notifier.Receipt{p.receipt}, p.rejection
 }
 
 func newLookups(f *enginetest.Fixture, p *fakeProvider) *Lookups {
@@ -102,6 +106,21 @@ func TestReceive_Bounce(t *testing.T) {
 	}
 	if f.Lease("next").Suppressed == "" {
 		t.Error("the address is not suppressed")
+	}
+}
+
+func TestReceive_LogsARejectedCallbackOnce(t *testing.T) {
+	t.Parallel()
+	var log strings.Builder
+	p := &fakeProvider{rejection: &notifier.Error{Code: notifier.CodeInvalid, Field: "status"}}
+	s := NewReceipts(nil, Providers{{Channel: notifier.ChannelSMS, Name: "main"}: p}, nil, nil, nil, slog.New(slog.NewTextHandler(&log, nil)))
+	for range 3 {
+		if err := s.Receive(t.Context(), "sms.main", "", nil, nil); store.ErrorCode(err) != notifier.CodeInvalid {
+			t.Errorf("got %v, want invalid", err)
+		}
+	}
+	if strings.Count(log.String(), `msg="receipt rejected" channel=sms account=main code=invalid field=status`) != 1 {
+		t.Errorf("want one warning, got:\n%s", &log)
 	}
 }
 

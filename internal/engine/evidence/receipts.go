@@ -9,6 +9,7 @@ package evidence
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/maphash"
 	"log/slog"
@@ -59,6 +60,8 @@ type Receipts struct {
 	log          *slog.Logger
 	// warnedUnmatched holds the keys of the accounts for which logUnmatched has warned.
 	warnedUnmatched sync.Map
+	// warnedRejected maps an account's key to the time of logRejected's last warning.
+	warnedRejected sync.Map
 }
 
 // NewReceipts returns a Receipts. The observer may be nil.
@@ -77,6 +80,7 @@ func (s *Receipts) Receive(ctx context.Context, accountName, url string, header 
 	}
 	receipts, err := receiver.Receipts(url, header, body)
 	if err != nil {
+		s.logRejected(key, err)
 		return err
 	}
 	for i := range receipts {
@@ -93,6 +97,17 @@ func (s *Receipts) Receive(ctx context.Context, accountName, url string, header 
 		return store.WriteError(err)
 	}
 	return nil
+}
+
+// logRejected warns about a callback that failed authentication or parsing, which only the provider would otherwise see.
+// Anyone can send one, so it logs at most once a minute per account, and nothing from the request.
+func (s *Receipts) logRejected(key account.Key, err error) {
+	e, isClientError := errors.AsType[*notifier.Error](err)
+	if last, ok := s.warnedRejected.Load(key); !isClientError || ok && time.Since(last.(time.Time)) < time.Minute {
+		return
+	}
+	s.warnedRejected.Store(key, time.Now())
+	s.log.Warn("receipt rejected", "channel", string(key.Channel), "account", key.Name, "code", string(e.Code), "field", e.Field)
 }
 
 func hasDeliveryID(r notifier.Receipt) bool { return !r.Delivery.Notification.IsZero() }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"net/url"
+	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -10,7 +11,7 @@ import (
 // warnPrivateEndpoints warns about private endpoints without allow_private, to which every request
 // would be blocked. It is not an error, because the other accounts still work.
 func (c *checker) warnPrivateEndpoints(path []any, ch notifier.Channel, name string, a *channels.AccountConfig) {
-	if a.AllowPrivate || ch == notifier.ChannelEmail { // SMTP servers may be private
+	if a.AllowPrivate || ch == notifier.ChannelEmail && strings.HasPrefix(a.Endpoint, "smtp") { // SMTP servers may be private
 		return
 	}
 	called := map[string]string{"endpoint": a.Endpoint}

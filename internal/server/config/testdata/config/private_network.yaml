@@ -20,3 +20,9 @@ channels:
       secrets: {default: ["${WEBHOOK_SECRET}"]}
   email:
     main: {smtp: "smtp://user:${PASSWORD}@mail:587", from: "no-reply@example.com"}
+    relay: {smtp: "smtp://user:${PASSWORD}@mail:587", endpoint: "smtp://127.0.0.1:2525", from: "no-reply@example.com"}
+    api:
+      provider: postmark
+      api_key: ${PASSWORD}
+      from: no-reply@example.com
+      endpoint: http://127.0.0.1:2080 # want: warning: channels.email.api.endpoint: 127.0.0.1:2080 is a private address, so requests to it are blocked; to allow them, set allow_private: true on this account

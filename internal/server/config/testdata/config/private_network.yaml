@@ -25,4 +25,4 @@ channels:
       provider: postmark
       api_key: ${PASSWORD}
       from: no-reply@example.com
-      endpoint: http://127.0.0.1:2080 # want: warning: channels.email.api.endpoint: 127.0.0.1:2080 is a private address, so requests to it are blocked; to allow them, set allow_private: true on this account
+      endpoint: https://127.0.0.1:2080 # want: warning: channels.email.api.endpoint: 127.0.0.1:2080 is a private address, so requests to it are blocked; to allow them, set allow_private: true on this account

@@ -62,7 +62,7 @@ func (c Config) checkUnusedFields(used []string) (wrong []*channels.FieldError) 
 		{"api_key", c.APIKey != ""}, {"region", c.Region != ""}, {"domain", c.Domain != ""}, {"aws", c.AWS != nil},
 	} {
 		if f.set && !slices.Contains(used, f.name) {
-			wrong = append(wrong, channels.Wrong(f.name, "is not used with provider: %s, whose settings are %s; remove it or change provider",
+			wrong = append(wrong, channels.Wrong(f.name, "is not used with provider: %s, whose own settings are %s; remove it or change provider",
 				cmp.Or(c.Provider, providerSMTP), strings.Join(used, ", ")))
 		}
 	}

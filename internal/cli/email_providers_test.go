@@ -3,7 +3,9 @@ package cli
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -35,20 +37,8 @@ func TestEmailProviders(t *testing.T) {
 				policy += "unknown: " + unknown + "\n"
 				sim.SetFaults([]simulate.Fault{{Kind: simulate.FaultDropReply, Times: 1}})
 			}
-			for name, text := range map[string]string{
-				configName: fmt.Sprintf("listen: {http: %q}\nchannels: {email: {main: {provider: %s, %s, from: a@example.com, endpoint: %q, allow_private: true}}}\n",
-					anyPort, provider, settings, sim.HTTPURL()),
-				"policies/hello.yaml":        policy,
-				"templates/hello/email.yaml": "subject: Hello\ntext: Hello\n",
-			} {
-				path := filepath.Join(dir, name)
-				if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-					t.Fatal(err)
-				}
-				if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-					t.Fatal(err)
-				}
-			}
+			writeHelloProject(t, dir, policy, fmt.Sprintf("channels: {email: {main: {provider: %s, %s, from: a@example.com, endpoint: %q, allow_private: true}}}\n",
+				provider, settings, sim.HTTPURL()))
 			c := newCLI(t, map[string]string{"KEY": sim.Files().SMTPPassword})
 			if out, errs, code := c.run("check", "-live", "-config", filepath.Join(dir, configName)); code != 0 || strings.Contains(out+errs, "warning: unknown") {
 				t.Errorf("check -live: got exit code %d\n%s%s", code, out, errs)
@@ -80,5 +70,52 @@ func TestEmailProviders(t *testing.T) {
 				t.Errorf("reconcile printed\n%s", out)
 			}
 		})
+	}
+}
+
+// writeHelloProject writes a configuration with the given channels, and one email type named hello.
+func writeHelloProject(t *testing.T, dir, policy, channels string) {
+	t.Helper()
+	for name, text := range map[string]string{
+		configName:                   fmt.Sprintf("listen: {http: %q}\n%s", anyPort, channels),
+		"policies/hello.yaml":        policy,
+		"templates/hello/email.yaml": "subject: Hello\ntext: Hello\n",
+	} {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// The account and command in docs/simulator.md bounce an email and suppress its address.
+func TestEmailProviders_BounceExample(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/simulator.md")
+	blocks := regexp.MustCompile("(?s)## Email bounces.*?```yaml\n(.*?)```.*?```sh\n(.*?)```").FindStringSubmatch(string(page))
+	if err != nil || blocks == nil {
+		t.Fatalf("found no example: %v", err)
+	}
+	dir := t.TempDir()
+	sim, err := simulate.Start(simulate.Config{Dir: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = sim.Close() })
+	writeHelloProject(t, dir, "order: claim_first\nexpires_after: 1h\nchannels: [{channel: email}]\n",
+		strings.Replace(blocks[1], "http://"+simulate.DefaultHTTP, sim.HTTPURL(), 1))
+	c := newCLI(t, map[string]string{"SMTP_PASSWORD": sim.Files().SMTPPassword})
+	s := c.serve(filepath.Join(dir, configName))
+	c.mustRun("send", "-server", s.url, "-type", "hello", "-recipient", "u_1", "-key", "k", "-wait", "25s", "-to", "email=ann@example.com")
+	curl := exec.CommandContext(t.Context(), "sh", "-c", strings.Replace(blocks[2], "http://127.0.0.1:8080", s.url, 1))
+	curl.Env = append(os.Environ(), "no_proxy=*", "DELIVERY="+sim.Effects()[0].Delivery)
+	if out, err := curl.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if out := c.mustRun("suppressions", "-server", s.url); !strings.Contains(out, "invalid_address") {
+		t.Errorf("got the suppressions\n%s", out)
 	}
 }

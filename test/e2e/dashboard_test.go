@@ -33,9 +33,9 @@ func TestOverview_MatchesReconcile(t *testing.T) {
 	for _, timeRange := range []string{"15m", "24h", "7d"} {
 		page := pageText(t, s.url()+"/?range="+timeRange)
 		for _, r := range report.Rows {
-			const replays, keyConflicts = 2, 1
+			const replays, rejected, keyConflicts = 2, 1, 1
 			n, resolved := r.States, r.NotSent["resolved"]
-			want := fmt.Sprintln(r.Order, r.Notifications, replays, keyConflicts, r.Deliveries, n["sent"]+n["delivered"], n["unknown"]-resolved,
+			want := fmt.Sprintln(r.Order, r.Notifications, replays, rejected, keyConflicts, r.Deliveries, n["sent"]+n["delivered"], n["unknown"]-resolved,
 				n["rejected"]+n["expired"]+n["dead"]+resolved, n["suppressed"]+n["cancelled"], r.PossiblyDuplicated.Total(), r.PossiblyLost, r.NotSent["capped"])
 			if want = strings.ReplaceAll(want, "\n", " "); !strings.Contains(page, want) {
 				t.Errorf("range %s: the overview lacks the row %q:\n%s", timeRange, want, page)

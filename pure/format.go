@@ -38,7 +38,7 @@ const formatterKey = "(formatter)"
 type format struct {
 	usage            string
 	minArgs, maxArgs int
-	// samples are valid arguments that stand in for variables when a call is validated at parse time.
+	// samples are valid arguments that replace variables when a call is validated at parse time.
 	samples []string
 	// readCell converts the first argument if it is a table cell.
 	readCell func(any) (any, error)

@@ -77,7 +77,7 @@ func nextOneHolderPerFence(s *script) {
 	})
 }
 
-// The atomic counter stands in for the ledger, which issues each fence only once.
+// The atomic counter replaces the ledger, which issues each fence only once.
 func acquireOneHolderPerFence(s *script) {
 	var fence atomic.Int64
 	s.checkExclusive(func(owner string) (claims.Answer, error) {

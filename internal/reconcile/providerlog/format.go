@@ -57,7 +57,7 @@ func (f *Format) Channel() notifier.Channel {
 
 var twilioSID = regexp.MustCompile(`\b[SM]M[0-9a-f]{32}\b`)
 
-// detectFromContent detects the format of each file anew. If it cannot, it assumes that of the previous file.
+// detectFromContent detects the format of each file separately. If it cannot, it assumes that of the previous file.
 func (f *Format) detectFromContent(head []byte) error {
 	if f.Name != "" && !f.detected || f.Columns != nil {
 		return nil

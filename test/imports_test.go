@@ -453,7 +453,8 @@ var graph = map[string]imports{
 	"test/compat": {
 		tests: []string{
 			".", "api", "channels/simulate", "client", "client/outbox", "delivery", "internal/testkit", "policy", "proto/notifier/v1",
-			"servertest", "test/compat/a1eb76e", "test/compat/aa7d601", "test/compat/v1a055ab", "github.com/emersion/go-smtp",
+			"servertest", "test/compat/a1eb76e", "test/compat/aa7d601", "test/compat/v1a055ab",
+			"github.com/emersion/go-smtp",
 			"github.com/standard-webhooks/standard-webhooks/libraries", "google.golang.org/genproto", grpc, "modernc.org/sqlite", pgx,
 			prometheus, protobuf,
 		},
@@ -462,7 +463,11 @@ var graph = map[string]imports{
 		ours:   []string{everything},
 		theirs: []string{"github.com/chromedp/chromedp", goredis, grpc, prometheus, protobuf, yaml},
 	},
-	"test/compat/aa7d601":  {ours: []string{everything}, theirs: []string{goredis, prometheus, yaml}},
+	"test/compat/aa7d601": {ours: []string{everything}, theirs: []string{goredis, prometheus, yaml}},
+	"test/compat/b22a32b": {
+		ours:   []string{everything},
+		theirs: []string{"github.com/chromedp/chromedp", goredis, grpc, prometheus, protobuf, yaml},
+	},
 	"test/compat/generate": {},
 	"test/compat/v1a055ab": {
 		ours:   []string{everything},

@@ -17,7 +17,8 @@ import (
 //
 // ctid = ANY (ARRAY (…)) evaluates the locking subquery once, regardless of the planner's estimates. A
 // join could run it once per row and lock far more rows than the limit. Rows of later that are due
-// before the head of q go first, and the others once q is empty.
+// before the head of q go first, and the others once q is empty. The last column orders by later_due
+// because, for an EXISTS, the planner may pick later_expires and read every waiting row.
 const leaseSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 	head AS MATERIALIZED (SELECT due, nid FROM q WHERE lane = $2 AND status = 0 AND nid >= $3 AND expires_at > (SELECT now FROM t)
 		ORDER BY lane, nid, ch LIMIT 1),
@@ -37,7 +38,7 @@ const leaseSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 			ORDER BY lane, nid, ch LIMIT $4 - (SELECT count(*) FROM l) FOR UPDATE SKIP LOCKED))
 		RETURNING nid, ch, ord, fence, expires_at, due, terms, tries, maybe, fails)
 	SELECT x.nid, x.ch, x.ord, x.fence, x.expires_at, x.due, x.terms, x.tries, x.maybe, x.fails, t.now, (SELECT nid FROM head),
-		EXISTS (SELECT 1 FROM later WHERE lane = $2 AND due <= t.now AND expires_at > t.now)
+		(SELECT due FROM later WHERE lane = $2 AND due <= (SELECT now FROM t) AND expires_at > (SELECT now FROM t) ORDER BY lane, due LIMIT 1) IS NOT NULL
 	FROM (SELECT * FROM h UNION ALL SELECT * FROM u) x CROSS JOIN t`
 
 // Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences (T1). It

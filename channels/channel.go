@@ -100,6 +100,12 @@ type Result struct {
 	// AddressOnly marks a failure that is specific to this address or its template and
 	// does not affect the account's other deliveries.
 	AddressOnly bool
+	// Unlisted marks an OutcomeNotSent that no response table lists and that was recognized only by the provider's
+	// own error format. Its scope is not known, so AddressOnly is also set, and it counts toward a stall of the account.
+	Unlisted bool
+	// Routine marks an AddressOnly OutcomeNotSent that healthy accounts get every day, such as greylisting, a full
+	// mailbox or a per-recipient rate limit. It never counts toward a stall of the account.
+	Routine bool
 	// NotFinal marks an OutcomeRejected that may be transient, such as a 404 while the
 	// receiver is being deployed. A send-first delivery is retried. A claim-first
 	// delivery is not, because the request may have been processed.

@@ -33,3 +33,16 @@ func (c AccountConfig) VerifyRejection(res Result, a *Answer, fromProvider func(
 		ProviderStatus: ShortStatus(res.ProviderStatus + " from a proxy, which may have forwarded the request"),
 	}
 }
+
+// ClassifyUnlisted classifies a response that no table lists, but whose body is in the provider's own error format.
+// A 4xx then shows that the provider did not accept the message, so it is retried with backoff.
+//
+// The outcome is unknown if the endpoint may be a proxy, whose errors can resemble the provider's. It is also unknown
+// for 408 and 499, which report an interrupted request, and for 409, which can report an earlier copy.
+func (c AccountConfig) ClassifyUnlisted(status int) Result {
+	const clientClosedRequest = 499
+	if c.mayBeProxy() || status/100 != 4 || status == http.StatusRequestTimeout || status == http.StatusConflict || status == clientClosedRequest {
+		return Result{Reason: notifier.ReasonProviderError}
+	}
+	return Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, AddressOnly: true, Unlisted: true}
+}

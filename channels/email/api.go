@@ -95,7 +95,13 @@ func (t *apiTransport) send(ctx context.Context, c *content, call *channels.Call
 		return failure
 	}
 	from, _ := t.sender.fromAddress(c) // encode has validated it
-	return t.classify(a, from.Address, d.Address.Value)
+	res := t.classify(a, from.Address, d.Address.Value)
+	if res.Outcome == notifier.OutcomeUnknown && t.parse(a).fromProvider() {
+		unlisted := t.cfg.ClassifyUnlisted(a.Status)
+		unlisted.ProviderStatus, unlisted.RetryAfter = res.ProviderStatus, res.RetryAfter
+		return unlisted
+	}
+	return res
 }
 
 // roundTrip makes one request with a body of the given size. If there is no response, it

@@ -21,6 +21,8 @@ type apiReply struct {
 	id       string
 	// code and message describe an error. Both are empty unless the response is in the provider's format.
 	code, message string
+	// retryAt is the end of a rate limit, if the body gives it.
+	retryAt time.Time
 }
 
 func (r apiReply) fromProvider() bool { return r.code != "" || r.message != "" }
@@ -29,16 +31,17 @@ func (r apiReply) fromProvider() bool { return r.code != "" || r.message != "" }
 type verdict uint8
 
 const (
-	unknown      verdict = iota
-	accountError         // not sent because of the credentials or billing
-	senderError          // not sent because of the From address, or a recipient that a sandbox does not allow
-	throttled            // not sent because of a rate limit or quota
-	rejected             // not sent because of this email
+	unknown        verdict = iota
+	accountError           // not sent because of the credentials or billing
+	senderError            // not sent because of the From address, or an address that the message names
+	recipientError         // not sent because a sandbox or trial account does not allow this recipient
+	throttled              // not sent because of a rate limit or quota
+	rejected               // not sent because of this email
 	tooLarge
 )
 
-// responseRule is a row of a response table. The first matching row applies, and a response
-// that matches none has an unknown outcome.
+// responseRule is a row of a response table. The first matching row applies. For a response
+// that matches none, see [channels.AccountConfig.ClassifyUnlisted].
 type responseRule struct {
 	status int
 	// code, if set, must equal the error code. text, if set, must occur in the lowercased message.
@@ -86,7 +89,7 @@ func (t *apiTransport) classify(a *channels.Answer, from, to string) channels.Re
 	if t.cfg.APIKey != "" {
 		status = strings.ReplaceAll(status, t.cfg.APIKey, "[api_key]")
 	}
-	res := channels.Result{ProviderStatus: channels.ShortStatus(status), RetryAfter: retryDelay(a, time.Now())}
+	res := channels.Result{ProviderStatus: channels.ShortStatus(status), RetryAfter: retryDelay(a, r.retryAt, time.Now())}
 	switch rule := findResponseRule(t.responses, r); rule.verdict {
 	case unknown:
 		res.Reason = notifier.ReasonProviderError
@@ -98,6 +101,8 @@ func (t *apiTransport) classify(a *channels.Answer, from, to string) channels.Re
 			return strings.Contains(strings.ToLower(r.message), strings.ToLower(address))
 		}
 		res.AddressOnly = from != t.sender.from.Address || names(to) && !names(from)
+	case recipientError:
+		res.Outcome, res.Reason, res.AddressOnly = notifier.OutcomeNotSent, notifier.ReasonBadCredentials, true
 	case throttled:
 		res.Outcome, res.Reason, res.AccountWide = notifier.OutcomeNotSent, notifier.ReasonThrottled, true
 		if res.RetryAfter == 0 {
@@ -114,19 +119,16 @@ func (t *apiTransport) classify(a *channels.Answer, from, to string) channels.Re
 // maxResetDelay limits the effect of a wrong clock on a delay that is given as a time.
 const maxResetDelay = 10 * time.Minute
 
-// retryDelay returns the delay that a response requests, or zero.
-func retryDelay(a *channels.Answer, now time.Time) time.Duration {
+// retryDelay returns the delay that a response requests, or zero. reset is the time in its body, if any.
+func retryDelay(a *channels.Answer, reset, now time.Time) time.Duration {
 	if delay, ok := channels.ParseRetryAfter(a.Header.Get("Retry-After"), now); ok {
 		return delay
 	}
-	n, err := strconv.ParseInt(a.Header.Get("X-RateLimit-Reset"), 10, 64)
-	if err != nil || a.Status != http.StatusTooManyRequests {
-		return 0
-	}
-	// SendGrid uses Unix seconds. Mailgun documents milliseconds, but its SDK reads seconds.
-	reset := time.Unix(n, 0)
-	if n > 1e11 {
-		reset = time.UnixMilli(n)
+	if n, err := strconv.ParseInt(a.Header.Get("X-RateLimit-Reset"), 10, 64); err == nil && a.Status == http.StatusTooManyRequests {
+		// SendGrid uses Unix seconds. Mailgun documents milliseconds, but its SDK reads seconds.
+		if reset = time.Unix(n, 0); n > 1e11 {
+			reset = time.UnixMilli(n)
+		}
 	}
 	return min(max(reset.Sub(now), 0), maxResetDelay)
 }

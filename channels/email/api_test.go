@@ -51,6 +51,7 @@ func openMock(t *testing.T, provider string, h http.HandlerFunc) *email.Sender {
 var (
 	unknownResult   = wantResult(notifier.OutcomeUnknown, notifier.ReasonProviderError)
 	accountResult   = wantResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials)
+	recipientResult = channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonBadCredentials, AddressOnly: true}
 	refusedResult   = wantResult(notifier.OutcomeRejected, notifier.ReasonRefused)
 	tooLargeResult  = wantResult(notifier.OutcomeRejected, notifier.ReasonBadContent)
 	throttledResult = channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, AccountWide: true}
@@ -87,6 +88,8 @@ func apiAnswers(provider string) []channelstest.Case {
 			answer(400, "MessageRejected", refusedResult), answer(400, "BadRequestException", refusedResult),
 			answer(403, "AccessDeniedException", accountResult), answer(403, "InvalidSignatureException", accountResult),
 			answer(404, "NotFoundException", accountResult), answer(400, "NewException", unknownResult), answer(200, "Unexpected", unknownResult),
+			answer(400, "MessageRejected Sending paused for this account.", accountResult),
+			answer(400, "MessageRejected Sending suspended for this account.", accountResult), answer(413, "", tooLargeResult),
 		},
 		"sendgrid": {
 			answer(400, "", refusedResult), answer(413, "", tooLargeResult), answer(401, "Maximum credits exceeded", accountResult),
@@ -96,22 +99,27 @@ func apiAnswers(provider string) []channelstest.Case {
 		},
 		"mailgun": {
 			answer(200, "Mailgun Magnificent API", accountResult), answer(200, "Unexpected", unknownResult),
-			answer(400, "Sandbox subdomains are for test purposes only.", accountResult), answer(400, "", refusedResult),
+			answer(400, "Sandbox subdomains are for test purposes only.", recipientResult), answer(400, "", refusedResult),
 			answer(401, "Forbidden", accountResult), answer(403, "", accountResult), answer(404, "Domain not found", accountResult),
+			answer(403, "Sandbox subdomains are for test purposes only.", recipientResult), answer(413, "", tooLargeResult),
+			answer(403, "Free accounts are for test purposes only. Add the address to authorized recipients.", recipientResult),
+			answer(420, "recipient limit exceeded", throttledResult),
 		},
 		"postmark": {
 			answer(401, "10", accountResult), answer(413, "", tooLargeResult), answer(422, "999", unknownResult), answer(200, "406", unknownResult),
+			answer(403, "1480", accountResult), answer(422, "412", recipientResult),
 		},
 		"resend": {
 			answer(400, "validation_error API key is invalid", accountResult), answer(400, "validation_error", refusedResult),
 			answer(401, "missing_api_key", accountResult), answer(403, "validation_error The shop.example domain is not verified.", accountResult),
 			answer(403, "suspended_api_key", accountResult), answer(422, "invalid_attachment", refusedResult),
 			answer(409, "concurrent_idempotent_requests", unknownResult), answer(409, "invalid_idempotent_request", unknownResult),
-			answer(429, "daily_quota_exceeded", throttledResult),
+			answer(429, "daily_quota_exceeded", throttledResult), answer(451, "security_error", refusedResult), answer(413, "", tooLargeResult),
+			answer(403, "validation_error You can only send testing emails to your own email address.", recipientResult),
 		},
 	}[provider]
 	if provider == "postmark" {
-		for _, code := range []string{"10", "400", "401", "405", "412", "413"} {
+		for _, code := range []string{"10", "400", "401", "405", "413"} {
 			cases = append(cases, answer(422, code, accountResult))
 		}
 		for _, code := range []string{"300", "402", "403", "406", "411", "1235"} {

@@ -88,6 +88,8 @@ func TestVerify_Senders(t *testing.T) {
 		{"resend", responses{"": `200 {"data":[{"name":"shop.example","status":"verified"}]}`}, "ok", ""},
 		{"resend", responses{"": `200 {"data":[{"name":"shop.example","status":"pending"}]}`}, "error", "pending"},
 		{"resend", responses{"": `200 {"data":[{"name":"other.example","status":"verified"}]}`}, "error", "shop.example"},
+		{"resend", responses{"": `401 {"name":"restricted_api_key"}`}, "ok", "cannot list"},
+		{"resend", responses{"": `403 {"name":"restricted_api_key","message":"API key is not active"}`}, "error", "not active"},
 		{"resend", responses{"": `200 {"data":[],"has_more":true}`}, "ok", "first 100"},
 	} {
 		got := verifyResult(t, openMock(t, tc.provider, func(w http.ResponseWriter, r *http.Request) {

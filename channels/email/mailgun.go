@@ -8,6 +8,7 @@ import (
 	"mime/multipart"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/notifier/notifier/channels"
 )
@@ -19,11 +20,16 @@ var mailgunAPI = api{
 	showsLists: true,
 	responses: []responseRule{
 		{status: 200, text: strings.ToLower(mailgunWrongPath), verdict: accountError},
-		{status: 400, text: "sandbox subdomains", verdict: accountError},
+		{status: 400, text: "sandbox subdomains", verdict: recipientError},
+		{status: 400, text: "authorized recipients", verdict: recipientError}, // a free account
 		{status: 400, verdict: rejected},
 		{status: 401, verdict: accountError},
+		{status: 403, text: "sandbox subdomains", verdict: recipientError},
+		{status: 403, text: "authorized recipients", verdict: recipientError},
 		{status: 403, verdict: accountError},
 		{status: 404, verdict: accountError},
+		{status: 413, verdict: tooLarge},
+		{status: 420, verdict: throttled}, // the domain's limit of recipients
 		{status: 429, verdict: throttled},
 	},
 	open: func(t *apiTransport) (provider, error) { return mailgun{t}, nil },
@@ -65,8 +71,10 @@ func (mailgun) parse(a *channels.Answer) apiReply {
 	if json.Unmarshal(a.Body, &v) != nil && bytes.Contains(a.Body, []byte(mailgunWrongPath)) {
 		v.Message = mailgunWrongPath + " (wrong path; check the account's endpoint)"
 	}
+	_, date, _ := strings.Cut(v.Message, "try again after ")
+	retryAt, _ := time.Parse(time.RFC1123, date) // zero without a date
 	// Events have the ID without angle brackets.
-	return apiReply{accepted: a.Status == http.StatusOK && v.ID != "", id: strings.Trim(v.ID, "<>"), message: v.Message}
+	return apiReply{accepted: a.Status == http.StatusOK && v.ID != "", id: strings.Trim(v.ID, "<>"), message: v.Message, retryAt: retryAt}
 }
 
 // verify reads the state of the domain. A domain sending key cannot, so it is tested with a

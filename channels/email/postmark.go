@@ -23,19 +23,22 @@ var postmarkAPI = api{
 	origins: map[string]string{"": "https://api.postmarkapp.com"},
 	responses: []responseRule{
 		{status: 401, verdict: accountError},
+		{status: 403, verdict: accountError}, // the IP allowlist or firewall
 		{status: 413, verdict: tooLarge},
-		{status: 422, code: "10", verdict: accountError},  // invalid token
-		{status: 422, code: "300", verdict: rejected},     // invalid email
-		{status: 422, code: "400", verdict: senderError},  // no sender signature
-		{status: 422, code: "401", verdict: senderError},  // unconfirmed sender signature
-		{status: 422, code: "402", verdict: rejected},     // invalid JSON
-		{status: 422, code: "403", verdict: rejected},     // incompatible JSON
-		{status: 422, code: "405", verdict: accountError}, // not allowed to send
-		{status: 422, code: "406", verdict: rejected},     // inactive recipient, whose address may be valid
-		{status: 422, code: "411", verdict: rejected},     // forbidden attachment type
-		{status: 422, code: "412", verdict: accountError}, // approval pending
-		{status: 422, code: "413", verdict: accountError}, // blocked
-		{status: 422, code: "1235", verdict: rejected},    // unknown message stream
+		{status: 422, code: "300", text: "invalid 'from'", verdict: senderError},
+		{status: 422, code: "300", text: "parsing 'from'", verdict: senderError},
+		{status: 422, code: "10", verdict: accountError},    // invalid token
+		{status: 422, code: "300", verdict: rejected},       // invalid email
+		{status: 422, code: "400", verdict: senderError},    // no sender signature
+		{status: 422, code: "401", verdict: senderError},    // unconfirmed sender signature
+		{status: 422, code: "402", verdict: rejected},       // invalid JSON
+		{status: 422, code: "403", verdict: rejected},       // incompatible JSON
+		{status: 422, code: "405", verdict: accountError},   // not allowed to send
+		{status: 422, code: "406", verdict: rejected},       // inactive recipient, whose address may be valid
+		{status: 422, code: "411", verdict: rejected},       // forbidden attachment type
+		{status: 422, code: "412", verdict: recipientError}, // approval pending: only recipients at the sender's domain are allowed
+		{status: 422, code: "413", verdict: accountError},   // blocked
+		{status: 422, code: "1235", verdict: rejected},      // unknown message stream
 		{status: 429, verdict: throttled},
 	},
 	open: func(t *apiTransport) (provider, error) { return postmark{t}, nil },

@@ -23,9 +23,12 @@ var resendAPI = api{
 		{status: 400, verdict: rejected},
 		{status: 401, verdict: accountError},
 		{status: 403, text: "domain is not verified", verdict: senderError},
+		{status: 403, text: "only send testing emails", verdict: recipientError},
 		{status: 403, verdict: accountError},
+		{status: 413, verdict: tooLarge},
 		{status: 422, verdict: rejected},
 		{status: 429, verdict: throttled},
+		{status: 451, code: "security_error", verdict: rejected},
 	},
 	open: func(t *apiTransport) (provider, error) { return resend{t}, nil },
 }
@@ -87,13 +90,14 @@ func (resend) parse(a *channels.Answer) apiReply {
 	return apiReply{accepted: a.Status == http.StatusOK && v.ID != "", id: v.ID}
 }
 
-// verify finds the sender's domain among the team's domains. Only a valid key gets restricted_api_key.
+// verify finds the sender's domain among the team's domains. The error restricted_api_key
+// means a send-only key with status 401, and an inactive key with 403.
 func (p resend) verify(ctx context.Context) ([]string, error) {
 	var list struct {
 		Data    []struct{ Name, Status string }
 		HasMore bool `json:"has_more"`
 	}
-	if reply, err := p.t.query(ctx, &apiRequest{path: "/domains?limit=100"}, &list); reply.code == "restricted_api_key" {
+	if reply, err := p.t.query(ctx, &apiRequest{path: "/domains?limit=100"}, &list); reply.code == "restricted_api_key" && reply.status == http.StatusUnauthorized {
 		return []string{"the sender, because the API key cannot list domains"}, nil
 	} else if err != nil {
 		return nil, err

@@ -33,11 +33,14 @@ var sesAPI = api{
 		{status: 400, code: "SendingPausedException", verdict: accountError},
 		{status: 400, code: "MailFromDomainNotVerifiedException", verdict: senderError},
 		{status: 400, code: "MessageRejected", text: "not verified", verdict: senderError},
+		{status: 400, code: "MessageRejected", text: "paused", verdict: accountError},
+		{status: 400, code: "MessageRejected", text: "suspended", verdict: accountError},
 		{status: 400, code: "MessageRejected", verdict: rejected},
 		{status: 400, code: "BadRequestException", verdict: rejected},
 		{status: 403, code: sesAccessDenied, verdict: senderError}, // a policy can allow only some senders
 		{status: 403, verdict: accountError},
 		{status: 404, code: sesNotFound, verdict: accountError},
+		{status: 413, verdict: tooLarge},
 	},
 	open: func(t *apiTransport) (provider, error) {
 		credentials, err := awsCredentials(t.cfg)

@@ -13,6 +13,7 @@ func Answers() []channelstest.Case {
 		c := channelstest.Answer(row.status, row.name,
 			channels.Result{Outcome: row.outcome, Reason: row.reason, AccountWide: row.name == tooManyTokens})
 		c.Want.ProviderStatus = c.Name
+		c.Want.AddressOnly, c.Want.Routine = row.name == "TooManyRequests", row.name == "TooManyRequests"
 		if row.name == expiredToken {
 			// The authentication token was just signed, so renewing it would not help.
 			c.Want.Reason = notifier.ReasonBadCredentials

@@ -140,6 +140,8 @@ func classifyResponse(a *channels.Answer, now time.Time) (res channels.Result, e
 	// A 429 delays the whole account only if our authentication token changed too often.
 	// An ordinary 429 concerns a single device.
 	res.AccountWide = a.Status == http.StatusTooManyRequests && body.Reason == tooManyTokens
+	res.Routine = a.Status == http.StatusTooManyRequests && body.Reason == "TooManyRequests"
+	res.AddressOnly = res.Routine
 	if res.Outcome == dead && body.Timestamp > 0 {
 		res.InvalidSince = time.UnixMilli(body.Timestamp)
 	}

@@ -25,7 +25,7 @@ func TestClassify_EveryRow(t *testing.T) {
 		}
 		got, expired := classifyResponse(&channels.Answer{Status: row.status, Header: http.Header{"Retry-After": {"3"}}, Body: body}, now)
 		want := channels.Result{Outcome: row.outcome, Reason: row.reason, ProviderStatus: words, RetryAfter: 3 * time.Second,
-			AccountWide: row.name == "TooManyProviderTokenUpdates"}
+			AccountWide: row.name == "TooManyProviderTokenUpdates", AddressOnly: row.name == "TooManyRequests", Routine: row.name == "TooManyRequests"}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", words, diff)
 		}

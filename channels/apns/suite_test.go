@@ -53,6 +53,11 @@ func wantResult(o notifier.Outcome, r notifier.Reason, words string) channels.Re
 func TestChannel(t *testing.T) {
 	t.Parallel()
 	cases := append(channelstest.HTTPCases(), channelstest.HTTP2Cases()...)
+	for i := range cases {
+		if want := &cases[i].Want; cases[i].Fault.Reason == "TooManyRequests" { // one device's rate limit
+			want.AddressOnly, want.Routine = true, true
+		}
+	}
 	cases = append(cases,
 		// The authentication token was just signed, so renewing it would not help.
 		channelstest.Case{Name: "expired_new_token", Fault: statusFault(403, "ExpiredProviderToken"), Received: 1,

@@ -194,6 +194,7 @@ func classifyResponse(a *channels.Answer, now time.Time) (res channels.Result, u
 	}
 	res.AccountWide = a.Status == http.StatusTooManyRequests && !body.isPerTargetQuota()
 	res.Congested = res.AccountWide
-	res.AddressOnly = row.code == thirdParty
+	res.Routine = a.Status == http.StatusTooManyRequests && !res.AccountWide
+	res.AddressOnly = res.Routine || row.code == thirdParty
 	return res, a.Status == http.StatusUnauthorized && row.code == ""
 }

@@ -130,7 +130,7 @@ func TestClassify_QuotaScope(t *testing.T) {
 	} {
 		body := `{"error":{"details":[{"@type":"type.googleapis.com/google.rpc.QuotaFailure","violations":[` + test.violation + `]}]}}`
 		got, _ := classifyResponse(&channels.Answer{Status: 429, Header: http.Header{}, Body: []byte(body)}, time.Now())
-		if got.AccountWide != test.want || got.Reason != notifier.ReasonThrottled {
+		if got.AccountWide != test.want || got.AddressOnly == test.want || got.Routine == test.want || got.Reason != notifier.ReasonThrottled {
 			t.Errorf("%s: got %+v, want account-wide %v", test.violation, got, test.want)
 		}
 	}

@@ -213,7 +213,8 @@ func parseTelnyx(r *http.Request, body []byte, owned string) *gatewayMessage {
 	}
 	_ = json.Unmarshal(body, &req) // a malformed field counts as missing
 	m := &gatewayMessage{gateway: "telnyx", to: req.To, text: req.Text, invalidNumber: &response{status: 400, reason: "40310"},
-		unprocessed: []string{"10009", "10011", "20100", "40305", "40306", "40312", "40314", "40318", "40333"}}
+		unprocessed: []string{"10009", "10010", "10011", "20012", "20013", "20100", "40305", "40306", "40307", "40311", "40312", "40313",
+			"40314", "40315", "40318", "40320", "40321", "40325", "40329", "40331", "40333"}}
 	switch token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); {
 	case !ok || token == invalidCredential:
 		m.refused = &response{status: 401, reason: "10009"}

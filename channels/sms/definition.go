@@ -2,11 +2,9 @@ package sms
 
 import (
 	"embed"
-	"net/http"
 	"os"
 	"slices"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/strictyaml"
 )
@@ -38,14 +36,8 @@ type definition struct {
 
 	// placeholders lists the names of the placeholders in use. Validation sets it.
 	placeholders []string
-}
-
-// gatewayRule maps responses to an outcome. A zero Status matches any 4xx except 408, and an
-// empty Code matches any code.
-type gatewayRule struct {
-	Status  int      `yaml:"status"`
-	Code    []string `yaml:"code"`
-	Outcome string   `yaml:"outcome"`
+	// advice holds the warnings of "check -lint". Validation sets it.
+	advice []strictyaml.Problem
 }
 
 // receiptFormat describes a gateway's callbacks.
@@ -69,31 +61,6 @@ type senderCheck struct {
 	Field fieldPath `yaml:"field"`
 	// Optional is true if the gateway can also send from numbers that the query does not find.
 	Optional bool `yaml:"optional"`
-}
-
-const (
-	outcomeSent    = "sent"
-	outcomeAccount = "account"
-)
-
-// gatewayOutcomes maps the outcomes of a definition to results.
-var gatewayOutcomes = map[string]channels.Result{
-	outcomeSent:       {Outcome: sent},
-	"throttled":       {Outcome: notSent, Reason: notifier.ReasonThrottled, AccountWide: true},
-	outcomeAccount:    {Outcome: notSent, Reason: notifier.ReasonBadCredentials},
-	"destination":     {Outcome: notSent, Reason: notifier.ReasonBadCredentials, AddressOnly: true},
-	"rejected":        {Outcome: rejected, Reason: notifier.ReasonRefused},
-	"invalid_address": {Outcome: dead, Reason: notifier.ReasonInvalidAddress},
-	"stop":            {Outcome: dead, Reason: notifier.ReasonInvalidAddress, Cause: notifier.CauseStop},
-}
-
-func isSuccess(status int) bool { return status/100 == 2 }
-
-// isClientError excludes 408, which a proxy can return after forwarding the request.
-func isClientError(status int) bool { return status/100 == 4 && status != http.StatusRequestTimeout }
-
-func (r gatewayRule) matchesStatus(status int) bool {
-	return r.Status == status || r.Status == 0 && isClientError(status)
 }
 
 // parseDefinition decodes and validates a definition. It returns nil if there are problems.

@@ -211,12 +211,13 @@ func (c *definitionChecker) checkResponses() {
 	before, purpose := len(c.problems), ""
 	for i, r := range c.Responses {
 		c.checkRule(i, r)
-		if len(r.Code) > 0 {
+		c.compileText(i)
+		if len(r.Code) > 0 || r.Outcome == outcomeUnlisted {
 			purpose = "the response field that the rules' codes are compared with"
 		}
 	}
 	has := func(outcome string) bool {
-		return slices.ContainsFunc(c.Responses, func(r gatewayRule) bool { return r.Outcome == outcome })
+		return c.hasRule(func(r gatewayRule) bool { return r.Outcome == outcome })
 	}
 	switch {
 	case len(c.problems) > before:
@@ -224,9 +225,45 @@ func (c *definitionChecker) checkResponses() {
 		c.addError(at("responses"), "needs a rule for success, such as {status: 200, outcome: sent}")
 	case !has(outcomeAccount):
 		c.addError(at("responses"), "needs a rule for wrong credentials, such as {status: 401, outcome: account}; otherwise they would lose claim_first messages")
+	default:
+		c.checkSuccessRules()
 	}
 	c.checkPath(at("code"), c.Code, purpose)
 	c.checkPath(at("id"), c.ID, "")
+}
+
+// compileText sets the pattern of rule i. It ignores case and indentation.
+func (c *definitionChecker) compileText(i int) {
+	r, path := &c.Responses[i], at("responses", i, "text")
+	if !c.doc.Has(path...) {
+		return
+	}
+	_, err := regexp.Compile(r.Text) // alone, so that it cannot close the group that anchors it
+	if err == nil {
+		r.pattern, err = regexp.Compile(`(?im)^[ \t]*(?:` + r.Text + `)`)
+	}
+	switch {
+	case err != nil:
+		c.addError(path, "%v; write a backslash before punctuation to match it literally", err)
+	case r.pattern.MatchString(""):
+		c.addError(path, "must not match an empty line; write the start of a line of the response, such as 'OK:'")
+	}
+}
+
+// checkSuccessRules checks the rules that report a message as sent because of the status alone.
+func (c *definitionChecker) checkSuccessRules() {
+	for i, r := range c.Responses {
+		switch path := at("responses", i); {
+		case r.Outcome != outcomeSent || r.readsBody():
+		case c.hasRule(func(other gatewayRule) bool {
+			return other.Status == r.Status && other.Text != "" && other.Outcome != outcomeSent
+		}):
+			c.addError(path, "needs text or a code, because a failure with status %d has text; otherwise an echo of the SMS could be read as that failure", r.Status)
+		case c.ID == "" && !c.hasRule(func(other gatewayRule) bool { return other.Status == r.Status && other.readsBody() }):
+			c.advice = append(c.advice, c.doc.Warning(path,
+				"%s: the body is ignored, so an error with status %d is recorded as sent; add text or a code to this rule, or set id", strictyaml.Path(path...), r.Status))
+		}
+	}
 }
 
 func (c *definitionChecker) checkRule(i int, r gatewayRule) {
@@ -235,19 +272,23 @@ func (c *definitionChecker) checkRule(i int, r gatewayRule) {
 	switch {
 	case !known:
 		c.addError(at("responses", i, "outcome"), "unknown outcome %q; allowed: %s", r.Outcome, strings.Join(slices.Sorted(maps.Keys(gatewayOutcomes)), ", "))
-	case c.doc.Unread(status...), c.doc.Unread("responses", i, "code"):
+	case c.doc.Unread(status...), c.doc.Unread("responses", i, "code"), c.doc.Unread("responses", i, "text"):
+	case r.Outcome == outcomeUnlisted:
+		if i != len(c.Responses)-1 || r.Status != 0 || r.readsBody() {
+			c.addError(at("responses", i), "the outcome unlisted must be the last rule and have no other field: {outcome: unlisted}")
+		}
 	case c.doc.Has(status...) && !isSuccess(r.Status) && !isClientError(r.Status):
 		c.addError(status, "%d is always an unknown outcome, because the message may have been sent; allowed: 200 to 299, and 400 to 499 except 408", r.Status)
 	case c.doc.Has("responses", i, "code") && len(r.Code) == 0:
 		c.addError(at("responses", i, "code"), "must list at least one code; omit it to match any code")
 	case slices.Contains(r.Code, ""):
 		c.addError(at("responses", i, "code", slices.Index(r.Code, "")), "must not be empty; omit code to match a response without one")
-	case r.Status == 0 && len(r.Code) == 0:
-		c.addError(at("responses", i), "needs a status, a code or both")
+	case r.Status == 0 && !r.readsBody():
+		c.addError(at("responses", i), "needs a status, a code or text")
 	case r.Outcome == outcomeSent && !isSuccess(r.Status):
 		c.addError(status, "the outcome sent requires a status from 200 to 299")
-	case r.Outcome != outcomeSent && isSuccess(r.Status) && len(r.Code) == 0:
-		c.addError(at("responses", i), "a failure with status %d needs a code, because that status can also mean success", r.Status)
+	case r.Outcome != outcomeSent && isSuccess(r.Status) && !r.readsBody():
+		c.addError(at("responses", i), "a failure with status %d needs a code or text, because that status can also mean success", r.Status)
 	default:
 		if j := slices.IndexFunc(c.Responses[:i], r.isShadowedBy); j >= 0 {
 			c.addError(at("responses", i), "conflicts with the rule on line %d, which matches first; move this rule above it or remove the overlap", c.doc.Line("responses", j))
@@ -255,8 +296,11 @@ func (c *definitionChecker) checkRule(i int, r gatewayRule) {
 	}
 }
 
-// isShadowedBy reports whether an earlier rule takes all responses with one of r's codes.
+// isShadowedBy reports whether an earlier rule takes all responses with r's text or with one of its codes.
 func (r gatewayRule) isShadowedBy(earlier gatewayRule) bool {
+	if earlier.Text != "" {
+		return earlier.Text == r.Text && earlier.Code == nil && earlier.Status == r.Status
+	}
 	if earlier.Code == nil {
 		return earlier.Status != 0 && earlier.Status == r.Status
 	}

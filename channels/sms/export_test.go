@@ -22,6 +22,7 @@ func Answers() []channelstest.Case {
 		if row.code == 21610 { // the recipient replied STOP
 			c.Want.Cause = notifier.CauseStop
 		}
+		c.Want.AddressOnly = row.code == 21608 || row.code == 572002 || row.code == 572005 // a trial account
 		cases = append(cases, c)
 	}
 	return cases

@@ -127,32 +127,6 @@ func (g *gateway) classify(a *channels.Answer, to string, now time.Time) channel
 	return g.cfg.VerifyRejection(res, a, func([]byte) bool { return g.hasListedCode(doc) })
 }
 
-// applyRules returns the result on which all codes of a response agree. Otherwise the outcome is
-// unknown, and note gives the reason.
-func (g *gateway) applyRules(a *channels.Answer, doc any) (res channels.Result, note string) {
-	if !isSuccess(a.Status) && !isClientError(a.Status) {
-		return channels.Result{}, ""
-	}
-	unreadable := doc == nil && (a.Err != nil || isSuccess(a.Status))
-	if unreadable && slices.ContainsFunc(g.Responses, func(r gatewayRule) bool { return r.matchesStatus(a.Status) && len(r.Code) > 0 }) {
-		return channels.Result{}, "with a truncated or non-JSON body"
-	}
-	for i, code := range g.Code.values(doc) {
-		n := slices.IndexFunc(g.Responses, func(r gatewayRule) bool {
-			return r.matchesStatus(a.Status) && (len(r.Code) == 0 || isListed(r.Code, code))
-		})
-		if n < 0 {
-			return channels.Result{}, "matches no rule"
-		}
-		next := gatewayOutcomes[g.Responses[n].Outcome]
-		if i > 0 && next != res {
-			return channels.Result{}, "with mixed results"
-		}
-		res = next
-	}
-	return res, ""
-}
-
 // hasListedCode reports whether a response has a code of the definition, which shows that the
 // gateway wrote it and not a proxy.
 func (g *gateway) hasListedCode(doc any) bool {

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/strictyaml"
 )
 
 func (c Config) vars() map[string]string {
@@ -15,6 +16,14 @@ func (c Config) vars() map[string]string {
 		return nil
 	}
 	return *c.Vars
+}
+
+// Advice returns the warnings of "notifier check -lint" about DefinitionFile, which it reads.
+func (c Config) Advice() []strictyaml.Problem {
+	if d, _ := c.loadDefinition(); d != nil {
+		return d.advice
+	}
+	return nil
 }
 
 // validateGateway loads the account's definition and validates the account against it.

@@ -111,8 +111,10 @@ func TestGateway_Conformance(t *testing.T) {
 		}},
 		"telnyx": {wantRejected, []row{
 			{400, "40300", wantStop}, {403, "40300", wantStop}, {403, "40318", wantThrottled}, {429, "10011", wantThrottled},
-			{400, "10009 20100 40305 40306 40312 40314 40333", wantAccount}, {401, "1", wantAccount}, {402, "1", wantAccount},
-			{422, "40302 40309 40310 40316 40322", wantRejected}, {400, "49999", wantUnknown}, {408, "40300", wantUnknown}, {503, "40318", wantUnknown},
+			{400, "10009 10010 20012 20013 20100 40305 40307 40311 40312 40313 40314 40315 40320 40321 40325 40329 40331 40333", wantAccount},
+			{409, "40306", wantDestination}, {401, "1", wantAccount}, {402, "1", wantAccount},
+			{422, "10001 10002 40301 40302 40304 40309 40310 40316 40319 40322 40328", wantRejected},
+			{400, "49999", wantUnknown}, {408, "40300", wantUnknown}, {503, "40318", wantUnknown},
 			{200, "40300", wantUnknown},
 		}},
 		"testdata/acme.yaml": {wantInvalid, []row{

@@ -36,13 +36,18 @@ const (
 	// country.
 	codeNoSender   = 21606
 	codeNotTwilios = 21659
+	// A Twilio trial account can send only to verified recipients, and only from the
+	// number that Twilio assigned for each recipient.
+	codeTrialRecipient  = 21608
+	codeTrialUnverified = 572002
+	codeTrialSender     = 572005
 )
 
-// mayBeForeignRecipient reports whether an error about the From number may really mean that the
-// recipient is in another country. That is possible if the account sends from a short
-// code, a short number that works in only one country.
-func (c Config) mayBeForeignRecipient(code int) bool {
-	return (code == codeNoSender || code == codeNotTwilios) && shortCode.MatchString(c.From)
+// dependsOnRecipient reports whether an account or sender error may affect only some recipients: those
+// that a trial account has not verified, or those outside the country of a short code.
+func (c Config) dependsOnRecipient(code int) bool {
+	return code == codeTrialRecipient || code == codeTrialUnverified || code == codeTrialSender ||
+		(code == codeNoSender || code == codeNotTwilios) && shortCode.MatchString(c.From)
 }
 
 // suppressionCauseForCode returns the cause to record when a number is added to the suppression list:
@@ -75,7 +80,7 @@ var responseRules = [...]responseRule{
 	// This number cannot be reached from this sender.
 	{400, 21612, rejected, notifier.ReasonRefused},
 	// The From number is invalid, cannot send SMS, belongs to another account or is still being
-	// transferred from another carrier. Deliveries wait until it is fixed. Config.mayBeForeignRecipient
+	// transferred from another carrier. Deliveries wait until it is fixed. Config.dependsOnRecipient
 	// detects when only one recipient may be affected.
 	{400, 21212, notSent, notifier.ReasonBadCredentials},
 	{400, 21601, notSent, notifier.ReasonBadCredentials},
@@ -90,11 +95,9 @@ var responseRules = [...]responseRule{
 	{400, 21703, notSent, notifier.ReasonBadCredentials},
 	{400, 21704, notSent, notifier.ReasonBadCredentials},
 	{400, 21705, notSent, notifier.ReasonBadCredentials},
-	// A Twilio trial account can send only to verified recipients, and only from the
-	// number that Twilio assigned for each recipient.
-	{400, 21608, notSent, notifier.ReasonBadCredentials},
-	{400, 572002, notSent, notifier.ReasonBadCredentials},
-	{400, 572005, notSent, notifier.ReasonBadCredentials},
+	{400, codeTrialRecipient, notSent, notifier.ReasonBadCredentials},
+	{400, codeTrialUnverified, notSent, notifier.ReasonBadCredentials},
+	{400, codeTrialSender, notSent, notifier.ReasonBadCredentials},
 	// The body is missing or too long.
 	{400, 21602, rejected, notifier.ReasonBadContent},
 	{400, 21617, rejected, notifier.ReasonBadContent},
@@ -162,7 +165,7 @@ func (c Config) classifyResponse(a *channels.Answer, now time.Time) channels.Res
 	// Rate and queue limits apply to the account or sender, not the recipient.
 	res.AccountWide = res.Reason == notifier.ReasonThrottled
 	res.Congested = a.Status == http.StatusTooManyRequests
-	res.AddressOnly = c.mayBeForeignRecipient(body.Code)
+	res.AddressOnly = res.Outcome == notSent && c.dependsOnRecipient(body.Code)
 	return res
 }
 

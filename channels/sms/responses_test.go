@@ -24,7 +24,7 @@ func TestClassify_EveryRow(t *testing.T) {
 		}
 		got := Config{}.classifyResponse(&channels.Answer{Status: row.status, Header: http.Header{"Retry-After": {"3"}}, Body: body}, time.Now())
 		want := channels.Result{Outcome: row.outcome, Reason: row.reason, ProviderStatus: words, RetryAfter: 3 * time.Second,
-			AccountWide: row.status == 429 || row.code == 21611, Congested: row.status == 429}
+			AccountWide: row.status == 429 || row.code == 21611, Congested: row.status == 429, AddressOnly: row.code == 21608 || row.code/1000 == 572}
 		if row.code == 21610 {
 			want.Cause = notifier.CauseStop
 		}
@@ -92,8 +92,6 @@ func TestClassify_AccountErrors(t *testing.T) {
 		{"the sender is not Twilio's", 400, 21659, true},
 		{"the sender is another account's", 400, 21660, false},
 		{"the sender is still being ported", 400, 21661, false},
-		{"a trial account, and a number that is not verified", 400, 21608, false},
-		{"a trial account, and another number's sender", 400, 572002, false},
 		{"a messaging service without a sender", 400, 21704, false},
 		{"no money left", 402, 0, false},
 		{"a proxy that wants a login", 407, 0, false},
@@ -104,6 +102,17 @@ func TestClassify_AccountErrors(t *testing.T) {
 			if got.Outcome != notSent || got.Reason != notifier.ReasonBadCredentials || got.AddressOnly != (test.only && from == "12345") {
 				t.Errorf("%s, from %s: got %+v, want it to wait for the account", test.what, from, got)
 			}
+		}
+	}
+}
+
+// A trial account refuses some recipients and accepts others, so only the refused delivery waits.
+func TestClassify_TrialAccount(t *testing.T) {
+	t.Parallel()
+	for _, code := range []int{21608, 572002, 572005} {
+		got := Config{From: "+15555550100"}.classifyResponse(&channels.Answer{Status: 400, Body: fmt.Appendf(nil, `{"code":%d}`, code)}, time.Now())
+		if got.Outcome != notSent || got.Reason != notifier.ReasonBadCredentials || !got.AddressOnly {
+			t.Errorf("%d: got %+v, want only this delivery to wait", code, got)
 		}
 	}
 }

@@ -27,6 +27,8 @@ responses:
   - {status: 200, code: ["2", "3", "6", "7", "12", "22", "33"], outcome: rejected}
   - {status: 401, outcome: account}
   - {status: 429, outcome: throttled}
+  - {code: ["0", "5"], outcome: unknown}
+  - {outcome: unlisted}
 
 # Each part has its own receipt and message ID, so id is omitted.
 # https://developer.vonage.com/messaging/sms/guides/delivery-receipts

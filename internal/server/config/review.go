@@ -28,6 +28,9 @@ func (p *Project) Review(now time.Time) Review {
 	k.adviseOnCertificate(now)
 	k.adviseOnLedgerFile()
 	k.adviseOnKeyTypes(p.Policies.Types())
+	for _, account := range p.Channels.SMS {
+		c.advice = append(c.advice, account.Advice()...)
+	}
 	return Review{
 		Unverified: strictyaml.Sort(append(c.unverified, p.skippedSettings()...)),
 		Advice:     strictyaml.Sort(append(c.advice, k.problems...)),

@@ -44,6 +44,22 @@ func TestReview_ExpiredCertificate(t *testing.T) {
 	}
 }
 
+func TestReview_GatewayIgnoresBody(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, fstest.MapFS{
+		FileName: {Data: []byte("channels: {sms: {main: {provider: http, definition_file: gateway.yaml, from: Shop}}}")},
+		"gateway.yaml": {Data: []byte(`{url: "https://a.example", form: {to: "{to}", text: "{text}"},
+  responses: [{status: 200, outcome: sent}, {status: 401, outcome: account}]}`)},
+	}); err != nil {
+		t.Fatal(err)
+	}
+	advice := loadProject(t, Sources{File: filepath.Join(dir, FileName)}).Review(time.Now()).Advice
+	if len(advice) != 1 || !strings.HasSuffix(advice[0].Place(), "gateway.yaml:2") {
+		t.Errorf("got %v, want a warning about the rule", advice)
+	}
+}
+
 // The example project is rendered in full, and every channel accepts the address in its example requests.
 func TestReview_ExampleProject(t *testing.T) {
 	t.Parallel()

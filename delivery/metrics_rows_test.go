@@ -38,6 +38,7 @@ var metricRows = []struct {
 	{"notifier_finished_total", "attempts_used", rejectUntilDead},
 	{"notifier_finished_total", "sent", sendOne("alert")},
 	{"notifier_finished_total", "unknown", loseFirstResponse("nudge")},
+	{"notifier_delivered_total", "shop", postReceiptTwice},
 	{"notifier_reconciled_deliveries", "1", sendOne("nudge")},
 	{"notifier_reconciled_deliveries", "2", loseFirstResponse("alert")},
 

@@ -67,6 +67,9 @@ func (r *Recorder) RecordEnd(e *End) {
 	if IsFailure(e.State) {
 		r.logFailure(e)
 	}
+	if e.State == notifier.StateDelivered && e.Previous != nil {
+		r.delivered.WithLabelValues(string(e.Lane.Channel), e.Lane.Account).Inc()
+	}
 	r.finished.WithLabelValues(e.Type, string(e.Lane.Channel), string(e.State), string(e.Reason)).Inc()
 	r.watchers.wake(e.ID.Notification)
 }

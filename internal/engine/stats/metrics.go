@@ -42,6 +42,7 @@ type Metrics struct {
 
 	rejected, accepted, attempts, finished      *prometheus.CounterVec
 	repeats, possibleRepeats, lookalikeRequests *prometheus.CounterVec
+	delivered                                   *prometheus.CounterVec
 	effects                                     *prometheus.GaugeVec
 	repeatAge, acceptToSend, sendSeconds        *prometheus.HistogramVec
 
@@ -82,6 +83,7 @@ func newMetrics() *Metrics {
 		lookalikeRequests: all.newCounter("lookalikes_total", "Requests with the same content as a request in the last hour but a different idempotency key.", "type"),
 		attempts:          all.newCounter("attempts_total", "Provider calls.", "channel", "account", "outcome", "reason"),
 		finished:          all.newCounter("finished_total", "Deliveries that reached a final state. A delivery is counted again if a receipt changes its state.", "type", "channel", "state", "reason"),
+		delivered:         all.newCounter("delivered_total", "Deliveries that the provider confirmed as delivered.", "channel", "account"),
 		possibleRepeats:   all.newCounter("possible_repeats_total", "Retries that may cause a duplicate because an earlier attempt may have reached the recipient.", "type", "channel", "cause"),
 		LeasesLapsed:      all.newCounter("leases_lapsed_total", "Leases and permits that expired before their worker reported an outcome.", "type", "order"),
 		LateOutcomes:      all.newCounter("late_outcomes_total", "Outcomes reported by a worker that had already lost its lease.", "channel"),

@@ -15,7 +15,7 @@ const UnknownType = "unknown"
 // an alert would otherwise miss the first event.
 //
 // Each type gets 22 counters, 4 gauges and a histogram, plus up to 16 counters per channel.
-// Each account gets up to 12 counters and a histogram.
+// Each account gets up to 13 counters and a histogram.
 func (m *Metrics) InitSeries(rules *request.Rules) {
 	for _, hop := range []Hop{HopAPI, HopClaim, HopReceipt} {
 		m.repeatAge.WithLabelValues(string(hop))
@@ -96,6 +96,7 @@ func rejectionReasons(ch notifier.Channel) []notifier.Reason {
 
 func (m *Metrics) initAccount(ch notifier.Channel, name string) {
 	m.BudgetExhausted.WithLabelValues(string(ch), name)
+	m.delivered.WithLabelValues(string(ch), name)
 	m.sendSeconds.WithLabelValues(string(ch), name)
 	for outcome, reasons := range map[notifier.Outcome][]notifier.Reason{
 		notifier.OutcomeSent:           {notifier.ReasonNone},

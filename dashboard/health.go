@@ -18,6 +18,8 @@ type degradation struct {
 // is followed by an account.
 var degradations = map[string]degradation{
 	"ledger_rewound":  {"The ledger lost recent commits, so all claim_first types are paused", "Reconcile with the providers' logs, then resume the pause.", true},
+	"ledger_failing":  {"Ledger operations keep failing, so deliveries are delayed", "/readyz lists them, and the log has the errors.", true},
+	"ledger_grants":   {"The Postgres role lacks privileges, so unsubscribes, receipts or sends may fail", "Run deploy/roles.sql as the database owner.", true},
 	"redis":           {"Redis is unavailable, and some types are waiting for it", "Restore Redis.", true},
 	"redis_refuses":   {"Redis rejects a command, and some types are waiting for it", "Reapply the ACL line from deploy/redis.conf. The log shows the command.", true},
 	"caps_rebuilding": {"Frequency caps are being rebuilt, and types with caps are waiting", "If this persists, check the log.", false},

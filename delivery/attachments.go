@@ -32,10 +32,12 @@ func (w *work) loadAttachments(ctx context.Context) bool {
 	if err != nil {
 		if !errors.Is(err, filecache.ErrFull) {
 			w.e.log.Warn("delivery postponed: cannot load its attachments", "delivery", w.lease.ID.String(), "err", err)
+			w.e.health.Failures.Record(store.OpAttachments, err)
 		}
 		w.requeue(notifier.Return{Reason: notifier.ReasonBackoff, After: reloadDelay})
 		return false
 	}
+	w.e.health.Failures.Record(store.OpAttachments, nil)
 	w.attachments = &files
 	return true
 }

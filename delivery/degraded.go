@@ -7,8 +7,10 @@ import (
 )
 
 const (
-	partRedisConfig  = "redis_config"
-	partLedgerConfig = "ledger_config"
+	partRedisConfig   = "redis_config"
+	partLedgerConfig  = "ledger_config"
+	partLedgerFailing = "ledger_failing"
+	partLedgerGrants  = "ledger_grants"
 )
 
 // componentHealth is a component that /readyz and the notifier_degraded metric report on.
@@ -28,6 +30,8 @@ func (e *Engine) checkComponents() []componentHealth {
 		{"redis_data_lost", redis.DataLost},
 		{"caps_rebuilding", redis.Rebuilding},
 		{partLedgerConfig, len(e.auditor.Faults()) > 0},
+		{partLedgerFailing, len(e.health.Failures.Faults()) > 0},
+		{partLedgerGrants, len(e.grants.Faults()) > 0},
 		{"paused", len(e.pauses.Active()) > 0},
 		{string(notifier.PauseRewound), e.pauses.PausedForRewind()},
 	}
@@ -50,15 +54,18 @@ func (e *Engine) degradedParts() (names []string) {
 	return names
 }
 
-// Faults describes each unsafe setting of the ledger and Redis servers and how to fix it.
-// It explains why Ready reports ledger_config or redis_config.
+// Faults describes each unsafe setting, missing privilege and failing ledger operation.
+// It explains why Ready reports ledger_config, ledger_grants, ledger_failing or redis_config.
 func (e *Engine) Faults() (faults []string) {
-	for _, fault := range e.auditor.Faults() {
-		faults = append(faults, partLedgerConfig+": "+fault)
+	add := func(part string, descriptions []string) {
+		for _, fault := range descriptions {
+			faults = append(faults, part+": "+fault)
+		}
 	}
-	for _, fault := range e.monitor.Status().Faults {
-		faults = append(faults, partRedisConfig+": "+fault)
-	}
+	add(partLedgerConfig, e.auditor.Faults())
+	add(partLedgerGrants, e.grants.Faults())
+	add(partLedgerFailing, e.health.Failures.Faults())
+	add(partRedisConfig, e.monitor.Status().Faults)
 	return faults
 }
 

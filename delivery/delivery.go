@@ -70,6 +70,7 @@ type Engine struct {
 	ledger       *store.Ledger
 	health       *store.Health
 	auditor      *store.Auditor
+	grants       *store.Auditor
 	coord        *coord.Client
 	monitor      *coord.Monitor
 	stats        *stats.Recorder
@@ -155,6 +156,7 @@ func (e *Engine) initServices() (err error) {
 	e.ledger = store.New(cfg.Ledger)
 	e.health = store.NewHealth(cfg.Ledger, cfg.SoleOwner, e.log)
 	e.auditor = store.NewAuditor(cfg.LedgerAudit, e.log)
+	e.grants = store.NewGrantAuditor(e.ledger, e.log)
 	e.stats = stats.New(e.ledger, e.owner, cfg.SoleOwner, e.log)
 	e.asserts = newAssertions(e.stats.AssertionsFailed, e.log)
 	e.pauses = pause.New(e.ledger, accounts, e.rules.Load, e.stats.Pauses, e.log)
@@ -265,8 +267,9 @@ func (e *Engine) Run(ctx context.Context) error {
 		e.log.Error("ledger write probe failed", "err", err)
 	}
 	e.auditor.Check(ctx, startupAuditTimeout)
+	e.grants.Check(ctx, startupAuditTimeout)
 	for _, run := range []func(context.Context){
-		e.health.Run, e.sweepLoop, e.pollLoop, e.monitor.Run, e.auditor.Run, e.coord.Run, e.lookups.Run, e.receipts.Run, e.stats.Run,
+		e.health.Run, e.sweepLoop, e.pollLoop, e.monitor.Run, e.auditor.Run, e.grants.Run, e.coord.Run, e.lookups.Run, e.receipts.Run, e.stats.Run,
 	} {
 		loops.Go(func() { run(ctx) })
 	}

@@ -103,7 +103,9 @@ func (e *Engine) leaseFrom(source, a *liveAccount, slots account.Slots) ([]*work
 	start := clock.Read()
 	ctx, cancel := store.WriteContext()
 	defer cancel()
-	leased, err := e.ledger.Lease(ctx, notifier.Lane{Channel: a.key.Channel, Account: source.key.Name, Priority: slots.Lane}, slots.N, owner)
+	lane := notifier.Lane{Channel: a.key.Channel, Account: source.key.Name, Priority: slots.Lane}
+	leased, err := e.ledger.Lease(ctx, lane, slots.N, owner)
+	e.health.Failures.RecordLease(lane, err)
 	if err != nil {
 		// If the leases were committed despite the error, the sweep recovers them.
 		a.log.Error("failed to lease deliveries", "err", err)

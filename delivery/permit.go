@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/engine/batch"
 	"github.com/notifier/notifier/internal/engine/clock"
+	"github.com/notifier/notifier/internal/engine/store"
 )
 
 // A permit is the ledger write that authorizes one provider call for a claim_first delivery. It
@@ -66,6 +67,7 @@ func (e *Engine) requestPermits(ctx context.Context, attempts []*work) ([]bool, 
 	}
 	results, err := e.writePermits(ctx, permits)
 	e.health.ProbeOnError(err)
+	e.health.Failures.Record(store.OpPermit, err)
 	if err != nil {
 		return nil, err
 	}

@@ -2,10 +2,12 @@ package delivery
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/notifier/notifier/internal/engine/account"
+	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
@@ -33,6 +35,8 @@ func (e *Engine) pollLoop(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			e.log.Error("failed to poll for due deliveries", "err", err)
 		}
+		e.health.Failures.Record(store.OpPoll, err)
+		e.recordLeaseBlockers()
 		wait, now := pollInterval, e.ledger.Clock.Now()
 		var missing []string
 		for lane, due := range lanes {
@@ -52,6 +56,21 @@ func (e *Engine) pollLoop(ctx context.Context) {
 		}
 		timer.Reset(wait)
 	}
+}
+
+var errLeasingStopped = errors.New("leasing is stopped until it succeeds; its error is logged separately")
+
+// recordLeaseBlockers records the conditions under which dispatchOnce does not even try to lease.
+func (e *Engine) recordLeaseBlockers() {
+	record := func(op store.Operation, blocked bool) {
+		var err error
+		if blocked {
+			err = errLeasingStopped
+		}
+		e.health.Failures.Record(op, err)
+	}
+	record(store.OpOutcome, e.unwritten.Load() > 0)
+	record(store.OpPauses, e.pauses.Stale(clock.Read()))
 }
 
 // setMissingAccounts records the accounts that have pending deliveries but are not

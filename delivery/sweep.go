@@ -37,9 +37,11 @@ func (e *Engine) sweepLoop(ctx context.Context) {
 	tick := time.NewTicker(sweepInterval)
 	defer tick.Stop()
 	for {
-		if err := e.sweep(ctx, false); err != nil && ctx.Err() == nil {
+		err := e.sweep(ctx, false)
+		if err != nil && ctx.Err() == nil {
 			e.log.Error("sweep failed", "err", err)
 		}
+		e.health.Failures.Record(store.OpSweep, err)
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

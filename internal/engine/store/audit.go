@@ -42,11 +42,14 @@ type Auditor struct {
 	audit  func(context.Context) ([]string, error)
 	log    *slog.Logger
 	faults Faults
+	// subject names what is checked, for the log.
+	subject  string
+	interval time.Duration
 }
 
 // NewAuditor returns an Auditor that calls audit. If audit is nil, nothing is checked.
 func NewAuditor(audit func(context.Context) ([]string, error), log *slog.Logger) *Auditor {
-	return &Auditor{audit: audit, log: log}
+	return &Auditor{audit: audit, log: log, subject: "ledger", interval: auditInterval}
 }
 
 // Faults returns the unsafe settings found by the last successful check.
@@ -62,15 +65,15 @@ func (a *Auditor) Check(ctx context.Context, timeout time.Duration) {
 	faults, err := a.audit(auditCtx)
 	switch {
 	case err == nil:
-		a.faults.Update(a.log, "ledger", faults)
+		a.faults.Update(a.log, a.subject, faults)
 	case ctx.Err() == nil:
-		a.log.Warn("failed to check ledger configuration", "err", err)
+		a.log.Warn("failed to check "+a.subject+" configuration", "err", err)
 	}
 }
 
 // Run repeats the check until ctx is done.
 func (a *Auditor) Run(ctx context.Context) {
-	tick := time.NewTicker(auditInterval)
+	tick := time.NewTicker(a.interval)
 	defer tick.Stop()
 	for {
 		select {

@@ -33,6 +33,9 @@ var errNoResponse = errors.New("the ledger is not responding")
 // Health tracks whether the ledger is writable. Every stored notification proves that it
 // is. When there is no traffic, or a write fails, Health makes a test write (a probe).
 type Health struct {
+	// Failures is empty while the ledger is not writable, because that explains every failure.
+	Failures Failures
+
 	prober          ledger.Prober
 	log             *slog.Logger
 	interval, grace time.Duration
@@ -52,6 +55,7 @@ type Health struct {
 // successful write or probe. embedded is true for a ledger inside this process.
 func NewHealth(p ledger.Prober, embedded bool, log *slog.Logger) *Health {
 	h := &Health{prober: p, log: log, interval: probeInterval, grace: probeGrace, epoch: time.Now().Add(-time.Hour)}
+	h.Failures.log, h.Failures.streaks = log, map[task]streak{}
 	if embedded {
 		h.interval, h.grace = embeddedProbeInterval, embeddedProbeGrace
 	}
@@ -149,6 +153,11 @@ func (h *Health) Run(ctx context.Context) {
 			} else {
 				h.log.Error("ledger not writable; notifications cannot be accepted", "err", cmp.Or(lastErr, errNoResponse))
 			}
+		}
+		if writable {
+			h.Failures.prune(forgetAfter)
+		} else {
+			h.Failures.prune(0)
 		}
 		if now := time.Now(); h.probeDue(now) {
 			h.lastProbe.Store(int64(now.Sub(h.epoch)))

@@ -1,0 +1,41 @@
+package store
+
+import (
+	"errors"
+	"testing"
+	"time"
+)
+
+func TestFailures(t *testing.T) {
+	withHealth(t, false, func(t *testing.T, h *Health, l *fakeProber) {
+		failure := errors.New("lock timeout")
+		failFor := func(seconds int) {
+			for range seconds {
+				h.Failures.Record(OpPermit, failure)
+				<-time.After(time.Second)
+			}
+		}
+		want := func(n int, when string) {
+			t.Helper()
+			if got := h.Failures.Faults(); len(got) != n {
+				t.Errorf("%s: got %q, want %d faults", when, got, n)
+			}
+		}
+		failFor(8)
+		h.Failures.Record(OpPermit, nil)
+		failFor(8)
+		want(0, "with a success in between")
+		<-time.After(2 * forgetAfter)
+		failFor(8)
+		want(0, "with a long gap in between")
+		failFor(4)
+		h.Failures.Record(OpSweep, nil)
+		want(1, "after 12 seconds of failures")
+		<-time.After(forgetAfter)
+		want(0, "when the operation is no longer attempted")
+
+		l.setFailure(failure, 0)
+		failFor(30)
+		want(0, "while the ledger is not writable")
+	})
+}

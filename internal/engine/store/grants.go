@@ -1,0 +1,33 @@
+package store
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"time"
+)
+
+// grantsInterval is how often the role's privileges are checked. They can be revoked at any time.
+const grantsInterval = 15 * time.Second
+
+// GrantChecker is a ledger whose database role may lack privileges.
+type GrantChecker interface {
+	// MissingGrants returns the required privileges that the role lacks.
+	MissingGrants(ctx context.Context) ([]string, error)
+}
+
+// NewGrantAuditor returns an Auditor that reports the missing privileges of the ledger's role as one fault.
+// It checks nothing unless the ledger is a GrantChecker.
+func NewGrantAuditor(l *Ledger, log *slog.Logger) *Auditor {
+	a := &Auditor{log: log, subject: "ledger role", interval: grantsInterval}
+	if checker, ok := l.Ledger.(GrantChecker); ok {
+		a.audit = func(ctx context.Context) ([]string, error) {
+			missing, err := checker.MissingGrants(ctx)
+			if len(missing) == 0 {
+				return nil, err
+			}
+			return []string{"the node's role lacks " + strings.Join(missing, ", ") + "; run deploy/roles.sql as the database owner"}, nil
+		}
+	}
+	return a
+}

@@ -1,0 +1,65 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+)
+
+// missingGrantsSQL lists the privileges that deploy/roles.sql grants to notifier_node and the current role
+// lacks. Each row of tables has a table, its table privileges and its updatable columns.
+// TestMissingGrants_MatchRolesSQL fails if this list and the script differ.
+const missingGrantsSQL = `WITH tables (name, privileges, columns) AS (VALUES
+		('attempt_end', 'SELECT INSERT', ''),
+		('delivery', 'SELECT INSERT', ''),
+		('directory', 'SELECT INSERT DELETE', ''),
+		('entity', 'SELECT INSERT', 'version nid holders'),
+		('event', 'SELECT INSERT DELETE', ''),
+		('event_feed', 'SELECT INSERT UPDATE', ''),
+		('event_inbox', 'SELECT DELETE', ''),
+		('evidence', 'SELECT INSERT', ''),
+		('fanout', 'SELECT INSERT', 'cancelled_at cancel_reason cancelled_by cancelled_why'),
+		('flow', 'SELECT INSERT', 'name seen'),
+		('idem', 'SELECT INSERT DELETE', 'keep_until'),
+		('lane', 'SELECT INSERT', ''),
+		('later', 'SELECT INSERT UPDATE DELETE', ''),
+		('link_secret', 'SELECT', ''),
+		('mark', 'SELECT UPDATE', ''),
+		('meta', 'SELECT', ''),
+		('notification', 'SELECT INSERT', 'repeats'),
+		('outcome', 'SELECT INSERT', ''),
+		('pause', 'SELECT INSERT', 'resumed_at resumed_by resume_why released'),
+		('policy', 'SELECT INSERT', ''),
+		('q', 'SELECT INSERT UPDATE DELETE', ''),
+		('receipt', 'SELECT INSERT DELETE', ''),
+		('region', 'SELECT INSERT', ''),
+		('retention_cursor', 'SELECT', 'nid'),
+		('retention_deferred', 'SELECT INSERT DELETE', ''),
+		('revoked_session', 'SELECT INSERT DELETE', ''),
+		('route', 'SELECT INSERT DELETE', 'hop deadline due'),
+		('schema_version', 'SELECT', ''),
+		('suppression', 'SELECT INSERT', 'since evidence placed_by at ended_at ended_by ended_why'),
+		('tally', 'SELECT INSERT DELETE', 'count'),
+		('tally_added', 'SELECT INSERT DELETE', 'number at'),
+		('terms', 'SELECT INSERT', ''),
+		('unsubscription', 'SELECT INSERT', 'seq'))
+	SELECT array(
+		SELECT format('%s ON %s', p, name) FROM tables, string_to_table(privileges, ' ') p
+			WHERE has_table_privilege(to_regclass(name), p) IS NOT TRUE
+		UNION ALL SELECT format('UPDATE (%s) ON %s', c, name) FROM tables, string_to_table(columns, ' ') c
+			WHERE has_column_privilege(to_regclass(name), c, 'UPDATE') IS NOT TRUE
+		UNION ALL SELECT 'EXECUTE ON ' || split_part(f, '(', 1)
+			FROM unnest(ARRAY['make_partitions(date, date)', 'drop_partitions(date)', 'erase_notifications(uuid[], timestamptz, boolean)']) f
+			WHERE has_function_privilege(to_regprocedure(f), 'EXECUTE') IS NOT TRUE
+		UNION ALL SELECT 'CONNECT ON DATABASE' WHERE NOT has_database_privilege(current_database(), 'CONNECT')
+		UNION ALL SELECT 'USAGE ON SCHEMA' WHERE current_schema() IS NULL
+		ORDER BY 1)`
+
+// MissingGrants returns the privileges in deploy/roles.sql that the ledger's database role lacks,
+// such as "INSERT ON suppression".
+func (l *Ledger) MissingGrants(ctx context.Context) ([]string, error) {
+	var missing []string
+	if err := l.hot.QueryRow(ctx, missingGrantsSQL).Scan(&missing); err != nil {
+		return nil, fmt.Errorf("read the role's privileges: %w", err)
+	}
+	return missing, nil
+}

@@ -4,6 +4,8 @@ package ledgertest
 
 import (
 	"context"
+	"reflect"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -52,7 +54,13 @@ type row struct {
 	test func(*world)
 }
 
-// Run runs the suite.
+// isBuiltIn reports whether the type of l is declared below this module's ledger package.
+func isBuiltIn(l Ledger) bool {
+	declaredIn := reflect.Indirect(reflect.ValueOf(l)).Type().PkgPath()
+	return strings.HasPrefix(declaredIn, reflect.TypeFor[ledger.Ledger]().PkgPath()+"/")
+}
+
+// Run runs the suite. It skips the cases of internal capabilities that a third-party ledger lacks.
 func Run(t *testing.T, open Open) {
 	t.Helper()
 	for _, group := range []struct {
@@ -107,6 +115,11 @@ func Run(t *testing.T, open Open) {
 				t.Run(r.name, func(t *testing.T) {
 					t.Parallel()
 					w := newWorld(t, open)
+					defer func() {
+						if t.Skipped() && isBuiltIn(w.l) {
+							t.Errorf("%T is a built-in ledger and must not skip a case", w.l)
+						}
+					}()
 					r.test(w)
 					for _, wrong := range w.l.Check(context.Background()) {
 						t.Errorf("check: %s", wrong)

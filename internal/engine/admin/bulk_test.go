@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/action"
 	"github.com/notifier/notifier/ledger/sqlite"
 )
@@ -38,14 +39,14 @@ func TestCancelAll_CountsSendsDuringTheRequest(t *testing.T) {
 		_, err := f.Ledger.Accept(t.Context(), intents)
 		enginetest.Must(t, err)
 		sent := 0
-		f.Ledger.Ledger = hookedLedger{f.Ledger.Ledger.(*sqlite.Ledger), func() {
+		f.Ledger = store.New(hookedLedger{f.Ledger.Ledger.(*sqlite.Ledger), func() {
 			leased, err := f.Ledger.Lease(t.Context(), f.Lane, 1, enginetest.Owner)
 			enginetest.Must(t, err)
 			_, err = f.Ledger.Complete(t.Context(), enginetest.Owner, []notifier.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent}})
 			enginetest.Must(t, err)
 			sent++
 			time.Sleep(time.Second)
-		}}
+		}})
 		s, sel, cancelled, tooLate, calls := newService(f), selectAll(), 0, 0, 0
 		for ; calls == 0 || sel.Cursor != ""; calls++ {
 			got, err := s.CancelAll(t.Context(), sel, notifier.Cancellation{Reason: notifier.ReasonCaller})

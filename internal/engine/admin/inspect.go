@@ -34,8 +34,8 @@ type messageIdentifier interface {
 
 // Inspect returns the details of a tenant's delivery.
 func (s *Service) Inspect(ctx context.Context, tenant string, d *notifier.DeliveryState) (Details, error) {
-	ledger, ok := s.ledger.Ledger.(store.StoredDeliveries)
-	if !ok {
+	ledger := s.ledger.Deliveries
+	if ledger == nil {
 		return Details{}, nil
 	}
 	stored, err := store.Read(ctx, func(ctx context.Context) (*notifier.Delivery, error) { return ledger.StoredDelivery(ctx, tenant, d.ID) })

@@ -24,8 +24,8 @@ type Importer interface {
 
 // SuppressMany stores suppressions, in one commit if the ledger is an Importer.
 func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) error {
-	if importer, ok := l.Ledger.(Importer); ok {
-		return importer.SuppressMany(ctx, list)
+	if l.importer != nil {
+		return l.importer.SuppressMany(ctx, list)
 	}
 	for i := range list {
 		if _, err := l.Suppress(ctx, list[i]); err != nil {
@@ -38,8 +38,8 @@ func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) 
 // Actor returns the ledger's Actor. If the ledger implements only the public interfaces,
 // setBased is false and the Actor makes at least one call per delivery.
 func (l *Ledger) Actor() (a Actor, setBased bool) {
-	if a, ok := l.Ledger.(Actor); ok {
-		return a, true
+	if l.actor != nil {
+		return l.actor, true
 	}
 	return sequentialActor{l}, false
 }

@@ -22,12 +22,11 @@ type Scrubber interface {
 // Eraser returns the ledger's Eraser, or an API error if erasure is not available. It requires
 // a finished upgrade, because older nodes would store the text of late receipts again.
 func (l *Ledger) Eraser(ctx context.Context) (Eraser, error) {
-	eraser, ok := l.Ledger.(Eraser)
-	if !ok || l.Searcher == nil || l.upgrader == nil {
+	if l.eraser == nil || l.Searcher == nil || l.upgrader == nil {
 		return nil, Unsupported("erasure")
 	}
 	if finished, err := Read(ctx, l.upgrader.UpgradeFinished); err != nil || finished {
-		return eraser, err
+		return l.eraser, err
 	}
 	return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable,
 		Message: `erasure requires a finished upgrade: upgrade all nodes, run "notifier migrate -finish", then retry`}
@@ -35,12 +34,13 @@ func (l *Ledger) Eraser(ctx context.Context) (Eraser, error) {
 
 // Scrub removes copies of erased data from the ledger's files, if the ledger can.
 func (l *Ledger) Scrub(ctx context.Context) error {
+	if l.scrubber == nil {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	if scrubber, ok := l.Ledger.(Scrubber); ok {
-		if err := scrubber.Scrub(ctx); err != nil {
-			return WriteError(err)
-		}
+	if err := l.scrubber.Scrub(ctx); err != nil {
+		return WriteError(err)
 	}
 	return nil
 }

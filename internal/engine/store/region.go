@@ -34,9 +34,8 @@ type TenantFinder interface {
 
 // HasTenant reports whether the ledger holds notifications of a tenant.
 func (l *Ledger) HasTenant(ctx context.Context, tenant string) (bool, error) {
-	finder, ok := l.Ledger.(TenantFinder)
-	if !ok {
+	if l.tenantFinder == nil {
 		return false, Unsupported("regions")
 	}
-	return Read(ctx, func(ctx context.Context) (bool, error) { return finder.HasTenant(ctx, tenant) })
+	return Read(ctx, func(ctx context.Context) (bool, error) { return l.tenantFinder.HasTenant(ctx, tenant) })
 }

@@ -33,12 +33,25 @@ type Ledger struct {
 	Admitter   Admitter
 	Fanouts    Fanouts
 	Router     Router
-	upgrader   Upgrader
-	canceller  ledger.Canceller
-	timekeeper ledger.Timekeeper
+	Deliveries StoredDeliveries
+
+	upgrader      Upgrader
+	canceller     ledger.Canceller
+	timekeeper    ledger.Timekeeper
+	actor         Actor
+	addressBook   AddressBook
+	attemptReader AttemptReader
+	eraser        Eraser
+	failoverGate  failoverGate
+	importer      Importer
+	scrubber      Scrubber
+	tenantFinder  TenantFinder
+	tenantLister  TenantLister
+	unsubscriber  Unsubscriber
 }
 
-// New wraps l. It is the only place where the engine tests for optional ledger interfaces.
+// New wraps l. It is the only place where the engine tests for optional ledger interfaces. Add a new one to
+// BuiltIn or Shared too.
 func New(l ledger.Ledger) *Ledger {
 	s := &Ledger{Ledger: l}
 	s.Searcher, _ = l.(ledger.Searcher)
@@ -53,9 +66,20 @@ func New(l ledger.Ledger) *Ledger {
 	s.Admitter, _ = l.(Admitter)
 	s.Fanouts, _ = l.(Fanouts)
 	s.Router, _ = l.(Router)
+	s.Deliveries, _ = l.(StoredDeliveries)
 	s.upgrader, _ = l.(Upgrader)
 	s.canceller, _ = l.(ledger.Canceller)
 	s.timekeeper, _ = l.(ledger.Timekeeper)
+	s.actor, _ = l.(Actor)
+	s.addressBook, _ = l.(AddressBook)
+	s.attemptReader, _ = l.(AttemptReader)
+	s.eraser, _ = l.(Eraser)
+	s.failoverGate, _ = l.(failoverGate)
+	s.importer, _ = l.(Importer)
+	s.scrubber, _ = l.(Scrubber)
+	s.tenantFinder, _ = l.(TenantFinder)
+	s.tenantLister, _ = l.(TenantLister)
+	s.unsubscriber, _ = l.(Unsubscriber)
 	return s
 }
 

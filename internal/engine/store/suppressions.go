@@ -16,8 +16,8 @@ type Unsubscriber interface {
 
 // Unsubscribe stores the suppression for a delivery's unsubscribe link and, if the ledger is an Unsubscriber, its event.
 func (l *Ledger) Unsubscribe(ctx context.Context, s notifier.Suppression, id notifier.DeliveryID) (notifier.Suppression, error) {
-	if u, ok := l.Ledger.(Unsubscriber); ok {
-		return u.Unsubscribe(ctx, s, id)
+	if l.unsubscriber != nil {
+		return l.unsubscriber.Unsubscribe(ctx, s, id)
 	}
 	return l.Suppress(ctx, s)
 }
@@ -31,8 +31,8 @@ type AddressBook interface {
 
 // Addressees returns nothing unless the ledger is an AddressBook.
 func (l *Ledger) Addressees(ctx context.Context, tenant string, ids []notifier.ID) ([]addressee.Addressee, error) {
-	if book, ok := l.Ledger.(AddressBook); ok && len(ids) > 0 {
-		return book.Addressees(ctx, tenant, ids)
+	if l.addressBook != nil && len(ids) > 0 {
+		return l.addressBook.Addressees(ctx, tenant, ids)
 	}
 	return nil, nil
 }

@@ -25,17 +25,15 @@ import (
 	"github.com/notifier/notifier/redisscript"
 )
 
+var _ store.Shared = (*postgres.Ledger)(nil)
+var _ store.Scrubber = (*sqlite.Ledger)(nil)
+
 // stores holds the ledger, claims, caps and rate limits: SQLite and memory for one process, or
 // Postgres and Redis for multiple nodes.
 type stores struct {
 	ledger interface {
-		delivery.Ledger
+		store.BuiltIn
 		dashboard.Sessions
-		store.Admitter
-		store.EventLog
-		store.RegionBinder
-		store.Router
-		store.Upgrader
 		Commits() int64
 		LinkSecret() []byte
 	}

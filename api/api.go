@@ -5,6 +5,10 @@
 // After a 5xx status or no response, the request may have been stored, and the client retries it
 // with the same idempotency key. Errors are RFC 9457 problem documents with a notifier.Code.
 //
+// A program that passes a *delivery.Engine as the Reader lacks some features of "notifier serve". Dry runs
+// fail with unsupported_field, /v1/events returns 404, and rejected requests are neither counted nor shown on
+// the dashboard. With Regions, a former home rejects replays and actions with 421 instead of serving them.
+//
 // The package does not listen. NewServer returns a server with the API's limits, which the caller
 // starts and shuts down.
 package api

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -28,32 +29,22 @@ func NewHandler(cfg Config) http.Handler {
 	if cfg.Accepter == nil || cfg.Reader == nil {
 		panic("api: Config needs an Accepter and a Reader")
 	}
-	if cfg.Log == nil {
-		cfg.Log = slog.Default()
-	}
+	svc := NewService(cfg)
+	cfg.Ring = svc.Ring
+	return &handler{cfg: cfg, log: svc.Log, svc: svc, slots: make(chan struct{}, maxInFlight)}
+}
+
+// NewService returns the request logic of NewHandler(cfg), for the server's gRPC API and dashboard.
+func NewService(cfg Config) *calls.Service {
 	if cfg.Ring == nil {
 		cfg.Ring = calls.NewKeyring(cfg.Keys)
 	}
-	svc := calls.NewService(calls.Config{
-		Accepter:   cfg.Accepter,
-		Reader:     cfg.Reader,
-		Searcher:   cfg.Searcher,
-		Waiter:     cfg.Waiter,
-		Health:     cfg.Health,
-		Pauser:     cfg.Pauser,
-		Suppressor: cfg.Suppressor,
-		Canceller:  cfg.Canceller,
-		Resolver:   cfg.Resolver,
-		Redriver:   cfg.Redriver,
-		Fanouts:    cfg.Fanouts,
-		Ring:       cfg.Ring,
-		Limits:     cfg.Limits,
-		Regions:    cfg.Regions,
-		Registerer: cfg.Registerer,
-		Log:        cfg.Log,
-		Draining:   cfg.Draining,
+	return calls.NewService(calls.Config{
+		Accepter: cfg.Accepter, Reader: cfg.Reader, Searcher: cfg.Searcher, Waiter: cfg.Waiter, Health: cfg.Health, Fanouts: cfg.Fanouts,
+		Pauser: cfg.Pauser, Suppressor: cfg.Suppressor, Canceller: cfg.Canceller, Resolver: cfg.Resolver, Redriver: cfg.Redriver,
+		Ring: cfg.Ring, Limits: cfg.Limits, Regions: cfg.Regions, Registerer: cfg.Registerer, Log: cmp.Or(cfg.Log, slog.Default()),
+		Draining: cfg.Draining,
 	})
-	return &handler{cfg: cfg, log: cfg.Log, svc: svc, slots: make(chan struct{}, maxInFlight)}
 }
 
 // endpoint is a route. name is its path pattern for logs, and methods is its Allow header.

@@ -1,21 +1,14 @@
 package calls
 
-import (
-	"github.com/notifier/notifier/internal/request"
-	"github.com/notifier/notifier/policy"
-)
+import "github.com/notifier/notifier/internal/request"
 
 // maxAttachmentBody fits the largest attachments in base64, with line breaks and JSON escapes.
 const maxAttachmentBody = 16 << 20
 
-// policyReader is an optional capability of a Reader.
-type policyReader interface{ Policies() *policy.Set }
-
 // SendLimit returns the size limit of a caller's send request. It does not vary with a policy's max_bytes, so a replay
 // still succeeds after that setting is lowered.
 func (svc *Service) SendLimit(who *Caller) int {
-	r, ok := svc.Reader.(policyReader)
-	if ok && r.Policies().AllowsAttachments(func(typ string) bool { return request.MatchType(who.Types, typ) }) {
+	if svc.policies != nil && svc.policies.Policies().AllowsAttachments(func(typ string) bool { return request.MatchType(who.Types, typ) }) {
 		return maxAttachmentBody
 	}
 	return MaxBody

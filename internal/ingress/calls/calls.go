@@ -92,6 +92,7 @@ type Config struct {
 // before it reads a request.
 type Service struct {
 	Config
+	features
 	waits  chan struct{}
 	accept prometheus.Histogram
 }
@@ -101,7 +102,7 @@ func NewService(cfg Config) *Service {
 	if cfg.Limits == nil {
 		cfg.Limits = NewLimits()
 	}
-	svc := &Service{Config: cfg, waits: make(chan struct{}, MaxWaits), accept: prometheus.NewHistogram(prometheus.HistogramOpts{
+	svc := &Service{Config: cfg, features: resolveFeatures(&cfg), waits: make(chan struct{}, MaxWaits), accept: prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name:    "notifier_accept_seconds",
 		Help:    "Time from reading the request body to the ledger commit, for accepted and replayed requests.",
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},

@@ -17,8 +17,7 @@ type capReader interface {
 // CapUsage returns a recipient's frequency cap counters, restricted to the caller's
 // tenant and message types.
 func (svc *Service) CapUsage(ctx context.Context, who *Caller, q notifier.CapQuery) ([]notifier.CapUsage, error) {
-	reader, ok := svc.Reader.(capReader)
-	if !ok {
+	if svc.caps == nil {
 		return nil, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not report frequency caps"}
 	}
 	if strings.TrimSpace(q.Recipient) == "" {
@@ -33,7 +32,7 @@ func (svc *Service) CapUsage(ctx context.Context, who *Caller, q notifier.CapQue
 		}
 	}
 	q.Tenant, q.Types = who.Tenant, who.Types
-	usage, err := reader.CapUsage(ctx, q)
+	usage, err := svc.caps.CapUsage(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("read frequency caps: %w", err)
 	}

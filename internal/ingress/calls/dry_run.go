@@ -15,8 +15,7 @@ type dryRunner interface {
 // DryRun authorizes a request like Accept. It returns the notification that would be stored, and
 // the content of each delivery.
 func (svc *Service) DryRun(ctx context.Context, who *Caller, req notifier.Request) (*notifier.Notification, []notifier.Content, error) {
-	runner, ok := svc.Reader.(dryRunner)
-	if !ok {
+	if svc.dryRunner == nil {
 		return nil, nil, &notifier.Error{Code: notifier.CodeUnsupportedField, Field: "dry_run", Message: "this server does not support dry runs"}
 	}
 	if err := who.RequireType(req.Type); err != nil {
@@ -26,7 +25,7 @@ func (svc *Service) DryRun(ctx context.Context, who *Caller, req notifier.Reques
 		return nil, nil, err
 	}
 	req.Tenant = who.Tenant
-	n, contents, err := runner.DryRun(ctx, req)
+	n, contents, err := svc.dryRunner.DryRun(ctx, req)
 	return n, contents, who.hideForbiddenTypes(err)
 }
 

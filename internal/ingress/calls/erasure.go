@@ -33,19 +33,18 @@ func (svc *Service) Forget(ctx context.Context, who *Caller, e Erasure) (Erased,
 	if err := checkTextFields(textField{"recipient", e.Recipient, request.MaxRecipient}, textField{"cursor", e.Cursor, MaxCursor}); err != nil {
 		return Erased{}, err
 	}
-	engine, ok := svc.Canceller.(forgetter)
 	switch {
 	case e.Recipient == "":
 		return Erased{}, invalidFieldError("recipient", "is required")
 	case who.RequireType("") != nil:
 		return Erased{}, &notifier.Error{Code: notifier.CodeForbidden, Message: "erasure covers all message types; use an API key that is not restricted by types"}
-	case !ok:
+	case svc.forgetter == nil:
 		return Erased{}, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not support erasure"}
 	}
 	if err := svc.checkActionHome(ctx, who); err != nil {
 		return Erased{}, err
 	}
-	got, err := engine.Forget(ctx, notifier.Selection{Tenant: who.Tenant, Filter: notifier.Filter{Recipient: e.Recipient}, Cursor: e.Cursor, DryRun: e.DryRun}, who.Name)
+	got, err := svc.forgetter.Forget(ctx, notifier.Selection{Tenant: who.Tenant, Filter: notifier.Filter{Recipient: e.Recipient}, Cursor: e.Cursor, DryRun: e.DryRun}, who.Name)
 	if err != nil {
 		return Erased{}, fmt.Errorf("forget recipient: %w", err)
 	}

@@ -68,8 +68,8 @@ type Explainer interface {
 
 // Faults explains the degraded components, if Health is an Explainer.
 func (svc *Service) Faults() []string {
-	if e, ok := svc.Health.(Explainer); ok {
-		return e.Faults()
+	if svc.explainer != nil {
+		return svc.explainer.Faults()
 	}
 	return nil
 }

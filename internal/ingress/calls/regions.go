@@ -72,8 +72,8 @@ func (svc *Service) acceptOrReplayInRegion(ctx context.Context, who *Caller, req
 	if err == nil {
 		return svc.Accepter.Accept(ctx, req)
 	}
-	if former, ok := svc.Reader.(FormerHome); ok && hasCode(err, notifier.CodeWrongRegion) {
-		return former.Replay(req, err)
+	if svc.formerHome != nil && hasCode(err, notifier.CodeWrongRegion) {
+		return svc.formerHome.Replay(req, err)
 	}
 	return notifier.Accepted{}, err
 }
@@ -100,11 +100,10 @@ func (svc *Service) replayFanout(ctx context.Context, who *Caller, c *FanoutCall
 // the tenant, such as its former home.
 func (svc *Service) checkActionHome(ctx context.Context, who *Caller) error {
 	misdirected := svc.checkHome(who, who.home)
-	former, ok := svc.Reader.(FormerHome)
-	if misdirected == nil || who.home != "" || !ok {
+	if misdirected == nil || who.home != "" || svc.formerHome == nil {
 		return misdirected
 	}
-	if held, err := former.HasTenant(ctx, who.Tenant); held || err != nil {
+	if held, err := svc.formerHome.HasTenant(ctx, who.Tenant); held || err != nil {
 		return err
 	}
 	return misdirected

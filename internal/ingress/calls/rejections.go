@@ -12,15 +12,14 @@ type rejectionRecorder interface {
 //
 // An API calls it when a whole request fails. AcceptAll and SendFanout call it for their items.
 func (svc *Service) RecordRejection(who *Caller, typ string, err error) {
-	recorder, ok := svc.Reader.(rejectionRecorder)
 	e := asError(err)
-	if !ok || e == nil || IsServerError(e.Code) {
+	if svc.rejections == nil || e == nil || IsServerError(e.Code) {
 		return
 	}
 	if who == nil {
 		who = &Caller{}
 	}
-	recorder.RecordRejection(who.Tenant, who.Name, typ, e)
+	svc.rejections.RecordRejection(who.Tenant, who.Name, typ, e)
 }
 
 func (svc *Service) recordRejectedItems(who *Caller, results []Result, typeOf func(i int) string) {

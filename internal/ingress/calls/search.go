@@ -95,8 +95,8 @@ type batchReader interface {
 
 // readNotifications returns notifications in the order of ids, except those that were just deleted.
 func (svc *Service) readNotifications(ctx context.Context, tenant string, ids []notifier.ID) (all []*notifier.Notification, err error) {
-	if reader, ok := svc.Reader.(batchReader); ok && len(ids) > 1 {
-		if all, err := reader.Notifications(ctx, tenant, ids); !errors.Is(err, errors.ErrUnsupported) {
+	if svc.batchReader != nil && len(ids) > 1 {
+		if all, err := svc.batchReader.Notifications(ctx, tenant, ids); !errors.Is(err, errors.ErrUnsupported) {
 			return all, err
 		}
 	}

@@ -79,11 +79,10 @@ func (svc *Service) SuppressAll(ctx context.Context, who *Caller, s notifier.Sup
 	if err := svc.prepareSuppression(ctx, who, &s); err != nil {
 		return out, err
 	}
-	engine, ok := svc.Suppressor.(importer)
-	if !ok {
+	if svc.importer == nil {
 		return out, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not support suppression imports"}
 	}
-	rejected, err := engine.SuppressAll(ctx, s, addresses)
+	rejected, err := svc.importer.SuppressAll(ctx, s, addresses)
 	if err != nil {
 		return out, fmt.Errorf("import suppressions: %w", who.hideForbiddenTypes(err))
 	}

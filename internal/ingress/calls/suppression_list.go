@@ -60,8 +60,8 @@ type suppressionSearcher interface {
 }
 
 func (svc *Service) searchSuppressions(ctx context.Context, who *Caller, f notifier.SuppressionFilter) ([]notifier.Suppression, error) {
-	if engine, ok := svc.Suppressor.(suppressionSearcher); ok {
-		return engine.SearchSuppressions(ctx, f, who.Types)
+	if svc.suppressions != nil {
+		return svc.suppressions.SearchSuppressions(ctx, f, who.Types)
 	}
 	return svc.Suppressor.Suppressions(ctx, f)
 }

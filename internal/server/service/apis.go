@@ -35,11 +35,12 @@ type backend struct {
 	log    *slog.Logger
 }
 
-// newHandlers returns the handlers of the main port (all) and the admin port. The dashboard and metrics are on the
-// admin port if listen.admin is set. Otherwise they are on the main port, and admin is nil. Keep the settings in sync
-// with newCallHandler.
-func (b *backend) newHandlers(c *config.Settings, ring *calls.Keyring, draining <-chan struct{}) (all, admin http.Handler) {
-	served := api.Config{
+var _ calls.Backend = (*backend)(nil)
+var _ calls.Explainer = (*health)(nil)
+
+// apiConfig returns the settings that the HTTP API, the gRPC API and the dashboard share.
+func (b *backend) apiConfig(c *config.Settings, ring *calls.Keyring, draining <-chan struct{}) api.Config {
+	return api.Config{
 		Fanouts:    b.fanouts,
 		Limits:     b.limits,
 		Regions:    b.regions,
@@ -57,12 +58,17 @@ func (b *backend) newHandlers(c *config.Settings, ring *calls.Keyring, draining 
 		Waiter:     b,
 		Health:     b.health,
 		Metrics:    promhttp.HandlerFor(b.metrics, promhttp.HandlerOpts{}),
-		Pages:      b.newDashboard(ring, draining, c.TLS.CertFile != ""),
 		Registerer: b.metrics,
 		Ring:       ring,
 		Log:        b.log,
 		Draining:   draining,
 	}
+}
+
+// newHandlers returns the handlers of the main port (all) and the admin port. The dashboard and metrics are on the
+// admin port if listen.admin is set. Otherwise they are on the main port, and admin is nil.
+func (b *backend) newHandlers(c *config.Settings, served api.Config) (all, admin http.Handler) {
+	served.Pages = b.newDashboard(api.NewService(served), c.TLS.CertFile != "")
 	if c.Listen.Admin == "" {
 		return b.tracer.Handler(api.NewHandler(served)), nil
 	}
@@ -72,32 +78,9 @@ func (b *backend) newHandlers(c *config.Settings, ring *calls.Keyring, draining 
 	return b.tracer.Handler(api.NewHandler(served)), api.NewHandler(apart)
 }
 
-func (b *backend) newDashboard(ring *calls.Keyring, draining <-chan struct{}, tls bool) *dashboard.Dashboard {
-	return dashboard.New(dashboard.Config{Desk: b.newCallHandler(ring, draining), Accounts: b, Queue: b, Policies: b, Clock: b, Tallier: b, Settler: b, Archive: b,
+func (b *backend) newDashboard(desk *calls.Service, tls bool) *dashboard.Dashboard {
+	return dashboard.New(dashboard.Config{Desk: desk, Accounts: b, Queue: b, Policies: b, Clock: b, Tallier: b, Settler: b, Archive: b,
 		Inspector: delivery.NewInspector(b.Engine), Events: b.events, Sessions: b.sessions, Secret: b.secret, TLS: tls, Log: b.log})
-}
-
-// newCallHandler returns the request logic for the gRPC API and the dashboard.
-func (b *backend) newCallHandler(ring *calls.Keyring, draining <-chan struct{}) *calls.Service {
-	return calls.NewService(calls.Config{
-		Fanouts:    b.fanouts,
-		Limits:     b.limits,
-		Regions:    b.regions,
-		Accepter:   b.accepter,
-		Reader:     b,
-		Searcher:   b,
-		Pauser:     b,
-		Canceller:  b,
-		Resolver:   b,
-		Redriver:   b,
-		Suppressor: b,
-		Waiter:     b,
-		Health:     b.health,
-		Registerer: b.metrics,
-		Ring:       ring,
-		Log:        b.log,
-		Draining:   draining,
-	})
 }
 
 // DryRun serves dry runs to the HTTP and gRPC APIs.
@@ -108,4 +91,14 @@ func (b *backend) DryRun(ctx context.Context, req notifier.Request) (*notifier.N
 // RecordRejection records the sends that the HTTP and gRPC APIs refuse.
 func (b *backend) RecordRejection(tenant, apiKey, typ string, err *notifier.Error) {
 	delivery.RecordRejection(b.Engine, tenant, apiKey, typ, err)
+}
+
+// Replay implements calls.FormerHome.
+func (b *backend) Replay(req notifier.Request, ifNew error) (notifier.Accepted, error) {
+	return delivery.Replay(b.Engine, req, ifNew)
+}
+
+// HasTenant implements calls.FormerHome.
+func (b *backend) HasTenant(ctx context.Context, tenant string) (bool, error) {
+	return delivery.HasTenant(ctx, b.Engine, tenant)
 }

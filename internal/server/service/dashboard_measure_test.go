@@ -23,6 +23,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/ingress/calls"
@@ -192,7 +193,8 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	go func() { ended <- s.Run(ctx, func() { close(ready) }) }()
 	b := &backend{Engine: s.engine, accepter: s.engine, fanouts: delivery.NewFanouts(s.engine), limits: calls.NewLimits(), health: s.health, events: s.events,
 		metrics: prometheus.NewRegistry(), secret: s.stores.ledger.LinkSecret(), log: log}
-	m := &measured{Service: s, pages: b.newDashboard(calls.NewKeyring(nil), nil, false), rows: rows,
+	desk := api.NewService(b.apiConfig(p.Settings, nil, nil))
+	m := &measured{Service: s, pages: b.newDashboard(desk, false), rows: rows,
 		receiver: httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })),
 		end: sync.OnceFunc(func() {
 			stop()
@@ -215,7 +217,7 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	}
 	m.send(t, "first")
 	if rows > 0 {
-		m.addFanoutAndSuppressions(t, b.newCallHandler(calls.NewKeyring(nil), nil))
+		m.addFanoutAndSuppressions(t, desk)
 	}
 	return m
 }

@@ -57,7 +57,8 @@ func openListeners(c *config.Settings, b *backend) (_ *listeners, err error) {
 	if certificates != nil {
 		l.scheme, l.certificates = "https", certificates
 	}
-	all, admin := b.newHandlers(c, l.ring, l.draining)
+	served := b.apiConfig(c, l.ring, l.draining)
+	all, admin := b.newHandlers(c, served)
 	if l.http, l.onHTTP, err = openHTTP("http", c.Listen.HTTP, all, certificates, b.log); err != nil {
 		return nil, err
 	}
@@ -72,7 +73,7 @@ func openListeners(c *config.Settings, b *backend) (_ *listeners, err error) {
 	if l.onGRPC, err = openPort("grpc", c.Listen.GRPC); err != nil {
 		return nil, err
 	}
-	settings := rpc.Config{Service: b.newCallHandler(l.ring, l.draining)}
+	settings := rpc.Config{Service: api.NewService(served)}
 	if certificates != nil {
 		settings.TLS = certificates.serverConfig("h2")
 	}

@@ -1,14 +1,15 @@
 package dashboard
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/notifier/notifier"
 	requests "github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/policy"
+	"github.com/notifier/notifier/strictyaml"
 )
 
 // guaranteeOf names the delivery guarantee of an order.
@@ -71,7 +72,41 @@ func (d *Dashboard) showPolicies(v *request) (result, error) {
 	return result{page: "policies", title: "Policies", body: body}, nil
 }
 
-func settingsOf(p *policy.Policy) []setting {
+func settingsOf(p *policy.Policy) (all []setting) {
+	add := func(value string, path ...any) {
+		all = append(all, setting{strictyaml.Path(path...), value, p.Source(path...)})
+	}
+	for _, s := range requests.Settings(p) {
+		switch v := s.Value.(type) {
+		case map[string]policy.Datum, []policy.Cap: // the page lists these separately
+		case []policy.Channel:
+			add(describeChannels(p), s.Path...)
+		case notifier.Retry:
+			add(fmt.Sprintf("initial %s, factor %g, max %s", formatDuration(v.Initial), v.Factor, formatDuration(v.Max)), "retry")
+			add(fmt.Sprint(v.MaxAttempts), "retry", "max_attempts")
+			add(describeMaxUnknown(p), "retry", "max_unknown")
+		case *policy.QuietHours:
+			text := "none"
+			if v != nil {
+				text = fmt.Sprintf("%s to %s, %s unless the request sets time_zone", v.From, v.To, v.Zone)
+			}
+			add(text, s.Path...)
+		case time.Duration:
+			text := formatDuration(v)
+			if v == 0 && s.Path[0] == "expires_after" {
+				text = "never"
+			}
+			add(text, s.Path...)
+		default:
+			if s.Path[0] != "description" { // it is in the heading
+				add(fmt.Sprint(v), s.Path...)
+			}
+		}
+	}
+	return all
+}
+
+func describeChannels(p *policy.Policy) string {
 	var channels []string
 	for _, c := range p.Channels {
 		name := string(c.Channel)
@@ -88,45 +123,18 @@ func settingsOf(p *policy.Policy) []setting {
 		}
 		channels = append(channels, name)
 	}
-	quiet := "none"
-	if q := p.QuietHours; q != nil {
-		quiet = fmt.Sprintf("%s to %s, %s unless the request sets time_zone", q.From, q.To, q.Zone)
+	return strings.Join(channels, ", ")
+}
+
+func describeMaxUnknown(p *policy.Policy) string {
+	if p.Retry.MaxUnknown > 0 || len(p.Channels) == 0 {
+		return fmt.Sprint(p.Retry.MaxUnknown)
 	}
-	expires := "never"
-	if p.ExpiresAfter > 0 {
-		expires = formatDuration(p.ExpiresAfter)
+	var limits []string
+	for _, c := range p.Channels {
+		limits = append(limits, fmt.Sprintf("%d (%s)", p.RetryFor(c.Channel).MaxUnknown, c.Channel))
 	}
-	r := p.Retry
-	unknowns := fmt.Sprint(r.MaxUnknown)
-	if r.MaxUnknown == 0 && len(p.Channels) > 0 {
-		unknowns = ""
-		for i, c := range p.Channels {
-			if i > 0 {
-				unknowns += ", "
-			}
-			unknowns += fmt.Sprintf("%d (%s)", p.RetryFor(c.Channel).MaxUnknown, c.Channel)
-		}
-	}
-	return []setting{
-		{"order", string(p.Order), p.Source("order")},
-		{"channels", strings.Join(channels, ", "), p.Source("channels")},
-		{"route", string(p.Route), p.Source("route")},
-		{"sequence", cmp.Or(p.Sequence, p.Type), p.Source("sequence")},
-		{"quiet_hours", quiet, p.Source("quiet_hours")},
-		{"dedupe_window", formatDuration(p.DedupeWindow), p.Source("dedupe_window")},
-		{"expires_after", expires, p.Source("expires_after")},
-		{"unknown", string(p.Unknown), p.Source("unknown")},
-		{"redis_down", string(p.RedisDown), p.Source("redis_down")},
-		{"retry", fmt.Sprintf("initial %s, factor %g, max %s", formatDuration(r.Initial), r.Factor, formatDuration(r.Max)), p.Source("retry")},
-		{"retry.max_attempts", fmt.Sprint(r.MaxAttempts), p.Source("retry", "max_attempts")},
-		{"retry.max_unknown", unknowns, p.Source("retry", "max_unknown")},
-		{"lease", formatDuration(p.Lease), p.Source("lease")},
-		{"tombstone", formatDuration(p.Tombstone), p.Source("tombstone")},
-		{"priority", string(p.Priority), p.Source("priority")},
-		{"unsubscribe", fmt.Sprint(p.Unsubscribe), p.Source("unsubscribe")},
-		{"ignore_complaints", fmt.Sprint(p.IgnoreComplaints), p.Source("ignore_complaints")},
-		{"attachments.max_bytes", fmt.Sprint(p.Attachments.MaxBytes), p.Source("attachments", "max_bytes")},
-	}
+	return strings.Join(limits, ", ")
 }
 
 func describeCaps(p *policy.Policy) (all []string) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/policy"
@@ -63,30 +64,27 @@ type policySetting struct {
 
 func newPolicyReport(p *policy.Policy, configured []config.Channel) *policyReport {
 	r := &policyReport{Type: p.Type, Version: p.Version, policy: p}
-	r.add(p.Order, "order")
-	r.add(p.Description, "description")
-	r.add(p.Route, "route")
-	r.addChannels(configured)
-	r.addData()
-	r.add(cmp.Or(p.Sequence, p.Type), "sequence")
-	r.add(p.ExpiresAfter, "expires_after")
-	r.add(p.DedupeWindow, "dedupe_window")
-	r.add(p.Unknown, "unknown")
-	r.add(p.RedisDown, "redis_down")
-	r.add(p.Lease, "lease")
-	r.add(p.Tombstone, "tombstone")
-	r.add(p.Priority, "priority")
-	r.add(p.Unsubscribe, "unsubscribe")
-	r.add(p.IgnoreComplaints, "ignore_complaints")
-	r.add(p.Attachments.MaxBytes, "attachments", "max_bytes")
-	r.addRetry()
-	r.addCaps()
-	if q := p.QuietHours; q != nil {
-		r.add(q.From, "quiet_hours", "from")
-		r.add(q.To, "quiet_hours", "to")
-		r.add(q.Zone, "quiet_hours", "zone")
-	} else {
-		r.add(nil, "quiet_hours")
+	for _, s := range request.Settings(p) {
+		switch v := s.Value.(type) {
+		case []policy.Channel:
+			r.addChannels(configured)
+		case map[string]policy.Datum:
+			r.addData()
+		case notifier.Retry:
+			r.addRetry()
+		case []policy.Cap:
+			r.addCaps()
+		case *policy.QuietHours:
+			if v == nil {
+				r.add(nil, "quiet_hours")
+				continue
+			}
+			r.add(v.From, "quiet_hours", "from")
+			r.add(v.To, "quiet_hours", "to")
+			r.add(v.Zone, "quiet_hours", "zone")
+		default:
+			r.add(v, s.Path...)
+		}
 	}
 	return r
 }

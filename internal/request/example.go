@@ -26,7 +26,7 @@ type Example struct {
 func NewExample(p *policy.Policy) Example {
 	req := &notifier.Request{Type: p.Type, Recipient: "u_42", To: map[notifier.Channel][]notifier.Address{}, Data: p.Examples()}
 	for _, ch := range channelNames(p) {
-		req.To[ch] = []notifier.Address{exampleAddress(ch)}
+		req.To[ch] = []notifier.Address{channeltable.Rows[ch].Example}
 	}
 	e := Example{Request: req}
 	for name, d := range p.Data {
@@ -36,27 +36,6 @@ func NewExample(p *policy.Policy) Example {
 	}
 	slices.Sort(e.Missing)
 	return e
-}
-
-// exampleAddress returns a well-formed address that belongs to nobody.
-func exampleAddress(ch notifier.Channel) (a notifier.Address) {
-	switch ch {
-	case notifier.ChannelAPNs:
-		a.Value = strings.Repeat("0", 64)
-	case notifier.ChannelFCM:
-		a.Value = "REGISTRATION_TOKEN"
-	case notifier.ChannelWebPush:
-		// The keys are those of RFC 8291, section 5.
-		a.Value, a.Keys.Auth = "https://push.example.com/subscription", "BTBZMqHH6r4Tts7J_aSIgg"
-		a.Keys.P256dh = "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4"
-	case notifier.ChannelEmail:
-		a.Value = "ann@example.com"
-	case notifier.ChannelSMS:
-		a.Value = "+12025550123"
-	case notifier.ChannelWebhook:
-		a.Value = "https://hooks.example.com/notifier"
-	}
-	return a
 }
 
 // JSON returns the request as an indented body for POST /v1/notifications.

@@ -26,6 +26,9 @@ func TestRows_Complete(t *testing.T) {
 		if row.SendTimeout <= 0 {
 			t.Errorf("%s: no time-out", ch)
 		}
+		if row.Provider == "" || row.Example.Value == "" {
+			t.Errorf("%s: got provider %q and example %q, want both", ch, row.Provider, row.Example.Value)
+		}
 		if a := row.Address; a.Value == "" || a.MaxBytes <= 0 || a.MaxBytes > channeltable.MaxAddress {
 			t.Errorf("%s: got the address %+v, want a name for it and a length of at most %d", ch, a, channeltable.MaxAddress)
 		}

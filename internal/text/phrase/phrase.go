@@ -1,4 +1,4 @@
-// Package phrase formats counts, states and untrusted text for command output.
+// Package phrase formats counts, lists, states and untrusted text for people to read.
 package phrase
 
 import (
@@ -20,6 +20,22 @@ func Count(n int, what string) string {
 		what += "e"
 	}
 	return fmt.Sprintf("%d %ss", n, what)
+}
+
+// Strings converts values to strings. It returns nil if there are none.
+func Strings[S ~string](values []S) (all []string) {
+	for _, v := range values {
+		all = append(all, string(v))
+	}
+	return all
+}
+
+// List joins values with commas. It returns "none" if there are none.
+func List[S ~string](values []S) string {
+	if len(values) == 0 {
+		return "none"
+	}
+	return strings.Join(Strings(values), ", ")
 }
 
 // Printable replaces control characters so that untrusted text cannot inject

@@ -44,11 +44,12 @@ func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifie
 // markCancelled flags the leased deliveries of cancelled fan-outs. It runs after the leases were committed, so it sees
 // every earlier cancellation.
 func (l *Ledger) markCancelled(ctx context.Context, leased []notifier.Leased) error {
-	const find = `SELECT coalesce((SELECT cancel_reason FROM fanout WHERE tenant = $1 AND id = $2), '')`
-	return fanout.MarkCancelled(leased, func(tenant, id string) (notifier.Reason, error) {
-		return retryRead(func() (reason notifier.Reason, err error) {
-			err = l.hot.QueryRow(ctx, find, tenant, id).Scan(&reason)
-			return reason, err
+	const find = `SELECT coalesce((SELECT cancel_reason FROM fanout WHERE tenant = s.tenant AND id = s.id), '')
+		FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS s(tenant, id, i) ORDER BY i`
+	return fanout.MarkCancelled(leased, func(tenants, ids []string) ([]notifier.Reason, error) {
+		return retryRead(func() ([]notifier.Reason, error) {
+			rows, _ := l.hot.Query(ctx, find, tenants, ids) // CollectRows returns the error
+			return pgx.CollectRows(rows, pgx.RowTo[notifier.Reason])
 		})
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 type flowCache struct {
 	mu       sync.Mutex
 	assigned map[flow.Key]assignment
+	full     map[notifier.Lane]fullLane
 	turns    map[notifier.Lane]dueLanes
 	prunedAt time.Time
 }
@@ -25,6 +27,26 @@ type assignment struct {
 	lane notifier.Lane
 	at   time.Time
 }
+
+// fullLane records that a lane had no sub-lane to assign, so that further flows need no query.
+type fullLane struct {
+	at time.Time
+	// owners names the flows that have a sub-lane, which they can still renew.
+	owners []string
+	// shared is true if the other flows share the sub-lanes. Otherwise they use the base lane.
+	shared bool
+}
+
+func (f *fullLane) laneFor(k flow.Key) notifier.Lane {
+	if f.shared {
+		return k.Shared()
+	}
+	return k.Lane
+}
+
+// maxLanes is the number of stored lanes at which no more sub-lanes are created. It keeps the remaining IDs, up to
+// 32,767, for base lanes.
+const maxLanes = 30_000
 
 // dueLanes caches which sub-lanes had due deliveries, and when they were checked.
 type dueLanes struct {
@@ -38,39 +60,46 @@ type dueLanes struct {
 const turnsTime = 100 * time.Millisecond
 
 func newFlowCache() flowCache {
-	return flowCache{assigned: map[flow.Key]assignment{}, turns: map[notifier.Lane]dueLanes{}}
+	return flowCache{assigned: map[flow.Key]assignment{}, full: map[notifier.Lane]fullLane{}, turns: map[notifier.Lane]dueLanes{}}
 }
 
 func (c *flowCache) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clear(c.assigned)
+	clear(c.full)
 	clear(c.turns)
 }
 
 // sublaneForFlow returns the lane in which a flow's deliveries wait. It returns the base lane if the database role lacks
-// privileges, or while nodes of earlier releases, which never lease sub-lanes, can still run.
+// privileges, if lane IDs are running out, or while nodes of earlier releases, which never lease sub-lanes, can still run.
 func (l *Ledger) sublaneForFlow(ctx context.Context, k flow.Key) (notifier.Lane, error) {
 	c, now := &l.flows, time.Now()
 	c.mu.Lock()
 	a, ok := c.assigned[k]
-	c.mu.Unlock()
 	if ok && now.Sub(a.at) < flow.CacheTime {
+		c.mu.Unlock()
 		return a.lane, nil
 	}
-	a = assignment{k.Lane, now}
+	full := c.full[k.Lane]
+	c.mu.Unlock()
+	if now.Sub(full.at) < flow.FullTime && !slices.Contains(full.owners, sanitizeText(k.Name())) {
+		return full.laneFor(k), nil
+	}
+	a, full = assignment{at: now}, fullLane{}
 	finished, err := l.hasFinishedUpgrade(ctx, &l.currentOn, currentLevel)
 	if finished {
-		a.lane, err = l.assignSublane(ctx, k)
+		a.lane, full, err = l.assignSublane(ctx, k)
 	}
-	if sqlState(err) == permissionDenied {
-		a.lane, err = k.Lane, nil
-	}
-	if err != nil {
+	if err != nil && sqlState(err) != permissionDenied {
 		return a.lane, fmt.Errorf("assign a queue: %w", err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if a.lane == (notifier.Lane{}) {
+		a.lane, full.at = full.laneFor(k), now
+		c.full[k.Lane] = full
+	}
 	if now.Sub(c.prunedAt) > flow.IdleTime {
 		maps.DeleteFunc(c.assigned, func(_ flow.Key, a assignment) bool { return now.Sub(a.at) > flow.CacheTime })
 		c.prunedAt = now
@@ -79,45 +108,51 @@ func (l *Ledger) sublaneForFlow(ctx context.Context, k flow.Key) (notifier.Lane,
 	return a.lane, nil
 }
 
-// assignSublane renews the flow's assignment, or gives it an idle or new sub-lane.
-func (l *Ledger) assignSublane(ctx context.Context, k flow.Key) (notifier.Lane, error) {
+// assignSublane renews the flow's assignment, or gives it an idle or new sub-lane. If there is none, it returns the
+// zero lane and a description of the full lane.
+func (l *Ledger) assignSublane(ctx context.Context, k flow.Key) (notifier.Lane, fullLane, error) {
 	const assign = `WITH sub AS MATERIALIZED (SELECT l.id, l.priority, f.name, f.seen FROM lane l LEFT JOIN flow f ON f.lane = l.id
 			WHERE l.channel = $1 AND l.account = $2 AND starts_with(l.priority, $3 || '/')),
 		pick AS (SELECT id FROM sub WHERE name = $4 OR coalesce(seen < clock_timestamp() - $5::interval, true)
-			AND NOT EXISTS (SELECT FROM q WHERE q.lane = sub.id OFFSET 0) AND NOT EXISTS (SELECT FROM later WHERE later.lane = sub.id OFFSET 0)
+			AND (SELECT lane FROM q WHERE q.lane = sub.id ORDER BY lane, nid LIMIT 1) IS NULL
+			AND (SELECT lane FROM later WHERE later.lane = sub.id ORDER BY lane, due LIMIT 1) IS NULL
 			ORDER BY name IS NOT DISTINCT FROM $4 DESC, id LIMIT 1),
 		taken AS (INSERT INTO flow SELECT id, $4, clock_timestamp() FROM pick ON CONFLICT (lane) DO UPDATE SET name = excluded.name, seen = excluded.seen
 			WHERE flow.name = excluded.name OR flow.seen < excluded.seen - $5::interval RETURNING lane)
-		SELECT coalesce((SELECT priority FROM sub JOIN taken ON taken.lane = sub.id), ''), (SELECT count(*) FROM sub)`
+		SELECT coalesce((SELECT priority FROM sub JOIN taken ON taken.lane = sub.id), ''), array_agg(coalesce(name, '')),
+			CASE WHEN EXISTS (SELECT FROM taken) OR count(*) >= $6 THEN 0 ELSE (SELECT count(*) FROM lane) END FROM sub`
 	for range 4 { // other nodes may take a new sub-lane first
-		lane, count := k.Lane, 0
-		err := l.hot.QueryRow(ctx, assign, lane.Channel, lane.Account, lane.Priority, sanitizeText(k.Name()), flow.IdleTime).Scan(&lane.Priority, &count)
-		if err != nil || lane.Priority != "" {
-			return lane, err
+		lane, owners, stored := k.Lane, []string(nil), 0
+		err := l.hot.QueryRow(ctx, assign, lane.Channel, lane.Account, lane.Priority, sanitizeText(k.Name()), flow.IdleTime, flow.MaxSublanes).
+			Scan(&lane.Priority, &owners, &stored)
+		switch shared := len(owners) >= flow.MaxSublanes; {
+		case err != nil:
+			return notifier.Lane{}, fullLane{}, err
+		case lane.Priority != "":
+			return lane, fullLane{}, nil
+		case shared || stored >= maxLanes:
+			return notifier.Lane{}, fullLane{owners: owners, shared: shared}, nil
 		}
-		if count >= flow.MaxSublanes {
-			return k.Shared(), nil
-		}
-		if _, err := l.lookups.laneID(ctx, l.hot, k.Sublane(count+1)); err != nil {
-			return lane, err
+		if _, err := l.lookups.laneID(ctx, l.hot, k.Sublane(len(owners)+1)); err != nil {
+			return notifier.Lane{}, fullLane{}, err
 		}
 	}
-	return k.Sublane(1), nil
+	return k.Sublane(1), fullLane{}, nil
 }
 
 // leaseFairly leases from a lane and its sub-lanes in turns. It returns fewer than limit
 // deliveries only after a fresh search for due sub-lanes, or with an error.
-func (l *Ledger) leaseFairly(ctx context.Context, lane notifier.Lane, limit int, owner notifier.Owner) (all []notifier.Leased, err error) {
+func (l *Ledger) leaseFairly(ctx context.Context, lane notifier.Lane, limit int, owner notifier.Owner) (all []leasedRow, err error) {
 	c := &l.flows
 	c.mu.Lock()
 	due := c.turns[lane]
 	c.mu.Unlock()
 	lease := func() {
-		var got []notifier.Leased
-		got, due.turns, err = due.turns.Lease(limit-len(all), func(id int64, n int) ([]notifier.Leased, error) {
-			return l.leaseFrom(ctx, lane, int16(id), n, owner)
+		due.turns, err = due.turns.Lease(limit-len(all), func(round []flow.Share) (int, error) {
+			got, err := l.leaseRound(ctx, round, owner)
+			all = append(all, got...)
+			return len(got), err
 		})
-		all = append(all, got...)
 	}
 	if time.Since(due.at) < turnsTime {
 		lease()

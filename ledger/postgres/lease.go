@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -11,35 +12,41 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/flow"
 )
 
-// leaseSQL leases from q and later in one statement (T1, T1b).
+// leaseSQL leases from q and later in one statement (T1, T1b), for each lane in $2, from its watermark in $3 and up to
+// its limit in $4. Rows of later that are due before the head of q go first, and the others once q is empty.
+//
+// Besides the leases, it returns one row with fence 0 per lane. That row has the ID of the lane's first pending row in
+// q, or zero, and whether later had due rows.
 //
 // ctid = ANY (ARRAY (…)) evaluates the locking subquery once, regardless of the planner's estimates. A
-// join could run it once per row and lock far more rows than the limit. Rows of later that are due
-// before the head of q go first, and the others once q is empty. The last column orders by later_due
+// join could run it once per row and lock far more rows than the limit. The last column orders by later_due
 // because, for an EXISTS, the planner may pick later_expires and read every waiting row.
 const leaseSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
-	head AS MATERIALIZED (SELECT due, nid FROM q WHERE lane = $2 AND status = 0 AND nid >= $3 AND expires_at > (SELECT now FROM t)
-		ORDER BY lane, nid, ch LIMIT 1),
-	l AS (DELETE FROM later WHERE ctid = ANY (ARRAY (SELECT ctid FROM later
-			WHERE lane = $2 AND due <= (SELECT now FROM t) AND due < coalesce((SELECT due FROM head), 'infinity') AND expires_at > (SELECT now FROM t)
-			ORDER BY lane, due LIMIT $4 FOR UPDATE SKIP LOCKED))
-		RETURNING *),
+	s AS MATERIALIZED (SELECT a.lane, a.low, a.n, head.nid AS head, ARRAY (SELECT ctid FROM later
+			WHERE lane = a.lane AND due <= (SELECT now FROM t) AND due < coalesce(head.due, 'infinity') AND expires_at > (SELECT now FROM t)
+			ORDER BY lane, due LIMIT a.n FOR UPDATE SKIP LOCKED) AS waiting
+		FROM (SELECT unnest($2::smallint[]) AS lane, unnest($3::uuid[]) AS low, unnest($4::int[]) AS n) a
+		LEFT JOIN LATERAL (SELECT due, nid FROM q WHERE lane = a.lane AND status = 0 AND nid >= a.low AND expires_at > (SELECT now FROM t)
+			ORDER BY lane, nid, ch LIMIT 1) head ON true),
+	l AS (DELETE FROM later WHERE ctid = ANY (ARRAY (SELECT unnest(waiting) FROM s)) RETURNING *),
 	h AS (INSERT INTO q (lane, nid, ch, ord, status, capped, fence, owner, ended, leased_at, lease_until, due, expires_at, lease_ms, terms,
 			tries, maybe, fails, cancel)
 		SELECT lane, nid, ch, ord, 1, capped, fence + 1, $5, ` + levelTag + `, now, now + lease_ms * interval '1 millisecond', due, expires_at, lease_ms, terms, tries, maybe, fails, cancel
 		FROM l, t
-		RETURNING nid, ch, ord, fence, expires_at, due, terms, tries, maybe, fails),
+		RETURNING lane, nid, ch, ord, fence, expires_at, due, terms, tries, maybe, fails, false),
 	u AS (UPDATE q SET status = 1, fence = fence + 1, permit_fence = NULL, owner = $5, ended = ` + levelTag + `,
 			leased_at = (SELECT now FROM t), lease_until = (SELECT now FROM t) + lease_ms * interval '1 millisecond'
-		WHERE ctid = ANY (ARRAY (SELECT ctid FROM q
-			WHERE lane = $2 AND status = 0 AND nid >= $3 AND expires_at > (SELECT now FROM t)
-			ORDER BY lane, nid, ch LIMIT $4 - (SELECT count(*) FROM l) FOR UPDATE SKIP LOCKED))
-		RETURNING nid, ch, ord, fence, expires_at, due, terms, tries, maybe, fails)
-	SELECT x.nid, x.ch, x.ord, x.fence, x.expires_at, x.due, x.terms, x.tries, x.maybe, x.fails, t.now, (SELECT nid FROM head),
-		(SELECT due FROM later WHERE lane = $2 AND due <= (SELECT now FROM t) AND expires_at > (SELECT now FROM t) ORDER BY lane, due LIMIT 1) IS NOT NULL
-	FROM (SELECT * FROM h UNION ALL SELECT * FROM u) x CROSS JOIN t`
+		WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM s CROSS JOIN LATERAL (SELECT ctid FROM q
+			WHERE lane = s.lane AND status = 0 AND nid >= s.low AND expires_at > (SELECT now FROM t)
+			ORDER BY lane, nid, ch LIMIT s.n - cardinality(s.waiting) FOR UPDATE SKIP LOCKED) x))
+		RETURNING lane, nid, ch, ord, fence, expires_at, due, terms, tries, maybe, fails, false)
+	SELECT *, (SELECT now FROM t) FROM (SELECT * FROM h UNION ALL SELECT * FROM u
+		UNION ALL SELECT lane, coalesce(head, '00000000000000000000000000000000'), 0, '', 0, t.now, t.now, 0, 0, 0, 0,
+			(SELECT due FROM later WHERE lane = s.lane AND due <= t.now AND expires_at > t.now ORDER BY lane, due LIMIT 1) IS NOT NULL
+		FROM s, t) x`
 
 // Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences (T1). It
 // alternates between tenants and fan-outs, taking the earliest deliveries of each. It leaves expired deliveries to
@@ -48,93 +55,91 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 	if limit <= 0 {
 		return nil, nil
 	}
-	leased, err := l.leaseFairly(ctx, lane, limit, owner)
-	if len(leased) > 0 {
-		return leased, nil // a persistent error recurs in the next call
-	}
-	return nil, err
-}
-
-// leaseFrom leases from the stored lane with the given ID, which is lane or one of its sub-lanes.
-func (l *Ledger) leaseFrom(ctx context.Context, lane notifier.Lane, id int16, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
-	from, move, back := l.watermarks.leaseStart(id)
-	if move {
-		if err := l.updateWatermark(ctx, id, from); err != nil {
-			return nil, fmt.Errorf("update the scan position of account queue %v: %w", lane, err)
-		}
-	}
-	if began := time.Now(); back {
-		defer func() { l.watermarks.recordLookback(id, time.Since(began)) }()
-	}
 	var out []notifier.Leased
-	for len(out) < limit {
-		got, more, err := l.leaseOnce(ctx, lane, id, from, limit-len(out), owner)
-		if err != nil {
-			// Deliveries leased in earlier iterations are requeued by the sweep when their leases expire.
-			return nil, fmt.Errorf("lease: %w", err)
-		}
-		if out = append(out, got...); len(got) == 0 || !more {
-			break
-		}
+	rows, err := l.leaseFairly(ctx, lane, limit, owner)
+	if len(rows) > 0 { // a persistent error of leaseFairly recurs in the next call
+		// After an error here, the sweep requeues the deliveries when their leases expire.
+		out, err = l.readLeased(ctx, lane, rows)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("lease: %w", err)
 	}
 	return out, nil
 }
 
-// leaseOnce runs leaseSQL once. more reports whether the later table had due rows.
-func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, from notifier.ID, limit int, owner notifier.Owner) (
-	out []notifier.Leased, more bool, err error) {
+// leaseRound runs leaseSQL once for all shares of a round, and sets their More fields.
+func (l *Ledger) leaseRound(ctx context.Context, round []flow.Share, owner notifier.Owner) (all []leasedRow, err error) {
 	conn, err := l.acquireTrustedConn(ctx)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	defer conn.Release()
-	rows, err := conn.Query(ctx, leaseSQL, l.clockArgument(), id, [16]byte(from), limit, owner)
-	if err != nil {
-		return nil, false, err
+	lanes, lows, limits := make([]int16, len(round)), make([][16]byte, len(round)), make([]int32, len(round))
+	for i, s := range round {
+		from, back := l.watermarks.leaseStart(int16(s.ID))
+		if lanes[i], lows[i], limits[i] = int16(s.ID), from, int32(min(s.Limit, math.MaxInt32)); back {
+			defer l.watermarks.recordLookback(lanes[i], time.Now())
+		}
 	}
 	var (
-		all     []leasedRow
-		ids     []notifier.DeliveryID
 		r       leasedRow
-		nid     [16]byte
 		expires pgtype.Timestamptz
 		now     time.Time
-		head    *[16]byte
+		waiting bool
 	)
-	r.Lane = lane
-	_, err = pgx.ForEachRow(rows, []any{&nid, &r.ID.Ordinal, &r.Order, &r.Fence, &expires, &r.at, &r.terms, &r.Tries, &r.Maybe, &r.Fails, &now,
-		&head, &more}, func() error {
-		r.ID.Notification, r.ExpiresAt, r.LeasedAt = nid, timeOrZero(expires), now.UTC()
-		all, ids = append(all, r), append(ids, r.ID)
+	counts, heads := make([]int, len(round)), make([]notifier.ID, len(round))
+	rows, _ := conn.Query(ctx, leaseSQL, l.clockArgument(), lanes, lows, limits, owner) // ForEachRow returns the error
+	_, err = pgx.ForEachRow(rows, []any{&r.lane, (*[16]byte)(&r.ID.Notification), &r.ID.Ordinal, &r.Order, &r.Fence, &expires, &r.at, &r.terms,
+		&r.Tries, &r.Maybe, &r.Fails, &waiting, &now}, func() error {
+		if i := slices.Index(lanes, r.lane); r.Fence == 0 {
+			heads[i], round[i].More = r.ID.Notification, waiting
+		} else {
+			r.ExpiresAt, r.LeasedAt = timeOrZero(expires), now.UTC()
+			all, counts[i] = append(all, r), counts[i]+1
+		}
 		return nil
 	})
-	conn.Release()
-	if err != nil || len(all) == 0 {
-		return nil, more, err
+	if err != nil {
+		return nil, err
 	}
-	l.commits.Add(1)
-	if head != nil {
-		l.watermarks.advanceTo(id, *head) // no pending row precedes the head
+	for i, s := range round {
+		round[i].More = counts[i] == s.Limit || counts[i] > 0 && s.More
+		// No pending row precedes the head. Without one, an accept in flight can still commit an ID of the recent past.
+		l.watermarks.advanceTo(lanes[i], cmp.Or(heads[i], lowestID(now.Add(-lateCommit))))
+	}
+	if len(all) > 0 {
+		l.commits.Add(1)
 	}
 	slices.SortFunc(all, func(a, b leasedRow) int {
 		return cmp.Or(a.at.Compare(b.at), slices.Compare(a.ID.Notification[:], b.ID.Notification[:]), cmp.Compare(a.ID.Ordinal, b.ID.Ordinal))
 	})
+	return all, nil
+}
+
+// readLeased completes leased queue rows with their deliveries, suppressions and cancellations.
+func (l *Ledger) readLeased(ctx context.Context, lane notifier.Lane, rows []leasedRow) ([]notifier.Leased, error) {
+	ids := make([]notifier.DeliveryID, len(rows))
+	for i := range rows {
+		ids[i] = rows[i].ID
+	}
 	facts, err := retryRead(func() (map[notifier.DeliveryID]fact, error) { return l.readDeliveries(ctx, l.hot, ids) })
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	for i := range all {
-		d := all[i].withDelivery(facts[all[i].ID])
-		if d.Terms, err = l.lookups.termsFor(ctx, l.hot, all[i].terms, facts[d.ID].caps); err != nil {
-			return nil, false, err
+	out := make([]notifier.Leased, len(rows))
+	for i := range rows {
+		d, f := &out[i], facts[ids[i]]
+		*d = rows[i].withDelivery(f)
+		d.Lane = lane
+		if d.Terms, err = l.lookups.termsFor(ctx, l.hot, rows[i].terms, f.caps); err != nil {
+			return nil, err
 		}
-		l.lanes.put(d.ID, id)
-		out = append(out, d)
+		l.lanes.put(d.ID, rows[i].lane)
 	}
 	if err := l.markSuppressed(ctx, out); err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	return out, more, l.markCancelled(ctx, out)
+	return out, l.markCancelled(ctx, out)
 }
 
 // retryRead tries a read up to three times. It is for reads that follow a committed lease. If such a read failed, the
@@ -151,6 +156,7 @@ func retryRead[T any](read func() (T, error)) (out T, err error) {
 // leasedRow is a row returned by leaseSQL.
 type leasedRow struct {
 	notifier.Leased
+	lane  int16
 	at    time.Time
 	terms int32
 }

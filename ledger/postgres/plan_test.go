@@ -89,7 +89,7 @@ func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 		deliver("more-"+strconv.Itoa(len(hot)), 1)
 		all := plans()
 		for _, plan := range all[len(hot):] {
-			if hit := buffers.FindStringSubmatch(plan); hit != nil && strings.Contains(plan, "head AS MATERIALIZED") {
+			if hit := buffers.FindStringSubmatch(plan); hit != nil && strings.Contains(plan, "AS waiting") {
 				n, err := strconv.Atoi(hit[1])
 				if err != nil {
 					t.Fatal(err)

@@ -43,13 +43,12 @@ func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifie
 }
 
 func (w *writer) markCancelled(leased []notifier.Leased) error {
-	const find = `SELECT cancel_reason FROM fanout WHERE tenant = ? AND id = ?`
-	return fanout.MarkCancelled(leased, func(tenant, id string) (notifier.Reason, error) {
-		r, err := w.queryRow(find, tenant, id)
-		if err != nil || r == nil {
-			return notifier.ReasonNone, err
+	const find = `SELECT coalesce((SELECT cancel_reason FROM fanout WHERE tenant = ? AND id = ?), '')`
+	return fanout.MarkCancelled(leased, func(tenants, ids []string) (reasons []notifier.Reason, err error) {
+		for i := 0; i < len(ids) && err == nil; i++ {
+			err = w.forEachRow(find, func(r row) error { reasons = append(reasons, notifier.Reason(r.str(0))); return nil }, tenants[i], ids[i])
 		}
-		return notifier.Reason(r.str(0)), nil
+		return reasons, err
 	})
 }
 

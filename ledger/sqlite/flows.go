@@ -59,7 +59,7 @@ func (w *writer) assignSublane(k flow.Key) (notifier.Lane, error) {
 		f.sublanes[k], f.owners[lane] = lane, &flowOwner{k, w.now}
 		return lane, nil
 	}
-	f.fullUntil[k.Lane] = w.now.Add(time.Second)
+	f.fullUntil[k.Lane] = w.now.Add(flow.FullTime)
 	return k.Shared(), nil
 }
 
@@ -73,8 +73,16 @@ func (w *writer) leaseFairly(lane notifier.Lane, limit int, owner notifier.Owner
 	if err != nil {
 		return nil, fmt.Errorf("find due queues: %w", err)
 	}
-	leased, w.flows.turns[lane], err = w.flows.turns[lane].With(due).Lease(limit, func(id int64, n int) ([]notifier.Leased, error) {
-		return w.leaseDue(lane, id, n, owner)
+	w.flows.turns[lane], err = w.flows.turns[lane].With(due).Lease(limit, func(round []flow.Share) (int, error) {
+		before := len(leased)
+		for i, s := range round {
+			got, err := w.leaseDue(lane, s.ID, s.Limit, owner)
+			if err != nil {
+				return 0, err
+			}
+			leased, round[i].More = append(leased, got...), len(got) == s.Limit
+		}
+		return len(leased) - before, nil
 	})
 	return leased, err
 }

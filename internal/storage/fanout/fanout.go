@@ -6,6 +6,7 @@
 package fanout
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -71,24 +72,25 @@ func MemberKey(id, recipient string) string { return id + "/" + notifier.Child(r
 // KeyRange returns the exclusive bounds of a fan-out's member keys.
 func KeyRange(id string) (low, high string) { return id + "/", id + "0" }
 
-// MarkCancelled sets Leased.Cancelled on the members of cancelled fan-outs. It calls
-// reasonOf once per fan-out.
-func MarkCancelled(leased []notifier.Leased, reasonOf func(tenant, id string) (notifier.Reason, error)) (err error) {
-	reasons := map[string]notifier.Reason{}
+// MarkCancelled sets Leased.Cancelled on the members of cancelled fan-outs. If there are members, it calls
+// reasonsOf once, which returns a reason for each fan-out.
+func MarkCancelled(leased []notifier.Leased, reasonsOf func(tenants, ids []string) ([]notifier.Reason, error)) error {
+	var tenants, ids []string
 	for i := range leased {
-		l := &leased[i]
-		if !l.Terms.Fanout {
-			continue
+		if id, _, _ := strings.Cut(leased[i].Key, "/"); leased[i].Terms.Fanout && !slices.Contains(ids, id) {
+			tenants, ids = append(tenants, leased[i].Tenant), append(ids, id)
 		}
-		id, _, _ := strings.Cut(l.Key, "/")
-		if _, known := reasons[id]; !known {
-			if reasons[id], err = reasonOf(l.Tenant, id); err != nil {
-				return err
-			}
-		}
-		l.Cancelled = reasons[id]
 	}
-	return nil
+	if len(ids) == 0 {
+		return nil
+	}
+	reasons, err := reasonsOf(tenants, ids)
+	for i := 0; i < len(leased) && err == nil; i++ {
+		if id, _, _ := strings.Cut(leased[i].Key, "/"); leased[i].Terms.Fanout {
+			leased[i].Cancelled = reasons[slices.Index(ids, id)]
+		}
+	}
+	return err
 }
 
 // StateSearch returns a search that makes ledger.Looker.Read load the state of every delivery. Any filter on state

@@ -23,6 +23,8 @@ const (
 	// after the last renewal an empty sub-lane can be assigned to another flow.
 	CacheTime = 5 * time.Second
 	IdleTime  = 3 * CacheTime
+	// FullTime is how long a ledger waits before it looks again for a free sub-lane in a lane that had none.
+	FullTime = time.Second
 	// minTurn is the fewest deliveries requested from a sub-lane, which limits the number of queries.
 	minTurn = 8
 )
@@ -79,22 +81,34 @@ func (t Turns) With(due []int64) Turns {
 	return append(added, slices.DeleteFunc(slices.Clone(t), func(id int64) bool { return !slices.Contains(due, id) })...)
 }
 
-// Lease leases up to limit deliveries from the sub-lanes in equal shares. It also returns the order for the next
-// call, without the sub-lanes that ran out. After an error, it still returns the deliveries leased so far.
-func (t Turns) Lease(limit int, lease func(id int64, n int) ([]notifier.Leased, error)) (all []notifier.Leased, _ Turns, _ error) {
-	share := max(limit/max(len(t), 1), minTurn)
-	for len(t) > 0 && len(all) < limit {
-		id, n := t[0], limit-len(all)
-		if len(t) > 1 {
-			n = min(n, share)
+// Share is a sub-lane's part of one round of leases.
+type Share struct {
+	ID    int64
+	Limit int
+	// More is set by the ledger if the sub-lane may have more due deliveries after this round.
+	More bool
+}
+
+// Lease divides limit equally between the sub-lanes, in rounds, until it is reached or they run out. lease serves one
+// round and returns the number of deliveries that it leased. Lease returns the order for the next call, without the
+// sub-lanes that ran out.
+func (t Turns) Lease(limit int, lease func(round []Share) (int, error)) (Turns, error) {
+	for len(t) > 0 && limit > 0 {
+		var round []Share
+		share := max((limit+len(t)-1)/len(t), minTurn)
+		for left := limit; left > 0 && len(round) < len(t); left -= share {
+			round = append(round, Share{ID: t[len(round)], Limit: min(share, left)})
 		}
-		got, err := lease(id, n)
+		leased, err := lease(round)
 		if err != nil {
-			return all, t, err
+			return t, err
 		}
-		if all, t = append(all, got...), slices.Clone(t[1:]); len(got) == n {
-			t = append(t, id)
+		limit, t = limit-leased, slices.Clone(t[len(round):])
+		for _, s := range round {
+			if s.More {
+				t = append(t, s.ID)
+			}
 		}
 	}
-	return all, t, nil
+	return t, nil
 }

@@ -97,9 +97,8 @@ func (r Records) Show(n *notifier.Notification) error {
 type timeline struct {
 	of    *Record
 	shown *notifier.DeliveryState
-	// sent is true once any evidence confirms the send. Later evidence does not reset
-	// it.
-	sent bool
+	// words holds the fields of each element of of.Learned that determine the state.
+	words []Word
 	// last maps each attempt to the kind of its most recent evidence. Only late responses
 	// and provider lookups are tracked.
 	last map[attemptKey]notifier.EvidenceKind
@@ -121,10 +120,14 @@ func (t *timeline) build(order notifier.Order) error {
 		ID: d.ID, Channel: d.Lane.Channel, Account: d.Lane.Account, Address: d.Address.String(), CollapseID: d.CollapseID,
 		Hop: d.Terms.Hop, Copy: d.Terms.Copy, RedriveOf: d.RedriveOf, Segments: notifier.Segments(d.Lane.Channel, d.Content), Attempts: []notifier.AttemptView{},
 	}
+	t.words = make([]Word, len(t.of.Learned))
 	for i := range t.of.Learned {
-		if err := t.addEvidence(&t.of.Learned[i]); err != nil {
+		if err := t.words[i].setFrom(&t.of.Learned[i]); err != nil {
 			return err
 		}
+	}
+	for i := range t.of.Learned {
+		t.addEvidence(&t.of.Learned[i], &t.words[i])
 	}
 	for i := range t.of.Tried {
 		t.addEarlierAttempt(&t.of.Tried[i])
@@ -167,30 +170,26 @@ func (t *timeline) withAccount(a notifier.AttemptView) notifier.AttemptView {
 
 // addEvidence adds a receipt, operator action, late response or provider lookup result to
 // the delivery's timeline.
-func (t *timeline) addEvidence(l *Learned) error {
+func (t *timeline) addEvidence(l *Learned, w *Word) {
 	a, came := l.Attempt, timeOrZero(l.Attempt.FinishedAt)
 	if state, ok := l.Kind.Receipt(); ok {
-		t.shown.Receipts = append(t.shown.Receipts, notifier.ReceiptView{At: cmp.Or(timeOrZero(a.StartedAt), came), State: state, Reason: a.Reason,
-			Complaint: l.Kind == notifier.EvidenceComplaint, ProviderStatus: a.ProviderStatus, ProviderID: a.ProviderID})
-		return nil
+		if !w.followsFailedPart(t.shown.Channel, t.words) { // clients treat the latest receipt as the result
+			t.shown.Receipts = append(t.shown.Receipts, notifier.ReceiptView{At: w.At, State: state, Reason: a.Reason,
+				Complaint: l.Kind == notifier.EvidenceComplaint, ProviderStatus: a.ProviderStatus, ProviderID: a.ProviderID})
+		}
+		return
 	}
 	if l.Kind == notifier.EvidenceLookupNone {
 		t.shown.LookupMiss = new(t.withAccount(a))
-		return nil
+		return
 	}
-	e := notifier.Evidence{Kind: l.Kind}
-	if err := e.Attempt.Outcome.UnmarshalText([]byte(a.Outcome)); err != nil {
-		return err
-	}
-	t.sent = t.sent || e.Settles()
-	if act, byPerson := l.Kind.Act(e.Attempt.Outcome); byPerson {
+	if act, byPerson := l.Kind.Act(w.Outcome); byPerson {
 		t.shown.Acts = append(t.shown.Acts, notifier.ActView{Act: act, At: came, By: l.By, Why: l.Why})
-		return nil
+		return
 	}
 	t.last[newAttemptKey(&a)] = l.Kind
 	a.Late = true
 	t.addAttempt(&a, false)
-	return nil
 }
 
 // addEarlierAttempt adds a finished attempt to the timeline. The attempt is excluded from
@@ -202,7 +201,11 @@ func (t *timeline) addEarlierAttempt(a *Tried) {
 // setOutcome sets the delivery's final state, taking later evidence such as receipts into
 // account. It also adds the last provider request, if any, to the timeline.
 func (t *timeline) setOutcome(end *End) error {
-	t.shown.State, t.shown.Reason = displayedState(end.State, end.Reason, end.Attempt.ProviderID, t.sent, t.shown.Receipts)
+	message, caller := end.Attempt.ProviderID, notifier.Owner("")
+	if end.Called {
+		caller = notifier.Owner(end.Attempt.Worker)
+	}
+	t.shown.State, t.shown.Reason = Shown(end.State, end.Reason, message, ApplicableEvidence(t.shown.Channel, end.State, message, caller, t.words))
 	t.shown.EndedAt = timeOrZero(end.Attempt.FinishedAt)
 	if !end.Called {
 		if end.Reason == notifier.ReasonSuppression {
@@ -216,16 +219,6 @@ func (t *timeline) setOutcome(end *End) error {
 	}
 	t.addAttempt(&end.Attempt, MayHaveArrived(how))
 	return nil
-}
-
-// displayedState returns the state and reason to display for a finished delivery. It first
-// changes an unknown state to sent if evidence confirmed the send, and then applies the
-// provider's receipts. message is the provider's message ID.
-func displayedState(state notifier.State, reason notifier.Reason, message string, sent bool, receipts []notifier.ReceiptView) (notifier.State, notifier.Reason) {
-	if state == notifier.StateUnknown && sent {
-		state, reason = notifier.StateSent, notifier.ReasonNone
-	}
-	return notifier.Settle(state, reason, message, receipts)
 }
 
 // ActsIn returns the operator actions in a delivery's evidence, without Why.
@@ -250,6 +243,18 @@ type Word struct {
 	At      time.Time
 	// By identifies the operator who performed an action.
 	By string
+	// Owner is the owner under which the evidence is stored. For a receipt, it starts with Message, and may
+	// name the reporting account as [notifier.Owner.Via] does.
+	Owner notifier.Owner
+}
+
+func (w *Word) setFrom(l *Learned) error {
+	a := &l.Attempt
+	*w = Word{Kind: l.Kind, Reason: a.Reason, Message: a.ProviderID, At: cmp.Or(timeOrZero(a.StartedAt), timeOrZero(a.FinishedAt)), Owner: notifier.Owner(a.Worker)}
+	if w.isReceipt() || l.Kind == notifier.EvidenceLookupNone {
+		return nil
+	}
+	return w.Outcome.UnmarshalText([]byte(a.Outcome))
 }
 
 // Shown applies evidence, in order of arrival, to a stored outcome and returns the
@@ -266,7 +271,10 @@ func Shown(state notifier.State, reason notifier.Reason, message string, said []
 		e := notifier.Evidence{Kind: one.Kind, Attempt: notifier.Attempt{Outcome: one.Outcome}}
 		sent = sent || e.Settles()
 	}
-	return displayedState(state, reason, message, sent, receipts)
+	if state == notifier.StateUnknown && sent {
+		state, reason = notifier.StateSent, notifier.ReasonNone
+	}
+	return notifier.Settle(state, reason, message, receipts)
 }
 
 func timeOrZero(t *time.Time) time.Time {

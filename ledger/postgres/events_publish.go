@@ -76,7 +76,7 @@ func readChanges(ctx context.Context, tx pgx.Tx, now time.Time, day int64, ids [
 	const outcomes = `SELECT s.nid, s.ch, n.tenant, p.type, l.channel, l.account, o.state, o.reason, o.provider_id, f.head,
 				coalesce(e.state, ''), coalesce(e.reason, ''), coalesce(e.complaint, false),
 				CASE WHEN o.called THEN o.owner WHEN o.maybe = 0 THEN '' ELSE coalesce((SELECT owner FROM attempt_end
-					WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day AND maybe ORDER BY fence DESC LIMIT 1), '') END
+					WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day AND maybe ORDER BY fence DESC LIMIT 1), '') END, o.called
 			FROM unnest($1::uuid[], $2::int[]) s(nid, ch)
 			CROSS JOIN LATERAL (SELECT tenant, policy FROM notification WHERE nid = s.nid AND nid BETWEEN $day OFFSET 0) n
 			CROSS JOIN LATERAL (SELECT head FROM event_feed WHERE tenant = n.tenant AND active_until > $3 OFFSET 0) f
@@ -91,7 +91,7 @@ func readChanges(ctx context.Context, tx pgx.Tx, now time.Time, day int64, ids [
 	}
 	changes, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (c feed.Change, err error) {
 		err = row.Scan((*[16]byte)(&c.Delivery.Notification), &c.Delivery.Ordinal, &c.Tenant, &c.Type, &c.Channel, &c.Account,
-			&c.State, &c.Reason, &c.ProviderID, &c.Head, &c.Previous.State, &c.Previous.Reason, &c.Previous.Complaint, &c.Caller)
+			&c.State, &c.Reason, &c.ProviderID, &c.Head, &c.Previous.State, &c.Previous.Reason, &c.Previous.Complaint, &c.Caller, &c.Called)
 		return c, err
 	})
 	if err != nil {

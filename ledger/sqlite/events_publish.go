@@ -95,10 +95,10 @@ func scanDeliveryID(r row) notifier.DeliveryID {
 func (w *writer) readChanges(source string, args ...any) (changes []feed.Change, err error) {
 	var (
 		inbox    = ` FROM (SELECT nid, ch, max(at) AS at FROM (` + source + `) GROUP BY nid, ch) s`
-		evidence = `SELECT s.nid, s.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at` + inbox + `
+		evidence = `SELECT s.nid, s.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner` + inbox + `
 			CROSS JOIN evidence e ON e.nid = s.nid AND e.ch = s.ch WHERE e.kind <> 'lookup_none' ORDER BY e.at`
 		outcomes = `SELECT s.nid, s.ch, s.at, n.tenant, n.type, l.channel, l.account, o.state, o.reason, o.provider_id, f.head, e.state, e.reason, e.complaint,
-				CASE WHEN o.called THEN o.owner ELSE (SELECT owner FROM attempt WHERE nid = s.nid AND ch = s.ch AND maybe ORDER BY fence DESC LIMIT 1) END` + inbox + `
+				CASE WHEN o.called THEN o.owner ELSE (SELECT owner FROM attempt WHERE nid = s.nid AND ch = s.ch AND maybe ORDER BY fence DESC LIMIT 1) END, o.called` + inbox + `
 			CROSS JOIN outcome o ON o.nid = s.nid AND o.ch = s.ch CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + `
 			CROSS JOIN event_feed f ON f.tenant = n.tenant AND f.active_until > ?
 			CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
@@ -107,7 +107,8 @@ func (w *writer) readChanges(source string, args ...any) (changes []feed.Change,
 	)
 	words := map[notifier.DeliveryID][]ledger.Word{}
 	err = w.forEachRow(evidence, func(r row) error {
-		word := ledger.Word{Kind: notifier.EvidenceKind(r.str(2)), Reason: notifier.Reason(r.str(4)), Message: r.str(5), At: fromMicros(cmp.Or(r.int(6), r.int(7)))}
+		word := ledger.Word{Kind: notifier.EvidenceKind(r.str(2)), Reason: notifier.Reason(r.str(4)), Message: r.str(5),
+			At: fromMicros(cmp.Or(r.int(6), r.int(7))), Owner: notifier.Owner(r.str(8))}
 		err := word.Outcome.UnmarshalText([]byte(r.str(3)))
 		words[scanDeliveryID(r)] = append(words[scanDeliveryID(r)], word)
 		return err
@@ -119,7 +120,7 @@ func (w *writer) readChanges(source string, args ...any) (changes []feed.Change,
 		changes = append(changes, feed.Change{
 			Delivery: scanDeliveryID(r), At: r.time(2), Tenant: r.str(3), Type: r.str(4), Channel: notifier.Channel(r.str(5)), Account: r.str(6),
 			Result:     feed.Result{State: notifier.State(r.str(7)), Reason: notifier.Reason(r.str(8))},
-			ProviderID: r.str(9), Evidence: words[scanDeliveryID(r)], Head: r.int(10), Caller: notifier.Owner(r.str(14)),
+			ProviderID: r.str(9), Evidence: words[scanDeliveryID(r)], Head: r.int(10), Caller: notifier.Owner(r.str(14)), Called: r.int(15) != 0,
 			Previous: feed.Result{State: notifier.State(r.str(11)), Reason: notifier.Reason(r.str(12)), Complaint: r.int(13) != 0},
 		})
 		return nil

@@ -31,6 +31,13 @@ func mayReport(name string, d *notifier.DeliveryState) bool {
 	return d.Account == name || slices.ContainsFunc(d.Attempts, func(a notifier.AttemptView) bool { return a.Account == name })
 }
 
+// sentBySeveralAccounts reports whether more than one account may have accepted d. A stored receipt that looks like a
+// new one may then be about another copy.
+func sentBySeveralAccounts(d *notifier.DeliveryState) bool {
+	attempts := slices.DeleteFunc(slices.Clone(d.Attempts), func(a notifier.AttemptView) bool { return a.Outcome == notifier.OutcomeNotSent.String() })
+	return slices.ContainsFunc(attempts, func(a notifier.AttemptView) bool { return a.Account != attempts[0].Account })
+}
+
 // Result is the result of looking up a delivery.
 type Result struct {
 	channels.Found

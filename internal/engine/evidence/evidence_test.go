@@ -109,6 +109,38 @@ func TestReceive_Bounce(t *testing.T) {
 	}
 }
 
+// Receipts without a message ID look alike, but each account's applies only to its own copy.
+func TestReceive_CopiesOfTwoAccounts(t *testing.T) {
+	t.Parallel()
+	f := enginetest.New(t, sqlite.Open)
+	l, backup := f.Lease("k"), enginetest.Owner.Via("backup")
+	_, err := f.Ledger.Return(t.Context(), enginetest.Owner, []notifier.Return{{Hold: l.Hold(), Reason: notifier.ReasonBackoff, Try: true, Maybe: true, Record: true}})
+	enginetest.Must(t, err)
+	retry, err := f.Ledger.Lease(t.Context(), f.Lane, 1, backup)
+	enginetest.Must(t, err)
+	_, err = f.Ledger.Complete(t.Context(), backup, []notifier.Completion{{Hold: retry[0].Hold(), State: notifier.StateSent, Called: true,
+		Attempt: notifier.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}}})
+	enginetest.Must(t, err)
+	p := &fakeProvider{}
+	providers := Providers{account.KeyOf(f.Lane): p, {Channel: f.Lane.Channel, Name: "backup"}: p}
+	s := NewReceipts(f.Ledger, providers, nil, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
+	for _, step := range []struct {
+		account        string
+		reported, want notifier.State
+	}{
+		{"sms.main", notifier.StateRejected, notifier.StateSent},
+		{"sms.main", notifier.StateDelivered, notifier.StateSent}, // another part of the failed copy
+		{"sms.backup", notifier.StateDelivered, notifier.StateDelivered},
+		{"sms.backup", notifier.StateRejected, notifier.StateRejected},
+	} {
+		p.receipt = notifier.Receipt{Delivery: l.ID, State: step.reported}
+		enginetest.Must(t, s.Receive(t.Context(), step.account, "", nil, nil))
+		if got := f.State(l.ID).State; got != step.want {
+			t.Errorf("%+v: got %s", step, got)
+		}
+	}
+}
+
 func TestReceive_LogsARejectedCallbackOnce(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder

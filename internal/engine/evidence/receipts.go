@@ -161,11 +161,12 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 	case !matchesAddress(r, d.Address.Value):
 		s.log.Info("receipt ignored: it is about another address", "delivery", d.ID.String(), "state", string(r.State))
 		return nil
-	case followsFailedPart(r, state.Receipts):
+	case followsFailedPart(r, state.Receipts) && !sentBySeveralAccounts(state):
 		return nil
 	}
+	owner := s.receiptOwner(r, d.Lane.Account)
 	d.Lane.Account = r.Account // logs and the limit on automatic suppression apply to the reporting account
-	if i := slices.IndexFunc(state.Receipts, func(v notifier.ReceiptView) bool { return v.Same(r) && v.Reason == r.Reason }); i >= 0 {
+	if i := slices.IndexFunc(state.Receipts, func(v notifier.ReceiptView) bool { return v.Same(r) && v.Reason == r.Reason }); i >= 0 && !sentBySeveralAccounts(state) {
 		// An equivalent receipt is already stored, so skip this one. Count it in the duplicate
 		// metric only if the provider's status is identical too, because different statuses, such
 		// as "queued" and "sending", can map to the same state.
@@ -183,12 +184,6 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 	}
 	writeCtx, cancel := store.WriteContext()
 	defer cancel()
-	owner := notifier.Owner(r.ProviderID)
-	if r.Reason == notifier.ReasonInvalidAddress {
-		// The ledger keeps one record per owner and evidence kind. Use a separate owner for hard bounces, so that a
-		// soft bounce cannot displace one.
-		owner += "/invalid"
-	}
 	if err := s.ledger.Witness(writeCtx, owner, []notifier.Evidence{r.Evidence()}); err != nil {
 		return fmt.Errorf("store receipt: %w", err)
 	}
@@ -201,6 +196,23 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 	return s.advanceRoute(ctx, state, r)
 }
 
+// receiptOwner returns the owner under which a receipt is stored. The ledger keeps one record per owner and evidence
+// kind, so a soft bounce must not share the owner of a hard bounce, nor one account that of another. primary is the
+// delivery's own account.
+func (s *Receipts) receiptOwner(r *notifier.Receipt, primary string) notifier.Owner {
+	owner := notifier.Owner(r.ProviderID)
+	if r.Reason == notifier.ReasonInvalidAddress {
+		owner += "/invalid"
+	}
+	switch {
+	case r.Account != primary:
+		return owner.Via(r.Account)
+	case s.providers.mayBorrow(r.Channel):
+		return owner.Via("")
+	}
+	return owner
+}
+
 // advanceRoute applies the routing rules after a receipt is stored. That can end a delivery that awaits a retry, end
 // fallbacks that are no longer needed, or start a fallback. An error makes the provider retry the callback.
 func (s *Receipts) advanceRoute(ctx context.Context, previous *notifier.DeliveryState, r *notifier.Receipt) error {
@@ -211,9 +223,8 @@ func (s *Receipts) advanceRoute(ctx context.Context, previous *notifier.Delivery
 	return fmt.Errorf("advance the route of %v after its receipt", r.Delivery)
 }
 
-// followsFailedPart reports whether r confirms one part of a long SMS of which another part has failed. The
-// recipient cannot read such a message, so the failure must remain the latest receipt. Gateways that report each
-// part separately yield receipts without a provider ID.
+// followsFailedPart reports whether r confirms one part of a long SMS of which another part has failed.
+// ledger.ApplicableEvidence would ignore r, but nodes of earlier releases would not, so it is not stored.
 func followsFailedPart(r *notifier.Receipt, stored []notifier.ReceiptView) bool {
 	return r.Channel == notifier.ChannelSMS && r.State == notifier.StateDelivered && r.ProviderID == "" &&
 		slices.ContainsFunc(stored, func(v notifier.ReceiptView) bool { return v.State == notifier.StateRejected && v.ProviderID == "" })

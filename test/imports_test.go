@@ -453,10 +453,9 @@ var graph = map[string]imports{
 	"test/compat": {
 		tests: []string{
 			".", "api", "channels/simulate", "client", "client/outbox", "delivery", "internal/testkit", "policy", "proto/notifier/v1",
-			"servertest", "test/compat/a1eb76e", "test/compat/aa7d601", "test/compat/v1a055ab",
-			"github.com/emersion/go-smtp",
-			"github.com/standard-webhooks/standard-webhooks/libraries", "google.golang.org/genproto", grpc, "modernc.org/sqlite", pgx,
-			prometheus, protobuf,
+			"servertest", "test/compat/a1eb76e", "test/compat/aa7d601", "test/compat/b22a32b", "test/compat/v1a055ab",
+			"github.com/emersion/go-smtp", "github.com/standard-webhooks/standard-webhooks/libraries", "google.golang.org/genproto", grpc,
+			"modernc.org/sqlite", pgx, prometheus, protobuf,
 		},
 	},
 	"test/compat/a1eb76e": {

@@ -24,6 +24,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 	"github.com/notifier/notifier/test/compat/a1eb76e"
 	"github.com/notifier/notifier/test/compat/aa7d601"
+	"github.com/notifier/notifier/test/compat/b22a32b"
 	"github.com/notifier/notifier/test/compat/v1a055ab"
 )
 
@@ -33,15 +34,17 @@ type release struct {
 	tags []aa7d601.Tag
 	// checkLedger checks one of the release's stored ledgers.
 	checkLedger func(*opened)
-	actions     bool // the folder has actions.json
-	outbox      bool // the folder has outbox.sql
-	events      bool // the configuration in everything/ enables the event feed
+	actions     bool   // the folder has actions.json
+	outbox      bool   // the folder has outbox.sql
+	events      bool   // the configuration in everything/ enables the event feed
+	key         string // the API key for the stored ledgers, if they need one
 }
 
 var releases = []release{
 	{name: "aa7d601", tags: aa7d601.Tags(), checkLedger: (*opened).checkRecovery},
 	{name: "v1a055ab", tags: v1a055ab.Tags(), checkLedger: (*opened).checkActions, actions: true},
 	{name: "a1eb76e", tags: a1eb76e.Tags(), checkLedger: (*opened).checkFeatures, outbox: true, events: true},
+	{name: "b22a32b", tags: b22a32b.Tags(), checkLedger: (*opened).checkTenants, actions: true, outbox: true, events: true, key: mainTenant},
 }
 
 func must(t *testing.T, err error) {

@@ -22,9 +22,7 @@ import (
 // API must return the stored data as it was recorded, and that data must still apply to new requests.
 func (o *opened) checkFeatures() {
 	o.checkRegionIsFixed()
-	for path, want := range o.Responses {
-		o.compareJSON(path, want, o.expectStatus(http.StatusOK, "GET "+path, ""))
-	}
+	o.compareResponses(o.Responses)
 	o.compareSearches()
 	o.compareEvents("", o.Events)
 	for cursor, skipped := range o.Cursors {
@@ -113,15 +111,19 @@ func (o *opened) useStoredWork() {
 	o.compareJSON("cancelled", 2.0, o.expectStatus(http.StatusOK, "POST /v1/cancellations", `{"filter": {"fanout": "`+o.IDs["fan_scheduled"]+`"}}`)["cancelled"])
 	o.compareJSON("erased", 1.0, o.expectStatus(http.StatusOK, "POST /v1/erasures", `{"recipient": "files_far"}`)["erased"])
 	o.postReceipt("sent")
-	for _, pause := range o.Responses["/v1/pauses"]["pauses"].([]any) {
-		o.expectStatus(http.StatusOK, fmt.Sprint("DELETE /v1/pauses/", pause.(map[string]any)["id"], "?why=checked"), "")
-	}
+	o.endPauses()
 
 	o.awaitDeliveries(o.IDs["sent"], "delivered")
 	o.awaitDeliveries(o.IDs["version_held"], "suppressed/stale")
 	o.awaitDeliveries(o.IDs["files_far"], "cancelled/forgotten")
 	for _, name := range []string{"hop2_claim", "hop2_send"} {
 		o.awaitDeliveries(o.IDs[name], "rejected/invalid_address", "sent", "suppressed/gave_up")
+	}
+}
+
+func (o *opened) endPauses() {
+	for _, pause := range o.Responses["/v1/pauses"]["pauses"].([]any) {
+		o.expectStatus(http.StatusOK, fmt.Sprint("DELETE /v1/pauses/", pause.(map[string]any)["id"], "?why=checked"), "")
 	}
 }
 

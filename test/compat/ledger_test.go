@@ -42,7 +42,7 @@ type recording struct {
 	// Searches maps each query to the notification IDs that it returned, in order.
 	Searches map[string][]string
 
-	// The remaining fields are set only in recordings from commit a1eb76e onwards.
+	// These fields are set only in recordings from 0.3.0 onwards.
 	Recorded  int64                      // Unix time
 	IDs       map[string]string          // by the names in Requests
 	Receipts  map[string]json.RawMessage // provider events, by the same names
@@ -50,6 +50,13 @@ type recording struct {
 	Events    []any
 	Cursors   map[string]int // the number of events before each saved cursor
 	Hook      eventBatch     // the batch that the webhook had not acknowledged
+
+	// These fields are set only in recordings from 0.4.0 onwards.
+	Views     map[string]recording                      // the Responses and Searches of each tenant
+	Tenants   map[string]string                         // by the names in Requests, like the following fields
+	Links     map[string]string                         // unsubscribe URLs
+	Callbacks map[string]struct{ URL, Delivery string } // where the SMS gateway posts receipts
+	Webhooks  map[string][]map[string]any               // the requests that the release sends for each delivery
 }
 
 // finishedGroups names the groups whose deliveries have all finished and must not change.
@@ -117,7 +124,7 @@ func disableRetention(t *testing.T, config string) {
 
 func openLedger(t *testing.T, r release, dir, kind, ledger, claims string, args ...string) *opened {
 	t.Helper()
-	o := &opened{T: t, release: r, provider: newProvider(t), postgres: kind == "postgres"}
+	o := &opened{T: t, release: r, provider: newProvider(t, dir), postgres: kind == "postgres"}
 	b, err := os.ReadFile(r.file(kind + ".json"))
 	if err == nil {
 		err = json.Unmarshal(b, &o.recording)
@@ -132,11 +139,13 @@ func openLedger(t *testing.T, r release, dir, kind, ledger, claims string, args 
 		_, err = db.Exec(o.renewEventsSQL(o.postgres))
 		must(t, errors.Join(err, db.Close()))
 	}
-	const unused = "127.0.0.1:1" // no stored APNs or FCM delivery is outstanding
+	const unused = "127.0.0.1:1" // the ledgers that use these accounts have no outstanding deliveries for them
 	o.service = startServer(t, dir, []string{
 		"FX_LISTEN=127.0.0.1:0", "FX_LEDGER=" + ledger, "FX_CLAIMS=" + claims, "FX_APNS=" + unused, "FX_FCM=" + unused,
+		"FX_PUSH=" + o.provider.push.Listener.Addr().String(),
 		"FX_HTTP=" + o.provider.web.Listener.Addr().String(), "FX_SMTP=smtp://" + o.provider.mail.Addr().String(), "FX_SMTP_TLS=none", "FX_REGION=eu",
 	}, args...)
+	o.key = r.key
 	return o
 }
 
@@ -210,30 +219,52 @@ func (o *opened) compareRecording() {
 
 // compareJSON reports values that are missing or changed. New fields are allowed.
 func (o *opened) compareJSON(at string, was, is any) {
+	o.Helper()
+	for _, change := range listChanges(at, was, is) {
+		o.Error(change)
+	}
+}
+
+// compareResponses compares the response for each path with the recorded one. It waits for a difference to go away,
+// because a paused delivery is briefly leased at startup to check its pause.
+func (o *opened) compareResponses(recorded map[string]map[string]any) {
+	var changes []string
+	if !testkit.Within(testkit.Timeout, func() bool {
+		changes = nil
+		for path, want := range recorded {
+			changes = append(changes, listChanges(path, want, o.expectStatus(http.StatusOK, "GET "+path, ""))...)
+		}
+		return changes == nil
+	}) {
+		o.Error(strings.Join(changes, "\n"))
+	}
+}
+
+func listChanges(at string, was, is any) (changes []string) {
 	switch was := was.(type) {
 	case map[string]any:
 		now, _ := is.(map[string]any)
 		for name, value := range was {
 			if _, ok := now[name]; !ok {
-				o.Errorf("%s.%s is gone", at, name)
+				changes = append(changes, fmt.Sprintf("%s.%s is gone", at, name))
 				continue
 			}
-			o.compareJSON(at+"."+name, value, now[name])
+			changes = append(changes, listChanges(at+"."+name, value, now[name])...)
 		}
 	case []any:
 		now, _ := is.([]any)
 		if len(now) != len(was) {
-			o.Errorf("%s: got %d items, want %d", at, len(now), len(was))
-			return
+			return []string{fmt.Sprintf("%s: got %d items, want %d", at, len(now), len(was))}
 		}
 		for i := range was {
-			o.compareJSON(fmt.Sprintf("%s[%d]", at, i), was[i], now[i])
+			changes = append(changes, listChanges(fmt.Sprintf("%s[%d]", at, i), was[i], now[i])...)
 		}
 	default:
 		if !reflect.DeepEqual(was, is) {
-			o.Errorf("%s was %#v, is %#v", at, was, is)
+			return []string{fmt.Sprintf("%s was %#v, is %#v", at, was, is)}
 		}
 	}
+	return changes
 }
 
 func (o *opened) getNotification(id string) map[string]any {

@@ -79,7 +79,7 @@ func (s surface) relayOutbox(t *testing.T, r release) {
 	}))
 
 	listen := testkit.FreeAddress(t)
-	relay := notifierCommand(t, nil, "relay", "-source", url, "-server", openSQLite(t, r).url, "-listen", listen)
+	relay := notifierCommand(t, []string{"NOTIFIER_API_KEY=" + r.key}, "relay", "-source", url, "-server", openSQLite(t, r).url, "-listen", listen)
 	var log bytes.Buffer
 	relay.Stderr = &log
 	must(t, servertest.Start(relay))

@@ -5,15 +5,23 @@ package compat
 import (
 	"bytes"
 	"cmp"
+	"crypto/tls"
+	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"io"
 	"maps"
+	"mime"
+	"mime/multipart"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/mail"
 	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -22,17 +30,19 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// provider accepts webhooks, Web Push, SMS and email. Unlike the simulator, it does not verify
+// provider accepts webhooks, Web Push, FCM, SMS and email. Unlike the simulator, it does not verify
 // signatures or encryption, because the stored ledgers were written with other keys.
 type provider struct {
 	web  *httptest.Server
+	push *httptest.Server // FCM requires HTTP/2 over TLS
 	mail net.Listener
 
 	mu        sync.Mutex
-	sent      map[string]int    // by notification
-	addresses []string          // of each accepted message
-	emails    map[string]string // the latest, by address
-	batches   []eventBatch      // without retries
+	sent      map[string]int            // by notification
+	addresses []string                  // of each accepted message, and of each push to an invalid address
+	emails    map[string]string         // the latest, by address
+	webhooks  map[string]map[string]any // the latest, by path
+	batches   []eventBatch              // without retries
 }
 
 // eventBatch is one request to the event webhook.
@@ -41,15 +51,25 @@ type eventBatch struct {
 	Events []any
 }
 
-// invalidNumber is the phone number that the provider rejects.
-const invalidNumber = "+15555550199"
+// The provider rejects this phone number, and the push addresses with this suffix.
+const (
+	invalidNumber = "+15555550199"
+	invalidSuffix = "_gone"
+)
 
-func newProvider(t *testing.T) *provider {
+// newProvider starts a provider with the certificate in dir, and makes it the token endpoint of the FCM account there.
+func newProvider(t *testing.T, dir string) *provider {
 	t.Helper()
-	p := &provider{sent: map[string]int{}, emails: map[string]string{}}
+	p := &provider{sent: map[string]int{}, emails: map[string]string{}, webhooks: map[string]map[string]any{}}
 	p.web = httptest.NewServer(http.HandlerFunc(p.serveHTTP))
 	t.Cleanup(p.web.Close)
-	var err error
+	certificate, err := tls.LoadX509KeyPair(filepath.Join(dir, "server.pem"), filepath.Join(dir, "server-key.pem"))
+	must(t, err)
+	p.push = httptest.NewUnstartedServer(http.HandlerFunc(p.serveFCM))
+	p.push.EnableHTTP2, p.push.TLS = true, &tls.Config{Certificates: []tls.Certificate{certificate}}
+	p.push.StartTLS()
+	t.Cleanup(p.push.Close)
+	setTokenURI(t, filepath.Join(dir, "service-account.json"), p.push.URL+"/token")
 	if p.mail, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		t.Fatal(err)
 	}
@@ -58,6 +78,18 @@ func newProvider(t *testing.T) *provider {
 	go func() { _ = server.Serve(p.mail) }()
 	t.Cleanup(func() { _ = server.Close() })
 	return p
+}
+
+func setTokenURI(t *testing.T, file, uri string) {
+	t.Helper()
+	b, err := os.ReadFile(file)
+	must(t, err)
+	var account map[string]string
+	must(t, json.Unmarshal(b, &account))
+	account["token_uri"] = uri
+	b, err = json.Marshal(account)
+	must(t, err)
+	must(t, os.WriteFile(file, b, 0o600))
 }
 
 func (p *provider) recordMessage(delivery, address string) {
@@ -95,6 +127,13 @@ func (p *provider) email(address string) string {
 	return p.emails[address]
 }
 
+// webhook returns the id, key and body of the latest request to a path.
+func (p *provider) webhook(path string) map[string]any {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.webhooks[path]
+}
+
 func (p *provider) countMessages(notification string) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -127,9 +166,64 @@ func (p *provider) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, `{"code": 21211, "message": "invalid number", "status": 400}`)
 		return
 	}
+	if content := any(nil); json.Unmarshal(body, &content) == nil {
+		p.mu.Lock()
+		p.webhooks[r.URL.Path] = map[string]any{"id": r.Header.Get("webhook-id"), "key": r.Header.Get("Idempotency-Key"), "body": content}
+		p.mu.Unlock()
+	}
 	p.recordMessage(r.Header.Get("X-Delivery"), cmp.Or(form.Get("To"), r.URL.Path))
+	if strings.HasSuffix(r.URL.Path, invalidSuffix) {
+		w.WriteHeader(http.StatusGone)
+		return
+	}
 	w.WriteHeader(http.StatusCreated)
 	_, _ = io.WriteString(w, `{"sid": "SM00000000000000000000000000000000", "status": "queued", "error_code": null}`)
+}
+
+func (p *provider) serveFCM(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	if r.URL.Path == "/token" {
+		_, _ = io.WriteString(w, `{"access_token": "test", "token_type": "Bearer", "expires_in": 3600}`)
+		return
+	}
+	var body struct{ Message struct{ Token string } }
+	if json.NewDecoder(r.Body).Decode(&body) != nil {
+		return // the request was truncated
+	}
+	_, name, _ := strings.Cut(body.Message.Token, ":APA91b_")
+	p.recordMessage(r.Header.Get("X-Delivery"), "fcm:"+name)
+	if strings.HasSuffix(name, invalidSuffix) {
+		w.WriteHeader(http.StatusNotFound)
+		_, _ = io.WriteString(w, `{"error": {"code": 404, "status": "NOT_FOUND",
+			"details": [{"@type": "type.googleapis.com/google.firebase.fcm.v1.FcmError", "errorCode": "UNREGISTERED"}]}}`)
+		return
+	}
+	_, _ = io.WriteString(w, `{"name": "projects/simulated/messages/1"}`)
+}
+
+// decodeParts returns the parts of a multipart email by media type.
+func decodeParts(t *testing.T, email string) map[string]string {
+	t.Helper()
+	message, err := mail.ReadMessage(strings.NewReader(email))
+	must(t, err)
+	_, params, err := mime.ParseMediaType(message.Header.Get("Content-Type"))
+	must(t, err)
+	parts := map[string]string{}
+	for r := multipart.NewReader(message.Body, params["boundary"]); ; {
+		part, err := r.NextPart() // it decodes quoted-printable
+		if errors.Is(err, io.EOF) {
+			return parts
+		}
+		must(t, err)
+		var body io.Reader = part
+		if part.Header.Get("Content-Transfer-Encoding") == "base64" {
+			body = base64.NewDecoder(base64.StdEncoding, part)
+		}
+		b, err := io.ReadAll(body)
+		must(t, err)
+		mediaType, _, _ := strings.Cut(part.Header.Get("Content-Type"), ";")
+		parts[mediaType] = string(b)
+	}
 }
 
 type smtpSession struct {

@@ -44,7 +44,7 @@ func (s surface) replayRequests(t *testing.T, r release, file string, service *s
 	b, err := os.ReadFile(r.file(file))
 	must(t, err)
 	in := func(d time.Duration) string { return time.Now().Add(d).UTC().Format(time.RFC3339) }
-	text := strings.NewReplacer("{soon}", in(time.Hour), "{later}", in(2*time.Hour)).Replace(string(b))
+	text := strings.NewReplacer("{now}", in(0), "{soon}", in(time.Hour), "{later}", in(2*time.Hour)).Replace(string(b))
 	var all []request
 	must(t, json.Unmarshal([]byte(text), &all))
 	id := ""

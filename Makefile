@@ -24,9 +24,10 @@ ORDERS := 50000
 NOTIFICATIONS := 100000
 FAULTS := 210
 
-# The commits that "make upgrade" upgrades from: the last release, and the last one whose
-# ledger needs "notifier migrate -finish".
-PREVIOUS_RELEASE := a1eb76e
+# The commits that "make upgrade" upgrades from: the last release (0.4.0), the last one
+# without account failover (0.3.0), and the last one without routes (0.2.0).
+PREVIOUS_RELEASE := b22a32b
+OLDER_RELEASE := a1eb76e
 UNFINISHED_RELEASE := 1a055ab
 
 # Extra arguments for go test: make test ARGS='-run TestAccept'
@@ -97,7 +98,7 @@ compat: servers ## check compatibility with the commands, programs, requests and
 	go build ./test/compat/...
 	$(SCRATCH) go test -vet=off -count=1 -timeout 30m -tags compat $(ARGS) ./test/compat
 
-upgrade: servers ## upgrade three nodes from earlier releases under load (built from git, or NOTIFIER_PREVIOUS=BINARY NOTIFIER_UNFINISHED=BINARY)
+upgrade: servers ## upgrade three nodes from earlier releases under load (built from git, or named by NOTIFIER_PREVIOUS, NOTIFIER_OLDER and NOTIFIER_UNFINISHED)
 	@dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
 	binary() { \
 		test -z "$$2" || { realpath "$$2"; return; }; \
@@ -105,8 +106,9 @@ upgrade: servers ## upgrade three nodes from earlier releases under load (built 
 		go -C "$$dir/$$1" build -buildvcs=false -ldflags='-s -w' -o notifier ./cmd/notifier && echo "$$dir/$$1/notifier"; \
 	}; \
 	NOTIFIER_PREVIOUS=$$(binary $(PREVIOUS_RELEASE) "$${NOTIFIER_PREVIOUS:-}"); \
+	NOTIFIER_OLDER=$$(binary $(OLDER_RELEASE) "$${NOTIFIER_OLDER:-}"); \
 	NOTIFIER_UNFINISHED=$$(binary $(UNFINISHED_RELEASE) "$${NOTIFIER_UNFINISHED:-}"); \
-	export NOTIFIER_PREVIOUS NOTIFIER_UNFINISHED; \
+	export NOTIFIER_PREVIOUS NOTIFIER_OLDER NOTIFIER_UNFINISHED; \
 	$(SCRATCH) go test -vet=off -count=1 -timeout 20m -tags compat -v -run '^TestUpgrade_' $(ARGS) ./test/e2e
 
 # The race detector covers one process, so tests that start servers or subprocesses

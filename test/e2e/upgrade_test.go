@@ -22,12 +22,14 @@ import (
 
 type oldRelease struct {
 	variable    string // the environment variable that names its binary
+	lockedOut   bool   // "migrate -finish" locks it out, because a later release added an upgrade level
 	lacksRoutes bool   // routes and versions are refused until "migrate -finish"
 }
 
 var (
 	previousRelease   = oldRelease{variable: "NOTIFIER_PREVIOUS"}
-	unfinishedRelease = oldRelease{variable: "NOTIFIER_UNFINISHED", lacksRoutes: true}
+	olderRelease      = oldRelease{variable: "NOTIFIER_OLDER", lockedOut: true}
+	unfinishedRelease = oldRelease{variable: "NOTIFIER_UNFINISHED", lockedOut: true, lacksRoutes: true}
 )
 
 // upgrade is a cluster of an old release, on a ledger that the release created.
@@ -82,7 +84,11 @@ func (u *upgrade) psql(args ...string) {
 
 func (u *upgrade) migrate() {
 	u.t.Helper()
-	u.run(u.current, 0, "migrate -finish", "migrate")
+	hint := "migrate -finish"
+	if u.oldRelease == previousRelease {
+		hint = "" // there may be no migration to apply
+	}
+	u.run(u.current, 0, hint, "migrate")
 	u.psql("-f", filepath.Join(deploy, "roles.sql"), "-f", filepath.Join(deploy, "node.sql"))
 }
 
@@ -123,6 +129,7 @@ func (u *upgrade) message(typ string, n, version int) message {
 // The procedure in docs/upgrade.md, under load, delivers every message exactly once.
 func TestUpgrade_UnderLoad(t *testing.T) {
 	t.Run("previous", func(t *testing.T) { testRollingUpgrade(t, previousRelease) })
+	t.Run("older", func(t *testing.T) { testRollingUpgrade(t, olderRelease) })
 	t.Run("unfinished", func(t *testing.T) { testRollingUpgrade(t, unfinishedRelease) })
 }
 
@@ -144,16 +151,20 @@ func testRollingUpgrade(t *testing.T, from oldRelease) {
 	var ids []string
 	for i, s := range u.nodes {
 		traffic()
-		u.run(u.current, 1, "still connected", "migrate", "-finish")
+		if u.lockedOut {
+			u.run(u.current, 1, "still connected", "migrate", "-finish")
+		}
 		u.replace(s)
 		if !u.lacksRoutes { // routes and entity versions keep working while old nodes run
 			ids = append(ids, s.mustSend(u.message("routed", 10+i, 0), false), s.mustSend(u.message("send_first", 20+i, 1), false))
 		}
 	}
 	traffic()
-	u.run(u.current, 0, "upgrade finished", "migrate", "-finish")
+	if u.lockedOut {
+		u.run(u.current, 0, "upgrade finished", "migrate", "-finish")
+		u.run(u.previous, 1, "schema", "serve")
+	}
 	u.run(u.current, 0, "already finished", "migrate", "-finish")
-	u.run(u.previous, 1, "schema", "serve")
 	for i, s := range u.nodes {
 		ids = append(ids, s.mustSend(u.message("claim_first", i+1, 1), false))
 	}
@@ -251,9 +262,13 @@ func TestUpgrade_FrozenNode(t *testing.T) {
 	u.checkLedger()
 }
 
-// A node of the previous release cannot lease after a forced finish, and its messages are sent by the others.
+// A node of the latest release that is locked out cannot lease after a forced finish, and other nodes send its messages.
 func TestUpgrade_ForcedFinish(t *testing.T) {
-	u := startOldRelease(t, previousRelease, 2)
+	from := previousRelease
+	if !from.lockedOut {
+		from = olderRelease
+	}
+	u := startOldRelease(t, from, 2)
 	old, current := u.nodes[0], u.nodes[1]
 	u.migrate()
 	u.replace(current)

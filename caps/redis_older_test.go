@@ -13,7 +13,7 @@ var olderSpendSource string
 
 var olderSpendScript = redisscript.New(olderSpendSource)
 
-// spendLikeOlderRelease spends like release aa7d601, whose nodes can share a Redis with newer ones during an upgrade.
+// spendLikeOlderRelease spends like release 0.1.0, whose nodes can share a Redis with newer ones during an upgrade.
 func (r *Redis) spendLikeOlderRelease(ctx context.Context, unit, holder string, on []Cap) (Decision, int64, error) {
 	u, share := encodeMembers(unit, holder)
 	args := []any{u, share}

@@ -48,6 +48,9 @@ const (
 	// delivery that tests whether the account works again.
 	AccountProbing AccountState = "probing"
 	AccountStopped AccountState = "stopped"
+	// AccountStalled means that requests continue, but the provider has neither sent nor
+	// rejected a message for some time.
+	AccountStalled AccountState = "stalled"
 )
 
 // AccountView is the status of a provider account. Each process tracks it
@@ -57,9 +60,12 @@ type AccountView struct {
 	Name    string
 	State   AccountState
 	// Why and Since are the cause and start of an outage. Why is ReasonBreaker,
-	// ReasonBadCredentials or ReasonThrottled.
+	// ReasonBadCredentials or ReasonThrottled, or empty in the state AccountStalled.
 	Why   Reason
 	Since time.Time
+	// LastResponse is the provider's response to the last failed request, without addresses.
+	// It is set only while the account has a problem.
+	LastResponse string
 	// Until is when requests to the provider resume, or zero if that time is unknown.
 	Until time.Time
 	// Limit is the current concurrency limit. It is below the configured MaxInFlight while the provider

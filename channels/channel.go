@@ -103,8 +103,8 @@ type Result struct {
 	// Unlisted marks an OutcomeNotSent that no response table lists and that was recognized only by the provider's
 	// own error format. Its scope is not known, so AddressOnly is also set, and it counts toward a stall of the account.
 	Unlisted bool
-	// Routine marks an AddressOnly OutcomeNotSent that healthy accounts get every day, such as greylisting, a full
-	// mailbox or a per-recipient rate limit. It never counts toward a stall of the account.
+	// Routine marks an OutcomeNotSent that healthy accounts get every day. With AddressOnly, as for greylisting or a full
+	// mailbox, it never counts toward a stall of the account. Otherwise it is a connection limit, which nodes may share.
 	Routine bool
 	// NotFinal marks an OutcomeRejected that may be transient, such as a 404 while the
 	// receiver is being deployed. A send-first delivery is retried. A claim-first

@@ -88,12 +88,24 @@ func (d *Dashboard) accountAlerts(now time.Time) (all []alert) {
 		if !a.Since.IsZero() {
 			text += " " + formatRoundedDuration(now.Sub(a.Since)) + " ago"
 		}
-		if text += ": " + reasons[a.Why].meaning; a.FailedOverTo != "" {
+		text += ": " + accountProblem(a)
+		if a.FailedOverTo != "" {
 			text += "; its deliveries are sent through " + a.FailedOverTo
+		}
+		if a.LastResponse != "" {
+			text += ". Last response: " + a.LastResponse
 		}
 		all = append(all, healthAlert(a.Why != notifier.ReasonThrottled && a.FailedOverTo == "", text))
 	}
 	return all
+}
+
+// accountProblem explains why an account is not working.
+func accountProblem(a notifier.AccountView) string {
+	if a.State == notifier.AccountStalled {
+		return "its requests keep failing"
+	}
+	return reasons[a.Why].meaning
 }
 
 // unresolvedAlerts returns one alert per type and state: unknown before dead, largest first.

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"sync/atomic"
@@ -60,8 +61,8 @@ type liveAccount struct {
 	primaries []*liveAccount
 	// turns counts each lane's leases, to rotate over this account and its primaries. Only the dispatcher uses it.
 	turns map[notifier.Priority]int
-	// loggedFailover is the failover state that was last logged. Only updateFailovers uses it.
-	loggedFailover bool
+	// loggedFailover and loggedStall are the states that were last logged. Only the poll uses them.
+	loggedFailover, loggedStall bool
 }
 
 func openAccounts(cfg *Config) (map[account.Key]*liveAccount, error) {
@@ -79,7 +80,7 @@ func openAccounts(cfg *Config) (map[account.Key]*liveAccount, error) {
 				Account: account.New(account.Limits{
 					MaxInFlight: a.MaxInFlight, MaxPerSecond: a.MaxPerSecond, Rates: cfg.Rates, RateKey: string(ch) + "/" + name,
 					RetryBudget: a.RetryBudget, BreakAfter: a.Breaker.After, ProbeEvery: a.Breaker.Probe,
-					GatherSlots: !cfg.SoleOwner, ManyOrigins: account.HasManyOrigins(ch),
+					SharedLedger: !cfg.SoleOwner, ManyOrigins: account.HasManyOrigins(ch),
 				}),
 				key: key, channel: a.Channel, log: cfg.Log.With("channel", string(ch), "account", name),
 				permitWindow: make(chan struct{}, permitBatch),
@@ -140,11 +141,19 @@ func (w *work) spendRetryBudget() bool {
 // updateAccount feeds a call's result to the account's circuit breakers and throttle, and
 // logs state changes. The account clears res.Again if an immediate retry is not allowed.
 func (w *work) updateAccount(res *channels.Result) {
-	v := w.account.Learn(account.Call{
+	call := account.Call{
 		Delivery: w.lease.ID, Began: w.callStart, First: w.lease.Tries == 0, Probe: w.probe,
-		Visit: &w.visit, Left: w.gatePass.Load() != nil || w.guard.Answer() != nil,
-	}, res)
-	w.conclusive = !v.SaysNothing
+		FailedBefore: w.onBackup.failures > 0 || w.primary == nil && w.lease.Fails > 0,
+		Visit:        &w.visit, Left: w.gatePass.Load() != nil || w.guard.Answer() != nil,
+	}
+	if res.Outcome != notifier.OutcomeSent {
+		status, address := res.ProviderStatus, w.lease.Address
+		call.Recipient = cmp.Or(w.visit.Origin, notifier.Folded(address.Value))
+		call.Response = func() string { return stats.Redact(status, address) }
+	}
+	w.spaceRiskyProbes(res)
+	v := w.account.Learn(call, res)
+	w.testedProvider, w.countsTowardStall = !v.SaysNothing, v.CountsTowardStall
 	log := w.account.log
 	response := func() string { return stats.Redact(res.ProviderStatus, w.lease.Address) }
 	if v.Throttled > 0 {

@@ -5,16 +5,31 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/notifier/notifier"
 )
 
-// degradedAccounts returns the /readyz entries for accounts, sorted. "account:" marks an
-// account that cannot send because of rejected credentials, an open circuit breaker or
-// throttling. "invalidation:" marks one whose automatic suppression is suspended.
+// checkStalls fails over the accounts that have stalled, and logs the start and end of each stall.
+func (e *Engine) checkStalls() {
+	now := time.Now()
+	for _, a := range e.accounts {
+		stalled := a.Stalled(now)
+		switch {
+		case stalled && !a.loggedStall:
+			a.log.Error("account stalled: the provider has neither sent nor rejected a message", "answer", a.View(now).LastResponse)
+		case !stalled && a.loggedStall:
+			a.log.Info("account is no longer stalled")
+		}
+		if a.loggedStall = stalled; stalled {
+			a.FailOverIfStalled(now)
+		}
+	}
+}
+
+// degradedAccounts returns the /readyz entries for accounts, sorted. "account:" marks an account
+// that cannot send because of rejected credentials, an open circuit breaker, throttling or a
+// stall. "invalidation:" marks one whose automatic suppression is suspended.
 func (e *Engine) degradedAccounts() (parts []string) {
 	for key, a := range e.accounts {
-		if a.Refused() || a.View(time.Now()).State != notifier.AccountWorking {
+		if a.Degraded(time.Now()) {
 			parts = append(parts, "account:"+key.String())
 		}
 		if a.Braked() {
@@ -25,18 +40,32 @@ func (e *Engine) degradedAccounts() (parts []string) {
 	return parts
 }
 
+// accountFaults returns the last response of each degraded account, sorted.
+func (e *Engine) accountFaults() (faults []string) {
+	for key, a := range e.accounts {
+		if v := a.View(time.Now()); v.LastResponse != "" {
+			faults = append(faults, "account:"+key.String()+": last response: "+v.LastResponse)
+		}
+	}
+	slices.Sort(faults)
+	return faults
+}
+
+var stalledDesc = prometheus.NewDesc("notifier_account_stalled", "1 while an account keeps failing on this node and its provider neither sends nor rejects a message.", []string{"channel", "account"}, nil)
+
 var breakerDesc = prometheus.NewDesc("notifier_breaker_state", "State of each account's circuit breaker on this node: 0 closed, 1 half-open, 2 open.", []string{"channel", "account"}, nil)
 
 var limitDesc = prometheus.NewDesc("notifier_concurrency_limit", "Current concurrency limit of each account on this node.", []string{"channel", "account"}, nil)
 
 var failoverDesc = prometheus.NewDesc("notifier_account_failed_over", "1 while this node sends an account's deliveries through its backup.", []string{"channel", "account", "backup"}, nil)
 
-// accountCollector exports each account's circuit breaker, concurrency limit and failover state at scrape time.
+// accountCollector exports each account's circuit breaker, stall, concurrency limit and failover state at scrape time.
 type accountCollector struct{ e *Engine }
 
 // Describe implements prometheus.Collector.
 func (accountCollector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- breakerDesc
+	ch <- stalledDesc
 	ch <- limitDesc
 	ch <- failoverDesc
 }
@@ -47,12 +76,16 @@ func (c accountCollector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(breakerDesc, prometheus.GaugeValue, float64(a.Breaker()), string(key.Channel), key.Name)
 		limit, _ := a.Limit()
 		ch <- prometheus.MustNewConstMetric(limitDesc, prometheus.GaugeValue, float64(limit), string(key.Channel), key.Name)
+		ch <- prometheus.MustNewConstMetric(stalledDesc, prometheus.GaugeValue, gaugeValue(a.Stalled(time.Now())), string(key.Channel), key.Name)
 		if a.backup != nil {
-			failedOver := 0.0
-			if a.FailedOver(time.Now()) {
-				failedOver = 1
-			}
-			ch <- prometheus.MustNewConstMetric(failoverDesc, prometheus.GaugeValue, failedOver, string(key.Channel), key.Name, a.backup.key.Name)
+			ch <- prometheus.MustNewConstMetric(failoverDesc, prometheus.GaugeValue, gaugeValue(a.FailedOver(time.Now())), string(key.Channel), key.Name, a.backup.key.Name)
 		}
 	}
+}
+
+func gaugeValue(on bool) float64 {
+	if on {
+		return 1
+	}
+	return 0
 }

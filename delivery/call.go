@@ -25,7 +25,8 @@ func (w *work) callProvider() (channels.Result, notifier.Attempt) {
 	w.guard.Look = w.checkGate
 	w.callStart = time.Now()
 	w.visit.Begin()
-	w.account.BeginCall()
+	w.connecting.Store(true)
+	w.account.BeginCall(w.callStart)
 	stopRenewing := w.startRenewing()
 
 	w.faultPoint(callBefore)
@@ -33,6 +34,7 @@ func (w *work) callProvider() (channels.Result, notifier.Attempt) {
 	ended := time.Now()
 	w.faultPoint(callAfter)
 
+	w.endConnecting(ended)
 	w.leavePermitWindow()
 	stopRenewing()
 	if w.guard.HiddenResend() {
@@ -64,6 +66,13 @@ func (w *work) callProvider() (channels.Result, notifier.Attempt) {
 		o.Called(w.called, traced, w.initialLease.Start.Time(), ended)
 	}
 	return res, a
+}
+
+// endConnecting stops counting the call as one that may hang before it transmits its message. It is idempotent.
+func (w *work) endConnecting(now time.Time) {
+	if w.connecting.CompareAndSwap(true, false) {
+		w.account.EndConnecting(now)
+	}
 }
 
 // callChannel calls the channel. A panic in the channel is recovered and treated as an unknown

@@ -54,8 +54,8 @@ func (e *Engine) degradedParts() (names []string) {
 	return names
 }
 
-// Faults describes each unsafe setting, missing privilege and failing ledger operation.
-// It explains why Ready reports ledger_config, ledger_grants, ledger_failing or redis_config.
+// Faults explains the components that Ready reports as degraded. It describes each unsafe setting, missing
+// privilege and failing ledger operation, and gives the last response of each degraded account.
 func (e *Engine) Faults() (faults []string) {
 	add := func(part string, descriptions []string) {
 		for _, fault := range descriptions {
@@ -66,7 +66,7 @@ func (e *Engine) Faults() (faults []string) {
 	add(partLedgerGrants, e.grants.Faults())
 	add(partLedgerFailing, e.health.Failures.Faults())
 	add(partRedisConfig, e.monitor.Status().Faults)
-	return faults
+	return append(faults, e.accountFaults()...)
 }
 
 var degradedDesc = prometheus.NewDesc("notifier_degraded", "Whether a component is degraded (1) or healthy (0).", []string{"part"}, nil)

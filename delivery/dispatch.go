@@ -1,9 +1,7 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -121,77 +119,4 @@ func (e *Engine) leaseFrom(source, a *liveAccount, slots account.Slots) ([]*work
 		attempts[i] = newWork(e, a, &leased[i], start)
 	}
 	return attempts, nil
-}
-
-// probeCandidates is how many deliveries are leased from each queue in order to pick one that
-// tests a failing provider. It is limited because the rest must be requeued, at two ledger writes
-// each.
-const probeCandidates = 64
-
-// startProbe tests whether a provider has recovered while its circuit breaker is open. It leases
-// several deliveries, sends the most suitable one and requeues the rest. It searches the lowest
-// priority first, because a failed test delays the chosen delivery.
-func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Duration, err error) {
-	defer a.EndProbeChoice()
-	var candidates []*work
-	var chosen, spared *work
-	for higherLanes, lane := range slices.Backward(next.ProbeFrom) {
-		slots := a.TakeCandidates(lane, probeCandidates, higherLanes)
-		leased, err := e.leaseDeliveries(a, slots)
-		a.Leased(slots, len(leased))
-		if err != nil && chosen == nil {
-			return 0, err
-		}
-		candidates = append(candidates, leased...)
-		a.PutOffShut(a.destinationVisits(leased)...)
-		for _, w := range leased {
-			switch {
-			case w.visit.PutOff() || chosen != nil && !w.betterProbeThan(chosen):
-			case w.isSavedForBackup():
-				spared = w
-			default:
-				chosen = w
-			}
-		}
-		if err != nil || chosen != nil && chosen.lease.Order == notifier.OrderSendFirst {
-			break
-		}
-	}
-	sleep = next.Sleep
-	// If all candidates are left to the backup, one of them holds the probe without making a call. That delays the next
-	// probe until the backup has had time to lease them.
-	holder := cmp.Or(chosen, spared)
-	if holder != nil {
-		a.Enter(&holder.visit)
-		a.BeginProbe()
-		sleep = pollInterval
-	}
-	for _, w := range candidates {
-		w.probe, w.unusedCandidate = w == holder, w != chosen
-		e.startAttempt(w)
-	}
-	return sleep, nil
-}
-
-// betterProbeThan ranks probe candidates. In order of importance, it prefers:
-//
-//  1. send_first, because a failed claim_first probe may end as unknown and is not retried.
-//  2. A receiver that is not failing.
-//  3. Fewer unknown outcomes, so that a long outage does not exhaust one delivery's max_unknown.
-func (w *work) betterProbeThan(other *work) bool {
-	if w.lease.Order != other.lease.Order {
-		return w.lease.Order == notifier.OrderSendFirst
-	}
-	if w.visit.Failing() != other.visit.Failing() {
-		return other.visit.Failing()
-	}
-	return w.lease.Maybe < other.lease.Maybe
-}
-
-// endProbe handles an attempt that was chosen to test a failing provider but gave no clear
-// result. It lets the circuit breaker choose another delivery for the test.
-func (w *work) endProbe() {
-	if w.probe && !w.conclusive {
-		w.account.AbandonProbe()
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/policy"
@@ -78,15 +79,15 @@ func TestFailover_Rules(t *testing.T) {
 		p.wantLog("a:main")
 		p.wantTimeline(id, "sent: unknown@main sent@main")
 	})
-	runPair(t, "short suspensions add up to 30 seconds", func(p *providerPair) {
+	runPair(t, "short suspensions add up to a stall", func(p *providerPair) {
 		p.main.set(throttling(7 * time.Second))
 		id := p.send(pairMessage("claim_first", "a"))
-		p.sleep(28 * time.Second)
-		p.wantLog("a:main a:main a:main a:main a:main")
+		p.sleep(23 * time.Second)
+		p.wantLog("a:main a:main a:main a:main")
 		p.sleep(3 * time.Second)
 		p.wantLog("a:backup")
 		p.main.set(working)
-		p.sleep(5 * time.Second)
+		p.sleep(pairProbe)
 		p.send(pairMessage("claim_first", "b"))
 		p.main.set(throttling(7 * time.Second))
 		p.send(pairMessage("claim_first", "c"))
@@ -127,6 +128,97 @@ func TestFailover_Rules(t *testing.T) {
 		p.sleep(time.Second)
 		p.wantLog("a:backup a:main")
 	}, forced)
+}
+
+func TestFailover_FaultyBackup(t *testing.T) {
+	t.Parallel()
+	// failOver opens the primary's breaker with another message, and then repairs the primary.
+	failOver := func(p *providerPair, backup behavior) {
+		p.main.set(unreachable)
+		p.send(pairMessage("claim_first", "first"))
+		p.wantLog("first:main first:backup")
+		p.main.set(working)
+		p.backup.set(backup)
+	}
+	runPair(t, "a rejected send_first message waits for the primary", func(p *providerPair) {
+		failOver(p, rejecting)
+		p.main.set(unreachable)
+		id := p.send(pairMessage("send_first", "a"))
+		p.backup.set(working)
+		p.sleep(2*pairProbe + 10*time.Second)
+		p.wantLog("a:backup a:main a:main")
+		p.main.set(rejecting)
+		p.sleep(2 * pairProbe)
+		p.wantTimeline(id, "rejected bad_content: rejected@backup not_sent@main not_sent@main rejected@main")
+	})
+	runPair(t, "a rejection uses no attempt", func(p *providerPair) {
+		failOver(p, rejecting)
+		id := p.send(pairMessage("once", "a"))
+		p.sleep(2 * pairProbe)
+		p.wantTimeline(id, "sent: rejected@backup sent@main")
+	}, withPolicy("once", "order: send_first\nretry: {max_attempts: 1}\ndata: {n: {required: true}}\nchannels: [{channel: email}]\n"))
+	invalid := behavior{Result: newResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress)}
+	for typ, final := range map[string]behavior{"claim_first": rejecting, "send_first": invalid} {
+		runPair(t, "a final rejection under "+typ, func(p *providerPair) {
+			failOver(p, final)
+			p.send(pairMessage(typ, "a"))
+			p.sleep(2 * pairProbe)
+			p.wantLog("a:backup")
+		})
+	}
+	runPair(t, "the primary gets the last unknown outcome", func(p *providerPair) {
+		failOver(p, erroring)
+		id := p.send(pairMessage("send_first", "a"))
+		p.sleep(5 * time.Minute)
+		p.wantTimeline(id, "sent: unknown@backup sent@main")
+	})
+	refusing := behavior{Result: channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonBadCredentials, AddressOnly: true}}
+	runPair(t, "the backup retries once it has sent another message", func(p *providerPair) {
+		failOver(p, refusing)
+		p.send(pairMessage("send_first", "a"))
+		p.backup.set(working)
+		p.sleep(30 * time.Second)
+		p.wantLog("a:backup")
+		p.send(pairMessage("send_first", "b"))
+		p.sleep(15 * time.Second)
+		p.wantLog("b:backup a:backup")
+	})
+	runPair(t, "the backup retries once the probe has failed", func(p *providerPair) {
+		failOver(p, refusing)
+		p.main.set(unreachable)
+		p.send(pairMessage("send_first", "a"))
+		p.backup.set(working)
+		p.sleep(pairProbe + time.Second)
+		p.wantLog("a:backup a:main a:backup")
+	})
+}
+
+func TestFailover_SpacesProbesThatCanLoseMessages(t *testing.T) {
+	t.Parallel()
+	runPair(t, "until the breaker closes", func(p *providerPair) {
+		accounts := func(typ string, n int) (used string) {
+			for range n {
+				p.sleep(outageProbe)
+				before := len(p.requests())
+				p.send(pairMessage(typ, numberedKey(before)))
+				used += p.requests()[before].account[:1]
+			}
+			return used
+		}
+		want := func(typ, pattern string) {
+			p.t.Helper()
+			if got := accounts(typ, len(pattern)); got != pattern {
+				p.t.Errorf("%s: got the accounts %s, want %s", typ, got, pattern)
+			}
+		}
+		p.main.set(erroring)
+		want("claim_first", "mmbbmbbbbmb")
+		p.main.set(working)
+		want("claim_first", "b")
+		want("send_first", "m")
+		p.main.set(erroring)
+		want("claim_first", "mmbbm")
+	}, withEmailAccount("main", func(a *delivery.Account) { a.Breaker.Probe = outageProbe }))
 }
 
 func TestFailover_SharesTheBackup(t *testing.T) {
@@ -183,6 +275,11 @@ func TestFailover_NeverBorrowed(t *testing.T) {
 		"STOP to another type": {"text", func(p *providerPair, r *notifier.Request) {
 			stop := notifier.Suppression{Tenant: "default", Address: r.To[notifier.ChannelSMS][0], Channel: notifier.ChannelSMS, Type: "other", Cause: notifier.CauseStop}
 			if _, err := p.ledger.Suppress(p.t.Context(), stop); err != nil {
+				p.t.Fatal(err)
+			}
+		}},
+		"STOP by the recipient to another type": {"text", func(p *providerPair, r *notifier.Request) {
+			if _, err := p.ledger.Suppress(p.t.Context(), notifier.Suppression{Tenant: "default", Recipient: r.Recipient, Type: "other", Cause: notifier.CauseStop}); err != nil {
 				p.t.Fatal(err)
 			}
 		}},

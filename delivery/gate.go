@@ -119,6 +119,7 @@ func (w *work) checkGate() error {
 		return errBlocked
 	}
 	w.gatePass.Store(&gatePass{at: now.Time(), slack: slack})
+	w.endConnecting(now.Time())
 	// The request is now in flight, so it no longer counts towards the account's limit on unused
 	// permits.
 	w.leavePermitWindow()

@@ -38,10 +38,7 @@ func (w *work) retryUnsent(res channels.Result, a notifier.Attempt) {
 		fallthrough
 	default:
 		r.Fail = true
-		r.After = retryDelay(w.lease, res.RetryAfter, false)
-		if w.otherAccountCanRetry() {
-			r.After = 0
-		}
+		r.After = w.shortenBackoff(retryDelay(w.lease, res.RetryAfter, false), res.Outcome)
 	}
 	w.requeueAfterCall(r)
 }
@@ -53,7 +50,7 @@ func (w *work) retryUnsent(res channels.Result, a notifier.Attempt) {
 func (w *work) retryFailed(res channels.Result, a notifier.Attempt) {
 	unknown := res.Outcome == notifier.OutcomeUnknown
 	r := notifier.Return{
-		Reason: notifier.ReasonBackoff, After: retryDelay(w.lease, res.RetryAfter, unknown),
+		Reason: notifier.ReasonBackoff, After: w.shortenBackoff(retryDelay(w.lease, res.RetryAfter, unknown), res.Outcome),
 		Try: true, Maybe: unknown, Fail: true, Record: true, Attempt: a,
 	}
 	if stopsKeyedResend(w.lease, w.account.channel, &r, w.ledgerTime(clock.Read())) {

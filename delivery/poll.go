@@ -30,6 +30,7 @@ func (e *Engine) pollLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		e.checkStalls()
 		e.updateFailovers(ctx)
 		lanes, err := store.Query(ctx, e.ledger.Lanes)
 		if err != nil && ctx.Err() == nil {

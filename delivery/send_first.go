@@ -48,13 +48,17 @@ func (w *work) sendFirst(ctx context.Context) {
 		w.writeTombstone(ctx, res.Outcome)
 		w.finishAfterCall(notifier.StateSent, notifier.ReasonNone, attempt)
 	case notifier.OutcomeRejected, notifier.OutcomeInvalidAddress:
-		if res.NotFinal {
+		switch {
+		case w.primary != nil && res.Outcome == notifier.OutcomeRejected && res.Cause == "":
+			w.releaseCapsAndClaim(ctx)
+			w.leaveToPrimary(attempt)
+		case res.NotFinal:
 			w.releaseCapsAndClaim(ctx)
 			w.retryFailed(res, attempt)
-			return
+		default:
+			w.finishAfterCall(notifier.StateRejected, res.Reason, attempt)
+			w.releaseCapsAndClaim(ctx)
 		}
-		w.finishAfterCall(notifier.StateRejected, res.Reason, attempt)
-		w.releaseCapsAndClaim(ctx)
 	case notifier.OutcomeNotSent:
 		w.releaseCapsAndClaim(ctx)
 		w.retryUnsent(res, attempt)

@@ -47,8 +47,14 @@ type work struct {
 
 	// probe is true for the attempt that an open circuit breaker lets through.
 	probe bool
-	// conclusive is true if the call's result showed whether the provider works.
-	conclusive bool
+	// candidates is the number of probe candidates, if all of them were left to the backup.
+	candidates int
+	// testedProvider is true if the call's result showed the circuit breaker whether the provider works.
+	testedProvider bool
+	// countsTowardStall is true if the call failed in a way that stalls the account if it continues.
+	countsTowardStall bool
+	// onBackup is set by checkBorrowable.
+	onBackup backupRecord
 	// unusedCandidate is true if the delivery was leased to test a failing provider, but another
 	// was chosen for the test. It is requeued even if the provider has recovered since, so that
 	// deliveries with a higher priority are sent first.
@@ -60,6 +66,8 @@ type work struct {
 	// callStart is when the provider call began, or zero if there was none.
 	callStart time.Time
 	guard     channels.Guard
+	// connecting is true from the start of the call until its request is transmitted.
+	connecting atomic.Bool
 	// gatePass is set once the request has passed the final check before sending.
 	gatePass atomic.Pointer[gatePass]
 	// suppression, if not nil, is stored with the outcome because the provider reported

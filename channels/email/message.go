@@ -33,7 +33,9 @@ const (
 
 type message struct {
 	from, to string // envelope addresses
-	bytes    []byte // CRLF line endings, not yet dot-stuffed
+	// templateSender is true if from is not the account's own address.
+	templateSender bool
+	bytes          []byte // CRLF line endings, not yet dot-stuffed
 	// With attachments, bytes holds only the headers, and writeRest writes the body.
 	writeRest func(io.Writer) error
 	restSize  byteCounter

@@ -108,17 +108,25 @@ func classifyReply(at stage, reply *smtp.SMTPError, to string) channels.Result {
 		return channels.Result{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonProviderError}
 	case accountError:
 		return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: f.reason, RetryAfter: f.wait,
-			AddressOnly: f.sender, AccountWide: f.reason == notifier.ReasonThrottled}
+			AddressOnly: f.recipient && at >= stageRcpt, AccountWide: f.reason == notifier.ReasonThrottled}
 	case permanent && connectionLimitText.MatchString(text):
-		return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, Congested: true}
+		return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, Congested: true, Routine: true}
 	case res.Outcome == notifier.OutcomeInvalidAddress && contradictsInvalidAddress(reply):
 		return channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonRefused}
 	}
 	// A temporary login failure or an exhausted quota affects the whole account. Any other
 	// temporary error (4xx) affects only this message or connection.
 	res.AccountWide = res.Reason == notifier.ReasonThrottled && (permanent || reply.Code == 454 && at == stageAuth)
-	res.Congested = res.Reason == notifier.ReasonThrottled && !res.AccountWide && !greylistText.MatchString(text) &&
-		(reply.Code == 421 && at == stageConnect || connectionLimitText.MatchString(text))
+	switch {
+	case res.Reason != notifier.ReasonThrottled || res.AccountWide:
+	case greylistText.MatchString(text), at >= stageRcpt && (reply.EnhancedCode[1] == 2 || fullMailboxText.MatchString(text) && mailboxText.MatchString(text)):
+		res.AddressOnly, res.Routine = true, true
+	case connectionLimitText.MatchString(text):
+		res.Congested, res.Routine = true, true
+	default:
+		// 421 closes the connection because the service is unavailable, at any stage.
+		res.Congested, res.AddressOnly = reply.Code == 421 && at == stageConnect, reply.Code != 421 && at >= stageRcpt
+	}
 	return res
 }
 
@@ -153,10 +161,6 @@ func mayBeForwarded(reply *smtp.SMTPError, accountError bool) bool {
 
 // classifyError maps an SMTP or network error to a result. ctx is the attempt's
 // context, and to is the recipient address, if any.
-//
-// If the server rejected the From address, the result has AddressOnly set, meaning
-// that other deliveries are unaffected. The caller must clear that flag if the
-// rejected address is the account's default, which other deliveries also use.
 func classifyError(ctx context.Context, at stage, err error, to string) channels.Result {
 	var res channels.Result
 	if reply, ok := errors.AsType[*smtp.SMTPError](err); ok {
@@ -181,6 +185,17 @@ func classifyError(ctx context.Context, at stage, err error, to string) channels
 	var ne net.Error
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.As(err, &ne) && ne.Timeout() {
 		res.Reason = notifier.ReasonTimeOut
+	}
+	return res
+}
+
+// classifyError is like the function classifyError. In addition, a reply about a From address that the
+// template has set does not affect the account's other emails.
+func (m *message) classifyError(ctx context.Context, at stage, err error) channels.Result {
+	res := classifyError(ctx, at, err, m.to)
+	if reply, ok := errors.AsType[*smtp.SMTPError](err); ok && m.templateSender && res.Outcome == notifier.OutcomeNotSent {
+		f, _ := findAccountFault(at, reply, m.to)
+		res.AddressOnly = res.AddressOnly || f.sender || at == stageMail && reply.Code != 421 && !res.AccountWide && !res.Congested
 	}
 	return res
 }

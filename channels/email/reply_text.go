@@ -20,8 +20,8 @@ import (
 // fault describes an account error reported by the server.
 type fault struct {
 	reason notifier.Reason
-	// sender is set if only the From address was rejected.
-	sender bool
+	// sender is set if only the From address was rejected, and recipient if the account may send to others.
+	sender, recipient bool
 	// wait is how long to pause sending, or zero if unknown.
 	wait time.Duration
 }
@@ -74,7 +74,7 @@ var accountPhrases = []struct {
 		`too many (?:messages|mails|e-?mails) (?:sent|from|by|today|in|per)\b`,
 		`(?:insufficient|no more|not enough|out of|no) credits?\b`,
 		`\bcredits? (?:limit|(?:is |are )?(?:exceeded|exhausted|used up))`,
-		`throttling failure`, `\bthrottled\b`, `rate[ -]?limit`, `submissionquota`,
+		`throttling failure`, `\bon probation\b`, `\bthrottled\b`, `rate[ -]?limit`, `submissionquota`,
 		`too many requests`, `too (?:fast|quickly|frequently)\b`, `slow down`,
 	), fault{reason: notifier.ReasonThrottled}},
 	// The server does not allow this account to relay email to other domains.
@@ -98,7 +98,7 @@ var accountPhrases = []struct {
 		`outgoing mail hold`, `outboundspam`, `bad outbound`,
 	), fault{reason: notifier.ReasonBadCredentials}},
 	// The account is in a sandbox that allows only approved recipients.
-	{compileAlternatives(`sandbox`, `test(?:ing)? (?:purposes|e-?mails)`, `authori[sz]ed recipients`), fault{reason: notifier.ReasonBadCredentials}},
+	{compileAlternatives(`sandbox`, `test(?:ing)? (?:purposes|e-?mails)`, `authori[sz]ed recipients`), fault{reason: notifier.ReasonBadCredentials, recipient: true}},
 	// The account may not use this From address.
 	{compileAlternatives(
 		`sender (?:address )?(?:is )?(?:rejected|denied|refused|invalid|not (?:valid|verified|found)|`+not+`)`, `sender verify failed`,
@@ -152,7 +152,8 @@ var (
 	contentText = compileAlternatives(`\bsize\b`, `mailsize`, `too (?:big|large)\b`, `\b(?:virus|malware|attachment)\b`)
 	// connectionLimitText matches SMTP replies about too many connections. The account can
 	// keep sending on connections that are already open.
-	connectionLimitText = compileAlternatives(`(?:too many|concurrent|simultaneous|number of)`+near+`connections\b`, `connections? (?:limit|rate|per)\b`)
+	connectionLimitText = compileAlternatives(`(?:too many|concurrent|simultaneous|number of)`+near+`connections\b`, `connections? (?:limit|rate|per)\b`,
+		`sender thread limit`)
 	// otherCauseText matches rejections for reasons such as spam or a quota, which do not
 	// mean that the recipient's address is invalid.
 	otherCauseText = compileAlternatives(`quota`, `\bspam\b`, `\bblocked\b`, `(?:block|black|gr[ae]y)[ -]?list`, `\b(?:policy|reputation|spf|dkim|dmarc)\b`,
@@ -200,6 +201,8 @@ func findAccountFault(at stage, reply *smtp.SMTPError, recipient string) (f faul
 		return fault{}, false
 	}
 	if f, ok = matchFault(text); ok {
+		// The sandbox of Amazon SES lists the unverified addresses, which can be the sender or the recipient.
+		f.recipient = f.recipient || strings.Contains(text, "identities failed") && redactMailbox(reply.Message, recipient) != reply.Message
 		return f, true
 	}
 	// Some servers, including Microsoft 365, stop sending when the sender's mailbox is full.

@@ -167,19 +167,19 @@ func (c *session) transmitMessage(ctx, open context.Context, g *channels.Guard, 
 	}
 	if err != nil {
 		g.ProveUnsent()
-		return classifyError(ctx, stageContent, err, m.to), false
+		return m.classifyError(ctx, stageContent, err), false
 	}
 	if err := g.Pass(); err != nil {
 		return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonGate,
 			ProviderStatus: channels.ShortStatus(err.Error())}, false
 	}
-	return c.sendFinalDot(ctx, m.to)
+	return c.sendFinalDot(ctx, m)
 }
 
 // sendFinalDot sends any buffered content and the "." line that completes the email, then reads
 // the server's reply. If the write is incomplete, the email was not sent. If the write
 // succeeds but no reply arrives, the outcome is unknown.
-func (c *session) sendFinalDot(ctx context.Context, to string) (channels.Result, bool) {
+func (c *session) sendFinalDot(ctx context.Context, m *message) (channels.Result, bool) {
 	stop := context.AfterFunc(ctx, func() { _ = c.wire.Close() })
 	c.wire.reading, c.wire.torn = false, false
 	r, err := c.data.CloseWithResponse()
@@ -187,11 +187,11 @@ func (c *session) sendFinalDot(ctx context.Context, to string) (channels.Result,
 	switch {
 	case err == nil:
 		c.used = true
-		return sentResult(r, to), usable
+		return sentResult(r, m.to), usable
 	case c.wire.torn:
-		return classifyError(ctx, stageContent, err, to), false
+		return m.classifyError(ctx, stageContent, err), false
 	}
-	return classifyError(ctx, stageDot, err, to), false
+	return m.classifyError(ctx, stageDot, err), false
 }
 
 // close closes the connection without sending QUIT, which the server would read as

@@ -78,6 +78,7 @@ func (t *smtpTransport) send(ctx context.Context, stored *content, call *channel
 	if err != nil {
 		return rejectContent(call, err)
 	}
+	m.templateSender = m.from != s.from.Address
 	// Connecting and transmitting the email get only part of the timeout, to leave time
 	// for the server's confirmation. A timeout during those steps is safe, because the
 	// server discards an incomplete email.
@@ -86,12 +87,9 @@ func (t *smtpTransport) send(ctx context.Context, stored *content, call *channel
 	c, at, err := t.beginTransaction(open, m)
 	if err != nil {
 		call.Guard.ProveUnsent()
-		res := classifyError(ctx, at, err, m.to)
-		res.AddressOnly = s.templateSenderRejected(&res, m.from, at)
-		return res
+		return m.classifyError(ctx, at, err)
 	}
 	res, ok := c.transmitMessage(ctx, open, call.Guard, m)
-	res.AddressOnly = s.templateSenderRejected(&res, m.from, stageDot)
 	if s.webhook != nil && !s.webhook.UsesReplyID() {
 		// This provider's events use a different message ID than its SMTP reply. Storing the reply's ID would make them
 		// appear to be about another copy of the email, so the delivery would stay sent after a bounce. ProviderStatus
@@ -104,12 +102,6 @@ func (t *smtpTransport) send(ctx context.Context, stored *content, call *channel
 		c.close()
 	}
 	return res
-}
-
-// templateSenderRejected reports whether the server rejected a sender address set by a template. Such
-// a rejection does not affect the account's other emails.
-func (s *Sender) templateSenderRejected(res *channels.Result, from string, at stage) bool {
-	return from != s.from.Address && res.Reason == notifier.ReasonBadCredentials && (res.AddressOnly || at == stageMail)
 }
 
 // transmitContext returns the context for connecting, logging in and transmitting an email. It

@@ -14,6 +14,7 @@
 //     Package rates calls it a slot.
 //   - A probe is the trial delivery that an open circuit breaker lets through.
 //   - An account is shut while its breaker is not closed or its provider throttles it.
+//   - An account is stalled if it keeps failing and the provider has decided about no message.
 //   - An origin is the server (scheme, host and port) of a webhook or Web Push URL.
 package account
 
@@ -44,9 +45,9 @@ type Limits struct {
 	BreakAfter int
 	// ProbeEvery is the interval between trial deliveries while the breaker is open.
 	ProbeEvery time.Duration
-	// GatherSlots delays leasing briefly so that batches are larger. Set it for a shared ledger,
-	// where leasing one delivery costs nearly as much as leasing several.
-	GatherSlots bool
+	// SharedLedger is true if other processes may send through the account too. Leasing is then
+	// delayed briefly so that batches are larger, because a small batch costs nearly as much.
+	SharedLedger bool
 	// ManyOrigins is true if addresses are URLs, whose servers can fail independently.
 	ManyOrigins bool
 }
@@ -56,22 +57,20 @@ type Limits struct {
 // TakeCandidates.
 type Account struct {
 	slots int
-	// gathersSlots is Limits.GatherSlots.
-	gathersSlots bool
+	// sharesLedger is Limits.SharedLedger.
+	sharesLedger bool
 	woken        chan struct{}
 	// paused is true while a pause applies to all of the account's deliveries.
 	paused   atomic.Bool
 	breaker  breaker
 	throttle throttle
+	stall    stall
 	budgets  budgets
 	refusals refusals
 	brake    brake
 	rates    Rates
 	// failover is nil if the account has no backup.
 	failover *failover
-
-	// calls counts the provider calls in flight.
-	calls atomic.Int32
 
 	mu sync.Mutex
 	// learned lowers the concurrency limit to what the provider accepts.
@@ -97,7 +96,7 @@ type Account struct {
 // New returns an idle Account with the given limits.
 func New(l Limits) *Account {
 	return &Account{
-		slots: l.MaxInFlight, gathersSlots: l.GatherSlots,
+		slots: l.MaxInFlight, sharesLedger: l.SharedLedger,
 		woken:   make(chan struct{}, 1),
 		breaker: breaker{failureThreshold: l.BreakAfter, probeEvery: l.ProbeEvery},
 		budgets: budgets{all: budget{retryRatio: l.RetryBudget}},

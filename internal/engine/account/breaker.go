@@ -1,12 +1,12 @@
 package account
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/channels"
 )
 
 // BreakerState is the state of an account's circuit breaker.
@@ -39,6 +39,9 @@ func (a *Account) Breaker() BreakerState {
 // probeRetryDelay is the delay before the next probe if the last one did not show whether the provider works.
 const probeRetryDelay = 200 * time.Millisecond
 
+// defaultProbeEvery is the probe interval of a breaker that is otherwise disabled but that a stall has opened.
+const defaultProbeEvery = 10 * time.Second
+
 // breaker is an account's circuit breaker. Each node has its own and shares no state.
 //
 // While calls keep succeeding, it costs only a few atomic loads per delivery.
@@ -56,8 +59,8 @@ type breaker struct {
 	mu sync.Mutex
 	// why is the reason that the breaker is open. It is meaningless while closed.
 	why notifier.Reason
-	// openedAt is when the breaker last opened.
-	openedAt time.Time
+	// openedAt is when the breaker last opened. failedAt is that time, or when a probe last failed since.
+	openedAt, failedAt time.Time
 	// probeAt is the earliest time for the next probe.
 	probeAt time.Time
 }
@@ -73,6 +76,13 @@ func (b *breaker) openReason() notifier.Reason {
 	return b.why
 }
 
+func (b *breaker) probeInterval() time.Duration {
+	if b.failureThreshold == 0 {
+		return cmp.Or(b.probeEvery, defaultProbeEvery)
+	}
+	return b.probeEvery
+}
+
 func (b *breaker) lastOpenedAt() time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -86,7 +96,7 @@ func (b *breaker) checkAdmission(now time.Time) (all, probe bool, sleep time.Dur
 	case BreakerClosed:
 		return true, false, 0
 	case BreakerHalfOpen:
-		return false, false, b.probeEvery // the dispatcher is woken when the probe ends
+		return false, false, b.probeInterval() // the dispatcher is woken when the probe ends
 	case BreakerOpen:
 	}
 	b.mu.Lock()
@@ -101,19 +111,18 @@ func (b *breaker) checkAdmission(now time.Time) (all, probe bool, sleep time.Dur
 func (b *breaker) beginProbe() { b.state.CompareAndSwap(int32(BreakerOpen), int32(BreakerHalfOpen)) }
 
 // abandonProbe reopens a half-open breaker whose probe did not show whether the provider works.
-func (b *breaker) abandonProbe(now time.Time) {
+func (b *breaker) abandonProbe(delay time.Duration, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.state.CompareAndSwap(int32(BreakerHalfOpen), int32(BreakerOpen)) {
-		b.probeAt = now.Add(min(probeRetryDelay, b.probeEvery))
+		b.probeAt = now.Add(min(delay, b.probeInterval()))
 	}
 }
 
 // recordResult records a call's result and reports whether it opened or closed the breaker. Only a
 // probe can close the breaker, because other calls began before it opened.
-func (b *breaker) recordResult(res *channels.Result, probe bool, now time.Time) (changed bool) {
-	says := classifyCall(res)
-	if b.failureThreshold == 0 || says == callInconclusive || says == callHealthy && !probe && b.failureStreak.Load() == 0 {
+func (b *breaker) recordResult(says callHealth, reason notifier.Reason, probe bool, now time.Time) (changed bool) {
+	if says == callInconclusive || !probe && (b.failureThreshold == 0 || says == callHealthy && b.failureStreak.Load() == 0) {
 		return false
 	}
 	b.mu.Lock()
@@ -126,7 +135,7 @@ func (b *breaker) recordResult(res *channels.Result, probe bool, now time.Time) 
 		return state != BreakerClosed
 	case says == callHealthy:
 		return false
-	case res.Reason == notifier.ReasonBadCredentials:
+	case reason == notifier.ReasonBadCredentials:
 		b.credentialsRejected.Store(true)
 	}
 	switch state := b.currentState(); {
@@ -138,11 +147,28 @@ func (b *breaker) recordResult(res *channels.Result, probe bool, now time.Time) 
 	case !probe:
 		return false
 	}
-	b.why = notifier.ReasonBreaker
-	if res.Reason == notifier.ReasonBadCredentials {
-		b.why = notifier.ReasonBadCredentials
-	}
-	b.probeAt = now.Add(b.probeEvery)
-	b.state.Store(int32(BreakerOpen))
+	b.open(reason, now)
 	return changed
+}
+
+// trip opens the breaker if it is closed, and reports whether it did.
+func (b *breaker) trip(now time.Time) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.currentState() != BreakerClosed {
+		return false
+	}
+	b.openedAt = now
+	b.open(notifier.ReasonBreaker, now)
+	return true
+}
+
+// open blocks calls until the next probe, after a failure with the given reason. The caller holds b.mu.
+func (b *breaker) open(reason notifier.Reason, now time.Time) {
+	b.why = notifier.ReasonBreaker
+	if reason == notifier.ReasonBadCredentials {
+		b.why = reason
+	}
+	b.failedAt, b.probeAt = now, now.Add(b.probeInterval())
+	b.state.Store(int32(BreakerOpen))
 }

@@ -14,20 +14,20 @@ func TestBreaker_OpensAfterSoManyInARow(t *testing.T) {
 	b := &breaker{failureThreshold: 3, probeEvery: time.Second}
 	now := time.Now()
 	for i, res := range []*channels.Result{lostResult, lostResult, sentResult, lostResult, badKeyResult, throttledResult, lostResult, badKeyResult} {
-		if b.recordResult(res, false, now) || b.currentState() != BreakerClosed {
+		if recordResult(b, res, false, now) || b.currentState() != BreakerClosed {
 			t.Fatalf("opened by result %d, with no three faults in a row", i)
 		}
 	}
-	if !b.recordResult(lostResult, false, now) || b.currentState() != BreakerOpen {
+	if !recordResult(b, lostResult, false, now) || b.currentState() != BreakerOpen {
 		t.Fatalf("got %v after three faults in a row, want open", b.currentState())
 	}
 	if why := b.openReason(); why != notifier.ReasonBreaker {
 		t.Errorf("got %s, want breaker", why)
 	}
-	if b.recordResult(sentResult, false, now) || b.currentState() != BreakerOpen {
+	if recordResult(b, sentResult, false, now) || b.currentState() != BreakerOpen {
 		t.Error("closed by a call that was begun before it opened")
 	}
-	if b.recordResult(badKeyResult, false, now) {
+	if recordResult(b, badKeyResult, false, now) {
 		t.Error("opened a second time")
 	}
 }
@@ -43,7 +43,7 @@ func TestBreaker_OneProbeAtATime(t *testing.T) {
 			}
 		}
 		admits(true, false, 0)
-		b.recordResult(badKeyResult, false, time.Now())
+		recordResult(b, badKeyResult, false, time.Now())
 		if why := b.openReason(); why != notifier.ReasonBadCredentials {
 			t.Errorf("got %s, want bad_credentials", why)
 		}
@@ -52,23 +52,23 @@ func TestBreaker_OneProbeAtATime(t *testing.T) {
 		admits(false, true, 0)
 		b.beginProbe()
 		admits(false, false, 10*time.Second)
-		b.abandonProbe(time.Now())
+		b.abandonProbe(probeRetryDelay, time.Now())
 		admits(false, false, probeRetryDelay)
 		<-time.After(probeRetryDelay)
 		admits(false, true, 0)
 		b.beginProbe()
-		b.recordResult(lostResult, true, time.Now())
+		recordResult(b, lostResult, true, time.Now())
 		admits(false, false, 10*time.Second)
 		if why := b.openReason(); why != notifier.ReasonBreaker {
 			t.Errorf("got %s after another fault, want breaker", why)
 		}
 		<-time.After(10 * time.Second)
 		b.beginProbe()
-		if !b.recordResult(throttledResult, true, time.Now()) {
+		if !recordResult(b, throttledResult, true, time.Now()) {
 			t.Error("a provider that answered still counts as down")
 		}
 		admits(true, false, 0)
-		b.abandonProbe(time.Now())
+		b.abandonProbe(probeRetryDelay, time.Now())
 		admits(true, false, 0)
 	})
 }
@@ -77,7 +77,7 @@ func TestBreaker_ThatIsOffNeverOpens(t *testing.T) {
 	t.Parallel()
 	b := &breaker{}
 	for range 1000 {
-		b.recordResult(lostResult, false, time.Now())
+		recordResult(b, lostResult, false, time.Now())
 	}
 	if b.currentState() != BreakerClosed {
 		t.Error("it opened")
@@ -104,4 +104,9 @@ func TestAccount_Refused(t *testing.T) {
 			t.Errorf("after call %d: refused %v with the breaker %s, want %v, closed", i+1, got, a.Breaker(), step.want)
 		}
 	}
+}
+
+// recordResult passes a result to b as an account without a backup does.
+func recordResult(b *breaker, res *channels.Result, probe bool, now time.Time) bool {
+	return b.recordResult(classifyCall(res), res.Reason, probe, now)
 }

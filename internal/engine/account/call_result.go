@@ -15,6 +15,12 @@ type Call struct {
 	// First is true for a delivery's first attempt. Probe is true if the call tests the
 	// account's open circuit breaker.
 	First, Probe bool
+	// FailedBefore is true if an earlier attempt of the delivery has failed on this account.
+	FailedBefore bool
+	// Recipient identifies the address, or its origin if it is a URL. Response returns the provider's
+	// response with addresses removed. Both may be omitted for a message that was sent.
+	Recipient string
+	Response  func() string
 	// Visit is the attempt's per-origin state. It may be nil without Limits.ManyOrigins.
 	Visit *Visit
 	// Left is true if the request was sent, as opposed to being rejected locally.
@@ -34,6 +40,8 @@ type Verdict struct {
 	// SaysNothing is true if the result does not show whether the provider works. If the call
 	// was a probe, the caller must then call AbandonProbe.
 	SaysNothing bool
+	// CountsTowardStall is true for a failure that makes the account stalled if it continues.
+	CountsTowardStall bool
 	// Throttled is how long the provider has suspended the account's calls. It is zero unless
 	// this call started or extended the suspension.
 	Throttled time.Duration
@@ -53,7 +61,7 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 	if wasUnprocessed(res) && !res.Draining && (c.Probe || !a.refusals.allowImmediateRetry(c.Delivery, a.slots, now)) {
 		res.Again = false
 	}
-	others := int(a.calls.Add(-1))
+	others := a.stall.inFlight.leave(now)
 	// If a server refuses the same delivery repeatedly, it is probably limiting that URL rather than concurrent calls.
 	congested := res.Congested && res.Outcome == notifier.OutcomeNotSent && (a.origins == nil || a.refusals.recordIfFirst(c.Delivery, now))
 	if congested && a.lowerLimit(c.Visit, others, now) && res.RetryAfter == 0 && !c.Probe {
@@ -69,7 +77,13 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 	if res.AccountWide && res.Outcome == notifier.OutcomeNotSent && a.throttle.suspendCalls(res.RetryAfter, now) {
 		v.Throttled = a.throttle.timeRemaining(now)
 	}
+	p := classifyProgress(&c, res)
+	a.stall.record(&c, res, p, now)
+	v.CountsTowardStall = p != progressUnknown && p != progressConclusive
 	says := classifyCall(res)
+	if a.CanFailOver() {
+		says = classifyWithBackup(&c, res, p, says)
+	}
 	if a.origins != nil && c.Visit != nil {
 		says = a.recordOriginResult(&c, says, res, now, &v)
 	}
@@ -77,12 +91,12 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 	if says == callHealthy {
 		a.refusals.resetStreak()
 	}
-	if says != callInconclusive && a.breaker.recordResult(res, c.Probe, now) {
+	if says != callInconclusive && a.breaker.recordResult(says, res.Reason, c.Probe, now) {
 		v.Opened = a.breaker.openReason()
 		v.Closed = v.Opened == notifier.ReasonNone
 	}
-	if res.Outcome == notifier.OutcomeSent {
-		a.throttle.recordSuccess(now)
+	if v.Closed && a.failover != nil {
+		a.failover.resetLostProbes()
 	}
 	if v.Opened != notifier.ReasonNone || v.Throttled > 0 {
 		a.offerDueLanes(now)
@@ -126,4 +140,21 @@ func classifyCall(res *channels.Result) callHealth {
 	case notifier.OutcomeSent, notifier.OutcomeRejected, notifier.OutcomeInvalidAddress:
 	}
 	return callHealthy
+}
+
+// classifyWithBackup is a stricter classifyCall for an account that has a backup, where an open breaker holds back no
+// delivery. Only a conclusive probe closes the breaker, and any result that can lose a claim_first message is a
+// failure. So is an unlisted refusal of a first attempt, so that a single urgent message moves too.
+func classifyWithBackup(c *Call, res *channels.Result, p progress, says callHealth) callHealth {
+	switch {
+	case says != callHealthy, p == progressConclusive:
+		return says
+	case res.Outcome == notifier.OutcomeUnknown, res.NotFinal, res.Unlisted && !c.FailedBefore:
+		return callFailed
+	case !c.Probe:
+		return says
+	case res.Outcome == notifier.OutcomeNotSent:
+		return callFailed
+	}
+	return callInconclusive
 }

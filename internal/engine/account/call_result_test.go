@@ -75,9 +75,9 @@ func TestAccount_Learn(t *testing.T) {
 				t.Errorf("%s: got %+v, want %+v", what, got, want)
 			}
 		}
-		learn("one fault", Call{}, lostResult, Verdict{})
+		learn("one fault", Call{}, lostResult, Verdict{CountsTowardStall: true})
 		learn("the gate", Call{}, newResult(notifier.OutcomeNotSent, notifier.ReasonGate), Verdict{SaysNothing: true})
-		learn("two faults", Call{}, badKeyResult, Verdict{Opened: notifier.ReasonBadCredentials})
+		learn("two faults", Call{}, badKeyResult, Verdict{Opened: notifier.ReasonBadCredentials, CountsTowardStall: true})
 		if why, until := a.ShutBy(time.Now()); why != notifier.ReasonBadCredentials || !until.IsZero() {
 			t.Errorf("got %s until %v, want bad_credentials without an end", why, until)
 		}
@@ -106,13 +106,13 @@ func TestAccount_Learn(t *testing.T) {
 			t.Errorf("got %+v beside a probe, want no other", next)
 		}
 		refused := &channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable, Again: true}
-		learn("a probe that the peer did not process", Call{Probe: true}, refused, Verdict{})
+		learn("a probe that the peer did not process", Call{Probe: true}, refused, Verdict{CountsTowardStall: true})
 		if refused.Again {
 			t.Error("it goes again at once")
 		}
 		learn("a probe that is told to slow down", Call{Probe: true},
 			&channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, RetryAfter: time.Second, AccountWide: true},
-			Verdict{Throttled: time.Second, Closed: true})
+			Verdict{Throttled: time.Second, Closed: true, CountsTowardStall: true})
 	})
 }
 

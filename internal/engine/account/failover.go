@@ -16,8 +16,8 @@ import (
 // because the ledger leases a delivery to one worker at a time.
 
 const (
-	// throttleTolerance is how long an account may be throttled without a success before it fails over.
-	throttleTolerance = 30 * time.Second
+	// maxProbeSpacing limits how many deliveries go to the backup between two probes that can lose their message.
+	maxProbeSpacing = 1024
 	// maxProbeTokenWait is the longest wait for a rate limit token for which a probe still counts as imminent.
 	maxProbeTokenWait = 100 * time.Millisecond
 )
@@ -27,6 +27,63 @@ type failover struct {
 	backup          *Account
 	name            string
 	enabled, forced atomic.Bool
+	// With little traffic, every message would be a probe, and each one that cannot be resent could be lost.
+	// probeSpacing is how many such messages go to the backup between two of them that probe. It doubles with
+	// each loss. untilRiskyProbe counts down to the next one.
+	probeSpacing, untilRiskyProbe atomic.Int32
+}
+
+func (f *failover) resetLostProbes() {
+	f.probeSpacing.Store(0)
+	f.untilRiskyProbe.Store(0)
+}
+
+// RecordLostProbe records that a probe may have lost a message that cannot be resent.
+func (a *Account) RecordLostProbe() {
+	if f := a.failover; f != nil {
+		f.probeSpacing.Store(min(max(2*f.probeSpacing.Load(), 2), maxProbeSpacing))
+		f.untilRiskyProbe.Store(f.probeSpacing.Load())
+	}
+}
+
+// RecordSparedProbe records that the backup has finished a delivery that could have been lost as a probe.
+func (a *Account) RecordSparedProbe() {
+	if a.failover.untilRiskyProbe.Load() > 0 {
+		a.failover.untilRiskyProbe.Add(-1)
+	}
+}
+
+// AllowsRiskyProbe reports whether a message that cannot be resent may be a probe although the backup could send it.
+func (a *Account) AllowsRiskyProbe() bool { return a.failover.untilRiskyProbe.Load() <= 0 }
+
+// BackupWorks reports whether the account has a backup that can send now.
+func (a *Account) BackupWorks(now time.Time) bool {
+	if !a.CanFailOver() {
+		return false
+	}
+	b := a.failover.backup
+	return !b.Paused() && b.MayCall(false, now) && !b.Stalled(now)
+}
+
+// BackupMayRetry reports whether the backup may retry a delivery that failed on it at the given local time. The
+// account, which may have recovered, gets its turn first. lastChance is true if one more failure could end the delivery.
+func (a *Account) BackupMayRetry(failedAt time.Time, lastChance bool, now time.Time) bool {
+	a.breaker.mu.Lock()
+	failedSince := a.breaker.failedAt.After(failedAt)
+	a.breaker.mu.Unlock()
+	switch {
+	case failedSince || a.isForced():
+		return true
+	case lastChance && !a.Stalled(now):
+		return false
+	}
+	return now.Sub(failedAt) >= a.breaker.probeInterval() || a.failover.backup.stall.sentAt.load().After(failedAt)
+}
+
+// UntilProbe returns the time until the account's next probe, or zero if none is scheduled.
+func (a *Account) UntilProbe(now time.Time) time.Duration {
+	_, _, sleep := a.breaker.checkAdmission(now)
+	return sleep
 }
 
 // SupportsFailover reports whether a channel's addresses are valid with any provider.
@@ -83,8 +140,7 @@ func (a *Account) isForced() bool { return a.CanFailOver() && a.failover.forced.
 
 // FailedOver reports whether the account's deliveries go to its backup.
 func (a *Account) FailedOver(now time.Time) bool {
-	return a.CanFailOver() &&
-		(a.failover.forced.Load() || a.breaker.currentState() != BreakerClosed || a.throttle.stalledFor(now) >= throttleTolerance)
+	return a.CanFailOver() && (a.failover.forced.Load() || a.breaker.currentState() != BreakerClosed)
 }
 
 // offerDueLanes tells the backup which lanes have deliveries, if the account is failed over.
@@ -103,7 +159,7 @@ func (a *Account) offerDueLanes(now time.Time) {
 // AwaitsProbe reports whether the account's dispatcher is about to choose a probe from the lane. The
 // backup must wait for that, or it could take every delivery and the breaker would never close.
 func (a *Account) AwaitsProbe(lane notifier.Priority, now time.Time) bool {
-	if _, probe, _ := a.breaker.checkAdmission(now); !probe || !a.MayCall(true, now) {
+	if !a.ProbeDue(now) {
 		return false
 	}
 	a.mu.Lock()

@@ -53,9 +53,6 @@ func (l *adaptiveLimit) raise(used, configured int, now time.Time) {
 	}
 }
 
-// BeginCall records the start of a provider call. Learn records its end.
-func (a *Account) BeginCall() { a.calls.Add(1) }
-
 // Limit returns the account's current and configured concurrency limits.
 func (a *Account) Limit() (current, configured int) {
 	a.mu.Lock()

@@ -118,7 +118,7 @@ const maxGatherDelay = 25 * time.Millisecond
 // nearly as much as for a batch. The wait ends once a quarter of the lane's slots are free.
 // The high-priority lane never waits.
 func (a *Account) gatherDelay(lane notifier.Priority, n int, now time.Time) time.Duration {
-	if !a.gathersSlots || lane == notifier.PriorityHigh || 4*n >= a.used[lane]+n {
+	if !a.sharesLedger || lane == notifier.PriorityHigh || 4*n >= a.used[lane]+n {
 		return 0
 	}
 	return a.lastFullLease[lane].Add(maxGatherDelay).Sub(now)

@@ -67,8 +67,23 @@ func (a *Account) TakeCandidates(lane notifier.Priority, most, above int) Slots 
 // receives its result or AbandonProbe is called.
 func (a *Account) BeginProbe() { a.breaker.beginProbe() }
 
-// AbandonProbe allows a new probe after the current probe made no call or was inconclusive.
-func (a *Account) AbandonProbe() {
-	a.breaker.abandonProbe(time.Now())
+// AbandonProbe allows a new probe after the current probe made no call or was inconclusive. The delay grows with the
+// number of candidates, because each search for a probe requeues them.
+func (a *Account) AbandonProbe(candidates int) {
+	a.breaker.abandonProbe(time.Duration(max(candidates, 1))*probeRetryDelay, time.Now())
 	a.wake()
+}
+
+// ProbeDue reports whether the account is waiting for a delivery to use as a probe.
+func (a *Account) ProbeDue(now time.Time) bool {
+	_, probe, _ := a.breaker.checkAdmission(now)
+	return probe && a.MayCall(true, now)
+}
+
+// ProbesCanLoseMessages reports whether the account's last failure left the fate of its message open.
+// The next probe could then lose a claim_first message too.
+func (a *Account) ProbesCanLoseMessages() bool {
+	a.stall.mu.Lock()
+	defer a.stall.mu.Unlock()
+	return a.stall.lastOutcome != notifier.OutcomeNotSent
 }

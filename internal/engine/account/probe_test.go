@@ -49,7 +49,7 @@ func TestProbe_Abandoned(t *testing.T) {
 		<-a.Woken()
 		<-time.After(time.Minute)
 		a.BeginProbe()
-		a.AbandonProbe()
+		a.AbandonProbe(1)
 		<-a.Woken()
 		if next := a.Next(); next.ProbeFrom != nil || next.Sleep != probeRetryDelay {
 			t.Errorf("got %+v, want the next probe after %v", next, probeRetryDelay)

@@ -122,7 +122,7 @@ func TestAccount_NextSleepsUntilTheFirstDue(t *testing.T) {
 func TestAccount_GathersSlots(t *testing.T) {
 	t.Parallel()
 	full := func(lane notifier.Priority, gathers bool) *Account {
-		a := New(Limits{MaxInFlight: 16, GatherSlots: gathers})
+		a := New(Limits{MaxInFlight: 16, SharedLedger: gathers})
 		a.DueAt(lane, time.Now())
 		taken := a.Next().Lease
 		a.Leased(taken, taken.N)

@@ -17,8 +17,6 @@ const (
 type throttle struct {
 	// last is the latest suspension, or nil if there has been none.
 	last atomic.Pointer[suspension]
-	// stalledSince is the start of the first suspension since the last successful call, or nil if there is none.
-	stalledSince atomic.Pointer[time.Time]
 }
 
 type suspension struct{ since, until time.Time }
@@ -29,7 +27,6 @@ func (t *throttle) suspendCalls(lasts time.Duration, now time.Time) bool {
 		lasts = defaultThrottle
 	}
 	next := &suspension{since: now, until: now.Add(min(lasts, maxThrottle))}
-	t.stalledSince.CompareAndSwap(nil, new(now))
 	for {
 		was := t.last.Load()
 		if was != nil && !was.until.Before(next.until) {
@@ -48,26 +45,6 @@ func (t *throttle) suspendCalls(lasts time.Duration, now time.Time) bool {
 func (t *throttle) timeRemaining(now time.Time) time.Duration {
 	if last := t.last.Load(); last != nil {
 		return last.until.Sub(now)
-	}
-	return 0
-}
-
-// recordSuccess restarts the period that stalledFor measures.
-func (t *throttle) recordSuccess(now time.Time) {
-	switch {
-	case t.stalledSince.Load() == nil:
-	case t.timeRemaining(now) > 0: // the call began before the suspension
-		t.stalledSince.Store(new(now))
-	default:
-		t.stalledSince.Store(nil)
-	}
-}
-
-// stalledFor returns how long the account has been throttled without a success, across consecutive
-// suspensions. It is zero while calls are allowed.
-func (t *throttle) stalledFor(now time.Time) time.Duration {
-	if since := t.stalledSince.Load(); since != nil && t.timeRemaining(now) > 0 {
-		return now.Sub(*since)
 	}
 	return 0
 }

@@ -12,6 +12,23 @@ func (a *Account) Refused() bool { return a.breaker.credentialsRejected.Load() }
 
 // View returns the account's status for operators. The caller fills in the channel and name.
 func (a *Account) View(now time.Time) notifier.AccountView {
+	v := a.viewOfLimits(now)
+	if since, _ := a.stalledSince(now); !since.IsZero() && v.State == notifier.AccountWorking {
+		v.State, v.Since = notifier.AccountStalled, since
+	}
+	if a.Degraded(now) {
+		v.LastResponse = a.lastResponse(now)
+	}
+	return v
+}
+
+// Degraded reports whether the account has a problem that operators must see.
+func (a *Account) Degraded(now time.Time) bool {
+	return a.Refused() || a.Stalled(now) || a.viewOfLimits(now).State != notifier.AccountWorking
+}
+
+// viewOfLimits returns the status according to the circuit breakers, throttling and the concurrency limit.
+func (a *Account) viewOfLimits(now time.Time) notifier.AccountView {
 	v := notifier.AccountView{State: notifier.AccountWorking}
 	v.Limit, v.MaxInFlight = a.Limit()
 	if a.FailedOver(now) {

@@ -34,13 +34,13 @@ func TestAccount_View(t *testing.T) {
 		time.Sleep(time.Hour)
 		start = time.Now()
 		refused := &channels.Result{Reason: notifier.ReasonBadCredentials}
-		a.breaker.recordResult(refused, false, start)
+		recordResult(&a.breaker, refused, false, start)
 		time.Sleep(time.Minute)
 		a.BeginProbe()
 		want(notifier.AccountView{State: notifier.AccountProbing, Why: notifier.ReasonBadCredentials, Since: start})
-		a.breaker.recordResult(refused, true, time.Now())
+		recordResult(&a.breaker, refused, true, time.Now())
 		want(notifier.AccountView{State: notifier.AccountStopped, Why: notifier.ReasonBadCredentials, Since: start})
-		a.breaker.recordResult(&channels.Result{Outcome: notifier.OutcomeSent}, true, time.Now())
+		recordResult(&a.breaker, &channels.Result{Outcome: notifier.OutcomeSent}, true, time.Now())
 		want(notifier.AccountView{State: notifier.AccountWorking})
 	})
 }

@@ -1,0 +1,241 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/engine/stats"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/ledger"
+)
+
+// This file decides which deliveries a backup may send. A backup must never make things worse, so it cannot end a
+// send_first delivery that the primary might still send.
+
+// minPrimaryWait and maxPrimaryWait limit how long a delivery that the backup cannot send is postponed at a time.
+const (
+	minPrimaryWait = time.Second
+	maxPrimaryWait = time.Minute
+)
+
+// Reasons why a backup must not send a delivery. Any other error is errPaused or transient.
+var (
+	errPrimaryOnly  = errors.New("only the delivery's own account can send it")
+	errPrimaryFirst = errors.New("the delivery has failed on the backup, so its own account tries next")
+)
+
+// backupRecord summarizes a delivery's earlier attempts through the backup.
+type backupRecord struct {
+	failures int
+	// failedAt is the local time of the last failure, or zero unless that was the delivery's latest call.
+	failedAt time.Time
+}
+
+// returnUnborrowable requeues the borrowed deliveries that only their primary may send, and returns
+// the other attempts. Ledger.Lease cannot filter them out. Doing so before the attempts start keeps
+// them from using up the backup's rate limit and probes.
+func returnUnborrowable(attempts []*work) []*work {
+	var checks sync.WaitGroup
+	for i, w := range attempts {
+		if w.primary == nil || w.lease.Suppressed != "" || w.lease.Cancelled != notifier.ReasonNone {
+			continue // precheck ends a suppressed or cancelled delivery without a call
+		}
+		checks.Go(func() {
+			err := w.checkBorrowable(w.account)
+			if at := w.onBackup.failedAt; err == nil && w.mayResend() && !at.IsZero() && !w.primary.BackupMayRetry(at, w.isLastChance(), time.Now()) {
+				err = errPrimaryFirst
+			}
+			if err != nil {
+				w.primary.log.Debug("delivery waits for its own account", "delivery", w.lease.ID.String(), "err", stats.RedactError(err, w.lease.Address))
+				w.requeue(w.waitForPrimary(err))
+				attempts[i] = nil
+			}
+		})
+	}
+	checks.Wait()
+	return slices.DeleteFunc(attempts, func(w *work) bool { return w == nil })
+}
+
+// checkBorrowable returns the reason why backup must not send the delivery, or nil. It also sets w.onBackup.
+func (w *work) checkBorrowable(backup *liveAccount) error {
+	d := &sentThrough(w.lease, backup).Delivery
+	switch {
+	case isTiedToAccount(d):
+		return fmt.Errorf("%w: it uses resend_keyed, or its address names the account", errPrimaryOnly)
+	case w.e.pauses.Paused(d):
+		return errPaused
+	}
+	if checker, ok := backup.channel.(channels.AddressChecker); ok {
+		if err := checker.CheckAddress(d.Address); err != nil {
+			return fmt.Errorf("%w: %w", errPrimaryOnly, err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), min(store.Timeout, w.timeLeft()/4))
+	defer cancel()
+	if err := w.readBackupRecord(ctx, backup); err != nil {
+		return err
+	}
+	if err := w.e.checkOptOut(ctx, d); err != nil {
+		return err
+	}
+	checker, ok := backup.channel.(channels.CallChecker)
+	if !ok {
+		return nil
+	}
+	call := &channels.Call{Delivery: d, Fence: w.lease.Fence, Unsubscribe: w.e.suppressions.Link(d)}
+	if d.Terms.Attachments {
+		files, err := w.e.files.Open(ctx, d.ID.Notification)
+		if err != nil {
+			return err
+		}
+		defer w.e.files.Release(d.ID.Notification)
+		call.Attachments = &files
+	}
+	if err := checker.CheckCall(call); err != nil {
+		return fmt.Errorf("%w: %w", errPrimaryOnly, err)
+	}
+	return nil
+}
+
+// readBackupRecord sets w.onBackup from the delivery's recorded attempts, which survive a restart and are the same on
+// every node. It returns errPrimaryOnly if the backup has rejected the delivery.
+func (w *work) readBackupRecord(ctx context.Context, backup *liveAccount) error {
+	if w.onBackup = (backupRecord{}); w.lease.Fails == 0 {
+		return nil
+	}
+	_, state, err := w.e.ledger.Delivery(ctx, w.lease.ID)
+	if err != nil {
+		return err
+	}
+	for _, a := range state.Attempts {
+		switch {
+		case a.Late || a.FinishedAt == nil || !wasCall(a.Reason):
+		case a.Account != backup.key.Name:
+			w.onBackup.failedAt = time.Time{}
+		case a.Outcome == notifier.OutcomeRejected.String():
+			return fmt.Errorf("%w: the backup has rejected it", errPrimaryOnly)
+		default:
+			w.onBackup.failures++
+			w.onBackup.failedAt = w.e.ledger.Clock.ToLocal(*a.FinishedAt)
+		}
+	}
+	return nil
+}
+
+// wasCall reports whether an attempt that ended for reason r has a result from the provider or the network.
+func wasCall(r notifier.Reason) bool {
+	return !slices.Contains([]notifier.Reason{notifier.ReasonGate, notifier.ReasonDrain, notifier.ReasonClaimHeld, notifier.ReasonLeaseLapsed, notifier.ReasonLedgerRewound}, r)
+}
+
+// isTiedToAccount reports whether no backup may ever send d. A keyed resend relies on every attempt
+// reaching the same provider, and an address that names its account may be valid only there.
+func isTiedToAccount(d *notifier.Delivery) bool {
+	return d.Terms.KeyWindow > 0 || d.Address.Account != ""
+}
+
+// checkOptOut returns an error if an SMS recipient has replied STOP to a message of any type. The
+// primary's provider would block the other types if they share a sender, but the backup's would not.
+func (e *Engine) checkOptOut(ctx context.Context, d *notifier.Delivery) error {
+	if d.Lane.Channel != notifier.ChannelSMS {
+		return nil
+	}
+	filters := []notifier.SuppressionFilter{{Address: d.Address.Value}, {Recipient: d.Recipient}}
+	if former := notifier.Folded(d.Recipient); d.Terms.Fanout && former != d.Recipient {
+		filters = append(filters, notifier.SuppressionFilter{Recipient: former})
+	}
+	for _, f := range filters {
+		if f.Subject() == "" {
+			continue // an empty filter would match everyone
+		}
+		f.Tenant, f.Cause, f.Limit = d.Tenant, notifier.CauseStop, math.MaxInt32
+		stops, err := e.ledger.Suppressions(ctx, f)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(stops, func(s notifier.Suppression) bool { return s.Channel == "" || s.Channel == d.Lane.Channel }) {
+			return fmt.Errorf("%w: the recipient has replied STOP", errPrimaryOnly)
+		}
+	}
+	return nil
+}
+
+// waitForPrimary returns how to requeue a borrowed delivery that the backup cannot send. The delay grows with the
+// delivery's age, because each such round costs two ledger writes.
+func (w *work) waitForPrimary(cause error) notifier.Return {
+	l, now := w.lease, time.Now()
+	reason, _ := w.primary.ShutBy(now)
+	delay := min(l.LeasedAt.Sub(l.SendAt)/4, l.ExpiresAt.Sub(l.LeasedAt)/2, maxPrimaryWait)
+	r := notifier.Return{Reason: cmp.Or(reason, notifier.ReasonBreaker), After: max(delay, minPrimaryWait)}
+	if probe := w.primary.UntilProbe(now); probe > 0 && errors.Is(cause, errPrimaryFirst) {
+		r.After = min(r.After, probe)
+	}
+	return r
+}
+
+// leaveToPrimary requeues a send_first delivery that the backup has rejected. The rejection may only reflect the backup's
+// settings, such as its permitted countries, so it does not count towards max_attempts.
+func (w *work) leaveToPrimary(a notifier.Attempt) {
+	r := w.waitForPrimary(errPrimaryOnly)
+	r.Fail, r.Record, r.Attempt = true, true, a
+	w.requeueAfterCall(r)
+}
+
+// mayResend reports whether the delivery is retried after an unknown outcome on an account without a key window.
+func (w *work) mayResend() bool {
+	unknown := w.lease.Terms.Unknown
+	return w.lease.Order == notifier.OrderSendFirst && unknown != notifier.UnknownStop && unknown != notifier.UnknownResendKeyed
+}
+
+// isLastChance reports whether one more unknown outcome would end the delivery.
+func (w *work) isLastChance() bool {
+	state, _ := ledger.Next(w.lease.Terms.Retry, w.lease.Tries+1, w.lease.Maybe+1, notifier.ReasonNone)
+	return state != notifier.StatePending
+}
+
+// isSavedForBackup reports whether a probe candidate should be left to the backup. That protects a delivery that already
+// has an unknown outcome, whose max_unknown the probes would use up, and most of those that a failed probe would lose.
+func (w *work) isSavedForBackup() bool {
+	a := w.account
+	if !a.BackupWorks(time.Now()) || w.lease.Maybe == 0 && (w.mayResend() || a.AllowsRiskyProbe()) || w.checkBorrowable(a.backup) != nil {
+		return false
+	}
+	if w.mayResend() {
+		return w.onBackup.failedAt.IsZero()
+	}
+	return w.onBackup.failures < 2 // one failure, such as greylisting, does not justify the risk
+}
+
+// spaceRiskyProbes updates the primary's count of deliveries between probes that can lose their message.
+func (w *work) spaceRiskyProbes(res *channels.Result) {
+	switch {
+	case w.mayResend() || res.Outcome == notifier.OutcomeNotSent:
+	case w.primary != nil:
+		w.primary.RecordSparedProbe()
+	case w.probe && (res.Outcome == notifier.OutcomeUnknown || res.NotFinal):
+		w.account.RecordLostProbe()
+	}
+}
+
+// maxStallBackoff limits the backoff after a failure that may lead to a failover, so that the delivery is due by then.
+const maxStallBackoff = 10 * time.Second
+
+// shortenBackoff returns the delay after a failed call, which is shorter than the policy's if another account can help.
+func (w *work) shortenBackoff(delay time.Duration, outcome notifier.Outcome) time.Duration {
+	hasBackup := w.primary == nil && w.account.CanFailOver() && !isTiedToAccount(&w.lease.Delivery)
+	switch blocked := !w.account.MayCall(false, time.Now()); {
+	case outcome == notifier.OutcomeNotSent && blocked && (hasBackup || w.primary != nil):
+		return 0
+	case hasBackup && w.countsTowardStall && (blocked || outcome == notifier.OutcomeNotSent):
+		// An earlier retry on the same account would only use up max_attempts or max_unknown sooner.
+		return min(delay, maxStallBackoff)
+	}
+	return delay
+}

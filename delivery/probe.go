@@ -1,0 +1,95 @@
+package delivery
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
+)
+
+// probeCandidates is how many deliveries are leased from each queue in order to pick one that
+// tests a failing provider. It is limited because the rest must be requeued, at two ledger writes
+// each.
+const probeCandidates = 64
+
+// startProbe tests whether a provider has recovered while its circuit breaker is open. It leases
+// several deliveries, sends the most suitable one and requeues the rest. It searches the lowest
+// priority first, because a failed test delays the chosen delivery.
+func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Duration, err error) {
+	defer a.EndProbeChoice()
+	var candidates []*work
+	var chosen, spared *work
+	canLose := a.ProbesCanLoseMessages()
+	for higherLanes, lane := range slices.Backward(next.ProbeFrom) {
+		slots := a.TakeCandidates(lane, probeCandidates, higherLanes)
+		leased, err := e.leaseDeliveries(a, slots)
+		a.Leased(slots, len(leased))
+		if err != nil && chosen == nil {
+			return 0, err
+		}
+		candidates = append(candidates, leased...)
+		a.PutOffShut(a.destinationVisits(leased)...)
+		for _, w := range leased {
+			switch {
+			case w.visit.PutOff() || chosen != nil && !w.betterProbeThan(chosen, canLose):
+			case w.isSavedForBackup():
+				spared = w
+			default:
+				chosen = w
+			}
+		}
+		if err != nil || chosen != nil && chosen.lease.Order == notifier.OrderSendFirst && (canLose || !chosen.wasRefused()) {
+			break
+		}
+	}
+	sleep = next.Sleep
+	// If all candidates are left to the backup, one of them holds the probe without making a call. That delays the next
+	// probe until the backup has had time to lease them.
+	holder := cmp.Or(chosen, spared)
+	if holder != nil {
+		a.Enter(&holder.visit)
+		a.BeginProbe()
+		if chosen == nil {
+			holder.candidates = len(candidates)
+		}
+		sleep = pollInterval
+	}
+	for _, w := range candidates {
+		w.probe, w.unusedCandidate = w == holder, w != chosen
+		e.startAttempt(w)
+	}
+	return sleep, nil
+}
+
+// betterProbeThan ranks probe candidates. In order of importance, it prefers:
+//
+//  1. A delivery that has not been refused, so that a few problem recipients cannot be every probe.
+//     This does not apply if canLose is true, because the provider is then failing in another way.
+//  2. send_first, because a failed claim_first probe may end as unknown and is not retried.
+//  3. A receiver that is not failing.
+//  4. Fewer unknown outcomes, so that a long outage does not exhaust one delivery's max_unknown.
+func (w *work) betterProbeThan(other *work, canLose bool) bool {
+	if !canLose && w.wasRefused() != other.wasRefused() {
+		return other.wasRefused()
+	}
+	if w.lease.Order != other.lease.Order {
+		return w.lease.Order == notifier.OrderSendFirst
+	}
+	if w.visit.Failing() != other.visit.Failing() {
+		return other.visit.Failing()
+	}
+	return w.lease.Maybe < other.lease.Maybe
+}
+
+// wasRefused reports whether an earlier attempt of the delivery failed with a known outcome.
+func (w *work) wasRefused() bool { return w.lease.Fails > w.lease.Maybe }
+
+// endProbe handles an attempt that was chosen to test a failing provider but gave no clear
+// result. It lets the circuit breaker choose another delivery for the test.
+func (w *work) endProbe() {
+	if w.probe && !w.testedProvider {
+		w.account.AbandonProbe(w.candidates)
+	}
+}

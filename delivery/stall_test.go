@@ -1,0 +1,119 @@
+package delivery_test
+
+import (
+	"bytes"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/delivery"
+)
+
+func deferral(change func(*channels.Result)) reaction {
+	r := reaction{behavior: behavior{Result: newResult(notifier.OutcomeNotSent, notifier.ReasonThrottled)}}
+	change(&r.Result)
+	return r
+}
+
+var unavailable = deferral(func(r *channels.Result) { r.ProviderStatus = "421 4.3.2 Not available for a@example.com" })
+
+func TestStall_IsReported(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		reg, main := prometheus.NewRegistry(), always(unavailable)
+		o := startOutage(t, traffic{}, main, nil, withRegistry(reg), func(c *delivery.Config, _ map[string]string) {
+			c.Log = slog.New(slog.NewTextHandler(&log, nil))
+		})
+		want := func(stalled float64, faults ...string) {
+			t.Helper()
+			synctest.Wait()
+			if got, _ := readMetric(t, reg, "notifier_account_stalled", "main"); got != stalled || o.degraded() != (stalled == 1) || !slices.Equal(o.engine.Faults(), faults) {
+				t.Errorf("got the gauge %v, degraded %v and %q, want %v and %q", got, o.degraded(), o.engine.Faults(), stalled, faults)
+			}
+		}
+		o.accept(pairMessage("claim_first", "a"))
+		time.Sleep(24 * time.Second)
+		want(0)
+		time.Sleep(2 * time.Second)
+		want(1, "account:email.main: last response: 421 4.3.2 Not available for …")
+		main.mu.Lock()
+		main.script = always(accepted).script
+		main.mu.Unlock()
+		o.accept(pairMessage("claim_first", "b"))
+		time.Sleep(time.Second)
+		want(0)
+		o.stop()
+		for _, line := range []string{`level=ERROR msg="account stalled`, `answer="421 4.3.2 Not available for …"`, "no longer stalled"} {
+			if strings.Count(log.String(), line) != 1 {
+				t.Errorf("got the log %s, want %q once", &log, line)
+			}
+		}
+	})
+}
+
+func TestStall_FailsOver(t *testing.T) {
+	t.Parallel()
+	slowRetries := func(_ *delivery.Config, policies map[string]string) {
+		policies["claim_first"] += "retry: {initial: 10m, max: 10m}\nsend_timeout: 5m\n"
+	}
+	for name, tc := range map[string]struct {
+		primary reaction
+		// messages are sent at once, and one more after 27 seconds. moved of them must then reach the backup within 10 seconds.
+		messages, moved int
+		opts            []option
+	}{
+		"one message with a long backoff": {unavailable, 1, 2, nil},
+		"the breaker is disabled":         {unavailable, 1, 2, []option{withEmailAccount("main", func(a *delivery.Account) { a.Breaker = delivery.Breaker{} })}},
+		"three recipients":                {deferral(func(r *channels.Result) { r.AddressOnly = true }), 3, 4, nil},
+		"two recipients":                  {deferral(func(r *channels.Result) { r.AddressOnly = true }), 1, 0, nil},
+		"an unlisted refusal":             {deferral(func(r *channels.Result) { r.AddressOnly, r.Unlisted = true, true }), 1, 2, nil},
+		"a hang while connecting":         {reaction{behavior: unreachable, hangs: true}, 1, 1, nil},
+		"one slow response":               {reaction{behavior: working, transmitted: true, hangs: true}, 1, 0, nil},
+		"three slow responses":            {reaction{behavior: working, transmitted: true, hangs: true}, 3, 1, nil},
+		"a connection limit":              {deferral(func(r *channels.Result) { r.Congested, r.Routine = true, true }), 1, 2, nil},
+		"a connection limit that nodes share": {deferral(func(r *channels.Result) { r.Congested, r.Routine = true, true }), 1, 0,
+			[]option{func(c *delivery.Config, _ map[string]string) { c.SoleOwner = false }}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				o := startOutage(t, traffic{messages: tc.messages}, always(tc.primary), always(accepted), append(tc.opts, slowRetries)...)
+				o.run(func() {}, "claim_first")
+				time.Sleep(27 * time.Second)
+				o.accept(pairMessage("claim_first", "last"))
+				time.Sleep(10 * time.Second)
+				synctest.Wait()
+				if got := len(o.backup.requests()); got != tc.moved {
+					t.Errorf("the backup got %d requests, want %d", got, tc.moved)
+				}
+			})
+		})
+	}
+}
+
+// A table may mistake the refusal of a recipient for a problem of the account. Those recipients must not be every probe.
+func TestProbe_PrefersDeliveriesThatWereNotRefused(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		main := &replayingProvider{script: func(key string) reaction {
+			if key == "allowed" {
+				return accepted
+			}
+			return reaction{behavior: behavior{Result: newResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials)}}
+		}}
+		o := startOutage(t, traffic{messages: 5}, main, nil)
+		o.run(func() {}, "send_first")
+		time.Sleep(time.Minute)
+		id := o.accept(pairMessage("claim_first", "allowed")).ID
+		time.Sleep(outageProbe + time.Second)
+		o.wantTimeline(id, "sent: sent@main")
+	})
+}

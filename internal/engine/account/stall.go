@@ -1,0 +1,256 @@
+package account
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+)
+
+// No table of provider responses is complete, so an account's health is also judged by its progress. An attempt is
+// conclusive if the provider sent or rejected the message. An account that keeps trying without a conclusive attempt
+// is stalled, whatever the responses were.
+
+const (
+	// stallAfter is how long an account may fail without a conclusive attempt.
+	stallAfter = 25 * time.Second
+	// stallLifetime is how long a stall lasts after the last failure.
+	stallLifetime = 5 * time.Minute
+	// stallRecipients is how many recipients must be affected by failures that could each be due to one recipient.
+	stallRecipients = 3
+)
+
+// progress is what an attempt shows about its account's ability to send.
+type progress uint8
+
+const (
+	progressUnknown progress = iota
+	progressConclusive
+	// progressAccountFailed is a failure that other deliveries would have too.
+	progressAccountFailed
+	// progressConnectionLimit is an account failure that another node's connections may have caused.
+	progressConnectionLimit
+	// progressRecipientFailed is a failure that may be specific to the recipient.
+	progressRecipientFailed
+)
+
+// classifyProgress classifies a call's result for stall detection.
+func classifyProgress(c *Call, res *channels.Result) progress {
+	manyOrigins := c.origin() != ""
+	switch res.Outcome {
+	case notifier.OutcomeSent:
+		return progressConclusive
+	case notifier.OutcomeRejected, notifier.OutcomeInvalidAddress:
+		if !c.Left && (manyOrigins || res.Reason == notifier.ReasonBadContent || res.Reason == notifier.ReasonForbiddenAddress) {
+			return progressUnknown // the channel rejected it without a request
+		}
+		if !res.NotFinal {
+			return progressConclusive
+		}
+	case notifier.OutcomeNotSent, notifier.OutcomeUnknown:
+	}
+	switch {
+	case res.Reason == notifier.ReasonGate, res.Draining, res.Routine && res.AddressOnly:
+		return progressUnknown
+	case res.Routine:
+		return progressConnectionLimit
+	case !res.AddressOnly && !res.NotFinal && (!manyOrigins || res.AccountWide):
+		return progressAccountFailed
+	case c.FailedBefore:
+		return progressUnknown // retries to a few problem recipients are normal
+	}
+	return progressRecipientFailed
+}
+
+// stall tracks an account's failures since its last conclusive attempt. A successful call costs no lock.
+type stall struct {
+	// inFlight tracks all calls, and connecting tracks those that have not transmitted their message.
+	inFlight, connecting pendingCalls
+	concludedAt, sentAt  atomicTime
+	// failing is true if there has been a failure since the last conclusive attempt.
+	failing atomic.Bool
+
+	mu sync.Mutex
+	// since is the start of the current run of failures, and failedAt is the end of the latest.
+	since, failedAt time.Time
+	// failures counts the account's own failures, including the connectionLimits. recipients lists the first few
+	// recipients or origins whose first attempt failed.
+	failures, connectionLimits int
+	recipients                 []string
+	// lastOutcome and lastResponse describe the latest failure. lastResponse may be nil.
+	lastOutcome  notifier.Outcome
+	lastResponse func() string
+}
+
+func (s *stall) record(c *Call, res *channels.Result, p progress, now time.Time) {
+	if res.Outcome == notifier.OutcomeSent {
+		s.sentAt.store(now)
+	}
+	if p == progressConclusive {
+		s.concludedAt.store(now)
+		s.inFlight.overtaken.Store(true)
+		s.connecting.overtaken.Store(true)
+	}
+	if p == progressUnknown || p == progressConclusive && !s.failing.Load() {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	wasFailing := s.failing.Swap(p != progressConclusive)
+	if p == progressConclusive {
+		s.failures, s.connectionLimits, s.recipients = 0, 0, nil
+		return
+	}
+	if !wasFailing || now.Sub(s.failedAt) >= stallLifetime {
+		s.since = later(c.Began, s.concludedAt.load())
+	}
+	s.failedAt, s.lastOutcome, s.lastResponse = now, res.Outcome, c.Response
+	if p == progressRecipientFailed {
+		if len(s.recipients) < stallRecipients && !slices.Contains(s.recipients, c.Recipient) {
+			s.recipients = append(s.recipients, c.Recipient)
+		}
+		return
+	}
+	if s.failures++; p == progressConnectionLimit {
+		s.connectionLimits++
+	}
+}
+
+// stalledSince returns when the account's current stall began, or zero if it is not stalled. local is true if the only
+// evidence is a connection limit, in which case other nodes may still be sending.
+func (a *Account) stalledSince(now time.Time) (since time.Time, local bool) {
+	s := &a.stall
+	overdue := func(t time.Time) bool { return !t.IsZero() && now.Sub(t) >= stallAfter }
+	suspended := a.throttle.timeRemaining(now) > 0
+	if s.failing.Load() {
+		s.mu.Lock()
+		failed := s.failures > 1 || len(s.recipients) == stallRecipients
+		if overdue(s.since) && (suspended || failed && now.Sub(s.failedAt) < stallLifetime) {
+			since, local = s.since, !suspended && s.failures == s.connectionLimits && len(s.recipients) < stallRecipients
+		}
+		s.mu.Unlock()
+	}
+	if !since.IsZero() {
+		return since, local
+	}
+	if t := later(a.throttle.startedAt(), s.concludedAt.load()); suspended && overdue(t) {
+		return t, false
+	}
+	return a.hungSince(now), false
+}
+
+// hungSince returns since when the account's calls have been hanging, or zero. One slow response is not enough, because
+// a server may take minutes to scan a message. Origins are excluded, because they limit their own slow calls.
+func (a *Account) hungSince(now time.Time) time.Time {
+	if a.origins != nil {
+		return time.Time{}
+	}
+	if t := a.stall.connecting.stuckSince(1, now); !t.IsZero() {
+		return t
+	}
+	return a.stall.inFlight.stuckSince(min(stallRecipients, a.slots), now)
+}
+
+// Stalled reports whether the account keeps failing without a conclusive attempt.
+func (a *Account) Stalled(now time.Time) bool {
+	since, _ := a.stalledSince(now)
+	return !since.IsZero()
+}
+
+// FailOverIfStalled opens the circuit breaker of a stalled account that has a backup. Call it periodically,
+// because a stall can begin without any call ending.
+func (a *Account) FailOverIfStalled(now time.Time) {
+	since, local := a.stalledSince(now)
+	if a.CanFailOver() && !since.IsZero() && !(local && a.sharesLedger) && a.breaker.trip(now) {
+		a.offerDueLanes(now)
+	}
+}
+
+// lastResponse describes the provider's response to the latest failed call.
+func (a *Account) lastResponse(now time.Time) string {
+	if !a.hungSince(now).IsZero() {
+		return "no response"
+	}
+	a.stall.mu.Lock()
+	describe := a.stall.lastResponse
+	a.stall.mu.Unlock()
+	if describe == nil {
+		return ""
+	}
+	return describe()
+}
+
+// BeginCall records the start of a provider call. EndConnecting and then Learn must follow.
+func (a *Account) BeginCall(now time.Time) {
+	a.stall.inFlight.enter(now)
+	a.stall.connecting.enter(now)
+}
+
+// EndConnecting records that a call is transmitting its message, or has ended without doing so.
+func (a *Account) EndConnecting(now time.Time) { a.stall.connecting.leave(now) }
+
+// pendingCalls counts the calls in one phase, and records when they last made progress.
+type pendingCalls struct {
+	count   atomic.Int32
+	movedAt atomicTime
+	// overtaken is true if an attempt has been conclusive since a call last entered the phase. The calls
+	// that remain are then no evidence of a stall.
+	overtaken atomic.Bool
+}
+
+func (p *pendingCalls) enter(now time.Time) {
+	if p.count.Load() == 0 || p.overtaken.Load() {
+		p.movedAt.store(now)
+		p.overtaken.Store(false)
+	}
+	p.count.Add(1)
+}
+
+// leave returns the number of calls that remain.
+func (p *pendingCalls) leave(now time.Time) int {
+	p.movedAt.store(now)
+	return int(p.count.Add(-1))
+}
+
+// stuckSince returns when a call last left the phase, if that was stallAfter ago and at least n calls remain in it.
+// Otherwise it returns zero.
+func (p *pendingCalls) stuckSince(n int, now time.Time) time.Time {
+	if int(p.count.Load()) < max(n, 1) || p.overtaken.Load() {
+		return time.Time{}
+	}
+	if t := p.movedAt.load(); now.Sub(t) >= stallAfter {
+		return t
+	}
+	return time.Time{}
+}
+
+// atomicTime is a time that is stored without a lock or an allocation, and keeps its monotonic clock reading.
+type atomicTime struct {
+	// base is the first time stored, and offset is the latest one's distance from it.
+	base   atomic.Pointer[time.Time]
+	offset atomic.Int64
+}
+
+func (t *atomicTime) store(now time.Time) {
+	if t.base.Load() == nil {
+		t.base.CompareAndSwap(nil, new(now))
+	}
+	t.offset.Store(int64(now.Sub(*t.base.Load())))
+}
+
+func (t *atomicTime) load() time.Time {
+	if base := t.base.Load(); base != nil {
+		return base.Add(time.Duration(t.offset.Load()))
+	}
+	return time.Time{}
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}

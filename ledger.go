@@ -182,6 +182,10 @@ type Return struct {
 	Reason Reason
 	// After is the delay until the delivery is due again.
 	After time.Duration
+	// Park lets the ledger ignore After and set the delivery aside until its account works
+	// again. The built-in ledgers do so for at most two hours. Reason must be ReasonBreaker,
+	// ReasonBadCredentials or ReasonPaused.
+	Park bool
 	// Try, Maybe and Fail select which of the delivery's counters to increment: attempts
 	// made, attempts that may have arrived, and failed attempts. See Leased.
 	Try, Maybe, Fail bool

@@ -61,6 +61,8 @@ type liveAccount struct {
 	primaries []*liveAccount
 	// turns counts each lane's leases, to rotate over this account and its primaries. Only the dispatcher uses it.
 	turns map[notifier.Priority]int
+	// nothingParkedAt holds when each lane was last found to have no parked deliveries. Only the poll uses it.
+	nothingParkedAt map[notifier.Priority]time.Time
 	// loggedFailover and loggedStall are the states that were last logged. Only the poll uses them.
 	loggedFailover, loggedStall bool
 }
@@ -83,7 +85,7 @@ func openAccounts(cfg *Config) (map[account.Key]*liveAccount, error) {
 					SharedLedger: !cfg.SoleOwner, ManyOrigins: account.HasManyOrigins(ch),
 				}),
 				key: key, channel: a.Channel, log: cfg.Log.With("channel", string(ch), "account", name),
-				permitWindow: make(chan struct{}, permitBatch),
+				permitWindow: make(chan struct{}, permitBatch), nothingParkedAt: map[notifier.Priority]time.Time{},
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -167,15 +166,21 @@ func (e *Engine) checkOptOut(ctx context.Context, d *notifier.Delivery) error {
 	return nil
 }
 
-// waitForPrimary returns how to requeue a borrowed delivery that the backup cannot send. The delay grows with the
-// delivery's age, because each such round costs two ledger writes.
+// waitForPrimary returns how to requeue a borrowed delivery that the backup cannot send. If that will not change soon,
+// the delivery is parked. Otherwise its delay grows with its age, because each such round costs two ledger writes.
 func (w *work) waitForPrimary(cause error) notifier.Return {
 	l, now := w.lease, time.Now()
-	reason, _ := w.primary.ShutBy(now)
 	delay := min(l.LeasedAt.Sub(l.SendAt)/4, l.ExpiresAt.Sub(l.LeasedAt)/2, maxPrimaryWait)
-	r := notifier.Return{Reason: cmp.Or(reason, notifier.ReasonBreaker), After: max(delay, minPrimaryWait)}
-	if probe := w.primary.UntilProbe(now); probe > 0 && errors.Is(cause, errPrimaryFirst) {
+	r := notifier.Return{Reason: notifier.ReasonBreaker, After: max(delay, minPrimaryWait), Park: errors.Is(cause, errPrimaryOnly)}
+	if reason, _ := w.primary.ShutBy(now); reason == notifier.ReasonBadCredentials {
+		r.Reason = reason
+	}
+	switch probe := w.primary.UntilProbe(now); {
+	case errors.Is(cause, errPrimaryFirst) && probe > 0:
 		r.After = min(r.After, probe)
+	case errors.Is(cause, errPaused) && l.Terms.Hop == 0:
+		// The end of the pause releases it too. A hop is excluded, because this reason would stop its route's timer.
+		r.Reason, r.Park = notifier.ReasonPaused, true
 	}
 	return r
 }

@@ -156,7 +156,7 @@ func TestFailover_FaultyBackup(t *testing.T) {
 		id := p.send(pairMessage("once", "a"))
 		p.sleep(2 * pairProbe)
 		p.wantTimeline(id, "sent: rejected@backup sent@main")
-	}, withPolicy("once", "order: send_first\nretry: {max_attempts: 1}\ndata: {n: {required: true}}\nchannels: [{channel: email}]\n"))
+	}, withPolicy("once", "order: send_first\nexpires_after: 1h\nretry: {max_attempts: 1}\ndata: {n: {required: true}}\nchannels: [{channel: email}]\n"))
 	invalid := behavior{Result: newResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress)}
 	for typ, final := range map[string]behavior{"claim_first": rejecting, "send_first": invalid} {
 		runPair(t, "a final rejection under "+typ, func(p *providerPair) {
@@ -319,6 +319,71 @@ func TestFailover_NeverBorrowed(t *testing.T) {
 			p.wantTimeline(id, "pending paused:")
 		}, forced)
 	}
+}
+
+// Deliveries that wait for the primary are leased once by the backup, and take turns as probes.
+func TestFailover_ParksTiedDeliveries(t *testing.T) {
+	t.Parallel()
+	const count = 30
+	leases := func(p *providerPair, ids []notifier.ID) (sum int64) {
+		for _, id := range ids {
+			sum += p.waitEnded(id).Attempts[0].Fence
+		}
+		return sum
+	}
+	acceptAll := func(p *providerPair, typ string) (ids []notifier.ID) {
+		for i := range count {
+			ids = append(ids, p.accept(pairMessage(typ, numberedKey(i))).ID)
+		}
+		return ids
+	}
+	runPair(t, "until force is lifted", func(p *providerPair) {
+		ids := acceptAll(p, "keyed")
+		p.sleep(10 * time.Minute)
+		p.engine.ForceFailover(notifier.ChannelEmail, "main", false)
+		p.sleep(2 * time.Second)
+		if got := len(p.requests()); got != count || leases(p, ids) != 2*count {
+			p.t.Errorf("got %d requests after %d leases, want %d after two leases each", got, leases(p, ids), count)
+		}
+	}, forced)
+	runPair(t, "until a pause of the backup ends", func(p *providerPair) {
+		pause := p.pause(notifier.Pause{Account: "backup", Type: "send_first"})
+		ids := acceptAll(p, "send_first")
+		p.sleep(10 * time.Minute)
+		if _, err := p.engine.Resume(p.t.Context(), pause.ID, "ann", ""); err != nil {
+			p.t.Fatal(err)
+		}
+		p.sleep(3 * time.Second)
+		if got := len(p.requests()); got != count || leases(p, ids) != 2*count {
+			p.t.Errorf("got %d requests after %d leases, want %d after two leases each", got, leases(p, ids), count)
+		}
+	}, forced)
+	runPair(t, "until one of them is a successful probe", func(p *providerPair) {
+		p.main.set(unreachable)
+		p.send(pairMessage("send_first", "first"))
+		p.wantLog("first:main first:backup")
+		acceptAll(p, "keyed")
+		p.sleep(4*pairProbe + 10*time.Second)
+		if got := p.requests(); len(got) != 4 || len(slices.Compact(got)) != 4 {
+			p.t.Errorf("got %v, want four probes with different deliveries", got)
+		}
+		p.main.set(working)
+		p.sleep(pairProbe)
+		if got := len(p.requests()); got != 4+count {
+			p.t.Errorf("got %d requests, want %d", got, 4+count)
+		}
+	})
+	runPair(t, "until a restart without the backup", func(p *providerPair) {
+		acceptAll(p, "keyed")
+		p.sleep(time.Second)
+		p.stop()
+		p.world = openWorld(p.t, p.path, p.install, withEmailAccount("main", func(a *delivery.Account) { a.Failover = channels.FailoverConfig{} }),
+			func(_ *delivery.Config, policies map[string]string) { clear(policies) })
+		p.sleep(2 * time.Second)
+		if got := len(p.requests()); got != count {
+			p.t.Errorf("got %d requests, want %d", got, count)
+		}
+	}, forced)
 }
 
 // stuckClaims ignores the first release, like a node that dies before it.

@@ -50,6 +50,7 @@ func (e *Engine) pollLoop(ctx context.Context) {
 			if !e.cfg.SoleOwner && !due.After(now) && a.CouldLease() {
 				wait = busyPollInterval
 			}
+			e.unpark(ctx, a, lane)
 			a.DueAt(lane.Priority, e.ledger.Clock.ToLocal(due))
 		}
 		if err == nil {

@@ -345,6 +345,7 @@ var graph = map[string]imports{
 	"internal/storage/fanout":     {ours: []string{".", "internal/reach", "ledger"}},
 	"internal/storage/feed":       {ours: []string{".", "ledger"}},
 	"internal/storage/flow":       {ours: []string{"."}},
+	"internal/storage/park":       {ours: []string{"."}},
 	"internal/storage/route":      {ours: []string{".", "internal/reach", "internal/storage/action", "ledger"}},
 	"internal/tally":              {ours: []string{"."}},
 	"internal/testkit":            {ours: []string{"."}, theirs: []string{"github.com/klauspost/compress"}},
@@ -411,7 +412,7 @@ var graph = map[string]imports{
 	"ledger/postgres": {
 		ours: []string{
 			".", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
-			"internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/route",
+			"internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park", "internal/storage/route",
 			"internal/text/serverurl", "ledger",
 		},
 		theirs: []string{pgx, sys},
@@ -420,7 +421,7 @@ var graph = map[string]imports{
 	"ledger/sqlite": {
 		ours: []string{
 			".", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
-			"internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/route", "ledger",
+			"internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park", "internal/storage/route", "ledger",
 		},
 		theirs: []string{"github.com/klauspost/compress", "modernc.org/libc", "modernc.org/sqlite", sys},
 		tests:  []string{"internal/testkit", "ledger/ledgertest"},

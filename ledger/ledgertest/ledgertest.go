@@ -76,6 +76,7 @@ func Run(t *testing.T, open Open) {
 		{"T6 complete", completeRows},
 		{"T7 return", returnRows},
 		{"T7 return unsent", unsentRows},
+		{"T7 park", parkRows},
 		{"T8 sweep", sweepRows},
 		{"T9 cancel", cancelRows},
 		{"T9 cancel by name", cancelForRows},

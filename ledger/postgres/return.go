@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/park"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
@@ -97,7 +98,7 @@ func (l *Ledger) returnDelivery(ctx context.Context, tx pgx.Tx, c *writeBuffer, 
 	if route.Postpones(reason) {
 		c.wakeRoute(h, &t)
 	}
-	c.requeueDelivery(h, ledger.EndedReturned, reason, b.After)
+	c.requeueDelivery(h, ledger.EndedReturned, reason, park.Delay(b, c.now))
 	return notifier.Settled{Verdict: notifier.VerdictDone, State: state, Reason: reason}, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/park"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
@@ -56,7 +57,7 @@ func (w *writer) returnDelivery(owner notifier.Owner, b *notifier.Return) (notif
 		}
 	}
 	if state == notifier.StatePending {
-		err := w.requeueDelivery(h, ledger.EndedReturned, reason, toMicros(w.now.Add(b.After)))
+		err := w.requeueDelivery(h, ledger.EndedReturned, reason, toMicros(w.now.Add(park.Delay(b, w.now))))
 		return notifier.Settled{Verdict: notifier.VerdictDone, State: state, Reason: reason}, err
 	}
 	err = w.endDelivery(h, ledger.ClosedReturn, state, reason)

@@ -32,6 +32,7 @@ type BuiltIn interface {
 	StoredDeliveries
 	TenantFinder
 	TenantLister
+	Unparker
 	Unsubscriber
 	Upgrader
 }
@@ -68,6 +69,20 @@ func (l *Ledger) ListTenants(ctx context.Context) ([]string, error) {
 		return l.tenantLister.ListTenants(ctx)
 	}
 	return nil, nil
+}
+
+// Unparker is a ledger that supports notifier.Return.Park.
+type Unparker interface {
+	// Unpark makes up to limit parked deliveries of a lane due, and returns their number.
+	Unpark(ctx context.Context, lane notifier.Lane, limit int) (int, error)
+}
+
+// Unpark calls the ledger's [Unparker]. It returns 0 if the ledger does not implement that interface.
+func (l *Ledger) Unpark(ctx context.Context, lane notifier.Lane, limit int) (int, error) {
+	if l.unparker != nil {
+		return Query(ctx, func(ctx context.Context) (int, error) { return l.unparker.Unpark(ctx, lane, limit) })
+	}
+	return 0, nil
 }
 
 // failoverGate is a ledger that may be shared with nodes of an earlier release.

@@ -47,6 +47,7 @@ type Ledger struct {
 	scrubber      Scrubber
 	tenantFinder  TenantFinder
 	tenantLister  TenantLister
+	unparker      Unparker
 	unsubscriber  Unsubscriber
 }
 
@@ -79,6 +80,7 @@ func New(l ledger.Ledger) *Ledger {
 	s.scrubber, _ = l.(Scrubber)
 	s.tenantFinder, _ = l.(TenantFinder)
 	s.tenantLister, _ = l.(TenantLister)
+	s.unparker, _ = l.(Unparker)
 	s.unsubscriber, _ = l.(Unsubscriber)
 	return s
 }

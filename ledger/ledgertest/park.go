@@ -1,0 +1,53 @@
+package ledgertest
+
+import (
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
+)
+
+// park accepts, leases and parks a delivery that does not expire during the test.
+func (w *world) park(key string) notifier.DeliveryID {
+	in := w.newIntent(key, sendFirst, 1)
+	in.ExpiresAt = w.clock.Now().Add(24 * time.Hour)
+	in.Deliveries[0].ExpiresAt = in.ExpiresAt
+	w.accept(in)
+	h := w.leaseHold(me)
+	w.returnLease(me, notifier.Return{Hold: h, Reason: notifier.ReasonBreaker, After: time.Second, Park: true})
+	return h.ID
+}
+
+func (w *world) wantUnparked(from notifier.Lane, limit, want int) {
+	w.Helper()
+	if got, err := requireCapability[store.Unparker](w).Unpark(w.ctx, from, limit); err != nil || got != want {
+		w.Errorf("Unpark(%v, %d) = %d, %v; want %d", from, limit, got, err, want)
+	}
+}
+
+var parkRows = []row{
+	{"parked deliveries are unparked in order, and only from the given lane", func(w *world) {
+		first := w.park("a")
+		w.advanceClock(time.Second)
+		second := w.park("b")
+		w.advanceClock(time.Hour)
+		third := w.park("c")
+		w.wantState(first, notifier.StatePending, notifier.ReasonBreaker, 0)
+		w.wantUnparked(notifier.Lane{Channel: lane.Channel, Account: "other", Priority: lane.Priority}, 10, 0)
+		for _, want := range []notifier.DeliveryID{first, second, third} {
+			w.wantUnparked(lane, 1, 1)
+			wantEqual(w, "unparked delivery", w.leaseHold(me).ID, want)
+		}
+		w.wantUnparked(lane, 10, 0)
+	}},
+	{"a parked delivery falls due within two hours", func(w *world) {
+		id := w.park("a")
+		w.advanceClock(2 * time.Hour)
+		wantEqual(w, "leased delivery", w.leaseHold(me).ID, id)
+	}},
+	{"a backoff that ends in the same second is not unparked", func(w *world) {
+		due := *w.deliveryState(w.park("a")).NextAttemptAt
+		w.returnLease(me, notifier.Return{Hold: new(w.acceptLeased(sendFirst)).Hold(), Reason: notifier.ReasonBackoff, After: due.Sub(w.clock.Now())})
+		w.wantUnparked(lane, 10, 1)
+	}},
+}

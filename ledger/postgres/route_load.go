@@ -85,7 +85,7 @@ func (l *Ledger) loadNotifications(ctx context.Context, tx pgx.Tx, tenant string
 			if r.HasEvidence {
 				own, evidence = evidence[0], evidence[1:]
 			}
-			all.byID[r.ID].Add(d, r.ProviderID, own)
+			all.byID[r.ID].Add(d, r.ProviderID, ledger.ApplicableEvidence(d.Lane.Channel, r.State, r.ProviderID, r.Caller, own))
 		}
 	}
 	return all, nil
@@ -106,6 +106,7 @@ type deliveryRow struct {
 	Reason                                        notifier.Reason
 	Cause                                         notifier.SuppressionCause
 	ProviderID                                    string
+	Caller                                        notifier.Owner
 	Maybe                                         int
 	HasUnknown, HasRejected                       bool
 }
@@ -120,6 +121,7 @@ func (l *Ledger) lockDeliveries(ctx context.Context, tx pgx.Tx, tenant string, n
 	const list = `SELECT d.nid, d.ch, d.redrive_of, n.tenant, n.policy, d.terms, d.lane, d.effect_key, d.content IS NULL, e.ch IS NOT NULL,
 			n.expires_at, d.send_at, r.due, coalesce(r.expires_at, q.expires_at), o.finished_at,
 			coalesce(o.state, ''), coalesce(o.reason, r.reason, ''), coalesce(o.attempt_reason, ''), coalesce(o.provider_id, ''),
+			CASE WHEN o.called THEN o.owner ELSE '' END,
 			coalesce(o.maybe + (o.called AND o.outcome IN ('sent', 'unknown'))::int, 0),
 			coalesce(o.maybe > 0 OR o.called AND o.outcome = 'unknown', false),
 			coalesce(o.called AND o.outcome IN ('rejected', 'invalid_address') OR o.tries > 0 AND EXISTS (SELECT 1 FROM attempt_end f
@@ -178,7 +180,7 @@ func (l *Ledger) decodeDelivery(ctx context.Context, tx pgx.Tx, r *deliveryRow, 
 // readEvidence returns the evidence about each delivery, oldest first. The deliveries must be
 // of one day.
 func readEvidence(ctx context.Context, tx pgx.Tx, ids ...notifier.DeliveryID) ([][]ledger.Word, error) {
-	const find = `SELECT s.i - 1, e.kind, e.outcome, e.reason, e.provider_id, coalesce(e.started_at, e.at), e.person
+	const find = `SELECT s.i - 1, e.kind, e.outcome, e.reason, e.provider_id, coalesce(e.started_at, e.at), e.person, e.owner
 		FROM unnest($1::uuid[], $2::int[]) WITH ORDINALITY AS s(nid, ch, i)
 		CROSS JOIN LATERAL (SELECT * FROM evidence f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) e ORDER BY e.at`
 	if len(ids) == 0 {
@@ -193,7 +195,7 @@ func readEvidence(ctx context.Context, tx pgx.Tx, ids ...notifier.DeliveryID) ([
 	var i int
 	var e ledger.Word
 	var outcome string
-	_, err = pgx.ForEachRow(rows, []any{&i, &e.Kind, &outcome, &e.Reason, &e.Message, &e.At, &e.By}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&i, &e.Kind, &outcome, &e.Reason, &e.Message, &e.At, &e.By, &e.Owner}, func() error {
 		err := e.Outcome.UnmarshalText([]byte(outcome))
 		all[i] = append(all[i], e)
 		return err

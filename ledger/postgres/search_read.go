@@ -69,10 +69,11 @@ const (
 	searchDeliveries = `SELECT d.nid, d.ch, d.redrive_of, d.lane, d.address, d.terms, `
 	searchFacts      = ` FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (SELECT nid, ch, redrive_of, lane, address, terms FROM delivery d
 			WHERE d.nid = s.nid AND d.nid >= @low AND d.nid <= @high AND (@lanes::smallint[] IS NULL OR d.lane = ANY (@lanes)) OFFSET 0) d`
-	noStates = `'', '', '', NULL::timestamptz, NULL::timestamptz, '', 0` + searchFacts
+	noStates = `'', '', '', NULL::timestamptz, NULL::timestamptz, '', 0, ''` + searchFacts
 	// Most deliveries are finished, so the queue is read only for those without an outcome.
 	states = `coalesce(o.state, q.state, w.state, ''), coalesce(o.reason, q.reason, w.reason, ''), coalesce(o.provider_id, ''), coalesce(q.due, w.due), o.finished_at,
-			coalesce(o.attempt_reason, ''), coalesce(o.maybe + (o.called AND o.outcome IN ('sent', 'unknown'))::int, 0)` + searchFacts + `
+			coalesce(o.attempt_reason, ''), coalesce(o.maybe + (o.called AND o.outcome IN ('sent', 'unknown'))::int, 0),
+			CASE WHEN o.called THEN o.owner ELSE '' END` + searchFacts + `
 		LEFT JOIN LATERAL (SELECT * FROM outcome o
 			WHERE o.nid = d.nid AND o.ch = d.ch AND o.nid >= @low AND o.nid <= @high OFFSET 0) o ON true
 		LEFT JOIN LATERAL (SELECT CASE q.status WHEN 0 THEN 'pending' ELSE 'sending' END AS state, CASE q.status WHEN 0 THEN 'due' ELSE '' END AS reason, q.due
@@ -116,10 +117,11 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 		d       notifier.DeliveryState
 		packed  []byte
 		message string
+		caller  notifier.Owner
 		due     pgtype.Timestamptz
 		ended   pgtype.Timestamptz
 	)
-	_, err = pgx.ForEachRow(rows, []any{&nid, &d.ID.Ordinal, &copyOf, &lane, &packed, &terms, &d.State, &d.Reason, &message, &due, &ended, &d.Cause, &d.PossibleEffects}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&nid, &d.ID.Ordinal, &copyOf, &lane, &packed, &terms, &d.State, &d.Reason, &message, &due, &ended, &d.Cause, &d.PossibleEffects, &caller}, func() error {
 		address, err := unpackAddress(packed)
 		if err != nil {
 			return err
@@ -129,7 +131,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 		one.RedriveOf = originalDeliveryID(one.ID, copyOf)
 		if one.State.Finished() {
 			one.EndedAt = timeOrZero(ended)
-			route.ApplyEvidence(&one, message, said[one.ID])
+			route.ApplyEvidence(&one, message, ledger.ApplicableEvidence(one.Channel, one.State, message, caller, said[one.ID]))
 		}
 		if one.Channel == notifier.ChannelEmail {
 			emails[one.ID] = terms
@@ -153,7 +155,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 
 // readEvidence reads the evidence about the notifications' deliveries, such as receipts and resolutions.
 func (k *searchReader) readEvidence(ctx context.Context, ids []notifier.ID) (map[notifier.DeliveryID][]ledger.Word, error) {
-	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
+	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
 			SELECT * FROM evidence e WHERE e.nid = s.nid AND e.nid >= @low AND e.nid <= @high OFFSET 0) e
 		WHERE e.kind <> 'lookup_none' ORDER BY e.at`
 	rows, err := k.tx.Query(ctx, find, k.argsForIDs(ids))
@@ -169,7 +171,7 @@ func (k *searchReader) readEvidence(ctx context.Context, ids []notifier.ID) (map
 		at      time.Time
 	)
 	all := make(map[notifier.DeliveryID][]ledger.Word)
-	_, err = pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &one.Kind, &outcome, &one.Reason, &one.Message, &started, &at}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &one.Kind, &outcome, &one.Reason, &one.Message, &started, &at, &one.Owner}, func() error {
 		id.Notification, one.At = nid, cmp.Or(timeOrZero(started), at.UTC())
 		all[id] = append(all[id], one)
 		return all[id][len(all[id])-1].Outcome.UnmarshalText([]byte(outcome))

@@ -85,10 +85,11 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 		columns  = `SELECT q.ch, q.d, d.terms, d.effect_key, d.send_at, d.redrive_of + 1, l.channel, l.account, l.priority, n.tenant, n.type, n.ord,
 			n.expires_at, d.content IS NULL, `
 		joins = ` q CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` WHERE q.nid = ?`
-		list  = columns + `q.due, q.expires_at, 'pending', q.reason, '', '', 0, 0, 0, 0 FROM queue` + joins + ` UNION ALL ` + columns + `0, 0, q.state, q.reason,
+		list  = columns + `q.due, q.expires_at, 'pending', q.reason, '', '', 0, 0, 0, 0, '' FROM queue` + joins + ` UNION ALL ` + columns + `0, 0, q.state, q.reason,
 			q.attempt_reason, q.provider_id, q.finished_at, q.maybe + (q.called AND q.outcome IN ('sent', 'unknown')),
 			q.maybe > 0 OR q.called AND q.outcome = 'unknown', q.called AND q.outcome IN ('rejected', 'invalid_address') OR
-			q.tries > 0 AND EXISTS (SELECT 1 FROM attempt a WHERE a.nid = q.nid AND a.ch = q.ch AND a.outcome = 'rejected') FROM outcome` + joins + ` ORDER BY 1`
+			q.tries > 0 AND EXISTS (SELECT 1 FROM attempt a WHERE a.nid = q.nid AND a.ch = q.ch AND a.outcome = 'rejected'),
+			iif(q.called, q.owner, '') FROM outcome` + joins + ` ORDER BY 1`
 	)
 	n := &loaded{Notification: route.Notification{ID: id}}
 	at, err := w.queryRow(position, id[:])
@@ -115,6 +116,7 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 		d.HasUnknown, d.HasRejected = r.int(22) != 0, r.int(23) != 0
 		d.View = notifier.DeliveryState{State: notifier.State(r.str(16)), Reason: notifier.Reason(r.str(17)),
 			Cause: notifier.SuppressionCause(r.str(18)), EndedAt: r.time(20), PossibleEffects: int(r.int(21))}
+		evidence[d.ID.Ordinal] = ledger.ApplicableEvidence(d.Lane.Channel, d.View.State, r.str(19), notifier.Owner(r.str(24)), evidence[d.ID.Ordinal])
 		deliveries, n.rows, terms, providerIDs = append(deliveries, d), append(n.rows, r.int(1)), append(terms, r.int(2)), append(providerIDs, r.str(19))
 		return nil
 	}, id[:], id[:])
@@ -141,10 +143,10 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 
 // readEvidence returns the evidence about a notification's deliveries by ordinal, oldest first.
 func (w *writer) readEvidence(id notifier.ID) (map[uint16][]ledger.Word, error) {
-	const find = `SELECT ch, kind, outcome, reason, provider_id, coalesce(nullif(started_at, 0), at), person FROM evidence WHERE nid = ? ORDER BY at`
+	const find = `SELECT ch, kind, outcome, reason, provider_id, coalesce(nullif(started_at, 0), at), person, owner FROM evidence WHERE nid = ? ORDER BY at`
 	evidence := map[uint16][]ledger.Word{}
 	err := w.forEachRow(find, func(r row) error {
-		e := ledger.Word{Kind: notifier.EvidenceKind(r.str(1)), Reason: notifier.Reason(r.str(3)), Message: r.str(4), At: r.time(5), By: r.str(6)}
+		e := ledger.Word{Kind: notifier.EvidenceKind(r.str(1)), Reason: notifier.Reason(r.str(3)), Message: r.str(4), At: r.time(5), By: r.str(6), Owner: notifier.Owner(r.str(7))}
 		err := e.Outcome.UnmarshalText([]byte(r.str(2)))
 		evidence[uint16(r.int(0))] = append(evidence[uint16(r.int(0))], e)
 		return err

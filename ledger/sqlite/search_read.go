@@ -37,10 +37,10 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) error {
 	const (
 		ended = `SELECT o.nid, o.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, d.address ->> '$.value', o.state, o.reason, o.provider_id, 0, o.finished_at,
-				o.attempt_reason, o.maybe + (o.called AND o.outcome IN ('sent', 'unknown')), ` + isCopySQL + ` FROM json_each(?) s
+				o.attempt_reason, o.maybe + (o.called AND o.outcome IN ('sent', 'unknown')), iif(o.called, o.owner, ''), ` + isCopySQL + ` FROM json_each(?) s
 			CROSS JOIN notification n ON n.n = s.value CROSS JOIN outcome o ON o.nid = n.nid CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
 			WHERE ? IN ('', l.channel)`
-		open = `SELECT q.nid, q.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, d.address ->> '$.value', CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + waitReason + `, '', due, 0, '', 0, ` + isCopySQL + ` FROM json_each(?) s
+		open = `SELECT q.nid, q.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, d.address ->> '$.value', CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + waitReason + `, '', due, 0, '', 0, '', ` + isCopySQL + ` FROM json_each(?) s
 			CROSS JOIN notification n ON n.n = s.value CROSS JOIN queue q ON q.nid = n.nid CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane
 			WHERE ? IN ('', l.channel)`
 	)
@@ -62,15 +62,16 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 		var nid []byte
 		var d notifier.DeliveryState
 		var address, message string
+		var caller notifier.Owner
 		var due, ended, original int64
-		if err := scan(&nid, &d.ID.Ordinal, &original, &d.Channel, &d.Account, &address, &d.State, &d.Reason, &message, &due, &ended, &d.Cause, &d.PossibleEffects, &d.Copy); err != nil {
+		if err := scan(&nid, &d.ID.Ordinal, &original, &d.Channel, &d.Account, &address, &d.State, &d.Reason, &message, &due, &ended, &d.Cause, &d.PossibleEffects, &caller, &d.Copy); err != nil {
 			return err
 		}
 		d.ID.Notification, d.NextAttemptAt = idFromBytes(nid), optionalTimeFromMicros(due)
 		d.RedriveOf = originalDeliveryID(d.ID, original)
 		if d.State.Finished() {
 			d.EndedAt = fromMicros(ended)
-			route.ApplyEvidence(&d, message, said[d.ID])
+			route.ApplyEvidence(&d, message, ledger.ApplicableEvidence(d.Channel, d.State, message, caller, said[d.ID]))
 		}
 		n := of[d.ID.Notification]
 		n.Deliveries, n.Addresses = append(n.Deliveries, d), append(n.Addresses, address)
@@ -88,7 +89,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 
 // readEvidence reads the evidence about the notifications' deliveries, such as receipts and resolutions.
 func (k *searchReader) readEvidence(ctx context.Context, numbers string) (map[notifier.DeliveryID][]ledger.Word, error) {
-	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at FROM json_each(?) s
+	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner FROM json_each(?) s
 		CROSS JOIN notification n ON n.n = s.value CROSS JOIN evidence e ON e.nid = n.nid WHERE e.kind <> 'lookup_none' ORDER BY e.at`
 	all := make(map[notifier.DeliveryID][]ledger.Word)
 	err := queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
@@ -99,7 +100,7 @@ func (k *searchReader) readEvidence(ctx context.Context, numbers string) (map[no
 			outcome     string
 			started, at int64
 		)
-		if err := scan(&nid, &id.Ordinal, &one.Kind, &outcome, &one.Reason, &one.Message, &started, &at); err != nil {
+		if err := scan(&nid, &id.Ordinal, &one.Kind, &outcome, &one.Reason, &one.Message, &started, &at, &one.Owner); err != nil {
 			return err
 		}
 		id.Notification, one.At = idFromBytes(nid), fromMicros(cmp.Or(started, at))

@@ -155,7 +155,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 
 // readEvidence reads the evidence about the notifications' deliveries, such as receipts and resolutions.
 func (k *searchReader) readEvidence(ctx context.Context, ids []notifier.ID) (map[notifier.DeliveryID][]ledger.Word, error) {
-	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
+	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner, e.person FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
 			SELECT * FROM evidence e WHERE e.nid = s.nid AND e.nid >= @low AND e.nid <= @high OFFSET 0) e
 		WHERE e.kind <> 'lookup_none' ORDER BY e.at`
 	rows, err := k.tx.Query(ctx, find, k.argsForIDs(ids))
@@ -171,7 +171,7 @@ func (k *searchReader) readEvidence(ctx context.Context, ids []notifier.ID) (map
 		at      time.Time
 	)
 	all := make(map[notifier.DeliveryID][]ledger.Word)
-	_, err = pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &one.Kind, &outcome, &one.Reason, &one.Message, &started, &at, &one.Owner}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &one.Kind, &outcome, &one.Reason, &one.Message, &started, &at, &one.Owner, &one.By}, func() error {
 		id.Notification, one.At = nid, cmp.Or(timeOrZero(started), at.UTC())
 		all[id] = append(all[id], one)
 		return all[id][len(all[id])-1].Outcome.UnmarshalText([]byte(outcome))

@@ -89,7 +89,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 
 // readEvidence reads the evidence about the notifications' deliveries, such as receipts and resolutions.
 func (k *searchReader) readEvidence(ctx context.Context, numbers string) (map[notifier.DeliveryID][]ledger.Word, error) {
-	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner FROM json_each(?) s
+	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner, e.person FROM json_each(?) s
 		CROSS JOIN notification n ON n.n = s.value CROSS JOIN evidence e ON e.nid = n.nid WHERE e.kind <> 'lookup_none' ORDER BY e.at`
 	all := make(map[notifier.DeliveryID][]ledger.Word)
 	err := queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
@@ -100,7 +100,7 @@ func (k *searchReader) readEvidence(ctx context.Context, numbers string) (map[no
 			outcome     string
 			started, at int64
 		)
-		if err := scan(&nid, &id.Ordinal, &one.Kind, &outcome, &one.Reason, &one.Message, &started, &at, &one.Owner); err != nil {
+		if err := scan(&nid, &id.Ordinal, &one.Kind, &outcome, &one.Reason, &one.Message, &started, &at, &one.Owner, &one.By); err != nil {
 			return err
 		}
 		id.Notification, one.At = idFromBytes(nid), fromMicros(cmp.Or(started, at))

@@ -2,7 +2,6 @@ package calls
 
 import (
 	"crypto/sha256"
-	"crypto/subtle"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -77,30 +76,27 @@ func (r *Keyring) RejectsAll() bool {
 	return !ring.open && len(ring.keys) == 0
 }
 
-type credential struct {
-	hash   [sha256.Size]byte
-	caller Caller
-}
-
 // keySet is an immutable snapshot of the API keys.
 type keySet struct {
 	// open is true if the Keyring has never had a key. Loopback callers then need none.
-	open        bool
-	keys        []Key
-	credentials []credential
+	open bool
+	keys []Key
+	// callers holds the caller of each API key, by the key's hash.
+	callers map[[sha256.Size]byte]*Caller
 	// anonymous is the caller on a server without API keys.
 	anonymous Caller
 }
 
 // newKeySet skips keys with a malformed hash, so they authenticate no caller.
 func newKeySet(keys []Key, open bool) *keySet {
-	ring := &keySet{open: open, keys: keys, anonymous: Caller{Name: "loopback", Tenant: DefaultTenant, Scopes: []Scope{ScopeSend, ScopeRead, ScopeOperate, ScopeEvents}}}
+	ring := &keySet{open: open, keys: keys, callers: make(map[[sha256.Size]byte]*Caller, len(keys)),
+		anonymous: Caller{Name: "loopback", Tenant: DefaultTenant, Scopes: []Scope{ScopeSend, ScopeRead, ScopeOperate, ScopeEvents}}}
 	for _, k := range keys {
 		b, err := hex.DecodeString(k.SHA256)
 		if err != nil || len(b) != sha256.Size {
 			continue
 		}
-		ring.credentials = append(ring.credentials, credential{[sha256.Size]byte(b), Caller{Name: k.Name, Tenant: k.Tenant, Scopes: k.Scopes, Types: k.Types, TenantOnly: k.TenantOnly}})
+		ring.callers[[sha256.Size]byte(b)] = &Caller{Name: k.Name, Tenant: k.Tenant, Scopes: k.Scopes, Types: k.Types, TenantOnly: k.TenantOnly}
 	}
 	return ring
 }
@@ -123,14 +119,8 @@ func (r *Keyring) Authenticate(authorizations []string, host string) (*Caller, e
 	if !strings.EqualFold(scheme, "Bearer") || token == "" {
 		return nil, unauthenticatedError("send exactly one header of the form Authorization: Bearer <API key>")
 	}
-	// Compare all hashes in constant time, so that timing reveals nothing about them.
-	sum := sha256.Sum256([]byte(token))
-	var found *Caller
-	for i := range ring.credentials {
-		if subtle.ConstantTimeCompare(sum[:], ring.credentials[i].hash[:]) == 1 {
-			found = &ring.credentials[i].caller
-		}
-	}
+	// The lookup's timing depends only on hashes, from which no API key can be derived.
+	found := ring.callers[sha256.Sum256([]byte(token))]
 	if found == nil {
 		return nil, unauthenticatedError("invalid API key")
 	}
@@ -140,10 +130,9 @@ func (r *Keyring) Authenticate(authorizations []string, host string) (*Caller, e
 // FindCaller returns the caller of the API key whose hash satisfies match, or nil. It always tests
 // every key.
 func (r *Keyring) FindCaller(match func(sum [sha256.Size]byte) bool) (found *Caller) {
-	ring := r.keys.Load()
-	for i := range ring.credentials {
-		if match(ring.credentials[i].hash) {
-			found = &ring.credentials[i].caller
+	for sum, caller := range r.keys.Load().callers {
+		if match(sum) {
+			found = caller
 		}
 	}
 	return found

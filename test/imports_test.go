@@ -157,7 +157,7 @@ var graph = map[string]imports{
 		},
 		theirs: []string{"golang.org/x/sync", prometheus},
 		tests: []string{
-			"channels/sms", "internal/ingress/calls", "internal/reconcile", "internal/storage/action", "internal/tally",
+			"channels/email", "channels/simulate", "channels/sms", "internal/ingress/calls", "internal/reconcile", "internal/storage/action", "internal/tally",
 			"ledger/postgres", "ledger/sqlite", "redisscript", "servertest",
 		},
 	},

@@ -54,11 +54,11 @@ func TestClassify_EveryReasonAndCause(t *testing.T) {
 		"unsubscribe": withheld, "stop": blocked, "invalid_address": blocked, "operator": blocked,
 		"complaint": {notifier.StateSuppressed, declined, failed},
 	}
-	for _, reason := range notifier.EndReasons {
+	for _, reason := range notifier.AllEndReasons() {
 		r := reasons[reason]
 		wantDecisions(t, string(reason), r.claimFirst, r.sendFirst, notifier.DeliveryState{State: r.state, Reason: reason})
 	}
-	for _, cause := range notifier.SuppressionCauses {
+	for _, cause := range notifier.AllSuppressionCauses() {
 		r := causes[cause]
 		wantDecisions(t, string(cause), r.claimFirst, r.sendFirst, notifier.DeliveryState{State: r.state, Reason: notifier.ReasonSuppression, Cause: cause})
 	}

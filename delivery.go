@@ -198,5 +198,7 @@ const (
 	ChannelWebhook Channel = "webhook"
 )
 
-// Channels lists all channels in documentation order.
-var Channels = [...]Channel{ChannelAPNs, ChannelFCM, ChannelWebPush, ChannelEmail, ChannelSMS, ChannelWebhook}
+// AllChannels returns the channels in documentation order.
+func AllChannels() []Channel {
+	return []Channel{ChannelAPNs, ChannelFCM, ChannelWebPush, ChannelEmail, ChannelSMS, ChannelWebhook}
+}

@@ -15,8 +15,8 @@ const (
 	PriorityBulk   Priority = "bulk"
 )
 
-// Priorities lists all priorities, highest first.
-var Priorities = [...]Priority{PriorityHigh, PriorityNormal, PriorityBulk}
+// AllPriorities returns the priorities, highest first.
+func AllPriorities() []Priority { return []Priority{PriorityHigh, PriorityNormal, PriorityBulk} }
 
 // Request is a decoded API request to send one notification.
 type Request struct {

@@ -17,8 +17,8 @@ const (
 	PauseRewound PauseCause = "ledger_rewound"
 )
 
-// PauseCauses lists all causes.
-var PauseCauses = [...]PauseCause{PauseOperator, PauseRewound}
+// AllPauseCauses returns the causes of a pause.
+func AllPauseCauses() []PauseCause { return []PauseCause{PauseOperator, PauseRewound} }
 
 // Pause is a persistent rule that blocks new attempts for matching deliveries. In-flight
 // attempts finish, notifications are still accepted, and deliveries still expire. Type,

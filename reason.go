@@ -56,14 +56,20 @@ const (
 	ReasonLedgerRewound Reason = "ledger_rewound"
 )
 
-// WaitReasons lists the reasons of pending deliveries.
-var WaitReasons = [...]Reason{ReasonDue, ReasonScheduled, ReasonBackoff, ReasonThrottled, ReasonBreaker, ReasonBadCredentials, ReasonCap,
-	ReasonQuietHours, ReasonPaused, ReasonRedisDown, ReasonEntityBusy, ReasonNextChannel}
+// AllWaitReasons returns the reasons of pending deliveries.
+func AllWaitReasons() []Reason {
+	return []Reason{ReasonDue, ReasonScheduled, ReasonBackoff, ReasonThrottled, ReasonBreaker, ReasonBadCredentials, ReasonCap,
+		ReasonQuietHours, ReasonPaused, ReasonRedisDown, ReasonEntityBusy, ReasonNextChannel}
+}
 
-// EndReasons lists the reasons of finished deliveries.
-var EndReasons = [...]Reason{ReasonReplyLost, ReasonWorkerLost, ReasonTimeOut, ReasonProviderError, ReasonUnknownsUsed, ReasonInvalidAddress,
-	ReasonForbiddenAddress, ReasonBadContent, ReasonRefused, ReasonCapped, ReasonStale, ReasonSuppression, ReasonGaveUp, ReasonNotAllowed,
-	ReasonTooLate, ReasonAttemptsUsed, ReasonCaller, ReasonOperator, ReasonForgotten}
+// AllEndReasons returns the reasons of finished deliveries.
+func AllEndReasons() []Reason {
+	return []Reason{ReasonReplyLost, ReasonWorkerLost, ReasonTimeOut, ReasonProviderError, ReasonUnknownsUsed, ReasonInvalidAddress,
+		ReasonForbiddenAddress, ReasonBadContent, ReasonRefused, ReasonCapped, ReasonStale, ReasonSuppression, ReasonGaveUp, ReasonNotAllowed,
+		ReasonTooLate, ReasonAttemptsUsed, ReasonCaller, ReasonOperator, ReasonForgotten}
+}
 
-// AttemptReasons lists the reasons that apply only to attempts.
-var AttemptReasons = [...]Reason{ReasonUnreachable, ReasonGate, ReasonLeaseLapsed, ReasonDrain, ReasonClaimHeld, ReasonLedgerRewound}
+// AllAttemptReasons returns the reasons that apply only to attempts.
+func AllAttemptReasons() []Reason {
+	return []Reason{ReasonUnreachable, ReasonGate, ReasonLeaseLapsed, ReasonDrain, ReasonClaimHeld, ReasonLedgerRewound}
+}

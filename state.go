@@ -19,9 +19,11 @@ const (
 	StateCancelled  State = "cancelled"
 )
 
-// States lists all states in lifecycle order.
-var States = [...]State{StatePending, StateSending, StateSent, StateDelivered, StateRejected, StateUnknown,
-	StateSuppressed, StateExpired, StateDead, StateCancelled}
+// AllStates returns the states in lifecycle order.
+func AllStates() []State {
+	return []State{StatePending, StateSending, StateSent, StateDelivered, StateRejected, StateUnknown,
+		StateSuppressed, StateExpired, StateDead, StateCancelled}
+}
 
 // Finished reports whether s is a final state.
 func (s State) Finished() bool { return s != StatePending && s != StateSending }

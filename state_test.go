@@ -117,7 +117,7 @@ func TestReasons_EachIsInOneList(t *testing.T) {
 		return true
 	})
 	var listed []string
-	for _, r := range slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:], notifier.AttemptReasons[:]) {
+	for _, r := range slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons(), notifier.AllAttemptReasons()) {
 		listed = append(listed, string(r))
 	}
 	if diff := cmp.Diff(declared, listed); diff != "" {

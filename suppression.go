@@ -23,8 +23,10 @@ const (
 	CauseOperator       SuppressionCause = "operator"
 )
 
-// SuppressionCauses lists all causes.
-var SuppressionCauses = [...]SuppressionCause{CauseUnsubscribe, CauseStop, CauseInvalidAddress, CauseComplaint, CauseOperator}
+// AllSuppressionCauses returns the causes of a suppression.
+func AllSuppressionCauses() []SuppressionCause {
+	return []SuppressionCause{CauseUnsubscribe, CauseStop, CauseInvalidAddress, CauseComplaint, CauseOperator}
+}
 
 // Values of Suppression.By for suppressions that come from a provider's report or the
 // recipient's own action, rather than from an API request.

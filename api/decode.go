@@ -123,7 +123,7 @@ func (p *sendBody) decodeAddresses(d *strictjson.Decoder) error {
 	p.req.To = map[notifier.Channel][]notifier.Address{}
 	return d.Members(func(name string) error {
 		ch := notifier.Channel(name)
-		if !slices.Contains(notifier.Channels[:], ch) {
+		if !slices.Contains(notifier.AllChannels(), ch) {
 			return request.UnknownChannel(ch)
 		}
 		if d.Null() {

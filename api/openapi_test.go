@@ -141,8 +141,8 @@ func TestOpenAPI_Enums(t *testing.T) {
 	t.Parallel()
 	schemas := fetchOpenAPI(t).Components.Schemas
 	for name, want := range map[string]any{
-		"Channel": notifier.Channels, "State": notifier.States, "SuppressionCause": notifier.SuppressionCauses,
-		"Reason": slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:]), "AttemptReason": notifier.AttemptReasons,
+		"Channel": notifier.AllChannels(), "State": notifier.AllStates(), "SuppressionCause": notifier.AllSuppressionCauses(),
+		"Reason": slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons()), "AttemptReason": notifier.AllAttemptReasons(),
 	} {
 		if diff := cmp.Diff(fmt.Sprint(want), fmt.Sprint(schemas[name].Value.Enum)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
@@ -216,7 +216,7 @@ func TestOpenAPI_ExamplesOfTheManual(t *testing.T) {
 			found++
 		}
 	}
-	if found < len(notifier.Channels)+1 {
+	if found < len(notifier.AllChannels())+1 {
 		t.Errorf("the manual has %d examples, want one for each channel and an error", found)
 	}
 }

@@ -72,7 +72,7 @@ func newFanoutRow(f *fanout.Fanout, now time.Time) fanoutRow {
 	}
 	row.Recipients = int64(f.Progress.Recipients)
 	percent := func(n int64) float64 { return 100 * float64(n) / float64(row.Recipients) }
-	for _, state := range notifier.States {
+	for _, state := range notifier.AllStates() {
 		share := stateShare{State: state, Count: int64(f.Progress.Counts[state])}
 		if share.Count == 0 {
 			continue

@@ -168,9 +168,9 @@ var templateFuncs = template.FuncMap{
 	"join":        strings.Join,
 	"select":      newSelect,
 	"reasons":     searchableReasons,
-	"channels":    func() []string { return toStrings(notifier.Channels[:]) },
-	"states":      func() []string { return toStrings(notifier.States[:]) },
-	"causes":      func() []string { return toStrings(notifier.SuppressionCauses[:]) },
+	"channels":    func() []string { return toStrings(notifier.AllChannels()) },
+	"states":      func() []string { return toStrings(notifier.AllStates()) },
+	"causes":      func() []string { return toStrings(notifier.AllSuppressionCauses()) },
 	"meaning":     func(r notifier.Reason) string { return formatSentence(reasons[r].meaning) },
 	"nextStep":    func(r notifier.Reason) string { return formatSentence(reasons[r].nextStep) },
 }

@@ -63,7 +63,7 @@ var reasons = map[notifier.Reason]explanation{
 
 // searchableReasons returns the reasons that a delivery can have, sorted by name.
 func searchableReasons() []string {
-	all := slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:])
+	all := slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons())
 	return slices.Sorted(slices.Values(toStrings(all)))
 }
 

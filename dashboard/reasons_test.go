@@ -16,10 +16,10 @@ func TestNotification_EveryReason(t *testing.T) {
 	f := newFake(t)
 	s := newSite(f.config())
 	states := map[notifier.Reason]notifier.State{}
-	for _, r := range notifier.WaitReasons {
+	for _, r := range notifier.AllWaitReasons() {
 		states[r] = notifier.StatePending
 	}
-	for _, r := range notifier.EndReasons {
+	for _, r := range notifier.AllEndReasons() {
 		states[r] = notifier.StateDead
 		if slices.Contains([]notifier.Reason{notifier.ReasonReplyLost, notifier.ReasonTimeOut}, r) {
 			states[r] = notifier.StateUnknown
@@ -33,7 +33,7 @@ func TestNotification_EveryReason(t *testing.T) {
 		}
 	}
 	now := time.Now()
-	for _, r := range notifier.AttemptReasons {
+	for _, r := range notifier.AllAttemptReasons() {
 		n := f.addNotification(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: now},
 			notifier.DeliveryState{Channel: notifier.ChannelAPNs, Account: "shop", State: notifier.StatePending, Reason: notifier.ReasonBackoff,
 				Attempts: []notifier.AttemptView{{StartedAt: &now, FinishedAt: &now, Outcome: "not_sent", Reason: r}}})

@@ -14,7 +14,7 @@ import (
 
 func TestReasons_Complete(t *testing.T) {
 	t.Parallel()
-	all := slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:], notifier.AttemptReasons[:])
+	all := slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons(), notifier.AllAttemptReasons())
 	for _, r := range all {
 		if s := reasons[r]; s.meaning == "" || s.nextStep == "" {
 			t.Errorf("%s: got %+v, want a meaning and a next step", r, s)

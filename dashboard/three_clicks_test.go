@@ -103,7 +103,7 @@ var reasonRows = []reasonRow{
 func TestThreeClicks(t *testing.T) {
 	t.Parallel()
 	s := newReasonEnv(t)
-	for _, r := range slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:], notifier.AttemptReasons[:]) {
+	for _, r := range slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons(), notifier.AllAttemptReasons()) {
 		at := slices.IndexFunc(reasonRows, func(row reasonRow) bool { return row.reason == r })
 		if at < 0 {
 			t.Errorf("%s has no row", r)
@@ -129,7 +129,7 @@ func (s *reasonEnv) checkFindable(t *testing.T, row *reasonRow) {
 	if got := findAdvice(sent.openViaSearch(t, query), row.reason); got != want {
 		t.Errorf("got the sentence %q\nwant %q", got, want)
 	}
-	if !slices.Contains(notifier.AttemptReasons[:], row.reason) {
+	if !slices.Contains(notifier.AllAttemptReasons(), row.reason) {
 		query["reason"] = string(row.reason)
 		sent.openViaSearch(t, query)
 	}

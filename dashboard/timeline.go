@@ -121,7 +121,7 @@ func attemptEvent(provider string, a *notifier.AttemptView) event {
 	case a.Late:
 		e.Title += " (late response)"
 	}
-	if slices.Contains(notifier.AttemptReasons[:], a.Reason) {
+	if slices.Contains(notifier.AllAttemptReasons(), a.Reason) {
 		e.Advice = formatAdvice(a.Reason, effects)
 	} else if a.Reason != notifier.ReasonNone {
 		e.Advice = fmt.Sprintf("%s: %s.", a.Reason, reasons[a.Reason].meaning) // the next step is shown with the delivery

@@ -109,15 +109,15 @@ func wantKnownLabels(t *testing.T, reg *prometheus.Registry) {
 	t.Helper()
 	known := map[string][]string{
 		"type": {"alert", "nudge", "unknown"}, "account": {"shop", "other"}, "backup": {"other"}, "cap": {"one"},
-		"channel": toStrings(notifier.Channels[:]), "state": toStrings(notifier.States[:]),
-		"reason":  append(toStrings(slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:], notifier.AttemptReasons[:])), ""),
+		"channel": toStrings(notifier.AllChannels()), "state": toStrings(notifier.AllStates()),
+		"reason":  append(toStrings(slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons(), notifier.AllAttemptReasons())), ""),
 		"outcome": {"unknown", "sent", "rejected", "invalid_address", "not_sent"},
 		"order":   {"claim_first", "send_first"}, "effects": {"0", "1", "2", "more"},
 		"code": strings.Fields(`key_required key_reused invalid unknown_field unsupported_field data_missing template_failed no_address forbidden
 			state_conflict version_conflict request_too_large payload_too_large wrong_region rate_limited unknown_type unauthenticated unsupported_media_type`),
 		"priority":  {"high", "normal", "bulk"},
 		"hop":       {"api", "claim", "receipt"},
-		"cause":     append(toStrings(notifier.PauseCauses[:]), "reply_lost", "lease_lapsed", "ledger_rewound", "operator"),
+		"cause":     append(toStrings(notifier.AllPauseCauses()), "reply_lost", "lease_lapsed", "ledger_rewound", "operator"),
 		"assertion": {"hidden_resend", "permit_twice", "call_without_permit", "late_first_byte", "claim_conflict", "unasked_answer"},
 		"part": {"redis", "redis_refuses", "redis_config", "ledger_config", "ledger_failing", "ledger_grants", "redis_data_lost", "caps_rebuilding", "paused", "ledger_rewound",
 			"account:apns.shop"},

@@ -25,7 +25,7 @@ type Sources struct {
 // SourcesOf returns which stored rows a ledger must read for the search s.
 func SourcesOf(s *notifier.Search) Sources {
 	switch {
-	case s.State == notifier.StatePending, s.State == "" && slices.Contains(notifier.WaitReasons[:], s.Reason):
+	case s.State == notifier.StatePending, s.State == "" && slices.Contains(notifier.AllWaitReasons(), s.Reason):
 		return Sources{Waiting: true}
 	case s.State == notifier.StateSending:
 		return Sources{Sending: true}

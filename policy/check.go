@@ -99,7 +99,7 @@ func (c *checker) checkOrder() {
 	default:
 		c.addError(at("redis_down"), "invalid value %q; allowed: wait, proceed", c.RedisDown)
 	}
-	if c.Priority == "" || !slices.Contains(notifier.Priorities[:], c.Priority) {
+	if c.Priority == "" || !slices.Contains(notifier.AllPriorities(), c.Priority) {
 		c.addError(at("priority"), "invalid value %q; allowed: high, normal, bulk", c.Priority)
 	}
 }

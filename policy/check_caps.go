@@ -70,7 +70,7 @@ func (c *checker) checkCapChannels(i int, limit Cap) {
 	for j, ch := range limit.On {
 		uses := func(x Channel) bool { return x.Channel == ch }
 		switch {
-		case !slices.Contains(notifier.Channels[:], ch):
+		case !slices.Contains(notifier.AllChannels(), ch):
 			c.addError(at("caps", i, "on"), "unknown channel %q; allowed: %s", ch, channeltable.Names())
 		case j > 0 && limit.On[j-1] == ch:
 			c.addError(at("caps", i, "on"), "%s is listed twice", ch)

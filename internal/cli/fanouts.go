@@ -59,7 +59,7 @@ func (c *client) showFanout(ctx context.Context, w io.Writer, id string, asJSON 
 		return nil
 	}
 	fmt.Fprintf(w, "\n%s at %s\n", phrase.Count(f.Progress.Recipients, "recipient"), formatTime(&f.Progress.CountedAt))
-	for _, state := range notifier.States {
+	for _, state := range notifier.AllStates() {
 		if n := f.Progress.Counts[state]; n > 0 {
 			fmt.Fprintf(w, "%9d %s\n", n, state)
 		}

@@ -140,7 +140,7 @@ func (r *policyReport) addRetry() {
 		return
 	}
 	// The default depends on the channel.
-	for _, ch := range notifier.Channels {
+	for _, ch := range notifier.AllChannels() {
 		if slices.ContainsFunc(p.Channels, func(c policy.Channel) bool { return c.Channel == ch }) {
 			r.add(p.RetryFor(ch).MaxUnknown, "retry", "max_unknown", string(ch))
 		}

@@ -125,7 +125,7 @@ func (r *reconciliation) validate(f *flag.FlagSet) error {
 		return usageErrorf("reconcile: specify only one of -format and -columns")
 	case r.format.Name != "" && !slices.Contains(providerlog.Names(), r.format.Name):
 		return usageErrorf("reconcile: invalid -format %q: must be one of %s; use -columns for other logs", r.format.Name, strings.Join(providerlog.Names(), ", "))
-	case r.Channel != "" && !slices.Contains(notifier.Channels[:], r.Channel):
+	case r.Channel != "" && !slices.Contains(notifier.AllChannels(), r.Channel):
 		return usageErrorf("reconcile: invalid -channel %q: must be one of %s", r.Channel, strings.Join(channelNames(), ", "))
 	}
 	return nil

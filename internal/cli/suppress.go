@@ -43,7 +43,7 @@ func suppressionCommands() []command {
 
 func causeNames() []string {
 	var names []string
-	for _, cause := range notifier.SuppressionCauses {
+	for _, cause := range notifier.AllSuppressionCauses() {
 		names = append(names, string(cause))
 	}
 	return names

@@ -24,7 +24,7 @@ const (
 // checkTo validates the addresses and their number. Duplicates count toward the limit.
 func checkTo(to map[notifier.Channel][]notifier.Address) error {
 	n := 0
-	names := make([]notifier.Channel, 0, len(notifier.Channels))
+	names := make([]notifier.Channel, 0, 8) // a constant capacity avoids an allocation
 	for ch := range to {
 		names = append(names, ch)
 	}

@@ -174,7 +174,7 @@ func (h *history) randomFilter() (f notifier.Filter) {
 	}
 	maybe(20, func() { f.Type = h.randomType() })
 	maybe(25, func() { f.Channel = h.randomChannel() })
-	maybe(50, func() { f.State = pickRandom(h, notifier.States[:]...) })
+	maybe(50, func() { f.State = pickRandom(h, notifier.AllStates()...) })
 	maybe(25, func() {
 		f.Reason = pickRandom(h, notifier.ReasonDue, notifier.ReasonBackoff, notifier.ReasonScheduled, refusedBy, notifier.ReasonInvalidAddress, notifier.ReasonReplyLost, notifier.ReasonTooLate)
 	})

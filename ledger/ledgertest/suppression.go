@@ -126,7 +126,7 @@ var suppressionRows = []row{
 		complaint := w.suppress(notifier.Suppression{Address: address, Cause: notifier.CauseComplaint})
 		w.wantSuppressedBy(w.intentTo("default", address.Value), complaint.ID)
 		w.wantSuppressedBy(exempt("exempt"), "")
-		for _, cause := range notifier.SuppressionCauses {
+		for _, cause := range notifier.AllSuppressionCauses() {
 			in, s := exempt(string(cause)), notifier.Suppression{Address: address, Cause: cause}
 			if cause == notifier.CauseComplaint {
 				s.Type = in.Type

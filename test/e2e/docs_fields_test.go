@@ -131,7 +131,7 @@ func TestPages_APIFields(t *testing.T) {
 	for _, field := range allowedAPIFields(t, "/v1/notifications", `{"`+noField+`": 1}`) {
 		page.wantRow(field)
 	}
-	for _, channel := range notifier.Channels {
+	for _, channel := range notifier.AllChannels() {
 		for _, field := range allowedAPIFields(t, "/v1/notifications", `{"to": {"`+string(channel)+`": [{"`+noField+`": 1}]}}`) {
 			page.wantRow(string(channel), field)
 		}
@@ -226,7 +226,7 @@ func TestPages_PolicyFields(t *testing.T) {
 func TestPages_TemplateFields(t *testing.T) {
 	t.Parallel()
 	page := readFieldPage(t, "templates.md")
-	for _, kind := range append([]notifier.Channel{notifier.Channel(templates.KindPush)}, notifier.Channels[:]...) {
+	for _, kind := range append([]notifier.Channel{notifier.Channel(templates.KindPush)}, notifier.AllChannels()...) {
 		_, problems := templates.Load(fstest.MapFS{"templates/x/" + string(kind) + ".yaml": {Data: []byte(noField + ": 1")}}, "templates")
 		fields := allowedYAMLFields(t, problems)
 		if len(fields) == 0 {

@@ -89,7 +89,7 @@ func (m *Columns) checkHeader(headers []string) error {
 	case !slices.Contains(fields, "recipient"):
 		return errors.New(`no column "recipient"; add a header row, or select the column of user IDs with -column recipient=HEADER`)
 	case !slices.ContainsFunc(fields, isChannel):
-		return fmt.Errorf("no address column; name one after its channel (%s), or use -column email=HEADER", strings.ReplaceAll(strings.Trim(fmt.Sprint(notifier.Channels), "[]"), " ", ", "))
+		return fmt.Errorf("no address column; name one after its channel (%s), or use -column email=HEADER", strings.ReplaceAll(strings.Trim(fmt.Sprint(notifier.AllChannels()), "[]"), " ", ", "))
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func snakeCase(s string) string {
 }
 
 func isChannel(field string) bool {
-	return slices.Contains(notifier.Channels[:], notifier.Channel(field))
+	return slices.Contains(notifier.AllChannels(), notifier.Channel(field))
 }
 
 // defaultField returns the field that a header names, or "" if the header is empty.

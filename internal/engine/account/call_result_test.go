@@ -93,7 +93,7 @@ func TestAccount_Learn(t *testing.T) {
 		}
 		<-time.After(time.Minute)
 		next := a.Next()
-		if want := notifier.Priorities[1:]; !slices.Equal(next.ProbeFrom, want) || next.Lease.N != 0 {
+		if want := notifier.AllPriorities()[1:]; !slices.Equal(next.ProbeFrom, want) || next.Lease.N != 0 {
 			t.Fatalf("got %+v, want a probe from %v", next, want)
 		}
 		bulk := a.TakeCandidates(notifier.PriorityBulk, 64, 1)

@@ -18,7 +18,7 @@ const callsPerCredit = 8
 func (t laneCredits) recordUsage(lane notifier.Priority, n int, isDue func(notifier.Priority) bool) {
 	t[lane] = max(0, t[lane]-float64(n))
 	below := false
-	for _, other := range notifier.Priorities {
+	for _, other := range notifier.AllPriorities() {
 		switch {
 		case other == lane:
 			below = true
@@ -32,8 +32,9 @@ func (t laneCredits) recordUsage(lane notifier.Priority, n int, isDue func(notif
 
 // nextOwedLane returns the lowest-priority due lane that is owed a slot, or "" if there is none.
 func (t laneCredits) nextOwedLane(isDue func(notifier.Priority) bool) notifier.Priority {
-	for i := len(notifier.Priorities) - 1; i > 0; i-- {
-		if lane := notifier.Priorities[i]; t[lane] >= 1 && isDue(lane) {
+	lanes := notifier.AllPriorities()
+	for i := len(lanes) - 1; i > 0; i-- {
+		if lane := lanes[i]; t[lane] >= 1 && isDue(lane) {
 			return lane
 		}
 	}

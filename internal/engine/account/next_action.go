@@ -60,7 +60,7 @@ func (a *Account) reserveSlots(now time.Time) (taken Slots, sleep time.Duration)
 	}
 	a.learned.expire(now)
 	gathered := 0 // free slots held back for an earlier lane's batch
-	for _, lane := range a.laneOrder(now) {
+	for _, lane := range a.laneOrder(notifier.AllPriorities(), now) {
 		t, known := a.due[lane]
 		if !known {
 			continue
@@ -95,15 +95,13 @@ func (a *Account) reserveSlots(now time.Time) (taken Slots, sleep time.Duration)
 	return Slots{}, sleep
 }
 
-// laneOrder returns the lanes by priority, except that a lane that is owed a slot comes first (see
-// laneCredits).
-func (a *Account) laneOrder(now time.Time) [len(notifier.Priorities)]notifier.Priority {
-	lanes := notifier.Priorities
+// laneOrder moves a lane that is owed a slot (see laneCredits) to the front of lanes, and returns them.
+func (a *Account) laneOrder(lanes []notifier.Priority, now time.Time) []notifier.Priority {
 	if !a.usesLaneCredits() {
 		return lanes
 	}
 	first := a.credits.nextOwedLane(func(lane notifier.Priority) bool { return a.isDue(lane, now) })
-	if i := slices.Index(lanes[:], first); i > 0 {
+	if i := slices.Index(lanes, first); i > 0 {
 		copy(lanes[1:i+1], lanes[:i])
 		lanes[0] = first
 	}

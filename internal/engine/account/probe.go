@@ -21,7 +21,7 @@ func (a *Account) nextProbe() Next {
 	if a.unusedSlots() < 1 {
 		return next
 	}
-	for _, lane := range notifier.Priorities {
+	for _, lane := range notifier.AllPriorities() {
 		switch t, known := a.due[lane]; {
 		case !known:
 		case t.After(now):

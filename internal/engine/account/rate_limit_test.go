@@ -91,9 +91,9 @@ func TestPace_NeverMoreInAnySecond(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const lasts = 10 * time.Second
 				p := newRateLimitedCluster(t, float64(perSecond), nodes)
-				p.runDispatchers(lasts, notifier.Priorities[:]...)
+				p.runDispatchers(lasts, notifier.AllPriorities()...)
 				<-time.After(time.Minute)
-				p.runDispatchers(lasts, notifier.Priorities[:]...)
+				p.runDispatchers(lasts, notifier.AllPriorities()...)
 				p.checkRate(p.all, perSecond)
 				if least := perSecond * 20 * 4 / 5; len(p.all) < least {
 					t.Errorf("%d a second, %d nodes: got %d calls in 20 s, want %d or more", perSecond, nodes, len(p.all), least)
@@ -120,7 +120,7 @@ func TestPace_Lanes(t *testing.T) {
 		p.runDispatchers(10*time.Second, high, normal, bulk)
 		p.checkRate(p.all, 100)
 		n := map[notifier.Priority]int{}
-		for _, lane := range notifier.Priorities {
+		for _, lane := range notifier.AllPriorities() {
 			n[lane] = len(p.calls[lane])
 		}
 		if n[high] < 6*n[normal] || n[normal] < 50 || n[bulk] < 50 {

@@ -46,7 +46,7 @@ func (a *Account) availableSlots(lane notifier.Priority, now time.Time) int {
 	if !a.reservesSlots() {
 		return free
 	}
-	for _, other := range notifier.Priorities {
+	for _, other := range notifier.AllPriorities() {
 		if other == lane {
 			continue
 		}
@@ -80,7 +80,7 @@ func (a *Account) Reserve(lane notifier.Priority) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := time.Now()
-	for _, above := range notifier.Priorities {
+	for _, above := range notifier.AllPriorities() {
 		if a.isDue(above, now) {
 			return false
 		}

@@ -154,7 +154,7 @@ func (s *Service) AccountViews() []notifier.AccountView {
 		views = append(views, v)
 	}
 	slices.SortFunc(views, func(a, b notifier.AccountView) int {
-		return cmp.Or(cmp.Compare(slices.Index(notifier.Channels[:], a.Channel), slices.Index(notifier.Channels[:], b.Channel)), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(slices.Index(notifier.AllChannels(), a.Channel), slices.Index(notifier.AllChannels(), b.Channel)), cmp.Compare(a.Name, b.Name))
 	})
 	return views
 }

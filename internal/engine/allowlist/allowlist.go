@@ -38,7 +38,7 @@ var (
 
 // Parse parses a channel name or an address pattern, in which * matches any characters.
 func Parse(pattern string) (Entry, error) {
-	if ch := notifier.Channel(pattern); slices.Contains(notifier.Channels[:], ch) {
+	if ch := notifier.Channel(pattern); slices.Contains(notifier.AllChannels(), ch) {
 		return Entry{[]notifier.Channel{ch}, func(string) bool { return true }}, nil
 	}
 	if strings.Contains(pattern, "://") {

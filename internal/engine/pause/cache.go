@@ -158,7 +158,7 @@ func (m *Manager) setActive(list []notifier.Pause) {
 }
 
 func (m *Manager) updateGauge(list []notifier.Pause) {
-	for _, cause := range notifier.PauseCauses {
+	for _, cause := range notifier.AllPauseCauses() {
 		n := 0
 		for i := range list {
 			if list[i].Cause == cause {

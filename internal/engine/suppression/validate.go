@@ -20,12 +20,12 @@ func validateSuppression(rules *request.Rules, s *notifier.Suppression) error {
 	switch {
 	case (s.Address.Value == "") == (s.Recipient == ""):
 		return invalid("address", "a suppression requires exactly one of address, recipient")
-	case !slices.Contains(notifier.SuppressionCauses[:], s.Cause):
-		return invalid("cause", "unknown cause %q; allowed: %s", s.Cause, joinNames(notifier.SuppressionCauses[:]))
+	case !slices.Contains(notifier.AllSuppressionCauses(), s.Cause):
+		return invalid("cause", "unknown cause %q; allowed: %s", s.Cause, joinNames(notifier.AllSuppressionCauses()))
 	case s.Cause == notifier.CauseInvalidAddress && s.Address.Value == "":
 		return invalid("cause", "invalid_address requires an address, not a recipient")
-	case s.Channel != "" && !slices.Contains(notifier.Channels[:], s.Channel):
-		return invalid("channel", "unknown channel %q; allowed: %s", s.Channel, joinNames(notifier.Channels[:]))
+	case s.Channel != "" && !slices.Contains(notifier.AllChannels(), s.Channel):
+		return invalid("channel", "unknown channel %q; allowed: %s", s.Channel, joinNames(notifier.AllChannels()))
 	}
 	if s.Address.Value != "" {
 		if err := CheckAddress(rules, s.Channel, s.Address.Value); err != nil {

@@ -63,8 +63,8 @@ func checkSearch(s *notifier.Search, cursor string) (err error) {
 	if s.Limit == 0 {
 		s.Limit = DefaultLimit
 	}
-	reasons := slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:])
-	err = cmp.Or(checkOneOf("channel", s.Channel, notifier.Channels[:]), checkOneOf("state", s.State, notifier.States[:]), checkOneOf("reason", s.Reason, reasons))
+	reasons := slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons())
+	err = cmp.Or(checkOneOf("channel", s.Channel, notifier.AllChannels()), checkOneOf("state", s.State, notifier.AllStates()), checkOneOf("reason", s.Reason, reasons))
 	if err != nil {
 		return err
 	}

@@ -109,7 +109,7 @@ func CheckFilter(f *notifier.Filter) error {
 	if *f == (notifier.Filter{}) {
 		return invalidFieldError("filter", "requires at least one of type, channel, account, state, reason, recipient, address, since, until, fanout")
 	}
-	if err := checkOneOf("filter.channel", f.Channel, notifier.Channels[:]); err != nil {
+	if err := checkOneOf("filter.channel", f.Channel, notifier.AllChannels()); err != nil {
 		return err
 	}
 	if !f.Since.IsZero() && !f.Until.IsZero() && !f.Since.Before(f.Until) {

@@ -21,7 +21,7 @@ func checkSuppressionFilter(f *notifier.SuppressionFilter) error {
 	if f.Recipient != "" && f.Address != "" {
 		return invalidFieldError("address", "specify exactly one of address, recipient")
 	}
-	if err := cmp.Or(checkOneOf("channel", f.Channel, notifier.Channels[:]), checkOneOf("cause", f.Cause, notifier.SuppressionCauses[:])); err != nil {
+	if err := cmp.Or(checkOneOf("channel", f.Channel, notifier.AllChannels()), checkOneOf("cause", f.Cause, notifier.AllSuppressionCauses())); err != nil {
 		return err
 	}
 	if f.Before != "" && !strings.HasPrefix(f.Before, notifier.SuppressionPrefix) {

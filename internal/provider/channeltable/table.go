@@ -99,8 +99,8 @@ var Rows = map[notifier.Channel]Row{
 
 // Names lists the channels for an error message, in the order of the documentation.
 func Names() string {
-	names := make([]string, len(notifier.Channels))
-	for i, ch := range notifier.Channels {
+	names := make([]string, len(notifier.AllChannels()))
+	for i, ch := range notifier.AllChannels() {
 		names[i] = string(ch)
 	}
 	return strings.Join(names, ", ")

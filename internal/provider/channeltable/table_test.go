@@ -18,10 +18,10 @@ import (
 // Every channel has a row with all required settings.
 func TestRows_Complete(t *testing.T) {
 	t.Parallel()
-	if len(channeltable.Rows) != len(notifier.Channels) {
-		t.Errorf("got %d rows for %d channels", len(channeltable.Rows), len(notifier.Channels))
+	if len(channeltable.Rows) != len(notifier.AllChannels()) {
+		t.Errorf("got %d rows for %d channels", len(channeltable.Rows), len(notifier.AllChannels()))
 	}
-	for _, ch := range notifier.Channels {
+	for _, ch := range notifier.AllChannels() {
 		row := channeltable.Rows[ch]
 		if row.SendTimeout <= 0 {
 			t.Errorf("%s: no time-out", ch)
@@ -92,7 +92,7 @@ func jsonName(f protoreflect.FieldDescriptor) string {
 	return string(f.Name())
 }
 
-// openapi.json has the same channels and address fields, in the order of notifier.Channels.
+// openapi.json has the same channels and address fields, in the order of notifier.AllChannels().
 func TestRows_OpenAPI(t *testing.T) {
 	t.Parallel()
 	src, err := os.ReadFile("../../../api/openapi.json")
@@ -119,8 +119,8 @@ func TestRows_OpenAPI(t *testing.T) {
 		}
 		return s
 	}
-	if diff := cmp.Diff(notifier.Channels[:], named("Channel").Enum); diff != "" {
-		t.Errorf("(-notifier.Channels +openapi.json):\n%s", diff)
+	if diff := cmp.Diff(notifier.AllChannels(), named("Channel").Enum); diff != "" {
+		t.Errorf("(-notifier.AllChannels() +openapi.json):\n%s", diff)
 	}
 	got := map[string][]string{}
 	for ch, list := range named("Addresses").Properties {

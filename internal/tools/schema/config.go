@@ -67,7 +67,7 @@ func configFields() map[string]field {
 	for path, f := range providerFields() {
 		fields["channels."+path] = f
 	}
-	for _, channel := range notifier.Channels {
+	for _, channel := range notifier.AllChannels() {
 		for path, f := range accountFields() {
 			fields["channels."+string(channel)+"."+path] = f
 		}

@@ -22,7 +22,7 @@ func defaultsSchema() *jsonschema.Schema {
 }
 
 func policyFields() map[string]field {
-	channels := enumNames(notifier.Channels[:]...)
+	channels := enumNames(notifier.AllChannels()...)
 	return map[string]field{
 		"order": {doc: "The delivery guarantee: claim_first is at most once, send_first is at least once.",
 			required: true, enum: enumNames(notifier.OrderClaimFirst, notifier.OrderSendFirst)},
@@ -32,7 +32,7 @@ func policyFields() map[string]field {
 			enum: enumNames(notifier.UnknownStop, notifier.UnknownResend, notifier.UnknownLookup, notifier.UnknownResendKeyed)},
 		"redis_down": {doc: "Whether to wait, or to send without claims and caps, while Redis is unavailable.",
 			enum: enumNames(notifier.RedisDownWait, notifier.RedisDownProceed)},
-		"priority":      {doc: "The type's share of each account's capacity.", enum: enumNames(notifier.Priorities[:]...)},
+		"priority":      {doc: "The type's share of each account's capacity.", enum: enumNames(notifier.AllPriorities()...)},
 		"description":   {doc: "A summary that the dashboard displays."},
 		"sequence":      {doc: "A name shared by the types whose entity versions are compared with each other."},
 		"lease":         {doc: "How long a worker can hold a delivery before another takes over."},

@@ -1,14 +1,9 @@
 package ledgertest
 
 import (
-	"context"
-
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 )
-
-type attachmentLoader interface {
-	Attachments(ctx context.Context, id notifier.ID) ([]notifier.Attachment, error)
-}
 
 func (w *world) intentWithAttachments(key, content string) notifier.Intent {
 	in := w.newIntent(key, notifier.OrderSendFirst, 1)
@@ -22,7 +17,7 @@ func (w *world) intentWithAttachments(key, content string) notifier.Intent {
 
 func (w *world) wantFiles(id notifier.ID, want []notifier.Attachment) {
 	w.Helper()
-	got, err := requireCapability[attachmentLoader](w).Attachments(w.ctx, id)
+	got, err := requireCapability[store.AttachmentLoader](w).Attachments(w.ctx, id)
 	if err != nil {
 		w.Fatal(err)
 	}
@@ -32,7 +27,7 @@ func (w *world) wantFiles(id notifier.ID, want []notifier.Attachment) {
 
 var attachmentRows = []row{
 	{"each notification of a batch keeps its own files", func(w *world) {
-		requireCapability[attachmentLoader](w)
+		requireCapability[store.AttachmentLoader](w)
 		intents := []notifier.Intent{w.intentWithAttachments("c", "first"), w.newIntent("b", notifier.OrderSendFirst, 1), w.intentWithAttachments("a", "second")}
 		stored := w.accept(intents...)
 		for i, in := range intents {

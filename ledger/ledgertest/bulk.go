@@ -1,18 +1,16 @@
 package ledgertest
 
 import (
-	"context"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/action"
 )
 
 type bulkLedger interface {
-	SuppressMany(context.Context, []notifier.Suppression) error
-	CancelMany(context.Context, string, []notifier.DeliveryID, notifier.Cancellation) ([]action.Cancelled, error)
-	ResolveMany(context.Context, string, []notifier.DeliveryID, notifier.Resolution) ([]action.Result, error)
-	RedriveMany(context.Context, string, []notifier.DeliveryID, notifier.Redrive) ([]action.Result, error)
+	store.Actor
+	store.Importer
 }
 
 func (w *world) noError(err error) {

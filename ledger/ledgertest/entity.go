@@ -1,17 +1,13 @@
 package ledgertest
 
 import (
-	"context"
 	"strconv"
 	"sync"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 )
-
-type admitter interface {
-	Admit(context.Context, *notifier.Delivery) (notifier.Reason, error)
-}
 
 // requireCapability returns the ledger as the optional interface T, or skips the test if T is not implemented.
 func requireCapability[T any](w *world) T {
@@ -24,7 +20,7 @@ func requireCapability[T any](w *world) T {
 }
 
 func (w *world) versionedIntent(key string, version int64) notifier.Intent {
-	requireCapability[admitter](w)
+	requireCapability[store.Admitter](w)
 	in := w.newIntent(key, sendFirst, 1)
 	in.Entity, in.Version, in.Deliveries[0].Terms.Versioned = [32]byte{42}, version, true
 	return in
@@ -33,7 +29,7 @@ func (w *world) versionedIntent(key string, version int64) notifier.Intent {
 func (w *world) wantAdmit(l notifier.Leased, want notifier.Reason) {
 	w.Helper()
 	for range 2 { // Admit is idempotent
-		if got, err := requireCapability[admitter](w).Admit(w.ctx, &l.Delivery); err != nil || got != want {
+		if got, err := requireCapability[store.Admitter](w).Admit(w.ctx, &l.Delivery); err != nil || got != want {
 			w.Fatalf("admit %s: got %q, %v; want %q", l.Key, got, err, want)
 		}
 	}

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/ledger"
 )
 
 type eraser interface {
 	ledger.Contents
-	Erase(context.Context, []notifier.ID) ([]notifier.ID, error)
+	store.Eraser
 	ExpireContent(context.Context, time.Duration) (bool, error)
 }
 

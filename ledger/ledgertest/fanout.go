@@ -1,21 +1,17 @@
 package ledgertest
 
 import (
-	"context"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/ledger"
 )
 
 type fanoutLedger interface {
 	ledger.Searcher
-	CreateFanout(ctx context.Context, f *fanout.Fanout, window time.Duration) error
-	CancelFanout(ctx context.Context, tenant, id string, by notifier.Cancellation) error
-	Fanout(ctx context.Context, tenant, id string) (*fanout.Fanout, error)
-	RecentFanouts(ctx context.Context, tenant string, limit int) ([]fanout.Fanout, error)
-	FanoutMembers(ctx context.Context, tenant, id, after string, limit int) (fanout.Page, error)
+	store.Fanouts
 }
 
 // createFanout creates a fan-out and returns the record that the ledger should hold if the key is new.

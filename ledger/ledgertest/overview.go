@@ -107,9 +107,7 @@ var toSettleRows = []row{
 
 var contentRows = []row{
 	{"a delivery shows a lookup that found nothing", func(w *world) {
-		if _, ok := w.l.(store.StoredDeliveries); !ok {
-			return // only the built-in ledgers support it
-		}
+		requireCapability[store.StoredDeliveries](w)
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
 		if miss := w.deliveryState(l.ID).LookupMiss; miss == nil || miss.FinishedAt == nil {
@@ -117,10 +115,7 @@ var contentRows = []row{
 		}
 	}},
 	{"a stored delivery has its address and effect key", func(w *world) {
-		stored, ok := w.l.(store.StoredDeliveries)
-		if !ok {
-			return // only the built-in ledgers support it
-		}
+		stored := requireCapability[store.StoredDeliveries](w)
 		in := w.newIntent("k", sendFirst, 2)
 		got, err := stored.StoredDelivery(w.ctx, tenant, notifier.DeliveryID{Notification: w.accept(in)[0].ID, Ordinal: 1})
 		if err != nil {

@@ -1,22 +1,13 @@
 package ledgertest
 
 import (
-	"context"
-
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 )
-
-type regionBinder interface {
-	BindRegion(ctx context.Context, name string) (string, error)
-}
-
-type tenantFinder interface {
-	HasTenant(ctx context.Context, tenant string) (bool, error)
-}
 
 func (w *world) wantTenantExists(name string, want bool) {
 	w.Helper()
-	if got, err := requireCapability[tenantFinder](w).HasTenant(w.ctx, name); err != nil || got != want {
+	if got, err := requireCapability[store.TenantFinder](w).HasTenant(w.ctx, name); err != nil || got != want {
 		w.Errorf("HasTenant(%q) = %v, %v; want %v", name, got, err, want)
 	}
 }
@@ -35,7 +26,7 @@ var regionRows = []row{
 	}},
 	{"the first name is permanent", func(w *world) {
 		for _, step := range []struct{ name, want string }{{"", ""}, {"eu", "eu"}, {"eu", "eu"}, {"us", "eu"}, {"", "eu"}} {
-			if got, err := requireCapability[regionBinder](w).BindRegion(w.ctx, step.name); err != nil || got != step.want {
+			if got, err := requireCapability[store.RegionBinder](w).BindRegion(w.ctx, step.name); err != nil || got != step.want {
 				w.Fatalf("BindRegion(%q) = %q, %v; want %q", step.name, got, err, step.want)
 			}
 		}

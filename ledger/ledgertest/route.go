@@ -1,19 +1,14 @@
 package ledgertest
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/route"
 )
-
-type router interface {
-	AdvanceRoute(context.Context, notifier.ID, route.Options) (route.Result, error)
-	DueRoutes(context.Context, int) ([]notifier.ID, error)
-}
 
 const giveUpAfter = 5 * time.Second
 
@@ -21,7 +16,7 @@ var smsLane = notifier.Lane{Channel: notifier.ChannelSMS, Account: "shop", Prior
 
 // routedIntent returns an intent with one delivery for each of hops, all in the default lane.
 func (w *world) routedIntent(order notifier.Order, hops ...int) notifier.Intent {
-	requireCapability[router](w)
+	requireCapability[store.Router](w)
 	in := w.newIntent("routed", order, len(hops))
 	for i, hop := range hops {
 		t := &in.Deliveries[i].Terms
@@ -34,7 +29,7 @@ func (w *world) routedIntent(order notifier.Order, hops ...int) notifier.Intent 
 
 func (w *world) advanceRoute(id notifier.ID, paused route.Paused) route.Result {
 	w.Helper()
-	result, err := requireCapability[router](w).AdvanceRoute(w.ctx, id, route.Options{Paused: paused})
+	result, err := requireCapability[store.Router](w).AdvanceRoute(w.ctx, id, route.Options{Paused: paused})
 	if err != nil {
 		w.Fatalf("advance: %v", err)
 	}
@@ -45,7 +40,7 @@ func (w *world) advanceRoute(id notifier.ID, paused route.Paused) route.Result {
 func (w *world) advanceClockAndRoutes(d time.Duration) int {
 	w.Helper()
 	w.advanceClock(d)
-	due, err := requireCapability[router](w).DueRoutes(w.ctx, 10)
+	due, err := requireCapability[store.Router](w).DueRoutes(w.ctx, 10)
 	if err != nil {
 		w.Fatalf("due routes: %v", err)
 	}
@@ -171,7 +166,7 @@ var routeRows = []row{
 			w.complete(me, rejectedCompletion(l.Hold(), notifier.ReasonInvalidAddress))
 		}
 		got, errs := runTwiceConcurrently(func() (route.Result, error) {
-			return requireCapability[router](w).AdvanceRoute(w.ctx, id, route.Options{})
+			return requireCapability[store.Router](w).AdvanceRoute(w.ctx, id, route.Options{})
 		})
 		wantEqual(w, "errors", errs, [2]error{})
 		wantEqual(w, "started", append(got[0].Started, got[1].Started...), []notifier.Lane{lane})

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
@@ -13,7 +14,7 @@ func (w *world) storeBounceAndReopenRoute(id notifier.DeliveryID) {
 	w.Helper()
 	w.storeReceipt(newReceipt(id, "p-1", notifier.StateRejected, notifier.ReasonRefused))
 	_, errs := runTwiceConcurrently(func() (route.Result, error) {
-		return requireCapability[router](w).AdvanceRoute(w.ctx, id.Notification, route.Options{Reopen: true})
+		return requireCapability[store.Router](w).AdvanceRoute(w.ctx, id.Notification, route.Options{Reopen: true})
 	})
 	wantEqual(w, "errors", errs, [2]error{})
 }
@@ -141,10 +142,10 @@ var routeRestartRows = []row{
 		}
 		healthy, failing := accept("healthy"), accept("failing")
 		w.advanceClockAndRoutes(giveUpAfter)
-		_, err := requireCapability[router](w).AdvanceRoute(w.ctx, failing, route.Options{Failing: func(notifier.Lane) bool { return true }})
+		_, err := requireCapability[store.Router](w).AdvanceRoute(w.ctx, failing, route.Options{Failing: func(notifier.Lane) bool { return true }})
 		w.noError(err)
 		w.advanceClock(giveUpAfter)
-		_, err = requireCapability[router](w).AdvanceRoute(w.ctx, failing, route.Options{Failing: func(notifier.Lane) bool { return true }})
+		_, err = requireCapability[store.Router](w).AdvanceRoute(w.ctx, failing, route.Options{Failing: func(notifier.Lane) bool { return true }})
 		w.noError(err)
 		w.wantRoute(failing, hopGaveUp, hopDue)
 		w.advanceClockAndRoutes(expiry/2 - time.Minute)

@@ -1,7 +1,6 @@
 package ledgertest
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 )
 
 var searchPropertyRows = randomSearchCases(3)
@@ -146,9 +146,7 @@ func (h *history) compareSearches(n int) {
 // compareBatchRead checks that reading notifications together equals reading them singly.
 func (h *history) compareBatchRead() {
 	h.Helper()
-	reader, ok := h.l.(interface {
-		Notifications(context.Context, string, []notifier.ID) (map[notifier.ID]*notifier.Notification, error)
-	})
+	reader, ok := h.l.(store.BatchReader)
 	if !ok {
 		return
 	}

@@ -1,18 +1,13 @@
 package ledgertest
 
 import (
-	"context"
-
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 )
-
-type attemptReader interface {
-	ReturnedUnsent(context.Context, notifier.Owner, notifier.Hold) (bool, error)
-}
 
 func (w *world) wantReturnedUnsent(owner notifier.Owner, h notifier.Hold, want bool) {
 	w.Helper()
-	if got, err := requireCapability[attemptReader](w).ReturnedUnsent(w.ctx, owner, h); err != nil || got != want {
+	if got, err := requireCapability[store.AttemptReader](w).ReturnedUnsent(w.ctx, owner, h); err != nil || got != want {
 		w.Errorf("ReturnedUnsent(%s, fence %d) = %t, %v; want %t", owner, h.Fence, got, err, want)
 	}
 }

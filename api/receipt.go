@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
 // Receiver processes provider callbacks. account has the form "sms.main", and url is
@@ -29,7 +30,7 @@ func ReceiptURL(publicURL string, channel notifier.Channel, account string) stri
 // receiptEndpoint returns the route for an account's receipts. Some SMS gateways send them by GET.
 func receiptEndpoint(account string) endpoint {
 	methods := http.MethodPost
-	if strings.HasPrefix(account, string(notifier.ChannelSMS)+".") {
+	if channel, _, ok := strings.Cut(account, "."); ok && channeltable.Rows[notifier.Channel(channel)].ReceiptsByGET {
 		methods = http.MethodGet + ", " + http.MethodPost
 	}
 	return endpoint{receiptPath + "{account}", methods, (*handler).serveReceipt, true}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/policy"
 )
@@ -143,7 +144,7 @@ func (s *summarizer) describeSent(d *notifier.DeliveryState) string {
 		text = appendCopyCount("Sent, and may have arrived", d.PossibleEffects)
 	}
 	if at := sentAt(d); !at.IsZero() {
-		return text + "; accepted by " + providers[d.Channel] + " at " + s.formatTime(at)
+		return text + "; accepted by " + channeltable.Rows[d.Channel].Provider + " at " + s.formatTime(at)
 	}
 	if by := reach.Action(d, notifier.ActSent).By; by != "" {
 		return "Resolved as sent by " + by
@@ -228,14 +229,4 @@ func sentAt(d *notifier.DeliveryState) time.Time {
 		}
 	}
 	return time.Time{}
-}
-
-// providers names each channel's provider.
-var providers = map[notifier.Channel]string{
-	notifier.ChannelAPNs:    "APNs",
-	notifier.ChannelFCM:     "FCM",
-	notifier.ChannelWebPush: "the push service",
-	notifier.ChannelEmail:   "the email provider",
-	notifier.ChannelSMS:     "the SMS provider",
-	notifier.ChannelWebhook: "the receiver",
 }

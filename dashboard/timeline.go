@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/reach"
 )
 
@@ -73,9 +74,9 @@ func endCause(d *notifier.DeliveryState) string {
 // providerOf names the provider of an attempt, with its account if that is a backup.
 func providerOf(d *notifier.DeliveryState, a *notifier.AttemptView) string {
 	if a.Account != "" && a.Account != d.Account {
-		return providers[d.Channel] + " of the backup account " + a.Account
+		return channeltable.Rows[d.Channel].Provider + " of the backup account " + a.Account
 	}
-	return providers[d.Channel]
+	return channeltable.Rows[d.Channel].Provider
 }
 
 func creationEvent(n *notifier.Notification, d *notifier.DeliveryState) event {

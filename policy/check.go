@@ -252,7 +252,7 @@ func (c *checker) checkUnsubscribe() {
 	if _, taken := c.Data[DatumUnsubscribe]; taken {
 		c.addError(at("data", DatumUnsubscribe), "this variable is set automatically when unsubscribe is true; remove the declaration")
 	}
-	reached := func(ch Channel) bool { return ch.Channel == notifier.ChannelEmail || ch.Channel == notifier.ChannelSMS }
+	reached := func(ch Channel) bool { return channeltable.Rows[ch.Channel].OptOut }
 	if c.own.Has("unsubscribe") && !slices.ContainsFunc(c.Channels, reached) {
 		c.addWarning(at("unsubscribe"), "has no effect without an email or sms channel")
 	}

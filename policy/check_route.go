@@ -3,7 +3,6 @@ package policy
 import (
 	"slices"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
@@ -41,7 +40,7 @@ func (c *checker) checkRepeatedChannel(i int) {
 	for _, earlier := range c.Channels[:i] {
 		switch {
 		case earlier.Channel != ch.Channel:
-		case ch.Channel != notifier.ChannelEmail && ch.Channel != notifier.ChannelSMS:
+		case !channeltable.Rows[ch.Channel].Portable:
 			c.addError(at("channels", i, "channel"), "%s is listed twice; list it once, because only email and sms can have a fallback account", ch.Channel)
 		case c.Route == RouteAll && !c.Unread("route"):
 			c.addError(at("channels", i, "channel"), "%s is listed twice; list each channel once, or set route: first to use a fallback account", ch.Channel)

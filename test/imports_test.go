@@ -137,8 +137,8 @@ var graph = map[string]imports{
 	"cmd/notifier":  {ours: []string{"internal/cli"}},
 	"dashboard": {
 		ours: []string{
-			".", "channels", "internal/engine/admin", "internal/engine/events", "internal/ingress/calls", "internal/reach",
-			"internal/request", "internal/storage/fanout", "internal/tally", "ledger", "policy",
+			".", "channels", "internal/engine/admin", "internal/engine/events", "internal/ingress/calls", "internal/provider/channeltable",
+			"internal/reach", "internal/request", "internal/storage/fanout", "internal/tally", "ledger", "policy",
 		},
 		theirs: []string{"golang.org/x/net"},
 		tests: []string{
@@ -179,7 +179,7 @@ var graph = map[string]imports{
 		ours:   []string{".", "internal/cli/addresslist", "internal/provider/channeltable", "internal/text/cell", "internal/text/table"},
 		theirs: []string{jsonv2},
 	},
-	"internal/engine/account": {ours: []string{".", "channels", "rates"}},
+	"internal/engine/account": {ours: []string{".", "channels", "internal/provider/channeltable", "rates"}},
 	"internal/engine/admin": {
 		ours: []string{
 			".", "internal/engine/account", "internal/engine/pause", "internal/engine/stats", "internal/engine/store",
@@ -205,7 +205,7 @@ var graph = map[string]imports{
 	"internal/engine/evidence": {
 		ours: []string{
 			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/stats", "internal/engine/store",
-			"internal/engine/suppression",
+			"internal/engine/suppression", "internal/provider/channeltable",
 		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
 // While an account (the primary) is failed over, its backup's dispatcher also leases from its lanes.
@@ -87,9 +88,7 @@ func (a *Account) UntilProbe(now time.Time) time.Duration {
 }
 
 // SupportsFailover reports whether a channel's addresses are valid with any provider.
-func SupportsFailover(ch notifier.Channel) bool {
-	return ch == notifier.ChannelEmail || ch == notifier.ChannelSMS
-}
+func SupportsFailover(ch notifier.Channel) bool { return channeltable.Rows[ch].Portable }
 
 // CheckBackup returns an error if the account named primary may not fail over to its backup. backupOf
 // has an entry for each of the channel's accounts, whose value is the name of its backup or "".

@@ -26,6 +26,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
+	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
 // Providers maps each configured account to its channel.
@@ -226,7 +227,7 @@ func (s *Receipts) advanceRoute(ctx context.Context, previous *notifier.Delivery
 // followsFailedPart reports whether r confirms one part of a long SMS of which another part has failed.
 // ledger.ApplicableEvidence would ignore r, but nodes of earlier releases would not, so it is not stored.
 func followsFailedPart(r *notifier.Receipt, stored []notifier.ReceiptView) bool {
-	return r.Channel == notifier.ChannelSMS && r.State == notifier.StateDelivered && r.ProviderID == "" &&
+	return channeltable.Rows[r.Channel].Multipart && r.State == notifier.StateDelivered && r.ProviderID == "" &&
 		slices.ContainsFunc(stored, func(v notifier.ReceiptView) bool { return v.State == notifier.StateRejected && v.ProviderID == "" })
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // checkQuery returns an error for the alphabetically first query parameter that is not allowed.
@@ -30,17 +31,10 @@ func checkQuery(r *http.Request, allowed, unsupported []string) error {
 			return &notifier.Error{Code: notifier.CodeUnsupportedField, Field: name, Message: "this endpoint does not support the parameter; nothing was stored"}
 		default:
 			return &notifier.Error{Code: notifier.CodeUnknownField, Field: request.Truncate(name),
-				Message: "unknown query parameter; allowed: " + formatAllowedNames(allowed)}
+				Message: "unknown query parameter; allowed: " + phrase.List(allowed)}
 		}
 	}
 	return nil
-}
-
-func formatAllowedNames(names []string) string {
-	if len(names) == 0 {
-		return "none"
-	}
-	return strings.Join(names, ", ")
 }
 
 // firstMalformedParameter returns the name of the first parameter that cannot be parsed, or

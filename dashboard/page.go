@@ -15,6 +15,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // page is the data of every template.
@@ -105,14 +106,6 @@ func newSelect(label, name, selected string, options []string) selectField {
 	return selectField{label, name, selected, options}
 }
 
-func toStrings[T ~string](values []T) []string {
-	out := make([]string, len(values))
-	for i, v := range values {
-		out[i] = string(v)
-	}
-	return out
-}
-
 // period is a selectable duration.
 type period struct {
 	Value, Label string
@@ -168,9 +161,9 @@ var templateFuncs = template.FuncMap{
 	"join":        strings.Join,
 	"select":      newSelect,
 	"reasons":     searchableReasons,
-	"channels":    func() []string { return toStrings(notifier.AllChannels()) },
-	"states":      func() []string { return toStrings(notifier.AllStates()) },
-	"causes":      func() []string { return toStrings(notifier.AllSuppressionCauses()) },
+	"channels":    func() []string { return phrase.Strings(notifier.AllChannels()) },
+	"states":      func() []string { return phrase.Strings(notifier.AllStates()) },
+	"causes":      func() []string { return phrase.Strings(notifier.AllSuppressionCauses()) },
 	"meaning":     func(r notifier.Reason) string { return formatSentence(reasons[r].meaning) },
 	"nextStep":    func(r notifier.Reason) string { return formatSentence(reasons[r].nextStep) },
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/notifier/notifier"
 	requests "github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/strictyaml"
 )
@@ -141,11 +142,7 @@ func describeCaps(p *policy.Policy) (all []string) {
 	for _, c := range p.Caps {
 		on := "each channel"
 		if len(c.On) > 0 {
-			names := make([]string, len(c.On))
-			for i, ch := range c.On {
-				names[i] = string(ch)
-			}
-			on = strings.Join(names, " and ") + " together"
+			on = strings.Join(phrase.Strings(c.On), " and ") + " together"
 		}
 		all = append(all, fmt.Sprintf("%s: %d per %s for each %s, on %s; then %s", c.Name, c.Limit, formatDuration(c.Window), strings.Join(c.Per, " and "), on, c.Then))
 	}

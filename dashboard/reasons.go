@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // explanation holds a reason's meaning and the operator's next step, each as a lowercase clause.
@@ -64,7 +65,7 @@ var reasons = map[notifier.Reason]explanation{
 // searchableReasons returns the reasons that a delivery can have, sorted by name.
 func searchableReasons() []string {
 	all := slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons())
-	return slices.Sorted(slices.Values(toStrings(all)))
+	return slices.Sorted(slices.Values(phrase.Strings(all)))
 }
 
 // formatAdvice states a reason, the number of possible effects and the next step.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/pure"
 	"github.com/notifier/notifier/strictyaml"
 )
@@ -158,7 +159,7 @@ func (c *checker) checkCollapse(i int, ch *Channel, text strictyaml.Text) {
 		case !declared && c.ToldMissing(u.Name):
 		case !declared:
 			c.undeclared[u.Name] = true
-			c.addError(path, "%q is not declared under data; declared: %s", u.Name, joinOrNone(c.variableNames()))
+			c.addError(path, "%q is not declared under data; declared: %s", u.Name, phrase.List(c.variableNames()))
 		case d.Secret:
 			c.addError(path, "%q is secret and cannot be used in a collapse id, which is stored and displayed", u.Name)
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/strictyaml"
 )
 
@@ -57,7 +58,7 @@ func (c *checker) checkCapScope(i int, written fileCap) {
 		case !declared && c.ToldMissing(name):
 		case !declared:
 			c.undeclared[name] = true
-			c.addError(path, "%q is not declared under data; allowed: %s", name, joinOrNone(append([]string{perRecipient}, c.variableNames()...)))
+			c.addError(path, "%q is not declared under data; allowed: %s", name, phrase.List(append([]string{perRecipient}, c.variableNames()...)))
 		case d.Secret:
 			c.addError(path, "%q is secret and cannot be used in a cap, because counter keys are stored", name)
 		case !d.Required:

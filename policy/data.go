@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // DatumUnsubscribe is the template variable that holds the unsubscribe link. Email
@@ -24,7 +25,7 @@ func (p *Policy) CheckData(data map[string]any) error {
 	undeclared := func(name string) bool { _, declared := p.Data[name]; return !declared }
 	if name, ok := firstMatchingKey(data, undeclared); ok {
 		return &notifier.Error{Code: notifier.CodeUnknownField, Field: "data." + name,
-			Message: fmt.Sprintf("message type %s does not declare this variable; allowed: %s", p.Type, joinOrNone(p.variableNames()))}
+			Message: fmt.Sprintf("message type %s does not declare this variable; allowed: %s", p.Type, phrase.List(p.variableNames()))}
 	}
 	missing := func(name string) bool { return p.Data[name].Required && data[name] == nil }
 	empty := func(name string) bool { return p.Data[name].Filled && isEmpty(data[name]) }
@@ -78,13 +79,6 @@ func (p *Policy) SecretData() []string {
 }
 
 func (p *Policy) variableNames() []string { return slices.Sorted(maps.Keys(p.Data)) }
-
-func joinOrNone(names []string) string {
-	if len(names) == 0 {
-		return "none"
-	}
-	return strings.Join(names, ", ")
-}
 
 // RetryFor returns the retry settings for ch, using the channel's default for
 // MaxUnknown if the policy does not set it.

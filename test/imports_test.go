@@ -54,7 +54,7 @@ var graph = map[string]imports{
 	"api": {
 		ours: []string{
 			".", "internal/ingress/calls", "internal/ingress/peers", "internal/ingress/strictjson", "internal/provider/channeltable",
-			"internal/request", "internal/storage/fanout", "internal/text/timestamp",
+			"internal/request", "internal/storage/fanout", "internal/text/phrase", "internal/text/timestamp",
 		},
 		theirs: []string{jsonv2, prometheus},
 		tests:  []string{"policy", openapi},
@@ -138,7 +138,8 @@ var graph = map[string]imports{
 	"dashboard": {
 		ours: []string{
 			".", "channels", "internal/engine/admin", "internal/engine/events", "internal/ingress/calls", "internal/provider/channeltable",
-			"internal/reach", "internal/request", "internal/storage/fanout", "internal/tally", "ledger", "policy",
+			"internal/reach", "internal/request", "internal/storage/fanout", "internal/tally", "internal/text/phrase", "ledger", "policy",
+			"strictyaml",
 		},
 		theirs: []string{"golang.org/x/net"},
 		tests: []string{
@@ -246,11 +247,12 @@ var graph = map[string]imports{
 	"internal/engine/suppression": {
 		ours: []string{
 			".", "channels", "internal/engine/account", "internal/engine/store", "internal/request", "internal/storage/addressee",
+			"internal/text/phrase",
 		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/ingress/calls": {
-		ours:   []string{".", "internal/request", "internal/storage/fanout", "internal/workers", "policy"},
+		ours:   []string{".", "internal/request", "internal/storage/fanout", "internal/text/phrase", "internal/workers", "policy"},
 		theirs: []string{"golang.org/x/sync", prometheus},
 	},
 	"internal/ingress/peers": {},
@@ -269,7 +271,7 @@ var graph = map[string]imports{
 		ours:   []string{".", "internal/request", "internal/text/textfile", "internal/text/timestamp"},
 		theirs: []string{jsonv2},
 	},
-	"internal/provider/channeltable": {ours: []string{".", "internal/provider/pushoptions"}, tests: []string{"proto/notifier/v1", protobuf}},
+	"internal/provider/channeltable": {ours: []string{".", "internal/provider/pushoptions", "internal/text/phrase"}, tests: []string{"proto/notifier/v1", protobuf}},
 	"internal/provider/mailevent":    {ours: []string{"internal/text/spelling"}},
 	"internal/provider/mailhook": {
 		ours: []string{".", "channels", "internal/provider/mailevent"},
@@ -319,7 +321,7 @@ var graph = map[string]imports{
 		ours: []string{
 			".", "api", "channels", "channels/apns", "channels/email", "channels/fcm", "channels/sms", "channels/webhook",
 			"channels/webpush", "internal/engine/account", "internal/engine/allowlist", "internal/ingress/calls",
-			"internal/provider/channeltable", "internal/request", "internal/text/keyfile", "internal/text/nearest",
+			"internal/provider/channeltable", "internal/request", "internal/text/keyfile", "internal/text/nearest", "internal/text/phrase",
 			"internal/text/serverurl", "internal/text/spelling", "internal/text/textfile", "internal/text/timestamp", "ledger/postgres",
 			"policy", "pure", "redisaudit", "redisscript", "strictyaml", "templates",
 		},
@@ -427,7 +429,10 @@ var graph = map[string]imports{
 		tests:  []string{"internal/testkit", "ledger/ledgertest"},
 	},
 	"policy": {
-		ours:  []string{".", "internal/provider/channeltable", "internal/text/textfile", "internal/text/timestamp", "pure", "strictyaml"},
+		ours: []string{
+			".", "internal/provider/channeltable", "internal/text/phrase", "internal/text/textfile", "internal/text/timestamp", "pure",
+			"strictyaml",
+		},
 		tests: []string{"internal/testkit/golden"},
 	},
 	"proto/notifier/v1":  {theirs: []string{grpc, protobuf}},

@@ -83,7 +83,7 @@ func printCaps(w io.Writer, caps []notifier.CapUsage) error {
 		if d, err := time.ParseDuration(u.Window); err == nil {
 			u.Window = compactDuration(d)
 		}
-		cells := []string{u.Name, strings.Join(u.Types, ","), strings.Join(channelStrings(u.Channels), ","), used, u.Window, string(u.Then), frees}
+		cells := []string{u.Name, strings.Join(u.Types, ","), strings.Join(phrase.Strings(u.Channels), ","), used, u.Window, string(u.Then), frees}
 		for i := range cells {
 			cells[i] = phrase.Printable(cells[i])
 		}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -130,12 +129,5 @@ func describeSchedule(p *policy.Policy, ch notifier.Channel) string {
 		waits = append(waits, wait.String())
 	}
 	return fmt.Sprintf("%s %s (%s): maximum retry delays %s (50%% jitter; longer after an unknown outcome); %s, up to %d with an unknown outcome; expires after %s",
-		p.Type, ch, p.Order, joinOrNone(waits), phrase.Count(r.MaxAttempts, "attempt"), r.MaxUnknown, p.ExpiresAfter)
-}
-
-func joinOrNone(names []string) string {
-	if len(names) == 0 {
-		return "none"
-	}
-	return strings.Join(names, ", ")
+		p.Type, ch, p.Order, phrase.List(waits), phrase.Count(r.MaxAttempts, "attempt"), r.MaxUnknown, p.ExpiresAfter)
 }

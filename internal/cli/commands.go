@@ -5,8 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/nearest"
+	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/internal/tools/bench"
 	"github.com/notifier/notifier/internal/tools/demo"
 )
@@ -113,7 +114,7 @@ func clientCommands() []command {
 			about:   "lists notifications, newest first",
 			example: "notifier list -state unknown -since 2h",
 			envVars: clientEnvVars,
-			choices: map[string][]string{"channel": channelNames()},
+			choices: map[string][]string{"channel": phrase.Strings(notifier.AllChannels())},
 		}, {
 			name: "fanout", args: "FILE -type T -key K [-data name=value…] [-column field=header…] [-ignore HEADERS] [-file-locale L] [-rate N] [-send-at TIME] [-dry-run] [-json]", run: (command).fanout,
 			about:   "notifies every recipient in a CSV or JSON Lines file; it is safe to rerun",
@@ -135,7 +136,7 @@ func clientCommands() []command {
 			about:   "stops new attempts for matching deliveries on all nodes until resumed",
 			example: `notifier pause -type weekly_digest -until 2h -why "the prices are wrong"`,
 			envVars: clientEnvVars,
-			choices: map[string][]string{"channel": channelNames()},
+			choices: map[string][]string{"channel": phrase.Strings(notifier.AllChannels())},
 		}, {
 			name: "resume", args: "ID [-why TEXT] [-json]", run: (command).resume,
 			about:   "ends a pause and releases the waiting deliveries",
@@ -155,7 +156,7 @@ var clientEnvVars = []envVar{envServer, envKey, envProxy, envCerts}
 // actionCommands returns the commands that change or erase existing deliveries.
 func actionCommands() []command {
 	const filter = "[-type T] [-channel C] [-account A] [-state S] [-reason R] [-recipient R] [-address A] [-fanout ID] [-since TIME] [-until TIME]"
-	words := map[string][]string{"channel": channelNames()}
+	words := map[string][]string{"channel": phrase.Strings(notifier.AllChannels())}
 	return []command{
 		{
 			name: "cancel", args: "(ID | -key K | " + filter + ") [-why TEXT] [-home REGION] [-dry-run] [-yes] [-json]", run: (command).cancel,
@@ -239,14 +240,6 @@ func namesOf(all []command) []string {
 	var names []string
 	for _, c := range all {
 		names = append(names, c.name)
-	}
-	return names
-}
-
-func channelNames() []string {
-	var names []string
-	for _, ch := range new(config.Channels).All() {
-		names = append(names, string(ch.Kind.Channel()))
 	}
 	return names
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // keyPrefix makes generated API keys recognizable to people and secret scanners.
@@ -131,11 +132,7 @@ func (k *keyEntry) validate(others []api.Key) error {
 }
 
 func (k *keyEntry) formatYAML() string {
-	scopes := make([]string, len(k.Scopes))
-	for i, s := range k.Scopes {
-		scopes[i] = string(s)
-	}
-	line := fmt.Sprintf("- {name: %s, tenant: %s, scopes: [%s]", quoteYAML(k.Name), quoteYAML(k.Tenant), strings.Join(scopes, ", "))
+	line := fmt.Sprintf("- {name: %s, tenant: %s, scopes: [%s]", quoteYAML(k.Name), quoteYAML(k.Tenant), strings.Join(phrase.Strings(k.Scopes), ", "))
 	if len(k.Types) > 0 {
 		types := make([]string, len(k.Types))
 		for i, t := range k.Types {

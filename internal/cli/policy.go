@@ -154,7 +154,7 @@ func (r *policyReport) addCaps() {
 	for i, c := range r.policy.Caps {
 		r.add(c.Name, "caps", i, "name")
 		r.add(c.Per, "caps", i, "per")
-		r.add(channelStrings(c.On), "caps", i, "on")
+		r.add(phrase.Strings(c.On), "caps", i, "on")
 		r.add(c.Limit, "caps", i, "limit")
 		r.add(c.Window, "caps", i, "window")
 		r.add(c.Then, "caps", i, "then")
@@ -174,13 +174,6 @@ func (r *policyReport) print(w io.Writer) error {
 		fmt.Fprintf(table, "%s\t%s\t%s\n", s.Field, s.Source, phrase.Printable(cmp.Or(text, "-")))
 	}
 	return table.Flush()
-}
-
-func channelStrings(channels []notifier.Channel) (names []string) {
-	for _, ch := range channels {
-		names = append(names, string(ch))
-	}
-	return names
 }
 
 // compactDuration formats d without trailing zero units: "24h" instead of "24h0m0s".

@@ -8,6 +8,7 @@ import (
 	"path"
 
 	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -45,7 +46,7 @@ func findPolicy(pr *config.Project, typ string) (*policy.Policy, error) {
 	case len(pr.Policies.Types()) == 0:
 		return nil, errors.New(pr.NoPolicy())
 	case pol == nil:
-		return nil, fmt.Errorf("unknown message type %q in %s; available types: %s", typ, pr.PoliciesDir, joinOrNone(pr.Policies.Types()))
+		return nil, fmt.Errorf("unknown message type %q in %s; available types: %s", typ, pr.PoliciesDir, phrase.List(pr.Policies.Types()))
 	}
 	own := *pr
 	own.Problems = nil

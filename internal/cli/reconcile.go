@@ -26,7 +26,7 @@ func reconcileCommand() command {
 		about:   "checks the delivery guarantees, optionally against a provider's records",
 		example: "notifier reconcile -since 1h -slack 0s",
 		envVars: clientEnvVars,
-		choices: map[string][]string{"channel": channelNames(), "format": providerlog.Names()},
+		choices: map[string][]string{"channel": phrase.Strings(notifier.AllChannels()), "format": providerlog.Names()},
 	}
 }
 
@@ -126,7 +126,7 @@ func (r *reconciliation) validate(f *flag.FlagSet) error {
 	case r.format.Name != "" && !slices.Contains(providerlog.Names(), r.format.Name):
 		return usageErrorf("reconcile: invalid -format %q: must be one of %s; use -columns for other logs", r.format.Name, strings.Join(providerlog.Names(), ", "))
 	case r.Channel != "" && !slices.Contains(notifier.AllChannels(), r.Channel):
-		return usageErrorf("reconcile: invalid -channel %q: must be one of %s", r.Channel, strings.Join(channelNames(), ", "))
+		return usageErrorf("reconcile: invalid -channel %q: must be one of %s", r.Channel, phrase.List(notifier.AllChannels()))
 	}
 	return nil
 }

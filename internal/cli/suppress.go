@@ -18,7 +18,7 @@ import (
 
 func suppressionCommands() []command {
 	reads := []envVar{envServer, envKey, envProxy, envCerts}
-	words := map[string][]string{"channel": channelNames(), "cause": causeNames()}
+	words := map[string][]string{"channel": phrase.Strings(notifier.AllChannels()), "cause": phrase.Strings(notifier.AllSuppressionCauses())}
 	return []command{
 		{
 			name: "suppress", args: "-address A | -recipient R | -file FILE [-channel C] [-type T] [-cause C] [-evidence TEXT] [-home REGION] [-json]", run: (command).suppress,
@@ -41,14 +41,6 @@ func suppressionCommands() []command {
 	}
 }
 
-func causeNames() []string {
-	var names []string
-	for _, cause := range notifier.AllSuppressionCauses() {
-		names = append(names, string(cause))
-	}
-	return names
-}
-
 // suppressionView is a suppression as the API returns it, with a redacted address.
 type suppressionView struct {
 	notifier.Suppression
@@ -61,7 +53,7 @@ func suppressionFields(f *flag.FlagSet) map[string]string {
 	given := map[string]string{}
 	for name, usage := range map[string]string{
 		"address": "the full `address`, such as ann@example.com or +15555550100", "recipient": "the recipient `id`; covers all of the recipient's addresses",
-		"channel": "the `channel`, such as email (default: all)", "type": "the message `type` (default: all)", "cause": "the `cause`: " + strings.Join(causeNames(), ", "),
+		"channel": "the `channel`, such as email (default: all)", "type": "the message `type` (default: all)", "cause": "the `cause`: " + phrase.List(notifier.AllSuppressionCauses()),
 	} {
 		f.Func(name, usage, func(s string) error {
 			if s == "" {

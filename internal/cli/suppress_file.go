@@ -56,7 +56,7 @@ func (c *client) suppressFile(ctx context.Context, p *process, file *importOptio
 	kinds := new(config.Channels).Kinds()
 	r := addresslist.Reader{File: file.name, Column: file.column, Channel: notifier.Channel(file.body["channel"]), Kinds: kinds}
 	if r.Channel != "" && kinds[r.Channel] == nil {
-		return usageErrorf("suppress: unknown channel %q; allowed: %s", r.Channel, joinOrNone(channelNames()))
+		return usageErrorf("suppress: unknown channel %q; allowed: %s", r.Channel, phrase.List(notifier.AllChannels()))
 	}
 	list, err := r.Read(src)
 	if err != nil {

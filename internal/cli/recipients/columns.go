@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
 var (
@@ -89,7 +90,7 @@ func (m *Columns) checkHeader(headers []string) error {
 	case !slices.Contains(fields, "recipient"):
 		return errors.New(`no column "recipient"; add a header row, or select the column of user IDs with -column recipient=HEADER`)
 	case !slices.ContainsFunc(fields, isChannel):
-		return fmt.Errorf("no address column; name one after its channel (%s), or use -column email=HEADER", strings.ReplaceAll(strings.Trim(fmt.Sprint(notifier.AllChannels()), "[]"), " ", ", "))
+		return fmt.Errorf("no address column; name one after its channel (%s), or use -column email=HEADER", channeltable.Names())
 	}
 	return nil
 }

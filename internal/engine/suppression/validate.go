@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // validateSuppression checks a suppression against the configuration, so that a typo is reported
@@ -21,11 +22,11 @@ func validateSuppression(rules *request.Rules, s *notifier.Suppression) error {
 	case (s.Address.Value == "") == (s.Recipient == ""):
 		return invalid("address", "a suppression requires exactly one of address, recipient")
 	case !slices.Contains(notifier.AllSuppressionCauses(), s.Cause):
-		return invalid("cause", "unknown cause %q; allowed: %s", s.Cause, joinNames(notifier.AllSuppressionCauses()))
+		return invalid("cause", "unknown cause %q; allowed: %s", s.Cause, phrase.List(notifier.AllSuppressionCauses()))
 	case s.Cause == notifier.CauseInvalidAddress && s.Address.Value == "":
 		return invalid("cause", "invalid_address requires an address, not a recipient")
 	case s.Channel != "" && !slices.Contains(notifier.AllChannels(), s.Channel):
-		return invalid("channel", "unknown channel %q; allowed: %s", s.Channel, joinNames(notifier.AllChannels()))
+		return invalid("channel", "unknown channel %q; allowed: %s", s.Channel, phrase.List(notifier.AllChannels()))
 	}
 	if s.Address.Value != "" {
 		if err := CheckAddress(rules, s.Channel, s.Address.Value); err != nil {
@@ -66,12 +67,4 @@ func inferChannel(address string) notifier.Channel {
 		return notifier.ChannelSMS
 	}
 	return notifier.ChannelFCM // FCM's token syntax also accepts APNs tokens
-}
-
-func joinNames[S ~string](values []S) string {
-	out := make([]string, len(values))
-	for i, v := range values {
-		out[i] = string(v)
-	}
-	return strings.Join(out, ", ")
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // Scope is a set of permissions that an API key can have.
@@ -59,11 +60,11 @@ func (k Key) Problems() []error {
 		wrong("tenant", "an API key requires a tenant")
 	}
 	if len(k.Scopes) == 0 {
-		wrong("scopes", "an API key requires at least one scope; allowed: %s", joinNames(allScopes))
+		wrong("scopes", "an API key requires at least one scope; allowed: %s", phrase.List(allScopes))
 	}
 	for i, s := range k.Scopes {
 		if !slices.Contains(allScopes, s) {
-			wrong(fmt.Sprintf("scopes[%d]", i), "unknown scope %q; allowed: %s", s, joinNames(allScopes))
+			wrong(fmt.Sprintf("scopes[%d]", i), "unknown scope %q; allowed: %s", s, phrase.List(allScopes))
 		}
 	}
 	for i, p := range k.Types {

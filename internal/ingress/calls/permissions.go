@@ -1,11 +1,11 @@
 package calls
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // Permission is an operation that an API key's scopes can allow.
@@ -70,8 +70,8 @@ func (c *Caller) Require(p Permission) error {
 	}
 	names := string(scopes[len(scopes)-1])
 	if len(scopes) > 1 {
-		names = joinNames(scopes[:len(scopes)-1]) + " or " + names
+		names = phrase.List(scopes[:len(scopes)-1]) + " or " + names
 	}
 	return &notifier.Error{Code: notifier.CodeForbidden, Field: authorization, Details: map[string]any{"scope": string(scopes[0])},
-		Message: fmt.Sprintf("this request requires the %s scope; the API key has %s", names, cmp.Or(joinNames(c.Scopes), "none"))}
+		Message: fmt.Sprintf("this request requires the %s scope; the API key has %s", names, phrase.List(c.Scopes))}
 }

@@ -3,9 +3,9 @@ package calls
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // Page size limits.
@@ -27,15 +27,7 @@ func checkOneOf[S ~string](field string, value S, allowed []S) error {
 	if value == "" || slices.Contains(allowed, value) {
 		return nil
 	}
-	return invalidFieldError(field, "must be one of "+joinNames(allowed))
-}
-
-func joinNames[S ~string](all []S) string {
-	out := make([]string, len(all))
-	for i, s := range all {
-		out[i] = string(s)
-	}
-	return strings.Join(out, ", ")
+	return invalidFieldError(field, "must be one of "+phrase.List(allowed))
 }
 
 // textField is a field with its value and maximum length in bytes.

@@ -2,7 +2,8 @@ package channeltable
 
 import (
 	"slices"
-	"strings"
+
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // MaxAddress is the longest address of any channel, in bytes. It allows for FCM tokens, whose
@@ -38,9 +39,5 @@ func (a *Address) Has(f AddressField) bool { return slices.Contains(a.Also, f) }
 
 // Names lists the fields for an error message.
 func (a *Address) Names() string {
-	names := []string{a.Value}
-	for _, f := range a.Also {
-		names = append(names, string(f))
-	}
-	return strings.Join(names, ", ")
+	return phrase.List(append([]string{a.Value}, phrase.Strings(a.Also)...))
 }

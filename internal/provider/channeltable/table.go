@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // Row describes one channel: its traits, address fields and template fields.
@@ -98,10 +99,4 @@ var Rows = map[notifier.Channel]Row{
 }
 
 // Names lists the channels for an error message, in the order of the documentation.
-func Names() string {
-	names := make([]string, len(notifier.AllChannels()))
-	for i, ch := range notifier.AllChannels() {
-		names[i] = string(ch)
-	}
-	return strings.Join(names, ", ")
-}
+func Names() string { return phrase.List(notifier.AllChannels()) }

@@ -14,6 +14,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/pure"
 	"github.com/notifier/notifier/strictyaml"
@@ -221,7 +222,7 @@ func (c *crossChecker) checkVariables(p *policy.Policy, t *templates.Template, f
 			c.addError(file, u.Line, "%q is only available in email templates whose policy sets unsubscribe: true", u.Name)
 		case !declared && (p.ToldMissing(u.Name) || renamed[u.Name] != ""):
 		case !declared:
-			c.addError(file, u.Line, "%q is not declared under data in %s; declared: %s", u.Name, p.File, joinOrNone(slices.Sorted(maps.Keys(p.Data))))
+			c.addError(file, u.Line, "%q is not declared under data in %s; declared: %s", u.Name, p.File, phrase.List(slices.Sorted(maps.Keys(p.Data))))
 		case d.Delta && p.Order == notifier.OrderSendFirst:
 			c.addError(file, u.Line, "%q is marked delta, but %s uses send_first (at-least-once), so a duplicate would report the change twice; send the current value instead", u.Name, p.Type)
 		}
@@ -234,13 +235,6 @@ func (c *crossChecker) addError(file string, line int, format string, args ...an
 
 func warningAt(file string, line int, format string, args ...any) strictyaml.Problem {
 	return strictyaml.Problem{File: file, Line: line, Message: fmt.Sprintf(format, args...), Warning: true}
-}
-
-func joinOrNone(names []string) string {
-	if len(names) == 0 {
-		return "none"
-	}
-	return strings.Join(names, ", ")
 }
 
 // contentWarner is a channels.Kind that can warn about valid content. Doubt returns the warning,

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/strictyaml"
 )
 
@@ -102,7 +103,7 @@ func (c *checker) adviseOnKeyTypes(types []string) {
 	for i, k := range c.APIKeys {
 		for j, pattern := range k.Types {
 			if !slices.ContainsFunc(types, func(typ string) bool { return request.MatchType([]string{pattern}, typ) }) {
-				c.addWarning(at("api_keys", i, "types", j), "%q matches no message type; available types: %s", pattern, joinOrNone(types))
+				c.addWarning(at("api_keys", i, "types", j), "%q matches no message type; available types: %s", pattern, phrase.List(types))
 			}
 		}
 	}

@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/admin"
+	"github.com/notifier/notifier/internal/engine/fanouts"
+	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/policy"
 )
@@ -218,4 +221,23 @@ func TemplateData(p *policy.Policy, ch notifier.Channel, publicURL string, data 
 // CapUsage returns the current count of each frequency cap that applies to a recipient.
 func (e *Engine) CapUsage(ctx context.Context, q notifier.CapQuery) ([]notifier.CapUsage, error) {
 	return e.coord.CapUsage(ctx, e.rules.Load(), q)
+}
+
+// NewFanouts returns the fan-out service for api.Config.Fanouts. It uses e's ledger and policies.
+func NewFanouts(e *Engine) *fanouts.Service { return fanouts.New(e.ledger, e.rules.Load, e.log) }
+
+// NewInspector returns the service for dashboard.Config.Inspector. It uses e's ledger and accounts.
+func NewInspector(e *Engine) *admin.Service { return e.admin }
+
+// RecordRejection adds a send that an API refused to e's metrics, statistics and log. apiKey is the
+// name of the caller's key. It, tenant and typ are empty if unknown.
+func RecordRejection(e *Engine, tenant, apiKey, typ string, err *notifier.Error) {
+	e.stats.RecordRejection(stats.Rejection{Tenant: tenant, APIKey: apiKey, Type: typ, TypeLabel: e.typeLabel(typ), Err: err})
+}
+
+// SearchSuppressions is like Suppressions, but f.Recipient also matches the suppressions of the addresses in the
+// recipient's recent notifications, and the results have Delivery and DeliveryRecipient set. If types is not empty,
+// only notifications whose type matches one of its patterns are used for this.
+func (e *Engine) SearchSuppressions(ctx context.Context, f notifier.SuppressionFilter, types []string) ([]notifier.Suppression, error) {
+	return e.suppressions.Search(ctx, f, types)
 }

@@ -20,3 +20,14 @@ func (l *Ledger) ListTenants(ctx context.Context) (tenants []string, err error) 
 	}
 	return tenants, nil
 }
+
+// HasTenant reports whether the ledger holds notifications of a tenant. The notification table
+// has no index by tenant, so it reads two tables that do: idempotency keys cover recent and
+// unfinished notifications, and tallies are kept as long as the records of older ones.
+func (l *Ledger) HasTenant(ctx context.Context, tenant string) (found bool, err error) {
+	const find = `SELECT EXISTS (SELECT 1 FROM idem WHERE tenant = ?1) OR EXISTS (SELECT 1 FROM tally WHERE tenant = ?1)`
+	if err := l.reads.QueryRowContext(ctx, find, tenant).Scan(&found); err != nil {
+		return false, fmt.Errorf("look for notifications of tenant %q: %w", tenant, err)
+	}
+	return found, nil
+}

@@ -2,8 +2,12 @@ package store
 
 import (
 	"context"
+	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/feed"
+	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -116,4 +120,96 @@ func (l *Ledger) ReturnedUnsent(ctx context.Context, owner notifier.Owner, h not
 		return l.attemptReader.ReturnedUnsent(ctx, owner, h)
 	}
 	return false, nil
+}
+
+// Fanouts is a ledger that stores fan-outs. Its searches must honour Filter.Fanout.
+type Fanouts interface {
+	// CreateFanout stores a fan-out that closes after window, unless its ID exists.
+	CreateFanout(ctx context.Context, f *fanout.Fanout, window time.Duration) error
+	// CancelFanout sets Leased.Cancelled on all later leases of a fan-out's members. The
+	// first cancellation is final.
+	CancelFanout(ctx context.Context, tenant, id string, by notifier.Cancellation) error
+	// Fanout returns a tenant's fan-out, or nil if it does not exist.
+	Fanout(ctx context.Context, tenant, id string) (*fanout.Fanout, error)
+	// RecentFanouts returns up to limit fan-outs of a tenant, newest first.
+	RecentFanouts(ctx context.Context, tenant string, limit int) ([]fanout.Fanout, error)
+	// FanoutMembers returns the states of up to limit members whose idempotency keys sort after the given one.
+	FanoutMembers(ctx context.Context, tenant, id, after string, limit int) (fanout.Page, error)
+}
+
+// Upgrader is a ledger that can stop nodes of earlier releases from sending. Such nodes would
+// ignore newer policy settings, such as quiet hours.
+type Upgrader interface {
+	// UpgradeFinished reports whether nodes of earlier releases can no longer send.
+	UpgradeFinished(ctx context.Context) (bool, error)
+}
+
+// BatchReader reads many notifications at once, which saves a remote ledger's round trips.
+type BatchReader interface {
+	// Notifications returns the tenant's notifications by ID, omitting any not found. The IDs must be distinct.
+	Notifications(ctx context.Context, tenant string, ids []notifier.ID) (map[notifier.ID]*notifier.Notification, error)
+}
+
+// Admitter keeps an old update about an entity from being sent after a newer one.
+type Admitter interface {
+	// Admit decides whether a leased delivery may be attempted. It returns ReasonNone if so,
+	// ReasonStale if another notification has superseded it, and ReasonEntityBusy while an
+	// earlier version is in flight on the same channel. It is idempotent and does not change
+	// the delivery.
+	Admit(ctx context.Context, d *notifier.Delivery) (notifier.Reason, error)
+}
+
+// Router moves notifications with "route: first" on to their next fallback channel.
+type Router interface {
+	// AdvanceRoute moves a notification on to its next channel if its route requires that, and
+	// ends the deliveries that have become unnecessary. It is idempotent and may be called at
+	// any time.
+	AdvanceRoute(ctx context.Context, id notifier.ID, o route.Options) (route.Result, error)
+	// DueRoutes returns up to limit notifications that are due for a check of whether to fall
+	// back to their next channel, most overdue first.
+	DueRoutes(ctx context.Context, limit int) ([]notifier.ID, error)
+}
+
+// RequireUpgrade returns an API error unless the ledger can store notifications for which
+// Intent.NeedsUpgrade is true.
+func (l *Ledger) RequireUpgrade(ctx context.Context) error {
+	const features = "attachments, cc, bcc, email headers, fan-outs, push options, entity versions, route: first, quiet_hours, ignore_complaints and unknown: resend_keyed"
+	if l.upgrader == nil || l.Admitter == nil || l.Router == nil {
+		return &notifier.Error{Code: notifier.CodeUnsupportedField, Message: "this ledger does not support " + features}
+	}
+	finished, err := Read(ctx, l.upgrader.UpgradeFinished)
+	if err != nil || finished {
+		return err
+	}
+	return &notifier.Error{Code: notifier.CodeLedgerUnavailable,
+		Message: features + ` require a finished upgrade: upgrade all nodes, run "notifier migrate -finish", then retry`}
+}
+
+// EventLog stores the tenants' event feeds. Every write is safe to retry.
+type EventLog interface {
+	// RegisterFeeds starts or continues the feeds of tenants. A feed stops recording if it is
+	// not registered again within feed.Retention. Registrations are stored so that a node with
+	// an older configuration does not discard another node's events.
+	RegisterFeeds(ctx context.Context, tenants []string) error
+	// PublishEvents turns up to limit recorded delivery changes, and as many unsubscribes, into events. It returns how
+	// many it consumed, which is 0 while another node is publishing.
+	PublishEvents(ctx context.Context, limit int) (int, error)
+	// Events returns up to limit events of a registered tenant that follow cursor.
+	Events(ctx context.Context, tenant, cursor string, limit int) (notifier.EventPage, error)
+	// TrimEvents deletes up to limit events per tenant that are older than feed.Retention, and
+	// returns their number. It keeps unacknowledged events while webhooks are being attempted.
+	TrimEvents(ctx context.Context, limit int) (int, error)
+	// FeedStatus returns the progress of publishing and of each tenant's webhooks.
+	FeedStatus(ctx context.Context) (feed.Status, error)
+
+	// LeasePush leases a tenant's next webhook, of up to limit events. It returns nil if no
+	// events are pending or the previous lease has not expired.
+	LeasePush(ctx context.Context, tenant string, limit int, lease time.Duration) (*feed.Push, error)
+	// RenewPush makes the lease expire after lease. Like FailPush and AckPush, it does nothing
+	// if the lease has ended or was taken over.
+	RenewPush(ctx context.Context, p *feed.Push, lease time.Duration) error
+	// FailPush ends the lease, records the failure and delays the next lease by retryAfter.
+	FailPush(ctx context.Context, p *feed.Push, failure string, retryAfter time.Duration) error
+	// AckPush ends the lease and marks its events as received.
+	AckPush(ctx context.Context, p *feed.Push) error
 }

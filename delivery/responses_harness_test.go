@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -56,7 +57,7 @@ func recordSMTPResponses(t *testing.T) (all []reaction) {
 		server.SetFaults([]simulate.Fault{f})
 		before := len(server.Effects())
 		r := sendRealEmail(t, email.Config{SMTP: u.String(), TLS: "starttls", AccountConfig: channels.AccountConfig{CAFile: files.CAFile}})
-		r.name, r.arrives = fmt.Sprint(f.Kind, " ", f.Stage, " ", f.Status, " ", f.Reason), len(server.Effects()) > before
+		r.name, r.arrives = fmt.Sprint(f.Kind, " ", f.Stage, " ", f.Status, " ", f.Reason), slices.ContainsFunc(server.Effects()[before:], func(e simulate.Entry) bool { return e.TookEffect })
 		r.routine = strings.Contains(f.Reason, "Greylisted") || strings.Contains(f.Reason, "Mailbox full")
 		all = append(all, r)
 	}

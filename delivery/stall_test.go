@@ -62,7 +62,7 @@ func TestStall_IsReported(t *testing.T) {
 func TestStall_FailsOver(t *testing.T) {
 	t.Parallel()
 	slowRetries := func(_ *delivery.Config, policies map[string]string) {
-		policies["claim_first"] += "retry: {initial: 10m, max: 10m}\nsend_timeout: 5m\n"
+		policies["claim_first"] = strings.Replace(policies["claim_first"], "email}", "email, send_timeout: 5m}", 1) + "retry: {initial: 10m, max: 10m}\n"
 	}
 	for name, tc := range map[string]struct {
 		primary reaction

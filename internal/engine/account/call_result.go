@@ -78,8 +78,7 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 		v.Throttled = a.throttle.timeRemaining(now)
 	}
 	p := classifyProgress(&c, res)
-	a.stall.record(&c, res, p, now)
-	v.CountsTowardStall = p != progressUnknown && p != progressConclusive
+	v.CountsTowardStall = a.stall.record(&c, res, p, now)
 	says := classifyCall(res)
 	if a.CanFailOver() {
 		says = classifyWithBackup(&c, res, p, says)

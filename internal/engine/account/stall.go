@@ -59,8 +59,6 @@ func classifyProgress(c *Call, res *channels.Result) progress {
 		return progressConnectionLimit
 	case !res.AddressOnly && !res.NotFinal && (!manyOrigins || res.AccountWide):
 		return progressAccountFailed
-	case c.FailedBefore:
-		return progressUnknown // retries to a few problem recipients are normal
 	}
 	return progressRecipientFailed
 }
@@ -85,7 +83,8 @@ type stall struct {
 	lastResponse func() string
 }
 
-func (s *stall) record(c *Call, res *channels.Result, p progress, now time.Time) {
+// record updates the state from a call, and reports whether the call was a failure that counts toward a stall.
+func (s *stall) record(c *Call, res *channels.Result, p progress, now time.Time) (counts bool) {
 	if res.Outcome == notifier.OutcomeSent {
 		s.sentAt.store(now)
 	}
@@ -95,14 +94,17 @@ func (s *stall) record(c *Call, res *channels.Result, p progress, now time.Time)
 		s.connecting.overtaken.Store(true)
 	}
 	if p == progressUnknown || p == progressConclusive && !s.failing.Load() {
-		return
+		return false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if p == progressRecipientFailed && c.FailedBefore && len(s.recipients) < stallRecipients {
+		return false // retries to a few problem recipients are normal
+	}
 	wasFailing := s.failing.Swap(p != progressConclusive)
 	if p == progressConclusive {
 		s.failures, s.connectionLimits, s.recipients = 0, 0, nil
-		return
+		return false
 	}
 	if !wasFailing || now.Sub(s.failedAt) >= stallLifetime {
 		s.since = later(c.Began, s.concludedAt.load())
@@ -112,11 +114,12 @@ func (s *stall) record(c *Call, res *channels.Result, p progress, now time.Time)
 		if len(s.recipients) < stallRecipients && !slices.Contains(s.recipients, c.Recipient) {
 			s.recipients = append(s.recipients, c.Recipient)
 		}
-		return
+		return true
 	}
 	if s.failures++; p == progressConnectionLimit {
 		s.connectionLimits++
 	}
+	return true
 }
 
 // stalledSince returns when the account's current stall began, or zero if it is not stalled. local is true if the only

@@ -30,6 +30,10 @@ type Found struct {
 	ProviderID string
 	// ProviderStatus is the status reported by the provider.
 	ProviderStatus string
+	// Failure is ReasonRefused or ReasonInvalidAddress if the provider has the message but could not
+	// deliver it. The result then counts as a failure receipt with this reason and Cause.
+	Failure notifier.Reason
+	Cause   notifier.SuppressionCause
 	// AskAgain is how long to wait before repeating a lookup that found nothing. It is
 	// zero if the provider lists new messages immediately.
 	AskAgain time.Duration

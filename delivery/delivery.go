@@ -171,7 +171,7 @@ func (e *Engine) initServices() (err error) {
 		return err
 	}
 	e.receipts = evidence.NewReceipts(e.ledger, providers, e.suppressions, e.stats, cfg.Observer, e.log)
-	e.lookups = evidence.NewLookups(e.ledger, providers, cfg.lookups, e.owner, e.stats, e.log)
+	e.lookups = evidence.NewLookups(e.receipts, cfg.lookups, e.owner)
 	e.files = filecache.New(e.ledger.Files)
 	e.routes = &fallback.Advancer{
 		Router: e.ledger.Router, Accounts: accounts, Pauses: e.pauses, Stats: e.stats, Log: e.log,

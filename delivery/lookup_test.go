@@ -46,6 +46,9 @@ var lostReply = newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost)
 func TestLookup(t *testing.T) {
 	t.Parallel()
 	has := func(int64) (channels.Found, error) { return channels.Found{Sent: true, ProviderID: "p-1"}, nil }
+	failed := func(int64) (channels.Found, error) {
+		return channels.Found{Sent: true, ProviderID: "p-1", Failure: notifier.ReasonRefused}, nil
+	}
 	hasNot := func(int64) (channels.Found, error) { return channels.Found{}, nil }
 	late := func(listed int64) func(int64) (channels.Found, error) {
 		return func(n int64) (channels.Found, error) {
@@ -66,6 +69,8 @@ func TestLookup(t *testing.T) {
 		{"claim first, not found: no retry", "nudge", hasNot, 1, endSummary{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 2},
 		{"claim first, lookup fails: lookup is retried", "nudge", silent, 1, endSummary{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 5},
 		{"send first, found: no retry", "alert", has, 1, endSummary{notifier.StateSent, "", 1, 1}, 1},
+		{"claim first, found undelivered: no retry", "nudge", failed, 1, endSummary{notifier.StateRejected, notifier.ReasonRefused, 1, 1}, 1},
+		{"send first, found undelivered: no retry", "alert", failed, 1, endSummary{notifier.StateRejected, notifier.ReasonRefused, 1, 1}, 1},
 		{"send first, not found: retried", "alert", hasNot, 1, endSummary{notifier.StateSent, "", 2, 2}, 1},
 		{"send first, lookup fails: retried", "alert", silent, 1, endSummary{notifier.StateSent, "", 2, 2}, 1},
 		{"send first, found after max_unknown", "alert", func(n int64) (channels.Found, error) { return channels.Found{Sent: n > 1}, nil }, 2,

@@ -40,7 +40,7 @@ type message struct {
 	Body        string `json:"body"`
 	Status      string `json:"status"`
 	Direction   string `json:"direction"`
-	ErrorCode   *int   `json:"error_code"`
+	ErrorCode   int    `json:"error_code"`
 	DateCreated string `json:"date_created"`
 }
 
@@ -86,10 +86,11 @@ func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, since time.Ti
 			if !m.matchesDelivery(d, stored.Text, since) {
 				continue
 			}
-			found = channels.Found{Sent: true, ProviderID: channels.ShortStatus(m.SID), ProviderStatus: channels.ShortStatus(m.status())}
-			if state, _ := deliveryStateForStatus(m.Status, 0); state != notifier.StateRejected {
+			found = channels.Found{Sent: true, ProviderID: channels.ShortStatus(m.SID), ProviderStatus: channels.ShortStatus(formatStatus(m.Status, m.ErrorCode))}
+			if _, found.Failure = deliveryStateForStatus(m.Status, m.ErrorCode); found.Failure == notifier.ReasonNone {
 				return found, nil // a failed message is returned only if no other matches
 			}
+			found.Cause = suppressionCauseForCode(m.ErrorCode)
 		}
 		if older {
 			break
@@ -115,13 +116,6 @@ func (m *message) matchesDelivery(d *notifier.Delivery, text string, since time.
 func (m *message) createdBefore(since time.Time) bool {
 	created, err := time.Parse(dateLayout, m.DateCreated)
 	return err == nil && created.Before(since.Truncate(time.Second))
-}
-
-func (m *message) status() string {
-	if m.ErrorCode == nil {
-		return m.Status
-	}
-	return formatStatus(m.Status, *m.ErrorCode)
 }
 
 // nextPageURL returns the next page's URL. It must be in the account's message list,

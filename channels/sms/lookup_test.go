@@ -176,3 +176,22 @@ func TestLookup_IncompleteListEntries(t *testing.T) {
 		})
 	}
 }
+
+// A message that Twilio could not deliver has the same effect as its failure receipt.
+func TestLookup_UndeliveredMessage(t *testing.T) {
+	t.Parallel()
+	for fields, want := range map[string]channels.Found{
+		`"status":"sent","error_code":null`:         {ProviderStatus: "sent"},
+		`"status":"failed","error_code":30001`:      {ProviderStatus: "failed 30001", Failure: notifier.ReasonRefused},
+		`"status":"undelivered","error_code":30005`: {ProviderStatus: "undelivered 30005", Failure: notifier.ReasonInvalidAddress},
+		`"status":"failed","error_code":21610`:      {ProviderStatus: "failed 21610", Failure: notifier.ReasonInvalidAddress, Cause: notifier.CauseStop},
+	} {
+		c := simulatedAccount(startProvider(t))
+		endpoint, _ := startGateway(t, 200, fmt.Sprintf(`{"messages":[{"to":"+15555550100","body":"Hi","date_created":%q,%s}]}`, time.Now().Format(time.RFC1123Z), fields))
+		c.AccountConfig = channels.AccountConfig{Endpoint: endpoint, AllowPrivate: true}
+		want.Sent = true
+		if got, err := openWithConfig(t, c).Lookup(t.Context(), newDelivery(t, "+15555550100", "Hi"), time.Now()); err != nil || got != want {
+			t.Errorf("%s: got %+v, %v; want %+v", fields, got, err, want)
+		}
+	}
+}

@@ -75,7 +75,7 @@ func (s *Lookups) queryProviders(ctx context.Context, d *notifier.Delivery, time
 	if err != nil {
 		return Result{}, err
 	}
-	var missed Result
+	var missed, undelivered Result
 	var failure error
 	supported := false
 	for _, name := range names {
@@ -87,11 +87,16 @@ func (s *Lookups) queryProviders(ctx context.Context, d *notifier.Delivery, time
 			}
 		case err != nil:
 			failure = err
+		case r.Sent && r.Failure != notifier.ReasonNone:
+			undelivered = r // another account's copy may have arrived
 		case r.Sent:
 			return r, nil
 		case !supported || r.AskAgain > missed.AskAgain:
 			missed, supported = r, true
 		}
+	}
+	if undelivered.Sent {
+		return undelivered, nil
 	}
 	if failure == nil && !supported {
 		failure = channels.ErrNoLookup

@@ -15,7 +15,8 @@ import (
 // BeforeRetry looks up a delivery that is about to be retried after an unknown outcome, if
 // its policy and provider support lookups. The result is one of:
 //
-//   - Sent is true: the provider has the message, so the retry is unnecessary.
+//   - Sent is true: the provider has the message, so the retry is dropped. If the provider could not deliver it,
+//     a failure receipt is already stored.
 //   - AskAgain is positive: the message was not found, but this provider lists messages
 //     late. The caller should wait and call again. This happens once per unknown outcome.
 //   - The zero value: there is no evidence, so the retry should proceed.
@@ -24,6 +25,9 @@ func (s *Lookups) BeforeRetry(ctx context.Context, l *notifier.Leased, timeout t
 		return Result{}
 	}
 	found, err := s.queryProviders(ctx, &l.Delivery, min(lookupTimeout, timeout))
+	if !s.saveFailure(ctx, &l.Delivery, found) {
+		return Result{}
+	}
 	if found.Sent || errors.Is(err, channels.ErrNoLookup) {
 		return found
 	}

@@ -40,7 +40,8 @@ func (p *fakeProvider) Receipts(string, http.Header, []byte) ([]notifier.Receipt
 }
 
 func newLookups(f *enginetest.Fixture, p *fakeProvider) *Lookups {
-	return NewLookups(f.Ledger, Providers{account.KeyOf(f.Lane): p}, Schedule{}, enginetest.Owner, stats.New(f.Ledger, enginetest.Owner, true, f.Log), f.Log)
+	receipts := NewReceipts(f.Ledger, Providers{account.KeyOf(f.Lane): p}, nil, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
+	return NewLookups(receipts, Schedule{}, enginetest.Owner)
 }
 
 func TestLookups_Schedule(t *testing.T) {
@@ -52,6 +53,7 @@ func TestLookups_Schedule(t *testing.T) {
 		state   notifier.State
 	}{
 		{"found", channels.Found{Sent: true}, 1, notifier.StateSent},
+		{"found undelivered", channels.Found{Sent: true, Failure: notifier.ReasonRefused}, 1, notifier.StateRejected},
 		{"not found", channels.Found{}, 2, notifier.StateUnknown},
 		{"provider lists late", channels.Found{AskAgain: time.Minute}, 3, notifier.StateUnknown},
 	} {

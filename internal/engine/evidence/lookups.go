@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -38,6 +39,7 @@ type Schedule struct {
 
 // Lookups queries providers to find out whether a message with an unknown outcome was sent.
 type Lookups struct {
+	receipts    *Receipts
 	ledger      *store.Ledger
 	providers   Providers
 	schedule    Schedule
@@ -47,12 +49,12 @@ type Lookups struct {
 	retryMisses retryMisses
 }
 
-// NewLookups returns a Lookups. owner identifies this process in the stored results.
-func NewLookups(l *store.Ledger, providers Providers, schedule Schedule, owner notifier.Owner, rec *stats.Recorder, log *slog.Logger) *Lookups {
+// NewLookups returns a Lookups for the ledger and providers of r. owner identifies this process in the stored results.
+func NewLookups(r *Receipts, schedule Schedule, owner notifier.Owner) *Lookups {
 	if schedule == (Schedule{}) {
 		schedule = Schedule{Delays: [...]time.Duration{10 * time.Second, time.Minute, 15 * time.Minute}, Interval: 10 * time.Second}
 	}
-	return &Lookups{ledger: l, providers: providers, schedule: schedule, owner: owner, stats: rec, log: log}
+	return &Lookups{receipts: r, ledger: r.ledger, providers: r.providers, schedule: schedule, owner: owner, stats: r.stats, log: r.log}
 }
 
 // Run looks up deliveries that ended as unknown, until ctx is done. It returns at once if no
@@ -154,15 +156,34 @@ func (s *Lookups) lookUpOne(ctx context.Context, u *notifier.Unsettled, misses i
 		return true
 	}
 	s.log.Info("provider lookup completed", "delivery", u.ID.String(), "found", found.Sent)
+	if !s.saveFailure(ctx, &u.Delivery, found) {
+		return false
+	}
 	writeCtx, cancel := store.WriteContext()
 	defer cancel()
 	previous := s.stats.PreviousState(writeCtx, u.ID, found.Sent)
-	if s.SaveResult(writeCtx, notifier.Hold{ID: u.ID, Fence: u.Fence}, found) && found.Sent {
+	if s.SaveResult(writeCtx, notifier.Hold{ID: u.ID, Fence: u.Fence}, found) && found.Sent && found.Failure == notifier.ReasonNone {
 		end := stats.EndOf(&u.Delivery, notifier.StateSent, notifier.ReasonNone)
 		end.Previous = previous
 		s.stats.RecordEnd(&end)
 	}
 	return false
+}
+
+// saveFailure stores a failure receipt if the provider could not deliver the message that was found. It must succeed
+// before SaveResult, which alone would mark the delivery as sent. If it fails, it logs the error and returns false.
+func (s *Lookups) saveFailure(ctx context.Context, d *notifier.Delivery, found Result) bool {
+	if !found.Sent || found.Failure == notifier.ReasonNone {
+		return true
+	}
+	err := s.receipts.saveReceipt(ctx, &notifier.Receipt{
+		Channel: d.Lane.Channel, Account: cmp.Or(found.backup, d.Lane.Account), Delivery: d.ID, State: notifier.StateRejected,
+		Reason: found.Failure, Cause: found.Cause, ProviderStatus: found.ProviderStatus, ProviderID: found.ProviderID,
+	})
+	if err != nil {
+		s.log.Error("failed to store lookup result", "delivery", d.ID.String(), "err", err)
+	}
+	return err == nil
 }
 
 // SaveResult stores a lookup result as evidence. If that fails, it logs the error and returns false.

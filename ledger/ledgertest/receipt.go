@@ -46,7 +46,7 @@ const (
 	noReason  = notifier.ReasonNone
 )
 
-var receiptRows = []row{
+var receiptRows = append([]row{
 	{"a receipt marks a delivery as delivered, and a late one does not undo that", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.complete(me, w.sentCompletion(l.Hold()))
@@ -193,4 +193,4 @@ var receiptRows = []row{
 			w.Errorf("got %+v, and %d given up; want neither", found, givenUp)
 		}
 	}},
-}
+}, receiptAccountRows...)

@@ -1,0 +1,70 @@
+package ledgertest
+
+import (
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/route"
+)
+
+// accountReceipt is a receipt from a backup account or, if backup is empty, from the delivery's own account.
+type accountReceipt struct {
+	backup, message string
+	state           notifier.State
+}
+
+// sentByBackup returns a test of an SMS with a fallback. Its first attempt has an unknown outcome, and the backup
+// then sends it with the given message ID. After the receipts, the timeline, a search, the event feed and the route
+// must agree on the state.
+func sentByBackup(message string, want notifier.State, receipts ...accountReceipt) func(*world) {
+	return withFeed(func(w *feedWorld) {
+		in := w.routedIntent(sendFirst, 1, 2)
+		in.Deliveries[0].Lane = smsLane
+		w.accept(in)
+		lease := func(owner notifier.Owner) notifier.Hold {
+			leased, err := w.l.Lease(w.ctx, smsLane, 1, owner)
+			if w.mustSucceed(err); len(leased) != 1 {
+				w.Fatalf("got %d leases, want 1", len(leased))
+			}
+			return leased[0].Hold()
+		}
+		w.returnLease(me, notifier.Return{Hold: lease(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true, Record: true})
+		sent := w.sentCompletion(lease(me.Via("backup")))
+		sent.Attempt.ProviderID = message
+		w.complete(me.Via("backup"), sent)
+		w.advanceRoute(sent.ID.Notification, nil)
+		for _, r := range receipts {
+			w.advanceClock(time.Millisecond)
+			receipt := newReceipt(sent.ID, r.message, r.state, noReason)
+			w.storeEvidence(notifier.Owner(r.message).Via(r.backup), receipt.Evidence())
+		}
+
+		state := w.deliveryState(sent.ID)
+		wantEqual(w.world, "state", state.State, want)
+		wantEqual(w.world, "arrived", state.Arrived(), want != rejected)
+		w.wantFound(notifier.Filter{Channel: smsLane.Channel, State: want}, sent.ID.Notification)
+		for _, e := range w.readEvents("", 10).Events {
+			if e.Delivery == sent.ID {
+				wantEqual(w.world, "event", e.State, want)
+			}
+		}
+		result, err := requireCapability[router](w.world).AdvanceRoute(w.ctx, sent.ID.Notification, route.Options{Reopen: true})
+		w.mustSucceed(err)
+		wantEqual(w.world, "fallback resumed", len(result.Created) > 0, want == rejected)
+	})
+}
+
+var receiptAccountRows = []row{
+	{"an SMS fails if one part fails, although a later part is delivered",
+		sentByBackup("", rejected, accountReceipt{"backup", "", rejected}, accountReceipt{"backup", "", delivered})},
+	{"the primary's failure receipt without a message ID does not fail the backup's copy",
+		sentByBackup("b", notifier.StateSent, accountReceipt{"", "", rejected})},
+	{"the primary's failure receipt does not fail a backup's copy that has no message ID",
+		sentByBackup("", notifier.StateSent, accountReceipt{"", "a@example.com", rejected})},
+	{"the backup's failure receipt does not undo the primary's delivery",
+		sentByBackup("b", delivered, accountReceipt{"", "a", delivered}, accountReceipt{"backup", "", rejected})},
+	{"the primary's failed part does not hide the backup's delivery",
+		sentByBackup("", delivered, accountReceipt{"", "", rejected}, accountReceipt{"backup", "", delivered})},
+	{"a delivery is rejected once the copies of both accounts have failed",
+		sentByBackup("b", rejected, accountReceipt{"backup", "b", rejected}, accountReceipt{"", "", rejected})},
+}

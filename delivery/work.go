@@ -86,6 +86,7 @@ func newWork(e *Engine, a *liveAccount, l *notifier.Leased, leaseStart clock.Rea
 	w.capUnits = e.coord.NewCapUnits(l, &w.validity)
 	if account.HasManyOrigins(l.Lane.Channel) {
 		w.visit.Origin, w.visit.Repeats = spelling.Origin(l.Address.Value), l.Order == notifier.OrderSendFirst
+		w.visit.URL = l.Address.Value
 	}
 	return w
 }

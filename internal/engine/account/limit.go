@@ -74,7 +74,9 @@ func (a *Account) lowerLimit(v *Visit, others int, now time.Time) (competed bool
 		return false
 	default:
 		others = int(v.o.callsInFlight.Load()) - 1
-		v.o.learned.lower(others, a.slots, now)
+		if v.o.throttled.recordRefusal(v.URL, now) {
+			v.o.learned.lower(others, a.slots, now)
+		}
 		if keep := now.Add(activeOriginWindow); keep.After(v.o.backlogUntil) { // an evicted origin loses its limit
 			v.o.backlogUntil = keep
 		}

@@ -81,6 +81,8 @@ type origin struct {
 
 	// learned lowers the concurrency limit to the number of calls that the origin accepts.
 	learned adaptiveLimit
+	// throttled decides when learned is lowered, and to which URLs it applies.
+	throttled throttledURLs
 	// meanLatency is the average latency of healthy calls, and latencySamples is the sample size.
 	meanLatency    time.Duration
 	latencySamples int
@@ -208,6 +210,7 @@ func (o *origin) recordAttemptEnd(v *Visit, now time.Time) {
 		o.abandonProbe(now)
 	}
 	if v.healthy {
+		o.throttled.recordResponse(v.URL)
 		o.latencySamples = min(o.latencySamples+1, latencyWindow)
 		o.meanLatency += (v.took - o.meanLatency) / time.Duration(o.latencySamples)
 		if o.meanLatency <= fastLatency {

@@ -25,6 +25,8 @@ const activeOriginWindow = time.Minute
 type Visit struct {
 	// Origin is the destination server, or "" for an account with a single provider.
 	Origin string
+	// URL is the delivery's address on that server.
+	URL string
 	// Repeats is true for a send_first delivery. It tolerates retries, so it is preferred as a
 	// probe.
 	Repeats bool
@@ -123,7 +125,10 @@ func (s *origins) registerAttempt(v *Visit, now time.Time) {
 // true, meaning that v should wait for the calls in flight, because a healthy origin usually responds quickly.
 func (s *origins) admitOrDefer(o *origin, v *Visit, now time.Time, patient bool) (waits bool) {
 	o.learned.expire(now)
-	most := o.learned.apply(o.concurrencyLimit(s, now))
+	most := o.concurrencyLimit(s, now)
+	if o.throttled.limits(v.URL, now) {
+		most = o.learned.apply(most)
+	}
 	switch {
 	case !o.breakerAllows(v, now):
 		v.why, v.after = o.why, o.breakerDeferral(v, now)
@@ -140,6 +145,7 @@ func (s *origins) admitOrDefer(o *origin, v *Visit, now time.Time, patient bool)
 	}
 	v.admitted, o.calledAt = true, now
 	o.calls++
+	o.throttled.recordCall(v.URL, now)
 	return false
 }
 
@@ -207,6 +213,9 @@ func (a *Account) Leave(lane notifier.Priority, v *Visit) {
 	if a.origins != nil && v != nil {
 		now := time.Now()
 		a.origins.unregisterAttempt(v, now)
+		if o := v.o; v.admitted && o != nil && o.learned.isLowered() && now.Sub(o.lastDeferredDue) < initialSlotDeferralLimit {
+			a.due[lane] = now // a deferred delivery can take this call's place before the next poll
+		}
 		a.evictIfIdle(v.o, now)
 	}
 	if a.learned.isLowered() {

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -23,12 +24,23 @@ func (w *work) spendCaps(ctx context.Context) bool {
 	w.claim.Release(ctx)
 	for _, c := range w.lease.Terms.Caps {
 		if c.Name == decision.Denied && c.Then == notifier.CapDefer {
-			w.requeue(notifier.Return{Reason: notifier.ReasonCap, After: max(decision.After, time.Second)})
+			w.deferForCap(ctx, &c, decision.After)
 			return false
 		}
 	}
 	w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 	return false
+}
+
+// deferForCap requeues a delivery that c has denied for the period after.
+func (w *work) deferForCap(ctx context.Context, c *notifier.Cap, after time.Duration) {
+	delay := w.e.deferrals.Delay(ctx, &w.capUnits, c, after, w.e.ledger.Clock.Now())
+	w.requeue(notifier.Return{Reason: notifier.ReasonCap, After: delay})
+	// The dispatcher remembers only a lane's earliest due time, and a poll finds the others up to a
+	// second late. That would leave much of a short window unused.
+	if a, lane := cmp.Or(w.primary, w.account), w.lease.Lane.Priority; delay < time.Minute {
+		time.AfterFunc(delay, func() { a.DueAt(lane, time.Now()) })
+	}
 }
 
 // handleCapsUnavailable applies the redis_down policy when the caps cannot be checked. It

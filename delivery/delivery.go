@@ -73,6 +73,7 @@ type Engine struct {
 	grants       *store.Auditor
 	coord        *coord.Client
 	monitor      *coord.Monitor
+	deferrals    coord.Deferrals
 	stats        *stats.Recorder
 	pauses       *pause.Manager
 	suppressions *suppression.Manager

@@ -1,0 +1,54 @@
+package delivery_test
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/notifier/notifier"
+)
+
+// A backlog behind a deferring cap costs a few denials per message, and is sent as fast as the cap allows.
+func TestCaps_DeferralsAreStaggered(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		limit, devices, waiting, maxDenials int
+		expires                             time.Duration
+	}{
+		"one per window":   {limit: 1, devices: 1, waiting: 40, maxDenials: 4, expires: time.Hour},
+		"five per window":  {limit: 5, devices: 1, waiting: 100, maxDenials: 4, expires: time.Hour},
+		"three devices":    {limit: 1, devices: 3, waiting: 20, maxDenials: 4, expires: time.Hour},
+		"just enough time": {limit: 1, devices: 1, waiting: 30, maxDenials: 8, expires: 60 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				const window = 2 * time.Second
+				reg := prometheus.NewRegistry()
+				w := newWorld(t, withRegistry(reg), withPolicy("paced", fmt.Sprintf("order: send_first\nchannels: [{channel: apns}]\ndata: {n: {required: true}}\n"+
+					"expires_after: %s\ncaps: [{name: pace, limit: %d, window: %s, then: defer}]\n", c.expires, c.limit, window)))
+				for i := range c.waiting {
+					req := newRequest("paced", fmt.Sprint(i))
+					for device := 1; device < c.devices; device++ {
+						req.To[notifier.ChannelAPNs] = append(req.To[notifier.ChannelAPNs], notifier.Address{Value: fmt.Sprint("device-", device)})
+					}
+					w.accept(req)
+				}
+				<-time.After(window / 4)
+				for want := c.limit; want <= c.waiting; want += c.limit {
+					if got := w.provider.requestCount(); got != want*c.devices {
+						t.Fatalf("in window %d: got %d requests, want %d", want/c.limit, got, want*c.devices)
+					}
+					<-time.After(window)
+				}
+				denials, _ := readMetric(t, reg, "notifier_caps_denied_total", "pace")
+				if got, most := int(denials), c.maxDenials*c.waiting*c.devices; got == 0 || got > most {
+					t.Errorf("got %d denials, want at most %d", got, most)
+				}
+			})
+		})
+	}
+}

@@ -16,7 +16,7 @@ import (
 )
 
 // MaxBytes is the largest file that Decode accepts.
-const MaxBytes = 1 << 20
+const MaxBytes = 16 << 20
 
 // The short forms of YAML's standard tags.
 const (

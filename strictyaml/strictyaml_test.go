@@ -157,7 +157,7 @@ func TestDecode_NotYAML(t *testing.T) {
 		{"unknown alias", "a: *x\n", "f.yaml:1: invalid YAML: unknown anchor 'x' referenced"},
 		{"no mapping", "- a\n", "f.yaml:1: a list is not a mapping of fields"},
 		{"a word", "hello\n", `f.yaml:1: "hello" is not a mapping of fields`},
-		{"too long", strings.Repeat("#", strictyaml.MaxBytes+1), "f.yaml:1: the file is 1048577 bytes long; the limit is 1048576"},
+		{"too long", strings.Repeat("#", strictyaml.MaxBytes+1), "f.yaml:1: the file is 16777217 bytes long; the limit is 16777216"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -51,9 +51,11 @@ func (f *File) keepRestrictions(running *File) {
 	}
 	f.APIKeys = slices.Clone(f.APIKeys)
 	for i, k := range f.APIKeys {
+		if k.Types == nil || len(k.Types) > 0 {
+			continue
+		}
 		for _, old := range running.APIKeys {
-			emptied := k.Types != nil && len(k.Types) == 0 && len(old.Types) > 0
-			if emptied && (k.Name == old.Name || strings.EqualFold(k.SHA256, old.SHA256)) {
+			if len(old.Types) > 0 && (k.Name == old.Name || strings.EqualFold(k.SHA256, old.SHA256)) {
 				f.APIKeys[i].Types = old.Types
 			}
 		}

@@ -28,6 +28,8 @@ type crossChecker struct {
 	channels map[notifier.Channel]Channel
 	accounts bool
 	used     map[*templates.Template]bool
+	// byName holds the templates of each folder, sorted by file.
+	byName map[string][]*templates.Template
 	// partial is true if some channel's templates could not be determined.
 	partial bool
 	found   []strictyaml.Problem
@@ -46,6 +48,11 @@ func (p *Project) runCrossChecks(accounts bool) *crossChecker {
 	for _, ch := range p.Channels.All() {
 		c.channels[ch.Kind.Channel()] = ch
 	}
+	all := p.Templates.All()
+	c.byName = map[string][]*templates.Template{}
+	for _, t := range all {
+		c.byName[t.Name] = append(c.byName[t.Name], t)
+	}
 	for _, typ := range p.Policies.Types() {
 		pol := p.Policies.Policy(typ)
 		c.checkUnsubscribeURL(pol)
@@ -60,7 +67,7 @@ func (p *Project) runCrossChecks(accounts bool) *crossChecker {
 			c.checkUnusedVariables(pol)
 		}
 	}
-	for _, t := range p.Templates.All() {
+	for _, t := range all {
 		if !c.used[t] && !c.partial && p.Policies.Complete() {
 			c.found = append(c.found, warningAt(t.File, 1, "no policy uses this template"))
 		}
@@ -205,8 +212,8 @@ func (c *crossChecker) templatePath(ch *policy.Channel) string {
 // the channel's own file overrides.
 func (c *crossChecker) templatesOf(ch *policy.Channel) []*templates.Template {
 	var of []*templates.Template
-	for _, t := range c.Templates.All() {
-		if t.Name == ch.Template && c.Templates.Find(t.Name, ch.Channel, t.Locale) == t {
+	for _, t := range c.byName[ch.Template] {
+		if c.Templates.Find(t.Name, ch.Channel, t.Locale) == t {
 			of = append(of, t)
 		}
 	}

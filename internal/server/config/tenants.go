@@ -61,7 +61,7 @@ func (c *checker) checkTenants() {
 		if t.Events != nil && *t.Events != (Events{}) {
 			c.checkEventWebhook(appendPath(path, "events"), t.Events)
 		}
-		if !slices.Contains(known, name) && !skipped && !c.doc.Unread(path...) {
+		if _, hasKey := slices.BinarySearch(known, name); !hasKey && !skipped && !c.doc.Unread(path...) {
 			c.addWarning(path, "no API key belongs to this tenant; known tenants: %s", strings.Join(known, ", "))
 		}
 	}

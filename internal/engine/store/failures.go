@@ -17,15 +17,18 @@ type Operation string
 
 // The operations that Failures tracks.
 const (
-	OpLease       Operation = "lease"
-	OpPoll        Operation = "poll for due deliveries"
-	OpPauses      Operation = "pause refresh"
-	OpPermit      Operation = "permit write"
-	OpOutcome     Operation = "outcome write"
-	OpSweep       Operation = "sweep"
-	OpRoute       Operation = "route update"
-	OpVersion     Operation = "version check"
-	OpAttachments Operation = "attachment read"
+	OpLease        Operation = "lease"
+	OpPoll         Operation = "poll for due deliveries"
+	OpPauses       Operation = "pause refresh"
+	OpPermit       Operation = "permit write"
+	OpOutcome      Operation = "outcome write"
+	OpSweep        Operation = "sweep"
+	OpRoute        Operation = "route update"
+	OpDueRoutes    Operation = "poll for due routes"
+	OpUnpark       Operation = "release of parked deliveries"
+	OpNotification Operation = "notification read"
+	OpVersion      Operation = "version check"
+	OpAttachments  Operation = "attachment read"
 )
 
 const (

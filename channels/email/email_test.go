@@ -85,7 +85,8 @@ func suiteCases() []channelstest.Case {
 		{Name: "mail_421", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: simulate.StageMail, Status: 421}, Want: throttled, Fresh: true},
 	}
 	for _, stage := range []string{simulate.StageMail, simulate.StageRcpt, simulate.StageData, simulate.StageDot} {
-		received, no, localError := 0, refused, throttled
+		received, no, localError, greylisted := 0, refused, throttled, throttled
+		localError.AddressOnly, greylisted.AddressOnly, greylisted.Routine = stage != simulate.StageMail, true, true
 		switch stage {
 		case simulate.StageDot:
 			received, localError = 1, wantResult(notifier.OutcomeUnknown, notifier.ReasonProviderError)
@@ -94,7 +95,7 @@ func suiteCases() []channelstest.Case {
 		}
 		cases = append(cases,
 			channelstest.Case{Name: stage + "_451", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: stage, Status: 451}, Want: localError, Received: received},
-			channelstest.Case{Name: stage + "_greylisted", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: stage, Status: 451, Reason: "4.7.1 Greylisted"}, Want: throttled, Received: received},
+			channelstest.Case{Name: stage + "_greylisted", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: stage, Status: 451, Reason: "4.7.1 Greylisted"}, Want: greylisted, Received: received},
 			channelstest.Case{Name: stage + "_554", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: stage, Status: 554}, Want: no, Received: received})
 	}
 	return cases

@@ -261,3 +261,39 @@ func TestClassifyError_AfterFinalDot(t *testing.T) {
 		}
 	}
 }
+
+// A reply's scope decides whether it can stall the account or open its circuit breaker.
+func TestClassifyError_Scope(t *testing.T) {
+	t.Parallel()
+	const account, recipient, routine, connections = "account", "recipient", "routine", "connection limit"
+	for _, tc := range []struct {
+		at             stage
+		reply          string
+		templateSender bool
+		want           string
+	}{
+		{stageConnect, "421 4.3.2 Service not available", false, account},
+		{stageMail, "451 4.3.0 Try again later", false, account},
+		{stageMail, "451 4.3.0 Try again later", true, recipient},
+		{stageMail, "421 4.3.2 Service not available", true, account},
+		{stageMail, "451 4.7.1 Greylisted", false, routine},
+		{stageRcpt, "451 4.3.0 Temporary lookup failure", false, recipient},
+		{stageRcpt, "452 4.3.1 Insufficient system storage", false, recipient},
+		{stageRcpt, "421 4.3.2 Shutting down", false, account},
+		{stageRcpt, "450 4.2.1 Mailbox is busy", false, routine},
+		{stageRcpt, "452 Mailbox is full", false, routine},
+		{stageConnect, "421 4.7.0 Too many connections", false, connections},
+		{stageDot, "432 4.3.2 STOREDRV.ClientSubmit; sender thread limit exceeded", false, connections},
+		{stageDot, "554 Your account is on probation and domains are limited to 100 messages / hour", false, account},
+		{stageDot, "554 Sandbox subdomains are for test purposes only", false, recipient},
+		{stageDot, "554 Message rejected: Email address is not verified. The following identities failed the check: ann@example.com", false, recipient},
+		{stageDot, "554 Message rejected: Email address is not verified. The following identities failed the check: shop@example.com", false, account},
+	} {
+		m := message{to: "ann@example.com", templateSender: tc.templateSender}
+		res := m.classifyError(t.Context(), tc.at, parseReply(tc.reply))
+		got := map[[2]bool]string{{false, false}: account, {true, false}: recipient, {true, true}: routine, {false, true}: connections}[[2]bool{res.AddressOnly, res.Routine}]
+		if res.Outcome != notifier.OutcomeNotSent || got != tc.want {
+			t.Errorf("%s at stage %d: got %v with the scope %q, want not_sent and %q", tc.reply, tc.at, res.Outcome, got, tc.want)
+		}
+	}
+}

@@ -81,7 +81,7 @@ func (d *Dashboard) pauseAlerts(v *request) (all []alert) {
 
 func (d *Dashboard) accountAlerts(now time.Time) (all []alert) {
 	for _, a := range d.accounts() {
-		if a.State == notifier.AccountWorking {
+		if a.State == notifier.AccountWorking && a.LastResponse == "" {
 			continue
 		}
 		text := fmt.Sprintf("%s.%s stopped sending", a.Channel, a.Name)
@@ -102,8 +102,8 @@ func (d *Dashboard) accountAlerts(now time.Time) (all []alert) {
 
 // accountProblem explains why an account is not working.
 func accountProblem(a notifier.AccountView) string {
-	if a.State == notifier.AccountStalled {
-		return "its requests keep failing"
+	if a.Why == notifier.ReasonNone {
+		return "its requests are failing"
 	}
 	return reasons[a.Why].meaning
 }

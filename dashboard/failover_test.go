@@ -23,3 +23,15 @@ func TestFailover_IsShown(t *testing.T) {
 	s.get(t, "/pauses").wantText(t, http.StatusOK, "failed over to spare")
 	s.get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "Accepted by the email provider of the backup account spare")
 }
+
+func TestStalledAccount(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	f := newIncidentFake(t, now)
+	f.accounts = []notifier.AccountView{
+		{Channel: notifier.ChannelEmail, Name: "main", State: notifier.AccountStalled, Since: now.Add(-11 * time.Minute), LastResponse: "421 4.3.2 Service not available"},
+	}
+	s := newSite(f.config())
+	s.get(t, "/").wantText(t, http.StatusOK, "email.main stopped sending 11 min ago: its requests are failing. Last response: 421 4.3.2 Service not available", "email.main stalled")
+	s.get(t, "/pauses").wantText(t, http.StatusOK, "Its requests are failing.", "Last response: 421 4.3.2 Service not available")
+}

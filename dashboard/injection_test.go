@@ -39,7 +39,7 @@ func newFakeWithText(t *testing.T, text string, now time.Time) *fake {
 	f.contents[known.Deliveries[0].ID] = notifier.Content(`{"subject": ` + string(quoted) + `, "text": ` + string(quoted) + `, "from": ` + string(quoted) + `}`)
 	f.toSettle = []notifier.ToSettle{{Type: text, Channel: notifier.ChannelEmail, Account: text, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost,
 		Hour: at.UTC().Truncate(time.Hour), Count: 1, Oldest: at}}
-	f.accounts = []notifier.AccountView{{Channel: notifier.ChannelEmail, Name: text, State: notifier.AccountStopped, Why: notifier.ReasonBreaker, Since: at}}
+	f.accounts = []notifier.AccountView{{Channel: notifier.ChannelEmail, Name: text, State: notifier.AccountStopped, Why: notifier.ReasonBreaker, Since: at, LastResponse: text}}
 	f.pauses = []notifier.Pause{{ID: "pau_1", Type: text, Account: text, Tenant: text, Cause: notifier.PauseOperator, By: text, Why: text, Since: at}}
 	f.fanouts = []fanout.Fanout{{ID: fanout.ID("default", "k"), Key: text, Type: text, CancelledAt: now, CancelledBy: text, CancelledWhy: text}}
 	f.suppressions = []notifier.Suppression{{ID: "sup_1", Recipient: text, Type: text, By: text, Evidence: text}}

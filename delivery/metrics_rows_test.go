@@ -111,6 +111,11 @@ var metricRows = []struct {
 		})
 		w.engine.ForceFailover(notifier.ChannelSMS, "shop", true)
 	}},
+	{"notifier_account_stalled", "shop", func(_ *testing.T, open engineStarter) {
+		w := open()
+		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result { return throttling(time.Hour).Result }
+		w.accept(newRequest("nudge", "k"))
+	}},
 	{"notifier_concurrency_limit", "shop", func(_ *testing.T, open engineStarter) {
 		w := open(func(c *delivery.Config, _ map[string]string) {
 			c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: &limitedProvider{capacity: 1, sent: map[string]int{}}}

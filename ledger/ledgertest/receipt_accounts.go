@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/route"
 )
 
@@ -48,7 +49,7 @@ func sentByBackup(message string, want notifier.State, receipts ...accountReceip
 				wantEqual(w.world, "event", e.State, want)
 			}
 		}
-		result, err := requireCapability[router](w.world).AdvanceRoute(w.ctx, sent.ID.Notification, route.Options{Reopen: true})
+		result, err := requireCapability[store.Router](w.world).AdvanceRoute(w.ctx, sent.ID.Notification, route.Options{Reopen: true})
 		w.mustSucceed(err)
 		wantEqual(w.world, "fallback resumed", len(result.Created) > 0, want == rejected)
 	})

@@ -53,10 +53,10 @@ type apiTransport struct {
 
 // configureAPI sets up s to send through the HTTP provider in cfg, which must be valid.
 func (s *Sender) configureAPI(cfg Config) (err error) {
-	a := apis[cfg.Provider]
+	a := cfg.api()
 	t := &apiTransport{api: a, name: cfg.Provider, sender: s, cfg: cfg, baseURL: cfg.baseURL(a)}
 	s.transport = t
-	s.postmark = cfg.Provider == providerPostmark
+	s.postmark = a == &postmarkAPI
 	if s.keyWindow = a.keyWindow; s.keyWindow > 0 {
 		// A new API key may belong to another team, which has not seen the idempotency key. Unlike a
 		// password, an API key is too long to guess from this hash.

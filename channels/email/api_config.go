@@ -7,17 +7,11 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/mailevent"
 )
 
-// The values of Config.Provider.
-const (
-	providerSMTP     = "smtp"
-	providerSES      = "ses"
-	providerSendGrid = "sendgrid"
-	providerMailgun  = "mailgun"
-	providerPostmark = "postmark"
-	providerResend   = "resend"
-)
+// providerSMTP is the default Config.Provider. Package mailevent lists the others.
+const providerSMTP = "smtp"
 
 // api describes a provider's HTTP API.
 type api struct {
@@ -35,20 +29,23 @@ type api struct {
 	open      func(*apiTransport) (provider, error)
 }
 
-var apis = map[string]*api{
-	providerSES: &sesAPI, providerSendGrid: &sendGridAPI, providerMailgun: &mailgunAPI, providerPostmark: &postmarkAPI, providerResend: &resendAPI,
+var apis = map[mailevent.Provider]*api{
+	mailevent.SES: &sesAPI, mailevent.SendGrid: &sendGridAPI, mailevent.Mailgun: &mailgunAPI, mailevent.Postmark: &postmarkAPI, mailevent.Resend: &resendAPI,
 }
 
 var smtpFields = []string{"smtp", "tls", "oauth", "id_header", "key_header", "key_window"}
 
-func (c Config) usesAPI() bool { return apis[c.Provider] != nil }
+// api returns the provider's HTTP API, or nil if the account uses SMTP.
+func (c Config) api() *api { return apis[mailevent.Provider(c.Provider)] }
+
+func (c Config) usesAPI() bool { return c.api() != nil }
 
 // LooksUp reports whether the provider can be queried for an email whose outcome is unknown.
-func (c Config) LooksUp() bool { return c.Provider == providerPostmark }
+func (c Config) LooksUp() bool { return c.api() == &postmarkAPI }
 
 // Deduplicates reports whether the provider discards an email that repeats an idempotency key.
 func (c Config) Deduplicates() bool {
-	return c.KeyWindow != 0 || c.usesAPI() && apis[c.Provider].keyWindow > 0
+	return c.KeyWindow != 0 || c.usesAPI() && c.api().keyWindow > 0
 }
 
 // checkUnusedFields returns an error for each provider-specific setting that is set but not in used.
@@ -76,7 +73,7 @@ func (c Config) checkAPI(a *api) (wrong []*channels.FieldError) {
 	if c.ReceiptProvider != "" && c.ReceiptProvider != c.Provider {
 		wrong = append(wrong, channels.Wrong("receipt_provider", "differs from provider: %s; remove it", c.Provider))
 	}
-	if c.Provider == providerSES {
+	if a == &sesAPI {
 		return append(wrong, c.checkAWS()...)
 	}
 	wrong = append(wrong, checkCredential("api_key", c.APIKey)...)

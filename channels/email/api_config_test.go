@@ -15,7 +15,7 @@ func TestBaseURL(t *testing.T) {
 		{"ses", "us-east-2", "email.us-east-2.amazonaws.com"}, {"sendgrid", "", "api.sendgrid.com"}, {"sendgrid", "eu", "api.eu.sendgrid.com"},
 		{"mailgun", "us", "api.mailgun.net"}, {"mailgun", "eu", "api.eu.mailgun.net"}, {"postmark", "", "api.postmarkapp.com"}, {"resend", "", "api.resend.com"},
 	} {
-		if got := (Config{Region: tc.region}).baseURL(apis[tc.provider]); got != "https://"+tc.host {
+		if got := (Config{Region: tc.region}).baseURL(Config{Provider: tc.provider}.api()); got != "https://"+tc.host {
 			t.Errorf("%+v: got %s", tc, got)
 		}
 	}
@@ -33,7 +33,7 @@ func (d *deadlineRecorder) RoundTrip(req *http.Request) (*http.Response, error) 
 func TestAPI_Timeout(t *testing.T) {
 	t.Parallel()
 	for stored, replaced := range map[time.Duration]bool{Kind{}.SendTimeout(): true, 5 * time.Minute: false} {
-		cfg := Config{Provider: providerResend, APIKey: "key", From: "a@example.com"}
+		cfg := Config{Provider: "resend", APIKey: "key", From: "a@example.com"}
 		cfg.Endpoint = "https://127.0.0.1:1"
 		s, err := New(cfg)
 		if err != nil {

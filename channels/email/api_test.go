@@ -15,10 +15,11 @@ import (
 	"github.com/notifier/notifier/channels/channelstest"
 	"github.com/notifier/notifier/channels/email"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/provider/mailevent"
 	"github.com/notifier/notifier/internal/provider/tunnel/tunneltest"
 )
 
-var providers = []string{"ses", "sendgrid", "mailgun", "postmark", "resend"}
+var providers = mailevent.Names()
 
 // apiAccount returns an account of provider at a loopback endpoint.
 func apiAccount(provider, endpoint, key string) email.Config {

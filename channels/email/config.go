@@ -4,9 +4,11 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/mailevent"
 	"github.com/notifier/notifier/internal/text/serverurl"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
@@ -16,8 +18,7 @@ import (
 type Config struct {
 	channels.AccountConfig `yaml:",inline"`
 
-	// Provider is "smtp" (the default), or "ses", "sendgrid", "mailgun", "postmark" or "resend"
-	// for that provider's HTTP API.
+	// Provider is "smtp" (the default), or a name from docs/email-providers.md, such as "ses", for an HTTP API.
 	Provider string `yaml:"provider"`
 	// APIKey authenticates with every HTTP provider except SES.
 	APIKey string `yaml:"api_key"`
@@ -55,7 +56,7 @@ type Config struct {
 	// ReceiptSecrets authenticate receipts. Each is the key or password of ReceiptProvider's
 	// webhook or, without a provider, "whsec_" followed by base64. List two during rotation.
 	ReceiptSecrets []string `yaml:"receipt_secrets"`
-	// ReceiptProvider is "ses", "sendgrid", "mailgun", "postmark" or "resend". It selects the
+	// ReceiptProvider is the name of an HTTP provider, such as "ses". It selects the
 	// format and authentication of receipts, and the default IDHeader. It defaults to an HTTP
 	// Provider. Otherwise, if it is empty, receipts use notifier's own format.
 	ReceiptProvider string `yaml:"receipt_provider"`
@@ -72,15 +73,15 @@ const (
 // Validate returns an error for each invalid field. Errors never include the password or API key.
 func (c Config) Validate() []*channels.FieldError {
 	wrong := c.AccountConfig.Validate()
-	switch api, isAPI := apis[c.Provider]; {
-	case isAPI:
+	switch api := c.api(); {
+	case api != nil:
 		wrong = append(wrong, c.checkUnusedFields(api.fields)...)
 		wrong = append(wrong, c.checkAPI(api)...)
 	case c.Provider == "" || c.Provider == providerSMTP:
 		wrong = append(wrong, c.checkUnusedFields(smtpFields)...)
 		wrong = append(wrong, c.checkSMTP()...)
 	default:
-		wrong = append(wrong, channels.Wrong("provider", "invalid value %q: must be smtp, ses, sendgrid, mailgun, postmark or resend", c.Provider))
+		wrong = append(wrong, channels.Wrong("provider", "invalid value %q: must be one of smtp, %s", c.Provider, strings.Join(mailevent.Names(), ", ")))
 	}
 	if c.From == "" {
 		wrong = append(wrong, channels.Wrong("from", "is required, for example Shop <no-reply@example.com>"))

@@ -28,8 +28,10 @@ const (
 	Resend   Provider = "resend"
 )
 
-// Providers returns the supported providers.
-func Providers() []Provider { return []Provider{SES, SendGrid, Mailgun, Postmark, Resend} }
+// Names returns the names of the supported providers. Validation, the JSON Schema and reconcile all use this list.
+func Names() []string {
+	return []string{string(SES), string(SendGrid), string(Mailgun), string(Postmark), string(Resend)}
+}
 
 // Kind is the provider-independent meaning of an event.
 type Kind string

@@ -54,7 +54,8 @@ func TestParse_Kinds(t *testing.T) {
 		{Resend, `"type":"email.delivery_delayed"`, Deferred},
 	} {
 		data := []byte("{" + common[tc.provider] + "," + tc.fields + "}")
-		for _, p := range Providers() {
+		for _, p := range Names() {
+			p := Provider(p)
 			events, err := Parse(p, data)
 			if (err == nil) != (p == tc.provider) {
 				t.Fatalf("%s event %s parsed as %s: got error %v", tc.provider, tc.fields, p, err)

@@ -67,7 +67,7 @@ func New(c Config, transport http.RoundTripper) (*Receiver, []*channels.FieldErr
 	case mailevent.Resend:
 		r.verifier = resend(parseList(&errs, secrets, "the webhook's signing secret", c.Secrets, channels.WebhookKey))
 	default:
-		errs = append(errs, channels.Wrong("receipt_provider", "invalid value %q: must be ses, sendgrid, mailgun, postmark or resend", c.Provider))
+		errs = append(errs, channels.Wrong("receipt_provider", "invalid value %q: must be one of %s", c.Provider, strings.Join(mailevent.Names(), ", ")))
 	}
 	if len(errs) > 0 {
 		return nil, errs

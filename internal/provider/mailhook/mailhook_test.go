@@ -112,7 +112,8 @@ func forEachLedger(t *testing.T, test func(*testing.T, *enginetest.Fixture)) {
 func TestReceipts_AnyOrderAndDuplicated(t *testing.T) {
 	t.Parallel()
 	forEachLedger(t, func(t *testing.T, ledger *enginetest.Fixture) {
-		for _, name := range mailevent.Providers() {
+		for _, name := range mailevent.Names() {
+			name := mailevent.Provider(name)
 			f, start := newFixture(t, ledger, name), time.Now()
 			for _, tc := range []struct {
 				events   string
@@ -150,7 +151,8 @@ func TestReceipts_AnyOrderAndDuplicated(t *testing.T) {
 func TestReceipts_AnotherAddress(t *testing.T) {
 	t.Parallel()
 	ledger := enginetest.New(t, sqlite.Open)
-	for _, name := range mailevent.Providers() {
+	for _, name := range mailevent.Names() {
+		name := mailevent.Provider(name)
 		f := newFixture(t, ledger, name)
 		id := f.storeSentDelivery()
 		for _, kind := range []string{"delivered", "hard", "complaint"} {
@@ -204,7 +206,8 @@ func TestReceipts_WarnsOnceAboutMissingID(t *testing.T) {
 func TestReceipts_Unauthenticated(t *testing.T) {
 	t.Parallel()
 	ledger := enginetest.New(t, sqlite.Open)
-	for _, name := range mailevent.Providers() {
+	for _, name := range mailevent.Names() {
+		name := mailevent.Provider(name)
 		f := newFixture(t, ledger, name)
 		id, other := f.storeSentDelivery(), f.storeSentDelivery()
 		event := f.event("hard", id, time.Now())

@@ -21,13 +21,7 @@ const (
 )
 
 // Names returns the names of the built-in formats.
-func Names() []string {
-	names := []string{simulator, twilio, Postfix}
-	for _, p := range mailevent.Providers() {
-		names = append(names, string(p))
-	}
-	return names
-}
+func Names() []string { return append([]string{simulator, twilio, Postfix}, mailevent.Names()...) }
 
 // A Format describes how to read a log. At most one of Name and Columns is set.
 type Format struct {

@@ -6,6 +6,7 @@ import (
 	"github.com/invopop/jsonschema"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/mailevent"
 	"github.com/notifier/notifier/internal/server/config"
 )
 
@@ -113,9 +114,9 @@ func providerFields() map[string]field {
 		"webpush.subject":           {doc: "Your mailto: or https: contact URL.", required: true},
 
 		"email":                       {doc: "Email accounts, by name."},
-		"email.provider":              {doc: "SMTP or a provider's HTTP API.", enum: enumNames("smtp", "ses", "sendgrid", "mailgun", "postmark", "resend")},
+		"email.provider":              {doc: "SMTP or a provider's HTTP API.", enum: append([]string{"smtp"}, mailevent.Names()...)},
 		"email.smtp":                  {doc: "The server, as smtp://user:password@host:587. Required with provider: smtp."},
-		"email.api_key":               {doc: "The API key of sendgrid, mailgun, postmark or resend."},
+		"email.api_key":               {doc: "The API key of an HTTP provider other than ses."},
 		"email.region":                {doc: "The AWS region for ses; us or eu for sendgrid and mailgun."},
 		"email.domain":                {doc: "The sending domain for mailgun."},
 		"email.aws":                   {doc: "The credentials for ses."},
@@ -129,7 +130,7 @@ func providerFields() map[string]field {
 		"email.key_header":            {doc: "An idempotency header, for providers that deduplicate."},
 		"email.key_window":            {doc: "How long the provider remembers key_header. Used by unknown: resend_keyed."},
 		"email.receipt_secrets":       {doc: "The keys or passwords that authenticate receipts."},
-		"email.receipt_provider":      {doc: "The provider whose events are accepted as receipts.", enum: enumNames("ses", "sendgrid", "mailgun", "postmark", "resend")},
+		"email.receipt_provider":      {doc: "The provider whose events are accepted as receipts.", enum: mailevent.Names()},
 		"email.receipt_topics":        {doc: "The ARNs of the SNS topics that publish Amazon SES events."},
 		"email.oauth":                 {doc: "Authenticates with OAuth instead of a password."},
 		"email.oauth.token_url":       {doc: "The token endpoint."},

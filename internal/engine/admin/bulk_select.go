@@ -8,6 +8,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/storage/action"
 )
 
@@ -15,27 +16,32 @@ import (
 // again in the action's commit.
 type target struct {
 	id           notifier.DeliveryID
-	isRedrive    bool
 	typ, account string
 	order        notifier.Order
 	channel      notifier.Channel
 	state        notifier.State
 	reason       notifier.Reason
-	// redrivenAt is when a redrive created the delivery.
+	// redrivenAt is the time of the operator's redrive that led to the delivery, or zero if there was none.
 	endedAt, redrivenAt time.Time
 }
 
 func newTarget(n *notifier.Notification, d *notifier.DeliveryState) target {
-	t := target{id: d.ID, isRedrive: d.RedriveOf != notifier.DeliveryID{}, typ: n.Type, account: d.Account, order: n.Order,
-		channel: d.Channel, state: d.State, reason: d.Reason, endedAt: d.EndedAt}
+	return target{id: d.ID, typ: n.Type, account: d.Account, order: n.Order, channel: d.Channel,
+		state: d.State, reason: d.Reason, endedAt: d.EndedAt, redrivenAt: lastRedriveBefore(n, d)}
+}
+
+// lastRedriveBefore returns the time of the operator's redrive that created d. If the route created d, it returns the
+// time of the latest such redrive before that, because a route that an operator restarted may have led to d.
+func lastRedriveBefore(n *notifier.Notification, d *notifier.DeliveryState) (at time.Time) {
+	if !reach.IsRedrive(d) {
+		return at
+	}
 	for i := range n.Deliveries {
-		for _, a := range n.Deliveries[i].Acts {
-			if a.Act == notifier.ActRedrive && n.Deliveries[i].ID == d.RedriveOf {
-				t.redrivenAt = a.At
-			}
+		if c := &n.Deliveries[i]; c.ID.Ordinal <= d.ID.Ordinal && reach.Requested(n.Deliveries, i) {
+			at = reach.Action(&n.Deliveries[c.RedriveOf.Ordinal], notifier.ActRedrive).At
 		}
 	}
-	return t
+	return at
 }
 
 func (t *target) toStatsEnd(tenant string, state notifier.State, reason notifier.Reason) stats.End {

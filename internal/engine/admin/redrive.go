@@ -125,7 +125,7 @@ func (s *Service) RedriveAll(ctx context.Context, sel notifier.Selection, r noti
 	return s.runBulk(ctx, &sel, newActionOnFinished(sel.Filter, apply, notifier.StateDead, notifier.StateUnknown))
 }
 
-// skipRedrives wraps apply to skip deliveries that were created by a redrive at or after cutoff,
+// skipRedrives wraps apply to skip deliveries that an operator's redrive led to at or after cutoff,
 // which must be in the past. This keeps a bulk redrive, even a retried one, from redriving the
 // deliveries that it has just created.
 func (s *Service) skipRedrives(ctx context.Context, cutoff time.Time, apply applyFunc) (applyFunc, error) {
@@ -135,7 +135,7 @@ func (s *Service) skipRedrives(ctx context.Context, cutoff time.Time, apply appl
 	}
 	return func(res *bulkResult, targets []target) error {
 		kept := slices.DeleteFunc(targets, func(t target) bool {
-			return t.isRedrive && (t.redrivenAt.IsZero() || !t.redrivenAt.Before(cutoff))
+			return !t.redrivenAt.IsZero() && !t.redrivenAt.Before(cutoff)
 		})
 		res.Skipped += len(targets) - len(kept)
 		return apply(res, kept)

@@ -43,7 +43,8 @@ func (w *work) stopIfAlreadySent(ctx context.Context) bool {
 }
 
 // stopIfSuperseded stops a redrive or a hop if the original delivery or another hop has reached
-// the recipient. When it returns true, the claim, cap units and lease are released.
+// the recipient, or if a resumed hop could be a duplicate. When it returns true, the claim, cap units
+// and lease are released.
 func (w *work) stopIfSuperseded(ctx context.Context) bool {
 	l := w.lease
 	// Several hops of a send_first route can be active at once. When one is sent, the others are ended, but a crash can
@@ -52,19 +53,29 @@ func (w *work) stopIfSuperseded(ctx context.Context) bool {
 	if !hasRivals && l.RedriveOf == (notifier.DeliveryID{}) {
 		return false
 	}
-	readCtx, cancel := context.WithTimeout(ctx, min(store.Timeout, w.timeLeft()/2))
-	defer cancel()
-	n, err := w.e.ledger.Notification(readCtx, l.Tenant, l.ID.Notification)
-	if err != nil {
-		w.e.log.Warn("delivery postponed: cannot read its notification", "delivery", l.ID.String(), "err", err)
+	all := w.readDeliveries(ctx)
+	if all == nil {
 		w.releaseCapsAndClaim(ctx)
 		w.requeue(notifier.Return{Reason: notifier.ReasonBackoff, After: time.Second})
 		return true
 	}
-	if !reach.Superseded(l.Order, n.Deliveries, int(l.ID.Ordinal)) {
+	if !reach.Superseded(l.Order, all, int(l.ID.Ordinal)) && !w.resumeUnsafe(all) {
 		return false
 	}
 	w.releaseCapsAndClaim(ctx)
 	w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonGaveUp})
 	return true
+}
+
+// readDeliveries returns all deliveries of the attempt's notification. If it returns nil, the ledger is unavailable and
+// the caller must requeue the delivery.
+func (w *work) readDeliveries(ctx context.Context) []notifier.DeliveryState {
+	ctx, cancel := context.WithTimeout(ctx, min(store.Timeout, w.timeLeft()/2))
+	defer cancel()
+	n, err := w.e.ledger.Notification(ctx, w.lease.Tenant, w.lease.ID.Notification)
+	if err != nil {
+		w.e.log.Warn("delivery postponed: cannot read its notification", "delivery", w.lease.ID.String(), "err", err)
+		return nil
+	}
+	return n.Deliveries
 }

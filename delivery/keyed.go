@@ -5,6 +5,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/engine/clock"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // This file holds the rules of "unknown: resend_keyed". After an attempt that may have arrived, a
@@ -18,9 +20,6 @@ func awaitsKeyedResend(l *notifier.Leased) bool {
 
 // keyRemembered reports whether the receiver behind ch will still recognize d's idempotency key at
 // ledger time t, and so ignore a duplicate.
-//
-// A receiver keeps keys for a limited period. keyRemembered measures that period from the earliest
-// time at which d could have been sent, and relies on only half of it to allow for slow requests.
 func keyRemembered(d *notifier.Delivery, ch channels.Channel, t time.Time) bool {
 	receiver, ok := ch.(channels.Keyed)
 	if !ok {
@@ -28,7 +27,16 @@ func keyRemembered(d *notifier.Delivery, ch channels.Channel, t time.Time) bool 
 	}
 	window, scope := receiver.KeyWindow()
 	window = min(window, d.Terms.KeyWindow)
-	return window > 0 && scope == d.Terms.KeyScope && t.Sub(d.Terms.Quiet.NextAllowed(d.SendAt)) < window/2
+	return window > 0 && scope == d.Terms.KeyScope && t.Before(reach.KeyDeadline(d, window))
+}
+
+// resumeUnsafe reports whether the route resumed a keyed hop that may have arrived, and the account's settings have
+// changed so that the receiver would not recognize the key. all holds the notification's deliveries.
+func (w *work) resumeUnsafe(all []notifier.DeliveryState) bool {
+	l := w.lease
+	first, ok := reach.FirstPossibleSend(all, int(l.ID.Ordinal))
+	return ok && first != int(l.ID.Ordinal) && l.Terms.Unknown == notifier.UnknownResendKeyed &&
+		!keyRemembered(&l.Delivery, w.account.channel, w.ledgerTime(clock.Read()))
 }
 
 // stopsKeyedResend reports whether a delivery with "unknown: resend_keyed" must end as unknown instead of

@@ -3,6 +3,7 @@ package delivery_test
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"testing"
 	"time"
 
@@ -125,6 +126,60 @@ func TestRoute(t *testing.T) {
 			s.wantStates(id, gaveUp+", sent")
 		}
 	})
+}
+
+// bounce stores a failure receipt for a delivery, as the provider of email.main would.
+func (s *scenario) bounce(id notifier.ID, ordinal uint16) {
+	time.Sleep(time.Second)
+	s.postReceipt("email.main", newReceipt(notifier.DeliveryID{Notification: id, Ordinal: ordinal}, notifier.StateRejected, notifier.ReasonRefused))
+}
+
+func (s *scenario) Receipts(url string, h http.Header, body []byte) ([]notifier.Receipt, error) {
+	return receiptProvider{}.Receipts(url, h, body)
+}
+
+func TestRoute_Resumed(t *testing.T) {
+	t.Parallel()
+	const base, bounced, gaveUp = "order: send_first\nexpires_after: 1h\nroute: first\n", "rejected refused", "suppressed gave_up"
+	const emailThenPush = base + "retry: {max_attempts: 1, max_unknown: 1}\nchannels: [{channel: email, account: main, give_up_after: 10s}, {channel: apns}]"
+	redriveDead := func(s *scenario, want notifier.Acted) {
+		s.t.Helper()
+		got, err := s.engine.RedriveAll(s.t.Context(), newSelection(notifier.Filter{}), notifier.Redrive{})
+		s.wantActed(got, err, want)
+	}
+	const dead = "dead attempts_used"
+	runScenario(t, "a bulk redrive includes the route's own redrive", emailThenPush, func(s *scenario) {
+		s.scriptResponses(respondOK, respondTransient, respondTransient)
+		id := s.send(noteRequest("k"))
+		s.bounce(id, 0)
+		s.wantEnd(id, bounced+", "+gaveUp+", "+dead)
+		redriveDead(s, notifier.Acted{Done: 1})
+		s.wantEnd(id, bounced+", "+gaveUp+", "+dead+", "+dead)
+		redriveDead(s, notifier.Acted{Already: 1, Skipped: 1})
+	})
+	runScenario(t, "a retried bulk redrive skips what its restart led to", emailThenPush, func(s *scenario) {
+		s.scriptResponses(respondTransient, respondTransient, respondOK, respondTransient)
+		id := s.send(noteRequest("k"))
+		s.wantEnd(id, dead+", "+dead)
+		redriveDead(s, notifier.Acted{Done: 1, Already: 1})
+		s.wantEnd(id, dead+", "+dead+", sent, "+gaveUp)
+		s.bounce(id, 2)
+		s.wantEnd(id, dead+", "+dead+", "+bounced+", "+gaveUp+", "+dead)
+		redriveDead(s, notifier.Acted{Already: 2, Skipped: 1})
+	})
+	const keyed = base + "unknown: resend_keyed\nretry: {initial: 1m, max: 1m}\n" +
+		"channels: [{channel: email, account: backup, give_up_after: 1s}, {channel: email, account: main}]"
+	for scope, end := range map[string]string{"": "sent", "another server": gaveUp} {
+		runScenario(t, "a keyed hop ends as "+end, keyed, func(s *scenario) {
+			s.withLock(func() { s.window = time.Hour })
+			s.scriptResponses(respondLost)
+			id := s.send(noteRequest("k"))
+			s.wantEnd(id, gaveUp+", sent")
+			s.withLock(func() { s.scope = scope })
+			s.bounce(id, 1)
+			s.wantEnd(id, gaveUp+", "+bounced+", "+end)
+		})
+	}
 }
 
 // A suppressed send_first notification is listed as needing attention until an operator removes the suppression and

@@ -2,6 +2,7 @@ package reach
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/notifier/notifier"
 )
@@ -45,6 +46,26 @@ func CheckRedrive(order notifier.Order, all []notifier.DeliveryState, i int, bul
 		return conflictError("the route was already restarted at another step" + useID)
 	}
 	return nil
+}
+
+// FirstPossibleSend returns the earliest delivery that may have arrived, among delivery i and those that the route
+// resumed to create it. An operator's redrive accepts the risk of a duplicate, so the search ends there.
+func FirstPossibleSend(all []notifier.DeliveryState, i int) (first int, ok bool) {
+	for ; ; i = int(all[i].RedriveOf.Ordinal) {
+		if all[i].PossibleEffects > 0 {
+			first, ok = i, true
+		}
+		if !IsRedrive(&all[i]) || Requested(all, i) {
+			return first, ok
+		}
+	}
+}
+
+// KeyDeadline returns the time from which a receiver that keeps idempotency keys for window may have forgotten d's.
+// It counts from the earliest time at which d could have been sent, and relies on only half of the window to allow
+// for slow requests.
+func KeyDeadline(d *notifier.Delivery, window time.Duration) time.Time {
+	return d.Terms.Quiet.NextAllowed(d.SendAt).Add(window / 2)
 }
 
 // AwaitsRestart reports whether d is a redrive that waits for an earlier hop of its route.

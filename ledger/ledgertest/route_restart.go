@@ -83,6 +83,26 @@ var routeRestartRows = []row{
 		w.wantRoute(id, hopGaveUp, hopBounced, hopDue)
 		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 1)
 	}},
+	{"a bounce resumes a keyed hop that may have arrived only while its key is remembered", func(w *world) {
+		const window = 2 * time.Minute
+		bounceAfter := func(key string, wait time.Duration) notifier.ID {
+			in := w.routedIntent(sendFirst, 1, 2)
+			in.Key, in.Deliveries[0].Terms.Unknown, in.Deliveries[0].Terms.KeyWindow = key, notifier.UnknownResendKeyed, window
+			id := w.accept(in)[0].ID
+			lost := lostResponseReturn(w.leaseAndPermit())
+			lost.After = time.Minute
+			w.returnLease(me, lost)
+			w.advanceClockAndRoutes(giveUpAfter)
+			second := w.finishHop(w.sentCompletion)
+			w.advanceClock(wait)
+			w.storeBounceAndReopenRoute(second)
+			return id
+		}
+		w.wantRoute(bounceAfter("late", window/2), hopGaveUp, hopBounced)
+		accepted := w.clock.Now()
+		w.wantRoute(bounceAfter("in time", time.Second), hopGaveUp, hopBounced, hopDue)
+		wantEqual(w, "expiry", w.leaseOnlyDue(me).ExpiresAt, accepted.Add(window/2))
+	}},
 	{"an opt-out stops the route although the hop is not leased before its deadline", bothOrders(func(w *world, o notifier.Order) {
 		for cause, want := range map[notifier.SuppressionCause]string{notifier.CauseUnsubscribe: hopGaveUp, notifier.CauseInvalidAddress: hopDue} {
 			in := w.routedIntent(o, 1, 2)

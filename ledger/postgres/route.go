@@ -37,6 +37,10 @@ func (l *Ledger) Advance(ctx context.Context, id notifier.ID, paused route.Pause
 // AdvanceRoute applies the routing rules to a notification. It is idempotent and meant
 // for the delivery engine.
 func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Options) (result route.Result, err error) {
+	upgraded, err := l.hasFinishedUpgrade(ctx, &l.currentOn, currentLevel)
+	if err != nil {
+		return result, err
+	}
 	nids, needsLock := [][16]byte{id}, false
 	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) error {
 		result = route.Result{}
@@ -57,10 +61,14 @@ func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Optio
 		if err != nil {
 			return err
 		}
+		if err := all.loadFailures(ctx, tx); err != nil {
+			return err
+		}
 		if all.byID[id] == nil { // retention has dropped it
 			all.byID[id] = &route.Notification{ID: id, Position: positions[id]}
 		}
 		n := all.byID[id]
+		n.Upgrading = !upgraded
 		err = n.Advance(now, o, func(d *route.Delivery) (notifier.SuppressionCause, error) { return l.suppressionCause(ctx, tx, d) })
 		if err != nil {
 			return err

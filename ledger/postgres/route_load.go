@@ -91,6 +91,40 @@ func (l *Ledger) loadNotifications(ctx context.Context, tx pgx.Tx, tenant string
 	return all, nil
 }
 
+// loadFailures sets the Failures of the deliveries that need them.
+func (all loaded) loadFailures(ctx context.Context, tx pgx.Tx) error {
+	const find = `SELECT a.nid, a.ch, a.fence, a.owner, a.finished_at FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
+		CROSS JOIN LATERAL (SELECT * FROM attempt_end f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch AND ` + route.FailureSQL + ` OFFSET 0) a
+		ORDER BY a.fence`
+	for day, ids := range groupByDay(all.findDeliveries((*route.Delivery).NeedsFailures)) {
+		nids, chs := splitIDs(ids)
+		rows, err := queryRows[struct {
+			ID      [16]byte
+			Ordinal int
+			route.Failure
+		}](ctx, tx, withDayBounds(find, day), nids, chs)
+		if err != nil {
+			return err
+		}
+		for _, r := range rows {
+			d := all.byID[r.ID].Deliveries[r.Ordinal]
+			d.Failures = append(d.Failures, r.Failure)
+		}
+	}
+	return nil
+}
+
+func (all loaded) findDeliveries(match func(*route.Delivery) bool) (ids []notifier.DeliveryID) {
+	for _, n := range all.byID {
+		for _, d := range n.Deliveries {
+			if match(d) {
+				ids = append(ids, d.ID)
+			}
+		}
+	}
+	return ids
+}
+
 // deliveryRow is a result of the query in lockDeliveries. State is empty for an unfinished delivery.
 type deliveryRow struct {
 	ID                                            [16]byte

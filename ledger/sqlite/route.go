@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/flow"
@@ -38,6 +39,9 @@ func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Optio
 		result = route.Result{}
 		n, err := w.loadNotification(id)
 		if err != nil || n.Position.Hop == 0 && !o.Reopen {
+			return err
+		}
+		if err := w.loadFailures(n); err != nil {
 			return err
 		}
 		if err := n.Advance(w.now, o, w.suppressionCause); err != nil {
@@ -139,6 +143,19 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 		n.Add(d, providerIDs[i], evidence[d.ID.Ordinal])
 	}
 	return n, nil
+}
+
+// loadFailures sets the Failures of the deliveries that need them.
+func (w *writer) loadFailures(n *loaded) error {
+	const find = `SELECT ch, fence, owner, finished_at FROM attempt WHERE nid = ? AND ` + route.FailureSQL + ` ORDER BY ch, fence`
+	if !slices.ContainsFunc(n.Deliveries, (*route.Delivery).NeedsFailures) {
+		return nil
+	}
+	return w.forEachRow(find, func(r row) error {
+		d := n.Deliveries[r.int(0)]
+		d.Failures = append(d.Failures, route.Failure{Fence: r.int(1), Owner: notifier.Owner(r.str(2)), At: r.time(3)})
+		return nil
+	}, n.ID[:])
 }
 
 // readEvidence returns the evidence about a notification's deliveries by ordinal, oldest first.

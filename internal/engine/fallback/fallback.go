@@ -29,6 +29,9 @@ const (
 	// concurrency limits how many routes the sweep updates at once, so that database connections
 	// remain available for sending.
 	concurrency = 8
+	// failoverDelay is how long after a failure an account may take to fail over. If it has not by then, the failure
+	// concerned only that delivery.
+	failoverDelay = time.Minute
 )
 
 // Advancer moves notifications on to the next channel of their route, and wakes the dispatcher
@@ -42,6 +45,9 @@ type Advancer struct {
 	Log      *slog.Logger
 	// Before and After run around each ledger write, so that tests can crash the process there.
 	Before, After func()
+
+	// failedOver maps an account.Key to the time.Time at which the sweep last found the account failed over.
+	failedOver sync.Map
 }
 
 // Advance moves a notification on to its next channel if its route requires that. It returns
@@ -59,7 +65,7 @@ func (a *Advancer) Advance(ctx context.Context, id notifier.ID, reopen bool) boo
 	a.Before()
 	writeCtx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	result, err := a.Router.AdvanceRoute(writeCtx, id, route.Options{Paused: a.Pauses.Paused, Failing: a.isFailing, Reopen: reopen})
+	result, err := a.Router.AdvanceRoute(writeCtx, id, route.Options{Paused: a.Pauses.Paused, Failing: a.isFailing, Covered: a.isCovered, Reopen: reopen})
 	a.After()
 	if err != nil {
 		if ctx.Err() == nil {
@@ -89,7 +95,18 @@ func (a *Advancer) isFailing(lane notifier.Lane) bool {
 		return true
 	}
 	reason, _ := provider.WaitReason(time.Now())
-	return reason != notifier.ReasonNone
+	return reason != notifier.ReasonNone && !provider.BackupWorks(time.Now())
+}
+
+// isCovered implements route.Options.Covered. A failure is covered if the account has been failed over since, or may
+// still fail over because of it.
+func (a *Advancer) isCovered(lane notifier.Lane, age time.Duration) bool {
+	key, now := account.KeyOf(lane), time.Now()
+	if provider := a.Accounts[key]; provider == nil || !provider.BackupWorks(now) {
+		return false
+	}
+	last, ok := a.failedOver.Load(key)
+	return age < failoverDelay || ok && now.Sub(last.(time.Time)) <= age
 }
 
 // AdvanceDue updates every route that is due for a check, starting its next channel if necessary.
@@ -98,6 +115,11 @@ func (a *Advancer) isFailing(lane notifier.Lane) bool {
 func (a *Advancer) AdvanceDue(ctx context.Context, timeLimit time.Duration) {
 	if a.Router == nil {
 		return
+	}
+	for key, provider := range a.Accounts {
+		if now := time.Now(); provider.FailedOver(now) {
+			a.failedOver.Store(key, now)
+		}
 	}
 	for deadline := time.Now().Add(timeLimit); ; {
 		ids, err := store.Query(ctx, func(ctx context.Context) ([]notifier.ID, error) { return a.Router.DueRoutes(ctx, dueBatch) })

@@ -5,6 +5,7 @@
 package route
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -20,6 +21,9 @@ type Notification struct {
 	// Deliveries is indexed by ordinal.
 	Deliveries []*Delivery
 	Plan       Plan
+	// Upgrading is true while nodes of earlier releases can run. They would close a resumed route, and its later hops
+	// would never start.
+	Upgrading bool
 }
 
 // Position is the stored state of an open route. The zero value means a closed route.
@@ -48,16 +52,35 @@ type Delivery struct {
 	standing ledger.Standing
 	// redriveExpiry is the expiry of this delivery's redrive, if it is recorded.
 	redriveExpiry time.Time
+	// routeExpiry is set on a new redrive that expires before its route does.
+	routeExpiry time.Time
 
 	// The remaining fields describe an unfinished delivery.
 	Fence int64
 	Fails int
+	// Failures lists the failed attempts in order. A ledger loads them to advance a route, if NeedsFailures is true.
+	Failures []Failure
 	// InFlight is true if a provider call may be in progress.
 	InFlight bool
 	// Cancel is the reason of a requested cancellation, if any.
 	Cancel notifier.Reason
 	// Due is when a pending delivery can be attempted.
 	Due time.Time
+}
+
+// Failure is an attempt that did not finish its delivery.
+type Failure struct {
+	Fence int64
+	Owner notifier.Owner
+	At    time.Time
+}
+
+// FailureSQL is the condition for a stored attempt to be a Failure. It excludes those that the engine stopped itself.
+const FailureSQL = `reason NOT IN ('gate', 'drain', 'claim_held', 'ledger_rewound')`
+
+// NeedsFailures reports whether advancing the route depends on d.Failures.
+func (d *Delivery) NeedsFailures() bool {
+	return d.Fails > 0 && d.Lane.Priority == notifier.PriorityBulk
 }
 
 // SetQueued sets the fields of an unfinished delivery from its queue row.
@@ -69,9 +92,11 @@ func (d *Delivery) SetQueued(c *ledger.Course, fence int64, leased, permitted bo
 	d.Fence, d.Fails, d.Cancel, d.InFlight = fence, c.Fails, c.Cancel, leased && ledger.MayBeArriving(c.Order, permitted)
 }
 
-// RedriveNote encodes the expiry of d, a delivery created by a redrive. The ledgers store it in the provider ID field
-// of the redrive's evidence, because they drop a delivery's own expiry when it finishes.
-func (d *Delivery) RedriveNote() string { return d.ExpiresAt.UTC().Format(time.RFC3339Nano) }
+// RedriveNote encodes the expiry of the route of d, a delivery created by a redrive. The ledgers store it in the provider
+// ID field of the redrive's evidence, because they drop a delivery's own expiry when it finishes.
+func (d *Delivery) RedriveNote() string {
+	return cmp.Or(d.routeExpiry, d.ExpiresAt).UTC().Format(time.RFC3339Nano)
+}
 
 // Plan lists the writes that a notification needs.
 type Plan struct {

@@ -25,6 +25,8 @@ type Options struct {
 	Paused Paused
 	// Failing reports whether a lane's account is throttled or has an open circuit breaker.
 	Failing func(notifier.Lane) bool
+	// Covered reports whether a working backup makes up for a failure that the lane's own account had age ago.
+	Covered func(lane notifier.Lane, age time.Duration) bool
 	// Reopen evaluates the notification even if it has no open route, because a receipt can resume
 	// a closed one.
 	Reopen bool
@@ -193,7 +195,7 @@ func (n *Notification) resumeAfterBounce(now time.Time) (hop int) {
 			}
 		}
 	}
-	if bounced == nil || reach.Cancelled(n.deliveryViews()) || !n.hasFreeOrdinals() {
+	if bounced == nil || n.Upgrading || reach.Cancelled(n.deliveryViews()) || !n.hasFreeOrdinals() {
 		return 0
 	}
 	expires := n.ExpiresAt
@@ -205,19 +207,30 @@ func (n *Notification) resumeAfterBounce(now time.Time) (hop int) {
 	}
 	inTime := reported.Sub(bounced.View.EndedAt) <= bounced.Terms.GiveUpAfter
 	for _, d := range n.filterDeliveries(func(d *Delivery) bool { return d.View.Reason == notifier.ReasonGaveUp && d.View.Redrivable(d.Order) }) {
-		switch {
-		case reach.IsRedrive(&d.View) && d.SendAt.After(bounced.View.EndedAt):
-			continue // the route was already resumed for this bounce
-		case d.Terms.Hop < bounced.Terms.Hop && !d.atMostOnce():
-			n.createRedrive(d, reach.ByRoute, expires, now)
-		case d.Terms.Hop > bounced.Terms.Hop && inTime && !bounced.atMostOnce():
-			n.createRedrive(d, reach.ByRoute, expires, now).waitForEarlierHop()
-		default:
+		earlier := d.Terms.Hop < bounced.Terms.Hop && !d.atMostOnce()
+		later := d.Terms.Hop > bounced.Terms.Hop && inTime && !bounced.atMostOnce()
+		alreadyResumed := reach.IsRedrive(&d.View) && d.SendAt.After(bounced.View.EndedAt)
+		until := n.resendDeadline(d, expires)
+		if !earlier && !later || alreadyResumed || !now.Before(until) {
 			continue
+		}
+		created := n.createRedrive(d, reach.ByRoute, until, now)
+		if created.routeExpiry = expires; later {
+			created.waitForEarlierHop()
 		}
 		hop = bounced.Terms.Hop
 	}
 	return hop
+}
+
+// resendDeadline returns when an automatic redrive of d must expire. That is earlier than the route's expiry if only an
+// idempotency key prevents a duplicate, and the receiver may forget the key by then.
+func (n *Notification) resendDeadline(d *Delivery, expiry time.Time) time.Time {
+	first, ok := reach.FirstPossibleSend(n.deliveryViews(), int(d.ID.Ordinal))
+	if !ok || d.Terms.Unknown != notifier.UnknownResendKeyed {
+		return expiry
+	}
+	return slices.MinFunc([]time.Time{expiry, reach.KeyDeadline(&n.Deliveries[first].Delivery, d.Terms.KeyWindow)}, time.Time.Compare)
 }
 
 // lastStartedHop returns the active hop of a route that has no stored position. Nodes of
@@ -292,9 +305,23 @@ func scheduleNextCheck(at Position, active []*Delivery, now time.Time, o Options
 // isQueuedBulk reports whether d is a bulk delivery in the first half of its lifetime that is delayed only by
 // queueing, such as for a rate limit, and not by a failing provider. The hop's timer is stopped while that is true.
 func (d *Delivery) isQueuedBulk(now time.Time, o Options) bool {
+	return d.Lane.Priority == notifier.PriorityBulk && now.Sub(d.SendAt) < d.ExpiresAt.Sub(now) && !d.isFailing(now, o)
+}
+
+// isFailing reports whether d or its account has failed, unless a backup makes up for that.
+func (d *Delivery) isFailing(now time.Time, o Options) bool {
+	failed := d.Fails > 0
 	blocked := d.View.Reason == notifier.ReasonBreaker || d.View.Reason == notifier.ReasonThrottled || d.View.Reason == notifier.ReasonBadCredentials
-	failing := d.Fails > 0 || blocked && d.Due.After(now) || o.Failing != nil && o.Failing(d.Lane)
-	return d.Lane.Priority == notifier.PriorityBulk && !failing && now.Sub(d.SendAt) < d.ExpiresAt.Sub(now)
+	uncovered := func(f Failure) bool {
+		_, backup := f.Owner.Split()
+		return backup != "" || !o.Covered(d.Lane, now.Sub(f.At))
+	}
+	// A keyed delivery never moves to the backup.
+	if len(d.Failures) > 0 && o.Covered != nil && d.Terms.KeyWindow == 0 && !slices.ContainsFunc(d.Failures, uncovered) {
+		// A wait that no attempt caused means that the backup cannot send the delivery.
+		failed, blocked = false, blocked && d.Failures[len(d.Failures)-1].Fence != d.Fence
+	}
+	return failed || blocked && d.Due.After(now) || o.Failing != nil && o.Failing(d.Lane)
 }
 
 // abandonDelivery ends an unfinished delivery, or prevents its retry if it is in flight.

@@ -170,14 +170,22 @@ func (w *work) lostAttemptCompletion(age time.Duration) notifier.Completion {
 }
 
 // stopIfOtherHopSent stops a claim_first route if a tombstone shows that another of its hops (channels) may have been
-// sent and the ledger has lost that record. It ends this delivery as unknown. Redrives are exempt, because an operator
-// requested them. If it returns true, the caller has nothing to clean up.
+// sent and the ledger has lost that record. It ends this delivery as unknown. If it returns true, the caller has nothing
+// to clean up.
 func (w *work) stopIfOtherHopSent(ctx context.Context) bool {
-	if w.lease.Terms.Hop == 0 || w.lease.RedriveOf != (notifier.DeliveryID{}) {
+	if w.lease.Terms.Hop == 0 {
 		return false
 	}
+	var all []notifier.DeliveryState
+	if w.lease.RedriveOf != (notifier.DeliveryID{}) {
+		if all = w.readDeliveries(ctx); all == nil {
+			w.claim.Release(ctx)
+			w.requeue(notifier.Return{Reason: notifier.ReasonBackoff, After: time.Second})
+			return true
+		}
+	}
 	w.faultPoint(routeBefore)
-	other, err := w.claim.FindOtherHop(ctx)
+	other, err := w.claim.FindOtherHop(ctx, &w.lease.Delivery, all)
 	w.faultPoint(routeAfter)
 	if other == nil && (err == nil || w.proceedsWithoutRedis()) {
 		return false

@@ -2,6 +2,7 @@ package delivery_test
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -57,15 +58,22 @@ func TestRouteTombstone(t *testing.T) {
 		stopped = "unknown worker_lost, suppressed gave_up"
 	)
 	down := respondRetryAfter(time.Minute)
+	var configs sync.Map
+	restore := func(s *scenario) {
+		cfg, _ := configs.Load(s.t)
+		s.restoreEmptyLedger(policy, cfg.(*delivery.Config))
+	}
 	run := func(name string, before []response, end string, retry func(*scenario)) {
-		var cfg *delivery.Config
 		runScenario(t, name, policy, func(s *scenario) {
 			s.scriptResponses(before...)
 			s.wantEnd(s.send(noteRequest("k")), end)
-			s.restoreEmptyLedger(policy, cfg)
+			restore(s)
 			s.withLock(func() { s.calls, s.start = nil, time.Now() })
 			retry(s)
-		}, func(_ *testing.T, c *delivery.Config) { cfg, c.SoleOwner = c, false })
+		}, func(t *testing.T, c *delivery.Config) {
+			c.SoleOwner = false
+			configs.Store(t, c)
+		})
 	}
 	wantStopped := func(s *scenario) {
 		s.wantEnd(s.send(noteRequest("k")), stopped)
@@ -83,6 +91,34 @@ func TestRouteTombstone(t *testing.T) {
 		req.To[notifier.ChannelAPNs] = append(req.To[notifier.ChannelAPNs], notifier.Address{Value: "another-phone"})
 		s.wantEnd(s.send(req), "sent, sent, suppressed gave_up")
 		s.wantCalls("k:shop", 0)
+	})
+	run("a redrive is blocked too", []response{down}, "suppressed gave_up, sent", func(s *scenario) {
+		pause, req := s.pause(notifier.Pause{Type: "note", Why: "a test"}), noteRequest("k")
+		req.ExpiresAt = time.Now().Add(2 * time.Second)
+		id := s.send(req)
+		s.wantEnd(id, "expired too_late, expired too_late")
+		s.resume(pause.ID)
+		_, err := s.engine.RedriveAll(s.t.Context(), newSelection(notifier.Filter{State: notifier.StateExpired}), notifier.Redrive{ExpiresAt: time.Now().Add(time.Hour)})
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		s.wantEnd(id, "expired too_late, expired too_late, "+stopped)
+		s.wantCalls("", 0)
+	})
+	run("a redrive after a resolution has its own tombstone", []response{respondLost}, "unknown reply_lost, suppressed gave_up", func(s *scenario) {
+		resolveAndRedrive := func(responses ...response) notifier.ID {
+			id := s.send(noteRequest("k"))
+			s.wantEnd(id, stopped)
+			s.scriptResponses(responses...)
+			_, err := s.engine.ResolveAll(s.t.Context(), newSelection(notifier.Filter{}), notifier.Resolution{Force: true}, &notifier.Redrive{})
+			if err != nil {
+				s.t.Fatal(err)
+			}
+			return id
+		}
+		s.wantEnd(resolveAndRedrive(down), stopped+", suppressed gave_up, sent")
+		restore(s)
+		s.wantEnd(resolveAndRedrive(), stopped+", "+stopped)
 	})
 	run("a redrive is not blocked", []response{down}, "suppressed gave_up, sent", func(s *scenario) {
 		id := s.send(noteRequest("k"))

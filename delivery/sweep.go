@@ -123,10 +123,12 @@ func (e *Engine) writeSweptTombstones(ctx context.Context, s *notifier.Swept) {
 	if s.Hop == 0 {
 		return
 	}
-	d, _, err := e.ledger.LoadDelivery(ctx, s.ID) // s lacks the idempotency key
+	n, err := store.Query(ctx, func(ctx context.Context) (*notifier.Notification, error) {
+		return e.ledger.Notification(ctx, s.Tenant, s.ID.Notification)
+	})
 	if err != nil {
 		e.log.Warn("failed to write route tombstone", "delivery", s.ID.String(), "err", err)
 		return
 	}
-	e.coord.WriteSweptRouteTombstone(ctx, s, d, e.owner)
+	e.coord.WriteSweptRouteTombstone(ctx, s, n, e.owner)
 }

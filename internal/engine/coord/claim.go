@@ -15,7 +15,7 @@ type Claim struct {
 	client   *Client
 	id       claims.Claim
 	delivery notifier.DeliveryID
-	// route identifies the tombstone shared by all hops of a claim_first route. It is zero for other deliveries.
+	// route identifies the tombstone shared by all hops of a claim_first route. FindOtherHop sets it.
 	route    claims.Claim
 	validity *atomic.Pointer[clock.Period]
 	// maxExpiry is the latest time, in Unix nanoseconds, at which the claim may still exist.
@@ -26,7 +26,7 @@ type Claim struct {
 // to the period of the attempt's current lease or permit, which limits call timeouts.
 func (c *Client) NewClaim(l *notifier.Leased, owner notifier.Owner, validity *atomic.Pointer[clock.Period]) Claim {
 	return Claim{
-		client: c, delivery: l.ID, validity: validity, route: routeClaim(&l.Delivery, l.Terms.Hop, owner),
+		client: c, delivery: l.ID, validity: validity,
 		id: claims.Claim{Key: notifier.ClaimKey(l.EffectKey, l.ID, l.RedriveOf), Fence: l.Fence, Owner: string(owner)},
 	}
 }

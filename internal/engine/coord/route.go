@@ -2,6 +2,8 @@ package coord
 
 import (
 	"context"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -12,24 +14,37 @@ import (
 // route could still send a different hop, so each hop also writes a tombstone for the whole route. That tombstone
 // stores the hop's number as its fence. Its key derives from the idempotency key, which stays the same if the ledger
 // loses the notification and the client retries.
+//
+// An operator overrules the tombstone by resolving a hop as not sent. Each such resolution therefore starts a new round,
+// with a tombstone of its own.
 
-// routeClaim identifies the route's tombstone. It is zero if d is not in a claim_first route.
-func routeClaim(d *notifier.Delivery, hop int, owner notifier.Owner) claims.Claim {
-	if hop == 0 || d.Order != notifier.OrderClaimFirst {
-		return claims.Claim{}
+// routeClaim identifies the tombstone of a route's current round. all holds the notification's deliveries. It may be
+// nil unless the hop is a redrive.
+func routeClaim(tenant, key string, hop int, all []notifier.DeliveryState, owner string) claims.Claim {
+	name, round := "route", 0
+	for _, d := range all {
+		resolved := slices.ContainsFunc(d.Acts, func(a notifier.ActView) bool { return a.Act == notifier.ActNotSent })
+		if resolved && notifier.Classify(notifier.OrderClaimFirst, d).Inconclusive {
+			round++
+			name = "route/" + strconv.Itoa(round)
+		}
 	}
-	return claims.Claim{Key: notifier.Child(d.Tenant, d.Key, "route"), Fence: int64(hop), Owner: string(owner)}
+	return claims.Claim{Key: notifier.Child(tenant, key, name), Fence: int64(hop), Owner: owner}
 }
 
 // FindOtherHop returns the route's tombstone if a different hop wrote it, and nil otherwise.
-// The delivery must be a hop of a claim_first route.
-func (c *Claim) FindOtherHop(ctx context.Context) (*claims.Answer, error) {
+// d must be a hop of a claim_first route. Call it before the send, because it also selects the tombstone to write.
+func (c *Claim) FindOtherHop(ctx context.Context, d *notifier.Delivery, all []notifier.DeliveryState) (*claims.Answer, error) {
+	route := routeClaim(d.Tenant, d.Key, d.Terms.Hop, all, c.id.Owner)
+	if !d.Terms.Copy { // a cc or bcc does not reach the recipient
+		c.route = route
+	}
 	ctx, cancel := c.client.withLeaseTimeout(ctx, decisionTimeout, c.validity)
 	defer cancel()
 	// The store has no read operation, so call Acquire. Any claim that this creates is too short to block anyone.
-	ans, err := c.client.claims.Acquire(ctx, c.route, time.Millisecond)
+	ans, err := c.client.claims.Acquire(ctx, route, time.Millisecond)
 	c.client.recordResult(err)
-	if err != nil || ans.Status != claims.StatusDone || ans.Fence == c.route.Fence {
+	if err != nil || ans.Status != claims.StatusDone || ans.Fence == route.Fence {
 		return nil, err
 	}
 	return &ans, nil
@@ -44,7 +59,9 @@ func (c *Claim) WriteRouteTombstone(ctx context.Context, o notifier.Outcome, ttl
 }
 
 // WriteSweptRouteTombstone writes the route's tombstone for a claim_first hop whose worker never
-// reported an outcome. d is the swept delivery.
-func (c *Client) WriteSweptRouteTombstone(ctx context.Context, s *notifier.Swept, d *notifier.Delivery, owner notifier.Owner) {
-	c.writeUnknownTombstone(ctx, routeClaim(d, s.Hop, owner), s.Tombstone)
+// reported an outcome. n is the swept delivery's notification.
+func (c *Client) WriteSweptRouteTombstone(ctx context.Context, s *notifier.Swept, n *notifier.Notification, owner notifier.Owner) {
+	if !n.Deliveries[s.ID.Ordinal].Copy {
+		c.writeUnknownTombstone(ctx, routeClaim(s.Tenant, n.Key, s.Hop, n.Deliveries, string(owner)), s.Tombstone)
+	}
 }

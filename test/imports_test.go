@@ -485,6 +485,7 @@ var graph = map[string]imports{
 			"modernc.org/libc", "modernc.org/sqlite", pgx, prometheus, promql, protobuf, sys, yaml,
 		},
 	},
+	"test/schema": {tests: []string{"ledger/postgres", "ledger/sqlite", "servertest", "modernc.org/sqlite", pgx}},
 	"test/interop": {
 		tests: []string{
 			".", "channels", "channels/email", "channels/simulate", "internal/testkit", "internal/text/localize", "servertest",

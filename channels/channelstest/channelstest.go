@@ -71,27 +71,34 @@ const ample = 2 * time.Minute
 func Run(t *testing.T, s Subject) {
 	t.Helper()
 	for _, c := range s.Cases {
-		t.Run("fresh/"+c.Name, func(t *testing.T) {
+		t.Run("new connection/"+describeCase(c.Name), func(t *testing.T) {
 			t.Parallel()
 			s.runCase(t, c, false)
 		})
 		if c.Fresh {
 			continue
 		}
-		t.Run("warm/"+c.Name, func(t *testing.T) {
+		t.Run("reused connection/"+describeCase(c.Name), func(t *testing.T) {
 			t.Parallel()
 			s.runCase(t, c, true)
 		})
 	}
-	t.Run("answers", func(t *testing.T) { t.Parallel(); s.testResponses(t) })
-	t.Run("gate/refuses_alone", func(t *testing.T) { t.Parallel(); s.testBlockedRequest(t) })
-	t.Run("gate/hurts_no_neighbour", func(t *testing.T) { t.Parallel(); s.testBlockedConcurrently(t) })
-	t.Run("gate/looks_once", func(t *testing.T) { t.Parallel(); s.testSinglePreSendCheck(t) })
-	t.Run("gate/none", func(t *testing.T) { t.Parallel(); s.testMissingGuard(t) })
-	t.Run("context/ended_before", func(t *testing.T) { t.Parallel(); s.testCanceledContext(t) })
-	t.Run("provider/unreachable", func(t *testing.T) { t.Parallel(); s.testUnreachable(t) })
-	t.Run("collapse/any_text", func(t *testing.T) { t.Parallel(); s.testCollapseIDs(t) })
-	t.Run("content/same_bytes", func(t *testing.T) { t.Parallel(); s.testDeterministicPrepare(t) })
+	for _, c := range []struct {
+		name string
+		test func(*testing.T)
+	}{
+		{"provider responses are classified", s.testResponses},
+		{"a request that the pre-send check blocks is not sent", s.testBlockedRequest},
+		{"blocking a request does not affect concurrent requests", s.testBlockedConcurrently},
+		{"the pre-send check runs once per attempt", s.testSinglePreSendCheck},
+		{"a call without a Guard sends nothing", s.testMissingGuard},
+		{"a call with a canceled context sends nothing", s.testCanceledContext},
+		{"an unreachable provider is reported as not sent", s.testUnreachable},
+		{"any text is a valid collapse ID, and different texts do not collide", s.testCollapseIDs},
+		{"preparing the same fields twice gives identical content", s.testDeterministicPrepare},
+	} {
+		t.Run(c.name, func(t *testing.T) { t.Parallel(); c.test(t) })
+	}
 }
 
 type harness struct {

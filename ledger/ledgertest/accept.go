@@ -10,7 +10,7 @@ import (
 )
 
 var acceptRows = []row{
-	{"a new intent is stored and waits", func(w *world) {
+	{"a new notification is stored as pending", func(w *world) {
 		in := w.newIntent("k", sendFirst, 2)
 		s := w.accept(in)[0]
 		wantEqual(w, "stored", s, notifier.Stored{ID: s.ID, Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: w.clock.Now()})
@@ -20,7 +20,7 @@ var acceptRows = []row{
 		}
 		w.wantState(notifier.DeliveryID{Notification: s.ID, Ordinal: 1}, notifier.StatePending, notifier.ReasonDue, 0)
 	}},
-	{"a request with the same fingerprint is a replay", func(w *world) {
+	{"a request with a known idempotency key and the same content is a replay", func(w *world) {
 		first := w.accept(w.newIntent("k", sendFirst, 1))[0]
 		w.advanceClock(90 * time.Second)
 		again := w.newIntent("k", claimFirst, 3)
@@ -46,7 +46,7 @@ var acceptRows = []row{
 			w.Errorf("got %d repeats, want 1", n.Repeats)
 		}
 	}},
-	{"a request with another fingerprint is not counted as a replay", func(w *world) {
+	{"reusing an idempotency key with different content does not count as a replay", func(w *world) {
 		first := w.accept(w.newIntent("k", sendFirst, 1))[0]
 		other := w.newIntent("k", sendFirst, 1)
 		other.Fingerprint, other.Parts = [32]byte{9}, map[string]string{"data": "cc"}
@@ -57,13 +57,13 @@ var acceptRows = []row{
 			w.Errorf("got %d repeats, want 0", n.Repeats)
 		}
 	}},
-	{"a key that occurs twice in a batch creates one notification", func(w *world) {
+	{"an idempotency key that occurs twice in a batch creates one notification", func(w *world) {
 		s := w.accept(w.newIntent("k", sendFirst, 1), w.newIntent("other", sendFirst, 1), w.newIntent("k", sendFirst, 1))
 		if s[0].Replayed || s[1].Replayed || !s[2].Replayed || s[2].ID != s[0].ID || s[1].ID == s[0].ID {
 			w.Errorf("got %+v, want the third to repeat the first", s)
 		}
 	}},
-	{"another tenant's key is another key", func(w *world) {
+	{"tenants have separate idempotency keys", func(w *world) {
 		mine := w.accept(w.newIntent("k", sendFirst, 1))[0]
 		in := w.newIntent("k", sendFirst, 1)
 		in.Tenant = "other"
@@ -71,8 +71,8 @@ var acceptRows = []row{
 			w.Errorf("got %+v, want a new notification", s)
 		}
 	}},
-	{"concurrent requests create one notification", concurrentAccept},
-	{"a finished notification is still replayed", func(w *world) {
+	{"concurrent requests with one idempotency key create one notification", concurrentAccept},
+	{"the idempotency key of a finished notification is still recognized", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.complete(me, w.sentCompletion(l.Hold()))
 		if s := w.accept(w.newIntent("k", sendFirst, 1))[0]; !s.Replayed || s.ID != l.ID.Notification {
@@ -80,7 +80,7 @@ var acceptRows = []row{
 		}
 		w.wantNoLeases("finished deliveries", w.lease(10, me))
 	}},
-	{"a key is remembered past acceptance, send time and expiry", func(w *world) {
+	{"the dedupe window starts at the latest of acceptance, send time and expiry", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.SendAt, in.ExpiresAt = w.clock.Now().Add(2*time.Hour), w.clock.Now().Add(time.Hour)
 		first := w.accept(in)[0]
@@ -102,7 +102,7 @@ var acceptRows = []row{
 			w.Errorf("the older one has %d repeats, want 1", n.Repeats)
 		}
 	}},
-	{"a key whose delivery is still in the queue is remembered past its time", func(w *world) {
+	{"an idempotency key does not expire while its delivery is unfinished", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.ExpiresAt = time.Time{}
 		first := w.accept(in)[0]
@@ -111,7 +111,7 @@ var acceptRows = []row{
 			w.Errorf("got %+v, want a repeat", s)
 		}
 	}},
-	{"old keys are forgotten by the sweep, and no others", func(w *world) {
+	{"the sweep deletes only expired idempotency keys", func(w *world) {
 		var old []notifier.Intent
 		for i := range 250 {
 			old = append(old, w.newIntent(strconv.Itoa(i), sendFirst, 1))
@@ -139,7 +139,7 @@ var acceptRows = []row{
 			}
 		}
 	}},
-	{"a replay-only intent stores nothing", func(w *world) {
+	{"a replay-only request with an unknown idempotency key stores nothing", func(w *world) {
 		in := notifier.Intent{Tenant: tenant, Key: "k", Fingerprint: [32]byte{1, 2, 3}, ReplayOnly: true}
 		if s := w.accept(in)[0]; s.Replayed || !s.ID.IsZero() {
 			w.Errorf("got %+v for a key that nobody used, want nothing", s)
@@ -152,7 +152,7 @@ var acceptRows = []row{
 			w.Errorf("got %d repeats, want 1", n.Repeats)
 		}
 	}},
-	{"an intent without a delivery is refused", func(w *world) {
+	{"a notification without deliveries is rejected", func(w *world) {
 		if _, err := w.l.Accept(w.ctx, []notifier.Intent{w.newIntent("k", sendFirst, 0)}); err == nil {
 			w.Error("got no error")
 		}
@@ -160,7 +160,7 @@ var acceptRows = []row{
 			w.Errorf("got %v, want nothing stored", err)
 		}
 	}},
-	{"a send time in the future waits for it", func(w *world) {
+	{"a delivery with a future send time is not leased before that time", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.SendAt = w.clock.Now().Add(10 * time.Minute)
 		id := notifier.DeliveryID{Notification: w.accept(in)[0].ID}
@@ -176,7 +176,7 @@ var acceptRows = []row{
 			w.Errorf("send at %v, want %v", l.SendAt, in.SendAt)
 		}
 	}},
-	{"a send time in the past is now", func(w *world) {
+	{"a delivery with a past send time is due immediately", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.SendAt = w.clock.Now().Add(-time.Minute)
 		w.accept(in)
@@ -184,7 +184,7 @@ var acceptRows = []row{
 			w.Errorf("send at %v, want the acceptance at %v", l.SendAt, l.AcceptedAt)
 		}
 	}},
-	{"ids grow, also when the clock steps back", func(w *world) {
+	{"notification IDs increase even if the clock moves backward", func(w *world) {
 		var last notifier.ID
 		for i := range 50 {
 			id := w.accept(w.newIntent(strconv.Itoa(i), sendFirst, 1))[0].ID
@@ -230,7 +230,7 @@ func concurrentAccept(w *world) {
 }
 
 var acceptLeaseRows = []row{
-	{"the first deliveries are leased, as a lease would give them", func(w *world) {
+	{"Accept leases the requested number of deliveries in the same commit", func(w *world) {
 		in := w.newIntent("k", sendFirst, 3)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 2}
 		s := w.accept(in)[0]
@@ -252,7 +252,7 @@ var acceptLeaseRows = []row{
 			w.Errorf("complete: got %v", v)
 		}
 	}},
-	{"a later lease returns the same delivery", func(w *world) {
+	{"a delivery leased by Accept has the same content when it is leased again", func(w *world) {
 		in := w.newIntent("k", claimFirst, 1)
 		in.Deliveries[0].Content = json.RawMessage(`{"html":"<b>&amp;</b>"}`)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
@@ -264,26 +264,26 @@ var acceptLeaseRows = []row{
 			w.Errorf("got fence %d, want 2", l.Fence)
 		}
 	}},
-	{"a scheduled delivery is not leased early", func(w *world) {
+	{"Accept does not lease a scheduled delivery", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.SendAt, in.Lease = w.clock.Now().Add(time.Minute), notifier.FirstLease{Owner: me, Count: 1}
 		s := w.accept(in)[0]
 		w.wantNoLeases("scheduled deliveries", s.Leased)
 		w.wantState(notifier.DeliveryID{Notification: s.ID}, notifier.StatePending, notifier.ReasonScheduled, 0)
 	}},
-	{"an expired delivery is not leased", func(w *world) {
+	{"Accept does not lease an expired delivery", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.ExpiresAt, in.Lease = w.clock.Now(), notifier.FirstLease{Owner: me, Count: 1}
 		w.wantNoLeases("expired deliveries", w.accept(in)[0].Leased)
 		w.wantNoLeases("expired deliveries", w.lease(1, me))
 	}},
-	{"a replay leases nothing", func(w *world) {
+	{"a replayed request leases nothing", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		w.accept(in)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		w.wantNoLeases("deliveries of a repeat", w.accept(in)[0].Leased)
 	}},
-	{"a lapsed first lease is swept like any other", func(w *world) {
+	{"the sweep recovers an expired lease that Accept granted", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		w.accept(in)

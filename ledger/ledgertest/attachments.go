@@ -26,7 +26,7 @@ func (w *world) wantFiles(id notifier.ID, want []notifier.Attachment) {
 }
 
 var attachmentRows = []row{
-	{"each notification of a batch keeps its own files", func(w *world) {
+	{"each notification of a batch keeps its own attachments", func(w *world) {
 		requireCapability[store.AttachmentLoader](w)
 		intents := []notifier.Intent{w.intentWithAttachments("c", "first"), w.newIntent("b", notifier.OrderSendFirst, 1), w.intentWithAttachments("a", "second")}
 		stored := w.accept(intents...)
@@ -43,7 +43,7 @@ var attachmentRows = []row{
 		}
 		wantEqual(w, "Terms.Attachments", marked, map[string]bool{"a": true, "b": false, "c": true})
 	}},
-	{"erasure removes the files and every copy of the cc list", func(w *world) {
+	{"erasure removes the attachments and every copy of the cc list", func(w *world) {
 		in := w.newIntent("k", notifier.OrderSendFirst, 3)
 		in.Attachments = w.intentWithAttachments("k", "private").Attachments
 		for i, role := range []notifier.Role{notifier.RoleTo, notifier.RoleCc, notifier.RoleBcc} {
@@ -64,7 +64,7 @@ var attachmentRows = []row{
 			wantEqual(w, "address", d.Address, notifier.Address{})
 		}
 	}},
-	{"a replay does not replace the files", func(w *world) {
+	{"a replayed request does not replace the attachments", func(w *world) {
 		first := w.intentWithAttachments("k", "first")
 		id := w.accept(first, w.intentWithAttachments("k", "same batch"))[0].ID
 		w.accept(w.intentWithAttachments("k", "later"))

@@ -5,12 +5,12 @@ import (
 )
 
 var cancelRows = []row{
-	{"what waits ends cancelled", bothOrders(func(w *world, o notifier.Order) {
+	{"a pending delivery is cancelled immediately", bothOrders(func(w *world, o notifier.Order) {
 		id := notifier.DeliveryID{Notification: w.accept(w.newIntent(string(o), o, 1))[0].ID}
 		wantEqual(w, "cancelled", w.cancel(id), []notifier.Cancelled{{ID: id, State: notifier.StateCancelled}})
 		w.wantState(id, notifier.StateCancelled, notifier.ReasonCaller, 0)
 	})},
-	{"a claim-first lease without a permit ends cancelled", func(w *world) {
+	{"a leased claim_first delivery is cancelled if it has no permit yet", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		wantEqual(w, "cancelled", w.cancel(l.ID), []notifier.Cancelled{{ID: l.ID, State: notifier.StateCancelled}})
 		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
@@ -21,7 +21,7 @@ var cancelRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 0)
 	}},
-	{"what is on the wire is too late, and may still be sent", func(w *world) {
+	{"cancelling a delivery in flight is reported as too late, and it may still be sent", func(w *world) {
 		for _, o := range []notifier.Order{claimFirst, sendFirst} {
 			w.accept(w.newIntent(string(o), o, 1))
 			l := w.leaseOnlyDue(me)
@@ -35,17 +35,17 @@ var cancelRows = []row{
 			w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		}
 	}},
-	{"what is finished keeps its end", func(w *world) {
+	{"cancelling a finished delivery does not change its state", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.complete(me, w.sentCompletion(l.Hold()))
 		wantEqual(w, "cancelled", w.cancel(l.ID), []notifier.Cancelled{{ID: l.ID, State: notifier.StateSent}})
 	}},
-	{"said again it is the same", func(w *world) {
+	{"cancelling twice returns the same result", func(w *world) {
 		id := w.acceptPending(sendFirst)
 		first := w.cancel(id)
 		wantEqual(w, "again", w.cancel(id), first)
 	}},
-	{"the first reason stays", func(w *world) {
+	{"a second cancellation does not replace the first one's reason", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.cancel(l.ID)
 		if _, err := w.l.Cancel(w.ctx, tenant, []notifier.DeliveryID{l.ID}, notifier.ReasonOperator); err != nil {
@@ -54,7 +54,7 @@ var cancelRows = []row{
 		w.returnLease(me, transientFailureReturn(l.Hold()))
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 0)
 	}},
-	{"another tenant's and unknown ones have no answer", func(w *world) {
+	{"cancelling another tenant's or a nonexistent delivery has no effect", func(w *world) {
 		id := w.acceptPending(sendFirst)
 		got, err := w.l.Cancel(w.ctx, "other", []notifier.DeliveryID{id}, notifier.ReasonCaller)
 		if err != nil || len(got) != 0 {
@@ -65,13 +65,13 @@ var cancelRows = []row{
 		}
 		w.wantState(id, notifier.StatePending, notifier.ReasonDue, 0)
 	}},
-	{"one delivery of several", func(w *world) {
+	{"cancelling one delivery leaves the notification's other deliveries pending", func(w *world) {
 		id := w.accept(w.newIntent("k", sendFirst, 3))[0].ID
 		w.cancel(notifier.DeliveryID{Notification: id, Ordinal: 1})
 		n := w.readNotification(id)
 		wantEqual(w, "counts", n.Counts, map[notifier.State]int{notifier.StatePending: 2, notifier.StateCancelled: 1})
 	}},
-	{"what may have arrived before is shown", func(w *world) {
+	{"a cancelled delivery still reports an earlier attempt that may have arrived", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, lostResponseReturn(l.Hold()))
 		w.cancel(l.ID)

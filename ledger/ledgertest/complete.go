@@ -21,7 +21,7 @@ func bothOrders(test func(*world, notifier.Order)) func(*world) {
 const invalidText = "550 \xff\x00 no"
 
 var completeRows = []row{
-	{"an outcome is recorded despite invalid provider text", func(w *world) {
+	{"an outcome is recorded even if the provider's response contains invalid text", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		c := w.sentCompletion(l.Hold())
 		c.Attempt.ProviderStatus, c.Attempt.ProviderID = invalidText, invalidText
@@ -31,7 +31,7 @@ var completeRows = []row{
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		w.readNotification(l.ID.Notification)
 	}},
-	{"a claim_first delivery can end without a call, as after a tombstone", func(w *world) {
+	{"a claim_first delivery can finish without a provider call", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		c := notifier.Completion{Hold: l.Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonWorkerLost}
 		wantEqual(w, "settled", w.complete(me, c), notifier.Settled{Verdict: notifier.VerdictDone, State: c.State, Reason: c.Reason})
@@ -49,14 +49,14 @@ var completeRows = []row{
 		}})
 		w.wantNoLeases("finished deliveries", w.lease(10, you))
 	}},
-	{"send-first needs no permit", func(w *world) {
+	{"a send_first delivery can be completed without a permit", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictDone {
 			w.Errorf("got %v, want done", v)
 		}
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 	}},
-	{"a retry returns VerdictAlready", func(w *world) {
+	{"retrying a completion reports that it was already recorded", func(w *world) {
 		l := w.acceptPermitted()
 		w.complete(me, w.sentCompletion(l.Hold()))
 		w.advanceClock(time.Hour)
@@ -65,14 +65,14 @@ var completeRows = []row{
 			w.Errorf("got %d attempts and %d effects, want one", len(d.Attempts), d.PossibleEffects)
 		}
 	}},
-	{"twice in one batch it is done once", func(w *world) {
+	{"a completion that occurs twice in a batch is recorded once", func(w *world) {
 		l := w.acceptPermitted()
 		got, err := w.l.Complete(w.ctx, me, []notifier.Completion{w.sentCompletion(l.Hold()), w.sentCompletion(l.Hold())})
 		if err != nil || got[0].Verdict != notifier.VerdictDone || got[1].Verdict != notifier.VerdictAlready {
 			w.Errorf("got %+v, %v; want done, already", got, err)
 		}
 	}},
-	{"another's delivery, another fence and an unknown one are fenced", func(w *world) {
+	{"a completion with the wrong owner, fence or delivery ID is rejected", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		for _, c := range []struct {
 			owner notifier.Owner
@@ -89,7 +89,7 @@ var completeRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateSending, notifier.ReasonNone, 1)
 	}},
-	{"after the sweep it is fenced, though the row has my name", func(w *world) {
+	{"the former owner cannot complete a delivery after its permit was swept", func(w *world) {
 		l := w.acceptPermitted()
 		w.advanceClock(permitFor)
 		w.sweep(false)
@@ -98,7 +98,7 @@ var completeRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
-	{"after the sweep and another's end it is fenced", func(w *world) {
+	{"the former owner cannot complete a delivery that was requeued or finished by another worker", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
@@ -112,21 +112,21 @@ var completeRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 2)
 	}},
-	{"after a return it is fenced", func(w *world) {
+	{"a worker cannot complete a delivery after returning its lease", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, notifier.Return{Hold: l.Hold(), Record: true})
 		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 	}},
-	{"a lapsed lease that was not swept may still be completed", func(w *world) {
+	{"an expired lease can be completed until it is swept", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(10 * leaseFor)
 		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictDone {
 			w.Errorf("got %v, want done", v)
 		}
 	}},
-	{"an end without a call has no attempt and no effect", func(w *world) {
+	{"a completion without a provider call records no attempt", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 		w.wantState(l.ID, notifier.StateSuppressed, notifier.ReasonCapped, 0)
@@ -134,7 +134,7 @@ var completeRows = []row{
 			w.Errorf("got attempts %+v, want none", d.Attempts)
 		}
 	}},
-	{"a call whose outcome is unknown is a possible effect, a refused one is none", func(w *world) {
+	{"an unknown outcome counts as possibly delivered, and a rejection does not", func(w *world) {
 		w.accept(w.newIntent("k", claimFirst, 2))
 		l := w.lease(2, me)
 		for i := range l {
@@ -147,7 +147,7 @@ var completeRows = []row{
 		w.wantState(l[0].ID, notifier.StateUnknown, notifier.ReasonReplyLost, 1)
 		w.wantState(l[1].ID, notifier.StateRejected, notifier.ReasonInvalidAddress, 0)
 	}},
-	{"a state that is no end is refused and writes nothing", func(w *world) {
+	{"a completion with a non-final state is rejected and writes nothing", func(w *world) {
 		w.accept(w.newIntent("k", sendFirst, 2))
 		l := w.lease(2, me)
 		for _, s := range []notifier.State{notifier.StatePending, notifier.StateSending, ""} {
@@ -157,7 +157,7 @@ var completeRows = []row{
 		}
 		w.wantState(l[0].ID, notifier.StateSending, notifier.ReasonNone, 1)
 	}},
-	{"an unchanged clock and a clock set back do not matter", func(w *world) {
+	{"a completion succeeds after the clock moves backward", func(w *world) {
 		l := w.acceptPermitted()
 		w.advanceClock(-time.Hour)
 		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictDone {

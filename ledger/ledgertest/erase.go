@@ -43,7 +43,7 @@ func (w *world) acceptRejected(key string) notifier.DeliveryID {
 }
 
 var erasureRows = []row{
-	{"erase removes personal data and keeps the key", func(w *world) {
+	{"erasure removes personal data and keeps the idempotency key", func(w *world) {
 		in := w.intentWithAttachments("k", "private")
 		in.Recipient, in.Deliveries[0].CollapseID, in.Deliveries[0].Terms.Unknown = "private", "private", notifier.UnknownLookup
 		id := w.accept(in)[0].ID
@@ -76,7 +76,7 @@ var erasureRows = []row{
 		wantEqual(w, "replayed", w.accept(in)[0].Replayed, true)
 		w.wantNoLeases("after the replay", w.lease(9, me))
 	}},
-	{"either a redrive or a concurrent erasure wins", func(w *world) {
+	{"a redrive and a concurrent erasure cannot both succeed", func(w *world) {
 		requireCapability[eraser](w)
 		for _, key := range strings.Split("abcdefgh", "") {
 			id := w.acceptRejected(key)
@@ -92,7 +92,7 @@ var erasureRows = []row{
 			}
 		}
 	}},
-	{"content expires one period after the last delivery ends", func(w *world) {
+	{"content is deleted one retention period after the last delivery finishes", func(w *world) {
 		early, late := w.acceptRejected("early"), w.acceptRejected("late")
 		redrive := w.mustRedrive(late)
 		after := func(d time.Duration, want ...bool) {

@@ -117,7 +117,7 @@ func (w *feedWorld) unsubscribe(tenant string, id notifier.DeliveryID) string {
 }
 
 var eventRows = []row{
-	{"an unsubscribe produces one event, and marks later ones", withFeed(func(w *feedWorld) {
+	{"an unsubscribe produces one event, and later events of the delivery are marked unsubscribed", withFeed(func(w *feedWorld) {
 		l := w.acceptLeased(sendFirst)
 		w.complete(me, w.sentCompletion(l.Hold()))
 		w.wantEvents("", "1 sent")
@@ -142,14 +142,14 @@ var eventRows = []row{
 			wantEqual(w.world, "personal data after erasure", e.Recipient+e.Address, "")
 		}
 	})},
-	{"an unsubscribe waits until its delivery has finished", withFeed(func(w *feedWorld) {
+	{"the event for an unsubscribe is delayed until its delivery has finished", withFeed(func(w *feedWorld) {
 		l := w.acceptLeased(sendFirst)
 		w.unsubscribe(tenant, l.ID)
 		w.wantEvents("")
 		w.complete(me, w.sentCompletion(l.Hold()))
 		w.wantEvents("", "1 sent", "2 sent unsubscribed")
 	})},
-	{"an unsubscribe is reported once after retention", withFeed(func(w *feedWorld) {
+	{"an unsubscribe is reported once even after retention deleted its delivery", withFeed(func(w *feedWorld) {
 		deleted := notifier.DeliveryID{Notification: notifier.ID{1}}
 		w.unsubscribe("unregistered", notifier.DeliveryID{Notification: notifier.ID{1}, Ordinal: 1})
 		w.unsubscribe(tenant, deleted)
@@ -162,7 +162,7 @@ var eventRows = []row{
 		w.unsubscribe(tenant, deleted)
 		w.wantEvents("")
 	})},
-	{"only an invalid address is shown", withFeed(func(w *feedWorld) {
+	{"an event includes the address only if the address is invalid", withFeed(func(w *feedWorld) {
 		l := w.acceptLeased(sendFirst)
 		w.wantEvents("")
 		w.complete(me, w.sentCompletion(l.Hold()))
@@ -177,7 +177,7 @@ var eventRows = []row{
 		bounced.State, bounced.Reason, bounced.Address = rejected, notifier.ReasonInvalidAddress, "token-of-k-a"
 		wantEqual(w.world, "events", page.Events, []notifier.Event{sent, bounced})
 	})},
-	{"evidence produces an event only if it changes a finished delivery", withFeed(func(w *feedWorld) {
+	{"a receipt or lookup produces an event only if it changes a finished delivery", withFeed(func(w *feedWorld) {
 		l := w.acceptLeased(sendFirst)
 		r := newReceipt(l.ID, "p-1", delivered, noReason)
 		w.storeReceipt(r)
@@ -191,7 +191,7 @@ var eventRows = []row{
 		w.wantEvents("", "1 delivered", "2 delivered")
 		wantEqual(w.world, "complaint", w.readEvents("", 10).Events[1].Complaint, true)
 	})},
-	{"the sweep, resolutions, redrives and cancellations are captured", withFeed(func(w *feedWorld) {
+	{"sweeps, resolutions, redrives and cancellations produce events", withFeed(func(w *feedWorld) {
 		unknown := w.acceptPermitted()
 		w.sweep(true)
 		w.publishAll()
@@ -216,7 +216,7 @@ var eventRows = []row{
 		wantEqual(w.world, "events of the other tenant", len(bank.Events), 1)
 		w.wantCursorError(bank.NextCursor, notifier.CodeCursorExpired)
 	})},
-	{"cursors", withFeed(func(w *feedWorld) {
+	{"a cursor resumes the feed, and an invalid or expired cursor is rejected", withFeed(func(w *feedWorld) {
 		start := w.readEvents(feed.Latest, 1).NextCursor
 		w.sendNotifications(tenant, 3)
 		first := w.readEvents(start, 2)
@@ -234,7 +234,7 @@ var eventRows = []row{
 			w.wantCursorError(cursor, notifier.CodeInvalid)
 		}
 	})},
-	{"trimming expires only cursors that missed an event", withFeed(func(w *feedWorld) {
+	{"deleting old events expires only the cursors that had not read them", withFeed(func(w *feedWorld) {
 		w.sendNotifications(tenant, 3)
 		all := w.readEvents("", 10).Events
 		w.advanceClock(feed.Retention)
@@ -248,7 +248,7 @@ var eventRows = []row{
 		w.wantEvents(all[2].ID)
 		wantEqual(w.world, "latest cursor", w.readEvents(feed.Latest, 1).NextCursor, all[2].ID)
 	})},
-	{"trimming keeps the backlog of a failing webhook", withFeed(func(w *feedWorld) {
+	{"old events are kept while the event webhook is failing", withFeed(func(w *feedWorld) {
 		w.sendNotifications(tenant, 4)
 		w.mustSucceed(w.log.AckPush(w.ctx, w.leasePush()))
 		w.advanceClock(2 * feed.Retention)
@@ -258,7 +258,7 @@ var eventRows = []row{
 		w.advanceClock(2 * feed.Retention) // the webhook was removed from the configuration
 		w.trimAndWantCount(10, 1)
 	})},
-	{"a webhook keeps its events until it is acknowledged", withFeed(func(w *feedWorld) {
+	{"the event webhook resends the same events until they are acknowledged", withFeed(func(w *feedWorld) {
 		wantEqual(w.world, "lease without events", w.leasePush(), nil)
 		w.sendNotifications(tenant, 2)
 		lost := w.leasePush()

@@ -34,7 +34,7 @@ func unresolvedGroup(s notifier.State, r notifier.Reason, oldest time.Time, n in
 }
 
 var toSettleRows = []row{
-	{"a dead delivery resolved as not sent leaves the list and can still be redriven", func(w *world) {
+	{"a dead delivery resolved as not sent no longer needs attention and can still be redriven", func(w *world) {
 		dead := w.acceptAndComplete("k", notifier.StateDead, notifier.ReasonAttemptsUsed)
 		if _, err := w.resolve(dead.ID, true); err == nil {
 			w.Error("a dead delivery was resolved as sent")
@@ -66,7 +66,7 @@ var toSettleRows = []row{
 		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, later, 1),
 			unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3), unresolvedGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, dead, 1))
 	}},
-	{"resolved deliveries are omitted", func(w *world) {
+	{"resolved deliveries do not need attention", func(w *world) {
 		unknown := func(key string) notifier.Leased {
 			return w.acceptAndComplete(key, notifier.StateUnknown, notifier.ReasonTimeOut)
 		}
@@ -93,7 +93,7 @@ var toSettleRows = []row{
 		w.storeReceipt(newReceipt(open.ID, "p-1", rejected, refusedBy))
 		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 1))
 	}},
-	{"a dead delivery is listed until it is redriven", func(w *world) {
+	{"a dead delivery needs attention until it is redriven", func(w *world) {
 		at := w.clock.Now()
 		old := w.acceptAndComplete("k", notifier.StateDead, notifier.ReasonAttemptsUsed)
 		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, at, 1))
@@ -106,7 +106,7 @@ var toSettleRows = []row{
 }
 
 var contentRows = []row{
-	{"a delivery shows a lookup that found nothing", func(w *world) {
+	{"a delivery reports that a provider lookup found nothing", func(w *world) {
 		requireCapability[store.StoredDeliveries](w)
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
@@ -144,7 +144,7 @@ var contentRows = []row{
 		id.Ordinal = 1
 		want(w.mustRedrive(id).Ordinal, in.Deliveries[1].Content)
 	}},
-	{"other tenants' and unknown deliveries are not found", func(w *world) {
+	{"the content of another tenant's or a nonexistent delivery is not found", func(w *world) {
 		id := w.acceptPending(sendFirst)
 		for _, c := range []struct {
 			tenant string

@@ -86,7 +86,7 @@ var pauseRows = []row{
 		wantEqual(w, "pause", got, p)
 		w.wantPauses(p)
 	}},
-	{"an identical pause returns the existing one", func(w *world) {
+	{"creating an identical pause returns the existing one", func(w *world) {
 		first := w.pause(notifier.Pause{Type: "digest", Why: "a", By: "ann"})
 		w.advanceClock(time.Minute)
 		wantEqual(w, "repeat", w.pause(notifier.Pause{Type: "digest", Why: "b", By: "bob"}), first)
@@ -120,7 +120,7 @@ var pauseRows = []row{
 			w.Errorf("got the pause that was resumed, want a new one")
 		}
 	}},
-	{"a pause that expired records no operator", func(w *world) {
+	{"a pause that expired is not recorded as resumed by an operator", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest", Until: w.clock.Now().Add(time.Minute)})
 		w.advanceClock(time.Hour)
 		got, ended, err := w.l.Resume(w.ctx, p.ID, "bob", "too late")
@@ -151,7 +151,7 @@ var pauseRows = []row{
 			wantEqual(w, "ended since "+since.String(), got, want)
 		}
 	}},
-	{"an unknown ID is not found", func(w *world) {
+	{"resuming a nonexistent pause returns not found", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		for _, id := range []string{"", "pau_", invalidText, p.ID + "0", strings.ToUpper(p.ID)} {
 			if _, _, err := w.l.Resume(w.ctx, id, "bob", ""); !isNotFound(err) {
@@ -225,7 +225,7 @@ var pauseRows = []row{
 		w.sweep(false)
 		w.wantDue(id)
 	}},
-	{"resuming again releases deliveries paused after the sweep", func(w *world) {
+	{"resuming again releases deliveries that were paused after the last sweep", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.accept(w.longLivedIntent("k", "digest"))
 		l := w.leaseOnlyDue(me)
@@ -238,7 +238,7 @@ var pauseRows = []row{
 		w.sweep(false)
 		w.wantDue(l.ID)
 	}},
-	{"deliveries waiting for other reasons are not released", func(w *world) {
+	{"resuming does not release deliveries that wait for other reasons", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.accept(w.longLivedIntent("k", "digest"))
 		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Hour})
@@ -264,7 +264,7 @@ var pauseRows = []row{
 		w.cancel(id)
 		w.wantState(id, notifier.StateCancelled, notifier.ReasonCaller, 0)
 	}},
-	{"the backlog counts it as paused, and not as due", func(w *world) {
+	{"the backlog counts a paused delivery as paused and not as due", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.acceptPaused(w.longLivedIntent("k", "digest"))
 		want := notifier.Backlog{Channel: lane.Channel, State: notifier.StatePending, Reason: notifier.ReasonPaused, Count: 1}
@@ -281,7 +281,7 @@ var pauseRows = []row{
 		}
 		wantEqual(w, "backlog", got, []notifier.Backlog{want})
 	}},
-	{"however many wait, the sweeps release all", func(w *world) {
+	{"repeated sweeps release a large number of paused deliveries", func(w *world) {
 		p := w.pause(notifier.Pause{Tenant: tenant})
 		w.accept(w.newIntent("k", sendFirst, manyDeliveries))
 		var back []notifier.Return

@@ -9,7 +9,7 @@ import (
 )
 
 var readRows = []row{
-	{"a claim_first call in flight is a possible effect", func(w *world) {
+	{"a claim_first provider call in flight counts as possibly delivered", func(w *world) {
 		claim := w.acceptLeased(claimFirst)
 		w.wantState(claim.ID, notifier.StateSending, notifier.ReasonNone, 0) // no call is possible without a permit
 		if !w.permit(me, claim.Hold()) {
@@ -19,13 +19,13 @@ var readRows = []row{
 		w.returnLease(me, notifier.Return{Hold: claim.Hold(), Unsent: true, Reason: notifier.ReasonBackoff, After: time.Hour})
 		w.wantState(claim.ID, notifier.StatePending, notifier.ReasonBackoff, 0)
 	}},
-	{"a send_first lease is a possible effect", func(w *world) {
+	{"a leased send_first delivery counts as possibly delivered", func(w *world) {
 		send := w.acceptLeased(sendFirst)
 		w.wantState(send.ID, notifier.StateSending, notifier.ReasonNone, 1)
 		w.complete(me, w.sentCompletion(send.Hold()))
 		w.wantState(send.ID, notifier.StateSent, notifier.ReasonNone, 1)
 	}},
-	{"a notification reads as it was accepted, with its addresses redacted", func(w *world) {
+	{"a notification is returned as it was accepted, with redacted addresses", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.SendAt = w.clock.Now().Add(time.Minute)
 		id := w.accept(in)[0].ID
@@ -59,7 +59,7 @@ var readRows = []row{
 			w.Errorf("leased: got %d segments, want 3", d[1].Segments)
 		}
 	}},
-	{"by key it is the same", func(w *world) {
+	{"reading by idempotency key returns the same notification as reading by ID", func(w *world) {
 		id := w.acceptPending(sendFirst)
 		n, err := w.l.ByKey(w.ctx, tenant, "k")
 		if err != nil {
@@ -67,7 +67,7 @@ var readRows = []row{
 		}
 		wantEqual(w, "notification", n, w.readNotification(id.Notification))
 	}},
-	{"another tenant's, an unknown one and an unknown key are not found", func(w *world) {
+	{"another tenant's notification, a nonexistent ID and an unused key are not found", func(w *world) {
 		id := w.acceptPending(sendFirst).Notification
 		if _, err := w.l.Notification(w.ctx, "other", id); !isNotFound(err) {
 			w.Errorf("another tenant's: got %v", err)
@@ -85,7 +85,7 @@ var readRows = []row{
 			w.Errorf("unknown key: got %v", err)
 		}
 	}},
-	{"the state is the best that any delivery reached, once all are finished", func(w *world) {
+	{"a notification is pending until all deliveries finish, and then has their best state", func(w *world) {
 		id := w.accept(w.newIntent("k", sendFirst, 3))[0].ID
 		l := w.lease(3, me)
 		w.complete(me, w.sentCompletion(l[0].Hold()))
@@ -141,7 +141,7 @@ var readRows = []row{
 		}
 		wantEqual(w, "unknowns", got, []notifier.Unknowns{{Type: first.Type, Count: 2, Oldest: ended}})
 	}},
-	{"an unknown that was sent after all is no backlog", func(w *world) {
+	{"an unknown outcome that is later confirmed as sent leaves the backlog", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		defer func() {
 			if got, err := w.l.Unknowns(w.ctx); err != nil || len(got) != 0 {
@@ -153,7 +153,7 @@ var readRows = []row{
 			w.Errorf("got %+v, %v; want none", got, err)
 		}
 	}},
-	{"a timed wait becomes due, but a wait for a circuit breaker does not", func(w *world) {
+	{"the backlog counts an elapsed wait as due, except a wait for a circuit breaker", func(w *world) {
 		w.accept(w.newIntent("a", sendFirst, 2))
 		l := w.lease(2, me)
 		w.returnLease(me, notifier.Return{Hold: l[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute})

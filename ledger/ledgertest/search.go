@@ -63,7 +63,7 @@ func (w *world) acceptMany(n int) []notifier.ID {
 const indexedAfter = 2 * time.Hour
 
 var searchRows = []row{
-	{"each field finds what it names, and all of them one delivery", func(w *world) {
+	{"each filter field matches alone and in combination with the others", func(w *world) {
 		in := w.newIntent("other", sendFirst, 2)
 		in.Type, in.Recipient = "invoice", "u_7"
 		in.Deliveries[0].Lane.Channel, in.Deliveries[0].Address.Value = notifier.ChannelEmail, "Ann@Example.com"
@@ -90,7 +90,7 @@ var searchRows = []row{
 			w.accept(w.newIntent("newer", sendFirst, 1))
 		}
 	}},
-	{"a device token is found in either case", func(w *world) {
+	{"a device token matches in uppercase or lowercase", func(w *world) {
 		token := strings.Repeat("Ab", 32)
 		in := w.newIntent("k", sendFirst, 1)
 		in.Deliveries[0].Address = notifier.Address{Value: token}
@@ -117,7 +117,7 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{Reason: notifier.ReasonInvalidAddress}, ids[rejected])
 		w.wantFound(notifier.Filter{State: rejected, Reason: refusedBy})
 	}},
-	{"an unknown that turned out to be sent is no longer unknown", func(w *world) {
+	{"the filter for unknown omits a delivery that was later confirmed as sent", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		id := l.ID.Notification
 		w.wantFound(notifier.Filter{State: notifier.StateUnknown}, id)
@@ -127,7 +127,7 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{Reason: notifier.ReasonWorkerLost})
 		w.wantFound(notifier.Filter{State: notifier.StateSent}, id)
 	}},
-	{"an account picks among deliveries", func(w *world) {
+	{"the account filter matches a notification with any delivery on that account", func(w *world) {
 		in := w.newIntent("blog", sendFirst, 2)
 		in.Deliveries[1].Lane.Account = "blog"
 		both, shop := w.accept(in)[0].ID, w.acceptPending(sendFirst).Notification
@@ -136,7 +136,7 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{Account: "blog", Channel: lane.Channel, State: notifier.StatePending}, both)
 		w.wantFound(notifier.Filter{Account: "none"})
 	}},
-	{"the range of end times is half-open", func(w *world) {
+	{"the filter on finish times includes its start and excludes its end", func(w *world) {
 		var ids []notifier.ID
 		var at []time.Time
 		for i := range 3 {
@@ -165,7 +165,7 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{State: notifier.StateUnknown}, again.Notification, not.Notification, open.Notification)
 		w.wantFound(notifier.Filter{State: notifier.StateUnknown, Unhandled: true}, open.Notification)
 	}},
-	{"new notifications do not shift pages", func(w *world) {
+	{"notifications accepted during paging do not shift later pages", func(w *world) {
 		ids := w.acceptMany(5)
 		s := notifier.Search{Limit: 2}
 		for from := 0; from < len(ids); from += 2 {
@@ -216,7 +216,7 @@ var searchRows = []row{
 			w.sweep(false)
 		}
 	}},
-	{"other tenants are not there", func(w *world) {
+	{"a search returns no notifications of other tenants", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.Tenant = "other"
 		id := w.accept(in)[0].ID
@@ -225,7 +225,7 @@ var searchRows = []row{
 			wantEqual(w, "found by its own tenant", w.searchAllPages(notifier.Search{Tenant: "other", Filter: f, Limit: 5}), []notifier.ID{id})
 		}
 	}},
-	{"types may be narrowed by patterns", func(w *world) {
+	{"type patterns limit a search to the matching types", func(w *world) {
 		invoice := w.newIntent("k", sendFirst, 1)
 		invoice.Type = "invoice"
 		shipped, id := w.acceptMany(1), w.accept(invoice)[0].ID
@@ -234,7 +234,7 @@ var searchRows = []row{
 		}
 		wantEqual(w, "one type of others", w.searchAllPages(notifier.Search{Types: []string{"order_*"}, Filter: notifier.Filter{Type: "invoice"}, Limit: 5}), nil)
 	}},
-	{"reason filters use the reason that callers see", func(w *world) {
+	{"the reason filter matches the reason that the API reports", func(w *world) {
 		id := w.acceptPending(sendFirst).Notification
 		s := notifier.Search{Filter: notifier.Filter{Reason: notifier.ReasonPaused}, Limit: 5}
 		wantEqual(w, "found", w.searchAllPages(s), nil)

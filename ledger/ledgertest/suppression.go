@@ -94,7 +94,7 @@ func (w *world) acceptLeasedTo(key, address string) notifier.Leased {
 }
 
 var suppressionRows = []row{
-	{"addressees", func(w *world) {
+	{"Addressees lists the recipient and address of each delivery of a notification", func(w *world) {
 		book, ok := w.l.(store.AddressBook)
 		if !ok {
 			w.Skip("the ledger does not list addressees")
@@ -116,7 +116,7 @@ var suppressionRows = []row{
 		w.erase(finished.ID.Notification)
 		want(tenant, finished.ID.Notification, addressee.Addressee{Delivery: finished.ID, Type: "order_shipped"})
 	}},
-	{"ignoring complaints does not hide other suppressions", func(w *world) {
+	{"ignore_complaints does not bypass other suppressions", func(w *world) {
 		address := notifier.Address{Value: "a@example.com"}
 		exempt := func(key string) notifier.Intent {
 			in := w.intentTo(key, address.Value)
@@ -136,7 +136,7 @@ var suppressionRows = []row{
 			w.unsuppress(s.ID)
 		}
 	}},
-	{"it has an id and a time, and is listed", func(w *world) {
+	{"a new suppression has an ID and a creation time, and is listed", func(w *world) {
 		s := notifier.Suppression{Tenant: tenant, Address: notifier.Address{Value: "a@example.com"}, Channel: notifier.ChannelEmail, Type: "digest",
 			Cause: notifier.CauseComplaint, Evidence: "a letter", By: "ann"}
 		got := w.suppress(s)
@@ -147,7 +147,7 @@ var suppressionRows = []row{
 		wantEqual(w, "suppression", got, s)
 		w.wantSuppressions(notifier.SuppressionFilter{}, s)
 	}},
-	{"an identical suppression returns the existing one", func(w *world) {
+	{"creating an identical suppression returns the existing one", func(w *world) {
 		first := w.suppress(notifier.Suppression{Recipient: "u_1", Evidence: "a", By: "ann"})
 		w.advanceClock(time.Minute)
 		wantEqual(w, "repeat", w.suppress(notifier.Suppression{Recipient: "u_1", Evidence: "b", By: "bob", Since: w.clock.Now()}), first)
@@ -188,7 +188,7 @@ var suppressionRows = []row{
 			}
 		}
 	}},
-	{"the list has filters, and goes on behind a cursor", func(w *world) {
+	{"the suppression list can be filtered and paged with a cursor", func(w *world) {
 		mail := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "Ann@Example.com"}, Channel: notifier.ChannelEmail, Cause: notifier.CauseComplaint})
 		w.advanceClock(time.Millisecond)
 		person := w.suppress(notifier.Suppression{Recipient: "u_1", Type: "digest"})
@@ -229,7 +229,7 @@ var suppressionRows = []row{
 		other.Recipient = "u_7"
 		w.wantSuppressedBy(other, w.suppress(notifier.Suppression{Recipient: "u_7"}).ID)
 	}},
-	{"a device token matches in either case", func(w *world) {
+	{"a suppressed device token matches in uppercase or lowercase", func(w *world) {
 		small := strings.Repeat("0a", 32)
 		capitals := strings.ToUpper(small)
 		for placed, asked := range map[string]string{small: capitals, capitals: small} {
@@ -250,7 +250,7 @@ var suppressionRows = []row{
 			}
 		}
 	}},
-	{"an address registered after it became invalid is not suppressed", func(w *world) {
+	{"an address that was registered again after it became invalid is not suppressed", func(w *world) {
 		died := w.clock.Now().Add(-time.Hour)
 		s := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "a"}, Cause: notifier.CauseInvalidAddress, Since: died})
 		for key, c := range map[string]struct {
@@ -268,7 +268,7 @@ var suppressionRows = []row{
 		in.Deliveries[0].Address.RegisteredAt = died.Add(time.Second)
 		w.wantSuppressedBy(in, stop.ID)
 	}},
-	{"it is placed with an outcome, once", func(w *world) {
+	{"an invalid-address outcome creates a suppression, and retrying it does not create another", func(w *world) {
 		l := w.acceptLeasedTo("k", "a")
 		died := w.clock.Now().Add(-time.Hour)
 		c := w.invalidAddressCompletion(l.Hold(), "a", died)
@@ -289,7 +289,7 @@ var suppressionRows = []row{
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{})
 	}},
-	{"a fenced completion creates no suppression", func(w *world) {
+	{"a completion by a worker that lost its lease creates no suppression", func(w *world) {
 		l := w.acceptLeasedTo("k", "a")
 		if v := w.complete(you, w.invalidAddressCompletion(l.Hold(), "a", time.Time{})).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)

@@ -16,14 +16,14 @@ func sweptResult(l *notifier.Leased, state notifier.State, reason notifier.Reaso
 }
 
 var sweepRows = []row{
-	{"nothing before its time", func(w *world) {
+	{"the sweep ignores leases that have not expired", func(w *world) {
 		w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor - time.Microsecond)
 		if got := w.sweep(false); len(got) != 0 {
 			w.Errorf("swept %+v, want none", got)
 		}
 	}},
-	{"a lapsed claim-first lease is due again, with nothing sent", func(w *world) {
+	{"an expired claim_first lease without a permit is requeued as not sent", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.advanceClock(leaseFor)
 		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StatePending, notifier.ReasonDue, 0)})
@@ -36,7 +36,7 @@ var sweepRows = []row{
 			w.Errorf("got %+v, want fence 2, one try, none that may have arrived", next)
 		}
 	}},
-	{"a lapsed send-first lease is due again, and may have arrived", func(w *world) {
+	{"an expired send_first lease is requeued and counts as possibly delivered", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor)
 		want := sweptResult(&l, notifier.StatePending, notifier.ReasonDue, 1)
@@ -50,7 +50,7 @@ var sweepRows = []row{
 			w.Errorf("got %+v, want fence 2, one try, one that may have arrived", next)
 		}
 	}},
-	{"an expired send_first lease ends as unknown under UnknownStop", func(w *world) {
+	{"an expired send_first lease ends as unknown if the policy forbids resending", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.Deliveries[0].Terms.Unknown = notifier.UnknownStop
 		w.accept(in)
@@ -59,7 +59,7 @@ var sweepRows = []row{
 		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
-	{"a second sweep finds nothing", func(w *world) {
+	{"an expired lease is swept only once", func(w *world) {
 		w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
@@ -67,7 +67,7 @@ var sweepRows = []row{
 			w.Errorf("swept %+v, want none", got)
 		}
 	}},
-	{"claim-first tries that are used up by lapsing end dead", func(w *world) {
+	{"a claim_first delivery ends as dead when expired leases use up max_attempts", func(w *world) {
 		var l notifier.Leased
 		w.acceptPending(claimFirst)
 		var got []notifier.Swept
@@ -79,7 +79,7 @@ var sweepRows = []row{
 		wantEqual(w, "swept", got, []notifier.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)})
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)
 	}},
-	{"send-first unknowns that are used up by lapsing end unknown", func(w *world) {
+	{"a send_first delivery ends as unknown when expired leases use up max_unknown", func(w *world) {
 		var l notifier.Leased
 		w.acceptPending(sendFirst)
 		var got []notifier.Swept
@@ -91,7 +91,7 @@ var sweepRows = []row{
 		wantEqual(w, "swept", got, []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)
 	}},
-	{"send-first tries that are used up by lapsing end dead", func(w *world) {
+	{"a send_first delivery ends as dead when expired leases use up max_attempts", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		for range maxAttempts - 1 {
 			w.returnLease(me, transientFailureReturn(l.Hold()))
@@ -102,7 +102,7 @@ var sweepRows = []row{
 		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 1)})
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 1)
 	}},
-	{"a lapsed permit ends unknown and is never due again", func(w *world) {
+	{"an expired permit ends the delivery as unknown, and it is never retried", func(w *world) {
 		l := w.acceptPermitted()
 		w.advanceClock(permitFor)
 		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
@@ -114,21 +114,21 @@ var sweepRows = []row{
 		w.sweep(true)
 		w.wantNoLeases("deliveries after a lost permit", w.lease(10, you))
 	}},
-	{"a cancelled lease ends cancelled instead of being due again", func(w *world) {
+	{"an expired lease of a cancelled delivery ends as cancelled and is not requeued", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.cancel(l.ID)
 		w.advanceClock(leaseFor)
 		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateCancelled, notifier.ReasonCaller, 1)})
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 1)
 	}},
-	{"a cancelled permit that lapses is unknown all the same", func(w *world) {
+	{"an expired permit ends as unknown even if the delivery was cancelled", func(w *world) {
 		l := w.acceptPermitted()
 		w.cancel(l.ID)
 		w.advanceClock(permitFor)
 		w.sweep(false)
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
-	{"all of them for an owner that has just started", func(w *world) {
+	{"the sweep at startup ends all leases, including those that have not expired", func(w *world) {
 		w.accept(w.newIntent("c", claimFirst, 2), w.newIntent("s", sendFirst, 1))
 		l := w.lease(3, me)
 		w.permit(me, l[1].Hold())
@@ -144,7 +144,7 @@ var sweepRows = []row{
 			w.Errorf("leased %d, want the 2 that are due again", len(got))
 		}
 	}},
-	{"at most the limit, those that lapsed first first", func(w *world) {
+	{"the sweep takes the oldest expired leases first, up to its limit", func(w *world) {
 		for i := range 3 {
 			w.accept(w.newIntent(strconv.Itoa(i), sendFirst, 1))
 			w.leaseOnlyDue(me)
@@ -159,7 +159,7 @@ var sweepRows = []row{
 			w.Errorf("swept %d, want the one that is left", len(got))
 		}
 	}},
-	{"the order is read from the row", bothOrders(func(w *world, o notifier.Order) {
+	{"the sweep applies the order that each delivery was accepted with", bothOrders(func(w *world, o notifier.Order) {
 		in := w.newIntent(string(o), o, 1)
 		in.Type = "another_type"
 		w.accept(in)
@@ -178,7 +178,7 @@ var sweepRows = []row{
 }
 
 var expireRows = []row{
-	{"a waiting delivery ends as expired", func(w *world) {
+	{"a pending delivery ends as expired after its expiry time", func(w *world) {
 		w.accept(w.newIntent("old", sendFirst, 2))
 		w.advanceClock(time.Minute)
 		fresh := w.accept(w.newIntent("fresh", sendFirst, 1))[0].ID
@@ -193,7 +193,7 @@ var expireRows = []row{
 			w.Errorf("expired %+v again", got)
 		}
 	}},
-	{"not before", func(w *world) {
+	{"a delivery does not expire before its expiry time", func(w *world) {
 		w.acceptPending(sendFirst)
 		w.advanceClock(expiry - time.Microsecond)
 		if got := w.expire(); len(got) != 0 {
@@ -217,7 +217,7 @@ var expireRows = []row{
 		}
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateExpired, Reason: notifier.ReasonTooLate})
 	})},
-	{"expiry keeps earlier possible effects", func(w *world) {
+	{"an expired delivery still reports earlier attempts that may have arrived", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, lostResponseReturn(l.Hold()))
 		w.advanceClock(expiry)
@@ -226,7 +226,7 @@ var expireRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateExpired, notifier.ReasonTooLate, 1)
 	}},
-	{"at most the limit", func(w *world) {
+	{"one call expires no more deliveries than its limit", func(w *world) {
 		w.accept(w.newIntent("k", sendFirst, 3))
 		w.advanceClock(expiry)
 		if got, err := w.l.Expire(w.ctx, 2); err != nil || len(got) != 2 {

@@ -46,7 +46,7 @@ var tallyRows = []row{
 			newTally(at, notifier.StateUnknown, notifier.ReasonReplyLost, 1), newTally(at, notifier.StateUnknown, notifier.ReasonTimeOut, 1),
 			newTally(at.Add(time.Hour), notifier.StateSent, "", 7))
 	}},
-	{"the first span is whole", func(w *world) {
+	{"a query that starts within an interval includes that whole interval", func(w *world) {
 		at := w.clock.Now().Truncate(time.Hour)
 		for i := range 4 {
 			w.addTallies(me, int64(i+1), newTally(at.Add(time.Duration(i)*5*time.Minute), notifier.StateSent, "", 1))
@@ -55,7 +55,7 @@ var tallyRows = []row{
 		w.wantTallies(time.Time{}, 24*time.Hour, newTally(at.Truncate(24*time.Hour), notifier.StateSent, "", 4))
 		w.wantTallies(at.Add(time.Hour), time.Minute)
 	}},
-	{"a retried batch is counted once", func(w *world) {
+	{"a retried batch of counts is added once", func(w *world) {
 		sent := newTally(w.clock.Now().Truncate(time.Minute), notifier.StateSent, "", 1)
 		for range 2 {
 			w.addTallies(me, 7, sent)
@@ -66,14 +66,14 @@ var tallyRows = []row{
 		sent.Count = 3
 		w.wantTallies(sent.From, time.Minute, sent)
 	}},
-	{"each tenant has its own", func(w *world) {
+	{"tenants have separate counts", func(w *world) {
 		sent := newTally(w.clock.Now().Truncate(time.Minute), notifier.StateSent, "", 1)
 		if err := w.l.(ledger.Tallier).AddTallies(w.ctx, me, 1, []ledger.TenantTally{{Tenant: "other", Tally: sent}, {Tenant: invalidText, Tally: sent}}); err != nil {
 			w.Fatal(err)
 		}
 		w.wantTallies(sent.From, time.Minute)
 	}},
-	{"a step is whole minutes", func(w *world) {
+	{"a query's step must be a positive number of whole minutes", func(w *world) {
 		for _, step := range []time.Duration{0, -time.Minute, time.Second, 90 * time.Second} {
 			_, err := w.l.(ledger.Tallier).Tallies(w.ctx, tenant, w.clock.Now(), step)
 			if e, ok := err.(*notifier.Error); !ok || e.Code != notifier.CodeInvalid || e.Field != "step" {

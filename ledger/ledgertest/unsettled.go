@@ -35,7 +35,7 @@ func lookupEvidence(l *notifier.Leased, kind notifier.EvidenceKind, o notifier.O
 }
 
 var unsettledRows = []row{
-	{"an unknown outcome with UnknownLookup is listed", func(w *world) {
+	{"an unknown outcome is listed for lookup if its policy enables lookups", func(w *world) {
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		at := w.clock.Now()
 		got := w.listUnsettled(at)
@@ -49,7 +49,7 @@ var unsettledRows = []row{
 			w.Errorf("got %d that ended before, want none", n)
 		}
 	}},
-	{"another rule is left alone", func(w *world) {
+	{"an unknown outcome is not listed for lookup if its policy does not enable lookups", func(w *world) {
 		w.acceptAndExpirePermitWithRule(notifier.UnknownStop)
 		if n := len(w.listUnsettled(time.Time{})); n != 0 {
 			w.Errorf("got %d, want none", n)
@@ -75,7 +75,7 @@ var unsettledRows = []row{
 			w.Errorf("got %d attempts, want %d: asking is none", n, before)
 		}
 	}},
-	{"a late outcome makes the lookup unnecessary", func(w *world) {
+	{"a late result from the worker removes the delivery from the lookup list", func(w *world) {
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		w.storeEvidence(me, lateSentEvidence(&l, w.clock.Now()))
 		if n := len(w.listUnsettled(time.Time{})); n != 0 {

@@ -98,6 +98,9 @@ type stream struct {
 	// rest is the unwritten part of the body. window is the stream's flow-control window.
 	rest   []byte
 	window int64
+	// responded is set by any response headers, including informational ones. The peer's application then has the
+	// request, so a later GOAWAY or REFUSED_STREAM proves nothing.
+	responded bool
 
 	answer    *Answer
 	err       error

@@ -136,7 +136,7 @@ func (c *conn) handleGoAway(f *http2.GoAwayFrame) {
 		c.goAwayReason += " " + string(why[:min(len(why), maxGoAwayReason)])
 	}
 	for id, s := range c.open {
-		if id > f.LastStreamID && s.answer == nil {
+		if id > f.LastStreamID && !s.responded {
 			c.finishStream(s, &UnprocessedError{Cause: "connection closing: " + c.goAwayReason, Draining: c.draining})
 		}
 	}
@@ -165,6 +165,7 @@ func (c *conn) handleHeaders(f *http2.MetaHeadersFrame, s *stream) {
 	if s == nil {
 		return
 	}
+	s.responded = true
 	if s.answer != nil { // trailers are ignored
 		if f.StreamEnded() {
 			c.finishResponse(s, nil)
@@ -239,7 +240,7 @@ func (c *conn) finishResponse(s *stream, err error) {
 func (c *conn) handleReset(f *http2.RSTStreamFrame, s *stream) {
 	switch {
 	case s == nil:
-	case f.ErrCode != http2.ErrCodeRefusedStream || s.answer != nil:
+	case f.ErrCode != http2.ErrCodeRefusedStream || s.responded:
 		c.finishStream(s, fmt.Errorf("the peer reset the stream: %s", f.ErrCode))
 		c.countFailure(s)
 	default:

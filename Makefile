@@ -15,7 +15,7 @@ SCRATCH := servertest/scratch.sh
 
 # Duration and filter for fuzz targets. For a long run of all: make fuzz FUZZ_TIME=1m FUZZ_ONLY=.
 FUZZ_TIME := 3s
-FUZZ_ONLY := /(policy|templates|pure) |Key|ParseID
+FUZZ_ONLY := /(policy|templates|pure|streams) |Key|ParseID
 
 # Deliveries queued per order (claim_first, send_first) in each "make outages" scenario.
 ORDERS := 50000
@@ -138,7 +138,7 @@ checks:
 
 # Before Go 1.27, a fuzz target can fail spuriously when -fuzztime expires while a
 # worker is stopping (go.dev/issue/75804). Only that failure is retried.
-fuzz: ## fuzz the input parsers (select targets with FUZZ_ONLY)
+fuzz: ## fuzz the input parsers and the HTTP/2 client (select targets with FUZZ_ONLY)
 	@list=$$(go test -list '^Fuzz' ./... | awk '/^Fuzz/ { t = t " " $$1 } /^ok/ { n = split(t, f, " "); for (i = 1; i <= n; i++) print $$2, f[i]; t = "" }'); \
 	list=$$(grep -E '$(FUZZ_ONLY)' <<<"$$list" || true); \
 	test -n "$$list" || { echo "no fuzz target matches $(FUZZ_ONLY)"; exit 1; }; \
@@ -146,7 +146,7 @@ fuzz: ## fuzz the input parsers (select targets with FUZZ_ONLY)
 	while read -r package target; do \
 		for round in 1 2 3; do \
 			echo "$$package $$target"; \
-			if go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZ_TIME) -parallel 2 "$$package" </dev/null 2>&1 | tee "$$out"; then break; fi; \
+			if go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZ_TIME) -fuzzminimizetime 100x -parallel 2 "$$package" </dev/null 2>&1 | tee "$$out"; then break; fi; \
 			test $$round -lt 3 && grep -qx '    context deadline exceeded' "$$out" && ! grep -qE 'Failing input|panic:|\.go:[0-9]+:' "$$out" || exit 1; \
 			echo "spurious fuzzer timeout (go.dev/issue/75804): retrying"; \
 		done; \

@@ -96,7 +96,7 @@ interop: ## test against Mailpit, HAProxy, web-push-testing, Standard Webhooks, 
 
 compat: servers ## check compatibility with the commands, programs, requests and ledgers of released versions
 	go build ./test/compat/...
-	$(SCRATCH) go test -vet=off -count=1 -timeout 30m -tags compat $(ARGS) ./test/compat
+	$(SCRATCH) go test -vet=off -count=1 -timeout 30m -tags compat $(ARGS) ./test/compat ./test/compat/generate
 
 upgrade: servers ## upgrade three nodes from earlier releases under load (built from git, or named by NOTIFIER_PREVIOUS, NOTIFIER_OLDER and NOTIFIER_UNFINISHED)
 	@dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \

@@ -7,7 +7,7 @@
 //	go run ./test/compat/generate NAME
 //
 // It writes test/compat/NAME/exported_GOOS.go, because some names depend on the
-// operating system.
+// operating system. It fails if the release exports a new array.
 package main
 
 import (
@@ -41,6 +41,9 @@ func main() {
 func generate(release string) error {
 	packages, err := loadPackages()
 	if err != nil {
+		return err
+	}
+	if err := rejectNewArrays(packages); err != nil {
 		return err
 	}
 	text, err := format.Source(renderFile(release, packages))

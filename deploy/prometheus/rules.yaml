@@ -19,6 +19,20 @@ groups:
             / on (job, type, channel) group_left ()
           sum by (job, type, channel) (job_type_channel_state_reason:notifier_finished:increase1h)
 
+      # When each account stalled. The rule keeps its own value until any node makes a
+      # conclusive attempt, because the nodes' gauge drops between sparse failures and
+      # after a restart. It also ends after two hours without a failure. Rejections that
+      # leave their node stalled are transient, and so not conclusive.
+      - record: job_channel_account:notifier_stalled:since_seconds
+        expr: |
+          (job_channel_account:notifier_stalled:since_seconds
+            or time() * (max by (job, channel, account) (notifier_account_stalled) > 0))
+            and sum by (job, channel, account) (increase(notifier_attempts_total{outcome!="sent"}[2h])) > 0
+            unless on (job, channel, account) (
+              increase(notifier_attempts_total{outcome="sent"}[2m]) > 0
+                or (increase(notifier_attempts_total{outcome=~"rejected|invalid_address"}[2m]) > 0
+                  unless on (job, instance, channel, account) notifier_account_stalled > 0))
+
       - alert: NotifierLedgerRewound
         expr: max by (job) (notifier_degraded{part="ledger_rewound"}) > 0
         keep_firing_for: 5m
@@ -48,6 +62,16 @@ groups:
           summary: "{{ $labels.job }}: no node is accepting notifications"
           description: Check /readyz on a node for the cause. If no node responds, check the processes, hosts and network.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifieracceptsnothing
+
+      - alert: NotifierLedgerFails
+        expr: max by (job, part) (max_over_time(notifier_degraded{part=~"ledger_failing|ledger_grants"}[1m])) > 0
+        for: 5m
+        keep_firing_for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }}: {{ if eq $labels.part \"ledger_grants\" }}a node's Postgres role lacks privileges{{ else }}ledger operations keep failing{{ end }}"
+          description: Deliveries, unsubscribes or receipts may be failing. The faults in /readyz name the operation or the privilege.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierledgerfails
 
       # Deliveries blocked by a provider or Redis outage do not count as due. They have
       # separate alerts below. A bulk backlog is expected under a rate limit, so it is
@@ -88,6 +112,7 @@ groups:
           max by (job, channel, account) (notifier_breaker_state) > 0
             and sum by (job, channel, account) (increase(notifier_attempts_total{outcome=~"not_sent|unknown"}[15m])) > 0
             unless sum by (job, channel, account) (increase(notifier_attempts_total{reason="bad_credentials"}[15m])) > 0
+            unless on (job, channel, account) ALERTS{alertname="NotifierAccountStalled", alertstate="firing"}
         for: 10m
         keep_firing_for: 5m
         labels: {severity: page}
@@ -95,6 +120,41 @@ groups:
           summary: "{{ $labels.job }}: the provider of {{ $labels.channel }}.{{ $labels.account }} has been failing or unreachable for 10 minutes"
           description: Deliveries are queued and resume automatically when the provider recovers. Check your network and DNS, then the provider's status page.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierproviderfails
+
+      # Starts with a failure ten minutes into a stall, or when the provider has suspended
+      # the account's calls for that long (the gauge outlasts failures by five minutes). It
+      # then fires until the stall ends. Keep it after the circuit breaker alerts: whichever
+      # fires first silences the other.
+      - alert: NotifierAccountStalled
+        expr: |
+          (time() - job_channel_account:notifier_stalled:since_seconds) > 600
+            and on (job, channel, account) (
+              increase(notifier_attempts_total{outcome!="sent"}[2m]) > 0
+                or (min_over_time(notifier_account_stalled[15m]) > 0 unless notifier_breaker_state > 0)
+                or ALERTS{alertname="NotifierAccountStalled"})
+            unless on (job, channel, account) ALERTS{alertname=~"NotifierProviderFails|NotifierCredentialsRefused", alertstate="firing"}
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.channel }}.{{ $labels.account }} has failed for 10 minutes without sending anything"
+          description: Deliveries are being retried. The dashboard and the log show the provider's last response.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifieraccountstalled
+
+      # Starts when 20 messages have had 15 minutes to be confirmed, and none was. The
+      # six-hour window covers accounts with little traffic. It fires until a receipt
+      # arrives, and ignores accounts that had none in the last eight days.
+      - alert: NotifierReceiptsStopped
+        expr: |
+          (sum by (job, channel, account) (increase(notifier_attempts_total{outcome="sent"}[15m] offset 15m)) >= 20
+            or (sum by (job, channel, account) (increase(notifier_attempts_total{outcome="sent"}[6h] offset 15m)) >= 20
+              unless sum by (job, channel, account) (increase(notifier_delivered_total[375m])) > 0)
+            or max by (job, channel, account) (ALERTS{alertname="NotifierReceiptsStopped"}))
+            and sum by (job, channel, account) (increase(notifier_delivered_total[8d])) > 0
+            unless sum by (job, channel, account) (increase(notifier_delivered_total[30m])) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.channel }}.{{ $labels.account }} is sending, but no receipt confirms a delivery"
+          description: The provider may be accepting messages without delivering them. Check its console, then the account's receipt webhook.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreceiptsstopped
 
       - alert: NotifierFailedOver
         expr: max by (job, channel, account, backup) (notifier_account_failed_over) > 0
@@ -151,13 +211,14 @@ groups:
           description: The delivery is not retried automatically. Check the provider's log and record the outcome with "notifier resolve".
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierunknownunsettled
 
-      # Open circuit breakers have their own alerts. Any other degraded account is
-      # missing from the configuration.
+      # Open circuit breakers and stalls have their own alerts. Any other degraded account
+      # is missing from a node's configuration, or fails on only some nodes.
       - alert: NotifierDegraded
         expr: |
-          max by (job, part) (notifier_degraded{part!~"ledger_rewound|paused|redis|redis_refuses"}) > 0
+          max by (job, part) (notifier_degraded{part!~"ledger_rewound|ledger_failing|ledger_grants|paused|redis|redis_refuses"}) > 0
             unless on (job, part) label_replace(
-              label_join(notifier_breaker_state > 0, "part", ".", "channel", "account"), "part", "account:$1", "part", "(.+)")
+              label_join(notifier_breaker_state > 0 or job_channel_account:notifier_stalled:since_seconds, "part", ".", "channel", "account"),
+              "part", "account:$1", "part", "(.+)")
         for: 5m
         keep_firing_for: 5m
         labels: {severity: ticket}

@@ -563,3 +563,169 @@ tests:
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 9m, exp_samples: [
           {labels: 'ALERTS{alertname="NotifierAcceptsNothing", alertstate="firing", job="notifier-staging", severity="page"}', value: 1}]}
+
+  - name: "NotifierLedgerFails: leases time out, with an occasional success"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x30'}
+      - {series: 'notifier_degraded{job="notifier", instance="a", part="ledger_failing"}', values: '0x4 1 1 1 1 1 1 0 1x9 0x10'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: NotifierLedgerFails
+        exp_alerts:
+          - exp_labels: {job: notifier, part: ledger_failing, severity: page}
+            exp_annotations:
+              summary: "notifier: ledger operations keep failing"
+              description: "Deliveries, unsubscribes or receipts may be failing. The faults in /readyz name the operation or the privilege."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierledgerfails"
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 9m, exp_samples: []}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 11m, exp_samples: [{labels: '{alertname="NotifierLedgerFails"}', value: 1}]}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 21m, exp_samples: [{labels: '{alertname="NotifierLedgerFails"}', value: 1}]}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 30m, exp_samples: []}
+
+  - name: "NotifierLedgerFails: a grant is revoked"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x20'}
+      - {series: 'notifier_degraded{job="notifier", instance="a", part="ledger_grants"}', values: '0x4 1x15'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: NotifierLedgerFails
+        exp_alerts:
+          - exp_labels: {job: notifier, part: ledger_grants, severity: page}
+            exp_annotations:
+              summary: "notifier: a node's Postgres role lacks privileges"
+              description: "Deliveries, unsubscribes or receipts may be failing. The faults in /readyz name the operation or the privilege."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierledgerfails"
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{alertname="NotifierLedgerFails"}', value: 1}]}
+
+  # The node restarts at minute 20.
+  - name: "NotifierAccountStalled: every attempt is deferred from minute 5 to 30"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x40'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="email", account="main", outcome="sent"}', values: '0+50x5 250x13 stale 0x9 50+50x9'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="email", account="main", outcome="not_sent", reason="throttled"}', values: '0x5 9+9x13 stale 0+9x9 81x9'}
+      - {series: 'notifier_account_stalled{job="notifier", instance="a", channel="email", account="main"}', values: '0x5 1x13 stale 0 1x8 0x9'}
+      - {series: 'notifier_degraded{job="notifier", instance="a", part="account:email.main"}', values: '_x6 1x13 stale _ 1x8 stale'}
+    alert_rule_test:
+      - eval_time: 18m
+        alertname: NotifierAccountStalled
+        exp_alerts:
+          - exp_labels: {job: notifier, channel: email, account: main, severity: page}
+            exp_annotations:
+              summary: "notifier: email.main has failed for 10 minutes without sending anything"
+              description: "Deliveries are being retried. The dashboard and the log show the provider's last response."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifieraccountstalled"
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 16m, exp_samples: []}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{alertname="NotifierAccountStalled"}', value: 1}]}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 21m, exp_samples: [{labels: '{alertname="NotifierAccountStalled"}', value: 1}]}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 30m, exp_samples: [{labels: '{alertname="NotifierAccountStalled"}', value: 1}]}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 31m, exp_samples: []}
+
+  # A rejection at minute 80 is conclusive.
+  - name: "NotifierAccountStalled: one failure every half hour does not flap"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x100'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="email", account="main", outcome="not_sent", reason="throttled"}', values: '0x4 3x29 4x29 5x35'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="email", account="main", outcome="rejected"}', values: '0x79 1x20'}
+      - {series: 'notifier_account_stalled{job="notifier", instance="a", channel="email", account="main"}', values: '0x4 1x4 0x24 1x4 0x24 1x4 0x30'}
+      - {series: 'notifier_degraded{job="notifier", instance="a", part="account:email.main"}', values: '_x5 1x5 stale'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 34m, exp_samples: []}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 35m, exp_samples: [{labels: '{alertname="NotifierAccountStalled"}', value: 1}]}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 80m, exp_samples: []}
+      - {expr: 'sum by (alertname) (count_over_time(ALERTS{alertstate="firing"}[100m]))', eval_time: 100m, exp_samples: [
+          {labels: '{alertname="NotifierAccountStalled"}', value: 45}]}
+
+  - name: "NotifierAccountStalled: three minutes of failures, then no traffic"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x40'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="email", account="main", outcome="not_sent", reason="throttled"}', values: '0x4 3 6 9x33'}
+      - {series: 'notifier_account_stalled{job="notifier", instance="a", channel="email", account="main"}', values: '0x4 1x7 0x27'}
+      - {series: 'notifier_degraded{job="notifier", instance="a", part="account:email.main"}', values: '_x5 1x7 stale'}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (count_over_time(ALERTS{alertstate="firing"}[40m]))', eval_time: 40m, exp_samples: []}
+
+  - name: "NotifierAccountStalled: the provider suspends calls for an hour"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x30'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="email", account="main", outcome="not_sent", reason="throttled"}', values: '0x4 1x25'}
+      - {series: 'notifier_account_stalled{job="notifier", instance="a", channel="email", account="main"}', values: '0x4 1x25'}
+      - {series: 'notifier_breaker_state{job="notifier", instance="a", channel="email", account="main"}', values: '0x30'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 18m, exp_samples: []}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 21m, exp_samples: [{labels: '{alertname="NotifierAccountStalled"}', value: 1}]}
+
+  - name: "NotifierAccountStalled: transient rejections are not conclusive"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x20'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="webhook", account="out", outcome="rejected"}', values: '0+9x20'}
+      - {series: 'notifier_account_stalled{job="notifier", instance="a", channel="webhook", account="out"}', values: '0x4 1x15'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 16m, exp_samples: [{labels: '{alertname="NotifierAccountStalled"}', value: 1}]}
+
+  - name: "NotifierAccountStalled: another node is sending"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x30'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="email", account="main", outcome="not_sent", reason="throttled"}', values: '0+9x30'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="b", channel="email", account="main", outcome="sent"}', values: '0+9x30'}
+      - {series: 'notifier_account_stalled{job="notifier", instance="a", channel="email", account="main"}', values: '0x4 1x25'}
+      - {series: 'notifier_degraded{job="notifier", instance="a", part="account:email.main"}', values: '_x5 1x25'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 30m, exp_samples: [{labels: '{alertname="NotifierDegraded"}', value: 1}]}
+
+  # The failures end at minute 24. The idle account stays stalled, with an open circuit breaker.
+  - name: "NotifierAccountStalled: silent if the circuit breaker opens with the stall"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x60'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="email", account="main", outcome="not_sent", reason="throttled"}', values: '0x4 9+9x19 180x35'}
+      - {series: 'notifier_account_stalled{job="notifier", instance="a", channel="email", account="main"}', values: '0x4 1x55'}
+      - {series: 'notifier_breaker_state{job="notifier", instance="a", channel="email", account="main"}', values: '0x4 2x55'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 15m, exp_samples: [{labels: '{alertname="NotifierProviderFails"}', value: 1}]}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 16m, exp_samples: [{labels: '{alertname="NotifierProviderFails"}', value: 1}]}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 60m, exp_samples: []}
+      - {expr: 'count_over_time(ALERTS{alertname="NotifierAccountStalled"}[1h])', eval_time: 1h, exp_samples: []}
+
+  - name: "NotifierAccountStalled: a circuit breaker that opens later does not page again"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x50'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="email", account="main", outcome="not_sent", reason="throttled"}', values: '0x4 9+9x45'}
+      - {series: 'notifier_account_stalled{job="notifier", instance="a", channel="email", account="main"}', values: '0x4 1x45'}
+      - {series: 'notifier_breaker_state{job="notifier", instance="a", channel="email", account="main"}', values: '0x11 2x38'}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (count_over_time(ALERTS{alertstate="firing"}[50m]))', eval_time: 50m, exp_samples: [
+          {labels: '{alertname="NotifierAccountStalled"}', value: 35}]}
+
+  # Node a sends until minute 60, and node b gets the receipts.
+  - name: "NotifierReceiptsStopped: no receipt from minute 20 to 120"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x130'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="email", account="main", outcome="sent"}', values: '0+10x60 600x69'}
+      - {series: 'notifier_delivered_total{job="notifier", instance="a", channel="email", account="main"}', values: '0x130'}
+      - {series: 'notifier_delivered_total{job="notifier", instance="b", channel="email", account="main"}', values: '0+10x20 200x98 201x10'}
+    alert_rule_test:
+      - eval_time: 51m
+        alertname: NotifierReceiptsStopped
+        exp_alerts:
+          - exp_labels: {job: notifier, channel: email, account: main, severity: page}
+            exp_annotations:
+              summary: "notifier: email.main is sending, but no receipt confirms a delivery"
+              description: "The provider may be accepting messages without delivering them. Check its console, then the account's receipt webhook."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreceiptsstopped"
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 48m, exp_samples: []}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 119m, exp_samples: [{labels: '{alertname="NotifierReceiptsStopped"}', value: 1}]}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 120m, exp_samples: []}

@@ -40,14 +40,14 @@ func readAlertRules(t *testing.T) (all []rule) {
 	return all
 }
 
-// promtool accepts the rules and configuration, and the unit tests in rules_test.yaml pass.
+// promtool accepts the rules and configuration, and the rules' unit tests pass.
 func TestAlerts_Promtool(t *testing.T) {
 	t.Parallel()
 	promtool := servertest.PrometheusBinary(t, "promtool")
 	for _, args := range [][]string{
 		{"check", "rules", "rules.yaml"},
 		{"check", "config", "--syntax-only", "prometheus.yaml"}, // the API key file does not exist here
-		{"test", "rules", "rules_test.yaml"},
+		{"test", "rules", "rules_test.yaml", "rules_hours_test.yaml"},
 	} {
 		cmd := exec.Command(promtool, args...)
 		cmd.Dir = filepath.Join(deploy, "prometheus")
@@ -144,6 +144,9 @@ func TestAlertsAndDashboards_UseExistingMetrics(t *testing.T) {
 	t.Parallel()
 	a := &queryChecker{t: t, metrics: collectMetrics(t), docs: readManualPage(t, "on-call.md") + readManualPage(t, "metrics.md") + readManualPage(t, "states.md"), rated: nameSet{}}
 	for _, r := range readAlertRules(t) {
+		if level, _, ok := strings.Cut(r.Record, ":"); ok {
+			a.metrics.all[r.Record] = setOf(strings.Split(level, "_")...) // a rule may refer to itself
+		}
 		labels := a.checkExpression(r.Record+r.Alert, r.Expr)
 		if r.Record != "" {
 			a.metrics.all[r.Record] = labels

@@ -92,7 +92,7 @@ func collectMetrics(t *testing.T) metricSet {
 	for _, labels := range m.all {
 		labels["job"], labels["instance"] = true, true
 	}
-	m.all["ALERTS"] = setOf("alertname", "alertstate", "severity", "job")
+	m.all["ALERTS"] = setOf("alertname", "alertstate", "severity", "job", "channel", "account")
 	return m
 }
 

@@ -40,6 +40,7 @@ func newDrill(t *testing.T) *drill {
 	d := &drill{postgres: servertest.NewPostgres(t), redis: servertest.NewRedisSentinel(t), prometheus: testkit.FreeAddress(t)}
 	d.outageWorld = newOutageWorldOver(t, testkit.Binary(t), d.postgres.Database(t), d.redis.URL(),
 		fmt.Sprintf("tombstone: %s\n", 15*time.Minute/speedup)) // the default of 15 minutes, scaled
+	d.addEmailTypes(t)
 	dir := t.TempDir()
 	d.targets = filepath.Join(dir, "targets.json")
 	d.writeTargets()
@@ -62,7 +63,7 @@ scrape_configs: [{job_name: notifier, file_sd_configs: [{files: [targets.json], 
 }
 
 var (
-	spans  = regexp.MustCompile(`(\[|for: )(\d+)([mhd])\b`)
+	spans  = regexp.MustCompile(`(\[|for: |offset )(\d+)([mhd])\b`)
 	bounds = regexp.MustCompile(`(_seconds\) > )(\d+)`)
 )
 

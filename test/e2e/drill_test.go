@@ -21,6 +21,7 @@ func TestDrill(t *testing.T) {
 		play func(*testing.T)
 	}{
 		{"provider outage", d.testProviderOutage},
+		{"silent accounts", d.testSilentAccounts},
 		{"node down", d.testNodeDown},
 		{"rejected credentials", d.testRejectedCredentials},
 		{"retries have new keys", d.testNewKeyRetries},

@@ -1,0 +1,80 @@
+//go:build measure
+
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+const drillReceiptSecret = "a-receipt-password"
+
+// addEmailTypes adds the type "main" for the SMTP account, and the type "news" for a new account
+// that has receipts. Each account has its own provider.
+func (d *drill) addEmailTypes(t *testing.T) {
+	provider := startProviders(t)
+	d.replaceInConfigs("  email:\n", fmt.Sprintf("  email:\n    news: {provider: postmark, api_key: %q, from: shop@example.com, endpoint: %q, allow_private: true, receipt_secrets: [%s]}\n",
+		provider.Files().SMTPPassword, provider.HTTPURL(), drillReceiptSecret))
+	for _, s := range d.nodes {
+		for _, name := range []string{"main", "news"} {
+			testkit.WriteFiles(t, s.dir, map[string]string{"policies/" + name + ".yaml": "order: send_first\ndescription: For a test.\nexpires_after: 2h\n" +
+				"channels: [{channel: email, account: " + name + ", template: note}]\ndata: {text: {required: true}}\nretry: {initial: 1s, factor: 2, max: 4s}\n"})
+		}
+		s.stop()
+		s.start()
+	}
+}
+
+// testSilentAccounts plays two failures that open no circuit breaker, together because both take a minute.
+// One account's server greets with 421, and the other's provider accepts emails but confirms none.
+func (d *drill) testSilentAccounts(t *testing.T) {
+	d.confirmEmail(t, d.sendEmail(t, "news", 0))
+	d.sim.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultReply, Stage: simulate.StageConnect, Status: 421, Reason: "4.3.2 Service not available"}})
+	var last string
+	for n := 1; n <= 30; n++ {
+		d.sendEmail(t, "main", n)
+		last = d.sendEmail(t, "news", n)
+	}
+	d.awaitAlerts("NotifierAccountStalled", "NotifierReceiptsStopped")
+	for alert, account := range map[string]string{"NotifierAccountStalled": "main", "NotifierReceiptsStopped": "news"} {
+		if wrong := d.queryAlerts(fmt.Sprintf(`ALERTS{alertname=%q, account!=%q}`, alert, account)); len(wrong) > 0 {
+			t.Errorf("%s also fires for another account than %s", alert, account)
+		}
+	}
+	d.sim.SetFaults(nil)
+	d.confirmEmail(t, last)
+	d.awaitAlerts()
+}
+
+func (d *drill) sendEmail(t *testing.T, typ string, n int) (id string) {
+	t.Helper()
+	id, err := d.nodes[n%2].send(message{Key: fmt.Sprint(typ, "-", n), Type: typ, Recipient: fmt.Sprint("r_", n),
+		To: addressesFor(d.sim, "email", n), Data: map[string]string{"text": "hello"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return id
+}
+
+// confirmEmail posts a receipt for a notification to the node that accepts no emails.
+func (d *drill) confirmEmail(t *testing.T, id string) {
+	t.Helper()
+	s := d.nodes[2]
+	s.awaitFinished([]string{id})
+	n, _ := s.getNotification(id)
+	body := fmt.Sprintf(`{"RecordType": "Delivery", "DeliveredAt": %q, "Metadata": {"delivery": %q}}`, time.Now().Format(time.RFC3339), n.Deliveries[0].ID.String())
+	res, err := testkit.Client.Post(strings.Replace(s.url(), "://", "://user:"+drillReceiptSecret+"@", 1)+"/v1/receipts/email.news", "application/json", strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	if res.StatusCode >= http.StatusMultipleChoices {
+		t.Fatalf("post a receipt: %s", res.Status)
+	}
+}

@@ -134,6 +134,8 @@ type Leased struct {
 	Cause      SuppressionCause
 	// Cancelled is set to the reason if the delivery's fan-out was cancelled. The delivery must then not be sent.
 	Cancelled Reason
+	// Unreadable is set if the ledger could not decode part of the delivery. It must then not be sent.
+	Unreadable error
 }
 
 // Hold returns the lease's identifier.

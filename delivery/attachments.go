@@ -8,6 +8,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/filecache"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 )
 
 const (
@@ -29,6 +30,10 @@ func (w *work) loadAttachments(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, min(store.Timeout, w.timeLeft()/2))
 	defer cancel()
 	files, err := w.e.files.Open(ctx, w.lease.ID.Notification)
+	if errors.Is(err, corrupt.Err) {
+		w.skipUnreadable(err)
+		return false
+	}
 	if err != nil {
 		if !errors.Is(err, filecache.ErrFull) {
 			w.e.log.Warn("delivery postponed: cannot load its attachments", "delivery", w.lease.ID.String(), "err", err)

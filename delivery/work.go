@@ -113,10 +113,12 @@ func (w *work) run() {
 	// Do not use Run's context: an attempt must finish cleanly during shutdown. Only the
 	// provider call is cancelled if draining times out.
 	ctx := context.Background()
-	switch l.Order {
-	case notifier.OrderClaimFirst:
+	switch {
+	case l.Unreadable != nil:
+		w.skipUnreadable(l.Unreadable)
+	case l.Order == notifier.OrderClaimFirst:
 		w.claimFirst(ctx)
-	case notifier.OrderSendFirst:
+	case l.Order == notifier.OrderSendFirst:
 		w.sendFirst(ctx)
 	default:
 		w.e.log.Error("unknown order", "delivery", l.ID.String(), "order", string(l.Order))

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 )
 
 // EncodeCaps encodes a delivery's caps, or returns "" if there are none. Every
@@ -45,11 +47,18 @@ func EncodeCaps(caps []notifier.Cap) (string, error) {
 // DecodeCaps is the inverse of EncodeCaps.
 func DecodeCaps(s string) (caps []notifier.Cap, err error) {
 	if strings.HasPrefix(s, "[") {
-		if err := json.Unmarshal([]byte(s), &caps); err != nil {
+		if err := corrupt.DecodeJSON([]byte(s), &caps); err != nil {
 			return nil, fmt.Errorf("decode caps: %w", err)
 		}
 		return caps, nil
 	}
+	if caps, err = decodeCompactCaps(s); err != nil {
+		return nil, corrupt.Wrap(err)
+	}
+	return caps, nil
+}
+
+func decodeCompactCaps(s string) (caps []notifier.Cap, err error) {
 	const each = 6
 	words := strings.Fields(s)
 	if len(words)%each != 0 {
@@ -78,7 +87,7 @@ func DecodeCaps(s string) (caps []notifier.Cap, err error) {
 // attempts that may have reached the recipient.
 func EachSpent(d *notifier.Delivery, caps string, unit int, at time.Time, yield func(notifier.Spent) error) error {
 	all, err := DecodeCaps(caps)
-	if err != nil {
+	if err != nil && !errors.Is(err, corrupt.Err) { // one row must not prevent the rebuild of all counters
 		return err
 	}
 	for _, c := range all {

@@ -189,7 +189,7 @@ func (l *Ledger) Unknowns(ctx context.Context) ([]notifier.Unknowns, error) {
 // may have arrived or is in flight. The spend time is the attempt's start, or else the
 // lease's. It stops at the first error from yield and returns it.
 func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error {
-	const spent = `WITH fallback AS MATERIALIZED (SELECT id, (body::jsonb ->> 'hop')::int AS hop FROM terms WHERE body::jsonb ? 'fallback')
+	const spent = `WITH fallback AS MATERIALIZED (SELECT id, ` + hopSQL + ` AS hop FROM terms t WHERE body LIKE '%"fallback":true%')
 		SELECT s.nid, s.ch, s.unit, s.at, l.channel, d.caps, d.redrive_of, coalesce(f.hop, 0) FROM (
 			SELECT nid, ch, unit, spent_at AS at FROM outcome WHERE spent_at >= $1
 			UNION ALL SELECT nid, ch, unit, spent_at FROM attempt_end WHERE spent_at >= $1

@@ -2,28 +2,57 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 )
 
 // deliveriesSQL reads the immutable fields of one day's deliveries. It is a separate statement because a
 // join from the queue would open every day's partitions.
-const deliveriesSQL = `SELECT d.nid, d.ch, d.caps, d.address, d.content, d.collapse_id, d.effect_key, d.send_at, d.redrive_of,
+const deliveriesSQL = `SELECT d.nid, d.ch, d.caps, d.address, CASE WHEN $3 THEN d.content END, d.collapse_id, d.effect_key, d.send_at, d.redrive_of,
 		n.tenant, n.key, n.policy, n.recipient, n.accepted_at
 	FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
 	CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.ch = s.ch AND f.nid BETWEEN $day OFFSET 0) d
 	CROSS JOIN LATERAL (SELECT * FROM notification g WHERE g.nid = s.nid AND g.nid BETWEEN $day OFFSET 0) n`
 
-// readDeliveries reads the immutable fields of deliveries, which must exist. It sets Type, but not Terms.
+// readDeliveries reads the immutable fields of deliveries, which must exist. It sets Type, but not Terms or Content.
 func (l *Ledger) readDeliveries(ctx context.Context, db querier, ids []notifier.DeliveryID) (map[notifier.DeliveryID]fact, error) {
+	return l.queryDeliveries(ctx, db, ids, false)
+}
+
+// readDeliveriesWithContent is like readDeliveries, but also sets Content. If Postgres cannot decompress or reassemble
+// a large value, it fails the whole statement. The deliveries are then read one at a time, to find the corrupt ones.
+func (l *Ledger) readDeliveriesWithContent(ctx context.Context, db *pgxpool.Pool, ids []notifier.DeliveryID) (map[notifier.DeliveryID]fact, error) {
+	out, err := l.queryDeliveries(ctx, db, ids, true)
+	if sqlState(err) != dataCorrupted {
+		return out, err
+	}
+	if out, err = l.readDeliveries(ctx, db, ids); err != nil {
+		return nil, err
+	}
+	for id, f := range out {
+		if err := readDeliveriesOfDay(ctx, db, idDay(id.Notification), []notifier.DeliveryID{id}, true, out); sqlState(err) == dataCorrupted {
+			f.unreadable = corrupt.Wrap(err)
+		} else if err != nil {
+			return nil, fmt.Errorf("read delivery %v: %w", id, err)
+		}
+		f.Content = out[id].Content
+		out[id] = f
+	}
+	return out, nil
+}
+
+func (l *Ledger) queryDeliveries(ctx context.Context, db querier, ids []notifier.DeliveryID, withContent bool) (map[notifier.DeliveryID]fact, error) {
 	out := make(map[notifier.DeliveryID]fact, len(ids))
 	for day, its := range groupByDay(ids) {
-		if err := readDeliveriesOfDay(ctx, db, day, its, out); err != nil {
+		if err := readDeliveriesOfDay(ctx, db, day, its, withContent, out); err != nil {
 			return nil, fmt.Errorf("read deliveries: %w", err)
 		}
 	}
@@ -42,9 +71,9 @@ func (l *Ledger) readDeliveries(ctx context.Context, db querier, ids []notifier.
 	return out, nil
 }
 
-func readDeliveriesOfDay(ctx context.Context, db querier, day int64, ids []notifier.DeliveryID, out map[notifier.DeliveryID]fact) error {
+func readDeliveriesOfDay(ctx context.Context, db querier, day int64, ids []notifier.DeliveryID, withContent bool, out map[notifier.DeliveryID]fact) error {
 	nids, chs := splitIDs(ids)
-	rows, err := db.Query(ctx, withDayBounds(deliveriesSQL, day), nids, chs)
+	rows, err := db.Query(ctx, withDayBounds(deliveriesSQL, day), nids, chs, withContent)
 	if err != nil {
 		return err
 	}
@@ -60,9 +89,7 @@ func readDeliveriesOfDay(ctx context.Context, db querier, day int64, ids []notif
 		f.ID.Notification, f.SendAt, f.AcceptedAt = nid, sendAt.UTC(), acceptedAt.UTC()
 		f.RedriveOf = originalDeliveryID(f.ID, of)
 		f.Content = slices.Clone(content)
-		if err := f.unpackColumns(address, collapse, effect); err != nil {
-			return fmt.Errorf("read delivery %v: %w", f.ID, err)
-		}
+		f.unpackColumns(address, collapse, effect)
 		out[f.ID] = f
 		return nil
 	})
@@ -74,19 +101,16 @@ type fact struct {
 	notifier.Delivery
 	policy int32
 	caps   string
+	// unreadable describes the fields that could not be decoded, which are zero.
+	unreadable error
 }
 
-func (f *fact) unpackColumns(address, collapse, effect []byte) (err error) {
-	if f.Address, err = unpackAddress(address); err != nil {
-		return err
-	}
-	if f.EffectKey, err = unpackString(effect); err != nil {
-		return fmt.Errorf("decode the provider-facing message id: %w", err)
-	}
-	if f.CollapseID, err = unpackCollapse(collapse, f.EffectKey); err != nil {
-		return fmt.Errorf("decode the collapse id: %w", err)
-	}
-	return nil
+func (f *fact) unpackColumns(address, collapse, effect []byte) {
+	var errs [3]error
+	f.Address, errs[0] = unpackAddress(address)
+	f.EffectKey, errs[1] = unpackString(effect)
+	f.CollapseID, errs[2] = unpackCollapse(collapse, f.EffectKey)
+	f.unreadable = errors.Join(errs[:]...)
 }
 
 // originalDeliveryID converts the redrive_of column to the original delivery's ID, or zero if id is not a redrive.

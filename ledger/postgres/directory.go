@@ -117,10 +117,6 @@ func buildDirectorySegment(ctx context.Context, tx pgx.Tx, in ledger.Range, n in
 	var last notifier.ID
 	for rows.Next() {
 		v := rows.RawValues()
-		a, err := unpackAddress(v[3])
-		if err != nil {
-			return nil, 0, err
-		}
 		id := notifier.ID(v[0])
 		if s.To = id.Time().UnixMilli(); got == 0 {
 			s.From = s.To
@@ -129,7 +125,7 @@ func buildDirectorySegment(ctx context.Context, tx pgx.Tx, in ledger.Range, n in
 			got, last = got+1, id
 			s.AddType(id, string(v[1]), types[int32(binary.BigEndian.Uint32(v[4]))])
 		}
-		s.Add(last, string(v[1]), string(v[2]), a.Value)
+		s.Add(last, string(v[1]), string(v[2]), addressOrZero(v[3]).Value)
 	}
 	return s, got, rows.Err()
 }

@@ -13,6 +13,7 @@ const (
 	undefinedTable    = "42P01"
 	sequenceExhausted = "2200H"
 	permissionDenied  = "42501"
+	dataCorrupted     = "XX001"
 	checkViolation    = "23514" // also returned if a row has no partition
 )
 

@@ -84,13 +84,8 @@ func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) err
 			packed         []byte
 		)
 		_, err = pgx.ForEachRow(rows, []any{&i, &key, &recipient, &packed}, func() error {
-			events[i].Key, events[i].Recipient = key, recipient
-			if len(packed) == 0 {
-				return nil
-			}
-			address, err := unpackAddress(packed)
-			events[i].Address = address.Value
-			return err
+			events[i].Key, events[i].Recipient, events[i].Address = key, recipient, addressOrZero(packed).Value
+			return nil
 		})
 		if err != nil {
 			return err

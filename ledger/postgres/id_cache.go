@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/ledger"
 )
@@ -193,7 +194,7 @@ func (w *idCache) termsFor(ctx context.Context, db querier, id int32, caps strin
 		if err := db.QueryRow(ctx, find, id).Scan(&body); err != nil {
 			return t, fmt.Errorf("read row %d of the terms table: %w", id, err)
 		}
-		if err := json.Unmarshal([]byte(body), &t); err != nil {
+		if t, err = corrupt.DecodeTerms([]byte(body)); err != nil {
 			return t, fmt.Errorf("decode delivery policy settings %d: %w", id, err)
 		}
 		w.mu.Lock()

@@ -3,6 +3,7 @@ package postgres
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -12,7 +13,9 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/internal/storage/flow"
+	"github.com/notifier/notifier/ledger"
 )
 
 // leaseSQL leases from q and later in one statement (T1, T1b), for each lane in $2, from its watermark in $3 and up to
@@ -122,7 +125,7 @@ func (l *Ledger) readLeased(ctx context.Context, lane notifier.Lane, rows []leas
 	for i := range rows {
 		ids[i] = rows[i].ID
 	}
-	facts, err := retryRead(func() (map[notifier.DeliveryID]fact, error) { return l.readDeliveries(ctx, l.hot, ids) })
+	facts, err := retryRead(func() (map[notifier.DeliveryID]fact, error) { return l.readDeliveriesWithContent(ctx, l.hot, ids) })
 	if err != nil {
 		return nil, err
 	}
@@ -131,9 +134,11 @@ func (l *Ledger) readLeased(ctx context.Context, lane notifier.Lane, rows []leas
 		d, f := &out[i], facts[ids[i]]
 		*d = rows[i].withDelivery(f)
 		d.Lane = lane
-		if d.Terms, err = l.lookups.termsFor(ctx, l.hot, rows[i].terms, f.caps); err != nil {
-			return nil, err
+		if d.Terms, err = l.lookups.termsFor(ctx, l.hot, rows[i].terms, ""); err != nil {
+			return nil, fmt.Errorf("read delivery %v: %w", d.ID, err)
 		}
+		d.Terms.Caps, err = ledger.DecodeCaps(f.caps)
+		d.Unreadable = errors.Join(f.unreadable, err, corrupt.CheckTerms(&d.Terms))
 		l.lanes.put(d.ID, rows[i].lane)
 	}
 	if err := l.markSuppressed(ctx, out); err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 )
 
 // The first byte of a packed value identifies its encoding.
@@ -31,6 +32,7 @@ func packString(s string) []byte {
 func unpackString(b []byte) (string, error) {
 	switch {
 	case len(b) == 0:
+		return "", corrupt.Err
 	case b[0] == packedHex:
 		return hex.EncodeToString(b[1:]), nil
 	case b[0] == packedText:
@@ -53,14 +55,21 @@ func packAddress(a notifier.Address) ([]byte, error) {
 
 func unpackAddress(b []byte) (a notifier.Address, err error) {
 	if len(b) > 0 && b[0] == packedJSON {
-		err = json.Unmarshal(b, &a)
+		err = corrupt.DecodeJSON(b, &a)
 	} else {
 		a.Value, err = unpackString(b)
 	}
 	if err != nil {
-		return a, fmt.Errorf("decode an address: %w", err)
+		return notifier.Address{}, fmt.Errorf("decode the address: %w", err)
 	}
 	return a, nil
+}
+
+// addressOrZero returns the zero address if the stored one is unreadable, so that one row cannot fail a search or the
+// event feed. Only a lease reports it.
+func addressOrZero(b []byte) notifier.Address {
+	a, _ := unpackAddress(b)
+	return a
 }
 
 // packCollapse encodes a collapse ID, or returns nil if it has the default value, the effect key.

@@ -28,9 +28,7 @@ func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifie
 	if err := l.reads.QueryRow(ctx, withDayBounds(facts, idDay(id.Notification)), [16]byte(id.Notification), id.Ordinal).Scan(&address, &d.Lane.Priority); err != nil {
 		return nil, nil, fmt.Errorf("read the address of %v: %w", id, err)
 	}
-	if d.Address, err = unpackAddress(address); err != nil {
-		return nil, nil, fmt.Errorf("read the address of %v: %w", id, err)
-	}
+	d.Address = addressOrZero(address)
 	return d, &n.Deliveries[id.Ordinal], nil
 }
 

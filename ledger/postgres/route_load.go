@@ -201,9 +201,7 @@ func (l *Ledger) decodeDelivery(ctx context.Context, tx pgx.Tx, r *deliveryRow, 
 	if h != nil {
 		d.SetQueued(&h.Course, h.fence, h.status != statusPending, h.status == statusSending)
 	}
-	if d.EffectKey, err = unpackString(r.EffectKey); err != nil {
-		return nil, err
-	}
+	d.EffectKey, _ = unpackString(r.EffectKey) // only a lease reports an unreadable delivery
 	if d.Lane, err = l.lookups.laneFor(ctx, tx, r.Lane); err != nil {
 		return nil, err
 	}

@@ -181,11 +181,10 @@ func (k *searchReader) listCandidatesByAddress(ctx context.Context, args pgx.Nam
 	var packed []byte
 	address := notifier.Folded(k.s.Address)
 	_, err = pgx.ForEachRow(rows, []any{&nid, &packed}, func() error {
-		a, err := unpackAddress(packed)
-		if out.Rows++; notifier.Folded(a.Value) == address {
+		if out.Rows++; notifier.Folded(addressOrZero(packed).Value) == address {
 			out.IDs = append(out.IDs, nid)
 		}
-		return err
+		return nil
 	})
 	if out.Rows == n {
 		out.IDs, out.Next = append(out.IDs, nid), nid

@@ -122,10 +122,6 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 		ended   pgtype.Timestamptz
 	)
 	_, err = pgx.ForEachRow(rows, []any{&nid, &d.ID.Ordinal, &copyOf, &lane, &packed, &terms, &d.State, &d.Reason, &message, &due, &ended, &d.Cause, &d.PossibleEffects, &caller}, func() error {
-		address, err := unpackAddress(packed)
-		if err != nil {
-			return err
-		}
 		one := d
 		one.ID.Notification, one.Channel, one.Account, one.NextAttemptAt = nid, lanes[lane].Channel, lanes[lane].Account, timePtr(due)
 		one.RedriveOf = originalDeliveryID(one.ID, copyOf)
@@ -137,7 +133,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 			emails[one.ID] = terms
 		}
 		n := of[nid]
-		n.Deliveries, n.Addresses = append(n.Deliveries, one), append(n.Addresses, address.Value)
+		n.Deliveries, n.Addresses = append(n.Deliveries, one), append(n.Addresses, addressOrZero(packed).Value)
 		return nil
 	})
 	for i := range seen {

@@ -46,10 +46,6 @@ func (l *Ledger) readAddressees(ctx context.Context, tenant string, day int64, n
 	}
 	out := make([]addressee.Addressee, len(rows))
 	for i, r := range rows {
-		address, err := unpackAddress(r.Address)
-		if err != nil {
-			return nil, err
-		}
 		policy, err := l.lookups.policyFor(ctx, l.reads, r.Policy)
 		if err != nil {
 			return nil, err
@@ -59,7 +55,7 @@ func (l *Ledger) readAddressees(ctx context.Context, tenant string, day int64, n
 			return nil, err
 		}
 		out[i] = addressee.Addressee{Delivery: notifier.DeliveryID{Notification: r.ID, Ordinal: r.Ordinal}, Type: policy.typ,
-			Recipient: r.Recipient, Address: address.Value, Copy: terms.Copy}
+			Recipient: r.Recipient, Address: addressOrZero(r.Address).Value, Copy: terms.Copy}
 	}
 	return out, nil
 }

@@ -53,10 +53,8 @@ func (t *timeline) readNotifications(ctx context.Context, tenant *string) (found
 	var files []byte
 	var accepted, sendAt, expiresAt pgtype.Timestamptz
 	columns := []any{&n.Tenant, &n.Key, &n.Type, &n.Recipient, &n.Order, &n.PolicyVersion, &accepted, &sendAt, &expiresAt, &n.Repeats, &files}
-	err = t.forEachRow(ctx, find, columns, func() (err error) {
-		if n.Attachments, err = attachment.DecodeList(files); err != nil {
-			return err
-		}
+	err = t.forEachRow(ctx, find, columns, func() error {
+		n.Attachments = attachment.List(files)
 		n.ID, n.AcceptedAt, n.SendAt, n.ExpiresAt = t.id, timeOrZero(accepted), timeOrZero(sendAt), timeOrZero(expiresAt)
 		found = append(found, new(n))
 		return nil
@@ -77,10 +75,14 @@ func (t *timeline) forEachRow(ctx context.Context, text string, into []any, row 
 	return err
 }
 
+// hopSQL is Terms.Hop or null, given a row t of terms. Queries match the text of terms, because a cast to JSON would
+// fail the whole statement if a row is corrupt.
+const hopSQL = `substring(t.body FROM '"hop":([0-9]{1,5})')::int`
+
 func (t *timeline) readDeliveries(ctx context.Context) error {
 	const facts = `SELECT l.channel, l.account, d.address, d.collapse_id, d.effect_key, CASE WHEN l.channel = 'sms' THEN d.content END, d.redrive_of,
-			coalesce((SELECT (t.body::json ->> 'hop')::int FROM terms t WHERE t.id = d.terms), 0),
-			l.channel = 'email' AND (SELECT t.body::json ->> 'copy' FROM terms t WHERE t.id = d.terms) IS NOT NULL
+			coalesce((SELECT ` + hopSQL + ` FROM terms t WHERE t.id = d.terms), 0),
+			l.channel = 'email' AND (SELECT t.body LIKE '%"copy":true%' FROM terms t WHERE t.id = d.terms) IS TRUE
 		FROM delivery d JOIN lane l ON l.id = d.lane
 		WHERE d.nid = s.id AND d.nid BETWEEN $day ORDER BY d.ch`
 	var lane notifier.Lane
@@ -90,9 +92,7 @@ func (t *timeline) readDeliveries(ctx context.Context) error {
 	var isCopy bool
 	return t.forEachRow(ctx, facts, []any{&lane.Channel, &lane.Account, &address, &collapse, &effect, &content, &of, &hop, &isCopy}, func() error {
 		var f fact
-		if err := f.unpackColumns(address, collapse, effect); err != nil {
-			return err
-		}
+		f.unpackColumns(address, collapse, effect)
 		f.ID = notifier.DeliveryID{Notification: t.id, Ordinal: uint16(len(t.records[t.id]))}
 		f.Lane, f.Content, f.RedriveOf = lane, slices.Clone(content), originalDeliveryID(f.ID, of)
 		f.Terms.Hop, f.Terms.Copy = hop, isCopy

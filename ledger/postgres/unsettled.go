@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -17,7 +19,7 @@ import (
 func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]notifier.Unsettled, error) {
 	const find = `SELECT o.nid, o.ch, o.fence, o.finished_at, o.lane, o.ord, d.terms
 		FROM outcome o JOIN delivery d ON d.nid = o.nid AND d.ch = o.ch JOIN terms t ON t.id = d.terms
-		WHERE o.state = 'unknown' AND o.finished_at >= $1 AND t.body::jsonb ->> 'unknown' = 'lookup' AND d.content IS NOT NULL
+		WHERE o.state = 'unknown' AND o.finished_at >= $1 AND t.body LIKE '%"unknown":"lookup"%' AND d.content IS NOT NULL
 			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch
 				AND (e.kind = 'lookup_none' OR ` + ledger.SettledSQL + `))
 		ORDER BY o.finished_at LIMIT $2`
@@ -44,7 +46,7 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 	if err != nil {
 		return nil, fmt.Errorf("find unknown outcomes: %w", err)
 	}
-	facts, err := l.readDeliveries(ctx, l.reads, ids)
+	facts, err := l.readDeliveriesWithContent(ctx, l.reads, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -56,10 +58,13 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 		if out[i].Lane, err = l.lookups.laneFor(ctx, l.reads, lanes[i]); err != nil {
 			return nil, err
 		}
-		if out[i].Terms, err = l.lookups.termsFor(ctx, l.reads, terms[i], f.caps); err != nil {
+		if out[i].Terms, err = l.lookups.termsFor(ctx, l.reads, terms[i], ""); err != nil {
 			return nil, err
 		}
+		if out[i].Terms.Caps, err = ledger.DecodeCaps(f.caps); errors.Join(err, f.unreadable, corrupt.CheckTerms(&out[i].Terms)) != nil {
+			out[i].Content = nil
+		}
 	}
-	// A delivery may have been erased between the two queries.
+	// A delivery may have been erased between the two queries. An unreadable one cannot be looked up, and stays unknown.
 	return slices.DeleteFunc(out, func(u notifier.Unsettled) bool { return u.Content == nil }), nil
 }

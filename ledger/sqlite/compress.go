@@ -2,12 +2,14 @@ package sqlite
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 )
 
 // minCompressed is the size from which content is stored as a Zstandard frame.
@@ -51,8 +53,11 @@ func (c codec) decompress(stored []byte) (notifier.Content, error) {
 		return stored, nil
 	}
 	content, err := c.decoder.DecodeAll(stored, nil)
-	if err != nil {
-		return nil, fmt.Errorf("decompress content: %w", err)
+	switch {
+	case err == nil:
+		return content, nil
+	case !errors.Is(err, zstd.ErrUnknownDictionary): // only another release could have used a dictionary
+		err = corrupt.Wrap(err)
 	}
-	return content, nil
+	return nil, fmt.Errorf("decompress content: %w", err)
 }

@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math"
 
@@ -100,14 +99,10 @@ func (w *writer) loadDirectoryBuffer() error {
 		return err
 	}
 	return w.forEachRow(read, func(r row) error {
-		var a notifier.Address
-		if err := json.Unmarshal([]byte(r.str(3)), &a); err != nil {
-			return fmt.Errorf("decode an address: %w", err)
-		}
 		id := idFromBytes(r.bytes(0))
 		w.directory.startNotification(id)
 		w.directory.open.AddType(id, r.str(1), r.str(4))
-		w.directory.open.Add(id, r.str(1), r.str(2), a.Value)
+		w.directory.open.Add(id, r.str(1), r.str(2), addressOrZero(r.str(3)).Value)
 		return nil
 	}, r.int(0))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/ledger"
 )
@@ -94,7 +95,7 @@ func (w *writer) termsByID(id int64, caps string) (notifier.Terms, error) {
 		if err != nil || r == nil {
 			return t, fmt.Errorf("find delivery policy settings %d: %w", id, errOrMissing(err))
 		}
-		if err := json.Unmarshal([]byte(r.str(0)), &t); err != nil {
+		if t, err = corrupt.DecodeTerms([]byte(r.str(0))); err != nil {
 			return t, fmt.Errorf("decode delivery policy settings %d: %w", id, err)
 		}
 		w.lookups.termsOf[id] = t

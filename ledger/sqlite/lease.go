@@ -2,10 +2,11 @@ package sqlite
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -21,12 +22,13 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 		out, err = w.leaseFairly(lane, limit, owner)
 		return err
 	})
-	// Decompress here, to keep the work off the writer's goroutine.
-	for i := 0; i < len(out) && err == nil; i++ {
-		out[i].Content, err = l.codec.decompress(out[i].Content)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("lease: %w", err)
+	}
+	// Decompress here, to keep the work off the writer's goroutine.
+	for i := range out {
+		out[i].Content, err = l.codec.decompress(out[i].Content)
+		out[i].Unreadable = errors.Join(out[i].Unreadable, err)
 	}
 	return out, nil
 }
@@ -49,18 +51,19 @@ func (w *writer) leaseDue(lane notifier.Lane, id int64, limit int, owner notifie
 	var caps []string
 	err := w.forEachRow(due, func(r row) error {
 		w.moved[queueGroup{id, notifier.StatePending, notifier.Reason(r.str(20))}]--
-		d, err := scanLeased(r, lane)
-		out, terms, caps = append(out, d), append(terms, r.int(7)), append(caps, r.str(8))
-		return err
+		out, terms, caps = append(out, scanLeased(r, lane)), append(terms, r.int(7)), append(caps, r.str(8))
+		return nil
 	}, id, now, now, int64(limit))
 	if err != nil {
 		return nil, fmt.Errorf("find due deliveries: %w", err)
 	}
 	for i := range out {
 		d := &out[i]
-		if d.Terms, err = w.termsByID(terms[i], caps[i]); err != nil {
-			return nil, err
+		if d.Terms, err = w.termsByID(terms[i], ""); err != nil {
+			return nil, fmt.Errorf("lease %v: %w", d.ID, err)
 		}
+		d.Terms.Caps, err = ledger.DecodeCaps(caps[i])
+		d.Unreadable = errors.Join(d.Unreadable, err, corrupt.CheckTerms(&d.Terms))
 		n, err := w.exec(take, string(owner), now, toMicros(w.now.Add(d.Terms.Lease)), d.ID.Notification[:], int64(d.ID.Ordinal), d.Fence-1)
 		if err != nil || n != 1 {
 			return nil, fmt.Errorf("lease %v: %w", d.ID, errOrMissing(err))
@@ -76,7 +79,7 @@ func (w *writer) leaseDue(lane notifier.Lane, id int64, limit int, owner notifie
 }
 
 // scanLeased decodes a row of the lease query, except for its terms.
-func scanLeased(r row, lane notifier.Lane) (notifier.Leased, error) {
+func scanLeased(r row, lane notifier.Lane) notifier.Leased {
 	d := notifier.Leased{
 		Fence: r.int(2) + 1, Tries: int(r.int(3)), Maybe: int(r.int(4)), Fails: int(r.int(5)),
 		Delivery: notifier.Delivery{
@@ -87,10 +90,8 @@ func scanLeased(r row, lane notifier.Lane) (notifier.Leased, error) {
 		},
 	}
 	d.RedriveOf = originalDeliveryID(d.ID, r.int(21))
-	if err := json.Unmarshal([]byte(r.str(9)), &d.Address); err != nil {
-		return d, fmt.Errorf("decode the address of %v: %w", d.ID, err)
-	}
-	return d, nil
+	d.Address, d.Unreadable = decodeAddress(r.str(9))
+	return d
 }
 
 // Renew extends leases to Terms.Lease from now. This includes expired leases that have

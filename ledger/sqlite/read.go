@@ -41,9 +41,7 @@ func (l *Ledger) readNotification(ctx context.Context, where string, args ...any
 	n = new(notifier.Notification)
 	err = tx.QueryRowContext(ctx, find+where, args...).Scan(&first, &nid, &deliveries, &n.Tenant, &n.Key, &n.Type, &n.Recipient, &n.Order,
 		&n.PolicyVersion, &acceptedAt, &sendAt, &expireAt, &n.Repeats, &files)
-	if err == nil {
-		n.Attachments, err = attachment.DecodeList(files)
-	}
+	n.Attachments = attachment.List(files)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil, ledger.NoSuch("notification")
 	}

@@ -3,7 +3,6 @@ package sqlite
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
@@ -28,11 +27,10 @@ func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifie
 	}
 	d := ledger.Outline(n, id.Ordinal)
 	var address string
-	err = l.reads.QueryRowContext(ctx, facts, args...).Scan(&address, &d.Lane.Priority)
-	if err = errors.Join(err, json.Unmarshal([]byte(address), &d.Address)); err != nil {
+	if err := l.reads.QueryRowContext(ctx, facts, args...).Scan(&address, &d.Lane.Priority); err != nil {
 		return nil, nil, fmt.Errorf("read the address of %v: %w", id, err)
 	}
-	d.Lane = flow.Base(d.Lane)
+	d.Lane, d.Address = flow.Base(d.Lane), addressOrZero(address)
 	return d, &n.Deliveries[id.Ordinal], nil
 }
 

@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -65,10 +64,7 @@ func (w *writer) suppressionCause(d *route.Delivery) (notifier.SuppressionCause,
 		return "", errOrMissing(err)
 	}
 	probe := notifier.Leased{Delivery: d.Delivery}
-	probe.Recipient = r.str(0)
-	if err := json.Unmarshal([]byte(r.str(1)), &probe.Address); err != nil {
-		return "", fmt.Errorf("decode the address of %v: %w", d.ID, err)
-	}
+	probe.Recipient, probe.Address = r.str(0), addressOrZero(r.str(1))
 	err = w.markSuppressed(&probe, ledger.RecipientEntry(d.Tenant, probe.Recipient), ledger.AddressEntry(d.Tenant, probe.Address.Value))
 	return probe.Cause, err
 }

@@ -55,7 +55,7 @@ type candidate struct {
 const (
 	olderAll = `SELECT nid, n, tenant = ? AND ? IN ('', recipient) AND ? IN ('', type) FROM notification WHERE n >= ? AND n < ? ORDER BY n DESC LIMIT ?`
 	// olderAddress also selects each address, so that the caller can compare its notifier.Folded form.
-	olderAddress = `SELECT n.nid, n.n, d.address ->> '$.value' FROM notification n CROSS JOIN delivery d ON d.d >= n.n AND d.d < n.n + n.deliveries
+	olderAddress = `SELECT n.nid, n.n, ` + addressValueSQL + ` FROM notification n CROSS JOIN delivery d ON d.d >= n.n AND d.d < n.n + n.deliveries
 		WHERE n.n >= ? AND n.n < ? ORDER BY n.n DESC LIMIT ?`
 	olderWaiting = `SELECT nid, ` + parentSQL + `, state = 'pending' OR ? FROM queue WHERE nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
 	olderSending = `SELECT nid, ` + parentSQL + `, true FROM queue INDEXED BY queue_open WHERE ` + isOpen + ` AND nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`

@@ -14,7 +14,7 @@ import (
 // arrived or is in flight. A send's time is the start of the attempt or, if unknown, of the lease. Spent stops at the
 // first error from yield and returns it.
 func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error {
-	const spent = `WITH fallback AS MATERIALIZED (SELECT id, json ->> '$.hop' AS hop FROM terms WHERE json ->> '$.fallback')
+	const spent = `WITH fallback AS MATERIALIZED (SELECT id, json ->> '$.hop' AS hop FROM terms t WHERE ` + termsSQL + ` ->> '$.fallback')
 		SELECT s.nid, s.ch, s.unit, s.at, l.channel, d.caps, d.redrive_of + 1, coalesce(f.hop, 0) FROM (
 			SELECT nid, ch, d, unit, spent_at AS at FROM outcome WHERE spent_at IS NOT NULL AND spent_at >= ?
 			UNION ALL SELECT nid, ch, d, unit, spent_at FROM attempt WHERE spent_at IS NOT NULL AND spent_at >= ?

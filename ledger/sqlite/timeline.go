@@ -3,8 +3,6 @@ package sqlite
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
-	"fmt"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/ledger"
@@ -32,12 +30,12 @@ func (t *timeline) read(ctx context.Context, first, deliveries int64) error {
 }
 
 // isCopySQL is an SQL expression for Terms.Copy, given a row d of delivery and its row l of lane.
-const isCopySQL = `(l.channel = 'email' AND (SELECT t.json ->> '$.copy' FROM terms t WHERE t.id = d.terms) IS 1)`
+const isCopySQL = `(l.channel = 'email' AND (SELECT ` + termsSQL + ` ->> '$.copy' FROM terms t WHERE t.id = d.terms) IS 1)`
 
 func (t *timeline) readDeliveries(ctx context.Context, first, deliveries int64) error {
 	const (
 		columns = `SELECT l.channel, l.account, d.address, d.collapse_id, CASE WHEN l.channel = 'sms' THEN d.content END, d.redrive_of + 1,
-			coalesce((SELECT t.json ->> '$.hop' FROM terms t WHERE t.id = d.terms), 0), ` + isCopySQL + `, `
+			coalesce((SELECT ` + termsSQL + ` ->> '$.hop' FROM terms t WHERE t.id = d.terms), 0), ` + isCopySQL + `, `
 		facts = columns + `d.d - ? AS ch FROM delivery d CROSS JOIN lane l ON l.id = d.lane WHERE d.d >= ? AND d.d < ?
 			UNION ALL ` + columns + `q.ch FROM queue q CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane WHERE q.nid = ? AND q.d < 0
 			UNION ALL ` + columns + `o.ch FROM outcome o CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane WHERE o.nid = ? AND o.d < 0
@@ -53,10 +51,7 @@ func (t *timeline) readDeliveries(ctx context.Context, first, deliveries int64) 
 		if err := scan(&d.Lane.Channel, &d.Lane.Account, &address, &d.CollapseID, (*[]byte)(&d.Content), &of, &d.Terms.Hop, &d.Terms.Copy, &d.ID.Ordinal); err != nil {
 			return err
 		}
-		if err := json.Unmarshal([]byte(address), &d.Address); err != nil {
-			return fmt.Errorf("decode an address: %w", err)
-		}
-		d.ID.Notification = t.id
+		d.ID.Notification, d.Address = t.id, addressOrZero(address)
 		d.RedriveOf = originalDeliveryID(d.ID, of.Int64)
 		t.records = append(t.records, ledger.Record{Delivery: d})
 		return nil

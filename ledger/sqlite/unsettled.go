@@ -3,11 +3,12 @@ package sqlite
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/ledger"
 )
@@ -19,7 +20,7 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 			d.collapse_id, d.effect_key, d.send_at, n.tenant, n.key, n.type, n.recipient, n.ord, n.accepted_at, d.redrive_of + 1
 		FROM outcome o CROSS JOIN delivery d ON d.d = o.d CROSS JOIN terms t ON t.id = d.terms
 			CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + ` CROSS JOIN lane l ON l.id = d.lane
-		WHERE o.state = 'unknown' AND o.finished_at >= ? AND t.json ->> '$.unknown' = 'lookup' AND d.content IS NOT NULL
+		WHERE o.state = 'unknown' AND o.finished_at >= ? AND ` + termsSQL + ` ->> '$.unknown' = 'lookup' AND d.content IS NOT NULL
 			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch
 				AND (e.kind = 'lookup_none' OR ` + ledger.SettledSQL + `))
 		ORDER BY o.finished_at LIMIT ?`
@@ -38,22 +39,17 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 		if err != nil {
 			return err
 		}
-		if u.Content, err = l.codec.decompress(u.Content); err != nil {
-			return err
-		}
 		u.ID, u.Lane = deliveryID(nid, ch), flow.Base(u.Lane)
 		u.RedriveOf = originalDeliveryID(u.ID, of.Int64)
 		u.FinishedAt, u.SendAt, u.AcceptedAt = fromMicros(finished), fromMicros(sendAt), fromMicros(acceptedAt)
-		if err := json.Unmarshal([]byte(terms), &u.Terms); err != nil {
-			return fmt.Errorf("decode the policy settings of %v: %w", u.ID, err)
+		var errs [4]error
+		u.Content, errs[0] = l.codec.decompress(u.Content)
+		u.Address, errs[1] = decodeAddress(address)
+		u.Terms, errs[2] = corrupt.DecodeTerms([]byte(terms))
+		u.Terms.Caps, errs[3] = ledger.DecodeCaps(caps)
+		if errors.Join(errs[:]...) == nil { // an unreadable delivery cannot be looked up, and stays unknown
+			out = append(out, u)
 		}
-		if u.Terms.Caps, err = ledger.DecodeCaps(caps); err != nil {
-			return err
-		}
-		if err := json.Unmarshal([]byte(address), &u.Address); err != nil {
-			return fmt.Errorf("decode the address of %v: %w", u.ID, err)
-		}
-		out = append(out, u)
 		return nil
 	}, toMicros(since), limit)
 	if err != nil {

@@ -9,9 +9,10 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 )
 
-var errSize = errors.New("the stored attachments do not have their recorded sizes")
+var errSize = corrupt.Wrap(errors.New("the attachments do not have their recorded sizes"))
 
 // Size returns the total size of the files in bytes.
 func Size(files []notifier.Attachment) (size int) {
@@ -42,13 +43,18 @@ func Encode(files []notifier.Attachment) (list, data []byte) {
 	return list, bytes.Join(contents, nil)
 }
 
-// DecodeList decodes a stored list, which is empty if there are no files.
-func DecodeList(list []byte) ([]notifier.AttachmentView, error) {
+// List decodes a stored list for display. It is empty if there are no files or the list is unreadable.
+func List(list []byte) []notifier.AttachmentView {
+	views, _ := decodeList(list)
+	return views
+}
+
+func decodeList(list []byte) ([]notifier.AttachmentView, error) {
 	if len(list) == 0 {
 		return nil, nil
 	}
 	var views []notifier.AttachmentView
-	if err := json.Unmarshal(list, &views); err != nil {
+	if err := corrupt.DecodeJSON(list, &views); err != nil {
 		return nil, fmt.Errorf("decode the attachment list: %w", err)
 	}
 	return views, nil
@@ -56,7 +62,7 @@ func DecodeList(list []byte) ([]notifier.AttachmentView, error) {
 
 // Decode is the inverse of Encode. The files share memory with data.
 func Decode(list, data []byte) (files []notifier.Attachment, err error) {
-	views, err := DecodeList(list)
+	views, err := decodeList(list)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,30 @@
+package sqlite
+
+import (
+	"fmt"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/corrupt"
+)
+
+// Queries treat JSON that is corrupt as empty, so that one row cannot fail a search or the event feed. Only a lease
+// reports it.
+const (
+	// addressValueSQL is Address.Value, given a row d of delivery.
+	addressValueSQL = `coalesce(iif(json_valid(d.address), d.address, NULL) ->> '$.value', '')`
+	// termsSQL is the JSON of a row t of terms.
+	termsSQL = `iif(json_valid(t.json), t.json, NULL)`
+)
+
+func decodeAddress(stored string) (a notifier.Address, err error) {
+	if err := corrupt.DecodeJSON([]byte(stored), &a); err != nil {
+		return notifier.Address{}, fmt.Errorf("decode the address: %w", err)
+	}
+	return a, nil
+}
+
+// addressOrZero returns the zero address if the stored one is unreadable.
+func addressOrZero(stored string) notifier.Address {
+	a, _ := decodeAddress(stored)
+	return a
+}

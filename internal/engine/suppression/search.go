@@ -60,17 +60,16 @@ func (m *Manager) addAddressSuppressions(ctx context.Context, list []notifier.Su
 
 // findAddresses returns the addresses of q.Recipient, most recently used first.
 func (m *Manager) findAddresses(ctx context.Context, q notifier.Search) (addresses []string, err error) {
-	var ids []notifier.ID
-	for more := m.ledger.Searcher != nil; more; {
-		q.Limit = maxNotifications - len(ids)
-		page, err := m.ledger.Searcher.Search(ctx, q)
-		if err != nil {
-			return nil, err
-		}
-		ids, q.Before = append(ids, page.IDs...), page.Next
-		more = !page.Next.IsZero() && len(ids) < maxNotifications
+	if m.ledger.Searcher == nil {
+		return nil, nil
 	}
-	all, err := m.ledger.Addressees(ctx, q.Tenant, ids)
+	// Read only the first page. Following its cursor would read the whole search index for most recipients.
+	q.Limit = maxNotifications
+	page, err := m.ledger.Searcher.Search(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	all, err := m.ledger.Addressees(ctx, q.Tenant, page.IDs)
 	slices.SortFunc(all, func(a, b addressee.Addressee) int {
 		return slices.Compare(b.Delivery.Notification[:], a.Delivery.Notification[:])
 	})

@@ -21,6 +21,9 @@ const (
 	trimPages  = 4096
 	trimSlice  = 5000
 	trimSlices = 10
+	// A new scan of the whole table starts after trimRest per page, and at least every maxTrimRest.
+	trimRest    = time.Second
+	maxTrimRest = time.Hour
 )
 
 // runHousekeeping runs with each sweep. It creates partitions, deletes expired idempotency keys, extends the
@@ -119,6 +122,12 @@ func (l *Ledger) deleteExpiredKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if l.jobs.startIfDue("key scan", now, min(time.Duration(pages)*trimRest, maxTrimRest)) {
+		l.trimming.Store(true)
+	}
+	if !l.trimming.Load() {
+		return nil
+	}
 	from, to := l.trims.nextSlice(pages)
 	for range trimSlices {
 		tag, err := l.reads.Exec(ctx, trimSQL, now, trimSlice, pageStart(from), pageStart(to))
@@ -127,6 +136,7 @@ func (l *Ledger) deleteExpiredKeys(ctx context.Context) error {
 		}
 		if tag.RowsAffected() < trimSlice {
 			l.trims.advanceTo(to)
+			l.trimming.Store(int64(to) < pages)
 			return nil
 		}
 	}

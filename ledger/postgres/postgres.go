@@ -37,8 +37,9 @@ type Ledger struct {
 	backlog    backlogCache
 	// lapses and expiries track the scans for expired leases and expired deliveries.
 	lapses, expiries tableScan
-	// trims tracks the scan for expired idempotency keys.
+	// trims tracks the scan for expired idempotency keys, and trimming is true while one is in progress.
 	trims       tableScan
+	trimming    atomic.Bool
 	releaseScan releaseScan
 	commits     atomic.Int64
 	jobs        jobs

@@ -20,6 +20,15 @@ import (
 // certain time counts as due once that time has passed.
 const waitReason = `CASE WHEN due <= $1 AND ` + ledger.ClockReasonsSQL + ` THEN 'due' ELSE reason END`
 
+// queuedLanesSQL and waitingLanesSQL list the IDs of the lanes that have rows in q and in later. They skip through an
+// index, one lookup per lane, so lanes that are no longer in use cost nothing.
+const (
+	queuedLanesSQL = `(WITH RECURSIVE b (id) AS ((SELECT lane FROM q ORDER BY lane LIMIT 1)
+		UNION ALL SELECT (SELECT lane FROM q WHERE lane > b.id ORDER BY lane LIMIT 1) FROM b WHERE id IS NOT NULL) SELECT id FROM b WHERE id IS NOT NULL)`
+	waitingLanesSQL = `(WITH RECURSIVE b (id) AS ((SELECT lane FROM later ORDER BY lane LIMIT 1)
+		UNION ALL SELECT (SELECT lane FROM later WHERE lane > b.id ORDER BY lane LIMIT 1) FROM b WHERE id IS NOT NULL) SELECT id FROM b WHERE id IS NOT NULL)`
+)
+
 // Lanes returns each lane that has unfinished deliveries, with its earliest due time. If all of a lane's deliveries are
 // leased, the time is one second after the first lease expires, and never in the past.
 func (l *Ledger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error) {
@@ -34,7 +43,7 @@ func (l *Ledger) TimedLanes(ctx context.Context) (lanes map[notifier.Lane]time.T
 		SELECT t.now, coalesce(w.channel, ''), coalesce(w.account, ''), coalesce(w.priority, ''), w.due
 		FROM t LEFT JOIN LATERAL (SELECT l.channel, l.account, l.priority,
 				coalesce(least(h.due, r.due), greatest(o.until, t.now) + interval '1 second') AS due
-			FROM lane l
+			FROM (` + queuedLanesSQL + ` UNION ` + waitingLanesSQL + `) b CROSS JOIN LATERAL (SELECT * FROM lane WHERE id = b.id OFFSET 0) l
 			LEFT JOIN LATERAL (SELECT due FROM q WHERE q.lane = l.id AND q.status = 0 AND q.expires_at > t.now ORDER BY q.lane, q.nid, q.ch LIMIT 1) h ON true
 			LEFT JOIN LATERAL (SELECT due FROM later WHERE later.lane = l.id AND later.expires_at > t.now ORDER BY later.due LIMIT 1) r ON true
 			LEFT JOIN LATERAL (SELECT min(lease_until) AS until FROM q WHERE h.due IS NULL AND r.due IS NULL AND q.lane = l.id AND q.status IN (1, 2)) o ON true
@@ -65,14 +74,32 @@ type backlogCache struct {
 	last []notifier.Backlog
 	took time.Duration
 	at   time.Time
+	// distant counts the deliveries that are due after horizon, such as a scheduled campaign. It is reused until
+	// distantUntil, while the other deliveries are counted each time.
+	distant               []backlogRow
+	horizon, distantUntil time.Time
+}
+
+// backlogRow is the count of a lane's deliveries with one state and reason.
+type backlogRow struct {
+	Lane    int16
+	State   notifier.State
+	Reason  notifier.Reason
+	Count   int
+	Oldest  *time.Time
+	Distant bool
 }
 
 const (
 	backlogCacheFactor = 200
 	maxBacklogAge      = time.Minute
-	// longQueue is the queue size in bytes at which caching begins. If a smaller queue is slow to count, the cause is
-	// load, not size.
+	// Caching begins at a queue size of longQueue bytes, or with manyDue due deliveries. If a smaller queue is slow to
+	// count, the cause is load, not size.
 	longQueue = 4 << 20
+	manyDue   = 30_000
+	// A count of at least manyDistant distant deliveries is reused for distantRowAge per delivery, up to maxBacklogAge.
+	manyDistant   = 2000
+	distantRowAge = 5 * time.Millisecond
 )
 
 // Backlog counts unfinished deliveries and unresolved unknown outcomes. OldestDue is
@@ -96,29 +123,62 @@ func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 	if err := l.reads.QueryRow(ctx, `SELECT pg_relation_size('q')`).Scan(&size); err != nil {
 		return nil, fmt.Errorf("read queue size: %w", err)
 	}
-	if size < longQueue {
+	// Due deliveries can also be in the later table, as when a campaign has started.
+	if size < longQueue && !slices.ContainsFunc(got, func(b notifier.Backlog) bool { return b.Reason == notifier.ReasonDue && b.Count >= manyDue }) {
 		took = 0
 	}
 	l.backlog.last, l.backlog.took, l.backlog.at = got, took, time.Now()
 	return got, nil
 }
 
-func (l *Ledger) countBacklog(ctx context.Context) ([]notifier.Backlog, error) {
-	const count = `SELECT lane, state, reason, n, oldest FROM (
-		SELECT lane, CASE status WHEN 0 THEN 'pending' ELSE 'sending' END AS state, CASE status WHEN 0 THEN 'due' ELSE '' END AS reason,
-			n, CASE status WHEN 0 THEN first END AS oldest FROM (SELECT lane, status, count(*) AS n, min(due) AS first FROM q GROUP BY 1, 2) g
-		UNION ALL SELECT lane, 'pending', ` + waitReason + `, count(*), min(due) FILTER (WHERE due <= $1) FROM later GROUP BY 1, 3
-		UNION ALL SELECT o.lane, 'unknown', o.reason, count(*), NULL FROM outcome o WHERE o.state = 'unknown' AND NOT EXISTS (
-			SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `) GROUP BY 1, 3) x`
+// countLanes counts the deliveries of each lane. It reuses the count of distant deliveries if that is recent and they
+// still occupy the same lanes, so a campaign that was just scheduled, cancelled or resumed shows at once.
+func (l *Ledger) countLanes(ctx context.Context) ([]backlogRow, error) {
+	const (
+		distantLanes = `SELECT id FROM ` + waitingLanesSQL + ` b WHERE (SELECT due FROM later WHERE lane = b.id ORDER BY lane DESC, due DESC LIMIT 1) > $1 ORDER BY id`
+		count        = `SELECT lane, CASE status WHEN 0 THEN 'pending' ELSE 'sending' END, CASE status WHEN 0 THEN 'due' ELSE '' END,
+				count(*), CASE status WHEN 0 THEN min(due) END, false FROM q GROUP BY lane, status
+			UNION ALL SELECT b.id, 'pending', r.*, false FROM ` + waitingLanesSQL + ` b CROSS JOIN LATERAL (
+				SELECT ` + waitReason + `, count(*), min(due) FILTER (WHERE due <= $1) FROM later WHERE lane = b.id AND due <= $2 GROUP BY 1) r
+			UNION ALL SELECT lane, 'pending', reason, count(*), NULL, true FROM later WHERE $3 AND due > $2 GROUP BY 1, 3
+			UNION ALL SELECT o.lane, 'unknown', o.reason, count(*), NULL, false FROM outcome o WHERE o.state = 'unknown' AND NOT EXISTS (
+				SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `) GROUP BY 1, 3
+			ORDER BY 1`
+	)
+	c := &l.backlog
 	now, err := l.readNow(ctx)
 	if err != nil {
 		return nil, err
 	}
-	lanes, err := l.readAllLanes(ctx, l.reads)
-	if err != nil {
-		return nil, err
+	if now.Before(c.distantUntil) {
+		rows, _ := l.reads.Query(ctx, distantLanes, c.horizon) // CollectRows returns the error
+		lanes, err := pgx.CollectRows(rows, pgx.RowTo[int16])
+		if err != nil {
+			return nil, err
+		}
+		counted := slices.CompactFunc(slices.Clone(c.distant), func(a, b backlogRow) bool { return a.Lane == b.Lane })
+		if slices.EqualFunc(lanes, counted, func(id int16, r backlogRow) bool { return id == r.Lane }) {
+			rows, _ := l.reads.Query(ctx, count, now, c.horizon, false)
+			return pgx.AppendRows(slices.Clone(c.distant), rows, pgx.RowToStructByPos[backlogRow])
+		}
 	}
-	rows, err := l.reads.Query(ctx, count, now)
+	rows, _ := l.reads.Query(ctx, count, now, now.Add(maxBacklogAge), true)
+	all, err := pgx.CollectRows(rows, pgx.RowToStructByPos[backlogRow])
+	c.distant, c.horizon, c.distantUntil = nil, now.Add(maxBacklogAge), time.Time{}
+	total := 0
+	for _, r := range all {
+		if r.Distant {
+			c.distant, total = append(c.distant, r), total+r.Count
+		}
+	}
+	if total >= manyDistant {
+		c.distantUntil = now.Add(min(time.Duration(total)*distantRowAge, maxBacklogAge))
+	}
+	return all, err
+}
+
+func (l *Ledger) countBacklog(ctx context.Context) ([]notifier.Backlog, error) {
+	rows, err := l.countLanes(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -129,27 +189,21 @@ func (l *Ledger) countBacklog(ctx context.Context) ([]notifier.Backlog, error) {
 	}
 	sums := make(map[key]notifier.Backlog)
 	oldest := make(map[notifier.Channel]key)
-	var (
-		id  int16
-		k   key
-		n   int
-		due *time.Time
-	)
-	_, err = pgx.ForEachRow(rows, []any{&id, &k.state, &k.reason, &n, &due}, func() error {
-		k.channel = lanes[id].Channel
+	for _, r := range rows {
+		lane, err := l.lookups.laneFor(ctx, l.reads, r.Lane)
+		if err != nil {
+			return nil, err
+		}
+		k := key{lane.Channel, r.State, r.Reason}
 		b := sums[k]
-		b.Channel, b.State, b.Reason, b.Count = k.channel, k.state, k.reason, b.Count+n
-		if due != nil && (b.OldestDue.IsZero() || due.Before(b.OldestDue)) {
-			b.OldestDue = due.UTC()
+		b.Channel, b.State, b.Reason, b.Count = k.channel, k.state, k.reason, b.Count+r.Count
+		if r.Oldest != nil && (b.OldestDue.IsZero() || r.Oldest.Before(b.OldestDue)) {
+			b.OldestDue = r.Oldest.UTC()
 		}
 		sums[k] = b
 		if first, ok := oldest[k.channel]; !b.OldestDue.IsZero() && (!ok || b.OldestDue.Before(sums[first].OldestDue)) {
 			oldest[k.channel] = k
 		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
 	}
 	for k, b := range sums {
 		if oldest[k.channel] != k {

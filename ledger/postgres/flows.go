@@ -149,7 +149,7 @@ func (l *Ledger) leaseFairly(ctx context.Context, lane notifier.Lane, limit int,
 	c.mu.Unlock()
 	lease := func() {
 		due.turns, err = due.turns.Lease(limit-len(all), func(round []flow.Share) (int, error) {
-			got, err := l.leaseRound(ctx, round, owner)
+			got, err := l.leaseRound(ctx, lane, round, owner)
 			all = append(all, got...)
 			return len(got), err
 		})
@@ -180,7 +180,7 @@ func (l *Ledger) findDueLanes(ctx context.Context, lane notifier.Lane, due *dueL
 	var marked []int16
 	var lows [][16]byte
 	if began.Before(due.nextFull) {
-		marked, lows = l.watermarks.list()
+		marked, lows = l.watermarks.list(lane)
 	}
 	rows, _ := l.hot.Query(ctx, find, l.clockArgument(), lane.Channel, lane.Account, lane.Priority, []int64(due.turns), marked, lows) // CollectRows returns the error
 	ids, err := pgx.CollectRows(rows, pgx.RowTo[int64])

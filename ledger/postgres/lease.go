@@ -71,7 +71,7 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 }
 
 // leaseRound runs leaseSQL once for all shares of a round, and sets their More fields.
-func (l *Ledger) leaseRound(ctx context.Context, round []flow.Share, owner notifier.Owner) (all []leasedRow, err error) {
+func (l *Ledger) leaseRound(ctx context.Context, lane notifier.Lane, round []flow.Share, owner notifier.Owner) (all []leasedRow, err error) {
 	conn, err := l.acquireTrustedConn(ctx)
 	if err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func (l *Ledger) leaseRound(ctx context.Context, round []flow.Share, owner notif
 	defer conn.Release()
 	lanes, lows, limits := make([]int16, len(round)), make([][16]byte, len(round)), make([]int32, len(round))
 	for i, s := range round {
-		from, back := l.watermarks.leaseStart(int16(s.ID))
+		from, back := l.watermarks.leaseStart(lane, int16(s.ID))
 		if lanes[i], lows[i], limits[i] = int16(s.ID), from, int32(min(s.Limit, math.MaxInt32)); back {
 			defer l.watermarks.recordLookback(lanes[i], time.Now())
 		}

@@ -92,7 +92,7 @@ func newSweepQueries(guard, order string) sweepQueries {
 	return sweepQueries{
 		whole: `SELECT ` + heldColumns + ` FROM (SELECT * FROM q WHERE ` + guard + ` ORDER BY ` + order + locked,
 		heads: `SELECT ` + heldColumns + ` FROM (SELECT * FROM q WHERE ctid = ANY (ARRAY (
-			SELECT h.place FROM lane l CROSS JOIN LATERAL (SELECT ctid AS place, status, lease_until, expires_at FROM q
+			SELECT h.place FROM ` + queuedLanesSQL + ` l CROSS JOIN LATERAL (SELECT ctid AS place, status, lease_until, expires_at FROM q
 				WHERE q.lane = l.id ORDER BY q.lane, q.nid, q.ch LIMIT ` + strconv.Itoa(headRows) + `) h WHERE ` + guard + `))
 			AND ` + guard + ` ORDER BY ` + order + locked,
 		slice: `SELECT ` + heldColumns + ` FROM (SELECT * FROM q WHERE ctid >= $3 AND ctid < $4 AND ` + guard + ` ORDER BY ` + order + locked,

@@ -17,6 +17,8 @@ import (
 type watermarks struct {
 	mu sync.Mutex
 	of map[int16]*watermark
+	// sublanes groups the keys of the map above by base lane.
+	sublanes map[notifier.Lane][]int16
 }
 
 type watermark struct {
@@ -34,16 +36,18 @@ const (
 	lateCommit = 15 * time.Second
 )
 
-func newWatermarks() watermarks { return watermarks{of: make(map[int16]*watermark)} }
+func newWatermarks() watermarks {
+	return watermarks{of: make(map[int16]*watermark), sublanes: make(map[notifier.Lane][]int16)}
+}
 
 // leaseStart returns the ID at which the lane's next lease starts. back reports whether it is below the watermark.
-func (w *watermarks) leaseStart(lane int16) (from notifier.ID, back bool) {
+func (w *watermarks) leaseStart(base notifier.Lane, lane int16) (from notifier.ID, back bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m, now := w.of[lane], time.Now()
 	if m == nil {
 		m = &watermark{full: now}
-		w.of[lane] = m
+		w.of[lane], w.sublanes[base] = m, append(w.sublanes[base], lane)
 	}
 	switch {
 	case now.Sub(m.full) >= fullEvery:
@@ -56,11 +60,12 @@ func (w *watermarks) leaseStart(lane int16) (from notifier.ID, back bool) {
 	return m.low, false
 }
 
-func (w *watermarks) list() (lanes []int16, lows [][16]byte) {
+// list returns the watermarks of a base lane and its sub-lanes.
+func (w *watermarks) list(base notifier.Lane) (lanes []int16, lows [][16]byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for lane, m := range w.of {
-		lanes, lows = append(lanes, lane), append(lows, m.low)
+	for _, lane := range w.sublanes[base] {
+		lanes, lows = append(lanes, lane), append(lows, w.of[lane].low)
 	}
 	return lanes, lows
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -17,12 +18,17 @@ import (
 // a point in time has the reason "due" once that time has passed.
 const waitReason = `CASE WHEN timed AND due <= ? THEN 'due' ELSE reason END`
 
+// pendingLanesSQL selects the lanes that have pending deliveries, as l. It skips through queue_due, one lookup per
+// lane, so lanes that are no longer in use cost nothing.
+const pendingLanesSQL = `(WITH RECURSIVE b (id) AS (SELECT 0 UNION ALL SELECT (SELECT lane FROM queue INDEXED BY queue_due
+	WHERE state = 'pending' AND lane > b.id ORDER BY lane LIMIT 1) FROM b WHERE id IS NOT NULL) SELECT id FROM b) b CROSS JOIN lane l ON l.id = b.id`
+
 // Lanes returns each lane that has unfinished deliveries, with its earliest due time. If all of a lane's deliveries are
 // leased, the time is one second after the first lease expires, and never in the past.
 func (l *Ledger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error) {
 	const (
 		waiting = `SELECT * FROM (SELECT l.channel, l.account, l.priority, (SELECT q.due FROM queue q
-				WHERE q.state = 'pending' AND q.lane = l.id AND q.expires_at > ? ORDER BY q.due LIMIT 1) AS due FROM lane l)
+				WHERE q.state = 'pending' AND q.lane = l.id AND q.expires_at > ? ORDER BY q.due LIMIT 1) AS due FROM ` + pendingLanesSQL + `)
 			WHERE due IS NOT NULL`
 		open = `SELECT l.channel, l.account, l.priority, max(min(q.lease_until), ?) + 1000000
 			FROM queue q INDEXED BY queue_open CROSS JOIN lane l ON l.id = q.lane WHERE ` + isOpen + ` GROUP BY l.id`
@@ -53,10 +59,10 @@ func (l *Ledger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error)
 // set only on the entry with each lane's oldest due delivery.
 func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 	const (
-		lanes   = `SELECT id, channel FROM lane`
+		lanes   = `SELECT l.id, l.channel FROM json_each(?) s CROSS JOIN lane l ON l.id = s.value`
 		overdue = `SELECT lane, reason, count(*) FROM queue INDEXED BY queue_timed
 			WHERE timed AND due <= ? GROUP BY lane, reason`
-		oldest = `SELECT l.id, q.due, ` + waitReason + ` FROM lane l CROSS JOIN queue q ON (q.nid, q.ch) = (
+		oldest = `SELECT l.id, q.due, ` + waitReason + ` FROM ` + pendingLanesSQL + ` CROSS JOIN queue q ON (q.nid, q.ch) = (
 				SELECT f.nid, f.ch FROM queue f WHERE f.state = 'pending' AND f.lane = l.id ORDER BY f.due LIMIT 1)
 			WHERE q.due <= ?`
 		unknown = `SELECT l.id, o.reason, count(*) FROM outcome o INDEXED BY outcome_unknown
@@ -76,7 +82,6 @@ func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 		each func(scan func(...any) error) error
 		args []any
 	}{
-		{lanes, b.scanLane, nil},
 		{overdue, func(scan func(...any) error) error { return b.reclassifyOverdue(scan, counts) }, []any{now}},
 		{unknown, func(scan func(...any) error) error { return b.scanUnknown(scan, counts) }, nil},
 		{oldest, b.scanOldest, []any{now, now}},
@@ -84,6 +89,13 @@ func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 		if err := queryEachRow(ctx, l.reads, step.text, step.each, step.args...); err != nil {
 			return nil, fmt.Errorf("count the backlog: %w", err)
 		}
+	}
+	ids := []byte("[0")
+	for k := range counts {
+		ids = strconv.AppendInt(append(ids, ','), k.lane, 10)
+	}
+	if err := queryEachRow(ctx, l.reads, lanes, b.scanLane, string(ids)+"]"); err != nil {
+		return nil, fmt.Errorf("count the backlog: %w", err)
 	}
 	return b.sumByChannel(counts), nil
 }

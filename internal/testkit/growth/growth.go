@@ -1,0 +1,279 @@
+// Package growth checks that a ledger's waiting and finished rows do not make its other work more expensive.
+package growth
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/ledger/ledgertest"
+)
+
+var rows = flag.Int("growth", 3000, "the number of rows of each kind in the growth test, which compares it with a tenth")
+
+// Ledger lists the operations that a node runs all the time.
+type Ledger interface {
+	ledger.Accepter
+	ledger.Leaser
+	ledger.Settler
+	ledger.Sweeper
+	Backlog(context.Context) ([]notifier.Backlog, error)
+	Unknowns(context.Context) ([]notifier.Unknowns, error)
+	DueRoutes(ctx context.Context, limit int) ([]notifier.ID, error)
+	Unpark(ctx context.Context, lane notifier.Lane, limit int) (int, error)
+}
+
+// Subject is an empty ledger with its instruments.
+type Subject struct {
+	Ledger
+	// KeysPerSweep is how many expired idempotency keys one sweep can delete.
+	KeysPerSweep int
+	// Analyze does the database's routine maintenance.
+	Analyze func()
+	// Pages returns the number of page accesses since the previous call, and optionally a breakdown.
+	Pages func() (total int, details string)
+}
+
+// kind is a way in which rows accumulate.
+type kind struct {
+	name string
+	// change adapts the ith notification before it is accepted.
+	change func(in *notifier.Intent, i int, now time.Time)
+	// If requeue is set, the delivery is leased and returned with it. If send is true, it is sent.
+	requeue *notifier.Return
+	send    bool
+}
+
+const day = 24 * time.Hour
+
+var kinds = []kind{
+	// All share one time, as a campaign does. Shuffled times lead to other query plans.
+	{name: "scheduled", change: func(in *notifier.Intent, _ int, now time.Time) { in.SendAt = now.Add(day) }},
+	{name: "backing off", requeue: &notifier.Return{Reason: notifier.ReasonBackoff, After: day, Try: true, Fail: true, Record: true}},
+	{name: "paused", requeue: &notifier.Return{Reason: notifier.ReasonPaused, After: day}},
+	{name: "capped", requeue: &notifier.Return{Reason: notifier.ReasonCap, After: day}},
+	{name: "tied to a primary", requeue: &notifier.Return{Reason: notifier.ReasonBreaker, Park: true}},
+	{name: "parked fallbacks", change: func(in *notifier.Intent, _ int, now time.Time) {
+		in.SendAt, in.Deliveries = now.Add(day), append(in.Deliveries, in.Deliveries[0])
+		in.Deliveries[0].Terms.Hop, in.Deliveries[0].Terms.GiveUpAfter = 1, time.Hour
+		in.Deliveries[1].Terms.Hop, in.Deliveries[1].Lane = 2, otherLane
+	}},
+	{name: "expired keys", send: true, change: func(in *notifier.Intent, i int, now time.Time) {
+		if i%2 == 0 {
+			in.ExpiresAt, in.KeepFor = now.Add(time.Minute), time.Minute
+		}
+	}},
+	{name: "lanes", send: true, change: func(in *notifier.Intent, i int, _ time.Time) {
+		in.Deliveries[0].Lane.Account = fmt.Sprint("former", i/50) // 20,000 for a million rows, which is near the limit
+	}},
+}
+
+// The rows accumulate in mainLane.
+var (
+	mainLane  = notifier.Lane{Channel: notifier.ChannelEmail, Account: "main", Priority: notifier.PriorityNormal}
+	otherLane = notifier.Lane{Channel: notifier.ChannelSMS, Account: "main", Priority: notifier.PriorityNormal}
+)
+
+var activities = []struct {
+	name string
+	// prepare is optional and is not measured.
+	prepare, run func(*run)
+}{
+	{"send", nil, (*run).send},
+	// Leases are also measured alone, because they are a small part of sending while the ledger is small.
+	{"lease", (*run).enqueue, func(r *run) { r.leased = append(r.lease(mainLane, batch), r.lease(otherLane, batch)...) }},
+	{"poll", nil, (*run).poll},
+	{"sweep", nil, (*run).sweep},
+	{"scrape", nil, (*run).scrape},
+}
+
+// Run fills a ledger with each kind of row, first with a tenth of -growth rows and then with all of them. No activity
+// may then access more than twice as many pages. Only one ledger is in use at a time.
+func Run(t *testing.T, open func(t *testing.T, now func() time.Time) Subject) {
+	for _, k := range kinds {
+		t.Run(k.name, func(t *testing.T) {
+			var few []int
+			for _, n := range []int{*rows / 10, *rows} {
+				r := newRun(t, open, &k, n)
+				for i, a := range activities {
+					pages, details := r.measure(a.prepare, a.run)
+					if n < *rows {
+						few = append(few, pages)
+					} else if t.Logf("%s: %d pages with %d rows, %d with %d", a.name, few[i], n/10, pages, n); few[i] == 0 || pages > 2*few[i] {
+						t.Errorf("%s: want at most twice as many pages\n%s", a.name, details)
+					}
+				}
+			}
+		})
+	}
+}
+
+type run struct {
+	Subject
+	t     *testing.T
+	clock *ledgertest.Clock
+	keys  int
+	// leased holds the deliveries that an activity has left in flight.
+	leased []notifier.Leased
+}
+
+const (
+	owner     = "worker"
+	fillBatch = 1000
+	// batch is the number of deliveries per call in the measured traffic.
+	batch = 5
+)
+
+func newRun(t *testing.T, open func(*testing.T, func() time.Time) Subject, k *kind, n int) *run {
+	r := &run{t: t, clock: ledgertest.NewClock()} // at the start of an hour, so that no row falls due for two hours
+	r.Subject = open(t, r.clock.Now)
+	start := r.clock.Now()
+	for from := 0; from < n; from += fillBatch {
+		intents := r.newIntents(mainLane, min(fillBatch, n-from), k.send || k.requeue != nil)
+		for i := 0; i < len(intents) && k.change != nil; i++ {
+			k.change(&intents[i], from+i, start)
+		}
+		if leased := r.accept(intents); k.send {
+			r.complete(leased)
+		} else if k.requeue != nil {
+			r.requeue(leased, *k.requeue)
+		}
+	}
+	// Let the sweep index the notifications and delete the expired keys.
+	r.clock.Add(61 * time.Minute)
+	sweeps := 2 + n/10_000
+	if k.send {
+		sweeps += n / r.KeysPerSweep
+	}
+	for range sweeps {
+		r.sweep()
+	}
+	r.Analyze()
+	return r
+}
+
+// measure returns the pages that several runs of an activity access. It excludes a first run, which fills the caches.
+func (r *run) measure(prepare, activity func(*run)) (total int, details string) {
+	for i := range 4 {
+		if prepare != nil {
+			prepare(r)
+		}
+		r.Pages()
+		activity(r)
+		if n, breakdown := r.Pages(); i > 0 {
+			total, details = total+n, breakdown
+		}
+		r.complete(r.leased)
+		r.leased = nil
+	}
+	return total, details
+}
+
+func (r *run) enqueue() {
+	r.accept(append(r.newIntents(mainLane, batch, false), r.newIntents(otherLane, batch, false)...))
+}
+
+// send takes messages through each path to the provider: leased at acceptance, queued, and retried.
+func (r *run) send() {
+	for _, lane := range []notifier.Lane{mainLane, otherLane} {
+		r.complete(r.accept(r.newIntents(lane, batch, true)))
+		r.accept(r.newIntents(lane, batch, false))
+		r.requeue(r.lease(lane, batch), notifier.Return{Reason: notifier.ReasonBackoff})
+		r.complete(r.lease(lane, batch))
+	}
+}
+
+func (r *run) poll() {
+	_, err := r.Lanes(r.t.Context())
+	r.check(err)
+	n, err := r.Unpark(r.t.Context(), mainLane, 1)
+	r.check(err)
+	r.complete(r.lease(mainLane, n))
+}
+
+func (r *run) sweep() {
+	r.clock.Add(5 * time.Second)
+	_, err := r.Sweep(r.t.Context(), 100, false)
+	r.check(err)
+	_, err = r.Expire(r.t.Context(), 100)
+	r.check(err)
+	_, err = r.DueRoutes(r.t.Context(), 100)
+	r.check(err)
+}
+
+// scrape measures the scrapes between two counts of all waiting rows, which Postgres repeats up to once a minute.
+func (r *run) scrape() {
+	r.clock.Add(time.Second)
+	_, err := r.Backlog(r.t.Context())
+	r.check(err)
+	_, err = r.Unknowns(r.t.Context())
+	r.check(err)
+}
+
+func (r *run) check(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r *run) newIntents(lane notifier.Lane, n int, leased bool) []notifier.Intent {
+	intents := make([]notifier.Intent, n)
+	for i := range intents {
+		r.keys++
+		key := fmt.Sprint("key-", r.keys)
+		intents[i] = notifier.Intent{Tenant: "shop", Key: key, Type: "note", Recipient: key, Order: notifier.OrderClaimFirst,
+			ExpiresAt: r.clock.Now().Truncate(time.Hour).Add(2 * day), KeepFor: day,
+			Deliveries: []notifier.Delivery{{Lane: lane, Address: notifier.Address{Value: key}, Content: []byte(`{}`), EffectKey: key,
+				Terms: notifier.Terms{Lease: time.Minute}}}}
+		if leased {
+			intents[i].Lease = notifier.FirstLease{Owner: owner, Count: 1}
+		}
+	}
+	return intents
+}
+
+func (r *run) accept(intents []notifier.Intent) (leased []notifier.Leased) {
+	stored, err := r.Accept(r.t.Context(), intents)
+	r.check(err)
+	for _, s := range stored {
+		leased = append(leased, s.Leased...)
+	}
+	r.clock.Add(time.Millisecond)
+	return leased
+}
+
+// lease requests more than the n deliveries that are due, as a node with free slots does.
+func (r *run) lease(lane notifier.Lane, n int) []notifier.Leased {
+	leased, err := r.Lease(r.t.Context(), lane, 100, owner)
+	if err != nil || len(leased) != n {
+		r.t.Fatalf("leased %d deliveries, %v; want %d", len(leased), err, n)
+	}
+	return leased
+}
+
+func (r *run) requeue(leased []notifier.Leased, with notifier.Return) {
+	returns := make([]notifier.Return, len(leased))
+	for i := range leased {
+		returns[i] = with
+		returns[i].Hold = leased[i].Hold()
+	}
+	_, err := r.Return(r.t.Context(), owner, returns)
+	r.check(err)
+}
+
+func (r *run) complete(leased []notifier.Leased) {
+	permits, ends := make([]notifier.Permit, len(leased)), make([]notifier.Completion, len(leased))
+	for i := range leased {
+		permits[i] = notifier.Permit{Hold: leased[i].Hold(), For: time.Minute}
+		ends[i] = notifier.Completion{Hold: leased[i].Hold(), State: notifier.StateSent, Called: true, Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent}}
+	}
+	_, err := r.Permit(r.t.Context(), owner, permits)
+	r.check(err)
+	_, err = r.Complete(r.t.Context(), owner, ends)
+	r.check(err)
+}

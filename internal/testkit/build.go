@@ -14,7 +14,7 @@ import (
 
 const module = "github.com/notifier/notifier"
 
-// builds caches this process's binaries, because linking takes several seconds.
+// builds caches this process's binaries.
 var builds struct {
 	mu       sync.Mutex
 	dirs     []string
@@ -62,7 +62,9 @@ func buildBinary(pkg, tags string) (string, error) {
 	builds.dirs = append(builds.dirs, dir)
 	builds.mu.Unlock()
 	bin := filepath.Join(dir, path.Base(pkg))
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-tags", tags, "-o", bin, path.Join(module, pkg)).CombinedOutput(); err != nil {
+	// Unlike go build, go run caches the linked binary for other packages and later runs. -exec copies it instead of running it.
+	cmd := exec.Command("go", "run", "-ldflags=-s -w", "-tags", tags, "-exec", "cp", path.Join(module, pkg), bin)
+	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
 	}
 	return bin, nil

@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -44,15 +45,15 @@ type backupRecord struct {
 func returnUnborrowable(attempts []*work) []*work {
 	var checks sync.WaitGroup
 	for i, w := range attempts {
-		if w.primary == nil || w.lease.Suppressed != "" || w.lease.Cancelled != notifier.ReasonNone {
-			continue // precheck ends a suppressed or cancelled delivery without a call
+		if w.primary == nil || w.lease.Suppressed != "" || w.lease.Cancelled != notifier.ReasonNone || w.lease.Unreadable != nil {
+			continue // the attempt makes no call
 		}
 		checks.Go(func() {
 			err := w.checkBorrowable(w.account)
 			if at := w.onBackup.failedAt; err == nil && w.mayResend() && !at.IsZero() && !w.primary.BackupMayRetry(at, w.isLastChance(), time.Now()) {
 				err = errPrimaryFirst
 			}
-			if err != nil {
+			if err != nil && !errors.Is(err, corrupt.Err) { // the attempt ends a delivery with corrupt attachments
 				w.primary.log.Debug("delivery waits for its own account", "delivery", w.lease.ID.String(), "err", stats.RedactError(err, w.lease.Address))
 				w.requeue(w.waitForPrimary(err))
 				attempts[i] = nil

@@ -36,6 +36,10 @@ ARGS :=
 # Packages tested by "make race".
 CONCURRENT := ./redisscript ./redisaudit ./claims ./caps ./rates ./channels/... ./delivery ./ledger/... ./api ./client ./internal/relay ./internal/engine/... ./internal/ingress/peers ./internal/ingress/rpc ./internal/server/service
 
+# The slowest packages start first, so that none runs alone at the end. Their tests mostly
+# wait for servers, so four packages run at once even on two CPUs.
+SUITE := -vet=off -count=1 -timeout 60m -p 4 $(ARGS) ./test/e2e ./ledger/postgres ./delivery ./...
+
 # Targets that CI runs before the tests, in order.
 CHECKS := servers lint tidy generate fuzz race interop compat
 
@@ -58,14 +62,14 @@ run: ## run the demo, then serve the API on 127.0.0.1:8080
 	go run ./cmd/notifier demo
 
 quick: ## run the tests that need no servers or subprocesses
-	$(SCRATCH) go test -short -vet=off $(ARGS) ./...
+	$(SCRATCH) -memory go test -short -vet=off $(ARGS) ./...
 
 # go vet runs in "make lint". The timeout is only there to catch hangs.
 test: servers ## run the test suite at small scale against real servers
-	$(SCRATCH) go test -vet=off -count=1 -timeout 60m $(ARGS) ./...
+	$(SCRATCH) -memory go test $(SUITE)
 
 times: servers ## run the tests and report the time per package and test
-	$(SCRATCH) servertest/times.sh -vet=off -count=1 -timeout 60m $(ARGS) ./...
+	$(SCRATCH) -memory servertest/times.sh $(SUITE)
 
 chaos: servers ## inject faults into three nodes with Postgres and Redis, check latency limits and print the results
 	$(call measure,TestChaosMatrix TestStalls TestNodes TestStorm TestCrash TestDurable TestEvents,./test/e2e)
@@ -114,7 +118,7 @@ upgrade: servers ## upgrade three nodes from earlier releases under load (built 
 # The race detector covers one process, so tests that start servers or subprocesses
 # are skipped. To include them: make race ARGS=-short=false
 race: ## test the concurrent packages with the race detector
-	$(SCRATCH) go test -race -short -vet=off -timeout 60m $(ARGS) $(CONCURRENT)
+	$(SCRATCH) -memory go test -race -short -vet=off -timeout 60m $(ARGS) $(CONCURRENT)
 
 servers: ## install Redis, Postgres, PgBouncer, NATS, promtool and Chromium if they are missing
 	@servertest/install.sh

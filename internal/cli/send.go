@@ -58,7 +58,7 @@ func (t *toFlag) Set(s string) error {
 	}
 	field := addressField(notifier.Channel(channel))
 	if field == "" {
-		return fmt.Errorf("unknown channel %q; allowed: apns, fcm, webpush, email, sms, webhook", channel)
+		return fmt.Errorf("unknown channel %q; allowed: %s", channel, channeltable.Names())
 	}
 	if t.to == nil {
 		t.to = map[string][]any{}

@@ -46,6 +46,7 @@ type Shared interface {
 	ledger.Marker
 	ledger.Timekeeper
 	BatchReader
+	GrantChecker
 	failoverGate
 }
 

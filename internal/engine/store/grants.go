@@ -20,9 +20,9 @@ type GrantChecker interface {
 // It checks nothing unless the ledger is a GrantChecker.
 func NewGrantAuditor(l *Ledger, log *slog.Logger) *Auditor {
 	a := &Auditor{log: log, subject: "ledger role", interval: grantsInterval}
-	if checker, ok := l.Ledger.(GrantChecker); ok {
+	if l.grantChecker != nil {
 		a.audit = func(ctx context.Context) ([]string, error) {
-			missing, err := checker.MissingGrants(ctx)
+			missing, err := l.grantChecker.MissingGrants(ctx)
 			if len(missing) == 0 {
 				return nil, err
 			}

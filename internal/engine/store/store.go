@@ -43,6 +43,7 @@ type Ledger struct {
 	attemptReader AttemptReader
 	eraser        Eraser
 	failoverGate  failoverGate
+	grantChecker  GrantChecker
 	importer      Importer
 	scrubber      Scrubber
 	tenantFinder  TenantFinder
@@ -76,6 +77,7 @@ func New(l ledger.Ledger) *Ledger {
 	s.attemptReader, _ = l.(AttemptReader)
 	s.eraser, _ = l.(Eraser)
 	s.failoverGate, _ = l.(failoverGate)
+	s.grantChecker, _ = l.(GrantChecker)
 	s.importer, _ = l.(Importer)
 	s.scrubber, _ = l.(Scrubber)
 	s.tenantFinder, _ = l.(TenantFinder)

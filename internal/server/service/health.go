@@ -8,11 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/ledger/postgres"
 )
-
-var _ store.GrantChecker = (*postgres.Ledger)(nil)
 
 // health combines the engine's readiness with the result of the last reload.
 type health struct {

@@ -173,6 +173,9 @@ type Completion struct {
 	// stored in the same commit as the outcome, provided that the caller still holds the
 	// lease.
 	Suppress *Suppression
+	// WakeRoute makes the delivery's route due in the same commit. A bulk route may have no
+	// timer, so its next hop would otherwise not start if the caller crashed.
+	WakeRoute bool
 }
 
 // Return releases a lease and requeues the delivery (transition T7 in package ledger, or T7'

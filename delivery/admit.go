@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/batch"
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
@@ -19,16 +20,16 @@ const (
 // admitVersion keeps the updates of one entity in order, and reports whether the attempt may
 // continue. If a newer version has superseded the delivery, the delivery is suppressed. If an
 // older version is still in flight on the same channel, the delivery is requeued.
-func (w *work) admitVersion(ctx context.Context) bool {
+func (w *work) admitVersion() bool {
 	if !w.lease.Terms.Versioned {
 		return true
 	}
 	w.faultPoint(admitBefore)
-	ctx, cancel := context.WithTimeout(ctx, min(store.Timeout, w.timeLeft()/2))
-	defer cancel()
-	reason, delay, err := checkVersion(ctx, w.e.ledger.Admitter, w.lease)
+	reason, err := w.e.admits.Submit(&w.lease.Delivery)
 	w.faultPoint(admitAfter)
+	delay := min(time.Duration(w.lease.Fence)*busyStep, maxBusyDelay)
 	if err != nil {
+		reason, delay = notifier.ReasonBackoff, maxBusyDelay
 		w.e.log.Warn("delivery postponed: cannot check its version", "delivery", w.lease.ID.String(), "err", err)
 	}
 	switch reason {
@@ -42,15 +43,16 @@ func (w *work) admitVersion(ctx context.Context) bool {
 	return false
 }
 
-// checkVersion returns ReasonNone if the attempt may proceed, and ReasonStale if the delivery is superseded. For any
-// other reason the caller must requeue the delivery with the returned delay, even if there is an error.
-func checkVersion(ctx context.Context, ledger store.Admitter, l *notifier.Leased) (notifier.Reason, time.Duration, error) {
-	if ledger == nil {
-		return notifier.ReasonBackoff, maxBusyDelay, errors.New("this ledger does not support entity versions")
+// admitConfig returns the configuration for checking the versions of concurrent attempts together.
+func admitConfig(ledger store.Admitter) batch.Config[*notifier.Delivery, notifier.Reason] {
+	return batch.Config[*notifier.Delivery, notifier.Reason]{
+		MaxSize: outcomeBatch, Timeout: store.Timeout, RetrySingly: true,
+		Urgent: func(d *notifier.Delivery) bool { return d.Lane.Priority == notifier.PriorityHigh },
+		Write: func(ctx context.Context, all []*notifier.Delivery) ([]notifier.Reason, error) {
+			if ledger == nil {
+				return nil, errors.New("this ledger does not support entity versions")
+			}
+			return ledger.AdmitAll(ctx, all)
+		},
 	}
-	reason, err := ledger.Admit(ctx, &l.Delivery)
-	if err != nil {
-		return notifier.ReasonBackoff, maxBusyDelay, err
-	}
-	return reason, min(time.Duration(l.Fence)*busyStep, maxBusyDelay), nil
 }

@@ -17,17 +17,17 @@ func versionedRequest(key string, version int64) notifier.Request {
 	return req
 }
 
-// failFirstAdmit is a ledger whose first Admit call fails.
+// failFirstAdmit is a ledger whose first AdmitAll call fails.
 type failFirstAdmit struct {
 	*faultyLedger
 	failed atomic.Bool
 }
 
-func (l *failFirstAdmit) Admit(ctx context.Context, d *notifier.Delivery) (notifier.Reason, error) {
+func (l *failFirstAdmit) AdmitAll(ctx context.Context, all []*notifier.Delivery) ([]notifier.Reason, error) {
 	if !l.failed.Swap(true) {
-		return notifier.ReasonNone, errors.New("connection reset")
+		return nil, errors.New("connection reset")
 	}
-	return l.faultyLedger.Admit(ctx, d)
+	return l.faultyLedger.AdmitAll(ctx, all)
 }
 
 func TestEntityVersions(t *testing.T) {

@@ -86,6 +86,7 @@ type Engine struct {
 	accepts   *batch.Batcher[notifier.Intent, notifier.Stored]
 	urgent    *batch.Batcher[notifier.Intent, notifier.Stored] // stores high-priority notifications
 	uploads   *batch.Batcher[notifier.Intent, notifier.Stored] // stores notifications with large attachments
+	admits    *batch.Batcher[*notifier.Delivery, notifier.Reason]
 	permits   *batch.Batcher[*work, bool]
 	completes outcomeWriter[owned[notifier.Completion]]
 	returns   outcomeWriter[owned[notifier.Return]]
@@ -178,7 +179,7 @@ func (e *Engine) initServices() (err error) {
 		Router: e.ledger.Router, Accounts: accounts, Pauses: e.pauses, Stats: e.stats, Log: e.log,
 		Before: func() { faultPoint(advanceBefore, nil) }, After: func() { faultPoint(advanceAfter, nil) },
 	}
-	e.receipts.Advance = func(ctx context.Context, id notifier.ID) bool { return e.routes.Advance(ctx, id, true) }
+	e.receipts.Advance = e.routes.Reopen
 	e.admin = admin.New(e.ledger, accounts, e.rules.Load, e.pauses, e.stats, e.log)
 	return nil
 }
@@ -196,6 +197,8 @@ const (
 	permitLinger   = time.Millisecond
 	completeLinger = 5 * time.Millisecond
 	returnLinger   = 2 * time.Millisecond
+	admitLinger    = time.Millisecond
+	routeLinger    = 25 * time.Millisecond
 )
 
 // initBatchers creates the batchers that combine frequent ledger writes into fewer commits.
@@ -218,15 +221,16 @@ func (e *Engine) initBatchers() {
 		Admit: (*work).enterPermitWindow, Expired: (*work).permitWaitExpired, Urgent: (*work).isUrgent,
 	}
 	completes, returns := outcomeConfig(e, Ledger.Complete), outcomeConfig(e, Ledger.Return)
+	admits := admitConfig(e.ledger.Admitter)
 	if !e.cfg.SoleOwner {
-		accepts.MaxSize = sharedAcceptBatch
+		accepts.MaxSize, admits.Linger, e.routes.Linger = sharedAcceptBatch, admitLinger, routeLinger
 		accepts.Linger, permits.Linger, completes.Linger, returns.Linger = acceptLinger, permitLinger, completeLinger, returnLinger
 	}
 	// High-priority notifications have their own batcher, so that they never wait behind the items
 	// of a fan-out.
 	e.urgent = batch.New(accepts)
 	accepts.Limit = e.acceptLimit
-	e.accepts, e.permits = batch.New(accepts), batch.New(permits)
+	e.accepts, e.admits, e.permits = batch.New(accepts), batch.New(admits), batch.New(permits)
 	e.completes.Batcher, e.returns.Batcher = batch.New(completes), batch.New(returns)
 }
 
@@ -237,7 +241,9 @@ func (e *Engine) initBatchers() {
 func (e *Engine) Run(ctx context.Context) error {
 	var batchers sync.WaitGroup
 	stopBatchers := make(chan struct{})
-	for _, run := range []func(<-chan struct{}){e.accepts.Run, e.urgent.Run, e.uploads.Run, e.permits.Run, e.completes.Run, e.returns.Run} {
+	for _, run := range []func(<-chan struct{}){
+		e.accepts.Run, e.urgent.Run, e.uploads.Run, e.admits.Run, e.permits.Run, e.completes.Run, e.returns.Run, e.routes.Start(),
+	} {
 		batchers.Go(func() { run(stopBatchers) })
 	}
 	defer batchers.Wait()

@@ -1,14 +1,17 @@
 package delivery_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/storage/route"
 )
 
 const pushThenEmail = "route: first\nchannels: [{channel: apns, give_up_after: 10s}, {channel: email, account: main}]\n"
@@ -125,6 +128,42 @@ func TestRoute(t *testing.T) {
 		for _, id := range ids {
 			s.wantStates(id, gaveUp+", sent")
 		}
+	})
+}
+
+// countRouteCalls is a ledger that counts the commits that advance routes, and the routes in them.
+type countRouteCalls struct {
+	*faultyLedger
+	commits, routes atomic.Int64
+}
+
+func (l *countRouteCalls) AdvanceRoutes(ctx context.Context, ids []notifier.ID, o route.Options) (route.Result, error) {
+	l.commits.Add(1)
+	l.routes.Add(int64(len(ids)))
+	return l.faultyLedger.AdvanceRoutes(ctx, ids, o)
+}
+
+func TestRoute_Cost(t *testing.T) {
+	t.Parallel()
+	const count, policy = 20, "order: send_first\nexpires_after: 1h\npriority: bulk\n" + pushThenEmail
+	l := &countRouteCalls{}
+	runScenario(t, "a queued campaign", policy, func(s *scenario) {
+		pause := s.pause(notifier.Pause{Channel: notifier.ChannelAPNs, Why: "a test"})
+		var last notifier.ID
+		for i := range count {
+			last = s.send(noteRequest(numberedKey(i)))
+		}
+		time.Sleep(time.Minute)
+		if commits, routes := l.commits.Swap(0), l.routes.Load(); commits > 2 || routes != count {
+			s.t.Errorf("waiting took %d evaluations in %d commits, want %d in at most 2", routes, commits, count)
+		}
+		s.resume(pause.ID)
+		s.wantEnd(last, "sent, suppressed gave_up")
+		if commits := l.commits.Load(); commits > count/2 {
+			s.t.Errorf("closing %d routes took %d commits", count, commits)
+		}
+	}, func(_ *testing.T, c *delivery.Config) {
+		l.faultyLedger, c.Ledger, c.SoleOwner = c.Ledger.(*faultyLedger), l, false
 	})
 }
 

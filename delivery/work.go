@@ -126,7 +126,7 @@ func (w *work) run() {
 	// Crash here: the outcome is recorded. If the route must fall back to its next channel, the
 	// sweep starts that channel when the current hop times out.
 	if w.ended && l.Terms.Hop > 0 {
-		w.e.routes.Advance(ctx, l.ID.Notification, l.RedriveOf != notifier.DeliveryID{})
+		w.e.routes.HopEnded(ctx, &l.Delivery)
 	}
 }
 

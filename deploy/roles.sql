@@ -97,7 +97,7 @@ GRANT SELECT, INSERT, UPDATE, DELETE ON q, later TO notifier_node;
 GRANT SELECT, INSERT, UPDATE (resumed_at, resumed_by, resume_why, released) ON pause TO notifier_node;
 
 -- Open routes, and entity versions, which are never deleted.
-GRANT SELECT, INSERT, UPDATE (hop, deadline, due), DELETE ON route TO notifier_node;
+GRANT SELECT, INSERT, UPDATE (hop, deadline, due, priority, queued_for), DELETE ON route TO notifier_node;
 GRANT SELECT, INSERT, UPDATE (version, nid, holders) ON entity TO notifier_node;
 
 -- Fan-outs, which are never deleted.

@@ -1,6 +1,7 @@
 package ledgertest
 
 import (
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -28,8 +29,8 @@ func (w *world) versionedIntent(key string, version int64) notifier.Intent {
 
 func (w *world) wantAdmit(l notifier.Leased, want notifier.Reason) {
 	w.Helper()
-	for range 2 { // Admit is idempotent
-		if got, err := requireCapability[store.Admitter](w).Admit(w.ctx, &l.Delivery); err != nil || got != want {
+	for range 2 { // admission is idempotent
+		if got, err := requireCapability[store.Admitter](w).AdmitAll(w.ctx, []*notifier.Delivery{&l.Delivery}); err != nil || got[0] != want {
 			w.Fatalf("admit %s: got %q, %v; want %q", l.Key, got, err, want)
 		}
 	}
@@ -50,6 +51,30 @@ func (w *world) wantAllStaleExcept(n int, key string) {
 }
 
 var entityRows = []row{
+	{"a batch admits each delivery on its own merits", func(w *world) {
+		leaseVersion := func(entity byte, version int64, lanes ...notifier.Lane) (all []*notifier.Delivery) {
+			in := w.versionedIntent(strconv.Itoa(int(entity))+"/"+strconv.FormatInt(version, 10), version)
+			in.Entity[0], in.Lease = entity, notifier.FirstLease{Owner: me, Count: len(lanes)}
+			in.Deliveries = slices.Repeat(in.Deliveries, len(lanes))
+			for i := range lanes {
+				in.Deliveries[i].Lane = lanes[i]
+			}
+			for _, l := range w.accept(in)[0].Leased {
+				all = append(all, &l.Delivery)
+			}
+			return all
+		}
+		wantReasons := func(all []*notifier.Delivery, want ...notifier.Reason) {
+			w.Helper()
+			got, err := requireCapability[store.Admitter](w).AdmitAll(w.ctx, all)
+			w.noError(err)
+			wantEqual(w, "reasons", got, want)
+		}
+		const admitted, stale, busy = notifier.ReasonNone, notifier.ReasonStale, notifier.ReasonEntityBusy
+		first, second := leaseVersion(2, 1, lane, smsLane, lane), leaseVersion(1, 1, lane)
+		wantReasons(slices.Concat(first, second), admitted, admitted, admitted, admitted)
+		wantReasons(slices.Concat(leaseVersion(2, 2, lane, smsLane), first[:1], leaseVersion(1, 2, lane, smsLane)), busy, busy, stale, busy, admitted)
+	}},
 	{"the first of the highest versions wins, within and across batches", func(w *world) {
 		w.accept(w.versionedIntent("a", 1), w.versionedIntent("c", 3), w.versionedIntent("b", 3), w.versionedIntent("d", 2))
 		w.accept(w.versionedIntent("e", 3))

@@ -29,7 +29,7 @@ func (w *world) routedIntent(order notifier.Order, hops ...int) notifier.Intent 
 
 func (w *world) advanceRoute(id notifier.ID, paused route.Paused) route.Result {
 	w.Helper()
-	result, err := requireCapability[store.Router](w).AdvanceRoute(w.ctx, id, route.Options{Paused: paused})
+	result, err := requireCapability[store.Router](w).AdvanceRoutes(w.ctx, []notifier.ID{id}, route.Options{Paused: paused})
 	if err != nil {
 		w.Fatalf("advance: %v", err)
 	}
@@ -40,7 +40,7 @@ func (w *world) advanceRoute(id notifier.ID, paused route.Paused) route.Result {
 func (w *world) advanceClockAndRoutes(d time.Duration) int {
 	w.Helper()
 	w.advanceClock(d)
-	due, err := requireCapability[store.Router](w).DueRoutes(w.ctx, 10)
+	due, err := requireCapability[store.Router](w).RoutesToAdvance(w.ctx, nil, 10)
 	if err != nil {
 		w.Fatalf("due routes: %v", err)
 	}
@@ -119,7 +119,81 @@ func routeOutcomeRows() (rows []row) {
 	return rows
 }
 
+// acceptRoute accepts a send_first route of two hops with the given priority.
+func (w *world) acceptRoute(key string, p notifier.Priority) notifier.ID {
+	in := w.routedIntent(sendFirst, 1, 2)
+	in.Key, in.Deliveries[0].Lane.Priority, in.Deliveries[1].Lane = key, p, smsLane
+	return w.accept(in)[0].ID
+}
+
+func (w *world) wantToAdvance(working []string, want ...notifier.ID) {
+	w.Helper()
+	got, err := requireCapability[store.Router](w).RoutesToAdvance(w.ctx, working, 10)
+	w.noError(err)
+	wantEqual(w, "routes to advance", got, want)
+}
+
 var routeRows = []row{
+	{"due routes are listed by priority", func(w *world) {
+		var want []notifier.ID
+		for _, p := range []notifier.Priority{notifier.PriorityBulk, notifier.PriorityNormal, notifier.PriorityHigh} {
+			want = slices.Insert(want, 0, w.acceptRoute(string(p), p))
+			w.advanceClock(time.Second)
+		}
+		w.advanceClock(giveUpAfter)
+		w.wantToAdvance(nil, want...)
+	}},
+	{"a queued bulk route is evaluated only if its account fails or its lease ends", func(w *world) {
+		id, bulk := w.acceptRoute("k", notifier.PriorityBulk), lane
+		bulk.Priority = notifier.PriorityBulk
+		working := []string{route.AccountName(lane.Channel, lane.Account)}
+		leaseHop := func() notifier.Hold {
+			leased, err := w.l.Lease(w.ctx, bulk, 1, me)
+			w.noError(err)
+			return leased[0].Hold()
+		}
+		wantEqual(w, "due at the deadline", w.advanceClockAndRoutes(giveUpAfter), 1)
+		w.advanceClock(expiry / 4)
+		w.wantToAdvance(working)
+		w.wantToAdvance([]string{}, id)
+		w.returnLease(me, notifier.Return{Hold: leaseHop()})
+		wantEqual(w, "due after a return", w.advanceClockAndRoutes(0), 1)
+		failed := badContentCompletion(leaseHop())
+		failed.WakeRoute = true
+		w.complete(me, failed) // the worker crashes before it advances the route
+		wantEqual(w, "due after an outcome", w.advanceClockAndRoutes(route.WakeDelay), 1)
+		w.wantRoute(id, "rejected/bad_content", hopDue)
+		w.wantToAdvance([]string{})
+	}},
+	{"routes of several tenants advance together", func(w *world) {
+		var ids []notifier.ID
+		for _, name := range []string{tenant, "sent", "bounced", "unsubscribed"} {
+			in := w.routedIntent(sendFirst, 1, 2)
+			in.Tenant, in.Lease = name, notifier.FirstLease{Owner: me, Count: 1}
+			stored := w.accept(in)[0]
+			first := stored.Leased[0]
+			switch ids = append(ids, stored.ID); name {
+			case "bounced":
+				w.storeReceipt(newReceipt(first.ID, "p-1", notifier.StateRejected, notifier.ReasonRefused))
+				fallthrough
+			case "sent":
+				w.complete(me, w.sentCompletion(first.Hold()))
+			case "unsubscribed":
+				_, err := w.l.Suppress(w.ctx, notifier.Suppression{Tenant: name, Address: first.Address, Cause: notifier.CauseUnsubscribe})
+				w.noError(err)
+			}
+		}
+		w.advanceClock(giveUpAfter)
+		result, err := requireCapability[store.Router](w).AdvanceRoutes(w.ctx, append(ids, ids...), route.Options{})
+		w.noError(err)
+		var ended []string
+		for _, d := range result.Ended {
+			ended = append(ended, d.Tenant)
+		}
+		slices.Sort(ended)
+		wantEqual(w, "ended", ended, []string{"sent", "unsubscribed"})
+		wantEqual(w, "started", len(w.lease(10, me)), 2)
+	}},
 	{"accept leases only the first hop", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 1, 2)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 3}
@@ -166,7 +240,7 @@ var routeRows = []row{
 			w.complete(me, rejectedCompletion(l.Hold(), notifier.ReasonInvalidAddress))
 		}
 		got, errs := runTwiceConcurrently(func() (route.Result, error) {
-			return requireCapability[store.Router](w).AdvanceRoute(w.ctx, id, route.Options{})
+			return requireCapability[store.Router](w).AdvanceRoutes(w.ctx, []notifier.ID{id}, route.Options{})
 		})
 		wantEqual(w, "errors", errs, [2]error{})
 		wantEqual(w, "started", append(got[0].Started, got[1].Started...), []notifier.Lane{lane})

@@ -14,7 +14,7 @@ func (w *world) storeBounceAndReopenRoute(id notifier.DeliveryID) {
 	w.Helper()
 	w.storeReceipt(newReceipt(id, "p-1", notifier.StateRejected, notifier.ReasonRefused))
 	_, errs := runTwiceConcurrently(func() (route.Result, error) {
-		return requireCapability[store.Router](w).AdvanceRoute(w.ctx, id.Notification, route.Options{Reopen: true})
+		return requireCapability[store.Router](w).AdvanceRoutes(w.ctx, []notifier.ID{id.Notification}, route.Options{Reopen: true})
 	})
 	wantEqual(w, "errors", errs, [2]error{})
 }
@@ -162,10 +162,10 @@ var routeRestartRows = []row{
 		}
 		healthy, failing := accept("healthy"), accept("failing")
 		w.advanceClockAndRoutes(giveUpAfter)
-		_, err := requireCapability[store.Router](w).AdvanceRoute(w.ctx, failing, route.Options{Failing: func(notifier.Lane) bool { return true }})
+		_, err := requireCapability[store.Router](w).AdvanceRoutes(w.ctx, []notifier.ID{failing}, route.Options{Failing: func(notifier.Lane) bool { return true }})
 		w.noError(err)
 		w.advanceClock(giveUpAfter)
-		_, err = requireCapability[store.Router](w).AdvanceRoute(w.ctx, failing, route.Options{Failing: func(notifier.Lane) bool { return true }})
+		_, err = requireCapability[store.Router](w).AdvanceRoutes(w.ctx, []notifier.ID{failing}, route.Options{Failing: func(notifier.Lane) bool { return true }})
 		w.noError(err)
 		w.wantRoute(failing, hopGaveUp, hopDue)
 		w.advanceClockAndRoutes(expiry/2 - time.Minute)

@@ -25,8 +25,9 @@ const acceptExtendedSQL = acceptFacts + `
 		SELECT DISTINCT ON (e.digest) e.digest, e.version, w.nid FROM unnest($34::int[], $35::bytea[], $36::bigint[]) AS e(idx, digest, version)
 			JOIN w USING (idx) ORDER BY e.digest, e.version DESC, e.idx
 		ON CONFLICT (digest) DO UPDATE SET version = excluded.version, nid = excluded.nid WHERE excluded.version > entity.version),
-	routes AS (INSERT INTO route (nid, hop, deadline, due)
-		SELECT w.nid, 1, o.deadline, o.deadline FROM unnest($37::int[], $38::timestamptz[]) AS o(idx, deadline) JOIN w USING (idx)),
+	routes AS (INSERT INTO route (nid, hop, deadline, due, priority)
+		SELECT w.nid, 1, o.deadline, o.deadline, o.priority
+		FROM unnest($37::int[], $38::timestamptz[], $42::text[]) AS o(idx, deadline, priority) JOIN w USING (idx)),
 	y AS NOT MATERIALIZED (SELECT * FROM deferred WHERE until IS NULL),` + acceptQueue
 
 // extension holds the additional arguments of acceptExtendedSQL, by column. It is computed once per Accept, so that a
@@ -44,6 +45,7 @@ type extension struct {
 
 	routeIntent   []int
 	routeDeadline []time.Time
+	routePriority []string
 
 	fileIntent         []int
 	fileList, fileData [][]byte
@@ -86,6 +88,7 @@ func (x *extension) add(i int, in *notifier.Intent) {
 		due, reason := d.FirstDue(x.now)
 		if ch == 0 && d.Terms.Hop > 0 {
 			x.routeIntent, x.routeDeadline = append(x.routeIntent, i), append(x.routeDeadline, route.Begin(&d, due).Deadline)
+			x.routePriority = append(x.routePriority, string(d.Lane.Priority))
 		}
 		if isDeferral(reason) {
 			x.waitIntent, x.waitOrdinal = append(x.waitIntent, i), append(x.waitOrdinal, ch)
@@ -108,5 +111,5 @@ func isDeferral(r notifier.Reason) bool {
 
 func (x *extension) args() []any {
 	return []any{x.waitIntent, x.waitOrdinal, x.waitUntil, x.waitReason,
-		x.entityIntent, x.entityDigest, x.entityVersion, x.routeIntent, x.routeDeadline, x.fileIntent, x.fileList, x.fileData}
+		x.entityIntent, x.entityDigest, x.entityVersion, x.routeIntent, x.routeDeadline, x.fileIntent, x.fileList, x.fileData, x.routePriority}
 }

@@ -58,10 +58,15 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 	written, err := l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
 		var e completionColumns
 		var p suppressionColumnArrays
+		plain, suppressing := completeSQL, completeSuppressSQL
 		for i := range c.nid {
 			id := notifier.DeliveryID{Notification: c.nid[i], Ordinal: uint16(c.ch[i])}
 			end := byHold[notifier.Hold{ID: id, Fence: c.fence[i]}]
 			e.add(end)
+			if end.WakeRoute {
+				plain = completeDeleteSQL + completeWakeSQL + completeInsertSQL
+				suppressing = completeDeleteSQL + completeWakeSQL + completeSuppressionsSQL + completeInsertSQL
+			}
 			if end.Suppress != nil {
 				p.add(end.Hold, l.suppressionID(), end.Suppress)
 			}
@@ -69,9 +74,9 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 		args := []any{l.clockArgument(), c.lane, c.nid, c.ch, c.fence, owner,
 			e.state, e.reason, e.called, e.outcome, e.attemptReason, e.status, e.ref, e.started, e.arrived}
 		if len(p.id) == 0 {
-			return l.hot.Query(ctx, completeSQL, args...)
+			return l.hot.Query(ctx, plain, args...)
 		}
-		return l.hot.Query(ctx, completeSuppressSQL, append(args, p.args()...)...)
+		return l.hot.Query(ctx, suppressing, append(args, p.args()...)...)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("complete: %w", err)

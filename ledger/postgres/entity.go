@@ -1,9 +1,10 @@
 package postgres
 
 import (
+	"bytes"
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -13,50 +14,107 @@ import (
 // Admit decides whether a leased delivery with Terms.Versioned may be attempted. It
 // returns ReasonNone, ReasonStale or ReasonEntityBusy.
 func (l *Ledger) Admit(ctx context.Context, d *notifier.Delivery) (notifier.Reason, error) {
-	reason, err := l.admitVersion(ctx, d.ID.Notification, d.Lane.Channel)
-	switch {
-	case errors.Is(err, pgx.ErrNoRows):
-		return notifier.ReasonStale, nil
-	case err != nil:
-		return "", fmt.Errorf("admit %v: %w", d.ID, err)
+	reasons, err := l.AdmitAll(ctx, []*notifier.Delivery{d})
+	if err != nil {
+		return "", err
 	}
-	return reason, nil
+	return reasons[0], nil
 }
 
-// admitVersion returns pgx.ErrNoRows if the notification is not its entity's newest.
+// admission is a delivery whose notification is its entity's newest.
+type admission struct {
+	// Index is the delivery's position in the batch.
+	Index   int
+	Digest  []byte
+	ID      [16]byte
+	Channel string
+	// Holder is the notification that was last admitted on the channel, if any.
+	Holder *[16]byte
+}
+
+// AdmitAll is like Admit for several deliveries, in at most three statements. It is meant for the delivery engine.
 //
 // It holds no lock between statements, so a stalled node cannot block Accept. None is needed: once the entity row names
 // this notification, the previous version is never admitted again, and the next statement sees every lease under which
 // that version was admitted.
+func (l *Ledger) AdmitAll(ctx context.Context, all []*notifier.Delivery) ([]notifier.Reason, error) {
+	const find = `SELECT s.i - 1, e.digest, s.nid, s.channel, (e.holders ->> s.channel)::uuid
+		FROM unnest($1::uuid[], $2::text[]) WITH ORDINALITY AS s(nid, channel, i)
+		CROSS JOIN LATERAL (SELECT * FROM entity f WHERE f.nid = s.nid OFFSET 0) e`
+	reasons, nids, channels := make([]notifier.Reason, len(all)), make([][16]byte, len(all)), make([]string, len(all))
+	for i, d := range all {
+		reasons[i], nids[i], channels[i] = notifier.ReasonStale, d.ID.Notification, string(d.Lane.Channel)
+	}
+	newest, err := queryRows[admission](ctx, l.hot, find, nids, channels)
+	if err == nil {
+		err = l.checkHolders(ctx, newest, reasons)
+	}
+	if err == nil {
+		err = l.holdEntities(ctx, slices.DeleteFunc(newest, func(a admission) bool { return reasons[a.Index] != notifier.ReasonStale }), reasons)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("admit versions: %w", err)
+	}
+	return reasons, nil
+}
+
+// checkHolders sets the reasons of the deliveries that were admitted before, or whose previous version is in flight.
 //
 // A permit can outlast its lease by many minutes, but blocks the next version only until the lease would have ended,
 // because the worker starts no request after that. Workers of earlier releases might, so their permits block until they
 // expire.
-func (l *Ledger) admitVersion(ctx context.Context, nid [16]byte, channel notifier.Channel) (notifier.Reason, error) {
-	const (
-		find   = `SELECT (holders ->> $2::text)::uuid FROM entity WHERE nid = $1`
-		leased = `SELECT EXISTS (SELECT 1 FROM lane l
-			CROSS JOIN LATERAL (SELECT FROM q WHERE q.lane = l.id AND q.nid = $2 AND q.status <> 0
-				AND NOT (q.status = 2 AND q.ended = ` + permitTag + ` AND q.leased_at + q.lease_ms * interval '1 millisecond' <= ` + sqlNow + `)
-				OFFSET 0) q WHERE l.channel = $3)`
-		hold = `UPDATE entity SET holders = holders || jsonb_build_object($2::text, nid) WHERE nid = $1 RETURNING nid`
-	)
-	var holder *[16]byte
-	if err := l.hot.QueryRow(ctx, find, nid, channel).Scan(&holder); err != nil {
-		return "", err
-	}
-	if holder != nil {
-		if *holder == nid {
-			return notifier.ReasonNone, nil
-		}
-		var busy bool
-		if err := l.hot.QueryRow(ctx, leased, l.clockArgument(), *holder, channel).Scan(&busy); err != nil || busy {
-			return notifier.ReasonEntityBusy, err
+func (l *Ledger) checkHolders(ctx context.Context, newest []admission, reasons []notifier.Reason) error {
+	const leased = `SELECT s.i FROM unnest($2::int[], $3::uuid[], $4::text[]) AS s(i, nid, channel) CROSS JOIN LATERAL (SELECT FROM lane l
+		CROSS JOIN LATERAL (SELECT FROM q WHERE q.lane = l.id AND q.nid = s.nid AND q.status <> 0
+			AND NOT (q.status = 2 AND q.ended = ` + permitTag + ` AND q.leased_at + q.lease_ms * interval '1 millisecond' <= ` + sqlNow + `)
+			OFFSET 0) q WHERE l.channel = s.channel LIMIT 1) busy`
+	var indexes []int
+	var holders [][16]byte
+	var channels []string
+	for _, a := range newest {
+		switch {
+		case a.Holder == nil:
+		case *a.Holder == a.ID:
+			reasons[a.Index] = notifier.ReasonNone
+		default:
+			indexes, holders, channels = append(indexes, a.Index), append(holders, *a.Holder), append(channels, a.Channel)
 		}
 	}
-	if err := l.hot.QueryRow(ctx, hold, nid, channel).Scan(nil); err != nil {
-		return "", err
+	if len(indexes) == 0 {
+		return nil
+	}
+	busy, err := queryRows[struct{ Index int }](ctx, l.hot, leased, l.clockArgument(), indexes, holders, channels)
+	for _, a := range busy {
+		reasons[a.Index] = notifier.ReasonEntityBusy
+	}
+	return err
+}
+
+// holdEntities makes the deliveries' notifications the holders of their channels, and admits those that are still the
+// newest. It locks the entities in digest order, as Accept does.
+func (l *Ledger) holdEntities(ctx context.Context, free []admission, reasons []notifier.Reason) error {
+	const hold = `UPDATE entity e
+		SET holders = holders || (SELECT jsonb_object_agg(s.channel, s.nid) FROM unnest($1::uuid[], $2::text[]) AS s(nid, channel) WHERE s.nid = e.nid)
+		WHERE nid = ANY (ARRAY (SELECT x.nid FROM unnest($1::uuid[]) AS s(nid) CROSS JOIN LATERAL (SELECT nid FROM entity f WHERE f.nid = s.nid FOR UPDATE) x))
+		RETURNING nid`
+	if len(free) == 0 {
+		return nil
+	}
+	slices.SortFunc(free, func(a, b admission) int { return bytes.Compare(a.Digest, b.Digest) })
+	nids, channels := make([][16]byte, len(free)), make([]string, len(free))
+	for i, a := range free {
+		nids[i], channels[i] = a.ID, a.Channel
+	}
+	rows, _ := l.hot.Query(ctx, hold, nids, channels) // CollectRows returns the error
+	held, err := pgx.CollectRows(rows, pgx.RowTo[[16]byte])
+	if err != nil {
+		return err
+	}
+	for _, a := range free {
+		if slices.Contains(held, a.ID) {
+			reasons[a.Index] = notifier.ReasonNone
+		}
 	}
 	l.commits.Add(1)
-	return notifier.ReasonNone, nil
+	return nil
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/park"
-	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -88,15 +87,13 @@ func (l *Ledger) returnDelivery(ctx context.Context, tx pgx.Tx, c *writeBuffer, 
 		return notifier.Settled{}, err
 	}
 	state, reason := h.Return(b, t.Retry)
+	c.wakeRoute(h, &t) // a wait can stop the hop's timer, and a failure can start it
 	if ledger.Recorded(b) {
 		c.recordAttempt(h, ledger.EndedReturned, b.Attempt, b.Maybe)
 	}
 	if state != notifier.StatePending {
 		c.endDelivery(h, ledger.ClosedReturn, state, reason)
 		return notifier.Settled{Verdict: notifier.VerdictClosed, State: state, Reason: reason}, nil
-	}
-	if route.Postpones(reason) {
-		c.wakeRoute(h, &t)
 	}
 	c.requeueDelivery(h, ledger.EndedReturned, reason, park.Delay(b, c.now))
 	return notifier.Settled{Verdict: notifier.VerdictDone, State: state, Reason: reason}, nil

@@ -4,21 +4,36 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
 
-// DueRoutes returns up to limit notifications that need Advance, most overdue first.
+// DueRoutes returns up to limit notifications that need Advance, by priority and then most overdue first.
 func (l *Ledger) DueRoutes(ctx context.Context, limit int) (ids []notifier.ID, err error) {
-	const due = `SELECT nid FROM route WHERE due <= ` + sqlNow + ` ORDER BY due LIMIT $2`
-	rows, err := l.hot.Query(ctx, due, l.clockArgument(), max(limit, 0))
+	return l.RoutesToAdvance(ctx, nil, limit)
+}
+
+// routesToAdvanceSQL finds the accounts that routes are queued for with one index lookup each.
+const routesToAdvanceSQL = `WITH RECURSIVE account (name) AS ((SELECT queued_for FROM route WHERE queued_for IS NOT NULL ORDER BY 1 LIMIT 1)
+		UNION ALL SELECT (SELECT queued_for FROM route WHERE queued_for > name ORDER BY 1 LIMIT 1) FROM account WHERE name IS NOT NULL)
+	SELECT r.nid FROM unnest(ARRAY['high', 'normal', 'bulk']) AS p(name) CROSS JOIN LATERAL (SELECT nid FROM route
+		WHERE priority = p.name AND due AT TIME ZONE 'UTC' <= ` + sqlNow + ` AT TIME ZONE 'UTC' ORDER BY due AT TIME ZONE 'UTC' LIMIT $2) r
+	UNION ALL SELECT r.nid FROM account CROSS JOIN LATERAL (SELECT nid, due FROM route WHERE queued_for = name LIMIT $2) r
+		WHERE name <> ALL ($3::text[]) AND r.due > ` + sqlNow + `
+	LIMIT $2`
+
+// RoutesToAdvance is like DueRoutes, but continues with the routes that are queued for an account that is not in
+// working, unless that is nil. It is meant for the delivery engine.
+func (l *Ledger) RoutesToAdvance(ctx context.Context, working []string, limit int) (ids []notifier.ID, err error) {
+	rows, err := l.hot.Query(ctx, routesToAdvanceSQL, l.clockArgument(), max(limit, 0), working)
 	if err == nil {
 		var nid [16]byte
 		_, err = pgx.ForEachRow(rows, []any{&nid}, func() error { ids = append(ids, nid); return nil })
@@ -37,70 +52,112 @@ func (l *Ledger) Advance(ctx context.Context, id notifier.ID, paused route.Pause
 // AdvanceRoute applies the routing rules to a notification. It is idempotent and meant
 // for the delivery engine.
 func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Options) (result route.Result, err error) {
+	return l.AdvanceRoutes(ctx, []notifier.ID{id}, o)
+}
+
+// AdvanceRoutes is like AdvanceRoute for several notifications, which share their statements. After an error, the
+// result describes the changes that were committed before it.
+func (l *Ledger) AdvanceRoutes(ctx context.Context, ids []notifier.ID, o route.Options) (result route.Result, err error) {
 	upgraded, err := l.hasFinishedUpgrade(ctx, &l.currentOn, currentLevel)
-	if err != nil {
-		return result, err
+	nids := make([][16]byte, len(ids))
+	for i, id := range ids {
+		nids[i] = id
 	}
-	nids, needsLock := [][16]byte{id}, false
-	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) error {
-		result = route.Result{}
-		if o.Reopen {
-			if err := lockNotifications(ctx, tx, "", nids); err != nil {
+	// Adding a delivery needs the notification's lock, so such routes are left to a second transaction that takes it.
+	for ; err == nil && len(nids) > 0; o.Reopen = true {
+		var all loaded
+		var unlocked [][16]byte
+		err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) (err error) {
+			unlocked = nil
+			if all, err = l.loadRoutes(ctx, tx, nids, o.Reopen); err != nil {
 				return err
 			}
+			find := l.suppressionFinder(ctx, tx, all)
+			for id, n := range all.byID {
+				n.Upgrading = !upgraded
+				if err := n.Advance(now, o, find); err != nil {
+					return err
+				}
+				if len(n.Plan.Create) > 0 && !o.Reopen {
+					unlocked = append(unlocked, id)
+					delete(all.byID, id)
+				}
+			}
+			return l.storePlans(ctx, tx, all, now, "")
+		})
+		if nids = unlocked; err == nil {
+			for _, n := range all.byID {
+				result.Add(&n.Plan)
+			}
 		}
-		positions, err := lockRoutes(ctx, tx, nids)
-		if err != nil || len(positions) == 0 && !o.Reopen {
-			return err
-		}
-		// After a failover, the commit that recorded a sent hop may be missing.
-		if err := l.failover.requireTrustedServer(); err != nil {
-			return err
-		}
-		all, err := l.loadNotifications(ctx, tx, "", nids, positions)
-		if err != nil {
-			return err
-		}
-		if err := all.loadFailures(ctx, tx); err != nil {
-			return err
-		}
-		if all.byID[id] == nil { // retention has dropped it
-			all.byID[id] = &route.Notification{ID: id, Position: positions[id]}
-		}
-		n := all.byID[id]
-		n.Upgrading = !upgraded
-		err = n.Advance(now, o, func(d *route.Delivery) (notifier.SuppressionCause, error) { return l.suppressionCause(ctx, tx, d) })
-		if err != nil {
-			return err
-		}
-		if needsLock = len(n.Plan.Create) > 0 && !o.Reopen; needsLock {
-			return nil
-		}
-		result = n.Plan.Result()
-		return l.storePlans(ctx, tx, all, now, "")
-	})
-	if err != nil {
-		return route.Result{}, fmt.Errorf("advance the route of %v: %w", id, err)
 	}
-	if o.Reopen = needsLock; needsLock {
-		return l.AdvanceRoute(ctx, id, o)
+	if err != nil {
+		return result, fmt.Errorf("advance routes: %w", err)
 	}
 	return result, nil
 }
 
-// suppressionCause implements route.FindSuppression.
-func (l *Ledger) suppressionCause(ctx context.Context, tx pgx.Tx, d *route.Delivery) (notifier.SuppressionCause, error) {
-	stored, err := l.readDeliveries(ctx, tx, []notifier.DeliveryID{d.ID})
-	if err != nil {
-		return "", err
+// loadRoutes locks and loads the notifications that have an open route, or all of them if reopen is true.
+func (l *Ledger) loadRoutes(ctx context.Context, tx pgx.Tx, nids [][16]byte, reopen bool) (all loaded, err error) {
+	if reopen {
+		if err := lockNotifications(ctx, tx, "", nids); err != nil {
+			return all, err
+		}
 	}
-	probe := notifier.Leased{Delivery: d.Delivery}
-	probe.Recipient, probe.Address = stored[d.ID].Recipient, stored[d.ID].Address
-	found, err := readSuppressions(ctx, tx, findSuppressionsSQL, probe.EverySubject())
-	for i := range found {
-		reach.MarkSuppressed(&probe, &found[i].Suppression)
+	positions, err := lockRoutes(ctx, tx, nids)
+	if !reopen {
+		nids = slices.DeleteFunc(slices.Clone(nids), func(nid [16]byte) bool { return positions[nid].Hop == 0 })
 	}
-	return probe.Cause, err
+	if err != nil || len(nids) == 0 {
+		return all, err
+	}
+	// After a failover, the commit that recorded a sent hop may be missing.
+	if err := l.failover.requireTrustedServer(); err != nil {
+		return all, err
+	}
+	if all, err = l.loadNotifications(ctx, tx, "", nids, positions); err != nil {
+		return all, err
+	}
+	for id, at := range positions {
+		if all.byID[id] == nil { // retention has dropped it
+			all.byID[id] = &route.Notification{ID: id, Position: at}
+		}
+	}
+	return all, all.loadFailures(ctx, tx)
+}
+
+// suppressionFinder returns a route.FindSuppression whose first call reads the suppressions of all started hops.
+func (l *Ledger) suppressionFinder(ctx context.Context, tx pgx.Tx, all loaded) route.FindSuppression {
+	var stored map[notifier.DeliveryID]fact
+	found := suppressions{}
+	withAddressee := func(d *route.Delivery) *notifier.Leased {
+		probe := &notifier.Leased{Delivery: d.Delivery}
+		probe.Recipient, probe.Address = stored[d.ID].Recipient, stored[d.ID].Address
+		return probe
+	}
+	load := sync.OnceValue(func() (err error) {
+		ids := all.findDeliveries(func(d *route.Delivery) bool {
+			return all.queued[d.ID] != nil && d.View.Reason != notifier.ReasonNextChannel
+		})
+		if stored, err = l.readDeliveries(ctx, tx, ids); err != nil {
+			return err
+		}
+		var subjects []string
+		for _, id := range ids {
+			subjects = append(subjects, withAddressee(all.byID[id.Notification].Deliveries[id.Ordinal]).EverySubject()...)
+		}
+		rows, err := readSuppressions(ctx, tx, findSuppressionsSQL, subjects)
+		for _, s := range rows {
+			found[s.subject] = append(found[s.subject], s.Suppression)
+		}
+		return err
+	})
+	return func(d *route.Delivery) (notifier.SuppressionCause, error) {
+		err := load()
+		probe := withAddressee(d)
+		found.markLeased(probe)
+		return probe.Cause, err
+	}
 }
 
 // storePlans writes the planned changes, except resolutions. why is stored with each redrive.
@@ -108,9 +165,20 @@ func (l *Ledger) storePlans(ctx context.Context, tx pgx.Tx, all loaded, now time
 	const (
 		flag  = `UPDATE q SET cancel = 'gave_up' WHERE lane = $1 AND nid = $2 AND ch = $3`
 		start = `UPDATE later SET reason = $3, due = $4, ended = ` + levelTag + ` WHERE nid = $1 AND ch = $2`
-		store = `INSERT INTO route (nid, hop, deadline, due) VALUES ($1, $2, $3, $4)
-			ON CONFLICT (nid) DO UPDATE SET hop = excluded.hop, deadline = excluded.deadline, due = excluded.due`
-		remove = `DELETE FROM route WHERE nid = $1`
+		// writeBuffer.flush expects one row.
+		store = `WITH stored AS (INSERT INTO route (nid, hop, deadline, due, priority, queued_for)
+			SELECT nid, hop, deadline, due, priority, nullif(queued_for, '')
+			FROM unnest($1::uuid[], $2::int[], $3::timestamptz[], $4::timestamptz[], $5::text[], $6::text[]) AS s(nid, hop, deadline, due, priority, queued_for)
+			ON CONFLICT (nid) DO UPDATE SET hop = excluded.hop, deadline = excluded.deadline, due = excluded.due,
+				priority = excluded.priority, queued_for = excluded.queued_for) SELECT 1`
+		remove = `WITH closed AS (DELETE FROM route WHERE nid = ANY ($1::uuid[])) SELECT 1`
+	)
+	var (
+		closed, moved        [][16]byte
+		hops                 []int
+		deadlines            []*time.Time
+		due                  []time.Time
+		priorities, accounts []string
 	)
 	c := writeBuffer{l: l, now: now}
 	created := map[int64][]*route.Delivery{}
@@ -128,11 +196,18 @@ func (l *Ledger) storePlans(ctx context.Context, tx pgx.Tx, all loaded, now time
 		switch at := n.Position; {
 		case !n.Plan.Moved:
 		case at.Hop == 0:
-			c.batch.Queue(remove, nid)
+			closed = append(closed, nid)
 		default:
-			c.batch.Queue(store, nid, at.Hop, zeroToNull(at.Deadline), at.Due)
+			moved, hops, deadlines, due = append(moved, nid), append(hops, at.Hop), append(deadlines, zeroToNull(at.Deadline)), append(due, at.Due)
+			priorities, accounts = append(priorities, string(at.Priority)), append(accounts, at.QueuedFor)
 		}
 		created[idDay(id)] = append(created[idDay(id)], n.Plan.Create...)
+	}
+	if len(closed) > 0 {
+		c.batch.Queue(remove, closed)
+	}
+	if len(moved) > 0 {
+		c.batch.Queue(store, moved, hops, deadlines, due, priorities, accounts)
 	}
 	for _, redrives := range created {
 		if err := storeRedrives(ctx, tx, redrives, now, why); err != nil {
@@ -202,6 +277,11 @@ func storeRenewedTerms(ctx context.Context, tx pgx.Tx, redrives []*route.Deliver
 	}
 	return ids, nil
 }
+
+// completeWakeSQL is the part of a completion that implements Completion.WakeRoute, with route.WakeDelay. See wakeRoute.
+const completeWakeSQL = `,
+	woken AS (UPDATE route SET due = least(due, (SELECT now FROM t) + interval '1 second') WHERE nid = ANY (ARRAY (
+		SELECT r.nid FROM d CROSS JOIN LATERAL (SELECT nid FROM route f WHERE f.nid = d.nid FOR UPDATE SKIP LOCKED) r)))`
 
 // wakeRoute makes the route of a locked delivery due, if it has one.
 //

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -32,16 +33,19 @@ func lockNotifications(ctx context.Context, tx pgx.Tx, tenant string, nids [][16
 
 // lockRoutes locks the open routes of notifications and returns their positions.
 func lockRoutes(ctx context.Context, tx pgx.Tx, nids [][16]byte) (map[notifier.ID]route.Position, error) {
-	const lock = `SELECT r.nid, r.hop, r.deadline, r.due FROM (SELECT DISTINCT unnest($1::uuid[]) ORDER BY 1) s(nid)
+	const lock = `SELECT r.nid, r.hop, r.deadline, r.due, r.priority, coalesce(r.queued_for, '')
+		FROM (SELECT DISTINCT unnest($1::uuid[]) ORDER BY 1) s(nid)
 		CROSS JOIN LATERAL (SELECT * FROM route f WHERE f.nid = s.nid FOR UPDATE) r`
 	rows, err := queryRows[struct {
 		ID            [16]byte
 		Hop           int
 		Deadline, Due pgtype.Timestamptz
+		Priority      notifier.Priority
+		QueuedFor     string
 	}](ctx, tx, lock, nids)
 	positions := make(map[notifier.ID]route.Position, len(rows))
 	for _, r := range rows {
-		positions[r.ID] = route.Position{Hop: r.Hop, Deadline: timeOrZero(r.Deadline), Due: timeOrZero(r.Due)}
+		positions[r.ID] = route.Position{Hop: r.Hop, Deadline: timeOrZero(r.Deadline), Due: timeOrZero(r.Due), Priority: r.Priority, QueuedFor: r.QueuedFor}
 	}
 	return positions, err
 }
@@ -168,8 +172,8 @@ func (l *Ledger) lockDeliveries(ctx context.Context, tx pgx.Tx, tenant string, n
 		LEFT JOIN LATERAL (SELECT * FROM later f WHERE o.state IS NULL AND f.nid = s.nid AND f.ch = d.ch OFFSET 0) r ON true
 		LEFT JOIN LATERAL (SELECT * FROM q f WHERE o.state IS NULL AND f.lane = d.lane AND f.nid = s.nid AND f.ch = d.ch OFFSET 0) q ON true
 		ORDER BY d.nid, d.ch`
-	// A delivery can change until it is locked, so read again after taking locks.
-	for {
+	// A delivery can change until it is locked, so read again after taking locks. See lockUnfinished for their order.
+	for range maxLockRounds {
 		rows, err := queryRows[deliveryRow](ctx, tx, withDayBounds(list, idDay(nids[0])), nids, tenant)
 		var unlocked []notifier.DeliveryID
 		for i := range rows {
@@ -180,12 +184,18 @@ func (l *Ledger) lockDeliveries(ctx context.Context, tx pgx.Tx, tenant string, n
 		if err != nil || len(unlocked) == 0 {
 			return rows, err
 		}
-		locked, err := l.lockUnfinished(ctx, tx, rows[0].Tenant, unlocked)
-		if err != nil {
+		if err := lockWaitingRows(ctx, tx, unlocked, queued); err != nil {
 			return nil, err
 		}
-		maps.Copy(queued, locked.rows)
+		if unlocked = slices.DeleteFunc(unlocked, func(id notifier.DeliveryID) bool { return queued[id] != nil }); len(unlocked) > 0 {
+			locked, err := l.lockQueueRows(ctx, tx, unlocked)
+			if err != nil {
+				return nil, err
+			}
+			maps.Copy(queued, locked)
+		}
 	}
+	return nil, errors.New("a delivery kept changing concurrently; retry the request")
 }
 
 // decodeDelivery converts a row. h is nil if the delivery is finished.
@@ -236,8 +246,8 @@ func readEvidence(ctx context.Context, tx pgx.Tx, ids ...notifier.DeliveryID) ([
 }
 
 // queryRows scans each row of a query into the fields of a T, by position.
-func queryRows[T any](ctx context.Context, tx pgx.Tx, query string, args ...any) ([]T, error) {
-	rows, err := tx.Query(ctx, query, args...)
+func queryRows[T any](ctx context.Context, db querier, query string, args ...any) ([]T, error) {
+	rows, err := db.Query(ctx, query, args...)
 	if err != nil {
 		return nil, err
 	}

@@ -378,9 +378,13 @@ CREATE TABLE route (
   hop integer NOT NULL,                  -- the active hop
   deadline timestamptz,                  -- when the next hop starts; not set while the timer is stopped
   due timestamptz NOT NULL,              -- when the sweep next evaluates the route
+  priority text NOT NULL DEFAULT 'normal'::text, -- the notification's priority; higher priorities are evaluated first
+  queued_for text,                       -- the account for which a bulk hop is queued; the sweep reads these routes only if it fails
   PRIMARY KEY (nid)
 ) WITH (autovacuum_vacuum_scale_factor=0.02, autovacuum_vacuum_cost_delay=0);
 CREATE INDEX route_due ON route (due);
+CREATE INDEX route_priority ON route (priority, (due AT TIME ZONE 'UTC'::text));
+CREATE INDEX route_queued ON route (queued_for) WHERE queued_for IS NOT NULL;
 
 -- Applied migrations and finished upgrades.
 CREATE TABLE schema_version (

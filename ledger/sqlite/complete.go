@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -58,6 +59,11 @@ func (w *writer) completeDelivery(owner notifier.Owner, c *notifier.Completion) 
 	}
 	if err := w.deleteQueueRow(c.ID, queueGroup{lane, notifier.StateSending, notifier.ReasonNone}); err != nil {
 		return notifier.Settled{}, err
+	}
+	if c.WakeRoute {
+		if err := w.wakeRoute(c.ID.Notification, route.WakeDelay); err != nil {
+			return notifier.Settled{}, fmt.Errorf("wake the route: %w", err)
+		}
 	}
 	if c.Suppress != nil {
 		if _, err := w.insertSuppression(*c.Suppress); err != nil {

@@ -32,10 +32,36 @@ func (w *writer) storeEntityVersion(in *notifier.Intent, id notifier.ID) error {
 
 // Admit decides whether a leased delivery with Terms.Versioned may be attempted. It returns ReasonNone, ReasonStale or
 // ReasonEntityBusy.
+func (l *Ledger) Admit(ctx context.Context, d *notifier.Delivery) (reason notifier.Reason, err error) {
+	reasons, err := l.AdmitAll(ctx, []*notifier.Delivery{d})
+	if err != nil {
+		return "", err
+	}
+	return reasons[0], nil
+}
+
+// AdmitAll is like Admit for several deliveries. It is meant for the delivery engine.
+func (l *Ledger) AdmitAll(ctx context.Context, all []*notifier.Delivery) ([]notifier.Reason, error) {
+	reasons := make([]notifier.Reason, len(all))
+	err := l.writeAndWait(ctx, func(w *writer) (err error) {
+		for i, d := range all {
+			if reasons[i], err = w.admitVersion(d); err != nil {
+				return fmt.Errorf("admit %v: %w", d.ID, err)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return reasons, nil
+}
+
+// admitVersion decides about one delivery.
 //
 // An in-flight delivery blocks the entity's next version only until its lease would have ended, because the worker
 // starts no request after that. This holds even if its permit lasts many minutes longer.
-func (l *Ledger) Admit(ctx context.Context, d *notifier.Delivery) (reason notifier.Reason, err error) {
+func (w *writer) admitVersion(d *notifier.Delivery) (notifier.Reason, error) {
 	const (
 		busy = `SELECT EXISTS (SELECT 1 FROM queue q CROSS JOIN lane l ON l.id = q.lane
 				WHERE q.nid = unhex(e.holders ->> ?) AND q.nid <> e.nid AND q.state <> 'pending' AND l.channel = ?
@@ -46,22 +72,13 @@ func (l *Ledger) Admit(ctx context.Context, d *notifier.Delivery) (reason notifi
 	)
 	nid, channel := d.ID.Notification[:], string(d.Lane.Channel)
 	path := `$."` + channel + `"`
-	err = l.writeAndWait(ctx, func(w *writer) error {
-		r, err := w.queryRow(busy, path, channel, toMicros(w.now), nid)
-		switch {
-		case err != nil:
-		case r == nil:
-			reason = notifier.ReasonStale
-		case r.int(0) != 0:
-			reason = notifier.ReasonEntityBusy
-		default:
-			reason = notifier.ReasonNone
-			_, err = w.exec(hold, path, nid, path)
-		}
-		return err
-	})
-	if err != nil {
-		return "", fmt.Errorf("admit %v: %w", d.ID, err)
+	r, err := w.queryRow(busy, path, channel, toMicros(w.now), nid)
+	switch {
+	case err != nil || r == nil:
+		return notifier.ReasonStale, err
+	case r.int(0) != 0:
+		return notifier.ReasonEntityBusy, nil
 	}
-	return reason, nil
+	_, err = w.exec(hold, path, nid, path)
+	return notifier.ReasonNone, err
 }

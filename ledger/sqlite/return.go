@@ -6,7 +6,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/park"
-	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -51,10 +50,9 @@ func (w *writer) returnDelivery(owner notifier.Owner, b *notifier.Return) (notif
 			return notifier.Settled{}, err
 		}
 	}
-	if route.Postpones(reason) {
-		if err := w.scheduleRouteAdvance(h); err != nil {
-			return notifier.Settled{}, err
-		}
+	// A wait can stop the hop's timer, and a failure can start it.
+	if err := w.scheduleRouteAdvance(h); err != nil {
+		return notifier.Settled{}, err
 	}
 	if state == notifier.StatePending {
 		err := w.requeueDelivery(h, ledger.EndedReturned, reason, toMicros(w.now.Add(park.Delay(b, w.now))))

@@ -2,8 +2,10 @@ package sqlite
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/flow"
@@ -11,15 +13,31 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// DueRoutes returns up to limit notifications that need Advance, most overdue first.
+// DueRoutes returns up to limit notifications that need Advance, by priority and then most overdue first.
 func (l *Ledger) DueRoutes(ctx context.Context, limit int) (ids []notifier.ID, err error) {
-	const due = `SELECT nid FROM route WHERE due <= ? ORDER BY due LIMIT ?`
-	err = queryEachRow(ctx, l.reads, due, func(scan func(...any) error) error {
+	return l.RoutesToAdvance(ctx, nil, limit)
+}
+
+// routesToAdvanceSQL finds the accounts that routes are queued for with one index lookup each.
+const routesToAdvanceSQL = `WITH RECURSIVE account (name) AS (SELECT min(queued_for) FROM route WHERE queued_for IS NOT NULL
+		UNION ALL SELECT (SELECT min(queued_for) FROM route WHERE queued_for > name) FROM account WHERE name IS NOT NULL)
+	SELECT * FROM (SELECT nid FROM route WHERE priority = 'high' AND due <= ?1 ORDER BY due LIMIT ?2)
+	UNION ALL SELECT * FROM (SELECT nid FROM route WHERE priority = 'normal' AND due <= ?1 ORDER BY due LIMIT ?2)
+	UNION ALL SELECT * FROM (SELECT nid FROM route WHERE priority = 'bulk' AND due <= ?1 ORDER BY due LIMIT ?2)
+	UNION ALL SELECT nid FROM account CROSS JOIN route ON queued_for = name
+		WHERE ?3 <> 'null' AND name NOT IN (SELECT value FROM json_each(?3)) AND due > ?1
+	LIMIT ?2`
+
+// RoutesToAdvance is like DueRoutes, but continues with the routes that are queued for an account that is not in
+// working, unless that is nil. It is meant for the delivery engine.
+func (l *Ledger) RoutesToAdvance(ctx context.Context, working []string, limit int) (ids []notifier.ID, err error) {
+	accounts, _ := json.Marshal(working) // strings always encode
+	err = queryEachRow(ctx, l.reads, routesToAdvanceSQL, func(scan func(...any) error) error {
 		var nid []byte
 		err := scan(&nid)
 		ids = append(ids, idFromBytes(nid))
 		return err
-	}, toMicros(l.now()), max(limit, 0))
+	}, toMicros(l.now()), max(limit, 0), string(accounts))
 	if err != nil {
 		return nil, fmt.Errorf("find due routes: %w", err)
 	}
@@ -34,25 +52,39 @@ func (l *Ledger) Advance(ctx context.Context, id notifier.ID, paused route.Pause
 // AdvanceRoute applies the routing rules to a notification. It is idempotent and meant
 // for the delivery engine.
 func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Options) (result route.Result, err error) {
+	return l.AdvanceRoutes(ctx, []notifier.ID{id}, o)
+}
+
+// AdvanceRoutes is like AdvanceRoute for several notifications, in one commit.
+func (l *Ledger) AdvanceRoutes(ctx context.Context, ids []notifier.ID, o route.Options) (result route.Result, err error) {
 	err = l.writeAndWait(ctx, func(w *writer) error {
 		result = route.Result{}
-		n, err := w.loadNotification(id)
-		if err != nil || n.Position.Hop == 0 && !o.Reopen {
-			return err
+		for _, id := range ids {
+			if err := w.advanceRoute(id, o, &result); err != nil {
+				return fmt.Errorf("advance the route of %v: %w", id, err)
+			}
 		}
-		if err := w.loadFailures(n); err != nil {
-			return err
-		}
-		if err := n.Advance(w.now, o, w.suppressionCause); err != nil {
-			return err
-		}
-		result = n.Plan.Result()
-		return w.storePlan(n, "")
+		return nil
 	})
 	if err != nil {
-		return route.Result{}, fmt.Errorf("advance the route of %v: %w", id, err)
+		return route.Result{}, err
 	}
 	return result, nil
+}
+
+func (w *writer) advanceRoute(id notifier.ID, o route.Options, result *route.Result) error {
+	n, err := w.loadNotification(id)
+	if err != nil || n.Position.Hop == 0 && !o.Reopen {
+		return err
+	}
+	if err := w.loadFailures(n); err != nil {
+		return err
+	}
+	if err := n.Advance(w.now, o, w.suppressionCause); err != nil {
+		return err
+	}
+	result.Add(&n.Plan)
+	return w.storePlan(n, "")
 }
 
 // suppressionCause implements route.FindSuppression.
@@ -81,7 +113,7 @@ type loaded struct {
 // no deliveries.
 func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 	const (
-		position = `SELECT hop, deadline, due FROM route WHERE nid = ?`
+		position = `SELECT hop, deadline, due, priority, coalesce(queued_for, '') FROM route WHERE nid = ?`
 		columns  = `SELECT q.ch, q.d, d.terms, d.effect_key, d.send_at, d.redrive_of + 1, l.channel, l.account, l.priority, n.tenant, n.type, n.ord,
 			n.expires_at, d.content IS NULL, `
 		joins = ` q CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` WHERE q.nid = ?`
@@ -97,7 +129,7 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 		return nil, err
 	}
 	if at != nil {
-		n.Position = route.Position{Hop: int(at.int(0)), Deadline: at.time(1), Due: at.time(2)}
+		n.Position = route.Position{Hop: int(at.int(0)), Deadline: at.time(1), Due: at.time(2), Priority: notifier.Priority(at.str(3)), QueuedFor: at.str(4)}
 	}
 	evidence, err := w.readEvidence(id)
 	if err != nil {
@@ -231,23 +263,29 @@ func (w *writer) storeRedrive(d *route.Delivery, original int64, why string) err
 
 func (w *writer) storeRoute(id notifier.ID, at route.Position) (err error) {
 	const (
-		store  = `INSERT OR REPLACE INTO route (nid, hop, deadline, due) VALUES (?, ?, ?, ?)`
+		store  = `INSERT OR REPLACE INTO route (nid, hop, deadline, due, priority, queued_for) VALUES (?, ?, ?, ?, ?, nullif(?, ''))`
 		remove = `DELETE FROM route WHERE nid = ?`
 	)
 	if at.Hop == 0 {
 		_, err = w.exec(remove, id[:])
 	} else {
-		_, err = w.exec(store, id[:], int64(at.Hop), toMicros(at.Deadline), toMicros(at.Due))
+		_, err = w.exec(store, id[:], int64(at.Hop), toMicros(at.Deadline), toMicros(at.Due), string(at.Priority), at.QueuedFor)
 	}
 	return err
 }
 
 // scheduleRouteAdvance schedules the delivery's fallback route, if it has one, to be advanced now.
 func (w *writer) scheduleRouteAdvance(h *queueRow) error {
-	const wake = `UPDATE route SET due = min(due, ?) WHERE nid = ?`
 	t, err := w.termsByID(h.terms, "")
-	if err == nil && t.Hop > 0 {
-		_, err = w.exec(wake, toMicros(w.now), h.id.Notification[:])
+	if err != nil || t.Hop == 0 {
+		return err
 	}
+	return w.wakeRoute(h.id.Notification, 0)
+}
+
+// wakeRoute makes a notification's route due after the given delay at the latest.
+func (w *writer) wakeRoute(id notifier.ID, after time.Duration) error {
+	const wake = `UPDATE route SET due = min(due, ?) WHERE nid = ?`
+	_, err := w.exec(wake, toMicros(w.now.Add(after)), id[:])
 	return err
 }

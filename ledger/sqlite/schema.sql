@@ -324,9 +324,12 @@ CREATE TABLE route (
   nid BLOB PRIMARY KEY,                  -- the notification's ID
   hop INTEGER NOT NULL,                  -- the active hop
   deadline INTEGER NOT NULL,             -- when the next hop starts; not set while the timer is stopped
-  due INTEGER NOT NULL                   -- when the sweep next evaluates the route
+  due INTEGER NOT NULL,                  -- when the sweep next evaluates the route
+  priority TEXT NOT NULL DEFAULT 'normal', -- the notification's priority; higher priorities are evaluated first
+  queued_for TEXT                        -- the account for which a bulk hop is queued; the sweep reads these routes only if it fails
 ) WITHOUT ROWID;
-CREATE INDEX route_due ON route (due);
+CREATE INDEX route_priority ON route (priority, due);
+CREATE INDEX route_queued ON route (queued_for) WHERE queued_for IS NOT NULL;
 
 -- Current and ended suppressions. One is active per subject, channel, type and cause.
 CREATE TABLE suppression (

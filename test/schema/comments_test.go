@@ -99,6 +99,8 @@ var sharedComments = map[string]string{
 	"route.hop":               "the active hop",
 	"route.deadline":          "when the next hop starts; not set while the timer is stopped",
 	"route.due":               "when the sweep next evaluates the route",
+	"route.priority":          "the notification's priority; higher priorities are evaluated first",
+	"route.queued_for":        "the account for which a bulk hop is queued; the sweep reads these routes only if it fails",
 	"suppression":             "Current and ended suppressions. One is active per subject, channel, type and cause.",
 	"suppression.subject":     "a digest of the tenant and the address or recipient",
 	"suppression.evidence":    "a free-text justification",

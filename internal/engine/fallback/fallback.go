@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -24,11 +23,14 @@ import (
 )
 
 const (
-	// dueBatch is how many notifications with a due route are read from the ledger at a time.
-	dueBatch = 256
-	// concurrency limits how many routes the sweep updates at once, so that database connections
-	// remain available for sending.
-	concurrency = 8
+	// batchSize is how many routes share a commit.
+	batchSize = 128
+	// queueSize is how many routes may wait for a batch before their workers must wait too.
+	queueSize = 4 * batchSize
+	// maxSingleFailures is the number of consecutive routes that must fail for the ledger to count as unavailable.
+	maxSingleFailures = 3
+	// lingerThreshold is the batch size that indicates high load.
+	lingerThreshold = 3
 	// failoverDelay is how long after a failure an account may take to fail over. If it has not by then, the failure
 	// concerned only that delivery.
 	failoverDelay = time.Minute
@@ -46,14 +48,59 @@ type Advancer struct {
 	// Before and After run around each ledger write, so that tests can crash the process there.
 	Before, After func()
 
+	// Linger is how long a partial batch waits for more routes under load.
+	Linger time.Duration
+
+	queue chan notifier.ID
 	// failedOver maps an account.Key to the time.Time at which the sweep last found the account failed over.
 	failedOver sync.Map
 }
 
-// Advance moves a notification on to its next channel if its route requires that. It returns
-// false if the route could not be checked, in which case the sweep tries again later. With
-// reopen, it also evaluates a notification whose route has ended or that has none.
-func (a *Advancer) Advance(ctx context.Context, id notifier.ID, reopen bool) bool {
+// Start makes the advancer ready for HopEnded, and returns the function that advances the enqueued routes in batches.
+// That function returns once stop is closed and the queue is empty.
+func (a *Advancer) Start() (run func(stop <-chan struct{})) {
+	a.queue = make(chan notifier.ID, queueSize)
+	return func(stop <-chan struct{}) {
+		for ids := make([]notifier.ID, 0, batchSize); ; {
+			busy := len(ids) >= lingerThreshold
+			select {
+			case id := <-a.queue:
+				ids = append(ids[:0], id)
+			case <-stop:
+				if ids, busy = ids[:0], false; len(a.queue) == 0 {
+					return
+				}
+			}
+			if busy && len(a.queue) < batchSize {
+				time.Sleep(a.Linger)
+			}
+			for len(ids) < batchSize && len(a.queue) > 0 {
+				ids = append(ids, <-a.queue)
+			}
+			a.advanceAll(context.Background(), ids)
+		}
+	}
+}
+
+// HopEnded advances the route of a delivery that a worker has ended. It normally returns before that is done, so
+// that many routes share a commit.
+func (a *Advancer) HopEnded(ctx context.Context, d *notifier.Delivery) {
+	if d.RedriveOf != (notifier.DeliveryID{}) {
+		a.Reopen(ctx, d.ID.Notification) // a redrive may have no open route
+		return
+	}
+	a.queue <- d.ID.Notification
+}
+
+// Reopen applies the routing rules to a notification, even if its route has ended or it has none. It returns false if
+// the route could not be checked.
+func (a *Advancer) Reopen(ctx context.Context, id notifier.ID) bool {
+	return a.advance(ctx, []notifier.ID{id}, true)
+}
+
+// advance moves notifications on to their next channel if their routes require that. It returns false if the routes
+// could not be checked, in which case the sweep tries again later.
+func (a *Advancer) advance(ctx context.Context, ids []notifier.ID, reopen bool) bool {
 	if a.Router == nil {
 		return true
 	}
@@ -65,13 +112,10 @@ func (a *Advancer) Advance(ctx context.Context, id notifier.ID, reopen bool) boo
 	a.Before()
 	writeCtx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	result, err := a.Router.AdvanceRoute(writeCtx, id, route.Options{Paused: a.Pauses.Paused, Failing: a.isFailing, Covered: a.isCovered, Reopen: reopen})
+	result, err := a.Router.AdvanceRoutes(writeCtx, ids, route.Options{Paused: a.Pauses.Paused, Failing: a.isFailing, Covered: a.isCovered, Reopen: reopen})
 	a.After()
-	if err != nil {
-		if ctx.Err() == nil {
-			a.Log.Error("failed to advance route", "notification", id.String(), "err", err)
-		}
-		return false
+	if err != nil && ctx.Err() == nil {
+		a.Log.Error("failed to advance route", "notification", ids[0].String(), "batch", len(ids), "err", err)
 	}
 	for i := range result.Ended {
 		a.Stats.RecordSwept(&result.Ended[i])
@@ -84,7 +128,7 @@ func (a *Advancer) Advance(ctx context.Context, id notifier.ID, reopen bool) boo
 			next.DueAt(lane.Priority, time.Now())
 		}
 	}
-	return true
+	return err == nil
 }
 
 // isFailing reports whether a lane's account is missing from this node's configuration, or is currently blocked
@@ -109,46 +153,51 @@ func (a *Advancer) isCovered(lane notifier.Lane, age time.Duration) bool {
 	return age < failoverDelay || ok && now.Sub(last.(time.Time)) <= age
 }
 
-// AdvanceDue updates every route that is due for a check, starting its next channel if necessary.
-// It starts no new work after timeLimit, so that a backlog does not hold up the rest of the
-// sweep.
+// AdvanceDue updates every route that is due for a check, by priority, and then the bulk routes that are queued for a
+// failing account. It starts no new work after timeLimit, so that a backlog does not hold up the rest of the sweep.
 func (a *Advancer) AdvanceDue(ctx context.Context, timeLimit time.Duration) {
 	if a.Router == nil {
 		return
 	}
-	for key, provider := range a.Accounts {
-		if now := time.Now(); provider.FailedOver(now) {
-			a.failedOver.Store(key, now)
-		}
-	}
-	for deadline := time.Now().Add(timeLimit); ; {
-		ids, err := store.Query(ctx, func(ctx context.Context) ([]notifier.ID, error) { return a.Router.DueRoutes(ctx, dueBatch) })
+	for deadline := time.Now().Add(timeLimit); time.Now().Before(deadline); {
+		working := a.checkAccounts()
+		ids, err := store.Query(ctx, func(ctx context.Context) ([]notifier.ID, error) {
+			return a.Router.RoutesToAdvance(ctx, working, batchSize)
+		})
 		if err != nil && ctx.Err() == nil {
 			a.Log.Error("failed to read due routes", "err", err)
 		}
-		if a.advanceAll(ctx, ids, deadline) < dueBatch {
+		if len(ids) == 0 || !a.advanceAll(ctx, ids) || len(ids) < batchSize {
 			return
 		}
 	}
 }
 
-// advanceAll updates the routes of the given notifications until the deadline, and returns the
-// number of successful updates. Each goroutine tries one route even after the deadline, so that a
-// slow ledger cannot stop all progress.
-func (a *Advancer) advanceAll(ctx context.Context, ids []notifier.ID, deadline time.Time) int {
-	// All nodes read the same list. A random order keeps them from queuing for the same locks.
-	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
-	var workers sync.WaitGroup
-	var advanced atomic.Int64
-	for first := range min(concurrency, len(ids)) {
-		workers.Go(func() {
-			for i := first; i < len(ids) && (i == first || time.Now().Before(deadline)); i += concurrency {
-				if a.Advance(ctx, ids[i], false) {
-					advanced.Add(1)
-				}
-			}
-		})
+// checkAccounts notes the accounts that are failed over, and returns the names of those that are not failing.
+func (a *Advancer) checkAccounts() []string {
+	working := make([]string, 0, len(a.Accounts))
+	for key, provider := range a.Accounts {
+		if now := time.Now(); provider.FailedOver(now) {
+			a.failedOver.Store(key, now)
+		}
+		if !a.isFailing(notifier.Lane{Channel: key.Channel, Account: key.Name}) {
+			working = append(working, route.AccountName(key.Channel, key.Name))
+		}
 	}
-	workers.Wait()
-	return int(advanced.Load())
+	return working
+}
+
+// advanceAll advances a batch of routes and reports whether that succeeded. If not, it tries them one at a time in a
+// random order, so that a route that is locked or unreadable does not block the others.
+func (a *Advancer) advanceAll(ctx context.Context, ids []notifier.ID) bool {
+	if a.advance(ctx, ids, false) {
+		return true
+	}
+	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+	for i, failures := 0, 0; len(ids) > 1 && i < len(ids) && failures < maxSingleFailures; i++ {
+		if failures++; a.advance(ctx, ids[i:i+1], false) {
+			failures = 0
+		}
+	}
+	return false
 }

@@ -153,22 +153,22 @@ type BatchReader interface {
 
 // Admitter keeps an old update about an entity from being sent after a newer one.
 type Admitter interface {
-	// Admit decides whether a leased delivery may be attempted. It returns ReasonNone if so,
+	// AdmitAll decides for each leased delivery whether it may be attempted. The reason is ReasonNone if so,
 	// ReasonStale if another notification has superseded it, and ReasonEntityBusy while an
 	// earlier version is in flight on the same channel. It is idempotent and does not change
-	// the delivery.
-	Admit(ctx context.Context, d *notifier.Delivery) (notifier.Reason, error)
+	// the deliveries.
+	AdmitAll(ctx context.Context, all []*notifier.Delivery) ([]notifier.Reason, error)
 }
 
 // Router moves notifications with "route: first" on to their next fallback channel.
 type Router interface {
-	// AdvanceRoute moves a notification on to its next channel if its route requires that, and
+	// AdvanceRoutes moves notifications on to their next channel if their routes require that, and
 	// ends the deliveries that have become unnecessary. It is idempotent and may be called at
 	// any time.
-	AdvanceRoute(ctx context.Context, id notifier.ID, o route.Options) (route.Result, error)
-	// DueRoutes returns up to limit notifications that are due for a check of whether to fall
-	// back to their next channel, most overdue first.
-	DueRoutes(ctx context.Context, limit int) ([]notifier.ID, error)
+	AdvanceRoutes(ctx context.Context, ids []notifier.ID, o route.Options) (route.Result, error)
+	// RoutesToAdvance returns up to limit notifications that are due for a check of whether to fall
+	// back to their next channel, by priority, and then those queued for an account that is not in working.
+	RoutesToAdvance(ctx context.Context, working []string, limit int) ([]notifier.ID, error)
 }
 
 // RequireUpgrade returns an API error unless the ledger can store notifications for which

@@ -34,7 +34,15 @@ type Position struct {
 	Deadline time.Time
 	// Due is when the route must be evaluated again.
 	Due time.Time
+	// Priority orders the evaluation of due routes.
+	Priority notifier.Priority
+	// QueuedFor is the AccountName of a bulk hop that only waits in its queue. Such a route is not polled. The end of
+	// a lease makes it due, and the sweep evaluates it if the account fails.
+	QueuedFor string
 }
+
+// AccountName identifies an account in Position.QueuedFor.
+func AccountName(ch notifier.Channel, account string) string { return string(ch) + "." + account }
 
 // Delivery is the stored state of one delivery. ExpiresAt is set only if it is unfinished.
 type Delivery struct {
@@ -184,7 +192,7 @@ func (n *Notification) Correctable() bool {
 	return class == notifier.ClassDeclined || class == notifier.ClassFailed
 }
 
-// Result describes the changes made by advancing a route.
+// Result describes the changes made by advancing routes.
 type Result struct {
 	// Ended lists the deliveries that were ended, and Created the new ones.
 	Ended, Created []notifier.Swept
@@ -192,8 +200,8 @@ type Result struct {
 	Started []notifier.Lane
 }
 
-// Result returns the changes that storing the plan makes.
-func (p *Plan) Result() (r Result) {
+// Add adds the changes that storing a plan makes.
+func (r *Result) Add(p *Plan) {
 	describe := func(d *Delivery, state notifier.State, reason notifier.Reason) notifier.Swept {
 		return notifier.Swept{ID: d.ID, Tenant: d.Tenant, Type: d.Type, Order: d.Order, Lane: d.Lane, Fence: d.Fence, EffectKey: d.EffectKey,
 			Tombstone: d.Terms.Tombstone, State: state, Reason: reason, Maybe: d.View.PossibleEffects, Hop: d.Terms.Hop}
@@ -209,7 +217,6 @@ func (p *Plan) Result() (r Result) {
 			r.Started = append(r.Started, d.Lane)
 		}
 	}
-	return r
 }
 
 func (d *Delivery) isUnfinished() bool { return !d.View.State.Finished() }
@@ -232,5 +239,8 @@ func (n *Notification) filterDeliveries(match func(*Delivery) bool) []*Delivery 
 }
 
 func (n *Notification) setPosition(at Position) {
+	if at.Hop > 0 {
+		at.Priority = n.Deliveries[0].Lane.Priority
+	}
 	n.Position, n.Plan.Moved = at, n.Plan.Moved || at != n.Position
 }

@@ -32,13 +32,16 @@ type Options struct {
 	Reopen bool
 }
 
+// WakeDelay is how long after Completion.WakeRoute a route becomes due. Its worker has normally advanced it by then.
+const WakeDelay = time.Second
+
 // FindSuppression returns the cause of the suppression that would apply if a stored delivery
 // were leased now, or "" if there is none.
 type FindSuppression func(*Delivery) (notifier.SuppressionCause, error)
 
-// Postpones reports whether waiting for reason r postpones a hop's deadline. Such a wait is
+// postpones reports whether waiting for reason r postpones a hop's deadline. Such a wait is
 // deliberate and does not indicate a failing provider.
-func Postpones(r notifier.Reason) bool {
+func postpones(r notifier.Reason) bool {
 	return r == notifier.ReasonScheduled || r == notifier.ReasonQuietHours || r == notifier.ReasonCap || r == notifier.ReasonPaused
 }
 
@@ -67,7 +70,7 @@ func Begin(d *notifier.Delivery, start time.Time) Position {
 	if d.Terms.GiveUpAfter > 0 && start.Before(deadline) {
 		deadline = start.Add(min(d.Terms.GiveUpAfter, deadline.Sub(start)/2))
 	}
-	return Position{Hop: d.Terms.Hop, Deadline: deadline, Due: deadline}
+	return Position{Hop: d.Terms.Hop, Deadline: deadline, Due: deadline, Priority: d.Lane.Priority}
 }
 
 // Advance plans the next step of the notification's route.
@@ -277,29 +280,39 @@ func scheduleNextCheck(at Position, active []*Delivery, now time.Time, o Options
 		if d.Cancel != notifier.ReasonNone {
 			continue // already abandoned
 		}
-		// Polling backs off, because a pause or a backlog can hold millions of routes.
-		poll := now.Add(max(min(now.Sub(d.SendAt)/4, d.ExpiresAt.Sub(now)/4, maxPoll), d.SendAt.Sub(now), minPoll))
+		queued := d.isQueuedBulk(now, o)
+		stopped := d.stopTimer(at.Hop, queued, now)
 		waiting, reason := d.Due.After(now), d.View.Reason
 		// The stored reason is not enough: it is set only when a worker leases the delivery.
 		if o.Paused != nil && o.Paused(&d.Delivery) || waiting && (reason == notifier.ReasonPaused || reason == notifier.ReasonRedisDown) {
-			return Position{Hop: at.Hop, Due: poll}
+			return stopped
 		}
 		start := now
-		if waiting && Postpones(reason) {
+		if waiting && postpones(reason) {
 			start = d.Due
 		}
 		own := Position{Hop: at.Hop, Deadline: at.Deadline, Due: at.Deadline}
 		if start = d.Terms.Quiet.NextAllowed(start); start.After(now) || at.Deadline.IsZero() {
 			own = Begin(&d.Delivery, start)
 		}
-		if !start.After(now) && d.isQueuedBulk(now, o) {
-			own = Position{Hop: at.Hop, Due: poll}
+		if !start.After(now) && queued {
+			own = stopped
 		}
 		if own.Due.After(next.Due) {
 			next = own
 		}
 	}
 	return next
+}
+
+// stopTimer returns the position of a route whose timer is stopped while d waits. A pause or a backlog can hold
+// millions of routes, so polling backs off, and a queued bulk hop is left alone until half its lifetime has passed.
+func (d *Delivery) stopTimer(hop int, queuedBulk bool, now time.Time) Position {
+	if queuedBulk && d.Fails == 0 {
+		untilHalf := d.ExpiresAt.Sub(d.SendAt)/2 - now.Sub(d.SendAt)
+		return Position{Hop: hop, Due: now.Add(max(untilHalf, minPoll)), QueuedFor: AccountName(d.Lane.Channel, d.Lane.Account)}
+	}
+	return Position{Hop: hop, Due: now.Add(max(min(now.Sub(d.SendAt)/4, d.ExpiresAt.Sub(now)/4, maxPoll), d.SendAt.Sub(now), minPoll))}
 }
 
 // isQueuedBulk reports whether d is a bulk delivery in the first half of its lifetime that is delayed only by

@@ -154,12 +154,12 @@ var graph = map[string]imports{
 			"internal/engine/clock", "internal/engine/coord", "internal/engine/evidence", "internal/engine/fallback",
 			"internal/engine/fanouts", "internal/engine/filecache", "internal/engine/pause", "internal/engine/stats",
 			"internal/engine/store", "internal/engine/suppression", "internal/reach", "internal/request", "internal/storage/attachment",
-			"internal/text/spelling", "internal/workers", "ledger", "policy", "rates", "templates",
+			"internal/storage/corrupt", "internal/text/spelling", "internal/workers", "ledger", "policy", "rates", "templates",
 		},
 		theirs: []string{"golang.org/x/sync", prometheus},
 		tests: []string{
-			"channels/email", "channels/simulate", "channels/sms", "internal/ingress/calls", "internal/reconcile", "internal/storage/action", "internal/tally",
-			"ledger/postgres", "ledger/sqlite", "redisscript", "servertest",
+			"channels/email", "channels/simulate", "channels/sms", "internal/ingress/calls", "internal/reconcile", "internal/storage/action",
+			"internal/tally", "ledger/postgres", "ledger/sqlite", "redisscript", "servertest", pgx,
 		},
 	},
 	"examples":      {},
@@ -193,7 +193,7 @@ var graph = map[string]imports{
 	"internal/engine/clock":     {theirs: []string{sys}},
 	"internal/engine/coord": {
 		ours:  []string{".", "caps", "claims", "internal/engine/clock", "internal/engine/store", "internal/request", "ledger", "policy"},
-		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
+		tests: []string{"internal/engine/enginetest", "ledger/sqlite", "redisscript", "servertest"},
 	},
 	"internal/engine/enginetest": {
 		ours: []string{".", "internal/engine/account", "internal/engine/store", "internal/request", "ledger", "policy"},
@@ -343,7 +343,8 @@ var graph = map[string]imports{
 	"internal/server/tracing":     {ours: []string{".", "internal/ingress/calls", "internal/text/serverurl"}, theirs: []string{grpc, otel}},
 	"internal/storage/action":     {ours: []string{"."}},
 	"internal/storage/addressee":  {ours: []string{"."}},
-	"internal/storage/attachment": {ours: []string{"."}},
+	"internal/storage/attachment": {ours: []string{".", "internal/storage/corrupt"}},
+	"internal/storage/corrupt":    {ours: []string{"."}},
 	"internal/storage/fanout":     {ours: []string{".", "internal/reach", "ledger"}},
 	"internal/storage/feed":       {ours: []string{".", "ledger"}},
 	"internal/storage/flow":       {ours: []string{"."}},
@@ -352,6 +353,7 @@ var graph = map[string]imports{
 	"internal/tally":              {ours: []string{"."}},
 	"internal/testkit":            {ours: []string{"."}, theirs: []string{"github.com/klauspost/compress"}},
 	"internal/testkit/golden":     {ours: []string{"strictyaml"}, theirs: []string{gocmp, "golang.org/x/tools"}},
+	"internal/testkit/growth":     {ours: []string{".", "ledger", "ledger/ledgertest"}},
 	"internal/testkit/uitest":     {ours: []string{"internal/testkit", "servertest/browser"}, theirs: []string{"github.com/chromedp/chromedp"}},
 	"internal/text/cell":          {ours: []string{"internal/text/localize"}},
 	"internal/text/keyfile":       {ours: []string{"internal/text/textfile"}},
@@ -393,7 +395,8 @@ var graph = map[string]imports{
 	},
 	"internal/tools/schema": {
 		ours: []string{
-			".", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/server/config", "policy", "strictyaml",
+			".", "internal/provider/channeltable", "internal/provider/mailevent", "internal/provider/pushoptions", "internal/server/config",
+			"policy", "strictyaml",
 		},
 		theirs: []string{"github.com/invopop/jsonschema"},
 		tests:  []string{"github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/tools", yaml},
@@ -403,7 +406,7 @@ var graph = map[string]imports{
 	},
 	"internal/tools/storeclock": {},
 	"internal/workers":          {},
-	"ledger":                    {ours: []string{".", "internal/reach"}},
+	"ledger":                    {ours: []string{".", "internal/reach", "internal/storage/corrupt"}},
 	"ledger/ledgertest": {
 		ours: []string{
 			".", "internal/engine/store", "internal/storage/action", "internal/storage/addressee", "internal/storage/fanout",
@@ -414,19 +417,20 @@ var graph = map[string]imports{
 	"ledger/postgres": {
 		ours: []string{
 			".", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
-			"internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park", "internal/storage/route",
-			"internal/text/serverurl", "ledger",
+			"internal/storage/corrupt", "internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park",
+			"internal/storage/route", "internal/text/serverurl", "ledger",
 		},
 		theirs: []string{pgx, sys},
-		tests:  []string{"internal/testkit", "ledger/ledgertest", "servertest"},
+		tests:  []string{"internal/testkit", "internal/testkit/growth", "ledger/ledgertest", "servertest"},
 	},
 	"ledger/sqlite": {
 		ours: []string{
 			".", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
-			"internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park", "internal/storage/route", "ledger",
+			"internal/storage/corrupt", "internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park",
+			"internal/storage/route", "ledger",
 		},
 		theirs: []string{"github.com/klauspost/compress", "modernc.org/libc", "modernc.org/sqlite", sys},
-		tests:  []string{"internal/testkit", "ledger/ledgertest"},
+		tests:  []string{"internal/testkit", "internal/testkit/growth", "ledger/ledgertest"},
 	},
 	"policy": {
 		ours: []string{
@@ -599,6 +603,9 @@ func TestImports_GraphIsAStar(t *testing.T) {
 		for _, folder := range rules.ours {
 			if _, ok := graph[folder]; !ok {
 				t.Errorf("%s may import %s, which is not in the graph", dir, folder)
+			}
+			if folder == "ledger/ledgertest" && strings.HasPrefix(dir, "internal/testkit/") {
+				continue // both are test support, and neither implements a ledger
 			}
 			if folder == "delivery" || folder == "api" || strings.HasPrefix(folder, "ledger/") {
 				t.Errorf("%s may import %s, which only %v may", dir, folder, middle)

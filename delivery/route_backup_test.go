@@ -59,6 +59,13 @@ func TestRoute_BulkWithBackup(t *testing.T) {
 		p.sleep(20 * time.Second)
 		p.wantFallbacks(ids, count)
 	}, workingSMS)
+	runPair(t, "the backup fails while the campaign is queued", func(p *providerPair) {
+		ids := sendCampaign(p, 30)
+		p.sleep(5 * time.Second)
+		p.backup.set(unreachable)
+		p.sleep(30 * time.Second)
+		p.wantFallbacks(ids[20:], 10)
+	}, slowBackup, workingSMS, forced)
 	runPair(t, "the backup defers the message", func(p *providerPair) {
 		p.backup.set(greylisting)
 		ids := sendCampaign(p, 1)

@@ -75,7 +75,7 @@ var entityRows = []row{
 		wantReasons(slices.Concat(first, second), admitted, admitted, admitted, admitted)
 		wantReasons(slices.Concat(leaseVersion(2, 2, lane, smsLane), first[:1], leaseVersion(1, 2, lane, smsLane)), busy, busy, stale, busy, admitted)
 	}},
-	{"the first of the highest versions wins, within and across batches", func(w *world) {
+	{"of equal highest versions the first is kept, within and across batches", func(w *world) {
 		w.accept(w.versionedIntent("a", 1), w.versionedIntent("c", 3), w.versionedIntent("b", 3), w.versionedIntent("d", 2))
 		w.accept(w.versionedIntent("e", 3))
 		w.wantAllStaleExcept(5, "c")
@@ -93,12 +93,12 @@ var entityRows = []row{
 		accepts.Wait()
 		w.wantAllStaleExcept(5, "5")
 	}},
-	{"a reused key does not raise the version", func(w *world) {
+	{"a request that reuses an idempotency key does not raise the entity's version", func(w *world) {
 		w.accept(w.versionedIntent("a", 1))
 		w.accept(w.versionedIntent("a", 9), w.versionedIntent("b", 2))
 		w.wantAllStaleExcept(2, "b")
 	}},
-	{"versions outlive idempotency keys", func(w *world) {
+	{"an entity's version is remembered after its idempotency key expires", func(w *world) {
 		w.accept(w.versionedIntent("a", 2))
 		w.complete(me, w.sentCompletion(w.leaseHold(me)))
 		w.advanceClock(keepFor + 2*expiry)
@@ -127,7 +127,7 @@ var entityRows = []row{
 		w.wantAdmit(newer, notifier.ReasonNone)
 		w.wantAdmit(w.leaseOnlyDue(me), notifier.ReasonStale)
 	}},
-	{"a permit blocks a newer version for one lease only", func(w *world) {
+	{"an older version's permit blocks a newer version for at most one lease period", func(w *world) {
 		in := w.versionedIntent("a", 1)
 		in.Order, in.Deliveries[0].Order = claimFirst, claimFirst
 		w.accept(in)

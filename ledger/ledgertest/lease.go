@@ -9,7 +9,7 @@ import (
 )
 
 var leaseRows = []row{
-	{"a due delivery is leased whole, with fence, owner and time", func(w *world) {
+	{"a lease returns the full delivery with its fence and lease time", func(w *world) {
 		in := w.newIntent("k", claimFirst, 1)
 		s := w.accept(in)[0]
 		accepted := w.clock.Now()
@@ -24,7 +24,7 @@ var leaseRows = []row{
 			w.Errorf("got %+v, want it sending, with an attempt of mine in flight", d)
 		}
 	}},
-	{"each delivery keeps its redis_down rule", func(w *world) {
+	{"a leased delivery has the redis_down setting that it was accepted with", func(w *world) {
 		a, b := w.newIntent("a", sendFirst, 1), w.newIntent("b", sendFirst, 1)
 		b.Deliveries[0].Terms.RedisDown = notifier.RedisDownWait
 		w.accept(a, b)
@@ -33,7 +33,7 @@ var leaseRows = []row{
 			w.Errorf("got %q and %q, want proceed and wait", got[0].Terms.RedisDown, got[1].Terms.RedisDown)
 		}
 	}},
-	{"two deliveries keep their own links", func(w *world) {
+	{"each leased delivery has its own unsubscribe link", func(w *world) {
 		a, b := w.newIntent("a", sendFirst, 1), w.newIntent("b", sendFirst, 1)
 		b.Deliveries[0].Terms.Unsubscribe = "https://notify.example.com/unsubscribe/"
 		w.accept(a, b)
@@ -62,7 +62,7 @@ var leaseRows = []row{
 		}
 		wantEqual(w, "order", got, []notifier.ID{ids[3], ids[1], ids[2], ids[0]})
 	}},
-	{"at most the limit", func(w *world) {
+	{"Lease returns no more deliveries than its limit", func(w *world) {
 		w.accept(w.newIntent("k", sendFirst, 5))
 		if got := w.lease(3, me); len(got) != 3 {
 			w.Errorf("leased %d, want 3", len(got))
@@ -72,7 +72,7 @@ var leaseRows = []row{
 			w.Errorf("leased %d, want the 2 that are left", len(got))
 		}
 	}},
-	{"only of the lane", func(w *world) {
+	{"Lease returns only deliveries of the requested channel, account and priority", func(w *world) {
 		others := []notifier.Lane{
 			{Channel: notifier.ChannelEmail, Account: "shop", Priority: notifier.PriorityNormal},
 			{Channel: notifier.ChannelAPNs, Account: "other", Priority: notifier.PriorityNormal},
@@ -91,7 +91,7 @@ var leaseRows = []row{
 			}
 		}
 	}},
-	{"the fence grows over returns and sweeps", func(w *world) {
+	{"the fence increases with each lease, including after returns and sweeps", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.returnLease(me, notifier.Return{Hold: l.Hold()})
 		if l = w.leaseOnlyDue(me); l.Fence != 2 {
@@ -103,16 +103,16 @@ var leaseRows = []row{
 			w.Errorf("got fence %d after a sweep, want 3", l.Fence)
 		}
 	}},
-	{"not past its expiry", func(w *world) {
+	{"an expired delivery is not leased", func(w *world) {
 		w.acceptPending(sendFirst)
 		w.advanceClock(expiry)
 		w.wantNoLeases("expired deliveries", w.lease(10, me))
 	}},
-	{"not when cancelled", func(w *world) {
+	{"a cancelled delivery is not leased", func(w *world) {
 		w.cancel(w.acceptPending(sendFirst))
 		w.wantNoLeases("cancelled deliveries", w.lease(10, me))
 	}},
-	{"counts of earlier attempts come along", func(w *world) {
+	{"a lease includes the counts of earlier attempts", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, notifier.Return{Hold: l.Hold(), Try: true, Maybe: true, Fail: true, Record: true})
 		l = w.leaseOnlyDue(me)
@@ -121,7 +121,7 @@ var leaseRows = []row{
 			w.Errorf("got tries %d, maybe %d, fails %d; want 1, 1, 2", l.Tries, l.Maybe, l.Fails)
 		}
 	}},
-	{"two leasers never share one", func(w *world) {
+	{"concurrent workers never lease the same delivery", func(w *world) {
 		for i := range 100 {
 			w.accept(w.newIntent(strconv.Itoa(i), sendFirst, 1))
 		}
@@ -182,7 +182,7 @@ var leaseRows = []row{
 			lane: now, bulk: now.Add(time.Minute), high: now.Add(leaseFor + time.Second),
 		})
 	}},
-	{"lanes without anything open are not listed", func(w *world) {
+	{"Lanes omits lanes without unfinished deliveries", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.complete(me, w.sentCompletion(l.Hold()))
 		if got, err := w.l.Lanes(w.ctx); err != nil || len(got) != 0 {
@@ -207,7 +207,7 @@ var renewRows = []row{
 			w.Errorf("swept %d, want 1", len(got))
 		}
 	}},
-	{"a lapsed lease that was not swept is still mine", func(w *world) {
+	{"an expired lease can be renewed until it is swept", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(2 * leaseFor)
 		if !w.renew(me, l.Hold()) {
@@ -217,7 +217,7 @@ var renewRows = []row{
 			w.Errorf("swept %+v, want none", got)
 		}
 	}},
-	{"other owners, other fences and ended leases cannot renew", func(w *world) {
+	{"renewal fails for another owner, another fence or an ended lease", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		if w.renew(you, l.Hold()) || w.renew(me, notifier.Hold{ID: l.ID, Fence: l.Fence + 1}) {
 			w.Error("renewed what is not the caller's")
@@ -238,7 +238,7 @@ var renewRows = []row{
 			w.Error("renewed a finished delivery's lease")
 		}
 	}},
-	{"never a permit", func(w *world) {
+	{"a lease cannot be renewed once it has a permit", func(w *world) {
 		l := w.acceptPermitted()
 		if w.renew(me, l.Hold()) {
 			w.Error("renewed a permit")
@@ -248,7 +248,7 @@ var renewRows = []row{
 			w.Errorf("swept %+v, want the permit", got)
 		}
 	}},
-	{"each hold has its own result", func(w *world) {
+	{"a batch of renewals returns a separate result for each lease", func(w *world) {
 		w.accept(w.newIntent("k", sendFirst, 2))
 		l := w.lease(2, me)
 		got, err := w.l.Renew(w.ctx, me, []notifier.Hold{{ID: l[1].ID, Fence: 9}, l[0].Hold(), l[1].Hold()})

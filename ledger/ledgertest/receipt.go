@@ -47,7 +47,7 @@ const (
 )
 
 var receiptRows = append([]row{
-	{"a receipt marks a delivery as delivered, and a late one does not undo that", func(w *world) {
+	{"a receipt marks a delivery as delivered, and a later sent receipt does not undo that", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.complete(me, w.sentCompletion(l.Hold()))
 		attempts := len(w.deliveryState(l.ID).Attempts)
@@ -70,7 +70,7 @@ var receiptRows = append([]row{
 			w.Errorf("got %q, %v; want delivered", n.State, n.Counts)
 		}
 	}},
-	{"a receipt can reject a sent delivery", func(w *world) {
+	{"a failure receipt changes a sent delivery to rejected", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.permit(me, l.Hold())
 		w.complete(me, w.sentCompletion(l.Hold()))
@@ -118,12 +118,12 @@ var receiptRows = append([]row{
 			}
 		}
 	}},
-	{"a lookup resolves an unknown outcome", func(w *world) {
+	{"a provider lookup resolves an unknown outcome", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
 		w.wantNoUnknownsOrBacklog()
 	}},
-	{"a receipt that comes before the outcome counts once that is written", func(w *world) {
+	{"a receipt that arrives before the outcome applies once the outcome is recorded", func(w *world) {
 		l := w.acceptPermitted()
 		w.storeReceipt(newReceipt(l.ID, "p-1", delivered, noReason))
 		w.wantState(l.ID, notifier.StateSending, noReason, 1)
@@ -140,7 +140,7 @@ var receiptRows = append([]row{
 		w.storeReceipt(newReceipt(l.ID, "p-1", delivered, noReason))
 		w.wantState(l.ID, notifier.StateSuppressed, notifier.ReasonCapped, 0)
 	}},
-	{"a delivery is found by its id, with its whole address", func(w *world) {
+	{"reading a delivery by ID returns its unredacted address", func(w *world) {
 		in := w.newIntent("k", sendFirst, 2)
 		id := notifier.DeliveryID{Notification: w.accept(in)[0].ID, Ordinal: 1}
 		w.lease(2, me)
@@ -157,7 +157,7 @@ var receiptRows = append([]row{
 			}
 		}
 	}},
-	{"a receipt without a delivery is kept, once, and given up after its time", func(w *world) {
+	{"a receipt for a nonexistent delivery is stored once and discarded after its retention period", func(w *world) {
 		stray := newReceipt(notifier.DeliveryID{Notification: notifier.ID{1, 2}}, invalidText, delivered, noReason)
 		for range 2 {
 			if err := w.l.KeepReceipt(w.ctx, stray); err != nil {
@@ -176,7 +176,7 @@ var receiptRows = append([]row{
 			w.Errorf("got %d given up a second time", givenUp)
 		}
 	}},
-	{"a kept receipt is returned until it is dropped", func(w *world) {
+	{"a receipt that arrived before its delivery is listed until it is deleted", func(w *world) {
 		r := newReceipt(w.acceptPending(sendFirst), "p-1", rejected, refusedBy)
 		r.At = w.clock.Now()
 		if err := w.l.KeepReceipt(w.ctx, r); err != nil {

@@ -25,7 +25,7 @@ func cappedCompletion(h notifier.Hold) notifier.Completion {
 }
 
 var redriveRows = []row{
-	{"dead is sent again, as a new delivery that says the same", bothOrders(func(w *world, o notifier.Order) {
+	{"redriving a dead delivery creates a new delivery with the same content", bothOrders(func(w *world, o notifier.Order) {
 		old := w.acceptExhausted(string(o), o)
 		w.accept(w.newIntent("next-"+string(o), o, 2)) // stored directly after the first notification's deliveries
 		at := w.clock.Now()
@@ -57,7 +57,7 @@ var redriveRows = []row{
 		}
 		wantEqual(w, "acts", n.Deliveries[0].Acts, []notifier.ActView{newActView(at, notifier.ActRedrive, "mended")})
 	})},
-	{"said again it finds the one that it made, whatever became of that", func(w *world) {
+	{"repeating a redrive returns the existing copy, even if that was cancelled", func(w *world) {
 		old := w.acceptExhausted("k", sendFirst)
 		id := w.mustRedrive(old.ID)
 		for range 2 {
@@ -70,7 +70,7 @@ var redriveRows = []row{
 			w.Errorf("got %d deliveries, want 2", n)
 		}
 	}},
-	{"a double click makes one", bothOrders(func(w *world, o notifier.Order) {
+	{"two concurrent redrives create one delivery", bothOrders(func(w *world, o notifier.Order) {
 		old := w.acceptExhausted(string(o), o)
 		got, errs := runTwiceConcurrently(func() (notifier.Redriven, error) { return w.redrive(old.ID) })
 		if errs[0] != nil || errs[1] != nil || got[0].ID != got[1].ID || got[0].Already == got[1].Already {
@@ -79,7 +79,7 @@ var redriveRows = []row{
 		l := w.leaseOnlyDue(me)
 		w.complete(me, cappedCompletion(l.Hold()))
 	})},
-	{"a redrive of a redrive", func(w *world) {
+	{"a delivery created by a redrive can be redriven", func(w *world) {
 		in := w.newIntent("k", sendFirst, 2)
 		w.accept(in)
 		for range 3 {
@@ -110,7 +110,7 @@ var redriveRows = []row{
 			w.Errorf("read it by its id: %v", err)
 		}
 	}},
-	{"claim-first unknown only after a person said that it was not sent", func(w *world) {
+	{"an unknown claim_first delivery can be redriven only after it is resolved as not sent", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		w.advanceClock(30 * time.Minute)
 		_, err := w.redrive(l.ID)
@@ -123,7 +123,7 @@ var redriveRows = []row{
 			w.Error("the permit was refused")
 		}
 	}},
-	{"what is known, or still goes on, is not sent again", func(w *world) {
+	{"pending and sent deliveries cannot be redriven", func(w *world) {
 		id := w.acceptPending(sendFirst)
 		_, err := w.redrive(id)
 		w.wantConflict("pending", err, "not ended")
@@ -132,7 +132,7 @@ var redriveRows = []row{
 		_, err = w.redrive(id)
 		w.wantConflict("sent", err, "dead or unknown")
 	}},
-	{"an expired delivery needs a new expiry", bothOrders(func(w *world, o notifier.Order) {
+	{"redriving an expired delivery requires a new expiry", bothOrders(func(w *world, o notifier.Order) {
 		id := notifier.DeliveryID{Notification: w.accept(w.newIntent(string(o), o, 1))[0].ID}
 		w.advanceClock(expiry)
 		w.expire()
@@ -144,7 +144,7 @@ var redriveRows = []row{
 		l := w.leaseOnlyDue(me)
 		w.complete(me, cappedCompletion(l.Hold()))
 	})},
-	{"a rejected claim_first delivery needs proof or a resolution", bothOrders(func(w *world, o notifier.Order) {
+	{"redriving a rejected claim_first delivery requires proof of not sending or a resolution", bothOrders(func(w *world, o notifier.Order) {
 		for _, tc := range []struct {
 			reason          notifier.Reason
 			bounced, proven bool
@@ -184,7 +184,7 @@ var redriveRows = []row{
 		_, err := w.redrive(old.ID)
 		w.wantConflict("delivered", err, "become known")
 	}},
-	{"never past its expiry, which may be moved", func(w *world) {
+	{"a redrive after the notification's expiry requires a new expiry in the future", func(w *world) {
 		old := w.acceptExhausted("k", sendFirst)
 		w.advanceClock(expiry)
 		_, err := w.redrive(old.ID)
@@ -210,7 +210,7 @@ var redriveRows = []row{
 			w.Errorf("got %+v, want it expired", got)
 		}
 	}},
-	{"without its content there is nothing to send", func(w *world) {
+	{"a delivery whose content was deleted cannot be redriven", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.Deliveries[0].Content = json.RawMessage(nil)
 		in.Deliveries[0].Terms.Retry.MaxUnknown = 1
@@ -220,7 +220,7 @@ var redriveRows = []row{
 		_, err := w.redrive(l.ID)
 		w.wantConflict("no content", err, "content has been removed")
 	}},
-	{"caps are spent again", func(w *world) {
+	{"a redrive counts against frequency caps again", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		since := w.clock.Now()
 		for range maxUnknown {
@@ -240,7 +240,7 @@ var redriveRows = []row{
 			w.Errorf("the unit of a new delivery is %s, which the first has taken", unit(1))
 		}
 	}},
-	{"a receipt is about one of them", func(w *world) {
+	{"a receipt applies only to the original or the redrive that it names", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.Deliveries[0].Terms.Retry.MaxUnknown = 1
 		w.accept(in)
@@ -263,7 +263,7 @@ var redriveRows = []row{
 		found, _ := w.keptReceipts()
 		wantEqual(w, "found", found, []notifier.Receipt{r})
 	}},
-	{"the notification is whole by its key, and its key is kept while it is sent again", func(w *world) {
+	{"a redrive is found by the idempotency key, and can be swept and cancelled", func(w *world) {
 		old := w.acceptExhausted("k", sendFirst)
 		id := w.mustRedrive(old.ID)
 		if n := w.readByKey("k"); len(n.Deliveries) != 2 || n.State != notifier.StatePending {

@@ -194,7 +194,7 @@ var routeRows = []row{
 		wantEqual(w, "ended", ended, []string{"sent", "unsubscribed"})
 		wantEqual(w, "started", len(w.lease(10, me)), 2)
 	}},
-	{"accept leases only the first hop", func(w *world) {
+	{"Accept leases only the first hop of a route", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 1, 2)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 3}
 		stored := w.accept(w.newIntent("plain", sendFirst, 1), in, in)[1]
@@ -203,7 +203,7 @@ var routeRows = []row{
 		w.wantRoute(stored.ID, "sending", "sending", hopWaiting)
 		wantEqual(w, "hop", w.readNotification(stored.ID).Deliveries[2].Hop, 2)
 	}},
-	{"accept rejects malformed routes", func(w *world) {
+	{"Accept rejects malformed routes", func(w *world) {
 		endless := w.routedIntent(sendFirst, 1, 2)
 		endless.ExpiresAt = time.Time{}
 		for i, in := range []notifier.Intent{endless, w.routedIntent(sendFirst, 2, 1), w.routedIntent(sendFirst, 0, 1), w.routedIntent(sendFirst, 1, 3)} {
@@ -226,7 +226,7 @@ var routeRows = []row{
 		w.advanceClockAndRoutes(0)
 		wantEqual(w, "open routes", w.advanceClockAndRoutes(expiry), 0)
 	}},
-	{"a hop gets at most half the remaining lifetime", func(w *world) {
+	{"a hop's deadline is at most half the notification's remaining lifetime", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.ExpiresAt = w.clock.Now().Add(giveUpAfter)
 		id := w.accept(in)[0].ID
@@ -265,7 +265,7 @@ var routeRows = []row{
 		w.returnLease(me, notifier.Return{Hold: notifier.Hold{ID: notifier.DeliveryID{Notification: id}, Fence: 2}})
 		w.wantRoute(id, hopGaveUp, "sent")
 	}},
-	{"a late success ends a hop that is still waiting", func(w *world) {
+	{"a late success of an earlier hop ends the hop that is still waiting", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		h := w.leaseAndPermit()
 		w.advanceClockAndRoutes(giveUpAfter)
@@ -282,7 +282,7 @@ var routeRows = []row{
 		w.advanceClockAndRoutes(time.Second)
 		w.wantRoute(id, hopGaveUp, hopDue)
 	}},
-	{"a lost worker stops an at-most-once route", bothOrders(func(w *world, o notifier.Order) {
+	{"a worker crash during a call stops a route whose policy forbids resending", bothOrders(func(w *world, o notifier.Order) {
 		in := w.routedIntent(o, 1, 2)
 		in.Key, in.Deliveries[0].Terms.Unknown = string(o), notifier.UnknownStop
 		id := w.accept(in)[0].ID
@@ -300,7 +300,7 @@ var routeRows = []row{
 		w.advanceClockAndRoutes(0)
 		w.wantRoute(id, hopGaveUp, "cancelled/caller", "sending", hopGaveUp)
 	}},
-	{"send_at and a deferring cap postpone the deadline", func(w *world) {
+	{"send_at and a deferring frequency cap postpone a hop's deadline", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.SendAt = w.clock.Now().Add(time.Minute)
 		id := w.accept(in)[0].ID
@@ -312,7 +312,7 @@ var routeRows = []row{
 		w.advanceClockAndRoutes(time.Second)
 		w.wantRoute(id, hopDue, hopDue)
 	}},
-	{"a hop gets its full time after a pause", func(w *world) {
+	{"a hop's deadline restarts after a pause", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		w.advanceClock(time.Minute)
 		w.advanceRoute(id, func(d *notifier.Delivery) bool {
@@ -323,7 +323,7 @@ var routeRows = []row{
 		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(id, hopDue, hopDue)
 	}},
-	{"quiet hours defer the first lease and the deadline", func(w *world) {
+	{"quiet hours postpone a hop's first lease and its deadline", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		in.Deliveries[0].Terms.Quiet = notifier.QuietHours{From: 8 * 60, To: 9*60 + 10, Zone: "UTC"}
@@ -333,7 +333,7 @@ var routeRows = []row{
 		w.advanceClockAndRoutes(10 * time.Minute)
 		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 1)
 	}},
-	{"claim_first redrives a hop only if no other can take effect", func(w *world) {
+	{"claim_first redrives a hop only if no other hop can reach the recipient", func(w *world) {
 		id := w.accept(w.routedIntent(claimFirst, 1, 2))[0].ID
 		first := w.leaseAndPermit()
 		w.complete(me, rejectedCompletion(first, notifier.ReasonBadContent))
@@ -356,7 +356,7 @@ var routeRows = []row{
 		_, err = w.redrive(parked.ID)
 		w.wantConflict("after another redrive", err, "was sent")
 	}},
-	{"a keyed resend that expires is unknown", func(w *world) {
+	{"a delivery that expires while waiting for a keyed resend ends as unknown", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.Deliveries[0].Terms.Unknown, in.Deliveries[0].Terms.KeyWindow = notifier.UnknownResendKeyed, time.Hour
 		id := w.accept(in)[0].ID

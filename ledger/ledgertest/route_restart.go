@@ -51,7 +51,7 @@ const (
 )
 
 var routeRestartRows = []row{
-	{"a receipt finishes a waiting hop and ends the others", func(w *world) {
+	{"a receipt finishes a hop that is waiting for a retry and ends the other hops", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		h := w.leaseAndPermit()
 		w.returnLease(me, lostResponseReturn(h))
@@ -75,7 +75,7 @@ var routeRestartRows = []row{
 		w.wantRoute(id, hopBounced, hopGaveUp, hopGaveUp, hopBounced, hopGaveUp, hopDue)
 		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 3)
 	}},
-	{"a bounce resumes the earlier hop that it had ended", func(w *world) {
+	{"a bounce resumes the earlier hop that the bounced hop had ended", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		w.returnLease(me, notifier.Return{Hold: w.leaseAndPermit(), Fail: true, Reason: notifier.ReasonBackoff, After: time.Minute})
 		w.advanceClockAndRoutes(giveUpAfter)
@@ -126,7 +126,7 @@ var routeRestartRows = []row{
 		w.storeBounceAndReopenRoute(w.finishHop(w.sentCompletion))
 		w.wantRoute(id, hopExpired, hopExpired, hopBounced, hopGaveUp, hopDue)
 	}},
-	{"a bounce starts nothing late, after a cancel, without content or under claim_first", func(w *world) {
+	{"a bounce starts no hop after expiry, after a cancel, without content or under claim_first", func(w *world) {
 		for name, prepare := range map[string]func(notifier.DeliveryID){
 			"late": func(notifier.DeliveryID) { w.advanceClock(giveUpAfter) }, "cancel": w.cancelWholeNotification, "erased": nil, "claim_first": nil,
 		} {
@@ -145,7 +145,7 @@ var routeRestartRows = []row{
 			w.wantRoute(id, hopBounced, hopGaveUp)
 		}
 	}},
-	{"a bcc on the last hop does not end the first", func(w *world) {
+	{"sending a bcc copy on the last hop does not end the first hop", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.Deliveries[1].Terms.Copy = true
 		id := w.accept(in)[0].ID
@@ -154,7 +154,7 @@ var routeRestartRows = []row{
 		w.finishHop(w.sentCompletion)
 		w.wantRoute(id, "pending/backoff", "sent")
 	}},
-	{"the timer of a bulk hop starts with a failure or at half its lifetime", func(w *world) {
+	{"a bulk hop's deadline starts at its first failure or at half its lifetime", func(w *world) {
 		accept := func(key string) notifier.ID {
 			in := w.routedIntent(claimFirst, 1, 2)
 			in.Key, in.Deliveries[0].Lane.Priority = key, notifier.PriorityBulk
@@ -200,7 +200,7 @@ var routeRestartRows = []row{
 		w.wantConflict("after it failed again", w.redriveInBulk(first), "already restarted")
 		w.mustRedrive(first)
 	}},
-	{"only a redrive by ID overrides an arrival, an unsubscribe or a cancel", func(w *world) {
+	{"only a redrive by ID resends a route that arrived, was unsubscribed or was cancelled", func(w *world) {
 		unsubscribed := func(h notifier.Hold) notifier.Completion {
 			return notifier.Completion{Hold: h, State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: notifier.CauseUnsubscribe}
 		}
@@ -247,7 +247,7 @@ var routeRestartRows = []row{
 		w.noError(err)
 		wantEqual(w, "unreached", page.IDs, want)
 	}},
-	{"a version without an effect can be corrected once", func(w *world) {
+	{"an entity version that reached nobody can be corrected once", func(w *world) {
 		wrong := w.accept(w.versionedIntent("wrong", 3))[0].ID
 		w.accept(w.versionedIntent("too early", 3))
 		w.cancel(notifier.DeliveryID{Notification: w.readByKey("too early").ID})
@@ -257,7 +257,7 @@ var routeRestartRows = []row{
 		w.mustRedrive(notifier.DeliveryID{Notification: wrong})
 		w.wantAllStaleExcept(4, "right")
 	}},
-	{"a version that may have arrived cannot be corrected", func(w *world) {
+	{"an entity version that may have arrived cannot be corrected", func(w *world) {
 		w.accept(w.versionedIntent("wrong", 3))
 		w.returnLease(me, lostResponseReturn(w.leaseHold(me)))
 		w.cancel(notifier.DeliveryID{Notification: w.readByKey("wrong").ID})

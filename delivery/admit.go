@@ -27,6 +27,7 @@ func (w *work) admitVersion() bool {
 	w.faultPoint(admitBefore)
 	reason, err := w.e.admits.Submit(&w.lease.Delivery)
 	w.faultPoint(admitAfter)
+	w.e.health.Failures.Record(store.OpVersion, err)
 	delay := min(time.Duration(w.lease.Fence)*busyStep, maxBusyDelay)
 	if err != nil {
 		reason, delay = notifier.ReasonBackoff, maxBusyDelay

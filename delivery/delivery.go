@@ -176,7 +176,7 @@ func (e *Engine) initServices() (err error) {
 	e.lookups = evidence.NewLookups(e.receipts, cfg.lookups, e.owner)
 	e.files = filecache.New(e.ledger.Files)
 	e.routes = &fallback.Advancer{
-		Router: e.ledger.Router, Accounts: accounts, Pauses: e.pauses, Stats: e.stats, Log: e.log,
+		Router: e.ledger.Router, Accounts: accounts, Pauses: e.pauses, Stats: e.stats, Failures: &e.health.Failures, Log: e.log,
 		Before: func() { faultPoint(advanceBefore, nil) }, After: func() { faultPoint(advanceAfter, nil) },
 	}
 	e.receipts.Advance = e.routes.Reopen

@@ -73,6 +73,7 @@ func (w *work) readDeliveries(ctx context.Context) []notifier.DeliveryState {
 	ctx, cancel := context.WithTimeout(ctx, min(store.Timeout, w.timeLeft()/2))
 	defer cancel()
 	n, err := w.e.ledger.Notification(ctx, w.lease.Tenant, w.lease.ID.Notification)
+	w.e.health.Failures.Record(store.OpNotification, err)
 	if err != nil {
 		w.e.log.Warn("delivery postponed: cannot read its notification", "delivery", w.lease.ID.String(), "err", err)
 		return nil

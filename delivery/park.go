@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 )
 
 // unparkBatch is how many parked deliveries of a lane are made due per poll once their account works again, and
@@ -23,7 +24,9 @@ func (e *Engine) unpark(ctx context.Context, a *liveAccount, lane notifier.Lane)
 	case a.FailedOver(now):
 		return
 	}
-	switch n, err := e.ledger.Unpark(ctx, lane, limit); {
+	n, err := e.ledger.Unpark(ctx, lane, limit)
+	e.health.Failures.Record(store.OpUnpark, err)
+	switch {
 	case err != nil:
 		if ctx.Err() == nil {
 			a.log.Error("failed to release the deliveries that wait for this account", "err", err)

@@ -44,6 +44,7 @@ type Advancer struct {
 	Accounts account.Set
 	Pauses   *pause.Manager
 	Stats    *stats.Recorder
+	Failures *store.Failures
 	Log      *slog.Logger
 	// Before and After run around each ledger write, so that tests can crash the process there.
 	Before, After func()
@@ -114,6 +115,7 @@ func (a *Advancer) advance(ctx context.Context, ids []notifier.ID, reopen bool) 
 	defer cancel()
 	result, err := a.Router.AdvanceRoutes(writeCtx, ids, route.Options{Paused: a.Pauses.Paused, Failing: a.isFailing, Covered: a.isCovered, Reopen: reopen})
 	a.After()
+	a.Failures.Record(store.OpRoute, err)
 	if err != nil && ctx.Err() == nil {
 		a.Log.Error("failed to advance route", "notification", ids[0].String(), "batch", len(ids), "err", err)
 	}
@@ -132,14 +134,15 @@ func (a *Advancer) advance(ctx context.Context, ids []notifier.ID, reopen bool) 
 }
 
 // isFailing reports whether a lane's account is missing from this node's configuration, or is currently blocked
-// and has no working backup.
+// or stalled and has no working backup.
 func (a *Advancer) isFailing(lane notifier.Lane) bool {
 	provider := a.Accounts[account.KeyOf(lane)]
 	if provider == nil {
 		return true
 	}
-	reason, _ := provider.WaitReason(time.Now())
-	return reason != notifier.ReasonNone && !provider.BackupWorks(time.Now())
+	now := time.Now()
+	reason, _ := provider.WaitReason(now)
+	return (reason != notifier.ReasonNone || provider.Stalled(now)) && !provider.BackupWorks(now)
 }
 
 // isCovered implements route.Options.Covered. A failure is covered if the account has been failed over since, or may
@@ -164,6 +167,7 @@ func (a *Advancer) AdvanceDue(ctx context.Context, timeLimit time.Duration) {
 		ids, err := store.Query(ctx, func(ctx context.Context) ([]notifier.ID, error) {
 			return a.Router.RoutesToAdvance(ctx, working, batchSize)
 		})
+		a.Failures.Record(store.OpDueRoutes, err)
 		if err != nil && ctx.Err() == nil {
 			a.Log.Error("failed to read due routes", "err", err)
 		}

@@ -159,6 +159,7 @@ var graph = map[string]imports{
 		theirs: []string{"golang.org/x/sync", prometheus},
 		tests: []string{
 			"channels/email", "channels/simulate", "channels/sms", "internal/ingress/calls", "internal/reconcile", "internal/storage/action",
+			"internal/storage/route",
 			"internal/tally", "ledger/postgres", "ledger/sqlite", "redisscript", "servertest", pgx,
 		},
 	},

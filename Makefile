@@ -173,6 +173,11 @@ bench-bulk: servers ## compare bulk actions on 100,000 rows with accepting them
 bench-crowd: servers ## measure high-priority deliveries alongside a failing account and a bulk backlog of one million
 	$(call measure,TestMeasureCrowd,./test/e2e)
 
+.PHONY: bench-growth
+bench-growth: servers ## check that a million waiting or finished rows do not slow other work; ROWS=N sets the size
+	$(SCRATCH) go test -vet=off -count=1 -timeout 4h -v -run '^TestGrowth$$' $(ARGS) ./ledger/postgres ./ledger/sqlite -growth $(or $(ROWS),1000000)
+	$(call measure,TestMeasureCampaign,./test/e2e)
+
 .PHONY: bench-attachments
 bench-attachments: servers ## measure ledger growth and memory use with large attachments
 	$(call measure,TestAttachments,./test/e2e)

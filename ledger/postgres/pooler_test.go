@@ -98,7 +98,14 @@ func deliverBatches(t *testing.T, l *postgres.Ledger, prefix string, order notif
 // sendAll accepts n deliveries and completes them as sent.
 func sendAll(t *testing.T, l *postgres.Ledger, prefix string, n int, order notifier.Order) []notifier.Leased {
 	t.Helper()
-	if _, err := l.Accept(t.Context(), newIntents(prefix, n, order)); err != nil {
+	return sendIntents(t, l, newIntents(prefix, n, order))
+}
+
+// sendIntents takes notifications from newIntents through all transitions to sent.
+func sendIntents(t *testing.T, l *postgres.Ledger, intents []notifier.Intent) []notifier.Leased {
+	t.Helper()
+	n, order := len(intents), intents[0].Order
+	if _, err := l.Accept(t.Context(), intents); err != nil {
 		t.Fatal(err)
 	}
 	leased, err := l.Lease(t.Context(), busyLane, n, "me")

@@ -84,8 +84,8 @@ var activities = []struct {
 	prepare, run func(*run)
 }{
 	{"send", nil, (*run).send},
-	// Leases are also measured alone, because they are a small part of sending while the ledger is small.
-	{"lease", (*run).enqueue, func(r *run) { r.leased = append(r.lease(mainLane, batch), r.lease(otherLane, batch)...) }},
+	// A lease of one delivery shows a scan of a small table, which the other steps of sending would hide.
+	{"lease", (*run).enqueue, func(r *run) { r.leased = append(r.lease(mainLane, 1), r.lease(otherLane, 1)...) }},
 	{"poll", nil, (*run).poll},
 	{"sweep", nil, (*run).sweep},
 	{"scrape", nil, (*run).scrape},
@@ -174,7 +174,7 @@ func (r *run) measure(prepare, activity func(*run)) (total int, details string) 
 }
 
 func (r *run) enqueue() {
-	r.accept(append(r.newIntents(mainLane, batch, false), r.newIntents(otherLane, batch, false)...))
+	r.accept(append(r.newIntents(mainLane, 1, false), r.newIntents(otherLane, 1, false)...))
 }
 
 // send takes messages through each path to the provider: leased at acceptance, queued, and retried.

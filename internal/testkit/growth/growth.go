@@ -123,7 +123,7 @@ type run struct {
 
 const (
 	owner     = "worker"
-	fillBatch = 1000
+	fillBatch = 200
 	// batch is the number of deliveries per call in the measured traffic.
 	batch = 5
 )

@@ -35,7 +35,7 @@ const missingGrantsSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('retention_cursor', 'SELECT', 'nid'),
 		('retention_deferred', 'SELECT INSERT DELETE', ''),
 		('revoked_session', 'SELECT INSERT DELETE', ''),
-		('route', 'SELECT INSERT DELETE', 'hop deadline due'),
+		('route', 'SELECT INSERT DELETE', 'hop deadline due priority queued_for'),
 		('schema_version', 'SELECT', ''),
 		('suppression', 'SELECT INSERT', 'since evidence placed_by at ended_at ended_by ended_why'),
 		('tally', 'SELECT INSERT DELETE', 'count'),

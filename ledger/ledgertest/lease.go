@@ -112,7 +112,7 @@ var leaseRows = []row{
 		w.cancel(w.acceptPending(sendFirst))
 		w.wantNoLeases("cancelled deliveries", w.lease(10, me))
 	}},
-	{"a lease includes the counts of earlier attempts", func(w *world) {
+	{"a lease has the numbers of earlier attempts, unknown outcomes and failures", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, notifier.Return{Hold: l.Hold(), Try: true, Maybe: true, Fail: true, Record: true})
 		l = w.leaseOnlyDue(me)

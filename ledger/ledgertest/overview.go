@@ -106,7 +106,7 @@ var toSettleRows = []row{
 }
 
 var contentRows = []row{
-	{"a delivery reports that a provider lookup found nothing", func(w *world) {
+	{"LookupMiss has the time of a provider lookup that found nothing", func(w *world) {
 		requireCapability[store.StoredDeliveries](w)
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))

@@ -135,7 +135,7 @@ var pauseRows = []row{
 		}
 		wantEqual(w, "ended", list, []notifier.Pause{p})
 	}},
-	{"ended pauses are listed, newest first", func(w *world) {
+	{"ended pauses are listed by their end time, latest first", func(w *world) {
 		first := w.pause(notifier.Pause{Type: "digest"})
 		timed := w.pause(notifier.Pause{Type: "code", Until: w.clock.Now().Add(2 * time.Minute)})
 		w.pause(notifier.Pause{Type: "other"})

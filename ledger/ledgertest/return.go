@@ -151,7 +151,7 @@ var returnRows = []row{
 			w.Errorf("got %v, want fenced", v)
 		}
 	}},
-	{"a delivery with a permit is requeued only with proof that nothing was sent", func(w *world) {
+	{"requeuing a delivery that has a permit is rejected unless it is marked as not sent", func(w *world) {
 		l := w.acceptPermitted()
 		b := transientFailureReturn(l.Hold())
 		b.Unsent = false

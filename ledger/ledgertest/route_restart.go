@@ -83,7 +83,7 @@ var routeRestartRows = []row{
 		w.wantRoute(id, hopGaveUp, hopBounced, hopDue)
 		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 1)
 	}},
-	{"a bounce resumes a keyed hop that may have arrived only while its key is remembered", func(w *world) {
+	{"after a bounce, a resend_keyed fallback with an unknown outcome is retried only within its key window", func(w *world) {
 		const window = 2 * time.Minute
 		bounceAfter := func(key string, wait time.Duration) notifier.ID {
 			in := w.routedIntent(sendFirst, 1, 2)

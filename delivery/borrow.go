@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/ledger"
 )
@@ -144,7 +145,7 @@ func isTiedToAccount(d *notifier.Delivery) bool {
 // checkOptOut returns an error if an SMS recipient has replied STOP to a message of any type. The
 // primary's provider would block the other types if they share a sender, but the backup's would not.
 func (e *Engine) checkOptOut(ctx context.Context, d *notifier.Delivery) error {
-	if d.Lane.Channel != notifier.ChannelSMS {
+	if !channeltable.Rows[d.Lane.Channel].StopReplies {
 		return nil
 	}
 	filters := []notifier.SuppressionFilter{{Address: d.Address.Value}, {Recipient: d.Recipient}}

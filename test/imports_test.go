@@ -153,7 +153,7 @@ var graph = map[string]imports{
 			".", "caps", "channels", "claims", "internal/engine/account", "internal/engine/admin", "internal/engine/batch",
 			"internal/engine/clock", "internal/engine/coord", "internal/engine/evidence", "internal/engine/fallback",
 			"internal/engine/fanouts", "internal/engine/filecache", "internal/engine/pause", "internal/engine/stats",
-			"internal/engine/store", "internal/engine/suppression", "internal/reach", "internal/request", "internal/storage/attachment",
+			"internal/engine/store", "internal/engine/suppression", "internal/provider/channeltable", "internal/reach", "internal/request", "internal/storage/attachment",
 			"internal/storage/corrupt", "internal/text/spelling", "internal/workers", "ledger", "policy", "rates", "templates",
 		},
 		theirs: []string{"golang.org/x/sync", prometheus},

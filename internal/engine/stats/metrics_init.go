@@ -70,7 +70,7 @@ func alertedFinalStates(p *policy.Policy, ch notifier.Channel) map[notifier.Stat
 		notifier.StateSent:     {notifier.ReasonNone},
 		notifier.StateRejected: append(rejectionReasons(ch), notifier.ReasonInvalidAddress),
 		notifier.StateExpired:  {notifier.ReasonTooLate},
-		notifier.StateDead:     {notifier.ReasonAttemptsUsed},
+		notifier.StateDead:     {notifier.ReasonAttemptsUsed, notifier.ReasonBadContent},
 	}
 	if p.Order == notifier.OrderSendFirst {
 		ends[notifier.StateUnknown] = []notifier.Reason{notifier.ReasonUnknownsUsed}

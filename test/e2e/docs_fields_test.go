@@ -271,7 +271,9 @@ func TestPages_ConfigurationFields(t *testing.T) {
 				named(prefix+f.name+".", taggedFields(f.typ, "yaml"))
 				continue
 			}
-			page.wantMention(prefix + f.name)
+			if f.name != "seal_keys" { // reserved: its error message explains it
+				page.wantMention(prefix + f.name)
+			}
 		}
 	}
 	named("", taggedFields(reflect.TypeFor[config.File](), "yaml"))

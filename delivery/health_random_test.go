@@ -54,6 +54,11 @@ func startOutage(t *testing.T, load traffic, main, backup *replayingProvider, op
 	return &outage{world: newWorld(t, append([]option{install}, opts...)...), traffic: load, main: main, backup: backup}
 }
 
+// retryBeforeProbe lets a delivery use all its attempts within one probe interval.
+func retryBeforeProbe(_ *delivery.Config, policies map[string]string) {
+	policies["send_first"] += "retry: {initial: 100ms, factor: 1}\n"
+}
+
 // run sends the traffic, with the orders in turn. It calls observe after each message.
 func (o *outage) run(observe func(), orders ...string) {
 	for i := range o.messages {
@@ -207,7 +212,7 @@ func TestHealth_Random(t *testing.T) {
 					append(slices.Clone(kinds[1]), accepted, accepted),
 					append(where(func(r reaction) bool { return r.Outcome != notifier.OutcomeInvalidAddress }), accepted),
 				}
-				o := startOutage(t, traffic{messages: load.messages / 4, interval: load.interval}, main, from(backups[round%len(backups)]))
+				o := startOutage(t, traffic{messages: load.messages / 4, interval: load.interval}, main, from(backups[round%len(backups)]), retryBeforeProbe)
 				o.run(func() {}, "send_first", "send_first", "claim_first")
 				if lost := o.lost("send_first"); len(lost) > 0 {
 					t.Errorf("lost %v", lost)

@@ -31,14 +31,17 @@ func (d *drill) addEmailTypes(t *testing.T) {
 	}
 }
 
-// testSilentAccounts plays two failures that open no circuit breaker, together because both take a minute.
-// One account's server greets with 421, and the other's provider accepts emails but confirms none.
+// testSilentAccounts plays two failures that open no circuit breaker. One account's server greets with 421.
+// The other account keeps sending well after its last receipt, and its provider confirms nothing.
 func (d *drill) testSilentAccounts(t *testing.T) {
 	d.confirmEmail(t, d.sendEmail(t, "news", 0))
 	d.sim.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultReply, Stage: simulate.StageConnect, Status: 421, Reason: "4.3.2 Service not available"}})
-	var last string
 	for n := 1; n <= 30; n++ {
 		d.sendEmail(t, "main", n)
+	}
+	d.awaitAlerts("NotifierAccountStalled")
+	var last string
+	for n := 1; n <= 30; n++ {
 		last = d.sendEmail(t, "news", n)
 	}
 	d.awaitAlerts("NotifierAccountStalled", "NotifierReceiptsStopped")

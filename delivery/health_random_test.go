@@ -18,7 +18,7 @@ import (
 
 var (
 	healthSeed   = flag.Uint64("health.seed", 1, "seed of TestHealth_Random")
-	healthRounds = flag.Int("health.rounds", 3, "rounds of TestHealth_Random")
+	healthRounds = flag.Int("health.rounds", 4, "rounds of TestHealth_Random")
 )
 
 // traffic is a series of messages, each to another recipient.
@@ -209,8 +209,9 @@ func TestHealth_Random(t *testing.T) {
 				}
 				backups := [][]reaction{
 					where(func(r reaction) bool { return r.Outcome == notifier.OutcomeRejected }),
-					append(slices.Clone(kinds[1]), accepted, accepted),
+					kinds[1],
 					append(where(func(r reaction) bool { return r.Outcome != notifier.OutcomeInvalidAddress }), accepted),
+					append(slices.Repeat([]reaction{accepted}, len(kinds[1])), kinds[1]...),
 				}
 				o := startOutage(t, traffic{messages: load.messages / 4, interval: load.interval}, main, from(backups[round%len(backups)]), retryBeforeProbe)
 				o.run(func() {}, "send_first", "send_first", "claim_first")

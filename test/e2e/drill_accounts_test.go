@@ -24,7 +24,8 @@ func (d *drill) addEmailTypes(t *testing.T) {
 	for _, s := range d.nodes {
 		for _, name := range []string{"main", "news"} {
 			testkit.WriteFiles(t, s.dir, map[string]string{"policies/" + name + ".yaml": "order: send_first\ndescription: For a test.\nexpires_after: 2h\n" +
-				"channels: [{channel: email, account: " + name + ", template: note}]\ndata: {text: {required: true}}\nretry: {initial: 1s, factor: 2, max: 4s}\n"})
+				"channels: [{channel: email, account: " + name + ", template: note}]\ndata: {text: {required: true}}\nretry: {initial: 1s, factor: 2, max: 4s}\n" +
+				fmt.Sprintf("tombstone: %s\n", 15*time.Minute/speedup)})
 		}
 		s.stop()
 		s.start()

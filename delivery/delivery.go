@@ -252,7 +252,7 @@ func (e *Engine) Run(ctx context.Context) error {
 	if err := e.ledger.SyncClock(ctx); err != nil {
 		return fmt.Errorf("read the ledger's clock: %w", err)
 	}
-	if err := e.pauses.Refresh(ctx); err != nil {
+	if err := e.pauses.Start(ctx); err != nil {
 		return fmt.Errorf("load pauses: %w", err)
 	}
 	if err := e.monitor.Start(ctx); err != nil {

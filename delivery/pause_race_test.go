@@ -191,3 +191,30 @@ func TestPause_RequeuedAfterResume(t *testing.T) {
 		}
 	})
 }
+
+// A node postpones a delivery after its pause has ended and the sweep has looked for it, and then dies.
+func TestPause_PostponedByANodeThatDied(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, ctx := newWorld(t), t.Context()
+		pause := w.pause(notifier.Pause{Channel: notifier.ChannelAPNs})
+		w.accept(newRequest("nudge", "k"))
+		leased, err := w.ledger.Lease(ctx, notifier.Lane{Channel: notifier.ChannelAPNs, Account: "shop", Priority: notifier.PriorityNormal}, 1, "dead")
+		if err != nil || len(leased) != 1 {
+			t.Fatalf("got %d leases, %v", len(leased), err)
+		}
+		if _, err := w.engine.Resume(ctx, pause.ID, "ann", ""); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		if _, err := w.ledger.Return(ctx, "dead", []notifier.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
+			t.Fatal(err)
+		}
+		w.stop()
+		w = openWorld(t, w.path)
+		time.Sleep(10 * time.Second)
+		if got := w.provider.requestCount(); got != 1 {
+			t.Errorf("got %d requests after the restart, want 1", got)
+		}
+	})
+}

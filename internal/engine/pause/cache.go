@@ -104,6 +104,23 @@ func (m *Manager) Run(ctx context.Context) {
 	}
 }
 
+// Start loads the active pauses, and reschedules the deliveries of those that were resumed recently once more. A node may
+// have postponed a delivery just as its pause ended, and then died before it could correct that.
+func (m *Manager) Start(ctx context.Context) error {
+	ended, err := m.ListEnded(ctx, m.ledger.Clock.Now().Add(-maxDelay))
+	if err != nil {
+		return err
+	}
+	m.mu.Lock()
+	for _, p := range ended {
+		if p.Until.IsZero() || p.Until.After(p.EndedAt) {
+			m.resumeAgain[p.ID] = time.Now().Add(resumeAgainDelay)
+		}
+	}
+	m.mu.Unlock()
+	return m.Refresh(ctx)
+}
+
 // Refresh reloads the active pauses from the ledger. It also reschedules any deliveries that are
 // still postponed by a pause that ended recently.
 func (m *Manager) Refresh(ctx context.Context) error {

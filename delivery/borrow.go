@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"slices"
 	"sync"
@@ -55,7 +56,9 @@ func returnUnborrowable(attempts []*work) []*work {
 				err = errPrimaryFirst
 			}
 			if err != nil && !errors.Is(err, corrupt.Err) { // the attempt ends a delivery with corrupt attachments
-				w.primary.log.Debug("delivery waits for its own account", "delivery", w.lease.ID.String(), "err", stats.RedactError(err, w.lease.Address))
+				if log := w.primary.log; log.Enabled(context.Background(), slog.LevelDebug) { // redacting costs as much as requeuing
+					log.Debug("delivery waits for its own account", "delivery", w.lease.ID.String(), "err", stats.RedactError(err, w.lease.Address))
+				}
 				w.requeue(w.waitForPrimary(err))
 				attempts[i] = nil
 			}

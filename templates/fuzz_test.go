@@ -25,6 +25,7 @@ func FuzzLoadTemplate(f *testing.F) {
 			}
 		}
 	}
+	f.Add(uint8(1), []byte("subject: Hi\ntext: Hi\nreply_to: {{}}\n"), "{}")
 	f.Fuzz(func(t *testing.T, kind uint8, src []byte, object string) {
 		var data map[string]any
 		if json.Unmarshal([]byte(object), &data) != nil {

@@ -27,6 +27,9 @@ func (p *parser) addError(lineNo int, path []any, format string, args ...any) {
 }
 
 func (p *parser) addErrorAt(at position, path []any, format string, args ...any) {
+	if at.line == 0 { // a value that failed to decode has no position
+		at.line = p.doc.Line(path...)
+	}
 	p.problems = append(p.problems, strictyaml.Problem{File: at.file, Line: at.line,
 		Message: strictyaml.Path(path...) + ": " + fmt.Sprintf(format, args...)})
 }

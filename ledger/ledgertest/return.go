@@ -118,7 +118,7 @@ var returnRows = []row{
 			w.Errorf("got %+v, want the effect that may have been, and the attempt in flight", d)
 		}
 	}},
-	{"retrying a return that recorded no attempt is idempotent", func(w *world) {
+	{"requeuing a delivery without recording an attempt is idempotent", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, notifier.Return{Hold: l.Hold()})
 		if v := w.returnLease(me, notifier.Return{Hold: l.Hold()}).Verdict; v != notifier.VerdictAlready {

@@ -103,7 +103,7 @@ var routeRestartRows = []row{
 		w.wantRoute(bounceAfter("in time", time.Second), hopGaveUp, hopBounced, hopDue)
 		wantEqual(w, "expiry", w.leaseOnlyDue(me).ExpiresAt, accepted.Add(window/2))
 	}},
-	{"an opt-out stops the route although the hop is not leased before its deadline", bothOrders(func(w *world, o notifier.Order) {
+	{"an opt-out prevents the fallback even if the first hop times out before any worker leases it", bothOrders(func(w *world, o notifier.Order) {
 		for cause, want := range map[notifier.SuppressionCause]string{notifier.CauseUnsubscribe: hopGaveUp, notifier.CauseInvalidAddress: hopDue} {
 			in := w.routedIntent(o, 1, 2)
 			in.Key, in.Deliveries[0].Address.Value = string(o)+string(cause), string(o)+string(cause)

@@ -40,6 +40,7 @@ type Subject struct {
 
 // Case is a fault and its expected result.
 type Case struct {
+	// Name identifies the case, so that a channel can adjust a shared one. The subtest is named after Fault and Want.
 	Name string
 	// Fault is the failure that the simulated provider injects. It affects only the first
 	// request, so if the channel wrongly retries, the retry succeeds and the test detects
@@ -71,14 +72,14 @@ const ample = 2 * time.Minute
 func Run(t *testing.T, s Subject) {
 	t.Helper()
 	for _, c := range s.Cases {
-		t.Run("new connection/"+describeCase(c.Name), func(t *testing.T) {
+		t.Run("new connection/"+describeCase(c), func(t *testing.T) {
 			t.Parallel()
 			s.runCase(t, c, false)
 		})
 		if c.Fresh {
 			continue
 		}
-		t.Run("reused connection/"+describeCase(c.Name), func(t *testing.T) {
+		t.Run("reused connection/"+describeCase(c), func(t *testing.T) {
 			t.Parallel()
 			s.runCase(t, c, true)
 		})
@@ -87,15 +88,15 @@ func Run(t *testing.T, s Subject) {
 		name string
 		test func(*testing.T)
 	}{
-		{"provider responses are classified", s.testResponses},
-		{"a request that the pre-send check blocks is not sent", s.testBlockedRequest},
-		{"blocking a request does not affect concurrent requests", s.testBlockedConcurrently},
-		{"the pre-send check runs once per attempt", s.testSinglePreSendCheck},
-		{"a call without a Guard sends nothing", s.testMissingGuard},
+		{"classifying provider responses", s.testResponses},
+		{"a request that is vetoed just before it is written never reaches the provider", s.testBlockedRequest},
+		{"vetoing some requests just before they are written does not affect concurrent requests", s.testBlockedConcurrently},
+		{"the callback that can veto a request runs once per attempt", s.testSinglePreSendCheck},
+		{"a call that lacks the required guard against duplicate requests sends nothing", s.testMissingGuard},
 		{"a call with a canceled context sends nothing", s.testCanceledContext},
-		{"an unreachable provider is reported as not sent", s.testUnreachable},
-		{"any text is a valid collapse ID, and different texts do not collide", s.testCollapseIDs},
-		{"preparing the same fields twice gives identical content", s.testDeterministicPrepare},
+		{"a message to an unreachable provider is reported as not sent", s.testUnreachable},
+		{"any text can be the ID by which a message replaces an earlier one, and different texts do not collide", s.testCollapseIDs},
+		{"building a message twice from the same template fields gives identical content", s.testDeterministicPrepare},
 	} {
 		t.Run(c.name, func(t *testing.T) { t.Parallel(); c.test(t) })
 	}
@@ -207,7 +208,7 @@ func (s *Subject) testResponses(t *testing.T) {
 	}
 	shared := s.newHarness(t)
 	for i, c := range s.Answers {
-		t.Run(c.Name, func(t *testing.T) {
+		t.Run(describeCase(c), func(t *testing.T) {
 			b := *shared
 			if b.t = t; c.Fresh {
 				b.sender = s.Open(t, b.server)

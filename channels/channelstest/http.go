@@ -1,7 +1,6 @@
 package channelstest
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"strings"
@@ -81,33 +80,4 @@ func HTTP2Cases() []Case {
 		cases = append(cases, Case{Name: "rst_" + code, Fault: simulate.Fault{Kind: simulate.FaultRSTStream, Code: code}, Want: lost, Received: 1})
 	}
 	return cases
-}
-
-// describeCase returns the subtest name for a case. The shared cases keep their short names, because channels use those
-// to adjust the expected results.
-func describeCase(name string) string {
-	if code, ok := strings.CutPrefix(name, "rst_"); ok {
-		return "the provider resets the stream with " + code
-	}
-	return cmp.Or(map[string]string{
-		"no_fault":           "the provider accepts the message",
-		"reply_dropped":      "the connection closes after the request, without a response",
-		"dropped_before":     "the connection closes before the provider has read the request",
-		"truncated":          "a success response has a truncated body",
-		"headers_cut":        "the connection closes in the middle of the response headers",
-		"malformed":          "the response is not valid HTTP",
-		"500":                "the provider responds with 500",
-		"503_html":           "the provider responds with 503 and an HTML page",
-		"429_seconds":        "a 429 response has Retry-After in seconds",
-		"429_date":           "a 429 response has Retry-After as a date",
-		"429_without":        "a 429 response has no Retry-After",
-		"418_html":           "the provider responds with an unlisted 4xx status and an HTML page",
-		"307":                "a 307 redirect is not followed",
-		"308":                "a 308 redirect is not followed",
-		"hang":               "the provider never responds",
-		"dead":               "the provider reports that the address is invalid",
-		"goaway_processed":   "an HTTP2 GOAWAY includes the request, and no response follows",
-		"goaway_unprocessed": "a graceful HTTP2 GOAWAY excludes the request",
-		"goaway_error":       "an HTTP2 GOAWAY with an error code excludes the request",
-	}[name], name)
 }

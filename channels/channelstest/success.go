@@ -43,7 +43,7 @@ func (y Yes) successResponses() map[string]string {
 		"a 204 No Content response counts as sent":                                       "HTTP/1.1 204 No Content\r\n\r\n",
 		"an unregistered 2xx status code counts as sent":                                 "HTTP/1.1 299 Whatever\r\n" + length + "\r\n" + y.Body,
 		"a response after several 1xx responses counts as sent":                          "HTTP/1.1 100 Continue\r\n\r\n" + strings.Repeat("HTTP/1.1 102 Processing\r\n\r\n", 20) + "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n" + usual,
-		"header names in mixed case counts as sent":                                      head + "FINE\r\ncONTENT-lENGTH:" + fmt.Sprint(len(y.Body)) + "  \r\nSERVER:\t\r\n\r\n" + y.Body,
+		"a response with header names in mixed case counts as sent":                      head + "FINE\r\ncONTENT-lENGTH:" + fmt.Sprint(len(y.Body)) + "  \r\nSERVER:\t\r\n\r\n" + y.Body,
 		"a header folded over two lines counts as sent":                                  head + "Fine\r\nX-A: a,\r\n b\r\n" + length + "\r\n" + y.Body,
 		"a chunked body with a trailer counts as sent":                                   head + "Fine\r\nTransfer-Encoding: Chunked\r\nTrailer: X-A\r\n\r\n" + fmt.Sprintf("%X;a=b\r\n%s\r\n0\r\nX-A: b\r\n\r\n", len(y.Body), y.Body),
 		"a truncated chunked body counts as sent":                                        head + "Fine\r\nTransfer-Encoding: chunked\r\n\r\n" + fmt.Sprintf("%x\r\n%s", len(y.Body)+9, y.Body),
@@ -51,7 +51,7 @@ func (y Yes) successResponses() map[string]string {
 		"a Content-Length without a body counts as sent":                                 head + "Fine\r\nContent-Length: 640\r\n\r\n",
 		"an HTML body counts as sent":                                                    head + "Fine\r\nContent-Type: text/html\r\nContent-Length: 6\r\n\r\n<html>",
 		"a truncated gzip body counts as sent":                                           head + "Fine\r\nContent-Encoding: gzip\r\nContent-Length: 2\r\n\r\n\x1f\x8b",
-		"lines that end with LF instead of CRLF counts as sent":                          strings.ReplaceAll(usual, "\r\n", "\n"),
+		"a response whose lines end with LF instead of CRLF counts as sent":              strings.ReplaceAll(usual, "\r\n", "\n"),
 	}
 }
 

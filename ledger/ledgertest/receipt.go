@@ -47,7 +47,7 @@ const (
 )
 
 var receiptRows = append([]row{
-	{"a receipt marks a delivery as delivered, and a later sent receipt does not undo that", func(w *world) {
+	{"a receipt marks a delivery as delivered, and a later receipt that only says sent does not undo that", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.complete(me, w.sentCompletion(l.Hold()))
 		attempts := len(w.deliveryState(l.ID).Attempts)
@@ -97,7 +97,7 @@ var receiptRows = append([]row{
 		w.storeReceipt(arrived)
 		w.wantState(l.ID, rejected, refusedBy, 1)
 	}},
-	{"any receipt resolves an unknown outcome", func(w *world) {
+	{"any receipt from the provider replaces an unknown outcome with a known state", func(w *world) {
 		for _, tc := range []struct {
 			says   notifier.State
 			reason notifier.Reason
@@ -118,12 +118,12 @@ var receiptRows = append([]row{
 			}
 		}
 	}},
-	{"a provider lookup resolves an unknown outcome", func(w *world) {
+	{"a successful status query to the provider replaces an unknown outcome with a known state", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
 		w.wantNoUnknownsOrBacklog()
 	}},
-	{"a receipt that arrives before the outcome applies once the outcome is recorded", func(w *world) {
+	{"a receipt that arrives before the worker records its outcome takes effect once the outcome is recorded", func(w *world) {
 		l := w.acceptPermitted()
 		w.storeReceipt(newReceipt(l.ID, "p-1", delivered, noReason))
 		w.wantState(l.ID, notifier.StateSending, noReason, 1)
@@ -176,7 +176,7 @@ var receiptRows = append([]row{
 			w.Errorf("got %d given up a second time", givenUp)
 		}
 	}},
-	{"a receipt that arrived before its delivery is listed until it is deleted", func(w *world) {
+	{"a receipt that was set aside because it arrived early is listed for processing until it is deleted", func(w *world) {
 		r := newReceipt(w.acceptPending(sendFirst), "p-1", rejected, refusedBy)
 		r.At = w.clock.Now()
 		if err := w.l.KeepReceipt(w.ctx, r); err != nil {

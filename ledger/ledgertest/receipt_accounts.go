@@ -56,16 +56,16 @@ func sentByBackup(message string, want notifier.State, receipts ...accountReceip
 }
 
 var receiptAccountRows = []row{
-	{"an SMS fails if one part fails, although a later part is delivered",
+	{"a multipart SMS fails if one part fails, although a later part is delivered",
 		sentByBackup("", rejected, accountReceipt{"backup", "", rejected}, accountReceipt{"backup", "", delivered})},
-	{"the primary's failure receipt without a message ID does not fail the backup's copy",
+	{"a failure receipt without a message ID from the primary account does not fail a message that the backup account sent",
 		sentByBackup("b", notifier.StateSent, accountReceipt{"", "", rejected})},
-	{"the primary's failure receipt does not fail a backup's copy that has no message ID",
+	{"a failure receipt from the primary account does not fail a message that the backup account sent without a message ID",
 		sentByBackup("", notifier.StateSent, accountReceipt{"", "a@example.com", rejected})},
-	{"the backup's failure receipt does not undo the primary's delivery",
+	{"a message that the primary account delivered stays delivered after a failure receipt from the backup account",
 		sentByBackup("b", delivered, accountReceipt{"", "a", delivered}, accountReceipt{"backup", "", rejected})},
-	{"the primary's failed part does not hide the backup's delivery",
+	{"an SMS that the backup account delivered is shown as delivered although the primary account reported a failure",
 		sentByBackup("", delivered, accountReceipt{"", "", rejected}, accountReceipt{"backup", "", delivered})},
-	{"a delivery is rejected once the copies of both accounts have failed",
+	{"a message sent through both the primary and the backup account is rejected once both report a failure",
 		sentByBackup("b", rejected, accountReceipt{"backup", "b", rejected}, accountReceipt{"", "", rejected})},
 }

@@ -94,7 +94,7 @@ func (w *world) acceptLeasedTo(key, address string) notifier.Leased {
 }
 
 var suppressionRows = []row{
-	{"Addressees lists the recipient and address of each delivery of a notification", func(w *world) {
+	{"the recipient and address of each delivery of a notification can be listed", func(w *world) {
 		book, ok := w.l.(store.AddressBook)
 		if !ok {
 			w.Skip("the ledger does not list addressees")
@@ -116,7 +116,7 @@ var suppressionRows = []row{
 		w.erase(finished.ID.Notification)
 		want(tenant, finished.ID.Notification, addressee.Addressee{Delivery: finished.ID, Type: "order_shipped"})
 	}},
-	{"ignore_complaints does not bypass other suppressions", func(w *world) {
+	{"a notification that may ignore spam complaints is still blocked by all other suppressions", func(w *world) {
 		address := notifier.Address{Value: "a@example.com"}
 		exempt := func(key string) notifier.Intent {
 			in := w.intentTo(key, address.Value)
@@ -162,7 +162,7 @@ var suppressionRows = []row{
 		w.suppress(notifier.Suppression{Tenant: "other", Recipient: "u_1"})
 		w.wantSuppressions(notifier.SuppressionFilter{}, all...)
 	}},
-	{"removal is idempotent, and the suppression can be created again", func(w *world) {
+	{"removing a suppression twice is harmless, and it can be created again afterwards", func(w *world) {
 		s := w.suppress(notifier.Suppression{Recipient: "u_42", By: "ann"})
 		w.advanceClock(time.Minute)
 		over := s
@@ -212,7 +212,7 @@ var suppressionRows = []row{
 			w.wantSuppressions(f.f, f.want...)
 		}
 	}},
-	{"a lease reports the matching suppression", func(w *world) {
+	{"a leased delivery includes the suppression that blocks its address", func(w *world) {
 		free := w.intentTo("free", "free")
 		for _, s := range []notifier.Suppression{
 			{Tenant: "other", Recipient: free.Recipient}, {Address: notifier.Address{Value: free.Recipient}}, {Recipient: "free"},
@@ -241,7 +241,7 @@ var suppressionRows = []row{
 			w.wantSuppressedBy(w.intentTo(placed+"/free", asked), "")
 		}
 	}},
-	{"only the matching delivery of a batch is suppressed", func(w *world) {
+	{"in a batch of leased deliveries, only the one with a blocked address is marked as suppressed", func(w *world) {
 		s := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "token-of-k-b"}})
 		w.accept(w.newIntent("k", sendFirst, 3))
 		for _, l := range w.lease(10, me) {
@@ -250,7 +250,7 @@ var suppressionRows = []row{
 			}
 		}
 	}},
-	{"an address that was registered again after it became invalid is not suppressed", func(w *world) {
+	{"an address that was reported invalid is no longer blocked once the device registers it again", func(w *world) {
 		died := w.clock.Now().Add(-time.Hour)
 		s := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "a"}, Cause: notifier.CauseInvalidAddress, Since: died})
 		for key, c := range map[string]struct {
@@ -268,7 +268,7 @@ var suppressionRows = []row{
 		in.Deliveries[0].Address.RegisteredAt = died.Add(time.Second)
 		w.wantSuppressedBy(in, stop.ID)
 	}},
-	{"an invalid-address outcome creates a suppression, and retrying it does not create another", func(w *world) {
+	{"recording that an address is invalid blocks it, and recording the same outcome again adds no suppression", func(w *world) {
 		l := w.acceptLeasedTo("k", "a")
 		died := w.clock.Now().Add(-time.Hour)
 		c := w.invalidAddressCompletion(l.Hold(), "a", died)
@@ -289,14 +289,14 @@ var suppressionRows = []row{
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{})
 	}},
-	{"a completion by a worker that lost its lease creates no suppression", func(w *world) {
+	{"an invalid address reported by a worker that does not hold the lease is not blocked", func(w *world) {
 		l := w.acceptLeasedTo("k", "a")
 		if v := w.complete(you, w.invalidAddressCompletion(l.Hold(), "a", time.Time{})).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{})
 	}},
-	{"two completions for one address create one suppression, with the later time", func(w *world) {
+	{"two reports of the same invalid address in one batch create one suppression, with the later time", func(w *world) {
 		a, b, c := w.acceptLeasedTo("a", "x"), w.acceptLeasedTo("b", "x"), w.acceptLeasedTo("c", "y")
 		later := w.clock.Now().Add(-time.Minute)
 		got, err := w.l.Complete(w.ctx, me, []notifier.Completion{
@@ -314,7 +314,7 @@ var suppressionRows = []row{
 			w.Errorf("got %+v, %v; want one as of %v", list, err, later)
 		}
 	}},
-	{"a later invalid-address report advances Since, and an earlier one does not", func(w *world) {
+	{"a newer report of an invalid address updates the time of its suppression, and an older report does not", func(w *world) {
 		first := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "a"}, Cause: notifier.CauseInvalidAddress, Channel: lane.Channel, Evidence: "first"})
 		w.advanceClock(time.Hour)
 		in := w.intentTo("registered", "a")

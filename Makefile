@@ -98,6 +98,11 @@ interop: ## test against Mailpit, HAProxy, web-push-testing, Standard Webhooks, 
 	$(SCRATCH) go test -vet=off -count=1 -timeout 20m -tags interop $(ARGS) ./test/interop
 	$(SCRATCH) go test -vet=off -count=1 -timeout 20m -run '^TestSimulator_' $(ARGS) ./channels/apns ./channels/fcm ./channels/webpush
 
+.PHONY: kubernetes
+kubernetes: ## install and upgrade the Helm chart on a Kubernetes control plane (requires micromamba)
+	@bin=$$(test/kubernetes/install.sh); \
+	PATH=$$bin:$$PATH NOTIFIER_PREVIOUS_RELEASE=$(PREVIOUS_RELEASE) $(SCRATCH) -memory go test -vet=off -count=1 -timeout 20m -tags interop $(ARGS) ./test/kubernetes
+
 compat: servers ## check compatibility with the commands, programs, requests and ledgers of released versions
 	go build ./test/compat/...
 	$(SCRATCH) go test -vet=off -count=1 -timeout 30m -tags compat $(ARGS) ./test/compat ./test/compat/generate

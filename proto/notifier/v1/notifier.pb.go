@@ -74,7 +74,7 @@ type SendRequest struct {
 	// The template locale, such as "fr-CA", in any format that phones report. At most 35
 	// bytes.
 	Locale string `protobuf:"bytes,6,opt,name=locale,proto3" json:"locale,omitempty"`
-	// The scheduled send time, at most half of the message type's dedupe_window from now. If
+	// The scheduled send time, at most 400 days from now (or half of a longer dedupe_window). If
 	// unset or in the past, the notification is sent immediately.
 	SendAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=send_at,json=sendAt,proto3" json:"send_at,omitempty"`
 	// No attempt starts after this time. The policy's expires_after sets both the default and
@@ -745,7 +745,9 @@ type EmailAddress struct {
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// "to", "cc", "bcc" or empty. If any address has "to" or "cc", every email shows the To and
 	// Cc lists, and addresses without a role are listed under To. "bcc" is never listed.
-	Role          string `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`
+	Role string `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`
+	// The provider account. Defaults to the policy's account or the tenant's default account.
+	Account       string `protobuf:"bytes,4,opt,name=account,proto3" json:"account,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -797,6 +799,13 @@ func (x *EmailAddress) GetName() string {
 func (x *EmailAddress) GetRole() string {
 	if x != nil {
 		return x.Role
+	}
+	return ""
+}
+
+func (x *EmailAddress) GetAccount() string {
+	if x != nil {
+		return x.Account
 	}
 	return ""
 }
@@ -4644,11 +4653,12 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\rregistered_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\fregisteredAt\"9\n" +
 	"\vWebPushKeys\x12\x16\n" +
 	"\x06p256dh\x18\x01 \x01(\tR\x06p256dh\x12\x12\n" +
-	"\x04auth\x18\x02 \x01(\tR\x04auth\"P\n" +
+	"\x04auth\x18\x02 \x01(\tR\x04auth\"j\n" +
 	"\fEmailAddress\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
-	"\x04role\x18\x03 \x01(\tR\x04role\"\x7f\n" +
+	"\x04role\x18\x03 \x01(\tR\x04role\x12\x18\n" +
+	"\aaccount\x18\x04 \x01(\tR\aaccount\"\x7f\n" +
 	"\n" +
 	"SmsAddress\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x18\n" +

@@ -191,6 +191,10 @@ bench-attachments: servers ## measure ledger growth and memory use with large at
 bench-reconcile: ## measure the time and memory of "notifier reconcile" for 100,000 and one million notifications
 	$(call measure,TestReconcile_PlantedDifferences,./test/e2e)
 
+.PHONY: bench-move
+bench-move: servers ## measure the time and memory of "notifier migrate -from" for 100,000 and one million notifications
+	$(call measure,TestMove_AtScale,./test/e2e)
+
 .PHONY: bench-providers
 bench-providers: ## measure throughput at realistic provider latency, a connection limit and fairness
 	$(call measure,TestMeasureProviders,./test/e2e)

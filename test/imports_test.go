@@ -164,6 +164,7 @@ var graph = map[string]imports{
 		},
 	},
 	"examples":      {},
+	"deploy":        {},
 	"examples/shop": {ours: []string{"client", "client/outbox"}, theirs: []string{pgx}},
 	"internal/cli": {
 		ours:   []string{everything},
@@ -329,6 +330,7 @@ var graph = map[string]imports{
 	},
 	"internal/server/service": {
 		ours: []string{
+			"internal/storage/transfer",
 			".", "api", "caps", "channels", "claims", "dashboard", "delivery", "internal/engine/allowlist", "internal/engine/events",
 			"internal/engine/store", "internal/ingress/calls", "internal/ingress/peers", "internal/ingress/rpc",
 			"internal/provider/rotation", "internal/server/config", "internal/server/tracing", "ledger/postgres", "ledger/sqlite",
@@ -351,6 +353,7 @@ var graph = map[string]imports{
 	"internal/storage/flow":       {ours: []string{"."}},
 	"internal/storage/park":       {ours: []string{"."}},
 	"internal/storage/route":      {ours: []string{".", "internal/reach", "internal/storage/action", "ledger"}},
+	"internal/storage/transfer":   {},
 	"internal/tally":              {ours: []string{"."}},
 	"internal/testkit":            {ours: []string{"."}, theirs: []string{"github.com/klauspost/compress"}},
 	"internal/testkit/golden":     {ours: []string{"strictyaml"}, theirs: []string{gocmp, "golang.org/x/tools"}},
@@ -417,6 +420,7 @@ var graph = map[string]imports{
 	},
 	"ledger/postgres": {
 		ours: []string{
+			"internal/storage/transfer",
 			".", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
 			"internal/storage/corrupt", "internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park",
 			"internal/storage/route", "internal/text/serverurl", "ledger",
@@ -426,6 +430,7 @@ var graph = map[string]imports{
 	},
 	"ledger/sqlite": {
 		ours: []string{
+			"internal/storage/transfer",
 			".", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
 			"internal/storage/corrupt", "internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park",
 			"internal/storage/route", "ledger",
@@ -465,7 +470,7 @@ var graph = map[string]imports{
 		tests: []string{
 			".", "api", "channels/simulate", "client", "client/outbox", "delivery", "internal/testkit", "policy", "proto/notifier/v1",
 			"servertest", "test/compat/a1eb76e", "test/compat/aa7d601", "test/compat/b22a32b", "test/compat/v1a055ab",
-			"github.com/emersion/go-smtp", "github.com/standard-webhooks/standard-webhooks/libraries", "google.golang.org/genproto", grpc,
+			"ledger/postgres", "github.com/emersion/go-smtp", "github.com/standard-webhooks/standard-webhooks/libraries", "google.golang.org/genproto", grpc,
 			"modernc.org/sqlite", pgx, prometheus, protobuf,
 		},
 	},

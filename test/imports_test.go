@@ -495,7 +495,7 @@ var graph = map[string]imports{
 			"modernc.org/libc", "modernc.org/sqlite", pgx, prometheus, promql, protobuf, sys, yaml,
 		},
 	},
-	"test/schema":     {tests: []string{"ledger/postgres", "ledger/sqlite", "servertest", "modernc.org/sqlite", pgx}},
+	"test/schema":     {tests: []string{"internal/storage/transfer", "ledger/postgres", "ledger/sqlite", "servertest", "modernc.org/sqlite", pgx}},
 	"test/kubernetes": {tests: []string{"internal/testkit", "servertest", yaml}},
 	"test/interop": {
 		tests: []string{

@@ -52,6 +52,7 @@ type Ledger struct {
 	file        ledgerFile
 	releaseScan releaseScan
 	reads       *sql.DB
+	statements  sync.Map // query text to *sql.Stmt; see preparedReads
 	// ops queues operations for a group commit. permits queues those that are committed at once.
 	ops     chan *op
 	permits chan *op

@@ -21,8 +21,9 @@ func TestActions(t *testing.T) {
 		}
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
-			s := surface{}
-			s.replayRequests(t, r, "actions.json", openSQLite(t, r).service)
+			s, o := surface{}, openSQLite(t, r)
+			o.awaitEventOf(o.Groups["due"][0]) // the recorded pages of events expect more to follow the stored ones
+			s.replayRequests(t, r, "actions.json", o.service)
 			s.compareBaseline(t, r, "actions.txt")
 		})
 	}
@@ -125,6 +126,14 @@ func (o *opened) awaitState(state string, ids []string) {
 	for _, id := range ids {
 		testkit.Eventually(o.T, id+" is "+state, func() bool { return o.getNotification(id)["state"] == state })
 	}
+}
+
+func (o *opened) awaitEventOf(id string) {
+	o.Helper()
+	testkit.Eventually(o.T, "an event about "+id+" is published", func() bool {
+		events := o.expectStatus(http.StatusOK, "GET /v1/events?limit=500", "")["events"].([]any)
+		return slices.ContainsFunc(events, func(e any) bool { return e.(map[string]any)["notification"] == id })
+	})
 }
 
 // checkSentExactly checks that the provider received each of ids once, and nothing else.

@@ -183,6 +183,11 @@ bench-growth: servers ## check that a million waiting or finished rows do not sl
 	$(SCRATCH) go test -vet=off -count=1 -timeout 4h -v -run '^TestGrowth$$' $(ARGS) ./ledger/postgres ./ledger/sqlite -growth $(or $(ROWS),1000000)
 	$(call measure,TestMeasureCampaign,./test/e2e)
 
+.PHONY: bench-caps
+bench-caps: servers ## measure the cost of a tenant cap, of a million units that expire at once, and of a million held messages
+	go test -count=1 -v -run TestLarge_WindowExpiresAtOnce ./caps -large 1000000
+	$(call measure,TestMeasureTenantCap TestMeasureHeld,./test/e2e)
+
 .PHONY: bench-attachments
 bench-attachments: servers ## measure ledger growth and memory use with large attachments
 	$(call measure,TestAttachments,./test/e2e)

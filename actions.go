@@ -105,15 +105,18 @@ func ClaimKey(effectKey string, id, redriveOf DeliveryID) string {
 
 // CapUnit returns the ID under which frequency caps count the delivery's nth attempt.
 // Attempts with the same ID count as one send. A redrive or a send through a fallback
-// account gets a separate ID, so it counts as another send. See also the CapUnit
-// function.
+// account gets a separate ID, so it counts as another send. The redrives of a channel's
+// addresses share theirs. See also the CapUnit function.
 func (d *Delivery) CapUnit(n int) string {
 	unit := CapUnit(d.ID.Notification, d.Lane.Channel, n)
 	if d.Terms.Fallback {
 		unit += ":hop" + strconv.Itoa(d.Terms.Hop)
 	}
-	if d.RedriveOf == (DeliveryID{}) {
+	switch {
+	case d.RedriveOf == (DeliveryID{}):
 		return unit
+	case d.Terms.Redrives > 0:
+		return unit + ":redrive" + strconv.Itoa(d.Terms.Redrives)
 	}
 	return unit + ":" + strconv.Itoa(int(d.ID.Ordinal))
 }

@@ -80,7 +80,8 @@ func (d *DeliveryState) wasDeclined(atMostOnce bool) bool {
 		return true
 	case ReasonCapped:
 		// If an attempt may have arrived, the cap allowed the message and denied only a retry: it was not declined.
-		return d.PossibleEffects == 0
+		// An SMS that a wider cap suppressed may fall back, so that SMS pumping cannot lock customers out.
+		return d.PossibleEffects == 0 && (d.Cause == "" || d.Channel != ChannelSMS)
 	case ReasonSuppression:
 		// A spam complaint stops only at-most-once routes, so that one about a digest cannot block a login code.
 		return d.Cause == CauseUnsubscribe || d.Cause == CauseComplaint && atMostOnce

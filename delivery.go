@@ -56,21 +56,53 @@ type CapRule string
 const (
 	CapSuppress CapRule = "suppress"
 	CapDefer    CapRule = "defer"
+	// CapPause pauses the delivery's type for its tenant until an operator decides.
+	CapPause CapRule = "pause"
 )
+
+// CapScope selects what shares the counter of a frequency cap.
+type CapScope string
+
+// The scopes, from the narrowest to the widest. A policy's "recipient" is the zero value.
+const (
+	ScopeRecipient CapScope = ""
+	ScopeAddress   CapScope = "address"
+	ScopeCountry   CapScope = "country"
+	ScopeTenant    CapScope = "tenant"
+)
+
+// Cause returns the cause of a delivery that a cap with this scope has suppressed, such as
+// "country_cap". It is empty for ScopeRecipient.
+func (s CapScope) Cause() SuppressionCause {
+	if s == ScopeRecipient {
+		return ""
+	}
+	return SuppressionCause(s + "_cap")
+}
 
 // Cap is a frequency cap that applies to a delivery. Its values are computed from the
 // policy when the notification is accepted.
 type Cap struct {
 	Name string `json:"name"`
-	// Key identifies the cap's counter. It is a hash that covers the recipient and any
-	// template variables that the cap counts by, such as an order ID.
+	// Key identifies the cap's counter. It is a hash that covers the subject of the scope, such as
+	// the recipient, and any template variables that the cap counts by, such as an order ID.
 	Key string `json:"key"`
-	// Slot is a short hash of the recipient that keeps all of the recipient's counters on
-	// one Redis Cluster node. It is too short to identify the recipient.
+	// Slot is a short hash that keeps related counters, such as a recipient's, on one Redis
+	// Cluster node. It is too short to identify a recipient or an address.
 	Slot   string        `json:"slot,omitempty"`
 	Limit  int           `json:"limit"`
 	Window time.Duration `json:"window"`
 	Then   CapRule       `json:"then"`
+	Scope  CapScope      `json:"scope,omitempty"`
+}
+
+// Unit returns the ID under which the cap counts d's nth attempt. A recipient's cap uses
+// [Delivery.CapUnit], and the other scopes count each delivery.
+func (c *Cap) Unit(d *Delivery, n int) string {
+	if c.Scope == ScopeRecipient {
+		return d.CapUnit(n)
+	}
+	return d.ID.String() + ":" + strconv.Itoa(n)
 }
 
 // Terms are the policy settings stored with a delivery at acceptance. Later
@@ -118,6 +150,11 @@ type Terms struct {
 	// KeyRevision counts the redrives that have renewed the idempotency key. It is zero at
 	// acceptance. See Delivery.IdempotencyKey.
 	KeyRevision int `json:"key_revision,omitzero"`
+	// Redrives counts the redrives that led to the delivery. Earlier releases leave it zero.
+	Redrives int `json:"redrives,omitzero"`
+	// SharesCap is true if the notification counts another delivery separately against one of this delivery's
+	// recipient or address caps.
+	SharesCap bool `json:"shares_cap,omitzero"`
 }
 
 // Delivery is a notification sent on one channel to one address. Leases, claims,
@@ -163,6 +200,9 @@ func (d *Delivery) FirstDue(now time.Time) (time.Time, Reason) {
 	}
 	return due, reason
 }
+
+// ScheduledAt returns SendAt, or the end of the quiet hours in which it falls.
+func (d *Delivery) ScheduledAt() time.Time { return d.Terms.Quiet.NextAllowed(d.SendAt) }
 
 // CapUnit returns the ID under which frequency caps count a notification's nth attempt
 // on a channel. n starts at 1 and includes only attempts that may have reached the

@@ -163,7 +163,7 @@ type Completion struct {
 	Hold
 	State  State
 	Reason Reason
-	// Cause is the suppression's cause if Reason is ReasonSuppression.
+	// Cause is the suppression's cause if Reason is ReasonSuppression, and CapScope.Cause if it is ReasonCapped.
 	Cause SuppressionCause
 	// Called is true if a request was made to the provider, and Attempt then describes it.
 	// It is false if the delivery ended without a request, for example because it expired.
@@ -311,9 +311,11 @@ type Cancelled struct {
 // counts.
 type Spent struct {
 	Cap     Cap
-	Unit    string // see CapUnit
+	Unit    string // see Cap.Unit
 	Holder  DeliveryID
 	SpentAt time.Time
+	// Due is Delivery.ScheduledAt. It is set only for a cap that pauses.
+	Due time.Time
 }
 
 // Backlog counts the deliveries with a given channel, state and reason.

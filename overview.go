@@ -77,9 +77,11 @@ type AccountView struct {
 	Forced       bool
 }
 
-// CapQuery selects the frequency cap counters of one recipient.
+// CapQuery selects frequency cap counters.
 type CapQuery struct {
-	Tenant    string
+	Tenant string
+	// Recipient selects a recipient's counters. If it is empty, the query selects those of the tenant
+	// and of the countries that have a send.
 	Recipient string
 	// Type, if set, selects only the caps of that notification type.
 	Type string
@@ -102,10 +104,13 @@ type CapUsage struct {
 	// Window is a duration in the format of time.Duration.String.
 	Window string  `json:"window"`
 	Then   CapRule `json:"then"`
+	// Country is the ISO code of a counter with ScopeCountry, or "001" for non-geographic numbers.
+	Scope   CapScope `json:"scope,omitempty"`
+	Country string   `json:"country,omitempty"`
 	// Count is the number of sends in the cap's current window. It is nil if the query lacks
 	// a variable that is needed to select the counter; see Missing.
 	Count *int `json:"count,omitempty"`
-	// FreesAt is when the recipient's remaining allowance next grows, because earlier sends
+	// FreesAt is when the remaining allowance next grows, because earlier sends
 	// leave the cap's window. It is zero if no sends are counted.
 	FreesAt time.Time `json:"frees_at,omitzero"`
 	// Missing lists the template variables that are needed to select the counter but that

@@ -15,10 +15,13 @@ const (
 	// PauseRewound marks an automatic pause after the ledger lost acknowledged
 	// commits, and with them the record of recent sends.
 	PauseRewound PauseCause = "ledger_rewound"
+	// PauseCap marks an automatic pause of one tenant's type by a frequency cap with "then: pause".
+	// Resuming it exempts the deliveries that are due by then from the cap, and restarts the count.
+	PauseCap PauseCause = "cap"
 )
 
 // AllPauseCauses returns the causes of a pause.
-func AllPauseCauses() []PauseCause { return []PauseCause{PauseOperator, PauseRewound} }
+func AllPauseCauses() []PauseCause { return []PauseCause{PauseOperator, PauseRewound, PauseCap} }
 
 // Pause is a persistent rule that blocks new attempts for matching deliveries. In-flight
 // attempts finish, notifications are still accepted, and deliveries still expire. Type,
@@ -40,6 +43,8 @@ type Pause struct {
 	Since time.Time `json:"since"`
 	// Until is when the pause expires. If zero, it lasts until resumed.
 	Until time.Time `json:"until,omitzero"`
+	// FirstExpiry is set for PauseCap. It is when the first delivery that the cap held expires.
+	FirstExpiry time.Time `json:"first_expiry,omitzero"`
 	// EndedAt is zero while the pause is active. EndedBy and EndedWhy record who
 	// resumed it and why, and are empty if it expired.
 	EndedAt  time.Time `json:"ended_at,omitzero"`

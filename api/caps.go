@@ -19,7 +19,7 @@ type capList struct {
 
 // listCaps serves GET /v1/caps.
 func (h *handler) listCaps(w *recorder, r *http.Request) error {
-	who, err := h.authorize(r, calls.Read)
+	who, err := h.authorize(r, calls.ReadCaps)
 	if err != nil {
 		return err
 	}
@@ -37,6 +37,9 @@ func (h *handler) listCaps(w *recorder, r *http.Request) error {
 func parseCapQuery(r *http.Request) (notifier.CapQuery, error) {
 	values := r.URL.Query()
 	q := notifier.CapQuery{Recipient: values.Get("recipient"), Type: values.Get("type"), Data: map[string]string{}}
+	if values.Has("recipient") && q.Recipient == "" {
+		q.Recipient = " " // an empty value is probably a mistake, and is rejected as blank
+	}
 	allowed := []string{"recipient", "type", "data.NAME"}
 	for _, parameter := range slices.Sorted(maps.Keys(values)) {
 		if name, ok := strings.CutPrefix(parameter, "data."); ok && variableName.MatchString(name) {

@@ -35,6 +35,10 @@ type Cap struct {
 	// Window is how long a send counts toward Limit. A send of exactly this age no longer
 	// counts.
 	Window time.Duration
+	// Large selects a counter whose calls take constant time, for limits of up to a million. It
+	// must be the only cap in a call, and each of its units must have one holder. A send counts
+	// for up to Window/64 longer than Window, and each Window has a counter of its own.
+	Large bool
 }
 
 // Decision reports whether the frequency caps allow a send. Spend returns it.
@@ -64,6 +68,8 @@ func checkCaps(caps []Cap) error {
 		switch {
 		case c.Slot != caps[0].Slot:
 			return fmt.Errorf("cap %q: the sharding key %q differs from %q; all caps in a call must have the same Cap.Slot", c.Name, c.Slot, caps[0].Slot)
+		case c.Large && len(caps) > 1:
+			return fmt.Errorf("cap %q: a large cap must be the only one in a call", c.Name)
 		case c.Key == "":
 			return fmt.Errorf("cap %q: the counter key is empty", c.Name)
 		case c.Limit < 1:

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/notifier/notifier/redisscript"
 )
 
 // Spent records a past send that counted against a frequency cap. FillAll rebuilds lost
@@ -46,12 +48,12 @@ func (r *Redis) FillAll(ctx context.Context, records []Spent) error {
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	next := make(chan *fillCall)
+	next := make(chan *scriptCall)
 	var all sync.WaitGroup
 	for range min(fillers, len(calls)) {
 		all.Go(func() {
 			for c := range next {
-				if _, err := r.run.Run(ctx, fillScript, []string{c.key}, c.args...); err != nil {
+				if _, err := r.run.Run(ctx, c.script, c.keys, c.args...); err != nil {
 					stop(err)
 				}
 			}
@@ -71,28 +73,32 @@ func (r *Redis) FillAll(ctx context.Context, records []Spent) error {
 	return nil
 }
 
-// fillCall holds the arguments of one Lua script call that restores past sends to one
-// counter.
-type fillCall struct {
-	key  string
-	args []any
+// scriptCall is one call of a Lua script.
+type scriptCall struct {
+	script *redisscript.Script
+	keys   []string
+	args   []any
 }
 
 // groupFills groups records of past sends by counter, into as few Lua script calls as
 // possible.
-func (r *Redis) groupFills(records []Spent) ([]*fillCall, error) {
-	var calls []*fillCall
-	open := make(map[string]*fillCall, len(records))
+func (r *Redis) groupFills(records []Spent) ([]*scriptCall, error) {
+	var calls []*scriptCall
+	open := make(map[string]*scriptCall, len(records))
 	for i := range records {
 		s := &records[i]
 		on := []Cap{s.Cap}
 		if err := checkUnit(s.Unit, s.Holder, on); err != nil {
 			return nil, err
 		}
+		if s.Cap.Large {
+			calls = append(calls, r.largeCall("fill", s.Cap, s.Unit, s.At.UnixMicro()))
+			continue
+		}
 		key := r.counterKeys(on)[0]
 		c := open[key]
 		if c == nil || len(c.args) == 4*fillsPerCall {
-			c = &fillCall{key: key}
+			c = &scriptCall{script: fillScript, keys: []string{key}}
 			open[key] = c
 			calls = append(calls, c)
 		}

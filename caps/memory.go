@@ -23,6 +23,7 @@ type Memory struct {
 	mu     sync.Mutex
 	scopes map[name]*scope
 	ends   byEnd
+	large  map[name]*largeCounter
 }
 
 // scope is the counter for one Cap.Key. It holds the recent sends and the data needed to
@@ -48,7 +49,7 @@ const worthFreeing = 1024
 func NewMemory() *Memory {
 	return &Memory{
 		start: time.Now(), seeds: [...]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
-		scopes: make(map[name]*scope),
+		scopes: make(map[name]*scope), large: make(map[name]*largeCounter),
 	}
 }
 
@@ -64,6 +65,9 @@ func (m *Memory) Spend(ctx context.Context, unit, holder string, caps []Cap) (De
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.evictExpired()
+	if isLarge(caps) {
+		return m.largeCounter(caps[0], now).spend(caps[0], u, now), nil
+	}
 	d := Decision{Granted: true}
 	for _, c := range caps {
 		s := m.scopes[m.hashName(c.Key)]
@@ -94,7 +98,10 @@ func (m *Memory) Refund(ctx context.Context, unit, holder string, caps []Cap) er
 	u, h := m.hashName(unit), m.hashName(holder)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.evictExpired()
+	if now := m.evictExpired(); isLarge(caps) {
+		m.largeCounter(caps[0], now).remove(u)
+		return nil
+	}
 	for _, c := range caps {
 		if s := m.scopes[m.hashName(c.Key)]; s != nil {
 			s.refund(u, h)
@@ -116,7 +123,13 @@ func (m *Memory) Fill(ctx context.Context, c Cap, unit, holder string, at time.T
 	defer m.mu.Unlock()
 	now := m.evictExpired()
 	then := now - max(0, time.Since(at))
-	if inWindow(then, now, c.Window) {
+	switch {
+	case !inWindow(then, now, c.Window):
+	case c.Large:
+		counter, u := m.largeCounter(c, now), m.hashName(unit)
+		counter.usage(now)
+		counter.add(u, max(counter.remove(u), counter.indexOf(max(then, now-maxWindow))))
+	default:
 		m.spend(c, m.hashName(unit), m.hashName(holder), then, now)
 	}
 	return nil

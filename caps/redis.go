@@ -72,6 +72,16 @@ func (r *Redis) spend(ctx context.Context, unit, holder string, caps []Cap) (Dec
 	if len(caps) == 0 {
 		return Decision{Granted: true}, 0, nil
 	}
+	if isLarge(caps) {
+		at, after, err := r.runLarge(ctx, "spend", caps[0], unit, 0)
+		switch {
+		case err != nil:
+			return Decision{}, 0, fmt.Errorf("spend: %w", err)
+		case at == 0:
+			return Decision{Denied: caps[0].Name, After: after}, 0, nil
+		}
+		return Decision{Granted: true}, at, nil
+	}
 	u, share := encodeMembers(unit, holder)
 	args := make([]any, 0, 3+2*len(caps))
 	args = append(args, u, share, len(caps))
@@ -108,6 +118,16 @@ func (r *Redis) refund(ctx context.Context, unit, holder string, caps []Cap) (in
 		return 0, fmt.Errorf("refund: %w", err)
 	}
 	if len(caps) == 0 {
+		return 0, nil
+	}
+	if isLarge(caps) {
+		at, _, err := r.runLarge(ctx, "read", caps[0], unit, 0)
+		if at > 0 {
+			_, _, err = r.runLarge(ctx, "refund", caps[0], unit, at)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("refund: %w", err)
+		}
 		return 0, nil
 	}
 	u, share := encodeMembers(unit, holder)

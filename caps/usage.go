@@ -29,6 +29,9 @@ func (m *Memory) Usage(ctx context.Context, caps []Cap) ([]Usage, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.evictExpired()
+	if isLarge(caps) {
+		return []Usage{m.largeCounter(caps[0], now).usage(now)}, nil
+	}
 	usage := make([]Usage, len(caps))
 	for i, c := range caps {
 		s := m.scopes[m.hashName(c.Key)]
@@ -57,6 +60,13 @@ func (r *Redis) Usage(ctx context.Context, caps []Cap) ([]Usage, error) {
 	usage := make([]Usage, len(caps))
 	if len(caps) == 0 {
 		return usage, nil
+	}
+	if isLarge(caps) {
+		count, after, err := r.runLarge(ctx, "usage", caps[0], "", 0)
+		if err != nil {
+			return nil, fmt.Errorf("read usage: %w", err)
+		}
+		return []Usage{{Count: int(count), FreesAfter: after}}, nil
 	}
 	args := make([]any, 0, 2*len(caps))
 	for _, c := range caps {

@@ -72,7 +72,11 @@ func (d *Dashboard) pauseAlerts(v *request) (all []alert) {
 		return []alert{healthAlert(false, "Pauses could not be read")}
 	}
 	for _, p := range pauses {
-		if p.Cause == notifier.PauseOperator {
+		switch p.Cause {
+		case notifier.PauseRewound: // listDegradations reports it
+		case notifier.PauseCap:
+			all = append(all, alert{blocking, fmt.Sprintf("%s is paused for tenant %s: %s", p.Type, p.Tenant, p.Why), "Cancel or release", link(pausesPath, "id", p.ID)})
+		case notifier.PauseOperator:
 			all = append(all, alert{advisory, fmt.Sprintf("Paused by %s %s ago: %s", p.By, formatRoundedDuration(v.now.Sub(p.Since)), pauseScope(p)), "Resume", pausesPath})
 		}
 	}

@@ -61,6 +61,8 @@ type Policies interface {
 type inspector interface {
 	Inspect(ctx context.Context, tenant string, d *notifier.DeliveryState) (admin.Details, error)
 	Rules() *requests.Rules
+	CountHeld(ctx context.Context, p *notifier.Pause) (count int, more bool, err error)
+	CancelHeld(ctx context.Context, p *notifier.Pause, cursor string, by notifier.Cancellation) (notifier.Acted, error)
 }
 
 // Config holds a dashboard's dependencies. If an interface is nil, the pages omit its data.

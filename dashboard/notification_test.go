@@ -18,12 +18,15 @@ import (
 	"github.com/notifier/notifier/internal/server/service"
 )
 
-type fixedDetails admin.Details
+type fixedDetails struct {
+	*admin.Service
+	details admin.Details
+}
 
 func (fixedDetails) Rules() *request.Rules { return nil }
 
 func (d fixedDetails) Inspect(context.Context, string, *notifier.DeliveryState) (admin.Details, error) {
-	return admin.Details(d), nil
+	return d.details, nil
 }
 
 // Neither a notification nor its group offers a redrive that the ledger would reject.
@@ -51,7 +54,7 @@ func TestRedrive_OfferedOnlyIfAllowed(t *testing.T) {
 			}
 			f.toSettle = []notifier.ToSettle{{Type: tc.typ, State: state, Hour: now.Truncate(time.Hour), Count: 1}}
 			cfg := f.config()
-			cfg.Inspector = fixedDetails{ContentRemoved: tc.removed}
+			cfg.Inspector = fixedDetails{details: admin.Details{ContentRemoved: tc.removed}}
 			s := newSite(cfg)
 			for _, path := range []string{"/notifications/" + n.ID.String(), s.get(t, "/attention").link("Review")} {
 				page := s.get(t, path).Body.String()

@@ -19,8 +19,9 @@ type pausesPage struct {
 	Pauses   []notifier.Pause
 	Accounts []notifier.AccountView
 	// Events is nil if the tenant has no event feed.
-	Events                   *events.Status
-	PausesError, EventsError string
+	Events                              *events.Status
+	Caps                                []capRow
+	PausesError, EventsError, CapsError string
 
 	// Types and AccountNames are the options of the pause form, in which Type is preselected.
 	Types, AccountNames []string
@@ -29,6 +30,11 @@ type pausesPage struct {
 }
 
 func (d *Dashboard) showPauses(v *request) (result, error) {
+	if id := v.URL.Query().Get("id"); id != "" {
+		if p, _ := d.findCapPause(v, id); p != nil { // otherwise the list shows the error, or that the pause has ended
+			return d.showHeld(v, p)
+		}
+	}
 	feed := async(func() (*events.Status, error) { return d.eventStatus(v) })
 	body := &pausesPage{Problems: d.listDegradations(v), Accounts: d.accounts(), Types: d.allowedTypes(v.who), Durations: pauseDurations}
 	if typ := v.URL.Query().Get("type"); slices.Contains(body.Types, typ) {
@@ -44,6 +50,8 @@ func (d *Dashboard) showPauses(v *request) (result, error) {
 		body.Pauses, err = d.desk.Pauses(v.Context(), v.who, false)
 		body.PausesError = d.sectionError(v, err)
 	}
+	body.Caps, err = d.listCaps(v, "")
+	body.CapsError = d.sectionError(v, err)
 	body.Events, err = feed()
 	body.EventsError = d.sectionError(v, err)
 	return result{page: "pauses", title: "Pauses", body: body}, nil
@@ -85,6 +93,9 @@ func pauseScope(p notifier.Pause) string {
 func (d *Dashboard) submitPause(v *request, form url.Values) (result, error) {
 	if d.desk.Pauser == nil {
 		return result{}, unsupportedError("pauses")
+	}
+	if id, ok := strings.CutPrefix(form.Get("form"), "cancel "); ok {
+		return d.cancelHeld(v, id, form)
 	}
 	if id, ok := strings.CutPrefix(form.Get("form"), "resume "); ok {
 		p, err := d.desk.Resume(v.Context(), v.who, id, form.Get("why"))

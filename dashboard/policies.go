@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -144,7 +145,11 @@ func describeCaps(p *policy.Policy) (all []string) {
 		if len(c.On) > 0 {
 			on = strings.Join(phrase.Strings(c.On), " and ") + " together"
 		}
-		all = append(all, fmt.Sprintf("%s: %d per %s for each %s, on %s; then %s", c.Name, c.Limit, formatDuration(c.Window), strings.Join(c.Per, " and "), on, c.Then))
+		each := cmp.Or(string(c.Scope), strings.Join(c.Per, " and "))
+		if len(c.Except) > 0 {
+			each += " (except " + phrase.List(c.Except) + ")"
+		}
+		all = append(all, fmt.Sprintf("%s: %d per %s for each %s, on %s; then %s", c.Name, c.Limit, formatDuration(c.Window), each, on, c.Then))
 	}
 	return all
 }

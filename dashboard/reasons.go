@@ -43,7 +43,7 @@ var reasons = map[notifier.Reason]explanation{
 	notifier.ReasonForbiddenAddress: {"the address is private or does not use TLS", "if this is intended, set allow_private on the account"},
 	notifier.ReasonBadContent:       {"the content is too large or invalid for this channel", "fix the template and send a new notification"},
 	notifier.ReasonRefused:          {"the provider rejected the message", "read the provider's response, and check the account and template if many are rejected"},
-	notifier.ReasonCapped:           {"a frequency cap is reached", noAction},
+	notifier.ReasonCapped:           {"a frequency cap is reached", "if the message was wanted, redrive it once the cap has room"},
 	notifier.ReasonStale:            {"a newer or equal version of the same entity was accepted", noAction},
 	notifier.ReasonSuppression:      {"the address or recipient is suppressed", "check the Suppressions page; after removing the suppression, you can redrive"},
 	notifier.ReasonGaveUp:           {"the original delivery arrived, so this redrive was not needed", noAction},

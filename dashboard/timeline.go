@@ -65,7 +65,7 @@ func buildTimeline(n *notifier.Notification, d *notifier.DeliveryState) []event 
 
 // endCause returns the cause of the suppression that ended d, or else its reason.
 func endCause(d *notifier.DeliveryState) string {
-	if d.Reason == notifier.ReasonSuppression && d.Cause != "" {
+	if (d.Reason == notifier.ReasonSuppression || d.Reason == notifier.ReasonCapped) && d.Cause != "" {
 		return string(d.Cause)
 	}
 	return string(d.Reason)

@@ -82,6 +82,9 @@ func (e *Engine) buildIntent(ctx context.Context, req *notifier.Request) (in not
 	if err == nil && in.NeedsUpgrade() {
 		err = e.ledger.RequireUpgrade(ctx)
 	}
+	if err == nil && request.HasScopedCaps(&in) {
+		err = e.ledger.RequireLatestUpgrade(ctx)
+	}
 	return in, ignored, reserved, err
 }
 

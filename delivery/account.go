@@ -107,7 +107,7 @@ func (a *liveAccount) destinationVisits(attempts []*work) (visits []*account.Vis
 
 // isBlocked reports whether a circuit breaker, throttling or a failover prevents this attempt's call.
 func (w *work) isBlocked(now time.Time) bool {
-	return w.unusedCandidate || w.visit.PutOff() || !w.account.MayCall(w.probe, now) || w.primary != nil && w.e.pauses.Paused(&w.called.Delivery)
+	return w.unusedCandidate || w.visit.PutOff() || !w.account.MayCall(w.probe, now) || w.primary != nil && w.isPaused(&w.called.Delivery)
 }
 
 // blockedReason returns the reason and delay for requeuing a delivery that a circuit breaker or

@@ -3,9 +3,12 @@ package delivery
 import (
 	"cmp"
 	"context"
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 )
 
 // spendCaps counts the attempt against its frequency caps and reports whether it may
@@ -14,28 +17,84 @@ func (w *work) spendCaps(ctx context.Context) bool {
 	w.faultPoint(capsBefore)
 	decision, err := w.capUnits.Spend(ctx)
 	w.faultPoint(capsAfter)
+	if err == nil && !decision.Granted && w.sharesCap(w.capNamed(decision.Denied)) {
+		if w.mayGetRefund(ctx, w.capNamed(decision.Denied)) {
+			// The delay is random, so that deliveries that wait for each other stop meeting.
+			w.releaseCapsAndClaim(ctx)
+			w.requeueAndWake(notifier.ReasonBackoff, busyStep+rand.N(min(time.Duration(w.lease.Fence)*4*busyStep, 2*maxBusyDelay)))
+			return false
+		}
+		decision, err = w.capUnits.Spend(ctx) // the refund may have come since the denial
+	}
 	switch {
 	case err != nil:
 		return w.handleCapsUnavailable(ctx, err)
 	case decision.Granted:
+		w.counted = true
 		return true
 	}
 	w.e.stats.CapsDenied.WithLabelValues(decision.Denied).Inc()
-	w.claim.Release(ctx)
-	for _, c := range w.lease.Terms.Caps {
-		if c.Name == decision.Denied && c.Then == notifier.CapDefer {
-			w.deferForCap(ctx, &c, decision.After)
-			return false
+	// Crash here: nothing was sent, but narrower caps have counted the message. The retry refunds them.
+	w.releaseCapsAndClaim(ctx)
+	switch c := w.capNamed(decision.Denied); c.Then {
+	case notifier.CapDefer:
+		w.requeueAndWake(notifier.ReasonCap, w.e.deferrals.Delay(ctx, &w.capUnits, c, decision.After, w.e.ledger.Clock.Now()))
+	case notifier.CapPause:
+		w.pauseForCap(c)
+	case notifier.CapSuppress:
+		fallthrough
+	default:
+		w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonCapped, Cause: c.Scope.Cause()})
+		if w.ended && c.Scope != notifier.ScopeRecipient {
+			w.e.stats.CapsDropped.WithLabelValues(w.lease.Type, c.Name, string(c.Scope)).Inc()
 		}
 	}
-	w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 	return false
 }
 
-// deferForCap requeues a delivery that c has denied for the period after.
-func (w *work) deferForCap(ctx context.Context, c *notifier.Cap, after time.Duration) {
-	delay := w.e.deferrals.Delay(ctx, &w.capUnits, c, after, w.e.ledger.Clock.Now())
-	w.requeue(notifier.Return{Reason: notifier.ReasonCap, After: delay})
+func (w *work) capNamed(name string) *notifier.Cap {
+	if i := slices.IndexFunc(w.lease.Terms.Caps, func(c notifier.Cap) bool { return c.Name == name }); i >= 0 {
+		return &w.lease.Terms.Caps[i]
+	}
+	return &notifier.Cap{Name: name}
+}
+
+// sharesCap reports whether another delivery of the notification may have taken the last unit of c.
+func (w *work) sharesCap(c *notifier.Cap) bool {
+	return w.lease.Terms.SharesCap && (c.Scope == notifier.ScopeRecipient || c.Scope == notifier.ScopeAddress)
+}
+
+// refundDelay is how long after the end of an attempt its refund can arrive.
+const refundDelay = 2 * time.Second
+
+// mayGetRefund reports whether another delivery of the notification may be about to refund a unit of c, because its
+// attempt is in flight or has just ended without sending anything. It also returns true if the ledger is unavailable.
+func (w *work) mayGetRefund(ctx context.Context, c *notifier.Cap) bool {
+	all := w.readDeliveries(ctx)
+	justFailed := func(a notifier.AttemptView) bool {
+		return a.Outcome != notifier.OutcomeSent.String() && a.FinishedAt != nil && w.lease.LeasedAt.Sub(*a.FinishedAt) < refundDelay
+	}
+	return all == nil || slices.ContainsFunc(all, func(d notifier.DeliveryState) bool {
+		sameUnit := d.ID == w.lease.ID || c.Scope == notifier.ScopeRecipient && d.Channel == w.lease.Lane.Channel && d.Hop == w.lease.Terms.Hop
+		return !sameUnit && (d.State == notifier.StateSending || slices.ContainsFunc(d.Attempts, justFailed))
+	})
+}
+
+// pauseForCap pauses the type of a delivery that c has denied, and requeues the delivery.
+func (w *work) pauseForCap(c *notifier.Cap) {
+	// Crash here: the retry is denied again, and finds or creates the pause.
+	err := w.e.pauses.PauseForCap(&w.lease.Delivery, c, w.capUnits.ApprovedAt)
+	if w.e.health.Failures.Record(store.OpCapPause, err); err != nil {
+		w.e.log.Error("delivery postponed: cannot pause its type for a frequency cap", "delivery", w.lease.ID.String(), "cap", c.Name, "err", err)
+		w.requeue(notifier.Return{Reason: notifier.ReasonCap, After: maxBusyDelay})
+		return
+	}
+	w.endOrRequeue(errPaused)
+}
+
+// requeueAndWake requeues a delivery that a cap has denied.
+func (w *work) requeueAndWake(reason notifier.Reason, delay time.Duration) {
+	w.requeue(notifier.Return{Reason: reason, After: delay})
 	// The dispatcher remembers only a lane's earliest due time, and a poll finds the others up to a
 	// second late. That would leave much of a short window unused.
 	if a, lane := cmp.Or(w.primary, w.account), w.lease.Lane.Priority; delay < time.Minute {

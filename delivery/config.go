@@ -84,7 +84,7 @@ type Claims interface {
 	Settle(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error
 }
 
-// Caps enforces frequency caps, which limit the number of messages per recipient. Package
+// Caps enforces frequency caps, which limit the number of messages in a time window. Package
 // caps provides implementations.
 type Caps interface {
 	Spend(ctx context.Context, unit, holder string, of []caps.Cap) (caps.Decision, error)

@@ -137,7 +137,7 @@ func New(cfg Config) (*Engine, error) {
 	if err := e.initServices(); err != nil {
 		return nil, err
 	}
-	if err := e.stats.Register(cfg.Registerer, stats.NewBacklogCollector(e.admin, e.ledger), degradedCollector{e}, accountCollector{e}); err != nil {
+	if err := e.stats.Register(cfg.Registerer, stats.NewBacklogCollector(e.admin, e.ledger), degradedCollector{e}, accountCollector{e}, e.pauses, e.coord); err != nil {
 		return nil, err
 	}
 	if err := e.setRules(rules); err != nil {
@@ -163,6 +163,7 @@ func (e *Engine) initServices() (err error) {
 	e.asserts = newAssertions(e.stats.AssertionsFailed, e.log)
 	e.pauses = pause.New(e.ledger, accounts, e.rules.Load, e.stats.Pauses, e.log)
 	e.coord = coord.NewClient(cfg.Claims, cfg.Caps, cfg.SoleOwner, e.log)
+	e.coord.ApprovedAt = e.pauses.ApprovedAt
 	e.monitor = coord.NewMonitor(e.coord, cfg.Store, e.ledger, func(first bool) error {
 		if first {
 			e.asserts.forgetCalls()

@@ -18,7 +18,7 @@ import (
 
 var featuresSeed = flag.Uint64("features.seed", 1, "seed of TestFeatures_Random")
 
-// TestFeatures_Random combines routes, caps, suppressions, receipts, copies, versions, rate
+// TestFeatures_Random combines routes, recipient, address and tenant caps, suppressions, receipts, copies, versions, rate
 // limits, failover, restarts and operator actions. It judges each notification by the provider's log.
 // The seed fixes the notifications and actions, but not how they interleave with attempts.
 func TestFeatures_Random(t *testing.T) {
@@ -51,7 +51,9 @@ func TestFeatures_Random(t *testing.T) {
 		for _, p := range m.plots {
 			m.checkNothingExtra(p)
 		}
-		m.stop()
+		if m.stop(); m.resumes == 0 {
+			t.Error("no cap paused its type")
+		}
 		for _, problem := range l.Check(context.Background()) {
 			t.Errorf("ledger invariant: %s", problem)
 		}
@@ -117,10 +119,11 @@ func (p *mixCase) hopsReached() (hops []int) {
 type featureMix struct {
 	*world
 	receiptProvider
-	rand  *rand.Rand
-	store checkedLedger
-	sole  bool
-	plots []*mixCase
+	rand    *rand.Rand
+	store   checkedLedger
+	sole    bool
+	plots   []*mixCase
+	resumes int
 
 	mu                  sync.Mutex
 	byKey               map[string]*mixCase
@@ -140,7 +143,9 @@ func (m *featureMix) restart() {
 		m.stop()
 	}
 	m.engine, _, m.stop = startEngine(m.t, m.store, m.sole, func(c *delivery.Config, policies map[string]string) {
-		common := fmt.Sprintf("expires_after: 1h\nlease: %s\nroute: first\ndata: {n: {required: true}}\ncaps: [{name: few, limit: 2, window: 1h}]\n"+
+		common := fmt.Sprintf("expires_after: 1h\nlease: %s\nroute: first\ndata: {n: {required: true}}\ncaps: [{name: few, limit: 2, window: 1h},\n"+
+			"  {name: address, scope: address, limit: 2, window: 1h}, {name: all, scope: tenant, limit: 5000, window: 1h},\n"+
+			"  {name: runaway, scope: tenant, limit: 30, window: 1h, then: pause}]\n"+
 			"retry: {initial: 300ms, factor: 1, max_attempts: 50, max_unknown: 5}\nchannels:\n", mixLease)
 		hop := func(channel, account string) string {
 			return fmt.Sprintf("- {channel: %s, account: %s, give_up_after: %s}\n", channel, account, mixDeadline)
@@ -277,6 +282,7 @@ func (m *featureMix) cancel(p *mixCase) {
 // postReceipts posts each receipt twice, once its attempt is recorded. It reports whether any
 // receipt was outstanding.
 func (m *featureMix) postReceipts() (outstanding bool) {
+	m.resumeCapPauses()
 	for _, p := range m.plots {
 		var requests []mixRequest
 		m.withLock(func() { requests = slices.Clone(p.requests) })
@@ -300,6 +306,18 @@ func (m *featureMix) postReceipts() (outstanding bool) {
 		}
 	}
 	return outstanding
+}
+
+// resumeCapPauses releases the types that the tenant cap has paused.
+func (m *featureMix) resumeCapPauses() {
+	pauses, err := m.engine.Pauses(m.t.Context())
+	for i := 0; i < len(pauses) && err == nil; i++ {
+		_, err = m.engine.Resume(m.t.Context(), pauses[i].ID, "operator", "")
+		m.resumes++
+	}
+	if err != nil {
+		m.t.Fatal(err)
+	}
 }
 
 // postReceiptsUntilEnded posts receipts until every notification has ended. No wait lasts longer than a hop's deadline, so the test

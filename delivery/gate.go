@@ -43,7 +43,7 @@ func (w *work) precheck() error {
 		return errSuppressed
 	case !w.e.cfg.allows(&w.lease.Delivery):
 		return errNotAllowed
-	case w.e.pauses.Paused(&w.lease.Delivery):
+	case w.isPaused(&w.lease.Delivery):
 		return errPaused
 	case w.e.pauses.Stale(now):
 		return errPausesStale
@@ -111,7 +111,7 @@ func (w *work) checkGate() error {
 		return errNotAllowed // a reload may have changed both the list and the provider
 	case w.e.pauses.Stale(now):
 		return errPausesStale
-	case w.e.pauses.Paused(&w.lease.Delivery):
+	case w.isPaused(&w.lease.Delivery):
 		return errPaused
 	case w.quietDelay() > 0:
 		return errQuietHours
@@ -124,6 +124,14 @@ func (w *work) checkGate() error {
 	// permits.
 	w.leavePermitWindow()
 	return nil
+}
+
+// isPaused reports whether a pause matches d. A cap's pause does not stop the attempts that fit under its limit.
+func (w *work) isPaused(d *notifier.Delivery) bool {
+	if w.counted {
+		return w.e.pauses.PausedIgnoringCaps(d)
+	}
+	return w.e.pauses.Paused(d)
 }
 
 // gatePass records when a request passed the final check before sending.

@@ -3,12 +3,14 @@ package delivery_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/channels/sms"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/ingress/calls"
@@ -94,6 +96,26 @@ var metricRows = []struct {
 		w := open(withPolicy("alert", cappedAlert))
 		w.wantSent("alert", "k")
 		w.wantCapped("one too many")
+	}},
+	{"notifier_caps_dropped_total", "tenant", func(_ *testing.T, open engineStarter) {
+		w := open(withPolicy("alert", strings.Replace(cappedAlert, "per: [recipient]", "scope: tenant", 1)))
+		w.wantSent("alert", "k")
+		w.wantCapped("one too many")
+	}},
+	{"notifier_cap_usage_ratio", "one", func(_ *testing.T, open engineStarter) {
+		open(withPolicy("alert", strings.Replace(cappedAlert, "per: [recipient]", "scope: tenant", 1))).wantSent("alert", "k")
+	}},
+	{"notifier_cap_pause_expiry_timestamp_seconds", "alert", func(_ *testing.T, open engineStarter) {
+		w := open(withPolicy("alert", strings.NewReplacer("per: [recipient]", "scope: tenant", "suppress", "pause").Replace(cappedAlert)))
+		w.wantSent("alert", "k")
+		w.accept(newRequest("alert", "one too many"))
+	}},
+	{"notifier_sms_segments_total", "JM", func(_ *testing.T, open engineStarter) {
+		req := noteTo("k", "+18765550123")
+		req.Type = "nudge"
+		open(withPolicy("nudge", "order: claim_first\nchannels: [{channel: sms}]\ndata: {n: {}}\n"), func(c *delivery.Config, _ map[string]string) {
+			c.Kinds[notifier.ChannelSMS], c.Accounts[notifier.ChannelSMS] = sms.Kind{}, c.Accounts[notifier.ChannelAPNs]
+		}).accept(req)
 	}},
 	{"notifier_caps_uncounted_total", "one", func(_ *testing.T, open engineStarter) {
 		s := newStore()

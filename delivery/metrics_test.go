@@ -37,7 +37,7 @@ func TestMetrics_EachChangesOnItsEvent(t *testing.T) {
 					m := &meteredWorld{w, calls.NewService(calls.Config{Accepter: w.engine, Registerer: reg})}
 					var series int
 					was, series = readMetric(t, reg, row.name, row.label)
-					if series == 0 && !slices.Contains(ledgerGauges, row.name) {
+					if series == 0 && !slices.Contains(ledgerGauges, row.name) && !slices.Contains(createdOnUse, row.name) {
 						t.Errorf("%s with label %q does not exist before its event", row.name, row.label)
 					}
 					return m
@@ -54,6 +54,9 @@ func TestMetrics_EachChangesOnItsEvent(t *testing.T) {
 
 // ledgerGauges are computed from the ledger and have no series while it is empty.
 var ledgerGauges = []string{"notifier_deliveries", "notifier_oldest_due_seconds", "notifier_queue_delay_seconds", "notifier_unknown_deliveries", "notifier_unknown_oldest_seconds"}
+
+// createdOnUse are the metrics with a series per tenant or country, which are too many to create in advance.
+var createdOnUse = []string{"notifier_cap_usage_ratio", "notifier_cap_pause_expiry_timestamp_seconds", "notifier_sms_segments_total"}
 
 // Every metric must have a test case in metricRows.
 func TestMetrics_EachHasARow(t *testing.T) {
@@ -109,6 +112,7 @@ func wantKnownLabels(t *testing.T, reg *prometheus.Registry) {
 	t.Helper()
 	known := map[string][]string{
 		"type": {"alert", "nudge", "unknown"}, "account": {"shop", "other"}, "backup": {"other"}, "cap": {"one"},
+		"tenant": {"default"}, "scope": {"tenant"}, "country": {"JM"},
 		"channel": toStrings(notifier.AllChannels()), "state": toStrings(notifier.AllStates()),
 		"reason":  append(toStrings(slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons(), notifier.AllAttemptReasons())), ""),
 		"outcome": {"unknown", "sent", "rejected", "invalid_address", "not_sent"},

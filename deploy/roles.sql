@@ -94,7 +94,7 @@ GRANT UPDATE (repeats) ON notification TO notifier_node;
 
 -- The queue and pauses. Ended pauses are kept for auditing.
 GRANT SELECT, INSERT, UPDATE, DELETE ON q, later TO notifier_node;
-GRANT SELECT, INSERT, UPDATE (resumed_at, resumed_by, resume_why, released) ON pause TO notifier_node;
+GRANT SELECT, INSERT, UPDATE (resumed_at, resumed_by, resume_why, released, declined) ON pause TO notifier_node;
 
 -- Open routes, and entity versions, which are never deleted.
 GRANT SELECT, INSERT, UPDATE (hop, deadline, due, priority, queued_for), DELETE ON route TO notifier_node;

@@ -18,7 +18,7 @@ import (
 // EncodeCaps encodes a delivery's caps, or returns "" if there are none. Every
 // delivery stores a copy, so it uses space-separated fields, half the size of JSON:
 //
-//	<name> <key, base64> <slot> <limit> <window> <then>
+//	<name> <key, base64> <slot> <limit> <window> <then>[/<scope>]
 //
 // Caps that this format cannot represent are encoded as JSON, which older rows also
 // use.
@@ -30,7 +30,8 @@ func EncodeCaps(caps []notifier.Cap) (string, error) {
 	for i := range caps {
 		c := &caps[i]
 		key, ok := appendHex(make([]byte, 0, 32), c.Key)
-		if !ok || c.Key == "" || !isCompactField(c.Name) || !isCompactField(c.Slot) || !isCompactField(string(c.Then)) {
+		if !ok || c.Key == "" || !isCompactField(c.Name) || !isCompactField(c.Slot) || !isCompactField(string(c.Then)) ||
+			strings.Contains(string(c.Then), "/") || c.Scope != "" && !isCompactField(string(c.Scope)) {
 			b, err := json.Marshal(caps)
 			if err != nil {
 				return "", fmt.Errorf("encode caps: %w", err)
@@ -39,7 +40,11 @@ func EncodeCaps(caps []notifier.Cap) (string, error) {
 		}
 		b = base64.RawURLEncoding.AppendEncode(append(append(b, c.Name...), ' '), key)
 		b = strconv.AppendInt(append(append(append(b, ' '), c.Slot...), ' '), int64(c.Limit), 10)
-		b = append(append(append(append(append(b, ' '), c.Window.String()...), ' '), c.Then...), ' ')
+		b = append(append(append(append(b, ' '), c.Window.String()...), ' '), c.Then...)
+		if c.Scope != notifier.ScopeRecipient {
+			b = append(append(b, '/'), c.Scope...)
+		}
+		b = append(b, ' ')
 	}
 	return string(b[:len(b)-1]), nil
 }
@@ -65,7 +70,8 @@ func decodeCompactCaps(s string) (caps []notifier.Cap, err error) {
 		return nil, fmt.Errorf("decode caps: %q must have %d fields per cap", s, each)
 	}
 	for ; len(words) > 0; words = words[each:] {
-		c := notifier.Cap{Name: words[0], Slot: words[2], Then: notifier.CapRule(words[5])}
+		then, scope, _ := strings.Cut(words[5], "/")
+		c := notifier.Cap{Name: words[0], Slot: words[2], Then: notifier.CapRule(then), Scope: notifier.CapScope(scope)}
 		key, err := base64.RawURLEncoding.DecodeString(words[1])
 		if err != nil {
 			return nil, fmt.Errorf("decode the key of cap %q: %w", c.Name, err)
@@ -91,7 +97,11 @@ func EachSpent(d *notifier.Delivery, caps string, unit int, at time.Time, yield 
 		return err
 	}
 	for _, c := range all {
-		if err := yield(notifier.Spent{Cap: c, Unit: d.CapUnit(unit), Holder: d.ID, SpentAt: at}); err != nil {
+		s := notifier.Spent{Cap: c, Unit: c.Unit(d, unit), Holder: d.ID, SpentAt: at}
+		if c.Then == notifier.CapPause {
+			s.Due = d.ScheduledAt()
+		}
+		if err := yield(s); err != nil {
 			return err
 		}
 	}

@@ -17,8 +17,8 @@ type TermsKey struct {
 	unsubscribe                   string
 	ignoreComplaints, attachments bool
 	secret, versioned, fallback   bool
-	fanout, copy                  bool
-	hop, keyRevision              int
+	fanout, copy, sharesCap       bool
+	hop, keyRevision, redrives    int
 	giveUpAfter, keyWindow        time.Duration
 	quiet                         notifier.QuietHours
 	keyScope                      string
@@ -27,7 +27,7 @@ type TermsKey struct {
 // KeyOfTerms returns the TermsKey of t.
 func KeyOfTerms(t *notifier.Terms) TermsKey {
 	return TermsKey{t.Lease, t.SendTimeout, t.Tombstone, t.Unknown, t.RedisDown, t.Retry, t.Unsubscribe, t.IgnoreComplaints, t.Attachments, t.Secret,
-		t.Versioned, t.Fallback, t.Fanout, t.Copy, t.Hop, t.KeyRevision, t.GiveUpAfter, t.KeyWindow, t.Quiet, t.KeyScope}
+		t.Versioned, t.Fallback, t.Fanout, t.Copy, t.SharesCap, t.Hop, t.KeyRevision, t.Redrives, t.GiveUpAfter, t.KeyWindow, t.Quiet, t.KeyScope}
 }
 
 // SecretContent returns the error for a preview of a delivery whose Terms.Secret is set.

@@ -208,7 +208,7 @@ func (t *timeline) setOutcome(end *End) error {
 	t.shown.State, t.shown.Reason = Shown(end.State, end.Reason, message, ApplicableEvidence(t.shown.Channel, end.State, message, caller, t.words))
 	t.shown.EndedAt = timeOrZero(end.Attempt.FinishedAt)
 	if !end.Called {
-		if end.Reason == notifier.ReasonSuppression {
+		if end.Reason == notifier.ReasonSuppression || end.Reason == notifier.ReasonCapped {
 			t.shown.Cause = notifier.SuppressionCause(end.Attempt.Reason) // see CallOf
 		}
 		return nil

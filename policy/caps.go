@@ -3,20 +3,28 @@ package policy
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/notifier/notifier"
 )
 
-// perRecipient is always in a cap's "per" list, because every frequency cap counts each
-// recipient separately.
+// perRecipient is the default scope, and is always in the "per" list of a cap with that scope.
 const perRecipient = "recipient"
 
 // newCap applies defaults and sorts the lists, so that equivalent caps in different
-// files share a counter. Per always starts with "recipient".
+// files share a counter.
 func newCap(c fileCap) Cap {
 	made := Cap{Name: c.Name, Limit: c.Limit, Window: c.Window, Then: c.Then, On: slices.Sorted(slices.Values(c.On))}
 	if made.Then == "" {
 		made.Then = notifier.CapSuppress
+	}
+	if c.Scope != "" && c.Scope != perRecipient {
+		for _, code := range c.Except {
+			made.Except = append(made.Except, strings.ToUpper(code))
+		}
+		slices.Sort(made.Except)
+		made.Scope = c.Scope
+		return made
 	}
 	made.Per = []string{perRecipient}
 	for _, name := range slices.Sorted(slices.Values(c.Per)) {
@@ -27,7 +35,7 @@ func newCap(c fileCap) Cap {
 	return made
 }
 
-// CapsFor returns the frequency caps that apply to a delivery on ch. A cap has a
+// CapsFor returns the per-recipient frequency caps that apply to a delivery on ch. A cap has a
 // separate counter for each tenant, recipient and combination of the template variables
 // in its "per" list. Each channel is also counted separately, unless the cap's "on" list
 // names channels to count together.
@@ -40,7 +48,7 @@ func (p *Policy) CapsFor(tenant, recipient string, ch notifier.Channel, data map
 	// hash characters spread recipients evenly and keep the stored rows small.
 	slot := notifier.Child(tenant, recipient)[:8]
 	for _, c := range p.Caps {
-		if len(c.On) > 0 && !slices.Contains(c.On, ch) {
+		if c.Scope != notifier.ScopeRecipient || len(c.On) > 0 && !slices.Contains(c.On, ch) {
 			continue
 		}
 		parts := append(make([]string, 0, 8), tenant, recipient, c.Name)

@@ -59,6 +59,8 @@ type fileRetry struct {
 
 type fileCap struct {
 	Name   string             `yaml:"name"`
+	Scope  notifier.CapScope  `yaml:"scope"`
+	Except []string           `yaml:"except"`
 	Per    []string           `yaml:"per"`
 	On     []notifier.Channel `yaml:"on"`
 	Limit  int                `yaml:"limit"`

@@ -110,11 +110,11 @@ type Datum struct {
 	TrustedHTML bool `yaml:"trusted_html" json:"trusted_html,omitzero"`
 }
 
-// Cap is a frequency cap: at most Limit messages per recipient within Window.
+// Cap is a frequency cap: at most Limit messages per recipient, or other Scope, within Window.
 type Cap struct {
 	Name string
-	// Per lists the keys of the counter: "recipient", followed by any template variable
-	// names. Each combination of their values has its own counter.
+	// Per lists the keys of a recipient's counter: "recipient", followed by any template variable
+	// names. Each combination of their values has its own counter. It is empty for other scopes.
 	Per []string
 	// On restricts the cap to these channels, which share one counter. If it is empty,
 	// every channel is counted separately.
@@ -122,6 +122,9 @@ type Cap struct {
 	Limit  int
 	Window time.Duration
 	Then   notifier.CapRule
+	Scope  notifier.CapScope `json:",omitzero"`
+	// Except lists the ISO codes of the countries whose phone numbers the cap ignores.
+	Except []string `json:",omitzero"`
 }
 
 // QuietHours is a daily period in which nothing is sent. From and To are HH:MM times in

@@ -186,7 +186,7 @@ var graph = map[string]imports{
 	"internal/engine/admin": {
 		ours: []string{
 			".", "internal/engine/account", "internal/engine/pause", "internal/engine/stats", "internal/engine/store",
-			"internal/engine/suppression", "internal/reach", "internal/request", "internal/storage/action",
+			"internal/engine/suppression", "internal/reach", "internal/request", "internal/storage/action", "internal/storage/fanout",
 		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
@@ -194,8 +194,9 @@ var graph = map[string]imports{
 	"internal/engine/batch":     {},
 	"internal/engine/clock":     {theirs: []string{sys}},
 	"internal/engine/coord": {
-		ours:  []string{".", "caps", "claims", "internal/engine/clock", "internal/engine/store", "internal/request", "ledger", "policy"},
-		tests: []string{"internal/engine/enginetest", "ledger/sqlite", "redisscript", "servertest"},
+		ours:   []string{".", "caps", "claims", "internal/engine/clock", "internal/engine/store", "internal/request", "ledger", "policy"},
+		theirs: []string{"golang.org/x/sync", prometheus},
+		tests:  []string{"internal/engine/enginetest", "ledger/sqlite", "redisscript", "servertest"},
 	},
 	"internal/engine/enginetest": {
 		ours: []string{".", "internal/engine/account", "internal/engine/store", "internal/request", "ledger", "policy"},
@@ -227,14 +228,14 @@ var graph = map[string]imports{
 		theirs: []string{"golang.org/x/sync"},
 	},
 	"internal/engine/pause": {
-		ours:   []string{".", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/request"},
+		ours:   []string{".", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/request", "internal/text/phrase"},
 		theirs: []string{prometheus},
 		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/engine/stats": {
 		ours: []string{
 			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/reach",
-			"internal/request", "internal/tally", "ledger", "policy",
+			"internal/request", "internal/tally", "internal/text/country", "ledger", "policy",
 		},
 		theirs: []string{prometheus},
 		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
@@ -315,7 +316,7 @@ var graph = map[string]imports{
 	"internal/request": {
 		ours: []string{
 			".", "channels", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/storage/attachment",
-			"internal/text/nearest", "internal/text/spelling", "internal/text/timestamp", "policy", "pure", "templates",
+			"internal/text/country", "internal/text/nearest", "internal/text/spelling", "internal/text/timestamp", "policy", "pure", "templates",
 		},
 		theirs: []string{jsonv2},
 	},
@@ -360,6 +361,7 @@ var graph = map[string]imports{
 	"internal/testkit/growth":     {ours: []string{".", "ledger", "ledger/ledgertest"}},
 	"internal/testkit/uitest":     {ours: []string{"internal/testkit", "servertest/browser"}, theirs: []string{"github.com/chromedp/chromedp"}},
 	"internal/text/cell":          {ours: []string{"internal/text/localize"}},
+	"internal/text/country":       {ours: []string{"internal/text/spelling"}, theirs: []string{"github.com/nyaruka/phonenumbers"}},
 	"internal/text/keyfile":       {ours: []string{"internal/text/textfile"}},
 	"internal/text/localize": {
 		ours:   []string{"internal/text/timestamp"},
@@ -440,8 +442,8 @@ var graph = map[string]imports{
 	},
 	"policy": {
 		ours: []string{
-			".", "internal/provider/channeltable", "internal/text/phrase", "internal/text/textfile", "internal/text/timestamp", "pure",
-			"strictyaml",
+			".", "internal/provider/channeltable", "internal/text/country", "internal/text/phrase", "internal/text/textfile",
+			"internal/text/timestamp", "pure", "strictyaml",
 		},
 		tests: []string{"internal/testkit/golden"},
 	},

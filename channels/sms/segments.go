@@ -1,6 +1,11 @@
 package sms
 
-import "strings"
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+)
 
 // SMS encodings (3GPP TS 23.038).
 const (
@@ -73,4 +78,27 @@ func packSegments(text string, size func(rune) int, alone, long int) int {
 		return 1
 	}
 	return n
+}
+
+// Advice warns if one character, or only punctuation, forces UCS-2 and thereby raises the number of segments. It
+// returns "" otherwise.
+func (Kind) Advice(fields map[string]any) string {
+	text, _ := fields["text"].(string)
+	text = normalizeText(text)
+	var foreign []rune
+	plain := strings.Map(func(r rune) rune {
+		if septetCount(r) > 0 {
+			return r
+		}
+		if !slices.Contains(foreign, r) {
+			foreign = append(foreign, r)
+		}
+		return '?'
+	}, text)
+	_, segments := countSegments(text)
+	_, fewer := countSegments(plain)
+	if fewer >= segments || len(foreign) > 1 && slices.ContainsFunc(foreign, func(r rune) bool { return !unicode.IsPunct(r) }) {
+		return ""
+	}
+	return fmt.Sprintf("%#U forces UCS-2, so the example needs %d segments instead of %d; use only characters of the GSM alphabet", foreign, segments, fewer)
 }

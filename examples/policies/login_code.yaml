@@ -32,3 +32,8 @@ priority: high
 caps:
   # This frequency cap limits login abuse and clients stuck in a loop.
   - {name: login-codes, per: [recipient], limit: 10, window: 10m}
+  # A script can create many accounts with one victim's number.
+  - {name: per-number, scope: address, on: [sms], limit: 10, window: 1h}
+  # SMS pumping requests codes for expensive foreign numbers. This cap allows each
+  # country 20 per hour. List your home countries under except, which has no limit.
+  # - {name: abroad, scope: country, except: [US, CA], limit: 20, window: 1h}

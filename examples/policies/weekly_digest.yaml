@@ -26,5 +26,10 @@ retry: {max_attempts: 12}
 # Bulk deliveries yield to higher priorities.
 priority: bulk
 
+# If a wrong query selects too many readers, pause this type until an operator
+# cancels or releases the rest. Set the limit just above your largest mailing.
+caps:
+  - {name: runaway, scope: tenant, limit: 100000, window: 24h, then: pause}
+
 # To add an unsubscribe link and button, set public_url in notifier.yaml and enable:
 # unsubscribe: true

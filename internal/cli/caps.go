@@ -17,7 +17,7 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// showCaps prints a recipient's frequency cap counters.
+// showCaps prints the frequency cap counters of a recipient, or of the tenant and its countries.
 func (c command) showCaps(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
@@ -35,11 +35,17 @@ func (c command) showCaps(ctx context.Context, p *process, args []string) error 
 		return nil
 	})
 	asJSON := f.Bool("json", false, "print the counters as JSON")
-	recipient, err := c.parseShow(f, args, "RECIPIENT")
-	if err != nil {
+	got, err := c.parse(f, args, "[show]", "[RECIPIENT]")
+	switch {
+	case err != nil:
 		return err
+	case len(got) > 0 && got[0] != "show":
+		return usageErrorf("%s: unknown subcommand %q; usage: notifier %s %s", c.name, got[0], c.name, c.args)
+	case len(got) == 1:
+		return usageErrorf("%s show requires RECIPIENT; without show, it lists the country and tenant caps", c.name)
+	case len(got) == 2:
+		query.Set("recipient", got[1])
 	}
-	query.Set("recipient", recipient)
 	if *typ != "" {
 		query.Set("type", *typ)
 	}
@@ -56,13 +62,16 @@ func (c command) showCaps(ctx context.Context, p *process, args []string) error 
 		fmt.Fprintf(p.stdout, "%s\n", a.Body)
 		return nil
 	}
-	var list struct {
-		Caps []notifier.CapUsage `json:"caps"`
-	}
+	var list capList
 	if err := json.Unmarshal(a.Body, &list); err != nil || list.Caps == nil {
 		return errors.New("the response is not a list of caps; check that the server runs this version of notifier")
 	}
 	return printCaps(p.stdout, list.Caps)
+}
+
+// capList is the response to GET /v1/caps.
+type capList struct {
+	Caps []notifier.CapUsage `json:"caps"`
 }
 
 func printCaps(w io.Writer, caps []notifier.CapUsage) error {
@@ -81,9 +90,9 @@ func printCaps(w io.Writer, caps []notifier.CapUsage) error {
 			}
 		}
 		if d, err := time.ParseDuration(u.Window); err == nil {
-			u.Window = compactDuration(d)
+			u.Window = phrase.Duration(d)
 		}
-		cells := []string{u.Name, strings.Join(u.Types, ","), strings.Join(phrase.Strings(u.Channels), ","), used, u.Window, string(u.Then), frees}
+		cells := []string{strings.TrimSpace(u.Name + " " + u.Country), strings.Join(u.Types, ","), strings.Join(phrase.Strings(u.Channels), ","), used, u.Window, string(u.Then), frees}
 		for i := range cells {
 			cells[i] = phrase.Printable(cells[i])
 		}

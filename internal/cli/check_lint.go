@@ -27,6 +27,7 @@ func addLintWarnings(pr *config.Project, advice []strictyaml.Problem) {
 			}
 		}
 		warnRepeatedChannels(pr, p)
+		warnAboutCaps(pr, p)
 		if span, short := retriesEndWithin(p.Retry, p.ExpiresAfter/10); short {
 			pr.Problems = append(pr.Problems, p.Warning([]any{"retry"},
 				"retry: the retry delays total %s, less than a tenth of expires_after (%s), so a short outage can use up all attempts; increase retry.max_attempts or the delays", span, p.ExpiresAfter))
@@ -42,6 +43,26 @@ func warnRepeatedChannels(pr *config.Project, p *policy.Policy) {
 			pr.Problems = append(pr.Problems, p.Warning([]any{"channels", i},
 				"channels[%d]: a second %s account in a route waits for give_up_after and can send twice; list %[2]s once, and set failover: {to: %s} on account %s",
 				i, ch.Channel, ch.Account, p.Channels[first].Account))
+		}
+	}
+}
+
+// warnAboutCaps warns about a cap that looks global but is not, and about a code by SMS that a script can request
+// without limit.
+func warnAboutCaps(pr *config.Project, p *policy.Policy) {
+	limitsSMS := false
+	for i, c := range p.Caps {
+		limitsSMS = limitsSMS || c.Scope != notifier.ScopeRecipient && (len(c.On) == 0 || slices.Contains(c.On, notifier.ChannelSMS))
+		if p.Source("caps", i, "per") != "default" && p.Source("caps", i, "per", 0) == "default" {
+			pr.Problems = append(pr.Problems, p.Warning([]any{"caps", i, "per"},
+				"caps[%d].per: an empty list still counts each recipient separately; to count all recipients together, replace it with scope: tenant", i))
+		}
+	}
+	sendsSMS := slices.ContainsFunc(p.Channels, func(c policy.Channel) bool { return c.Channel == notifier.ChannelSMS })
+	for name, d := range p.Data {
+		if d.Code && sendsSMS && !limitsSMS {
+			pr.Problems = append(pr.Problems, p.Warning([]any{"data", name},
+				"data.%s: a script that creates accounts can request any number of these codes by SMS; add a cap with scope: address, and one with scope: country", name))
 		}
 	}
 }

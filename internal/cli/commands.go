@@ -126,8 +126,8 @@ func clientCommands() []command {
 			example: "notifier fanouts -limit 10",
 			envVars: clientEnvVars,
 		}, {
-			name: "caps", args: "show RECIPIENT [-type T] [-data name=value…] [-json]", run: (command).showCaps,
-			about:   "shows a recipient's frequency cap counts and when each cap frees",
+			name: "caps", args: "[show RECIPIENT] [-type T] [-data name=value…] [-json]", run: (command).showCaps,
+			about:   "shows the use of the country and tenant caps, or of a recipient's caps",
 			example: "notifier caps show u_42 -type order_shipped -data order_id=42",
 			envVars: clientEnvVars,
 			choices: map[string][]string{"show": {"show"}},

@@ -77,6 +77,7 @@ type upload struct {
 	asJSON     bool
 	bar        progressBar
 	duplicates *recipients.Duplicates
+	caps       []tenantCap
 	// pace limits the rows sent per second. Its burst size is also the number of rows per request.
 	pace *rate.Limiter
 	// reportedOnce lists the ignored fields that were already reported, so that later rows do not repeat the warning.
@@ -200,6 +201,7 @@ func (u *upload) sendChunk(ctx context.Context, rows []recipients.Row) (stop err
 		if err := u.checkColumns(ctx, rows); err != nil {
 			return err
 		}
+		u.readTenantCaps(ctx)
 	}
 	u.bar.draw(u.p, &u.summary)
 	submit := u.addRows

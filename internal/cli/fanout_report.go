@@ -51,6 +51,7 @@ func (u *upload) recordAccepted(row *recipients.Row, r *sdk.Result) {
 		u.summary.Already++
 	default:
 		u.summary.Added++
+		u.countAgainstCaps(row)
 	}
 	u.duplicates.Add(row)
 	for _, field := range r.Ignored {

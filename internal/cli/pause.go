@@ -187,6 +187,9 @@ func printPause(w io.Writer, one *notifier.Pause) {
 	if one.Why != "" {
 		fmt.Fprintf(w, ": %s", phrase.Printable(one.Why))
 	}
+	if !one.FirstExpiry.IsZero() && one.EndedAt.IsZero() {
+		fmt.Fprintf(w, "; its deliveries start to expire %s", formatTime(&one.FirstExpiry))
+	}
 	if !one.EndedAt.IsZero() {
 		fmt.Fprintf(w, "; ended %s", formatTime(&one.EndedAt))
 	}

@@ -93,7 +93,7 @@ func (r *policyReport) add(value any, path ...any) {
 	if value == "" || value == time.Duration(0) {
 		value = nil
 	} else if d, ok := value.(time.Duration); ok {
-		value = compactDuration(d)
+		value = phrase.Duration(d)
 	}
 	r.Settings = append(r.Settings, policySetting{strictyaml.Path(path...), value, r.policy.Source(path...)})
 }
@@ -153,7 +153,12 @@ func (r *policyReport) addCaps() {
 	}
 	for i, c := range r.policy.Caps {
 		r.add(c.Name, "caps", i, "name")
-		r.add(c.Per, "caps", i, "per")
+		if c.Scope == notifier.ScopeRecipient {
+			r.add(c.Per, "caps", i, "per")
+		} else {
+			r.add(c.Scope, "caps", i, "scope")
+			r.add(c.Except, "caps", i, "except")
+		}
 		r.add(phrase.Strings(c.On), "caps", i, "on")
 		r.add(c.Limit, "caps", i, "limit")
 		r.add(c.Window, "caps", i, "window")
@@ -174,9 +179,4 @@ func (r *policyReport) print(w io.Writer) error {
 		fmt.Fprintf(table, "%s\t%s\t%s\n", s.Field, s.Source, phrase.Printable(cmp.Or(text, "-")))
 	}
 	return table.Flush()
-}
-
-// compactDuration formats d without trailing zero units: "24h" instead of "24h0m0s".
-func compactDuration(d time.Duration) string {
-	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
 }

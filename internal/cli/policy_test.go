@@ -34,6 +34,8 @@ func TestPolicyShow(t *testing.T) {
 caps: [{name: daily, limit: 9, window: 24h, then: defer}]
 quiet_hours: {from: "22:00", to: "07:00", zone: Europe/Paris}
 `,
+		"policies/plain.yaml":      "order: claim_first\nchannels: [{channel: sms}]\n",
+		"templates/plain/sms.yaml": "text: Hello\n",
 		"policies/alert.yaml": `order: claim_first
 route: first
 channels:
@@ -64,7 +66,8 @@ data: {host: {filled: true}}
 		"retry.max_unknown.email default 3",
 		"caps[0].then default suppress", // the policy's list replaces the default list
 		"quiet_hours.zone _defaults.yaml:3 Europe/Paris")
-	wantLines(t, show("weekly_digest"), "caps[0].then _defaults.yaml:2 defer")
+	wantLines(t, show("weekly_digest"), "caps[0].scope weekly_digest.yaml:33 tenant")
+	wantLines(t, show("plain"), "caps[0].then _defaults.yaml:2 defer")
 
 	var report policyReport
 	if err := json.Unmarshal([]byte(c.mustRun(args("show", "alert", "-json")...)), &report); err != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/country"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -25,15 +26,34 @@ func (r *Rules) CapCounters(q notifier.CapQuery) ([]notifier.CapUsage, []notifie
 		data[name] = value
 	}
 	usage, caps := []notifier.CapUsage{}, []notifier.Cap(nil)
+	index := map[notifier.Cap]int{}
+	add := func(p *policy.Policy, ch notifier.Channel, c notifier.Cap) *notifier.CapUsage {
+		if _, known := index[c]; !known {
+			index[c], caps, usage = len(caps), append(caps, c), append(usage, describeCap(p, c, q.Data))
+		}
+		u := &usage[index[c]]
+		u.Types, u.Channels = appendIfMissing(u.Types, p.Type), appendIfMissing(u.Channels, ch)
+		return u
+	}
 	for _, typ := range types {
 		p := r.Policies.Policy(typ)
 		for _, ch := range channelNames(p) {
-			for _, c := range p.CapsFor(q.Tenant, q.Recipient, ch, data) {
-				i := slices.Index(caps, c)
-				if i < 0 {
-					i, caps, usage = len(caps), append(caps, c), append(usage, describeCap(p, c, q.Data))
+			if q.Recipient != "" {
+				for _, c := range p.CapsFor(q.Tenant, q.Recipient, ch, data) {
+					add(p, ch, c)
 				}
-				usage[i].Types, usage[i].Channels = appendIfMissing(usage[i].Types, typ), appendIfMissing(usage[i].Channels, ch)
+				continue
+			}
+			for _, c := range p.Caps {
+				switch {
+				case !countsChannel(&c, ch):
+				case c.Scope == notifier.ScopeTenant:
+					add(p, ch, scopedCap(&c, q.Tenant, typ, ch, ""))
+				case c.Scope == notifier.ScopeCountry:
+					for _, code := range country.All() {
+						add(p, ch, scopedCap(&c, q.Tenant, typ, ch, code)).Country = code
+					}
+				}
 			}
 		}
 	}
@@ -42,8 +62,8 @@ func (r *Rules) CapCounters(q notifier.CapQuery) ([]notifier.CapUsage, []notifie
 
 func describeCap(p *policy.Policy, c notifier.Cap, data map[string]string) notifier.CapUsage {
 	per := p.Caps[slices.IndexFunc(p.Caps, func(pc policy.Cap) bool { return pc.Name == c.Name })].Per
-	u := notifier.CapUsage{Name: c.Name, Per: slices.Clone(per), Limit: c.Limit, Window: c.Window.String(), Then: c.Then}
-	for _, name := range per[1:] {
+	u := notifier.CapUsage{Name: c.Name, Per: append([]string{}, per...), Limit: c.Limit, Window: c.Window.String(), Then: c.Then, Scope: c.Scope}
+	for _, name := range capVariables(per) {
 		if _, ok := data[name]; !ok {
 			u.Missing = append(u.Missing, name)
 		}
@@ -51,11 +71,14 @@ func describeCap(p *policy.Policy, c notifier.Cap, data map[string]string) notif
 	return u
 }
 
+// capVariables returns the template variables in a cap's "per" list.
+func capVariables(per []string) []string { return per[min(1, len(per)):] }
+
 // checkCapVariables rejects variables that no selected cap uses.
 func checkCapVariables(usage []notifier.CapUsage, data map[string]string) error {
 	var used []string
 	for _, u := range usage {
-		for _, name := range u.Per[1:] {
+		for _, name := range capVariables(u.Per) {
 			used = appendIfMissing(used, name)
 		}
 	}

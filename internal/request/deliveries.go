@@ -99,6 +99,7 @@ func (r *Rules) buildDeliveries(p *policy.Policy, req *notifier.Request, in *not
 		return nil, nil, cmp.Or(firstInvalid, noAddressError(p))
 	}
 	clearLastHopDeadline(all)
+	addScopedCaps(p, all)
 	if len(in.Attachments) < len(req.Attachments) {
 		ignored = append(ignored, "attachments")
 	}

@@ -130,6 +130,7 @@ func TestCapCounters(t *testing.T) {
 		"daily[other][] ":                    {Types: []string{"o*"}},
 		"daily[news][] each[news][] ":        {Type: "news", Data: map[string]string{"n": "42"}},
 	} {
+		q.Recipient = "u_1"
 		usage, _, err := r.CapCounters(q)
 		got := ""
 		for _, u := range usage {

@@ -38,7 +38,7 @@ func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.
 
 // RedriveMany redrives deliveries in one commit. It is meant for the delivery engine.
 func (l *Ledger) RedriveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Redrive) ([]action.Result, error) {
-	upgraded, err := l.hasFinishedUpgrade(ctx, &l.currentOn, currentLevel)
+	upgraded, err := l.hasFinishedUpgrade(ctx, &l.failoverOn, failoverLevel)
 	if err != nil {
 		return nil, err
 	}

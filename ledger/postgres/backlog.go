@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/ledger"
 )
@@ -243,22 +244,22 @@ func (l *Ledger) Unknowns(ctx context.Context) ([]notifier.Unknowns, error) {
 // may have arrived or is in flight. The spend time is the attempt's start, or else the
 // lease's. It stops at the first error from yield and returns it.
 func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error {
-	const spent = `WITH fallback AS MATERIALIZED (SELECT id, ` + hopSQL + ` AS hop FROM terms t WHERE body LIKE '%"fallback":true%')
-		SELECT s.nid, s.ch, s.unit, s.at, l.channel, d.caps, d.redrive_of, coalesce(f.hop, 0) FROM (
+	const spent = `SELECT s.nid, s.ch, s.unit, s.at, l.channel, d.caps, d.redrive_of, d.send_at, coalesce(t.body, '') FROM (
 			SELECT nid, ch, unit, spent_at AS at FROM outcome WHERE spent_at >= $1
 			UNION ALL SELECT nid, ch, unit, spent_at FROM attempt_end WHERE spent_at >= $1
 			UNION ALL SELECT nid, ch, maybe + 1, leased_at FROM q WHERE capped AND leased_at >= $1
 				AND (status = 2 OR status = 1 AND ord <> 'claim_first')
-		) s JOIN delivery d ON d.nid = s.nid AND d.ch = s.ch JOIN lane l ON l.id = d.lane LEFT JOIN fallback f ON f.id = d.terms`
+		) s JOIN delivery d ON d.nid = s.nid AND d.ch = s.ch JOIN lane l ON l.id = d.lane LEFT JOIN terms t ON t.id = d.terms`
 	var (
-		nid     [16]byte
-		id      notifier.DeliveryID
-		unit    int
-		hop     int
-		at      time.Time
-		channel notifier.Channel
-		caps    string
-		of      *uint16
+		nid        [16]byte
+		id         notifier.DeliveryID
+		unit       int
+		at, sendAt time.Time
+		body       string
+		terms      = corrupt.TermsCache{}
+		channel    notifier.Channel
+		caps       string
+		of         *uint16
 	)
 	// Rebuilding caps can read a whole day, and runs only as fast as yield returns.
 	err := l.withoutTimeout(ctx, func(tx pgx.Tx) error {
@@ -266,10 +267,9 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 		if err != nil {
 			return err
 		}
-		_, err = pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &unit, &at, &channel, &caps, &of, &hop}, func() error {
+		_, err = pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &unit, &at, &channel, &caps, &of, &sendAt, &body}, func() error {
 			id.Notification = nid
-			d := notifier.Delivery{ID: id, Lane: notifier.Lane{Channel: channel}, RedriveOf: originalDeliveryID(id, of)}
-			d.Terms.Fallback, d.Terms.Hop = hop > 0, hop
+			d := notifier.Delivery{ID: id, Lane: notifier.Lane{Channel: channel}, RedriveOf: originalDeliveryID(id, of), SendAt: sendAt.UTC(), Terms: terms.Decode(body)}
 			return ledger.EachSpent(&d, caps, unit, at.UTC(), yield)
 		})
 		return err

@@ -87,7 +87,7 @@ func (l *Ledger) sublaneForFlow(ctx context.Context, k flow.Key) (notifier.Lane,
 		return full.laneFor(k), nil
 	}
 	a, full = assignment{at: now}, fullLane{}
-	finished, err := l.hasFinishedUpgrade(ctx, &l.currentOn, currentLevel)
+	finished, err := l.hasFinishedUpgrade(ctx, &l.failoverOn, failoverLevel)
 	if finished {
 		a.lane, full, err = l.assignSublane(ctx, k)
 	}

@@ -27,7 +27,7 @@ const missingGrantsSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('meta', 'SELECT', ''),
 		('notification', 'SELECT INSERT', 'repeats'),
 		('outcome', 'SELECT INSERT', ''),
-		('pause', 'SELECT INSERT', 'resumed_at resumed_by resume_why released'),
+		('pause', 'SELECT INSERT', 'resumed_at resumed_by resume_why released declined'),
 		('policy', 'SELECT INSERT', ''),
 		('q', 'SELECT INSERT UPDATE DELETE', ''),
 		('receipt', 'SELECT INSERT DELETE', ''),

@@ -150,7 +150,7 @@ func applyMigration(ctx context.Context, c *pgx.Conn, n int, name string) error 
 
 // readSchemaVersion returns the number of applied migrations and their highest version. It ignores the rows of finished upgrades.
 func readSchemaVersion(ctx context.Context, db querier) (seen, highest int, err error) {
-	err = db.QueryRow(ctx, `SELECT count(*), coalesce(max(version), 0) FROM schema_version WHERE version < 900`).Scan(&seen, &highest)
+	err = db.QueryRow(ctx, `SELECT count(*), coalesce(max(version), 0) FROM schema_version WHERE version < `+latestLevel).Scan(&seen, &highest)
 	if sqlState(err) == undefinedTable {
 		return 0, 0, nil
 	}

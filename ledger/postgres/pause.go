@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.ord, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why`
+const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.ord, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why, p.first_expiry`
 
 // pauseActiveSQL matches the pauses p that are active at time $1. A pause that the sweep has released stays
 // ended, even if the clock is set back.
@@ -25,8 +25,8 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 		turn = `SELECT pg_advisory_xact_lock(hashtextextended('notifier pauses', 0))`
 		same = `SELECT ` + pauseColumns + ` FROM pause p WHERE p.type = $2 AND p.channel = $3 AND p.account = $4 AND p.tenant = $5
 			AND p.ord = $6 AND p.cause = $7 AND p.until IS NOT DISTINCT FROM $8 AND ` + pauseActiveSQL + ` ORDER BY p.since, p.id LIMIT 1`
-		insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since, until)
-			VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`
+		insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since, until, first_expiry)
+			VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)`
 	)
 	err := l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
 		if _, err := tx.Exec(ctx, turn); err != nil {
@@ -45,7 +45,7 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 		if !p.Until.IsZero() {
 			p.Until = p.Until.UTC()
 		}
-		_, err = tx.Exec(ctx, insert, p.ID, p.Type, p.Channel, p.Account, p.Tenant, p.Order, p.Cause, p.Why, p.By, now, zeroToNull(p.Until))
+		_, err = tx.Exec(ctx, insert, p.ID, p.Type, p.Channel, p.Account, p.Tenant, p.Order, p.Cause, p.Why, p.By, now, zeroToNull(p.Until), zeroToNull(p.FirstExpiry))
 		return err
 	})
 	if err != nil {
@@ -62,10 +62,10 @@ func readPauses(ctx context.Context, db querier, now time.Time, text string, arg
 	}
 	var p notifier.Pause
 	var since time.Time
-	var until, resumed pgtype.Timestamptz
+	var until, resumed, expiry pgtype.Timestamptz
 	_, err = pgx.ForEachRow(rows, []any{&p.ID, &p.Type, &p.Channel, &p.Account, &p.Tenant, &p.Order, &p.Cause, &p.Why, &p.By, &since, &until,
-		&resumed, &p.EndedBy, &p.EndedWhy}, func() error {
-		p.Since, p.Until = since.UTC(), timeOrZero(until)
+		&resumed, &p.EndedBy, &p.EndedWhy, &expiry}, func() error {
+		p.Since, p.Until, p.FirstExpiry = since.UTC(), timeOrZero(until), timeOrZero(expiry)
 		p.EndedAt = ledger.PauseEnd(p.Until, timeOrZero(resumed), now)
 		out = append(out, p)
 		return nil
@@ -130,4 +130,20 @@ func (l *Ledger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
 		}
 	}
 	return nil, fmt.Errorf("list the pauses: %w", err)
+}
+
+// DeclinePause ends an active pause without approving its deliveries. It is meant for the delivery engine.
+func (l *Ledger) DeclinePause(ctx context.Context, id, by, why string) error {
+	const end = `UPDATE pause p SET declined = true, resumed_at = $1, resumed_by = $3, resume_why = $4 WHERE p.id = $2 AND ` + pauseActiveSQL
+	return l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
+		_, err := tx.Exec(ctx, end, now, sanitizeText(id), sanitizeText(by), sanitizeText(why))
+		return err
+	})
+}
+
+// Approvals returns the last resumed cap pause of each tenant and type. It is meant for the delivery engine.
+func (l *Ledger) Approvals(ctx context.Context) ([]notifier.Pause, error) {
+	const list = `SELECT DISTINCT ON (p.tenant, p.type) ` + pauseColumns + ` FROM pause p
+		WHERE p.cause = 'cap' AND NOT p.declined AND p.resumed_at IS NOT NULL ORDER BY p.tenant DESC, p.type DESC, p.resumed_at DESC`
+	return readPauses(ctx, l.reads, time.Time{}, list)
 }

@@ -45,10 +45,10 @@ type Ledger struct {
 	jobs        jobs
 	lastMark    issuedMark
 	failover    failoverGuard
-	// finishedOn and currentOn cache hasLevel's results for routesLevel and currentLevel. Each holds Changes()+1 at the
+	// These cache hasFinishedUpgrade's results for the three levels. Each holds Changes()+1 at the
 	// time of the check, so that a restart or failover invalidates it.
-	finishedOn, currentOn atomic.Int64
-	flows                 flowCache
+	finishedOn, failoverOn, latestOn atomic.Int64
+	flows                            flowCache
 }
 
 // Option configures Open.

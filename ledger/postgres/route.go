@@ -58,7 +58,7 @@ func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Optio
 // AdvanceRoutes is like AdvanceRoute for several notifications, which share their statements. After an error, the
 // result describes the changes that were committed before it.
 func (l *Ledger) AdvanceRoutes(ctx context.Context, ids []notifier.ID, o route.Options) (result route.Result, err error) {
-	upgraded, err := l.hasFinishedUpgrade(ctx, &l.currentOn, currentLevel)
+	upgraded, err := l.hasFinishedUpgrade(ctx, &l.failoverOn, failoverLevel)
 	nids := make([][16]byte, len(ids))
 	for i, id := range ids {
 		nids[i] = id
@@ -220,9 +220,9 @@ func (l *Ledger) storePlans(ctx context.Context, tx pgx.Tx, all loaded, now time
 // storeRedrives stores redrives that share a day and an operator. Even those that are due go into the later table,
 // because in q their old IDs would be below the watermark, where leases do not look.
 func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, now time.Time, why string) error {
-	const insert = `WITH s AS MATERIALIZED (SELECT d.*, s.next, s.ord, s.reason, s.due, s.expires_at, s.lease_ms, coalesce(nullif(s.renewed, 0), d.terms) AS new_terms
+	const insert = `WITH s AS MATERIALIZED (SELECT d.*, s.next, s.ord, s.reason, s.due, s.expires_at, s.lease_ms, s.new_terms
 			FROM unnest($1::uuid[], $2::int[], $3::int[], $4::text[], $5::text[], $6::timestamptz[], $7::timestamptz[], $8::int[], $10::int[])
-				AS s(nid, ch, next, ord, reason, due, expires_at, lease_ms, renewed)
+				AS s(nid, ch, next, ord, reason, due, expires_at, lease_ms, new_terms)
 			CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) d),
 		d AS (INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, collapse_id, effect_key, redrive_of)
 			SELECT nid, $9, next, new_terms, lane, caps, address, content, collapse_id, effect_key, ch FROM s)
@@ -243,12 +243,12 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 		orders, reasons, notes = append(orders, string(d.Order)), append(reasons, string(d.View.Reason)), append(notes, d.RedriveNote())
 		due, expiries, leases = append(due, zeroToInfinity(d.Due)), append(expiries, zeroToInfinity(d.ExpiresAt)), append(leases, d.Terms.Lease.Milliseconds())
 	}
-	renewed, err := storeRenewedTerms(ctx, tx, redrives)
+	terms, err := storeRedriveTerms(ctx, tx, redrives)
 	if err != nil {
 		return err
 	}
 	nids, chs := splitIDs(originals)
-	tag, err := tx.Exec(ctx, withDayBounds(insert, idDay(nids[0])), nids, chs, ordinals, orders, reasons, due, expiries, leases, now, renewed)
+	tag, err := tx.Exec(ctx, withDayBounds(insert, idDay(nids[0])), nids, chs, ordinals, orders, reasons, due, expiries, leases, now, terms)
 	if err == nil && tag.RowsAffected() != int64(len(redrives)) {
 		err = errMissing
 	}
@@ -258,13 +258,13 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 	return recordActions(ctx, tx, originals, notifier.EvidenceRedrive, notifier.OutcomeUnknown, now, redrives[0].By, why, notes...)
 }
 
-// storeRenewedTerms returns the terms ID of each redrive that has a key revision, and zero for the others. It bypasses
+// storeRedriveTerms returns the terms ID of each redrive. It bypasses
 // idCache, because tx may roll back and a second connection may not be available.
-func storeRenewedTerms(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery) ([]int32, error) {
+func storeRedriveTerms(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery) ([]int32, error) {
 	ids, stored := make([]int32, len(redrives)), map[ledger.TermsKey]int32{}
 	for i, d := range redrives {
 		key := ledger.KeyOfTerms(&d.Terms)
-		if d.Terms.KeyRevision > 0 && stored[key] == 0 {
+		if stored[key] == 0 {
 			body, err := json.Marshal(d.Terms)
 			if err == nil {
 				stored[key], err = findOrInsert[int32](ctx, tx, findTermsSQL, insertTermsSQL, string(body))

@@ -288,8 +288,11 @@ CREATE TABLE pause (
   released boolean NOT NULL DEFAULT false, -- whether the pause has ended and its deliveries are due again
   resumed_by text NOT NULL DEFAULT ''::text,
   resume_why text NOT NULL DEFAULT ''::text,
+  first_expiry timestamptz,              -- for a cap's pause, when the first delivery that it held expires
+  declined boolean NOT NULL DEFAULT false, -- whether a cap's pause ended without approving its deliveries
   PRIMARY KEY (id)
 );
+CREATE INDEX pause_approved ON pause (tenant, type, resumed_at) WHERE cause = 'cap'::text AND NOT declined;
 CREATE INDEX pause_open ON pause (released) WHERE NOT released;
 CREATE INDEX pause_rewound ON pause (resumed_at) WHERE cause = 'ledger_rewound'::text;
 
@@ -327,7 +330,7 @@ CREATE TABLE q (
   fails integer NOT NULL,                -- failed attempts, which determine the backoff
   cancel text NOT NULL,                  -- the reason of a requested cancellation, or ''
   PRIMARY KEY (lane, nid, ch),
-  CONSTRAINT upgrade_this_node CHECK (status = 0 OR (ended <> ALL (ARRAY[''::text, 'level2'::text])) OR cancel <> ''::text)
+  CONSTRAINT upgrade_this_node CHECK (status = 0 OR (ended <> ALL (ARRAY[''::text, 'level2'::text, 'level3'::text])) OR cancel <> ''::text)
 ) WITH (fillfactor=50, autovacuum_vacuum_scale_factor=0, autovacuum_vacuum_threshold=20000, autovacuum_vacuum_cost_delay=0, autovacuum_vacuum_insert_scale_factor=0, autovacuum_vacuum_insert_threshold=200000);
 
 -- Receipts for deliveries that the ledger does not have, kept for a few days. Other receipts are in evidence.
@@ -388,7 +391,7 @@ CREATE INDEX route_queued ON route (queued_for) WHERE queued_for IS NOT NULL;
 
 -- Applied migrations and finished upgrades.
 CREATE TABLE schema_version (
-  version integer NOT NULL,              -- see migrationVersion; from 900, a finished upgrade
+  version integer NOT NULL,              -- see migrationVersion; from 899, a finished upgrade
   name text NOT NULL,
   applied_at timestamptz NOT NULL DEFAULT clock_timestamp(),
   PRIMARY KEY (version)

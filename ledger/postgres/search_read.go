@@ -15,7 +15,7 @@ import (
 
 // Read loads the candidates that match the search's notification-level filters.
 func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
-	const find = `SELECT n.nid, n.policy FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
+	const find = `SELECT n.nid, n.policy, n.key FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
 			SELECT nid, policy, tenant, recipient, key, accepted_at FROM notification n WHERE n.nid = s.nid AND n.nid >= @low AND n.nid <= @high OFFSET 0) n
 		WHERE n.tenant = @tenant AND @recipient IN ('', n.recipient) AND (@policies::int[] IS NULL OR n.policy = ANY (@policies))
 			AND (@fanout::text = '' OR starts_with(n.key, @fanout || '/'))
@@ -30,9 +30,10 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 	}
 	var nid [16]byte
 	var policy int32
+	var key string
 	var policies []int32
-	_, err = pgx.ForEachRow(rows, []any{&nid, &policy}, func() error {
-		seen, policies = append(seen, ledger.Seen{Notification: notifier.Notification{ID: nid, Tenant: k.s.Tenant}}), append(policies, policy)
+	_, err = pgx.ForEachRow(rows, []any{&nid, &policy, &key}, func() error {
+		seen, policies = append(seen, ledger.Seen{Notification: notifier.Notification{ID: nid, Tenant: k.s.Tenant, Key: key}}), append(policies, policy)
 		return nil
 	})
 	if err != nil || len(seen) == 0 || !ledger.WantsDeliveries(k.s) {

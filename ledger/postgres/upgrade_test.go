@@ -23,7 +23,7 @@ func TestFinishUpgrade(t *testing.T) {
 		t.Fatalf("new ledger: got %t, %v; want it finished", already, err)
 	}
 	execSQL(t, url, `ALTER TABLE q DROP CONSTRAINT upgrade_this_node; ALTER TABLE later DROP CONSTRAINT upgrade_this_node;
-		DROP TABLE entity, route; DELETE FROM schema_version WHERE version > 900 OR name >= 'schema/0014'`)
+		DROP TABLE entity, route; DELETE FROM schema_version WHERE version >= 899 OR name >= 'schema/0014'`)
 	_, err := postgres.FinishUpgrade(ctx, url, false)
 	wantError(err, `run "notifier migrate"`)
 	_, err = postgres.Migrate(ctx, url)

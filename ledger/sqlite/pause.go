@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.ord, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why`
+const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.ord, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why, p.first_expiry`
 
 // pauseActiveSQL matches the pauses p that are active at a given time. A pause that the sweep has released
 // stays ended, even if the clock is set back.
@@ -32,8 +32,8 @@ func (w *writer) insertPause(p notifier.Pause) (notifier.Pause, error) {
 	const (
 		same = `SELECT ` + pauseColumns + ` FROM pause p WHERE p.type = ? AND p.channel = ? AND p.account = ? AND p.tenant = ?
 			AND p.ord = ? AND p.cause = ? AND p.until = ? AND ` + pauseActiveSQL + ` ORDER BY p.since, p.id LIMIT 1`
-		insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since, until, resumed_at, released)
-			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 0, 0)`
+		insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since, until, first_expiry, resumed_at, released)
+			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 0, 0)`
 	)
 	channel, order, cause, until := string(p.Channel), string(p.Order), string(p.Cause), toMicros(p.Until)
 	r, err := w.queryRow(same, p.Type, channel, p.Account, p.Tenant, order, cause, until, toMicros(w.now))
@@ -44,7 +44,7 @@ func (w *writer) insertPause(p notifier.Pause) (notifier.Pause, error) {
 		return w.scanPause(r), nil
 	}
 	p.ID, p.Since, p.Until = notifier.PauseID(w.ids.nextID(w.now)), w.now, fromMicros(until)
-	_, err = w.exec(insert, p.ID, p.Type, channel, p.Account, p.Tenant, order, cause, p.Why, p.By, toMicros(w.now), until)
+	_, err = w.exec(insert, p.ID, p.Type, channel, p.Account, p.Tenant, order, cause, p.Why, p.By, toMicros(w.now), until, toMicros(p.FirstExpiry))
 	return p, err
 }
 
@@ -52,7 +52,7 @@ func (w *writer) scanPause(r row) notifier.Pause {
 	return notifier.Pause{
 		ID: r.str(0), Type: r.str(1), Channel: notifier.Channel(r.str(2)), Account: r.str(3), Tenant: r.str(4), Order: notifier.Order(r.str(5)),
 		Cause: notifier.PauseCause(r.str(6)), Why: r.str(7), By: r.str(8), Since: r.time(9), Until: r.time(10),
-		EndedAt: ledger.PauseEnd(r.time(10), r.time(11), w.now), EndedBy: r.str(12), EndedWhy: r.str(13),
+		EndedAt: ledger.PauseEnd(r.time(10), r.time(11), w.now), EndedBy: r.str(12), EndedWhy: r.str(13), FirstExpiry: r.time(14),
 	}
 }
 
@@ -114,9 +114,9 @@ func (l *Ledger) listPauses(ctx context.Context, list string, args ...any) (out 
 	now := l.now()
 	err = queryEachRow(ctx, l.reads, list, func(scan func(...any) error) error {
 		var p notifier.Pause
-		var since, until, resumed int64
-		err := scan(&p.ID, &p.Type, &p.Channel, &p.Account, &p.Tenant, &p.Order, &p.Cause, &p.Why, &p.By, &since, &until, &resumed, &p.EndedBy, &p.EndedWhy)
-		p.Since, p.Until = fromMicros(since), fromMicros(until)
+		var since, until, resumed, expiry int64
+		err := scan(&p.ID, &p.Type, &p.Channel, &p.Account, &p.Tenant, &p.Order, &p.Cause, &p.Why, &p.By, &since, &until, &resumed, &p.EndedBy, &p.EndedWhy, &expiry)
+		p.Since, p.Until, p.FirstExpiry = fromMicros(since), fromMicros(until), fromMicros(expiry)
 		p.EndedAt = ledger.PauseEnd(p.Until, fromMicros(resumed), now)
 		out = append(out, p)
 		return err
@@ -125,4 +125,19 @@ func (l *Ledger) listPauses(ctx context.Context, list string, args ...any) (out 
 		return nil, fmt.Errorf("list the pauses: %w", err)
 	}
 	return out, nil
+}
+
+// DeclinePause ends an active pause without approving its deliveries. It is meant for the delivery engine.
+func (l *Ledger) DeclinePause(ctx context.Context, id, by, why string) error {
+	const end = `UPDATE pause AS p SET declined = 1, resumed_at = ?, resumed_by = ?, resume_why = ? WHERE p.id = ? AND ` + pauseActiveSQL
+	return l.writeAndWait(ctx, func(w *writer) error {
+		_, err := w.exec(end, toMicros(w.now), by, why, id, toMicros(w.now))
+		return err
+	})
+}
+
+// Approvals returns the last resumed cap pause of each tenant and type. It is meant for the delivery engine.
+func (l *Ledger) Approvals(ctx context.Context) ([]notifier.Pause, error) {
+	// The columns come from the row with the maximum.
+	return l.listPauses(ctx, `SELECT `+pauseColumns+` FROM pause p WHERE cause = 'cap' AND NOT declined GROUP BY tenant, type HAVING max(resumed_at) > 0`)
 }

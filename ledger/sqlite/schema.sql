@@ -240,8 +240,11 @@ CREATE TABLE pause (
   resumed_at INTEGER NOT NULL,
   released INTEGER NOT NULL,             -- whether the pause has ended and its deliveries are due again
   resumed_by TEXT NOT NULL DEFAULT '',
-  resume_why TEXT NOT NULL DEFAULT ''
+  resume_why TEXT NOT NULL DEFAULT '',
+  first_expiry INTEGER NOT NULL DEFAULT 0, -- for a cap's pause, when the first delivery that it held expires
+  declined INTEGER NOT NULL DEFAULT 0    -- whether a cap's pause ended without approving its deliveries
 ) WITHOUT ROWID;
+CREATE INDEX pause_approved ON pause (tenant, type, resumed_at) WHERE cause = 'cap' AND NOT declined;
 CREATE INDEX pause_open ON pause (released);
 
 -- One row that the health check rewrites, to test whether the file is writable.

@@ -11,7 +11,7 @@ import (
 
 // Read loads the candidates that match the search's notification-level filters.
 func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
-	const find = `SELECT n.nid, n.type, n.ord FROM json_each(?) s CROSS JOIN notification n ON n.n = s.value
+	const find = `SELECT n.nid, n.type, n.ord, n.key FROM json_each(?) s CROSS JOIN notification n ON n.n = s.value
 		WHERE n.tenant = ? AND ? IN ('', n.recipient) AND n.accepted_at >= ? AND n.accepted_at < ?
 			AND (? = '' OR instr(n.key, ? || '/') = 1)`
 	numbers, err := k.rowNumbersJSON(ids)
@@ -21,7 +21,7 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 	err = queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
 		var nid []byte
 		one := ledger.Seen{Notification: notifier.Notification{Tenant: k.s.Tenant}}
-		err := scan(&nid, &one.Type, &one.Order)
+		err := scan(&nid, &one.Type, &one.Order, &one.Key)
 		if one.ID = idFromBytes(nid); k.s.OfType(one.Type) {
 			seen = append(seen, one)
 		}

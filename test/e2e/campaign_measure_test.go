@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
@@ -21,7 +23,16 @@ var campaignSize = flag.Int("campaign", 1_000_000, "the number of scheduled mess
 
 // A scheduled campaign does not lower the rate of other messages on the same account. The test compares that rate
 // with the rate on an empty ledger. The two ledgers alternate, so other load affects both equally.
-func TestMeasureCampaign(t *testing.T) {
+func TestMeasureCampaign(t *testing.T) { measureBesideCampaign(t, "scheduled") }
+
+// The same holds for messages that a cap has paused.
+func TestMeasureHeld(t *testing.T) {
+	measureBesideCampaign(t, "held", `UPDATE later SET reason = 'paused', due = now() + interval '1 hour'`,
+		`INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since) VALUES ('pau_1', 'newsletter', '', '', 'bulk', '', 'cap', '', '', now())`)
+}
+
+// measureBesideCampaign runs the statements after it has stored the campaign.
+func measureBesideCampaign(t *testing.T, state string, statements ...string) {
 	w := newCrowdWorld(t)
 	w.sim.SetFaults(nil)
 	empty, full := w.startSide("empty"), w.startSide("campaign")
@@ -31,6 +42,14 @@ func TestMeasureCampaign(t *testing.T) {
 		s.eachNode(func(node *server) { node.stop() })
 	}
 	full.scheduleCampaign(sample, *campaignSize)
+	conn, err := pgx.Connect(t.Context(), full.database)
+	for i := 0; i < len(statements) && err == nil; i++ {
+		_, err = conn.Exec(t.Context(), statements[i])
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
 	for _, s := range sides {
 		s.vacuum()
 	}
@@ -42,8 +61,8 @@ func TestMeasureCampaign(t *testing.T) {
 		slices.Reverse(sides)
 	}
 	rate := func(s *crowdSide) float64 { return float64(messages) / medianDuration(took[s]).Seconds() }
-	t.Logf("%.0f messages per second on an empty ledger, and %.0f beside %d scheduled messages: %.2f times (rounds: %v and %v)",
-		rate(empty), rate(full), *campaignSize, rate(full)/rate(empty), took[empty], took[full])
+	t.Logf("%.0f messages per second on an empty ledger, and %.0f beside %d %s messages: %.2f times (rounds: %v and %v)",
+		rate(empty), rate(full), *campaignSize, state, rate(full)/rate(empty), took[empty], took[full])
 	if rate(full) < 0.8*rate(empty) {
 		t.Error("want at least 0.8 times the rate")
 	}

@@ -86,6 +86,8 @@ var sharedComments = map[string]string{
 	"outcome.called":          "whether the row describes a provider call, in the following columns",
 	"outcome.outcome":         attemptOutcome,
 	"pause":                   "Current and ended pauses. An empty type, channel, account, tenant or ord matches everything.",
+	"pause.first_expiry":      "for a cap's pause, when the first delivery that it held expires",
+	"pause.declined":          "whether a cap's pause ended without approving its deliveries",
 	"pause.released":          "whether the pause has ended and its deliveries are due again",
 	"receipt":                 "Receipts for deliveries that the ledger does not have, kept for a few days. Other receipts are in evidence.",
 	"receipt.message":         "the provider's message ID",
@@ -144,7 +146,7 @@ var ledgerComments = map[string]map[string]string{
 		"q.ended":                "how the latest lease ended: 'returned' or 'lapsed'; until then, the node's upgrade level",
 		"q.status":               "0 pending, 1 leased, 2 sending (permitted)",
 		"schema_version":         "Applied migrations and finished upgrades.",
-		"schema_version.version": "see migrationVersion; from 900, a finished upgrade",
+		"schema_version.version": "see migrationVersion; from 899, a finished upgrade",
 	},
 	"sqlite": {
 		"*.d":              "delivery.d",

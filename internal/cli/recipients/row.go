@@ -29,6 +29,15 @@ func (r *Row) HasVariable(name string) bool {
 	return r.recipient != nil && r.recipient.data[name] != nil
 }
 
+// CountAddresses returns the number of the row's addresses on a channel.
+func (r *Row) CountAddresses(ch notifier.Channel) int {
+	var item struct {
+		To map[notifier.Channel][]struct{} `json:"to"`
+	}
+	_ = json.Unmarshal(r.Item, &item) // the server has accepted the item
+	return len(item.To[ch])
+}
+
 // PlainItem returns the item for a server that is too old to know "cells" and "dedupe_id". It
 // fails if that server would misread a cell.
 func (r *Row) PlainItem() (json.RawMessage, error) {

@@ -3,6 +3,7 @@ package coord
 import (
 	"context"
 	"errors"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -19,42 +20,77 @@ type CapUnits struct {
 	client   *Client
 	lease    *notifier.Leased
 	validity *atomic.Pointer[clock.Period]
-	caps     []caps.Cap
-	// bypassed is true if the attempt proceeds although the caps could not be checked.
-	bypassed bool
+	// groups holds the caps, narrowest first. The first spent of them have counted the attempt.
+	groups []capGroup
+	spent  int
+	// ApprovedAt is the last approval of the delivery's type, if it has a cap that pauses.
+	ApprovedAt time.Time
 	// rebuilds is how many rebuilds of the frequency caps had started when this attempt was counted. Recount uses it to
 	// detect a later rebuild.
 	rebuilds int64
+}
+
+// capGroup holds the caps that one call to the store can spend.
+type capGroup struct {
+	// unit changes only after an attempt that may have reached the recipient, so retrying an unsent message does not
+	// count twice.
+	unit string
+	caps []caps.Cap
 }
 
 // NewCapUnits prepares to count a leased delivery against its frequency caps, but counts nothing
 // yet. validity points to the period of the attempt's lease or permit, which limits call
 // timeouts.
 func (c *Client) NewCapUnits(l *notifier.Leased, validity *atomic.Pointer[clock.Period]) CapUnits {
-	u := CapUnits{client: c, lease: l, validity: validity}
-	for _, limit := range l.Terms.Caps {
-		u.caps = append(u.caps, toCap(limit))
+	return CapUnits{client: c, lease: l, validity: validity}
+}
+
+// maxExactLimit is the highest limit for which an address's counter stores its sends in one Redis key.
+const maxExactLimit = 1000
+
+// counterOf returns a cap's counter. One that pauses gets a new counter with each approval, whose time it also returns.
+func (c *Client) counterOf(of *notifier.Cap) (counter caps.Cap, approvedAt time.Time) {
+	counter = caps.Cap{Name: of.Name, Key: of.Key, Slot: of.Slot, Limit: of.Limit, Window: of.Window,
+		Large: of.Scope != notifier.ScopeRecipient && (of.Scope != notifier.ScopeAddress || of.Limit > maxExactLimit)}
+	if of.Then == notifier.CapPause {
+		approvedAt = c.ApprovedAt(of)
+		counter.Key += "/" + strconv.FormatInt(approvedAt.UnixMicro(), 36)
 	}
-	return u
+	return counter, approvedAt
 }
 
-func toCap(c notifier.Cap) caps.Cap {
-	return caps.Cap{Name: c.Name, Key: c.Key, Slot: c.Slot, Limit: c.Limit, Window: c.Window}
-}
+// isApproved reports whether an approval covers a time.
+func isApproved(t, approvedAt time.Time) bool { return !approvedAt.IsZero() && !t.After(approvedAt) }
 
-// unitID returns the ID under which the frequency caps count this send. The ID changes only after
-// an attempt that may have reached the recipient, so retrying an unsent message does not count
-// twice.
-func (u *CapUnits) unitID() string { return u.lease.CapUnit(u.lease.Maybe + 1) }
+// groupCaps sets u.groups, without the caps from which an approval exempts the delivery.
+func (u *CapUnits) groupCaps() {
+	u.groups = nil
+	for i := range u.lease.Terms.Caps {
+		of := &u.lease.Terms.Caps[i]
+		counter, approvedAt := u.client.counterOf(of)
+		if of.Then == notifier.CapPause {
+			if u.ApprovedAt = approvedAt; isApproved(u.lease.ScheduledAt(), approvedAt) {
+				continue
+			}
+		}
+		if last := len(u.groups) - 1; last >= 0 && !counter.Large && !u.groups[last].caps[0].Large && counter.Slot == u.groups[last].caps[0].Slot {
+			u.groups[last].caps = append(u.groups[last].caps, counter)
+		} else {
+			u.groups = append(u.groups, capGroup{of.Unit(&u.lease.Delivery, u.lease.Maybe+1), []caps.Cap{counter}})
+		}
+	}
+}
 
 func (u *CapUnits) holderID() string { return u.lease.ID.String() }
 
-// Spend counts the attempt against all of its frequency caps, provided that every cap has room.
-// It returns an error if the store is unavailable or the counts are being rebuilt.
+// Spend counts the attempt against its frequency caps, and stops at the first that is full. The caller must then call
+// Refund, because a narrower cap may have counted it. Spend returns an error if the store is unavailable or the counts
+// are being rebuilt.
 func (u *CapUnits) Spend(ctx context.Context) (caps.Decision, error) {
 	c := u.client
-	switch {
-	case len(u.caps) == 0:
+	u.groupCaps()
+	switch u.spent = 0; {
+	case len(u.groups) == 0:
 		return caps.Decision{Granted: true}, nil
 	case c.rebuilding.Load():
 		return caps.Decision{}, errRebuilding
@@ -66,18 +102,34 @@ func (u *CapUnits) Spend(ctx context.Context) (caps.Decision, error) {
 		// This message may already be counted because of an earlier attempt that sent nothing. A
 		// rebuild of the caps adds such entries without checking the limit, so remove the entry
 		// to force a new check.
-		c.recordResult(c.caps.Refund(ctx, u.unitID(), u.holderID(), u.caps))
+		c.recordResult(u.refundGroups(ctx, u.groups))
 	}
-	decision, err := c.caps.Spend(ctx, u.unitID(), u.holderID(), u.caps)
-	c.recordResult(err)
-	return decision, err
+	for _, g := range u.groups {
+		decision, err := c.caps.Spend(ctx, g.unit, u.holderID(), g.caps)
+		if c.recordResult(err); err != nil || !decision.Granted {
+			return decision, err
+		}
+		if u.spent++; g.caps[0].Large {
+			c.tenantCaps.observe(&u.lease.Delivery)
+		}
+	}
+	return caps.Decision{Granted: true}, nil
+}
+
+func (u *CapUnits) refundGroups(ctx context.Context, groups []capGroup) error {
+	for _, g := range groups {
+		if err := u.client.caps.Refund(ctx, g.unit, u.holderID(), g.caps); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Bypass records that the message will be sent although its frequency caps could not be checked.
 // If spendErr shows that the counts are being rebuilt, the message is counted now, ignoring the
 // limits. If the store is unavailable, the message is counted later from the ledger.
 func (u *CapUnits) Bypass(ctx context.Context, spendErr error) {
-	u.bypassed, u.rebuilds = true, u.client.rebuilds.Load()
+	u.spent, u.rebuilds = 0, u.client.rebuilds.Load()
 	if errors.Is(spendErr, errRebuilding) {
 		u.forceCount(ctx)
 	}
@@ -87,7 +139,7 @@ func (u *CapUnits) Bypass(ctx context.Context, spendErr error) {
 // counts has started in the meantime. Call it after the attempt's permit is committed. A rebuild
 // counts the permits in the ledger, so it may have missed one that was not yet committed.
 func (u *CapUnits) Recount(ctx context.Context) {
-	if len(u.caps) > 0 && u.rebuilds != u.client.rebuilds.Load() {
+	if len(u.groups) > 0 && u.rebuilds != u.client.rebuilds.Load() {
 		u.forceCount(ctx)
 	}
 }
@@ -97,10 +149,12 @@ func (u *CapUnits) forceCount(ctx context.Context) {
 	ctx, cancel := u.client.withLeaseTimeout(ctx, bestEffortTimeout, u.validity)
 	defer cancel()
 	now := time.Now()
-	for _, c := range u.caps {
-		err := u.client.caps.Fill(ctx, c, u.unitID(), u.holderID(), now)
-		if u.client.recordBestEffort("failed to update frequency caps", u.lease.ID, err); err != nil {
-			return // the rebuild after the outage counts the units
+	for _, g := range u.groups {
+		for _, c := range g.caps {
+			err := u.client.caps.Fill(ctx, c, g.unit, u.holderID(), now)
+			if u.client.recordBestEffort("failed to update frequency caps", u.lease.ID, err); err != nil {
+				return // the rebuild after the outage counts the units
+			}
 		}
 	}
 }
@@ -110,7 +164,7 @@ func (u *CapUnits) forceCount(ctx context.Context) {
 // A claim_first attempt that has lost its claim gets no refund. A newer attempt shares the same
 // entry in the counts and may be sending the message.
 func (u *CapUnits) Refund(ctx context.Context, claim *Claim) {
-	if len(u.caps) == 0 || u.bypassed {
+	if u.spent == 0 {
 		return
 	}
 	c := u.client
@@ -123,5 +177,5 @@ func (u *CapUnits) Refund(ctx context.Context, claim *Claim) {
 	}
 	// If the refund fails, the units stay spent until the cap's window has passed. The
 	// recipient may then get fewer messages than allowed, but never more.
-	c.recordBestEffort("failed to refund frequency caps", u.lease.ID, c.caps.Refund(ctx, u.unitID(), u.holderID(), u.caps))
+	c.recordBestEffort("failed to refund frequency caps", u.lease.ID, u.refundGroups(ctx, u.groups[:u.spent]))
 }

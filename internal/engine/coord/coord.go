@@ -3,7 +3,7 @@
 //
 //   - Claims: expiring locks that stop two workers from sending the same message at once.
 //   - Tombstones: records that replace a claim once the message may have been sent.
-//   - Frequency caps: limits on the number of messages per recipient.
+//   - Frequency caps: limits on the number of messages per recipient, address, country or tenant.
 //
 // The store is advisory. It can veto an attempt, but only the ledger authorizes one. Calls
 // therefore have short timeouts, failed claim writes are retried in the background, and
@@ -55,15 +55,19 @@ const (
 
 // Client calls the coordination store and tracks its availability.
 type Client struct {
+	// ApprovedAt returns when an operator last resumed the type of a cap that pauses. Set it before using such a cap.
+	ApprovedAt func(*notifier.Cap) time.Time
+
 	claims Claims
 	caps   Caps
 	log    *slog.Logger
 	// inProcess is true if the store is in this process, where calls need no timeout.
 	inProcess bool
 	// monitored is true if a Monitor rebuilds the caps after an outage.
-	monitored bool
-	pending   pendingWrites
-	deadlines clock.Deadlines
+	monitored  bool
+	pending    pendingWrites
+	deadlines  clock.Deadlines
+	tenantCaps usedCounters
 
 	// down is true if the most recent call failed.
 	down atomic.Bool

@@ -93,7 +93,7 @@ func (d *Deferrals) Delay(ctx context.Context, u *CapUnits, c *notifier.Cap, aft
 	due, next := q.schedule(c, now, opening, expires)
 	// Deliveries that share a unit, such as a push to three phones, count once only if they are sent
 	// together. The first one on any node stores its due time as the fence of a claim, for the others.
-	shared := claims.Claim{Key: notifier.Child(u.unitID(), "deferral"), Fence: due.UnixMilli(), Owner: u.holderID()}
+	shared := claims.Claim{Key: notifier.Child(c.Unit(&u.lease.Delivery, u.lease.Maybe+1), "deferral"), Fence: due.UnixMilli(), Owner: u.holderID()}
 	first, err := u.client.claims.Acquire(ctx, shared, min(due.Sub(now), sharedDueTTL))
 	switch {
 	case err != nil:

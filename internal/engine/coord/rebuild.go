@@ -88,8 +88,8 @@ func (m *Monitor) rebuildCaps(ctx context.Context, from time.Time, dataLost bool
 		units, batch = units+len(batch), batch[:0]
 		return err
 	}
-	err := m.ledger.Spent(ctx, from, func(s notifier.Spent) error {
-		batch = append(batch, caps.Spent{Cap: toCap(s.Cap), Unit: s.Unit, Holder: s.Holder.String(), At: m.ledger.Clock.ToLocal(s.SpentAt)})
+	err := m.eachCounted(ctx, from, func(s caps.Spent) error {
+		batch = append(batch, s)
 		if len(batch) < rebuildBatch {
 			return nil
 		}
@@ -109,6 +109,18 @@ func (m *Monitor) rebuildCaps(ctx context.Context, from time.Time, dataLost bool
 	}
 	m.log.Info("frequency caps rebuilt from the ledger", "units", units, "since", from.UTC().Format(time.RFC3339), "took", time.Since(started).Round(time.Millisecond))
 	return nil
+}
+
+// eachCounted calls yield for each send since from that counts against a cap. A cap that pauses counts neither the
+// approved deliveries nor the sends before their approval.
+func (m *Monitor) eachCounted(ctx context.Context, from time.Time, yield func(caps.Spent) error) error {
+	return m.ledger.Spent(ctx, from, func(s notifier.Spent) error {
+		counter, approvedAt := m.client.counterOf(&s.Cap)
+		if isApproved(s.Due, approvedAt) || isApproved(s.SpentAt, approvedAt) {
+			return nil
+		}
+		return yield(caps.Spent{Cap: counter, Unit: s.Unit, Holder: s.Holder.String(), At: m.ledger.Clock.ToLocal(s.SpentAt)})
+	})
 }
 
 // writeUnits adds units to the caps, in one call if the store supports bulk writes.
@@ -153,9 +165,9 @@ func (m *Monitor) markCapsComplete() {
 // minus window and now. No send is counted twice.
 func (m *Monitor) LoadCaps(ctx context.Context, window time.Duration) error {
 	units := 0
-	err := m.ledger.Spent(ctx, m.ledger.Clock.Now().Add(-window), func(s notifier.Spent) error {
+	err := m.eachCounted(ctx, m.ledger.Clock.Now().Add(-window), func(s caps.Spent) error {
 		units++
-		return m.client.caps.Fill(ctx, toCap(s.Cap), s.Unit, s.Holder.String(), m.ledger.Clock.ToLocal(s.SpentAt))
+		return m.client.caps.Fill(ctx, s.Cap, s.Unit, s.Holder, s.At)
 	})
 	if err != nil {
 		return fmt.Errorf("load frequency caps: %w", err)

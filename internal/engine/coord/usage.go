@@ -2,7 +2,10 @@ package coord
 
 import (
 	"context"
+	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/caps"
@@ -21,31 +24,44 @@ func (c *Client) CapUsage(ctx context.Context, rules *request.Rules, q notifier.
 	if err != nil {
 		return nil, err
 	}
-	var counted []*notifier.CapUsage
-	var counters []caps.Cap
-	for i := range rows {
-		if len(rows[i].Missing) == 0 {
-			counted, counters = append(counted, &rows[i]), append(counters, toCap(limits[i]))
-		}
+	if err := c.readCounts(ctx, rows, limits); err != nil {
+		return nil, err
 	}
+	return slices.DeleteFunc(rows, func(u notifier.CapUsage) bool { return u.Country != "" && *u.Count == 0 }), nil
+}
+
+// readCounts sets the count of each row that has no missing variables. limits holds the rows' caps.
+func (c *Client) readCounts(ctx context.Context, rows []notifier.CapUsage, limits []notifier.Cap) error {
+	const concurrency = 64
 	reader, ok := c.caps.(usageReader)
 	switch {
-	case len(counters) == 0:
-		return rows, nil
+	case !slices.ContainsFunc(rows, func(u notifier.CapUsage) bool { return len(u.Missing) == 0 }):
+		return nil
 	case !ok:
-		return nil, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this frequency cap store does not support reading usage"}
+		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this frequency cap store does not support reading usage"}
 	}
 	ctx, cancel := c.withTimeout(ctx, decisionTimeout)
 	defer cancel()
-	usage, err := reader.Usage(ctx, counters)
-	if err != nil || c.rebuilding.Load() || c.monitored && c.down.Load() {
-		return nil, &notifier.Error{Code: notifier.CodeOverloaded, Err: err, Message: "frequency caps are unavailable or being rebuilt; retry the request"}
-	}
-	now := time.Now().UTC()
-	for i, u := range usage {
-		if counted[i].Count = &u.Count; u.Count > 0 {
-			counted[i].FreesAt = now.Add(u.FreesAfter)
+	reads, ctx := errgroup.WithContext(ctx)
+	reads.SetLimit(concurrency)
+	for i := range rows {
+		if len(rows[i].Missing) > 0 {
+			continue
 		}
+		reads.Go(func() error {
+			counter, _ := c.counterOf(&limits[i])
+			usage, err := reader.Usage(ctx, []caps.Cap{counter})
+			if err != nil {
+				return err
+			}
+			if rows[i].Count = &usage[0].Count; usage[0].Count > 0 {
+				rows[i].FreesAt = time.Now().UTC().Add(usage[0].FreesAfter)
+			}
+			return nil
+		})
 	}
-	return rows, nil
+	if err := reads.Wait(); err != nil || c.rebuilding.Load() || c.monitored && c.down.Load() {
+		return &notifier.Error{Code: notifier.CodeOverloaded, Err: err, Message: "frequency caps are unavailable or being rebuilt; retry the request"}
+	}
+	return nil
 }

@@ -128,11 +128,9 @@ func (m *Manager) Refresh(ctx context.Context) error {
 	defer m.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	list, err := m.ledger.Pauses(ctx)
-	if err != nil {
+	if err := m.reload(ctx); err != nil {
 		return err
 	}
-	m.setActive(list)
 	for id, at := range m.resumeAgain {
 		if time.Now().Before(at) {
 			continue
@@ -145,6 +143,22 @@ func (m *Manager) Refresh(ctx context.Context) error {
 		delete(m.resumeAgain, id)
 	}
 	return nil
+}
+
+// reload reads the active pauses and then the approvals, so that it has the approval of every pause that has ended. The
+// caller holds m.mu.
+func (m *Manager) reload(ctx context.Context) error {
+	list, err := m.ledger.Pauses(ctx)
+	if slices.ContainsFunc(list, isCap) {
+		m.needsApprovals.Store(true)
+	}
+	if err == nil {
+		err = m.loadApprovals(ctx)
+	}
+	if err == nil {
+		m.setActive(list)
+	}
+	return err
 }
 
 // setActive replaces the cached pauses and updates which accounts are fully paused. The caller

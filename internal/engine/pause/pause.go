@@ -41,6 +41,10 @@ type Manager struct {
 	// nanoseconds on the ledger's clock. It is math.MaxInt64 while sending is still paused for
 	// that reason, and 0 if no loss has been seen.
 	rewindEnd atomic.Int64
+	// approvals maps request.PauseSlot to the last time that a cap's pause was resumed. needsApprovals is true once
+	// this node has seen a cap that pauses.
+	approvals      atomic.Pointer[map[string]time.Time]
+	needsApprovals atomic.Bool
 
 	// mu is held across each ledger call and the cache update that follows it, so that an
 	// older result never overwrites a newer one.
@@ -69,6 +73,11 @@ func (m *Manager) Pause(p notifier.Pause) (notifier.Pause, error) {
 	defer m.mu.Unlock()
 	ctx, cancel := store.WriteContext()
 	defer cancel()
+	return m.create(ctx, p)
+}
+
+// create stores a pause. The caller holds m.mu.
+func (m *Manager) create(ctx context.Context, p notifier.Pause) (notifier.Pause, error) {
 	created, err := m.ledger.Pause(ctx, p)
 	if err != nil {
 		return notifier.Pause{}, store.WriteError(err)
@@ -107,7 +116,10 @@ func (m *Manager) Resume(id, by, why string) (notifier.Pause, error) {
 	if err != nil {
 		return notifier.Pause{}, store.WriteError(err)
 	}
-	m.setActive(withoutPause(m.Active(), id))
+	// The approval must take effect no later than the end of its pause. After an error, the next refresh applies both.
+	if !isCap(p) || m.loadApprovals(ctx) == nil {
+		m.setActive(withoutPause(m.Active(), id))
+	}
 	if changed {
 		m.log.Info("resumed", "pause", p, "by", by, "why", why)
 	}
@@ -136,6 +148,9 @@ func (m *Manager) validatePause(p *notifier.Pause) error {
 	}
 	if !p.Selects() {
 		return invalid("type", "a pause requires at least one of type, channel, account, tenant")
+	}
+	if isCap(*p) {
+		return invalid("cause", "only a frequency cap can create a pause with this cause")
 	}
 	if policies := m.rules().Policies; p.Type != "" && policies.Policy(p.Type) == nil {
 		return request.NoPolicy(p.Type, policies.Types())

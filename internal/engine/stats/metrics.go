@@ -35,14 +35,14 @@ const (
 // directly. See newMetrics for their meanings and labels.
 type Metrics struct {
 	Mismatches, LeasesLapsed, LateOutcomes *prometheus.CounterVec
-	CapsDenied, CapsUncounted              *prometheus.CounterVec
+	CapsDenied, CapsUncounted, CapsDropped *prometheus.CounterVec
 	BudgetExhausted, AssertionsFailed      *prometheus.CounterVec
 	ReceiptsUnmatched                      prometheus.Counter
 	Pauses                                 *prometheus.GaugeVec
 
 	rejected, accepted, attempts, finished      *prometheus.CounterVec
 	repeats, possibleRepeats, lookalikeRequests *prometheus.CounterVec
-	delivered                                   *prometheus.CounterVec
+	delivered, segments                         *prometheus.CounterVec
 	effects                                     *prometheus.GaugeVec
 	repeatAge, acceptToSend, sendSeconds        *prometheus.HistogramVec
 
@@ -87,7 +87,9 @@ func newMetrics() *Metrics {
 		possibleRepeats:   all.newCounter("possible_repeats_total", "Retries that may cause a duplicate because an earlier attempt may have reached the recipient.", "type", "channel", "cause"),
 		LeasesLapsed:      all.newCounter("leases_lapsed_total", "Leases and permits that expired before their worker reported an outcome.", "type", "order"),
 		LateOutcomes:      all.newCounter("late_outcomes_total", "Outcomes reported by a worker that had already lost its lease.", "channel"),
-		CapsDenied:        all.newCounter("caps_denied_total", "Deliveries suppressed or deferred by a frequency cap.", "cap"),
+		CapsDenied:        all.newCounter("caps_denied_total", "Deliveries suppressed, deferred or paused by a frequency cap.", "cap"),
+		CapsDropped:       all.newCounter("caps_dropped_total", "Deliveries suppressed by an address, country or tenant cap.", "type", "cap", "scope"),
+		segments:          all.newCounter("sms_segments_total", "Segments of the SMS that were or may have been sent.", "type", "account", "country"),
 		CapsUncounted:     all.newCounter("caps_uncounted_total", "Attempts made while their frequency cap could not be checked.", "cap"),
 		BudgetExhausted:   all.newCounter("retry_budget_exhausted_total", "Retries postponed because the retry budget was exhausted.", "channel", "account"),
 		AssertionsFailed:  all.newCounter("assertions_failed_total", "Violations of internal invariants. Any value above 0 indicates a bug.", "assertion"),

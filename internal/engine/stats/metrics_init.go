@@ -50,6 +50,9 @@ func (m *Metrics) initType(p *policy.Policy) {
 	for _, c := range p.Caps {
 		m.CapsDenied.WithLabelValues(c.Name)
 		m.CapsUncounted.WithLabelValues(c.Name)
+		if c.Scope != notifier.ScopeRecipient && c.Then == notifier.CapSuppress {
+			m.CapsDropped.WithLabelValues(p.Type, c.Name, string(c.Scope))
+		}
 	}
 	for _, c := range p.Channels {
 		for _, cause := range []Cause{CauseReplyLost, CauseLeaseLapsed, CauseRewound, CauseOperator} {

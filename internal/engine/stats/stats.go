@@ -13,6 +13,8 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/tally"
+	"github.com/notifier/notifier/internal/text/country"
+	"github.com/notifier/notifier/ledger"
 )
 
 // Recorder records engine events. It is safe for concurrent use.
@@ -105,10 +107,13 @@ func (r *Recorder) RecordAttempt(l *notifier.Leased, res *channels.Result, start
 	ch, name := string(l.Lane.Channel), l.Lane.Account
 	r.attempts.WithLabelValues(ch, name, res.Outcome.String(), string(res.Reason)).Inc()
 	r.sendSeconds.WithLabelValues(ch, name).Observe(time.Since(started).Seconds())
+	if segments := notifier.Segments(l.Lane.Channel, l.Content); segments > 0 && ledger.MayHaveArrived(res.Outcome) {
+		r.segments.WithLabelValues(l.Type, name, country.Of(l.Address.Value)).Add(float64(segments))
+	}
 	// The latency metric excludes intentional waits: it skips a route's fallback channels, and
 	// starts measuring when quiet hours end.
 	if !firstByte.IsZero() && l.Tries == 0 && l.Terms.Hop <= 1 {
-		waited := max(0, r.ledger.Clock.FromLocal(firstByte).Sub(l.Terms.Quiet.NextAllowed(l.SendAt)))
+		waited := max(0, r.ledger.Clock.FromLocal(firstByte).Sub(l.ScheduledAt()))
 		r.acceptToSend.WithLabelValues(l.Type).Observe(waited.Seconds())
 		r.tallies.add(tallyKey{supplementary: true, tenant: l.Tenant, typ: l.Type, state: tally.TimeToSend, reason: tally.BucketOf(waited)})
 	}

@@ -25,6 +25,7 @@ type BuiltIn interface {
 	Actor
 	AddressBook
 	Admitter
+	Approver
 	AttachmentLoader
 	AttemptReader
 	Eraser
@@ -47,7 +48,7 @@ type Shared interface {
 	ledger.Timekeeper
 	BatchReader
 	GrantChecker
-	failoverGate
+	upgradeGate
 }
 
 // AttachmentLoader is a ledger that stores Intent.Attachments.
@@ -90,16 +91,38 @@ func (l *Ledger) Unpark(ctx context.Context, lane notifier.Lane, limit int) (int
 	return 0, nil
 }
 
-// failoverGate is a ledger that may be shared with nodes of an earlier release.
-type failoverGate interface {
+// upgradeGate is a ledger that may be shared with nodes of an earlier release.
+type upgradeGate interface {
 	AllowsFailover(ctx context.Context) (bool, error)
+	LatestUpgradeFinished(ctx context.Context) (bool, error)
+}
+
+// Approver is a ledger that records how the pauses of frequency caps ended.
+type Approver interface {
+	// Approvals returns the last pause with the cause PauseCap that was resumed, for each tenant and type.
+	Approvals(ctx context.Context) ([]notifier.Pause, error)
+	// DeclinePause ends a pause so that Approvals omits it. It does nothing unless the pause is active.
+	DeclinePause(ctx context.Context, id, by, why string) error
+}
+
+// RequireLatestUpgrade returns an API error unless every node that uses the ledger supports address, country and
+// tenant caps.
+func (l *Ledger) RequireLatestUpgrade(ctx context.Context) error {
+	const features = "address, country and tenant caps"
+	switch {
+	case l.Approver == nil:
+		return &notifier.Error{Code: notifier.CodeUnsupportedField, Message: "this ledger does not support " + features}
+	case l.upgradeGate == nil:
+		return nil
+	}
+	return requireFinished(ctx, l.upgradeGate.LatestUpgradeFinished, features)
 }
 
 // AllowsFailover reports whether every node that uses the ledger can tell which account made an
 // attempt. An earlier release would query the wrong provider, and ignore the backup's receipts.
 func (l *Ledger) AllowsFailover(ctx context.Context) (bool, error) {
-	if l.failoverGate != nil {
-		return Query(ctx, l.failoverGate.AllowsFailover)
+	if l.upgradeGate != nil {
+		return Query(ctx, l.upgradeGate.AllowsFailover)
 	}
 	return true, nil
 }
@@ -178,7 +201,11 @@ func (l *Ledger) RequireUpgrade(ctx context.Context) error {
 	if l.upgrader == nil || l.Admitter == nil || l.Router == nil {
 		return &notifier.Error{Code: notifier.CodeUnsupportedField, Message: "this ledger does not support " + features}
 	}
-	finished, err := Read(ctx, l.upgrader.UpgradeFinished)
+	return requireFinished(ctx, l.upgrader.UpgradeFinished, features)
+}
+
+func requireFinished(ctx context.Context, isFinished func(context.Context) (bool, error), features string) error {
+	finished, err := Read(ctx, isFinished)
 	if err != nil || finished {
 		return err
 	}

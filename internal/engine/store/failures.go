@@ -20,6 +20,7 @@ const (
 	OpLease        Operation = "lease"
 	OpPoll         Operation = "poll for due deliveries"
 	OpPauses       Operation = "pause refresh"
+	OpCapPause     Operation = "pause by a frequency cap"
 	OpPermit       Operation = "permit write"
 	OpOutcome      Operation = "outcome write"
 	OpSweep        Operation = "sweep"

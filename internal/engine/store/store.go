@@ -34,6 +34,7 @@ type Ledger struct {
 	Fanouts    Fanouts
 	Router     Router
 	Deliveries StoredDeliveries
+	Approver   Approver
 
 	upgrader      Upgrader
 	canceller     ledger.Canceller
@@ -42,7 +43,7 @@ type Ledger struct {
 	addressBook   AddressBook
 	attemptReader AttemptReader
 	eraser        Eraser
-	failoverGate  failoverGate
+	upgradeGate   upgradeGate
 	grantChecker  GrantChecker
 	importer      Importer
 	scrubber      Scrubber
@@ -69,6 +70,7 @@ func New(l ledger.Ledger) *Ledger {
 	s.Fanouts, _ = l.(Fanouts)
 	s.Router, _ = l.(Router)
 	s.Deliveries, _ = l.(StoredDeliveries)
+	s.Approver, _ = l.(Approver)
 	s.upgrader, _ = l.(Upgrader)
 	s.canceller, _ = l.(ledger.Canceller)
 	s.timekeeper, _ = l.(ledger.Timekeeper)
@@ -76,7 +78,7 @@ func New(l ledger.Ledger) *Ledger {
 	s.addressBook, _ = l.(AddressBook)
 	s.attemptReader, _ = l.(AttemptReader)
 	s.eraser, _ = l.(Eraser)
-	s.failoverGate, _ = l.(failoverGate)
+	s.upgradeGate, _ = l.(upgradeGate)
 	s.grantChecker, _ = l.(GrantChecker)
 	s.importer, _ = l.(Importer)
 	s.scrubber, _ = l.(Scrubber)

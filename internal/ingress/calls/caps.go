@@ -14,14 +14,19 @@ type capReader interface {
 	CapUsage(ctx context.Context, q notifier.CapQuery) ([]notifier.CapUsage, error)
 }
 
-// CapUsage returns a recipient's frequency cap counters, restricted to the caller's
+// CapUsage returns the frequency cap counters that q selects, restricted to the caller's
 // tenant and message types.
 func (svc *Service) CapUsage(ctx context.Context, who *Caller, q notifier.CapQuery) ([]notifier.CapUsage, error) {
 	if svc.caps == nil {
 		return nil, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not report frequency caps"}
 	}
-	if strings.TrimSpace(q.Recipient) == "" {
-		return nil, invalidFieldError("recipient", "recipient is required and must not be blank")
+	if q.Recipient != "" {
+		if err := who.Require(Read); err != nil {
+			return nil, err
+		}
+		if strings.TrimSpace(q.Recipient) == "" {
+			return nil, invalidFieldError("recipient", "must not be blank; omit it to list the country and tenant caps")
+		}
 	}
 	if problem := request.TextProblem(q.Recipient, request.MaxRecipient); problem != "" {
 		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: "recipient", Message: problem}

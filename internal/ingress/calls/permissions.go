@@ -15,6 +15,7 @@ type Permission string
 const (
 	Send               Permission = "send"
 	Read               Permission = "read"
+	ReadCaps           Permission = "read_caps"
 	Cancel             Permission = "cancel"
 	Redrive            Permission = "redrive"
 	Resolve            Permission = "resolve"
@@ -33,6 +34,7 @@ const (
 var grants = map[Permission][]Scope{
 	Send:               {ScopeSend},
 	Read:               {ScopeRead, ScopeSupport},
+	ReadCaps:           {ScopeRead, ScopeSupport, ScopeSend}, // a recipient's counters also require Read
 	Cancel:             {ScopeSend, ScopeOperate, ScopeSupport},
 	Redrive:            {ScopeOperate, ScopeSupport},
 	Resolve:            {ScopeOperate},

@@ -15,7 +15,7 @@ type capService struct {
 	svc *calls.Service
 }
 
-// ListCaps lists a recipient's frequency cap counters.
+// ListCaps lists the frequency cap counters of a recipient, or of the tenant and its countries.
 func (s *capService) ListCaps(ctx context.Context, in *notifierv1.ListCapsRequest) (*notifierv1.ListCapsResponse, error) {
 	usage, err := s.svc.CapUsage(ctx, callerOf(ctx), notifier.CapQuery{Recipient: in.Recipient, Type: in.Type, Data: in.Data})
 	if err != nil {
@@ -24,7 +24,7 @@ func (s *capService) ListCaps(ctx context.Context, in *notifierv1.ListCapsReques
 	out := &notifierv1.ListCapsResponse{Recipient: in.Recipient}
 	for _, u := range usage {
 		c := &notifierv1.CapUsage{Name: u.Name, Types: u.Types, Per: u.Per, Limit: int64(u.Limit), Window: u.Window,
-			Then: string(u.Then), FreesAt: encodeTime(u.FreesAt), Missing: u.Missing}
+			Then: string(u.Then), FreesAt: encodeTime(u.FreesAt), Missing: u.Missing, Scope: string(u.Scope), Country: u.Country}
 		for _, ch := range u.Channels {
 			c.Channels = append(c.Channels, string(ch))
 		}

@@ -112,20 +112,21 @@ func encodeReceipt(r *notifier.ReceiptView) *notifierv1.Receipt {
 
 func encodePause(p *notifier.Pause) *notifierv1.Pause {
 	return &notifierv1.Pause{
-		Id:       p.ID,
-		Type:     p.Type,
-		Channel:  string(p.Channel),
-		Account:  p.Account,
-		Tenant:   p.Tenant,
-		Order:    string(p.Order),
-		Cause:    string(p.Cause),
-		Why:      p.Why,
-		By:       p.By,
-		Since:    encodeTime(p.Since),
-		Until:    encodeTime(p.Until),
-		EndedAt:  encodeTime(p.EndedAt),
-		EndedBy:  p.EndedBy,
-		EndedWhy: p.EndedWhy,
+		Id:          p.ID,
+		Type:        p.Type,
+		Channel:     string(p.Channel),
+		Account:     p.Account,
+		Tenant:      p.Tenant,
+		Order:       string(p.Order),
+		Cause:       string(p.Cause),
+		Why:         p.Why,
+		By:          p.By,
+		Since:       encodeTime(p.Since),
+		Until:       encodeTime(p.Until),
+		FirstExpiry: encodeTime(p.FirstExpiry),
+		EndedAt:     encodeTime(p.EndedAt),
+		EndedBy:     p.EndedBy,
+		EndedWhy:    p.EndedWhy,
 	}
 }
 

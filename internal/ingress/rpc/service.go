@@ -19,7 +19,7 @@ var permissions = map[string]calls.Permission{
 	"DryRun":           calls.Send,
 	"Get":              calls.Read,
 	"List":             calls.Read,
-	"ListCaps":         calls.Read,
+	"ListCaps":         calls.ReadCaps,
 	"ListEvents":       calls.ReadEvents,
 	"SendFanout":       calls.Send,
 	"GetFanout":        calls.Read,

@@ -250,6 +250,11 @@ type contentWarner interface {
 	Doubt(fields map[string]any) string
 }
 
+// contentAdviser is like contentWarner, for warnings that only "check -lint" reports.
+type contentAdviser interface {
+	Advice(fields map[string]any) string
+}
+
 // checkSampleRender renders a template with sample data, once with all variables and once with the
 // required ones, and validates the result for the channel. It skips templates that cannot use the
 // samples, such as one that ranges over a list. It returns false if it reported an error.
@@ -283,6 +288,9 @@ func (c *crossChecker) checkSampleRender(p *policy.Policy, t *templates.Template
 func (c *crossChecker) warnAboutContent(t *templates.Template, kind channels.Kind, fields map[string]any) {
 	if d, ok := kind.(contentWarner); ok && d.Doubt(fields) != "" {
 		c.found = append(c.found, warningAt(t.File, 1, "%s: %s", kind.Channel(), d.Doubt(fields)))
+	}
+	if a, ok := kind.(contentAdviser); ok && a.Advice(fields) != "" {
+		c.advice = append(c.advice, warningAt(t.File, 1, "%s: %s", kind.Channel(), a.Advice(fields)))
 	}
 }
 

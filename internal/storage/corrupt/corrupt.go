@@ -47,3 +47,16 @@ func CheckTerms(t *notifier.Terms) error {
 	}
 	return nil
 }
+
+// TermsCache decodes each distinct encoding of terms once.
+type TermsCache map[string]notifier.Terms
+
+// Decode is like DecodeTerms, but returns the zero value instead of an error, so that one row cannot end a scan.
+func (c TermsCache) Decode(data string) notifier.Terms {
+	t, ok := c[data]
+	if !ok {
+		t, _ = DecodeTerms([]byte(data))
+		c[data] = t
+	}
+	return t
+}

@@ -69,6 +69,12 @@ func ValidID(id string) bool {
 // MemberKey returns the idempotency key of a recipient's notification.
 func MemberKey(id, recipient string) string { return id + "/" + notifier.Child(recipient) }
 
+// OfMember returns the fan-out ID in a member's idempotency key.
+func OfMember(key string) (id string, ok bool) {
+	id, _, ok = strings.Cut(key, "/")
+	return id, ok && ValidID(id)
+}
+
 // KeyRange returns the exclusive bounds of a fan-out's member keys.
 func KeyRange(id string) (low, high string) { return id + "/", id + "0" }
 

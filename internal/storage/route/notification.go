@@ -155,7 +155,7 @@ func (n *Notification) Add(d *Delivery, providerID string, evidence []ledger.Wor
 // an input for notifier.Classify that costs less than a full timeline. On entry, v.Cause may hold the stored reason
 // of any attempt.
 func ApplyEvidence(v *notifier.DeliveryState, providerID string, evidence []ledger.Word) {
-	if v.Reason != notifier.ReasonSuppression {
+	if v.Reason != notifier.ReasonSuppression && v.Reason != notifier.ReasonCapped {
 		v.Cause = ""
 	}
 	if len(evidence) == 0 {

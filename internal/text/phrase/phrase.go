@@ -4,6 +4,7 @@ package phrase
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/notifier/notifier"
 )
@@ -55,4 +56,9 @@ func WithReason(word string, r notifier.Reason) string {
 		return word
 	}
 	return word + " (" + Printable(string(r)) + ")"
+}
+
+// Duration formats d without zero minutes and seconds: "24h", "1h30m".
+func Duration(d time.Duration) string {
+	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
 }

@@ -60,6 +60,8 @@ func Scenes() []Scene {
 			"the old version is suppressed and cannot replace the new one", false},
 		{"fallback", "a login code falls back from push to SMS", (*demo).playSMSFallback,
 			"the SMS is sent only when the push fails", false},
+		{"limit", "a script requests login codes for one victim's number", (*demo).playAddressCap,
+			"a cap per address stops what a cap per recipient cannot", false},
 		{"fcm", "FCM returns 503 but delivers the message", (*demo).playFCMUnavailable,
 			"a 503 is an unknown outcome, so claim_first does not retry", false},
 		{"webpush", "a retry replaces the queued Web Push message", (*demo).playWebPushTopic,

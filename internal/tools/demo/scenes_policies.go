@@ -69,3 +69,26 @@ func (d *demo) playStaleVersion(ctx context.Context) error {
 	}
 	return d.expectRequests(want)
 }
+
+// playAddressCap requests a login code from each of many new accounts that have the same phone number.
+func (d *demo) playAddressCap(ctx context.Context) error {
+	const accounts, limit = 12, 10
+	d.out.printEvent(byClient, "%d new accounts request a login_code for one number", accounts)
+	want := map[*intent]int{}
+	for i := range accounts {
+		recipient := fmt.Sprintf("u_new%d", i+1)
+		in, err := d.send(ctx, "login/"+recipient+"/1", &client.Message{Type: loginCode, Recipient: recipient,
+			To: client.To{SMS: []client.Phone{{Number: "+15555550104"}}}, Data: map[string]any{"code": "161803"}})
+		if err != nil {
+			return err
+		}
+		state := notifier.StateSuppressed
+		if want[in] = 0; i < limit {
+			state, want[in] = notifier.StateSent, 1
+		}
+		if err := d.expectFinalState(ctx, in, state); err != nil {
+			return err
+		}
+	}
+	return d.expectRequests(want)
+}

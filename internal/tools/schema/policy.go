@@ -72,13 +72,15 @@ func policyFields() map[string]field {
 		"retry.max_attempts": {doc: "The maximum number of attempts.", min: "1"},
 		"retry.max_unknown":  {doc: "The maximum number of attempts with an unknown outcome.", min: "1"},
 
-		"caps":        {doc: "Frequency caps, which limit the messages per recipient."},
+		"caps":        {doc: "Frequency caps, which limit the messages per recipient, address, country or tenant."},
+		"caps.scope":  {doc: "What shares a counter. Defaults to recipient.", enum: enumNames("recipient", notifier.ScopeAddress, notifier.ScopeCountry, notifier.ScopeTenant)},
+		"caps.except": {doc: "The ISO codes of the countries whose phone numbers the cap ignores."},
 		"caps.name":   {doc: "The cap's name. Types that use the same name share a counter.", required: true},
-		"caps.per":    {doc: "The counter's scope: recipient, and optionally required variables."},
+		"caps.per":    {doc: "For a recipient's cap: recipient, and optionally required variables."},
 		"caps.on":     {doc: "The channels that share the counter. By default, each has its own.", enum: channels},
 		"caps.limit":  {doc: "The maximum number of messages in the window.", required: true, min: "1"},
 		"caps.window": {doc: "The length of the sliding window.", required: true},
-		"caps.then":   {doc: "Whether to drop or delay a message over the limit.", enum: enumNames(notifier.CapSuppress, notifier.CapDefer)},
+		"caps.then":   {doc: "Whether to drop or delay a message over the limit, or to pause its type.", enum: enumNames(notifier.CapSuppress, notifier.CapDefer, notifier.CapPause)},
 
 		"quiet_hours":      {doc: "A daily period during which deliveries wait."},
 		"quiet_hours.from": {doc: `The local start time, such as "22:00".`},

@@ -1539,7 +1539,8 @@ type Delivery struct {
 	Acts []*Act `protobuf:"bytes,14,rep,name=acts,proto3" json:"acts,omitempty"`
 	// The step in a fallback route, counted from 1. Zero if there is only one step.
 	Hop int32 `protobuf:"varint,15,opt,name=hop,proto3" json:"hop,omitempty"`
-	// The cause of the suppression that ended the delivery, such as "unsubscribe". May be empty.
+	// The cause of the suppression or cap that ended the delivery, such as "unsubscribe" or
+	// "country_cap". May be empty.
 	Cause string `protobuf:"bytes,16,opt,name=cause,proto3" json:"cause,omitempty"`
 	// True if the address has the role "cc" or "bcc".
 	Copy          bool `protobuf:"varint,17,opt,name=copy,proto3" json:"copy,omitempty"`
@@ -3633,7 +3634,8 @@ type Pause struct {
 	Tenant  string `protobuf:"bytes,5,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// Matches all message types with this order. Only the server creates such pauses.
 	Order string `protobuf:"bytes,6,opt,name=order,proto3" json:"order,omitempty"`
-	// "operator", or "ledger_rewound" if the server detected that the ledger lost commits.
+	// "operator", "cap" if a frequency cap is full, or "ledger_rewound" if the server detected
+	// that the ledger lost commits.
 	Cause string `protobuf:"bytes,7,opt,name=cause,proto3" json:"cause,omitempty"`
 	Why   string `protobuf:"bytes,8,opt,name=why,proto3" json:"why,omitempty"`
 	// The name of the API key that created the pause.
@@ -3642,9 +3644,11 @@ type Pause struct {
 	// When the pause ends automatically.
 	Until *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=until,proto3" json:"until,omitempty"`
 	// When the pause ended, who ended it and why. Empty while it is active.
-	EndedAt       *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
-	EndedBy       string                 `protobuf:"bytes,13,opt,name=ended_by,json=endedBy,proto3" json:"ended_by,omitempty"`
-	EndedWhy      string                 `protobuf:"bytes,14,opt,name=ended_why,json=endedWhy,proto3" json:"ended_why,omitempty"`
+	EndedAt  *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
+	EndedBy  string                 `protobuf:"bytes,13,opt,name=ended_by,json=endedBy,proto3" json:"ended_by,omitempty"`
+	EndedWhy string                 `protobuf:"bytes,14,opt,name=ended_why,json=endedWhy,proto3" json:"ended_why,omitempty"`
+	// With the cause "cap", when the first delivery that the cap held expires.
+	FirstExpiry   *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=first_expiry,json=firstExpiry,proto3" json:"first_expiry,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3775,6 +3779,13 @@ func (x *Pause) GetEndedWhy() string {
 		return x.EndedWhy
 	}
 	return ""
+}
+
+func (x *Pause) GetFirstExpiry() *timestamppb.Timestamp {
+	if x != nil {
+		return x.FirstExpiry
+	}
+	return nil
 }
 
 // ListSuppressionsRequest filters suppressions. An empty field matches everything.
@@ -4350,10 +4361,11 @@ func (x *Suppression) GetDeliveryRecipient() string {
 	return ""
 }
 
-// ListCapsRequest selects the frequency cap counters of one recipient.
+// ListCapsRequest selects frequency cap counters.
 type ListCapsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The recipient ID. Required.
+	// The recipient ID. If it is empty, the country and tenant caps are listed, which the scope
+	// send also allows.
 	Recipient string `protobuf:"bytes,1,opt,name=recipient,proto3" json:"recipient,omitempty"`
 	// If set, only the caps of this message type are listed.
 	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
@@ -4480,14 +4492,18 @@ type CapUsage struct {
 	Limit int64    `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The length of the sliding window, such as "1h0m0s".
 	Window string `protobuf:"bytes,6,opt,name=window,proto3" json:"window,omitempty"`
-	// "suppress" or "defer".
+	// "suppress", "defer" or "pause".
 	Then string `protobuf:"bytes,7,opt,name=then,proto3" json:"then,omitempty"`
 	// The number of messages in the window. Unset if variables are missing.
 	Count *int64 `protobuf:"varint,8,opt,name=count,proto3,oneof" json:"count,omitempty"`
 	// When the cap allows one more message than now. Unset if none is counted.
 	FreesAt *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=frees_at,json=freesAt,proto3" json:"frees_at,omitempty"`
 	// The variables in per for which the request has no value.
-	Missing       []string `protobuf:"bytes,10,rep,name=missing,proto3" json:"missing,omitempty"`
+	Missing []string `protobuf:"bytes,10,rep,name=missing,proto3" json:"missing,omitempty"`
+	// "country" or "tenant", or empty for a recipient's counter.
+	Scope string `protobuf:"bytes,11,opt,name=scope,proto3" json:"scope,omitempty"`
+	// The ISO code of a country's counter, or "001" for non-geographic numbers.
+	Country       string `protobuf:"bytes,12,opt,name=country,proto3" json:"country,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4590,6 +4606,20 @@ func (x *CapUsage) GetMissing() []string {
 		return x.Missing
 	}
 	return nil
+}
+
+func (x *CapUsage) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *CapUsage) GetCountry() string {
+	if x != nil {
+		return x.Country
+	}
+	return ""
 }
 
 var File_notifier_v1_notifier_proto protoreflect.FileDescriptor
@@ -4899,7 +4929,7 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03why\x18\x02 \x01(\tR\x03why\":\n" +
 	"\x0eResumeResponse\x12(\n" +
-	"\x05pause\x18\x01 \x01(\v2\x12.notifier.v1.PauseR\x05pause\"\x98\x03\n" +
+	"\x05pause\x18\x01 \x01(\v2\x12.notifier.v1.PauseR\x05pause\"\xd7\x03\n" +
 	"\x05Pause\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x18\n" +
@@ -4915,7 +4945,8 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x05until\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x125\n" +
 	"\bended_at\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\aendedAt\x12\x19\n" +
 	"\bended_by\x18\r \x01(\tR\aendedBy\x12\x1b\n" +
-	"\tended_why\x18\x0e \x01(\tR\bendedWhy\"\xc3\x01\n" +
+	"\tended_why\x18\x0e \x01(\tR\bendedWhy\x12=\n" +
+	"\ffirst_expiry\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\vfirstExpiry\"\xc3\x01\n" +
 	"\x17ListSuppressionsRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1c\n" +
 	"\trecipient\x18\x02 \x01(\tR\trecipient\x12\x18\n" +
@@ -4970,7 +5001,7 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"[\n" +
 	"\x10ListCapsResponse\x12\x1c\n" +
 	"\trecipient\x18\x01 \x01(\tR\trecipient\x12)\n" +
-	"\x04caps\x18\x02 \x03(\v2\x15.notifier.v1.CapUsageR\x04caps\"\x9a\x02\n" +
+	"\x04caps\x18\x02 \x03(\v2\x15.notifier.v1.CapUsageR\x04caps\"\xca\x02\n" +
 	"\bCapUsage\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05types\x18\x02 \x03(\tR\x05types\x12\x1a\n" +
@@ -4982,7 +5013,9 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x05count\x18\b \x01(\x03H\x00R\x05count\x88\x01\x01\x125\n" +
 	"\bfrees_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\afreesAt\x12\x18\n" +
 	"\amissing\x18\n" +
-	" \x03(\tR\amissingB\b\n" +
+	" \x03(\tR\amissing\x12\x14\n" +
+	"\x05scope\x18\v \x01(\tR\x05scope\x12\x18\n" +
+	"\acountry\x18\f \x01(\tR\acountryB\b\n" +
 	"\x06_count2\xc9\b\n" +
 	"\x0fNotifierService\x12;\n" +
 	"\x04Send\x12\x18.notifier.v1.SendRequest\x1a\x19.notifier.v1.SendResponse\x128\n" +
@@ -5142,52 +5175,53 @@ var file_notifier_v1_notifier_proto_depIdxs = []int32{
 	55, // 58: notifier.v1.Pause.since:type_name -> google.protobuf.Timestamp
 	55, // 59: notifier.v1.Pause.until:type_name -> google.protobuf.Timestamp
 	55, // 60: notifier.v1.Pause.ended_at:type_name -> google.protobuf.Timestamp
-	49, // 61: notifier.v1.ListSuppressionsResponse.suppressions:type_name -> notifier.v1.Suppression
-	49, // 62: notifier.v1.SuppressResponse.suppression:type_name -> notifier.v1.Suppression
-	49, // 63: notifier.v1.UnsuppressResponse.suppression:type_name -> notifier.v1.Suppression
-	55, // 64: notifier.v1.Suppression.at:type_name -> google.protobuf.Timestamp
-	55, // 65: notifier.v1.Suppression.since:type_name -> google.protobuf.Timestamp
-	55, // 66: notifier.v1.Suppression.ended_at:type_name -> google.protobuf.Timestamp
-	54, // 67: notifier.v1.ListCapsRequest.data:type_name -> notifier.v1.ListCapsRequest.DataEntry
-	52, // 68: notifier.v1.ListCapsResponse.caps:type_name -> notifier.v1.CapUsage
-	55, // 69: notifier.v1.CapUsage.frees_at:type_name -> google.protobuf.Timestamp
-	0,  // 70: notifier.v1.NotifierService.Send:input_type -> notifier.v1.SendRequest
-	12, // 71: notifier.v1.NotifierService.Get:input_type -> notifier.v1.GetRequest
-	14, // 72: notifier.v1.NotifierService.List:input_type -> notifier.v1.ListRequest
-	22, // 73: notifier.v1.NotifierService.Cancel:input_type -> notifier.v1.CancelRequest
-	25, // 74: notifier.v1.NotifierService.CancelAll:input_type -> notifier.v1.CancelAllRequest
-	27, // 75: notifier.v1.NotifierService.Resolve:input_type -> notifier.v1.ResolveRequest
-	29, // 76: notifier.v1.NotifierService.ResolveAll:input_type -> notifier.v1.ResolveAllRequest
-	31, // 77: notifier.v1.NotifierService.Redrive:input_type -> notifier.v1.RedriveRequest
-	33, // 78: notifier.v1.NotifierService.RedriveAll:input_type -> notifier.v1.RedriveAllRequest
-	36, // 79: notifier.v1.NotifierService.ListPauses:input_type -> notifier.v1.ListPausesRequest
-	38, // 80: notifier.v1.NotifierService.Pause:input_type -> notifier.v1.PauseRequest
-	40, // 81: notifier.v1.NotifierService.Resume:input_type -> notifier.v1.ResumeRequest
-	43, // 82: notifier.v1.NotifierService.ListSuppressions:input_type -> notifier.v1.ListSuppressionsRequest
-	45, // 83: notifier.v1.NotifierService.Suppress:input_type -> notifier.v1.SuppressRequest
-	47, // 84: notifier.v1.NotifierService.Unsuppress:input_type -> notifier.v1.UnsuppressRequest
-	50, // 85: notifier.v1.CapService.ListCaps:input_type -> notifier.v1.ListCapsRequest
-	11, // 86: notifier.v1.NotifierService.Send:output_type -> notifier.v1.SendResponse
-	13, // 87: notifier.v1.NotifierService.Get:output_type -> notifier.v1.GetResponse
-	15, // 88: notifier.v1.NotifierService.List:output_type -> notifier.v1.ListResponse
-	23, // 89: notifier.v1.NotifierService.Cancel:output_type -> notifier.v1.CancelResponse
-	26, // 90: notifier.v1.NotifierService.CancelAll:output_type -> notifier.v1.CancelAllResponse
-	28, // 91: notifier.v1.NotifierService.Resolve:output_type -> notifier.v1.ResolveResponse
-	30, // 92: notifier.v1.NotifierService.ResolveAll:output_type -> notifier.v1.ResolveAllResponse
-	32, // 93: notifier.v1.NotifierService.Redrive:output_type -> notifier.v1.RedriveResponse
-	34, // 94: notifier.v1.NotifierService.RedriveAll:output_type -> notifier.v1.RedriveAllResponse
-	37, // 95: notifier.v1.NotifierService.ListPauses:output_type -> notifier.v1.ListPausesResponse
-	39, // 96: notifier.v1.NotifierService.Pause:output_type -> notifier.v1.PauseResponse
-	41, // 97: notifier.v1.NotifierService.Resume:output_type -> notifier.v1.ResumeResponse
-	44, // 98: notifier.v1.NotifierService.ListSuppressions:output_type -> notifier.v1.ListSuppressionsResponse
-	46, // 99: notifier.v1.NotifierService.Suppress:output_type -> notifier.v1.SuppressResponse
-	48, // 100: notifier.v1.NotifierService.Unsuppress:output_type -> notifier.v1.UnsuppressResponse
-	51, // 101: notifier.v1.CapService.ListCaps:output_type -> notifier.v1.ListCapsResponse
-	86, // [86:102] is the sub-list for method output_type
-	70, // [70:86] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	55, // 61: notifier.v1.Pause.first_expiry:type_name -> google.protobuf.Timestamp
+	49, // 62: notifier.v1.ListSuppressionsResponse.suppressions:type_name -> notifier.v1.Suppression
+	49, // 63: notifier.v1.SuppressResponse.suppression:type_name -> notifier.v1.Suppression
+	49, // 64: notifier.v1.UnsuppressResponse.suppression:type_name -> notifier.v1.Suppression
+	55, // 65: notifier.v1.Suppression.at:type_name -> google.protobuf.Timestamp
+	55, // 66: notifier.v1.Suppression.since:type_name -> google.protobuf.Timestamp
+	55, // 67: notifier.v1.Suppression.ended_at:type_name -> google.protobuf.Timestamp
+	54, // 68: notifier.v1.ListCapsRequest.data:type_name -> notifier.v1.ListCapsRequest.DataEntry
+	52, // 69: notifier.v1.ListCapsResponse.caps:type_name -> notifier.v1.CapUsage
+	55, // 70: notifier.v1.CapUsage.frees_at:type_name -> google.protobuf.Timestamp
+	0,  // 71: notifier.v1.NotifierService.Send:input_type -> notifier.v1.SendRequest
+	12, // 72: notifier.v1.NotifierService.Get:input_type -> notifier.v1.GetRequest
+	14, // 73: notifier.v1.NotifierService.List:input_type -> notifier.v1.ListRequest
+	22, // 74: notifier.v1.NotifierService.Cancel:input_type -> notifier.v1.CancelRequest
+	25, // 75: notifier.v1.NotifierService.CancelAll:input_type -> notifier.v1.CancelAllRequest
+	27, // 76: notifier.v1.NotifierService.Resolve:input_type -> notifier.v1.ResolveRequest
+	29, // 77: notifier.v1.NotifierService.ResolveAll:input_type -> notifier.v1.ResolveAllRequest
+	31, // 78: notifier.v1.NotifierService.Redrive:input_type -> notifier.v1.RedriveRequest
+	33, // 79: notifier.v1.NotifierService.RedriveAll:input_type -> notifier.v1.RedriveAllRequest
+	36, // 80: notifier.v1.NotifierService.ListPauses:input_type -> notifier.v1.ListPausesRequest
+	38, // 81: notifier.v1.NotifierService.Pause:input_type -> notifier.v1.PauseRequest
+	40, // 82: notifier.v1.NotifierService.Resume:input_type -> notifier.v1.ResumeRequest
+	43, // 83: notifier.v1.NotifierService.ListSuppressions:input_type -> notifier.v1.ListSuppressionsRequest
+	45, // 84: notifier.v1.NotifierService.Suppress:input_type -> notifier.v1.SuppressRequest
+	47, // 85: notifier.v1.NotifierService.Unsuppress:input_type -> notifier.v1.UnsuppressRequest
+	50, // 86: notifier.v1.CapService.ListCaps:input_type -> notifier.v1.ListCapsRequest
+	11, // 87: notifier.v1.NotifierService.Send:output_type -> notifier.v1.SendResponse
+	13, // 88: notifier.v1.NotifierService.Get:output_type -> notifier.v1.GetResponse
+	15, // 89: notifier.v1.NotifierService.List:output_type -> notifier.v1.ListResponse
+	23, // 90: notifier.v1.NotifierService.Cancel:output_type -> notifier.v1.CancelResponse
+	26, // 91: notifier.v1.NotifierService.CancelAll:output_type -> notifier.v1.CancelAllResponse
+	28, // 92: notifier.v1.NotifierService.Resolve:output_type -> notifier.v1.ResolveResponse
+	30, // 93: notifier.v1.NotifierService.ResolveAll:output_type -> notifier.v1.ResolveAllResponse
+	32, // 94: notifier.v1.NotifierService.Redrive:output_type -> notifier.v1.RedriveResponse
+	34, // 95: notifier.v1.NotifierService.RedriveAll:output_type -> notifier.v1.RedriveAllResponse
+	37, // 96: notifier.v1.NotifierService.ListPauses:output_type -> notifier.v1.ListPausesResponse
+	39, // 97: notifier.v1.NotifierService.Pause:output_type -> notifier.v1.PauseResponse
+	41, // 98: notifier.v1.NotifierService.Resume:output_type -> notifier.v1.ResumeResponse
+	44, // 99: notifier.v1.NotifierService.ListSuppressions:output_type -> notifier.v1.ListSuppressionsResponse
+	46, // 100: notifier.v1.NotifierService.Suppress:output_type -> notifier.v1.SuppressResponse
+	48, // 101: notifier.v1.NotifierService.Unsuppress:output_type -> notifier.v1.UnsuppressResponse
+	51, // 102: notifier.v1.CapService.ListCaps:output_type -> notifier.v1.ListCapsResponse
+	87, // [87:103] is the sub-list for method output_type
+	71, // [71:87] is the sub-list for method input_type
+	71, // [71:71] is the sub-list for extension type_name
+	71, // [71:71] is the sub-list for extension extendee
+	0,  // [0:71] is the sub-list for field type_name
 }
 
 func init() { file_notifier_v1_notifier_proto_init() }

@@ -25,3 +25,5 @@ priority: high
 caps:
   # This frequency cap limits login abuse and clients stuck in a loop.
   - {name: login-codes, per: [recipient], limit: 10, window: 10m}
+  # A script can create many accounts with one victim's address.
+  - {name: per-address, scope: address, limit: 20, window: 1h}

@@ -1,0 +1,120 @@
+package dashboard
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+const heldExamples = 5
+
+// heldPage shows what a frequency cap has paused, so that an operator can cancel or release it.
+type heldPage struct {
+	*notifier.Pause
+	// Caps holds the use of the type's caps that pause.
+	Caps []capRow
+	// Waiting is a lower bound if More is true.
+	Waiting  int64
+	More     bool
+	Examples []notificationRow
+	// Error explains why the deliveries are not shown. MayCancel is false if the caller cannot access them.
+	Error     string
+	MayCancel bool
+}
+
+// capRow is the use of a country or tenant cap.
+type capRow struct {
+	notifier.CapUsage
+	Used, Limit int64
+}
+
+// ChannelNames lists the channels that share the counter.
+func (c capRow) ChannelNames() string { return phrase.List(c.Channels) }
+
+// Length formats the cap's window.
+func (c capRow) Length() string {
+	window, _ := time.ParseDuration(c.Window)
+	return formatDuration(window)
+}
+
+// listCaps returns the use of the country and tenant caps of a type, or of all types.
+func (d *Dashboard) listCaps(v *request, typ string) (rows []capRow, err error) {
+	usage, err := d.desk.CapUsage(v.Context(), v.who, notifier.CapQuery{Type: typ})
+	if err != nil && calls.PublicError(err).Code == notifier.CodeNotFound {
+		return nil, nil
+	}
+	for _, u := range usage {
+		rows = append(rows, capRow{u, int64(*u.Count), int64(u.Limit)})
+	}
+	return rows, err
+}
+
+// findCapPause returns an active pause that a cap has created, or nil.
+func (d *Dashboard) findCapPause(v *request, id string) (*notifier.Pause, error) {
+	if !d.mayListPauses(v) {
+		return nil, nil
+	}
+	all, err := d.desk.Pauses(v.Context(), v.who, false)
+	if i := slices.IndexFunc(all, func(p notifier.Pause) bool { return p.ID == id && p.Cause == notifier.PauseCap }); i >= 0 {
+		return &all[i], nil
+	}
+	return nil, err
+}
+
+// checkHeldAccess returns an error unless the caller may read and cancel the deliveries of a cap's pause.
+func (d *Dashboard) checkHeldAccess(v *request, p *notifier.Pause) error {
+	switch {
+	case d.cfg.Inspector == nil:
+		return unsupportedError("reviewing held deliveries")
+	case p.Tenant != v.who.Tenant:
+		return &notifier.Error{Code: notifier.CodeForbidden, Message: fmt.Sprintf("To see or cancel these deliveries, sign in with an API key of the tenant %s.", p.Tenant)}
+	}
+	return v.who.RequireType(p.Type)
+}
+
+func (d *Dashboard) showHeld(v *request, p *notifier.Pause) (result, error) {
+	body := &heldPage{Pause: p}
+	err := d.checkHeldAccess(v, p)
+	if body.MayCancel = err == nil; body.MayCancel {
+		caps, _ := d.listCaps(v, p.Type) // the pause itself names the cap and its limit
+		body.Caps = slices.DeleteFunc(caps, func(c capRow) bool { return c.Then != notifier.CapPause })
+		err = d.loadHeld(v, body)
+	}
+	body.Error = d.sectionError(v, err)
+	return result{page: "held", title: "Paused by a cap: " + p.Type, body: body}, nil
+}
+
+func (d *Dashboard) loadHeld(v *request, body *heldPage) error {
+	found, err := d.searchNotifications(v, notifier.Filter{Type: body.Type, Reason: notifier.ReasonPaused}, "")
+	if err != nil {
+		return err
+	}
+	body.Examples = notificationRows(found.Notifications[:min(len(found.Notifications), heldExamples)], v.now)
+	count, more, err := d.cfg.Inspector.CountHeld(v.Context(), body.Pause)
+	body.Waiting, body.More = int64(count), more
+	return err
+}
+
+// cancelHeld cancels the deliveries of a cap's pause, which ends when none remain.
+func (d *Dashboard) cancelHeld(v *request, id string, form url.Values) (result, error) {
+	p, err := d.findCapPause(v, id)
+	if p == nil {
+		return result{to: pausesPath, flash: "The pause has already ended, so nothing was cancelled."}, err
+	}
+	if err := cmp.Or(d.checkHeldAccess(v, p), v.who.Require(calls.Cancel), calls.CheckWhy(form.Get("why"))); err != nil {
+		return result{}, err
+	}
+	acted, err := d.cfg.Inspector.CancelHeld(v.Context(), p, v.URL.Query().Get("cursor"),
+		notifier.Cancellation{Reason: notifier.ReasonOperator, By: v.who.Name, Why: form.Get("why")})
+	flash := fmt.Sprintf("Cancelled %s.", formatDeliveryCount(int64(acted.Done), p.Type))
+	if acted.Next != "" {
+		return result{to: link(pausesPath, "id", id, "cursor", acted.Next), flash: flash + " More deliveries remain: submit the form again."}, err
+	}
+	return result{to: pausesPath, flash: flash + " The pause has ended. While the cap is full, the next delivery pauses the type again."}, err
+}

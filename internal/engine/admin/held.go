@@ -1,0 +1,63 @@
+package admin
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/fanout"
+)
+
+// keepHeld returns the deliveries of a paused type that a resume would approve: all but those whose time has not come. A
+// waiting hop shares the fate of the active one.
+func keepHeld(targets []target) []target {
+	return slices.DeleteFunc(targets, func(t target) bool {
+		return t.reason == notifier.ReasonScheduled || t.reason == notifier.ReasonQuietHours || t.reason == notifier.ReasonNextChannel
+	})
+}
+
+// CountHeld counts the deliveries that a cap's pause holds. more is true if it ran out of time.
+func (s *Service) CountHeld(ctx context.Context, p *notifier.Pause) (count int, more bool, err error) {
+	const pageSize, timeLimit = 20_000, 3 * time.Second
+	q := notifier.Search{Tenant: p.Tenant, Filter: notifier.Filter{Type: p.Type, Unfinished: true}, Limit: pageSize}
+	for began := time.Now(); time.Since(began) < timeLimit; {
+		var targets []target
+		targets, q.Before, err = s.selectPage(ctx, q)
+		if count += len(keepHeld(targets)); err != nil || q.Before.IsZero() {
+			return count, false, err
+		}
+	}
+	return count, true, nil
+}
+
+// CancelHeld cancels the deliveries that a cap's pause holds and their fan-outs, and then ends the pause without approving
+// anything. If it fails or returns a cursor, the pause stays active and the call can be repeated.
+func (s *Service) CancelHeld(ctx context.Context, p *notifier.Pause, cursor string, by notifier.Cancellation) (notifier.Acted, error) {
+	cancelledFanouts := map[string]bool{}
+	apply := func(res *bulkResult, targets []target) error {
+		if targets = keepHeld(targets); len(targets) == 0 {
+			return nil
+		}
+		for _, t := range targets {
+			if id, isMember := fanout.OfMember(t.key); isMember && !cancelledFanouts[id] {
+				ctx, cancel := store.WriteContext()
+				err := s.ledger.Fanouts.CancelFanout(ctx, p.Tenant, id, by)
+				if cancel(); err != nil {
+					return store.WriteError(err)
+				}
+				cancelledFanouts[id] = true
+			}
+		}
+		cancelled, tooLate, err := s.cancelTargets(p.Tenant, targets, by)
+		res.Done, res.Refused = res.Done+cancelled, res.Refused+tooLate
+		return err
+	}
+	acted, err := s.runBulk(ctx, &notifier.Selection{Tenant: p.Tenant, Cursor: cursor},
+		&bulkAction{passes: []notifier.Filter{{Type: p.Type, Unfinished: true}}, pageSize: cancelPage, consumes: true, apply: apply})
+	if err != nil || acted.Next != "" {
+		return acted, err
+	}
+	return acted, s.pauses.Decline(p.ID, by.By, by.Why)
+}

@@ -1,0 +1,119 @@
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/ledger/postgres"
+	"github.com/notifier/notifier/servertest"
+)
+
+// Three nodes on a Redis Cluster are killed under traffic, and Redis loses its data. The providers' log must stay within
+// every limit, each runaway type gets one pause, and a resume sends the held messages as their order promises.
+func TestNodes_CapScopes(t *testing.T) {
+	t.Parallel()
+	const perNumber, perCountry, perTenant = 3, 8, 25
+	policy := func(order, channel, caps string) string {
+		return fmt.Sprintf("order: %s\nchannels: [{channel: %s, template: note, send_timeout: 2s}]\ndata: {text: {required: true}}\nlease: 2s\nexpires_after: 1h\n"+
+			"redis_down: wait\nretry: {initial: 50ms, factor: 1, max: 50ms, max_attempts: 100, max_unknown: 100}\ncaps: [%s]\n", order, channel, caps)
+	}
+	runaway := fmt.Sprintf("{name: runaway, scope: tenant, limit: %d, window: 1h, then: pause}", perTenant)
+	sim, redis, database := startProviders(t), servertest.NewRedisCluster(t), servertest.SharedPostgres(t).Database(t)
+	dir := writeInstallation(t, sim, 0, map[string]string{
+		"claim_first": policy("claim_first", "apns", runaway),
+		"send_first":  policy("send_first", "webhook", runaway),
+		"code": policy("send_first", "sms", fmt.Sprintf("{name: user, limit: 9, window: 1h}, {name: number, scope: address, limit: %d, window: 1h}, "+
+			"{name: abroad, scope: country, except: [US], limit: %d, window: 1h}", perNumber, perCountry)),
+	})
+	addSMS(t, dir, sim)
+	c := newCluster(t, testkit.Binary(t), dir, 3, database, database, redis.URL())
+	var runaways, codes []string
+	sendRound := func(i int) {
+		node := c.nodes[i%len(c.nodes)]
+		runaways = append(runaways, node.mustSend(messageTo(sim, "claim_first", "apns", i), false), node.mustSend(messageTo(sim, "send_first", "webhook", 1000+i), false))
+		for j, number := range []string{"+12025550143", fmt.Sprintf("+9989012300%02d", i)} {
+			m := messageTo(sim, "code", "sms", 2000+2*i+j)
+			m.To["sms"][0]["number"] = number
+			codes = append(codes, node.mustSend(m, false))
+		}
+		if i%9 == 1 {
+			node.kill()
+			node.start()
+		}
+	}
+	for i := range 15 {
+		sendRound(i)
+	}
+	// A cap can be exceeded until a node notices the loss, so Redis is flushed while nothing is due.
+	c.awaitAllFinished()
+	for _, r := range redis.Nodes() {
+		if err := r.Flush(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	testkit.Eventually(t, "the counts are rebuilt", func() bool {
+		return slices.ContainsFunc(c.nodes, func(s *server) bool {
+			parts, _ := s.readDegradedComponents()
+			return slices.Equal(parts, []string{"redis_data_lost"})
+		})
+	})
+	for i := 15; i < 45; i++ {
+		sendRound(i)
+	}
+	c.nodes[0].awaitFinished(codes)
+
+	l, err := postgres.Open(t.Context(), database)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	testkit.Eventually(t, "every other message is held", func() bool {
+		return !slices.ContainsFunc(c.readNotifications(runaways), func(n notifier.Notification) bool {
+			return !n.State.Finished() && n.Deliveries[0].Reason != notifier.ReasonPaused
+		})
+	})
+	requests := map[string]int{}
+	for _, e := range sim.Effects() {
+		if requests[e.Channel]++; e.Channel == "sms" {
+			requests[e.Address[:4]]++
+		}
+	}
+	for what, limit := range map[string]int{"apns": perTenant, "webhook": perTenant, "+120": perNumber, "+998": perCountry} {
+		if requests[what] > limit || requests[what] == 0 {
+			t.Errorf("%s: the provider got %d requests, want up to %d", what, requests[what], limit)
+		}
+	}
+	pauses, err := l.Pauses(t.Context())
+	if err != nil || len(pauses) != 2 || pauses[0].Type == pauses[1].Type {
+		t.Fatalf("got %+v, %v; want one pause per runaway type", pauses, err)
+	}
+	stored := fmt.Sprint(pauses)
+	for _, r := range redis.Nodes() {
+		stored += fmt.Sprint(r.Client().Keys(t.Context(), "*").Val())
+	}
+	for _, personal := range []string{"2025550143", "9989012300", "u_2001"} {
+		if strings.Contains(stored, personal) {
+			t.Errorf("a pause or a Redis key contains %s", personal)
+		}
+	}
+
+	for i, p := range pauses {
+		newCLI(t, map[string]string{"NOTIFIER_SERVER": c.nodes[i].url()}).mustRun("resume", p.ID)
+		c.nodes[i].kill()
+		c.nodes[i].start()
+	}
+	c.awaitAllFinished()
+	for _, broken := range checkLog(sim.Effects(), c.readNotifications(append(runaways, codes...))) {
+		t.Error(broken)
+	}
+	for _, n := range c.readNotifications(runaways) {
+		if n.State != notifier.StateSent && (n.Order == notifier.OrderSendFirst || n.State != notifier.StateUnknown) {
+			t.Errorf("%s of %s is %s after the resume", n.Key, n.Type, n.State)
+		}
+	}
+	c.checkLedger()
+}

@@ -59,7 +59,7 @@ var graph = map[string]imports{
 		theirs: []string{jsonv2, prometheus},
 		tests:  []string{"policy", openapi},
 	},
-	"caps":          {ours: []string{"redisscript"}, tests: []string{"caps/capstest", "servertest", goredis}},
+	"caps":          {ours: []string{"redisscript"}, tests: []string{"caps/capstest", "internal/testkit", "servertest", goredis}},
 	"caps/capstest": {ours: []string{"caps", "internal/tools/storeclock"}},
 	"channels": {
 		ours: []string{
@@ -143,7 +143,7 @@ var graph = map[string]imports{
 		},
 		theirs: []string{"golang.org/x/net"},
 		tests: []string{
-			"channels/simulate", "claims", "examples", "internal/server/config", "internal/server/service", "internal/testkit/uitest",
+			"channels/simulate", "claims", "examples", "internal/server/config", "internal/server/service", "internal/testkit", "internal/testkit/uitest",
 			"internal/tools/initial", "ledger/postgres", "ledger/sqlite", "redisscript", "servertest", "servertest/browser",
 			"github.com/chromedp/cdproto", "github.com/chromedp/chromedp",
 		},
@@ -160,7 +160,7 @@ var graph = map[string]imports{
 		tests: []string{
 			"channels/email", "channels/simulate", "channels/sms", "internal/ingress/calls", "internal/reconcile", "internal/storage/action",
 			"internal/storage/route",
-			"internal/tally", "ledger/postgres", "ledger/sqlite", "redisscript", "servertest", pgx,
+			"internal/tally", "internal/testkit", "ledger/postgres", "ledger/sqlite", "redisscript", "servertest", pgx,
 		},
 	},
 	"examples":      {},

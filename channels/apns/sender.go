@@ -115,7 +115,7 @@ func (s *Sender) newNotification(d *notifier.Delivery, pushType string) *apns2.N
 func (s *Sender) newAttempt(c *channels.Call, payload []byte, bearer string) *attempt {
 	a := &attempt{payload: payload, bearer: bearer}
 	if s.account.Endpoint != "" {
-		a.delivery, a.fence = c.Delivery.ID.String(), strconv.FormatInt(c.Fence, 10)
+		a.delivery, a.typ, a.fence = c.Delivery.ID.String(), c.Delivery.Type, strconv.FormatInt(c.Fence, 10)
 	}
 	return a
 }

@@ -17,9 +17,9 @@ type attempt struct {
 	// of the apns2 library, so that it can renew exactly this token if Apple reports it as
 	// expired.
 	bearer string
-	// delivery and fence are the delivery ID and the lease number. They are sent as headers so
+	// delivery, typ and fence are the delivery ID, message type and lease number. They are sent as headers so
 	// that a simulator or proxy can log the attempt, and are empty for requests to Apple.
-	delivery, fence string
+	delivery, typ, fence string
 }
 
 type attemptKey struct{}
@@ -41,6 +41,7 @@ func (t attemptTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	r.Header["User-Agent"] = nil // omits the default
 	if a.delivery != "" {
 		r.Header.Set("X-Delivery", a.delivery)
+		r.Header.Set("X-Type", a.typ)
 		r.Header.Set("X-Attempt", a.fence)
 	}
 	return t.next.RoundTrip(r)

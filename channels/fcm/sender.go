@@ -21,7 +21,7 @@ type Sender struct {
 	tokens          *tokens
 	account         channels.AccountConfig
 	http, forTokens *http.Client
-	// named is true if requests include the X-Delivery and X-Attempt headers, which let a
+	// named is true if requests include the X-Delivery, X-Type and X-Attempt headers, which let a
 	// simulator or proxy log each attempt.
 	named bool
 }
@@ -88,7 +88,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	}
 	a := &attempt{bearer: token}
 	if s.named {
-		a.delivery, a.fence = c.Delivery.ID.String(), strconv.FormatInt(c.Fence, 10)
+		a.delivery, a.typ, a.fence = c.Delivery.ID.String(), c.Delivery.Type, strconv.FormatInt(c.Fence, 10)
 	}
 	res := s.callSDK(ctx, a, c.Guard, func(ctx context.Context) (string, error) { return s.client.Send(ctx, m) })
 	return s.account.VerifyRejection(res, c.Guard.Answer(), isGoogleError)

@@ -20,9 +20,9 @@ const (
 // attempt carries per-request state through the SDK to the transport.
 type attempt struct {
 	bearer string
-	// delivery and fence are sent as headers so that a simulator or proxy can log the
+	// delivery, typ and fence are sent as headers so that a simulator or proxy can log the
 	// attempt. They are empty for requests sent directly to Google.
-	delivery, fence string
+	delivery, typ, fence string
 	// tried is set when the SDK calls the transport.
 	tried bool
 }
@@ -47,6 +47,7 @@ func (o once) RoundTrip(req *http.Request) (*http.Response, error) {
 	r.Header.Set("Authorization", "Bearer "+a.bearer)
 	if a.delivery != "" {
 		r.Header.Set("X-Delivery", a.delivery)
+		r.Header.Set("X-Type", a.typ)
 		r.Header.Set("X-Attempt", a.fence)
 	}
 	resp, err := o.next.RoundTrip(r)

@@ -43,7 +43,7 @@ type apiEmail struct {
 	recipients []string
 	// delivery is the delivery ID that the provider would return in its events.
 	delivery string
-	// message is the MIME message. For an API that builds its own, it has only the headers and text.
+	// message is the MIME message. For an API that builds its own, its attachments are empty.
 	message []byte
 	// sandbox is true if the email must only be validated.
 	sandbox bool
@@ -66,7 +66,7 @@ func (m *apiEmail) entry(account string, r *http.Request) Entry {
 	sum := sha256.Sum256(attemptHeader.ReplaceAll(m.message, nil))
 	return Entry{Time: time.Now(), Channel: channelEmail, Account: account, Delivery: m.delivery, Fence: fence,
 		EffectKey: strings.Trim(parsed.messageID, "<>"), BodyHash: hex.EncodeToString(sum[:]), Title: subject,
-		Unsubscribe: parsed.unsubscribeURL(), TookEffect: true, MayTakeEffect: true}
+		Type: r.Header.Get("X-Type"), Text: string(m.message), Unsubscribe: parsed.unsubscribeURL(), TookEffect: true, MayTakeEffect: true}
 }
 
 // writer returns a function that writes responses in the provider's format. id is the message ID of a success.
@@ -119,13 +119,12 @@ func (p *emailAPI) handleSend(s *Server) http.HandlerFunc {
 
 // deliver logs one entry per recipient and responds.
 func (p *emailAPI) deliver(s *Server, w http.ResponseWriter, r *http.Request, m *apiEmail, body []byte) {
-	f := s.faults.takeMatching(requestAttrs{channel: channelEmail, emailAPI: true, address: m.recipients[0], delivery: m.delivery})
+	f := s.faults.takeMatching(requestAttrs{channel: channelEmail, emailAPI: true, address: m.recipients[0], delivery: m.delivery, typ: r.Header.Get("X-Type")})
 	if f != nil && f.Kind == FaultDropBefore {
 		hijack(w).Close()
 		return
 	}
 	e, a, id := m.entry(p.name, r), &response{status: p.accepted}, hex.EncodeToString(randomBytes(16))
-	s.journal.attachText(&e, m.message)
 	if f != nil {
 		if f.Kind == FaultStatus || f.Kind == FaultRedirect {
 			a = f.httpResponse(a)

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"mime"
+	"mime/quotedprintable"
 	"net/http"
 	netmail "net/mail"
 	"slices"
@@ -66,16 +68,46 @@ func parseRecipients(lists ...string) (recipients []string) {
 	return recipients
 }
 
-// plainMessage returns the message of an API that builds its own, or nil if a required field is empty.
-func plainMessage(from, subject string, headers map[string]string, text string) []byte {
-	if from == "" || subject == "" || text == "" {
+// fieldEmail is an email as an API that builds the MIME message receives it.
+type fieldEmail struct {
+	from, to, replyTo, subject, text, html string
+	headers                                map[string]string
+	files                                  []namedFile
+}
+
+// namedFile is an attachment. Postmark calls its name Name, and the other APIs filename.
+type namedFile struct{ Name, Filename string }
+
+// message returns the MIME message, or nil if a required field is empty.
+func (e fieldEmail) message() []byte {
+	if e.from == "" || e.subject == "" || e.text+e.html == "" {
 		return nil
 	}
-	b := fmt.Appendf(nil, "From: %s\r\nSubject: %s\r\n", from, subject)
-	for _, name := range slices.Sorted(maps.Keys(headers)) {
-		b = fmt.Appendf(b, "%s: %s\r\n", name, headers[name])
+	const boundary = "=_simulated" // quoted-printable text never contains "=_"
+	var b bytes.Buffer
+	for _, h := range [][2]string{{"From", e.from}, {"To", e.to}, {"Reply-To", e.replyTo}, {"Subject", e.subject}} {
+		if h[1] != "" {
+			fmt.Fprintf(&b, "%s: %s\r\n", h[0], h[1])
+		}
 	}
-	return append(append(b, "\r\n"...), text...)
+	for _, name := range slices.Sorted(maps.Keys(e.headers)) {
+		fmt.Fprintf(&b, "%s: %s\r\n", name, e.headers[name])
+	}
+	fmt.Fprintf(&b, "Content-Type: multipart/mixed; boundary=%q\r\n", boundary)
+	for _, part := range [][2]string{{"plain", e.text}, {"html", e.html}} {
+		if part[1] != "" {
+			fmt.Fprintf(&b, "\r\n--%s\r\nContent-Type: text/%s; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n", boundary, part[0])
+			w := quotedprintable.NewWriter(&b)
+			_, _ = io.WriteString(w, part[1]) // a buffer cannot fail
+			_ = w.Close()
+		}
+	}
+	for _, f := range e.files {
+		fmt.Fprintf(&b, "\r\n--%s\r\nContent-Disposition: %s\r\n\r\n", boundary,
+			mime.FormatMediaType("attachment", map[string]string{"filename": cmp.Or(f.Filename, f.Name)}))
+	}
+	fmt.Fprintf(&b, "\r\n--%s--\r\n", boundary)
+	return b.Bytes()
 }
 
 type nameValues []struct{ Name, Value string }
@@ -122,30 +154,48 @@ func newSendGrid() *emailAPI {
 		name: "sendgrid", accepted: 202, authenticated: hasBearerKey,
 		unauthorized: response{status: 401, reason: "Invalid API key"}, invalid: response{status: 400, reason: "Invalid request"},
 		decode: func(_ *http.Request, body []byte) *apiEmail {
-			type address struct{ Email string }
+			type address struct{ Email, Name string }
 			var v struct {
 				Personalizations []struct {
 					To, Cc, Bcc []address
 					Args        struct{ Delivery string } `json:"custom_args"`
 				}
-				From     address
-				Subject  string
-				Content  []struct{ Value string }
-				Headers  map[string]string
-				Settings struct {
+				From        address
+				Subject     string
+				ReplyTo     address `json:"reply_to"`
+				Content     []struct{ Type, Value string }
+				Attachments []namedFile
+				Headers     map[string]string
+				Settings    struct {
 					Sandbox struct{ Enable bool } `json:"sandbox_mode"`
 				} `json:"mail_settings"`
 			}
 			if json.Unmarshal(body, &v) != nil || len(v.Content) == 0 {
 				return nil
 			}
-			m := &apiEmail{message: plainMessage(v.From.Email, v.Subject, v.Headers, v.Content[0].Value), sandbox: v.Settings.Sandbox.Enable}
+			format := func(a address) string {
+				if a.Email == "" {
+					return ""
+				}
+				return (&netmail.Address{Name: a.Name, Address: a.Email}).String()
+			}
+			e := fieldEmail{from: format(v.From), replyTo: format(v.ReplyTo), subject: v.Subject, headers: v.Headers, files: v.Attachments}
+			for _, part := range v.Content {
+				if part.Type == "text/html" {
+					e.html = part.Value
+				} else {
+					e.text = part.Value
+				}
+			}
+			m := &apiEmail{sandbox: v.Settings.Sandbox.Enable}
 			for _, p := range v.Personalizations {
 				m.delivery = p.Args.Delivery
 				for _, a := range slices.Concat(p.To, p.Cc, p.Bcc) {
 					m.recipients = append(m.recipients, a.Email)
+					e.to = cmp.Or(e.to, format(a))
 				}
 			}
+			m.message = e.message()
 			return m
 		},
 		confirm: func(h http.Header, id string) []byte {
@@ -198,15 +248,16 @@ func newPostmark() *emailAPI {
 		authenticated: func(r *http.Request, f *Files) bool { return r.Header.Get("X-Postmark-Server-Token") == f.SMTPPassword },
 		decode: func(_ *http.Request, body []byte) *apiEmail {
 			var v struct {
-				From, To, Cc, Bcc, Subject, TextBody, HTMLBody string
-				Headers                                        nameValues
-				Metadata                                       struct{ Delivery string }
+				From, To, Cc, Bcc, ReplyTo, Subject, TextBody, HTMLBody string
+				Attachments                                             []namedFile
+				Headers                                                 nameValues
+				Metadata                                                struct{ Delivery string }
 			}
 			if json.Unmarshal(body, &v) != nil {
 				return nil
 			}
 			return &apiEmail{recipients: parseRecipients(v.To, v.Cc, v.Bcc), delivery: v.Metadata.Delivery,
-				message: plainMessage(v.From, v.Subject, v.Headers.toMap(), cmp.Or(v.TextBody, v.HTMLBody))}
+				message: fieldEmail{v.From, v.To, v.ReplyTo, v.Subject, v.TextBody, v.HTMLBody, v.Headers.toMap(), v.Attachments}.message()}
 		},
 		confirm: func(_ http.Header, id string) []byte {
 			return fmt.Appendf(nil, `{"MessageID":%q,"ErrorCode":0,"Message":"OK"}`, id)
@@ -244,6 +295,8 @@ func newResend() *emailAPI {
 		decode: func(_ *http.Request, body []byte) *apiEmail {
 			var v struct {
 				From, Subject, Text, HTML string
+				ReplyTo                   string `json:"reply_to"`
+				Attachments               []namedFile
 				To, Cc, Bcc               []string
 				Headers                   map[string]string
 				Tags                      nameValues
@@ -252,7 +305,7 @@ func newResend() *emailAPI {
 				return nil
 			}
 			return &apiEmail{recipients: parseRecipients(slices.Concat(v.To, v.Cc, v.Bcc)...), delivery: v.Tags.toMap()["delivery"],
-				message: plainMessage(v.From, v.Subject, v.Headers, cmp.Or(v.Text, v.HTML))}
+				message: fieldEmail{v.From, strings.Join(v.To, ", "), v.ReplyTo, v.Subject, v.Text, v.HTML, v.Headers, v.Attachments}.message()}
 		},
 		confirm: func(_ http.Header, id string) []byte { return fmt.Appendf(nil, `{"id":%q}`, id) },
 		reject: func(_ http.Header, status int, reason string) []byte {

@@ -24,6 +24,8 @@ type Entry struct {
 	// X-Attempt headers.
 	Delivery string `json:"delivery"`
 	Fence    int64  `json:"fence"`
+	// Type is the message type, from the request's X-Type header.
+	Type string `json:"type,omitempty"`
 	// EffectKey is the ID shared by all attempts at a delivery: apns-id, FCM's
 	// data.notifier_id, Message-ID or webhook-id.
 	EffectKey  string `json:"effect_key"`
@@ -34,7 +36,7 @@ type Entry struct {
 	// Title is the push title or email subject.
 	Title string `json:"title,omitempty"`
 	// Text is the full email, the SMS text or the JSON payload (decrypted for Web Push).
-	// It is passed to the Config.Arrived callback but is not written to the log file.
+	// It is passed to the Config.Arrived callback and kept in the inbox, but is not written to the log file.
 	Text string `json:"-"`
 	// Unsubscribe is an email's one-click unsubscribe URL (RFC 8058).
 	Unsubscribe string `json:"unsubscribe,omitempty"`
@@ -57,6 +59,7 @@ type journal struct {
 	// arrived is an optional callback that receives each entry after it is logged.
 	arrived func(Entry)
 	keys    keyMemory
+	inbox   inbox
 
 	mu     sync.Mutex
 	queue  []record
@@ -66,7 +69,8 @@ type journal struct {
 }
 
 type record struct {
-	line []byte
+	entry Entry
+	line  []byte
 	// after is called with the result of writing line.
 	after func(error)
 }
@@ -84,6 +88,9 @@ func openJournal(path string, wrap func(io.WriteCloser) io.WriteCloser) (*journa
 		return nil, errors.Join(fmt.Errorf("repair the provider log %q: %w", path, err), f.Close())
 	}
 	j := &journal{path: path, out: f, wake: make(chan struct{}, 1), ended: make(chan struct{})}
+	if err := j.inbox.restore(f); err != nil {
+		return nil, errors.Join(fmt.Errorf("read the provider log %q: %w", path, err), f.Close())
+	}
 	if wrap != nil {
 		j.out = wrap(f)
 	}
@@ -120,33 +127,17 @@ func (j *journal) append(e *Entry, after func(error)) {
 		e = &duplicate
 	}
 	line := e.appendLine(make([]byte, 0, 512))
-	if j.arrived != nil {
-		told, next := *e, after
-		after = func(err error) {
-			if err == nil {
-				j.arrived(told)
-			}
-			next(err)
-		}
-	}
 	j.mu.Lock()
 	if j.closed {
 		j.mu.Unlock()
 		after(errJournalClosed)
 		return
 	}
-	j.queue = append(j.queue, record{line, after})
+	j.queue = append(j.queue, record{*e, line, after})
 	j.mu.Unlock()
 	select {
 	case j.wake <- struct{}{}:
 	default:
-	}
-}
-
-// attachText copies the message text into e, but only if Config.Arrived is set.
-func (j *journal) attachText(e *Entry, text []byte) {
-	if j.arrived != nil {
-		e.Text = string(text)
 	}
 }
 
@@ -167,14 +158,21 @@ func (j *journal) run() {
 		closed := j.closed
 		j.mu.Unlock()
 		lines = lines[:0]
-		for _, r := range batch {
-			lines = append(lines, r.line...)
+		for i := range batch {
+			lines = append(lines, batch[i].line...)
 		}
 		var err error
 		if len(lines) > 0 {
 			_, err = j.out.Write(lines)
 		}
-		for i, r := range batch {
+		for i := range batch {
+			r := &batch[i]
+			if err == nil {
+				j.inbox.add(&r.entry)
+				if j.arrived != nil {
+					j.arrived(r.entry)
+				}
+			}
 			r.after(err)
 			batch[i] = record{}
 		}

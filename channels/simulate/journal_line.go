@@ -16,6 +16,9 @@ func (e *Entry) appendLine(b []byte) []byte {
 	b = appendJSONField(b, "address", e.Address)
 	b = appendJSONField(b, "delivery", e.Delivery)
 	b = strconv.AppendInt(append(b, `,"fence":`...), e.Fence, 10)
+	if e.Type != "" {
+		b = appendJSONField(b, "type", e.Type)
+	}
 	b = appendJSONField(b, "effect_key", e.EffectKey)
 	b = appendJSONField(b, "collapse_id", e.CollapseID)
 	b = appendJSONField(b, "body_hash", e.BodyHash)

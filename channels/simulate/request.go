@@ -34,13 +34,13 @@ func (s *Server) reportHTTPRequest(channel string, r *http.Request, body []byte)
 	})
 }
 
-// reportPushRequest exposes the content of an APNs or FCM request to Server.Watch and Config.Arrived. It skips
-// access token requests.
+// reportPushRequest exposes the content of an APNs or FCM request to Server.Watch, Config.Arrived and the inbox.
+// It skips access token requests.
 func (s *Server) reportPushRequest(e *Entry, p *push) {
 	if p.unlogged {
 		return
 	}
-	s.journal.attachText(e, p.body)
+	e.Type, e.Text = p.headers["x-type"], string(p.body)
 	s.notifyWatcher(func() *Request {
 		h := make(map[string][]string, len(p.fields))
 		for _, f := range p.fields {

@@ -271,5 +271,6 @@ func (s *Server) Effects() []Entry {
 	return entries
 }
 
-// Inbox returns the messages that recipients see. See [Collapse].
+// Inbox returns the messages that recipients see, from the whole log. See [Collapse]. Unlike the
+// HTTP inbox, it has no content or size limit, and DELETE does not affect it.
 func (s *Server) Inbox() []Message { return Collapse(s.Effects()) }

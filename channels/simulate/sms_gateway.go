@@ -27,7 +27,7 @@ const (
 // gatewayMessage is an SMS submitted to a gateway other than Twilio.
 type gatewayMessage struct {
 	gateway, to, text string
-	// request is shown in place of the text if the simulator cannot identify that.
+	// request is the whole request of a generic gateway, for the author of its definition.
 	request string
 	// refused is the response to an invalid request, and invalidNumber the one for FaultDeadToken.
 	refused, invalidNumber *response
@@ -44,6 +44,9 @@ type gatewayReceipt struct {
 	url  string
 	body []byte
 }
+
+// ttlField matches the remaining lifetime in a form, which differs between attempts.
+var ttlField = regexp.MustCompile(`&ttl=\d+`)
 
 type jsonObject = map[string]any
 
@@ -68,11 +71,11 @@ func (t *twilioServer) serveGateway(w http.ResponseWriter, r *http.Request) {
 	default:
 		m = parseGenericSMS(r, body)
 	}
-	sum, delivery := sha256.Sum256(body), r.Header.Get("X-Delivery")
+	sum, delivery := sha256.Sum256(ttlField.ReplaceAll(body, nil)), r.Header.Get("X-Delivery")
 	fence, _ := strconv.ParseInt(r.Header.Get("X-Attempt"), 10, 64) // 0 if the header is missing
 	e := &Entry{Time: time.Now(), Channel: channelSMS, Account: m.gateway, Address: m.to, Delivery: delivery, Fence: fence, EffectKey: delivery,
-		BodyHash: hex.EncodeToString(sum[:]), Title: m.text, Text: cmp.Or(m.text, m.request), TookEffect: true, MayTakeEffect: true}
-	f := t.s.faults.takeMatching(requestAttrs{channel: channelSMS, address: m.to, delivery: delivery, stage: StageDot})
+		BodyHash: hex.EncodeToString(sum[:]), Type: r.Header.Get("X-Type"), Title: m.text, Text: cmp.Or(m.request, m.text), TookEffect: true, MayTakeEffect: true}
+	f := t.s.faults.takeMatching(requestAttrs{channel: channelSMS, address: m.to, delivery: delivery, typ: e.Type, stage: StageDot})
 	if f != nil && f.Kind == FaultDropBefore {
 		hijack(w).Close()
 		return
@@ -165,12 +168,12 @@ func parseVonage(body []byte) *gatewayMessage {
 	form, _ := url.ParseQuery(string(body)) // a malformed field counts as missing
 	m := &gatewayMessage{gateway: "vonage", to: "+" + form.Get("to"), text: form.Get("text"), invalidNumber: &response{status: 200, reason: "33"},
 		unprocessed: []string{"1", "4", "8", "9", "10", "11", "14", "15", "23", "29", "32"}}
-	switch {
+	switch ttl, _ := strconv.Atoi(form.Get("ttl")); {
 	case form.Get("api_key") == "" || form.Get("api_secret") == "" || form.Get("from") == "" || m.text == "":
 		m.refused = &response{status: 200, reason: "2"}
 	case form.Get("api_key") == invalidCredential || form.Get("api_secret") == invalidCredential:
 		m.refused = &response{status: 200, reason: "4"}
-	case !e164.MatchString(m.to):
+	case !e164.MatchString(m.to), form.Has("ttl") && (ttl < 20_000 || ttl > 604_800_000):
 		m.refused = &response{status: 200, reason: "3"}
 	case len(form.Get("callback")) > 100:
 		m.refused = &response{status: 200, reason: "23"}
@@ -251,15 +254,26 @@ func parseTelnyx(r *http.Request, body []byte, owned string) *gatewayMessage {
 // recipientField matches the usual names of the recipient in a form or JSON body.
 var recipientField = regexp.MustCompile(`(?i)(?:^|[&"])(?:to|dst|recipients?|destinations?|msisdn|number|phone|mobile)(?:=|":\[?")(?:%2B|\+)?([0-9]{7,15})`)
 
+// textInForm and textInJSON match the usual names of the text.
+var (
+	textInForm = regexp.MustCompile(`(?i)(?:^|&)(?:text|body|message|msg|content)=([^&]*)`)
+	textInJSON = regexp.MustCompile(`(?i)"(?:text|body|message|msg|content)":("(?:[^"\\]|\\.)*")`)
+)
+
 // parseGenericSMS accepts any request and keeps it whole, so that the author of a definition can
 // compare it with the gateway's documentation.
 func parseGenericSMS(r *http.Request, body []byte) *gatewayMessage {
 	var dump bytes.Buffer
 	dump.WriteString("POST " + r.URL.RequestURI() + "\n")
-	_ = r.Header.WriteSubset(&dump, map[string]bool{"X-Channel": true, "X-Provider": true, "X-Delivery": true, "X-Attempt": true}) // a buffer cannot fail
+	_ = r.Header.WriteSubset(&dump, map[string]bool{"X-Channel": true, "X-Provider": true, "X-Delivery": true, "X-Type": true, "X-Attempt": true}) // a buffer cannot fail
 	m := &gatewayMessage{gateway: "http", request: dump.String() + "\n" + string(body), invalidNumber: &response{status: 400, reason: "invalid_number"}}
 	if found := recipientField.FindSubmatch(body); found != nil {
 		m.to = "+" + string(found[1])
+	}
+	if found := textInJSON.FindSubmatch(body); found != nil {
+		_ = json.Unmarshal(found[1], &m.text) // a malformed field counts as missing
+	} else if found := textInForm.FindSubmatch(body); found != nil {
+		m.text, _ = url.QueryUnescape(string(found[1]))
 	}
 	m.encode = func(code string) any {
 		if code != "" {

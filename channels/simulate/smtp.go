@@ -41,6 +41,7 @@ type smtpConn struct {
 	sender bool   // MAIL was accepted
 	from   string // argument of MAIL
 	rcpts  []string
+	typ    string // the email's message type, once its headers are read
 }
 
 var errEnd = errors.New("SMTP session ended")
@@ -67,7 +68,7 @@ func (s *smtpServer) serveConn(nc net.Conn) {
 }
 
 func (c *smtpConn) takeFault(stage, address, delivery string) *Fault {
-	return c.s.srv.faults.takeMatching(requestAttrs{channel: channelEmail, address: address, delivery: delivery, stage: stage})
+	return c.s.srv.faults.takeMatching(requestAttrs{channel: channelEmail, address: address, delivery: delivery, typ: c.typ, stage: stage})
 }
 
 func (c *smtpConn) readLine() (string, error) {
@@ -153,7 +154,7 @@ func (c *smtpConn) handleCommand(line string) error {
 func (c *smtpConn) reset() { c.sender, c.rcpts = false, nil }
 
 func (c *smtpConn) extensions() []string {
-	lines := []string{"250-localhost", "250-8BITMIME", "250-ENHANCEDSTATUSCODES", fmt.Sprintf("250-SIZE %d", maxMail)}
+	lines := []string{"250-localhost", "250-8BITMIME", "250-ENHANCEDSTATUSCODES", "250-X-NOTIFIER-TYPE", fmt.Sprintf("250-SIZE %d", maxMail)}
 	if !c.secure {
 		return append(lines, "250 STARTTLS") // AUTH requires TLS
 	}

@@ -37,6 +37,7 @@ func (c *smtpConn) handleData() error {
 		return err
 	}
 	m := &mail{}
+	defer func() { c.typ = "" }()
 	if err := c.readMail(m); errors.Is(err, errTooBig) {
 		c.reset()
 		return c.reply("552 5.3.4 Message too big or line too long")
@@ -56,7 +57,7 @@ type mail struct {
 	hash                                  [32]byte
 	messageID, delivery, attempt, subject string
 	size                                  int
-	raw                                   []byte // set only for Watch and Config.Arrived
+	raw                                   []byte
 	// unsubscribe is the List-Unsubscribe header. oneClick is true if
 	// List-Unsubscribe-Post enables one-click unsubscribe.
 	unsubscribe string
@@ -113,8 +114,12 @@ func (c *smtpConn) readMail(m *mail) error {
 			return nil
 		}
 		line = bytes.TrimPrefix(line, []byte("."))
-		m.size += len(line)
-		if c.s.srv.watch.Load() != nil || c.s.srv.journal.arrived != nil {
+		// notifier sends this line only to a server that offers X-NOTIFIER-TYPE. It is not part of the email.
+		if typ, ok := bytes.CutPrefix(line, []byte("X-Notifier-Type:")); ok && m.size == 0 {
+			c.typ = string(bytes.TrimSpace(typ))
+			continue
+		}
+		if m.size += len(line); m.size <= maxMail {
 			m.raw = append(m.raw, line...)
 		}
 		text := strings.TrimRight(string(line[:min(len(line), maxMailLine)]), "\r\n")
@@ -171,11 +176,11 @@ func (c *smtpConn) finishMail(m *mail, rcpts []string) error {
 		subject = m.subject
 	}
 	fence, _ := strconv.ParseInt(m.attempt, 10, 64) // 0 if the header is missing
+	text := string(m.raw)
 	for _, r := range rcpts {
-		e := &Entry{Time: time.Now(), Channel: channelEmail, Account: c.user, Address: r,
+		e := &Entry{Time: time.Now(), Channel: channelEmail, Account: c.user, Address: r, Type: c.typ, Text: text,
 			Delivery: m.delivery, Fence: fence, EffectKey: strings.Trim(m.messageID, "<>"), BodyHash: hex.EncodeToString(m.hash[:]),
 			Title: subject, Unsubscribe: m.unsubscribeURL(), Answer: answer, TookEffect: took, MayTakeEffect: may}
-		c.s.srv.journal.attachText(e, m.raw)
 		if err := c.s.srv.journal.write(e); err != nil {
 			return err
 		}

@@ -140,7 +140,7 @@ func (t *twilioServer) parseMessage(r *http.Request, form url.Values) (*text, *E
 	sum := sha256.Sum256([]byte(same.Encode()))
 	fence, _ := strconv.ParseInt(r.Header.Get("X-Attempt"), 10, 64) // 0 if the header is missing
 	return m, &Entry{Time: now, Channel: channelSMS, Account: t.s.files.TwilioAccountSID, Address: m.to, Delivery: delivery, Fence: fence,
-		EffectKey: effect, BodyHash: hex.EncodeToString(sum[:]), Title: m.body, Text: m.body, Answer: "201", TookEffect: true, MayTakeEffect: true}
+		Type: r.Header.Get("X-Type"), EffectKey: effect, BodyHash: hex.EncodeToString(sum[:]), Title: m.body, Text: m.body, Answer: "201", TookEffect: true, MayTakeEffect: true}
 }
 
 // recordRequest writes e to the log and, if the SMS was accepted, adds m to the account's

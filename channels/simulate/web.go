@@ -9,8 +9,11 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
@@ -25,10 +28,12 @@ const (
 // control endpoints. All other paths receive webhooks.
 func newWebServer(s *Server) *http.Server {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /_simulate/faults", s.getFaults)
-	mux.HandleFunc("PUT /_simulate/faults", s.putFaults)
-	mux.HandleFunc("GET /_simulate/effects", s.getEffects)
-	mux.HandleFunc("GET /_simulate/inbox", s.getInbox)
+	mux.HandleFunc("GET /_simulate/faults", localOnly(s.getFaults))
+	mux.HandleFunc("PUT /_simulate/faults", localOnly(s.putFaults))
+	mux.HandleFunc("GET /_simulate/effects", localOnly(s.getEffects))
+	mux.HandleFunc("GET /_simulate/inbox", localOnly(s.getInbox))
+	mux.HandleFunc("DELETE /_simulate/inbox", localOnly(s.deleteInbox))
+	mux.HandleFunc("GET /_simulate/{$}", localOnly(s.getInboxPage))
 	mux.HandleFunc("POST /_simulate/webpush/subscribe", s.handleSubscribe)
 	mux.HandleFunc("DELETE /_simulate/webpush/subscriptions/{token}", s.handleUnsubscribe)
 	mux.HandleFunc("GET /_simulate/webhooks/{id}", s.handleWebhookLookup)
@@ -55,6 +60,24 @@ func newWebServer(s *Server) *http.Server {
 		mux.ServeHTTP(w, r)
 	}
 	return &http.Server{Handler: http.HandlerFunc(route), ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 1 << 16}
+}
+
+// localOnly keeps other web sites from using a control endpoint. Browsers already deny them a
+// cross-origin response, but a site can point its own name at this machine (DNS rebinding). The
+// Host header must therefore be an IP address or a name that nobody can register.
+func localOnly(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		host := strings.ToLower(strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), "."))
+		dot := strings.LastIndexByte(host, '.')
+		if dot >= 0 && net.ParseIP(host) == nil && !slices.Contains([]string{".localhost", ".internal", ".test"}, host[dot:]) {
+			http.Error(w, fmt.Sprintf("the host %q is not allowed; use an IP address, a name without dots, or one under .localhost, .internal or .test", host), http.StatusForbidden)
+			return
+		}
+		w.Header().Set("Cache-Control", "no-store")
+		w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
+		w.Header().Set("X-Content-Type-Options", "nosniff")
+		next(w, r)
+	}
 }
 
 func (s *Server) getFaults(w http.ResponseWriter, _ *http.Request) {
@@ -99,22 +122,11 @@ func (s *Server) getEffects(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) getInbox(w http.ResponseWriter, _ *http.Request) {
-	entries, err := ReadLog(s.journal.path)
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	inbox := Collapse(entries)
-	if inbox == nil {
-		inbox = []Message{}
-	}
-	writeJSON(w, inbox)
-}
-
 func writeJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(v) // the client may have disconnected
+	enc := json.NewEncoder(w)
+	enc.SetEscapeHTML(false) // so that grep finds an email's markup
+	_ = enc.Encode(v)        // the client may have disconnected
 }
 
 func (s *Server) handleWebhook(w http.ResponseWriter, r *http.Request) {
@@ -138,7 +150,7 @@ func (s *Server) handleWebhook(w http.ResponseWriter, r *http.Request) {
 	fence, _ := strconv.ParseInt(h.Get("X-Attempt"), 10, 64) // 0 if the header is missing
 	e := &Entry{Time: time.Now(), Channel: channelWebhook, Account: "default", Address: url, Delivery: h.Get("X-Delivery"),
 		Fence: fence, EffectKey: h.Get("webhook-id"), BodyHash: hex.EncodeToString(sum[:]), Answer: "200", TookEffect: true, MayTakeEffect: true}
-	s.journal.attachText(e, body)
+	e.Type, e.Text = a.typ, string(body)
 	if refused := s.checkWebhook(r, body); refused != nil {
 		e.TookEffect = false
 		s.logAndWriteResponse(w, e, refused, writeWebhookResponse)

@@ -54,7 +54,7 @@ func (s *Server) handleWebPush(w http.ResponseWriter, r *http.Request) {
 	}
 	fence, _ := strconv.ParseInt(h.Get("X-Attempt"), 10, 64) // 0 if the header is missing
 	e := &Entry{Time: time.Now(), Channel: channelWebPush, Address: address, Delivery: h.Get("X-Delivery"), Fence: fence,
-		CollapseID: h.Get("Topic"), MayTakeEffect: true}
+		Type: h.Get("X-Type"), CollapseID: h.Get("Topic"), MayTakeEffect: true}
 	e.setPayloadFields(body)
 	m := &message{Request: r, body: body, tooBig: err != nil}
 	if refused := s.validateAndDecryptPush(b, m, e); refused != nil {
@@ -104,7 +104,7 @@ func (s *Server) validateAndDecryptPush(b *browser, m *message, e *Entry) *respo
 		return pushErrorResponse(http.StatusBadRequest, errnoBadEncryption, err.Error())
 	}
 	e.setPayloadFields(text)
-	s.journal.attachText(e, text)
+	e.Text = string(text)
 	s.reportHTTPRequest(channelWebPush, m.Request, text)
 	return nil
 }

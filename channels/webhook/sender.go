@@ -134,6 +134,9 @@ func (s *Sender) buildRequest(ctx context.Context, c *channels.Call, now time.Ti
 		return nil, localFailure(notifier.ReasonForbiddenAddress, "the URL must use https unless the account sets allow_private: true")
 	}
 	setHeaders(req.Header, c, keys, now)
+	if s.via != nil && d.Type != "" {
+		req.Header.Set("X-Type", d.Type) // for the simulator's inbox
+	}
 	s.direct(req)
 	return req, nil
 }

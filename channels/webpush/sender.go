@@ -145,6 +145,7 @@ func (s *Sender) newRequest(ctx context.Context, c *channels.Call, endpoint *url
 		req.URL.Scheme, req.URL.Host = s.via.Scheme, s.via.Host
 		// Identify the attempt in the custom endpoint's log.
 		req.Header.Set("X-Delivery", d.ID.String())
+		req.Header.Set("X-Type", d.Type)
 		req.Header.Set("X-Attempt", strconv.FormatInt(c.Fence, 10))
 	}
 	return req, nil

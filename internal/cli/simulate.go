@@ -54,7 +54,8 @@ func (c command) simulate(ctx context.Context, p *process, args []string) (err e
 		}
 	}()
 	s.SetFaults(list)
-	fmt.Fprintf(p.stdout, "apns     %s\nfcm      %s\nwebpush  %s\nemail    %s\nsms      %s\nwebhook  %s\nlog      %s\n", s.APNsURL(), s.FCMURL(), s.HTTPURL(), s.SMTPAddr(), s.HTTPURL(), s.HTTPURL(), filepath.Join(cfg.Dir, simulate.LogName))
+	fmt.Fprintf(p.stdout, "apns     %s\nfcm      %s\nwebpush  %s\nemail    %s\nsms      %s\nwebhook  %s\ninbox    %s/_simulate/\nlog      %s\n",
+		s.APNsURL(), s.FCMURL(), s.HTTPURL(), s.SMTPAddr(), s.HTTPURL(), s.HTTPURL(), s.HTTPURL(), filepath.Join(cfg.Dir, simulate.LogName))
 	arrivals.print(ctx)
 	return nil
 }

@@ -23,6 +23,7 @@ func customFunctions() texttemplate.FuncMap {
 		queryFunc:     stringFunc(url.QueryEscape),
 		rawFunc:       stringFunc(identity),
 		"slackescape": stringFunc(strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace),
+		"linebreaks":  lineBreaks,
 		"default":     orDefault,
 		"join":        joinWith(identity),
 		"index":       index,
@@ -54,6 +55,7 @@ var builtin = [...]string{"and", "not", "or"}
 //	printf format v…           as in Go, with widths of at most 999
 //	urlquery s                 escaped for a URL's query
 //	slackescape s              s without the control characters of Slack's mentions and links
+//	linebreaks s               s escaped for HTML, with <br> at each line break
 //	rawurl s                   s without automatic URL encoding
 //	json v                     the value as JSON
 //	eq a b… ne lt le gt ge     comparisons; numbers compare by value

@@ -3,6 +3,7 @@ package pure
 import (
 	"bytes"
 	"fmt"
+	"html/template"
 	"regexp"
 	"strings"
 	"text/template/parse"
@@ -36,6 +37,14 @@ func checkSafeValue(source, s string) (string, error) {
 // TrustedHTML is a data value that HTML templates print without escaping, unless it is
 // inside a tag, script or style. A function that changes it returns an ordinary string.
 type TrustedHTML string
+
+var lineBreak = regexp.MustCompile(`\r\n|[\r\n\x{2028}\x{2029}]`)
+
+// lineBreaks implements the template function linebreaks.
+func lineBreaks(v any) (TrustedHTML, error) {
+	s, err := stringFunc(func(s string) string { return lineBreak.ReplaceAllString(template.HTMLEscapeString(s), "<br>") })(v)
+	return TrustedHTML(s), err
+}
 
 // tagStart matches text that a following value could turn into a tag or comment.
 var tagStart = regexp.MustCompile(`<([/!?-]*)$`)

@@ -77,7 +77,7 @@ func TestRender(t *testing.T) {
 
 func TestParse_Errors(t *testing.T) {
 	t.Parallel()
-	const allowed = "allowed: and, date, default, eq, ge, gt, index, join, json, le, len, lower, lt, money, ne, not, number, or, plural, printf, rawurl, slackescape, slice, time, trim, truncate, upper, urlquery"
+	const allowed = "allowed: and, date, default, eq, ge, gt, index, join, json, le, len, linebreaks, lower, lt, money, ne, not, number, or, plural, printf, rawurl, slackescape, slice, time, trim, truncate, upper, urlquery"
 	tests := []struct {
 		name, template, want string
 		line                 int

@@ -157,19 +157,26 @@ func (p *parser) parseLeaf(rule channeltable.TemplateField, v strictyaml.Text, p
 	}
 	isJSON := typed && !t.Single() && isJSONText(strings.TrimPrefix(text, "{{"+separator+"}}"))
 	if isJSON {
-		p.warnJSONText(v, path)
+		p.warnJSONText(rule, v, path)
 	}
 	return &leaf{template: t, typed: typed && t.Single(), isJSON: isJSON, lines: c.lines}
 }
 
-// warnJSONText warns that v contains a JSON document written as a string.
-func (p *parser) warnJSONText(v strictyaml.Text, path []any) {
-	at, message := v.LineAt(1), "JSON inside a string is sent as a string; write the structure as YAML"
-	if before, found := findUnescapedAction(v.Value); found {
-		at = v.LineAt(1 + strings.Count(before, "\n"))
-		message += `, or escape each value with {{json .x}} so that quotes cannot corrupt the JSON`
+// warnJSONText warns that v contains a JSON document written as a string. An email header has no
+// other way to hold one, so there it warns only about unescaped values.
+func (p *parser) warnJSONText(rule channeltable.TemplateField, v strictyaml.Text, path []any) {
+	const escape = "escape each value with {{json .x}} so that quotes cannot corrupt the JSON"
+	before, unescaped := findUnescapedAction(v.Value)
+	message := "JSON inside a string is sent as a string; write the structure as YAML"
+	switch isHeader := rule == channeltable.HeadersField; {
+	case isHeader && !unescaped:
+		return
+	case isHeader:
+		message = escape
+	case unescaped:
+		message += ", or " + escape
 	}
-	p.problems = append(p.problems, strictyaml.Problem{File: p.doc.File(), Line: at, Warning: true,
+	p.problems = append(p.problems, strictyaml.Problem{File: p.doc.File(), Line: v.LineAt(1 + strings.Count(before, "\n")), Warning: true,
 		Message: strictyaml.Path(path...) + ": " + message})
 }
 

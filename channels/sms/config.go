@@ -55,9 +55,10 @@ var (
 	// alphaSender matches a sender name, such as "Shop", that is shown instead of a phone
 	// number.
 	// https://www.twilio.com/docs/messaging/api/alphasender-resource
-	alphaSender = regexp.MustCompile(`^[A-Za-z0-9 +_&-]{1,11}$`)
-	letter      = regexp.MustCompile(`[A-Za-z]`)
-	authToken   = regexp.MustCompile(`^[!-~]{1,128}$`)
+	alphaSender   = regexp.MustCompile(`^[A-Za-z0-9 +_&-]{1,11}$`)
+	printableName = regexp.MustCompile(`^[\pL\pM\pN\pP\pS ]{1,11}$`)
+	letter        = regexp.MustCompile(`\pL`)
+	authToken     = regexp.MustCompile(`^[!-~]{1,128}$`)
 )
 
 // LooksUp reports whether the provider can be queried to find out if a message was

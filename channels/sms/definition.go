@@ -1,9 +1,14 @@
 package sms
 
 import (
+	"cmp"
 	"embed"
 	"os"
 	"slices"
+	"strconv"
+	"time"
+
+	"golang.org/x/text/encoding/charmap"
 
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/strictyaml"
@@ -24,7 +29,8 @@ type definition struct {
 		GSM     string `yaml:"gsm"`
 		Unicode string `yaml:"unicode"`
 	} `yaml:"encodings"`
-	OptionalVars []string `yaml:"optional_vars"`
+	TTL          ttlFormat `yaml:"ttl"`
+	OptionalVars []string  `yaml:"optional_vars"`
 
 	Code      fieldPath     `yaml:"code"`
 	ID        fieldPath     `yaml:"id"`
@@ -36,8 +42,27 @@ type definition struct {
 
 	// placeholders lists the names of the placeholders in use. Validation sets it.
 	placeholders []string
+	// charset is the one that the Content-Type header declares, or nil for UTF-8. Validation sets it.
+	charset *charmap.Charmap
+	// receiptSuffix is the length of the longest text after {receipt_url}. Validation sets it.
+	receiptSuffix int
 	// advice holds the warnings of "check -lint". Validation sets it.
 	advice []strictyaml.Problem
+}
+
+// ttlFormat describes the value of {ttl}. By default it is a number of seconds without an upper limit.
+type ttlFormat struct {
+	Unit strictyaml.Duration `yaml:"unit"`
+	Min  strictyaml.Duration `yaml:"min"`
+	Max  strictyaml.Duration `yaml:"max"`
+}
+
+// format returns a message's remaining lifetime within the gateway's range. It is at least 1,
+// because some gateways read 0 as no limit.
+func (f ttlFormat) format(left time.Duration) string {
+	unit := cmp.Or(time.Duration(f.Unit), time.Second)
+	left = min(left, cmp.Or(time.Duration(f.Max), left))
+	return strconv.FormatInt(int64(max(left, time.Duration(f.Min), unit)/unit), 10)
 }
 
 // receiptFormat describes a gateway's callbacks.

@@ -17,6 +17,7 @@ var (
 	varPlaceholder = regexp.MustCompile(`^vars\.[A-Za-z0-9_-]+$`)
 	headerName     = regexp.MustCompile(`^[A-Za-z0-9_.-]+$`)
 	visibleASCII   = regexp.MustCompile(`^[!-~]+$`)
+	receiptURL     = regexp.MustCompile(`^\{receipt_url\}([&?][!-z|~]*)?$`)
 	pathSyntax     = regexp.MustCompile(`^[^.\s\[\]{}$]+(\.[^.\s\[\]{}]+)*$`)
 )
 
@@ -24,7 +25,7 @@ var (
 // and text are confined to the body, because the URL and headers may be written before the
 // pre-send check runs.
 var (
-	bodyPlaceholders   = []string{"to", "to_digits", "text", "from", "from_digits", "encoding", "delivery", "receipt_url"}
+	bodyPlaceholders   = []string{"to", "to_digits", "text", "from", "from_digits", "encoding", "delivery", "receipt_url", "ttl"}
 	headerPlaceholders = []string{"from", "from_digits", "delivery"}
 	urlPlaceholders    = []string{"from", "from_digits"}
 )
@@ -77,7 +78,11 @@ func (c *definitionChecker) checkTemplate(path []any, s string, allowed []string
 			c.addError(path, "environment variables are not expanded here; use {vars.NAME}, and set it in the account's vars")
 		case !slices.Contains(allowed, name) && !varPlaceholder.MatchString(name):
 			c.addError(path, "the placeholder %s is not allowed here; allowed: {%s}, {vars.NAME}", m[0], strings.Join(allowed, "}, {"))
-		case (name == "text" || name == "receipt_url") && s != m[0]:
+		case name == "receipt_url" && receiptURL.MatchString(s):
+			c.receiptSuffix = max(c.receiptSuffix, len(s)-len(m[0]))
+		case name == "receipt_url":
+			c.addError(path, `{receipt_url} must be the whole value, or be followed only by constant parameters, as in "{receipt_url}&status=%%d"`)
+		case name == "text" && s != m[0]:
 			// Inside a larger string, such as embedded JSON or XML, the value would not be escaped.
 			c.addError(path, "%s must be the whole value; write %q", m[0], m[0])
 		}
@@ -127,6 +132,13 @@ func (c *definitionChecker) checkHeaders() {
 			c.addError(path, "must be one line without control characters")
 		}
 		seen[lower] = true
+		if lower == "content-type" {
+			var supported bool
+			if c.charset, supported = findCharset(normalizeHeader(c.Headers[name])); !supported && c.Form != nil {
+				c.advice = append(c.advice, c.doc.Warning(path,
+					"%s: this charset is not supported, so the form is sent as UTF-8; use UTF-8, ISO-8859-N, windows-N or KOI8", strictyaml.Path(path...)))
+			}
+		}
 	}
 }
 
@@ -153,6 +165,12 @@ func (c *definitionChecker) checkBody() {
 	}
 	if c.uses("receipt_url") && c.Receipts == nil {
 		c.addError(at("receipts"), "is required with {receipt_url}, such as {status: status, delivered: [delivered], failed: [failed]}")
+	}
+	switch t := c.TTL; {
+	case t.Unit < 0 || t.Min < 0 || t.Max != 0 && t.Max < max(t.Min, t.Unit):
+		c.addError(at("ttl"), "must have positive durations and a max of at least min and unit, such as {unit: 1s, min: 1m, max: 3d}")
+	case c.doc.Has("ttl") && !c.uses("ttl"):
+		c.addError(at("ttl"), `requires a field of %s with the value "{ttl}"`, field)
 	}
 	if c.uses("encoding") && (c.Encodings.GSM == "" || c.Encodings.Unicode == "") {
 		c.addError(at("encodings"), "must give both values of {encoding}, such as {gsm: text, unicode: unicode}")

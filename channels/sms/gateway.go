@@ -12,9 +12,11 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/text/asciijson"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -39,12 +41,15 @@ func newGateway(cfg Config, d *definition) *gateway {
 	return g
 }
 
-// sendRequest builds the request for a message. It is the same in every attempt.
+// sendRequest builds the request for a message. Only {ttl} differs between attempts.
 func (g *gateway) sendRequest(ctx context.Context, d *notifier.Delivery, text string) (*http.Request, error) {
 	b := maps.Clone(g.account)
 	b["to"] = spelling.Number(d.Address.Value)
 	b["to_digits"] = strings.TrimPrefix(b["to"], "+")
 	b["text"], b["delivery"], b["receipt_url"] = text, d.ID.String(), g.callbackURL(d.ID)
+	if !d.ExpiresAt.IsZero() {
+		b["ttl"] = g.TTL.format(time.Until(d.ExpiresAt))
+	}
 	b["encoding"] = g.Encodings.Unicode
 	if encoding, _ := countSegments(text); encoding == gsm7 {
 		b["encoding"] = g.Encodings.GSM
@@ -69,11 +74,15 @@ func (g *gateway) encodeBody(b bindings) (contentType string, body []byte, err e
 		enc := json.NewEncoder(&out)
 		enc.SetEscapeHTML(false)
 		err := enc.Encode(b.fillFields(g.JSON))
+		if g.charset != nil {
+			return "application/json", []byte(asciijson.Escape(out.String())), err
+		}
 		return "application/json", out.Bytes(), err
 	}
 	form := url.Values{}
 	for name, v := range b.fillFields(g.Form) {
-		form.Set(name, fmt.Sprint(v))
+		value, _ := g.encodeFormValue(fmt.Sprint(v))
+		form.Set(name, value)
 	}
 	return formContentType, []byte(form.Encode()), nil
 }
@@ -101,13 +110,24 @@ func (g *gateway) setHeaders(req *http.Request, b bindings) {
 	}
 	for name, v := range g.Headers {
 		if v, ok := b.fill(v); ok {
-			req.Header.Set(name, v)
+			req.Header.Set(name, normalizeHeader(v))
 		}
 	}
 }
 
-// classify returns the Result of a message to the given number.
-func (g *gateway) classify(a *channels.Answer, to string, now time.Time) channels.Result {
+// normalizeHeader replaces the unusual spaces, and removes the invisible characters, that come with
+// text copied from a web page.
+func normalizeHeader(value string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsSpace(r) {
+			return ' '
+		}
+		return mapInvisibleRune(r)
+	}, value)
+}
+
+// classify returns the Result of a message with the given number and text.
+func (g *gateway) classify(a *channels.Answer, to, text string, now time.Time) channels.Result {
 	doc := parseJSON(a.Body)
 	res, note := g.applyRules(a, doc)
 	if res.Outcome == sent && g.ID != "" && len(g.ID.present(doc)) == 0 {
@@ -120,6 +140,9 @@ func (g *gateway) classify(a *channels.Answer, to string, now time.Time) channel
 	if res.Outcome == sent {
 		// The parts of a long SMS may have an ID each, none of which identifies the message.
 		res.ProviderID = g.sanitize(g.ID.single(doc))
+		if _, exact := g.encodeFormValue(text); !exact {
+			note = strings.TrimSpace(note + " with ? for characters outside " + g.charset.String())
+		}
 	}
 	res.ProviderStatus = g.sanitize(strings.ReplaceAll(g.describe(a, doc), strings.TrimPrefix(spelling.Number(to), "+"), "…") + " " + note)
 	res.RetryAfter, _ = channels.ParseRetryAfter(a.Header.Get("Retry-After"), now)

@@ -35,8 +35,8 @@ func (c Config) validateGateway() (*definition, []*channels.FieldError) {
 	if c.AuthToken != "" {
 		wrong = append(wrong, channels.Wrong("auth_token", "applies only to twilio: put the credentials under vars"))
 	}
-	if !isPlainSender(c.From) && !bareNumber.MatchString(c.From) {
-		wrong = append(wrong, channels.Wrong("from", "invalid sender %q: must be a number such as +15555550100, a short code, or %s", c.From, senderNameRule))
+	if !isPlainSender(c.From) && !bareNumber.MatchString(c.From) && !isGatewaySenderName(c.From) {
+		wrong = append(wrong, channels.Wrong("from", "invalid sender %q: must be a number such as +15555550100, a short code, or up to 11 visible characters and spaces, including a letter", c.From))
 	}
 	switch {
 	case c.Provider == providerHTTP && c.DefinitionFile == "":
@@ -49,11 +49,17 @@ func (c Config) validateGateway() (*definition, []*channels.FieldError) {
 		return nil, append(wrong, problems...)
 	}
 	wrong = slices.Concat(wrong, c.validateVars(d), c.validateOrigins(d))
-	if f := d.Receipts; f != nil && f.MaxURL > 0 && c.ReceiptURL != "" && f.urlLength(c.ReceiptURL) > f.MaxURL {
+	if f := d.Receipts; f != nil && f.MaxURL > 0 && c.ReceiptURL != "" && f.urlLength(c.ReceiptURL)+d.receiptSuffix > f.MaxURL {
 		wrong = append(wrong, channels.Wrong("provider", "callback URLs would have %d characters, but this gateway allows %d: shorten public_url or the account's name",
-			f.urlLength(c.ReceiptURL), f.MaxURL))
+			f.urlLength(c.ReceiptURL)+d.receiptSuffix, f.MaxURL))
 	}
 	return d, wrong
+}
+
+// isGatewaySenderName reports whether from fits an SMS as a sender name. Each gateway has its own
+// rules for the characters.
+func isGatewaySenderName(from string) bool {
+	return printableName.MatchString(from) && letter.MatchString(from) && strings.TrimSpace(from) == from
 }
 
 func (c Config) validateVars(d *definition) (wrong []*channels.FieldError) {

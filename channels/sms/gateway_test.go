@@ -158,13 +158,14 @@ func TestGateway_Request(t *testing.T) {
 	t.Parallel()
 	const text = "ç\",\"to\":\"+1999\"}&to=1999\r\nX-A: b\\ {vars.key} {vars.secret} {receipt_url} %26"
 	d := newDelivery(t, "+1 555 555-0123", text)
+	d.ExpiresAt = time.Now().Add(200 * time.Hour)
 	endpoint, requests := startGateway(t, 200, "{}")
 
 	sendAttempt(t, openWithConfig(t, gatewayAccount("vonage", endpoint)), d, 1)
 	r := <-requests
 	form, err := url.ParseQuery(r.body)
 	want := url.Values{"api_key": {"abcd1234"}, "api_secret": {gatewaySecret}, "from": {"15005550006"}, "to": {"15555550123"},
-		"text": {text}, "type": {"unicode"}, "client-ref": {d.ID.String()}}
+		"text": {text}, "type": {"unicode"}, "ttl": {"604800000"}, "client-ref": {d.ID.String()}}
 	if diff := cmp.Diff(want, form); diff != "" || err != nil || r.target != "POST /sms/json" {
 		t.Errorf("vonage: %s, %v (-want +got):\n%s", r.target, err, diff)
 	}

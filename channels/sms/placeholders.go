@@ -1,6 +1,7 @@
 package sms
 
 import (
+	"encoding/json"
 	"net/url"
 	"regexp"
 	"strings"
@@ -37,6 +38,9 @@ func (b bindings) fillURL(s string) string {
 func (b bindings) fillBody(v any) (filled any, ok bool) {
 	switch v := v.(type) {
 	case string:
+		if v == "{ttl}" {
+			return json.Number(b["ttl"]), b["ttl"] != ""
+		}
 		return b.fill(v)
 	case []any:
 		items := []any{}

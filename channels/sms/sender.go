@@ -1,6 +1,7 @@
 package sms
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,7 +22,7 @@ type Sender struct {
 	cfg    Config
 	// gateway is nil for Twilio.
 	gateway *gateway
-	// named is true if requests include the X-Delivery and X-Attempt headers, which let a
+	// named is true if requests include the X-Delivery, X-Type and X-Attempt headers, which let a
 	// simulator or proxy log each attempt.
 	named bool
 }
@@ -64,6 +65,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	}
 	if s.named {
 		req.Header.Set("X-Delivery", c.Delivery.ID.String())
+		req.Header.Set("X-Type", cmp.Or(req.Header.Get("X-Type"), c.Delivery.Type)) // a definition may set it
 		req.Header.Set("X-Attempt", strconv.FormatInt(c.Fence, 10))
 	}
 	resp, err := s.client.Do(req)
@@ -74,7 +76,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	case a == nil:
 		return channels.TransportResult(err, c.Guard)
 	case s.gateway != nil:
-		return s.gateway.classify(a, c.Delivery.Address.Value, time.Now())
+		return s.gateway.classify(a, c.Delivery.Address.Value, stored.Text, time.Now())
 	default:
 		return s.cfg.VerifyRejection(s.cfg.classifyResponse(a, time.Now()), a, isTwilioError)
 	}

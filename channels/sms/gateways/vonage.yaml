@@ -12,7 +12,9 @@ form:
   type: "{encoding}"
   client-ref: "{delivery}"
   callback: "{receipt_url}"
+  ttl: "{ttl}"
 encodings: {gsm: text, unicode: unicode}
+ttl: {unit: 1ms, min: 20s, max: 7d}
 
 # Errors have status 200, and a long SMS has one entry per part. Code 5, an internal error, is an unknown outcome.
 # https://developer.vonage.com/en/api-errors/sms

@@ -56,7 +56,7 @@ func (s *Sender) configureAPI(cfg Config) (err error) {
 	a := cfg.api()
 	t := &apiTransport{api: a, name: cfg.Provider, sender: s, cfg: cfg, baseURL: cfg.baseURL(a)}
 	s.transport = t
-	s.postmark = a == &postmarkAPI
+	s.postmark, s.ses = a == &postmarkAPI, a == &sesAPI
 	if s.keyWindow = a.keyWindow; s.keyWindow > 0 {
 		// A new API key may belong to another team, which has not seen the idempotency key. Unlike a
 		// password, an API key is too long to guess from this hash.
@@ -81,6 +81,7 @@ func (t *apiTransport) send(ctx context.Context, c *content, call *channels.Call
 	}
 	if t.cfg.Endpoint != "" { // lets a simulator or proxy log each attempt
 		r.header.Set("X-Delivery", d.ID.String())
+		r.header.Set("X-Type", d.Type)
 		r.header.Set("X-Attempt", strconv.FormatInt(call.Fence, 10))
 	}
 	size := r.body.size()

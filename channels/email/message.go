@@ -33,6 +33,7 @@ const (
 
 type message struct {
 	from, to string // envelope addresses
+	typ      string // the message type, which only the simulator receives
 	// templateSender is true if from is not the account's own address.
 	templateSender bool
 	bytes          []byte // CRLF line endings, not yet dot-stuffed
@@ -59,7 +60,7 @@ func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error)
 		return nil, err
 	}
 	to := spelling.Mailbox(d.Address.Value)
-	w := &writer{}
+	w := &writer{ses: s.ses}
 	token := unsubscribeTokenFromLink(call.Unsubscribe)
 	w.writeAddressHeader("From", token.fillName(from))
 	if len(c.To)+len(c.Cc) == 0 {
@@ -98,7 +99,7 @@ func (s *Sender) writeExtraHeaders(w *writer, c *content, call *channels.Call, f
 	d := call.Delivery
 	w.writeHeader("Message-ID", messageID(d.EffectKey, from))
 	if s.postmark {
-		w.writePostmarkKeepID(c.Headers)
+		w.writePostmarkKeepID(c)
 	}
 	if root := threadID(d); root != "" {
 		w.writeHeader("References", messageID(root, from))
@@ -168,7 +169,11 @@ func threadID(d *notifier.Delivery) string {
 	return notifier.Child("thread", d.Tenant, d.CollapseID, strings.ToLower(d.Address.Value))
 }
 
-type writer struct{ bytes.Buffer }
+type writer struct {
+	bytes.Buffer
+	// ses is true if display names must be shortened to fit sesMaxMailbox.
+	ses bool
+}
 
 // writeListHeaders writes the List-Id and one-click unsubscribe headers (RFC 2369 section 3.2, RFC
 // 8058 section 3.1). It writes nothing if link is empty.
@@ -243,7 +248,7 @@ func encodeHeaderWords(s, name string) string {
 
 // writeAddressHeader writes an address header field. a must already be validated.
 func (w *writer) writeAddressHeader(field string, a *mail.Address) {
-	w.writeFolded(field, encodeMailboxWords(field, a))
+	w.writeFolded(field, w.fitMailbox(field, a))
 }
 
 // writeAddressListHeader writes a header field with several addresses, unless list is empty.
@@ -256,13 +261,26 @@ func (w *writer) writeAddressListHeader(field string, list []notifier.Address) e
 		if i > 0 {
 			words[len(words)-1] += ","
 		}
-		words = append(words, encodeMailboxWords(field, &mail.Address{Name: a.Name, Address: spelling.Mailbox(a.Value)})...)
+		words = append(words, w.fitMailbox(field, &mail.Address{Name: a.Name, Address: spelling.Mailbox(a.Value)})...)
 	}
 	if len(words) > 0 {
 		w.writeFolded(field, words)
 	}
 	return nil
 }
+
+// fitMailbox encodes a, and shortens its name if the provider would reject it.
+func (w *writer) fitMailbox(field string, a *mail.Address) []string {
+	words := encodeMailboxWords(field, a)
+	for name := []rune(a.Name); w.ses && len(name) > 0 && mailboxSize(words) > sesMaxMailbox; {
+		name = name[:len(name)-1]
+		words = encodeMailboxWords(field, &mail.Address{Name: string(name) + "…", Address: a.Address})
+	}
+	return words
+}
+
+// mailboxSize returns the size of words if each is on its own line.
+func mailboxSize(words []string) int { return len(strings.Join(words, crlf+" ")) }
 
 func encodeMailboxWords(field string, a *mail.Address) []string {
 	var words []string

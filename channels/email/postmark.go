@@ -48,6 +48,8 @@ const (
 	postmarkMaxBytes = 10 << 20
 	// postmarkStream is the header that selects a message stream over SMTP. The API has a field for it.
 	postmarkStream = "x-pm-message-stream"
+	// These headers control tracking over SMTP.
+	postmarkTrackOpens, postmarkTrackLinks = "x-pm-trackopens", "x-pm-tracklinks"
 	// postmarkListsWithin is the delay before a second lookup, because the search may lag.
 	postmarkListsWithin = time.Minute
 )
@@ -60,8 +62,36 @@ type postmarkEmail struct {
 	TextBody           string `json:",omitempty"`
 	HTMLBody           string `json:"HtmlBody,omitempty"`
 	MessageStream, Tag string `json:",omitempty"`
+	TrackOpens         *bool  `json:",omitzero"`
+	TrackLinks         string `json:",omitempty"`
 	Headers            []postmarkHeader
 	Metadata           map[string]string
+}
+
+var postmarkLinkTracking = []string{"None", "HtmlAndText", "HtmlOnly", "TextOnly"}
+
+// applyHeader sets the field that replaces one of Postmark's SMTP headers. It returns false for
+// another header, or for a value that the field does not allow.
+func (e *postmarkEmail) applyHeader(name, value string) bool {
+	const metadata = "x-pm-metadata-"
+	on, err := strconv.ParseBool(value)
+	links := slices.IndexFunc(postmarkLinkTracking, func(s string) bool { return strings.EqualFold(s, value) })
+	switch lower := strings.ToLower(name); {
+	case lower == postmarkStream:
+		e.MessageStream = value
+	case lower == "x-pm-tag":
+		e.Tag = value
+	case lower == postmarkTrackOpens && err == nil:
+		e.TrackOpens = &on
+	case lower == postmarkTrackLinks && links >= 0:
+		e.TrackLinks = postmarkLinkTracking[links]
+	case lower == metadata+deliveryTag:
+	case strings.HasPrefix(lower, metadata):
+		e.Metadata[name[len(metadata):]] = value
+	default:
+		return false
+	}
+	return true
 }
 
 type postmarkHeader struct{ Name, Value string }
@@ -79,17 +109,9 @@ func (p postmark) encode(c *content, call *channels.Call) (*apiRequest, error) {
 	email := postmarkEmail{From: formatMailbox(e.from), To: formatMailbox(e.to), ReplyTo: formatMailbox(e.replyTo),
 		Subject: e.subject, TextBody: e.text, HTMLBody: e.html, Metadata: map[string]string{}}
 	for _, name := range slices.Sorted(maps.Keys(e.headers)) {
-		const metadata = "x-pm-metadata-"
-		switch lower, value := strings.ToLower(name), e.headers[name]; {
-		case lower == postmarkStream:
-			email.MessageStream = value
-		case lower == "x-pm-tag":
-			email.Tag = value
-		case lower == metadata+deliveryTag:
-		case strings.HasPrefix(lower, metadata):
-			email.Metadata[name[len(metadata):]] = value
-		default:
-			email.Headers = append(email.Headers, postmarkHeader{name, value})
+		// The fields are plain text, so they take the template's value and not the encoded one.
+		if !email.applyHeader(name, unsubscribeTokenFromLink(call.Unsubscribe).fillPlaceholders(c.Headers[name])) {
+			email.Headers = append(email.Headers, postmarkHeader{name, e.headers[name]})
 		}
 	}
 	email.Metadata[deliveryTag] = call.Delivery.ID.String()
@@ -145,10 +167,8 @@ func (p postmark) lookUp(ctx context.Context, d *notifier.Delivery) (channels.Fo
 		return channels.Found{}, errors.New("look up email: invalid stored content")
 	}
 	q := url.Values{"count": {"1"}, "offset": {"0"}, "metadata_" + deliveryTag: {d.ID.String()}}
-	for name, value := range c.Headers {
-		if strings.EqualFold(name, postmarkStream) {
-			q.Set("messageStream", value)
-		}
+	if stream := c.header(postmarkStream); stream != "" {
+		q.Set("messageStream", stream)
 	}
 	var list struct {
 		Messages []struct {

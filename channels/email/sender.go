@@ -21,7 +21,8 @@ type Sender struct {
 	id, key   customHeader
 	keyWindow time.Duration
 	keyScope  string
-	postmark  bool
+	// postmark and ses identify those providers, over HTTP or SMTP.
+	postmark, ses bool
 	// webhook processes the provider's events. If it is nil, receiptKeys verify receipts in
 	// notifier's own format. With neither, all receipts are rejected.
 	webhook     *mailhook.Receiver

@@ -3,6 +3,8 @@ package email
 import (
 	"context"
 	"encoding/json"
+	"maps"
+	"mime"
 	"net/http"
 	"net/mail"
 	"strings"
@@ -40,6 +42,7 @@ type sendGridEmail struct {
 	Subject          string              `json:"subject"`
 	Content          []sendGridContent   `json:"content"`
 	Headers          map[string]string   `json:"headers,omitempty"`
+	sendGridSettings
 }
 
 type sendGridRecipient struct {
@@ -87,11 +90,18 @@ func (p sendGrid) encode(c *content, call *channels.Call) (*apiRequest, error) {
 	if err != nil {
 		return nil, err
 	}
-	email := newSendGridEmail(e, map[string]string{deliveryTag: call.Delivery.ID.String()})
+	settings, args, _ := translateSendGridHeader(unsubscribeTokenFromLink(call.Unsubscribe).fillPlaceholders(c.header(sendGridHeader)))
+	args[deliveryTag] = call.Delivery.ID.String()
+	maps.DeleteFunc(e.headers, func(name, _ string) bool { return strings.EqualFold(name, sendGridHeader) })
+	email := newSendGridEmail(e, args)
+	email.sendGridSettings = settings
 	return jsonRequest(sendGridPath, emailBody(email, e.files, "attachments", "content", func(f notifier.Attachment) sendGridFile {
-		// SendGrid rejects a type with parameters.
-		media, _, _ := strings.Cut(f.ContentType, ";")
-		file := sendGridFile{Filename: f.Filename, Type: strings.TrimSpace(media), Disposition: "attachment"}
+		// SendGrid rejects a type with parameters, except for the one that marks an invitation.
+		media, params, _ := mime.ParseMediaType(f.ContentType) // validated at acceptance
+		if media == "text/calendar" && strings.EqualFold(params["method"], "REQUEST") {
+			media += "; method=REQUEST"
+		}
+		file := sendGridFile{Filename: f.Filename, Type: media, Disposition: "attachment"}
 		if c.showsInline(f) {
 			file.Disposition, file.ContentID = "inline", f.ContentID
 		}

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -51,7 +53,38 @@ var sesAPI = api{
 const (
 	sesAccessDenied = "AccessDeniedException"
 	sesNotFound     = "NotFoundException"
+	// sesTagsHeader tags an email. SES ignores it if the request has tags of its own.
+	sesTagsHeader = "X-SES-MESSAGE-TAGS"
+	// sesMaxMailbox limits the encoded size of an address with its display name.
+	sesMaxMailbox = 320
 )
+
+type sesTag struct{ Name, Value string }
+
+var notInSESTag = regexp.MustCompile(`[^A-Za-z0-9_-]`)
+
+// parseSESTags parses a value of sesTagsHeader into tags that SES accepts. It replaces invalid
+// characters with _, and omits incomplete, repeated and reserved tags. exact is false if it did either.
+func parseSESTags(header string) (tags []sesTag, exact bool) {
+	const maxLength = 256
+	exact = true
+	clean := func(s string) string {
+		s = strings.TrimSpace(s)
+		valid := notInSESTag.ReplaceAllString(s, "_")
+		exact = exact && valid == s && len(s) <= maxLength
+		return valid[:min(len(valid), maxLength)]
+	}
+	for _, pair := range strings.FieldsFunc(header, func(r rune) bool { return r == ',' }) {
+		name, value, _ := strings.Cut(pair, "=")
+		tag := sesTag{clean(name), clean(value)}
+		if tag.Name == "" || tag.Value == "" || tag.Name == deliveryTag || slices.ContainsFunc(tags, func(t sesTag) bool { return t.Name == tag.Name }) {
+			exact = false
+			continue
+		}
+		tags = append(tags, tag)
+	}
+	return tags, exact
+}
 
 type ses struct {
 	t           *apiTransport
@@ -66,13 +99,13 @@ func (p ses) encode(c *content, call *channels.Call) (*apiRequest, error) {
 	if err != nil {
 		return nil, err
 	}
-	type tag struct{ Name, Value string }
 	var email struct {
 		Destination struct{ ToAddresses []string }
-		EmailTags   []tag
+		EmailTags   []sesTag
 	}
 	email.Destination.ToAddresses = []string{m.to}
-	email.EmailTags = []tag{{deliveryTag, call.Delivery.ID.String()}}
+	tags, _ := parseSESTags(c.header(sesTagsHeader))
+	email.EmailTags = append(tags, sesTag{deliveryTag, call.Delivery.ID.String()})
 	return jsonRequest("/v2/email/outbound-emails",
 		body{unclosedObject(email), literal(`,"Content":{"Raw":{"Data":"`), inBase64(m.writeTo), literal(`"}}}`)}), nil
 }

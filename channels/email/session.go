@@ -198,22 +198,28 @@ func (c *session) sendFinalDot(ctx context.Context, m *message) (channels.Result
 // message text if an email is being transmitted.
 func (c *session) close() { _ = c.wire.Close() }
 
+// typeExtension is the SMTP extension with which the simulator requests the message type.
+const typeExtension = "X-NOTIFIER-TYPE"
+
 // writeContent writes the message after DATA, without the final dot. Most of a large message is written directly to the
 // connection, because go-smtp copies byte by byte and makes a system call for every 4 KB.
 func (c *session) writeContent(m *message) error {
 	const smallMessage = 4096
 	rest := *m
-	if len(m.bytes) > smallMessage {
+	if simulated, _ := c.client.Extension(typeExtension); simulated {
+		rest.bytes = append([]byte("X-Notifier-Type: "+m.typ+crlf), m.bytes...)
+	}
+	if b := rest.bytes; len(b) > smallMessage {
 		// Keep the last line, so that go-smtp knows how the message ends.
-		cut := bytes.LastIndex(m.bytes[:len(m.bytes)-1], []byte(crlf)) + len(crlf)
-		head := m.bytes[:cut] // begins with a header, not a dot
+		cut := bytes.LastIndex(b[:len(b)-1], []byte(crlf)) + len(crlf)
+		head := b[:cut] // begins with a header, not a dot
 		if bytes.Contains(head, []byte("\n.")) {
 			head = bytes.ReplaceAll(head, []byte("\n."), []byte("\n.."))
 		}
 		if _, err := c.conn.Write(head); err != nil {
 			return err
 		}
-		rest.bytes = m.bytes[cut:]
+		rest.bytes = b[cut:]
 	}
 	return rest.writeTo(c.data)
 }

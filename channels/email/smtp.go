@@ -14,6 +14,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/mailevent"
 )
 
 const (
@@ -44,7 +45,8 @@ func (s *Sender) configureSMTP(cfg Config) (err error) {
 	t := &smtpTransport{sender: s}
 	t.server, _ = cfg.parseServer()
 	s.transport = t
-	s.postmark = isPostmark(cfg.ReceiptProvider, t.server.host)
+	s.postmark = cfg.ReceiptProvider == string(mailevent.Postmark) || strings.HasSuffix(strings.ToLower(t.server.host), ".postmarkapp.com")
+	s.ses = cfg.ReceiptProvider == string(mailevent.SES) || strings.HasSuffix(strings.ToLower(t.server.host), ".amazonaws.com")
 	s.id, s.key, _ = cfg.parseCustomHeaders()
 	if s.keyWindow = cfg.KeyWindow; s.keyWindow > 0 {
 		// Leave the password out of this hash of the account settings, because the hash is stored in the ledger.
@@ -78,7 +80,7 @@ func (t *smtpTransport) send(ctx context.Context, stored *content, call *channel
 	if err != nil {
 		return rejectContent(call, err)
 	}
-	m.templateSender = m.from != s.from.Address
+	m.templateSender, m.typ = m.from != s.from.Address, call.Delivery.Type
 	// Connecting and transmitting the email get only part of the timeout, to leave time
 	// for the server's confirmation. A timeout during those steps is safe, because the
 	// server discards an incomplete email.

@@ -2,12 +2,14 @@ package email
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/asciijson"
 )
 
 // maxHeaderValue keeps a header with the longest name within a 998-byte line.
@@ -46,6 +48,16 @@ func (c *content) checkHeaders() error {
 	return nil
 }
 
+// header returns the value of the template's header with the given name in any case, or "".
+func (c *content) header(name string) (value string) {
+	for other, v := range c.Headers {
+		if strings.EqualFold(other, name) {
+			value = max(value, v) // every attempt must pick the same one
+		}
+	}
+	return value
+}
+
 // writeTemplateHeaders writes headers in name order. The account's id_header and key_header
 // take precedence, because receipts and deduplication depend on them.
 func (s *Sender) writeTemplateHeaders(w *writer, headers map[string]string, token unsubscribeToken) {
@@ -53,7 +65,7 @@ func (s *Sender) writeTemplateHeaders(w *writer, headers map[string]string, toke
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
-		switch value := token.fillPlaceholders(headers[name]); {
+		switch value := escapeJSON(token.fillPlaceholders(headers[name])); {
 		case strings.EqualFold(name, s.id.name) || strings.EqualFold(name, s.key.name):
 		case isASCII(value) && !strings.Contains(value, "=?") && len(value) <= maxHeaderValue:
 			// Providers parse JSON and URLs in headers, so these are neither encoded nor folded,
@@ -63,4 +75,23 @@ func (s *Sender) writeTemplateHeaders(w *writer, headers map[string]string, toke
 			w.writeHeader(name, encodeHeaderWords(value, name))
 		}
 	}
+}
+
+// decodeObject returns nil unless s is a JSON object. Numbers keep their spelling.
+func decodeObject(s string) (object map[string]any) {
+	if strings.HasPrefix(s, "{") && json.Valid([]byte(s)) {
+		d := json.NewDecoder(strings.NewReader(s))
+		d.UseNumber()
+		_ = d.Decode(&object) // validated above
+	}
+	return object
+}
+
+// escapeJSON rewrites a JSON object so that it needs no RFC 2047 encoding, which a provider would not
+// parse. Other values are unchanged.
+func escapeJSON(value string) string {
+	if isASCII(value) && !strings.Contains(value, "=?") || decodeObject(value) == nil {
+		return value
+	}
+	return strings.ReplaceAll(asciijson.Escape(value), "=?", `=\u003f`)
 }

@@ -4,6 +4,7 @@ package interop
 
 import (
 	"encoding/json"
+	"strconv"
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
@@ -13,6 +14,12 @@ import (
 	"github.com/notifier/notifier/channels/email"
 	"github.com/notifier/notifier/channels/simulate"
 )
+
+// sendGridSettings has every setting that is translated for SendGrid's API.
+const sendGridSettings = `{"category": "a", "unique_args": {"n": 1}, "ip_pool": "pool", "asm_group_id": 1, "asm_groups_to_display": [1, 2], "filters": {` +
+	`"clicktrack": {"settings": {"enable": 0, "enable_text": 0}}, "opentrack": {"settings": {"enable": 1, "replace": "o"}}, ` +
+	`"subscriptiontrack": {"settings": {"enable": 1, "replace": "s", "text/plain": "t", "text/html": "h"}}, ` +
+	`"ganalytics": {"settings": {"enable": 1, "utm_source": "a", "utm_medium": "b", "utm_term": "c", "utm_content": "d", "utm_campaign": "e"}}}}`
 
 func TestMail_RequestsMatchOpenAPI(t *testing.T) {
 	t.Parallel()
@@ -43,7 +50,8 @@ func validateEmailRequests(t *testing.T, provider, file, path string) {
 		{Delivery: &notifier.Delivery{Address: to, EffectKey: "minimal", Content: []byte(`{"subject": "s", "text": "t"}`)}},
 		{
 			Delivery: &notifier.Delivery{Address: to, EffectKey: "full", Type: "hello", Terms: notifier.Terms{Attachments: true},
-				Content: []byte(`{"subject": "s", "text": "t", "html": "h", "reply_to": "Help <help@example.com>", "headers": {"X-Order": "1", "X-PM-Tag": "a"}}`)},
+				Content: []byte(`{"subject": "s", "text": "t", "html": "h", "reply_to": "Help <help@example.com>", "headers": {"X-Order": "1", "X-PM-Tag": "a",
+					"X-PM-TrackOpens": "true", "X-PM-TrackLinks": "htmlonly", "X-SMTPAPI": ` + strconv.Quote(sendGridSettings) + `}}`)},
 			Unsubscribe: "https://example.com/u/token",
 			Attachments: &[]notifier.Attachment{
 				{Filename: "a.txt", ContentType: "text/plain", Content: []byte("a")},
@@ -62,12 +70,21 @@ func validateEmailRequests(t *testing.T, provider, file, path string) {
 		if err := schema.VisitJSON(body); err != nil {
 			t.Errorf("%s: %v", provider, err)
 		}
-		// The schemas allow any other field, so they would accept a misspelled name. Postmark's
-		// omits Metadata, which its SDKs send.
-		for field := range body {
-			if schema.Properties[field] == nil && field != "Metadata" {
-				t.Errorf("%s has no field %s", provider, field)
-			}
+		// Postmark's schema omits Metadata, which its SDKs send.
+		delete(body, "Metadata")
+		checkFieldNames(t, provider, schema, body)
+	}
+}
+
+// checkFieldNames reports the fields of nested objects that schema does not list. The schemas allow
+// any other field, so they would accept a misspelled name.
+func checkFieldNames(t *testing.T, path string, schema *openapi3.Schema, object map[string]any) {
+	t.Helper()
+	for field, v := range object {
+		if schema.Properties[field] == nil {
+			t.Errorf("%s has no field %s", path, field)
+		} else if inner, ok := v.(map[string]any); ok && field != "headers" {
+			checkFieldNames(t, path+"."+field, schema.Properties[field].Value, inner)
 		}
 	}
 }

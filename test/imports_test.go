@@ -80,7 +80,7 @@ var graph = map[string]imports{
 	"channels/email": {
 		ours: []string{
 			".", "channels", "internal/provider/channeltable", "internal/provider/mailevent", "internal/provider/mailhook",
-			"internal/text/serverurl", "internal/text/spelling", "internal/text/textfile",
+			"internal/text/asciijson", "internal/text/serverurl", "internal/text/spelling", "internal/text/textfile",
 		},
 		theirs: []string{
 			"github.com/aws/aws-sdk-go-v2", "github.com/emersion/go-message", "github.com/emersion/go-sasl",
@@ -106,7 +106,8 @@ var graph = map[string]imports{
 	},
 	"channels/sms": {
 		ours: []string{
-			".", "channels", "internal/provider/channeltable", "internal/text/serverurl", "internal/text/spelling", "strictyaml",
+			".", "channels", "internal/provider/channeltable", "internal/text/asciijson", "internal/text/serverurl", "internal/text/spelling",
+			"strictyaml",
 		},
 		theirs: []string{"golang.org/x/text"},
 		tests:  []string{"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest"},
@@ -360,6 +361,7 @@ var graph = map[string]imports{
 	"internal/testkit/golden":     {ours: []string{"strictyaml"}, theirs: []string{gocmp, "golang.org/x/tools"}},
 	"internal/testkit/growth":     {ours: []string{".", "ledger", "ledger/ledgertest"}},
 	"internal/testkit/uitest":     {ours: []string{"internal/testkit", "servertest/browser"}, theirs: []string{"github.com/chromedp/chromedp"}},
+	"internal/text/asciijson":     {},
 	"internal/text/cell":          {ours: []string{"internal/text/localize"}},
 	"internal/text/country":       {ours: []string{"internal/text/spelling"}, theirs: []string{"github.com/nyaruka/phonenumbers"}},
 	"internal/text/keyfile":       {ours: []string{"internal/text/textfile"}},

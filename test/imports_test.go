@@ -161,7 +161,7 @@ var graph = map[string]imports{
 		tests: []string{
 			"channels/email", "channels/simulate", "channels/sms", "internal/ingress/calls", "internal/reconcile", "internal/storage/action",
 			"internal/storage/route",
-			"internal/tally", "internal/testkit", "ledger/postgres", "ledger/sqlite", "redisscript", "servertest", pgx,
+			"internal/tally", "internal/testkit", "internal/testkit/ledgerdb", "ledger/postgres", "ledger/sqlite", "redisscript", "servertest", pgx,
 		},
 	},
 	"examples":      {},
@@ -359,7 +359,8 @@ var graph = map[string]imports{
 	"internal/tally":              {ours: []string{"."}},
 	"internal/testkit":            {ours: []string{"."}, theirs: []string{"github.com/klauspost/compress"}},
 	"internal/testkit/golden":     {ours: []string{"strictyaml"}, theirs: []string{gocmp, "golang.org/x/tools"}},
-	"internal/testkit/growth":     {ours: []string{".", "ledger", "ledger/ledgertest"}},
+	"internal/testkit/growth":     {ours: []string{".", "internal/testkit", "ledger", "ledger/ledgertest"}},
+	"internal/testkit/ledgerdb":   {ours: []string{"servertest"}, theirs: []string{pgx}},
 	"internal/testkit/uitest":     {ours: []string{"internal/testkit", "servertest/browser"}, theirs: []string{"github.com/chromedp/chromedp"}},
 	"internal/text/asciijson":     {},
 	"internal/text/cell":          {ours: []string{"internal/text/localize"}},

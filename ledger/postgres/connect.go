@@ -53,10 +53,10 @@ var readSettings = map[string]string{
 	"timezone":                            "UTC",
 }
 
-// openPool opens a pool. Parameters in the URL override settings, except synchronous_commit, which the
-// delivery guarantees require.
+// openPool opens a pool. Parameters in the URL override settings, except synchronous_commit and the isolation
+// level, which the delivery guarantees require.
 func openPool(ctx context.Context, address string, by pooler, settings map[string]string, connections int32,
-	met func(context.Context, *pgx.Conn) error) (*pgxpool.Pool, error) {
+	met func(context.Context, *pgx.Conn) error) (*pool, error) {
 	cfg, err := parseURL(address)
 	if err != nil {
 		return nil, err
@@ -66,6 +66,7 @@ func openPool(ctx context.Context, address string, by pooler, settings map[strin
 			cfg.ConnConfig.RuntimeParams[name] = value
 		}
 	}
+	cfg.ConnConfig.RuntimeParams["default_transaction_isolation"] = string(readCommitted.IsoLevel)
 	named := url.Values{}
 	if u, err := url.Parse(serverurl.Encoded(address)); err == nil {
 		named = u.Query()
@@ -78,15 +79,15 @@ func openPool(ctx context.Context, address string, by pooler, settings map[strin
 	cfg.AfterConnect = met
 	cfg.HealthCheckPeriod = 5 * time.Second
 	by.configurePool(cfg, named.Has("default_query_exec_mode"))
-	pool, err := pgxpool.NewWithConfig(ctx, cfg)
+	conns, err := pgxpool.NewWithConfig(ctx, cfg)
 	if err != nil {
 		return nil, fmt.Errorf("ledger: %w", err)
 	}
-	if err := pool.Ping(ctx); err != nil {
-		pool.Close()
+	if err := conns.Ping(ctx); err != nil {
+		conns.Close()
 		return nil, connectError(cfg.ConnConfig, err)
 	}
-	return pool, nil
+	return &pool{by.isolate(conns), conns, by}, nil
 }
 
 // withoutTimeout runs do in a transaction without a statement timeout. A session-level setting could leak

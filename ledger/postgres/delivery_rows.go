@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/corrupt"
@@ -29,7 +28,7 @@ func (l *Ledger) readDeliveries(ctx context.Context, db querier, ids []notifier.
 
 // readDeliveriesWithContent is like readDeliveries, but also sets Content. If Postgres cannot decompress or reassemble
 // a large value, it fails the whole statement. The deliveries are then read one at a time, to find the corrupt ones.
-func (l *Ledger) readDeliveriesWithContent(ctx context.Context, db *pgxpool.Pool, ids []notifier.DeliveryID) (map[notifier.DeliveryID]fact, error) {
+func (l *Ledger) readDeliveriesWithContent(ctx context.Context, db *pool, ids []notifier.DeliveryID) (map[notifier.DeliveryID]fact, error) {
 	out, err := l.queryDeliveries(ctx, db, ids, true)
 	if sqlState(err) != dataCorrupted {
 		return out, err

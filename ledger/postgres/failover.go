@@ -10,7 +10,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // errServerUnchecked is returned for leases and permits after a server change, until Trust is called.
@@ -77,14 +76,14 @@ func (t *failoverGuard) requireTrustedServer() error {
 
 // acquireTrustedConn acquires a connection to a server that was checked for lost commits. A later restart or
 // failover breaks the connection.
-func (l *Ledger) acquireTrustedConn(ctx context.Context) (*pgxpool.Conn, error) {
+func (l *Ledger) acquireTrustedConn(ctx context.Context) (pooledConn, error) {
 	c, err := l.hot.Acquire(ctx)
 	if err != nil {
-		return nil, err
+		return pooledConn{}, err
 	}
 	if err := l.failover.requireTrustedServer(); err != nil {
 		c.Release()
-		return nil, err
+		return pooledConn{}, err
 	}
 	return c, nil
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/corrupt"
@@ -58,7 +57,7 @@ func findOrInsert[ID int16 | int32](ctx context.Context, db querier, find, inser
 	}
 }
 
-func (w *idCache) laneID(ctx context.Context, db *pgxpool.Pool, l notifier.Lane) (int16, error) {
+func (w *idCache) laneID(ctx context.Context, db *pool, l notifier.Lane) (int16, error) {
 	const (
 		insert = `INSERT INTO lane (channel, account, priority) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`
 		find   = `SELECT id FROM lane WHERE channel = $1 AND account = $2 AND priority = $3`
@@ -92,7 +91,7 @@ const (
 )
 
 // termsID returns the ID of t without its caps, and inserts a row if it is new.
-func (w *idCache) termsID(ctx context.Context, db *pgxpool.Pool, t notifier.Terms) (int32, error) {
+func (w *idCache) termsID(ctx context.Context, db *pool, t notifier.Terms) (int32, error) {
 	t.Caps = nil
 	k := ledger.KeyOfTerms(&t)
 	w.mu.Lock()
@@ -121,7 +120,7 @@ type policyRow struct {
 	version string
 }
 
-func (w *idCache) policyID(ctx context.Context, db *pgxpool.Pool, p policyRow) (id int32, err error) {
+func (w *idCache) policyID(ctx context.Context, db *pool, p policyRow) (id int32, err error) {
 	const (
 		insert = `INSERT INTO policy (type, ord, version) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`
 		find   = `SELECT id FROM policy WHERE type = $1 AND ord = $2 AND version = $3`

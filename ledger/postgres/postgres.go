@@ -16,14 +16,13 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // Ledger is a PostgreSQL ledger. It is safe for concurrent use, and multiple processes
 // can share one database.
 type Ledger struct {
 	// hot is the pool for state transitions, with fixed query plans. reads is for API and dashboard queries.
-	hot, reads *pgxpool.Pool
+	hot, reads *pool
 	pooler     pooler
 	id         string
 	linkSecret []byte
@@ -99,9 +98,9 @@ func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err er
 
 // Close closes the connections.
 func (l *Ledger) Close() {
-	for _, p := range []*pgxpool.Pool{l.hot, l.reads} {
+	for _, p := range []*pool{l.hot, l.reads} {
 		if p != nil {
-			p.Close()
+			p.conns.Close()
 		}
 	}
 }

@@ -69,20 +69,25 @@ func projectCommands() []command {
 	}
 }
 
-// serviceCommands returns the long-running commands, and migrate.
+// serviceCommands returns the long-running commands, and those that open the ledger.
 func serviceCommands() []command {
 	return []command{
 		{
-			name: "serve", args: "[-config FILE] [-migrate] [-restored] [-supervised]", run: (command).serve,
+			name: "serve", args: "[-config FILE] [-migrate] [-restored] [-restored-token TOKEN] [-supervised]", run: (command).serve,
 			about:         "runs the server; SIGHUP reloads policies, templates and API keys",
 			handlesHangup: true,
 			example:       "notifier serve -config notifier.yaml",
 			envVars:       []envVar{envConfig, envPostgres, envCerts, envGo, envTraces},
 		}, {
-			name: "migrate", args: "[-config FILE] [-events | -finish [-force]]", run: (command).migrate,
-			about:   "applies pending schema migrations to a Postgres ledger",
+			name: "migrate", args: "[-config FILE] [-events | -finish [-force] | -from sqlite:FILE [-force]] | -print-roles", run: (command).migrate,
+			about:   "applies pending schema migrations to a Postgres ledger, or moves a SQLite ledger into it",
 			example: "notifier migrate -config notifier.yaml",
 			envVars: []envVar{envConfig, envPostgres},
+		}, {
+			name: "backup", args: "FILE [-config FILE]", run: (command).backup,
+			about:   "copies a SQLite ledger to a new file, or with - to standard output; the server can keep running",
+			example: "notifier backup copy.db",
+			envVars: []envVar{envConfig},
 		}, {
 			name: "simulate", args: "-dir DIR [-faults FILE] [-key-window D] [-show] [-quiet]", run: (command).simulate,
 			about:   "runs simulated providers",

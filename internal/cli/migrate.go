@@ -3,11 +3,14 @@ package cli
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
+	"github.com/notifier/notifier/deploy"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // migrate applies pending ledger migrations. Concurrent runs are safe: one applies
@@ -17,25 +20,35 @@ func (c command) migrate(ctx context.Context, p *process, args []string) error {
 	var from projectFlags
 	from.define(f, false)
 	finish := f.Bool("finish", false, "after upgrading all nodes, lock out earlier releases and enable new features (irreversible)")
-	force := f.Bool("force", false, "with -finish, proceed although connections of an earlier release remain")
+	force := f.Bool("force", false, "with -finish or -from, proceed although hung nodes or idle pooler connections remain")
+	source := f.String("from", "", "move a stopped server's ledger, given as `sqlite:FILE`, into the empty Postgres ledger; it is safe to rerun")
+	printRoles := f.Bool("print-roles", false, "print roles.sql, which grants the database roles their privileges, and exit")
 	events := f.Bool("events", false, "also install the triggers that the event feed requires; -events=false removes them")
 	if _, err := c.parse(f, args); err != nil {
 		return err
 	}
-	if *force && !*finish {
-		return usageErrorf("-force requires -finish")
-	}
-	if *finish && wasSet(f, "events") {
+	file, isSQLite := strings.CutPrefix(*source, "sqlite:")
+	switch moves := wasSet(f, "from"); {
+	case *printRoles && (moves || *finish || *force || wasSet(f, "events")):
+		return usageErrorf("-print-roles cannot be combined with -events, -finish, -force or -from")
+	case *printRoles:
+		_, err := io.WriteString(p.stdout, deploy.Roles())
+		return err
+	case *force && !*finish && !moves:
+		return usageErrorf("-force requires -finish or -from")
+	case *finish && wasSet(f, "events"):
 		return usageErrorf("-events cannot be combined with -finish: run them separately")
+	case moves && (*finish || wasSet(f, "events")):
+		return usageErrorf("-from cannot be combined with -events or -finish: run them separately")
+	case moves && (!isSQLite || file == ""):
+		return usageErrorf("-from must be sqlite:FILE, such as sqlite:notifier.db")
 	}
-	cfg, problems, err := config.Read(from.File, wasSet(f, "config"), p.getenv)
+	cfg, err := from.readSettings(p.getenv)
 	if err != nil {
 		return err
 	}
-	for _, problem := range problems {
-		if !problem.Warning {
-			return fmt.Errorf("%s", problem)
-		}
+	if file != "" {
+		return moveLedger(ctx, p, cfg, file, *force)
 	}
 	if cfg.LedgerFile != "" {
 		fmt.Fprintln(p.stdout, "nothing to do: serve migrates a SQLite ledger automatically")
@@ -91,6 +104,27 @@ func finishUpgrade(ctx context.Context, p *process, cfg *config.Settings, force 
 		fmt.Fprintln(p.stdout, "nothing to do: the upgrade is already finished")
 	default:
 		fmt.Fprintln(p.stdout, "upgrade finished: earlier releases can no longer use this ledger")
+	}
+	return nil
+}
+
+func moveLedger(ctx context.Context, p *process, cfg *config.Settings, file string, force bool) error {
+	if cfg.LedgerFile != "" {
+		return fmt.Errorf("-from needs a Postgres ledger to move into, but the configured ledger is %s: set ledger and claims in %s", cfg.Ledger, configName)
+	}
+	already, err := service.MoveLedger(ctx, cfg, file, force, func(table string, rows int64) {
+		fmt.Fprintf(p.stderr, "copied %s to %s\n", phrase.Count(int(rows), "row"), table)
+	})
+	switch {
+	case err != nil:
+		return err
+	case already:
+		fmt.Fprintf(p.stdout, "nothing to do: %s was already moved to %s\n", file, config.Place(cfg.Ledger))
+	default:
+		fmt.Fprintf(p.stdout, "moved %s to %s; the file can no longer be served\n", file, config.Place(cfg.Ledger))
+	}
+	if cfg.Retention.Records == "" {
+		fmt.Fprintf(p.stderr, "unlike SQLite, Postgres deletes records after %.0f days by default: to keep them longer, set retention.records before starting a node\n", cfg.RecordsKept.Hours()/24)
 	}
 	return nil
 }

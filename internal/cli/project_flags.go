@@ -35,6 +35,17 @@ func (p *projectFlags) load(getenv func(string) string) (*config.Project, error)
 	return config.Load(p.Sources, getenv)
 }
 
+// readSettings reads only the configuration file, and returns its first error.
+func (p *projectFlags) readSettings(getenv func(string) string) (*config.Settings, error) {
+	cfg, problems, err := config.Read(p.File, wasSet(p.set, "config"), getenv)
+	for _, problem := range problems {
+		if !problem.Warning {
+			return nil, fmt.Errorf("%s", problem)
+		}
+	}
+	return cfg, err
+}
+
 // findPolicy returns a type's policy, or an error if it is missing or invalid. It
 // reloads the folder, because pr.Problems also has errors that do not invalidate the
 // policy itself, such as a missing account.

@@ -25,6 +25,7 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 	from.define(f, false)
 	migrates := f.Bool("migrate", false, "apply pending Postgres schema migrations before starting")
 	restored := f.Bool("restored", false, "use after restoring the ledger from a backup: pause claim_first deliveries until an operator resumes them")
+	token := f.String("restored-token", "", "like -restored, but only once for each `TOKEN`, so that restarts can keep the flag")
 	supervised := f.Bool("supervised", false, "exit with code 78 if the configuration is invalid, so that systemd does not restart the service")
 	if _, err := c.parse(f, args); err != nil {
 		return err
@@ -68,7 +69,7 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 
 	tracer := tracing.Open(ctx, p.getenv, p.buildInfo().Version, log)
 	defer func() { err = errors.Join(err, tracer.Close()) }()
-	s, err := service.Open(ctx, pr, service.Options{Log: log, Tracer: tracer, Restored: *restored})
+	s, err := service.Open(ctx, pr, service.Options{Log: log, Tracer: tracer, Restored: *restored, RestoredToken: *token})
 	if err != nil {
 		return err
 	}

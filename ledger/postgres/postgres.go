@@ -87,7 +87,9 @@ func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err er
 	if err := l.hot.QueryRow(ctx, `SELECT ledger_id::text FROM meta`).Scan(&l.id); err != nil {
 		return nil, fmt.Errorf("read the ledger's id: %w", err)
 	}
-	if err := l.hot.QueryRow(ctx, `SELECT secret FROM link_secret`).Scan(&l.linkSecret); err != nil {
+	if err := l.hot.QueryRow(ctx, `SELECT secret FROM link_secret`).Scan(&l.linkSecret); errors.Is(err, pgx.ErrNoRows) {
+		return nil, errImportUnfinished
+	} else if err != nil {
 		return nil, fmt.Errorf("read the secret for unsubscribe links: %w", err)
 	}
 	if err := l.makePartitions(ctx); err != nil {

@@ -9,14 +9,16 @@ import (
 	"io/fs"
 	"strconv"
 	"time"
+
+	"github.com/notifier/notifier/internal/storage/transfer"
 )
 
 //go:embed schema/*.sql
 var schema embed.FS
 
 // migrate applies pending migrations in one transaction, so that a crash leaves the file unchanged. It
-// returns the ledger's ID.
-func migrate(ctx context.Context, c *conn, now time.Time) (id string, err error) {
+// returns the ledger's ID. See settings for export.
+func migrate(ctx context.Context, c *conn, now time.Time, export bool) (id string, err error) {
 	names, err := fs.Glob(schema, "schema/*.sql")
 	if err != nil {
 		return "", err
@@ -34,8 +36,18 @@ func migrate(ctx context.Context, c *conn, now time.Time) (id string, err error)
 	if err != nil {
 		return "", fmt.Errorf("read the schema's version: %w", err)
 	}
-	seen := int(v.int(0))
-	if seen > len(names) {
+	seen := int(v.int(0) % movedVersion)
+	moved := int(v.int(0)) - seen
+	switch {
+	case moved > 0 && !export:
+		r, err := c.queryRow(movedSQL)
+		if err != nil || r == nil {
+			return "", fmt.Errorf("read where the ledger was moved: %w", errOrMissing(err))
+		}
+		return "", transfer.Move{Destination: r.str(0), Finished: r.int(2) != 0}.Err()
+	case seen == 0 && export:
+		return "", errNoLedger
+	case seen > len(names):
 		return "", fmt.Errorf("the schema is at version %d, but this notifier supports up to %d: upgrade notifier", seen, len(names))
 	}
 	for _, name := range names[seen:] {
@@ -50,7 +62,7 @@ func migrate(ctx context.Context, c *conn, now time.Time) (id string, err error)
 			return "", fmt.Errorf("apply migration %s: %w", name, err)
 		}
 	}
-	if _, err := c.exec("PRAGMA user_version = " + strconv.Itoa(len(names))); err != nil {
+	if _, err := c.exec("PRAGMA user_version = " + strconv.Itoa(moved+len(names))); err != nil {
 		return "", fmt.Errorf("write the schema's version: %w", err)
 	}
 	if id, err = loadOrCreateLedgerID(c, now); err != nil {

@@ -69,6 +69,8 @@ type Ledger struct {
 type settings struct {
 	now func() time.Time
 	vfs string
+	// export opens only an existing ledger, even one that was moved.
+	export bool
 }
 
 // Option configures Open.
@@ -82,7 +84,8 @@ func WithClock(now func() time.Time) Option { return func(s *settings) { s.now =
 func WithVFS(name string) Option { return func(s *settings) { s.vfs = name } }
 
 // Open opens or creates the ledger at path and migrates its schema. The error wraps
-// ErrLocked if another process has the ledger open.
+// ErrLocked if another process has the ledger open. A copy made by Backup opens with
+// claim_first deliveries paused.
 func Open(ctx context.Context, path string, opts ...Option) (*Ledger, error) {
 	s := settings{now: time.Now}
 	for _, o := range opts {
@@ -105,12 +108,15 @@ func Open(ctx context.Context, path string, opts ...Option) (*Ledger, error) {
 	var w *writer
 	l.file.path = path
 	if l.file.file, err = locked.itself.Stat(); err == nil {
-		w, err = l.openConnections(ctx, path, s.vfs)
+		w, err = l.openConnections(ctx, path, s)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open ledger %q: %w", path, err), locked.unlock())
 	}
 	go l.runWriter(w)
+	if err := l.writeAndWait(ctx, (*writer).pauseIfBackup); err != nil {
+		return nil, errors.Join(fmt.Errorf("open ledger %q: %w", path, err), l.Close())
+	}
 	return l, nil
 }
 
@@ -130,11 +136,11 @@ func realPath(path string) (string, error) {
 	return real, err
 }
 
-func (l *Ledger) openConnections(ctx context.Context, path, vfs string) (*writer, error) {
+func (l *Ledger) openConnections(ctx context.Context, path string, s settings) (*writer, error) {
 	if err := syncDir(filepath.Dir(path)); err != nil {
 		return nil, err
 	}
-	c, err := openConn(path, vfs)
+	c, err := openConn(path, s.vfs)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +159,7 @@ func (l *Ledger) openConnections(ctx context.Context, path, vfs string) (*writer
 			return nil, errors.Join(fmt.Errorf("set %s: %w", setting, err), c.close())
 		}
 	}
-	if l.id, err = migrate(ctx, c, l.now()); err != nil {
+	if l.id, err = migrate(ctx, c, l.now(), s.export); err != nil {
 		return nil, errors.Join(err, c.close())
 	}
 	if l.secret, err = loadOrCreateLinkSecret(c); err != nil {
@@ -163,11 +169,7 @@ func (l *Ledger) openConnections(ctx context.Context, path, vfs string) (*writer
 	if err != nil {
 		return nil, errors.Join(err, c.close())
 	}
-	l.reads, err = sql.Open("sqlite", buildDSN(path, vfs, url.Values{"mode": {"ro"}, "_pragma": {
-		"busy_timeout(" + strconv.FormatInt(busyTimeout.Milliseconds(), 10) + ")",
-		"cache_size(-" + strconv.Itoa(readerCacheKiB) + ")",
-		"query_only(1)",
-	}}))
+	l.reads, err = openReaders(path, s.vfs)
 	if err != nil {
 		return nil, errors.Join(err, c.close())
 	}
@@ -178,6 +180,14 @@ func (l *Ledger) openConnections(ctx context.Context, path, vfs string) (*writer
 	}
 	w.suppressions.startLoading(l.reads, l.queued.counted)
 	return w, nil
+}
+
+func openReaders(path, vfs string) (*sql.DB, error) {
+	return sql.Open("sqlite", buildDSN(path, vfs, url.Values{"mode": {"ro"}, "_pragma": {
+		"busy_timeout(" + strconv.FormatInt(busyTimeout.Milliseconds(), 10) + ")",
+		"cache_size(-" + strconv.Itoa(readerCacheKiB) + ")",
+		"query_only(1)",
+	}}))
 }
 
 func buildDSN(path, vfs string, q url.Values) string {

@@ -1,9 +1,13 @@
 package sqlite
 
-import "time"
+import (
+	"time"
+
+	"github.com/notifier/notifier/internal/storage/transfer"
+)
 
 // never is the stored form of an unset deadline. It is later than any real time.
-const never = int64(1) << 62
+const never = transfer.Never
 
 // toMicros converts a time to its stored form, Unix microseconds. The zero time is 0.
 func toMicros(t time.Time) int64 {

@@ -70,6 +70,7 @@ type opened struct {
 	provider *provider
 	recording
 	postgres bool
+	moved    bool // the Postgres ledger was moved from SQLite
 }
 
 func TestLedger(t *testing.T) {
@@ -122,9 +123,11 @@ func disableRetention(t *testing.T, config string) {
 	}
 }
 
+// openLedger starts a server on ledger. kind selects the recording: sqlite or postgres.
 func openLedger(t *testing.T, r release, dir, kind, ledger, claims string, args ...string) *opened {
 	t.Helper()
-	o := &opened{T: t, release: r, provider: newProvider(t, dir), postgres: kind == "postgres"}
+	o := &opened{T: t, release: r, provider: newProvider(t, dir), postgres: !strings.HasPrefix(ledger, "sqlite:")}
+	o.moved = o.postgres && kind == "sqlite"
 	b, err := os.ReadFile(r.file(kind + ".json"))
 	if err == nil {
 		err = json.Unmarshal(b, &o.recording)
@@ -133,20 +136,25 @@ func openLedger(t *testing.T, r release, dir, kind, ledger, claims string, args 
 		t.Fatal(err)
 	}
 	if o.Events != nil {
-		driver := map[string]string{"sqlite": "sqlite", "postgres": "pgx"}[kind]
+		driver := map[bool]string{false: "sqlite", true: "pgx"}[o.postgres]
 		db, err := sql.Open(driver, strings.TrimPrefix(ledger, "sqlite:"))
 		must(t, err)
 		_, err = db.Exec(o.renewEventsSQL(o.postgres))
 		must(t, errors.Join(err, db.Close()))
 	}
-	const unused = "127.0.0.1:1" // the ledgers that use these accounts have no outstanding deliveries for them
-	o.service = startServer(t, dir, []string{
-		"FX_LISTEN=127.0.0.1:0", "FX_LEDGER=" + ledger, "FX_CLAIMS=" + claims, "FX_APNS=" + unused, "FX_FCM=" + unused,
-		"FX_PUSH=" + o.provider.push.Listener.Addr().String(),
-		"FX_HTTP=" + o.provider.web.Listener.Addr().String(), "FX_SMTP=smtp://" + o.provider.mail.Addr().String(), "FX_SMTP_TLS=none", "FX_REGION=eu",
-	}, args...)
+	o.service = startServer(t, dir, ledgerEnv(o.provider, ledger, claims), args...)
 	o.key = r.key
 	return o
+}
+
+// ledgerEnv returns the variables that the releases' configurations refer to.
+func ledgerEnv(p *provider, ledger, claims string) []string {
+	const unused = "127.0.0.1:1" // the ledgers that use these accounts have no outstanding deliveries for them
+	return []string{
+		"FX_LISTEN=127.0.0.1:0", "FX_LEDGER=" + ledger, "FX_CLAIMS=" + claims, "FX_APNS=" + unused, "FX_FCM=" + unused,
+		"FX_PUSH=" + p.push.Listener.Addr().String(),
+		"FX_HTTP=" + p.web.Listener.Addr().String(), "FX_SMTP=smtp://" + p.mail.Addr().String(), "FX_SMTP_TLS=none", "FX_REGION=eu",
+	}
 }
 
 // checkRecovery checks a ledger that was copied while deliveries were in flight.
@@ -314,7 +322,7 @@ func (o *opened) awaitRecovery(id string, n map[string]any) (again bool) {
 		want = []string{"delivered"}
 	case n["order"] == "send_first":
 		want, again = []string{"sent"}, true
-	case o.postgres:
+	case o.postgres && !o.moved:
 		want = append(want, "pending") // an email's send timeout is twelve minutes
 	}
 	testkit.Eventually(o.T, fmt.Sprintf("%s is %v", id, want), func() bool { return slices.Contains(want, o.getNotification(id)["state"].(string)) })

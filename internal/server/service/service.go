@@ -49,6 +49,8 @@ type Options struct {
 	// Restored declares that the ledger was restored from a backup. It pauses claim_first
 	// deliveries until an operator resumes them.
 	Restored bool
+	// RestoredToken is like Restored, but has no effect if it is empty or the ledger has seen it.
+	RestoredToken string
 }
 
 // Open opens the stores, accounts and ports of a usable project. The caller must close the
@@ -70,10 +72,8 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 		return nil, err
 	}
 	s.setAllowlist(p.Settings)
-	if o.Restored {
-		if err := s.stores.pauseClaimFirstAfterRestore(ctx, s.log); err != nil {
-			return nil, err
-		}
+	if err := s.stores.pauseAfterRestore(ctx, o); err != nil {
+		return nil, err
 	}
 
 	accounts, err := s.accounts.openAll(p.Settings, s.stores.ledger.LinkSecret())

@@ -36,6 +36,7 @@ type stores struct {
 		dashboard.Sessions
 		Commits() int64
 		LinkSecret() []byte
+		PauseOnce(context.Context, notifier.Pause) error
 	}
 	claims delivery.Claims
 	caps   delivery.Caps
@@ -107,18 +108,6 @@ func openEmbedded(ctx context.Context, c *config.Settings) (*stores, error) {
 	},
 		ledger: l, claims: claims.NewMemory(), caps: caps.NewMemory(), rates: pacing.NewMemory(), embedded: true, close: []func() error{l.Close},
 		maintain: func(ctx context.Context, log *slog.Logger) { maintainSQLite(ctx, l, c, log) }}, nil
-}
-
-// pauseClaimFirstAfterRestore pauses claim_first deliveries, because a restored ledger may have no record that some were already
-// sent. The pause applies on every node before the first lease, until an operator ends it. It is idempotent.
-func (s *stores) pauseClaimFirstAfterRestore(ctx context.Context, log *slog.Logger) error {
-	p, err := s.ledger.Pause(ctx, notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound,
-		Why: "started with -restored: the ledger may be missing deliveries sent after the backup", By: "serve -restored"})
-	if err != nil {
-		return fmt.Errorf("pause claim_first deliveries: %w", err)
-	}
-	log.Warn("all claim_first types are paused: check which deliveries were sent after the backup, then resume", "pause", p.ID)
-	return nil
 }
 
 // Close closes the stores in reverse order.

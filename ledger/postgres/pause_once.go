@@ -1,0 +1,17 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/notifier/notifier"
+)
+
+// PauseOnce creates a pause of an order with the given ID, unless an active or ended pause has that ID. It is meant for
+// the server.
+func (l *Ledger) PauseOnce(ctx context.Context, p notifier.Pause) error {
+	const insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since)
+		VALUES ($2, '', '', '', '', $3, $4, $5, $6, ` + sqlNow + `) ON CONFLICT (id) DO NOTHING`
+	tag, err := l.hot.Exec(ctx, insert, l.clockArgument(), p.ID, p.Order, p.Cause, p.Why, p.By)
+	l.commits.Add(tag.RowsAffected())
+	return err
+}

@@ -1,0 +1,90 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/transfer"
+)
+
+const (
+	// backupMark is the application_id of a backup that no server has opened yet. A live ledger has 0.
+	backupMark = 0x4e544642
+	// These are offsets in SQLite's file header.
+	journalModeOffset   = 18
+	applicationIDOffset = 68
+)
+
+var errNoLedger = errors.New("the file is not a notifier ledger")
+
+// Backup writes a consistent copy of the ledger at path to w. It needs no temporary space and does not change the
+// ledger, which another process can have open. The copy is marked, so that Open pauses its claim_first deliveries.
+func Backup(ctx context.Context, path string, w io.Writer) (err error) {
+	if path, err = realPath(path); err == nil {
+		_, err = os.Stat(path)
+	}
+	if err != nil {
+		return err
+	}
+	db, err := openReaders(path, "")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	var version int
+	if err := db.QueryRowContext(ctx, `PRAGMA user_version`).Scan(&version); err != nil {
+		return err
+	}
+	if version == 0 {
+		return errNoLedger
+	}
+	if m, err := readMove(ctx, db); err != nil {
+		return err
+	} else if m != (transfer.Move{}) {
+		return m.Err()
+	}
+	// One statement reads one snapshot, which includes the commits in the write-ahead log.
+	return queryEachRow(ctx, db, `SELECT pgno, data FROM sqlite_dbpage ORDER BY pgno`, func(scan func(...any) error) error {
+		var number int64
+		var page sql.RawBytes
+		if err := scan(&number, &page); err != nil {
+			return err
+		}
+		if number == 1 {
+			page[journalModeOffset], page[journalModeOffset+1] = 1, 1 // reading the copy creates no write-ahead log
+			binary.BigEndian.PutUint32(page[applicationIDOffset:], backupMark)
+		}
+		_, err := w.Write(page)
+		return err
+	})
+}
+
+// pauseIfBackup replaces a backup's mark with a pause, in one transaction.
+func (w *writer) pauseIfBackup() error {
+	r, err := w.queryRow(`PRAGMA application_id`)
+	if err != nil || r.int(0) != backupMark {
+		return err
+	}
+	if _, err := w.insertPause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, By: "notifier backup",
+		Why: "the ledger is a restored backup, so it may be missing deliveries sent after the backup"}); err != nil {
+		return fmt.Errorf("pause claim_first deliveries: %w", err)
+	}
+	return w.execScript(`PRAGMA application_id = 0`)
+}
+
+// PauseOnce creates a pause of an order with the given ID, unless an active or ended pause has that ID. It is meant for
+// the server.
+func (l *Ledger) PauseOnce(ctx context.Context, p notifier.Pause) error {
+	const insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since, until, resumed_at, released)
+		VALUES (?, '', '', '', '', ?, ?, ?, ?, ?, 0, 0, 0) ON CONFLICT (id) DO NOTHING`
+	return l.writeAndWait(ctx, func(w *writer) error {
+		_, err := w.exec(insert, p.ID, string(p.Order), string(p.Cause), p.Why, p.By, toMicros(w.now))
+		return err
+	})
+}

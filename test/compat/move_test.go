@@ -1,0 +1,39 @@
+//go:build compat
+
+package compat
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/notifier/notifier/ledger/postgres"
+	"github.com/notifier/notifier/servertest"
+)
+
+// Once moved to Postgres, each release's SQLite ledger passes the checks that it passes as a file.
+func TestMovedLedger(t *testing.T) {
+	t.Parallel()
+	for _, r := range releases {
+		t.Run(r.name, func(t *testing.T) {
+			t.Parallel()
+			dir, database, claims := r.copySQLite(t), servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).URL()
+			config := filepath.Join(dir, "notifier.yaml")
+			disableRetention(t, config)
+			move := notifierCommand(t, ledgerEnv(newProvider(t, dir), database, claims), "migrate", "-config", config, "-from", "sqlite:"+filepath.Join(dir, "ledger.db"))
+			if out, err := move.CombinedOutput(); err != nil {
+				t.Fatalf("move: %v\n%s", err, out)
+			}
+			l, err := postgres.Open(t.Context(), database)
+			must(t, err)
+			defer l.Close()
+			checkInvariants := func() {
+				for _, wrong := range l.Check(t.Context()) {
+					t.Error(wrong)
+				}
+			}
+			checkInvariants()
+			r.checkLedger(openLedger(t, r, dir, "sqlite", database, claims))
+			checkInvariants()
+		})
+	}
+}

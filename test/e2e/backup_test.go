@@ -1,0 +1,152 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/servertest"
+)
+
+// expectExit runs a command with the configuration in dir, checks its exit code and output, and returns its stdout.
+func expectExit(t *testing.T, dir string, wantCode int, wantText string, args ...string) string {
+	t.Helper()
+	stdout, stderr, code := runToExit(testkit.Binary(t), dir, args...)
+	if code != wantCode || !strings.Contains(stdout+stderr, wantText) {
+		t.Fatalf("%v: got exit code %d, want %d and %q\n%.2000s%s", args, code, wantCode, wantText, stdout, stderr)
+	}
+	return stdout
+}
+
+// expectEachSentOnce checks that the provider got one webhook for each recipient number below n, and nothing else.
+func expectEachSentOnce(t *testing.T, sim *simulate.Server, n int) {
+	t.Helper()
+	for i := range n {
+		if got := effectsOf(sim, map[string]bool{addressOf(sim, "webhook", i): true}); len(got) != 1 {
+			t.Errorf("message %d was sent %d times, want once", i, len(got))
+		}
+	}
+	if got := len(sim.Effects()); got != n {
+		t.Errorf("the provider got %d messages, want %d", got, n)
+	}
+}
+
+// activePauses returns the IDs of a server's active pauses.
+func activePauses(t *testing.T, s *server) (ids []string) {
+	t.Helper()
+	for _, p := range (&cluster{nodes: []*server{s}}).listPauses(t) {
+		ids = append(ids, p.ID)
+	}
+	return ids
+}
+
+// A server on a backup does not repeat the claim_first messages that were sent after the backup.
+func TestBackup_CopyProtectsItself(t *testing.T) {
+	t.Parallel()
+	sim := startProviders(t)
+	policies := map[string]string{"once": quickPolicy(notifier.OrderClaimFirst, 0)}
+	live := newServer(t, testkit.Binary(t), writeInstallation(t, sim, 0, policies))
+	toFile, toStdout := newServer(t, live.bin, writeInstallation(t, sim, 0, policies)), newServer(t, live.bin, writeInstallation(t, sim, 0, policies))
+	expectExit(t, live.dir, 1, "no such file", "backup", toFile.ledgerPath())
+	if left, _ := filepath.Glob(toFile.ledgerPath() + "*"); len(left) > 0 {
+		t.Errorf("a failed backup left %v", left)
+	}
+	live.start()
+	cliFor(t, live).mustRun("pause", "-type", "once")
+	var ids []string
+	for i := range 10 {
+		ids = append(ids, live.mustSend(messageTo(sim, "once", "webhook", i), false))
+	}
+
+	expectExit(t, live.dir, 0, "backed up", "backup", toFile.ledgerPath())
+	expectExit(t, live.dir, 1, "already exists", "backup", live.ledgerPath())
+	if info, err := os.Stat(toFile.ledgerPath()); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("got %v, %v; want a private file", info, err)
+	}
+	stream := expectExit(t, live.dir, 0, "SQLite format 3", "backup", "-")
+	testkit.WriteFiles(t, toStdout.dir, map[string]string{"notifier.db": stream[:len(stream)/2]})
+	expectExit(t, toStdout.dir, 1, "malformed", "serve")
+	testkit.WriteFiles(t, toStdout.dir, map[string]string{"notifier.db": stream})
+
+	held := activePauses(t, live)[0]
+	cliFor(t, live).mustRun("resume", held)
+	live.awaitFinished(ids)
+	live.kill()
+	live.start()
+	if got := activePauses(t, live); len(got) != 0 {
+		t.Errorf("the original has the pauses %v, want none", got)
+	}
+
+	for _, restored := range []*server{toFile, toStdout} {
+		restored.start()
+		restored.kill()
+		restored.start()
+		cliFor(t, restored).mustRun("resume", held)
+		(&cluster{nodes: []*server{restored}}).awaitDegraded(t, string(notifier.PauseRewound))
+		for _, id := range append(ids, restored.mustSend(messageTo(sim, "once", "webhook", 99), false)) {
+			if n := awaitPausedOrEnded(restored, id); n.State != notifier.StatePending {
+				t.Errorf("got %s, want it paused", n.State)
+			}
+		}
+		pauses := activePauses(t, restored)
+		if len(pauses) != 1 || !strings.Contains(restored.readLog(), "all claim_first types are paused") {
+			t.Fatalf("got the pauses %v, want one, and a warning", pauses)
+		}
+		cliFor(t, restored).mustRun("cancel", "-type", "once", "-yes")
+		cliFor(t, restored).mustRun("resume", pauses[0])
+		restored.stop()
+		l, err := sqlite.Open(t.Context(), restored.ledgerPath())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if pauses, err := l.Pauses(t.Context()); err != nil || len(pauses) != 0 || l.Check(t.Context()) != nil {
+			t.Errorf("after resuming, got the pauses %v, %v, and the violations %v", pauses, err, l.Check(t.Context()))
+		}
+		if err := l.Close(); err != nil {
+			t.Error(err)
+		}
+	}
+	expectEachSentOnce(t, sim, len(ids))
+}
+
+func TestServe_RestoredTokenPausesOnce(t *testing.T) {
+	t.Parallel()
+	for _, ledger := range []string{"sqlite", "postgres"} {
+		t.Run(ledger, func(t *testing.T) {
+			t.Parallel()
+			sim := startProviders(t)
+			dir := writeInstallation(t, sim, 0, map[string]string{"once": quickPolicy(notifier.OrderClaimFirst, 0)})
+			if ledger == "postgres" {
+				dir = nodeFolder(t, dir, servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).URL())
+			}
+			s := newServer(t, testkit.Binary(t), dir)
+			restart := func(token string, want int) []string {
+				t.Helper()
+				s.kill()
+				s.args = []string{"-migrate", "-restored-token", token}
+				s.start()
+				pauses := activePauses(t, s)
+				if len(pauses) != want {
+					t.Fatalf("with the token %q, got the pauses %v, want %d", token, pauses, want)
+				}
+				return pauses
+			}
+			restart("", 0)
+			restart("monday", 1)
+			id := s.mustSend(messageTo(sim, "once", "webhook", 0), false)
+			awaitPausedOrEnded(s, id)
+			expectEachSentOnce(t, sim, 0)
+			pause := restart("monday", 1)[0]
+			cliFor(t, s).mustRun("resume", pause)
+			s.awaitFinished([]string{id})
+			restart("monday", 0)
+			restart("tuesday", 1)
+			expectEachSentOnce(t, sim, 1)
+		})
+	}
+}

@@ -3,8 +3,11 @@
 package interop
 
 import (
+	"io/fs"
 	"maps"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -151,9 +154,50 @@ func TestHelm_TrafficReachesTheRightPods(t *testing.T) {
 // With --reuse-values, Helm omits the defaults of values that the installed chart did not have.
 func TestHelm_ValuesOfTheFirstChart(t *testing.T) {
 	t.Parallel()
-	release := renderChart(t, "--set=mode=postgres,postgres.secret=stores,existingConfigMaps=null,skipCheck=null,relays=null,ingress=null,"+
+	release := renderChart(t, "--set=mode=postgres,postgres.secret=stores,existingConfigMaps=null,skipCheck=null,restored=null,postgres.maxUnavailable=null,relays=null,ingress=null,"+
 		"serviceMonitor=null,topologySpreadConstraints=null,serviceAccountName=null,podLabels=null")
 	if diff := cmp.Diff(renderChart(t, "--set=mode=postgres,postgres.secret=stores"), release); diff != "" {
 		t.Errorf("(-defaults +got):\n%s", diff)
+	}
+}
+
+// --reuse-values keeps the rolesSQL of an earlier release, which must not replace the chart's.
+func TestHelm_RolesAreCurrent(t *testing.T) {
+	t.Parallel()
+	want, err := os.ReadFile("../../deploy/roles.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, values := range []string{"postgres.ownerSecret=owner", "postgres.ownerSecret=owner,postgres.rolesSQL=old", "postgres.rolesSQL=old"} {
+		release := renderChart(t, "--set=mode=postgres,postgres.secret=stores,"+values)
+		if diff := cmp.Diff(string(want), release["ConfigMap/notifier-migrate"].Data["roles.sql"]); diff != "" {
+			t.Errorf("%s (-deploy/roles.sql +chart):\n%s", values, diff)
+		}
+	}
+}
+
+func TestHelm_FilesScriptLoadsADirectory(t *testing.T) {
+	t.Parallel()
+	examples, dir := os.DirFS("../../examples"), filepath.Join(t.TempDir(), "my files, v1.2")
+	if err := os.CopyFS(dir, examples); err != nil {
+		t.Fatal(err)
+	}
+	testkit.WriteFiles(t, dir, map[string]string{"policies/.receipt.yaml.swp": "hidden", "templates/.git/HEAD": "hidden"})
+	release := renderChart(t, "--set-file="+strings.TrimSpace(commandOutput(t, "../../deploy/helm/files.sh", dir)))
+	pod := localPod{t, nil, t.TempDir(), t.TempDir()}
+	pod.mountVolume(release, release["StatefulSet/notifier"].Spec.Template.Spec)
+	for _, top := range []string{"policies", "templates"} {
+		if err := fs.WalkDir(examples, top, func(path string, entry fs.DirEntry, err error) error {
+			if err != nil || entry.IsDir() {
+				return err
+			}
+			want, err := fs.ReadFile(examples, path)
+			if got, _ := os.ReadFile(filepath.Join(pod.config, path)); string(got) != string(want) {
+				t.Errorf("%s: got %q, want %q", path, got, want)
+			}
+			return err
+		}); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

@@ -64,10 +64,9 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 		jobSteps int
 		role     string
 	}{
-		"sqlite":   {"StatefulSet/notifier", nil, 0, ""},
-		"postgres": {"Deployment/notifier", []string{postgres, "--set=postgres.finishUpgrade=0.9.0"}, 1, ""},
-		"restricted role": {"Deployment/notifier", []string{postgres, "--set=postgres.ownerSecret=owner,postgres.finishUpgrade=1.0.0",
-			"--set-file=postgres.rolesSQL=../../deploy/roles.sql"}, 3, "node"},
+		"sqlite":          {"StatefulSet/notifier", nil, 0, ""},
+		"postgres":        {"Deployment/notifier", []string{postgres, "--set=postgres.finishUpgrade=0.9.0"}, 1, ""},
+		"restricted role": {"Deployment/notifier", []string{postgres, "--set=postgres.ownerSecret=owner,postgres.finishUpgrade=1.0.0"}, 3, "node"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -235,7 +234,7 @@ func TestHelm_InvalidValues(t *testing.T) {
 		"--set=relays.outbox.secret=a,config.tls.client_ca_file=ca.crt": "relays.outbox.server is required",
 		`--set-json=existingConfigMaps=[{"name": "a", "items": [{"key": "k", "path": "policies/hello.yaml"}]}]`: "used twice",
 		`--set-json=existingConfigMaps=[{"name": "a", "items": [{"key": "k", "path": "notifier.yaml"}]}]`:       "notifier.yaml",
-		"--set=mode=postgres,postgres.secret=a,postgres.ownerSecret=b":                                          "postgres.rolesSQL",
+		"--set=restored=20260101": "restored",
 	} {
 		out, err := exec.CommandContext(t.Context(), installedPath(t, "helm"), helmArgs("template", flag)...).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), want) {

@@ -24,20 +24,30 @@ secrets: []
 # Omits the job that runs "notifier check" before each installation and upgrade.
 skipCheck: false
 
+# After you restore a volume snapshot or a Postgres backup, set this to a new string, such as
+# today's date. The server pauses claim_first types once for each value, so you can leave it set.
+restored: ""
+
 sqlite:
+  # To change it, first expand the volume claim. A failed upgrade prints the command.
   size: 10Gi
   # Use block storage, not a network file system. Empty selects the default class.
   storageClass: ""
 
 postgres:
+  # Set it to null if "kubectl scale" or an autoscaler controls the number of pods.
   replicas: 3
+  # How many pods an upgrade may stop before their replacements are ready. The default is 0,
+  # or 1 if several replicas have a required pod anti-affinity, which may leave no spare node.
+  maxUnavailable: null
   # Required. An existing Secret with the keys ledger-url and redis-url.
   secret: ""
   # If the nodes use a restricted role: a Secret with the database owner's ledger-url,
-  # the contents of deploy/roles.sql, and an image with psql to apply it.
+  # and an image with psql, which applies the chart's roles.sql after each migration.
   ownerSecret: ""
-  rolesSQL: ""
   psqlImage: postgres:15
+  # Deprecated. Any text applies the chart's roles.sql, even without ownerSecret.
+  rolesSQL: ""
   # Runs "notifier migrate -finish" if it equals image.tag. This prevents a rollback.
   finishUpgrade: ""
 
@@ -52,6 +62,8 @@ relays: {}
 #    server: ""
 #    args: [-max-age=24h]
 #    env: []
+#    # Replaces the affinity below.
+#    affinity: {}
 
 ingress:
   enabled: false
@@ -92,4 +104,5 @@ podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []
+# Jobs get only nodeAffinity, so that they can run beside the server's pods.
 affinity: {}

@@ -12,6 +12,11 @@
 {app.kubernetes.io/name: notifier, app.kubernetes.io/instance: {{ quote .Release.Name }}, app.kubernetes.io/component: admin}
 {{- end }}
 
+{{/* The labels of the jobs' pods. They omit the instance, by which a pod anti-affinity may select. */}}
+{{- define "notifier.jobLabels" -}}
+{app.kubernetes.io/name: notifier-job}
+{{- end }}
+
 {{/* The labels that all relay pods share. */}}
 {{- define "notifier.relayLabels" -}}
 {app.kubernetes.io/name: notifier-relay, app.kubernetes.io/instance: {{ quote .Release.Name }}}
@@ -51,7 +56,41 @@ securityContext:
   fsGroup: 65532
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
-{{ pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "affinity" | toYaml }}
+{{ pick .Values "imagePullSecrets" "nodeSelector" "tolerations" | toYaml }}
+{{- end }}
+
+{{/* The affinity of a server or relay. An anti-affinity also repels the pods that it selects, so it must exempt the jobs. */}}
+{{- define "notifier.affinity" -}}
+{{- $affinity := deepCopy (. | default dict) }}
+{{- $notJob := dict "key" "app.kubernetes.io/name" "operator" "NotIn" "values" (list "notifier-job") }}
+{{- range $term := ($affinity.podAntiAffinity).requiredDuringSchedulingIgnoredDuringExecution }}
+  {{- if kindIs "map" $term.labelSelector }}
+    {{- $_ := set $term.labelSelector "matchExpressions" (append ($term.labelSelector.matchExpressions | default list) $notJob) }}
+  {{- end }}
+{{- end -}}
+affinity: {{ toJson $affinity }}
+{{- end }}
+
+{{/* The rollout of a Deployment. If "affinity" can leave no node for an extra pod, an old pod must stop first. */}}
+{{- define "notifier.strategy" -}}
+{{- $exclusive := ((.affinity).podAntiAffinity).requiredDuringSchedulingIgnoredDuringExecution -}}
+strategy:
+  rollingUpdate:
+    maxSurge: 1
+    maxUnavailable: {{ kindIs "invalid" .maxUnavailable | ternary (empty $exclusive | ternary 0 1) .maxUnavailable }}
+{{- end }}
+
+{{/* The start of a job's spec. Helm does not uninstall hooks, so a job must end and delete itself. */}}
+{{- define "notifier.jobSettings" -}}
+activeDeadlineSeconds: {{ .deadline }}
+ttlSecondsAfterFinished: 3600
+template:
+  metadata:
+    {{- include "notifier.podMetadata" (dict "root" .root "labels" (include "notifier.jobLabels" .)) | nindent 4 }}
+  spec:
+    {{- include "notifier.podSettings" .root | nindent 4 }}
+    affinity: {{ pick (.root.Values.affinity | default dict) "nodeAffinity" | toJson }}
+    restartPolicy: Never
 {{- end }}
 
 {{/* Spreads the pods that have "labels". Each revision is spread separately, so that a rollout ends balanced. */}}

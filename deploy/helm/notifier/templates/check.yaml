@@ -5,6 +5,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
+  labels: {{ include "notifier.labels" . }}
   annotations:
     {{- include "notifier.hook" -3 | nindent 4 }}
 data:
@@ -15,16 +16,12 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}
+  labels: {{ include "notifier.labels" . }}
   annotations:
     {{- include "notifier.hook" -2 | nindent 4 }}
 spec:
   backoffLimit: 0
-  template:
-    metadata:
-      {{- include "notifier.podMetadata" (dict "root" .) | nindent 6 }}
-    spec:
-      {{- include "notifier.podSettings" . | nindent 6 }}
-      restartPolicy: Never
+  {{- include "notifier.jobSettings" (dict "root" . "deadline" 900) | nindent 2 }}
       containers:
         - name: check
           image: {{ include "notifier.image" . | quote }}

@@ -1,9 +1,6 @@
 {{- if eq .Values.mode "postgres" }}
 {{- $pg := .Values.postgres }}
 {{- $_ := required "postgres.secret is required: name a Secret with the keys ledger-url and redis-url" $pg.secret }}
-{{- if and $pg.ownerSecret (not $pg.rolesSQL) }}
-  {{- fail "postgres.ownerSecret requires the grants for new tables: add --set-file postgres.rolesSQL=deploy/roles.sql" }}
-{{- end }}
 {{- $name := print (include "notifier.name" .) "-migrate" }}
 {{- $image := include "notifier.image" . }}
 {{- $migrate := list "migrate" "-config" "/etc/notifier/notifier.yaml" }}
@@ -14,7 +11,13 @@
   {{- end }}
 {{- end }}
 {{- $steps := list (dict "name" "migrate" "image" $image "args" $args) }}
-{{- if $pg.rolesSQL }}
+{{- /* The text of rolesSQL is not used, because --reuse-values keeps that of an earlier release. */}}
+{{- $roles := "" }}
+{{- if or $pg.ownerSecret $pg.rolesSQL }}
+  {{- $roles = .Files.Get "roles.sql" }}
+  {{- if not (contains "GRANT" $roles) }}
+    {{- fail "the chart's roles.sql is missing: it is a symbolic link, so replace it with a copy of deploy/roles.sql" }}
+  {{- end }}
   {{- $psql := list "psql" "-v" "ON_ERROR_STOP=1" "-f" "/etc/notifier/roles.sql" "$(LEDGER_URL)" }}
   {{- $steps = append $steps (dict "name" "roles" "image" $pg.psqlImage "command" $psql) }}
 {{- end }}
@@ -26,28 +29,25 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
+  labels: {{ include "notifier.labels" . }}
   annotations:
     {{- include "notifier.hook" -1 | nindent 4 }}
 data:
   notifier.yaml: |
     ledger: ${LEDGER_URL}
     claims: ${REDIS_URL}
-  roles.sql: {{ quote $pg.rolesSQL }}
+  roles.sql: {{ quote $roles }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}
+  labels: {{ include "notifier.labels" . }}
   annotations:
     {{- include "notifier.hook" 0 | nindent 4 }}
 spec:
   backoffLimit: 3
-  template:
-    metadata:
-      {{- include "notifier.podMetadata" (dict "root" .) | nindent 6 }}
-    spec:
-      {{- include "notifier.podSettings" . | nindent 6 }}
-      restartPolicy: Never
+  {{- include "notifier.jobSettings" (dict "root" . "deadline" 86400) | nindent 2 }}
       # All steps but the last are init containers, so that they run in order.
       {{- range $field, $containers := dict "initContainers" (initial $steps) "containers" (list (last $steps)) }}
       {{- if $containers }}

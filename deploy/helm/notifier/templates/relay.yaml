@@ -5,6 +5,7 @@
 {{- end }}
 {{- $server := .server | default (printf "%s://%s:8080" (empty $tls.cert_file | ternary "http" "https") (include "notifier.name" $)) }}
 {{- $labels := set (include "notifier.relayLabels" $ | fromYaml) "app.kubernetes.io/component" $name | toJson }}
+{{- $affinity := dig "affinity" $.Values.affinity $relay }}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -13,6 +14,7 @@ metadata:
   labels: {{ $labels }}
 spec:
   replicas: {{ dig "replicas" 1 $relay }}
+  {{- include "notifier.strategy" (dict "affinity" $affinity) | nindent 2 }}
   selector:
     matchLabels: {{ $labels }}
   template:
@@ -20,6 +22,7 @@ spec:
       {{- include "notifier.podMetadata" (dict "root" $ "labels" $labels) | nindent 6 }}
     spec:
       {{- include "notifier.podSettings" $ | nindent 6 }}
+      {{- include "notifier.affinity" $affinity | nindent 6 }}
       {{- include "notifier.spread" (dict "root" $ "labels" $labels) | nindent 6 }}
       containers:
         - name: relay

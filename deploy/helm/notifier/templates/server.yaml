@@ -7,24 +7,23 @@ metadata:
   labels: {{ include "notifier.labels" . }}
 spec:
   {{- if $postgres }}
-  replicas: {{ .Values.postgres.replicas }}
-  strategy:
-    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
+  {{- $replicas := .Values.postgres.replicas }}
+  {{- if not (kindIs "invalid" $replicas) }}
+  replicas: {{ $replicas }}
+  {{- end }}
+  {{- /* Stopping the only pod first would be an outage, so that needs an explicit maxUnavailable. */}}
+  {{- $affinity := eq (int $replicas) 1 | ternary dict .Values.affinity }}
+  {{- include "notifier.strategy" (dict "affinity" $affinity "maxUnavailable" .Values.postgres.maxUnavailable) | nindent 2 }}
   {{- else }}
   # SQLite allows one process. A StatefulSet stops the old pod before it starts the new one.
-  replicas: 1
+  # replicas defaults to 1. It is omitted so that an upgrade does not start a server that was stopped for a restore.
   serviceName: {{ include "notifier.name" . }}
   # With the default policy, a pod that cannot start blocks the upgrade that fixes it.
   podManagementPolicy: Parallel
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
-        accessModes: [ReadWriteOnce]
-        resources:
-          requests: {storage: {{ quote .Values.sqlite.size }}}
-        {{- with .Values.sqlite.storageClass }}
-        storageClassName: {{ quote . }}
-        {{- end }}
+        {{- include "notifier.claimSpec" . | nindent 8 }}
   {{- end }}
   selector:
     matchLabels: {{ include "notifier.labels" . }}
@@ -35,6 +34,7 @@ spec:
       {{- include "notifier.podMetadata" (dict "root" . "labels" (include "notifier.labels" .) "annotations" $checksum) | nindent 6 }}
     spec:
       {{- include "notifier.podSettings" . | nindent 6 }}
+      {{- include "notifier.affinity" .Values.affinity | nindent 6 }}
       {{- if $postgres }}
       {{- include "notifier.spread" (dict "root" . "labels" (include "notifier.labels" .)) | nindent 6 }}
       {{- end }}
@@ -43,7 +43,7 @@ spec:
       containers:
         - name: notifier
           image: {{ include "notifier.image" . | quote }}
-          args: [serve, -config, /etc/notifier/notifier.yaml]
+          args: [serve, -config, /etc/notifier/notifier.yaml{{ with .Values.restored }}, -restored-token, {{ quote . }}{{ end }}]
           {{- include "notifier.containerSettings" . | nindent 10 }}
           {{- include "notifier.env" (dict "root" .) | nindent 10 }}
           ports:
@@ -82,6 +82,8 @@ metadata:
   labels: {{ include "notifier.labels" . }}
 spec:
   maxUnavailable: 1
+  # No pod is ready during a database outage, which must not block node drains.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {{ include "notifier.labels" . }}
 {{- end }}

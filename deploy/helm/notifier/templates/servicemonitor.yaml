@@ -39,5 +39,7 @@ spec:
         - sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component]
           targetLabel: job
           replacement: "relay-{{ $installation }}-$1"
+        # Identifies a relay that has never started.
+        - {targetLabel: app, replacement: notifier-relay}
 {{- end }}
 {{- end }}

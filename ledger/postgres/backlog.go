@@ -105,12 +105,12 @@ const (
 
 // Backlog counts unfinished deliveries and unresolved unknown outcomes. OldestDue is
 // set only on the entry with each channel's oldest due delivery. Counts of a large
-// queue can be up to a minute old.
+// queue can be up to a minute old, but OldestDue is current.
 func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 	l.backlog.mu.Lock()
 	defer l.backlog.mu.Unlock()
 	if time.Since(l.backlog.at) < min(backlogCacheFactor*l.backlog.took, maxBacklogAge) {
-		return l.backlog.last, nil
+		return l.advanceOldestDue(ctx, l.backlog.last)
 	}
 	began := time.Now()
 	got, err := l.countBacklog(ctx)
@@ -130,6 +130,33 @@ func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 	}
 	l.backlog.last, l.backlog.took, l.backlog.at = got, took, time.Now()
 	return got, nil
+}
+
+// advanceOldestDue returns a cached count with each OldestDue moved up to the first due delivery in its channel's
+// lanes. Otherwise deliveries that have been sent would appear to wait ever longer.
+func (l *Ledger) advanceOldestDue(ctx context.Context, cached []notifier.Backlog) ([]notifier.Backlog, error) {
+	lanes, now, err := l.TimedLanes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	first := make(map[notifier.Channel]time.Time)
+	for lane, due := range lanes {
+		if earliest, ok := first[lane.Channel]; !due.After(now) && (!ok || due.Before(earliest)) {
+			first[lane.Channel] = due
+		}
+	}
+	var current []notifier.Backlog
+	for _, b := range cached {
+		due, waiting := first[b.Channel]
+		if !waiting && b.Reason == notifier.ReasonDue {
+			continue
+		}
+		if !b.OldestDue.IsZero() && (!waiting || due.After(b.OldestDue)) {
+			b.OldestDue = due
+		}
+		current = append(current, b)
+	}
+	return current, nil
 }
 
 // countLanes counts the deliveries of each lane. It reuses the count of distant deliveries if that is recent and they

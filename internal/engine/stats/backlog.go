@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -44,8 +45,10 @@ type backlogCollector struct {
 	mu        sync.Mutex
 	refreshed time.Time
 	backlog   []notifier.Backlog
-	lanes     map[notifier.Lane]time.Time
-	unknowns  []notifier.Unknowns
+	// failingSince is when reading the backlog began to fail, or zero.
+	failingSince time.Time
+	lanes        map[notifier.Lane]time.Time
+	unknowns     []notifier.Unknowns
 }
 
 // Describe implements prometheus.Collector.
@@ -56,7 +59,7 @@ func (c *backlogCollector) Describe(ch chan<- *prometheus.Desc) {
 }
 
 // Collect implements prometheus.Collector. If the ledger is unavailable, it reports the
-// last known values.
+// last known values. Their ages stop growing, because other nodes may still be sending.
 func (c *backlogCollector) Collect(ch chan<- prometheus.Metric) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -66,7 +69,7 @@ func (c *backlogCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
-	oldest, now := map[notifier.Channel]float64{}, c.ledger.Clock.Now()
+	oldest, now := map[notifier.Channel]float64{}, cmp.Or(c.failingSince, c.ledger.Clock.Now())
 	for _, b := range c.backlog {
 		gauge(deliveriesDesc, float64(b.Count), string(b.Channel), string(b.State), string(b.Reason))
 		if !b.OldestDue.IsZero() {
@@ -92,7 +95,9 @@ func (c *backlogCollector) refreshCounts() {
 	defer cancel()
 	c.refreshed = time.Now()
 	if backlog, err := c.reader.Backlog(ctx); err == nil {
-		c.backlog = backlog
+		c.backlog, c.failingSince = backlog, time.Time{}
+	} else if c.failingSince.IsZero() {
+		c.failingSince = c.ledger.Clock.Now()
 	}
 	if !slices.ContainsFunc(c.backlog, func(b notifier.Backlog) bool { return !b.OldestDue.IsZero() }) {
 		c.lanes = nil

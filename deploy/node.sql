@@ -1,6 +1,6 @@
--- Creates the login role for notifier nodes. Run it with psql after roles.sql, as a
--- user with CREATEROLE. Each run sets the password from the NODE_PASSWORD environment
--- variable.
+-- Creates the login role for notifier nodes. Run it with psql after roles.sql and any
+-- other file, as a user with CREATEROLE. Each run sets the password from the
+-- NODE_PASSWORD environment variable.
 \getenv password NODE_PASSWORD
 \if :{?password}
 \else
@@ -8,6 +8,20 @@ DO $$ BEGIN RAISE 'NODE_PASSWORD is not set: set it to the password for the node
 \quit
 \endif
 SELECT 'CREATE ROLE node LOGIN IN ROLE notifier_node' WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = 'node') \gexec
+
+-- Since Postgres 16, altering a role also requires the ADMIN option on it, which pg_upgrade
+-- and restores do not give to the role's creator. A role can alter itself, so the script
+-- continues as node. That login fails if NODE_PASSWORD is not the current password.
+SELECT NOT (rolsuper OR rolcreaterole AND (current_setting('server_version_num')::int < 160000
+    OR pg_has_role('node', 'MEMBER WITH ADMIN OPTION'))) AS as_node,
+  format('Logging in as node, because %1$I may not alter it. To change its password, first run as a superuser: '
+    'ALTER ROLE %1$I CREATEROLE; GRANT node TO %1$I WITH ADMIN OPTION;', rolname) AS hint
+  FROM pg_roles WHERE rolname = current_user \gset
+\if :as_node
+\warn :hint
+\setenv PGPASSWORD :password
+\connect - node
+\endif
 ALTER ROLE node PASSWORD :'password';
 
 -- The delivery guarantees depend on these settings. Nodes set them on every connection,

@@ -30,7 +30,9 @@ func TestBrowser_Runaway(t *testing.T) {
 			var list struct{ Notifications []notifier.Notification }
 			s.callAPI(t, apiKey, http.MethodGet, "/v1/notifications?type=overdue&reason=paused&limit=100", "", &list)
 			return len(s.providers.Effects()) == sent && len(list.Notifications) == paused
-		}, func() string { return fmt.Sprintf("%d emails are sent and %d paused; sent: %d", sent, paused, len(s.providers.Effects())) })
+		}, func() string {
+			return fmt.Sprintf("%d emails are sent and %d paused; sent: %d", sent, paused, len(s.providers.Effects()))
+		})
 	}
 	if status := upload("wrong-query", 0, 30); status >= http.StatusMultipleChoices {
 		t.Fatalf("got status %d", status)

@@ -92,7 +92,7 @@ func Run(t *testing.T, s Subject) {
 		{"a request that is vetoed just before it is written never reaches the provider", s.testBlockedRequest},
 		{"vetoing some requests just before they are written does not affect concurrent requests", s.testBlockedConcurrently},
 		{"the callback that can veto a request runs once per attempt", s.testSinglePreSendCheck},
-		{"a call that lacks the required guard against duplicate requests sends nothing", s.testMissingGuard},
+		{"if the caller omits the required Guard argument, the sender reports that and makes no request", s.testMissingGuard},
 		{"a call with a canceled context sends nothing", s.testCanceledContext},
 		{"a message to an unreachable provider is reported as not sent", s.testUnreachable},
 		{"any text can be the ID by which a message replaces an earlier one, and different texts do not collide", s.testCollapseIDs},

@@ -83,8 +83,13 @@ func describeResponse(f simulate.Fault) string {
 	switch {
 	case f.HTML:
 		s += " and an HTML page"
-	case f.Reason != "":
-		s += " and the code or text '" + f.Reason + "'"
+	case f.Reason == "":
+	case f.Kind == simulate.FaultReply:
+		s += " and the text '" + f.Reason + "'"
+	case strings.Trim(f.Reason, "0123456789") == "":
+		s += " and its own error number " + f.Reason + " in the body"
+	default:
+		s += " and the error '" + f.Reason + "' in the body"
 	}
 	switch {
 	case strings.HasSuffix(f.RetryAfter, "GMT"):

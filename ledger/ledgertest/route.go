@@ -248,7 +248,7 @@ var routeRows = []row{
 		fallback := w.leaseOnlyDue(me)
 		w.wantCapUnits(w.clock.Now(), fallback.CapUnit(1))
 	}},
-	{"an at-least-once notification keeps retrying a channel that timed out until another channel succeeds", func(w *world) {
+	{"after its time limit, the first channel of an at-least-once notification runs beside the fallback, and stops once the fallback is sent", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		w.leaseAndPermit()
 		w.advanceClockAndRoutes(giveUpAfter)

@@ -159,7 +159,7 @@ var sweepRows = []row{
 			w.Errorf("swept %d, want the one that is left", len(got))
 		}
 	}},
-	{"each delivery is recovered under the guarantee that it was accepted with, at-most-once or at-least-once", bothOrders(func(w *world, o notifier.Order) {
+	{"after a worker crashes early, its delivery is requeued, and counts as possibly sent only if it is at-least-once", bothOrders(func(w *world, o notifier.Order) {
 		in := w.newIntent(string(o), o, 1)
 		in.Type = "another_type"
 		w.accept(in)

@@ -75,7 +75,7 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonBadContent, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusRequestEntityTooLarge},
 		advice: noEffect + "fix the template and send a new notification."},
 	{reason: notifier.ReasonCapped, policy: "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h, then: suppress}]", cause: sendSecondNotification,
-		advice: noEffect + noAction},
+		advice: noEffect + "if the message was wanted, redrive it once the cap has room."},
 	{reason: notifier.ReasonSuppression, cause: sendAfterSuppression, advice: noEffect + "check the Suppressions page; after removing the suppression, you can redrive."},
 	{reason: notifier.ReasonTooLate, policy: "expires_after: 1s", cause: sendWhilePaused,
 		advice: noEffect + "check for pauses, outages and low account limits."},

@@ -63,7 +63,7 @@ func (r *record) toMessage(now time.Time, maxAge time.Duration) (*message, error
 		return nil, errors.New(`the record has no idempotency key: set the message's "key" field`)
 	case key == "":
 		fields.setString("key", r.headerKey)
-	case r.headerKey != "" && r.headerKey != key:
+	case r.headerKey != "" && r.headerKey != key && !isQuoted(r.headerKey, key):
 		return nil, errors.New(`the "key" field and the Idempotency-Key header differ`)
 	}
 	m := &message{fields: fields, addedCreatedAt: fields.stringField("created_at") == ""}
@@ -85,6 +85,13 @@ func (r *record) toMessage(now time.Time, maxAge time.Duration) (*message, error
 		fields.setTime("expires_at", limit)
 	}
 	return m, nil
+}
+
+// isQuoted reports whether header is key as a JSON string, which is how Debezium writes headers. A header is never
+// unquoted to become the key: records that were forwarded with the quotes would be sent again.
+func isQuoted(header, key string) bool {
+	var text string
+	return json.Unmarshal([]byte(header), &text) == nil && text == key
 }
 
 // object is a JSON object with undecoded values, so unknown fields and large numbers

@@ -19,7 +19,7 @@
 -- A node's credentials allow sending and delaying messages, but not updating or
 -- deleting outcomes, attempts or evidence, so they cannot make a sent message appear
 -- unsent. However, nodes enforce retention. Their credentials can therefore delete
--- idempotency keys early, and drop daily partitions that ended at least a day ago.
+-- idempotency keys early, and finished notifications from before yesterday.
 -- They can also erase the content and addresses of finished notifications.
 --
 -- All other roles lose access, including roles with default privileges on new tables,
@@ -139,6 +139,10 @@ DO $$ BEGIN
   EXECUTE format('ALTER FUNCTION drop_partitions(date) SET search_path = %I, pg_temp', current_schema());
 END $$;
 
+-- Retention on days that cannot be dropped yet.
+GRANT EXECUTE ON FUNCTION delete_expired_records(date, timestamptz, int) TO notifier_node;
+GRANT SELECT ON held_day TO notifier_node;
+
 -- Content retention and "notifier forget".
 GRANT EXECUTE ON FUNCTION erase_notifications(uuid[], timestamptz, boolean) TO notifier_node;
 GRANT SELECT, UPDATE (nid) ON retention_cursor TO notifier_node;
@@ -173,7 +177,7 @@ BEGIN
       UNION ALL
       SELECT 'FUNCTION ' || p.oid::regprocedure, p.proowner, p.proacl FROM pg_proc p
         WHERE p.oid IN ('make_partitions(date, date)'::regprocedure, 'drop_partitions(date)'::regprocedure,
-          'erase_notifications(uuid[], timestamptz, boolean)'::regprocedure)
+          'erase_notifications(uuid[], timestamptz, boolean)'::regprocedure, 'delete_expired_records(date, timestamptz, int)'::regprocedure)
     )
     SELECT DISTINCT format('REVOKE ALL ON %s FROM %s CASCADE', t.name, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END)
       FROM things t, aclexplode(t.acl) a WHERE a.grantee <> t.owner AND a.grantee <> ALL (ours)

@@ -17,12 +17,16 @@ type Weakness struct {
 // Settings lists the weaknesses that an operator can accept, for example on a managed
 // server that provides durability by other means. Clock skew cannot be accepted.
 func Settings() []string {
-	return []string{"fsync", "full_page_writes", "synchronous_commit", "synchronous_standby_names", "server_version_num", "statement_timeout", "rights", "pooler"}
+	return []string{"fsync", "full_page_writes", "synchronous_commit", "synchronous_standby_names", "server_version_num", "statement_timeout", "rights", "pooler", "max_locks_per_transaction"}
 }
 
 // clockTolerance is the largest clock skew between a node and the database that is not reported. Both
 // clocks are used to check expiry.
 const clockTolerance = 2 * time.Second
+
+// Reminders keep the partitions of up to 400 days. A statement that reads all of them takes 12 locks per day, and
+// locksPerDay allows for four at once. The default retention period needs fewer than manyDays.
+const locksPerDay, manyDays = 4 * 12, 120
 
 // Audit returns the server settings that weaken the delivery guarantees.
 func (l *Ledger) Audit(ctx context.Context) ([]Weakness, error) {
@@ -35,15 +39,16 @@ func (l *Ledger) Audit(ctx context.Context) ([]Weakness, error) {
 		array(SELECT s || '' FROM unnest(ARRAY['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout']) s WHERE current_setting(s) = '0'),
 		array(SELECT DISTINCT CASE a.grantee WHEN 0 THEN 'everybody' ELSE pg_get_userbyid(a.grantee)::text END FROM pg_class c, aclexplode(c.relacl) a
 			WHERE c.oid = 'link_secret'::regclass AND a.grantee <> c.relowner AND pg_get_userbyid(a.grantee) <> 'notifier_node'
-				AND (a.grantee = 0 OR NOT pg_has_role(current_user, a.grantee, 'MEMBER')) ORDER BY 1)`
+				AND (a.grantee = 0 OR NOT pg_has_role(current_user, a.grantee, 'MEMBER')) ORDER BY 1),
+		(SELECT count(*) FROM pg_inherits WHERE inhparent = 'notification'::regclass), current_setting('max_locks_per_transaction')::int * current_setting('max_connections')::int`
 	var (
 		fsync, pages, commit, standbys string
-		replicas, version              int
+		replicas, version, days, locks int
 		now                            time.Time
 		endless, strangers             []string
 	)
 	began := time.Now()
-	err := l.hot.QueryRow(ctx, settings).Scan(&fsync, &pages, &commit, &standbys, &replicas, &version, &now, &endless, &strangers)
+	err := l.hot.QueryRow(ctx, settings).Scan(&fsync, &pages, &commit, &standbys, &replicas, &version, &now, &endless, &strangers, &days, &locks)
 	if err != nil {
 		return nil, fmt.Errorf("read Postgres settings: %w", err)
 	}
@@ -67,6 +72,8 @@ func (l *Ledger) Audit(ctx context.Context) ([]Weakness, error) {
 	add(len(strangers) > 0, "rights", "the ledger and its secret for unsubscribe links are accessible to %s: run deploy/roles.sql now and after every migration", strings.Join(strangers, ", "))
 	add(l.pooler == poolsTransactions, "pooler",
 		"a connection pooler in transaction mode hides failovers from the nodes, so claim_first may send twice after one; connect directly or use session pooling")
+	add(days > manyDays && days*locksPerDay > locks, "max_locks_per_transaction",
+		"the ledger has partitions for %d days, so concurrent queries can fail with \"out of shared memory\"; increase it until its product with max_connections is at least %d", days, days*locksPerDay)
 	add(off > clockTolerance, "clock", "the database clock and this host's clock differ by %s, and times such as send_at follow the database clock; run NTP on both hosts", off.Round(time.Millisecond))
 	return out, nil
 }

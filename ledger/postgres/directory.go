@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"time"
 
@@ -145,20 +144,19 @@ func readPolicyTypes(ctx context.Context, db querier) (map[int32]string, error) 
 	return all, err
 }
 
-func trimDirectory(ctx context.Context, db querier) error {
+// trimDirectory deletes the segments that end by the given time and have no notification left.
+func (l *Ledger) trimDirectory(ctx context.Context, before time.Time) error {
 	const (
-		first  = `SELECT nid, has_table_privilege('directory', 'DELETE') FROM notification ORDER BY nid LIMIT 1`
-		remove = `WITH gone AS (DELETE FROM directory WHERE until <= $1 RETURNING 1) SELECT count(*) FROM gone`
+		low    = `(lpad(to_hex(d.since), 12, '0') || repeat('0', 20))::uuid`
+		high   = `(lpad(to_hex(d.until), 12, '0') || repeat('0', 20))::uuid`
+		remove = `DELETE FROM directory WHERE until <= $1 AND since IN (SELECT since FROM directory d WHERE page = 0 AND until <= $1
+			AND (SELECT nid FROM notification WHERE nid >= ` + low + ` AND nid < ` + high + ` ORDER BY nid LIMIT 1) IS NULL)`
 	)
-	var nid [16]byte
-	var may bool
-	if err := db.QueryRow(ctx, first).Scan(&nid, &may); errors.Is(err, pgx.ErrNoRows) || err == nil && !may {
-		return nil
-	} else if err != nil {
-		return fmt.Errorf("find the oldest notification: %w", err)
-	}
-	var n int
-	if err := db.QueryRow(ctx, remove, notifier.ID(nid).Time().UnixMilli()).Scan(&n); err != nil {
+	err := l.withoutTimeout(ctx, func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, remove, before.UnixMilli())
+		return err
+	})
+	if err != nil && sqlState(err) != permissionDenied {
 		return fmt.Errorf("trim search index: %w", err)
 	}
 	return nil

@@ -19,6 +19,7 @@ const missingGrantsSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('evidence', 'SELECT INSERT', ''),
 		('fanout', 'SELECT INSERT', 'cancelled_at cancel_reason cancelled_by cancelled_why'),
 		('flow', 'SELECT INSERT', 'name seen'),
+		('held_day', 'SELECT', ''),
 		('idem', 'SELECT INSERT DELETE', 'keep_until'),
 		('lane', 'SELECT INSERT', ''),
 		('later', 'SELECT INSERT UPDATE DELETE', ''),
@@ -48,7 +49,8 @@ const missingGrantsSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		UNION ALL SELECT format('UPDATE (%s) ON %s', c, name) FROM tables, string_to_table(columns, ' ') c
 			WHERE has_column_privilege(to_regclass(name), c, 'UPDATE') IS NOT TRUE
 		UNION ALL SELECT 'EXECUTE ON ' || split_part(f, '(', 1)
-			FROM unnest(ARRAY['make_partitions(date, date)', 'drop_partitions(date)', 'erase_notifications(uuid[], timestamptz, boolean)']) f
+			FROM unnest(ARRAY['make_partitions(date, date)', 'drop_partitions(date)', 'erase_notifications(uuid[], timestamptz, boolean)',
+				'delete_expired_records(date, timestamptz, int)']) f
 			WHERE has_function_privilege(to_regprocedure(f), 'EXECUTE') IS NOT TRUE
 		UNION ALL SELECT 'CONNECT ON DATABASE' WHERE NOT has_database_privilege(current_database(), 'CONNECT')
 		UNION ALL SELECT 'USAGE ON SCHEMA' WHERE current_schema() IS NULL

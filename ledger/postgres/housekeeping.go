@@ -2,11 +2,8 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // daysAhead is how many days in advance partitions are created.
@@ -71,39 +68,6 @@ func (l *Ledger) makePartitions(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// Drop drops daily partitions older than keep and returns their names. It skips days
-// with unfinished deliveries or retained idempotency keys, and leaves busy tables for
-// the next call. If nodes call it concurrently, only one does the work.
-func (l *Ledger) Drop(ctx context.Context, keep time.Duration) (dropped []string, err error) {
-	const day = `SELECT drop_partitions($1::date)`
-	now, err := l.readNow(ctx)
-	if err != nil {
-		return nil, err
-	}
-	before := now.Add(-keep).UTC().Truncate(24 * time.Hour)
-	for {
-		var names []string
-		err := l.withoutTimeout(ctx, func(tx pgx.Tx) error { // scans all idempotency keys
-			rows, err := tx.Query(ctx, day, before)
-			if err == nil {
-				names, err = pgx.CollectRows(rows, pgx.RowTo[string])
-			}
-			return err
-		})
-		switch {
-		case sqlState(err) == lockUnavailable || sqlState(err) == deadlock:
-			return dropped, nil
-		case err != nil:
-			return dropped, fmt.Errorf("drop old partitions: %w", err)
-		case len(names) == 0 && len(dropped) > 0:
-			return dropped, errors.Join(l.withoutTimeout(ctx, func(tx pgx.Tx) error { return trimDirectory(ctx, tx) }), l.deleteOldTallies(ctx, before))
-		case len(names) == 0:
-			return dropped, nil
-		}
-		dropped = append(dropped, names...)
-	}
 }
 
 const trimSQL = `DELETE FROM idem WHERE (tenant, key, nid) IN (

@@ -252,8 +252,8 @@ func TestMigrate_FunctionsSearchTheLedgersSchemaFirst(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil || n != 3 {
-		t.Errorf("got %d functions, %v, want 3", n, err)
+	if err != nil || n != 4 {
+		t.Errorf("got %d functions, %v, want 4", n, err)
 	}
 }
 
@@ -272,7 +272,7 @@ func TestRoles_FunctionsAreNotForEverybody(t *testing.T) {
 	owner := pooledDatabase(t)
 	nodeRoleURL(t, owner)
 	const callable = `SELECT count(*) FROM pg_proc p, aclexplode(p.proacl) a
-		WHERE p.proname IN ('make_partitions', 'drop_partitions', 'erase_notifications') AND a.grantee = 0`
+		WHERE p.proname IN ('make_partitions', 'drop_partitions', 'erase_notifications', 'delete_expired_records') AND a.grantee = 0`
 	var n int
 	if err := connectDirectly(t, owner).QueryRow(t.Context(), callable).Scan(&n); err != nil || n != 0 {
 		t.Errorf("got %d functions that everybody may call, %v; want none", n, err)

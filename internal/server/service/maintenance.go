@@ -45,11 +45,12 @@ func maintainSQLite(ctx context.Context, l *sqlite.Ledger, c *config.Settings, l
 	enforceRetention(ctx, l.ExpireRecords, c.RecordsKept, log)
 }
 
-// maintainPostgres removes old content, and drops old records every hour, until ctx ends.
+// maintainPostgres removes old content and records, and drops old partitions every hour, until ctx ends.
 func maintainPostgres(ctx context.Context, l *postgres.Ledger, c *config.Settings, log *slog.Logger) {
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
 	jobs.Go(func() { enforceRetention(ctx, l.ExpireContent, c.ContentKept, log) })
+	jobs.Go(func() { enforceRetention(ctx, l.ExpireRecords, c.RecordsKept, log) })
 	tick := time.NewTicker(time.Hour)
 	defer tick.Stop()
 	for {

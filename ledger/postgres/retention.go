@@ -1,0 +1,62 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// Drop drops daily partitions older than keep and returns their names. It skips days
+// with unfinished deliveries or retained idempotency keys, and leaves busy tables for
+// the next call. If nodes call it concurrently, only one does the work.
+func (l *Ledger) Drop(ctx context.Context, keep time.Duration) (dropped []string, err error) {
+	const day = `SELECT drop_partitions($1::date)`
+	now, err := l.readNow(ctx)
+	if err != nil {
+		return nil, err
+	}
+	before := firstRetainedDay(now, keep)
+	for {
+		var names []string
+		err := l.withoutTimeout(ctx, func(tx pgx.Tx) error { // scans all idempotency keys
+			rows, err := tx.Query(ctx, day, before)
+			if err == nil {
+				names, err = pgx.CollectRows(rows, pgx.RowTo[string])
+			}
+			return err
+		})
+		switch {
+		case sqlState(err) == lockUnavailable || sqlState(err) == deadlock:
+			return dropped, nil
+		case err != nil:
+			return dropped, fmt.Errorf("drop old partitions: %w", err)
+		case len(names) > 0:
+			dropped = append(dropped, names...)
+		case len(dropped) > 0 || l.jobs.startIfDue("old index", now, 24*time.Hour): // every old day may be held
+			return dropped, errors.Join(l.trimDirectory(ctx, before), l.deleteOldTallies(ctx, before))
+		default:
+			return dropped, nil
+		}
+	}
+}
+
+// ExpireRecords deletes some finished notifications whose idempotency keys have expired, on the days older than keep
+// that Drop has skipped. Call it again while more is true. If nodes call it concurrently, only one does the work.
+func (l *Ledger) ExpireRecords(ctx context.Context, keep time.Duration) (more bool, err error) {
+	const batch = 1000
+	now, err := l.readNow(ctx)
+	if err != nil {
+		return false, err
+	}
+	if err := l.reads.QueryRow(ctx, `SELECT delete_expired_records($1::date, $2, $3)`, firstRetainedDay(now, keep), now, batch).Scan(&more); err != nil {
+		return false, fmt.Errorf("delete old records: %w", err)
+	}
+	return more, nil
+}
+
+func firstRetainedDay(now time.Time, keep time.Duration) time.Time {
+	return now.Add(-keep).UTC().Truncate(24 * time.Hour)
+}

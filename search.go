@@ -24,6 +24,8 @@ type Filter struct {
 	Account string
 	// EndedSince (inclusive) and EndedUntil (exclusive) limit the end time.
 	EndedSince, EndedUntil time.Time
+	// ActiveSince excludes the deliveries that ended before it.
+	ActiveSince time.Time
 	// Unhandled excludes deliveries that were redriven or resolved as not sent.
 	Unhandled bool
 	// Unreached matches the deliveries of finished send_first notifications that reached
@@ -42,6 +44,7 @@ type Filter struct {
 func (f *Filter) Picks(d *DeliveryState) bool {
 	return (f.Channel == "" || f.Channel == d.Channel) && (f.Account == "" || f.Account == d.Account) &&
 		(f.State == "" || f.State == d.State) && (f.Reason == "" || f.Reason == d.Reason) && !(f.Unfinished && d.State.Finished()) &&
+		!(d.State.Finished() && d.EndedAt.Before(f.ActiveSince)) &&
 		(!f.BoundsEnd() || f.matchesEndTime(d.EndedAt)) && !(f.Unhandled && (d.hasAction(ActNotSent) || d.hasAction(ActRedrive)))
 }
 
@@ -70,7 +73,8 @@ type Search struct {
 	// Limit is the maximum page size.
 	Limit int
 	// OlderUnfinished also includes notifications accepted before Filter.Since if they have a
-	// matching unfinished delivery. The engine implements this; ledgers ignore it.
+	// matching unfinished delivery. In a search by recipient, address or failure, a delivery that
+	// ended after Filter.Since counts too. The engine implements this; ledgers ignore it.
 	OlderUnfinished bool
 	// Collect is an optional callback that receives each matching delivery, so that a bulk
 	// action need not read it again. Only identifiers, RedriveOf, Order and the fields that a

@@ -140,8 +140,8 @@ func TestActions_ByFilter(t *testing.T) {
 		t.Errorf("got the resolution %+v and the redrive %+v", d.resolution, d.redrive)
 	}
 	s.doRequest("POST", "/v1/redrives", `{"filter":{"state":"dead"}}`)
-	if ago := time.Since(d.selection.Since); ago < 167*time.Hour || ago > 169*time.Hour {
-		t.Errorf("without since: got those of the last %v, want a week", ago)
+	if ago := time.Since(d.selection.EndedSince); ago < 167*time.Hour || ago > 169*time.Hour || !d.selection.Since.IsZero() {
+		t.Errorf("without since: got those accepted since %v that ended in the last %v, want any time and a week", d.selection.Since, ago)
 	}
 }
 

@@ -48,14 +48,13 @@ func (g group) ID() string {
 // SearchPath returns the search for the group's notifications.
 func (g group) SearchPath() string {
 	return link(searchPath, "type", g.Type, "channel", string(g.Channel), "account", g.Account, "state", string(g.State),
-		"reason", string(g.Reason), "within", "30d", "ended", g.Hour.UTC().Format(time.RFC3339))
+		"reason", string(g.Reason), "within", anyTime, "ended", g.Hour.UTC().Format(time.RFC3339))
 }
 
 // filter selects exactly the group's deliveries.
 func (g group) filter() *notifier.Filter {
-	const maxLifetime = 30 * 24 * time.Hour
 	return &notifier.Filter{Type: g.Type, Channel: g.Channel, Account: g.Account, State: g.State, Reason: g.Reason,
-		Since: g.Hour.Add(-maxLifetime), Until: g.End(), EndedSince: g.Hour, EndedUntil: g.End(), Unhandled: true, Unreached: g.isUnreached()}
+		Since: epoch, Until: g.End(), EndedSince: g.Hour, EndedUntil: g.End(), Unhandled: true, Unreached: g.isUnreached()}
 }
 
 func parseGroupID(id string) (g group, err error) {

@@ -126,7 +126,7 @@ func TestSearch(t *testing.T) {
 	s.get(t, "/notifications?"+day(0)).wantText(t, http.StatusOK, "Accepted on "+n.AcceptedAt.UTC().Format("2 Jan 2006")+", newest first", "sent price_drop u_42 apns sent 1 price_drop/u_42")
 	s.get(t, "/notifications?day=monday").wantText(t, http.StatusOK, "Day: must be a date such as 20")
 	s.get(t, "/notifications?ended=noon").wantText(t, http.StatusOK, "Ended: must be a time such as 20")
-	s.get(t, "/notifications?within=year").wantText(t, http.StatusOK, "Within: must be one of 15m, 1h, 6h, 24h, 7d, 30d.")
+	s.get(t, "/notifications?within=year").wantText(t, http.StatusOK, "Within: must be one of 15m, 1h, 6h, 24h, 7d, 30d, all.")
 	s.get(t, "/notifications?cursor=x").wantText(t, http.StatusOK, "Cursor: must be the next_cursor of the previous page.")
 }
 

@@ -24,9 +24,9 @@ func newRecipientView(recipient string, of notifier.ID) recipientView {
 	switch {
 	case recipient == "":
 	case v.Name == recipient:
-		v.NotificationsPath, v.SuppressionsPath = link(searchPath, "q", recipient, "within", "30d"), link(suppressionsPath, "recipient", recipient)
+		v.NotificationsPath, v.SuppressionsPath = link(searchPath, "q", recipient, "within", anyTime), link(suppressionsPath, "recipient", recipient)
 	case !of.IsZero():
-		v.NotificationsPath, v.SuppressionsPath = link(searchPath, recipientOf, of.String(), "within", "30d"), link(suppressionsPath, recipientOf, of.String())
+		v.NotificationsPath, v.SuppressionsPath = link(searchPath, recipientOf, of.String(), "within", anyTime), link(suppressionsPath, recipientOf, of.String())
 	}
 	return v
 }

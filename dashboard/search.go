@@ -17,7 +17,14 @@ const pageSize = 50
 var searchRanges = []period{
 	{"15m", "Last 15 min", 15 * time.Minute}, {"1h", "Last hour", time.Hour}, {"6h", "Last 6 hours", 6 * time.Hour},
 	{"24h", "Last 24 hours", 24 * time.Hour}, {"7d", "Last 7 days", calls.DefaultSearchRange}, {"30d", "Last 30 days", 30 * 24 * time.Hour},
+	{anyTime, "Any time", 0},
 }
+
+// anyTime is the range for links that must include reminders, which end up to 400 days after they were accepted.
+const anyTime = "all"
+
+// epoch is a Filter.Since that sets no limit. The zero time would select the default range.
+var epoch = time.Unix(0, 0)
 
 type searchPage struct {
 	Query  url.Values
@@ -150,6 +157,8 @@ func parseFilter(q url.Values, now time.Time) (f notifier.Filter, scope string, 
 		f.Until, scope = f.Since.AddDate(0, 0, 1), "Accepted on "+f.Since.Format("2 Jan 2006")
 	case err != nil:
 		return f, "", err
+	case within.Value == anyTime:
+		f.Since, scope = epoch, "Accepted at any time"
 	case within.length != calls.DefaultSearchRange:
 		f.Since = now.Add(-within.length)
 	case f.Fanout != "":

@@ -55,7 +55,7 @@ func (w *work) callProvider() (channels.Result, notifier.Attempt) {
 		StartedAt: e.ledger.Clock.FromLocal(w.callStart), Outcome: res.Outcome, Reason: res.Reason,
 		ProviderStatus: res.ProviderStatus, ProviderID: res.ProviderID,
 	}
-	if res.Outcome == notifier.OutcomeSent && l.Maybe == 0 && e.pauses.AffectedByRewind(l.AcceptedAt) {
+	if res.Outcome == notifier.OutcomeSent && l.Maybe == 0 && e.pauses.AffectedByRewind(earliestSend(&l.Delivery)) {
 		// The ledger shows no earlier send, but it has lost commits, so this may be a duplicate.
 		e.stats.RecordPossibleDuplicate(l.Type, l.Lane.Channel, stats.CauseRewound)
 		a.Reason = notifier.ReasonLedgerRewound
@@ -160,4 +160,12 @@ func (w *work) startRenewing() (stop func()) {
 		mu.Unlock()
 		renewals.Wait()
 	}
+}
+
+// earliestSend returns the time before which neither d nor a lost copy of it can have been sent.
+func earliestSend(d *notifier.Delivery) time.Time {
+	if d.RedriveOf != (notifier.DeliveryID{}) {
+		return d.AcceptedAt // an operator may have redriven the original before
+	}
+	return d.SendAt
 }

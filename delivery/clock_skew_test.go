@@ -77,7 +77,9 @@ var clockRows = []struct {
 	}},
 	{"a delivery accepted after a rewind pause is not a possible duplicate", func(t *testing.T, w *world, _ *sharedStore) {
 		p := w.pause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, Why: "a test"})
-		id := w.accept(newRequest("nudge", "before")).ID
+		id, reminder := w.accept(newRequest("nudge", "before")).ID, newRequest("nudge", "reminder")
+		reminder.SendAt = w.engine.LedgerTime().Add(10 * time.Second)
+		scheduled := w.accept(reminder).ID
 		<-time.After(time.Second)
 		w.resume(p.ID)
 		if got := w.firstAttempt(id).Reason; got != notifier.ReasonLedgerRewound {
@@ -85,6 +87,9 @@ var clockRows = []struct {
 		}
 		if got := w.firstAttempt(w.accept(newRequest("nudge", "after")).ID).Reason; got != notifier.ReasonNone {
 			t.Errorf("accepted afterwards: the reason is %q, want none", got)
+		}
+		if got := w.firstAttempt(scheduled).Reason; got != notifier.ReasonNone {
+			t.Errorf("due afterwards: the reason is %q, want none", got)
 		}
 	}},
 	{"an address that was dead and is registered again is another one", func(t *testing.T, w *world, _ *sharedStore) {

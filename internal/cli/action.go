@@ -49,7 +49,7 @@ func (c command) newAction(p *process) *action {
 		f.Func(name, usage, func(s string) error { return a.setFilter(name, s) })
 	}
 	for name, usage := range map[string]string{
-		"since": "select notifications accepted at or after this `time`, such as 2026-12-01T09:00:00Z or 2h for two hours ago (default: seven days; no limit for cancel)",
+		"since": "select notifications accepted at or after this `time`, such as 2026-12-01T09:00:00Z or 2h for two hours ago (default: deliveries that ended in the last seven days; no limit for cancel)",
 		"until": "select notifications accepted before this `time`, in the same format as -since",
 	} {
 		f.Func(name, usage, func(s string) error {

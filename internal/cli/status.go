@@ -108,6 +108,8 @@ func printDelivery(w io.Writer, d *notifier.DeliveryState, step string) {
 	fmt.Fprintf(w, "  %s that may have arrived", phrase.Count(d.PossibleEffects, "request"))
 	if d.NextAttemptAt != nil && !d.State.Finished() && d.Reason != notifier.ReasonNextChannel {
 		fmt.Fprintf(w, "  next attempt %s", formatTime(d.NextAttemptAt))
+	} else if d.State == notifier.StatePending && d.Reason == notifier.ReasonStale {
+		fmt.Fprint(w, "  will not be sent")
 	}
 	fmt.Fprintf(w, "\n  %s", d.ID)
 	if d.RedriveOf != (notifier.DeliveryID{}) {

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,12 +117,12 @@ const (
 	olderQueued  = `(SELECT q.nid, CASE q.status WHEN 0 THEN @waiting::boolean ELSE @sending::boolean END AS fits FROM lane l CROSS JOIN LATERAL (SELECT nid, status FROM q
 		WHERE (q.lane, q.nid) >= (l.id, @from::uuid) AND (q.lane, q.nid) < (l.id, @to::uuid)
 		ORDER BY q.lane DESC, q.nid DESC LIMIT @n) q WHERE @lanes::smallint[] IS NULL OR l.id = ANY (@lanes))`
-	olderEnded = `(SELECT nid, true AS fits FROM outcome WHERE (state, nid) >= (@ended::text, @from::uuid) AND (state, nid) < (@ended::text, @to::uuid)
+	olderEnded = `(SELECT nid, finished_at >= @endedSince AS fits FROM outcome WHERE (state, nid) >= (@ended::text, @from::uuid) AND (state, nid) < (@ended::text, @to::uuid)
 		AND state <> 'sent' AND nid >= @from AND nid < @to ORDER BY state DESC, nid DESC LIMIT @n)`
 	olderEvidence = `(SELECT e.nid, true AS fits FROM unnest(@said::text[]) s(kind) CROSS JOIN LATERAL (SELECT nid FROM evidence e
 		WHERE (e.kind, e.nid) >= (s.kind, @from::uuid) AND (e.kind, e.nid) < (s.kind, @to::uuid) AND e.nid >= @from AND e.nid < @to
 		ORDER BY e.kind DESC, e.nid DESC LIMIT @n) e)`
-	olderReason = `(SELECT nid, true AS fits FROM outcome WHERE (reason, nid) >= (@reason::text, @from::uuid) AND (reason, nid) < (@reason::text, @to::uuid)
+	olderReason = `(SELECT nid, finished_at >= @endedSince AS fits FROM outcome WHERE (reason, nid) >= (@reason::text, @from::uuid) AND (reason, nid) < (@reason::text, @to::uuid)
 			AND state <> 'sent' AND nid >= @from AND nid < @to ORDER BY reason DESC, nid DESC LIMIT @n)
 		UNION ALL (SELECT nid, true AS fits FROM evidence WHERE (reason, nid) >= (@reason::text, @from::uuid) AND (reason, nid) < (@reason::text, @to::uuid)
 			AND reason <> '' AND nid >= @from AND nid < @to ORDER BY reason DESC, nid DESC LIMIT @n)`
@@ -132,6 +133,7 @@ const (
 func (k *searchReader) Older(ctx context.Context, in ledger.Range, n int) (out ledger.Older, err error) {
 	args := pgx.NamedArgs{"from": [16]byte(in.From), "to": [16]byte(in.To), "n": n, "waiting": k.from.Waiting, "sending": k.from.Sending, "lanes": k.lanes,
 		"reason": k.from.Reason, "ended": k.from.Ended, "said": k.from.Said, "tenant": k.s.Tenant, "recipient": k.s.Recipient, "policies": k.policies}
+	args["endedSince"] = cmp.Or(k.s.EndedSince, k.s.ActiveSince)
 	var parts string
 	switch {
 	case k.from.All && k.s.Address != "":

@@ -79,7 +79,8 @@ const (
 			WHERE o.nid = d.nid AND o.ch = d.ch AND o.nid >= @low AND o.nid <= @high OFFSET 0) o ON true
 		LEFT JOIN LATERAL (SELECT CASE q.status WHEN 0 THEN 'pending' ELSE 'sending' END AS state, CASE q.status WHEN 0 THEN 'due' ELSE '' END AS reason, q.due
 			FROM q WHERE o.state IS NULL AND q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q ON true
-		LEFT JOIN LATERAL (SELECT 'pending' AS state, CASE WHEN r.due <= @now AND ` + ledger.ClockReasonsSQL + ` THEN 'due' ELSE reason END AS reason, r.due
+		LEFT JOIN LATERAL (SELECT 'pending' AS state, CASE WHEN r.due <= @now AND ` + ledger.ClockReasonsSQL + ` THEN 'due'
+				WHEN ` + supersededSQL + ` THEN 'stale' ELSE reason END AS reason, r.due
 			FROM later r WHERE o.state IS NULL AND r.nid = d.nid AND r.ch = d.ch OFFSET 0) w ON true`
 )
 

@@ -148,9 +148,14 @@ func (t *timeline) readOutcomes(ctx context.Context) error {
 	})
 }
 
+// supersededSQL is true if the row r of later waits for its due time, when Admit will find it stale.
+const supersededSQL = ledger.ClockReasonsSQL + ` AND (SELECT t.body LIKE '%"versioned":true%' FROM terms t WHERE t.id = r.terms)
+	AND (SELECT true FROM entity e WHERE e.nid = r.nid) IS NULL`
+
 // readWaiting reads the deliveries' rows in the later table.
 func (t *timeline) readWaiting(ctx context.Context) error {
-	const wait = `SELECT ch, due, CASE WHEN due <= $2 AND ` + ledger.ClockReasonsSQL + ` THEN 'due' ELSE reason END FROM later WHERE nid = s.id`
+	const wait = `SELECT ch, due, CASE WHEN due <= $2 AND ` + ledger.ClockReasonsSQL + ` THEN 'due'
+		WHEN ` + supersededSQL + ` THEN 'stale' ELSE reason END FROM later r WHERE nid = s.id`
 	var ch int
 	var due time.Time
 	var reason notifier.Reason

@@ -40,7 +40,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 				o.attempt_reason, o.maybe + (o.called AND o.outcome IN ('sent', 'unknown')), iif(o.called, o.owner, ''), ` + isCopySQL + ` FROM json_each(?) s
 			CROSS JOIN notification n ON n.n = s.value CROSS JOIN outcome o ON o.nid = n.nid CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
 			WHERE ? IN ('', l.channel)`
-		open = `SELECT q.nid, q.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + waitReason + `, '', due, 0, '', 0, '', ` + isCopySQL + ` FROM json_each(?) s
+		open = `SELECT q.nid, q.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + shownReasonSQL + `, '', due, 0, '', 0, '', ` + isCopySQL + ` FROM json_each(?) s
 			CROSS JOIN notification n ON n.n = s.value CROSS JOIN queue q ON q.nid = n.nid CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane
 			WHERE ? IN ('', l.channel)`
 	)

@@ -109,8 +109,13 @@ func (t *timeline) readOutcomes(ctx context.Context) error {
 	})
 }
 
+// shownReasonSQL is like waitReason for the row q of queue, but is stale if Admit will find the delivery superseded once it is due.
+const shownReasonSQL = `CASE WHEN timed AND due <= ? THEN 'due' WHEN ` + ledger.ClockReasonsSQL + `
+	AND (SELECT ` + termsSQL + ` ->> '$.versioned' FROM delivery v CROSS JOIN terms t ON t.id = v.terms WHERE v.d = q.d)
+	AND NOT EXISTS (SELECT 1 FROM entity e WHERE e.nid = q.nid) THEN 'stale' ELSE reason END`
+
 func (t *timeline) readQueued(ctx context.Context) error {
-	const open = `SELECT ch, fence, owner, state, ` + waitReason + `, due, leased_at FROM queue WHERE nid = ?`
+	const open = `SELECT ch, fence, owner, state, ` + shownReasonSQL + `, due, leased_at FROM queue q WHERE nid = ?`
 	return queryEachRow(ctx, t.tx, open, func(scan func(...any) error) error {
 		var (
 			ch            int

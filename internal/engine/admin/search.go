@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -38,14 +39,24 @@ func (s *Service) Search(ctx context.Context, q notifier.Search) (notifier.Page,
 }
 
 // searchPage returns one page of a search. If q.OlderUnfinished is set, the results within
-// the time range are followed by the unfinished notifications from before it.
+// the time range are followed by the unfinished notifications from before it. If an index covers
+// the search, those include the ones that finished since, such as reminders.
 func (s *Service) searchPage(ctx context.Context, q notifier.Search) (notifier.Page, error) {
 	page, err := s.ledger.Searcher.Search(ctx, q)
-	if err != nil || !page.Next.IsZero() || !q.OlderUnfinished || q.Since.IsZero() || q.State != "" && q.State.Finished() {
+	if err != nil || !page.Next.IsZero() || !q.OlderUnfinished || q.Since.IsZero() {
 		return page, err
 	}
+	failures := []notifier.State{notifier.StateDead, notifier.StateUnknown, notifier.StateExpired, notifier.StateRejected}
+	switch {
+	case q.Recipient != "" || q.Address != "" || slices.Contains(failures, q.State):
+		q.ActiveSince = q.Since
+	case q.State != "" && q.State.Finished():
+		return page, nil
+	default:
+		q.Unfinished = true
+	}
 	remaining := max(1, q.Limit) - len(page.IDs)
-	q.Since, q.Until, q.Unfinished, q.Limit = time.Time{}, q.Since, true, max(1, remaining)
+	q.Since, q.Until, q.Limit = time.Time{}, q.Since, max(1, remaining)
 	older, err := s.ledger.Searcher.Search(ctx, q)
 	switch {
 	case remaining > 0:

@@ -26,7 +26,7 @@ func (svc *Service) CancelAll(ctx context.Context, who *Caller, o *ActionParams)
 	if err != nil {
 		return notifier.Acted{}, err
 	}
-	s.Since = o.Filter.Since // no default: a delivery can be scheduled weeks ahead
+	s.Since, s.EndedSince = o.Filter.Since, o.Filter.EndedSince // no default: a delivery can be scheduled months ahead
 	if f != nil && !o.DryRun && selectsWholeFanout(*o.Filter, f) {
 		if err := svc.Fanouts.Cancel(f, who.newCancellation(o.Why)); err != nil {
 			return notifier.Acted{}, err
@@ -83,8 +83,8 @@ func (svc *Service) buildSelection(ctx context.Context, who *Caller, o *ActionPa
 	if err != nil {
 		return notifier.Selection{}, nil, err
 	}
-	if s.Since.IsZero() {
-		s.Since = time.Now().Add(-DefaultSearchRange)
+	if s.Since.IsZero() && s.EndedSince.IsZero() { // a delivery can end a year after it was accepted
+		s.EndedSince = time.Now().Add(-DefaultSearchRange)
 	}
 	return s, f, who.RequireType(s.Type)
 }

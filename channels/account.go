@@ -40,6 +40,9 @@ type AccountConfig struct {
 	Breaker     BreakerConfig `yaml:"breaker"`
 	// Failover is omitted from JSON, so that changing it does not count as a change of the connection settings.
 	Failover FailoverConfig `yaml:"failover" json:"-"`
+	// Tenants restricts the account to the listed tenants, and makes it their default. Nil means that all tenants share
+	// the account. It is a pointer so that AccountConfig is comparable.
+	Tenants *[]string `yaml:"tenants" json:"-"`
 }
 
 // BreakerConfig configures the circuit breaker, which suspends requests to a

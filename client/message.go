@@ -74,6 +74,8 @@ type Email struct {
 	Name    string `json:"name,omitempty"`
 	// Role makes the address a To, Cc or Bcc recipient.
 	Role notifier.Role `json:"role,omitempty"`
+	// Account overrides the policy's provider account.
+	Account string `json:"account,omitempty"`
 }
 
 // Phone is an SMS address. Account and RegisteredAt are as in Device.

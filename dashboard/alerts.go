@@ -48,7 +48,7 @@ func (d *Dashboard) collectAlerts(v *request, queue func() (*queueView, error)) 
 	for _, p := range d.listDegradations(v) {
 		all = append(all, healthAlert(p.Blocking, p.Problem))
 	}
-	all = append(all, d.accountAlerts(v.now)...)
+	all = append(all, accountAlerts(d.visibleAccounts(v), v.now)...)
 	if q, err := queue(); d.sectionError(v, err) != "" {
 		all = append(all, healthAlert(false, "The queue could not be read"))
 	} else if q != nil {
@@ -83,8 +83,8 @@ func (d *Dashboard) pauseAlerts(v *request) (all []alert) {
 	return all
 }
 
-func (d *Dashboard) accountAlerts(now time.Time) (all []alert) {
-	for _, a := range d.accounts() {
+func accountAlerts(accounts []notifier.AccountView, now time.Time) (all []alert) {
+	for _, a := range accounts {
 		if a.State == notifier.AccountWorking && a.LastResponse == "" {
 			continue
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 // degradation explains a degraded component.
@@ -66,4 +67,13 @@ func (d *Dashboard) accounts() []notifier.AccountView {
 		return nil
 	}
 	return d.cfg.Accounts.AccountViews()
+}
+
+// visibleAccounts omits the accounts of other tenants, unless the caller may read the metrics, which cover all tenants.
+func (d *Dashboard) visibleAccounts(v *request) []notifier.AccountView {
+	if d.cfg.Inspector == nil || d.cfg.Inspector.Rules() == nil || v.who.May(calls.ReadMetrics) {
+		return d.accounts()
+	}
+	access := d.cfg.Inspector.Rules().Access
+	return slices.DeleteFunc(slices.Clone(d.accounts()), func(a notifier.AccountView) bool { return !access[a.Channel].Allows(v.who.Tenant, a.Name) })
 }

@@ -38,7 +38,7 @@ func (d *Dashboard) showOverview(v *request) (result, error) {
 	queue := async(func() (*queueView, error) { return d.loadQueue(v) })
 	alerts := d.collectAlerts(v, queue)
 	visible := min(len(alerts), maxAlerts)
-	body := &overviewPage{Alerts: alerts[:visible], MoreAlerts: alerts[visible:], Range: selected, Ranges: overviewRanges, Accounts: d.accounts()}
+	body := &overviewPage{Alerts: alerts[:visible], MoreAlerts: alerts[visible:], Range: selected, Ranges: overviewRanges, Accounts: d.visibleAccounts(v)}
 	if q, err := queue(); err == nil && q != nil && q.Counted { // collectAlerts reports the error
 		body.Queue = q
 	}

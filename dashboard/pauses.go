@@ -36,7 +36,7 @@ func (d *Dashboard) showPauses(v *request) (result, error) {
 		}
 	}
 	feed := async(func() (*events.Status, error) { return d.eventStatus(v) })
-	body := &pausesPage{Problems: d.listDegradations(v), Accounts: d.accounts(), Types: d.allowedTypes(v.who), Durations: pauseDurations}
+	body := &pausesPage{Problems: d.listDegradations(v), Accounts: d.visibleAccounts(v), Types: d.allowedTypes(v.who), Durations: pauseDurations}
 	if typ := v.URL.Query().Get("type"); slices.Contains(body.Types, typ) {
 		body.Type = typ
 	}

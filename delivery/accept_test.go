@@ -141,7 +141,7 @@ func TestAccept_Invalid(t *testing.T) {
 				r.To[notifier.ChannelAPNs] = append(r.To[notifier.ChannelAPNs], notifier.Address{Value: strconv.Itoa(i)})
 			}
 		}, notifier.CodePayloadTooLarge, "to"},
-		{"too far ahead", func(r *notifier.Request) { r.SendAt = time.Now().Add(85 * time.Hour) }, notifier.CodeInvalid, "send_at"},
+		{"too far ahead", func(r *notifier.Request) { r.SendAt = time.Now().Add(401 * 24 * time.Hour) }, notifier.CodeInvalid, "send_at"},
 		{"expired", func(r *notifier.Request) { r.ExpiresAt = time.Now().Add(-time.Second) }, notifier.CodeInvalid, "expires_at"},
 	} {
 		req := newRequest("nudge", "refused")

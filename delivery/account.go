@@ -28,6 +28,8 @@ type Account struct {
 	Breaker     Breaker
 	// Failover optionally names a backup for an email or SMS account. See also [Engine.ForceFailover].
 	Failover channels.FailoverConfig
+	// Tenants, if not nil, restricts the account to the listed tenants. They use it unless a policy or address names another.
+	Tenants *[]string
 }
 
 // DefaultMaxInFlight is the default limit on an account's concurrent calls.

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -22,7 +23,7 @@ const probeYield = 20 * time.Millisecond
 // linkBackups connects the accounts that have a failover setting to their backups.
 func linkBackups(cfg *Config, accounts map[account.Key]*liveAccount) error {
 	for ch, byName := range cfg.Accounts {
-		backupOf := map[string]string{}
+		backupOf, access := map[string]string{}, newAccountAccess(byName)
 		for name, a := range byName {
 			backupOf[name] = a.Failover.To
 		}
@@ -31,7 +32,7 @@ func linkBackups(cfg *Config, accounts map[account.Key]*liveAccount) error {
 				continue
 			}
 			primary := accounts[account.Key{Channel: ch, Name: name}]
-			if err := account.CheckBackup(ch, name, backupOf); err != nil {
+			if err := cmp.Or(account.CheckBackup(ch, name, backupOf), access.CheckBackup(name)); err != nil {
 				return fmt.Errorf("account %s: %w", primary.key, err)
 			}
 			backup := accounts[account.Key{Channel: ch, Name: a.Failover.To}]

@@ -17,18 +17,25 @@ import (
 // them in cfg ensures that no code reads outdated values after a reload.
 func extractRequestRules(cfg *Config) *request.Rules {
 	accounts := make(map[notifier.Channel]map[string]channels.Channel, len(cfg.Accounts))
-	defaults := map[notifier.Channel]string{}
+	access := map[notifier.Channel]request.AccountAccess{}
 	for ch, byName := range cfg.Accounts {
 		accounts[ch] = make(map[string]channels.Channel, len(byName))
-		backupOf := map[string]string{}
 		for name, a := range byName {
-			accounts[ch][name], backupOf[name] = a.Channel, a.Failover.To
+			accounts[ch][name] = a.Channel
 		}
-		defaults[ch] = request.DefaultAccount(backupOf)
+		access[ch] = newAccountAccess(byName)
 	}
-	rules := &request.Rules{Policies: cfg.Policies, Templates: cfg.Templates, Kinds: cfg.Kinds, Accounts: accounts, Defaults: defaults, PublicURL: cfg.PublicURL}
+	rules := &request.Rules{Policies: cfg.Policies, Templates: cfg.Templates, Kinds: cfg.Kinds, Accounts: accounts, Access: access, PublicURL: cfg.PublicURL}
 	cfg.Policies, cfg.Templates, cfg.Kinds, cfg.Accounts, cfg.PublicURL = nil, nil, nil, nil, ""
 	return rules
+}
+
+func newAccountAccess(accounts map[string]Account) request.AccountAccess {
+	uses := make(map[string]request.AccountUse, len(accounts))
+	for name, a := range accounts {
+		uses[name] = request.AccountUse{Backup: a.Failover.To, Tenants: a.Tenants}
+	}
+	return request.NewAccountAccess(uses)
 }
 
 // Policies returns the policies that currently apply to new requests.

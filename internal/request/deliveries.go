@@ -235,17 +235,11 @@ func hasSecretData(p *policy.Policy) bool {
 
 // setAddress sets a delivery's address and account, and the fields that depend on them.
 func (r *Rules) setAddress(d *notifier.Delivery, pc *policy.Channel, a *addressEntry, now time.Time) error {
-	accounts := r.Accounts[pc.Channel]
-	name := cmp.Or(a.Account, pc.Account, r.Defaults[pc.Channel])
-	if name == "" && len(accounts) == 1 {
-		for only := range accounts {
-			name = only
-		}
-	}
-	account, ok := accounts[name]
-	if !ok {
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: a.fieldPath() + ".account",
-			Message: fmt.Sprintf("unknown account %q for channel %s; available accounts: %s", name, pc.Channel, strings.Join(slices.Sorted(maps.Keys(accounts)), ", "))}
+	access := r.Access[pc.Channel]
+	name := cmp.Or(a.Account, pc.Account, access.Default(d.Tenant))
+	account, ok := r.Accounts[pc.Channel][name]
+	if !ok || !access.Allows(d.Tenant, name) {
+		return r.unknownAccountError(d.Tenant, name, a)
 	}
 	if c, ok := account.(channels.AddressChecker); ok {
 		if err := c.CheckAddress(a.Address); err != nil {
@@ -273,6 +267,18 @@ func (r *Rules) setAddress(d *notifier.Delivery, pc *policy.Channel, a *addressE
 		d.CollapseID = d.EffectKey
 	}
 	return nil
+}
+
+// unknownAccountError returns the same error for another tenant's account as for one that does not exist. name is
+// empty if the tenant has no default account.
+func (r *Rules) unknownAccountError(tenant, name string, a *addressEntry) error {
+	available := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Accounts[a.channel])), func(other string) bool { return !r.Access[a.channel].Allows(tenant, other) })
+	problem := fmt.Sprintf("unknown account %q", name)
+	if name == "" {
+		problem = "this tenant has no default account"
+	}
+	return invalidField(a.fieldPath()+".account",
+		fmt.Sprintf("%s for channel %s; available accounts: %s", problem, a.channel, cmp.Or(strings.Join(available, ", "), "none")))
 }
 
 // withFieldPrefix adds an address's path to the field of its error.

@@ -71,7 +71,7 @@ func TestCheck(t *testing.T) {
 		{"secret too long", to(notifier.ChannelWebhook, notifier.Address{Value: "a", Secret: longString(129)}), invalid, "to.webhook[0].secret"},
 		{"account too long", to(notifier.ChannelSMS, notifier.Address{Value: "a", Account: longString(129)}), invalid, "to.sms[0].account"},
 		{"no address", to(notifier.ChannelEmail, notifier.Address{Name: "Ann"}), ok, ""},
-		{"field of another channel", to(notifier.ChannelEmail, notifier.Address{Value: "a", Account: "main"}), unknown, "to.email[0].account"},
+		{"field of another channel", to(notifier.ChannelWebhook, notifier.Address{Value: "a", Account: "main"}), unknown, "to.webhook[0].account"},
 		{"time of another channel", to(notifier.ChannelEmail, notifier.Address{Value: "a", RegisteredAt: now}), unknown, "to.email[0].registered_at"},
 		{"registered too early", to(notifier.ChannelSMS, notifier.Address{Value: "a", RegisteredAt: time.Unix(0, 0)}), invalid, "to.sms[0].registered_at"},
 		{"the same, registered later", to(notifier.ChannelSMS, notifier.Address{Value: "a"}, notifier.Address{Value: "a", RegisteredAt: now}), ok, ""},

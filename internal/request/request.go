@@ -28,8 +28,8 @@ type Rules struct {
 	Kinds     map[notifier.Channel]channels.Kind
 	// Accounts are the channels' accounts by name. Only Intent needs them.
 	Accounts map[notifier.Channel]map[string]channels.Channel
-	// Defaults holds the result of DefaultAccount for each channel. A channel with one account needs no entry.
-	Defaults map[notifier.Channel]string
+	// Access determines the accounts that each tenant uses.
+	Access map[notifier.Channel]AccountAccess
 	// PublicURL is the base URL of links in emails, without a trailing slash.
 	PublicURL string
 }
@@ -71,7 +71,7 @@ func (r *Rules) Intent(req *notifier.Request, now, nodeNow time.Time) (in notifi
 		if !now.Before(closes) {
 			return in, nil, &notifier.Error{Code: notifier.CodeStateConflict, Field: "key", Message: "the fan-out has closed"}
 		}
-		in.KeepFor = max(in.KeepFor, closes.Sub(now)) // dedupe_window may have been shortened
+		in.KeepFor = max(in.KeepFor, closes.Sub(cmp.Or(in.SendAt, now))) // dedupe_window may have been shortened
 	}
 	if req.Version > 0 {
 		in.Entity, in.Version = entityDigest(p, req), req.Version

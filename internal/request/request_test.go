@@ -79,6 +79,7 @@ func newTestRules(t testing.TB) *Rules {
 			notifier.ChannelAPNs:  {"shop": fakeAccount{}, "other": fakeAccount{}},
 			notifier.ChannelEmail: {"main": fakeAccount{}},
 		},
+		Access: map[notifier.Channel]AccountAccess{notifier.ChannelEmail: NewAccountAccess(map[string]AccountUse{"main": {}})},
 	}
 }
 
@@ -149,8 +150,8 @@ func TestIntent_Times(t *testing.T) {
 		{name: "none", wantUntil: 2 * hour},
 		{name: "sent later", send: hour, wantSend: hour, wantUntil: 3 * hour},
 		{name: "to be sent before now", send: -hour, wantUntil: 2 * hour},
-		{name: "half of the window ahead", send: 24 * hour, wantSend: 24 * hour, wantUntil: 26 * hour},
-		{name: "further ahead", send: 24*hour + 1, field: "send_at"},
+		{name: "400 days ahead", send: 400 * day, wantSend: 400 * day, wantUntil: 400*day + 2*hour},
+		{name: "further ahead", send: 400*day + 1, field: "send_at"},
 		{name: "expires sooner", expires: hour, wantUntil: hour},
 		{name: "expires later than the policy has it", send: hour, expires: 4 * hour, wantSend: hour, wantUntil: 3 * hour, shortened: true},
 		{name: "expired", expires: -1, field: "expires_at"},

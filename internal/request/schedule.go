@@ -8,13 +8,20 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
+const (
+	day = 24 * time.Hour
+	// maxAhead is how far ahead send_at may be, unless half of the type's dedupe_window is longer. It allows for a yearly
+	// reminder. Idempotency keys are kept from send_at, so the limit does not affect replays.
+	maxAhead = 400 * day
+)
+
 // setSchedule validates the request's times against the policy and sets in.SendAt and in.ExpiresAt. If the request's
 // expiry is later than the policy allows, the policy's applies and shortened is true.
 func setSchedule(in *notifier.Intent, p *policy.Policy, req *notifier.Request, now time.Time) (shortened bool, err error) {
-	if ahead := p.DedupeWindow / 2; req.SendAt.After(now.Add(ahead)) {
+	if ahead := max(maxAhead, p.DedupeWindow/2); req.SendAt.After(now.Add(ahead)) {
 		// Keep this wording: the relay matches it in responses from releases that lack not_before.
 		return false, &notifier.Error{Code: notifier.CodeInvalid, Field: "send_at",
-			Message: fmt.Sprintf("send_at must be at most %s in the future (half of the type's dedupe_window)", ahead),
+			Message: fmt.Sprintf("send_at must be at most %d days in the future", ahead/day),
 			Details: map[string]any{"not_before": formatTime(req.SendAt.Add(-ahead).Add(time.Second - 1))}} // rounded up
 	}
 	due := now

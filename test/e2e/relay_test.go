@@ -216,7 +216,7 @@ func TestRelay_LateEarlyAndLargeRows(t *testing.T) {
 	}{
 		"late":      {created: now.Add(-2 * time.Hour), want: "dead invalid (created_at)"},
 		"scheduled": {created: now.Add(-2 * time.Hour), sendAt: now.Add(-time.Minute), want: "accepted"},
-		"early":     {created: now, sendAt: now.AddDate(0, 0, 6), want: "pending held"},
+		"early":     {created: now, sendAt: now.AddDate(0, 0, 402), want: "pending held"},
 		"receipt":   {created: now, fileBytes: 200_000, want: "accepted"},
 		"large":     {created: now, fileBytes: 3_500_000, want: "accepted"}, // too large for a batch in base64
 		"too-large": {created: now, fileBytes: 5_000_001, want: "dead payload_too_large"},
@@ -253,7 +253,7 @@ func TestRelay_LateEarlyAndLargeRows(t *testing.T) {
 	}
 	checkRows()
 	var dueInTime bool
-	err := source.Pool.QueryRow(t.Context(), `SELECT due_at < now() + interval '5 days' FROM notifier_outbox WHERE state = 'pending'`).Scan(&dueInTime)
+	err := source.Pool.QueryRow(t.Context(), `SELECT due_at < now() + interval '400 days' FROM notifier_outbox WHERE state = 'pending'`).Scan(&dueInTime)
 	if !dueInTime || r.countResults("held") != 1 {
 		t.Errorf("got %d held rows, due before send_at: %t, %v; want one that is", r.countResults("held"), dueInTime, err)
 	}

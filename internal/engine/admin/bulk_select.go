@@ -15,18 +15,18 @@ import (
 // target is a delivery as it was when an action selected it. The ledger checks its state
 // again in the action's commit.
 type target struct {
-	id                notifier.DeliveryID
-	typ, key, account string
-	order             notifier.Order
-	channel           notifier.Channel
-	state             notifier.State
-	reason            notifier.Reason
+	id                        notifier.DeliveryID
+	tenant, typ, key, account string
+	order                     notifier.Order
+	channel                   notifier.Channel
+	state                     notifier.State
+	reason                    notifier.Reason
 	// redrivenAt is the time of the operator's redrive that led to the delivery, or zero if there was none.
 	endedAt, redrivenAt time.Time
 }
 
 func newTarget(n *notifier.Notification, d *notifier.DeliveryState) target {
-	return target{id: d.ID, typ: n.Type, key: n.Key, account: d.Account, order: n.Order, channel: d.Channel,
+	return target{id: d.ID, tenant: n.Tenant, typ: n.Type, key: n.Key, account: d.Account, order: n.Order, channel: d.Channel,
 		state: d.State, reason: d.Reason, endedAt: d.EndedAt, redrivenAt: lastRedriveBefore(n, d)}
 }
 
@@ -65,7 +65,7 @@ func (s *Service) loadTarget(ctx context.Context, id notifier.DeliveryID) ([]tar
 	if err != nil {
 		return nil, store.ReadError(err)
 	}
-	return []target{newTarget(&notifier.Notification{Type: d.Type, Order: d.Order}, state)}, nil
+	return []target{newTarget(&notifier.Notification{Tenant: d.Tenant, Type: d.Type, Order: d.Order}, state)}, nil
 }
 
 // selectPage returns the matching deliveries of one page of a search, and the page's cursor. They are ordered oldest

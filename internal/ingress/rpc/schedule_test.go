@@ -24,7 +24,7 @@ func TestSend_TooLateOrTooEarly(t *testing.T) {
 		if got := send("k", late); got["field"] != "created_at" || got["expired_at"] != "2001-01-01T01:00:00Z" || got["not_before"] != "" {
 			t.Errorf("%s, too late: got %v", api, got)
 		}
-		if got := send("k", early); got["field"] != "send_at" || got["not_before"] != "2199-01-01T00:00:01Z" {
+		if got := send("k", early); got["field"] != "send_at" || got["not_before"] != "2197-11-30T12:00:01Z" {
 			t.Errorf("%s, too early: got %v", api, got)
 		}
 		created := time.Now().Add(-time.Minute).UTC().Truncate(time.Second)

@@ -72,7 +72,7 @@ var Rows = map[notifier.Channel]Row{
 		// timeout causes duplicates (RFC 1047).
 		SendTimeout:  12 * time.Minute,
 		ShowsRepeats: true,
-		Address:      Address{Value: "address", MaxBytes: 320, Also: []AddressField{FieldName, FieldRole}},
+		Address:      Address{Value: "address", MaxBytes: 320, Also: []AddressField{FieldName, FieldRole, FieldAccount}},
 		Template: Template{
 			Fields: []TemplateField{{"subject", HoldsLine}, {"text", HoldsText}, {"html", HoldsPage}, {"from", HoldsMailbox}, {"reply_to", HoldsMailbox},
 				HeadersField, {"html_file", HoldsSetting}, {"html_layout", HoldsSetting}, {"text_layout", HoldsSetting}, LocaleField},

@@ -109,7 +109,7 @@ func keyFile(c any) string {
 }
 
 // withReloaded returns the accounts of c with their settings from next. The engine fixes the set
-// of accounts and their limits at startup, so those are kept.
+// of accounts, their limits and their tenants at startup, so those are kept.
 func (c *Channels) withReloaded(next *Channels) Channels {
 	return Channels{
 		APNs:    updateAccounts(c.APNs, next.APNs, func(a *apns.Config) *channels.AccountConfig { return &a.AccountConfig }),
@@ -127,6 +127,7 @@ func updateAccounts[C any](running, next map[string]C, common func(*C) *channels
 		if a, ok := next[name]; ok {
 			to, from := common(&a), common(&old)
 			to.MaxInFlight, to.MaxPerSecond, to.RetryBudget, to.Breaker = from.MaxInFlight, from.MaxPerSecond, from.RetryBudget, from.Breaker
+			to.Tenants = from.Tenants
 			updated[name] = a
 		}
 	}

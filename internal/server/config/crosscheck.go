@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -163,23 +162,45 @@ func (c *crossChecker) checkAccount(p *policy.Policy, i int, configured Channel)
 	case len(names) == 0 && c.accountsFailedToDecode(ch.Channel):
 	case len(names) == 0:
 		c.found = append(c.found, p.Problem(at("channels", i), "channels[%d]: no account for %s is configured; add one under %s", i, ch.Channel, where))
-	case ch.Account == "" && slices.ContainsFunc(names, backupSkipped): // the default account is unknown
-	case ch.Account == "" && configured.DefaultAccount() == "":
-		c.found = append(c.found, p.Problem(at("channels", i), "channels[%d]: %s has several accounts; select one with account: %s",
-			i, ch.Channel, strings.Join(names, " or ")))
-	case ch.Account != "" && !slices.Contains(names, ch.Account):
+	case ch.Account == "" && (slices.ContainsFunc(names, backupSkipped) || c.skipsTenants(configured)): // the default account is unknown
+	case ch.Account == "":
+		c.checkDefaultAccounts(p, i, configured)
+	case !slices.Contains(names, ch.Account):
 		c.found = append(c.found, p.Problem(at("channels", i, "account"), "channels[%d].account: unknown account %q for %s; allowed: %s, or add it under %s",
 			i, ch.Account, ch.Channel, strings.Join(names, ", "), where))
 	default:
-		name := cmp.Or(ch.Account, configured.DefaultAccount())
-		if p.Unknown == notifier.UnknownResendKeyed && !configured.Accounts[name].Keyed {
-			c.found = append(c.found, p.Warning(at("unknown"), "unknown: resend_keyed: account %s.%s has no key_window, so its unknown outcomes are not retried; only email and webhook accounts can set one",
-				ch.Channel, name))
+		c.checkUnknownRule(p, configured, ch.Account)
+	}
+}
+
+// checkDefaultAccounts checks the accounts that tenants use for the policy's channel i, which names none.
+func (c *crossChecker) checkDefaultAccounts(p *policy.Policy, i int, configured Channel) {
+	ch, access := p.Channels[i].Channel, configured.access()
+	checked := map[string]bool{"": true}
+	for _, tenant := range append([]string{""}, access.Owners()...) {
+		switch names := access.Candidates(tenant); {
+		case len(names) > 1 && tenant == "":
+			c.found = append(c.found, p.Problem(at("channels", i), "channels[%d]: %s has several accounts; select one with account: %s",
+				i, ch, strings.Join(names, " or ")))
+		case len(names) > 1:
+			c.found = append(c.found, p.Problem(at("channels", i), "channels[%d]: tenant %q has several %s accounts: %s; list it under the tenants of only one, or select one with account",
+				i, tenant, ch, strings.Join(names, ", ")))
+		case !checked[access.Default(tenant)]:
+			checked[names[0]] = true
+			c.checkUnknownRule(p, configured, names[0])
 		}
-		if p.Unknown == notifier.UnknownLookup && !configured.Accounts[name].LooksUp {
-			c.found = append(c.found, p.Warning(at("unknown"), "unknown: lookup: account %s.%s does not support status lookups, so unknown outcomes use the order's default rule: %s",
-				ch.Channel, name, map[notifier.Order]string{notifier.OrderClaimFirst: "stop", notifier.OrderSendFirst: "resend"}[p.Order]))
-		}
+	}
+}
+
+// checkUnknownRule warns if an account does not support the policy's "unknown" setting.
+func (c *crossChecker) checkUnknownRule(p *policy.Policy, configured Channel, name string) {
+	if p.Unknown == notifier.UnknownResendKeyed && !configured.Accounts[name].Keyed {
+		c.found = append(c.found, p.Warning(at("unknown"), "unknown: resend_keyed: account %s.%s has no key_window, so its unknown outcomes are not retried; only email and webhook accounts can set one",
+			configured.Kind.Channel(), name))
+	}
+	if p.Unknown == notifier.UnknownLookup && !configured.Accounts[name].LooksUp {
+		c.found = append(c.found, p.Warning(at("unknown"), "unknown: lookup: account %s.%s does not support status lookups, so unknown outcomes use the order's default rule: %s",
+			configured.Kind.Channel(), name, map[notifier.Order]string{notifier.OrderClaimFirst: "stop", notifier.OrderSendFirst: "resend"}[p.Order]))
 	}
 }
 

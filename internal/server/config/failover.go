@@ -15,8 +15,17 @@ func (c Channel) backups() map[string]string {
 	return backupOf
 }
 
-// DefaultAccount returns the account that policies use if they name none, or "" if they must name one.
-func (c Channel) DefaultAccount() string { return request.DefaultAccount(c.backups()) }
+// access returns the rules for which tenants use which accounts.
+func (c Channel) access() request.AccountAccess {
+	uses := make(map[string]request.AccountUse, len(c.Accounts))
+	for name, a := range c.Accounts {
+		uses[name] = request.AccountUse{Backup: a.Common.Failover.To, Tenants: a.Common.Tenants}
+	}
+	return request.NewAccountAccess(uses)
+}
+
+// DefaultAccount returns the shared account that policies use if they name none, or "" if there is no such account.
+func (c Channel) DefaultAccount() string { return c.access().Default("") }
 
 // checkFailovers validates the failover setting of every account that has one.
 func (c *checker) checkFailovers() {
@@ -27,6 +36,8 @@ func (c *checker) checkFailovers() {
 				continue
 			}
 			if err := account.CheckBackup(ch.Kind.Channel(), name, ch.backups()); err != nil {
+				c.addError(appendPath(path, "to"), "%v", err)
+			} else if err := ch.access().CheckBackup(name); err != nil && !c.skipsTenants(ch) {
 				c.addError(appendPath(path, "to"), "%v", err)
 			}
 		}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -53,6 +54,12 @@ func (c *checker) checkTenants() {
 	}
 	slices.Sort(known)
 	known = slices.Compact(known)
+	warnIfUnknown := func(path []any, name string) {
+		if !slices.Contains(known, name) && !skipped && !c.doc.Unread(path...) {
+			c.addWarning(path, "no API key belongs to this tenant; known tenants: %s", strings.Join(known, ", "))
+		}
+	}
+	c.checkAccountTenants(warnIfUnknown)
 	for _, name := range slices.Sorted(maps.Keys(c.Tenants)) {
 		t, path := c.Tenants[name], at("tenants", name)
 		if r := t.MaxPerSecond; r != nil && !(*r >= minTenantRate && *r <= maxTenantRate) {
@@ -61,10 +68,34 @@ func (c *checker) checkTenants() {
 		if t.Events != nil && *t.Events != (Events{}) {
 			c.checkEventWebhook(appendPath(path, "events"), t.Events)
 		}
-		if _, hasKey := slices.BinarySearch(known, name); !hasKey && !skipped && !c.doc.Unread(path...) {
-			c.addWarning(path, "no API key belongs to this tenant; known tenants: %s", strings.Join(known, ", "))
+		warnIfUnknown(path, name)
+	}
+}
+
+// checkAccountTenants validates the tenants of every account that has the setting. An empty list is an error, because
+// commenting out the last entry must not share the account with everyone.
+func (c *checker) checkAccountTenants(warnIfUnknown func(path []any, name string)) {
+	for _, ch := range c.Channels.All() {
+		for name, a := range ch.Accounts {
+			path := at("channels", string(ch.Kind.Channel()), name, "tenants")
+			tenants := *cmp.Or(a.Common.Tenants, new([]string))
+			if len(tenants) == 0 && (a.Common.Tenants != nil || c.doc.IsNull(path...)) {
+				c.addError(path, "has no entries; add one, or remove the field to allow every tenant")
+			}
+			for i, tenant := range tenants {
+				if tenant == "" {
+					c.addError(appendPath(path, i), "must be the tenant of an API key")
+				} else {
+					warnIfUnknown(appendPath(path, i), tenant)
+				}
+			}
 		}
 	}
+}
+
+// skipsTenants reports whether the tenants of any of a channel's accounts hold a placeholder.
+func (c *Settings) skipsTenants(ch Channel) bool {
+	return slices.ContainsFunc(ch.AccountNames(), func(name string) bool { return c.hasSkipped("channels", string(ch.Kind.Channel()), name, "tenants") })
 }
 
 func (c *checker) checkEventWebhook(path []any, e *Events) {

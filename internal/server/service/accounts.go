@@ -91,5 +91,5 @@ func withLimits(ch channels.Channel, c channels.AccountConfig) delivery.Account 
 		after = 1 // with little traffic, several failures take minutes
 	}
 	return delivery.Account{Channel: ch, MaxInFlight: c.MaxInFlight, MaxPerSecond: c.PerSecond(), RetryBudget: c.Budget(),
-		Breaker: delivery.Breaker{After: after, Probe: probe}, Failover: c.Failover}
+		Breaker: delivery.Breaker{After: after, Probe: probe}, Failover: c.Failover, Tenants: c.Tenants}
 }

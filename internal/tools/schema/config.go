@@ -92,6 +92,7 @@ func accountFields() map[string]field {
 		"failover":       {doc: "A backup that sends this account's deliveries during an outage. Only for email and sms."},
 		"failover.to":    {doc: "The name of the backup, another account of this channel.", required: true},
 		"failover.force": {doc: "Sends through the backup even if this account appears to work."},
+		"tenants":        {doc: "The tenants that may use the account, and use it by default. Omit it to share the account."},
 	}
 }
 

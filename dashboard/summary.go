@@ -113,6 +113,9 @@ func (s *summarizer) describeDelivery(d *notifier.DeliveryState) string {
 		}
 		return "Outcome unknown" + ": " + s.describeReason(d)
 	case notifier.StatePending:
+		if d.Reason == notifier.ReasonStale {
+			break
+		}
 		if d.PossibleEffects == 0 {
 			return "Pending: " + s.describeReason(d)
 		}
@@ -121,6 +124,9 @@ func (s *summarizer) describeDelivery(d *notifier.DeliveryState) string {
 	}
 	if d.Arrived() {
 		return "Sent, as the provider confirmed after the delivery had ended"
+	}
+	if d.State == notifier.StatePending && d.PossibleEffects == 0 {
+		return "Will not be sent: " + s.describeReason(d)
 	}
 	if !reach.MayHaveArrived(d) {
 		return "Not sent: " + s.describeReason(d)

@@ -139,8 +139,8 @@ func (t *timeline) build(order notifier.Order) error {
 	}
 	if w := t.of.Wait; w != nil {
 		t.shown.State, t.shown.Reason, t.shown.NextAttemptAt = notifier.StatePending, w.Reason, w.Due
-		if w.Reason == notifier.ReasonNextChannel {
-			t.shown.NextAttemptAt = nil // the time depends on the route's earlier channels
+		if w.Reason == notifier.ReasonNextChannel || w.Reason == notifier.ReasonStale {
+			t.shown.NextAttemptAt = nil // the time depends on the route's earlier channels, or there is no attempt
 		}
 	}
 	if l := t.of.Lease; l != nil {

@@ -130,6 +130,10 @@ var ledgerComments = map[string]map[string]string{
 		"delivery.address":             "packed: the first byte is t (text), x (decoded hex) or { (JSON)",
 		"delivery.collapse_id":         "packed like address; NULL if it equals effect_key",
 		"flow":                         "The fan-out or tenant that each sub-lane serves.",
+		"held_day":                     "Days that are past retention but cannot be dropped yet. Their finished notifications are deleted in passes.",
+		"held_day.due":                 "when the next pass starts",
+		"held_day.nid":                 "the last notification that the current pass visited",
+		"held_day.next_due":            "when the first of the notifications that the current pass kept can be deleted",
 		"flow.seen":                    "when a node last queued deliveries for the flow",
 		"later":                        "Deliveries that are scheduled, held back or waiting for a retry. A row moves to q only when it is leased.",
 		"later.ended":                  "as in q",
@@ -173,9 +177,12 @@ var ledgerComments = map[string]map[string]string{
 
 // functionComments describes the Postgres functions. Those with SECURITY DEFINER do what a node's role may not.
 var functionComments = map[string]string{
-	"day_bound":       "Returns the smallest notification ID of a day (UTC).",
-	"day_in_use":      "Reports whether a day has an unfinished delivery or a remembered idempotency key.",
-	"drop_partitions": "Drops the partitions of the oldest unused day before the given one, and returns their names. It never drops today or yesterday.",
+	"day_bound":  "Returns the smallest notification ID of a day (UTC).",
+	"day_in_use": "Reports whether a day has an unfinished delivery or a remembered idempotency key.",
+	"drop_partitions": "Drops the partitions of the oldest unused day before the given one, and returns their names. It never drops today or yesterday. " +
+		"It adds the days that are in use to held_day.",
+	"delete_expired_records": "Deletes a batch of the finished notifications without an idempotency key on a held day before the given one. " +
+		"It returns false if no pass is due.",
 	"erase_notifications": "Erases the content of the notifications that finished by ended_by and, if personal is true, everything " +
 		"else that identifies the recipient. It returns the other notifications with the time they finished, or infinity.",
 	"make_partitions": "Creates the missing partitions for a range of days, and returns their number.",

@@ -45,6 +45,11 @@ func (s *Service) redriveTargets(tenant string, targets []target, r notifier.Red
 	results := make([]action.Result, len(targets))
 	var allowed []notifier.DeliveryID
 	for i := range targets {
+		// The ledger reports another tenant's delivery as not found.
+		if t := &targets[i]; t.tenant == tenant && !s.rules().Access[t.channel].Allows(tenant, t.account) {
+			results[i].Err = &notifier.Error{Code: notifier.CodeStateConflict, Message: "this tenant may no longer use the account " + t.account + ": send a new notification"}
+			continue
+		}
 		blocker, err := s.findBlockingSuppression(ctx, tenant, &targets[i])
 		switch {
 		case err != nil:

@@ -67,7 +67,17 @@ func (s *Receipts) findDelivery(ctx context.Context, r *notifier.Receipt) (found
 	if err != nil {
 		return false, err
 	}
-	filter := notifier.Filter{Channel: r.Channel, Address: r.Address, Since: s.ledger.Clock.Now().Add(-untaggedWindow)}
+	since := s.ledger.Clock.Now().Add(-untaggedWindow)
+	found, err = s.findAmong(ctx, r, tenants, notifier.Filter{Channel: r.Channel, Address: r.Address, Since: since})
+	if found || err != nil || r.State != notifier.StateRejected && !r.Complaint {
+		return found, err
+	}
+	// A reminder was accepted long before it was sent. This search reads the whole index, so only failures get it.
+	return s.findAmong(ctx, r, tenants, notifier.Filter{Channel: r.Channel, Address: r.Address, Until: since, ActiveSince: since})
+}
+
+// findAmong is findDelivery for the latest notifications that match a filter.
+func (s *Receipts) findAmong(ctx context.Context, r *notifier.Receipt, tenants []string, filter notifier.Filter) (found bool, err error) {
 	for _, tenant := range tenants {
 		page, err := s.ledger.Searcher.Search(ctx, notifier.Search{Tenant: tenant, Filter: filter, Limit: untaggedCandidates})
 		if err != nil {

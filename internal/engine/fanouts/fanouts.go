@@ -65,7 +65,7 @@ func (s *Service) Open(ctx context.Context, shared *notifier.Request, hasValidMe
 	f, err := s.Find(ctx, shared.Tenant, id)
 	if f == nil && err == nil {
 		f = &fanout.Fanout{ID: id, Tenant: shared.Tenant, Key: shared.Key, Type: shared.Type, Fingerprint: in.Fingerprint[:]}
-		f, err = s.createFanout(ctx, f, hasValidMember)
+		f, err = s.createFanout(ctx, f, shared.SendAt, hasValidMember)
 	}
 	switch {
 	case f == nil:
@@ -81,7 +81,8 @@ func (s *Service) Open(ctx context.Context, shared *notifier.Request, hasValidMe
 }
 
 // createFanout stores f and returns the stored fan-out, which differs from f if a concurrent call came first.
-func (s *Service) createFanout(ctx context.Context, f *fanout.Fanout, hasValidMember func() bool) (*fanout.Fanout, error) {
+// It closes a dedupe window after sendAt, so that a scheduled fan-out reports its progress while it is sent.
+func (s *Service) createFanout(ctx context.Context, f *fanout.Fanout, sendAt time.Time, hasValidMember func() bool) (*fanout.Fanout, error) {
 	policies := s.rules().Policies
 	p := policies.Policy(f.Type)
 	if p == nil {
@@ -92,7 +93,7 @@ func (s *Service) createFanout(ctx context.Context, f *fanout.Fanout, hasValidMe
 	}
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	if err := s.ledger.Fanouts.CreateFanout(ctx, f, p.DedupeWindow); err != nil {
+	if err := s.ledger.Fanouts.CreateFanout(ctx, f, max(0, sendAt.Sub(s.ledger.Clock.Now()))+p.DedupeWindow); err != nil {
 		return nil, store.AcceptError(err)
 	}
 	stored, err := s.Find(ctx, f.Tenant, f.ID)

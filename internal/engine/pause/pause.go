@@ -158,7 +158,7 @@ func (m *Manager) validatePause(p *notifier.Pause) error {
 	channels, accounts := map[string]bool{}, map[string]bool{}
 	for key := range m.accounts {
 		channels[string(key.Channel)] = true
-		if p.Channel == "" || p.Channel == key.Channel {
+		if (p.Channel == "" || p.Channel == key.Channel) && (p.Tenant == "" || m.rules().Access[key.Channel].Allows(p.Tenant, key.Name)) {
 			accounts[key.Name] = true
 		}
 	}

@@ -151,6 +151,15 @@ CREATE TABLE flow (
   PRIMARY KEY (lane)
 );
 
+-- Days that are past retention but cannot be dropped yet. Their finished notifications are deleted in passes.
+CREATE TABLE held_day (
+  day date NOT NULL,
+  due timestamptz NOT NULL DEFAULT '-infinity'::timestamp with time zone, -- when the next pass starts
+  nid uuid,                              -- the last notification that the current pass visited
+  next_due timestamptz,                  -- when the first of the notifications that the current pass kept can be deleted
+  PRIMARY KEY (day)
+);
+
 -- Idempotency keys, each with the notification that its first request created.
 CREATE TABLE idem (
   tenant text COLLATE "C" NOT NULL,
@@ -483,8 +492,68 @@ AS $function$
     OR EXISTS (SELECT 1 FROM idem WHERE nid >= day_bound(day) AND nid < day_bound(day + 1))
 $function$;
 
+-- Deletes a batch of the finished notifications without an idempotency key on a held day before the given one. It
+-- returns false if no pass is due.
+CREATE OR REPLACE FUNCTION public.delete_expired_records(before date, now timestamp with time zone, batch integer)
+ RETURNS boolean
+ LANGUAGE plpgsql
+ STRICT SECURITY DEFINER
+ SET enable_seqscan TO 'off'
+ SET jit TO 'off'
+ SET search_path TO 'public', 'pg_temp'
+AS $function$
+DECLARE
+  pass     held_day;
+  suffix   text;
+  visited  uuid[];
+  expired  uuid[];
+  finished uuid[];
+  expiry   timestamptz;
+  base     text;
+BEGIN
+  IF NOT pg_try_advisory_xact_lock(hashtextextended('notifier held days', 0)) THEN
+    RETURN false;
+  END IF;
+  SELECT * INTO pass FROM held_day WHERE day < before AND due <= now ORDER BY day LIMIT 1 FOR UPDATE;
+  IF NOT FOUND THEN
+    RETURN false;
+  END IF;
+  suffix := to_char(pass.day, '_YYYYMMDD');
+  IF to_regclass('notification' || suffix) IS NULL THEN -- dropped manually
+    DELETE FROM held_day WHERE day = pass.day;
+    RETURN true;
+  END IF;
+
+  EXECUTE format('SELECT array_agg(nid ORDER BY nid), array_agg(nid) FILTER (WHERE keep_until IS NULL), min(keep_until) FROM (
+      SELECT nid, (SELECT keep_until FROM idem i WHERE i.tenant = n.tenant AND i.key = n.key AND i.nid = n.nid)
+      FROM %I n WHERE nid > $1 ORDER BY nid LIMIT $2) x', 'notification' || suffix)
+    INTO visited, expired, expiry USING coalesce(pass.nid, '00000000-0000-0000-0000-000000000000'), batch;
+  IF visited IS NULL THEN
+    UPDATE held_day SET due = greatest(next_due, now) + interval '24 hours', nid = NULL, next_due = NULL WHERE day = pass.day;
+    RETURN true;
+  END IF;
+
+  IF expired IS NOT NULL THEN
+    -- A redrive takes this lock before it adds a delivery.
+    EXECUTE format('SELECT ARRAY(SELECT nid FROM %I WHERE nid = ANY ($1) FOR UPDATE SKIP LOCKED)', 'notification' || suffix)
+      INTO finished USING expired;
+    EXECUTE format('SELECT ARRAY(SELECT nid FROM (SELECT nid, 1 AS open FROM %I WHERE nid = ANY ($1)
+        UNION ALL SELECT nid, -1 FROM %I WHERE nid = ANY ($1) AND finished_at <= $2) x GROUP BY nid HAVING sum(open) = 0)',
+        'delivery' || suffix, 'outcome' || suffix)
+      INTO finished USING finished, least(now, clock_timestamp()) - interval '24 hours';
+    IF cardinality(finished) < cardinality(expired) THEN
+      expiry := now;
+    END IF;
+    FOREACH base IN ARRAY ARRAY['evidence', 'attempt_end', 'outcome', 'delivery', 'notification'] LOOP
+      EXECUTE format('DELETE FROM %I WHERE nid = ANY ($1)', base || suffix) USING finished;
+    END LOOP;
+  END IF;
+  UPDATE held_day SET nid = visited[cardinality(visited)], next_due = least(next_due, expiry) WHERE day = pass.day;
+  RETURN true;
+END $function$;
+
 -- Drops the partitions of the oldest unused day before the given one, and returns their names. It never drops today or
--- yesterday.
+-- yesterday. It adds the days that are in use to held_day.
 CREATE OR REPLACE FUNCTION public.drop_partitions(before date)
  RETURNS SETOF text
  LANGUAGE plpgsql
@@ -493,27 +562,40 @@ CREATE OR REPLACE FUNCTION public.drop_partitions(before date)
  SET search_path TO 'public', 'pg_temp'
 AS $function$
 DECLARE
-  day  date;
-  base text;
-  name text;
+  oldest date;
+  keyed  date[];
+  held   boolean;
+  base   text;
+  name   text;
 BEGIN
   IF NOT pg_try_advisory_xact_lock(hashtextextended('notifier drop', 0)) THEN
     RETURN;
   END IF;
   before := least(before, (clock_timestamp() AT TIME ZONE 'UTC')::date - 1);
-  FOR day IN
+  FOR oldest IN
     SELECT to_date(right(c.relname, 8), 'YYYYMMDD') FROM pg_inherits i JOIN pg_class c ON c.oid = i.inhrelid
       WHERE i.inhparent = 'notification'::regclass AND right(c.relname, 8) < to_char(before, 'YYYYMMDD') ORDER BY 1
   LOOP
-    EXECUTE format('LOCK TABLE %I IN SHARE MODE', 'notification_' || to_char(day, 'YYYYMMDD'));
-    CONTINUE WHEN day_in_use(day);
-    FOREACH base IN ARRAY ARRAY['evidence', 'attempt_end', 'outcome', 'delivery', 'notification'] LOOP
-      name := base || '_' || to_char(day, 'YYYYMMDD');
-      CONTINUE WHEN to_regclass(name) IS NULL;
-      EXECUTE format('DROP TABLE %I', name);
-      RETURN NEXT name;
-    END LOOP;
-    RETURN;
+    held := ((SELECT nid FROM later WHERE nid >= day_bound(oldest) ORDER BY nid LIMIT 1) < day_bound(oldest + 1)) IS TRUE;
+    IF NOT held AND keyed IS NULL THEN
+      keyed := ARRAY(SELECT DISTINCT date '1970-01-01' + (('x' || encode(substr(uuid_send(nid), 1, 6), 'hex'))::bit(48)::bigint / 86400000)::int
+        FROM idem WHERE nid < day_bound(before));
+    END IF;
+    IF NOT held AND oldest <> ALL (keyed) THEN
+      -- No accept can commit into the day between this check and the drop.
+      EXECUTE format('LOCK TABLE %I IN SHARE MODE', 'notification_' || to_char(oldest, 'YYYYMMDD'));
+      IF NOT day_in_use(oldest) THEN
+        DELETE FROM held_day WHERE day = oldest;
+        FOREACH base IN ARRAY ARRAY['evidence', 'attempt_end', 'outcome', 'delivery', 'notification'] LOOP
+          name := base || '_' || to_char(oldest, 'YYYYMMDD');
+          CONTINUE WHEN to_regclass(name) IS NULL;
+          EXECUTE format('DROP TABLE %I', name);
+          RETURN NEXT name;
+        END LOOP;
+        RETURN;
+      END IF;
+    END IF;
+    INSERT INTO held_day (day) SELECT oldest WHERE NOT EXISTS (SELECT FROM held_day WHERE day = oldest);
   END LOOP;
 END $function$;
 

@@ -337,7 +337,7 @@ func TestResume_RecordsFirstOperatorOnly(t *testing.T) {
 			t.Errorf("got %+v, %v, want the one that ann ended", list, err)
 		}
 		w.stop()
-		if said := log.String(); strings.Contains(said, "bob") || strings.Count(said, `"msg":"resumed"`) != 1 {
+		if said := log.String(); strings.Contains(said, "bob") || strings.Count(said, `"action":"resume"`) != 1 {
 			t.Errorf("got the log %s, want ann named once", said)
 		}
 	})

@@ -2,9 +2,11 @@ package admin
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/action"
 )
@@ -78,7 +80,8 @@ func (s *Service) recordCancelled(tenant string, targets []target, results []act
 			late++
 		}
 		if i+1 == len(results) || results[i+1].ID.Notification != r.ID.Notification {
-			s.log.Info("cancelled", "notification", r.ID.Notification.String(), "ended", ended, "too_late", late, "reason", string(by.Reason), "by", by.By, "why", by.Why)
+			stats.Action{Name: "cancel", Tenant: tenant, Target: r.ID.Notification.String(), By: by.By, Why: by.Why}.Log(s.log,
+				slog.Int("ended", ended), slog.Int("too_late", late), slog.String("reason", string(by.Reason)))
 			cancelled, tooLate, ended, late = cancelled+ended, tooLate+late, 0, 0
 		}
 	}

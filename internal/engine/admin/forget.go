@@ -3,9 +3,11 @@ package admin
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
@@ -51,7 +53,7 @@ func (s *Service) Forget(ctx context.Context, sel notifier.Selection, by string)
 	if sel.DryRun {
 		return out, nil
 	}
-	s.log.Info("recipient data erased", "tenant", sel.Tenant, "erased", out.Done, "in_flight", out.Refused, "by", by)
+	stats.Action{Name: "forget", Tenant: sel.Tenant, By: by}.Log(s.log, slog.Int("erased", out.Done), slog.Int("in_flight", out.Refused))
 	if out.Next != "" {
 		return out, nil
 	}

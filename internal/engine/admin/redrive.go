@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -78,7 +79,7 @@ func (s *Service) redriveTargets(tenant string, targets []target, r notifier.Red
 			continue
 		}
 		t := &targets[i]
-		s.log.Info("delivery redriven", "delivery", t.id.String(), "as", created.ID.String(), "by", r.By, "why", r.Why)
+		stats.Action{Name: "redrive", Tenant: tenant, Target: t.id.String(), By: r.By, Why: r.Why}.Log(s.log, slog.String("as", created.ID.String()))
 		for _, channel := range append(created.Parked, t.channel) {
 			s.stats.RecordRedrive(tenant, t.typ, channel)
 		}

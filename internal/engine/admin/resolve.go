@@ -2,8 +2,10 @@ package admin
 
 import (
 	"context"
+	"log/slog"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/action"
 )
@@ -42,7 +44,7 @@ func (s *Service) resolveTargets(tenant string, targets []target, r notifier.Res
 			continue
 		}
 		t := &targets[i]
-		s.log.Info("delivery resolved", "delivery", t.id.String(), "sent", r.Sent, "by", r.By, "why", r.Why)
+		stats.Action{Name: "resolve", Tenant: tenant, Target: t.id.String(), By: r.By, Why: r.Why}.Log(s.log, slog.Bool("sent", r.Sent))
 		if r.Sent {
 			end := t.toStatsEnd(tenant, notifier.StateSent, notifier.ReasonNone)
 			end.Previous = &notifier.DeliveryState{State: t.state, Reason: t.reason, EndedAt: t.endedAt}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/storage/fanout"
@@ -120,6 +121,6 @@ func (s *Service) Cancel(f *fanout.Fanout, by notifier.Cancellation) error {
 	if err := s.ledger.Fanouts.CancelFanout(ctx, f.Tenant, f.ID, by); err != nil {
 		return store.WriteError(err)
 	}
-	s.log.Info("fan-out cancelled", "fanout", f.ID, "by", by.By, "why", by.Why)
+	stats.Action{Name: "cancel_fanout", Tenant: f.Tenant, Target: f.ID, By: by.By, Why: by.Why}.Log(s.log)
 	return nil
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/clock"
+	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/request"
 )
@@ -83,7 +84,7 @@ func (m *Manager) create(ctx context.Context, p notifier.Pause) (notifier.Pause,
 		return notifier.Pause{}, store.WriteError(err)
 	}
 	m.setActive(append(withoutPause(m.Active(), created.ID), created))
-	m.log.Info("paused", "pause", created)
+	m.logAction("pause", &created, p.By, p.Why)
 	return created, nil
 }
 
@@ -121,9 +122,14 @@ func (m *Manager) Resume(id, by, why string) (notifier.Pause, error) {
 		m.setActive(withoutPause(m.Active(), id))
 	}
 	if changed {
-		m.log.Info("resumed", "pause", p, "by", by, "why", why)
+		m.logAction("resume", &p, by, why)
 	}
 	return p, nil
+}
+
+func (m *Manager) logAction(name string, p *notifier.Pause, by, why string) {
+	stats.Action{Name: name, Tenant: p.Tenant, Target: p.ID, By: by, Why: why}.Log(m.log, slog.String("cause", string(p.Cause)),
+		slog.String("channel", string(p.Channel)), slog.String("type", p.Type), slog.String("account", p.Account))
 }
 
 // List reads the active pauses from the ledger, bypassing the cache.

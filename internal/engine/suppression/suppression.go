@@ -17,6 +17,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/account"
+	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/request"
 )
@@ -46,7 +47,7 @@ func (m *Manager) Add(s notifier.Suppression) (notifier.Suppression, error) {
 	if err := m.prepareSuppression(&s); err != nil {
 		return notifier.Suppression{}, err
 	}
-	return m.saveSuppression(func(ctx context.Context) (notifier.Suppression, error) { return m.ledger.Suppress(ctx, s) })
+	return m.saveSuppression(&s, func(ctx context.Context) (notifier.Suppression, error) { return m.ledger.Suppress(ctx, s) })
 }
 
 // Import stores a copy of s for each valid address, in one commit. It returns the reason
@@ -71,7 +72,7 @@ func (m *Manager) Import(s notifier.Suppression, addresses []string) (rejected m
 	if err := m.ledger.SuppressMany(ctx, list); err != nil {
 		return nil, store.WriteError(err)
 	}
-	m.log.Info("suppressions imported", "tenant", s.Tenant, "count", len(list), "cause", string(s.Cause), "by", s.By)
+	m.logAction("import", &s, s.By, s.Evidence, slog.Int("count", len(list)))
 	return rejected, nil
 }
 
@@ -86,15 +87,21 @@ func (m *Manager) prepareSuppression(s *notifier.Suppression) error {
 	return validateSuppression(m.rules(), s)
 }
 
-func (m *Manager) saveSuppression(write func(context.Context) (notifier.Suppression, error)) (notifier.Suppression, error) {
+// saveSuppression stores s with write. The log names the author of s, even if an identical suppression was active.
+func (m *Manager) saveSuppression(s *notifier.Suppression, write func(context.Context) (notifier.Suppression, error)) (notifier.Suppression, error) {
 	ctx, cancel := store.WriteContext()
 	defer cancel()
 	saved, err := write(ctx)
 	if err != nil {
 		return notifier.Suppression{}, store.WriteError(err)
 	}
-	m.log.Info("suppression added", "suppression", saved)
+	m.logAction("suppress", &saved, s.By, s.Evidence)
 	return saved, nil
+}
+
+func (m *Manager) logAction(name string, s *notifier.Suppression, by, why string, details ...slog.Attr) {
+	stats.Action{Name: name, Tenant: s.Tenant, Target: s.ID, By: by, Why: why}.Log(m.log,
+		append(details, slog.String("cause", string(s.Cause)), slog.String("channel", string(s.Channel)), slog.String("type", s.Type))...)
 }
 
 // Remove ends a suppression and records who removed it and why. It is idempotent.
@@ -106,7 +113,7 @@ func (m *Manager) Remove(tenant, id, by, why string) (notifier.Suppression, erro
 		return notifier.Suppression{}, store.WriteError(err)
 	}
 	if changed {
-		m.log.Info("suppression removed", "suppression", s)
+		m.logAction("unsuppress", &s, by, why)
 	}
 	return s, nil
 }

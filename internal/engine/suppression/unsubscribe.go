@@ -62,7 +62,7 @@ func (m *Manager) Unsubscribe(token, method string) (notifier.Suppression, error
 		return s, err
 	}
 	s.Evidence += ", " + method
-	return m.saveSuppression(func(ctx context.Context) (notifier.Suppression, error) { return m.ledger.Unsubscribe(ctx, s, id) })
+	return m.saveSuppression(&s, func(ctx context.Context) (notifier.Suppression, error) { return m.ledger.Unsubscribe(ctx, s, id) })
 }
 
 var errInvalidToken = errors.New("invalid unsubscribe token")

@@ -93,8 +93,8 @@ type DeliveryState struct {
 	Address string `json:"address"`
 	State   State  `json:"state"`
 	Reason  Reason `json:"reason"`
-	// Cause is the cause of the suppression that ended the delivery. It is empty for other
-	// reasons, and if an earlier release ended the delivery.
+	// Cause is the cause of the suppression that ended the delivery, or CauseStop if the provider reported
+	// a STOP as ReasonInvalidAddress. It is empty for other reasons, and if an earlier release ended the delivery.
 	Cause SuppressionCause `json:"cause,omitzero"`
 	// Copy is true if the address has the role cc or bcc.
 	Copy bool `json:"copy,omitzero"`
@@ -195,7 +195,7 @@ type Event struct {
 	Reason  Reason  `json:"reason,omitzero"`
 	// Complaint is true if the recipient reported the message as spam.
 	Complaint bool `json:"complaint,omitzero"`
-	// Unsubscribed is true if the recipient used the email's unsubscribe link.
+	// Unsubscribed is true if the recipient used the email's unsubscribe link, or the provider's.
 	Unsubscribed bool `json:"unsubscribed,omitzero"`
 
 	// Recipient and Address are empty if the notification was erased. After the retention period, Key is
@@ -203,6 +203,8 @@ type Event struct {
 	Key       string `json:"key,omitzero"`
 	Recipient string `json:"recipient,omitzero"`
 	Address   string `json:"address,omitzero"`
+	// Cause is the same as in [DeliveryState]. It is empty after the retention period.
+	Cause SuppressionCause `json:"cause,omitzero"`
 }
 
 // EventPage is a part of a tenant's event feed, oldest first.

@@ -38,6 +38,11 @@ type Receipt struct {
 	ProviderID string
 	// At is the event time, if the provider reported one.
 	At time.Time
+	// OptOut is true if the owner of Address replied STOP or unsubscribed at the provider, and OptIn if
+	// they revoked that. Such a receipt has no State, and need not be about a delivery. List names
+	// the provider's list that it applies to, if the provider has several.
+	OptOut, OptIn bool   `json:",omitzero"`
+	List          string `json:",omitzero"`
 }
 
 // receiptKind is the prefix of every receipt's EvidenceKind.

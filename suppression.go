@@ -59,8 +59,8 @@ type Suppression struct {
 	By string    `json:"by"`
 	At time.Time `json:"at"`
 	// Since is when the address became invalid according to the provider or, if the provider
-	// gave no time, when the request was made. For causes other than an invalid address, it
-	// equals the creation time, At.
+	// gave no time, when the request was made. For other causes, it is the time of the provider's
+	// event, if there was one, or else the creation time, At.
 	Since time.Time `json:"since"`
 	// EndedAt is when the suppression was removed, or zero while it is active.
 	EndedAt  time.Time `json:"ended_at,omitzero"`
@@ -76,6 +76,9 @@ type Suppression struct {
 // Matches reports whether the suppression blocks d. A suppression for an invalid address
 // does not block d if the address was registered again after it became invalid. A complaint
 // does not block a type that ignores complaints, unless the suppression names that type.
+//
+// If a phone number has two spellings, both are blocked. An invalid address is the exception, because
+// the other spelling may be the correction.
 func (s *Suppression) Matches(d *Delivery) bool {
 	if d.Terms.IgnoreComplaints && s.Cause == CauseComplaint && s.Type == "" {
 		return false
@@ -86,8 +89,11 @@ func (s *Suppression) Matches(d *Delivery) bool {
 	if s.Recipient != "" {
 		return s.Recipient == d.Recipient || s.Recipient == d.formerRecipient()
 	}
-	return Folded(s.Address.Value) == Folded(d.Address.Value) &&
-		(s.Cause != CauseInvalidAddress || !d.Address.RegisteredAt.After(s.Since))
+	blocked, address := Folded(s.Address.Value), Folded(d.Address.Value)
+	if s.Cause == CauseInvalidAddress {
+		return blocked == address && !d.Address.RegisteredAt.After(s.Since)
+	}
+	return blocked == address || blocked != "" && blocked == spelling.OtherNumber(address)
 }
 
 // Subject returns the lookup key of the suppressed address or recipient. It is a
@@ -105,7 +111,7 @@ func (s *Suppression) FormerSubjects() []string {
 	if s.Recipient != "" {
 		return nil
 	}
-	return addressSubjects(s.Tenant, s.Address.Value)[1:]
+	return addressSubjects(s.Tenant, s.Address.Value, false)[1:]
 }
 
 // Subjects returns the suppression lookup keys of the delivery's address and recipient.
@@ -116,7 +122,7 @@ func (d *Delivery) Subjects() [2]string {
 // EverySubject returns all suppression lookup keys that can match the delivery, including
 // those of older releases.
 func (d *Delivery) EverySubject() []string {
-	subjects := append(addressSubjects(d.Tenant, d.Address.Value), recipientSubject(d.Tenant, d.Recipient))
+	subjects := append(addressSubjects(d.Tenant, d.Address.Value, true), recipientSubject(d.Tenant, d.Recipient))
 	if former := d.formerRecipient(); former != d.Recipient {
 		subjects = append(subjects, recipientSubject(d.Tenant, former))
 	}
@@ -137,8 +143,9 @@ func addressSubject(tenant, value string) string { return Child(tenant, "address
 // addressSubjects returns the keys under which a suppression of the address may be
 // stored, with the current key first. The other keys are from older releases, which
 // lowercased email addresses but did not normalize other addresses. For device tokens,
-// the uppercase spelling is included too.
-func addressSubjects(tenant, value string) []string {
+// the uppercase spelling is included too. If bothNumbers is true, so is the key of a phone
+// number's second spelling.
+func addressSubjects(tenant, value string, bothNumbers bool) []string {
 	plain := spelling.Address(value)
 	folded := foldCase(plain)
 	former := []string{value}
@@ -154,6 +161,9 @@ func addressSubjects(tenant, value string) []string {
 			subjects = append(subjects, Child(tenant, "address", spelled))
 		}
 	}
+	if other := spelling.OtherNumber(folded); bothNumbers && other != "" {
+		subjects = append(subjects, Child(tenant, "address", other))
+	}
 	return subjects
 }
 
@@ -161,8 +171,7 @@ func recipientSubject(tenant, recipient string) string {
 	return Child(tenant, "recipient", recipient)
 }
 
-// SuppressionFilter selects active suppressions, newest first. An empty field matches
-// all.
+// SuppressionFilter selects suppressions, newest first. An empty field matches all.
 type SuppressionFilter struct {
 	Tenant string
 	// Address and Recipient match complete values.
@@ -173,6 +182,8 @@ type SuppressionFilter struct {
 	// Before is the last ID of the previous page, or empty for the first page.
 	Before string
 	Limit  int
+	// Ended selects removed suppressions instead of active ones. Only the built-in ledgers support it.
+	Ended bool
 }
 
 // Subject returns the lookup key of the filter's address or recipient, or "" if neither is
@@ -189,7 +200,7 @@ func (f *SuppressionFilter) Subject() string {
 func (f *SuppressionFilter) EverySubject() []string {
 	switch {
 	case f.Address != "":
-		return addressSubjects(f.Tenant, f.Address)
+		return addressSubjects(f.Tenant, f.Address, true)
 	case f.Recipient != "":
 		return []string{recipientSubject(f.Tenant, f.Recipient)}
 	}

@@ -58,6 +58,13 @@ func (h *handler) serveReceipt(w *recorder, r *http.Request) error {
 		return err
 	}
 	w.Header().Set("Cache-Control", "no-store")
+	if r.Header.Get("X-Twilio-Signature") != "" && !r.URL.Query().Has("delivery") {
+		// This is an incoming message, for which Twilio expects TwiML. An empty document sends no reply.
+		w.Header().Set("Content-Type", "text/xml")
+		w.WriteHeader(http.StatusOK)
+		_, _ = w.Write([]byte("<Response/>")) // the opt-out is stored even if the client has disconnected
+		return nil
+	}
 	w.WriteHeader(http.StatusOK)
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 const suppressionPath = "/v1/suppressions/"
 
 // suppressionParameters are the query parameters of GET /v1/suppressions.
-var suppressionParameters = [...]string{"recipient", "address", "channel", "type", "cause", "cursor", "limit"}
+var suppressionParameters = [...]string{"recipient", "address", "channel", "type", "cause", "ended", "cursor", "limit"}
 
 // suppressionView is a suppression with a redacted address. Device tokens and Web Push endpoints
 // are secrets.
@@ -79,10 +79,11 @@ func parseSuppressionFilter(r *http.Request) (notifier.SuppressionFilter, error)
 	if err := rejectRepeated(q, suppressionParameters[:]); err != nil {
 		return notifier.SuppressionFilter{}, err
 	}
+	ended, err := boolParameter(q, "ended")
 	return notifier.SuppressionFilter{
 		Recipient: q.Get("recipient"), Address: addressParameter(q), Channel: notifier.Channel(q.Get("channel")), Type: q.Get("type"),
-		Cause: notifier.SuppressionCause(q.Get("cause")), Before: q.Get("cursor"), Limit: limitParameter(q),
-	}, nil
+		Cause: notifier.SuppressionCause(q.Get("cause")), Before: q.Get("cursor"), Limit: limitParameter(q), Ended: ended,
+	}, err
 }
 
 func (h *handler) createSuppression(w *recorder, r *http.Request, who *calls.Caller) error {

@@ -148,6 +148,10 @@ func (o *operator) addAndRemoveSuppression() {
 	o.click(".action summary", ".action button")
 	o.waitForText("Suppression removed.")
 	o.waitForText("No suppressions found.")
+	uitest.Select(o.t, o.ctx, "[name=ended]", "Removed")
+	o.click("[role=search] button")
+	o.waitForText("by on-call")
+	screenshot(o.t, o.ctx, "suppressions-removed")
 }
 
 func (o *operator) callAPI(method, path, body string, out any) {

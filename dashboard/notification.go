@@ -120,9 +120,9 @@ func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, detail
 	case c.Step != "" && d.Reason == notifier.ReasonGaveUp:
 		// Show no advice: the default text says that nothing arrived, but another step may have been sent.
 	case d.State == notifier.StateRejected && len(d.Receipts) > 0:
-		c.Advice = formatAdvice(d.Reason, max(0, d.PossibleEffects-1)) // the bounced copy did not arrive
+		c.Advice = formatAdvice(d, d.Reason, max(0, d.PossibleEffects-1)) // the bounced copy did not arrive
 	case d.Reason != notifier.ReasonNone:
-		c.Advice = formatAdvice(d.Reason, d.PossibleEffects)
+		c.Advice = formatAdvice(d, d.Reason, d.PossibleEffects)
 	}
 	var actions []action
 	actions, c.RedriveBlocker = availableActions(n, d, details, false)

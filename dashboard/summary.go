@@ -193,7 +193,7 @@ func (s *summarizer) describeReason(d *notifier.DeliveryState) string {
 	case d.Reason == notifier.ReasonSuppression && causes[d.Cause] != "":
 		return "suppressed because " + causes[d.Cause]
 	}
-	why, next := reasons[d.Reason].meaning, ", next attempt at "
+	why, next := explain(d, d.Reason).meaning, ", next attempt at "
 	if why == "" {
 		why = string(d.Reason)
 	}

@@ -66,6 +66,9 @@ func (r suppressionRow) Note() (parts [3]string) {
 	return parts
 }
 
+// RemovalNote returns the masked reason for the removal.
+func (r suppressionRow) RemovalNote() string { return maskAddresses(r.EndedWhy) }
+
 func (d *Dashboard) showSuppressions(v *request) (result, error) {
 	q := v.trimmedQuery()
 	body := &suppressionsPage{Query: q, Types: d.allowedTypes(v.who)}
@@ -84,7 +87,7 @@ func (d *Dashboard) showSuppressions(v *request) (result, error) {
 	list, next, err := d.findSuppressions(v, q, recipient)
 	body.Pager, body.Error = newPager(suppressionsPath, q, next), d.sectionError(v, err)
 	for _, s := range list {
-		body.Rows = append(body.Rows, suppressionRow{s, v.who.May(calls.ManageSuppressions) && v.who.RequireType(s.Type) == nil})
+		body.Rows = append(body.Rows, suppressionRow{s, s.EndedAt.IsZero() && v.who.May(calls.ManageSuppressions) && v.who.RequireType(s.Type) == nil})
 	}
 	return out, nil
 }
@@ -93,7 +96,8 @@ func (d *Dashboard) findSuppressions(v *request, q url.Values, recipient string)
 	id := q.Get("id")
 	if id == "" {
 		return d.desk.Suppressions(v.Context(), v.who, notifier.SuppressionFilter{Address: q.Get("address"), Recipient: recipient,
-			Channel: notifier.Channel(q.Get("channel")), Type: q.Get("type"), Cause: notifier.SuppressionCause(q.Get("cause")), Before: q.Get("cursor"), Limit: pageSize})
+			Channel: notifier.Channel(q.Get("channel")), Type: q.Get("type"), Cause: notifier.SuppressionCause(q.Get("cause")), Before: q.Get("cursor"), Limit: pageSize,
+			Ended: q.Get("ended") != ""})
 	}
 	if !strings.HasPrefix(id, notifier.SuppressionPrefix) {
 		return nil, "", nil

@@ -34,7 +34,7 @@ func buildTimeline(n *notifier.Notification, d *notifier.DeliveryState) []event 
 	all := []event{creationEvent(n, d)}
 	endExplained := d.EndedAt.IsZero() || d.State == notifier.StateSent || len(d.Receipts) > 0 || reach.Has(d, notifier.ActCancel)
 	for i := range d.Attempts {
-		e := attemptEvent(providerOf(d, &d.Attempts[i]), &d.Attempts[i])
+		e := attemptEvent(d, &d.Attempts[i])
 		e.At = cmp.Or(e.At, all[len(all)-1].At)
 		all, endExplained = append(all, e), endExplained || d.Attempts[i].Reason == d.Reason
 	}
@@ -93,9 +93,9 @@ func creationEvent(n *notifier.Notification, d *notifier.DeliveryState) event {
 	return e
 }
 
-func attemptEvent(provider string, a *notifier.AttemptView) event {
+func attemptEvent(d *notifier.DeliveryState, a *notifier.AttemptView) event {
 	var e event
-	effects := 0
+	provider, effects := providerOf(d, a), 0
 	switch a.Outcome {
 	case "":
 		e.Tone, e.Title = "wait", "Attempt in flight"
@@ -123,9 +123,9 @@ func attemptEvent(provider string, a *notifier.AttemptView) event {
 		e.Title += " (late response)"
 	}
 	if slices.Contains(notifier.AllAttemptReasons(), a.Reason) {
-		e.Advice = formatAdvice(a.Reason, effects)
+		e.Advice = formatAdvice(d, a.Reason, effects)
 	} else if a.Reason != notifier.ReasonNone {
-		e.Advice = fmt.Sprintf("%s: %s.", a.Reason, reasons[a.Reason].meaning) // the next step is shown with the delivery
+		e.Advice = fmt.Sprintf("%s: %s.", a.Reason, explain(d, a.Reason).meaning) // the next step is shown with the delivery
 	}
 	e.Detail = attemptDetail(a)
 	return e

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/ledger"
 )
@@ -87,8 +85,11 @@ func (w *work) checkBorrowable(backup *liveAccount) error {
 	if err := w.readBackupRecord(ctx, backup); err != nil {
 		return err
 	}
-	if err := w.e.checkOptOut(ctx, d); err != nil {
+	switch optedOut, err := w.e.suppressions.OptedOutAtProvider(ctx, d); {
+	case err != nil:
 		return err
+	case optedOut:
+		return fmt.Errorf("%w: the recipient has opted out at the provider", errPrimaryOnly)
 	}
 	checker, ok := backup.channel.(channels.CallChecker)
 	if !ok {
@@ -143,32 +144,6 @@ func wasCall(r notifier.Reason) bool {
 // reaching the same provider, and an address that names its account may be valid only there.
 func isTiedToAccount(d *notifier.Delivery) bool {
 	return d.Terms.KeyWindow > 0 || d.Address.Account != ""
-}
-
-// checkOptOut returns an error if an SMS recipient has replied STOP to a message of any type. The
-// primary's provider would block the other types if they share a sender, but the backup's would not.
-func (e *Engine) checkOptOut(ctx context.Context, d *notifier.Delivery) error {
-	if !channeltable.Rows[d.Lane.Channel].StopReplies {
-		return nil
-	}
-	filters := []notifier.SuppressionFilter{{Address: d.Address.Value}, {Recipient: d.Recipient}}
-	if former := notifier.Folded(d.Recipient); d.Terms.Fanout && former != d.Recipient {
-		filters = append(filters, notifier.SuppressionFilter{Recipient: former})
-	}
-	for _, f := range filters {
-		if f.Subject() == "" {
-			continue // an empty filter would match everyone
-		}
-		f.Tenant, f.Cause, f.Limit = d.Tenant, notifier.CauseStop, math.MaxInt32
-		stops, err := e.ledger.Suppressions(ctx, f)
-		if err != nil {
-			return err
-		}
-		if slices.ContainsFunc(stops, func(s notifier.Suppression) bool { return s.Channel == "" || s.Channel == d.Lane.Channel }) {
-			return fmt.Errorf("%w: the recipient has replied STOP", errPrimaryOnly)
-		}
-	}
-	return nil
 }
 
 // waitForPrimary returns how to requeue a borrowed delivery that the backup cannot send. If that will not change soon,

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // These values are stored with a delivery's outcome to record which ledger operation
@@ -52,10 +53,14 @@ func CheckCompletions(done []notifier.Completion) error {
 }
 
 // CallOf returns the provider call to store with a delivery's outcome, and whether the message may have reached the
-// recipient. If no call was made, only call.Reason is set, to c.Cause.
+// recipient. If no call was made, only call.Reason is set, to c.Cause. The provider status of a STOP gets a suffix,
+// which Records.Show removes.
 func CallOf(c *notifier.Completion) (call notifier.Attempt, outcome string, maybe bool) {
 	if !c.Called {
 		return notifier.Attempt{Reason: notifier.Reason(c.Cause)}, "", false
 	}
-	return c.Attempt, c.Attempt.Outcome.String(), MayHaveArrived(c.Attempt.Outcome)
+	if call = c.Attempt; c.Suppress != nil {
+		call.ProviderStatus = reach.MarkStop(call.ProviderStatus, c.Suppress.Cause)
+	}
+	return call, c.Attempt.Outcome.String(), MayHaveArrived(c.Attempt.Outcome)
 }

@@ -19,6 +19,6 @@ type Suppressor interface {
 	// idempotent, and reports whether this call ended it. An unknown id returns a
 	// *notifier.Error with CodeNotFound.
 	Unsuppress(ctx context.Context, tenant, id, by, why string) (s notifier.Suppression, ended bool, err error)
-	// Suppressions returns up to f.Limit active suppressions, newest first.
+	// Suppressions returns up to f.Limit suppressions, newest first.
 	Suppressions(ctx context.Context, f notifier.SuppressionFilter) ([]notifier.Suppression, error)
 }

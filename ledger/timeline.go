@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -102,6 +103,8 @@ type timeline struct {
 	// last maps each attempt to the kind of its most recent evidence. Only late responses
 	// and provider lookups are tracked.
 	last map[attemptKey]notifier.EvidenceKind
+	// stopped is true if the outcome or a receipt reports a STOP.
+	stopped bool
 }
 
 type attemptKey struct {
@@ -136,6 +139,9 @@ func (t *timeline) build(order notifier.Order) error {
 		if err := t.setOutcome(t.of.End); err != nil {
 			return err
 		}
+	}
+	if t.stopped && t.shown.Reason == notifier.ReasonInvalidAddress {
+		t.shown.Cause = notifier.CauseStop
 	}
 	if w := t.of.Wait; w != nil {
 		t.shown.State, t.shown.Reason, t.shown.NextAttemptAt = notifier.StatePending, w.Reason, w.Due
@@ -175,7 +181,7 @@ func (t *timeline) addEvidence(l *Learned, w *Word) {
 	if state, ok := l.Kind.Receipt(); ok {
 		if !w.followsFailedPart(t.shown.Channel, t.words) { // clients treat the latest receipt as the result
 			t.shown.Receipts = append(t.shown.Receipts, notifier.ReceiptView{At: w.At, State: state, Reason: a.Reason,
-				Complaint: l.Kind == notifier.EvidenceComplaint, ProviderStatus: a.ProviderStatus, ProviderID: a.ProviderID})
+				Complaint: l.Kind == notifier.EvidenceComplaint, ProviderStatus: t.cutStopMark(a.ProviderStatus), ProviderID: a.ProviderID})
 		}
 		return
 	}
@@ -217,8 +223,17 @@ func (t *timeline) setOutcome(end *End) error {
 	if err := how.UnmarshalText([]byte(end.Attempt.Outcome)); err != nil {
 		return err
 	}
-	t.addAttempt(&end.Attempt, MayHaveArrived(how))
+	call := end.Attempt
+	call.ProviderStatus = t.cutStopMark(call.ProviderStatus)
+	t.addAttempt(&call, MayHaveArrived(how))
 	return nil
+}
+
+// cutStopMark returns a stored provider status as the provider reported it, and sets t.stopped if it was a STOP.
+func (t *timeline) cutStopMark(stored string) string {
+	status, marked := strings.CutSuffix(stored, reach.StopMark)
+	t.stopped = t.stopped || marked
+	return status
 }
 
 // ActsIn returns the operator actions in a delivery's evidence, without Why.

@@ -1,6 +1,7 @@
 package sms
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha1" // required by Twilio's signatures
 	"crypto/subtle"
@@ -22,7 +23,8 @@ const signatureHeader = "X-Twilio-Signature"
 
 // Receipts verifies and parses a status callback. Any callback proves that the provider
 // accepted the message. Twilio signs the callback, whose URL identifies the delivery. For
-// other providers, see [Sender.SetReceiptSecret].
+// other providers, see [Sender.SetReceiptSecret]. Twilio's incoming messages are accepted too, but
+// only STOP and START yield a receipt.
 // https://www.twilio.com/docs/messaging/guides/track-outbound-message-status
 func (s *Sender) Receipts(callback string, header http.Header, body []byte) ([]notifier.Receipt, error) {
 	if s.gateway != nil {
@@ -36,6 +38,9 @@ func (s *Sender) Receipts(callback string, header http.Header, body []byte) ([]n
 	if !s.verifySignature(callback, params, header.Get(signatureHeader)) {
 		return nil, &notifier.Error{Code: notifier.CodeUnauthenticated, Field: signatureHeader,
 			Message: "does not match the URL and body: check auth_token, and that the callback URL starts with public_url followed by /v1/receipts"}
+	}
+	if params.Get("SmsStatus") == "received" {
+		return parseReply(params)
 	}
 	u, err := url.Parse(callback)
 	if err != nil {
@@ -59,6 +64,30 @@ func (s *Sender) Receipts(callback string, header http.Header, body []byte) ([]n
 	if reason == notifier.ReasonInvalidAddress {
 		r.Cause = suppressionCauseForCode(code)
 	}
+	return []notifier.Receipt{r}, nil
+}
+
+// parseReply returns the opt-out or opt-in in an incoming message. Twilio classifies the message only if
+// Advanced Opt-Out is enabled, which also allows custom keywords.
+// https://www.twilio.com/docs/messaging/tutorials/advanced-opt-out
+func parseReply(params url.Values) ([]notifier.Receipt, error) {
+	r := notifier.Receipt{Address: params.Get("From"), ProviderID: channels.ShortStatus(params.Get("MessageSid"))}
+	keyword := strings.ToUpper(strings.TrimSpace(cmp.Or(params.Get("OptOutType"), params.Get("Body"))))
+	switch keyword {
+	case "STOP", "STOPALL", "UNSUBSCRIBE", "CANCEL", "END", "QUIT", "REVOKE", "OPTOUT":
+		r.OptOut = true
+	case "START", "UNSTOP":
+		r.OptIn = true
+	default:
+		return nil, nil
+	}
+	switch {
+	case r.Address == "":
+		return nil, invalidField("From", "is required")
+	case r.ProviderID == "":
+		return nil, invalidField("MessageSid", "is required")
+	}
+	r.ProviderStatus = "replied " + keyword
 	return []notifier.Receipt{r}, nil
 }
 

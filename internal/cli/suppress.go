@@ -32,8 +32,8 @@ func suppressionCommands() []command {
 			example: `notifier unsuppress "$(notifier suppressions -recipient u_7 -cause unsubscribe | cut -d' ' -f1)" -why "resubscribed"`,
 			envVars: reads,
 		}, {
-			name: "suppressions", args: "[-address A | -recipient R] [-channel C] [-type T] [-cause C] [-json]", run: (command).suppressions,
-			about:   "lists active suppressions, newest first",
+			name: "suppressions", args: "[-address A | -recipient R] [-channel C] [-type T] [-cause C] [-ended] [-json]", run: (command).suppressions,
+			about:   "lists active or removed suppressions, newest first",
 			example: "notifier suppressions -cause unsubscribe",
 			envVars: reads,
 			choices: words,
@@ -164,18 +164,22 @@ func (c *client) requestAndPrintSuppression(ctx context.Context, p *process, asJ
 	return nil
 }
 
-// suppressions lists all active suppressions that match the flags.
+// suppressions lists all suppressions that match the flags.
 func (c command) suppressions(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
 	query := url.Values{"limit": {"500"}}
 	given := suppressionFields(f)
+	ended := f.Bool("ended", false, "list removed suppressions, including who removed them and why")
 	asJSON := f.Bool("json", false, "print the list as JSON")
 	if _, err := c.parse(f, args); err != nil {
 		return err
 	}
 	for name, value := range given {
 		query.Set(name, value)
+	}
+	if *ended {
+		query.Set("ended", "true")
 	}
 	cl, err := newClient(*server, p.getenv)
 	if err != nil {

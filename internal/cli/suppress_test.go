@@ -53,6 +53,9 @@ func TestSuppress_Commands(t *testing.T) {
 			t.Errorf("unsuppress printed %q", out)
 		}
 	}
+	if out := c.mustRun("suppressions", "-ended"); !strings.HasPrefix(out, id) || !strings.HasSuffix(out, ", by loopback: she asked\n") || strings.Count(out, "\n") != 1 {
+		t.Errorf("suppressions -ended printed %q", out)
+	}
 	c.mustRun(sendArgs(s.url, map[string]string{"-key": "after"})...)
 	if got := len(sim.Effects()); got != 1 {
 		t.Errorf("got %d effects, want 1", got)

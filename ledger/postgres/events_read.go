@@ -57,13 +57,15 @@ func scanEvent(row pgx.CollectableRow) (e notifier.Event, err error) {
 	return e, err
 }
 
-// joinRecipients fills in each event's idempotency key, recipient and any invalid or unsubscribed address, if its
+// joinRecipients fills in each event's idempotency key, recipient, cause and any invalid or unsubscribed address, if its
 // notification still exists.
 func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) error {
-	const join = `SELECT s.i - 1, n.key, n.recipient,
-			CASE WHEN s.shown THEN (SELECT address FROM delivery WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day) END
-		FROM unnest($1::uuid[], $2::int[], $3::boolean[]) WITH ORDINALITY s(nid, ch, shown, i)
-		CROSS JOIN LATERAL (SELECT key, recipient FROM notification WHERE nid = s.nid AND nid BETWEEN $day OFFSET 0) n`
+	const join = `SELECT e.i - 1, n.key, n.recipient,
+			CASE WHEN e.shown THEN (SELECT address FROM delivery WHERE nid = e.nid AND ch = e.ch AND nid BETWEEN $day) END,
+			coalesce((SELECT ` + feed.CauseSQL + ` AND v.nid BETWEEN $day OFFSET 0` + feed.CauseEndSQL + ` FROM outcome o
+				WHERE (e.shown OR e.state = 'suppressed') AND o.nid = e.nid AND o.ch = e.ch AND o.nid BETWEEN $day), '')
+		FROM unnest($1::uuid[], $2::int[], $3::boolean[], $4::text[], $5::text[]) WITH ORDINALITY e(nid, ch, shown, state, reason, i)
+		CROSS JOIN LATERAL (SELECT key, recipient FROM notification WHERE nid = e.nid AND nid BETWEEN $day OFFSET 0) n`
 	days := map[int64][]*notifier.Event{}
 	for i := range events {
 		day := idDay(events[i].Notification)
@@ -71,10 +73,12 @@ func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) err
 	}
 	for day, events := range days {
 		nids, ordinals, shown := make([][16]byte, len(events)), make([]int32, len(events)), make([]bool, len(events))
+		states, reasons := make([]string, len(events)), make([]string, len(events))
 		for i, e := range events {
+			states[i], reasons[i] = string(e.State), string(e.Reason)
 			nids[i], ordinals[i], shown[i] = e.Notification, int32(e.Delivery.Ordinal), e.Reason == notifier.ReasonInvalidAddress || e.Unsubscribed
 		}
-		rows, err := tx.Query(ctx, withDayBounds(join, day), nids, ordinals, shown)
+		rows, err := tx.Query(ctx, withDayBounds(join, day), nids, ordinals, shown, states, reasons)
 		if err != nil {
 			return err
 		}
@@ -82,9 +86,10 @@ func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) err
 			i              int
 			key, recipient string
 			packed         []byte
+			cause          notifier.SuppressionCause
 		)
-		_, err = pgx.ForEachRow(rows, []any{&i, &key, &recipient, &packed}, func() error {
-			events[i].Key, events[i].Recipient, events[i].Address = key, recipient, addressOrZero(packed).Value
+		_, err = pgx.ForEachRow(rows, []any{&i, &key, &recipient, &packed, &cause}, func() error {
+			events[i].Key, events[i].Recipient, events[i].Address, events[i].Cause = key, recipient, addressOrZero(packed).Value, cause
 			return nil
 		})
 		if err != nil {

@@ -248,17 +248,20 @@ func (l *Ledger) Unsuppress(ctx context.Context, tenant, id, by, why string) (no
 	return got[0].Suppression, ended, nil
 }
 
-// Suppressions returns up to f.Limit active suppressions, newest first.
+// Suppressions returns up to f.Limit suppressions, newest first.
 func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter) ([]notifier.Suppression, error) {
 	const (
-		begin = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.ended_at IS NULL AND s.tenant = $1
+		begin = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.tenant = $1
 			AND $2 IN ('', s.channel) AND $3 IN ('', s.type) AND $4 IN ('', s.cause) AND ($5 = '' OR s.id < $5)`
-		about = ` AND s.subject = ANY ($7)`
+		about = ` AND s.subject = ANY ($7) AND (s.cause <> 'invalid_address' OR s.subject <> $8)`
 		rest  = ` ORDER BY s.id DESC LIMIT $6`
 	)
-	query, args := begin, []any{f.Tenant, f.Channel, sanitizeText(f.Type), f.Cause, sanitizeText(f.Before), f.Limit}
+	query, args := begin+` AND s.ended_at IS NULL`, []any{f.Tenant, f.Channel, sanitizeText(f.Type), f.Cause, sanitizeText(f.Before), f.Limit}
+	if f.Ended {
+		query = begin + ` AND s.ended_at IS NOT NULL`
+	}
 	if subjects := f.EverySubject(); len(subjects) > 0 {
-		query, args = query+about, append(args, subjects)
+		query, args = query+about, append(args, subjects, reach.OtherSubject(&f))
 	}
 	got, err := readSuppressions(ctx, l.reads, query+rest, args...)
 	if err != nil {
@@ -269,4 +272,19 @@ func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter)
 		out[i] = got[i].Suppression
 	}
 	return out, nil
+}
+
+// HasChoice reports whether RecordChoice was called with digest. It is meant for the delivery engine.
+func (l *Ledger) HasChoice(ctx context.Context, digest string) (found bool, err error) {
+	err = l.reads.QueryRow(ctx, `SELECT EXISTS (SELECT 1 FROM choice WHERE digest = $1)`, digest).Scan(&found)
+	return found, err
+}
+
+// RecordChoice records that a provider's report of an opt-out or opt-in was applied. It is meant for the delivery engine.
+func (l *Ledger) RecordChoice(ctx context.Context, digest string) error {
+	if _, err := l.hot.Exec(ctx, `INSERT INTO choice (digest) VALUES ($1) ON CONFLICT DO NOTHING`, digest); err != nil {
+		return err
+	}
+	l.commits.Add(1)
+	return nil
 }

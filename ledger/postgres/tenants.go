@@ -7,12 +7,15 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// ListTenants returns the tenants that have an unexpired idempotency key.
+// ListTenants returns the tenants that have notifications (see HasTenant) or active suppressions.
 func (l *Ledger) ListTenants(ctx context.Context) (tenants []string, err error) {
-	// The recursion reads one index entry per tenant. DISTINCT would read every key.
-	const list = `WITH RECURSIVE t(tenant) AS (SELECT min(tenant) FROM idem
-			UNION ALL SELECT (SELECT min(i.tenant) FROM idem i WHERE i.tenant > t.tenant) FROM t WHERE t.tenant IS NOT NULL)
-		SELECT tenant FROM t WHERE tenant IS NOT NULL`
+	// The recursion reads one index entry per table and tenant. DISTINCT would read every row.
+	const list = `WITH RECURSIVE t(tenant) AS (SELECT '' COLLATE "C" UNION ALL SELECT (SELECT min(tenant) FROM (
+				SELECT min(i.tenant) AS tenant FROM idem i WHERE i.tenant > t.tenant
+				UNION ALL SELECT min(y.tenant) FROM tally y WHERE y.tenant > t.tenant
+				UNION ALL SELECT min(s.tenant) FROM suppression s WHERE s.tenant > t.tenant AND s.ended_at IS NULL) candidates)
+			FROM t WHERE t.tenant IS NOT NULL)
+		SELECT tenant FROM t WHERE tenant <> ''`
 	rows, err := l.reads.Query(ctx, list)
 	if err == nil {
 		tenants, err = pgx.CollectRows(rows, pgx.RowTo[string])

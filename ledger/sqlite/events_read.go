@@ -19,7 +19,8 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 		tagOf  = `SELECT tag FROM event WHERE tenant = ? AND seq = ?`
 		list   = `SELECT e.seq, e.tag, e.at, e.nid, e.ch, e.type, e.channel, e.account, e.state, e.reason, e.complaint, ` + unsubscribed + `,
 				coalesce(n.key, ''), coalesce(n.recipient, ''),
-				coalesce(CASE WHEN e.reason = 'invalid_address' OR ` + unsubscribed + ` THEN (SELECT ` + addressValueSQL + ` FROM delivery d WHERE d.d = o.d) END, '')
+				coalesce(CASE WHEN e.reason = 'invalid_address' OR ` + unsubscribed + ` THEN (SELECT ` + addressValueSQL + ` FROM delivery d WHERE d.d = o.d) END, ''),
+				` + feed.CauseSQL + feed.CauseEndSQL + `
 			FROM event e LEFT JOIN outcome o ON o.nid = e.nid AND o.ch = e.ch LEFT JOIN notification n ON n.n = ` + outcomeParentSQL + `
 			WHERE e.tenant = ? AND e.seq > ? ORDER BY e.seq LIMIT ?`
 	)
@@ -52,7 +53,7 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 			nid []byte
 		)
 		if err := scan(&p.Sequence, &p.Tag, &at, &nid, &e.Delivery.Ordinal, &e.Type, &e.Channel, &e.Account, &e.State, &e.Reason, &e.Complaint,
-			&e.Unsubscribed, &e.Key, &e.Recipient, &e.Address); err != nil {
+			&e.Unsubscribed, &e.Key, &e.Recipient, &e.Address, &e.Cause); err != nil {
 			return err
 		}
 		e.ID, e.Sequence, e.At = p.String(), p.Sequence, fromMicros(at)

@@ -139,16 +139,19 @@ func (l *Ledger) Unsuppress(ctx context.Context, tenant, id, by, why string) (s 
 	return s, ended, nil
 }
 
-// Suppressions returns up to f.Limit active suppressions, newest first.
+// Suppressions returns up to f.Limit suppressions, newest first.
 func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter) (out []notifier.Suppression, err error) {
 	const (
-		begin = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.ended_at = 0 AND s.tenant = ?`
+		begin = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.tenant = ?`
 		rest  = ` AND ? IN ('', s.channel) AND ? IN ('', s.type) AND ? IN ('', s.cause) AND (? = '' OR s.id < ?) ORDER BY s.id DESC LIMIT ?`
 	)
-	text, args := begin, []any{f.Tenant}
+	text, args := begin+` AND s.ended_at = 0`, []any{f.Tenant}
+	if f.Ended {
+		text = begin + ` AND s.ended_at <> 0`
+	}
 	if subjects := f.EverySubject(); len(subjects) > 0 {
-		text += ` AND s.subject IN (?` + strings.Repeat(`, ?`, len(subjects)-1) + `)`
-		for _, subject := range subjects {
+		text += ` AND s.subject IN (?` + strings.Repeat(`, ?`, len(subjects)-1) + `) AND (s.cause <> 'invalid_address' OR s.subject <> ?)`
+		for _, subject := range append(subjects, reach.OtherSubject(&f)) {
 			args = append(args, subject)
 		}
 	}
@@ -165,4 +168,18 @@ func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter)
 		return nil, fmt.Errorf("list the suppressions: %w", err)
 	}
 	return out, nil
+}
+
+// HasChoice reports whether RecordChoice was called with digest. It is meant for the delivery engine.
+func (l *Ledger) HasChoice(ctx context.Context, digest string) (found bool, err error) {
+	err = l.reads.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM choice WHERE digest = ?)`, digest).Scan(&found)
+	return found, err
+}
+
+// RecordChoice records that a provider's report of an opt-out or opt-in was applied. It is meant for the delivery engine.
+func (l *Ledger) RecordChoice(ctx context.Context, digest string) error {
+	return l.writeAndWait(ctx, func(w *writer) error {
+		_, err := w.exec(`INSERT INTO choice (digest) VALUES (?) ON CONFLICT DO NOTHING`, digest)
+		return err
+	})
 }

@@ -5,6 +5,8 @@ import (
 	"database/sql"
 	"sync/atomic"
 
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/spelling"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -43,12 +45,19 @@ func (s *suppressionFilter) stopLoading() {
 	<-s.loaded
 }
 
-// add sets the bit of a suppression's recipient or, if it has none, its address.
+// add sets the bit of a suppression's recipient or, if it has none, its address in each spelling.
 func (s *suppressionFilter) add(tenant, recipient, address string) {
-	name := ledger.AddressEntry(tenant, address)
 	if recipient != "" {
-		name = ledger.RecipientEntry(tenant, recipient)
+		s.set(ledger.RecipientEntry(tenant, recipient))
+		return
 	}
+	s.set(ledger.AddressEntry(tenant, address))
+	if other := spelling.OtherNumber(notifier.Folded(address)); other != "" {
+		s.set(ledger.AddressEntry(tenant, other))
+	}
+}
+
+func (s *suppressionFilter) set(name ledger.Entry) {
 	s.bits[name.Number()/32].Or(1 << (name.Number() % 32))
 }
 

@@ -5,12 +5,15 @@ import (
 	"fmt"
 )
 
-// ListTenants returns the tenants that have an unexpired idempotency key.
+// ListTenants returns the tenants that have notifications (see HasTenant) or active suppressions.
 func (l *Ledger) ListTenants(ctx context.Context) (tenants []string, err error) {
-	// The recursion reads one index entry per tenant. DISTINCT would read every key.
-	const list = `WITH RECURSIVE t(tenant) AS (SELECT min(tenant) FROM idem
-			UNION ALL SELECT (SELECT min(i.tenant) FROM idem i WHERE i.tenant > t.tenant) FROM t WHERE t.tenant IS NOT NULL)
-		SELECT tenant FROM t WHERE tenant IS NOT NULL`
+	// The recursion reads one index entry per table and tenant. DISTINCT would read every row.
+	const list = `WITH RECURSIVE t(tenant) AS (SELECT '' UNION ALL SELECT (SELECT min(tenant) FROM (
+				SELECT min(i.tenant) AS tenant FROM idem i WHERE i.tenant > t.tenant
+				UNION ALL SELECT min(y.tenant) FROM tally y WHERE y.tenant > t.tenant
+				UNION ALL SELECT min(s.tenant) FROM suppression s WHERE s.tenant > t.tenant AND s.ended_at = 0) candidates)
+			FROM t WHERE t.tenant IS NOT NULL)
+		SELECT tenant FROM t WHERE tenant <> ''`
 	err = queryEachRow(ctx, l.reads, list, func(scan func(...any) error) error {
 		tenants = append(tenants, "")
 		return scan(&tenants[len(tenants)-1])

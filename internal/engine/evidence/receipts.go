@@ -27,6 +27,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // Providers maps each configured account to its channel.
@@ -87,6 +88,8 @@ func (s *Receipts) Receive(ctx context.Context, accountName, url string, header 
 	for i := range receipts {
 		receipts[i].Channel, receipts[i].Account = key.Channel, key.Name
 	}
+	choices := slices.DeleteFunc(slices.Clone(receipts), func(r notifier.Receipt) bool { return !isChoice(r) })
+	receipts = slices.DeleteFunc(receipts, isChoice)
 	untagged := slices.DeleteFunc(slices.Clone(receipts), hasDeliveryID)
 	tagged := slices.DeleteFunc(receipts, func(r notifier.Receipt) bool { return !hasDeliveryID(r) })
 	// Store the receipts that have a delivery ID first. They may supply the provider IDs by which the others are
@@ -97,7 +100,7 @@ func (s *Receipts) Receive(ctx context.Context, accountName, url string, header 
 	if err := s.saveUntagged(ctx, untagged); err != nil {
 		return store.WriteError(err)
 	}
-	return nil
+	return s.applyChoices(ctx, choices)
 }
 
 // logRejected warns about a callback that failed authentication or parsing, which only the provider would otherwise see.
@@ -185,7 +188,9 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 	}
 	writeCtx, cancel := store.WriteContext()
 	defer cancel()
-	if err := s.ledger.Witness(writeCtx, owner, []notifier.Evidence{r.Evidence()}); err != nil {
+	stored := r.Evidence()
+	stored.Attempt.ProviderStatus = reach.MarkStop(r.ProviderStatus, r.Cause)
+	if err := s.ledger.Witness(writeCtx, owner, []notifier.Evidence{stored}); err != nil {
 		return fmt.Errorf("store receipt: %w", err)
 	}
 	s.log.Debug("receipt stored", "delivery", d.ID.String(), "state", string(r.State), "reason", string(r.Reason), "status", stats.Redact(r.ProviderStatus, d.Address))

@@ -118,14 +118,18 @@ func (m *Manager) Remove(tenant, id, by, why string) (notifier.Suppression, erro
 	return s, nil
 }
 
-// List returns the active suppressions that match f, newest first.
+// List returns the suppressions that match f, newest first.
 func (m *Manager) List(ctx context.Context, f notifier.SuppressionFilter) ([]notifier.Suppression, error) {
 	if f.Address != "" {
 		if err := CheckAddress(m.rules(), f.Channel, f.Address); err != nil {
 			return nil, err
 		}
 	}
-	return store.Read(ctx, func(ctx context.Context) ([]notifier.Suppression, error) { return m.ledger.Suppressions(ctx, f) })
+	list, err := store.Read(ctx, func(ctx context.Context) ([]notifier.Suppression, error) { return m.ledger.Suppressions(ctx, f) })
+	if f.Ended && len(list) > 0 && list[0].EndedAt.IsZero() {
+		return nil, store.Unsupported("listing removed suppressions")
+	}
+	return list, err
 }
 
 // AddFromReceipt suppresses a delivery's address because a provider's receipt reported a bounce,
@@ -184,7 +188,7 @@ func newAddressSuppression(d *notifier.Delivery, cause notifier.SuppressionCause
 		Cause: cause, Evidence: evidence, By: notifier.ByProvider, Since: since,
 	}
 	if cause == notifier.CauseStop {
-		s.Type = d.Type
+		s.Type, s.Evidence = d.Type, evidence+formatReporter(d.Lane.Account, "")
 	}
 	return s
 }

@@ -23,7 +23,7 @@ func (s *eventService) ListEvents(ctx context.Context, in *notifierv1.ListEvents
 		out.Events = append(out.Events, &notifierv1.Event{
 			Id: e.ID, Sequence: e.Sequence, At: encodeTime(e.At), Notification: e.Notification.String(), Delivery: e.Delivery.String(),
 			Type: e.Type, Channel: string(e.Channel), Account: e.Account, State: string(e.State), Reason: string(e.Reason),
-			Complaint: e.Complaint, Unsubscribed: e.Unsubscribed, Key: e.Key, Recipient: e.Recipient, Address: e.Address,
+			Complaint: e.Complaint, Unsubscribed: e.Unsubscribed, Key: e.Key, Recipient: e.Recipient, Address: e.Address, Cause: string(e.Cause),
 		})
 	}
 	return out, nil

@@ -48,7 +48,7 @@ func (s *notifierService) Resume(ctx context.Context, in *notifierv1.ResumeReque
 func (s *notifierService) ListSuppressions(ctx context.Context, in *notifierv1.ListSuppressionsRequest) (*notifierv1.ListSuppressionsResponse, error) {
 	list, next, err := s.svc.Suppressions(ctx, callerOf(ctx), notifier.SuppressionFilter{
 		Address: in.Address, Recipient: in.Recipient, Channel: notifier.Channel(in.Channel), Type: in.Type,
-		Cause: notifier.SuppressionCause(in.Cause), Before: in.Cursor, Limit: int(in.Limit),
+		Cause: notifier.SuppressionCause(in.Cause), Before: in.Cursor, Limit: int(in.Limit), Ended: in.Ended,
 	})
 	if err != nil {
 		return nil, err

@@ -65,6 +65,10 @@ type Event struct {
 	Recipient string
 	// Status is the provider's name for the event, followed by the enhanced status code.
 	Status string
+	// OptOut is true if the recipient unsubscribed at the provider, and OptIn if that was revoked. Kind is
+	// then Other. List identifies the provider's stream, group or contact list, if the event is limited to one.
+	OptOut, OptIn bool
+	List          string
 
 	// diagnostic is the status code and text with which the recipient's server reported a failure.
 	diagnostic string

@@ -49,6 +49,11 @@ func parseSES(data []byte) ([]Event, error) {
 			ComplaintFeedbackType, ComplaintSubType string
 			ComplainedRecipients                    []sesRecipient
 		}
+		Subscription struct {
+			Timestamp                                time.Time
+			ContactList                              string
+			NewTopicPreferences, OldTopicPreferences sesPreferences
+		}
 	}
 	if err := json.Unmarshal(data, &v); err != nil {
 		return nil, err
@@ -57,7 +62,7 @@ func parseSES(data []byte) ([]Event, error) {
 		Delivery:  cmp.Or(firstOrEmpty(v.Mail.Tags.Delivery), v.Mail.Headers.deliveryID()),
 		MessageID: v.Mail.MessageID,
 		ID:        envelope.MessageID,
-		At:        cmp.Or(v.Delivery.Timestamp, v.DeliveryDelay.Timestamp, v.Bounce.Timestamp, v.Complaint.Timestamp, v.Mail.Timestamp),
+		At:        cmp.Or(v.Delivery.Timestamp, v.DeliveryDelay.Timestamp, v.Bounce.Timestamp, v.Complaint.Timestamp, v.Subscription.Timestamp, v.Mail.Timestamp),
 		Status:    cmp.Or(v.EventType, v.NotificationType),
 	}
 	switch e.Status {
@@ -71,6 +76,11 @@ func parseSES(data []byte) ([]Event, error) {
 		e.Kind = Delivered
 	case "Reject", "Rendering Failure":
 		e.Kind = Dropped
+	case "Subscription":
+		// The event does not name the email's topic, so an opt-in requires that no topic is left opted out.
+		before, after := v.Subscription.OldTopicPreferences.optOuts(), v.Subscription.NewTopicPreferences.optOuts()
+		e.OptOut = slices.ContainsFunc(after, func(topic string) bool { return !slices.Contains(before, topic) && !slices.Contains(before, allTopics) })
+		e.OptIn, e.List = len(before) > 0 && len(after) == 0, v.Subscription.ContactList
 	case "Complaint":
 		feedback, subtype := v.Complaint.ComplaintFeedbackType, v.Complaint.ComplaintSubType
 		e.Status += " " + cmp.Or(subtype, feedback)
@@ -106,6 +116,28 @@ func parseSES(data []byte) ([]Event, error) {
 		events = append(events, one.copyPerRecipient(addresses)...)
 	}
 	return events, nil
+}
+
+// sesPreferences holds a contact's subscriptions to the topics of a contact list.
+type sesPreferences struct {
+	UnsubscribeAll          bool
+	TopicSubscriptionStatus []struct{ TopicName, SubscriptionStatus string }
+}
+
+// allTopics stands for an opt-out from the whole contact list. It is not a valid topic name.
+const allTopics = "*"
+
+// optOuts returns the topics that the contact has opted out of.
+func (p sesPreferences) optOuts() (topics []string) {
+	if p.UnsubscribeAll {
+		topics = append(topics, allTopics)
+	}
+	for _, t := range p.TopicSubscriptionStatus {
+		if t.SubscriptionStatus == "OptOut" {
+			topics = append(topics, t.TopicName)
+		}
+	}
+	return topics
 }
 
 // sesRecipient is an address that an SES event names. Only bounces have the other fields.

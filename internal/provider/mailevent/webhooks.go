@@ -16,6 +16,8 @@ func parseSendGrid(data []byte) (Event, error) {
 		Timestamp float64
 		EventID   string `json:"sg_event_id"`
 		MessageID string `json:"sg_message_id"`
+		// Group is a number or a string.
+		Group json.RawMessage `json:"asm_group_id"`
 	}
 	if err := json.Unmarshal(data, &v); err != nil {
 		return Event{}, err
@@ -37,6 +39,10 @@ func parseSendGrid(data []byte) (Event, error) {
 		e.Kind = Dropped
 	case "spamreport":
 		e.Kind = Complaint
+	case "unsubscribe":
+		e.OptOut = true
+	case "group_unsubscribe", "group_resubscribe":
+		e.OptOut, e.OptIn, e.List = v.Event == "group_unsubscribe", v.Event == "group_resubscribe", strings.Trim(string(v.Group), `"`)
 	case "bounce":
 		e.Kind, e.diagnostic = HardBounce, string(v.Status)+" "+v.Reason
 		if v.Type != "" && v.Type != "bounce" {
@@ -92,6 +98,8 @@ func parseMailgun(data []byte) (Event, error) {
 		e.Kind = Dropped
 	case "complained":
 		e.Kind = Complaint
+	case "unsubscribed":
+		e.OptOut = true
 	case "failed":
 		e.Status += " " + v.Severity + " " + v.Reason
 		e.diagnostic = v.Status.Code + " " + v.Status.Message
@@ -114,6 +122,8 @@ func parseMailgun(data []byte) (Event, error) {
 func parsePostmark(data []byte) (Event, error) {
 	var v struct {
 		RecordType, Type, MessageID, Recipient, Email, Details string
+		MessageStream, Origin, SuppressionReason               string
+		SuppressSending                                        *bool
 		DeliveredAt, BouncedAt, ReceivedAt, ChangedAt          time.Time
 		Metadata                                               struct{ Delivery string }
 	}
@@ -127,6 +137,9 @@ func parsePostmark(data []byte) (Event, error) {
 		return Event{}, errors.New("the RecordType field is required")
 	case "Bounce":
 		e.diagnostic = v.Details
+	case "SubscriptionChange": // also reports bounces, complaints and the account owner's changes
+		e.OptIn, e.List = v.SuppressSending != nil && !*v.SuppressSending, v.MessageStream
+		e.OptOut = v.SuppressSending != nil && *v.SuppressSending && v.Origin == "Recipient" && v.SuppressionReason == "ManualSuppression"
 	}
 	switch e.Status {
 	case "Delivery":

@@ -60,7 +60,7 @@ func (m *mailgun) verify(_ http.Header, body []byte) error {
 	}
 	// Compare parsed events, in case a retry is serialized differently. The caller reports parse errors.
 	events, _ := mailevent.Parse(mailevent.Mailgun, body)
-	if !m.bindToken(sha256.Sum256(signed), sha256.Sum256(fmt.Appendf(nil, "%q", events))) {
+	if !m.bindToken(sha256.Sum256(signed), sha256.Sum256(fmt.Appendf(nil, "%#v", events))) {
 		return unauthenticatedError("signature.token", "was already used for a different event")
 	}
 	return nil

@@ -114,7 +114,10 @@ func (r *Receiver) Receipts(_ string, header http.Header, body []byte) ([]notifi
 		receipt := notifier.Receipt{At: e.At, Address: e.Recipient, ProviderID: channels.ShortStatus(e.MessageID), ProviderStatus: channels.ShortStatus(e.Status)}
 		switch e.Kind {
 		case mailevent.Other:
-			continue
+			if !e.OptOut && !e.OptIn {
+				continue
+			}
+			receipt.OptOut, receipt.OptIn, receipt.List = e.OptOut, e.OptIn, channels.ShortStatus(e.List)
 		case mailevent.Accepted, mailevent.Deferred:
 			receipt.State = notifier.StateSent
 		case mailevent.Delivered:

@@ -11,11 +11,21 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/ledger"
 )
 
 // Retention is how long events are kept. Events that await a webhook are kept longer.
 const Retention = 7 * 24 * time.Hour
+
+// CauseSQL + CauseEndSQL is the cause of an event e whose delivery has the outcome o. Further conditions on its evidence
+// v can go between the two. The cause is joined on read, because an earlier release may have published the event.
+const (
+	CauseSQL = `CASE WHEN e.state = 'suppressed' AND NOT o.called THEN o.attempt_reason
+		WHEN e.reason = 'invalid_address' AND (o.provider_status LIKE '%` + reach.StopMark + `' OR EXISTS (
+			SELECT 1 FROM evidence v WHERE v.provider_status LIKE '%` + reach.StopMark + `' AND v.nid = o.nid AND v.ch = o.ch`
+	CauseEndSQL = `)) THEN 'stop' ELSE '' END`
+)
 
 // Result is the part of a delivery's status whose changes produce events.
 type Result struct {

@@ -47,3 +47,18 @@ func extractDigits(s string) (string, bool) {
 	}
 	return number, true
 }
+
+// OtherNumber returns the second spelling of a normalized number, or "" if it has none. Mobile numbers in Mexico
+// and Argentina are written with or without a 1 or a 9 between the country code and their ten digits.
+func OtherNumber(number string) string {
+	const short = len("+52") + 10
+	for _, prefix := range [...]string{"+521", "+549"} {
+		switch country := prefix[:len("+52")]; {
+		case len(number) == short+1 && strings.HasPrefix(number, prefix):
+			return country + number[len(prefix):]
+		case len(number) == short && strings.HasPrefix(number, country):
+			return prefix + number[len(country):]
+		}
+	}
+	return ""
+}

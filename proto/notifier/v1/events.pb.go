@@ -165,8 +165,10 @@ type Event struct {
 	Recipient string `protobuf:"bytes,13,opt,name=recipient,proto3" json:"recipient,omitempty"`
 	// The full address, only if reason is "invalid_address" or unsubscribed is true.
 	Address string `protobuf:"bytes,14,opt,name=address,proto3" json:"address,omitempty"`
-	// True if the recipient used the email's unsubscribe link.
-	Unsubscribed  bool `protobuf:"varint,15,opt,name=unsubscribed,proto3" json:"unsubscribed,omitempty"`
+	// True if the recipient used the email's unsubscribe link, or the provider's.
+	Unsubscribed bool `protobuf:"varint,15,opt,name=unsubscribed,proto3" json:"unsubscribed,omitempty"`
+	// The delivery's cause, such as "stop" for a number that is valid but has opted out.
+	Cause         string `protobuf:"bytes,16,opt,name=cause,proto3" json:"cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -306,6 +308,13 @@ func (x *Event) GetUnsubscribed() bool {
 	return false
 }
 
+func (x *Event) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
 var File_notifier_v1_events_proto protoreflect.FileDescriptor
 
 const file_notifier_v1_events_proto_rawDesc = "" +
@@ -318,7 +327,7 @@ const file_notifier_v1_events_proto_rawDesc = "" +
 	"\x06events\x18\x01 \x03(\v2\x12.notifier.v1.EventR\x06events\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
 	"nextCursor\x12\x19\n" +
-	"\bhas_more\x18\x03 \x01(\bR\ahasMore\"\xa1\x03\n" +
+	"\bhas_more\x18\x03 \x01(\bR\ahasMore\"\xb7\x03\n" +
 	"\x05Event\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x03R\bsequence\x12*\n" +
@@ -335,7 +344,8 @@ const file_notifier_v1_events_proto_rawDesc = "" +
 	"\x03key\x18\f \x01(\tR\x03key\x12\x1c\n" +
 	"\trecipient\x18\r \x01(\tR\trecipient\x12\x18\n" +
 	"\aaddress\x18\x0e \x01(\tR\aaddress\x12\"\n" +
-	"\funsubscribed\x18\x0f \x01(\bR\funsubscribed2b\n" +
+	"\funsubscribed\x18\x0f \x01(\bR\funsubscribed\x12\x14\n" +
+	"\x05cause\x18\x10 \x01(\tR\x05cause2b\n" +
 	"\fEventService\x12R\n" +
 	"\n" +
 	"ListEvents\x12\x1e.notifier.v1.ListEventsRequest\x1a\x1f.notifier.v1.ListEventsResponse\"\x03\x90\x02\x01BBP\x01Z>github.com/notifier/notifier/proto/notifier/v1;notifierv1b\x06proto3"

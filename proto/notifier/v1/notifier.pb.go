@@ -1540,7 +1540,8 @@ type Delivery struct {
 	// The step in a fallback route, counted from 1. Zero if there is only one step.
 	Hop int32 `protobuf:"varint,15,opt,name=hop,proto3" json:"hop,omitempty"`
 	// The cause of the suppression or cap that ended the delivery, such as "unsubscribe" or
-	// "country_cap". May be empty.
+	// "country_cap". It is "stop" with the reason "invalid_address" if the number is valid but
+	// has opted out. May be empty.
 	Cause string `protobuf:"bytes,16,opt,name=cause,proto3" json:"cause,omitempty"`
 	// True if the address has the role "cc" or "bcc".
 	Copy          bool `protobuf:"varint,17,opt,name=copy,proto3" json:"copy,omitempty"`
@@ -3802,7 +3803,9 @@ type ListSuppressionsRequest struct {
 	// The page size, from 1 to 500. Defaults to 50.
 	Limit int32 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The next_cursor of the previous page.
-	Cursor        string `protobuf:"bytes,7,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor string `protobuf:"bytes,7,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// List removed suppressions instead of the active ones.
+	Ended         bool `protobuf:"varint,8,opt,name=ended,proto3" json:"ended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3884,6 +3887,13 @@ func (x *ListSuppressionsRequest) GetCursor() string {
 		return x.Cursor
 	}
 	return ""
+}
+
+func (x *ListSuppressionsRequest) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
 }
 
 // ListSuppressionsResponse is one page of results.
@@ -4946,7 +4956,7 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\bended_at\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\aendedAt\x12\x19\n" +
 	"\bended_by\x18\r \x01(\tR\aendedBy\x12\x1b\n" +
 	"\tended_why\x18\x0e \x01(\tR\bendedWhy\x12=\n" +
-	"\ffirst_expiry\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\vfirstExpiry\"\xc3\x01\n" +
+	"\ffirst_expiry\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\vfirstExpiry\"\xd9\x01\n" +
 	"\x17ListSuppressionsRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1c\n" +
 	"\trecipient\x18\x02 \x01(\tR\trecipient\x12\x18\n" +
@@ -4954,7 +4964,8 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x04type\x18\x04 \x01(\tR\x04type\x12\x14\n" +
 	"\x05cause\x18\x05 \x01(\tR\x05cause\x12\x14\n" +
 	"\x05limit\x18\x06 \x01(\x05R\x05limit\x12\x16\n" +
-	"\x06cursor\x18\a \x01(\tR\x06cursor\"y\n" +
+	"\x06cursor\x18\a \x01(\tR\x06cursor\x12\x14\n" +
+	"\x05ended\x18\b \x01(\bR\x05ended\"y\n" +
 	"\x18ListSuppressionsResponse\x12<\n" +
 	"\fsuppressions\x18\x01 \x03(\v2\x18.notifier.v1.SuppressionR\fsuppressions\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +

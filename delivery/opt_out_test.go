@@ -1,0 +1,235 @@
+package delivery_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/delivery"
+)
+
+const phone = "+15555550100"
+
+func withOptOutTypes(c *delivery.Config, policies map[string]string) {
+	policies["text2"] = policies["text"]
+	policies["backup_text"] = strings.Replace(policies["text"], "sms}", "sms, account: backup}", 1)
+	policies["code"] = strings.Replace(policies["send_first"], "required: true", "required: true, code: true", 1)
+	policies["digest"] = policies["send_first"] + "unsubscribe: true\n"
+	c.PublicURL, c.LinkSecret = publicURL, c.Ledger.(*faultyLedger).LinkSecret()
+}
+
+func stopReply(sid string) notifier.Receipt {
+	return notifier.Receipt{OptOut: true, Address: phone, ProviderID: sid}
+}
+
+func startReply(sid string) notifier.Receipt {
+	return notifier.Receipt{OptIn: true, Address: phone, ProviderID: sid}
+}
+
+// wantBlocked checks the active suppressions of the tenants default and bank, such as "default/text:stop".
+func (p *providerPair) wantBlocked(want string) {
+	p.t.Helper()
+	var got []string
+	for _, tenant := range []string{"bank", "default"} {
+		list, err := p.engine.Suppressions(p.t.Context(), notifier.SuppressionFilter{Tenant: tenant, Limit: 100})
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		for _, s := range list {
+			got = append(got, tenant+"/"+s.Type+":"+string(s.Cause))
+		}
+	}
+	if slices.Sort(got); strings.Join(got, " ") != want {
+		p.t.Errorf("got the suppressions %q, want %q", got, want)
+	}
+}
+
+func TestOptOut_Stop(t *testing.T) {
+	t.Parallel()
+	stopped := behavior{Result: channels.Result{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress, Cause: notifier.CauseStop}}
+	for name, test := range map[string]func(*providerPair){
+		"covers the account's tenants and types until its START": func(p *providerPair) {
+			other := pairMessage("text", "d")
+			other.Tenant = "bank"
+			for _, req := range []notifier.Request{pairMessage("text", "a"), pairMessage("text2", "b"), pairMessage("backup_text", "c"), other} {
+				p.send(req)
+			}
+			p.suppress(notifier.Suppression{Address: notifier.Address{Value: phone}, Channel: notifier.ChannelSMS, Type: "bulk_route", Cause: notifier.CauseStop, By: "ann"})
+			p.postReceipt("sms.main", stopReply("1"))
+			p.postReceipt("sms.backup", startReply("2"))
+			p.wantBlocked("bank/text:stop default/bulk_route:stop default/text2:stop default/text:stop")
+			p.postReceipt("sms.main", startReply("3"))
+			p.wantBlocked("default/bulk_route:stop")
+		},
+		"a retry does not undo a later reply": func(p *providerPair) {
+			p.main.set(stopped)
+			p.send(pairMessage("text", "a"))
+			p.postReceipt("sms.main", stopReply("1"), startReply("2"), startReply("3"), stopReply("1"))
+			p.wantBlocked("")
+			p.postReceipt("sms.main", stopReply("4"), startReply("2"), startReply("3"))
+			p.wantBlocked("default/text:stop")
+		},
+		"belongs to the backup that sent the SMS": func(p *providerPair) {
+			p.engine.ForceFailover(notifier.ChannelSMS, "main", true)
+			p.send(pairMessage("text", "a"))
+			p.backup.set(stopped)
+			p.send(pairMessage("text2", "b"))
+			p.postReceipt("sms.backup", stopReply("1"))
+			p.postReceipt("sms.main", startReply("2"))
+			p.wantBlocked("default/text2:stop default/text:stop")
+			p.postReceipt("sms.backup", startReply("3"))
+			p.wantBlocked("")
+		},
+		"matches the other spelling of a number": func(p *providerPair) {
+			req := pairMessage("text", "a")
+			req.To[notifier.ChannelSMS][0].Value = "+525555550100"
+			p.send(req)
+			p.postReceipt("sms.main", notifier.Receipt{OptOut: true, Address: "+5215555550100", ProviderID: "1"})
+			p.wantBlocked("default/text:stop")
+			p.postReceipt("sms.main", notifier.Receipt{OptIn: true, Address: "+5215555550100", ProviderID: "2"})
+			p.wantBlocked("")
+		},
+		"an earlier release's suppression belongs to the account of its delivery": func(p *providerPair) {
+			stored := notifier.DeliveryID{Notification: p.send(pairMessage("text", "a"))}
+			for typ, id := range map[string]notifier.DeliveryID{"text": stored, "text2": {Notification: notifier.ID{1}}} {
+				p.suppress(notifier.Suppression{Address: notifier.Address{Value: phone}, Channel: notifier.ChannelSMS, Type: typ, Cause: notifier.CauseStop,
+					By: notifier.ByProvider, Evidence: "400 21610; " + id.String() + ", attempt 1"})
+			}
+			p.postReceipt("sms.backup", startReply("1"))
+			p.wantBlocked("default/text2:stop default/text:stop")
+			p.postReceipt("sms.main", startReply("2"))
+			p.wantBlocked("default/text2:stop")
+		},
+		"a failure receipt has the cause": func(p *providerPair) {
+			id := p.send(pairMessage("text", "a"))
+			p.postReceipt("sms.main", notifier.Receipt{Delivery: notifier.DeliveryID{Notification: id}, State: notifier.StateRejected,
+				Reason: notifier.ReasonInvalidAddress, Cause: notifier.CauseStop, ProviderStatus: "failed 21610", ProviderID: "m-1"})
+			if d := p.readStored(id); d.Reason != notifier.ReasonInvalidAddress || d.Cause != notifier.CauseStop || d.Receipts[0].ProviderStatus != "failed 21610" {
+				p.t.Errorf("got %+v, want invalid_address with the cause stop and the provider's status", d)
+			}
+			p.postReceipt("sms.main", startReply("1"))
+			p.wantBlocked("")
+		},
+	} {
+		runPair(t, name, test, withOptOutTypes)
+	}
+}
+
+func TestOptOut_Unsubscribe(t *testing.T) {
+	t.Parallel()
+	const ann = "ann@example.com"
+	send := func(p *providerPair, typ, key string) notifier.DeliveryID {
+		req := pairMessage(typ, key)
+		req.To[notifier.ChannelEmail][0].Value = ann
+		return notifier.DeliveryID{Notification: p.send(req)}
+	}
+	unsubscribe := func(id notifier.DeliveryID) notifier.Receipt {
+		return notifier.Receipt{OptOut: true, Delivery: id, Address: ann, List: "news", At: time.Now()}
+	}
+	for name, test := range map[string]func(*providerPair){
+		"keeps other types from the backup, except codes": func(p *providerPair) {
+			p.postReceipt("email.main", unsubscribe(send(p, "claim_first", "a")))
+			p.engine.ForceFailover(notifier.ChannelEmail, "main", true)
+			p.wantTimeline(send(p, "claim_first", "b").Notification, "suppressed suppression:")
+			send(p, "send_first", "c")
+			send(p, "code", "d")
+			p.wantLog("a:main d:backup")
+			p.engine.ForceFailover(notifier.ChannelEmail, "main", false)
+			p.sleep(time.Minute)
+			p.wantLog("c:main")
+		},
+		"our own link does not keep other types from the backup": func(p *providerPair) {
+			p.suppress(notifier.Suppression{Address: notifier.Address{Value: ann}, Type: "digest", Cause: notifier.CauseUnsubscribe, By: notifier.ByRecipient})
+			p.engine.ForceFailover(notifier.ChannelEmail, "main", true)
+			send(p, "send_first", "a")
+			p.wantLog("a:backup")
+		},
+		"spares a code, another account's email and a forwarded copy": func(p *providerPair) {
+			p.postReceipt("email.main", unsubscribe(send(p, "code", "a")))
+			r := unsubscribe(send(p, "claim_first", "b"))
+			p.postReceipt("email.backup", r)
+			r.Address = "bob@example.com"
+			p.postReceipt("email.main", r)
+			p.wantBlocked("")
+		},
+		"ends with a later resubscribe to the same list": func(p *providerPair) {
+			r := unsubscribe(send(p, "claim_first", "a"))
+			p.postReceipt("email.main", r)
+			p.postReceipt("email.main", notifier.Receipt{OptIn: true, Address: ann, List: "news", At: r.At.Add(-time.Second)},
+				notifier.Receipt{OptIn: true, Address: ann, List: "offers", At: r.At}, notifier.Receipt{OptIn: true, List: "news", At: r.At})
+			p.wantBlocked("default/claim_first:unsubscribe")
+			p.postReceipt("email.main", notifier.Receipt{OptIn: true, Address: ann, List: "news", At: r.At.Add(time.Second)})
+			p.postReceipt("email.main", r)
+			p.wantBlocked("")
+		},
+		"finds its email by the provider's ID, or else covers the types with links": func(p *providerPair) {
+			send(p, "digest", "a")
+			send(p, "claim_first", "b")
+			p.postReceipt("email.main", unsubscribe(notifier.DeliveryID{Notification: notifier.ID{1}}))
+			p.wantBlocked("default/digest:unsubscribe")
+			p.postReceipt("email.main", notifier.Receipt{OptOut: true, Address: ann, ProviderID: "m-1"})
+			p.wantBlocked("default/claim_first:unsubscribe default/digest:unsubscribe")
+		},
+	} {
+		runPair(t, name, test, withOptOutTypes)
+	}
+}
+
+func TestAuditLog(t *testing.T) {
+	t.Parallel()
+	var log bytes.Buffer
+	runPair(t, "one format without addresses", func(p *providerPair) {
+		const why = "asked by bob@example.com"
+		ctx, must := p.t.Context(), func(err error) {
+			p.t.Helper()
+			if err != nil {
+				p.t.Fatal(err)
+			}
+		}
+		p.main.set(losingReply)
+		id := notifier.DeliveryID{Notification: p.send(pairMessage("claim_first", "a"))}
+		pause := p.pause(notifier.Pause{Tenant: "default", By: "ann", Why: why})
+		_, _, err := p.engine.Resolve(ctx, "default", notifier.Resolution{ID: id, Force: true, By: "ann", Why: why})
+		must(err)
+		_, _, err = p.engine.Redrive(ctx, "default", notifier.Redrive{ID: id, By: "ann", Why: why})
+		must(err)
+		_, err = p.engine.CancelAll(ctx, notifier.Selection{Tenant: "default"}, notifier.Cancellation{Reason: notifier.ReasonOperator, By: "ann", Why: why})
+		must(err)
+		_, err = p.engine.Resume(ctx, pause.ID, "ann", why)
+		must(err)
+		s := p.suppress(notifier.Suppression{Recipient: "bob@example.com", By: "ann", Evidence: why})
+		_, err = p.engine.Unsuppress(ctx, "default", s.ID, "ann", why)
+		must(err)
+		_, err = p.engine.SuppressAll(ctx, notifier.Suppression{Tenant: "default", By: "ann", Evidence: why}, []string{"bob@example.com"})
+		must(err)
+		_, err = p.engine.Forget(ctx, notifier.Selection{Tenant: "default", Filter: notifier.Filter{Recipient: "bob@example.com"}}, "ann")
+		must(err)
+		p.stop()
+
+		var actions []string
+		for line := range bytes.Lines(log.Bytes()) {
+			var r struct{ Msg, Action, Tenant, Target, By, Why string }
+			if must(json.Unmarshal(line, &r)); r.Msg != "audit" {
+				continue
+			}
+			actions = append(actions, r.Action)
+			if r.Tenant != "default" || r.By != "ann" || r.Action != "forget" && (r.Why != "asked by …" || r.Target == "" && r.Action != "import") {
+				p.t.Errorf("got the incomplete record %s", line)
+			}
+		}
+		if d := cmp.Diff(strings.Fields("pause resolve redrive cancel resume suppress unsuppress import forget"), actions); d != "" {
+			p.t.Errorf("actions (-want +got):\n%s", d)
+		}
+		if strings.Contains(log.String(), "bob") {
+			p.t.Errorf("the log contains an address:\n%s", &log)
+		}
+	}, func(c *delivery.Config, _ map[string]string) { c.Log = slog.New(slog.NewJSONHandler(&log, nil)) })
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/country"
+	"github.com/notifier/notifier/internal/text/spelling"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -59,6 +60,9 @@ func capSubject(c *policy.Cap, d *notifier.Delivery) (subject string, applies bo
 		return "", false
 	case c.Scope == notifier.ScopeAddress:
 		subject = notifier.Folded(d.Address.Value)
+		if other := spelling.OtherNumber(subject); other != "" && d.Lane.Channel == notifier.ChannelSMS {
+			subject = min(subject, other)
+		}
 		if at, tag := strings.LastIndexByte(subject, '@'), strings.IndexByte(subject, '+'); d.Lane.Channel == notifier.ChannelEmail && 0 < tag && tag < at {
 			subject = subject[:tag] + subject[at:]
 		}

@@ -76,8 +76,9 @@ func (m *Manager) Decline(id, by, why string) error {
 	if err := m.ledger.Approver.DeclinePause(ctx, id, by, why); err != nil {
 		return store.WriteError(err)
 	}
-	m.log.Info("pause declined", "pause", id, "by", by, "why", why)
-	_, err := m.Resume(id, by, why) // updates the cache
+	p, err := m.Resume(id, by, why) // updates the cache
+	p.ID = id                       // the pause has ended even if that failed
+	m.logAction("decline", &p, by, why)
 	return err
 }
 

@@ -47,7 +47,8 @@ func TestCaps_Scopes(t *testing.T) {
 		sends  []send
 	}{
 		"address": {smsAndEmail + "caps: [{name: a, scope: address, limit: 1, window: 1h}]", []send{
-			{"ann@example.com", "sent"}, {"Ann+2@Example.com", capped}, {"+ann@example.com", "sent"}, {"+12025550123", "sent"}, {"+1(202)555-0123", capped}}},
+			{"ann@example.com", "sent"}, {"Ann+2@Example.com", capped}, {"+ann@example.com", "sent"}, {"+12025550123", "sent"}, {"+1(202)555-0123", capped},
+			{"+525555550100", "sent"}, {"+5215555550100", capped}}},
 		"address with a high limit": {smsAndEmail + "caps: [{name: a, scope: address, limit: 2000, window: 1h}, {name: b, scope: address, limit: 1, window: 1h}]", []send{
 			{"ann@example.com", "sent"}, {"ann@example.com", capped}}},
 		"country": {smsAndEmail + "caps: [{name: a, scope: country, except: [us], limit: 1, window: 1h}]", []send{

@@ -105,6 +105,7 @@ GRANT SELECT, INSERT, UPDATE (cancelled_at, cancel_reason, cancelled_by, cancell
 
 -- Removed suppressions are kept for auditing.
 GRANT SELECT, INSERT, UPDATE (since, evidence, placed_by, at, ended_at, ended_by, ended_why) ON suppression TO notifier_node;
+GRANT SELECT, INSERT ON choice TO notifier_node;
 
 -- Unmatched receipts wait here until they expire or match a delivery and move to
 -- evidence.

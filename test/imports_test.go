@@ -210,7 +210,7 @@ var graph = map[string]imports{
 	"internal/engine/evidence": {
 		ours: []string{
 			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/stats", "internal/engine/store",
-			"internal/engine/suppression", "internal/provider/channeltable",
+			"internal/engine/suppression", "internal/provider/channeltable", "internal/reach", "internal/text/spelling",
 		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
@@ -221,7 +221,7 @@ var graph = map[string]imports{
 		},
 	},
 	"internal/engine/fanouts": {
-		ours:  []string{".", "internal/engine/store", "internal/request", "internal/storage/fanout"},
+		ours:  []string{".", "internal/engine/stats", "internal/engine/store", "internal/request", "internal/storage/fanout"},
 		tests: []string{"ledger/sqlite"},
 	},
 	"internal/engine/filecache": {
@@ -229,7 +229,7 @@ var graph = map[string]imports{
 		theirs: []string{"golang.org/x/sync"},
 	},
 	"internal/engine/pause": {
-		ours:   []string{".", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/request", "internal/text/phrase"},
+		ours:   []string{".", "internal/engine/account", "internal/engine/clock", "internal/engine/stats", "internal/engine/store", "internal/request", "internal/text/phrase"},
 		theirs: []string{prometheus},
 		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
@@ -250,8 +250,8 @@ var graph = map[string]imports{
 	},
 	"internal/engine/suppression": {
 		ours: []string{
-			".", "channels", "internal/engine/account", "internal/engine/store", "internal/request", "internal/storage/addressee",
-			"internal/text/phrase",
+			".", "channels", "internal/engine/account", "internal/engine/stats", "internal/engine/store", "internal/provider/channeltable",
+			"internal/request", "internal/storage/addressee", "internal/text/phrase",
 		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
@@ -293,7 +293,7 @@ var graph = map[string]imports{
 	"internal/provider/streams":           {theirs: []string{http2}},
 	"internal/provider/tunnel":            {ours: []string{"internal/text/serverurl"}, tests: []string{"internal/provider/tunnel/tunneltest"}},
 	"internal/provider/tunnel/tunneltest": {},
-	"internal/reach":                      {ours: []string{".", "internal/text/phrase"}},
+	"internal/reach":                      {ours: []string{".", "internal/text/phrase", "internal/text/spelling"}},
 	"internal/reconcile": {
 		ours:   []string{".", "internal/reach", "internal/reconcile/providerlog", "internal/text/phrase"},
 		theirs: []string{"modernc.org/sqlite"},
@@ -351,7 +351,7 @@ var graph = map[string]imports{
 	"internal/storage/attachment": {ours: []string{".", "internal/storage/corrupt"}},
 	"internal/storage/corrupt":    {ours: []string{"."}},
 	"internal/storage/fanout":     {ours: []string{".", "internal/reach", "ledger"}},
-	"internal/storage/feed":       {ours: []string{".", "ledger"}},
+	"internal/storage/feed":       {ours: []string{".", "internal/reach", "ledger"}},
 	"internal/storage/flow":       {ours: []string{"."}},
 	"internal/storage/park":       {ours: []string{"."}},
 	"internal/storage/route":      {ours: []string{".", "internal/reach", "internal/storage/action", "ledger"}},
@@ -419,7 +419,7 @@ var graph = map[string]imports{
 	"ledger/ledgertest": {
 		ours: []string{
 			".", "internal/engine/store", "internal/storage/action", "internal/storage/addressee", "internal/storage/fanout",
-			"internal/storage/feed", "internal/storage/route", "ledger",
+			"internal/reach", "internal/storage/feed", "internal/storage/route", "ledger",
 		},
 		theirs: []string{gocmp},
 	},
@@ -438,7 +438,7 @@ var graph = map[string]imports{
 			"internal/storage/transfer",
 			".", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
 			"internal/storage/corrupt", "internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park",
-			"internal/storage/route", "ledger",
+			"internal/storage/route", "internal/text/spelling", "ledger",
 		},
 		theirs: []string{"github.com/klauspost/compress", "modernc.org/libc", "modernc.org/sqlite", sys},
 		tests:  []string{"internal/testkit", "internal/testkit/growth", "ledger/ledgertest"},

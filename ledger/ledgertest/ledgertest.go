@@ -93,6 +93,7 @@ func Run(t *testing.T, open Open) {
 		{"outcomes set by an operator", resolveRows},
 		{"pausing delivery", pauseRows},
 		{"the suppression list of blocked addresses", suppressionRows},
+		{"opt-outs reported by providers", optOutRows},
 		{"results reported after the lease expired", evidenceRows},
 		{"querying the provider about unknown outcomes", unsettledRows},
 		{"delivery receipts from providers", receiptRows},

@@ -10,6 +10,7 @@ import (
 // TestMissingGrants_MatchRolesSQL fails if this list and the script differ.
 const missingGrantsSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('attempt_end', 'SELECT INSERT', ''),
+		('choice', 'SELECT INSERT', ''),
 		('delivery', 'SELECT INSERT', ''),
 		('directory', 'SELECT INSERT DELETE', ''),
 		('entity', 'SELECT INSERT', 'version nid holders'),

@@ -43,7 +43,7 @@ func exportedTables() []exportedTable {
 			add: terms + `, iif(t.state = 'leased', 1, 2) AS status, min(t.leased_at, unixepoch() * 1000000) AS lease_until`},
 	}
 	// event_feed follows outcome and evidence, so that the triggers in Postgres do not capture their rows again.
-	for name := range strings.FieldsSeq(`entity evidence event event_feed event_inbox fanout lane link_secret pause receipt region
+	for name := range strings.FieldsSeq(`choice entity evidence event event_feed event_inbox fanout lane link_secret pause receipt region
 		revoked_session route suppression tally tally_added unsubscription`) {
 		tables = append(tables, exportedTable{to: name, from: name})
 	}

@@ -38,6 +38,7 @@ var sharedComments = map[string]string{
 	"*.tries":        "attempts that count toward retry.max_attempts",
 	"*.unit":         "the number of the frequency cap unit that the attempt spent",
 
+	"choice":                  "Digests of the opt-outs and opt-ins that providers reported, so that a retried report changes nothing.",
 	"delivery":                "One message to one address, as accepted. Only erasure and retention change a row.",
 	"delivery.caps":           "the frequency caps, as JSON",
 	"delivery.effect_key":     "identifies the message in claims and in providers' idempotency keys",

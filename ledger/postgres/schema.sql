@@ -24,6 +24,12 @@ CREATE TABLE attempt_end (
 ) PARTITION BY RANGE (nid);
 CREATE INDEX attempt_end_spent ON attempt_end USING brin (spent_at) WITH (pages_per_range='32', autosummarize='on');
 
+-- Digests of the opt-outs and opt-ins that providers reported, so that a retried report changes nothing.
+CREATE TABLE choice (
+  digest text COLLATE "C" NOT NULL,
+  PRIMARY KEY (digest)
+);
+
 -- One message to one address, as accepted. Only erasure and retention change a row.
 CREATE TABLE delivery (
   nid uuid NOT NULL,                     -- the notification's ID
@@ -425,6 +431,8 @@ CREATE TABLE suppression (
   ended_why text NOT NULL DEFAULT ''::text,
   PRIMARY KEY (id)
 );
+CREATE INDEX suppression_ended ON suppression (tenant, id) WHERE ended_at IS NOT NULL;
+CREATE INDEX suppression_ended_subject ON suppression (subject) WHERE ended_at IS NOT NULL;
 CREATE INDEX suppression_listed ON suppression (tenant, id) WHERE ended_at IS NULL;
 CREATE UNIQUE INDEX suppression_in_force ON suppression (subject, channel, type, cause) WHERE ended_at IS NULL;
 

@@ -31,6 +31,11 @@ CREATE TABLE attempt (
 ) WITHOUT ROWID;
 CREATE INDEX attempt_spent ON attempt (spent_at) WHERE spent_at IS NOT NULL;
 
+-- Digests of the opt-outs and opt-ins that providers reported, so that a retried report changes nothing.
+CREATE TABLE choice (
+  digest TEXT PRIMARY KEY
+) WITHOUT ROWID;
+
 -- One message to one address, as accepted. Only erasure and retention change a row.
 CREATE TABLE delivery (
   d INTEGER PRIMARY KEY,                 -- notification.n + ch, minus ch * 2^40 for a redrive
@@ -352,6 +357,8 @@ CREATE TABLE suppression (
   ended_by TEXT NOT NULL DEFAULT '',
   ended_why TEXT NOT NULL DEFAULT ''
 ) WITHOUT ROWID;
+CREATE INDEX suppression_ended ON suppression (tenant, id) WHERE ended_at <> 0;
+CREATE INDEX suppression_ended_subject ON suppression (subject) WHERE ended_at <> 0;
 CREATE UNIQUE INDEX suppression_in_force ON suppression (subject, channel, type, cause) WHERE ended_at = 0;
 CREATE INDEX suppression_listed ON suppression (tenant, id) WHERE ended_at = 0;
 

@@ -42,6 +42,7 @@ type smtpConn struct {
 	from   string // argument of MAIL
 	rcpts  []string
 	typ    string // the email's message type, once its headers are read
+	buffer []byte // reused for each email
 }
 
 var errEnd = errors.New("SMTP session ended")

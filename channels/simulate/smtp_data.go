@@ -36,8 +36,8 @@ func (c *smtpConn) handleData() error {
 	if err := c.reply("354 End data with <CR><LF>.<CR><LF>"); err != nil {
 		return err
 	}
-	m := &mail{}
-	defer func() { c.typ = "" }()
+	m := &mail{raw: c.buffer[:0]}
+	defer func() { c.typ, c.buffer = "", m.raw }()
 	if err := c.readMail(m); errors.Is(err, errTooBig) {
 		c.reset()
 		return c.reply("552 5.3.4 Message too big or line too long")
@@ -46,7 +46,7 @@ func (c *smtpConn) handleData() error {
 	}
 	rcpts := c.rcpts
 	c.s.srv.notifyWatcher(func() *Request {
-		return &Request{Channel: channelEmail, Target: c.from + " " + strings.Join(rcpts, " "), Body: m.raw, Delivery: m.delivery}
+		return &Request{Channel: channelEmail, Target: c.from + " " + strings.Join(rcpts, " "), Body: bytes.Clone(m.raw), Delivery: m.delivery}
 	})
 	c.reset()
 	return c.finishMail(m, rcpts)

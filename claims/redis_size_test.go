@@ -26,13 +26,17 @@ func TestRedis_BytesPerClaim(t *testing.T) {
 	const n = 25_000 // gives the hash tables the same load factor as 100,000
 	alone := servertest.NewRedis(t, "--appendonly", "no")
 	cluster := servertest.NewRedisCluster(t, "--appendonly", "no")
+	clusterBytes := 260.0
+	if strings.Contains(readInfo(t, alone.Client()), "redis_version:8.") {
+		clusterBytes = 280
+	}
 	for name, c := range map[string]struct {
 		url   string
 		nodes []*servertest.Redis
 		most  float64
 	}{
 		"one server": {alone.URL(), []*servertest.Redis{alone}, 215 * 1.05},
-		"cluster":    {cluster.URL(), cluster.Nodes(), 260 * 1.05},
+		"cluster":    {cluster.URL(), cluster.Nodes(), clusterBytes * 1.05},
 	} {
 		s := retryingStore{claims.NewRedis(newRunner(t, c.url), ledgerID)}
 		empty := usedMemory(t, c.nodes)

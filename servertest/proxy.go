@@ -123,7 +123,8 @@ func (p *Proxy) URL(server string) string { return strings.Replace(server, p.tar
 //
 // match is never called concurrently. For Redis, it receives the encoded command. For Postgres, it
 // receives a simple query message, or a prepared statement's text followed by its Bind message.
-// Preparing a statement is not a request. pgx commits with the simple query "commit".
+// Preparing a statement is not a request. pgx commits with the simple query "commit". Match it with its
+// terminating NUL, because a BEGIN can contain "read committed".
 func (p *Proxy) DropReply(match func(request []byte) bool, nth int) <-chan struct{} {
 	return p.addDropRule(&dropRule{match: match, left: nth, done: make(chan struct{})})
 }

@@ -152,7 +152,7 @@ func TestCompleteAndReturn_RetryAfterLostResponse(t *testing.T) {
 		t.Errorf("complete again: got %+v, %v; want it done already", got, err)
 	}
 	back := []notifier.Return{{Hold: leased[1].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Maybe: true, Record: true}}
-	lost = proxy.DropReply(servertest.Contains("commit"), 1)
+	lost = proxy.DropReply(servertest.Contains("commit\x00"), 1)
 	if _, err := lossy.Return(t.Context(), "me", back); err == nil {
 		t.Fatal("return: got no error, although the commit's answer was lost")
 	}

@@ -120,7 +120,7 @@ var steps = []step{
 	{"suppress a number with brackets", "operate", "POST /v1/suppressions", "Suppress", `{"address": "+1 (555) 555-0100"}`, "", "", ""},
 	{"empty suppression", "operate", "POST /v1/suppressions", "Suppress", `{}`, "", notifier.CodeInvalid, "address"},
 	{"caps without a recipient", "all", "GET /v1/caps", "ListCaps", "", `{}`, "", ""},
-	{"caps of a blank recipient", "all", "GET /v1/caps", "ListCaps", "", `{"recipient": " "}`, notifier.CodeInvalid, "recipient"},
+	{"caps of a blank recipient", "all", "GET /v1/caps?recipient=%20", "ListCaps", "", `{"recipient": " "}`, notifier.CodeInvalid, "recipient"},
 	{"caps of an unknown type", "all", "GET /v1/caps?recipient=u_1&type=x", "ListCaps", "", `{"recipient": "u_1", "type": "x"}`, notifier.CodeUnknownType, "type"},
 	{"suppressions", "operate", "GET /v1/suppressions?limit=1", "ListSuppressions", "", `{"limit": 1}`, "", ""},
 	{"too many suppressions", "operate", "GET /v1/suppressions?limit=501", "ListSuppressions", "", `{"limit": 501}`, notifier.CodeInvalid, "limit"},

@@ -217,7 +217,7 @@ func (a *arena) sendWithFault(c *chaosCell, m message, n int) string {
 		lost = a.toLedger.DropReply(servertest.Contains(statementOf[c.step]), 1)
 	case c.fault == chaosCommitLost:
 		// Requeueing a throttled attempt is a transaction with an explicit commit.
-		lost = a.toLedger.DropReply(servertest.Contains("commit"), 1)
+		lost = a.toLedger.DropReply(servertest.Contains("commit\x00"), 1)
 	case c.fault == chaosRedisLost && c.step == "caps":
 		lost = a.toRedis.DropReply(servertest.Contains("/cap/"), 1)
 	case c.fault == chaosRedisLost:

@@ -201,7 +201,7 @@ var fullSteps = []step{
 	{http: "DELETE /v1/pauses/pau_x?why=w", rpc: "Resume", in: `{"id": "pau_x", "why": "w"}`},
 	{http: "GET /v1/suppressions?address=a&channel=sms&type=t&cause=stop&limit=1&cursor=sup_x", rpc: "ListSuppressions",
 		in: `{"address": "a", "channel": "sms", "type": "t", "cause": "stop", "limit": 1, "cursor": "sup_x"}`},
-	{http: "GET /v1/suppressions?recipient=r", rpc: "ListSuppressions", in: `{"recipient": "r"}`},
+	{http: "GET /v1/suppressions?recipient=r&ended=true", rpc: "ListSuppressions", in: `{"recipient": "r", "ended": true}`},
 	{http: "POST /v1/suppressions", rpc: "Suppress", body: `{"address": "a", "recipient": "r", "channel": "sms", "type": "t", "cause": "stop", "evidence": "e", "home": "eu"}`},
 	{http: "DELETE /v1/suppressions/sup_x?why=w&home=eu", rpc: "Unsuppress", in: `{"id": "sup_x", "why": "w", "home": "eu"}`},
 }

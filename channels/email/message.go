@@ -108,11 +108,14 @@ func (s *Sender) writeExtraHeaders(w *writer, c *content, call *channels.Call, f
 		return err
 	}
 	w.writeHeader("X-Delivery", d.ID.String())
-	w.writeCustomHeader(s.id, idPlaceholder, d.ID.String())
+	token := unsubscribeTokenFromLink(call.Unsubscribe)
+	if s.id.name != "" {
+		w.writeIDHeader(s.id.name, strings.Replace(s.id.text, idPlaceholder, d.ID.String(), 1), token.fillPlaceholders(c.header(s.id.name)))
+	}
 	if w.writeCustomHeader(s.key, keyPlaceholder, headerSafeKey(d.IdempotencyKey())); s.key.name == "" && s.keyWindow == 0 {
 		w.writeHeader("X-Attempt", strconv.FormatInt(call.Fence, 10))
 	}
-	s.writeTemplateHeaders(w, c.Headers, unsubscribeTokenFromLink(call.Unsubscribe))
+	s.writeTemplateHeaders(w, c.Headers, token)
 	// Suppress out-of-office replies (RFC 3834 section 5).
 	w.writeHeader("Auto-Submitted", "auto-generated")
 	return nil

@@ -13,7 +13,7 @@ import (
 )
 
 // maxHeaderValue keeps a header with the longest name within a 998-byte line.
-const maxHeaderValue = 900
+const maxHeaderValue, maxLine = 900, 998
 
 // setHeaders stores a template's rendered headers, except for those that are empty.
 func (c *content) setHeaders(field any) error {
@@ -77,6 +77,29 @@ func (s *Sender) writeTemplateHeaders(w *writer, headers map[string]string, toke
 	}
 }
 
+// writeIDHeader writes the account's id_header. SendGrid, Mailgun and SES read an email's other settings from the same
+// header, so the template's value is merged into it if both are JSON objects or SES tags, and the result fits on a line.
+func (w *writer) writeIDHeader(name, id, template string) {
+	var merged string
+	if from, into := decodeObject(id), decodeObject(template); from != nil && into != nil {
+		b, _ := json.Marshal(mergeObjects(into, from)) // decoded JSON always encodes
+		merged = escapeJSON(string(b))
+	} else if template != "" && strings.EqualFold(name, sesTagsHeader) {
+		merged = id
+		tags, _ := parseSESTags(template)
+		for _, tag := range tags {
+			if !strings.Contains(","+strings.ReplaceAll(id, " ", ""), ","+tag.Name+"=") {
+				merged += ", " + tag.Name + "=" + tag.Value
+			}
+		}
+	}
+	if line := name + ": " + merged; merged != "" && len(line) <= maxLine {
+		w.WriteString(line + crlf)
+		return
+	}
+	w.writeHeader(name, id)
+}
+
 // decodeObject returns nil unless s is a JSON object. Numbers keep their spelling.
 func decodeObject(s string) (object map[string]any) {
 	if strings.HasPrefix(s, "{") && json.Valid([]byte(s)) {
@@ -85,6 +108,18 @@ func decodeObject(s string) (object map[string]any) {
 		_ = d.Decode(&object) // validated above
 	}
 	return object
+}
+
+// mergeObjects copies the fields of from, at any depth, to into and returns it.
+func mergeObjects(into, from map[string]any) map[string]any {
+	for name, v := range from {
+		a, _ := into[name].(map[string]any)
+		if b, ok := v.(map[string]any); ok && a != nil {
+			v = mergeObjects(a, b)
+		}
+		into[name] = v
+	}
+	return into
 }
 
 // escapeJSON rewrites a JSON object so that it needs no RFC 2047 encoding, which a provider would not

@@ -8,7 +8,8 @@ scrape_configs:
     # notifier.key must contain only an API key with the metrics scope.
     authorization: {credentials_file: notifier.key}
     static_configs: [{targets: ["node1:8080", "node2:8080", "node3:8080"]}]
-  # Scrape the -listen address of each "notifier relay" in a job without that prefix:
-  # - {job_name: relay, static_configs: [{targets: ["relay1:9090"]}]}
+  # Scrape the -listen address of each "notifier relay" in a job that has only relays and
+  # lacks that prefix. The label app identifies a relay that has never started.
+  # - {job_name: relay, static_configs: [{targets: ["relay1:9090"], labels: {app: notifier-relay}}]}
 # In Alertmanager, route severity="page" to the on-call engineer and severity="ticket"
 # to a queue for working hours.

@@ -2,16 +2,20 @@
 groups:
   - name: notifier-relay
     rules:
-      # The second clause covers a relay that is down, or that exits at startup because its
-      # source is unavailable. It recognizes relays by their earlier metrics.
+      # A replaced pod has a new instance label, so relays are recognized by their job: it has
+      # had relay metrics, or the label app="notifier-relay". The last clause covers a job that
+      # has lost all its targets, as when a pod cannot be scheduled.
       - alert: NotifierRelayFailing
         expr: |
-          notifier_relay_source_up == 0
-            or up == 0 and on (job, instance) last_over_time(notifier_relay_source_up[1d])
+          count by (job) (
+            notifier_relay_source_up == 0
+              or up{app="notifier-relay"} == 0
+              or (up == 0 and on (job) (last_over_time(notifier_relay_source_up[1d]) or ALERTS{alertname="NotifierRelayFailing"}))
+              or (last_over_time(notifier_relay_source_up[1h]) unless on (job) up))
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.job }}: the relay {{ $labels.instance }} is down or cannot read its source"
+          summary: "{{ $labels.job }}: a relay is down or cannot read its source"
           description: Records stay in the source and may expire. Check the relay's log for the cause.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierrelayfailing
 
@@ -27,8 +31,13 @@ groups:
           description: The server, a proxy or the dead-letter destination keeps failing. Check the relay's log for the cause.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierrelayretrying
 
+      # The second clause covers records that a new pod gave up on before its first scrape.
       - alert: NotifierRelayDeadLetters
-        expr: sum by (job) (increase(notifier_relay_records_total{result="dead"}[1h])) > 0
+        expr: |
+          sum by (job) (
+            increase(notifier_relay_records_total{result="dead"}[1h]) > 0
+              or (max_over_time(notifier_relay_records_total{result="dead"}[1h]) > 0
+                unless count_over_time(notifier_relay_records_total{result="dead"}[1d] offset 1h)))
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }}: the relay dead-lettered records in the last hour"

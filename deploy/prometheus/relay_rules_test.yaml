@@ -19,14 +19,41 @@ tests:
     interval: 1m
     input_series:
       - {series: 'notifier_relay_source_up{job="relay", instance="failing"}', values: '1x5 0x25'}
-      - {series: 'notifier_relay_source_up{job="relay", instance="down"}', values: '1x5 stale'}
-      - {series: 'up{job="relay", instance="down"}', values: '1x5 0x25'}
+      - {series: 'up{job="relay", instance="failing"}', values: '1x30'}
+      - {series: 'notifier_relay_source_up{job="relay-down", instance="down"}', values: '1x5 stale'}
+      - {series: 'up{job="relay-down", instance="down"}', values: '1x5 0x25'}
       - {series: 'notifier_relay_records_total{job="relay-blocked", result="pending"}', values: '0+1x30'}
       - {series: 'notifier_relay_source_errors_total{job="relay-kafka"}', values: '0+6x30'}
       - {series: 'notifier_relay_records_total{job="relay", result="dead"}', values: '0x5 1x25'}
     promql_expr_test:
       - {expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})', eval_time: 30m, exp_samples: [
-          {labels: '{alertname="NotifierRelayFailing", job="relay"}', value: 2},
+          {labels: '{alertname="NotifierRelayFailing", job="relay"}', value: 1},
+          {labels: '{alertname="NotifierRelayFailing", job="relay-down"}', value: 1},
           {labels: '{alertname="NotifierRelayRetrying", job="relay-blocked"}', value: 1},
           {labels: '{alertname="NotifierRelayRetrying", job="relay-kafka"}', value: 1},
           {labels: '{alertname="NotifierRelayDeadLetters", job="relay"}', value: 1}]}
+
+  # Each job's pod a is removed at minute 6.
+  - name: pods that come and go
+    interval: 1m
+    input_series:
+      - {series: 'notifier_relay_source_up{job="replaced", instance="a"}', values: '1x5 stale'}
+      - {series: 'up{job="replaced", instance="a"}', values: '1x5 stale'}
+      - {series: 'notifier_relay_source_up{job="replaced", instance="b"}', values: '_x9 1x21'}
+      - {series: 'up{job="replaced", instance="b"}', values: '_x8 0 1x21'}
+      - {series: 'notifier_relay_records_total{job="replaced", instance="b", result="dead"}', values: '_x9 3x21'}
+      - {series: 'notifier_relay_source_up{job="cannot-start", instance="a"}', values: '1x5 stale'}
+      - {series: 'up{job="cannot-start", instance="a"}', values: '1x5 stale'}
+      - {series: 'up{job="cannot-start", instance="b"}', values: '_x6 0x2 stale'}
+      - {series: 'up{job="cannot-start", instance="c"}', values: '_x9 0x1500'}
+      - {series: 'notifier_relay_source_up{job="unschedulable", instance="a"}', values: '1x5 stale'}
+      - {series: 'up{job="unschedulable", instance="a"}', values: '1x5 stale'}
+      - {series: 'up{job="never-started", instance="b", app="notifier-relay"}', values: '0x30'}
+    promql_expr_test:
+      - {expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})', eval_time: 11m, exp_samples: [
+          {labels: '{alertname="NotifierRelayFailing", job="cannot-start"}', value: 1},
+          {labels: '{alertname="NotifierRelayFailing", job="unschedulable"}', value: 1},
+          {labels: '{alertname="NotifierRelayFailing", job="never-started"}', value: 1},
+          {labels: '{alertname="NotifierRelayDeadLetters", job="replaced"}', value: 1}]}
+      - {expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})', eval_time: 25h, exp_samples: [
+          {labels: '{alertname="NotifierRelayFailing", job="cannot-start"}', value: 1}]}

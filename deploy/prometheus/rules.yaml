@@ -6,6 +6,9 @@
 # Gauges read from the ledger are the same on all nodes and are aggregated with max.
 # Counters are per node and are summed. keep_firing_for covers the gap in metrics during
 # a restart. Adjust the thresholds to your traffic.
+#
+# A replaced pod has a new instance label, and increase() misses what it counted before its
+# first scrape. Alerts on a single event therefore also match new series that are above 0.
 groups:
   - name: notifier
     rules:
@@ -31,7 +34,7 @@ groups:
             unless on (job, channel, account) (
               increase(notifier_attempts_total{outcome="sent"}[2m]) > 0
                 or (increase(notifier_attempts_total{outcome=~"rejected|invalid_address"}[2m]) > 0
-                  unless on (job, instance, channel, account) notifier_account_stalled > 0))
+                  unless on (job, instance, channel, account) last_over_time(notifier_account_stalled[2m]) > 0))
 
       - alert: NotifierLedgerRewound
         expr: max by (job) (notifier_degraded{part="ledger_rewound"}) > 0
@@ -43,19 +46,25 @@ groups:
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierledgerrewound
 
       - alert: NotifierAssertionFailed
-        expr: sum by (job, assertion) (increase(notifier_assertions_failed_total[1h])) > 0
+        expr: |
+          sum by (job, assertion) (
+            increase(notifier_assertions_failed_total[1h]) > 0
+              or (max_over_time(notifier_assertions_failed_total[1h]) > 0
+                unless count_over_time(notifier_assertions_failed_total[1d] offset 1h)))
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.job }}: an internal assertion failed ({{ $labels.assertion }})"
           description: A duplicate may have been sent. Preserve the logs and the ledger, and report a bug.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierassertionfailed
 
-      # The absent() clause covers a missing job or a job with no targets.
+      # A pod without an address is not a target, so the third clause covers a job that has
+      # lost all its targets. The last one covers a Prometheus without any such job.
       - alert: NotifierAcceptsNothing
         expr: |
           max by (job) (notifier_ready) == 0
             or sum by (job) (up{job=~"notifier.*"}) == 0
-            or label_replace(absent(up{job=~"notifier.*"}), "job", "notifier", "", "")
+            or (max by (job) (last_over_time(up{job=~"notifier.*"}[1h])) unless on (job) up)
+            or label_replace(absent_over_time(up{job=~"notifier.*"}[1h]), "job", "notifier", "", "")
         for: 3m
         labels: {severity: page}
         annotations:
@@ -176,10 +185,36 @@ groups:
           description: Message types with "redis_down" set to "wait" are blocked, and the others are sent without frequency caps. Restore Redis, or grant its user the permissions in deploy/redis.conf.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierredisaway
 
+      # The value is when the held deliveries start to expire.
+      - alert: NotifierCapPaused
+        expr: min by (job, type, tenant) (notifier_cap_pause_expiry_timestamp_seconds)
+        keep_firing_for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }}: a cap has paused {{ $labels.type }} for the tenant {{ $labels.tenant }}, and the held deliveries start to expire at {{ $value | humanizeTimestamp }}"
+          description: Find out why the volume is so high. Then cancel or release the held deliveries on the dashboard's Pauses page.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiercappaused
+
+      # Drops by the scope "address" affect only the address that was flooded.
+      - alert: NotifierCapDrops
+        expr: |
+          sum by (job, type, cap, scope) (
+            increase(notifier_caps_dropped_total{scope=~"country|tenant"}[1h]) > 0
+              or (max_over_time(notifier_caps_dropped_total{scope=~"country|tenant"}[1h]) > 0
+                unless count_over_time(notifier_caps_dropped_total{scope=~"country|tenant"}[1d] offset 1h)))
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: the {{ $labels.scope }} cap {{ $labels.cap }} suppressed deliveries of type {{ $labels.type }} in the last hour"
+          description: Real customers may be among the recipients. Run "notifier caps show" to see the usage, then stop the abuse or raise the limit.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiercapdrops
+
+      # NotifierCapPaused has already paged for deliveries that expire during a cap's pause.
       - alert: NotifierMostMessagesFail
         expr: |
           job_type_channel_state_reason:notifier_finished:share1h{state=~"rejected|expired|dead", reason!="invalid_address"} > 0.5
             and job_type_channel_state_reason:notifier_finished:increase1h > 10
+            unless (job_type_channel_state_reason:notifier_finished:increase1h{state="expired"}
+              and on (job, type) last_over_time(notifier_cap_pause_expiry_timestamp_seconds[1h]))
         for: 5m
         keep_firing_for: 5m
         labels: {severity: page}
@@ -236,8 +271,9 @@ groups:
           description: The node still uses its previous policies, templates and API keys. Fix the errors in its log and reload again.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreloadfailed
 
+      # last_over_time keeps the 12 hours from starting again when the only node is replaced.
       - alert: NotifierPauseForgotten
-        expr: max by (job) (notifier_pauses{cause="operator"}) > 0
+        expr: max by (job) (last_over_time(notifier_pauses{cause="operator"}[5m])) > 0
         for: 12h
         keep_firing_for: 5m
         labels: {severity: ticket}
@@ -247,12 +283,13 @@ groups:
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierpauseforgotten
 
       # Fires for a node that is down for ten minutes or crash-looping, but not for a
-      # single restart. If no node has been ready for three minutes,
+      # single restart or a removed pod. If no node has been ready for three minutes,
       # NotifierAcceptsNothing fires instead.
       - alert: NotifierNodeAway
         expr: |
           (min by (job, instance) (min_over_time(up{job=~"notifier.*"}[5m])) == 0
             or min by (job, instance) (min_over_time(notifier_ready[5m])) == 0)
+            and on (job, instance) up
             unless on (job) max by (job) (max_over_time(notifier_ready[3m])) == 0
         for: 10m
         labels: {severity: ticket}
@@ -267,6 +304,7 @@ groups:
             or max by (job) (notifier_event_publish_lag_seconds) > 300
             or sum by (job) (rate(notifier_event_publish_failures_total[5m])) > 0
         for: 10m
+        keep_firing_for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }}: events are delayed"
@@ -275,7 +313,11 @@ groups:
 
       # Clients retry after rate_limited, and key_reused has its own alert.
       - alert: NotifierRequestsRejected
-        expr: sum by (job, type, code) (increase(notifier_rejected_requests_total{code!~"rate_limited|key_reused"}[1h])) > 0
+        expr: |
+          sum by (job, type, code) (
+            increase(notifier_rejected_requests_total{code!~"rate_limited|key_reused"}[1h]) > 0
+              or (max_over_time(notifier_rejected_requests_total{code!~"rate_limited|key_reused"}[1h]) > 0
+                unless count_over_time(notifier_rejected_requests_total{code!~"rate_limited|key_reused"}[1d] offset 1h)))
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }}: requests of type {{ $labels.type }} were rejected with {{ $labels.code }}"
@@ -283,7 +325,11 @@ groups:
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierrequestsrejected
 
       - alert: NotifierKeysReused
-        expr: sum by (job, type) (increase(notifier_fingerprint_mismatches_total[1h])) > 0
+        expr: |
+          sum by (job, type) (
+            increase(notifier_fingerprint_mismatches_total[1h]) > 0
+              or (max_over_time(notifier_fingerprint_mismatches_total[1h]) > 0
+                unless count_over_time(notifier_fingerprint_mismatches_total[1d] offset 1h)))
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }}: a client reused an idempotency key for different notifications of type {{ $labels.type }}"

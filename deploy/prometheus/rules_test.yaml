@@ -359,7 +359,7 @@ tests:
     input_series:
       - {series: 'notifier_event_webhook_lag_seconds{job="notifier", instance="a", tenant="shop"}', values: '0+60x19 0x60'}
       - {series: 'notifier_event_publish_lag_seconds{job="notifier", instance="a"}', values: '0x20 600x15 0x40'}
-      - {series: 'notifier_event_publish_failures_total{job="notifier", instance="a"}', values: '0x40 1+1x30'}
+      - {series: 'notifier_event_publish_failures_total{job="notifier", instance="a"}', values: '0x44 1+1x30'}
     alert_rule_test:
       - {eval_time: 15m, alertname: NotifierEventsDelayed, exp_alerts: []}
       - eval_time: 16m
@@ -370,31 +370,11 @@ tests:
               summary: "notifier: events are delayed"
               description: "If the alert has a tenant label, check that tenant's webhook receiver. Otherwise check the nodes' logs."
               runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiereventsdelayed"
-      - {eval_time: 40m, alertname: NotifierEventsDelayed, exp_alerts: []}
+      - {eval_time: 44m, alertname: NotifierEventsDelayed, exp_alerts: []}
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="NotifierEventsDelayed", alertstate="firing"})', eval_time: 35m, exp_samples: [{labels: '{}', value: 1}]}
-      - {expr: 'count(ALERTS{alertname="NotifierEventsDelayed", alertstate="firing"})', eval_time: 55m, exp_samples: [{labels: '{}', value: 1}]}
-
-  - name: "NotifierPauseForgotten: fires after 12 hours"
-    interval: 1m
-    input_series:
-      - {series: 'up{job="notifier", instance="a"}', values: '1x755'}
-      - {series: 'notifier_ready{job="notifier", instance="a"}', values: '1x755'}
-      - {series: 'notifier_pauses{job="notifier", instance="a", cause="operator"}', values: '0x4 1x800'}
-      - {series: 'notifier_degraded{job="notifier", instance="a", part="paused"}', values: '0x4 1x800'}
-    alert_rule_test:
-      - {eval_time: 724m, alertname: NotifierPauseForgotten, exp_alerts: []}
-      - eval_time: 725m
-        alertname: NotifierPauseForgotten
-        exp_alerts:
-          - exp_labels: {job: notifier, severity: ticket}
-            exp_annotations:
-              summary: "notifier: a pause has been active for 12 hours"
-              description: "Paused deliveries can expire unsent. Run \"notifier pauses\" to see who created the pause and why, and \"notifier resume\" to end it."
-              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierpauseforgotten"
-    promql_expr_test:
-      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 725m, exp_samples: [
-          {labels: '{alertname="NotifierPauseForgotten"}', value: 1}]}
+      - {expr: 'count(ALERTS{alertname="NotifierEventsDelayed", alertstate="firing"})', eval_time: 40m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: 'count(ALERTS{alertname="NotifierEventsDelayed", alertstate="firing"})', eval_time: 59m, exp_samples: [{labels: '{}', value: 1}]}
 
   - name: "NotifierNodeAway: b is up every other minute only"
     interval: 1m
@@ -729,3 +709,92 @@ tests:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 48m, exp_samples: []}
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 119m, exp_samples: [{labels: '{alertname="NotifierReceiptsStopped"}', value: 1}]}
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 120m, exp_samples: []}
+
+  # The only node is replaced at minute 20. The held deliveries expire from minute 30, and the pause ends at 50.
+  - name: "NotifierCapPaused: pages once, with the time of expiry"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x19 stale'}
+      - {series: 'up{job="notifier", instance="b"}', values: '_x22 1x98'}
+      - {series: 'notifier_cap_pause_expiry_timestamp_seconds{job="notifier", instance="a", type="digest", tenant="shop"}', values: '_x10 1800x9 stale'}
+      - {series: 'notifier_cap_pause_expiry_timestamp_seconds{job="notifier", instance="b", type="digest", tenant="shop"}', values: '_x22 1800x27 stale'}
+      - {series: 'notifier_pauses{job="notifier", instance="b", cause="cap"}', values: '_x22 1x27 0x70'}
+      - {series: 'notifier_degraded{job="notifier", instance="b", part="paused"}', values: '_x22 1x27 0x70'}
+      - {series: 'notifier_finished_total{job="notifier", instance="b", type="digest", channel="email", state="expired", reason="too_late"}', values: '_x22 0x7 100+100x19 2000x70'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: NotifierCapPaused, exp_alerts: []}
+      - eval_time: 10m
+        alertname: NotifierCapPaused
+        exp_alerts:
+          - exp_labels: {job: notifier, type: digest, tenant: shop, severity: page}
+            exp_annotations:
+              summary: "notifier: a cap has paused digest for the tenant shop, and the held deliveries start to expire at 1970-01-01 00:30:00 +0000 UTC"
+              description: "Find out why the volume is so high. Then cancel or release the held deliveries on the dashboard's Pauses page."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiercappaused"
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (count_over_time(ALERTS{alertstate="firing", severity="page"}[2h]))', eval_time: 2h, exp_samples: [
+          {labels: '{alertname="NotifierCapPaused"}', value: 45}]}
+
+  - name: "NotifierCapDrops: not for the scope address"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x80'}
+      - {series: 'notifier_caps_dropped_total{job="notifier", instance="a", type="code", cap="per-number", scope="address"}', values: '0+5x80'}
+      - {series: 'notifier_caps_dropped_total{job="notifier", instance="a", type="code", cap="abroad", scope="country"}', values: '0x9 1x70'}
+      - {series: 'notifier_caps_dropped_total{job="notifier", instance="a", type="code", cap="daily", scope="tenant"}', values: '0x14 1x65'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: NotifierCapDrops
+        exp_alerts:
+          - exp_labels: {job: notifier, type: code, cap: abroad, scope: country, severity: ticket}
+            exp_annotations:
+              summary: "notifier: the country cap abroad suppressed deliveries of type code in the last hour"
+              description: "Real customers may be among the recipients. Run \"notifier caps show\" to see the usage, then stop the abuse or raise the limit."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiercapdrops"
+    promql_expr_test:
+      - {expr: 'count by (scope) (ALERTS{alertstate="firing"})', eval_time: 15m, exp_samples: [
+          {labels: '{scope="country"}', value: 1}, {labels: '{scope="tenant"}', value: 1}]}
+      - {expr: 'ALERTS', eval_time: 80m, exp_samples: []}
+
+  - name: a new pod counts events before its first scrape
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x80'}
+      - {series: 'notifier_assertions_failed_total{job="notifier", instance="b", assertion="permit_twice"}', values: '_x10 1x70'}
+      - {series: 'notifier_rejected_requests_total{job="notifier", instance="b", type="digest", code="invalid"}', values: '_x10 1x70'}
+      - {series: 'notifier_fingerprint_mismatches_total{job="notifier", instance="b", type="digest"}', values: '_x10 1x70'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: [
+          {labels: '{alertname="NotifierAssertionFailed"}', value: 1},
+          {labels: '{alertname="NotifierRequestsRejected"}', value: 1},
+          {labels: '{alertname="NotifierKeysReused"}', value: 1}]}
+      - {expr: 'ALERTS', eval_time: 71m, exp_samples: []}
+
+  # Pod a is down for eight minutes and then replaced. The other installation's pod is never replaced.
+  - name: a removed pod causes no alert unless it was the last
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x4 0x7 stale'}
+      - {series: 'up{job="notifier", instance="b"}', values: '1x30'}
+      - {series: 'up{job="notifier", instance="c"}', values: '_x13 1x17'}
+      - {series: 'up{job="notifier-staging", instance="d"}', values: '1x9 stale'}
+    promql_expr_test:
+      - {expr: 'sum by (alertname, job) (count_over_time(ALERTS{alertstate="firing"}[30m]))', eval_time: 30m, exp_samples: [
+          {labels: '{alertname="NotifierAcceptsNothing", job="notifier-staging"}', value: 18}]}
+
+  # The only pod is replaced at minute 10, with a gap of two minutes.
+  - name: a pause and a stall outlast their pod
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x9 stale'}
+      - {series: 'up{job="notifier", instance="b"}', values: '_x12 1x8'}
+      - {series: 'notifier_pauses{job="notifier", instance="a", cause="operator"}', values: '1x9 stale'}
+      - {series: 'notifier_pauses{job="notifier", instance="b", cause="operator"}', values: '_x12 1x8'}
+      - {series: 'notifier_account_stalled{job="notifier", instance="a", channel="email", account="main"}', values: '0x4 1x4 stale'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="email", account="main", outcome="rejected"}', values: '0x4 9+9x4 stale'}
+      - {series: 'notifier_account_stalled{job="notifier", instance="b", channel="email", account="main"}', values: '_x12 1x8'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="b", channel="email", account="main", outcome="rejected"}', values: '_x12 0+9x8'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS_FOR_STATE{alertname="NotifierPauseForgotten"} == 0)', eval_time: 20m, exp_samples: [
+          {labels: '{alertname="NotifierPauseForgotten"}', value: 1}]}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 16m, exp_samples: [{labels: '{alertname="NotifierAccountStalled"}', value: 1}]}

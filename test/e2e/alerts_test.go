@@ -60,9 +60,13 @@ func TestAlerts_Promtool(t *testing.T) {
 // Every alert has a runbook entry with its severity, and a unit test.
 func TestAlerts_HaveAnEntry(t *testing.T) {
 	t.Parallel()
-	played, err := os.ReadFile(filepath.Join(deploy, "prometheus", "rules_test.yaml"))
-	if err != nil {
-		t.Fatal(err)
+	var played []byte
+	for _, name := range []string{"rules_test.yaml", "rules_hours_test.yaml"} {
+		text, err := os.ReadFile(filepath.Join(deploy, "prometheus", name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		played = append(played, text...)
 	}
 	section := sectionOf(t, readManualPage(t, "on-call.md"), "Alerts")
 	var alerts []string
@@ -82,7 +86,7 @@ func TestAlerts_HaveAnEntry(t *testing.T) {
 			t.Errorf("%s lacks a summary or description", r.Alert)
 		}
 		if !strings.Contains(string(played), "alertname: "+r.Alert+"\n") {
-			t.Errorf("rules_test.yaml has no test that fires %s", r.Alert)
+			t.Errorf("no promtool test fires %s", r.Alert)
 		}
 	}
 	for _, heading := range regexp.MustCompile(`(?m)^### (.+)$`).FindAllStringSubmatch(section, -1) {
@@ -136,7 +140,7 @@ var (
 	inAnnotation = regexp.MustCompile(`\$labels\.(\w+)`)
 	inLegend     = regexp.MustCompile(`\{\{\s*(\w+)\s*\}\}`)
 	// grafanaVariables substitutes the variables that Grafana would expand.
-	grafanaVariables = strings.NewReplacer("$__rate_interval", "5m", "$__range", "1h", "$job", "")
+	grafanaVariables = strings.NewReplacer("$__rate_interval", "5m", "$__range", "1h", "$job", "", "$relay", "")
 )
 
 // Every metric and label in the alert rules and Grafana dashboards exists on a running server.

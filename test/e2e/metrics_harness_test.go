@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/relay/relaytest"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
 )
@@ -57,12 +58,15 @@ func serveInProcess(t *testing.T, dir string) *server {
 	return &server{t: t, base: s.URL()}
 }
 
-// collectMetrics scrapes a server before and after a send and its replay. It adds the registered
-// vectors, because /metrics omits those without samples.
+// collectMetrics scrapes a server before and after a send and its replay. It adds a relay's metrics, and the
+// registered vectors, because /metrics omits those without samples.
 func collectMetrics(t *testing.T) metricSet {
 	t.Helper()
 	sim := startProviders(t)
-	dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 5)})
+	dir := writeInstallation(t, sim, 0, map[string]string{
+		"note":   quickPolicy(notifier.OrderSendFirst, 5),
+		"digest": quickPolicy(notifier.OrderSendFirst, 0) + "caps: [{name: total, scope: tenant, limit: 5, window: 1h}]\n",
+	})
 	limits, err := os.OpenFile(filepath.Join(dir, configName), os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -88,6 +92,7 @@ func collectMetrics(t *testing.T) metricSet {
 		s.awaitFinished([]string{id})
 	}
 	s.scrapeLabels(m.all)
+	(&server{t: t, base: launchRelay(t, relaytest.NewKafka(t, nil).URL(), s.url()).url}).scrapeLabels(m.all)
 	m.all["up"] = nameSet{}
 	for _, labels := range m.all {
 		labels["job"], labels["instance"] = true, true

@@ -13,7 +13,7 @@ type grafanaDashboard struct {
 	ID         *int
 	UID, Title string
 	Templating struct {
-		List []struct{ Name, Type string }
+		List []struct{ Name, Type, AllValue string }
 	}
 	Panels []panel
 }
@@ -23,7 +23,10 @@ type panel struct {
 	Datasource               struct{ UID string }
 	GridPos                  struct{ X, Y, W, H int }
 	FieldConfig              struct{ Defaults struct{ Unit string } }
-	Targets                  []struct{ Expr, LegendFormat string }
+	Targets                  []struct {
+		Expr, LegendFormat string
+		Instant            bool
+	}
 }
 
 func readGrafanaDashboards(t *testing.T) (all []grafanaDashboard) {
@@ -66,8 +69,11 @@ func TestGrafana_DashboardsArePortable(t *testing.T) {
 				t.Errorf("%s: got datasource %q, want the variable", where, p.Datasource.UID)
 			}
 			for _, target := range p.Targets {
-				if !strings.Contains(target.Expr, `job=~"$job"`) {
-					t.Errorf("%s: %s does not filter by $job", where, target.Expr)
+				if !strings.Contains(target.Expr, `job=~"$job"`) && !strings.Contains(target.Expr, `job=~"$relay"`) {
+					t.Errorf("%s: %s does not filter by $job or $relay", where, target.Expr)
+				}
+				if p.Type == "stat" && !target.Instant {
+					t.Errorf("%s: want an instant query, or the panel keeps its last value when the series ends", where)
 				}
 			}
 			for x := p.GridPos.X; x < p.GridPos.X+p.GridPos.W; x++ {

@@ -5,8 +5,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,34 +28,21 @@ type drill struct {
 	*outageWorld
 	postgres *servertest.Postgres
 	redis    *servertest.Sentinel
-	// targets is the path of the service discovery file, and prometheus is Prometheus's address.
-	targets, prometheus string
+	// targets is the path of the service discovery file.
+	targets    string
+	prometheus prometheusServer
 	// optionalAlert may fire without failing the test.
 	optionalAlert string
 }
 
 func newDrill(t *testing.T) *drill {
-	d := &drill{postgres: servertest.NewPostgres(t), redis: servertest.NewRedisSentinel(t), prometheus: testkit.FreeAddress(t)}
+	d := &drill{postgres: servertest.NewPostgres(t), redis: servertest.NewRedisSentinel(t)}
 	d.outageWorld = newOutageWorldOver(t, testkit.Binary(t), d.postgres.Database(t), d.redis.URL(),
 		fmt.Sprintf("tombstone: %s\n", 15*time.Minute/speedup)) // the default of 15 minutes, scaled
 	d.addEmailTypes(t)
-	dir := t.TempDir()
-	d.targets = filepath.Join(dir, "targets.json")
+	d.targets = filepath.Join(t.TempDir(), "targets.json")
 	d.writeTargets()
-	rules, err := os.ReadFile(filepath.Join(deploy, "prometheus", "rules.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	testkit.WriteFiles(t, dir, map[string]string{
-		"rules.yaml": speedUpRules(string(rules)),
-		"prometheus.yaml": `
-global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}
-rule_files: [rules.yaml]
-scrape_configs: [{job_name: notifier, file_sd_configs: [{files: [targets.json], refresh_interval: 1s}]}]
-`})
-	startInBackground(t, exec.CommandContext(t.Context(), servertest.PrometheusBinary(t, "prometheus"),
-		"--config.file="+filepath.Join(dir, "prometheus.yaml"), "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+d.prometheus))
-	testkit.Eventually(t, "Prometheus is ready", func() bool { return statusOf(d.prometheus+"/-/ready") == http.StatusOK })
+	d.prometheus = startPrometheus(t, speedUpRules, fmt.Sprintf("{job_name: notifier, file_sd_configs: [{files: [%q], refresh_interval: 1s}]}", d.targets))
 	d.startTraffic()
 	return d
 }
@@ -135,21 +120,7 @@ func (d *drill) newMessage(key string, n int) message {
 // queryAlerts evaluates a PromQL expression and returns the alertname of each result.
 func (d *drill) queryAlerts(expr string) (names []string) {
 	d.t.Helper()
-	res, err := testkit.Client.Get("http://" + d.prometheus + "/api/v1/query?query=" + url.QueryEscape(expr))
-	if err != nil {
-		d.t.Fatal(err)
-	}
-	defer res.Body.Close()
-	var answer struct {
-		Status string
-		Data   struct {
-			Result []struct{ Metric map[string]string }
-		}
-	}
-	if err := json.NewDecoder(res.Body).Decode(&answer); err != nil || answer.Status != "success" {
-		d.t.Fatalf("ask for %s: %s, %q, %v", expr, res.Status, answer.Status, err)
-	}
-	for _, one := range answer.Data.Result {
+	for _, one := range d.prometheus.query(d.t, expr) {
 		names = append(names, one.Metric["alertname"])
 	}
 	slices.Sort(names)

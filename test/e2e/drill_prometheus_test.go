@@ -1,0 +1,77 @@
+//go:build measure
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/servertest"
+)
+
+// prometheusServer is the address of a running Prometheus.
+type prometheusServer string
+
+// startPrometheus runs Prometheus with the rules in deploy/, as changed by edit, and the given scrape jobs. It also
+// has two foreign targets, which no alert or panel may report: itself as the job "foreign", and one that is down.
+func startPrometheus(t *testing.T, edit func(rules string) string, jobs ...string) prometheusServer {
+	dir, address := t.TempDir(), testkit.FreeAddress(t)
+	files := map[string]string{"prometheus.yaml": fmt.Sprintf(`
+global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}
+rule_files: [rules.yaml, relay_rules.yaml]
+scrape_configs: [%s]
+`, strings.Join(append(jobs, staticJob("foreign", address, testkit.FreeAddress(t))), ", "))}
+	for _, name := range []string{"rules.yaml", "relay_rules.yaml"} {
+		rules, err := os.ReadFile(filepath.Join(deploy, "prometheus", name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		files[name] = edit(string(rules))
+	}
+	testkit.WriteFiles(t, dir, files)
+	startInBackground(t, exec.CommandContext(t.Context(), servertest.PrometheusBinary(t, "prometheus"),
+		"--config.file="+filepath.Join(dir, "prometheus.yaml"), "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+address))
+	testkit.Eventually(t, "Prometheus is ready", func() bool { return statusOf(address+"/-/ready") == http.StatusOK })
+	return prometheusServer(address)
+}
+
+// staticJob returns a scrape job for addresses or HTTP URLs. Its instances are named after it: job1, job2 and so on.
+func staticJob(job string, targets ...string) string {
+	var configs []string
+	for i, target := range targets {
+		configs = append(configs, fmt.Sprintf("{targets: [%q], labels: {instance: %s%d}}", strings.TrimPrefix(target, "http://"), job, i+1))
+	}
+	return fmt.Sprintf("{job_name: %s, static_configs: [%s]}", job, strings.Join(configs, ", "))
+}
+
+// promSample is an element of a query's result. Value holds its time and its value.
+type promSample struct {
+	Metric map[string]string
+	Value  [2]json.RawMessage
+}
+
+// query evaluates a PromQL expression at the current time.
+func (p prometheusServer) query(t testing.TB, expr string) []promSample {
+	t.Helper()
+	res, err := testkit.Client.Get("http://" + string(p) + "/api/v1/query?query=" + url.QueryEscape(expr))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	var response struct {
+		Status, Error string
+		Data          struct{ Result []promSample }
+	}
+	if err := json.NewDecoder(res.Body).Decode(&response); err != nil || response.Status != "success" {
+		t.Fatalf("query %s: %s, %q, %v", expr, res.Status, response.Error, err)
+	}
+	return response.Data.Result
+}

@@ -121,6 +121,9 @@ func unresolvedAlerts(groups []notifier.ToSettle, now time.Time) (all []alert) {
 			totals = append(totals, g)
 			continue
 		}
+		if totals[i].Reason != g.Reason {
+			totals[i].Reason = notifier.ReasonNone
+		}
 		if totals[i].Count += g.Count; g.Oldest.Before(totals[i].Oldest) {
 			totals[i].Oldest = g.Oldest
 		}

@@ -23,6 +23,8 @@ func (g group) Title() string {
 		title = "At least " + title
 	}
 	switch {
+	case g.Reason == notifier.ReasonCapped:
+		return title + " " + plural(g.Count, "was", "were") + " stopped by a frequency cap, with no confirmed arrival"
 	case g.isUnreached():
 		return title + " failed with no confirmed arrival"
 	case g.State == notifier.StateDead:

@@ -37,7 +37,7 @@ func (s *Sender) Receipts(callback string, header http.Header, body []byte) ([]n
 	}
 	if !s.verifySignature(callback, params, header.Get(signatureHeader)) {
 		return nil, &notifier.Error{Code: notifier.CodeUnauthenticated, Field: signatureHeader,
-			Message: "does not match the URL and body: check auth_token, and that the callback URL starts with public_url followed by /v1/receipts"}
+			Message: "is missing or does not match the URL and body: check auth_token, and that the callback URL starts with public_url followed by /v1/receipts"}
 	}
 	if params.Get("SmsStatus") == "received" {
 		return parseReply(params)

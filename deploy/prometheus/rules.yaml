@@ -205,7 +205,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }}: the {{ $labels.scope }} cap {{ $labels.cap }} suppressed deliveries of type {{ $labels.type }} in the last hour"
-          description: Real customers may be among the recipients. Run "notifier caps show" to see the usage, then stop the abuse or raise the limit.
+          description: Real customers may be among the recipients. Run "notifier caps" to see the usage, then stop the abuse or raise the limit.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiercapdrops
 
       # NotifierCapPaused has already paged for deliveries that expire during a cap's pause.

@@ -749,7 +749,7 @@ tests:
           - exp_labels: {job: notifier, type: code, cap: abroad, scope: country, severity: ticket}
             exp_annotations:
               summary: "notifier: the country cap abroad suppressed deliveries of type code in the last hour"
-              description: "Real customers may be among the recipients. Run \"notifier caps show\" to see the usage, then stop the abuse or raise the limit."
+              description: "Real customers may be among the recipients. Run \"notifier caps\" to see the usage, then stop the abuse or raise the limit."
               runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiercapdrops"
     promql_expr_test:
       - {expr: 'count by (scope) (ALERTS{alertstate="firing"})', eval_time: 15m, exp_samples: [

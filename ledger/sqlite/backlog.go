@@ -48,7 +48,7 @@ func (l *Ledger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error)
 	}
 	now := toMicros(l.now())
 	for _, text := range []string{waiting, open} {
-		if err := queryEachRow(ctx, l.reads, text, add, now); err != nil {
+		if err := queryEachRow(ctx, preparedReads{l}, text, add, now); err != nil {
 			return nil, fmt.Errorf("list account queues: %w", err)
 		}
 	}

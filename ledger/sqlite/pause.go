@@ -112,7 +112,7 @@ func (l *Ledger) PausesEnded(ctx context.Context, since time.Time) ([]notifier.P
 
 func (l *Ledger) listPauses(ctx context.Context, list string, args ...any) (out []notifier.Pause, err error) {
 	now := l.now()
-	err = queryEachRow(ctx, l.reads, list, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, preparedReads{l}, list, func(scan func(...any) error) error {
 		var p notifier.Pause
 		var since, until, resumed, expiry int64
 		err := scan(&p.ID, &p.Type, &p.Channel, &p.Account, &p.Tenant, &p.Order, &p.Cause, &p.Why, &p.By, &since, &until, &resumed, &p.EndedBy, &p.EndedWhy, &expiry)

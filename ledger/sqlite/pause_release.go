@@ -48,7 +48,7 @@ func (l *Ledger) releasePaused(ctx context.Context) error {
 	defer p.mu.Unlock()
 	resumes := p.resumes.Load()
 	var ended []string
-	err := queryEachRow(ctx, l.reads, over, func(scan func(...any) error) error {
+	err := queryEachRow(ctx, preparedReads{l}, over, func(scan func(...any) error) error {
 		var id string
 		err := scan(&id)
 		ended = append(ended, id)

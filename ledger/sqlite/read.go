@@ -63,6 +63,23 @@ type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
+// preparedReads is a querier for the queries that a node polls, which cost more to prepare than to run. It keeps each
+// statement until the ledger is closed, so the text must be a constant. Write "LIMIT ? + 0", because SQLite prepares a
+// statement again whenever a bare LIMIT parameter is bound.
+type preparedReads struct{ l *Ledger }
+
+func (p preparedReads) QueryContext(ctx context.Context, text string, args ...any) (*sql.Rows, error) {
+	stmt, ok := p.l.statements.Load(text)
+	if !ok {
+		fresh, err := p.l.reads.PrepareContext(ctx, text)
+		if err != nil {
+			return nil, err
+		}
+		stmt, _ = p.l.statements.LoadOrStore(text, fresh) // Close also releases a statement that lost this race
+	}
+	return stmt.(*sql.Stmt).QueryContext(ctx, args...)
+}
+
 // queryEachRow runs a query and calls each with a scan function for every row.
 func queryEachRow(ctx context.Context, q querier, text string, each func(scan func(...any) error) error, args ...any) error {
 	rows, err := q.QueryContext(ctx, text, args...)

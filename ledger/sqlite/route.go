@@ -21,18 +21,18 @@ func (l *Ledger) DueRoutes(ctx context.Context, limit int) (ids []notifier.ID, e
 // routesToAdvanceSQL finds the accounts that routes are queued for with one index lookup each.
 const routesToAdvanceSQL = `WITH RECURSIVE account (name) AS (SELECT min(queued_for) FROM route WHERE queued_for IS NOT NULL
 		UNION ALL SELECT (SELECT min(queued_for) FROM route WHERE queued_for > name) FROM account WHERE name IS NOT NULL)
-	SELECT * FROM (SELECT nid FROM route WHERE priority = 'high' AND due <= ?1 ORDER BY due LIMIT ?2)
-	UNION ALL SELECT * FROM (SELECT nid FROM route WHERE priority = 'normal' AND due <= ?1 ORDER BY due LIMIT ?2)
-	UNION ALL SELECT * FROM (SELECT nid FROM route WHERE priority = 'bulk' AND due <= ?1 ORDER BY due LIMIT ?2)
+	SELECT * FROM (SELECT nid FROM route WHERE priority = 'high' AND due <= ?1 ORDER BY due LIMIT ?2 + 0)
+	UNION ALL SELECT * FROM (SELECT nid FROM route WHERE priority = 'normal' AND due <= ?1 ORDER BY due LIMIT ?2 + 0)
+	UNION ALL SELECT * FROM (SELECT nid FROM route WHERE priority = 'bulk' AND due <= ?1 ORDER BY due LIMIT ?2 + 0)
 	UNION ALL SELECT nid FROM account CROSS JOIN route ON queued_for = name
 		WHERE ?3 <> 'null' AND name NOT IN (SELECT value FROM json_each(?3)) AND due > ?1
-	LIMIT ?2`
+	LIMIT ?2 + 0`
 
 // RoutesToAdvance is like DueRoutes, but continues with the routes that are queued for an account that is not in
 // working, unless that is nil. It is meant for the delivery engine.
 func (l *Ledger) RoutesToAdvance(ctx context.Context, working []string, limit int) (ids []notifier.ID, err error) {
 	accounts, _ := json.Marshal(working) // strings always encode
-	err = queryEachRow(ctx, l.reads, routesToAdvanceSQL, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, preparedReads{l}, routesToAdvanceSQL, func(scan func(...any) error) error {
 		var nid []byte
 		err := scan(&nid)
 		ids = append(ids, idFromBytes(nid))

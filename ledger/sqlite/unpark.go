@@ -14,7 +14,7 @@ func (l *Ledger) Unpark(ctx context.Context, lane notifier.Lane, limit int) (n i
 	const (
 		find = `SELECT q.nid, q.ch, q.lane, q.reason FROM lane l CROSS JOIN queue q INDEXED BY queue_due
 			WHERE l.channel = ? AND l.account = ? AND l.priority >= ? AND l.priority < ? || '0'
-				AND q.state = 'pending' AND q.lane = l.id AND q.due BETWEEN ? AND ? AND q.` + park.ReasonsSQL + ` LIMIT ?`
+				AND q.state = 'pending' AND q.lane = l.id AND q.due BETWEEN ? AND ? AND q.` + park.ReasonsSQL + ` LIMIT ? + 0`
 		unpark = `UPDATE queue SET reason = 'due', timed = 0, due = ? WHERE nid = ? AND ch = ? AND state = 'pending' AND reason = ?`
 	)
 	type parked struct {
@@ -23,7 +23,7 @@ func (l *Ledger) Unpark(ctx context.Context, lane notifier.Lane, limit int) (n i
 	}
 	var all []parked
 	for _, start := range park.Windows(l.now()) {
-		err := queryEachRow(ctx, l.reads, find, func(scan func(...any) error) error {
+		err := queryEachRow(ctx, preparedReads{l}, find, func(scan func(...any) error) error {
 			var p parked
 			err := scan(&p.nid, &p.ch, &p.lane, &p.reason)
 			all = append(all, p)

@@ -23,9 +23,9 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 		WHERE o.state = 'unknown' AND o.finished_at >= ? AND ` + termsSQL + ` ->> '$.unknown' = 'lookup' AND d.content IS NOT NULL
 			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch
 				AND (e.kind = 'lookup_none' OR ` + ledger.SettledSQL + `))
-		ORDER BY o.finished_at LIMIT ?`
+		ORDER BY o.finished_at LIMIT ? + 0`
 	var out []notifier.Unsettled
-	err := queryEachRow(ctx, l.reads, find, func(scan func(...any) error) error {
+	err := queryEachRow(ctx, preparedReads{l}, find, func(scan func(...any) error) error {
 		var (
 			u                            notifier.Unsettled
 			nid                          []byte

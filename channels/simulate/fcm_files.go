@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/notifier/notifier/internal/text/textfile"
 )
@@ -34,13 +35,16 @@ const (
 	accountKeyBits = 1024
 )
 
-// writeServiceAccount writes a service account file with a new key and a token endpoint
-// at addr.
+// accountKey returns the key of every service account that this process writes. Generating a key takes longer than the
+// rest of a simulator's startup, and tests start hundreds.
+var accountKey = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, accountKeyBits) })
+
+// writeServiceAccount writes a service account file with a token endpoint at addr.
 func writeServiceAccount(dir, addr string) error {
 	if addr == "" {
 		addr = DefaultFCM
 	}
-	key, err := rsa.GenerateKey(rand.Reader, accountKeyBits)
+	key, err := accountKey()
 	if err != nil {
 		return fmt.Errorf("generate service account key: %w", err)
 	}

@@ -40,8 +40,12 @@ CONCURRENT := ./redisscript ./redisaudit ./claims ./caps ./rates ./channels/... 
 # wait for servers, so four packages run at once even on two CPUs.
 SUITE := -vet=off -count=1 -timeout 60m -p 4 $(ARGS) ./test/e2e ./ledger/postgres ./delivery ./...
 
+# The tests that "make test" runs on a sample and "make thorough" in full, and their packages.
+THOROUGH := TestCrashMatrix TestCrashMatrix_Failover TestChaosMatrix TestAlerts_Promtool TestBrowser_Accessible TestGrowth TestHealth_Random
+THOROUGH_PACKAGES := ./test/e2e ./dashboard ./ledger/postgres ./ledger/sqlite ./delivery
+
 # Targets that CI runs before the tests, in order.
-CHECKS := servers lint tidy generate fuzz race interop compat
+CHECKS := servers lint tidy generate fuzz race interop compat thorough
 
 # $(call measure,PREFIXES,PACKAGE) runs the matching tests at full scale and enforces
 # their performance limits. A prefix that matches no test is an error, so a renamed
@@ -67,6 +71,12 @@ quick: ## run the tests that need no servers or subprocesses
 # go vet runs in "make lint". The timeout is only there to catch hangs.
 test: servers ## run the test suite at small scale against real servers
 	$(SCRATCH) -memory go test $(SUITE)
+
+.PHONY: thorough
+thorough: export NOTIFIER_THOROUGH := 1
+thorough: servers ## run in full the crash matrices and other large tests that "make test" samples
+	@for name in $(THOROUGH); do grep -rqs --include='*_test.go' "^func $$name(" $(THOROUGH_PACKAGES) || { echo "no test in $(THOROUGH_PACKAGES) is named $$name"; exit 1; }; done
+	$(SCRATCH) -memory go test -vet=off -count=1 -timeout 60m -p 3 -run "^($$(tr ' ' '|' <<<'$(THOROUGH)'))$$" $(ARGS) $(THOROUGH_PACKAGES)
 
 times: servers ## run the tests and report the time per package and test
 	$(SCRATCH) -memory servertest/times.sh $(SUITE)
@@ -179,6 +189,7 @@ bench-crowd: servers ## measure high-priority deliveries alongside a failing acc
 	$(call measure,TestMeasureCrowd,./test/e2e)
 
 .PHONY: bench-growth
+bench-growth: export NOTIFIER_THOROUGH := 1
 bench-growth: servers ## check that a million waiting or finished rows do not slow other work; ROWS=N sets the size
 	$(SCRATCH) go test -vet=off -count=1 -timeout 4h -v -run '^TestGrowth$$' $(ARGS) ./ledger/postgres ./ledger/sqlite -growth $(or $(ROWS),1000000)
 	$(call measure,TestMeasureCampaign,./test/e2e)

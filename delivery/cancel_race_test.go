@@ -3,7 +3,6 @@ package delivery_test
 import (
 	"context"
 	"maps"
-	"path/filepath"
 	"runtime"
 	"sync"
 	"testing"
@@ -14,9 +13,10 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/ledgerdb"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/ledger/sqlite"
-	"github.com/notifier/notifier/servertest"
 )
 
 type checkedLedger interface {
@@ -35,7 +35,7 @@ func TestCancel_RacesTheAttempt(t *testing.T) {
 func onBothLedgers(t *testing.T, test func(t *testing.T, l checkedLedger, sole bool)) {
 	t.Run("sqlite", func(t *testing.T) {
 		t.Parallel()
-		l, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"))
+		l, err := sqlite.Open(t.Context(), testkit.LedgerFile(t, sqlite.Open))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -44,11 +44,7 @@ func onBothLedgers(t *testing.T, test func(t *testing.T, l checkedLedger, sole b
 	})
 	t.Run("postgres", func(t *testing.T) {
 		t.Parallel()
-		url := servertest.SharedPostgres(t).Database(t)
-		if _, err := postgres.Migrate(t.Context(), url); err != nil {
-			t.Fatal(err)
-		}
-		l, err := postgres.Open(t.Context(), url)
+		l, err := postgres.Open(t.Context(), ledgerdb.New(t, postgres.Migrate))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,7 +3,6 @@ package delivery_test
 import (
 	"context"
 	"encoding/json"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/sqlite"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/templates"
@@ -162,7 +162,7 @@ func withSlots(n int) option {
 // waits instant and results independent of machine speed.
 func newWorld(t *testing.T, opts ...option) *world {
 	t.Helper()
-	return openWorld(t, filepath.Join(t.TempDir(), "notifier.db"), opts...)
+	return openWorld(t, testkit.LedgerFile(t, sqlite.Open), opts...)
 }
 
 func openWorld(t *testing.T, path string, opts ...option) *world {

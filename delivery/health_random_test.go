@@ -14,11 +14,12 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 var (
 	healthSeed   = flag.Uint64("health.seed", 1, "seed of TestHealth_Random")
-	healthRounds = flag.Int("health.rounds", 4, "rounds of TestHealth_Random")
+	healthRounds = flag.Int("health.rounds", testkit.Size(1, 4), "rounds of TestHealth_Random")
 )
 
 // traffic is a series of messages, each to another recipient.

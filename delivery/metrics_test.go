@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -42,7 +43,7 @@ func TestMetrics_EachChangesOnItsEvent(t *testing.T) {
 					}
 					return m
 				})
-				waitUntil(t, row.name+" moves", func() bool {
+				testkit.Eventually(t, row.name+" moves", func() bool {
 					is, _ := readMetric(t, reg, row.name, row.label)
 					return is != was
 				})

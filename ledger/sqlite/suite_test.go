@@ -2,10 +2,10 @@ package sqlite_test
 
 import (
 	"context"
-	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/ledgertest"
 	"github.com/notifier/notifier/ledger/sqlite"
 )
@@ -20,7 +20,7 @@ func (c countCheckingLedger) Check(ctx context.Context) []string {
 func TestLedger(t *testing.T) {
 	t.Parallel()
 	ledgertest.Run(t, func(t *testing.T, now func() time.Time) ledgertest.Ledger {
-		l, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"), sqlite.WithClock(now))
+		l, err := sqlite.Open(t.Context(), testkit.LedgerFile(t, sqlite.Open), sqlite.WithClock(now))
 		if err != nil {
 			t.Fatal(err)
 		}

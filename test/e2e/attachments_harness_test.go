@@ -56,7 +56,7 @@ channels: {email: {main: {smtp: "smtp://%s", tls: none, from: shop@example.com, 
 	})
 	listenForGRPC(t, dir)
 	if ledger == "postgres" {
-		w.database = servertest.SharedPostgres(t).Database(t)
+		w.database = ledgerDatabase(t)
 		w.server = newCluster(t, testkit.Binary(t), dir, 1, w.database, w.database, servertest.NewRedis(t).URL()).nodes[0]
 	} else {
 		w.server = newServer(t, testkit.Binary(t), dir)

@@ -108,7 +108,7 @@ func TestActs_ByFilterOverBothLedgers(t *testing.T) {
 				s = newServer(t, bin, dir)
 				s.start()
 			} else {
-				database := servertest.SharedPostgres(t).Database(t)
+				database := ledgerDatabase(t)
 				c := newCluster(t, bin, dir, 1, database, database, servertest.SharedRedis(t).URL())
 				defer c.checkLedger()
 				s = c.nodes[0]

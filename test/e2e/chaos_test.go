@@ -30,9 +30,32 @@ const (
 	chaosTable = "testdata/chaos.txt"
 )
 
-// arenas is the number of cells that run concurrently, each on its own cluster. Cells with a Redis failover
+// runsEveryCell reports whether the matrices run in full. Otherwise, each runs a fixed sample.
+func runsEveryCell() bool { return measured || testkit.Thorough() || *update }
+
+// arenas returns the number of cells that run concurrently, each on its own cluster. Cells with a Redis failover
 // share one additional cluster.
-const arenas = 4
+func arenas() int {
+	if runsEveryCell() {
+		return 4
+	}
+	return 2
+}
+
+// chaosSample maps each fault to the order and step at which it is injected if not every cell runs.
+var chaosSample = map[string]string{
+	chaosKilledBefore:   "send_first settle",
+	chaosKilledAfter:    "claim_first call",
+	chaosPaused:         "claim_first call",
+	chaosProviderLost:   "send_first call",
+	chaosRedisLost:      "claim_first claim",
+	chaosPostgresLost:   "claim_first permit",
+	chaosCommitLost:     "send_first complete",
+	chaosRedisFlushed:   "claim_first caps",
+	chaosRedisEmpty:     "send_first lease",
+	chaosRedisFailover:  "claim_first permit",
+	chaosPostgresKilled: "send_first accept",
+}
 
 // TestChaosMatrix injects every fault at every step of both orders on a real cluster, and checks the provider's log.
 func TestChaosMatrix(t *testing.T) {
@@ -47,18 +70,22 @@ func TestChaosMatrix(t *testing.T) {
 		switch {
 		case cells[i].none != "":
 			got[i] = cells[i].String()
+		case !runsEveryCell() && chaosSample[cells[i].fault] != fmt.Sprint(cells[i].order, " ", cells[i].step):
 		case cells[i].fault == chaosRedisFailover:
 			failover <- i
 		default:
 			plain <- i
 		}
 	}
+	if n := len(plain) + len(failover); n < len(chaosFaults) {
+		t.Fatalf("%d cells for %d faults: chaosSample needs a possible cell for each fault", n, len(chaosFaults))
+	}
 	close(plain)
 	close(failover)
 	t.Run("arena", func(t *testing.T) {
-		for n := range arenas + 1 {
+		for n := range arenas() + 1 {
 			from := plain
-			if n == arenas {
+			if n == arenas() {
 				from = failover
 			}
 			t.Run(fmt.Sprint(n), func(t *testing.T) {
@@ -67,7 +94,7 @@ func TestChaosMatrix(t *testing.T) {
 				for i := range from {
 					if a == nil {
 						faults := t.TempDir()
-						a = newArena(t, bin, sim, n == arenas, "NOTIFIER_FAULT_DIR="+faults)
+						a = newArena(t, bin, sim, n == arenas(), "NOTIFIER_FAULT_DIR="+faults)
 						a.faults = faults
 					}
 					c := &cells[i]
@@ -115,7 +142,8 @@ func TestNodes_ChaosAtOptionalSteps(t *testing.T) {
 	}
 }
 
-// compareTable compares the observed results with a golden file, which also detects rows that no longer run.
+// compareTable compares the observed results with a golden file, which also detects rows that no longer run. In a
+// sample, the rows that did not run are empty and are not compared.
 func compareTable(t *testing.T, name, table string) {
 	t.Helper()
 	t.Logf("\n%s", table)
@@ -129,7 +157,13 @@ func compareTable(t *testing.T, name, table string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(string(want), table); diff != "" {
+	wantRows, gotRows := strings.Split(string(want), "\n"), strings.Split(table, "\n")
+	for i := range min(len(wantRows), len(gotRows)) {
+		if gotRows[i] == "" && !runsEveryCell() {
+			wantRows[i] = ""
+		}
+	}
+	if diff := cmp.Diff(wantRows, gotRows); diff != "" {
 		t.Errorf("%s differs from the results (run with -update):\n%s", name, diff)
 	}
 }

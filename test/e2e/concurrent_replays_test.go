@@ -98,7 +98,7 @@ func TestSend_FiftyConcurrentCopies(t *testing.T) {
 	policy := strings.Replace(quickPolicy(notifier.OrderSendFirst, 0), "data: {", "data: {more: {}, ", 1)
 	dir := writeInstallation(t, sim, 0, map[string]string{"note": policy})
 	listenForGRPC(t, dir)
-	database := servertest.SharedPostgres(t).Database(t)
+	database := ledgerDatabase(t)
 	c := newCluster(t, testkit.Binary(t), dir, 3, database, database, servertest.SharedRedis(t).URL())
 	services := make([]notifierv1.NotifierServiceClient, len(c.nodes))
 	for i, s := range c.nodes {

@@ -53,6 +53,9 @@ func TestCrashMatrix_Failover(t *testing.T) {
 	rows := make([]string, len(cells))
 	t.Run("cell", func(t *testing.T) {
 		for i, c := range cells {
+			if !runsCrashRow(i) {
+				continue
+			}
 			// SMTP rejects an invalid address before the message, which leaves nothing in the provider's log.
 			channel := "sms"
 			if i%2 == 0 && c.step != "advance" {

@@ -92,6 +92,10 @@ func channelsForCrashRow(row int) []string {
 	return byScale(crashChannels[one:one+1], crashChannels[:])
 }
 
+// runsCrashRow reports whether the ith row of a crash matrix runs. A sample of every fifth row rotates through
+// the faults and channels.
+func runsCrashRow(i int) bool { return runsEveryCell() || i%5 == 4 }
+
 func TestCrashMatrix(t *testing.T) {
 	t.Parallel()
 	bin := testkit.Binary(t, "faultpoint")
@@ -106,6 +110,9 @@ func TestCrashMatrix(t *testing.T) {
 			}
 			channels := channelsForCrashRow(i)
 			rows[i] = make([]string, len(channels))
+			if !runsCrashRow(i) {
+				continue
+			}
 			for j, channel := range channels {
 				t.Run(fmt.Sprintf("%s/%s/%s/%s", c.order, c.step, strings.ReplaceAll(c.fault, " ", "_"), channel), func(t *testing.T) {
 					t.Parallel()

@@ -186,7 +186,7 @@ func startEventNodes(t *testing.T, bin string, sim *simulate.Server, url string,
 		s.start()
 		return []*server{s}, ""
 	}
-	database = servertest.SharedPostgres(t).Database(t)
+	database = ledgerDatabase(t)
 	nodes = newCluster(t, bin, dir, 2, database, database, servertest.SharedRedis(t).URL()).nodes
 	if got := statusOf(strings.TrimPrefix(nodes[0].url(), "http://") + "/v1/events"); got != http.StatusServiceUnavailable {
 		t.Errorf("before migrate -events: got %d, want 503", got)

@@ -40,7 +40,7 @@ func newFanoutRun(t *testing.T) *fanoutRun {
 	if n, err := strconv.Atoi(os.Getenv("RECIPIENTS")); measured && err == nil {
 		r.recipients = n
 	}
-	database := servertest.SharedPostgres(t).Database(t)
+	database := ledgerDatabase(t)
 	dir := writeInstallation(t, r.sim, 0, map[string]string{"digest": policy + "priority: bulk\n", "code": policy + "priority: high\n"})
 	// The faultpoint build recovers a killed node's attempts sooner.
 	r.cluster = newCluster(t, testkit.Binary(t, byScale([]string{"faultpoint"}, nil)...), dir, 3, database, database, servertest.NewRedis(t).URL())

@@ -163,7 +163,7 @@ func startForgetServer(t *testing.T, bin string, sim *simulate.Server, shared bo
 			return testkit.WithDecompressed(append(read("notifier.db-wal"), read("notifier.db")...))
 		}
 	}
-	database := servertest.SharedPostgres(t).Database(t)
+	database := ledgerDatabase(t)
 	s = newCluster(t, bin, dir, 1, database, database, servertest.SharedRedis(t).URL()).nodes[0]
 	migrate := exec.Command(bin, "migrate", "-events")
 	migrate.Dir, migrate.Env = s.dir, append(os.Environ(), listenVariable+"=127.0.0.1:0")

@@ -78,7 +78,7 @@ func startReportNode(t *testing.T, ledger string) *server {
 		"templates/archive/email.yaml": "subject: Archive\ntext: |\n" + strings.Repeat("  "+text+"\n", 100),
 	})
 	if ledger == "postgres" {
-		database := servertest.SharedPostgres(t).Database(t)
+		database := ledgerDatabase(t)
 		return newCluster(t, testkit.Binary(t), dir, 1, database, database, servertest.NewRedis(t).URL()).nodes[0]
 	}
 	node := newServer(t, testkit.Binary(t), dir)

@@ -14,6 +14,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/ledgerdb"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
@@ -23,6 +24,12 @@ type cluster struct {
 	nodes []*server
 	// database is the ledger's direct URL, which bypasses any proxy.
 	database string
+}
+
+// ledgerDatabase returns the URL of a new, migrated database on the shared server.
+func ledgerDatabase(t testing.TB) string {
+	t.Helper()
+	return ledgerdb.New(t, postgres.Migrate)
 }
 
 // newCluster starts n nodes from the installation in dir. ledger and claims are the nodes' Postgres and Redis URLs.

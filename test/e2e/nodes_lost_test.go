@@ -14,7 +14,7 @@ import (
 func startSingleNode(t *testing.T, sim *simulate.Server, redis *servertest.Redis) *cluster {
 	t.Helper()
 	dir := writeInstallation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "1m")})
-	database := servertest.SharedPostgres(t).Database(t)
+	database := ledgerDatabase(t)
 	return newCluster(t, testkit.Binary(t), dir, 1, database, database, redis.URL())
 }
 

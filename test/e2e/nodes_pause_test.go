@@ -30,7 +30,7 @@ func TestNodes_PauseOfOneType(t *testing.T) {
 		policies[typ] = strings.Replace(p, "lease: 2m", "lease: 4s", 1)
 	}
 	dir := writeInstallation(t, sim, 0, policies)
-	database := servertest.SharedPostgres(t).Database(t)
+	database := ledgerDatabase(t)
 	c := newCluster(t, testkit.Binary(t), dir, chaosNodes, database, database, servertest.SharedRedis(t).URL())
 	f := &flood{c: c, to: func(n int) map[string][]map[string]string { return addressesFor(sim, "apns", n) }, stop: make(chan struct{})}
 	f.start("held", every, 1_000_000)

@@ -14,7 +14,7 @@ import (
 func TestNodes_QuietHours(t *testing.T) {
 	t.Parallel()
 	bin, sim := testkit.Binary(t, "faultpoint"), startProviders(t)
-	database, redis := servertest.SharedPostgres(t).Database(t), servertest.NewRedis(t)
+	database, redis := ledgerDatabase(t), servertest.NewRedis(t)
 	// Only a run with the measure build tag waits for the quiet hours to end.
 	end := time.Now().UTC().Add(byScale(time.Hour, 80*time.Second)).Truncate(time.Minute)
 	dir := writeInstallation(t, sim, 0, map[string]string{"note": fmt.Sprintf(

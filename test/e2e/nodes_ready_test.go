@@ -40,7 +40,7 @@ func TestNodes_ReadinessFollowsTheLedger(t *testing.T) {
 	sim := startProviders(t)
 	redis := servertest.NewRedis(t)
 	dir := writeInstallation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "1m")})
-	database := servertest.SharedPostgres(t).Database(t)
+	database := ledgerDatabase(t)
 	proxy := servertest.NewProxy(t, servertest.SharedPostgres(t).Addr())
 	c := newCluster(t, testkit.Binary(t), dir, 1, database, proxy.URL(database), redis.URL())
 	s := c.nodes[0]

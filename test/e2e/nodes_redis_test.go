@@ -104,7 +104,7 @@ func startRedisOutageCluster(t *testing.T, sim *simulate.Server, redis *serverte
 	}
 	policies["capped"] = strings.Replace(policies["capped"], "per: [recipient]", "per: [recipient, text]", 1)
 	dir := writeInstallation(t, sim, 0, policies)
-	database := servertest.SharedPostgres(t).Database(t)
+	database := ledgerDatabase(t)
 	c := newCluster(t, testkit.Binary(t), dir, chaosNodes, database, database, redis.URL())
 	return c, &flood{c: c, to: func(n int) map[string][]map[string]string { return addressesFor(sim, "apns", n) }, stop: make(chan struct{})}
 }

@@ -38,7 +38,7 @@ func TestNodes_ReleaseOfAClaimIsLost(t *testing.T) {
 			redis := servertest.NewRedis(t)
 			toRedis := servertest.NewProxy(t, redis.Addr())
 			dir := writeInstallation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "4s")})
-			database := servertest.SharedPostgres(t).Database(t)
+			database := ledgerDatabase(t)
 			c := newCluster(t, testkit.Binary(t, "faultpoint"), dir, 1, database, database, toRedis.URL(redis.URL()))
 			m := message{Key: "a", Type: "claim_first", Recipient: "u", To: addressesFor(sim, "apns", 1), Data: map[string]string{"text": "x"}}
 			sim.SetFaults([]simulate.Fault{{Channel: "apns", Address: m.address(), Times: 1, Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, Reason: "TooManyRequests"}})

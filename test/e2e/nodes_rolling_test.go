@@ -15,7 +15,7 @@ func TestNodes_RollingRestart(t *testing.T) {
 	sim := startProviders(t)
 	dir := writeInstallation(t, sim, 0, map[string]string{
 		"claim_first": quickPolicy(notifier.OrderClaimFirst, 0), "send_first": quickPolicy(notifier.OrderSendFirst, 0)})
-	database := servertest.SharedPostgres(t).Database(t)
+	database := ledgerDatabase(t)
 	c := newCluster(t, testkit.Binary(t), dir, chaosNodes, database, database, servertest.SharedRedis(t).URL())
 	every, rounds := byScale(100*time.Millisecond, 20*time.Millisecond), byScale(1, 2)
 	f := &flood{c: c, to: func(n int) map[string][]map[string]string { return addressesFor(sim, "apns", n) }, stop: make(chan struct{})}

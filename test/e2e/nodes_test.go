@@ -20,7 +20,7 @@ func TestNodes_EveryRequestTwiceAtOnce(t *testing.T) {
 	sim := startProviders(t)
 	dir := writeInstallation(t, sim, 0, map[string]string{
 		"note": quickPolicy(notifier.OrderSendFirst, 4), "digest": quickPolicy(notifier.OrderClaimFirst, 4)})
-	database := servertest.SharedPostgres(t).Database(t)
+	database := ledgerDatabase(t)
 	c := newCluster(t, bin, dir, 3, database, database, servertest.SharedRedis(t).URL())
 	kept := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 30}, Timeout: testkit.Timeout}
 	defer kept.CloseIdleConnections()

@@ -30,7 +30,7 @@ func TestNodes_EntityVersions(t *testing.T) {
 	for _, order := range bothOrders {
 		policies[string(order)] = quickRetries + fmt.Sprintf("order: %s\nlease: 4s\nchannels: [{channel: apns, template: note, send_timeout: 4s}]\n", order)
 	}
-	database := servertest.SharedPostgres(t).Database(t)
+	database := ledgerDatabase(t)
 	a := &arena{t: t, cluster: newCluster(t, bin, writeInstallation(t, sim, 0, policies), 3, database, database, servertest.NewRedis(t).URL())}
 
 	ids := make([]string, kills*perKill*versions) // indexed by entity, then version

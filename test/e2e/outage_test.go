@@ -152,7 +152,7 @@ type outageWorld struct {
 }
 
 func newOutageWorld(t *testing.T, bin string) *outageWorld {
-	return newOutageWorldOver(t, bin, servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).URL(), "")
+	return newOutageWorldOver(t, bin, ledgerDatabase(t), servertest.SharedRedis(t).URL(), "")
 }
 
 // newOutageWorldOver is like newOutageWorld, but uses the given stores and appends line to every policy.

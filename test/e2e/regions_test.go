@@ -69,7 +69,7 @@ region: ${REGION}
 regions: {eu: {url: "https://eu.example.com"}, us: {url: "https://us.example.com"}}
 tenants: {default: {home: eu}}
 `})
-	database := servertest.SharedPostgres(t).Database(t)
+	database := ledgerDatabase(t)
 	other := newCluster(t, bin, dir, 1, database, database, servertest.NewRedis(t).URL(), "REGION=us").nodes[0]
 	messages := pushMessages(sim, 1, 100)
 	// The home dies with the batch partly stored, and before any outcome could become unknown.

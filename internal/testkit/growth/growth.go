@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger"
 	"github.com/notifier/notifier/ledger/ledgertest"
 )
@@ -92,9 +93,10 @@ var activities = []struct {
 }
 
 // Run fills a ledger with each kind of row, first with a tenth of -growth rows and then with all of them. No activity
-// may then access more than twice as many pages. Only one ledger is in use at a time.
+// may then access more than twice as many pages. Only one ledger is in use at a time. Unless testkit.Thorough is
+// true, it checks only the first two kinds.
 func Run(t *testing.T, open func(t *testing.T, now func() time.Time) Subject) {
-	for _, k := range kinds {
+	for _, k := range testkit.Size(kinds[:2], kinds) {
 		t.Run(k.name, func(t *testing.T) {
 			var few []int
 			for _, n := range []int{*rows / 10, *rows} {

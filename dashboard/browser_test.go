@@ -19,6 +19,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/dashboard"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/uitest"
 	"github.com/notifier/notifier/servertest/browser"
 )
@@ -233,7 +234,8 @@ func TestBrowser_Accessible(t *testing.T) {
 	checkVisibleRowCount(t, ctx)
 	few := f.notifications
 	f.notifications = []*notifier.Notification{few[0], few[1], few[5]}
-	for _, path := range append(pagePathsOf(f), newSite(f.config()).get(t, "/attention").link("Review"), "/nothing") {
+	paths := append(pagePathsOf(f), newSite(f.config()).get(t, "/attention").link("Review"), "/nothing")
+	for _, path := range testkit.Size([]string{"/", "/notifications/" + few[0].ID.String()}, paths) {
 		browser.Do(t, ctx, chromedp.EmulateViewport(390, 844), chromedp.Navigate(s.URL+path))
 		evaluate[any](t, ctx, `document.querySelectorAll("details").forEach((d) => d.open = true)`)
 		evaluate[any](t, ctx, string(axe)+"; null")

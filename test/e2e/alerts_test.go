@@ -12,6 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -40,14 +41,14 @@ func readAlertRules(t *testing.T) (all []rule) {
 	return all
 }
 
-// promtool accepts the rules and configuration, and the rules' unit tests pass.
+// promtool accepts the rules and configuration, and the rules' unit tests pass. Most of those run only in "make thorough".
 func TestAlerts_Promtool(t *testing.T) {
 	t.Parallel()
 	promtool := servertest.PrometheusBinary(t, "promtool")
 	for _, args := range [][]string{
 		{"check", "rules", "rules.yaml"},
 		{"check", "config", "--syntax-only", "prometheus.yaml"}, // the API key file does not exist here
-		{"test", "rules", "rules_test.yaml", "rules_hours_test.yaml"},
+		append([]string{"test", "rules", "rules_hours_test.yaml"}, testkit.Size(nil, []string{"rules_test.yaml"})...),
 	} {
 		cmd := exec.Command(promtool, args...)
 		cmd.Dir = filepath.Join(deploy, "prometheus")

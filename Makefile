@@ -41,7 +41,7 @@ CONCURRENT := ./redisscript ./redisaudit ./claims ./caps ./rates ./channels/... 
 SUITE := -vet=off -count=1 -timeout 60m -p 4 $(ARGS) ./test/e2e ./ledger/postgres ./delivery ./...
 
 # The tests that "make test" runs on a sample and "make thorough" in full, and their packages.
-THOROUGH := TestCrashMatrix TestCrashMatrix_Failover TestChaosMatrix TestAlerts_Promtool TestBrowser_Accessible TestGrowth TestHealth_Random
+THOROUGH := TestNodes_CapScopes TestCrashMatrix TestCrashMatrix_Failover TestChaosMatrix TestAlerts_Promtool TestBrowser_Accessible TestGrowth TestHealth_Random
 THOROUGH_PACKAGES := ./test/e2e ./dashboard ./ledger/postgres ./ledger/sqlite ./delivery
 
 # Targets that CI runs before the tests, in order.

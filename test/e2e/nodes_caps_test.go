@@ -40,7 +40,7 @@ func TestNodes_CapScopes(t *testing.T) {
 			m.To["sms"][0]["number"] = number
 			codes = append(codes, node.mustSend(m, false))
 		}
-		if i%9 == 1 {
+		if i%testkit.Size(23, 6) == 1 {
 			node.kill()
 			node.start()
 		}

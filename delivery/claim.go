@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // acquireClaim acquires the delivery's claim and reports whether the attempt may continue.
@@ -194,6 +195,8 @@ func (w *work) stopIfOtherHopSent(ctx context.Context) bool {
 	switch {
 	case err != nil:
 		w.requeueForRedis(err)
+	case all != nil && reach.Superseded(w.lease.Order, all, int(w.lease.ID.Ordinal)): // the ledger knows of the other hop
+		w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonGaveUp})
 	case w.confirmLease(): // otherwise the route has simply moved on without this worker
 		w.recordDuplicate(other)
 		w.e.log.Warn("route stopped by a tombstone; another hop's outcome was missing from the ledger", "delivery", w.lease.ID.String(),

@@ -250,8 +250,9 @@ func TestMove_AtScale(t *testing.T) {
 			t.Fatalf("%v\n%s", err, out)
 		}
 		t.Logf("%d notifications: %.1f s, %.1f s of CPU in the command, at most %d MB", size, took.Seconds(), (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), peakMB)
-		if measured && peakMB >= 150 {
-			t.Errorf("got %d MB, want less than 150 MB", peakMB)
+		// The figure is an upper bound, because Linux counts the parent's memory before exec.
+		if measured && peakMB >= 200 {
+			t.Errorf("got %d MB, want less than 200 MB", peakMB)
 		}
 		for table, want := range map[string]int{"notification": size, "idem": size, "delivery": size, "outcome": size - size/10, "later": size / 10} {
 			var got int

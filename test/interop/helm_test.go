@@ -71,7 +71,7 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			flags := append(c.flags, "--set=config.channels.webhook.out.allow_private=true", "--set-json=config.tenants.shop.events={}",
-				"--set=config.api_keys[0].scopes={send,events}", "--set=relays.outbox.secret=relay")
+				"--set=config.api_keys[0].scopes={send,events}", "--set=relays.outbox.secret=relay,restored=monday")
 			commandOutput(t, installedPath(t, "helm"), append(helmArgs("lint", flags...), "--strict")...)
 			release := renderChart(t, flags...)
 			hash := func(key string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(key))) }
@@ -97,6 +97,17 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 			for _, p := range []probe{server.Startup, server.Liveness, server.Readiness} {
 				if got := requestStatusWithAPIKey(t, "", "GET", base+p.HTTP.Path, ""); got != http.StatusOK {
 					t.Errorf("probe %q: got %d, want 200", p.HTTP.Path, got)
+				}
+			}
+
+			var ready struct{ Degraded []string }
+			if requestJSON(t, "GET", base+"/readyz", "", "", &ready); !slices.Contains(ready.Degraded, "ledger_rewound") {
+				t.Errorf("got %v, want the value restored to pause claim_first", ready.Degraded)
+			}
+			if c.jobSteps == 0 {
+				backup := container{Args: []string{"backup", "-config", "/etc/notifier/notifier.yaml", "-"}}
+				if !strings.HasPrefix(commandOutput(t, "env", pod.envArgs(backup)...), "SQLite format 3") {
+					t.Error("the manual's backup command did not print a ledger")
 				}
 			}
 

@@ -35,12 +35,12 @@ func TestStalls(t *testing.T) {
 	var all []notifier.Notification
 	counted := 0.0
 	t.Run("arena", func(t *testing.T) {
-		for n := range arenas {
+		for n := range arenas() {
 			t.Run(strconv.Itoa(n), func(t *testing.T) {
 				t.Parallel()
 				a := newArena(t, bin, sim, false)
 				var ids []string
-				for i := range stalls / arenas {
+				for i := range stalls / arenas() {
 					ids = append(ids, a.stallNode(n*1000+i)...)
 				}
 				a.awaitAllFinished()

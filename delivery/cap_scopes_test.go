@@ -316,8 +316,6 @@ type upgradingSharedLedger struct {
 	finished atomic.Bool
 }
 
-func (l *upgradingSharedLedger) AllowsFailover(context.Context) (bool, error) { return true, nil }
-
 func (l *upgradingSharedLedger) LatestUpgradeFinished(context.Context) (bool, error) {
 	return l.finished.Load(), nil
 }

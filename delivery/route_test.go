@@ -31,16 +31,16 @@ func TestRoute(t *testing.T) {
 		end, calls string
 		last       time.Duration
 	}{
-		"sent":                         {sendFirst + pushThenEmail, respondOK, "sent, " + gaveUp, push, 0},
-		"rejected":                     {sendFirst + pushThenEmail, respondRefused, "rejected refused, sent", both, 0},
-		"deadline":                     {sendFirst + pushThenEmail, down, gaveUp + ", sent", both, deadline},
-		"in flight":                    {sendFirst + pushThenEmail, respondLost.after(slow), gaveUp + ", sent", both, deadline},
-		"unknown stop":                 {sendFirst + pushThenEmail + "unknown: stop", respondLost.after(slow), "unknown reply_lost, " + gaveUp, push, 0},
-		"claim_first refused":          {claimFirst + pushThenEmail, respondTransient, "rejected refused, " + gaveUp, push, 0},
-		"claim_first sent late":        {claimFirst + pushThenEmail, respondOK.after(slow), "sent, " + gaveUp, push, 0},
-		"claim_first unsent late":      {claimFirst + pushThenEmail, down.after(slow), gaveUp + ", sent", both, slow},
-		"account has its own claim":    {claimFirst + twoAccounts + onePerHour, respondBadContent, "rejected bad_content, sent", "k:main k:backup", 0},
-		"account has its own cap unit": {sendFirst + twoAccounts + onePerHour, respondOK.after(slow), "sent, suppressed capped", "k:main", 0},
+		"sent":                           {sendFirst + pushThenEmail, respondOK, "sent, " + gaveUp, push, 0},
+		"rejected":                       {sendFirst + pushThenEmail, respondRefused, "rejected refused, sent", both, 0},
+		"deadline":                       {sendFirst + pushThenEmail, down, gaveUp + ", sent", both, deadline},
+		"in flight":                      {sendFirst + pushThenEmail, respondLost.after(slow), gaveUp + ", sent", both, deadline},
+		"unknown stop":                   {sendFirst + pushThenEmail + "unknown: stop", respondLost.after(slow), "unknown reply_lost, " + gaveUp, push, 0},
+		"claim_first refused":            {claimFirst + pushThenEmail, respondTransient, "rejected refused, " + gaveUp, push, 0},
+		"claim_first sent late":          {claimFirst + pushThenEmail, respondOK.after(slow), "sent, " + gaveUp, push, 0},
+		"claim_first unsent late":        {claimFirst + pushThenEmail, down.after(slow), gaveUp + ", sent", both, slow},
+		"account has its own claim":      {claimFirst + twoAccounts + onePerHour, respondBadContent, "rejected bad_content, sent", "k:main k:backup", 0},
+		"account waits for the cap unit": {sendFirst + twoAccounts + onePerHour, respondOK.after(slow), "sent, " + gaveUp, "k:main", 0},
 	} {
 		runScenario(t, name, tc.policy, func(s *scenario) {
 			s.scriptResponses(tc.first)

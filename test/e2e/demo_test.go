@@ -188,7 +188,7 @@ func testDemoRunsAllScenes(t *testing.T, bin string) {
 		"price_drop claim_first 11 12 0 11 0 8",
 		"weekly_digest claim_first [2-6] [2-6] 0 [2-6] 0 0",
 		"appointment send_first 1 1 0 1 0 0",
-		"login_code send_first 2 3 0 2 0 0",
+		"login_code send_first 14 13 0 12 0 0",
 		"order_shipped send_first 16 27 19 27 10 1",
 		"payment_event send_first 2 3 0 2 0 0",
 	)

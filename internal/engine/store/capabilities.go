@@ -49,6 +49,7 @@ type Shared interface {
 	BatchReader
 	GrantChecker
 	upgradeGate
+	latestGate
 }
 
 // AttachmentLoader is a ledger that stores Intent.Attachments.
@@ -94,6 +95,10 @@ func (l *Ledger) Unpark(ctx context.Context, lane notifier.Lane, limit int) (int
 // upgradeGate is a ledger that may be shared with nodes of an earlier release.
 type upgradeGate interface {
 	AllowsFailover(ctx context.Context) (bool, error)
+}
+
+// latestGate is an upgradeGate that also knows whether the nodes of all earlier releases are locked out.
+type latestGate interface {
 	LatestUpgradeFinished(ctx context.Context) (bool, error)
 }
 
@@ -112,10 +117,10 @@ func (l *Ledger) RequireLatestUpgrade(ctx context.Context) error {
 	switch {
 	case l.Approver == nil:
 		return &notifier.Error{Code: notifier.CodeUnsupportedField, Message: "this ledger does not support " + features}
-	case l.upgradeGate == nil:
+	case l.latestGate == nil:
 		return nil
 	}
-	return requireFinished(ctx, l.upgradeGate.LatestUpgradeFinished, features)
+	return requireFinished(ctx, l.latestGate.LatestUpgradeFinished, features)
 }
 
 // AllowsFailover reports whether every node that uses the ledger can tell which account made an

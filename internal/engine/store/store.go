@@ -44,6 +44,7 @@ type Ledger struct {
 	attemptReader AttemptReader
 	eraser        Eraser
 	upgradeGate   upgradeGate
+	latestGate    latestGate
 	grantChecker  GrantChecker
 	importer      Importer
 	scrubber      Scrubber
@@ -79,6 +80,7 @@ func New(l ledger.Ledger) *Ledger {
 	s.attemptReader, _ = l.(AttemptReader)
 	s.eraser, _ = l.(Eraser)
 	s.upgradeGate, _ = l.(upgradeGate)
+	s.latestGate, _ = l.(latestGate)
 	s.grantChecker, _ = l.(GrantChecker)
 	s.importer, _ = l.(Importer)
 	s.scrubber, _ = l.(Scrubber)

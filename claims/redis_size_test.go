@@ -24,8 +24,8 @@ const (
 func TestRedis_BytesPerClaim(t *testing.T) {
 	t.Parallel()
 	const n = 25_000 // gives the hash tables the same load factor as 100,000
-	alone := servertest.NewRedis(t, "--appendonly", "no")
-	cluster := servertest.NewRedisCluster(t, "--appendonly", "no")
+	alone := servertest.NewRedis(t, "--appendonly", "no", "--slowlog-log-slower-than", "-1")
+	cluster := servertest.NewRedisCluster(t, "--appendonly", "no", "--slowlog-log-slower-than", "-1")
 	clusterBytes := 260.0
 	if strings.Contains(readInfo(t, alone.Client()), "redis_version:8.") {
 		clusterBytes = 280

@@ -32,24 +32,27 @@ func (l *Ledger) readNotification(ctx context.Context, where string, args ...any
 	if err != nil {
 		return nil, fmt.Errorf("read a notification: %w", err)
 	}
-	defer func() { err = errors.Join(err, tx.Rollback()) }()
+	reads := &snapshot{l: l, tx: tx}
+	defer func() { err = errors.Join(err, reads.close(ctx)) }()
 	var (
 		first, deliveries            int64
 		nid, files                   []byte
 		acceptedAt, sendAt, expireAt int64
 	)
-	n = new(notifier.Notification)
-	err = tx.QueryRowContext(ctx, find+where, args...).Scan(&first, &nid, &deliveries, &n.Tenant, &n.Key, &n.Type, &n.Recipient, &n.Order,
-		&n.PolicyVersion, &acceptedAt, &sendAt, &expireAt, &n.Repeats, &files)
-	n.Attachments = attachment.List(files)
-	if errors.Is(err, sql.ErrNoRows) {
-		return nil, ledger.NoSuch("notification")
-	}
+	err = queryEachRow(ctx, reads, find+where+" LIMIT 1", func(scan func(...any) error) error {
+		n = new(notifier.Notification)
+		return scan(&first, &nid, &deliveries, &n.Tenant, &n.Key, &n.Type, &n.Recipient, &n.Order,
+			&n.PolicyVersion, &acceptedAt, &sendAt, &expireAt, &n.Repeats, &files)
+	}, args...)
 	if err != nil {
 		return nil, fmt.Errorf("read a notification: %w", err)
 	}
+	if n == nil {
+		return nil, ledger.NoSuch("notification")
+	}
+	n.Attachments = attachment.List(files)
 	n.ID, n.AcceptedAt, n.SendAt, n.ExpiresAt = idFromBytes(nid), fromMicros(acceptedAt), fromMicros(sendAt), fromMicros(expireAt)
-	t := timeline{tx: tx, now: toMicros(l.now()), id: n.ID}
+	t := timeline{tx: reads, now: toMicros(l.now()), id: n.ID}
 	if err = t.read(ctx, first, deliveries); err == nil {
 		err = t.records.Show(n)
 	}
@@ -69,15 +72,47 @@ type querier interface {
 type preparedReads struct{ l *Ledger }
 
 func (p preparedReads) QueryContext(ctx context.Context, text string, args ...any) (*sql.Rows, error) {
-	stmt, ok := p.l.statements.Load(text)
+	stmt, err := p.l.prepareRead(ctx, text)
+	if err != nil {
+		return nil, err
+	}
+	return stmt.QueryContext(ctx, args...)
+}
+
+func (l *Ledger) prepareRead(ctx context.Context, text string) (*sql.Stmt, error) {
+	stmt, ok := l.statements.Load(text)
 	if !ok {
-		fresh, err := p.l.reads.PrepareContext(ctx, text)
+		fresh, err := l.reads.PrepareContext(ctx, text)
 		if err != nil {
 			return nil, err
 		}
-		stmt, _ = p.l.statements.LoadOrStore(text, fresh) // Close also releases a statement that lost this race
+		stmt, _ = l.statements.LoadOrStore(text, fresh) // Close also releases a statement that lost this race
 	}
-	return stmt.(*sql.Stmt).QueryContext(ctx, args...)
+	return stmt.(*sql.Stmt), nil
+}
+
+// snapshot is like preparedReads, but within a transaction. It prepares new statements only in close, because
+// transactions that wait for a second connection could exhaust the pool and deadlock.
+type snapshot struct {
+	l          *Ledger
+	tx         *sql.Tx
+	unprepared []string
+}
+
+func (s *snapshot) QueryContext(ctx context.Context, text string, args ...any) (*sql.Rows, error) {
+	if stmt, ok := s.l.statements.Load(text); ok {
+		return s.tx.StmtContext(ctx, stmt.(*sql.Stmt)).QueryContext(ctx, args...)
+	}
+	s.unprepared = append(s.unprepared, text)
+	return s.tx.QueryContext(ctx, text, args...)
+}
+
+func (s *snapshot) close(ctx context.Context) error {
+	err := s.tx.Rollback()
+	for _, text := range s.unprepared {
+		_, _ = s.l.prepareRead(ctx, text) // if this fails, the next snapshot tries again
+	}
+	return err
 }
 
 // queryEachRow runs a query and calls each with a scan function for every row.

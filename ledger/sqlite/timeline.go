@@ -10,7 +10,7 @@ import (
 
 // timeline reads the history of one notification's deliveries.
 type timeline struct {
-	tx  *sql.Tx
+	tx  querier
 	now int64
 	id  notifier.ID
 	// records are the deliveries, by ordinal.

@@ -38,11 +38,12 @@ CONCURRENT := ./redisscript ./redisaudit ./claims ./caps ./rates ./channels/... 
 
 # The slowest packages start first, so that none runs alone at the end. Their tests mostly
 # wait for servers, so four packages run at once even on two CPUs.
-SUITE := -vet=off -count=1 -timeout 60m -p 4 $(ARGS) ./test/e2e ./ledger/postgres ./delivery ./...
+SUITE := -vet=off -count=1 -timeout 60m -p 4 $(ARGS) ./test/e2e ./ledger/postgres ./delivery ./dashboard ./internal/cli ./...
 
-# The tests that "make test" runs on a sample and "make thorough" in full, and their packages.
+# The tests that "make test" samples or skips and "make thorough" runs in full, and their packages.
 THOROUGH := TestNodes_CapScopes TestCrashMatrix TestCrashMatrix_Failover TestChaosMatrix TestAlerts_Promtool TestBrowser_Accessible TestGrowth TestHealth_Random
-THOROUGH_PACKAGES := ./test/e2e ./dashboard ./ledger/postgres ./ledger/sqlite ./delivery
+THOROUGH += TestProve TestOutages TestMove_AtScale TestBench_MeasuresAndChecks TestBench_MeasuresSharedStores TestRedis_BytesPerClaim TestRedis_BytesPerScopeAndUnit
+THOROUGH_PACKAGES := ./test/e2e ./dashboard ./ledger/postgres ./ledger/sqlite ./delivery ./claims ./caps
 
 # Targets that CI runs before the tests, in order.
 CHECKS := servers lint tidy generate fuzz race interop compat thorough
@@ -74,7 +75,7 @@ test: servers ## run the test suite at small scale against real servers
 
 .PHONY: thorough
 thorough: export NOTIFIER_THOROUGH := 1
-thorough: servers ## run in full the crash matrices and other large tests that "make test" samples
+thorough: servers ## run in full the crash matrices and other large tests that "make test" samples or skips
 	@for name in $(THOROUGH); do grep -rqs --include='*_test.go' "^func $$name(" $(THOROUGH_PACKAGES) || { echo "no test in $(THOROUGH_PACKAGES) is named $$name"; exit 1; }; done
 	$(SCRATCH) -memory go test -vet=off -count=1 -timeout 60m -p 3 -run "^($$(tr ' ' '|' <<<'$(THOROUGH)'))$$" $(ARGS) $(THOROUGH_PACKAGES)
 

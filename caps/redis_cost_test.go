@@ -10,12 +10,14 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/redisscript"
 	"github.com/notifier/notifier/servertest"
 )
 
 // This verifies the Redis memory figures in README.md. The prefix is as long as a ledger ID.
 func TestRedis_BytesPerScopeAndUnit(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	const n, units, mostScope, mostUnit = 20_000, 9, 300, 80
 	server := servertest.NewRedis(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/notifier/notifier/claims"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -22,6 +23,7 @@ const (
 
 // This verifies the Redis memory figures in README.md.
 func TestRedis_BytesPerClaim(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	const n = 25_000 // gives the hash tables the same load factor as 100,000
 	alone := servertest.NewRedis(t, "--appendonly", "no", "--slowlog-log-slower-than", "-1")

@@ -1,6 +1,9 @@
 package testkit
 
-import "os"
+import (
+	"os"
+	"testing"
+)
 
 // Thorough reports whether the tests run at the sizes of "make thorough" rather than those of "make test".
 // A test that depends on it must be listed in the Makefile's THOROUGH.
@@ -12,4 +15,12 @@ func Size[T any](small, large T) T {
 		return large
 	}
 	return small
+}
+
+// RequireThorough skips a test that has no useful small size, unless Thorough is true.
+func RequireThorough(t testing.TB) {
+	t.Helper()
+	if !Thorough() {
+		t.Skip(`"make thorough" runs this test`)
+	}
 }

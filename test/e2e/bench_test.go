@@ -19,6 +19,7 @@ import (
 
 // A short benchmark run reports every measurement that a long one does.
 func TestBench_MeasuresAndChecks(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	tmp, profiles := t.TempDir(), filepath.Join(t.TempDir(), "new")
 	cmd := exec.Command(testkit.Binary(t), "bench", "-duration", "1s", "-inflight", "8", "-rate", "100", "-pending", "200", "-soak", "3s",
@@ -88,6 +89,7 @@ func TestBench_MeasuresAndChecks(t *testing.T) {
 
 // With Postgres and Redis, the benchmark reports their cost per delivery.
 func TestBench_MeasuresSharedStores(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	ledger, claims := servertest.SharedPostgres(t).Database(t), servertest.NewRedis(t).URL()
 	cmd := exec.Command(testkit.Binary(t), "bench", "-duration", "1s", "-inflight", "8", "-rate", "50", "-ledger", ledger, "-claims", claims, "-json")

@@ -230,6 +230,9 @@ func TestMove_BadInput(t *testing.T) {
 
 // TestMove_AtScale moves 30 days of notifications, of which a tenth are waiting.
 func TestMove_AtScale(t *testing.T) {
+	if !measured {
+		testkit.RequireThorough(t)
+	}
 	sizes, days := []int{100}, 2
 	if measured {
 		sizes, days = []int{100_000, 1_000_000}, 30

@@ -32,7 +32,7 @@ func TestUpgrade_OldReleaseOnAMovedLedger(t *testing.T) {
 			m.killAt(`LOCK outcome IN SHARE MODE`, false)
 			expectRefusal(m.node.dir, "")
 			expectExit(t, m.node.dir, 0, "moved", m.args()...)
-			expectRefusal(m.old.dir, "at version 1000")
+			expectRefusal(m.old.dir, "version 1000")
 
 			m.node.start()
 			cliFor(t, m.node).mustRun("resume", activePauses(t, m.node)[0])

@@ -4,6 +4,9 @@ package deploy
 
 import _ "embed"
 
+// Helm reads only files inside a chart, so the chart has a copy.
+//go:generate cp roles.sql helm/notifier/roles.sql
+
 //go:embed roles.sql
 var roles string
 

@@ -44,7 +44,7 @@ common() {
 	cp -r examples/{policies,templates,data,reconcile} "$to/examples"
 	cp api/openapi.json "$to/api"
 	cp --parents proto/notifier/v1/*.proto "$to"
-	cp -rL deploy "$to/deploy"
+	cp -r deploy "$to/deploy"
 
 	# Packages keep the ledger in a directory that the service can write to, and the
 	# webhook secret in a separate file that is generated at installation.

@@ -22,8 +22,25 @@ local now = time[1] * 1e6 + time[2]
 -- expiry returns when the units of a bucket stop counting.
 local function expiry(c, index) return (index + 1) * c.width + c.window end
 
+-- Formatting a large number costs as much as a short command, so each is formatted once.
+local texts = {}
+local function text(number)
+  texts[number] = texts[number] or string.format('%.0f', number)
+  return texts[number]
+end
+
+-- flush writes the changes that count has collected.
+local function flush(c)
+  if not next(c.changes) then return end
+  for index, units in pairs(c.changes) do call('ZADD', c.key, 'INCR', units, index) end
+  call('ZADD', c.key, c.total, 'total', c.first, 'first')
+  call('PEXPIREAT', c.key, math.ceil(expiry(c, math.floor(now / c.width)) / 1000))
+  c.changes = {}
+end
+
 -- scan deletes the expired buckets, and returns the time until the next one expires.
 local function scan(c)
+  flush(c)
   local members, oldest = call('ZRANGE', c.key, 0, -1, 'WITHSCORES'), nil
   c.total = 0
   for i = 1, #members, 2 do
@@ -42,7 +59,7 @@ local counters = {}
 local function open(key, window)
   if not counters[key] then
     local found, width = call('ZMSCORE', key, 'total', 'first'), math.ceil(window / 64)
-    local c = {key = key, window = window, width = width, first = math.floor((now - window) / width), total = tonumber(found[1]) or 0}
+    local c = {key = key, window = window, width = width, first = math.floor((now - window) / width), total = tonumber(found[1]) or 0, changes = {}}
     if found[2] and tonumber(found[2]) < c.first then scan(c) end
     counters[key] = c
   end
@@ -50,12 +67,8 @@ local function open(key, window)
 end
 
 local function count(c, at, units)
-  c.total = c.total + units
-  call('ZADD', c.key, 'INCR', units, math.floor(at / c.width))
-  call('ZADD', c.key, c.total, 'total', c.first, 'first')
-  if not c.extended then
-    c.extended = call('PEXPIREAT', c.key, math.ceil(expiry(c, math.floor(now / c.width)) / 1000))
-  end
+  local index = math.floor(at / c.width)
+  c.total, c.changes[index] = c.total + units, (c.changes[index] or 0) + units
 end
 
 local function run(c, unit, operation, limit, at)
@@ -82,7 +95,7 @@ local function run(c, unit, operation, limit, at)
   local index = math.floor(at / c.width)
   if index >= c.first and not (was and was >= at) then
     count(c, at, 1)
-    call('SET', unit, at, 'PX', math.ceil((expiry(c, index) - now) / 1000))
+    call('SET', unit, text(at), 'PX', text(math.ceil((expiry(c, index) - now) / 1000)))
     if was then count(c, was, -1) end
   end
   return {at, 0}
@@ -93,4 +106,5 @@ for i = 1, #KEYS / 2 do
   local a = 4 * i - 4
   results[i] = run(open(KEYS[2 * i - 1], tonumber(ARGV[a + 3])), KEYS[2 * i], ARGV[a + 1], tonumber(ARGV[a + 2]), tonumber(ARGV[a + 4]))
 end
+for _, c in pairs(counters) do flush(c) end
 return results

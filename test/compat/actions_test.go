@@ -22,7 +22,12 @@ func TestActions(t *testing.T) {
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
 			s, o := surface{}, openSQLite(t, r)
-			o.awaitEventOf(o.Groups["due"][0]) // the recorded pages of events expect more to follow the stored ones
+			if r.name == "b22a32b" {
+				// Its gRPC response has has_more only after the server has published more events than were stored.
+				testkit.Eventually(t, "a second page of events exists", func() bool {
+					return o.expectStatus(http.StatusOK, "GET /v1/events?limit=27", "")["has_more"] == true
+				})
+			}
 			s.replayRequests(t, r, "actions.json", o.service)
 			s.compareBaseline(t, r, "actions.txt")
 		})
@@ -126,14 +131,6 @@ func (o *opened) awaitState(state string, ids []string) {
 	for _, id := range ids {
 		testkit.Eventually(o.T, id+" is "+state, func() bool { return o.getNotification(id)["state"] == state })
 	}
-}
-
-func (o *opened) awaitEventOf(id string) {
-	o.Helper()
-	testkit.Eventually(o.T, "an event about "+id+" is published", func() bool {
-		events := o.expectStatus(http.StatusOK, "GET /v1/events?limit=500", "")["events"].([]any)
-		return slices.ContainsFunc(events, func(e any) bool { return e.(map[string]any)["notification"] == id })
-	})
 }
 
 // checkSentExactly checks that the provider received each of ids once, and nothing else.

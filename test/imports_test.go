@@ -128,7 +128,7 @@ var graph = map[string]imports{
 		theirs: []string{jwt},
 		tests:  []string{"channels/channelstest", "channels/simulate", "github.com/SherClockHolmes/webpush-go"},
 	},
-	"claims":            {ours: []string{"redisscript"}, tests: []string{"claims/claimstest", "servertest", goredis}},
+	"claims":            {ours: []string{"redisscript"}, tests: []string{"claims/claimstest", "internal/testkit", "servertest", goredis}},
 	"claims/claimstest": {ours: []string{"claims", "internal/tools/storeclock"}},
 	"client": {
 		ours:   []string{".", "internal/text/serverurl"},

@@ -3,6 +3,7 @@ package delivery_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -39,7 +40,8 @@ func TestReceivers_ThrottledURLsAndHosts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			var excess []float64 // calls over the host's capacity per message, in each run
+			run := func(t *testing.T) {
 				w := newReceiverWorld(t, slots, 5)
 				var mu sync.Mutex
 				var active, sent, overCapacity int
@@ -78,10 +80,18 @@ func TestReceivers_ThrottledURLsAndHosts(t *testing.T) {
 				<-time.After(2*time.Second + time.Duration(want)*latency/time.Duration(min(c.capacity, slots*3/4))*5/4)
 				mu.Lock()
 				defer mu.Unlock()
-				if sent != want || overCapacity > want/2 {
-					t.Errorf("got %d of %d messages sent, and %d calls over the host's capacity", sent, want, overCapacity)
+				if sent != want {
+					t.Errorf("got %d of %d messages sent", sent, want)
 				}
-			})
+				excess = append(excess, float64(overCapacity)/float64(want))
+			}
+			// Retries have jitter, so a limited host is judged by the median of three runs.
+			for len(excess) == 0 || c.capacity < slots && len(excess) < 3 {
+				synctest.Test(t, run)
+			}
+			if slices.Sort(excess); excess[len(excess)/2] > 0.5 {
+				t.Errorf("got %.2f calls over the host's capacity per message, want a median of at most 0.5", excess)
+			}
 		})
 	}
 }

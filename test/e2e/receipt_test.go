@@ -68,9 +68,12 @@ func newReceiptEnv(t *testing.T) *receiptEnv {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var pairs []string
 	for usual, address := range at {
-		config = []byte(strings.ReplaceAll(string(config), usual, address))
+		pairs = append(pairs, usual, address)
 	}
+	// Replace in one pass, because a free port may start with a default port.
+	config = []byte(strings.NewReplacer(pairs...).Replace(string(config)))
 	testkit.WriteFiles(t, dir, map[string]string{
 		configName: string(config), "faults.json": textFaults, "templates/note/sms.yaml": "text: \"{{.text}}\"\n",
 		"policies/claim.yaml": "order: claim_first\n" + textPolicy, "policies/send.yaml": "order: send_first\n" + textPolicy,

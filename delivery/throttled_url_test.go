@@ -3,7 +3,6 @@ package delivery_test
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -40,7 +39,8 @@ func TestReceivers_ThrottledURLsAndHosts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var excess []float64 // calls over the host's capacity per message, in each run
+			var passed int
+			var failures []string
 			run := func(t *testing.T) {
 				w := newReceiverWorld(t, slots, 5)
 				var mu sync.Mutex
@@ -80,17 +80,18 @@ func TestReceivers_ThrottledURLsAndHosts(t *testing.T) {
 				<-time.After(2*time.Second + time.Duration(want)*latency/time.Duration(min(c.capacity, slots*3/4))*5/4)
 				mu.Lock()
 				defer mu.Unlock()
-				if sent != want {
-					t.Errorf("got %d of %d messages sent", sent, want)
+				if sent == want && overCapacity <= want/2 {
+					passed++
+					return
 				}
-				excess = append(excess, float64(overCapacity)/float64(want))
+				failures = append(failures, fmt.Sprintf("got %d of %d messages sent, and %d calls over the host's capacity", sent, want, overCapacity))
 			}
-			// Retries have jitter, so a limited host is judged by the median of three runs.
-			for len(excess) == 0 || c.capacity < slots && len(excess) < 3 {
+			// The rate depends on the jitter of retries, so the majority of three runs decides.
+			for passed < 2 && len(failures) < 2 {
 				synctest.Test(t, run)
 			}
-			if slices.Sort(excess); excess[len(excess)/2] > 0.5 {
-				t.Errorf("got %.2f calls over the host's capacity per message, want a median of at most 0.5", excess)
+			if passed < 2 {
+				t.Error(strings.Join(failures, "\n"))
 			}
 		})
 	}

@@ -41,8 +41,8 @@ func (m *Manager) HasLinks(typ string) bool {
 // click must not lock the recipient out.
 func (m *Manager) ignoresUnsubscribes(typ string) bool {
 	if p := m.rules().Policies.Policy(typ); p != nil {
-		for _, datum := range p.Data {
-			if datum.Code {
+		for _, variable := range p.Data {
+			if variable.Code {
 				return true
 			}
 		}

@@ -17,6 +17,7 @@ import (
 func TestReceivers_ThrottledURLsAndHosts(t *testing.T) {
 	t.Parallel()
 	const slots, messages, latency = 40, 600, 400 * time.Millisecond
+	withBackoff := strings.NewReplacer("apns", "webpush", "initial: 10ms, factor: 1, max: 10ms", "initial: 100ms, factor: 2, max: 500ms").Replace(manyRetriesPolicy)
 	every := func(n int, path func(int) string) func(int) string {
 		return func(i int) string {
 			if i%n == n-1 {
@@ -39,14 +40,12 @@ func TestReceivers_ThrottledURLsAndHosts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var passed int
-			var failures []string
-			run := func(t *testing.T) {
-				w := newReceiverWorld(t, slots, 5)
+			synctest.Test(t, func(t *testing.T) {
+				w := newReceiverWorld(t, slots, 5, withPolicy("order", withBackoff))
 				var mu sync.Mutex
 				var active, sent, overCapacity int
 				refused := channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, Congested: true}
-				w.provider.answer = func(_ context.Context, _ int, call *channels.Call) channels.Result {
+				w.provider.answer = func(_ context.Context, n int, call *channels.Call) channels.Result {
 					<-w.provider.seen
 					time.Sleep(10 * time.Millisecond)
 					mu.Lock()
@@ -62,13 +61,14 @@ func TestReceivers_ThrottledURLsAndHosts(t *testing.T) {
 					}
 					active++
 					mu.Unlock()
-					time.Sleep(latency)
+					// Latencies vary, or whole rounds of calls would end at one instant of the fake clock.
+					time.Sleep(latency + time.Duration(n*37%101-50)*time.Millisecond)
 					mu.Lock()
 					active, sent = active-1, sent+1
 					return channels.Result{Outcome: notifier.OutcomeSent}
 				}
 				want := 0
-				for i := range messages * c.capacity / slots {
+				for i := range messages {
 					req := newRequest("order", fmt.Sprint(i))
 					req.To = map[notifier.Channel][]notifier.Address{notifier.ChannelWebPush: {{Value: "https://chat.example/" + c.path(i)}}}
 					w.accept(req)
@@ -80,19 +80,10 @@ func TestReceivers_ThrottledURLsAndHosts(t *testing.T) {
 				<-time.After(2*time.Second + time.Duration(want)*latency/time.Duration(min(c.capacity, slots*3/4))*5/4)
 				mu.Lock()
 				defer mu.Unlock()
-				if sent == want && overCapacity <= want/2 {
-					passed++
-					return
+				if sent != want || overCapacity > want/3 {
+					t.Errorf("got %d of %d messages sent, and %d calls over the host's capacity", sent, want, overCapacity)
 				}
-				failures = append(failures, fmt.Sprintf("got %d of %d messages sent, and %d calls over the host's capacity", sent, want, overCapacity))
-			}
-			// The rate depends on the jitter of retries, so the majority of three runs decides.
-			for passed < 2 && len(failures) < 2 {
-				synctest.Test(t, run)
-			}
-			if passed < 2 {
-				t.Error(strings.Join(failures, "\n"))
-			}
+			})
 		})
 	}
 }

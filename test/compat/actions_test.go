@@ -4,6 +4,7 @@ package compat
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"slices"
 	"testing"
@@ -106,11 +107,14 @@ func (o *opened) applyAction(status int, action, body string, groups ...string) 
 }
 
 func (o *opened) compareSearches() {
-	for query, want := range o.Searches {
-		if got := o.searchIDs(query); !slices.Equal(got, want) {
-			o.Errorf("search %s: got %v, want %v", query, got, want)
+	o.awaitUnchanged(func() (changes []string) {
+		for query, want := range o.Searches {
+			if got := o.searchIDs(query); !slices.Equal(got, want) {
+				changes = append(changes, fmt.Sprintf("search %s: got %v, want %v", query, got, want))
+			}
 		}
-	}
+		return changes
+	})
 }
 
 // searchIDs returns the notification IDs on all pages of a query.

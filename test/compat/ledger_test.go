@@ -205,10 +205,12 @@ func (o *opened) checkRecovery() {
 
 // compareRecording compares the notifications, suppressions and pauses with the recorded ones.
 func (o *opened) compareRecording() {
-	for _, key := range slices.Sorted(maps.Keys(o.Notifications)) {
-		want := o.Notifications[key]
-		o.compareJSON(key, want, o.getNotification(want["id"].(string)))
-	}
+	o.awaitUnchanged(func() (changes []string) {
+		for key, want := range o.Notifications {
+			changes = append(changes, listChanges(key, want, o.getNotification(want["id"].(string)))...)
+		}
+		return changes
+	})
 	for name, want := range map[string][]map[string]any{"suppressions?limit=500": o.Suppressions, "pauses": o.Pauses} {
 		_, got := o.sendRequest(o.T, "GET /v1/"+name, "")
 		name, _, _ = strings.Cut(name, "?")
@@ -233,19 +235,28 @@ func (o *opened) compareJSON(at string, was, is any) {
 	}
 }
 
-// compareResponses compares the response for each path with the recorded one. It waits for a difference to go away,
-// because a paused delivery is briefly leased at startup to check its pause.
-func (o *opened) compareResponses(recorded map[string]map[string]any) {
+// awaitUnchanged reports the changes that compare keeps finding. Every comparison of stored deliveries with the recording
+// must use it: paused deliveries are due for their hourly check at startup, and are briefly leased for that.
+func (o *opened) awaitUnchanged(compare func() (changes []string)) {
+	o.Helper()
 	var changes []string
 	if !testkit.Within(testkit.Timeout, func() bool {
-		changes = nil
+		changes = compare()
+		return len(changes) == 0
+	}) {
+		slices.Sort(changes)
+		o.Error(strings.Join(changes, "\n"))
+	}
+}
+
+// compareResponses compares the response for each path with the recorded one.
+func (o *opened) compareResponses(recorded map[string]map[string]any) {
+	o.awaitUnchanged(func() (changes []string) {
 		for path, want := range recorded {
 			changes = append(changes, listChanges(path, want, o.expectStatus(http.StatusOK, "GET "+path, ""))...)
 		}
-		return changes == nil
-	}) {
-		o.Error(strings.Join(changes, "\n"))
-	}
+		return changes
+	})
 }
 
 func listChanges(at string, was, is any) (changes []string) {

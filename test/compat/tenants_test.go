@@ -228,9 +228,12 @@ func (o *opened) storedDeliveryID(name string, index int) string {
 }
 
 func (o *opened) checkUnchanged(names ...string) {
-	for _, name := range names {
-		o.compareJSON(name, o.storedDeliveries(name), o.getNotification(o.IDs[name])["deliveries"])
-	}
+	o.awaitUnchanged(func() (changes []string) {
+		for _, name := range names {
+			changes = append(changes, listChanges(name, o.storedDeliveries(name), o.getNotification(o.IDs[name])["deliveries"])...)
+		}
+		return changes
+	})
 }
 
 func (o *opened) actOnDelivery(name string, index int, action, body string) {

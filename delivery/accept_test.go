@@ -128,8 +128,8 @@ func TestAccept_Invalid(t *testing.T) {
 		{"bad key", func(r *notifier.Request) { r.Key = "a\nb" }, notifier.CodeInvalid, "key"},
 		{"unknown type", func(r *notifier.Request) { r.Type = "nope" }, notifier.CodeUnknownType, "type"},
 		{"no recipient", func(r *notifier.Request) { r.Recipient = "" }, notifier.CodeInvalid, "recipient"},
-		{"no datum", func(r *notifier.Request) { r.Data = nil }, notifier.CodeDataMissing, "data.n"},
-		{"undeclared datum", func(r *notifier.Request) { r.Data["x"] = 1 }, notifier.CodeUnknownField, "data.x"},
+		{"no variable", func(r *notifier.Request) { r.Data = nil }, notifier.CodeDataMissing, "data.n"},
+		{"undeclared variable", func(r *notifier.Request) { r.Data["x"] = 1 }, notifier.CodeUnknownField, "data.x"},
 		{"no address", func(r *notifier.Request) { r.To = nil }, notifier.CodeNoAddress, "to"},
 		{"only an unused channel", func(r *notifier.Request) {
 			r.To = map[notifier.Channel][]notifier.Address{notifier.ChannelEmail: {{Value: "a@example.com"}}}

@@ -88,8 +88,8 @@ func requestFields(sim *simulate.Server) []requestField {
 		{"mailbox", "ann@example.com", false}, {"name", "Ann", true}, {"number", "+15555550123", false},
 		{"url", sim.HTTPURL() + "/hooks?v=", false}, {"secret", "default", false},
 	}
-	for _, datum := range []string{"collapse", "subtitle", "body", "sound", "image", "link", "datum", "quoted", "subject", "text", "page", "sender", "sms", "hook"} {
-		list = append(list, requestField{datum, datum, datum != "quoted" && datum != "sender"})
+	for _, name := range []string{"collapse", "subtitle", "body", "sound", "image", "link", "datum", "quoted", "subject", "text", "page", "sender", "sms", "hook"} {
+		list = append(list, requestField{name, name, name != "quoted" && name != "sender"})
 	}
 	return list
 }

@@ -11,8 +11,8 @@ import (
 // checkUnusedVariables reports declared variables that no template, collapse ID or cap uses.
 func (c *crossChecker) checkUnusedVariables(p *policy.Policy) {
 	read, renamed := c.usedVariables(p), map[string]string{}
-	for missing, datum := range c.misspelledVariables(p) {
-		renamed[datum] = missing
+	for missing, variable := range c.misspelledVariables(p) {
+		renamed[variable] = missing
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Data)) {
 		switch missing := renamed[name]; {
@@ -67,8 +67,8 @@ func (c *crossChecker) misspelledVariables(p *policy.Policy) map[string]string {
 		if _, declared := p.Data[name]; !is || declared || name == policy.DatumUnsubscribe {
 			continue
 		}
-		if datum := nearest.Word(name, idle); datum != "" {
-			renamed[name] = datum
+		if variable := nearest.Word(name, idle); variable != "" {
+			renamed[name] = variable
 		}
 	}
 	return renamed

@@ -18,6 +18,7 @@ func TestAccept_AtThePaceOfPermits(t *testing.T) {
 		answer := make(chan struct{})
 		w.ledger.setFaults(func() error { <-answer; return nil }, nil)
 		accept := func(n int) time.Duration {
+			synctest.Wait() // until the earlier deliveries have requested their permits
 			began := time.Now()
 			w.accept(newRequest("nudge", numberedKey(n)))
 			return time.Since(began)

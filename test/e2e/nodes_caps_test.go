@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
@@ -55,11 +56,19 @@ func TestNodes_CapScopes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	// A node that checks Redis between two of the flushes rebuilds the counts too early. It notices the
+	// rest of the loss at its next check, a second later.
+	time.Sleep(3 * time.Second)
 	testkit.Eventually(t, "the counts are rebuilt", func() bool {
-		return slices.ContainsFunc(c.nodes, func(s *server) bool {
+		var noticed bool
+		for _, s := range c.nodes {
 			parts, _ := s.readDegradedComponents()
-			return slices.Equal(parts, []string{"redis_data_lost"})
-		})
+			if slices.ContainsFunc(parts, func(part string) bool { return part != "redis_data_lost" }) {
+				return false
+			}
+			noticed = noticed || len(parts) > 0
+		}
+		return noticed
 	})
 	for i := 15; i < 45; i++ {
 		sendRound(i)

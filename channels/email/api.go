@@ -97,7 +97,7 @@ func (t *apiTransport) send(ctx context.Context, c *content, call *channels.Call
 	}
 	from, _ := t.sender.fromAddress(c) // encode has validated it
 	res := t.classify(a, from.Address, d.Address.Value)
-	if res.Outcome == notifier.OutcomeUnknown && t.parse(a).fromProvider() {
+	if res.Outcome == notifier.OutcomeUnknown && t.parse(a).declined() {
 		unlisted := t.cfg.ClassifyUnlisted(a.Status)
 		unlisted.ProviderStatus, unlisted.RetryAfter = res.ProviderStatus, res.RetryAfter
 		return unlisted

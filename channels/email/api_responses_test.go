@@ -32,10 +32,11 @@ func sendForResponse(t *testing.T, provider string, trustEndpoint bool, status i
 	return res
 }
 
+var deferredResult = channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, AddressOnly: true, Unlisted: true}
+
 // An unlisted response is retried only if it proves that the provider did not accept the email.
 func TestAPI_UnlistedResponses(t *testing.T) {
 	t.Parallel()
-	deferred := channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, AddressOnly: true, Unlisted: true}
 	for provider, ownError := range map[string]string{
 		"ses": `{"__type":"NewException"}`, "sendgrid": `{"errors":[{"message":"new"}]}`, "mailgun": `{"message":"new"}`,
 		"postmark": `{"ErrorCode":9999}`, "resend": `{"name":"new_error"}`,
@@ -46,7 +47,7 @@ func TestAPI_UnlistedResponses(t *testing.T) {
 			body    string
 			want    channels.Result
 		}{
-			{true, 418, ownError, deferred}, {false, 418, ownError, unknownResult},
+			{true, 418, ownError, deferredResult}, {false, 418, ownError, unknownResult},
 			{true, 418, "<html>", unknownResult}, {true, 418, `{"error":"new"}`, unknownResult}, {true, 418, ownError[:len(ownError)-1], unknownResult},
 			{true, 408, ownError, unknownResult}, {true, 409, ownError, unknownResult}, {true, 499, ownError, unknownResult},
 			{true, 200, ownError, unknownResult}, {true, 300, ownError, unknownResult}, {true, 500, ownError, unknownResult},
@@ -74,6 +75,15 @@ func TestAPI_ResponseBodies(t *testing.T) {
 		{"postmark", 422, `{"ErrorCode":300,"Message":"Invalid 'From' address: 'shop'."}`, accountResult},
 		{"postmark", 422, `{"ErrorCode":300,"Message":"Invalid 'To' address: 'from'."}`, refusedResult},
 		{"ses", 400, `{"__type":"MessageRejected","message":"Rejected for paused@example.com"}`, refusedResult},
+		// These requests may have ended after the provider accepted the email.
+		{"ses", 400, `{"__type":"RequestAbortedException"}`, unknownResult},
+		{"ses", 400, `{"__type":"RequestTimeout"}`, unknownResult},
+		{"ses", 400, `{"__type":"InternalFailure"}`, unknownResult},
+		{"postmark", 422, `{"ErrorCode":9999,"Message":"The operation timed out."}`, unknownResult},
+		{"resend", 424, `{"name":"internal_server_error"}`, unknownResult},
+		{"mailgun", 424, `{"message":"context deadline exceeded"}`, unknownResult},
+		{"sendgrid", 424, `{"errors":[{"message":"The request was canceled"}]}`, unknownResult},
+		{"ses", 400, `{"__type":"NewException","message":"Not for abort@example.com"}`, deferredResult},
 	} {
 		if got := sendForResponse(t, tc.provider, true, tc.status, tc.body); got != tc.want {
 			t.Errorf("%+v: got %+v", tc, got)

@@ -18,6 +18,9 @@ func (Kind) Advice(fields map[string]any) string {
 	if _, exact := parseSESTags(c.header(sesTagsHeader)); !exact {
 		notes = append(notes, sesTagsHeader+": SES allows only name=value pairs of ASCII letters, digits, - and _, with unique names other than "+deliveryTag)
 	}
+	if _, err := parseSESList(c.header(sesListHeader)); err != nil {
+		notes = append(notes, err.Error())
+	}
 	for name, value := range c.Headers {
 		if lower := strings.ToLower(name); (lower == postmarkTrackOpens || lower == postmarkTrackLinks) && !new(postmarkEmail).applyHeader(name, value) {
 			notes = append(notes, name+": Postmark allows only true or false for opens, and "+strings.Join(postmarkLinkTracking, ", ")+" for links")

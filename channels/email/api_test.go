@@ -89,6 +89,8 @@ func apiAnswers(provider string) []channelstest.Case {
 			answer(400, "MessageRejected", refusedResult), answer(400, "BadRequestException", refusedResult),
 			answer(403, "AccessDeniedException", accountResult), answer(403, "InvalidSignatureException", accountResult),
 			answer(404, "NotFoundException", accountResult), answer(400, "NewException", unknownResult), answer(200, "Unexpected", unknownResult),
+			answer(404, "NotFoundException List with name: news doesn't exist.", recipientResult),
+			answer(404, "NotFoundException Topic offers doesn't exist.", recipientResult),
 			answer(400, "MessageRejected Sending paused for this account.", accountResult),
 			answer(400, "MessageRejected Sending suspended for this account.", accountResult), answer(413, "", tooLargeResult),
 		},

@@ -56,6 +56,10 @@ func TestAPI_TranslatesProviderHeaders(t *testing.T) {
 		{"sendgrid", "X-SMTPAPI", `{category: a}`, `"X-Delivery":"$ID"}}`, "not a JSON object"},
 		{"ses", "X-SES-MESSAGE-TAGS", "a=1, b = 2", `[{"Name":"a","Value":"1"},{"Name":"b","Value":"2"},{"Name":"delivery","Value":"$ID"}]`, ""},
 		{"ses", "X-SES-MESSAGE-TAGS", "a=für uns, a=2, b, delivery=x", `[{"Name":"a","Value":"f_r_uns"},{"Name":"delivery","Value":"$ID"}]`, "SES allows only"},
+		{"ses", "X-SES-LIST-MANAGEMENT-OPTIONS", "customers; topic=offers", `"ListManagementOptions":{"ContactListName":"customers","TopicName":"offers"}`, ""},
+		{"ses", "X-Ses-List-Management-Options", "contactListName=a-1;topicName=b_2", `"ListManagementOptions":{"ContactListName":"a-1","TopicName":"b_2"}`, ""},
+		{"ses", "X-SES-LIST-MANAGEMENT-OPTIONS", "customers", `"ListManagementOptions":{"ContactListName":"customers"}`, ""},
+		{"ses", "X-SES-LIST-MANAGEMENT-OPTIONS", "", `"$ID"}],"Content"`, ""},
 		{"postmark", "X-PM-Tag", "Bestätigung", `"Tag":"Bestätigung"`, ""},
 		{"postmark", "X-PM-Metadata-Name", "Zoë =?", `"Name":"Zoë =?"`, ""},
 		{"postmark", "X-PM-TrackOpens", "false", `"TrackOpens":false`, ""},
@@ -69,6 +73,30 @@ func TestAPI_TranslatesProviderHeaders(t *testing.T) {
 		}
 		if got := (email.Kind{}).Advice(fields); !strings.Contains(got, test.advice) || (got == "") != (test.advice == "") {
 			t.Errorf("%s: got the advice %q, want %q", test.value, got, test.advice)
+		}
+	}
+}
+
+// An email that names a contact list is never sent without it.
+func TestSES_RequiresTheContactList(t *testing.T) {
+	t.Parallel()
+	withList := func(list string) map[string]any {
+		return map[string]any{"headers": map[string]any{"X-SES-LIST-MANAGEMENT-OPTIONS": list}}
+	}
+	s := startServer(t)
+	ses := openAPI(t, "ses", s)
+	for _, invalid := range []string{"customers, topic=offers", "customers; topic=", "; topic=offers", "customers; offers"} {
+		got := ses.Send(t.Context(), callWith(t, withList(invalid)))
+		if got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonBadContent {
+			t.Errorf("%s: got %+v, want bad_content", invalid, got)
+		}
+		if got := (email.Kind{}).Advice(withList(invalid)); !strings.Contains(got, "LIST; topic=TOPIC") {
+			t.Errorf("%s: got the advice %q", invalid, got)
+		}
+	}
+	for backup, allowed := range map[*email.Sender]bool{ses: true, openAPI(t, "mailgun", s): false, openSender(t, simulatedAccount(s)): false} {
+		if err := backup.CheckCall(callWith(t, withList("customers"))); (err == nil) != allowed {
+			t.Errorf("got %v from a backup account, want allowed = %t", err, allowed)
 		}
 	}
 }

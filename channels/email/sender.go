@@ -2,6 +2,7 @@ package email
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/mail"
 	"time"
@@ -95,13 +96,19 @@ func (s *Sender) CheckAddress(a notifier.Address) error {
 // CheckCall returns an error if the provider cannot send the whole of an email that was accepted
 // for another account. It performs no I/O.
 func (s *Sender) CheckCall(call *channels.Call) error {
-	t, ok := s.transport.(*apiTransport)
-	if !ok || t.showsLists {
+	if s.ses {
 		return nil
 	}
 	c, err := decodeContent(call.Delivery)
 	if err != nil {
 		return err
+	}
+	if c.header(sesListHeader) != "" {
+		return errors.New("only SES can apply the opt-outs of an SES contact list")
+	}
+	t, ok := s.transport.(*apiTransport)
+	if !ok || t.showsLists {
+		return nil
 	}
 	if len(c.To)+len(c.Cc) > 0 && call.Delivery.Address.Role != notifier.RoleBcc {
 		return fmt.Errorf("%s cannot show To and Cc lists", t.name)

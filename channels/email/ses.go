@@ -41,6 +41,8 @@ var sesAPI = api{
 		{status: 400, code: "BadRequestException", verdict: rejected},
 		{status: 403, code: sesAccessDenied, verdict: senderError}, // a policy can allow only some senders
 		{status: 403, verdict: accountError},
+		{status: 404, code: sesNotFound, text: "list", verdict: recipientError}, // the template's contact list
+		{status: 404, code: sesNotFound, text: "topic", verdict: recipientError},
 		{status: 404, code: sesNotFound, verdict: accountError},
 		{status: 413, verdict: tooLarge},
 	},
@@ -55,6 +57,8 @@ const (
 	sesNotFound     = "NotFoundException"
 	// sesTagsHeader tags an email. SES ignores it if the request has tags of its own.
 	sesTagsHeader = "X-SES-MESSAGE-TAGS"
+	// sesListHeader names the contact list whose opt-outs apply. SES reads it only over SMTP.
+	sesListHeader = "X-SES-LIST-MANAGEMENT-OPTIONS"
 	// sesMaxMailbox limits the encoded size of an address with its display name.
 	sesMaxMailbox = 320
 )
@@ -86,6 +90,25 @@ func parseSESTags(header string) (tags []sesTag, exact bool) {
 	return tags, exact
 }
 
+type sesList struct {
+	ContactListName string
+	TopicName       string `json:",omitempty"`
+}
+
+// sesListForm also matches "contactListName=LIST;topicName=TOPIC", which Laravel documents.
+var sesListForm = regexp.MustCompile(`(?i)^(?:contactListName *= *)?([\w-]+) *(?:; *(?:topic(?:Name)? *= *([\w-]+)[ ;]*)?)?$`)
+
+// parseSESList parses a value of sesListHeader. An invalid value is an error, because without
+// the list, SES would send to contacts who have opted out.
+func parseSESList(header string) (sesList, error) {
+	if m := sesListForm.FindStringSubmatch(header); m != nil {
+		return sesList{m[1], m[2]}, nil
+	} else if header != "" {
+		return sesList{}, errors.New(sesListHeader + `: SES requires "LIST" or "LIST; topic=TOPIC", with names of ASCII letters, digits, - and _`)
+	}
+	return sesList{}, nil
+}
+
 type ses struct {
 	t           *apiTransport
 	credentials aws.CredentialsProvider
@@ -102,6 +125,10 @@ func (p ses) encode(c *content, call *channels.Call) (*apiRequest, error) {
 	var email struct {
 		Destination struct{ ToAddresses []string }
 		EmailTags   []sesTag
+		List        sesList `json:"ListManagementOptions,omitzero"`
+	}
+	if email.List, err = parseSESList(c.header(sesListHeader)); err != nil {
+		return nil, err
 	}
 	email.Destination.ToAddresses = []string{m.to}
 	tags, _ := parseSESTags(c.header(sesTagsHeader))

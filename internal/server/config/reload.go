@@ -28,6 +28,7 @@ func (p *Project) Reload(getenv func(string) string) (next *Project, waiting []s
 	maps.Copy(settings.retiredFiles, p.retiredFiles)
 	maps.Copy(settings.retiredFiles, p.files)
 	waiting = changedFields(reflect.ValueOf(*settings.File), reflect.ValueOf(*next.File), "")
+	next.Problems = append(next.Problems, settings.checkNewTenants(p.File, next.File, waiting)...)
 	next.Settings = &settings
 
 	for _, problem := range next.crossCheck(true) {

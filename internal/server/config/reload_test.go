@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -86,5 +87,47 @@ func TestReload_EmptiedTypesKeepRestricting(t *testing.T) {
 		if got := next.APIKeys[0].Types; !cmp.Equal(got, want) || (len(waiting) > 0) != (types == "types: [], ") {
 			t.Errorf("%q: got the types %q, and %q need a restart; want %q", types, got, waiting, want)
 		}
+	}
+}
+
+// A reload never admits a tenant with other accounts or settings than the file gives it.
+func TestReload_NewTenant(t *testing.T) {
+	t.Parallel()
+	newKey := func(tenant string) string {
+		return aKey + "  - {name: b, tenant: " + tenant + ", scopes: [send], sha256: " + strings.Repeat("a", 64) + "}\n"
+	}
+	const main = "channels:\n  email:\n    main: {smtp: 'smtp://127.0.0.1:25', from: a@example.com}\n"
+	account := func(name, more string) string {
+		return "    " + name + ": {smtp: 'smtp://127.0.0.1:25', from: a@example.com, " + more + "}\n"
+	}
+	for name, row := range map[string]struct{ before, after, pending string }{
+		"only a key":                    {main, newKey("acme") + main, ""},
+		"an account":                    {main, newKey("acme") + main + account("own", "tenants: [acme]"), "channels.email.own"},
+		"a place in an account":         {main + account("own", "tenants: [shop]"), newKey("acme") + main + account("own", "tenants: [shop, acme]"), "channels.email.own.tenants"},
+		"a rate limit":                  {main, newKey("acme") + main + "tenants: {acme: {max_per_second: 5}}\n", "tenants.acme"},
+		"an event feed":                 {main + "tenants: {acme: {max_per_second: 5}}\n", newKey("acme") + main + "tenants: {acme: {max_per_second: 5, events: {}}}\n", "tenants.acme.events"},
+		"another tenant's settings":     {main, newKey("acme") + main + "tenants: {acme2: {max_per_second: 5}}\n", ""},
+		"another tenant's removal":      {main + account("own", "tenants: [shop]"), newKey("acme") + main, ""},
+		"a known tenant's key rotation": {main, newKey("shop") + main + "tenants: {shop: {max_per_second: 5}}\n", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			file := filepath.Join(writeFiles(t, map[string]string{FileName: aKey + row.before,
+				"policies/note.yaml": "order: claim_first\nchannels: [{channel: email}]\n", "templates/note/email.yaml": "subject: Hi\ntext: Hi\n"}), FileName)
+			started := loadProject(t, Sources{File: file})
+			if err := errors.Join(started.Unusable(), os.WriteFile(file, []byte(row.after), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+			next, _, err := started.Reload(testEnv)
+			if err != nil {
+				t.Fatal(err)
+			}
+			switch err := next.Unusable(); {
+			case row.pending == "" && err != nil:
+				t.Errorf("got %v, want it usable", err)
+			case row.pending != "" && (err == nil || !strings.Contains(err.Error(), FileName+":3") || !strings.HasSuffix(err.Error(), "require a restart: "+row.pending)):
+				t.Errorf("got %v, want an error at the key that names %s", err, row.pending)
+			}
+		})
 	}
 }

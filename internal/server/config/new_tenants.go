@@ -1,0 +1,51 @@
+package config
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/notifier/notifier/api"
+	"github.com/notifier/notifier/strictyaml"
+)
+
+// checkNewTenants returns an error for each tenant that gets its first API key in a reload, although its accounts or
+// settings require a restart. Its messages could leave through the wrong account, or ignore its limit, feed or region.
+// Other tenants are exempt, so that their keys can always be rotated. c holds the settings after the reload, and written
+// those in the file.
+func (c *Settings) checkNewTenants(running, written *File, waiting []string) (problems []strictyaml.Problem) {
+	known := map[string]bool{api.DefaultTenant: len(running.APIKeys) == 0}
+	for _, k := range running.APIKeys {
+		known[k.Tenant] = true
+	}
+	active, wanted := c.Channels.All(), written.Channels.All()
+	for i, k := range written.APIKeys {
+		if known[k.Tenant] {
+			continue
+		}
+		known[k.Tenant] = true
+		pending := fieldsUnder(waiting, "tenants."+k.Tenant)
+		for j := range wanted {
+			if fields := fieldsUnder(waiting, "channels."+string(wanted[j].Kind.Channel())); len(fields) > 0 && !active[j].servesLike(wanted[j], k.Tenant) {
+				pending = append(pending, fields...)
+			}
+		}
+		if len(pending) > 0 {
+			problems = append(problems, c.doc.Problem(at("api_keys", i, "tenant"),
+				"api_keys[%d].tenant: a reload cannot add this tenant, because it depends on changes that require a restart: %s", i, strings.Join(pending, ", ")))
+		}
+	}
+	return problems
+}
+
+// fieldsUnder returns the fields that are path or below it.
+func fieldsUnder(fields []string, path string) []string {
+	return slices.DeleteFunc(slices.Clone(fields), func(field string) bool { return !strings.HasPrefix(field+".", path+".") })
+}
+
+// servesLike reports whether a tenant has the same default and available accounts in both channels.
+func (c Channel) servesLike(other Channel, tenant string) bool {
+	a, b := c.access(), other.access()
+	return slices.Equal(a.Candidates(tenant), b.Candidates(tenant)) && slices.Equal(
+		slices.DeleteFunc(c.AccountNames(), func(name string) bool { return !a.Allows(tenant, name) }),
+		slices.DeleteFunc(other.AccountNames(), func(name string) bool { return !b.Allows(tenant, name) }))
+}

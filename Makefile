@@ -24,9 +24,9 @@ ORDERS := 50000
 NOTIFICATIONS := 100000
 FAULTS := 210
 
-# The commits that "make upgrade" upgrades from: the last release (0.4.0), the last one
+# The commits that "make upgrade" upgrades from: the last release (0.5.0), the last one
 # without account failover (0.3.0), and the last one without routes (0.2.0).
-PREVIOUS_RELEASE := b22a32b
+PREVIOUS_RELEASE := 6c8c1c1
 OLDER_RELEASE := a1eb76e
 UNFINISHED_RELEASE := 1a055ab
 

@@ -26,6 +26,7 @@ import (
 	"github.com/notifier/notifier/test/compat/aa7d601"
 	"github.com/notifier/notifier/test/compat/b22a32b"
 	"github.com/notifier/notifier/test/compat/v1a055ab"
+	"github.com/notifier/notifier/test/compat/v6c8c1c1"
 )
 
 // release describes the baselines of a released version.
@@ -45,6 +46,7 @@ var releases = []release{
 	{name: "v1a055ab", tags: v1a055ab.Tags(), checkLedger: (*opened).checkActions, actions: true},
 	{name: "a1eb76e", tags: a1eb76e.Tags(), checkLedger: (*opened).checkFeatures, outbox: true, events: true},
 	{name: "b22a32b", tags: b22a32b.Tags(), checkLedger: (*opened).checkTenants, actions: true, outbox: true, events: true, key: mainTenant},
+	{name: "v6c8c1c1", tags: v6c8c1c1.Tags(), checkLedger: (*opened).checkCapsAndOptOuts, actions: true, outbox: true, events: true, key: mainTenant},
 }
 
 func must(t *testing.T, err error) {

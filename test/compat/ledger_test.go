@@ -57,6 +57,9 @@ type recording struct {
 	Links     map[string]string                         // unsubscribe URLs
 	Callbacks map[string]struct{ URL, Delivery string } // where the SMS gateway posts receipts
 	Webhooks  map[string][]map[string]any               // the requests that the release sends for each delivery
+
+	// Replies lists the incoming SMS in order. It is set only in recordings from 0.5.0 onwards.
+	Replies []incomingSMS
 }
 
 // finishedGroups names the groups whose deliveries have all finished and must not change.

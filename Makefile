@@ -24,6 +24,9 @@ ORDERS := 50000
 NOTIFICATIONS := 100000
 FAULTS := 210
 
+# The number of seeds that "make seeds" tries.
+SEEDS := 200
+
 # The commits that "make upgrade" upgrades from: the last release (0.5.0), the last one
 # without account failover (0.3.0), and the last one without routes (0.2.0).
 PREVIOUS_RELEASE := 6c8c1c1
@@ -91,8 +94,18 @@ prove: export NOTIFIER_PROVE_FAULTS := $(FAULTS)
 prove: servers ## send NOTIFICATIONS through FAULTS random faults on three nodes, and reconcile them with the provider's log
 	$(call measure,TestProve,./test/e2e)
 
+.PHONY: seeds
+seeds: servers ## run the random tests of delivery with SEEDS fresh seeds, and print those that fail; SEED=N sets the first
+	@bin=$$(mktemp); trap 'rm -f "$$bin"' EXIT; go test -c -vet=off -o "$$bin" ./delivery; cd delivery; \
+	first=$(or $(SEED),$$((RANDOM * 32768 + RANDOM))); failed=0; \
+	for ((seed = first; seed < first + $(SEEDS); seed++)); do \
+		out=$$(../$(SCRATCH) -memory "$$bin" -test.run '_Random$$' -test.timeout 10m -health.rounds 4 -{health,actions,features}.seed=$$seed 2>&1) || \
+			{ echo "$$out"; echo "seed $$seed failed; to repeat it: make seeds SEED=$$seed SEEDS=1"; failed=$$((failed + 1)); }; \
+	done; \
+	echo "$$failed of $(SEEDS) seeds failed, starting at $$first"; test $$failed = 0
+
 outages: export NOTIFIER_OUTAGE_ORDERS := $(ORDERS)
-outages: servers ## measure five 5-minute provider outages with 100,000 deliveries on three nodes (for one: ARGS='-run TestOutages/503')
+outages: servers ## measure five provider outages with 100,000 deliveries on three nodes, and a failing webhook gateway (for one: ARGS='-run TestOutages/503')
 	$(call measure,TestOutages,./test/e2e)
 
 drill: servers ## test the Prometheus alerts in deploy/ and the procedures in docs/on-call.md on three nodes

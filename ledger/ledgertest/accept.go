@@ -20,7 +20,7 @@ var acceptRows = []row{
 		}
 		w.wantState(notifier.DeliveryID{Notification: s.ID, Ordinal: 1}, notifier.StatePending, notifier.ReasonDue, 0)
 	}},
-	{"repeating a request with the same idempotency key and content returns the first notification and creates nothing", func(w *world) {
+	{"a request with a known idempotency key and the same content is a replay", func(w *world) {
 		first := w.accept(w.newIntent("k", sendFirst, 1))[0]
 		w.advanceClock(90 * time.Second)
 		again := w.newIntent("k", claimFirst, 3)
@@ -35,7 +35,7 @@ var acceptRows = []row{
 			w.Errorf("leased %d, want the first copy's one", len(got))
 		}
 	}},
-	{"a retried request is recognized as a duplicate even if an earlier release stored the original", func(w *world) {
+	{"a request stored by an earlier release is a replay", func(w *world) {
 		first := w.accept(w.newIntent("k", sendFirst, 1))[0]
 		again := w.newIntent("k", sendFirst, 1)
 		again.Fingerprint, again.FormerFingerprint = [32]byte{9}, again.Fingerprint
@@ -46,7 +46,7 @@ var acceptRows = []row{
 			w.Errorf("got %d repeats, want 1", n.Repeats)
 		}
 	}},
-	{"reusing an idempotency key with different content is not treated as a retry of the first request", func(w *world) {
+	{"reusing an idempotency key with different content does not count as a replay", func(w *world) {
 		first := w.accept(w.newIntent("k", sendFirst, 1))[0]
 		other := w.newIntent("k", sendFirst, 1)
 		other.Fingerprint, other.Parts = [32]byte{9}, map[string]string{"data": "cc"}
@@ -80,7 +80,7 @@ var acceptRows = []row{
 		}
 		w.wantNoLeases("finished deliveries", w.lease(10, me))
 	}},
-	{"an idempotency key's lifetime is counted from the latest of the notification's acceptance, send time and expiry", func(w *world) {
+	{"the dedupe window starts at the latest of acceptance, send time and expiry", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.SendAt, in.ExpiresAt = w.clock.Now().Add(2*time.Hour), w.clock.Now().Add(time.Hour)
 		first := w.accept(in)[0]
@@ -111,7 +111,7 @@ var acceptRows = []row{
 			w.Errorf("got %+v, want a repeat", s)
 		}
 	}},
-	{"the periodic cleanup deletes only expired idempotency keys", func(w *world) {
+	{"the sweep deletes only expired idempotency keys", func(w *world) {
 		var old []notifier.Intent
 		for i := range 250 {
 			old = append(old, w.newIntent(strconv.Itoa(i), sendFirst, 1))
@@ -139,7 +139,7 @@ var acceptRows = []row{
 			}
 		}
 	}},
-	{"a request that only checks whether an idempotency key was used stores nothing if the key is new", func(w *world) {
+	{"a replay-only request with an unknown idempotency key stores nothing", func(w *world) {
 		in := notifier.Intent{Tenant: tenant, Key: "k", Fingerprint: [32]byte{1, 2, 3}, ReplayOnly: true}
 		if s := w.accept(in)[0]; s.Replayed || !s.ID.IsZero() {
 			w.Errorf("got %+v for a key that nobody used, want nothing", s)
@@ -230,7 +230,7 @@ func concurrentAccept(w *world) {
 }
 
 var acceptLeaseRows = []row{
-	{"accepting a notification can lease the requested number of its deliveries in the same transaction", func(w *world) {
+	{"Accept leases the requested number of deliveries in the same commit", func(w *world) {
 		in := w.newIntent("k", sendFirst, 3)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 2}
 		s := w.accept(in)[0]
@@ -252,7 +252,7 @@ var acceptLeaseRows = []row{
 			w.Errorf("complete: got %v", v)
 		}
 	}},
-	{"a delivery that was leased at acceptance has the same content when it is leased again", func(w *world) {
+	{"a delivery leased by Accept has the same content when it is leased again", func(w *world) {
 		in := w.newIntent("k", claimFirst, 1)
 		in.Deliveries[0].Content = json.RawMessage(`{"html":"<b>&amp;</b>"}`)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
@@ -264,26 +264,26 @@ var acceptLeaseRows = []row{
 			w.Errorf("got fence %d, want 2", l.Fence)
 		}
 	}},
-	{"a delivery scheduled for later is not leased at acceptance", func(w *world) {
+	{"Accept does not lease a scheduled delivery", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.SendAt, in.Lease = w.clock.Now().Add(time.Minute), notifier.FirstLease{Owner: me, Count: 1}
 		s := w.accept(in)[0]
 		w.wantNoLeases("scheduled deliveries", s.Leased)
 		w.wantState(notifier.DeliveryID{Notification: s.ID}, notifier.StatePending, notifier.ReasonScheduled, 0)
 	}},
-	{"a delivery that has already expired is not leased at acceptance", func(w *world) {
+	{"Accept does not lease an expired delivery", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.ExpiresAt, in.Lease = w.clock.Now(), notifier.FirstLease{Owner: me, Count: 1}
 		w.wantNoLeases("expired deliveries", w.accept(in)[0].Leased)
 		w.wantNoLeases("expired deliveries", w.lease(1, me))
 	}},
-	{"a repeated request with the same idempotency key leases nothing", func(w *world) {
+	{"a replayed request leases nothing", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		w.accept(in)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		w.wantNoLeases("deliveries of a repeat", w.accept(in)[0].Leased)
 	}},
-	{"a delivery that was leased at acceptance is recovered when its lease expires", func(w *world) {
+	{"the sweep recovers an expired lease that Accept granted", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		w.accept(in)

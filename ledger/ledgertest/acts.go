@@ -88,7 +88,7 @@ func newActView(at time.Time, act notifier.ActKind, why string) notifier.ActView
 }
 
 var cancelForRows = []row{
-	{"the operator and reason of a cancellation are recorded once, even if it comes too late to stop the send", func(w *world) {
+	{"the operator and reason of a cancellation are recorded once, even if it is too late", func(w *world) {
 		by := notifier.Cancellation{Reason: notifier.ReasonOperator, By: "ann", Why: "a slip"}
 		w.accept(w.newIntent("wire", sendFirst, 1))
 		wire := w.leaseOnlyDue(me)
@@ -110,7 +110,7 @@ var cancelForRows = []row{
 			wantEqual(w, "acts", w.deliveryState(id).Acts, []notifier.ActView{newActView(at, notifier.ActCancel, "a slip")})
 		}
 	}},
-	{"two concurrent cancellations of a delivery add one entry to its history", func(w *world) {
+	{"two concurrent cancellations record one action", func(w *world) {
 		id := w.acceptPending(sendFirst)
 		got, errs := runTwiceConcurrently(func() ([]notifier.Cancelled, error) {
 			return w.actionLedger().CancelFor(w.ctx, tenant, []notifier.DeliveryID{id}, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
@@ -128,7 +128,7 @@ var cancelForRows = []row{
 }
 
 var resolveRows = []row{
-	{"a delivery with an unknown outcome is shown as sent after an operator marks it as sent", func(w *world) {
+	{"an unknown outcome that an operator resolves as sent is shown as sent", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		w.advanceClock(time.Hour)
 		at := w.clock.Now()
@@ -146,7 +146,7 @@ var resolveRows = []row{
 		_, err = w.redrive(l.ID)
 		w.wantConflict("redrive", err, "become known")
 	}},
-	{"a delivery with an unknown outcome that an operator marks as not sent keeps its state but leaves the review list", func(w *world) {
+	{"an unknown outcome resolved as not sent stays unknown but no longer needs attention", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		w.advanceClock(time.Hour)
 		if _, err := w.resolve(l.ID, false); err != nil {
@@ -160,7 +160,7 @@ var resolveRows = []row{
 		_, err := w.resolve(l.ID, true)
 		w.wantConflict("the opposite", err, "the opposite")
 	}},
-	{"marking an unknown outcome as sent or not sent within an hour of the attempt requires the force option", func(w *world) {
+	{"resolving within an hour of the lease's end requires force", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		w.advanceClock(time.Hour - time.Second)
 		_, err := w.resolve(l.ID, false)
@@ -175,7 +175,7 @@ var resolveRows = []row{
 			}
 		}
 	}},
-	{"an operator cannot set the outcome of a delivery that is pending or known to be sent", func(w *world) {
+	{"pending, sent and confirmed deliveries cannot be resolved", func(w *world) {
 		id := w.acceptPending(sendFirst)
 		_, err := w.resolve(id, true)
 		w.wantConflict("pending", err, "not ended")
@@ -195,7 +195,7 @@ var resolveRows = []row{
 		_, err = w.resolve(lost.ID, false)
 		w.wantConflict("delivered", err, "become known")
 	}},
-	{"marking or resending another tenant's or a nonexistent delivery fails with not found", func(w *world) {
+	{"resolving or redriving another tenant's or a nonexistent delivery returns not found", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		w.advanceClock(time.Hour)
 		for _, c := range []struct {
@@ -210,7 +210,7 @@ var resolveRows = []row{
 			}
 		}
 	}},
-	{"when two operators mark the same delivery concurrently, only the first decision is recorded", func(w *world) {
+	{"of two concurrent resolutions, only the first is recorded", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		w.advanceClock(time.Hour)
 		words := make(chan bool, 2)

@@ -43,7 +43,7 @@ var attachmentRows = []row{
 		}
 		wantEqual(w, "Terms.Attachments", marked, map[string]bool{"a": true, "b": false, "c": true})
 	}},
-	{"erasing a notification's personal data removes its attachments and every copy of its cc list", func(w *world) {
+	{"erasure removes the attachments and every copy of the cc list", func(w *world) {
 		in := w.newIntent("k", notifier.OrderSendFirst, 3)
 		in.Attachments = w.intentWithAttachments("k", "private").Attachments
 		for i, role := range []notifier.Role{notifier.RoleTo, notifier.RoleCc, notifier.RoleBcc} {
@@ -64,7 +64,7 @@ var attachmentRows = []row{
 			wantEqual(w, "address", d.Address, notifier.Address{})
 		}
 	}},
-	{"a repeated request with the same idempotency key does not replace the stored attachments", func(w *world) {
+	{"a replayed request does not replace the attachments", func(w *world) {
 		first := w.intentWithAttachments("k", "first")
 		id := w.accept(first, w.intentWithAttachments("k", "same batch"))[0].ID
 		w.accept(w.intentWithAttachments("k", "later"))

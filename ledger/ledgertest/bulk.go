@@ -28,7 +28,7 @@ func (w *world) redriveMany(ids ...notifier.DeliveryID) []action.Result {
 }
 
 var bulkRows = []row{
-	{"importing a list of blocked addresses stores each address once, even if it is listed or imported twice", func(w *world) {
+	{"a suppression import stores each address once", func(w *world) {
 		var list []notifier.Suppression
 		for _, address := range []string{"ann@example.com", "bob@example.com", "ann@EXAMPLE.com"} {
 			list = append(list, notifier.Suppression{Tenant: tenant, Address: notifier.Address{Value: address}, Cause: notifier.CauseInvalidAddress})
@@ -40,7 +40,7 @@ var bulkRows = []row{
 		w.noError(err)
 		wantEqual(w, "suppressions", len(got), 2)
 	}},
-	{"a bulk cancel that lists a delivery twice counts it as cancelled only once", func(w *world) {
+	{"a bulk cancel reports each cancelled delivery once", func(w *world) {
 		id := w.accept(w.newIntent("k", sendFirst, 3))[0].ID
 		leased, due := w.lease(2, me), notifier.DeliveryID{Notification: id, Ordinal: 2}
 		w.returnLease(me, notifier.Return{Hold: leased[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Maybe: true})
@@ -54,7 +54,7 @@ var bulkRows = []row{
 			{Cancelled: notifier.Cancelled{ID: due, State: notifier.StateCancelled}},
 		})
 	}},
-	{"a bulk resend creates one new delivery per eligible ID, ignores repeated IDs and reports an error for each other ID", func(w *world) {
+	{"one bulk action handles sibling, duplicate and ineligible deliveries from two days", func(w *world) {
 		var ids []notifier.DeliveryID
 		for _, key := range []string{"a", "b"} {
 			w.accept(w.newIntent(key, claimFirst, 2))
@@ -77,7 +77,7 @@ var bulkRows = []row{
 		wantEqual(w, "leases", len(leased), 3)
 		wantEqual(w, "lane", got[0].Lane, leased[0].Lane)
 	}},
-	{"a bulk resend of an at-most-once notification that failed on two fallback channels queues only the first channel", func(w *world) {
+	{"a bulk redrive under claim_first redrives only one hop of a route", func(w *world) {
 		id := w.accept(w.routedIntent(claimFirst, 1, 2))[0].ID
 		for range 2 {
 			w.complete(me, rejectedCompletion(w.leaseAndPermit(), notifier.ReasonBadContent))

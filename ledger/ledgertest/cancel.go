@@ -10,7 +10,7 @@ var cancelRows = []row{
 		wantEqual(w, "cancelled", w.cancel(id), []notifier.Cancelled{{ID: id, State: notifier.StateCancelled}})
 		w.wantState(id, notifier.StateCancelled, notifier.ReasonCaller, 0)
 	})},
-	{"a leased at-most-once delivery is cancelled if its worker is not yet authorized to call the provider", func(w *world) {
+	{"a leased claim_first delivery is cancelled if it has no permit yet", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		wantEqual(w, "cancelled", w.cancel(l.ID), []notifier.Cancelled{{ID: l.ID, State: notifier.StateCancelled}})
 		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
@@ -21,7 +21,7 @@ var cancelRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 0)
 	}},
-	{"cancelling a delivery during its provider call is reported as too late, and the message may still be sent", func(w *world) {
+	{"cancelling a delivery in flight is reported as too late, and it may still be sent", func(w *world) {
 		for _, o := range []notifier.Order{claimFirst, sendFirst} {
 			w.accept(w.newIntent(string(o), o, 1))
 			l := w.leaseOnlyDue(me)

@@ -31,12 +31,12 @@ var completeRows = []row{
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		w.readNotification(l.ID.Notification)
 	}},
-	{"an at-most-once delivery can be given a final state without a call to the provider", func(w *world) {
+	{"a claim_first delivery can finish without a provider call", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		c := notifier.Completion{Hold: l.Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonWorkerLost}
 		wantEqual(w, "settled", w.complete(me, c), notifier.Settled{Verdict: notifier.VerdictDone, State: c.State, Reason: c.Reason})
 	}},
-	{"recording a successful send finishes the delivery and stores the attempt", func(w *world) {
+	{"a sent delivery is finished and records its attempt", func(w *world) {
 		l := w.acceptPermitted()
 		w.advanceClock(2 * time.Second)
 		c := w.sentCompletion(l.Hold())
@@ -49,14 +49,14 @@ var completeRows = []row{
 		}})
 		w.wantNoLeases("finished deliveries", w.lease(10, you))
 	}},
-	{"the outcome of an at-least-once delivery can be recorded without a prior authorization to send", func(w *world) {
+	{"a send_first delivery can be completed without a permit", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictDone {
 			w.Errorf("got %v, want done", v)
 		}
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 	}},
-	{"recording the same outcome again reports that it was already recorded", func(w *world) {
+	{"retrying a completion reports that it was already recorded", func(w *world) {
 		l := w.acceptPermitted()
 		w.complete(me, w.sentCompletion(l.Hold()))
 		w.advanceClock(time.Hour)
@@ -65,14 +65,14 @@ var completeRows = []row{
 			w.Errorf("got %d attempts and %d effects, want one", len(d.Attempts), d.PossibleEffects)
 		}
 	}},
-	{"an outcome that occurs twice in a batch is recorded once", func(w *world) {
+	{"a completion that occurs twice in a batch is recorded once", func(w *world) {
 		l := w.acceptPermitted()
 		got, err := w.l.Complete(w.ctx, me, []notifier.Completion{w.sentCompletion(l.Hold()), w.sentCompletion(l.Hold())})
 		if err != nil || got[0].Verdict != notifier.VerdictDone || got[1].Verdict != notifier.VerdictAlready {
 			w.Errorf("got %+v, %v; want done, already", got, err)
 		}
 	}},
-	{"an outcome with the wrong worker, lease number or delivery ID is rejected", func(w *world) {
+	{"a completion with the wrong owner, fence or delivery ID is rejected", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		for _, c := range []struct {
 			owner notifier.Owner
@@ -89,7 +89,7 @@ var completeRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateSending, notifier.ReasonNone, 1)
 	}},
-	{"a worker cannot record an outcome after its authorization to send expired and the delivery was marked unknown", func(w *world) {
+	{"the former owner cannot complete a delivery after its permit was swept", func(w *world) {
 		l := w.acceptPermitted()
 		w.advanceClock(permitFor)
 		w.sweep(false)
@@ -98,7 +98,7 @@ var completeRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
-	{"a worker that lost its lease cannot record an outcome for a delivery that was requeued or finished by another worker", func(w *world) {
+	{"the former owner cannot complete a delivery that was requeued or finished by another worker", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
@@ -112,21 +112,21 @@ var completeRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 2)
 	}},
-	{"a worker cannot record an outcome after it has put the delivery back in the queue", func(w *world) {
+	{"a worker cannot complete a delivery after returning its lease", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, notifier.Return{Hold: l.Hold(), Record: true})
 		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 	}},
-	{"a worker whose lease expired can still record its outcome until crash recovery takes the delivery back", func(w *world) {
+	{"an expired lease can be completed until it is swept", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(10 * leaseFor)
 		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictDone {
 			w.Errorf("got %v, want done", v)
 		}
 	}},
-	{"finishing a delivery without calling the provider records no attempt", func(w *world) {
+	{"a completion without a provider call records no attempt", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 		w.wantState(l.ID, notifier.StateSuppressed, notifier.ReasonCapped, 0)
@@ -147,7 +147,7 @@ var completeRows = []row{
 		w.wantState(l[0].ID, notifier.StateUnknown, notifier.ReasonReplyLost, 1)
 		w.wantState(l[1].ID, notifier.StateRejected, notifier.ReasonInvalidAddress, 0)
 	}},
-	{"recording a state that is not final as the outcome is rejected and writes nothing", func(w *world) {
+	{"a completion with a non-final state is rejected and writes nothing", func(w *world) {
 		w.accept(w.newIntent("k", sendFirst, 2))
 		l := w.lease(2, me)
 		for _, s := range []notifier.State{notifier.StatePending, notifier.StateSending, ""} {
@@ -157,7 +157,7 @@ var completeRows = []row{
 		}
 		w.wantState(l[0].ID, notifier.StateSending, notifier.ReasonNone, 1)
 	}},
-	{"an outcome can be recorded after the clock moves backward", func(w *world) {
+	{"a completion succeeds after the clock moves backward", func(w *world) {
 		l := w.acceptPermitted()
 		w.advanceClock(-time.Hour)
 		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictDone {

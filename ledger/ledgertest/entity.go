@@ -51,7 +51,7 @@ func (w *world) wantAllStaleExcept(n int, key string) {
 }
 
 var entityRows = []row{
-	{"in a batch, each delivery is checked separately for whether it is current, outdated or must wait for an older version", func(w *world) {
+	{"a batch admits each delivery independently", func(w *world) {
 		leaseVersion := func(entity byte, version int64, lanes ...notifier.Lane) (all []*notifier.Delivery) {
 			in := w.versionedIntent(strconv.Itoa(int(entity))+"/"+strconv.FormatInt(version, 10), version)
 			in.Entity[0], in.Lease = entity, notifier.FirstLease{Owner: me, Count: len(lanes)}
@@ -75,12 +75,12 @@ var entityRows = []row{
 		wantReasons(slices.Concat(first, second), admitted, admitted, admitted, admitted)
 		wantReasons(slices.Concat(leaseVersion(2, 2, lane, smsLane), first[:1], leaseVersion(1, 2, lane, smsLane)), busy, busy, stale, busy, admitted)
 	}},
-	{"when several notifications have the same highest version, the first is sent and the others are outdated", func(w *world) {
+	{"the first of several equal highest versions is kept, within and across batches", func(w *world) {
 		w.accept(w.versionedIntent("a", 1), w.versionedIntent("c", 3), w.versionedIntent("b", 3), w.versionedIntent("d", 2))
 		w.accept(w.versionedIntent("e", 3))
 		w.wantAllStaleExcept(5, "c")
 	}},
-	{"when several versions are submitted concurrently, only the highest is sent", func(w *world) {
+	{"the highest of concurrent versions wins", func(w *world) {
 		var accepts sync.WaitGroup
 		for v := 1; v <= 5; v++ {
 			in := []notifier.Intent{w.versionedIntent(strconv.Itoa(v), int64(v))}
@@ -93,12 +93,12 @@ var entityRows = []row{
 		accepts.Wait()
 		w.wantAllStaleExcept(5, "5")
 	}},
-	{"a request that reuses an idempotency key with a higher version does not make lower versions outdated", func(w *world) {
+	{"a request that reuses an idempotency key does not raise the entity's version", func(w *world) {
 		w.accept(w.versionedIntent("a", 1))
 		w.accept(w.versionedIntent("a", 9), w.versionedIntent("b", 2))
 		w.wantAllStaleExcept(2, "b")
 	}},
-	{"an older or equal version is still dropped as outdated after the idempotency key of the newest has expired", func(w *world) {
+	{"an entity's version is remembered after its idempotency key expires", func(w *world) {
 		w.accept(w.versionedIntent("a", 2))
 		w.complete(me, w.sentCompletion(w.leaseHold(me)))
 		w.advanceClock(keepFor + 2*expiry)
@@ -106,7 +106,7 @@ var entityRows = []row{
 		w.accept(w.versionedIntent("a", 2), w.versionedIntent("b", 1))
 		w.wantAllStaleExcept(2, "")
 	}},
-	{"a newer version waits while an older version is being sent on the same channel", func(w *world) {
+	{"a newer version waits for an attempt in flight on its channel", func(w *world) {
 		w.accept(w.versionedIntent("a", 1))
 		w.wantAdmit(w.leaseOnlyDue(me), notifier.ReasonNone)
 		w.advanceClock(leaseFor / 2)
@@ -127,7 +127,7 @@ var entityRows = []row{
 		w.wantAdmit(newer, notifier.ReasonNone)
 		w.wantAdmit(w.leaseOnlyDue(me), notifier.ReasonStale)
 	}},
-	{"an older version that is being sent delays a newer version for at most one lease period", func(w *world) {
+	{"an older version's permit blocks a newer version for at most one lease period", func(w *world) {
 		in := w.versionedIntent("a", 1)
 		in.Order, in.Deliveries[0].Order = claimFirst, claimFirst
 		w.accept(in)
@@ -144,7 +144,7 @@ var entityRows = []row{
 		w.advanceClock(time.Microsecond)
 		w.wantAdmit(newer, notifier.ReasonNone)
 	}},
-	{"a manual resend of an old version is dropped as outdated if a newer version exists", func(w *world) {
+	{"the redrive of a superseded version is stale", func(w *world) {
 		w.accept(w.versionedIntent("a", 1))
 		h := w.leaseHold(me)
 		w.complete(me, rejectedCompletion(h, notifier.ReasonBadContent))

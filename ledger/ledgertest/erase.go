@@ -43,7 +43,7 @@ func (w *world) acceptRejected(key string) notifier.DeliveryID {
 }
 
 var erasureRows = []row{
-	{"erasing a notification removes its personal data and keeps its idempotency key", func(w *world) {
+	{"erasure removes personal data and keeps the idempotency key", func(w *world) {
 		in := w.intentWithAttachments("k", "private")
 		in.Recipient, in.Deliveries[0].CollapseID, in.Deliveries[0].Terms.Unknown = "private", "private", notifier.UnknownLookup
 		id := w.accept(in)[0].ID
@@ -76,7 +76,7 @@ var erasureRows = []row{
 		wantEqual(w, "replayed", w.accept(in)[0].Replayed, true)
 		w.wantNoLeases("after the replay", w.lease(9, me))
 	}},
-	{"a manual resend and a concurrent erasure of the same notification cannot both succeed", func(w *world) {
+	{"a redrive and a concurrent erasure cannot both succeed", func(w *world) {
 		requireCapability[eraser](w)
 		for _, key := range strings.Split("abcdefgh", "") {
 			id := w.acceptRejected(key)

@@ -177,7 +177,7 @@ var eventRows = []row{
 		bounced.State, bounced.Reason, bounced.Address = rejected, notifier.ReasonInvalidAddress, "token-of-k-a"
 		wantEqual(w.world, "events", page.Events, []notifier.Event{sent, bounced})
 	})},
-	{"a delivery receipt or provider status query produces an event only if it changes a finished delivery", withFeed(func(w *feedWorld) {
+	{"a receipt or lookup produces an event only if it changes a finished delivery", withFeed(func(w *feedWorld) {
 		l := w.acceptLeased(sendFirst)
 		r := newReceipt(l.ID, "p-1", delivered, noReason)
 		w.storeReceipt(r)
@@ -191,7 +191,7 @@ var eventRows = []row{
 		w.wantEvents("", "1 delivered", "2 delivered")
 		wantEqual(w.world, "complaint", w.readEvents("", 10).Events[1].Complaint, true)
 	})},
-	{"crash recovery, outcomes set by an operator, manual resends and cancellations all produce events", withFeed(func(w *feedWorld) {
+	{"sweeps, resolutions, redrives and cancellations produce events", withFeed(func(w *feedWorld) {
 		unknown := w.acceptPermitted()
 		w.sweep(true)
 		w.publishAll()
@@ -205,7 +205,7 @@ var eventRows = []row{
 		w.wantEvents("", "1 unknown", "2 sent", "3 dead", "4 cancelled")
 		wantEqual(w.world, "key of the redrive", w.readEvents("", 10).Events[3].Key, "dead")
 	})},
-	{"tenants have separate event feeds", withFeed(func(w *feedWorld) {
+	{"tenants have separate feeds", withFeed(func(w *feedWorld) {
 		w.mustSucceed(w.log.RegisterFeeds(w.ctx, []string{"bank"}))
 		for _, name := range []string{"bank", tenant, "unregistered", tenant} {
 			w.sendNotifications(name, 1)
@@ -234,7 +234,7 @@ var eventRows = []row{
 			w.wantCursorError(cursor, notifier.CodeInvalid)
 		}
 	})},
-	{"deleting old events invalidates only the cursors of readers that had not read them", withFeed(func(w *feedWorld) {
+	{"deleting old events expires only the cursors that had not read them", withFeed(func(w *feedWorld) {
 		w.sendNotifications(tenant, 3)
 		all := w.readEvents("", 10).Events
 		w.advanceClock(feed.Retention)

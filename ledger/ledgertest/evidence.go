@@ -29,7 +29,7 @@ func (w *world) acceptAndExpirePermit() notifier.Leased {
 }
 
 var evidenceRows = []row{
-	{"a delivery with an unknown outcome is shown as sent after its worker reports success late", func(w *world) {
+	{"an unknown outcome is shown as sent after a late success report", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		started := w.clock.Now()
 		w.advanceClock(time.Second)
@@ -45,19 +45,19 @@ var evidenceRows = []row{
 			w.Errorf("got %q, %v; want sent", n.State, n.Counts)
 		}
 	}},
-	{"if a worker reports late that it sent nothing, the state stays unknown but the attempt no longer counts as possibly delivered", func(w *world) {
+	{"late proof of not sending keeps the state unknown but clears the possible delivery", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		w.storeEvidence(me, lateUnsentEvidence(&l))
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 0)
 	}},
-	{"a provider rejection that a worker reports after its lease expired leaves the outcome unknown", func(w *world) {
+	{"a rejection reported after the lease expired leaves the outcome unknown", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		e := lateSentEvidence(&l, w.clock.Now())
 		e.Attempt.Outcome = notifier.OutcomeRejected
 		w.storeEvidence(me, e)
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
-	{"a late report from a previous worker does not change the state of a requeued delivery", func(w *world) {
+	{"a late report does not change a queued delivery", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
@@ -77,14 +77,14 @@ var evidenceRows = []row{
 			w.Errorf("got %d late attempts, want the one that was kept, once", late)
 		}
 	}},
-	{"an at-least-once attempt whose lease expired no longer counts as possibly delivered once its worker reports that it sent nothing", func(w *world) {
+	{"an expired send_first attempt that proves it sent nothing is not counted as possibly delivered", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
 		w.storeEvidence(me, lateUnsentEvidence(&l))
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 0)
 	}},
-	{"a delivery's attempts are listed in the order in which they started", func(w *world) {
+	{"a delivery's attempts are listed in lease order", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)

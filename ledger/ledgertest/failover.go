@@ -29,27 +29,27 @@ func (w *feedWorld) loseResponse(owner notifier.Owner) {
 }
 
 var failoverRows = []row{
-	{"a delivery's event names the provider account that made the final call", withFeed(func(w *feedWorld) {
+	{"an event names the account that made the final provider call", withFeed(func(w *feedWorld) {
 		w.accept(w.newIntent("k", sendFirst, 1))
 		w.loseResponse(me)
 		h := w.leaseHold(me.Via("backup"))
 		w.complete(me.Via("backup"), w.sentCompletion(h))
 		w.wantAccounts(h.ID, "backup", lane.Account, "backup")
 	})},
-	{"if a delivery ends without a final provider call, its event names the account that may have sent it earlier", withFeed(func(w *feedWorld) {
+	{"without a final provider call, an event names the account that may have sent the message", withFeed(func(w *feedWorld) {
 		w.accept(w.newIntent("k", sendFirst, 1))
 		w.loseResponse(me.Via("backup"))
 		h := w.leaseHold(me)
 		w.complete(me, notifier.Completion{Hold: h, State: notifier.StateSent})
 		w.wantAccounts(h.ID, "backup", "backup")
 	})},
-	{"a delivery's event does not name a backup account that never called the provider", withFeed(func(w *feedWorld) {
+	{"an event does not name a backup account that made no provider call", withFeed(func(w *feedWorld) {
 		w.accept(w.newIntent("k", sendFirst, 1))
 		h := w.leaseHold(me.Via("backup"))
 		w.complete(me.Via("backup"), cappedCompletion(h))
 		w.wantAccounts(h.ID, lane.Account)
 	})},
-	{"a delivery's event names the backup account if a worker crashed while sending through it", withFeed(func(w *feedWorld) {
+	{"an event names the backup account after its worker crashed during the call", withFeed(func(w *feedWorld) {
 		w.accept(w.newIntent("k", claimFirst, 1))
 		h := w.leaseHold(me.Via("backup"))
 		_, err := w.l.Permit(w.ctx, me.Via("backup"), []notifier.Permit{{Hold: h, For: time.Second}})

@@ -43,7 +43,7 @@ func (w *world) leaseFlows(batches, limit int) map[string]int {
 }
 
 var fairnessRows = []row{
-	{"tenants and mass sends that have a backlog get equal shares of a batch of leased deliveries", func(w *world) {
+	{"tenants and fan-outs get equal shares of a batch of leases", func(w *world) {
 		for _, delay := range []time.Duration{0, time.Minute} {
 			first, second := w.createFanout(fmt.Sprint("a", delay), "t").ID, w.createFanout(fmt.Sprint("b", delay), "t").ID
 			w.acceptFlow(tenant, first, 60, delay)
@@ -56,12 +56,12 @@ var fairnessRows = []row{
 			wantEqual(w, "the rest", len(w.lease(1000, me)), 200)
 		}
 	}},
-	{"when workers lease a few deliveries at a time, tenants and mass sends take turns", func(w *world) {
+	{"small batches of leases rotate between tenants and fan-outs", func(w *world) {
 		w.acceptFlow(tenant, "", 20, 0)
 		w.acceptFlow("other", "", 20, 0)
 		wantEqual(w, "leases", w.leaseFlows(10, 1), map[string]int{tenant + " single": 5, "other single": 5})
 	}},
-	{"every delivery is eventually leased even if many tenants compete for one queue", func(w *world) {
+	{"every delivery is leased when there are more tenants and fan-outs than sub-lanes", func(w *world) {
 		for i := range 40 {
 			w.acceptFlow(fmt.Sprint("t", i), "", 2, 0)
 		}

@@ -32,7 +32,7 @@ func (w *world) addMember(id, recipient string, deliveries int) notifier.ID {
 }
 
 var fanoutRows = []row{
-	{"creating or cancelling the same mass send a second time does not change the stored record", func(w *world) {
+	{"creating or cancelling a fan-out again does not change the stored record", func(w *world) {
 		l, a := requireCapability[fanoutLedger](w), w.createFanout("a", "digest")
 		w.advanceClock(time.Second)
 		w.createFanout("a", "other")
@@ -52,7 +52,7 @@ var fanoutRows = []row{
 			wantEqual(w, "fan-out of "+owner, got, want)
 		}
 	}},
-	{"a delivery that is leased after its mass send was cancelled is marked as cancelled", func(w *world) {
+	{"deliveries leased after their fan-out was cancelled are marked as cancelled", func(w *world) {
 		a, b := w.createFanout("a", "digest"), w.createFanout("b", "digest")
 		want := map[notifier.ID]notifier.Reason{w.addMember(a.ID, "before", 1): notifier.ReasonOperator}
 		wantEqual(w, "cancel", requireCapability[fanoutLedger](w).CancelFanout(w.ctx, tenant, a.ID, notifier.Cancellation{Reason: notifier.ReasonOperator}), nil)
@@ -68,7 +68,7 @@ var fanoutRows = []row{
 		}
 		wantEqual(w, "marks", got, want)
 	}},
-	{"the counts and searches of a mass send include only its own notifications", func(w *world) {
+	{"a fan-out's counts and searches include only its own notifications", func(w *world) {
 		l, f := requireCapability[fanoutLedger](w), w.createFanout("a", "digest")
 		sent := w.addMember(f.ID, "ann", 1)
 		w.complete(me, w.sentCompletion(w.leaseHold(me)))

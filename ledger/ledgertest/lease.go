@@ -9,7 +9,7 @@ import (
 )
 
 var leaseRows = []row{
-	{"leasing a delivery returns all of its data with the lease number and lease time", func(w *world) {
+	{"a lease returns the full delivery with its fence and lease time", func(w *world) {
 		in := w.newIntent("k", claimFirst, 1)
 		s := w.accept(in)[0]
 		accepted := w.clock.Now()
@@ -24,7 +24,7 @@ var leaseRows = []row{
 			w.Errorf("got %+v, want it sending, with an attempt of mine in flight", d)
 		}
 	}},
-	{"a leased delivery keeps the setting, stored at acceptance, for whether to send or wait while Redis is down", func(w *world) {
+	{"a leased delivery has the redis_down setting that it was accepted with", func(w *world) {
 		a, b := w.newIntent("a", sendFirst, 1), w.newIntent("b", sendFirst, 1)
 		b.Deliveries[0].Terms.RedisDown = notifier.RedisDownWait
 		w.accept(a, b)
@@ -42,13 +42,13 @@ var leaseRows = []row{
 			w.Errorf("got %q and %q, want none and that of the second", got[0].Terms.Unsubscribe, got[1].Terms.Unsubscribe)
 		}
 	}},
-	{"a delivery that one worker has leased is not leased again", func(w *world) {
+	{"a leased delivery is not leased again", func(w *world) {
 		w.acceptLeased(sendFirst)
 		w.wantNoLeases("leased deliveries", w.lease(10, you))
 		w.advanceClock(2 * leaseFor)
 		w.wantNoLeases("lapsed but unswept deliveries", w.lease(10, you))
 	}},
-	{"deliveries are leased in order of due time, then of ID", func(w *world) {
+	{"leases are ordered by due time, then by ID", func(w *world) {
 		var ids []notifier.ID
 		for i, after := range []time.Duration{20 * time.Second, 10 * time.Second, 10 * time.Second, 0} {
 			in := w.newIntent(strconv.Itoa(i), sendFirst, 1)
@@ -62,7 +62,7 @@ var leaseRows = []row{
 		}
 		wantEqual(w, "order", got, []notifier.ID{ids[3], ids[1], ids[2], ids[0]})
 	}},
-	{"a worker gets no more deliveries than it requested", func(w *world) {
+	{"Lease returns no more deliveries than its limit", func(w *world) {
 		w.accept(w.newIntent("k", sendFirst, 5))
 		if got := w.lease(3, me); len(got) != 3 {
 			w.Errorf("leased %d, want 3", len(got))
@@ -72,7 +72,7 @@ var leaseRows = []row{
 			w.Errorf("leased %d, want the 2 that are left", len(got))
 		}
 	}},
-	{"a worker gets only deliveries of the requested channel, account and priority", func(w *world) {
+	{"Lease returns only deliveries of the requested channel, account and priority", func(w *world) {
 		others := []notifier.Lane{
 			{Channel: notifier.ChannelEmail, Account: "shop", Priority: notifier.PriorityNormal},
 			{Channel: notifier.ChannelAPNs, Account: "other", Priority: notifier.PriorityNormal},
@@ -91,7 +91,7 @@ var leaseRows = []row{
 			}
 		}
 	}},
-	{"a delivery's lease number increases each time it is leased, including after a requeue or crash recovery", func(w *world) {
+	{"the fence increases with each lease, including after returns and sweeps", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.returnLease(me, notifier.Return{Hold: l.Hold()})
 		if l = w.leaseOnlyDue(me); l.Fence != 2 {
@@ -112,7 +112,7 @@ var leaseRows = []row{
 		w.cancel(w.acceptPending(sendFirst))
 		w.wantNoLeases("cancelled deliveries", w.lease(10, me))
 	}},
-	{"a leased delivery includes its counts of earlier attempts, unknown outcomes and failures", func(w *world) {
+	{"a lease has the numbers of earlier attempts, unknown outcomes and failures", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, notifier.Return{Hold: l.Hold(), Try: true, Maybe: true, Fail: true, Record: true})
 		l = w.leaseOnlyDue(me)
@@ -156,7 +156,7 @@ var leaseRows = []row{
 			}
 		}
 	}},
-	{"the list of queues gives the earliest due time of each queue", func(w *world) {
+	{"Lanes returns each lane's earliest due time", func(w *world) {
 		now := w.clock.Now()
 		bulk := lane
 		bulk.Priority = notifier.PriorityBulk
@@ -182,7 +182,7 @@ var leaseRows = []row{
 			lane: now, bulk: now.Add(time.Minute), high: now.Add(leaseFor + time.Second),
 		})
 	}},
-	{"the list of queues omits queues without unfinished deliveries", func(w *world) {
+	{"Lanes omits lanes without unfinished deliveries", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.complete(me, w.sentCompletion(l.Hold()))
 		if got, err := w.l.Lanes(w.ctx); err != nil || len(got) != 0 {
@@ -207,7 +207,7 @@ var renewRows = []row{
 			w.Errorf("swept %d, want 1", len(got))
 		}
 	}},
-	{"an expired lease can be renewed until crash recovery takes the delivery back", func(w *world) {
+	{"an expired lease can be renewed until it is swept", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(2 * leaseFor)
 		if !w.renew(me, l.Hold()) {
@@ -217,7 +217,7 @@ var renewRows = []row{
 			w.Errorf("swept %+v, want none", got)
 		}
 	}},
-	{"renewal fails for another worker, a wrong lease number or a lease that has ended", func(w *world) {
+	{"renewal fails for another owner, another fence or an ended lease", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		if w.renew(you, l.Hold()) || w.renew(me, notifier.Hold{ID: l.ID, Fence: l.Fence + 1}) {
 			w.Error("renewed what is not the caller's")
@@ -238,7 +238,7 @@ var renewRows = []row{
 			w.Error("renewed a finished delivery's lease")
 		}
 	}},
-	{"a lease cannot be renewed once its worker is authorized to call the provider", func(w *world) {
+	{"a lease cannot be renewed once it has a permit", func(w *world) {
 		l := w.acceptPermitted()
 		if w.renew(me, l.Hold()) {
 			w.Error("renewed a permit")

@@ -34,7 +34,7 @@ func unresolvedGroup(s notifier.State, r notifier.Reason, oldest time.Time, n in
 }
 
 var toSettleRows = []row{
-	{"a dead-lettered delivery that an operator marks as not sent leaves the list and can still be resent", func(w *world) {
+	{"a dead delivery resolved as not sent no longer needs attention and can still be redriven", func(w *world) {
 		dead := w.acceptAndComplete("k", notifier.StateDead, notifier.ReasonAttemptsUsed)
 		if _, err := w.resolve(dead.ID, true); err == nil {
 			w.Error("a dead delivery was resolved as sent")
@@ -45,7 +45,7 @@ var toSettleRows = []row{
 		w.wantUnresolvedGroups()
 		w.mustRedrive(dead.ID)
 	}},
-	{"dead-lettered deliveries and those with an unknown outcome are grouped by hour and reason", func(w *world) {
+	{"unknown and dead deliveries are grouped by hour and reason", func(w *world) {
 		at := w.clock.Now()
 		for i := range 3 {
 			w.acceptAndComplete("t"+strconv.Itoa(i), notifier.StateUnknown, notifier.ReasonTimeOut)
@@ -66,7 +66,7 @@ var toSettleRows = []row{
 		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, later, 1),
 			unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3), unresolvedGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, dead, 1))
 	}},
-	{"deliveries that an operator has marked as sent or not sent are not listed", func(w *world) {
+	{"resolved deliveries do not need attention", func(w *world) {
 		unknown := func(key string) notifier.Leased {
 			return w.acceptAndComplete(key, notifier.StateUnknown, notifier.ReasonTimeOut)
 		}
@@ -93,7 +93,7 @@ var toSettleRows = []row{
 		w.storeReceipt(newReceipt(open.ID, "p-1", rejected, refusedBy))
 		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 1))
 	}},
-	{"a dead-lettered delivery is listed until an operator resends it", func(w *world) {
+	{"a dead delivery needs attention until it is redriven", func(w *world) {
 		at := w.clock.Now()
 		old := w.acceptAndComplete("k", notifier.StateDead, notifier.ReasonAttemptsUsed)
 		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, at, 1))
@@ -106,7 +106,7 @@ var toSettleRows = []row{
 }
 
 var contentRows = []row{
-	{"a delivery shows the time of a provider status query that did not find the message", func(w *world) {
+	{"LookupMiss has the time of a provider lookup that found nothing", func(w *world) {
 		requireCapability[store.StoredDeliveries](w)
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
@@ -114,7 +114,7 @@ var contentRows = []row{
 			w.Errorf("got LookupMiss %+v, want the time of the lookup", miss)
 		}
 	}},
-	{"a stored delivery has its address and the key that providers use to detect duplicates", func(w *world) {
+	{"a stored delivery has its address and effect key", func(w *world) {
 		stored := requireCapability[store.StoredDeliveries](w)
 		in := w.newIntent("k", sendFirst, 2)
 		got, err := stored.StoredDelivery(w.ctx, tenant, notifier.DeliveryID{Notification: w.accept(in)[0].ID, Ordinal: 1})
@@ -124,7 +124,7 @@ var contentRows = []row{
 		wantEqual(w, "address", got.Address, in.Deliveries[1].Address)
 		wantEqual(w, "effect key", got.EffectKey, in.Deliveries[1].EffectKey)
 	}},
-	{"a message's content can be read before and after it is sent, and for its manual resends", func(w *world) {
+	{"content is available before and after sending, and for redrives", func(w *world) {
 		in := w.newIntent("k", sendFirst, 2)
 		in.Deliveries[1].Content = notifier.Content(`{"title":"Another"}`)
 		id := notifier.DeliveryID{Notification: w.accept(in)[0].ID}

@@ -26,7 +26,7 @@ func (w *world) wantUnparked(from notifier.Lane, limit, want int) {
 }
 
 var parkRows = []row{
-	{"postponed deliveries are requeued oldest first, and only for the requested account", func(w *world) {
+	{"parked deliveries are released oldest first, and only from the given lane", func(w *world) {
 		first := w.park("a")
 		w.advanceClock(time.Second)
 		second := w.park("b")
@@ -40,12 +40,12 @@ var parkRows = []row{
 		}
 		w.wantUnparked(lane, 10, 0)
 	}},
-	{"a postponed delivery becomes due within two hours even if nothing requeues it", func(w *world) {
+	{"a parked delivery is due within two hours even if it is not released", func(w *world) {
 		id := w.park("a")
 		w.advanceClock(2 * time.Hour)
 		wantEqual(w, "leased delivery", w.leaseHold(me).ID, id)
 	}},
-	{"requeuing postponed deliveries does not shorten another delivery's retry backoff that ends at the same time", func(w *world) {
+	{"releasing parked deliveries does not end a backoff with the same due time", func(w *world) {
 		due := *w.deliveryState(w.park("a")).NextAttemptAt
 		w.returnLease(me, notifier.Return{Hold: new(w.acceptLeased(sendFirst)).Hold(), Reason: notifier.ReasonBackoff, After: due.Sub(w.clock.Now())})
 		w.wantUnparked(lane, 10, 1)

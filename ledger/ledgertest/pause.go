@@ -101,7 +101,7 @@ var pauseRows = []row{
 		}
 		w.wantPauses(others...)
 	}},
-	{"resuming a pause twice is harmless, and the same pause can be created again afterwards", func(w *world) {
+	{"resuming is idempotent, and the pause can be created again", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest", Why: "a", By: "ann"})
 		other := w.pause(notifier.Pause{Type: "code"})
 		w.advanceClock(time.Minute)
@@ -170,7 +170,7 @@ var pauseRows = []row{
 			w.Errorf("got the pause that is over, want a new one")
 		}
 	}},
-	{"after a pause is resumed, the periodic cleanup requeues the deliveries that it held", func(w *world) {
+	{"the sweep releases paused deliveries after a resume", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		id := w.acceptPaused(w.longLivedIntent("k", "digest"))
 		w.advanceClock(time.Minute)
@@ -190,7 +190,7 @@ var pauseRows = []row{
 			w.Errorf("got %d tries, %d maybe, %d fails: waiting used some", l.Tries, l.Maybe, l.Fails)
 		}
 	}},
-	{"resuming a pause requeues only the deliveries that no other pause holds", func(w *world) {
+	{"resuming releases only deliveries that no other pause matches", func(w *world) {
 		other := w.accountLane("other")
 		byType := w.pause(notifier.Pause{Type: "digest"})
 		byTenant := w.pause(notifier.Pause{Tenant: tenant, Type: "code"})
@@ -214,7 +214,7 @@ var pauseRows = []row{
 			w.wantDue(id)
 		}
 	}},
-	{"paused deliveries are requeued when the last pause that holds them expires", func(w *world) {
+	{"deliveries are released when the last matching pause expires", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.pause(notifier.Pause{Tenant: tenant, Until: w.clock.Now().Add(time.Minute)})
 		id := w.acceptPaused(w.longLivedIntent("k", "digest"))
@@ -225,7 +225,7 @@ var pauseRows = []row{
 		w.sweep(false)
 		w.wantDue(id)
 	}},
-	{"resuming a pause a second time requeues deliveries that a worker set aside after the first resume", func(w *world) {
+	{"resuming again releases deliveries that were paused after the last sweep", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.accept(w.longLivedIntent("k", "digest"))
 		l := w.leaseOnlyDue(me)
@@ -238,7 +238,7 @@ var pauseRows = []row{
 		w.sweep(false)
 		w.wantDue(l.ID)
 	}},
-	{"resuming a pause does not requeue deliveries that wait for other reasons", func(w *world) {
+	{"resuming does not release deliveries that wait for other reasons", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.accept(w.longLivedIntent("k", "digest"))
 		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Hour})
@@ -246,7 +246,7 @@ var pauseRows = []row{
 		w.sweep(false)
 		w.wantNoLeases("deliveries that a cap holds", w.lease(10, me))
 	}},
-	{"a paused delivery still expires, and resuming the pause does not bring it back", func(w *world) {
+	{"paused deliveries expire, and resuming does not revive them", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "order_shipped"})
 		id := w.acceptPaused(w.newIntent("k", claimFirst, 1))
 		w.advanceClock(expiry)
@@ -264,7 +264,7 @@ var pauseRows = []row{
 		w.cancel(id)
 		w.wantState(id, notifier.StateCancelled, notifier.ReasonCaller, 0)
 	}},
-	{"backlog statistics count a paused delivery as paused and not as ready to send", func(w *world) {
+	{"the backlog counts a paused delivery as paused and not as due", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.acceptPaused(w.longLivedIntent("k", "digest"))
 		want := notifier.Backlog{Channel: lane.Channel, State: notifier.StatePending, Reason: notifier.ReasonPaused, Count: 1}
@@ -281,7 +281,7 @@ var pauseRows = []row{
 		}
 		wantEqual(w, "backlog", got, []notifier.Backlog{want})
 	}},
-	{"a large number of paused deliveries is requeued over several cleanup runs", func(w *world) {
+	{"repeated sweeps release a large number of paused deliveries", func(w *world) {
 		p := w.pause(notifier.Pause{Tenant: tenant})
 		w.accept(w.newIntent("k", sendFirst, manyDeliveries))
 		var back []notifier.Return

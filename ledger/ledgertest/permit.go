@@ -7,7 +7,7 @@ import (
 )
 
 var permitRows = []row{
-	{"the worker that holds the lease is authorized to send", func(w *world) {
+	{"the owner of a claim_first lease is granted a permit", func(w *world) {
 		l := w.acceptPermitted()
 		w.wantState(l.ID, notifier.StateSending, notifier.ReasonNone, 1)
 		w.advanceClock(permitFor - time.Microsecond)
@@ -19,7 +19,7 @@ var permitRows = []row{
 			w.Errorf("swept %+v, want one unknown", got)
 		}
 	}},
-	{"repeating the request for authorization succeeds until the authorization expires", func(w *world) {
+	{"retrying a permit request succeeds until the permit expires", func(w *world) {
 		l := w.acceptPermitted()
 		if !w.permit(me, l.Hold()) {
 			w.Error("refused")
@@ -29,7 +29,7 @@ var permitRows = []row{
 			w.Error("granted when the permit's time was over")
 		}
 	}},
-	{"authorization is denied to another worker or for a wrong lease number", func(w *world) {
+	{"a permit is denied to another owner or fence", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		if w.permit(you, l.Hold()) || w.permit(me, notifier.Hold{ID: l.ID, Fence: l.Fence + 1}) || w.permit(me, notifier.Hold{ID: l.ID}) {
 			w.Error("granted what is not the caller's")
@@ -41,13 +41,13 @@ var permitRows = []row{
 			w.Error("granted another's permit")
 		}
 	}},
-	{"authorization is denied for a delivery that is not leased", func(w *world) {
+	{"a permit is denied for a delivery that is not leased", func(w *world) {
 		id := w.acceptPending(claimFirst)
 		if w.permit(me, notifier.Hold{ID: id}) || w.permit("", notifier.Hold{ID: id}) {
 			w.Error("granted without a lease")
 		}
 	}},
-	{"authorization is denied after crash recovery has ended the lease", func(w *world) {
+	{"a permit is denied after the sweep has ended the lease", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
@@ -68,7 +68,7 @@ var permitRows = []row{
 		}
 		w.wantNoLeases("deliveries after a lost permit", w.lease(10, me))
 	}},
-	{"authorization is denied after the delivery was requeued or finished", func(w *world) {
+	{"a permit is denied after the delivery was returned or completed", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.returnLease(me, notifier.Return{Hold: l.Hold()})
 		if w.permit(me, l.Hold()) {
@@ -80,21 +80,21 @@ var permitRows = []row{
 			w.Error("granted after the end")
 		}
 	}},
-	{"authorization is denied for a cancelled delivery", func(w *world) {
+	{"a permit is denied for a cancelled delivery", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.cancel(l.ID)
 		if w.permit(me, l.Hold()) {
 			w.Error("granted")
 		}
 	}},
-	{"repeating the request for authorization fails if the delivery was cancelled in between", func(w *world) {
+	{"retrying a permit request fails if the delivery was cancelled in between", func(w *world) {
 		l := w.acceptPermitted()
 		w.cancel(l.ID)
 		if w.permit(me, l.Hold()) {
 			w.Error("granted")
 		}
 	}},
-	{"authorization is denied for an expired delivery", func(w *world) {
+	{"a permit is denied for an expired delivery", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		for range int(expiry / leaseFor) {
 			w.advanceClock(leaseFor)
@@ -104,13 +104,13 @@ var permitRows = []row{
 			w.Error("granted at the expiry")
 		}
 	}},
-	{"authorization is denied for an at-least-once delivery, which does not use it", func(w *world) {
+	{"a permit is denied for a send_first delivery", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		if w.permit(me, l.Hold()) {
 			w.Error("granted")
 		}
 	}},
-	{"a batch of authorization requests returns a separate result for each delivery", func(w *world) {
+	{"a batch of permit requests returns a separate result for each delivery", func(w *world) {
 		w.accept(w.newIntent("k", claimFirst, 3))
 		l := w.lease(3, me)
 		w.cancel(l[1].ID)

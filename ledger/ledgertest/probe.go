@@ -6,7 +6,7 @@ import (
 )
 
 var probeRows = []row{
-	{"the health check's test write changes no notification or queue", func(w *world) {
+	{"the write probe does not change notifications or lanes", func(w *world) {
 		id := w.accept(w.newIntent("k", sendFirst, 2))[0].ID
 		before := w.readNotification(id)
 		for range 3 {
@@ -20,7 +20,7 @@ var probeRows = []row{
 			w.Errorf("got the lanes %v, %v, want that of the notification alone", lanes, err)
 		}
 	}},
-	{"concurrent test writes all succeed", func(w *world) {
+	{"concurrent write probes all succeed", func(w *world) {
 		var all sync.WaitGroup
 		for range 8 {
 			all.Go(func() {

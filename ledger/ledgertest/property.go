@@ -14,7 +14,7 @@ var propertyRows = randomTransitionCases(6)
 func randomTransitionCases(n int) []row {
 	var rows []row
 	for seed := range n {
-		rows = append(rows, row{fmt.Sprintf("random sends, crashes and retries never violate the at-most-once and at-least-once guarantees, seed %d", seed), func(w *world) {
+		rows = append(rows, row{fmt.Sprintf("random sequences of transitions preserve the delivery guarantees, seed %d", seed), func(w *world) {
 			newChaos(w, uint64(seed)).run(300)
 		}})
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 var readRows = []row{
-	{"an at-most-once delivery counts as possibly delivered while its provider call is in progress", func(w *world) {
+	{"a claim_first provider call in flight counts as possibly delivered", func(w *world) {
 		claim := w.acceptLeased(claimFirst)
 		w.wantState(claim.ID, notifier.StateSending, notifier.ReasonNone, 0) // no call is possible without a permit
 		if !w.permit(me, claim.Hold()) {
@@ -19,7 +19,7 @@ var readRows = []row{
 		w.returnLease(me, notifier.Return{Hold: claim.Hold(), Unsent: true, Reason: notifier.ReasonBackoff, After: time.Hour})
 		w.wantState(claim.ID, notifier.StatePending, notifier.ReasonBackoff, 0)
 	}},
-	{"an at-least-once delivery counts as possibly delivered as soon as a worker leases it", func(w *world) {
+	{"a leased send_first delivery counts as possibly delivered", func(w *world) {
 		send := w.acceptLeased(sendFirst)
 		w.wantState(send.ID, notifier.StateSending, notifier.ReasonNone, 1)
 		w.complete(me, w.sentCompletion(send.Hold()))
@@ -44,7 +44,7 @@ var readRows = []row{
 			w.Error("the address is readable")
 		}
 	}},
-	{"only an SMS delivery reports a number of message segments", func(w *world) {
+	{"only an SMS reports its segments", func(w *world) {
 		in := w.newIntent("k", sendFirst, 2)
 		in.Deliveries[1].Lane.Channel = notifier.ChannelSMS
 		for i := range in.Deliveries {
@@ -85,7 +85,7 @@ var readRows = []row{
 			w.Errorf("unknown key: got %v", err)
 		}
 	}},
-	{"a notification is pending until all of its deliveries finish, and is then sent if any of them was sent", func(w *world) {
+	{"a notification is pending until all deliveries finish, and then has their best state", func(w *world) {
 		id := w.accept(w.newIntent("k", sendFirst, 3))[0].ID
 		l := w.lease(3, me)
 		w.complete(me, w.sentCompletion(l[0].Hold()))
@@ -100,7 +100,7 @@ var readRows = []row{
 			w.Errorf("got %q, want sent", n.State)
 		}
 	}},
-	{"backlog statistics count deliveries by channel, state and reason", func(w *world) {
+	{"the backlog is counted by channel, state and reason", func(w *world) {
 		email := lane
 		email.Channel = notifier.ChannelEmail
 		now := w.clock.Now()
@@ -127,7 +127,7 @@ var readRows = []row{
 			{Channel: email.Channel, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 2, OldestDue: now},
 		})
 	}},
-	{"deliveries with an unknown outcome are counted by notification type, with the time of the oldest", func(w *world) {
+	{"unknown outcomes are counted by type, with the time of the oldest", func(w *world) {
 		first := w.acceptAndExpirePermit()
 		ended := w.clock.Now()
 		w.advanceClock(time.Minute)
@@ -141,7 +141,7 @@ var readRows = []row{
 		}
 		wantEqual(w, "unknowns", got, []notifier.Unknowns{{Type: first.Type, Count: 2, Oldest: ended}})
 	}},
-	{"a delivery that is later confirmed as sent is no longer counted as an unknown outcome", func(w *world) {
+	{"an unknown outcome that is later confirmed as sent leaves the backlog", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		defer func() {
 			if got, err := w.l.Unknowns(w.ctx); err != nil || len(got) != 0 {
@@ -153,7 +153,7 @@ var readRows = []row{
 			w.Errorf("got %+v, %v; want none", got, err)
 		}
 	}},
-	{"a delivery whose retry delay has passed is shown as due, but one held by a circuit breaker keeps that reason", func(w *world) {
+	{"the backlog counts an elapsed wait as due, except a wait for a circuit breaker", func(w *world) {
 		w.accept(w.newIntent("a", sendFirst, 2))
 		l := w.lease(2, me)
 		w.returnLease(me, notifier.Return{Hold: l[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute})

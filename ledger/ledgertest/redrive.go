@@ -25,7 +25,7 @@ func cappedCompletion(h notifier.Hold) notifier.Completion {
 }
 
 var redriveRows = []row{
-	{"resending a dead-lettered delivery creates a new delivery with the same content", bothOrders(func(w *world, o notifier.Order) {
+	{"redriving a dead delivery creates a new delivery with the same content", bothOrders(func(w *world, o notifier.Order) {
 		old := w.acceptExhausted(string(o), o)
 		w.accept(w.newIntent("next-"+string(o), o, 2)) // stored directly after the first notification's deliveries
 		at := w.clock.Now()
@@ -58,7 +58,7 @@ var redriveRows = []row{
 		}
 		wantEqual(w, "acts", n.Deliveries[0].Acts, []notifier.ActView{newActView(at, notifier.ActRedrive, "mended")})
 	})},
-	{"repeating a resend request returns the delivery that the first one created, even if that was cancelled", func(w *world) {
+	{"repeating a redrive returns the existing copy, even if that was cancelled", func(w *world) {
 		old := w.acceptExhausted("k", sendFirst)
 		id := w.mustRedrive(old.ID)
 		for range 2 {
@@ -71,7 +71,7 @@ var redriveRows = []row{
 			w.Errorf("got %d deliveries, want 2", n)
 		}
 	}},
-	{"two concurrent resend requests create one delivery", bothOrders(func(w *world, o notifier.Order) {
+	{"two concurrent redrives create one delivery", bothOrders(func(w *world, o notifier.Order) {
 		old := w.acceptExhausted(string(o), o)
 		got, errs := runTwiceConcurrently(func() (notifier.Redriven, error) { return w.redrive(old.ID) })
 		if errs[0] != nil || errs[1] != nil || got[0].ID != got[1].ID || got[0].Already == got[1].Already {
@@ -80,7 +80,7 @@ var redriveRows = []row{
 		l := w.leaseOnlyDue(me)
 		w.complete(me, cappedCompletion(l.Hold()))
 	})},
-	{"a delivery created by a resend can itself be resent", func(w *world) {
+	{"a delivery created by a redrive can be redriven", func(w *world) {
 		in := w.newIntent("k", sendFirst, 2)
 		w.accept(in)
 		for range 3 {
@@ -111,7 +111,7 @@ var redriveRows = []row{
 			w.Errorf("read it by its id: %v", err)
 		}
 	}},
-	{"an at-most-once delivery with an unknown outcome can be resent only after an operator marks it as not sent", func(w *world) {
+	{"an unknown claim_first delivery can be redriven only after it is resolved as not sent", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		w.advanceClock(30 * time.Minute)
 		_, err := w.redrive(l.ID)
@@ -124,7 +124,7 @@ var redriveRows = []row{
 			w.Error("the permit was refused")
 		}
 	}},
-	{"pending and sent deliveries cannot be resent", func(w *world) {
+	{"pending and sent deliveries cannot be redriven", func(w *world) {
 		id := w.acceptPending(sendFirst)
 		_, err := w.redrive(id)
 		w.wantConflict("pending", err, "not ended")
@@ -133,7 +133,7 @@ var redriveRows = []row{
 		_, err = w.redrive(id)
 		w.wantConflict("sent", err, "dead or unknown")
 	}},
-	{"resending an expired delivery requires a new expiry time", bothOrders(func(w *world, o notifier.Order) {
+	{"redriving an expired delivery requires a new expiry", bothOrders(func(w *world, o notifier.Order) {
 		id := notifier.DeliveryID{Notification: w.accept(w.newIntent(string(o), o, 1))[0].ID}
 		w.advanceClock(expiry)
 		w.expire()
@@ -145,7 +145,7 @@ var redriveRows = []row{
 		l := w.leaseOnlyDue(me)
 		w.complete(me, cappedCompletion(l.Hold()))
 	})},
-	{"a rejected at-most-once delivery can be resent only if it provably did not arrive or an operator marks it as not sent", bothOrders(func(w *world, o notifier.Order) {
+	{"redriving a rejected claim_first delivery requires proof of not sending or a resolution", bothOrders(func(w *world, o notifier.Order) {
 		for _, tc := range []struct {
 			reason          notifier.Reason
 			bounced, proven bool
@@ -179,13 +179,13 @@ var redriveRows = []row{
 		}
 		w.wantNoUnknownsOrBacklog()
 	})},
-	{"a dead-lettered delivery cannot be resent once a receipt shows that the provider got it", func(w *world) {
+	{"a dead delivery with a receipt cannot be redriven", func(w *world) {
 		old := w.acceptExhausted("k", sendFirst)
 		w.storeReceipt(newReceipt(old.ID, "p-1", delivered, noReason))
 		_, err := w.redrive(old.ID)
 		w.wantConflict("delivered", err, "become known")
 	}},
-	{"a resend after the notification has expired requires a new expiry time in the future", func(w *world) {
+	{"a redrive after the notification's expiry requires a new expiry in the future", func(w *world) {
 		old := w.acceptExhausted("k", sendFirst)
 		w.advanceClock(expiry)
 		_, err := w.redrive(old.ID)
@@ -211,7 +211,7 @@ var redriveRows = []row{
 			w.Errorf("got %+v, want it expired", got)
 		}
 	}},
-	{"a delivery whose content was deleted cannot be resent", func(w *world) {
+	{"a delivery whose content was deleted cannot be redriven", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.Deliveries[0].Content = json.RawMessage(nil)
 		in.Deliveries[0].Terms.Retry.MaxUnknown = 1
@@ -221,7 +221,7 @@ var redriveRows = []row{
 		_, err := w.redrive(l.ID)
 		w.wantConflict("no content", err, "content has been removed")
 	}},
-	{"a resend counts against the recipient's frequency caps again", func(w *world) {
+	{"a redrive counts against frequency caps again", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		since := w.clock.Now()
 		for range maxUnknown {
@@ -241,7 +241,7 @@ var redriveRows = []row{
 			w.Errorf("the unit of a new delivery is %s, which the first has taken", unit(1))
 		}
 	}},
-	{"a receipt for the original delivery does not affect its resend, and the reverse", func(w *world) {
+	{"a receipt applies only to the original or the redrive that it names", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.Deliveries[0].Terms.Retry.MaxUnknown = 1
 		w.accept(in)
@@ -264,7 +264,7 @@ var redriveRows = []row{
 		found, _ := w.keptReceipts()
 		wantEqual(w, "found", found, []notifier.Receipt{r})
 	}},
-	{"a resend is listed under the original idempotency key, and can be recovered after a crash and cancelled", func(w *world) {
+	{"a redrive is found by the idempotency key, and can be swept and cancelled", func(w *world) {
 		old := w.acceptExhausted("k", sendFirst)
 		id := w.mustRedrive(old.ID)
 		if n := w.readByKey("k"); len(n.Deliveries) != 2 || n.State != notifier.StatePending {

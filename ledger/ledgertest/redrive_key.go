@@ -54,19 +54,19 @@ func expireAfter(outcome notifier.Outcome) func(*world, notifier.Hold) {
 }
 
 var redriveKeyRows = []row{
-	{"each resend of a rejected delivery uses a new key", func(w *world) {
+	{"each redrive of a rejection gets a new provider idempotency key", func(w *world) {
 		wantEqual(w, "revisions", w.endChain(endRejected, expireAfter(notifier.OutcomeRejected), endBounced), []int{1, 2, 3})
 	}},
-	{"a resend keeps the key unless the provider rejected the delivery", func(w *world) {
+	{"a redrive keeps the provider idempotency key unless the delivery was rejected", func(w *world) {
 		wantEqual(w, "revisions", w.endChain(expireAfter(notifier.OutcomeNotSent), endRejected, endCapped, endRejected), []int{0, 1, 1, 2})
 	}},
-	{"after an attempt with an unknown outcome, all later resends keep the key", func(w *world) {
+	{"after an unknown attempt, all later redrives keep the provider idempotency key", func(w *world) {
 		wantEqual(w, "revisions", w.endChain(endRejected, endUnknown, endRejected, endRejected), []int{1, 1, 1, 1})
 	}},
-	{"a resend of a rejected delivery keeps the key if a worker crashed during an earlier attempt", func(w *world) {
+	{"a redrive keeps the provider idempotency key if a worker crashed before the rejection", func(w *world) {
 		wantEqual(w, "revisions", w.endChain(endRejectedAfterCrash), []int{0})
 	}},
-	{"when several fallback channels are resent, only those that the provider rejected get a new key", func(w *world) {
+	{"each hop of a restarted route renews its provider idempotency key independently", func(w *world) {
 		w.accept(w.routedIntent(sendFirst, 1, 2, 3))
 		first := w.finishHop(badContentCompletion)
 		w.finishHop(func(h notifier.Hold) notifier.Completion {

@@ -13,18 +13,18 @@ func (w *world) wantTenantExists(name string, want bool) {
 }
 
 var regionRows = []row{
-	{"a tenant with a stored idempotency key is reported as having data in this database", func(w *world) {
+	{"a tenant with a stored idempotency key is reported as present", func(w *world) {
 		w.wantTenantExists(tenant, false)
 		w.accept(w.newIntent("k", sendFirst, 1))
 		w.wantTenantExists(tenant, true)
 		w.wantTenantExists("another", false)
 	}},
-	{"a tenant with only dashboard statistics is reported as having data in this database", func(w *world) {
+	{"a tenant without idempotency keys is reported as present if it has dashboard counts", func(w *world) {
 		w.addTallies(me, 1, newTally(w.clock.Now(), notifier.StateSent, "", 1))
 		w.wantTenantExists(tenant, true)
 		w.wantTenantExists("another", false)
 	}},
-	{"the database's region cannot be changed once it is set", func(w *world) {
+	{"the ledger's region cannot be changed once it is set", func(w *world) {
 		for _, step := range []struct{ name, want string }{{"", ""}, {"eu", "eu"}, {"eu", "eu"}, {"us", "eu"}, {"", "eu"}} {
 			if got, err := requireCapability[store.RegionBinder](w).BindRegion(w.ctx, step.name); err != nil || got != step.want {
 				w.Fatalf("BindRegion(%q) = %q, %v; want %q", step.name, got, err, step.want)

@@ -35,7 +35,7 @@ var returnRows = []row{
 			w.Errorf("got %d attempts, want 2", n)
 		}
 	}},
-	{"a worker can put a delivery back in the queue with a reason and a retry time", func(w *world) {
+	{"returning a lease requeues the delivery with a reason and a due time", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		got := w.returnLease(me, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonThrottled, After: time.Minute})
 		wantEqual(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictDone, State: notifier.StatePending, Reason: notifier.ReasonThrottled})
@@ -49,7 +49,7 @@ var returnRows = []row{
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 0)
 		w.leaseOnlyDue(me)
 	}},
-	{"a requeue appears in the delivery's history only if the worker reports an attempt with it", func(w *world) {
+	{"a returned lease appears in the timeline only if it records an attempt", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		b := transientFailureReturn(l.Hold())
 		b.Attempt.StartedAt, b.Attempt.ProviderStatus, b.Attempt.ProviderID = w.clock.Now(), "503", "p"
@@ -64,12 +64,12 @@ var returnRows = []row{
 			ProviderStatus: "503", ProviderID: "p", Worker: string(me), Account: lane.Account,
 		}})
 	}},
-	{"a delivery that is requeued after the provider's response was lost counts as possibly delivered", func(w *world) {
+	{"a returned attempt that may have arrived counts as possibly delivered", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, lostResponseReturn(l.Hold()))
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 1)
 	}},
-	{"a temporary rejection counts toward max_attempts, but not against frequency caps or as possibly delivered", func(w *world) {
+	{"a transient rejection uses an attempt but does not count against caps or as possibly delivered", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		no := func(h notifier.Hold) notifier.Return {
 			b := transientFailureReturn(h)
@@ -105,7 +105,7 @@ var returnRows = []row{
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 1)
 		w.wantCapUsage(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
 	}},
-	{"repeating a requeue changes nothing, even after another worker has leased the delivery", func(w *world) {
+	{"retrying a return is idempotent, even after another worker leased the delivery", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, lostResponseReturn(l.Hold()))
 		wantEqual(w, "settled", w.returnLease(me, lostResponseReturn(l.Hold())), notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StatePending})
@@ -125,7 +125,7 @@ var returnRows = []row{
 			w.Errorf("got %v, want already", v)
 		}
 	}},
-	{"a requeue is rejected for another worker, a wrong lease number or a lease that crash recovery ended", func(w *world) {
+	{"a return is rejected for another owner, another fence or a swept lease", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		if v := w.returnLease(you, lostResponseReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("another's: got %v, want fenced", v)
@@ -144,14 +144,14 @@ var returnRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateSending, notifier.ReasonNone, 2)
 	}},
-	{"a requeue is rejected after the delivery has finished", func(w *world) {
+	{"a return is rejected after the delivery has finished", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.complete(me, w.sentCompletion(l.Hold()))
 		if v := w.returnLease(me, lostResponseReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 	}},
-	{"an at-most-once delivery that was authorized to send can be requeued only if the worker reports that nothing was sent", func(w *world) {
+	{"requeuing a delivery that has a permit is rejected unless it is marked as not sent", func(w *world) {
 		l := w.acceptPermitted()
 		b := transientFailureReturn(l.Hold())
 		b.Unsent = false
@@ -171,7 +171,7 @@ var returnRows = []row{
 		w.complete(you, w.sentCompletion(next.Hold()))
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 	}},
-	{"an at-most-once delivery cannot be requeued after crash recovery marked its outcome as unknown", func(w *world) {
+	{"a delivery whose permit was swept cannot be requeued", func(w *world) {
 		l := w.acceptPermitted()
 		w.advanceClock(permitFor)
 		w.sweep(false)
@@ -180,7 +180,7 @@ var returnRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
-	{"a delivery is dead-lettered after max_attempts failures, and reporting the last failure again changes nothing", func(w *world) {
+	{"a delivery ends as dead after max_attempts, and retrying that return is idempotent", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		for range maxAttempts - 1 {
 			w.returnLease(me, transientFailureReturn(l.Hold()))
@@ -197,7 +197,7 @@ var returnRows = []row{
 		}
 		w.wantNoLeases("dead deliveries", w.lease(10, me))
 	}},
-	{"a requeue that the worker does not count as an attempt does not use up max_attempts", func(w *world) {
+	{"a return that is not marked as a try does not count toward max_attempts", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		for range 3 * maxAttempts {
 			b := transientFailureReturn(l.Hold())
@@ -209,7 +209,7 @@ var returnRows = []row{
 			l = w.leaseOnlyDue(me)
 		}
 	}},
-	{"a delivery that reaches its limits on attempts and on unknown outcomes at the same time ends as unknown", func(w *world) {
+	{"reaching max_unknown and max_attempts together ends the delivery as unknown", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, transientFailureReturn(l.Hold()))
 		w.advanceClock(time.Second)
@@ -219,14 +219,14 @@ var returnRows = []row{
 		wantEqual(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateUnknown, Reason: notifier.ReasonUnknownsUsed})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)
 	}},
-	{"requeuing a delivery that was cancelled meanwhile ends it as cancelled, even if an attempt may have arrived", func(w *world) {
+	{"returning a cancelled delivery ends it as cancelled, even if an attempt may have arrived", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.cancel(l.ID)
 		got := w.returnLease(me, lostResponseReturn(l.Hold()))
 		wantEqual(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateCancelled, Reason: notifier.ReasonCaller})
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 1)
 	}},
-	{"a delivery cancelled after it was authorized to send does not count as possibly delivered if the worker sent nothing", func(w *world) {
+	{"a cancelled delivery whose permit went unused ends as cancelled and not possibly delivered", func(w *world) {
 		l := w.acceptPermitted()
 		w.cancel(l.ID)
 		if v := w.returnLease(me, transientFailureReturn(l.Hold())); v.Verdict != notifier.VerdictClosed || v.State != notifier.StateCancelled {

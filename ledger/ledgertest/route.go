@@ -135,7 +135,7 @@ func (w *world) wantToAdvance(working []string, want ...notifier.ID) {
 }
 
 var routeRows = []row{
-	{"notifications that are due to fall back to their next channel are listed by priority", func(w *world) {
+	{"due routes are listed by priority", func(w *world) {
 		var want []notifier.ID
 		for _, p := range []notifier.Priority{notifier.PriorityBulk, notifier.PriorityNormal, notifier.PriorityHigh} {
 			want = slices.Insert(want, 0, w.acceptRoute(string(p), p))
@@ -144,7 +144,7 @@ var routeRows = []row{
 		w.advanceClock(giveUpAfter)
 		w.wantToAdvance(nil, want...)
 	}},
-	{"a queued low-priority notification is rechecked for fallback only if its provider account fails or an attempt ends", func(w *world) {
+	{"a queued bulk route is evaluated only if its account fails or its lease ends", func(w *world) {
 		id, bulk := w.acceptRoute("k", notifier.PriorityBulk), lane
 		bulk.Priority = notifier.PriorityBulk
 		working := []string{route.AccountName(lane.Channel, lane.Account)}
@@ -166,7 +166,7 @@ var routeRows = []row{
 		w.wantRoute(id, "rejected/bad_content", hopDue)
 		w.wantToAdvance([]string{})
 	}},
-	{"one batch moves notifications of several tenants to their next channel, except those already sent or unsubscribed", func(w *world) {
+	{"routes of several tenants advance together", func(w *world) {
 		var ids []notifier.ID
 		for _, name := range []string{tenant, "sent", "bounced", "unsubscribed"} {
 			in := w.routedIntent(sendFirst, 1, 2)
@@ -195,7 +195,7 @@ var routeRows = []row{
 		wantEqual(w, "ended", ended, []string{"sent", "unsubscribed"})
 		wantEqual(w, "started", len(w.lease(10, me)), 2)
 	}},
-	{"only the deliveries of the first channel are leased at acceptance", func(w *world) {
+	{"Accept leases only the first hop of a route", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 1, 2)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 3}
 		stored := w.accept(w.newIntent("plain", sendFirst, 1), in, in)[1]
@@ -204,7 +204,7 @@ var routeRows = []row{
 		w.wantRoute(stored.ID, "sending", "sending", hopWaiting)
 		wantEqual(w, "hop", w.readNotification(stored.ID).Deliveries[2].Hop, 2)
 	}},
-	{"a notification is rejected if its fallback channels are misnumbered or it has no expiry", func(w *world) {
+	{"Accept rejects malformed routes", func(w *world) {
 		endless := w.routedIntent(sendFirst, 1, 2)
 		endless.ExpiresAt = time.Time{}
 		for i, in := range []notifier.Intent{endless, w.routedIntent(sendFirst, 2, 1), w.routedIntent(sendFirst, 0, 1), w.routedIntent(sendFirst, 1, 3)} {
@@ -213,7 +213,7 @@ var routeRows = []row{
 			}
 		}
 	}},
-	{"each channel that times out starts the next one, and the last channel runs until the notification expires", func(w *world) {
+	{"each deadline starts the next hop, and the last hop expires", func(w *world) {
 		id := w.accept(w.routedIntent(claimFirst, 1, 2, 3))[0].ID
 		h := w.leaseHold(me)
 		wantEqual(w, "due before the deadline", w.advanceClockAndRoutes(giveUpAfter-time.Millisecond), 0)
@@ -227,14 +227,14 @@ var routeRows = []row{
 		w.advanceClockAndRoutes(0)
 		wantEqual(w, "open routes", w.advanceClockAndRoutes(expiry), 0)
 	}},
-	{"a channel gets at most half of the notification's remaining lifetime before the next one starts", func(w *world) {
+	{"a hop's deadline is at most half the notification's remaining lifetime", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.ExpiresAt = w.clock.Now().Add(giveUpAfter)
 		id := w.accept(in)[0].ID
 		w.advanceClockAndRoutes(giveUpAfter / 2)
 		w.wantRoute(id, hopDue, hopDue)
 	}},
-	{"the next channel starts once, after all addresses of the current channel have failed", func(w *world) {
+	{"the next hop starts once, after all addresses have failed", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 1, 2))[0].ID
 		for _, l := range w.lease(10, me) {
 			wantEqual(w, "advance with an open address", w.advanceRoute(id, nil), route.Result{})
@@ -248,7 +248,7 @@ var routeRows = []row{
 		fallback := w.leaseOnlyDue(me)
 		w.wantCapUnits(w.clock.Now(), fallback.CapUnit(1))
 	}},
-	{"after its time limit, the first channel of an at-least-once notification runs beside the fallback, and stops once the fallback is sent", func(w *world) {
+	{"send_first keeps retrying a hop after its deadline, until another is sent", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		w.leaseAndPermit()
 		w.advanceClockAndRoutes(giveUpAfter)
@@ -266,7 +266,7 @@ var routeRows = []row{
 		w.returnLease(me, notifier.Return{Hold: notifier.Hold{ID: notifier.DeliveryID{Notification: id}, Fence: 2}})
 		w.wantRoute(id, hopGaveUp, "sent")
 	}},
-	{"a late success on the first channel stops the fallback channel that is still queued", func(w *world) {
+	{"a late success of an earlier hop ends the hop that is still waiting", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		h := w.leaseAndPermit()
 		w.advanceClockAndRoutes(giveUpAfter)
@@ -274,7 +274,7 @@ var routeRows = []row{
 		wantEqual(w, "ended", len(w.advanceRoute(id, nil).Ended), 1)
 		w.wantRoute(id, "sent", hopGaveUp)
 	}},
-	{"an at-most-once notification waits for a provider call in progress, and falls back if that call sent nothing", func(w *world) {
+	{"claim_first waits for a call in flight and proceeds if nothing was sent", func(w *world) {
 		id := w.accept(w.routedIntent(claimFirst, 1, 2))[0].ID
 		h := w.leaseAndPermit()
 		w.advanceClockAndRoutes(giveUpAfter)
@@ -283,7 +283,7 @@ var routeRows = []row{
 		w.advanceClockAndRoutes(time.Second)
 		w.wantRoute(id, hopGaveUp, hopDue)
 	}},
-	{"a worker crash during a provider call prevents the fallback if the policy forbids duplicates", bothOrders(func(w *world, o notifier.Order) {
+	{"a worker crash during a call stops a route whose policy forbids resending", bothOrders(func(w *world, o notifier.Order) {
 		in := w.routedIntent(o, 1, 2)
 		in.Key, in.Deliveries[0].Terms.Unknown = string(o), notifier.UnknownStop
 		id := w.accept(in)[0].ID
@@ -293,7 +293,7 @@ var routeRows = []row{
 		w.advanceClockAndRoutes(0)
 		w.wantRoute(id, "unknown/worker_lost", hopGaveUp)
 	})},
-	{"cancelling a later channel skips it, and cancelling the current channel stops all further fallback", func(w *world) {
+	{"a cancelled later hop is skipped, and cancelling the active hop stops the route", func(w *world) {
 		id := w.accept(w.routedIntent(claimFirst, 1, 2, 3, 4))[0].ID
 		w.cancel(notifier.DeliveryID{Notification: id, Ordinal: 1})
 		w.advanceClockAndRoutes(giveUpAfter)
@@ -301,7 +301,7 @@ var routeRows = []row{
 		w.advanceClockAndRoutes(0)
 		w.wantRoute(id, hopGaveUp, "cancelled/caller", "sending", hopGaveUp)
 	}},
-	{"the timeout before fallback is extended by a scheduled send time and by waiting for a frequency cap", func(w *world) {
+	{"send_at and a deferring frequency cap postpone a hop's deadline", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.SendAt = w.clock.Now().Add(time.Minute)
 		id := w.accept(in)[0].ID
@@ -313,7 +313,7 @@ var routeRows = []row{
 		w.advanceClockAndRoutes(time.Second)
 		w.wantRoute(id, hopDue, hopDue)
 	}},
-	{"the timeout before fallback restarts after sending was paused", func(w *world) {
+	{"a hop's deadline restarts after a pause", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		w.advanceClock(time.Minute)
 		w.advanceRoute(id, func(d *notifier.Delivery) bool {
@@ -324,7 +324,7 @@ var routeRows = []row{
 		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(id, hopDue, hopDue)
 	}},
-	{"quiet hours postpone both the first attempt and the timeout before fallback", func(w *world) {
+	{"quiet hours postpone a hop's first lease and its deadline", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		in.Deliveries[0].Terms.Quiet = notifier.QuietHours{From: 8 * 60, To: 9*60 + 10, Zone: "UTC"}
@@ -334,7 +334,7 @@ var routeRows = []row{
 		w.advanceClockAndRoutes(10 * time.Minute)
 		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 1)
 	}},
-	{"one channel of an at-most-once notification can be resent only if no other channel has reached or may still reach the recipient", func(w *world) {
+	{"claim_first redrives a hop only if no other hop can reach the recipient", func(w *world) {
 		id := w.accept(w.routedIntent(claimFirst, 1, 2))[0].ID
 		first := w.leaseAndPermit()
 		w.complete(me, rejectedCompletion(first, notifier.ReasonBadContent))
@@ -357,7 +357,7 @@ var routeRows = []row{
 		_, err = w.redrive(parked.ID)
 		w.wantConflict("after another redrive", err, "was sent")
 	}},
-	{"a delivery that expires while waiting to retry an unknown outcome with the same provider idempotency key ends as unknown", func(w *world) {
+	{"a delivery that expires while waiting for a keyed resend ends as unknown", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.Deliveries[0].Terms.Unknown, in.Deliveries[0].Terms.KeyWindow = notifier.UnknownResendKeyed, time.Hour
 		id := w.accept(in)[0].ID

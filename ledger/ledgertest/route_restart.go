@@ -51,7 +51,7 @@ const (
 )
 
 var routeRestartRows = []row{
-	{"a delivery receipt for a channel that is waiting to retry marks it as delivered and stops the other channels", func(w *world) {
+	{"a receipt finishes a hop that is waiting for a retry and ends the other hops", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		h := w.leaseAndPermit()
 		w.returnLease(me, lostResponseReturn(h))
@@ -59,7 +59,7 @@ var routeRestartRows = []row{
 		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(id, "delivered", hopGaveUp)
 	}},
-	{"a delivery that a receipt confirmed as delivered is not later marked as expired", func(w *world) {
+	{"a delivery with a receipt does not expire", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, lostResponseReturn(l.Hold()))
 		w.storeReceipt(newReceipt(l.ID, "p-1", notifier.StateDelivered, ""))
@@ -67,7 +67,7 @@ var routeRestartRows = []row{
 		w.expire()
 		w.wantRoute(l.ID.Notification, "delivered")
 	}},
-	{"when a sent message bounces, the next channel starts once, even if the bounce is reported twice", func(w *world) {
+	{"each bounce starts the next hop once", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2, 3))[0].ID
 		w.storeBounceAndReopenRoute(w.finishHop(w.sentCompletion))
 		w.wantRoute(id, hopBounced, hopGaveUp, hopGaveUp, hopDue, hopWaiting)
@@ -75,7 +75,7 @@ var routeRestartRows = []row{
 		w.wantRoute(id, hopBounced, hopGaveUp, hopGaveUp, hopBounced, hopGaveUp, hopDue)
 		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 3)
 	}},
-	{"when the message on the fallback channel bounces, the unfinished first channel is tried again", func(w *world) {
+	{"a bounce resumes the earlier hop that the bounced hop had ended", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		w.returnLease(me, notifier.Return{Hold: w.leaseAndPermit(), Fail: true, Reason: notifier.ReasonBackoff, After: time.Minute})
 		w.advanceClockAndRoutes(giveUpAfter)
@@ -83,7 +83,7 @@ var routeRestartRows = []row{
 		w.wantRoute(id, hopGaveUp, hopBounced, hopDue)
 		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 1)
 	}},
-	{"after a bounce, a channel with an unknown outcome is retried only while its provider still remembers the idempotency key", func(w *world) {
+	{"after a bounce, a resend_keyed fallback with an unknown outcome is retried only within its key window", func(w *world) {
 		const window = 2 * time.Minute
 		bounceAfter := func(key string, wait time.Duration) notifier.ID {
 			in := w.routedIntent(sendFirst, 1, 2)
@@ -103,7 +103,7 @@ var routeRestartRows = []row{
 		w.wantRoute(bounceAfter("in time", time.Second), hopGaveUp, hopBounced, hopDue)
 		wantEqual(w, "expiry", w.leaseOnlyDue(me).ExpiresAt, accepted.Add(window/2))
 	}},
-	{"an unsubscribe prevents the fallback even if the first channel times out before any worker tries it", bothOrders(func(w *world, o notifier.Order) {
+	{"an opt-out prevents the fallback even if the first hop times out before any worker leases it", bothOrders(func(w *world, o notifier.Order) {
 		for cause, want := range map[notifier.SuppressionCause]string{notifier.CauseUnsubscribe: hopGaveUp, notifier.CauseInvalidAddress: hopDue} {
 			in := w.routedIntent(o, 1, 2)
 			in.Key, in.Deliveries[0].Address.Value = string(o)+string(cause), string(o)+string(cause)
@@ -117,7 +117,7 @@ var routeRestartRows = []row{
 			w.wantRoute(id, first, want)
 		}
 	})},
-	{"after an expired notification is resent with a new expiry, a bounce still starts the next channel", func(w *world) {
+	{"a bounce in a restarted route uses the new expiry", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		w.advanceClock(expiry)
 		w.expire()
@@ -126,7 +126,7 @@ var routeRestartRows = []row{
 		w.storeBounceAndReopenRoute(w.finishHop(w.sentCompletion))
 		w.wantRoute(id, hopExpired, hopExpired, hopBounced, hopGaveUp, hopDue)
 	}},
-	{"a bounce starts no other channel if it comes too late, or the notification is cancelled, erased or at-most-once", func(w *world) {
+	{"a bounce starts no hop after expiry, after a cancel, without content or under claim_first", func(w *world) {
 		for name, prepare := range map[string]func(notifier.DeliveryID){
 			"late": func(notifier.DeliveryID) { w.advanceClock(giveUpAfter) }, "cancel": w.cancelWholeNotification, "erased": nil, "claim_first": nil,
 		} {
@@ -145,7 +145,7 @@ var routeRestartRows = []row{
 			w.wantRoute(id, hopBounced, hopGaveUp)
 		}
 	}},
-	{"sending only a bcc copy on the fallback channel does not stop the retries on the first channel", func(w *world) {
+	{"sending a bcc copy on the last hop does not end the first hop", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.Deliveries[1].Terms.Copy = true
 		id := w.accept(in)[0].ID
@@ -154,7 +154,7 @@ var routeRestartRows = []row{
 		w.finishHop(w.sentCompletion)
 		w.wantRoute(id, "pending/backoff", "sent")
 	}},
-	{"for a low-priority notification, the timeout before fallback starts when its provider account fails or half of its lifetime has passed", func(w *world) {
+	{"a bulk hop's deadline starts at its first failure or at half its lifetime", func(w *world) {
 		accept := func(key string) notifier.ID {
 			in := w.routedIntent(claimFirst, 1, 2)
 			in.Key, in.Deliveries[0].Lane.Priority = key, notifier.PriorityBulk
@@ -174,7 +174,7 @@ var routeRestartRows = []row{
 		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(healthy, hopGaveUp, hopDue)
 	}},
-	{"resending an expired notification with a new expiry tries its channels again in order", bothOrders(func(w *world, o notifier.Order) {
+	{"a redrive restarts an expired route with its own expiry", bothOrders(func(w *world, o notifier.Order) {
 		in := w.routedIntent(o, 1, 1, 2)
 		in.Key = string(o)
 		id := w.accept(in)[0].ID
@@ -191,7 +191,7 @@ var routeRestartRows = []row{
 		w.advanceRoute(id, nil)
 		wantEqual(w, "hop", w.finishHop(w.sentCompletion).Ordinal, 4)
 	})},
-	{"repeating a bulk resend does not send a notification again through another of its channels", func(w *world) {
+	{"a retried bulk redrive does not restart a route at another hop", func(w *world) {
 		w.accept(w.routedIntent(sendFirst, 1, 2))
 		first, second := w.finishHop(badContentCompletion), w.finishHop(badContentCompletion)
 		w.noError(w.redriveInBulk(second))
@@ -200,7 +200,7 @@ var routeRestartRows = []row{
 		w.wantConflict("after it failed again", w.redriveInBulk(first), "already restarted")
 		w.mustRedrive(first)
 	}},
-	{"a bulk resend skips an unused fallback channel if the notification was sent, unsubscribed or cancelled, but a resend by ID sends it", func(w *world) {
+	{"only a redrive by ID resends a route that arrived, was unsubscribed or was cancelled", func(w *world) {
 		unsubscribed := func(h notifier.Hold) notifier.Completion {
 			return notifier.Completion{Hold: h, State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: notifier.CauseUnsubscribe}
 		}
@@ -217,7 +217,7 @@ var routeRestartRows = []row{
 			w.finishHop(w.sentCompletion)
 		}
 	}},
-	{"if a recipient has unsubscribed and the address is also blocked for other causes, the unsubscribe is the reported cause", func(w *world) {
+	{"an unsubscribe takes precedence over other suppressions", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, notifier.Return{Hold: l.Hold()})
 		w.suppress(notifier.Suppression{Address: l.Address, Cause: notifier.CauseComplaint})
@@ -228,7 +228,7 @@ var routeRestartRows = []row{
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: l.Cause})
 		wantEqual(w, "cause", w.deliveryState(l.ID).Cause, notifier.CauseUnsubscribe)
 	}},
-	{"a notification that reached only a cc or bcc address is shown as rejected and found by a search for undelivered notifications", func(w *world) {
+	{"the state and the search for unreached notifications follow the main recipient", func(w *world) {
 		in := w.newIntent("k", sendFirst, 2)
 		email := notifier.Lane{Channel: notifier.ChannelEmail, Account: "shop", Priority: notifier.PriorityNormal}
 		in.Deliveries[1].Lane, in.Lease = email, notifier.FirstLease{Owner: me, Count: 2}
@@ -247,7 +247,7 @@ var routeRestartRows = []row{
 		w.noError(err)
 		wantEqual(w, "unreached", page.IDs, want)
 	}},
-	{"if a versioned notification reached nobody, the next request with the same version is sent and further ones are dropped", func(w *world) {
+	{"an entity version that reached nobody can be corrected once", func(w *world) {
 		wrong := w.accept(w.versionedIntent("wrong", 3))[0].ID
 		w.accept(w.versionedIntent("too early", 3))
 		w.cancel(notifier.DeliveryID{Notification: w.readByKey("too early").ID})
@@ -257,7 +257,7 @@ var routeRestartRows = []row{
 		w.mustRedrive(notifier.DeliveryID{Notification: wrong})
 		w.wantAllStaleExcept(4, "right")
 	}},
-	{"if a versioned notification may have arrived, another request with the same version is dropped", func(w *world) {
+	{"an entity version that may have arrived cannot be corrected", func(w *world) {
 		w.accept(w.versionedIntent("wrong", 3))
 		w.returnLease(me, lostResponseReturn(w.leaseHold(me)))
 		w.cancel(notifier.DeliveryID{Notification: w.readByKey("wrong").ID})

@@ -98,7 +98,7 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{Address: strings.ToLower(token)}, id)
 		w.wantFound(notifier.Filter{Address: strings.ToUpper(token)}, id)
 	}},
-	{"the state and reason filters use the state that results from delivery receipts", func(w *world) {
+	{"state and reason filters reflect receipts", func(w *world) {
 		ids := map[notifier.State]notifier.ID{}
 		for _, s := range []notifier.State{notifier.StateSent, delivered, rejected} {
 			in := w.newIntent(string(s), sendFirst, 1)
@@ -117,7 +117,7 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{Reason: notifier.ReasonInvalidAddress}, ids[rejected])
 		w.wantFound(notifier.Filter{State: rejected, Reason: refusedBy})
 	}},
-	{"the filter for unknown outcomes omits a delivery that was later confirmed as sent", func(w *world) {
+	{"the filter for unknown omits a delivery that was later confirmed as sent", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		id := l.ID.Notification
 		w.wantFound(notifier.Filter{State: notifier.StateUnknown}, id)
@@ -150,7 +150,7 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{EndedSince: at[0], EndedUntil: at[2], State: notifier.StateUnknown}, ids[1], ids[0])
 		w.wantFound(notifier.Filter{EndedSince: at[0], State: notifier.StatePending})
 	}},
-	{"a search can exclude deliveries that an operator has already marked or resent", func(w *world) {
+	{"resolved and redriven deliveries can be excluded", func(w *world) {
 		unknown := func(key string) notifier.DeliveryID {
 			return w.acceptAndComplete(key, notifier.StateUnknown, notifier.ReasonTimeOut).ID
 		}
@@ -195,7 +195,7 @@ var searchRows = []row{
 			w.sweep(false)
 		}
 	}},
-	{"the time filter includes its start and excludes its end", func(w *world) {
+	{"since is inclusive and until is exclusive", func(w *world) {
 		var ids []notifier.ID
 		var at []time.Time
 		for range 3 {
@@ -225,7 +225,7 @@ var searchRows = []row{
 			wantEqual(w, "found by its own tenant", w.searchAllPages(notifier.Search{Tenant: "other", Filter: f, Limit: 5}), []notifier.ID{id})
 		}
 	}},
-	{"a search with notification type patterns returns only the matching types", func(w *world) {
+	{"type patterns limit a search to the matching types", func(w *world) {
 		invoice := w.newIntent("k", sendFirst, 1)
 		invoice.Type = "invoice"
 		shipped, id := w.acceptMany(1), w.accept(invoice)[0].ID
@@ -234,7 +234,7 @@ var searchRows = []row{
 		}
 		wantEqual(w, "one type of others", w.searchAllPages(notifier.Search{Types: []string{"order_*"}, Filter: notifier.Filter{Type: "invoice"}, Limit: 5}), nil)
 	}},
-	{"the reason filter matches the same reason that the API shows for the delivery", func(w *world) {
+	{"the reason filter matches the reason that the API reports", func(w *world) {
 		id := w.acceptPending(sendFirst).Notification
 		s := notifier.Search{Filter: notifier.Filter{Reason: notifier.ReasonPaused}, Limit: 5}
 		wantEqual(w, "found", w.searchAllPages(s), nil)

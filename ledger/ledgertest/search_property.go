@@ -16,7 +16,7 @@ var searchPropertyRows = randomSearchCases(3)
 func randomSearchCases(n int) []row {
 	var rows []row
 	for seed := range n {
-		rows = append(rows, row{fmt.Sprintf("searches with random filters return the same results as a scan of all notifications, seed %d", seed), func(w *world) {
+		rows = append(rows, row{fmt.Sprintf("random searches match a scan of all notifications, seed %d", seed), func(w *world) {
 			h := &history{world: w, rand: rand.New(rand.NewPCG(uint64(seed), 2)), addresses: map[notifier.ID][]string{}}
 			for range 3 {
 				h.generateNotifications(30)

@@ -29,7 +29,7 @@ func (w *world) wantCapUsage(since time.Time, want ...notifier.Spent) {
 }
 
 var spentRows = []row{
-	{"each attempt that may have arrived counts separately against the cap", func(w *world) {
+	{"each attempt that may have arrived counts as a separate frequency cap unit", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		first := w.clock.Now()
 		w.advanceClock(time.Second)
@@ -48,7 +48,7 @@ var spentRows = []row{
 		w.wantCapUsage(started.Add(time.Microsecond), spentUnit(&l, 2, c.Attempt.StartedAt))
 		w.wantCapUsage(w.clock.Now().Add(time.Second))
 	}},
-	{"an attempt whose worker crashed counts against the cap as of the time when it was leased", func(w *world) {
+	{"an expired send_first lease or claim_first permit counts against caps at its lease time", func(w *world) {
 		w.accept(w.newIntent("s", sendFirst, 1), w.newIntent("c", claimFirst, 1))
 		l := w.lease(2, me)
 		at := w.clock.Now()
@@ -57,17 +57,17 @@ var spentRows = []row{
 		w.sweep(false)
 		w.wantCapUsage(at, spentUnit(&l[0], 1, at), spentUnit(&l[1], 1, at))
 	}},
-	{"an at-least-once delivery counts against the cap while its provider call is in progress", func(w *world) {
+	{"a send_first call in flight counts against frequency caps", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.wantCapUsage(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
 	}},
-	{"a leased at-most-once delivery counts against the cap only once it is authorized to send", func(w *world) {
+	{"a leased claim_first delivery counts against frequency caps only once it has a permit", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.wantCapUsage(w.clock.Now()) // counting it before the permit would let it bypass a full cap later
 		w.permit(me, l.Hold())
 		w.wantCapUsage(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
 	}},
-	{"an attempt that provably sent nothing does not count against the cap", func(w *world) {
+	{"an attempt that provably sent nothing does not count against frequency caps", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
@@ -77,7 +77,7 @@ var spentRows = []row{
 			Attempt: notifier.Attempt{Outcome: notifier.OutcomeRejected}})
 		w.wantCapUsage(time.Time{})
 	}},
-	{"a delivery that is subject to several caps counts once against each", func(w *world) {
+	{"a delivery counts once against each of its frequency caps", func(w *world) {
 		free, two := w.newIntent("free", sendFirst, 1), w.newIntent("two", sendFirst, 1)
 		free.Deliveries[0].Terms.Caps = nil
 		second := notifier.Cap{Name: "all", Key: "everything", Limit: 9, Window: time.Minute, Then: notifier.CapDefer}
@@ -91,7 +91,7 @@ var spentRows = []row{
 			w.Errorf("got %+v, want one unit of each of two caps", got)
 		}
 	}},
-	{"a notification sent to several addresses of one channel counts once against the cap", func(w *world) {
+	{"deliveries to several addresses of one channel count as one frequency cap unit", func(w *world) {
 		w.accept(w.newIntent("k", sendFirst, 2))
 		for _, l := range w.lease(2, me) {
 			w.complete(me, w.sentCompletion(l.Hold()))
@@ -101,7 +101,7 @@ var spentRows = []row{
 			w.Errorf("got %+v, want one unit with two holders", got)
 		}
 	}},
-	{"listing the usage stops when the caller's callback returns an error", func(w *world) {
+	{"an error from the callback stops the listing of cap usage", func(w *world) {
 		w.accept(w.newIntent("k", sendFirst, 2))
 		for _, l := range w.lease(2, me) {
 			w.complete(me, w.sentCompletion(l.Hold()))

@@ -16,14 +16,14 @@ func sweptResult(l *notifier.Leased, state notifier.State, reason notifier.Reaso
 }
 
 var sweepRows = []row{
-	{"leases that have not expired are left alone", func(w *world) {
+	{"the sweep ignores leases that have not expired", func(w *world) {
 		w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor - time.Microsecond)
 		if got := w.sweep(false); len(got) != 0 {
 			w.Errorf("swept %+v, want none", got)
 		}
 	}},
-	{"an at-most-once delivery whose lease expires before it is authorized to send is requeued as not sent", func(w *world) {
+	{"an expired claim_first lease without a permit is requeued as not sent", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.advanceClock(leaseFor)
 		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StatePending, notifier.ReasonDue, 0)})
@@ -36,7 +36,7 @@ var sweepRows = []row{
 			w.Errorf("got %+v, want fence 2, one try, none that may have arrived", next)
 		}
 	}},
-	{"an at-least-once delivery whose lease expires is requeued and counts as possibly delivered", func(w *world) {
+	{"an expired send_first lease is requeued and counts as possibly delivered", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor)
 		want := sweptResult(&l, notifier.StatePending, notifier.ReasonDue, 1)
@@ -50,7 +50,7 @@ var sweepRows = []row{
 			w.Errorf("got %+v, want fence 2, one try, one that may have arrived", next)
 		}
 	}},
-	{"an at-least-once delivery whose lease expires ends as unknown if its policy forbids resending", func(w *world) {
+	{"an expired send_first lease ends as unknown if the policy forbids resending", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.Deliveries[0].Terms.Unknown = notifier.UnknownStop
 		w.accept(in)
@@ -59,7 +59,7 @@ var sweepRows = []row{
 		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
-	{"an expired lease is recovered only once", func(w *world) {
+	{"an expired lease is swept only once", func(w *world) {
 		w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
@@ -67,7 +67,7 @@ var sweepRows = []row{
 			w.Errorf("swept %+v, want none", got)
 		}
 	}},
-	{"an at-most-once delivery is dead-lettered when its lease has expired max_attempts times", func(w *world) {
+	{"a claim_first delivery ends as dead when expired leases use up max_attempts", func(w *world) {
 		var l notifier.Leased
 		w.acceptPending(claimFirst)
 		var got []notifier.Swept
@@ -79,7 +79,7 @@ var sweepRows = []row{
 		wantEqual(w, "swept", got, []notifier.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)})
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)
 	}},
-	{"an at-least-once delivery ends as unknown when its expired leases reach the limit on unknown outcomes", func(w *world) {
+	{"a send_first delivery ends as unknown when expired leases use up max_unknown", func(w *world) {
 		var l notifier.Leased
 		w.acceptPending(sendFirst)
 		var got []notifier.Swept
@@ -91,7 +91,7 @@ var sweepRows = []row{
 		wantEqual(w, "swept", got, []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)
 	}},
-	{"an at-least-once delivery is dead-lettered when its lease has expired max_attempts times", func(w *world) {
+	{"a send_first delivery ends as dead when expired leases use up max_attempts", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		for range maxAttempts - 1 {
 			w.returnLease(me, transientFailureReturn(l.Hold()))
@@ -102,7 +102,7 @@ var sweepRows = []row{
 		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 1)})
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 1)
 	}},
-	{"an at-most-once delivery whose worker disappears after it is authorized to send ends as unknown and is never retried", func(w *world) {
+	{"an expired permit ends the delivery as unknown, and it is never retried", func(w *world) {
 		l := w.acceptPermitted()
 		w.advanceClock(permitFor)
 		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
@@ -114,21 +114,21 @@ var sweepRows = []row{
 		w.sweep(true)
 		w.wantNoLeases("deliveries after a lost permit", w.lease(10, you))
 	}},
-	{"a cancelled delivery whose lease expires ends as cancelled and is not requeued", func(w *world) {
+	{"an expired lease of a cancelled delivery ends as cancelled and is not requeued", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.cancel(l.ID)
 		w.advanceClock(leaseFor)
 		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateCancelled, notifier.ReasonCaller, 1)})
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 1)
 	}},
-	{"a delivery whose worker disappears after it is authorized to send ends as unknown even if it was cancelled", func(w *world) {
+	{"an expired permit ends as unknown even if the delivery was cancelled", func(w *world) {
 		l := w.acceptPermitted()
 		w.cancel(l.ID)
 		w.advanceClock(permitFor)
 		w.sweep(false)
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
-	{"recovery at startup ends all leases, including those that have not expired", func(w *world) {
+	{"the sweep at startup ends all leases, including those that have not expired", func(w *world) {
 		w.accept(w.newIntent("c", claimFirst, 2), w.newIntent("s", sendFirst, 1))
 		l := w.lease(3, me)
 		w.permit(me, l[1].Hold())
@@ -144,7 +144,7 @@ var sweepRows = []row{
 			w.Errorf("leased %d, want the 2 that are due again", len(got))
 		}
 	}},
-	{"the oldest expired leases are recovered first, up to the batch limit", func(w *world) {
+	{"the sweep takes the oldest expired leases first, up to its limit", func(w *world) {
 		for i := range 3 {
 			w.accept(w.newIntent(strconv.Itoa(i), sendFirst, 1))
 			w.leaseOnlyDue(me)
@@ -200,7 +200,7 @@ var expireRows = []row{
 			w.Errorf("expired %+v, want none", got)
 		}
 	}},
-	{"a delivery whose next attempt is scheduled after its expiry time still expires", func(w *world) {
+	{"a delivery that is due after its expiry also expires", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonCap, After: 2 * expiry})
 		w.advanceClock(expiry)
@@ -208,7 +208,7 @@ var expireRows = []row{
 			w.Errorf("expired %d, want 1", len(got))
 		}
 	}},
-	{"a delivery does not expire while a worker holds its lease", bothOrders(func(w *world, o notifier.Order) {
+	{"leased deliveries do not expire", bothOrders(func(w *world, o notifier.Order) {
 		w.accept(w.newIntent(string(o), o, 1))
 		l := w.leaseOnlyDue(me)
 		w.advanceClock(expiry)
@@ -226,7 +226,7 @@ var expireRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateExpired, notifier.ReasonTooLate, 1)
 	}},
-	{"one call expires no more deliveries than its batch limit", func(w *world) {
+	{"one call expires no more deliveries than its limit", func(w *world) {
 		w.accept(w.newIntent("k", sendFirst, 3))
 		w.advanceClock(expiry)
 		if got, err := w.l.Expire(w.ctx, 2); err != nil || len(got) != 2 {

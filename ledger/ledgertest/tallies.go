@@ -33,7 +33,7 @@ func (w *world) wantTallies(since time.Time, step time.Duration, want ...notifie
 }
 
 var tallyRows = []row{
-	{"counts from several processes are summed by minute and by hour", func(w *world) {
+	{"counts of several processes are summed by minute and hour", func(w *world) {
 		at := w.clock.Now().Truncate(time.Hour)
 		repeat := notifier.Tally{From: at, Type: "order_shipped", Count: 2}
 		w.addTallies(me, 1, newTally(at.Add(59*time.Second), notifier.StatePending, "", 3), newTally(at, notifier.StatePending, "", 1), repeat)
@@ -46,7 +46,7 @@ var tallyRows = []row{
 			newTally(at, notifier.StateUnknown, notifier.ReasonReplyLost, 1), newTally(at, notifier.StateUnknown, notifier.ReasonTimeOut, 1),
 			newTally(at.Add(time.Hour), notifier.StateSent, "", 7))
 	}},
-	{"a query that starts in the middle of a time bucket includes that whole bucket", func(w *world) {
+	{"a query that starts within an interval includes that whole interval", func(w *world) {
 		at := w.clock.Now().Truncate(time.Hour)
 		for i := range 4 {
 			w.addTallies(me, int64(i+1), newTally(at.Add(time.Duration(i)*5*time.Minute), notifier.StateSent, "", 1))
@@ -73,7 +73,7 @@ var tallyRows = []row{
 		}
 		w.wantTallies(sent.From, time.Minute)
 	}},
-	{"a query's bucket size must be a positive number of whole minutes", func(w *world) {
+	{"a query's step must be a positive number of whole minutes", func(w *world) {
 		for _, step := range []time.Duration{0, -time.Minute, time.Second, 90 * time.Second} {
 			_, err := w.l.(ledger.Tallier).Tallies(w.ctx, tenant, w.clock.Now(), step)
 			if e, ok := err.(*notifier.Error); !ok || e.Code != notifier.CodeInvalid || e.Field != "step" {

@@ -13,7 +13,7 @@ func (w *world) wantReturnedUnsent(owner notifier.Owner, h notifier.Hold, want b
 }
 
 var unsentRows = []row{
-	{"the record that an attempt sent nothing applies only to that delivery, lease number and worker", func(w *world) {
+	{"proof of not sending applies only to the exact delivery, fence and owner", func(w *world) {
 		l := w.acceptPermitted()
 		h := l.Hold()
 		w.wantReturnedUnsent(me, h, false)
@@ -24,7 +24,7 @@ var unsentRows = []row{
 		h.ID.Ordinal++
 		w.wantReturnedUnsent(me, h, false)
 	}},
-	{"an expired lease does not prove that nothing was sent", func(w *world) {
+	{"an expired lease is not proof that nothing was sent", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
@@ -32,7 +32,7 @@ var unsentRows = []row{
 		w.returnLease(me, transientFailureReturn(w.leaseHold(me)))
 		w.wantReturnedUnsent(me, l.Hold(), false)
 	}},
-	{"an unknown outcome does not prove that nothing was sent", func(w *world) {
+	{"an unknown outcome is not proof that nothing was sent", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, lostResponseReturn(l.Hold()))
 		w.wantReturnedUnsent(me, l.Hold(), false)

@@ -35,7 +35,7 @@ func lookupEvidence(l *notifier.Leased, kind notifier.EvidenceKind, o notifier.O
 }
 
 var unsettledRows = []row{
-	{"a delivery with an unknown outcome is listed for a status query if its policy enables such queries", func(w *world) {
+	{"an unknown outcome is listed for lookup if its policy enables lookups", func(w *world) {
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		at := w.clock.Now()
 		got := w.listUnsettled(at)
@@ -49,13 +49,13 @@ var unsettledRows = []row{
 			w.Errorf("got %d that ended before, want none", n)
 		}
 	}},
-	{"a delivery with an unknown outcome is not listed for a status query if its policy does not enable such queries", func(w *world) {
+	{"an unknown outcome is not listed for lookup if its policy does not enable lookups", func(w *world) {
 		w.acceptAndExpirePermitWithRule(notifier.UnknownStop)
 		if n := len(w.listUnsettled(time.Time{})); n != 0 {
 			w.Errorf("got %d, want none", n)
 		}
 	}},
-	{"a query that finds the message at the provider marks the delivery as sent", func(w *world) {
+	{"a successful lookup marks the delivery as sent", func(w *world) {
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
@@ -63,7 +63,7 @@ var unsettledRows = []row{
 			w.Errorf("got %d, want none", n)
 		}
 	}},
-	{"a query that does not find the message is not repeated", func(w *world) {
+	{"a lookup without a result is not repeated", func(w *world) {
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		before := len(w.deliveryState(l.ID).Attempts)
 		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
@@ -75,7 +75,7 @@ var unsettledRows = []row{
 			w.Errorf("got %d attempts, want %d: asking is none", n, before)
 		}
 	}},
-	{"a delivery no longer needs a status query once its worker reports the result late", func(w *world) {
+	{"a late result from the worker removes the delivery from the lookup list", func(w *world) {
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		w.storeEvidence(me, lateSentEvidence(&l, w.clock.Now()))
 		if n := len(w.listUnsettled(time.Time{})); n != 0 {

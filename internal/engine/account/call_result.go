@@ -77,12 +77,8 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 	if res.AccountWide && res.Outcome == notifier.OutcomeNotSent && a.throttle.suspendCalls(res.RetryAfter, now) {
 		v.Throttled = a.throttle.timeRemaining(now)
 	}
-	p := classifyProgress(&c, res)
+	says, p := classify(&c, res).effects(&c, res, a.CanFailOver())
 	v.CountsTowardStall = a.stall.record(&c, res, p, now)
-	says := classifyCall(res)
-	if a.CanFailOver() {
-		says = classifyWithBackup(&c, res, p, says)
-	}
 	if a.origins != nil && c.Visit != nil {
 		says = a.recordOriginResult(&c, says, res, now, &v)
 	}
@@ -109,51 +105,4 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 		a.wake()
 	}
 	return v
-}
-
-// callHealth classifies a call for the circuit breaker: inconclusive, healthy or failed.
-type callHealth uint8
-
-const (
-	callInconclusive callHealth = iota
-	callHealthy
-	callFailed
-)
-
-// classifyCall classifies a result. Rejecting one message or throttling counts as healthy, because
-// it shows that the provider is working.
-func classifyCall(res *channels.Result) callHealth {
-	if res.AddressOnly {
-		return callHealthy
-	}
-	switch res.Outcome {
-	case notifier.OutcomeUnknown:
-		return callFailed
-	case notifier.OutcomeNotSent:
-		switch {
-		case res.Again, res.Reason == notifier.ReasonGate:
-			return callInconclusive
-		case res.Reason == notifier.ReasonUnreachable, res.Reason == notifier.ReasonBadCredentials:
-			return callFailed
-		}
-	case notifier.OutcomeSent, notifier.OutcomeRejected, notifier.OutcomeInvalidAddress:
-	}
-	return callHealthy
-}
-
-// classifyWithBackup is a stricter classifyCall for an account that has a backup, where an open breaker holds back no
-// delivery. Only a conclusive probe closes the breaker, and any result that can lose a claim_first message is a
-// failure. So is an unlisted refusal of a first attempt, so that a single urgent message moves too.
-func classifyWithBackup(c *Call, res *channels.Result, p progress, says callHealth) callHealth {
-	switch {
-	case says != callHealthy, p == progressConclusive:
-		return says
-	case res.Outcome == notifier.OutcomeUnknown, res.NotFinal, res.Unlisted && !c.FailedBefore:
-		return callFailed
-	case !c.Probe:
-		return says
-	case res.Outcome == notifier.OutcomeNotSent:
-		return callFailed
-	}
-	return callInconclusive
 }

@@ -128,3 +128,8 @@ func TestAccount_DrainingIsNotAFailure(t *testing.T) {
 		}
 	}
 }
+
+// classifyCall returns a result's effect on the circuit breaker of an account without a backup.
+func classifyCall(res *channels.Result) callHealth {
+	return signalEffects[classify(&Call{}, res)].breaker
+}

@@ -23,46 +23,6 @@ const (
 	stallRecipients = 3
 )
 
-// progress is what an attempt shows about its account's ability to send.
-type progress uint8
-
-const (
-	progressUnknown progress = iota
-	progressConclusive
-	// progressAccountFailed is a failure that other deliveries would have too.
-	progressAccountFailed
-	// progressConnectionLimit is an account failure that another node's connections may have caused.
-	progressConnectionLimit
-	// progressRecipientFailed is a failure that may be specific to the recipient.
-	progressRecipientFailed
-)
-
-// classifyProgress classifies a call's result for stall detection.
-func classifyProgress(c *Call, res *channels.Result) progress {
-	manyOrigins := c.origin() != ""
-	switch res.Outcome {
-	case notifier.OutcomeSent:
-		return progressConclusive
-	case notifier.OutcomeRejected, notifier.OutcomeInvalidAddress:
-		if !c.Left && (manyOrigins || res.Reason == notifier.ReasonBadContent || res.Reason == notifier.ReasonForbiddenAddress) {
-			return progressUnknown // the channel rejected it without a request
-		}
-		if !res.NotFinal {
-			return progressConclusive
-		}
-	case notifier.OutcomeNotSent, notifier.OutcomeUnknown:
-	}
-	switch {
-	case res.Reason == notifier.ReasonGate, res.Draining, res.Routine && res.AddressOnly:
-		return progressUnknown
-	case res.Routine:
-		return progressConnectionLimit
-	case !res.AddressOnly && !res.NotFinal && (!manyOrigins || res.AccountWide):
-		return progressAccountFailed
-	}
-	return progressRecipientFailed
-}
-
 // stall tracks an account's failures since its last conclusive attempt. A successful call costs no lock.
 type stall struct {
 	// inFlight tracks all calls, and connecting tracks those that have not transmitted their message.

@@ -130,7 +130,7 @@ func (a *Account) Paused() bool { return a.paused.Load() }
 // MayCall reports whether throttling, the circuit breaker and a forced failover allow a call now.
 // If probe is true, the breaker is not checked.
 func (a *Account) MayCall(probe bool, now time.Time) bool {
-	return a.throttle.timeRemaining(now) <= 0 && !a.isForced() && (probe || a.breaker.currentState() == BreakerClosed)
+	return a.throttle.timeRemaining(now) <= 0 && !a.isForced() && (probe || a.breaker.isClosed())
 }
 
 func (a *Account) isBlocked(now time.Time) bool { return !a.MayCall(false, now) }

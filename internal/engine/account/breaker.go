@@ -42,14 +42,16 @@ const probeRetryDelay = 200 * time.Millisecond
 // defaultProbeEvery is the probe interval of a breaker that is otherwise disabled but that a stall has opened.
 const defaultProbeEvery = 10 * time.Second
 
-// breaker is an account's circuit breaker. Each node has its own and shares no state.
+// breaker is the circuit breaker of an account or an origin. Each node has its own and shares no state.
 //
 // While calls keep succeeding, it costs only a few atomic loads per delivery.
 type breaker struct {
 	// failureThreshold and probeEvery are Limits.BreakAfter and Limits.ProbeEvery.
 	failureThreshold int
 	probeEvery       time.Duration
-	state            atomic.Int32 // BreakerState
+	// maxProbeEvery, if above probeEvery, lets each failed probe double the interval up to that limit.
+	maxProbeEvery time.Duration
+	state         atomic.Int32 // BreakerState
 	// failureStreak counts consecutive failures.
 	failureStreak atomic.Int32
 	// credentialsRejected is true if the provider has rejected the credentials since failureStreak
@@ -59,16 +61,21 @@ type breaker struct {
 	mu sync.Mutex
 	// why is the reason that the breaker is open. It is meaningless while closed.
 	why notifier.Reason
-	// openedAt is when the breaker last opened. failedAt is that time, or when a probe last failed since.
+	// openedAt is when the breaker last opened. failedAt is when a failure last counted.
 	openedAt, failedAt time.Time
-	// probeAt is the earliest time for the next probe.
-	probeAt time.Time
+	// probeAt is the earliest time for the next probe, which is interval after the last failure.
+	probeAt  time.Time
+	interval time.Duration
 }
 
 func (b *breaker) currentState() BreakerState { return BreakerState(b.state.Load()) }
 
+func (b *breaker) isClosed() bool { return b.currentState() == BreakerClosed }
+
+func (b *breaker) isProbing() bool { return b.currentState() == BreakerHalfOpen }
+
 func (b *breaker) openReason() notifier.Reason {
-	if b.currentState() == BreakerClosed {
+	if b.isClosed() {
 		return notifier.ReasonNone
 	}
 	b.mu.Lock()
@@ -115,60 +122,59 @@ func (b *breaker) abandonProbe(delay time.Duration, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.state.CompareAndSwap(int32(BreakerHalfOpen), int32(BreakerOpen)) {
-		b.probeAt = now.Add(min(delay, b.probeInterval()))
+		b.probeAt = now.Add(min(delay, b.interval))
 	}
 }
 
 // recordResult records a call's result and reports whether it opened or closed the breaker. Only a
 // probe can close the breaker, because other calls began before it opened.
 func (b *breaker) recordResult(says callHealth, reason notifier.Reason, probe bool, now time.Time) (changed bool) {
-	if says == callInconclusive || !probe && (b.failureThreshold == 0 || says == callHealthy && b.failureStreak.Load() == 0) {
+	if says == callInconclusive || says == callHealthy && !probe && b.failureStreak.Load() == 0 {
 		return false
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch state := b.currentState(); {
-	case says == callHealthy && (state == BreakerClosed || probe):
+	closed := b.isClosed()
+	if says == callFailed && reason == notifier.ReasonBadCredentials {
+		b.credentialsRejected.Store(true)
+	}
+	switch {
+	case !closed && !probe:
+		return false
+	case says == callHealthy:
 		b.failureStreak.Store(0)
 		b.credentialsRejected.Store(false)
 		b.state.Store(int32(BreakerClosed))
-		return state != BreakerClosed
-	case says == callHealthy:
-		return false
-	case reason == notifier.ReasonBadCredentials:
-		b.credentialsRejected.Store(true)
-	}
-	switch state := b.currentState(); {
-	case state == BreakerClosed:
-		if b.failureStreak.Add(1) < int32(b.failureThreshold) {
-			return false
-		}
-		changed, b.openedAt = true, now
-	case !probe:
+		return !closed
+	case closed && (int(b.failureStreak.Add(1)) < b.failureThreshold || b.failureThreshold == 0):
+		b.failedAt = now
 		return false
 	}
 	b.open(reason, now)
-	return changed
+	return closed
 }
 
 // trip opens the breaker if it is closed, and reports whether it did.
 func (b *breaker) trip(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.currentState() != BreakerClosed {
+	if !b.isClosed() {
 		return false
 	}
-	b.openedAt = now
 	b.open(notifier.ReasonBreaker, now)
 	return true
 }
 
 // open blocks calls until the next probe, after a failure with the given reason. The caller holds b.mu.
 func (b *breaker) open(reason notifier.Reason, now time.Time) {
+	if b.isClosed() {
+		b.openedAt, b.interval = now, 0
+	}
+	b.interval = max(b.probeInterval(), min(2*b.interval, b.maxProbeEvery))
 	b.why = notifier.ReasonBreaker
 	if reason == notifier.ReasonBadCredentials {
 		b.why = reason
 	}
-	b.failedAt, b.probeAt = now, now.Add(b.probeInterval())
+	b.failedAt, b.probeAt = now, now.Add(b.interval)
 	b.state.Store(int32(BreakerOpen))
 }

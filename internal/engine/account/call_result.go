@@ -86,7 +86,7 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 	if says == callHealthy {
 		a.refusals.resetStreak()
 	}
-	if says != callInconclusive && a.breaker.recordResult(says, res.Reason, c.Probe, now) {
+	if (c.Probe || a.breaker.failureThreshold > 0) && a.breaker.recordResult(says, res.Reason, c.Probe, now) {
 		v.Opened = a.breaker.openReason()
 		v.Closed = v.Opened == notifier.ReasonNone
 	}

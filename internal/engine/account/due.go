@@ -1,6 +1,7 @@
 package account
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -26,4 +27,18 @@ func (a *Account) DueAt(lane notifier.Priority, t time.Time) {
 func (a *Account) isDue(lane notifier.Priority, now time.Time) bool {
 	t, ok := a.due[lane]
 	return ok && !t.After(now)
+}
+
+// stagger spreads the due times of deferred deliveries.
+type stagger struct{ lastDue time.Time }
+
+// next returns the delay for one more delivery. Due times begin at from and are spaced by apart. Once they
+// reach from+span, further deliveries get a random time in the second half of that period.
+func (s *stagger) next(now, from time.Time, apart, span time.Duration) time.Duration {
+	s.lastDue = later(s.lastDue.Add(apart), from)
+	if end := from.Add(span); s.lastDue.After(end) {
+		s.lastDue = end
+		return end.Sub(now) - rand.N(span/2)
+	}
+	return s.lastDue.Sub(now)
 }

@@ -1,12 +1,7 @@
 package account
 
 import (
-	"math/rand/v2"
-	"sync/atomic"
 	"time"
-
-	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/channels"
 )
 
 const (
@@ -30,8 +25,7 @@ const (
 // ledger nor takes other origins' slots. Each deferral costs a lease and two writes.
 const (
 	deferralSpacing = 10 * time.Millisecond
-	// maxDeferralSpread limits the period over which due times are staggered. Once it is full, further
-	// deliveries get a random time in its second half.
+	// maxDeferralSpread limits the period over which due times are staggered.
 	maxDeferralSpread = 5 * time.Minute
 	// minSlotDeferral is the shortest deferral of a delivery whose origin is at its concurrency limit. The longest
 	// grows from initialSlotDeferralLimit to maxSlotDeferral while the origin stays congested.
@@ -49,30 +43,18 @@ type origin struct {
 	calledAt      time.Time
 	stateChanged  chan struct{}
 
-	// failureStreak counts consecutive failures, the latest at failedAt. streakID is the value of
-	// origins.streakID when a failure last counted towards the account's breaker.
-	failureStreak atomic.Int32
-	streakID      uint64
-	failedAt      time.Time
-
-	// breakerOpen is true while the breaker is open. The next two fields record when and why it
-	// opened.
-	breakerOpen atomic.Bool
-	since       time.Time
-	why         notifier.Reason
-	// probeInterval is the current probe interval, and probeAt is the earliest time for the next probe.
-	probeInterval time.Duration
-	probeAt       time.Time
-	// probing is true while a probe, started at probeBegan, is in flight.
-	probing    bool
+	// breaker changes only under Account.mu, which is therefore enough to read its fields.
+	breaker
+	// streakID is the value of origins.streakID when a failure last counted towards the account's breaker.
+	streakID uint64
+	// probeBegan is when the latest probe was admitted.
 	probeBegan time.Time
 	// failedProbeDuration is the expected duration of a failing probe.
 	failedProbeDuration time.Duration
 	// probeScheduled is true if a deferred delivery is scheduled to be the next probe.
 	// sendFirstProbe is true if that delivery is send_first.
 	probeScheduled, sendFirstProbe bool
-	// lastDeferredDue is when the last deferred delivery is due.
-	lastDeferredDue time.Time
+	deferred                       stagger
 
 	// congestedAt is when deliveries began to be deferred for lack of a slot, and backlogUntil
 	// is when all of them should have been retried. The expiry timer then evicts an idle origin.
@@ -86,33 +68,8 @@ type origin struct {
 	// meanLatency is the average latency of healthy calls, and latencySamples is the sample size.
 	meanLatency    time.Duration
 	latencySamples int
-	// callsInFlight counts started calls. lastActivity is when a call last ended or callsInFlight
-	// rose from zero, as an offset from createdAt. Only calls are timed, so that a slow ledger does
-	// not make the origin appear slow.
-	callsInFlight atomic.Int32
-	lastActivity  atomic.Int64
-	createdAt     time.Time
-}
-
-// recordCallStart counts a call as in flight until recordCallEnd.
-func (o *origin) recordCallStart(now time.Time) {
-	if o.callsInFlight.Load() == 0 {
-		o.lastActivity.Store(int64(now.Sub(o.createdAt)))
-	}
-	o.callsInFlight.Add(1)
-}
-
-func (o *origin) recordCallEnd(now time.Time) {
-	o.lastActivity.Store(int64(now.Sub(o.createdAt)))
-	o.callsInFlight.Add(-1)
-}
-
-// stallDuration returns how long calls have been in flight without any of them finishing.
-func (o *origin) stallDuration(now time.Time) time.Duration {
-	if o.callsInFlight.Load() == 0 {
-		return 0
-	}
-	return now.Sub(o.createdAt) - time.Duration(o.lastActivity.Load())
+	// inFlight tracks started calls. Only calls are timed, so that a slow ledger does not make the origin appear slow.
+	inFlight pendingCalls
 }
 
 // wakeWaiters wakes the attempts that are waiting in Await.
@@ -127,13 +84,8 @@ func (o *origin) wakeWaiters() {
 // interval. It briefly reserves the probe for a send_first delivery, if any is scheduled,
 // because a failed claim_first probe may lose its message.
 func (o *origin) breakerAllows(v *Visit, now time.Time) bool {
-	switch {
-	case !o.breakerOpen.Load():
-		return true
-	case o.probing || now.Before(o.probeAt):
-		return false
-	}
-	return v.Repeats || !o.sendFirstProbe || !now.Before(o.probeAt.Add(sendFirstProbeWait))
+	all, probe, _ := o.checkAdmission(now)
+	return all || probe && (v.Repeats || !o.sendFirstProbe || !now.Before(o.probeAt.Add(sendFirstProbeWait)))
 }
 
 // breakerDeferral returns how long to defer a delivery that the breaker blocked. One delivery is
@@ -141,7 +93,7 @@ func (o *origin) breakerAllows(v *Visit, now time.Time) bool {
 func (o *origin) breakerDeferral(v *Visit, now time.Time) time.Duration {
 	from := o.probeAt.Add(o.failedProbeDuration)
 	switch {
-	case o.probing:
+	case o.isProbing():
 		if from = o.probeBegan.Add(o.failedProbeDuration); !from.After(now) {
 			from = now.Add(now.Sub(o.probeBegan)) // this probe is slower than expected
 		}
@@ -151,63 +103,13 @@ func (o *origin) breakerDeferral(v *Visit, now time.Time) time.Duration {
 		o.probeScheduled, o.sendFirstProbe = true, v.Repeats
 		return o.probeAt.Sub(now)
 	}
-	return o.scheduleDeferral(now, from, deferralSpacing, maxDeferralSpread)
-}
-
-// scheduleDeferral returns the delay for a deferred delivery. Due times begin at from, are spaced by apart, and
-// end at from+most.
-func (o *origin) scheduleDeferral(now, from time.Time, apart, most time.Duration) time.Duration {
-	at := o.lastDeferredDue.Add(apart)
-	if at.Before(from) {
-		at = from
-	}
-	spread := time.Duration(0)
-	if end := from.Add(most); at.After(end) {
-		at, spread = end, rand.N(most/2)
-	}
-	o.lastDeferredDue = at
-	return at.Sub(now) - spread
-}
-
-// openBreaker opens the origin's breaker, or doubles the probe interval if it is already open.
-func (o *origin) openBreaker(v *Visit, res *channels.Result, every time.Duration, now time.Time) {
-	if o.breakerOpen.Load() {
-		o.probeInterval = min(2*o.probeInterval, max(every, maxProbeInterval))
-	} else {
-		o.probeInterval, o.since, o.lastDeferredDue = every, now, time.Time{}
-	}
-	o.why = notifier.ReasonBreaker
-	if res.Reason == notifier.ReasonBadCredentials {
-		o.why = notifier.ReasonBadCredentials
-	}
-	o.failedAt, o.probing, o.probeAt = now, false, now.Add(o.probeInterval)
-	o.failedProbeDuration = max(time.Second, v.took)
-	o.breakerOpen.Store(true)
-}
-
-// recordHealthyCall records a healthy call and reports whether it closed the breaker. Only a probe can
-// close the breaker, because other calls began before it opened.
-func (o *origin) recordHealthyCall(v *Visit) (closed bool) {
-	closed = o.breakerOpen.Load()
-	if closed && !v.probe {
-		return false
-	}
-	o.failureStreak.Store(0)
-	o.probing, o.probeScheduled, o.sendFirstProbe = false, false, false
-	o.breakerOpen.Store(false)
-	o.wakeWaiters()
-	return closed
-}
-
-// abandonProbe allows a new probe if the current one did not show whether the origin works.
-func (o *origin) abandonProbe(now time.Time) {
-	o.probing, o.probeAt = false, now.Add(min(probeRetryDelay, o.probeInterval))
+	return o.deferred.next(now, from, deferralSpacing, maxDeferralSpread)
 }
 
 // recordAttemptEnd records the end of an admitted attempt and wakes the waiting attempts.
 func (o *origin) recordAttemptEnd(v *Visit, now time.Time) {
 	if v.probe && !v.conclusive {
-		o.abandonProbe(now)
+		o.abandonProbe(probeRetryDelay, now)
 	}
 	if v.healthy {
 		o.throttled.recordResponse(v.URL)
@@ -221,12 +123,12 @@ func (o *origin) recordAttemptEnd(v *Visit, now time.Time) {
 }
 
 func (o *origin) estimateLatency(now time.Time) time.Duration {
-	return max(o.meanLatency, o.stallDuration(now))
+	return max(o.meanLatency, o.inFlight.idleFor(now))
 }
 
 // isKnownHealthy reports whether the origin has responded before and is neither failing nor stalled.
 func (o *origin) isKnownHealthy(now time.Time) bool {
-	return o.latencySamples > 0 && o.failureStreak.Load() == 0 && o.stallDuration(now) <= max(fastLatency, 2*o.meanLatency)
+	return o.latencySamples > 0 && o.failureStreak.Load() == 0 && o.inFlight.idleFor(now) <= max(fastLatency, 2*o.meanLatency)
 }
 
 // concurrencyLimit returns how many of the account's slots the origin may use: all if it is fast, or a quarter if
@@ -256,7 +158,7 @@ func (o *origin) congestionDeferral(most int, now time.Time) time.Duration {
 	limit := min(max(initialSlotDeferralLimit, now.Sub(o.congestedAt)), maxSlotDeferral)
 	lasts := o.estimateLatency(now)
 	soonest := min(max(minSlotDeferral, lasts), limit/4)
-	after := o.scheduleDeferral(now, now.Add(soonest), lasts/time.Duration(2*most), limit-soonest)
+	after := o.deferred.next(now, now.Add(soonest), lasts/time.Duration(2*most), limit-soonest)
 	if back := now.Add(after + initialSlotDeferralLimit); back.After(o.backlogUntil) {
 		o.backlogUntil = back
 	}

@@ -50,7 +50,7 @@ type Visit struct {
 // Begin records the start of the provider call. Account.Learn records its end.
 func (v *Visit) Begin() {
 	if v.o != nil {
-		v.o.recordCallStart(time.Now())
+		v.o.inFlight.enter(time.Now())
 	}
 }
 
@@ -59,7 +59,7 @@ func (v *Visit) Probes() bool { return v.probe }
 
 // PutOff reports whether the delivery must be deferred, because it was not admitted or its
 // origin's breaker has opened since.
-func (v *Visit) PutOff() bool { return v.after > 0 || v.o != nil && !v.probe && v.o.breakerOpen.Load() }
+func (v *Visit) PutOff() bool { return v.after > 0 || v.o != nil && !v.probe && !v.o.isClosed() }
 
 // Failing reports whether the origin's latest call had failed when PutOffShut checked it.
 func (v *Visit) Failing() bool { return v.failing }
@@ -112,8 +112,7 @@ func (s *origins) registerAttempt(v *Visit, now time.Time) {
 		if len(s.known) >= maxOrigins {
 			return // the origin is tracked only if this call fails
 		}
-		o = &origin{name: v.Origin, createdAt: now}
-		s.known[v.Origin] = o
+		o = s.add(v.Origin)
 	}
 	if v.waits = s.admitOrDefer(o, v, now, true); v.waits || v.admitted {
 		v.o = o
@@ -133,11 +132,12 @@ func (s *origins) admitOrDefer(o *origin, v *Visit, now time.Time, patient bool)
 	case !o.breakerAllows(v, now):
 		v.why, v.after = o.why, o.breakerDeferral(v, now)
 		return false
-	case o.breakerOpen.Load():
+	case !o.isClosed():
 		v.probe = true
-		o.probing, o.probeBegan, o.probeScheduled, o.sendFirstProbe = true, now, false, false
+		o.beginProbe()
+		o.probeBegan, o.probeScheduled, o.sendFirstProbe = now, false, false
 	case o.calls < most:
-	case !patient || o.isKnownHealthy(now) || o.stallDuration(now) >= firstResponseWait:
+	case !patient || o.isKnownHealthy(now) || o.inFlight.idleFor(now) >= firstResponseWait:
 		v.why, v.after = notifier.ReasonDue, o.congestionDeferral(most, now)
 		return false
 	default:
@@ -162,7 +162,7 @@ func (a *Account) Await(v *Visit, has time.Duration) {
 		if v.o.stateChanged == nil {
 			v.o.stateChanged = make(chan struct{})
 		}
-		news, left := v.o.stateChanged, min(firstResponseWait-v.o.stallDuration(now), has-now.Sub(began))
+		news, left := v.o.stateChanged, min(firstResponseWait-v.o.inFlight.idleFor(now), has-now.Sub(began))
 		a.mu.Unlock()
 		select {
 		case <-news:
@@ -213,7 +213,7 @@ func (a *Account) Leave(lane notifier.Priority, v *Visit) {
 	if a.origins != nil && v != nil {
 		now := time.Now()
 		a.origins.unregisterAttempt(v, now)
-		if o := v.o; v.admitted && o != nil && o.learned.isLowered() && now.Sub(o.lastDeferredDue) < initialSlotDeferralLimit {
+		if o := v.o; v.admitted && o != nil && o.learned.isLowered() && now.Sub(o.deferred.lastDue) < initialSlotDeferralLimit {
 			a.due[lane] = now // a deferred delivery can take this call's place before the next poll
 		}
 		a.evictIfIdle(v.o, now)
@@ -272,7 +272,7 @@ func (a *Account) evictIfIdle(o *origin, now time.Time) {
 func (a *Account) recordOriginResult(c *Call, says callHealth, res *channels.Result, now time.Time, told *Verdict) callHealth {
 	v := c.Visit
 	if v.o != nil {
-		v.o.recordCallEnd(now)
+		v.o.inFlight.leave(now)
 	}
 	if says == callInconclusive || says == callHealthy && !c.Left {
 		return callInconclusive // the call did not test the origin
@@ -285,7 +285,12 @@ func (a *Account) recordOriginResult(c *Call, says callHealth, res *channels.Res
 	defer a.mu.Unlock()
 	if v.healthy {
 		a.origins.streakID++
-		told.OriginClosed = v.o != nil && v.o.recordHealthyCall(v)
+		if o := v.o; o != nil {
+			if told.OriginClosed = o.recordResult(says, res.Reason, v.probe, now); told.OriginClosed {
+				o.probeScheduled, o.sendFirstProbe = false, false
+			}
+			o.wakeWaiters()
+		}
 		return says
 	}
 	if says, told.OriginOpened = a.origins.recordFailure(v, res, now); c.Probe {
@@ -305,21 +310,16 @@ func (s *origins) recordFailure(v *Visit, res *channels.Result, now time.Time) (
 			return callFailed, notifier.ReasonNone
 		}
 	}
-	if o.breakerOpen.Load() {
-		if v.probe {
-			o.openBreaker(v, res, s.probeInterval, now)
-		}
-		return callInconclusive, notifier.ReasonNone
-	}
-	if o.streakID != s.streakID {
+	if o.isClosed() && o.streakID != s.streakID {
 		o.streakID, says = s.streakID, callFailed
 	}
-	o.failedAt = now
-	defer o.wakeWaiters()
-	if n := int(o.failureStreak.Add(1)); s.failureThreshold > 0 && n >= s.failureThreshold {
-		o.openBreaker(v, res, s.probeInterval, now)
-		opened = o.why
+	if o.isClosed() || v.probe {
+		o.failedProbeDuration = max(time.Second, v.took)
 	}
+	if o.recordResult(callFailed, res.Reason, v.probe, now) {
+		opened, o.deferred = o.why, stagger{}
+	}
+	o.wakeWaiters()
 	return says, opened
 }
 
@@ -341,9 +341,14 @@ func (s *origins) trackOrigin(name string, now time.Time) *origin {
 		}
 		delete(s.known, oldest.name)
 	}
-	o := &origin{name: name, calledAt: now, createdAt: now}
-	s.known[name] = o
+	o := s.add(name)
+	o.calledAt = now
 	return o
+}
+
+func (s *origins) add(name string) *origin {
+	s.known[name] = &origin{name: name, breaker: breaker{failureThreshold: s.failureThreshold, probeEvery: s.probeInterval, maxProbeEvery: maxProbeInterval}}
+	return s.known[name]
 }
 
 // totalOriginOutage returns the reason and start of an outage in which every active origin's
@@ -355,7 +360,7 @@ func (a *Account) totalOriginOutage(now time.Time) (why notifier.Reason, since t
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if o := a.origins.findTotalOutage(now); o != nil {
-		return o.why, o.since
+		return o.why, o.openedAt
 	}
 	return notifier.ReasonNone, time.Time{}
 }
@@ -367,18 +372,18 @@ func (s *origins) findTotalOutage(now time.Time) (last *origin) {
 	called := false
 	for _, o := range s.known {
 		recent := o.calls > 0 || now.Sub(o.calledAt) < activeOriginWindow
-		if !o.breakerOpen.Load() {
+		if o.isClosed() {
 			if recent {
 				return nil
 			}
 			continue
 		}
 		called = called || recent
-		if last == nil || o.since.After(last.since) {
+		if last == nil || o.openedAt.After(last.openedAt) {
 			last = o
 		}
 	}
-	wellByShut := s.known[s.lastHealthyOrigin] != nil && s.known[s.lastHealthyOrigin].breakerOpen.Load()
+	wellByShut := s.known[s.lastHealthyOrigin] != nil && !s.known[s.lastHealthyOrigin].isClosed()
 	switch {
 	case now.Sub(s.otherHealthyAt) < activeOriginWindow, now.Sub(s.lastHealthyAt) < activeOriginWindow && !wellByShut:
 		return nil

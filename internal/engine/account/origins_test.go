@@ -331,8 +331,8 @@ func TestOrigins_RememberLittle(t *testing.T) {
 			time.Sleep(maxSlotDeferral + initialSlotDeferralLimit) // deferred deliveries never return here
 			synctest.Wait()
 			for name, o := range a.origins.known {
-				if o.calls != 0 || o.probing || o.failureStreak.Load() == 0 {
-					t.Errorf("%s: %d calls, probing %v, %d failures", name, o.calls, o.probing, o.failureStreak.Load())
+				if o.calls != 0 || o.isProbing() || o.failureStreak.Load() == 0 {
+					t.Errorf("%s: %d calls, probing %v, %d failures", name, o.calls, o.isProbing(), o.failureStreak.Load())
 				}
 			}
 		})

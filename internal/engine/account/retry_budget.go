@@ -1,7 +1,6 @@
 package account
 
 import (
-	"math/rand/v2"
 	"sync"
 	"time"
 )
@@ -41,8 +40,7 @@ type budget struct {
 	// floorTokens is the unused budgetFloor allowance, last updated at refilledAt.
 	floorTokens float64
 	refilledAt  time.Time
-	// lastDeferredDue is when the last deferred retry is due.
-	lastDeferredDue time.Time
+	deferred    stagger
 }
 
 func (b *budget) countFirstAttempt(now time.Time) {
@@ -71,17 +69,8 @@ func (b *budget) spendRetry(now time.Time) (putOff time.Duration, ok bool) {
 	case b.floorTokens >= 1:
 		b.floorTokens--
 	default:
-		rate := max(budgetFloor, allowed/budgetWindow)
-		if b.lastDeferredDue.Before(now) {
-			b.lastDeferredDue = now
-		}
-		b.lastDeferredDue = b.lastDeferredDue.Add(time.Duration(float64(time.Second) / rate))
-		if putOff = b.lastDeferredDue.Sub(now); putOff > maxBudgetDeferral {
-			// The backlog is too long to schedule in order, so choose a random delay.
-			b.lastDeferredDue = now.Add(maxBudgetDeferral)
-			putOff = maxBudgetDeferral/2 + rand.N(maxBudgetDeferral/2)
-		}
-		return putOff, false
+		apart := time.Duration(float64(time.Second) / max(budgetFloor, allowed/budgetWindow))
+		return b.deferred.next(now, now.Add(apart), apart, maxBudgetDeferral-apart), false
 	}
 	b.retries[b.newestSecond%budgetWindow]++
 	b.retry++
@@ -104,7 +93,7 @@ func (b *budget) isIdle(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.advanceWindow(now)
-	return b.retry == 0 && b.floorTokens >= budgetBurst && !b.lastDeferredDue.After(now)
+	return b.retry == 0 && b.floorTokens >= budgetBurst && !b.deferred.lastDue.After(now)
 }
 
 // advanceWindow drops old counts and replenishes b.floorTokens.

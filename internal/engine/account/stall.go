@@ -178,16 +178,21 @@ func (p *pendingCalls) leave(now time.Time) int {
 	return int(p.count.Add(-1))
 }
 
+// idleFor returns how long calls have been in the phase without any of them leaving it.
+func (p *pendingCalls) idleFor(now time.Time) time.Duration {
+	if p.count.Load() == 0 {
+		return 0
+	}
+	return now.Sub(p.movedAt.load())
+}
+
 // stuckSince returns when a call last left the phase, if that was stallAfter ago and at least n calls remain in it.
 // Otherwise it returns zero.
 func (p *pendingCalls) stuckSince(n int, now time.Time) time.Time {
-	if int(p.count.Load()) < max(n, 1) || p.overtaken.Load() {
+	if int(p.count.Load()) < n || p.overtaken.Load() || p.idleFor(now) < stallAfter {
 		return time.Time{}
 	}
-	if t := p.movedAt.load(); now.Sub(t) >= stallAfter {
-		return t
-	}
-	return time.Time{}
+	return p.movedAt.load()
 }
 
 // atomicTime is a time that is stored without a lock or an allocation, and keeps its monotonic clock reading.

@@ -147,7 +147,7 @@ func (w *work) spendRetryBudget() bool {
 func (w *work) updateAccount(res *channels.Result) {
 	call := account.Call{
 		Delivery: w.lease.ID, Began: w.callStart, First: w.lease.Tries == 0, Probe: w.probe,
-		FailedBefore: w.onBackup.failures > 0 || w.primary == nil && w.lease.Fails > 0,
+		FailedBefore: w.onBackup.Failures > 0 || w.primary == nil && w.lease.Fails > 0,
 		Visit:        &w.visit, Left: w.gatePass.Load() != nil || w.guard.Answer() != nil,
 	}
 	if res.Outcome != notifier.OutcomeSent {

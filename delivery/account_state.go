@@ -19,7 +19,7 @@ func (e *Engine) checkStalls() {
 			a.log.Info("account is no longer stalled")
 		}
 		if a.loggedStall = stalled; stalled {
-			a.FailOverIfStalled(now)
+			a.Failover.TripIfStalled(now)
 		}
 	}
 }
@@ -78,7 +78,7 @@ func (c accountCollector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(limitDesc, prometheus.GaugeValue, float64(limit), string(key.Channel), key.Name)
 		ch <- prometheus.MustNewConstMetric(stalledDesc, prometheus.GaugeValue, gaugeValue(a.Stalled(time.Now())), string(key.Channel), key.Name)
 		if a.backup != nil {
-			ch <- prometheus.MustNewConstMetric(failoverDesc, prometheus.GaugeValue, gaugeValue(a.FailedOver(time.Now())), string(key.Channel), key.Name, a.backup.key.Name)
+			ch <- prometheus.MustNewConstMetric(failoverDesc, prometheus.GaugeValue, gaugeValue(a.Failover.Active()), string(key.Channel), key.Name, a.backup.key.Name)
 		}
 	}
 }

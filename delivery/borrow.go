@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/corrupt"
@@ -32,11 +34,19 @@ var (
 	errPrimaryFirst = errors.New("the delivery has failed on the backup, so its own account tries next")
 )
 
-// backupRecord summarizes a delivery's earlier attempts through the backup.
-type backupRecord struct {
-	failures int
-	// failedAt is the local time of the last failure, or zero unless that was the delivery's latest call.
-	failedAt time.Time
+// decideFailover returns what to do with a delivery of an account that is failed over. obstacle is the
+// result of checkBorrowable. forProbe is true if the account that has leased it is choosing a probe.
+func (w *work) decideFailover(f *account.Failover, forProbe bool, obstacle error) account.Action {
+	return f.Decide(account.Candidate{
+		ForProbe: forProbe, Blocked: obstacle != nil, Lasting: errors.Is(obstacle, errPrimaryOnly) || w.waitsForResume(obstacle),
+		MayResend: w.mayResend(), HadUnknown: w.lease.Maybe > 0, LastChance: w.isLastChance(), OnBackup: w.onBackup,
+	}, time.Now())
+}
+
+// waitsForResume reports whether the end of a pause releases the delivery. A hop is excluded, because
+// waiting as paused would stop its route's timer.
+func (w *work) waitsForResume(obstacle error) bool {
+	return errors.Is(obstacle, errPaused) && w.lease.Terms.Hop == 0
 }
 
 // returnUnborrowable requeues the borrowed deliveries that only their primary may send, and returns
@@ -50,14 +60,12 @@ func returnUnborrowable(attempts []*work) []*work {
 		}
 		checks.Go(func() {
 			err := w.checkBorrowable(w.account)
-			if at := w.onBackup.failedAt; err == nil && w.mayResend() && !at.IsZero() && !w.primary.BackupMayRetry(at, w.isLastChance(), time.Now()) {
-				err = errPrimaryFirst
-			}
-			if err != nil && !errors.Is(err, corrupt.Err) { // the attempt ends a delivery with corrupt attachments
+			action := w.decideFailover(w.primary.Failover, false, err)
+			if action != account.ActionSendOnBackup && !errors.Is(err, corrupt.Err) { // the attempt ends a delivery with corrupt attachments
 				if log := w.primary.log; log.Enabled(context.Background(), slog.LevelDebug) { // redacting costs as much as requeuing
-					log.Debug("delivery waits for its own account", "delivery", w.lease.ID.String(), "err", stats.RedactError(err, w.lease.Address))
+					log.Debug("delivery waits for its own account", "delivery", w.lease.ID.String(), "err", stats.RedactError(cmp.Or(err, errPrimaryFirst), w.lease.Address))
 				}
-				w.requeue(w.waitForPrimary(err))
+				w.requeue(w.waitForPrimary(action, err))
 				attempts[i] = nil
 			}
 		})
@@ -113,7 +121,7 @@ func (w *work) checkBorrowable(backup *liveAccount) error {
 // readBackupRecord sets w.onBackup from the delivery's recorded attempts, which survive a restart and are the same on
 // every node. It returns errPrimaryOnly if the backup has rejected the delivery.
 func (w *work) readBackupRecord(ctx context.Context, backup *liveAccount) error {
-	if w.onBackup = (backupRecord{}); w.lease.Fails == 0 {
+	if w.onBackup = (account.BackupRecord{}); w.lease.Fails == 0 {
 		return nil
 	}
 	_, state, err := w.e.ledger.Delivery(ctx, w.lease.ID)
@@ -124,12 +132,12 @@ func (w *work) readBackupRecord(ctx context.Context, backup *liveAccount) error 
 		switch {
 		case a.Late || a.FinishedAt == nil || !wasCall(a.Reason):
 		case a.Account != backup.key.Name:
-			w.onBackup.failedAt = time.Time{}
+			w.onBackup.FailedAt = time.Time{}
 		case a.Outcome == notifier.OutcomeRejected.String():
 			return fmt.Errorf("%w: the backup has rejected it", errPrimaryOnly)
 		default:
-			w.onBackup.failures++
-			w.onBackup.failedAt = w.e.ledger.Clock.ToLocal(*a.FinishedAt)
+			w.onBackup.Failures++
+			w.onBackup.FailedAt = w.e.ledger.Clock.ToLocal(*a.FinishedAt)
 		}
 	}
 	return nil
@@ -146,21 +154,20 @@ func isTiedToAccount(d *notifier.Delivery) bool {
 	return d.Terms.KeyWindow > 0 || d.Address.Account != ""
 }
 
-// waitForPrimary returns how to requeue a borrowed delivery that the backup cannot send. If that will not change soon,
-// the delivery is parked. Otherwise its delay grows with its age, because each such round costs two ledger writes.
-func (w *work) waitForPrimary(cause error) notifier.Return {
+// waitForPrimary returns how to requeue a borrowed delivery that the backup cannot send. Unless it is parked,
+// its delay grows with its age, because each such round costs two ledger writes.
+func (w *work) waitForPrimary(action account.Action, obstacle error) notifier.Return {
 	l, now := w.lease, time.Now()
 	delay := min(l.LeasedAt.Sub(l.SendAt)/4, l.ExpiresAt.Sub(l.LeasedAt)/2, maxPrimaryWait)
-	r := notifier.Return{Reason: notifier.ReasonBreaker, After: max(delay, minPrimaryWait), Park: errors.Is(cause, errPrimaryOnly)}
+	r := notifier.Return{Reason: notifier.ReasonBreaker, After: max(delay, minPrimaryWait), Park: action == account.ActionPark}
 	if reason, _ := w.primary.ShutBy(now); reason == notifier.ReasonBadCredentials {
 		r.Reason = reason
 	}
 	switch probe := w.primary.UntilProbe(now); {
-	case errors.Is(cause, errPrimaryFirst) && probe > 0:
+	case obstacle == nil && probe > 0: // the primary's next probe is its turn
 		r.After = min(r.After, probe)
-	case errors.Is(cause, errPaused) && l.Terms.Hop == 0:
-		// The end of the pause releases it too. A hop is excluded, because this reason would stop its route's timer.
-		r.Reason, r.Park = notifier.ReasonPaused, true
+	case w.waitsForResume(obstacle):
+		r.Reason = notifier.ReasonPaused
 	}
 	return r
 }
@@ -168,7 +175,7 @@ func (w *work) waitForPrimary(cause error) notifier.Return {
 // leaveToPrimary requeues a send_first delivery that the backup has rejected. The rejection may only reflect the backup's
 // settings, such as its permitted countries, so it does not count towards max_attempts.
 func (w *work) leaveToPrimary(a notifier.Attempt) {
-	r := w.waitForPrimary(errPrimaryOnly)
+	r := w.waitForPrimary(account.ActionPark, errPrimaryOnly)
 	r.Fail, r.Record, r.Attempt = true, true, a
 	w.requeueAfterCall(r)
 }
@@ -185,17 +192,11 @@ func (w *work) isLastChance() bool {
 	return state != notifier.StatePending
 }
 
-// isSavedForBackup reports whether a probe candidate should be left to the backup. That protects a delivery that already
-// has an unknown outcome, whose max_unknown the probes would use up, and most of those that a failed probe would lose.
+// isSavedForBackup reports whether a probe candidate should be left to the backup. It reads the ledger only if that matters.
 func (w *work) isSavedForBackup() bool {
 	a := w.account
-	if !a.BackupWorks(time.Now()) || w.lease.Maybe == 0 && (w.mayResend() || a.AllowsRiskyProbe()) || w.checkBorrowable(a.backup) != nil {
-		return false
-	}
-	if w.mayResend() {
-		return w.onBackup.failedAt.IsZero()
-	}
-	return w.onBackup.failures < 2 // one failure, such as greylisting, does not justify the risk
+	return w.decideFailover(a.Failover, true, nil) != account.ActionProbe &&
+		w.decideFailover(a.Failover, true, w.checkBorrowable(a.backup)) != account.ActionProbe
 }
 
 // spaceRiskyProbes updates the primary's count of deliveries between probes that can lose their message.
@@ -203,9 +204,9 @@ func (w *work) spaceRiskyProbes(res *channels.Result) {
 	switch {
 	case w.mayResend() || res.Outcome == notifier.OutcomeNotSent:
 	case w.primary != nil:
-		w.primary.RecordSparedProbe()
+		w.primary.Failover.RecordSparedProbe()
 	case w.probe && (res.Outcome == notifier.OutcomeUnknown || res.NotFinal):
-		w.account.RecordLostProbe()
+		w.account.Failover.RecordLostProbe()
 	}
 }
 
@@ -214,7 +215,7 @@ const maxStallBackoff = 10 * time.Second
 
 // shortenBackoff returns the delay after a failed call, which is shorter than the policy's if another account can help.
 func (w *work) shortenBackoff(delay time.Duration, outcome notifier.Outcome) time.Duration {
-	hasBackup := w.primary == nil && w.account.CanFailOver() && !isTiedToAccount(&w.lease.Delivery)
+	hasBackup := w.primary == nil && w.account.Failover.Enabled() && !isTiedToAccount(&w.lease.Delivery)
 	switch blocked := !w.account.MayCall(false, time.Now()); {
 	case outcome == notifier.OutcomeNotSent && blocked && (hasBackup || w.primary != nil):
 		return 0

@@ -38,7 +38,7 @@ func linkBackups(cfg *Config, accounts map[account.Key]*liveAccount) error {
 			backup := accounts[account.Key{Channel: ch, Name: a.Failover.To}]
 			primary.backup, backup.primaries, backup.turns = backup, append(backup.primaries, primary), map[notifier.Priority]int{}
 			primary.SetBackup(a.Failover.To, backup.Account)
-			primary.ForceFailover(a.Failover.Force)
+			primary.Failover.Force(a.Failover.Force)
 		}
 	}
 	return nil
@@ -47,7 +47,7 @@ func linkBackups(cfg *Config, accounts map[account.Key]*liveAccount) error {
 // ForceFailover changes Failover.Force of an account. It has no effect on an account without a backup.
 func (e *Engine) ForceFailover(ch notifier.Channel, name string, force bool) {
 	if a := e.accounts[account.Key{Channel: ch, Name: name}]; a != nil && a.backup != nil {
-		a.ForceFailover(force)
+		a.Failover.Force(force)
 	}
 }
 
@@ -62,7 +62,7 @@ func (e *Engine) updateFailovers(ctx context.Context) bool {
 		}
 		// After an error, keep the previous state. The poll reports an unavailable ledger.
 		if allowed, err := check(); err == nil {
-			a.EnableFailover(allowed)
+			a.Failover.Enable(allowed)
 			ok = allowed
 		}
 		view := a.View(time.Now())
@@ -83,8 +83,8 @@ func (e *Engine) leaseAsBackup(a *liveAccount, slots account.Slots) (attempts []
 	now, sources := time.Now(), []*liveAccount{a}
 	for _, primary := range a.primaries {
 		switch {
-		case !primary.FailedOver(now) || primary.Paused():
-		case primary.AwaitsProbe(slots.Lane, now):
+		case !primary.Failover.Active() || primary.Paused():
+		case primary.ProbeImminent(slots.Lane, now):
 			a.DueAt(slots.Lane, now.Add(probeYield))
 		default:
 			sources = append(sources, primary)

@@ -21,7 +21,7 @@ func (e *Engine) unpark(ctx context.Context, a *liveAccount, lane notifier.Lane)
 		return
 	case a.ProbeDue(now):
 		limit = unparkedProbes
-	case a.FailedOver(now):
+	case a.Failover.Active():
 		return
 	}
 	n, err := e.ledger.Unpark(ctx, lane, limit)

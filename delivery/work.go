@@ -56,7 +56,7 @@ type work struct {
 	// countsTowardStall is true if the call failed in a way that stalls the account if it continues.
 	countsTowardStall bool
 	// onBackup is set by checkBorrowable.
-	onBackup backupRecord
+	onBackup account.BackupRecord
 	// unusedCandidate is true if the delivery was leased to test a failing provider, but another
 	// was chosen for the test. It is requeued even if the provider has recovered since, so that
 	// deliveries with a higher priority are sent first.

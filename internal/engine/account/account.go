@@ -69,8 +69,8 @@ type Account struct {
 	refusals refusals
 	brake    brake
 	rates    Rates
-	// failover is nil if the account has no backup.
-	failover *failover
+	// Failover is nil if the account has no backup.
+	Failover *Failover
 
 	mu sync.Mutex
 	// learned lowers the concurrency limit to what the provider accepts.
@@ -130,7 +130,7 @@ func (a *Account) Paused() bool { return a.paused.Load() }
 // MayCall reports whether throttling, the circuit breaker and a forced failover allow a call now.
 // If probe is true, the breaker is not checked.
 func (a *Account) MayCall(probe bool, now time.Time) bool {
-	return a.throttle.timeRemaining(now) <= 0 && !a.isForced() && (probe || a.breaker.isClosed())
+	return a.throttle.timeRemaining(now) <= 0 && !a.Failover.isForced() && (probe || a.breaker.isClosed())
 }
 
 func (a *Account) isBlocked(now time.Time) bool { return !a.MayCall(false, now) }
@@ -145,4 +145,15 @@ func (a *Account) ShutBy(now time.Time) (why notifier.Reason, until time.Time) {
 		return notifier.ReasonThrottled, now.Add(left)
 	}
 	return notifier.ReasonNone, time.Time{}
+}
+
+// WaitReason is like ShutBy, but describes the backup while the account is failed over.
+func (a *Account) WaitReason(now time.Time) (why notifier.Reason, until time.Time) {
+	switch {
+	case !a.Failover.Active():
+		return a.ShutBy(now)
+	case a.Failover.backup.Paused():
+		return notifier.ReasonPaused, time.Time{}
+	}
+	return a.Failover.backup.ShutBy(now)
 }

@@ -90,10 +90,10 @@ func (b *breaker) probeInterval() time.Duration {
 	return b.probeEvery
 }
 
-func (b *breaker) lastOpenedAt() time.Time {
+func (b *breaker) times() (openedAt, failedAt time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.openedAt
+	return b.openedAt, b.failedAt
 }
 
 // checkAdmission reports whether the breaker allows all deliveries or only a trial delivery (a probe). If it

@@ -77,7 +77,7 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 	if res.AccountWide && res.Outcome == notifier.OutcomeNotSent && a.throttle.suspendCalls(res.RetryAfter, now) {
 		v.Throttled = a.throttle.timeRemaining(now)
 	}
-	says, p := classify(&c, res).effects(&c, res, a.CanFailOver())
+	says, p := classify(&c, res).effects(&c, res, a.Failover.Enabled())
 	v.CountsTowardStall = a.stall.record(&c, res, p, now)
 	if a.origins != nil && c.Visit != nil {
 		says = a.recordOriginResult(&c, says, res, now, &v)
@@ -90,11 +90,11 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 		v.Opened = a.breaker.openReason()
 		v.Closed = v.Opened == notifier.ReasonNone
 	}
-	if v.Closed && a.failover != nil {
-		a.failover.resetLostProbes()
+	if v.Closed && a.Failover != nil {
+		a.Failover.setProbeSpacing(0)
 	}
 	if v.Opened != notifier.ReasonNone || v.Throttled > 0 {
-		a.offerDueLanes(now)
+		a.Failover.offerDueLanes()
 	}
 	switch res.Outcome {
 	case notifier.OutcomeSent, notifier.OutcomeRejected, notifier.OutcomeInvalidAddress:

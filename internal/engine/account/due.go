@@ -19,8 +19,8 @@ func (a *Account) DueAt(lane notifier.Priority, t time.Time) {
 	if !ok || t.Before(known) {
 		a.wake()
 	}
-	if a.failover != nil && a.FailedOver(time.Now()) {
-		a.failover.backup.DueAt(lane, t)
+	if a.Failover.Active() {
+		a.Failover.backup.DueAt(lane, t)
 	}
 }
 

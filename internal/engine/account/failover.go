@@ -16,16 +16,12 @@ import (
 // The backup's limits apply to those attempts. Each process decides on its own, which is safe
 // because the ledger leases a delivery to one worker at a time.
 
-const (
-	// maxProbeSpacing limits how many deliveries go to the backup between two probes that can lose their message.
-	maxProbeSpacing = 1024
-	// maxProbeTokenWait is the longest wait for a rate limit token for which a probe still counts as imminent.
-	maxProbeTokenWait = 100 * time.Millisecond
-)
+// maxProbeSpacing limits how many deliveries go to the backup between two probes that can lose their message.
+const maxProbeSpacing = 1024
 
-// failover links an account to its backup.
-type failover struct {
-	backup          *Account
+// Failover links an account to its backup. A nil *Failover, that of an account without a backup, never fails over.
+type Failover struct {
+	primary, backup *Account
 	name            string
 	enabled, forced atomic.Bool
 	// With little traffic, every message would be a probe, and each one that cannot be resent could be lost.
@@ -34,57 +30,9 @@ type failover struct {
 	probeSpacing, untilRiskyProbe atomic.Int32
 }
 
-func (f *failover) resetLostProbes() {
-	f.probeSpacing.Store(0)
-	f.untilRiskyProbe.Store(0)
-}
-
-// RecordLostProbe records that a probe may have lost a message that cannot be resent.
-func (a *Account) RecordLostProbe() {
-	if f := a.failover; f != nil {
-		f.probeSpacing.Store(min(max(2*f.probeSpacing.Load(), 2), maxProbeSpacing))
-		f.untilRiskyProbe.Store(f.probeSpacing.Load())
-	}
-}
-
-// RecordSparedProbe records that the backup has finished a delivery that could have been lost as a probe.
-func (a *Account) RecordSparedProbe() {
-	if a.failover.untilRiskyProbe.Load() > 0 {
-		a.failover.untilRiskyProbe.Add(-1)
-	}
-}
-
-// AllowsRiskyProbe reports whether a message that cannot be resent may be a probe although the backup could send it.
-func (a *Account) AllowsRiskyProbe() bool { return a.failover.untilRiskyProbe.Load() <= 0 }
-
-// BackupWorks reports whether the account has a backup that can send now.
-func (a *Account) BackupWorks(now time.Time) bool {
-	if !a.CanFailOver() {
-		return false
-	}
-	b := a.failover.backup
-	return !b.Paused() && b.MayCall(false, now) && !b.Stalled(now)
-}
-
-// BackupMayRetry reports whether the backup may retry a delivery that failed on it at the given local time. The
-// account, which may have recovered, gets its turn first. lastChance is true if one more failure could end the delivery.
-func (a *Account) BackupMayRetry(failedAt time.Time, lastChance bool, now time.Time) bool {
-	a.breaker.mu.Lock()
-	failedSince := a.breaker.failedAt.After(failedAt)
-	a.breaker.mu.Unlock()
-	switch {
-	case failedSince || a.isForced():
-		return true
-	case lastChance && !a.Stalled(now):
-		return false
-	}
-	return now.Sub(failedAt) >= a.breaker.probeInterval() || a.failover.backup.stall.sentAt.load().After(failedAt)
-}
-
-// UntilProbe returns the time until the account's next probe, or zero if none is scheduled.
-func (a *Account) UntilProbe(now time.Time) time.Duration {
-	_, _, sleep := a.breaker.checkAdmission(now)
-	return sleep
+// SetBackup gives the account a backup with the given name, initially disabled. Call it before the account is used.
+func (a *Account) SetBackup(name string, backup *Account) {
+	a.Failover = &Failover{primary: a, backup: backup, name: name}
 }
 
 // SupportsFailover reports whether a channel's addresses are valid with any provider.
@@ -113,68 +61,148 @@ func CheckBackup(ch notifier.Channel, primary string, backupOf map[string]string
 	return nil
 }
 
-// SetBackup gives the account a backup with the given name. Call it before the account is used.
-// The account does not fail over until EnableFailover is called.
-func (a *Account) SetBackup(name string, backup *Account) {
-	a.failover = &failover{backup: backup, name: name}
-}
+// Enable sets whether the account may fail over.
+func (f *Failover) Enable(enabled bool) { f.set(&f.enabled, enabled) }
 
-// EnableFailover sets whether an account with a backup may fail over.
-func (a *Account) EnableFailover(enabled bool) { a.setFailoverFlag(&a.failover.enabled, enabled) }
+// Force sets whether the account fails over regardless of its health.
+func (f *Failover) Force(forced bool) { f.set(&f.forced, forced) }
 
-// ForceFailover sets whether an account with a backup fails over regardless of its health.
-func (a *Account) ForceFailover(forced bool) { a.setFailoverFlag(&a.failover.forced, forced) }
-
-func (a *Account) setFailoverFlag(flag *atomic.Bool, value bool) {
+func (f *Failover) set(flag *atomic.Bool, value bool) {
 	if flag.Swap(value) != value {
-		a.offerDueLanes(time.Now())
-		a.wake()
+		f.offerDueLanes()
+		f.primary.wake()
 	}
 }
 
-// CanFailOver reports whether the account has a backup and failover is enabled.
-func (a *Account) CanFailOver() bool { return a.failover != nil && a.failover.enabled.Load() }
+// Enabled reports whether the account has a backup and may fail over to it.
+func (f *Failover) Enabled() bool { return f != nil && f.enabled.Load() }
 
-func (a *Account) isForced() bool { return a.CanFailOver() && a.failover.forced.Load() }
+func (f *Failover) isForced() bool { return f.Enabled() && f.forced.Load() }
 
-// FailedOver reports whether the account's deliveries go to its backup.
-func (a *Account) FailedOver(now time.Time) bool {
-	return a.CanFailOver() && (a.failover.forced.Load() || a.breaker.currentState() != BreakerClosed)
+// Active reports whether the account's deliveries go to its backup.
+func (f *Failover) Active() bool {
+	return f.Enabled() && (f.forced.Load() || !f.primary.breaker.isClosed())
+}
+
+// BackupWorks reports whether the account has a backup that can send now.
+func (f *Failover) BackupWorks(now time.Time) bool {
+	return f.Enabled() && !f.backup.Paused() && f.backup.MayCall(false, now) && !f.backup.Stalled(now)
+}
+
+// TripIfStalled opens the circuit breaker of a stalled account. Call it periodically, because a stall can
+// begin without any call ending.
+func (f *Failover) TripIfStalled(now time.Time) {
+	if !f.Enabled() {
+		return
+	}
+	if since, local := f.primary.stalledSince(now); !since.IsZero() && !(local && f.primary.sharesLedger) && f.primary.breaker.trip(now) {
+		f.offerDueLanes()
+	}
 }
 
 // offerDueLanes tells the backup which lanes have deliveries, if the account is failed over.
-func (a *Account) offerDueLanes(now time.Time) {
-	if !a.FailedOver(now) {
+func (f *Failover) offerDueLanes() {
+	if !f.Active() {
 		return
 	}
-	a.mu.Lock()
-	due := maps.Clone(a.due)
-	a.mu.Unlock()
+	f.primary.mu.Lock()
+	due := maps.Clone(f.primary.due)
+	f.primary.mu.Unlock()
 	for lane, t := range due {
-		a.failover.backup.DueAt(lane, t)
+		f.backup.DueAt(lane, t)
 	}
 }
 
-// AwaitsProbe reports whether the account's dispatcher is about to choose a probe from the lane. The
-// backup must wait for that, or it could take every delivery and the breaker would never close.
-func (a *Account) AwaitsProbe(lane notifier.Priority, now time.Time) bool {
-	if !a.ProbeDue(now) {
-		return false
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	hasToken := a.rateLimit == nil || a.rateLimit.timeUntilTokens(notifier.PriorityHigh, now) <= maxProbeTokenWait
-	return a.choosingProbe || hasToken && a.isDue(lane, now) && a.unusedSlots() > 0
+func (f *Failover) setProbeSpacing(n int32) {
+	f.probeSpacing.Store(n)
+	f.untilRiskyProbe.Store(n)
 }
 
-// WaitReason returns why the deliveries in the account's lanes cannot be sent, and until when. It is
-// like ShutBy, but describes the backup while the account is failed over.
-func (a *Account) WaitReason(now time.Time) (why notifier.Reason, until time.Time) {
+// RecordLostProbe records that a probe may have lost a message that cannot be resent.
+func (f *Failover) RecordLostProbe() {
+	if f != nil {
+		f.setProbeSpacing(min(max(2*f.probeSpacing.Load(), 2), maxProbeSpacing))
+	}
+}
+
+// RecordSparedProbe records that the backup has finished a delivery that could have been lost as a probe.
+func (f *Failover) RecordSparedProbe() {
+	if f.untilRiskyProbe.Load() > 0 {
+		f.untilRiskyProbe.Add(-1)
+	}
+}
+
+// Action is what happens to a delivery of an account that is failed over.
+type Action uint8
+
+// A delivery that waits is requeued briefly. A parked one is requeued until its own account works.
+const (
+	ActionSendOnBackup Action = iota
+	ActionProbe
+	ActionWait
+	ActionPark
+)
+
+// Candidate describes a delivery that the backup has leased or, if ForProbe is true, that may probe its own account.
+type Candidate struct {
+	ForProbe bool
+	// Blocked is true if the backup must not send the delivery. Lasting is true if that will not change soon.
+	Blocked, Lasting bool
+	// MayResend is true if an unknown outcome is retried, HadUnknown if there has been one, and LastChance if
+	// one more would end the delivery.
+	MayResend, HadUnknown, LastChance bool
+	OnBackup                          BackupRecord
+}
+
+// BackupRecord summarizes a delivery's earlier attempts through the backup.
+type BackupRecord struct {
+	Failures int
+	// FailedAt is the local time of the last failure, or zero unless that was the delivery's latest call.
+	FailedAt time.Time
+}
+
+// failoverState is a snapshot of a primary and its backup.
+type failoverState struct {
+	forced, primaryStalled, backupWorks, riskyProbeDue bool
+	primaryFailedAt, backupSentAt, probeIntervalAgo    time.Time
+}
+
+// Decide returns what to do with a delivery now.
+func (f *Failover) Decide(c Candidate, now time.Time) Action {
+	var s failoverState
+	if f != nil {
+		b := &f.primary.breaker
+		s = failoverState{
+			forced: f.isForced(), primaryStalled: f.primary.Stalled(now), backupWorks: f.BackupWorks(now), riskyProbeDue: f.untilRiskyProbe.Load() <= 0,
+			backupSentAt: f.backup.stall.sentAt.load(), probeIntervalAgo: now.Add(-b.probeInterval()),
+		}
+		_, s.primaryFailedAt = b.times()
+	}
+	return decide(c, s)
+}
+
+func decide(c Candidate, s failoverState) Action {
+	failedAt := c.OnBackup.FailedAt
+	retriesBackup := c.MayResend && !failedAt.IsZero()
+	if c.ForProbe {
+		// The backup keeps a delivery whose max_unknown the probes would use up, and most of those that a failed
+		// probe would lose. One failure on the backup, such as greylisting, does not justify that loss.
+		expendable := !c.HadUnknown && (c.MayResend || s.riskyProbeDue)
+		if expendable || !s.backupWorks || c.Blocked || retriesBackup || !c.MayResend && c.OnBackup.Failures > 1 {
+			return ActionProbe
+		}
+		return ActionSendOnBackup
+	}
+	// After a failure on the backup, the primary, which may have recovered, gets its turn first.
 	switch {
-	case !a.FailedOver(now):
-		return a.ShutBy(now)
-	case a.failover.backup.Paused():
-		return notifier.ReasonPaused, time.Time{}
+	case c.Lasting:
+		return ActionPark
+	case c.Blocked:
+	case !retriesBackup, s.forced, s.primaryFailedAt.After(failedAt):
+		return ActionSendOnBackup
+	case c.LastChance && !s.primaryStalled:
+	case !failedAt.After(s.probeIntervalAgo), s.backupSentAt.After(failedAt):
+		return ActionSendOnBackup
 	}
-	return a.failover.backup.ShutBy(now)
+	return ActionWait
 }

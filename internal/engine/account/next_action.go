@@ -28,7 +28,7 @@ const untilWoken = time.Duration(math.MaxInt64)
 // Next returns the dispatcher's next action.
 func (a *Account) Next() Next {
 	now := time.Now()
-	if a.isForced() {
+	if a.Failover.isForced() {
 		return Next{Sleep: untilWoken}
 	}
 	if left := a.throttle.timeRemaining(now); left > 0 {

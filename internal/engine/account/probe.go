@@ -80,6 +80,27 @@ func (a *Account) ProbeDue(now time.Time) bool {
 	return probe && a.MayCall(true, now)
 }
 
+// maxProbeTokenWait is the longest wait for a rate limit token for which a probe still counts as imminent.
+const maxProbeTokenWait = 100 * time.Millisecond
+
+// ProbeImminent reports whether the account's dispatcher is about to choose a probe from the lane. Its
+// backup must wait for that, or it could take every delivery and the breaker would never close.
+func (a *Account) ProbeImminent(lane notifier.Priority, now time.Time) bool {
+	if !a.ProbeDue(now) {
+		return false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	hasToken := a.rateLimit == nil || a.rateLimit.timeUntilTokens(notifier.PriorityHigh, now) <= maxProbeTokenWait
+	return a.choosingProbe || hasToken && a.isDue(lane, now) && a.unusedSlots() > 0
+}
+
+// UntilProbe returns the time until the account's next probe, or zero if none is scheduled.
+func (a *Account) UntilProbe(now time.Time) time.Duration {
+	_, _, sleep := a.breaker.checkAdmission(now)
+	return sleep
+}
+
 // ProbesCanLoseMessages reports whether the account's last failure left the fate of its message open.
 // The next probe could then lose a claim_first message too.
 func (a *Account) ProbesCanLoseMessages() bool {

@@ -65,8 +65,8 @@ func (a *Account) availableSlots(lane notifier.Priority, now time.Time) int {
 // CouldLease reports whether the account has a free slot and is neither paused nor blocked. While
 // the account is failed over, it describes the backup.
 func (a *Account) CouldLease() bool {
-	if a.FailedOver(time.Now()) {
-		return !a.paused.Load() && a.failover.backup.CouldLease()
+	if a.Failover.Active() {
+		return !a.paused.Load() && a.Failover.backup.CouldLease()
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

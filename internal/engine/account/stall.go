@@ -123,15 +123,6 @@ func (a *Account) Stalled(now time.Time) bool {
 	return !since.IsZero()
 }
 
-// FailOverIfStalled opens the circuit breaker of a stalled account that has a backup. Call it periodically,
-// because a stall can begin without any call ending.
-func (a *Account) FailOverIfStalled(now time.Time) {
-	since, local := a.stalledSince(now)
-	if a.CanFailOver() && !since.IsZero() && !(local && a.sharesLedger) && a.breaker.trip(now) {
-		a.offerDueLanes(now)
-	}
-}
-
 // lastResponse describes the provider's response to the latest failed call.
 func (a *Account) lastResponse(now time.Time) string {
 	if !a.hungSince(now).IsZero() {

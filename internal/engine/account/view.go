@@ -31,8 +31,8 @@ func (a *Account) Degraded(now time.Time) bool {
 func (a *Account) viewOfLimits(now time.Time) notifier.AccountView {
 	v := notifier.AccountView{State: notifier.AccountWorking}
 	v.Limit, v.MaxInFlight = a.Limit()
-	if a.FailedOver(now) {
-		v.FailedOverTo, v.Forced = a.failover.name, a.isForced()
+	if a.Failover.Active() {
+		v.FailedOverTo, v.Forced = a.Failover.name, a.Failover.isForced()
 	}
 	if v.Why, v.Until = a.ShutBy(now); v.Why == notifier.ReasonNone {
 		if v.Why, v.Since = a.totalOriginOutage(now); v.Why != notifier.ReasonNone {
@@ -45,7 +45,7 @@ func (a *Account) viewOfLimits(now time.Time) notifier.AccountView {
 		v.Since = a.throttle.startedAt()
 		return v
 	}
-	v.Since = a.breaker.lastOpenedAt()
+	v.Since, _ = a.breaker.times()
 	if a.Breaker() == BreakerHalfOpen {
 		v.State = notifier.AccountProbing
 	}

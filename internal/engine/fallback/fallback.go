@@ -142,14 +142,14 @@ func (a *Advancer) isFailing(lane notifier.Lane) bool {
 	}
 	now := time.Now()
 	reason, _ := provider.WaitReason(now)
-	return (reason != notifier.ReasonNone || provider.Stalled(now)) && !provider.BackupWorks(now)
+	return (reason != notifier.ReasonNone || provider.Stalled(now)) && !provider.Failover.BackupWorks(now)
 }
 
 // isCovered implements route.Options.Covered. A failure is covered if the account has been failed over since, or may
 // still fail over because of it.
 func (a *Advancer) isCovered(lane notifier.Lane, age time.Duration) bool {
 	key, now := account.KeyOf(lane), time.Now()
-	if provider := a.Accounts[key]; provider == nil || !provider.BackupWorks(now) {
+	if provider := a.Accounts[key]; provider == nil || !provider.Failover.BackupWorks(now) {
 		return false
 	}
 	last, ok := a.failedOver.Load(key)
@@ -181,8 +181,8 @@ func (a *Advancer) AdvanceDue(ctx context.Context, timeLimit time.Duration) {
 func (a *Advancer) checkAccounts() []string {
 	working := make([]string, 0, len(a.Accounts))
 	for key, provider := range a.Accounts {
-		if now := time.Now(); provider.FailedOver(now) {
-			a.failedOver.Store(key, now)
+		if provider.Failover.Active() {
+			a.failedOver.Store(key, time.Now())
 		}
 		if !a.isFailing(notifier.Lane{Channel: key.Channel, Account: key.Name}) {
 			working = append(working, route.AccountName(key.Channel, key.Name))

@@ -77,8 +77,8 @@ func (w *work) betterProbeThan(other *work, canLose bool) bool {
 	if w.lease.Order != other.lease.Order {
 		return w.lease.Order == notifier.OrderSendFirst
 	}
-	if w.visit.Failing() != other.visit.Failing() {
-		return other.visit.Failing()
+	if w.visit.Failing != other.visit.Failing {
+		return other.visit.Failing
 	}
 	return w.lease.Maybe < other.lease.Maybe
 }

@@ -10,10 +10,9 @@
 //
 //   - A lane is the account's queue of deliveries for one priority.
 //   - A slot is one unit of the concurrency limit.
-//   - A start is a rate limit token: permission to begin one call at a given time.
-//     Package rates calls it a slot.
+//   - A token is the rate limit's permission to begin one call at a given time. Package rates calls it a slot.
 //   - A probe is the trial delivery that an open circuit breaker lets through.
-//   - An account is shut while its breaker is not closed or its provider throttles it.
+//   - An account is blocked while its breaker is not closed or its provider throttles it.
 //   - An account is stalled if it keeps failing and the provider has decided about no message.
 //   - An origin is the server (scheme, host and port) of a webhook or Web Push URL.
 package account
@@ -132,8 +131,6 @@ func (a *Account) Paused() bool { return a.paused.Load() }
 func (a *Account) MayCall(probe bool, now time.Time) bool {
 	return a.throttle.timeRemaining(now) <= 0 && !a.Failover.isForced() && (probe || a.breaker.isClosed())
 }
-
-func (a *Account) isBlocked(now time.Time) bool { return !a.MayCall(false, now) }
 
 // ShutBy returns why the account's calls are blocked and until when. It returns ReasonNone
 // if they are not blocked, and the zero time if the end is unknown.

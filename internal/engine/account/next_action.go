@@ -36,19 +36,15 @@ func (a *Account) Next() Next {
 	}
 	switch all, probe, sleep := a.breaker.checkAdmission(now); {
 	case all:
-		return a.nextLease()
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		taken, sleep := a.reserveSlots(time.Now())
+		return Next{Lease: taken, LacksStarts: a.poolToRefill != nil, Sleep: sleep}
 	case probe:
 		return a.nextProbe()
 	default:
 		return Next{Sleep: sleep}
 	}
-}
-
-func (a *Account) nextLease() Next {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	taken, sleep := a.reserveSlots(time.Now())
-	return Next{Lease: taken, LacksStarts: a.poolToRefill != nil, Sleep: sleep}
 }
 
 // reserveSlots reserves slots for the first lane that has due deliveries and capacity. If there is

@@ -30,6 +30,8 @@ type Visit struct {
 	// Repeats is true for a send_first delivery. It tolerates retries, so it is preferred as a
 	// probe.
 	Repeats bool
+	// Failing is set by PutOffShut if the origin's latest call has failed.
+	Failing bool
 
 	// o is nil if the origin is not tracked or the delivery was deferred immediately.
 	o *origin
@@ -40,8 +42,6 @@ type Visit struct {
 	after time.Duration
 	// probe is true if the attempt tests the origin's open breaker.
 	probe bool
-	// failing is true if PutOffShut found that the origin's latest call had failed.
-	failing bool
 	// conclusive is true if the call showed whether the origin works. healthy is true if the origin works.
 	conclusive, healthy bool
 	took                time.Duration
@@ -60,9 +60,6 @@ func (v *Visit) Probes() bool { return v.probe }
 // PutOff reports whether the delivery must be deferred, because it was not admitted or its
 // origin's breaker has opened since.
 func (v *Visit) PutOff() bool { return v.after > 0 || v.o != nil && !v.probe && !v.o.isClosed() }
-
-// Failing reports whether the origin's latest call had failed when PutOffShut checked it.
-func (v *Visit) Failing() bool { return v.failing }
 
 // origins tracks an account's origins that have failures, calls in flight or a backlog. It
 // is guarded by Account.mu.
@@ -91,7 +88,9 @@ func newOrigins(l Limits) *origins {
 // Enter applies the per-origin limits to attempts that hold a slot. Each attempt must then
 // call Await. If Visit.PutOff is true afterwards, the engine requeues the delivery with the
 // delay that Wait returns.
-func (a *Account) Enter(all ...*Visit) {
+func (a *Account) Enter(all ...*Visit) { a.eachVisit(all, (*origins).registerAttempt) }
+
+func (a *Account) eachVisit(all []*Visit, do func(*origins, *Visit, time.Time)) {
 	if a.origins == nil {
 		return
 	}
@@ -99,7 +98,7 @@ func (a *Account) Enter(all ...*Visit) {
 	defer a.mu.Unlock()
 	now := time.Now()
 	for _, v := range all {
-		a.origins.registerAttempt(v, now)
+		do(a.origins, v, now)
 	}
 }
 
@@ -173,19 +172,11 @@ func (a *Account) Await(v *Visit, has time.Duration) {
 
 // PutOffShut defers each delivery whose origin's circuit breaker blocks it. The others are not admitted yet, and
 // remain candidates for the account's probe.
-func (a *Account) PutOffShut(all ...*Visit) {
-	if a.origins == nil {
-		return
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	now := time.Now()
-	for _, v := range all {
-		o := a.origins.known[v.Origin]
-		if o == nil {
-			continue
-		}
-		if v.failing = o.failureStreak.Load() > 0; !o.breakerAllows(v, now) {
+func (a *Account) PutOffShut(all ...*Visit) { a.eachVisit(all, (*origins).deferIfBlocked) }
+
+func (s *origins) deferIfBlocked(v *Visit, now time.Time) {
+	if o := s.known[v.Origin]; o != nil {
+		if v.Failing = o.failureStreak.Load() > 0; !o.breakerAllows(v, now) {
 			v.why, v.after = o.why, o.breakerDeferral(v, now)
 		}
 	}
@@ -351,44 +342,30 @@ func (s *origins) add(name string) *origin {
 	return s.known[name]
 }
 
-// totalOriginOutage returns the reason and start of an outage in which every active origin's
-// breaker is open. It returns ReasonNone if there is no such outage.
+// totalOriginOutage returns the reason and start of an outage in which every recently called origin's breaker is
+// open, or ReasonNone. Without recent calls, it checks the origin that last responded, so that one dead server does
+// not look like an outage when traffic is low.
 func (a *Account) totalOriginOutage(now time.Time) (why notifier.Reason, since time.Time) {
-	if a.origins == nil {
+	s := a.origins
+	if s == nil {
 		return notifier.ReasonNone, time.Time{}
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if o := a.origins.findTotalOutage(now); o != nil {
-		return o.why, o.openedAt
-	}
-	return notifier.ReasonNone, time.Time{}
-}
-
-// findTotalOutage returns nil unless every recently called origin has an open breaker. It then returns the origin
-// whose breaker opened last. Without recent calls, it checks the origin that last responded, so that one dead
-// server does not look like an outage when traffic is low.
-func (s *origins) findTotalOutage(now time.Time) (last *origin) {
 	called := false
 	for _, o := range s.known {
 		recent := o.calls > 0 || now.Sub(o.calledAt) < activeOriginWindow
-		if o.isClosed() {
-			if recent {
-				return nil
-			}
-			continue
+		if o.isClosed() && recent {
+			return notifier.ReasonNone, time.Time{}
 		}
-		called = called || recent
-		if last == nil || o.openedAt.After(last.openedAt) {
-			last = o
+		if called = called || recent; !o.isClosed() && o.openedAt.After(since) {
+			why, since = o.why, o.openedAt
 		}
 	}
-	wellByShut := s.known[s.lastHealthyOrigin] != nil && !s.known[s.lastHealthyOrigin].isClosed()
-	switch {
-	case now.Sub(s.otherHealthyAt) < activeOriginWindow, now.Sub(s.lastHealthyAt) < activeOriginWindow && !wellByShut:
-		return nil
-	case called, wellByShut, s.lastHealthyAt.IsZero():
-		return last
+	lastHealthyFailed := s.known[s.lastHealthyOrigin] != nil && !s.known[s.lastHealthyOrigin].isClosed()
+	oneWorks := now.Sub(s.otherHealthyAt) < activeOriginWindow || now.Sub(s.lastHealthyAt) < activeOriginWindow && !lastHealthyFailed
+	if oneWorks || !called && !lastHealthyFailed && !s.lastHealthyAt.IsZero() {
+		return notifier.ReasonNone, time.Time{}
 	}
-	return nil
+	return why, since
 }

@@ -70,7 +70,7 @@ func (a *Account) CouldLease() bool {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.unusedSlots() > 0 && !a.paused.Load() && !a.isBlocked(time.Now())
+	return a.unusedSlots() > 0 && !a.paused.Load() && a.MayCall(false, time.Now())
 }
 
 // Reserve takes a slot for a delivery that is being accepted. It returns false if the
@@ -88,7 +88,7 @@ func (a *Account) Reserve(lane notifier.Priority) bool {
 			break
 		}
 	}
-	if a.isBlocked(now) || a.availableSlots(lane, now) < 1 {
+	if !a.MayCall(false, now) || a.availableSlots(lane, now) < 1 {
 		return false
 	}
 	if a.rateLimit != nil {

@@ -109,7 +109,7 @@ func (a *liveAccount) destinationVisits(attempts []*work) (visits []*account.Vis
 
 // isBlocked reports whether a circuit breaker, throttling or a failover prevents this attempt's call.
 func (w *work) isBlocked(now time.Time) bool {
-	return w.unusedCandidate || w.visit.PutOff() || !w.account.MayCall(w.probe, now) || w.primary != nil && w.isPaused(&w.called.Delivery)
+	return w.unusedCandidate || w.visit.Deferred() || !w.account.MayCall(w.probe, now) || w.primary != nil && w.isPaused(&w.called.Delivery)
 }
 
 // blockedReason returns the reason and delay for requeuing a delivery that a circuit breaker or
@@ -117,11 +117,11 @@ func (w *work) isBlocked(now time.Time) bool {
 // that server is next tested. If the whole account is blocked, the delay is zero, so that the
 // delivery is sent as soon as the account recovers.
 func (w *work) blockedReason() (reason notifier.Reason, delay time.Duration) {
-	if w.visit.PutOff() {
-		return w.account.Wait(&w.visit)
+	if w.visit.Deferred() {
+		return w.account.Deferral(&w.visit)
 	}
 	now := time.Now()
-	if reason, _ := w.account.ShutBy(now); reason != notifier.ReasonNone && w.isBlocked(now) {
+	if reason, _ := w.account.BlockedBy(now); reason != notifier.ReasonNone && w.isBlocked(now) {
 		return reason, 0
 	}
 	return notifier.ReasonDue, 0
@@ -131,7 +131,7 @@ func (w *work) blockedReason() (reason notifier.Reason, delay time.Duration) {
 // a circuit breaker's test calls are exempt. If the limit has been reached, it requeues the
 // delivery and returns false.
 func (w *work) spendRetryBudget() bool {
-	if w.lease.Tries == 0 || w.probe || w.visit.Probes() {
+	if w.lease.Tries == 0 || w.probe || w.visit.IsProbe() {
 		return true
 	}
 	delay, ok := w.account.TakeRetry(w.visit.Origin)
@@ -148,7 +148,7 @@ func (w *work) updateAccount(res *channels.Result) {
 	call := account.Call{
 		Delivery: w.lease.ID, Began: w.callStart, First: w.lease.Tries == 0, Probe: w.probe,
 		FailedBefore: w.onBackup.Failures > 0 || w.primary == nil && w.lease.Fails > 0,
-		Visit:        &w.visit, Left: w.gatePass.Load() != nil || w.guard.Answer() != nil,
+		Visit:        &w.visit, Transmitted: w.gatePass.Load() != nil || w.guard.Answer() != nil,
 	}
 	if res.Outcome != notifier.OutcomeSent {
 		status, address := res.ProviderStatus, w.lease.Address
@@ -156,8 +156,8 @@ func (w *work) updateAccount(res *channels.Result) {
 		call.Response = func() string { return stats.Redact(status, address) }
 	}
 	w.spaceRiskyProbes(res)
-	v := w.account.Learn(call, res)
-	w.testedProvider, w.countsTowardStall = !v.SaysNothing, v.CountsTowardStall
+	v := w.account.RecordResult(call, res)
+	w.testedProvider, w.countsTowardStall = !v.Inconclusive, v.CountsTowardStall
 	log := w.account.log
 	response := func() string { return stats.Redact(res.ProviderStatus, w.lease.Address) }
 	if v.Throttled > 0 {

@@ -32,7 +32,7 @@ func (e *Engine) degradedAccounts() (parts []string) {
 		if a.Degraded(time.Now()) {
 			parts = append(parts, "account:"+key.String())
 		}
-		if a.Braked() {
+		if a.SuppressionSuspended() {
 			parts = append(parts, "invalidation:"+key.String())
 		}
 	}

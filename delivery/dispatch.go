@@ -56,8 +56,8 @@ func (e *Engine) dispatchOnce(ctx context.Context, a *liveAccount) (sleep time.D
 	case next.ProbeFrom != nil:
 		sleep, err := e.startProbe(a, next)
 		return sleep, false, err
-	case next.LacksStarts:
-		if err := a.AskForStarts(ctx); err != nil && ctx.Err() == nil {
+	case next.NeedsTokens:
+		if err := a.RefillTokens(ctx); err != nil && ctx.Err() == nil {
 			a.log.Error("failed to reserve rate limit capacity", "err", err)
 		}
 		return 0, true, nil

@@ -30,10 +30,10 @@ func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Durat
 			return 0, err
 		}
 		candidates = append(candidates, leased...)
-		a.PutOffShut(a.destinationVisits(leased)...)
+		a.DeferBlocked(a.destinationVisits(leased)...)
 		for _, w := range leased {
 			switch {
-			case w.visit.PutOff() || chosen != nil && !w.betterProbeThan(chosen, canLose):
+			case w.visit.Deferred() || chosen != nil && !w.betterProbeThan(chosen, canLose):
 			case w.isSavedForBackup():
 				spared = w
 			default:

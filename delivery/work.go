@@ -87,7 +87,7 @@ func newWork(e *Engine, a *liveAccount, l *notifier.Leased, leaseStart clock.Rea
 	w.claim = e.coord.NewClaim(l, w.owner, &w.validity)
 	w.capUnits = e.coord.NewCapUnits(l, &w.validity)
 	if account.HasManyOrigins(l.Lane.Channel) {
-		w.visit.Origin, w.visit.Repeats = spelling.Origin(l.Address.Value), l.Order == notifier.OrderSendFirst
+		w.visit.Origin, w.visit.SendFirst = spelling.Origin(l.Address.Value), l.Order == notifier.OrderSendFirst
 		w.visit.URL = l.Address.Value
 	}
 	return w
@@ -110,7 +110,7 @@ func (w *work) run() {
 	defer w.endProbe()
 	defer w.releaseAttachments()
 	if account.HasManyOrigins(w.account.key.Channel) {
-		w.account.Await(&w.visit, w.timeLeft()/2)
+		w.account.WaitForAdmission(&w.visit, w.timeLeft()/2)
 	}
 	// Do not use Run's context: an attempt must finish cleanly during shutdown. Only the
 	// provider call is cancelled if draining times out.

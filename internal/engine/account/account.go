@@ -52,7 +52,7 @@ type Limits struct {
 }
 
 // Account is this process's state for one provider account. It is safe for concurrent use,
-// except that only the account's dispatcher goroutine may call Next, AskForStarts and
+// except that only the account's dispatcher goroutine may call Next, RefillTokens and
 // TakeCandidates.
 type Account struct {
 	slots int
@@ -72,11 +72,11 @@ type Account struct {
 	Failover *Failover
 
 	mu sync.Mutex
-	// learned lowers the concurrency limit to what the provider accepts.
-	learned adaptiveLimit
+	// adaptive lowers the concurrency limit to what the provider accepts.
+	adaptive adaptiveLimit
 	// rateLimit is nil if the account has no rate limit.
 	rateLimit *rateLimiter
-	// poolToRefill is the pool of rate limit tokens that AskForStarts must refill, or nil.
+	// poolToRefill is the pool of rate limit tokens that RefillTokens must refill, or nil.
 	poolToRefill *tokenPool
 	// credits tracks the slots owed to lower-priority lanes. It is used only if takesTurns returns true.
 	credits laneCredits
@@ -132,9 +132,9 @@ func (a *Account) MayCall(probe bool, now time.Time) bool {
 	return a.throttle.timeRemaining(now) <= 0 && !a.Failover.isForced() && (probe || a.breaker.isClosed())
 }
 
-// ShutBy returns why the account's calls are blocked and until when. It returns ReasonNone
+// BlockedBy returns why the account's calls are blocked and until when. It returns ReasonNone
 // if they are not blocked, and the zero time if the end is unknown.
-func (a *Account) ShutBy(now time.Time) (why notifier.Reason, until time.Time) {
+func (a *Account) BlockedBy(now time.Time) (why notifier.Reason, until time.Time) {
 	if why := a.breaker.openReason(); why != notifier.ReasonNone {
 		return why, time.Time{}
 	}
@@ -144,13 +144,13 @@ func (a *Account) ShutBy(now time.Time) (why notifier.Reason, until time.Time) {
 	return notifier.ReasonNone, time.Time{}
 }
 
-// WaitReason is like ShutBy, but describes the backup while the account is failed over.
+// WaitReason is like BlockedBy, but describes the backup while the account is failed over.
 func (a *Account) WaitReason(now time.Time) (why notifier.Reason, until time.Time) {
 	switch {
 	case !a.Failover.Active():
-		return a.ShutBy(now)
+		return a.BlockedBy(now)
 	case a.Failover.backup.Paused():
 		return notifier.ReasonPaused, time.Time{}
 	}
-	return a.Failover.backup.ShutBy(now)
+	return a.Failover.backup.BlockedBy(now)
 }

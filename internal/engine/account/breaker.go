@@ -128,20 +128,20 @@ func (b *breaker) abandonProbe(delay time.Duration, now time.Time) {
 
 // recordResult records a call's result and reports whether it opened or closed the breaker. Only a
 // probe can close the breaker, because other calls began before it opened.
-func (b *breaker) recordResult(says callHealth, reason notifier.Reason, probe bool, now time.Time) (changed bool) {
-	if says == callInconclusive || says == callHealthy && !probe && b.failureStreak.Load() == 0 {
+func (b *breaker) recordResult(health callHealth, reason notifier.Reason, probe bool, now time.Time) (changed bool) {
+	if health == callInconclusive || health == callHealthy && !probe && b.failureStreak.Load() == 0 {
 		return false
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	closed := b.isClosed()
-	if says == callFailed && reason == notifier.ReasonBadCredentials {
+	if health == callFailed && reason == notifier.ReasonBadCredentials {
 		b.credentialsRejected.Store(true)
 	}
 	switch {
 	case !closed && !probe:
 		return false
-	case says == callHealthy:
+	case health == callHealthy:
 		b.failureStreak.Store(0)
 		b.credentialsRejected.Store(false)
 		b.state.Store(int32(BreakerClosed))

@@ -84,9 +84,9 @@ func TestBreaker_ThatIsOffNeverOpens(t *testing.T) {
 	}
 }
 
-// Refused is true from the first rejection of the credentials until the next healthy call. Other
+// CredentialsRejected is true from the first rejection of the credentials until the next healthy call. Other
 // failures neither set nor clear it.
-func TestAccount_Refused(t *testing.T) {
+func TestAccount_CredentialsRejected(t *testing.T) {
 	t.Parallel()
 	a := New(Limits{MaxInFlight: 9, BreakAfter: 5, ProbeEvery: time.Second})
 	refused := channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonBadCredentials}
@@ -99,8 +99,8 @@ func TestAccount_Refused(t *testing.T) {
 		{channels.Result{Reason: notifier.ReasonTimeOut}, true},
 		{channels.Result{Outcome: notifier.OutcomeSent}, false},
 	} {
-		a.Learn(Call{Began: time.Now()}, &step.res)
-		if got := a.Refused(); got != step.want || a.Breaker() != BreakerClosed {
+		a.RecordResult(Call{Began: time.Now()}, &step.res)
+		if got := a.CredentialsRejected(); got != step.want || a.Breaker() != BreakerClosed {
 			t.Errorf("after call %d: refused %v with the breaker %s, want %v, closed", i+1, got, a.Breaker(), step.want)
 		}
 	}

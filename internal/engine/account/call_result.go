@@ -23,8 +23,8 @@ type Call struct {
 	Response  func() string
 	// Visit is the attempt's per-origin state. It may be nil without Limits.ManyOrigins.
 	Visit *Visit
-	// Left is true if the request was sent, as opposed to being rejected locally.
-	Left bool
+	// Transmitted is true if the request was sent, as opposed to being rejected locally.
+	Transmitted bool
 }
 
 // origin returns the server that was called, or "" for an account with a single provider.
@@ -37,9 +37,9 @@ func (c *Call) origin() string {
 
 // Verdict describes how a call's result changed the account's state.
 type Verdict struct {
-	// SaysNothing is true if the result does not show whether the provider works. If the call
+	// Inconclusive is true if the result does not show whether the provider works. If the call
 	// was a probe, the caller must then call AbandonProbe.
-	SaysNothing bool
+	Inconclusive bool
 	// CountsTowardStall is true for a failure that makes the account stalled if it continues.
 	CountsTowardStall bool
 	// Throttled is how long the provider has suspended the account's calls. It is zero unless
@@ -54,9 +54,9 @@ type Verdict struct {
 	OriginClosed bool
 }
 
-// Learn updates the account from a call's result. It sets or clears res.Again, which
+// RecordResult updates the account from a call's result. It sets or clears res.Again, which
 // decides whether the delivery is retried immediately.
-func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
+func (a *Account) RecordResult(c Call, res *channels.Result) (v Verdict) {
 	now := time.Now()
 	if wasUnprocessed(res) && !res.Draining && (c.Probe || !a.refusals.allowImmediateRetry(c.Delivery, a.slots, now)) {
 		res.Again = false
@@ -77,16 +77,16 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 	if res.AccountWide && res.Outcome == notifier.OutcomeNotSent && a.throttle.suspendCalls(res.RetryAfter, now) {
 		v.Throttled = a.throttle.timeRemaining(now)
 	}
-	says, p := classify(&c, res).effects(&c, res, a.Failover.Enabled())
+	health, p := classify(&c, res).effects(&c, res, a.Failover.Enabled())
 	v.CountsTowardStall = a.stall.record(&c, res, p, now)
 	if a.origins != nil && c.Visit != nil {
-		says = a.recordOriginResult(&c, says, res, now, &v)
+		health = a.recordOriginResult(&c, health, res, now, &v)
 	}
-	v.SaysNothing = says == callInconclusive
-	if says == callHealthy {
+	v.Inconclusive = health == callInconclusive
+	if health == callHealthy {
 		a.refusals.resetStreak()
 	}
-	if (c.Probe || a.breaker.failureThreshold > 0) && a.breaker.recordResult(says, res.Reason, c.Probe, now) {
+	if (c.Probe || a.breaker.failureThreshold > 0) && a.breaker.recordResult(health, res.Reason, c.Probe, now) {
 		v.Opened = a.breaker.openReason()
 		v.Closed = v.Opened == notifier.ReasonNone
 	}

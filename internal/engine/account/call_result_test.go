@@ -21,7 +21,7 @@ var (
 	throttledResult = newResult(notifier.OutcomeNotSent, notifier.ReasonThrottled)
 )
 
-func TestJudge(t *testing.T) {
+func TestClassify(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		name string
@@ -56,29 +56,29 @@ func TestAccount_ClosedCostsNoAllocation(t *testing.T) {
 		taken := a.Next().Lease
 		a.Leased(taken, 1)
 		a.MayCall(false, now)
-		a.Learn(Call{Began: now, First: true}, sentResult)
+		a.RecordResult(Call{Began: now, First: true}, sentResult)
 		a.Release(lane)
 	}); n != 0 {
 		t.Errorf("got %v allocations, want none", n)
 	}
 }
 
-// Learn reports each change of the circuit breaker during an outage, from the first failure to the
+// RecordResult reports each change of the circuit breaker during an outage, from the first failure to the
 // successful probe.
-func TestAccount_Learn(t *testing.T) {
+func TestAccount_RecordResult(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := New(Limits{MaxInFlight: 8, BreakAfter: 2, ProbeEvery: time.Minute})
 		learn := func(what string, c Call, res *channels.Result, want Verdict) {
 			t.Helper()
-			if got := a.Learn(c, res); got != want {
+			if got := a.RecordResult(c, res); got != want {
 				t.Errorf("%s: got %+v, want %+v", what, got, want)
 			}
 		}
 		learn("one fault", Call{}, lostResult, Verdict{CountsTowardStall: true})
-		learn("the gate", Call{}, newResult(notifier.OutcomeNotSent, notifier.ReasonGate), Verdict{SaysNothing: true})
+		learn("the gate", Call{}, newResult(notifier.OutcomeNotSent, notifier.ReasonGate), Verdict{Inconclusive: true})
 		learn("two faults", Call{}, badKeyResult, Verdict{Opened: notifier.ReasonBadCredentials, CountsTowardStall: true})
-		if why, until := a.ShutBy(time.Now()); why != notifier.ReasonBadCredentials || !until.IsZero() {
+		if why, until := a.BlockedBy(time.Now()); why != notifier.ReasonBadCredentials || !until.IsZero() {
 			t.Errorf("got %s until %v, want bad_credentials without an end", why, until)
 		}
 		if now := time.Now(); a.MayCall(false, now) || !a.MayCall(true, now) || a.CouldLease() || a.Reserve(notifier.PriorityHigh) {
@@ -123,7 +123,7 @@ func TestAccount_DrainingIsNotAFailure(t *testing.T) {
 	a := New(Limits{MaxInFlight: 4, BreakAfter: 2, ProbeEvery: time.Minute})
 	for i := range 20 {
 		res := &channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable, Again: true, Draining: true}
-		if v := a.Learn(Call{First: true, Began: time.Now()}, res); !v.SaysNothing || !res.Again || a.Breaker() != BreakerClosed {
+		if v := a.RecordResult(Call{First: true, Began: time.Now()}, res); !v.Inconclusive || !res.Again || a.Breaker() != BreakerClosed {
 			t.Fatalf("GOAWAY %d: got %+v, immediate retry %v, circuit breaker %s", i, v, res.Again, a.Breaker())
 		}
 	}

@@ -57,8 +57,8 @@ func (l *adaptiveLimit) raise(used, configured int, now time.Time) {
 func (a *Account) Limit() (current, configured int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.learned.expire(time.Now())
-	return a.learned.apply(a.slots), a.slots
+	a.adaptive.expire(time.Now())
+	return a.adaptive.apply(a.slots), a.slots
 }
 
 // lowerLimit lowers the concurrency limit of the call's origin, or else of the account, after the provider refused
@@ -69,13 +69,13 @@ func (a *Account) lowerLimit(v *Visit, others int, now time.Time) (competed bool
 	defer a.mu.Unlock()
 	switch {
 	case a.origins == nil:
-		a.learned.lower(others, a.slots, now)
+		a.adaptive.lower(others, a.slots, now)
 	case v == nil || v.o == nil:
 		return false
 	default:
 		others = int(v.o.inFlight.count.Load()) - 1
 		if v.o.throttled.recordRefusal(v.URL, now) {
-			v.o.learned.lower(others, a.slots, now)
+			v.o.adaptive.lower(others, a.slots, now)
 		}
 		if keep := now.Add(activeOriginWindow); keep.After(v.o.backlogUntil) { // an evicted origin loses its limit
 			v.o.backlogUntil = keep

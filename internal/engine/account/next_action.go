@@ -16,8 +16,8 @@ type Next struct {
 	// ProbeFrom lists the lanes to choose a probe from, highest priority first. The dispatcher
 	// calls TakeCandidates for them, BeginProbe if it chooses a delivery, and then EndProbeChoice.
 	ProbeFrom []notifier.Priority
-	// LacksStarts is true if the dispatcher must call AskForStarts for more rate limit tokens.
-	LacksStarts bool
+	// NeedsTokens is true if the dispatcher must call RefillTokens for more rate limit tokens.
+	NeedsTokens bool
 	// Sleep is how long the dispatcher may wait, unless Woken signals first.
 	Sleep time.Duration
 }
@@ -39,7 +39,7 @@ func (a *Account) Next() Next {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		taken, sleep := a.reserveSlots(time.Now())
-		return Next{Lease: taken, LacksStarts: a.poolToRefill != nil, Sleep: sleep}
+		return Next{Lease: taken, NeedsTokens: a.poolToRefill != nil, Sleep: sleep}
 	case probe:
 		return a.nextProbe()
 	default:
@@ -54,7 +54,7 @@ func (a *Account) reserveSlots(now time.Time) (taken Slots, sleep time.Duration)
 	if a.paused.Load() {
 		return Slots{}, sleep
 	}
-	a.learned.expire(now)
+	a.adaptive.expire(now)
 	gathered := 0 // free slots held back for an earlier lane's batch
 	for _, lane := range a.laneOrder(notifier.AllPriorities(), now) {
 		t, known := a.due[lane]

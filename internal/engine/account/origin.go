@@ -15,7 +15,7 @@ const (
 	// firstResponseWait is how long deliveries hold their slots while waiting for an origin's first
 	// response.
 	firstResponseWait = 250 * time.Millisecond
-	// maxAdmissionWait limits how long an attempt waits in Await, even if the origin's first call has not started.
+	// maxAdmissionWait limits how long an attempt waits in WaitForAdmission, even if the origin's first call has not started.
 	maxAdmissionWait = time.Second
 	// latencyWindow is the number of calls in the moving average of latency.
 	latencyWindow = 256
@@ -61,9 +61,9 @@ type origin struct {
 	congestedAt, backlogUntil time.Time
 	expiry                    *time.Timer
 
-	// learned lowers the concurrency limit to the number of calls that the origin accepts.
-	learned adaptiveLimit
-	// throttled decides when learned is lowered, and to which URLs it applies.
+	// adaptive lowers the concurrency limit to the number of calls that the origin accepts.
+	adaptive adaptiveLimit
+	// throttled decides when adaptive is lowered, and to which URLs it applies.
 	throttled throttledURLs
 	// meanLatency is the average latency of healthy calls, and latencySamples is the sample size.
 	meanLatency    time.Duration
@@ -72,7 +72,7 @@ type origin struct {
 	inFlight pendingCalls
 }
 
-// wakeWaiters wakes the attempts that are waiting in Await.
+// wakeWaiters wakes the attempts that are waiting in WaitForAdmission.
 func (o *origin) wakeWaiters() {
 	if o.stateChanged != nil {
 		close(o.stateChanged)
@@ -85,7 +85,7 @@ func (o *origin) wakeWaiters() {
 // because a failed claim_first probe may lose its message.
 func (o *origin) breakerAllows(v *Visit, now time.Time) bool {
 	all, probe, _ := o.checkAdmission(now)
-	return all || probe && (v.Repeats || !o.sendFirstProbe || !now.Before(o.probeAt.Add(sendFirstProbeWait)))
+	return all || probe && (v.SendFirst || !o.sendFirstProbe || !now.Before(o.probeAt.Add(sendFirstProbeWait)))
 }
 
 // breakerDeferral returns how long to defer a delivery that the breaker blocked. One delivery is
@@ -99,8 +99,8 @@ func (o *origin) breakerDeferral(v *Visit, now time.Time) time.Duration {
 		}
 	case !now.Before(o.probeAt):
 		from = o.probeAt.Add(sendFirstProbeWait)
-	case v.Repeats && !o.sendFirstProbe, !o.probeScheduled:
-		o.probeScheduled, o.sendFirstProbe = true, v.Repeats
+	case v.SendFirst && !o.sendFirstProbe, !o.probeScheduled:
+		o.probeScheduled, o.sendFirstProbe = true, v.SendFirst
 		return o.probeAt.Sub(now)
 	}
 	return o.deferred.next(now, from, deferralSpacing, maxDeferralSpread)
@@ -135,10 +135,10 @@ func (o *origin) isKnownHealthy(now time.Time) bool {
 // it is slow. Until the origin is known to be healthy, the limit is at most the breaker's failure threshold,
 // because each failed claim_first call may lose a message.
 func (o *origin) concurrencyLimit(s *origins, now time.Time) int {
-	switch proved := o.isKnownHealthy(now); {
-	case !proved && s.failureThreshold > 0:
+	switch healthy := o.isKnownHealthy(now); {
+	case !healthy && s.failureThreshold > 0:
 		return min(s.slowOriginSlots, max(1, s.failureThreshold-int(o.failureStreak.Load())))
-	case proved && o.estimateLatency(now) <= fastLatency:
+	case healthy && o.estimateLatency(now) <= fastLatency:
 		return s.slots
 	}
 	return s.slowOriginSlots
@@ -156,9 +156,9 @@ func (o *origin) congestionDeferral(most int, now time.Time) time.Duration {
 		o.congestedAt = now
 	}
 	limit := min(max(initialSlotDeferralLimit, now.Sub(o.congestedAt)), maxSlotDeferral)
-	lasts := o.estimateLatency(now)
-	soonest := min(max(minSlotDeferral, lasts), limit/4)
-	after := o.deferred.next(now, now.Add(soonest), lasts/time.Duration(2*most), limit-soonest)
+	latency := o.estimateLatency(now)
+	soonest := min(max(minSlotDeferral, latency), limit/4)
+	after := o.deferred.next(now, now.Add(soonest), latency/time.Duration(2*most), limit-soonest)
 	if back := now.Add(after + initialSlotDeferralLimit); back.After(o.backlogUntil) {
 		o.backlogUntil = back
 	}

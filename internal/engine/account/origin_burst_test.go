@@ -30,14 +30,14 @@ func (d *dispatcher) sendBurst(origin string, n int, latency func(call int64) ti
 			for {
 				d.slots <- struct{}{}
 				v := d.account.startAttempt(origin)
-				if !v.PutOff() {
+				if !v.Deferred() {
 					took := latency(calls.Add(1))
 					time.Sleep(took)
 					d.account.finishAttempt(v, sentResult, took)
 					<-d.slots
 					return
 				}
-				_, after := d.account.Wait(v)
+				_, after := d.account.Deferral(v)
 				d.account.Leave(lane, v)
 				<-d.slots
 				d.deferrals.Add(1)

@@ -10,7 +10,7 @@ import (
 
 func (a *Account) startAttempts(n int) (all []*Visit) {
 	for range n {
-		v := &Visit{Origin: "x", Repeats: true}
+		v := &Visit{Origin: "x", SendFirst: true}
 		a.Enter(v)
 		go a.awaitAndBegin(v)
 		all = append(all, v)
@@ -22,7 +22,7 @@ func (a *Account) startAttempts(n int) (all []*Visit) {
 // admittedVisits returns the attempts that may make their call.
 func admittedVisits(all []*Visit) (in []*Visit) {
 	for _, v := range all {
-		if v.admitted && !v.PutOff() {
+		if v.admitted && !v.Deferred() {
 			in = append(in, v)
 		}
 	}
@@ -57,12 +57,12 @@ func TestOrigins_Slots(t *testing.T) {
 			synctest.Wait()
 			want("it hangs", all, tc.first)
 			for _, v := range all[tc.first:] {
-				if why, after := a.Wait(v); !v.PutOff() || why != notifier.ReasonDue || after < minSlotDeferral {
+				if why, after := a.Deferral(v); !v.Deferred() || why != notifier.ReasonDue || after < minSlotDeferral {
 					t.Errorf("got %s for %v, want due for %v or more", why, after, minSlotDeferral)
 				}
 				a.Leave(lane, v)
 			}
-			if v := a.startAttempt("y"); v.PutOff() {
+			if v := a.startAttempt("y"); v.Deferred() {
 				t.Error("another receiver was put off")
 			}
 			time.Sleep(2*time.Second - time.Since(began))
@@ -85,11 +85,11 @@ func TestOrigins_Silence(t *testing.T) {
 		a.finishAttempt(all[0], sentResult, 20*time.Millisecond)
 		synctest.Wait()
 		time.Sleep(fastLatency)
-		if v := a.startAttempt("x"); v.PutOff() {
+		if v := a.startAttempt("x"); v.Deferred() {
 			t.Error("put off within a second")
 		}
 		time.Sleep(time.Millisecond)
-		if v := a.startAttempt("x"); !v.PutOff() {
+		if v := a.startAttempt("x"); !v.Deferred() {
 			t.Error("got one more")
 		}
 	})
@@ -104,11 +104,11 @@ func TestOrigins_SlowLedger(t *testing.T) {
 		for range 30 {
 			v := &Visit{Origin: "x"}
 			a.Enter(v)
-			if a.finishAttempt(first, sentResult, 0); v.PutOff() {
+			if a.finishAttempt(first, sentResult, 0); v.Deferred() {
 				t.Fatal("put off while nothing is known against it")
 			}
 			time.Sleep(2 * fastLatency)
-			if first = a.startAttempt("x"); first.PutOff() {
+			if first = a.startAttempt("x"); first.Deferred() {
 				t.Fatal("put off because others have not called yet")
 			}
 		}
@@ -116,7 +116,7 @@ func TestOrigins_SlowLedger(t *testing.T) {
 }
 
 // Admitted attempts that have not made their call yet are deferred when the origin's breaker opens.
-func TestOrigins_ShutMeanwhile(t *testing.T) {
+func TestOrigins_BreakerOpensAfterAdmission(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := newOriginAccount(100, 3)
@@ -124,10 +124,10 @@ func TestOrigins_ShutMeanwhile(t *testing.T) {
 		a.finishAttempt(all[0], sentResult, 0)
 		synctest.Wait()
 		for i, v := range all[1:] {
-			if v.PutOff() != (i >= 3) {
-				t.Errorf("after %d faults: put off %v", i, v.PutOff())
+			if v.Deferred() != (i >= 3) {
+				t.Errorf("after %d faults: put off %v", i, v.Deferred())
 			}
-			if why, after := a.Wait(v); i >= 3 && (why != notifier.ReasonBreaker || after < 10*time.Second) {
+			if why, after := a.Deferral(v); i >= 3 && (why != notifier.ReasonBreaker || after < 10*time.Second) {
 				t.Errorf("got %s for %v, want breaker until the next probe", why, after)
 			}
 			if i < 3 {
@@ -155,15 +155,15 @@ func TestOrigins_NoMoreCallsThanOpenIt(t *testing.T) {
 			t.Errorf("%d calls, want 5", calls)
 		}
 		for _, v := range all {
-			if why, _ := a.Wait(v); v.o.calls == 0 && why != notifier.ReasonBreaker {
+			if why, _ := a.Deferral(v); v.o.calls == 0 && why != notifier.ReasonBreaker {
 				t.Errorf("got %s of one that waits, want breaker", why)
 			}
 		}
 	})
 }
 
-// Await waits for the origin's first response no longer than its duration argument.
-func TestOrigins_AwaitWithLittleTime(t *testing.T) {
+// WaitForAdmission waits for the origin's first response no longer than its duration argument.
+func TestOrigins_AdmissionTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := newOriginAccount(100, 1)
@@ -172,9 +172,9 @@ func TestOrigins_AwaitWithLittleTime(t *testing.T) {
 			v := &Visit{Origin: "x"}
 			a.Enter(v)
 			began := time.Now()
-			a.Await(v, has)
-			if took, want := time.Since(began), min(has, maxAdmissionWait); took != want || !v.PutOff() {
-				t.Errorf("with %v: put off %v after %v, want it after %v", has, v.PutOff(), took, want)
+			a.WaitForAdmission(v, has)
+			if took, want := time.Since(began), min(has, maxAdmissionWait); took != want || !v.Deferred() {
+				t.Errorf("with %v: put off %v after %v, want it after %v", has, v.Deferred(), took, want)
 			}
 			a.Leave(lane, v)
 		}

@@ -27,15 +27,15 @@ type Visit struct {
 	Origin string
 	// URL is the delivery's address on that server.
 	URL string
-	// Repeats is true for a send_first delivery. It tolerates retries, so it is preferred as a
+	// SendFirst is true for a send_first delivery. It tolerates retries, so it is preferred as a
 	// probe.
-	Repeats bool
-	// Failing is set by PutOffShut if the origin's latest call has failed.
+	SendFirst bool
+	// Failing is set by DeferBlocked if the origin's latest call has failed.
 	Failing bool
 
 	// o is nil if the origin is not tracked or the delivery was deferred immediately.
 	o *origin
-	// admitted is true once the attempt may call the origin. waits is true until Await admits or defers it.
+	// admitted is true once the attempt may call the origin. waits is true until WaitForAdmission admits or defers it.
 	admitted, waits bool
 	// why and after are the reason and delay of a deferral.
 	why   notifier.Reason
@@ -47,19 +47,19 @@ type Visit struct {
 	took                time.Duration
 }
 
-// Begin records the start of the provider call. Account.Learn records its end.
+// Begin records the start of the provider call. Account.RecordResult records its end.
 func (v *Visit) Begin() {
 	if v.o != nil {
 		v.o.inFlight.enter(time.Now())
 	}
 }
 
-// Probes reports whether the attempt tests its origin's open breaker.
-func (v *Visit) Probes() bool { return v.probe }
+// IsProbe reports whether the attempt tests its origin's open breaker.
+func (v *Visit) IsProbe() bool { return v.probe }
 
-// PutOff reports whether the delivery must be deferred, because it was not admitted or its
+// Deferred reports whether the delivery must be deferred, because it was not admitted or its
 // origin's breaker has opened since.
-func (v *Visit) PutOff() bool { return v.after > 0 || v.o != nil && !v.probe && !v.o.isClosed() }
+func (v *Visit) Deferred() bool { return v.after > 0 || v.o != nil && !v.probe && !v.o.isClosed() }
 
 // origins tracks an account's origins that have failures, calls in flight or a backlog. It
 // is guarded by Account.mu.
@@ -86,8 +86,8 @@ func newOrigins(l Limits) *origins {
 }
 
 // Enter applies the per-origin limits to attempts that hold a slot. Each attempt must then
-// call Await. If Visit.PutOff is true afterwards, the engine requeues the delivery with the
-// delay that Wait returns.
+// call WaitForAdmission. If Visit.Deferred is true afterwards, the engine requeues the delivery with the
+// delay that Deferral returns.
 func (a *Account) Enter(all ...*Visit) { a.eachVisit(all, (*origins).registerAttempt) }
 
 func (a *Account) eachVisit(all []*Visit, do func(*origins, *Visit, time.Time)) {
@@ -119,13 +119,13 @@ func (s *origins) registerAttempt(v *Visit, now time.Time) {
 	}
 }
 
-// admitOrDefer lets attempt v call its origin, or defers its delivery. If patient is true, it may instead return
+// admitOrDefer lets attempt v call its origin, or defers its delivery. If mayWait is true, it may instead return
 // true, meaning that v should wait for the calls in flight, because a healthy origin usually responds quickly.
-func (s *origins) admitOrDefer(o *origin, v *Visit, now time.Time, patient bool) (waits bool) {
-	o.learned.expire(now)
+func (s *origins) admitOrDefer(o *origin, v *Visit, now time.Time, mayWait bool) (waits bool) {
+	o.adaptive.expire(now)
 	most := o.concurrencyLimit(s, now)
 	if o.throttled.limits(v.URL, now) {
-		most = o.learned.apply(most)
+		most = o.adaptive.apply(most)
 	}
 	switch {
 	case !o.breakerAllows(v, now):
@@ -136,7 +136,7 @@ func (s *origins) admitOrDefer(o *origin, v *Visit, now time.Time, patient bool)
 		o.beginProbe()
 		o.probeBegan, o.probeScheduled, o.sendFirstProbe = now, false, false
 	case o.calls < most:
-	case !patient || o.isKnownHealthy(now) || o.inFlight.idleFor(now) >= firstResponseWait:
+	case !mayWait || o.isKnownHealthy(now) || o.inFlight.idleFor(now) >= firstResponseWait:
 		v.why, v.after = notifier.ReasonDue, o.congestionDeferral(most, now)
 		return false
 	default:
@@ -148,12 +148,12 @@ func (s *origins) admitOrDefer(o *origin, v *Visit, now time.Time, patient bool)
 	return false
 }
 
-// Await blocks until attempt v may call its origin or is deferred. has is the longest that it may wait.
-func (a *Account) Await(v *Visit, has time.Duration) {
+// WaitForAdmission blocks until attempt v may call its origin or is deferred, for timeout at most.
+func (a *Account) WaitForAdmission(v *Visit, timeout time.Duration) {
 	for began := time.Now(); v.waits; {
 		a.mu.Lock()
 		now := time.Now()
-		v.waits = a.origins.admitOrDefer(v.o, v, now, now.Sub(began) < min(maxAdmissionWait, has))
+		v.waits = a.origins.admitOrDefer(v.o, v, now, now.Sub(began) < min(maxAdmissionWait, timeout))
 		if !v.waits {
 			a.mu.Unlock()
 			return
@@ -161,18 +161,18 @@ func (a *Account) Await(v *Visit, has time.Duration) {
 		if v.o.stateChanged == nil {
 			v.o.stateChanged = make(chan struct{})
 		}
-		news, left := v.o.stateChanged, min(firstResponseWait-v.o.inFlight.idleFor(now), has-now.Sub(began))
+		changed, left := v.o.stateChanged, min(firstResponseWait-v.o.inFlight.idleFor(now), timeout-now.Sub(began))
 		a.mu.Unlock()
 		select {
-		case <-news:
+		case <-changed:
 		case <-time.After(left):
 		}
 	}
 }
 
-// PutOffShut defers each delivery whose origin's circuit breaker blocks it. The others are not admitted yet, and
+// DeferBlocked defers each delivery whose origin's circuit breaker blocks it. The others are not admitted yet, and
 // remain candidates for the account's probe.
-func (a *Account) PutOffShut(all ...*Visit) { a.eachVisit(all, (*origins).deferIfBlocked) }
+func (a *Account) DeferBlocked(all ...*Visit) { a.eachVisit(all, (*origins).deferIfBlocked) }
 
 func (s *origins) deferIfBlocked(v *Visit, now time.Time) {
 	if o := s.known[v.Origin]; o != nil {
@@ -182,9 +182,8 @@ func (s *origins) deferIfBlocked(v *Visit, now time.Time) {
 	}
 }
 
-// Wait returns the reason and delay with which to requeue a deferred delivery. It does not
-// block.
-func (a *Account) Wait(v *Visit) (why notifier.Reason, after time.Duration) {
+// Deferral returns the reason and delay with which to requeue a deferred delivery.
+func (a *Account) Deferral(v *Visit) (why notifier.Reason, after time.Duration) {
 	if v.after > 0 {
 		return v.why, v.after
 	}
@@ -204,13 +203,13 @@ func (a *Account) Leave(lane notifier.Priority, v *Visit) {
 	if a.origins != nil && v != nil {
 		now := time.Now()
 		a.origins.unregisterAttempt(v, now)
-		if o := v.o; v.admitted && o != nil && o.learned.isLowered() && now.Sub(o.deferred.lastDue) < initialSlotDeferralLimit {
+		if o := v.o; v.admitted && o != nil && o.adaptive.isLowered() && now.Sub(o.deferred.lastDue) < initialSlotDeferralLimit {
 			a.due[lane] = now // a deferred delivery can take this call's place before the next poll
 		}
 		a.evictIfIdle(v.o, now)
 	}
-	if a.learned.isLowered() {
-		a.learned.raise(a.learned.limit-a.unusedSlots(), a.slots, time.Now())
+	if a.adaptive.isLowered() {
+		a.adaptive.raise(a.adaptive.limit-a.unusedSlots(), a.slots, time.Now())
 	}
 	a.used[lane]--
 	known := len(a.due) > 0
@@ -233,7 +232,7 @@ func (s *origins) unregisterAttempt(v *Visit, now time.Time) {
 	}
 	o.visits--
 	if v.admitted {
-		o.learned.raise(o.calls, s.slots, now)
+		o.adaptive.raise(o.calls, s.slots, now)
 		o.calls--
 		o.recordAttemptEnd(v, now)
 	}
@@ -260,41 +259,41 @@ func (a *Account) evictIfIdle(o *origin, now time.Time) {
 // recordOriginResult updates the origin from a call's result and returns how the account's breaker should count
 // the call. That breaker ignores repeated failures of one origin. No lock is taken while calls succeed; Leave does
 // the remaining bookkeeping.
-func (a *Account) recordOriginResult(c *Call, says callHealth, res *channels.Result, now time.Time, told *Verdict) callHealth {
+func (a *Account) recordOriginResult(c *Call, health callHealth, res *channels.Result, now time.Time, verdict *Verdict) callHealth {
 	v := c.Visit
 	if v.o != nil {
 		v.o.inFlight.leave(now)
 	}
-	if says == callInconclusive || says == callHealthy && !c.Left {
+	if health == callInconclusive || health == callHealthy && !c.Transmitted {
 		return callInconclusive // the call did not test the origin
 	}
-	v.conclusive, v.healthy, v.took = true, says == callHealthy, now.Sub(c.Began)
+	v.conclusive, v.healthy, v.took = true, health == callHealthy, now.Sub(c.Began)
 	if v.healthy && (v.o == nil || v.o.failureStreak.Load() == 0) && a.breaker.failureStreak.Load() == 0 {
-		return says
+		return health
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if v.healthy {
 		a.origins.streakID++
 		if o := v.o; o != nil {
-			if told.OriginClosed = o.recordResult(says, res.Reason, v.probe, now); told.OriginClosed {
+			if verdict.OriginClosed = o.recordResult(health, res.Reason, v.probe, now); verdict.OriginClosed {
 				o.probeScheduled, o.sendFirstProbe = false, false
 			}
 			o.wakeWaiters()
 		}
-		return says
+		return health
 	}
-	if says, told.OriginOpened = a.origins.recordFailure(v, res, now); c.Probe {
+	if health, verdict.OriginOpened = a.origins.recordFailure(v, res, now); c.Probe {
 		return callFailed
 	}
-	return says
+	return health
 }
 
 // recordFailure records a failed call and, if that opens the origin's breaker, returns the reason.
 // An origin counts towards the account's breaker once per streak of failures, and never
 // while its own breaker is open. Otherwise one dead server could block the account when
 // traffic is low.
-func (s *origins) recordFailure(v *Visit, res *channels.Result, now time.Time) (says callHealth, opened notifier.Reason) {
+func (s *origins) recordFailure(v *Visit, res *channels.Result, now time.Time) (health callHealth, opened notifier.Reason) {
 	o := v.o
 	if o == nil {
 		if o = s.trackOrigin(v.Origin, now); o == nil {
@@ -302,7 +301,7 @@ func (s *origins) recordFailure(v *Visit, res *channels.Result, now time.Time) (
 		}
 	}
 	if o.isClosed() && o.streakID != s.streakID {
-		o.streakID, says = s.streakID, callFailed
+		o.streakID, health = s.streakID, callFailed
 	}
 	if o.isClosed() || v.probe {
 		o.failedProbeDuration = max(time.Second, v.took)
@@ -311,7 +310,7 @@ func (s *origins) recordFailure(v *Visit, res *channels.Result, now time.Time) (
 		opened, o.deferred = o.why, stagger{}
 	}
 	o.wakeWaiters()
-	return says, opened
+	return health, opened
 }
 
 // trackOrigin starts tracking a failing origin, evicting another if necessary. It returns nil

@@ -21,7 +21,7 @@ func newOriginAccount(slots, after int) *Account {
 
 // startAttempt starts a send_first attempt, and its call unless it is deferred.
 func (a *Account) startAttempt(origin string) *Visit {
-	v := &Visit{Origin: origin, Repeats: true}
+	v := &Visit{Origin: origin, SendFirst: true}
 	a.enterAndBegin(v)
 	return v
 }
@@ -33,14 +33,14 @@ func (a *Account) enterAndBegin(v *Visit) {
 }
 
 func (a *Account) awaitAndBegin(v *Visit) {
-	if a.Await(v, time.Minute); !v.PutOff() {
+	if a.WaitForAdmission(v, time.Minute); !v.Deferred() {
 		v.Begin()
 	}
 }
 
 // finishAttempt records the result and duration of v's call, and frees its slot.
 func (a *Account) finishAttempt(v *Visit, res *channels.Result, took time.Duration) Verdict {
-	said := a.Learn(Call{Began: time.Now().Add(-took), Visit: v, Left: true}, res)
+	said := a.RecordResult(Call{Began: time.Now().Add(-took), Visit: v, Transmitted: true}, res)
 	a.Leave(lane, v)
 	return said
 }
@@ -50,7 +50,7 @@ func (a *Account) finishAttempt(v *Visit, res *channels.Result, took time.Durati
 func (a *Account) completeCall(t *testing.T, origin string, res *channels.Result) Verdict {
 	t.Helper()
 	v := a.startAttempt(origin)
-	if v.PutOff() {
+	if v.Deferred() {
 		t.Fatalf("a delivery to %s was put off for %v", origin, v.after)
 	}
 	return a.finishAttempt(v, res, 0)
@@ -74,17 +74,17 @@ func TestOrigins_OutageOfOne(t *testing.T) {
 		for _, wait := range []time.Duration{10, 20, 40, 80, 160, 300, 300} {
 			wait *= time.Second
 			next := a.startAttempt("dead")
-			if why, after := a.Wait(next); !next.PutOff() || why != notifier.ReasonBreaker || after != wait {
+			if why, after := a.Deferral(next); !next.Deferred() || why != notifier.ReasonBreaker || after != wait {
 				t.Fatalf("got %s for %v, want breaker for %v", why, after, wait)
 			}
 			a.Leave(lane, next)
 			a.completeCall(t, "alive", sentResult)
 			time.Sleep(wait)
 			probe := a.startAttempt("dead")
-			if !probe.Probes() || probe.PutOff() {
+			if !probe.IsProbe() || probe.Deferred() {
 				t.Fatalf("after %v: got no probe", wait)
 			}
-			if other := a.startAttempt("dead"); !other.PutOff() || other.after != time.Second {
+			if other := a.startAttempt("dead"); !other.Deferred() || other.after != time.Second {
 				t.Errorf("beside a probe: got %v, want a second's wait", other.after)
 			}
 			a.finishAttempt(probe, lostResult, 0)
@@ -130,7 +130,7 @@ func TestOrigins_ThatOpenTheAccount(t *testing.T) {
 					switch v := a.startAttempt(string(c | 0x20)); {
 					case c == '.':
 						time.Sleep(maxProbeInterval)
-					case v.PutOff():
+					case v.Deferred():
 						a.Leave(lane, v)
 					case c < 'a':
 						a.finishAttempt(v, lostResult, 0)
@@ -147,7 +147,7 @@ func TestOrigins_ThatOpenTheAccount(t *testing.T) {
 }
 
 // A request that was never sent counts as neither a success nor a failure of its origin.
-func TestOrigins_WhatNeverLeft(t *testing.T) {
+func TestOrigins_UnsentRequests(t *testing.T) {
 	t.Parallel()
 	for name, res := range map[string]*channels.Result{
 		"a forbidden address":         newResult(notifier.OutcomeRejected, notifier.ReasonForbiddenAddress),
@@ -159,7 +159,7 @@ func TestOrigins_WhatNeverLeft(t *testing.T) {
 		a := newOriginAccount(8, 2)
 		a.completeCall(t, "x", lostResult)
 		v := a.startAttempt("x")
-		if said := a.Learn(Call{Visit: v}, res); !said.SaysNothing {
+		if said := a.RecordResult(Call{Visit: v}, res); !said.Inconclusive {
 			t.Errorf("%s: got %+v, want that it says nothing", name, said)
 		}
 		a.Leave(lane, v)
@@ -193,7 +193,7 @@ func TestOrigins_Line(t *testing.T) {
 
 // A failed claim_first probe may lose its message, so a send_first delivery is preferred as the
 // probe. If none arrives in time, a claim_first delivery is used.
-func TestOrigins_ProbesWithWhatIsRepeated(t *testing.T) {
+func TestOrigins_ProbePrefersSendFirst(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := newOriginAccount(8, 1)
@@ -210,24 +210,24 @@ func TestOrigins_ProbesWithWhatIsRepeated(t *testing.T) {
 			t.Errorf("got %v for one of send-first, want it to come before the line", v.after)
 		}
 		time.Sleep(10 * time.Second)
-		if v := claim(); v.Probes() || v.after < sendFirstProbeWait {
+		if v := claim(); v.IsProbe() || v.after < sendFirstProbeWait {
 			t.Errorf("got %+v, want it put off for %v", v, sendFirstProbeWait)
 		}
 		time.Sleep(sendFirstProbeWait)
 		v := claim()
-		if !v.Probes() {
+		if !v.IsProbe() {
 			t.Fatal("nobody probes")
 		}
 		a.finishAttempt(v, lostResult, 0)
 		time.Sleep(20 * time.Second)
-		if !claim().Probes() {
+		if !claim().IsProbe() {
 			t.Error("with nothing else there is no probe")
 		}
 	})
 }
 
 // The account reports an open breaker while the breakers of all active origins are open.
-func TestOrigins_AllShut(t *testing.T) {
+func TestOrigins_AllBreakersOpen(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		name  string
@@ -292,14 +292,14 @@ func TestOrigins_RememberLittle(t *testing.T) {
 			a.breaker.failureThreshold = 0 // disable the account's breaker, which would block all origins
 			var under []trip
 			leave := func(v trip) {
-				if <-v.awaited; !v.PutOff() && random.IntN(10) > 0 {
-					a.Learn(Call{Began: time.Now(), Visit: v.Visit, Left: true}, results[random.IntN(len(results))])
+				if <-v.awaited; !v.Deferred() && random.IntN(10) > 0 {
+					a.RecordResult(Call{Began: time.Now(), Visit: v.Visit, Transmitted: true}, results[random.IntN(len(results))])
 				}
 				a.Leave(lane, v.Visit)
 			}
 			for range 10_000 {
 				if random.IntN(2) == 0 && a.Reserve(lane) {
-					v := trip{&Visit{Origin: fmt.Sprint(random.IntN(names)), Repeats: random.IntN(2) == 0}, make(chan struct{})}
+					v := trip{&Visit{Origin: fmt.Sprint(random.IntN(names)), SendFirst: random.IntN(2) == 0}, make(chan struct{})}
 					a.Enter(v.Visit)
 					go func() {
 						a.awaitAndBegin(v.Visit)
@@ -350,11 +350,11 @@ func TestOrigins_ForgetTheOldest(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 		a.completeCall(t, "works", sentResult)
-		if !a.startAttempt("0").PutOff() {
+		if !a.startAttempt("0").Deferred() {
 			t.Error("one that works takes the place of one that fails")
 		}
 		a.completeCall(t, "fails", lostResult)
-		if !a.startAttempt("fails").PutOff() || !a.startAttempt("1").PutOff() || a.startAttempt("0").PutOff() {
+		if !a.startAttempt("fails").Deferred() || !a.startAttempt("1").Deferred() || a.startAttempt("0").Deferred() {
 			t.Error("want the first forgotten for the newest, and no other")
 		}
 	})

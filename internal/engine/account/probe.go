@@ -36,7 +36,7 @@ func (a *Account) nextProbe() Next {
 	if a.rateLimit != nil {
 		if a.rateLimit.usableTokens(notifier.PriorityHigh, now) == 0 {
 			sleep := a.planTokenRefill(notifier.PriorityHigh, now)
-			return Next{LacksStarts: a.poolToRefill != nil, Sleep: sleep}
+			return Next{NeedsTokens: a.poolToRefill != nil, Sleep: sleep}
 		}
 		a.rateLimit.consumeTokens(notifier.PriorityHigh, 1, now)
 	}
@@ -63,7 +63,7 @@ func (a *Account) TakeCandidates(lane notifier.Priority, most, above int) Slots 
 	return Slots{Lane: lane, N: n, candidates: true}
 }
 
-// BeginProbe records that a probe has been chosen. No other probe starts until Learn
+// BeginProbe records that a probe has been chosen. No other probe starts until RecordResult
 // receives its result or AbandonProbe is called.
 func (a *Account) BeginProbe() { a.breaker.beginProbe() }
 

@@ -12,21 +12,21 @@ import (
 func newTrippedAccount(probeEvery time.Duration, l Limits) *Account {
 	l.BreakAfter, l.ProbeEvery = 1, probeEvery
 	a := New(l)
-	a.Learn(Call{}, lostResult)
+	a.RecordResult(Call{}, lostResult)
 	return a
 }
 
 // A probe requires exactly one rate limit token, however many candidates there are.
-func TestProbe_UsesOneStart(t *testing.T) {
+func TestProbe_UsesOneToken(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := newTrippedAccount(time.Second, Limits{MaxInFlight: 8, MaxPerSecond: 1, Rates: rates.NewMemory(), RateKey: "sms/main"})
 		a.DueAt(notifier.PriorityNormal, time.Now())
 		<-time.After(time.Second)
-		if next := a.Next(); next.ProbeFrom != nil || !next.LacksStarts {
+		if next := a.Next(); next.ProbeFrom != nil || !next.NeedsTokens {
 			t.Fatalf("got %+v, want it to ask for a start", next)
 		}
-		if err := a.AskForStarts(t.Context()); err != nil {
+		if err := a.RefillTokens(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if next := a.Next(); len(next.ProbeFrom) != 1 {

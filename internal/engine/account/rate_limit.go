@@ -135,9 +135,9 @@ func (p *rateLimiter) timeUntilTokens(lane notifier.Priority, now time.Time) tim
 	return max(d, time.Millisecond)
 }
 
-// AskForStarts requests more rate limit tokens from Rates. Call it when Next.LacksStarts is
+// RefillTokens requests more rate limit tokens from Rates. Call it when Next.NeedsTokens is
 // true.
-func (a *Account) AskForStarts(ctx context.Context) error {
+func (a *Account) RefillTokens(ctx context.Context) error {
 	a.mu.Lock()
 	s := a.poolToRefill
 	a.poolToRefill = nil
@@ -147,9 +147,9 @@ func (a *Account) AskForStarts(ctx context.Context) error {
 	}
 	p, n := s.Pace, s.requestSize
 	a.mu.Unlock()
-	asking, cancel := context.WithTimeout(ctx, tokenRequestTimeout)
+	requestCtx, cancel := context.WithTimeout(ctx, tokenRequestTimeout)
 	defer cancel()
-	got, err := a.rates.Take(asking, p, n)
+	got, err := a.rates.Take(requestCtx, p, n)
 	now := time.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()

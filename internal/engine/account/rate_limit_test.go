@@ -53,8 +53,8 @@ func (p *rateLimitedCluster) runDispatchers(lasts time.Duration, lanes ...notifi
 			for !time.Now().Before(next[i].at) {
 				does := a.Next()
 				if does.Lease.N == 0 {
-					if does.LacksStarts {
-						if err := a.AskForStarts(context.Background()); (err != nil) != p.rates.unavailable {
+					if does.NeedsTokens {
+						if err := a.RefillTokens(context.Background()); (err != nil) != p.rates.unavailable {
 							p.t.Errorf("got %v from a store that is away: %v", err, p.rates.unavailable)
 						}
 						continue

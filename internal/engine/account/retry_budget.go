@@ -19,7 +19,7 @@ const (
 // TakeRetry charges one retry to the retry budget, or returns false and how long to defer
 // the delivery. First attempts and probes are exempt. A non-empty origin selects that
 // origin's budget instead of the account's.
-func (a *Account) TakeRetry(origin string) (putOff time.Duration, ok bool) {
+func (a *Account) TakeRetry(origin string) (delay time.Duration, ok bool) {
 	now := time.Now()
 	return a.budgets.forRetry(origin, now).spendRetry(now)
 }
@@ -56,7 +56,7 @@ func (b *budget) countFirstAttempt(now time.Time) {
 
 // spendRetry spends one retry, or returns false and how long to defer it. Deferred retries are
 // spaced at the rate that the budget allows, so most are deferred only once.
-func (b *budget) spendRetry(now time.Time) (putOff time.Duration, ok bool) {
+func (b *budget) spendRetry(now time.Time) (delay time.Duration, ok bool) {
 	if b.retryRatio == 0 {
 		return 0, true
 	}

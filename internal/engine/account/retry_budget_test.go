@@ -11,20 +11,20 @@ func TestBudget(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := &budget{retryRatio: 0.1}
-		take := func() (n int, putOff time.Duration) {
+		take := func() (n int, delay time.Duration) {
 			for ; n < 10_000; n++ {
 				var ok bool
-				if putOff, ok = b.spendRetry(time.Now()); !ok {
-					return n, putOff
+				if delay, ok = b.spendRetry(time.Now()); !ok {
+					return n, delay
 				}
 			}
 			return n, 0
 		}
-		if n, putOff := take(); n != budgetBurst || putOff != time.Second {
-			t.Errorf("idle: got %d retries and a delay of %v, want %d and 1s", n, putOff, budgetBurst)
+		if n, delay := take(); n != budgetBurst || delay != time.Second {
+			t.Errorf("idle: got %d retries and a delay of %v, want %d and 1s", n, delay, budgetBurst)
 		}
-		if _, putOff := take(); putOff != 2*time.Second {
-			t.Errorf("the second that is put off: got %v, want 2s", putOff)
+		if _, delay := take(); delay != 2*time.Second {
+			t.Errorf("the second that is put off: got %v, want 2s", delay)
 		}
 		for range 5 {
 			<-time.After(time.Second)
@@ -62,15 +62,15 @@ func TestBudget_PutsManyAwayApart(t *testing.T) {
 			b.spendRetry(time.Now())
 		}
 		for i := range 10_000 {
-			putOff, ok := b.spendRetry(time.Now())
+			delay, ok := b.spendRetry(time.Now())
 			if ok {
 				t.Fatalf("retry %d is granted", i)
 			}
-			if want := time.Duration(i+1) * time.Second; i < 300 && putOff != want {
-				t.Fatalf("retry %d is put off for %v, want %v", i, putOff, want)
+			if want := time.Duration(i+1) * time.Second; i < 300 && delay != want {
+				t.Fatalf("retry %d is put off for %v, want %v", i, delay, want)
 			}
-			if putOff > maxBudgetDeferral {
-				t.Fatalf("retry %d is put off for %v, more than %v", i, putOff, maxBudgetDeferral)
+			if delay > maxBudgetDeferral {
+				t.Fatalf("retry %d is put off for %v, more than %v", i, delay, maxBudgetDeferral)
 			}
 		}
 	})
@@ -92,8 +92,8 @@ func TestBudget_GivesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &budget{retryRatio: 0.1}
 		for i := range 10 * budgetBurst {
-			if putOff, ok := b.spendRetry(time.Now()); !ok {
-				t.Fatalf("retry %d is put off for %v", i, putOff)
+			if delay, ok := b.spendRetry(time.Now()); !ok {
+				t.Fatalf("retry %d is put off for %v", i, delay)
 			}
 			b.refundRetry(time.Now())
 		}

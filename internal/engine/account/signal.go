@@ -67,7 +67,7 @@ func classify(c *Call, res *channels.Result) signal {
 		return signalConclusive
 	case notifier.OutcomeRejected, notifier.OutcomeInvalidAddress:
 		switch {
-		case !c.Left && (c.origin() != "" || res.Reason == notifier.ReasonBadContent || res.Reason == notifier.ReasonForbiddenAddress):
+		case !c.Transmitted && (c.origin() != "" || res.Reason == notifier.ReasonBadContent || res.Reason == notifier.ReasonForbiddenAddress):
 			return signalRejectedLocally
 		case res.NotFinal:
 			return signalSuspect

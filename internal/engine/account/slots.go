@@ -22,7 +22,7 @@ const minSlotsForReservations = 4
 
 // unusedSlots returns the number of unused slots, ignoring per-lane reservations.
 func (a *Account) unusedSlots() int {
-	free := a.learned.apply(a.slots)
+	free := a.adaptive.apply(a.slots)
 	for _, n := range a.used {
 		free -= n
 	}
@@ -32,7 +32,7 @@ func (a *Account) unusedSlots() int {
 // reservesSlots reports whether each lane has reserved slots. None are reserved while the concurrency limit is
 // lowered, so that all of the provider's capacity is used. High priority then gets the next free slot.
 func (a *Account) reservesSlots() bool {
-	return a.slots >= minSlotsForReservations && !a.learned.isLowered()
+	return a.slots >= minSlotsForReservations && !a.adaptive.isLowered()
 }
 
 // usesLaneCredits reports whether lanes must take turns (see laneCredits) because reserved slots cannot prevent starvation.

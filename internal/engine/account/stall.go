@@ -137,7 +137,7 @@ func (a *Account) lastResponse(now time.Time) string {
 	return describe()
 }
 
-// BeginCall records the start of a provider call. EndConnecting and then Learn must follow.
+// BeginCall records the start of a provider call. EndConnecting and then RecordResult must follow.
 func (a *Account) BeginCall(now time.Time) {
 	a.stall.inFlight.enter(now)
 	a.stall.connecting.enter(now)

@@ -24,8 +24,8 @@ const (
 // may be suppressed. tripped is true if this call suspended automatic suppression.
 func (a *Account) MaySuppress() (may, tripped bool) { return a.brake.countInvalidAddress(time.Now()) }
 
-// Braked reports whether automatic suppression of invalid addresses is suspended.
-func (a *Account) Braked() bool { return a.brake.isSuspended(time.Now()) }
+// SuppressionSuspended reports whether automatic suppression of invalid addresses is suspended.
+func (a *Account) SuppressionSuspended() bool { return a.brake.isSuspended(time.Now()) }
 
 // brake suspends automatic suppression while an account reports too many invalid addresses.
 // It keeps counting them during the suspension, which lasts until their share drops. The
@@ -77,11 +77,11 @@ func (b *brake) currentBucket(now time.Time) *brakeBucket {
 }
 
 func (b *brake) exceedsInvalidShare(now time.Time) bool {
-	n, answered, dead := now.UnixNano()/int64(brakeBucketSize), 0, 0
+	n, responses, invalid := now.UnixNano()/int64(brakeBucketSize), 0, 0
 	for i := range b.buckets {
 		if s := &b.buckets[i]; s.n > n-brakeBuckets && s.n <= n {
-			answered, dead = answered+s.responses, dead+s.invalidAddresses
+			responses, invalid = responses+s.responses, invalid+s.invalidAddresses
 		}
 	}
-	return float64(dead) > maxInvalidShare*float64(max(answered, minBrakeSample))
+	return float64(invalid) > maxInvalidShare*float64(max(responses, minBrakeSample))
 }

@@ -25,7 +25,7 @@ func TestThrottle(t *testing.T) {
 				t.Errorf("asked for %v: got %+v; want nothing for %v", tc.asked, next, tc.want)
 			}
 		}
-		if why, until := a.ShutBy(start); why != notifier.ReasonThrottled || !until.Equal(start.Add(maxThrottle)) {
+		if why, until := a.BlockedBy(start); why != notifier.ReasonThrottled || !until.Equal(start.Add(maxThrottle)) {
 			t.Errorf("got %s until %v, want throttled until %v", why, until, start.Add(maxThrottle))
 		}
 		if a.MayCall(false, start) || a.MayCall(true, start) {

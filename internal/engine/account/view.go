@@ -6,9 +6,9 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Refused reports whether the provider has rejected the credentials since the last healthy
+// CredentialsRejected reports whether the provider has rejected the credentials since the last healthy
 // call. This can be true long before the circuit breaker opens if traffic is low.
-func (a *Account) Refused() bool { return a.breaker.credentialsRejected.Load() }
+func (a *Account) CredentialsRejected() bool { return a.breaker.credentialsRejected.Load() }
 
 // View returns the account's status for operators. The caller fills in the channel and name.
 func (a *Account) View(now time.Time) notifier.AccountView {
@@ -24,7 +24,7 @@ func (a *Account) View(now time.Time) notifier.AccountView {
 
 // Degraded reports whether the account has a problem that operators must see.
 func (a *Account) Degraded(now time.Time) bool {
-	return a.Refused() || a.Stalled(now) || a.viewOfLimits(now).State != notifier.AccountWorking
+	return a.CredentialsRejected() || a.Stalled(now) || a.viewOfLimits(now).State != notifier.AccountWorking
 }
 
 // viewOfLimits returns the status according to the circuit breakers, throttling and the concurrency limit.
@@ -34,7 +34,7 @@ func (a *Account) viewOfLimits(now time.Time) notifier.AccountView {
 	if a.Failover.Active() {
 		v.FailedOverTo, v.Forced = a.Failover.name, a.Failover.isForced()
 	}
-	if v.Why, v.Until = a.ShutBy(now); v.Why == notifier.ReasonNone {
+	if v.Why, v.Until = a.BlockedBy(now); v.Why == notifier.ReasonNone {
 		if v.Why, v.Since = a.totalOriginOutage(now); v.Why != notifier.ReasonNone {
 			v.State = notifier.AccountStopped
 		}

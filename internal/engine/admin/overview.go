@@ -128,7 +128,7 @@ func (s *Service) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 func (s *Service) blockedChannels(now time.Time) map[notifier.Channel]notifier.Reason {
 	blocked, working := map[notifier.Channel]notifier.Reason{}, map[notifier.Channel]bool{}
 	for key, a := range s.accounts {
-		switch reason, _ := a.ShutBy(now); {
+		switch reason, _ := a.BlockedBy(now); {
 		case reason != notifier.ReasonNone:
 			blocked[key.Channel] = reason
 		case a.Paused():

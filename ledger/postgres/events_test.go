@@ -51,7 +51,7 @@ func TestCaptureEvents(t *testing.T) {
 func TestUnsubscribe_WaitsForUpgrade(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
-	execSQL(t, url, `DELETE FROM schema_version WHERE version IN (899, 903)`)
+	execSQL(t, url, `DELETE FROM schema_version WHERE version IN (898, 899, 903)`)
 	l := openTestLedger(t, url)
 	if err := l.RegisterFeeds(t.Context(), []string{"shop"}); err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ func TestOpen_OnTheSchemaOfTheNextRelease(t *testing.T) {
 	const lastRelease = 13 // the schema version of 0.5.0, which also opens the next one
 	url := privateDatabase(t)
 	var highest int
-	if err := connectDirectly(t, url).QueryRow(t.Context(), `SELECT max(version) FROM schema_version WHERE version < 899`).Scan(&highest); err != nil || highest < lastRelease || highest > lastRelease+1 {
+	if err := connectDirectly(t, url).QueryRow(t.Context(), `SELECT max(version) FROM schema_version WHERE version < 898`).Scan(&highest); err != nil || highest < lastRelease || highest > lastRelease+1 {
 		t.Errorf("got version %d, %v; want %d or %d, on which the last release runs", highest, err, lastRelease, lastRelease+1)
 	}
 	execSQL(t, url, fmt.Sprintf(`INSERT INTO schema_version (version, name) VALUES (%d, 'first of the next'), (-99, 'second of the next')`, highest+1))

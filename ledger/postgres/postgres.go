@@ -44,10 +44,10 @@ type Ledger struct {
 	jobs        jobs
 	lastMark    issuedMark
 	failover    failoverGuard
-	// These cache hasFinishedUpgrade's results for the three levels. Each holds Changes()+1 at the
+	// These cache hasFinishedUpgrade's results for the four levels. Each holds Changes()+1 at the
 	// time of the check, so that a restart or failover invalidates it.
-	finishedOn, failoverOn, latestOn atomic.Int64
-	flows                            flowCache
+	finishedOn, failoverOn, capsOn, latestOn atomic.Int64
+	flows                                    flowCache
 }
 
 // Option configures Open.

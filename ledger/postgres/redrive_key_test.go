@@ -17,7 +17,7 @@ func TestRedrive_KeepsKeyUntilUpgradeIsFinished(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	execSQL(t, url, `DELETE FROM schema_version WHERE version IN (899, 903)`)
+	execSQL(t, url, `DELETE FROM schema_version WHERE version IN (898, 899, 903)`)
 	l := openTestLedger(t, nodeRoleURL(t, url))
 	noError(l.Accept(ctx, newIntents("key", 1, notifier.OrderSendFirst)))
 	for step, want := range []int{0, 0, 1} {

@@ -24,7 +24,7 @@ func routedIntents(prefix string, n int) []notifier.Intent {
 func TestAdvanceRoute_ResumesOnlyAfterUpgrade(t *testing.T) {
 	t.Parallel()
 	ctx, url := t.Context(), privateDatabase(t)
-	execSQL(t, url, `UPDATE schema_version SET version = version + 2000 WHERE version BETWEEN 899 AND 999`)
+	execSQL(t, url, `UPDATE schema_version SET version = version + 2000 WHERE version BETWEEN 898 AND 999`)
 	l := openTestLedger(t, url)
 	must := func(_ any, err error) {
 		t.Helper()

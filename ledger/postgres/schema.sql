@@ -345,7 +345,7 @@ CREATE TABLE q (
   fails integer NOT NULL,                -- failed attempts, which determine the backoff
   cancel text NOT NULL,                  -- the reason of a requested cancellation, or ''
   PRIMARY KEY (lane, nid, ch),
-  CONSTRAINT upgrade_this_node CHECK (status = 0 OR (ended <> ALL (ARRAY[''::text, 'level2'::text, 'level3'::text])) OR cancel <> ''::text)
+  CONSTRAINT upgrade_this_node CHECK (status = 0 OR (ended <> ALL (ARRAY[''::text, 'level2'::text, 'level3'::text, 'level4'::text])) OR cancel <> ''::text)
 ) WITH (fillfactor=50, autovacuum_vacuum_scale_factor=0, autovacuum_vacuum_threshold=20000, autovacuum_vacuum_cost_delay=0, autovacuum_vacuum_insert_scale_factor=0, autovacuum_vacuum_insert_threshold=200000);
 
 -- Receipts for deliveries that the ledger does not have, kept for a few days. Other receipts are in evidence.
@@ -406,7 +406,7 @@ CREATE INDEX route_queued ON route (queued_for) WHERE queued_for IS NOT NULL;
 
 -- Applied migrations and finished upgrades.
 CREATE TABLE schema_version (
-  version integer NOT NULL,              -- see migrationVersion; from 899, a finished upgrade
+  version integer NOT NULL,              -- see migrationVersion; from 898, a finished upgrade
   name text NOT NULL,
   applied_at timestamptz NOT NULL DEFAULT clock_timestamp(),
   PRIMARY KEY (version)

@@ -14,15 +14,15 @@ import (
 // It may be stored only after FinishUpgrade has locked such nodes out.
 const (
 	// applicationName distinguishes this release's connections from those of earlier ones.
-	applicationName = "notifier/4"
+	applicationName = "notifier/5"
 	// levelTag is the value that leases and redrives write to the column "ended", to distinguish them from those of
-	// earlier releases, which write '', 'level2' or 'level3'. The column has no other meaning until a lease ends.
-	levelTag = `'level4'`
+	// earlier releases, which write '' or 'level2' to 'level4'. The column has no other meaning until a lease ends.
+	levelTag = `'level5'`
 	// Rows of schema_version with these versions record finished upgrades. routesLevel enables the features of
-	// Intent.NeedsUpgrade, failoverLevel sub-lanes and account failover, and latestLevel the caps beyond one recipient.
-	// The versions descend, because the release that added a level reads every lower version as a migration. It thus
-	// treats the next level as a newer schema and does not start.
-	routesLevel, failoverLevel, latestLevel = `1002`, `903`, `899`
+	// Intent.NeedsUpgrade, failoverLevel sub-lanes and account failover, capsLevel the caps beyond one recipient, and
+	// latestLevel the records of opt-outs. The versions descend, because the release that added a level reads every lower
+	// version as a migration. It thus treats the next level as a newer schema and does not start.
+	routesLevel, failoverLevel, capsLevel, latestLevel = `1002`, `903`, `899`, `898`
 )
 
 func upgradeFinishedSQL(level string) string {
@@ -43,9 +43,15 @@ func (l *Ledger) AllowsFailover(ctx context.Context) (bool, error) {
 	return l.hasFinishedUpgrade(ctx, &l.failoverOn, failoverLevel)
 }
 
-// LatestUpgradeFinished reports whether the nodes of all earlier releases are locked out. It is meant for the
-// delivery engine.
+// LatestUpgradeFinished reports whether the nodes that would ignore address, country and tenant caps are locked out.
+// It is meant for the delivery engine.
 func (l *Ledger) LatestUpgradeFinished(ctx context.Context) (bool, error) {
+	return l.hasFinishedUpgrade(ctx, &l.capsOn, capsLevel)
+}
+
+// AllowsOptOutRecords reports whether the nodes that would not record a START are locked out. It is meant for the
+// delivery engine.
+func (l *Ledger) AllowsOptOutRecords(ctx context.Context) (bool, error) {
 	return l.hasFinishedUpgrade(ctx, &l.latestOn, latestLevel)
 }
 
@@ -71,7 +77,7 @@ func (l *Ledger) hasFinishedUpgrade(ctx context.Context, seenOn *atomic.Int64, l
 // already is true if there was nothing to do.
 func FinishUpgrade(ctx context.Context, url string, force bool) (already bool, err error) {
 	const earlier = `SELECT string_agg(DISTINCT coalesce(host(client_addr), 'role ' || usename, 'unknown'), ', ') FROM pg_stat_activity
-		WHERE datname = current_database() AND application_name IN ('notifier', 'notifier read', 'notifier/2', 'notifier/2 read', 'notifier/3', 'notifier/3 read')`
+		WHERE datname = current_database() AND application_name ~ '^notifier(/[2-4])?( read)?$'`
 	c, err := connectForMigration(ctx, url)
 	if err != nil {
 		return false, err
@@ -100,9 +106,9 @@ func lockOutEarlierReleases(ctx context.Context, c *pgx.Conn) error {
 			ADD CONSTRAINT upgrade_this_node CHECK (fence > 0 OR reason <> 'due' OR ended <> '') NOT VALID`
 		// A lease that an earlier release left behind must remain cancellable.
 		leases = `ALTER TABLE q DROP CONSTRAINT IF EXISTS upgrade_this_node,
-			ADD CONSTRAINT upgrade_this_node CHECK (status = 0 OR ended NOT IN ('', 'level2', 'level3') OR cancel <> '') NOT VALID;
-			INSERT INTO schema_version (version, name) SELECT unnest(ARRAY[` + routesLevel + `, ` + failoverLevel + `, ` + latestLevel + `]), 'finished upgrade'
-				ON CONFLICT DO NOTHING`
+			ADD CONSTRAINT upgrade_this_node CHECK (status = 0 OR ended NOT IN ('', 'level2', 'level3', 'level4') OR cancel <> '') NOT VALID;
+			INSERT INTO schema_version (version, name) SELECT unnest(ARRAY[` + routesLevel + `, ` + failoverLevel + `, ` + capsLevel + `, ` + latestLevel + `]),
+				'finished upgrade' ON CONFLICT DO NOTHING`
 	)
 	for _, statements := range []string{redrives, leases} {
 		if err := execWithLockRetry(ctx, c, statements); err != nil {

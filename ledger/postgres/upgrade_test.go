@@ -8,6 +8,38 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
+// Finishing locks out release 0.5.0, whose own features work before that.
+func TestFinishUpgrade_FromThePreviousRelease(t *testing.T) {
+	t.Parallel()
+	ctx, url := t.Context(), privateDatabase(t)
+	execSQL(t, url, `ALTER TABLE q DROP CONSTRAINT upgrade_this_node; DELETE FROM schema_version WHERE version = 898`)
+	l, old := openTestLedger(t, url), connectDirectly(t, url)
+	wantRecords := func(want bool) {
+		t.Helper()
+		caps, _ := l.LatestUpgradeFinished(ctx)
+		if got, err := l.AllowsOptOutRecords(ctx); err != nil || got != want || !caps {
+			t.Errorf("got opt-out records %t, caps %t, %v; want %t, true", got, caps, err, want)
+		}
+	}
+	wantRecords(false)
+	if _, err := old.Exec(ctx, `SET application_name = 'notifier/4 read'`); err != nil {
+		t.Fatal(err)
+	}
+	for _, force := range []bool{false, true} {
+		if _, err := postgres.FinishUpgrade(ctx, url, force); (err == nil) != force {
+			t.Fatalf("force %t: got %v", force, err)
+		}
+	}
+	wantRecords(true)
+	if _, err := l.Accept(ctx, newIntents("k", 1, notifier.OrderSendFirst)); err != nil {
+		t.Fatal(err)
+	}
+	_, err := old.Exec(ctx, `UPDATE q SET status = 1, fence = 1, owner = 'old', ended = 'level4', leased_at = now(), lease_until = now()`)
+	if err == nil || !strings.Contains(err.Error(), "upgrade_this_node") {
+		t.Errorf("a lease by the previous release: got %v, want it refused", err)
+	}
+}
+
 // "make upgrade" tests the same with a real binary of the previous release.
 func TestFinishUpgrade(t *testing.T) {
 	t.Parallel()
@@ -23,7 +55,7 @@ func TestFinishUpgrade(t *testing.T) {
 		t.Fatalf("new ledger: got %t, %v; want it finished", already, err)
 	}
 	execSQL(t, url, `ALTER TABLE q DROP CONSTRAINT upgrade_this_node; ALTER TABLE later DROP CONSTRAINT upgrade_this_node;
-		DROP TABLE entity, route; DELETE FROM schema_version WHERE version >= 899 OR name >= 'schema/0014'`)
+		DROP TABLE entity, route; DELETE FROM schema_version WHERE version >= 898 OR name >= 'schema/0014'`)
 	_, err := postgres.FinishUpgrade(ctx, url, false)
 	wantError(err, `run "notifier migrate"`)
 	_, err = postgres.Migrate(ctx, url)

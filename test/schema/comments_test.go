@@ -151,7 +151,7 @@ var ledgerComments = map[string]map[string]string{
 		"q.ended":                "how the latest lease ended: 'returned' or 'lapsed'; until then, the node's upgrade level",
 		"q.status":               "0 pending, 1 leased, 2 sending (permitted)",
 		"schema_version":         "Applied migrations and finished upgrades.",
-		"schema_version.version": "see migrationVersion; from 899, a finished upgrade",
+		"schema_version.version": "see migrationVersion; from 898, a finished upgrade",
 	},
 	"sqlite": {
 		"*.d":              "delivery.d",

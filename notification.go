@@ -78,6 +78,8 @@ type Notification struct {
 	ExpiresAt     time.Time       `json:"expires_at"`
 	Repeats       int             `json:"repeats"`
 	Deliveries    []DeliveryState `json:"deliveries"`
+	// ResendOf identifies the original delivery if this notification is a resend.
+	ResendOf DeliveryID `json:"resend_of,omitzero"`
 	// Attachments lists the files that are sent with the emails.
 	Attachments []AttachmentView `json:"attachments,omitempty"`
 	// Ignored is set only in the response to a send request. See Accepted.Ignored.

@@ -63,6 +63,9 @@ type Search struct {
 	// Types restricts results to types that match a pattern such as order_*. Empty
 	// means all types.
 	Types []string
+	// States matches deliveries in any of several states. Filter.State must then be empty. Only the built-in
+	// ledgers support it.
+	States []State
 	// Show is an optional callback that can update the reasons why a notification's
 	// deliveries are waiting, because the ledger does not store all of them. It is called on
 	// each notification with a pending delivery, before the filter is applied.
@@ -81,6 +84,11 @@ type Search struct {
 	// filter can match are set. It may receive duplicates and deliveries beyond the page, and
 	// a ledger may ignore it.
 	Collect func(*Notification, *DeliveryState)
+}
+
+// Picks is like [Filter.Picks], and also applies States.
+func (s *Search) Picks(d *DeliveryState) bool {
+	return s.Filter.Picks(d) && (len(s.States) == 0 || slices.Contains(s.States, d.State))
 }
 
 // OfType reports whether the search includes the named type.

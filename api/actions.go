@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// parseAction decodes the body of a cancel, resolve or redrive request, which may have only the
+// parseAction decodes the body of a cancel, resolve, redrive or resend request, which may have only the
 // allowed fields.
 func parseAction(body []byte, allowed ...string) (o calls.ActionParams, home string, err error) {
 	d := strictjson.NewDecoder(body)
@@ -25,6 +25,8 @@ func parseAction(body []byte, allowed ...string) (o calls.ActionParams, home str
 			return parseFilter(d, o.Filter)
 		case "key":
 			return d.IDText(&o.Key, notifier.MaxKeyBytes)
+		case "address":
+			return d.Text(&o.Address, request.MaxAddress)
 		case "sent":
 			o.Sent = new(bool)
 			return d.Bool(o.Sent)

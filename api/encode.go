@@ -95,6 +95,9 @@ func appendNotification(b []byte, n *notifier.Notification) []byte {
 	o.addInt("repeats", int64(n.Repeats))
 	o.addName("deliveries")
 	o.b = appendList(o.b, n.Deliveries, appendDelivery)
+	if n.ResendOf != (notifier.DeliveryID{}) {
+		o.addString("resend_of", n.ResendOf.String())
+	}
 	if len(n.Attachments) > 0 {
 		o.addName("attachments")
 		o.b = appendList(o.b, n.Attachments, appendAttachment)

@@ -115,6 +115,8 @@ func matchRoute(path string) endpoint {
 			return endpoint{deliveryPath + "{id}/resolve", post, (*handler).resolveDelivery, true}
 		case "redrive":
 			return endpoint{deliveryPath + "{id}/redrive", post, (*handler).redriveDelivery, true}
+		case "resend":
+			return endpoint{deliveryPath + "{id}/resend", post, (*handler).resendDelivery, true}
 		}
 	}
 	if id, ok := strings.CutPrefix(path, fanoutPath); ok && id != "" && !strings.Contains(id, "/") {
@@ -196,7 +198,7 @@ func (h *handler) serveEndpoint(w *recorder, r *http.Request, t endpoint) error 
 	}
 	if t.serve == nil {
 		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path",
-			Message: "path not found; available paths: /v1/notifications, /v1/batches, /v1/fanouts, /v1/deliveries/{id}/resolve and /redrive, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/types, /v1/events, /v1/erasures, /v1/receipts/{account}, /healthz, /readyz and /metrics"}
+			Message: "path not found; available paths: /v1/notifications, /v1/batches, /v1/fanouts, /v1/deliveries/{id}/resolve, /redrive and /resend, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/types, /v1/events, /v1/erasures, /v1/receipts/{account}, /healthz, /readyz and /metrics"}
 	}
 	if !t.allowsMethod(r.Method) {
 		w.Header().Set("Allow", t.methods)

@@ -24,6 +24,11 @@ import (
 // Accept does not limit field lengths. Callers that take untrusted input must do so, as
 // package api does.
 func (e *Engine) Accept(ctx context.Context, req notifier.Request) (notifier.Accepted, error) {
+	return e.accept(ctx, &req, nil)
+}
+
+// accept implements Accept and, if original is not nil, Resend.
+func (e *Engine) accept(ctx context.Context, req *notifier.Request, original *request.Original) (notifier.Accepted, error) {
 	e.accepting.RLock()
 	defer e.accepting.RUnlock()
 	if e.draining.Load() || !e.started.Load() {
@@ -32,10 +37,10 @@ func (e *Engine) Accept(ctx context.Context, req notifier.Request) (notifier.Acc
 	if err := notifier.CheckKey(req.Key); err != nil {
 		return notifier.Accepted{}, err
 	}
-	in, ignored, reserved, err := e.buildIntent(ctx, &req)
+	in, ignored, reserved, err := e.buildIntent(ctx, req, original)
 	defer reserved.release()
 	if err != nil {
-		return e.replayOrReject(&req, err)
+		return e.replayOrReject(req, err)
 	}
 	leaseStart := clock.Read()
 	slots := e.reserveSlots(&in, leaseStart)
@@ -56,7 +61,7 @@ func (e *Engine) Accept(ctx context.Context, req notifier.Request) (notifier.Acc
 	faultPoint(acceptAfter, &in.Deliveries[0])
 	if stored.Replayed {
 		releaseSlots(slots)
-		return e.handleReplay(&req, &in, &stored)
+		return e.handleReplay(req, &in, &stored)
 	}
 	e.stats.RecordAccept(&in)
 	e.startAccepted(&in, &stored, slots, leaseStart)
@@ -65,15 +70,19 @@ func (e *Engine) Accept(ctx context.Context, req notifier.Request) (notifier.Acc
 	return notifier.Accepted{ID: stored.ID, Ignored: ignored, Fresh: n}, nil
 }
 
-// buildIntent validates and renders a request, and checks that the ledger supports its features.
-// The caller must release the reservation, even after an error.
-func (e *Engine) buildIntent(ctx context.Context, req *notifier.Request) (in notifier.Intent, ignored []string, reserved reservation, err error) {
+// buildIntent validates and renders a request, or copies the original of a resend, and checks that the ledger supports
+// its features. The caller must release the reservation, even after an error.
+func (e *Engine) buildIntent(ctx context.Context, req *notifier.Request, original *request.Original) (in notifier.Intent, ignored []string, reserved reservation, err error) {
 	rules, budget := e.rules.Load(), e.budget
 	if p := rules.Policies.Policy(req.Type); p != nil && p.Priority == notifier.PriorityHigh {
 		budget = e.urgentBudget
 	}
 	reserved, err = budget.renderAndReserve(ctx, &in, func() (err error) {
-		in, ignored, err = rules.Intent(req, e.ledger.Clock.Now(), time.Now())
+		if original != nil {
+			in, err = rules.ResendIntent(original, e.ledger.Clock.Now(), time.Now())
+		} else {
+			in, ignored, err = rules.Intent(req, e.ledger.Clock.Now(), time.Now())
+		}
 		return err
 	})
 	if err == nil && len(in.Attachments) > 0 && e.ledger.Files == nil {

@@ -14,7 +14,7 @@ func DryRun(ctx context.Context, e *Engine, req notifier.Request) (*notifier.Not
 	if err := notifier.CheckKey(req.Key); err != nil {
 		return nil, nil, err
 	}
-	in, ignored, reserved, err := e.buildIntent(ctx, &req)
+	in, ignored, reserved, err := e.buildIntent(ctx, &req, nil)
 	defer reserved.release()
 	if err != nil {
 		return nil, nil, err

@@ -72,7 +72,7 @@ func WantsDeliveries(s *notifier.Search) bool {
 
 // WantsState reports whether s filters on a delivery's state or history.
 func WantsState(s *notifier.Search) bool {
-	return s.State != "" || s.Reason != "" || s.BoundsEnd() || !s.ActiveSince.IsZero() || s.Unhandled || s.Unfinished || s.Unreached
+	return s.State != "" || len(s.States) > 0 || s.Reason != "" || s.BoundsEnd() || !s.ActiveSince.IsZero() || s.Unhandled || s.Unfinished || s.Unreached
 }
 
 // Lowest returns the smallest ID with the given Unix millisecond timestamp.

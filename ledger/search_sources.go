@@ -20,11 +20,23 @@ type Sources struct {
 	// that have evidence of these kinds, such as a receipt.
 	Ended notifier.State
 	Said  []notifier.EvidenceKind
+	// Parts, if set, replaces the other fields: the search must read the rows of each part.
+	Parts []Sources
+}
+
+// Split returns the parts of s, or else s itself.
+func (s Sources) Split() []Sources {
+	if s.Parts != nil {
+		return s.Parts
+	}
+	return []Sources{s}
 }
 
 // SourcesOf returns which stored rows a ledger must read for the search s.
 func SourcesOf(s *notifier.Search) Sources {
 	switch {
+	case len(s.States) > 0:
+		return sourcesOfStates(s)
 	case s.State == notifier.StatePending, s.State == "" && slices.Contains(notifier.AllWaitReasons(), s.Reason):
 		return Sources{Waiting: true}
 	case s.State == notifier.StateSending:
@@ -41,6 +53,19 @@ func SourcesOf(s *notifier.Search) Sources {
 		return Sources{All: true}
 	}
 	return Sources{Ended: s.State}
+}
+
+// sourcesOfStates returns one part per state, unless one of them needs a full scan anyway.
+func sourcesOfStates(s *notifier.Search) (all Sources) {
+	one := notifier.Search{Filter: s.Filter}
+	for _, one.State = range s.States {
+		part := SourcesOf(&one)
+		if part.All {
+			return part
+		}
+		all.Parts = append(all.Parts, part)
+	}
+	return all
 }
 
 func receiptKind(s notifier.State) notifier.EvidenceKind {

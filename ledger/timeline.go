@@ -80,7 +80,7 @@ func (r Records) At(ordinal int) (*Record, error) {
 	return &r[ordinal], nil
 }
 
-// Show sets n's Deliveries, Counts and State from the records. n.Order must be set.
+// Show sets n's Deliveries, Counts, State and ResendOf. n.Order and n.Key must be set.
 func (r Records) Show(n *notifier.Notification) error {
 	n.Deliveries, n.Counts = make([]notifier.DeliveryState, len(r)), make(map[notifier.State]int)
 	for i := range r {
@@ -90,7 +90,7 @@ func (r Records) Show(n *notifier.Notification) error {
 		}
 		n.Counts[n.Deliveries[i].State]++
 	}
-	n.State = reach.State(n.Deliveries)
+	n.State, n.ResendOf = reach.State(n.Deliveries), reach.ResendOf(n.Key)
 	return nil
 }
 

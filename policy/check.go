@@ -70,6 +70,7 @@ func (p *Policy) validate(f *file, unread []strictyaml.Problem) []strictyaml.Pro
 	c.checkQuietHours()
 	c.checkSequence()
 	c.checkUnsubscribe()
+	c.checkResend()
 	return c.problems
 }
 
@@ -256,6 +257,18 @@ func (c *checker) checkUnsubscribe() {
 	reached := func(ch Channel) bool { return channeltable.Rows[ch.Channel].OptOut }
 	if c.own.Has("unsubscribe") && !slices.ContainsFunc(c.Channels, reached) {
 		c.addWarning(at("unsubscribe"), "has no effect without an email or sms channel")
+	}
+}
+
+func (c *checker) checkResend() {
+	switch c.Resend {
+	case ResendNever:
+	case ResendSameAddress, ResendAnyAddress:
+		if c.own.Has("resend") && len(c.SecretData()) > 0 {
+			c.addWarning(at("resend"), "has no effect, because a message with secret data is never resent")
+		}
+	default:
+		c.addError(at("resend"), "invalid value %q; allowed: never, same_address, any_address", c.Resend)
 	}
 }
 

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"reflect"
 	"time"
 
@@ -27,6 +28,7 @@ type file struct {
 	Priority     notifier.Priority      `yaml:"priority"`
 	Unsubscribe  bool                   `yaml:"unsubscribe"`
 	Sequence     string                 `yaml:"sequence"`
+	Resend       ResendRule             `yaml:"resend"`
 
 	IgnoreComplaints bool `yaml:"ignore_complaints"`
 
@@ -97,7 +99,7 @@ func (p *Policy) fillFromFile(f *file) {
 	p.Order, p.Description, p.Route, p.RedisDown = f.Order, f.Description, f.Route, f.RedisDown
 	p.Lease, p.DedupeWindow, p.ExpiresAfter, p.Tombstone = f.Lease, f.DedupeWindow, f.ExpiresAfter, f.Tombstone
 	p.Unknown, p.Sequence, p.Priority, p.Unsubscribe = f.Unknown, f.Sequence, f.Priority, f.Unsubscribe
-	p.IgnoreComplaints = f.IgnoreComplaints
+	p.IgnoreComplaints, p.Resend = f.IgnoreComplaints, cmp.Or(f.Resend, defaultResend(f.Order))
 	p.Attachments = f.Attachments
 	p.Retry = notifier.Retry(f.Retry)
 	p.Data = make(map[string]Datum, len(f.Data))
@@ -149,6 +151,13 @@ func (p *Policy) applyOrderDefaults() {
 	if !p.isSet("expires_after") {
 		p.ExpiresAfter = expiry
 	}
+}
+
+func defaultResend(order notifier.Order) ResendRule {
+	if order == notifier.OrderClaimFirst {
+		return ResendNever
+	}
+	return ResendSameAddress
 }
 
 // FileType returns the struct type that policy files are decoded into, for generating

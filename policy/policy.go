@@ -24,6 +24,16 @@ const (
 	RouteFirst Route = "first"
 )
 
+// ResendRule selects where an operator may resend a stored email or SMS.
+type ResendRule string
+
+// Values of ResendRule.
+const (
+	ResendNever       ResendRule = "never"
+	ResendSameAddress ResendRule = "same_address"
+	ResendAnyAddress  ResendRule = "any_address"
+)
+
 // Policy holds the delivery settings of one message type, with defaults applied.
 type Policy struct {
 	Type string
@@ -58,6 +68,8 @@ type Policy struct {
 	// Sequence names a group of message types whose entity versions are compared with each
 	// other, such as order_shipped and order_delivered. It defaults to the type's own name.
 	Sequence string
+	// Resend defaults to ResendSameAddress, or to ResendNever with claim_first.
+	Resend ResendRule
 
 	own, defaults *strictyaml.Document
 	// quiet is the parsed form of QuietHours.

@@ -62,7 +62,7 @@ func TestLoad(t *testing.T) {
 			{Name: "per-order", Per: []string{"recipient", "order_id"}, On: []notifier.Channel{notifier.ChannelAPNs, notifier.ChannelEmail}, Limit: 3, Window: time.Hour, Then: notifier.CapSuppress},
 			{Name: "hourly", Per: []string{"recipient"}, Limit: 5, Window: time.Hour, Then: notifier.CapSuppress},
 		},
-		Priority: notifier.PriorityHigh,
+		Priority: notifier.PriorityHigh, Resend: policy.ResendSameAddress,
 	}
 	ignore := cmp.Options{cmpopts.IgnoreUnexported(policy.Policy{}, policy.Channel{}), cmpopts.IgnoreFields(policy.Policy{}, "Version")}
 	if diff := cmp.Diff(want, set.Policy("order_shipped"), ignore); diff != "" {
@@ -75,7 +75,7 @@ func TestLoad(t *testing.T) {
 		RedisDown: notifier.RedisDownWait,
 		Retry:     notifier.Retry{Initial: 5 * time.Second, Factor: 4, Max: 30 * time.Minute, MaxAttempts: 5},
 		Caps:      []policy.Cap{{Name: "daily", Per: []string{"recipient"}, Limit: 10, Window: 24 * time.Hour, Then: notifier.CapDefer}},
-		Priority:  notifier.PriorityBulk,
+		Priority:  notifier.PriorityBulk, Resend: policy.ResendNever,
 	}
 	if diff := cmp.Diff(want, set.Policy("weekly_digest"), ignore); diff != "" {
 		t.Errorf("weekly_digest (-want +got):\n%s", diff)
@@ -94,7 +94,7 @@ func TestLoad_BuiltInDefaults(t *testing.T) {
 		Lease: 2 * time.Minute, DedupeWindow: 168 * time.Hour, ExpiresAfter: time.Hour, Unknown: notifier.UnknownResend, Tombstone: 15 * time.Minute,
 		RedisDown: notifier.RedisDownProceed,
 		Retry:     notifier.Retry{Initial: 5 * time.Second, Factor: 4, Max: time.Hour, MaxAttempts: 8},
-		Priority:  notifier.PriorityNormal,
+		Priority:  notifier.PriorityNormal, Resend: policy.ResendSameAddress,
 	}
 	if diff := cmp.Diff(want, p, cmpopts.IgnoreUnexported(policy.Policy{}, policy.Channel{}), cmpopts.IgnoreFields(policy.Policy{}, "Version")); diff != "" {
 		t.Errorf("policy (-want +got):\n%s", diff)

@@ -21,9 +21,10 @@ type canonical struct {
 	Caps                                             []Cap
 	QuietHours                                       *QuietHours
 	Unsubscribe                                      bool
-	Sequence                                         string `json:",omitzero"`
-	IgnoreComplaints                                 bool   `json:",omitzero"`
-	MaxAttachmentBytes                               int    `json:",omitzero"`
+	Sequence                                         string     `json:",omitzero"`
+	IgnoreComplaints                                 bool       `json:",omitzero"`
+	MaxAttachmentBytes                               int        `json:",omitzero"`
+	Resend                                           ResendRule `json:",omitzero"`
 }
 
 type canonicalChannel struct {
@@ -43,6 +44,9 @@ func (p *Policy) hashSettings() string {
 		MaxAttempts: p.Retry.MaxAttempts, MaxUnknown: p.Retry.MaxUnknown,
 		Caps: p.Caps, QuietHours: p.QuietHours, Unsubscribe: p.Unsubscribe, Sequence: p.Sequence,
 		IgnoreComplaints: p.IgnoreComplaints, MaxAttachmentBytes: p.Attachments.MaxBytes,
+	}
+	if p.Resend != defaultResend(p.Order) {
+		c.Resend = p.Resend
 	}
 	for _, ch := range p.Channels {
 		timeout := ch.SendTimeout

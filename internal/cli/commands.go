@@ -115,8 +115,8 @@ func clientCommands() []command {
 			example: "notifier status -key order-42/shipped",
 			envVars: clientEnvVars,
 		}, {
-			name: "list", args: "[-type T] [-channel C] [-account A] [-state S] [-reason R] [-recipient R] [-address A] [-fanout ID] [-since 2h|TIME] [-until TIME] [-limit N] [-json]", run: (command).list,
-			about:   "lists notifications, newest first",
+			name: "list", args: "[-type T] [-channel C] [-account A] [-state S,…] [-reason R] [-recipient R] [-address A] [-fanout ID] [-since 2h|TIME] [-until TIME] [-limit N] [-json | -csv]", run: (command).list,
+			about:   "lists notifications, newest first, or exports their deliveries",
 			example: "notifier list -state unknown -since 2h",
 			envVars: clientEnvVars,
 			choices: map[string][]string{"channel": phrase.Strings(notifier.AllChannels())},
@@ -175,9 +175,14 @@ func actionCommands() []command {
 			envVars: clientEnvVars, choices: words,
 		}, {
 			name: "redrive", args: "(ID | " + filter + ") [-expires TIME] [-why TEXT] [-dry-run] [-yes] [-json]", run: (command).redrive,
-			about:   "resends dead, unknown, expired or rejected deliveries",
+			about:   "retries dead, unknown, expired or rejected deliveries",
 			example: "notifier redrive -type order_shipped -state dead -since 2h -dry-run",
 			envVars: clientEnvVars, choices: words,
+		}, {
+			name: "resend", args: "ID -key K [-address A] [-why TEXT] [-wait 10s] [-dry-run] [-json]", run: (command).resend,
+			about:   "sends an email or SMS again after it arrived, or to a corrected address",
+			example: `notifier resend "$(notifier list -channel email -state sent,delivered -limit 1 -csv | sed -n 2p | cut -d, -f1)" -key ticket-4711`,
+			envVars: clientEnvVars,
 		}, {
 			name: "forget", args: "-recipient R [-home REGION] [-dry-run] [-yes] [-json]", run: (command).forget,
 			about:   "cancels a recipient's notifications and permanently erases their addresses and content",

@@ -62,6 +62,7 @@ func (c command) fanout(ctx context.Context, p *process, args []string) error {
 	if err != nil && u.summary.rows() == 0 {
 		return err
 	}
+	u.warnUnchanged()
 	return cmp.Or(err, u.summary.print(p.stdout, u.asJSON), u.summary.err())
 }
 
@@ -78,6 +79,8 @@ type upload struct {
 	bar        progressBar
 	duplicates *recipients.Duplicates
 	caps       []tenantCap
+	// replayed counts the recipients that an earlier run added.
+	replayed int
 	// pace limits the rows sent per second. Its burst size is also the number of rows per request.
 	pace *rate.Limiter
 	// reportedOnce lists the ignored fields that were already reported, so that later rows do not repeat the warning.

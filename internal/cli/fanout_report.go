@@ -49,6 +49,7 @@ func (u *upload) recordAccepted(row *recipients.Row, r *sdk.Result) {
 		return
 	case r.Replayed:
 		u.summary.Already++
+		u.replayed++
 	default:
 		u.summary.Added++
 		u.countAgainstCaps(row)
@@ -75,6 +76,15 @@ func (u *upload) reportIgnored(line int, field string) {
 	case !slices.Contains(u.reportedOnce, field):
 		u.reportedOnce = append(u.reportedOnce, field)
 		u.printRowMessage(line, "ignored "+field+" (not reported again for later rows)")
+	}
+}
+
+// warnUnchanged explains that a rerun does not render messages again, so it cannot correct their text.
+func (u *upload) warnUnchanged() {
+	if u.replayed > 0 {
+		fmt.Fprintf(u.p.stderr, "fanout: the stored text of %s added earlier is unchanged, even if the template has changed; to replace it, run "+
+			"\"notifier cancel -fanout %s\", then this command with a new -key, which also notifies those who already got the message\n",
+			phrase.Count(u.replayed, "recipient"), u.summary.ID)
 	}
 }
 

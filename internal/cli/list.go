@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -40,7 +41,8 @@ func (c command) list(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
 	q := searchFlags(f, time.Now())
-	limit := f.Int("limit", listLimit, "list at most `N` notifications")
+	limit := f.Int("limit", listLimit, "list at most `N` notifications; -csv has no limit unless this is set")
+	asCSV := f.Bool("csv", false, "print every matching delivery as a CSV row, with masked addresses")
 	asJSON := f.Bool("json", false, "print the notifications as JSON")
 	if _, err := c.parse(f, args); err != nil {
 		return err
@@ -48,12 +50,28 @@ func (c command) list(ctx context.Context, p *process, args []string) error {
 	if *limit < 1 {
 		return usageErrorf("list: invalid -limit %d: must be at least 1", *limit)
 	}
+	if *asCSV && *asJSON {
+		return usageErrorf("list: -csv and -json cannot be used together")
+	}
 	cl, err := newClient(*server, p.getenv)
 	if err != nil {
 		return err
 	}
 	cl.retryAdvice = "run the command again"
-	found, err := cl.search(ctx, q, *limit)
+	if *asCSV {
+		most := math.MaxInt
+		f.Visit(func(set *flag.Flag) {
+			if set.Name == "limit" {
+				most = *limit
+			}
+		})
+		return cl.exportDeliveries(ctx, p, q, most)
+	}
+	found := &searchResult{Notifications: []json.RawMessage{}}
+	err = cl.search(ctx, q, *limit, func(page *searchResult) error {
+		found.Notifications, found.NextCursor, found.Since = append(found.Notifications, page.Notifications...), page.NextCursor, cmp.Or(found.Since, page.Since)
+		return nil
+	})
 	if err != nil {
 		return err
 	}
@@ -80,7 +98,7 @@ func searchFlags(f *flag.FlagSet, now time.Time) url.Values {
 	for _, one := range [...]struct{ name, usage string }{
 		{"type", "filter by message `type`"}, {"channel", "filter by delivery `channel`, such as email"},
 		{"account", "filter by provider `account`, such as main"},
-		{"state", "filter by delivery `state`, such as unknown"}, {"reason", "filter by the `reason` for a delivery's state, such as invalid_address"},
+		{"state", "filter by delivery `state`, or by several, such as sent,delivered"}, {"reason", "filter by the `reason` for a delivery's state, such as invalid_address"},
 		{"recipient", "filter by `recipient`"}, {"address", "filter by complete `address`"},
 		{"fanout", "filter by fan-out `id`"},
 	} {
@@ -103,25 +121,21 @@ func searchFlags(f *flag.FlagSet, now time.Time) url.Values {
 	return q
 }
 
-// search follows the cursor until it has limit notifications or reaches the last page.
-func (c *client) search(ctx context.Context, q url.Values, limit int) (*searchResult, error) {
-	all := &searchResult{Notifications: []json.RawMessage{}}
+// search passes pages to each until it has read limit notifications or the last page.
+func (c *client) search(ctx context.Context, q url.Values, limit int, each func(*searchResult) error) error {
 	for {
-		q.Set("limit", strconv.Itoa(min(limit-len(all.Notifications), listPage)))
+		q.Set("limit", strconv.Itoa(min(limit, listPage)))
 		a, err := c.call(ctx, http.MethodGet, "/v1/notifications?"+q.Encode(), nil, nil, 0)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		var page searchResult
 		if err := json.Unmarshal(a.Body, &page); err != nil {
-			return nil, errors.New("the response is not a list; check that the server runs this version of notifier")
+			return errors.New("the response is not a list; check that the server runs this version of notifier")
 		}
-		all.Notifications, all.NextCursor = append(all.Notifications, page.Notifications...), page.NextCursor
-		if all.Since.IsZero() {
-			all.Since = page.Since
-		}
-		if len(all.Notifications) >= limit || page.NextCursor == "" {
-			return all, nil
+		limit -= len(page.Notifications)
+		if err := each(&page); err != nil || limit <= 0 || page.NextCursor == "" {
+			return err
 		}
 		q.Set("cursor", page.NextCursor)
 	}

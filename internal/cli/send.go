@@ -158,26 +158,30 @@ func (c command) send(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	m.To, m.Data = to.to, data.data
-	return cl.send(ctx, p, &m, sendOptions{wait: *wait, dryRun: *dryRun, summary: !*asJSON && isTerminal(p.stdout)})
-}
-
-type sendOptions struct {
-	wait   time.Duration
-	dryRun bool
-	// summary replaces the JSON response with a line per delivery. A dry run ignores it, because its
-	// result is the rendered content.
-	summary bool
-}
-
-func (c *client) send(ctx context.Context, p *process, m *sendRequest, o sendOptions) error {
-	path, wait := "/v1/notifications", o.wait
-	if o.dryRun {
+	path := "/v1/notifications"
+	if *dryRun {
 		path += "?dry_run=true"
 	}
 	body, err := json.Marshal(m)
 	if err != nil {
 		return fmt.Errorf("encode request: %w", err)
 	}
+	return cl.send(ctx, p, path, body, sendOptions{command: c.name, wait: *wait, dryRun: *dryRun, summary: !*asJSON && isTerminal(p.stdout)})
+}
+
+type sendOptions struct {
+	// command is the prefix of messages.
+	command string
+	wait    time.Duration
+	dryRun  bool
+	// summary replaces the JSON response with a line per delivery. A dry run ignores it, because its
+	// result is the rendered content.
+	summary bool
+}
+
+// send posts a request that creates a notification, waits as requested and prints the result.
+func (c *client) send(ctx context.Context, p *process, path string, body []byte, o sendOptions) error {
+	wait := o.wait
 	header := http.Header{"Content-Type": {"application/json"}}
 	began := time.Now()
 	deadline := began.Add(wait)
@@ -185,7 +189,7 @@ func (c *client) send(ctx context.Context, p *process, m *sendRequest, o sendOpt
 	if serverWait > 0 {
 		header.Set("Prefer", "wait="+strconv.Itoa(int(serverWait/time.Second)))
 	}
-	done := p.showProgress(began, "send: waiting for the server")
+	done := p.showProgress(began, "%s: waiting for the server", o.command)
 	a, err := c.call(ctx, http.MethodPost, path, header, body, serverWait)
 	done()
 	if err != nil {
@@ -199,10 +203,10 @@ func (c *client) send(ctx context.Context, p *process, m *sendRequest, o sendOpt
 		return err
 	}
 	if a.Replayed {
-		fmt.Fprintf(p.stderr, "send: %s was already accepted with this idempotency key; no new notification was created\n", n.ID)
+		fmt.Fprintf(p.stderr, "%s: %s was already accepted with this idempotency key; no new notification was created\n", o.command, n.ID)
 	}
 	ignored := n.Ignored // polling does not return it
-	done = p.showProgress(began, "send: %s is pending", n.ID)
+	done = p.showProgress(began, "%s: %s is pending", o.command, n.ID)
 	for wait > 0 && err == nil && n.State == notifier.StatePending && time.Now().Before(deadline) {
 		n, a, err = c.pollNotification(ctx, n.ID, deadline)
 	}
@@ -220,7 +224,7 @@ func (c *client) send(ctx context.Context, p *process, m *sendRequest, o sendOpt
 		if !n.State.Finished() {
 			state = fmt.Sprintf("%s after %s", state, wait)
 		}
-		return &checkFailedError{fmt.Sprintf(`send: %s is %s: "%s" shows why`, n.ID, state, c.statusCommand(n.ID.String()))}
+		return &checkFailedError{fmt.Sprintf(`%s: %s is %s: "%s" shows why`, o.command, n.ID, state, c.statusCommand(n.ID.String()))}
 	}
 	return nil
 }

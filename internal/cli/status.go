@@ -89,6 +89,9 @@ func (c *client) fetchNotification(ctx context.Context, got []string, key string
 func printTimeline(w io.Writer, n *notifier.Notification) {
 	fmt.Fprintf(w, "%s  %s  to %s  key %s\n", n.ID, phrase.Printable(n.Type), formatRecipient(n.Recipient), phrase.Printable(n.Key))
 	fmt.Fprintf(w, "%s  %s  accepted %s  expires %s", n.State, n.Order, formatTime(&n.AcceptedAt), formatTime(&n.ExpiresAt))
+	if n.ResendOf != (notifier.DeliveryID{}) {
+		fmt.Fprintf(w, "  resend of %s", n.ResendOf)
+	}
 	if n.Repeats > 0 {
 		fmt.Fprintf(w, "  %s deduplicated", phrase.Count(n.Repeats, "replay"))
 	}

@@ -33,6 +33,7 @@ func Settings(p *policy.Policy) []Setting {
 		{at("priority"), p.Priority},
 		{at("unsubscribe"), p.Unsubscribe},
 		{at("ignore_complaints"), p.IgnoreComplaints},
+		{at("resend"), p.Resend},
 		{at("attachments", "max_bytes"), p.Attachments.MaxBytes},
 		{at("retry"), p.Retry},
 		{at("caps"), p.Caps},

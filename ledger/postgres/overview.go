@@ -63,17 +63,18 @@ func (l *Ledger) Content(ctx context.Context, tenant string, id notifier.Deliver
 // StoredDelivery returns the address, effect key, terms and content of a tenant's delivery,
 // even if they are secret. It is meant for the delivery engine.
 func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error) {
-	const find = `SELECT d.address, d.effect_key, d.content, d.terms FROM notification n JOIN delivery d ON d.nid = n.nid WHERE n.nid = $1 AND n.nid BETWEEN $day AND d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2 AND n.tenant = $3`
+	const find = `SELECT d.address, d.effect_key, d.content, d.terms, d.caps FROM notification n JOIN delivery d ON d.nid = n.nid WHERE n.nid = $1 AND n.nid BETWEEN $day AND d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2 AND n.tenant = $3`
 	var address, effectKey, c []byte
+	var caps string
 	var termsID int32
-	err := l.reads.QueryRow(ctx, withDayBounds(find, idDay(id.Notification)), [16]byte(id.Notification), id.Ordinal, sanitizeText(tenant)).Scan(&address, &effectKey, &c, &termsID)
+	err := l.reads.QueryRow(ctx, withDayBounds(find, idDay(id.Notification)), [16]byte(id.Notification), id.Ordinal, sanitizeText(tenant)).Scan(&address, &effectKey, &c, &termsID, &caps)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil, ledger.NoSuch("delivery")
 	case err != nil:
 		return nil, fmt.Errorf("read the content of %v: %w", id, err)
 	}
-	terms, err := l.lookups.termsFor(ctx, l.reads, termsID, "")
+	terms, err := l.lookups.termsFor(ctx, l.reads, termsID, caps)
 	if err != nil {
 		return nil, fmt.Errorf("read the policy settings of %v: %w", id, err)
 	}

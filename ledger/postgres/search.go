@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -129,26 +130,46 @@ const (
 	union = ` UNION ALL `
 )
 
-// Older lists candidate notifications in a range, newest first, reading up to n rows.
+// Older lists candidate notifications in a range, newest first, reading up to n rows of each source.
 func (k *searchReader) Older(ctx context.Context, in ledger.Range, n int) (out ledger.Older, err error) {
-	args := pgx.NamedArgs{"from": [16]byte(in.From), "to": [16]byte(in.To), "n": n, "waiting": k.from.Waiting, "sending": k.from.Sending, "lanes": k.lanes,
-		"reason": k.from.Reason, "ended": k.from.Ended, "said": k.from.Said, "tenant": k.s.Tenant, "recipient": k.s.Recipient, "policies": k.policies}
+	for _, source := range k.from.Split() {
+		part, err := k.listCandidates(ctx, source, in, n)
+		if err != nil {
+			return out, err
+		}
+		out.IDs, out.Rows = append(out.IDs, part.IDs...), out.Rows+part.Rows
+		if newestFirst(part.Next, out.Next) < 0 {
+			out.Next = part.Next
+		}
+	}
+	// Below Next, at least one source is incomplete.
+	out.IDs = slices.DeleteFunc(out.IDs, func(id notifier.ID) bool { return newestFirst(out.Next, id) < 0 })
+	slices.SortFunc(out.IDs, newestFirst)
+	out.IDs = slices.Compact(out.IDs)
+	return out, nil
+}
+
+func newestFirst(a, b notifier.ID) int { return slices.Compare(b[:], a[:]) }
+
+func (k *searchReader) listCandidates(ctx context.Context, source ledger.Sources, in ledger.Range, n int) (out ledger.Older, err error) {
+	args := pgx.NamedArgs{"from": [16]byte(in.From), "to": [16]byte(in.To), "n": n, "waiting": source.Waiting, "sending": source.Sending, "lanes": k.lanes,
+		"reason": source.Reason, "ended": source.Ended, "said": source.Said, "tenant": k.s.Tenant, "recipient": k.s.Recipient, "policies": k.policies}
 	args["endedSince"] = cmp.Or(k.s.EndedSince, k.s.ActiveSince)
 	var parts string
 	switch {
-	case k.from.All && k.s.Address != "":
+	case source.All && k.s.Address != "":
 		return k.listCandidatesByAddress(ctx, args, n)
-	case k.from.All:
+	case source.All:
 		parts = olderAll
-	case k.from.Waiting:
+	case source.Waiting:
 		parts = olderWaiting + union + olderQueued
-	case k.from.Sending:
+	case source.Sending:
 		parts = olderQueued
-	case k.from.Reason != "":
+	case source.Reason != "":
 		parts = olderReason
-	case k.from.Said == nil:
+	case source.Said == nil:
 		parts = olderEnded
-	case k.from.Ended == "":
+	case source.Ended == "":
 		parts = olderEvidence
 	default:
 		parts = olderEnded + union + olderEvidence

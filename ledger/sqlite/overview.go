@@ -57,10 +57,11 @@ func (l *Ledger) Content(ctx context.Context, tenant string, id notifier.Deliver
 // StoredDelivery returns the address, effect key, terms and content of a tenant's delivery,
 // even if they are secret. It is meant for the delivery engine.
 func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error) {
-	const find = `SELECT d.address, d.effect_key, d.content, t.json FROM (SELECT d, ch FROM queue WHERE nid = ? AND ch = ? UNION ALL SELECT d, ch FROM outcome WHERE nid = ? AND ch = ?) q
+	const find = `SELECT d.address, d.effect_key, d.content, d.caps, t.json FROM (SELECT d, ch FROM queue WHERE nid = ? AND ch = ? UNION ALL SELECT d, ch FROM outcome WHERE nid = ? AND ch = ?) q
 		CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` CROSS JOIN delivery d ON d.d = q.d CROSS JOIN terms t ON t.id = d.terms WHERE n.tenant = ?`
 	var address, effectKey, c, encodedTerms []byte
-	err := l.reads.QueryRowContext(ctx, find, id.Notification[:], id.Ordinal, id.Notification[:], id.Ordinal, tenant).Scan(&address, &effectKey, &c, &encodedTerms)
+	var caps string
+	err := l.reads.QueryRowContext(ctx, find, id.Notification[:], id.Ordinal, id.Notification[:], id.Ordinal, tenant).Scan(&address, &effectKey, &c, &caps, &encodedTerms)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return nil, ledger.NoSuch("delivery")
@@ -70,6 +71,9 @@ func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.
 	var terms notifier.Terms
 	if err := json.Unmarshal(encodedTerms, &terms); err != nil {
 		return nil, fmt.Errorf("decode the policy settings of %v: %w", id, err)
+	}
+	if terms.Caps, err = ledger.DecodeCaps(caps); err != nil {
+		return nil, fmt.Errorf("decode the caps of %v: %w", id, err)
 	}
 	d := &notifier.Delivery{ID: id, EffectKey: string(effectKey), Terms: terms}
 	if d.Content, err = l.codec.decompress(c); err != nil {

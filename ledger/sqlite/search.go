@@ -100,29 +100,31 @@ func (k *searchReader) listCandidates(ctx context.Context, in ledger.Range, n in
 		}
 	}
 	from, to := in.From[:], in.To[:]
-	switch {
-	case k.from.All:
-		var first, last int64
-		if first, err = k.firstRowNumber(ctx, in.From); err == nil {
-			last, err = k.firstRowNumber(ctx, in.To)
+	for _, source := range k.from.Split() {
+		switch {
+		case source.All:
+			var first, last int64
+			if first, err = k.firstRowNumber(ctx, in.From); err == nil {
+				last, err = k.firstRowNumber(ctx, in.To)
+			}
+			if k.s.Address != "" {
+				add(olderAddress, first, last)
+			} else {
+				add(olderAll, k.s.Tenant, k.s.Recipient, k.s.Type, first, last)
+			}
+		case source.Waiting:
+			add(olderWaiting, source.Sending, from, to)
+		case source.Sending:
+			add(olderSending, from, to)
+		case source.Reason != "":
+			add(olderReason, source.Reason, from, to)
+			add(olderEvidenceReason, source.Reason, from, to)
+		case source.Ended != "":
+			add(olderEnded, source.Ended, from, to)
 		}
-		if k.s.Address != "" {
-			add(olderAddress, first, last)
-		} else {
-			add(olderAll, k.s.Tenant, k.s.Recipient, k.s.Type, first, last)
+		for _, kind := range source.Said {
+			add(olderEvidence, kind, from, to)
 		}
-	case k.from.Waiting:
-		add(olderWaiting, k.from.Sending, from, to)
-	case k.from.Sending:
-		add(olderSending, from, to)
-	case k.from.Reason != "":
-		add(olderReason, k.from.Reason, from, to)
-		add(olderEvidenceReason, k.from.Reason, from, to)
-	case k.from.Ended != "":
-		add(olderEnded, k.from.Ended, from, to)
-	}
-	for _, kind := range k.from.Said {
-		add(olderEvidence, kind, from, to)
 	}
 	return all, err
 }

@@ -50,6 +50,12 @@ func (s *Service) searchPage(ctx context.Context, q notifier.Search) (notifier.P
 	switch {
 	case q.Recipient != "" || q.Address != "" || slices.Contains(failures, q.State):
 		q.ActiveSince = q.Since
+	case len(q.States) > 0:
+		q.ActiveSince = q.Since
+		q.States = slices.DeleteFunc(slices.Clone(q.States), func(s notifier.State) bool { return s.Finished() && !slices.Contains(failures, s) })
+		if len(q.States) == 0 {
+			return page, nil
+		}
 	case q.State != "" && q.State.Finished():
 		return page, nil
 	default:

@@ -35,10 +35,12 @@ type Redriver interface {
 	RedriveAll(ctx context.Context, s notifier.Selection, r notifier.Redrive) (notifier.Acted, error)
 }
 
-// ActionParams holds the parameters of a cancel, resolve or redrive. Each call uses a subset.
+// ActionParams holds the parameters of a cancel, resolve, redrive or resend. Each call uses a subset.
 type ActionParams struct {
-	// Key is the idempotency key of a notification to cancel.
+	// Key is the idempotency key of a notification to cancel, or of a resend.
 	Key string
+	// Address replaces the address in a resend.
+	Address string
 	// Filter selects deliveries. It is nil if the request has none.
 	Filter *notifier.Filter
 	Cursor string

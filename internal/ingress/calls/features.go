@@ -11,6 +11,7 @@ type Backend interface {
 	FormerHome
 	batchReader
 	forgetter
+	resender
 	importer
 	suppressionSearcher
 }
@@ -25,6 +26,7 @@ type features struct {
 	formerHome   FormerHome
 	batchReader  batchReader
 	forgetter    forgetter
+	resender     resender
 	importer     importer
 	suppressions suppressionSearcher
 	explainer    Explainer
@@ -38,6 +40,7 @@ func resolveFeatures(cfg *Config) (f features) {
 	f.rejections, _ = cfg.Reader.(rejectionRecorder)
 	f.formerHome, _ = cfg.Reader.(FormerHome)
 	f.batchReader, _ = cfg.Reader.(batchReader)
+	f.resender, _ = cfg.Reader.(resender)
 	f.forgetter, _ = cfg.Canceller.(forgetter)
 	f.importer, _ = cfg.Suppressor.(importer)
 	f.suppressions, _ = cfg.Suppressor.(suppressionSearcher)

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // Searcher finds a tenant's notifications by the attributes of their deliveries.
@@ -31,7 +33,7 @@ type SearchResult struct {
 }
 
 // Search returns a page of the caller's matching notifications, newest first. cursor is the
-// previous page's Next. A zero Limit selects the default.
+// previous page's Next. A zero Limit selects the default. s.State may be a comma-separated list.
 func (svc *Service) Search(ctx context.Context, who *Caller, cursor string, s notifier.Search) (out SearchResult, err error) {
 	if _, err := svc.narrowToFanout(ctx, who, "fanout", &s.Filter); err != nil {
 		return out, err
@@ -64,7 +66,7 @@ func checkSearch(s *notifier.Search, cursor string) (err error) {
 		s.Limit = DefaultLimit
 	}
 	reasons := slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons())
-	err = cmp.Or(checkOneOf("channel", s.Channel, notifier.AllChannels()), checkOneOf("state", s.State, notifier.AllStates()), checkOneOf("reason", s.Reason, reasons))
+	err = cmp.Or(checkOneOf("channel", s.Channel, notifier.AllChannels()), splitStates(s), checkOneOf("reason", s.Reason, reasons))
 	if err != nil {
 		return err
 	}
@@ -85,6 +87,24 @@ func checkSearch(s *notifier.Search, cursor string) (err error) {
 	if !s.Until.IsZero() && !s.Until.After(s.Since) {
 		return invalidFieldError("until", "must be later than since")
 	}
+	return nil
+}
+
+// splitStates validates s.State and, if it is a list, moves it to s.States.
+func splitStates(s *notifier.Search) error {
+	if !strings.Contains(string(s.State), ",") {
+		return checkOneOf("state", s.State, notifier.AllStates())
+	}
+	for name := range strings.SplitSeq(string(s.State), ",") {
+		state := notifier.State(strings.TrimSpace(name))
+		if !slices.Contains(notifier.AllStates(), state) {
+			return invalidFieldError("state", "must be a comma-separated list of "+phrase.List(notifier.AllStates()))
+		}
+		if !slices.Contains(s.States, state) {
+			s.States = append(s.States, state)
+		}
+	}
+	s.State = ""
 	return nil
 }
 

@@ -41,6 +41,9 @@ func encodeNotification(n *notifier.Notification) *notifierv1.Notification {
 		Attachments:   encodeAttachments(n.Attachments),
 		Deliveries:    make([]*notifierv1.Delivery, len(n.Deliveries)),
 	}
+	if n.ResendOf != (notifier.DeliveryID{}) {
+		out.ResendOf = n.ResendOf.String()
+	}
 	for state, of := range n.Counts {
 		out.Counts[string(state)] = int32(of)
 	}

@@ -31,6 +31,7 @@ var permissions = map[string]calls.Permission{
 	"ResolveAll":       calls.Resolve,
 	"Redrive":          calls.Redrive,
 	"RedriveAll":       calls.Redrive,
+	"Resend":           calls.Redrive,
 	"ListPauses":       calls.ManagePauses,
 	"Pause":            calls.ManagePauses,
 	"Resume":           calls.ManagePauses,

@@ -32,6 +32,8 @@ func policyFields() map[string]field {
 			enum: enumNames(notifier.UnknownStop, notifier.UnknownResend, notifier.UnknownLookup, notifier.UnknownResendKeyed)},
 		"redis_down": {doc: "Whether to wait, or to send without claims and caps, while Redis is unavailable.",
 			enum: enumNames(notifier.RedisDownWait, notifier.RedisDownProceed)},
+		"resend": {doc: "Where an operator may resend an email or SMS. Defaults to same_address, or to never with claim_first.",
+			enum: enumNames(policy.ResendNever, policy.ResendSameAddress, policy.ResendAnyAddress)},
 		"priority":      {doc: "The type's share of each account's capacity.", enum: enumNames(notifier.AllPriorities()...)},
 		"description":   {doc: "A summary that the dashboard displays."},
 		"sequence":      {doc: "A name shared by the types whose entity versions are compared with each other."},

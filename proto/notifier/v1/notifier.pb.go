@@ -1144,8 +1144,9 @@ type ListRequest struct {
 	Type string `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
 	// A channel, such as "sms".
 	Channel string `protobuf:"bytes,2,opt,name=channel,proto3" json:"channel,omitempty"`
-	// A state and a reason, such as "unknown" and "reply_lost".
-	State  string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
+	// A state, or a comma-separated list such as "sent,delivered".
+	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
+	// A reason, such as "reply_lost".
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// A recipient ID or a full address.
 	Recipient string `protobuf:"bytes,5,opt,name=recipient,proto3" json:"recipient,omitempty"`
@@ -1373,7 +1374,9 @@ type Notification struct {
 	// One delivery per address, plus any redrives.
 	Deliveries []*Delivery `protobuf:"bytes,13,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
 	// The files that are sent with the emails.
-	Attachments   []*AttachmentView `protobuf:"bytes,14,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	Attachments []*AttachmentView `protobuf:"bytes,14,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	// The ID of the original delivery, if this notification is a resend.
+	ResendOf      string `protobuf:"bytes,15,opt,name=resend_of,json=resendOf,proto3" json:"resend_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1504,6 +1507,13 @@ func (x *Notification) GetAttachments() []*AttachmentView {
 		return x.Attachments
 	}
 	return nil
+}
+
+func (x *Notification) GetResendOf() string {
+	if x != nil {
+		return x.ResendOf
+	}
+	return ""
 }
 
 // Delivery is the message to one address.
@@ -4737,7 +4747,7 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\rnotifications\x18\x01 \x03(\v2\x19.notifier.v1.NotificationR\rnotifications\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
 	"nextCursor\x120\n" +
-	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\xec\x04\n" +
+	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\x89\x05\n" +
 	"\fNotification\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -4757,7 +4767,8 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\n" +
 	"deliveries\x18\r \x03(\v2\x15.notifier.v1.DeliveryR\n" +
 	"deliveries\x12=\n" +
-	"\vattachments\x18\x0e \x03(\v2\x1b.notifier.v1.AttachmentViewR\vattachments\x1a9\n" +
+	"\vattachments\x18\x0e \x03(\v2\x1b.notifier.v1.AttachmentViewR\vattachments\x12\x1b\n" +
+	"\tresend_of\x18\x0f \x01(\tR\bresendOf\x1a9\n" +
 	"\vCountsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xa7\x04\n" +

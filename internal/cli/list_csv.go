@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/csv"
+	"fmt"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+// formulaStart matches where a spreadsheet could read a formula: at the start of a cell, or after a semicolon, which separates
+// cells in many locales.
+var formulaStart = regexp.MustCompile(`(^|;)([\pZ"]*[-+=@－＋＝＠])`)
+
+// writeCSVRow writes cells that a spreadsheet reads as text or numbers. An error is reported by w.Error after a flush.
+func writeCSVRow(w *csv.Writer, cells ...string) {
+	for i := range cells {
+		cells[i] = formulaStart.ReplaceAllString(phrase.Printable(cells[i]), "$1'$2")
+	}
+	_ = w.Write(cells)
+}
+
+// exportDeliveries streams the matching deliveries of up to limit notifications as CSV.
+func (c *client) exportDeliveries(ctx context.Context, p *process, q url.Values, limit int) error {
+	w, rows, more := csv.NewWriter(p.stdout), 0, false
+	var since time.Time
+	writeCSVRow(w, "delivery", "notification", "accepted_at", "type", "recipient", "channel", "account", "address", "state", "reason", "key")
+	err := c.search(ctx, q, limit, func(page *searchResult) error {
+		since, more = cmp.Or(since, page.Since), page.NextCursor != ""
+		for _, one := range page.Notifications {
+			n, err := parseNotification(one)
+			if err != nil {
+				return err
+			}
+			for _, d := range matchingDeliveries(n, q) {
+				writeCSVRow(w, d.ID.String(), n.ID.String(), formatTime(&n.AcceptedAt), n.Type, n.Recipient, string(d.Channel), d.Account, d.Address,
+					string(d.State), string(d.Reason), n.Key)
+				rows++
+			}
+		}
+		w.Flush()
+		return w.Error()
+	})
+	switch {
+	case err != nil && rows > 0:
+		return fmt.Errorf("the export is incomplete after %s: %w", phrase.Count(rows, "row"), err)
+	case err != nil:
+		return err
+	case more:
+		fmt.Fprintln(p.stderr, "list: there may be more results; raise or omit -limit")
+	case !q.Has("since"):
+		fmt.Fprintf(p.stderr, "list: exported %s since %s; set -since for older ones\n", phrase.Count(rows, "row"), formatTime(&since))
+	}
+	return nil
+}
+
+// matchingDeliveries applies a search's delivery filters, because the server returns whole notifications.
+func matchingDeliveries(n *notifier.Notification, q url.Values) []notifier.DeliveryState {
+	s := notifier.Search{Filter: notifier.Filter{Channel: notifier.Channel(q.Get("channel")), Account: q.Get("account"), Reason: notifier.Reason(q.Get("reason"))}}
+	for _, state := range strings.Fields(strings.ReplaceAll(q.Get("state"), ",", " ")) {
+		s.States = append(s.States, notifier.State(state))
+	}
+	all := slices.DeleteFunc(n.Deliveries, func(d notifier.DeliveryState) bool { return !s.Picks(&d) })
+	// Only masked addresses can be compared. If the masks of two spellings differ, keep every delivery rather than none.
+	masked := notifier.Address{Value: q.Get("address")}.String()
+	same := func(d notifier.DeliveryState) bool { return strings.EqualFold(d.Address, masked) }
+	if q.Has("address") && slices.ContainsFunc(all, same) {
+		all = slices.DeleteFunc(all, func(d notifier.DeliveryState) bool { return !same(d) })
+	}
+	return all
+}

@@ -1,0 +1,31 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/request"
+)
+
+// LoadOriginal reads the stored message that r resends. It does not check whether the resend is allowed.
+func (s *Service) LoadOriginal(ctx context.Context, r request.Resend) (*request.Original, error) {
+	if s.ledger.Deliveries == nil || s.ledger.Files == nil {
+		return nil, store.Unsupported("resends")
+	}
+	return store.Read(ctx, func(ctx context.Context) (*request.Original, error) {
+		n, err := s.ledger.Notification(ctx, r.Tenant, r.ID.Notification)
+		if err != nil {
+			return nil, err
+		}
+		if int(r.ID.Ordinal) >= len(n.Deliveries) {
+			return nil, &notifier.Error{Code: notifier.CodeNotFound, Message: "delivery not found"}
+		}
+		// The content is read after the recipient, so an erasure in between leaves the content empty.
+		o := &request.Original{Resend: r, Type: n.Type, Recipient: n.Recipient, State: &n.Deliveries[r.ID.Ordinal]}
+		if o.Delivery, err = s.ledger.Deliveries.StoredDelivery(ctx, r.Tenant, r.ID); err == nil && o.Delivery.Terms.Attachments && !r.DryRun {
+			o.Attachments, err = s.ledger.Files.Attachments(ctx, n.ID)
+		}
+		return o, err
+	})
+}

@@ -1,0 +1,42 @@
+package reach
+
+import (
+	"strings"
+
+	"github.com/notifier/notifier"
+)
+
+const resendPrefix = "resend/"
+
+// ResendKey returns the stored idempotency key of the notification that resends a delivery. key is the operator's. The
+// result must be stable across releases.
+func ResendKey(of notifier.DeliveryID, key string) string {
+	return resendPrefix + of.String() + "/" + notifier.Child(key)[:32]
+}
+
+// ResendOf returns the delivery in a [ResendKey], or the zero ID for any other key.
+func ResendOf(key string) (of notifier.DeliveryID) {
+	if rest, ok := strings.CutPrefix(key, resendPrefix); ok {
+		if id, hash, _ := strings.Cut(rest, "/"); len(hash) == 32 {
+			of, _ = notifier.ParseDeliveryID(id)
+		}
+	}
+	return of
+}
+
+// Resendable reports whether d's channel and state allow a resend.
+func Resendable(d *notifier.DeliveryState) bool { return CheckResend(d) == nil }
+
+// CheckResend returns a conflict unless d is an email or SMS that arrived or had an invalid address.
+func CheckResend(d *notifier.DeliveryState) error {
+	invalid := d.Reason == notifier.ReasonInvalidAddress && d.Cause != notifier.CauseStop || d.Cause == notifier.CauseInvalidAddress
+	switch {
+	case d.Channel != notifier.ChannelEmail && d.Channel != notifier.ChannelSMS:
+		return conflictError("only an email or SMS can be resent, and this delivery's channel is %s", d.Channel)
+	case !d.State.Finished():
+		return conflictError("the delivery has not ended yet")
+	case !d.Arrived() && !invalid:
+		return conflictError("the delivery is %s, and a resend requires one that arrived or had an invalid address: use a redrive", d.State)
+	}
+	return nil
+}

@@ -1,0 +1,151 @@
+package request
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/policy"
+)
+
+// Resend is an operator's request to send a delivery's stored content as a new notification. Unlike a redrive, that has
+// new message IDs, so a mailbox does not discard it as a duplicate.
+type Resend struct {
+	Tenant string
+	ID     notifier.DeliveryID
+	// Key is the operator's idempotency key.
+	Key string
+	// Address replaces the original address, unless it is empty.
+	Address string
+	By, Why string
+	// DryRun validates the request without storing anything.
+	DryRun bool
+}
+
+// Original is the stored message that a Resend copies.
+type Original struct {
+	Resend
+	Type, Recipient string
+	State           *notifier.DeliveryState
+	// Delivery has Address, Terms and Content set.
+	Delivery *notifier.Delivery
+	// Attachments is nil in a dry run.
+	Attachments []notifier.Attachment
+}
+
+// Request returns the fields that identify the resend. They omit the recipient, so that a replay succeeds after an erasure.
+func (o *Original) Request() notifier.Request {
+	return notifier.Request{Tenant: o.Tenant, Key: reach.ResendKey(o.ID, o.Key), Type: o.Type,
+		Data: map[string]any{"delivery": o.ID.String(), "address": notifier.Folded(o.Address)}}
+}
+
+// ResendIntent is like Intent for a resend. It copies what depends on the original request: the recipient, account, content,
+// attachments, quiet hours and recipient's caps. The other terms come from the current policy, without a route.
+func (r *Rules) ResendIntent(o *Original, now, nodeNow time.Time) (in notifier.Intent, err error) {
+	p := r.Policies.Policy(o.Type)
+	pc, err := r.checkResend(p, o)
+	if err != nil {
+		return in, err
+	}
+	address, err := r.resendAddress(p, o)
+	if err != nil {
+		return in, err
+	}
+	req := o.Request()
+	if in, err = ReplayIntent(&req); err != nil {
+		return in, err
+	}
+	in.ReplayOnly, in.Type, in.Recipient, req.Recipient = false, o.Type, o.Recipient, o.Recipient
+	in.Order, in.PolicyVersion, in.KeepFor, in.ExpiresAt = p.Order, p.Version, p.DedupeWindow, now.Add(p.ExpiresAfter)
+	content, err := withoutAddressLists(o.Delivery.Content)
+	if err != nil {
+		return in, err
+	}
+	d, stored := r.baseDelivery(p, &pc, &req, Message{Content: content}), &o.Delivery.Terms
+	d.ExpiresAt, d.Terms.Quiet, d.Terms.Attachments, in.Attachments = in.ExpiresAt, stored.Quiet, stored.Attachments, o.Attachments
+	d.Terms.Caps = slices.DeleteFunc(slices.Clone(stored.Caps), func(c notifier.Cap) bool { return c.Scope != notifier.ScopeRecipient })
+	d.Terms.Unsubscribe = cmp.Or(stored.Unsubscribe, d.Terms.Unsubscribe) // the content may have a placeholder for the link
+	if err := r.setAddress(&d, &pc, &addressEntry{Address: address, channel: pc.Channel}, nodeNow); err != nil {
+		return in, resendAddressError(err)
+	}
+	in.Deliveries = []notifier.Delivery{d}
+	addScopedCaps(p, in.Deliveries)
+	return in, nil
+}
+
+// checkResend returns the policy's settings for the original's channel and account, or a conflict if it must not be resent.
+func (r *Rules) checkResend(p *policy.Policy, o *Original) (pc policy.Channel, err error) {
+	if err := reach.CheckResend(o.State); err != nil {
+		return pc, err
+	}
+	ch, account, stored := o.State.Channel, o.State.Account, &o.Delivery.Terms
+	if p == nil {
+		return pc, resendConflict("", "the type %s no longer has a policy", o.Type)
+	}
+	for _, c := range p.Channels {
+		if c.Channel == ch && (pc.Channel == "" || c.Account == account) {
+			pc = c
+		}
+	}
+	pc.Account = account
+	switch {
+	case stored.Secret || hasSecretData(p):
+		err = resendConflict("", "the message may contain a secret: have the application send a new one")
+	case p.Resend == policy.ResendNever:
+		err = resendConflict("", `the type %s has "resend: never", which is the default with claim_first`, p.Type)
+	case stored.Versioned:
+		err = resendConflict("", "the message is a version of an entity and may be outdated: have the application send a new version")
+	case o.Delivery.Content == nil || stored.Attachments && !o.DryRun && len(o.Attachments) == 0:
+		err = resendConflict("", "the content was erased: have the application send a new notification")
+	case pc.Channel == "":
+		err = resendConflict("", "the type %s no longer uses the channel %s", p.Type, ch)
+	case r.Accounts[ch][account] == nil || !r.Access[ch].Allows(o.Tenant, account):
+		err = resendConflict("", "this tenant may no longer use the account %s: have the application send a new notification", account)
+	}
+	return pc, err
+}
+
+// resendAddress returns the address of a resend. Another address does not inherit the display name.
+func (r *Rules) resendAddress(p *policy.Policy, o *Original) (notifier.Address, error) {
+	a := o.Delivery.Address
+	a.Role = ""
+	if o.Address != "" && notifier.Folded(o.Address) != notifier.Folded(a.Value) {
+		// Stored content can contain a link that gives access to the recipient's account.
+		if p.Resend != policy.ResendAnyAddress {
+			return a, resendConflict("address", `the type %s can be resent only to the original address, unless its policy has "resend: any_address"`, p.Type)
+		}
+		a = notifier.Address{Value: o.Address, Account: a.Account}
+	}
+	if _, _, problem := addressProblem(o.State.Channel, &a); problem != "" {
+		return a, invalidField("address", problem)
+	}
+	return a, resendAddressError(r.Kinds[o.State.Channel].CheckAddress(a))
+}
+
+// resendAddressError reports a channel's error about an address under the resend's field.
+func resendAddressError(err error) error {
+	if own, ok := errors.AsType[*notifier.Error](err); ok {
+		return invalidField("address", own.Message)
+	}
+	return err
+}
+
+func resendConflict(field, format string, args ...any) error {
+	return &notifier.Error{Code: notifier.CodeStateConflict, Field: field, Message: fmt.Sprintf(format, args...)}
+}
+
+// withoutAddressLists reverses buildAddressLists, because the other addresses do not get the resend.
+func withoutAddressLists(content notifier.Content) (notifier.Content, error) {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(content, &fields); err != nil {
+		return nil, resendConflict("", "the stored content is unreadable: have the application send a new notification")
+	}
+	delete(fields, string(notifier.RoleTo))
+	delete(fields, string(notifier.RoleCc))
+	return json.Marshal(fields)
+}

@@ -53,7 +53,7 @@ var graph = map[string]imports{
 	".": {ours: []string{"internal/text/spelling", "internal/text/timestamp"}},
 	"api": {
 		ours: []string{
-			".", "internal/ingress/calls", "internal/ingress/peers", "internal/ingress/strictjson", "internal/provider/channeltable",
+			".", "internal/storage/usage", "internal/ingress/calls", "internal/ingress/peers", "internal/ingress/strictjson", "internal/provider/channeltable",
 			"internal/request", "internal/storage/fanout", "internal/text/phrase", "internal/text/timestamp",
 		},
 		theirs: []string{jsonv2, prometheus},
@@ -151,7 +151,7 @@ var graph = map[string]imports{
 	},
 	"delivery": {
 		ours: []string{
-			".", "caps", "channels", "claims", "internal/engine/account", "internal/engine/admin", "internal/engine/batch",
+			".", "internal/storage/usage", "caps", "channels", "claims", "internal/engine/account", "internal/engine/admin", "internal/engine/batch",
 			"internal/engine/clock", "internal/engine/coord", "internal/engine/evidence", "internal/engine/fallback",
 			"internal/engine/fanouts", "internal/engine/filecache", "internal/engine/pause", "internal/engine/stats",
 			"internal/engine/store", "internal/engine/suppression", "internal/provider/channeltable", "internal/reach", "internal/request", "internal/storage/attachment",
@@ -186,7 +186,7 @@ var graph = map[string]imports{
 	"internal/engine/account": {ours: []string{".", "channels", "internal/provider/channeltable", "rates"}},
 	"internal/engine/admin": {
 		ours: []string{
-			".", "internal/engine/account", "internal/engine/pause", "internal/engine/stats", "internal/engine/store",
+			".", "internal/storage/usage", "ledger", "internal/engine/account", "internal/engine/pause", "internal/engine/stats", "internal/engine/store",
 			"internal/engine/suppression", "internal/reach", "internal/request", "internal/storage/action", "internal/storage/fanout",
 		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
@@ -243,7 +243,7 @@ var graph = map[string]imports{
 	},
 	"internal/engine/store": {
 		ours: []string{
-			".", "internal/engine/clock", "internal/storage/action", "internal/storage/addressee", "internal/storage/fanout",
+			".", "internal/storage/usage", "internal/engine/clock", "internal/storage/action", "internal/storage/addressee", "internal/storage/fanout",
 			"internal/storage/feed", "internal/storage/route", "ledger",
 		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
@@ -256,13 +256,13 @@ var graph = map[string]imports{
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/ingress/calls": {
-		ours:   []string{".", "internal/request", "internal/storage/fanout", "internal/text/phrase", "internal/workers", "policy"},
+		ours:   []string{".", "internal/storage/usage", "internal/request", "internal/storage/fanout", "internal/text/phrase", "internal/workers", "policy"},
 		theirs: []string{"golang.org/x/sync", prometheus},
 	},
 	"internal/ingress/peers": {},
 	"internal/ingress/rpc": {
 		ours: []string{
-			".", "internal/ingress/calls", "internal/ingress/peers", "internal/ingress/strictjson", "internal/provider/channeltable",
+			".", "internal/storage/usage", "internal/ingress/calls", "internal/ingress/peers", "internal/ingress/strictjson", "internal/provider/channeltable",
 			"internal/request", "internal/storage/fanout", "proto/notifier/v1",
 		},
 		theirs: []string{"google.golang.org/genproto", grpc, protobuf},
@@ -316,7 +316,7 @@ var graph = map[string]imports{
 	},
 	"internal/request": {
 		ours: []string{
-			".", "channels", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/storage/attachment",
+			".", "internal/reach", "channels", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/storage/attachment",
 			"internal/text/country", "internal/text/nearest", "internal/text/spelling", "internal/text/timestamp", "policy", "pure", "templates",
 		},
 		theirs: []string{jsonv2},
@@ -333,7 +333,7 @@ var graph = map[string]imports{
 	"internal/server/service": {
 		ours: []string{
 			"internal/storage/transfer",
-			".", "api", "caps", "channels", "claims", "dashboard", "delivery", "internal/engine/allowlist", "internal/engine/events",
+			".", "internal/storage/usage", "api", "caps", "channels", "claims", "dashboard", "delivery", "internal/engine/allowlist", "internal/engine/events",
 			"internal/engine/store", "internal/ingress/calls", "internal/ingress/peers", "internal/ingress/rpc",
 			"internal/provider/rotation", "internal/server/config", "internal/server/tracing", "ledger/postgres", "ledger/sqlite",
 			"rates", "redisaudit", "redisscript",
@@ -355,6 +355,7 @@ var graph = map[string]imports{
 	"internal/storage/flow":       {ours: []string{"."}},
 	"internal/storage/park":       {ours: []string{"."}},
 	"internal/storage/route":      {ours: []string{".", "internal/reach", "internal/storage/action", "ledger"}},
+	"internal/storage/usage":      {ours: []string{"."}},
 	"internal/storage/transfer":   {},
 	"internal/tally":              {ours: []string{"."}},
 	"internal/testkit":            {ours: []string{"."}, theirs: []string{"github.com/klauspost/compress"}},
@@ -418,7 +419,7 @@ var graph = map[string]imports{
 	"ledger":                    {ours: []string{".", "internal/reach", "internal/storage/corrupt"}},
 	"ledger/ledgertest": {
 		ours: []string{
-			".", "internal/engine/store", "internal/storage/action", "internal/storage/addressee", "internal/storage/fanout",
+			".", "internal/storage/usage", "internal/engine/store", "internal/storage/action", "internal/storage/addressee", "internal/storage/fanout",
 			"internal/reach", "internal/storage/feed", "internal/storage/route", "ledger",
 		},
 		theirs: []string{gocmp},
@@ -426,7 +427,7 @@ var graph = map[string]imports{
 	"ledger/postgres": {
 		ours: []string{
 			"internal/storage/transfer",
-			".", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
+			".", "internal/storage/usage", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
 			"internal/storage/corrupt", "internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park",
 			"internal/storage/route", "internal/text/serverurl", "ledger",
 		},
@@ -436,7 +437,7 @@ var graph = map[string]imports{
 	"ledger/sqlite": {
 		ours: []string{
 			"internal/storage/transfer",
-			".", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
+			".", "internal/storage/usage", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
 			"internal/storage/corrupt", "internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park",
 			"internal/storage/route", "internal/text/spelling", "ledger",
 		},

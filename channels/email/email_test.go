@@ -81,7 +81,7 @@ func suiteCases() []channelstest.Case {
 		{Name: "quota_at_dot", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 550, Reason: "5.4.5 Daily user sending limit exceeded"}, Want: busy, Received: 1},
 		// A 250 in place of 354 does not accept the email, which has not been sent.
 		{Name: "data_250", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: simulate.StageData, Status: 250}, Want: unsent},
-		// On a pooled connection, 421 means that the server is closing it, so the sender reconnects.
+		// After a 4xx to MAIL on a pooled connection, the sender reconnects.
 		{Name: "mail_421", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: simulate.StageMail, Status: 421}, Want: throttled, Fresh: true},
 	}
 	for _, stage := range []string{simulate.StageMail, simulate.StageRcpt, simulate.StageData, simulate.StageDot} {
@@ -94,8 +94,8 @@ func suiteCases() []channelstest.Case {
 			no = credentials
 		}
 		cases = append(cases,
-			channelstest.Case{Name: stage + "_451", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: stage, Status: 451}, Want: localError, Received: received},
-			channelstest.Case{Name: stage + "_greylisted", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: stage, Status: 451, Reason: "4.7.1 Greylisted"}, Want: greylisted, Received: received},
+			channelstest.Case{Name: stage + "_451", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: stage, Status: 451}, Want: localError, Received: received, Fresh: stage == simulate.StageMail},
+			channelstest.Case{Name: stage + "_greylisted", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: stage, Status: 451, Reason: "4.7.1 Greylisted"}, Want: greylisted, Received: received, Fresh: stage == simulate.StageMail},
 			channelstest.Case{Name: stage + "_554", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: stage, Status: 554}, Want: no, Received: received})
 	}
 	return cases

@@ -26,9 +26,10 @@ type session struct {
 	client *smtp.Client
 	data   *smtp.DataCommand
 	expire *time.Timer
-	// used is set once the server has accepted a message on this connection. stale is set if the server later closed
-	// the connection while it was idle.
-	used, stale bool
+	// accepted counts the emails that the server has accepted on this connection.
+	accepted int
+	// stale is set if the server then closed the connection, or deferred a further email.
+	stale bool
 }
 
 // wire wraps a connection to detect an incomplete write, which proves that the server did not receive the end of an
@@ -141,7 +142,7 @@ func (c *session) sendEnvelope(ctx context.Context, m *message) (stage, error) {
 	defer stop()
 	if err := c.client.Mail(m.from, &smtp.MailOptions{Size: m.size()}); err != nil {
 		var reply *smtp.SMTPError
-		c.stale = c.used && (!errors.As(err, &reply) || reply.Code == 421)
+		c.stale = c.accepted > 0 && (!errors.As(err, &reply) || reply.Code/100 == 4)
 		return stageMail, err
 	}
 	if err := c.client.Rcpt(m.to, nil); err != nil {
@@ -176,6 +177,13 @@ func (c *session) transmitMessage(ctx, open context.Context, g *channels.Guard, 
 	return c.sendFinalDot(ctx, m)
 }
 
+// By default, Exim leaves all but the first ten emails of a connection for its next queue run
+// (smtp_accept_queue_per_connection). Its reply identifies it, because operators often change the greeting.
+const (
+	eximImmediateEmails = 10
+	eximAccepted        = "OK id="
+)
+
 // sendFinalDot sends any buffered content and the "." line that completes the email, then reads
 // the server's reply. If the write is incomplete, the email was not sent. If the write
 // succeeds but no reply arrives, the outcome is unknown.
@@ -186,7 +194,10 @@ func (c *session) sendFinalDot(ctx context.Context, m *message) (channels.Result
 	usable := stop()
 	switch {
 	case err == nil:
-		c.used = true
+		if c.accepted++; c.accepted >= eximImmediateEmails && strings.HasPrefix(r.StatusText, eximAccepted) {
+			_, _ = io.WriteString(c.conn, "QUIT"+crlf) // otherwise Exim logs a lost connection
+			usable = false
+		}
 		return sentResult(r, m.to), usable
 	case c.wire.torn:
 		return m.classifyError(ctx, stageContent, err), false

@@ -121,8 +121,8 @@ func sessionOpenTimeout(total time.Duration) time.Duration {
 }
 
 // beginTransaction returns a session that is ready for the message content. If MAIL reveals that the
-// server closed a pooled connection, it retries on a new one, which is safe because
-// nothing has been sent.
+// server closed a pooled connection or may limit its emails, it retries on a new one, which is safe
+// because nothing has been sent.
 func (t *smtpTransport) beginTransaction(ctx context.Context, m *message) (*session, stage, error) {
 	if c := t.takeSession(); c != nil {
 		at, err := c.sendEnvelope(ctx, m)

@@ -2,7 +2,11 @@ package email
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
+
+	"github.com/emersion/go-smtp"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -36,6 +40,11 @@ func (t *smtpTransport) verify(ctx context.Context) (notVerified []string, err e
 		at, err = stageRcpt, c.client.Rcpt(from, nil)
 	}
 	note := "the From header, which some servers check only after receiving a whole email"
+	// The second address tells a rule for the account from a rule for a no-reply address.
+	if _, domain, _ := strings.Cut(from, "@"); t.server.user == "" && at == stageRcpt && isDenial(err) && isDenial(c.client.Rcpt("postmaster@"+domain, nil)) {
+		return nil, fmt.Errorf("%s: %s; the account has no login, so add a user and password to smtp, or allow this host on the server",
+			notifier.ReasonBadCredentials, classifyError(ctx, at, err, "").ProviderStatus)
+	}
 	if err != nil {
 		res := classifyError(ctx, at, err, "")
 		if res.Reason == notifier.ReasonBadCredentials || res.Reason == notifier.ReasonUnreachable {
@@ -44,8 +53,20 @@ func (t *smtpTransport) verify(ctx context.Context) (notVerified []string, err e
 		// A sender such as no-reply often has no mailbox.
 		note = fmt.Sprintf("the sender, because the server declined an email to %s: %s", from, res.ProviderStatus)
 	}
+	notVerified = []string{note}
+	if offered, _ := c.client.Extension("AUTH"); offered && t.server.user == "" {
+		notVerified = append(notVerified, "recipients at other domains, for which the server may require a login")
+	}
 	_ = c.client.Quit() // a failed QUIT does not fail the check
-	return []string{note}, nil
+	return notVerified, nil
+}
+
+var denialText = compileAlternatives(`denied`, `prohibit`, not)
+
+// isDenial reports whether err is a permanent rejection by the server's access rules.
+func isDenial(err error) bool {
+	reply, ok := errors.AsType[*smtp.SMTPError](err)
+	return ok && reply.Code/100 == 5 && (reply.EnhancedCode[1] == 7 || reply.EnhancedCode[1] <= 0 && denialText.MatchString(normalizeReplyText(reply)))
 }
 
 // resultError describes the failure of a request that sends no email.

@@ -103,3 +103,26 @@ func TestVerify_Senders(t *testing.T) {
 		}
 	}
 }
+
+func TestVerify_WithoutALogin(t *testing.T) {
+	t.Parallel()
+	const denied = "554 5.7.1 Recipient address rejected: Access denied"
+	for _, tc := range []struct{ command, reply, want string }{
+		{"RCPT", denied, "error: bad_credentials: " + denied + "; the account has no login"},
+		{"RCPT", "550 Administrative prohibition", "error: bad_credentials"},
+		{"RCPT TO:<no-reply@", denied, "ok: the sender, because"},
+		{"RCPT", "550 Unrouteable address", "ok: the sender, because"},
+		{"RCPT", "550 5.4.1 Recipient address rejected: Access denied", "ok: the sender, because"}, // Microsoft's unknown recipient
+		{"EHLO", "250-mail.example\r\n250 AUTH PLAIN", "ok: the From header, which some servers check only after receiving a whole email; recipients at other domains"},
+	} {
+		cfg, _ := startCountingServer(t, func(line string, _ int) string {
+			if strings.HasPrefix(line, tc.command) {
+				return tc.reply
+			}
+			return ""
+		})
+		if got := verifyResult(t, openSender(t, cfg)); !strings.HasPrefix(got, tc.want) {
+			t.Errorf("%+v: got %s", tc, got)
+		}
+	}
+}

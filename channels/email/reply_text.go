@@ -90,6 +90,10 @@ var accountPhrases = []struct {
 		`client host\b`, `unauthori[sz]ed ip\b`, `from this ip\b`,
 		`(?:blocked|denied|rejected|refused|listed)`+near+`your ip\b`, `\byour ip`+near+`(?:blocked|denied|rejected|refused|listed|blacklisted|`+not+`)`,
 	), fault{reason: notifier.ReasonBadCredentials}},
+	// The server rejects the name in EHLO, which Postfix reports only after RCPT.
+	{compileAlternatives(
+		`\b(?:helo|ehlo) (?:command|name|host ?name|argument|domain|string|rejected)`, `\b(?:invalid|bad|forged) (?:helo|ehlo)\b`,
+	), fault{reason: notifier.ReasonBadCredentials}},
 	// The account is suspended.
 	{compileAlternatives(
 		`(?:sending|outgoing|outbound)`+near+stopped,

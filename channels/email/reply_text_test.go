@@ -48,6 +48,11 @@ func TestClassifyError_AccountErrors(t *testing.T) {
 		"554 Message rejected: Sending suspended for this account. For more information, please check the inbox of the email address":                                     credentials,
 		"554 Message rejected: Sending paused for this account.":                                                                                                          credentials,
 		"554 Email sending for the account is paused.":                                                                                                                    credentials,
+		// The name in EHLO
+		"550 5.7.1 <web-1.internal>: Helo command rejected: Access denied":        credentials,
+		"504 5.5.2 <web-1>: Helo command rejected: need fully-qualified hostname": credentials,
+		"450 4.7.1 <web-1.internal>: Helo command rejected: Host not found":       credentials,
+		"550 Access denied - Invalid HELO name (See RFC2821 4.1.1.1)":             credentials,
 		// Microsoft 365
 		"550 5.7.60 SMTP; Client does not have permissions to send as this sender":                                                         credentials,
 		"554 5.2.252 SendAsDenied; a@example.com not allowed to send as b@example.com":                                                     credentials,

@@ -8,6 +8,8 @@ import (
 	"io"
 	"mime/quotedprintable"
 	"net/mail"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -215,22 +217,24 @@ func (w *writer) writeFolded(name string, words []string) {
 
 // writeTextHeader writes a free-text header field, using RFC 2047 encoding if necessary.
 func (w *writer) writeTextHeader(name, s string) {
-	if !needsNoEncoding(s) {
-		s = encodeHeaderWords(s, name)
+	words, ok := plainWords(s)
+	if !ok {
+		words = strings.Split(encodeHeaderWords(s, name), " ")
 	}
-	w.writeHeader(name, s)
+	w.writeFolded(name, words)
 }
 
-// needsNoEncoding reports whether s can appear in an email header without encoding. That
-// requires short, printable ASCII words separated by single spaces, and no "=?", which
-// marks the start of encoded text.
-func needsNoEncoding(s string) bool {
-	for word := range strings.SplitSeq(s, " ") {
-		if word == "" || len(word) > foldAt/2 || strings.ContainsFunc(word, func(r rune) bool { return r <= ' ' || r > '~' }) {
-			return false
-		}
+// unfoldable matches the text between two places to fold a header. Readers may collapse spaces at a fold.
+var unfoldable = regexp.MustCompile(`[^ ]+(?:  +[^ ]+)*`)
+
+// plainWords splits s for writeFolded, without its surrounding spaces. ok is false if s must be encoded, which spam
+// filters penalize unless it is necessary: for non-ASCII text, a word too long for a line, or "=?", which starts encoded text.
+func plainWords(s string) (words []string, ok bool) {
+	if strings.Contains(s, "=?") || strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' }) {
+		return nil, false
 	}
-	return !strings.Contains(s, "=?")
+	words = unfoldable.FindAllString(s, -1)
+	return words, !slices.ContainsFunc(words, func(word string) bool { return len(word) > maxHeaderValue })
 }
 
 // encodeHeaderWords encodes s for an email header as a series of base64 chunks, without
@@ -286,12 +290,11 @@ func (w *writer) fitMailbox(field string, a *mail.Address) []string {
 func mailboxSize(words []string) int { return len(strings.Join(words, crlf+" ")) }
 
 func encodeMailboxWords(field string, a *mail.Address) []string {
-	var words []string
-	switch {
-	case a.Name == "":
-	case needsNoEncoding(a.Name):
-		words = strings.Split(`"`+strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(a.Name)+`"`, " ")
-	default:
+	if a.Name == "" {
+		return []string{"<" + a.Address + ">"}
+	}
+	words, ok := plainWords(`"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(a.Name) + `"`)
+	if !ok {
 		words = strings.Split(encodeHeaderWords(a.Name, field), " ")
 	}
 	return append(words, "<"+a.Address+">")

@@ -113,6 +113,28 @@ func TestWrite_From(t *testing.T) {
 	}
 }
 
+// Spam filters penalize ASCII text that is encoded without need.
+func TestWrite_EncodesOnlyWhenNecessary(t *testing.T) {
+	t.Parallel()
+	for text, encoded := range map[string]bool{
+		"New login for accounts.payable@northern-coffee-roasters.test": false, " Ann  Lee ": false, " ": false,
+		strings.Repeat("x", 200): false, "a" + strings.Repeat(" ", 190) + "b": false, strings.Repeat("ab  c ", 33): false,
+		"Zoë": true, "=?": true,
+	} {
+		d := testDelivery
+		d.Address.Name = text
+		m, err := mail.ReadMessage(bytes.NewReader(mustBuildMessage(t, content{Subject: text, Text: "t"}, d, 1)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		subject, to := m.Header.Get("Subject"), m.Header.Get("To")
+		if encoded && (!strings.HasPrefix(subject, "=?utf-8?B?") || !strings.HasPrefix(to, "=?utf-8?B?")) ||
+			!encoded && (subject != strings.TrimSpace(text) || to != `"`+text+`" <ann@example.com>`) {
+			t.Errorf("%q: got the subject %q and the recipient %q", text, subject, to)
+		}
+	}
+}
+
 // Content cannot inject a MIME boundary.
 func TestWrite_BoundaryInjection(t *testing.T) {
 	t.Parallel()
@@ -334,7 +356,7 @@ func FuzzHeaders(f *testing.F) {
 		if len(m.Header) != len(want) {
 			t.Errorf("got the headers %v, want %v", m.Header, want)
 		}
-		if got, err := new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject")); err != nil || got != subject {
+		if got, err := new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject")); err != nil || got != subject && got != strings.Trim(subject, " ") {
 			t.Errorf("subject: got %q %v, want %q", got, err, subject)
 		}
 		to, err := m.Header.AddressList("To")

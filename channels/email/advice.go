@@ -16,7 +16,7 @@ func (Kind) Advice(fields map[string]any) string {
 		notes = append(notes, fmt.Sprintf("%s: provider: sendgrid omits %s; correct or remove it, or use SMTP", sendGridHeader, strings.Join(omitted, ", ")))
 	}
 	if _, exact := parseSESTags(c.header(sesTagsHeader)); !exact {
-		notes = append(notes, sesTagsHeader+": SES allows only name=value pairs of ASCII letters, digits, - and _, with unique names other than "+deliveryTag)
+		notes = append(notes, sesTagsHeader+": SES allows only name=value pairs of ASCII letters, digits, - and _ (in values also . and @), with unique names other than "+deliveryTag)
 	}
 	if _, err := parseSESList(c.header(sesListHeader)); err != nil {
 		notes = append(notes, err.Error())
@@ -28,7 +28,7 @@ func (Kind) Advice(fields map[string]any) string {
 	}
 	from, _ := fields["from"].(string)
 	if a, err := parseMailbox(from); err == nil && mailboxSize(encodeMailboxWords("From", a)) > sesMaxMailbox {
-		notes = append(notes, fmt.Sprintf("from: exceeds SES's limit of %d encoded bytes, so the name is shortened there; use a shorter name", sesMaxMailbox))
+		notes = append(notes, fmt.Sprintf("from: exceeds SES's limit of %d encoded bytes, so the name is shortened there and over SMTP; use a shorter name", sesMaxMailbox))
 	}
 	slices.Sort(notes)
 	return strings.Join(notes, ". ")

@@ -62,7 +62,7 @@ func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error)
 		return nil, err
 	}
 	to := spelling.Mailbox(d.Address.Value)
-	w := &writer{ses: s.ses}
+	w := &writer{shortNames: s.shortNames}
 	token := unsubscribeTokenFromLink(call.Unsubscribe)
 	w.writeAddressHeader("From", token.fillName(from))
 	if len(c.To)+len(c.Cc) == 0 {
@@ -176,8 +176,7 @@ func threadID(d *notifier.Delivery) string {
 
 type writer struct {
 	bytes.Buffer
-	// ses is true if display names must be shortened to fit sesMaxMailbox.
-	ses bool
+	shortNames bool // see Sender
 }
 
 // writeListHeaders writes the List-Id and one-click unsubscribe headers (RFC 2369 section 3.2, RFC
@@ -276,10 +275,10 @@ func (w *writer) writeAddressListHeader(field string, list []notifier.Address) e
 	return nil
 }
 
-// fitMailbox encodes a, and shortens its name if the provider would reject it.
+// fitMailbox encodes a, and shortens its name if SES could reject it.
 func (w *writer) fitMailbox(field string, a *mail.Address) []string {
 	words := encodeMailboxWords(field, a)
-	for name := []rune(a.Name); w.ses && len(name) > 0 && mailboxSize(words) > sesMaxMailbox; {
+	for name := []rune(a.Name); w.shortNames && len(name) > 0 && mailboxSize(words) > sesMaxMailbox; {
 		name = name[:len(name)-1]
 		words = encodeMailboxWords(field, &mail.Address{Name: string(name) + "…", Address: a.Address})
 	}

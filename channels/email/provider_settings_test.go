@@ -56,6 +56,8 @@ func TestAPI_TranslatesProviderHeaders(t *testing.T) {
 		{"sendgrid", "X-SMTPAPI", `{category: a}`, `"X-Delivery":"$ID"}}`, "not a JSON object"},
 		{"ses", "X-SES-MESSAGE-TAGS", "a=1, b = 2", `[{"Name":"a","Value":"1"},{"Name":"b","Value":"2"},{"Name":"delivery","Value":"$ID"}]`, ""},
 		{"ses", "X-SES-MESSAGE-TAGS", "a=für uns, a=2, b, delivery=x", `[{"Name":"a","Value":"f_r_uns"},{"Name":"delivery","Value":"$ID"}]`, "SES allows only"},
+		{"ses", "X-SES-MESSAGE-TAGS", "ses:feedback-id-a=a.b@c, ses:feedback-id-b=2", `[{"Name":"ses:feedback-id-a","Value":"a.b@c"},{"Name":"ses:feedback-id-b","Value":"2"},`, ""},
+		{"ses", "X-SES-MESSAGE-TAGS", "ses:a.b=c:d", `[{"Name":"ses_a_b","Value":"c_d"},`, "SES allows only"},
 		{"ses", "X-SES-LIST-MANAGEMENT-OPTIONS", "customers; topic=offers", `"ListManagementOptions":{"ContactListName":"customers","TopicName":"offers"}`, ""},
 		{"ses", "X-Ses-List-Management-Options", "contactListName=a-1;topicName=b_2", `"ListManagementOptions":{"ContactListName":"a-1","TopicName":"b_2"}`, ""},
 		{"ses", "X-SES-LIST-MANAGEMENT-OPTIONS", "customers", `"ListManagementOptions":{"ContactListName":"customers"}`, ""},
@@ -155,17 +157,19 @@ func TestSES_ShortensLongNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	overSMTP := headersOverSMTP(t, s, func(c *email.Config) {
-		c.ReceiptProvider, c.ReceiptTopics = "ses", []string{"arn:aws:sns:eu-west-1:123456789012:mail"}
-	}, newCall())
-	elsewhere := headersOverSMTP(t, s, func(*email.Config) {}, newCall())
+	overSMTP := headersOverSMTP(t, s, func(*email.Config) {}, newCall()) // any server may relay to SES
+	_, part, _ := strings.Cut(requestFor(t, "mailgun", newCall()), "application/octet-stream\r\n\r\n")
+	elsewhere, err := mail.ReadMessage(strings.NewReader(part))
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, field := range []string{"From", "To", "Reply-To"} {
 		for _, h := range []mail.Header{m.Header, overSMTP} {
 			if a, err := h.AddressList(field); err != nil || len(h.Get(field)) > 320 || !strings.HasSuffix(a[0].Name, name[:120]+"…") {
 				t.Errorf("%s: got %v, %v", field, a, err)
 			}
 		}
-		if a, err := elsewhere.AddressList(field); err != nil || a[0].Name != name {
+		if a, err := elsewhere.Header.AddressList(field); err != nil || a[0].Name != name {
 			t.Errorf("%s through another provider: got %v, %v", field, a, err)
 		}
 	}

@@ -24,6 +24,8 @@ type Sender struct {
 	keyScope  string
 	// postmark and ses identify those providers, over HTTP or SMTP.
 	postmark, ses bool
+	// shortNames limits a name and address to sesMaxMailbox. It is set for SES and for any SMTP server, which may relay to SES.
+	shortNames bool
 	// webhook processes the provider's events. If it is nil, receiptKeys verify receipts in
 	// notifier's own format. With neither, all receipts are rejected.
 	webhook     *mailhook.Receiver

@@ -65,22 +65,25 @@ const (
 
 type sesTag struct{ Name, Value string }
 
-var notInSESTag = regexp.MustCompile(`[^A-Za-z0-9_-]`)
+var notInSESName, notInSESValue = regexp.MustCompile(`[^\w-]`), regexp.MustCompile(`[^\w.@-]`)
 
 // parseSESTags parses a value of sesTagsHeader into tags that SES accepts. It replaces invalid
 // characters with _, and omits incomplete, repeated and reserved tags. exact is false if it did either.
 func parseSESTags(header string) (tags []sesTag, exact bool) {
 	const maxLength = 256
 	exact = true
-	clean := func(s string) string {
+	clean := func(s string, invalid *regexp.Regexp) string {
 		s = strings.TrimSpace(s)
-		valid := notInSESTag.ReplaceAllString(s, "_")
+		valid := invalid.ReplaceAllString(s, "_")
 		exact = exact && valid == s && len(s) <= maxLength
 		return valid[:min(len(valid), maxLength)]
 	}
 	for _, pair := range strings.FieldsFunc(header, func(r rune) bool { return r == ',' }) {
 		name, value, _ := strings.Cut(pair, "=")
-		tag := sesTag{clean(name), clean(value)}
+		tag := sesTag{strings.TrimSpace(name), clean(value, notInSESValue)}
+		if tag.Name != "ses:feedback-id-a" && tag.Name != "ses:feedback-id-b" { // SES copies these into Feedback-ID
+			tag.Name = clean(name, notInSESName)
+		}
 		if tag.Name == "" || tag.Value == "" || tag.Name == deliveryTag || slices.ContainsFunc(tags, func(t sesTag) bool { return t.Name == tag.Name }) {
 			exact = false
 			continue

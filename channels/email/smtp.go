@@ -44,7 +44,7 @@ type smtpTransport struct {
 func (s *Sender) configureSMTP(cfg Config) (err error) {
 	t := &smtpTransport{sender: s}
 	t.server, _ = cfg.parseServer()
-	s.transport = t
+	s.transport, s.shortNames = t, true
 	s.postmark = cfg.ReceiptProvider == string(mailevent.Postmark) || strings.HasSuffix(strings.ToLower(t.server.host), ".postmarkapp.com")
 	s.ses = cfg.ReceiptProvider == string(mailevent.SES) || strings.HasSuffix(strings.ToLower(t.server.host), ".amazonaws.com")
 	s.id, s.key, _ = cfg.parseCustomHeaders()

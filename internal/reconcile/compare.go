@@ -121,6 +121,9 @@ func (r *reconciler) compareWithLog(n *notifier.Notification, i int, matches []m
 	c := row.Provider
 	c.Messages += m.messages
 	c.Duplicates += max(0, m.messages-1)
+	if m.messages > 0 && !m.arrived {
+		c.Failed++
+	}
 	if m.arrived && r.sentOutsideLog(d) {
 		c.Duplicates++
 	}

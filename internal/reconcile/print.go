@@ -66,11 +66,11 @@ func (r *Report) printComparison(w io.Writer) {
 		fmt.Fprintf(w, "%s:%d: %s\n", u.File, u.Line, phrase.Printable(u.Message))
 	}
 	printOmitted(w, log.UnreadableCount)
-	fmt.Fprintln(w, "TYPE\tORDER\tMESSAGES\tDUPLICATES\tREQUESTED DUPLICATES\tMISSING\tUNCHECKED\tUNKNOWN ARRIVED")
+	fmt.Fprintln(w, "TYPE\tORDER\tMESSAGES\tDUPLICATES\tREQUESTED DUPLICATES\tMISSING\tUNCHECKED\tUNKNOWN ARRIVED\tFAILED")
 	for _, row := range r.Rows {
 		if c := row.Provider; c != nil {
-			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d of %d\n", phrase.Printable(row.Type), row.Order,
-				c.Messages, c.Duplicates, c.Requested, c.Missing, c.Unchecked, c.UnknownArrived, c.Unknown)
+			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d of %d\t%d\n", phrase.Printable(row.Type), row.Order,
+				c.Messages, c.Duplicates, c.Requested, c.Missing, c.Unchecked, c.UnknownArrived, c.Unknown, c.Failed)
 		}
 	}
 	if log.Resolved > 0 {

@@ -78,6 +78,8 @@ type Comparison struct {
 	// log cannot be expected to show it.
 	Missing   int `json:"missing"`
 	Unchecked int `json:"unchecked"`
+	// Failed counts the deliveries whose messages the provider accepted, but reports as bounced or undelivered.
+	Failed int `json:"failed"`
 	// Unknown counts the deliveries in state unknown, and UnknownArrived those of them that have a message in the log.
 	Unknown        int `json:"unknown"`
 	UnknownArrived int `json:"unknown_arrived"`

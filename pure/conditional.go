@@ -130,7 +130,7 @@ func (w *walker) splitAtMarkers(t *parse.TextNode, start int, markers []span) []
 		}
 		marker, at := string(t.Text[from:to]), t.Pos+parse.Pos(from)
 		action := &parse.ActionNode{NodeType: parse.NodeAction, Pos: at, Pipe: newPipeline(newCommand(markFunc, marker, at))}
-		w.prints = append(w.prints, printAction{action, marker})
+		w.prints = append(w.prints, printAction{action, marker, false})
 		nodes = append(nodes, textUpTo(from), action)
 		done = to
 	}

@@ -16,6 +16,20 @@ const unsafePlaceholder = "ZgotmplZ"
 type printAction struct {
 	*parse.ActionNode
 	source string
+	// raw is true if the action ends with rawFunc.
+	raw bool
+}
+
+// keepRawQueries makes html/template encode a rawFunc value in a query as it does in a path, where & and = are kept.
+// It edits the escaped tree, because a value of type template.URL would also bypass the check of a link's scheme.
+func keepRawQueries(prints []printAction) {
+	for _, n := range prints {
+		for _, c := range n.Pipe.Cmds {
+			if f, ok := c.Args[0].(*parse.IdentifierNode); ok && n.raw && f.Ident == "_html_template_urlescaper" {
+				f.Ident = "_html_template_urlnormalizer"
+			}
+		}
+	}
 }
 
 // failOnUnsafeValues makes rendering fail if html/template replaces a value with unsafePlaceholder. Otherwise only

@@ -165,6 +165,7 @@ func (w *walker) escapeHTML(tree *parse.Tree) (func(io.Writer, any) error, error
 		}
 		return nil, &Error{Line: max(wrong.Line, 1), Message: wrong.Description}
 	}
+	keepRawQueries(w.prints)
 	failOnUnsafeValues(w.prints)
 	return page.Execute, nil
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
-	"slices"
 	"strings"
 	"text/template/parse"
 )
@@ -113,7 +112,7 @@ func (w *walker) encodeIfInURL(n *parse.ActionNode, next string) {
 		return
 	}
 	at := notInURL
-	if w.form != JSON && !hasExplicitEncoding(n.Pipe) {
+	if f := lastFunction(n.Pipe); w.form != JSON && f != queryFunc && f != rawFunc {
 		at = w.context.currentURLPart(w.form, next)
 	}
 	if at != notInURL {
@@ -123,14 +122,16 @@ func (w *walker) encodeIfInURL(n *parse.ActionNode, next string) {
 	w.context.addValue()
 }
 
-// hasExplicitEncoding reports whether a pipeline ends with urlquery or rawurl.
-func hasExplicitEncoding(p *parse.PipeNode) bool {
+// lastFunction returns the name of the function that ends a pipeline, or "".
+func lastFunction(p *parse.PipeNode) string {
 	last := p.Cmds[len(p.Cmds)-1]
 	if len(p.Cmds) > 1 && isPrintCheck(last) { // skip the command that the walker appended
 		last = p.Cmds[len(p.Cmds)-2]
 	}
-	f, ok := last.Args[0].(*parse.IdentifierNode)
-	return ok && slices.Contains([]string{queryFunc, rawFunc}, f.Ident)
+	if f, ok := last.Args[0].(*parse.IdentifierNode); ok {
+		return f.Ident
+	}
+	return ""
 }
 
 func isPrintCheck(c *parse.CommandNode) bool {

@@ -52,3 +52,30 @@ func TestRender_ValuesInURLs(t *testing.T) {
 		}
 	}
 }
+
+// In HTML, rawurl keeps a query's parameters, but cannot choose a link's scheme or leave its attribute.
+func TestRender_RawURLInHTML(t *testing.T) {
+	t.Parallel()
+	const fails = ""
+	for _, tt := range []struct{ template, value, want string }{
+		{`<a href="https://s.example/?{{rawurl .v}}">`, "t=a%2Fb&at=9:30", `<a href="https://s.example/?t=a%2Fb&amp;at=9:30">`},
+		{`<a href="/?a={{.v}}&{{.v | rawurl}}">`, "b=1&c", `<a href="/?a=b%3d1%26c&b=1&amp;c">`},
+		{`<a href="/#{{rawurl .v}}">`, "/orders?id=1", `<a href="/#/orders?id=1">`},
+		{`<a href="/?{{rawurl .v}}">`, `" x='<b>`, `<a href="/?%22%20x=%27%3cb%3e">`},
+		{`<a href=/?{{rawurl .v}}>`, "a b=c>", `<a href=/?a%20b&#61;c%3e>`},
+		{`<p style="background: url(/?{{rawurl .v}})">`, "a=1);", `<p style="background: url(/?a=1%29;)">`},
+		{`<p>{{rawurl .v}}</p>`, "<b>", `<p>&lt;b&gt;</p>`},
+		{`<a href="{{rawurl .v}}">`, "javascript:a", fails},
+		{`<a title="https://s.example/?" href="{{rawurl .v}}?a">`, "javascript:a", fails},
+	} {
+		for _, form := range []pure.Form{pure.HTML, pure.VerbatimHTML} {
+			tmpl, err := pure.Parse(tt.template, form)
+			if err != nil {
+				t.Fatalf("%s: %v", tt.template, err)
+			}
+			if got, err := tmpl.Render(map[string]any{"v": tt.value}); got != tt.want || (err != nil) != (tt.want == fails) {
+				t.Errorf("%s\n got %s %v\nwant %s", tt.template, got, err, tt.want)
+			}
+		}
+	}
+}

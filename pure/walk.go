@@ -107,7 +107,7 @@ func (w *walker) addPrintCheck(n *parse.ActionNode, source string) {
 		f = jsonFunc
 	}
 	n.Pipe.Cmds = append(n.Pipe.Cmds, newCommand(f, source, n.Pos))
-	w.prints = append(w.prints, printAction{n, source})
+	w.prints = append(w.prints, printAction{n, source, lastFunction(n.Pipe) == rawFunc})
 }
 
 func newCommand(function, s string, at parse.Pos) *parse.CommandNode {

@@ -95,6 +95,25 @@ func (m *Columns) checkHeader(headers []string) error {
 	return nil
 }
 
+// checkAddressColumns returns an error if two columns hold addresses of one channel, unless -column chose each. After a
+// join, the second is usually another person's. fields lists the fields of each header.
+func (m *Columns) checkAddressColumns(headers []string, fields [][]string) error {
+	for i, header := range headers {
+		for _, field := range fields[i] {
+			if !isChannel(field) {
+				continue
+			}
+			for j, other := range headers[:i] {
+				if slices.Contains(fields[j], field) && (!slices.Contains(m.targets, field) || snakeCase(other) == snakeCase(header)) {
+					return fmt.Errorf("columns %q and %q both hold %s addresses; give them different headers and select one with -column %[3]s=HEADER; "+
+						"to send to several addresses, repeat that flag, or list them in one cell, as in {a,b}", other, header, field)
+				}
+			}
+		}
+	}
+	return nil
+}
+
 func snakeCase(s string) string {
 	return strings.Trim(nonWord.ReplaceAllString(strings.ToLower(s), "_"), "_")
 }

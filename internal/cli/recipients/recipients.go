@@ -63,6 +63,9 @@ func (f *File) readHeader() (err error) {
 	for _, header := range f.table.Header {
 		f.fields = append(f.fields, f.columns.fieldsOf(header))
 	}
+	if err := f.columns.checkAddressColumns(f.table.Header, f.fields); err != nil {
+		return fmt.Errorf("%s:%d: %w", f.Name, f.table.Line(), err)
+	}
 	noHeader, ok := errors.AsType[*table.HeaderError](err)
 	if !ok {
 		return cmp.Or(f.Err(), err)
@@ -190,10 +193,15 @@ func (f *File) parseJSON(line string) (Row, error) {
 		}
 		return Row{Item: json.RawMessage(item), recipient: r}, nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(object)) {
-		if err := r.set(f.columns.fieldsOf(name), object[name]); err != nil {
+	names, fields := slices.Sorted(maps.Keys(object)), make([][]string, len(object))
+	for i, name := range names {
+		fields[i] = f.columns.fieldsOf(name)
+		if err := r.set(fields[i], object[name]); err != nil {
 			return Row{}, err
 		}
+	}
+	if err := f.columns.checkAddressColumns(names, fields); err != nil {
+		return Row{}, err
 	}
 	return r.toRow()
 }

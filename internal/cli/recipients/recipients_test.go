@@ -60,6 +60,12 @@ func TestFile(t *testing.T) {
 		{name: "missing values", text: header + "u1,a@example.com,\\N\nu1,a@example.com,#N/A", want: []string{"2 " + ann, "3 " + ann}},
 		{name: "destroyed values", text: header + "u1,a@example.com,#REF!\nu1,a@example.com,1.23457E+11", want: []string{`2 column "text": the value is a spreadsheet error`, `3 column "text": a spreadsheet has rounded`}},
 		{name: "duplicate column", text: "recipient,email,Recipient\nu1,a@example.com,u2", want: []string{"2 several columns set recipient"}},
+		{name: "repeated address column", text: "May\nrecipient,email,email\nu1,a@example.com,b@example.com", want: []string{`f:2: columns "email" and "email" both`}},
+		{name: "synonyms", text: "recipient,Phone,sms\n", want: []string{`f:1: columns "Phone" and "sms" both hold sms`}},
+		{name: "synonyms in JSON", text: `{"recipient":"u1","email":"a@example.com","emailAddress":"b@example.com"}`, want: []string{`1 columns "email" and "emailAddress"`}},
+		{name: "repeated -column header", text: "recipient,To,to\n", column: "email=to", want: []string{`f:1: columns "To" and "to"`}},
+		{name: "one of two selected", text: "recipient,email,Email Address\nu1,a@example.com,b@example.com", column: "email=email", want: []string{"2 " + ann}},
+		{name: "both selected", text: "recipient,email,work\nu1,a@example.com,b@example.com", column: "email=email,email=work", want: []string{two}},
 		{name: "JSON Lines", text: ann + "\n\n" + `{"recipient":"u1","email":"a@example.com","n":1.50}` + "\n{\"a\":\n7\n{\"a\":1,\"a\":2}",
 			want: []string{"1 " + ann, "3 " + withData(`"n":1.50`), "4 invalid JSON", "5 expected a JSON object", "6 invalid JSON"}},
 		{name: "API format is unchanged", text: `{"recipient":"team <7>",` + to, want: []string{`1 {"recipient":"team <7>",` + to}},
@@ -74,8 +80,8 @@ func TestFile(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			columns := &Columns{ignored: strings.Fields(tt.ignore)}
-			if tt.column != "" {
-				if err := columns.Assign(tt.column); err != nil {
+			for column := range strings.FieldsFuncSeq(tt.column, func(r rune) bool { return r == ',' }) {
+				if err := columns.Assign(column); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -95,7 +95,9 @@ func (c *client) call(ctx context.Context, method, path string, header http.Head
 func (c *client) explainError(err error) error {
 	server := config.Place(c.base)
 	if e, ok := errors.AsType[*sdk.Error](err); ok {
-		if e.Code == "" {
+		if e.Code == "" && e.Status == http.StatusRequestEntityTooLarge {
+			return fmt.Errorf("a proxy at %s returned 413 %s; raise its body limit, such as nginx's client_max_body_size, to 16 MiB", server, http.StatusText(e.Status))
+		} else if e.Code == "" {
 			return fmt.Errorf("%s returned %d %s and does not appear to be a notifier server; check -server or NOTIFIER_SERVER", server, e.Status, http.StatusText(e.Status))
 		}
 		return c.formatAPIError(e)

@@ -40,6 +40,12 @@ func TestSend_BadResponses(t *testing.T) {
 			func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "<html>", http.StatusBadGateway) },
 			"returned 502 Bad Gateway and does not appear to be a notifier server; check -server",
 		},
+		"a proxy's body limit": {
+			func(w http.ResponseWriter, _ *http.Request) {
+				http.Error(w, "<html>", http.StatusRequestEntityTooLarge)
+			},
+			"returned 413 Request Entity Too Large; raise its body limit",
+		},
 		"not a notification": {
 			func(w http.ResponseWriter, _ *http.Request) {
 				w.Header().Set("Content-Type", "application/json")

@@ -164,6 +164,8 @@ type node any
 // leaf is a string from a template file, parsed as a Go template.
 type leaf struct {
 	template *pure.Template
+	// text is the source, with its layout and partials.
+	text string
 	// typed is true if the string is a single action, such as {{.total}}, whose value keeps its type. The template then
 	// outputs JSON, which renderLeaf decodes.
 	typed bool

@@ -30,3 +30,34 @@ func TestCheck_Lint(t *testing.T) {
 		}
 	}
 }
+
+func TestCheck_LintsTemplates(t *testing.T) {
+	t.Parallel()
+	const link = " {{.unsubscribe_url}}"
+	tests := map[string]string{
+		"subject: s\ntext: 'Stop: {unsubscribe_url}'":                                     `write {{.unsubscribe_url}}`,
+		"subject: '{{.unsubscribe_url}}'\ntext: t":                                        "fr/email.yaml:2: warning: text: has no visible unsubscribe link",
+		"subject: s\ntext: t" + link + "\nhtml: <a href='#'>Unsubscribe</a>":              "fr/email.yaml:3: warning: html: has no visible",
+		"subject: s\ntext: https://shop.example/email-preferences":                        "",
+		"subject: s\ntext: '{{include \"footer.txt\"}}'":                                  `footer.txt:2: warning: "{name}"`,
+		"subject: '[Name] {other} mailto:name'\ntext: a[name] [name](b) $names" + link:    "",
+		"subject: '{{/* {name} */}}{{$name := .name}}${{$name}}'\ntext: '{}" + link + "'": "",
+	}
+	for _, placeholder := range []string{"{name}", "{ .name }", "${name}", "%{name}", "{name.first}", "{name,", "%(name)", "%NAME%", "$name", "*|NAME|*", "<%= name %>", "[[name]]", "[name]", "__name__", ":name"} {
+		tests["subject: s\ntext: |\n "+link+"\n  Bonjour "+placeholder] = `fr/email.yaml:4: warning: "` + placeholder + `" is sent as written; to insert the variable, write {{.name}}`
+	}
+	for template, want := range tests {
+		dir, c := t.TempDir(), newCLI(t, nil)
+		testkit.WriteFiles(t, dir, map[string]string{
+			"policies/t.yaml":              "order: claim_first\nunsubscribe: true\nchannels: [{channel: email}]\ndata: {name: {filled: true}}\n",
+			"templates/_shared/footer.txt": link + "\n{name}\n",
+			"templates/t/email.yaml":       "subject: s\ntext: Hello {{.name}}" + link,
+			"templates/t/fr/email.yaml":    template,
+		})
+		args := []string{"check", "-strict", "-policies", filepath.Join(dir, "policies"), "-templates", filepath.Join(dir, "templates")}
+		c.mustRun(args...)
+		if out, _, code := c.run(append(args, "-lint")...); !strings.Contains(out, want) || (code == 0) != (want == "") {
+			t.Errorf("%q: got exit code %d and %q, want %q", template, code, out, want)
+		}
+	}
+}

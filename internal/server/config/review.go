@@ -2,6 +2,7 @@ package config
 
 import (
 	"crypto/x509"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/strictyaml"
 )
 
@@ -32,9 +34,26 @@ func (p *Project) Review(now time.Time) Review {
 	for _, account := range p.Channels.SMS {
 		c.advice = append(c.advice, account.Advice()...)
 	}
+	c.lintTemplates()
 	return Review{
 		Unverified: strictyaml.Sort(append(c.unverified, p.skippedSettings()...)),
 		Advice:     strictyaml.Sort(append(c.advice, k.problems...)),
+	}
+}
+
+// lintTemplates adds advice about the text of each policy's templates.
+func (c *crossChecker) lintTemplates() {
+	for _, typ := range c.Policies.Types() {
+		p := c.Policies.Policy(typ)
+		for i, ch := range p.Channels {
+			declared, hasLink := slices.Sorted(maps.Keys(p.Data)), request.HasLink(p, ch.Channel)
+			if hasLink {
+				declared = append(declared, policy.DatumUnsubscribe)
+			}
+			for _, t := range c.templatesOf(&p.Channels[i]) {
+				c.advice = append(c.advice, t.Lint(declared, hasLink)...)
+			}
+		}
 	}
 }
 

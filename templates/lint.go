@@ -1,0 +1,46 @@
+package templates
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/notifier/notifier/strictyaml"
+)
+
+var (
+	// foreignPlaceholder matches a variable in the syntax of another template or translation system. Exactly one group
+	// captures its name.
+	foreignPlaceholder = regexp.MustCompile(strings.ReplaceAll(strings.Join([]string{
+		`[$#%]?[{｛]\s*[.$]?NAME(?:\.\w+)*\s*[,}｝]`, `%\(NAME\)`, `%NAME%`, `\$NAME`, `\*\|NAME\|\*`, `<%=?\s*NAME\s*%>`,
+		`\[\[\s*NAME\s*\]\]`, `\b__NAME__\b`, `\B:NAME`, `\B\[([a-z]\w*)\](?:[^(]|$)`,
+	}, "|"), "NAME", `([A-Za-z]\w*)`))
+	// optOutLink matches a variable or URL that is named like an unsubscribe link, which may be the sender's own.
+	optOutLink = regexp.MustCompile(`(?i)(?:\{\{[^}]*|https?://[^\s"'<>]*|<%\w*)(?:unsubscribe|preferences|opt.?out)`)
+)
+
+// Lint returns warnings about valid text that is probably a mistake. declared lists the available variables, and
+// unsubscribe is true if the message has an unsubscribe link.
+func (t *Template) Lint(declared []string, unsubscribe bool) (warnings []strictyaml.Problem) {
+	warn := func(at position, format string, args ...any) {
+		warnings = append(warnings, strictyaml.Problem{File: at.file, Line: at.line, Message: fmt.Sprintf(format, args...), Warning: true})
+	}
+	for _, f := range t.fields {
+		for _, l := range leavesOf(f.node) {
+			literal := wholeAction.ReplaceAllStringFunc(l.text, func(action string) string { return "\x00" + strings.Repeat("\n", strings.Count(action, "\n")) })
+			for i, line := range strings.Split(literal, "\n") {
+				for _, m := range foreignPlaceholder.FindAllStringSubmatch(line, -1) {
+					name := strings.Join(m[1:], "")
+					if j := slices.IndexFunc(declared, func(d string) bool { return strings.EqualFold(d, name) }); j >= 0 {
+						warn(l.lines.at(i+1), "%q is sent as written; to insert the variable, write {{.%s}}", strings.TrimSpace(m[0]), declared[j])
+					}
+				}
+			}
+			if body := f.rule.Name; unsubscribe && (body == "text" || body == "html") && !isBlank(l.text) && !optOutLink.MatchString(l.text) {
+				warn(position{t.File, max(t.FieldLine(body), 1)}, "%s: has no visible unsubscribe link, which Gmail requires of bulk senders; add {{.unsubscribe_url}}", body)
+			}
+		}
+	}
+	return warnings
+}

@@ -14,6 +14,7 @@ const (
 	sequenceExhausted = "2200H"
 	permissionDenied  = "42501"
 	dataCorrupted     = "XX001"
+	outOfMemory       = "53200" // also returned if the lock table is full
 	checkViolation    = "23514" // also returned if a row has no partition
 )
 

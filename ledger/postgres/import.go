@@ -49,6 +49,9 @@ func Import(ctx context.Context, url string, source transfer.Source, o transfer.
 			return source.RecordMove(ctx, m.move)
 		})
 	}
+	if sqlState(err) == outOfMemory {
+		err = fmt.Errorf("%w; a move locks every day's partitions: raise max_locks_per_transaction to 512 or more, restart Postgres and rerun the command", err)
+	}
 	if already = errors.Is(err, errImported); err != nil && !already {
 		return false, err
 	}

@@ -246,6 +246,9 @@ func (c *conn) finalize(s *stmt) error {
 
 // resultError converts a result code to an error with SQLite's message.
 func (c *conn) resultError(rc int32) error {
+	if rc == sqlite3.SQLITE_IOERR_SHMSIZE { // SQLite's message is only "disk I/O error"
+		return fmt.Errorf("cannot extend the -shm file, usually because the disk is full (%d)", rc)
+	}
 	general := libc.GoString(sqlite3.Xsqlite3_errstr(c.tls, rc))
 	if c.db != 0 {
 		if said := libc.GoString(sqlite3.Xsqlite3_errmsg(c.tls, c.db)); said != general {

@@ -2,10 +2,12 @@ package schema
 
 import (
 	"cmp"
+	"context"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -92,5 +94,32 @@ func TestMove_CoversTheSchema(t *testing.T) {
 		if !needed[name] {
 			t.Errorf("%s is listed, but it is copied by name or does not exist", name)
 		}
+	}
+}
+
+// lockHog fills the lock table once a move has created the schema, which is faster than moving years of history.
+type lockHog struct {
+	transfer.Source
+	conn *pgx.Conn
+}
+
+func (h lockHog) Days(ctx context.Context) ([]time.Time, error) {
+	_, _ = h.conn.Exec(ctx, `SELECT pg_advisory_lock(-n) FROM generate_series(1, 1000000) n`) // it keeps its locks when it fails
+	return h.Source.Days(ctx)
+}
+
+func TestMove_OutOfLocks(t *testing.T) {
+	t.Parallel()
+	ctx, file := t.Context(), filepath.Join(t.TempDir(), "ledger.db")
+	database := servertest.NewPostgres(t).Database(t)
+	l, err := sqlite.Open(ctx, file)
+	must(t, err)
+	must(t, l.Close())
+	source, err := sqlite.OpenExport(ctx, file)
+	must(t, err)
+	defer source.Close()
+	_, err = postgres.Import(ctx, database, lockHog{source, connect(t, database)}, transfer.Options{Progress: func(string, int64) {}})
+	if err == nil || !strings.Contains(err.Error(), "raise max_locks_per_transaction") {
+		t.Errorf("got %v, want an error that names the setting", err)
 	}
 }

@@ -26,12 +26,13 @@ for tool in go node npm python3 javac protoc grpc_python_plugin haproxy; do
 done
 [ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] || { echo "make interop needs Node 20 or later, but the PATH has $(node --version)" >&2; exit 1; }
 has_grpc || { echo "make interop needs grpcio for Python: install it and try again" >&2; exit 1; }
-cache=${XDG_CACHE_HOME:-$HOME/.cache}/notifier-interop/$(cat install.sh redis.sh package-lock.json | sha256sum | cut -c1-16)
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/notifier-interop/$(cat install.sh redis.sh mail_servers.sh package-lock.json | sha256sum | cut -c1-16)
 mkdir -p "$cache"
 [ -L .cache ] || rm -rf .cache
 ln -sfn "$cache" .cache
 cp package.json package-lock.json "$cache"
 ./redis.sh "$cache"
+./mail_servers.sh "$cache"
 cd "$cache"
 
 readonly mailpit=v1.33.1

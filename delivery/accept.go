@@ -164,7 +164,7 @@ func (e *Engine) reserveSlots(in *notifier.Intent, now clock.Reading) []slot {
 			break // only Ledger.Lease checks whether the fan-out was cancelled
 		}
 		lane := in.Deliveries[i].Lane
-		a := e.accounts[account.KeyOf(lane)]
+		a := e.accounts()[account.KeyOf(lane)]
 		if e.pauses.Paused(&notifier.Delivery{Tenant: in.Tenant, Type: in.Type, Order: in.Order, Lane: lane}) || !a.Reserve(lane.Priority) {
 			break
 		}
@@ -200,7 +200,7 @@ func (e *Engine) startAccepted(in *notifier.Intent, stored *notifier.Stored, slo
 			continue // the poll or the route wakes the dispatcher
 		}
 		lane := in.Deliveries[i].Lane
-		e.accounts[account.KeyOf(lane)].DueAt(lane.Priority, due)
+		e.accounts()[account.KeyOf(lane)].DueAt(lane.Priority, due)
 	}
 }
 

@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"cmp"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -58,40 +57,14 @@ type liveAccount struct {
 	// lastWindowExit is when the permitWindow semaphore was last released, in Unix nanoseconds.
 	lastWindowExit atomic.Int64
 
-	// backup is the account that this one fails over to, or nil. primaries lists the accounts that fail over to this one.
-	backup    *liveAccount
-	primaries []*liveAccount
+	// backup is the account that this one fails over to, or nil.
+	backup *liveAccount
 	// turns counts each lane's leases, to rotate over this account and its primaries. Only the dispatcher uses it.
 	turns map[notifier.Priority]int
 	// nothingParkedAt holds when each lane was last found to have no parked deliveries. Only the poll uses it.
 	nothingParkedAt map[notifier.Priority]time.Time
 	// loggedFailover and loggedStall are the states that were last logged. Only the poll uses them.
 	loggedFailover, loggedStall bool
-}
-
-func openAccounts(cfg *Config) (map[account.Key]*liveAccount, error) {
-	accounts := map[account.Key]*liveAccount{}
-	for ch, byName := range cfg.Accounts {
-		for name, a := range byName {
-			key := account.Key{Channel: ch, Name: name}
-			if a.MaxPerSecond > 0 && cfg.Rates == nil {
-				return nil, fmt.Errorf("account %s has a rate limit, which requires Config.Rates", key)
-			}
-			if a.MaxInFlight <= 0 {
-				a.MaxInFlight = DefaultMaxInFlight
-			}
-			accounts[key] = &liveAccount{
-				Account: account.New(account.Limits{
-					MaxInFlight: a.MaxInFlight, MaxPerSecond: a.MaxPerSecond, Rates: cfg.Rates, RateKey: string(ch) + "/" + name,
-					RetryBudget: a.RetryBudget, BreakAfter: a.Breaker.After, ProbeEvery: a.Breaker.Probe,
-					SharedLedger: !cfg.SoleOwner, ManyOrigins: account.HasManyOrigins(ch),
-				}),
-				key: key, channel: a.Channel, log: cfg.Log.With("channel", string(ch), "account", name),
-				permitWindow: make(chan struct{}, permitBatch), nothingParkedAt: map[notifier.Priority]time.Time{},
-			}
-		}
-	}
-	return accounts, linkBackups(cfg, accounts)
 }
 
 // destinationVisits returns the records that track each attempt against the limits of its destination

@@ -10,7 +10,7 @@ import (
 // checkStalls fails over the accounts that have stalled, and logs the start and end of each stall.
 func (e *Engine) checkStalls() {
 	now := time.Now()
-	for _, a := range e.accounts {
+	for _, a := range e.accounts() {
 		stalled := a.Stalled(now)
 		switch {
 		case stalled && !a.loggedStall:
@@ -28,7 +28,7 @@ func (e *Engine) checkStalls() {
 // that cannot send because of rejected credentials, an open circuit breaker, throttling or a
 // stall. "invalidation:" marks one whose automatic suppression is suspended.
 func (e *Engine) degradedAccounts() (parts []string) {
-	for key, a := range e.accounts {
+	for key, a := range e.accounts() {
 		if a.Degraded(time.Now()) {
 			parts = append(parts, "account:"+key.String())
 		}
@@ -42,7 +42,7 @@ func (e *Engine) degradedAccounts() (parts []string) {
 
 // accountFaults returns the last response of each degraded account, sorted.
 func (e *Engine) accountFaults() (faults []string) {
-	for key, a := range e.accounts {
+	for key, a := range e.accounts() {
 		if v := a.View(time.Now()); v.LastResponse != "" {
 			faults = append(faults, "account:"+key.String()+": last response: "+v.LastResponse)
 		}
@@ -72,7 +72,7 @@ func (accountCollector) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c accountCollector) Collect(ch chan<- prometheus.Metric) {
-	for key, a := range c.e.accounts {
+	for key, a := range c.e.accounts() {
 		ch <- prometheus.MustNewConstMetric(breakerDesc, prometheus.GaugeValue, float64(a.Breaker()), string(key.Channel), key.Name)
 		limit, _ := a.Limit()
 		ch <- prometheus.MustNewConstMetric(limitDesc, prometheus.GaugeValue, float64(limit), string(key.Channel), key.Name)

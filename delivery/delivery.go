@@ -39,6 +39,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/engine/batch"
@@ -57,11 +58,11 @@ import (
 
 // Engine sends the deliveries of one process. Create it with New and start it with Run.
 type Engine struct {
-	cfg      Config
-	owner    notifier.Owner
-	log      *slog.Logger
-	asserts  *assertions
-	accounts map[account.Key]*liveAccount
+	cfg        Config
+	owner      notifier.Owner
+	log        *slog.Logger
+	asserts    *assertions
+	accountSet atomic.Pointer[accountSet]
 	// rules holds the policies and templates for new requests. Load it once per operation,
 	// because a reload may replace it at any time. reloadMu serializes reloads.
 	rules    atomic.Pointer[request.Rules]
@@ -127,12 +128,13 @@ const (
 // New returns an engine. It starts no goroutines.
 func New(cfg Config) (*Engine, error) {
 	cfg.setDefaults()
-	accounts, err := openAccounts(&cfg)
+	accounts, err := newAccountSet(&cfg, cfg.Accounts)
 	if err != nil {
 		return nil, err
 	}
 	rules := extractRequestRules(&cfg)
-	e := &Engine{cfg: cfg, owner: notifier.Owner(rand.Text()[:ownerLength]), log: cfg.Log, accounts: accounts}
+	e := &Engine{cfg: cfg, owner: notifier.Owner(rand.Text()[:ownerLength]), log: cfg.Log}
+	e.accountSet.Store(accounts)
 	e.callCtx, e.cancelCalls = context.WithCancel(context.Background())
 	if err := e.initServices(); err != nil {
 		return nil, err
@@ -151,10 +153,8 @@ func New(cfg Config) (*Engine, error) {
 // initServices creates and connects the components from internal/engine.
 func (e *Engine) initServices() (err error) {
 	cfg := &e.cfg
-	accounts, providers := account.Set{}, evidence.Providers{}
-	for key, a := range e.accounts {
-		accounts[key], providers[key] = a.Account, a.channel
-	}
+	accounts := func() map[account.Key]*account.Account { return e.accountSet.Load().limits }
+	providers := func() map[account.Key]channels.Channel { return e.accountSet.Load().providers }
 	e.ledger = store.New(cfg.Ledger)
 	e.health = store.NewHealth(cfg.Ledger, cfg.SoleOwner, e.log)
 	e.auditor = store.NewAuditor(cfg.LedgerAudit, e.log)
@@ -281,7 +281,7 @@ func (e *Engine) Run(ctx context.Context) error {
 	} {
 		loops.Go(func() { run(ctx) })
 	}
-	for _, a := range e.accounts {
+	for _, a := range e.accounts() {
 		loops.Go(func() { e.dispatchLoop(ctx, a) })
 	}
 	e.started.Store(true)

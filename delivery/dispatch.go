@@ -83,8 +83,8 @@ func (e *Engine) leaseAndStart(a *liveAccount, slots account.Slots) error {
 
 // leaseDeliveries leases at most one due delivery per slot and returns the unstarted attempts.
 func (e *Engine) leaseDeliveries(a *liveAccount, slots account.Slots) ([]*work, error) {
-	if len(a.primaries) > 0 {
-		return e.leaseAsBackup(a, slots)
+	if primaries := e.accountSet.Load().primaries[a]; len(primaries) > 0 {
+		return e.leaseAsBackup(a, primaries, slots)
 	}
 	return e.leaseFrom(a, a, slots)
 }

@@ -1,14 +1,11 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"sync"
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/account"
 )
 
@@ -20,33 +17,9 @@ import (
 // probeYield is how long a backup leaves a lane alone so that the primary can choose a probe.
 const probeYield = 20 * time.Millisecond
 
-// linkBackups connects the accounts that have a failover setting to their backups.
-func linkBackups(cfg *Config, accounts map[account.Key]*liveAccount) error {
-	for ch, byName := range cfg.Accounts {
-		backupOf, access := map[string]string{}, newAccountAccess(byName)
-		for name, a := range byName {
-			backupOf[name] = a.Failover.To
-		}
-		for name, a := range byName {
-			if a.Failover == (channels.FailoverConfig{}) {
-				continue
-			}
-			primary := accounts[account.Key{Channel: ch, Name: name}]
-			if err := cmp.Or(account.CheckBackup(ch, name, backupOf), access.CheckBackup(name)); err != nil {
-				return fmt.Errorf("account %s: %w", primary.key, err)
-			}
-			backup := accounts[account.Key{Channel: ch, Name: a.Failover.To}]
-			primary.backup, backup.primaries, backup.turns = backup, append(backup.primaries, primary), map[notifier.Priority]int{}
-			primary.SetBackup(a.Failover.To, backup.Account)
-			primary.Failover.Force(a.Failover.Force)
-		}
-	}
-	return nil
-}
-
 // ForceFailover changes Failover.Force of an account. It has no effect on an account without a backup.
 func (e *Engine) ForceFailover(ch notifier.Channel, name string, force bool) {
-	if a := e.accounts[account.Key{Channel: ch, Name: name}]; a != nil && a.backup != nil {
+	if a := e.accounts()[account.Key{Channel: ch, Name: name}]; a != nil && a.backup != nil {
 		a.Failover.Force(force)
 	}
 }
@@ -56,7 +29,7 @@ func (e *Engine) ForceFailover(ch notifier.Channel, name string, force bool) {
 func (e *Engine) updateFailovers(ctx context.Context) bool {
 	check := sync.OnceValues(func() (bool, error) { return e.ledger.AllowsFailover(ctx) })
 	ok := true
-	for _, a := range e.accounts {
+	for _, a := range e.accounts() {
 		if a.backup == nil {
 			continue
 		}
@@ -79,9 +52,9 @@ func (e *Engine) updateFailovers(ctx context.Context) bool {
 
 // leaseAsBackup fills the slots from the lanes of a and of its primaries that are failed over. The
 // accounts take turns at going first, so that no backlog starves another.
-func (e *Engine) leaseAsBackup(a *liveAccount, slots account.Slots) (attempts []*work, err error) {
+func (e *Engine) leaseAsBackup(a *liveAccount, primaries []*liveAccount, slots account.Slots) (attempts []*work, err error) {
 	now, sources := time.Now(), []*liveAccount{a}
-	for _, primary := range a.primaries {
+	for _, primary := range primaries {
 		switch {
 		case !primary.Failover.Active() || primary.Paused():
 		case primary.ProbeImminent(slots.Lane, now):

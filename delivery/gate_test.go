@@ -65,7 +65,7 @@ func TestGate(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				e := newIdleEngine(t, Config{Ledger: noPauses{}}, 4)
-				w := newWork(e, e.accounts[shop], newLeasedDelivery(tc.lease, tc.expiry), clock.Read())
+				w := newWork(e, e.accounts()[shop], newLeasedDelivery(tc.lease, tc.expiry), clock.Read())
 				<-time.After(tc.pause)
 				refreshPauses(t, e)
 				if got := w.checkGate(); !errors.Is(got, tc.want) {
@@ -82,7 +82,7 @@ func TestGate_StalePauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, now := newIdleEngine(t, Config{Ledger: noPauses{}}, 4), clock.Read()
 		refreshPauses(t, e)
-		w := newWork(e, e.accounts[shop], newLeasedDelivery(2*time.Minute, time.Hour), now)
+		w := newWork(e, e.accounts()[shop], newLeasedDelivery(2*time.Minute, time.Hour), now)
 		if err := errors.Join(w.precheck(), w.checkGate()); err != nil {
 			t.Errorf("at once: got %v", err)
 		}

@@ -42,7 +42,7 @@ func (e *Engine) pollLoop(ctx context.Context) {
 		var missing []string
 		for lane, due := range lanes {
 			key := account.KeyOf(lane)
-			a := e.accounts[key]
+			a := e.accounts()[key]
 			if a == nil {
 				missing = append(missing, "account:"+key.String())
 				continue

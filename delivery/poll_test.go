@@ -43,7 +43,7 @@ func TestPoll_FastWhileOthersLeaveWork(t *testing.T) {
 				l := &laneLedger{due: map[notifier.Lane]time.Time{lane: time.Now().Add(c.due)}}
 				e := newIdleEngine(t, Config{Ledger: l, SoleOwner: c.alone}, 4)
 				for range c.used {
-					if !e.accounts[shop].Reserve(notifier.PriorityHigh) {
+					if !e.accounts()[shop].Reserve(notifier.PriorityHigh) {
 						t.Fatal("could not reserve a slot on an idle account")
 					}
 				}
@@ -86,7 +86,7 @@ func TestPoll_DueByTheLedgersClock(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 				defer cancel()
 				e.pollLoop(ctx)
-				a := e.accounts[shop]
+				a := e.accounts()[shop]
 				taken := a.Next().Lease
 				if taken.Lane != notifier.PriorityNormal || taken.N == 0 {
 					t.Fatalf("%d slots for %q, want some for the due lane", taken.N, taken.Lane)

@@ -64,7 +64,7 @@ func (e *Engine) Adopt(ctx context.Context, policies *policy.Set, templates *tem
 func (e *Engine) setRules(rules *request.Rules) error {
 	for ch, byName := range rules.Accounts {
 		for name := range byName {
-			if key := (account.Key{Channel: ch, Name: name}); e.accounts[key] == nil {
+			if key := (account.Key{Channel: ch, Name: name}); e.accounts()[key] == nil {
 				return fmt.Errorf("account %s was not configured at startup", key)
 			}
 		}

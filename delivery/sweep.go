@@ -99,7 +99,7 @@ func (e *Engine) handleExpiredLease(ctx context.Context, s *notifier.Swept) {
 		e.stats.RecordPossibleDuplicate(s.Type, s.Lane.Channel, stats.CauseLeaseLapsed)
 	}
 	if !s.State.Finished() {
-		if a := e.accounts[account.KeyOf(s.Lane)]; a != nil {
+		if a := e.accounts()[account.KeyOf(s.Lane)]; a != nil {
 			a.DueAt(s.Lane.Priority, time.Now())
 		}
 		return
@@ -107,7 +107,7 @@ func (e *Engine) handleExpiredLease(ctx context.Context, s *notifier.Swept) {
 	if s.Order == notifier.OrderClaimFirst && s.State == notifier.StateUnknown {
 		e.writeSweptTombstones(ctx, s)
 	}
-	if a := e.accounts[account.KeyOf(s.Lane)]; a != nil && a.backup != nil {
+	if a := e.accounts()[account.KeyOf(s.Lane)]; a != nil && a.backup != nil {
 		// The log must name the account of the lost call, which only the timeline has.
 		if _, d, err := e.ledger.LoadDelivery(ctx, s.ID); err == nil && len(d.Attempts) > 0 {
 			s.Lane.Account = d.Attempts[len(d.Attempts)-1].Account

@@ -81,7 +81,7 @@ type work struct {
 func newWork(e *Engine, a *liveAccount, l *notifier.Leased, leaseStart clock.Reading) *work {
 	w := &work{e: e, account: a, lease: l, called: l, owner: e.owner, initialLease: clock.Period{Start: leaseStart, Length: l.Terms.Lease}}
 	if l.Lane.Account != a.key.Name {
-		w.primary, w.called, w.owner = e.accounts[account.KeyOf(l.Lane)], sentThrough(l, a), e.owner.Via(a.key.Name)
+		w.primary, w.called, w.owner = e.accounts()[account.KeyOf(l.Lane)], sentThrough(l, a), e.owner.Via(a.key.Name)
 	}
 	w.validity.Store(&w.initialLease)
 	w.claim = e.coord.NewClaim(l, w.owner, &w.validity)

@@ -14,8 +14,8 @@ func KeyOf(lane notifier.Lane) Key { return Key{lane.Channel, lane.Account} }
 // String formats the key as "channel.name", for example "sms.main".
 func (k Key) String() string { return string(k.Channel) + "." + k.Name }
 
-// Set holds the configured accounts. It is not modified after startup.
-type Set map[Key]*Account
+// Set returns the configured accounts. The map is an immutable snapshot, and a later one has all of its accounts.
+type Set func() map[Key]*Account
 
 // HasManyOrigins reports whether a channel's addresses are URLs, so that one account
 // calls many independent servers rather than a single provider.

@@ -127,7 +127,7 @@ func (s *Service) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 // A provider problem takes precedence over a pause.
 func (s *Service) blockedChannels(now time.Time) map[notifier.Channel]notifier.Reason {
 	blocked, working := map[notifier.Channel]notifier.Reason{}, map[notifier.Channel]bool{}
-	for key, a := range s.accounts {
+	for key, a := range s.accounts() {
 		switch reason, _ := a.BlockedBy(now); {
 		case reason != notifier.ReasonNone:
 			blocked[key.Channel] = reason
@@ -146,8 +146,8 @@ func (s *Service) blockedChannels(now time.Time) map[notifier.Channel]notifier.R
 // AccountViews returns the state of every account on this node, sorted by channel and name.
 func (s *Service) AccountViews() []notifier.AccountView {
 	now := time.Now()
-	views := make([]notifier.AccountView, 0, len(s.accounts))
-	for key, a := range s.accounts {
+	views := make([]notifier.AccountView, 0, len(s.accounts()))
+	for key, a := range s.accounts() {
 		v := a.View(now)
 		v.Since, v.Until = s.ledger.Clock.FromLocal(v.Since), s.ledger.Clock.FromLocal(v.Until)
 		v.Channel, v.Name = key.Channel, key.Name

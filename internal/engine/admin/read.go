@@ -98,7 +98,7 @@ func (s *Service) AnnotateWaits(n *notifier.Notification) {
 }
 
 func (s *Service) annotateBlocked(d *notifier.DeliveryState) {
-	a := s.accounts[account.Key{Channel: d.Channel, Name: d.Account}]
+	a := s.accounts()[account.Key{Channel: d.Channel, Name: d.Account}]
 	if a == nil {
 		return
 	}

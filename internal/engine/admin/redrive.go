@@ -86,7 +86,7 @@ func (s *Service) redriveTargets(tenant string, targets []target, r notifier.Red
 		if created.Maybe > 0 {
 			s.stats.RecordPossibleDuplicate(t.typ, t.channel, stats.CauseOperator)
 		}
-		if a := s.accounts[account.KeyOf(created.Lane)]; a != nil {
+		if a := s.accounts()[account.KeyOf(created.Lane)]; a != nil {
 			a.DueAt(created.Lane.Priority, time.Now())
 		}
 	}

@@ -66,9 +66,10 @@ func New[L closableLedger, Option any](t *testing.T, open func(context.Context, 
 		}
 	}
 	lane := notifier.Lane{Channel: notifier.ChannelSMS, Account: "main", Priority: notifier.PriorityNormal}
+	accounts := map[account.Key]*account.Account{account.KeyOf(lane): account.New(account.Limits{MaxInFlight: 1})}
 	return &Fixture{
 		Ledger: store.New(l), Lane: lane, Log: slog.New(slog.DiscardHandler), t: t,
-		Accounts: account.Set{account.KeyOf(lane): account.New(account.Limits{MaxInFlight: 1})},
+		Accounts: func() map[account.Key]*account.Account { return accounts },
 		Rules:    func() *request.Rules { return &request.Rules{Policies: policies} },
 	}
 }

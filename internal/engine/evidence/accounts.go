@@ -18,7 +18,7 @@ import (
 // mayBorrow reports whether a channel's attempts can have used another account than the delivery's.
 func (p Providers) mayBorrow(ch notifier.Channel) bool {
 	n := 0
-	for key := range p {
+	for key := range p() {
 		if key.Channel == ch {
 			n++
 		}
@@ -108,7 +108,7 @@ func (s *Lookups) queryProvider(ctx context.Context, name string, d *notifier.De
 	if name != d.Lane.Account {
 		r.backup = name
 	}
-	provider, configured := s.providers[account.Key{Channel: d.Lane.Channel, Name: name}]
+	provider, configured := s.providers()[account.Key{Channel: d.Lane.Channel, Name: name}]
 	looker, ok := provider.(channels.Looker)
 	switch {
 	case !configured:

@@ -40,7 +40,7 @@ func (p *fakeProvider) Receipts(string, http.Header, []byte) ([]notifier.Receipt
 }
 
 func newLookups(f *enginetest.Fixture, p *fakeProvider) *Lookups {
-	receipts := NewReceipts(f.Ledger, Providers{account.KeyOf(f.Lane): p}, nil, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
+	receipts := NewReceipts(f.Ledger, providerMap{account.KeyOf(f.Lane): p}.get, nil, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
 	return NewLookups(receipts, Schedule{}, enginetest.Owner)
 }
 
@@ -90,8 +90,8 @@ func TestReceive_Bounce(t *testing.T) {
 	p := &fakeProvider{receipt: notifier.Receipt{Delivery: d.ID, State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, ProviderID: "SM1"}}
 	suppressions, err := suppression.New(f.Ledger, f.Accounts, f.Rules, nil, f.Log)
 	enginetest.Must(t, err)
-	providers := Providers{account.KeyOf(f.Lane): p, {Channel: f.Lane.Channel, Name: "other"}: p}
-	s := NewReceipts(f.Ledger, providers, suppressions, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
+	providers := providerMap{account.KeyOf(f.Lane): p, {Channel: f.Lane.Channel, Name: "other"}: p}
+	s := NewReceipts(f.Ledger, providers.get, suppressions, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
 
 	if err := s.Receive(t.Context(), "sms.missing", "", nil, nil); store.ErrorCode(err) != notifier.CodeNotFound {
 		t.Errorf("unknown account: got %v, want not_found", err)
@@ -124,8 +124,8 @@ func TestReceive_CopiesOfTwoAccounts(t *testing.T) {
 		Attempt: notifier.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}}})
 	enginetest.Must(t, err)
 	p := &fakeProvider{}
-	providers := Providers{account.KeyOf(f.Lane): p, {Channel: f.Lane.Channel, Name: "backup"}: p}
-	s := NewReceipts(f.Ledger, providers, nil, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
+	providers := providerMap{account.KeyOf(f.Lane): p, {Channel: f.Lane.Channel, Name: "backup"}: p}
+	s := NewReceipts(f.Ledger, providers.get, nil, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
 	for _, step := range []struct {
 		account        string
 		reported, want notifier.State
@@ -147,7 +147,7 @@ func TestReceive_LogsARejectedCallbackOnce(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder
 	p := &fakeProvider{rejection: &notifier.Error{Code: notifier.CodeInvalid, Field: "status"}}
-	s := NewReceipts(nil, Providers{{Channel: notifier.ChannelSMS, Name: "main"}: p}, nil, nil, nil, slog.New(slog.NewTextHandler(&log, nil)))
+	s := NewReceipts(nil, providerMap{{Channel: notifier.ChannelSMS, Name: "main"}: p}.get, nil, nil, nil, slog.New(slog.NewTextHandler(&log, nil)))
 	for range 3 {
 		if err := s.Receive(t.Context(), "sms.main", "", nil, nil); store.ErrorCode(err) != notifier.CodeInvalid {
 			t.Errorf("got %v, want invalid", err)
@@ -170,3 +170,7 @@ func TestIsAbout(t *testing.T) {
 		}
 	}
 }
+
+type providerMap map[account.Key]channels.Channel
+
+func (m providerMap) get() map[account.Key]channels.Channel { return m }

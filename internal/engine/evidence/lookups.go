@@ -62,7 +62,7 @@ func NewLookups(r *Receipts, schedule Schedule, owner notifier.Owner) *Lookups {
 // that have no lookup result yet.
 func (s *Lookups) Run(ctx context.Context) {
 	supported := false
-	for _, ch := range s.providers {
+	for _, ch := range s.providers() {
 		_, ok := ch.(channels.Looker)
 		supported = supported || ok
 	}
@@ -114,7 +114,7 @@ func (s *Lookups) lookUpBatch(ctx context.Context, progress *lookupScan) error {
 		misses := progress.misses[u.ID]
 		mu.Unlock()
 		progress.seen[u.ID] = true
-		_, configured := s.providers[account.KeyOf(u.Lane)]
+		_, configured := s.providers()[account.KeyOf(u.Lane)]
 		if !configured || s.ledger.Clock.Now().Sub(u.FinishedAt) < s.schedule.Delays[misses] {
 			continue
 		}

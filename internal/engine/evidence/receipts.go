@@ -30,8 +30,8 @@ import (
 	"github.com/notifier/notifier/internal/reach"
 )
 
-// Providers maps each configured account to its channel.
-type Providers map[account.Key]channels.Channel
+// Providers returns the channel of each configured account, as a snapshot like account.Set.
+type Providers func() map[account.Key]channels.Channel
 
 const (
 	// unmatchedTTL is how long a receipt is kept if its delivery is not in the ledger.
@@ -76,7 +76,7 @@ func NewReceipts(l *store.Ledger, providers Providers, suppressions *suppression
 func (s *Receipts) Receive(ctx context.Context, accountName, url string, header http.Header, body []byte) error {
 	channel, name, _ := strings.Cut(accountName, ".")
 	key := account.Key{Channel: notifier.Channel(channel), Name: name}
-	receiver, ok := s.providers[key].(channels.Receiver)
+	receiver, ok := s.providers()[key].(channels.Receiver)
 	if !ok {
 		return &notifier.Error{Code: notifier.CodeNotFound, Field: "account", Message: "no account with this name accepts receipts; use channel.name, for example sms.main"}
 	}
@@ -293,7 +293,7 @@ func effectiveState(s *notifier.DeliveryState) (notifier.State, notifier.Reason)
 // Exist reports whether the delivery has a receipt, which proves that the provider got the
 // message. It returns false if the ledger cannot be read.
 func (s *Receipts) Exist(ctx context.Context, d *notifier.Delivery) bool {
-	if _, ok := s.providers[account.KeyOf(d.Lane)].(channels.Receiver); !ok && !s.providers.mayBorrow(d.Lane.Channel) {
+	if _, ok := s.providers()[account.KeyOf(d.Lane)].(channels.Receiver); !ok && !s.providers.mayBorrow(d.Lane.Channel) {
 		return false
 	}
 	_, state, err := s.ledger.LoadDelivery(ctx, d.ID)

@@ -126,7 +126,7 @@ func (a *Advancer) advance(ctx context.Context, ids []notifier.ID, reopen bool) 
 		a.Stats.RecordRedrive(d.Tenant, d.Type, d.Lane.Channel)
 	}
 	for _, lane := range result.Started {
-		if next := a.Accounts[account.KeyOf(lane)]; next != nil {
+		if next := a.Accounts()[account.KeyOf(lane)]; next != nil {
 			next.DueAt(lane.Priority, time.Now())
 		}
 	}
@@ -136,7 +136,7 @@ func (a *Advancer) advance(ctx context.Context, ids []notifier.ID, reopen bool) 
 // isFailing reports whether a lane's account is missing from this node's configuration, or is currently blocked
 // or stalled and has no working backup.
 func (a *Advancer) isFailing(lane notifier.Lane) bool {
-	provider := a.Accounts[account.KeyOf(lane)]
+	provider := a.Accounts()[account.KeyOf(lane)]
 	if provider == nil {
 		return true
 	}
@@ -149,7 +149,7 @@ func (a *Advancer) isFailing(lane notifier.Lane) bool {
 // still fail over because of it.
 func (a *Advancer) isCovered(lane notifier.Lane, age time.Duration) bool {
 	key, now := account.KeyOf(lane), time.Now()
-	if provider := a.Accounts[key]; provider == nil || !provider.Failover.BackupWorks(now) {
+	if provider := a.Accounts()[key]; provider == nil || !provider.Failover.BackupWorks(now) {
 		return false
 	}
 	last, ok := a.failedOver.Load(key)
@@ -179,8 +179,8 @@ func (a *Advancer) AdvanceDue(ctx context.Context, timeLimit time.Duration) {
 
 // checkAccounts notes the accounts that are failed over, and returns the names of those that are not failing.
 func (a *Advancer) checkAccounts() []string {
-	working := make([]string, 0, len(a.Accounts))
-	for key, provider := range a.Accounts {
+	working := make([]string, 0, len(a.Accounts()))
+	for key, provider := range a.Accounts() {
 		if provider.Failover.Active() {
 			a.failedOver.Store(key, time.Now())
 		}

@@ -162,7 +162,7 @@ func (m *Manager) validatePause(p *notifier.Pause) error {
 		return request.NoPolicy(p.Type, policies.Types())
 	}
 	channels, accounts := map[string]bool{}, map[string]bool{}
-	for key := range m.accounts {
+	for key := range m.accounts() {
 		channels[string(key.Channel)] = true
 		if (p.Channel == "" || p.Channel == key.Channel) && (p.Tenant == "" || m.rules().Access[key.Channel].Allows(p.Tenant, key.Name)) {
 			accounts[key.Name] = true

@@ -24,7 +24,7 @@ func TestPause_ReachesOtherNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := enginetest.New(t, sqlite.Open)
 		local, remote := newManager(f), newManager(f)
-		d, a := &f.Lease("k").Delivery, f.Accounts[account.KeyOf(f.Lane)]
+		d, a := &f.Lease("k").Delivery, f.Accounts()[account.KeyOf(f.Lane)]
 		p, err := local.Pause(notifier.Pause{Channel: f.Lane.Channel, Until: time.Now().Add(time.Minute)})
 		enginetest.Must(t, err)
 		if local.Delay(d) != time.Minute || !a.Paused() {

@@ -201,7 +201,7 @@ func (m *Manager) allowInvalidation(d *notifier.Delivery, since time.Time) bool 
 	if d.Address.RegisteredAt.After(since) {
 		return false
 	}
-	a := m.accounts[account.KeyOf(d.Lane)]
+	a := m.accounts()[account.KeyOf(d.Lane)]
 	if a == nil {
 		return true // the account is no longer configured, so there is no rate to check
 	}

@@ -39,11 +39,13 @@ type fixture struct {
 func newFixture(t *testing.T, f *enginetest.Fixture, name mailevent.Provider) *fixture {
 	f.Lane.Channel = notifier.ChannelEmail
 	p := newProvider(t, name)
-	providers := evidence.Providers{account.KeyOf(f.Lane): struct {
-		channels.Channel
-		*Receiver
-	}{Receiver: p.Receiver}}
-	suppressions := must(suppression.New(f.Ledger, nil, f.Rules, nil, f.Log))
+	providers := func() map[account.Key]channels.Channel {
+		return map[account.Key]channels.Channel{account.KeyOf(f.Lane): struct {
+			channels.Channel
+			*Receiver
+		}{Receiver: p.Receiver}}
+	}
+	suppressions := must(suppression.New(f.Ledger, f.Accounts, f.Rules, nil, f.Log))
 	return &fixture{f, p, t, evidence.NewReceipts(f.Ledger, providers, suppressions, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)}
 }
 

@@ -105,7 +105,7 @@ func lookUpOutcome(status, errno int, body string) (notifier.Outcome, notifier.R
 // classifyResponse maps a push service's response to an outcome. A truncated or non-JSON body is not an error.
 func classifyResponse(a *channels.Answer, now time.Time) channels.Result {
 	// Mozilla's push service describes errors in the errno and message fields. Apple's
-	// uses the reason field.
+	// uses the reason field, and Microsoft's uses headers.
 	var body struct {
 		Errno   int    `json:"errno"`
 		Message string `json:"message"`
@@ -128,12 +128,17 @@ func classifyResponse(a *channels.Answer, now time.Time) channels.Result {
 	if body.Errno != 0 {
 		res.ProviderStatus += " errno " + strconv.Itoa(body.Errno)
 	}
-	res.ProviderStatus = channels.ShortStatus(res.ProviderStatus + " " + cmp.Or(body.Reason, body.Message))
+	res.ProviderStatus = channels.ShortStatus(res.ProviderStatus + " " + cmp.Or(body.Reason, body.Message, microsoftReason(a.Header)))
 	// The Location header holds the URL that the push service assigned to the message,
 	// which serves as its ID (RFC 8030 section 5).
 	res.ProviderID = channels.ShortStatus(a.Header.Get("Location"))
 	res.RetryAfter, _ = channels.ParseRetryAfter(a.Header.Get("Retry-After"), now)
 	return res
+}
+
+// microsoftReason returns the explanation in a response from Microsoft's push service. The normal status needs none.
+func microsoftReason(h http.Header) string {
+	return cmp.Or(h.Get("X-WNS-Error-Description"), strings.TrimPrefix(h.Get("X-WNS-Status"), "received"))
 }
 
 // isServiceError reports whether body may come from a push service. They have no

@@ -1,0 +1,28 @@
+package webpush
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier/channels"
+)
+
+func TestClassifyResponse_MicrosoftHeaders(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		code                      int
+		status, description, want string
+	}{
+		{400, "dropped", "The lifetime is not allowed", "400 The lifetime is not allowed"},
+		{406, "channelthrottled", "", "406 channelthrottled"},
+		{201, "received", "", "201"},
+	} {
+		a := &channels.Answer{Status: tc.code, Header: http.Header{}}
+		a.Header.Set("X-WNS-Status", tc.status)
+		a.Header.Set("X-WNS-Error-Description", tc.description)
+		if got := classifyResponse(a, time.Now()).ProviderStatus; got != tc.want {
+			t.Errorf("got %q, want %q", got, tc.want)
+		}
+	}
+}

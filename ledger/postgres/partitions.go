@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -22,9 +23,22 @@ func idDay(id notifier.ID) int64 { return id.Time().UnixMilli() / dayLength }
 const dayLength = int64(24 * time.Hour / time.Millisecond)
 
 // withDayBounds replaces $day in a statement with the range of that day's IDs.
-func withDayBounds(text string, day int64) string {
+func withDayBounds(text string, day int64) string { return withDayRange(text, day, day) }
+
+func withDayRange(text string, first, last int64) string {
 	const latest = 1<<48 - 1 // a client can query any ID, including one with the largest timestamp
-	return strings.ReplaceAll(text, "$day", uuidLiteral(day*dayLength, '0')+" AND "+uuidLiteral(min((day+1)*dayLength-1, latest), 'f'))
+	return strings.ReplaceAll(text, "$day", uuidLiteral(first*dayLength, '0')+" AND "+uuidLiteral(min((last+1)*dayLength-1, latest), 'f'))
+}
+
+// limitToDays replaces $day in a statement with the days of the IDs that the query candidates returns as nid. It returns ""
+// if there are none. Periodic joins use it, because planning one for all partitions takes hundreds of milliseconds.
+func (l *Ledger) limitToDays(ctx context.Context, text, candidates string, args ...any) (string, error) {
+	var first, last *[16]byte
+	err := l.reads.QueryRow(ctx, `SELECT min(nid::text COLLATE "C")::uuid, max(nid::text COLLATE "C")::uuid FROM (`+candidates+`) c`, args...).Scan(&first, &last)
+	if err != nil || first == nil {
+		return "", err
+	}
+	return withDayRange(text, idDay(*first), idDay(*last)), nil
 }
 
 // uuidLiteral returns an SQL literal for the UUID with the given timestamp, padded with the digit rest.

@@ -85,6 +85,18 @@ func TestPartitions_OtherDaysAreNotOpened(t *testing.T) {
 		{"keep evidence", func() error {
 			return l.Witness(t.Context(), "me", []notifier.Evidence{{Hold: leased[3].Hold(), Kind: notifier.EvidenceLate, Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent}}})
 		}},
+		{"list lookups", func() error { _, err := l.Unsettled(t.Context(), time.Time{}, 10); return err }},
+		{"match no receipts", func() error { _, _, err := l.KeptReceipts(t.Context(), time.Hour, 10); return err }},
+		{"keep a receipt", func() error {
+			return l.KeepReceipt(t.Context(), notifier.Receipt{Delivery: leased[0].ID, State: notifier.StateDelivered})
+		}},
+		{"match a receipt", func() error {
+			found, _, err := l.KeptReceipts(t.Context(), time.Hour, 10)
+			if err == nil && len(found) != 1 {
+				return fmt.Errorf("got %d receipts, want 1", len(found))
+			}
+			return err
+		}},
 		{"probe", func() error { return l.Probe(t.Context()) }},
 	} {
 		for range 7 { // Postgres switches to a generic plan after five executions

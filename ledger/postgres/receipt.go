@@ -51,14 +51,21 @@ func (l *Ledger) KeepReceipt(ctx context.Context, r notifier.Receipt) error {
 // deletes receipts older than keep and returns their count.
 func (l *Ledger) KeptReceipts(ctx context.Context, keep time.Duration, limit int) (found []notifier.Receipt, givenUp int, err error) {
 	const (
-		match = `SELECT r.body FROM receipt r WHERE EXISTS (SELECT 1 FROM delivery d WHERE d.nid = r.nid AND d.ch = r.ch) ORDER BY r.at LIMIT $1`
+		match = `SELECT r.body FROM receipt r WHERE EXISTS (SELECT 1 FROM delivery d WHERE d.nid = r.nid AND d.nid BETWEEN $day AND d.ch = r.ch) ORDER BY r.at LIMIT $1`
 		old   = `DELETE FROM receipt WHERE at <= $1`
 	)
+	bounded, err := l.limitToDays(ctx, match, `SELECT nid FROM receipt`)
+	if err != nil {
+		return nil, 0, fmt.Errorf("find unmatched receipts: %w", err)
+	}
+	if bounded == "" {
+		return nil, 0, nil
+	}
 	now, err := l.readNow(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
-	rows, err := l.reads.Query(ctx, match, limit)
+	rows, err := l.reads.Query(ctx, bounded, limit)
 	if err != nil {
 		return nil, 0, fmt.Errorf("match receipts to deliveries: %w", err)
 	}

@@ -17,13 +17,27 @@ import (
 // Unsettled returns up to limit deliveries with UnknownLookup that ended unknown at or
 // after since and have neither been confirmed as sent nor looked up.
 func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]notifier.Unsettled, error) {
+	const lookedUp = `t.body LIKE '%"unknown":"lookup"%'`
 	const find = `SELECT o.nid, o.ch, o.fence, o.finished_at, o.lane, o.ord, d.terms
 		FROM outcome o JOIN delivery d ON d.nid = o.nid AND d.ch = o.ch JOIN terms t ON t.id = d.terms
-		WHERE o.state = 'unknown' AND o.finished_at >= $1 AND t.body LIKE '%"unknown":"lookup"%' AND d.content IS NOT NULL
-			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch
+		WHERE o.state = 'unknown' AND o.finished_at >= $1 AND ` + lookedUp + ` AND d.content IS NOT NULL
+			AND o.nid BETWEEN $day AND d.nid BETWEEN $day
+			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND e.nid BETWEEN $day
 				AND (e.kind = 'lookup_none' OR ` + ledger.SettledSQL + `))
 		ORDER BY o.finished_at LIMIT $2`
-	rows, err := l.reads.Query(ctx, find, since, limit)
+	var used bool
+	var bounded string
+	err := l.reads.QueryRow(ctx, `SELECT EXISTS (SELECT 1 FROM terms t WHERE `+lookedUp+`)`).Scan(&used)
+	if used {
+		bounded, err = l.limitToDays(ctx, find, `SELECT nid FROM outcome WHERE state = 'unknown' AND finished_at >= $1`, since)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("find unknown outcomes: %w", err)
+	}
+	if bounded == "" {
+		return nil, nil
+	}
+	rows, err := l.reads.Query(ctx, bounded, since, limit)
 	if err != nil {
 		return nil, fmt.Errorf("find unknown outcomes: %w", err)
 	}

@@ -18,19 +18,22 @@ type degradation struct {
 // degradations explains the values of "degraded" in /readyz. A key that ends with a colon
 // is followed by an account.
 var degradations = map[string]degradation{
-	"ledger_rewound":  {"The ledger lost recent commits, so all claim_first types are paused", "Reconcile with the providers' logs, then resume the pause.", true},
-	"ledger_failing":  {"Ledger operations keep failing, so deliveries are delayed", "/readyz lists them, and the log has the errors.", true},
-	"ledger_grants":   {"The Postgres role lacks privileges, so unsubscribes, receipts or sends may fail", "Run deploy/roles.sql as the database owner.", true},
-	"redis":           {"Redis is unavailable, and some types are waiting for it", "Restore Redis.", true},
-	"redis_refuses":   {"Redis rejects a command, and some types are waiting for it", "Reapply the ACL line from deploy/redis.conf. The log shows the command.", true},
-	"caps_rebuilding": {"Frequency caps are being rebuilt, and types with caps are waiting", "If this persists, check the log.", false},
-	"redis_config":    {"The Redis configuration does not meet the requirements", "Fix the faults listed in /readyz and the log.", false},
-	"ledger_config":   {"The Postgres configuration risks lost or duplicate messages", "Fix the faults listed in /readyz and the log.", false},
-	"redis_data_lost": {"Redis has lost its data", "Find the cause. Do not restore a backup or promote a standby until this clears.", false},
-	"reload_failed":   {"The last reload failed, so this node uses its previous configuration", "Fix the errors in the log and reload again.", false},
-	"paused":          {"A pause is active", "An operator can resume it.", false},
-	"account:":        {"deliveries need this account, which is not configured on this node", "Add the account to notifier.yaml and restart.", true},
-	"invalidation:":   {"automatic suppression stopped after too many invalid addresses", "Check the account's app, key and environment, and the provider's status.", false},
+	"ledger_rewound":       {"The ledger lost recent commits, so all claim_first types are paused", "Reconcile with the providers' logs, then resume the pause.", true},
+	"ledger_failing":       {"Ledger operations keep failing, so deliveries are delayed", "/readyz lists them, and the log has the errors.", true},
+	"ledger_grants":        {"The Postgres role lacks privileges, so unsubscribes, receipts or sends may fail", "Run deploy/roles.sql as the database owner.", true},
+	"redis":                {"Redis is unavailable, and some types are waiting for it", "Restore Redis.", true},
+	"redis_refuses":        {"Redis rejects a command, and some types are waiting for it", "Reapply the ACL line from deploy/redis.conf. The log shows the command.", true},
+	"caps_rebuilding":      {"Frequency caps are being rebuilt, and types with caps are waiting", "If this persists, check the log.", false},
+	"redis_config":         {"The Redis configuration does not meet the requirements", "Fix the faults listed in /readyz and the log.", false},
+	"ledger_config":        {"The Postgres configuration risks lost or duplicate messages", "Fix the faults listed in /readyz and the log.", false},
+	"redis_data_lost":      {"Redis has lost its data", "Find the cause. Do not restore a backup or promote a standby until this clears.", false},
+	"reload_failed":        {"The last reload failed, so this node uses its previous configuration", "Fix the errors in the log and reload again.", false},
+	"log_dropping":         {"This node is dropping log lines, possibly including audit records", "Check the program that reads the log, or its disk.", false},
+	"certificate_expiring": {"This node's TLS certificate expires within 14 days", "Renew tls.cert_file. /readyz shows the date.", false},
+	"certificate_expired":  {"This node's TLS certificate has expired, so clients and providers' receipts cannot connect", "Renew tls.cert_file. If you have, search the log for \"TLS reload failed\".", true},
+	"paused":               {"A pause is active", "An operator can resume it.", false},
+	"account:":             {"deliveries need this account, which is not configured on this node", "Add the account to notifier.yaml and restart.", true},
+	"invalidation:":        {"automatic suppression stopped after too many invalid addresses", "Check the account's app, key and environment, and the provider's status.", false},
 }
 
 // listDegradations returns this node's problems. It omits account and pause problems if the caller may see those in

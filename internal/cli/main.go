@@ -3,6 +3,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -32,8 +33,14 @@ func Main(version, commit string) int {
 // on stderr.
 func execute(ctx context.Context, p *process, args []string) int {
 	err := run(ctx, p, args)
+	if p.log != nil {
+		err = errors.Join(err, p.log.flush())
+	}
 	if err != nil {
 		fmt.Fprintln(p.stderr, "notifier: "+errorLine(err))
+		if p.log != nil {
+			_ = p.log.flush() // the exit code already reports a failure
+		}
 	}
 	return exitCode(err)
 }

@@ -59,7 +59,7 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 		return usageErrorf("relay: %v", err)
 	}
 
-	log := slog.New(slog.NewJSONHandler(p.stderr, nil))
+	log := p.bufferOutput(func(w io.Writer) *slog.Logger { return slog.New(slog.NewJSONHandler(w, nil)) })
 	source, err := relay.Open(ctx, sourceURL, log)
 	if errors.Is(err, relay.ErrSourceURL) {
 		return usageErrorf("relay: %v", err)

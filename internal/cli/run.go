@@ -15,6 +15,8 @@ type process struct {
 	getenv         func(string) string
 	stdin          io.Reader
 	stdout, stderr io.Writer
+	// log is nil unless the command has called bufferOutput.
+	log *logBuffer
 	// interactive is true if stderr is a terminal.
 	interactive bool
 	// version and commit override Go's embedded build information, unless they are empty.

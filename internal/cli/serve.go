@@ -43,8 +43,8 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 	if err != nil {
 		return err
 	}
-	log := pr.Logger(p.stderr)
-	if p.stderr == io.Writer(os.Stderr) {
+	log := p.bufferOutput(pr.Logger)
+	if p.log.out == io.Writer(os.Stderr) {
 		// Capture the output of libraries that use package log, such as net/http.
 		slog.SetDefault(log)
 		// Ignore SIGPIPE. If the program that reads the log exits, as tee does when its terminal closes, the next log
@@ -74,6 +74,7 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
+	s.WatchLog(p.log)
 	defer context.AfterFunc(ctx, func() {
 		if why := context.Cause(ctx); errors.Is(why, hangup.ErrTerminalClosed) {
 			log.Info("shutting down on SIGHUP", "why", why.Error())

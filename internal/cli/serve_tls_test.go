@@ -10,8 +10,10 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
+	"io"
 	"math/big"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -142,6 +144,38 @@ func TestServe_TLS(t *testing.T) {
 			t.Errorf("%s: got the certificate %d, want the new one, 3", at, got)
 		}
 		_ = c.Close()
+	}
+}
+
+// The test's certificate is valid for an hour.
+func TestServe_ReportsExpiringCertificate(t *testing.T) {
+	t.Parallel()
+	dir, _ := newSimulatedProject(t)
+	a := newTestCA(t)
+	expiry := a.writeCertFiles(dir, 2).Leaf.NotAfter
+	src, err := os.ReadFile(filepath.Join(dir, configName))
+	if err != nil {
+		t.Fatal(err)
+	}
+	testkit.WriteFiles(t, dir, map[string]string{configName: string(src) + "\ntls: {cert_file: cert.pem, key_file: key.pem}\n"})
+	url := newCLI(t, nil).serve(filepath.Join(dir, configName)).url
+	trusts := &tls.Config{RootCAs: x509.NewCertPool()}
+	trusts.RootCAs.AddCert(a.cert)
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: trusts, DisableKeepAlives: true}}
+	for path, want := range map[string]string{
+		"/readyz":  "certificate_expiring: valid until " + expiry.UTC().Format(time.RFC3339),
+		"/metrics": fmt.Sprintf("\nnotifier_certificate_expiry_timestamp_seconds %g\n", float64(expiry.Unix())),
+		"/":        "TLS certificate expires within 14 days",
+	} {
+		res, err := client.Get(url + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(res.Body)
+		res.Body.Close()
+		if err != nil || res.StatusCode != http.StatusOK || !strings.Contains(string(body), want) {
+			t.Errorf("%s: got %s, %v; want 200 with %q in\n%s", path, res.Status, err, want, body)
+		}
 	}
 }
 

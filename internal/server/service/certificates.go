@@ -2,11 +2,20 @@ package service
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"log/slog"
 	"os"
 	"sync"
+	"time"
 
 	"github.com/notifier/notifier/internal/server/config"
+)
+
+const (
+	// certificateRetry is how often files that failed to load are read again, even if they seem unchanged.
+	certificateRetry = time.Second
+	// expiryNotice is how long before its expiry a certificate is reported.
+	expiryNotice = 14 * 24 * time.Hour
 )
 
 // certificates caches the TLS files. Each new connection checks them for changes, so that a
@@ -20,6 +29,8 @@ type certificates struct {
 	read fileStates
 	// current is the last configuration that loaded successfully.
 	current *tls.Config
+	// retryAt is zero unless the last attempt failed.
+	retryAt time.Time
 }
 
 // fileStates holds each file's modification time and size. The size is needed because copying a
@@ -55,7 +66,7 @@ func (c *certificates) prepareReload(f config.TLSFiles) (commit func(), err erro
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.files, c.read, c.current = next.files, next.read, next.current
+		c.files, c.read, c.current, c.retryAt = next.files, next.read, next.current, time.Time{}
 	}, nil
 }
 
@@ -70,21 +81,50 @@ func (c *certificates) serverConfig(protocol string) *tls.Config {
 }
 
 // latestConfig reloads the files if they have changed. It keeps the previous configuration while
-// they are invalid or do not match.
+// they are unreadable, invalid or do not match.
 func (c *certificates) latestConfig() *tls.Config {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	states := statFiles(c.files)
-	if states == c.read {
+	changed := states != c.read
+	if !changed && (c.retryAt.IsZero() || time.Now().Before(c.retryAt)) {
 		return c.current
 	}
 	c.read = states
 	latest, err := c.files.Load()
 	if err != nil {
-		c.log.Warn("TLS reload failed: keeping the previous certificates", slog.Any("error", err))
+		if changed {
+			c.log.Warn("TLS reload failed: keeping the previous certificates", slog.Any("error", err))
+		}
+		c.retryAt = time.Now().Add(certificateRetry)
 		return c.current
 	}
 	c.log.Info("TLS certificates reloaded")
-	c.current = latest
+	c.current, c.retryAt = latest, time.Time{}
 	return latest
+}
+
+// expiry returns when the first certificate in the served chain expires.
+func (c *certificates) expiry() (first time.Time) {
+	for _, der := range c.latestConfig().Certificates[0].Certificate {
+		if cert, err := x509.ParseCertificate(der); err == nil && (first.IsZero() || cert.NotAfter.Before(first)) {
+			first = cert.NotAfter
+		}
+	}
+	return first
+}
+
+// checkExpiry returns the degraded component that /readyz reports, or "". c is nil if the server does not use TLS.
+func (c *certificates) checkExpiry() (part string, expiry time.Time) {
+	if c == nil {
+		return "", expiry
+	}
+	expiry = c.expiry()
+	switch left := time.Until(expiry); {
+	case left < 0:
+		part = "certificate_expired"
+	case left < expiryNotice:
+		part = "certificate_expiring"
+	}
+	return part, expiry
 }

@@ -1,13 +1,20 @@
 package service
 
 import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"log/slog"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/notifier/notifier/internal/server/config"
 )
@@ -59,4 +66,76 @@ func TestCertificates_Rotation(t *testing.T) {
 	if after := len(c.latestConfig().Certificates[0].Certificate); before != 1 || after != 2 {
 		t.Errorf("got a chain of %d before the reload and %d after it, want 1 and 2", before, after)
 	}
+}
+
+const day = 24 * time.Hour
+
+// writeChain writes a key, and a certificate for each lifetime.
+func writeChain(t *testing.T, files config.TLSFiles, lifetimes ...time.Duration) {
+	t.Helper()
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	var chain []byte
+	for _, lifetime := range lifetimes {
+		template := &x509.Certificate{NotBefore: time.Now(), NotAfter: time.Now().Add(lifetime)}
+		der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		chain = append(chain, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range map[string][]byte{files.CertFile: chain, files.KeyFile: pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})} {
+		if err := os.WriteFile(name, text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// The earliest expiry in the chain is reported until a renewal loads. The renewed key becomes usable without
+// a change of its size or time, as after a chmod.
+func TestCertificates_ExpiryAndRenewal(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		files := config.TLSFiles{CertFile: filepath.Join(dir, "cert.pem"), KeyFile: filepath.Join(dir, "key.pem")}
+		writeChain(t, files, 90*day, 15*day)
+		var log strings.Builder
+		c, err := readCertificates(files, slog.New(slog.NewTextHandler(&log, nil)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantAfter := func(wait time.Duration, want string) {
+			t.Helper()
+			time.Sleep(wait)
+			if got, expiry := c.checkExpiry(); got != want {
+				t.Errorf("got %q with %v left, want %q", got, time.Until(expiry), want)
+			}
+		}
+		wantAfter(day, "")
+		wantAfter(time.Second, "certificate_expiring")
+		wantAfter(14*day, "certificate_expired")
+
+		writeChain(t, files, 90*day)
+		key, err := os.ReadFile(files.KeyFile)
+		if err != nil {
+			t.Fatal(err)
+		}
+		replaceKey := func(text []byte) {
+			t.Helper()
+			if err := errors.Join(os.WriteFile(files.KeyFile, text, 0o600), os.Chtimes(files.KeyFile, time.Time{}, time.Unix(1, 0))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		replaceKey(bytes.ToLower(key))
+		wantAfter(0, "certificate_expired")
+		wantAfter(certificateRetry, "certificate_expired")
+		replaceKey(key)
+		wantAfter(certificateRetry, "")
+		if n := strings.Count(log.String(), "TLS reload failed"); n != 1 {
+			t.Errorf("got %d warnings, want 1", n)
+		}
+	})
 }

@@ -4,31 +4,70 @@ import (
 	"context"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier/delivery"
 )
 
-// health combines the engine's readiness with the result of the last reload.
+// health combines the engine's readiness with the state of the last reload, the certificate and the log.
 type health struct {
 	engine       *delivery.Engine
 	reloadFailed atomic.Bool
+	// certificates is nil without TLS, and log is nil without a LogBuffer.
+	certificates *certificates
+	log          LogBuffer
+}
+
+// LogLines counts audit records and other log lines.
+type LogLines struct{ Audit, Other int }
+
+// LogBuffer is a log destination that drops lines rather than block.
+type LogBuffer interface {
+	// Dropped counts the dropped lines. unreported is true until the log itself has reported them.
+	Dropped() (total LogLines, unreported bool)
+}
+
+// WatchLog reports the lines that b drops in /readyz and the metrics. Call it before Run.
+func (s *Service) WatchLog(b LogBuffer) { s.health.log = b }
+
+func (h *health) droppedLines() (total LogLines, unreported bool) {
+	if h.log == nil {
+		return total, false
+	}
+	return h.log.Dropped()
 }
 
 // Ready implements calls.Health. A failed reload degrades the node but leaves it ready,
 // because the previous configuration is still active.
 func (h *health) Ready(ctx context.Context) (degraded []string, err error) {
 	degraded, err = h.engine.Ready(ctx)
-	if err == nil && h.reloadFailed.Load() {
-		degraded = append(slices.Clip(degraded), "reload_failed")
+	if err != nil {
+		return degraded, err
 	}
-	return degraded, err
+	degraded = slices.Clip(degraded)
+	if h.reloadFailed.Load() {
+		degraded = append(degraded, "reload_failed")
+	}
+	if _, unreported := h.droppedLines(); unreported {
+		degraded = append(degraded, "log_dropping")
+	}
+	if part, _ := h.certificates.checkExpiry(); part != "" {
+		degraded = append(degraded, part)
+	}
+	return degraded, nil
 }
 
 // Faults implements calls.Explainer. It omits the cause of a failed reload, which may
 // quote the configuration: /readyz requires no API key.
-func (h *health) Faults() []string { return h.engine.Faults() }
+func (h *health) Faults() []string {
+	faults := h.engine.Faults()
+	if part, expiry := h.certificates.checkExpiry(); part != "" {
+		faults = append(faults, part+": valid until "+expiry.UTC().Format(time.RFC3339))
+	}
+	return faults
+}
 
 // RecordReload reports the result of a reload in /readyz and the metrics, until the
 // next call. It is separate from Reload because reading the files can fail too.
@@ -36,6 +75,25 @@ func (s *Service) RecordReload(succeeded bool) { s.health.reloadFailed.Store(!su
 
 // registerHealth exports the state of /readyz, which Prometheus cannot scrape.
 func (s *Service) registerHealth(reg prometheus.Registerer) {
+	if c := s.listeners.certificates; c != nil {
+		s.health.certificates = c
+		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "notifier_certificate_expiry_timestamp_seconds",
+			Help: "When the first certificate in the server's chain expires.",
+		}, func() float64 { return float64(c.expiry().Unix()) }))
+	}
+	for kind, count := range map[string]func(LogLines) int{
+		"audit": func(n LogLines) int { return n.Audit },
+		"other": func(n LogLines) int { return n.Other },
+	} {
+		reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "notifier_log_lines_dropped_total", ConstLabels: prometheus.Labels{"kind": kind},
+			Help: "Log lines that were dropped because the log was blocked or not writable.",
+		}, func() float64 {
+			total, _ := s.health.droppedLines()
+			return float64(count(total))
+		}))
+	}
 	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "notifier_config_last_reload_successful",
 		Help: "0 if the last configuration reload failed, otherwise 1.",

@@ -1,0 +1,58 @@
+package e2e
+
+import (
+	"errors"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+// A node whose log pipe is full starts, sends and stops. Once the reader has exited, it reports the lost lines.
+func TestLog_ReaderStalls(t *testing.T) {
+	t.Parallel()
+	sim := startProviders(t)
+	s := newServer(t, testkit.Binary(t), writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)}))
+	reader, pipe, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Close()
+	defer pipe.Close()
+	for written := 1; written > 0; { // fills the pipe
+		if err := pipe.SetWriteDeadline(time.Now().Add(50 * time.Millisecond)); err != nil {
+			t.Fatal(err)
+		}
+		if written, err = pipe.Write(make([]byte, 1<<20)); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Fatalf("got %v, want a full pipe", err)
+		}
+	}
+	s.output = pipe
+	s.start()
+	if n := s.awaitFinished([]string{s.mustSend(messageTo(sim, "note", "apns", 1), false)})[0]; n.State != notifier.StateSent {
+		t.Errorf("got %s, want sent", n.State)
+	}
+	if s.stop(); !s.cmd.ProcessState.Success() {
+		t.Errorf("got %v, want exit code 0", s.cmd.ProcessState)
+	}
+
+	s.start()
+	reader.Close()
+	testkit.Eventually(t, "the metric counts the lost lines", func() bool {
+		const series = `notifier_log_lines_dropped_total{kind="other"} `
+		page := s.metrics()
+		return strings.Contains(page, series) && !strings.Contains(page, series+"0\n")
+	})
+	res, err := testkit.Client.Get(s.url() + "/readyz")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	if body, err := io.ReadAll(res.Body); err != nil || !strings.Contains(string(body), `"log_dropping"`) {
+		t.Errorf("/readyz: got %s, %v; want log_dropping", body, err)
+	}
+}

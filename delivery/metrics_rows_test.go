@@ -41,6 +41,12 @@ var metricRows = []struct {
 	{"notifier_finished_total", "sent", sendOne("alert")},
 	{"notifier_finished_total", "unknown", loseFirstResponse("nudge")},
 	{"notifier_delivered_total", "shop", postReceiptTwice},
+	{"notifier_recounted_total", "nudge", postReceiptTwice},
+	{"notifier_email_feedback_total", "hard_bounce", func(_ *testing.T, open engineStarter) {
+		w := open(withEmailNudges)
+		w.provider.answer = scriptResults(newResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress))
+		w.accept(newEmailNudge("k"))
+	}},
 	{"notifier_reconciled_deliveries", "1", sendOne("nudge")},
 	{"notifier_reconciled_deliveries", "2", loseFirstResponse("alert")},
 

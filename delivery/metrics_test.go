@@ -113,7 +113,7 @@ func wantKnownLabels(t *testing.T, reg *prometheus.Registry) {
 	t.Helper()
 	known := map[string][]string{
 		"type": {"alert", "nudge", "unknown"}, "account": {"shop", "other"}, "backup": {"other"}, "cap": {"one"},
-		"tenant": {"default"}, "scope": {"tenant"}, "country": {"JM"},
+		"tenant": {"default"}, "scope": {"tenant"}, "country": {"JM"}, "kind": {"hard_bounce", "complaint"},
 		"channel": toStrings(notifier.AllChannels()), "state": toStrings(notifier.AllStates()),
 		"reason":  append(toStrings(slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons(), notifier.AllAttemptReasons())), ""),
 		"outcome": {"unknown", "sent", "rejected", "invalid_address", "not_sent"},

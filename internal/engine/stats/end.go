@@ -71,6 +71,9 @@ func (r *Recorder) RecordEnd(e *End) {
 		r.delivered.WithLabelValues(string(e.Lane.Channel), e.Lane.Account).Inc()
 	}
 	r.finished.WithLabelValues(e.Type, string(e.Lane.Channel), string(e.State), string(e.Reason)).Inc()
+	if e.Previous != nil {
+		r.recounted.WithLabelValues(e.Type, string(e.Lane.Channel)).Inc()
+	}
 	r.watchers.wake(e.ID.Notification)
 }
 

@@ -54,7 +54,8 @@ func TestRecordEnd(t *testing.T) {
 				}
 			}
 		}
-		want := map[string]float64{"sent": 1, "delivered": 1, "notifier_delivered_total": 1, "notifier_finished_total": 2, "notifier_reconciled_deliveries": 1}
+		want := map[string]float64{"sent": 1, "delivered": 1, "notifier_delivered_total": 1, "notifier_finished_total": 2,
+			"notifier_recounted_total": 1, "notifier_reconciled_deliveries": 1}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("tallies and metrics (-want +got):\n%s", diff)
 		}

@@ -42,7 +42,7 @@ type Metrics struct {
 
 	rejected, accepted, attempts, finished      *prometheus.CounterVec
 	repeats, possibleRepeats, lookalikeRequests *prometheus.CounterVec
-	delivered, segments                         *prometheus.CounterVec
+	delivered, segments, recounted, feedback    *prometheus.CounterVec
 	effects                                     *prometheus.GaugeVec
 	repeatAge, acceptToSend, sendSeconds        *prometheus.HistogramVec
 
@@ -84,6 +84,8 @@ func newMetrics() *Metrics {
 		attempts:          all.newCounter("attempts_total", "Provider calls.", "channel", "account", "outcome", "reason"),
 		finished:          all.newCounter("finished_total", "Deliveries that reached a final state. A delivery is counted again if a receipt changes its state.", "type", "channel", "state", "reason"),
 		delivered:         all.newCounter("delivered_total", "Deliveries that the provider confirmed as delivered.", "channel", "account"),
+		recounted:         all.newCounter("recounted_total", "Times that notifier_finished_total counted a delivery again.", "type", "channel"),
+		feedback:          all.newCounter("email_feedback_total", "Emails that bounced permanently or were reported as spam.", "account", "kind"),
 		possibleRepeats:   all.newCounter("possible_repeats_total", "Retries that may cause a duplicate because an earlier attempt may have reached the recipient.", "type", "channel", "cause"),
 		LeasesLapsed:      all.newCounter("leases_lapsed_total", "Leases and permits that expired before their worker reported an outcome.", "type", "order"),
 		LateOutcomes:      all.newCounter("late_outcomes_total", "Outcomes reported by a worker that had already lost its lease.", "channel"),

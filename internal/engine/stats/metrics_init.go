@@ -14,8 +14,8 @@ const UnknownType = "unknown"
 // types and accounts. Prometheus sees no increase in a counter that first appears as 1, so
 // an alert would otherwise miss the first event.
 //
-// Each type gets 22 counters, 4 gauges and a histogram, plus up to 16 counters per channel.
-// Each account gets up to 13 counters and a histogram.
+// Each type gets 22 counters, 4 gauges and a histogram, plus up to 17 counters per channel.
+// Each account gets up to 14 counters and a histogram.
 func (m *Metrics) InitSeries(rules *request.Rules) {
 	for _, hop := range []Hop{HopAPI, HopClaim, HopReceipt} {
 		m.repeatAge.WithLabelValues(string(hop))
@@ -58,6 +58,7 @@ func (m *Metrics) initType(p *policy.Policy) {
 		for _, cause := range []Cause{CauseReplyLost, CauseLeaseLapsed, CauseRewound, CauseOperator} {
 			m.possibleRepeats.WithLabelValues(p.Type, string(c.Channel), string(cause))
 		}
+		m.recounted.WithLabelValues(p.Type, string(c.Channel))
 		for state, reasons := range alertedFinalStates(p, c.Channel) {
 			for _, reason := range reasons {
 				m.finished.WithLabelValues(p.Type, string(c.Channel), string(state), string(reason))
@@ -101,6 +102,10 @@ func (m *Metrics) initAccount(ch notifier.Channel, name string) {
 	m.BudgetExhausted.WithLabelValues(string(ch), name)
 	m.delivered.WithLabelValues(string(ch), name)
 	m.sendSeconds.WithLabelValues(string(ch), name)
+	if ch == notifier.ChannelEmail {
+		m.feedback.WithLabelValues(name, feedbackBounce)
+		m.feedback.WithLabelValues(name, feedbackComplaint)
+	}
 	for outcome, reasons := range map[notifier.Outcome][]notifier.Reason{
 		notifier.OutcomeSent:           {notifier.ReasonNone},
 		notifier.OutcomeRejected:       rejectionReasons(ch),

@@ -107,6 +107,9 @@ func (r *Recorder) RecordAttempt(l *notifier.Leased, res *channels.Result, start
 	ch, name := string(l.Lane.Channel), l.Lane.Account
 	r.attempts.WithLabelValues(ch, name, res.Outcome.String(), string(res.Reason)).Inc()
 	r.sendSeconds.WithLabelValues(ch, name).Observe(time.Since(started).Seconds())
+	if l.Lane.Channel == notifier.ChannelEmail && res.Outcome == notifier.OutcomeInvalidAddress {
+		r.feedback.WithLabelValues(name, feedbackBounce).Inc()
+	}
 	if segments := notifier.Segments(l.Lane.Channel, l.Content); segments > 0 && ledger.MayHaveArrived(res.Outcome) {
 		r.segments.WithLabelValues(l.Type, name, country.Of(l.Address.Value)).Add(float64(segments))
 	}

@@ -10,17 +10,47 @@
 # A replaced pod has a new instance label, and increase() misses what it counted before its
 # first scrape. Alerts on a single event therefore also match new series that are above 0.
 groups:
+  # These rules read days of samples, so they run less often and do not delay the alerts.
+  - name: notifier-history
+    interval: 2m
+    rules:
+      # The usual share of sent messages that a receipt confirms.
+      - record: job_channel_account:notifier_delivered:share7d
+        expr: |
+          (sum by (job, channel, account) (increase(notifier_delivered_total[7d] offset 2h)) >= 200)
+            / (sum by (job, channel, account) (increase(notifier_attempts_total{outcome="sent"}[7d] offset 2h)) > 0)
+
+      # Emails in the last day. Bounces and complaints can arrive long after a campaign, so
+      # a quiet day counts as an average day of its week.
+      - record: job_account:notifier_emails:increase7d
+        expr: sum by (job, account) (increase(notifier_attempts_total{channel="email", outcome=~"sent|invalid_address"}[7d]))
+      - record: job_account:notifier_emails:daily
+        expr: |
+          sum by (job, account) (increase(notifier_attempts_total{channel="email", outcome=~"sent|invalid_address"}[1d]))
+              > job_account:notifier_emails:increase7d / 7
+            or job_account:notifier_emails:increase7d / 7
+      - record: job_account_kind:notifier_email_feedback:increase1d
+        expr: sum by (job, account, kind) (increase(notifier_email_feedback_total[1d]))
+
   - name: notifier
     rules:
       # Deliveries finished in the last hour, as a count and as a share of their type
-      # and channel.
+      # and channel. The total omits deliveries that a receipt counted again, unless those
+      # are the majority, as they are an hour after a campaign.
       - record: job_type_channel_state_reason:notifier_finished:increase1h
         expr: sum by (job, type, channel, state, reason) (increase(notifier_finished_total[1h]))
+      - record: job_type_channel:notifier_finished:increase1h
+        expr: sum by (job, type, channel) (job_type_channel_state_reason:notifier_finished:increase1h)
+      - record: job_type_channel:notifier_recounted:increase1h
+        expr: sum by (job, type, channel) (increase(notifier_recounted_total[1h]))
       - record: job_type_channel_state_reason:notifier_finished:share1h
         expr: |
           job_type_channel_state_reason:notifier_finished:increase1h
-            / on (job, type, channel) group_left ()
-          sum by (job, type, channel) (job_type_channel_state_reason:notifier_finished:increase1h)
+            / on (job, type, channel) group_left () (
+              job_type_channel:notifier_finished:increase1h - job_type_channel:notifier_recounted:increase1h
+                > job_type_channel:notifier_recounted:increase1h
+              or job_type_channel:notifier_recounted:increase1h
+              or job_type_channel:notifier_finished:increase1h)
 
       # When each account stalled. The rule keeps its own value until any node makes a
       # conclusive attempt, because the nodes' gauge drops between sparse failures and
@@ -165,6 +195,44 @@ groups:
           description: The provider may be accepting messages without delivering them. Check its console, then the account's receipt webhook.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreceiptsstopped
 
+      # The confirmations to expect in an hour, at the usual share. Receipts lag behind
+      # sends, so this takes the lower of the last hour's sends and those 15 minutes earlier.
+      - record: job_channel_account:notifier_delivered:expected1h
+        expr: |
+          job_channel_account:notifier_delivered:share7d
+            * (sum by (job, channel, account) (increase(notifier_attempts_total{outcome="sent"}[1h]))
+                < sum by (job, channel, account) (increase(notifier_attempts_total{outcome="sent"}[1h] offset 15m))
+              or sum by (job, channel, account) (increase(notifier_attempts_total{outcome="sent"}[1h] offset 15m)))
+
+      # The threshold is just above one half, so that a drop to half fires despite noise.
+      - alert: NotifierReceiptsDropped
+        expr: |
+          sum by (job, channel, account) (increase(notifier_delivered_total[1h]))
+            / (job_channel_account:notifier_delivered:expected1h >= 50) < 0.55
+            unless on (job, channel, account) last_over_time(ALERTS{alertname="NotifierReceiptsStopped"}[1h])
+        for: 15m
+        keep_firing_for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }}: confirmed deliveries of {{ $labels.channel }}.{{ $labels.account }} are at {{ $value | humanizePercentage }} of their usual share"
+          description: The provider or a carrier may be discarding messages. Check the provider's console, then the account's receipt webhook.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreceiptsdropped
+
+      # Amazon SES reviews an account at these shares.
+      - alert: NotifierReputationAtRisk
+        expr: |
+          (job_account_kind:notifier_email_feedback:increase1d{kind="hard_bounce"} >= 10)
+              / on (job, account) group_left () (job_account:notifier_emails:daily >= 100) >= 0.05
+            or (job_account_kind:notifier_email_feedback:increase1d{kind="complaint"} >= 5)
+              / on (job, account) group_left () (job_account:notifier_emails:daily >= 100) >= 0.001
+        for: 5m
+        keep_firing_for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of the emails of email.{{ $labels.account }} caused a {{ $labels.kind }} in the last day"
+          description: The provider may suspend the account. Find the type that causes this, and pause it.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreputationatrisk
+
       - alert: NotifierFailedOver
         expr: max by (job, channel, account, backup) (notifier_account_failed_over) > 0
         for: 2m
@@ -270,6 +338,28 @@ groups:
           summary: "{{ $labels.job }}: the node {{ $labels.instance }} failed to reload its configuration"
           description: The node still uses its previous policies, templates and API keys. Fix the errors in its log and reload again.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreloadfailed
+
+      # Lower the threshold if your certificates are renewed less than 14 days before they expire.
+      - alert: NotifierCertificateExpiring
+        expr: min by (job, instance) (notifier_certificate_expiry_timestamp_seconds) < time() + 14 * 86400
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: the TLS certificate of {{ $labels.instance }} is valid until {{ $value | humanizeTimestamp }}"
+          description: Clients and providers' receipts cannot connect after that. Renew the certificate.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiercertificateexpiring
+
+      - alert: NotifierLogLinesDropped
+        expr: |
+          sum by (job, instance, kind) (
+            increase(notifier_log_lines_dropped_total[1h]) > 0
+              or (max_over_time(notifier_log_lines_dropped_total[1h]) > 0
+                unless count_over_time(notifier_log_lines_dropped_total[1d] offset 1h)))
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: the node {{ $labels.instance }} dropped {{ if eq $labels.kind \"audit\" }}audit records{{ else }}log lines{{ end }} in the last hour"
+          description: Sending continues. Check the program that reads the log, or its disk.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierloglinesdropped
 
       # last_over_time keeps the 12 hours from starting again when the only node is replaced.
       - alert: NotifierPauseForgotten

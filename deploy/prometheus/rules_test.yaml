@@ -798,3 +798,55 @@ tests:
       - {expr: 'count by (alertname) (ALERTS_FOR_STATE{alertname="NotifierPauseForgotten"} == 0)', eval_time: 20m, exp_samples: [
           {labels: '{alertname="NotifierPauseForgotten"}', value: 1}]}
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 16m, exp_samples: [{labels: '{alertname="NotifierAccountStalled"}', value: 1}]}
+
+  - name: "NotifierCertificateExpiring: fires 14 days ahead, until the certificate is renewed"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x40'}
+      - {series: 'notifier_certificate_expiry_timestamp_seconds{job="notifier", instance="a"}', values: '1210200x29 7776000x10'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: NotifierCertificateExpiring, exp_alerts: []}
+      - eval_time: 16m
+        alertname: NotifierCertificateExpiring
+        exp_alerts:
+          - exp_labels: {job: notifier, instance: a, severity: ticket}
+            exp_annotations:
+              summary: "notifier: the TLS certificate of a is valid until 1970-01-15 00:10:00 +0000 UTC"
+              description: "Clients and providers' receipts cannot connect after that. Renew the certificate."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiercertificateexpiring"
+      - {eval_time: 30m, alertname: NotifierCertificateExpiring, exp_alerts: []}
+
+  - name: "NotifierLogLinesDropped: one audit record"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x20'}
+      - {series: 'notifier_log_lines_dropped_total{job="notifier", instance="a", kind="audit"}', values: '0x9 1x10'}
+      - {series: 'notifier_log_lines_dropped_total{job="notifier", instance="a", kind="other"}', values: '0x20'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: NotifierLogLinesDropped, exp_alerts: []}
+      - eval_time: 10m
+        alertname: NotifierLogLinesDropped
+        exp_alerts:
+          - exp_labels: {job: notifier, instance: a, kind: audit, severity: ticket}
+            exp_annotations:
+              summary: "notifier: the node a dropped audit records in the last hour"
+              description: "Sending continues. Check the program that reads the log, or its disk."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierloglinesdropped"
+
+  # Receipts reject 60% of code. Those of news reject 2%, and still arrive an hour after its campaign.
+  - name: "share1h counts an email once, however many receipts it has"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x80'}
+      - {series: 'notifier_finished_total{job="notifier", instance="a", type="code", channel="email", state="sent", reason=""}', values: '0+100x80'}
+      - {series: 'notifier_finished_total{job="notifier", instance="a", type="code", channel="email", state="delivered", reason=""}', values: '0+40x80'}
+      - {series: 'notifier_finished_total{job="notifier", instance="a", type="code", channel="email", state="rejected", reason="refused"}', values: '0+60x80'}
+      - {series: 'notifier_recounted_total{job="notifier", instance="a", type="code", channel="email"}', values: '0+100x80'}
+      - {series: 'notifier_finished_total{job="notifier", instance="a", type="news", channel="email", state="sent", reason=""}', values: '0 5000x79'}
+      - {series: 'notifier_finished_total{job="notifier", instance="a", type="news", channel="email", state="delivered", reason=""}', values: '0+49x80'}
+      - {series: 'notifier_finished_total{job="notifier", instance="a", type="news", channel="email", state="rejected", reason="refused"}', values: '0+1x80'}
+      - {series: 'notifier_recounted_total{job="notifier", instance="a", type="news", channel="email"}', values: '0+50x80'}
+    promql_expr_test:
+      - {expr: 'round(sum(job_type_channel_state_reason:notifier_finished:share1h{type="code", state="rejected"}), 0.01)', eval_time: 80m, exp_samples: [{labels: '{}', value: 0.6}]}
+      - {expr: 'round(sum(job_type_channel_state_reason:notifier_finished:share1h{type="news", state="rejected"}), 0.01)', eval_time: 80m, exp_samples: [{labels: '{}', value: 0.02}]}
+      - {expr: 'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[80m]))', eval_time: 80m, exp_samples: [{labels: '{alertname="NotifierMessagesFail"}', value: 1}, {labels: '{alertname="NotifierMostMessagesFail"}', value: 1}]}

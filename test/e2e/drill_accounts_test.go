@@ -69,10 +69,17 @@ func (d *drill) sendEmail(t *testing.T, typ string, n int) (id string) {
 // confirmEmail posts a receipt for a notification to the node that accepts no emails.
 func (d *drill) confirmEmail(t *testing.T, id string) {
 	t.Helper()
+	d.postEmailEvent(t, id, "Delivery")
+}
+
+// postEmailEvent posts a Postmark event about a notification, once it has been sent.
+func (d *drill) postEmailEvent(t *testing.T, id, event string) {
+	t.Helper()
 	s := d.nodes[2]
 	s.awaitFinished([]string{id})
 	n, _ := s.getNotification(id)
-	body := fmt.Sprintf(`{"RecordType": "Delivery", "DeliveredAt": %q, "Metadata": {"delivery": %q}}`, time.Now().Format(time.RFC3339), n.Deliveries[0].ID.String())
+	body := fmt.Sprintf(`{"RecordType": %q, "Type": %q, "DeliveredAt": %q, "Metadata": {"delivery": %q}}`,
+		strings.TrimPrefix(event, "Hard"), event, time.Now().Format(time.RFC3339), n.Deliveries[0].ID.String())
 	res, err := testkit.Client.Post(strings.Replace(s.url(), "://", "://user:"+drillReceiptSecret+"@", 1)+"/v1/receipts/email.news", "application/json", strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)

@@ -48,7 +48,7 @@ func newDrill(t *testing.T) *drill {
 }
 
 var (
-	spans  = regexp.MustCompile(`(\[|for: |offset )(\d+)([mhd])\b`)
+	spans  = regexp.MustCompile(`(\[|for: |offset |interval: )(\d+)([mhd])\b`)
 	bounds = regexp.MustCompile(`(_seconds\) > )(\d+)`)
 )
 

@@ -94,6 +94,7 @@ func collectMetrics(t *testing.T) metricSet {
 	s.scrapeLabels(m.all)
 	(&server{t: t, base: launchRelay(t, relaytest.NewKafka(t, nil).URL(), s.url()).url}).scrapeLabels(m.all)
 	m.all["up"] = nameSet{}
+	m.all["notifier_certificate_expiry_timestamp_seconds"] = nameSet{} // requires TLS; see TestServe_ReportsExpiringCertificate
 	for _, labels := range m.all {
 		labels["job"], labels["instance"] = true, true
 	}

@@ -195,6 +195,7 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 	}
 	s.log.Debug("receipt stored", "delivery", d.ID.String(), "state", string(r.State), "reason", string(r.Reason), "status", stats.Redact(r.ProviderStatus, d.Address))
 	s.stats.RecordReceipt(d, state)
+	s.stats.RecordFeedback(r, state.Receipts)
 	s.recordStateChange(ctx, d, state, r)
 	if s.observer != nil {
 		s.observer.Received(r, began, time.Now())

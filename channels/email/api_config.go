@@ -33,7 +33,7 @@ var apis = map[mailevent.Provider]*api{
 	mailevent.SES: &sesAPI, mailevent.SendGrid: &sendGridAPI, mailevent.Mailgun: &mailgunAPI, mailevent.Postmark: &postmarkAPI, mailevent.Resend: &resendAPI,
 }
 
-var smtpFields = []string{"smtp", "tls", "oauth", "id_header", "key_header", "key_window"}
+var smtpFields = []string{"smtp", "tls", "ehlo_name", "oauth", "id_header", "key_header", "key_window"}
 
 // api returns the provider's HTTP API, or nil if the account uses SMTP.
 func (c Config) api() *api { return apis[mailevent.Provider(c.Provider)] }
@@ -54,7 +54,7 @@ func (c Config) checkUnusedFields(used []string) (wrong []*channels.FieldError) 
 		name string
 		set  bool
 	}{
-		{"smtp", c.SMTP != ""}, {"tls", c.TLS != ""}, {"oauth", c.OAuth != OAuthConfig{}},
+		{"smtp", c.SMTP != ""}, {"tls", c.TLS != ""}, {"ehlo_name", c.EHLOName != ""}, {"oauth", c.OAuth != OAuthConfig{}},
 		{"id_header", c.IDHeader != ""}, {"key_header", c.KeyHeader != ""}, {"key_window", c.KeyWindow != 0},
 		{"api_key", c.APIKey != ""}, {"region", c.Region != ""}, {"domain", c.Domain != ""}, {"aws", c.AWS != nil},
 	} {

@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
@@ -36,6 +37,9 @@ type Config struct {
 	// TLS is "starttls" (the default), "implicit" or "none". STARTTLS never falls back to
 	// plaintext.
 	TLS string `yaml:"tls"`
+	// EHLOName is the domain name or address literal with which sessions begin. It defaults to the
+	// host's name if that is fully qualified, and otherwise to the domain of From.
+	EHLOName string `yaml:"ehlo_name"`
 	// From is the default sender, such as "Shop <no-reply@example.com>".
 	From string `yaml:"from"`
 	// OAuth configures authentication with an access token instead of a password.
@@ -93,6 +97,9 @@ func (c Config) Validate() []*channels.FieldError {
 	return append(wrong, c.checkReceipts()...)
 }
 
+// addressLiteral matches an IP address in SMTP's notation (RFC 5321 section 4.1.3).
+var addressLiteral = regexp.MustCompile(`^\[(?:\d{1,3}(?:\.\d{1,3}){3}|IPv6:[\da-fA-F:.]+)\]$`)
+
 func (c Config) checkSMTP() (wrong []*channels.FieldError) {
 	srv, bad := c.parseServer()
 	wrong = append(wrong, bad...)
@@ -107,6 +114,9 @@ func (c Config) checkSMTP() (wrong []*channels.FieldError) {
 		wrong = append(wrong, channels.Wrong("key_window", "%s is negative: use the time for which the provider remembers idempotency keys, such as 24h", c.KeyWindow))
 	} else if c.KeyWindow > 0 && c.KeyHeader == "" {
 		wrong = append(wrong, channels.Wrong("key_window", "requires key_header, the header from which the provider reads the idempotency key"))
+	}
+	if c.EHLOName != "" && !isDomain(c.EHLOName) && !addressLiteral.MatchString(c.EHLOName) {
+		wrong = append(wrong, channels.Wrong("ehlo_name", "must be an ASCII host name such as notify.example.com, or an address such as \"[192.0.2.1]\""))
 	}
 	switch c.TLS {
 	case "", tlsStart, tlsImplicit, tlsNone:

@@ -34,6 +34,8 @@ func TestConfig_Validate(t *testing.T) {
 			c.IDHeader, c.KeyHeader = `X-SMTPAPI: {"unique_args": {"delivery": "{id}"}}`, "Resend-Idempotency-Key"
 		}, ""},
 		{"a header of the mail's", func(c *email.Config) { c.IDHeader = "subject" }, "id_header"},
+		{"an EHLO address", func(c *email.Config) { c.EHLOName = "[192.0.2.1]" }, ""},
+		{"an EHLO name of two lines", func(c *email.Config) { c.EHLOName = "a.example\r\nRSET" }, "ehlo_name"},
 		{"no header", func(c *email.Config) { c.IDHeader = "Mail Id" }, "id_header"},
 		{"no place for the id", func(c *email.Config) { c.IDHeader = "X-Mail-Id: delivery" }, "id_header"},
 		{"two lines", func(c *email.Config) { c.KeyHeader = "X-Key: {key}\r\nBcc: a@example.com" }, "key_header"},

@@ -77,3 +77,19 @@ func TestSend_LimitsOfAConnection(t *testing.T) {
 		}
 	}
 }
+
+func TestSend_EHLOName(t *testing.T) {
+	t.Parallel()
+	cfg, _ := startCountingServer(t, func(line string, _ int) string {
+		if strings.Contains(line, "LO ") && line != "EHLO notify.shop.example" {
+			return "550 5.7.1 Helo command rejected: Access denied"
+		}
+		return ""
+	})
+	for name, want := range map[string]notifier.Reason{"": notifier.ReasonBadCredentials, "notify.shop.example": notifier.ReasonNone} {
+		cfg.EHLOName = name
+		if got := sendAttempt(t, openSender(t, cfg), smallDelivery(t), time.Minute, nil); got.Reason != want {
+			t.Errorf("%q: got %+v, want the reason %q", name, got, want)
+		}
+	}
+}

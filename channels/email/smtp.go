@@ -1,6 +1,7 @@
 package email
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"os"
@@ -53,7 +54,7 @@ func (s *Sender) configureSMTP(cfg Config) (err error) {
 		s.keyScope = notifier.Child(t.server.addr, t.server.user, s.from.String(), s.id.name, s.id.text, s.key.name, s.key.text)
 	}
 	host, _ := os.Hostname() // on error, helloName uses the sender's domain
-	t.server.hello = helloName(host, s.from.Address)
+	t.server.hello = cmp.Or(cfg.EHLOName, helloName(host, s.from.Address))
 	if t.server.tokens, err = newTokens(cfg); err != nil {
 		return err
 	}

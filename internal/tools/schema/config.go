@@ -126,6 +126,7 @@ func providerFields() map[string]field {
 		"email.aws.session_token":     {doc: "The token of a temporary access key."},
 		"email.aws.from_environment":  {doc: "Uses AWS environment variables, or the role of the pod, task or instance."},
 		"email.tls":                   {doc: "How the connection is encrypted.", enum: enumNames("starttls", "implicit", "none")},
+		"email.ehlo_name":             {doc: "The host name sent to the SMTP server in EHLO."},
 		"email.from":                  {doc: "The sender address.", required: true},
 		"email.id_header":             {doc: "A header that carries the delivery ID into the provider's events."},
 		"email.key_header":            {doc: "An idempotency header, for providers that deduplicate."},

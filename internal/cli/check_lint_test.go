@@ -35,15 +35,16 @@ func TestCheck_LintsTemplates(t *testing.T) {
 	t.Parallel()
 	const link = " {{.unsubscribe_url}}"
 	tests := map[string]string{
-		"subject: s\ntext: 'Stop: {unsubscribe_url}'":                                     `write {{.unsubscribe_url}}`,
-		"subject: '{{.unsubscribe_url}}'\ntext: t":                                        "fr/email.yaml:2: warning: text: has no visible unsubscribe link",
-		"subject: s\ntext: t" + link + "\nhtml: <a href='#'>Unsubscribe</a>":              "fr/email.yaml:3: warning: html: has no visible",
-		"subject: s\ntext: https://shop.example/email-preferences":                        "",
-		"subject: s\ntext: '{{include \"footer.txt\"}}'":                                  `footer.txt:2: warning: "{name}"`,
-		"subject: '[Name] {other} mailto:name'\ntext: a[name] [name](b) $names" + link:    "",
-		"subject: '{{/* {name} */}}{{$name := .name}}${{$name}}'\ntext: '{}" + link + "'": "",
+		"subject: s\ntext: 'Stop: {unsubscribe_url}'":                                           `write {{.unsubscribe_url}}`,
+		"subject: '{{.unsubscribe_url}}'\ntext: t":                                              "fr/email.yaml:2: warning: text: has no visible unsubscribe link",
+		"subject: s\ntext: t" + link + "\nhtml: <a href='#'>Unsubscribe</a>":                    "fr/email.yaml:3: warning: html: has no visible",
+		"subject: s\nhtml: '<style>@media print { .name, p {color: red} }</style>" + link + "'": "",
+		"subject: s\ntext: https://shop.example/email-preferences":                              "",
+		"subject: s\ntext: '{{include \"footer.txt\"}}'":                                        `footer.txt:2: warning: "{name}"`,
+		"subject: '[Name] {other} mailto:name'\ntext: a[name] [name](b) $names" + link:          "",
+		"subject: '{{/* {name} */}}{{$name := .name}}${{$name}}'\ntext: '{}" + link + "'":       "",
 	}
-	for _, placeholder := range []string{"{name}", "{ .name }", "${name}", "%{name}", "{name.first}", "{name,", "%(name)", "%NAME%", "$name", "*|NAME|*", "<%= name %>", "[[name]]", "[name]", "__name__", ":name"} {
+	for _, placeholder := range []string{"{name}", "{ .name }", "${name}", "%{name}", "{name.first}", "{name, plural", "%(name)", "%NAME%", "$name", "*|NAME|*", "<%= name %>", "[[name]]", "[name]", "__name__", ":name"} {
 		tests["subject: s\ntext: |\n "+link+"\n  Bonjour "+placeholder] = `fr/email.yaml:4: warning: "` + placeholder + `" is sent as written; to insert the variable, write {{.name}}`
 	}
 	for template, want := range tests {

@@ -10,7 +10,7 @@ if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null; then
 fi
 
 # Exim requires a user of its own, which libnss-wrapper imitates.
-needed=(libdb5.3 libgnutls-dane0 libicu72 libidn12 libnsl2 libnss-wrapper libsasl2-2 python3)
+needed=(libdb5.3 libgnutls-dane0 libicu72 libidn12 libnsl2 libnss-wrapper libsasl2-2 netbase python3)
 if [ "$(dpkg-query -W -f '${Status}\n' "${needed[@]}" 2>/dev/null | grep -c ' installed$')" -ne "${#needed[@]}" ]; then
 	{ apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends --no-upgrade "${needed[@]}"; } >&2
 fi

@@ -155,6 +155,10 @@ type Terms struct {
 	// SharesCap is true if the notification counts another delivery separately against one of this delivery's
 	// recipient or address caps.
 	SharesCap bool `json:"shares_cap,omitzero"`
+	// Segments and Country determine the price of an SMS. Unlike its content and address, they are never erased.
+	// Earlier releases leave them zero.
+	Segments int    `json:"segments,omitzero"`
+	Country  string `json:"country,omitzero"`
 }
 
 // Delivery is a notification sent on one channel to one address. Leases, claims,

@@ -83,6 +83,8 @@ func matchRoute(path string) endpoint {
 		return endpoint{path, read + ", " + post, (*handler).serveFanouts, true}
 	case "/v1/caps":
 		return endpoint{path, read, (*handler).listCaps, true}
+	case "/v1/usage":
+		return endpoint{path, read, (*handler).serveUsage, true}
 	case "/v1/types":
 		return endpoint{path, read, (*handler).listTypes, true}
 	case "/v1/events":
@@ -198,7 +200,7 @@ func (h *handler) serveEndpoint(w *recorder, r *http.Request, t endpoint) error 
 	}
 	if t.serve == nil {
 		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path",
-			Message: "path not found; available paths: /v1/notifications, /v1/batches, /v1/fanouts, /v1/deliveries/{id}/resolve, /redrive and /resend, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/types, /v1/events, /v1/erasures, /v1/receipts/{account}, /healthz, /readyz and /metrics"}
+			Message: "path not found; available paths: /v1/notifications, /v1/batches, /v1/fanouts, /v1/deliveries/{id}/resolve, /redrive and /resend, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/usage, /v1/types, /v1/events, /v1/erasures, /v1/receipts/{account}, /healthz, /readyz and /metrics"}
 	}
 	if !t.allowsMethod(r.Method) {
 		w.Header().Set("Allow", t.methods)

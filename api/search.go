@@ -40,12 +40,18 @@ func parseSearch(q url.Values) (s notifier.Search, err error) {
 		Type: q.Get("type"), Channel: notifier.Channel(q.Get("channel")), Account: q.Get("account"), State: notifier.State(q.Get("state")), Reason: notifier.Reason(q.Get("reason")),
 		Recipient: q.Get("recipient"), Address: addressParameter(q), Fanout: q.Get("fanout"),
 	}}
-	for name, at := range map[string]*time.Time{"since": &s.Since, "until": &s.Until} {
+	err = parseTimeRange(q, &s.Since, &s.Until)
+	return s, err
+}
+
+// parseTimeRange parses the optional parameters since and until.
+func parseTimeRange(q url.Values, since, until *time.Time) (err error) {
+	for name, at := range map[string]*time.Time{"since": since, "until": until} {
 		if value := q.Get(name); value != "" {
 			if *at, err = timestamp.Parse(value); err != nil {
-				return s, invalidParameter(name, "must be a time such as 2026-12-01T09:00:00Z")
+				return invalidParameter(name, "must be a time such as 2026-12-01T09:00:00Z")
 			}
 		}
 	}
-	return s, nil
+	return nil
 }

@@ -137,6 +137,11 @@ func clientCommands() []command {
 			envVars: clientEnvVars,
 			choices: map[string][]string{"show": {"show"}},
 		}, {
+			name: "usage", args: "[-month 2026-11] [-tenant T] [-json | -csv]", run: (command).reportUsage,
+			about:   "counts a month's messages and SMS segments by tenant, type, channel, account and country",
+			example: "notifier usage -month 2026-11 -csv",
+			envVars: clientEnvVars,
+		}, {
 			name: "pause", args: "[-type T] [-channel C] [-account A] [-tenant T] [-until TIME] [-why TEXT] [-json]", run: (command).pause,
 			about:   "stops new attempts for matching deliveries on all nodes until resumed",
 			example: `notifier pause -type weekly_digest -until 2h -why "the prices are wrong"`,

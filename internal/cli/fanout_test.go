@@ -71,7 +71,7 @@ func TestFanout_InterpretsCells(t *testing.T) {
 		t.Errorf("the dry run stored %s", got)
 	}
 	f.upload(file, "", 1, "1 added, 0 already added, 2 rejected")
-	f.upload(file, "-file-locale de", 0, "2 added, 1 already added")
+	f.upload(file, "-file-locale de", 0, "2 added, 1 already added", "the stored text of 1 recipient added earlier is unchanged", "notifier cancel -fanout fan_")
 	f.wantEmails("a@example.com: Ann owes $19.90 March 14, 2026", "b@example.com: Customer paid $2,500.00", "c@example.com: Cy paid $5.00 March 4, 2026")
 }
 

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"encoding/csv"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -31,6 +33,8 @@ func TestList_Filters(t *testing.T) {
 		{[]string{"-address", "Bob@example.com"}, []string{"bob/1"}},
 		{[]string{"-state", "rejected", "-channel", "email", "-type", "order_shipped"}, []string{"bob/1"}},
 		{[]string{"-state", "sent", "-since", "1h"}, []string{"ann/2", "ann/0"}},
+		{[]string{"-state", "rejected,delivered"}, []string{"bob/1"}},
+		{[]string{"-state", "sent,rejected"}, []string{"ann/2", "bob/1", "ann/0"}},
 		{[]string{"-reason", "bad_content"}, nil},
 		{[]string{"-until", "1h"}, nil},
 		{[]string{"-limit", "2"}, []string{"ann/2", "bob/1"}},
@@ -56,6 +60,36 @@ func TestList_Filters(t *testing.T) {
 	var list searchResult
 	if err := json.Unmarshal([]byte(c.mustRun("list", "-json", "-recipient", "bob")), &list); err != nil || len(list.Notifications) != 1 {
 		t.Errorf("-json: got %d notifications, %v; want 1", len(list.Notifications), err)
+	}
+}
+
+// The export has one row per matching delivery, in every page, and no cell that a spreadsheet would evaluate.
+func TestList_CSV(t *testing.T) {
+	t.Parallel()
+	const id = "ntf_06h2vpm4j1o01719i8kufcr8u0"
+	const one = `{"id":"` + id + `","type":"note","recipient":"=1+1","key":"a;@SUM(1), \"b\"","deliveries":[
+		{"channel":"sms","state":"delivered","address":"+1555…"},{"channel":"sms","state":"dead"},{"channel":"email","state":"sent"}]}`
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		next := "a"
+		if r.URL.Query().Has("cursor") {
+			next = ""
+		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"notifications":[%s],"next_cursor":%q}`, one+strings.Repeat(","+one, listLimit), next)
+	}))
+	t.Cleanup(server.Close)
+	rows, err := csv.NewReader(strings.NewReader(newCLI(t, nil).mustRun("list", "-server", server.URL, "-state", "sent,delivered", "-channel", "sms", "-csv"))).ReadAll()
+	if err != nil || len(rows) != 1+2*(listLimit+1) {
+		t.Fatalf("got %d rows, %v; want a header and %d", len(rows), err, 2*(listLimit+1))
+	}
+	if got, want := strings.Join(rows[1][3:], "|"), `note|'=1+1|sms||'+1555…|delivered||a;'@SUM(1), "b"`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	for cell, want := range map[string]string{"-1": "'-1", " =A1": "' =A1", "\t=A1": "·=A1", "a\n=A1": "a·=A1", "＝A1": "'＝A1", `a;"=A1`: `a;'"=A1`, "a-b=c": "a-b=c"} {
+		cells := []string{cell}
+		if writeCSVRow(csv.NewWriter(io.Discard), cells...); cells[0] != want {
+			t.Errorf("%q: got %q, want %q", cell, cells[0], want)
+		}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/country"
 	"github.com/notifier/notifier/internal/text/spelling"
 	"github.com/notifier/notifier/policy"
 )
@@ -248,6 +249,9 @@ func (r *Rules) setAddress(d *notifier.Delivery, pc *policy.Channel, a *addressE
 	}
 	d.Lane.Account = name
 	d.Address = a.Address
+	if pc.Channel == notifier.ChannelSMS {
+		d.Terms.Segments, d.Terms.Country = notifier.Segments(pc.Channel, d.Content), country.Of(a.Value)
+	}
 	// Clamp a future registration time. Otherwise no provider report could be recent enough to
 	// suppress the address.
 	if a.RegisteredAt.After(now) {

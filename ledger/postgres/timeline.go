@@ -79,23 +79,27 @@ func (t *timeline) forEachRow(ctx context.Context, text string, into []any, row 
 // fail the whole statement if a row is corrupt.
 const hopSQL = `substring(t.body FROM '"hop":([0-9]{1,5})')::int`
 
+// segmentsSQL is like hopSQL for Terms.Segments.
+const segmentsSQL = `substring(t.body FROM '"segments":([0-9]{1,5})')::int`
+
 func (t *timeline) readDeliveries(ctx context.Context) error {
 	const facts = `SELECT l.channel, l.account, d.address, d.collapse_id, d.effect_key, CASE WHEN l.channel = 'sms' THEN d.content END, d.redrive_of,
 			coalesce((SELECT ` + hopSQL + ` FROM terms t WHERE t.id = d.terms), 0),
+			coalesce((SELECT ` + segmentsSQL + ` FROM terms t WHERE l.channel = 'sms' AND t.id = d.terms), 0),
 			l.channel = 'email' AND (SELECT t.body LIKE '%"copy":true%' FROM terms t WHERE t.id = d.terms) IS TRUE
 		FROM delivery d JOIN lane l ON l.id = d.lane
 		WHERE d.nid = s.id AND d.nid BETWEEN $day ORDER BY d.ch`
 	var lane notifier.Lane
 	var address, collapse, effect, content []byte
 	var of *uint16
-	var hop int
+	var hop, segments int
 	var isCopy bool
-	return t.forEachRow(ctx, facts, []any{&lane.Channel, &lane.Account, &address, &collapse, &effect, &content, &of, &hop, &isCopy}, func() error {
+	return t.forEachRow(ctx, facts, []any{&lane.Channel, &lane.Account, &address, &collapse, &effect, &content, &of, &hop, &segments, &isCopy}, func() error {
 		var f fact
 		f.unpackColumns(address, collapse, effect)
 		f.ID = notifier.DeliveryID{Notification: t.id, Ordinal: uint16(len(t.records[t.id]))}
 		f.Lane, f.Content, f.RedriveOf = lane, slices.Clone(content), originalDeliveryID(f.ID, of)
-		f.Terms.Hop, f.Terms.Copy = hop, isCopy
+		f.Terms.Hop, f.Terms.Segments, f.Terms.Copy = hop, segments, isCopy
 		t.records[t.id] = append(t.records[t.id], ledger.Record{Delivery: f.Delivery})
 		return nil
 	})

@@ -35,7 +35,8 @@ const isCopySQL = `(l.channel = 'email' AND (SELECT ` + termsSQL + ` ->> '$.copy
 func (t *timeline) readDeliveries(ctx context.Context, first, deliveries int64) error {
 	const (
 		columns = `SELECT l.channel, l.account, d.address, d.collapse_id, CASE WHEN l.channel = 'sms' THEN d.content END, d.redrive_of + 1,
-			coalesce((SELECT ` + termsSQL + ` ->> '$.hop' FROM terms t WHERE t.id = d.terms), 0), ` + isCopySQL + `, `
+			coalesce((SELECT ` + termsSQL + ` ->> '$.hop' FROM terms t WHERE t.id = d.terms), 0),
+			coalesce((SELECT ` + termsSQL + ` ->> '$.segments' FROM terms t WHERE l.channel = 'sms' AND t.id = d.terms), 0), ` + isCopySQL + `, `
 		facts = columns + `d.d - ? AS ch FROM delivery d CROSS JOIN lane l ON l.id = d.lane WHERE d.d >= ? AND d.d < ?
 			UNION ALL ` + columns + `q.ch FROM queue q CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane WHERE q.nid = ? AND q.d < 0
 			UNION ALL ` + columns + `o.ch FROM outcome o CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane WHERE o.nid = ? AND o.d < 0
@@ -48,7 +49,7 @@ func (t *timeline) readDeliveries(ctx context.Context, first, deliveries int64) 
 			address string
 			of      sql.NullInt64
 		)
-		if err := scan(&d.Lane.Channel, &d.Lane.Account, &address, &d.CollapseID, (*[]byte)(&d.Content), &of, &d.Terms.Hop, &d.Terms.Copy, &d.ID.Ordinal); err != nil {
+		if err := scan(&d.Lane.Channel, &d.Lane.Account, &address, &d.CollapseID, (*[]byte)(&d.Content), &of, &d.Terms.Hop, &d.Terms.Segments, &d.Terms.Copy, &d.ID.Ordinal); err != nil {
 			return err
 		}
 		d.ID.Notification, d.Address = t.id, addressOrZero(address)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/clock"
+	"github.com/notifier/notifier/internal/storage/usage"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -35,6 +36,7 @@ type Ledger struct {
 	Router     Router
 	Deliveries StoredDeliveries
 	Approver   Approver
+	Usage      usage.Ledger
 
 	upgrader      Upgrader
 	canceller     ledger.Canceller
@@ -72,6 +74,7 @@ func New(l ledger.Ledger) *Ledger {
 	s.Router, _ = l.(Router)
 	s.Deliveries, _ = l.(StoredDeliveries)
 	s.Approver, _ = l.(Approver)
+	s.Usage, _ = l.(usage.Ledger)
 	s.upgrader, _ = l.(Upgrader)
 	s.canceller, _ = l.(ledger.Canceller)
 	s.timekeeper, _ = l.(ledger.Timekeeper)

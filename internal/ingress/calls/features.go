@@ -12,6 +12,7 @@ type Backend interface {
 	batchReader
 	forgetter
 	resender
+	usageReader
 	importer
 	suppressionSearcher
 }
@@ -27,6 +28,7 @@ type features struct {
 	batchReader  batchReader
 	forgetter    forgetter
 	resender     resender
+	usage        usageReader
 	importer     importer
 	suppressions suppressionSearcher
 	explainer    Explainer
@@ -41,6 +43,7 @@ func resolveFeatures(cfg *Config) (f features) {
 	f.formerHome, _ = cfg.Reader.(FormerHome)
 	f.batchReader, _ = cfg.Reader.(batchReader)
 	f.resender, _ = cfg.Reader.(resender)
+	f.usage, _ = cfg.Reader.(usageReader)
 	f.forgetter, _ = cfg.Canceller.(forgetter)
 	f.importer, _ = cfg.Suppressor.(importer)
 	f.suppressions, _ = cfg.Suppressor.(suppressionSearcher)

@@ -25,6 +25,7 @@ const (
 	Erase              Permission = "erase"
 	ReadEvents         Permission = "read_events"
 	ReadMetrics        Permission = "read_metrics"
+	ReadUsage          Permission = "read_usage"
 )
 
 // grants lists the scopes that allow each operation over HTTP, over gRPC and in the dashboard.
@@ -44,6 +45,7 @@ var grants = map[Permission][]Scope{
 	Erase:              {ScopeOperate},
 	ReadEvents:         {ScopeEvents},
 	ReadMetrics:        {ScopeMetrics, ScopeOperate},
+	ReadUsage:          {ScopeRead, ScopeSupport, ScopeMetrics, ScopeOperate}, // other tenants' usage also requires ReadMetrics
 }
 
 // scopesFor returns the scopes that would give the caller a permission.

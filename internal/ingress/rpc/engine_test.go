@@ -2,6 +2,7 @@ package rpc_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -29,6 +30,8 @@ var files = fstest.MapFS{
 	"policies/once.yaml":             {Data: []byte("order: claim_first\nchannels: [{channel: webhook}]\ndata: {text: {required: true}}\n")},
 	"policies/numbers.yaml":          {Data: []byte("order: send_first\nexpires_after: 1h\nchannels: [{channel: webhook}]\ndata: {text: {required: true}}\n")},
 	"policies/broken.yaml":           {Data: []byte("order: claim_first\nchannels: [{channel: webhook}]\ndata: {text: {required: true}}\n")},
+	"policies/mail.yaml":             {Data: []byte("order: claim_first\nresend: any_address\nchannels: [{channel: email}]\n")},
+	"templates/mail/email.yaml":      {Data: []byte("subject: Hello\ntext: Hello\n")},
 	"templates/note/webhook.yaml":    {Data: []byte("body: {text: \"{{.text}}\", again: \"{{.text}}\"}\n")},
 	"templates/once/webhook.yaml":    {Data: []byte("body: {text: \"{{.text}}\"}\n")},
 	"templates/numbers/webhook.yaml": {Data: []byte("body: {text: \"{{.text}}\"}\n")},
@@ -50,8 +53,8 @@ func newEngine(t *testing.T) *delivery.Engine {
 	}
 	engine, err := delivery.New(delivery.Config{
 		Ledger: ledger, Claims: claims.NewMemory(), Caps: caps.NewMemory(), Policies: policies, Templates: rendered, SoleOwner: true,
-		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelWebhook: webhook.Kind{}},
-		Accounts: map[notifier.Channel]map[string]delivery.Account{notifier.ChannelWebhook: {"out": {Channel: provider{}}}},
+		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelWebhook: webhook.Kind{}, notifier.ChannelEmail: mailKind{}},
+		Accounts: map[notifier.Channel]map[string]delivery.Account{notifier.ChannelWebhook: {"out": {Channel: provider{}}}, notifier.ChannelEmail: {"main": {Channel: provider{}}}},
 		Log:      slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
@@ -75,6 +78,14 @@ func newEngine(t *testing.T) *delivery.Engine {
 		<-tick.C
 	}
 }
+
+// mailKind is an email channel that accepts any address and content.
+type mailKind struct{}
+
+func (mailKind) Channel() notifier.Channel                          { return notifier.ChannelEmail }
+func (mailKind) SendTimeout() time.Duration                         { return time.Second }
+func (mailKind) CheckAddress(notifier.Address) error                { return nil }
+func (mailKind) Prepare(f map[string]any) (notifier.Content, error) { return json.Marshal(f) }
 
 // provider accepts every message. For addresses that end in "unknown", its response is lost.
 type provider struct{}

@@ -52,10 +52,19 @@ func newAPIKey(name, tenant string, scopes []calls.Scope, types ...string) calls
 	return calls.Key{Name: name, Tenant: tenant, Scopes: scopes, Types: types, SHA256: hex.EncodeToString(sum[:])}
 }
 
+func tenantOnly(k calls.Key) calls.Key {
+	k.TenantOnly = true
+	return k
+}
+
 var keys = []calls.Key{
 	newAPIKey("all", "shop", []calls.Scope{calls.ScopeEvents, calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}),
 	newAPIKey("notes", "shop", []calls.Scope{calls.ScopeSend}, "note"),
 	newAPIKey("operate", "shop", []calls.Scope{calls.ScopeOperate}),
+	newAPIKey("metrics", "shop", []calls.Scope{calls.ScopeMetrics}),
+	newAPIKey("reader", "bank", []calls.Scope{calls.ScopeRead}),
+	newAPIKey("mail-reader", "shop", []calls.Scope{calls.ScopeRead}, "mail"),
+	tenantOnly(newAPIKey("confined", "bank", []calls.Scope{calls.ScopeOperate})),
 	newAPIKey("nothing", "shop", nil),
 	newAPIKey("moved", "moved", []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}),
 	newAPIKey("other", "bank", []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}),
@@ -224,6 +233,12 @@ func (s step) serviceName() string {
 	}
 	if strings.Contains(s.rpc, "Fanout") {
 		return "notifier.v1.FanoutService"
+	}
+	if s.rpc == "Resend" {
+		return "notifier.v1.ResendService"
+	}
+	if s.rpc == "GetUsage" {
+		return "notifier.v1.UsageService"
 	}
 	if s.rpc == "Forget" {
 		return "notifier.v1.PrivacyService"

@@ -38,6 +38,12 @@ func sendRequestJSON(typ, key, more string) string {
 	return `{"type": "` + typ + `", "recipient": "u_1", "key": "` + key + `", "data": {"text": "hello"}, "to": {"webhook": [{"url": "https://example.com/` + key + `"}]}` + more + `}`
 }
 
+const (
+	mailRequestJSON = `{"type": "mail", "recipient": "u_1", "key": "m", "to": {"email": [{"address": "a@example.com"}]}, "wait": "30s"}`
+	getUsage        = "GET /v1/usage?since=2000-01-01T00:00:00Z&until=2199-01-01T00:00:00Z"
+	usageRange      = `"since": "2000-01-01T00:00:00Z", "until": "2199-01-01T00:00:00Z"`
+)
+
 const everyFilter = `"filter": {"type": "note", "channel": "webhook", "account": "out", "state": "unknown", "reason": "reply_lost", "recipient": "u_1",
 	"address": "https://example.com/a", "since": "2026-01-01T00:00:00Z", "until": "2026-02-01T00:00:00.5Z"}`
 
@@ -105,6 +111,17 @@ var steps = []step{
 	{"cancelled by key", "all", "POST /v1/cancellations", "Cancel", `{"key": "a", "why": "returned"}`, "", "", ""},
 	{"all cancelled", "notes", "POST /v1/cancellations", "CancelAll", `{` + everyFilter + `, "why": "returned"}`, "", "", ""},
 	{"all cancelled, of other types", "notes", "POST /v1/cancellations", "CancelAll", `{"filter": {"type": "once"}}`, "", notifier.CodeForbidden, "type"},
+
+	{"email", "all", postNotification, "Send", mailRequestJSON, "", "", ""},
+	{"usage", "all", getUsage, "GetUsage", "", `{` + usageRange + `}`, "", ""},
+	{"usage of one tenant", "all", getUsage + "&tenant=bank&cursor=1", "GetUsage", "", `{` + usageRange + `, "tenant": "bank", "cursor": "1"}`, "", ""},
+	{"usage with a bad cursor", "all", getUsage + "&cursor=x", "GetUsage", "", `{` + usageRange + `, "cursor": "x"}`, notifier.CodeInvalid, "cursor"},
+	{"usage without a range", "all", "GET /v1/usage", "GetUsage", "", `{}`, notifier.CodeInvalid, "since"},
+	{"search for several states", "all", "GET /v1/notifications?state=unknown,dead", "List", "", `{"state": "unknown,dead"}`, "", ""},
+	{"search for an empty state", "all", "GET /v1/notifications?state=sent,", "List", "", `{"state": "sent,"}`, notifier.CodeInvalid, "state"},
+	{"the email again", "all", postNotification, "Send", mailRequestJSON, "", "", ""},
+	{"resent without a key", "all", "POST /v1/deliveries/{dlv}/resend", "Resend", `{}`, `{"id": "{dlv}"}`, notifier.CodeKeyRequired, "key"},
+	{"would be resent", "all", "POST /v1/deliveries/{dlv}/resend", "Resend", `{"dry_run": true}`, `{"id": "{dlv}", "dry_run": true}`, "", ""},
 
 	{"pause", "operate", "POST /v1/pauses", "Pause", `{"type": "once", "why": "closed"}`, "", "", ""},
 	{"empty pause", "operate", "POST /v1/pauses", "Pause", `{"why": "closed"}`, "", notifier.CodeInvalid, "type"},
@@ -221,5 +238,24 @@ func TestParity_ReplayAcrossAPIs(t *testing.T) {
 		if diff := cmp.Diff(w.callHTTP(t, read).fields, w.callGRPC(t, read).fields); diff != "" {
 			t.Errorf("read (-HTTP +gRPC):\n%s", diff)
 		}
+	}
+}
+
+// A resend that is retried over the other API is a replay, unless its address differs.
+func TestParity_ResendAcrossAPIs(t *testing.T) {
+	t.Parallel()
+	w := newEngineHarness(t)
+	w.exact = true
+	id := w.callHTTP(t, step{as: "all", http: postNotification, body: mailRequestJSON}).fields["deliveries[0].id"]
+	resend := func(address string) step {
+		fields := `"key": "t", "why": "w", "address": "` + address + `"}`
+		return step{as: "all", http: "POST /v1/deliveries/" + id + "/resend", rpc: "Resend", body: "{" + fields, in: `{"id": "` + id + `", ` + fields}
+	}
+	first, again := w.callGRPC(t, resend("b@example.com")).fields, w.callHTTP(t, resend("b@example.com")).fields
+	if first["resend_of"] != id || again["resend_of"] != id || again["id"] != first["id"] || first["replayed"] != "" || again["replayed"] != "true" {
+		t.Errorf("got %v and then %v, want a resend of %s and its replay", first, again, id)
+	}
+	if got := w.callGRPC(t, resend("c@example.com")).fields; got["code"] != string(notifier.CodeKeyReused) || got["differs"] != "address" {
+		t.Errorf("another address: got %v, want key_reused", got)
 	}
 }

@@ -107,6 +107,7 @@ func New(cfg Config) *Server {
 	s.grpc.RegisterService(s.wrapService(notifierv1.EventService_ServiceDesc, permissions), &eventService{svc: s.svc})
 	s.grpc.RegisterService(s.wrapService(notifierv1.DryRunService_ServiceDesc, permissions), &dryRunService{svc: s.svc})
 	s.grpc.RegisterService(s.wrapService(notifierv1.ResendService_ServiceDesc, permissions), &resendService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.UsageService_ServiceDesc, permissions), &usageService{svc: s.svc})
 	s.health = newHealth(s.svc, s.grpc)
 	s.grpc.RegisterService(s.wrapService(grpc_health_v1.Health_ServiceDesc, nil), s.health)
 	reflection.Register(s.grpc)

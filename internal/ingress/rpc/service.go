@@ -20,6 +20,7 @@ var permissions = map[string]calls.Permission{
 	"Get":              calls.Read,
 	"List":             calls.Read,
 	"ListCaps":         calls.ReadCaps,
+	"GetUsage":         calls.ReadUsage,
 	"ListEvents":       calls.ReadEvents,
 	"SendFanout":       calls.Send,
 	"GetFanout":        calls.Read,

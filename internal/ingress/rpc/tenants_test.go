@@ -30,12 +30,19 @@ var crossTenantSteps = []step{
 	{http: "POST /v1/deliveries/{dlv}/resolve", rpc: "Resolve", body: `{"sent": true, "dry_run": true}`, in: `{"id": "{dlv}", "sent": true, "dry_run": true}`, field: "id"},
 	{http: "POST /v1/deliveries/{dlv}/redrive", rpc: "Redrive", body: `{}`, in: `{"id": "{dlv}"}`, field: "id"},
 	{http: "POST /v1/deliveries/{dlv}/redrive", rpc: "Redrive", body: `{"dry_run": true}`, in: `{"id": "{dlv}", "dry_run": true}`, field: "id"},
+	{http: "POST /v1/deliveries/{dlv}/resend", rpc: "Resend", body: `{"key": "t"}`, in: `{"id": "{dlv}", "key": "t"}`, field: "id"},
+	{http: "POST /v1/deliveries/{dlv}/resend", rpc: "Resend", body: `{"dry_run": true}`, in: `{"id": "{dlv}", "dry_run": true}`, field: "id"},
 	{http: "DELETE /v1/suppressions/{sup}", rpc: "Unsuppress", in: `{"id": "{sup}"}`, field: "id"},
 
 	{http: "GET /v1/notifications?since=2026-01-01T00:00:00Z&recipient={recipient}", rpc: "List", in: `{"since": "2026-01-01T00:00:00Z", "recipient": "{recipient}"}`},
 	{http: "GET /v1/notifications?since=2026-01-01T00:00:00Z&channel=webhook&address=https://example.com/{key}", rpc: "List",
 		in: `{"since": "2026-01-01T00:00:00Z", "channel": "webhook", "address": "https://example.com/{key}"}`},
 	{http: "GET /v1/notifications?since=2026-01-01T00:00:00Z&cursor={ntf}", rpc: "List", in: `{"since": "2026-01-01T00:00:00Z", "cursor": "{ntf}"}`},
+	// "list -csv" exports the results of such searches.
+	{http: "GET /v1/notifications?since=2026-01-01T00:00:00Z&state=unknown,dead&recipient={recipient}", rpc: "List",
+		in: `{"since": "2026-01-01T00:00:00Z", "state": "unknown,dead", "recipient": "{recipient}"}`},
+	{http: "GET /v1/notifications?since=2026-01-01T00:00:00Z&state=sent,unknown&address=https://example.com/{key}", rpc: "List",
+		in: `{"since": "2026-01-01T00:00:00Z", "state": "sent,unknown", "address": "https://example.com/{key}"}`},
 	{http: "GET /v1/suppressions?recipient={recipient}", rpc: "ListSuppressions", in: `{"recipient": "{recipient}"}`},
 	{http: "GET /v1/suppressions?cursor={sup}", rpc: "ListSuppressions", in: `{"cursor": "{sup}"}`},
 	{http: "POST /v1/cancellations", rpc: "CancelAll", body: `{"filter": {"recipient": "{recipient}"}}`},
@@ -85,6 +92,34 @@ func TestTenants_OtherTenantsObjectsAreNotFound(t *testing.T) {
 	read := step{as: "all", http: "GET /v1/notifications/{ntf}", rpc: "Get", in: `{"id": "{ntf}"}`}
 	if got := w.callGRPC(t, read); got.fields["state"] != "unknown" || got.fields["deliveries[0].acts[0].act"] != "" {
 		t.Errorf("afterwards: got %v, want it as it was", got.fields)
+	}
+}
+
+// Only an API key that may read the metrics sees the usage of other tenants.
+func TestTenants_Usage(t *testing.T) {
+	t.Parallel()
+	w := newHarness(t, newEngine(t))
+	for _, s := range []step{{as: "all", body: mailRequestJSON}, {as: "all", body: sendRequestJSON("note", "a", `, "wait": "30s"`)}, {as: "other", body: mailRequestJSON}} {
+		s.http = postNotification
+		if got := w.callHTTP(t, s); got.fields["state"] != "sent" {
+			t.Fatalf("got %v, want it sent", got.fields)
+		}
+	}
+	for _, tc := range []struct{ as, tenant, want string }{
+		{"metrics", "", "bank/mail shop/mail shop/note "}, {"operate", "", "bank/mail shop/mail shop/note "}, {"metrics", "bank", "bank/mail "},
+		{"reader", "", "bank/mail "}, {"confined", "", "bank/mail "}, {"mail-reader", "", "shop/mail "},
+		{"reader", "shop", "forbidden"}, {"confined", "shop", "forbidden"}, {"notes", "", "forbidden"},
+	} {
+		s := step{as: tc.as, http: getUsage + "&tenant=" + tc.tenant, rpc: "GetUsage", in: `{` + usageRange + `, "tenant": "` + tc.tenant + `"}`}
+		for _, response := range []response{w.callHTTP(t, s), w.callGRPC(t, s)} {
+			got := response.fields["code"]
+			for i := 0; response.fields[fmt.Sprintf("usage[%d].tenant", i)] != ""; i++ {
+				got += response.fields[fmt.Sprintf("usage[%d].tenant", i)] + "/" + response.fields[fmt.Sprintf("usage[%d].type", i)] + " "
+			}
+			if got != tc.want {
+				t.Errorf("as %s for the tenant %q: got %q, want %q", tc.as, tc.tenant, got, tc.want)
+			}
+		}
 	}
 }
 

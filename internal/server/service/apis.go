@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -16,6 +17,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/tracing"
+	"github.com/notifier/notifier/internal/storage/usage"
 )
 
 // backend is the engine and the other dependencies of the HTTP and gRPC APIs.
@@ -30,6 +32,8 @@ type backend struct {
 	events   *events.Service
 	tracer   *tracing.Tracer
 	metrics  *prometheus.Registry
+	// retention is retention.records.
+	retention time.Duration
 	// secret is shared by all nodes of the ledger.
 	secret []byte
 	log    *slog.Logger
@@ -40,6 +44,7 @@ var _ calls.Explainer = (*health)(nil)
 
 // apiConfig returns the settings that the HTTP API, the gRPC API and the dashboard share.
 func (b *backend) apiConfig(c *config.Settings, ring *calls.Keyring, draining <-chan struct{}) api.Config {
+	b.retention = c.RecordsKept
 	return api.Config{
 		Fanouts:    b.fanouts,
 		Limits:     b.limits,
@@ -86,6 +91,12 @@ func (b *backend) newDashboard(desk *calls.Service, tls bool) *dashboard.Dashboa
 // DryRun serves dry runs to the HTTP and gRPC APIs.
 func (b *backend) DryRun(ctx context.Context, req notifier.Request) (*notifier.Notification, []notifier.Content, error) {
 	return delivery.DryRun(ctx, b.Engine, req)
+}
+
+// Usage adds the retention period to a query, so that the report can warn about deleted records.
+func (b *backend) Usage(ctx context.Context, q usage.Query) (usage.Report, error) {
+	q.Retention = b.retention
+	return b.Engine.Usage(ctx, q)
 }
 
 // RecordRejection records the sends that the HTTP and gRPC APIs refuse.

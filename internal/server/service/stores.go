@@ -18,6 +18,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/storage/usage"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/ledger/sqlite"
 	pacing "github.com/notifier/notifier/rates"
@@ -33,6 +34,7 @@ var _ store.Scrubber = (*sqlite.Ledger)(nil)
 type stores struct {
 	ledger interface {
 		store.BuiltIn
+		usage.Ledger
 		dashboard.Sessions
 		Commits() int64
 		LinkSecret() []byte

@@ -1,0 +1,126 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/servertest"
+)
+
+// onBothLedgers runs test with an installation directory on SQLite, and with a copy on Postgres and Redis.
+func onBothLedgers(t *testing.T, test func(t *testing.T, place func(dir string) string)) {
+	t.Run("sqlite", func(t *testing.T) {
+		t.Parallel()
+		test(t, func(dir string) string { return dir })
+	})
+	t.Run("postgres", func(t *testing.T) {
+		t.Parallel()
+		test(t, func(dir string) string { return nodeFolder(t, dir, ledgerDatabase(t), servertest.NewRedis(t).URL()) })
+	})
+}
+
+// command runs a client command against the server.
+func (s *server) command(t *testing.T, args ...string) (stdout, stderr string, code int) {
+	t.Helper()
+	return newCLI(t, map[string]string{"NOTIFIER_SERVER": s.url()}).run(args...)
+}
+
+// wantCommand checks a command's exit code and a part of its output, and returns its standard output.
+func (s *server) wantCommand(t *testing.T, wantCode int, want string, args ...string) string {
+	t.Helper()
+	stdout, stderr, code := s.command(t, args...)
+	if code != wantCode || !strings.Contains(stdout+stderr, want) {
+		t.Fatalf("%v: got exit code %d and\n%s%swant %d and %q", args, code, stdout, stderr, wantCode, want)
+	}
+	return stdout
+}
+
+func TestResend(t *testing.T) {
+	t.Parallel()
+	onBothLedgers(t, func(t *testing.T, place func(string) string) {
+		const common = quickRetries + "channels: [{channel: email, template: note}]\n"
+		sim := startProviders(t)
+		sim.SetFaults([]simulate.Fault{{Address: "typo@example.com", Kind: simulate.FaultDeadToken}})
+		dir := place(writeInstallation(t, sim, 0, map[string]string{
+			"receipt": common + "order: send_first\nresend: any_address\nattachments: {max_bytes: 100}\ncaps: [{name: each, per: [recipient, text], limit: 2, window: 1h}]",
+			"digest":  common + "order: claim_first",
+		}))
+		testkit.WriteFiles(t, dir, map[string]string{"a.txt": "total"})
+		s := newServer(t, testkit.Binary(t), dir)
+		s.start()
+		send := func(code int, typ, key, address string, more ...string) string {
+			var n notifier.Notification
+			out := s.wantCommand(t, code, "", append([]string{"send", "-type", typ, "-recipient", "u_1", "-key", key, "-to", "email=" + address, "-data", "text=" + key, "-wait", "30s"}, more...)...)
+			if err := json.Unmarshal([]byte(out), &n); err != nil {
+				t.Fatal(err)
+			}
+			return n.Deliveries[0].ID.String()
+		}
+		resend := func(code int, want, id, key string, more ...string) {
+			t.Helper()
+			s.wantCommand(t, code, want, append([]string{"resend", id, "-key", key, "-wait", "30s", "-why", "ticket"}, more...)...)
+		}
+
+		sent := send(0, "receipt", "a", "ann@example.com", "-cc", "cy@example.com", "-attach", filepath.Join(dir, "a.txt"))
+		resend(0, "can be resent", sent, "1", "-dry-run")
+		resend(0, `"resend_of":"`+sent, sent, "1", "-json")
+		resend(0, "already accepted", sent, "1")
+		resend(1, "key_reused", sent, "1", "-address", "eve@example.com")
+		resend(3, "suppressed (capped)", sent, "2")
+		resend(1, "resend: never", send(0, "digest", "b", "bob@example.com"), "1")
+
+		bounced := send(3, "receipt", "c", "typo@example.com")
+		resend(3, "suppressed (suppression)", bounced, "1")
+		resend(1, "(address)", bounced, "2", "-address", "no address")
+		resend(0, "sent", bounced, "2", "-address", "fixed@example.com")
+
+		s.wantCommand(t, 0, "", "forget", "-recipient", "u_1", "-yes")
+		resend(0, "already accepted", sent, "1")
+		resend(1, "erased", sent, "3")
+
+		byAddress, messageIDs := map[string][]simulate.Entry{}, map[string]bool{}
+		for _, e := range sim.Effects() {
+			if e.TookEffect {
+				byAddress[e.Address], messageIDs[e.EffectKey] = append(byAddress[e.Address], e), true
+			}
+		}
+		if got := fmt.Sprint(len(byAddress["ann@example.com"]), len(byAddress["cy@example.com"]), len(byAddress["fixed@example.com"]), len(messageIDs)); got != "2 1 1 5" {
+			t.Errorf("got %s, want 2 emails to Ann, 1 to the cc, 1 to the corrected address and 5 message IDs: %+v", got, byAddress)
+		}
+		if log := s.readLog(); !strings.Contains(log, "resend") || !strings.Contains(log, "ticket") || strings.Contains(log, "fixed@example.com") {
+			t.Errorf("want an audit record without the address:\n%s", log)
+		}
+	})
+}
+
+// A resend that is retried after a crash before or after its commit sends one more message.
+func TestResend_SurvivesACrash(t *testing.T) {
+	t.Parallel()
+	sim := startProviders(t)
+	for i, point := range []string{"accept.before", "accept.after"} {
+		dir := writeInstallation(t, sim, 0, map[string]string{"note": failoverPolicy(notifier.OrderClaimFirst, "email") + "resend: same_address"})
+		s := newServer(t, testkit.Binary(t, "faultpoint"), dir)
+		s.start()
+		m := messageTo(sim, "note", "email", i)
+		id := s.awaitFinished([]string{s.mustSend(m, false)})[0].Deliveries[0].ID
+		s.stop()
+		s.env = []string{"NOTIFIER_FAULT=" + point, "NOTIFIER_FAULT_KEY=" + reach.ResendKey(id, "k"), "NOTIFIER_FAULT_ONCE=" + filepath.Join(dir, "struck")}
+		s.start()
+		s.wantCommand(t, 1, "retry with the same -key", "resend", id.String(), "-key", "k")
+		s.awaitDeath()
+		s.start()
+		for range 2 {
+			s.wantCommand(t, 0, "sent", "resend", id.String(), "-key", "k", "-wait", "30s")
+		}
+		if got := countEffects(effectsOf(sim, m.addresses())); got != 2 {
+			t.Errorf("%s: the provider delivered %d emails, want the original and one resend", point, got)
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package e2e
+
+import (
+	"encoding/csv"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/storage/usage"
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+// After kills, a failover, duplicates and erasures, each provider's log lies between the accepted attempts and their sum
+// with the unknown ones.
+func TestUsage_AgreesWithTheProviders(t *testing.T) {
+	t.Parallel()
+	onBothLedgers(t, func(t *testing.T, place func(string) string) {
+		providers, policies, began := startProviderPair(t), map[string]string{}, time.Now()
+		for _, order := range bothOrders {
+			policies[string(order)] = quickRetries + fmt.Sprintf("order: %s\nlease: 2s\nchannels: [{channel: sms, template: note, send_timeout: 1s}, {channel: email, template: note, send_timeout: 1s}]\n", order)
+		}
+		s := newServer(t, testkit.Binary(t), place(providers.writeInstallation(t, "sms", "failover: {to: backup}", policies)))
+		s.start()
+		lossy := []simulate.Fault{{Kind: simulate.FaultDropReply, Times: 1}, {Kind: simulate.FaultDropReply, Probability: 0.1}, {Kind: simulate.FaultDelay, Delay: 20 * time.Millisecond}}
+		providers.primary.SetFaults(lossy)
+		providers.backup.SetFaults(lossy)
+		messages := testkit.Size(40, 1000)
+		var ids []string
+		segments, countries := map[string]int64{}, map[string]string{}
+		for i := range messages {
+			m := messageTo(providers.backup, string(bothOrders[i%2]), "sms", i)
+			number, country := fmt.Sprintf("+1202555%04d", i), "US"
+			if i%5 == 0 {
+				number, country = fmt.Sprintf("+4915112%06d", i), "DE"
+			}
+			m.To = map[string][]map[string]string{"sms": {{"number": number}}, "email": addressesFor(providers.backup, "email", i)["email"]}
+			m.Data["text"], segments[number], countries[number] = strings.Repeat("a", 150*(1+i%3)), int64(1+i%3), country
+			ids = append(ids, s.mustSend(m, false), s.mustSend(m, false))
+			if i == messages/2 {
+				s.awaitFinished(ids[:2])
+				providers.primary.SetFaults(smsOutage())
+			}
+			if i%(messages/4) == messages/8 {
+				s.kill()
+				s.start()
+			}
+		}
+		s.awaitFinished(ids)
+		for i := range 3 {
+			s.wantCommand(t, 0, "", "forget", "-recipient", fmt.Sprint("u_", i), "-yes")
+		}
+
+		logged := usage.Totals{}
+		for account, sim := range map[string]*simulate.Server{primaryAccount: providers.primary, backupAccount: providers.backup} {
+			for _, e := range sim.Effects() {
+				g := usage.Group{Channel: notifier.Channel(e.Channel), Account: account, Country: countries[e.Address]}
+				if e.Channel == "email" {
+					g.Account = "main"
+				}
+				if e.TookEffect {
+					logged.Add(usage.Row{Group: g, Accepted: 1, AcceptedSegments: segments[e.Address]})
+				}
+			}
+		}
+		reported := usage.Totals{}
+		for month := range map[string]bool{began.UTC().Format("2006-01"): true, time.Now().UTC().Format("2006-01"): true} {
+			var report usage.Report
+			if err := json.Unmarshal([]byte(s.wantCommand(t, 0, "", "usage", "-month", month, "-json")), &report); err != nil {
+				t.Fatal(err)
+			}
+			for _, r := range report.Usage {
+				r.Tenant, r.Type = "", ""
+				reported.Add(r)
+				logged.Add(usage.Row{Group: r.Group})
+			}
+			rows, err := csv.NewReader(strings.NewReader(s.wantCommand(t, 0, "", "usage", "-month", month, "-csv"))).ReadAll()
+			if err != nil || len(rows) != len(report.Usage)+1 {
+				t.Errorf("-csv: got %q, %v; want a header and %d rows", rows, err, len(report.Usage))
+			}
+		}
+		var unknown, viaBackup int64
+		for _, log := range logged.Rows() {
+			r := reported[log.Group]
+			t.Logf("%v: the provider has %d messages and %d segments; usage has %d+%d and %d+%d", log.Group, log.Accepted, log.AcceptedSegments, r.Accepted, r.Unknown, r.AcceptedSegments, r.UnknownSegments)
+			if log.Accepted < r.Accepted || log.Accepted > r.Accepted+r.Unknown || r.Unmeasured > 0 ||
+				log.AcceptedSegments < r.AcceptedSegments || log.AcceptedSegments > r.AcceptedSegments+r.UnknownSegments {
+				t.Errorf("%v: usage disagrees with the provider's log", log.Group)
+			}
+			if unknown += r.Unknown; log.Account == backupAccount {
+				viaBackup += r.Accepted
+			}
+		}
+		if unknown == 0 || viaBackup == 0 {
+			t.Errorf("got %d unknown attempts and %d on the backup, want some of each", unknown, viaBackup)
+		}
+	})
+}
+
+func TestUsage_WarnsAboutRetention(t *testing.T) {
+	t.Parallel()
+	dir := writeInstallation(t, startProviders(t), 0, map[string]string{"note": failoverPolicy(notifier.OrderClaimFirst, "email")})
+	replaceInConfig(t, dir, "channels:\n", "retention: {records: 2160h}\nchannels:\n")
+	s := newServer(t, testkit.Binary(t), dir)
+	s.start()
+	s.wantCommand(t, 0, "the totals may be too low", "usage", "-month", "2020-01")
+	if _, stderr, code := s.command(t, "usage"); code != 0 || stderr != "" {
+		t.Errorf("the current month: got exit code %d and %q, want no warning", code, stderr)
+	}
+	s.wantCommand(t, 2, "invalid -month", "usage", "-month", "November")
+}

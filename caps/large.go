@@ -68,7 +68,14 @@ func (c *largeCounter) add(u name, index int64) {
 }
 
 func (c *largeCounter) spend(of Cap, u name, now time.Duration) Decision {
-	if used := c.usage(now); c.remove(u) < 0 && used.Count >= of.Limit {
+	used, was := c.usage(now), c.remove(u)
+	if was >= 0 {
+		used.Count--
+	}
+	if used.Count >= of.Limit {
+		if was >= 0 {
+			c.add(u, was)
+		}
 		return Decision{Denied: of.Name, After: used.FreesAfter}
 	}
 	c.add(u, c.indexOf(now))

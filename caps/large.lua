@@ -87,7 +87,7 @@ local function run(c, unit, operation, limit, at)
     return {0, 0}
   end
   if operation == 'spend' then
-    if not was and c.total >= limit then return {0, scan(c)} end
+    if c.total - (was and 1 or 0) >= limit then return {0, scan(c)} end
     at = now
   end
   -- Future times result from clock skew.

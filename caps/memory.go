@@ -55,8 +55,9 @@ func NewMemory() *Memory {
 
 // Spend atomically counts one send against all caps, or against none if any cap is at
 // its limit. unit identifies the send, and holder identifies one of its destinations,
-// such as a device. A unit that is already counted is not counted twice: Spend adds the
-// holder and updates the unit's time to now. After an error, nothing was counted.
+// such as a device. A unit that is already counted is granted if the other units are below
+// the limit. Spend then adds the holder and updates the unit's time to now. After an error,
+// nothing was counted.
 func (m *Memory) Spend(ctx context.Context, unit, holder string, caps []Cap) (Decision, error) {
 	if err := checkCall(ctx, checkUnit(unit, holder, caps)); err != nil {
 		return Decision{}, fmt.Errorf("spend: %w", err)

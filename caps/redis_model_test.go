@@ -17,6 +17,7 @@ import (
 type event struct {
 	at           int64 // microseconds
 	refund       bool
+	older        bool // the caller uses an earlier release's script, which grants every counted unit
 	unit, holder string
 	on           []Cap
 	got          Decision
@@ -26,17 +27,20 @@ type event struct {
 // holder.
 type history map[string]map[string]map[string]int64
 
-// countedUnits returns the times of the units in the cap's window, oldest first, and whether unit is among
-// them.
+// countedUnits returns the times of the other units in the cap's window, oldest first, and whether unit is in
+// that window.
 func (h history) countedUnits(c Cap, unit string, now int64) (times []int64, known bool) {
 	for u, shares := range h[c.Key] {
 		latest := int64(0)
 		for _, at := range shares {
 			latest = max(latest, at)
 		}
-		if latest > now-c.Window.Microseconds() {
+		switch {
+		case latest <= now-c.Window.Microseconds():
+		case u == unit:
+			known = true
+		default:
 			times = append(times, latest)
-			known = known || u == unit
 		}
 	}
 	slices.Sort(times)
@@ -47,7 +51,7 @@ func (h history) expectedDecision(e event) Decision {
 	d := Decision{Granted: true}
 	for _, c := range e.on {
 		times, known := h.countedUnits(c, e.unit, e.at)
-		if known || len(times) < c.Limit {
+		if known && e.older || len(times) < c.Limit {
 			continue
 		}
 		if d.Granted {
@@ -99,6 +103,7 @@ func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 			random := rand.New(rand.NewPCG(7, uint64(i)))
 			for range calls {
 				slot, e := randomCall(random, strconv.Itoa(i))
+				e.older = i < older
 				var err error
 				if e.refund {
 					e.at, err = r.refund(t.Context(), e.unit, e.holder, e.on)

@@ -63,6 +63,11 @@ local function write(key, unit, share, found, s)
   call('PEXPIREAT', key, s.ends)
 end
 
+-- nth_newest returns the nth highest score in a scope. n is a string.
+local function nth_newest(key, n)
+  return tonumber(call('ZRANGE', key, '-' .. n, '-' .. n, 'WITHSCORES')[2])
+end
+
 -- spend runs the call whose scopes follow KEYS[k] and whose arguments follow ARGV[a].
 local function spend(k, a, scopes)
   local unit, share = ARGV[a + 1], ARGV[a + 2]
@@ -77,11 +82,11 @@ local function spend(k, a, scopes)
     local known = longest[key] or f[3] and span(f[3])
     longest[key] = known and known.length > window.length and known or window
     -- A scope without a span is empty.
-    if f[3] and not (f[1] and tonumber(f[1]) >= window.oldest) then
-      -- With limit n, the scope is full until its nth newest unit
-      -- expires.
-      local nth = '-' .. limit
-      local score = tonumber(call('ZRANGE', key, nth, nth, 'WITHSCORES')[2])
+    if f[3] then
+      -- With limit n, the scope is full until the nth newest of the other
+      -- units expires.
+      local score = nth_newest(key, limit)
+      if score and f[1] and tonumber(f[1]) >= score then score = nth_newest(key, text(limit + 1)) end
       if score and score >= window.oldest then
         wait = math.max(wait, math.floor(score / 2) + window.length - now)
         if full == 0 then full = i end

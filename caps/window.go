@@ -50,13 +50,16 @@ func (w *window) countedUnits(now, span time.Duration) []unit {
 	return w.units[old:]
 }
 
-// delayUntilRoom returns how long the send named u must wait to fit under the limit, or zero if it
-// fits now or is already counted. Several earlier sends may have to leave the window
-// first, for example after the limit was lowered.
+// delayUntilRoom returns how long the send named u must wait until the other sends are below the
+// limit, or zero if they already are. Several of them may have to leave the window first, for
+// example after the limit was lowered.
 func (w *window) delayUntilRoom(u name, now time.Duration, limit int, span time.Duration) time.Duration {
 	counted := w.countedUnits(now, span)
 	excess := len(counted) - limit
-	if excess < 0 || findUnit(counted, u) >= 0 {
+	if excess >= 0 && findUnit(counted[excess:], u) >= 0 {
+		excess--
+	}
+	if excess < 0 {
 		return 0
 	}
 	return counted[excess].at + span - now

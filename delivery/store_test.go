@@ -427,3 +427,56 @@ func TestLedgerAudit_ReportsFaults(t *testing.T) {
 		w.awaitDegraded(s.reg)
 	})
 }
+
+// Another node's rebuild counts five leased deliveries before they check a cap of two. Exactly two are sent.
+func TestStore_LeasedWhileAnotherNodeRebuilds(t *testing.T) {
+	t.Parallel()
+	for _, scope := range []string{"recipient", "tenant"} {
+		synctest.Test(t, func(t *testing.T) {
+			s, claiming := newSharedStore(), &gatedStore{open: make(chan struct{})}
+			var store delivery.Caps
+			policy := "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 1h\ndata: {n: {required: true}}\nredis_down: wait\n" +
+				"caps: [{name: few, scope: " + scope + ", limit: 2, window: 1h}]\n"
+			w := newWorld(t, withPolicy("alert", policy), s.installInto, func(c *delivery.Config, _ map[string]string) {
+				claiming.sharedClaims, _ = c.Claims.(sharedClaims)
+				c.Claims, store = claiming, c.Caps
+			})
+			w.awaitDegraded(s.reg)
+			var ids []notifier.ID
+			for i := range 5 {
+				ids = append(ids, w.accept(newRequest("alert", strconv.Itoa(i))).ID)
+			}
+			synctest.Wait()
+			filled := 0
+			err := w.ledger.Spent(t.Context(), time.Now().Add(-time.Hour), func(u notifier.Spent) error {
+				filled++
+				c := caps.Cap{Name: u.Cap.Name, Key: u.Cap.Key, Slot: u.Cap.Slot, Limit: u.Cap.Limit, Window: u.Cap.Window, Large: scope == "tenant"}
+				return store.Fill(t.Context(), c, u.Unit, u.Holder.String(), u.SpentAt)
+			})
+			if err != nil || filled != len(ids) {
+				t.Fatalf("the rebuild counted %d deliveries, %v; want all", filled, err)
+			}
+			close(claiming.open)
+			sent := 0
+			for _, id := range ids {
+				if w.waitEnded(id).State == notifier.StateSent {
+					sent++
+				}
+			}
+			if sent != 2 {
+				t.Errorf("%s cap: %d deliveries were sent, want 2", scope, sent)
+			}
+		})
+	}
+}
+
+// gatedStore grants no claim until open is closed.
+type gatedStore struct {
+	sharedClaims
+	open chan struct{}
+}
+
+func (g *gatedStore) Acquire(ctx context.Context, c claims.Claim, ttl time.Duration) (claims.Answer, error) {
+	<-g.open
+	return g.sharedClaims.Acquire(ctx, c, ttl)
+}

@@ -70,6 +70,8 @@ var rules = [...]struct {
 	{"Refund_OnlyItsCaps", refundOnlyItsCaps},
 	{"Fill_CountsFromItsTime", fillCountsFromItsTime},
 	{"Fill_BeyondTheLimit", fillBeyondTheLimit},
+	{"Fill_GrantsNothing", fillGrantsNothing},
+	{"Fill_GrantsNothingOnALargeCap", fillGrantsNothingOnALargeCap},
 	{"Fill_AnyOrder", fillAnyOrder},
 	{"Fill_Idempotent", fillIdempotent},
 	{"Fill_ExpiredOrFuture", fillExpiredOrFuture},

@@ -46,9 +46,8 @@ func (m model) predictSpend(unit string, now moment, on []caps.Cap) (yes, no boo
 				perhaps++
 			}
 		}
-		at, ok := m.lastSpends(c.Key)[unit]
-		yes = yes && (perhaps < c.Limit || ok && at.first+c.Window > now.last)
-		no = no || surely >= c.Limit && (!ok || at.last+c.Window <= now.first)
+		yes = yes && perhaps < c.Limit
+		no = no || surely >= c.Limit
 	}
 	return yes, no
 }

@@ -108,7 +108,7 @@ func spendLoweredLimit(s *script) {
 	s.wantDenied("usual", 8*second, newCap(1, 9*second))
 	s.wantDenied("usual", 7*second, newCap(2, 9*second))
 	s.wantDenied("usual", 6*second, newCap(3, 9*second))
-	s.wantGranted("u2", "h", newCap(1, 9*second)) // already counted
+	s.wantGranted("u2", "h", newCap(3, 9*second)) // already counted
 }
 
 func spendTwoWindowsOfOneScope(s *script) {
@@ -233,6 +233,36 @@ func fillBeyondTheLimit(s *script) {
 	s.mustFill(c, "u2", "h", 2*second)
 	s.mustFill(c, "u3", "h", second)
 	s.wantDenied("usual", 8*second, c)
+}
+
+func fillGrantsNothing(s *script) { checkRebuildRace(s, newCap(2, time.Hour)) }
+
+func fillGrantsNothingOnALargeCap(s *script) {
+	c := newCap(2, time.Hour)
+	c.Large = true
+	checkRebuildRace(s, c)
+}
+
+// checkRebuildRace restores units whose senders have not checked the cap yet, as a rebuild on another node does. The
+// cap has a limit of two and one real send, so only one of them may be granted.
+func checkRebuildRace(s *script, c caps.Cap) {
+	s.wantGranted("sent", "h", c)
+	leased := []string{"oldest", "middle", "newest"}
+	for i, unit := range leased {
+		s.mustFill(c, unit, "h", time.Duration(len(leased)-1-i)*10*time.Minute)
+	}
+	for _, unit := range leased {
+		if d := s.mustSpend(unit, "h", c); d.Granted || d.Denied != c.Name || d.After <= 0 {
+			s.Fatalf("spend %s: got %+v, want it denied by the three other units", unit, d)
+		}
+	}
+	s.mustRefund("oldest", "h", c)
+	if d := s.mustSpend("newest", "h", c); d.Granted {
+		s.Fatal("a unit was granted although the other units are at the limit")
+	}
+	s.mustRefund("newest", "h", c)
+	s.wantGranted("middle", "h", c)
+	s.spendExactlyRemaining(0, c)
 }
 
 func fillAnyOrder(s *script) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
@@ -56,9 +55,6 @@ func TestNodes_CapScopes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// A node that checks Redis between two of the flushes rebuilds the counts too early. It notices the
-	// rest of the loss at its next check, a second later.
-	time.Sleep(3 * time.Second)
 	testkit.Eventually(t, "the counts are rebuilt", func() bool {
 		var noticed bool
 		for _, s := range c.nodes {

@@ -99,11 +99,26 @@ func (u *CapUnits) Spend(ctx context.Context) (caps.Decision, error) {
 	ctx, cancel := c.withLeaseTimeout(ctx, decisionTimeout, u.validity)
 	defer cancel()
 	if u.lease.Fence > 1 {
-		// This message may already be counted because of an earlier attempt that sent nothing. A
-		// rebuild of the caps adds such entries without checking the limit, so remove the entry
-		// to force a new check.
+		// An earlier attempt that sent nothing may still be counted. If this one is denied, that entry
+		// would use up the room of another message.
 		c.recordResult(u.refundGroups(ctx, u.groups))
 	}
+	decision, err := u.spendGroups(ctx)
+	if err != nil || decision.Granted || u.lease.Order == notifier.OrderClaimFirst {
+		return decision, err
+	}
+	// A rebuild on any node counts every leased send_first delivery, so unsent messages can fill a cap and
+	// deny each other. Remove this one's entry and check again.
+	err = u.refundGroups(ctx, u.groups)
+	if c.recordResult(err); err != nil {
+		return decision, nil
+	}
+	return u.spendGroups(ctx)
+}
+
+func (u *CapUnits) spendGroups(ctx context.Context) (caps.Decision, error) {
+	c := u.client
+	u.spent = 0
 	for _, g := range u.groups {
 		decision, err := c.caps.Spend(ctx, g.unit, u.holderID(), g.caps)
 		if c.recordResult(err); err != nil || !decision.Granted {

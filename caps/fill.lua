@@ -6,6 +6,9 @@ local time = redis.call('TIME')
 local now = time[1] * 1e6 + time[2]
 local key = KEYS[1]
 
+-- Redis 7.2.0 to 7.2.4 pass round numbers to commands in exponent form, so integers are formatted here.
+local function millis(micros) return string.format('%.0f', math.ceil(micros / 1000)) end
+
 local function fill(unit, share, window, at)
   if at <= now - window then return end
   local found = redis.call('ZMSCORE', key, unit, share, '')
@@ -18,10 +21,10 @@ local function fill(unit, share, window, at)
   if mine then at = math.max(at, -mine) end
   redis.call('ZADD', key, 2 * from + shared, unit, -at, share, math.max(window, span or 0), '')
   if span and span >= window then
-    redis.call('PEXPIREAT', key, math.ceil((from + span) / 1000), 'GT')
+    redis.call('PEXPIREAT', key, millis(from + span), 'GT')
   else
     -- A longer window extends the retention of the whole scope.
-    redis.call('PEXPIREAT', key, math.ceil(((span and now or from) + window) / 1000))
+    redis.call('PEXPIREAT', key, millis((span and now or from) + window))
   end
 end
 

@@ -22,7 +22,8 @@ local now = time[1] * 1e6 + time[2]
 -- expiry returns when the units of a bucket stop counting.
 local function expiry(c, index) return (index + 1) * c.width + c.window end
 
--- Formatting a large number costs as much as a short command, so each is formatted once.
+-- Redis 7.2.0 to 7.2.4 pass round numbers to commands in exponent form, which is valid only
+-- for a score. Formatting costs as much as a short command, so each number is formatted once.
 local texts = {}
 local function text(number)
   texts[number] = texts[number] or string.format('%.0f', number)
@@ -32,9 +33,9 @@ end
 -- flush writes the changes that count has collected.
 local function flush(c)
   if not next(c.changes) then return end
-  for index, units in pairs(c.changes) do call('ZADD', c.key, 'INCR', units, index) end
+  for index, units in pairs(c.changes) do call('ZADD', c.key, 'INCR', units, text(index)) end
   call('ZADD', c.key, c.total, 'total', c.first, 'first')
-  call('PEXPIREAT', c.key, math.ceil(expiry(c, math.floor(now / c.width)) / 1000))
+  call('PEXPIREAT', c.key, text(math.ceil(expiry(c, math.floor(now / c.width)) / 1000)))
   c.changes = {}
 end
 

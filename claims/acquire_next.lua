@@ -3,7 +3,7 @@
 --
 -- The fence is at least the time in microseconds, so it increases even if KEYS[2] is
 -- lost. It stays below 2^53 until the year 2255.
-local owner, ttl, kept = ARGV[1], tonumber(ARGV[2]), ARGV[3]
+local owner, ttl, kept = ARGV[1], ARGV[2], ARGV[3]
 local e = read(KEYS[1])
 if not e then
   local t = redis.call('TIME')
@@ -11,7 +11,7 @@ if not e then
   local fence = string.format('%.0f', math.max(last + 1, t[1] * 1000000 + t[2]))
   redis.call('SET', KEYS[2], fence, 'PX', kept)
   write_claim(fence, owner, ttl)
-  return {GRANTED, fence, owner, ttl}
+  return {GRANTED, fence, owner, tonumber(ttl)}
 end
 if e.outcome then return done(e) end
 if e.owner == owner then return {GRANTED, e.fence, owner, prolong(KEYS[1], ttl)} end

@@ -9,6 +9,9 @@
 -- Fences are compared as decimal strings without leading zeros because Lua numbers are
 -- exact only up to 2^53. Times come from the server, and keys do not expire while a
 -- script runs.
+--
+-- TTLs are passed to commands as strings, because Redis 7.2.0 to 7.2.4 format round numbers
+-- in exponent form.
 
 local function now()
   local t = redis.call('TIME')
@@ -56,9 +59,9 @@ end
 -- prolong raises the TTL to at least ttl and returns the resulting TTL.
 local function prolong(key, ttl)
   local left = redis.call('PTTL', key)
-  if left >= ttl then return left end
+  if left >= tonumber(ttl) then return left end
   redis.call('PEXPIRE', key, ttl)
-  return ttl
+  return tonumber(ttl)
 end
 
 local function write_claim(fence, owner, ttl)

@@ -14,11 +14,11 @@ local function settle(key, claim, before, after, ttl)
   local found, tombstone = redis.call('GET', key), before .. settled .. after
   -- Skip parsing in the common case, where the caller holds the claim.
   if found and found ~= claim and stands(parse(key, found), parse(key, tombstone)) then
-    prolong(key, tonumber(ttl))
+    prolong(key, ttl)
     return
   end
   local left = found and redis.call('PTTL', key) or 0
-  redis.call('SET', key, tombstone, 'PX', left > tonumber(ttl) and left or ttl)
+  redis.call('SET', key, tombstone, 'PX', left > tonumber(ttl) and string.format('%.0f', left) or ttl)
 end
 
 local answers = {}

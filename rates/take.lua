@@ -41,7 +41,7 @@ if turn > last then
   end
   redis.call('HSET', key, 'next', string.format('%.0f', next),
     node, string.format('%.0f %d %.0f %.0f', turn, given, start, now))
-  redis.call('PEXPIRE', key, math.ceil(math.max(life, ahead + 2 * every) / 1000))
+  redis.call('PEXPIRE', key, string.format('%.0f', math.ceil(math.max(life, ahead + 2 * every) / 1000)))
 end
 if given == 0 then return {0, math.max(1, start - now - ahead), nodes} end
 return {given, start - now, nodes}

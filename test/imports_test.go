@@ -509,7 +509,7 @@ var graph = map[string]imports{
 	"test/kubernetes": {tests: []string{"internal/testkit", "servertest", yaml}},
 	"test/interop": {
 		tests: []string{
-			".", "channels", "channels/email", "channels/simulate", "internal/testkit", "internal/text/localize", "servertest",
+			".", "channels", "channels/email", "channels/simulate", "internal/testkit", "internal/text/localize", "servertest", "caps", "claims", "rates", "redisscript",
 			"github.com/standard-webhooks/standard-webhooks/libraries", "golang.org/x/oauth2", openapi, yaml,
 		},
 	},

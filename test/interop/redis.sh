@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Installs Redis 6.2 and Valkey from conda-forge into the given directory, each as
+# Installs Redis 6.2, Redis 7.2.4 and Valkey from conda-forge into the given directory, each as
 # NAME/redis-server. Requires micromamba, unless you supply the binaries:
 #
-#	NOTIFIER_REDIS_6=/path/to/redis-server NOTIFIER_VALKEY=/path/to/valkey-server make interop
+#	NOTIFIER_REDIS_6=/path/to/redis-server NOTIFIER_REDIS_7_2=/path/to/redis-server \
+#		NOTIFIER_VALKEY=/path/to/valkey-server make interop
 set -euo pipefail
 cd "$1"
 
@@ -25,4 +26,5 @@ install_server() {
 }
 
 install_server redis-6 redis-server=6.2 redis-server "${NOTIFIER_REDIS_6:-}" NOTIFIER_REDIS_6
+install_server redis-7.2 redis-server=7.2.4 redis-server "${NOTIFIER_REDIS_7_2:-}" NOTIFIER_REDIS_7_2
 install_server valkey valkey-server valkey-server "${NOTIFIER_VALKEY:-}" NOTIFIER_VALKEY

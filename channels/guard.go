@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier/internal/provider/streams"
 )
 
-// ErrGate is returned when a Guard blocks a request. No part of the body was sent.
+// ErrGate is returned when a Guard blocks a request. The provider cannot have acted on it.
 var ErrGate = errors.New("the pre-send check blocked the request")
 
 // Guard limits an attempt to one request and records its response or error.
@@ -21,8 +21,8 @@ var ErrGate = errors.New("the pre-send check blocked the request")
 // The zero value is ready to use. A nil Guard blocks every request.
 type Guard struct {
 	// Look is an optional pre-send check; an error blocks the request. It runs once, just
-	// before the transport writes the HTTP/1.1 body, the HTTP/2 headers, or the "." line
-	// that completes an email in SMTP.
+	// before the transport writes the HTTP headers, or the "." line that completes an email
+	// in SMTP.
 	Look func() error
 
 	state   atomic.Int32

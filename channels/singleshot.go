@@ -3,6 +3,7 @@ package channels
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"net/http/httptrace"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -60,8 +62,12 @@ func (s SingleShot) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	ctx, cancel := context.WithCancel(req.Context())
 	defer cancel()
-	resp, err := s.Base.RoundTrip(s.singleUseRequest(ctx, req, g))
+	body := &gatedBody{guard: g}
+	resp, err := s.Base.RoundTrip(singleUseRequest(ctx, req, body))
 	if err != nil {
+		if body.blocked.Load() {
+			err = body.pass() // net/http reports only the closed connection
+		}
 		g.recordError(err)
 		return nil, err
 	}
@@ -72,18 +78,17 @@ func (s SingleShot) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 // singleUseRequest returns a copy of req that net/http cannot resend. The copy's body can be read
-// only once, and only if g authorizes the request.
-func (s SingleShot) singleUseRequest(ctx context.Context, req *http.Request, g *Guard) *http.Request {
-	r := req.WithContext(httptrace.WithClientTrace(ctx, g.clientTrace())) // shallow copy: shares the headers
+// only once, through body.
+func singleUseRequest(ctx context.Context, req *http.Request, body *gatedBody) *http.Request {
+	r := req.WithContext(httptrace.WithClientTrace(ctx, body.clientTrace())) // shallow copy: shares the headers
 	r.GetBody = nil
 	if r.Body == nil || r.Body == http.NoBody {
 		// net/http may resend a request that has no body, so substitute an empty body of
-		// unknown length. A body is also needed because reading it triggers the pre-send
-		// check.
+		// unknown length.
 		r.Body = io.NopCloser(strings.NewReader(""))
 		r.ContentLength = -1
 	}
-	r.Body = &gatedBody{ReadCloser: r.Body, guard: g}
+	body.ReadCloser, r.Body = r.Body, body
 	r.Header = lowerIdempotencyHeaders(r.Header)
 	return r
 }
@@ -137,29 +142,45 @@ func closeBody(req *http.Request) {
 	}
 }
 
-// gatedBody is a request body that runs the pre-send check on the first Read and
-// returns an error if the check fails. The headers may already have been sent, but no
-// provider acts on a request without its body.
+// gatedBody is a request body that runs the pre-send check once: when the HTTP/1.1 connection is
+// ready, or else on the first Read. The check must precede the headers, because a receiver can
+// act on them without reading the body.
 type gatedBody struct {
 	io.ReadCloser
-	guard *Guard
-	once  sync.Once
-	err   error
+	guard   *Guard
+	once    sync.Once
+	err     error
+	blocked atomic.Bool
+}
+
+func (b *gatedBody) pass() error {
+	b.once.Do(func() {
+		b.err = b.guard.Pass()
+		b.blocked.Store(b.err != nil)
+	})
+	return b.err
 }
 
 func (b *gatedBody) Read(p []byte) (int, error) {
-	b.once.Do(func() { b.err = b.guard.Pass() })
-	if b.err != nil {
-		return 0, b.err
+	if err := b.pass(); err != nil {
+		return 0, err
 	}
 	return b.ReadCloser.Read(p)
 }
 
-// clientTrace counts transport events. GotConn always fires before the first byte is
-// written. WroteHeaders can fire even if nothing reached the network.
-func (g *Guard) clientTrace() *httptrace.ClientTrace {
+// clientTrace counts transport events, and closes the connection of a blocked request. GotConn
+// always fires before the first byte is written. WroteHeaders can fire even if nothing reached
+// the network.
+func (b *gatedBody) clientTrace() *httptrace.ClientTrace {
+	g := b.guard
 	return &httptrace.ClientTrace{
-		GotConn:              func(httptrace.GotConnInfo) { g.gotConn.Add(1) },
+		GotConn: func(info httptrace.GotConnInfo) {
+			g.gotConn.Add(1)
+			c, ok := info.Conn.(*tls.Conn)
+			if shared := ok && c.ConnectionState().NegotiatedProtocol == "h2"; !shared && b.pass() != nil {
+				_ = info.Conn.Close() // writes fail even if this returns an error
+			}
+		},
 		WroteHeaders:         func() { g.wroteHeaders.Add(1) },
 		GotFirstResponseByte: func() { g.firstByte.Add(1) },
 	}

@@ -215,6 +215,29 @@ func TestSingleShot_Gate(t *testing.T) {
 	}
 }
 
+// A receiver can act on the headers alone, so a blocked request writes nothing, on a new or a reused connection.
+func TestSingleShot_GateStopsTheHeaders(t *testing.T) {
+	t.Parallel()
+	for name, start := range map[string]func(http.Handler) *httptest.Server{"http": httptest.NewServer, "https": httptest.NewTLSServer} {
+		var calls atomic.Int32
+		s := start(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { calls.Add(1) }))
+		c := withoutRedirects(SingleShot{Base: s.Client().Transport})
+		for _, blocked := range []bool{true, false, true, false} {
+			g := &Guard{}
+			if blocked {
+				g.Look = func() error { return errors.New("paused") }
+			}
+			err := sendRequest(t.Context(), t, c, g, s.URL, "{}", nil)
+			if blocked != (err != nil) || blocked && (!errors.Is(err, ErrGate) || TransportResult(err, g).Reason != notifier.ReasonGate) {
+				t.Errorf("%s, blocked %t: got %v", name, blocked, err)
+			}
+		}
+		if s.Close(); calls.Load() != 2 {
+			t.Errorf("%s: the handler ran %d times, want 2", name, calls.Load())
+		}
+	}
+}
+
 func TestSingleShot_GuardSparesOtherStreams(t *testing.T) {
 	t.Parallel()
 	s, c := startServer(t, HTTP2, respondOK)

@@ -5,12 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -105,7 +102,7 @@ func (s *Sender) CheckAddress(a notifier.Address) error {
 		return nil
 	}
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: "secret",
-		Message: fmt.Sprintf("the account has no secret %q: must be one of %s", a.Secret, strings.Join(slices.Sorted(maps.Keys(s.keys)), ", "))}
+		Message: fmt.Sprintf("the account has no secret %q: use a name under its secrets setting, or omit the field", a.Secret)}
 }
 
 // buildRequest builds the signed HTTP request for an attempt. If that is impossible, for

@@ -184,6 +184,9 @@ type Delivery struct {
 	ExpiresAt time.Time
 }
 
+// Collapses reports whether the policy set the collapse ID. Otherwise the ID only identifies this delivery's duplicates.
+func (d *Delivery) Collapses() bool { return d.CollapseID != "" && d.CollapseID != d.EffectKey }
+
 // FirstDue returns when a newly accepted delivery can first be attempted, and the reason
 // that it waits until then. For the second and later steps of a route, it returns the
 // expiry time as a placeholder. This keeps workers from leasing such a step before its

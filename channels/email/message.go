@@ -168,7 +168,7 @@ func listID(typ, from string) string {
 // and recipient reference it, so clients show them as one thread. It returns "" if the
 // email is not part of a thread.
 func threadID(d *notifier.Delivery) string {
-	if d.CollapseID == "" || d.CollapseID == d.EffectKey {
+	if !d.Collapses() {
 		return ""
 	}
 	return notifier.Child("thread", d.Tenant, d.CollapseID, strings.ToLower(d.Address.Value))

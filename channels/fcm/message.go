@@ -131,7 +131,9 @@ func setWebPushFields(m *messaging.Message, d *notifier.Delivery, ttl time.Durat
 		h["Urgency"] = "low"
 	}
 	if m.Notification != nil {
-		h["Topic"] = webPushTopic(d)
+		if d.Collapses() { // Google keeps only four topics for an offline browser
+			h["Topic"] = webPushTopic(d)
+		}
 		// The size check at acceptance did not include the browser's collapse ID (Tag), so
 		// omit it if the message is close to FCM's size limit.
 		if len(d.Content) <= maxPayloadBytes-tagsRoom {

@@ -221,3 +221,16 @@ func mustPrepare(t *testing.T, fields map[string]any) notifier.Content {
 	}
 	return c
 }
+
+// Google keeps four topics for an offline browser, so only a policy's collapse ID may become one.
+func TestSetWebPushFields_NoTopicByDefault(t *testing.T) {
+	t.Parallel()
+	effect := notifier.EffectKey("t", "k", "fcm", "device")
+	for _, id := range []string{"", effect} {
+		m := &messaging.Message{Notification: &messaging.Notification{Title: "T"}}
+		setWebPushFields(m, &notifier.Delivery{CollapseID: id, EffectKey: effect}, time.Hour)
+		if topic, ok := m.Webpush.Headers["Topic"]; ok || m.Webpush.Notification.Tag == "" {
+			t.Errorf("collapse ID %q: got the topic %q and the tag %q, want only a tag", id, topic, m.Webpush.Notification.Tag)
+		}
+	}
+}

@@ -105,6 +105,10 @@ func (s *Server) validateAndDecryptPush(b *browser, m *message, e *Entry) *respo
 	}
 	e.setPayloadFields(text)
 	e.Text = string(text)
+	// Without a Topic, the browser replaces a displayed notification that has the same tag.
+	if shown := (struct{ Tag string }{}); e.CollapseID == "" && json.Unmarshal(text, &shown) == nil {
+		e.CollapseID = shown.Tag
+	}
 	s.reportHTTPRequest(channelWebPush, m.Request, text)
 	return nil
 }

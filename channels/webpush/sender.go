@@ -139,7 +139,11 @@ func (s *Sender) newRequest(ctx context.Context, c *channels.Call, endpoint *url
 	req.Header = http.Header{
 		"Authorization": {authorization}, "User-Agent": {"notifier"},
 		"Content-Encoding": {"aes128gcm"}, "Content-Type": {"application/octet-stream"},
-		"Ttl": {strconv.Itoa(ttlSeconds(d.ExpiresAt, now))}, "Topic": {topicHeader(d)}, "Urgency": {urgencyHeader(d.Lane.Priority)},
+		"Ttl": {strconv.Itoa(ttlSeconds(d.ExpiresAt, now))}, "Urgency": {urgencyHeader(d.Lane.Priority)},
+	}
+	// Google keeps only four topics for an offline browser, so a topic per message would lose messages.
+	if d.Collapses() {
+		req.Header.Set("Topic", topicHeader(d))
 	}
 	if s.via != nil {
 		req.URL.Scheme, req.URL.Host = s.via.Scheme, s.via.Host

@@ -139,6 +139,11 @@ func TestSender_Request(t *testing.T) {
 	if inbox := sim.Inbox(); len(inbox) != 1 || inbox[0].Alerts != 2 || inbox[0].Title != "Your order <42> is on its way" {
 		t.Errorf("got %+v, want one message", inbox)
 	}
+	// Google keeps four topics for an offline browser, so only a policy's collapse ID may become one.
+	d.CollapseID = d.EffectKey
+	if r := sendAttempt(t, s, d, 3); r.Outcome != notifier.OutcomeSent || got()[2].Header["Topic"] != nil {
+		t.Errorf("without a collapse ID: got %+v and the topic %q, want none", r, got()[2].Header["Topic"])
+	}
 }
 
 func TestSender_TTLAndUrgency(t *testing.T) {

@@ -2,9 +2,8 @@
 // payload encryption (RFC 8291) and VAPID authentication (RFC 8292).
 //
 // Push services do not deduplicate requests. Every attempt at a delivery has the
-// same plaintext, id, tag and Topic, so a duplicate replaces an undelivered
-// message and a service worker can replace a displayed one. The ciphertext
-// differs, because each attempt needs a new salt.
+// same plaintext, id and tag, so a service worker can hide a duplicate. The
+// ciphertext differs, because each attempt needs a new salt.
 //
 // Subscription endpoints are untrusted. They must use https, redirects are not
 // followed, and every connection must be to a public IP address unless the account

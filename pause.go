@@ -13,7 +13,7 @@ const (
 	// PauseOperator marks a pause created by an operator.
 	PauseOperator PauseCause = "operator"
 	// PauseRewound marks an automatic pause after the ledger lost acknowledged
-	// commits, and with them the record of recent sends.
+	// commits, and with them the record of recent sends and cancellations. See Pause.Matches.
 	PauseRewound PauseCause = "ledger_rewound"
 	// PauseCap marks an automatic pause of one tenant's type by a frequency cap with "then: pause".
 	// Resuming it exempts the deliveries that are due by then from the cap, and restarts the count.
@@ -52,13 +52,16 @@ type Pause struct {
 	EndedWhy string    `json:"ended_why,omitempty"`
 }
 
-// Matches reports whether the pause applies to d.
+// Matches reports whether the pause applies to d. A PauseRewound also applies to deliveries of the
+// other order that were accepted before it began, unless they have high priority or secret content.
+// The ledger may have lost their cancellation. A zero d.AcceptedAt means that d is being accepted.
 func (p *Pause) Matches(d *Delivery) bool {
 	return (p.Type == "" || p.Type == d.Type) &&
 		(p.Channel == "" || p.Channel == d.Lane.Channel) &&
 		(p.Account == "" || p.Account == d.Lane.Account) &&
 		(p.Tenant == "" || p.Tenant == d.Tenant) &&
-		(p.Order == "" || p.Order == d.Order)
+		(p.Order == "" || p.Order == d.Order || p.Cause == PauseRewound && !d.AcceptedAt.IsZero() &&
+			d.AcceptedAt.Before(p.Since) && d.Lane.Priority != PriorityHigh && !d.Terms.Secret)
 }
 
 // Covers reports whether the pause applies to every delivery of an account.

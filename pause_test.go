@@ -75,3 +75,27 @@ func TestPauseID(t *testing.T) {
 		t.Errorf("got %s and %s", a, b)
 	}
 }
+
+func TestPause_MatchesAfterARestore(t *testing.T) {
+	t.Parallel()
+	since := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	before, after := since.Add(-time.Second), since.Add(time.Second)
+	p := notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, Since: since}
+	high := notifier.Lane{Priority: notifier.PriorityHigh}
+	for name, tc := range map[string]struct {
+		d    notifier.Delivery
+		want bool
+	}{
+		"earlier claim_first":  {notifier.Delivery{Order: notifier.OrderClaimFirst, AcceptedAt: before, Lane: high}, true},
+		"later claim_first":    {notifier.Delivery{Order: notifier.OrderClaimFirst, AcceptedAt: after}, true},
+		"earlier send_first":   {notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: before}, true},
+		"later send_first":     {notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: after}, false},
+		"being accepted":       {notifier.Delivery{Order: notifier.OrderSendFirst}, false},
+		"earlier, but urgent":  {notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: before, Lane: high}, false},
+		"earlier, with a code": {notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: before, Terms: notifier.Terms{Secret: true}}, false},
+	} {
+		if got := p.Matches(&tc.d); got != tc.want {
+			t.Errorf("%s: got %t, want %t", name, got, tc.want)
+		}
+	}
+}

@@ -18,7 +18,7 @@ type degradation struct {
 // degradations explains the values of "degraded" in /readyz. A key that ends with a colon
 // is followed by an account.
 var degradations = map[string]degradation{
-	"ledger_rewound":       {"The ledger lost recent commits, so all claim_first types are paused", "Reconcile with the providers' logs, then resume the pause.", true},
+	"ledger_rewound":       {"The ledger lost recent commits, so all claim_first types and earlier send_first messages are paused", "Repeat recent cancellations, reconcile with the providers' logs, then resume the pause.", true},
 	"ledger_failing":       {"Ledger operations keep failing, so deliveries are delayed", "/readyz lists them, and the log has the errors.", true},
 	"ledger_grants":        {"The Postgres role lacks privileges, so unsubscribes, receipts or sends may fail", "Run deploy/roles.sql as the database owner.", true},
 	"redis":                {"Redis is unavailable, and some types are waiting for it", "Restore Redis.", true},

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -177,6 +178,43 @@ func TestRewound_NewServerIsTrustedAfterCheck(t *testing.T) {
 		}
 		if got := w.listDegraded(); slices.Contains(got, "ledger_rewound") {
 			t.Errorf("degraded parts are %v, want no ledger_rewound", got)
+		}
+	})
+}
+
+// A restore's pause holds the send_first deliveries that were accepted before it, unless they are urgent.
+func TestRewound_HoldsEarlierSendFirst(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const common = "order: send_first\nexpires_after: 1h\ndata: {n: {required: true}}\n"
+		w := newWorld(t, withPolicy("alert", common+"channels: [{channel: apns}]\n"),
+			withPolicy("nudge", common+"channels: [{channel: apns}]\npriority: high\n"))
+		schedule := func(typ, key string) notifier.ID {
+			r := newRequest(typ, key)
+			r.SendAt = w.engine.LedgerTime().Add(10 * time.Second)
+			return w.accept(r).ID
+		}
+		held, urgent := schedule("alert", "held"), schedule("nudge", "urgent")
+		<-time.After(time.Second)
+		p := w.pause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, Why: "a test"})
+		w.wantSent("alert", "new")
+		if d := w.waitEnded(urgent); d.State != notifier.StateSent {
+			t.Errorf("high priority: got %s, want sent during the pause", d.State)
+		}
+		w.waitPaused(held)
+		// The end of another pause requeues the deliveries, which must be held again.
+		w.resume(w.pause(notifier.Pause{Type: "alert"}).ID)
+		<-time.After(time.Minute)
+		n, err := w.engine.Notification(t.Context(), "default", held)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if d := n.Deliveries[0]; d.Reason != notifier.ReasonPaused || d.NextAttemptAt != nil || len(d.Attempts) != 0 {
+			t.Errorf("got %+v, want it paused without an end or an attempt", d)
+		}
+		w.resume(p.ID)
+		if d := w.waitEnded(held); d.State != notifier.StateSent {
+			t.Errorf("got %s after the resume, want sent", d.State)
 		}
 	})
 }

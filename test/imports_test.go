@@ -356,7 +356,7 @@ var graph = map[string]imports{
 	"internal/storage/park":       {ours: []string{"."}},
 	"internal/storage/route":      {ours: []string{".", "internal/reach", "internal/storage/action", "ledger"}},
 	"internal/storage/usage":      {ours: []string{"."}},
-	"internal/storage/transfer":   {},
+	"internal/storage/transfer":   {ours: []string{"."}},
 	"internal/tally":              {ours: []string{"."}},
 	"internal/testkit":            {ours: []string{"."}, theirs: []string{"github.com/klauspost/compress"}},
 	"internal/testkit/golden":     {ours: []string{"strictyaml"}, theirs: []string{gocmp, "golang.org/x/tools"}},

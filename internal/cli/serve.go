@@ -24,7 +24,7 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 	var from projectFlags
 	from.define(f, false)
 	migrates := f.Bool("migrate", false, "apply pending Postgres schema migrations before starting")
-	restored := f.Bool("restored", false, "use after restoring the ledger from a backup: pause claim_first deliveries until an operator resumes them")
+	restored := f.Bool("restored", false, "use after restoring the ledger from a backup: hold claim_first deliveries, and the send_first ones in the backup, until an operator resumes them")
 	token := f.String("restored-token", "", "like -restored, but only once for each `TOKEN`, so that restarts can keep the flag")
 	supervised := f.Bool("supervised", false, "exit with code 78 if the configuration is invalid, so that systemd does not restart the service")
 	if _, err := c.parse(f, args); err != nil {

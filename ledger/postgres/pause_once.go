@@ -2,6 +2,9 @@ package postgres
 
 import (
 	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
 )
@@ -14,4 +17,11 @@ func (l *Ledger) PauseOnce(ctx context.Context, p notifier.Pause) error {
 	tag, err := l.hot.Exec(ctx, insert, l.clockArgument(), p.ID, p.Order, p.Cause, p.Why, p.By)
 	l.commits.Add(tag.RowsAffected())
 	return err
+}
+
+// NewestAcceptedAt returns when the newest notification was accepted, or zero if there is none. It is meant for the server.
+func (l *Ledger) NewestAcceptedAt(ctx context.Context) (time.Time, error) {
+	var at pgtype.Timestamptz
+	err := l.reads.QueryRow(ctx, `SELECT (SELECT accepted_at FROM notification ORDER BY nid DESC LIMIT 1)`).Scan(&at)
+	return timeOrZero(at), err
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/transfer"
@@ -24,7 +25,7 @@ const (
 var errNoLedger = errors.New("the file is not a notifier ledger")
 
 // Backup writes a consistent copy of the ledger at path to w. It needs no temporary space and does not change the
-// ledger, which another process can have open. The copy is marked, so that Open pauses its claim_first deliveries.
+// ledger, which another process can have open. The copy is marked, so that Open creates a notifier.PauseRewound.
 func Backup(ctx context.Context, path string, w io.Writer) (err error) {
 	if path, err = realPath(path); err == nil {
 		_, err = os.Stat(path)
@@ -71,9 +72,18 @@ func (w *writer) pauseIfBackup() error {
 	if err != nil || r.int(0) != backupMark {
 		return err
 	}
-	if _, err := w.insertPause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, By: "notifier backup",
-		Why: "the ledger is a restored backup, so it may be missing deliveries sent after the backup"}); err != nil {
-		return fmt.Errorf("pause claim_first deliveries: %w", err)
+	if r, err = w.queryRow(newestSQL); err != nil {
+		return err
+	}
+	var newest time.Time
+	if r != nil {
+		newest = idFromBytes(r.bytes(0)).Time()
+	}
+	// An active pause in the backup would not hold the send_first deliveries that were accepted after it began.
+	p := transfer.RestorePause("notifier backup", "restored from a backup", newest)
+	p.ID = notifier.PauseID(w.ids.nextID(w.now))
+	if err := w.pauseOnce(p); err != nil {
+		return fmt.Errorf("pause after a restore: %w", err)
 	}
 	return w.execScript(`PRAGMA application_id = 0`)
 }
@@ -81,10 +91,25 @@ func (w *writer) pauseIfBackup() error {
 // PauseOnce creates a pause of an order with the given ID, unless an active or ended pause has that ID. It is meant for
 // the server.
 func (l *Ledger) PauseOnce(ctx context.Context, p notifier.Pause) error {
+	return l.writeAndWait(ctx, func(w *writer) error { return w.pauseOnce(p) })
+}
+
+func (w *writer) pauseOnce(p notifier.Pause) error {
 	const insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since, until, resumed_at, released)
 		VALUES (?, '', '', '', '', ?, ?, ?, ?, ?, 0, 0, 0) ON CONFLICT (id) DO NOTHING`
-	return l.writeAndWait(ctx, func(w *writer) error {
-		_, err := w.exec(insert, p.ID, string(p.Order), string(p.Cause), p.Why, p.By, toMicros(w.now))
+	_, err := w.exec(insert, p.ID, string(p.Order), string(p.Cause), p.Why, p.By, toMicros(w.now))
+	return err
+}
+
+const newestSQL = `SELECT nid FROM notification ORDER BY n DESC LIMIT 1`
+
+// NewestAcceptedAt returns when the newest notification was accepted, or zero if there is none. It is meant for the server.
+func (l *Ledger) NewestAcceptedAt(ctx context.Context) (at time.Time, err error) {
+	err = queryEachRow(ctx, l.reads, newestSQL, func(scan func(...any) error) error {
+		var nid []byte
+		err := scan(&nid)
+		at = idFromBytes(nid).Time()
 		return err
 	})
+	return at, err
 }

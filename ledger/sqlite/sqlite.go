@@ -85,7 +85,7 @@ func WithVFS(name string) Option { return func(s *settings) { s.vfs = name } }
 
 // Open opens or creates the ledger at path and migrates its schema. The error wraps
 // ErrLocked if another process has the ledger open. A copy made by Backup opens with
-// claim_first deliveries paused.
+// a notifier.PauseRewound.
 func Open(ctx context.Context, path string, opts ...Option) (*Ledger, error) {
 	s := settings{now: time.Now}
 	for _, o := range opts {

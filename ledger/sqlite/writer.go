@@ -42,16 +42,13 @@ type writer struct {
 }
 
 func newWriter(c *conn, clock func() time.Time) (*writer, error) {
-	const (
-		last   = `SELECT max(coalesce((SELECT max(n) FROM notification), 0), coalesce((SELECT max(d) FROM delivery), 0))`
-		newest = `SELECT nid FROM notification WHERE n = (SELECT max(n) FROM notification)`
-	)
+	const last = `SELECT max(coalesce((SELECT max(n) FROM notification), 0), coalesce((SELECT max(d) FROM delivery), 0))`
 	r, err := c.queryRow(last)
 	if err != nil {
 		return nil, fmt.Errorf("find the newest delivery: %w", err)
 	}
 	w := &writer{conn: c, clock: clock, next: r.int(0) + 1, lookups: newIDCache(), flows: newFlows(), leases: make(map[notifier.DeliveryID]int64), moved: make(map[queueGroup]int64)}
-	if r, err = c.queryRow(newest); err != nil {
+	if r, err = c.queryRow(newestSQL); err != nil {
 		return nil, fmt.Errorf("find the newest id: %w", err)
 	}
 	if r != nil {

@@ -44,8 +44,8 @@ func TestNodes_RestoreWithinTheTombstones(t *testing.T) {
 	r.c.checkLedger()
 }
 
-// After the tombstones have expired, claim_first still sends nothing until an operator resumes it, and
-// send_first duplicates are recorded as such.
+// After the tombstones have expired, nothing in the backup is sent again until an operator resumes it. New send_first
+// requests are sent, and all duplicates are recorded as such.
 func TestNodes_RestoreAfterTheTombstones(t *testing.T) {
 	t.Parallel()
 	r := newRestore(t, "1s", "4s")
@@ -54,14 +54,25 @@ func TestNodes_RestoreAfterTheTombstones(t *testing.T) {
 	r.restoreLedger()
 	r.retryLostRequests()
 	r.awaitSendFirst()
+	resubmitted := map[string]bool{}
+	for _, m := range r.again {
+		resubmitted[m.address()] = r.orderOf[m.address()] == notifier.OrderSendFirst
+	}
+	for address, n := range r.countRequests() {
+		if want := map[bool]int{false: 1, true: 2}[resubmitted[address]]; n != want {
+			t.Errorf("%s of %s was sent %d times before anybody resumed, want %d", address, r.orderOf[address], n, want)
+		}
+	}
+	cliFor(t, r.c.nodes[0]).mustRun("cancel", "-type", string(notifier.OrderClaimFirst), "-yes")
+	r.resumeAll()
+	r.c.awaitAllFinished()
+	r.notes = r.c.readNotifications(r.ids)
 	repeated := 0
 	for address, n := range r.countRequests() {
-		switch {
-		case n > 1 && r.orderOf[address] == notifier.OrderClaimFirst, n > 2, n == 0:
-			t.Errorf("%s of %s was sent %d times before anybody resumed", address, r.orderOf[address], n)
-		case n == 2:
-			repeated++
+		if want := map[bool]int{false: 1, true: 2}[r.orderOf[address] == notifier.OrderSendFirst]; n != want {
+			t.Errorf("%s of %s was sent %d times in the end, want %d", address, r.orderOf[address], n, want)
 		}
+		repeated += n - 1
 	}
 	recorded := 0
 	for i := range r.notes {
@@ -211,13 +222,14 @@ func (r *restore) retryLostRequests() {
 	r.postAll(r.again)
 }
 
-// awaitSendFirst waits until the send_first messages, which are not paused, have finished.
+// awaitSendFirst waits until the resubmitted send_first messages have finished, and those in the backup are held.
 func (r *restore) awaitSendFirst() {
 	r.t.Helper()
-	testkit.Eventually(r.t, "send-first is at rest and claim-first paused", func() bool {
+	testkit.Eventually(r.t, "new send_first messages have finished, and the others are paused", func() bool {
 		r.notes = r.c.readNotifications(r.ids)
 		for i := range r.notes {
-			if n := &r.notes[i]; n.Order == notifier.OrderSendFirst && n.State == notifier.StatePending {
+			n := &r.notes[i]
+			if isNew := i >= pendingAtBackup && n.Order == notifier.OrderSendFirst; isNew && !n.State.Finished() || !isNew && n.Deliveries[0].Reason != notifier.ReasonPaused {
 				return false
 			}
 		}

@@ -25,7 +25,7 @@ secrets: []
 skipCheck: false
 
 # After you restore a volume snapshot or a Postgres backup, set this to a new string, such as
-# today's date. The server pauses claim_first types once for each value, so you can leave it set.
+# today's date. The server pauses sending once for each value, so you can leave it set.
 restored: ""
 
 sqlite:

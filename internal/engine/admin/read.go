@@ -115,8 +115,12 @@ func (s *Service) annotatePaused(n *notifier.Notification, d *notifier.DeliveryS
 	if len(s.pauses.Active()) == 0 || !waitsOnlyForAccount(d.Reason) && d.Reason != notifier.ReasonPaused {
 		return
 	}
-	lane := notifier.Lane{Channel: d.Channel, Account: d.Account}
-	if until, paused := s.pauses.PausedUntil(&notifier.Delivery{Tenant: n.Tenant, Type: n.Type, Order: n.Order, Lane: lane}); paused {
+	of := notifier.Delivery{Tenant: n.Tenant, Type: n.Type, Order: n.Order, Lane: notifier.Lane{Channel: d.Channel, Account: d.Account}}
+	if d.Reason == notifier.ReasonPaused {
+		// Only a worker has the priority and terms that exempt a send_first delivery from a restore's pause.
+		of.AcceptedAt = n.AcceptedAt
+	}
+	if until, paused := s.pauses.PausedUntil(&of); paused {
 		setWaitReason(d, notifier.ReasonPaused, until)
 	}
 }

@@ -63,7 +63,7 @@ func (d *rewindDetector) checkForRewind(ctx context.Context) error {
 		first := !d.rewound
 		d.rewound = true
 		if first {
-			d.log.Error("ledger rewind detected: acknowledged commits are missing; claim_first is paused until an operator resumes it",
+			d.log.Error("ledger rewind detected: acknowledged commits are missing; claim_first and earlier send_first deliveries are paused until an operator resumes them",
 				"mark", d.newest, "cause", string(notifier.PauseRewound))
 		}
 		if err := d.onRewind(first); err != nil {

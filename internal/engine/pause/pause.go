@@ -88,8 +88,8 @@ func (m *Manager) create(ctx context.Context, p notifier.Pause) (notifier.Pause,
 	return created, nil
 }
 
-// PauseForRewind pauses all claim_first deliveries because the ledger has lost commits and
-// may show sent messages as unsent. send_first tolerates duplicates and keeps running.
+// PauseForRewind creates a notifier.PauseRewound, unless one is active, because the ledger has
+// lost commits and may show sent or cancelled messages as due.
 func (m *Manager) PauseForRewind() error {
 	for _, p := range m.Active() {
 		if isRewind(p) && p.Order == notifier.OrderClaimFirst {

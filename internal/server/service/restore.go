@@ -2,37 +2,56 @@ package service
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/transfer"
 )
 
-// pauseAfterRestore pauses claim_first deliveries if the options declare a restore, because the ledger may have no record
-// that some were already sent. The pause applies on every node before the first lease, until an operator ends it. It is
-// idempotent, and logs every such pause that is active.
+// pauseAfterRestore creates a notifier.PauseRewound if the options declare a restore. The pause applies on every node
+// before the first lease, until an operator ends it. It logs every such pause that is active.
 func (s *stores) pauseAfterRestore(ctx context.Context, o Options) error {
-	const risk = ": the ledger may be missing deliveries sent after the backup"
-	p := notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, By: "serve -restored"}
-	if o.RestoredToken != "" {
-		// Pauses are never deleted, so the ID records that the token was used.
-		once, digest := p, sha256.Sum256([]byte(o.RestoredToken))
-		once.ID, once.Why = notifier.PauseID(notifier.ID(digest[:16])), fmt.Sprintf("started with -restored-token %.100q", o.RestoredToken)+risk
-		if err := s.ledger.PauseOnce(ctx, once); err != nil {
-			return fmt.Errorf("pause claim_first deliveries: %w", err)
-		}
-	}
-	if o.Restored {
-		p.Why = "started with -restored" + risk
-		if _, err := s.ledger.Pause(ctx, p); err != nil {
-			return fmt.Errorf("pause claim_first deliveries: %w", err)
+	if o.Restored || o.RestoredToken != "" {
+		if err := s.declareRestore(ctx, o); err != nil {
+			return fmt.Errorf("pause after a restore: %w", err)
 		}
 	}
 	active, err := s.ledger.Pauses(ctx)
 	for _, p := range active {
 		if p.Cause == notifier.PauseRewound {
-			o.Log.Warn("all claim_first types are paused: check which deliveries were sent after the backup, then resume", "pause", p.ID)
+			o.Log.Warn("all claim_first types are paused, and so are earlier send_first deliveries: "+
+				"repeat the cancellations since the backup, check which deliveries were sent, then resume", "pause", p.ID)
 		}
 	}
 	return err
+}
+
+func (s *stores) declareRestore(ctx context.Context, o Options) error {
+	newest, err := s.ledger.NewestAcceptedAt(ctx)
+	if err != nil {
+		return err
+	}
+	// Pauses are never deleted, so the ID records that the token was used.
+	pauseOnce := func(token, flag string) error {
+		p, digest := transfer.RestorePause("serve -restored", "started with "+flag, newest), sha256.Sum256([]byte(token))
+		p.ID = notifier.PauseID(notifier.ID(digest[:16]))
+		return s.ledger.PauseOnce(ctx, p)
+	}
+	if o.RestoredToken != "" {
+		if err := pauseOnce(o.RestoredToken, fmt.Sprintf("-restored-token %.100q", o.RestoredToken)); err != nil || !o.Restored {
+			return err
+		}
+	}
+	// An active pause is enough only if it began after every notification. newest can be rounded down.
+	active, err := s.ledger.Pauses(ctx)
+	if err != nil || slices.ContainsFunc(active, func(p notifier.Pause) bool {
+		return p.Cause == notifier.PauseRewound && p.Since.After(newest.Add(time.Millisecond))
+	}) {
+		return err
+	}
+	return pauseOnce(rand.Text(), "-restored")
 }

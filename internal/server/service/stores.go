@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"path/filepath"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/redis/go-redis/v9"
@@ -39,6 +40,7 @@ type stores struct {
 		Commits() int64
 		LinkSecret() []byte
 		PauseOnce(context.Context, notifier.Pause) error
+		NewestAcceptedAt(context.Context) (time.Time, error)
 	}
 	claims delivery.Claims
 	caps   delivery.Caps

@@ -273,6 +273,12 @@ func (d *Delivery) stopsRoute(activeHop int) bool {
 	return !d.Terms.Copy && c.Stop && (d.Terms.Hop == activeHop || hasEffect || unsubscribed)
 }
 
+// isPaused reports whether a pause applies to d. Routes are loaded without their acceptance time, which their ID contains.
+func (o Options) isPaused(d *Delivery) bool {
+	d.AcceptedAt = d.ID.Notification.Time()
+	return o.Paused != nil && o.Paused(&d.Delivery)
+}
+
 // scheduleNextCheck returns the position of a route that stays at its active hop. Due is in the
 // future only if the hop has time left.
 func scheduleNextCheck(at Position, active []*Delivery, now time.Time, o Options) (next Position) {
@@ -284,7 +290,7 @@ func scheduleNextCheck(at Position, active []*Delivery, now time.Time, o Options
 		stopped := d.stopTimer(at.Hop, queued, now)
 		waiting, reason := d.Due.After(now), d.View.Reason
 		// The stored reason is not enough: it is set only when a worker leases the delivery.
-		if o.Paused != nil && o.Paused(&d.Delivery) || waiting && (reason == notifier.ReasonPaused || reason == notifier.ReasonRedisDown) {
+		if o.isPaused(d) || waiting && (reason == notifier.ReasonPaused || reason == notifier.ReasonRedisDown) {
 			return stopped
 		}
 		start := now

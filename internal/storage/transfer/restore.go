@@ -1,0 +1,18 @@
+package transfer
+
+import (
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+// RestorePause returns the pause for a ledger that was restored from a backup. newest is when its newest notification
+// was accepted, or zero if it has none.
+func RestorePause(by, cause string, newest time.Time) notifier.Pause {
+	since := "the backup"
+	if !newest.IsZero() {
+		since = "its newest notification, at " + newest.UTC().Format(time.RFC3339)
+	}
+	return notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, By: by,
+		Why: cause + ": the ledger may be missing sends and cancellations after " + since + ", so earlier send_first messages are held too"}
+}

@@ -123,6 +123,7 @@ func moveLedger(ctx context.Context, p *process, cfg *config.Settings, file stri
 	default:
 		fmt.Fprintf(p.stdout, "moved %s to %s; the file can no longer be served\n", file, config.Place(cfg.Ledger))
 	}
+	fmt.Fprintf(p.stderr, "%s still contains personal data, which erasure and retention no longer reach: delete it once the nodes are running\n", file)
 	if cfg.Retention.Records == "" {
 		fmt.Fprintf(p.stderr, "unlike SQLite, Postgres deletes records after %.0f days by default: to keep them longer, set retention.records before starting a node\n", cfg.RecordsKept.Hours()/24)
 	}

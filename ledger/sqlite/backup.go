@@ -18,14 +18,16 @@ const (
 	// backupMark is the application_id of a backup that no server has opened yet. A live ledger has 0.
 	backupMark = 0x4e544642
 	// These are offsets in SQLite's file header.
+	pageSizeOffset      = 16
 	journalModeOffset   = 18
 	applicationIDOffset = 68
 )
 
-var errNoLedger = errors.New("the file is not a notifier ledger")
+var errNoLedger = errors.New("the file is empty or not a notifier ledger")
 
 // Backup writes a consistent copy of the ledger at path to w. It needs no temporary space and does not change the
-// ledger, which another process can have open. The copy is marked, so that Open creates a notifier.PauseRewound.
+// ledger, which another process can have open. It rejects a damaged ledger.
+// The copy is marked, so that Open creates a notifier.PauseRewound.
 func Backup(ctx context.Context, path string, w io.Writer) (err error) {
 	if path, err = realPath(path); err == nil {
 		_, err = os.Stat(path)
@@ -38,6 +40,9 @@ func Backup(ctx context.Context, path string, w io.Writer) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
+	if err := verifyPages(ctx, db, path); err != nil {
+		return err
+	}
 	var version int
 	if err := db.QueryRowContext(ctx, `PRAGMA user_version`).Scan(&version); err != nil {
 		return err

@@ -26,8 +26,10 @@ type export struct{ *Ledger }
 
 // OpenExport opens and locks an existing ledger, in order to move it to Postgres. It is meant for the migrate command.
 func OpenExport(ctx context.Context, path string) (transfer.Source, error) {
-	if _, err := os.Stat(path); err != nil {
+	if info, err := os.Stat(path); err != nil {
 		return nil, fmt.Errorf("open ledger: %w", err)
+	} else if info.Size() == 0 { // opening it would write a header, and a server would then accept it
+		return nil, fmt.Errorf("open ledger %q: %w", path, errNoLedger)
 	}
 	l, err := Open(ctx, path, func(s *settings) { s.export = true })
 	if err != nil {

@@ -108,6 +108,9 @@ func Open(ctx context.Context, path string, opts ...Option) (*Ledger, error) {
 	var w *writer
 	l.file.path = path
 	if l.file.file, err = locked.itself.Stat(); err == nil {
+		err = verifyBeforeOpen(ctx, locked.itself, s.export)
+	}
+	if err == nil {
 		w, err = l.openConnections(ctx, path, s)
 	}
 	if err != nil {

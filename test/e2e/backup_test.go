@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
@@ -146,6 +147,89 @@ func TestServe_RestoredTokenPausesOnce(t *testing.T) {
 			s.awaitFinished([]string{id})
 			restart("monday", 0)
 			restart("tuesday", 1)
+			expectEachSentOnce(t, sim, 1)
+		})
+	}
+}
+
+// No command accepts a backup that is empty, truncated or damaged, or changes it so that the next one would.
+func TestBackup_DamagedFilesAreRejected(t *testing.T) {
+	t.Parallel()
+	sim := startProviders(t)
+	policies := map[string]string{"once": quickPolicy(notifier.OrderClaimFirst, 0)}
+	live := newServer(t, testkit.Binary(t), writeInstallation(t, sim, 0, policies))
+	// This is what an interrupted first start leaves.
+	testkit.WriteFiles(t, live.dir, map[string]string{"notifier.db": "", "notifier.db.new": ""})
+	live.start()
+	live.awaitFinished([]string{live.mustSend(messageTo(sim, "once", "webhook", 0), false)})
+	backup := expectExit(t, live.dir, 0, "SQLite format 3", "backup", "-")
+	live.stop()
+	if _, err := os.Stat(live.ledgerPath() + ".new"); err == nil {
+		t.Error("the marker of a new ledger remains after the first start")
+	}
+	unmarked, err := os.ReadFile(live.ledgerPath())
+	if err != nil {
+		t.Fatal(err)
+	}
+	const page = 4096
+	postgres := nodeFolder(t, live.dir, servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).URL())
+	for name, tc := range map[string]struct{ content, want string }{
+		"empty":                      {"", "is empty"},
+		"one byte":                   {backup[:1], "truncated"},
+		"without its last bytes":     {backup[:len(backup)-3000], "truncated"},
+		"without its last page":      {backup[:len(backup)-page], "truncated"},
+		"with a zeroed page":         {backup[:len(backup)-page] + strings.Repeat("\x00", page), "malformed"},
+		"a copy without a last byte": {string(unmarked[:len(unmarked)-1]), "truncated"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := writeInstallation(t, sim, 0, policies)
+			testkit.WriteFiles(t, dir, map[string]string{"notifier.db": tc.content})
+			expectExit(t, dir, 1, tc.want, "backup", "-")
+			expectExit(t, postgres, 1, tc.want, "migrate", "-from", "sqlite:"+filepath.Join(dir, "notifier.db"))
+			for range 2 {
+				expectExit(t, dir, 1, tc.want, "serve")
+			}
+		})
+	}
+	testkit.WriteFiles(t, live.dir, map[string]string{"notifier.db": backup, "notifier.db-wal": "of the previous ledger"})
+	expectExit(t, live.dir, 1, "previous ledger", "serve")
+}
+
+// A ledger that is restored while an earlier restore's pause is active gets a second pause, which holds the send_first
+// messages that were accepted in between. The first hop of a held route is not given up.
+func TestServe_EachRestoreHoldsItsMessages(t *testing.T) {
+	t.Parallel()
+	for _, ledger := range []string{"sqlite", "postgres"} {
+		t.Run(ledger, func(t *testing.T) {
+			t.Parallel()
+			sim := startProviders(t)
+			dir := writeInstallation(t, sim, 0, map[string]string{"routed": "order: send_first\ndata: {text: {required: true}}\nexpires_after: 1h\nroute: first\n" +
+				"channels: [{channel: webhook, template: note, give_up_after: 5s}, {channel: apns, template: note}]\n"})
+			if ledger == "postgres" {
+				dir = nodeFolder(t, dir, servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).URL())
+			}
+			s := newServer(t, testkit.Binary(t), dir)
+			s.args = []string{"-migrate", "-restored"}
+			s.start()
+			cliFor(t, s).mustRun("pause", "-type", "routed")
+			earlier := activePauses(t, s)
+			m := messageTo(sim, "routed", "webhook", 0)
+			m.To["apns"] = addressesFor(sim, "apns", 1)["apns"]
+			id := s.mustSend(m, false)
+			for range 2 { // the second start finds a pause that holds everything
+				s.stop()
+				s.start()
+			}
+			if list := cliFor(t, s).mustRun("pauses"); len(activePauses(t, s)) != 3 || strings.Count(list, "newest notification, at 20") != 1 {
+				t.Fatalf("got the pauses:\n%swant one more, with the time of the notification", list)
+			}
+			for _, pause := range earlier {
+				cliFor(t, s).mustRun("resume", pause)
+			}
+			<-time.After(8 * time.Second) // outlast give_up_after
+			expectEachSentOnce(t, sim, 0)
+			cliFor(t, s).mustRun("resume", activePauses(t, s)[0])
+			s.awaitFinished([]string{id})
 			expectEachSentOnce(t, sim, 1)
 		})
 	}

@@ -127,7 +127,7 @@ func listManualPages(t *testing.T) []string {
 // Every shell block is either run by a test or exempted with a reason.
 func TestPages_EveryBlockIsRun(t *testing.T) {
 	t.Parallel()
-	typed := regexp.MustCompile(`^(readme|request|nodes|live|page|packages|none: .{10,})$`)
+	typed := regexp.MustCompile(`^(readme|request|nodes|live|page|backup|packages|none: .{10,})$`)
 	for _, page := range listManualPages(t) {
 		for _, b := range readShellExamples(t, page) {
 			if !typed.MatchString(b.mark) {
@@ -215,6 +215,18 @@ func TestChannelPages(t *testing.T) {
 				t.Errorf("send printed %s, want a notification that is sent", seen["send"])
 			}
 		})
+	}
+}
+
+// TestBackupPage rehearses a restore. The reminder that was cancelled after the backup must not arrive.
+func TestBackupPage(t *testing.T) {
+	t.Parallel()
+	term := startInstallation(t)
+	term.runCommands(t, markedCommands(t, repoPath("docs", "backup.md"), "backup"))
+	// A graceful stop finishes any request in flight.
+	inbox := term.runCommands(t, []string{"kill %3; wait %3", "curl -s http://127.0.0.1:2080/_simulate/inbox"})["-s"]
+	if strings.Count(inbox, `"address"`) != 1 || !strings.Contains(inbox, "+15555550102") {
+		t.Errorf("got the inbox %s, want only Bob's reminder", inbox)
 	}
 }
 

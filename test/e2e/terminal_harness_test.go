@@ -3,10 +3,12 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,6 +31,8 @@ type terminal struct {
 	ports *strings.Replacer
 	// simulators holds the flags that make the simulator listen on the replaced addresses.
 	simulators string
+	// jobs holds the background commands, in the order of a shell's job numbers.
+	jobs []*exec.Cmd
 }
 
 // newTerminal uses a network namespace if the user may create one.
@@ -80,6 +84,10 @@ func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string
 	t.Helper()
 	seen = map[string]string{}
 	for _, line := range lines {
+		if m := stopCommand.FindStringSubmatch(line); m != nil {
+			term.stopJob(t, term.jobs[m[1][0]-'1'])
+			continue
+		}
 		if term.ports != nil {
 			// Replace the ports before adding the flags, whose ports may start with a default port.
 			line = strings.Replace(term.ports.Replace(line), "notifier simulate", "notifier simulate"+term.simulators, 1)
@@ -99,6 +107,7 @@ func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string
 		if background {
 			// A person following the manual would wait for the command to start before typing the next one.
 			log := startAndCapture(term.t, cmd, term.start)
+			term.jobs = append(term.jobs, cmd)
 			up := "listening on "
 			if strings.Contains(line, "notifier simulate") {
 				up = "log "
@@ -121,6 +130,16 @@ func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string
 		}
 	}
 	return seen
+}
+
+// stopCommand matches the job control that the manual uses. The terminal interprets it, because each command has its own shell.
+var stopCommand = regexp.MustCompile(`^kill %([1-9]); wait %[1-9]$`)
+
+func (term *terminal) stopJob(t *testing.T, job *exec.Cmd) {
+	t.Helper()
+	if err := errors.Join(job.Process.Signal(syscall.SIGTERM), job.Wait()); err != nil {
+		t.Fatalf("stop %s: %v", job, err)
+	}
 }
 
 // replacePorts replaces the default addresses in files that "notifier init" wrote.

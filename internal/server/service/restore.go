@@ -4,12 +4,16 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/transfer"
+	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 // pauseAfterRestore creates a notifier.PauseRewound if the options declare a restore. The pause applies on every node
@@ -54,4 +58,21 @@ func (s *stores) declareRestore(ctx context.Context, o Options) error {
 		return err
 	}
 	return pauseOnce(rand.Text(), "-restored")
+}
+
+// openUnlessEmpty opens or creates a SQLite ledger, but rejects an empty file, which a failed backup leaves. An interrupted
+// first start leaves one too, so a marker file exists while the ledger is created.
+func openUnlessEmpty(ctx context.Context, path string) (*sqlite.Ledger, error) {
+	marker := path + ".new"
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		_ = os.WriteFile(marker, nil, 0o600) // if this fails, so does Open
+	} else if _, missing := os.Stat(marker); err == nil && info.Size() == 0 && missing != nil {
+		return nil, fmt.Errorf("the ledger %s is empty, like the output of a failed backup: restore another backup, or delete the file to start a new ledger", path)
+	}
+	l, err := sqlite.Open(ctx, path)
+	if err == nil {
+		_ = os.Remove(marker) // it exists only after a first start
+	}
+	return l, err
 }

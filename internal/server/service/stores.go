@@ -100,7 +100,7 @@ func (s *stores) useRedis(client redis.UniversalClient, ledgerID string, accepte
 
 // openEmbedded opens and locks the SQLite file.
 func openEmbedded(ctx context.Context, c *config.Settings) (*stores, error) {
-	l, err := sqlite.Open(ctx, c.LedgerFile)
+	l, err := openUnlessEmpty(ctx, c.LedgerFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("%w: create the directory %s, or set another ledger in %s", err, filepath.Dir(c.LedgerFile), config.FileName)

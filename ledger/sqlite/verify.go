@@ -1,0 +1,79 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"modernc.org/sqlite"
+	sqlite3 "modernc.org/sqlite/lib"
+)
+
+// errDamaged reports a ledger file that would silently lose data.
+var errDamaged = errors.New("the file is truncated or malformed, so restore another backup")
+
+// verifyBeforeOpen checks the locked ledger file before SQLite writes to it. It reads every page only if the file
+// is a backup that no server has opened yet, or if full is true.
+func verifyBeforeOpen(ctx context.Context, f *os.File, full bool) error {
+	var header [100]byte
+	if _, err := f.ReadAt(header[:], 0); err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	isNewBackup := binary.BigEndian.Uint32(header[applicationIDOffset:]) == backupMark && header[journalModeOffset] == 1
+	if isNewBackup && hasLog(f.Name()) {
+		return fmt.Errorf("%s-wal belongs to the previous ledger and would corrupt this backup: move it and the -shm file away", f.Name())
+	}
+	if !isNewBackup && !full {
+		return verifyLength(f.Name(), int64(binary.BigEndian.Uint16(header[pageSizeOffset:])))
+	}
+	db, err := openReaders(f.Name(), "")
+	if err != nil {
+		return err
+	}
+	return errors.Join(verifyPages(ctx, db, f.Name()), db.Close())
+}
+
+// verifyPages checks the length of a ledger file and the structure of all its tables and indexes.
+func verifyPages(ctx context.Context, db *sql.DB, path string) error {
+	var pageSize int64
+	var result string
+	err := db.QueryRowContext(ctx, `SELECT * FROM pragma_page_size, pragma_quick_check(1)`).Scan(&pageSize, &result)
+	if code := resultCode(err); code == sqlite3.SQLITE_CORRUPT || code == sqlite3.SQLITE_NOTADB {
+		return fmt.Errorf("%w: %w", errDamaged, err)
+	}
+	if err == nil {
+		err = verifyLength(path, pageSize)
+	}
+	if err == nil && result != "ok" {
+		err = fmt.Errorf("%w: %q", errDamaged, result)
+	}
+	return err
+}
+
+// resultCode returns the primary SQLite result code of a reader's error, or 0.
+func resultCode(err error) int {
+	if e, ok := errors.AsType[*sqlite.Error](err); ok {
+		return e.Code() & 0xff
+	}
+	return 0
+}
+
+// verifyLength rejects a file that ends within a page, which SQLite would pad with zeros. It accepts one whose
+// write-ahead log may contain that page, after an interrupted checkpoint.
+func verifyLength(path string, pageSize int64) error {
+	const minPageSize = 512
+	info, err := os.Stat(path)
+	if err == nil && info.Size()%max(pageSize, minPageSize) != 0 && !hasLog(path) {
+		return fmt.Errorf("%w: its %d bytes are not a whole number of pages", errDamaged, info.Size())
+	}
+	return err
+}
+
+func hasLog(path string) bool {
+	info, err := os.Stat(path + "-wal")
+	return err == nil && info.Size() > 0
+}

@@ -329,6 +329,7 @@ var graph = map[string]imports{
 			"internal/text/serverurl", "internal/text/spelling", "internal/text/textfile", "internal/text/timestamp", "ledger/postgres",
 			"policy", "pure", "redisaudit", "redisscript", "strictyaml", "templates",
 		},
+		tests: []string{"channels/simulate", yaml},
 	},
 	"internal/server/service": {
 		ours: []string{

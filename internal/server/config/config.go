@@ -123,9 +123,9 @@ func readSettings(from Sources, getenv func(string) string) (*Settings, []strict
 	e := &expander{doc: c.doc, dir: filepath.Dir(file), getenv: getenv, files: files, skipSecrets: from.SkipSecrets}
 	e.expandAll(reflect.ValueOf(c.File).Elem(), nil)
 	c.secrets, c.unavailable, c.skipSecrets = e.secrets, e.unavailable, from.SkipSecrets
-	c.PoliciesDir, c.TemplatesDir = e.resolvePath(c.PoliciesDir), e.resolvePath(c.TemplatesDir)
+	c.PoliciesDir, c.TemplatesDir = e.resolveSetting(at("policies"), c.PoliciesDir), e.resolveSetting(at("templates"), c.TemplatesDir)
 	if name, ok := strings.CutPrefix(c.Ledger, "sqlite:"); ok && name != "" {
-		c.LedgerFile = e.resolvePath(name)
+		c.LedgerFile = e.resolveSetting(at("ledger"), name)
 	}
 	problems = append(problems, e.problems...)
 	for _, p := range c.validate() {

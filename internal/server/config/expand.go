@@ -61,7 +61,7 @@ func (e *expander) expandAll(v reflect.Value, path []any) {
 			}
 			e.expandAll(v.Field(i), appendPath(path, name))
 			if f := v.Field(i); f.Kind() == reflect.String && strings.HasSuffix(name, "_file") {
-				f.SetString(e.resolvePath(f.String()))
+				f.SetString(e.resolveSetting(appendPath(path, name), f.String()))
 				e.files.record(f.String())
 				if name != "definition_file" { // a gateway definition is part of the project, like a policy
 					e.skipMissingFile(appendPath(path, name), f.String()) // otherwise, opening the file reports the error
@@ -163,9 +163,12 @@ func (e *expander) resolvePath(name string) string {
 	return filepath.Join(e.dir, name)
 }
 
-func redactSecrets(secrets []string, message string) string {
-	for _, s := range secrets {
-		message = strings.ReplaceAll(message, s, "…")
+// resolveSetting is like resolvePath for a setting that takes a path. It rejects a file's content, which is often a
+// private key, because the error from opening it would quote it.
+func (e *expander) resolveSetting(path []any, name string) string {
+	if strings.ContainsAny(name, "\r\n") || strings.HasPrefix(name, "{") || strings.Contains(name, "-----BEGIN") {
+		e.addError(path, "must be a path, but is the content of a file; write the path without file:")
+		return placeholder
 	}
-	return message
+	return e.resolvePath(name)
 }

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path"
 	"path/filepath"
 	"strings"
@@ -63,6 +64,13 @@ func Load(from Sources, getenv func(string) string) (*Project, error) {
 	}
 	known := p.Source != "" && !p.unread
 	p.Problems = strictyaml.Sort(append(p.Problems, p.crossCheck(known && !alone)...))
+	for i := range p.Problems {
+		problem := &p.Problems[i]
+		problem.Message = redactSecrets(p.secrets, problem.Message)
+		if _, err := os.Stat(problem.File); err != nil { // a secret may have been given as a directory
+			problem.File = redactSecrets(p.secrets, problem.File)
+		}
+	}
 	return p, nil
 }
 
@@ -115,7 +123,7 @@ func (p *Project) Unusable() error {
 
 // NoPolicy returns the error message for a project without policies.
 func (p *Project) NoPolicy() string {
-	return fmt.Sprintf(`no policy in %s/: run "notifier init %s"`, filepath.ToSlash(p.PoliciesDir), filepath.ToSlash(filepath.Dir(p.PoliciesDir)))
+	return redactSecrets(p.secrets, fmt.Sprintf(`no policy in %s/: run "notifier init %s"`, filepath.ToSlash(p.PoliciesDir), filepath.ToSlash(filepath.Dir(p.PoliciesDir))))
 }
 
 // configFlag returns the -config flag to include in a suggested command, or "" if none is needed.

@@ -63,7 +63,8 @@ type AccountView struct {
 	// ReasonBadCredentials or ReasonThrottled, or empty in the state AccountStalled.
 	Why   Reason
 	Since time.Time
-	// LastResponse is the provider's response to the last failed request, without addresses.
+	// LastResponse is the provider's response to the last failed request, without addresses. It has only
+	// the status code for webhooks, Web Push and secret content.
 	// It is set only while the account has a problem.
 	LastResponse string
 	// Until is when requests to the provider resume, or zero if that time is unknown.

@@ -110,7 +110,11 @@ func (h *handler) serveReadyz(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return writeJSON(w, http.StatusOK, &readiness{Status: "ready", Degraded: degraded, Faults: h.svc.Faults()})
+	var who *calls.Caller
+	if h.cfg.Ring != nil {
+		who, _ = h.cfg.Ring.Authenticate(r.Header.Values("Authorization"), r.Host) // the API key is optional
+	}
+	return writeJSON(w, http.StatusOK, &readiness{Status: "ready", Degraded: h.svc.RedactReadiness(who, degraded), Faults: h.svc.RedactReadiness(who, h.svc.Faults())})
 }
 
 // serveMetrics serves /metrics, which covers all tenants.

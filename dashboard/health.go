@@ -6,6 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // degradation explains a degraded component.
@@ -43,9 +44,9 @@ func (d *Dashboard) listDegradations(v *request) (problems []degradation) {
 	if err != nil {
 		problems = append(problems, degradation{"Not accepting notifications: " + strings.TrimSuffix(d.reportError(v.Request, err).Message, "."), "Check the server log.", true})
 	}
-	for _, component := range components {
+	for _, component := range d.desk.RedactReadiness(v.who, components) {
 		isComponent := func(a notifier.AccountView) bool { return component == "account:"+string(a.Channel)+"."+a.Name }
-		if component == "paused" && d.mayListPauses(v) || slices.ContainsFunc(d.accounts(), isComponent) {
+		if component == "paused" && d.mayListPauses(v) || strings.HasSuffix(component, ".*") || slices.ContainsFunc(d.accounts(), isComponent) {
 			continue
 		}
 		problems = append(problems, explainDegradation(component))
@@ -72,11 +73,19 @@ func (d *Dashboard) accounts() []notifier.AccountView {
 	return d.cfg.Accounts.AccountViews()
 }
 
-// visibleAccounts omits the accounts of other tenants, unless the caller may read the metrics, which cover all tenants.
+// visibleAccounts omits the accounts of other tenants and the text of providers' responses, unless the caller may read
+// the metrics, which cover all tenants.
 func (d *Dashboard) visibleAccounts(v *request) []notifier.AccountView {
-	if d.cfg.Inspector == nil || d.cfg.Inspector.Rules() == nil || v.who.May(calls.ReadMetrics) {
+	if v.who.May(calls.ReadMetrics) {
 		return d.accounts()
 	}
+	accounts := slices.Clone(d.accounts())
+	for i := range accounts {
+		accounts[i].LastResponse = phrase.WithoutText(accounts[i].LastResponse)
+	}
+	if d.cfg.Inspector == nil || d.cfg.Inspector.Rules() == nil {
+		return accounts
+	}
 	access := d.cfg.Inspector.Rules().Access
-	return slices.DeleteFunc(slices.Clone(d.accounts()), func(a notifier.AccountView) bool { return !access[a.Channel].Allows(v.who.Tenant, a.Name) })
+	return slices.DeleteFunc(accounts, func(a notifier.AccountView) bool { return !access[a.Channel].Allows(v.who.Tenant, a.Name) })
 }

@@ -125,14 +125,16 @@ func (w *work) updateAccount(res *channels.Result) {
 	}
 	if res.Outcome != notifier.OutcomeSent {
 		status, address := res.ProviderStatus, w.lease.Address
+		// The closure outlives the attempt, so it must not keep the content.
+		of := notifier.Delivery{Lane: w.lease.Lane, Address: address, Terms: notifier.Terms{Secret: w.lease.Terms.Secret}}
 		call.Recipient = cmp.Or(w.visit.Origin, notifier.Folded(address.Value))
-		call.Response = func() string { return stats.Redact(status, address) }
+		call.Response = func() string { return stats.RedactResponse(status, &of) }
 	}
 	w.spaceRiskyProbes(res)
 	v := w.account.RecordResult(call, res)
 	w.testedProvider, w.countsTowardStall = !v.Inconclusive, v.CountsTowardStall
 	log := w.account.log
-	response := func() string { return stats.Redact(res.ProviderStatus, w.lease.Address) }
+	response := func() string { return stats.RedactResponse(res.ProviderStatus, &w.lease.Delivery) }
 	if v.Throttled > 0 {
 		log.Warn("account throttled by provider", "for", v.Throttled.Round(time.Millisecond), "answer", response())
 	}

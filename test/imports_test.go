@@ -236,7 +236,7 @@ var graph = map[string]imports{
 	"internal/engine/stats": {
 		ours: []string{
 			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/reach",
-			"internal/request", "internal/tally", "internal/text/country", "ledger", "policy",
+			"internal/request", "internal/tally", "internal/text/country", "internal/text/phrase", "ledger", "policy",
 		},
 		theirs: []string{prometheus},
 		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},

@@ -193,7 +193,8 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 	if err := s.ledger.Witness(writeCtx, owner, []notifier.Evidence{stored}); err != nil {
 		return fmt.Errorf("store receipt: %w", err)
 	}
-	s.log.Debug("receipt stored", "delivery", d.ID.String(), "state", string(r.State), "reason", string(r.Reason), "status", stats.Redact(r.ProviderStatus, d.Address))
+	d.Terms.Secret = r.State == notifier.StateRejected && s.mayBeSecret(ctx, d) // a bounce can quote the message
+	s.log.Debug("receipt stored", "delivery", d.ID.String(), "state", string(r.State), "reason", string(r.Reason), "status", stats.RedactResponse(r.ProviderStatus, d))
 	s.stats.RecordReceipt(d, state)
 	s.stats.RecordFeedback(r, state.Receipts)
 	s.recordStateChange(ctx, d, state, r)
@@ -265,6 +266,15 @@ func (s *Receipts) suppressAddress(d *notifier.Delivery, state *notifier.Deliver
 		}
 	}
 	return s.suppressions.AddFromReceipt(d, cause, fmt.Sprintf("%s; %s, by receipt", r.ProviderStatus, d.ID), since)
+}
+
+// mayBeSecret reports whether d has secret content, or the ledger could not be read.
+func (s *Receipts) mayBeSecret(ctx context.Context, d *notifier.Delivery) bool {
+	if s.ledger.Deliveries == nil {
+		return false
+	}
+	stored, err := s.ledger.Deliveries.StoredDelivery(ctx, d.Tenant, d.ID)
+	return err != nil || stored.Terms.Secret
 }
 
 // recordStateChange updates the statistics if the receipt changed the delivery's state.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
+	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
@@ -116,5 +117,5 @@ func (s *Receipts) logUnmatched(ctx context.Context, r *notifier.Receipt) {
 	if _, warned := s.warnedUnmatched.LoadOrStore(account.Key{Channel: r.Channel, Name: r.Account}, true); warned {
 		level = slog.LevelDebug
 	}
-	s.log.Log(ctx, level, string(r.Channel)+" event without a delivery ID skipped", "account", r.Account, "provider_id", r.ProviderID, "status", r.ProviderStatus)
+	s.log.Log(ctx, level, string(r.Channel)+" event without a delivery ID skipped", "account", r.Account, "provider_id", r.ProviderID, "status", stats.Redact(r.ProviderStatus, notifier.Address{Value: r.Address}))
 }

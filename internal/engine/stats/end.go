@@ -35,12 +35,13 @@ type End struct {
 
 	// followsAnother is true if the delivery is a redrive or uses a fallback channel.
 	followsAnother bool
+	secret         bool
 }
 
 // EndOf returns an End that identifies d and has the given state and reason.
 func EndOf(d *notifier.Delivery, state notifier.State, reason notifier.Reason) End {
 	return End{ID: d.ID, Tenant: d.Tenant, Type: d.Type, Order: d.Order, Lane: d.Lane, Address: d.Address, State: state, Reason: reason,
-		followsAnother: d.Terms.Hop > 1 || d.RedriveOf != notifier.DeliveryID{}}
+		followsAnother: d.Terms.Hop > 1 || d.RedriveOf != notifier.DeliveryID{}, secret: d.Terms.Secret}
 }
 
 func (e *End) tallyKey(state notifier.State, reason notifier.Reason) tallyKey {
@@ -122,7 +123,7 @@ func (e *End) logAttrs(first slog.Attr) []slog.Attr {
 	attrs := []slog.Attr{
 		first, slog.String("reason", string(e.Reason)), slog.String("type", e.Type), slog.String("tenant", e.Tenant),
 		slog.String("channel", string(e.Lane.Channel)), slog.String("account", e.Lane.Account),
-		slog.String("provider_status", Redact(e.ProviderStatus, e.Address)),
+		slog.String("provider_status", RedactResponse(e.ProviderStatus, &notifier.Delivery{Lane: e.Lane, Address: e.Address, Terms: notifier.Terms{Secret: e.secret}})),
 	}
 	if e.ProviderID != "" {
 		attrs = append(attrs, slog.String("provider_id", redactAddress(e.ProviderID, e.Address)))

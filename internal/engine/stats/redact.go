@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 var (
@@ -14,18 +15,24 @@ var (
 	addressPattern = regexp.MustCompile(`[a-zA-Z][a-zA-Z0-9+.-]*://\S+|[^\s<>"'(),:;\[\]=]+(?:@|%40)[^\s<>"'(),:;\[\]]+|[A-Za-z0-9_:%=-]{32,}`)
 	// phonePattern matches phone numbers, with or without separators.
 	phonePattern = regexp.MustCompile(`(?:\+|%2[Bb])?\(?\d(?:[ ().\-/]{0,2}\d){6,}`)
-	// statusPattern matches a leading HTTP or SMTP status code, which must not be mistaken
-	// for a phone number.
-	statusPattern = regexp.MustCompile(`^\d{3}(?:[ -]\d\.\d{1,3}\.\d{1,3})?\b`)
 )
 
 // Redact makes a provider's response safe to log. It removes the recipient's address,
 // which providers often quote, and anything else that looks like an address.
 func Redact(response string, to notifier.Address) string {
-	code := statusPattern.FindString(response)
+	code := phrase.StatusCode(response) // it must not be mistaken for a phone number
 	rest := redactAddress(response[len(code):], to)
 	rest = addressPattern.ReplaceAllLiteralString(rest, "…")
 	return code + phonePattern.ReplaceAllLiteralString(rest, "…")
+}
+
+// RedactResponse is like Redact for a response about d. It keeps only the status code if the text can quote content that
+// must stay in the delivery's own timeline: d has secret data, or its receiver is chosen by the caller.
+func RedactResponse(response string, d *notifier.Delivery) string {
+	if d.Terms.Secret || d.Lane.Channel == notifier.ChannelWebhook || d.Lane.Channel == notifier.ChannelWebPush {
+		return phrase.WithoutText(response)
+	}
+	return Redact(response, d.Address)
 }
 
 // RedactError returns an error's redacted text as a log value. A nil error is logged as nil.

@@ -8,7 +8,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 // health combines the engine's readiness with the state of the last reload, the certificate and the log.
@@ -67,6 +69,13 @@ func (h *health) Faults() []string {
 		faults = append(faults, part+": valid until "+expiry.UTC().Format(time.RFC3339))
 	}
 	return faults
+}
+
+var _ calls.AccountRestrictor = (*health)(nil)
+
+// AllowsAccount implements calls.AccountRestrictor.
+func (h *health) AllowsAccount(tenant string, channel notifier.Channel, account string) bool {
+	return delivery.NewInspector(h.engine).Rules().Access[channel].Allows(tenant, account)
 }
 
 // RecordReload reports the result of a reload in /readyz and the metrics, until the

@@ -1,0 +1,45 @@
+package calls
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+// AccountRestrictor is a Health whose accounts can be restricted to some tenants.
+type AccountRestrictor interface {
+	AllowsAccount(tenant string, channel notifier.Channel, account string) bool
+}
+
+// RedactReadiness returns degraded components or their faults as a caller may see them. who is nil without a valid API
+// key. Unless the caller may read the metrics, it sees only the status code of an account's last response, and "*" for the
+// name of another tenant's account.
+func (svc *Service) RedactReadiness(who *Caller, entries []string) []string {
+	const lastResponse = ": last response: "
+	if who == nil {
+		who = &Caller{}
+	}
+	if who.May(ReadMetrics) {
+		return entries
+	}
+	restrictor, _ := svc.Health.(AccountRestrictor)
+	var visible []string
+	for _, entry := range entries {
+		// The form is KIND:CHANNEL.ACCOUNT, and an optional detail.
+		component, detail, _ := strings.Cut(entry, ": ")
+		kind, key, isAccount := strings.Cut(component, ":")
+		channel, account, _ := strings.Cut(key, ".")
+		switch response, isResponse := strings.CutPrefix(entry, component+lastResponse); {
+		case isAccount && restrictor != nil && !restrictor.AllowsAccount(who.Tenant, notifier.Channel(channel), account):
+			if entry = kind + ":" + channel + ".*"; detail != "" || slices.Contains(visible, entry) {
+				continue
+			}
+		case isResponse:
+			entry = component + lastResponse + phrase.WithoutText(response)
+		}
+		visible = append(visible, entry)
+	}
+	return visible
+}

@@ -45,7 +45,7 @@ SUITE := -vet=off -count=1 -timeout 60m -p 4 $(ARGS) ./test/e2e ./ledger/postgre
 
 # The tests that "make test" samples or skips and "make thorough" runs in full, and their packages.
 THOROUGH := TestNodes_CapScopes TestCrashMatrix TestCrashMatrix_Failover TestChaosMatrix TestAlerts_Promtool TestBrowser_Accessible TestGrowth TestHealth_Random
-THOROUGH += TestProve TestOutages TestMove_AtScale TestBench_MeasuresAndChecks TestBench_MeasuresSharedStores TestRedis_BytesPerClaim TestRedis_BytesPerScopeAndUnit
+THOROUGH += TestUsage_AgreesWithTheProviders TestProve TestOutages TestMove_AtScale TestBench_MeasuresAndChecks TestBench_MeasuresSharedStores TestRedis_BytesPerClaim TestRedis_BytesPerScopeAndUnit
 THOROUGH_PACKAGES := ./test/e2e ./dashboard ./ledger/postgres ./ledger/sqlite ./delivery ./claims ./caps
 
 # Targets that CI runs before the tests, in order.
@@ -232,11 +232,11 @@ bench-providers: ## measure throughput at realistic provider latency, a connecti
 bench-fanout: servers ## send a fan-out to 200,000 recipients on three nodes, with and without kills; RECIPIENTS=N sets the size
 	$(call measure,TestMeasureFanout TestFanout_Kills,./test/e2e)
 
-bench-ledger: servers ## measure the ledger at 1M and 10M sent deliveries, with an open transaction and without statistics, and the dashboard at 1M
+bench-ledger: servers ## measure the ledger at 1M and 10M sent deliveries, with an open transaction and without statistics, and the dashboard and usage at 1M
 	$(call measure,TestMeasure_,./ledger/postgres)
 	$(call measure,TestMeasure_Search,./ledger/sqlite)
 	$(call measure,TestMeasureStorage,./test/e2e)
-	$(call measure,TestMeasureDashboard,./internal/server/service)
+	$(call measure,TestMeasureDashboard TestMeasureUsage,./internal/server/service)
 
 # Individual checks.
 

@@ -103,6 +103,8 @@ func Run(t *testing.T, open Open) {
 		{"read", readRows},
 		{"search", searchRows},
 		{"search property", searchPropertyRows},
+		{"search for several states", severalStatesRows},
+		{"usage", usageRows},
 		{"dashboard counts", tallyRows},
 		{"needs attention", toSettleRows},
 		{"content", contentRows},

@@ -60,7 +60,7 @@ type AttachmentLoader interface {
 
 // StoredDeliveries is an optional ledger interface for the fields that the API omits.
 type StoredDeliveries interface {
-	// StoredDelivery returns a tenant's delivery with Address, EffectKey, Terms.Secret and
+	// StoredDelivery returns a tenant's delivery with Address, EffectKey, Terms and
 	// Content set. Content is nil if it has been removed.
 	StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error)
 }

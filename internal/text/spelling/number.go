@@ -1,6 +1,8 @@
 package spelling
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -61,4 +63,53 @@ func OtherNumber(number string) string {
 		}
 	}
 	return ""
+}
+
+var (
+	// countryCode matches the country code of a normalized number.
+	countryCode = regexp.MustCompile(`^\+([17]|2[07]|3[0-469]|4[013-9]|5[1-8]|6[0-6]|8[1246]|9[0-58]|[2-9][0-9]{2})`)
+	// trunkPrefixes lists the countries whose trunk prefix is not 0. It is empty where numbers can begin with a zero.
+	trunkPrefixes = map[string]string{"+1": "1", "+7": "8", "+36": "06",
+		"+39": "", "+225": "", "+226": "", "+227": "", "+229": "", "+241": "", "+242": "", "+378": "", "+379": "", "+679": ""}
+)
+
+// splitNumber splits a normalized number and removes its trunk prefix. prefix is the country's trunk prefix, even if
+// the number lacks it. If s is not a number, it is returned as national.
+func splitNumber(s string) (country, prefix, national string) {
+	if len(s) <= minDigits || s[0] != '+' || strings.Trim(s[1:], "0123456789") != "" {
+		return "", "", s
+	}
+	country = countryCode.FindString(s)
+	prefix, listed := trunkPrefixes[country]
+	if !listed {
+		prefix = "0"
+	}
+	if national = s[len(country):]; country == "+7" && len(national) <= 10 {
+		return country, prefix, national // area codes can begin with 8
+	}
+	return country, prefix, strings.TrimPrefix(national, prefix)
+}
+
+// CanonicalNumber returns the same value for all spellings of a normalized number (see OtherNumbers). Other addresses
+// are returned unchanged.
+func CanonicalNumber(number string) string {
+	if country, _, national := splitNumber(number); len(country)+len(national) < len(number) {
+		number = country + national
+	}
+	if other := OtherNumber(number); other != "" && len(other) < len(number) {
+		return other
+	}
+	return number
+}
+
+// OtherNumbers returns the other spellings of a normalized number: OtherNumber, and each with or without the trunk
+// prefix, which remains if a form puts the country code before a national number, as in +44 07700 900123.
+func OtherNumbers(number string) (others []string) {
+	canonical := CanonicalNumber(number)
+	for _, spelled := range [...]string{canonical, OtherNumber(canonical)} {
+		if country, prefix, national := splitNumber(spelled); country != "" {
+			others = append(others, spelled, country+prefix+national)
+		}
+	}
+	return slices.DeleteFunc(slices.Compact(others), func(s string) bool { return s == number })
 }

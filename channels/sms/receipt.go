@@ -6,14 +6,17 @@ import (
 	"crypto/sha1" // required by Twilio's signatures
 	"crypto/subtle"
 	"encoding/base64"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/text/spelling"
 )
 
 // deliveryParameter is the callback query parameter that holds the delivery ID.
@@ -40,7 +43,7 @@ func (s *Sender) Receipts(callback string, header http.Header, body []byte) ([]n
 			Message: "is missing or does not match the URL and body: check auth_token, and that the callback URL starts with public_url followed by /v1/receipts"}
 	}
 	if params.Get("SmsStatus") == "received" {
-		return parseReply(params)
+		return s.parseReply(params)
 	}
 	u, err := url.Parse(callback)
 	if err != nil {
@@ -70,12 +73,23 @@ func (s *Sender) Receipts(callback string, header http.Header, body []byte) ([]n
 // parseReply returns the opt-out or opt-in in an incoming message. Twilio classifies the message only if
 // Advanced Opt-Out is enabled, which also allows custom keywords.
 // https://www.twilio.com/docs/messaging/tutorials/advanced-opt-out
-func parseReply(params url.Values) ([]notifier.Receipt, error) {
-	r := notifier.Receipt{Address: params.Get("From"), ProviderID: channels.ShortStatus(params.Get("MessageSid"))}
-	keyword := strings.ToUpper(strings.TrimSpace(cmp.Or(params.Get("OptOutType"), params.Get("Body"))))
+func (s *Sender) parseReply(params url.Values) ([]notifier.Receipt, error) {
+	r := notifier.Receipt{Address: strings.TrimPrefix(params.Get("From"), rcsPrefix), ProviderID: channels.ShortStatus(params.Get("MessageSid"))}
+	classified, service := params.Get("OptOutType"), params.Get("MessagingServiceSid")
+	text := strings.ToUpper(strings.TrimSpace(cmp.Or(classified, params.Get("Body"))))
+	keyword := strings.Map(func(c rune) rune {
+		if unicode.IsLetter(c) || unicode.IsNumber(c) {
+			return c
+		}
+		return -1
+	}, text)
 	switch keyword {
-	case "STOP", "STOPALL", "UNSUBSCRIBE", "CANCEL", "END", "QUIT", "REVOKE", "OPTOUT":
-		r.OptOut = true
+	case "CANCEL", "END", "QUIT":
+		// The owner of a messaging service can remove these keywords, for example to let patients cancel a visit.
+		r.BackupsOnly = classified == "" && (service != "" || serviceSID.MatchString(s.cfg.From))
+		fallthrough
+	case "STOP", "STOPALL", "UNSUBSCRIBE", "REVOKE", "OPTOUT":
+		r.OptOut, r.SparesCodes = true, keyword != text
 	case "START", "UNSTOP":
 		r.OptIn = true
 	default:
@@ -86,9 +100,24 @@ func parseReply(params url.Values) ([]notifier.Receipt, error) {
 		return nil, invalidField("From", "is required")
 	case r.ProviderID == "":
 		return nil, invalidField("MessageSid", "is required")
+	case !s.isOwnSender(strings.TrimPrefix(params.Get("To"), rcsPrefix), service):
+		slog.Warn("STOP or START ignored: it was sent to another sender than the account's", "from", s.cfg.From, "provider_id", r.ProviderID)
+		return nil, nil
 	}
 	r.ProviderStatus = "replied " + keyword
 	return []notifier.Receipt{r}, nil
+}
+
+// rcsPrefix precedes the addresses of a reply over RCS.
+const rcsPrefix = "rcs:"
+
+// isOwnSender reports whether a reply to a number or messaging service may concern this account. One Twilio account
+// signs the replies to all of its senders. A sender name receives no replies, so any number can collect them for it.
+func (s *Sender) isOwnSender(to, service string) bool {
+	if serviceSID.MatchString(s.cfg.From) {
+		return strings.EqualFold(service, s.cfg.From)
+	}
+	return to == "" || spelling.Number(to) == spelling.Number(s.cfg.From) || strings.ContainsFunc(s.cfg.From, unicode.IsLetter)
 }
 
 // deliveryStateForStatus maps a Twilio message status to a delivery state. It returns "" for

@@ -21,6 +21,16 @@ func TestParse_OptOuts(t *testing.T) {
 		return `"topicSubscriptionStatus":[{"topicName":"a","subscriptionStatus":"` + a + `"},{"topicName":"b","subscriptionStatus":"` + b + `"}]`
 	}
 	const all = `"unsubscribeAll":true`
+	groups := map[string]string{
+		ses(topics("OptOut", "OptIn"), topics("OptOut", "OptOut")): "b",
+		ses("", topics("OptOut", "OptOut")):                        "a b",
+		ses("", all+","+topics("OptOut", "OptIn")):                 "",
+	}
+	for fields, want := range groups {
+		if events, err := Parse(SES, []byte("{"+common[SES]+","+fields+"}")); err != nil || !events[0].OptOut || events[0].Groups != want {
+			t.Errorf("%s: got %+v, %v; want the groups %q", fields, events, err, want)
+		}
+	}
 	for _, tc := range []struct {
 		provider Provider
 		fields   string

@@ -79,7 +79,10 @@ func parseSES(data []byte) ([]Event, error) {
 	case "Subscription":
 		// The event does not name the email's topic, so an opt-in requires that no topic is left opted out.
 		before, after := v.Subscription.OldTopicPreferences.optOuts(), v.Subscription.NewTopicPreferences.optOuts()
-		e.OptOut = slices.ContainsFunc(after, func(topic string) bool { return !slices.Contains(before, topic) && !slices.Contains(before, allTopics) })
+		left := slices.DeleteFunc(slices.Clone(after), func(topic string) bool { return slices.Contains(before, topic) || slices.Contains(before, allTopics) })
+		if e.OptOut = len(left) > 0; !slices.Contains(left, allTopics) {
+			e.Groups = strings.Join(left, " ")
+		}
 		e.OptIn, e.List = len(before) > 0 && len(after) == 0, v.Subscription.ContactList
 	case "Complaint":
 		feedback, subtype := v.Complaint.ComplaintFeedbackType, v.Complaint.ComplaintSubType

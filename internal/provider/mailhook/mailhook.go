@@ -117,7 +117,7 @@ func (r *Receiver) Receipts(_ string, header http.Header, body []byte) ([]notifi
 			if !e.OptOut && !e.OptIn {
 				continue
 			}
-			receipt.OptOut, receipt.OptIn, receipt.List = e.OptOut, e.OptIn, channels.ShortStatus(e.List)
+			receipt.OptOut, receipt.OptIn, receipt.List, receipt.Groups = e.OptOut, e.OptIn, channels.ShortStatus(e.List), e.Groups
 		case mailevent.Accepted, mailevent.Deferred:
 			receipt.State = notifier.StateSent
 		case mailevent.Delivered:

@@ -135,6 +135,19 @@ func (f *forwarder) MessageID(d *notifier.Delivery) string {
 	return ""
 }
 
+func (f *forwarder) UnsubscribeGroups(c notifier.Content) []string {
+	g := f.acquire()
+	defer g.release()
+	if email, ok := g.Channel.(grouper); ok {
+		return email.UnsubscribeGroups(c)
+	}
+	return nil
+}
+
+type grouper interface {
+	UnsubscribeGroups(notifier.Content) []string
+}
+
 type messageIdentifier interface {
 	MessageID(*notifier.Delivery) string
 }

@@ -132,6 +132,8 @@ type Leased struct {
 	// leased, if any, and Cause is its cause. If several match, an opt-out takes precedence.
 	Suppressed string
 	Cause      SuppressionCause
+	// Replied is true if the number of an SMS has ever replied STOP or START. The engine then checks those replies.
+	Replied bool
 	// Cancelled is set to the reason if the delivery's fan-out was cancelled. The delivery must then not be sent.
 	Cancelled Reason
 	// Unreadable is set if the ledger could not decode part of the delivery. It must then not be sent.

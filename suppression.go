@@ -77,8 +77,8 @@ type Suppression struct {
 // does not block d if the address was registered again after it became invalid. A complaint
 // does not block a type that ignores complaints, unless the suppression names that type.
 //
-// If a phone number has two spellings, both are blocked. An invalid address is the exception, because
-// the other spelling may be the correction.
+// All spellings of a phone number are blocked, such as those with and without a trunk prefix. An invalid address is the
+// exception, because another spelling may be the correction.
 func (s *Suppression) Matches(d *Delivery) bool {
 	if d.Terms.IgnoreComplaints && s.Cause == CauseComplaint && s.Type == "" {
 		return false
@@ -93,7 +93,7 @@ func (s *Suppression) Matches(d *Delivery) bool {
 	if s.Cause == CauseInvalidAddress {
 		return blocked == address && !d.Address.RegisteredAt.After(s.Since)
 	}
-	return blocked == address || blocked != "" && blocked == spelling.OtherNumber(address)
+	return spelling.CanonicalNumber(blocked) == spelling.CanonicalNumber(address)
 }
 
 // Subject returns the lookup key of the suppressed address or recipient. It is a
@@ -120,11 +120,14 @@ func (d *Delivery) Subjects() [2]string {
 }
 
 // EverySubject returns all suppression lookup keys that can match the delivery, including
-// those of older releases.
+// those of older releases. For an SMS, it includes the key of the replies that set Leased.Replied.
 func (d *Delivery) EverySubject() []string {
 	subjects := append(addressSubjects(d.Tenant, d.Address.Value, true), recipientSubject(d.Tenant, d.Recipient))
 	if former := d.formerRecipient(); former != d.Recipient {
 		subjects = append(subjects, recipientSubject(d.Tenant, former))
+	}
+	if d.Lane.Channel == ChannelSMS {
+		subjects = append(subjects, Child("", "address", spelling.CanonicalNumber(Folded(d.Address.Value))))
 	}
 	return subjects
 }
@@ -143,9 +146,9 @@ func addressSubject(tenant, value string) string { return Child(tenant, "address
 // addressSubjects returns the keys under which a suppression of the address may be
 // stored, with the current key first. The other keys are from older releases, which
 // lowercased email addresses but did not normalize other addresses. For device tokens,
-// the uppercase spelling is included too. If bothNumbers is true, so is the key of a phone
-// number's second spelling.
-func addressSubjects(tenant, value string, bothNumbers bool) []string {
+// the uppercase spelling is included too. If allNumbers is true, so are the keys of a phone
+// number's other spellings.
+func addressSubjects(tenant, value string, allNumbers bool) []string {
 	plain := spelling.Address(value)
 	folded := foldCase(plain)
 	former := []string{value}
@@ -161,8 +164,10 @@ func addressSubjects(tenant, value string, bothNumbers bool) []string {
 			subjects = append(subjects, Child(tenant, "address", spelled))
 		}
 	}
-	if other := spelling.OtherNumber(folded); bothNumbers && other != "" {
-		subjects = append(subjects, Child(tenant, "address", other))
+	if allNumbers {
+		for _, other := range spelling.OtherNumbers(folded) {
+			subjects = append(subjects, Child(tenant, "address", other))
+		}
 	}
 	return subjects
 }

@@ -18,8 +18,20 @@ import (
 
 const phone = "+15555550100"
 
-func withOptOutTypes(c *delivery.Config, policies map[string]string) {
+var refusedAfterStop = behavior{Result: channels.Result{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress, Cause: notifier.CauseStop}}
+
+func lateRefusal(id notifier.DeliveryID) notifier.Receipt {
+	return notifier.Receipt{Delivery: id, State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, Cause: notifier.CauseStop,
+		ProviderStatus: "failed 21610", ProviderID: "m-1"}
+}
+
+func addTextTypes(policies map[string]string) {
 	policies["text2"] = policies["text"]
+	policies["text_code"] = strings.Replace(policies["text"], "required: true", "required: true, code: true", 1)
+}
+
+func withOptOutTypes(c *delivery.Config, policies map[string]string) {
+	addTextTypes(policies)
 	policies["backup_text"] = strings.Replace(policies["text"], "sms}", "sms, account: backup}", 1)
 	policies["code"] = strings.Replace(policies["send_first"], "required: true", "required: true, code: true", 1)
 	policies["digest"] = policies["send_first"] + "unsubscribe: true\n"
@@ -54,7 +66,6 @@ func (p *providerPair) wantBlocked(want string) {
 
 func TestOptOut_Stop(t *testing.T) {
 	t.Parallel()
-	stopped := behavior{Result: channels.Result{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress, Cause: notifier.CauseStop}}
 	for name, test := range map[string]func(*providerPair){
 		"covers the account's tenants and types until its START": func(p *providerPair) {
 			other := pairMessage("text", "d")
@@ -70,7 +81,7 @@ func TestOptOut_Stop(t *testing.T) {
 			p.wantBlocked("default/bulk_route:stop")
 		},
 		"a retry does not undo a later reply": func(p *providerPair) {
-			p.main.set(stopped)
+			p.main.set(refusedAfterStop)
 			p.send(pairMessage("text", "a"))
 			p.postReceipt("sms.main", stopReply("1"), startReply("2"), startReply("3"), stopReply("1"))
 			p.wantBlocked("")
@@ -80,7 +91,7 @@ func TestOptOut_Stop(t *testing.T) {
 		"belongs to the backup that sent the SMS": func(p *providerPair) {
 			p.engine.ForceFailover(notifier.ChannelSMS, "main", true)
 			p.send(pairMessage("text", "a"))
-			p.backup.set(stopped)
+			p.backup.set(refusedAfterStop)
 			p.send(pairMessage("text2", "b"))
 			p.postReceipt("sms.backup", stopReply("1"))
 			p.postReceipt("sms.main", startReply("2"))
@@ -108,10 +119,42 @@ func TestOptOut_Stop(t *testing.T) {
 			p.postReceipt("sms.main", startReply("2"))
 			p.wantBlocked("default/text2:stop")
 		},
+		"holds without a stored SMS, also on the backup": func(p *providerPair) {
+			p.postReceipt("sms.main", stopReply("1"))
+			p.wantTimeline(p.send(pairMessage("text", "a")), "suppressed suppression:")
+			p.send(pairMessage("backup_text", "b"))
+			p.engine.ForceFailover(notifier.ChannelSMS, "main", true)
+			p.wantTimeline(p.send(pairMessage("text2", "c")), "suppressed suppression:")
+			p.wantLog("b:backup")
+			p.wantBlocked("default/text2:stop default/text:stop")
+		},
+		"a reply that the provider did not recognize spares codes, also on the backup": func(p *providerPair) {
+			p.send(pairMessage("text_code", "a"))
+			p.postReceipt("sms.main", notifier.Receipt{OptOut: true, SparesCodes: true, Address: phone, ProviderID: "1"})
+			p.send(pairMessage("text", "b"))
+			p.engine.ForceFailover(notifier.ChannelSMS, "main", true)
+			p.send(pairMessage("text_code", "c"))
+			p.wantLog("a:main c:backup")
+		},
+		"a START ends a suppression that it missed": func(p *providerPair) {
+			began := time.Now()
+			p.sleep(time.Second)
+			p.postReceipt("sms.main", startReply("1"))
+			p.suppress(notifier.Suppression{Address: notifier.Address{Value: phone}, Channel: notifier.ChannelSMS, Type: "text", Cause: notifier.CauseStop,
+				By: notifier.ByProvider, Evidence: "400 21610, via account main", Since: began})
+			p.wantTimeline(p.send(pairMessage("text", "a")), "sent: sent@main")
+			p.wantBlocked("")
+		},
+		"a refusal after a START suppresses, but not one from before it": func(p *providerPair) {
+			before := p.send(pairMessage("text", "a"))
+			p.postReceipt("sms.main", startReply("1"))
+			after := p.send(pairMessage("text2", "b"))
+			p.postReceipt("sms.main", lateRefusal(notifier.DeliveryID{Notification: before}), lateRefusal(notifier.DeliveryID{Notification: after}))
+			p.wantBlocked("default/text2:stop")
+		},
 		"a failure receipt has the cause": func(p *providerPair) {
 			id := p.send(pairMessage("text", "a"))
-			p.postReceipt("sms.main", notifier.Receipt{Delivery: notifier.DeliveryID{Notification: id}, State: notifier.StateRejected,
-				Reason: notifier.ReasonInvalidAddress, Cause: notifier.CauseStop, ProviderStatus: "failed 21610", ProviderID: "m-1"})
+			p.postReceipt("sms.main", lateRefusal(notifier.DeliveryID{Notification: id}))
 			if d := p.readStored(id); d.Reason != notifier.ReasonInvalidAddress || d.Cause != notifier.CauseStop || d.Receipts[0].ProviderStatus != "failed 21610" {
 				p.t.Errorf("got %+v, want invalid_address with the cause stop and the provider's status", d)
 			}
@@ -122,6 +165,9 @@ func TestOptOut_Stop(t *testing.T) {
 		runPair(t, name, test, withOptOutTypes)
 	}
 }
+
+// UnsubscribeGroups puts every email in one group.
+func (*pairProvider) UnsubscribeGroups(notifier.Content) []string { return []string{"shipping"} }
 
 func TestOptOut_Unsubscribe(t *testing.T) {
 	t.Parallel()
@@ -169,6 +215,65 @@ func TestOptOut_Unsubscribe(t *testing.T) {
 			p.postReceipt("email.main", notifier.Receipt{OptIn: true, Address: ann, List: "news", At: r.At.Add(time.Second)})
 			p.postReceipt("email.main", r)
 			p.wantBlocked("")
+		},
+		"a late event does not undo a later one": func(p *providerPair) {
+			r := unsubscribe(send(p, "claim_first", "a"))
+			resubscribe := notifier.Receipt{OptIn: true, Address: ann, List: "news", At: r.At.Add(time.Second)}
+			p.postReceipt("email.main", resubscribe)
+			p.postReceipt("email.main", r)
+			p.wantBlocked("")
+			for _, r.At = range []time.Time{r.At.Add(2 * time.Second), r.At.Add(4 * time.Second)} {
+				p.postReceipt("email.main", r)
+			}
+			resubscribe.At = r.At.Add(-time.Second)
+			p.postReceipt("email.main", resubscribe)
+			p.wantBlocked("default/claim_first:unsubscribe")
+		},
+		"belongs to one tenant": func(p *providerPair) {
+			req := pairMessage("digest", "b")
+			req.Tenant, req.To[notifier.ChannelEmail][0].Value = "bank", ann
+			own, other := send(p, "digest", "a"), notifier.DeliveryID{Notification: p.send(req)}
+			p.postReceipt("email.main", unsubscribe(notifier.DeliveryID{}))
+			p.wantBlocked("")
+			for _, id := range []notifier.DeliveryID{own, other} {
+				p.sleep(time.Second)
+				p.postReceipt("email.main", unsubscribe(id))
+			}
+			p.postReceipt("email.main", notifier.Receipt{OptIn: true, Address: ann, List: "news", At: time.Now().Add(time.Second)})
+			p.wantBlocked("bank/digest:unsubscribe default/digest:unsubscribe")
+			p.postReceipt("email.main", notifier.Receipt{OptIn: true, Delivery: own, Address: ann, List: "news", At: time.Now().Add(2 * time.Second)})
+			p.wantBlocked("bank/digest:unsubscribe")
+		},
+		"without a stored email, keeps only the types with links from the backup": func(p *providerPair) {
+			p.postReceipt("email.main", unsubscribe(notifier.DeliveryID{}))
+			p.engine.ForceFailover(notifier.ChannelEmail, "main", true)
+			send(p, "digest", "a")
+			send(p, "send_first", "b")
+			p.wantLog("b:backup")
+		},
+		"ignores another group than the email's own": func(p *providerPair) {
+			r := unsubscribe(send(p, "claim_first", "a"))
+			r.Groups = "offers"
+			p.postReceipt("email.main", r)
+			p.wantBlocked("")
+			r.Groups, r.At = "offers shipping", r.At.Add(time.Second)
+			p.postReceipt("email.main", r)
+			p.wantBlocked("default/claim_first:unsubscribe")
+		},
+		"a hard bounce without IDs belongs to the account's last email before it": func(p *providerPair) {
+			first, last := send(p, "claim_first", "a"), send(p, "claim_first", "b")
+			bounce := notifier.Receipt{Address: ann, State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, At: time.Now()}
+			p.sleep(time.Minute)
+			later := send(p, "claim_first", "c")
+			p.postReceipt("email.backup", bounce)
+			p.wantBlocked("")
+			p.postReceipt("email.main", bounce, bounce)
+			p.wantBlocked("default/:invalid_address")
+			for id, want := range map[notifier.DeliveryID]notifier.State{first: notifier.StateSent, last: notifier.StateRejected, later: notifier.StateSent} {
+				if got := p.readStored(id.Notification).State; got != want {
+					p.t.Errorf("%v: got %s, want %s", id, got, want)
+				}
+			}
 		},
 		"finds its email by the provider's ID, or else covers the types with links": func(p *providerPair) {
 			send(p, "digest", "a")

@@ -17,9 +17,22 @@ func MarkStop(status string, cause notifier.SuppressionCause) string {
 	return status
 }
 
-// OtherSubject returns the lookup key of the second spelling of the filter's phone number, or "" if it has none.
-// An invalid address under that key does not match the filter.
-func OtherSubject(f *notifier.SuppressionFilter) string {
-	other := notifier.SuppressionFilter{Tenant: f.Tenant, Address: spelling.OtherNumber(notifier.Folded(f.Address))}
-	return other.Subject()
+// OtherSubjects returns the lookup keys of the other spellings of the filter's phone number. An invalid address under
+// those keys does not match the filter.
+func OtherSubjects(f *notifier.SuppressionFilter) []string {
+	subjects := []string{}
+	for _, other := range spelling.OtherNumbers(notifier.Folded(f.Address)) {
+		subjects = append(subjects, (&notifier.SuppressionFilter{Tenant: f.Tenant, Address: other}).Subject())
+	}
+	return subjects
 }
+
+// ByChoice is the By value of the record of a recipient's opt-out or opt-in at a provider. Such a record is stored as a
+// suppression of the empty tenant, and matches no delivery.
+const ByChoice = "(choice)"
+
+// ReplacesSQL is the condition under which a new suppression, excluded, replaces the times, evidence and author of an
+// identical one, s. A later report updates an invalid address or a choice. A person takes over a provider's opt-out,
+// so that an opt-in no longer ends it.
+const ReplacesSQL = `((s.cause = 'invalid_address' OR s.placed_by = '` + ByChoice + `') AND excluded.since > s.since
+	OR s.cause IN ('stop', 'unsubscribe') AND s.placed_by = 'provider' AND excluded.placed_by <> 'provider')`

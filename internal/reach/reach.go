@@ -109,7 +109,9 @@ func Has(d *notifier.DeliveryState, kind notifier.ActKind) bool { return Action(
 // recorded. Unsubscribes and complaints rank highest, because they can also stop a route.
 func MarkSuppressed(l *notifier.Leased, s *notifier.Suppression) {
 	optOuts := []notifier.SuppressionCause{notifier.CauseComplaint, notifier.CauseUnsubscribe}
-	if s.Matches(&l.Delivery) && (l.Suppressed == "" || slices.Index(optOuts, s.Cause) > slices.Index(optOuts, l.Cause)) {
+	if s.By == ByChoice {
+		l.Replied = true
+	} else if s.Matches(&l.Delivery) && (l.Suppressed == "" || slices.Index(optOuts, s.Cause) > slices.Index(optOuts, l.Cause)) {
 		l.Suppressed, l.Cause = s.ID, s.Cause
 	}
 }

@@ -3,6 +3,8 @@ package ledgertest
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -22,7 +24,8 @@ func withOptOuts(test func(*world)) func(*world) {
 
 var optOutRows = []row{
 	{"a suppression matches both spellings of a number, unless the number is invalid", withOptOuts(func(w *world) {
-		for stored, other := range map[string]string{"+5215555550100": "+52 55 5555 0100", "+525555550101": "+5215555550101", "+5491155550100": "+541155550100"} {
+		for stored, other := range map[string]string{"+5215555550100": "+52 55 5555 0100", "+525555550101": "+5215555550101", "+5491155550100": "+541155550100",
+			"+44 07700 900123": "+447700900123", "+447700900124": "+44 07700 900124"} {
 			invalid := w.suppress(notifier.Suppression{Address: notifier.Address{Value: stored}, Cause: notifier.CauseInvalidAddress})
 			w.wantSuppressedBy(w.intentTo("invalid"+stored, stored), invalid.ID)
 			w.wantSuppressedBy(w.intentTo("corrected"+stored, other), "")
@@ -32,6 +35,41 @@ var optOutRows = []row{
 			w.wantSuppressions(notifier.SuppressionFilter{Address: other}, stop)
 			w.wantSuppressions(notifier.SuppressionFilter{Address: stored}, stop, invalid)
 		}
+	})},
+	{"a provider's opt-out is found in any spelling, and ends unless a person has taken it over", withOptOuts(func(w *world) {
+		choices := w.l.(store.Unsubscriber)
+		for i, address := range []string{"+447700900123", "+44 (0)7700 900-123", "tel:+44\u00a07700\u2011900\u2011123", " Ann@Example.com", `"ann"@example.com`} {
+			s := notifier.Suppression{Tenant: fmt.Sprint("t", i), Address: notifier.Address{Value: address}, Channel: notifier.ChannelSMS, Cause: notifier.CauseStop, By: notifier.ByProvider}
+			if i > 2 {
+				s.Channel, s.Cause = notifier.ChannelEmail, notifier.CauseUnsubscribe
+			}
+			saved, err := w.l.Suppress(w.ctx, s)
+			wantEqual(w, "error", err, nil)
+			found, err := choices.ProviderOptOuts(w.ctx, s.Channel, notifier.Folded(address))
+			wantEqual(w, address, err == nil && slices.Contains(found, saved), true)
+			if i%2 == 0 {
+				for _, s.By = range []string{"ann", notifier.ByProvider, "bob"} {
+					got, err := w.l.Suppress(w.ctx, s)
+					wantEqual(w, "owner", []any{got.ID, got.By, err}, []any{saved.ID, "ann", nil})
+				}
+			}
+			ended, err := choices.EndProviderOptOut(w.ctx, saved.ID, "START")
+			wantEqual(w, "ended", []any{ended, err}, []any{i%2 == 1, nil})
+		}
+	})},
+	{"the tenants that sent to an address are found before and after they are indexed", withOptOuts(func(w *world) {
+		for i := range 6 {
+			in := w.intentTo("k", fmt.Sprint("address", i%2))
+			in.Tenant = fmt.Sprint("t", i)
+			if w.accept(in); i == 3 {
+				w.advanceClock(2 * time.Hour)
+				_, err := w.l.Sweep(w.ctx, 100, false)
+				wantEqual(w, "error", err, nil)
+			}
+		}
+		got, err := store.New(w.l).TenantsSendingTo(w.ctx, time.Time{}, "address0")
+		wantEqual(w, "error", err, nil)
+		wantEqual(w, "tenants", got, []string{"t0", "t2", "t4"})
 	})},
 	{"removed suppressions are listed separately", withOptOuts(func(w *world) {
 		first, _ := w.unsuppress(w.suppress(notifier.Suppression{Recipient: "u_1"}).ID)
@@ -43,7 +81,7 @@ var optOutRows = []row{
 		w.wantSuppressions(notifier.SuppressionFilter{Ended: true, Recipient: "u_1"}, first)
 		w.wantSuppressions(notifier.SuppressionFilter{Ended: true, Tenant: "other"})
 	})},
-	{"a tenant with only a suppression is listed, so that an opt-in finds it", withOptOuts(func(w *world) {
+	{"a tenant with only a suppression is listed", withOptOuts(func(w *world) {
 		w.accept(w.intentTo("k", "a"))
 		w.suppress(notifier.Suppression{Tenant: "a-quiet-one", Recipient: "u_1"})
 		w.suppress(notifier.Suppression{Recipient: "u_1"})

@@ -434,6 +434,12 @@ CREATE TABLE suppression (
 CREATE INDEX suppression_ended ON suppression (tenant, id) WHERE ended_at IS NOT NULL;
 CREATE INDEX suppression_ended_subject ON suppression (subject) WHERE ended_at IS NOT NULL;
 CREATE INDEX suppression_listed ON suppression (tenant, id) WHERE ended_at IS NULL;
+CREATE INDEX suppression_opt_out ON suppression ((
+CASE
+    WHEN (address COLLATE "C") ~ '[^-0-9A-Za-z@+_.() ]'::text THEN ''::text
+    WHEN channel = 'sms'::text THEN "right"(translate(address, ' -.()'::text, ''::text), 6)
+    ELSE lower(TRIM(BOTH FROM address) COLLATE "C")
+END), since) WHERE ended_at IS NULL AND placed_by = 'provider'::text AND (cause = ANY (ARRAY['stop'::text, 'unsubscribe'::text]));
 CREATE UNIQUE INDEX suppression_in_force ON suppression (subject, channel, type, cause) WHERE ended_at IS NULL;
 
 -- The dashboard's counts of accepted, replayed and finished notifications and deliveries.

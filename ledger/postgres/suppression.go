@@ -18,11 +18,10 @@ import (
 const suppressionColumns = `s.id, s.tenant, s.subject, s.address, s.recipient, s.channel, s.type, s.cause, s.evidence, s.placed_by, s.at, s.since,
 	s.ended_at, s.ended_by, s.ended_why`
 
-// onSuppressionConflictSQL handles an insert that conflicts with an active suppression. It advances the column "since"
-// if an address was registered again and then reported invalid again.
+// onSuppressionConflictSQL handles an insert that conflicts with an active suppression.
 const onSuppressionConflictSQL = ` ON CONFLICT (subject, channel, type, cause) WHERE ended_at IS NULL
 	DO UPDATE SET since = excluded.since, evidence = excluded.evidence, placed_by = excluded.placed_by, at = excluded.at
-		WHERE s.cause = 'invalid_address' AND excluded.since > s.since`
+		WHERE ` + reach.ReplacesSQL
 
 // activeBySubject is an SQL fragment that joins a set of subjects to their active suppressions, as s. The ORDER BY
 // makes the planner use the index on subject. Without it, a plan that was cached while the table was empty scans every
@@ -42,7 +41,7 @@ var errSuppressionRemoved = errors.New("the suppression was repeatedly removed b
 
 // Suppress creates a suppression and sets its ID, At and, if zero, Since. If one with
 // the same subject, channel, type and cause is active, it returns that one. A later
-// invalid-address report advances its Since.
+// invalid-address report advances its Since, and a person takes over a provider's opt-out.
 func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier.Suppression, error) {
 	saved, err := l.insertSuppression(ctx, l.hot, s)
 	if err != nil {
@@ -251,19 +250,24 @@ func (l *Ledger) Unsuppress(ctx context.Context, tenant, id, by, why string) (no
 // Suppressions returns up to f.Limit suppressions, newest first.
 func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter) ([]notifier.Suppression, error) {
 	const (
-		begin = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.tenant = $1
-			AND $2 IN ('', s.channel) AND $3 IN ('', s.type) AND $4 IN ('', s.cause) AND ($5 = '' OR s.id < $5)`
-		about = ` AND s.subject = ANY ($7) AND (s.cause <> 'invalid_address' OR s.subject <> $8)`
-		rest  = ` ORDER BY s.id DESC LIMIT $6`
+		endedBySubject = ` AS wanted(name) CROSS JOIN LATERAL (SELECT * FROM suppression s WHERE s.subject = wanted.name AND s.ended_at IS NOT NULL OFFSET 0) s`
+		rest           = ` AND s.tenant = $1 AND $2 IN ('', s.channel) AND $3 IN ('', s.type) AND $4 IN ('', s.cause) AND ($5 = '' OR s.id < $5)
+			ORDER BY s.id DESC LIMIT $6`
 	)
-	query, args := begin+` AND s.ended_at IS NULL`, []any{f.Tenant, f.Channel, sanitizeText(f.Type), f.Cause, sanitizeText(f.Before), f.Limit}
+	from, bySubject := `suppression s WHERE s.ended_at IS NULL`, activeBySubject
 	if f.Ended {
-		query = begin + ` AND s.ended_at IS NOT NULL`
+		from, bySubject = `suppression s WHERE s.ended_at IS NOT NULL`, endedBySubject
 	}
+	args := []any{f.Tenant, f.Channel, sanitizeText(f.Type), f.Cause, sanitizeText(f.Before), f.Limit}
 	if subjects := f.EverySubject(); len(subjects) > 0 {
-		query, args = query+about, append(args, subjects, reach.OtherSubject(&f))
+		from = `unnest($7::text[])` + bySubject + ` WHERE (s.cause <> 'invalid_address' OR s.subject <> ALL ($8))`
+		args = append(args, subjects, reach.OtherSubjects(&f))
 	}
-	got, err := readSuppressions(ctx, l.reads, query+rest, args...)
+	return l.listSuppressions(ctx, from+rest, args...)
+}
+
+func (l *Ledger) listSuppressions(ctx context.Context, from string, args ...any) ([]notifier.Suppression, error) {
+	got, err := readSuppressions(ctx, l.reads, `SELECT `+suppressionColumns+` FROM `+from, args...)
 	if err != nil {
 		return nil, fmt.Errorf("list the suppressions: %w", err)
 	}
@@ -272,19 +276,4 @@ func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter)
 		out[i] = got[i].Suppression
 	}
 	return out, nil
-}
-
-// HasChoice reports whether RecordChoice was called with digest. It is meant for the delivery engine.
-func (l *Ledger) HasChoice(ctx context.Context, digest string) (found bool, err error) {
-	err = l.reads.QueryRow(ctx, `SELECT EXISTS (SELECT 1 FROM choice WHERE digest = $1)`, digest).Scan(&found)
-	return found, err
-}
-
-// RecordChoice records that a provider's report of an opt-out or opt-in was applied. It is meant for the delivery engine.
-func (l *Ledger) RecordChoice(ctx context.Context, digest string) error {
-	if _, err := l.hot.Exec(ctx, `INSERT INTO choice (digest) VALUES ($1) ON CONFLICT DO NOTHING`, digest); err != nil {
-		return err
-	}
-	l.commits.Add(1)
-	return nil
 }

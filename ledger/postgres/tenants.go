@@ -3,8 +3,13 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/addressee"
+	"github.com/notifier/notifier/ledger"
 )
 
 // ListTenants returns the tenants that have notifications (see HasTenant) or active suppressions.
@@ -35,4 +40,19 @@ func (l *Ledger) HasTenant(ctx context.Context, tenant string) (found bool, err 
 		return false, fmt.Errorf("look for notifications of tenant %q: %w", tenant, err)
 	}
 	return found, nil
+}
+
+// TenantsSendingTo returns the tenants that may have a notification to an address since the given time, and the recent
+// notifications to it, whose tenants it does not list. It is meant for the delivery engine.
+func (l *Ledger) TenantsSendingTo(ctx context.Context, address string, since time.Time) (found addressee.Senders, err error) {
+	found.Tenants, err = l.ListTenants(ctx)
+	if err != nil || len(found.Tenants) < 2 {
+		return found, err
+	}
+	s := &notifier.Search{Filter: notifier.Filter{Address: address, Since: since}}
+	err = l.inSearchTransaction(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, now time.Time, directory bool) (err error) {
+		found, err = addressee.FindSenders(ctx, s, found.Tenants, &searchReader{l: l, tx: tx, s: s, now: now, directory: directory, from: ledger.SourcesOf(s)})
+		return err
+	})
+	return found, err
 }

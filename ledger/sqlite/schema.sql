@@ -361,6 +361,7 @@ CREATE INDEX suppression_ended ON suppression (tenant, id) WHERE ended_at <> 0;
 CREATE INDEX suppression_ended_subject ON suppression (subject) WHERE ended_at <> 0;
 CREATE UNIQUE INDEX suppression_in_force ON suppression (subject, channel, type, cause) WHERE ended_at = 0;
 CREATE INDEX suppression_listed ON suppression (tenant, id) WHERE ended_at = 0;
+CREATE INDEX suppression_opt_out ON suppression ( iif(address GLOB '*[^-0-9A-Za-z@+_.() ]*', '', iif(channel = 'sms', substr(replace(replace(replace(replace(replace(address, ' ', ''), '-', ''), '.', ''), '(', ''), ')', ''), -6), lower(trim(address))))) WHERE ended_at = 0 AND placed_by = 'provider' AND cause IN ('stop', 'unsubscribe');
 
 -- The dashboard's counts of accepted, replayed and finished notifications and deliveries.
 CREATE TABLE tally (

@@ -15,7 +15,7 @@ const suppressionColumns = `s.id, s.tenant, s.address, s.recipient, s.channel, s
 
 // Suppress creates a suppression and sets its ID, At and, if zero, Since. If one with
 // the same subject, channel, type and cause is active, it returns that one. A later
-// invalid-address report advances its Since.
+// invalid-address report advances its Since, and a person takes over a provider's opt-out.
 func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier.Suppression, error) {
 	err := l.writeAndWait(ctx, func(w *writer) (err error) {
 		s, err = w.insertSuppression(s)
@@ -46,7 +46,8 @@ func (w *writer) insertSuppression(s notifier.Suppression) (notifier.Suppression
 			WHERE s.subject = ? AND s.channel = ? AND s.type = ? AND s.cause = ? AND s.ended_at = 0`
 		insert = `INSERT INTO suppression (id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, at, since)
 			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
-		move = `UPDATE suppression SET since = ?, evidence = ?, placed_by = ?, at = ? WHERE id = ? AND ended_at = 0`
+		replace = `UPDATE suppression AS s SET since = excluded.since, evidence = ?, placed_by = excluded.placed_by, at = ?
+			FROM (SELECT ? AS since, ? AS placed_by) AS excluded WHERE s.id = ? AND ` + reach.ReplacesSQL
 	)
 	subject, channel, cause := s.Subject(), string(s.Channel), string(s.Cause)
 	if s.At = w.now; s.Since.IsZero() {
@@ -71,11 +72,10 @@ func (w *writer) insertSuppression(s notifier.Suppression) (notifier.Suppression
 		return s, err
 	}
 	first := scanSuppression(r)
-	if s.Cause != notifier.CauseInvalidAddress || !s.Since.After(first.Since) {
-		return first, nil
+	n, err := w.exec(replace, s.Evidence, toMicros(s.At), toMicros(s.Since), s.By, first.ID)
+	if n > 0 {
+		first.Since, first.Evidence, first.By, first.At = s.Since, s.Evidence, s.By, s.At
 	}
-	first.Since, first.Evidence, first.By, first.At = s.Since, s.Evidence, s.By, s.At
-	_, err := w.exec(move, toMicros(s.Since), s.Evidence, s.By, toMicros(s.At), first.ID)
 	return first, err
 }
 
@@ -93,6 +93,9 @@ func (w *writer) markSuppressed(d *notifier.Leased, names ...ledger.Entry) error
 	const find = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.subject = ? AND s.ended_at = 0`
 	if d.Terms.Fanout { // see Suppression.Matches
 		names = append(names, ledger.RecipientEntry(d.Tenant, notifier.Folded(d.Recipient)))
+	}
+	if d.Lane.Channel == notifier.ChannelSMS { // see Leased.Replied
+		names = append(names, ledger.AddressEntry("", d.Address.Value))
 	}
 	if w.suppressions.excludesAll(names...) {
 		return nil
@@ -140,23 +143,29 @@ func (l *Ledger) Unsuppress(ctx context.Context, tenant, id, by, why string) (s 
 }
 
 // Suppressions returns up to f.Limit suppressions, newest first.
-func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter) (out []notifier.Suppression, err error) {
-	const (
-		begin = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.tenant = ?`
-		rest  = ` AND ? IN ('', s.channel) AND ? IN ('', s.type) AND ? IN ('', s.cause) AND (? = '' OR s.id < ?) ORDER BY s.id DESC LIMIT ?`
-	)
-	text, args := begin+` AND s.ended_at = 0`, []any{f.Tenant}
+func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter) ([]notifier.Suppression, error) {
+	const rest = ` AND ? IN ('', s.channel) AND ? IN ('', s.type) AND ? IN ('', s.cause) AND (? = '' OR s.id < ?) ORDER BY s.id DESC LIMIT ?`
+	index, where, args := `suppression_listed`, `s.ended_at = 0`, []any{f.Tenant}
 	if f.Ended {
-		text = begin + ` AND s.ended_at <> 0`
+		index, where = `suppression_ended`, `s.ended_at <> 0`
 	}
-	if subjects := f.EverySubject(); len(subjects) > 0 {
-		text += ` AND s.subject IN (?` + strings.Repeat(`, ?`, len(subjects)-1) + `) AND (s.cause <> 'invalid_address' OR s.subject <> ?)`
-		for _, subject := range append(subjects, reach.OtherSubject(&f)) {
+	if subjects, others := f.EverySubject(), reach.OtherSubjects(&f); len(subjects) > 0 {
+		// Without statistics, the planner would read all of the tenant's suppressions to avoid a sort.
+		if index = `suppression_in_force`; f.Ended {
+			index = `suppression_ended_subject`
+		}
+		where += ` AND s.subject IN (''` + strings.Repeat(`, ?`, len(subjects)) + `)
+			AND (s.cause <> 'invalid_address' OR s.subject NOT IN (''` + strings.Repeat(`, ?`, len(others)) + `))`
+		for _, subject := range append(subjects, others...) {
 			args = append(args, subject)
 		}
 	}
 	args = append(args, string(f.Channel), f.Type, string(f.Cause), f.Before, f.Before, f.Limit)
-	err = queryEachRow(ctx, l.reads, text+rest, func(scan func(...any) error) error {
+	return l.listSuppressions(ctx, index, `s.tenant = ? AND `+where+rest, args...)
+}
+
+func (l *Ledger) listSuppressions(ctx context.Context, index, where string, args ...any) (out []notifier.Suppression, err error) {
+	err = queryEachRow(ctx, l.reads, `SELECT `+suppressionColumns+` FROM suppression s INDEXED BY `+index+` WHERE `+where, func(scan func(...any) error) error {
 		var s notifier.Suppression
 		var at, since, ended int64
 		err := scan(&s.ID, &s.Tenant, &s.Address.Value, &s.Recipient, &s.Channel, &s.Type, &s.Cause, &s.Evidence, &s.By, &at, &since, &ended, &s.EndedBy, &s.EndedWhy)
@@ -168,18 +177,4 @@ func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter)
 		return nil, fmt.Errorf("list the suppressions: %w", err)
 	}
 	return out, nil
-}
-
-// HasChoice reports whether RecordChoice was called with digest. It is meant for the delivery engine.
-func (l *Ledger) HasChoice(ctx context.Context, digest string) (found bool, err error) {
-	err = l.reads.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM choice WHERE digest = ?)`, digest).Scan(&found)
-	return found, err
-}
-
-// RecordChoice records that a provider's report of an opt-out or opt-in was applied. It is meant for the delivery engine.
-func (l *Ledger) RecordChoice(ctx context.Context, digest string) error {
-	return l.writeAndWait(ctx, func(w *writer) error {
-		_, err := w.exec(`INSERT INTO choice (digest) VALUES (?) ON CONFLICT DO NOTHING`, digest)
-		return err
-	})
 }

@@ -52,7 +52,7 @@ func (s *suppressionFilter) add(tenant, recipient, address string) {
 		return
 	}
 	s.set(ledger.AddressEntry(tenant, address))
-	if other := spelling.OtherNumber(notifier.Folded(address)); other != "" {
+	for _, other := range spelling.OtherNumbers(notifier.Folded(address)) {
 		s.set(ledger.AddressEntry(tenant, other))
 	}
 }

@@ -2,7 +2,14 @@ package sqlite
 
 import (
 	"context"
+	"database/sql"
+	"errors"
 	"fmt"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/addressee"
+	"github.com/notifier/notifier/ledger"
 )
 
 // ListTenants returns the tenants that have notifications (see HasTenant) or active suppressions.
@@ -33,4 +40,20 @@ func (l *Ledger) HasTenant(ctx context.Context, tenant string) (found bool, err 
 		return false, fmt.Errorf("look for notifications of tenant %q: %w", tenant, err)
 	}
 	return found, nil
+}
+
+// TenantsSendingTo returns the tenants that may have a notification to an address since the given time, and the recent
+// notifications to it, whose tenants it does not list. It is meant for the delivery engine.
+func (l *Ledger) TenantsSendingTo(ctx context.Context, address string, since time.Time) (found addressee.Senders, err error) {
+	found.Tenants, err = l.ListTenants(ctx)
+	if err != nil || len(found.Tenants) < 2 {
+		return found, err
+	}
+	tx, err := l.reads.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
+	if err != nil {
+		return found, err
+	}
+	defer func() { err = errors.Join(err, tx.Rollback()) }()
+	s := &notifier.Search{Filter: notifier.Filter{Address: address, Since: since}}
+	return addressee.FindSenders(ctx, s, found.Tenants, &searchReader{tx: tx, s: s, from: ledger.SourcesOf(s), rows: map[notifier.ID]int64{}})
 }

@@ -5,16 +5,23 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
 // optOutCandidates limits the search for the types that an opt-out covers to an address's newest notifications.
 const optOutCandidates = 1000
+
+// stopSearchTime limits the search for the tenants and types that a recorded STOP covers. Those that it misses get their
+// suppression with their next SMS.
+const stopSearchTime = time.Second
 
 // isChoice reports whether r is a recipient's choice to opt out or in, rather than the status of a message.
 func isChoice(r notifier.Receipt) bool { return r.OptOut || r.OptIn }
@@ -27,7 +34,7 @@ func (s *Receipts) applyChoices(ctx context.Context, choices []notifier.Receipt)
 		r := &choices[i]
 		digest := notifier.Child("choice", string(r.Channel), r.Account, r.ProviderID, notifier.Folded(r.Address), r.List,
 			fmt.Sprint(r.OptOut), r.At.UTC().Format(time.RFC3339Nano))
-		apply := s.suppressions.OptIn
+		apply := s.optIn
 		if r.OptOut {
 			apply = s.optOut
 		}
@@ -38,60 +45,120 @@ func (s *Receipts) applyChoices(ctx context.Context, choices []notifier.Receipt)
 	return nil
 }
 
-// optOut suppresses r.Address for each type that the opt-out covers.
-func (s *Receipts) optOut(ctx context.Context, r *notifier.Receipt) error {
-	covered, err := s.findCovered(ctx, r)
+// optIn applies a START, or a resubscribe for the tenant of its email.
+func (s *Receipts) optIn(ctx context.Context, r *notifier.Receipt) error {
+	d, err := s.findEmail(ctx, r)
 	if err != nil {
 		return err
 	}
-	if len(covered) == 0 {
+	return s.suppressions.OptIn(ctx, r, cmp.Or(d, &notifier.Delivery{}).Tenant)
+}
+
+// optOut records an opt-out, and then suppresses r.Address for each tenant and type that it is known to cover.
+func (s *Receipts) optOut(ctx context.Context, r *notifier.Receipt) error {
+	choice, err := s.suppressions.RecordOptOut(ctx, r)
+	if err != nil {
+		return err
+	}
+	covered, err := s.findCovered(ctx, r, choice)
+	if err != nil {
+		return err
+	}
+	if len(covered) == 0 && !choice.IsStored() {
 		s.log.Warn("opt-out not recorded: it matches no stored delivery", "channel", string(r.Channel), "account", r.Account, "provider_id", r.ProviderID)
 	}
 	for _, d := range covered {
-		if err := s.suppressions.OptOut(d, r); err != nil {
+		other, err := s.isOfOtherGroup(ctx, r, d)
+		if err == nil && !other {
+			_, err = s.suppressions.OptOut(ctx, d, choice)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// findCovered returns a delivery for each tenant and type that an opt-out covers. A STOP covers every type that
+// findCovered returns a delivery for each tenant and type that an opt-out may cover. A STOP covers every type that
 // the account has sent to the number. An unsubscribe covers the type of its email or, if that is not found, the
-// types that have unsubscribe links.
-func (s *Receipts) findCovered(ctx context.Context, r *notifier.Receipt) ([]*notifier.Delivery, error) {
+// types that have unsubscribe links, provided that they belong to one tenant.
+func (s *Receipts) findCovered(ctx context.Context, r *notifier.Receipt, choice *suppression.Choice) ([]*notifier.Delivery, error) {
 	if channeltable.Rows[r.Channel].StopReplies {
-		return s.findOnePerType(ctx, r, func(string) bool { return true })
-	}
-	if !hasDeliveryID(*r) {
-		if _, err := s.findDelivery(ctx, r); err != nil {
-			return nil, err
+		anyType := func(string) bool { return true }
+		if !choice.IsStored() {
+			return s.findOnePerType(ctx, r, anyType)
 		}
-	}
-	if hasDeliveryID(*r) {
-		switch d, state, err := s.ledger.Delivery(ctx, r.Delivery); {
-		case store.ErrorCode(err) == notifier.CodeNotFound:
-		case err != nil:
-			return nil, err
-		case d.Lane.Channel == r.Channel && mayReport(r.Account, state) && matchesAddress(r, d.Address.Value):
-			d.Address.Value = cmp.Or(d.Address.Value, r.Address) // an opt-out outlives erasure
-			return []*notifier.Delivery{d}, nil
+		ctx, cancel := context.WithTimeout(ctx, stopSearchTime)
+		defer cancel()
+		found, err := s.findOnePerType(ctx, r, anyType)
+		if err != nil {
+			s.log.Info("STOP recorded; some of its suppressions will appear with the next SMS", "account", r.Account, "provider_id", r.ProviderID, "err", err)
 		}
+		return found, nil
 	}
-	return s.findOnePerType(ctx, r, s.suppressions.HasLinks)
+	if d, err := s.findEmail(ctx, r); d != nil || err != nil {
+		return []*notifier.Delivery{d}, err
+	}
+	found, err := s.findOnePerType(ctx, r, s.suppressions.HasLinks)
+	severalTenants := slices.ContainsFunc(found, func(d *notifier.Delivery) bool { return d.Tenant != found[0].Tenant })
+	if err == nil && choice.IsStored() && (len(found) == 0 || severalTenants) {
+		s.log.Warn("unsubscribe applies only to backups: it matches no stored email, or several tenants", "account", r.Account, "provider_id", r.ProviderID)
+		return nil, nil
+	}
+	return found, err
 }
 
-// findOnePerType returns, for each tenant and wanted type, a stored delivery to r.Address through r's account.
+// findEmail returns the delivery whose link was used for an unsubscribe or resubscribe, or nil.
+func (s *Receipts) findEmail(ctx context.Context, r *notifier.Receipt) (*notifier.Delivery, error) {
+	if !hasDeliveryID(*r) {
+		if channeltable.Rows[r.Channel].StopReplies {
+			return nil, nil
+		}
+		if found, err := s.findDelivery(ctx, r); !found || err != nil {
+			return nil, err
+		}
+	}
+	switch d, state, err := s.ledger.Delivery(ctx, r.Delivery); {
+	case store.ErrorCode(err) == notifier.CodeNotFound:
+	case err != nil:
+		return nil, err
+	case d.Lane.Channel == r.Channel && mayReport(r.Account, state) && matchesAddress(r, d.Address.Value):
+		d.Address.Value = cmp.Or(d.Address.Value, r.Address) // an opt-out outlives erasure
+		return d, nil
+	}
+	return nil, nil
+}
+
+// grouper is a channel whose messages can belong to a provider's unsubscribe groups.
+type grouper interface {
+	UnsubscribeGroups(notifier.Content) []string
+}
+
+// isOfOtherGroup reports whether d is known to belong to none of the groups that r is limited to. A provider's
+// preferences page lets a recipient leave any group, and reports the email whose link was used.
+func (s *Receipts) isOfOtherGroup(ctx context.Context, r *notifier.Receipt, d *notifier.Delivery) (bool, error) {
+	channel, ok := s.providers()[account.Key{Channel: r.Channel, Name: r.Account}].(grouper)
+	if !ok || r.Groups == "" || s.ledger.Deliveries == nil {
+		return false, nil
+	}
+	stored, err := s.ledger.Deliveries.StoredDelivery(ctx, d.Tenant, d.ID)
+	if err != nil || stored.Content == nil {
+		return false, err
+	}
+	own := channel.UnsubscribeGroups(stored.Content)
+	return len(own) > 0 && !slices.ContainsFunc(strings.Fields(r.Groups), func(left string) bool { return slices.Contains(own, left) }), nil
+}
+
+// findOnePerType returns, for each tenant and wanted type, a stored delivery to r.Address through r's account. After
+// an error, it also returns those found so far.
 func (s *Receipts) findOnePerType(ctx context.Context, r *notifier.Receipt, wanted func(typ string) bool) (found []*notifier.Delivery, err error) {
 	if r.Address == "" || s.ledger.Searcher == nil {
 		return nil, nil
 	}
-	tenants, err := s.ledger.ListTenants(ctx)
+	spellings := append([]string{r.Address}, spelling.OtherNumbers(notifier.Folded(r.Address))...)
+	tenants, err := s.ledger.TenantsSendingTo(ctx, time.Time{}, spellings...)
 	if err != nil {
 		return nil, err
-	}
-	spellings := []string{r.Address}
-	if other := spelling.OtherNumber(notifier.Folded(r.Address)); other != "" {
-		spellings = append(spellings, other)
 	}
 	for _, tenant := range tenants {
 		byType := map[string][]notifier.DeliveryID{}
@@ -103,14 +170,14 @@ func (s *Receipts) findOnePerType(ctx context.Context, r *notifier.Receipt, want
 			}}
 		for _, q.Address = range spellings {
 			if _, err := s.ledger.Searcher.Search(ctx, q); err != nil {
-				return nil, err
+				return found, err
 			}
 		}
 		for _, ids := range byType {
 			for _, id := range ids { // only the attempts show whether the account acted as a backup
 				d, state, err := s.ledger.Delivery(ctx, id)
 				if err != nil && store.ErrorCode(err) != notifier.CodeNotFound {
-					return nil, err
+					return found, err
 				}
 				if err == nil && mayReport(r.Account, state) {
 					found = append(found, d)

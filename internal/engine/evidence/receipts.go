@@ -256,6 +256,14 @@ func (s *Receipts) suppressAddress(d *notifier.Delivery, state *notifier.Deliver
 		cause = notifier.CauseComplaint
 	case r.State != notifier.StateRejected || r.Reason != notifier.ReasonInvalidAddress:
 		return nil
+	case cause == notifier.CauseStop:
+		// Use the start of the refused attempt or, if that is unknown, of the first, so that a later START prevails.
+		since = d.AcceptedAt
+		for i, a := range state.Attempts {
+			if a.StartedAt != nil && (i == 0 || a.ProviderID != "" && a.ProviderID == r.ProviderID) {
+				since = *a.StartedAt
+			}
+		}
 	case since.IsZero():
 		// The receipt has no timestamp. Use the time of the last attempt, so that an
 		// address registered again after that is not suppressed.

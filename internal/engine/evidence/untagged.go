@@ -59,26 +59,30 @@ func (s *Receipts) saveUntagged(ctx context.Context, receipts []notifier.Receipt
 	return nil
 }
 
-// findDelivery sets r.Delivery to the delivery that has r's account, address and provider ID.
+// findDelivery sets r.Delivery to the delivery that has r's account, address and provider ID. A delayed hard bounce can
+// lack that ID too, and then belongs to the last delivery that the account sent to the address before it.
 func (s *Receipts) findDelivery(ctx context.Context, r *notifier.Receipt) (found bool, err error) {
-	if r.ProviderID == "" || r.Address == "" || s.ledger.Searcher == nil {
+	if r.ProviderID == "" && r.Reason != notifier.ReasonInvalidAddress || r.Address == "" || s.ledger.Searcher == nil {
 		return false, nil
 	}
-	tenants, err := s.ledger.ListTenants(ctx)
-	if err != nil {
-		return false, err
-	}
 	since := s.ledger.Clock.Now().Add(-untaggedWindow)
-	found, err = s.findAmong(ctx, r, tenants, notifier.Filter{Channel: r.Channel, Address: r.Address, Since: since})
+	found, err = s.findAmong(ctx, r, notifier.Filter{Channel: r.Channel, Address: r.Address, Since: since})
 	if found || err != nil || r.State != notifier.StateRejected && !r.Complaint {
 		return found, err
 	}
 	// A reminder was accepted long before it was sent. This search reads the whole index, so only failures get it.
-	return s.findAmong(ctx, r, tenants, notifier.Filter{Channel: r.Channel, Address: r.Address, Until: since, ActiveSince: since})
+	return s.findAmong(ctx, r, notifier.Filter{Channel: r.Channel, Address: r.Address, Until: since, ActiveSince: since})
 }
 
 // findAmong is findDelivery for the latest notifications that match a filter.
-func (s *Receipts) findAmong(ctx context.Context, r *notifier.Receipt, tenants []string, filter notifier.Filter) (found bool, err error) {
+func (s *Receipts) findAmong(ctx context.Context, r *notifier.Receipt, filter notifier.Filter) (found bool, err error) {
+	searchCtx, cancel := context.WithTimeout(ctx, untaggedBudget)
+	defer cancel()
+	tenants, err := s.ledger.TenantsSendingTo(searchCtx, filter.Since, r.Address)
+	if err != nil {
+		return false, err
+	}
+	var latest time.Time
 	for _, tenant := range tenants {
 		page, err := s.ledger.Searcher.Search(ctx, notifier.Search{Tenant: tenant, Filter: filter, Limit: untaggedCandidates})
 		if err != nil {
@@ -90,14 +94,39 @@ func (s *Receipts) findAmong(ctx context.Context, r *notifier.Receipt, tenants [
 				return false, err
 			}
 			for i := range n.Deliveries {
-				if d := &n.Deliveries[i]; filter.Picks(d) && mayReport(r.Account, d) && hasProviderID(d, r.ProviderID) {
+				d := &n.Deliveries[i]
+				if !filter.Picks(d) || !mayReport(r.Account, d) {
+					continue
+				}
+				if r.ProviderID != "" && hasProviderID(d, r.ProviderID) {
 					r.Delivery = d.ID
 					return true, nil
+				}
+				if at := s.lastSentBefore(d, r); r.ProviderID == "" && at.After(latest) {
+					stored, _, err := s.ledger.Delivery(ctx, d.ID) // the notification may have several addresses
+					if err != nil {
+						return false, err
+					}
+					if notifier.Folded(stored.Address.Value) == notifier.Folded(r.Address) {
+						r.Delivery, latest = d.ID, at
+					}
 				}
 			}
 		}
 	}
-	return false, nil
+	return !latest.IsZero(), nil
+}
+
+// lastSentBefore returns when r's account last may have sent d before the event r, or the zero time.
+func (s *Receipts) lastSentBefore(d *notifier.DeliveryState, r *notifier.Receipt) (last time.Time) {
+	event := s.ledger.Clock.FromLocal(r.At).Add(time.Second) // providers truncate the time
+	for _, a := range d.Attempts {
+		sent := a.Outcome == notifier.OutcomeSent.String() || a.Outcome == notifier.OutcomeUnknown.String()
+		if sent && a.Account == r.Account && a.StartedAt != nil && a.StartedAt.Before(event) {
+			last = *a.StartedAt
+		}
+	}
+	return last
 }
 
 // hasProviderID reports whether an attempt or an earlier receipt recorded a provider's message

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/addressee"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/storage/feed"
 	"github.com/notifier/notifier/internal/storage/route"
@@ -68,6 +69,7 @@ type StoredDeliveries interface {
 // TenantLister is a ledger that can enumerate its tenants.
 type TenantLister interface {
 	ListTenants(ctx context.Context) ([]string, error)
+	TenantsSendingTo(ctx context.Context, address string, since time.Time) (addressee.Senders, error)
 }
 
 // ListTenants returns the tenants that have notifications, or nil if the ledger cannot list them.
@@ -97,7 +99,7 @@ type upgradeGate interface {
 	AllowsFailover(ctx context.Context) (bool, error)
 }
 
-// latestGate is an upgradeGate that also knows whether the nodes of all earlier releases are locked out.
+// latestGate is an upgradeGate that also knows whether the nodes that would ignore the wider caps are locked out.
 type latestGate interface {
 	LatestUpgradeFinished(ctx context.Context) (bool, error)
 }

@@ -2,6 +2,8 @@ package store
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/addressee"
@@ -16,6 +18,37 @@ type Unsubscriber interface {
 	HasChoice(ctx context.Context, digest string) (bool, error)
 	// RecordChoice records that a provider's report of an opt-out or opt-in was applied. It is idempotent.
 	RecordChoice(ctx context.Context, digest string) error
+	// AllowsOptOutRecords reports whether the nodes that would not record a START are locked out.
+	AllowsOptOutRecords(ctx context.Context) (bool, error)
+	// ProviderOptOuts returns the active opt-outs that providers have reported for a normalized address, in all
+	// tenants, and possibly some for other addresses.
+	ProviderOptOuts(ctx context.Context, ch notifier.Channel, address string) ([]notifier.Suppression, error)
+	// EndProviderOptOut ends a suppression unless a person has taken it over, and reports whether it did.
+	EndProviderOptOut(ctx context.Context, id, why string) (bool, error)
+}
+
+// Choices returns the ledger's [Unsubscriber], or nil.
+func (l *Ledger) Choices() Unsubscriber { return l.unsubscriber }
+
+// TenantsSendingTo returns the tenants that may have a notification to one of the addresses since the given time. It
+// searches from the newest notification, and omits what it has not reached when ctx is about to expire.
+func (l *Ledger) TenantsSendingTo(ctx context.Context, since time.Time, addresses ...string) (tenants []string, err error) {
+	for i := 0; i < len(addresses) && l.tenantLister != nil; i++ {
+		found, err := l.tenantLister.TenantsSendingTo(ctx, addresses[i], since)
+		if err != nil {
+			return nil, err
+		}
+		tenants = append(tenants, found.Tenants...)
+		for _, id := range found.Unindexed {
+			if d, _, err := l.Delivery(ctx, notifier.DeliveryID{Notification: id}); err == nil {
+				tenants = append(tenants, d.Tenant)
+			} else if ErrorCode(err) != notifier.CodeNotFound {
+				return nil, err
+			}
+		}
+	}
+	slices.Sort(tenants)
+	return slices.Compact(tenants), nil
 }
 
 // ApplyChoiceOnce calls apply, which must be idempotent, unless it has succeeded for digest before. A ledger that is not

@@ -19,6 +19,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/request"
 )
 
@@ -135,7 +136,7 @@ func (m *Manager) List(ctx context.Context, f notifier.SuppressionFilter) ([]not
 // AddFromReceipt suppresses a delivery's address because a provider's receipt reported a bounce,
 // a complaint or an opt-out. It is idempotent. A report of an invalid address is ignored if the
 // address was registered again later, or if the account reports implausibly many invalid
-// addresses.
+// addresses. For a STOP, since is when the refused request began, in ledger time.
 func (m *Manager) AddFromReceipt(d *notifier.Delivery, cause notifier.SuppressionCause, evidence string, since time.Time) error {
 	if d.Address.Value == "" {
 		return nil // the address was erased
@@ -150,7 +151,15 @@ func (m *Manager) AddFromReceipt(d *notifier.Delivery, cause notifier.Suppressio
 	}
 	ctx, cancel := store.WriteContext()
 	defer cancel()
-	if _, err := m.ledger.Suppress(ctx, newAddressSuppression(d, cause, evidence, since)); err != nil {
+	s := newAddressSuppression(d, cause, evidence, since)
+	write := func(ctx context.Context) (notifier.Suppression, error) { return m.ledger.Suppress(ctx, s) }
+	var err error
+	if cause == notifier.CauseStop {
+		_, err = m.saveOptOut(ctx, &s, write)
+	} else {
+		_, err = write(ctx)
+	}
+	if err != nil {
 		return fmt.Errorf("suppress the address of %v: %w", d.ID, err)
 	}
 	return nil
@@ -158,6 +167,7 @@ func (m *Manager) AddFromReceipt(d *notifier.Delivery, cause notifier.Suppressio
 
 // ForResult returns the suppression that the result of a provider call requires, or nil.
 // The caller stores it in the same commit as the outcome. started is when the call began.
+// A refusal that a START has overtaken suppresses nothing, so its cause is noted in res instead.
 func (m *Manager) ForResult(l *notifier.Leased, res *channels.Result, started time.Time) *notifier.Suppression {
 	if res.Outcome != notifier.OutcomeInvalidAddress {
 		return nil
@@ -176,6 +186,15 @@ func (m *Manager) ForResult(l *notifier.Leased, res *channels.Result, started ti
 	}
 	evidence := fmt.Sprintf("%s%s; %s, attempt %d", res.ProviderStatus, detail, l.ID, l.Fence)
 	s := newAddressSuppression(&l.Delivery, cause, evidence, since)
+	if cause == notifier.CauseStop {
+		s.Since = m.ledger.Clock.FromLocal(started)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		if outdated, _ := m.isOutdated(ctx, &s); outdated { // after an error, ApplyReplies ends an outdated one
+			res.ProviderStatus = reach.MarkStop(res.ProviderStatus, cause)
+			return nil
+		}
+	}
 	return &s
 }
 

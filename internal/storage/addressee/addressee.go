@@ -1,4 +1,4 @@
-// Package addressee holds the type through which both ledgers report who a delivery was for.
+// Package addressee relates addresses to deliveries and tenants, for both ledgers.
 package addressee
 
 import "github.com/notifier/notifier"

@@ -5,25 +5,25 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"log/slog"
 	"testing"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/engine/suppression"
+	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger"
 	"github.com/notifier/notifier/ledger/ledgertest"
+	"github.com/notifier/notifier/policy"
 )
 
 var rows = flag.Int("growth", 3000, "the number of rows of each kind in the growth test, which compares it with a tenth")
 
 // Ledger lists the operations that a node runs all the time.
 type Ledger interface {
-	ledger.Accepter
-	ledger.Leaser
-	ledger.Settler
-	ledger.Sweeper
-	Backlog(context.Context) ([]notifier.Backlog, error)
-	Unknowns(context.Context) ([]notifier.Unknowns, error)
+	ledger.Ledger
 	DueRoutes(ctx context.Context, limit int) ([]notifier.ID, error)
 	Unpark(ctx context.Context, lane notifier.Lane, limit int) (int, error)
 }
@@ -47,6 +47,8 @@ type kind struct {
 	// If requeue is set, the delivery is leased and returned with it. If send is true, it is sent.
 	requeue *notifier.Return
 	send    bool
+	// suppress adds suppressions for each notification.
+	suppress bool
 }
 
 const day = 24 * time.Hour
@@ -54,6 +56,9 @@ const day = 24 * time.Hour
 var kinds = []kind{
 	// All share one time, as a campaign does. Shuffled times lead to other query plans.
 	{name: "scheduled", change: func(in *notifier.Intent, _ int, now time.Time) { in.SendAt = now.Add(day) }},
+	{name: "tenants and suppressions", send: true, suppress: true, change: func(in *notifier.Intent, i int, _ time.Time) {
+		in.Tenant = fmt.Sprint("tenant", i/3)
+	}},
 	{name: "backing off", requeue: &notifier.Return{Reason: notifier.ReasonBackoff, After: day, Try: true, Fail: true, Record: true}},
 	{name: "paused", requeue: &notifier.Return{Reason: notifier.ReasonPaused, After: day}},
 	{name: "capped", requeue: &notifier.Return{Reason: notifier.ReasonCap, After: day}},
@@ -90,13 +95,16 @@ var activities = []struct {
 	{"poll", nil, (*run).poll},
 	{"sweep", nil, (*run).sweep},
 	{"scrape", nil, (*run).scrape},
+	{"STOP", nil, (*run).stop},
+	{"START", (*run).stop, (*run).start},
+	{"backup check", nil, (*run).checkBackup},
 }
 
 // Run fills a ledger with each kind of row, first with a tenth of -growth rows and then with all of them. No activity
 // may then access more than twice as many pages. Only one ledger is in use at a time. Unless testkit.Thorough is
-// true, it checks only the first two kinds.
+// true, it checks only the first three kinds.
 func Run(t *testing.T, open func(t *testing.T, now func() time.Time) Subject) {
-	for _, k := range testkit.Size(kinds[:2], kinds) {
+	for _, k := range testkit.Size(kinds[:3], kinds) {
 		t.Run(k.name, func(t *testing.T) {
 			var few []int
 			for _, n := range []int{*rows / 10, *rows} {
@@ -119,6 +127,9 @@ type run struct {
 	t     *testing.T
 	clock *ledgertest.Clock
 	keys  int
+	// suppressions applies opt-outs, and replies counts the numbers that have replied STOP.
+	suppressions *suppression.Manager
+	replies      int
 	// leased holds the deliveries that an activity has left in flight.
 	leased []notifier.Leased
 }
@@ -133,11 +144,18 @@ const (
 func newRun(t *testing.T, open func(*testing.T, func() time.Time) Subject, k *kind, n int) *run {
 	r := &run{t: t, clock: ledgertest.NewClock()} // at the start of an hour, so that no row falls due for two hours
 	r.Subject = open(t, r.clock.Now)
+	var err error
+	rules := &request.Rules{Policies: new(policy.Set)}
+	r.suppressions, err = suppression.New(store.New(r.Ledger), nil, func() *request.Rules { return rules }, nil, slog.New(slog.DiscardHandler))
+	r.check(err)
 	start := r.clock.Now()
 	for from := 0; from < n; from += fillBatch {
 		intents := r.newIntents(mainLane, min(fillBatch, n-from), k.send || k.requeue != nil)
 		for i := 0; i < len(intents) && k.change != nil; i++ {
 			k.change(&intents[i], from+i, start)
+		}
+		if k.suppress {
+			r.addSuppressions(intents, from)
 		}
 		if leased := r.accept(intents); k.send {
 			r.complete(leased)

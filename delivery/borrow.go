@@ -59,6 +59,12 @@ func returnUnborrowable(attempts []*work) []*work {
 			continue // the attempt makes no call
 		}
 		checks.Go(func() {
+			if !w.applyReplies() {
+				attempts[i] = nil
+			}
+			if attempts[i] == nil || w.lease.Suppressed != "" {
+				return
+			}
 			err := w.checkBorrowable(w.account)
 			action := w.decideFailover(w.primary.Failover, false, err)
 			if action != account.ActionSendOnBackup && !errors.Is(err, corrupt.Err) { // the attempt ends a delivery with corrupt attachments
@@ -93,7 +99,7 @@ func (w *work) checkBorrowable(backup *liveAccount) error {
 	if err := w.readBackupRecord(ctx, backup); err != nil {
 		return err
 	}
-	switch optedOut, err := w.e.suppressions.OptedOutAtProvider(ctx, d); {
+	switch optedOut, err := w.e.suppressions.OptedOutAtProvider(ctx, &w.lease.Delivery, d.Lane.Account); {
 	case err != nil:
 		return err
 	case optedOut:

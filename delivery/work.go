@@ -118,6 +118,7 @@ func (w *work) run() {
 	switch {
 	case l.Unreadable != nil:
 		w.skipUnreadable(l.Unreadable)
+	case !w.applyReplies():
 	case l.Order == notifier.OrderClaimFirst:
 		w.claimFirst(ctx)
 	case l.Order == notifier.OrderSendFirst:

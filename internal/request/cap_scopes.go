@@ -60,8 +60,11 @@ func capSubject(c *policy.Cap, d *notifier.Delivery) (subject string, applies bo
 		return "", false
 	case c.Scope == notifier.ScopeAddress:
 		subject = notifier.Folded(d.Address.Value)
-		if other := spelling.OtherNumber(subject); other != "" && d.Lane.Channel == notifier.ChannelSMS {
-			subject = min(subject, other)
+		if d.Lane.Channel == notifier.ChannelSMS {
+			subject = spelling.CanonicalNumber(subject)
+			if other := spelling.OtherNumber(subject); other != "" {
+				subject = min(subject, other) // as in the keys of earlier releases
+			}
 		}
 		if at, tag := strings.LastIndexByte(subject, '@'), strings.IndexByte(subject, '+'); d.Lane.Channel == notifier.ChannelEmail && 0 < tag && tag < at {
 			subject = subject[:tag] + subject[at:]

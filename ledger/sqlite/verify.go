@@ -41,7 +41,7 @@ func verifyBeforeOpen(ctx context.Context, f *os.File, full bool) error {
 func verifyPages(ctx context.Context, db *sql.DB, path string) error {
 	var pageSize int64
 	var result string
-	err := db.QueryRowContext(ctx, `SELECT * FROM pragma_page_size, pragma_quick_check(1)`).Scan(&pageSize, &result)
+	err := db.QueryRowContext(ctx, `SELECT * FROM pragma_page_size, pragma_quick_check LIMIT 1`).Scan(&pageSize, &result)
 	if code := resultCode(err); code == sqlite3.SQLITE_CORRUPT || code == sqlite3.SQLITE_NOTADB {
 		return fmt.Errorf("%w: %w", errDamaged, err)
 	}

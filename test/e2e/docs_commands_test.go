@@ -225,7 +225,7 @@ func TestBackupPage(t *testing.T) {
 	term.runCommands(t, markedCommands(t, repoPath("docs", "backup.md"), "backup"))
 	// A graceful stop finishes any request in flight.
 	inbox := term.runCommands(t, []string{"kill %3; wait %3", "curl -s http://127.0.0.1:2080/_simulate/inbox"})["-s"]
-	if strings.Count(inbox, `"address"`) != 1 || !strings.Contains(inbox, "+15555550102") {
+	if strings.Count(inbox, `"address"`) != 1 || !strings.Contains(inbox, "bob@example.com") {
 		t.Errorf("got the inbox %s, want only Bob's reminder", inbox)
 	}
 }

@@ -23,7 +23,7 @@ func TestTenants_ResponsesAreIsolated(t *testing.T) {
 	}))
 	defer receiver.Close()
 	sim := startSimulator(t)
-	sim.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultReply, Stage: simulate.StageDot, Code: "451 4.3.0 cannot scan " + quoted}})
+	sim.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultReply, Stage: simulate.StageDot, Status: 451, Reason: "4.3.0 cannot scan " + quoted}})
 	n := startNode(t, tenantKeys()+"- {name: ops, tenant: ops, scopes: [metrics, read], sha256: "+testkit.HashKey("ops")+"}\nchannels:\n"+
 		fmt.Sprintf("  webhook:\n    out: {secrets: {default: [%[1]s], acme_key: [%[1]s]}, allow_private: true, breaker: {after: 1}}\n", secret)+
 		"  email:\n"+emailAccount("main", sim, "breaker: {after: 1}")+emailAccount("acme_mail", sim, "tenants: [acme], breaker: {after: 1}"), "email", "webhook")

@@ -44,8 +44,11 @@ func groupFormPermission(form url.Values) calls.Permission { return actionPermis
 
 func notificationFormPermission(form url.Values) calls.Permission {
 	name, _, _ := strings.Cut(form.Get("form"), " ")
-	if name == "cancel" {
+	switch name {
+	case "cancel":
 		return calls.Cancel
+	case "resend":
+		return calls.Redrive
 	}
 	return actionPermission(name)
 }
@@ -118,12 +121,14 @@ func parseAction(value string, form url.Values, now time.Time) (action, *calls.A
 	return action{}, nil, invalidFieldError("", "Choose an action.")
 }
 
-// submitNotification cancels a notification, or resolves or redrives one of its deliveries.
+// submitNotification cancels a notification, or resolves, redrives or resends one of its deliveries.
 func (d *Dashboard) submitNotification(v *request, form url.Values) (result, error) {
 	name, id, _ := strings.Cut(form.Get("form"), " ")
 	switch name {
 	case "cancel":
 		return d.cancelNotification(v, form.Get("why"))
+	case "resend":
+		return d.resendDelivery(v, id, form)
 	case "resolve":
 		name = form.Get("found")
 	}

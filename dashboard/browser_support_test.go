@@ -28,7 +28,7 @@ func TestBrowser_Support(t *testing.T) {
 	browser.Do(t, o.ctx, chromedp.EmulateViewport(1440, 900))
 	browse(t, o.ctx, s.url+"/notifications")
 	o.submit("#key", supportKey)
-	o.waitForText("order-40/receipt")
+	o.waitForText("u_7 b***@example.com")
 	o.submit("#q", "u_42")
 	uitest.WaitFor(t, o.ctx, `document.querySelectorAll("tbody tr").length === 2`)
 	o.waitForText("sent email failed order_shipped")

@@ -122,7 +122,7 @@ func (o *operator) pauseAndCancel() {
 
 	o.callAPI(http.MethodPost, "/v1/fanouts", `{"key": "launch", "type": "note", "data": {"text": "hello"},
 		"recipients": [{"recipient": "u_2", "to": {"webhook": [{"url": "`+o.s.providers.HTTPURL()+`/launch"}]}}]}`, &struct{}{})
-	o.followSidebarLink("/fanouts", "launch in progress")
+	o.followSidebarLink("/fanouts", "launch paused")
 	o.click("tbody a")
 	o.waitForText("0 of 1 recipients finished")
 	o.click(".cancel summary", ".cancel button")

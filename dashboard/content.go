@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,6 +24,16 @@ type contentView struct {
 	Frame string
 	// Raw is a webhook's body.
 	Raw string
+}
+
+// headline returns the subject or title, or else the start of the text, with addresses masked.
+func (c *contentView) headline() string {
+	const maxLength = 120
+	text := []rune(maskAddresses(cmp.Or(c.Title, c.Text)))
+	if len(text) > maxLength {
+		return string(text[:maxLength]) + "…"
+	}
+	return string(text)
 }
 
 // contentTimeout limits the time to read the details of all deliveries on a page.

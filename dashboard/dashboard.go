@@ -17,6 +17,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/events"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	requests "github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -60,6 +61,8 @@ type Policies interface {
 // inspector is implemented by delivery.NewInspector.
 type inspector interface {
 	Inspect(ctx context.Context, tenant string, d *notifier.DeliveryState) (admin.Details, error)
+	Preview(ctx context.Context, tenant, typ string, id notifier.DeliveryID) (address string, c notifier.Content, err error)
+	SampleMember(ctx context.Context, f *fanout.Fanout) (n *notifier.Notification, paused bool, err error)
 	Rules() *requests.Rules
 	CountHeld(ctx context.Context, p *notifier.Pause) (count int, more bool, err error)
 	CancelHeld(ctx context.Context, p *notifier.Pause, cursor string, by notifier.Cancellation) (notifier.Acted, error)
@@ -75,7 +78,7 @@ type Config struct {
 	Accounts Accounts
 	Queue    Queue
 	Policies Policies
-	// Inspector provides masked addresses, Message-IDs and the previews of policies. See delivery.NewInspector.
+	// Inspector provides addresses, subjects, Message-IDs and previews. See delivery.NewInspector.
 	Inspector inspector
 	// Events, if not nil, reports the lag of the event feed.
 	Events *events.Service

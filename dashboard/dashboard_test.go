@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -70,12 +71,17 @@ func TestOverview(t *testing.T) {
 	now := time.Now()
 	f := newIncidentFake(t, now)
 	s := newSite(f.config())
-	s.get(t, "/?range=15m").wantText(t, http.StatusOK, "Finished 1,203 deliveries Sent 1,200")
+	s.get(t, "/?range=15m").wantText(t, http.StatusOK, "Sent 1,200 99.8% of finished", "Finished 1,203 deliveries")
+	// The list includes delivered messages, and those that were accepted before the range.
+	const sent = `^/notifications\?ended_since=[^&]+&state=sent%2Cdelivered&type=price_drop&within=all$`
+	if got := s.get(t, "/?range=15m").link("300"); !regexp.MustCompile(sent).MatchString(got) {
+		t.Errorf("the Sent figure links to %q, want %s", got, sent)
+	}
 	s.get(t, "/?range=7d").wantText(t, http.StatusOK, "Finished 322,807 deliveries")
 	s.get(t, "/?range=1y").wantText(t, http.StatusBadRequest, "Range: must be one of 15m, 1h, 6h, 24h, 7d.")
 	s.get(t, "/?range=24h").wantText(t, http.StatusOK, "sms.main stopped sending 8 min ago: the provider rejects the account's credentials",
 		"3 weekly_digest deliveries have an unknown outcome (oldest 12 min) Review", "1,204 order_shipped deliveries ran out of attempts (oldest 3 h)",
-		"Sent 321,600", "Unknown 3", "Failed 1,204", "order_shipped at least once send_first 0 17 0")
+		"Sent 321,600", "Unknown 3", "Failed 1,204", "order_shipped at least once send_first 0 241,200 1,204", "order_shipped 17 0 0 242,404")
 
 	f.accounts[2].State = notifier.AccountWorking
 	if got := s.get(t, "/").text("h1"); got != "3 weekly_digest deliveries have an unknown outcome (oldest 12 min)" {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -28,6 +29,17 @@ type fanoutRow struct {
 	States               []stateShare
 	// Error explains why the members were not counted.
 	Error string
+	// Sample is a member, or nil. The members share its send time and templates.
+	Sample *notifier.Notification
+	// Scheduled and Paused are the causes for which the members wait, if any.
+	Scheduled, Paused bool
+	// Messages holds the sample's content on each channel. It is nil in the list and in an automatic refresh.
+	Messages []channelContent
+}
+
+type channelContent struct {
+	Channel notifier.Channel
+	Content *contentView
 }
 
 // stateShare is a segment of a progress bar. Offset and Width are percentages.
@@ -49,7 +61,11 @@ func (d *Dashboard) showFanouts(v *request) (result, error) {
 		if ctx.Err() == nil {
 			f.Progress, _ = d.desk.Fanouts.Progress(ctx, &f) // the fan-out's own page reports errors
 		}
-		body.Rows = append(body.Rows, newFanoutRow(&f, v.now))
+		row := newFanoutRow(&f, v.now)
+		if row.Finished < row.Recipients {
+			d.loadSample(v, &row)
+		}
+		body.Rows = append(body.Rows, row)
 	}
 	return result{page: "fanouts", title: "Fan-outs", body: body}, nil
 }
@@ -62,7 +78,30 @@ func (d *Dashboard) showFanout(v *request, id string) (result, error) {
 	}
 	row := newFanoutRow(f, v.now)
 	row.Error = d.sectionError(v, err)
+	if d.loadSample(v, &row); row.Sample != nil && v.Header.Get(refreshHeader) == "" {
+		ctx, cancel := context.WithTimeout(v.Context(), contentTimeout)
+		defer cancel()
+		for _, delivery := range row.Sample.Deliveries {
+			if !slices.ContainsFunc(row.Messages, func(m channelContent) bool { return m.Channel == delivery.Channel }) {
+				row.Messages = append(row.Messages, channelContent{delivery.Channel, d.loadContent(ctx, v, row.Sample, &delivery)})
+			}
+		}
+	}
 	return result{page: "fanout", title: "Fan-out " + maskAddresses(f.Key), body: row}, nil
+}
+
+// loadSample adds the facts that only the members store. It omits them if they cannot be read.
+func (d *Dashboard) loadSample(v *request, row *fanoutRow) {
+	if d.cfg.Inspector == nil {
+		return
+	}
+	n, paused, err := d.cfg.Inspector.SampleMember(v.Context(), row.Fanout)
+	if err != nil {
+		d.reportError(v.Request, err)
+	}
+	if n != nil && n.Type == row.Type {
+		row.Sample, row.Scheduled, row.Paused = n, n.SendAt.After(v.now), paused
+	}
 }
 
 func newFanoutRow(f *fanout.Fanout, now time.Time) fanoutRow {

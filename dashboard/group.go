@@ -34,7 +34,7 @@ func (d *Dashboard) showGroup(v *request, g group) (result, error) {
 	}
 	ctx, cancel := context.WithTimeout(v.Context(), contentTimeout)
 	defer cancel()
-	body := &groupPage{group: g, Rows: notificationRows(found.Notifications, v.now),
+	body := &groupPage{group: g, Rows: d.notificationRows(v, found.Notifications, filter),
 		NeedsForce: g.State == notifier.StateUnknown && v.now.Before(g.End().Add(ledger.SettleAfter))}
 	var available []action
 	for _, n := range found.Notifications {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -23,6 +24,8 @@ type heldPage struct {
 	Waiting  int64
 	More     bool
 	Examples []notificationRow
+	// Fanouts holds the fan-outs among the newest waiting notifications.
+	Fanouts []*fanout.Fanout
 	// Error explains why the deliveries are not shown. MayCancel is false if the caller cannot access them.
 	Error     string
 	MayCancel bool
@@ -32,6 +35,8 @@ type heldPage struct {
 type capRow struct {
 	notifier.CapUsage
 	Used, Limit int64
+	// SentPath lists the type's deliveries that were sent in the cap's window.
+	SentPath string
 }
 
 // ChannelNames lists the channels that share the counter.
@@ -50,7 +55,8 @@ func (d *Dashboard) listCaps(v *request, typ string) (rows []capRow, err error) 
 		return nil, nil
 	}
 	for _, u := range usage {
-		rows = append(rows, capRow{u, int64(*u.Count), int64(u.Limit)})
+		window, _ := time.ParseDuration(u.Window)
+		rows = append(rows, capRow{u, int64(*u.Count), int64(u.Limit), sentPath(typ, v.now.Add(-window))})
 	}
 	return rows, err
 }
@@ -91,11 +97,25 @@ func (d *Dashboard) showHeld(v *request, p *notifier.Pause) (result, error) {
 }
 
 func (d *Dashboard) loadHeld(v *request, body *heldPage) error {
-	found, err := d.searchNotifications(v, notifier.Filter{Type: body.Type, Reason: notifier.ReasonPaused}, "")
+	filter := notifier.Filter{Type: body.Type, Reason: notifier.ReasonPaused}
+	found, err := d.searchNotifications(v, filter, "")
 	if err != nil {
 		return err
 	}
-	body.Examples = notificationRows(found.Notifications[:min(len(found.Notifications), heldExamples)], v.now)
+	body.Examples = d.notificationRows(v, found.Notifications[:min(len(found.Notifications), heldExamples)], &filter)
+	seen := map[string]bool{"": true}
+	for _, n := range found.Notifications {
+		if id := fanoutOf(n.Key); !seen[id] && d.desk.Fanouts != nil {
+			seen[id] = true
+			f, err := d.desk.Fanouts.Find(v.Context(), v.who.Tenant, id)
+			if err != nil {
+				return err
+			}
+			if f != nil && f.Type == n.Type {
+				body.Fanouts = append(body.Fanouts, f)
+			}
+		}
+	}
 	count, more, err := d.cfg.Inspector.CountHeld(v.Context(), body.Pause)
 	body.Waiting, body.More = int64(count), more
 	return err

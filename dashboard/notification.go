@@ -24,9 +24,9 @@ type notificationPage struct {
 	JSON                         string
 }
 
-// Fanout returns the ID of the fan-out that the notification belongs to, or "".
-func (p *notificationPage) Fanout() string {
-	if id, _, _ := strings.Cut(p.Key, "/"); fanout.ValidID(id) {
+// fanoutOf returns the ID of the fan-out that an idempotency key belongs to, or "".
+func fanoutOf(key string) string {
+	if id, ok := fanout.OfMember(key); ok {
 		return id
 	}
 	return ""
@@ -48,6 +48,7 @@ type deliveryCard struct {
 	Redrivable  bool
 	// RedriveBlocker explains why a failed delivery cannot be redriven.
 	RedriveBlocker string
+	Resend         resendOffer
 	// ForceUntil is set while a resolution requires force.
 	ForceUntil time.Time
 	Timeline   []event
@@ -81,6 +82,7 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 		body.Cancellable = body.Cancellable || !delivery.State.Finished()
 		details := d.loadDetails(ctx, v, delivery)
 		card := newDeliveryCard(n, delivery, details, s)
+		card.Resend = d.offerResend(ctx, v, n, delivery, details.BlockedBy != "")
 		switch {
 		case details.ContentRemoved || body.Erased:
 			card.Content = &contentView{Hidden: contentRemoved}

@@ -1,12 +1,16 @@
 package dashboard
 
 import (
+	"context"
 	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/reach"
 )
+
+// previewBudget limits the time that a list spends reading addresses and subjects. The remaining rows show less.
+const previewBudget = 2 * time.Second
 
 type notificationRow struct {
 	*notifier.Notification
@@ -15,6 +19,8 @@ type notificationRow struct {
 	Detail   string
 	Channels []channelState
 	Attempts int
+	// Address is masked. It and Subject belong to one of the deliveries, and are empty if they cannot be shown.
+	Address, Subject string
 }
 
 // channelState summarizes a notification's deliveries on one channel.
@@ -42,15 +48,51 @@ func (r notificationRow) Problems() []channelState {
 	return slices.DeleteFunc(slices.Clone(r.Channels), func(c channelState) bool { return c.State == r.State || c.Problem() == "" })
 }
 
-func notificationRows(notifications []*notifier.Notification, now time.Time) (rows []notificationRow) {
+// notificationRows returns the rows for the results of a search with the filter f.
+func (d *Dashboard) notificationRows(v *request, notifications []*notifier.Notification, f *notifier.Filter) (rows []notificationRow) {
+	ctx, cancel := context.WithTimeout(v.Context(), previewBudget)
+	defer cancel()
 	for _, n := range notifications {
-		row := notificationRow{Notification: n, Accepted: newTimestamp(n.AcceptedAt, now)}
+		row := notificationRow{Notification: n, Accepted: newTimestamp(n.AcceptedAt, v.now)}
 		for i := range n.Deliveries {
 			row.addDelivery(&n.Deliveries[i])
+		}
+		if shown := representativeDelivery(n, f); shown != nil && !isErased(n) && d.cfg.Inspector != nil && ctx.Err() == nil {
+			address, content, err := d.cfg.Inspector.Preview(ctx, v.who.Tenant, n.Type, shown.ID)
+			if err != nil && ctx.Err() == nil {
+				d.reportError(v.Request, err)
+			}
+			if address != "" {
+				row.Address = maskAddress(address)
+			}
+			if content != nil && d.cfg.Archive != nil {
+				row.Subject = parseContent(shown.Channel, content).headline()
+			}
 		}
 		rows = append(rows, row)
 	}
 	return rows
+}
+
+// representativeDelivery returns the delivery that stands for n in a list, or nil if n has none. It prefers a match of
+// the filter, then a main recipient, then an address that people recognize.
+func representativeDelivery(n *notifier.Notification, f *notifier.Filter) (best *notifier.DeliveryState) {
+	bestRank, s := -1, notifier.Search{Filter: *f}
+	if string(f.State) == sentStates {
+		s.State, s.States = "", []notifier.State{notifier.StateSent, notifier.StateDelivered}
+	}
+	for i := range n.Deliveries {
+		d, rank := &n.Deliveries[i], 0
+		for _, preferred := range []bool{s.Picks(d), !d.Copy, d.Channel == notifier.ChannelEmail, d.Channel == notifier.ChannelSMS} {
+			if rank *= 2; preferred {
+				rank++
+			}
+		}
+		if rank > bestRank {
+			best, bestRank = d, rank
+		}
+	}
+	return best
 }
 
 func (r *notificationRow) addDelivery(d *notifier.DeliveryState) {

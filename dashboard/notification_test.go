@@ -25,6 +25,10 @@ type fixedDetails struct {
 
 func (fixedDetails) Rules() *request.Rules { return nil }
 
+func (fixedDetails) Preview(context.Context, string, string, notifier.DeliveryID) (string, notifier.Content, error) {
+	return "", nil, nil
+}
+
 func (d fixedDetails) Inspect(context.Context, string, *notifier.DeliveryState) (admin.Details, error) {
 	return d.details, nil
 }

@@ -138,7 +138,7 @@ func (p *page) write(w http.ResponseWriter, r *http.Request, status int, res res
 		return fmt.Errorf("render page %s: %w", res.page, err)
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	if res.page == "notification" || res.page == "policies" { // for email previews
+	if res.page == "notification" || res.page == "fanout" || res.page == "policies" { // for email previews
 		w.Header().Set("Content-Security-Policy", w.Header().Get("Content-Security-Policy")+"; frame-src 'self'")
 	}
 	w.WriteHeader(status)
@@ -158,11 +158,12 @@ var templateFuncs = template.FuncMap{
 	"pauseScope":  pauseScope,
 	"recipient":   newRecipientView,
 	"delivery":    deliveryPath,
+	"fanoutOf":    fanoutOf,
 	"join":        strings.Join,
 	"select":      newSelect,
 	"reasons":     searchableReasons,
 	"channels":    func() []string { return phrase.Strings(notifier.AllChannels()) },
-	"states":      func() []string { return phrase.Strings(notifier.AllStates()) },
+	"states":      func() []string { return append(phrase.Strings(notifier.AllStates()), sentStates) },
 	"causes":      func() []string { return phrase.Strings(notifier.AllSuppressionCauses()) },
 	"meaning":     func(r notifier.Reason) string { return formatSentence(reasons[r].meaning) },
 	"nextStep":    func(r notifier.Reason) string { return formatSentence(reasons[r].nextStep) },

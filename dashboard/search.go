@@ -23,6 +23,14 @@ var searchRanges = []period{
 // anyTime is the range for links that must include reminders, which end up to 400 days after they were accepted.
 const anyTime = "all"
 
+// sentStates is the state filter for the deliveries that count as sent.
+const sentStates = string(notifier.StateSent + "," + notifier.StateDelivered)
+
+// sentPath returns the list behind a figure of sent deliveries. Those count when they end, whenever they were accepted.
+func sentPath(typ string, since time.Time) string {
+	return link(searchPath, "type", typ, "state", sentStates, "ended_since", since.UTC().Format(time.RFC3339), "within", anyTime)
+}
+
 // epoch is a Filter.Since that sets no limit. The zero time would select the default range.
 var epoch = time.Unix(0, 0)
 
@@ -88,7 +96,7 @@ func (d *Dashboard) showSearch(v *request) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	for _, name := range []string{recipientOf, "fanout", "account", "ended"} {
+	for _, name := range []string{recipientOf, "fanout", "account", "ended", "ended_since"} {
 		if q.Get(name) != "" {
 			body.Chips = append(body.Chips, filterChip{name, q.Get(name), linkWithParam(searchPath, q, name, "")})
 		}
@@ -112,7 +120,7 @@ func (d *Dashboard) showSearch(v *request) (result, error) {
 	case !slices.ContainsFunc(found.Notifications, func(other *notifier.Notification) bool { return other.ID == n.ID }):
 		found.Notifications = slices.Insert(found.Notifications, 0, n)
 	}
-	body.Scope, body.Rows, body.Pager = scope, notificationRows(found.Notifications, v.now), newPager(searchPath, q, found.Next)
+	body.Scope, body.Rows, body.Pager = scope, d.notificationRows(v, found.Notifications, &filter), newPager(searchPath, q, found.Next)
 	return out, nil
 }
 
@@ -166,14 +174,22 @@ func parseFilter(q url.Values, now time.Time) (f notifier.Filter, scope string, 
 	default:
 		scope += " or still pending" // the default range of a search
 	}
+	field := "ended_since"
 	if q.Get("ended") != "" {
-		if f.EndedSince, err = time.Parse(time.RFC3339, q.Get("ended")); err != nil {
-			return f, "", invalidFieldError("ended", "must be a time such as "+now.UTC().Truncate(time.Hour).Format(time.RFC3339))
-		}
-		f.EndedUntil, f.Unhandled = f.EndedSince.Add(time.Hour), true
-		scope = "Unresolved, ended between " + newTimestamp(f.EndedSince, now).Minute() + " and " + newTimestamp(f.EndedUntil, now).Minute()
+		field = "ended"
 	}
-	return f, scope, nil
+	if q.Get(field) == "" {
+		return f, scope, nil
+	}
+	if f.EndedSince, err = time.Parse(time.RFC3339, q.Get(field)); err != nil {
+		return f, "", invalidFieldError(field, "must be a time such as "+now.UTC().Truncate(time.Hour).Format(time.RFC3339))
+	}
+	from := newTimestamp(f.EndedSince, now).Minute()
+	if field == "ended_since" {
+		return f, scope + ", ended since " + from, nil
+	}
+	f.EndedUntil, f.Unhandled = f.EndedSince.Add(time.Hour), true
+	return f, "Unresolved, ended between " + from + " and " + newTimestamp(f.EndedUntil, now).Minute(), nil
 }
 
 // searchNotifications returns a page of matches. A recipient that looks like an address also matches addresses.

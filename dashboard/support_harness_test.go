@@ -22,8 +22,8 @@ const (
 	bankKey   = "key-of-bank"
 )
 
-// shop is a service with the example policies and templates, a type "news" with an unsubscribe link, and a type
-// "overdue" with a cap that pauses.
+// shop is a service with the example policies and templates, and the types "news" with an unsubscribe link,
+// "overdue" with a cap that pauses, "statement" that may be resent to any address, and "pin" with a secret.
 type shop struct {
 	*running
 	t         *testing.T
@@ -43,11 +43,15 @@ func startShop(t *testing.T) *shop {
 		strings.Replace(apiKeyConfigLine("orders", ordersKey, "support"), "scopes", "types: [order_shipped], scopes", 1) +
 		strings.Replace(apiKeyConfigLine("bank", bankKey, "support"), "default", "bank", 1)
 	p := loadProject(t, dir, config.FileName, fstest.MapFS{
-		config.FileName:                {Data: []byte(text)},
-		"policies/news.yaml":           {Data: []byte("order: claim_first\nchannels: [{channel: email}]\nunsubscribe: true\n")},
-		"policies/overdue.yaml":        {Data: []byte("order: claim_first\nchannels: [{channel: email}]\ncaps: [{name: overdue, scope: tenant, limit: 3, window: 24h, then: pause}]\n")},
-		"templates/overdue/email.yaml": {Data: []byte("subject: Overdue\ntext: Please pay\n")},
-		"templates/news/email.yaml":    {Data: []byte("subject: News\ntext: \"Unsubscribe: {{.unsubscribe_url}}\"\n")},
+		config.FileName:                  {Data: []byte(text)},
+		"policies/news.yaml":             {Data: []byte("order: claim_first\nchannels: [{channel: email}]\nunsubscribe: true\n")},
+		"policies/overdue.yaml":          {Data: []byte("order: claim_first\nchannels: [{channel: email}]\ncaps: [{name: overdue, scope: tenant, limit: 3, window: 24h, then: pause}]\n")},
+		"policies/statement.yaml":        {Data: []byte("order: send_first\nexpires_after: 1h\nchannels: [{channel: email}]\nresend: any_address\n")},
+		"policies/pin.yaml":              {Data: []byte("order: claim_first\nchannels: [{channel: email}]\ndata: {pin: {filled: true, secret: true, example: '4711'}}\n")},
+		"templates/statement/email.yaml": {Data: []byte("subject: Your statement\ntext: All is paid\n")},
+		"templates/pin/email.yaml":       {Data: []byte("subject: Your PIN is {{.pin}}\ntext: Keep it safe\n")},
+		"templates/overdue/email.yaml":   {Data: []byte("subject: Overdue\ntext: Please pay\n")},
+		"templates/news/email.yaml":      {Data: []byte("subject: News\ntext: \"Unsubscribe: {{.unsubscribe_url}}\"\n")},
 	})
 	return &shop{&running{url: runService(t, p)}, t, providers, p.Policies}
 }

@@ -2,7 +2,9 @@ package delivery
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -21,8 +23,14 @@ type accountSet struct {
 
 func (e *Engine) accounts() map[account.Key]*liveAccount { return e.accountSet.Load().live }
 
-// newAccountSet returns a snapshot of the configured accounts.
-func newAccountSet(cfg *Config, configured map[notifier.Channel]map[string]Account) (*accountSet, error) {
+// newAccountSet returns a snapshot of the configured accounts. It reuses the running ones, and does not modify them.
+func newAccountSet(cfg *Config, running map[account.Key]*liveAccount, configured map[notifier.Channel]map[string]Account) (*accountSet, error) {
+	for key, live := range running {
+		a, ok := configured[key.Channel][key.Name]
+		if !ok || live.backup != running[account.Key{Channel: key.Channel, Name: a.Failover.To}] || live.backup == nil && a.Failover.To != "" {
+			return nil, fmt.Errorf("account %s: removing an account or changing its backup requires a new engine", key)
+		}
+	}
 	s := &accountSet{
 		live: map[account.Key]*liveAccount{}, limits: map[account.Key]*account.Account{},
 		providers: map[account.Key]channels.Channel{}, primaries: map[*liveAccount][]*liveAccount{},
@@ -33,7 +41,10 @@ func newAccountSet(cfg *Config, configured map[notifier.Channel]map[string]Accou
 			if a.MaxPerSecond > 0 && cfg.Rates == nil {
 				return nil, fmt.Errorf("account %s has a rate limit, which requires Config.Rates", key)
 			}
-			live := newLiveAccount(cfg, key, a)
+			live := running[key]
+			if live == nil {
+				live = newLiveAccount(cfg, key, a)
+			}
 			s.live[key], s.limits[key], s.providers[key] = live, live.Account, live.channel
 		}
 		if err := s.linkBackups(ch, byName); err != nil {
@@ -73,9 +84,31 @@ func (s *accountSet) linkBackups(ch notifier.Channel, byName map[string]Account)
 			return fmt.Errorf("account %s: %w", primary.key, err)
 		}
 		s.primaries[backup] = append(s.primaries[backup], primary)
-		primary.backup = backup
-		primary.SetBackup(a.Failover.To, backup.Account)
-		primary.Failover.Force(a.Failover.Force)
+		if primary.backup == nil {
+			primary.backup = backup
+			primary.SetBackup(a.Failover.To, backup.Account)
+			primary.Failover.Force(a.Failover.Force)
+		}
 	}
 	return nil
+}
+
+// runDispatchers runs a dispatcher for every account, including those that a reload adds, until ctx is done.
+func (e *Engine) runDispatchers(ctx context.Context) {
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	started := map[*liveAccount]bool{}
+	for {
+		for _, a := range e.accounts() {
+			if !started[a] {
+				started[a] = true
+				loops.Go(func() { e.dispatchLoop(ctx, a) })
+			}
+		}
+		select {
+		case <-e.accountsChanged:
+		case <-ctx.Done():
+			return
+		}
+	}
 }

@@ -58,11 +58,13 @@ import (
 
 // Engine sends the deliveries of one process. Create it with New and start it with Run.
 type Engine struct {
-	cfg        Config
-	owner      notifier.Owner
-	log        *slog.Logger
-	asserts    *assertions
-	accountSet atomic.Pointer[accountSet]
+	cfg     Config
+	owner   notifier.Owner
+	log     *slog.Logger
+	asserts *assertions
+	// A reload replaces accountSet before rules, and signals accountsChanged.
+	accountSet      atomic.Pointer[accountSet]
+	accountsChanged chan struct{}
 	// rules holds the policies and templates for new requests. Load it once per operation,
 	// because a reload may replace it at any time. reloadMu serializes reloads.
 	rules    atomic.Pointer[request.Rules]
@@ -128,12 +130,12 @@ const (
 // New returns an engine. It starts no goroutines.
 func New(cfg Config) (*Engine, error) {
 	cfg.setDefaults()
-	accounts, err := newAccountSet(&cfg, cfg.Accounts)
+	accounts, err := newAccountSet(&cfg, nil, cfg.Accounts)
 	if err != nil {
 		return nil, err
 	}
-	rules := extractRequestRules(&cfg)
-	e := &Engine{cfg: cfg, owner: notifier.Owner(rand.Text()[:ownerLength]), log: cfg.Log}
+	rules := extractRequestRules(&cfg, accounts)
+	e := &Engine{cfg: cfg, owner: notifier.Owner(rand.Text()[:ownerLength]), log: cfg.Log, accountsChanged: make(chan struct{}, 1)}
 	e.accountSet.Store(accounts)
 	e.callCtx, e.cancelCalls = context.WithCancel(context.Background())
 	if err := e.initServices(); err != nil {
@@ -142,9 +144,10 @@ func New(cfg Config) (*Engine, error) {
 	if err := e.stats.Register(cfg.Registerer, stats.NewBacklogCollector(e.admin, e.ledger), degradedCollector{e}, accountCollector{e}, e.pauses, e.coord); err != nil {
 		return nil, err
 	}
-	if err := e.setRules(rules); err != nil {
+	if err := e.suppressions.CheckLinks(rules); err != nil {
 		return nil, err
 	}
+	e.setRules(rules)
 	e.initBatchers()
 	e.budget, e.urgentBudget = newRenderBudget(), newRenderBudget()
 	return e, nil
@@ -263,7 +266,7 @@ func (e *Engine) Run(ctx context.Context) error {
 		return fmt.Errorf("recover the ledger: %w", err)
 	}
 	if !e.updateFailovers(ctx) {
-		e.log.Warn(`account failover is disabled until the upgrade is finished; upgrade all nodes, then run "notifier migrate -finish"`)
+		e.log.Warn(failoverDisabled)
 	}
 	var loops, pauses sync.WaitGroup
 	// Pauses also apply while draining, so keep refreshing them until the last call ends.
@@ -281,9 +284,7 @@ func (e *Engine) Run(ctx context.Context) error {
 	} {
 		loops.Go(func() { run(ctx) })
 	}
-	for _, a := range e.accounts() {
-		loops.Go(func() { e.dispatchLoop(ctx, a) })
-	}
+	loops.Go(func() { e.runDispatchers(ctx) })
 	e.started.Store(true)
 	<-ctx.Done()
 	e.accepting.Lock()

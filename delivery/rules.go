@@ -3,6 +3,7 @@ package delivery
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -15,19 +16,22 @@ import (
 
 // extractRequestRules moves the settings for validating and rendering requests out of cfg. Clearing
 // them in cfg ensures that no code reads outdated values after a reload.
-func extractRequestRules(cfg *Config) *request.Rules {
-	accounts := make(map[notifier.Channel]map[string]channels.Channel, len(cfg.Accounts))
-	access := map[notifier.Channel]request.AccountAccess{}
-	for ch, byName := range cfg.Accounts {
-		accounts[ch] = make(map[string]channels.Channel, len(byName))
-		for name, a := range byName {
-			accounts[ch][name] = a.Channel
-		}
-		access[ch] = newAccountAccess(byName)
-	}
-	rules := &request.Rules{Policies: cfg.Policies, Templates: cfg.Templates, Kinds: cfg.Kinds, Accounts: accounts, Access: access, PublicURL: cfg.PublicURL}
+func extractRequestRules(cfg *Config, accounts *accountSet) *request.Rules {
+	rules := &request.Rules{Policies: cfg.Policies, Templates: cfg.Templates, Kinds: cfg.Kinds, PublicURL: cfg.PublicURL}
+	setAccountRules(rules, accounts, cfg.Accounts)
 	cfg.Policies, cfg.Templates, cfg.Kinds, cfg.Accounts, cfg.PublicURL = nil, nil, nil, nil, ""
 	return rules
+}
+
+// setAccountRules replaces the accounts of rules, and the tenants' access to them.
+func setAccountRules(rules *request.Rules, accounts *accountSet, configured map[notifier.Channel]map[string]Account) {
+	rules.Accounts, rules.Access = map[notifier.Channel]map[string]channels.Channel{}, map[notifier.Channel]request.AccountAccess{}
+	for ch, byName := range configured {
+		rules.Accounts[ch], rules.Access[ch] = make(map[string]channels.Channel, len(byName)), newAccountAccess(byName)
+		for name := range byName {
+			rules.Accounts[ch][name] = accounts.providers[account.Key{Channel: ch, Name: name}]
+		}
+	}
 }
 
 func newAccountAccess(accounts map[string]Account) request.AccountAccess {
@@ -47,33 +51,76 @@ func (e *Engine) Policies() *policy.Set { return e.rules.Load().Policies }
 func (e *Engine) Adopt(ctx context.Context, policies *policy.Set, templates *templates.Set) error {
 	e.reloadMu.Lock()
 	defer e.reloadMu.Unlock()
+	rules, err := e.prepareRules(ctx, policies, templates)
+	if err == nil {
+		e.setRules(rules)
+	}
+	return err
+}
+
+// PrepareReload is like [Engine.Adopt], but also adds accounts, and changes nothing until commit is called. accounts
+// must include every running account with its backup. Of those, only Tenants and Failover.Force are applied. No other
+// reload may start before commit returns.
+func PrepareReload(ctx context.Context, e *Engine, policies *policy.Set, templates *templates.Set, accounts map[notifier.Channel]map[string]Account) (commit func(), err error) {
+	running := e.accounts()
+	next, err := newAccountSet(&e.cfg, running, accounts)
+	if err != nil {
+		return nil, err
+	}
+	allowsFailover := sync.OnceValues(func() (bool, error) { return e.ledger.AllowsFailover(ctx) })
+	for key, a := range next.live {
+		if running[key] == nil && a.backup != nil {
+			// The poll would enable it too late for a forced failover.
+			allowed, err := allowsFailover()
+			if err != nil {
+				return nil, fmt.Errorf("enable the failover of account %s: %w", key, err)
+			}
+			if a.Failover.Enable(allowed); !allowed {
+				a.log.Warn(failoverDisabled)
+			}
+		}
+	}
+	rules, err := e.prepareRules(ctx, policies, templates)
+	if err != nil {
+		return nil, err
+	}
+	setAccountRules(rules, next, accounts)
+	return func() {
+		e.accountSet.Store(next)
+		select {
+		case e.accountsChanged <- struct{}{}:
+		default:
+		}
+		for key, a := range next.live {
+			e.ForceFailover(key.Channel, key.Name, accounts[key.Channel][key.Name].Failover.Force)
+			if running[key] == nil {
+				a.log.Info("account added")
+			}
+		}
+		e.setRules(rules)
+	}, nil
+}
+
+const failoverDisabled = `account failover is disabled until the upgrade is finished; upgrade all nodes, then run "notifier migrate -finish"`
+
+// prepareRules returns the active rules with other policies and templates, after checking that the unsubscribe link
+// settings they need are configured.
+func (e *Engine) prepareRules(ctx context.Context, policies *policy.Set, templates *templates.Set) (*request.Rules, error) {
 	rules := *e.rules.Load()
 	rules.Policies, rules.Templates = policies, templates
 	if window := coord.LongestCapWindow(policies); e.cfg.SoleOwner && window > e.monitor.Retention.CapWindow() {
 		// The new policies have a longer frequency cap window than the in-memory counts cover, so
 		// load the older sends from the ledger.
 		if err := e.monitor.LoadCaps(ctx, window); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return e.setRules(&rules)
+	return &rules, e.suppressions.CheckLinks(&rules)
 }
 
-// setRules activates the policies and templates in rules, after checking that the accounts and
-// unsubscribe link settings they need are configured.
-func (e *Engine) setRules(rules *request.Rules) error {
-	for ch, byName := range rules.Accounts {
-		for name := range byName {
-			if key := (account.Key{Channel: ch, Name: name}); e.accounts()[key] == nil {
-				return fmt.Errorf("account %s was not configured at startup", key)
-			}
-		}
-	}
-	if err := e.suppressions.CheckLinks(rules); err != nil {
-		return err
-	}
+// setRules activates rules for new requests.
+func (e *Engine) setRules(rules *request.Rules) {
 	e.stats.InitSeries(rules)
 	e.monitor.Retention.Extend(rules.Policies)
 	e.rules.Store(rules)
-	return nil
 }

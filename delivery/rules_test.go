@@ -7,7 +7,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
-	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -25,7 +24,8 @@ func loadPolicy(t *testing.T, name, body string) *policy.Set {
 func TestAdopt(t *testing.T) {
 	t.Parallel()
 	const body = "order: send_first\nexpires_after: 1h\nchannels: [{channel: email}]\ntombstone: "
-	e, err := New(Config{Policies: loadPolicy(t, "first", body+"20m\n")})
+	e, err := New(Config{Policies: loadPolicy(t, "first", body+"20m\n"), PublicURL: "https://notify.example.com",
+		Accounts: map[notifier.Channel]map[string]Account{notifier.ChannelEmail: {"main": {}}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,19 +36,23 @@ func TestAdopt(t *testing.T) {
 		}
 	}
 	want("first", "second", "20m0s")
-	if err := e.setRules(&request.Rules{Policies: loadPolicy(t, "second", body+"30m\n")}); err != nil {
+	if err := e.Adopt(t.Context(), loadPolicy(t, "second", body+"30m\n"), nil); err != nil {
 		t.Fatal(err)
 	}
 	want("second", "first", "30m0s")
 	// This engine has no secret for unsubscribe links.
-	err = e.setRules(&request.Rules{Policies: loadPolicy(t, "third", body+"40m\nunsubscribe: true\n"), PublicURL: "https://notify.example.com"})
+	err = e.Adopt(t.Context(), loadPolicy(t, "third", body+"40m\nunsubscribe: true\n"), nil)
 	if err == nil || !strings.Contains(err.Error(), "third") {
 		t.Errorf("got %v, want an error that names the type", err)
 	}
-	err = e.setRules(&request.Rules{Policies: loadPolicy(t, "fourth", body+"50m\n"),
-		Accounts: map[notifier.Channel]map[string]channels.Channel{notifier.ChannelEmail: {"main": nil}}})
-	if err == nil || !strings.Contains(err.Error(), "email.main") {
-		t.Errorf("got %v, want an error that names the account", err)
+	for change, accounts := range map[string]map[string]Account{
+		"a removal":    {"other": {}},
+		"a new backup": {"main": {Failover: channels.FailoverConfig{To: "other"}}, "other": {}},
+	} {
+		_, err = PrepareReload(t.Context(), e, loadPolicy(t, "fourth", body+"50m\n"), nil, map[notifier.Channel]map[string]Account{notifier.ChannelEmail: accounts})
+		if err == nil || !strings.Contains(err.Error(), "email.main") || len(e.accounts()) != 1 {
+			t.Errorf("%s: got %v and %d accounts, want an error that names the account, and no change", change, err, len(e.accounts()))
+		}
 	}
 	want("second", "third", "30m0s")
 	// The tombstone retention period does not shrink, because accepted deliveries keep their original settings.

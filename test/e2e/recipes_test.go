@@ -17,7 +17,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
@@ -158,44 +157,6 @@ func TestRecipes_MoveAReminder(t *testing.T) {
 		t.Errorf("version 1: got %+v, want a pending delivery with the reason stale", n)
 	}
 	receiver.wantLog(t, `"11:00"`)
-}
-
-func TestRecipes_TenantAccount(t *testing.T) {
-	t.Parallel()
-	_, config, _ := strings.Cut(readRecipeText(t, "Give a tenant its own email account"), "```yaml\n")
-	config, _, _ = strings.Cut(config, "```")
-	config += "api_keys:\n"
-	providers := map[string]*simulate.Server{}
-	var env []string
-	for tenant, variable := range map[string]string{"acme": "ACME_SMTP_URL", "other": "SMTP_URL"} {
-		sim := startProviders(t)
-		providers[tenant] = sim
-		env = append(env, fmt.Sprintf("%s=smtp://%s:%s@%s", variable, sim.Files().SMTPUser, sim.Files().SMTPPassword, sim.SMTPAddr()))
-		config = strings.Replace(config, `"${`+variable+`}"`, fmt.Sprintf(`"${%s}", ca_file: %q`, variable, sim.CAFile()), 1)
-		config += fmt.Sprintf("  - {name: %s, tenant: %[1]s, scopes: [send], sha256: %s}\n", tenant, testkit.HashKey(tenant))
-	}
-	s := newServerWithFiles(t, map[string]string{
-		configName:                     config,
-		"policies/welcome.yaml":        "order: claim_first\nchannels: [{channel: email}]",
-		"templates/welcome/email.yaml": "subject: Welcome\ntext: Hello",
-	}, env...)
-	s.start()
-	for tenant := range providers {
-		body := `{"type": "welcome", "key": "1", "recipient": "u_42", "to": {"email": [{"address": "` + tenant + `@example.com"}]}}`
-		res, err := clientWithKey(tenant).Post(s.url()+"/v1/notifications", "application/json", strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if res.Body.Close(); res.StatusCode != http.StatusAccepted {
-			t.Fatalf("%s: got %s", tenant, res.Status)
-		}
-	}
-	testkit.Eventually(t, "both emails have arrived", func() bool { return len(providers["acme"].Inbox())+len(providers["other"].Inbox()) >= 2 })
-	for tenant, sim := range providers {
-		if got := sim.Inbox(); len(got) != 1 || got[0].Address != tenant+"@example.com" {
-			t.Errorf("the provider of %s: got %+v, want only that tenant's email", tenant, got)
-		}
-	}
 }
 
 func TestRecipes_Debounce(t *testing.T) {

@@ -142,13 +142,13 @@ func TestReload_RejectsErrors(t *testing.T) {
 	}{
 		{"in a policy and a template", map[string]string{"policies/fresh.yaml": "order: both\n" + freshPolicy[strings.Index(freshPolicy, "expires"):], template: "\nbodi: 1\n"},
 			[]string{"policies/fresh.yaml:1", template + ":2"}},
-		{"an account that takes a restart", map[string]string{"policies/fresh.yaml": strings.Replace(freshPolicy, "{channel: webhook}", "{channel: webhook, account: second}", 1), template: "body: {}\n"},
-			[]string{"policies/fresh.yaml:3", "a restart is required to apply the changes to channels.webhook.second"}},
+		{"a renamed account, which takes a restart", map[string]string{"policies/fresh.yaml": strings.Replace(freshPolicy, "{channel: webhook}", "{channel: webhook, account: second}", 1), template: "body: {}\n"},
+			[]string{"policies/fresh.yaml:3", "a restart is required to apply the changes to channels.webhook.out, channels.webhook.second"}},
 		{"a configuration without accounts", map[string]string{configName: "channels: {}\n"}, []string{"policies/note.yaml:"}},
 	} {
-		if strings.Contains(row.name, "account") {
-			s.replaceInFile(t, "policies/note.yaml", "channel: webhook", "channel: webhook, account: out")
-			s.replaceInFile(t, configName, "  webhook:\n", "  webhook:\n    second: {secrets: {default: [whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwTESTTESTTEST]}, allow_private: true}\n")
+		if strings.Contains(row.name, "renamed") {
+			s.replaceInFile(t, "policies/note.yaml", "channel: webhook", "channel: webhook, account: second")
+			s.replaceInFile(t, configName, " out:", " second:")
 		}
 		testkit.WriteFiles(t, s.dir, row.files)
 		log := s.reload(t)

@@ -57,18 +57,10 @@ func NewLookups(r *Receipts, schedule Schedule, owner notifier.Owner) *Lookups {
 	return &Lookups{receipts: r, ledger: r.ledger, providers: r.providers, schedule: schedule, owner: owner, stats: r.stats, log: r.log}
 }
 
-// Run looks up deliveries that ended as unknown, until ctx is done. It returns at once if no
+// Run looks up deliveries that ended as unknown, until ctx is done. It is idle while no
 // provider supports lookups. A crash loses nothing, because the ledger lists the deliveries
 // that have no lookup result yet.
 func (s *Lookups) Run(ctx context.Context) {
-	supported := false
-	for _, ch := range s.providers() {
-		_, ok := ch.(channels.Looker)
-		supported = supported || ok
-	}
-	if !supported {
-		return
-	}
 	progress := lookupScan{misses: map[notifier.DeliveryID]int{}, seen: map[notifier.DeliveryID]bool{}}
 	tick := time.NewTicker(s.schedule.Interval)
 	defer tick.Stop()
@@ -99,6 +91,14 @@ type lookupScan struct {
 }
 
 func (s *Lookups) lookUpBatch(ctx context.Context, progress *lookupScan) error {
+	supported := false
+	for _, ch := range s.providers() {
+		_, ok := ch.(channels.Looker)
+		supported = supported || ok
+	}
+	if !supported {
+		return nil
+	}
 	batch, err := store.Query(ctx, func(ctx context.Context) ([]notifier.Unsettled, error) {
 		return s.ledger.Unsettled(ctx, clock.Later(progress.cursor, s.ledger.Clock.Now().Add(-maxLookupAge)), lookupBatch)
 	})

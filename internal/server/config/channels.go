@@ -18,7 +18,7 @@ import (
 )
 
 // Channels holds each channel's accounts by name. A new channel needs a field here and a line in
-// both All and withReloaded.
+// both All and merge.
 type Channels struct {
 	APNs    map[string]apns.Config    `yaml:"apns"`
 	FCM     map[string]fcm.Config     `yaml:"fcm"`
@@ -108,30 +108,47 @@ func keyFile(c any) string {
 	return ""
 }
 
-// withReloaded returns the accounts of c with their settings from next. The engine fixes the set
-// of accounts, their limits and their tenants at startup, so those are kept.
+// withReloaded returns the accounts after a reload: those of c with their settings from next, and next's new ones.
+// The engine cannot remove an account or change its limits or backup, so those are kept. If that conflicts with a
+// channel's new accounts or tenants, they wait for the restart too.
 func (c *Channels) withReloaded(next *Channels) Channels {
+	merged, held := c.merge(next, nil), map[notifier.Channel]bool{}
+	running, written := c.All(), next.All()
+	for i, ch := range merged.All() {
+		held[ch.Kind.Channel()] = !ch.isConsistent(running[i], written[i])
+	}
+	return c.merge(next, held)
+}
+
+// merge combines c and next. The held channels keep their set of accounts and their tenants.
+func (c *Channels) merge(next *Channels, held map[notifier.Channel]bool) Channels {
 	return Channels{
-		APNs:    updateAccounts(c.APNs, next.APNs, func(a *apns.Config) *channels.AccountConfig { return &a.AccountConfig }),
-		FCM:     updateAccounts(c.FCM, next.FCM, func(a *fcm.Config) *channels.AccountConfig { return &a.AccountConfig }),
-		WebPush: updateAccounts(c.WebPush, next.WebPush, func(a *webpush.Config) *channels.AccountConfig { return &a.AccountConfig }),
-		Email:   updateAccounts(c.Email, next.Email, func(a *email.Config) *channels.AccountConfig { return &a.AccountConfig }),
-		SMS:     updateAccounts(c.SMS, next.SMS, func(a *sms.Config) *channels.AccountConfig { return &a.AccountConfig }),
-		Webhook: updateAccounts(c.Webhook, next.Webhook, func(a *webhook.Config) *channels.AccountConfig { return &a.AccountConfig }),
+		APNs:    mergeAccounts(c.APNs, next.APNs, held[notifier.ChannelAPNs], func(a *apns.Config) *channels.AccountConfig { return &a.AccountConfig }),
+		FCM:     mergeAccounts(c.FCM, next.FCM, held[notifier.ChannelFCM], func(a *fcm.Config) *channels.AccountConfig { return &a.AccountConfig }),
+		WebPush: mergeAccounts(c.WebPush, next.WebPush, held[notifier.ChannelWebPush], func(a *webpush.Config) *channels.AccountConfig { return &a.AccountConfig }),
+		Email:   mergeAccounts(c.Email, next.Email, held[notifier.ChannelEmail], func(a *email.Config) *channels.AccountConfig { return &a.AccountConfig }),
+		SMS:     mergeAccounts(c.SMS, next.SMS, held[notifier.ChannelSMS], func(a *sms.Config) *channels.AccountConfig { return &a.AccountConfig }),
+		Webhook: mergeAccounts(c.Webhook, next.Webhook, held[notifier.ChannelWebhook], func(a *webhook.Config) *channels.AccountConfig { return &a.AccountConfig }),
 	}
 }
 
-func updateAccounts[C any](running, next map[string]C, common func(*C) *channels.AccountConfig) map[string]C {
-	updated := maps.Clone(running)
-	for name, old := range running {
-		if a, ok := next[name]; ok {
+func mergeAccounts[C any](running, next map[string]C, held bool, common func(*C) *channels.AccountConfig) map[string]C {
+	merged := map[string]C{}
+	maps.Copy(merged, running)
+	for name, a := range next {
+		if old, ok := running[name]; ok {
 			to, from := common(&a), common(&old)
 			to.MaxInFlight, to.MaxPerSecond, to.RetryBudget, to.Breaker = from.MaxInFlight, from.MaxPerSecond, from.RetryBudget, from.Breaker
-			to.Tenants = from.Tenants
-			updated[name] = a
+			to.Failover = reloadedFailover(from.Failover, to.Failover)
+			if held {
+				to.Tenants = from.Tenants
+			}
+		} else if held {
+			continue
 		}
+		merged[name] = a
 	}
-	return updated
+	return merged
 }
 
 func newChannel[C interface{ Validate() []*channels.FieldError }, S channels.Channel](

@@ -1,6 +1,8 @@
 package config
 
 import (
+	"slices"
+
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/request"
@@ -44,16 +46,20 @@ func (c *checker) checkFailovers() {
 	}
 }
 
-// keepBackups restores the backups of the running accounts, which the engine fixes at startup.
-func (c *Channels) keepBackups(running *Channels) {
-	for name, a := range c.Email {
-		a.Failover = reloadedFailover(running.Email[name].Failover, a.Failover)
-		c.Email[name] = a
+// isConsistent reports whether c, a mix of the running accounts and those in the file, has valid backups and gives
+// every tenant the default account that it has in one of the two.
+func (c Channel) isConsistent(running, written Channel) bool {
+	access, backupOf := c.access(), c.backups()
+	for name, backup := range backupOf {
+		if backup != "" && (backupOf[backup] != "" || access.CheckBackup(name) != nil) {
+			return false
+		}
 	}
-	for name, a := range c.SMS {
-		a.Failover = reloadedFailover(running.SMS[name].Failover, a.Failover)
-		c.SMS[name] = a
-	}
+	before, wanted := running.access(), written.access()
+	return !slices.ContainsFunc(slices.Concat([]string{""}, before.Owners(), wanted.Owners()), func(tenant string) bool {
+		names := access.Candidates(tenant)
+		return !slices.Equal(names, before.Candidates(tenant)) && !slices.Equal(names, wanted.Candidates(tenant))
+	})
 }
 
 // reloadedFailover applies force only if next names the running backup, so that a reload never

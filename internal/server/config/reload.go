@@ -58,7 +58,6 @@ func (f *File) withReloaded(next *File) *File {
 	u.APIKeys, u.PoliciesDir, u.TemplatesDir, u.Only = next.APIKeys, next.PoliciesDir, next.TemplatesDir, next.Only
 	u.keepRestrictions(f)
 	u.Channels = f.Channels.withReloaded(&next.Channels)
-	u.Channels.keepBackups(&f.Channels)
 	u.Channels.setReceiptURLs(f.PublicURL)
 	if f.TLS.CertFile != "" && next.TLS.CertFile != "" {
 		u.TLS = next.TLS

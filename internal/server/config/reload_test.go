@@ -37,7 +37,8 @@ func TestReload(t *testing.T) {
 		"an event feed":                  {open + aKey + anAccount + "tenants: {shop: {events: {}}}\n", note, []string{"tenants.shop"}, 1, ""},
 		"last key removed":               {open + anAccount, note, nil, 0, ""},
 		"last key and address removed":   {anAccount, note, []string{"listen.http"}, 0, ""},
-		"a new account":                  {open + aKey + anAccount + aSecond, "order: claim_first\nchannels: [{channel: webhook, account: second}]\n", []string{"channels.webhook.second"}, 1, `unknown account "second"`},
+		"a new account":                  {open + aKey + anAccount + aSecond, "order: claim_first\nchannels: [{channel: webhook, account: second}]\n", nil, 1, ""},
+		"a renamed account":              {open + aKey + strings.Replace(anAccount, "out:", "second:", 1), "order: claim_first\nchannels: [{channel: webhook, account: second}]\n", []string{"channels.webhook.out", "channels.webhook.second"}, 1, `unknown account "second"`},
 		"a new public URL":               {open + aKey + "public_url: https://notify.example.com\n" + anAccount, note, []string{"public_url"}, 1, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -100,15 +101,20 @@ func TestReload_NewTenant(t *testing.T) {
 	account := func(name, more string) string {
 		return "    " + name + ": {smtp: 'smtp://127.0.0.1:25', from: a@example.com, " + more + "}\n"
 	}
+	backedUp := "channels:\n  email:\n" + account("main", "failover: {to: spare}") + account("spare", "")
 	for name, row := range map[string]struct{ before, after, pending string }{
-		"only a key":                    {main, newKey("acme") + main, ""},
-		"an account":                    {main, newKey("acme") + main + account("own", "tenants: [acme]"), "channels.email.own"},
-		"a place in an account":         {main + account("own", "tenants: [shop]"), newKey("acme") + main + account("own", "tenants: [shop, acme]"), "channels.email.own.tenants"},
-		"a rate limit":                  {main, newKey("acme") + main + "tenants: {acme: {max_per_second: 5}}\n", "tenants.acme"},
-		"an event feed":                 {main + "tenants: {acme: {max_per_second: 5}}\n", newKey("acme") + main + "tenants: {acme: {max_per_second: 5, events: {}}}\n", "tenants.acme.events"},
-		"another tenant's settings":     {main, newKey("acme") + main + "tenants: {acme2: {max_per_second: 5}}\n", ""},
-		"another tenant's removal":      {main + account("own", "tenants: [shop]"), newKey("acme") + main, ""},
-		"a known tenant's key rotation": {main, newKey("shop") + main + "tenants: {shop: {max_per_second: 5}}\n", ""},
+		"only a key":                     {main, newKey("acme") + main, ""},
+		"an account":                     {main, newKey("acme") + main + account("own", "tenants: [acme]"), ""},
+		"a place in an account":          {main + account("own", "tenants: [shop]"), newKey("acme") + main + account("own", "tenants: [shop, acme]"), ""},
+		"an account beside a removal":    {main + account("old", "tenants: [shop]"), newKey("acme") + main + account("own", "tenants: [acme]"), ""},
+		"a removed account's successor":  {main + account("old", "tenants: [acme]"), newKey("acme") + main + account("own", "tenants: [acme]"), "channels.email.old, channels.email.own"},
+		"an account beside a new backup": {main, newKey("acme") + backedUp + account("own", "tenants: [acme]"), "channels.email.main.failover.to, channels.email.own, channels.email.spare"},
+		"a backup that keeps its backup": {backedUp, newKey("acme") + main + account("own", "tenants: [acme], failover: {to: main}"), "channels.email.main.failover.to, channels.email.own, channels.email.spare"},
+		"a rate limit":                   {main, newKey("acme") + main + "tenants: {acme: {max_per_second: 5}}\n", "tenants.acme"},
+		"an event feed":                  {main + "tenants: {acme: {max_per_second: 5}}\n", newKey("acme") + main + "tenants: {acme: {max_per_second: 5, events: {}}}\n", "tenants.acme.events"},
+		"another tenant's settings":      {main, newKey("acme") + main + "tenants: {acme2: {max_per_second: 5}}\n", ""},
+		"another tenant's removal":       {main + account("own", "tenants: [shop]"), newKey("acme") + main, ""},
+		"a known tenant's key rotation":  {main, newKey("shop") + main + "tenants: {shop: {max_per_second: 5}}\n", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

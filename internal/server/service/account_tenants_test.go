@@ -149,12 +149,20 @@ func TestTenants_AccountsAreIsolated(t *testing.T) {
 		}
 	}
 
-	// A failover moves only the tenant's own emails, and a reload does not lift the restriction.
-	n.reload(settings(true, "tenants: [acme, other]"), "channels.email.acme_mail.tenants", "channels.email.acme_spare.tenants")
+	// A failover moves only the tenant's own emails.
+	n.reload(settings(true, "tenants: [acme]"))
 	ways["HTTP"]("acme", "failover", "")
 	ways["HTTP"]("other", "failover", "")
 	want[0], want[2] = want[0]+1, 1
 	check("after a failover")
+
+	// A reload moves a tenant to the account and back.
+	n.reload(settings(false, "tenants: [acme, other]"))
+	ways["HTTP"]("other", "admitted", "")
+	n.reload(settings(false, "tenants: [acme]"))
+	ways["HTTP"]("other", "excluded", "")
+	want[0], want[1] = want[0]+1, want[1]+1
+	check("after a change of tenants")
 }
 
 // A redrive is a new send, so it cannot use an account that was restricted after the original was accepted.

@@ -17,7 +17,6 @@ type accounts map[string]*openAccount
 type openAccount struct {
 	channel rotation.Channel
 	version config.Digest
-	secret  []byte // see openChannel
 }
 
 // openChannel opens an account. A channel that signs its callback URLs gets the ledger's secret, which is the
@@ -30,52 +29,38 @@ func openChannel(a config.Account, secret []byte) (channels.Channel, error) {
 	return ch, err
 }
 
-func fullAccountName(ch config.Channel, name string) string {
-	return string(ch.Kind.Channel()) + "." + name
-}
-
-// openAll opens every configured account and adds it to all. It returns the accounts with their limits, for the
-// engine.
-func (all accounts) openAll(c *config.Settings, secret []byte) (map[notifier.Channel]map[string]delivery.Account, error) {
+// prepare opens the accounts that are new or whose settings or key files have changed. The others keep their
+// connections and access tokens. It returns every account with its limits, for the engine, and a function that
+// activates the changes. A channel connects on first use, so it needs no cleanup if commit is never called.
+func (all accounts) prepare(c *config.Settings, secret []byte, log *slog.Logger) (_ map[notifier.Channel]map[string]delivery.Account, commit func(), err error) {
 	byChannel := map[notifier.Channel]map[string]delivery.Account{}
+	var changes commits
 	for _, of := range c.Channels.All() {
 		byName := map[string]delivery.Account{}
 		for name, a := range of.Accounts {
-			ch, err := openChannel(a, secret)
-			if err != nil {
-				return nil, fmt.Errorf("open account %s: %w", fullAccountName(of, name), err)
+			fullName := string(of.Kind.Channel()) + "." + name
+			current, version := all[fullName], c.AccountVersion(a)
+			if current == nil || current.version != version {
+				ch, err := openChannel(a, secret)
+				if err != nil {
+					return nil, nil, fmt.Errorf("open account %s: %w", fullName, err)
+				}
+				if current == nil {
+					current = &openAccount{channel: rotation.Wrap(ch), version: version}
+					changes = append(changes, func() { all[fullName] = current })
+				} else {
+					changes = append(changes, func() {
+						current.channel.Replace(ch)
+						current.version = version
+						log.Info("account updated", "channel", string(of.Kind.Channel()), "account", name)
+					})
+				}
 			}
-			opened := &openAccount{channel: rotation.Wrap(ch), version: c.AccountVersion(a), secret: secret}
-			all[fullAccountName(of, name)], byName[name] = opened, withLimits(opened.channel, a.Common)
+			byName[name] = withLimits(current.channel, a.Common)
 		}
 		byChannel[of.Kind.Channel()] = byName
 	}
-	return byChannel, nil
-}
-
-// prepareReload reopens the accounts whose settings or key files have changed, and returns a function
-// that activates them. The others keep their connections and access tokens. A channel connects on
-// first use, so it needs no cleanup if commit is never called.
-func (all accounts) prepareReload(c *config.Settings, log *slog.Logger) (commit func(), err error) {
-	var changes commits
-	for _, of := range c.Channels.All() {
-		for name, a := range of.Accounts {
-			current, version := all[fullAccountName(of, name)], c.AccountVersion(a)
-			if current == nil || current.version == version {
-				continue
-			}
-			ch, err := openChannel(a, current.secret)
-			if err != nil {
-				return nil, fmt.Errorf("open account %s: %w", fullAccountName(of, name), err)
-			}
-			changes = append(changes, func() {
-				current.channel.Replace(ch)
-				current.version = version
-				log.Info("account updated", "channel", string(of.Kind.Channel()), "account", name)
-			})
-		}
-	}
-	return changes.apply, nil
+	return byChannel, changes.apply, nil
 }
 
 func (all accounts) close() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/server/config"
 )
 
@@ -22,7 +23,7 @@ func (s *Service) Reload(ctx context.Context, p *config.Project) error {
 	if err := s.checkAllowlist(ctx, p.Allowlist); err != nil {
 		return err
 	}
-	accounts, err := s.accounts.prepareReload(p.Settings, s.log)
+	accounts, credentials, err := s.accounts.prepare(p.Settings, s.stores.ledger.LinkSecret(), s.log)
 	if err != nil {
 		return err
 	}
@@ -34,18 +35,14 @@ func (s *Service) Reload(ctx context.Context, p *config.Project) error {
 	if err != nil {
 		return err
 	}
-	// Adopt takes effect at once, so it must be the last step that can fail.
-	if err := s.engine.Adopt(ctx, p.Policies, p.Templates); err != nil {
-		return fmt.Errorf("apply policies: %w", err)
+	rules, err := delivery.PrepareReload(ctx, s.engine, p.Policies, p.Templates, accounts)
+	if err != nil {
+		return fmt.Errorf("apply policies and accounts: %w", err)
 	}
-	// Set the allowlist first, in case the same reload switches to a real provider.
+	// Set the allowlist first, in case the same reload switches to a real provider. The API keys come last, so that a
+	// new tenant finds its accounts.
 	s.setAllowlist(p.Settings)
-	commits{accounts, webhooks, certificates}.apply()
-	for _, of := range p.Channels.All() {
-		for name, a := range of.Accounts {
-			s.engine.ForceFailover(of.Kind.Channel(), name, a.Common.Failover.Force)
-		}
-	}
+	commits{credentials, rules, webhooks, certificates}.apply()
 	s.listeners.ring.Replace(p.APIKeys)
 	if s.listeners.ring.RejectsAll() {
 		s.log.Warn("last API key removed: all callers are rejected until you add a key and reload; restarting without api_keys disables authentication on loopback")

@@ -76,10 +76,11 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 		return nil, err
 	}
 
-	accounts, err := s.accounts.openAll(p.Settings, s.stores.ledger.LinkSecret())
+	accounts, keepAccounts, err := s.accounts.prepare(p.Settings, s.stores.ledger.LinkSecret(), s.log)
 	if err != nil {
 		return nil, err
 	}
+	keepAccounts()
 
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))

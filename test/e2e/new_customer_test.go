@@ -1,0 +1,50 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+// The recipe in docs/authentication.md adds a customer to a running server.
+func TestRecipes_AddCustomer(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile(repoPath("docs", "authentication.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, recipe, _ := strings.Cut(string(page), "## Add a customer")
+	_, edited, _ := strings.Cut(recipe, "```yaml\n")
+	edited, _, _ = strings.Cut(edited, "```")
+	shared, own := startProviders(t), startProviders(t)
+	edited = strings.NewReplacer(`main.url"`, fmt.Sprintf(`main.url", ca_file: %q`, shared.CAFile()),
+		`acme.url"`, fmt.Sprintf(`acme.url", ca_file: %q`, own.CAFile())).Replace(edited)
+	const url = "smtp://%s:%s@%s\n"
+	s := newServerWithFiles(t, map[string]string{
+		configName:                     regexp.MustCompile(`(?m)^api_keys:\n|^.*acme.*\n`).ReplaceAllString(edited, ""),
+		"secrets/main.url":             fmt.Sprintf(url, shared.Files().SMTPUser, shared.Files().SMTPPassword, shared.SMTPAddr()),
+		"secrets/acme.url":             fmt.Sprintf(url, own.Files().SMTPUser, own.Files().SMTPPassword, own.SMTPAddr()),
+		"policies/welcome.yaml":        "order: claim_first\nchannels: [{channel: email}]",
+		"templates/welcome/email.yaml": "subject: Welcome\ntext: Hello",
+	})
+	s.start()
+
+	commands := regexp.MustCompile(`(?m)^.*?notifier ((?:keys|send) .*)$`).FindAllStringSubmatch(recipe, 2)
+	printed := newCLI(t, map[string]string{listenVariable: "127.0.0.1:0"}).mustRun(append(strings.Fields(commands[0][1]), "-config", filepath.Join(s.dir, configName))...)
+	key := regexp.MustCompile(`ntk_\w+`).FindString(printed)
+	s.replaceInFile(t, configName, "channels:", "api_keys:\n"+regexp.MustCompile(`(?m)^ +- \{name: acme.*\n`).FindString(printed)+"channels:")
+	s.replaceInFile(t, configName, "    main:", regexp.MustCompile(`(?m)^ +acme:.*\n`).FindString(edited)+"    main:")
+	if log := s.reload(t); !strings.Contains(log, "account added") || strings.Contains(log, "restart") {
+		t.Fatalf("got the log %s, want the account added", log)
+	}
+	newCLI(t, map[string]string{"NOTIFIER_SERVER": s.url(), "NOTIFIER_API_KEY": key}).mustRun(strings.Fields(commands[1][1])...)
+	testkit.Eventually(t, "the email has arrived", func() bool { return len(own.Inbox())+len(shared.Inbox()) > 0 })
+	if got := own.Inbox(); len(got) != 1 || len(shared.Inbox()) > 0 {
+		t.Errorf("the customer's provider got %+v, want the only email", got)
+	}
+}

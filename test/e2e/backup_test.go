@@ -178,7 +178,7 @@ func TestBackup_DamagedFilesAreRejected(t *testing.T) {
 		"one byte":                   {backup[:1], "truncated"},
 		"without its last bytes":     {backup[:len(backup)-3000], "truncated"},
 		"without its last page":      {backup[:len(backup)-page], "truncated"},
-		"with a zeroed page":         {backup[:len(backup)-page] + strings.Repeat("\x00", page), "malformed"},
+		"with zeroed pages":          {backup[:2*page] + strings.Repeat("\x00", 8*page) + backup[10*page:], "malformed"},
 		"a copy without a last byte": {string(unmarked[:len(unmarked)-1]), "truncated"},
 	} {
 		t.Run(name, func(t *testing.T) {

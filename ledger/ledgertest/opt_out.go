@@ -85,7 +85,9 @@ var optOutRows = []row{
 		w.accept(w.intentTo("k", "a"))
 		w.suppress(notifier.Suppression{Tenant: "a-quiet-one", Recipient: "u_1"})
 		w.suppress(notifier.Suppression{Recipient: "u_1"})
-		got, err := store.New(w.l).ListTenants(w.ctx)
+		got, err := w.l.(interface {
+			ListTenants(context.Context) ([]string, error)
+		}).ListTenants(w.ctx)
 		wantEqual(w, "error", err, nil)
 		wantEqual(w, "tenants", got, []string{"a-quiet-one", tenant})
 	})},

@@ -66,18 +66,9 @@ type StoredDeliveries interface {
 	StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error)
 }
 
-// TenantLister is a ledger that can enumerate its tenants.
+// TenantLister is a ledger that can search all of its tenants.
 type TenantLister interface {
-	ListTenants(ctx context.Context) ([]string, error)
 	TenantsSendingTo(ctx context.Context, address string, since time.Time) (addressee.Senders, error)
-}
-
-// ListTenants returns the tenants that have notifications, or nil if the ledger cannot list them.
-func (l *Ledger) ListTenants(ctx context.Context) ([]string, error) {
-	if l.tenantLister != nil {
-		return l.tenantLister.ListTenants(ctx)
-	}
-	return nil, nil
 }
 
 // Unparker is a ledger that supports notifier.Return.Park.

@@ -13,12 +13,15 @@ import (
 type Senders struct {
 	// Tenants have the address in the search index.
 	Tenants []string
-	// Unindexed are the notifications to the address that the index does not cover.
+	// Unindexed are the newest notifications to the address that the index does not cover.
 	Unindexed []notifier.ID
 }
 
 // One query reads up to scanRows deliveries, or one page from each of up to indexSegments segments of the search index.
 const scanRows, indexSegments = 5000, 100
+
+// maxUnindexed limits Senders.Unindexed, because the caller reads each notification to learn its tenant.
+const maxUnindexed = 100
 
 // FindSenders searches for s.Address since s.Since in one pass for all tenants, newest first. It stops after half of the
 // time that ctx has left, so that the caller can still use the result.
@@ -67,5 +70,9 @@ func FindSenders(ctx context.Context, s *notifier.Search, tenants []string, l le
 		in.To = ledger.Lowest(next)
 	}
 	scan(ledger.Range{From: ledger.Lowest(since), To: ledger.Lowest(from)})
+	if len(found.Unindexed) > maxUnindexed && len(tenants) <= maxUnindexed {
+		return Senders{Tenants: tenants}, err
+	}
+	found.Unindexed = found.Unindexed[:min(len(found.Unindexed), maxUnindexed)]
 	return found, err
 }

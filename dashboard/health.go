@@ -29,7 +29,7 @@ var degradations = map[string]degradation{
 	"ledger_config":        {"The Postgres configuration risks lost or duplicate messages", "Fix the faults listed in /readyz and the log.", false},
 	"redis_data_lost":      {"Redis has lost its data", "Find the cause. Do not restore a backup or promote a standby until this clears.", false},
 	"reload_failed":        {"The last reload failed, so this node uses its previous configuration", "Fix the errors in the log and reload again.", false},
-	"log_dropping":         {"This node is dropping log lines, possibly including audit records", "Check the program that reads the log, or its disk.", false},
+	"log_failing":          {"This node cannot write its log, so audit records may be lost", "Check the program that reads the log, or its disk.", false},
 	"certificate_expiring": {"This node's TLS certificate expires within 14 days", "Renew tls.cert_file. /readyz shows the date.", false},
 	"certificate_expired":  {"This node's TLS certificate has expired, so clients and providers' receipts cannot connect", "Renew tls.cert_file. If you have, search the log for \"TLS reload failed\".", true},
 	"paused":               {"A pause is active", "An operator can resume it.", false},

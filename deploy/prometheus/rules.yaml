@@ -349,17 +349,18 @@ groups:
           description: Clients and providers' receipts cannot connect after that. Renew the certificate.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiercertificateexpiring
 
-      - alert: NotifierLogLinesDropped
+      - alert: NotifierLogFailing
         expr: |
           sum by (job, instance, kind) (
             increase(notifier_log_lines_dropped_total[1h]) > 0
               or (max_over_time(notifier_log_lines_dropped_total[1h]) > 0
                 unless count_over_time(notifier_log_lines_dropped_total[1d] offset 1h)))
+            or on (job, instance) min by (job, instance) (min_over_time(notifier_log_failing[5m])) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.job }}: the node {{ $labels.instance }} dropped {{ if eq $labels.kind \"audit\" }}audit records{{ else }}log lines{{ end }} in the last hour"
+          summary: "{{ $labels.job }}: the node {{ $labels.instance }} {{ if eq $labels.kind \"audit\" }}dropped audit records{{ else if $labels.kind }}dropped log lines{{ else }}cannot write its log{{ end }}"
           description: Sending continues. Check the program that reads the log, or its disk.
-          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierloglinesdropped
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierlogfailing
 
       # last_over_time keeps the 12 hours from starting again when the only node is replaced.
       - alert: NotifierPauseForgotten

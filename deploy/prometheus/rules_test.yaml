@@ -816,22 +816,31 @@ tests:
               runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiercertificateexpiring"
       - {eval_time: 30m, alertname: NotifierCertificateExpiring, exp_alerts: []}
 
-  - name: "NotifierLogLinesDropped: one audit record"
+  - name: "NotifierLogFailing: a stalled log, and then a dropped audit record"
     interval: 1m
     input_series:
       - {series: 'up{job="notifier", instance="a"}', values: '1x20'}
       - {series: 'notifier_log_lines_dropped_total{job="notifier", instance="a", kind="audit"}', values: '0x9 1x10'}
+      - {series: 'notifier_log_failing{job="notifier", instance="a"}', values: '0 0 1x18'}
       - {series: 'notifier_log_lines_dropped_total{job="notifier", instance="a", kind="other"}', values: '0x20'}
     alert_rule_test:
-      - {eval_time: 9m, alertname: NotifierLogLinesDropped, exp_alerts: []}
+      - {eval_time: 5m, alertname: NotifierLogFailing, exp_alerts: []}
+      - eval_time: 9m
+        alertname: NotifierLogFailing
+        exp_alerts:
+          - exp_labels: {job: notifier, instance: a, severity: ticket}
+            exp_annotations:
+              summary: "notifier: the node a cannot write its log"
+              description: "Sending continues. Check the program that reads the log, or its disk."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierlogfailing"
       - eval_time: 10m
-        alertname: NotifierLogLinesDropped
+        alertname: NotifierLogFailing
         exp_alerts:
           - exp_labels: {job: notifier, instance: a, kind: audit, severity: ticket}
             exp_annotations:
-              summary: "notifier: the node a dropped audit records in the last hour"
+              summary: "notifier: the node a dropped audit records"
               description: "Sending continues. Check the program that reads the log, or its disk."
-              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierloglinesdropped"
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierlogfailing"
 
   # Receipts reject 60% of code. Those of news reject 2%, and still arrive an hour after its campaign.
   - name: "share1h counts an email once, however many receipts it has"

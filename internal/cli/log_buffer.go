@@ -16,6 +16,8 @@ const (
 	logBufferBytes = 4 << 20
 	// logWriteWait is how long a caller waits for its line to be written.
 	logWriteWait = 10 * time.Millisecond
+	// logStallAfter is how long a write may block before the log is reported as failing.
+	logStallAfter = 10 * time.Second
 	// logFlushWait is how long an exiting process waits for the buffered lines.
 	logFlushWait = 2 * time.Second
 )
@@ -32,6 +34,8 @@ type logBuffer struct {
 	size  int
 	// drained is closed when the goroutine that writes the lines exits. It is nil if none is running.
 	drained chan struct{}
+	// writeBegan is when the latest write began.
+	writeBegan time.Time
 	// dropped counts all dropped lines, and reported those that the log has mentioned.
 	dropped, reported service.LogLines
 }
@@ -79,7 +83,7 @@ func (b *logBuffer) enqueue(line []byte) <-chan struct{} {
 	if b.drained != nil {
 		return nil
 	}
-	b.drained = make(chan struct{})
+	b.drained, b.writeBegan = make(chan struct{}), time.Now()
 	go b.drain()
 	return b.drained
 }
@@ -91,6 +95,7 @@ func (b *logBuffer) drain() {
 	defer b.mu.Unlock()
 	for len(b.lines) > 0 {
 		line := b.lines[0]
+		b.writeBegan = time.Now()
 		b.mu.Unlock()
 		_, err := b.out.Write(line)
 		b.mu.Lock()
@@ -109,11 +114,11 @@ func (b *logBuffer) drain() {
 	b.drained = nil
 }
 
-// Dropped implements service.LogBuffer.
-func (b *logBuffer) Dropped() (total service.LogLines, unreported bool) {
+// Status implements service.LogBuffer.
+func (b *logBuffer) Status() (dropped service.LogLines, failing bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.dropped, b.dropped != b.reported
+	return b.dropped, b.dropped != b.reported || b.drained != nil && time.Since(b.writeBegan) >= logStallAfter
 }
 
 // flush waits briefly for the buffered lines. It fails if the log lacks audit records and does not say so.

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/server/config"
@@ -44,12 +45,17 @@ func TestLogBuffer_StalledReader(t *testing.T) {
 			const lines = 100
 			out, p, log := newStalledLog(format)
 			padding := slog.String("padding", strings.Repeat("x", logBufferBytes/64))
-			for range lines {
+			log.Warn("delivery ended", padding)
+			time.Sleep(logStallAfter)
+			if n, failing := p.log.Status(); n != (service.LogLines{}) || !failing {
+				t.Errorf("%s: got %+v dropped, failing %v; want the stall reported before any drop", format, n, failing)
+			}
+			for range lines - 1 {
 				log.Warn("delivery ended", padding)
 			}
 			stats.Action{Name: "pause"}.Log(log)
-			if n, unreported := p.log.Dropped(); n != (service.LogLines{Other: lines - 64}) || !unreported {
-				t.Errorf("%s: got %+v dropped, unreported %v; want 36 other lines", format, n, unreported)
+			if n, failing := p.log.Status(); n != (service.LogLines{Other: lines - 64}) || !failing {
+				t.Errorf("%s: got %+v dropped, failing %v; want 36 other lines", format, n, failing)
 			}
 			if err := p.log.flush(); err == nil {
 				t.Errorf("%s: flush ignored a buffered audit record", format)
@@ -63,8 +69,8 @@ func TestLogBuffer_StalledReader(t *testing.T) {
 				t.Error(err)
 			}
 			text := strings.NewReplacer(`":`, "=", `,"`, " ").Replace(out.text.String())
-			n, unreported := p.log.Dropped()
-			if n.Audit == 0 || unreported || strings.Count(text, fmt.Sprintf("audit=%d other=%d", n.Audit, n.Other)) != 1 {
+			n, failing := p.log.Status()
+			if n.Audit == 0 || failing || strings.Count(text, fmt.Sprintf("audit=%d other=%d", n.Audit, n.Other)) != 1 {
 				t.Errorf("%s: got %+v dropped, want audit records among them, and one report in the log", format, n)
 			}
 			before, after, _ := strings.Cut(text, "pause")

@@ -45,14 +45,14 @@ func TestLog_ReaderStalls(t *testing.T) {
 	testkit.Eventually(t, "the metric counts the lost lines", func() bool {
 		const series = `notifier_log_lines_dropped_total{kind="other"} `
 		page := s.metrics()
-		return strings.Contains(page, series) && !strings.Contains(page, series+"0\n")
+		return strings.Contains(page, series) && !strings.Contains(page, series+"0\n") && strings.Contains(page, "\nnotifier_log_failing 1\n")
 	})
 	res, err := testkit.Client.Get(s.url() + "/readyz")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer res.Body.Close()
-	if body, err := io.ReadAll(res.Body); err != nil || !strings.Contains(string(body), `"log_dropping"`) {
-		t.Errorf("/readyz: got %s, %v; want log_dropping", body, err)
+	if body, err := io.ReadAll(res.Body); err != nil || !strings.Contains(string(body), `"log_failing"`) {
+		t.Errorf("/readyz: got %s, %v; want log_failing", body, err)
 	}
 }

@@ -27,18 +27,18 @@ type LogLines struct{ Audit, Other int }
 
 // LogBuffer is a log destination that drops lines rather than block.
 type LogBuffer interface {
-	// Dropped counts the dropped lines. unreported is true until the log itself has reported them.
-	Dropped() (total LogLines, unreported bool)
+	// Status counts the dropped lines. failing is true while the log is stalled or has yet to report them.
+	Status() (dropped LogLines, failing bool)
 }
 
-// WatchLog reports the lines that b drops in /readyz and the metrics. Call it before Run.
+// WatchLog reports the status of b in /readyz and the metrics. Call it before Run.
 func (s *Service) WatchLog(b LogBuffer) { s.health.log = b }
 
-func (h *health) droppedLines() (total LogLines, unreported bool) {
+func (h *health) logStatus() (dropped LogLines, failing bool) {
 	if h.log == nil {
-		return total, false
+		return dropped, false
 	}
-	return h.log.Dropped()
+	return h.log.Status()
 }
 
 // Ready implements calls.Health. A failed reload degrades the node but leaves it ready,
@@ -52,8 +52,8 @@ func (h *health) Ready(ctx context.Context) (degraded []string, err error) {
 	if h.reloadFailed.Load() {
 		degraded = append(degraded, "reload_failed")
 	}
-	if _, unreported := h.droppedLines(); unreported {
-		degraded = append(degraded, "log_dropping")
+	if _, failing := h.logStatus(); failing {
+		degraded = append(degraded, "log_failing")
 	}
 	if part, _ := h.certificates.checkExpiry(); part != "" {
 		degraded = append(degraded, part)
@@ -99,10 +99,19 @@ func (s *Service) registerHealth(reg prometheus.Registerer) {
 			Name: "notifier_log_lines_dropped_total", ConstLabels: prometheus.Labels{"kind": kind},
 			Help: "Log lines that were dropped because the log was blocked or not writable.",
 		}, func() float64 {
-			total, _ := s.health.droppedLines()
-			return float64(count(total))
+			dropped, _ := s.health.logStatus()
+			return float64(count(dropped))
 		}))
 	}
+	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "notifier_log_failing",
+		Help: "1 while the log is stalled or drops lines, otherwise 0.",
+	}, func() float64 {
+		if _, failing := s.health.logStatus(); failing {
+			return 1
+		}
+		return 0
+	}))
 	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "notifier_config_last_reload_successful",
 		Help: "0 if the last configuration reload failed, otherwise 1.",

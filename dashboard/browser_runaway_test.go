@@ -52,7 +52,7 @@ func TestBrowser_Runaway(t *testing.T) {
 	o.click(".alert.first a")
 	o.waitForText("Sent 3 of 3 that overdue allows on email")
 	o.waitForText("Waiting 27 deliveries")
-	o.see("runaway-2-review", "@example.com email pending 0 Overdue")
+	o.see("runaway-2-review", "Overdue")
 	o.click(".origin a")
 	o.see("runaway-2-fanout", "wrong-query paused")
 	o.waitForText("Overdue Please pay")

@@ -75,7 +75,7 @@ func (d *Dashboard) notificationRows(v *request, notifications []*notifier.Notif
 }
 
 // representativeDelivery returns the delivery that stands for n in a list, or nil if n has none. It prefers a match of
-// the filter, then a main recipient, then an address that people recognize.
+// the filter, then a main recipient, then a step that its route used, then an address that people recognize.
 func representativeDelivery(n *notifier.Notification, f *notifier.Filter) (best *notifier.DeliveryState) {
 	bestRank, s := -1, notifier.Search{Filter: *f}
 	if string(f.State) == sentStates {
@@ -83,7 +83,7 @@ func representativeDelivery(n *notifier.Notification, f *notifier.Filter) (best 
 	}
 	for i := range n.Deliveries {
 		d, rank := &n.Deliveries[i], 0
-		for _, preferred := range []bool{s.Picks(d), !d.Copy, d.Channel == notifier.ChannelEmail, d.Channel == notifier.ChannelSMS} {
+		for _, preferred := range []bool{s.Picks(d), !d.Copy, d.Reason != notifier.ReasonGaveUp, d.Channel == notifier.ChannelEmail, d.Channel == notifier.ChannelSMS} {
 			if rank *= 2; preferred {
 				rank++
 			}

@@ -29,7 +29,13 @@ func (c command) reportUsage(ctx context.Context, p *process, args []string) err
 		month = s
 		return nil
 	})
-	tenant := f.String("tenant", "", "show only this `tenant`")
+	q := url.Values{}
+	f.Func("tenant", "show only this `tenant`", func(s string) error {
+		if q.Set("tenant", s); s == "" {
+			return errors.New("must not be empty; omit the flag to show every tenant")
+		}
+		return nil
+	})
 	asJSON := f.Bool("json", false, "print the report as JSON")
 	asCSV := f.Bool("csv", false, "print the report as CSV")
 	if _, err := c.parse(f, args); err != nil {
@@ -47,8 +53,10 @@ func (c command) reportUsage(ctx context.Context, p *process, args []string) err
 		return err
 	}
 	cl.retryAdvice = "run the command again"
+	q.Set("since", since.Format(time.RFC3339))
+	q.Set("until", since.AddDate(0, 1, 0).Format(time.RFC3339))
 	done := p.showProgress(time.Now(), "usage: counting attempts")
-	report, err := cl.readUsage(ctx, url.Values{"since": {since.Format(time.RFC3339)}, "until": {since.AddDate(0, 1, 0).Format(time.RFC3339)}, "tenant": {*tenant}})
+	report, err := cl.readUsage(ctx, q)
 	done()
 	if err != nil {
 		return err

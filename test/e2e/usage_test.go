@@ -110,5 +110,6 @@ func TestUsage_WarnsAboutRetention(t *testing.T) {
 	if _, stderr, code := s.command(t, "usage"); code != 0 || stderr != "" {
 		t.Errorf("the current month: got exit code %d and %q, want no warning", code, stderr)
 	}
+	s.wantCommand(t, 2, "must not be empty", "usage", "-tenant", "")
 	s.wantCommand(t, 2, "invalid -month", "usage", "-month", "November")
 }

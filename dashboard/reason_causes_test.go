@@ -100,24 +100,24 @@ const permits = 32
 // runEarlierProcesses simulates two earlier processes. The first starts on a restored ledger
 // and shuts down while deliveries wait for permits. The second leases those, records one
 // permit and crashes.
-func (s *reasonEnv) runEarlierProcesses(t *testing.T, p *config.Project) {
+func (s *reasonEnv) runEarlierProcesses(t *testing.T, p *config.Project, gateway *stalledReceiver) {
 	t.Helper()
+	const number = "+4930123456"
 	first := startService(t, p, service.Options{Restored: true})
 	s.sendAfterRestore(t, first)
 
-	receiver := s.newStalledReceiver(t)
 	drained := rowOf(notifier.ReasonDrain)
-	s.send(t, first, drained, message{key: "before", recipient: "others", url: receiver.URL, copies: permits})
-	eventually(t, func() bool { return receiver.waiting.Load() == permits }, func() string { return "all permits are ahead of their calls" })
+	s.send(t, first, drained, message{key: "before", recipient: "others", number: number, copies: permits})
+	eventually(t, func() bool { return gateway.waiting.Load() == permits }, func() string { return "all permits are ahead of their calls" })
 	for _, r := range []notifier.Reason{notifier.ReasonDrain, notifier.ReasonLeaseLapsed, notifier.ReasonWorkerLost} {
-		s.send(t, first, rowOf(r), message{url: receiver.URL}).waitUntil(t, "it is leased", func(d *notifier.DeliveryState) bool { return d.State == notifier.StateSending })
+		s.send(t, first, rowOf(r), message{number: number}).waitUntil(t, "it is leased", func(d *notifier.DeliveryState) bool { return d.State == notifier.StateSending })
 	}
 	first.stop()
-	again := s.requestBody(drained, message{url: receiver.URL})
+	again := s.requestBody(drained, message{number: number})
 	eventually(t, func() bool {
 		return first.callAPI(t, apiKey, http.MethodPost, "/v1/notifications", again, nil, "Idempotency-Key", string(drained.reason)) == http.StatusServiceUnavailable
 	}, func() string { return "the engine drains" })
-	receiver.open()
+	gateway.open()
 	first.end()
 
 	l, err := sqlite.Open(t.Context(), p.LedgerFile)
@@ -126,7 +126,7 @@ func (s *reasonEnv) runEarlierProcesses(t *testing.T, p *config.Project) {
 	}
 	defer l.Close()
 	const second notifier.Owner = "the second process"
-	leased, err := l.Lease(t.Context(), notifier.Lane{Channel: notifier.ChannelWebhook, Account: "late", Priority: notifier.PriorityNormal}, permits, second)
+	leased, err := l.Lease(t.Context(), notifier.Lane{Channel: notifier.ChannelSMS, Account: "late", Priority: notifier.PriorityNormal}, permits, second)
 	if err != nil {
 		t.Fatal(err)
 	}

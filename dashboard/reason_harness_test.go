@@ -60,6 +60,9 @@ func newReasonEnv(t *testing.T) *reasonEnv {
 	} {
 		s.config += fmt.Sprintf("    %s: {secrets: {default: [%q]}, %s}\n", name, s.providers.Files().WebhookSecret, more)
 	}
+	gateway, twilio := s.newStalledReceiver(t), s.providers.Files()
+	s.config = strings.Replace(s.config, "  sms:\n", fmt.Sprintf("  sms:\n    late: {provider: twilio, account_sid: %s, auth_token: %q, from: '+15555550100', endpoint: %q, "+
+		"allow_private: true, max_in_flight: 256, breaker: {after: 1000}, ca_file: %s}\n", twilio.TwilioAccountSID, twilio.TwilioAuthToken, gateway.URL, s.providers.CAFile()), 1)
 	s.config += "api_keys:\n" + apiKeyConfigLine("on-call", apiKey, "send, read, operate") + apiKeyConfigLine("shop", appKey, "send, read")
 	s.config += "only: [sms, 'http://127.0.0.1:*', 'https://127.0.0.1:*']\n"
 	files := fstest.MapFS{config.FileName: {Data: []byte(s.config)},
@@ -77,7 +80,7 @@ func newReasonEnv(t *testing.T) *reasonEnv {
 	}
 	s.providers.SetFaults(faults)
 	p := loadProject(t, s.dir, config.FileName, files)
-	s.runEarlierProcesses(t, p)
+	s.runEarlierProcesses(t, p, gateway)
 	s.running = startService(t, p, service.Options{})
 	for _, one := range s.sent {
 		one.by = s.running
@@ -151,21 +154,21 @@ type message struct {
 	fallback string
 	// more holds additional JSON fields.
 	more string
-	// copies is the number of addresses. Zero means one.
+	// copies is the number of phone numbers. Zero means one.
 	copies int
 }
 
 func (s *reasonEnv) requestBody(r *reasonRow, o message) string {
 	at := cmp.Or(o.url, s.providers.HTTPURL()) + "/" + string(r.reason)
 	to := fmt.Sprintf(`"webhook": [{"url": %q}`, at)
-	for i := 1; i < o.copies; i++ {
-		to += fmt.Sprintf(`, {"url": "%s/%d"}`, at, i)
-	}
 	if o.fallback != "" {
 		to += fmt.Sprintf(`], "sms": [{"number": %q}`, o.fallback)
 	}
 	if o.number != "" {
 		to = fmt.Sprintf(`"sms": [{"number": %q}`, o.number)
+	}
+	for i := 1; i < o.copies; i++ {
+		to += fmt.Sprintf(`, {"number": "%s%02d"}`, o.number, i)
 	}
 	return fmt.Sprintf(`{"type": %q, "recipient": %q, "to": {%s]}%s}`, r.reason, cmp.Or(o.recipient, string(r.reason)), to, o.more)
 }

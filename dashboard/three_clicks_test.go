@@ -38,6 +38,9 @@ const (
 	noAction  = "no action is needed."
 )
 
+// lateSMS selects an account whose connections can be held, and its permits with them.
+const lateSMS = "channels: [{channel: sms, template: note, account: late}]"
+
 var reasonRows = []reasonRow{
 	// Reasons of pending deliveries.
 	{reason: notifier.ReasonDue, account: "slow", cause: sendSecondNotification,
@@ -49,7 +52,7 @@ var reasonRows = []reasonRow{
 		advice: noEffect + "if this happens often, lower the account's max_per_second."},
 	{reason: notifier.ReasonBreaker, account: "broken", fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusInternalServerError}, cause: sendSecondNotification,
 		advice: noEffect + "check the last error, your network and the provider's status page."},
-	{reason: notifier.ReasonBadCredentials, cause: sendSMS, policy: "channels: [{channel: sms, template: note}]",
+	{reason: notifier.ReasonBadCredentials, cause: sendSMS, policy: "channels: [{channel: sms, template: note, account: main}]",
 		fault:  simulate.Fault{Channel: "sms", Kind: simulate.FaultStatus, Status: http.StatusUnauthorized},
 		advice: noEffect + "fix the account's key, password or sender."},
 	{reason: notifier.ReasonCap, policy: "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h, then: defer}]", cause: sendSecondNotification, advice: noEffect + automatic},
@@ -58,13 +61,13 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonQuietHours, policy: quietHoursNow(), cause: sendAndWaitForReason, advice: noEffect + automatic},
 	{reason: notifier.ReasonEntityBusy, account: "pair", cause: sendWhileOlderVersionInFlight, advice: noEffect + automatic},
 	{reason: notifier.ReasonNextChannel, cause: sendBehindPausedStep, advice: noEffect + automatic,
-		policy: "channels: [{channel: webhook, template: note, account: out, give_up_after: 1h}, {channel: sms, template: note}]\nroute: first"},
+		policy: "channels: [{channel: webhook, template: note, account: out, give_up_after: 1h}, {channel: sms, template: note, account: main}]\nroute: first"},
 
 	// Unknown outcomes.
 	{reason: notifier.ReasonReplyLost, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultDropReply}, advice: oneEffect + checkLog},
 	{reason: notifier.ReasonTimeOut, cause: sendAndWaitForReason, policy: "channels: [{channel: webhook, template: note, account: out, send_timeout: 1s}]", fault: simulate.Fault{Kind: simulate.FaultHang}, advice: oneEffect + checkLog},
 	{reason: notifier.ReasonProviderError, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusBadGateway}, advice: oneEffect + checkLog},
-	{reason: notifier.ReasonWorkerLost, account: "late", cause: waitForReasonFromEarlierProcess, advice: oneEffect + checkLog},
+	{reason: notifier.ReasonWorkerLost, policy: lateSMS, cause: waitForReasonFromEarlierProcess, advice: oneEffect + checkLog},
 	{reason: notifier.ReasonUnknownsUsed, cause: sendAndWaitForReason, order: notifier.OrderSendFirst, policy: "retry: {initial: 1h, max_unknown: 1}", fault: simulate.Fault{Kind: simulate.FaultDropReply}, advice: oneEffect + checkLog},
 
 	// Other outcomes.
@@ -92,8 +95,8 @@ var reasonRows = []reasonRow{
 	// Reasons that only attempts have.
 	{reason: notifier.ReasonUnreachable, cause: sendToUntrustedServer, account: "direct", advice: noEffect + "if this persists, check your network and DNS."},
 	{reason: notifier.ReasonGate, account: "late", cause: pauseDuringHandshake, advice: noEffect + automatic},
-	{reason: notifier.ReasonLeaseLapsed, account: "late", cause: waitForReasonFromEarlierProcess, advice: noEffect + "check the node's log, memory and host."},
-	{reason: notifier.ReasonDrain, account: "late", cause: waitForReasonFromEarlierProcess, advice: noEffect + automatic},
+	{reason: notifier.ReasonLeaseLapsed, policy: lateSMS, cause: waitForReasonFromEarlierProcess, advice: noEffect + "check the node's log, memory and host."},
+	{reason: notifier.ReasonDrain, policy: lateSMS, cause: waitForReasonFromEarlierProcess, advice: noEffect + automatic},
 	{reason: notifier.ReasonClaimHeld, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "1"}, cause: sendAgainstHeldClaim,
 		advice: noEffect + automatic},
 	{reason: notifier.ReasonLedgerRewound, cause: waitForReasonFromEarlierProcess, advice: oneEffect + "check the provider's log for messages sent since the backup."},

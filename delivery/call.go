@@ -28,6 +28,9 @@ func (w *work) callProvider() (channels.Result, notifier.Attempt) {
 	w.connecting.Store(true)
 	w.account.BeginCall(w.callStart)
 	stopRenewing := w.startRenewing()
+	if w.visit.Origin != "" && w.permitted {
+		defer time.AfterFunc(maxConnectInWindow, w.leavePermitWindow).Stop()
+	}
 
 	w.faultPoint(callBefore)
 	res := w.callChannel(ctx)

@@ -21,6 +21,10 @@ import (
 // permitBatch, called the permit window. An attempt acquires the semaphore just before its permit
 // is written, and releases it when its request starts to be sent.
 
+// maxConnectInWindow is how long a webhook or Web Push call may hold the permit window while connecting. Otherwise a
+// few unreachable hosts would fill it.
+const maxConnectInWindow = 250 * time.Millisecond
+
 // acquirePermit requests a permit and reports whether the provider may be called. An error
 // counts as a denial. If it returns false, the delivery has been requeued or ended.
 func (w *work) acquirePermit(ctx context.Context) bool {

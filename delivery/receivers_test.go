@@ -253,46 +253,60 @@ func TestReceivers_SeparateRetryBudgets(t *testing.T) {
 	})
 }
 
-// If the local network is down, the account's breaker opens and only probes are sent. The
-// backlog is sent once a probe succeeds.
+// A local outage is reported, and every receiver's backlog is sent soon after it, although their probes have backed off.
 func TestReceivers_NoneCanBeReached(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		const receivers, after = 12, 5
-		reg := prometheus.NewRegistry()
-		w := newReceiverWorld(t, 16, after, withRegistry(reg))
-		away := newResult(notifier.OutcomeNotSent, notifier.ReasonUnreachable)
-		each := func(do func(host string)) {
-			for i := range receivers {
-				do(fmt.Sprint("shop-", i))
-			}
-		}
-		each(func(host string) { w.setResponse(host, &away) })
-		var ids []notifier.ID
-		for range 3 {
-			each(func(host string) { ids = append(ids, w.sendTo("digest", host), w.sendTo("order", host)) })
-		}
-		waitUntil(t, "the account's breaker is open", func() bool { return sumGauge(t, reg, "notifier_breaker_state") == 2 })
-		time.Sleep(time.Second)
-		before := w.provider.requestCount()
-		time.Sleep(time.Minute)
-		if calls := w.provider.requestCount() - before; calls < 5 || calls > 7 {
-			t.Errorf("%d calls in a minute, want a probe every ten seconds", calls)
-		}
-		each(func(host string) { w.setResponse(host, nil) })
-		began := time.Now()
-		for _, id := range ids {
-			if d := w.waitEndedAfterProbe(id); d.State != notifier.StateSent {
-				t.Errorf("%s ended %s %s, want sent", d.ID, d.State, d.Reason)
-			}
-		}
-		if took := time.Since(began); took > time.Minute {
-			t.Errorf("all were sent after %v, want it soon after a probe", took)
-		}
-		if sumGauge(t, reg, "notifier_breaker_state") != 0 {
-			t.Error("the account is still reported as blocked")
-		}
-	})
+	for name, tc := range map[string]struct {
+		res channels.Result
+		// newTraffic causes the first success, because probes that can lose a message keep their backoff.
+		newTraffic bool
+		sent       int
+	}{
+		"no route":            {newResult(notifier.OutcomeNotSent, notifier.ReasonUnreachable), false, 48},
+		"a gateway sends 503": {newResult(notifier.OutcomeUnknown, notifier.ReasonProviderError), true, 8},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				const receivers, after = 4, 5
+				reg := prometheus.NewRegistry()
+				w := newReceiverWorld(t, 16, after, withRegistry(reg))
+				var ids []notifier.ID
+				for i := range receivers {
+					w.setResponse(fmt.Sprint("shop-", i), &tc.res)
+					for range 12 {
+						ids = append(ids, w.sendTo("digest", fmt.Sprint("shop-", i)))
+					}
+				}
+				time.Sleep(330 * time.Second)
+				if sumGauge(t, reg, "notifier_breaker_state") != 2 || sumGauge(t, reg, "notifier_account_stalled") != 1 {
+					t.Error("the outage is not reported")
+				}
+				if calls := w.provider.requestCount(); calls > receivers*(after+12) {
+					t.Errorf("got %d calls, want only probes once the breakers are open", calls)
+				}
+				for i := range receivers {
+					w.setResponse(fmt.Sprint("shop-", i), nil)
+				}
+				began := time.Now()
+				if tc.newTraffic {
+					w.sendTo("digest", "new")
+				}
+				sent := 0
+				for _, id := range ids {
+					if w.waitEndedAfterProbe(id).State == notifier.StateSent {
+						sent++
+					}
+				}
+				if took := time.Since(began); took > 45*time.Second || sent < tc.sent {
+					t.Errorf("%d were sent after %v, want %d within 45 seconds", sent, took, tc.sent)
+				}
+				if sumGauge(t, reg, "notifier_breaker_state") != 0 {
+					t.Error("the account is still reported as blocked")
+				}
+			})
+		})
+	}
 }
 
 // If the breakers of all active receivers are open, the account is reported as blocked, even

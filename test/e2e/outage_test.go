@@ -86,6 +86,7 @@ func TestOutages(t *testing.T) {
 	}
 	t.Parallel()
 	bin := testkit.Binary(t)
+	t.Run("webhook_gateway", func(t *testing.T) { testGatewayOutage(t, bin) })
 	w := newOutageWorld(t, bin)
 	calm := w
 	for _, o := range outages {

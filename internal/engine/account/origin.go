@@ -90,8 +90,9 @@ func (o *origin) breakerAllows(v *Visit, now time.Time) bool {
 
 // breakerDeferral returns how long to defer a delivery that the breaker blocked. One delivery is
 // scheduled as the next probe, and the rest for after that probe is expected to end.
-func (o *origin) breakerDeferral(v *Visit, now time.Time) time.Duration {
-	from := o.probeAt.Add(o.failedProbeDuration)
+// A deferral cannot be shortened, so it is limited while the fault may be local.
+func (o *origin) breakerDeferral(s *origins, v *Visit, now time.Time) time.Duration {
+	from, local := o.probeAt.Add(o.failedProbeDuration), o.interval > o.probeEvery && s.mayBeLocal(o)
 	switch {
 	case o.isProbing():
 		if from = o.probeBegan.Add(o.failedProbeDuration); !from.After(now) {
@@ -99,9 +100,14 @@ func (o *origin) breakerDeferral(v *Visit, now time.Time) time.Duration {
 		}
 	case !now.Before(o.probeAt):
 		from = o.probeAt.Add(sendFirstProbeWait)
+	case local && o.probeAt.Sub(now) > localFaultDelay:
+		from = now.Add(localFaultDelay)
 	case v.SendFirst && !o.sendFirstProbe, !o.probeScheduled:
 		o.probeScheduled, o.sendFirstProbe = true, v.SendFirst
 		return o.probeAt.Sub(now)
+	}
+	if local {
+		return s.faultBacklog.next(now, from, localFaultSpacing, maxDeferralSpread)
 	}
 	return o.deferred.next(now, from, deferralSpacing, maxDeferralSpread)
 }

@@ -1,6 +1,7 @@
 package account
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -9,8 +10,7 @@ import (
 
 // Webhook and Web Push addresses name their own servers (origins), which fail independently.
 // Each origin therefore has its own circuit breaker and concurrency limit; see origin.go.
-// The account's breaker handles failures that affect all origins, such as a local network
-// outage.
+// local_fault.go handles failures that affect all origins.
 
 // maxOrigins limits the number of tracked origins. A healthy origin is evicted once it has
 // no calls or backlog. At the limit, the idle origin with the oldest failure is evicted and
@@ -44,6 +44,7 @@ type Visit struct {
 	probe bool
 	// conclusive is true if the call showed whether the origin works. healthy is true if the origin works.
 	conclusive, healthy bool
+	began               time.Time
 	took                time.Duration
 }
 
@@ -73,9 +74,14 @@ type origins struct {
 	// counts towards the account's breaker once per streak.
 	streakID uint64
 	// lastHealthyOrigin and lastHealthyAt identify the latest healthy call. otherHealthyAt is the
-	// time of the latest healthy call to any other origin.
-	lastHealthyOrigin             string
-	lastHealthyAt, otherHealthyAt time.Time
+	// time of the latest healthy call to any other origin, and lastHealthyBegan the latest start of one.
+	lastHealthyOrigin                               string
+	lastHealthyAt, otherHealthyAt, lastHealthyBegan time.Time
+	// losses counts the first attempts in a row that ended as unknown. The first began at lossesBegan.
+	losses      int
+	lossesBegan time.Time
+	// faultBacklog staggers the deliveries of all origins during a possible local fault.
+	faultBacklog stagger
 }
 
 func newOrigins(l Limits) *origins {
@@ -129,7 +135,7 @@ func (s *origins) admitOrDefer(o *origin, v *Visit, now time.Time, mayWait bool)
 	}
 	switch {
 	case !o.breakerAllows(v, now):
-		v.why, v.after = o.why, o.breakerDeferral(v, now)
+		v.why, v.after = o.why, o.breakerDeferral(s, v, now)
 		return false
 	case !o.isClosed():
 		v.probe = true
@@ -177,7 +183,7 @@ func (a *Account) DeferBlocked(all ...*Visit) { a.eachVisit(all, (*origins).defe
 func (s *origins) deferIfBlocked(v *Visit, now time.Time) {
 	if o := s.known[v.Origin]; o != nil {
 		if v.Failing = o.failureStreak.Load() > 0; !o.breakerAllows(v, now) {
-			v.why, v.after = o.why, o.breakerDeferral(v, now)
+			v.why, v.after = o.why, o.breakerDeferral(s, v, now)
 		}
 	}
 }
@@ -193,7 +199,7 @@ func (a *Account) Deferral(v *Visit) (why notifier.Reason, after time.Duration) 
 	if v.o == nil || v.o.breakerAllows(v, now) {
 		return notifier.ReasonDue, 0
 	}
-	return v.o.why, v.o.breakerDeferral(v, now)
+	return v.o.why, v.o.breakerDeferral(a.origins, v, now)
 }
 
 // Leave frees a finished attempt's slot and evicts its origin if that is healthy and idle. v
@@ -221,10 +227,7 @@ func (a *Account) Leave(lane notifier.Priority, v *Visit) {
 
 func (s *origins) unregisterAttempt(v *Visit, now time.Time) {
 	if v.healthy {
-		if v.Origin != s.lastHealthyOrigin {
-			s.lastHealthyOrigin, s.otherHealthyAt = v.Origin, s.lastHealthyAt
-		}
-		s.lastHealthyAt = now
+		s.recordSuccess(v, now)
 	}
 	o := v.o
 	if o == nil {
@@ -257,8 +260,7 @@ func (a *Account) evictIfIdle(o *origin, now time.Time) {
 }
 
 // recordOriginResult updates the origin from a call's result and returns how the account's breaker should count
-// the call. That breaker ignores repeated failures of one origin. No lock is taken while calls succeed; Leave does
-// the remaining bookkeeping.
+// the call. No lock is taken while calls succeed; Leave does the remaining bookkeeping.
 func (a *Account) recordOriginResult(c *Call, health callHealth, res *channels.Result, now time.Time, verdict *Verdict) callHealth {
 	v := c.Visit
 	if v.o != nil {
@@ -267,7 +269,7 @@ func (a *Account) recordOriginResult(c *Call, health callHealth, res *channels.R
 	if health == callInconclusive || health == callHealthy && !c.Transmitted {
 		return callInconclusive // the call did not test the origin
 	}
-	v.conclusive, v.healthy, v.took = true, health == callHealthy, now.Sub(c.Began)
+	v.conclusive, v.healthy, v.began, v.took = true, health == callHealthy, c.Began, now.Sub(c.Began)
 	if v.healthy && (v.o == nil || v.o.failureStreak.Load() == 0) && a.breaker.failureStreak.Load() == 0 {
 		return health
 	}
@@ -283,41 +285,32 @@ func (a *Account) recordOriginResult(c *Call, health callHealth, res *channels.R
 		}
 		return health
 	}
-	if health, verdict.OriginOpened = a.origins.recordFailure(v, res, now); c.Probe {
-		return callFailed
-	}
+	o := a.origins.trackOrigin(v.Origin, now)
+	health = a.countLoss(c, o, res, now, verdict)
+	verdict.OriginOpened = a.origins.recordFailure(o, v, res, now)
 	return health
 }
 
 // recordFailure records a failed call and, if that opens the origin's breaker, returns the reason.
-// An origin counts towards the account's breaker once per streak of failures, and never
-// while its own breaker is open. Otherwise one dead server could block the account when
-// traffic is low.
-func (s *origins) recordFailure(v *Visit, res *channels.Result, now time.Time) (health callHealth, opened notifier.Reason) {
-	o := v.o
-	if o == nil {
-		if o = s.trackOrigin(v.Origin, now); o == nil {
-			return callFailed, notifier.ReasonNone
-		}
-	}
-	if o.isClosed() && o.streakID != s.streakID {
-		o.streakID, health = s.streakID, callFailed
-	}
+func (s *origins) recordFailure(o *origin, v *Visit, res *channels.Result, now time.Time) (opened notifier.Reason) {
 	if o.isClosed() || v.probe {
 		o.failedProbeDuration = max(time.Second, v.took)
+	}
+	if o.maxProbeEvery = maxProbeInterval; res.Outcome == notifier.OutcomeNotSent && s.mayBeLocal(o) {
+		o.maxProbeEvery = localFaultDelay // these probes lose nothing
 	}
 	if o.recordResult(callFailed, res.Reason, v.probe, now) {
 		opened, o.deferred = o.why, stagger{}
 	}
 	o.wakeWaiters()
-	return health, opened
+	return opened
 }
 
-// trackOrigin starts tracking a failing origin, evicting another if necessary. It returns nil
-// if the table is full and every tracked origin has attempts in progress.
+// trackOrigin starts tracking a failing origin, evicting another if necessary. If the table is full and
+// every tracked origin has attempts in progress, the result is not tracked.
 func (s *origins) trackOrigin(name string, now time.Time) *origin {
 	if o := s.known[name]; o != nil || name == "" {
-		return o
+		return cmp.Or(o, &origin{})
 	}
 	if len(s.known) >= maxOrigins {
 		var oldest *origin
@@ -327,7 +320,7 @@ func (s *origins) trackOrigin(name string, now time.Time) *origin {
 			}
 		}
 		if oldest == nil {
-			return nil
+			return &origin{}
 		}
 		delete(s.known, oldest.name)
 	}
@@ -337,7 +330,7 @@ func (s *origins) trackOrigin(name string, now time.Time) *origin {
 }
 
 func (s *origins) add(name string) *origin {
-	s.known[name] = &origin{name: name, breaker: breaker{failureThreshold: s.failureThreshold, probeEvery: s.probeInterval, maxProbeEvery: maxProbeInterval}}
+	s.known[name] = &origin{name: name, breaker: breaker{failureThreshold: s.failureThreshold, probeEvery: s.probeInterval}}
 	return s.known[name]
 }
 

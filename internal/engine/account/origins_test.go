@@ -40,7 +40,7 @@ func (a *Account) awaitAndBegin(v *Visit) {
 
 // finishAttempt records the result and duration of v's call, and frees its slot.
 func (a *Account) finishAttempt(v *Visit, res *channels.Result, took time.Duration) Verdict {
-	said := a.RecordResult(Call{Began: time.Now().Add(-took), Visit: v, Transmitted: true}, res)
+	said := a.RecordResult(Call{Began: time.Now().Add(-took), First: true, Visit: v, Transmitted: true}, res)
 	a.Leave(lane, v)
 	return said
 }
@@ -105,7 +105,7 @@ func TestOrigins_OutageOfOne(t *testing.T) {
 	})
 }
 
-// The account's breaker opens only after consecutive failures of different origins.
+// The account's breaker opens only after consecutive lost responses from different origins, without a recent success.
 func TestOrigins_ThatOpenTheAccount(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
@@ -119,7 +119,8 @@ func TestOrigins_ThatOpenTheAccount(t *testing.T) {
 		{"three in a row, one of them often", "AAABAC", true},
 		{"one went well in between", "ABaC", false},
 		{"one more went well in between", "ABxC", false},
-		{"three after one that went well", "ABxCAB", true},
+		{"three soon after a success", "ABxCAB", false},
+		{"three long after a success", "ABx.CAB", true},
 		{"the dead count no more when their probes fail", "AAAxBBBxCCCx..ABC..ABC", false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

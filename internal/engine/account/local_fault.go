@@ -1,0 +1,65 @@
+package account
+
+import (
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+)
+
+// A few origins always fail, and an open breaker delays all of them. An account with many origins therefore opens
+// its own breaker only to limit claim_first losses when the fault is local, as with a broken gateway.
+
+const (
+	// maxLosses is how many unknown outcomes in a row always open the account's breaker. It rises with the
+	// concurrency limit, because failures often return before the successes that began with them.
+	maxLosses = 100
+	// While a fault may be local, deferred deliveries are due after localFaultDelay, localFaultSpacing apart.
+	localFaultDelay   = 30 * time.Second
+	localFaultSpacing = 2 * time.Millisecond
+)
+
+// countLoss returns a failed call's effect on the account's breaker, which it opens itself after maxLosses. Calls are
+// ordered by their start, so that timeouts that end together do not look consecutive. The caller holds a.mu.
+func (a *Account) countLoss(c *Call, o *origin, res *channels.Result, now time.Time, verdict *Verdict) callHealth {
+	s := a.origins
+	if c.Probe {
+		return callFailed
+	}
+	if res.Outcome != notifier.OutcomeUnknown || !c.First || c.Began.Before(s.lastHealthyBegan) || !a.breaker.isClosed() {
+		return callInconclusive
+	}
+	if s.losses++; s.losses == 1 {
+		s.lossesBegan = c.Began
+	}
+	if s.losses >= max(maxLosses, s.slots) && a.breaker.failureThreshold > 0 && a.breaker.trip(now) {
+		s.losses, verdict.Opened = 0, notifier.ReasonBreaker
+	}
+	// A response or a recent success shows that the network works, and one origin's failures show nothing about it.
+	if res.Reason == notifier.ReasonProviderError || now.Sub(s.lastHealthyAt) < s.probeInterval || !o.isClosed() || o.streakID == s.streakID {
+		return callInconclusive
+	}
+	o.streakID = s.streakID
+	return callFailed
+}
+
+// mayBeLocal reports whether no origin has worked since o's breaker opened.
+func (s *origins) mayBeLocal(o *origin) bool { return !s.lastHealthyBegan.After(o.openedAt) }
+
+// recordSuccess records a healthy call. The first after a possible local fault makes the other origins' probes due.
+func (s *origins) recordSuccess(v *Visit, now time.Time) {
+	if v.began.Sub(s.lastHealthyBegan) >= s.probeInterval {
+		for _, o := range s.known {
+			if o.interval > o.probeEvery && s.mayBeLocal(o) && v.began.After(o.openedAt) && o.probeAt.After(now) {
+				o.probeAt = now
+			}
+		}
+	}
+	if !v.began.Before(s.lossesBegan) {
+		s.losses = 0
+	}
+	if v.Origin != s.lastHealthyOrigin {
+		s.lastHealthyOrigin, s.otherHealthyAt = v.Origin, s.lastHealthyAt
+	}
+	s.lastHealthyAt, s.lastHealthyBegan = now, later(s.lastHealthyBegan, v.began)
+}

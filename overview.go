@@ -51,6 +51,8 @@ const (
 	// AccountStalled means that requests continue, but the provider has neither sent nor
 	// rejected a message for some time.
 	AccountStalled AccountState = "stalled"
+	// AccountPartlyFailing means that messages are sent, but the provider keeps refusing some for a reason that needs an operator.
+	AccountPartlyFailing AccountState = "partly failing"
 )
 
 // AccountView is the status of a provider account. Each process tracks it
@@ -60,7 +62,7 @@ type AccountView struct {
 	Name    string
 	State   AccountState
 	// Why and Since are the cause and start of an outage. Why is ReasonBreaker,
-	// ReasonBadCredentials or ReasonThrottled, or empty in the state AccountStalled.
+	// ReasonBadCredentials or ReasonThrottled, or empty if the account is stalled or partly failing.
 	Why   Reason
 	Since time.Time
 	// LastResponse is the provider's response to the last failed request, without addresses. It has only

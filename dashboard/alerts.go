@@ -89,6 +89,9 @@ func accountAlerts(accounts []notifier.AccountView, now time.Time) (all []alert)
 			continue
 		}
 		text := fmt.Sprintf("%s.%s stopped sending", a.Channel, a.Name)
+		if a.State == notifier.AccountPartlyFailing {
+			text += " some of its deliveries"
+		}
 		if !a.Since.IsZero() {
 			text += " " + formatRoundedDuration(now.Sub(a.Since)) + " ago"
 		}
@@ -106,6 +109,9 @@ func accountAlerts(accounts []notifier.AccountView, now time.Time) (all []alert)
 
 // accountProblem explains why an account is not working.
 func accountProblem(a notifier.AccountView) string {
+	if a.State == notifier.AccountPartlyFailing {
+		return "the provider refuses them until the account's credentials or settings are fixed"
+	}
 	if a.Why == notifier.ReasonNone {
 		return "its requests are failing"
 	}

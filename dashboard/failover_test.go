@@ -35,3 +35,15 @@ func TestStalledAccount(t *testing.T) {
 	s.get(t, "/").wantText(t, http.StatusOK, "email.main stopped sending 11 min ago: its requests are failing. Last response: 421 4.3.2 Service not available", "email.main stalled")
 	s.get(t, "/pauses").wantText(t, http.StatusOK, "Its requests are failing.", "Last response: 421 4.3.2 Service not available")
 }
+
+func TestPartlyFailingAccount(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	f := newIncidentFake(t, now)
+	f.accounts = []notifier.AccountView{
+		{Channel: notifier.ChannelFCM, Name: "shop", State: notifier.AccountPartlyFailing, Since: now.Add(-11 * time.Minute), LastResponse: "401 THIRD_PARTY_AUTH_ERROR"},
+	}
+	s := newSite(f.config())
+	s.get(t, "/").wantText(t, http.StatusOK, "fcm.shop stopped sending some of its deliveries 11 min ago: the provider refuses them", "401 THIRD_PARTY_AUTH_ERROR", "fcm.shop partly failing")
+	s.get(t, "/pauses").wantText(t, http.StatusOK, "Some of its requests are failing.", "Last response: 401 THIRD_PARTY_AUTH_ERROR")
+}

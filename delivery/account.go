@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"cmp"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -63,8 +62,8 @@ type liveAccount struct {
 	turns map[notifier.Priority]int
 	// nothingParkedAt holds when each lane was last found to have no parked deliveries. Only the poll uses it.
 	nothingParkedAt map[notifier.Priority]time.Time
-	// loggedFailover and loggedStall are the states that were last logged. Only the poll uses them.
-	loggedFailover, loggedStall bool
+	// These are the states that were last logged. Only the poll uses them.
+	loggedFailover, loggedStall, loggedPartialFailure bool
 }
 
 // destinationVisits returns the records that track each attempt against the limits of its destination
@@ -127,7 +126,7 @@ func (w *work) updateAccount(res *channels.Result) {
 		status, address := res.ProviderStatus, w.lease.Address
 		// The closure outlives the attempt, so it must not keep the content.
 		of := notifier.Delivery{Lane: w.lease.Lane, Address: address, Terms: notifier.Terms{Secret: w.lease.Terms.Secret}}
-		call.Recipient = cmp.Or(w.visit.Origin, notifier.Folded(address.Value))
+		call.Address = notifier.Folded(address.Value)
 		call.Response = func() string { return stats.RedactResponse(status, &of) }
 	}
 	w.spaceRiskyProbes(res)

@@ -5,16 +5,26 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/notifier/notifier"
 )
 
-// checkStalls fails over the accounts that have stalled, and logs the start and end of each stall.
+// checkStalls fails over the accounts that have stalled, and logs the start and end of each stall or partial failure.
 func (e *Engine) checkStalls() {
 	now := time.Now()
 	for _, a := range e.accounts() {
-		stalled := a.Stalled(now)
+		view := a.View(now)
+		stalled, partial := a.Stalled(now), view.State == notifier.AccountPartlyFailing
+		switch {
+		case partial && !a.loggedPartialFailure:
+			a.log.Error("account is partly failing: the provider keeps refusing some deliveries", "answer", view.LastResponse)
+		case !partial && a.loggedPartialFailure:
+			a.log.Info("account is no longer partly failing")
+		}
+		a.loggedPartialFailure = partial
 		switch {
 		case stalled && !a.loggedStall:
-			a.log.Error("account stalled: the provider has neither sent nor rejected a message", "answer", a.View(now).LastResponse)
+			a.log.Error("account stalled: the provider has neither sent nor rejected a message", "answer", view.LastResponse)
 		case !stalled && a.loggedStall:
 			a.log.Info("account is no longer stalled")
 		}
@@ -43,7 +53,7 @@ func (e *Engine) degradedAccounts() (parts []string) {
 // accountFaults returns the last response of each degraded account, sorted.
 func (e *Engine) accountFaults() (faults []string) {
 	for key, a := range e.accounts() {
-		if v := a.View(time.Now()); v.LastResponse != "" {
+		if v := a.View(time.Now()); v.LastResponse != "" && a.Degraded(time.Now()) {
 			faults = append(faults, "account:"+key.String()+": last response: "+v.LastResponse)
 		}
 	}
@@ -52,6 +62,8 @@ func (e *Engine) accountFaults() (faults []string) {
 }
 
 var stalledDesc = prometheus.NewDesc("notifier_account_stalled", "1 while an account keeps failing on this node and its provider neither sends nor rejects a message.", []string{"channel", "account"}, nil)
+
+var partlyFailingDesc = prometheus.NewDesc("notifier_account_partly_failing", "1 while an account sends on this node, but its provider keeps refusing some deliveries for a reason that needs an operator.", []string{"channel", "account"}, nil)
 
 var breakerDesc = prometheus.NewDesc("notifier_breaker_state", "State of each account's circuit breaker on this node: 0 closed, 1 half-open, 2 open.", []string{"channel", "account"}, nil)
 
@@ -66,6 +78,7 @@ type accountCollector struct{ e *Engine }
 func (accountCollector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- breakerDesc
 	ch <- stalledDesc
+	ch <- partlyFailingDesc
 	ch <- limitDesc
 	ch <- failoverDesc
 }
@@ -77,6 +90,8 @@ func (c accountCollector) Collect(ch chan<- prometheus.Metric) {
 		limit, _ := a.Limit()
 		ch <- prometheus.MustNewConstMetric(limitDesc, prometheus.GaugeValue, float64(limit), string(key.Channel), key.Name)
 		ch <- prometheus.MustNewConstMetric(stalledDesc, prometheus.GaugeValue, gaugeValue(a.Stalled(time.Now())), string(key.Channel), key.Name)
+		partial := a.View(time.Now()).State == notifier.AccountPartlyFailing
+		ch <- prometheus.MustNewConstMetric(partlyFailingDesc, prometheus.GaugeValue, gaugeValue(partial), string(key.Channel), key.Name)
 		if a.backup != nil {
 			ch <- prometheus.MustNewConstMetric(failoverDesc, prometheus.GaugeValue, gaugeValue(a.Failover.Active()), string(key.Channel), key.Name, a.backup.key.Name)
 		}

@@ -59,6 +59,47 @@ func TestStall_IsReported(t *testing.T) {
 	})
 }
 
+// Every third message is refused, so the account never stalls. The report ends when the waiting deliveries are sent.
+func TestPartialFailure_IsReported(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		refused := deferral(func(r *channels.Result) {
+			r.Reason, r.AddressOnly, r.ProviderStatus = notifier.ReasonBadCredentials, true, "554 Sender not verified"
+		})
+		reg, main := prometheus.NewRegistry(), &replayingProvider{script: func(key string) reaction {
+			if strings.HasPrefix(key, "claim_first") {
+				return refused
+			}
+			return accepted
+		}}
+		o := startOutage(t, traffic{messages: 45, interval: 3 * time.Second}, main, nil, withRegistry(reg), func(c *delivery.Config, policies map[string]string) {
+			c.Log = slog.New(slog.NewTextHandler(&log, nil))
+			policies["claim_first"] += "retry: {initial: 30s, max: 30s}\n"
+		})
+		want := func(partial float64) {
+			t.Helper()
+			time.Sleep(40 * time.Second)
+			synctest.Wait()
+			if got, _ := readMetric(t, reg, "notifier_account_partly_failing", "main"); got != partial {
+				t.Errorf("got the gauge %v, want %v", got, partial)
+			}
+		}
+		o.run(func() {}, "send_first", "claim_first", "send_first")
+		want(1)
+		main.mu.Lock()
+		main.script = always(accepted).script
+		main.mu.Unlock()
+		want(0)
+		o.stop()
+		for _, line := range []string{`level=ERROR msg="account is partly failing`, `answer="554 Sender not verified"`, "no longer partly failing"} {
+			if strings.Count(log.String(), line) != 1 {
+				t.Errorf("got the log %s, want %q once", &log, line)
+			}
+		}
+	})
+}
+
 func TestStall_FailsOver(t *testing.T) {
 	t.Parallel()
 	slowRetries := func(_ *delivery.Config, policies map[string]string) {

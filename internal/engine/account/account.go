@@ -64,6 +64,7 @@ type Account struct {
 	breaker  breaker
 	throttle throttle
 	stall    stall
+	partial  partialFailure
 	budgets  budgets
 	refusals refusals
 	brake    brake

@@ -17,10 +17,10 @@ type Call struct {
 	First, Probe bool
 	// FailedBefore is true if an earlier attempt of the delivery has failed on this account.
 	FailedBefore bool
-	// Recipient identifies the address, or its origin if it is a URL. Response returns the provider's
+	// Address identifies the recipient. Response returns the provider's
 	// response with addresses removed. Both may be omitted for a message that was sent.
-	Recipient string
-	Response  func() string
+	Address  string
+	Response func() string
 	// Visit is the attempt's per-origin state. It may be nil without Limits.ManyOrigins.
 	Visit *Visit
 	// Transmitted is true if the request was sent, as opposed to being rejected locally.
@@ -79,6 +79,7 @@ func (a *Account) RecordResult(c Call, res *channels.Result) (v Verdict) {
 	}
 	health, p := classify(&c, res).effects(&c, res, a.Failover.Enabled())
 	v.CountsTowardStall = a.stall.record(&c, res, p, now)
+	a.partial.record(&c, res, p, now)
 	if a.origins != nil && c.Visit != nil {
 		health = a.recordOriginResult(&c, health, res, now, &v)
 	}

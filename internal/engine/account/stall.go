@@ -1,6 +1,7 @@
 package account
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -71,8 +72,8 @@ func (s *stall) record(c *Call, res *channels.Result, p progress, now time.Time)
 	}
 	s.failedAt, s.lastOutcome, s.lastResponse = now, res.Outcome, c.Response
 	if p == progressRecipientFailed {
-		if len(s.recipients) < stallRecipients && !slices.Contains(s.recipients, c.Recipient) {
-			s.recipients = append(s.recipients, c.Recipient)
+		if recipient := cmp.Or(c.origin(), c.Address); len(s.recipients) < stallRecipients && !slices.Contains(s.recipients, recipient) {
+			s.recipients = append(s.recipients, recipient)
 		}
 		return true
 	}

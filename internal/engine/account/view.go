@@ -19,6 +19,7 @@ func (a *Account) View(now time.Time) notifier.AccountView {
 	if a.Degraded(now) {
 		v.LastResponse = a.lastResponse(now)
 	}
+	a.partial.describe(&v, now)
 	return v
 }
 

@@ -1,0 +1,82 @@
+package account
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+)
+
+const (
+	// refusedWeight is how many conclusive attempts offset a refused delivery, which sets the threshold at about 5%.
+	refusedWeight = 20
+	// partialRecipients is the fewest refused recipients that make a partial failure.
+	partialRecipients = 10
+	maxPartialScore   = 3 * partialRecipients * refusedWeight
+	// Refusals must continue for partialAfter, and are forgotten partialLifetime after the last one.
+	partialAfter, partialLifetime = time.Minute, 15 * time.Minute
+)
+
+// partialFailure detects that some deliveries keep waiting for an operator, for example because the provider rejects the
+// credentials for one kind of device. Neither the breaker nor the stall shows that, because successes reset them.
+type partialFailure struct {
+	// score is a leaky bucket that refused deliveries fill and conclusive attempts drain. While it is empty, those take no lock.
+	score atomic.Int32
+
+	mu sync.Mutex
+	// first maps the first few refused recipients, who count only once, to their deliveries.
+	first map[string]notifier.DeliveryID
+	// since is when score reached the threshold, or zero. refusedAt and lastResponse describe the latest refusal.
+	since, refusedAt time.Time
+	lastResponse     func() string
+}
+
+// needsOperator reports whether a delivery will probably wait until the account is fixed. An origin's own refusal is excluded.
+func needsOperator(c *Call, res *channels.Result) bool {
+	return res.Outcome == notifier.OutcomeNotSent && !res.Again &&
+		(res.Unlisted || res.Reason == notifier.ReasonBadCredentials && (res.AddressOnly || c.origin() == ""))
+}
+
+func (f *partialFailure) record(c *Call, res *channels.Result, p progress, now time.Time) {
+	refused := needsOperator(c, res)
+	if !refused && (p != progressConclusive || f.score.Load() == 0) {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	fixed := !refused && c.FailedBefore && slices.Contains(slices.Collect(maps.Values(f.first)), c.Delivery)
+	score := f.score.Load()
+	if fixed || score == 0 || now.Sub(f.refusedAt) >= partialLifetime {
+		score, f.first = 0, map[string]notifier.DeliveryID{}
+	}
+	if refused {
+		f.refusedAt, f.lastResponse = now, c.Response
+	}
+	switch _, counted := f.first[c.Address]; {
+	case !refused:
+		score = max(0, score-1)
+	case !counted && !c.FailedBefore:
+		score = min(score+refusedWeight, maxPartialScore)
+		if len(f.first) < partialRecipients-1 {
+			f.first[c.Address] = c.Delivery
+		}
+	}
+	if f.score.Store(score); score < partialRecipients*refusedWeight {
+		f.since = time.Time{}
+	} else if f.since.IsZero() {
+		f.since = now
+	}
+}
+
+// describe marks the view of a working account if it is partly failing.
+func (f *partialFailure) describe(v *notifier.AccountView, now time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if v.State == notifier.AccountWorking && !f.since.IsZero() && f.refusedAt.Sub(f.since) >= partialAfter && now.Sub(f.refusedAt) < partialLifetime {
+		v.State, v.Since, v.LastResponse = notifier.AccountPartlyFailing, f.since, f.lastResponse()
+	}
+}

@@ -144,6 +144,19 @@ var metricRows = []struct {
 		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result { return throttling(time.Hour).Result }
 		w.accept(newRequest("nudge", "k"))
 	}},
+	{"notifier_account_partly_failing", "shop", func(_ *testing.T, open engineStarter) {
+		w := open()
+		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result {
+			if w.provider.requestCount()%2 == 0 {
+				return channels.Result{Outcome: notifier.OutcomeSent}
+			}
+			return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonBadCredentials, AddressOnly: true, RetryAfter: time.Hour}
+		}
+		for i := range 40 {
+			w.accept(newRequest("nudge", numberedKey(i)))
+			time.Sleep(5 * time.Second)
+		}
+	}},
 	{"notifier_concurrency_limit", "shop", func(_ *testing.T, open engineStarter) {
 		w := open(func(c *delivery.Config, _ map[string]string) {
 			c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: &limitedProvider{capacity: 1, sent: map[string]int{}}}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -203,7 +204,7 @@ func (c *client) send(ctx context.Context, p *process, path string, body []byte,
 		return err
 	}
 	if a.Replayed {
-		fmt.Fprintf(p.stderr, "%s: %s was already accepted with this idempotency key; no new notification was created\n", o.command, n.ID)
+		fmt.Fprintf(p.stderr, "%s: %s was already accepted with this idempotency key; no new notification was created%s\n", o.command, n.ID, resendHint(n))
 	}
 	ignored := n.Ignored // polling does not return it
 	done = p.showProgress(began, "%s: %s is pending", o.command, n.ID)
@@ -227,6 +228,15 @@ func (c *client) send(ctx context.Context, p *process, path string, body []byte,
 		return &checkFailedError{fmt.Sprintf(`%s: %s is %s: "%s" shows why`, o.command, n.ID, state, c.statusCommand(n.ID.String()))}
 	}
 	return nil
+}
+
+// resendHint names the command that sends a replayed email or SMS again, or returns "".
+func resendHint(n *notifier.Notification) string {
+	i := slices.IndexFunc(n.Deliveries, func(d notifier.DeliveryState) bool { return reach.Resendable(&d) })
+	if i < 0 || n.ResendOf != (notifier.DeliveryID{}) {
+		return ""
+	}
+	return fmt.Sprintf(`; to send it again, see "notifier help resend" and use the id %s`, n.Deliveries[i].ID)
 }
 
 // printSendSummary prints a notification's state, and each delivery's state and last provider response.

@@ -69,6 +69,7 @@ func TestResend(t *testing.T) {
 		}
 
 		sent := send(0, "receipt", "a", "ann@example.com", "-cc", "cy@example.com", "-attach", filepath.Join(dir, "a.txt"))
+		s.wantCommand(t, 0, `"notifier help resend" and use the id `+sent, "send", "-type", "receipt", "-recipient", "u_1", "-key", "a", "-to", "email=ann@example.com", "-data", "text=a")
 		resend(0, "can be resent", sent, "1", "-dry-run")
 		resend(0, `"resend_of":"`+sent, sent, "1", "-json")
 		resend(0, "already accepted", sent, "1")

@@ -178,6 +178,17 @@ groups:
           description: Deliveries are being retried. The dashboard and the log show the provider's last response.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifieraccountstalled
 
+      # The nodes ignore a few failing recipients, so the rule needs no minimum volume.
+      - alert: NotifierAccountPartlyFailing
+        expr: max by (job, channel, account) (notifier_account_partly_failing) > 0
+        for: 5m
+        keep_firing_for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }}: the provider keeps refusing some deliveries of {{ $labels.channel }}.{{ $labels.account }}"
+          description: These deliveries wait until they expire. The dashboard and the log show the provider's last response.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifieraccountpartlyfailing
+
       # Starts when 20 messages have had 15 minutes to be confirmed, and none was. The
       # six-hour window covers accounts with little traffic. It fires until a receipt
       # arrives, and ignores accounts that had none in the last eight days.

@@ -799,6 +799,27 @@ tests:
           {labels: '{alertname="NotifierPauseForgotten"}', value: 1}]}
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 16m, exp_samples: [{labels: '{alertname="NotifierAccountStalled"}', value: 1}]}
 
+  - name: "NotifierAccountPartlyFailing: fires for a lasting failure, but not for a brief one"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x50'}
+      - {series: 'notifier_account_partly_failing{job="notifier", instance="a", channel="fcm", account="shop"}', values: '0x9 1x19 0x20'}
+      - {series: 'notifier_account_partly_failing{job="notifier", instance="a", channel="sms", account="main"}', values: '0x9 1x3 0x36'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="fcm", account="shop", outcome="sent"}', values: '0+100x50'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: NotifierAccountPartlyFailing, exp_alerts: []}
+      - eval_time: 15m
+        alertname: NotifierAccountPartlyFailing
+        exp_alerts:
+          - exp_labels: {job: notifier, channel: fcm, account: shop, severity: page}
+            exp_annotations:
+              summary: "notifier: the provider keeps refusing some deliveries of fcm.shop"
+              description: "These deliveries wait until they expire. The dashboard and the log show the provider's last response."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifieraccountpartlyfailing"
+      - {eval_time: 36m, alertname: NotifierAccountPartlyFailing, exp_alerts: []}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[50m]))', eval_time: 50m, exp_samples: [{labels: '{alertname="NotifierAccountPartlyFailing"}', value: 1}]}
+
   - name: "NotifierCertificateExpiring: fires 14 days ahead, until the certificate is renewed"
     interval: 1m
     input_series:

@@ -69,13 +69,12 @@ func (d *drill) sendEmail(t *testing.T, typ string, n int) (id string) {
 // confirmEmail posts a receipt for a notification to the node that accepts no emails.
 func (d *drill) confirmEmail(t *testing.T, id string) {
 	t.Helper()
-	d.postEmailEvent(t, id, "Delivery")
+	postEmailEvent(t, d.nodes[2], id, "Delivery")
 }
 
 // postEmailEvent posts a Postmark event about a notification, once it has been sent.
-func (d *drill) postEmailEvent(t *testing.T, id, event string) {
+func postEmailEvent(t *testing.T, s *server, id, event string) {
 	t.Helper()
-	s := d.nodes[2]
 	s.awaitFinished([]string{id})
 	n, _ := s.getNotification(id)
 	body := fmt.Sprintf(`{"RecordType": %q, "Type": %q, "DeliveredAt": %q, "Metadata": {"delivery": %q}}`,

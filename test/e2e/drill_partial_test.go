@@ -3,8 +3,12 @@
 package e2e
 
 import (
+	"fmt"
+	"net/http"
 	"testing"
 
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
@@ -14,21 +18,61 @@ func TestDrillPartialFailures(t *testing.T) {
 	t.Parallel()
 	d := newDrill(t)
 	d.checkNoAlerts(t)
+	t.Run("iPhones fail", func(t *testing.T) { d.reuseFor(t); d.testIPhonesFail(t) })
 	t.Run("bounces and complaints", func(t *testing.T) { d.reuseFor(t); d.testBouncesAndComplaints(t) })
+}
+
+// testIPhonesFail makes FCM refuse a third of the devices, as it does when Firebase's APNs key is revoked.
+func (d *drill) testIPhonesFail(t *testing.T) {
+	const devices = 180
+	token := func(n int) string { return fmt.Sprintf("fcm-token-%0140d", n) }
+	var faults []simulate.Fault
+	for n := 2; n < devices; n += 3 {
+		faults = append(faults, simulate.Fault{Channel: "fcm", Address: token(n), Kind: simulate.FaultReply, Status: http.StatusUnauthorized, Reason: "THIRD_PARTY_AUTH_ERROR"})
+	}
+	d.sim.SetFaults(faults)
+	var android, iPhones []string
+	for n := range devices {
+		id := d.nodes[0].mustSend(message{Key: fmt.Sprint("push-", n), Type: "other", Recipient: fmt.Sprint("p_", n),
+			To: map[string][]map[string]string{"fcm": {{"token": token(n)}}}, Data: map[string]string{"text": "hello"}}, false)
+		if n%3 == 2 {
+			iPhones = append(iPhones, id)
+		} else {
+			android = append(android, id)
+		}
+	}
+	wantSent := func(ids []string) {
+		t.Helper()
+		for _, n := range d.nodes[0].awaitFinished(ids) {
+			if n.State != notifier.StateSent {
+				t.Fatalf("%s is %s, want sent", n.Key, n.State)
+			}
+		}
+	}
+	wantSent(android)
+	d.awaitAlerts("NotifierAccountPartlyFailing")
+	d.wantOnlyFiring(t, 1, `alertname="NotifierAccountPartlyFailing", channel="fcm", account="shop"`)
+	d.sim.SetFaults(nil)
+	wantSent(iPhones)
+	d.awaitAlerts()
 }
 
 // testBouncesAndComplaints sends a campaign of which 12% bounce and 3% are reported as spam.
 func (d *drill) testBouncesAndComplaints(t *testing.T) {
+	var ids []string
 	for n := range 200 {
-		id := d.sendEmail(t, "news", n)
-		if n%100 >= 88 {
-			d.postEmailEvent(t, id, "HardBounce")
-			continue
+		ids = append(ids, d.sendEmail(t, "news", n))
+		if n%10 == 0 { // keeps NotifierReceiptsStopped quiet
+			d.confirmEmail(t, ids[n])
 		}
-		d.confirmEmail(t, id)
-		if n%100 < 3 {
-			d.postEmailEvent(t, id, "SpamComplaint")
+	}
+	// Spread the events as a load balancer would. Each node compares bounces with its own sends.
+	for n, id := range ids[:30] {
+		event := "HardBounce"
+		if n < 6 {
+			event = "SpamComplaint"
 		}
+		postEmailEvent(t, d.nodes[n%len(d.nodes)], id, event)
 	}
 	d.awaitAlerts("NotifierReputationAtRisk")
 	d.wantOnlyFiring(t, 2, `alertname="NotifierReputationAtRisk", account="news", kind=~"hard_bounce|complaint"`)

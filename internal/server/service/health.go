@@ -84,55 +84,40 @@ func (s *Service) RecordReload(succeeded bool) { s.health.reloadFailed.Store(!su
 
 // registerHealth exports the state of /readyz, which Prometheus cannot scrape.
 func (s *Service) registerHealth(reg prometheus.Registerer) {
-	if c := s.listeners.certificates; c != nil {
-		s.health.certificates = c
-		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "notifier_certificate_expiry_timestamp_seconds",
-			Help: "When the first certificate in the server's chain expires.",
-		}, func() float64 { return float64(c.expiry().Unix()) }))
+	flag := func(name, help string, isSet func() bool) {
+		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+			if isSet() {
+				return 1
+			}
+			return 0
+		}))
 	}
-	for kind, count := range map[string]func(LogLines) int{
-		"audit": func(n LogLines) int { return n.Audit },
-		"other": func(n LogLines) int { return n.Other },
-	} {
+	flag("notifier_config_last_reload_successful", "0 if the last configuration reload failed, otherwise 1.",
+		func() bool { return !s.health.reloadFailed.Load() })
+	flag("notifier_log_failing", "1 while the log is stalled or drops lines, otherwise 0.",
+		func() bool { _, failing := s.health.logStatus(); return failing })
+	flag("notifier_ready", "1 if this node accepts notifications, 0 while /readyz returns 503.", func() bool {
+		select {
+		case <-s.listeners.draining:
+			return false
+		default:
+		}
+		_, err := s.engine.Ready(context.Background())
+		return err == nil
+	})
+	for _, kind := range []string{"audit", "other"} {
 		reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "notifier_log_lines_dropped_total", ConstLabels: prometheus.Labels{"kind": kind},
 			Help: "Log lines that were dropped because the log was blocked or not writable.",
 		}, func() float64 {
 			dropped, _ := s.health.logStatus()
-			return float64(count(dropped))
+			return float64(map[string]int{"audit": dropped.Audit, "other": dropped.Other}[kind])
 		}))
 	}
-	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "notifier_log_failing",
-		Help: "1 while the log is stalled or drops lines, otherwise 0.",
-	}, func() float64 {
-		if _, failing := s.health.logStatus(); failing {
-			return 1
-		}
-		return 0
-	}))
-	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "notifier_config_last_reload_successful",
-		Help: "0 if the last configuration reload failed, otherwise 1.",
-	}, func() float64 {
-		if s.health.reloadFailed.Load() {
-			return 0
-		}
-		return 1
-	}))
-	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "notifier_ready",
-		Help: "1 if this node accepts notifications, 0 while /readyz returns 503.",
-	}, func() float64 {
-		select {
-		case <-s.listeners.draining:
-			return 0
-		default:
-		}
-		if _, err := s.engine.Ready(context.Background()); err != nil {
-			return 0
-		}
-		return 1
-	}))
+	if c := s.listeners.certificates; c != nil {
+		s.health.certificates = c
+		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "notifier_certificate_expiry_timestamp_seconds", Help: "When the first certificate in the server's chain expires.",
+		}, func() float64 { return float64(c.expiry().Unix()) }))
+	}
 }

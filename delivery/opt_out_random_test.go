@@ -25,7 +25,7 @@ func TestOptOut_Random(t *testing.T) {
 			starts: map[replyLine]int{}, removals: map[smsScope]int{}, byPerson: map[smsScope]bool{}, verdicts: map[string]int{}}
 		m.world = &world{t: t, stop: func() {}}
 		m.restart()
-		actions := slices.Concat(slices.Repeat([]func(){m.sendAndJudge}, 12), []func(){
+		actions := slices.Concat(slices.Repeat([]func(){func() { m.sendAndJudge(m.randomScope()) }}, 10), []func(){
 			m.replyStop, m.replyStop, m.replyStart, m.replyStart, m.replyStart, m.retryReply, m.refuseLate, m.refuseDuringStart, m.replyDuringSends,
 			m.addByOperator, m.removeByOperator, m.removeByOperator, m.forget, m.toggleFailover,
 		})
@@ -67,9 +67,10 @@ type modelReply struct {
 }
 
 type modelSMS struct {
-	replyLine
-	id   notifier.DeliveryID
-	step int
+	account string
+	scope   smsScope
+	id      notifier.DeliveryID
+	step    int
 }
 
 type replyModel struct {
@@ -176,11 +177,14 @@ func (m *replyModel) retryReply() {
 
 // refuseLate reports that an SMS from before the latest START was refused.
 func (m *replyModel) refuseLate() {
-	if i := slices.IndexFunc(m.sent, func(s modelSMS) bool { return s.step < m.starts[s.replyLine] }); i >= 0 {
-		s := m.sent[i]
-		m.sent = slices.Delete(m.sent, i, i+1)
-		m.notef("late refusal of step %d", s.step)
-		m.postReceipt("sms."+s.account, lateRefusal(s.id))
+	for i, s := range slices.Backward(m.sent) {
+		if s.step < m.starts[replyLine{s.account, s.scope.number}] {
+			m.sent = slices.Delete(m.sent, i, i+1)
+			m.notef("late refusal of step %d", s.step)
+			m.postReceipt("sms."+s.account, lateRefusal(s.id))
+			m.sendAndJudge(s.scope)
+			return
+		}
 	}
 }
 
@@ -206,6 +210,7 @@ func (m *replyModel) refuseDuringStart() {
 	close(waiting)
 	if m.awaitAccount(scope.tenant, key, sms) != "" {
 		<-done
+		m.sendAndJudge(scope)
 	}
 	m.mu.Lock()
 	m.duringCall = nil
@@ -294,8 +299,7 @@ func (m *replyModel) isStopped(line replyLine, applies func(modelReply) bool) bo
 	})
 }
 
-func (m *replyModel) sendAndJudge() {
-	scope := m.randomScope()
+func (m *replyModel) sendAndJudge(scope smsScope) {
 	key, id := m.submit(scope)
 	account := m.awaitAccount(scope.tenant, key, id)
 	main, backup := replyLine{"main", scope.number}, replyLine{"backup", scope.number}
@@ -319,6 +323,6 @@ func (m *replyModel) sendAndJudge() {
 		}
 	}
 	if m.verdicts[verdict+" "+account]++; account != "" {
-		m.sent = append(m.sent, modelSMS{replyLine{account, scope.number}, id, m.step})
+		m.sent = append(m.sent, modelSMS{account, scope, id, m.step})
 	}
 }

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/notifier/notifier"
@@ -31,24 +32,20 @@ func newIndexSearch(ctx context.Context, s *notifier.Search, l Looker) (*indexSe
 // range that it covers, and scans newer and older notifications directly.
 func (d *indexSearch) Older(ctx context.Context, in Range, n int) (Older, error) {
 	if compareIDs(in.To, d.listed.To) > 0 {
-		return d.scanUnindexed(ctx, Range{laterID(in.From, d.listed.To), in.To}, n)
+		return d.scanBackTo(ctx, d.listed.To, in, n)
 	}
 	if compareIDs(in.To, d.listed.From) <= 0 {
 		return d.Looker.Older(ctx, in, n)
 	}
 	out, err := d.lookUpIndex(ctx, Range{laterID(in.From, d.listed.From), in.To}, n)
-	if out.Next.IsZero() {
-		out.Next = d.listed.From
-	}
+	out.Next = cmp.Or(out.Next, d.listed.From)
 	return out, err
 }
 
-// scanUnindexed scans the notifications that are too recent to be in the search index.
-func (d *indexSearch) scanUnindexed(ctx context.Context, in Range, n int) (Older, error) {
-	out, err := d.Looker.Older(ctx, in, n)
-	if out.Next.IsZero() {
-		out.Next = d.listed.To
-	}
+// scanBackTo scans the part of a range that starts at from, without the search index. The search then continues at from.
+func (d *indexSearch) scanBackTo(ctx context.Context, from notifier.ID, in Range, n int) (Older, error) {
+	out, err := d.Looker.Older(ctx, Range{laterID(in.From, from), in.To}, n)
+	out.Next = cmp.Or(out.Next, from)
 	return out, err
 }
 

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"slices"
@@ -97,19 +98,12 @@ func (d *typeSearch) Older(ctx context.Context, in Range, n int) (Older, error) 
 		walked = len(pages)
 	}
 	if walked > 0 {
-		from := Lowest(pages[walked-1].From)
-		out, err := d.Looker.Older(ctx, Range{laterID(in.From, from), in.To}, n)
-		if out.Next.IsZero() {
-			out.Next = from
-		}
-		return out, err
+		return d.scanBackTo(ctx, Lowest(pages[walked-1].From), in, n)
 	}
 	if end := slices.IndexFunc(pages, func(p Page) bool { return !rare(p) }); end >= 0 {
 		pages, last = pages[:end], false
 	}
 	out, err := d.candidatesFromPages(ctx, pages, last, in, n)
-	if out.Next.IsZero() {
-		out.Next = d.listed.From
-	}
+	out.Next = cmp.Or(out.Next, d.listed.From)
 	return out, err
 }

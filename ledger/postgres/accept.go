@@ -1,13 +1,14 @@
 package postgres
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -95,10 +96,7 @@ func mapAcceptError(err error) error {
 }
 
 func compareIdempotencyKeys(a, b *notifier.Intent) int {
-	if c := bytes.Compare([]byte(a.Tenant), []byte(b.Tenant)); c != 0 {
-		return c
-	}
-	return bytes.Compare([]byte(a.Key), []byte(b.Key))
+	return cmp.Or(strings.Compare(a.Tenant, b.Tenant), strings.Compare(a.Key, b.Key))
 }
 
 type acceptCall struct {

@@ -81,6 +81,14 @@ func (l *Ledger) applyAction(ctx context.Context, tenant string, ids []notifier.
 	return out, nil
 }
 
+// write is like inTransaction, but prefixes an error with the name of the operation.
+func (l *Ledger) write(ctx context.Context, name string, run func(tx pgx.Tx, now time.Time) error) error {
+	if err := l.inTransaction(ctx, run); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
+}
+
 // inTransactionWithRetry is like inTransaction, but retries after a conflict such as a deadlock.
 func (l *Ledger) inTransactionWithRetry(ctx context.Context, run func(tx pgx.Tx, now time.Time) error) (err error) {
 	for range 3 {

@@ -49,10 +49,7 @@ func (l *Ledger) TimedLanes(ctx context.Context) (lanes map[notifier.Lane]time.T
 			LEFT JOIN LATERAL (SELECT due FROM later WHERE later.lane = l.id AND later.expires_at > t.now ORDER BY later.due LIMIT 1) r ON true
 			LEFT JOIN LATERAL (SELECT min(lease_until) AS until FROM q WHERE h.due IS NULL AND r.due IS NULL AND q.lane = l.id AND q.status IN (1, 2)) o ON true
 			WHERE coalesce(h.due, r.due, o.until) IS NOT NULL) w ON true`
-	rows, err := l.hot.Query(ctx, list, l.clockArgument())
-	if err != nil {
-		return nil, time.Time{}, fmt.Errorf("list account queues: %w", err)
-	}
+	rows, _ := l.hot.Query(ctx, list, l.clockArgument()) // ForEachRow returns the error
 	lanes = make(map[notifier.Lane]time.Time)
 	var lane notifier.Lane
 	var due *time.Time
@@ -250,13 +247,10 @@ func (l *Ledger) Unknowns(ctx context.Context) ([]notifier.Unknowns, error) {
 		WHERE o.state = 'unknown' AND NOT EXISTS (SELECT 1 FROM evidence e
 			WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `)
 		GROUP BY 1 ORDER BY 1`
-	rows, err := l.reads.Query(ctx, unknown)
-	if err != nil {
-		return nil, fmt.Errorf("count the unknown outcomes: %w", err)
-	}
+	rows, _ := l.reads.Query(ctx, unknown) // ForEachRow returns the error
 	var out []notifier.Unknowns
 	var u notifier.Unknowns
-	_, err = pgx.ForEachRow(rows, []any{&u.Type, &u.Count, &u.Oldest}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&u.Type, &u.Count, &u.Oldest}, func() error {
 		u.Oldest = u.Oldest.UTC()
 		out = append(out, u)
 		return nil
@@ -290,11 +284,8 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 	)
 	// Rebuilding caps can read a whole day, and runs only as fast as yield returns.
 	err := l.withoutTimeout(ctx, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, spent, since)
-		if err != nil {
-			return err
-		}
-		_, err = pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &unit, &at, &channel, &caps, &of, &sendAt, &body}, func() error {
+		rows, _ := tx.Query(ctx, spent, since) // ForEachRow returns the error
+		_, err := pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &unit, &at, &channel, &caps, &of, &sendAt, &body}, func() error {
 			id.Notification = nid
 			d := notifier.Delivery{ID: id, Lane: notifier.Lane{Channel: channel}, RedriveOf: originalDeliveryID(id, of), SendAt: sendAt.UTC(), Terms: terms.Decode(body)}
 			return ledger.EachSpent(&d, caps, unit, at.UTC(), yield)

@@ -143,15 +143,10 @@ func findUnfinished(ctx context.Context, tx pgx.Tx, tenant string, ids []notifie
 		LEFT JOIN LATERAL (SELECT * FROM outcome f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) o ON true`
 	for day, its := range groupByDay(ids) {
 		nids, chs := splitIDs(its)
-		rows, err := tx.Query(ctx, withDayBounds(find, day), nids, chs, tenant)
-		if err != nil {
-			return nil, err
-		}
-		var nid [16]byte
+		rows, _ := tx.Query(ctx, withDayBounds(find, day), nids, chs, tenant) // ForEachRow returns the error
 		var id notifier.DeliveryID
 		var state notifier.State
-		_, err = pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &state}, func() error {
-			id.Notification = nid
+		_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&id.Notification), &id.Ordinal, &state}, func() error {
 			if state == "" {
 				open = append(open, id)
 			} else {
@@ -167,6 +162,15 @@ func findUnfinished(ctx context.Context, tx pgx.Tx, tenant string, ids []notifie
 	return open, nil
 }
 
+// toNIDs converts IDs to the type that the driver encodes as uuid.
+func toNIDs(ids []notifier.ID) [][16]byte {
+	nids := make([][16]byte, len(ids))
+	for i, id := range ids {
+		nids[i] = id
+	}
+	return nids
+}
+
 func splitIDs(ids []notifier.DeliveryID) (nids [][16]byte, chs []int32) {
 	for _, id := range ids {
 		nids, chs = append(nids, id.Notification), append(chs, int32(id.Ordinal))
@@ -179,9 +183,6 @@ func lockWaitingRows(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, 
 	const lock = `SELECT ` + laterColumns + ` FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
 		CROSS JOIN LATERAL (SELECT * FROM later WHERE later.nid = s.nid AND later.ch = s.ch FOR UPDATE) q`
 	nids, chs := splitIDs(ids)
-	rows, err := tx.Query(ctx, lock, nids, chs)
-	if err != nil {
-		return err
-	}
+	rows, _ := tx.Query(ctx, lock, nids, chs) // scanLockedRows returns the error
 	return scanLockedRows(rows, func(h *lockedRow) { into[h.id] = h })
 }

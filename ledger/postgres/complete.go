@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -133,16 +134,11 @@ func (l *Ledger) holdsLease(ctx context.Context, owner notifier.Owner, h notifie
 func (l *Ledger) findEarlierOutcome(ctx context.Context, db querier, owner notifier.Owner, h notifier.Hold, closed string) (notifier.Settled, error) {
 	const find = `SELECT state, reason FROM outcome WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4 AND closed = $5`
 	s := notifier.Settled{Verdict: notifier.VerdictAlready}
-	rows, err := db.Query(ctx, withDayBounds(find, idDay(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner, closed)
-	if err != nil {
+	switch err := db.QueryRow(ctx, withDayBounds(find, idDay(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner, closed).Scan(&s.State, &s.Reason); {
+	case errors.Is(err, pgx.ErrNoRows):
+		return notifier.Settled{Verdict: notifier.VerdictFenced}, nil
+	case err != nil:
 		return s, fmt.Errorf("read the outcome: %w", err)
-	}
-	found := false
-	if _, err = pgx.ForEachRow(rows, []any{&s.State, &s.Reason}, func() error { found = true; return nil }); err != nil {
-		return s, fmt.Errorf("read the outcome: %w", err)
-	}
-	if !found {
-		s = notifier.Settled{Verdict: notifier.VerdictFenced}
 	}
 	return s, nil
 }

@@ -72,10 +72,7 @@ func (l *Ledger) queryDeliveries(ctx context.Context, db querier, ids []notifier
 
 func readDeliveriesOfDay(ctx context.Context, db querier, day int64, ids []notifier.DeliveryID, withContent bool, out map[notifier.DeliveryID]fact) error {
 	nids, chs := splitIDs(ids)
-	rows, err := db.Query(ctx, withDayBounds(deliveriesSQL, day), nids, chs, withContent)
-	if err != nil {
-		return err
-	}
+	rows, _ := db.Query(ctx, withDayBounds(deliveriesSQL, day), nids, chs, withContent) // ForEachRow returns the error
 	var (
 		f                                  fact
 		nid                                [16]byte
@@ -83,7 +80,7 @@ func readDeliveriesOfDay(ctx context.Context, db querier, day int64, ids []notif
 		sendAt, acceptedAt                 time.Time
 		of                                 *uint16
 	)
-	_, err = pgx.ForEachRow(rows, []any{&nid, &f.ID.Ordinal, &f.caps, &address, &content, &collapse, &effect, &sendAt, &of,
+	_, err := pgx.ForEachRow(rows, []any{&nid, &f.ID.Ordinal, &f.caps, &address, &content, &collapse, &effect, &sendAt, &of,
 		&f.Tenant, &f.Key, &f.policy, &f.Recipient, &acceptedAt}, func() error {
 		f.ID.Notification, f.SendAt, f.AcceptedAt = nid, sendAt.UTC(), acceptedAt.UTC()
 		f.RedriveOf = originalDeliveryID(f.ID, of)

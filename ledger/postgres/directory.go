@@ -130,14 +130,11 @@ func buildDirectorySegment(ctx context.Context, tx pgx.Tx, in ledger.Range, n in
 }
 
 func readPolicyTypes(ctx context.Context, db querier) (map[int32]string, error) {
-	rows, err := db.Query(ctx, `SELECT id, type FROM policy`)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := db.Query(ctx, `SELECT id, type FROM policy`) // ForEachRow returns the error
 	all := make(map[int32]string)
 	var id int32
 	var name string
-	_, err = pgx.ForEachRow(rows, []any{&id, &name}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&id, &name}, func() error {
 		all[id] = name
 		return nil
 	})

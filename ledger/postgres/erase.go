@@ -19,13 +19,9 @@ const retentionBatch = 200
 // notifications, and returns the unfinished ones. It is meant for the delivery engine.
 func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error) {
 	const erase = `SELECT kept FROM erase_notifications($1, 'infinity', true)`
-	nids := make([][16]byte, len(ids))
-	for i, id := range ids {
-		nids[i] = id
-	}
 	var kept []struct{ ID [16]byte }
 	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, _ time.Time) (err error) {
-		kept, err = queryRows[struct{ ID [16]byte }](ctx, tx, erase, nids)
+		kept, err = queryRows[struct{ ID [16]byte }](ctx, tx, erase, toNIDs(ids))
 		return err
 	})
 	if sqlState(err) == permissionDenied {

@@ -30,14 +30,11 @@ func (l *Ledger) withPublisherLock(ctx context.Context, do func(tx pgx.Tx, now t
 func (l *Ledger) PublishEvents(ctx context.Context, limit int) (consumed int, err error) {
 	const take = `DELETE FROM event_inbox WHERE id = ANY (ARRAY(SELECT id FROM event_inbox ORDER BY id LIMIT $1)) RETURNING nid, ch, at`
 	err = l.withPublisherLock(ctx, func(tx pgx.Tx, now time.Time) error {
-		rows, err := tx.Query(ctx, take, limit)
-		if err != nil {
-			return err
-		}
+		rows, _ := tx.Query(ctx, take, limit) // ForEachRow returns the error
 		var id notifier.DeliveryID
 		var at time.Time
 		changedAt := map[notifier.DeliveryID]time.Time{}
-		_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id.Notification), &id.Ordinal, &at}, func() error {
+		_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&id.Notification), &id.Ordinal, &at}, func() error {
 			if consumed++; at.After(changedAt[id]) {
 				changedAt[id] = at
 			}
@@ -85,10 +82,7 @@ func readChanges(ctx context.Context, tx pgx.Tx, now time.Time, day int64, ids [
 			CROSS JOIN LATERAL (SELECT channel, account FROM lane WHERE id = o.lane OFFSET 0) l
 			LEFT JOIN LATERAL (SELECT state, reason, complaint FROM event WHERE nid = s.nid AND ch = s.ch ORDER BY seq DESC LIMIT 1) e ON true`
 	nids, ordinals := splitIDs(ids)
-	rows, err := tx.Query(ctx, withDayBounds(outcomes, day), nids, ordinals, now)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := tx.Query(ctx, withDayBounds(outcomes, day), nids, ordinals, now) // CollectRows returns the error
 	changes, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (c feed.Change, err error) {
 		err = row.Scan((*[16]byte)(&c.Delivery.Notification), &c.Delivery.Ordinal, &c.Tenant, &c.Type, &c.Channel, &c.Account,
 			&c.State, &c.Reason, &c.ProviderID, &c.Head, &c.Previous.State, &c.Previous.Reason, &c.Previous.Complaint, &c.Caller, &c.Called)
@@ -162,11 +156,7 @@ func (l *Ledger) TrimEvents(ctx context.Context, limit int) (deleted int, err er
 		After, Last int64
 	}
 	err = l.withPublisherLock(ctx, func(tx pgx.Tx, now time.Time) error {
-		rows, err := tx.Query(ctx, advance, now.Add(-feed.Retention), limit)
-		if err != nil {
-			return err
-		}
-		spans, err := pgx.CollectRows(rows, pgx.RowToStructByPos[span])
+		spans, err := queryRows[span](ctx, tx, advance, now.Add(-feed.Retention), limit)
 		if err != nil {
 			return err
 		}

@@ -32,10 +32,7 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 		if err != nil {
 			return err
 		}
-		rows, err := tx.Query(ctx, list, tenant, after.Sequence, after.Sequence+int64(limit))
-		if err != nil {
-			return err
-		}
+		rows, _ := tx.Query(ctx, list, tenant, after.Sequence, after.Sequence+int64(limit)) // CollectRows returns the error
 		events, err := pgx.CollectRows(rows, scanEvent)
 		if err != nil {
 			return err
@@ -78,17 +75,14 @@ func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) err
 			states[i], reasons[i] = string(e.State), string(e.Reason)
 			nids[i], ordinals[i], shown[i] = e.Notification, int32(e.Delivery.Ordinal), e.Reason == notifier.ReasonInvalidAddress || e.Unsubscribed
 		}
-		rows, err := tx.Query(ctx, withDayBounds(join, day), nids, ordinals, shown, states, reasons)
-		if err != nil {
-			return err
-		}
+		rows, _ := tx.Query(ctx, withDayBounds(join, day), nids, ordinals, shown, states, reasons) // ForEachRow returns the error
 		var (
 			i              int
 			key, recipient string
 			packed         []byte
 			cause          notifier.SuppressionCause
 		)
-		_, err = pgx.ForEachRow(rows, []any{&i, &key, &recipient, &packed, &cause}, func() error {
+		_, err := pgx.ForEachRow(rows, []any{&i, &key, &recipient, &packed, &cause}, func() error {
 			events[i].Key, events[i].Recipient, events[i].Address, events[i].Cause = key, recipient, addressOrZero(packed).Value, cause
 			return nil
 		})
@@ -112,14 +106,12 @@ func (l *Ledger) FeedStatus(ctx context.Context) (feed.Status, error) {
 		tenant        string
 		p             feed.PushStatus
 	)
-	rows, err := l.hot.Query(ctx, read, l.clockArgument())
-	if err == nil {
-		_, err = pgx.ForEachRow(rows, []any{&now, &s.Capturing, &unpublished, &tenant, &p.Pending, &unpushed, &p.Leased, &p.Failures, &p.LastError, &s.Unpublished}, func() error {
-			p.PushLag = max(0, now.Sub(unpushed))
-			s.Tenants[tenant] = p
-			return nil
-		})
-	}
+	rows, _ := l.hot.Query(ctx, read, l.clockArgument()) // ForEachRow returns the error
+	_, err := pgx.ForEachRow(rows, []any{&now, &s.Capturing, &unpublished, &tenant, &p.Pending, &unpushed, &p.Leased, &p.Failures, &p.LastError, &s.Unpublished}, func() error {
+		p.PushLag = max(0, now.Sub(unpushed))
+		s.Tenants[tenant] = p
+		return nil
+	})
 	if err != nil {
 		return feed.Status{}, fmt.Errorf("read event feed status: %w", err)
 	}

@@ -40,10 +40,7 @@ func publishUnsubscribes(ctx context.Context, tx pgx.Tx, now time.Time, limit in
 		list = `SELECT u.nid, u.ch, u.tenant, u.type, u.at, f.head` + unpublishedUnsubscribesSQL + ` AND f.active_until > $1 ORDER BY u.at LIMIT $2`
 		mark = `UPDATE unsubscription SET seq = $3 WHERE nid = $1 AND ch = $2 AND seq IS NULL`
 	)
-	rows, err := tx.Query(ctx, list, now, limit)
-	if err != nil {
-		return 0, err
-	}
+	rows, _ := tx.Query(ctx, list, now, limit) // CollectRows returns the error
 	pending, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (c feed.Change, err error) {
 		err = row.Scan((*[16]byte)(&c.Delivery.Notification), &c.Delivery.Ordinal, &c.Tenant, &c.Type, &c.At, &c.Head)
 		return c, err
@@ -85,10 +82,7 @@ func findWithoutOutcome(ctx context.Context, tx pgx.Tx, day int64, ids []notifie
 		WHERE EXISTS (SELECT 1 FROM delivery WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day OFFSET 0)
 			AND NOT EXISTS (SELECT 1 FROM outcome WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day OFFSET 0)`
 	nids, ordinals := splitIDs(ids)
-	rows, err := tx.Query(ctx, withDayBounds(find, day), nids, ordinals)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := tx.Query(ctx, withDayBounds(find, day), nids, ordinals) // CollectRows returns the error
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (id notifier.DeliveryID, err error) {
 		err = row.Scan((*[16]byte)(&id.Notification), &id.Ordinal)
 		return id, err

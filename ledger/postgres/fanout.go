@@ -16,14 +16,10 @@ import (
 func (l *Ledger) CreateFanout(ctx context.Context, f *fanout.Fanout, window time.Duration) error {
 	const insert = `INSERT INTO fanout (tenant, id, key, type, fingerprint, created_at, closes_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING`
-	err := l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
+	return l.write(ctx, "create fan-out", func(tx pgx.Tx, now time.Time) error {
 		_, err := tx.Exec(ctx, insert, f.Tenant, f.ID, f.Key, f.Type, f.Fingerprint, now, now.Add(window))
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("create fan-out: %w", err)
-	}
-	return nil
 }
 
 // CancelFanout sets Leased.Cancelled on all later leases of a fan-out's members. The
@@ -31,14 +27,10 @@ func (l *Ledger) CreateFanout(ctx context.Context, f *fanout.Fanout, window time
 func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifier.Cancellation) error {
 	const cancel = `UPDATE fanout SET cancelled_at = $3, cancel_reason = $4, cancelled_by = $5, cancelled_why = $6
 		WHERE tenant = $1 AND id = $2 AND cancelled_at IS NULL`
-	err := l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
+	return l.write(ctx, "cancel fan-out", func(tx pgx.Tx, now time.Time) error {
 		_, err := tx.Exec(ctx, cancel, tenant, id, now, by.Reason, sanitizeText(by.By), sanitizeText(by.Why))
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("cancel fan-out: %w", err)
-	}
-	return nil
 }
 
 // markCancelled flags the leased deliveries of cancelled fan-outs. It runs after the leases were committed, so it sees

@@ -207,13 +207,10 @@ func (w *idCache) termsFor(ctx context.Context, db querier, id int32, caps strin
 func (l *Ledger) readAllLanes(ctx context.Context, db querier) (map[int16]notifier.Lane, error) {
 	const all = `SELECT id, channel, account, priority FROM lane`
 	out := make(map[int16]notifier.Lane)
-	rows, err := db.Query(ctx, all)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := db.Query(ctx, all) // ForEachRow returns the error
 	var id int16
 	var lane notifier.Lane
-	_, err = pgx.ForEachRow(rows, []any{&id, &lane.Channel, &lane.Account, &lane.Priority}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&id, &lane.Channel, &lane.Account, &lane.Priority}, func() error {
 		out[id] = lane
 		return nil
 	})

@@ -17,12 +17,7 @@ func addIndexes(ctx context.Context, c *pgx.Conn) error {
 		WHERE i.relkind = 'I' AND NOT x.indisvalid AND i.relnamespace = quote_ident(current_schema())::regnamespace AND NOT EXISTS (
 			SELECT 1 FROM pg_inherits had JOIN pg_index own ON own.indexrelid = had.inhrelid WHERE had.inhparent = i.oid AND own.indrelid = p.oid)
 		ORDER BY right(p.relname, 8) DESC, 1, 2`
-	rows, err := c.Query(ctx, missing)
-	if err != nil {
-		return fmt.Errorf("find missing indexes: %w", err)
-	}
-	type index struct{ Name, Table, Definition string }
-	all, err := pgx.CollectRows(rows, pgx.RowToStructByPos[index])
+	all, err := queryRows[struct{ Name, Table, Definition string }](ctx, c, missing)
 	if err != nil {
 		return fmt.Errorf("find missing indexes: %w", err)
 	}

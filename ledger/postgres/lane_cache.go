@@ -58,15 +58,10 @@ func (l *Ledger) findLanes(ctx context.Context, db querier, ids []notifier.Deliv
 	found := make(map[notifier.DeliveryID]int16, len(unknown))
 	for day, its := range groupByDay(unknown) {
 		nids, chs := splitIDs(its)
-		rows, err := db.Query(ctx, withDayBounds(find, day), nids, chs)
-		if err != nil {
-			return nil, err
-		}
-		var nid [16]byte
+		rows, _ := db.Query(ctx, withDayBounds(find, day), nids, chs) // ForEachRow returns the error
 		var id notifier.DeliveryID
 		var lane int16
-		if _, err := pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &lane}, func() error {
-			id.Notification = nid
+		if _, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&id.Notification), &id.Ordinal, &lane}, func() error {
 			found[id] = lane
 			return nil
 		}); err != nil {

@@ -108,7 +108,7 @@ func (l *Ledger) leaseRound(ctx context.Context, lane notifier.Lane, round []flo
 	for i, s := range round {
 		round[i].More = counts[i] == s.Limit || counts[i] > 0 && s.More
 		// No pending row precedes the head. Without one, an accept in flight can still commit an ID of the recent past.
-		l.watermarks.advanceTo(lanes[i], cmp.Or(heads[i], lowestID(now.Add(-lateCommit))))
+		l.watermarks.advanceTo(lanes[i], cmp.Or(heads[i], ledger.Lowest(now.Add(-lateCommit).UnixMilli())))
 	}
 	if len(all) > 0 {
 		l.commits.Add(1)
@@ -218,10 +218,8 @@ func (l *Ledger) updateHolds(ctx context.Context, holds []notifier.Hold, run fun
 	if err != nil {
 		return nil, err
 	}
-	var nid [16]byte
 	var h notifier.Hold
-	_, err = pgx.ForEachRow(rows, []any{&nid, &h.ID.Ordinal, &h.Fence}, func() error {
-		h.ID.Notification = nid
+	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&h.ID.Notification), &h.ID.Ordinal, &h.Fence}, func() error {
 		held[h] = true
 		return nil
 	})

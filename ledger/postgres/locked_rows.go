@@ -43,23 +43,13 @@ const (
 // might scan the queue for the notification ID.
 const joinQueueSQL = ` CROSS JOIN LATERAL (SELECT * FROM q WHERE q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q`
 
-// scanLockedRows scans rows that select heldColumns or laterColumns, and passes a copy of every row to each.
+// scanLockedRows scans rows that select heldColumns or laterColumns, and passes a copy of every row to each. The copies
+// share nothing, because the driver allocates a new value for each pointer that it scans.
 func scanLockedRows(rows pgx.Rows, each func(*lockedRow)) error {
 	var h lockedRow
-	var nid [16]byte
-	_, err := pgx.ForEachRow(rows, []any{&h.lane, &nid, &h.id.Ordinal, &h.Order, &h.status, &h.later, &h.capped, &h.fence, &h.permitFence,
+	_, err := pgx.ForEachRow(rows, []any{&h.lane, (*[16]byte)(&h.id.Notification), &h.id.Ordinal, &h.Order, &h.status, &h.later, &h.capped, &h.fence, &h.permitFence,
 		&h.owner, &h.ended, &h.leasedAt, &h.terms, &h.Tries, &h.Maybe, &h.Fails, &h.Cancel}, func() error {
-		row := h
-		row.id.Notification = nid
-		if h.permitFence != nil {
-			f := *h.permitFence
-			row.permitFence = &f
-		}
-		if h.leasedAt != nil {
-			t := *h.leasedAt
-			row.leasedAt = &t
-		}
-		each(&row)
+		each(new(h))
 		return nil
 	})
 	return err

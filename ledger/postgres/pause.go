@@ -32,7 +32,7 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 		if _, err := tx.Exec(ctx, turn); err != nil {
 			return fmt.Errorf("lock pauses: %w", err)
 		}
-		p.Until = p.Until.Truncate(time.Microsecond)
+		p.Until = p.Until.Truncate(time.Microsecond).UTC()
 		first, err := readPauses(ctx, tx, now, same, now, p.Type, p.Channel, p.Account, p.Tenant, p.Order, p.Cause, zeroToNull(p.Until))
 		if err != nil {
 			return fmt.Errorf("check for an existing entry: %w", err)
@@ -42,9 +42,6 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 			return nil
 		}
 		p.ID, p.Since = notifier.PauseID(l.ids.newID(now)), now
-		if !p.Until.IsZero() {
-			p.Until = p.Until.UTC()
-		}
 		_, err = tx.Exec(ctx, insert, p.ID, p.Type, p.Channel, p.Account, p.Tenant, p.Order, p.Cause, p.Why, p.By, now, zeroToNull(p.Until), zeroToNull(p.FirstExpiry))
 		return err
 	})
@@ -56,10 +53,7 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 
 // readPauses runs a query for pauseColumns, and computes each pause's EndedAt as of now.
 func readPauses(ctx context.Context, db querier, now time.Time, text string, args ...any) (out []notifier.Pause, err error) {
-	rows, err := db.Query(ctx, text, args...)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := db.Query(ctx, text, args...) // ForEachRow returns the error
 	var p notifier.Pause
 	var since time.Time
 	var until, resumed, expiry pgtype.Timestamptz
@@ -109,27 +103,25 @@ const maxEndedPauses = 200
 func (l *Ledger) PausesEnded(ctx context.Context, since time.Time) ([]notifier.Pause, error) {
 	const list = `SELECT ` + pauseColumns + ` FROM pause p WHERE NOT (` + pauseActiveSQL + `) AND least(p.until, p.resumed_at) >= $2
 		ORDER BY least(p.until, p.resumed_at) DESC, p.id LIMIT $3`
-	now, err := l.readNow(ctx)
-	if err == nil {
-		var out []notifier.Pause
-		if out, err = readPauses(ctx, l.reads, now, list, now, since, maxEndedPauses); err == nil {
-			return out, nil
-		}
-	}
-	return nil, fmt.Errorf("list the pauses: %w", err)
+	return l.listPauses(ctx, list, since, maxEndedPauses)
 }
 
 // Pauses returns the active pauses, oldest first.
 func (l *Ledger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
 	const list = `SELECT ` + pauseColumns + ` FROM pause p WHERE ` + pauseActiveSQL + ` ORDER BY p.since, p.id`
+	return l.listPauses(ctx, list)
+}
+
+// listPauses runs a query for pauseColumns, with the current time as $1.
+func (l *Ledger) listPauses(ctx context.Context, list string, args ...any) (out []notifier.Pause, err error) {
 	now, err := l.readNow(ctx)
 	if err == nil {
-		var out []notifier.Pause
-		if out, err = readPauses(ctx, l.reads, now, list, now); err == nil {
-			return out, nil
-		}
+		out, err = readPauses(ctx, l.reads, now, list, append([]any{now}, args...)...)
 	}
-	return nil, fmt.Errorf("list the pauses: %w", err)
+	if err != nil {
+		return nil, fmt.Errorf("list the pauses: %w", err)
+	}
+	return out, nil
 }
 
 // DeclinePause ends an active pause without approving its deliveries. It is meant for the delivery engine.

@@ -50,10 +50,7 @@ func (l *Ledger) releasePaused(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rows, err := l.hot.Query(ctx, over, now)
-	if err != nil {
-		return fmt.Errorf("find ended pauses: %w", err)
-	}
+	rows, _ := l.hot.Query(ctx, over, now) // ForEachRow returns the error
 	var id, word string
 	var ended, words []string
 	_, err = pgx.ForEachRow(rows, []any{&id, &word}, func() error {

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -47,17 +48,17 @@ func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []not
 			return nil, fmt.Errorf("permit: %w", err)
 		}
 		l.commits.Add(1)
-		if allTrue(got) {
-			scatterResults(out, which, got)
-			continue
+		if slices.Contains(got, false) { // an earlier call may have granted the others
+			got, err = l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
+				return l.hot.Query(ctx, granted, l.clockArgument(), c.lane, c.nid, c.ch, c.fence, owner)
+			})
+			if err != nil {
+				return nil, fmt.Errorf("permit: %w", err)
+			}
 		}
-		before, err := l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
-			return l.hot.Query(ctx, granted, l.clockArgument(), c.lane, c.nid, c.ch, c.fence, owner)
-		})
-		if err != nil {
-			return nil, fmt.Errorf("permit: %w", err)
+		for n, i := range which {
+			out[i] = got[n]
 		}
-		scatterResults(out, which, before)
 	}
 	return out, nil
 }
@@ -69,19 +70,4 @@ func groupByDuration(permits []notifier.Permit) map[time.Duration][]int {
 		groups[permits[i].For] = append(groups[permits[i].For], i)
 	}
 	return groups
-}
-
-func allTrue(b []bool) bool {
-	for _, ok := range b {
-		if !ok {
-			return false
-		}
-	}
-	return true
-}
-
-func scatterResults(out []bool, which []int, got []bool) {
-	for n, i := range which {
-		out[i] = got[n]
-	}
 }

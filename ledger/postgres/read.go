@@ -61,12 +61,8 @@ func (l *Ledger) readNotifications(ctx context.Context, ids []notifier.ID, tenan
 		return nil, fmt.Errorf("read a notification: %w", err)
 	}
 	defer func() { err = errors.Join(err, tx.Rollback(context.WithoutCancel(ctx))) }()
-	nids := make([][16]byte, len(ids))
-	for i, id := range ids {
-		nids[i] = id
-	}
 	found := make(map[notifier.ID]*notifier.Notification, len(ids))
-	for _, day := range groupNIDsByDay(nids) {
+	for _, day := range groupNIDsByDay(toNIDs(ids)) {
 		t := timeline{tx: tx, now: now, ids: day}
 		notifications, err := t.read(ctx, tenant)
 		if err != nil {

@@ -83,10 +83,7 @@ func (a *acceptCall) findExistingKeys(ctx context.Context, which []int) (keys []
 		idx = append(idx, int32(i))
 		tenants, names = append(tenants, a.intents[i].Tenant), append(names, a.intents[i].Key)
 	}
-	rows, err := a.l.hot.Query(ctx, keysSQL, a.l.clockArgument(), idx, tenants, names)
-	if err != nil {
-		return nil, now, err
-	}
+	rows, _ := a.l.hot.Query(ctx, keysSQL, a.l.clockArgument(), idx, tenants, names) // ForEachRow returns the error
 	var k existingKey
 	_, err = pgx.ForEachRow(rows, []any{&k.i, &k.nid, &now, &k.over}, func() error {
 		keys = append(keys, k)
@@ -105,10 +102,7 @@ func (a *acceptCall) findReusableKeys(ctx context.Context, keys []existingKey) (
 	if len(nids) == 0 {
 		return nil, nil
 	}
-	rows, err := a.l.hot.Query(ctx, reusableKeysSQL, nids)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := a.l.hot.Query(ctx, reusableKeysSQL, nids) // CollectRows returns the error
 	return pgx.CollectRows(rows, pgx.RowTo[[16]byte])
 }
 
@@ -125,10 +119,7 @@ func (a *acceptCall) readOriginals(ctx context.Context, keys []existingKey) (map
 	}
 	copies := make(map[[16]byte]original, len(nids))
 	for day, its := range groupNIDsByDay(nids) {
-		rows, err := a.l.hot.Query(ctx, withDayBounds(originalsSQL, day), its)
-		if err != nil {
-			return nil, err
-		}
+		rows, _ := a.l.hot.Query(ctx, withDayBounds(originalsSQL, day), its) // ForEachRow returns the error
 		var nid [16]byte
 		var c original
 		if _, err := pgx.ForEachRow(rows, []any{&nid, &c.fingerprint, &c.parts, &c.acceptedAt}, func() error {

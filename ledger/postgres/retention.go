@@ -21,11 +21,9 @@ func (l *Ledger) Drop(ctx context.Context, keep time.Duration) (dropped []string
 	before := firstRetainedDay(now, keep)
 	for {
 		var names []string
-		err := l.withoutTimeout(ctx, func(tx pgx.Tx) error { // scans all idempotency keys
-			rows, err := tx.Query(ctx, day, before)
-			if err == nil {
-				names, err = pgx.CollectRows(rows, pgx.RowTo[string])
-			}
+		err := l.withoutTimeout(ctx, func(tx pgx.Tx) (err error) { // scans all idempotency keys
+			rows, _ := tx.Query(ctx, day, before) // CollectRows returns the error
+			names, err = pgx.CollectRows(rows, pgx.RowTo[string])
 			return err
 		})
 		switch {

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -69,10 +70,7 @@ func (l *Ledger) lockQueueRows(ctx context.Context, tx pgx.Tx, ids []notifier.De
 			c.add(lanes[i], notifier.Hold{ID: ids[i]})
 		}
 	}
-	rows, err := tx.Query(ctx, lockSQL, c.lane, c.nid, c.ch)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := tx.Query(ctx, lockSQL, c.lane, c.nid, c.ch) // scanLockedRows returns the error
 	out := make(map[notifier.DeliveryID]*lockedRow)
 	return out, scanLockedRows(rows, func(h *lockedRow) { out[h.id] = h })
 }
@@ -109,17 +107,13 @@ func (l *Ledger) findEarlierReturn(ctx context.Context, tx pgx.Tx, owner notifie
 	fenced := notifier.Settled{Verdict: notifier.VerdictFenced}
 	nid, ch := [16]byte(b.ID.Notification), b.ID.Ordinal
 	if h == nil {
-		rows, err := tx.Query(ctx, waiting, nid, ch)
-		if err != nil {
+		h = new(lockedRow)
+		switch err := tx.QueryRow(ctx, waiting, nid, ch).Scan(&h.fence, &h.owner, &h.ended); {
+		case errors.Is(err, pgx.ErrNoRows):
+			return l.findEarlierOutcome(ctx, tx, owner, b, ledger.ClosedReturn)
+		case err != nil:
 			return fenced, err
 		}
-		var r lockedRow
-		if _, err := pgx.ForEachRow(rows, []any{&r.fence, &r.owner, &r.ended}, func() error { h = &r; return nil }); err != nil {
-			return fenced, err
-		}
-	}
-	if h == nil {
-		return l.findEarlierOutcome(ctx, tx, owner, b, ledger.ClosedReturn)
 	}
 	already := notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StatePending}
 	if h.status != statusPending {

@@ -33,11 +33,9 @@ const routesToAdvanceSQL = `WITH RECURSIVE account (name) AS ((SELECT queued_for
 // RoutesToAdvance is like DueRoutes, but continues with the routes that are queued for an account that is not in
 // working, unless that is nil. It is meant for the delivery engine.
 func (l *Ledger) RoutesToAdvance(ctx context.Context, working []string, limit int) (ids []notifier.ID, err error) {
-	rows, err := l.hot.Query(ctx, routesToAdvanceSQL, l.clockArgument(), max(limit, 0), working)
-	if err == nil {
-		var nid [16]byte
-		_, err = pgx.ForEachRow(rows, []any{&nid}, func() error { ids = append(ids, nid); return nil })
-	}
+	rows, _ := l.hot.Query(ctx, routesToAdvanceSQL, l.clockArgument(), max(limit, 0), working) // ForEachRow returns the error
+	var nid [16]byte
+	_, err = pgx.ForEachRow(rows, []any{&nid}, func() error { ids = append(ids, nid); return nil })
 	if err != nil {
 		return nil, fmt.Errorf("find due routes: %w", err)
 	}
@@ -59,10 +57,7 @@ func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Optio
 // result describes the changes that were committed before it.
 func (l *Ledger) AdvanceRoutes(ctx context.Context, ids []notifier.ID, o route.Options) (result route.Result, err error) {
 	upgraded, err := l.hasFinishedUpgrade(ctx, &l.failoverOn, failoverLevel)
-	nids := make([][16]byte, len(ids))
-	for i, id := range ids {
-		nids[i] = id
-	}
+	nids := toNIDs(ids)
 	// Adding a delivery needs the notification's lock, so such routes are left to a second transaction that takes it.
 	for ; err == nil && len(nids) > 0; o.Reopen = true {
 		var all loaded

@@ -229,15 +229,12 @@ func readEvidence(ctx context.Context, tx pgx.Tx, ids ...notifier.DeliveryID) ([
 		return nil, nil
 	}
 	nids, chs := splitIDs(ids)
-	rows, err := tx.Query(ctx, withDayBounds(find, idDay(nids[0])), nids, chs)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := tx.Query(ctx, withDayBounds(find, idDay(nids[0])), nids, chs) // ForEachRow returns the error
 	all := make([][]ledger.Word, len(ids))
 	var i int
 	var e ledger.Word
 	var outcome string
-	_, err = pgx.ForEachRow(rows, []any{&i, &e.Kind, &outcome, &e.Reason, &e.Message, &e.At, &e.By, &e.Owner}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&i, &e.Kind, &outcome, &e.Reason, &e.Message, &e.At, &e.By, &e.Owner}, func() error {
 		err := e.Outcome.UnmarshalText([]byte(outcome))
 		all[i] = append(all[i], e)
 		return err
@@ -247,9 +244,6 @@ func readEvidence(ctx context.Context, tx pgx.Tx, ids ...notifier.DeliveryID) ([
 
 // queryRows scans each row of a query into the fields of a T, by position.
 func queryRows[T any](ctx context.Context, db querier, query string, args ...any) ([]T, error) {
-	rows, err := db.Query(ctx, query, args...)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := db.Query(ctx, query, args...) // CollectRows returns the error
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[T])
 }

@@ -1,8 +1,10 @@
 package postgres
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -24,10 +26,7 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 	args["tenant"], args["recipient"], args["policies"] = k.s.Tenant, k.s.Recipient, k.policies
 	args["since"], args["until"] = zeroToNull(k.s.Since), zeroToNull(k.s.Until)
 	args["fanout"] = sanitizeText(k.s.Fanout)
-	rows, err := k.tx.Query(ctx, find, args)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := k.tx.Query(ctx, find, args) // ForEachRow returns the error
 	var nid [16]byte
 	var policy int32
 	var key string
@@ -52,18 +51,9 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 // argsForIDs returns the arguments for a query about ids, including their lowest and highest value for
 // partition pruning.
 func (k *searchReader) argsForIDs(ids []notifier.ID) pgx.NamedArgs {
-	low, high := ids[0], ids[0]
-	all := make([][16]byte, len(ids))
-	for i, id := range ids {
-		all[i] = id
-		if string(id[:]) < string(low[:]) {
-			low = id
-		}
-		if string(id[:]) > string(high[:]) {
-			high = id
-		}
-	}
-	return pgx.NamedArgs{"ids": all, "low": [16]byte(low), "high": [16]byte(high), "now": k.now, "lanes": k.lanes}
+	compare := func(a, b notifier.ID) int { return bytes.Compare(a[:], b[:]) }
+	low, high := slices.MinFunc(ids, compare), slices.MaxFunc(ids, compare)
+	return pgx.NamedArgs{"ids": toNIDs(ids), "low": [16]byte(low), "high": [16]byte(high), "now": k.now, "lanes": k.lanes}
 }
 
 const (
@@ -106,10 +96,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 	if k.s.Unreached {
 		args["lanes"] = []int16(nil) // the classification needs all deliveries
 	}
-	rows, err := k.tx.Query(ctx, statement, args)
-	if err != nil {
-		return err
-	}
+	rows, _ := k.tx.Query(ctx, statement, args) // ForEachRow returns the error
 	var (
 		nid     [16]byte
 		lane    int16
@@ -156,10 +143,7 @@ func (k *searchReader) readEvidence(ctx context.Context, ids []notifier.ID) (map
 	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner, e.person FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
 			SELECT * FROM evidence e WHERE e.nid = s.nid AND e.nid >= @low AND e.nid <= @high OFFSET 0) e
 		WHERE e.kind <> 'lookup_none' ORDER BY e.at`
-	rows, err := k.tx.Query(ctx, find, k.argsForIDs(ids))
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := k.tx.Query(ctx, find, k.argsForIDs(ids)) // ForEachRow returns the error
 	var (
 		nid     [16]byte
 		id      notifier.DeliveryID
@@ -169,7 +153,7 @@ func (k *searchReader) readEvidence(ctx context.Context, ids []notifier.ID) (map
 		at      time.Time
 	)
 	all := make(map[notifier.DeliveryID][]ledger.Word)
-	_, err = pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &one.Kind, &outcome, &one.Reason, &one.Message, &started, &at, &one.Owner, &one.By}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &one.Kind, &outcome, &one.Reason, &one.Message, &started, &at, &one.Owner, &one.By}, func() error {
 		id.Notification, one.At = nid, cmp.Or(timeOrZero(started), at.UTC())
 		all[id] = append(all[id], one)
 		return all[id][len(all[id])-1].Outcome.UnmarshalText([]byte(outcome))

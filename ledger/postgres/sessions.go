@@ -15,17 +15,13 @@ func (l *Ledger) RevokeSession(ctx context.Context, digest [32]byte, keepUntil t
 		prune  = `DELETE FROM revoked_session WHERE keep_until < $1`
 		insert = `INSERT INTO revoked_session (digest, keep_until) VALUES ($1, $2) ON CONFLICT DO NOTHING`
 	)
-	err := l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
+	return l.write(ctx, "revoke session", func(tx pgx.Tx, now time.Time) error {
 		if _, err := tx.Exec(ctx, prune, now); err != nil {
 			return err
 		}
 		_, err := tx.Exec(ctx, insert, digest[:], keepUntil)
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("revoke session: %w", err)
-	}
-	return nil
 }
 
 // SessionRevoked reports whether a dashboard session has been revoked.

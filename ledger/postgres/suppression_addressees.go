@@ -4,19 +4,13 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/addressee"
 )
 
 // Addressees returns the addressee of each delivery of a tenant's notifications. It is meant for the delivery engine.
 func (l *Ledger) Addressees(ctx context.Context, tenant string, ids []notifier.ID) (out []addressee.Addressee, err error) {
-	days := map[int64][][16]byte{}
-	for _, id := range ids {
-		days[idDay(id)] = append(days[idDay(id)], id)
-	}
-	for day, nids := range days {
+	for day, nids := range groupNIDsByDay(toNIDs(ids)) {
 		found, err := l.readAddressees(ctx, tenant, day, nids)
 		if err != nil {
 			return nil, fmt.Errorf("read addressees: %w", err)
@@ -30,17 +24,13 @@ func (l *Ledger) readAddressees(ctx context.Context, tenant string, day int64, n
 	const find = `SELECT s.nid, d.ch, n.recipient, d.address, n.policy, d.terms FROM unnest($1::uuid[]) s(nid)
 		CROSS JOIN LATERAL (SELECT tenant, recipient, policy FROM notification WHERE nid = s.nid AND nid BETWEEN $day OFFSET 0) n
 		CROSS JOIN LATERAL (SELECT ch, address, terms FROM delivery WHERE nid = s.nid AND nid BETWEEN $day OFFSET 0) d WHERE n.tenant = $2`
-	result, err := l.reads.Query(ctx, withDayBounds(find, day), nids, sanitizeText(tenant))
-	if err != nil {
-		return nil, err
-	}
-	rows, err := pgx.CollectRows(result, pgx.RowToStructByPos[struct {
+	rows, err := queryRows[struct {
 		ID            [16]byte
 		Ordinal       uint16
 		Recipient     string
 		Address       []byte
 		Policy, Terms int32
-	}])
+	}](ctx, l.reads, withDayBounds(find, day), nids, sanitizeText(tenant))
 	if err != nil {
 		return nil, err
 	}

@@ -202,10 +202,7 @@ func (l *Ledger) sweepRows(ctx context.Context, limit int, one sweepFunc, text s
 			until = pgtype.Timestamptz{InfinityModifier: pgtype.Infinity, Valid: true}
 		}
 		began := time.Now()
-		rows, err := tx.Query(ctx, text, append([]any{until, limit}, more...)...)
-		if err != nil {
-			return err
-		}
+		rows, _ := tx.Query(ctx, text, append([]any{until, limit}, more...)...) // scanLockedRows returns the error
 		var found []*lockedRow
 		var ids []notifier.DeliveryID
 		if err := scanLockedRows(rows, func(h *lockedRow) { found, ids = append(found, h), append(ids, h.id) }); err != nil {

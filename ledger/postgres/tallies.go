@@ -37,7 +37,7 @@ func (l *Ledger) AddTallies(ctx context.Context, by notifier.Owner, number int64
 			words[j] = append(words[j], sanitizeText(word))
 		}
 	}
-	err := l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
+	return l.write(ctx, "update delivery statistics", func(tx pgx.Tx, now time.Time) error {
 		if tag, err := tx.Exec(ctx, first, by, number, now); err != nil || tag.RowsAffected() == 0 {
 			return err
 		}
@@ -47,10 +47,6 @@ func (l *Ledger) AddTallies(ctx context.Context, by notifier.Owner, number int64
 		_, err := tx.Exec(ctx, sum, words[0], minutes, words[1], words[2], words[3], words[4], counts, ledger.TallySpans[:])
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("update delivery statistics: %w", err)
-	}
-	return nil
 }
 
 // Tallies returns a tenant's counts in intervals of step. The result is empty if the
@@ -64,14 +60,12 @@ func (l *Ledger) Tallies(ctx context.Context, tenant string, since time.Time, st
 	}
 	var t notifier.Tally
 	var minute int64
-	rows, err := l.reads.Query(ctx, read, minutes, sanitizeText(tenant), from, ledger.TallySpan(minutes))
-	if err == nil {
-		_, err = pgx.ForEachRow(rows, []any{&minute, &t.Type, &t.Channel, &t.State, &t.Reason, &t.Count}, func() error {
-			t.From = ledger.Minute(minute)
-			out = append(out, t)
-			return nil
-		})
-	}
+	rows, _ := l.reads.Query(ctx, read, minutes, sanitizeText(tenant), from, ledger.TallySpan(minutes)) // ForEachRow returns the error
+	_, err = pgx.ForEachRow(rows, []any{&minute, &t.Type, &t.Channel, &t.State, &t.Reason, &t.Count}, func() error {
+		t.From = ledger.Minute(minute)
+		out = append(out, t)
+		return nil
+	})
 	if sqlState(err) == permissionDenied {
 		return nil, nil
 	}

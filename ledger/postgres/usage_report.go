@@ -46,12 +46,9 @@ func (l *Ledger) CountUsage(ctx context.Context, q *usage.Query, from, to notifi
 			LEFT JOIN LATERAL (SELECT body FROM terms WHERE id = g.terms OFFSET 0) t ON true`
 	)
 	err := l.inSearchTransaction(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, _ time.Time, _ bool) error {
-		rows, err := tx.Query(ctx, count, [16]byte(from), [16]byte(to), q.Since, q.Until, q.AllTenants, sanitizeText(q.Tenant))
-		if err != nil {
-			return err
-		}
+		rows, _ := tx.Query(ctx, count, [16]byte(from), [16]byte(to), q.Since, q.Until, q.AllTenants, sanitizeText(q.Tenant)) // ForEachRow returns the error
 		var c usage.Count
-		_, err = pgx.ForEachRow(rows, []any{&c.Tenant, &c.Type, &c.Channel, &c.Account, &c.Country, &c.Backup, &c.Accepted, &c.Segments, &c.Attempts}, func() error {
+		_, err := pgx.ForEachRow(rows, []any{&c.Tenant, &c.Type, &c.Channel, &c.Account, &c.Country, &c.Backup, &c.Accepted, &c.Segments, &c.Attempts}, func() error {
 			add(c)
 			return nil
 		})

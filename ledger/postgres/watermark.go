@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger"
 )
 
 // watermarks holds, for each lane, an ID at or below all of its pending rows. Leases start there, to skip the
@@ -55,7 +56,7 @@ func (w *watermarks) leaseStart(base notifier.Lane, lane int16) (from notifier.I
 		return from, true
 	case now.Sub(m.near) >= max(nearEvery, scanIntervalFactor*m.took) && !m.low.IsZero():
 		m.near = now
-		return lowestID(m.low.Time().Add(-lateCommit)), true
+		return ledger.Lowest(m.low.Time().Add(-lateCommit).UnixMilli()), true
 	}
 	return m.low, false
 }
@@ -85,11 +86,4 @@ func (w *watermarks) advanceTo(lane int16, low notifier.ID) {
 	if m := w.of[lane]; m != nil && string(low[:]) > string(m.low[:]) {
 		m.low = low
 	}
-}
-
-// lowestID returns the smallest ID with the given timestamp.
-func lowestID(t time.Time) notifier.ID {
-	id := notifier.NewID(t, 0, [8]byte{})
-	id[6], id[8] = 0, 0
-	return id
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -50,25 +51,17 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 func (w *writer) acceptIntent(in *notifier.Intent, contents [][]byte) (notifier.Stored, error) {
 	const win = `INSERT INTO idem (tenant, key, n, keep_until) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING`
 	if in.ReplayOnly {
-		return w.findReplay(in)
+		return w.recordReplay(in)
 	}
-	keep := in.SendAt
-	if in.ExpiresAt.After(keep) {
-		keep = in.ExpiresAt
-	}
-	if w.now.After(keep) {
-		keep = w.now
-	}
-	keepUntil := keep.Add(in.KeepFor).UnixMicro()
+	keepUntil := slices.MaxFunc([]time.Time{in.SendAt, in.ExpiresAt, w.now}, time.Time.Compare).Add(in.KeepFor).UnixMicro()
 	n := w.next
 	won, err := w.exec(win, in.Tenant, in.Key, n, keepUntil)
 	if err != nil {
 		return notifier.Stored{}, fmt.Errorf("insert idempotency key: %w", err)
 	}
 	if won == 0 {
-		first, err := w.recordReplay(in)
-		if err != nil || first != nil {
-			return storedOrZero(first), err
+		if first, err := w.recordReplay(in); err != nil || first.Replayed {
+			return first, err
 		}
 		const again = `UPDATE idem SET n = ?, keep_until = ? WHERE tenant = ? AND key = ?`
 		if _, err := w.exec(again, n, keepUntil, in.Tenant, in.Key); err != nil {
@@ -79,27 +72,9 @@ func (w *writer) acceptIntent(in *notifier.Intent, contents [][]byte) (notifier.
 	return w.insertNotification(in, n, contents)
 }
 
-// findReplay returns the notification that has the intent's idempotency key, if any. It creates nothing.
-func (w *writer) findReplay(in *notifier.Intent) (notifier.Stored, error) {
-	const known = `SELECT 1 FROM idem WHERE tenant = ? AND key = ?`
-	r, err := w.queryRow(known, in.Tenant, in.Key)
-	if err != nil || r == nil {
-		return notifier.Stored{}, err
-	}
-	first, err := w.recordReplay(in)
-	return storedOrZero(first), err
-}
-
-func storedOrZero(s *notifier.Stored) notifier.Stored {
-	if s == nil {
-		return notifier.Stored{}
-	}
-	return *s
-}
-
-// recordReplay counts a replay and returns the notification that has the intent's idempotency key. It returns nil if
+// recordReplay counts a replay and returns the notification that has the intent's idempotency key. The result is zero if
 // the key is unused, or has expired and has no unfinished deliveries.
-func (w *writer) recordReplay(in *notifier.Intent) (*notifier.Stored, error) {
+func (w *writer) recordReplay(in *notifier.Intent) (notifier.Stored, error) {
 	const (
 		find = `SELECT i.keep_until, n.n, n.nid, n.fingerprint, n.parts, n.accepted_at
 			FROM idem i LEFT JOIN notification n ON n.n = i.n WHERE i.tenant = ? AND i.key = ?`
@@ -108,32 +83,32 @@ func (w *writer) recordReplay(in *notifier.Intent) (*notifier.Stored, error) {
 	)
 	r, err := w.queryRow(find, in.Tenant, in.Key)
 	if err != nil {
-		return nil, fmt.Errorf("look up idempotency key: %w", err)
+		return notifier.Stored{}, fmt.Errorf("look up idempotency key: %w", err)
 	}
 	if r == nil {
-		return nil, nil
+		return notifier.Stored{}, nil
 	}
 	if r.bytes(2) == nil {
-		return nil, fmt.Errorf("find notification by idempotency key: %w", errMissing)
+		return notifier.Stored{}, fmt.Errorf("find notification by idempotency key: %w", errMissing)
 	}
 	if r.int(0) <= toMicros(w.now) {
 		waiting, err := w.queryRow(open, r.bytes(2))
 		if err != nil {
-			return nil, fmt.Errorf("find unfinished deliveries: %w", err)
+			return notifier.Stored{}, fmt.Errorf("find unfinished deliveries: %w", err)
 		}
 		if waiting == nil {
-			return nil, nil
+			return notifier.Stored{}, nil
 		}
 	}
-	s := &notifier.Stored{ID: idFromBytes(r.bytes(2)), Replayed: true, AcceptedAt: r.time(5)}
+	s := notifier.Stored{ID: idFromBytes(r.bytes(2)), Replayed: true, AcceptedAt: r.time(5)}
 	copy(s.Fingerprint[:], r.bytes(3))
 	if s.Parts, err = ledger.DecodeParts(r.bytes(4)); err != nil {
-		return nil, fmt.Errorf("decode the request field hashes of %v: %w", s.ID, err)
+		return notifier.Stored{}, fmt.Errorf("decode the request field hashes of %v: %w", s.ID, err)
 	}
 	s.FirstAge = max(0, w.now.Sub(s.AcceptedAt))
 	if in.Repeats(s.Fingerprint) {
 		if _, err := w.exec(count, r.int(1)); err != nil {
-			return nil, fmt.Errorf("count replay: %w", err)
+			return notifier.Stored{}, fmt.Errorf("count replay: %w", err)
 		}
 	}
 	return s, nil

@@ -173,19 +173,10 @@ func (l *Ledger) Unknowns(ctx context.Context) ([]notifier.Unknowns, error) {
 		WHERE o.state = 'unknown' AND NOT EXISTS (SELECT 1 FROM evidence e
 			WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `)
 		GROUP BY 1 ORDER BY 1`
-	var out []notifier.Unknowns
-	each := func(scan func(...any) error) error {
-		var u notifier.Unknowns
+	return queryAll(ctx, l.reads, "count the unknown outcomes", unknown, func(u *notifier.Unknowns, scan func(...any) error) error {
 		var oldest int64
-		if err := scan(&u.Type, &u.Count, &oldest); err != nil {
-			return err
-		}
+		err := scan(&u.Type, &u.Count, &oldest)
 		u.Oldest = fromMicros(oldest)
-		out = append(out, u)
-		return nil
-	}
-	if err := queryEachRow(ctx, l.reads, unknown, each); err != nil {
-		return nil, fmt.Errorf("count the unknown outcomes: %w", err)
-	}
-	return out, nil
+		return err
+	})
 }

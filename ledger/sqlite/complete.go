@@ -17,22 +17,7 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 	if err := ledger.CheckCompletions(done); err != nil {
 		return nil, err
 	}
-	if len(done) == 0 {
-		return nil, nil
-	}
-	out := make([]notifier.Settled, len(done))
-	err := l.writeAndWait(ctx, func(w *writer) (err error) {
-		for i := range done {
-			if out[i], err = w.completeDelivery(owner, &done[i]); err != nil {
-				return fmt.Errorf("complete %v: %w", done[i].ID, err)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
+	return writeEach(ctx, l, l.ops, owner, done, (*writer).completeDelivery, func(c *notifier.Completion) string { return "complete " + c.ID.String() })
 }
 
 func (w *writer) completeDelivery(owner notifier.Owner, c *notifier.Completion) (notifier.Settled, error) {

@@ -21,26 +21,21 @@ const (
 // Erase removes the recipient, addresses, content and provider responses of finished
 // notifications, and returns the unfinished ones. It is meant for the delivery engine.
 func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error) {
-	err = l.writeAndWait(ctx, func(w *writer) error {
-		unfinished = nil
+	return writeValue(ctx, l, "erase notifications", func(w *writer) (unfinished []notifier.ID, err error) {
 		for _, id := range ids {
 			switch open, err := w.queryRow(`SELECT 1 FROM queue WHERE nid = ? LIMIT 1`, id[:]); {
 			case err != nil:
-				return err
+				return nil, err
 			case open != nil:
 				unfinished = append(unfinished, id)
 			default:
 				if err := w.eraseNotification(id); err != nil {
-					return err
+					return nil, err
 				}
 			}
 		}
-		return nil
+		return unfinished, nil
 	})
-	if err != nil {
-		return nil, fmt.Errorf("erase notifications: %w", err)
-	}
-	return unfinished, nil
 }
 
 func (w *writer) eraseNotification(id notifier.ID) error {

@@ -3,7 +3,6 @@ package sqlite
 import (
 	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/feed"
@@ -20,7 +19,7 @@ func (l *Ledger) RegisterFeeds(ctx context.Context, tenants []string) error {
 				INSERT INTO event_inbox (nid, ch, at) VALUES (new.nid, new.ch, new.at); END`
 		register = `INSERT INTO event_feed (tenant, active_until) VALUES (?, ?) ON CONFLICT DO UPDATE SET active_until = excluded.active_until`
 	)
-	err := l.writeAndWait(ctx, func(w *writer) error {
+	return l.write(ctx, "register event feeds", func(w *writer) error {
 		for _, tenant := range tenants {
 			if _, err := w.exec(register, tenant, toMicros(w.now.Add(feed.Retention))); err != nil {
 				return err
@@ -28,10 +27,6 @@ func (l *Ledger) RegisterFeeds(ctx context.Context, tenants []string) error {
 		}
 		return w.execScript(triggers)
 	})
-	if err != nil {
-		return fmt.Errorf("register event feeds: %w", err)
-	}
-	return nil
 }
 
 // PublishEvents turns up to limit captured delivery changes, and as many unsubscribes, into events. It returns the
@@ -41,26 +36,21 @@ func (l *Ledger) PublishEvents(ctx context.Context, limit int) (consumed int, er
 		inbox   = `SELECT * FROM event_inbox ORDER BY id LIMIT ?`
 		consume = `DELETE FROM event_inbox WHERE id IN (SELECT id FROM event_inbox ORDER BY id LIMIT ?)`
 	)
-	err = l.writeAndWait(ctx, func(w *writer) error {
+	return writeValue(ctx, l, "publish events", func(w *writer) (int, error) {
 		changes, err := w.readChanges(inbox, int64(limit))
 		if err != nil {
-			return err
+			return 0, err
 		}
 		if _, err := w.appendEvents(changes); err != nil {
-			return err
+			return 0, err
 		}
 		deleted, err := w.exec(consume, int64(limit))
 		if err != nil {
-			return err
+			return 0, err
 		}
 		unsubscribes, err := w.publishUnsubscribes(limit)
-		consumed = int(deleted) + unsubscribes
-		return err
+		return int(deleted) + unsubscribes, err
 	})
-	if err != nil {
-		return 0, fmt.Errorf("publish events: %w", err)
-	}
-	return consumed, nil
 }
 
 // appendEvents stores and returns the events for changes.
@@ -136,30 +126,25 @@ func (l *Ledger) TrimEvents(ctx context.Context, limit int) (deleted int, err er
 		advance = `UPDATE event_feed SET trimmed = ?, trimmed_tag = ?, pushed = max(pushed, ?) WHERE tenant = ?`
 		remove  = `DELETE FROM event WHERE tenant = ? AND seq <= ?`
 	)
-	err = l.writeAndWait(ctx, func(w *writer) error {
-		deleted = 0
+	return writeValue(ctx, l, "trim events", func(w *writer) (deleted int, err error) {
 		cutoff, last := toMicros(w.now.Add(-feed.Retention)), map[string]feed.Position{}
-		err := w.forEachRow(find, func(r row) error {
+		err = w.forEachRow(find, func(r row) error {
 			last[r.str(0)] = feed.Position{Sequence: r.int(1), Tag: r.int(2)}
 			return nil
 		}, int64(limit), cutoff, cutoff)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		for tenant, p := range last {
 			if _, err := w.exec(advance, p.Sequence, p.Tag, p.Sequence, tenant); err != nil {
-				return err
+				return 0, err
 			}
 			n, err := w.exec(remove, tenant, p.Sequence)
 			if err != nil {
-				return err
+				return 0, err
 			}
 			deleted += int(n)
 		}
-		return nil
+		return deleted, nil
 	})
-	if err != nil {
-		return 0, fmt.Errorf("trim events: %w", err)
-	}
-	return deleted, nil
 }

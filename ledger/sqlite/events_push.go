@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -19,20 +18,16 @@ func (l *Ledger) LeasePush(ctx context.Context, tenant string, limit int, lease 
 			FROM event_feed f WHERE tenant = ?`
 	)
 	token := rand.Int64()
-	err = l.writeAndWait(ctx, func(w *writer) error {
-		p = nil
+	return writeValue(ctx, l, "lease event webhook", func(w *writer) (p *feed.Push, err error) {
 		if n, err := w.exec(take, token, toMicros(w.now.Add(lease)), int64(limit), tenant, toMicros(w.now)); err != nil || n == 0 {
-			return err
+			return nil, err
 		}
-		return w.forEachRow(read, func(r row) error {
+		err = w.forEachRow(read, func(r row) error {
 			p = &feed.Push{Tenant: tenant, Token: token, After: feed.Position{Sequence: r.int(0), Tag: r.int(1)}, Count: int(r.int(2)), Failures: int(r.int(3))}
 			return nil
 		}, tenant)
+		return p, err
 	})
-	if err != nil {
-		return nil, fmt.Errorf("lease event webhook: %w", err)
-	}
-	return p, nil
 }
 
 // RenewPush extends the lease on an event webhook.
@@ -53,13 +48,9 @@ func (l *Ledger) AckPush(ctx context.Context, p *feed.Push) error {
 // updateWebhookLease applies SQL assignments to the tenant's feed and postpones its next webhook by delay, provided that p
 // still holds the lease.
 func (l *Ledger) updateWebhookLease(ctx context.Context, p *feed.Push, delay time.Duration, assignments string, args ...any) error {
-	err := l.writeAndWait(ctx, func(w *writer) error {
+	return l.write(ctx, "update event webhook", func(w *writer) error {
 		_, err := w.exec(`UPDATE event_feed SET `+assignments+` lease_until = ? WHERE tenant = ? AND lease_token = ?`,
 			slices.Concat(args, []any{toMicros(w.now.Add(delay)), p.Tenant, p.Token})...)
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("update event webhook: %w", err)
-	}
-	return nil
 }

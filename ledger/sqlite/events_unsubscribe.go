@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/feed"
@@ -13,16 +12,12 @@ import (
 func (l *Ledger) Unsubscribe(ctx context.Context, s notifier.Suppression, id notifier.DeliveryID) (saved notifier.Suppression, err error) {
 	const record = `INSERT INTO unsubscription (nid, ch, suppression, tenant, type, at)
 		SELECT ?1, ?2, ?3, tenant, ?5, ?6 FROM event_feed WHERE tenant = ?4 AND active_until > ?6 ON CONFLICT DO NOTHING`
-	err = l.writeAndWait(ctx, func(w *writer) (err error) {
+	return writeValue(ctx, l, "unsubscribe", func(w *writer) (saved notifier.Suppression, err error) {
 		if saved, err = w.insertSuppression(s); err == nil {
 			_, err = w.exec(record, id.Notification[:], int64(id.Ordinal), saved.ID, s.Tenant, s.Type, toMicros(w.now))
 		}
-		return err
+		return saved, err
 	})
-	if err != nil {
-		return notifier.Suppression{}, fmt.Errorf("unsubscribe: %w", err)
-	}
-	return saved, nil
 }
 
 // unpublishedUnsubscribesSQL selects the unsubscribes u that need an event, with their feeds f. An unsubscribe waits

@@ -51,7 +51,7 @@ func readMove(ctx context.Context, db *sql.DB) (m transfer.Move, err error) {
 
 func (e export) RecordMove(ctx context.Context, m transfer.Move) error {
 	const create = `DROP TABLE IF EXISTS moved; CREATE TABLE moved (destination TEXT, ledger_id TEXT, finished INTEGER); PRAGMA user_version = %d`
-	err := e.writeAndWait(ctx, func(w *writer) error {
+	return e.write(ctx, "record the move in the SQLite ledger", func(w *writer) error {
 		v, err := w.queryRow(`PRAGMA user_version`)
 		if err == nil {
 			err = w.execScript(fmt.Sprintf(create, movedVersion+v.int(0)%movedVersion))
@@ -61,10 +61,6 @@ func (e export) RecordMove(ctx context.Context, m transfer.Move) error {
 		}
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("record the move in the SQLite ledger: %w", err)
-	}
-	return nil
 }
 
 func (e export) Days(ctx context.Context) (days []time.Time, err error) {

@@ -17,14 +17,10 @@ import (
 func (l *Ledger) CreateFanout(ctx context.Context, f *fanout.Fanout, window time.Duration) error {
 	const insert = `INSERT INTO fanout (tenant, id, key, type, fingerprint, created_at, closes_at)
 		VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`
-	err := l.writeAndWait(ctx, func(w *writer) error {
+	return l.write(ctx, "create fan-out", func(w *writer) error {
 		_, err := w.exec(insert, f.Tenant, f.ID, f.Key, f.Type, f.Fingerprint, toMicros(w.now), toMicros(w.now.Add(window)))
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("create fan-out: %w", err)
-	}
-	return nil
 }
 
 // CancelFanout sets Leased.Cancelled on all later leases of a fan-out's members. The
@@ -32,14 +28,10 @@ func (l *Ledger) CreateFanout(ctx context.Context, f *fanout.Fanout, window time
 func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifier.Cancellation) error {
 	const cancel = `UPDATE fanout SET cancelled_at = ?, cancel_reason = ?, cancelled_by = ?, cancelled_why = ?
 		WHERE tenant = ? AND id = ? AND cancelled_at = 0`
-	err := l.writeAndWait(ctx, func(w *writer) error {
+	return l.write(ctx, "cancel fan-out", func(w *writer) error {
 		_, err := w.exec(cancel, toMicros(w.now), string(by.Reason), by.By, by.Why, tenant, id)
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("cancel fan-out: %w", err)
-	}
-	return nil
 }
 
 func (w *writer) markCancelled(leased []notifier.Leased) error {
@@ -68,18 +60,12 @@ func (l *Ledger) RecentFanouts(ctx context.Context, tenant string, limit int) ([
 
 func (l *Ledger) readFanouts(ctx context.Context, where string, args ...any) (found []fanout.Fanout, err error) {
 	const find = `SELECT tenant, id, key, type, fingerprint, created_at, closes_at, cancelled_at, cancelled_by, cancelled_why FROM fanout WHERE `
-	err = queryEachRow(ctx, l.reads, find+where, func(scan func(...any) error) error {
-		var f fanout.Fanout
+	return queryAll(ctx, l.reads, "read fan-outs", find+where, func(f *fanout.Fanout, scan func(...any) error) error {
 		var created, closes, cancelled int64
 		err := scan(&f.Tenant, &f.ID, &f.Key, &f.Type, &f.Fingerprint, &created, &closes, &cancelled, &f.CancelledBy, &f.CancelledWhy)
 		f.CreatedAt, f.ClosesAt, f.CancelledAt = fromMicros(created), fromMicros(closes), fromMicros(cancelled)
-		found = append(found, f)
 		return err
 	}, args...)
-	if err != nil {
-		return nil, fmt.Errorf("read fan-outs: %w", err)
-	}
-	return found, nil
 }
 
 // FanoutMembers returns the states of up to limit members of a fan-out, starting after the given key.

@@ -98,25 +98,10 @@ func scanLeased(r row, lane notifier.Lane) notifier.Leased {
 // not been swept, because the fence proves that no other owner has intervened. Permits
 // cannot be renewed.
 func (l *Ledger) Renew(ctx context.Context, owner notifier.Owner, holds []notifier.Hold) ([]bool, error) {
-	if len(holds) == 0 {
-		return nil, nil
-	}
-	out := make([]bool, len(holds))
-	err := l.writeAndWait(ctx, func(w *writer) (err error) {
-		for i, h := range holds {
-			if out[i], err = w.renewLease(owner, h); err != nil {
-				return fmt.Errorf("renew the lease of %v: %w", h.ID, err)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
+	return writeEach(ctx, l, l.ops, owner, holds, (*writer).renewLease, func(h *notifier.Hold) string { return "renew the lease of " + h.ID.String() })
 }
 
-func (w *writer) renewLease(owner notifier.Owner, h notifier.Hold) (bool, error) {
+func (w *writer) renewLease(owner notifier.Owner, h *notifier.Hold) (bool, error) {
 	const (
 		mine = `SELECT d.terms FROM queue q CROSS JOIN delivery d ON d.d = q.d
 			WHERE q.nid = ? AND q.ch = ? AND q.fence = ? AND q.owner = ? AND q.state = 'leased'`
@@ -139,22 +124,7 @@ func (w *writer) renewLease(owner notifier.Owner, h notifier.Hold) (bool, error)
 // commit, the sweep ends the delivery as unknown and it is never retried. Repeating the request while the permit is
 // valid grants it again, so the caller must ensure that it calls the provider only once.
 func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []notifier.Permit) ([]bool, error) {
-	if len(permits) == 0 {
-		return nil, nil
-	}
-	out := make([]bool, len(permits))
-	err := l.submitAndWait(ctx, l.permits, func(w *writer) (err error) {
-		for i := range permits {
-			if out[i], err = w.grantPermit(owner, &permits[i]); err != nil {
-				return fmt.Errorf("permit %v: %w", permits[i].ID, err)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
+	return writeEach(ctx, l, l.permits, owner, permits, (*writer).grantPermit, func(p *notifier.Permit) string { return "permit " + p.ID.String() })
 }
 
 func (w *writer) grantPermit(owner notifier.Owner, p *notifier.Permit) (bool, error) {

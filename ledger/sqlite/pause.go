@@ -18,14 +18,9 @@ const pauseActiveSQL = `p.released = 0 AND p.resumed_at = 0 AND (p.until = 0 OR 
 // Pause creates a pause and sets its ID and Since. If an identical pause is active, it
 // returns that one, so retries and concurrent calls are safe.
 func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, error) {
-	err := l.writeAndWait(ctx, func(w *writer) (err error) {
-		p, err = w.insertPause(p)
-		return err
+	return writeValue(ctx, l, "pause", func(w *writer) (notifier.Pause, error) {
+		return w.insertPause(p)
 	})
-	if err != nil {
-		return notifier.Pause{}, fmt.Errorf("pause: %w", err)
-	}
-	return p, nil
 }
 
 func (w *writer) insertPause(p notifier.Pause) (notifier.Pause, error) {
@@ -112,19 +107,13 @@ func (l *Ledger) PausesEnded(ctx context.Context, since time.Time) ([]notifier.P
 
 func (l *Ledger) listPauses(ctx context.Context, list string, args ...any) (out []notifier.Pause, err error) {
 	now := l.now()
-	err = queryEachRow(ctx, preparedReads{l}, list, func(scan func(...any) error) error {
-		var p notifier.Pause
+	return queryAll(ctx, preparedReads{l}, "list the pauses", list, func(p *notifier.Pause, scan func(...any) error) error {
 		var since, until, resumed, expiry int64
 		err := scan(&p.ID, &p.Type, &p.Channel, &p.Account, &p.Tenant, &p.Order, &p.Cause, &p.Why, &p.By, &since, &until, &resumed, &p.EndedBy, &p.EndedWhy, &expiry)
 		p.Since, p.Until, p.FirstExpiry = fromMicros(since), fromMicros(until), fromMicros(expiry)
 		p.EndedAt = ledger.PauseEnd(p.Until, fromMicros(resumed), now)
-		out = append(out, p)
 		return err
 	}, args...)
-	if err != nil {
-		return nil, fmt.Errorf("list the pauses: %w", err)
-	}
-	return out, nil
 }
 
 // DeclinePause ends an active pause without approving its deliveries. It is meant for the delivery engine.

@@ -90,16 +90,12 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bo
 	if err != nil {
 		return false, fmt.Errorf("scan paused deliveries: %w", err)
 	}
-	var free []releasable
 	now := toMicros(l.now())
-	err = queryEachRow(ctx, l.reads, find, func(scan func(...any) error) error {
-		var w releasable
-		err := scan(&w.nid, &w.ch, &w.lane)
-		free = append(free, w)
-		return err
+	free, err := queryAll(ctx, l.reads, "find deliveries to resume", find, func(r *releasable, scan func(...any) error) error {
+		return scan(&r.nid, &r.ch, &r.lane)
 	}, p.nid, p.ch, nid, ch, now, now, int64(releaseSlice))
 	if err != nil {
-		return false, fmt.Errorf("find deliveries to resume: %w", err)
+		return false, err
 	}
 	if last || len(free) > 0 {
 		err = l.writeAndWait(ctx, func(w *writer) error {

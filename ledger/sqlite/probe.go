@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"fmt"
 )
 
 // probeBytes is the size of a probe's write, about that of a notification with a few deliveries.
@@ -16,7 +15,7 @@ func (l *Ledger) Probe(ctx context.Context) error {
 		write  = `INSERT INTO probe (n, filler) VALUES ((SELECT coalesce(max(n), 0) + 1 FROM probe), zeroblob(?))`
 		forget = `DELETE FROM probe WHERE n < (SELECT max(n) FROM probe)`
 	)
-	err := l.writeAndWait(ctx, func(w *writer) error {
+	return l.write(ctx, "check that the ledger is writable", func(w *writer) error {
 		changed := w.changed
 		defer func() { w.changed = changed }()
 		if _, err := w.exec(write, int64(probeBytes)); err != nil {
@@ -25,8 +24,4 @@ func (l *Ledger) Probe(ctx context.Context) error {
 		_, err := w.exec(forget)
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("check that the ledger is writable: %w", err)
-	}
-	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"maps"
 	"sync"
 
 	"github.com/notifier/notifier"
@@ -96,9 +97,5 @@ func (c *queueCounter) currentCounts(ctx context.Context) (map[queueGroup]int64,
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	out := make(map[queueGroup]int64, len(c.rows))
-	for k, n := range c.rows {
-		out[k] = n
-	}
-	return out, nil
+	return maps.Clone(c.rows), nil
 }

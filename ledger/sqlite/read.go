@@ -115,6 +115,18 @@ func (s *snapshot) close(ctx context.Context) error {
 	return err
 }
 
+// queryAll runs a query and returns one value per row, which decode fills. It prefixes an error with name.
+func queryAll[T any](ctx context.Context, q querier, name, text string, decode func(v *T, scan func(...any) error) error, args ...any) (all []T, err error) {
+	err = queryEachRow(ctx, q, text, func(scan func(...any) error) error {
+		all = append(all, *new(T))
+		return decode(&all[len(all)-1], scan)
+	}, args...)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return all, nil
+}
+
 // queryEachRow runs a query and calls each with a scan function for every row.
 func queryEachRow(ctx context.Context, q querier, text string, each func(scan func(...any) error) error, args ...any) error {
 	rows, err := q.QueryContext(ctx, text, args...)

@@ -41,14 +41,10 @@ func (l *Ledger) KeepReceipt(ctx context.Context, r notifier.Receipt) error {
 	if err != nil {
 		return fmt.Errorf("encode a receipt: %w", err)
 	}
-	err = l.writeAndWait(ctx, func(w *writer) error {
+	return l.write(ctx, "store unmatched receipt", func(w *writer) error {
 		_, err := w.exec(insert, r.Delivery.Notification[:], int64(r.Delivery.Ordinal), string(r.Kind()), r.ProviderID, string(body), toMicros(w.now))
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("store unmatched receipt: %w", err)
-	}
-	return nil
 }
 
 // KeptReceipts returns up to limit stored receipts whose delivery now exists. It also
@@ -83,12 +79,8 @@ func (l *Ledger) KeptReceipts(ctx context.Context, keep time.Duration, limit int
 // DropReceipt deletes a stored receipt after it has been processed.
 func (l *Ledger) DropReceipt(ctx context.Context, r notifier.Receipt) error {
 	const drop = `DELETE FROM receipt WHERE nid = ? AND ch = ? AND kind = ? AND message = ?`
-	err := l.writeAndWait(ctx, func(w *writer) error {
+	return l.write(ctx, "drop a receipt", func(w *writer) error {
 		_, err := w.exec(drop, r.Delivery.Notification[:], int64(r.Delivery.Ordinal), string(r.Kind()), r.ProviderID)
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("drop a receipt: %w", err)
-	}
-	return nil
 }

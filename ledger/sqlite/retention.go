@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -32,14 +31,9 @@ const lastEnd = `iif(EXISTS (SELECT 1 FROM queue WHERE nid = ?1), ?2, (SELECT ma
 // ExpireContent erases the content of some notifications that finished at least keep ago. Call
 // it again while more is true.
 func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bool, err error) {
-	err = l.writeAndWait(ctx, func(w *writer) (err error) {
-		more, err = w.runRetention(&retentionJob{"content", keep, lastEnd, (*writer).eraseContent})
-		return err
+	return writeValue(ctx, l, "erase old content", func(w *writer) (bool, error) {
+		return w.runRetention(&retentionJob{"content", keep, lastEnd, (*writer).eraseContent})
 	})
-	if err != nil {
-		return false, fmt.Errorf("erase old content: %w", err)
-	}
-	return more, nil
 }
 
 // ExpireRecords deletes some notifications that finished at least keep ago and whose
@@ -47,20 +41,15 @@ func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bo
 func (l *Ledger) ExpireRecords(ctx context.Context, keep time.Duration) (more bool, err error) {
 	const idleSince = `max(` + lastEnd + `, coalesce((SELECT i.keep_until - ?3 FROM notification n
 		CROSS JOIN idem i ON i.tenant = n.tenant AND i.key = n.key AND i.n = n.n WHERE n.n = ` + itsNumber + `), 0))`
-	err = l.writeAndWait(ctx, func(w *writer) (err error) {
+	return writeValue(ctx, l, "delete old records", func(w *writer) (more bool, err error) {
 		if more, err = w.runRetention(&retentionJob{"records", keep, idleSince, (*writer).deleteRecords}); err != nil || more {
-			return err
+			return more, err
 		}
 		if more, err = w.trimDirectory(w.now.Add(-keep)); err != nil || more {
-			return err
+			return more, err
 		}
-		more, err = w.trimTallies(w.now.Add(-keep))
-		return err
+		return w.trimTallies(w.now.Add(-keep))
 	})
-	if err != nil {
-		return false, fmt.Errorf("delete old records: %w", err)
-	}
-	return more, nil
 }
 
 // runRetention applies job to one batch of notifications, and defers those whose retention period has not ended.

@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/park"
@@ -13,22 +12,7 @@ import (
 // ledger). It ends those that were cancelled or have no attempts left. Returning a permit without Unsent yields
 // VerdictFenced and leaves the delivery to the sweep.
 func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifier.Return) ([]notifier.Settled, error) {
-	if len(back) == 0 {
-		return nil, nil
-	}
-	out := make([]notifier.Settled, len(back))
-	err := l.writeAndWait(ctx, func(w *writer) (err error) {
-		for i := range back {
-			if out[i], err = w.returnDelivery(owner, &back[i]); err != nil {
-				return fmt.Errorf("return %v: %w", back[i].ID, err)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
+	return writeEach(ctx, l, l.ops, owner, back, (*writer).returnDelivery, func(r *notifier.Return) string { return "return " + r.ID.String() })
 }
 
 func (w *writer) returnDelivery(owner notifier.Owner, b *notifier.Return) (notifier.Settled, error) {

@@ -32,16 +32,12 @@ const routesToAdvanceSQL = `WITH RECURSIVE account (name) AS (SELECT min(queued_
 // working, unless that is nil. It is meant for the delivery engine.
 func (l *Ledger) RoutesToAdvance(ctx context.Context, working []string, limit int) (ids []notifier.ID, err error) {
 	accounts, _ := json.Marshal(working) // strings always encode
-	err = queryEachRow(ctx, preparedReads{l}, routesToAdvanceSQL, func(scan func(...any) error) error {
+	return queryAll(ctx, preparedReads{l}, "find due routes", routesToAdvanceSQL, func(id *notifier.ID, scan func(...any) error) error {
 		var nid []byte
 		err := scan(&nid)
-		ids = append(ids, idFromBytes(nid))
+		*id = idFromBytes(nid)
 		return err
 	}, toMicros(l.now()), max(limit, 0), string(accounts))
-	if err != nil {
-		return nil, fmt.Errorf("find due routes: %w", err)
-	}
-	return ids, nil
 }
 
 // Advance calls AdvanceRoute with no options other than Paused.

@@ -13,17 +13,13 @@ func (l *Ledger) RevokeSession(ctx context.Context, digest [32]byte, keepUntil t
 		prune  = `DELETE FROM revoked_session WHERE keep_until < ?`
 		insert = `INSERT INTO revoked_session (digest, keep_until) VALUES (?, ?) ON CONFLICT DO NOTHING`
 	)
-	err := l.writeAndWait(ctx, func(w *writer) error {
+	return l.write(ctx, "revoke session", func(w *writer) error {
 		if _, err := w.exec(prune, toMicros(w.now)); err != nil {
 			return err
 		}
 		_, err := w.exec(insert, digest[:], toMicros(keepUntil))
 		return err
 	})
-	if err != nil {
-		return fmt.Errorf("revoke session: %w", err)
-	}
-	return nil
 }
 
 // SessionRevoked reports whether a dashboard session has been revoked.

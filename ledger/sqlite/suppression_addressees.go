@@ -24,16 +24,10 @@ func (l *Ledger) Addressees(ctx context.Context, tenant string, ids []notifier.I
 	if err != nil {
 		return nil, fmt.Errorf("encode notification IDs: %w", err)
 	}
-	err = queryEachRow(ctx, l.reads, find, func(scan func(...any) error) error {
-		var a addressee.Addressee
+	return queryAll(ctx, l.reads, "read addressees", find, func(a *addressee.Addressee, scan func(...any) error) error {
 		var nid []byte
 		err := scan(&nid, &a.Delivery.Ordinal, &a.Type, &a.Recipient, &a.Address, &a.Copy)
 		a.Delivery.Notification = idFromBytes(nid)
-		out = append(out, a)
 		return err
 	}, string(list), tenant)
-	if err != nil {
-		return nil, fmt.Errorf("read addressees: %w", err)
-	}
-	return out, nil
 }

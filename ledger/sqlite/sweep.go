@@ -21,13 +21,7 @@ func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swe
 	if err := l.flushDirectory(ctx); err != nil {
 		return nil, err
 	}
-	return l.sweepRows(ctx, "sweep", limit, (*writer).recoverLease, func(w *writer) (string, []any) {
-		before := toMicros(w.now)
-		if all {
-			before = never
-		}
-		return lapsed, []any{before, int64(limit)}
-	})
+	return l.sweepRows(ctx, "sweep", lapsed, all, limit, (*writer).recoverLease)
 }
 
 // Expire ends up to limit waiting deliveries whose expiry has passed (transition T10 in package ledger).
@@ -35,44 +29,39 @@ func (l *Ledger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error
 	const expired = `SELECT ` + queueRowColumns + `, n.tenant, n.type, d.effect_key, d.redrive_of + 1
 		FROM queue q INDEXED BY queue_expires CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + queueParentSQL + `
 		WHERE q.state = 'pending' AND q.expires_at <= ? ORDER BY q.expires_at LIMIT ?`
-	return l.sweepRows(ctx, "expire", limit, (*writer).expireDelivery, func(w *writer) (string, []any) {
-		return expired, []any{toMicros(w.now), int64(limit)}
-	})
+	return l.sweepRows(ctx, "expire", expired, false, limit, (*writer).expireDelivery)
 }
 
 // sweepFunc decides a swept row's new state and writes it.
 type sweepFunc func(w *writer, h *queueRow, t *notifier.Terms) (notifier.State, notifier.Reason, error)
 
-// sweepRows runs query and calls the sweepFunc on each queue row that it returns, in one transaction.
-func (l *Ledger) sweepRows(ctx context.Context, verb string, limit int,
-	one sweepFunc, query func(*writer) (string, []any)) ([]notifier.Swept, error) {
+// sweepRows runs query and calls the sweepFunc on each queue row that it returns, in one transaction. The query's
+// arguments are the current time, or never if all is set, and the limit.
+func (l *Ledger) sweepRows(ctx context.Context, verb, query string, all bool, limit int, one sweepFunc) ([]notifier.Swept, error) {
 	if limit <= 0 {
 		return nil, nil
 	}
-	var out []notifier.Swept
-	err := l.writeAndWait(ctx, func(w *writer) error {
-		out = nil
+	return writeValue(ctx, l, verb, func(w *writer) (out []notifier.Swept, err error) {
 		var rows []queueRow
-		text, args := query(w)
-		err := w.forEachRow(text, func(r row) error {
+		before := toMicros(w.now)
+		if all {
+			before = never
+		}
+		err = w.forEachRow(query, func(r row) error {
 			rows = append(rows, scanQueueRow(r))
 			out = append(out, notifier.Swept{Tenant: r.str(17), Type: r.str(18), EffectKey: r.str(19), RedriveOf: originalDeliveryID(rows[len(rows)-1].id, r.int(20))})
 			return nil
-		}, args...)
+		}, before, int64(limit))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for i := range rows {
 			if err := w.sweepRow(&out[i], &rows[i], one); err != nil {
-				return fmt.Errorf("close %v: %w", rows[i].id, err)
+				return nil, fmt.Errorf("close %v: %w", rows[i].id, err)
 			}
 		}
-		return w.deleteExpiredKeys()
+		return out, w.deleteExpiredKeys()
 	})
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", verb, err)
-	}
-	return out, nil
 }
 
 func (w *writer) sweepRow(s *notifier.Swept, h *queueRow, one sweepFunc) error {

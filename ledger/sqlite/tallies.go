@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -21,7 +20,7 @@ func (l *Ledger) AddTallies(ctx context.Context, by notifier.Owner, number int64
 		sum    = `INSERT INTO tally (tenant, span, minute, type, channel, state, reason, count) VALUES (?, ?, ?, ?, ?, ?, ?, ?)
 			ON CONFLICT DO UPDATE SET count = count + excluded.count`
 	)
-	err := l.writeAndWait(ctx, func(w *writer) error {
+	return l.write(ctx, "update delivery statistics", func(w *writer) error {
 		if n, err := w.exec(first, string(by), number, toMicros(w.now)); err != nil || n == 0 {
 			return err
 		}
@@ -38,10 +37,6 @@ func (l *Ledger) AddTallies(ctx context.Context, by notifier.Owner, number int64
 		}
 		return nil
 	})
-	if err != nil {
-		return fmt.Errorf("update delivery statistics: %w", err)
-	}
-	return nil
 }
 
 // Tallies returns a tenant's counts in intervals of step.
@@ -52,16 +47,10 @@ func (l *Ledger) Tallies(ctx context.Context, tenant string, since time.Time, st
 	if err != nil {
 		return nil, err
 	}
-	err = queryEachRow(ctx, l.reads, read, func(scan func(...any) error) error {
-		var t notifier.Tally
+	return queryAll(ctx, l.reads, "read delivery statistics", read, func(t *notifier.Tally, scan func(...any) error) error {
 		var minute int64
 		err := scan(&minute, &t.Type, &t.Channel, &t.State, &t.Reason, &t.Count)
 		t.From = ledger.Minute(minute)
-		out = append(out, t)
 		return err
 	}, minutes, tenant, ledger.TallySpan(minutes), from)
-	if err != nil {
-		return nil, fmt.Errorf("read delivery statistics: %w", err)
-	}
-	return out, nil
 }

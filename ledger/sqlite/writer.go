@@ -66,6 +66,49 @@ func (l *Ledger) writeAndWait(ctx context.Context, run func(w *writer) error) er
 	return l.submitAndWait(ctx, l.ops, run)
 }
 
+// write is like writeAndWait, but prefixes an error with the name of the operation.
+func (l *Ledger) write(ctx context.Context, name string, run func(w *writer) error) error {
+	if err := l.writeAndWait(ctx, run); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
+}
+
+// writeValue is like Ledger.write for an operation with a result, which is zero unless the operation committed.
+func writeValue[T any](ctx context.Context, l *Ledger, name string, run func(w *writer) (T, error)) (T, error) {
+	var out, zero T
+	err := l.write(ctx, name, func(w *writer) (err error) {
+		out, err = run(w)
+		return err
+	})
+	if err != nil {
+		return zero, err
+	}
+	return out, nil
+}
+
+// writeEach applies a transition to each of an owner's leases in one commit, and returns the results in order. describe
+// returns the prefix for an item's error. Neither function needs to be a closure, which would cost an allocation.
+func writeEach[I, O any](ctx context.Context, l *Ledger, to chan<- *op, owner notifier.Owner, items []I,
+	apply func(*writer, notifier.Owner, *I) (O, error), describe func(*I) string) ([]O, error) {
+	if len(items) == 0 {
+		return nil, nil
+	}
+	out := make([]O, len(items))
+	err := l.submitAndWait(ctx, to, func(w *writer) (err error) {
+		for i := range items {
+			if out[i], err = apply(w, owner, &items[i]); err != nil {
+				return fmt.Errorf("%s: %w", describe(&items[i]), err)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // submitAndWait is like writeAndWait, but uses the given queue.
 func (l *Ledger) submitAndWait(ctx context.Context, to chan<- *op, run func(w *writer) error) error {
 	if err := ctx.Err(); err != nil {
@@ -138,15 +181,10 @@ func (l *Ledger) appendQueuedOps(group []*op) []*op {
 // bad operation does not fail the others.
 func (l *Ledger) commitGroup(w *writer, group []*op) {
 	err := l.runTransaction(w, group)
-	if err == nil || len(group) == 1 {
-		for _, o := range group {
-			o.err = err
-			close(o.done)
-		}
-		return
-	}
 	for _, o := range group {
-		o.err = l.runTransaction(w, []*op{o})
+		if o.err = err; err != nil && len(group) > 1 {
+			o.err = l.runTransaction(w, []*op{o})
+		}
 		close(o.done)
 	}
 }

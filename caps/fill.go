@@ -1,6 +1,7 @@
 package caps
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -43,7 +44,7 @@ const (
 // and retrying is safe.
 func (r *Redis) FillAll(ctx context.Context, records []Spent) error {
 	calls, err := r.groupFills(records)
-	if err := checkCall(ctx, err); err != nil {
+	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return fmt.Errorf("fill: %w", err)
 	}
 	ctx, stop := context.WithCancelCause(ctx)

@@ -1,6 +1,7 @@
 package caps
 
 import (
+	"cmp"
 	"container/heap"
 	"context"
 	"fmt"
@@ -59,7 +60,7 @@ func NewMemory() *Memory {
 // the limit. Spend then adds the holder and updates the unit's time to now. After an error,
 // nothing was counted.
 func (m *Memory) Spend(ctx context.Context, unit, holder string, caps []Cap) (Decision, error) {
-	if err := checkCall(ctx, checkUnit(unit, holder, caps)); err != nil {
+	if err := cmp.Or(checkUnit(unit, holder, caps), ctx.Err()); err != nil {
 		return Decision{}, fmt.Errorf("spend: %w", err)
 	}
 	u, h := m.hashName(unit), m.hashName(holder)
@@ -93,7 +94,7 @@ func (m *Memory) Spend(ctx context.Context, unit, holder string, caps []Cap) (De
 // stops counting against the caps once all of its holders are refunded. Call Refund only
 // if it is certain that the attempt delivered nothing.
 func (m *Memory) Refund(ctx context.Context, unit, holder string, caps []Cap) error {
-	if err := checkCall(ctx, checkUnit(unit, holder, caps)); err != nil {
+	if err := cmp.Or(checkUnit(unit, holder, caps), ctx.Err()); err != nil {
 		return fmt.Errorf("refund: %w", err)
 	}
 	u, h := m.hashName(unit), m.hashName(holder)
@@ -117,7 +118,7 @@ func (m *Memory) Refund(ctx context.Context, unit, holder string, caps []Cap) er
 // than the cap's window, or if the same unit and holder are already recorded with a
 // later time.
 func (m *Memory) Fill(ctx context.Context, c Cap, unit, holder string, at time.Time) error {
-	if err := checkCall(ctx, checkUnit(unit, holder, []Cap{c})); err != nil {
+	if err := cmp.Or(checkUnit(unit, holder, []Cap{c}), ctx.Err()); err != nil {
 		return fmt.Errorf("fill: %w", err)
 	}
 	m.mu.Lock()
@@ -134,14 +135,6 @@ func (m *Memory) Fill(ctx context.Context, c Cap, unit, holder string, at time.T
 		m.spend(c, m.hashName(unit), m.hashName(holder), then, now)
 	}
 	return nil
-}
-
-// checkCall returns the validation error fault if it is not nil, and otherwise ctx.Err().
-func checkCall(ctx context.Context, fault error) error {
-	if fault != nil {
-		return fault
-	}
-	return ctx.Err()
 }
 
 // evictExpired evicts up to dropsPerCall expired entries and returns the current time.

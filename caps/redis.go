@@ -1,6 +1,7 @@
 package caps
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	_ "embed"
@@ -66,7 +67,7 @@ func (r *Redis) Spend(ctx context.Context, unit, holder string, caps []Cap) (Dec
 // spend implements Spend. It also returns the Redis server's time of the decision, in
 // microseconds.
 func (r *Redis) spend(ctx context.Context, unit, holder string, caps []Cap) (Decision, int64, error) {
-	if err := checkCall(ctx, checkUnit(unit, holder, caps)); err != nil {
+	if err := cmp.Or(checkUnit(unit, holder, caps), ctx.Err()); err != nil {
 		return Decision{}, 0, fmt.Errorf("spend: %w", err)
 	}
 	if len(caps) == 0 {
@@ -114,7 +115,7 @@ func (r *Redis) Refund(ctx context.Context, unit, holder string, caps []Cap) err
 }
 
 func (r *Redis) refund(ctx context.Context, unit, holder string, caps []Cap) (int64, error) {
-	if err := checkCall(ctx, checkUnit(unit, holder, caps)); err != nil {
+	if err := cmp.Or(checkUnit(unit, holder, caps), ctx.Err()); err != nil {
 		return 0, fmt.Errorf("refund: %w", err)
 	}
 	if len(caps) == 0 {

@@ -1,6 +1,7 @@
 package caps
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"fmt"
@@ -23,7 +24,7 @@ type Usage struct {
 // Usage returns the current count of each cap, in the order given, without changing it.
 // All caps must have the same sharding key (Cap.Slot).
 func (m *Memory) Usage(ctx context.Context, caps []Cap) ([]Usage, error) {
-	if err := checkCall(ctx, checkCaps(caps)); err != nil {
+	if err := cmp.Or(checkCaps(caps), ctx.Err()); err != nil {
 		return nil, fmt.Errorf("read usage: %w", err)
 	}
 	m.mu.Lock()
@@ -54,7 +55,7 @@ var (
 
 // Usage returns the current count of each cap without changing it, like [Memory.Usage].
 func (r *Redis) Usage(ctx context.Context, caps []Cap) ([]Usage, error) {
-	if err := checkCall(ctx, checkCaps(caps)); err != nil {
+	if err := cmp.Or(checkCaps(caps), ctx.Err()); err != nil {
 		return nil, fmt.Errorf("read usage: %w", err)
 	}
 	usage := make([]Usage, len(caps))

@@ -117,11 +117,7 @@ func (w *window) insert(x unit) {
 }
 
 func (w *window) prune(now time.Duration) {
-	i := 0
-	for i < len(w.units) && !inWindow(w.units[i].at, now, w.span) {
-		i++
-	}
-	w.units = slices.Delete(w.units, 0, i)
+	w.units = slices.Delete(w.units, 0, len(w.units)-len(w.countedUnits(now, w.span)))
 }
 
 // expiresAt returns when the newest send leaves the window.

@@ -1,6 +1,7 @@
 package claims
 
 import (
+	"cmp"
 	"container/heap"
 	"context"
 	"fmt"
@@ -62,7 +63,7 @@ func NewMemory() *Memory {
 // claim, that is reported in Answer.Status, not as an error. After an error, nothing has
 // changed.
 func (m *Memory) Acquire(ctx context.Context, c Claim, ttl time.Duration) (Answer, error) {
-	if err := validationOrContextError(ctx, c.validateWithTTL(ttl)); err != nil {
+	if err := cmp.Or(c.validateWithTTL(ttl), ctx.Err()); err != nil {
 		return Answer{}, fmt.Errorf("acquire: %w", err)
 	}
 	m.mu.Lock()
@@ -93,7 +94,7 @@ func (m *Memory) Acquire(ctx context.Context, c Claim, ttl time.Duration) (Answe
 // write.
 func (m *Memory) AcquireNext(ctx context.Context, key, owner string, ttl time.Duration) (Answer, error) {
 	c := Claim{Key: key, Fence: 1, Owner: owner}
-	if err := validationOrContextError(ctx, c.validateWithTTL(ttl)); err != nil {
+	if err := cmp.Or(c.validateWithTTL(ttl), ctx.Err()); err != nil {
 		return Answer{}, fmt.Errorf("acquire: %w", err)
 	}
 	m.mu.Lock()
@@ -117,7 +118,7 @@ func (m *Memory) AcquireNext(ctx context.Context, key, owner string, ttl time.Du
 // Renew extends the claim to at least ttl from now and reports whether the caller still
 // holds it. A claim that has expired or was replaced by a tombstone is not renewed.
 func (m *Memory) Renew(ctx context.Context, c Claim, ttl time.Duration) (bool, error) {
-	if err := validationOrContextError(ctx, c.validateWithTTL(ttl)); err != nil {
+	if err := cmp.Or(c.validateWithTTL(ttl), ctx.Err()); err != nil {
 		return false, fmt.Errorf("renew: %w", err)
 	}
 	m.mu.Lock()
@@ -133,7 +134,7 @@ func (m *Memory) Renew(ctx context.Context, c Claim, ttl time.Duration) (bool, e
 
 // Release deletes the claim if the caller holds it. It never deletes a tombstone.
 func (m *Memory) Release(ctx context.Context, c Claim) error {
-	if err := validationOrContextError(ctx, c.validate()); err != nil {
+	if err := cmp.Or(c.validate(), ctx.Err()); err != nil {
 		return fmt.Errorf("release: %w", err)
 	}
 	m.mu.Lock()
@@ -153,7 +154,7 @@ func (m *Memory) Release(ctx context.Context, c Claim) error {
 // outcome if the fences are equal. The later of the two expiry times applies. Repeating
 // a call does not reset the tombstone's age.
 func (m *Memory) Settle(ctx context.Context, c Claim, outcome string, ttl time.Duration) error {
-	if err := validationOrContextError(ctx, c.validateSettle(outcome, ttl)); err != nil {
+	if err := cmp.Or(c.validateSettle(outcome, ttl), ctx.Err()); err != nil {
 		return fmt.Errorf("settle: %w", err)
 	}
 	m.mu.Lock()
@@ -169,14 +170,6 @@ func (m *Memory) Settle(ctx context.Context, c Claim, outcome string, ttl time.D
 	}
 	m.extendExpiry(e, now+ttl)
 	return nil
-}
-
-// validationOrContextError returns the validation error, if any, or else the context's error.
-func validationOrContextError(ctx context.Context, fault error) error {
-	if fault != nil {
-		return fault
-	}
-	return ctx.Err()
 }
 
 // evictExpired evicts up to dropsPerCall expired entries and returns the current time.

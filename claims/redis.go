@@ -1,6 +1,7 @@
 package claims
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	_ "embed"
@@ -57,7 +58,7 @@ var (
 // claim, that is reported in Answer.Status, not as an error. After an error, the claim
 // may or may not have been acquired.
 func (r *Redis) Acquire(ctx context.Context, c Claim, ttl time.Duration) (Answer, error) {
-	if err := validationOrContextError(ctx, c.validateWithTTL(ttl)); err != nil {
+	if err := cmp.Or(c.validateWithTTL(ttl), ctx.Err()); err != nil {
 		return Answer{}, fmt.Errorf("acquire: %w", err)
 	}
 	keys := []string{r.redisKey(c.Key)}
@@ -69,8 +70,7 @@ func (r *Redis) Acquire(ctx context.Context, c Claim, ttl time.Duration) (Answer
 	if err != nil {
 		return Answer{}, fmt.Errorf("acquire: %w", err)
 	}
-	reply, err := r.run.Run(ctx, acquireScript, keys, c.Fence, c.Owner, ceilMillis(ttl))
-	return parseAnswer("acquire", reply, err)
+	return parseAnswer(r.run.Run(ctx, acquireScript, keys, c.Fence, c.Owner, ceilMillis(ttl)))
 }
 
 // AcquireNext takes the claim for ttl with a new fence; see [Memory.AcquireNext]. Redis
@@ -79,18 +79,17 @@ func (r *Redis) Acquire(ctx context.Context, c Claim, ttl time.Duration) (Answer
 // higher than the last fence, unless the clock was set back to before that fence was
 // issued.
 func (r *Redis) AcquireNext(ctx context.Context, key, owner string, ttl time.Duration) (Answer, error) {
-	if err := validationOrContextError(ctx, Claim{Key: key, Fence: 1, Owner: owner}.validateWithTTL(ttl)); err != nil {
+	if err := cmp.Or(Claim{Key: key, Fence: 1, Owner: owner}.validateWithTTL(ttl), ctx.Err()); err != nil {
 		return Answer{}, fmt.Errorf("acquire: %w", err)
 	}
 	k := r.redisKey(key)
-	reply, err := r.run.Run(ctx, acquireNextScript, []string{k, k + ":f"}, owner, ceilMillis(ttl), ceilMillis(ttl+fenceKept))
-	return parseAnswer("acquire", reply, err)
+	return parseAnswer(r.run.Run(ctx, acquireNextScript, []string{k, k + ":f"}, owner, ceilMillis(ttl), ceilMillis(ttl+fenceKept)))
 }
 
 // Renew extends the claim to at least ttl from now and reports whether the caller still
 // holds it. A claim that has expired or was replaced by a tombstone is not renewed.
 func (r *Redis) Renew(ctx context.Context, c Claim, ttl time.Duration) (bool, error) {
-	if err := validationOrContextError(ctx, c.validateWithTTL(ttl)); err != nil {
+	if err := cmp.Or(c.validateWithTTL(ttl), ctx.Err()); err != nil {
 		return false, fmt.Errorf("renew: %w", err)
 	}
 	reply, err := r.run.Run(ctx, renewScript, []string{r.redisKey(c.Key)}, encodeClaim(c), ceilMillis(ttl))
@@ -102,7 +101,7 @@ func (r *Redis) Renew(ctx context.Context, c Claim, ttl time.Duration) (bool, er
 
 // Release deletes the claim if the caller holds it. It never deletes a tombstone.
 func (r *Redis) Release(ctx context.Context, c Claim) error {
-	if err := validationOrContextError(ctx, c.validate()); err != nil {
+	if err := cmp.Or(c.validate(), ctx.Err()); err != nil {
 		return fmt.Errorf("release: %w", err)
 	}
 	if _, err := r.run.Run(ctx, releaseScript, []string{r.redisKey(c.Key)}, encodeClaim(c)); err != nil {
@@ -113,7 +112,7 @@ func (r *Redis) Release(ctx context.Context, c Claim) error {
 
 // Settle writes a tombstone with the given outcome and TTL; see [Memory.Settle].
 func (r *Redis) Settle(ctx context.Context, c Claim, outcome string, ttl time.Duration) error {
-	if err := validationOrContextError(ctx, c.validateSettle(outcome, ttl)); err != nil {
+	if err := cmp.Or(c.validateSettle(outcome, ttl), ctx.Err()); err != nil {
 		return fmt.Errorf("settle: %w", err)
 	}
 	before, after := encodeTombstone(c, outcome)
@@ -154,13 +153,13 @@ func ceilMillis(d time.Duration) int64 {
 }
 
 // parseAnswer parses the reply of an acquire script.
-func parseAnswer(verb string, reply any, err error) (Answer, error) {
+func parseAnswer(reply any, err error) (Answer, error) {
 	if err != nil {
-		return Answer{}, fmt.Errorf("%s: %w", verb, err)
+		return Answer{}, fmt.Errorf("acquire: %w", err)
 	}
 	fields, _ := reply.([]any)
 	if len(fields) != 4 && len(fields) != 6 {
-		return Answer{}, fmt.Errorf("%s: unexpected Redis reply %v", verb, reply)
+		return Answer{}, fmt.Errorf("acquire: unexpected Redis reply %v", reply)
 	}
 	status, isStatus := fields[0].(int64)
 	digits, isFence := fields[1].(string)
@@ -168,7 +167,7 @@ func parseAnswer(verb string, reply any, err error) (Answer, error) {
 	left, isLeft := fields[3].(int64)
 	fence, err := strconv.ParseInt(digits, 10, 64)
 	if !isStatus || !isFence || !isOwner || !isLeft || err != nil {
-		return Answer{}, fmt.Errorf("%s: unexpected Redis reply %v", verb, reply)
+		return Answer{}, fmt.Errorf("acquire: unexpected Redis reply %v", reply)
 	}
 	a := Answer{Status: Status(status), By: by, Fence: fence, Left: time.Duration(left) * time.Millisecond}
 	if len(fields) == 6 {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -242,13 +243,7 @@ func parseResults(body []byte) []Result {
 }
 
 func errorWithLongestDelay(items []*batchItem) error {
-	err := items[0].lastErr
-	for _, item := range items {
-		if retryAfter(item.lastErr) > retryAfter(err) {
-			err = item.lastErr
-		}
-	}
-	return err
+	return slices.MaxFunc(items, func(a, b *batchItem) int { return cmp.Compare(retryAfter(a.lastErr), retryAfter(b.lastErr)) }).lastErr
 }
 
 func summarizeFailures(results []Result) error {

@@ -92,13 +92,10 @@ func (r *Redis) nodeCount(key string) int64 {
 }
 
 func parseReply(reply any) (granted int, from, nodes int64, err error) {
-	list, ok := reply.([]any)
 	var n [3]int64
+	list, _ := reply.([]any)
+	ok := len(list) == len(n)
 	for i := 0; ok && i < len(n); i++ {
-		if len(list) != len(n) {
-			ok = false
-			break
-		}
 		n[i], ok = list[i].(int64)
 	}
 	if !ok {

@@ -56,16 +56,14 @@ var transientPrefixes = [...]string{
 // isRetryable reports whether a failed call should be retried, which is true unless the server rejected the
 // script itself.
 func isRetryable(err error) bool {
-	var serverErr redis.Error
-	if !errors.As(err, &serverErr) {
-		return true
-	}
-	for _, prefix := range transientPrefixes {
-		if strings.HasPrefix(serverErr.Error(), prefix) {
-			return true
-		}
-	}
-	return false
+	_, replied := errors.AsType[redis.Error](err)
+	return !replied || hasReplyPrefix(err, transientPrefixes[:]...)
+}
+
+// hasReplyPrefix reports whether err is a reply from the server that starts with one of the prefixes.
+func hasReplyPrefix(err error, prefixes ...string) bool {
+	reply, ok := errors.AsType[redis.Error](err)
+	return ok && slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(reply.Error(), prefix) })
 }
 
 // Refuses reports whether err is a permanent rejection by the server, rather than a
@@ -75,20 +73,11 @@ func Refuses(err error) bool { return err != nil && !isRetryable(err) }
 // isMisdirected reports whether a standalone client got a redirect, which means that the URL points at a
 // cluster node.
 func (r *Runner) isMisdirected(err error) bool {
-	var serverErr redis.Error
-	return r.cluster == nil && errors.As(err, &serverErr) && strings.HasPrefix(serverErr.Error(), "MOVED ")
+	return r.cluster == nil && hasReplyPrefix(err, "MOVED ")
 }
 
 // isSlotMigration reports whether err is caused by keys moving between two healthy cluster nodes.
-func isSlotMigration(err error) bool {
-	var serverErr redis.Error
-	return errors.As(err, &serverErr) && slices.ContainsFunc([]string{"TRYAGAIN", "MOVED ", "ASK "}, func(prefix string) bool {
-		return strings.HasPrefix(serverErr.Error(), prefix)
-	})
-}
+func isSlotMigration(err error) bool { return hasReplyPrefix(err, "TRYAGAIN", "MOVED ", "ASK ") }
 
 // isUnknownScript reports whether the server has not cached the script, and so executed nothing.
-func isUnknownScript(err error) bool {
-	var serverErr redis.Error
-	return errors.As(err, &serverErr) && strings.HasPrefix(serverErr.Error(), "NOSCRIPT")
-}
+func isUnknownScript(err error) bool { return hasReplyPrefix(err, "NOSCRIPT") }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -68,9 +69,13 @@ func defaultOptions() *redis.UniversalOptions {
 }
 
 func parseOptions(rawURL string) (*redis.UniversalOptions, error) {
-	scheme, hosts, u, err := splitURL(rawURL)
+	scheme, _, _ := strings.Cut(rawURL, "://")
+	if !slices.Contains([]string{"redis", "rediss", "redis+sentinel", "rediss+sentinel", "redis+cluster", "rediss+cluster"}, scheme) {
+		return nil, errors.New("the scheme must be one of redis://, rediss://, redis+sentinel://, redis+cluster://")
+	}
+	u, err := serverurl.ParseStore(rawURL)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("it %w", err)
 	}
 	o := defaultOptions()
 	kind, encrypted := strings.CutPrefix(scheme, "rediss")
@@ -82,7 +87,7 @@ func parseOptions(rawURL string) (*redis.UniversalOptions, error) {
 	o.Username = u.User.Username()
 	o.Password, _ = u.User.Password()
 	path := strings.Trim(u.Path, "/")
-	query := u.Query()
+	query := u.Query
 	if encrypted {
 		if o.TLSConfig.RootCAs, err = loadCAFile(popParam(query, "ca_file")); err != nil {
 			return nil, err
@@ -91,7 +96,7 @@ func parseOptions(rawURL string) (*redis.UniversalOptions, error) {
 	port := "6379"
 	switch kind {
 	case "":
-		if len(hosts) != 1 {
+		if len(u.Hosts) != 1 {
 			return nil, errors.New("expected exactly one host")
 		}
 		o.DB, err = parseDatabase(path)
@@ -114,23 +119,8 @@ func parseOptions(rawURL string) (*redis.UniversalOptions, error) {
 	if len(query) > 0 {
 		return nil, errors.New("unsupported query parameter")
 	}
-	o.Addrs, err = addDefaultPort(hosts, port)
+	o.Addrs, err = addDefaultPort(u.Hosts, port)
 	return o, err
-}
-
-// splitURL parses a URL that may list several hosts.
-func splitURL(rawURL string) (scheme string, hosts []string, rest *url.URL, err error) {
-	scheme, _, _ = strings.Cut(rawURL, "://")
-	switch scheme {
-	case "redis", "rediss", "redis+sentinel", "rediss+sentinel", "redis+cluster", "rediss+cluster":
-	default:
-		return "", nil, nil, errors.New("the scheme must be one of redis://, rediss://, redis+sentinel://, redis+cluster://")
-	}
-	u, err := serverurl.ParseStore(rawURL)
-	if err != nil {
-		return "", nil, nil, fmt.Errorf("it %w", err)
-	}
-	return scheme, u.Hosts, &url.URL{User: u.User, Path: u.Path, RawQuery: u.Query.Encode()}, nil
 }
 
 // addDefaultPort validates hosts and adds port to those that have none.

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -20,20 +21,12 @@ const (
 
 // isTransactionConflict reports whether a statement lost a conflict with another transaction. It wrote nothing and can be retried.
 func isTransactionConflict(err error) bool {
-	switch sqlState(err) {
-	case deadlock, serialization, lockUnavailable:
-		return true
-	}
-	return false
+	return slices.Contains([]string{deadlock, serialization, lockUnavailable}, sqlState(err))
 }
 
 // mayHaveCommitted reports whether a write may have committed despite the error.
 func mayHaveCommitted(err error) bool {
-	if pgconn.SafeToRetry(err) {
-		return false
-	}
-	var connecting *pgconn.ConnectError
-	if errors.As(err, &connecting) {
+	if _, connecting := errors.AsType[*pgconn.ConnectError](err); connecting || pgconn.SafeToRetry(err) {
 		return false
 	}
 	state := sqlState(err)
@@ -48,8 +41,7 @@ func mayHaveCommitted(err error) bool {
 }
 
 func sqlState(err error) string {
-	var server *pgconn.PgError
-	if errors.As(err, &server) {
+	if server, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return server.Code
 	}
 	return ""

@@ -25,11 +25,8 @@ func (l *Ledger) ToSettle(ctx context.Context, tenant string) (all []notifier.To
 	)
 	err = l.inSearchTransaction(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, _ time.Time, _ bool) error {
 		all, err = ledger.ToSettle(func(state notifier.State, handled string, most int) (out []notifier.ToSettle, err error) {
-			rows, err := tx.Query(ctx, group+handled+newest, pgx.NamedArgs{"tenant": sanitizeText(tenant), "state": state, "most": most,
-				"first": [16]byte{}, "last": maxDeliveryKey.nid})
-			if err != nil {
-				return nil, err
-			}
+			rows, _ := tx.Query(ctx, group+handled+newest, pgx.NamedArgs{"tenant": sanitizeText(tenant), "state": state, "most": most,
+				"first": [16]byte{}, "last": maxDeliveryKey.nid}) // ForEachRow returns the error
 			var s notifier.ToSettle
 			_, err = pgx.ForEachRow(rows, []any{&s.Type, &s.Channel, &s.Account, &s.Reason, &s.Hour, &s.Count, &s.Oldest}, func() error {
 				s.Hour, s.Oldest = s.Hour.UTC(), s.Oldest.UTC()

@@ -65,10 +65,7 @@ func (l *Ledger) KeptReceipts(ctx context.Context, keep time.Duration, limit int
 	if err != nil {
 		return nil, 0, err
 	}
-	rows, err := l.reads.Query(ctx, bounded, limit)
-	if err != nil {
-		return nil, 0, fmt.Errorf("match receipts to deliveries: %w", err)
-	}
+	rows, _ := l.reads.Query(ctx, bounded, limit) // ForEachRow returns the error
 	var body string
 	_, err = pgx.ForEachRow(rows, []any{&body}, func() error {
 		var r notifier.Receipt

@@ -49,10 +49,7 @@ func (l *Ledger) inSearchTransaction(ctx context.Context, options pgx.TxOptions,
 	}()
 	var now time.Time
 	var directory bool
-	rows, err := tx.Query(ctx, begin, l.clockArgument())
-	if err != nil {
-		return err
-	}
+	rows, _ := tx.Query(ctx, begin, l.clockArgument()) // ForEachRow returns the error
 	if _, err := pgx.ForEachRow(rows, []any{&now, &directory}, func() error { return nil }); err != nil {
 		return err
 	}
@@ -78,18 +75,12 @@ type searchReader struct {
 // resolveFilterIDs resolves the search's types, channel and account to IDs. none is true if nothing can match.
 func (k *searchReader) resolveFilterIDs(ctx context.Context) (none bool, err error) {
 	if k.s.Type != "" || len(k.s.Types) > 0 {
-		rows, err := k.tx.Query(ctx, `SELECT id, type FROM policy`)
-		if err != nil {
-			return false, err
-		}
-		var id int32
-		var name string
-		_, err = pgx.ForEachRow(rows, []any{&id, &name}, func() error {
+		types, err := readPolicyTypes(ctx, k.tx)
+		for id, name := range types {
 			if k.s.OfType(name) {
 				k.policies = append(k.policies, id)
 			}
-			return nil
-		})
+		}
 		if err != nil || k.policies == nil {
 			return true, err
 		}
@@ -174,10 +165,7 @@ func (k *searchReader) listCandidates(ctx context.Context, source ledger.Sources
 	default:
 		parts = olderEnded + union + olderEvidence
 	}
-	rows, err := k.tx.Query(ctx, `SELECT nid, fits FROM (`+parts+`) o ORDER BY nid DESC LIMIT @n`, args)
-	if err != nil {
-		return out, err
-	}
+	rows, _ := k.tx.Query(ctx, `SELECT nid, fits FROM (`+parts+`) o ORDER BY nid DESC LIMIT @n`, args) // ForEachRow returns the error
 	var nid [16]byte
 	var fits bool
 	_, err = pgx.ForEachRow(rows, []any{&nid, &fits}, func() error {
@@ -196,10 +184,7 @@ func (k *searchReader) listCandidates(ctx context.Context, source ledger.Sources
 // listCandidatesByAddress is Older for a search by address, which scans the delivery table.
 func (k *searchReader) listCandidatesByAddress(ctx context.Context, args pgx.NamedArgs, n int) (out ledger.Older, err error) {
 	const older = `SELECT nid, address FROM delivery WHERE nid >= @from AND nid < @to ORDER BY nid DESC LIMIT @n`
-	rows, err := k.tx.Query(ctx, older, args)
-	if err != nil {
-		return out, err
-	}
+	rows, _ := k.tx.Query(ctx, older, args) // ForEachRow returns the error
 	var nid [16]byte
 	var packed []byte
 	address := notifier.Folded(k.s.Address)
@@ -235,11 +220,7 @@ func (k *searchReader) Pages(ctx context.Context, number int, in ledger.Range, n
 	if number == ledger.TypesPage {
 		find = typed
 	}
-	rows, err := k.tx.Query(ctx, find, pgx.NamedArgs{"page": number, "from": in.From.Time().UnixMilli(), "to": in.To.Time().UnixMilli(), "n": n})
-	if err != nil {
-		return nil, err
-	}
-	return pgx.CollectRows(rows, pgx.RowToStructByPos[ledger.Page])
+	return queryRows[ledger.Page](ctx, k.tx, find, pgx.NamedArgs{"page": number, "from": in.From.Time().UnixMilli(), "to": in.To.Time().UnixMilli(), "n": n})
 }
 
 // Accepted returns the notifications accepted in the given milliseconds.
@@ -250,10 +231,7 @@ func (k *searchReader) Accepted(ctx context.Context, at []int64) (ids []notifier
 	for _, ms := range at {
 		from, to = append(from, ledger.Lowest(ms)), append(to, ledger.Lowest(ms+1))
 	}
-	rows, err := k.tx.Query(ctx, find, pgx.NamedArgs{"from": from, "to": to, "first": from[len(from)-1], "last": to[0]})
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := k.tx.Query(ctx, find, pgx.NamedArgs{"from": from, "to": to, "first": from[len(from)-1], "last": to[0]}) // ForEachRow returns the error
 	var nid [16]byte
 	_, err = pgx.ForEachRow(rows, []any{&nid}, func() error {
 		ids = append(ids, nid)

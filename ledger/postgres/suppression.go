@@ -112,10 +112,7 @@ type suppressionRow struct {
 }
 
 func readSuppressions(ctx context.Context, db querier, text string, args ...any) (out []suppressionRow, err error) {
-	rows, err := db.Query(ctx, text, args...)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := db.Query(ctx, text, args...) // ForEachRow returns the error
 	var s suppressionRow
 	var at, since time.Time
 	var ended pgtype.Timestamptz

@@ -21,10 +21,8 @@ func (l *Ledger) ListTenants(ctx context.Context) (tenants []string, err error) 
 				UNION ALL SELECT min(s.tenant) FROM suppression s WHERE s.tenant > t.tenant AND s.ended_at IS NULL) candidates)
 			FROM t WHERE t.tenant IS NOT NULL)
 		SELECT tenant FROM t WHERE tenant <> ''`
-	rows, err := l.reads.Query(ctx, list)
-	if err == nil {
-		tenants, err = pgx.CollectRows(rows, pgx.RowTo[string])
-	}
+	rows, _ := l.reads.Query(ctx, list) // CollectRows returns the error
+	tenants, err = pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("list tenants: %w", err)
 	}

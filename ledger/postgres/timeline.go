@@ -67,11 +67,8 @@ func (t *timeline) readNotifications(ctx context.Context, tenant *string) (found
 // hides the array's length, because Postgres would otherwise plan again for every short array.
 func (t *timeline) forEachRow(ctx context.Context, text string, into []any, row func() error, args ...any) error {
 	text = `SELECT s.id, r.* FROM unnest((SELECT $1::uuid[])) s(id) CROSS JOIN LATERAL (` + text + ` OFFSET 0) r`
-	rows, err := t.tx.Query(ctx, withDayBounds(text, idDay(t.ids[0])), append([]any{t.ids}, args...)...)
-	if err != nil {
-		return err
-	}
-	_, err = pgx.ForEachRow(rows, append([]any{(*[16]byte)(&t.id)}, into...), row)
+	rows, _ := t.tx.Query(ctx, withDayBounds(text, idDay(t.ids[0])), append([]any{t.ids}, args...)...) // ForEachRow returns the error
+	_, err := pgx.ForEachRow(rows, append([]any{(*[16]byte)(&t.id)}, into...), row)
 	return err
 }
 

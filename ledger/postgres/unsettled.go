@@ -37,10 +37,7 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 	if bounded == "" {
 		return nil, nil
 	}
-	rows, err := l.reads.Query(ctx, bounded, since, limit)
-	if err != nil {
-		return nil, fmt.Errorf("find unknown outcomes: %w", err)
-	}
+	rows, _ := l.reads.Query(ctx, bounded, since, limit) // ForEachRow returns the error
 	var (
 		out     []notifier.Unsettled
 		ids     []notifier.DeliveryID
@@ -66,9 +63,8 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 	}
 	for i := range out {
 		f := facts[out[i].ID]
-		order := out[i].Order
+		f.Order = out[i].Order
 		out[i].Delivery = f.Delivery
-		out[i].Order = order
 		if out[i].Lane, err = l.lookups.laneFor(ctx, l.reads, lanes[i]); err != nil {
 			return nil, err
 		}

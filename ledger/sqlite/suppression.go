@@ -17,14 +17,9 @@ const suppressionColumns = `s.id, s.tenant, s.address, s.recipient, s.channel, s
 // the same subject, channel, type and cause is active, it returns that one. A later
 // invalid-address report advances its Since, and a person takes over a provider's opt-out.
 func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier.Suppression, error) {
-	err := l.writeAndWait(ctx, func(w *writer) (err error) {
-		s, err = w.insertSuppression(s)
-		return err
+	return writeValue(ctx, l, "suppress", func(w *writer) (notifier.Suppression, error) {
+		return w.insertSuppression(s)
 	})
-	if err != nil {
-		return notifier.Suppression{}, fmt.Errorf("suppress: %w", err)
-	}
-	return s, nil
 }
 
 // SuppressMany is like calling Suppress for each entry, in one commit. It is meant for the
@@ -165,16 +160,10 @@ func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter)
 }
 
 func (l *Ledger) listSuppressions(ctx context.Context, index, where string, args ...any) (out []notifier.Suppression, err error) {
-	err = queryEachRow(ctx, l.reads, `SELECT `+suppressionColumns+` FROM suppression s INDEXED BY `+index+` WHERE `+where, func(scan func(...any) error) error {
-		var s notifier.Suppression
+	return queryAll(ctx, l.reads, "list the suppressions", `SELECT `+suppressionColumns+` FROM suppression s INDEXED BY `+index+` WHERE `+where, func(s *notifier.Suppression, scan func(...any) error) error {
 		var at, since, ended int64
 		err := scan(&s.ID, &s.Tenant, &s.Address.Value, &s.Recipient, &s.Channel, &s.Type, &s.Cause, &s.Evidence, &s.By, &at, &since, &ended, &s.EndedBy, &s.EndedWhy)
 		s.At, s.Since, s.EndedAt = fromMicros(at), fromMicros(since), fromMicros(ended)
-		out = append(out, s)
 		return err
 	}, args...)
-	if err != nil {
-		return nil, fmt.Errorf("list the suppressions: %w", err)
-	}
-	return out, nil
 }

@@ -25,10 +25,10 @@ func TestDrillPartialFailures(t *testing.T) {
 // testIPhonesFail makes FCM refuse a third of the devices, as it does when Firebase's APNs key is revoked.
 func (d *drill) testIPhonesFail(t *testing.T) {
 	const devices = 180
-	token := func(n int) string { return fmt.Sprintf("fcm-token-%0140d", n) }
+	token := func(n int) string { return fmt.Sprintf("fGh-12345678:APA91b%0120d", n) }
 	var faults []simulate.Fault
 	for n := 2; n < devices; n += 3 {
-		faults = append(faults, simulate.Fault{Channel: "fcm", Address: token(n), Kind: simulate.FaultReply, Status: http.StatusUnauthorized, Reason: "THIRD_PARTY_AUTH_ERROR"})
+		faults = append(faults, simulate.Fault{Channel: "fcm", Address: token(n), Kind: simulate.FaultStatus, Status: http.StatusUnauthorized, Reason: "THIRD_PARTY_AUTH_ERROR"})
 	}
 	d.sim.SetFaults(faults)
 	var android, iPhones []string

@@ -106,7 +106,7 @@ func (w *writer) pauseOnce(p notifier.Pause) error {
 	return err
 }
 
-const newestSQL = `SELECT nid FROM notification ORDER BY n DESC LIMIT 1`
+const newestSQL = `SELECT nid FROM notification WHERE n = (SELECT max(n) FROM notification)`
 
 // NewestAcceptedAt returns when the newest notification was accepted, or zero if there is none. It is meant for the server.
 func (l *Ledger) NewestAcceptedAt(ctx context.Context) (at time.Time, err error) {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
@@ -19,9 +20,14 @@ var errDamaged = errors.New("the file is truncated or malformed, so restore anot
 // verifyBeforeOpen checks the locked ledger file before SQLite writes to it. It reads every page only if the file
 // is a backup that no server has opened yet, or if full is true.
 func verifyBeforeOpen(ctx context.Context, f *os.File, full bool) error {
+	const magic = "SQLite format 3"
 	var header [100]byte
-	if _, err := f.ReadAt(header[:], 0); err != nil && !errors.Is(err, io.EOF) {
+	n, err := f.ReadAt(header[:], 0)
+	if err != nil && !errors.Is(err, io.EOF) {
 		return err
+	}
+	if !strings.HasPrefix(magic, string(header[:min(n, len(magic))])) {
+		return nil // SQLite reports that the file is not a database
 	}
 	isNewBackup := binary.BigEndian.Uint32(header[applicationIDOffset:]) == backupMark && header[journalModeOffset] == 1
 	if isNewBackup && hasLog(f.Name()) {

@@ -1,6 +1,7 @@
 package channels
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -89,10 +90,7 @@ func (c AccountConfig) TLS() (*tls.Config, error) {
 }
 
 func newHTTP1(cfg AccountConfig, t *tls.Config, dial dialFunc) http.RoundTripper {
-	idle := cfg.MaxInFlight
-	if idle == 0 {
-		idle = defaultIdleConns
-	}
+	idle := cmp.Or(cfg.MaxInFlight, defaultIdleConns)
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	return &http.Transport{

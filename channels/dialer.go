@@ -25,38 +25,36 @@ const (
 // IANA special-purpose ranges (RFC 6890 and its updates), multicast, and IPv6
 // ranges that embed an IPv4 address.
 var forbidden = [...]netip.Prefix{
-	mustParsePrefix("0.0.0.0/8"),       // this network
-	mustParsePrefix("10.0.0.0/8"),      // private
-	mustParsePrefix("100.64.0.0/10"),   // carrier-grade NAT
-	mustParsePrefix("127.0.0.0/8"),     // loopback
-	mustParsePrefix("169.254.0.0/16"),  // link-local, cloud metadata
-	mustParsePrefix("172.16.0.0/12"),   // private
-	mustParsePrefix("192.0.0.0/24"),    // protocol assignments
-	mustParsePrefix("192.0.2.0/24"),    // documentation
-	mustParsePrefix("192.88.99.0/24"),  // 6to4 relays
-	mustParsePrefix("192.168.0.0/16"),  // private
-	mustParsePrefix("198.18.0.0/15"),   // benchmarking
-	mustParsePrefix("198.51.100.0/24"), // documentation
-	mustParsePrefix("203.0.113.0/24"),  // documentation
-	mustParsePrefix("224.0.0.0/4"),     // multicast
-	mustParsePrefix("240.0.0.0/4"),     // reserved, broadcast
-	mustParsePrefix("::/96"),           // unspecified, loopback, IPv4-compatible
-	mustParsePrefix("::ffff:0:0:0/96"), // IPv4-translated
-	mustParsePrefix("64:ff9b::/96"),    // NAT64
-	mustParsePrefix("64:ff9b:1::/48"),  // local-use NAT64
-	mustParsePrefix("100::/64"),        // discard-only
-	mustParsePrefix("2001::/23"),       // protocol assignments, Teredo
-	mustParsePrefix("2001:db8::/32"),   // documentation
-	mustParsePrefix("2002::/16"),       // 6to4
-	mustParsePrefix("3fff::/20"),       // documentation
-	mustParsePrefix("5f00::/16"),       // segment routing
-	mustParsePrefix("fc00::/7"),        // unique local
-	mustParsePrefix("fe80::/10"),       // link-local
-	mustParsePrefix("fec0::/10"),       // site-local
-	mustParsePrefix("ff00::/8"),        // multicast
+	netip.MustParsePrefix("0.0.0.0/8"),       // this network
+	netip.MustParsePrefix("10.0.0.0/8"),      // private
+	netip.MustParsePrefix("100.64.0.0/10"),   // carrier-grade NAT
+	netip.MustParsePrefix("127.0.0.0/8"),     // loopback
+	netip.MustParsePrefix("169.254.0.0/16"),  // link-local, cloud metadata
+	netip.MustParsePrefix("172.16.0.0/12"),   // private
+	netip.MustParsePrefix("192.0.0.0/24"),    // protocol assignments
+	netip.MustParsePrefix("192.0.2.0/24"),    // documentation
+	netip.MustParsePrefix("192.88.99.0/24"),  // 6to4 relays
+	netip.MustParsePrefix("192.168.0.0/16"),  // private
+	netip.MustParsePrefix("198.18.0.0/15"),   // benchmarking
+	netip.MustParsePrefix("198.51.100.0/24"), // documentation
+	netip.MustParsePrefix("203.0.113.0/24"),  // documentation
+	netip.MustParsePrefix("224.0.0.0/4"),     // multicast
+	netip.MustParsePrefix("240.0.0.0/4"),     // reserved, broadcast
+	netip.MustParsePrefix("::/96"),           // unspecified, loopback, IPv4-compatible
+	netip.MustParsePrefix("::ffff:0:0:0/96"), // IPv4-translated
+	netip.MustParsePrefix("64:ff9b::/96"),    // NAT64
+	netip.MustParsePrefix("64:ff9b:1::/48"),  // local-use NAT64
+	netip.MustParsePrefix("100::/64"),        // discard-only
+	netip.MustParsePrefix("2001::/23"),       // protocol assignments, Teredo
+	netip.MustParsePrefix("2001:db8::/32"),   // documentation
+	netip.MustParsePrefix("2002::/16"),       // 6to4
+	netip.MustParsePrefix("3fff::/20"),       // documentation
+	netip.MustParsePrefix("5f00::/16"),       // segment routing
+	netip.MustParsePrefix("fc00::/7"),        // unique local
+	netip.MustParsePrefix("fe80::/10"),       // link-local
+	netip.MustParsePrefix("fec0::/10"),       // site-local
+	netip.MustParsePrefix("ff00::/8"),        // multicast
 }
-
-func mustParsePrefix(s string) netip.Prefix { return netip.MustParsePrefix(s) }
 
 // Forbidden reports whether ip is invalid or outside the public internet.
 // IPv4-mapped IPv6 addresses are treated as IPv4.

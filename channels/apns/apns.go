@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
@@ -33,17 +34,13 @@ const maxTokenBytes = 256
 func (Kind) CheckAddress(a notifier.Address) error {
 	switch b, err := hex.AppendDecode(make([]byte, 0, maxTokenBytes), []byte(spelling.DeviceToken(a.Value))); {
 	case a.Value == "":
-		return invalidFieldError("token", "a device token is required")
+		return adapter.InvalidField("token", "a device token is required")
 	case err != nil:
-		return invalidFieldError("token", "the device token must be an even number of hexadecimal digits")
+		return adapter.InvalidField("token", "the device token must be an even number of hexadecimal digits")
 	case len(b) > maxTokenBytes:
-		return invalidFieldError("token", fmt.Sprintf("the device token has %d bytes; at most %d are allowed", len(b), maxTokenBytes))
+		return adapter.InvalidField("token", fmt.Sprintf("the device token has %d bytes; at most %d are allowed", len(b), maxTokenBytes))
 	case a.Secret != "":
-		return invalidFieldError("secret", "must be omitted for a device token")
+		return adapter.InvalidField("secret", "must be omitted for a device token")
 	}
 	return nil
-}
-
-func invalidFieldError(field, message string) error {
-	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: message}
 }

@@ -87,5 +87,3 @@ func (c Config) loadKey() (*token.Token, error) {
 	}
 	return &token.Token{AuthKey: key, KeyID: c.KeyID, TeamID: c.TeamID}, nil
 }
-
-func isVisibleASCII(r rune) bool { return r > 0x20 && r < 0x7f }

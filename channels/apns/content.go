@@ -3,10 +3,10 @@ package apns
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/push"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/pushoptions"
 )
 
@@ -47,11 +47,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 		return nil, push.Failed("data", "cannot encode the payload as JSON", err)
 	}
 	if len(body) > maxPayloadBytes {
-		return nil, &notifier.Error{
-			Code:    notifier.CodePayloadTooLarge,
-			Message: fmt.Sprintf("the apns payload has %d bytes; at most %d are allowed", len(body), maxPayloadBytes),
-			Details: map[string]any{"channel": string(notifier.ChannelAPNs), "size": len(body), "limit": maxPayloadBytes},
-		}
+		return nil, adapter.TooLarge(notifier.ChannelAPNs, "apns payload", len(body), maxPayloadBytes)
 	}
 	return content{PushType: pushType(m), Payload: body}.encodeJSON(), nil
 }

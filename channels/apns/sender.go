@@ -1,12 +1,9 @@
 package apns
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/sideshow/apns2"
@@ -14,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -60,15 +58,17 @@ func (s *Sender) Close() error {
 func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	stored, err := readContent(c.Delivery.Content)
 	if err != nil || len(stored.Payload) == 0 {
-		return channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonBadContent,
-			ProviderStatus: "the stored content is not a push notification"}
+		return adapter.Rejected(notifier.ReasonBadContent, "the stored content is not a push notification")
 	}
 	if err := (Kind{}).CheckAddress(c.Delivery.Address); err != nil {
-		return channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonInvalidAddress,
-			ProviderStatus: "the address is not a device token"}
+		return adapter.Rejected(notifier.ReasonInvalidAddress, "the address is not a device token")
 	}
 	used := currentToken(s.key, time.Now())
-	ctx = context.WithValue(channels.WithGuard(ctx, c.Guard), attemptKey{}, s.newAttempt(c, stored.Payload, used))
+	try := &attempt{payload: stored.Payload, bearer: used}
+	if s.account.Endpoint != "" {
+		try.call = c
+	}
+	ctx = context.WithValue(channels.WithGuard(ctx, c.Guard), attemptKey{}, try)
 	// Use the raw response that the transport saved in c.Guard. The apns2 library discards
 	// the Retry-After header, and also loses the status if the body is truncated or is not
 	// JSON.
@@ -112,14 +112,6 @@ func (s *Sender) newNotification(d *notifier.Delivery, pushType string) *apns2.N
 	return n
 }
 
-func (s *Sender) newAttempt(c *channels.Call, payload []byte, bearer string) *attempt {
-	a := &attempt{payload: payload, bearer: bearer}
-	if s.account.Endpoint != "" {
-		a.delivery, a.typ, a.fence = c.Delivery.ID.String(), c.Delivery.Type, strconv.FormatInt(c.Fence, 10)
-	}
-	return a
-}
-
 // expirationHeader returns t as the value of the apns-expiration header. The result is at
 // least one second after the Unix epoch, because the apns2 library omits the header
 // for earlier times. If the time is in the past, Apple tries to deliver the push only
@@ -128,23 +120,12 @@ func expirationHeader(t time.Time) time.Time { return time.Unix(max(1, t.Unix())
 
 const maxCollapseBytes = 64
 
-// collapseID returns the apns-collapse-id header for d. An ID that is a valid header
-// value under 64 bytes is used unchanged. Any other ID is replaced by its 64-character
-// SHA-256 hash, which is too long to collide with an unchanged ID. The default ID,
-// d.EffectKey, is already a hash and is not hashed again.
+// collapseID returns the apns-collapse-id header for d. The default ID, d.EffectKey, is
+// already a hash and is not hashed again.
 func collapseID(d *notifier.Delivery) string {
-	id := d.CollapseID
-	if id == "" {
-		id = d.EffectKey
-	}
+	id := cmp.Or(d.CollapseID, d.EffectKey)
 	if id == d.EffectKey && len(id) == maxCollapseBytes {
 		return id
 	}
-	outside := func(r rune) bool { return r < 0x20 || r > 0x7e }
-	// HTTP strips leading and trailing spaces from header values, so an ID with such spaces must be hashed.
-	if len(id) < maxCollapseBytes && strings.IndexFunc(id, outside) < 0 && strings.TrimSpace(id) == id && id != "" {
-		return id
-	}
-	sum := sha256.Sum256([]byte(id))
-	return hex.EncodeToString(sum[:])
+	return adapter.CollapseHeader(id)
 }

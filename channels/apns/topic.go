@@ -6,6 +6,7 @@ import (
 	"github.com/sideshow/apns2"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 )
 
 // topicSuffixes maps each suffix that can follow a bundle ID to the push type that Apple requires.
@@ -31,7 +32,7 @@ func (c Config) topicPushType() apns2.EPushType {
 }
 
 func (c Config) checkTopic() *channels.FieldError {
-	if c.Topic == "" || strings.TrimFunc(c.Topic, isVisibleASCII) != "" {
+	if c.Topic == "" || !adapter.IsVisibleASCII(c.Topic) {
 		return channels.Wrong("topic", "invalid topic %q: must be a bundle ID such as com.example.app", c.Topic)
 	}
 	for _, suffix := range unsupportedSuffixes {

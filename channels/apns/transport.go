@@ -5,6 +5,9 @@ import (
 	"errors"
 	"io"
 	"net/http"
+
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 )
 
 // attempt holds the parts of a request that apns2 cannot supply. It travels in
@@ -17,9 +20,8 @@ type attempt struct {
 	// of the apns2 library, so that it can renew exactly this token if Apple reports it as
 	// expired.
 	bearer string
-	// delivery, typ and fence are the delivery ID, message type and lease number. They are sent as headers so
-	// that a simulator or proxy can log the attempt, and are empty for requests to Apple.
-	delivery, typ, fence string
+	// call is identified in headers. It is nil for requests sent directly to Apple.
+	call *channels.Call
 }
 
 type attemptKey struct{}
@@ -39,16 +41,12 @@ func (t attemptTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	r.Body, r.ContentLength, r.GetBody = io.NopCloser(bytes.NewReader(a.payload)), int64(len(a.payload)), nil
 	r.Header.Set("Authorization", "bearer "+a.bearer)
 	r.Header["User-Agent"] = nil // omits the default
-	if a.delivery != "" {
-		r.Header.Set("X-Delivery", a.delivery)
-		r.Header.Set("X-Type", a.typ)
-		r.Header.Set("X-Attempt", a.fence)
+	if a.call != nil {
+		adapter.SetAttemptHeaders(r.Header, a.call)
 	}
 	return t.next.RoundTrip(r)
 }
 
 func (t attemptTransport) CloseIdleConnections() {
-	if c, ok := t.next.(interface{ CloseIdleConnections() }); ok {
-		c.CloseIdleConnections()
-	}
+	(&http.Client{Transport: t.next}).CloseIdleConnections()
 }

@@ -1,6 +1,7 @@
 package fcm
 
 import (
+	"cmp"
 	"crypto/rsa"
 	"crypto/x509"
 	"encoding/json"
@@ -84,10 +85,7 @@ func (c Config) loadCredentials() (*credentials, error) {
 	if file.ClientEmail == "" {
 		return wrong("client_email is missing")
 	}
-	got := &credentials{project: c.ProjectID}
-	if got.project == "" {
-		got.project = file.ProjectID
-	}
+	got := &credentials{project: cmp.Or(c.ProjectID, file.ProjectID)}
 	if !projectID.MatchString(got.project) {
 		return wrong("invalid project_id %q: set project_id on the account", got.project)
 	}

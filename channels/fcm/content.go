@@ -1,13 +1,14 @@
 package fcm
 
 import (
-	"fmt"
+	"maps"
 	"net/url"
 	"strconv"
 	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/push"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/pushoptions"
 )
 
@@ -103,11 +104,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 		return nil, push.Failed("data", "cannot encode the payload as JSON", err)
 	}
 	if size > maxPayloadBytes {
-		return nil, &notifier.Error{
-			Code:    notifier.CodePayloadTooLarge,
-			Message: fmt.Sprintf("the fcm payload has %d bytes; at most %d are allowed", size, maxPayloadBytes),
-			Details: map[string]any{"channel": string(notifier.ChannelFCM), "size": size, "limit": maxPayloadBytes},
-		}
+		return nil, adapter.TooLarge(notifier.ChannelFCM, "fcm payload", size, maxPayloadBytes)
 	}
 	return p.encode()
 }
@@ -118,9 +115,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 func (p *payload) encodedSize() (int, error) {
 	whole := *p
 	whole.Data = map[string]string{idField: notifier.UUID("")}
-	for k, v := range p.Data {
-		whole.Data[k] = v
-	}
+	maps.Copy(whole.Data, p.Data)
 	if p.Notification != nil {
 		a := android{}
 		if p.Android != nil {

@@ -11,10 +11,10 @@ package fcm
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
@@ -37,19 +37,13 @@ const maxTokenBytes = 4096
 func (Kind) CheckAddress(a notifier.Address) error {
 	switch token := spelling.Trim(a.Value); {
 	case token == "":
-		return invalidField("token", "a registration token is required")
+		return adapter.InvalidField("token", "a registration token is required")
 	case len(token) > maxTokenBytes:
-		return invalidField("token", fmt.Sprintf("the registration token has %d bytes; at most %d are allowed", len(token), maxTokenBytes))
-	case strings.TrimFunc(token, isVisibleASCII) != "":
-		return invalidField("token", "the registration token must be printable ASCII without spaces")
+		return adapter.InvalidField("token", fmt.Sprintf("the registration token has %d bytes; at most %d are allowed", len(token), maxTokenBytes))
+	case !adapter.IsVisibleASCII(token):
+		return adapter.InvalidField("token", "the registration token must be printable ASCII without spaces")
 	case a.Secret != "":
-		return invalidField("secret", "must be omitted for a device token")
+		return adapter.InvalidField("secret", "must be omitted for a device token")
 	}
 	return nil
-}
-
-func isVisibleASCII(r rune) bool { return r > 0x20 && r < 0x7f }
-
-func invalidField(field, message string) error {
-	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: message}
 }

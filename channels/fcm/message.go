@@ -1,9 +1,9 @@
 package fcm
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"regexp"
@@ -14,6 +14,7 @@ import (
 	"firebase.google.com/go/v4/messaging"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -160,33 +161,15 @@ const (
 	maxTopicBytes = 32
 )
 
-// collapseID returns the ID shared by messages that replace each other.
-func collapseID(d *notifier.Delivery) string {
-	if d.CollapseID != "" {
-		return d.CollapseID
-	}
-	return d.EffectKey
-}
-
-// collapseTag returns the collapse ID unchanged if it is printable ASCII under 64 bytes.
-// Otherwise it returns the ID's 64-character SHA-256 hash, which is too long to
-// collide with an unchanged ID.
+// collapseTag returns the tag shared by messages that replace each other.
 func collapseTag(d *notifier.Delivery) string {
-	id := collapseID(d)
-	outside := func(r rune) bool { return r < 0x20 || r > 0x7e }
-	// HTTP strips leading and trailing spaces from header values, so an ID with such
-	// spaces must be hashed.
-	if id != "" && len(id) < maxTagBytes && strings.IndexFunc(id, outside) < 0 && strings.TrimSpace(id) == id {
-		return id
-	}
-	sum := sha256.Sum256([]byte(id))
-	return hex.EncodeToString(sum[:])
+	return adapter.CollapseHeader(cmp.Or(d.CollapseID, d.EffectKey))
 }
 
 // webPushTopic returns the collapse ID if it has fewer than 32 characters, all from the
 // base64url alphabet, and otherwise a 32-character hash.
 func webPushTopic(d *notifier.Delivery) string {
-	id := collapseID(d)
+	id := cmp.Or(d.CollapseID, d.EffectKey)
 	outside := func(r rune) bool {
 		return (r < '0' || r > '9') && (r < 'A' || r > 'Z') && (r < 'a' || r > 'z') && r != '-' && r != '_'
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strconv"
 	"time"
 
 	firebase "firebase.google.com/go/v4"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 )
 
 // Sender sends pushes for one FCM account over one HTTP/2 connection.
@@ -72,8 +72,7 @@ func (s *Sender) Close() error {
 // request.
 func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	if err := (Kind{}).CheckAddress(c.Delivery.Address); err != nil {
-		return channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonInvalidAddress,
-			ProviderStatus: "the address is not a registration token"}
+		return adapter.Rejected(notifier.ReasonInvalidAddress, "the address is not a registration token")
 	}
 	token, err := s.tokens.currentToken(ctx)
 	if err != nil {
@@ -84,11 +83,11 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	// TTL must reflect the time that is left.
 	m, err := buildAttemptMessage(c.Delivery, time.Now())
 	if err != nil {
-		return channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonBadContent, ProviderStatus: err.Error()}
+		return adapter.Rejected(notifier.ReasonBadContent, err.Error())
 	}
 	a := &attempt{bearer: token}
 	if s.named {
-		a.delivery, a.typ, a.fence = c.Delivery.ID.String(), c.Delivery.Type, strconv.FormatInt(c.Fence, 10)
+		a.call = c
 	}
 	res := s.callSDK(ctx, a, c.Guard, func(ctx context.Context) (string, error) { return s.client.Send(ctx, m) })
 	return s.account.VerifyRejection(res, c.Guard.Answer(), isGoogleError)
@@ -101,8 +100,7 @@ func (s *Sender) callSDK(ctx context.Context, a *attempt, g *channels.Guard, sen
 	if !a.tried && ctx.Err() == nil {
 		// The SDK's own validation failed, so a retry cannot succeed.
 		g.ProveUnsent()
-		return channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonBadContent,
-			ProviderStatus: "the message failed Firebase SDK validation"}
+		return adapter.Rejected(notifier.ReasonBadContent, "the message failed Firebase SDK validation")
 	}
 	got := g.Answer()
 	if got == nil {

@@ -7,6 +7,9 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 )
 
 // The Firebase SDK receives these made-up HTTP statuses in place of failures that it would retry.
@@ -20,9 +23,8 @@ const (
 // attempt carries per-request state through the SDK to the transport.
 type attempt struct {
 	bearer string
-	// delivery, typ and fence are sent as headers so that a simulator or proxy can log the
-	// attempt. They are empty for requests sent directly to Google.
-	delivery, typ, fence string
+	// call is identified in headers. It is nil for requests sent directly to Google.
+	call *channels.Call
 	// tried is set when the SDK calls the transport.
 	tried bool
 }
@@ -45,10 +47,8 @@ func (o once) RoundTrip(req *http.Request) (*http.Response, error) {
 	r := req.WithContext(req.Context())
 	r.Header = req.Header.Clone()
 	r.Header.Set("Authorization", "Bearer "+a.bearer)
-	if a.delivery != "" {
-		r.Header.Set("X-Delivery", a.delivery)
-		r.Header.Set("X-Type", a.typ)
-		r.Header.Set("X-Attempt", a.fence)
+	if a.call != nil {
+		adapter.SetAttemptHeaders(r.Header, a.call)
 	}
 	resp, err := o.next.RoundTrip(r)
 	if err != nil {
@@ -74,9 +74,7 @@ func localResponse(req *http.Request, status int, body string) *http.Response {
 }
 
 func (o once) CloseIdleConnections() {
-	if c, ok := o.next.(interface{ CloseIdleConnections() }); ok {
-		c.CloseIdleConnections()
-	}
+	(&http.Client{Transport: o.next}).CloseIdleConnections()
 }
 
 func withAttempt(ctx context.Context, a *attempt) context.Context {

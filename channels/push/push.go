@@ -3,14 +3,12 @@
 package push
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"math"
 	"strconv"
 	"strings"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/pushoptions"
 	"github.com/notifier/notifier/strictyaml"
 )
@@ -118,15 +116,7 @@ func (m *Message) Silent(fields map[string]any, names ...string) (bool, error) {
 
 // Encode returns deterministic JSON with sorted map keys. It disables HTML
 // escaping, which would expand each <, > and & to six bytes.
-func Encode(v any) ([]byte, error) {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
-		return nil, err
-	}
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
-}
+func Encode(v any) ([]byte, error) { return adapter.EncodeJSON(v) }
 
 // EncodeWith is like Encode, but first adds options to the object at path within v.
 func EncodeWith(v any, options map[string]any, path ...string) ([]byte, error) {
@@ -143,5 +133,5 @@ func EncodeWith(v any, options map[string]any, path ...string) ([]byte, error) {
 
 // Failed returns a *notifier.Error with CodeTemplateFailed for field.
 func Failed(field, message string, err error) error {
-	return &notifier.Error{Code: notifier.CodeTemplateFailed, Field: field, Message: message, Err: err}
+	return adapter.TemplateError(field, message, err)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -22,9 +23,6 @@ type Sender struct {
 	cfg    Config
 	// gateway is nil for Twilio.
 	gateway *gateway
-	// named is true if requests include the X-Delivery, X-Type and X-Attempt headers, which let a
-	// simulator or proxy log each attempt.
-	named bool
 }
 
 // New validates cfg and returns a Sender, which connects on first use.
@@ -37,7 +35,7 @@ func New(cfg Config) (*Sender, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Sender{client: hc, cfg: cfg, named: cfg.Endpoint != ""}
+	s := &Sender{client: hc, cfg: cfg}
 	if d != nil {
 		s.gateway = newGateway(cfg, d)
 	}
@@ -54,25 +52,21 @@ func (s *Sender) Close() error {
 func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	var stored content
 	if err := json.Unmarshal(c.Delivery.Content, &stored); err != nil || stored.Text == "" {
-		return rejectedResult(notifier.ReasonBadContent, "the stored content is not an SMS")
+		return adapter.Rejected(notifier.ReasonBadContent, "the stored content is not an SMS")
 	}
 	if err := (Kind{}).CheckAddress(c.Delivery.Address); err != nil {
-		return rejectedResult(notifier.ReasonInvalidAddress, "the address is not a phone number")
+		return adapter.Rejected(notifier.ReasonInvalidAddress, "the address is not a phone number")
 	}
 	req, err := s.sendRequest(channels.WithGuard(ctx, c.Guard), c.Delivery, stored.Text)
 	if err != nil {
-		return rejectedResult(notifier.ReasonRefused, "cannot build the HTTP request")
+		return adapter.Rejected(notifier.ReasonRefused, "cannot build the HTTP request")
 	}
-	if s.named {
+	if s.cfg.Endpoint != "" { // a simulator or proxy logs each attempt
 		req.Header.Set("X-Delivery", c.Delivery.ID.String())
 		req.Header.Set("X-Type", cmp.Or(req.Header.Get("X-Type"), c.Delivery.Type)) // a definition may set it
 		req.Header.Set("X-Attempt", strconv.FormatInt(c.Fence, 10))
 	}
-	resp, err := s.client.Do(req)
-	if err == nil {
-		resp.Body.Close()
-	}
-	switch a := c.Guard.Answer(); {
+	switch a, err := adapter.Do(s.client, req, c.Guard); {
 	case a == nil:
 		return channels.TransportResult(err, c.Guard)
 	case s.gateway != nil:
@@ -107,11 +101,8 @@ func (s *Sender) get(ctx context.Context, from string, setHeaders func(*http.Req
 		return nil, errors.New("cannot build the HTTP request")
 	}
 	setHeaders(req)
-	resp, err := s.client.Do(req)
-	if err == nil {
-		resp.Body.Close()
-	}
-	if a := g.Answer(); a != nil {
+	a, err := adapter.Do(s.client, req, g)
+	if a != nil {
 		return a, nil
 	}
 	// Do not return err, whose URL can contain a phone number or credentials.
@@ -159,8 +150,4 @@ const minValidity, maxValidity = 1, 36_000
 // validitySeconds converts the time until expiry to seconds, clamped to Twilio's range.
 func validitySeconds(left time.Duration) int {
 	return int(min(max(left/time.Second, minValidity), maxValidity))
-}
-
-func rejectedResult(reason notifier.Reason, status string) channels.Result {
-	return channels.Result{Outcome: notifier.OutcomeRejected, Reason: reason, ProviderStatus: status}
 }

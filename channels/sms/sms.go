@@ -11,8 +11,6 @@
 package sms
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"strings"
@@ -21,6 +19,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
@@ -72,17 +71,17 @@ type content struct {
 func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	for name := range fields {
 		if name != "text" {
-			return nil, templateError(name, "unknown SMS field: only text is allowed")
+			return nil, adapter.TemplateError(name, "unknown SMS field: only text is allowed", nil)
 		}
 	}
 	text, ok := fields["text"].(string)
 	switch {
 	case !ok || strings.TrimSpace(text) == "":
-		return nil, templateError("text", "must be a non-empty string")
+		return nil, adapter.TemplateError("text", "must be a non-empty string", nil)
 	case !utf8.ValidString(text):
-		return nil, templateError("text", "must be valid UTF-8")
+		return nil, adapter.TemplateError("text", "must be valid UTF-8", nil)
 	case strings.ContainsFunc(text, isForbiddenRune):
-		return nil, templateError("text", "must not contain control characters other than line breaks and tabs")
+		return nil, adapter.TemplateError("text", "must not contain control characters other than line breaks and tabs", nil)
 	}
 	text = normalizeText(text)
 	c := content{Text: text}
@@ -95,13 +94,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 			Details: map[string]any{"channel": string(notifier.ChannelSMS), "size": c.Segments, "limit": maxSegments},
 		}
 	}
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(c); err != nil {
-		return nil, fmt.Errorf("encode SMS content: %w", err)
-	}
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
+	return adapter.EncodeJSON(c)
 }
 
 // describeLimit describes an encoding's character limit for an error message.
@@ -114,8 +107,4 @@ func describeLimit(encoding string) string {
 
 func isForbiddenRune(r rune) bool {
 	return unicode.IsControl(r) && r != '\n' && r != '\r' && r != '\t'
-}
-
-func templateError(field, message string) error {
-	return &notifier.Error{Code: notifier.CodeTemplateFailed, Field: field, Message: message}
 }

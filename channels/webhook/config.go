@@ -114,16 +114,13 @@ func (c Config) validateLookupURL() *channels.FieldError {
 }
 
 // decodeSecrets returns the decoded secrets of a valid configuration.
-func (c Config) decodeSecrets() (map[string][][]byte, error) {
+func (c Config) decodeSecrets() map[string][][]byte {
 	keys := make(map[string][][]byte, len(c.Secrets))
 	for name, secrets := range c.Secrets {
 		for _, s := range secrets {
-			key, err := channels.WebhookKey(s)
-			if err != nil {
-				return nil, fmt.Errorf("read the secret %q: %w", name, err)
-			}
+			key, _ := channels.WebhookKey(s) // Validate has reported any errors
 			keys[name] = append(keys[name], key)
 		}
 	}
-	return keys, nil
+	return keys
 }

@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -30,21 +32,9 @@ func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, _ time.Time) 
 	if err != nil {
 		return channels.Found{}, fmt.Errorf("build lookup request: %w", err)
 	}
-	name := d.Address.Secret
-	if name == "" {
-		name = defaultSecret
-	}
-	at := strconv.FormatInt(time.Now().Unix(), 10)
-	req.Header.Set("User-Agent", "notifier")
-	req.Header.Set(channels.HeaderWebhookID, id)
-	req.Header.Set(channels.HeaderWebhookTimestamp, at)
-	req.Header.Set(channels.HeaderWebhookSignature, channels.SignWebhook(s.keys[name], id, at, nil))
+	signRequest(req.Header, s.keys[cmp.Or(d.Address.Secret, defaultSecret)], id, nil, time.Now())
 	s.direct(req)
-	resp, err := s.client.Do(req)
-	if err == nil {
-		resp.Body.Close()
-	}
-	a := guard.Answer()
+	a, err := adapter.Do(s.client, req, guard)
 	switch {
 	case a == nil && err == nil:
 		return channels.Found{}, errors.New("no response to the lookup request")

@@ -2,8 +2,8 @@ package webhook
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -38,24 +39,18 @@ func New(cfg Config) (*Sender, error) {
 	if wrong := cfg.Validate(); len(wrong) > 0 {
 		return nil, wrong[0]
 	}
-	keys, err := cfg.decodeSecrets()
-	if err != nil {
-		return nil, err
-	}
 	hc, err := channels.NewURLClient(cfg.AccountConfig)
 	if err != nil {
 		return nil, err
 	}
-	s := &Sender{client: hc, keys: keys, plain: cfg.AllowPrivate, lookup: cfg.LookupURL, final: cfg.FinalStatuses}
+	s := &Sender{client: hc, keys: cfg.decodeSecrets(), plain: cfg.AllowPrivate, lookup: cfg.LookupURL, final: cfg.FinalStatuses}
 	s.headers, _ = cfg.headersByOrigin() // Validate has reported any errors
 	s.success, _ = cfg.parseSuccessBody()
 	if s.keyWindow = cfg.KeyWindow; s.keyWindow > 0 {
 		s.keyScope = notifier.Child(cfg.Endpoint)
 	}
 	if cfg.Endpoint != "" {
-		if s.via, err = url.Parse(cfg.Endpoint); err != nil {
-			return nil, fmt.Errorf("parse endpoint: %w", err)
-		}
+		s.via, _ = url.Parse(cfg.Endpoint)
 	}
 	return s, nil
 }
@@ -77,20 +72,13 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	if refused != nil {
 		return *refused
 	}
-	resp, err := s.client.Do(req)
-	if err == nil {
-		resp.Body.Close()
+	a, err := adapter.Do(s.client, req, c.Guard)
+	if a == nil {
+		return adapter.URLResult(err, c.Guard)
 	}
-	if a := c.Guard.Answer(); a != nil {
-		res := classifyResponse(a, s.final, s.success, time.Now())
-		if showsResponse(c.Delivery, res.Outcome) {
-			res.ProviderStatus = channels.ShortStatus(res.ProviderStatus + " " + s.excerpt(a.Body, c.Delivery.Address.Value, req))
-		}
-		return res
-	}
-	res := channels.TransportResult(err, c.Guard)
-	if res.Outcome == notifier.OutcomeNotSent && errors.Is(err, channels.ErrForbiddenAddress) {
-		res.Outcome, res.Reason = notifier.OutcomeRejected, notifier.ReasonForbiddenAddress
+	res := classifyResponse(a, s.final, s.success, time.Now())
+	if showsResponse(c.Delivery, res.Outcome) {
+		res.ProviderStatus = channels.ShortStatus(res.ProviderStatus + " " + s.excerpt(a.Body, c.Delivery.Address.Value, req))
 	}
 	return res
 }
@@ -109,10 +97,7 @@ func (s *Sender) CheckAddress(a notifier.Address) error {
 // example because the URL is invalid, it returns a Result that describes the failure.
 func (s *Sender) buildRequest(ctx context.Context, c *channels.Call, now time.Time) (*http.Request, *channels.Result) {
 	d := c.Delivery
-	name := d.Address.Secret
-	if name == "" {
-		name = defaultSecret
-	}
+	name := cmp.Or(d.Address.Secret, defaultSecret)
 	keys := s.keys[name]
 	if len(keys) == 0 {
 		// The signing secret was removed from the configuration after the notification was
@@ -121,14 +106,14 @@ func (s *Sender) buildRequest(ctx context.Context, c *channels.Call, now time.Ti
 			ProviderStatus: fmt.Sprintf("the account has no secret %q", name)}
 	}
 	if err := (Kind{}).CheckAddress(d.Address); err != nil {
-		return nil, localFailure(notifier.ReasonInvalidAddress, "invalid webhook URL")
+		return nil, new(adapter.Rejected(notifier.ReasonInvalidAddress, "invalid webhook URL"))
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, spelling.URL(d.Address.Value), bytes.NewReader(d.Content))
 	if err != nil {
-		return nil, localFailure(notifier.ReasonInvalidAddress, "the address is not a URL")
+		return nil, new(adapter.Rejected(notifier.ReasonInvalidAddress, "the address is not a URL"))
 	}
 	if req.URL.Scheme != "https" && !s.plain {
-		return nil, localFailure(notifier.ReasonForbiddenAddress, "the URL must use https unless the account sets allow_private: true")
+		return nil, new(adapter.Rejected(notifier.ReasonForbiddenAddress, "the URL must use https unless the account sets allow_private: true"))
 	}
 	setHeaders(req.Header, c, keys, now)
 	if s.via != nil && d.Type != "" {
@@ -140,13 +125,8 @@ func (s *Sender) buildRequest(ctx context.Context, c *channels.Call, now time.Ti
 
 func setHeaders(h http.Header, c *channels.Call, keys [][]byte, now time.Time) {
 	d := c.Delivery
-	id := messageID(d.EffectKey)
-	at := strconv.FormatInt(now.Unix(), 10)
 	h.Set("Content-Type", "application/json")
-	h.Set("User-Agent", "notifier")
-	h.Set(channels.HeaderWebhookID, id)
-	h.Set(channels.HeaderWebhookTimestamp, at)
-	h.Set(channels.HeaderWebhookSignature, channels.SignWebhook(keys, id, at, d.Content))
+	signRequest(h, keys, messageID(d.EffectKey), d.Content, now)
 	// Write the header name in lowercase. If it is spelled "Idempotency-Key", net/http may
 	// resend the request automatically.
 	h["idempotency-key"] = []string{d.IdempotencyKey()}
@@ -154,6 +134,15 @@ func setHeaders(h http.Header, c *channels.Call, keys [][]byte, now time.Time) {
 		h.Set("X-Delivery", d.ID.String())
 	}
 	h.Set("X-Attempt", strconv.FormatInt(c.Fence, 10))
+}
+
+// signRequest sets the headers that webhooks and lookups share.
+func signRequest(h http.Header, keys [][]byte, id string, body []byte, now time.Time) {
+	at := strconv.FormatInt(now.Unix(), 10)
+	h.Set("User-Agent", "notifier")
+	h.Set(channels.HeaderWebhookID, id)
+	h.Set(channels.HeaderWebhookTimestamp, at)
+	h.Set(channels.HeaderWebhookSignature, channels.SignWebhook(keys, id, at, body))
 }
 
 // messageID returns the value of the webhook-id header, which is the same in every
@@ -164,8 +153,4 @@ func messageID(effectKey string) string {
 		effectKey = notifier.Child(effectKey)
 	}
 	return "msg_" + effectKey[:32]
-}
-
-func localFailure(reason notifier.Reason, status string) *channels.Result {
-	return &channels.Result{Outcome: notifier.OutcomeRejected, Reason: reason, ProviderStatus: channels.ShortStatus(status)}
 }

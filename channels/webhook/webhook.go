@@ -12,14 +12,12 @@
 package webhook
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/text/serverurl"
 	"github.com/notifier/notifier/internal/text/spelling"
@@ -48,31 +46,27 @@ func (Kind) SendTimeout() time.Duration {
 func (Kind) CheckAddress(a notifier.Address) error {
 	address := spelling.URL(a.Value)
 	if address == "" {
-		return invalidField("a URL is required")
+		return adapter.InvalidField("url", "a URL is required")
 	}
 	if len(address) > maxURLBytes {
-		return invalidField(fmt.Sprintf("the URL has %d bytes; at most %d are allowed", len(address), maxURLBytes))
+		return adapter.InvalidField("url", fmt.Sprintf("the URL has %d bytes; at most %d are allowed", len(address), maxURLBytes))
 	}
-	if strings.TrimFunc(address, func(r rune) bool { return r > 0x20 && r < 0x7f }) != "" {
-		return invalidField("the URL must be printable ASCII after the host: percent-encode other characters")
+	if !adapter.IsVisibleASCII(address) {
+		return adapter.InvalidField("url", "the URL must be printable ASCII after the host: percent-encode other characters")
 	}
 	u, err := url.Parse(address)
 	switch {
 	case err != nil || u.Opaque != "" || u.Hostname() == "" || (u.Scheme != "https" && u.Scheme != "http"):
-		return invalidField("must be an http or https URL such as https://example.com/hook")
+		return adapter.InvalidField("url", "must be an http or https URL such as https://example.com/hook")
 	case u.User != nil:
-		return invalidField("the URL must not contain a username or password")
+		return adapter.InvalidField("url", "the URL must not contain a username or password")
 	case u.Fragment != "":
-		return invalidField("the URL must not contain a fragment")
+		return adapter.InvalidField("url", "the URL must not contain a fragment")
 	}
 	if !serverurl.PortExists(u.Port()) {
-		return invalidField(fmt.Sprintf("invalid port %q: must be between 1 and 65535", u.Port()))
+		return adapter.InvalidField("url", fmt.Sprintf("invalid port %q: must be between 1 and 65535", u.Port()))
 	}
 	return nil
-}
-
-func invalidField(message string) error {
-	return &notifier.Error{Code: notifier.CodeInvalid, Field: "url", Message: message}
 }
 
 // Prepare encodes the only template field, body, as the exact JSON that is signed
@@ -80,30 +74,19 @@ func invalidField(message string) error {
 func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	for name := range fields {
 		if name != "body" {
-			return nil, templateError(name, "unknown webhook field: only body is allowed", nil)
+			return nil, adapter.TemplateError(name, "unknown webhook field: only body is allowed", nil)
 		}
 	}
 	body, ok := fields["body"]
 	if !ok || body == nil {
-		return nil, templateError("body", "a webhook body is required", nil)
+		return nil, adapter.TemplateError("body", "a webhook body is required", nil)
 	}
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(body); err != nil {
-		return nil, templateError("body", "cannot be encoded as JSON", err)
+	content, err := adapter.EncodeJSON(body)
+	if err != nil {
+		return nil, adapter.TemplateError("body", "cannot be encoded as JSON", err)
 	}
-	content := bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 	if len(content) > maxBodyBytes {
-		return nil, &notifier.Error{
-			Code:    notifier.CodePayloadTooLarge,
-			Message: fmt.Sprintf("the webhook's body has %d bytes; at most %d are allowed", len(content), maxBodyBytes),
-			Details: map[string]any{"channel": string(notifier.ChannelWebhook), "size": len(content), "limit": maxBodyBytes},
-		}
+		return nil, adapter.TooLarge(notifier.ChannelWebhook, "webhook's body", len(content), maxBodyBytes)
 	}
 	return content, nil
-}
-
-func templateError(field, message string, err error) error {
-	return &notifier.Error{Code: notifier.CodeTemplateFailed, Field: field, Message: message, Err: err}
 }

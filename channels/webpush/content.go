@@ -3,10 +3,10 @@ package webpush
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/push"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/pushoptions"
 )
 
@@ -50,11 +50,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 		return nil, push.Failed("data", "cannot encode the payload as JSON", err)
 	}
 	if size := len(content) + idsBytes; size > maxPlaintext {
-		return nil, &notifier.Error{
-			Code:    notifier.CodePayloadTooLarge,
-			Message: fmt.Sprintf("the webpush message has %d bytes; at most %d are allowed", size, maxPlaintext),
-			Details: map[string]any{"channel": string(notifier.ChannelWebPush), "size": size, "limit": maxPlaintext},
-		}
+		return nil, adapter.TooLarge(notifier.ChannelWebPush, "webpush message", size, maxPlaintext)
 	}
 	return content, nil
 }

@@ -2,6 +2,7 @@ package webpush
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 )
 
 // maxTTL is the longest that a push service may keep a message for an offline browser.
@@ -60,9 +62,7 @@ func New(cfg Config) (*Sender, error) {
 		return nil, fmt.Errorf("read the VAPID key: %w", err)
 	}
 	if cfg.Endpoint != "" {
-		if s.via, err = url.Parse(cfg.Endpoint); err != nil {
-			return nil, fmt.Errorf("parse endpoint: %w", err)
-		}
+		s.via, _ = url.Parse(cfg.Endpoint) // Validate has reported any errors
 	}
 	return s, nil
 }
@@ -89,36 +89,25 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	d := c.Delivery
 	text, ok := buildPlaintext(d)
 	if !ok {
-		return rejectedResult(notifier.ReasonBadContent, "the stored content is not a push notification")
+		return adapter.Rejected(notifier.ReasonBadContent, "the stored content is not a push notification")
 	}
 	endpoint, err := parseEndpoint(d.Address.Value)
 	if err != nil || (Kind{}).CheckAddress(d.Address) != nil {
-		return rejectedResult(notifier.ReasonInvalidAddress, "the address is not a subscription")
+		return adapter.Rejected(notifier.ReasonInvalidAddress, "the address is not a subscription")
 	}
 	req, err := s.newRequest(channels.WithGuard(ctx, c.Guard), c, endpoint, text)
 	if err != nil {
 		return channels.TransportResult(err, c.Guard)
 	}
-	resp, err := s.client.Do(req)
-	if err == nil {
-		resp.Body.Close()
+	a, err := adapter.Do(s.client, req, c.Guard)
+	if a == nil {
+		return adapter.URLResult(err, c.Guard)
 	}
-	if a := c.Guard.Answer(); a != nil {
-		res := s.account.VerifyRejection(classifyResponse(a, time.Now()), a, isServiceError)
-		if res.Reason == notifier.ReasonBadCredentials {
-			s.tokens.evictRejected(endpoint.Scheme+"://"+endpoint.Host, time.Now())
-		}
-		return res
-	}
-	res := channels.TransportResult(err, c.Guard)
-	if res.Outcome == notifier.OutcomeNotSent && errors.Is(err, channels.ErrForbiddenAddress) {
-		res.Outcome, res.Reason = notifier.OutcomeRejected, notifier.ReasonForbiddenAddress
+	res := s.account.VerifyRejection(classifyResponse(a, time.Now()), a, isServiceError)
+	if res.Reason == notifier.ReasonBadCredentials {
+		s.tokens.evictRejected(endpoint.Scheme+"://"+endpoint.Host, time.Now())
 	}
 	return res
-}
-
-func rejectedResult(reason notifier.Reason, status string) channels.Result {
-	return channels.Result{Outcome: notifier.OutcomeRejected, Reason: reason, ProviderStatus: status}
 }
 
 // newRequest returns the request that delivers plaintext to a subscription (RFC 8030 section 5).
@@ -147,10 +136,7 @@ func (s *Sender) newRequest(ctx context.Context, c *channels.Call, endpoint *url
 	}
 	if s.via != nil {
 		req.URL.Scheme, req.URL.Host = s.via.Scheme, s.via.Host
-		// Identify the attempt in the custom endpoint's log.
-		req.Header.Set("X-Delivery", d.ID.String())
-		req.Header.Set("X-Type", d.Type)
-		req.Header.Set("X-Attempt", strconv.FormatInt(c.Fence, 10))
+		adapter.SetAttemptHeaders(req.Header, c)
 	}
 	return req, nil
 }
@@ -182,10 +168,6 @@ const topicBytes = 32
 // collapse ID. Hashing hides the ID from the push service, and satisfies Apple's
 // requirement that the value be valid base64.
 func topicHeader(d *notifier.Delivery) string {
-	id := d.CollapseID
-	if id == "" {
-		id = d.EffectKey
-	}
-	sum := sha256.Sum256([]byte(id))
+	sum := sha256.Sum256([]byte(cmp.Or(d.CollapseID, d.EffectKey)))
 	return base64.RawURLEncoding.EncodeToString(sum[:topicBytes*6/8])
 }

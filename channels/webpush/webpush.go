@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/text/serverurl"
 	"github.com/notifier/notifier/internal/text/spelling"
@@ -46,22 +47,22 @@ func (Kind) SendTimeout() time.Duration {
 // include their values.
 func (Kind) CheckAddress(a notifier.Address) error {
 	if _, err := parseEndpoint(a.Value); err != nil {
-		return invalidField("endpoint", err.Error())
+		return adapter.InvalidField("endpoint", err.Error())
 	}
 	if a.Secret != "" {
-		return invalidField("secret", "must be omitted for a Web Push subscription")
+		return adapter.InvalidField("secret", "must be omitted for a Web Push subscription")
 	}
 	key, err := decodeKey(a.Keys.P256dh)
 	if err != nil || len(key) != publicKeyBytes {
-		return invalidField("keys.p256dh", requiredOrInvalidMessage(a.Keys.P256dh, "invalid public key: must be 65 bytes in base64url"))
+		return adapter.InvalidField("keys.p256dh", requiredOrInvalidMessage(a.Keys.P256dh, "invalid public key: must be 65 bytes in base64url"))
 	}
 	// NewPublicKey checks that the browser's key is a point on the P-256 curve, in
 	// uncompressed form.
 	if _, err := ecdh.P256().NewPublicKey(key); err != nil {
-		return invalidField("keys.p256dh", "must be an uncompressed point on the P-256 curve")
+		return adapter.InvalidField("keys.p256dh", "must be an uncompressed point on the P-256 curve")
 	}
 	if auth, err := decodeKey(a.Keys.Auth); err != nil || len(auth) != authBytes {
-		return invalidField("keys.auth", requiredOrInvalidMessage(a.Keys.Auth, "invalid authentication secret: must be 16 bytes in base64url"))
+		return adapter.InvalidField("keys.auth", requiredOrInvalidMessage(a.Keys.Auth, "invalid authentication secret: must be 16 bytes in base64url"))
 	}
 	return nil
 }
@@ -71,10 +72,6 @@ func requiredOrInvalidMessage(value, message string) string {
 		return "is required: copy it from the browser's PushSubscription"
 	}
 	return message
-}
-
-func invalidField(field, message string) error {
-	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: message}
 }
 
 // decodeKey decodes base64url or standard base64, with or without padding.
@@ -100,7 +97,7 @@ func parseEndpoint(s string) (*url.URL, error) {
 	if len(s) > maxURLBytes {
 		return nil, fmt.Errorf("the endpoint has %d bytes; at most %d are allowed", len(s), maxURLBytes)
 	}
-	if strings.TrimFunc(s, func(r rune) bool { return r > 0x20 && r < 0x7f }) != "" {
+	if !adapter.IsVisibleASCII(s) {
 		return nil, fmt.Errorf("the endpoint must be printable ASCII without spaces")
 	}
 	u, err := url.Parse(s)

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"net/http"
 
 	"github.com/notifier/notifier"
@@ -15,10 +16,7 @@ func (h *handler) postBatch(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := checkQuery(r, nil, []string{"dry_run"}); err != nil {
-		return err
-	}
-	if err := checkJSONContentType(r.Header); err != nil {
+	if err := cmp.Or(checkQuery(r, nil, []string{"dry_run"}), checkJSONContentType(r.Header)); err != nil {
 		return err
 	}
 	body, err := h.readBodyAndAcquireSlot(w, r, calls.MaxBatchBytes)

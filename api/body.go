@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"mime"
@@ -20,6 +21,19 @@ func (h *handler) readBody(w *recorder, r *http.Request) ([]byte, error) {
 		return nil, err
 	}
 	return h.readBodyAndAcquireSlot(w, r, maxBodyBytes)
+}
+
+// decodeBody reads the JSON object of a request that has no query, and calls decode for each field.
+func (h *handler) decodeBody(w *recorder, r *http.Request, limit int, decode func(d *strictjson.Decoder, name string) error) error {
+	if err := cmp.Or(checkQuery(r, nil, nil), checkJSONContentType(r.Header)); err != nil {
+		return err
+	}
+	body, err := h.readBodyAndAcquireSlot(w, r, limit)
+	if err != nil {
+		return err
+	}
+	d := strictjson.NewDecoder(body)
+	return d.Document(func(name string) error { return decode(d, name) })
 }
 
 // readBodyAndAcquireSlot reads a body of at most limit bytes, and then takes one of the maxInFlight request slots.

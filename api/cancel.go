@@ -12,11 +12,8 @@ func (h *handler) cancelByID(w *recorder, r *http.Request) error {
 	if h.cfg.Canceller == nil {
 		return notServedError("this server does not support cancellation")
 	}
-	who, err := h.authorize(r, calls.Cancel)
+	who, err := h.authorizeQuery(r, calls.Cancel, "why", "dry_run", "home")
 	if err != nil {
-		return err
-	}
-	if err := checkQuery(r, []string{"why", "dry_run", "home"}, nil); err != nil {
 		return err
 	}
 	q := r.URL.Query()

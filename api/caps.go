@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"regexp"
@@ -46,10 +47,7 @@ func parseCapQuery(r *http.Request) (notifier.CapQuery, error) {
 			q.Data[name], allowed = values.Get(parameter), append(allowed, parameter)
 		}
 	}
-	if err := checkQuery(r, allowed, nil); err != nil {
-		return q, err
-	}
-	return q, rejectRepeated(values, allowed)
+	return q, cmp.Or(checkQuery(r, allowed, nil), rejectRepeated(values, allowed))
 }
 
 var variableName = regexp.MustCompile(`^\w{1,256}$`)

@@ -15,17 +15,9 @@ func (h *handler) postErasure(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := checkQuery(r, nil, nil); err != nil {
-		return err
-	}
-	body, err := h.readBody(w, r)
-	if err != nil {
-		return err
-	}
 	var e calls.Erasure
 	var home string
-	d := strictjson.NewDecoder(body)
-	err = d.Document(func(name string) error {
+	err = h.decodeBody(w, r, maxBodyBytes, func(d *strictjson.Decoder, name string) error {
 		switch name {
 		case "recipient":
 			return d.IDText(&e.Recipient, request.MaxRecipient)

@@ -8,12 +8,9 @@ import (
 
 // listEvents serves GET /v1/events.
 func (h *handler) listEvents(w *recorder, r *http.Request) error {
-	who, err := h.authorize(r, calls.ReadEvents)
-	if err != nil {
-		return err
-	}
 	q, allowed := r.URL.Query(), []string{"cursor", "limit"}
-	if err := checkQuery(r, allowed, nil); err != nil {
+	who, err := h.authorizeQuery(r, calls.ReadEvents, allowed...)
+	if err != nil {
 		return err
 	}
 	if err := rejectRepeated(q, allowed); err != nil {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -29,7 +30,7 @@ func (h *handler) serveFanouts(w *recorder, r *http.Request) error {
 	if r.Method == http.MethodPost {
 		return h.postFanout(w, r)
 	}
-	who, err := h.authorizeRead(r, []string{"limit"}, nil)
+	who, err := h.authorizeQuery(r, calls.Read, "limit")
 	if err != nil {
 		return err
 	}
@@ -44,7 +45,7 @@ func (h *handler) serveFanouts(w *recorder, r *http.Request) error {
 
 // serveGetFanout serves GET /v1/fanouts/{id}.
 func (h *handler) serveGetFanout(w *recorder, r *http.Request) error {
-	who, err := h.authorizeRead(r, nil, nil)
+	who, err := h.authorizeQuery(r, calls.Read)
 	if err != nil {
 		return err
 	}
@@ -60,10 +61,7 @@ func (h *handler) postFanout(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := checkQuery(r, nil, nil); err != nil {
-		return err
-	}
-	if err := checkJSONContentType(r.Header); err != nil {
+	if err := cmp.Or(checkQuery(r, nil, nil), checkJSONContentType(r.Header)); err != nil {
 		return err
 	}
 	body, err := h.readBodyAndAcquireSlot(w, r, calls.MaxFanoutBytes)

@@ -27,7 +27,7 @@ func (h *handler) serveNotification(w *recorder, r *http.Request) error {
 	if r.Method == http.MethodDelete {
 		return h.cancelByID(w, r)
 	}
-	who, err := h.authorizeRead(r, nil, nil)
+	who, err := h.authorizeQuery(r, calls.Read)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (h *handler) serveNotification(w *recorder, r *http.Request) error {
 
 // listNotifications serves GET /v1/notifications, which is a lookup by idempotency key or a search.
 func (h *handler) listNotifications(w *recorder, r *http.Request) error {
-	who, err := h.authorizeRead(r, append([]string{"key"}, searchParameters[:]...), nil)
+	who, err := h.authorizeQuery(r, calls.Read, append([]string{"key"}, searchParameters[:]...)...)
 	if err != nil {
 		return err
 	}
@@ -73,13 +73,13 @@ func (h *handler) listByKey(w *recorder, r *http.Request, who *calls.Caller) err
 	return writeJSON(w, http.StatusOK, &out)
 }
 
-// authorizeRead requires permission to read and validates the query parameters.
-func (h *handler) authorizeRead(r *http.Request, allowed, unsupported []string) (*calls.Caller, error) {
-	who, err := h.authorize(r, calls.Read)
+// authorizeQuery authorizes a request, and rejects query parameters that are not allowed.
+func (h *handler) authorizeQuery(r *http.Request, needs calls.Permission, allowed ...string) (*calls.Caller, error) {
+	who, err := h.authorize(r, needs)
 	if err != nil {
 		return nil, err
 	}
-	return who, checkQuery(r, allowed, unsupported)
+	return who, checkQuery(r, allowed, nil)
 }
 
 // writeJSON sends v as the response. Nil slices are encoded as empty arrays.

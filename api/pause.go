@@ -18,9 +18,6 @@ func (h *handler) servePauses(w *recorder, r *http.Request) error {
 		return err
 	}
 	if r.Method == http.MethodPost {
-		if err := checkQuery(r, nil, nil); err != nil {
-			return err
-		}
 		return h.createPause(w, r, who)
 	}
 	if err := checkQuery(r, []string{"ended"}, nil); err != nil {
@@ -46,26 +43,8 @@ func (h *handler) authorizePauses(r *http.Request) (*calls.Caller, error) {
 }
 
 func (h *handler) createPause(w *recorder, r *http.Request, who *calls.Caller) error {
-	body, err := h.readBody(w, r)
-	if err != nil {
-		return err
-	}
-	p, err := parsePause(body)
-	if err != nil {
-		return err
-	}
-	created, err := h.svc.Pause(r.Context(), who, p)
-	if err != nil {
-		return err
-	}
-	w.Header().Set("Location", pausePath+created.ID)
-	return writeJSON(w, http.StatusOK, &created)
-}
-
-func parsePause(body []byte) (notifier.Pause, error) {
 	var p notifier.Pause
-	d := strictjson.NewDecoder(body)
-	err := d.Document(func(name string) error {
+	err := h.decodeBody(w, r, maxBodyBytes, func(d *strictjson.Decoder, name string) error {
 		switch name {
 		case "type":
 			return d.Text(&p.Type, request.MaxType)
@@ -88,7 +67,15 @@ func parsePause(body []byte) (notifier.Pause, error) {
 			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: type, channel, account, tenant, until, why")
 		}
 	})
-	return p, err
+	if err != nil {
+		return err
+	}
+	created, err := h.svc.Pause(r.Context(), who, p)
+	if err != nil {
+		return err
+	}
+	w.Header().Set("Location", pausePath+created.ID)
+	return writeJSON(w, http.StatusOK, &created)
 }
 
 // endPause serves DELETE /v1/pauses/{id}.

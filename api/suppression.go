@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"net/http"
 
 	"github.com/notifier/notifier"
@@ -37,9 +36,6 @@ func (h *handler) serveSuppressions(w *recorder, r *http.Request) error {
 		return err
 	}
 	if r.Method == http.MethodPost {
-		if err := checkQuery(r, nil, nil); err != nil {
-			return err
-		}
 		return h.createSuppression(w, r, who)
 	}
 	if err := checkQuery(r, suppressionParameters[:], nil); err != nil {
@@ -87,11 +83,17 @@ func parseSuppressionFilter(r *http.Request) (notifier.SuppressionFilter, error)
 }
 
 func (h *handler) createSuppression(w *recorder, r *http.Request, who *calls.Caller) error {
-	body, err := h.readBody(w, r)
-	if err != nil {
-		return err
-	}
-	s, home, err := parseSuppression(body)
+	var s notifier.Suppression
+	var home string
+	err := h.decodeBody(w, r, maxBodyBytes, func(d *strictjson.Decoder, name string) error {
+		switch name {
+		case "address":
+			return d.Text(&s.Address.Value, calls.MaxSuppressed)
+		case "recipient":
+			return d.IDText(&s.Recipient, request.MaxRecipient)
+		}
+		return decodeSuppressionField(d, &s, &home, name, "address, recipient")
+	})
 	if err != nil {
 		return err
 	}
@@ -101,20 +103,6 @@ func (h *handler) createSuppression(w *recorder, r *http.Request, who *calls.Cal
 	}
 	w.Header().Set("Location", suppressionPath+created.ID)
 	return writeJSON(w, http.StatusOK, redactSuppression(&created))
-}
-
-func parseSuppression(body []byte) (s notifier.Suppression, home string, err error) {
-	d := strictjson.NewDecoder(body)
-	err = d.Document(func(name string) error {
-		switch name {
-		case "address":
-			return d.Text(&s.Address.Value, calls.MaxSuppressed)
-		case "recipient":
-			return d.IDText(&s.Recipient, request.MaxRecipient)
-		}
-		return decodeSuppressionField(d, &s, &home, name, "address, recipient")
-	})
-	return s, home, err
 }
 
 // decodeSuppressionField decodes the fields that a suppression and an import share. subjects names the
@@ -141,18 +129,10 @@ func (h *handler) importSuppressions(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(checkQuery(r, nil, nil), checkJSONContentType(r.Header)); err != nil {
-		return err
-	}
-	body, err := h.readBodyAndAcquireSlot(w, r, calls.MaxBatchBytes)
-	if err != nil {
-		return err
-	}
 	var s notifier.Suppression
 	var addresses []string
 	var home string
-	d := strictjson.NewDecoder(body)
-	err = d.Document(func(name string) error {
+	err = h.decodeBody(w, r, calls.MaxBatchBytes, func(d *strictjson.Decoder, name string) error {
 		if name != "addresses" {
 			return decodeSuppressionField(d, &s, &home, name, "addresses")
 		}

@@ -8,11 +8,8 @@ import (
 
 // listTypes serves GET /v1/types.
 func (h *handler) listTypes(w *recorder, r *http.Request) error {
-	who, err := h.authorize(r, calls.Send)
+	who, err := h.authorizeQuery(r, calls.Send)
 	if err != nil {
-		return err
-	}
-	if err := checkQuery(r, nil, nil); err != nil {
 		return err
 	}
 	types, err := h.svc.Types(who)

@@ -42,13 +42,15 @@ type Result struct {
 }
 
 // CheckBatchSize validates the number of items in a batch.
-func CheckBatchSize(n int) error {
+func CheckBatchSize(n int) error { return checkItemCount("notifications", n, MaxBatchItems) }
+
+func checkItemCount(field string, n, limit int) error {
 	switch {
 	case n == 0:
-		return invalidFieldError("notifications", "must have at least one item")
-	case n > MaxBatchItems:
-		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: "notifications",
-			Message: fmt.Sprintf("must not have more than %d items", MaxBatchItems), Details: map[string]any{"limit": MaxBatchItems}}
+		return invalidFieldError(field, "must have at least one item")
+	case n > limit:
+		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: field,
+			Message: fmt.Sprintf("must not have more than %d items", limit), Details: map[string]any{"limit": limit}}
 	}
 	return nil
 }

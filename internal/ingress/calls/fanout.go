@@ -3,7 +3,6 @@ package calls
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -42,12 +41,8 @@ type FanoutCall struct {
 }
 
 func (c *FanoutCall) checkShared() error {
-	switch {
-	case c.Count == 0:
-		return invalidFieldError("recipients", "must have at least one item")
-	case c.Count > MaxFanoutRecipients:
-		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: "recipients",
-			Message: fmt.Sprintf("must not have more than %d items", MaxFanoutRecipients), Details: map[string]any{"limit": MaxFanoutRecipients}}
+	if err := checkItemCount("recipients", c.Count, MaxFanoutRecipients); err != nil {
+		return err
 	}
 	example := c.Shared
 	example.Recipient = "example"

@@ -18,12 +18,12 @@ func HeaderKey(values []string) (key string, ok bool, err error) {
 		return "", false, nil
 	case 1:
 	default:
-		return "", false, invalidKeyHeaderError("the header must not appear more than once")
+		return "", false, invalidFieldError(KeyHeader, "the header must not appear more than once")
 	}
 	key = values[0]
 	if strings.HasPrefix(key, `"`) {
 		if key, ok = unquoteHeader(key); !ok {
-			return "", false, invalidKeyHeaderError(`a quoted idempotency key must end with a quote and may use only the escapes \" and \\`)
+			return "", false, invalidFieldError(KeyHeader, `a quoted idempotency key must end with a quote and may use only the escapes \" and \\`)
 		}
 	}
 	return key, true, notifier.CheckKey(key)
@@ -47,10 +47,6 @@ func unquoteHeader(s string) (string, bool) {
 		}
 	}
 	return "", false
-}
-
-func invalidKeyHeaderError(message string) error {
-	return &notifier.Error{Code: notifier.CodeInvalid, Field: KeyHeader, Message: message}
 }
 
 // AgreedKey returns the idempotency key from the header or the body. If both have

@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -15,9 +16,7 @@ const maxPageQueries = 20
 // first. next is the Before of the next page, or empty on the last page. A zero
 // Limit selects the default.
 func (svc *Service) Suppressions(ctx context.Context, who *Caller, f notifier.SuppressionFilter) (page []notifier.Suppression, next string, err error) {
-	if f.Limit == 0 {
-		f.Limit = DefaultLimit
-	}
+	f.Limit = cmp.Or(f.Limit, DefaultLimit)
 	if err := checkSuppressionFilter(&f); err != nil {
 		return nil, "", err
 	}

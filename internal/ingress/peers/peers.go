@@ -148,7 +148,7 @@ func (ps *Peers) chooseVictim(in ...Stage) *Peer {
 	for from, of := range ps.addresses {
 		n := 0
 		for p := range of {
-			if p.inStage(in) {
+			if slices.Contains(in, p.stage) {
 				n++
 			}
 		}
@@ -159,11 +159,9 @@ func (ps *Peers) chooseVictim(in ...Stage) *Peer {
 	return oldestIn(ps.addresses[at], in...)
 }
 
-func (p *Peer) inStage(stages []Stage) bool { return slices.Contains(stages, p.stage) }
-
 func oldestIn(of map[*Peer]struct{}, in ...Stage) (found *Peer) {
 	for p := range of {
-		if p.inStage(in) && (found == nil || p.since.Before(found.since)) {
+		if slices.Contains(in, p.stage) && (found == nil || p.since.Before(found.since)) {
 			found = p
 		}
 	}

@@ -29,10 +29,10 @@ func (s *notifierService) Cancel(ctx context.Context, in *notifierv1.CancelReque
 
 // CancelAll cancels the deliveries that match a filter, except those in flight.
 func (s *notifierService) CancelAll(ctx context.Context, in *notifierv1.CancelAllRequest) (*notifierv1.CancelAllResponse, error) {
-	o := &calls.ActionParams{Cursor: in.Cursor, Why: in.Why, DryRun: in.DryRun}
-	var err error
-	if o.Filter, err = readFilter(in.Filter); err != nil {
-		return nil, err
+	var r fieldReader
+	o := &calls.ActionParams{Cursor: in.Cursor, Why: in.Why, DryRun: in.DryRun, Filter: r.filter(in.Filter)}
+	if r.err != nil {
+		return nil, r.err
 	}
 	got, err := s.svc.CancelAll(ctx, callerOf(ctx).WithHome(in.Home), o)
 	if err != nil {
@@ -43,10 +43,10 @@ func (s *notifierService) CancelAll(ctx context.Context, in *notifierv1.CancelAl
 
 // Resolve records whether a delivery with an unknown outcome was sent.
 func (s *notifierService) Resolve(ctx context.Context, in *notifierv1.ResolveRequest) (*notifierv1.ResolveResponse, error) {
-	o := &calls.ActionParams{Sent: in.Sent, Why: in.Why, Force: in.Force, Redrive: in.Redrive, DryRun: in.DryRun}
-	var err error
-	if o.ExpiresAt, err = readTime("expires_at", in.ExpiresAt); err != nil {
-		return nil, err
+	var r fieldReader
+	o := &calls.ActionParams{Sent: in.Sent, Why: in.Why, Force: in.Force, Redrive: in.Redrive, DryRun: in.DryRun, ExpiresAt: r.time("expires_at", in.ExpiresAt)}
+	if r.err != nil {
+		return nil, r.err
 	}
 	got, err := s.svc.Resolve(ctx, callerOf(ctx), in.Id, o)
 	if err != nil {
@@ -61,16 +61,11 @@ func (s *notifierService) Resolve(ctx context.Context, in *notifierv1.ResolveReq
 
 // ResolveAll resolves the deliveries that match a filter.
 func (s *notifierService) ResolveAll(ctx context.Context, in *notifierv1.ResolveAllRequest) (*notifierv1.ResolveAllResponse, error) {
-	o := &calls.ActionParams{Cursor: in.Cursor, Sent: in.Sent, Why: in.Why, Force: in.Force, Redrive: in.Redrive, DryRun: in.DryRun}
-	var err error
-	if o.Filter, err = readFilter(in.Filter); err != nil {
-		return nil, err
-	}
-	if o.ExpiresAt, err = readTime("expires_at", in.ExpiresAt); err != nil {
-		return nil, err
-	}
-	if o.IncludeRedrivesBefore, err = readTime("include_redrives_before", in.IncludeRedrivesBefore); err != nil {
-		return nil, err
+	var r fieldReader
+	o := &calls.ActionParams{Cursor: in.Cursor, Sent: in.Sent, Why: in.Why, Force: in.Force, Redrive: in.Redrive, DryRun: in.DryRun,
+		Filter: r.filter(in.Filter), ExpiresAt: r.time("expires_at", in.ExpiresAt), IncludeRedrivesBefore: r.time("include_redrives_before", in.IncludeRedrivesBefore)}
+	if r.err != nil {
+		return nil, r.err
 	}
 	got, err := s.svc.ResolveAll(ctx, callerOf(ctx), o)
 	if err != nil {
@@ -82,10 +77,10 @@ func (s *notifierService) ResolveAll(ctx context.Context, in *notifierv1.Resolve
 
 // Redrive sends a delivery again.
 func (s *notifierService) Redrive(ctx context.Context, in *notifierv1.RedriveRequest) (*notifierv1.RedriveResponse, error) {
-	o := &calls.ActionParams{Why: in.Why, DryRun: in.DryRun}
-	var err error
-	if o.ExpiresAt, err = readTime("expires_at", in.ExpiresAt); err != nil {
-		return nil, err
+	var r fieldReader
+	o := &calls.ActionParams{Why: in.Why, DryRun: in.DryRun, ExpiresAt: r.time("expires_at", in.ExpiresAt)}
+	if r.err != nil {
+		return nil, r.err
 	}
 	d, already, err := s.svc.Redrive(ctx, callerOf(ctx), in.Id, o)
 	if err != nil {
@@ -96,16 +91,11 @@ func (s *notifierService) Redrive(ctx context.Context, in *notifierv1.RedriveReq
 
 // RedriveAll redrives the deliveries that match a filter.
 func (s *notifierService) RedriveAll(ctx context.Context, in *notifierv1.RedriveAllRequest) (*notifierv1.RedriveAllResponse, error) {
-	o := &calls.ActionParams{Cursor: in.Cursor, Why: in.Why, DryRun: in.DryRun}
-	var err error
-	if o.Filter, err = readFilter(in.Filter); err != nil {
-		return nil, err
-	}
-	if o.ExpiresAt, err = readTime("expires_at", in.ExpiresAt); err != nil {
-		return nil, err
-	}
-	if o.IncludeRedrivesBefore, err = readTime("include_redrives_before", in.IncludeRedrivesBefore); err != nil {
-		return nil, err
+	var r fieldReader
+	o := &calls.ActionParams{Cursor: in.Cursor, Why: in.Why, DryRun: in.DryRun,
+		Filter: r.filter(in.Filter), ExpiresAt: r.time("expires_at", in.ExpiresAt), IncludeRedrivesBefore: r.time("include_redrives_before", in.IncludeRedrivesBefore)}
+	if r.err != nil {
+		return nil, r.err
 	}
 	got, err := s.svc.RedriveAll(ctx, callerOf(ctx), o)
 	if err != nil {
@@ -115,18 +105,12 @@ func (s *notifierService) RedriveAll(ctx context.Context, in *notifierv1.Redrive
 		Skipped: int32(got.Skipped), Refused: int32(got.Refused), Refusals: encodeRefusals(got.Refusals), NextCursor: got.Next}, nil
 }
 
-func readFilter(in *notifierv1.Filter) (*notifier.Filter, error) {
+func (r *fieldReader) filter(in *notifierv1.Filter) *notifier.Filter {
 	if in == nil {
-		return nil, nil
+		return nil
 	}
-	f := &notifier.Filter{Type: in.Type, Channel: notifier.Channel(in.Channel), Account: in.Account, State: notifier.State(in.State), Reason: notifier.Reason(in.Reason),
-		Recipient: in.Recipient, Address: in.Address, Fanout: in.Fanout}
-	var err error
-	if f.Since, err = readTime("filter.since", in.Since); err != nil {
-		return nil, err
-	}
-	f.Until, err = readTime("filter.until", in.Until)
-	return f, err
+	return &notifier.Filter{Type: in.Type, Channel: notifier.Channel(in.Channel), Account: in.Account, State: notifier.State(in.State), Reason: notifier.Reason(in.Reason),
+		Recipient: in.Recipient, Address: in.Address, Fanout: in.Fanout, Since: r.time("filter.since", in.Since), Until: r.time("filter.until", in.Until)}
 }
 
 func encodeRefusals(all []notifier.Refusal) []*notifierv1.Refusal {

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -21,6 +22,15 @@ func parseTemplateData(text string) (map[string]any, error) {
 		return nil, nil
 	}
 	return strictjson.ObjectAt("data", text)
+}
+
+// fieldReader converts the fields of a request and keeps the first error.
+type fieldReader struct{ err error }
+
+func (r *fieldReader) time(field string, t *timestamppb.Timestamp) time.Time {
+	at, err := readTime(field, t)
+	r.err = cmp.Or(r.err, err)
+	return at
 }
 
 // readTime converts an optional timestamp. It validates the year here because the
@@ -50,9 +60,7 @@ func readAddresses(in *notifierv1.Addresses) (map[notifier.Channel][]notifier.Ad
 		ch, list := notifier.Channel(channel.Name()), m.Get(channel).List()
 		for j := range list.Len() {
 			a, err := readAddress(fmt.Sprintf("to.%s[%d]", ch, j), channeltable.Rows[ch].Address.Value, list.Get(j).Message())
-			if err != nil && wrong == nil {
-				wrong = err
-			}
+			wrong = cmp.Or(wrong, err)
 			to[ch] = append(to[ch], a)
 		}
 	}

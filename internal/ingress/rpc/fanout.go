@@ -44,14 +44,10 @@ func readSharedFields(ctx context.Context, in *notifierv1.SendFanoutRequest) (no
 	if req.Key, err = calls.AgreedKey(key, inHeader, in.Key, in.Key != ""); err != nil {
 		return req, err
 	}
-	if req.Data, err = parseTemplateData(in.Data); err != nil {
-		return req, err
-	}
-	if req.SendAt, err = readTime("send_at", in.SendAt); err != nil {
-		return req, err
-	}
-	req.ExpiresAt, err = readTime("expires_at", in.ExpiresAt)
-	return req, err
+	var r fieldReader
+	req.Data, r.err = parseTemplateData(in.Data)
+	req.SendAt, req.ExpiresAt = r.time("send_at", in.SendAt), r.time("expires_at", in.ExpiresAt)
+	return req, r.err
 }
 
 func readRecipient(in *notifierv1.FanoutRecipient) calls.Item {

@@ -56,12 +56,10 @@ func (h *health) setStatus(s grpc_health_v1.HealthCheckResponse_ServingStatus) {
 
 // refreshUntil updates the status for Watch streams until end is closed.
 func (h *health) refreshUntil(end <-chan struct{}) {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
 	again := time.NewTicker(healthInterval)
 	defer again.Stop()
 	for {
-		h.setStatus(h.currentStatus(ctx))
+		h.setStatus(h.currentStatus(context.Background()))
 		select {
 		case <-again.C:
 		case <-end:

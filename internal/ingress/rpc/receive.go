@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -92,10 +93,7 @@ func incompleteMessageError(cause error) error {
 func findUnknownField(m protoreflect.Message, at string) (where string, number protoreflect.FieldNumber) {
 	if b := m.GetUnknown(); len(b) > 0 {
 		number, _, _ := protowire.ConsumeTag(b)
-		if at == "" {
-			at = bodyField
-		}
-		return at, number
+		return cmp.Or(at, bodyField), number
 	}
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		name := string(f.Name())

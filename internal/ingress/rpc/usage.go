@@ -14,13 +14,11 @@ type usageService struct {
 }
 
 // GetUsage returns one part of a usage report.
-func (s *usageService) GetUsage(ctx context.Context, in *notifierv1.GetUsageRequest) (_ *notifierv1.GetUsageResponse, err error) {
-	q := usage.Query{Tenant: in.Tenant, Cursor: in.Cursor}
-	if q.Since, err = readTime("since", in.Since); err != nil {
-		return nil, err
-	}
-	if q.Until, err = readTime("until", in.Until); err != nil {
-		return nil, err
+func (s *usageService) GetUsage(ctx context.Context, in *notifierv1.GetUsageRequest) (*notifierv1.GetUsageResponse, error) {
+	var r fieldReader
+	q := usage.Query{Tenant: in.Tenant, Cursor: in.Cursor, Since: r.time("since", in.Since), Until: r.time("until", in.Until)}
+	if r.err != nil {
+		return nil, r.err
 	}
 	got, err := s.svc.Usage(ctx, callerOf(ctx), q)
 	if err != nil {

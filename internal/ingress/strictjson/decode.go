@@ -8,6 +8,7 @@ package strictjson
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -74,20 +75,10 @@ func ObjectAt(field, text string) (map[string]any, error) {
 	return object, d.expectEOF()
 }
 
-func (d *Decoder) documentName() string {
-	if d.field == "" {
-		return "the body"
-	}
-	return d.field
-}
+func (d *Decoder) documentName() string { return cmp.Or(d.field, "the body") }
 
 // rootField returns the notifier.Error.Field for problems with the whole document.
-func (d *Decoder) rootField() string {
-	if d.field == "" {
-		return Body
-	}
-	return d.field
-}
+func (d *Decoder) rootField() string { return cmp.Or(d.field, Body) }
 
 // Document reads a document that consists of one object. It calls f with each name, and f must read
 // the value. The decoder cannot be used afterwards.
@@ -184,10 +175,7 @@ func (d *Decoder) currentPath() string {
 			b.WriteString(name)
 		}
 	}
-	if b.Len() == 0 {
-		return Body
-	}
-	return request.Truncate(b.String())
+	return cmp.Or(request.Truncate(b.String()), Body)
 }
 
 // Null consumes the next value if it is null, and reports whether it did. Callers treat null as an

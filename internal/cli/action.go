@@ -41,23 +41,19 @@ const homeUsage = "the `region` in which to act (default: the tenant's home); a 
 func (c command) newAction(p *process) *action {
 	f := c.flags()
 	a := &action{c: c, p: p, server: serverFlag(f), filter: map[string]string{}, flags: f}
-	for name, usage := range map[string]string{
+	defineTextFlags(f, a.filter, errEmptyFilter, map[string]string{
 		"type": "filter by message `type`", "channel": "filter by `channel`, such as email", "state": "filter by `state`, such as unknown; required to resolve or redrive expired or rejected deliveries by filter",
 		"reason": "filter by `reason`, such as reply_lost", "recipient": "filter by `recipient`", "address": "filter by complete `address`",
 		"account": "filter by provider `account`, such as main", "fanout": "filter by fan-out `id`",
-	} {
-		f.Func(name, usage, func(s string) error { return a.setFilter(name, s) })
-	}
+	})
 	for name, usage := range map[string]string{
 		"since": "select notifications accepted at or after this `time`, such as 2026-12-01T09:00:00Z or 2h for two hours ago (default: deliveries that ended in the last seven days; no limit for cancel)",
 		"until": "select notifications accepted before this `time`, in the same format as -since",
 	} {
 		f.Func(name, usage, func(s string) error {
 			at, err := parseTime(s, time.Now(), past)
-			if err != nil {
-				return err
-			}
-			return a.setFilter(name, at.Format(time.RFC3339Nano))
+			a.filter[name] = at.Format(time.RFC3339Nano)
+			return err
 		})
 	}
 	a.why = f.String("why", "", "record this `text` as the reason")
@@ -80,12 +76,20 @@ func (a *action) defineIncludeRedrives() {
 	})
 }
 
-func (a *action) setFilter(name, value string) error {
-	if value == "" {
-		return errors.New("must not be empty; omit the flag to match everything")
+var errEmptyFilter = errors.New("must not be empty; omit the flag to match everything")
+
+// defineTextFlags defines a flag for each entry of usages. Parsing stores the flags that were set
+// in values, and returns ifEmpty for an empty one.
+func defineTextFlags(f *flag.FlagSet, values map[string]string, ifEmpty error, usages map[string]string) {
+	for name, usage := range usages {
+		f.Func(name, usage, func(s string) error {
+			if s == "" {
+				return ifEmpty
+			}
+			values[name] = s
+			return nil
+		})
 	}
-	a.filter[name] = value
-	return nil
 }
 
 // parse parses the arguments, which must select deliveries in exactly one way: by an ID with the given prefix, by a
@@ -128,6 +132,15 @@ func (a *action) newClient() (*client, error) {
 	return cl, err
 }
 
+// post sends body as JSON.
+func (c *client) post(ctx context.Context, path string, body any) (*response, error) {
+	text, err := json.Marshal(body)
+	if err != nil {
+		return nil, fmt.Errorf("encode request: %w", err)
+	}
+	return c.call(ctx, http.MethodPost, path, nil, text, 0)
+}
+
 // post adds -why and -dry-run to body, sends it, and decodes the response into out.
 func (a *action) post(ctx context.Context, path string, body map[string]any, out any) (*response, error) {
 	cl, err := a.newClient()
@@ -143,11 +156,7 @@ func (a *action) post(ctx context.Context, path string, body map[string]any, out
 	if *a.dryRun {
 		body["dry_run"] = true
 	}
-	text, err := json.Marshal(body)
-	if err != nil {
-		return nil, fmt.Errorf("encode request: %w", err)
-	}
-	got, err := cl.call(ctx, http.MethodPost, path, http.Header{"Content-Type": {"application/json"}}, text, 0)
+	got, err := cl.post(ctx, path, body)
 	if err != nil {
 		return nil, err
 	}

@@ -20,17 +20,13 @@ func (c command) cancel(ctx context.Context, p *process, args []string) error {
 	if err := a.parse(args, notifier.IDPrefix, key); err != nil {
 		return err
 	}
-	body := map[string]any{}
 	switch {
 	case a.id != "":
-		got, err := a.cancelByID(ctx)
-		return a.printCancelled(got, err)
+		return a.printCancelled(a.cancelByID(ctx))
 	case *key != "":
-		body["key"] = *key
-		got, err := a.post(ctx, "/v1/cancellations", body, new(struct{}))
-		return a.printCancelled(got, err)
+		return a.printCancelled(a.post(ctx, "/v1/cancellations", map[string]any{"key": *key}, new(struct{})))
 	}
-	return a.applyToFilter(ctx, "/v1/cancellations", body)
+	return a.applyToFilter(ctx, "/v1/cancellations", map[string]any{})
 }
 
 func (a *action) cancelByID(ctx context.Context) (*response, error) {
@@ -56,12 +52,8 @@ func (a *action) cancelByID(ctx context.Context) (*response, error) {
 }
 
 func (a *action) printCancelled(got *response, err error) error {
-	if err != nil {
+	if err != nil || a.printIfJSON(got) {
 		return err
-	}
-	if *a.asJSON {
-		fmt.Fprintf(a.p.stdout, "%s\n", got.Body)
-		return nil
 	}
 	var n struct {
 		ID         string

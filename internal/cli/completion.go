@@ -13,15 +13,9 @@ func (c command) completion(_ context.Context, p *process, args []string) error 
 	if err != nil {
 		return err
 	}
-	var script func(io.Writer, []command)
-	switch got[0] {
-	case "bash":
-		script = writeBashCompletion
-	case "zsh":
-		script = writeZshCompletion
-	case "fish":
-		script = writeFishCompletion
-	default:
+	scripts := map[string]func(io.Writer, []command){"bash": writeBashCompletion, "zsh": writeZshCompletion, "fish": writeFishCompletion}
+	script, ok := scripts[got[0]]
+	if !ok {
 		return usageErrorf("completion: unsupported shell %q; allowed: %s", got[0], strings.Join(shellNames(), ", "))
 	}
 	script(p.stdout, commands())

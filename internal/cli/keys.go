@@ -157,9 +157,6 @@ func quoteYAML(s string) string {
 	if plainScalar.MatchString(s) && !reservedScalar.MatchString(s) {
 		return s
 	}
-	quoted, err := json.Marshal(s)
-	if err != nil {
-		return fmt.Sprintf("%q", s) // unreachable: every string can be encoded
-	}
+	quoted, _ := json.Marshal(s) // strings always encode
 	return string(quoted)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 )
 
@@ -77,33 +76,20 @@ func writeManual(w io.Writer, b build, all []command) {
 		fmt.Fprintf(w, ".PP\nExample:\n.PP\n.RS 4\n.nf\n%s\n.fi\n.RE\n", escapeRoff(c.example))
 	}
 	fmt.Fprint(w, ".SH ENVIRONMENT\n")
-	for _, v := range allEnvVars(all) {
-		fmt.Fprintf(w, ".TP\n\\fB%s\\fR\n%s (%s)\n", escapeRoff(v.name), escapeRoff(v.about), strings.Join(commandsReading(all, v), ", "))
-	}
-	fmt.Fprint(w, manualFoot)
-}
-
-func allEnvVars(all []command) []envVar {
 	var vars []envVar
+	readers := map[envVar][]string{}
 	for _, c := range all {
 		for _, v := range c.envVars {
-			if !slices.Contains(vars, v) {
+			if readers[v] == nil {
 				vars = append(vars, v)
 			}
+			readers[v] = append(readers[v], c.name)
 		}
 	}
-	return vars
-}
-
-// commandsReading returns the names of the commands that read an environment variable.
-func commandsReading(all []command, v envVar) []string {
-	var names []string
-	for _, c := range all {
-		if slices.Contains(c.envVars, v) {
-			names = append(names, c.name)
-		}
+	for _, v := range vars {
+		fmt.Fprintf(w, ".TP\n\\fB%s\\fR\n%s (%s)\n", escapeRoff(v.name), escapeRoff(v.about), strings.Join(readers[v], ", "))
 	}
-	return names
+	fmt.Fprint(w, manualFoot)
 }
 
 // escapeRoff escapes text for roff. Hyphens are escaped so that flags can be copied.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,19 +20,10 @@ func (c command) pause(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
 	body := map[string]string{}
-	selectors := []string{"type", "channel", "account", "tenant"}
-	for name, usage := range map[string]string{
+	defineTextFlags(f, body, errEmptyFilter, map[string]string{
 		"type": "pause this message `type`", "channel": "pause this `channel`, such as email", "account": "pause this provider `account`", "tenant": "pause this `tenant`",
 		"why": "record this `text` as the reason",
-	} {
-		f.Func(name, usage, func(s string) error {
-			if s == "" {
-				return errors.New("must not be empty; omit the flag to match everything")
-			}
-			body[name] = s
-			return nil
-		})
-	}
+	})
 	until := f.String("until", "", "resume automatically at this `time`, such as 2026-12-01T09:00:00Z or 2h for two hours from now")
 	fanout := f.String("fanout", "", "always rejected: instead of pausing by fan-out `id`, pause its -type or cancel the fan-out")
 	asJSON := f.Bool("json", false, "print the pause as JSON")
@@ -41,11 +33,7 @@ func (c command) pause(ctx context.Context, p *process, args []string) error {
 	if *fanout != "" {
 		return usageErrorf(`pause: a fan-out cannot be paused; pause its type with -type, or cancel it with "notifier cancel -fanout ID"`)
 	}
-	selects := false
-	for _, name := range selectors {
-		selects = selects || body[name] != ""
-	}
-	if !selects {
+	if cmp.Or(body["type"], body["channel"], body["account"], body["tenant"]) == "" {
 		return usageErrorf("pause requires at least one of -type, -channel, -account, -tenant")
 	}
 	if *until != "" {
@@ -55,10 +43,7 @@ func (c command) pause(ctx context.Context, p *process, args []string) error {
 		}
 		body["until"] = end
 	}
-	text, err := json.Marshal(body)
-	if err != nil {
-		return fmt.Errorf("encode request: %w", err)
-	}
+	text, _ := json.Marshal(body) // strings always encode
 	retryAdvice := "the pause may have been created; it is safe to run the command again"
 	return c.requestAndPrintPause(ctx, p, *server, retryAdvice, *asJSON, http.MethodPost, "/v1/pauses", text)
 }
@@ -103,11 +88,7 @@ func (c command) requestAndPrintPause(ctx context.Context, p *process, server, r
 		return err
 	}
 	cl.retryAdvice = retryAdvice
-	header := http.Header{}
-	if body != nil {
-		header.Set("Content-Type", "application/json")
-	}
-	a, err := cl.call(ctx, method, path, header, body, 0)
+	a, err := cl.call(ctx, method, path, nil, body, 0)
 	if err != nil {
 		return err
 	}

@@ -139,7 +139,7 @@ func (r *reconciliation) run(ctx context.Context, p *process, ledger *remoteLedg
 		}
 		defer r.Log.Close()
 	}
-	formats, channels, morePages := map[string]*providerlog.Format{"": &r.format}, map[notifier.Channel]bool{}, false
+	formats, channels := map[string]*providerlog.Format{"": &r.format}, map[notifier.Channel]bool{}
 	for _, arg := range r.files {
 		formatName, name := splitLogArgument(arg)
 		if formats[formatName] == nil {
@@ -153,10 +153,7 @@ func (r *reconciliation) run(ctx context.Context, p *process, ledger *remoteLedg
 		}
 		channels[format.Channel()] = true
 	}
-	for _, format := range formats {
-		morePages = morePages || format.MorePages
-	}
-	if morePages {
+	if slices.ContainsFunc(slices.Collect(maps.Values(formats)), func(f *providerlog.Format) bool { return f.MorePages }) {
 		fmt.Fprintln(p.stderr, "reconcile: the log is incomplete, because its last page has a next_page_uri; download the remaining pages too")
 	}
 	// A log of custom columns is assumed to cover the same channel as the others.

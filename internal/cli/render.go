@@ -171,8 +171,8 @@ func (r *renderedChannel) print(w io.Writer) error {
 
 // withAdvice returns an error's message, followed by the suggested fix if there is one.
 func withAdvice(err error) string {
-	var e *notifier.Error
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*notifier.Error](err)
+	if !ok {
 		return err.Error()
 	}
 	if advice := adviceFor(e.Code, e.Field); advice != "" {

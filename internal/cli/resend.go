@@ -61,7 +61,7 @@ func (c command) resend(ctx context.Context, p *process, args []string) error {
 	if !r.DryRun {
 		return cl.send(ctx, p, path, body, sendOptions{command: c.name, wait: *wait, summary: !*asJSON})
 	}
-	a, err := cl.call(ctx, http.MethodPost, path, http.Header{"Content-Type": {"application/json"}}, body, 0)
+	a, err := cl.call(ctx, http.MethodPost, path, nil, body, 0)
 	if err != nil {
 		return err
 	}

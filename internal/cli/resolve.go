@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -37,7 +38,7 @@ func (c command) resolve(ctx context.Context, p *process, args []string) error {
 	if *force {
 		body["force"] = true
 	}
-	expires.addTo(body)
+	maps.Copy(body, expires)
 	if a.id == "" {
 		return a.applyToFilter(ctx, "/v1/resolutions", body)
 	}
@@ -73,7 +74,7 @@ func (c command) redrive(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	body := map[string]any{}
-	expires.addTo(body)
+	maps.Copy(body, expires)
 	if a.id == "" {
 		return a.applyToFilter(ctx, "/v1/redrives", body)
 	}
@@ -91,7 +92,7 @@ func (c command) redrive(ctx context.Context, p *process, args []string) error {
 
 // expiry holds the request field that -expires sets. If it is empty, a redrive keeps the
 // notification's expiry.
-type expiry map[string]string
+type expiry = map[string]any
 
 func (a *action) defineExpires() expiry {
 	e := expiry{}
@@ -101,12 +102,6 @@ func (a *action) defineExpires() expiry {
 		return err
 	})
 	return e
-}
-
-func (e expiry) addTo(body map[string]any) {
-	for name, at := range e {
-		body[name] = at
-	}
 }
 
 // printIfJSON prints the response unchanged if -json is set, and reports whether it did.

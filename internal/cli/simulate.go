@@ -12,7 +12,7 @@ import (
 )
 
 // simulate runs the simulated providers until ctx is done.
-func (c command) simulate(ctx context.Context, p *process, args []string) (err error) {
+func (c command) simulate(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	cfg := simulate.Config{}
 	f.StringVar(&cfg.Dir, "dir", "", "the `DIR` for keys, certificates and the log; missing files are created")
@@ -48,16 +48,11 @@ func (c command) simulate(ctx context.Context, p *process, args []string) (err e
 	case err != nil:
 		return fmt.Errorf("simulate: %w", err)
 	}
-	defer func() {
-		if e := s.Close(); err == nil {
-			err = e
-		}
-	}()
 	s.SetFaults(list)
 	fmt.Fprintf(p.stdout, "apns     %s\nfcm      %s\nwebpush  %s\nemail    %s\nsms      %s\nwebhook  %s\ninbox    %s/_simulate/\nlog      %s\n",
 		s.APNsURL(), s.FCMURL(), s.HTTPURL(), s.SMTPAddr(), s.HTTPURL(), s.HTTPURL(), s.HTTPURL(), filepath.Join(cfg.Dir, simulate.LogName))
 	arrivals.print(ctx)
-	return nil
+	return s.Close()
 }
 
 func readFaults(file string) ([]simulate.Fault, error) {

@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"iter"
 	"net/http"
 	"net/url"
 	"strings"
@@ -17,25 +16,24 @@ import (
 )
 
 func suppressionCommands() []command {
-	reads := []envVar{envServer, envKey, envProxy, envCerts}
 	words := map[string][]string{"channel": phrase.Strings(notifier.AllChannels()), "cause": phrase.Strings(notifier.AllSuppressionCauses())}
 	return []command{
 		{
 			name: "suppress", args: "-address A | -recipient R | -file FILE [-channel C] [-type T] [-cause C] [-evidence TEXT] [-home REGION] [-json]", run: (command).suppress,
 			about:   "blocks deliveries to an address, a recipient, or every address in a file",
 			example: `notifier suppress -recipient u_7 -type weekly_digest -cause unsubscribe -evidence "support ticket 4711"`,
-			envVars: reads,
+			envVars: clientEnvVars,
 			choices: words,
 		}, {
 			name: "unsuppress", args: "ID [-why TEXT] [-json]", run: (command).unsuppress,
 			about:   "removes a suppression, so that future deliveries are sent",
 			example: `notifier unsuppress "$(notifier suppressions -recipient u_7 -cause unsubscribe | cut -d' ' -f1)" -why "resubscribed"`,
-			envVars: reads,
+			envVars: clientEnvVars,
 		}, {
 			name: "suppressions", args: "[-address A | -recipient R] [-channel C] [-type T] [-cause C] [-ended] [-json]", run: (command).suppressions,
 			about:   "lists active or removed suppressions, newest first",
 			example: "notifier suppressions -cause unsubscribe",
-			envVars: reads,
+			envVars: clientEnvVars,
 			choices: words,
 		},
 	}
@@ -51,18 +49,10 @@ type suppressionView struct {
 // the returned map with the flags that were set.
 func suppressionFields(f *flag.FlagSet) map[string]string {
 	given := map[string]string{}
-	for name, usage := range map[string]string{
+	defineTextFlags(f, given, errors.New("must not be empty"), map[string]string{
 		"address": "the full `address`, such as ann@example.com or +15555550100", "recipient": "the recipient `id`; covers all of the recipient's addresses",
 		"channel": "the `channel`, such as email (default: all)", "type": "the message `type` (default: all)", "cause": "the `cause`: " + phrase.List(notifier.AllSuppressionCauses()),
-	} {
-		f.Func(name, usage, func(s string) error {
-			if s == "" {
-				return errors.New("must not be empty")
-			}
-			given[name] = s
-			return nil
-		})
-	}
+	})
 	return given
 }
 
@@ -107,10 +97,7 @@ func (c command) suppress(ctx context.Context, p *process, args []string) error 
 		cl.retryAdvice = "it is safe to retry the import"
 		return cl.suppressFile(ctx, p, &importOptions{name: *file, column: *column, body: body, dryRun: *dryRun, asJSON: *asJSON})
 	}
-	text, err := json.Marshal(body)
-	if err != nil {
-		return fmt.Errorf("encode request: %w", err)
-	}
+	text, _ := json.Marshal(body) // strings always encode
 	return cl.requestAndPrintSuppression(ctx, p, *asJSON, http.MethodPost, "/v1/suppressions", text)
 }
 
@@ -141,11 +128,7 @@ func (c command) unsuppress(ctx context.Context, p *process, args []string) erro
 
 // requestAndPrintSuppression makes a request that returns one suppression, and prints it.
 func (c *client) requestAndPrintSuppression(ctx context.Context, p *process, asJSON bool, method, path string, body []byte) error {
-	header := http.Header{}
-	if body != nil {
-		header.Set("Content-Type", "application/json")
-	}
-	a, err := c.call(ctx, method, path, header, body, 0)
+	a, err := c.call(ctx, method, path, nil, body, 0)
 	if err != nil {
 		return err
 	}
@@ -186,19 +169,32 @@ func (c command) suppressions(ctx context.Context, p *process, args []string) er
 		return err
 	}
 	list := []json.RawMessage{}
-	for raw, err := range cl.listSuppressions(ctx, query) {
-		var one suppressionView
-		switch {
-		case err != nil:
+	for more := true; more; {
+		a, err := cl.call(ctx, http.MethodGet, "/v1/suppressions?"+query.Encode(), nil, nil, 0)
+		if err != nil {
 			return err
-		case *asJSON:
-			list = append(list, raw)
-			continue
-		case json.Unmarshal(raw, &one) != nil:
+		}
+		var page struct {
+			Suppressions []json.RawMessage `json:"suppressions"`
+			NextCursor   string            `json:"next_cursor"`
+		}
+		if json.Unmarshal(a.Body, &page) != nil {
 			return errNoSuppressions
 		}
-		printSuppression(p.stdout, &one)
-		list = append(list, nil)
+		for _, raw := range page.Suppressions {
+			var one suppressionView
+			switch {
+			case *asJSON:
+				list = append(list, raw)
+				continue
+			case json.Unmarshal(raw, &one) != nil:
+				return errNoSuppressions
+			}
+			printSuppression(p.stdout, &one)
+			list = append(list, nil)
+		}
+		query.Set("cursor", page.NextCursor)
+		more = page.NextCursor != ""
 	}
 	switch {
 	case *asJSON:
@@ -210,36 +206,6 @@ func (c command) suppressions(ctx context.Context, p *process, args []string) er
 }
 
 var errNoSuppressions = errors.New("unexpected response: not a suppression list; check that -server points to a notifier of this version")
-
-// listSuppressions yields the matching suppressions, fetching one page at a time.
-func (c *client) listSuppressions(ctx context.Context, query url.Values) iter.Seq2[json.RawMessage, error] {
-	return func(yield func(json.RawMessage, error) bool) {
-		for {
-			a, err := c.call(ctx, http.MethodGet, "/v1/suppressions?"+query.Encode(), nil, nil, 0)
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			var page struct {
-				Suppressions []json.RawMessage `json:"suppressions"`
-				NextCursor   string            `json:"next_cursor"`
-			}
-			if err := json.Unmarshal(a.Body, &page); err != nil {
-				yield(nil, errNoSuppressions)
-				return
-			}
-			for _, raw := range page.Suppressions {
-				if !yield(raw, nil) {
-					return
-				}
-			}
-			if page.NextCursor == "" {
-				return
-			}
-			query.Set("cursor", page.NextCursor)
-		}
-	}
-}
 
 func printSuppression(w io.Writer, one *suppressionView) {
 	fmt.Fprint(w, phrase.Printable(one.ID))

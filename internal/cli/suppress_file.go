@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -140,7 +139,7 @@ func (c *client) suppressAll(ctx context.Context, p *process, file *importOption
 func (c *client) suppressBatch(ctx context.Context, shared map[string]string, addresses []string) (result calls.Imported, err error) {
 	response, err := postSuppression(ctx, c, "/v1/suppression-imports", shared, "addresses", addresses)
 	if err == nil {
-		err = json.Unmarshal(response, &result)
+		err = json.Unmarshal(response.Body, &result)
 		return result, err
 	}
 	var rejected *apiError
@@ -161,18 +160,10 @@ func (c *client) suppressBatch(ctx context.Context, shared map[string]string, ad
 }
 
 // postSuppression posts the shared fields plus one more, and returns the response body.
-func postSuppression[T string | []string](ctx context.Context, c *client, path string, shared map[string]string, field string, value T) ([]byte, error) {
+func postSuppression[T string | []string](ctx context.Context, c *client, path string, shared map[string]string, field string, value T) (*response, error) {
 	body := map[string]any{field: value}
 	for name, v := range shared {
 		body[name] = v
 	}
-	text, err := json.Marshal(body)
-	if err != nil {
-		return nil, fmt.Errorf("encode request: %w", err)
-	}
-	response, err := c.call(ctx, http.MethodPost, path, http.Header{"Content-Type": {"application/json"}}, text, 0)
-	if err != nil {
-		return nil, err
-	}
-	return response.Body, nil
+	return c.post(ctx, path, body)
 }

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -193,10 +194,7 @@ func (s *summarizer) describeReason(d *notifier.DeliveryState) string {
 	case d.Reason == notifier.ReasonSuppression && causes[d.Cause] != "":
 		return "suppressed because " + causes[d.Cause]
 	}
-	why, next := explain(d, d.Reason).meaning, ", next attempt at "
-	if why == "" {
-		why = string(d.Reason)
-	}
+	why, next := cmp.Or(explain(d, d.Reason).meaning, string(d.Reason)), ", next attempt at "
 	if d.Reason == notifier.ReasonCap || d.Reason == notifier.ReasonCapped {
 		next = " until "
 		if names := s.describeFrequencyCaps(d); names != "" {

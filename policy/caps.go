@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -14,10 +15,7 @@ const perRecipient = "recipient"
 // newCap applies defaults and sorts the lists, so that equivalent caps in different
 // files share a counter.
 func newCap(c fileCap) Cap {
-	made := Cap{Name: c.Name, Limit: c.Limit, Window: c.Window, Then: c.Then, On: slices.Sorted(slices.Values(c.On))}
-	if made.Then == "" {
-		made.Then = notifier.CapSuppress
-	}
+	made := Cap{Name: c.Name, Limit: c.Limit, Window: c.Window, Then: cmp.Or(c.Then, notifier.CapSuppress), On: slices.Sorted(slices.Values(c.On))}
 	if c.Scope != "" && c.Scope != perRecipient {
 		for _, code := range c.Except {
 			made.Except = append(made.Except, strings.ToUpper(code))

@@ -2,9 +2,11 @@ package strictyaml
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"reflect"
 	"regexp"
 	"strconv"
@@ -178,15 +180,11 @@ func structFields(v reflect.Value) (map[string]reflect.Value, []string) {
 		switch {
 		case options == "inline":
 			inner, more := structFields(v.Field(i))
-			for _, n := range more {
-				byName[n] = inner[n]
-			}
+			maps.Copy(byName, inner)
 			names = append(names, more...)
 		case !f.IsExported() || name == "-":
 		default:
-			if name == "" {
-				name = strings.ToLower(f.Name)
-			}
+			name = cmp.Or(name, strings.ToLower(f.Name))
 			byName[name] = v.Field(i)
 			names = append(names, name)
 		}

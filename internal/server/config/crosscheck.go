@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -214,12 +215,7 @@ func (c *crossChecker) accountsFailedToDecode(ch notifier.Channel) bool {
 	})
 }
 
-func (c *crossChecker) configName() string {
-	if c.Source == "" {
-		return FileName
-	}
-	return c.Source
-}
+func (c *crossChecker) configName() string { return cmp.Or(c.Source, FileName) }
 
 func (c *crossChecker) templatePath(ch *policy.Channel) string {
 	dir := strings.TrimSuffix(c.TemplatesDir, "/") + "/" + ch.Template + "/"

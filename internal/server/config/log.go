@@ -1,19 +1,16 @@
 package config
 
 import (
-	"fmt"
 	"io"
 	"log/slog"
 )
 
+var logLevels = map[string]slog.Level{"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError}
+
 // Logger returns a logger with the configured level and format. Addresses redact themselves, and
 // content and data are never logged.
 func (c *Settings) Logger(w io.Writer) *slog.Logger {
-	level, err := c.logLevel()
-	if err != nil {
-		level = slog.LevelInfo // checkLog has reported the error
-	}
-	o := &slog.HandlerOptions{Level: level}
+	o := &slog.HandlerOptions{Level: logLevels[c.Log.Level]} // info for an invalid level, which checkLog reports
 	if c.Log.Format == "text" {
 		return slog.New(slog.NewTextHandler(w, o))
 	}
@@ -21,25 +18,10 @@ func (c *Settings) Logger(w io.Writer) *slog.Logger {
 }
 
 func (c *checker) checkLog() {
-	if _, err := c.logLevel(); err != nil {
+	if _, ok := logLevels[c.Log.Level]; !ok {
 		c.addError(at("log", "level"), "invalid log level %q; allowed: debug, info, warn, error", c.Log.Level)
 	}
 	if c.Log.Format != "json" && c.Log.Format != "text" {
 		c.addError(at("log", "format"), "invalid log format %q; allowed: json, text", c.Log.Format)
-	}
-}
-
-func (c *Settings) logLevel() (slog.Level, error) {
-	switch c.Log.Level {
-	case "debug":
-		return slog.LevelDebug, nil
-	case "info":
-		return slog.LevelInfo, nil
-	case "warn":
-		return slog.LevelWarn, nil
-	case "error":
-		return slog.LevelError, nil
-	default:
-		return 0, fmt.Errorf("unknown log level %q", c.Log.Level)
 	}
 }

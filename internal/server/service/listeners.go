@@ -48,22 +48,19 @@ func openListeners(c *config.Settings, b *backend) (_ *listeners, err error) {
 			b.log.Warn("connection limit reduced to fit the file descriptor limit; raise it with ulimit -n or LimitNOFILE", "connections", limit)
 		}
 	}()
-	var certificates *certificates
 	if c.TLS.CertFile != "" {
-		if certificates, err = readCertificates(c.TLS, b.log); err != nil {
+		if l.certificates, err = readCertificates(c.TLS, b.log); err != nil {
 			return nil, err
 		}
-	}
-	if certificates != nil {
-		l.scheme, l.certificates = "https", certificates
+		l.scheme = "https"
 	}
 	served := b.apiConfig(c, l.ring, l.draining)
 	all, admin := b.newHandlers(c, served)
-	if l.http, l.onHTTP, err = openHTTP("http", c.Listen.HTTP, all, certificates, b.log); err != nil {
+	if l.http, l.onHTTP, err = openHTTP("http", c.Listen.HTTP, all, l.certificates, b.log); err != nil {
 		return nil, err
 	}
 	if admin != nil {
-		if l.admin, l.onAdmin, err = openHTTP("admin", c.Listen.Admin, admin, certificates, b.log); err != nil {
+		if l.admin, l.onAdmin, err = openHTTP("admin", c.Listen.Admin, admin, l.certificates, b.log); err != nil {
 			return nil, err
 		}
 	}
@@ -74,8 +71,8 @@ func openListeners(c *config.Settings, b *backend) (_ *listeners, err error) {
 		return nil, err
 	}
 	settings := rpc.Config{Service: api.NewService(served)}
-	if certificates != nil {
-		settings.TLS = certificates.serverConfig("h2")
+	if l.certificates != nil {
+		settings.TLS = l.certificates.serverConfig("h2")
 	}
 	l.grpc = rpc.New(settings)
 	return l, nil
@@ -162,7 +159,7 @@ func (l *listeners) drain() {
 // shutdown stops accepting connections and waits for requests in flight until ctx ends. The client
 // of an aborted request retries with its idempotency key.
 func (l *listeners) shutdown(ctx context.Context) error {
-	ended := make(chan error, 3)
+	ended, running := make(chan error, 3), len(l.httpServers())
 	for s := range l.httpServers() {
 		go func() {
 			err := s.Shutdown(ctx)
@@ -173,13 +170,11 @@ func (l *listeners) shutdown(ctx context.Context) error {
 		}()
 	}
 	if l.grpc != nil {
+		running++
 		go func() { ended <- l.grpc.Shutdown(ctx) }()
 	}
 	var err error
-	for range len(l.httpServers()) {
-		err = errors.Join(err, <-ended)
-	}
-	if l.grpc != nil {
+	for range running {
 		err = errors.Join(err, <-ended)
 	}
 	return err

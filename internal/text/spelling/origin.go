@@ -1,6 +1,7 @@
 package spelling
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 	"net/url"
@@ -17,12 +18,9 @@ func Origin(s string) string {
 	if err != nil || u.Scheme == "" || u.Hostname() == "" {
 		return ""
 	}
-	port := u.Port()
+	port := cmp.Or(u.Port(), defaultPorts[u.Scheme])
 	if n, err := strconv.Atoi(port); err == nil {
 		port = strconv.Itoa(n) // 0443 is port 443
-	}
-	if port == "" {
-		port = defaultPorts[u.Scheme]
 	}
 	return u.Scheme + "://" + net.JoinHostPort(normalizeHost(u.Hostname()), port)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/sideshow/apns2/token"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/text/keyfile"
 	"github.com/notifier/notifier/internal/text/textfile"
 )
@@ -40,10 +41,7 @@ type Config struct {
 
 // Validate returns all configuration errors. It does not read files.
 func (c Config) Validate() []*channels.FieldError {
-	wrong := c.AccountConfig.Validate()
-	if e := c.CheckEndpoint(false); e != nil {
-		wrong = append(wrong, e)
-	}
+	wrong := adapter.ValidateAccount(c.AccountConfig, false, "")
 	if c.KeyFile == "" {
 		wrong = append(wrong, channels.Wrong("key_file", "is required: the path of the AuthKey .p8 file"))
 	}

@@ -9,11 +9,11 @@ import (
 	"maps"
 	"net"
 	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 )
 
 const (
@@ -80,9 +80,7 @@ func (t *apiTransport) send(ctx context.Context, c *content, call *channels.Call
 		return rejectContent(call, err)
 	}
 	if t.cfg.Endpoint != "" { // lets a simulator or proxy log each attempt
-		r.header.Set("X-Delivery", d.ID.String())
-		r.header.Set("X-Type", d.Type)
-		r.header.Set("X-Attempt", strconv.FormatInt(call.Fence, 10))
+		adapter.SetAttemptHeaders(r.header, call)
 	}
 	size := r.body.size()
 	// The stored timeout stays as it is, because an SMTP backup account needs all of it.
@@ -134,11 +132,8 @@ func (t *apiTransport) roundTrip(ctx context.Context, g *channels.Guard, r *apiR
 		go func() { pw.CloseWithError(r.body.writeTo(pw)) }()
 		req.Body = pr
 	}
-	resp, err := t.client.Do(req)
-	if err == nil {
-		resp.Body.Close()
-	}
-	if a := g.Answer(); a != nil {
+	a, err := adapter.Do(t.client, req, g)
+	if a != nil {
 		return a, channels.Result{}
 	}
 	return nil, channels.TransportResult(err, g)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/mailevent"
 )
 
@@ -91,7 +92,7 @@ func checkCredential(field, value string) []*channels.FieldError {
 	switch {
 	case value == "":
 		return []*channels.FieldError{channels.Wrong(field, "is required with this provider")}
-	case strings.ContainsFunc(value, func(r rune) bool { return r <= ' ' || r > '~' }):
+	case !adapter.IsVisibleASCII(value):
 		return []*channels.FieldError{channels.Wrong(field, "must be one word of printable ASCII characters")}
 	}
 	return nil

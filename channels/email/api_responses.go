@@ -2,6 +2,7 @@ package email
 
 import (
 	"bytes"
+	"cmp"
 	"net/http"
 	"slices"
 	"strconv"
@@ -115,9 +116,7 @@ func (t *apiTransport) classify(a *channels.Answer, from, to string) channels.Re
 		res.Outcome, res.Reason, res.AddressOnly = notifier.OutcomeNotSent, notifier.ReasonBadCredentials, true
 	case throttled:
 		res.Outcome, res.Reason, res.AccountWide = notifier.OutcomeNotSent, notifier.ReasonThrottled, true
-		if res.RetryAfter == 0 {
-			res.RetryAfter = rule.wait
-		}
+		res.RetryAfter = cmp.Or(res.RetryAfter, rule.wait)
 	case rejected:
 		res.Outcome, res.Reason = notifier.OutcomeRejected, notifier.ReasonRefused
 	case tooLarge:

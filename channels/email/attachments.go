@@ -83,19 +83,14 @@ func (n *byteCounter) Write(b []byte) (int, error) {
 // textEntity returns the body that the email would have without attachments.
 func textEntity(c *content, effectKey string, token unsubscribeToken) (entity, error) {
 	var text writer
-	if err := text.writeBody(c, effectKey, token); err != nil {
-		return entity{}, err
-	}
+	text.writeBody(c, effectKey, token)
 	r := bufio.NewReader(&text)
 	header, err := textproto.ReadHeader(r)
 	if err != nil {
 		return entity{}, err
 	}
 	body, err := io.ReadAll(r)
-	return entity{header, func(w io.Writer) error {
-		_, err := w.Write(body)
-		return err
-	}}, err
+	return entity{header, literal(body)}, err
 }
 
 // fileEntity returns the MIME part for an attachment. It avoids go-message's Writer, which rejects text files that are

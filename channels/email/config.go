@@ -1,6 +1,7 @@
 package email
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 	"net/url"
@@ -109,7 +110,8 @@ func (c Config) checkSMTP() (wrong []*channels.FieldError) {
 	if c.Proxy != "" && c.OAuth.TokenURL == "" && c.ReceiptProvider != "ses" {
 		wrong = append(wrong, channels.Wrong("proxy", "applies only to oauth.token_url and receipt_provider: ses, because SMTP connects directly; remove it"))
 	}
-	wrong = append(wrong, c.checkHeaders()...)
+	_, _, bad = c.parseCustomHeaders()
+	wrong = append(wrong, bad...)
 	if c.KeyWindow < 0 {
 		wrong = append(wrong, channels.Wrong("key_window", "%s is negative: use the time for which the provider remembers idempotency keys, such as 24h", c.KeyWindow))
 	} else if c.KeyWindow > 0 && c.KeyHeader == "" {
@@ -137,10 +139,7 @@ type server struct {
 }
 
 func (c Config) parseServer() (server, []*channels.FieldError) {
-	s := server{tls: c.TLS}
-	if s.tls == "" {
-		s.tls = tlsStart
-	}
+	s := server{tls: cmp.Or(c.TLS, tlsStart)}
 	if c.SMTP == "" {
 		return s, []*channels.FieldError{channels.Wrong("smtp", "is required, for example smtp://user:password@host:587")}
 	}
@@ -156,13 +155,7 @@ func (c Config) parseServer() (server, []*channels.FieldError) {
 		}
 	}
 	at := url.URL{Host: u.Hosts[0]}
-	port := at.Port()
-	if port == "" {
-		port = map[string]string{tlsImplicit: "465"}[s.tls]
-	}
-	if port == "" {
-		port = "587"
-	}
+	port := cmp.Or(at.Port(), map[string]string{tlsImplicit: "465"}[s.tls], "587")
 	s.host, s.addr = at.Hostname(), net.JoinHostPort(at.Hostname(), port)
 	if s.tls == tlsNone && s.user != "" && !isLoopback(s.host) {
 		return s, []*channels.FieldError{channels.Wrong("tls", "the value none would send the password to %s unencrypted; use starttls or implicit", s.host)}

@@ -60,11 +60,6 @@ func (c Config) parseCustomHeaders() (id, key customHeader, wrong []*channels.Fi
 	return id, key, wrong
 }
 
-func (c Config) checkHeaders() []*channels.FieldError {
-	_, _, wrong := c.parseCustomHeaders()
-	return wrong
-}
-
 // writeCustomHeader writes h with its placeholder replaced by value, if h is configured.
 func (w *writer) writeCustomHeader(h customHeader, place, value string) {
 	if h.name != "" {

@@ -17,6 +17,7 @@
 package email
 
 import (
+	"cmp"
 	"fmt"
 	"net/mail"
 	"strings"
@@ -28,6 +29,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
@@ -216,11 +218,7 @@ func (c *content) check() error {
 		}
 	}
 	if size := len(c.Subject) + len(c.Text) + len(c.HTML); size > maxContent {
-		return &notifier.Error{
-			Code:    notifier.CodePayloadTooLarge,
-			Message: fmt.Sprintf("the email has %d bytes; at most %d are allowed", size, maxContent),
-			Details: map[string]any{"channel": string(notifier.ChannelEmail), "size": size, "limit": maxContent},
-		}
+		return adapter.TooLarge(notifier.ChannelEmail, "email", size, maxContent)
 	}
 	return c.checkHeaders()
 }
@@ -235,10 +233,7 @@ func parseMailbox(s string) (*mail.Address, error) {
 		return nil, fmt.Errorf("invalid address %q: must have the form Shop <no-reply@example.com>", s)
 	}
 	a := &mail.Address{Name: name, Address: spelling.Mailbox(address)}
-	if msg := describeInvalidMailbox(a.Address); msg != "" {
-		return nil, fmt.Errorf("%q: %s", s, msg)
-	}
-	if msg := describeInvalidName(a.Name); msg != "" {
+	if msg := cmp.Or(describeInvalidMailbox(a.Address), describeInvalidName(a.Name)); msg != "" {
 		return nil, fmt.Errorf("%q: %s", s, msg)
 	}
 	return a, nil

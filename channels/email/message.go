@@ -17,6 +17,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -84,12 +85,9 @@ func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error)
 	}
 	w.writeHeader("MIME-Version", "1.0")
 	m := &message{from: from.Address, to: to}
-	if d.Terms.Attachments {
-		err = m.addAttachments(w, c, call, token)
-	} else {
-		err = w.writeBody(c, d.EffectKey, token)
-	}
-	if err != nil {
+	if !d.Terms.Attachments {
+		w.writeBody(c, d.EffectKey, token)
+	} else if err := m.addAttachments(w, c, call, token); err != nil {
 		return nil, err
 	}
 	m.bytes = w.Bytes()
@@ -148,7 +146,7 @@ func messageID(effectKey, from string) string {
 // headerSafeKey returns the delivery's idempotency key in a form that is safe in an email
 // header. A key with unsafe characters is replaced by its hash.
 func headerSafeKey(effectKey string) string {
-	if !isDotAtom(effectKey) || strings.ContainsFunc(effectKey, func(r rune) bool { return r <= ' ' || r > '~' }) {
+	if !isDotAtom(effectKey) || !adapter.IsVisibleASCII(effectKey) {
 		return notifier.Child(effectKey)
 	}
 	return effectKey
@@ -158,7 +156,7 @@ func headerSafeKey(effectKey string) string {
 // 3), or "" if the result would be invalid.
 func listID(typ, from string) string {
 	_, domain, _ := strings.Cut(from, "@")
-	if id := typ + "." + domain; isDotAtom(id) && !strings.ContainsFunc(id, func(r rune) bool { return r <= ' ' || r > '~' }) && len(id) <= maxListID {
+	if id := typ + "." + domain; isDotAtom(id) && adapter.IsVisibleASCII(id) && len(id) <= maxListID {
 		return "<" + id + ">"
 	}
 	return ""
@@ -292,7 +290,7 @@ func encodeMailboxWords(field string, a *mail.Address) []string {
 	if a.Name == "" {
 		return []string{"<" + a.Address + ">"}
 	}
-	words, ok := plainWords(`"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(a.Name) + `"`)
+	words, ok := plainWords(quoteParameter(a.Name))
 	if !ok {
 		words = strings.Split(encodeHeaderWords(a.Name, field), " ")
 	}
@@ -302,14 +300,16 @@ func encodeMailboxWords(field string, a *mail.Address) []string {
 // writeBody writes the text or HTML part, or both as multipart/alternative with the preferred
 // HTML part last (RFC 2046 section 5.1.4). token replaces the placeholder in unsubscribe
 // links.
-func (w *writer) writeBody(c *content, effectKey string, token unsubscribeToken) error {
+func (w *writer) writeBody(c *content, effectKey string, token unsubscribeToken) {
 	plain, html := token.fillPlaceholders(c.Text), token.fillPlaceholders(c.HTML)
 	w.Grow((len(plain) + len(html)) * 9 / 8) // the typical size in quoted-printable
 	switch {
 	case html == "":
-		return w.writePart("plain", plain)
+		w.writePart("plain", plain)
+		return
 	case plain == "":
-		return w.writePart("html", html)
+		w.writePart("html", html)
+		return
 	}
 	// Quoted-printable output never contains "=_", so the content cannot contain the boundary.
 	boundary := "=_" + notifier.Child("boundary", effectKey)[:32]
@@ -317,25 +317,17 @@ func (w *writer) writeBody(c *content, effectKey string, token unsubscribeToken)
 	w.WriteString(crlf)
 	for _, p := range []struct{ kind, text string }{{"plain", plain}, {"html", html}} {
 		w.WriteString("--" + boundary + crlf)
-		if err := w.writePart(p.kind, p.text); err != nil {
-			return err
-		}
+		w.writePart(p.kind, p.text)
 	}
 	w.WriteString("--" + boundary + "--" + crlf)
-	return nil
 }
 
-func (w *writer) writePart(kind, text string) error {
+func (w *writer) writePart(kind, text string) {
 	w.writeHeader("Content-Type", "text/"+kind+"; charset=utf-8")
 	w.writeHeader("Content-Transfer-Encoding", "quoted-printable")
 	w.WriteString(crlf)
 	qp := quotedprintable.NewWriter(&w.Buffer)
-	if _, err := qp.Write([]byte(text)); err != nil {
-		return fmt.Errorf("encode the %s part: %w", kind, err)
-	}
-	if err := qp.Close(); err != nil {
-		return fmt.Errorf("encode the %s part: %w", kind, err)
-	}
+	_, _ = qp.Write([]byte(text)) // writes to a buffer cannot fail
+	_ = qp.Close()
 	w.WriteString(crlf)
-	return nil
 }

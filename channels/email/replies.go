@@ -169,22 +169,18 @@ func classifyError(ctx context.Context, at stage, err error, to string) channels
 		return res
 	}
 	res.ProviderStatus = channels.ShortStatus(err.Error())
-	if none := (*tokenError)(nil); errors.As(err, &none) {
+	ne, isNetwork := errors.AsType[net.Error](err)
+	switch none, noToken := errors.AsType[*tokenError](err); {
+	case noToken:
 		res.Outcome, res.Reason = notifier.OutcomeNotSent, none.reason
-		return res
-	}
-	if errors.Is(err, errNoAuth) {
+	case errors.Is(err, errNoAuth):
 		res.Outcome, res.Reason = notifier.OutcomeNotSent, notifier.ReasonBadCredentials
-		return res
-	}
-	if at < stageDot {
+	case at < stageDot:
 		res.Outcome, res.Reason = notifier.OutcomeNotSent, notifier.ReasonUnreachable
-		return res
-	}
-	res.Reason = notifier.ReasonReplyLost
-	var ne net.Error
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.As(err, &ne) && ne.Timeout() {
+	case errors.Is(ctx.Err(), context.DeadlineExceeded) || isNetwork && ne.Timeout():
 		res.Reason = notifier.ReasonTimeOut
+	default:
+		res.Reason = notifier.ReasonReplyLost
 	}
 	return res
 }

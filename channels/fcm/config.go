@@ -17,6 +17,7 @@ import (
 	"golang.org/x/oauth2/jwt"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/text/keyfile"
 	"github.com/notifier/notifier/internal/text/serverurl"
 	"github.com/notifier/notifier/internal/text/textfile"
@@ -42,10 +43,7 @@ var projectID = regexp.MustCompile(`^([a-z0-9.-]+:)?[a-z][a-z0-9-]{4,28}[a-z0-9]
 
 // Validate returns all configuration errors. It does not read files.
 func (c Config) Validate() []*channels.FieldError {
-	wrong := c.AccountConfig.Validate()
-	if e := c.CheckEndpoint(false); e != nil {
-		wrong = append(wrong, e)
-	}
+	wrong := adapter.ValidateAccount(c.AccountConfig, false, "")
 	if c.CredentialsFile == "" {
 		wrong = append(wrong, channels.Wrong("credentials_file", "is required: the path of a service account's JSON key file"))
 	}

@@ -1,11 +1,11 @@
 package sms
 
 import (
-	"net/url"
 	"regexp"
 	"strings"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 )
 
 const (
@@ -78,13 +78,7 @@ func (c Config) Validate() []*channels.FieldError {
 
 // load validates c and returns its definition, which is nil for Twilio.
 func (c Config) load() (*definition, []*channels.FieldError) {
-	wrong := c.AccountConfig.Validate()
-	if e := c.CheckEndpoint(true); e != nil {
-		wrong = append(wrong, e)
-	}
-	if u, err := url.Parse(c.Endpoint); err == nil && strings.Trim(u.Path, "/") != "" {
-		wrong = append(wrong, channels.Wrong("endpoint", "must not contain a path: expected https://host:port"))
-	}
+	wrong := adapter.ValidateAccount(c.AccountConfig, true, "expected https://host:port")
 	switch {
 	case c.isGateway():
 		d, more := c.validateGateway()

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 )
 
 // SMS encodings (3GPP TS 23.038).
@@ -36,7 +35,7 @@ const (
 // the GSM alphabet makes the whole message UCS-2.
 func countSegments(text string) (encoding string, n int) {
 	if strings.ContainsFunc(text, func(r rune) bool { return septetCount(r) == 0 }) {
-		return ucs2, packSegments(text, utf16.RuneLen, ucs2Alone, ucs2Long) // phones decode UCS-2 as UTF-16
+		return ucs2, packSegments(text, utf16Length, ucs2Alone, ucs2Long)
 	}
 	return gsm7, packSegments(text, septetCount, gsm7Alone, gsm7Long)
 }
@@ -52,6 +51,15 @@ func septetCount(r rune) int {
 	default:
 		return 0
 	}
+}
+
+// utf16Length returns the length of r in UTF-16 code units. Phones decode UCS-2 as
+// UTF-16.
+func utf16Length(r rune) int {
+	if r > 0xffff {
+		return 2
+	}
+	return 1
 }
 
 // packSegments returns the number of SMS segments needed for text. A character that counts as

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
@@ -54,13 +55,7 @@ func (c Config) LooksUp() bool { return c.LookupURL != "" }
 
 // Validate returns all configuration errors. They never include secrets.
 func (c Config) Validate() []*channels.FieldError {
-	wrong := c.AccountConfig.Validate()
-	if e := c.CheckEndpoint(true); e != nil {
-		wrong = append(wrong, e)
-	}
-	if u, err := url.Parse(c.Endpoint); err == nil && strings.Trim(u.Path, "/") != "" {
-		wrong = append(wrong, channels.Wrong("endpoint", "must not contain a path: the path comes from each webhook URL"))
-	}
+	wrong := adapter.ValidateAccount(c.AccountConfig, true, "the path comes from each webhook URL")
 	if e := c.validateLookupURL(); e != nil {
 		wrong = append(wrong, e)
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/text/keyfile"
 	"github.com/notifier/notifier/internal/text/serverurl"
 )
@@ -33,13 +34,7 @@ var errKey = errors.New("is not a VAPID private key: must be 32 bytes in base64u
 
 // Validate returns all configuration errors. They never include secrets.
 func (c Config) Validate() []*channels.FieldError {
-	wrong := c.AccountConfig.Validate()
-	if e := c.CheckEndpoint(true); e != nil {
-		wrong = append(wrong, e)
-	}
-	if u, err := url.Parse(c.Endpoint); err == nil && strings.Trim(u.Path, "/") != "" {
-		wrong = append(wrong, channels.Wrong("endpoint", "must not contain a path: the path comes from each subscription"))
-	}
+	wrong := adapter.ValidateAccount(c.AccountConfig, true, "the path comes from each subscription")
 	if c.VAPIDPrivateKey == "" {
 		wrong = append(wrong, channels.Wrong("vapid_private_key", "is required: 32 bytes in base64url, such as file:vapid.key"))
 	} else if _, err := c.loadKey(); err != nil {

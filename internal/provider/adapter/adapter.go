@@ -9,12 +9,26 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 )
+
+// ValidateAccount validates the settings that all HTTP channels share. allowPlain permits an http
+// endpoint. Unless pathAdvice is empty, the endpoint must not have a path.
+func ValidateAccount(c channels.AccountConfig, allowPlain bool, pathAdvice string) []*channels.FieldError {
+	wrong := c.Validate()
+	if e := c.CheckEndpoint(allowPlain); e != nil {
+		wrong = append(wrong, e)
+	}
+	if u, err := url.Parse(c.Endpoint); pathAdvice != "" && err == nil && strings.Trim(u.Path, "/") != "" {
+		wrong = append(wrong, channels.Wrong("endpoint", "must not contain a path: %s", pathAdvice))
+	}
+	return wrong
+}
 
 // InvalidField returns the error for an invalid field of an address or receipt.
 func InvalidField(field, message string) error {

@@ -11,44 +11,39 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// parseAction decodes the body of a cancel, resolve, redrive or resend request, which may have only the
-// allowed fields.
-func parseAction(body []byte, allowed ...string) (o calls.ActionParams, home string, err error) {
-	d := strictjson.NewDecoder(body)
-	err = d.Document(func(name string) error {
-		if !slices.Contains(allowed, name) {
-			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", strings.Join(allowed, ", "))
-		}
-		switch name {
-		case "filter":
-			o.Filter = &notifier.Filter{}
-			return parseFilter(d, o.Filter)
-		case "key":
-			return d.IDText(&o.Key, notifier.MaxKeyBytes)
-		case "address":
-			return d.Text(&o.Address, request.MaxAddress)
-		case "sent":
-			o.Sent = new(bool)
-			return d.Bool(o.Sent)
-		case "force":
-			return d.Bool(&o.Force)
-		case "redrive":
-			return d.Bool(&o.Redrive)
-		case "expires_at":
-			return d.Time(&o.ExpiresAt)
-		case "include_redrives_before":
-			return d.Time(&o.IncludeRedrivesBefore)
-		case "why":
-			return d.Text(&o.Why, calls.MaxWhy)
-		case "home":
-			return d.String(&home)
-		case "cursor":
-			return d.Text(&o.Cursor, calls.MaxCursor)
-		default: // dry_run
-			return d.Bool(&o.DryRun)
-		}
-	})
-	return o, home, err
+// decodeActionField decodes one field of an action, which must be among those allowed.
+func decodeActionField(d *strictjson.Decoder, o *calls.ActionParams, home *string, name string, allowed []string) error {
+	if !slices.Contains(allowed, name) {
+		return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", strings.Join(allowed, ", "))
+	}
+	switch name {
+	case "filter":
+		o.Filter = &notifier.Filter{}
+		return parseFilter(d, o.Filter)
+	case "key":
+		return d.IDText(&o.Key, notifier.MaxKeyBytes)
+	case "address":
+		return d.Text(&o.Address, request.MaxAddress)
+	case "sent":
+		o.Sent = new(bool)
+		return d.Bool(o.Sent)
+	case "force":
+		return d.Bool(&o.Force)
+	case "redrive":
+		return d.Bool(&o.Redrive)
+	case "expires_at":
+		return d.Time(&o.ExpiresAt)
+	case "include_redrives_before":
+		return d.Time(&o.IncludeRedrivesBefore)
+	case "why":
+		return d.Text(&o.Why, calls.MaxWhy)
+	case "home":
+		return d.String(home)
+	case "cursor":
+		return d.Text(&o.Cursor, calls.MaxCursor)
+	default: // dry_run
+		return d.Bool(&o.DryRun)
+	}
 }
 
 func parseFilter(d *strictjson.Decoder, f *notifier.Filter) error {
@@ -87,35 +82,16 @@ func parseFilter(d *strictjson.Decoder, f *notifier.Filter) error {
 	return calls.CheckFilter(f)
 }
 
-// serveBulkAction serves the endpoints that cancel, resolve or redrive by filter.
-func (h *handler) serveBulkAction(w *recorder, r *http.Request) error {
-	switch r.URL.Path {
-	case "/v1/cancellations":
-		return h.serveCancellations(w, r)
-	case "/v1/resolutions":
-		return h.serveBulkResolve(w, r)
-	default:
-		return h.serveBulkRedrive(w, r)
-	}
-}
-
 // readAction authorizes an action and decodes its body. If served is false, it returns 404 instead.
-func (h *handler) readAction(w *recorder, r *http.Request, served bool, needs calls.Permission, allowed ...string) (*calls.Caller, calls.ActionParams, error) {
+func (h *handler) readAction(w *recorder, r *http.Request, served bool, needs calls.Permission, allowed ...string) (who *calls.Caller, o calls.ActionParams, err error) {
 	if !served {
-		return nil, calls.ActionParams{}, notServedError("this server does not support this action")
+		return nil, o, notServedError("this server does not support this action")
 	}
-	who, err := h.authorize(r, needs)
-	if err != nil {
-		return nil, calls.ActionParams{}, err
+	if who, err = h.authorize(r, needs); err != nil {
+		return nil, o, err
 	}
-	if err := checkQuery(r, nil, nil); err != nil {
-		return nil, calls.ActionParams{}, err
-	}
-	body, err := h.readBody(w, r)
-	if err != nil {
-		return nil, calls.ActionParams{}, err
-	}
-	o, home, err := parseAction(body, allowed...)
+	var home string
+	err = h.decodeBody(w, r, maxBodyBytes, func(d *strictjson.Decoder, name string) error { return decodeActionField(d, &o, &home, name, allowed) })
 	return who.WithHome(home), o, err
 }
 

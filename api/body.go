@@ -15,14 +15,6 @@ import (
 	"github.com/notifier/notifier/internal/ingress/strictjson"
 )
 
-// readBody reads a JSON request body under the default size limit.
-func (h *handler) readBody(w *recorder, r *http.Request) ([]byte, error) {
-	if err := checkJSONContentType(r.Header); err != nil {
-		return nil, err
-	}
-	return h.readBodyAndAcquireSlot(w, r, maxBodyBytes)
-}
-
 // decodeBody reads the JSON object of a request that has no query, and calls decode for each field.
 func (h *handler) decodeBody(w *recorder, r *http.Request, limit int, decode func(d *strictjson.Decoder, name string) error) error {
 	if err := cmp.Or(checkQuery(r, nil, nil), checkJSONContentType(r.Header)); err != nil {

@@ -97,8 +97,12 @@ func matchRoute(path string) endpoint {
 		return endpoint{path, post, (*handler).importSuppressions, true}
 	case "/v1/suppressions":
 		return endpoint{path, read + ", " + post, (*handler).serveSuppressions, true}
-	case "/v1/cancellations", "/v1/resolutions", "/v1/redrives":
-		return endpoint{path, post, (*handler).serveBulkAction, true}
+	case "/v1/cancellations":
+		return endpoint{path, post, (*handler).serveCancellations, true}
+	case "/v1/resolutions":
+		return endpoint{path, post, (*handler).serveBulkResolve, true}
+	case "/v1/redrives":
+		return endpoint{path, post, (*handler).serveBulkRedrive, true}
 	case "/healthz":
 		return endpoint{path, read, (*handler).serveHealthz, false}
 	case "/readyz":
@@ -208,7 +212,7 @@ func (h *handler) serveEndpoint(w *recorder, r *http.Request, t endpoint) error 
 			Message: "method not allowed; use " + t.methods})
 		return nil
 	}
-	// A POST takes its slot in readUpTo, after its body has arrived.
+	// A POST takes its slot in readBodyAndAcquireSlot, after its body has arrived.
 	if t.limited && r.Method != http.MethodPost {
 		if err := h.acquireSlot(w); err != nil {
 			return err

@@ -206,7 +206,7 @@ func TestPost_TooLargeWithoutLength(t *testing.T) {
 	t.Parallel()
 	r, _ := http.NewRequest("POST", "/", struct{ *strings.Reader }{strings.NewReader(strings.Repeat(" ", maxBodyBytes+1))})
 	r.Header.Set("Content-Type", "application/json")
-	_, err := NewHandler(Config{Accepter: newFakeEngine(), Reader: newFakeEngine()}).(*handler).readBody(&recorder{ResponseWriter: httptest.NewRecorder()}, r)
+	_, err := NewHandler(Config{Accepter: newFakeEngine(), Reader: newFakeEngine()}).(*handler).readBodyAndAcquireSlot(&recorder{ResponseWriter: httptest.NewRecorder()}, r, maxBodyBytes)
 	var e *notifier.Error
 	if !errors.As(err, &e) || e.Code != notifier.CodeRequestTooLarge || e.Details["limit"] != maxBodyBytes {
 		t.Errorf("got %v, want request_too_large", err)

@@ -62,9 +62,7 @@ func (svc *Service) Search(ctx context.Context, who *Caller, cursor string, s no
 }
 
 func checkSearch(s *notifier.Search, cursor string) (err error) {
-	if s.Limit == 0 {
-		s.Limit = DefaultLimit
-	}
+	s.Limit = cmp.Or(s.Limit, DefaultLimit)
 	reasons := slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons())
 	err = cmp.Or(checkOneOf("channel", s.Channel, notifier.AllChannels()), splitStates(s), checkOneOf("reason", s.Reason, reasons))
 	if err != nil {

@@ -72,7 +72,7 @@ func (s *notifierService) ResolveAll(ctx context.Context, in *notifierv1.Resolve
 		return nil, err
 	}
 	return &notifierv1.ResolveAllResponse{Resolved: int32(got.Done), Redriven: int32(got.Redriven), Already: int32(got.Already),
-		Skipped: int32(got.Skipped), Refused: int32(got.Refused), Refusals: encodeRefusals(got.Refusals), NextCursor: got.Next}, nil
+		Skipped: int32(got.Skipped), Refused: int32(got.Refused), Refusals: encodeList(got.Refusals, encodeRefusal), NextCursor: got.Next}, nil
 }
 
 // Redrive sends a delivery again.
@@ -102,7 +102,7 @@ func (s *notifierService) RedriveAll(ctx context.Context, in *notifierv1.Redrive
 		return nil, err
 	}
 	return &notifierv1.RedriveAllResponse{Redriven: int32(got.Done), Already: int32(got.Already),
-		Skipped: int32(got.Skipped), Refused: int32(got.Refused), Refusals: encodeRefusals(got.Refusals), NextCursor: got.Next}, nil
+		Skipped: int32(got.Skipped), Refused: int32(got.Refused), Refusals: encodeList(got.Refusals, encodeRefusal), NextCursor: got.Next}, nil
 }
 
 func (r *fieldReader) filter(in *notifierv1.Filter) *notifier.Filter {
@@ -113,10 +113,6 @@ func (r *fieldReader) filter(in *notifierv1.Filter) *notifier.Filter {
 		Recipient: in.Recipient, Address: in.Address, Fanout: in.Fanout, Since: r.time("filter.since", in.Since), Until: r.time("filter.until", in.Until)}
 }
 
-func encodeRefusals(all []notifier.Refusal) []*notifierv1.Refusal {
-	out := make([]*notifierv1.Refusal, len(all))
-	for i, r := range all {
-		out[i] = &notifierv1.Refusal{Detail: validUTF8(r.Detail), Count: int32(r.Count), Example: r.Example.String()}
-	}
-	return out
+func encodeRefusal(r *notifier.Refusal) *notifierv1.Refusal {
+	return &notifierv1.Refusal{Detail: validUTF8(r.Detail), Count: int32(r.Count), Example: r.Example.String()}
 }

@@ -12,30 +12,20 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-type batchService struct {
-	notifierv1.UnsafeBatchServiceServer
-	svc *calls.Service
-}
-
 // SendBatch stores each item independently.
-func (s *batchService) SendBatch(ctx context.Context, in *notifierv1.SendBatchRequest) (*notifierv1.SendBatchResponse, error) {
+func (s *notifierService) SendBatch(ctx context.Context, in *notifierv1.SendBatchRequest) (*notifierv1.SendBatchResponse, error) {
 	if err := calls.CheckBatchSize(len(in.Notifications)); err != nil {
 		return nil, err
 	}
 	results := s.svc.AcceptAll(ctx, callerOf(ctx), len(in.Notifications), func(i int) calls.Item { return readBatchItem(in.Notifications[i]) })
-	return &notifierv1.SendBatchResponse{Results: encodeItemResults(results)}, nil
+	return &notifierv1.SendBatchResponse{Results: encodeList(results, encodeItemResult)}, nil
 }
 
-func encodeItemResults(results []calls.Result) []*notifierv1.ItemResult {
-	out := make([]*notifierv1.ItemResult, len(results))
-	for i, r := range results {
-		if r.Err != nil {
-			out[i] = &notifierv1.ItemResult{Error: encodeItemError(r.Err)}
-		} else {
-			out[i] = &notifierv1.ItemResult{Id: r.ID.String(), Replayed: r.Replayed, Ignored: r.Ignored}
-		}
+func encodeItemResult(r *calls.Result) *notifierv1.ItemResult {
+	if r.Err != nil {
+		return &notifierv1.ItemResult{Error: encodeItemError(r.Err)}
 	}
-	return out
+	return &notifierv1.ItemResult{Id: r.ID.String(), Replayed: r.Replayed, Ignored: r.Ignored}
 }
 
 func readBatchItem(in *notifierv1.SendRequest) calls.Item {

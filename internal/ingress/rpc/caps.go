@@ -4,19 +4,11 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/ingress/calls"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// capService implements notifier.v1.CapService. It is a separate service because a new
-// method on NotifierService would break implementations of its generated Go interfaces.
-type capService struct {
-	notifierv1.UnsafeCapServiceServer
-	svc *calls.Service
-}
-
 // ListCaps lists the frequency cap counters of a recipient, or of the tenant and its countries.
-func (s *capService) ListCaps(ctx context.Context, in *notifierv1.ListCapsRequest) (*notifierv1.ListCapsResponse, error) {
+func (s *notifierService) ListCaps(ctx context.Context, in *notifierv1.ListCapsRequest) (*notifierv1.ListCapsResponse, error) {
 	usage, err := s.svc.CapUsage(ctx, callerOf(ctx), notifier.CapQuery{Recipient: in.Recipient, Type: in.Type, Data: in.Data})
 	if err != nil {
 		return nil, err

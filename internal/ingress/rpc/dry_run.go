@@ -4,17 +4,11 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/ingress/calls"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-type dryRunService struct {
-	notifierv1.UnsafeDryRunServiceServer
-	svc *calls.Service
-}
-
 // DryRun validates and renders a request without storing it.
-func (s *dryRunService) DryRun(ctx context.Context, in *notifierv1.DryRunRequest) (*notifierv1.DryRunResponse, error) {
+func (s *notifierService) DryRun(ctx context.Context, in *notifierv1.DryRunRequest) (*notifierv1.DryRunResponse, error) {
 	if in.Notification == nil {
 		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: "notification", Message: "is required"}
 	}

@@ -17,6 +17,14 @@ func encodeTime(t time.Time) *timestamppb.Timestamp {
 	return timestamppb.New(t)
 }
 
+func encodeList[T, M any](all []T, encode func(*T) *M) []*M {
+	out := make([]*M, len(all))
+	for i := range all {
+		out[i] = encode(&all[i])
+	}
+	return out
+}
+
 func encodeOptionalTime(t *time.Time) *timestamppb.Timestamp {
 	if t == nil {
 		return nil
@@ -39,16 +47,13 @@ func encodeNotification(n *notifier.Notification) *notifierv1.Notification {
 		ExpiresAt:     encodeTime(n.ExpiresAt),
 		Repeats:       int32(n.Repeats),
 		Attachments:   encodeAttachments(n.Attachments),
-		Deliveries:    make([]*notifierv1.Delivery, len(n.Deliveries)),
+		Deliveries:    encodeList(n.Deliveries, encodeDelivery),
 	}
 	if n.ResendOf != (notifier.DeliveryID{}) {
 		out.ResendOf = n.ResendOf.String()
 	}
 	for state, of := range n.Counts {
 		out.Counts[string(state)] = int32(of)
-	}
-	for i := range n.Deliveries {
-		out.Deliveries[i] = encodeDelivery(&n.Deliveries[i])
 	}
 	return out
 }
@@ -68,14 +73,8 @@ func encodeDelivery(d *notifier.DeliveryState) *notifierv1.Delivery {
 		CollapseId:      d.CollapseID,
 		Hop:             int32(d.Hop),
 		Segments:        int32(d.Segments),
-		Attempts:        make([]*notifierv1.Attempt, len(d.Attempts)),
-		Receipts:        make([]*notifierv1.Receipt, len(d.Receipts)),
-	}
-	for i := range d.Attempts {
-		out.Attempts[i] = encodeAttempt(&d.Attempts[i])
-	}
-	for i := range d.Receipts {
-		out.Receipts[i] = encodeReceipt(&d.Receipts[i])
+		Attempts:        encodeList(d.Attempts, encodeAttempt),
+		Receipts:        encodeList(d.Receipts, encodeReceipt),
 	}
 	if d.RedriveOf != (notifier.DeliveryID{}) {
 		out.RedriveOf = d.RedriveOf.String()

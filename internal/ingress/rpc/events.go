@@ -3,17 +3,11 @@ package rpc
 import (
 	"context"
 
-	"github.com/notifier/notifier/internal/ingress/calls"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-type eventService struct {
-	notifierv1.UnsafeEventServiceServer
-	svc *calls.Service
-}
-
 // ListEvents returns a page of the caller's event feed.
-func (s *eventService) ListEvents(ctx context.Context, in *notifierv1.ListEventsRequest) (*notifierv1.ListEventsResponse, error) {
+func (s *notifierService) ListEvents(ctx context.Context, in *notifierv1.ListEventsRequest) (*notifierv1.ListEventsResponse, error) {
 	page, err := s.svc.Events(ctx, callerOf(ctx), in.Cursor, int(in.Limit))
 	if err != nil {
 		return nil, err

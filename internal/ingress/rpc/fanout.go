@@ -12,13 +12,8 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-type fanoutService struct {
-	notifierv1.UnsafeFanoutServiceServer
-	svc *calls.Service
-}
-
 // SendFanout adds recipients to a fan-out.
-func (s *fanoutService) SendFanout(ctx context.Context, in *notifierv1.SendFanoutRequest) (*notifierv1.SendFanoutResponse, error) {
+func (s *notifierService) SendFanout(ctx context.Context, in *notifierv1.SendFanoutRequest) (*notifierv1.SendFanoutResponse, error) {
 	shared, err := readSharedFields(ctx, in)
 	if err != nil {
 		return nil, err
@@ -28,7 +23,7 @@ func (s *fanoutService) SendFanout(ctx context.Context, in *notifierv1.SendFanou
 	if err != nil {
 		return nil, err
 	}
-	return &notifierv1.SendFanoutResponse{Id: id, Results: encodeItemResults(results)}, nil
+	return &notifierv1.SendFanoutResponse{Id: id, Results: encodeList(results, encodeItemResult)}, nil
 }
 
 func readSharedFields(ctx context.Context, in *notifierv1.SendFanoutRequest) (notifier.Request, error) {
@@ -62,7 +57,7 @@ func readRecipient(in *notifierv1.FanoutRecipient) calls.Item {
 }
 
 // GetFanout returns a fan-out with its progress.
-func (s *fanoutService) GetFanout(ctx context.Context, in *notifierv1.GetFanoutRequest) (*notifierv1.GetFanoutResponse, error) {
+func (s *notifierService) GetFanout(ctx context.Context, in *notifierv1.GetFanoutRequest) (*notifierv1.GetFanoutResponse, error) {
 	f, err := s.svc.Fanout(ctx, callerOf(ctx), in.Id)
 	if err != nil {
 		return nil, err
@@ -71,16 +66,12 @@ func (s *fanoutService) GetFanout(ctx context.Context, in *notifierv1.GetFanoutR
 }
 
 // ListFanouts returns the newest fan-outs.
-func (s *fanoutService) ListFanouts(ctx context.Context, in *notifierv1.ListFanoutsRequest) (*notifierv1.ListFanoutsResponse, error) {
+func (s *notifierService) ListFanouts(ctx context.Context, in *notifierv1.ListFanoutsRequest) (*notifierv1.ListFanoutsResponse, error) {
 	recent, err := s.svc.RecentFanouts(ctx, callerOf(ctx), int(in.Limit))
 	if err != nil {
 		return nil, err
 	}
-	out := &notifierv1.ListFanoutsResponse{}
-	for i := range recent {
-		out.Fanouts = append(out.Fanouts, encodeFanout(&recent[i]))
-	}
-	return out, nil
+	return &notifierv1.ListFanoutsResponse{Fanouts: encodeList(recent, encodeFanout)}, nil
 }
 
 func encodeFanout(f *fanout.Fanout) *notifierv1.Fanout {

@@ -13,11 +13,7 @@ func (s *notifierService) ListPauses(ctx context.Context, in *notifierv1.ListPau
 	if err != nil {
 		return nil, err
 	}
-	out := &notifierv1.ListPausesResponse{}
-	for i := range list {
-		out.Pauses = append(out.Pauses, encodePause(&list[i]))
-	}
-	return out, nil
+	return &notifierv1.ListPausesResponse{Pauses: encodeList(list, encodePause)}, nil
 }
 
 // Pause creates a pause.
@@ -53,11 +49,7 @@ func (s *notifierService) ListSuppressions(ctx context.Context, in *notifierv1.L
 	if err != nil {
 		return nil, err
 	}
-	out := &notifierv1.ListSuppressionsResponse{NextCursor: next}
-	for i := range list {
-		out.Suppressions = append(out.Suppressions, encodeSuppression(&list[i]))
-	}
-	return out, nil
+	return &notifierv1.ListSuppressionsResponse{Suppressions: encodeList(list, encodeSuppression), NextCursor: next}, nil
 }
 
 // Suppress creates a suppression.

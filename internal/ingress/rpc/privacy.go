@@ -7,13 +7,8 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-type privacyService struct {
-	notifierv1.UnsafePrivacyServiceServer
-	svc *calls.Service
-}
-
 // Forget cancels and erases a recipient's notifications.
-func (s *privacyService) Forget(ctx context.Context, in *notifierv1.ForgetRequest) (*notifierv1.ForgetResponse, error) {
+func (s *notifierService) Forget(ctx context.Context, in *notifierv1.ForgetRequest) (*notifierv1.ForgetResponse, error) {
 	got, err := s.svc.Forget(ctx, callerOf(ctx).WithHome(in.Home), calls.Erasure{Recipient: in.Recipient, Cursor: in.Cursor, DryRun: in.DryRun})
 	if err != nil {
 		return nil, err

@@ -9,13 +9,8 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-type resendService struct {
-	notifierv1.UnsafeResendServiceServer
-	svc *calls.Service
-}
-
 // Resend sends a delivery's stored content as a new notification.
-func (s *resendService) Resend(ctx context.Context, in *notifierv1.ResendRequest) (*notifierv1.ResendResponse, error) {
+func (s *notifierService) Resend(ctx context.Context, in *notifierv1.ResendRequest) (*notifierv1.ResendResponse, error) {
 	key, err := calls.OptionalKey(metadata.ValueFromIncomingContext(ctx, calls.KeyHeader), in.Key)
 	if err != nil {
 		return nil, err

@@ -41,10 +41,19 @@ var permissions = map[string]calls.Permission{
 	"Unsuppress":       calls.ManageSuppressions,
 }
 
-// notifierService implements notifier.v1.NotifierService. Its methods run after authorization and
-// decoding. It embeds the Unsafe interface so that a missing method is a compile error.
+// notifierService implements every service of notifier.v1. There are several because a new method
+// would break implementations of a service's generated Go interface. The methods run after
+// authorization and decoding. It embeds the Unsafe interfaces, so a missing method gets no stub.
 type notifierService struct {
 	notifierv1.UnsafeNotifierServiceServer
+	notifierv1.UnsafeBatchServiceServer
+	notifierv1.UnsafeFanoutServiceServer
+	notifierv1.UnsafeCapServiceServer
+	notifierv1.UnsafePrivacyServiceServer
+	notifierv1.UnsafeEventServiceServer
+	notifierv1.UnsafeDryRunServiceServer
+	notifierv1.UnsafeResendServiceServer
+	notifierv1.UnsafeUsageServiceServer
 	svc *calls.Service
 }
 
@@ -96,17 +105,11 @@ func readRequest(in *notifierv1.SendRequest) (req notifier.Request, err error) {
 	if req.To, err = readAddresses(in.To); err != nil {
 		return req, err
 	}
-	if req.Data, err = parseTemplateData(in.Data); err != nil {
-		return req, err
-	}
-	if req.SendAt, err = readTime("send_at", in.SendAt); err != nil {
-		return req, err
-	}
-	if req.ExpiresAt, err = readTime("expires_at", in.ExpiresAt); err != nil {
-		return req, err
-	}
-	if req.CreatedAt, err = readTime("created_at", in.CreatedAt); err != nil {
-		return req, err
+	var r fieldReader
+	req.Data, r.err = parseTemplateData(in.Data)
+	req.SendAt, req.ExpiresAt, req.CreatedAt = r.time("send_at", in.SendAt), r.time("expires_at", in.ExpiresAt), r.time("created_at", in.CreatedAt)
+	if r.err != nil {
+		return req, r.err
 	}
 	if in.Wait != nil && (!in.Wait.IsValid() || in.Wait.AsDuration() < 0) {
 		return req, &notifier.Error{Code: notifier.CodeInvalid, Field: "wait", Message: "must be a duration such as 5s"}
@@ -139,12 +142,10 @@ func (s *notifierService) Get(ctx context.Context, in *notifierv1.GetRequest) (*
 func (s *notifierService) List(ctx context.Context, in *notifierv1.ListRequest) (*notifierv1.ListResponse, error) {
 	search := notifier.Search{Limit: int(in.Limit), Filter: notifier.Filter{Type: in.Type, Channel: notifier.Channel(in.Channel), Account: in.Account,
 		State: notifier.State(in.State), Reason: notifier.Reason(in.Reason), Recipient: in.Recipient, Address: in.Address, Fanout: in.Fanout}}
-	var err error
-	if search.Since, err = readTime("since", in.Since); err != nil {
-		return nil, err
-	}
-	if search.Until, err = readTime("until", in.Until); err != nil {
-		return nil, err
+	var r fieldReader
+	search.Since, search.Until = r.time("since", in.Since), r.time("until", in.Until)
+	if r.err != nil {
+		return nil, r.err
 	}
 	got, err := s.svc.Search(ctx, callerOf(ctx), in.Cursor, search)
 	if err != nil {

@@ -3,18 +3,12 @@ package rpc
 import (
 	"context"
 
-	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/usage"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-type usageService struct {
-	notifierv1.UnsafeUsageServiceServer
-	svc *calls.Service
-}
-
 // GetUsage returns one part of a usage report.
-func (s *usageService) GetUsage(ctx context.Context, in *notifierv1.GetUsageRequest) (*notifierv1.GetUsageResponse, error) {
+func (s *notifierService) GetUsage(ctx context.Context, in *notifierv1.GetUsageRequest) (*notifierv1.GetUsageResponse, error) {
 	var r fieldReader
 	q := usage.Query{Tenant: in.Tenant, Cursor: in.Cursor, Since: r.time("since", in.Since), Until: r.time("until", in.Until)}
 	if r.err != nil {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net/http"
 	"os"
 	"strings"
 	"time"
@@ -130,15 +129,6 @@ func (a *action) newClient() (*client, error) {
 		cl.retryAdvice = "the action may have been partly applied; it is safe to run the command again"
 	}
 	return cl, err
-}
-
-// post sends body as JSON.
-func (c *client) post(ctx context.Context, path string, body any) (*response, error) {
-	text, err := json.Marshal(body)
-	if err != nil {
-		return nil, fmt.Errorf("encode request: %w", err)
-	}
-	return c.call(ctx, http.MethodPost, path, nil, text, 0)
 }
 
 // post adds -why and -dry-run to body, sends it, and decodes the response into out.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -53,10 +54,7 @@ func readAttachment(path string, limit int) (notifier.Attachment, error) {
 
 // guessContentType uses the file's extension, or else its content.
 func guessContentType(name string, content []byte) string {
-	guess := mime.TypeByExtension(filepath.Ext(name))
-	if guess == "" {
-		guess = http.DetectContentType(content)
-	}
+	guess := cmp.Or(mime.TypeByExtension(filepath.Ext(name)), http.DetectContentType(content))
 	switch {
 	case strings.HasPrefix(guess, "message/"), strings.HasPrefix(guess, "multipart/"):
 		return "application/octet-stream"

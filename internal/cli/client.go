@@ -91,6 +91,15 @@ func (c *client) call(ctx context.Context, method, path string, header http.Head
 	return &response{Replayed: resp.Header.Get("Idempotent-Replayed") == "true", Body: resp.Body}, nil
 }
 
+// post sends body as JSON.
+func (c *client) post(ctx context.Context, path string, body any) (*response, error) {
+	text, err := json.Marshal(body)
+	if err != nil {
+		return nil, fmt.Errorf("encode request: %w", err)
+	}
+	return c.call(ctx, http.MethodPost, path, nil, text, 0)
+}
+
 // explainError turns an error of the Go client into one line with a suggested fix.
 func (c *client) explainError(err error) error {
 	server := config.Place(c.base)

@@ -60,11 +60,9 @@ func (c command) list(ctx context.Context, p *process, args []string) error {
 	cl.retryAdvice = "run the command again"
 	if *asCSV {
 		most := math.MaxInt
-		f.Visit(func(set *flag.Flag) {
-			if set.Name == "limit" {
-				most = *limit
-			}
-		})
+		if wasSet(f, "limit") {
+			most = *limit
+		}
 		return cl.exportDeliveries(ctx, p, q, most)
 	}
 	found := &searchResult{Notifications: []json.RawMessage{}}
@@ -76,12 +74,7 @@ func (c command) list(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	if *asJSON {
-		b, err := json.Marshal(found)
-		if err != nil {
-			return fmt.Errorf("write output: %w", err)
-		}
-		fmt.Fprintf(p.stdout, "%s\n", b)
-		return nil
+		return json.NewEncoder(p.stdout).Encode(found)
 	}
 	if err := printList(p.stdout, found); err != nil {
 		return err
@@ -104,7 +97,7 @@ func searchFlags(f *flag.FlagSet, now time.Time) url.Values {
 	} {
 		f.Func(one.name, one.usage, func(s string) error {
 			if s == "" {
-				return errors.New("must not be empty; omit the flag to match everything")
+				return errEmptyFilter
 			}
 			q.Set(one.name, s)
 			return nil

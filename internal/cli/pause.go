@@ -153,32 +153,22 @@ func printPause(w io.Writer, one *notifier.Pause) {
 	for _, s := range []struct{ name, value string }{
 		{"type", one.Type}, {"channel", string(one.Channel)}, {"account", one.Account}, {"tenant", one.Tenant}, {"order", string(one.Order)},
 	} {
-		if s.value != "" {
-			fmt.Fprintf(w, "  %s %s", s.name, phrase.Printable(s.value))
-		}
+		printIfSet(w, "  "+s.name+" %s", s.value)
 	}
 	fmt.Fprintf(w, "  since %s", formatTime(&one.Since))
 	if !one.Until.IsZero() {
 		fmt.Fprintf(w, "  until %s", formatTime(&one.Until))
 	}
 	fmt.Fprintf(w, "  %s", phrase.Printable(string(one.Cause)))
-	if one.By != "" {
-		fmt.Fprintf(w, ", by %s", phrase.Printable(one.By))
-	}
-	if one.Why != "" {
-		fmt.Fprintf(w, ": %s", phrase.Printable(one.Why))
-	}
+	printIfSet(w, ", by %s", one.By)
+	printIfSet(w, ": %s", one.Why)
 	if !one.FirstExpiry.IsZero() && one.EndedAt.IsZero() {
 		fmt.Fprintf(w, "; its deliveries start to expire %s", formatTime(&one.FirstExpiry))
 	}
 	if !one.EndedAt.IsZero() {
 		fmt.Fprintf(w, "; ended %s", formatTime(&one.EndedAt))
 	}
-	if one.EndedBy != "" {
-		fmt.Fprintf(w, ", by %s", phrase.Printable(one.EndedBy))
-	}
-	if one.EndedWhy != "" {
-		fmt.Fprintf(w, ": %s", phrase.Printable(one.EndedWhy))
-	}
+	printIfSet(w, ", by %s", one.EndedBy)
+	printIfSet(w, ": %s", one.EndedWhy)
 	fmt.Fprintln(w)
 }

@@ -57,12 +57,9 @@ func (t *toFlag) Set(s string) error {
 	if !ok || value == "" {
 		return errors.New("expected channel=address, such as email=ann@example.com")
 	}
-	field := addressField(notifier.Channel(channel))
+	field := channeltable.Rows[notifier.Channel(channel)].Address.Value
 	if field == "" {
 		return fmt.Errorf("unknown channel %q; allowed: %s", channel, channeltable.Names())
-	}
-	if t.to == nil {
-		t.to = map[string][]any{}
 	}
 	var address any = map[string]any{field: value}
 	file, isFile := strings.CutPrefix(value, "@")
@@ -86,17 +83,9 @@ func (t *toFlag) addCopy(role notifier.Role) func(string) error {
 		if !utf8.ValidString(address) {
 			return errNotUTF8
 		}
-		if t.to == nil {
-			t.to = map[string][]any{}
-		}
 		t.to["email"] = append(t.to["email"], map[string]string{"address": address, "role": string(role)})
 		return nil
 	}
-}
-
-// addressField returns the name of the main field of a channel's addresses, such as "token".
-func addressField(ch notifier.Channel) string {
-	return channeltable.Rows[ch].Address.Value
 }
 
 // send sends one notification through a server and prints the response.
@@ -105,7 +94,7 @@ func (c command) send(ctx context.Context, p *process, args []string) error {
 	server := serverFlag(f)
 	var m sendRequest
 	in := &input{stdin: p.stdin}
-	to, data := toFlag{in: in}, dataFlag{in: in}
+	to, data := toFlag{in: in, to: map[string][]any{}}, dataFlag{in: in}
 	f.StringVar(&m.Type, "type", "", "the message `type`: the name of its policy")
 	f.StringVar(&m.Recipient, "recipient", "", "your application's `id` for the recipient")
 	f.StringVar(&m.Key, "key", "", "the idempotency `key`; a retry with the same key does not create a duplicate")
@@ -183,7 +172,7 @@ type sendOptions struct {
 // send posts a request that creates a notification, waits as requested and prints the result.
 func (c *client) send(ctx context.Context, p *process, path string, body []byte, o sendOptions) error {
 	wait := o.wait
-	header := http.Header{"Content-Type": {"application/json"}}
+	header := http.Header{}
 	began := time.Now()
 	deadline := began.Add(wait)
 	serverWait := min(wait, maxServerWait).Truncate(time.Second)
@@ -269,10 +258,8 @@ func printDryRun(p *process, body []byte) error {
 
 // pollNotification waits briefly and then fetches a notification's current state.
 func (c *client) pollNotification(ctx context.Context, id notifier.ID, deadline time.Time) (*notifier.Notification, *response, error) {
-	pause := time.NewTimer(min(500*time.Millisecond, time.Until(deadline)))
-	defer pause.Stop()
 	select {
-	case <-pause.C:
+	case <-time.After(min(500*time.Millisecond, time.Until(deadline))):
 	case <-ctx.Done():
 		return nil, nil, fmt.Errorf(`interrupted: %s was accepted; check its progress with "%s"`, id, c.statusCommand(id.String()))
 	}

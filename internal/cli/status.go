@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -105,9 +106,7 @@ func printTimeline(w io.Writer, n *notifier.Notification) {
 // printDelivery prints a delivery's timeline. step describes its place in a route, if any.
 func printDelivery(w io.Writer, d *notifier.DeliveryState, step string) {
 	fmt.Fprintf(w, "\n%s.%s  %s  %s", d.Channel, phrase.Printable(d.Account), phrase.Printable(d.Address), phrase.WithReason(string(d.State), d.Reason))
-	if d.Cause != "" {
-		fmt.Fprintf(w, "  cause %s", phrase.Printable(string(d.Cause)))
-	}
+	printIfSet(w, "  cause %s", string(d.Cause))
 	fmt.Fprintf(w, "  %s that may have arrived", phrase.Count(d.PossibleEffects, "request"))
 	if d.NextAttemptAt != nil && !d.State.Finished() && d.Reason != notifier.ReasonNextChannel {
 		fmt.Fprintf(w, "  next attempt %s", formatTime(d.NextAttemptAt))
@@ -123,10 +122,7 @@ func printDelivery(w io.Writer, d *notifier.DeliveryState, step string) {
 		fmt.Fprintf(w, "  route %s\n", step)
 	}
 	for _, a := range d.Attempts {
-		outcome := a.Outcome
-		if outcome == "" {
-			outcome = "in flight"
-		}
+		outcome := cmp.Or(a.Outcome, "in flight")
 		fmt.Fprintf(w, "  #%d  %s", a.Fence, formatTime(a.StartedAt))
 		if a.StartedAt != nil && a.FinishedAt != nil {
 			fmt.Fprintf(w, "  took %s", a.FinishedAt.Sub(*a.StartedAt).Round(time.Millisecond))
@@ -135,11 +131,7 @@ func printDelivery(w io.Writer, d *notifier.DeliveryState, step string) {
 		if a.Account != "" && a.Account != d.Account {
 			fmt.Fprintf(w, "  via %s.%s", d.Channel, phrase.Printable(a.Account))
 		}
-		for _, s := range []string{a.ProviderStatus, a.ProviderID} {
-			if s != "" {
-				fmt.Fprintf(w, "  %s", phrase.Printable(s))
-			}
-		}
+		printIfSet(w, "  %s", a.ProviderStatus, a.ProviderID)
 		if a.Late {
 			fmt.Fprint(w, "  (reported after the outcome was recorded)")
 		}
@@ -158,18 +150,21 @@ func printReceipt(w io.Writer, r *notifier.ReceiptView) {
 	if r.Complaint {
 		fmt.Fprint(w, "  complaint")
 	}
-	for _, s := range []string{r.ProviderStatus, r.ProviderID} {
-		if s != "" {
-			fmt.Fprintf(w, "  %s", phrase.Printable(s))
-		}
-	}
+	printIfSet(w, "  %s", r.ProviderStatus, r.ProviderID)
 	fmt.Fprintln(w)
 }
 
 func printAction(w io.Writer, a *notifier.ActView) {
 	fmt.Fprintf(w, "  by %s  %s  %s", phrase.Printable(a.By), formatTime(&a.At), phrase.Printable(string(a.Act)))
-	if a.Why != "" {
-		fmt.Fprintf(w, ": %s", phrase.Printable(a.Why))
-	}
+	printIfSet(w, ": %s", a.Why)
 	fmt.Fprintln(w)
+}
+
+// printIfSet prints each value that is not empty in the given format, without control characters.
+func printIfSet(w io.Writer, format string, values ...string) {
+	for _, v := range values {
+		if v != "" {
+			fmt.Fprintf(w, format, phrase.Printable(v))
+		}
+	}
 }

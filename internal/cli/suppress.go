@@ -212,22 +212,14 @@ func printSuppression(w io.Writer, one *suppressionView) {
 	for _, s := range []struct{ name, value string }{
 		{"address", one.Address}, {"recipient", one.Recipient}, {"channel", string(one.Channel)}, {"type", one.Type},
 	} {
-		if s.value != "" {
-			fmt.Fprintf(w, "  %s %s", s.name, phrase.Printable(s.value))
-		}
+		printIfSet(w, "  "+s.name+" %s", s.value)
 	}
 	fmt.Fprintf(w, "  since %s  %s, by %s", formatTime(&one.Since), phrase.Printable(string(one.Cause)), phrase.Printable(one.By))
-	if one.DeliveryRecipient != "" {
-		fmt.Fprintf(w, " (message to %s)", phrase.Printable(one.DeliveryRecipient))
-	}
-	if one.Evidence != "" {
-		fmt.Fprintf(w, ": %s", phrase.Printable(one.Evidence))
-	}
+	printIfSet(w, " (message to %s)", one.DeliveryRecipient)
+	printIfSet(w, ": %s", one.Evidence)
 	if !one.EndedAt.IsZero() {
 		fmt.Fprintf(w, "; removed %s, by %s", formatTime(&one.EndedAt), phrase.Printable(one.EndedBy))
 	}
-	if one.EndedWhy != "" {
-		fmt.Fprintf(w, ": %s", phrase.Printable(one.EndedWhy))
-	}
+	printIfSet(w, ": %s", one.EndedWhy)
 	fmt.Fprintln(w)
 }

@@ -115,13 +115,10 @@ func (p *Policy) fillFromFile(f *file) {
 		}
 	}
 	for _, c := range f.Channels {
-		ch := Channel{Channel: c.Channel, Account: c.Account, Template: c.Template, Collapse: c.Collapse.Value,
+		ch := Channel{Channel: c.Channel, Account: c.Account, Template: cmp.Or(c.Template, p.Type), Collapse: c.Collapse.Value,
 			SendTimeout: c.SendTimeout, GiveUpAfter: c.GiveUpAfter, SameHop: c.SameHop}
 		if ch.SameHop && len(p.Channels) > 0 {
 			ch.GiveUpAfter = p.Channels[len(p.Channels)-1].GiveUpAfter
-		}
-		if ch.Template == "" {
-			ch.Template = p.Type
 		}
 		p.Channels = append(p.Channels, ch)
 	}
@@ -142,12 +139,7 @@ func (p *Policy) applyOrderDefaults() {
 	case notifier.OrderSendFirst:
 		unknown, down = notifier.UnknownResend, notifier.RedisDownProceed
 	}
-	if p.Unknown == "" {
-		p.Unknown = unknown
-	}
-	if p.RedisDown == "" {
-		p.RedisDown = down
-	}
+	p.Unknown, p.RedisDown = cmp.Or(p.Unknown, unknown), cmp.Or(p.RedisDown, down)
 	if !p.isSet("expires_after") {
 		p.ExpiresAfter = expiry
 	}

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -49,10 +50,7 @@ func (p *Policy) hashSettings() string {
 		c.Resend = p.Resend
 	}
 	for _, ch := range p.Channels {
-		timeout := ch.SendTimeout
-		if timeout == 0 {
-			timeout = channeltable.Rows[ch.Channel].SendTimeout
-		}
+		timeout := cmp.Or(ch.SendTimeout, channeltable.Rows[ch.Channel].SendTimeout)
 		c.Channels = append(c.Channels, canonicalChannel{Channel: string(ch.Channel), Account: ch.Account, Template: ch.Template,
 			Collapse: ch.Collapse, SendTimeout: int64(timeout), GiveUpAfter: int64(ch.GiveUpAfter), SameHop: ch.SameHop})
 	}

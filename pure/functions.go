@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	htmltemplate "html/template"
+	"maps"
 	"math"
 	"net/url"
 	"slices"
@@ -68,10 +69,7 @@ var builtin = [...]string{"and", "not", "or"}
 //	truncate n s               at most n characters of s, including an ellipsis
 //	and or not len             as in text/template
 func Functions() []string {
-	names := slices.Clone(builtin[:])
-	for n := range customFunctions() {
-		names = append(names, n)
-	}
+	names := slices.AppendSeq(slices.Clone(builtin[:]), maps.Keys(customFunctions()))
 	slices.Sort(names)
 	return names
 }
@@ -130,27 +128,25 @@ func orDefault(d, v any) any {
 
 // joinWith returns the template function join, which passes each item through wrap.
 func joinWith(wrap func(string) string) func(string, any) (string, error) {
-	return func(sep string, list any) (string, error) { return joinList(wrap, sep, list) }
-}
-
-func joinList(wrap func(string) string, sep string, list any) (string, error) {
-	items, ok := cellAsList(list).([]any)
-	if !ok {
-		return "", errors.New("join requires a list")
-	}
-	parts := make([]string, len(items))
-	total := 0
-	for i, item := range items {
-		s, err := plainText(item)
-		if err != nil {
-			return "", err
+	return func(sep string, list any) (string, error) {
+		items, ok := cellAsList(list).([]any)
+		if !ok {
+			return "", errors.New("join requires a list")
 		}
-		if total += len(s) + len(sep); total > MaxOutput {
-			return "", errTooLong
+		parts := make([]string, len(items))
+		total := 0
+		for i, item := range items {
+			s, err := plainText(item)
+			if err != nil {
+				return "", err
+			}
+			if total += len(s) + len(sep); total > MaxOutput {
+				return "", errTooLong
+			}
+			parts[i] = wrap(s)
 		}
-		parts[i] = wrap(s)
+		return strings.Join(parts, sep), nil
 	}
-	return strings.Join(parts, sep), nil
 }
 
 func toJSON(v any) (string, error) {

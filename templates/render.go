@@ -176,10 +176,8 @@ func (r *renderer) validateField(rule channeltable.TemplateField, v any) (any, e
 		if i := strings.IndexFunc(s, unicode.IsControl); i >= 0 {
 			return nil, fmt.Errorf("the rendered value contains a line break or control character (%U); it must be a single line", []rune(s[i:])[0])
 		}
-		if rule.Holds == channeltable.HoldsMailbox && s != "" {
-			if !isMailbox(s) {
-				return nil, errors.New("the rendered value is not a valid email address")
-			}
+		if rule.Holds == channeltable.HoldsMailbox && s != "" && !isMailbox(s) {
+			return nil, errors.New("the rendered value is not a valid email address")
 		}
 	case channeltable.HoldsCount:
 		if i, isWhole := v.(int64); !isWhole || i < 0 {

@@ -35,10 +35,8 @@ func escapingForField(f channeltable.TemplateField) (form pure.Form, typed bool)
 	case channeltable.HoldsText:
 		return pure.JSONText, false
 	case channeltable.HoldsLine, channeltable.HoldsMailbox, channeltable.HoldsSetting:
-		return pure.Text, false
-	default:
-		return pure.Text, false
 	}
+	return pure.Text, false
 }
 
 // newDecodeTarget returns a pointer to a new struct for decoding a file with schema s. Fields

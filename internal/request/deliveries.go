@@ -267,9 +267,7 @@ func (r *Rules) setAddress(d *notifier.Delivery, pc *policy.Channel, a *addressE
 			d.Terms.KeyWindow, d.Terms.KeyScope = keyed.KeyWindow()
 		}
 	}
-	if d.CollapseID == "" {
-		d.CollapseID = d.EffectKey
-	}
+	d.CollapseID = cmp.Or(d.CollapseID, d.EffectKey)
 	return nil
 }
 

@@ -70,7 +70,7 @@ var graph = map[string]imports{
 	},
 	"channels/apns": {
 		ours: []string{
-			".", "channels", "channels/push", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
+			".", "channels", "channels/push", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
 			"internal/text/spelling", "internal/text/textfile",
 		},
 		theirs: []string{"github.com/sideshow/apns2"},
@@ -79,7 +79,7 @@ var graph = map[string]imports{
 	"channels/channelstest": {ours: []string{".", "channels", "channels/simulate"}, theirs: []string{gocmp}},
 	"channels/email": {
 		ours: []string{
-			".", "channels", "internal/provider/channeltable", "internal/provider/mailevent", "internal/provider/mailhook",
+			".", "channels", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/mailevent", "internal/provider/mailhook",
 			"internal/text/asciijson", "internal/text/serverurl", "internal/text/spelling", "internal/text/textfile",
 		},
 		theirs: []string{
@@ -93,27 +93,27 @@ var graph = map[string]imports{
 	},
 	"channels/fcm": {
 		ours: []string{
-			".", "channels", "channels/push", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
+			".", "channels", "channels/push", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
 			"internal/text/serverurl", "internal/text/spelling", "internal/text/textfile",
 		},
 		theirs: []string{firebase, "golang.org/x/oauth2", "google.golang.org/api"},
 		tests:  []string{"channels/channelstest", "channels/simulate"},
 	},
-	"channels/push": {ours: []string{".", "internal/provider/pushoptions", "strictyaml"}},
+	"channels/push": {ours: []string{".", "internal/provider/adapter", "internal/provider/pushoptions", "strictyaml"}},
 	"channels/simulate": {
 		ours:   []string{"internal/text/textfile"},
 		theirs: []string{"github.com/standard-webhooks/standard-webhooks/libraries", http2, jsonv2},
 	},
 	"channels/sms": {
 		ours: []string{
-			".", "channels", "internal/provider/channeltable", "internal/text/asciijson", "internal/text/serverurl", "internal/text/spelling",
+			".", "channels", "internal/provider/adapter", "internal/provider/channeltable", "internal/text/asciijson", "internal/text/serverurl", "internal/text/spelling",
 			"strictyaml",
 		},
 		theirs: []string{"golang.org/x/text"},
 		tests:  []string{"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest"},
 	},
 	"channels/webhook": {
-		ours:   []string{".", "channels", "internal/provider/channeltable", "internal/text/serverurl", "internal/text/spelling"},
+		ours:   []string{".", "channels", "internal/provider/adapter", "internal/provider/channeltable", "internal/text/serverurl", "internal/text/spelling"},
 		theirs: []string{"golang.org/x/net"},
 		tests: []string{
 			"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest",
@@ -122,7 +122,7 @@ var graph = map[string]imports{
 	},
 	"channels/webpush": {
 		ours: []string{
-			".", "channels", "channels/push", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
+			".", "channels", "channels/push", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
 			"internal/text/serverurl", "internal/text/spelling",
 		},
 		theirs: []string{jwt},
@@ -276,6 +276,7 @@ var graph = map[string]imports{
 		ours:   []string{".", "internal/request", "internal/text/textfile", "internal/text/timestamp"},
 		theirs: []string{jsonv2},
 	},
+	"internal/provider/adapter":      {ours: []string{".", "channels"}},
 	"internal/provider/channeltable": {ours: []string{".", "internal/provider/pushoptions", "internal/text/phrase"}, tests: []string{"proto/notifier/v1", protobuf}},
 	"internal/provider/mailevent":    {ours: []string{"internal/text/spelling"}},
 	"internal/provider/mailhook": {

@@ -24,9 +24,7 @@ func (e *Engine) dispatchLoop(ctx context.Context, a *liveAccount) {
 		case err != nil:
 			// Ignore wake-ups during this delay, to avoid overloading a failing ledger.
 			timer.Reset(leaseRetryDelay)
-			select {
-			case <-timer.C:
-			case <-ctx.Done():
+			if !clock.Wait(ctx, timer.C) {
 				return
 			}
 			continue

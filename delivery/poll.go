@@ -24,12 +24,7 @@ const (
 func (e *Engine) pollLoop(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	for {
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			return
-		}
+	for clock.Wait(ctx, timer.C) {
 		e.checkStalls()
 		e.updateFailovers(ctx)
 		lanes, err := store.Query(ctx, e.ledger.Lanes)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
+	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 )
@@ -34,55 +35,36 @@ func (e *Engine) recoverAtStartup(ctx context.Context) error {
 
 // sweepLoop cleans up expired leases and deliveries every second until ctx is done.
 func (e *Engine) sweepLoop(ctx context.Context) {
-	tick := time.NewTicker(sweepInterval)
-	defer tick.Stop()
-	for {
+	for tick, running := time.Tick(sweepInterval), true; running; running = clock.Wait(ctx, tick) {
 		err := e.sweep(ctx, false)
 		if err != nil && ctx.Err() == nil {
 			e.log.Error("sweep failed", "err", err)
 		}
 		e.health.Failures.Record(store.OpSweep, err)
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
 	}
 }
 
 // sweep cleans up expired leases and permits, advances due routes and ends expired
 // deliveries. If allLeases is true, it treats every lease as expired.
 func (e *Engine) sweep(ctx context.Context, allLeases bool) error {
-	err := e.sweepLeases(ctx, allLeases)
+	leases := func(ctx context.Context) ([]notifier.Swept, error) { return e.ledger.Sweep(ctx, sweepBatch, allLeases) }
+	expired := func(ctx context.Context) ([]notifier.Swept, error) { return e.ledger.Expire(ctx, sweepBatch) }
+	err := sweepInBatches(ctx, "sweep leases", leases, func(s *notifier.Swept) { e.handleExpiredLease(ctx, s) })
 	e.routes.AdvanceDue(ctx, sweepInterval)
-	return errors.Join(err, e.expireDeliveries(ctx))
+	return errors.Join(err, sweepInBatches(ctx, "expire deliveries", expired, e.stats.RecordSwept))
 }
 
-func (e *Engine) sweepLeases(ctx context.Context, all bool) error {
+// sweepInBatches repeats query until it returns less than a full batch, and calls handle for each delivery.
+func sweepInBatches(ctx context.Context, name string, query func(context.Context) ([]notifier.Swept, error), handle func(*notifier.Swept)) error {
 	for {
-		swept, err := store.Query(ctx, func(ctx context.Context) ([]notifier.Swept, error) { return e.ledger.Sweep(ctx, sweepBatch, all) })
+		swept, err := store.Query(ctx, query)
 		if err != nil {
-			return fmt.Errorf("sweep leases: %w", err)
+			return fmt.Errorf("%s: %w", name, err)
 		}
 		for i := range swept {
-			e.handleExpiredLease(ctx, &swept[i])
+			handle(&swept[i])
 		}
 		if len(swept) < sweepBatch {
-			return nil
-		}
-	}
-}
-
-func (e *Engine) expireDeliveries(ctx context.Context) error {
-	for {
-		expired, err := store.Query(ctx, func(ctx context.Context) ([]notifier.Swept, error) { return e.ledger.Expire(ctx, sweepBatch) })
-		if err != nil {
-			return fmt.Errorf("expire deliveries: %w", err)
-		}
-		for i := range expired {
-			e.stats.RecordSwept(&expired[i])
-		}
-		if len(expired) < sweepBatch {
 			return nil
 		}
 	}

@@ -3,7 +3,10 @@
 // ledger database's time, and provides cheap timeouts for provider calls.
 package clock
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // Reading is one instant as seen by the monotonic, wall and boot clocks. No single
 // clock notices every interruption of the process: the monotonic clock stops during
@@ -44,4 +47,14 @@ func Later(a, b time.Time) time.Time {
 		return b
 	}
 	return a
+}
+
+// Wait blocks until a ticker or timer fires on c. It returns false if ctx is done first.
+func Wait(ctx context.Context, c <-chan time.Time) bool {
+	select {
+	case <-c:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }

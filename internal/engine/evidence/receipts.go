@@ -325,16 +325,9 @@ func (s *Receipts) Exist(ctx context.Context, d *notifier.Delivery) bool {
 
 // Run periodically retries the receipts whose delivery was not found, until ctx is done.
 func (s *Receipts) Run(ctx context.Context) {
-	tick := time.NewTicker(matchInterval)
-	defer tick.Stop()
-	for {
+	for tick, running := time.Tick(matchInterval), true; running; running = clock.Wait(ctx, tick) {
 		if err := s.retryUnmatched(ctx); err != nil && ctx.Err() == nil {
 			s.log.Error("failed to match receipts", "err", err)
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
 		}
 	}
 }

@@ -90,14 +90,7 @@ func isRewind(p notifier.Pause) bool { return p.Cause == notifier.PauseRewound }
 
 // Run refreshes the cache every second until ctx is done.
 func (m *Manager) Run(ctx context.Context) {
-	tick := time.NewTicker(refreshInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for tick := time.Tick(refreshInterval); clock.Wait(ctx, tick); {
 		if err := m.Refresh(ctx); err != nil && ctx.Err() == nil {
 			m.log.Error("failed to refresh pauses", "err", err)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
@@ -53,15 +54,8 @@ func (r *Recorder) queueDeliveryRead(tenant string, id notifier.DeliveryID, coun
 }
 
 func (r *Recorder) runDeferredReads(ctx context.Context) {
-	tick := time.NewTicker(minFlushInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			r.processDeferredReads(ctx)
-		case <-ctx.Done():
-			return
-		}
+	for tick := time.Tick(minFlushInterval); clock.Wait(ctx, tick); {
+		r.processDeferredReads(ctx)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/notifier/notifier/internal/engine/clock"
 )
 
 // Faults holds human-readable descriptions of server settings that weaken the delivery
@@ -73,14 +75,7 @@ func (a *Auditor) Check(ctx context.Context, timeout time.Duration) {
 
 // Run repeats the check until ctx is done.
 func (a *Auditor) Run(ctx context.Context) {
-	tick := time.NewTicker(a.interval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			a.Check(ctx, Timeout)
-		case <-ctx.Done():
-			return
-		}
+	for tick := time.Tick(a.interval); clock.Wait(ctx, tick); {
+		a.Check(ctx, Timeout)
 	}
 }

@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -92,14 +93,10 @@ func sanitizeHTML(page string) string {
 			out.WriteString(raw)
 			continue
 		}
-		kept := t.Attr[:0]
-		for _, a := range t.Attr {
+		t.Attr = slices.DeleteFunc(t.Attr, func(a html.Attribute) bool {
 			local := a.Key != "src" || strings.HasPrefix(a.Val, "data:image/")
-			if !activeAttributes[a.Key] && local && !strings.HasPrefix(a.Key, "on") {
-				kept = append(kept, a)
-			}
-		}
-		t.Attr = kept
+			return activeAttributes[a.Key] || !local || strings.HasPrefix(a.Key, "on")
+		})
 		out.WriteString(t.String())
 	}
 }

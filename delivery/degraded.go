@@ -80,10 +80,6 @@ func (degradedCollector) Describe(ch chan<- *prometheus.Desc) { ch <- degradedDe
 // Collect implements prometheus.Collector.
 func (c degradedCollector) Collect(ch chan<- prometheus.Metric) {
 	for _, p := range c.e.checkComponents() {
-		value := 0.0
-		if p.degraded {
-			value = 1
-		}
-		ch <- prometheus.MustNewConstMetric(degradedDesc, prometheus.GaugeValue, value, p.name)
+		ch <- prometheus.MustNewConstMetric(degradedDesc, prometheus.GaugeValue, gaugeValue(p.degraded), p.name)
 	}
 }

@@ -113,11 +113,8 @@ func (f format) call(formatter *localize.Formatter, values ...any) (string, erro
 // bindFormat checks the constant arguments of a call to a formatting function, and
 // inserts the formatter as the first argument. It ignores other commands.
 func (w *walker) bindFormat(c *parse.CommandNode, piped bool) {
-	id, ok := c.Args[0].(*parse.IdentifierNode)
-	if !ok {
-		return
-	}
-	f, ok := formats[id.Ident]
+	function := functionName(c)
+	f, ok := formats[function]
 	if !ok {
 		return
 	}
@@ -137,10 +134,10 @@ func (w *walker) bindFormat(c *parse.CommandNode, piped bool) {
 		args = append(args, argOr(f.samples, len(args), ""))
 	}
 	// Reject a piped value with further arguments: it comes last, so ".weight | number 2" would format the 2.
-	if len(args) < f.minArgs || len(args) > f.maxArgs || piped && len(args) > 1 && id.Ident != "truncate" {
-		w.rejectNode(c, "%s: wrong number or order of arguments; example: {{%s}}", id.Ident, f.usage)
+	if len(args) < f.minArgs || len(args) > f.maxArgs || piped && len(args) > 1 && function != "truncate" {
+		w.rejectNode(c, "%s: wrong number or order of arguments; example: {{%s}}", function, f.usage)
 	} else if _, err := f.apply(localize.New("", "", ""), args); err != nil {
-		w.rejectNode(c, "%s: %v; example: {{%s}}", id.Ident, err, f.usage)
+		w.rejectNode(c, "%s: %v; example: {{%s}}", function, err, f.usage)
 	}
 	formatter := &parse.VariableNode{NodeType: parse.NodeVariable, Pos: c.Pos, Ident: []string{"$", formatterKey}}
 	c.Args = slices.Insert(c.Args, 1, parse.Node(formatter))

@@ -297,14 +297,13 @@ func (t *Template) renderPlain(budget *Budget, data map[string]any) (string, boo
 }
 
 var (
-	errTooLong  = fmt.Errorf("the rendered output exceeds the limit of %d bytes", MaxOutput)
-	errTooMany  = fmt.Errorf("the template exceeds the limit of %d steps; use fewer loop iterations", maxSteps)
-	parseMsg    = regexp.MustCompile(`^(?:html/)?template: ` + name + `:(\d+)(?::\d+)?: (.*)`)
-	renderMsg   = regexp.MustCompile(`(?s)^template: ` + name + `:(\d+)(?::\d+)?: executing ".*?" at <(.*?)>: (.*)$`)
-	callMsg     = regexp.MustCompile(`(?s)^error calling \S+: (.*)$`)
-	notDefined  = regexp.MustCompile(`^function "(.*)" not defined$`)
-	startedAt   = regexp.MustCompile(` started at ` + name + `:(\d+)`)
-	hiddenCalls = regexp.MustCompile(`^_`)
+	errTooLong = fmt.Errorf("the rendered output exceeds the limit of %d bytes", MaxOutput)
+	errTooMany = fmt.Errorf("the template exceeds the limit of %d steps; use fewer loop iterations", maxSteps)
+	parseMsg   = regexp.MustCompile(`^(?:html/)?template: ` + name + `:(\d+)(?::\d+)?: (.*)`)
+	renderMsg  = regexp.MustCompile(`(?s)^template: ` + name + `:(\d+)(?::\d+)?: executing ".*?" at <(.*?)>: (.*)$`)
+	callMsg    = regexp.MustCompile(`(?s)^error calling \S+: (.*)$`)
+	notDefined = regexp.MustCompile(`^function "(.*)" not defined$`)
+	startedAt  = regexp.MustCompile(` started at ` + name + `:(\d+)`)
 )
 
 // maxPresized limits the memory reserved for an output before its size is known.
@@ -370,7 +369,7 @@ func renderError(err error) *Error {
 	if strings.HasSuffix(message, "on zero Value") {
 		message = errNotSet.Error()
 	}
-	if !hiddenCalls.MatchString(m[2]) {
+	if !strings.HasPrefix(m[2], "_") {
 		message = restoreSource(m[2]) + ": " + message
 	}
 	return &Error{Line: line, Message: message}

@@ -125,18 +125,18 @@ func (w *walker) encodeIfInURL(n *parse.ActionNode, next string) {
 // lastFunction returns the name of the function that ends a pipeline, or "".
 func lastFunction(p *parse.PipeNode) string {
 	last := p.Cmds[len(p.Cmds)-1]
-	if len(p.Cmds) > 1 && isPrintCheck(last) { // skip the command that the walker appended
+	if len(p.Cmds) > 1 && functionName(last) == printFunc { // skip the command that the walker appended
 		last = p.Cmds[len(p.Cmds)-2]
 	}
-	if f, ok := last.Args[0].(*parse.IdentifierNode); ok {
+	return functionName(last)
+}
+
+// functionName returns the name of the function that c calls, or "".
+func functionName(c *parse.CommandNode) string {
+	if f, ok := c.Args[0].(*parse.IdentifierNode); ok {
 		return f.Ident
 	}
 	return ""
-}
-
-func isPrintCheck(c *parse.CommandNode) bool {
-	f, ok := c.Args[0].(*parse.IdentifierNode)
-	return ok && f.Ident == printFunc
 }
 
 // encodeURLPart percent-encodes the characters that are reserved in the given part. Existing

@@ -78,14 +78,12 @@ func addressProblem(ch notifier.Channel, a *notifier.Address) (field string, cod
 	if problem := roleProblem(a.Role); problem != "" {
 		return string(channeltable.FieldRole), notifier.CodeInvalid, problem
 	}
-	switch {
+	switch problem := TimeProblem(a.RegisteredAt); {
 	case a.RegisteredAt.IsZero():
 	case !form.Has(channeltable.FieldRegisteredAt):
 		return string(channeltable.FieldRegisteredAt), notifier.CodeUnknownField, unknownFieldProblem(ch)
-	default:
-		if problem := TimeProblem(a.RegisteredAt); problem != "" {
-			return string(channeltable.FieldRegisteredAt), notifier.CodeInvalid, problem
-		}
+	case problem != "":
+		return string(channeltable.FieldRegisteredAt), notifier.CodeInvalid, problem
 	}
 	return "", "", ""
 }

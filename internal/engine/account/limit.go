@@ -77,9 +77,7 @@ func (a *Account) lowerLimit(v *Visit, others int, now time.Time) (competed bool
 		if v.o.throttled.recordRefusal(v.URL, now) {
 			v.o.adaptive.lower(others, a.slots, now)
 		}
-		if keep := now.Add(activeOriginWindow); keep.After(v.o.backlogUntil) { // an evicted origin loses its limit
-			v.o.backlogUntil = keep
-		}
+		v.o.backlogUntil = later(now.Add(activeOriginWindow), v.o.backlogUntil) // an evicted origin loses its limit
 	}
 	return others > 0
 }

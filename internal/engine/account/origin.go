@@ -165,8 +165,6 @@ func (o *origin) congestionDeferral(most int, now time.Time) time.Duration {
 	latency := o.estimateLatency(now)
 	soonest := min(max(minSlotDeferral, latency), limit/4)
 	after := o.deferred.next(now, now.Add(soonest), latency/time.Duration(2*most), limit-soonest)
-	if back := now.Add(after + initialSlotDeferralLimit); back.After(o.backlogUntil) {
-		o.backlogUntil = back
-	}
+	o.backlogUntil = later(now.Add(after+initialSlotDeferralLimit), o.backlogUntil)
 	return after
 }

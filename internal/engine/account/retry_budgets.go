@@ -1,6 +1,7 @@
 package account
 
 import (
+	"maps"
 	"sync"
 	"time"
 )
@@ -37,11 +38,7 @@ func (b *budgets) forRetry(origin string, now time.Time) *budget {
 		return own
 	}
 	if len(b.byOrigin) >= maxOrigins {
-		for name, own := range b.byOrigin {
-			if own.isIdle(now) {
-				delete(b.byOrigin, name)
-			}
-		}
+		maps.DeleteFunc(b.byOrigin, func(_ string, own *budget) bool { return own.isIdle(now) })
 		if len(b.byOrigin) >= maxOrigins {
 			return &b.all
 		}

@@ -37,13 +37,11 @@ func (r *bulkResult) addResults(targets []target, results []action.Result) error
 
 // addConflict counts a state conflict and returns nil. It returns other errors unchanged.
 func (r *bulkResult) addConflict(id notifier.DeliveryID, err error) error {
-	var apiErr *notifier.Error
+	apiErr, ok := errors.AsType[*notifier.Error](err)
 	switch {
-	case !errors.As(err, &apiErr):
-		return err
-	case apiErr.Code == notifier.CodeNotFound:
+	case ok && apiErr.Code == notifier.CodeNotFound:
 		return nil // retention deleted the delivery after the search
-	case apiErr.Code != notifier.CodeStateConflict:
+	case !ok || apiErr.Code != notifier.CodeStateConflict:
 		return err
 	}
 	r.Refused++

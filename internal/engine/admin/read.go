@@ -70,11 +70,8 @@ func (s *Service) Wait(ctx context.Context, tenant string, id notifier.ID) error
 		n, err := store.Query(ctx, func(ctx context.Context) (*notifier.Notification, error) {
 			return s.ledger.Notification(ctx, tenant, id)
 		})
-		if err != nil {
+		if err != nil || n.State != notifier.StatePending {
 			return err
-		}
-		if n.State != notifier.StatePending {
-			return nil
 		}
 		select {
 		case <-ended:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/claims"
+	"github.com/notifier/notifier/internal/engine/clock"
 )
 
 const (
@@ -48,10 +49,7 @@ func (q capQueue) schedule(c *notifier.Cap, now, opening, expires time.Time) (ti
 		q.ready++
 		return opening, q
 	}
-	due := q.tail.Add(c.Window / time.Duration(2*c.Limit))
-	if due.Before(opening) {
-		due = opening
-	}
+	due := clock.Later(q.tail.Add(c.Window/time.Duration(2*c.Limit)), opening)
 	if latest := opening.Add(expires.Sub(opening) / 2); due.After(latest) {
 		return latest, q
 	}

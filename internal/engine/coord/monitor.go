@@ -117,12 +117,10 @@ func (m *Monitor) Start(ctx context.Context) error {
 	if m.rebuildDone != nil {
 		// Deliveries with a frequency cap may be postponed while the counts are being rebuilt.
 		// Most rebuilds are quick, so wait briefly for this one before sending starts.
-		timeout := time.NewTimer(inspectTimeout)
-		defer timeout.Stop()
 		select {
 		case err := <-m.rebuildDone:
 			m.finishRebuild(ctx, err)
-		case <-timeout.C:
+		case <-time.After(inspectTimeout):
 		}
 	}
 	return m.rewind.checkForRewind(ctx)

@@ -91,10 +91,8 @@ func (m *Manager) create(ctx context.Context, p notifier.Pause) (notifier.Pause,
 // PauseForRewind creates a notifier.PauseRewound, unless one is active, because the ledger has
 // lost commits and may show sent or cancelled messages as due.
 func (m *Manager) PauseForRewind() error {
-	for _, p := range m.Active() {
-		if isRewind(p) && p.Order == notifier.OrderClaimFirst {
-			return nil
-		}
+	if slices.ContainsFunc(m.Active(), func(p notifier.Pause) bool { return isRewind(p) && p.Order == notifier.OrderClaimFirst }) {
+		return nil
 	}
 	_, err := m.Pause(notifier.Pause{
 		Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, By: "notifier",

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -90,10 +91,7 @@ func (f *Failures) record(t task, err error) {
 		delete(f.streaks, t)
 		return
 	}
-	s := streak{before.first, now}
-	if s.first.IsZero() {
-		s.first = now
-	}
+	s := streak{cmp.Or(before.first, now), now}
 	if s.reported() && !before.reported() {
 		f.log.Error("ledger operation keeps failing; deliveries are delayed", "operation", t.String(), "err", err)
 	}

@@ -1,6 +1,7 @@
 package suppression
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -42,10 +43,7 @@ func validateSuppression(rules *request.Rules, s *notifier.Suppression) error {
 // CheckAddress rejects an address that could never match a delivery, such as a phone
 // number with spaces. If channel is empty, it is inferred from the address.
 func CheckAddress(rules *request.Rules, channel notifier.Channel, address string) error {
-	if channel == "" {
-		channel = inferChannel(address)
-	}
-	kind := rules.Kinds[channel]
+	kind := rules.Kinds[cmp.Or(channel, inferChannel(address))]
 	if kind == nil {
 		return nil
 	}

@@ -27,10 +27,8 @@ func PublicError(err error) *notifier.Error {
 			return e
 		}
 		public := *e
-		public.Details = maps.Clone(e.Details)
-		if public.Details == nil {
-			public.Details = map[string]any{}
-		}
+		public.Details = map[string]any{}
+		maps.Copy(public.Details, e.Details)
 		public.Details[DetailRetryAfter] = keyBusyFor
 		return &public
 	}

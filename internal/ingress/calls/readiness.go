@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -18,9 +19,7 @@ type AccountRestrictor interface {
 // name of another tenant's account.
 func (svc *Service) RedactReadiness(who *Caller, entries []string) []string {
 	const lastResponse = ": last response: "
-	if who == nil {
-		who = &Caller{}
-	}
+	who = cmp.Or(who, &Caller{})
 	if who.May(ReadMetrics) {
 		return entries
 	}

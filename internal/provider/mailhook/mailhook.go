@@ -54,7 +54,8 @@ func New(c Config, transport http.RoundTripper) (*Receiver, []*channels.FieldErr
 	var errs []*channels.FieldError
 	switch c.Provider {
 	case mailevent.SES:
-		r.verifier = newSNS(parseList(&errs, "receipt_topics", "the ARN of the SNS topic", c.Topics, parseTopic), transport)
+		topics := parseList(&errs, "receipt_topics", "the ARN of the SNS topic", c.Topics, parseTopic)
+		r.verifier = &sns{topics: topics, transport: transport, download: make(chan struct{}, 1)}
 		if len(c.Secrets) > 0 {
 			errs = append(errs, channels.Wrong(secrets, "is not used with ses, whose events are authenticated by receipt_topics; remove it"))
 		}

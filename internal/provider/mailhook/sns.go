@@ -57,10 +57,6 @@ type sns struct {
 	download chan struct{}
 }
 
-func newSNS(topics []topic, transport http.RoundTripper) *sns {
-	return &sns{topics: topics, transport: transport, download: make(chan struct{}, 1)}
-}
-
 type snsMessage struct {
 	Type, MessageID, TopicArn, Message, Timestamp, SubscribeURL, Token string
 	Subject                                                            *string

@@ -2,6 +2,7 @@
 package country
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -27,10 +28,7 @@ func Of(number string) string {
 		// phonenumbers.Parse takes several times as long.
 		national, _ := strconv.ParseUint(number[end:], 10, 64)
 		parsed := phonenumbers.PhoneNumber{CountryCode: new(int32(code)), NationalNumber: &national, ItalianLeadingZero: new(number[end] == '0')}
-		if found := phonenumbers.GetRegionCodeForNumber(&parsed); found != "" {
-			return found
-		}
-		return countries[0]
+		return cmp.Or(phonenumbers.GetRegionCodeForNumber(&parsed), countries[0])
 	}
 	return NonGeographic
 }

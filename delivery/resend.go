@@ -31,10 +31,10 @@ func (e *Engine) Resend(ctx context.Context, r request.Resend) (notifier.Accepte
 		return accepted, err
 	}
 	if accepted.Fresh != nil {
-		accepted.Fresh.ResendOf = r.ID
+		accepted.Fresh.ResendOf = original.ID
 	}
 	// A replay is logged too, because the node may have crashed between the first call's commit and its record.
-	stats.Action{Name: "resend", Tenant: r.Tenant, Target: r.ID.String(), By: r.By, Why: r.Why}.Log(e.log,
+	stats.Action{Name: "resend", Tenant: r.Tenant, Target: original.ID.String(), By: r.By, Why: r.Why}.Log(e.log,
 		slog.String("as", accepted.ID.String()), slog.Bool("address_given", r.Address != ""), slog.Bool("replayed", accepted.Replayed))
 	return accepted, nil
 }

@@ -186,7 +186,7 @@ func actionCommands() []command {
 		}, {
 			name: "resend", args: "ID -key K [-address A] [-why TEXT] [-wait 10s] [-dry-run] [-json]", run: (command).resend,
 			about:   "sends an email or SMS again after it arrived, or to a corrected address",
-			example: `notifier resend "$(notifier list -channel email -state sent,delivered -limit 1 -csv | sed -n 2p | cut -d, -f1)" -key ticket-4711`,
+			example: `notifier resend "$(notifier list -recipient u_42 -channel email -limit 1 -csv | sed -n 2p | cut -d, -f1)" -key ticket-4711`,
 			envVars: clientEnvVars,
 		}, {
 			name: "forget", args: "-recipient R [-home REGION] [-dry-run] [-yes] [-json]", run: (command).forget,

@@ -68,6 +68,6 @@ func (c command) resend(ctx context.Context, p *process, args []string) error {
 	if *asJSON {
 		return printDryRun(p, a.Body)
 	}
-	_, err = fmt.Fprintln(p.stdout, "dry run: the delivery can be resent")
+	_, err = fmt.Fprintln(p.stdout, "dry run: the delivery can be resent, unless a cap, suppression or pause stops it")
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -73,6 +74,10 @@ func TestResend(t *testing.T) {
 		resend(0, "can be resent", sent, "1", "-dry-run")
 		resend(0, `"resend_of":"`+sent, sent, "1", "-json")
 		resend(0, "already accepted", sent, "1")
+		copied := regexp.MustCompile(`dlv_\w+`).FindString(s.wantCommand(t, 0, "", "list", "-recipient", "u_1", "-csv"))
+		if resend(0, "already accepted", copied, "1"); copied == sent {
+			t.Errorf("the newest delivery is %s, want the resend", copied)
+		}
 		resend(1, "key_reused", sent, "1", "-address", "eve@example.com")
 		resend(3, "suppressed (capped)", sent, "2")
 		resend(1, "resend: never", send(0, "digest", "b", "bob@example.com"), "1")

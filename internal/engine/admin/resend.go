@@ -5,6 +5,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/request"
 )
 
@@ -20,6 +21,11 @@ func (s *Service) LoadOriginal(ctx context.Context, r request.Resend) (*request.
 		}
 		if int(r.ID.Ordinal) >= len(n.Deliveries) {
 			return nil, &notifier.Error{Code: notifier.CodeNotFound, Message: "delivery not found"}
+		}
+		// A script that selects the newest delivery finds its own resend when it is retried.
+		if of := reach.ResendOf(n.Key); n.Key == reach.ResendKey(of, r.Key) {
+			r.ID = of
+			return s.LoadOriginal(ctx, r)
 		}
 		// The content is read after the recipient, so an erasure in between leaves the content empty.
 		o := &request.Original{Resend: r, Type: n.Type, Recipient: n.Recipient, State: &n.Deliveries[r.ID.Ordinal]}

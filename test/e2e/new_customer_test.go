@@ -26,11 +26,11 @@ func TestRecipes_AddCustomer(t *testing.T) {
 		`acme.url"`, fmt.Sprintf(`acme.url", ca_file: %q`, own.CAFile())).Replace(edited)
 	const url = "smtp://%s:%s@%s\n"
 	s := newServerWithFiles(t, map[string]string{
-		configName:                     regexp.MustCompile(`(?m)^api_keys:\n|^.*acme.*\n`).ReplaceAllString(edited, ""),
-		"secrets/main.url":             fmt.Sprintf(url, shared.Files().SMTPUser, shared.Files().SMTPPassword, shared.SMTPAddr()),
-		"secrets/acme.url":             fmt.Sprintf(url, own.Files().SMTPUser, own.Files().SMTPPassword, own.SMTPAddr()),
-		"policies/welcome.yaml":        "order: claim_first\nchannels: [{channel: email}]",
-		"templates/welcome/email.yaml": "subject: Welcome\ntext: Hello",
+		configName:                           regexp.MustCompile(`(?m)^api_keys:\n|^.*acme.*\n`).ReplaceAllString(edited, ""),
+		"secrets/main.url":                   fmt.Sprintf(url, shared.Files().SMTPUser, shared.Files().SMTPPassword, shared.SMTPAddr()),
+		"secrets/acme.url":                   fmt.Sprintf(url, own.Files().SMTPUser, own.Files().SMTPPassword, own.SMTPAddr()),
+		"policies/order_shipped.yaml":        "order: claim_first\nchannels: [{channel: email}]\ndata: {order_id: {}, carrier: {}}",
+		"templates/order_shipped/email.yaml": "subject: Order {{.order_id}}\ntext: With {{.carrier}}",
 	})
 	s.start()
 

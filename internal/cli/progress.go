@@ -34,12 +34,11 @@ func (p *process) showProgressFunc(began time.Time, message func() string) (done
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)
-		tick := time.NewTicker(time.Second)
-		defer tick.Stop()
+		tick := time.Tick(time.Second)
 		line := ""
 		for {
 			select {
-			case <-tick.C:
+			case <-tick:
 				line = fmt.Sprintf("%s: %s", message(), time.Since(began).Round(time.Second))
 				fmt.Fprintf(p.stderr, "\r%s", line)
 			case <-stop:

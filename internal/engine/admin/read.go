@@ -64,8 +64,7 @@ func (s *Service) loadNotification(ctx context.Context, tenant string, id notifi
 func (s *Service) Wait(ctx context.Context, tenant string, id notifier.ID) error {
 	ended, stop := s.stats.Watch(id)
 	defer stop()
-	poll := time.NewTicker(time.Second)
-	defer poll.Stop()
+	poll := time.Tick(time.Second)
 	for {
 		n, err := store.Query(ctx, func(ctx context.Context) (*notifier.Notification, error) {
 			return s.ledger.Notification(ctx, tenant, id)
@@ -75,7 +74,7 @@ func (s *Service) Wait(ctx context.Context, tenant string, id notifier.ID) error
 		}
 		select {
 		case <-ended:
-		case <-poll.C:
+		case <-poll:
 		case <-ctx.Done():
 			return ctx.Err()
 		}

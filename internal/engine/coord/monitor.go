@@ -131,14 +131,13 @@ func (m *Monitor) Run(ctx context.Context) {
 	if m.server == nil {
 		return
 	}
-	tick := time.NewTicker(inspectInterval)
-	defer tick.Stop()
+	tick := time.Tick(inspectInterval)
 	for {
 		select {
 		case err := <-m.rebuildDone:
 			m.finishRebuild(ctx, err)
 			continue
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			if m.rebuildDone != nil {
 				<-m.rebuildDone

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/claims"
+	"github.com/notifier/notifier/internal/engine/clock"
 )
 
 const (
@@ -98,14 +99,8 @@ func (c *Client) retryWrite(ctx context.Context, id claims.Claim) bool {
 // Run retries failed writes every second, and one last time when ctx is done. Each round
 // stops at the first failure.
 func (c *Client) Run(ctx context.Context) {
-	tick := time.NewTicker(retryInterval)
-	defer tick.Stop()
-	for done := false; !done; {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			done = true
-		}
+	for tick, running := time.Tick(retryInterval), true; running; {
+		running = clock.Wait(ctx, tick)
 		for _, id := range c.pending.pruneAndListClaims() {
 			c.retryWrite(context.WithoutCancel(ctx), id)
 			if c.down.Load() {

@@ -62,16 +62,9 @@ func NewLookups(r *Receipts, schedule Schedule, owner notifier.Owner) *Lookups {
 // that have no lookup result yet.
 func (s *Lookups) Run(ctx context.Context) {
 	progress := lookupScan{misses: map[notifier.DeliveryID]int{}, seen: map[notifier.DeliveryID]bool{}}
-	tick := time.NewTicker(s.schedule.Interval)
-	defer tick.Stop()
-	for {
+	for tick, running := time.Tick(s.schedule.Interval), true; running; running = clock.Wait(ctx, tick) {
 		if err := s.lookUpBatch(ctx, &progress); err != nil && ctx.Err() == nil {
 			s.log.Error("failed to list unknown deliveries for lookup", "err", err)
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
 		}
 	}
 }

@@ -105,11 +105,10 @@ func (t *tallies) run(ctx context.Context) {
 	if t.ledger == nil {
 		return
 	}
-	tick := time.NewTicker(t.interval)
-	defer tick.Stop()
+	tick := time.Tick(t.interval)
 	for last := time.Now(); ; {
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-t.flushRequested:
 			if time.Since(last) < minFlushInterval {
 				continue

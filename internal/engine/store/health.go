@@ -131,15 +131,14 @@ func isTimeout(err error) bool {
 
 // Run probes the ledger as needed and logs changes in its health, until ctx is done.
 func (h *Health) Run(ctx context.Context) {
-	tick := time.NewTicker(healthTick)
-	defer tick.Stop()
+	tick := time.Tick(healthTick)
 	results := make(chan error, maxProbes)
 	var lastErr error
 	for writable := true; ; {
 		select {
 		case lastErr = <-results:
 			h.probesInFlight.Add(-1)
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			for h.probesInFlight.Load() > 0 {
 				<-results

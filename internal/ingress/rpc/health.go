@@ -56,12 +56,11 @@ func (h *health) setStatus(s grpc_health_v1.HealthCheckResponse_ServingStatus) {
 
 // refreshUntil updates the status for Watch streams until end is closed.
 func (h *health) refreshUntil(end <-chan struct{}) {
-	again := time.NewTicker(healthInterval)
-	defer again.Stop()
+	again := time.Tick(healthInterval)
 	for {
 		h.setStatus(h.currentStatus(context.Background()))
 		select {
-		case <-again.C:
+		case <-again:
 		case <-end:
 			h.Shutdown()
 			return

@@ -51,12 +51,11 @@ func maintainPostgres(ctx context.Context, l *postgres.Ledger, c *config.Setting
 	defer jobs.Wait()
 	jobs.Go(func() { enforceRetention(ctx, l.ExpireContent, c.ContentKept, log) })
 	jobs.Go(func() { enforceRetention(ctx, l.ExpireRecords, c.RecordsKept, log) })
-	tick := time.NewTicker(time.Hour)
-	defer tick.Stop()
+	tick := time.Tick(time.Hour)
 	for {
 		dropExpiredRecords(ctx, l, c.RecordsKept, log)
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			return
 		}

@@ -234,10 +234,8 @@ const notReadyLogInterval = 10 * time.Second
 // awaitReady calls ready once the engine accepts notifications, and periodically logs the reason
 // until then.
 func (s *Service) awaitReady(ctx context.Context, ready func()) {
-	look := time.NewTicker(5 * time.Millisecond)
-	defer look.Stop()
-	note := time.NewTicker(notReadyLogInterval)
-	defer note.Stop()
+	look := time.Tick(5 * time.Millisecond)
+	note := time.Tick(notReadyLogInterval)
 	for {
 		_, err := s.engine.Ready(ctx)
 		if err == nil {
@@ -245,8 +243,8 @@ func (s *Service) awaitReady(ctx context.Context, ready func()) {
 			return
 		}
 		select {
-		case <-look.C:
-		case <-note.C:
+		case <-look:
+		case <-note:
 			s.log.Info("not ready yet", slog.Any("error", err))
 		case <-s.listeners.draining:
 			return

@@ -35,10 +35,14 @@ func TestOverview_MatchesReconcile(t *testing.T) {
 		for _, r := range report.Rows {
 			const replays, rejected, keyConflicts = 2, 1, 1
 			n, resolved := r.States, r.NotSent["resolved"]
-			want := fmt.Sprintln(r.Order, r.Notifications, replays, rejected, keyConflicts, r.Deliveries, n["sent"]+n["delivered"], n["unknown"]-resolved,
-				n["rejected"]+n["expired"]+n["dead"]+resolved, n["suppressed"]+n["cancelled"], r.PossiblyDuplicated.Total(), r.PossiblyLost, r.NotSent["capped"])
-			if want = strings.ReplaceAll(want, "\n", " "); !strings.Contains(page, want) {
-				t.Errorf("range %s: the overview lacks the row %q:\n%s", timeRange, want, page)
+			for _, want := range []string{
+				fmt.Sprintln(r.Order, r.Notifications, n["sent"]+n["delivered"], n["rejected"]+n["expired"]+n["dead"]+resolved,
+					n["suppressed"]+n["cancelled"], r.PossiblyDuplicated.Total(), r.PossiblyLost),
+				fmt.Sprintln(r.Type, replays, rejected, keyConflicts, r.Deliveries, n["unknown"]-resolved, r.NotSent["capped"]),
+			} {
+				if want = strings.ReplaceAll(want, "\n", " "); !strings.Contains(page, want) {
+					t.Errorf("range %s: the overview lacks the row %q:\n%s", timeRange, want, page)
+				}
 			}
 			if r.PossiblyDuplicated.Total() == 0 || r.NotSent["capped"] == 0 || r.Order == notifier.OrderClaimFirst && r.PossiblyLost == 0 {
 				t.Errorf("the run does not exercise every figure: %+v", r)

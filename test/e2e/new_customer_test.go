@@ -29,7 +29,7 @@ func TestRecipes_AddCustomer(t *testing.T) {
 		configName:                           regexp.MustCompile(`(?m)^api_keys:\n|^.*acme.*\n`).ReplaceAllString(edited, ""),
 		"secrets/main.url":                   fmt.Sprintf(url, shared.Files().SMTPUser, shared.Files().SMTPPassword, shared.SMTPAddr()),
 		"secrets/acme.url":                   fmt.Sprintf(url, own.Files().SMTPUser, own.Files().SMTPPassword, own.SMTPAddr()),
-		"policies/order_shipped.yaml":        "order: claim_first\nchannels: [{channel: email}]\ndata: {order_id: {}, carrier: {}}",
+		"policies/order_shipped.yaml":        "order: claim_first\nchannels: [{channel: email}]\ndata: {order_id: {required: true}, carrier: {required: true}}",
 		"templates/order_shipped/email.yaml": "subject: Order {{.order_id}}\ntext: With {{.carrier}}",
 	})
 	s.start()

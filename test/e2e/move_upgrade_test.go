@@ -32,7 +32,8 @@ func TestUpgrade_OldReleaseOnAMovedLedger(t *testing.T) {
 			m.killAt(`LOCK outcome IN SHARE MODE`, false)
 			expectRefusal(m.node.dir, "")
 			expectExit(t, m.node.dir, 0, "moved", m.args()...)
-			expectRefusal(m.old.dir, "version 1000")
+			// Releases before 0.5.0 do not know about moves, and find the schema too new.
+			expectRefusal(m.old.dir, map[bool]string{true: "was moved to", false: "version 1000"}[r == previousRelease])
 
 			m.node.start()
 			cliFor(t, m.node).mustRun("resume", activePauses(t, m.node)[0])

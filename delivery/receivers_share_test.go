@@ -86,6 +86,12 @@ func TestReceivers_ATenthFails(t *testing.T) {
 						}
 					}
 					time.Sleep(time.Duration(event/5) * 20 * time.Second) // later events meet timeouts and probes
+					// Without other traffic, only the broken hosts' probes have run.
+					for _, v := range w.engine.AccountViews() {
+						if v.Why != notifier.ReasonNone {
+							t.Errorf("after event %d: got %+v, want the account's breaker closed", event, v)
+						}
+					}
 				}
 				healthy := events * hosts * 9 / 10
 				if t.Logf("%d of %d were late", late, healthy); late*100 > healthy {

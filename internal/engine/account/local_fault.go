@@ -26,7 +26,9 @@ func (a *Account) countLoss(c *Call, o *origin, res *channels.Result, now time.T
 	if c.Probe {
 		return callFailed
 	}
-	if res.Outcome != notifier.OutcomeUnknown || !c.First || c.Began.Before(s.lastHealthyBegan) || !a.breaker.isClosed() {
+	// Origins that fail while others work are still probed when all else is quiet, which shows nothing about the account.
+	knownBroken := !o.isClosed() && !s.mayBeLocal(o)
+	if res.Outcome != notifier.OutcomeUnknown || !c.First || knownBroken || c.Began.Before(s.lastHealthyBegan) || !a.breaker.isClosed() {
 		return callInconclusive
 	}
 	if s.losses++; s.losses == 1 {

@@ -14,6 +14,9 @@ import (
 // for up to bootCacheTTL. The cache is bypassed when the wall and monotonic clocks have
 // drifted apart, which is the sign of a suspend.
 func bootTime(now time.Time) time.Duration {
+	if now == now.Round(0) {
+		return 0 // only the virtual time of testing/synctest lacks a monotonic reading, and real time must not affect it
+	}
 	if last := lastBoot.Load(); last != nil {
 		elapsed := now.Sub(last.mono)
 		drift := now.Round(0).Sub(last.wall) - elapsed

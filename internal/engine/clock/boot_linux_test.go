@@ -2,6 +2,7 @@ package clock
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -33,4 +34,18 @@ func TestBootTime(t *testing.T) { // not parallel: it modifies lastBoot
 	if got := bootTime(now); got == 1 {
 		t.Error("the reading from before a suspension was used")
 	}
+}
+
+// On a busy machine, real time would otherwise expire the leases and caches of tests that run in virtual time.
+func TestRead_VirtualTimeIgnoresRealTime(t *testing.T) { // not parallel: it modifies lastBoot
+	lastBoot.Store(nil)
+	synctest.Test(t, func(t *testing.T) {
+		began := Read()
+		time.Sleep(bootCacheTTL)
+		for pause := unix.NsecToTimespec(int64(2 * bootCacheTTL)); unix.Nanosleep(&pause, &pause) == unix.EINTR; {
+		}
+		if got := Read().Sub(began); got != bootCacheTTL {
+			t.Errorf("got %v, want %v", got, bootCacheTTL)
+		}
+	})
 }

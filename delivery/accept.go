@@ -42,46 +42,68 @@ func (e *Engine) accept(ctx context.Context, req *notifier.Request, original *re
 	if err != nil {
 		return e.replayOrReject(req, err)
 	}
-	leaseStart := clock.Read()
-	slots := e.reserveSlots(&in, leaseStart)
 	if len(in.Deliveries) > 0 {
 		faultPoint(acceptBefore, &in.Deliveries[0])
 	}
 	// Wait for the commit even if the client disconnects. The commit may lease the new deliveries
 	// to this process, which must then send them.
-	stored, err := e.acceptBatcher(&in).Submit(in)
+	a := &acceptance{intent: in}
+	stored, err := e.acceptBatcher(in).Submit(a)
 	if err != nil {
 		// The notification may have been stored despite the error. In that case its deliveries
 		// are sent once their leases expire, and the client's retry returns the stored
 		// notification.
-		releaseSlots(slots)
-		e.stats.RecordFailedAccept(&in)
+		releaseSlots(a.slots)
+		e.stats.RecordFailedAccept(in)
 		return notifier.Accepted{}, store.AcceptError(err)
 	}
 	faultPoint(acceptAfter, &in.Deliveries[0])
 	if stored.Replayed {
-		releaseSlots(slots)
-		return e.handleReplay(req, &in, &stored)
+		releaseSlots(a.slots)
+		return e.handleReplay(req, in, &stored)
 	}
-	e.stats.RecordAccept(&in)
-	e.startAccepted(&in, &stored, slots, leaseStart)
-	n := newNotification(&in, &stored)
+	e.stats.RecordAccept(in)
+	e.startAccepted(in, &stored, a.slots, a.leaseStart)
+	n := newNotification(in, &stored)
 	e.admin.AnnotateWaits(n)
 	return notifier.Accepted{ID: stored.ID, Ignored: ignored, Fresh: n}, nil
 }
 
+// An acceptance is a notification that is waiting to be stored. writeAccepts sets slots and leaseStart.
+type acceptance struct {
+	intent     *notifier.Intent
+	slots      []slot
+	leaseStart clock.Reading
+}
+
+// writeAccepts stores a batch. It reserves slots as late as possible, because queued notifications that held them would
+// leave none for others, whose deliveries would then need a separate lease.
+func (e *Engine) writeAccepts(ctx context.Context, batch []*acceptance) ([]notifier.Stored, error) {
+	intents, now := make([]notifier.Intent, len(batch)), clock.Read()
+	for i, a := range batch {
+		if a.leaseStart.Time().IsZero() { // a retry must repeat the first write, which may have committed
+			a.slots, a.leaseStart = e.reserveSlots(a.intent, now), now
+		}
+		intents[i] = *a.intent
+	}
+	stored, err := e.ledger.Accept(ctx, intents)
+	e.health.RecordAccept(err)
+	return stored, err
+}
+
 // buildIntent validates and renders a request, or copies the original of a resend, and checks that the ledger supports
 // its features. The caller must release the reservation, even after an error.
-func (e *Engine) buildIntent(ctx context.Context, req *notifier.Request, original *request.Original) (in notifier.Intent, ignored []string, reserved reservation, err error) {
+func (e *Engine) buildIntent(ctx context.Context, req *notifier.Request, original *request.Original) (in *notifier.Intent, ignored []string, reserved reservation, err error) {
 	rules, budget := e.rules.Load(), e.budget
 	if p := rules.Policies.Policy(req.Type); p != nil && p.Priority == notifier.PriorityHigh {
 		budget = e.urgentBudget
 	}
-	reserved, err = budget.renderAndReserve(ctx, &in, func() (err error) {
+	in = new(notifier.Intent)
+	reserved, err = budget.renderAndReserve(ctx, in, func() (err error) {
 		if original != nil {
-			in, err = rules.ResendIntent(original, e.ledger.Clock.Now(), time.Now())
+			*in, err = rules.ResendIntent(original, e.ledger.Clock.Now(), time.Now())
 		} else {
-			in, ignored, err = rules.Intent(req, e.ledger.Clock.Now(), time.Now())
+			*in, ignored, err = rules.Intent(req, e.ledger.Clock.Now(), time.Now())
 		}
 		return err
 	})
@@ -91,7 +113,7 @@ func (e *Engine) buildIntent(ctx context.Context, req *notifier.Request, origina
 	if err == nil && in.NeedsUpgrade() {
 		err = e.ledger.RequireUpgrade(ctx)
 	}
-	if err == nil && request.HasScopedCaps(&in) {
+	if err == nil && request.HasScopedCaps(in) {
 		err = e.ledger.RequireLatestUpgrade(ctx)
 	}
 	return in, ignored, reserved, err
@@ -228,7 +250,7 @@ func (e *Engine) replayOrReject(req *notifier.Request, invalid error) (notifier.
 	if err != nil {
 		return notifier.Accepted{}, invalid
 	}
-	stored, err := e.accepts.Submit(in)
+	stored, err := e.accepts.Submit(&acceptance{intent: &in})
 	if err != nil {
 		return notifier.Accepted{}, store.AcceptError(err)
 	}
@@ -248,7 +270,7 @@ func (e *Engine) typeLabel(typ string) string {
 }
 
 // acceptBatcher selects the batcher for a notification by its priority and attachment size.
-func (e *Engine) acceptBatcher(in *notifier.Intent) *batch.Batcher[notifier.Intent, notifier.Stored] {
+func (e *Engine) acceptBatcher(in *notifier.Intent) *batch.Batcher[*acceptance, notifier.Stored] {
 	switch {
 	case attachment.Size(in.Attachments) > maxSharedFiles:
 		return e.uploads

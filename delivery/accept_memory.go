@@ -35,7 +35,9 @@ func contentSize(in *notifier.Intent) (size int) {
 }
 
 // commitSize returns the number of bytes that a notification counts towards maxCommitBytes.
-func commitSize(in notifier.Intent) int { return contentSize(&in) + attachment.Size(in.Attachments) }
+func commitSize(a *acceptance) int {
+	return contentSize(a.intent) + attachment.Size(a.intent.Attachments)
+}
 
 // renderBudget limits the memory of notifications between rendering and commit.
 type renderBudget struct {

@@ -86,9 +86,9 @@ type Engine struct {
 	routes       *fallback.Advancer
 	files        *filecache.Cache
 
-	accepts   *batch.Batcher[notifier.Intent, notifier.Stored]
-	urgent    *batch.Batcher[notifier.Intent, notifier.Stored] // stores high-priority notifications
-	uploads   *batch.Batcher[notifier.Intent, notifier.Stored] // stores notifications with large attachments
+	accepts   *batch.Batcher[*acceptance, notifier.Stored]
+	urgent    *batch.Batcher[*acceptance, notifier.Stored] // stores high-priority notifications
+	uploads   *batch.Batcher[*acceptance, notifier.Stored] // stores notifications with large attachments
 	admits    *batch.Batcher[*notifier.Delivery, notifier.Reason]
 	permits   *batch.Batcher[*work, bool]
 	completes outcomeWriter[owned[notifier.Completion]]
@@ -207,17 +207,11 @@ const (
 
 // initBatchers creates the batchers that combine frequent ledger writes into fewer commits.
 func (e *Engine) initBatchers() {
-	accepts := batch.Config[notifier.Intent, notifier.Stored]{
-		MaxSize: acceptBatch, MaxBytes: maxCommitBytes, Bytes: commitSize, Timeout: store.Timeout, RetrySingly: true,
-		Write: func(ctx context.Context, in []notifier.Intent) ([]notifier.Stored, error) {
-			stored, err := e.ledger.Accept(ctx, in)
-			e.health.RecordAccept(err)
-			return stored, err
-		},
+	accepts := batch.Config[*acceptance, notifier.Stored]{
+		MaxSize: largeAcceptBatch, MaxBytes: maxCommitBytes, Bytes: commitSize, Timeout: store.Timeout, RetrySingly: true, Write: e.writeAccepts,
 	}
-	e.uploads = batch.New(batch.Config[notifier.Intent, notifier.Stored]{
-		MaxSize: largeAcceptBatch, MaxBytes: maxCommitBytes, Bytes: commitSize, Timeout: store.Timeout, RetrySingly: true, Write: accepts.Write,
-	})
+	e.uploads = batch.New(accepts)
+	accepts.MaxSize = acceptBatch
 	// Permit writes are never retried. If the ledger's response is lost, the permit is treated as
 	// denied and the provider is not called.
 	permits := batch.Config[*work, bool]{

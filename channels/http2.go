@@ -101,10 +101,11 @@ func (t postTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		post.Authority = req.Host
 	}
 	if req.Body != nil {
-		var err error
-		if post.Body, err = io.ReadAll(req.Body); err != nil {
+		body := bytes.NewBuffer(make([]byte, 0, max(0, req.ContentLength)))
+		if _, err := io.Copy(body, req.Body); err != nil {
 			return nil, fmt.Errorf("read request body: %w", err)
 		}
+		post.Body = body.Bytes()
 	}
 	if err := t.Post(req.Context(), g, HostPort(req.URL), post); err != nil {
 		return nil, err
@@ -116,7 +117,7 @@ func (t postTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	return &http.Response{
 		Status: strconv.Itoa(a.Status) + " " + http.StatusText(a.Status), StatusCode: a.Status, Proto: "HTTP/2.0", ProtoMajor: 2,
-		Header: a.Header.Clone(), Body: io.NopCloser(rest), ContentLength: -1, Request: req,
+		Header: a.Header, Body: io.NopCloser(rest), ContentLength: -1, Request: req,
 	}, nil
 }
 

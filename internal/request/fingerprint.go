@@ -79,7 +79,7 @@ func (d *digester) addField(name string, appendValue func([]byte) ([]byte, error
 // computeFingerprint returns the hash of a request's identity fields, and a hash of each field so that an error can
 // name those that differ. Ledgers store these hashes, so the algorithm must never change.
 func computeFingerprint(req *notifier.Request) ([32]byte, map[string]string, error) {
-	d := digester{identity: make([]byte, 0, 512), digests: make(map[string]string, 8)}
+	d := digester{identity: make([]byte, 0, 256), digests: make(map[string]string, 8)}
 	d.addText("type", req.Type)
 	d.addText("recipient", req.Recipient)
 	if len(req.Data) > 0 {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,9 +18,11 @@ import (
 type shellExample struct {
 	mark     string
 	commands []string
+	// output is the text block that directly follows, if any.
+	output string
 }
 
-var shellBlock = regexp.MustCompile("(?ms)^(?:<!-- test:([^\n]*?) -->\n)?```sh\n(.*?)\n```$")
+var shellBlock = regexp.MustCompile("(?ms)^(?:<!-- test:([^\n]*?) -->\n)?```sh\n(.*?)\n```$(?:\n\n```text\n(.*?)\n```$)?")
 
 func readShellExamples(t *testing.T, page string) []shellExample {
 	t.Helper()
@@ -29,7 +32,7 @@ func readShellExamples(t *testing.T, page string) []shellExample {
 	}
 	var all []shellExample
 	for _, found := range shellBlock.FindAllStringSubmatch(string(text), -1) {
-		all = append(all, shellExample{mark: found[1], commands: splitCommands(found[2])})
+		all = append(all, shellExample{mark: found[1], commands: splitCommands(found[2]), output: found[3]})
 	}
 	return all
 }
@@ -95,17 +98,21 @@ func repoPath(names ...string) string {
 	return filepath.Join(append([]string{"../.."}, names...)...)
 }
 
-// markedCommands returns the commands in a page's shell blocks that are marked <!-- test:mark -->.
-func markedCommands(t *testing.T, page, mark string) []string {
+// markedExamples returns a page's shell blocks that are marked <!-- test:mark -->.
+func markedExamples(t *testing.T, page, mark string) []shellExample {
 	t.Helper()
-	var all []string
-	for _, b := range readShellExamples(t, page) {
-		if b.mark == mark {
-			all = append(all, b.commands...)
-		}
-	}
+	all := slices.DeleteFunc(readShellExamples(t, page), func(b shellExample) bool { return b.mark != mark })
 	if len(all) == 0 {
 		t.Fatalf("%s has no commands marked test:%s", page, mark)
+	}
+	return all
+}
+
+// markedCommands returns the commands of markedExamples.
+func markedCommands(t *testing.T, page, mark string) (all []string) {
+	t.Helper()
+	for _, b := range markedExamples(t, page, mark) {
+		all = append(all, b.commands...)
 	}
 	return all
 }
@@ -127,7 +134,7 @@ func listManualPages(t *testing.T) []string {
 // Every shell block is either run by a test or exempted with a reason.
 func TestPages_EveryBlockIsRun(t *testing.T) {
 	t.Parallel()
-	typed := regexp.MustCompile(`^(readme|request|nodes|live|page|backup|packages|none: .{10,})$`)
+	typed := regexp.MustCompile(`^(readme|request|nodes|live|page|backup|outbox|packages|none: .{10,})$`)
 	for _, page := range listManualPages(t) {
 		for _, b := range readShellExamples(t, page) {
 			if !typed.MatchString(b.mark) {
@@ -177,7 +184,8 @@ func startInstallation(t *testing.T) *terminal {
 	return term
 }
 
-// TestManual runs each page's commands in order, in a new installation. All must succeed.
+// TestManual runs each page's commands in order, after the README's quick start. All must succeed and print
+// the output that the page shows.
 func TestManual(t *testing.T) {
 	t.Parallel()
 	pages, err := filepath.Glob(repoPath("docs", "*.md"))
@@ -185,18 +193,16 @@ func TestManual(t *testing.T) {
 		t.Fatalf("the pages are %v, %v, want the manual", pages, err)
 	}
 	for _, page := range pages {
-		var commands []string
-		for _, b := range readShellExamples(t, page) {
-			if b.mark == "page" {
-				commands = append(commands, b.commands...)
-			}
-		}
-		if len(commands) == 0 {
+		if !slices.ContainsFunc(readShellExamples(t, page), func(b shellExample) bool { return b.mark == "page" }) {
 			continue
 		}
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
-			startInstallation(t).runCommands(t, commands)
+			term := startInstallation(t)
+			term.runCommands(t, slices.DeleteFunc(markedCommands(t, repoPath("README.md"), "readme"), func(line string) bool {
+				return !strings.HasPrefix(line, "notifier send")
+			}))
+			term.runExamples(t, markedExamples(t, page, "page"))
 		})
 	}
 }
@@ -222,7 +228,7 @@ func TestChannelPages(t *testing.T) {
 func TestBackupPage(t *testing.T) {
 	t.Parallel()
 	term := startInstallation(t)
-	term.runCommands(t, markedCommands(t, repoPath("docs", "backup.md"), "backup"))
+	term.runExamples(t, markedExamples(t, repoPath("docs", "backup.md"), "backup"))
 	// A graceful stop finishes any request in flight.
 	inbox := term.runCommands(t, []string{"kill %3; wait %3", "curl -s http://127.0.0.1:2080/_simulate/inbox"})["-s"]
 	if strings.Count(inbox, `"address"`) != 1 || !strings.Contains(inbox, "bob@example.com") {
@@ -235,33 +241,45 @@ func TestNodesPage(t *testing.T) {
 	t.Parallel()
 	servers := strings.NewReplacer("postgres://postgres@localhost/postgres", servertest.SharedPostgres(t).Database(t),
 		"redis://localhost:6379/0", servertest.SharedRedis(t).URL())
-	lines := markedCommands(t, repoPath("docs", "nodes.md"), "nodes")
+	examples := markedExamples(t, repoPath("docs", "nodes.md"), "nodes")
+	lines := examples[0].commands
 	for i, line := range lines {
 		if lines[i] = servers.Replace(line); strings.HasPrefix(line, "sed") && strings.Contains(lines[i], "localhost") {
 			t.Fatalf("%s: want it to name the servers of this test", lines[i])
 		}
 	}
-	wantSent(t, newHostTerminal(t).runCommands(t, lines))
+	term := newHostTerminal(t)
+	term.runExamples(t, examples)
+	if status := term.runCommands(t, lines[len(lines)-1:])["status"]; !strings.Contains(status, "\nsent ") {
+		t.Errorf("status printed %s, want a notification that is sent", status)
+	}
+}
+
+// TestOutboxPage relays a row from an application's database.
+func TestOutboxPage(t *testing.T) {
+	t.Parallel()
+	term := newHostTerminal(t)
+	term.env = append(term.env, "DATABASE_URL="+servertest.SharedPostgres(t).Database(t))
+	term.runCommands(t, []string{"notifier init -simulated .", "notifier simulate -dir . &", "notifier serve &"})
+	term.runExamples(t, markedExamples(t, repoPath("docs", "outbox.md"), "outbox"))
 }
 
 // TestGoingLivePage rehearses the guide: the API key works, a receipt arrives, and the allowlist blocks the email.
 func TestGoingLivePage(t *testing.T) {
 	t.Parallel()
 	term := newTerminal(t)
-	var status string
-	for _, line := range markedCommands(t, repoPath("docs", "going-live.md"), "live") {
+	examples := markedExamples(t, repoPath("docs", "going-live.md"), "live")
+	for _, line := range examples[0].commands {
 		// Each command has its own shell, so the terminal must keep exported variables.
 		if assignment, ok := strings.CutPrefix(line, "export "); ok {
 			term.env = append(term.env, term.runCommands(t, []string{"printf %s " + assignment})["%s"])
 			continue
 		}
 		term.runCommands(t, []string{line})
-		if strings.HasPrefix(line, "notifier status") {
-			status = line
-		}
 	}
+	term.runExamples(t, examples[1:])
 	testkit.Eventually(t, "the SMS is delivered and the email is blocked", func() bool {
-		timeline := term.runCommands(t, []string{status})["status"]
+		timeline := term.runCommands(t, []string{"notifier status -key order-42/shipped"})["status"]
 		return strings.Contains(timeline, "delivered") && strings.Contains(timeline, "not_allowed")
 	})
 }

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -13,8 +12,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
@@ -89,26 +86,7 @@ func (s *server) attachTerminal() (closeTerminal func()) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	window, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	number := 0
-	raw, err := window.SyscallConn()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	if e := raw.Control(func(fd uintptr) {
-		if err = unix.IoctlSetPointerInt(int(fd), unix.TIOCSPTLCK, 0); err == nil {
-			number, err = unix.IoctlGetInt(int(fd), unix.TIOCGPTN)
-		}
-	}); e != nil || err != nil {
-		s.t.Fatalf("unlock the terminal: %v, %v", e, err)
-	}
-	terminal, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|syscall.O_NOCTTY, 0)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	window, terminal := openPseudoTerminal(s.t)
 	s.output = terminal
 	s.starter = func(cmd *exec.Cmd) error {
 		cmd.Stdin, cmd.SysProcAttr = terminal, &syscall.SysProcAttr{Setsid: true, Setctty: true}

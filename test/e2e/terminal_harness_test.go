@@ -32,7 +32,17 @@ type terminal struct {
 	// simulators holds the flags that make the simulator listen on the replaced addresses.
 	simulators string
 	// jobs holds the background commands, in the order of a shell's job numbers.
-	jobs []*exec.Cmd
+	jobs []job
+	// screen, if set, receives the output of foreground commands.
+	screen *os.File
+	// mayFail allows commands to fail, for an example that shows an error.
+	mayFail bool
+}
+
+// job is a background command.
+type job struct {
+	cmd *exec.Cmd
+	log func() string
 }
 
 // newTerminal uses a network namespace if the user may create one.
@@ -85,7 +95,11 @@ func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string
 	seen = map[string]string{}
 	for _, line := range lines {
 		if m := stopCommand.FindStringSubmatch(line); m != nil {
-			term.stopJob(t, term.jobs[m[1][0]-'1'])
+			term.stopJob(t, term.jobs[m[1][0]-'1'].cmd)
+			continue
+		}
+		if m := reloadCommand.FindStringSubmatch(line); m != nil {
+			term.reloadJob(t, term.jobs[m[1][0]-'1'])
 			continue
 		}
 		if term.ports != nil {
@@ -107,19 +121,24 @@ func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string
 		if background {
 			// A person following the manual would wait for the command to start before typing the next one.
 			log := startAndCapture(term.t, cmd, term.start)
-			term.jobs = append(term.jobs, cmd)
+			term.jobs = append(term.jobs, job{cmd, log})
 			up := "listening on "
 			if strings.Contains(line, "notifier simulate") {
 				up = "log "
+			} else if strings.Contains(line, "notifier relay") {
+				up = "relay started"
 			}
 			testkit.Eventually(t, line+" is up", func() bool { return strings.Contains(log(), up) })
 			continue
+		}
+		if term.screen != nil {
+			cmd.Stdout, cmd.Stderr = term.screen, term.screen
 		}
 		err := term.start(cmd)
 		if err == nil {
 			err = cmd.Wait()
 		}
-		if err != nil {
+		if err != nil && !term.mayFail {
 			t.Fatalf("%s: %v\n%s%s", line, err, &stdout, &stderr)
 		}
 		if strings.HasPrefix(line, "notifier init") && term.ports != nil {
@@ -132,8 +151,22 @@ func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string
 	return seen
 }
 
-// stopCommand matches the job control that the manual uses. The terminal interprets it, because each command has its own shell.
-var stopCommand = regexp.MustCompile(`^kill %([1-9]); wait %[1-9]$`)
+// These match the job control that the manual uses. The terminal interprets it, because each command has its own shell.
+var (
+	stopCommand   = regexp.MustCompile(`^kill %([1-9]); wait %[1-9]$`)
+	reloadCommand = regexp.MustCompile(`^kill -HUP %([1-9]); sleep 1$`)
+)
+
+// reloadJob waits for the reload itself, because a second may not be enough on a busy machine.
+func (term *terminal) reloadJob(t *testing.T, server job) {
+	t.Helper()
+	reloads := func() int { return strings.Count(server.log(), "configuration reloaded") }
+	before := reloads()
+	if err := server.cmd.Process.Signal(syscall.SIGHUP); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Eventually(t, "the server has reloaded", func() bool { return reloads() > before })
+}
 
 func (term *terminal) stopJob(t *testing.T, job *exec.Cmd) {
 	t.Helper()

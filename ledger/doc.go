@@ -35,6 +35,6 @@
 // T5 calls the provider. T1b is the Postgres variant of T1 for delayed deliveries,
 // which have their own table.
 //
-// The root package declares the arguments and results in ledger.go. docs/states.md
+// The root package declares the arguments and results in ledger.go. ARCHITECTURE.md
 // describes what the caller does when a guard fails.
 package ledger

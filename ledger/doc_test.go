@@ -23,14 +23,14 @@ func parseTransitions(t *testing.T, file string, row *regexp.Regexp) (all []tran
 	return all
 }
 
-// The package comment and docs/states.md list the same transitions, and each names a ledger
+// The package comment and ARCHITECTURE.md list the same transitions, and each names a ledger
 // method.
 func TestTransitions_MatchDocs(t *testing.T) {
 	t.Parallel()
 	got := parseTransitions(t, "doc.go", regexp.MustCompile(`(?m)^//\t(T[0-9]+'?) +(\w+) +(.+?)  `))
-	want := parseTransitions(t, "../docs/states.md", regexp.MustCompile(`(?m)^\| \*\*(T[0-9]+'?)\*\* (\w+) \| (.+?) \|`))
+	want := parseTransitions(t, "../ARCHITECTURE.md", regexp.MustCompile(`(?m)^\| \*\*(T[0-9]+'?)\*\* (\w+) \| (.+?) \|`))
 	if len(want) == 0 || !slices.Equal(got, want) {
-		t.Errorf("the package comment has\n%q\nbut docs/states.md has\n%q", got, want)
+		t.Errorf("the package comment has\n%q\nbut ARCHITECTURE.md has\n%q", got, want)
 	}
 	methods := map[string]bool{}
 	for _, of := range []reflect.Type{reflect.TypeFor[Ledger](), reflect.TypeFor[Redriver]()} {

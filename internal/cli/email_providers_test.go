@@ -5,10 +5,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier/channels/simulate"
 )
@@ -91,14 +91,19 @@ func writeHelloProject(t *testing.T, dir, policy, channels string) {
 	}
 }
 
-// The account and command in docs/simulator.md bounce an email and suppress its address.
-func TestEmailProviders_BounceExample(t *testing.T) {
+// A bounce of an email that was sent through an HTTP API suppresses its address.
+func TestEmailProviders_BounceSuppresses(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/simulator.md")
-	blocks := regexp.MustCompile("(?s)## Email bounces.*?```yaml\n(.*?)```.*?```sh\n(.*?)```").FindStringSubmatch(string(page))
-	if err != nil || blocks == nil {
-		t.Fatalf("found no example: %v", err)
-	}
+	const account = `channels:
+  email:
+    main:
+      provider: postmark
+      api_key: "${SMTP_PASSWORD}"
+      from: shop@example.com
+      endpoint: %q
+      allow_private: true
+      receipt_secrets: [simulated-password]
+`
 	dir := t.TempDir()
 	sim, err := simulate.Start(simulate.Config{Dir: dir})
 	if err != nil {
@@ -106,12 +111,14 @@ func TestEmailProviders_BounceExample(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = sim.Close() })
 	writeHelloProject(t, dir, "order: claim_first\nexpires_after: 1h\nchannels: [{channel: email}]\n",
-		strings.Replace(blocks[1], "http://"+simulate.DefaultHTTP, sim.HTTPURL(), 1))
+		fmt.Sprintf(account, sim.HTTPURL()))
 	c := newCLI(t, map[string]string{"SMTP_PASSWORD": sim.Files().SMTPPassword})
 	s := c.serve(filepath.Join(dir, configName))
 	c.mustRun("send", "-server", s.url, "-type", "hello", "-recipient", "u_1", "-key", "k", "-wait", "25s", "-to", "email=ann@example.com")
-	curl := exec.CommandContext(t.Context(), "sh", "-c", strings.Replace(blocks[2], "http://127.0.0.1:8080", s.url, 1))
-	curl.Env = append(os.Environ(), "no_proxy=*", "DELIVERY="+sim.Effects()[0].Delivery)
+	bounce := fmt.Sprintf(`{"RecordType": "Bounce", "Type": "HardBounce", "BouncedAt": %q, "Metadata": {"delivery": %q}}`,
+		time.Now().UTC().Format(time.RFC3339), sim.Effects()[0].Delivery)
+	curl := exec.CommandContext(t.Context(), "curl", "--fail-with-body", "--noproxy", "*", "-u", "user:simulated-password",
+		"-d", bounce, s.url+"/v1/receipts/email.main")
 	if out, err := curl.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -46,7 +46,7 @@ SUITE := -vet=off -count=1 -timeout 60m -p 4 $(ARGS) ./test/e2e ./ledger/postgre
 # The tests that "make test" samples or skips and "make thorough" runs in full, and their packages.
 THOROUGH := TestNodes_CapScopes TestCrashMatrix TestCrashMatrix_Failover TestChaosMatrix TestAlerts_Promtool TestBrowser_Accessible TestGrowth TestHealth_Random
 THOROUGH += TestUsage_AgreesWithTheProviders TestProve TestOutages TestMove_AtScale TestBench_MeasuresAndChecks TestBench_MeasuresSharedStores TestRedis_BytesPerClaim TestRedis_BytesPerScopeAndUnit
-THOROUGH += TestReload_AddsAccountsUnderTraffic TestReceivers_ATenthFails
+THOROUGH += TestReload_AddsAccountsUnderTraffic TestReceivers_ATenthFails TestDay
 THOROUGH_PACKAGES := ./test/e2e ./dashboard ./ledger/postgres ./ledger/sqlite ./delivery ./claims ./caps ./internal/server/service
 
 # Targets that CI runs before the tests, in order.
@@ -94,6 +94,10 @@ prove: export NOTIFIER_PROVE_NOTIFICATIONS := $(NOTIFICATIONS)
 prove: export NOTIFIER_PROVE_FAULTS := $(FAULTS)
 prove: servers ## send NOTIFICATIONS through FAULTS random faults on three nodes, and reconcile them with the provider's log
 	$(call measure,TestProve,./test/e2e)
+
+.PHONY: day
+day: servers ## run an ordinary day of a lived-in installation on both ledgers, and compare its latency with a new one; SEED=N repeats a run
+	$(SCRATCH) go test -tags measure -count=1 -timeout 30m -v -run '^TestDay$$' $(ARGS) ./test/e2e -day.seed $(or $(SEED),0)
 
 .PHONY: seeds
 seeds: servers ## run the random tests of delivery with SEEDS fresh seeds, and print those that fail; SEED=N sets the first

@@ -3,14 +3,11 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -19,9 +16,6 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
-
-// speedup is the factor by which the drill shortens the durations in the alert rules.
-const speedup = 30
 
 // drill is three nodes under load, and a Prometheus that scrapes them.
 type drill struct {
@@ -47,48 +41,7 @@ func newDrill(t *testing.T) *drill {
 	return d
 }
 
-var (
-	spans  = regexp.MustCompile(`(\[|for: |offset |interval: )(\d+)([mhd])\b`)
-	bounds = regexp.MustCompile(`(_seconds\) > )(\d+)`)
-)
-
-// speedUpRules divides every duration and age threshold in the rules by speedup.
-func speedUpRules(rules string) string {
-	unit := map[string]time.Duration{"m": time.Minute, "h": time.Hour, "d": 24 * time.Hour}
-	rules = spans.ReplaceAllStringFunc(rules, func(s string) string {
-		m := spans.FindStringSubmatch(s)
-		n, _ := strconv.Atoi(m[2]) // the pattern matches only digits
-		return fmt.Sprintf("%s%dms", m[1], (time.Duration(n) * unit[m[3]] / speedup).Milliseconds())
-	})
-	return bounds.ReplaceAllStringFunc(rules, func(s string) string {
-		m := bounds.FindStringSubmatch(s)
-		n, _ := strconv.Atoi(m[2]) // the pattern matches only digits
-		return m[1] + strconv.Itoa(n/speedup)
-	})
-}
-
-// writeTargets writes the nodes' addresses to Prometheus's discovery file. A node's port changes at each start.
-func (d *drill) writeTargets() {
-	d.t.Helper()
-	type target struct {
-		Targets []string          `json:"targets"`
-		Labels  map[string]string `json:"labels"`
-	}
-	var all []target
-	for i, s := range d.nodes {
-		all = append(all, target{[]string{strings.TrimPrefix(s.url(), "http://")}, map[string]string{"instance": fmt.Sprint("node", i+1)}})
-	}
-	text, err := json.Marshal(all)
-	if err == nil {
-		err = os.WriteFile(d.targets+".new", text, 0o600)
-	}
-	if err == nil {
-		err = os.Rename(d.targets+".new", d.targets)
-	}
-	if err != nil {
-		d.t.Fatal(err)
-	}
-}
+func (d *drill) writeTargets() { writeTargets(d.t, d.targets, d.nodes) }
 
 // startTraffic sends ten messages per second through each node until the test ends.
 func (d *drill) startTraffic() {

@@ -1,5 +1,3 @@
-//go:build measure
-
 package e2e
 
 import (
@@ -10,8 +8,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
@@ -74,4 +75,50 @@ func (p prometheusServer) query(t testing.TB, expr string) []promSample {
 		t.Fatalf("query %s: %s, %q, %v", expr, res.Status, response.Error, err)
 	}
 	return response.Data.Result
+}
+
+// speedup is the factor by which speedUpRules shortens the durations in the alert rules.
+const speedup = 30
+
+var (
+	spans  = regexp.MustCompile(`(\[|for: |offset |interval: )(\d+)([mhd])\b`)
+	bounds = regexp.MustCompile(`(_seconds\) > )(\d+)`)
+)
+
+// speedUpRules divides every duration and age threshold in the rules by speedup.
+func speedUpRules(rules string) string {
+	unit := map[string]time.Duration{"m": time.Minute, "h": time.Hour, "d": 24 * time.Hour}
+	rules = spans.ReplaceAllStringFunc(rules, func(s string) string {
+		m := spans.FindStringSubmatch(s)
+		n, _ := strconv.Atoi(m[2]) // the pattern matches only digits
+		return fmt.Sprintf("%s%dms", m[1], (time.Duration(n) * unit[m[3]] / speedup).Milliseconds())
+	})
+	return bounds.ReplaceAllStringFunc(rules, func(s string) string {
+		m := bounds.FindStringSubmatch(s)
+		n, _ := strconv.Atoi(m[2]) // the pattern matches only digits
+		return m[1] + strconv.Itoa(n/speedup)
+	})
+}
+
+// writeTargets writes the nodes' addresses to Prometheus's discovery file. A node's port changes at each start.
+func writeTargets(t testing.TB, file string, nodes []*server) {
+	t.Helper()
+	type target struct {
+		Targets []string          `json:"targets"`
+		Labels  map[string]string `json:"labels"`
+	}
+	var all []target
+	for i, s := range nodes {
+		all = append(all, target{[]string{strings.TrimPrefix(s.url(), "http://")}, map[string]string{"instance": fmt.Sprint("node", i+1)}})
+	}
+	text, err := json.Marshal(all)
+	if err == nil {
+		err = os.WriteFile(file+".new", text, 0o600)
+	}
+	if err == nil {
+		err = os.Rename(file+".new", file)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }

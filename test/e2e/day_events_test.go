@@ -1,0 +1,209 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+func (d *day) sendCampaign() { d.campaignTook = d.timeCampaign("weekly_digest") }
+
+func (d *day) timeCampaign(typ string) time.Duration {
+	began := time.Now()
+	d.awaitFinished(d.sendFanout(largestTenant, typ, dayScale.campaign, false)...)
+	return time.Since(began)
+}
+
+// stopAndStart has a person reply STOP and then START. Half of these people have been sent an SMS before.
+func (d *day) stopAndStart(r *rand.Rand) {
+	person, tenant := d.newPerson(), d.pickTenant(r)
+	reply := func(text string) {
+		const path = "/v1/receipts/sms.main"
+		f := d.sim.Files()
+		form := url.Values{"SmsStatus": {"received"}, "MessageSid": {fmt.Sprint("SM", d.keys.Add(1))}, "From": {numberOf(person)}, "To": {f.TwilioFrom}, "Body": {text}}
+		d.postForm(path, http.Header{"X-Twilio-Signature": {simulate.TwilioSignature(f.TwilioAuthToken, d.publicURL+path, form)}}, form.Encode())
+	}
+	if r.IntN(2) == 0 {
+		d.sendAndAwait(tenant, "appointment", person, mustArrive)
+	}
+	reply("STOP")
+	d.sendAndAwait(tenant, "appointment", person, mustNotArrive)
+	d.sendAndAwait(d.pickOtherTenant(r, tenant), "appointment", person, mustNotArrive)
+	reply("START")
+	d.sendAndAwait(tenant, "appointment", person, mustArrive)
+	d.count("STOP and START")
+}
+
+// unsubscribe has a person click the link in a digest, which must not affect other tenants or types.
+func (d *day) unsubscribe(r *rand.Rand) {
+	person, tenant := d.newPerson(), d.pickOtherTenant(r, largestTenant)
+	first := d.arrivalOf(d.sendAndAwait(tenant, "weekly_digest", person, mustArrive))
+	if first == nil {
+		return // checkRecords decides whether it may be lost
+	}
+	d.postForm(strings.TrimPrefix(first.Unsubscribe, d.publicURL), http.Header{}, "List-Unsubscribe=One-Click")
+	d.sendAndAwait(tenant, "weekly_digest", person, mustNotArrive)
+	d.sendAndAwait(tenant, "order_shipped", person, mustArrive)
+	d.count("unsubscribe")
+}
+
+// runAway sends a mailing that exceeds its tenant's cap. The operator is paged, and cancels the rest.
+func (d *day) runAway() {
+	all := d.sendFanout(runawayTenant, "weekly_digest", runawayLimit()*11/10, true)
+	for _, m := range all {
+		m.want = mayArrive
+	}
+	d.awaitAlert("NotifierCapPaused")
+	var list struct{ Pauses []struct{ ID string } }
+	d.requireNoError(json.Unmarshal(d.call(runawayTenant, http.MethodGet, "/v1/pauses", ""), &list))
+	d.call(runawayTenant, http.MethodPost, "/v1/cancellations", `{"filter": {"type": "weekly_digest"}, "why": "wrong query"}`)
+	d.awaitFinished(all...)
+	for _, pause := range list.Pauses {
+		d.call(runawayTenant, http.MethodDelete, "/v1/pauses/"+pause.ID, "")
+	}
+	d.t.Cleanup(func() {
+		if n := d.countArrivals(all); n > runawayLimit() || n < runawayLimit()*9/10 {
+			d.t.Errorf("%d emails of the runaway arrived, want about the cap of %d and no more", n, runawayLimit())
+		}
+	})
+}
+
+// floodOneRecipient imitates a client that requests login codes in a loop.
+func (d *day) floodOneRecipient() {
+	const limit = 10 // in examples/policies/login_code.yaml
+	person := d.newPerson()
+	var all []*dayMessage
+	for range 3 * limit {
+		m := d.newMessage(largestTenant, "login_code", person)
+		m.want = mayArrive
+		all = append(all, d.send(m))
+	}
+	if d.awaitFinished(all...); d.countArrivals(all) != limit {
+		d.t.Errorf("%d login codes reached one recipient, want the cap of %d", d.countArrivals(all), limit)
+	}
+}
+
+func (d *day) countArrivals(messages []*dayMessage) (n int) {
+	for _, m := range messages {
+		if d.arrivalOf(m) != nil {
+			n++
+		}
+	}
+	return n
+}
+
+// erase forgets a person with a history and a reminder that would be due today.
+func (d *day) erase() {
+	person := d.newRand().IntN(dayScale.reminders)
+	reminder := d.newMessage(d.tenantOfPerson(person), "appointment", person)
+	reminder.SendAt, reminder.want = time.Now().Add(dayScale.length), mustNotArrive
+	d.send(reminder)
+	var result struct {
+		NextCursor string `json:"next_cursor"`
+	}
+	for more := true; more; more = result.NextCursor != "" {
+		body := fmt.Sprintf(`{"recipient": %q, "cursor": %q}`, reminder.Recipient, result.NextCursor)
+		d.requireNoError(json.Unmarshal(d.call(reminder.tenant, http.MethodPost, "/v1/erasures", body), &result))
+	}
+	query := url.Values{"recipient": {reminder.Recipient}, "since": {d.created.Add(-2 * historyLength).Format(time.RFC3339)}}
+	if found := d.call(reminder.tenant, http.MethodGet, "/v1/notifications?"+query.Encode(), ""); strings.Contains(string(found), reminder.Recipient) {
+		d.t.Errorf("after an erasure, the search found %s", found)
+	}
+}
+
+// resend sends an email again, and retries that request.
+func (d *day) resend() {
+	original := d.sendAndAwait(largestTenant, "order_shipped", d.newPerson(), mustArrive)
+	api, ctx, cancel := d.clientOf(largestTenant)
+	defer cancel()
+	testkit.Eventually(d.t, "the original is recorded as sent", func() bool {
+		n, err := api.Get(ctx, original.id)
+		return err == nil && n.State == notifier.StateSent
+	})
+	var first, retry notifier.Notification
+	for _, response := range []*notifier.Notification{&first, &retry} {
+		path := "/v1/deliveries/" + notifier.DeliveryID{Notification: original.id}.String() + "/resend"
+		d.requireNoError(json.Unmarshal(d.call(largestTenant, http.MethodPost, path, `{"key": "ticket-4711"}`), response))
+	}
+	if first.ID != retry.ID {
+		d.t.Errorf("a retried resend created %s and %s", first.ID, retry.ID)
+	}
+	resent := *original
+	d.record(&resent, first.ID)
+}
+
+// addTenant adds an API key and an email account by a reload.
+func (d *day) addTenant() {
+	for _, s := range d.nodes {
+		s.replaceInFile(d.t, configName, "api_keys:\n", "api_keys:\n"+dayKeyEntry(addedTenant))
+		s.replaceInFile(d.t, configName, "  email:\n", "  email:\n"+smtpAccountEntry(addedTenant, d.own, ", tenants: ["+addedTenant+"]"))
+		if log := s.reload(d.t); !strings.Contains(log, "account added") {
+			d.t.Fatalf("the reload added no account:\n%s", log)
+		}
+	}
+	m := d.sendAndAwait(addedTenant, "order_shipped", d.newPerson(), mustArrive)
+	d.t.Cleanup(func() {
+		if log := d.own.Effects(); len(log) != 1 || log[0].Address != m.To.Email[0].Address {
+			d.t.Errorf("the added tenant's provider got %+v, want only its email", log)
+		}
+	})
+}
+
+func (d *day) backUp() {
+	file := filepath.Join(d.t.TempDir(), "backup")
+	if d.database != "" {
+		d.requireNoError(d.postgres.BaseBackup(file))
+	} else {
+		newCLI(d.t, map[string]string{listenVariable: anyPort}).mustRun("backup", "-config", filepath.Join(d.nodes[0].dir, configName), file)
+	}
+	d.logProgress("the backup is complete")
+}
+
+// failOver takes the primary email provider down during a second campaign. Its errors quote largestTenant's receipts.
+func (d *day) failOver() {
+	outage := simulate.Fault{Channel: "email", Type: "receipt", Kind: simulate.FaultReply, Stage: simulate.StageDot, Status: 421, Reason: "4.3.0 Cannot queue '" + dayMarker + "'"}
+	d.primary.SetFaults(slices.Insert(d.backgroundFaults(), 0, outage))
+	d.checkQuotedResponse()
+	d.primary.SetFaults(emailOutage())
+	d.awaitAlert("NotifierFailedOver")
+	took := d.timeCampaign("order_shipped")
+	d.t.Logf("a campaign took %s through the primary, and %s through the backup", d.campaignTook.Round(time.Millisecond), took.Round(time.Millisecond))
+	if measured && took > 3*d.campaignTook {
+		d.t.Errorf("a campaign took %.1f times as long through the backup, want at most 3", float64(took)/float64(d.campaignTook))
+	}
+	d.primary.SetFaults(d.backgroundFaults())
+	testkit.Eventually(d.t, "email has returned to the primary", func() bool { return len(d.prometheus.query(d.t, failedOverMetric+" > 0")) == 0 })
+	d.logProgress("the failover has ended")
+}
+
+// restartEachNode restarts one node at a time, after taking it out of the load balancer.
+func (d *day) restartEachNode() {
+	d.mu.Lock()
+	d.restartedAt = time.Now()
+	d.mu.Unlock()
+	for _, s := range d.nodes {
+		s.mu.Lock()
+		s.base = ""
+		s.mu.Unlock()
+		s.stop()
+		s.start()
+		writeTargets(d.t, d.targets, d.nodes)
+	}
+	d.logProgress("the nodes have restarted")
+}
+
+func (d *day) isRestarting() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return !d.restartedAt.IsZero()
+}

@@ -1,0 +1,235 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/examples"
+	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/ledger/postgres"
+	"github.com/notifier/notifier/servertest"
+)
+
+// Tenants are numbered by falling size. These have a role.
+const (
+	// largestTenant sends the campaigns, and only its content has dayMarker.
+	largestTenant = "tenant-0"
+	runawayTenant = "runaway"
+	// badTenant sends only to bad addresses.
+	badTenant = "bad"
+	// addedTenant is added by a reload.
+	addedTenant = "added"
+	// dayOperator has an API key that covers all tenants.
+	dayOperator = "operator"
+)
+
+const (
+	dayMarker = "MARKERTEXT"
+	// daySecret is every login code, and part of every webhook's payload.
+	daySecret = "SECRETCODE"
+	// dayKeyPrefix and a tenant's name make up its API key.
+	dayKeyPrefix = "ntk_day_"
+)
+
+// A day is one installation in TestDay, with its providers and its traffic.
+type day struct {
+	*cluster
+	t    *testing.T
+	seed uint64
+	// livedIn is false for the new, healthy installation with which latency is compared.
+	livedIn    bool
+	generators atomic.Uint64
+
+	// postgres is nil with SQLite.
+	postgres *servertest.Postgres
+	// primary serves the email account that fails over, own serves that of addedTenant, and sim all others.
+	primary, own, sim *simulate.Server
+	hosts             *dayHosts
+	// sizes holds the cumulative share of the numbered tenants.
+	sizes []float64
+	// publicURL is a load balancer's URL. The tenants' clients skip it, and use balanced.
+	publicURL  string
+	balanced   *http.Client
+	prometheus prometheusServer
+	targets    string
+
+	created, began, measuredUntil, restartedAt time.Time
+	// campaignTook is how long the campaign took through the primary account.
+	campaignTook time.Duration
+	// people numbers the recipients, and keys the notifications.
+	people, keys atomic.Int64
+	// arrivals maps a notification's ID to the first of its messages that took effect.
+	arrivals sync.Map
+	// sessions maps a tenant to the HTTP client of its dashboard session.
+	sessions sync.Map
+	senders  sync.WaitGroup
+
+	mu   sync.Mutex
+	sent []*dayMessage
+	// counts holds how often each minor event happened.
+	counts map[string]int
+}
+
+func newDay(t *testing.T, ledger string, seed uint64, livedIn bool) *day {
+	d := &day{t: t, seed: seed, livedIn: livedIn, created: time.Now(), counts: map[string]int{}, cluster: &cluster{t: t}}
+	d.people.Store(int64(dayScale.history + dayScale.suppressions))
+	total := 0.0
+	for i := range dayScale.tenants {
+		total += math.Pow(float64(i+1), -1.3)
+		d.sizes = append(d.sizes, total)
+	}
+	d.startProviders()
+	transport := &http.Transport{MaxIdleConnsPerHost: 100}
+	d.balanced = &http.Client{Transport: balancer{d.cluster, transport}}
+	public := httptest.NewServer(d.newPublicProxy())
+	t.Cleanup(func() { public.Close(); transport.CloseIdleConnections() })
+	d.publicURL = public.URL
+
+	dir, folders := d.writeInstallation(), []string{}
+	if ledger == "postgres" {
+		d.postgres = servertest.NewPostgres(t)
+		d.database = d.postgres.Database(t)
+		_, err := postgres.Migrate(t.Context(), d.database)
+		d.requireNoError(err)
+		for claims := servertest.NewRedis(t).URL(); len(folders) < proveNodes; {
+			folders = append(folders, nodeFolder(t, dir, d.database, claims))
+		}
+	} else {
+		folders = append(folders, dir)
+	}
+	for _, folder := range folders {
+		d.nodes = append(d.nodes, newServer(t, testkit.Binary(t), folder))
+	}
+	if livedIn {
+		d.writeHistory()
+	}
+	d.eachNode((*server).start)
+	d.targets = filepath.Join(t.TempDir(), "targets.json")
+	writeTargets(t, d.targets, d.nodes)
+	d.prometheus = startPrometheus(t, speedUpRules, fmt.Sprintf("{job_name: notifier, authorization: {credentials: %s}, file_sd_configs: [{files: [%q], refresh_interval: 1s}]}",
+		dayKeyPrefix+dayOperator, d.targets))
+	testkit.Eventually(t, "Prometheus has seen every node ready", func() bool {
+		return len(d.prometheus.query(t, `notifier_ready == 1 unless on (instance) notifier_degraded{part="caps_rebuilding"} > 0`)) == len(d.nodes)
+	})
+	d.logProgress("the nodes have started")
+	return d
+}
+
+// writeInstallation uses the example policies. Apart from addresses and credentials, it sets only what the manual advises.
+func (d *day) writeInstallation() (dir string) {
+	dir = d.t.TempDir()
+	d.requireNoError(os.CopyFS(dir, examples.Files()))
+	keys := fmt.Sprintf("  - {name: %s, tenant: default, scopes: [read, operate], sha256: %s}\n", dayOperator, testkit.HashKey(dayKeyPrefix+dayOperator))
+	var tenants strings.Builder
+	for i := range dayScale.tenants {
+		tenants.WriteString(dayKeyEntry(fmt.Sprint("tenant-", i)))
+	}
+	f := d.sim.Files()
+	testkit.WriteFiles(d.t, dir, map[string]string{configName: fmt.Sprintf(`listen: {http: "${%s}"}
+public_url: %q
+ledger: sqlite:notifier.db
+retention: {content: 168h, records: 2160h}
+api_keys:
+%schannels:
+`, listenVariable, d.publicURL, keys+dayKeyEntry(runawayTenant)+dayKeyEntry(badTenant)+tenants.String()) +
+		fmt.Sprintf("  apns:\n    main: {key_file: %q, key_id: %s, team_id: %s, topic: %s, environment: production, endpoint: %q, ca_file: %q, allow_private: true}\n",
+			f.APNsKeyFile, f.APNsKeyID, f.APNsTeamID, f.APNsTopic, d.sim.APNsURL(), f.CAFile) +
+		fmt.Sprintf("  fcm:\n    main: {credentials_file: %q, endpoint: %q, ca_file: %q, allow_private: true}\n", f.FCMCredentialsFile, d.sim.FCMURL(), f.CAFile) +
+		fmt.Sprintf("  webpush:\n    main: {vapid_private_key: %q, subject: \"mailto:ops@example.com\", endpoint: %q, allow_private: true}\n", f.VAPIDPrivateKey, d.sim.HTTPURL()) +
+		fmt.Sprintf("  sms:\n    main: {provider: twilio, account_sid: %s, auth_token: %q, from: %q, endpoint: %q, allow_private: true}\n",
+			f.TwilioAccountSID, f.TwilioAuthToken, f.TwilioFrom, d.sim.HTTPURL()) +
+		fmt.Sprintf("  webhook:\n    main: {secrets: {default: [%q]}, allow_private: true, max_in_flight: %d}\n", f.WebhookSecret, 100+7*d.hosts.broken/3) +
+		"  email:\n" + smtpAccountEntry(primaryAccount, d.primary, ", failover: {to: backup}") + smtpAccountEntry(backupAccount, d.sim, "")})
+	files := &server{dir: dir}
+	files.replaceInFile(d.t, "policies/weekly_digest.yaml", "# unsubscribe: true", "unsubscribe: true")
+	files.replaceInFile(d.t, "policies/weekly_digest.yaml", "limit: 100000", fmt.Sprint("limit: ", runawayLimit()))
+	return dir
+}
+
+// runawayLimit is just above the largest mailing.
+func runawayLimit() int { return dayScale.campaign * 11 / 10 }
+
+func dayKeyEntry(tenant string) string {
+	return fmt.Sprintf("  - {name: %s, tenant: %[1]s, scopes: [send, read, operate], tenant_only: true, sha256: %s}\n", tenant, testkit.HashKey(dayKeyPrefix+tenant))
+}
+
+func smtpAccountEntry(name string, sim *simulate.Server, more string) string {
+	f := sim.Files()
+	return fmt.Sprintf("    %s: {smtp: \"smtp://%s:%s@%s\", ca_file: %q, from: no-reply@example.com%s}\n", name, f.SMTPUser, f.SMTPPassword, sim.SMTPAddr(), f.CAFile, more)
+}
+
+// pickTenant returns a numbered tenant, with a probability that follows its size.
+func (d *day) pickTenant(r *rand.Rand) string {
+	i, _ := slices.BinarySearch(d.sizes, r.Float64()*d.sizes[len(d.sizes)-1])
+	return fmt.Sprint("tenant-", i)
+}
+
+func (d *day) pickOtherTenant(r *rand.Rand, than string) string {
+	for {
+		if tenant := d.pickTenant(r); tenant != than {
+			return tenant
+		}
+	}
+}
+
+// balancer sends each request to a random running node.
+type balancer struct {
+	*cluster
+	next http.RoundTripper
+}
+
+func (b balancer) RoundTrip(r *http.Request) (*http.Response, error) {
+	for _, i := range rand.Perm(len(b.nodes)) {
+		if host, ok := strings.CutPrefix(b.nodes[i].url(), "http://"); ok {
+			r = r.Clone(r.Context())
+			r.URL.Host = host
+			return b.next.RoundTrip(r)
+		}
+	}
+	return nil, errors.New("no node is running")
+}
+
+// clientOf returns a tenant's client, which retries until ctx ends.
+func (d *day) clientOf(tenant string) (_ *client.Client, ctx context.Context, cancel func()) {
+	api, err := client.New(client.Config{URL: d.publicURL, APIKey: dayKeyPrefix + tenant, HTTPClient: d.balanced})
+	d.requireNoError(err)
+	ctx, cancel = context.WithTimeout(context.Background(), testkit.Timeout)
+	return api, ctx, cancel
+}
+
+// call makes an API request that must succeed, and returns the response body.
+func (d *day) call(tenant, method, path, body string) []byte {
+	d.t.Helper()
+	api, ctx, cancel := d.clientOf(tenant)
+	defer cancel()
+	req := client.Request{Method: method, Path: path, Idempotent: true}
+	if body != "" {
+		req.Body = []byte(body)
+	}
+	resp, err := api.Do(ctx, req)
+	if err != nil {
+		d.t.Fatalf("%s: %s %s: %v", tenant, method, path, err)
+	}
+	return resp.Body
+}
+
+func (d *day) count(event string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.counts[event]++
+}

@@ -1,0 +1,170 @@
+package e2e
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/servertest"
+)
+
+// badAddresses is the number of distinct bad device tokens, and of bad mailboxes.
+const badAddresses = 100
+
+func badToken(i int) string   { return fmt.Sprintf("bad%061x", i) }
+func badMailbox(i int) string { return fmt.Sprintf("bad%d@example.com", i) }
+
+func (d *day) startProviders() {
+	config := simulate.Config{Seed: d.seed, Arrived: d.recordArrival}
+	d.primary, d.own, d.sim = startProvidersWith(d.t, config), startProvidersWith(d.t, config), startProvidersWith(d.t, config)
+	for _, sim := range []*simulate.Server{d.primary, d.own, d.sim} {
+		sim.SetFaults(d.backgroundFaults())
+	}
+	d.startHosts()
+}
+
+func (d *day) recordArrival(e simulate.Entry) {
+	if id, err := notifier.ParseDeliveryID(e.Delivery); err == nil && e.TookEffect {
+		e.Text = ""
+		d.arrivals.LoadOrStore(id.Notification, &e)
+	}
+}
+
+// backgroundFaults returns what is always wrong with the providers, and their latency.
+func (d *day) backgroundFaults() (faults []simulate.Fault) {
+	if d.livedIn {
+		for i := range badAddresses {
+			faults = append(faults, simulate.Fault{Address: badToken(i), Kind: simulate.FaultDeadToken}, simulate.Fault{Address: badMailbox(i), Kind: simulate.FaultDeadToken})
+		}
+		faults = append(faults,
+			simulate.Fault{Channel: "sms", Type: "login_code", Address: rejectedNumber, Kind: simulate.FaultStatus, Status: http.StatusBadRequest,
+				Reason: "21617 The body '" + daySecret + " is your code' is too long"},
+			// Only largestTenant sends receipts.
+			simulate.Fault{Channel: "email", Type: "receipt", Probability: 0.02, Kind: simulate.FaultReply, Stage: simulate.StageDot, Status: 554,
+				Reason: "5.7.1 The subject '" + dayMarker + "' looks like spam"})
+	}
+	return append(faults, simulate.Fault{Kind: simulate.FaultDelay, Delay: 50 * time.Millisecond})
+}
+
+// rejectedNumber's provider rejects every login code, and quotes it.
+const rejectedNumber = "+12025550199"
+
+// dayHosts holds the receivers of webhooks. The healthy ones forward to the simulator.
+type dayHosts struct {
+	// urls begins with the hosts that are broken in a lived-in installation.
+	urls   []string
+	broken int
+	// release ends the requests that hang.
+	release func()
+
+	mu sync.Mutex
+	// log holds the requests to broken hosts.
+	log []simulate.Entry
+}
+
+func (d *day) startHosts() {
+	released := make(chan struct{})
+	h := &dayHosts{broken: dayScale.hosts / 20, release: sync.OnceFunc(func() { close(released) })}
+	d.hosts = h
+	for i := range dayScale.hosts {
+		refuses, hangs := i%3 == 0, i%3 == 1
+		if broken := d.livedIn && i < h.broken; !broken || refuses {
+			proxy := servertest.NewProxy(d.t, strings.TrimPrefix(d.sim.HTTPURL(), "http://"))
+			d.requireNoError(proxy.Refuse(broken))
+			h.urls = append(h.urls, "http://"+proxy.Addr())
+			continue
+		}
+		host := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			payload, _ := io.ReadAll(r.Body) // an incomplete request is logged too
+			fence, _ := strconv.ParseInt(r.Header.Get("X-Attempt"), 10, 64)
+			h.mu.Lock()
+			h.log = append(h.log, simulate.Entry{Time: time.Now(), Channel: "webhook", Delivery: r.Header.Get("X-Delivery"), Fence: fence, MayTakeEffect: true})
+			h.mu.Unlock()
+			if hangs {
+				select {
+				case <-r.Context().Done():
+				case <-released:
+				}
+			}
+			http.Error(w, "cannot process "+string(payload), http.StatusServiceUnavailable)
+		}))
+		d.t.Cleanup(func() { h.release(); host.Close() })
+		h.urls = append(h.urls, host.URL)
+	}
+}
+
+// isBroken reports whether a webhook URL belongs to a broken host.
+func (h *dayHosts) isBroken(url string) bool {
+	return slices.ContainsFunc(h.urls[:h.broken], func(host string) bool { return strings.HasPrefix(url, host+"/") })
+}
+
+// newPublicProxy forwards the providers' receipts to the nodes. In a lived-in installation, some are late, duplicated or lost.
+func (d *day) newPublicProxy() http.Handler {
+	var mu sync.Mutex
+	r := d.newRand()
+	return http.HandlerFunc(func(_ http.ResponseWriter, receipt *http.Request) {
+		body, _ := io.ReadAll(receipt.Body) // an incomplete receipt fails its signature check
+		mu.Lock()
+		fate, late := r.IntN(100), time.Duration(r.Int64N(int64(10*time.Second)))
+		mu.Unlock()
+		delays := []time.Duration{0}
+		switch {
+		case !d.livedIn:
+		case fate < 5:
+			delays = nil
+		case fate < 15:
+			delays = []time.Duration{late}
+		case fate < 25:
+			delays = []time.Duration{0, late}
+		}
+		for _, delay := range delays {
+			time.AfterFunc(delay, func() {
+				d.request(d.balanced, http.MethodPost, receipt.URL.RequestURI(), receipt.Header, body)
+			})
+		}
+	})
+}
+
+// request makes one request, and returns the status and body, or 0 without a response.
+func (d *day) request(c *http.Client, method, path string, header http.Header, body []byte) (status int, text string) {
+	req, err := http.NewRequestWithContext(d.t.Context(), method, d.publicURL+path, bytes.NewReader(body))
+	if err != nil {
+		return 0, err.Error()
+	}
+	if header != nil {
+		req.Header = header.Clone()
+	}
+	res, err := c.Do(req)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer res.Body.Close()
+	response, err := io.ReadAll(res.Body)
+	if err != nil {
+		return 0, err.Error()
+	}
+	return res.StatusCode, string(response)
+}
+
+// postForm posts a form until a node responds. Only a restart may keep it from succeeding at once.
+func (d *day) postForm(path string, header http.Header, form string) {
+	d.t.Helper()
+	header.Set("Content-Type", "application/x-www-form-urlencoded")
+	testkit.Eventually(d.t, "a node responds to "+path, func() bool {
+		status, text := d.request(d.balanced, http.MethodPost, path, header, []byte(form))
+		if status != http.StatusOK && !d.isRestarting() {
+			d.t.Fatalf("POST %s: got %d %s", path, status, text)
+		}
+		return status == http.StatusOK
+	})
+}

@@ -27,12 +27,15 @@ const (
 	// historyRounds is the number of batches in which the history is written.
 	historyRounds = 150
 	historyOwner  = "history"
+	// contentKept is the retention.content that "notifier init" writes.
+	contentKept = 7 * 24 * time.Hour
 )
 
 // dayLedger is the ledger of a day, opened while no node runs.
 type dayLedger interface {
 	ledger.Ledger
 	ledger.Tallier
+	ExpireContent(ctx context.Context, keep time.Duration) (more bool, err error)
 	Check(context.Context) []string
 }
 
@@ -82,6 +85,9 @@ func (d *day) writeHistory() {
 		// The sweep creates partitions, deletes expired keys and extends the search index.
 		clock.Add((historyLength / historyRounds).Microseconds())
 		_, err := l.Sweep(ctx, 100, false)
+		for more := true; more && err == nil; {
+			more, err = l.ExpireContent(ctx, contentKept)
+		}
 		d.requireNoError(err)
 	}
 	d.writeSuppressions(store.New(l), rules)

@@ -143,10 +143,10 @@ func (d *day) writeInstallation() (dir string) {
 	testkit.WriteFiles(d.t, dir, map[string]string{configName: fmt.Sprintf(`listen: {http: "${%s}"}
 public_url: %q
 ledger: sqlite:notifier.db
-retention: {content: 168h, records: 2160h}
+retention: {content: %s, records: 2160h}
 api_keys:
 %schannels:
-`, listenVariable, d.publicURL, keys+dayKeyEntry(runawayTenant)+dayKeyEntry(badTenant)+tenants.String()) +
+`, listenVariable, d.publicURL, contentKept, keys+dayKeyEntry(runawayTenant)+dayKeyEntry(badTenant)+tenants.String()) +
 		fmt.Sprintf("  apns:\n    main: {key_file: %q, key_id: %s, team_id: %s, topic: %s, environment: production, endpoint: %q, ca_file: %q, allow_private: true}\n",
 			f.APNsKeyFile, f.APNsKeyID, f.APNsTeamID, f.APNsTopic, d.sim.APNsURL(), f.CAFile) +
 		fmt.Sprintf("  fcm:\n    main: {credentials_file: %q, endpoint: %q, ca_file: %q, allow_private: true}\n", f.FCMCredentialsFile, d.sim.FCMURL(), f.CAFile) +

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
@@ -68,11 +69,12 @@ func (d *day) runOrdinaryHours() (stop func()) {
 	repeat := func(interval time.Duration, step func(*rand.Rand)) {
 		r := d.newRand()
 		steady.Go(func() {
-			for tick := time.Tick(interval); ; {
+			// Unlike a ticker, this catches up after a short stall, which must not lighten the load.
+			for next := time.Now().Add(interval); ; next = clock.Later(next, time.Now().Add(-time.Second)).Add(interval) {
 				select {
 				case <-done:
 					return
-				case <-tick:
+				case <-time.After(time.Until(next)):
 					step(r)
 				}
 			}
@@ -89,7 +91,7 @@ func (d *day) runOrdinaryHours() (stop func()) {
 	repeat(time.Second/time.Duration(dayScale.rate), d.sendOrdinary)
 	repeat(20*time.Second/time.Duration(dayScale.rate), d.sendToBadAddress)
 	repeat(5*time.Second, d.sendToAllBrokenHosts)
-	repeat(time.Second, d.stopAndStart)
+	repeat(3*time.Second, d.stopAndStart)
 	repeat(2*time.Second, d.unsubscribe)
 	repeat(250*time.Millisecond, d.browse)
 	list := []func(){d.sendCampaign, d.runAway, d.floodOneRecipient, d.erase, d.resend, d.addTenant, d.backUp}

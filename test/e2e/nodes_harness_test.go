@@ -160,13 +160,18 @@ func (s *server) metrics() string {
 func (s *server) metric(name string) float64 { return s.sumMetricWithLabel(name, "") }
 
 // sumMetricWithLabel returns the sum of the series whose labels contain the given text.
-func (s *server) sumMetricWithLabel(name, label string) (sum float64) {
+func (s *server) sumMetricWithLabel(name, label string) float64 {
 	s.t.Helper()
-	for line := range strings.Lines(s.metrics()) {
+	return sumSeries(s.t, s.metrics(), name, label)
+}
+
+func sumSeries(t testing.TB, metrics, name, label string) (sum float64) {
+	t.Helper()
+	for line := range strings.Lines(metrics) {
 		if rest, ok := strings.CutPrefix(line, name); ok && (rest[0] == '{' || rest[0] == ' ') && strings.Contains(rest, label) {
 			v, err := strconv.ParseFloat(strings.TrimSpace(rest[strings.LastIndexByte(rest, ' ')+1:]), 64)
 			if err != nil {
-				s.t.Fatal(err)
+				t.Fatal(err)
 			}
 			sum += v
 		}

@@ -42,24 +42,23 @@ func (e *Engine) accept(ctx context.Context, req *notifier.Request, original *re
 	if err != nil {
 		return e.replayOrReject(req, err)
 	}
-	if len(in.Deliveries) > 0 {
-		faultPoint(acceptBefore, &in.Deliveries[0])
-	}
+	faultPoint(acceptBefore, &in.Deliveries[0])
 	// Wait for the commit even if the client disconnects. The commit may lease the new deliveries
 	// to this process, which must then send them.
 	a := &acceptance{intent: in}
 	stored, err := e.acceptBatcher(in).Submit(a)
+	for i := len(stored.Leased); i < len(a.slots); i++ {
+		a.slots[i].Release(in.Deliveries[i].Lane.Priority)
+	}
 	if err != nil {
 		// The notification may have been stored despite the error. In that case its deliveries
 		// are sent once their leases expire, and the client's retry returns the stored
 		// notification.
-		releaseSlots(a.slots)
 		e.stats.RecordFailedAccept(in)
 		return notifier.Accepted{}, store.AcceptError(err)
 	}
 	faultPoint(acceptAfter, &in.Deliveries[0])
 	if stored.Replayed {
-		releaseSlots(a.slots)
 		return e.handleReplay(req, in, &stored)
 	}
 	e.stats.RecordAccept(in)
@@ -72,7 +71,7 @@ func (e *Engine) accept(ctx context.Context, req *notifier.Request, original *re
 // An acceptance is a notification that is waiting to be stored. writeAccepts sets slots and leaseStart.
 type acceptance struct {
 	intent     *notifier.Intent
-	slots      []slot
+	slots      []*liveAccount
 	leaseStart clock.Reading
 }
 
@@ -163,21 +162,14 @@ func deferredUntil(in *notifier.Intent, i int, now time.Time) (time.Time, notifi
 	return time.Time{}, notifier.ReasonNone
 }
 
-// slot reserves one of an account's concurrent provider calls for an attempt that has not started
-// yet.
-type slot struct {
-	account  *liveAccount
-	priority notifier.Priority
-}
-
-// reserveSlots reserves room in the account's concurrency limit for each new delivery. It stops
-// at the first delivery that cannot start now. It sets in.Lease so that the ledger leases the
-// reserved deliveries in the same commit that stores them.
-func (e *Engine) reserveSlots(in *notifier.Intent, now clock.Reading) []slot {
+// reserveSlots reserves room in the account's concurrency limit for each new delivery, and returns their accounts. It
+// stops at the first delivery that cannot start now. It sets in.Lease so that the ledger leases the reserved deliveries
+// in the same commit that stores them.
+func (e *Engine) reserveSlots(in *notifier.Intent, now clock.Reading) []*liveAccount {
 	if !leaseOnAccept || !in.SendAt.IsZero() || e.unwritten.Load() > 0 || e.pauses.Stale(now) {
 		return nil
 	}
-	var slots []slot
+	var slots []*liveAccount
 	for i := range in.Deliveries {
 		if _, why := deferredUntil(in, i, e.ledger.Clock.FromLocal(now.Time())); why != notifier.ReasonNone {
 			break
@@ -190,7 +182,7 @@ func (e *Engine) reserveSlots(in *notifier.Intent, now clock.Reading) []slot {
 		if e.pauses.Paused(&notifier.Delivery{Tenant: in.Tenant, Type: in.Type, Order: in.Order, Lane: lane}) || !a.Reserve(lane.Priority) {
 			break
 		}
-		slots = append(slots, slot{a, lane.Priority})
+		slots = append(slots, a)
 	}
 	if len(slots) > 0 {
 		in.Lease = notifier.FirstLease{Owner: e.owner, Count: len(slots)}
@@ -198,21 +190,14 @@ func (e *Engine) reserveSlots(in *notifier.Intent, now clock.Reading) []slot {
 	return slots
 }
 
-func releaseSlots(slots []slot) {
-	for _, s := range slots {
-		s.account.Release(s.priority)
-	}
-}
-
 // startAccepted starts sending the deliveries that were leased when the notification was stored.
 // For the remaining deliveries, it schedules the account's dispatcher to lease them when due.
-func (e *Engine) startAccepted(in *notifier.Intent, stored *notifier.Stored, slots []slot, leaseStart clock.Reading) {
+func (e *Engine) startAccepted(in *notifier.Intent, stored *notifier.Stored, slots []*liveAccount, leaseStart clock.Reading) {
 	for i := range stored.Leased {
-		w := newWork(e, slots[i].account, &stored.Leased[i], leaseStart)
+		w := newWork(e, slots[i], &stored.Leased[i], leaseStart)
 		w.account.Enter(&w.visit)
 		e.startAttempt(w)
 	}
-	releaseSlots(slots[len(stored.Leased):])
 	due := time.Now()
 	if !in.SendAt.IsZero() {
 		due = e.ledger.Clock.ToLocal(in.SendAt)
@@ -274,7 +259,7 @@ func (e *Engine) acceptBatcher(in *notifier.Intent) *batch.Batcher[*acceptance, 
 	switch {
 	case attachment.Size(in.Attachments) > maxSharedFiles:
 		return e.uploads
-	case len(in.Deliveries) > 0 && in.Deliveries[0].Lane.Priority == notifier.PriorityHigh:
+	case in.Deliveries[0].Lane.Priority == notifier.PriorityHigh:
 		return e.urgent
 	}
 	return e.accepts

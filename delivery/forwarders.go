@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/fanouts"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/storage/usage"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -240,4 +241,9 @@ func RecordRejection(e *Engine, tenant, apiKey, typ string, err *notifier.Error)
 // only notifications whose type matches one of its patterns are used for this.
 func (e *Engine) SearchSuppressions(ctx context.Context, f notifier.SuppressionFilter, types []string) ([]notifier.Suppression, error) {
 	return e.suppressions.Search(ctx, f, types)
+}
+
+// Usage returns one part of a report of the attempts that providers may bill.
+func (e *Engine) Usage(ctx context.Context, q usage.Query) (usage.Report, error) {
+	return e.admin.Usage(ctx, q)
 }

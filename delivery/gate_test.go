@@ -102,7 +102,9 @@ func TestReserveSlots_StalePauses(t *testing.T) {
 		reserved := func() int {
 			in := notifier.Intent{Deliveries: []notifier.Delivery{{Lane: lane}}}
 			slots := e.reserveSlots(&in, clock.Read())
-			releaseSlots(slots)
+			for _, a := range slots {
+				a.Release(lane.Priority)
+			}
 			return len(slots)
 		}
 		if !leaseOnAccept {

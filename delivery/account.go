@@ -145,7 +145,7 @@ func (w *work) updateAccount(res *channels.Result) {
 	}
 	switch {
 	case v.OriginOpened != notifier.ReasonNone:
-		log.Warn("circuit breaker for a receiver opened", "receiver", w.visit.Origin, "reason", string(v.OriginOpened), "answer", response())
+		log.Warn("circuit breaker for a receiver opened", "receiver", w.visit.Origin, "reason", string(v.OriginOpened), "last_failure", string(res.Reason), "answer", response())
 	case v.OriginClosed:
 		log.Info("circuit breaker for a receiver closed", "receiver", w.visit.Origin)
 	}

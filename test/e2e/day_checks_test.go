@@ -11,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/usage"
 	"github.com/notifier/notifier/internal/testkit"
 )
@@ -53,27 +54,32 @@ func (d *day) checkAlerts(incidents ...string) {
 // measureLatency returns, by type, the p99 of the time from request to provider for healthy addresses.
 func (d *day) measureLatency() map[string]time.Duration {
 	all := map[string][]time.Duration{}
-	for _, m := range d.sent {
-		if m.want != mustArrive || m.Type != "login_code" && m.Type != "payment_event" || m.sentAt.Before(d.began.Add(dayWarmUp)) || m.sentAt.After(d.measuredUntil) {
-			continue
+	for _, shift := range d.shifts {
+		slowest := make([]time.Duration, shift[1].Sub(shift[0])/time.Second+1)
+		for _, m := range d.sent {
+			if m.want != mustArrive || m.Type != "login_code" && m.Type != "payment_event" || m.sentAt.Before(shift[0]) || m.sentAt.After(shift[1]) {
+				continue
+			}
+			if d.awaitFinished(m); d.arrivalOf(m) == nil {
+				d.t.Fatalf("%s %s did not arrive", m.Type, m.id)
+			}
+			took, second := d.arrivalOf(m).Time.Sub(m.sentAt), m.sentAt.Sub(shift[0])/time.Second
+			all[m.Type], slowest[second] = append(all[m.Type], took), max(slowest[second], took.Round(time.Millisecond))
 		}
-		if d.awaitFinished(m); d.arrivalOf(m) == nil {
-			d.t.Fatalf("%s %s did not arrive", m.Type, m.id)
-		}
-		all[m.Type] = append(all[m.Type], d.arrivalOf(m).Time.Sub(m.sentAt))
+		d.logProgress(fmt.Sprint("a shift's slowest message in each second: ", slowest))
 	}
 	p99 := map[string]time.Duration{}
 	for typ, took := range all {
 		slices.Sort(took)
 		p99[typ] = took[len(took)*99/100]
-		d.t.Logf("%d of %s: median %s, p99 %s, maximum %s", len(took), typ, took[len(took)/2].Round(time.Microsecond), p99[typ].Round(time.Microsecond), took[len(took)-1].Round(time.Microsecond))
+		d.logProgress(fmt.Sprintf("%d of %s: median %s, p99 %s", len(took), typ, took[len(took)/2].Round(time.Microsecond), p99[typ].Round(time.Microsecond)))
 	}
 	return p99
 }
 
-func (d *day) checkLatency(baseline map[string]time.Duration) {
+func (d *day) checkLatency(baseline *day) {
 	p99 := d.measureLatency()
-	for typ, before := range baseline {
+	for typ, before := range baseline.measureLatency() {
 		ratio := float64(p99[typ]) / float64(before)
 		if d.t.Logf("the p99 of %s is %.2f times that of a new, healthy installation", typ, ratio); ratio > 3 {
 			d.t.Errorf("the p99 of %s is too high: want at most 3 times", typ)
@@ -98,12 +104,7 @@ func (d *day) checkRecords() {
 	for _, wrong := range l.Check(d.t.Context()) {
 		d.t.Errorf("check: %s", wrong)
 	}
-	notifications := make([]notifier.Notification, len(d.sent))
-	for i, m := range d.sent {
-		n, err := l.Notification(d.t.Context(), m.tenant, m.id)
-		d.requireNoError(err)
-		notifications[i] = *n
-	}
+	notifications := d.readNotifications(store.New(l))
 	primary, others := d.primary.Effects(), d.sim.Effects()
 	log := slices.Concat(primary, others, d.own.Effects(), d.hosts.log)
 	requests := map[string][]simulate.Entry{}
@@ -138,6 +139,33 @@ func (d *day) checkRecords() {
 		}
 	}
 	d.logProgress(fmt.Sprintf("%d notifications, %d provider requests, %d emails through the backup, %v", len(d.sent), len(log), countEffects(emails), d.counts))
+}
+
+// readNotifications returns the ledger's record of each message in d.sent.
+func (d *day) readNotifications(l *store.Ledger) (all []notifier.Notification) {
+	byTenant, found := map[string][]notifier.ID{}, map[notifier.ID]*notifier.Notification{}
+	for _, m := range d.sent {
+		byTenant[m.tenant] = append(byTenant[m.tenant], m.id)
+	}
+	for tenant, ids := range byTenant {
+		for part := range slices.Chunk(ids, 500) {
+			if l.Batches != nil {
+				batch, err := l.Batches.Notifications(d.t.Context(), tenant, part)
+				d.requireNoError(err)
+				maps.Copy(found, batch)
+			}
+		}
+	}
+	for _, m := range d.sent {
+		n := found[m.id]
+		if n == nil {
+			var err error
+			n, err = l.Notification(d.t.Context(), m.tenant, m.id)
+			d.requireNoError(err)
+		}
+		all = append(all, *n)
+	}
+	return all
 }
 
 // checkExpectation describes how the providers' requests, by delivery, differ from what m's sender or recipient expects.

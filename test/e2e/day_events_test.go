@@ -106,7 +106,7 @@ func (d *day) countArrivals(messages []*dayMessage) (n int) {
 func (d *day) erase() {
 	person := d.newRand().IntN(dayScale.reminders)
 	reminder := d.newMessage(d.tenantOfPerson(person), "appointment", person)
-	reminder.SendAt, reminder.want = time.Now().Add(dayScale.length), mustNotArrive
+	reminder.SendAt, reminder.want = time.Now().Add(dayShifts*dayScale.shift), mustNotArrive
 	d.send(reminder)
 	var result struct {
 		NextCursor string `json:"next_cursor"`
@@ -166,7 +166,6 @@ func (d *day) backUp() {
 	} else {
 		newCLI(d.t, map[string]string{listenVariable: anyPort}).mustRun("backup", "-config", filepath.Join(d.nodes[0].dir, configName), file)
 	}
-	d.logProgress("the backup is complete")
 }
 
 // failOver takes the primary email provider down during a second campaign. Its errors quote largestTenant's receipts.

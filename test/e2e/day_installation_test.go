@@ -68,7 +68,9 @@ type day struct {
 	prometheus prometheusServer
 	targets    string
 
-	created, began, measuredUntil, restartedAt time.Time
+	created, restartedAt time.Time
+	// shifts holds the start and end of each period in which latency is measured.
+	shifts [][2]time.Time
 	// campaignTook is how long the campaign took through the primary account.
 	campaignTook time.Duration
 	// people numbers the recipients, and keys the notifications.

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"flag"
+	"fmt"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -18,13 +19,13 @@ type daySize struct {
 	tenants, suppressions, history, reminders, hosts int
 	// campaign is the number of emails in a campaign. It and the steady traffic are sent at a rate per second.
 	campaign, campaignRate, rate int
-	// length is the time before the failover, during which latency is measured.
-	length time.Duration
+	// shift is the minimum length of a shift.
+	shift time.Duration
 }
 
 var dayScale = byScale(
-	daySize{tenants: 40, suppressions: 2000, history: 1500, reminders: 400, hosts: 120, campaign: 100, campaignRate: 25, rate: 25, length: 15 * time.Second},
-	daySize{tenants: 2000, suppressions: 200_000, history: 150_000, reminders: 20_000, hosts: 300, campaign: 1000, campaignRate: 100, rate: 120, length: 45 * time.Second})
+	daySize{tenants: 40, suppressions: 2000, history: 1500, reminders: 400, hosts: 120, campaign: 100, campaignRate: 25, rate: 25, shift: 6 * time.Second},
+	daySize{tenants: 2000, suppressions: 200_000, history: 150_000, reminders: 20_000, hosts: 300, campaign: 1000, campaignRate: 100, rate: 120, shift: 16 * time.Second})
 
 // An installation with many tenants, a history and a few broken receivers goes through ordinary events. The providers'
 // logs and Prometheus must show that it stays correct, private, quiet and, under "make day", fast.
@@ -40,32 +41,62 @@ func TestDay(t *testing.T) {
 	for _, ledger := range []string{"postgres", "sqlite"} {
 		t.Run(ledger, func(t *testing.T) {
 			parallelUnlessMeasured(t)
-			var baseline map[string]time.Duration
-			if measured && !t.Run("new", func(t *testing.T) {
-				d := newDay(t, ledger, seed, false)
-				d.runOrdinaryHours()()
-				baseline = d.measureLatency()
-			}) {
-				return
-			}
 			d := newDay(t, ledger, seed, true)
-			stop := d.runOrdinaryHours()
+			installations := []*day{d}
+			if measured {
+				installations = append(installations, newDay(t, ledger, seed, false))
+			}
+			// The installations take turns, so that a change in the machine's speed affects both.
+			for shift := range dayShifts {
+				for _, installation := range installations {
+					installation.runShift(shift)
+				}
+			}
+			for _, baseline := range installations[1:] {
+				d.checkLatency(baseline)
+				baseline.eachNode((*server).kill)
+			}
+			stop := d.startTraffic()
 			d.checkAlerts("NotifierCapPaused")
 			d.failOver()
 			d.checkAlerts("NotifierCapPaused", "NotifierFailedOver")
 			d.restartEachNode()
 			stop()
 			d.checkAlerts("NotifierCapPaused", "NotifierFailedOver")
-			d.checkLatency(baseline)
 			d.checkRecords()
 		})
 	}
 }
 
-// runOrdinaryHours runs the events that must not affect latency. The steady traffic continues until stop is called.
-func (d *day) runOrdinaryHours() (stop func()) {
+// runShift runs the steady traffic and a shift's share of the events that must not affect latency.
+func (d *day) runShift(shift int) {
+	list := []struct {
+		name string
+		run  func()
+	}{{"campaign", d.sendCampaign}, {"runaway", d.runAway}, {"flood", d.floodOneRecipient}, {"erasure", d.erase}, {"resend", d.resend}, {"reload", d.addTenant}, {"backup", d.backUp}}
+	stop, began := d.startTraffic(), time.Now()
+	defer stop()
+	var events sync.WaitGroup
+	var names []string
+	for i, slot := range rand.New(rand.NewPCG(d.seed, 0)).Perm(len(list)) {
+		if slot%dayShifts == shift {
+			names = append(names, list[i].name)
+			events.Go(func() {
+				time.Sleep(dayWarmUp + time.Duration(slot/dayShifts)*time.Second)
+				list[i].run()
+			})
+		}
+	}
+	time.Sleep(dayScale.shift)
+	events.Wait()
+	d.shifts = append(d.shifts, [2]time.Time{began.Add(dayWarmUp), time.Now()})
+	d.logProgress(fmt.Sprintf("shift %d with %v has ended", shift+1, names))
+}
+
+// startTraffic sends the steady traffic until stop is called.
+func (d *day) startTraffic() (stop func()) {
 	done := make(chan struct{})
-	var steady, events sync.WaitGroup
+	var steady sync.WaitGroup
 	repeat := func(interval time.Duration, step func(*rand.Rand)) {
 		r := d.newRand()
 		steady.Go(func() {
@@ -87,36 +118,28 @@ func (d *day) runOrdinaryHours() (stop func()) {
 	})
 	d.t.Cleanup(stop)
 
-	d.began = time.Now()
 	repeat(time.Second/time.Duration(dayScale.rate), d.sendOrdinary)
 	repeat(20*time.Second/time.Duration(dayScale.rate), d.sendToBadAddress)
 	repeat(5*time.Second, d.sendToAllBrokenHosts)
 	repeat(3*time.Second, d.stopAndStart)
 	repeat(2*time.Second, d.unsubscribe)
 	repeat(250*time.Millisecond, d.browse)
-	list := []func(){d.sendCampaign, d.runAway, d.floodOneRecipient, d.erase, d.resend, d.addTenant, d.backUp}
-	for i, slot := range d.newRand().Perm(len(list)) {
-		events.Go(func() {
-			time.Sleep(dayWarmUp + time.Duration(slot)*dayScale.length*2/3/time.Duration(len(list)))
-			list[i]()
-		})
-	}
-	time.Sleep(dayScale.length)
-	events.Wait()
-	d.measuredUntil = time.Now()
-	d.logProgress("the ordinary hours have ended")
 	return stop
 }
 
-// dayWarmUp is the time in which the nodes open their connections. Latency is measured afterwards.
-const dayWarmUp = 2 * time.Second
+const (
+	// dayShifts is the number of periods in which latency is measured.
+	dayShifts = 3
+	// dayWarmUp is the start of a shift, in which the nodes open their connections. It is not measured.
+	dayWarmUp = time.Second
+)
 
 // newRand returns the seed's next generator. Each goroutine needs its own.
 func (d *day) newRand() *rand.Rand { return rand.New(rand.NewPCG(d.seed, d.generators.Add(1))) }
 
 func (d *day) logProgress(stage string) {
 	d.t.Helper()
-	d.t.Logf("%s: %s", time.Since(d.created).Round(time.Second), stage)
+	d.t.Logf("%s, after %s: %s", map[bool]string{true: "lived-in", false: "new"}[d.livedIn], time.Since(d.created).Round(time.Second), stage)
 }
 
 func (d *day) requireNoError(err error) {

@@ -9,14 +9,17 @@ import (
 
 // BaseBackup writes a backup of the running server, including the WAL needed to restore it, to dir.
 // The directory must be empty or missing.
-func (p *Postgres) BaseBackup(dir string) error {
+func (p *Postgres) BaseBackup(dir string) error { return p.BaseBackupWith(dir) }
+
+// BaseBackupWith is like BaseBackup, with further options for pg_basebackup.
+func (p *Postgres) BaseBackupWith(dir string, options ...string) error {
 	binary, err := findPostgresProgram("pg_basebackup")
 	if err != nil {
 		return reportError(p.tb, err)
 	}
 	cmd := exec.Command(binary, "--pgdata", dir, "--dbname", p.URL(),
 		"--checkpoint", "fast", "--wal-method", "fetch", "--no-sync", "--no-manifest")
-	cmd.Env = append(os.Environ(), "LC_ALL=C")
+	cmd.Args, cmd.Env = append(cmd.Args, options...), append(os.Environ(), "LC_ALL=C")
 	if out, err := combinedOutput(cmd); err != nil {
 		return reportError(p.tb, fmt.Errorf("back up Postgres: %w\n%s", err, out))
 	}

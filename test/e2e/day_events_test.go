@@ -162,7 +162,7 @@ func (d *day) addTenant() {
 func (d *day) backUp() {
 	file := filepath.Join(d.t.TempDir(), "backup")
 	if d.database != "" {
-		d.requireNoError(d.postgres.BaseBackup(file))
+		d.requireNoError(d.postgres.BaseBackupWith(file, "--max-rate", "32M"))
 	} else {
 		newCLI(d.t, map[string]string{listenVariable: anyPort}).mustRun("backup", "-config", filepath.Join(d.nodes[0].dir, configName), file)
 	}

@@ -23,9 +23,10 @@ type daySize struct {
 	shift time.Duration
 }
 
+// The rates leave two cores some headroom with three nodes. Otherwise latency would measure only the wait for a CPU.
 var dayScale = byScale(
 	daySize{tenants: 40, suppressions: 2000, history: 1500, reminders: 400, hosts: 120, campaign: 100, campaignRate: 25, rate: 25, shift: 6 * time.Second},
-	daySize{tenants: 2000, suppressions: 200_000, history: 150_000, reminders: 20_000, hosts: 300, campaign: 1000, campaignRate: 100, rate: 120, shift: 16 * time.Second})
+	daySize{tenants: 2000, suppressions: 200_000, history: 150_000, reminders: 20_000, hosts: 300, campaign: 600, campaignRate: 60, rate: 70, shift: 16 * time.Second})
 
 // An installation with many tenants, a history and a few broken receivers goes through ordinary events. The providers'
 // logs and Prometheus must show that it stays correct, private, quiet and, under "make day", fast.

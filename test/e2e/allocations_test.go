@@ -21,28 +21,39 @@ func TestServe_AllocationsPerMessage(t *testing.T) {
 	s := newServer(t, testkit.Binary(t), writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 10)}))
 	s.client = &http.Client{Transport: new(http.Transport)} // keeps its connection
 	s.start()
-	// A scrape allocates too, so each round subtracts one.
-	allocated := func() (objects, bytes float64) {
-		text := s.metrics()
-		return sumSeries(t, text, "go_memstats_mallocs_total", ""), sumSeries(t, text, "go_memstats_alloc_bytes_total", "")
+	// allocated returns what the server allocates during f and one scrape.
+	allocated := func(f func()) (objects, bytes, seconds float64) {
+		before, began := s.metrics(), time.Now()
+		f()
+		after := s.metrics()
+		increase := func(name string) float64 { return sumSeries(t, after, name, "") - sumSeries(t, before, name, "") }
+		return increase("go_memstats_mallocs_total"), increase("go_memstats_alloc_bytes_total"), time.Since(began).Seconds()
 	}
-	scrapeObjects, scrapeBytes, objects, bytes := math.Inf(1), math.Inf(1), math.Inf(1), math.Inf(1)
-	for round := range 5 { // the lowest round has the least background work
-		o0, b0 := allocated()
-		o1, b1 := allocated()
-		for i := range messages {
-			s.mustSend(messageTo(sim, "note", "apns", round*messages+i), false)
-			select {
-			case <-arrived:
-			case <-time.After(testkit.Timeout):
-				t.Fatal("a message did not arrive")
+	var rounds [][3]float64
+	scrapeObjects, scrapeBytes := math.Inf(1), math.Inf(1)
+	for round := range 5 {
+		o, b, seconds := allocated(func() {
+			for i := range messages {
+				s.mustSend(messageTo(sim, "note", "apns", round*messages+i), false)
+				select {
+				case <-arrived:
+				case <-time.After(testkit.Timeout):
+					t.Fatal("a message did not arrive")
+				}
 			}
-		}
-		o2, b2 := allocated()
-		scrapeObjects, scrapeBytes, objects, bytes = min(scrapeObjects, o1-o0), min(scrapeBytes, b1-b0), min(objects, o2-o1), min(bytes, b2-b1)
+		})
+		rounds = append(rounds, [3]float64{o, b, seconds})
+		o, b, _ = allocated(func() {})
+		scrapeObjects, scrapeBytes = min(scrapeObjects, o), min(scrapeBytes, b)
 	}
-	objects, bytes = (objects-scrapeObjects)/messages, (bytes-scrapeBytes)/messages
-	if t.Logf("%.0f objects and %.0f bytes per message", objects, bytes); objects > maxObjects || bytes > maxBytes {
+	// Polls and sweeps allocate by the second, so they would count for more on a busy machine.
+	idleObjects, idleBytes, idleSeconds := allocated(func() { time.Sleep(5 * time.Second) })
+	objects, bytes := math.Inf(1), math.Inf(1)
+	for _, r := range rounds {
+		objects = min(objects, (r[0]-scrapeObjects-(idleObjects-scrapeObjects)*r[2]/idleSeconds)/messages)
+		bytes = min(bytes, (r[1]-scrapeBytes-(idleBytes-scrapeBytes)*r[2]/idleSeconds)/messages)
+	}
+	if t.Logf("%.0f objects and %.0f bytes per message, and %.0f objects per idle second", objects, bytes, (idleObjects-scrapeObjects)/idleSeconds); objects > maxObjects || bytes > maxBytes {
 		t.Errorf("want at most %d objects and %d bytes", maxObjects, maxBytes)
 	}
 }

@@ -68,19 +68,18 @@ func (d *day) measureLatency() map[string]time.Duration {
 		}
 		d.logProgress(fmt.Sprint("a shift's slowest message in each second: ", slowest))
 	}
-	p99 := map[string]time.Duration{}
+	byType := map[string]time.Duration{}
 	for typ, took := range all {
-		slices.Sort(took)
-		p99[typ] = took[len(took)*99/100]
-		d.logProgress(fmt.Sprintf("%d of %s: median %s, p99 %s", len(took), typ, took[len(took)/2].Round(time.Microsecond), p99[typ].Round(time.Microsecond)))
+		byType[typ] = p99(took)
+		d.logProgress(fmt.Sprintf("%d of %s: median %s, p99 %s", len(took), typ, medianDuration(took).Round(time.Microsecond), byType[typ].Round(time.Microsecond)))
 	}
-	return p99
+	return byType
 }
 
 func (d *day) checkLatency(baseline *day) {
-	p99 := d.measureLatency()
+	livedIn := d.measureLatency()
 	for typ, before := range baseline.measureLatency() {
-		ratio := float64(p99[typ]) / float64(before)
+		ratio := float64(livedIn[typ]) / float64(before)
 		if d.t.Logf("the p99 of %s is %.2f times that of a new, healthy installation", typ, ratio); ratio > 3 {
 			d.t.Errorf("the p99 of %s is too high: want at most 3 times", typ)
 		}
@@ -143,13 +142,14 @@ func (d *day) checkRecords() {
 
 // readNotifications returns the ledger's record of each message in d.sent.
 func (d *day) readNotifications(l *store.Ledger) (all []notifier.Notification) {
-	byTenant, found := map[string][]notifier.ID{}, map[notifier.ID]*notifier.Notification{}
-	for _, m := range d.sent {
-		byTenant[m.tenant] = append(byTenant[m.tenant], m.id)
-	}
-	for tenant, ids := range byTenant {
-		for part := range slices.Chunk(ids, 500) {
-			if l.Batches != nil {
+	found := map[notifier.ID]*notifier.Notification{}
+	if l.Batches != nil {
+		byTenant := map[string][]notifier.ID{}
+		for _, m := range d.sent {
+			byTenant[m.tenant] = append(byTenant[m.tenant], m.id)
+		}
+		for tenant, ids := range byTenant {
+			for part := range slices.Chunk(ids, 500) {
 				batch, err := l.Batches.Notifications(d.t.Context(), tenant, part)
 				d.requireNoError(err)
 				maps.Copy(found, batch)

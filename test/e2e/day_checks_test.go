@@ -68,6 +68,9 @@ func (d *day) measureLatency() map[string]time.Duration {
 		}
 		d.logProgress(fmt.Sprint("a shift's slowest message in each second: ", slowest))
 	}
+	if len(all["login_code"]) == 0 || len(all["payment_event"]) == 0 {
+		d.t.Fatal("the shifts have no healthy login codes or webhooks to measure")
+	}
 	byType := map[string]time.Duration{}
 	for typ, took := range all {
 		byType[typ] = p99(took)

@@ -142,10 +142,3 @@ func (d *day) logProgress(stage string) {
 	d.t.Helper()
 	d.t.Logf("%s, after %s: %s", map[bool]string{true: "lived-in", false: "new"}[d.livedIn], time.Since(d.created).Round(time.Second), stage)
 }
-
-func (d *day) requireNoError(err error) {
-	d.t.Helper()
-	if err != nil {
-		d.t.Fatal(err)
-	}
-}

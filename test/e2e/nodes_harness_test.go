@@ -71,6 +71,13 @@ func nodeFolder(t testing.TB, dir, ledger, claims string) string {
 	return node
 }
 
+func (c *cluster) requireNoError(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
 func (c *cluster) eachNode(do func(*server)) {
 	var all sync.WaitGroup
 	for _, s := range c.nodes {

@@ -37,13 +37,6 @@ func (p *proof) faultKinds() []proveFault {
 	}
 }
 
-func (p *proof) requireNoError(err error) {
-	p.t.Helper()
-	if err != nil {
-		p.t.Fatal(err)
-	}
-}
-
 // rejectedToken is a device for which every push fails, so that its route falls back.
 var rejectedToken = strings.Repeat("e", 64)
 

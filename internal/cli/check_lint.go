@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/strictyaml"
@@ -17,32 +19,38 @@ func addLintWarnings(pr *config.Project, advice []strictyaml.Problem) {
 	if pr.Errors() > 0 {
 		return
 	}
-	pr.Problems = append(pr.Problems, advice...)
 	for _, typ := range pr.Policies.Types() {
 		p := pr.Policies.Policy(typ)
 		for name, d := range p.Data {
 			if d.Code && p.Order == notifier.OrderClaimFirst {
-				pr.Problems = append(pr.Problems, p.Warning([]any{"order"},
-					"order: claim_first (at-most-once) can lose the one-time code in data.%s; use send_first, because a duplicate code is harmless", name))
+				addWarning(pr, p, []any{"order"}, "order: claim_first (at-most-once) can lose the one-time code in data.%s; use send_first, because a duplicate code is harmless", name)
 			}
+		}
+		sendTimeout := func(c policy.Channel) time.Duration {
+			return cmp.Or(c.SendTimeout, channeltable.Rows[c.Channel].SendTimeout)
+		}
+		if slices.ContainsFunc(p.Channels, func(c policy.Channel) bool { return p.DedupeWindow < max(p.Lease, sendTimeout(c))+time.Minute }) {
+			addWarning(pr, p, []any{"dedupe_window"}, "dedupe_window: a tombstone can outlast lease and send_timeout, so a notification that reuses a key after %s could be marked sent without being sent; make dedupe_window a minute longer than both", p.DedupeWindow)
 		}
 		warnRepeatedChannels(pr, p)
 		warnAboutCaps(pr, p)
 		if span, short := retriesEndWithin(p.Retry, p.ExpiresAfter/10); short {
-			pr.Problems = append(pr.Problems, p.Warning([]any{"retry"},
-				"retry: the retry delays total %s, less than a tenth of expires_after (%s), so a short outage can use up all attempts; increase retry.max_attempts or the delays", span, p.ExpiresAfter))
+			addWarning(pr, p, []any{"retry"}, "retry: the retry delays total %s, less than a tenth of expires_after (%s), so a short outage can use up all attempts; increase retry.max_attempts or the delays", span, p.ExpiresAfter)
 		}
 	}
-	pr.Problems = strictyaml.Sort(pr.Problems)
+	pr.Problems = strictyaml.Sort(slices.Concat(pr.Problems, advice))
+}
+
+func addWarning(pr *config.Project, p *policy.Policy, path []any, format string, args ...any) {
+	pr.Problems = append(pr.Problems, p.Warning(path, format, args...))
 }
 
 // warnRepeatedChannels recommends account failover instead of a route that lists a channel twice.
 func warnRepeatedChannels(pr *config.Project, p *policy.Policy) {
 	for i, ch := range p.Channels {
 		if first := slices.IndexFunc(p.Channels, func(c policy.Channel) bool { return c.Channel == ch.Channel }); first < i {
-			pr.Problems = append(pr.Problems, p.Warning([]any{"channels", i},
-				"channels[%d]: a second %s account in a route waits for give_up_after and can send twice; list %[2]s once, and set failover: {to: %s} on account %s",
-				i, ch.Channel, ch.Account, p.Channels[first].Account))
+			addWarning(pr, p, []any{"channels", i}, "channels[%d]: a second %s account in a route waits for give_up_after and can send twice; list %[2]s once, and set failover: {to: %s} on account %s",
+				i, ch.Channel, ch.Account, p.Channels[first].Account)
 		}
 	}
 }
@@ -54,15 +62,13 @@ func warnAboutCaps(pr *config.Project, p *policy.Policy) {
 	for i, c := range p.Caps {
 		limitsSMS = limitsSMS || c.Scope != notifier.ScopeRecipient && (len(c.On) == 0 || slices.Contains(c.On, notifier.ChannelSMS))
 		if p.Source("caps", i, "per") != "default" && p.Source("caps", i, "per", 0) == "default" {
-			pr.Problems = append(pr.Problems, p.Warning([]any{"caps", i, "per"},
-				"caps[%d].per: an empty list still counts each recipient separately; to count all recipients together, replace it with scope: tenant", i))
+			addWarning(pr, p, []any{"caps", i, "per"}, "caps[%d].per: an empty list still counts each recipient separately; to count all recipients together, replace it with scope: tenant", i)
 		}
 	}
 	sendsSMS := slices.ContainsFunc(p.Channels, func(c policy.Channel) bool { return c.Channel == notifier.ChannelSMS })
 	for name, d := range p.Data {
 		if d.Code && sendsSMS && !limitsSMS {
-			pr.Problems = append(pr.Problems, p.Warning([]any{"data", name},
-				"data.%s: a script that creates accounts can request any number of these codes by SMS; add a cap with scope: address, and one with scope: country", name))
+			addWarning(pr, p, []any{"data", name}, "data.%s: a script that creates accounts can request any number of these codes by SMS; add a cap with scope: address, and one with scope: country", name)
 		}
 	}
 }

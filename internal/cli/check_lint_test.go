@@ -15,6 +15,11 @@ func TestCheck_Lint(t *testing.T) {
 		"order: claim_first\ndata: {c: {code: true, filled: true}}":               "t.yaml:1: warning: order: claim_first",
 		"order: claim_first\ndata: {c: {filled: true}}":                           "",
 		"order: claim_first\ndata: {c: {filled: true}}\nretry: {max_attempts: 3}": "t.yaml:3: warning: retry: the retry delays total 25s",
+
+		// By default, lease is 2m and send_timeout is 30s.
+		"order: claim_first\ndata: {c: {filled: true}}\ndedupe_window: 3m\ntombstone: 1s":             "",
+		"order: claim_first\ndata: {c: {filled: true}}\ndedupe_window: 2m\ntombstone: 1s":             "t.yaml:3: warning: dedupe_window: a tombstone can outlast",
+		"order: claim_first\ndata: {c: {filled: true}}\ndedupe_window: 80s\ntombstone: 1s\nlease: 5s": "t.yaml:3: warning: dedupe_window: a tombstone can outlast",
 	} {
 		dir, c := t.TempDir(), newCLI(t, nil)
 		testkit.WriteFiles(t, dir, map[string]string{

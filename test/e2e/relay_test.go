@@ -90,7 +90,9 @@ func killRelayAfterAcceptance(t *testing.T, source, server string) {
 	proxy := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		response := httptest.NewRecorder()
 		httputil.NewSingleHostReverseProxy(target).ServeHTTP(response, r)
-		statuses <- response.Code
+		if r.URL.Path == "/v1/batches" { // the relay also lists the types
+			statuses <- response.Code
+		}
 		<-r.Context().Done()
 	}))
 	t.Cleanup(proxy.Close)

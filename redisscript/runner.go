@@ -123,7 +123,9 @@ func (r *Runner) Run(ctx context.Context, s *Script, keys []string, args ...any)
 			return nil, wrapUnreachable(err)
 		}
 		r.reloadSlots(ctx)
-		if !sleep(ctx, pause) {
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
 			return nil, r.contextError(ctx, l, made, err)
 		}
 		l = r.laneOf(ctx, keys) // the slot may have moved meanwhile
@@ -207,14 +209,4 @@ func (r *Runner) contextError(ctx context.Context, l *lane, made time.Time, caus
 		return fmt.Errorf("%w: %w (%w)", ErrUnreachable, ctx.Err(), cause)
 	}
 	return ctx.Err()
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

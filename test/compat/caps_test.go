@@ -28,15 +28,7 @@ type incomingSMS struct {
 // checkCapsAndOptOuts checks a ledger with address, country and tenant caps, cap pauses, STOP and START, removed
 // suppressions and a tenant's own account.
 func (o *opened) checkCapsAndOptOuts() {
-	for tenant, view := range o.Views {
-		o.key = tenant
-		o.compareResponses(view.Responses)
-	}
-	for name, body := range o.Requests {
-		o.key = o.Tenants[name]
-		o.compareJSON("replay of "+name, o.IDs[name], o.sendNotification(http.StatusOK, body))
-	}
-	o.key = mainTenant
+	o.compareViewsAndReplay()
 	o.compareResponses(o.Responses)
 	o.compareEvents("", o.Events)
 	o.checkStoredOptOuts()
@@ -70,9 +62,21 @@ func (o *opened) checkCapsAndOptOuts() {
 	o.awaitAddresses(want)
 }
 
-// checkStoredOptOuts checks that retried callbacks change nothing, that only active suppressions apply, and that a new
-// START lifts a stored STOP.
-func (o *opened) checkStoredOptOuts() {
+// compareViewsAndReplay compares each tenant's responses with the recorded ones, and replays its requests.
+func (o *opened) compareViewsAndReplay() {
+	for tenant, view := range o.Views {
+		o.key = tenant
+		o.compareResponses(view.Responses)
+	}
+	for name, body := range o.Requests {
+		o.key = o.Tenants[name]
+		o.compareJSON("replay of "+name, o.IDs[name], o.sendNotification(http.StatusOK, body))
+	}
+	o.key = mainTenant
+}
+
+// checkRetriedCallbacks checks that the recorded replies and the named receipt change no suppression.
+func (o *opened) checkRetriedCallbacks(receipt string) {
 	checkUnchanged := func(after string) {
 		for _, path := range []string{"/v1/suppressions", "/v1/suppressions?ended=true"} {
 			o.compareJSON(path+" after "+after, o.Views[mainTenant].Responses[path], o.expectStatus(http.StatusOK, "GET "+path, ""))
@@ -82,8 +86,14 @@ func (o *opened) checkStoredOptOuts() {
 		o.postIncomingSMS(reply)
 		checkUnchanged(fmt.Sprint(reply))
 	}
-	o.postReceipt("unsubscribed")
+	o.postReceipt(receipt)
 	checkUnchanged("the unsubscribe")
+}
+
+// checkStoredOptOuts checks that retried callbacks change nothing, that only active suppressions apply, and that a new
+// START lifts a stored STOP.
+func (o *opened) checkStoredOptOuts() {
+	o.checkRetriedCallbacks("unsubscribed")
 
 	check := func(name, key, want string) {
 		o.awaitDeliveries(o.sendNotification(http.StatusAccepted, o.copyRequest(name, map[string]any{"key": key})), want)
@@ -122,10 +132,17 @@ func (o *opened) resumeMatching(match func(pause map[string]any) bool) {
 	}
 }
 
-// A backup that 0.5.0 made is served with a restore pause, and its messages are sent once after the resume.
+// A backup that a release made is served with a restore pause, and its messages are sent once after the resume.
 func TestBackup(t *testing.T) {
 	t.Parallel()
-	r := releases[slices.IndexFunc(releases, func(r release) bool { return r.name == "v6c8c1c1" })]
+	for _, r := range releases {
+		if r.backedUp != nil {
+			t.Run(r.name, func(t *testing.T) { checkBackup(t, r) })
+		}
+	}
+}
+
+func checkBackup(t *testing.T, r release) {
 	dir := r.copyConfig(t, "config")
 	b, err := os.ReadFile(r.file("backup.sqlite"))
 	must(t, err)
@@ -139,5 +156,5 @@ func TestBackup(t *testing.T) {
 	left := o.expectStatus(http.StatusOK, "GET /v1/pauses", "")["pauses"]
 	o.compareJSON("remaining pauses", []any{map[string]any{"cause": "ledger_rewound", "order": "claim_first"}}, left)
 	o.resumeMatching(func(map[string]any) bool { return true })
-	o.awaitAddresses([]string{"copy_claim@example.com", "copy_send@example.com"})
+	o.awaitAddresses(r.backedUp)
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/notifier/notifier/test/compat/a1eb76e"
 	"github.com/notifier/notifier/test/compat/aa7d601"
 	"github.com/notifier/notifier/test/compat/b22a32b"
+	"github.com/notifier/notifier/test/compat/v0eec6c3"
 	"github.com/notifier/notifier/test/compat/v1a055ab"
 	"github.com/notifier/notifier/test/compat/v6c8c1c1"
 )
@@ -39,6 +40,8 @@ type release struct {
 	outbox      bool   // the folder has outbox.sql
 	events      bool   // the configuration in everything/ enables the event feed
 	key         string // the API key for the stored ledgers, if they need one
+	// backedUp lists the addresses of the messages that wait in backup.sqlite, if the folder has it.
+	backedUp []string
 }
 
 var releases = []release{
@@ -46,7 +49,10 @@ var releases = []release{
 	{name: "v1a055ab", tags: v1a055ab.Tags(), checkLedger: (*opened).checkActions, actions: true},
 	{name: "a1eb76e", tags: a1eb76e.Tags(), checkLedger: (*opened).checkFeatures, outbox: true, events: true},
 	{name: "b22a32b", tags: b22a32b.Tags(), checkLedger: (*opened).checkTenants, actions: true, outbox: true, events: true, key: mainTenant},
-	{name: "v6c8c1c1", tags: v6c8c1c1.Tags(), checkLedger: (*opened).checkCapsAndOptOuts, actions: true, outbox: true, events: true, key: mainTenant},
+	{name: "v6c8c1c1", tags: v6c8c1c1.Tags(), checkLedger: (*opened).checkCapsAndOptOuts, actions: true, outbox: true, events: true, key: mainTenant,
+		backedUp: []string{"copy_claim@example.com", "copy_send@example.com"}},
+	{name: "v0eec6c3", tags: v0eec6c3.Tags(), checkLedger: (*opened).checkResendsAndOptOuts, actions: true, outbox: true, events: true, key: mainTenant,
+		backedUp: []string{"copy_claim@example.com", "copy_send@example.com", "copy_urgent@example.com"}},
 }
 
 func must(t *testing.T, err error) {

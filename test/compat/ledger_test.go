@@ -60,6 +60,10 @@ type recording struct {
 
 	// Replies lists the incoming SMS in order. It is set only in recordings from 0.5.0 onwards.
 	Replies []incomingSMS
+
+	// These fields are set only in recordings from 0.6.0 onwards.
+	Numbers map[string]string         // phone numbers by scenario
+	Resends map[string]recordedResend // by the names in IDs
 }
 
 // finishedGroups names the groups whose deliveries have all finished and must not change.

@@ -4,8 +4,7 @@ package e2e
 
 import "testing"
 
-// While a node of the previous release runs, either node can handle a STOP or a START. Afterwards, a STOP no longer needs
-// a stored SMS.
+// While a node of the previous release runs, either node can handle a STOP or a START, and both obey it.
 func TestUpgrade_OptOuts(t *testing.T) {
 	u := startOldRelease(t, previousRelease, 2)
 	old, current := u.nodes[0], u.nodes[1]
@@ -39,15 +38,16 @@ func TestUpgrade_OptOuts(t *testing.T) {
 			}
 		}
 	}
-	// The old node would not record the START, so the STOP must not be recorded either.
+	// The old node obeys and ends a STOP that the new node recorded without a stored SMS.
 	c.reply(current, unknown, "STOP", "")
+	c.wantSMS(unknown, false, old, current)
 	c.reply(old, unknown, "START", "")
 	c.wantSMS(stoppedDuring, true, old)
 	c.reply(current, stoppedDuring, "Opt out", "")
 	c.wantSMS(stoppedDuring, false, old)
 
 	old.stop()
-	u.run(u.current, 0, "upgrade finished", "migrate", "-finish")
+	u.run(u.current, 0, "already finished", "migrate", "-finish")
 	c.wantSMS(unknown, true, current)
 	for _, customer := range []int{stoppedBefore, stoppedDuring} {
 		c.wantSMS(customer, false, current)

@@ -27,7 +27,7 @@ type oldRelease struct {
 }
 
 var (
-	previousRelease   = oldRelease{variable: "NOTIFIER_PREVIOUS", lockedOut: true}
+	previousRelease   = oldRelease{variable: "NOTIFIER_PREVIOUS"}
 	olderRelease      = oldRelease{variable: "NOTIFIER_OLDER", lockedOut: true}
 	unfinishedRelease = oldRelease{variable: "NOTIFIER_UNFINISHED", lockedOut: true, lacksRoutes: true}
 )

@@ -1,0 +1,4 @@
+# Defaults for all policies in this folder.
+dedupe_window: 168h
+tombstone: 15m
+lease: 2m

@@ -31,8 +31,8 @@ func (e *Engine) Accept(ctx context.Context, req notifier.Request) (notifier.Acc
 func (e *Engine) accept(ctx context.Context, req *notifier.Request, original *request.Original) (notifier.Accepted, error) {
 	e.accepting.RLock()
 	defer e.accepting.RUnlock()
-	if e.draining.Load() || !e.started.Load() {
-		return notifier.Accepted{}, &notifier.Error{Code: notifier.CodeOverloaded, Message: "the server is starting or shutting down; retry with the same idempotency key"}
+	if err := e.checkAccepting(); err != nil {
+		return notifier.Accepted{}, err
 	}
 	if err := notifier.CheckKey(req.Key); err != nil {
 		return notifier.Accepted{}, err
@@ -66,6 +66,14 @@ func (e *Engine) accept(ctx context.Context, req *notifier.Request, original *re
 	n := newNotification(in, &stored)
 	e.admin.AnnotateWaits(n)
 	return notifier.Accepted{ID: stored.ID, Ignored: ignored, Fresh: n}, nil
+}
+
+// checkAccepting returns an error before startup is complete and after the drain has ended. The caller holds e.accepting.
+func (e *Engine) checkAccepting() error {
+	if e.drained.Load() || !e.started.Load() {
+		return &notifier.Error{Code: notifier.CodeOverloaded, Message: "the server is starting or shutting down; retry with the same idempotency key"}
+	}
+	return nil
 }
 
 // An acceptance is a notification that is waiting to be stored. writeAccepts sets slots and leaseStart.
@@ -166,7 +174,10 @@ func deferredUntil(in *notifier.Intent, i int, now time.Time) (time.Time, notifi
 // stops at the first delivery that cannot start now. It sets in.Lease so that the ledger leases the reserved deliveries
 // in the same commit that stores them.
 func (e *Engine) reserveSlots(in *notifier.Intent, now clock.Reading) []*liveAccount {
-	if !leaseOnAccept || !in.SendAt.IsZero() || e.unwritten.Load() > 0 || e.pauses.Stale(now) {
+	if !leaseOnAccept || !in.SendAt.IsZero() {
+		return nil
+	}
+	if e.draining.Load() || e.unwritten.Load() > 0 || e.pauses.Stale(now) {
 		return nil
 	}
 	var slots []*liveAccount

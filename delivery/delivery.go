@@ -104,8 +104,11 @@ type Engine struct {
 	accepting sync.RWMutex
 	inFlight  sync.WaitGroup
 	workers   workers.Pool
-	// started is set when startup recovery is complete, and draining when shutdown begins.
-	started, draining atomic.Bool
+	// started is set when startup recovery is complete.
+	started atomic.Bool
+	// draining is set when shutdown begins, and stops new leases. drained is set when the last attempt
+	// has ended, and stops new notifications. Both are set while accepting is locked.
+	draining, drained atomic.Bool
 	// unwritten counts the outcomes whose ledger write is being retried. Leasing stops while
 	// it is positive, because every unrecorded send risks a duplicate or an unknown outcome.
 	unwritten atomic.Int64
@@ -234,8 +237,9 @@ func (e *Engine) initBatchers() {
 
 // Run recovers from any earlier crash and then sends deliveries until ctx is done. At
 // shutdown it stops leasing, returns the leases of attempts that have not started, waits
-// up to Config.Drain for calls in flight, and records their outcomes. It returns an error
-// only if the ledger cannot be read at startup.
+// up to Config.Drain for calls in flight, and records their outcomes. During that wait, Accept
+// still stores notifications, which another process sends. Run returns an error only if the
+// ledger cannot be read at startup.
 func (e *Engine) Run(ctx context.Context) error {
 	var batchers sync.WaitGroup
 	stopBatchers := make(chan struct{})
@@ -262,19 +266,20 @@ func (e *Engine) Run(ctx context.Context) error {
 	if !e.updateFailovers(ctx) {
 		e.log.Warn(failoverDisabled)
 	}
-	var loops, pauses sync.WaitGroup
-	// Pauses also apply while draining, so keep refreshing them until the last call ends.
-	pauseCtx, stopPauses := context.WithCancel(context.WithoutCancel(ctx))
-	defer stopPauses()
-	pauses.Go(func() { e.pauses.Run(pauseCtx) })
+	var loops, drainLoops sync.WaitGroup
+	// Two loops run until the drain ends: pauses still apply, and the write probe detects a switchover.
+	drainCtx, stopDrainLoops := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopDrainLoops()
+	drainLoops.Go(func() { e.pauses.Run(drainCtx) })
 	// An unwritable ledger is not fatal. Ready reports it until it recovers.
 	if err := e.health.Probe(ctx); err != nil && ctx.Err() == nil {
 		e.log.Error("ledger write probe failed", "err", err)
 	}
 	e.auditor.Check(ctx, startupAuditTimeout)
 	e.grants.Check(ctx, startupAuditTimeout)
+	drainLoops.Go(func() { e.health.Run(drainCtx) })
 	for _, run := range []func(context.Context){
-		e.health.Run, e.sweepLoop, e.pollLoop, e.monitor.Run, e.auditor.Run, e.grants.Run, e.coord.Run, e.lookups.Run, e.receipts.Run, e.stats.Run,
+		e.sweepLoop, e.pollLoop, e.monitor.Run, e.auditor.Run, e.grants.Run, e.coord.Run, e.lookups.Run, e.receipts.Run, e.stats.Run,
 	} {
 		loops.Go(func() { run(ctx) })
 	}
@@ -286,9 +291,12 @@ func (e *Engine) Run(ctx context.Context) error {
 	e.accepting.Unlock()
 	loops.Wait()
 	e.drain()
+	e.accepting.Lock()
+	e.drained.Store(true)
+	e.accepting.Unlock()
 	e.stats.Flush(context.WithoutCancel(ctx))
-	stopPauses()
-	pauses.Wait()
+	stopDrainLoops()
+	drainLoops.Wait()
 	return nil
 }
 
@@ -301,7 +309,7 @@ func (e *Engine) drain() {
 	e.cancelCalls()
 }
 
-// Ready returns a *notifier.Error if the engine cannot accept notifications. Otherwise it
+// Ready returns a *notifier.Error if the engine is draining or cannot accept notifications. Otherwise it
 // returns the names of the degraded components, if any.
 func (e *Engine) Ready(context.Context) ([]string, error) {
 	switch {

@@ -316,11 +316,12 @@ func TestDrain(t *testing.T) {
 		stopped := make(chan struct{})
 		go func() { w.stop(); close(stopped) }()
 		waitUntil(t, "draining", func() bool { _, err := w.engine.Ready(t.Context()); return err != nil })
-		if _, err := w.engine.Accept(t.Context(), newRequest("nudge", "late")); err == nil {
-			t.Error("accepted while draining")
-		}
+		ids = append(ids, w.accept(newRequest("nudge", "while-draining")).ID)
 		close(release)
 		<-stopped
+		if _, err := w.engine.Accept(t.Context(), newRequest("nudge", "late")); err == nil {
+			t.Error("accepted after the drain")
+		}
 		if got := w.provider.requestCount(); got != 2 {
 			t.Errorf("got %d requests, want only the 2 that were in flight", got)
 		}

@@ -11,8 +11,8 @@ import (
 func Replay(e *Engine, req notifier.Request, ifNew error) (notifier.Accepted, error) {
 	e.accepting.RLock()
 	defer e.accepting.RUnlock()
-	if e.draining.Load() || !e.started.Load() {
-		return notifier.Accepted{}, &notifier.Error{Code: notifier.CodeOverloaded, Message: "the server is starting or shutting down; retry with the same idempotency key"}
+	if err := e.checkAccepting(); err != nil {
+		return notifier.Accepted{}, err
 	}
 	return e.replayOrReject(&req, ifNew)
 }

@@ -20,7 +20,7 @@ import (
 
 // Closing a node's terminal breaks its log output and sends two SIGHUPs, from the shell and the
 // kernel. The node then drains as it does after SIGTERM: while a provider request is in flight, it
-// reports not ready and rejects sends, but still serves reads.
+// reports not ready, but still serves reads and stores notifications for the next process.
 func TestServe_RespondsWhileDraining(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
@@ -45,8 +45,9 @@ func TestServe_RespondsWhileDraining(t *testing.T) {
 	testkit.Eventually(t, "the node is not ready", func() bool { return statusOf(ready) == http.StatusServiceUnavailable })
 	s.hangUp()
 	m.Key = "b"
-	if _, _, err := s.post(m); err == nil || !strings.Contains(err.Error(), "503") {
-		t.Errorf("another notification: got %v, want 503", err)
+	stored, _, err := s.post(m)
+	if err != nil {
+		t.Fatalf("a notification during the drain: %v", err)
 	}
 	if n, ok := s.getNotification(id); !ok || n.State != notifier.StatePending {
 		t.Errorf("the first one: got %s, want pending", n.State)
@@ -59,15 +60,24 @@ func TestServe_RespondsWhileDraining(t *testing.T) {
 	if !s.cmd.ProcessState.Success() {
 		t.Errorf("the node ended with %v", s.cmd.ProcessState)
 	}
+	if got := len(sim.Effects()); got != 1 {
+		t.Errorf("got %d provider requests, want none after the drain began", got)
+	}
 
 	// Under nohup, a node keeps running when its terminal closes.
 	sim.SetFaults(nil)
 	closeTerminal = s.attachTerminal()
 	s.wrapper, s.output = "nohup", nil
 	s.start()
-	if n := s.awaitFinished([]string{id})[0]; n.State != notifier.StateSent {
-		t.Errorf("the first one, after the end: got %+v, want sent", n)
+	for _, n := range s.awaitFinished([]string{id, stored}) {
+		if n.State != notifier.StateSent || len(n.Deliveries[0].Attempts) != 1 {
+			t.Errorf("after the restart: got %+v, want sent at the first attempt", n)
+		}
 	}
+	if got := len(sim.Effects()); got != 2 {
+		t.Errorf("got %d provider requests for two notifications", got)
+	}
+	m.Key = "c"
 	closeTerminal()
 	s.reload(t)
 	if id, err = s.send(m); err != nil {

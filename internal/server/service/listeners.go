@@ -29,7 +29,7 @@ type listeners struct {
 	certificates *certificates
 	// ring holds the API keys.
 	ring *calls.Keyring
-	// draining is closed when the service stops accepting notifications.
+	// draining is closed when shutdown begins.
 	draining chan struct{}
 }
 
@@ -148,7 +148,7 @@ func (l *listeners) httpServers() map[*http.Server]net.Listener {
 	return all
 }
 
-// drain makes the APIs reject new notifications. They still serve other requests.
+// drain makes the APIs report that they are not ready, and ends all waits. They still serve requests.
 func (l *listeners) drain() {
 	close(l.draining)
 	for s := range l.httpServers() {

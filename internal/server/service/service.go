@@ -173,8 +173,8 @@ func (s *Service) GRPCAddr() string {
 	return s.listeners.onGRPC.Addr().String()
 }
 
-// Run serves until ctx ends or a component fails. It then drains: it stops accepting notifications
-// and starting attempts, records the outcomes of attempts in flight, and stops the servers. It
+// Run serves until ctx ends or a component fails. It then drains: it stops
+// starting attempts, records the outcomes of attempts in flight, and stops the servers. It
 // calls ready once notifications are accepted. Run can be called only once.
 func (s *Service) Run(ctx context.Context, ready func()) error {
 	if s.stores.maintain != nil {
@@ -213,7 +213,7 @@ func (s *Service) Run(ctx context.Context, ready func()) error {
 		serverEnd <- nil
 	}
 
-	// While attempts finish, /readyz reports draining and sends get a retryable error.
+	// While attempts finish, /readyz returns 503, and new notifications are stored for another process to send.
 	s.listeners.drain()
 	stopEngine()
 	// An engine that is stopped during its startup returns context.Canceled, which is not a failure.

@@ -73,9 +73,12 @@ func trackConnections(s *http.Server, ps *peers.Peers) {
 			// Mark the connection evictable only now, because the response was still buffered when the handler
 			// returned.
 			ps.Peer(c).SetStage(peers.Waiting)
-		case http.StateNew, http.StateActive:
+		case http.StateActive:
+			ps.Peer(c).MarkUsed()
+		case http.StateNew:
 		}
 	}
+	s.RegisterOnShutdown(ps.CloseUnused)
 }
 
 type peerKey struct{}

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -55,6 +56,8 @@ type Peers struct {
 	all       map[Conn]*Peer
 	addresses map[netip.Prefix]map[*Peer]struct{}
 	arriving  int
+	// closing is true after CloseUnused.
+	closing bool
 }
 
 // Peer is a tracked connection.
@@ -66,6 +69,7 @@ type Peer struct {
 	since time.Time
 	// evicted is true if the connection was closed or aborted to make room.
 	evicted bool
+	used    atomic.Bool
 }
 
 // New returns an empty Peers with the default limits.
@@ -85,7 +89,8 @@ func (ps *Peers) Add(c Conn) *Peer {
 	if len(ps.all) >= ps.Max {
 		ps.evict(ps.chooseVictim(Waiting, Arriving))
 	}
-	if ps.ceiling > 0 && len(ps.all) >= ps.ceiling {
+	full := ps.ceiling > 0 && len(ps.all) >= ps.ceiling
+	if full || ps.closing {
 		ps.evict(p)
 		return p
 	}
@@ -110,6 +115,19 @@ func (ps *Peers) Remove(c Conn) {
 	defer ps.mu.Unlock()
 	if p := ps.all[c]; p != nil {
 		ps.untrack(p)
+	}
+}
+
+// CloseUnused closes the connections for which MarkUsed was never called, and all that are added later.
+// A server calls it at shutdown, which would otherwise wait several seconds for them with its port closed.
+func (ps *Peers) CloseUnused() {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	ps.closing = true
+	for _, p := range ps.all {
+		if !p.used.Load() {
+			ps.evict(p)
+		}
 	}
 }
 
@@ -188,6 +206,13 @@ func (p *Peer) SetStage(s Stage) {
 		p.owner.arriving++
 	}
 	p.stage, p.since = s, time.Now()
+}
+
+// MarkUsed records that the client has sent something. It does nothing if p is nil.
+func (p *Peer) MarkUsed() {
+	if p != nil {
+		p.used.Store(true)
+	}
 }
 
 // WasEvicted reports whether the connection was evicted.

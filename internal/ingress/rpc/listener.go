@@ -33,6 +33,14 @@ type conn struct {
 	busy int
 }
 
+func (c *conn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if n > 0 {
+		c.peer.MarkUsed()
+	}
+	return n, err
+}
+
 func (c *conn) Close() error {
 	c.peers.Remove(c.Conn)
 	return c.Conn.Close()

@@ -147,6 +147,7 @@ func (s *Server) Serve(l net.Listener) error {
 // and returns ctx's error.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.end.Do(func() { close(s.ending) })
+	s.connections.CloseUnused()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

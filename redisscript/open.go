@@ -36,6 +36,9 @@ const ioTimeout = 900 * time.Millisecond
 // percent-encoded. Errors never quote the URL, because any part could be a misplaced
 // password.
 //
+// A Cluster or Sentinel node that announces an IP address needs a certificate for that
+// address, or for a host name in the URL.
+//
 // Open does not connect. The client respects context deadlines and never retries,
 // except to follow cluster redirects. Maintenance notifications are disabled because
 // they extend timeouts. go-redis logging is discarded because it duplicates the
@@ -120,6 +123,9 @@ func parseOptions(rawURL string) (*redis.UniversalOptions, error) {
 		return nil, errors.New("unsupported query parameter")
 	}
 	o.Addrs, err = addDefaultPort(u.Hosts, port)
+	if encrypted && kind != "" {
+		o.Dialer = nodeDialer{config: o.TLSConfig, seeds: slices.Clone(o.Addrs)}.dial // go-redis shuffles Addrs
+	}
 	return o, err
 }
 

@@ -8,15 +8,20 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"math/big"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/redisscript"
 	"github.com/notifier/notifier/servertest"
 )
@@ -62,10 +67,16 @@ func newAuthority(t *testing.T, dir, name string) *authority {
 	return &authority{cert, key, writePEM(t, filepath.Join(dir, name+".pem"), "CERTIFICATE", der)}
 }
 
-// startTLSRedis starts a server that uses TLS and returns its address.
-func startTLSRedis(t *testing.T, dir string, by *authority) string {
+// startTLSRedis starts a server that uses TLS and returns its address. Its certificate is valid only for host.
+func startTLSRedis(t *testing.T, dir string, by *authority, host string) string {
 	t.Helper()
-	der, key := issueCertificate(t, &x509.Certificate{Subject: pkix.Name{CommonName: "redis"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}, by)
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: "redis"}}
+	if ip := net.ParseIP(host); ip != nil {
+		template.IPAddresses = []net.IP{ip}
+	} else {
+		template.DNSNames = []string{host}
+	}
+	der, key := issueCertificate(t, template, by)
 	private, err := x509.MarshalECPrivateKey(key)
 	if err != nil {
 		t.Fatal(err)
@@ -94,7 +105,7 @@ func TestTLS_VerifiesServerCertificate(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	ours, others := newAuthority(t, dir, "ours"), newAuthority(t, dir, "others")
-	addr := startTLSRedis(t, dir, ours)
+	addr := startTLSRedis(t, dir, ours, "127.0.0.1")
 	script := redisscript.New(`return redis.call('SET', KEYS[1], ARGV[1]) and redis.call('GET', KEYS[1])`)
 	for name, c := range map[string]struct {
 		url string
@@ -125,5 +136,80 @@ func TestTLS_VerifiesServerCertificate(t *testing.T) {
 		if _, err := redisscript.Open(url); err == nil || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: got %v, want an error without any of it", url, err)
 		}
+	}
+}
+
+// A Cluster node's announced address is verified against that address and the URL's host names, and nothing else.
+func TestTLS_AnnouncedAddress(t *testing.T) {
+	t.Parallel()
+	ours := newAuthority(t, t.TempDir(), "ours")
+	others := newAuthority(t, t.TempDir(), "others")
+	for name, c := range map[string]struct {
+		by   *authority
+		host string
+		ok   bool
+	}{
+		"a name in the URL":        {ours, "localhost", true},
+		"its own address":          {ours, "127.0.0.1", true},
+		"another name":             {ours, "cache.example.com", false},
+		"another node's address":   {ours, "127.0.0.2", false},
+		"the name from another CA": {others, "localhost", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			addr := startTLSRedis(t, t.TempDir(), c.by, c.host)
+			client, err := redisscript.Open("rediss+cluster://127.0.0.2:1,localhost:1?ca_file=" + ours.file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer client.Close()
+			conn, err := client.(*redis.ClusterClient).Options().Dialer(t.Context(), "tcp", addr)
+			if err == nil {
+				_ = conn.Close()
+			}
+			switch {
+			case c.ok && err != nil:
+				t.Error(err)
+			case !c.ok && !strings.Contains(fmt.Sprint(err), "x509"):
+				t.Errorf("got %v, want a certificate error", err)
+			}
+		})
+	}
+}
+
+// Sentinel announces the primary's IP address, although the certificate has only a name.
+func TestTLS_SentinelAnnouncesAnAddress(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	ca := newAuthority(t, dir, "ca")
+	_, primaryPort, _ := net.SplitHostPort(startTLSRedis(t, dir, ca, "localhost"))
+	_, port, _ := net.SplitHostPort(testkit.FreeAddress(t))
+	conf := fmt.Sprintf(`bind 127.0.0.1
+port 0
+tls-port %s
+tls-cert-file redis.pem
+tls-key-file redis.key
+tls-ca-cert-file ca.pem
+tls-auth-clients no
+tls-replication yes
+sentinel monitor main 127.0.0.1 %s 1
+`, port, primaryPort)
+	sentinel := exec.Command("redis-server", "sentinel.conf", "--sentinel")
+	sentinel.Dir = dir
+	if err := errors.Join(os.WriteFile(filepath.Join(dir, "sentinel.conf"), []byte(conf), 0o600), servertest.Start(sentinel)); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = errors.Join(sentinel.Process.Kill(), sentinel.Wait()) })
+
+	client, err := redisscript.Open("rediss+sentinel://localhost:" + port + "/main?ca_file=" + ca.file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	if !testkit.Within(testkit.Timeout, func() bool {
+		err = client.Set(t.Context(), "k", "v", 0).Err()
+		return err == nil
+	}) {
+		t.Error(err)
 	}
 }

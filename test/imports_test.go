@@ -96,7 +96,7 @@ var graph = map[string]imports{
 			".", "channels", "channels/push", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
 			"internal/text/serverurl", "internal/text/spelling", "internal/text/textfile",
 		},
-		theirs: []string{firebase, "golang.org/x/oauth2", "google.golang.org/api"},
+		theirs: []string{firebase, "cloud.google.com/go/compute/metadata", "golang.org/x/oauth2", "google.golang.org/api"},
 		tests:  []string{"channels/channelstest", "channels/simulate"},
 	},
 	"channels/push": {ours: []string{".", "internal/provider/adapter", "internal/provider/pushoptions", "strictyaml"}},

@@ -26,13 +26,17 @@ type Sender struct {
 	named bool
 }
 
-// New validates cfg and loads the key file. The Sender connects and fetches an
+// New validates cfg and loads the credentials. The Sender connects and fetches an
 // access token on first use.
 func New(cfg Config) (*Sender, error) {
 	if wrong := cfg.Validate(); len(wrong) > 0 {
 		return nil, wrong[0]
 	}
-	cred, err := cfg.loadCredentials()
+	forTokens, err := newTokenClient(cfg.AccountConfig)
+	if err != nil {
+		return nil, err
+	}
+	cred, err := cfg.loadCredentials(forTokens)
 	if err != nil {
 		return nil, err
 	}
@@ -41,10 +45,6 @@ func New(cfg Config) (*Sender, error) {
 		return nil, err
 	}
 	hc.Transport = once{hc.Transport}
-	forTokens, err := newTokenClient(cfg.AccountConfig)
-	if err != nil {
-		return nil, err
-	}
 	// Supplying a client stops the SDK from searching for default credentials.
 	opts := []option.ClientOption{option.WithHTTPClient(hc)}
 	if base := cfg.baseURL(); base != "" {
@@ -58,7 +58,7 @@ func New(cfg Config) (*Sender, error) {
 	if err != nil {
 		return nil, fmt.Errorf("set up the Firebase SDK: %w", err)
 	}
-	return &Sender{client: client, account: cfg.AccountConfig, tokens: newTokens(cred.token, forTokens), http: hc, forTokens: forTokens, named: cfg.Endpoint != ""}, nil
+	return &Sender{client: client, account: cfg.AccountConfig, tokens: &tokens{fetch: cred.fetch}, http: hc, forTokens: forTokens, named: cfg.Endpoint != ""}, nil
 }
 
 // Close closes idle connections.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"golang.org/x/oauth2"
-	"golang.org/x/oauth2/jwt"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -47,7 +46,7 @@ func (b *bearer) renewAt() time.Time {
 // tokens caches an account's access token. Concurrent attempts share one
 // background fetch, so canceling one attempt does not affect the others.
 type tokens struct {
-	fetch func() (*oauth2.Token, error)
+	fetch tokenFetcher
 
 	mu      sync.Mutex
 	current *bearer
@@ -60,13 +59,6 @@ type tokens struct {
 type flight struct {
 	done chan struct{}
 	err  error
-}
-
-func newTokens(c *jwt.Config, hc *http.Client) *tokens {
-	ctx := context.WithValue(context.Background(), oauth2.HTTPClient, hc)
-	// A TokenSource caches its token even after FCM rejects it, so use a new source
-	// for each fetch.
-	return &tokens{fetch: func() (*oauth2.Token, error) { return c.TokenSource(ctx).Token() }}
 }
 
 // newTokenClient returns the HTTP client that fetches access tokens. Unlike

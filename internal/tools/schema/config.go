@@ -107,8 +107,9 @@ func providerFields() map[string]field {
 		"apns.environment":        {doc: "The APNs environment.", required: true, enum: enumNames("production", "sandbox")},
 
 		"fcm":                  {doc: "Firebase Cloud Messaging accounts, by name."},
-		"fcm.credentials_file": {doc: "The service account's JSON file.", required: true},
-		"fcm.project_id":       {doc: "Overrides the Firebase project in credentials_file."},
+		"fcm.credentials_file": {doc: "A service account's JSON key file, or a Workload Identity Federation file."},
+		"fcm.from_environment": {doc: "Uses GOOGLE_APPLICATION_CREDENTIALS, or the identity of the pod, service or instance, instead of credentials_file."},
+		"fcm.project_id":       {doc: "The Firebase project. Required unless credentials_file names it."},
 
 		"webpush":                   {doc: "Web Push accounts, by name."},
 		"webpush.vapid_private_key": {doc: "The VAPID private key: 32 bytes in base64url.", required: true},

@@ -239,3 +239,19 @@ func TestServer_SlowBody(t *testing.T) {
 		_ = server.Close()
 	})
 }
+
+func TestShutdown_ClosesUnusedConnections(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := &pipeListener{conns: make(chan net.Conn), done: make(chan struct{})}
+		server := NewServer("", http.NotFoundHandler())
+		go func() { _ = server.Serve(l) }()
+		unused, _ := l.dial(t.Context(), "", "")
+		defer unused.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := server.Shutdown(ctx); err != nil {
+			t.Errorf("Shutdown waited for a connection that sent nothing: %v", err)
+		}
+	})
+}

@@ -375,3 +375,22 @@ func TestShutdown_WaitsForCallsButNotStreams(t *testing.T) {
 		t.Errorf("the call in flight and the shutdown: got %v", err)
 	}
 }
+
+func TestShutdown_ClosesUnusedConnections(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestServer()
+		s.start(t)
+		unused, err := s.l.DialContext(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer unused.Close()
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := s.Shutdown(ctx); err != nil {
+			t.Errorf("Shutdown waited for a connection that sent nothing: %v", err)
+		}
+	})
+}

@@ -88,13 +88,16 @@ func (r *reloader) reload(ctx context.Context) {
 			r.retry = time.After(watchRetry)
 		}
 	}
-	r.service.RecordReload(err == nil)
+	r.service.RecordReload(err == nil && len(next.HeldAccounts) == 0)
 	if err != nil {
 		r.log.Error(failed, "problems", max(next.Errors(), 1), "err", err)
 		return
 	}
 	if len(needRestart) > 0 {
 		r.log.Warn("changes to "+next.Source+" require a restart", "fields", needRestart)
+	}
+	if len(next.HeldAccounts) > 0 {
+		r.log.Error("accounts not reloaded: their tenants conflict with changes that require a restart", "accounts", next.HeldAccounts)
 	}
 	added, removed, changed := diffPolicies(r.active.Policies, next.Policies)
 	r.active = next

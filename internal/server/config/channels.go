@@ -76,6 +76,8 @@ type Account struct {
 	// Common holds the settings that all channels share.
 	Common channels.AccountConfig
 
+	// fullName includes the channel, as in "email.main".
+	fullName string
 	// encoded is the account's settings as JSON, and files lists the files that Open reads.
 	encoded []byte
 	files   []string
@@ -83,13 +85,13 @@ type Account struct {
 
 // AccountVersion returns a digest that changes whenever an account's settings or key files change.
 func (c *Settings) AccountVersion(a Account) Digest {
+	if kept, ok := c.keptVersions[a.fullName]; ok {
+		return kept
+	}
 	h := sha256.New()
 	h.Write(a.encoded)
 	for _, path := range a.files {
-		digest, ok := c.files[path]
-		if !ok {
-			digest = c.retiredFiles[path]
-		}
+		digest := c.files[path]
 		h.Write(digest[:])
 	}
 	return Digest(h.Sum(nil))
@@ -108,49 +110,6 @@ func keyFile(c any) string {
 	return ""
 }
 
-// withReloaded returns the accounts after a reload: those of c with their settings from next, and next's new ones.
-// The engine cannot remove an account or change its limits or backup, so those are kept. If that conflicts with a
-// channel's new accounts or tenants, they wait for the restart too.
-func (c *Channels) withReloaded(next *Channels) Channels {
-	merged, held := c.merge(next, nil), map[notifier.Channel]bool{}
-	running, written := c.All(), next.All()
-	for i, ch := range merged.All() {
-		held[ch.Kind.Channel()] = !ch.isConsistent(running[i], written[i])
-	}
-	return c.merge(next, held)
-}
-
-// merge combines c and next. The held channels keep their set of accounts and their tenants.
-func (c *Channels) merge(next *Channels, held map[notifier.Channel]bool) Channels {
-	return Channels{
-		APNs:    mergeAccounts(c.APNs, next.APNs, held[notifier.ChannelAPNs], func(a *apns.Config) *channels.AccountConfig { return &a.AccountConfig }),
-		FCM:     mergeAccounts(c.FCM, next.FCM, held[notifier.ChannelFCM], func(a *fcm.Config) *channels.AccountConfig { return &a.AccountConfig }),
-		WebPush: mergeAccounts(c.WebPush, next.WebPush, held[notifier.ChannelWebPush], func(a *webpush.Config) *channels.AccountConfig { return &a.AccountConfig }),
-		Email:   mergeAccounts(c.Email, next.Email, held[notifier.ChannelEmail], func(a *email.Config) *channels.AccountConfig { return &a.AccountConfig }),
-		SMS:     mergeAccounts(c.SMS, next.SMS, held[notifier.ChannelSMS], func(a *sms.Config) *channels.AccountConfig { return &a.AccountConfig }),
-		Webhook: mergeAccounts(c.Webhook, next.Webhook, held[notifier.ChannelWebhook], func(a *webhook.Config) *channels.AccountConfig { return &a.AccountConfig }),
-	}
-}
-
-func mergeAccounts[C any](running, next map[string]C, held bool, common func(*C) *channels.AccountConfig) map[string]C {
-	merged := map[string]C{}
-	maps.Copy(merged, running)
-	for name, a := range next {
-		if old, ok := running[name]; ok {
-			to, from := common(&a), common(&old)
-			to.MaxInFlight, to.MaxPerSecond, to.RetryBudget, to.Breaker = from.MaxInFlight, from.MaxPerSecond, from.RetryBudget, from.Breaker
-			to.Failover = reloadedFailover(from.Failover, to.Failover)
-			if held {
-				to.Tenants = from.Tenants
-			}
-		} else if held {
-			continue
-		}
-		merged[name] = a
-	}
-	return merged
-}
-
 func newChannel[C interface{ Validate() []*channels.FieldError }, S channels.Channel](
 	kind channels.Kind, configs map[string]C, open func(C) (S, error), common func(C) channels.AccountConfig,
 ) Channel {
@@ -164,6 +123,7 @@ func newChannel[C interface{ Validate() []*channels.FieldError }, S channels.Cha
 			LooksUp:  supportsLookup(c),
 			Keyed:    hasKeyWindow(c),
 			Warnings: warningsFunc(c),
+			fullName: string(kind.Channel()) + "." + name,
 			encoded:  encoded,
 			files:    []string{common(c).CAFile, keyFile(c)},
 		}

@@ -78,6 +78,9 @@ type Settings struct {
 	Allowlist allowlist.List
 	// RecordsKept and ContentKept are the retention periods. Zero means no limit.
 	RecordsKept, ContentKept time.Duration
+	// HeldAccounts names the accounts whose tenants a reload could not apply, such as "email.acme". Until the
+	// restart, those tenants' messages can leave through other accounts than the file specifies.
+	HeldAccounts []string
 
 	doc *strictyaml.Document
 	// unread is true if the file is not valid YAML.
@@ -87,9 +90,11 @@ type Settings struct {
 	// skipSecrets is true.
 	unavailable []unavailable
 	skipSecrets bool
-	// files holds the digests of the files that were just loaded. retiredFiles holds those from earlier loads, because
-	// an account that a reload removed stays open until the next restart.
-	files, retiredFiles snapshot
+	// files holds the digests of the files that were just loaded.
+	files snapshot
+	// keptVersions holds the versions of the running accounts that a reload removed or held back, by full name.
+	// They must not be reopened, because their key files may now belong to other settings.
+	keptVersions map[string]Digest
 	// reloading is true if the settings were read for a running server.
 	reloading bool
 }

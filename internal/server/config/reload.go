@@ -24,9 +24,7 @@ func (p *Project) Reload(getenv func(string) string) (next *Project, waiting []s
 	if len(next.Allowlist) > 0 {
 		settings.Allowlist = next.Allowlist
 	}
-	settings.retiredFiles = snapshot{}
-	maps.Copy(settings.retiredFiles, p.retiredFiles)
-	maps.Copy(settings.retiredFiles, p.files)
+	settings.recordKeptAccounts(p.Settings, &next.Channels)
 	waiting = changedFields(reflect.ValueOf(*settings.File), reflect.ValueOf(*next.File), "")
 	next.Problems = append(next.Problems, settings.checkNewTenants(p.File, next.File, waiting)...)
 	next.Settings = &settings

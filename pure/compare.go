@@ -3,22 +3,37 @@ package pure
 import (
 	"cmp"
 	"errors"
+	"math/big"
 	"reflect"
+	"regexp"
 )
 
 // equal reports whether a equals any of the other arguments. Numbers are compared by value,
-// whatever their Go type. Values of different kinds are not equal.
+// whatever their Go type, and so are a number and a decimal string. Two strings must be identical,
+// because "1.1" and "1.10" may be versions. Other values of different kinds are not equal.
 func equal(a, b any, more ...any) (bool, error) {
 	for _, x := range append([]any{b}, more...) {
 		a, x, err := comparableValues(a, x, false)
 		if err != nil {
 			return false, err
 		}
-		if c, ok := compareNumbers(a, x); ok && c == 0 || reflect.DeepEqual(a, x) {
+		if equalValues(a, x) {
 			return true, nil
 		}
 	}
 	return false, nil
+}
+
+func equalValues(a, b any) bool {
+	s, isString := a.(string)
+	t, alsoString := b.(string)
+	if isString && alsoString {
+		return s == t
+	}
+	if c, ok := compareNumbers(a, b); ok {
+		return c == 0
+	}
+	return reflect.DeepEqual(a, b)
 }
 
 func notEqual(a, b any) (bool, error) {
@@ -42,6 +57,7 @@ func compareOrdered(a, b any, want func(int) bool) (bool, error) {
 	return want(cmp.Compare(s, t)), nil
 }
 
+// compareNumbers compares numbers and decimal strings by value. It returns false for anything else.
 func compareNumbers(a, b any) (int, bool) {
 	i, isInt := asInt(a)
 	j, alsoInt := asInt(b)
@@ -50,7 +66,28 @@ func compareNumbers(a, b any) (int, bool) {
 	}
 	f, isNumber := asFloat(a)
 	g, alsoNumber := asFloat(b)
-	return cmp.Compare(f, g), isNumber && alsoNumber
+	if isNumber && alsoNumber {
+		return cmp.Compare(f, g), true
+	}
+	x, isDecimal := asDecimal(a)
+	y, alsoDecimal := asDecimal(b)
+	if !isDecimal || !alsoDecimal {
+		return 0, false
+	}
+	return x.Cmp(y), true
+}
+
+// plainDecimal matches an amount. A leading zero, plus sign or exponent suggests a postal code, phone number or hash
+// instead. The length is limited to keep comparisons in a loop cheap.
+var plainDecimal = regexp.MustCompile(`^-?(0|[1-9]\d{0,99})(\.\d{1,100})?$`)
+
+// asDecimal returns the exact value of v as it is printed, so that the float 19.99 equals the string "19.99".
+func asDecimal(v any) (*big.Rat, bool) {
+	s, err := plainText(v)
+	if err != nil || !plainDecimal.MatchString(s) {
+		return nil, false
+	}
+	return new(big.Rat).SetString(s)
 }
 
 func asInt(v any) (int64, bool) {

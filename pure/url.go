@@ -27,10 +27,14 @@ const (
 // those that are common in messages.
 var beginsURL = regexp.MustCompile(`(?i)[a-z][a-z0-9+.-]*://|\b(?:mailto|sms|tel):`)
 
-// valueMark stands for an action's output in scanned text. Output followed by ?name= is treated as a URL.
+// valueMark stands for an action's output in scanned text.
 const valueMark = "\x00"
 
-var valueWithQuery = regexp.MustCompile(valueMark + `[^?#]*\?[A-Za-z0-9_.~-]+=`)
+// Output starts a URL if it is followed by a parameter, as in ?name= or #name=, or by the route of a single-page app.
+var (
+	valueWithQuery = regexp.MustCompile(valueMark + `.*[?#](?:.*&)?[A-Za-z0-9_.~-]+=|` + valueMark + `.*#!?/.*\?`)
+	valueWithRoute = regexp.MustCompile(valueMark + `.*#!?/`)
+)
 
 // endsURL lists the characters that end a URL in text.
 const endsURL = " \t\r\n\"'`<>"
@@ -71,12 +75,16 @@ const (
 // value.
 func (s *textContext) currentURLPart(form Form, next string) urlPart {
 	word := s.word
+	inHTMLTag := form == HTML && s.inTag
 	if form != URL {
 		at := beginsURL.FindStringIndex(word)
 		if at == nil {
 			at = valueWithQuery.FindStringIndex(word)
 		}
 		if at == nil {
+			if valueWithRoute.MatchString(word) && !inHTMLTag {
+				return inPath
+			}
 			return notInURL
 		}
 		word = word[at[0]:]
@@ -95,7 +103,7 @@ func (s *textContext) currentURLPart(form Form, next string) urlPart {
 		return notInURL
 	case behind < 0:
 		return inPath
-	case form == HTML && s.inTag:
+	case inHTMLTag:
 		return notInURL // html/template already encodes queries
 	case rest[behind] == '?' && strings.HasSuffix(rest, "?") || strings.HasSuffix(rest, "&"):
 		return asQuery

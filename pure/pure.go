@@ -96,7 +96,7 @@ func Parse(text string, form Form) (*Template, error) {
 	}
 	parsed, err := texttemplate.New(name).Funcs(allFunctions()).Parse(text)
 	if err != nil {
-		return nil, parseError(err)
+		return nil, suggestQuoting(parseError(err), text)
 	}
 	if parsed.Tree == nil || parsed.Root == nil {
 		return &Template{execute: func(io.Writer, any) error { return nil }}, nil

@@ -53,6 +53,9 @@ func (w *walker) walkList(l *parse.ListNode, root bool) {
 		return
 	}
 	w.lists = append(w.lists, l)
+	if w.form == HTML {
+		keepPlaceholderLinks(l.Nodes)
+	}
 	for i, n := range l.Nodes {
 		switch n := n.(type) {
 		case *parse.TextNode:

@@ -15,7 +15,7 @@ var (
 	foreignPlaceholder = regexp.MustCompile(strings.ReplaceAll(strings.Join([]string{
 		`[$#%]?[{｛]\s*[.$]?NAME(?:\.\w+)*\s*[}｝]`, `\{NAME, *(?:plural|select|number|date|time)\b`,
 		`%\(NAME\)`, `%NAME%`, `\$NAME`, `\*\|NAME\|\*`, `<%=?\s*NAME\s*%>`,
-		`\[\[\s*NAME\s*\]\]`, `\b__NAME__\b`, `\B:NAME`, `\B\[([a-z]\w*)\](?:[^(]|$)`,
+		`\(\(\s*NAME\s*(?:\)\)|\?\?)`, `\[\[\s*NAME\s*\]\]`, `\b__NAME__\b`, `\B:NAME`, `\B\[([a-z]\w*)\](?:[^(]|$)`,
 	}, "|"), "NAME", `([A-Za-z]\w*)`))
 	// optOutLink matches a variable or URL that is named like an unsubscribe link, which may be the sender's own.
 	optOutLink = regexp.MustCompile(`(?i)(?:\{\{[^}]*|https?://[^\s"'<>]*|<%\w*)(?:unsubscribe|preferences|opt.?out)`)

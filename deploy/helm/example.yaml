@@ -3,7 +3,7 @@ image: {repository: registry.example.com/notifier, tag: "1.0.0"}
 secrets: [notifier]
 config:
   api_keys:
-    - {name: orders, tenant: shop, scopes: [send, read], sha256: "file:orders.sha256"}
+    - {name: orders, tenant: default, scopes: [send, read], sha256: "file:orders.sha256"}
   channels:
     webhook:
       out: {secrets: {default: ["file:webhook.secret"]}}

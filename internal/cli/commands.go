@@ -200,9 +200,9 @@ func actionCommands() []command {
 func otherCommands() []command {
 	return []command{
 		{
-			name: "keys", args: "new -name N -tenant T -scopes send,read [-types 'order_*'] [-config FILE] [-json]", run: (command).keys,
+			name: "keys", args: "new -name N -scopes send,read [-tenant T] [-types 'order_*'] [-config FILE] [-json]", run: (command).keys,
 			about:   "generates an API key and its configuration entry",
-			example: "notifier keys new -name orders -tenant shop -scopes send,read -types 'order_*'",
+			example: "notifier keys new -name orders -scopes send,read -types 'order_*'",
 			envVars: []envVar{envConfig},
 			choices: map[string][]string{"new": {"new"}},
 		}, {

@@ -46,7 +46,7 @@ func (c command) keys(_ context.Context, p *process, args []string) error {
 	f := c.flags()
 	var item keyEntry
 	f.StringVar(&item.Name, "name", "", "unique `name` of the API key, usually the calling service, such as orders")
-	f.StringVar(&item.Tenant, "tenant", "", "`tenant` that owns the API key; other tenants cannot see its notifications")
+	f.StringVar(&item.Tenant, "tenant", api.DefaultTenant, "`tenant` that owns the API key; other tenants cannot see its notifications")
 	f.Func("scopes", "comma-separated `scopes` to grant: send, read, operate, events, metrics, support", func(s string) error {
 		for _, scope := range splitCommas(s) {
 			item.Scopes = append(item.Scopes, api.Scope(scope))
@@ -76,6 +76,9 @@ func (c command) keys(_ context.Context, p *process, args []string) error {
 	item.SHA256 = hex.EncodeToString(sum[:])
 	if err := item.validate(cfg.APIKeys); err != nil {
 		return err
+	}
+	if len(cfg.APIKeys) == 0 && item.Tenant != api.DefaultTenant {
+		fmt.Fprintln(p.stderr, "warning:", config.FirstKeyWarning(item.Tenant))
 	}
 	key := generatedKey{Key: secret, APIKey: item, Line: item.formatYAML()}
 	if *asJSON {

@@ -45,6 +45,29 @@ func TestKeys_New(t *testing.T) {
 	}
 }
 
+// The first API key keeps the tenant of a server without keys, or else the command warns.
+func TestKeys_FirstKeyTenant(t *testing.T) {
+	t.Parallel()
+	oneKey := "api_keys: [{name: a, tenant: default, scopes: [send], sha256: " + strings.Repeat("a", 64) + "}]"
+	for _, tt := range []struct {
+		config, flags, tenant string
+		warns                 bool
+	}{
+		{"{}", "", "default", false},
+		{"{}", "-tenant shop", "shop", true},
+		{"{}", "-tenant shop -json", "shop", true},
+		{oneKey, "-tenant shop", "shop", false},
+	} {
+		dir := t.TempDir()
+		testkit.WriteFiles(t, dir, map[string]string{configName: tt.config})
+		args := append(strings.Fields("keys new -name orders -scopes send "+tt.flags), "-config", filepath.Join(dir, configName))
+		stdout, stderr, code := newCLI(t, nil).run(args...)
+		if code != 0 || !strings.Contains(stdout, "tenant: "+tt.tenant) || strings.Contains(stderr, `belong to the tenant "default"`) != tt.warns {
+			t.Errorf("%+v: got %d, %q, %q", tt, code, stdout, stderr)
+		}
+	}
+}
+
 // Any name survives a round trip through the printed YAML entry.
 func TestKeys_EntryRoundTrips(t *testing.T) {
 	t.Parallel()
@@ -76,7 +99,8 @@ func TestKeys_UsageErrors(t *testing.T) {
 	}{
 		"nothing":        {"", []string{"keys requires new; usage: notifier keys new -name N"}},
 		"another word":   {"old", []string{`unknown subcommand "old"; use "notifier keys new"`}},
-		"no flags":       {"new", []string{"-name: an API key requires a name", "-tenant: an API key requires a tenant", "-scopes: an API key requires at least one scope; allowed: send, read, operate"}},
+		"no flags":       {"new", []string{"-name: an API key requires a name", "-scopes: an API key requires at least one scope; allowed: send, read, operate"}},
+		"empty tenant":   {"new -name a -tenant= -scopes send", []string{"-tenant: an API key requires a tenant"}},
 		"wrong scope":    {"new -name a -tenant b -scopes send,reed", []string{`-scopes: unknown scope "reed"; allowed: send, read, operate`}},
 		"wrong pattern":  {"new -name a -tenant b -scopes send -types [a", []string{`-types: invalid type pattern "[a": use a type name or a glob such as order_*`}},
 		"a reference":    {"new -name ${A} -tenant file:b -scopes send", []string{`"${A}" would be expanded`, `"file:b" would`}},

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -11,7 +12,7 @@ import (
 // checkNewTenants returns an error for each tenant that gets its first API key in a reload, although its accounts or
 // settings require a restart. Its messages could leave through the wrong account, or ignore its limit, feed or region.
 // Other tenants are exempt, so that their keys can always be rotated. c holds the settings after the reload, and written
-// those in the file.
+// those in the file. The result includes the warning of checkFirstKeys.
 func (c *Settings) checkNewTenants(running, written *File, waiting []string) (problems []strictyaml.Problem) {
 	known := map[string]bool{api.DefaultTenant: len(running.APIKeys) == 0}
 	for _, k := range running.APIKeys {
@@ -34,7 +35,25 @@ func (c *Settings) checkNewTenants(running, written *File, waiting []string) (pr
 				"api_keys[%d].tenant: a reload cannot add this tenant, because it depends on changes that require a restart: %s", i, strings.Join(pending, ", ")))
 		}
 	}
-	return problems
+	return append(problems, c.checkFirstKeys(running, written)...)
+}
+
+// FirstKeyWarning describes the data that callers leave behind if the first API key belongs to another tenant than
+// api.DefaultTenant.
+func FirstKeyWarning(tenant string) string {
+	return fmt.Sprintf("suppressions, idempotency keys and notifications stored without an API key belong to the tenant %[1]q, and do not apply to %[2]q; "+
+		"give existing callers a key for %[1]q, or recipients who opted out will get messages again", api.DefaultTenant, tenant)
+}
+
+// checkFirstKeys returns a warning if a reload adds the first API keys, and none keeps the tenant that callers had so far.
+func (c *Settings) checkFirstKeys(running, written *File) []strictyaml.Problem {
+	isDefault := func(k api.Key) bool { return k.Tenant == api.DefaultTenant }
+	if len(running.APIKeys) > 0 || len(written.APIKeys) == 0 || slices.ContainsFunc(written.APIKeys, isDefault) {
+		return nil
+	}
+	problem := c.doc.Problem(at("api_keys", 0, "tenant"), "api_keys[0].tenant: %s", FirstKeyWarning(written.APIKeys[0].Tenant))
+	problem.Warning = true
+	return []strictyaml.Problem{problem}
 }
 
 // fieldsUnder returns the fields that are path or below it.

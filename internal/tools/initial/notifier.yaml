@@ -52,5 +52,6 @@ channels:
 
 # API keys. Clients send "Authorization: Bearer <key>", and sha256 is the key's
 # SHA-256 hash in hex. Generate a key with: openssl rand -hex 32
+# The tenant "default" keeps the suppressions and idempotency keys stored so far.
 # api_keys:
-#   - {name: orders, tenant: shop, scopes: [send, read], types: ["order_*"], sha256: …}
+#   - {name: orders, tenant: default, scopes: [send, read], types: ["order_*"], sha256: …}

@@ -90,7 +90,8 @@ type contentFields struct {
 	Title, Subtitle, Body, Image, URL string
 	// Email and SMS.
 	Subject, Text, HTML, From string
-	ReplyTo                   string `json:"reply_to"`
+	ReplyTo                   string   `json:"reply_to"`
+	MoreReplyTo               []string `json:"more_reply_to"`
 	// APNs uses Payload. FCM uses the remaining fields.
 	Payload      *applePayload
 	Notification *struct{ Title, Body, Image string }
@@ -127,7 +128,8 @@ func parseContent(channel notifier.Channel, c notifier.Content) *contentView {
 		s.URL = s.WebPush.Options.Link
 	}
 	out := &contentView{Title: s.Title + s.Subject, Subtitle: s.Subtitle, Text: s.Body + s.Text}
-	for _, f := range [][2]string{{"From", s.From}, {"Reply to", s.ReplyTo}, {"Image", s.Image}, {"Link", s.URL}} {
+	replyTo := strings.Join(append([]string{s.ReplyTo}, s.MoreReplyTo...), ", ")
+	for _, f := range [][2]string{{"From", s.From}, {"Reply to", replyTo}, {"Image", s.Image}, {"Link", s.URL}} {
 		if f[1] != "" {
 			out.Facts = append(out.Facts, f)
 		}

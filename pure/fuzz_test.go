@@ -15,7 +15,7 @@ func FuzzRender(f *testing.F) {
 		`{{printf "%999d" .n}}`, `<a href="{{.u}}">{{.h}}</a>`, "{{$x := .a}}{{range 9}}{{$x = printf `%v%v` $x $x}}{{end}}",
 		`{{define "a"}}{{template "a" .x}}{{end}}`, "{{break}}", "{{slice .id 1}}", "{{index .a 1 | json | upper}}",
 	} {
-		for form := range uint8(pure.JSONText + 1) {
+		for form := range uint8(pure.AddressList + 1) {
 			f.Add(seed, `{"id":"42","a":[1,"x",null],"n":1e3,"u":"javascript:x"}`, form)
 		}
 	}
@@ -24,7 +24,7 @@ func FuzzRender(f *testing.F) {
 		if json.Unmarshal([]byte(object), &data) != nil {
 			return
 		}
-		tmpl, err := pure.Parse(template, pure.Form(form)%(pure.JSONText+1))
+		tmpl, err := pure.Parse(template, pure.Form(form)%(pure.AddressList+1))
 		if err != nil {
 			return
 		}

@@ -46,6 +46,12 @@ func (w *walker) markValues() bool {
 	if !opens || !quotes {
 		return false
 	}
+	w.markAllValues()
+	return true
+}
+
+// markAllValues makes each action mark its output.
+func (w *walker) markAllValues() {
 	for _, p := range w.prints {
 		// A constant format or separator is the author's text. Only the arguments are values.
 		if function, text := p.constantCall(); text != "" {
@@ -54,7 +60,6 @@ func (w *walker) markValues() bool {
 			p.Pipe.Cmds = append(p.Pipe.Cmds, newCommand(valueFunc, p.source, p.Pos))
 		}
 	}
-	return true
 }
 
 // addJSONChecksToPrintf replaces each printf whose format builds JSON with checkedPrintf, unless markValues has replaced

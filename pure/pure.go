@@ -48,6 +48,8 @@ const (
 	// JSONText is like Text, but if the output is a JSON document, rendering fails when a
 	// value would change its structure.
 	JSONText
+	// AddressList is like Text, but RenderAddresses can split the output into email addresses.
+	AddressList
 )
 
 // Use is a reference to a template variable.
@@ -80,8 +82,8 @@ type Template struct {
 	lines  []int
 	// formats is true if the template calls a formatting function.
 	formats bool
-	// marked is true if the output must go through checkJSON.
-	marked bool
+	// unmark is set if execute marks the values that it prints. It removes the markers.
+	unmark func(string) (string, error)
 	// lastSize is the size of the previous output, which predicts the next.
 	lastSize atomic.Int32
 }
@@ -132,7 +134,11 @@ func Parse(text string, form Form) (*Template, error) {
 	t.names = slices.Compact(t.names)
 	t.execute = parsed.Execute
 	if maybeJSON && w.markValues() {
-		t.marked, t.plain, t.single = true, nil, false
+		t.unmark, t.plain, t.single = checkJSON, nil, false
+	}
+	if form == AddressList {
+		w.markAllValues()
+		t.unmark = func(s string) (string, error) { return withoutMarkers.Replace(s), nil }
 	}
 	if maybeJSON {
 		w.addJSONChecksToPrintf()
@@ -202,6 +208,15 @@ func (t *Template) RenderFor(locale Locale, budget *Budget, data map[string]any)
 	if s, ok := t.renderPlain(budget, data); ok {
 		return s, nil
 	}
+	marked, err := t.renderMarked(locale, budget, data)
+	if err != nil {
+		return "", err
+	}
+	return t.finishOutput(marked)
+}
+
+// renderMarked executes the template, and leaves any markers in the output.
+func (t *Template) renderMarked(locale Locale, budget *Budget, data map[string]any) (string, error) {
 	seen := make(map[string]any, len(t.names))
 	convert := normalizeNumbers
 	if t.formats {
@@ -219,9 +234,13 @@ func (t *Template) RenderFor(locale Locale, budget *Budget, data map[string]any)
 	if err != nil {
 		return "", renderError(err)
 	}
-	s := out.buf.String()
-	if t.marked {
-		if s, err = checkJSON(s); err != nil {
+	return out.buf.String(), nil
+}
+
+// finishOutput removes the markers from rendered text and validates it.
+func (t *Template) finishOutput(s string) (_ string, err error) {
+	if t.unmark != nil {
+		if s, err = t.unmark(s); err != nil {
 			return "", err
 		}
 	}

@@ -38,6 +38,9 @@ func (t *Template) Lint(declared []string, unsubscribe bool) (warnings []stricty
 					}
 				}
 			}
+			if problem := lintMailbox(f.rule, literal); problem != "" {
+				warn(l.lines.at(1), "%s: %s", f.rule.Name, problem)
+			}
 			if body := f.rule.Name; unsubscribe && (body == "text" || body == "html") && !isBlank(l.text) && !optOutLink.MatchString(l.text) {
 				warn(position{t.File, max(t.FieldLine(body), 1)}, "%s: has no visible unsubscribe link, which Gmail requires of bulk senders; add {{.unsubscribe_url}}", body)
 			}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier/internal/provider/channeltable"
-	"github.com/notifier/notifier/internal/text/spelling"
 	"github.com/notifier/notifier/pure"
 	"github.com/notifier/notifier/strictyaml"
 )
@@ -148,9 +147,7 @@ func (p *parser) parseLeaf(rule channeltable.TemplateField, v strictyaml.Text, p
 		p.addErrorAt(c.lines.at(1+strings.Count(before, "\n")), path, "must not contain a NUL character")
 	}
 	if rule.Holds == channeltable.HoldsMailbox && !strings.Contains(v.Value, "{{") {
-		if !isMailbox(v.Value) || spelling.SeveralMailboxes(v.Value) {
-			p.addError(v.LineAt(1), path, `invalid email address %q: use a single address, such as "Shop <no-reply@example.com>"`, v.Value)
-		}
+		p.checkConstantMailbox(rule, t, v)
 	}
 	if isOption && typed && text != "" && !t.Single() {
 		p.addError(v.LineAt(1), path, `must be a constant or a single action, such as "{{.value}}"`)

@@ -20,7 +20,7 @@ import (
 
 // Render executes the template with data and returns the message fields by name.
 // Non-string constants are returned unchanged, and fields that render to an empty
-// string are omitted.
+// string are omitted. An email's reply_to is a list if it has several addresses.
 //
 // Errors are of type *notifier.Error with CodeTemplateFailed. They identify the file
 // and field, and never include values from data.
@@ -35,10 +35,7 @@ func (t *Template) RenderFor(locale, timeZone string, data map[string]any) (map[
 	budget := pure.NewBudget()
 	for _, f := range t.fields {
 		r := renderer{template: t, locale: locale, timeZone: timeZone, data: data, budget: budget}
-		v, err := r.renderNode(f.node)
-		if err == nil {
-			v, err = r.validateField(f.rule, v)
-		}
+		v, err := r.renderField(f.rule, f.node)
 		if err != nil {
 			return nil, t.renderError(strictyaml.Path(append([]any{f.rule.Name}, r.at...)...), err)
 		}
@@ -74,6 +71,17 @@ type renderer struct {
 	at []any
 }
 
+func (r *renderer) renderField(rule channeltable.TemplateField, n node) (any, error) {
+	if l, isLeaf := n.(*leaf); isLeaf && rule.Name == replyToField {
+		return r.renderReplyTo(rule, l)
+	}
+	v, err := r.renderNode(n)
+	if err != nil {
+		return nil, err
+	}
+	return r.validateField(rule, v)
+}
+
 func (r *renderer) renderNode(n node) (any, error) {
 	switch n := n.(type) {
 	case *leaf:
@@ -105,17 +113,25 @@ func (r *renderer) renderNode(n node) (any, error) {
 	}
 }
 
-func (r *renderer) renderLeaf(l *leaf) (any, error) {
-	var locale pure.Locale
-	if l.template.UsesLocale() {
-		locale = pure.Locale{Recipient: foldLocale(r.locale), Text: r.template.language, TimeZone: r.timeZone}
+func (r *renderer) localeFor(l *leaf) pure.Locale {
+	if !l.template.UsesLocale() {
+		return pure.Locale{}
 	}
-	s, err := l.template.RenderFor(locale, r.budget, r.data)
+	return pure.Locale{Recipient: foldLocale(r.locale), Text: r.template.language, TimeZone: r.timeZone}
+}
+
+// withPosition adds the file and line to an error from rendering l.
+func (r *renderer) withPosition(l *leaf, err error) error {
 	if wrong, ok := errors.AsType[*pure.Error](err); ok {
-		return nil, fmt.Errorf("%s: %w", r.template.describePosition(l.lines.at(wrong.Line)), err)
+		return fmt.Errorf("%s: %w", r.template.describePosition(l.lines.at(wrong.Line)), err)
 	}
+	return err
+}
+
+func (r *renderer) renderLeaf(l *leaf) (any, error) {
+	s, err := l.template.RenderFor(r.localeFor(l), r.budget, r.data)
 	if err != nil {
-		return nil, err
+		return nil, r.withPosition(l, err)
 	}
 	if strings.ContainsRune(s, 0) {
 		return nil, errors.New("the rendered value contains a NUL character")

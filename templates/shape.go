@@ -25,6 +25,9 @@ func schemaForKind(k Kind) (s channeltable.Template, ok bool) {
 // plain text. typed is true if the field can hold non-string values, so that a template
 // such as {{.total}} yields a number.
 func escapingForField(f channeltable.TemplateField) (form pure.Form, typed bool) {
+	if f.Name == replyToField {
+		return pure.AddressList, false
+	}
 	switch f.Holds {
 	case channeltable.HoldsPage:
 		return pure.HTML, false

@@ -81,7 +81,8 @@ func emailBody[E, F any](email E, files []notifier.Attachment, filesField, conte
 
 // emailFields is an email for an API that builds the MIME message itself. It has no To or Cc list.
 type emailFields struct {
-	from, to, replyTo   *mail.Address // replyTo may be nil
+	from, to            *mail.Address
+	replyTo             []*mail.Address
 	subject, text, html string
 	headers             map[string]string
 	files               []notifier.Attachment
@@ -101,12 +102,11 @@ func (s *Sender) buildFields(c *content, call *channels.Call) (*emailFields, err
 	if strings.Contains(to.Name, "@") {
 		e.to.Name = ""
 	}
-	if c.ReplyTo != "" {
-		if e.replyTo, err = parseMailbox(c.ReplyTo); err != nil {
-			return nil, err
-		}
-		e.replyTo = token.fillName(e.replyTo)
+	replyTo, err := c.replyAddresses()
+	if err != nil {
+		return nil, err
 	}
+	e.replyTo = token.fillNames(replyTo)
 	var w writer
 	if err := s.writeExtraHeaders(&w, c, call, from.Address); err != nil {
 		return nil, err
@@ -119,12 +119,9 @@ func (s *Sender) buildFields(c *content, call *channels.Call) (*emailFields, err
 	return e, err
 }
 
-// formatMailbox returns `"Name" <a@b>`, or "" if a is nil. The provider encodes non-ASCII names.
+// formatMailbox returns `"Name" <a@b>`. The provider encodes non-ASCII names.
 func formatMailbox(a *mail.Address) string {
-	switch {
-	case a == nil:
-		return ""
-	case a.Name == "":
+	if a.Name == "" {
 		return a.Address
 	}
 	return quoteParameter(a.Name) + " <" + a.Address + ">"

@@ -152,6 +152,8 @@ type content struct {
 	// From overrides the account's sender. From and ReplyTo have the form "Name <a@b>".
 	From    string `json:"from,omitempty"`
 	ReplyTo string `json:"reply_to,omitempty"`
+	// MoreReplyTo holds the reply addresses after the first. Nodes of earlier releases ignore it.
+	MoreReplyTo []string `json:"more_reply_to,omitempty"`
 	// Headers are the template's custom headers.
 	Headers map[string]string `json:"headers,omitempty"`
 	// To and Cc are added at acceptance if the request's addresses have roles. They never
@@ -161,13 +163,19 @@ type content struct {
 }
 
 // Prepare validates the rendered fields subject, text, html, from, reply_to and headers, and
-// encodes them for storage. A subject and at least one of text and html are required.
+// encodes them for storage. A subject and at least one of text and html are required. reply_to can be a list.
 func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	var c content
 	into := map[string]*string{"subject": &c.Subject, "text": &c.Text, "html": &c.HTML, "from": &c.From, "reply_to": &c.ReplyTo}
 	for name, v := range fields {
 		if name == channeltable.HeadersField.Name {
 			if err := c.setHeaders(v); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		if list, isList := v.([]any); isList && name == "reply_to" {
+			if err := c.setReplyAddresses(list); err != nil {
 				return nil, err
 			}
 			continue
@@ -209,13 +217,13 @@ func (c *content) check() error {
 			return templateError(f.name, "must be valid UTF-8 without NUL bytes")
 		}
 	}
-	for _, f := range []struct{ name, value string }{{"from", c.From}, {"reply_to", c.ReplyTo}} {
-		if f.value == "" {
-			continue
+	if c.From != "" {
+		if _, err := parseMailbox(c.From); err != nil {
+			return templateError("from", err.Error())
 		}
-		if _, err := parseMailbox(f.value); err != nil {
-			return templateError(f.name, err.Error())
-		}
+	}
+	if _, err := c.replyAddresses(); err != nil {
+		return templateError("reply_to", err.Error())
 	}
 	if size := len(c.Subject) + len(c.Text) + len(c.HTML); size > maxContent {
 		return adapter.TooLarge(notifier.ChannelEmail, "email", size, maxContent)

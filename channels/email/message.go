@@ -71,13 +71,11 @@ func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error)
 	} else if err := cmp.Or(w.writeAddressListHeader("To", c.To), w.writeAddressListHeader("Cc", c.Cc)); err != nil {
 		return nil, err
 	}
-	if c.ReplyTo != "" {
-		a, err := parseMailbox(c.ReplyTo)
-		if err != nil {
-			return nil, err
-		}
-		w.writeAddressHeader("Reply-To", token.fillName(a))
+	replyTo, err := c.replyAddresses()
+	if err != nil {
+		return nil, err
 	}
+	w.writeAddressHeader("Reply-To", token.fillNames(replyTo)...)
 	w.writeTextHeader("Subject", token.fillPlaceholders(c.Subject))
 	w.writeHeader("Date", messageDate(d).UTC().Format("Mon, 02 Jan 2006 15:04:05 -0700"))
 	if err := s.writeExtraHeaders(w, c, call, from.Address); err != nil {
@@ -250,26 +248,30 @@ func encodeHeaderWords(s, name string) string {
 	return strings.Join(words, " ")
 }
 
-// writeAddressHeader writes an address header field. a must already be validated.
-func (w *writer) writeAddressHeader(field string, a *mail.Address) {
-	w.writeFolded(field, w.fitMailbox(field, a))
-}
-
-// writeAddressListHeader writes a header field with several addresses, unless list is empty.
-func (w *writer) writeAddressListHeader(field string, list []notifier.Address) error {
+// writeAddressHeader writes an address header field, unless list is empty. The addresses must already be validated.
+func (w *writer) writeAddressHeader(field string, list ...*mail.Address) {
 	var words []string
 	for i, a := range list {
-		if err := (Kind{}).CheckAddress(a); err != nil {
-			return err
-		}
 		if i > 0 {
 			words[len(words)-1] += ","
 		}
-		words = append(words, w.fitMailbox(field, &mail.Address{Name: a.Name, Address: spelling.Mailbox(a.Value)})...)
+		words = append(words, w.fitMailbox(field, a)...)
 	}
 	if len(words) > 0 {
 		w.writeFolded(field, words)
 	}
+}
+
+// writeAddressListHeader is like writeAddressHeader for a request's addresses, which it validates.
+func (w *writer) writeAddressListHeader(field string, list []notifier.Address) error {
+	mailboxes := make([]*mail.Address, len(list))
+	for i, a := range list {
+		if err := (Kind{}).CheckAddress(a); err != nil {
+			return err
+		}
+		mailboxes[i] = &mail.Address{Name: a.Name, Address: spelling.Mailbox(a.Value)}
+	}
+	w.writeAddressHeader(field, mailboxes...)
 	return nil
 }
 

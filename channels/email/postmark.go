@@ -106,7 +106,7 @@ func (p postmark) encode(c *content, call *channels.Call) (*apiRequest, error) {
 	if err != nil {
 		return nil, err
 	}
-	email := postmarkEmail{From: formatMailbox(e.from), To: formatMailbox(e.to), ReplyTo: formatMailbox(e.replyTo),
+	email := postmarkEmail{From: formatMailbox(e.from), To: formatMailbox(e.to), ReplyTo: strings.Join(formatMailboxes(e.replyTo), ", "),
 		Subject: e.subject, TextBody: e.text, HTMLBody: e.html, Metadata: map[string]string{}}
 	for _, name := range slices.Sorted(maps.Keys(e.headers)) {
 		// The fields are plain text, so they take the template's value and not the encoded one.

@@ -38,12 +38,22 @@ type resend struct{ t *apiTransport }
 type resendEmail struct {
 	From    string            `json:"from"`
 	To      []string          `json:"to"`
-	ReplyTo string            `json:"reply_to,omitempty"`
+	ReplyTo resendAddresses   `json:"reply_to,omitzero"`
 	Subject string            `json:"subject"`
 	Text    string            `json:"text,omitempty"`
 	HTML    string            `json:"html,omitempty"`
 	Headers map[string]string `json:"headers"`
 	Tags    []resendTag       `json:"tags"`
+}
+
+// resendAddresses encodes a single address as a string, so that a retry has the same body as in earlier releases.
+type resendAddresses []string
+
+func (a resendAddresses) MarshalJSON() ([]byte, error) {
+	if len(a) == 1 {
+		return json.Marshal(a[0])
+	}
+	return json.Marshal([]string(a))
 }
 
 type resendTag struct {
@@ -63,7 +73,7 @@ func (p resend) encode(c *content, call *channels.Call) (*apiRequest, error) {
 	if err != nil {
 		return nil, err
 	}
-	email := resendEmail{From: formatMailbox(e.from), To: []string{formatMailbox(e.to)}, ReplyTo: formatMailbox(e.replyTo),
+	email := resendEmail{From: formatMailbox(e.from), To: []string{formatMailbox(e.to)}, ReplyTo: formatMailboxes(e.replyTo),
 		Subject: e.subject, Text: e.text, HTML: e.html, Headers: e.headers, Tags: []resendTag{{deliveryTag, call.Delivery.ID.String()}}}
 	r := jsonRequest("/emails", emailBody(email, e.files, "attachments", "content", func(f notifier.Attachment) resendFile {
 		file := resendFile{Filename: f.Filename, ContentType: f.ContentType}

@@ -39,6 +39,7 @@ type sendGridEmail struct {
 	Personalizations []sendGridRecipient `json:"personalizations"`
 	From             sendGridAddress     `json:"from"`
 	ReplyTo          sendGridAddress     `json:"reply_to,omitzero"`
+	ReplyToList      []sendGridAddress   `json:"reply_to_list,omitempty"`
 	Subject          string              `json:"subject"`
 	Content          []sendGridContent   `json:"content"`
 	Headers          map[string]string   `json:"headers,omitempty"`
@@ -73,8 +74,12 @@ func newSendGridEmail(e *emailFields, customArgs map[string]string) sendGridEmai
 		Personalizations: []sendGridRecipient{{[]sendGridAddress{address(e.to)}, customArgs}},
 		From:             address(e.from), Subject: e.subject, Headers: e.headers,
 	}
-	if e.replyTo != nil {
-		email.ReplyTo = address(e.replyTo)
+	if len(e.replyTo) == 1 {
+		email.ReplyTo = address(e.replyTo[0])
+	} else {
+		for _, a := range e.replyTo {
+			email.ReplyToList = append(email.ReplyToList, address(a))
+		}
 	}
 	// SendGrid requires this order, and rejects an empty value.
 	for _, part := range []sendGridContent{{"text/plain", e.text}, {"text/html", e.html}} {

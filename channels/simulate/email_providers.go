@@ -75,6 +75,16 @@ type fieldEmail struct {
 	files                                  []namedFile
 }
 
+// stringOrList is a JSON string or an array of strings.
+type stringOrList []string
+
+func (l *stringOrList) UnmarshalJSON(b []byte) error {
+	if b[0] == '"' {
+		b = fmt.Appendf(nil, "[%s]", b)
+	}
+	return json.Unmarshal(b, (*[]string)(l))
+}
+
 // namedFile is an attachment. Postmark calls its name Name, and the other APIs filename.
 type namedFile struct{ Name, Filename string }
 
@@ -162,7 +172,8 @@ func newSendGrid() *emailAPI {
 				}
 				From        address
 				Subject     string
-				ReplyTo     address `json:"reply_to"`
+				ReplyTo     address   `json:"reply_to"`
+				ReplyToList []address `json:"reply_to_list"`
 				Content     []struct{ Type, Value string }
 				Attachments []namedFile
 				Headers     map[string]string
@@ -180,6 +191,12 @@ func newSendGrid() *emailAPI {
 				return (&netmail.Address{Name: a.Name, Address: a.Email}).String()
 			}
 			e := fieldEmail{from: format(v.From), replyTo: format(v.ReplyTo), subject: v.Subject, headers: v.Headers, files: v.Attachments}
+			if e.replyTo != "" && len(v.ReplyToList) > 0 {
+				return nil // the two fields are mutually exclusive
+			}
+			for _, a := range v.ReplyToList {
+				e.replyTo = strings.TrimPrefix(e.replyTo+", "+format(a), ", ")
+			}
 			for _, part := range v.Content {
 				if part.Type == "text/html" {
 					e.html = part.Value
@@ -295,7 +312,7 @@ func newResend() *emailAPI {
 		decode: func(_ *http.Request, body []byte) *apiEmail {
 			var v struct {
 				From, Subject, Text, HTML string
-				ReplyTo                   string `json:"reply_to"`
+				ReplyTo                   stringOrList `json:"reply_to"`
 				Attachments               []namedFile
 				To, Cc, Bcc               []string
 				Headers                   map[string]string
@@ -305,7 +322,7 @@ func newResend() *emailAPI {
 				return nil
 			}
 			return &apiEmail{recipients: parseRecipients(slices.Concat(v.To, v.Cc, v.Bcc)...), delivery: v.Tags.toMap()["delivery"],
-				message: fieldEmail{v.From, strings.Join(v.To, ", "), v.ReplyTo, v.Subject, v.Text, v.HTML, v.Headers, v.Attachments}.message()}
+				message: fieldEmail{v.From, strings.Join(v.To, ", "), strings.Join(v.ReplyTo, ", "), v.Subject, v.Text, v.HTML, v.Headers, v.Attachments}.message()}
 		},
 		confirm: func(_ http.Header, id string) []byte { return fmt.Appendf(nil, `{"id":%q}`, id) },
 		reject: func(_ http.Header, status int, reason string) []byte {

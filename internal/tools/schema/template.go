@@ -25,7 +25,7 @@ func templateSchema(t channeltable.Template) *jsonschema.Schema {
 		"text":     "The message as plain text.",
 		"html":     "The message as HTML. Variables are escaped.",
 		"from":     "The sender, instead of the account's default.",
-		"reply_to": "The address for replies.",
+		"reply_to": "The addresses for replies, separated by commas.",
 		"headers":  "Custom email headers, by name.",
 
 		"html_file":   "The name of an HTML file to use instead of html.",

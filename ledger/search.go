@@ -193,7 +193,7 @@ func matchesSearch(s *notifier.Search, n *Seen) (found bool) {
 		s.Show(&n.Notification)
 	}
 	for i := range n.Deliveries {
-		if s.Picks(&n.Deliveries[i]) && (s.Address == "" || notifier.Folded(s.Address) == notifier.Folded(n.Addresses[i])) {
+		if s.Picks(&n.Deliveries[i]) && (s.Address == "" || reach.SameAddress(s.Address, n.Addresses[i])) {
 			found = true
 			if s.Collect != nil {
 				s.Collect(&n.Notification, &n.Deliveries[i])

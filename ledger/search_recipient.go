@@ -3,8 +3,10 @@ package ledger
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // pagesPerQuery is the number of search index pages read per query.
@@ -15,17 +17,23 @@ const pagesPerQuery = 500
 type indexSearch struct {
 	Looker
 	entry Entry
+	// others holds the entries of a phone number's other spellings.
+	others []Entry
 	// listed is the range that the search index covers.
 	listed Range
 }
 
 func newIndexSearch(ctx context.Context, s *notifier.Search, l Looker) (*indexSearch, error) {
 	entry := RecipientEntry(s.Tenant, s.Recipient)
+	var others []Entry
 	if s.Recipient == "" {
 		entry = AddressEntry(s.Tenant, s.Address)
+		for _, spelled := range reach.OtherSpellings(s.Address) {
+			others = append(others, AddressEntry(s.Tenant, spelled))
+		}
 	}
 	from, to, err := l.Listed(ctx)
-	return &indexSearch{Looker: l, entry: entry, listed: Range{Lowest(from), Lowest(to)}}, err
+	return &indexSearch{Looker: l, entry: entry, others: others, listed: Range{Lowest(from), Lowest(to)}}, err
 }
 
 // Older returns the next batch of candidates, newest first. It uses the search index for the
@@ -37,7 +45,7 @@ func (d *indexSearch) Older(ctx context.Context, in Range, n int) (Older, error)
 	if compareIDs(in.To, d.listed.From) <= 0 {
 		return d.Looker.Older(ctx, in, n)
 	}
-	out, err := d.lookUpIndex(ctx, Range{laterID(in.From, d.listed.From), in.To}, n)
+	out, err := d.lookUpSpellings(ctx, Range{laterID(in.From, d.listed.From), in.To}, n)
 	out.Next = cmp.Or(out.Next, d.listed.From)
 	return out, err
 }
@@ -54,6 +62,28 @@ func laterID(a, b notifier.ID) notifier.ID {
 		return a
 	}
 	return b
+}
+
+// lookUpSpellings merges the candidates of all entries. The batch ends where the shortest of their batches does.
+func (d *indexSearch) lookUpSpellings(ctx context.Context, in Range, n int) (Older, error) {
+	out, err := d.lookUpIndex(ctx, in, n)
+	if err != nil || len(d.others) == 0 {
+		return out, err
+	}
+	for _, entry := range d.others {
+		other := indexSearch{Looker: d.Looker, entry: entry}
+		more, err := other.lookUpIndex(ctx, in, n)
+		if err != nil {
+			return Older{}, err
+		}
+		out.IDs = append(out.IDs, more.IDs...)
+		out.Next = laterID(out.Next, more.Next)
+		out.Rows = max(out.Rows, more.Rows) // a search reaches as far back for a number as for any address
+	}
+	out.IDs = slices.DeleteFunc(out.IDs, func(id notifier.ID) bool { return compareIDs(id, out.Next) < 0 })
+	slices.SortFunc(out.IDs, func(a, b notifier.ID) int { return compareIDs(b, a) })
+	out.IDs = slices.Compact(out.IDs)
+	return out, nil
 }
 
 func (d *indexSearch) lookUpIndex(ctx context.Context, in Range, n int) (Older, error) {

@@ -1,9 +1,6 @@
 package reach
 
-import (
-	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/text/spelling"
-)
+import "github.com/notifier/notifier"
 
 // StopMark is appended to the stored provider status of an outcome or receipt that reports a STOP, and removed on
 // read. Earlier releases treat the status as free text, whereas a new reason would reach their API clients.
@@ -21,7 +18,7 @@ func MarkStop(status string, cause notifier.SuppressionCause) string {
 // those keys does not match the filter.
 func OtherSubjects(f *notifier.SuppressionFilter) []string {
 	subjects := []string{}
-	for _, other := range spelling.OtherNumbers(notifier.Folded(f.Address)) {
+	for _, other := range OtherSpellings(f.Address) {
 		subjects = append(subjects, (&notifier.SuppressionFilter{Tenant: f.Tenant, Address: other}).Subject())
 	}
 	return subjects

@@ -116,7 +116,7 @@ func (r *Rules) resendAddress(p *policy.Policy, o *Original) (notifier.Address, 
 	a.Role = ""
 	if o.Address != "" && notifier.Folded(o.Address) != notifier.Folded(a.Value) {
 		// Stored content can contain a link that gives access to the recipient's account.
-		if p.Resend != policy.ResendAnyAddress {
+		if p.Resend != policy.ResendAnyAddress && !reach.SameAddress(o.Address, a.Value) {
 			return a, resendConflict("address", `the type %s can be resent only to the original address, unless its policy has "resend: any_address"`, p.Type)
 		}
 		a = notifier.Address{Value: o.Address, Account: a.Account}

@@ -36,6 +36,51 @@ var optOutRows = []row{
 			w.wantSuppressions(notifier.SuppressionFilter{Address: stored}, stop, invalid)
 		}
 	})},
+	{"suppressions and replies under the keys of release 0.6.0 match every spelling", withOptOuts(func(w *world) {
+		// That release stored a suppression of written under folded, and a reply from it under canonical.
+		for _, n := range []struct{ written, folded, canonical, international string }{
+			{"+225 (0)1 23 45 67 89", "+225123456789", "+225123456789", "+2250123456789"},
+			{"+375 8 029 491 19 11", "+37580294911911", "+37580294911911", "+375294911911"},
+			{"+375 029 491 19 12", "+3750294911912", "+375294911912", "+375294911912"},
+			{"+993 8 66 123456", "+993866123456", "+993866123456", "+99366123456"},
+			{"+692 1 235 1234", "+69212351234", "+69212351234", "+6922351234"},
+			{"+992 001 23 4567", "+992001234567", "+99201234567", "+992001234567"},
+			{"+992 0917 12 3456", "+9920917123456", "+992917123456", "+992917123456"},
+		} {
+			stop := w.suppress(notifier.Suppression{Address: notifier.Address{Value: n.written}, Cause: notifier.CauseStop})
+			wantEqual(w, "key of the suppression", stop.Subject(), notifier.Child(tenant, "address", n.folded))
+			reply, err := w.l.Suppress(w.ctx, notifier.Suppression{Address: notifier.Address{Value: n.canonical}, Channel: notifier.ChannelSMS, Cause: "opt_out", By: reach.ByChoice})
+			wantEqual(w, "key of the reply", []any{reply.Subject(), err}, []any{notifier.Child("", "address", n.canonical), nil})
+			for _, address := range []string{n.written, n.international} {
+				w.wantSuppressedBy(w.intentTo(address, address), stop.ID)
+				w.wantSuppressions(notifier.SuppressionFilter{Address: address}, stop)
+
+				in := w.intentTo(address, address)
+				in.Tenant = "other"
+				in.Lease = notifier.FirstLease{Owner: me, Count: 1}
+				in.Deliveries[0].Lane.Channel = notifier.ChannelSMS
+				wantEqual(w, address+" has replied", w.accept(in)[0].Leased[0].Replied, true)
+				replies, err := w.l.Suppressions(w.ctx, notifier.SuppressionFilter{Address: reach.CanonicalAddress(address), Limit: 10})
+				wantEqual(w, "replies from "+address, []any{len(replies), err}, []any{1, nil})
+			}
+		}
+	})},
+	{"a search finds every spelling of a number, before and after it is indexed", withOptOuts(func(w *world) {
+		spellings := []string{"+447700900123", "+447700900123", "+44 07700 900123"}
+		var want []notifier.ID
+		for i := range 100 { // the first spelling fills more than one batch
+			w.advanceClock(time.Second)
+			stored := w.accept(w.intentTo(fmt.Sprint("k", i), spellings[i%3]), w.intentTo(fmt.Sprint("other", i), "+447700900124"))
+			want = slices.Insert(want, 0, stored[0].ID)
+			if i == 95 {
+				w.advanceClock(2 * time.Hour)
+				w.sweep(false)
+			}
+		}
+		for _, address := range spellings[1:] {
+			wantEqual(w, address, w.searchAllPages(notifier.Search{Tenant: tenant, Filter: notifier.Filter{Address: address}, Limit: 45}), want)
+		}
+	})},
 	{"a provider's opt-out is found in any spelling, and ends unless a person has taken it over", withOptOuts(func(w *world) {
 		choices := w.l.(store.Unsubscriber)
 		for i, address := range []string{"+447700900123", "+44 (0)7700 900-123", "tel:+44\u00a07700\u2011900\u2011123", " Ann@Example.com", `"ann"@example.com`} {

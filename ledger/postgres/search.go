@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -187,9 +188,9 @@ func (k *searchReader) listCandidatesByAddress(ctx context.Context, args pgx.Nam
 	rows, _ := k.tx.Query(ctx, older, args) // ForEachRow returns the error
 	var nid [16]byte
 	var packed []byte
-	address := notifier.Folded(k.s.Address)
+	address := reach.CanonicalAddress(k.s.Address)
 	_, err = pgx.ForEachRow(rows, []any{&nid, &packed}, func() error {
-		if out.Rows++; notifier.Folded(addressOrZero(packed).Value) == address {
+		if out.Rows++; reach.CanonicalAddress(addressOrZero(packed).Value) == address {
 			out.IDs = append(out.IDs, nid)
 		}
 		return nil

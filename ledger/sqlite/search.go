@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -130,7 +131,7 @@ func (k *searchReader) listCandidates(ctx context.Context, in ledger.Range, n in
 }
 
 func (k *searchReader) appendCandidates(ctx context.Context, all *[]candidate, text string, args ...any) error {
-	address := notifier.Folded(k.s.Address)
+	address := reach.CanonicalAddress(k.s.Address)
 	return queryEachRow(ctx, k.tx, text, func(scan func(...any) error) error {
 		var nid []byte
 		var c candidate
@@ -139,7 +140,7 @@ func (k *searchReader) appendCandidates(ctx context.Context, all *[]candidate, t
 			into = &whole
 		}
 		err := scan(&nid, &c.n, into)
-		c.id, c.fits = idFromBytes(nid), c.fits || whole != "" && notifier.Folded(whole) == address
+		c.id, c.fits = idFromBytes(nid), c.fits || whole != "" && reach.CanonicalAddress(whole) == address
 		*all = append(*all, c)
 		return err
 	}, args...)

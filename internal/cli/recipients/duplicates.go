@@ -3,9 +3,12 @@ package recipients
 import (
 	"fmt"
 	"hash/maphash"
+	"strconv"
+	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // Duplicates finds the rows that repeat a recipient. It keeps only hashes, because a file can
@@ -51,8 +54,36 @@ func (d *Duplicates) hashRow(row *Row) (id uint64, hashes firstRow) {
 		for _, address := range addresses {
 			fields, _ := address.(map[string]any)
 			value, _ := fields[channeltable.Rows[notifier.Channel(channel)].Address.Value].(string)
-			hashes.addresses += uint32(hash(channel, notifier.Folded(value))) // a sum ignores the order
+			hashes.addresses += uint32(hash(channel, reach.CanonicalAddress(value))) // a sum ignores the order
 		}
 	}
 	return hash(r.id()), hashes
+}
+
+// firstSpellings maps each phone number that serves as a recipient ID to its first spelling in a file. Both are held as
+// integers, to save memory.
+type firstSpellings map[uint64]uint64
+
+// unify makes the server treat r as a replay if an earlier row has another spelling of its number. The first row keeps
+// its own spelling, because an upload by an earlier release may have added the recipient under it.
+func (first firstSpellings) unify(r *recipient) {
+	id, _ := r.id().(string)
+	spelled, isNumber := numberDigits(id)
+	if !r.idIsAddress || !isNumber {
+		return
+	}
+	canonical, _ := numberDigits(reach.CanonicalAddress(id))
+	switch earlier, seen := first[canonical]; {
+	case !seen:
+		first[canonical] = spelled
+	case earlier != spelled:
+		r.fields[dedupeField] = fmt.Sprintf("+%d", earlier)
+	}
+}
+
+// numberDigits returns the digits of a normalized phone number, or false for any other address.
+func numberDigits(address string) (uint64, bool) {
+	digits, hasPlus := strings.CutPrefix(address, "+")
+	n, err := strconv.ParseUint(digits, 10, 64)
+	return n, hasPlus && err == nil && digits[0] != '0'
 }

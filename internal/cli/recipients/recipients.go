@@ -28,7 +28,8 @@ type File struct {
 	table   *table.Reader
 	columns *Columns
 	// fields lists the fields that each CSV column fills.
-	fields [][]string
+	fields  [][]string
+	numbers firstSpellings
 }
 
 // jsonArray matches the first line of a JSON array, but not a CSV title such as "[May]".
@@ -40,7 +41,7 @@ func Open(name string, src io.Reader, columns *Columns) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	f := &File{Name: name, table: table.NewReader(text), columns: columns}
+	f := &File{Name: name, table: table.NewReader(text), columns: columns, numbers: firstSpellings{}}
 	line, ok := f.table.NextLine()
 	if !ok {
 		return nil, cmp.Or(f.Err(), fmt.Errorf("%s is empty", name))
@@ -164,7 +165,7 @@ func (f *File) parseCSV(row *table.Row) (Row, error) {
 			r.fields["cell_locale"] = f.columns.Locale
 		}
 	}
-	return r.toRow()
+	return r.toRow(f.numbers)
 }
 
 // parseJSON accepts the API's format, or a flat object whose names are column headers.
@@ -203,5 +204,5 @@ func (f *File) parseJSON(line string) (Row, error) {
 	if err := f.columns.checkAddressColumns(names, fields); err != nil {
 		return Row{}, err
 	}
-	return r.toRow()
+	return r.toRow(f.numbers)
 }

@@ -53,6 +53,10 @@ func TestFile(t *testing.T) {
 		{name: "address list", text: header + "u1,a@example.com; b@example.com\nu1,\"ann,lee@example.com\"", want: []string{
 			two, `3 {"recipient":"u1","to":{"email":[{"address":"ann,lee@`}},
 		{name: "flags", text: "User ID,email,Notes\nu1,a@example.com,\xff", column: "recipient=user id", ignore: "notes", want: []string{"2 " + ann}},
+		// A number's first row has the same dedupe_id as in release 0.6.0, so resuming its upload sends nothing twice.
+		{name: "spellings of a number as ID", text: "SMS\n+44 07700 900123\n+447700900123\n+225 (0)1 23 45 67 89\n+2250123456789\n+447700900124", column: "recipient=sms", want: []string{
+			`2 {"dedupe_id":"+4407700900123",`, `3 {"dedupe_id":"+4407700900123",`, `4 {"dedupe_id":"+225123456789",`, `5 {"dedupe_id":"+225123456789",`, `6 {"recipient"`}},
+		{name: "IDs that look like numbers", text: "recipient,email\n+4407700900123,a@example.com\n+447700900123,b@example.com", want: []string{`2 {"recipient"`, `3 {"recipient"`}},
 		{name: "address as ID", text: "Email\nA@Example.com", column: "recipient=email", want: []string{`2 {"dedupe_id":"a@example.com","recipient":"A@Example.com","to":{"email"`}},
 		{name: "-column replaces", text: "recipient,Email,Billing\nu1,b@example.com,a@example.com", column: "email=billing", want: []string{"2 " + ann}},
 		{name: "Postgres array", text: header + `u1,"{a@example.com,NULL,""Bob <b@example.com>""}"`, want: []string{two}},

@@ -64,6 +64,8 @@ var NewFields = [...]string{"cells", "cell_locale", dedupeField}
 type recipient struct {
 	fields, data map[string]any
 	to           map[string][]any
+	// idIsAddress is true if an address column supplies the recipient ID.
+	idIsAddress bool
 }
 
 func newRecipient() *recipient {
@@ -100,6 +102,7 @@ func (r *recipient) set(fields []string, value any) error {
 		case roundedNumber.MatchString(text):
 			return fmt.Errorf("%s %s was rounded by a spreadsheet; format the column as text and export it again", field, text)
 		case field == dedupeField:
+			r.idIsAddress = true
 			if v = notifier.Folded(addresslist.Clean(text)); !isText || v == r.fields["recipient"] {
 				continue
 			}
@@ -150,7 +153,8 @@ func (r *recipient) parseAddresses(ch notifier.Channel, text string) {
 	}
 }
 
-func (r *recipient) toRow() (Row, error) {
+func (r *recipient) toRow(numbers firstSpellings) (Row, error) {
+	numbers.unify(r)
 	if r.fields["to"] = r.to; len(r.data) > 0 {
 		r.fields["data"] = r.data
 	}

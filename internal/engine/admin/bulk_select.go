@@ -111,7 +111,7 @@ func (s *Service) collectDeliveries(ctx context.Context, q *notifier.Search, id 
 			if err != nil {
 				return store.ReadError(err)
 			}
-			if notifier.Folded(full.Address.Value) != notifier.Folded(q.Address) {
+			if !reach.SameAddress(full.Address.Value, q.Address) {
 				continue
 			}
 		}

@@ -48,7 +48,7 @@ func Parse(pattern string) (Entry, error) {
 		return newEntry(p, foldEmail, notifier.ChannelEmail), nil
 	}
 	if p := numberSeparators.Replace(spelling.Number(pattern)); numberPattern.MatchString(p) {
-		return newEntry(p, spelling.Number, notifier.ChannelSMS), nil
+		return newNumberEntry(p), nil
 	}
 	if p := foldToken(pattern); tokenPattern.MatchString(p) {
 		return newEntry(p, foldToken, notifier.ChannelAPNs, notifier.ChannelFCM), nil
@@ -69,6 +69,16 @@ func foldToken(s string) string {
 func newEntry(pattern string, normalize func(string) string, channels ...notifier.Channel) Entry {
 	re := compileWildcard(pattern)
 	return Entry{channels, func(address string) bool { return re.MatchString(normalize(address)) }}
+}
+
+// newNumberEntry returns an entry that matches every spelling of a whole number. A wildcard is not compared with every
+// spelling, because +7 8* would then match all of Russia.
+func newNumberEntry(pattern string) Entry {
+	re := compileWildcard(pattern)
+	return Entry{[]notifier.Channel{notifier.ChannelSMS}, func(address string) bool {
+		number := spelling.Number(address)
+		return re.MatchString(number) || re.MatchString(spelling.InternationalNumber(number)) || spelling.SameNumber(pattern, number)
+	}}
 }
 
 // parseURL parses a URL pattern. The entry matches origin and path separately, so that a * in the host

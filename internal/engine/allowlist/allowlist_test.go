@@ -16,6 +16,9 @@ func TestAllows(t *testing.T) {
 		"qa+*@bücher.example": {[]string{"email=qa+1@xn--bcher-kva.example", "email=qa+2@bücher.example"}, []string{"email=qa@bücher.example"}},
 		"+1 (555) *":          {[]string{"sms=+15555550123", "sms=001 555 555-0123"}, []string{"sms=+4915555501", "email=+1555@example.org"}},
 		"+15555550123":        {[]string{"sms=+15555550123"}, []string{"sms=+155555501234"}},
+		"+44 07700 900123":    {[]string{"sms=+447700900123"}, []string{"sms=+447700900124"}},
+		"+44 7700*":           {[]string{"sms=+44 07700 900123"}, []string{"sms=+44 07400 900123"}},
+		"+7 8*":               {[]string{"sms=+78121234567"}, []string{"sms=+79121234567"}},
 		"https://*.example.com": {
 			[]string{"webhook=https://A.example.com:443/a?b", "webpush=https://a.b.example.com"},
 			[]string{"webhook=https://example.org/a.example.com", "webhook=https://a.example.com@example.org", "webhook=http://a.example.com", "webhook=https://a.example.com:8443", "webhook=%"}},

@@ -18,7 +18,7 @@ const NonGeographic = "001"
 // Of returns the ISO 3166 code of an international number's country. A number that is not assigned belongs to the
 // main country of its calling code.
 func Of(number string) string {
-	number = spelling.Number(number)
+	number = spelling.InternationalNumber(spelling.Number(number))
 	for end := 2; end <= 4 && end < len(number) && number[0] == '+' && number[1] != '0'; end++ {
 		code, _ := strconv.ParseInt(number[1:end], 10, 32)
 		countries := phonenumbers.GetRegionCodesForCountryCode(int(code))

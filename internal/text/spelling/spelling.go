@@ -13,7 +13,8 @@ import (
 	"golang.org/x/net/idna"
 )
 
-// Address normalizes an address of any channel, which it infers from the syntax.
+// Address normalizes an address of any channel, which it infers from the syntax. The result is for stored keys: send
+// an SMS to the result of Number.
 func Address(s string) string {
 	switch {
 	case strings.Contains(s, "://"):
@@ -21,7 +22,7 @@ func Address(s string) string {
 	case strings.Contains(s, "@"):
 		return Mailbox(s)
 	}
-	if number := Number(s); strings.HasPrefix(number, "+") {
+	if number := storedNumber(s); strings.HasPrefix(number, "+") {
 		return number
 	}
 	return DeviceToken(s)

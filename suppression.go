@@ -120,14 +120,15 @@ func (d *Delivery) Subjects() [2]string {
 }
 
 // EverySubject returns all suppression lookup keys that can match the delivery, including
-// those of older releases. For an SMS, it includes the key of the replies that set Leased.Replied.
+// those of older releases. For an SMS, it includes the keys of the replies that set Leased.Replied.
 func (d *Delivery) EverySubject() []string {
 	subjects := append(addressSubjects(d.Tenant, d.Address.Value, true), recipientSubject(d.Tenant, d.Recipient))
 	if former := d.formerRecipient(); former != d.Recipient {
 		subjects = append(subjects, recipientSubject(d.Tenant, former))
 	}
 	if d.Lane.Channel == ChannelSMS {
-		subjects = append(subjects, Child("", "address", spelling.CanonicalNumber(Folded(d.Address.Value))))
+		// A reply is stored under the spelling that was canonical in the release that received it.
+		subjects = append(subjects, addressSubjects("", Folded(d.Address.Value), true)...)
 	}
 	return subjects
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/stats"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // Account is a provider account: an open channel and the limits on calls through it.
@@ -126,7 +127,7 @@ func (w *work) updateAccount(res *channels.Result) {
 		status, address := res.ProviderStatus, w.lease.Address
 		// The closure outlives the attempt, so it must not keep the content.
 		of := notifier.Delivery{Lane: w.lease.Lane, Address: address, Terms: notifier.Terms{Secret: w.lease.Terms.Secret}}
-		call.Address = notifier.Folded(address.Value)
+		call.Address = reach.CanonicalAddress(address.Value)
 		call.Response = func() string { return stats.RedactResponse(status, &of) }
 	}
 	w.spaceRiskyProbes(res)

@@ -180,7 +180,7 @@ var graph = map[string]imports{
 	"internal/cli/hangup": {},
 	"internal/cli/heap":   {},
 	"internal/cli/recipients": {
-		ours:   []string{".", "internal/cli/addresslist", "internal/provider/channeltable", "internal/text/cell", "internal/text/table"},
+		ours:   []string{".", "internal/cli/addresslist", "internal/provider/channeltable", "internal/reach", "internal/text/cell", "internal/text/table"},
 		theirs: []string{jsonv2},
 	},
 	"internal/engine/account": {ours: []string{".", "channels", "internal/provider/channeltable", "rates"}},
@@ -377,7 +377,7 @@ var graph = map[string]imports{
 	"internal/text/nearest":   {},
 	"internal/text/phrase":    {ours: []string{"."}},
 	"internal/text/serverurl": {},
-	"internal/text/spelling":  {theirs: []string{"golang.org/x/net"}},
+	"internal/text/spelling":  {theirs: []string{"golang.org/x/net"}, tests: []string{"github.com/nyaruka/phonenumbers"}},
 	"internal/text/table":     {theirs: []string{"golang.org/x/text"}},
 	"internal/text/textfile":  {},
 	"internal/text/timestamp": {ours: []string{"internal/text/spelling"}},

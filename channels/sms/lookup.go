@@ -109,7 +109,7 @@ func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, since time.Ti
 func (m *message) matchesDelivery(d *notifier.Delivery, text string, since time.Time) bool {
 	_, err := time.Parse(dateLayout, m.DateCreated)
 	return err == nil && !m.createdBefore(since) && strings.TrimPrefix(m.Body, trialPrefix) == text &&
-		m.To == spelling.Number(d.Address.Value) && !strings.HasPrefix(m.Direction, "inbound")
+		spelling.SameNumber(m.To, d.Address.Value) && !strings.HasPrefix(m.Direction, "inbound")
 }
 
 // createdBefore reports whether m was created before the given time, at one-second precision.

@@ -117,7 +117,7 @@ func (s *Sender) isOwnSender(to, service string) bool {
 	if serviceSID.MatchString(s.cfg.From) {
 		return strings.EqualFold(service, s.cfg.From)
 	}
-	return to == "" || spelling.Number(to) == spelling.Number(s.cfg.From) || strings.ContainsFunc(s.cfg.From, unicode.IsLetter)
+	return to == "" || spelling.SameNumber(to, s.cfg.From) || strings.ContainsFunc(s.cfg.From, unicode.IsLetter)
 }
 
 // deliveryStateForStatus maps a Twilio message status to a delivery state. It returns "" for

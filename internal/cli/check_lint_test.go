@@ -49,7 +49,7 @@ func TestCheck_LintsTemplates(t *testing.T) {
 		"subject: '[Name] {other} mailto:name'\ntext: a[name] [name](b) $names" + link:          "",
 		"subject: '{{/* {name} */}}{{$name := .name}}${{$name}}'\ntext: '{}" + link + "'":       "",
 	}
-	for _, placeholder := range []string{"{name}", "{ .name }", "${name}", "%{name}", "{name.first}", "{name, plural", "%(name)", "%NAME%", "$name", "*|NAME|*", "<%= name %>", "[[name]]", "[name]", "__name__", ":name"} {
+	for _, placeholder := range []string{"{name}", "{ .name }", "${name}", "%{name}", "{name.first}", "{name, plural", "%(name)", "%NAME%", "$name", "*|NAME|*", "<%= name %>", "((name))", "((name??", "[[name]]", "[name]", "__name__", ":name"} {
 		tests["subject: s\ntext: |\n "+link+"\n  Bonjour "+placeholder] = `fr/email.yaml:4: warning: "` + placeholder + `" is sent as written; to insert the variable, write {{.name}}`
 	}
 	for template, want := range tests {

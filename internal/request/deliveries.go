@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/text/country"
 	"github.com/notifier/notifier/internal/text/spelling"
 	"github.com/notifier/notifier/policy"
@@ -157,7 +158,7 @@ type addressEntry struct {
 // fieldPath returns the entry's path, such as to.email[0].
 func (e *addressEntry) fieldPath() string { return fmt.Sprintf("to.%s[%d]", e.channel, e.index) }
 
-// dedupeAddresses merges entries that are spellings of one address. The result has the first
+// dedupeAddresses merges entries that are spellings of one address. The result has the preferred
 // spelling and the latest registration time, because apps register each spelling of a token
 // separately. If other details differ, such as the name, the most recently registered entry is
 // used, or else the first. ignored lists the overridden entries and the empty ones.
@@ -169,7 +170,7 @@ func dedupeAddresses(ch notifier.Channel, to []notifier.Address) (out []addressE
 	out = make([]addressEntry, 0, len(to))
 	for i, a := range to {
 		now := addressEntry{a, ch, i}
-		folded := notifier.Folded(a.Value)
+		folded := reach.CanonicalAddress(a.Value)
 		if folded == "" {
 			ignored = append(ignored, now.fieldPath())
 			continue
@@ -181,6 +182,7 @@ func dedupeAddresses(ch notifier.Channel, to []notifier.Address) (out []addressE
 			continue
 		}
 		known := &out[first]
+		known.Value = spelling.Preferred(known.Value, a.Value)
 		later := a.RegisteredAt.After(known.RegisteredAt)
 		switch {
 		case sameDetails(a, known.Address) && later:

@@ -162,16 +162,14 @@ func (s *Receipts) findOnePerType(ctx context.Context, r *notifier.Receipt, want
 	}
 	for _, tenant := range tenants {
 		byType := map[string][]notifier.DeliveryID{}
-		q := notifier.Search{Tenant: tenant, Filter: notifier.Filter{Channel: r.Channel}, Limit: optOutCandidates,
+		q := notifier.Search{Tenant: tenant, Filter: notifier.Filter{Channel: r.Channel, Address: r.Address}, Limit: optOutCandidates,
 			Collect: func(n *notifier.Notification, d *notifier.DeliveryState) {
 				if wanted(n.Type) {
 					byType[n.Type] = append(byType[n.Type], d.ID)
 				}
 			}}
-		for _, q.Address = range spellings {
-			if _, err := s.ledger.Searcher.Search(ctx, q); err != nil {
-				return found, err
-			}
+		if _, err := s.ledger.Searcher.Search(ctx, q); err != nil {
+			return found, err
 		}
 		for _, ids := range byType {
 			for _, id := range ids { // only the attempts show whether the account acted as a backup

@@ -70,7 +70,7 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			flags := append(c.flags, "--set=config.channels.webhook.out.allow_private=true", "--set-json=config.tenants.shop.events={}",
+			flags := append(c.flags, "--set=config.channels.webhook.out.allow_private=true", "--set-json=config.tenants.default.events={}",
 				"--set=config.api_keys[0].scopes={send,events}", "--set=relays.outbox.secret=relay,restored=monday")
 			commandOutput(t, installedPath(t, "helm"), append(helmArgs("lint", flags...), "--strict")...)
 			release := renderChart(t, flags...)

@@ -16,10 +16,8 @@ func TestCheck_Lint(t *testing.T) {
 		"order: claim_first\ndata: {c: {filled: true}}":                           "",
 		"order: claim_first\ndata: {c: {filled: true}}\nretry: {max_attempts: 3}": "t.yaml:3: warning: retry: the retry delays total 25s",
 
-		// By default, lease is 2m and send_timeout is 30s.
-		"order: claim_first\ndata: {c: {filled: true}}\ndedupe_window: 3m\ntombstone: 1s":             "",
-		"order: claim_first\ndata: {c: {filled: true}}\ndedupe_window: 2m\ntombstone: 1s":             "t.yaml:3: warning: dedupe_window: a tombstone can outlast",
-		"order: claim_first\ndata: {c: {filled: true}}\ndedupe_window: 80s\ntombstone: 1s\nlease: 5s": "t.yaml:3: warning: dedupe_window: a tombstone can outlast",
+		// A tombstone ends before its idempotency key, even if lease and send_timeout are longer.
+		"order: claim_first\ndata: {c: {filled: true}}\ndedupe_window: 2s\ntombstone: 1s": "",
 	} {
 		dir, c := t.TempDir(), newCLI(t, nil)
 		testkit.WriteFiles(t, dir, map[string]string{

@@ -49,6 +49,8 @@ type liveAccount struct {
 	*account.Account
 	key     account.Key
 	channel channels.Channel
+	// probes is used only by the dispatcher, and only if the account has many origins.
+	probes account.ProbeRotation
 	// log includes the channel and account attributes.
 	log *slog.Logger
 	// permitWindow is a semaphore that limits how many attempts may hold a permit without having

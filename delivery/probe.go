@@ -16,17 +16,19 @@ const probeCandidates = 64
 
 // startProbe tests whether a provider has recovered while its circuit breaker is open. It leases
 // several deliveries, sends the most suitable one and requeues the rest. It searches the lowest
-// priority first, because a failed test delays the chosen delivery.
+// priority first, because a failed test delays the chosen delivery. An account with many origins
+// searches every priority, because only one of them may have a delivery to a working origin.
 func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Duration, err error) {
 	defer a.EndProbeChoice()
 	var candidates []*work
 	var chosen, spared *work
 	canLose := a.ProbesCanLoseMessages()
+	manyOrigins := account.HasManyOrigins(a.key.Channel)
 	for higherLanes, lane := range slices.Backward(next.ProbeFrom) {
 		slots := a.TakeCandidates(lane, probeCandidates, higherLanes)
 		leased, err := e.leaseDeliveries(a, slots)
 		a.Leased(slots, len(leased))
-		if err != nil && chosen == nil {
+		if err != nil && len(candidates) == 0 {
 			return 0, err
 		}
 		candidates = append(candidates, leased...)
@@ -40,7 +42,8 @@ func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Durat
 				chosen = w
 			}
 		}
-		if err != nil || chosen != nil && chosen.lease.Order == notifier.OrderSendFirst && (canLose || !chosen.wasRefused()) {
+		settled := !manyOrigins && chosen != nil && chosen.isSafeProbe(canLose)
+		if err != nil || settled {
 			break
 		}
 	}
@@ -51,6 +54,9 @@ func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Durat
 	if holder != nil {
 		a.Enter(&holder.visit)
 		a.BeginProbe()
+		if manyOrigins {
+			a.probes.RecordProbe(holder.probeCandidate())
+		}
 		if chosen == nil {
 			holder.candidates = len(candidates)
 		}
@@ -63,24 +69,39 @@ func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Durat
 	return sleep, nil
 }
 
-// betterProbeThan ranks probe candidates. In order of importance, it prefers:
+// betterProbeThan ranks probe candidates. With many origins, account.ProbeRotation decides first. Then, in order of
+// importance, it prefers:
 //
 //  1. A delivery that has not been refused, so that a few problem recipients cannot be every probe.
 //     This does not apply if canLose is true, because the provider is then failing in another way.
 //  2. send_first, because a failed claim_first probe may end as unknown and is not retried.
-//  3. A receiver that is not failing.
-//  4. Fewer unknown outcomes, so that a long outage does not exhaust one delivery's max_unknown.
+//  3. Fewer unknown outcomes, so that a long outage does not exhaust one delivery's max_unknown.
 func (w *work) betterProbeThan(other *work, canLose bool) bool {
+	if account.HasManyOrigins(w.account.key.Channel) {
+		if rank := w.account.probes.Compare(w.probeCandidate(), other.probeCandidate()); rank != 0 {
+			return rank < 0
+		}
+	}
 	if !canLose && w.wasRefused() != other.wasRefused() {
 		return other.wasRefused()
 	}
 	if w.lease.Order != other.lease.Order {
 		return w.lease.Order == notifier.OrderSendFirst
 	}
-	if w.visit.Failing != other.visit.Failing {
-		return other.visit.Failing
-	}
 	return w.lease.Maybe < other.lease.Maybe
+}
+
+// isSafeProbe reports whether the delivery meets the first two criteria of betterProbeThan.
+func (w *work) isSafeProbe(canLose bool) bool {
+	return w.lease.Order == notifier.OrderSendFirst && (canLose || !w.wasRefused())
+}
+
+func (w *work) probeCandidate() account.ProbeCandidate {
+	return account.ProbeCandidate{
+		Group:     account.ProbeGroup{Tenant: w.lease.Tenant, Type: w.lease.Type},
+		SendFirst: w.visit.SendFirst,
+		Failures:  w.visit.Failures,
+	}
 }
 
 // wasRefused reports whether an earlier attempt of the delivery failed with a known outcome.

@@ -30,8 +30,8 @@ type Visit struct {
 	// SendFirst is true for a send_first delivery. It tolerates retries, so it is preferred as a
 	// probe.
 	SendFirst bool
-	// Failing is set by DeferBlocked if the origin's latest call has failed.
-	Failing bool
+	// Failures is set by DeferBlocked to the origin's number of consecutive failures.
+	Failures int
 
 	// o is nil if the origin is not tracked or the delivery was deferred immediately.
 	o *origin
@@ -182,7 +182,8 @@ func (a *Account) DeferBlocked(all ...*Visit) { a.eachVisit(all, (*origins).defe
 
 func (s *origins) deferIfBlocked(v *Visit, now time.Time) {
 	if o := s.known[v.Origin]; o != nil {
-		if v.Failing = o.failureStreak.Load() > 0; !o.breakerAllows(v, now) {
+		v.Failures = int(o.failureStreak.Load())
+		if !o.breakerAllows(v, now) {
 			v.why, v.after = o.why, o.breakerDeferral(s, v, now)
 		}
 	}

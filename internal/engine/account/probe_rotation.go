@@ -1,0 +1,63 @@
+package account
+
+import "cmp"
+
+// ProbeGroup identifies deliveries whose origins are likely to fail together.
+type ProbeGroup struct{ Tenant, Type string }
+
+// ProbeCandidate describes a delivery that could be the probe of an account with many origins.
+type ProbeCandidate struct {
+	Group     ProbeGroup
+	SendFirst bool
+	// Failures counts the consecutive failures of the delivery's origin.
+	Failures int
+}
+
+// ProbeRotation searches for a working origin while an account's circuit breaker is open. One success closes the
+// breaker, so broken origins must not get every probe.
+//
+// Probes alternate between the origin with the fewest failures and the group that was probed longest ago. Neither is
+// enough alone: hundreds of untried, broken origins have fewer failures than a working one that failed once, and
+// hundreds of groups take long to rotate through.
+//
+// The zero value is ready to use. It is not safe for concurrent use.
+type ProbeRotation struct {
+	// probes counts all probes, and lastProbe holds the number of each group's latest one.
+	probes    int
+	lastProbe map[ProbeGroup]int
+	// groupsFirst is true if the next probe ranks groups before origins.
+	groupsFirst bool
+	// prefersSendFirst is true after a claim_first probe, which may have lost its message.
+	prefersSendFirst bool
+}
+
+// Compare returns a negative number if a is the better probe, a positive one if b is, and zero for a tie.
+func (r *ProbeRotation) Compare(a, b ProbeCandidate) int {
+	if r.prefersSendFirst && a.SendFirst != b.SendFirst {
+		if a.SendFirst {
+			return -1
+		}
+		return 1
+	}
+	byOrigin := cmp.Compare(a.Failures, b.Failures)
+	byGroup := cmp.Compare(r.lastProbe[a.Group], r.lastProbe[b.Group])
+	if r.groupsFirst {
+		return cmp.Or(byGroup, byOrigin)
+	}
+	return cmp.Or(byOrigin, byGroup)
+}
+
+// RecordProbe records that c was chosen as the probe.
+func (r *ProbeRotation) RecordProbe(c ProbeCandidate) {
+	if r.lastProbe == nil {
+		r.lastProbe = map[ProbeGroup]int{}
+	}
+	r.probes++
+	r.lastProbe[c.Group] = r.probes
+	// A probe that excluded claim_first deliveries does not use up a turn, or they would always miss the same ranking.
+	excludedClaimFirst := r.prefersSendFirst && c.SendFirst
+	if !excludedClaimFirst {
+		r.groupsFirst = !r.groupsFirst
+	}
+	r.prefersSendFirst = !c.SendFirst
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/clock"
+	"github.com/notifier/notifier/internal/engine/coord"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 )
@@ -101,16 +102,20 @@ func (e *Engine) handleExpiredLease(ctx context.Context, s *notifier.Swept) {
 // writeSweptTombstones prevents a second send of a claim_first delivery, or of another hop of its
 // route, if the ledger is later restored from a backup.
 func (e *Engine) writeSweptTombstones(ctx context.Context, s *notifier.Swept) {
-	e.coord.WriteSweptTombstone(ctx, s, e.owner)
-	if s.Hop == 0 {
-		return
-	}
 	n, err := store.Query(ctx, func(ctx context.Context) (*notifier.Notification, error) {
 		return e.ledger.Notification(ctx, s.Tenant, s.ID.Notification)
 	})
 	if err != nil {
-		e.log.Warn("failed to write route tombstone", "delivery", s.ID.String(), "err", err)
+		// The expiry is unknown, and claim_first prefers a tombstone that lasts too long to a duplicate.
+		e.log.Warn("failed to read a swept delivery; its tombstone ignores its expiry and route", "delivery", s.ID.String(), "err", err)
+		e.coord.WriteSweptTombstone(ctx, s, e.owner)
 		return
 	}
-	e.coord.WriteSweptRouteTombstone(ctx, s, n, e.owner)
+	if s.RedriveOf == (notifier.DeliveryID{}) { // a redrive can expire after its notification
+		s.Tombstone = min(s.Tombstone, coord.MaxTTL(n.ExpiresAt, s.Tombstone, e.ledger.Clock.Now()))
+	}
+	e.coord.WriteSweptTombstone(ctx, s, e.owner)
+	if s.Hop > 0 {
+		e.coord.WriteSweptRouteTombstone(ctx, s, n, e.owner)
+	}
 }

@@ -18,6 +18,8 @@ type Claim struct {
 	// route identifies the tombstone shared by all hops of a claim_first route. FindOtherHop sets it.
 	route    claims.Claim
 	validity *atomic.Pointer[clock.Period]
+	// lifetime is the period within which the attempt's claim and tombstones must end. See MaxTTL.
+	lifetime clock.Period
 	// maxExpiry is the latest time, in Unix nanoseconds, at which the claim may still exist.
 	maxExpiry atomic.Int64
 }
@@ -27,8 +29,14 @@ type Claim struct {
 func (c *Client) NewClaim(l *notifier.Leased, owner notifier.Owner, validity *atomic.Pointer[clock.Period]) Claim {
 	return Claim{
 		client: c, delivery: l.ID, validity: validity,
-		id: claims.Claim{Key: notifier.ClaimKey(l.EffectKey, l.ID, l.RedriveOf), Fence: l.Fence, Owner: string(owner)},
+		id:       claims.Claim{Key: notifier.ClaimKey(l.EffectKey, l.ID, l.RedriveOf), Fence: l.Fence, Owner: string(owner)},
+		lifetime: clock.Period{Start: validity.Load().Start, Length: MaxTTL(l.ExpiresAt, l.Terms.Tombstone, l.LeasedAt)},
 	}
+}
+
+// limitTTL shortens ttl so that a claim or tombstone ends before its idempotency key can be reused.
+func (c *Claim) limitTTL(ttl time.Duration) time.Duration {
+	return min(ttl, max(c.lifetime.Remaining(clock.Read()), minTTL))
 }
 
 // Acquire tries to acquire the claim. An earlier attempt in this process may still hold the claim
@@ -47,7 +55,7 @@ func (c *Claim) acquireOnce(ctx context.Context, ttl time.Duration) (claims.Answ
 	ctx, cancel := c.client.withLeaseTimeout(ctx, decisionTimeout, c.validity)
 	defer cancel()
 	defer c.extendMaxExpiry(ttl)
-	ans, err := c.client.claims.Acquire(ctx, c.id, ttl)
+	ans, err := c.client.claims.Acquire(ctx, c.id, c.limitTTL(ttl))
 	c.client.recordResult(err)
 	return ans, err
 }
@@ -58,7 +66,7 @@ func (c *Claim) Renew(ctx context.Context, ttl time.Duration) bool {
 	ctx, cancel := c.client.withLeaseTimeout(ctx, bestEffortTimeout, c.validity)
 	defer cancel()
 	defer c.extendMaxExpiry(ttl)
-	held, err := c.client.claims.Renew(ctx, c.id, ttl)
+	held, err := c.client.claims.Renew(ctx, c.id, c.limitTTL(ttl))
 	c.client.recordBestEffort("failed to renew claim", c.delivery, err)
 	return held || err != nil
 }
@@ -99,10 +107,10 @@ func (c *Claim) WriteTombstone(ctx context.Context, o notifier.Outcome, ttl time
 func (c *Claim) writeOrQueueTombstone(ctx context.Context, id claims.Claim, o notifier.Outcome, ttl time.Duration) {
 	ctx, cancel := c.client.withLeaseTimeout(ctx, bestEffortTimeout, c.validity)
 	defer cancel()
-	err := c.client.claims.Settle(ctx, id, o.String(), ttl)
+	err := c.client.claims.Settle(ctx, id, o.String(), c.limitTTL(ttl))
 	c.client.recordBestEffort("failed to write tombstone", c.delivery, err)
 	if err != nil {
-		c.client.pending.add(id, o.String(), ttl)
+		c.client.pending.add(id, o.String(), c.limitTTL(ttl))
 	}
 }
 

@@ -1,13 +1,11 @@
 package cli
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/strictyaml"
@@ -26,17 +24,9 @@ func addLintWarnings(pr *config.Project, advice []strictyaml.Problem) {
 				addWarning(pr, p, []any{"order"}, "order: claim_first (at-most-once) can lose the one-time code in data.%s; use send_first, because a duplicate code is harmless", name)
 			}
 		}
-		sendTimeout := func(c policy.Channel) time.Duration {
-			return cmp.Or(c.SendTimeout, channeltable.Rows[c.Channel].SendTimeout)
-		}
-		if slices.ContainsFunc(p.Channels, func(c policy.Channel) bool { return p.DedupeWindow < max(p.Lease, sendTimeout(c))+time.Minute }) {
-			addWarning(pr, p, []any{"dedupe_window"}, "dedupe_window: a tombstone can outlast lease and send_timeout, so a notification that reuses a key after %s could be marked sent without being sent; make dedupe_window a minute longer than both", p.DedupeWindow)
-		}
 		warnRepeatedChannels(pr, p)
 		warnAboutCaps(pr, p)
-		if span, short := retriesEndWithin(p.Retry, p.ExpiresAfter/10); short {
-			addWarning(pr, p, []any{"retry"}, "retry: the retry delays total %s, less than a tenth of expires_after (%s), so a short outage can use up all attempts; increase retry.max_attempts or the delays", span, p.ExpiresAfter)
-		}
+		warnAboutRetries(pr, p)
 	}
 	pr.Problems = strictyaml.Sort(slices.Concat(pr.Problems, advice))
 }
@@ -73,11 +63,32 @@ func warnAboutCaps(pr *config.Project, p *policy.Policy) {
 	}
 }
 
+// warnAboutRetries warns if a short outage can end a delivery long before it expires, and names the limit that does so.
+// Only webhooks are checked against max_unknown: their receivers are often down, and can discard duplicates.
+func warnAboutRetries(pr *config.Project, p *policy.Policy) {
+	sendsWebhooks := slices.ContainsFunc(p.Channels, func(c policy.Channel) bool { return c.Channel == notifier.ChannelWebhook })
+	retriesUnknown := p.Order == notifier.OrderSendFirst && p.Unknown != notifier.UnknownStop
+	if r := p.RetryFor(notifier.ChannelWebhook); sendsWebhooks && retriesUnknown && r.MaxUnknown <= r.MaxAttempts {
+		if span, short := retriesEndWithin(r, true, p.ExpiresAfter/10); short {
+			addWarning(pr, p, []any{"retry"}, "retry: a webhook whose receiver returns 5xx or times out gives up within %s, less than a tenth of expires_after (%s); increase retry.max_unknown (%d), and keep retry.max_attempts (%d) at least as high",
+				span, p.ExpiresAfter, r.MaxUnknown, r.MaxAttempts)
+			return
+		}
+	}
+	if span, short := retriesEndWithin(p.Retry, false, p.ExpiresAfter/10); short {
+		addWarning(pr, p, []any{"retry"}, "retry: the retry delays total %s, less than a tenth of expires_after (%s), so a short outage can use up all attempts; increase retry.max_attempts or the delays", span, p.ExpiresAfter)
+	}
+}
+
 // retriesEndWithin reports whether the maximum retry delays total less than limit, and
-// if so returns the total.
-func retriesEndWithin(r notifier.Retry, limit time.Duration) (total time.Duration, ok bool) {
-	for n := range r.MaxAttempts - 1 {
-		wait := delivery.Backoff(r, n, false, 1)
+// if so returns the total. If unknown is true, it assumes that every outcome is unknown.
+func retriesEndWithin(r notifier.Retry, unknown bool, limit time.Duration) (total time.Duration, ok bool) {
+	attempts := r.MaxAttempts
+	if unknown {
+		attempts = min(attempts, r.MaxUnknown)
+	}
+	for n := range attempts - 1 {
+		wait := delivery.Backoff(r, n, unknown, 1)
 		if wait >= limit-total {
 			return 0, false
 		}

@@ -283,7 +283,10 @@ func twilioMayTakeEffect(a *response) bool {
 // twilioSenderErrorCodes returns the error codes caused by the account or sender rather
 // than the recipient.
 func twilioSenderErrorCodes() []string {
-	return []string{"21212", "21601", "21603", "21606", "21608", "21611", "21659", "21660", "21661", "21701", "21703", "21704", "21705", "572002", "572005"}
+	return []string{
+		"21212", "21267", "21470", "21471", "21472", "21601", "21603", "21606", "21607", "21608", "21609", "21611", "21616",
+		"21657", "21659", "21660", "21661", "21663", "21701", "21702", "21703", "21704", "21705", "572002", "572005",
+	}
 }
 
 // twilioError returns an error body. The code is a.reason if that is numeric,

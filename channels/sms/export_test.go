@@ -22,7 +22,8 @@ func Answers() []channelstest.Case {
 		if row.code == 21610 { // the recipient replied STOP
 			c.Want.Cause = notifier.CauseStop
 		}
-		c.Want.AddressOnly = row.code == 21608 || row.code == 572002 || row.code == 572005 // a trial account
+		trialAccount := row.code == 21608 || row.code == 572002 || row.code == 572005
+		c.Want.AddressOnly = trialAccount || row.code == 21657
 		cases = append(cases, c)
 	}
 	return cases

@@ -36,6 +36,8 @@ const (
 	// country.
 	codeNoSender   = 21606
 	codeNotTwilios = 21659
+	// codeSenderName means that the sender name is invalid. Countries have different rules for names.
+	codeSenderName = 21657
 	// A Twilio trial account can send only to verified recipients, and only from the
 	// number that Twilio assigned for each recipient.
 	codeTrialRecipient  = 21608
@@ -44,10 +46,15 @@ const (
 )
 
 // dependsOnRecipient reports whether an account or sender error may affect only some recipients: those
-// that a trial account has not verified, or those outside the country of a short code.
+// that a trial account has not verified, or those in a country where a short code or sender name is invalid.
 func (c Config) dependsOnRecipient(code int) bool {
-	return code == codeTrialRecipient || code == codeTrialUnverified || code == codeTrialSender ||
-		(code == codeNoSender || code == codeNotTwilios) && shortCode.MatchString(c.From)
+	switch code {
+	case codeTrialRecipient, codeTrialUnverified, codeTrialSender, codeSenderName:
+		return true
+	case codeNoSender, codeNotTwilios:
+		return shortCode.MatchString(c.From)
+	}
+	return false
 }
 
 // suppressionCauseForCode returns the cause to record when a number is added to the suppression list:
@@ -89,9 +96,23 @@ var responseRules = [...]responseRule{
 	{400, codeNotTwilios, notSent, notifier.ReasonBadCredentials},
 	{400, 21660, notSent, notifier.ReasonBadCredentials},
 	{400, 21661, notSent, notifier.ReasonBadCredentials},
-	// The configured Twilio messaging service (a pool of sender numbers) does not exist or
-	// is empty.
+	{400, codeSenderName, notSent, notifier.ReasonBadCredentials},
+	// A trial account may not use this sender.
+	{400, 21267, notSent, notifier.ReasonBadCredentials},
+	{400, 21607, notSent, notifier.ReasonBadCredentials},
+	// The From number is ambiguous, or its routing is misconfigured.
+	{400, 21616, notSent, notifier.ReasonBadCredentials},
+	{400, 21663, notSent, notifier.ReasonBadCredentials},
+	// The account is invalid, does not exist or is not active.
+	{400, 21470, notSent, notifier.ReasonBadCredentials},
+	{400, 21471, notSent, notifier.ReasonBadCredentials},
+	{400, 21472, notSent, notifier.ReasonBadCredentials},
+	// The status callback, which derives from public_url, is not a valid public URL.
+	{400, 21609, notSent, notifier.ReasonBadCredentials},
+	// The configured Twilio messaging service (a pool of sender numbers) does not exist, is
+	// unavailable or is empty.
 	{400, 21701, notSent, notifier.ReasonBadCredentials},
+	{400, 21702, notSent, notifier.ReasonBadCredentials},
 	{400, 21703, notSent, notifier.ReasonBadCredentials},
 	{400, 21704, notSent, notifier.ReasonBadCredentials},
 	{400, 21705, notSent, notifier.ReasonBadCredentials},

@@ -24,7 +24,7 @@ func TestClassify_EveryRow(t *testing.T) {
 		}
 		got := Config{}.classifyResponse(&channels.Answer{Status: row.status, Header: http.Header{"Retry-After": {"3"}}, Body: body}, time.Now())
 		want := channels.Result{Outcome: row.outcome, Reason: row.reason, ProviderStatus: words, RetryAfter: 3 * time.Second,
-			AccountWide: row.status == 429 || row.code == 21611, Congested: row.status == 429, AddressOnly: row.code == 21608 || row.code/1000 == 572}
+			AccountWide: row.status == 429 || row.code == 21611, Congested: row.status == 429, AddressOnly: row.code == 21608 || row.code == 21657 || row.code/1000 == 572}
 		if row.code == 21610 {
 			want.Cause = notifier.CauseStop
 		}
@@ -93,6 +93,11 @@ func TestClassify_AccountErrors(t *testing.T) {
 		{"the sender is another account's", 400, 21660, false},
 		{"the sender is still being ported", 400, 21661, false},
 		{"a messaging service without a sender", 400, 21704, false},
+		{"an unavailable messaging service", 400, 21702, false},
+		{"public_url is local", 400, 21609, false},
+		{"a sender name on a trial account", 400, 21267, false},
+		{"the sender's routing is misconfigured", 400, 21663, false},
+		{"the account is not active", 400, 21472, false},
 		{"no money left", 402, 0, false},
 		{"a proxy that wants a login", 407, 0, false},
 	} {

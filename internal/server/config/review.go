@@ -30,6 +30,7 @@ func (p *Project) Review(now time.Time) Review {
 	k.adviseOnListeners()
 	k.adviseOnCertificate(now)
 	k.adviseOnLedgerFile()
+	k.adviseOnPublicURL()
 	k.adviseOnKeyTypes(p.Policies.Types())
 	for _, account := range p.Channels.SMS {
 		c.advice = append(c.advice, account.Advice()...)

@@ -54,6 +54,12 @@ type message struct {
 // every message is too old.
 // https://www.twilio.com/docs/messaging/api/message-resource#read-multiple-message-resources
 func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, since time.Time) (channels.Found, error) {
+	return s.LookupExcept(ctx, d, since, func(string, time.Time) (bool, error) { return false, nil })
+}
+
+// LookupExcept is like [Sender.Lookup], but ignores the matching messages for which skip returns true, such as those
+// of other deliveries. An error from skip fails the lookup.
+func (s *Sender) LookupExcept(ctx context.Context, d *notifier.Delivery, since time.Time, skip func(providerID string, created time.Time) (bool, error)) (channels.Found, error) {
 	if s.gateway != nil {
 		return channels.Found{}, channels.ErrNoLookup
 	}
@@ -84,6 +90,14 @@ func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, since time.Ti
 			m := &list.Messages[i]
 			older = older && m.createdBefore(since)
 			if !m.matchesDelivery(d, stored.Text, since) {
+				continue
+			}
+			created, _ := time.Parse(dateLayout, m.DateCreated) // matchesDelivery has validated it
+			skipped, err := skip(channels.ShortStatus(m.SID), created)
+			if err != nil {
+				return channels.Found{}, fmt.Errorf("look up SMS: %w", err)
+			}
+			if skipped {
 				continue
 			}
 			found = channels.Found{Sent: true, ProviderID: channels.ShortStatus(m.SID), ProviderStatus: channels.ShortStatus(formatStatus(m.Status, m.ErrorCode))}

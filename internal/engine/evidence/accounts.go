@@ -118,6 +118,6 @@ func (s *Lookups) queryProvider(ctx context.Context, name string, d *notifier.De
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	r.Found, err = looker.Lookup(ctx, d, s.ledger.Clock.ToLocal(clock.Later(d.AcceptedAt, d.SendAt)))
+	r.Found, err = s.findOwnMessage(ctx, looker, name, d, s.ledger.Clock.ToLocal(clock.Later(d.AcceptedAt, d.SendAt)))
 	return r, err
 }

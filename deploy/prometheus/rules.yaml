@@ -229,6 +229,31 @@ groups:
           description: The provider or a carrier may be discarding messages. Check the provider's console, then the account's receipt webhook.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreceiptsdropped
 
+      # Like expected1h, but for six hours, and with an hour for receipts to arrive.
+      - record: job_channel_account:notifier_delivered:expected6h
+        expr: |
+          job_channel_account:notifier_delivered:share7d
+            * (sum by (job, channel, account) (increase(notifier_attempts_total{outcome="sent"}[6h]))
+                < sum by (job, channel, account) (increase(notifier_attempts_total{outcome="sent"}[6h] offset 1h))
+              or sum by (job, channel, account) (increase(notifier_attempts_total{outcome="sent"}[6h] offset 1h)))
+
+      # Covers losses and accounts that are too small for NotifierReceiptsDropped. The square
+      # root lowers the threshold for small accounts, whose share varies more by chance.
+      - alert: NotifierReceiptsLow
+        expr: |
+          sum by (job, channel, account) (increase(notifier_delivered_total[6h]))
+            / (job_channel_account:notifier_delivered:expected6h >= 50)
+            < 0.75 - 1 / sqrt(job_channel_account:notifier_delivered:expected6h)
+            unless on (job, channel, account)
+              last_over_time(ALERTS{alertname=~"NotifierReceiptsStopped|NotifierReceiptsDropped", alertstate="firing"}[6h])
+        for: 1h
+        keep_firing_for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: confirmed deliveries of {{ $labels.channel }}.{{ $labels.account }} were at {{ $value | humanizePercentage }} of their usual share over six hours"
+          description: Some messages may be lost. Look for a failing carrier, country or domain in the provider's console.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreceiptslow
+
       # Amazon SES reviews an account at these shares.
       - alert: NotifierReputationAtRisk
         expr: |
@@ -400,11 +425,15 @@ groups:
           description: Any remaining nodes take over its work. Check its log and /readyz, and remove it from the load balancer if it does not recover.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiernodeaway
 
+      # irate drops to 0 as soon as the failures stop, so a short outage cannot fire this alert
+      # after it has ended. The last clause covers intermittent failures.
       - alert: NotifierEventsDelayed
         expr: |
           max by (job, tenant) (notifier_event_webhook_lag_seconds) > 300
             or max by (job) (notifier_event_publish_lag_seconds) > 300
-            or sum by (job) (rate(notifier_event_publish_failures_total[5m])) > 0
+            or sum by (job) (irate(notifier_event_publish_failures_total[5m])) > 0
+            or (sum by (job) (rate(notifier_event_publish_failures_total[5m])) > 0
+              and sum by (job) (rate(notifier_event_publish_failures_total[5m] offset 15m)) > 0)
         for: 10m
         keep_firing_for: 5m
         labels: {severity: ticket}

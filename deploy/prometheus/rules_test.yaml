@@ -376,6 +376,16 @@ tests:
       - {expr: 'count(ALERTS{alertname="NotifierEventsDelayed", alertstate="firing"})', eval_time: 40m, exp_samples: [{labels: '{}', value: 1}]}
       - {expr: 'count(ALERTS{alertname="NotifierEventsDelayed", alertstate="firing"})', eval_time: 59m, exp_samples: [{labels: '{}', value: 1}]}
 
+  - name: "NotifierEventsDelayed: ignores outages of seven and nine minutes, but not intermittent failures"
+    interval: 1m
+    input_series:
+      - {series: 'notifier_event_publish_failures_total{job="seven", instance="a"}', values: '0+240x7 1680x22'}
+      - {series: 'notifier_event_publish_failures_total{job="nine", instance="a"}', values: '0+240x9 2160x20'}
+      - {series: 'notifier_event_publish_failures_total{job="intermittent", instance="a"}', values: '0 1x2 2x2 3x2 4x2 5x2 6x2 7x2 8x2 9x2 10x2'}
+    promql_expr_test:
+      - {expr: 'count by (job) (count_over_time(ALERTS{alertname="NotifierEventsDelayed", alertstate="firing"}[30m]))', eval_time: 30m, exp_samples: [
+          {labels: '{job="intermittent"}', value: 1}]}
+
   - name: "NotifierNodeAway: b is up every other minute only"
     interval: 1m
     input_series:

@@ -62,7 +62,7 @@ func TestAlerts_Promtool(t *testing.T) {
 func TestAlerts_HaveAnEntry(t *testing.T) {
 	t.Parallel()
 	var played []byte
-	for _, name := range []string{"rules_test.yaml", "rules_hours_test.yaml"} {
+	for _, name := range []string{"rules_test.yaml", "rules_hours_test.yaml", "rules_days_test.yaml"} {
 		text, err := os.ReadFile(filepath.Join(deploy, "prometheus", name))
 		if err != nil {
 			t.Fatal(err)

@@ -212,7 +212,7 @@ var graph = map[string]imports{
 			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/stats", "internal/engine/store",
 			"internal/engine/suppression", "internal/provider/channeltable", "internal/reach", "internal/text/spelling",
 		},
-		tests: []string{"channels/sms", "internal/engine/enginetest", "ledger/sqlite"},
+		tests: []string{"channels/sms", "internal/engine/enginetest", "internal/provider/rotation", "ledger/sqlite"},
 	},
 	"internal/engine/fallback": {
 		ours: []string{

@@ -160,6 +160,19 @@ func (l looker) Lookup(ctx context.Context, d *notifier.Delivery, since time.Tim
 	return g.Channel.(channels.Looker).Lookup(ctx, d, since)
 }
 
+func (l looker) LookupExcept(ctx context.Context, d *notifier.Delivery, since time.Time, skip func(string, time.Time) (bool, error)) (channels.Found, error) {
+	g := l.f.acquire()
+	defer g.release()
+	if sms, ok := g.Channel.(contentLooker); ok {
+		return sms.LookupExcept(ctx, d, since, skip)
+	}
+	return g.Channel.(channels.Looker).Lookup(ctx, d, since)
+}
+
+type contentLooker interface {
+	LookupExcept(context.Context, *notifier.Delivery, time.Time, func(string, time.Time) (bool, error)) (channels.Found, error)
+}
+
 type receiver struct{ f *forwarder }
 
 func (r receiver) Receipts(url string, header http.Header, body []byte) ([]notifier.Receipt, error) {

@@ -372,8 +372,18 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }}: the node {{ $labels.instance }} failed to reload its configuration"
-          description: The node still uses its previous policies, templates and API keys. Fix the errors in its log and reload again.
+          description: Some or all of the changes were not applied. Fix the errors in its log and reload again.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreloadfailed
+
+      # The delay leaves time for a rolling restart.
+      - alert: NotifierRestartRequired
+        expr: max by (job, instance) (notifier_config_restart_required) == 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: the node {{ $labels.instance }} has configuration changes that require a restart"
+          description: Its log lists the fields. Restart the node, or revert them and reload.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierrestartrequired
 
       # Lower the threshold if your certificates are renewed less than 14 days before they expire.
       - alert: NotifierCertificateExpiring

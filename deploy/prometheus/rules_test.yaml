@@ -350,9 +350,26 @@ tests:
           - exp_labels: {job: notifier, instance: b, severity: ticket}
             exp_annotations:
               summary: "notifier: the node b failed to reload its configuration"
-              description: "The node still uses its previous policies, templates and API keys. Fix the errors in its log and reload again."
+              description: "Some or all of the changes were not applied. Fix the errors in its log and reload again."
               runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreloadfailed"
       - {eval_time: 15m, alertname: NotifierReloadFailed, exp_alerts: []}
+
+  - name: "NotifierRestartRequired: fires for a node that a rolling restart missed"
+    interval: 1m
+    input_series:
+      - {series: 'notifier_config_restart_required{job="notifier", instance="a"}', values: '1x9 0x10'}
+      - {series: 'notifier_config_restart_required{job="notifier", instance="b"}', values: '1x17 0x2'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: NotifierRestartRequired, exp_alerts: []}
+      - eval_time: 15m
+        alertname: NotifierRestartRequired
+        exp_alerts:
+          - exp_labels: {job: notifier, instance: b, severity: ticket}
+            exp_annotations:
+              summary: "notifier: the node b has configuration changes that require a restart"
+              description: "Its log lists the fields. Restart the node, or revert them and reload."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierrestartrequired"
+      - {eval_time: 18m, alertname: NotifierRestartRequired, exp_alerts: []}
 
   - name: "NotifierEventsDelayed: fires for a failing receiver, a slow publisher and a failing publisher"
     interval: 1m

@@ -26,6 +26,8 @@ type Ledger struct {
 	pooler     pooler
 	id         string
 	linkSecret []byte
+	// login replaces the URL's user and password. It is nil until SetLogin succeeds.
+	login atomic.Pointer[login]
 	// clock replaces the database clock in tests, and is otherwise nil.
 	clock func() time.Time
 
@@ -70,7 +72,7 @@ func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err er
 	if _, err := resolveSearchPath(ctx, url); err != nil {
 		return nil, err
 	}
-	if l.hot, err = openPool(ctx, url, l.pooler, hotSettings, hotConnections, l.resetCachesIfServerChanged); err != nil {
+	if l.hot, err = l.openPool(ctx, url, hotSettings, hotConnections); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -78,7 +80,7 @@ func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err er
 			l.Close()
 		}
 	}()
-	if l.reads, err = openPool(ctx, url, l.pooler, readSettings, readConnections, nil); err != nil {
+	if l.reads, err = l.openPool(ctx, url, readSettings, readConnections); err != nil {
 		return nil, err
 	}
 	if err := checkSchema(ctx, l.hot); err != nil {

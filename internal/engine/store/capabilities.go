@@ -34,6 +34,7 @@ type BuiltIn interface {
 	Fanouts
 	Importer
 	RegionBinder
+	Rescheduler
 	Router
 	StoredDeliveries
 	TenantFinder

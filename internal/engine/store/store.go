@@ -49,6 +49,7 @@ type Ledger struct {
 	latestGate    latestGate
 	grantChecker  GrantChecker
 	importer      Importer
+	rescheduler   Rescheduler
 	scrubber      Scrubber
 	tenantFinder  TenantFinder
 	tenantLister  TenantLister
@@ -86,6 +87,7 @@ func New(l ledger.Ledger) *Ledger {
 	s.latestGate, _ = l.(latestGate)
 	s.grantChecker, _ = l.(GrantChecker)
 	s.importer, _ = l.(Importer)
+	s.rescheduler, _ = l.(Rescheduler)
 	s.scrubber, _ = l.(Scrubber)
 	s.tenantFinder, _ = l.(TenantFinder)
 	s.tenantLister, _ = l.(TenantLister)

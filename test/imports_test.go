@@ -231,7 +231,7 @@ var graph = map[string]imports{
 	"internal/engine/pause": {
 		ours:   []string{".", "internal/engine/account", "internal/engine/clock", "internal/engine/stats", "internal/engine/store", "internal/request", "internal/text/phrase"},
 		theirs: []string{prometheus},
-		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
+		tests:  []string{"internal/engine/enginetest", "ledger", "ledger/sqlite"},
 	},
 	"internal/engine/stats": {
 		ours: []string{

@@ -95,6 +95,16 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 	return got[0], ended, nil
 }
 
+// RescheduleResumed makes the sweep look again for the deliveries of a resumed pause. It does nothing to any other
+// pause. It is meant for the delivery engine.
+func (l *Ledger) RescheduleResumed(ctx context.Context, id string) error {
+	const again = `UPDATE pause SET released = false WHERE id = $1 AND resumed_at IS NOT NULL`
+	return l.inTransaction(ctx, func(tx pgx.Tx, _ time.Time) error {
+		_, err := tx.Exec(ctx, again, sanitizeText(id))
+		return err
+	})
+}
+
 // maxEndedPauses limits the result of PausesEnded.
 const maxEndedPauses = 200
 

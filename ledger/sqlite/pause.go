@@ -87,6 +87,17 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 	return p, ended, nil
 }
 
+// RescheduleResumed makes the sweep look again for the deliveries of a resumed pause. It does nothing to any other
+// pause. It is meant for the delivery engine.
+func (l *Ledger) RescheduleResumed(ctx context.Context, id string) error {
+	const again = `UPDATE pause SET released = 0 WHERE id = ? AND resumed_at <> 0`
+	return l.writeAndWait(ctx, func(w *writer) error {
+		l.releaseScan.resumes.Add(1)
+		_, err := w.exec(again, id)
+		return err
+	})
+}
+
 // Pauses returns the active pauses, oldest first.
 func (l *Ledger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
 	const list = `SELECT ` + pauseColumns + ` FROM pause p WHERE ` + pauseActiveSQL + ` ORDER BY p.since, p.id`

@@ -36,11 +36,19 @@ func (m *Manager) Active() []notifier.Pause {
 	return nil
 }
 
-// Stale reports whether the cached pauses are older than MaxAge. No attempt may start until they
-// are refreshed, because a new pause could be missed.
+// Stale reports whether the cached pauses are older than MaxAge, or were read from a previous database
+// server. No attempt may start until they are refreshed, because a new pause could be missed.
 func (m *Manager) Stale(now clock.Reading) bool {
 	refreshed := m.refreshed.Load()
-	return refreshed == nil || now.Sub(*refreshed) > MaxAge
+	return refreshed == nil || now.Sub(*refreshed) > MaxAge || m.readFrom.Load() != m.serverChanges()
+}
+
+// serverChanges counts the restarts and failovers of the ledger's server.
+func (m *Manager) serverChanges() int64 {
+	if m.ledger.Marker == nil {
+		return 0
+	}
+	return m.ledger.Marker.Changes()
 }
 
 // PausedUntil reports whether a delivery is paused, and when the last matching pause
@@ -128,9 +136,7 @@ func (m *Manager) Refresh(ctx context.Context) error {
 		if time.Now().Before(at) {
 			continue
 		}
-		// Ignore "not found": a ledger restored from a backup may lack the pause, and then has no
-		// deliveries to reschedule for it.
-		if _, _, err := m.ledger.Resume(ctx, id, "", ""); err != nil && store.ErrorCode(err) != notifier.CodeNotFound {
+		if err := m.ledger.RescheduleResumed(ctx, id); err != nil {
 			return fmt.Errorf("reschedule deliveries after pause %s: %w", id, err)
 		}
 		delete(m.resumeAgain, id)
@@ -141,6 +147,7 @@ func (m *Manager) Refresh(ctx context.Context) error {
 // reload reads the active pauses and then the approvals, so that it has the approval of every pause that has ended. The
 // caller holds m.mu.
 func (m *Manager) reload(ctx context.Context) error {
+	server := m.serverChanges()
 	list, err := m.ledger.Pauses(ctx)
 	if slices.ContainsFunc(list, isCap) {
 		m.needsApprovals.Store(true)
@@ -150,6 +157,7 @@ func (m *Manager) reload(ctx context.Context) error {
 	}
 	if err == nil {
 		m.setActive(list)
+		m.readFrom.Store(server)
 	}
 	return err
 }

@@ -38,6 +38,8 @@ type Manager struct {
 
 	active    atomic.Pointer[[]notifier.Pause]
 	refreshed atomic.Pointer[clock.Reading]
+	// readFrom is the result of serverChanges before the pauses were last read.
+	readFrom atomic.Int64
 	// rewindEnd is when sending was last resumed after the ledger lost commits, in Unix
 	// nanoseconds on the ledger's clock. It is math.MaxInt64 while sending is still paused for
 	// that reason, and 0 if no loss has been seen.

@@ -12,6 +12,8 @@ import (
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/ledger"
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
@@ -88,4 +90,48 @@ func TestPause_Invalid(t *testing.T) {
 	if list, err := m.List(t.Context()); err != nil || len(list) > 0 {
 		t.Errorf("got %v, %v, want no pauses", list, err)
 	}
+}
+
+// A read from a former primary lacks the pause, which then seems to have ended.
+func TestRefresh_NeverEndsAPause(t *testing.T) {
+	t.Parallel()
+	for _, customLedger := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := enginetest.New(t, sqlite.Open)
+			if customLedger {
+				f.Ledger = store.New(struct{ ledger.Ledger }{f.Ledger.Ledger})
+			}
+			m := newManager(f)
+			_, err := m.Pause(notifier.Pause{Type: enginetest.Type})
+			enginetest.Must(t, err)
+			m.setActive(nil)
+			time.Sleep(resumeAgainDelay)
+			enginetest.Must(t, m.Refresh(t.Context()))
+			if list, err := m.List(t.Context()); err != nil || len(list) != 1 {
+				t.Errorf("custom ledger %t: got %v, %v, want the pause", customLedger, list, err)
+			}
+		})
+	}
+}
+
+type changedServer struct{ ledger.Marker }
+
+func (changedServer) Changes() int64 { return 1 }
+
+// A node that reaches the new primary late has a recent cache, but without that server's pauses.
+func TestStale_AfterServerChange(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := enginetest.New(t, sqlite.Open)
+		m := newManager(f)
+		enginetest.Must(t, m.Refresh(t.Context()))
+		f.Ledger.Marker = changedServer{}
+		if !m.Stale(clock.Read()) {
+			t.Error("the previous server's pauses are fresh")
+		}
+		enginetest.Must(t, m.Refresh(t.Context()))
+		if m.Stale(clock.Read()) {
+			t.Error("the new server's pauses are stale")
+		}
+	})
 }

@@ -53,10 +53,25 @@ var readSettings = map[string]string{
 	"timezone":                            "UTC",
 }
 
-// openPool opens a pool. Parameters in the URL override settings, except synchronous_commit and the isolation
+// openPool opens a pool that follows changes of the ledger's server and login.
+func (l *Ledger) openPool(ctx context.Context, address string, settings map[string]string, connections int32) (*pool, error) {
+	p, err := newPool(ctx, address, l.pooler, settings, connections, connectHooks{before: l.applyLogin, after: l.resetCachesIfServerChanged})
+	if err != nil {
+		return nil, err
+	}
+	l.failover.addPool(p)
+	return p, nil
+}
+
+// connectHooks run before and after a pool opens a connection. Both are optional.
+type connectHooks struct {
+	before func(context.Context, *pgx.ConnConfig) error
+	after  func(context.Context, *pgx.Conn) error
+}
+
+// newPool opens a pool. Parameters in the URL override settings, except synchronous_commit and the isolation
 // level, which the delivery guarantees require.
-func openPool(ctx context.Context, address string, by pooler, settings map[string]string, connections int32,
-	met func(context.Context, *pgx.Conn) error) (*pool, error) {
+func newPool(ctx context.Context, address string, by pooler, settings map[string]string, connections int32, hooks connectHooks) (*pool, error) {
 	cfg, err := parseURL(address)
 	if err != nil {
 		return nil, err
@@ -76,7 +91,8 @@ func openPool(ctx context.Context, address string, by pooler, settings map[strin
 	}
 	configureDial(cfg.ConnConfig)
 	cfg.MinIdleConns = 1
-	cfg.AfterConnect = met
+	cfg.BeforeConnect = hooks.before
+	cfg.AfterConnect = hooks.after
 	cfg.HealthCheckPeriod = 5 * time.Second
 	by.configurePool(cfg, named.Has("default_query_exec_mode"))
 	conns, err := pgxpool.NewWithConfig(ctx, cfg)

@@ -8,6 +8,7 @@ import (
 )
 
 const (
+	readOnly          = "25006"
 	deadlock          = "40P01"
 	serialization     = "40001"
 	lockUnavailable   = "55P03"

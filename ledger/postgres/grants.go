@@ -60,8 +60,12 @@ const missingGrantsSQL = `WITH tables (name, privileges, columns) AS (VALUES
 // MissingGrants returns the privileges in deploy/roles.sql that the ledger's database role lacks,
 // such as "INSERT ON suppression".
 func (l *Ledger) MissingGrants(ctx context.Context) ([]string, error) {
+	return readMissingGrants(ctx, l.hot)
+}
+
+func readMissingGrants(ctx context.Context, p *pool) ([]string, error) {
 	var missing []string
-	if err := l.hot.QueryRow(ctx, missingGrantsSQL).Scan(&missing); err != nil {
+	if err := p.QueryRow(ctx, missingGrantsSQL).Scan(&missing); err != nil {
 		return nil, fmt.Errorf("read the role's privileges: %w", err)
 	}
 	return missing, nil

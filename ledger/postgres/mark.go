@@ -89,7 +89,9 @@ func (l *Ledger) Mark(ctx context.Context, was string) (is string, known bool, e
 	if was != "" && l.lastMark.isCoveredBy(old, commits) {
 		is = was
 		err = l.hot.QueryRow(ctx, look, old.resumed, old.n, old.token, recentMarks).Scan(new(int64))
-	} else {
+	}
+	// Only a write may report lost commits. A former primary lacks its successor's marks too, but is read-only.
+	if is == "" || errors.Is(err, pgx.ErrNoRows) {
 		err = l.hot.QueryRow(ctx, give, old.resumed, old.n, old.token, recentMarks, fresh.token).Scan(&fresh.n, &fresh.resumed)
 		is = fresh.String()
 	}

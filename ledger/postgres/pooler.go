@@ -138,9 +138,8 @@ func configureDial(c *pgx.ConnConfig) {
 		c.ConnectTimeout = connectTimeout
 	}
 	c.DialFunc = dialer.DialContext
-	if c.ValidateConnect == nil {
-		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
-	}
+	// Override target_session_attrs, because "primary" accepts a former primary that was made read-only.
+	c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 }
 
 // connectTimeout limits one connection attempt.

@@ -19,7 +19,8 @@ const probeSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 
 // Probe checks that the server accepts and acknowledges writes. It inserts a
 // notification, undoes the insert and commits, which still waits for the WAL and any
-// synchronous standby. Commits does not count it.
+// synchronous standby. Commits does not count it. If the server has become read-only
+// and the URL leads to a writable one, the ledger moves there.
 func (l *Ledger) Probe(ctx context.Context) error {
 	_, tails := l.ids.nextSuffixes(1)
 	err := l.writeProbe(ctx, tails[0])
@@ -29,6 +30,9 @@ func (l *Ledger) Probe(ctx context.Context) error {
 			return err
 		}
 		err = l.writeProbe(ctx, tails[0])
+	}
+	if sqlState(err) == readOnly {
+		err = errors.Join(err, l.leaveReadOnlyServer(ctx))
 	}
 	if err != nil {
 		return fmt.Errorf("check that the ledger is writable: %w", err)

@@ -48,8 +48,12 @@ func Open(rawURL string) (redis.UniversalClient, error) {
 	if err != nil {
 		return nil, fmt.Errorf("redis URL: %w", err)
 	}
+	return newClient(o), nil
+}
+
+func newClient(o *redis.UniversalOptions) redis.UniversalClient {
 	redis.SetLogger(&logging.VoidLogger{})
-	return redis.NewUniversalClient(o), nil
+	return redis.NewUniversalClient(o)
 }
 
 func defaultOptions() *redis.UniversalOptions {
@@ -68,6 +72,9 @@ func defaultOptions() *redis.UniversalOptions {
 		MaintNotificationsConfig: &maintnotifications.Config{
 			Mode: maintnotifications.ModeDisabled,
 		},
+		// Use one pool for scripts and INFO. A connection to a demoted primary is closed only when it rejects a
+		// write, so a pool that never writes would stay there.
+		PipelinePoolSize: -1,
 	}
 }
 

@@ -1,0 +1,67 @@
+package redisscript
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier/servertest"
+)
+
+func TestLogin_Set(t *testing.T) {
+	t.Parallel()
+	for name, start := range map[string]func(*testing.T) (url string, primaries []*servertest.Redis){
+		"single": func(t *testing.T) (string, []*servertest.Redis) {
+			r := servertest.NewRedis(t)
+			return r.URL(), []*servertest.Redis{r}
+		},
+		"sentinel": func(t *testing.T) (string, []*servertest.Redis) {
+			s := servertest.NewRedisSentinel(t)
+			return s.URL(), []*servertest.Redis{s.Primary()}
+		},
+		"cluster": func(t *testing.T) (string, []*servertest.Redis) {
+			c := servertest.NewRedisCluster(t)
+			return c.URL(), c.Nodes()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			url, primaries := start(t)
+			urlOf := func(user string) string { return strings.Replace(url, "://", "://"+user+":hunter-"+user+"@", 1) }
+			addUser := func(r *servertest.Redis, user string) {
+				mustRunCommand(t, r, "acl", "setuser", user, "on", ">hunter-"+user, "~*", "+@all", "-ping")
+			}
+			for _, r := range primaries {
+				addUser(r, "first")
+			}
+			client, login, err := OpenWithLogin(urlOf("first"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer client.Close()
+			runner := NewRunner(client).Patient(time.Minute)
+			runEverywhere := func() {
+				for _, key := range []string{"a", "b", "c"} { // one for each primary of the cluster
+					mustRun(t, runner, key, "word")
+				}
+			}
+
+			for _, r := range primaries {
+				err := login.Set(t.Context(), urlOf("second"))
+				if err == nil || strings.Contains(err.Error(), "hunter") {
+					t.Fatalf("while a primary lacks the user: got %v, want an error without the password", err)
+				}
+				mustRunCommand(t, r, "client", "kill", "user", "first")
+				runEverywhere()
+				addUser(r, "second")
+			}
+			if err := login.Set(t.Context(), urlOf("second")); err != nil {
+				t.Fatal(err)
+			}
+			for _, r := range primaries {
+				mustRunCommand(t, r, "acl", "deluser", "first")
+			}
+			runEverywhere()
+		})
+	}
+}

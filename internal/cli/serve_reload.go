@@ -64,7 +64,7 @@ func (r *reloader) run(ctx context.Context, hangups <-chan struct{}) {
 	}
 }
 
-// reload applies all changes or, if any file is invalid, none. There is no caller to return
+// reload applies the reloadable changes or, if any file is invalid, none. There is no caller to return
 // errors to, so it logs each problem with its file and line.
 func (r *reloader) reload(ctx context.Context) {
 	const failed = "reload failed: keeping the previous configuration"
@@ -93,6 +93,7 @@ func (r *reloader) reload(ctx context.Context) {
 		r.log.Error(failed, "problems", max(next.Errors(), 1), "err", err)
 		return
 	}
+	r.service.RecordRestartRequired(len(needRestart) > 0)
 	if len(needRestart) > 0 {
 		r.log.Warn("changes to "+next.Source+" require a restart", "fields", needRestart)
 	}

@@ -205,23 +205,47 @@ func TestReload_RemovedKeysAndTypes(t *testing.T) {
 	awaitEffect(t, sim, m)
 }
 
+// wantReloadState checks that the node is ready, and whether it reports a degraded component and a metric's sample.
+func (s *server) wantReloadState(t *testing.T, when, component, sample string, want bool) {
+	t.Helper()
+	for path, marker := range map[string]string{"/readyz": `"` + component + `"`, "/metrics": "\n" + sample + "\n"} {
+		res, err := s.client.Get(s.url() + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(res.Body)
+		_ = res.Body.Close()
+		if got := strings.Contains(string(body), marker); err != nil || res.StatusCode != http.StatusOK || got != want {
+			t.Errorf("%s: %s: got %s, %s=%t, %v; want 200, %t", when, path, res.Status, component, got, err, want)
+		}
+	}
+}
+
+// A change that a reload cannot apply shows in /readyz and the metrics until it is reverted.
+func TestReload_RestartRequiredIsReported(t *testing.T) {
+	t.Parallel()
+	s, _ := startReloadServer(t)
+	reload := func(when string, want bool) {
+		t.Helper()
+		s.reload(t)
+		s.wantReloadState(t, when, "restart_required", "notifier_config_restart_required 1", want)
+	}
+	const change = "\nretention: {content: 48h}"
+	reload("without changes", false)
+	s.replaceInFile(t, configName, "\nledger:", change+"\nledger:")
+	reload("after the change", true)
+	reload("after another reload", true)
+	s.replaceInFile(t, configName, change, "")
+	reload("after reverting", false)
+}
+
 // A failed reload shows in /readyz and the metrics until a reload succeeds.
 func TestReload_FailureIsReported(t *testing.T) {
 	t.Parallel()
 	s, _ := startReloadServer(t)
 	wantFailed := func(when string, want bool) {
 		t.Helper()
-		for path, marker := range map[string]string{"/readyz": `"reload_failed"`, "/metrics": "\nnotifier_config_last_reload_successful 0\n"} {
-			res, err := s.client.Get(s.url() + path)
-			if err != nil {
-				t.Fatal(err)
-			}
-			body, err := io.ReadAll(res.Body)
-			_ = res.Body.Close()
-			if got := strings.Contains(string(body), marker); err != nil || res.StatusCode != http.StatusOK || got != want {
-				t.Errorf("%s: %s: got %s, failed=%t, %v; want 200, failed=%t", when, path, res.Status, got, err, want)
-			}
-		}
+		s.wantReloadState(t, when, "reload_failed", "notifier_config_last_reload_successful 0", want)
 	}
 	renameAndReload := func(from, to string) {
 		t.Helper()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/notifier/notifier/internal/text/serverurl"
 	"github.com/notifier/notifier/strictyaml"
 )
 
@@ -54,6 +55,12 @@ func loadConsistent(from Sources, getenv func(string) string) (*Project, error) 
 func (f *File) withReloaded(next *File) *File {
 	u := *f
 	u.APIKeys, u.PoliciesDir, u.TemplatesDir, u.Only = next.APIKeys, next.PoliciesDir, next.TemplatesDir, next.Only
+	if serverurl.EqualExceptLogin(f.Ledger, next.Ledger) {
+		u.Ledger = next.Ledger
+	}
+	if serverurl.EqualExceptLogin(f.Claims, next.Claims) {
+		u.Claims = next.Claims
+	}
 	u.keepRestrictions(f)
 	u.Channels = f.Channels.withReloaded(&next.Channels)
 	u.Channels.setReceiptURLs(f.PublicURL)

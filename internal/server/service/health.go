@@ -15,8 +15,10 @@ import (
 
 // health combines the engine's readiness with the state of the last reload, the certificate and the log.
 type health struct {
-	engine       *delivery.Engine
-	reloadFailed atomic.Bool
+	engine          *delivery.Engine
+	logins          logins
+	reloadFailed    atomic.Bool
+	restartRequired atomic.Bool
 	// certificates is nil without TLS, and log is nil without a LogBuffer.
 	certificates *certificates
 	log          LogBuffer
@@ -41,16 +43,22 @@ func (h *health) logStatus() (dropped LogLines, failing bool) {
 	return h.log.Status()
 }
 
+// reloadIncomplete reports whether the last reload failed, entirely or in part.
+func (h *health) reloadIncomplete() bool { return h.reloadFailed.Load() || h.logins.pending() }
+
 // Ready implements calls.Health. A failed reload degrades the node but leaves it ready,
-// because the previous configuration is still active.
+// because the settings that it could not replace are still active.
 func (h *health) Ready(ctx context.Context) (degraded []string, err error) {
 	degraded, err = h.engine.Ready(ctx)
 	if err != nil {
 		return degraded, err
 	}
 	degraded = slices.Clip(degraded)
-	if h.reloadFailed.Load() {
+	if h.reloadIncomplete() {
 		degraded = append(degraded, "reload_failed")
+	}
+	if h.restartRequired.Load() {
+		degraded = append(degraded, "restart_required")
 	}
 	if _, failing := h.logStatus(); failing {
 		degraded = append(degraded, "log_failing")
@@ -82,6 +90,9 @@ func (h *health) AllowsAccount(tenant string, channel notifier.Channel, account 
 // next call. It is separate from Reload because reading the files can fail too.
 func (s *Service) RecordReload(succeeded bool) { s.health.reloadFailed.Store(!succeeded) }
 
+// RecordRestartRequired reports in /readyz and the metrics whether the files have changes that only a restart applies.
+func (s *Service) RecordRestartRequired(required bool) { s.health.restartRequired.Store(required) }
+
 // registerHealth exports the state of /readyz, which Prometheus cannot scrape.
 func (s *Service) registerHealth(reg prometheus.Registerer) {
 	flag := func(name, help string, isSet func() bool) {
@@ -92,8 +103,10 @@ func (s *Service) registerHealth(reg prometheus.Registerer) {
 			return 0
 		}))
 	}
-	flag("notifier_config_last_reload_successful", "0 if the last configuration reload failed, otherwise 1.",
-		func() bool { return !s.health.reloadFailed.Load() })
+	flag("notifier_config_last_reload_successful", "0 if the last configuration reload failed, entirely or in part, otherwise 1.",
+		func() bool { return !s.health.reloadIncomplete() })
+	flag("notifier_config_restart_required", "1 if a reload found changes that require a restart, otherwise 0.",
+		s.health.restartRequired.Load)
 	flag("notifier_log_failing", "1 while the log is stalled or drops lines, otherwise 0.",
 		func() bool { _, failing := s.health.logStatus(); return failing })
 	flag("notifier_ready", "1 if this node accepts notifications, 0 while /readyz returns 503.", func() bool {

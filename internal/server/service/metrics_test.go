@@ -44,6 +44,7 @@ func TestMetrics_EachMoves(t *testing.T) {
 	}
 	delete(began, "notifier_ready")                         // covered by TestNodes_ReadinessFollowsTheLedger in test/e2e
 	delete(began, "notifier_config_last_reload_successful") // see TestReload_FailureIsReported in e2e
+	delete(began, "notifier_config_restart_required")       // see TestReload_RestartRequiredIsReported in e2e
 	delete(began, "notifier_log_lines_dropped_total")       // see TestLog_ReaderStalls in e2e
 	delete(began, "notifier_log_failing")                   // likewise
 	rows := []string{"notifier_ledger_commits_total", "notifier_rate_limited_total"}

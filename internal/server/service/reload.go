@@ -18,8 +18,11 @@ func (c commits) apply() {
 }
 
 // Reload applies a usable project returned by config.Project.Reload. If it returns an error,
-// nothing has changed. Call it only after Run has called ready, and not concurrently.
+// only the stores' logins may have changed. A login that does not work is not an error: it is retried
+// in the background, and reported in /readyz. Call Reload only after Run has called ready, and not concurrently.
 func (s *Service) Reload(ctx context.Context, p *config.Project) error {
+	// The logins come first, because the steps below may query the ledger.
+	s.stores.logins.reload(p.Settings, s.log)
 	if err := s.checkAllowlist(ctx, p.Allowlist); err != nil {
 		return err
 	}

@@ -115,7 +115,7 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 		return nil, fmt.Errorf("create delivery engine: %w", err)
 	}
 
-	s.health = &health{engine: s.engine}
+	s.health = &health{engine: s.engine, logins: s.stores.logins}
 	accepter := o.Tracer.Accepter(limitTenants(p.Tenants, s.engine, s.stores.rates, metrics, s.log))
 	s.listeners, err = openListeners(p.Settings, &backend{
 		Engine:   s.engine,

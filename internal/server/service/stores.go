@@ -47,6 +47,8 @@ type stores struct {
 	rates  delivery.Rates
 	// shared monitors Redis. It is nil without Redis.
 	shared delivery.Store
+	// logins is empty with SQLite.
+	logins logins
 	// embedded is true if no other process uses the stores.
 	embedded bool
 	// logNames logs the stores' locations.
@@ -74,9 +76,13 @@ func openStores(ctx context.Context, c *config.Settings) (*stores, error) {
 		log.Info("using Postgres and Redis", "ledger", config.Place(c.Ledger), "ledger_id", l.LedgerID(), "claims", config.Place(c.Claims))
 	}
 	s := &stores{ledger: l, logNames: logNames, close: []func() error{func() error { l.Close(); return nil }}}
-	client, err := redisscript.Open(c.Claims)
+	client, redisLogin, err := redisscript.OpenWithLogin(c.Claims)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("claims: %w", err), s.Close())
+	}
+	s.logins = logins{
+		{store: "ledger", url: func(c *config.Settings) string { return c.Ledger }, set: l.SetLogin, active: c.Ledger},
+		{store: "claims", url: func(c *config.Settings) string { return c.Claims }, set: redisLogin.Set, active: c.Claims},
 	}
 	s.close = append(s.close, client.Close)
 	s.useRedis(client, l.LedgerID(), c.AcceptedSettings...)
@@ -116,6 +122,7 @@ func openEmbedded(ctx context.Context, c *config.Settings) (*stores, error) {
 
 // Close closes the stores in reverse order.
 func (s *stores) Close() error {
+	s.logins.stop()
 	var errs []error
 	for i := len(s.close) - 1; i >= 0; i-- {
 		errs = append(errs, s.close[i]())

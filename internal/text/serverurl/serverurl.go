@@ -127,6 +127,23 @@ func Encoded(raw string) string {
 	return raw
 }
 
+// EqualExceptLogin reports whether two valid database URLs differ at most in their user and password, which may also
+// be given as options.
+func EqualExceptLogin(a, b string) bool {
+	var rest [2]string
+	for i, raw := range []string{a, b} {
+		u, err := ParseStore(raw)
+		if err != nil {
+			return false
+		}
+		u.User = nil
+		u.Query.Del("user")
+		u.Query.Del("password")
+		rest[i] = u.String()
+	}
+	return rest[0] == rest[1]
+}
+
 // escapes matches consecutive %XX escapes, because a non-ASCII character takes several.
 var escapes = regexp.MustCompile(`(?:%[0-9A-Fa-f]{2})+`)
 

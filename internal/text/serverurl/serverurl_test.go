@@ -133,3 +133,20 @@ func FuzzURL(f *testing.F) {
 		}
 	})
 }
+
+func TestEqualExceptLogin(t *testing.T) {
+	t.Parallel()
+	const running = "postgres://ann:first@a,b/shop?sslmode=require&connect_timeout=5"
+	for next, want := range map[string]bool{
+		"postgres://bob:p/a#s@s@a,b/shop?connect_timeout=5&sslmode=require":              true,
+		"postgres://a,b/shop?sslmode=require&connect_timeout=5&user=bob&password=second": true,
+		"postgres://ann:second@b,a/shop?sslmode=require&connect_timeout=5":               false,
+		"postgres://ann:second@a,b/other?sslmode=require&connect_timeout=5":              false,
+		"postgres://ann:second@a,b/shop?sslmode=disable&connect_timeout=5":               false,
+		"sqlite:notifier.db": false,
+	} {
+		if got := EqualExceptLogin(running, next); got != want {
+			t.Errorf("%s: got %t, want %t", next, got, want)
+		}
+	}
+}

@@ -27,7 +27,7 @@ var (
 func (c command) relay(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
-	from := f.String("source", "", "the `URL` to read from: postgres://HOST/DATABASE, nats://HOST/STREAM or kafka://HOST/TOPIC (default: $NOTIFIER_RELAY_SOURCE)")
+	from := f.String("source", "", "the `URL` to read from: postgres://HOST/DATABASE, nats://HOST/STREAM, kafka://HOST/TOPIC, or file:PATH for a file with the URL (default: $NOTIFIER_RELAY_SOURCE)")
 	maxAge := f.Duration("max-age", 24*time.Hour, "never send a record later than this `duration` after its creation or send_at; must be shorter than each type's dedupe_window")
 	listen := f.String("listen", "", "serve /metrics and /healthz on this `address`, such as 127.0.0.1:9090")
 	schema := f.Bool("schema", false, "print the SQL that creates the Postgres outbox table, and exit")

@@ -15,15 +15,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
-
-	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
 // maxDecompressedBytes limits the memory for one compressed batch of a producer.
 const maxDecompressedBytes = 256 << 20
 
-func openKafka(ctx context.Context, u *serverurl.URL, log *slog.Logger) (Source, error) {
-	if err := checkBrokerURL(u, "TOPIC", "group", "sasl", "session_timeout"); err != nil {
+func openKafka(ctx context.Context, u *sourceURL, log *slog.Logger) (Source, error) {
+	if err := checkBrokerURL(u.URL, "TOPIC", "group", "sasl", "session_timeout"); err != nil {
 		return nil, err
 	}
 	s := &kafkaSource{
@@ -81,13 +79,21 @@ func (l connectLogger) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duratio
 }
 
 // kafkaSecurityOptions returns the TLS and SASL options of a URL.
-func kafkaSecurityOptions(u *serverurl.URL) (options []kgo.Opt, err error) {
+func kafkaSecurityOptions(u *sourceURL) (options []kgo.Opt, err error) {
 	tlsConfig, err := brokerTLS(u.Query)
 	if err != nil {
 		return nil, err
 	}
 	if tlsConfig != nil {
 		options = append(options, kgo.DialTLSConfig(tlsConfig))
+	}
+	plainLogin := func(context.Context) (plain.Auth, error) {
+		user, password := u.rereadLogin()
+		return plain.Auth{User: user, Pass: password}, nil
+	}
+	scramLogin := func(context.Context) (scram.Auth, error) {
+		user, password := u.rereadLogin()
+		return scram.Auth{User: user, Pass: password}, nil
 	}
 	user := u.User.Username()
 	password, _ := u.User.Password()
@@ -97,11 +103,11 @@ func kafkaSecurityOptions(u *serverurl.URL) (options []kgo.Opt, err error) {
 	case user == "" || password == "":
 		return nil, invalidURL("SASL requires a user and password, as in kafka://USER:PASSWORD@HOST:PORT/TOPIC")
 	case mechanism == "plain":
-		return append(options, kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism())), nil
+		return append(options, kgo.SASL(plain.Plain(plainLogin))), nil
 	case mechanism == "scram-sha-256":
-		return append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism())), nil
+		return append(options, kgo.SASL(scram.Sha256(scramLogin))), nil
 	case mechanism == "scram-sha-512":
-		return append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism())), nil
+		return append(options, kgo.SASL(scram.Sha512(scramLogin))), nil
 	}
 	return nil, invalidURL("with a user and password, sasl must be plain, scram-sha-256 or scram-sha-512")
 }

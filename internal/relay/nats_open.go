@@ -11,12 +11,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-
-	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
-func openNATS(ctx context.Context, u *serverurl.URL, log *slog.Logger) (Source, error) {
-	if err := checkBrokerURL(u, "STREAM", "consumer", "subject", "creds_file", "nkey_file"); err != nil {
+func openNATS(ctx context.Context, u *sourceURL, log *slog.Logger) (Source, error) {
+	if err := checkBrokerURL(u.URL, "STREAM", "consumer", "subject", "creds_file", "nkey_file"); err != nil {
 		return nil, err
 	}
 	s := &natsSource{
@@ -48,7 +46,7 @@ func openNATS(ctx context.Context, u *serverurl.URL, log *slog.Logger) (Source, 
 	return s, nil
 }
 
-func natsOptions(u *serverurl.URL, log *slog.Logger) ([]nats.Option, error) {
+func natsOptions(u *sourceURL, log *slog.Logger) ([]nats.Option, error) {
 	options := []nats.Option{
 		nats.Name(clientName),
 		// Reconnect forever, and fail requests in the meantime instead of buffering them.
@@ -62,10 +60,10 @@ func natsOptions(u *serverurl.URL, log *slog.Logger) ([]nats.Option, error) {
 	if tlsConfig != nil {
 		options = append(options, nats.Secure(tlsConfig))
 	}
-	if password, ok := u.User.Password(); ok {
-		options = append(options, nats.UserInfo(u.User.Username(), password))
+	if _, ok := u.User.Password(); ok {
+		options = append(options, nats.UserInfoHandler(u.rereadLogin))
 	} else if u.User != nil {
-		options = append(options, nats.Token(u.User.Username()))
+		options = append(options, nats.TokenHandler(func() string { return u.reread().User.Username() }))
 	}
 	if file := u.Query.Get("creds_file"); file != "" {
 		options = append(options, nats.UserCredentials(file))

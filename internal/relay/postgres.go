@@ -58,6 +58,8 @@ func (s *postgresSource) processBatch(ctx context.Context, forward forwardFunc) 
 		return storeVerdicts(ctx, tx, ids[:len(records)], verdicts)
 	})
 	if err != nil {
+		// Connections stay open when their server becomes read-only or their role is dropped. New ones may work.
+		s.pool.Reset()
 		return fmt.Errorf("process outbox rows: %w", err)
 	}
 	if idle {

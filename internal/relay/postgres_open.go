@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"regexp"
 	"strings"
@@ -34,14 +35,38 @@ var driverParams = []string{
 	"pool_size", "prepared_statement_cache_size", "uselibpqcompat", "supa", // Ecto, SQLAlchemy, node-postgres, Supabase
 }
 
-func openPostgres(ctx context.Context, u *serverurl.URL) (Source, error) {
-	s := &postgresSource{searchPath: takeSearchPath(u.Query)}
+// parsePostgresURL returns the driver's configuration and the search path for a URL.
+func parsePostgresURL(u serverurl.URL) (cfg *pgxpool.Config, searchPath string, err error) {
+	u.Query = maps.Clone(u.Query)
+	searchPath = takeSearchPath(u.Query)
 	translateDriverParams(u.Query)
 	u.Scheme = "postgres"
-	cfg, err := pgxpool.ParseConfig(u.String())
+	cfg, err = pgxpool.ParseConfig(u.String())
 	if err != nil {
 		// Unwrap the error, because the outer one quotes the URL, which may contain a password.
-		return nil, invalidURL("%v", cmp.Or(errors.Unwrap(err), errors.New("invalid Postgres connection parameters")))
+		return nil, "", invalidURL("%v", cmp.Or(errors.Unwrap(err), errors.New("invalid Postgres connection parameters")))
+	}
+	return cfg, searchPath, nil
+}
+
+func openPostgres(ctx context.Context, u *sourceURL) (Source, error) {
+	cfg, searchPath, err := parsePostgresURL(*u.URL)
+	if err != nil {
+		return nil, err
+	}
+	s := &postgresSource{searchPath: searchPath}
+	// Select the writable host. target_session_attrs=primary would accept a former primary that was made read-only.
+	cfg.ConnConfig.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+	if u.file != "" {
+		cfg.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
+			current, _, err := parsePostgresURL(*u.reread())
+			if err != nil {
+				return err
+			}
+			c.User = current.ConnConfig.User
+			c.Password = current.ConnConfig.Password
+			return nil
+		}
 	}
 	// Unnamed statements work through PgBouncer's transaction pooling.
 	cfg.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeExec

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier/client/outbox"
 	"github.com/notifier/notifier/internal/relay/relaytest"
 	"github.com/notifier/notifier/servertest"
 )
@@ -79,5 +82,29 @@ func TestPostgres_LimitsBatchesOfLargeRows(t *testing.T) {
 			return verdicts
 		}))
 	}
+	awaitNoLag(t, source)
+}
+
+// The former primary stays up, read-only, and keeps its connections open.
+func TestPostgres_Switchover(t *testing.T) {
+	t.Parallel()
+	execSQL := func(server *servertest.Postgres, statements ...string) {
+		c, err := pgx.Connect(t.Context(), server.URL())
+		check(t, err)
+		defer c.Close(t.Context())
+		for _, sql := range statements {
+			_, err := c.Exec(t.Context(), sql)
+			check(t, err)
+		}
+	}
+	old := servertest.NewPostgres(t)
+	next := servertest.NewPostgres(t)
+	execSQL(old, outbox.Schema)
+	execSQL(next, outbox.Schema, `INSERT INTO notifier_outbox (message) VALUES ('{"key":"a"}')`)
+	s := newStubServer(t)
+	source, _ := s.startRelay(strings.Replace(old.URL(), old.Addr(), old.Addr()+","+next.Addr(), 1) + "&target_session_attrs=primary")
+
+	execSQL(old, `ALTER SYSTEM SET default_transaction_read_only = on`, `SELECT pg_reload_conf()`)
+	s.awaitAccepted("a")
 	awaitNoLag(t, source)
 }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
-
-	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
 // Source is a table, stream or topic of records.
@@ -37,12 +35,12 @@ const (
 	openTimeout = 20 * time.Second
 )
 
-// Open connects to a source and verifies that it is set up. Errors omit the URL, which
-// may contain a password.
-func Open(ctx context.Context, rawURL string, log *slog.Logger) (Source, error) {
-	u, err := serverurl.ParseStore(rawURL)
+// Open connects to a source and verifies that it is set up. from is a URL, or file:PATH for a file
+// that contains one. Errors omit the URL, which may contain a password.
+func Open(ctx context.Context, from string, log *slog.Logger) (Source, error) {
+	u, err := loadSourceURL(from, log)
 	if err != nil {
-		return nil, invalidURL("the value %v", err)
+		return nil, invalidURL("%v", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()

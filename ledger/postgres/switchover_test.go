@@ -34,6 +34,7 @@ func TestSwitchover(t *testing.T) {
 	probing := openTestLedger(t, url+"&pool_max_conns=1")
 	reconnecting := openTestLedger(t, url+"&pool_max_conns=1&application_name=reconnecting")
 	probing.Trust(0)
+	acceptOne(t, probing, "before")
 	mark := wantKnownMark(t, probing, "")
 
 	setReadOnly(t, old, "on")

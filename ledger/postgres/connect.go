@@ -2,15 +2,11 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/notifier/notifier/internal/text/serverurl"
@@ -124,18 +120,6 @@ func parseURL(address string) (*pgxpool.Config, error) {
 		return nil, fmt.Errorf("ledger: %w", redactParseError(err))
 	}
 	return cfg, nil
-}
-
-// redactParseError replaces a parse error, which would contain the URL and its password.
-func redactParseError(err error) error {
-	if parse := (*pgconn.ParseConfigError)(nil); errors.As(err, &parse) {
-		// PGPORT applies if the URL has no port.
-		if port := os.Getenv("PGPORT"); !serverurl.PortExists(port) && !strings.Contains(port, ",") {
-			return fmt.Errorf("the environment variable PGPORT is %q; it must be between 1 and 65535", port)
-		}
-		return errors.New("the URL cannot be parsed: expected postgres://user:password@host:port/database")
-	}
-	return err
 }
 
 // CheckURL validates a connection URL without connecting.

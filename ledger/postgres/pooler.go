@@ -27,8 +27,8 @@ const (
 )
 
 // detectPooler detects a connection pooler. At startup, a server reports its backend's process ID,
-// whereas a pooler reports a fake one. If two open connections use the same backend, the pooler is in
-// transaction mode.
+// whereas a pooler reports a fake one. If one connection uses two backends, or two open connections use
+// the same one, the pooler is in transaction mode.
 func detectPooler(ctx context.Context, address string) (pooler, error) {
 	first, err := connectWithoutSettings(ctx, address, applicationName)
 	if err != nil {
@@ -39,8 +39,16 @@ func detectPooler(ctx context.Context, address string) (pooler, error) {
 	if err != nil || served == first.PgConn().PID() {
 		return noPooler, err
 	}
+	// A round-robin pooler assigns another backend to the very next query.
+	again, err := backendPID(ctx, first)
+	if err != nil {
+		return noPooler, err
+	}
+	if again != served {
+		return poolsTransactions, nil
+	}
 	// If the second connection blocks, the pooler is out of server connections and evidently does not share them.
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	ctx, cancel := context.WithTimeout(ctx, first.Config().ConnectTimeout)
 	defer cancel()
 	second, err := connectWithoutSettings(ctx, address, applicationName)
 	if err != nil {
@@ -53,7 +61,7 @@ func detectPooler(ctx context.Context, address string) (pooler, error) {
 		if errors.Join(err, also) != nil {
 			return poolsSessions, nil
 		}
-		if one == other {
+		if one != served || one == other {
 			return poolsTransactions, nil
 		}
 	}
@@ -134,7 +142,7 @@ func (p pooler) configurePool(cfg *pgxpool.Config, mode bool) {
 // configureDial sets the connect timeout and TCP options, and requires a writable server, which selects the
 // primary among several hosts.
 func configureDial(c *pgx.ConnConfig) {
-	if c.ConnectTimeout == 0 || c.ConnectTimeout > connectTimeout {
+	if c.ConnectTimeout == 0 {
 		c.ConnectTimeout = connectTimeout
 	}
 	c.DialFunc = dialer.DialContext
@@ -142,7 +150,7 @@ func configureDial(c *pgx.ConnConfig) {
 	c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 }
 
-// connectTimeout limits one connection attempt.
+// connectTimeout limits one connection attempt, unless the URL sets connect_timeout.
 const connectTimeout = 3 * time.Second
 
 // connectError adds the server's address to a connection error, and explains a read-only server.

@@ -1,8 +1,11 @@
 package postgres
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -36,6 +39,51 @@ func TestCheckURL_InvalidPGPORT(t *testing.T) {
 	for url, want := range map[string]string{"postgres://h/db": "PGPORT", "postgres://h:5432/db": ""} {
 		if err := CheckURL(url); (err != nil) != (want != "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error that names %q", url, err, want)
+		}
+	}
+}
+
+func TestCheckURL_NamesTheParameter(t *testing.T) {
+	t.Parallel()
+	empty := filepath.Join(t.TempDir(), "hunter2.pem")
+	if err := os.WriteFile(empty, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	missing := empty + ".missing"
+	for query, want := range map[string]string{
+		"sslmode=verify-full&sslrootcert=" + missing: "sslrootcert cannot be read: no such file",
+		"sslmode=verify-full&sslrootcert=" + empty:   "sslrootcert contains no certificate",
+		"sslcert=" + empty:                           "must be set together",
+		"sslcert=" + empty + "&sslkey=" + missing:    "sslkey cannot be read: no such file",
+		"sslcert=" + empty + "&sslkey=" + empty:      "sslkey contains no key",
+		"sslmode=hunter2":                            "sslmode must be",
+		"connect_timeout=5s":                         "whole number of seconds",
+		"pool_max_conns=0":                           "pool_max_conns",
+		"pool_max_conn_lifetime=hunter2":             "pool_max_conn_lifetime",
+		"target_session_attrs=hunter2":               "target_session_attrs",
+	} {
+		err := CheckURL("postgres://node:hunter2@db/notifier?" + query)
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter") {
+			t.Errorf("%s: got %v, want an error with %q and no value", query, err, want)
+		}
+	}
+}
+
+func TestURL_ConnectTimeout(t *testing.T) {
+	t.Parallel()
+	for query, want := range map[string]time.Duration{
+		"":                    connectTimeout,
+		"?connect_timeout=0":  connectTimeout,
+		"?connect_timeout=1":  time.Second,
+		"?connect_timeout=30": 30 * time.Second,
+	} {
+		cfg, err := parseURL("postgres://db/notifier" + query)
+		if err != nil {
+			t.Fatal(err)
+		}
+		configureDial(cfg.ConnConfig)
+		if got := cfg.ConnConfig.ConnectTimeout; got != want {
+			t.Errorf("%q: got %v, want %v", query, got, want)
 		}
 	}
 }

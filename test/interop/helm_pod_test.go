@@ -72,7 +72,10 @@ type podSpec struct {
 	Volumes        []struct {
 		Projected struct {
 			Sources []struct {
-				Secret    struct{ Name string }
+				Secret struct {
+					Name  string
+					Items []struct{ Key, Path string }
+				}
 				ConfigMap struct {
 					Name  string
 					Items []struct{ Key, Path string }
@@ -120,7 +123,13 @@ func (p localPod) mountVolume(release objects, spec podSpec) {
 	files := map[string]string{}
 	for _, volume := range spec.Volumes {
 		for _, source := range volume.Projected.Sources {
-			maps.Copy(files, p.secrets[source.Secret.Name])
+			secret := p.secrets[source.Secret.Name]
+			if source.Secret.Items == nil {
+				maps.Copy(files, secret)
+			}
+			for _, item := range source.Secret.Items {
+				files[item.Path] = secret[item.Key]
+			}
 			data := release["ConfigMap/"+source.ConfigMap.Name].Data
 			if source.ConfigMap.Items == nil {
 				maps.Copy(files, data)
@@ -158,7 +167,7 @@ func (p localPod) envArgs(c container, replacements ...string) (args []string) {
 	}
 	pairs := append(replacements, "/etc/notifier", p.config)
 	for _, v := range c.Env {
-		value := v.Value + p.secrets[v.From.Secret.Name][v.From.Secret.Key]
+		value := strings.ReplaceAll(v.Value, "/etc/notifier", p.config) + p.secrets[v.From.Secret.Name][v.From.Secret.Key]
 		args, pairs = append(args, v.Name+"="+value), append(pairs, "$("+v.Name+")", value)
 	}
 	expand := strings.NewReplacer(pairs...)

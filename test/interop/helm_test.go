@@ -138,6 +138,15 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 			pod.mountVolume(upgraded, spec)
 			testkit.Eventually(t, "the new API key reads the event feed", func() bool { return requestStatusWithAPIKey(t, "new", "GET", base+"/v1/events", "") == http.StatusOK })
 			deliver("new", "Welcome")
+
+			if stores := secrets["stores"]; stores != nil {
+				stores["redis-url"] = strings.Replace(stores["redis-url"], "://", "://unknown:password@", 1)
+				pod.mountVolume(upgraded, spec)
+				testkit.Eventually(t, "the server tries the Secret's new login", func() bool {
+					requestJSON(t, "GET", base+"/readyz", "", "", &ready)
+					return slices.Contains(ready.Degraded, "reload_failed")
+				})
+			}
 		})
 	}
 }

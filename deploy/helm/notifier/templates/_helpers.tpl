@@ -103,7 +103,8 @@ topologySpreadConstraints:
   {{- end }}
 {{- end }}
 
-{{/* The environment of the server and the jobs. "ledgerSecret" replaces the Secret that has the ledger's URL. */}}
+{{/* The environment of the server and the jobs. "ledgerSecret" replaces the Secret that has the ledger's URL.
+The server reads the URLs from files, so that it can reload them. It needs the variables only during a rollback to 0.6.0 or earlier. */}}
 {{- define "notifier.env" -}}
 {{- $values := .root.Values -}}
 {{- if or (eq $values.mode "postgres") $values.env -}}
@@ -131,8 +132,8 @@ notifier.yaml: |
   listen: {http: "0.0.0.0:8080", admin: "0.0.0.0:8081", grpc: "0.0.0.0:8090"}
   watch: true
   {{- if eq .Values.mode "postgres" }}
-  ledger: ${LEDGER_URL}
-  claims: ${REDIS_URL}
+  ledger: file:notifier-stores/ledger-url
+  claims: file:notifier-stores/redis-url
   {{- else }}
   ledger: sqlite:/var/lib/notifier/notifier.db
   {{- end }}
@@ -161,6 +162,13 @@ resources: {{ toJson .Values.resources }}
 {{/* The volume with the server's files. "name" is a ConfigMap with notifier.configData. */}}
 {{- define "notifier.serverVolume" -}}
 {{ include "notifier.configVolume" .root }}
+      {{- if eq .root.Values.mode "postgres" }}
+      - secret:
+          name: {{ quote .root.Values.postgres.secret }}
+          items:
+            - {key: ledger-url, path: notifier-stores/ledger-url}
+            - {key: redis-url, path: notifier-stores/redis-url}
+      {{- end }}
       - configMap:
           name: {{ .name }}
           items:

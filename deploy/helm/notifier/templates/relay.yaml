@@ -30,7 +30,7 @@ spec:
           args: {{ concat (list "relay" "-server" $server "-listen" "0.0.0.0:9090") (.args | default list) | toJson }}
           {{- include "notifier.containerSettings" $ | nindent 10 }}
           env:
-            - {name: NOTIFIER_RELAY_SOURCE, valueFrom: {secretKeyRef: {name: {{ quote .secret }}, key: source-url}}}
+            - {name: NOTIFIER_RELAY_SOURCE, value: "file:/etc/notifier/source-url"}
             - {name: NOTIFIER_API_KEY, valueFrom: {secretKeyRef: {name: {{ quote .secret }}, key: api-key}}}
             {{- range .env }}
             - {{ toJson . }}

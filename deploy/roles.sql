@@ -22,11 +22,10 @@
 -- idempotency keys early, and finished notifications from before yesterday.
 -- They can also erase the content and addresses of finished notifications.
 --
--- All other roles lose access, including roles with default privileges on new tables,
--- such as Supabase's API roles. Because each daily partition is a new table, the script
--- also revokes the owner's default privileges. Other tables that the owner creates
--- later need explicit grants. To avoid that, give the ledger a dedicated database or
--- owner.
+-- All other roles lose access to the ledger, including roles with default privileges on
+-- new tables, such as Supabase's API roles. Nothing else in the database changes, so
+-- other applications can share the database, the schema and the owner. Up to release
+-- 0.6.0, this script also changed their privileges: docs/nodes.md shows how to undo that.
 
 BEGIN;
 
@@ -59,15 +58,54 @@ BEGIN
   END LOOP;
 END $$;
 
--- A temporary table could shadow a ledger table in a SECURITY DEFINER function. Other
--- roles keep CONNECT because other applications may share this database.
 DO $$ BEGIN
-  EXECUTE format('REVOKE TEMPORARY ON DATABASE %I FROM PUBLIC', current_database());
   EXECUTE format('GRANT CONNECT ON DATABASE %I TO notifier_node, notifier_reader', current_database());
-  EXECUTE format('REVOKE CREATE ON SCHEMA %I FROM PUBLIC', current_schema());
   EXECUTE format('GRANT USAGE ON SCHEMA %I TO notifier_node, notifier_reader', current_schema());
-  -- Remove privileges granted by earlier versions of this script.
-  EXECUTE format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM notifier_node, notifier_reader', current_schema());
+  -- Other applications may depend on this privilege, so the administrator must decide.
+  IF has_schema_privilege('public', current_schema(), 'CREATE') THEN
+    RAISE WARNING 'every role can create functions in the schema %, which the ledger could then run as its owner', current_schema()
+      USING HINT = format('Grant CREATE to the roles that need it, then run: REVOKE CREATE ON SCHEMA %I FROM PUBLIC', current_schema());
+  END IF;
+END $$;
+
+-- Revoke all privileges on the ledger's objects except the owner's, and admit readers.
+DO $$
+DECLARE
+  parents CONSTANT regclass[] := '{
+    attempt_end, choice, delivery, directory, entity, event, event_feed, event_inbox, evidence,
+    fanout, flow, held_day, idem, lane, later, link_secret, mark, meta, notification, outcome,
+    pause, policy, q, receipt, region, retention_cursor, retention_deferred, revoked_session,
+    route, schema_version, suppression, tally, tally_added, terms, unsubscription}';
+  tables CONSTANT regclass[] := parents || ARRAY(SELECT inhrelid::regclass FROM pg_inherits WHERE inhparent = ANY (parents));
+  -- These are the SECURITY DEFINER functions. The last two exist only with the event feed.
+  functions CONSTANT regprocedure[] := ARRAY[
+    to_regprocedure('make_partitions(date, date)'),
+    to_regprocedure('drop_partitions(date)'),
+    to_regprocedure('delete_expired_records(date, timestamptz, int)'),
+    to_regprocedure('erase_notifications(uuid[], timestamptz, boolean)'),
+    to_regprocedure('capture_evidence()'),
+    to_regprocedure('capture_outcome()')];
+  revocation text;
+BEGIN
+  FOR revocation IN
+    WITH objects (name, owner, acl) AS (
+      SELECT 'TABLE ' || oid::regclass, relowner, relacl FROM pg_class WHERE oid = ANY (tables)
+      UNION ALL
+      SELECT 'SEQUENCE ' || c.oid::regclass, c.relowner, c.relacl FROM pg_class c
+        JOIN pg_depend d ON d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype IN ('a', 'i')
+        WHERE c.relkind = 'S' AND d.refobjid = ANY (tables)
+      UNION ALL
+      -- PUBLIC can execute a function that has no ACL, as after "pg_restore --no-acl".
+      SELECT 'FUNCTION ' || oid::regprocedure, proowner, coalesce(proacl, acldefault('f', proowner)) FROM pg_proc
+        WHERE oid = ANY (functions)
+    )
+    SELECT DISTINCT format('REVOKE ALL ON %s FROM %s CASCADE', o.name, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END)
+      FROM objects o, aclexplode(o.acl) a WHERE a.grantee <> o.owner
+  LOOP
+    EXECUTE revocation;
+  END LOOP;
+  -- Readers must not see link_secret, which would let them forge unsubscribe links.
+  EXECUTE format('GRANT SELECT ON %s TO notifier_reader', array_to_string(array_remove(tables, 'link_secret'::regclass), ', '));
 END $$;
 
 -- The ledger's identity and schema version.
@@ -130,15 +168,9 @@ GRANT SELECT, INSERT, UPDATE (seq) ON unsubscription TO notifier_node;
 -- Nodes advance the mark every second to detect lost commits.
 GRANT SELECT, UPDATE ON mark TO notifier_node;
 
--- SECURITY DEFINER functions create and drop partitions, so PUBLIC must not execute
--- them. Partitions with unfinished deliveries or live idempotency keys are never
--- dropped. pg_temp is listed last because it would otherwise be searched first.
-REVOKE ALL ON FUNCTION make_partitions(date, date), drop_partitions(date) FROM PUBLIC;
+-- Daily partitions. Those with unfinished deliveries or live idempotency keys are never
+-- dropped.
 GRANT EXECUTE ON FUNCTION make_partitions(date, date), drop_partitions(date) TO notifier_node;
-DO $$ BEGIN
-  EXECUTE format('ALTER FUNCTION make_partitions(date, date) SET search_path = %I, pg_temp', current_schema());
-  EXECUTE format('ALTER FUNCTION drop_partitions(date) SET search_path = %I, pg_temp', current_schema());
-END $$;
 
 -- Retention on days that cannot be dropped yet.
 GRANT EXECUTE ON FUNCTION delete_expired_records(date, timestamptz, int) TO notifier_node;
@@ -149,48 +181,43 @@ GRANT EXECUTE ON FUNCTION erase_notifications(uuid[], timestamptz, boolean) TO n
 GRANT SELECT, UPDATE (nid) ON retention_cursor TO notifier_node;
 GRANT SELECT, INSERT, DELETE ON retention_deferred TO notifier_node;
 
--- Readers must not see link_secret, which would let them forge unsubscribe links.
-DO $$ BEGIN
-  EXECUTE format('GRANT SELECT ON ALL TABLES IN SCHEMA %I TO notifier_reader', current_schema());
-END $$;
-REVOKE ALL ON link_secret FROM notifier_reader;
-
--- Revoke all other roles' privileges on the tables granted to notifier_node above and
--- on their partitions. Unrelated objects in the schema are not changed.
-DO $$
+-- Each partition is a new table, to which the owner's default privileges apply. Other
+-- applications may rely on those, so this version of the ledger's function revokes them
+-- from each partition. It also never mistakes a caller's temporary table for a partition.
+CREATE OR REPLACE FUNCTION make_partitions(first date, last date) RETURNS int LANGUAGE plpgsql SECURITY DEFINER AS $$
 DECLARE
-  ours CONSTANT oid[] := ARRAY['notifier_node'::regrole, 'notifier_reader'::regrole];
-  ledger CONSTANT regnamespace := quote_ident(current_schema());
-  shut text;
+  made int := 0;
+  day  date;
+  base text;
+  name text;
+  others text;
 BEGIN
-  FOR shut IN
-    WITH RECURSIVE tables AS (
-      SELECT c.oid FROM pg_class c, aclexplode(c.relacl) a
-        WHERE c.relnamespace = ledger AND c.relkind IN ('r', 'p') AND a.grantee = 'notifier_node'::regrole
-      UNION
-      SELECT i.inhrelid FROM pg_inherits i JOIN tables t ON t.oid = i.inhparent
-    ), things AS (
-      SELECT 'TABLE ' || c.oid::regclass AS name, c.relowner AS owner, c.relacl AS acl FROM pg_class c JOIN tables t ON t.oid = c.oid
-      UNION ALL
-      SELECT 'SEQUENCE ' || c.oid::regclass, c.relowner, c.relacl FROM pg_class c
-        JOIN pg_depend d ON d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype IN ('a', 'i')
-        JOIN tables t ON t.oid = d.refobjid WHERE c.relkind = 'S'
-      UNION ALL
-      SELECT 'FUNCTION ' || p.oid::regprocedure, p.proowner, p.proacl FROM pg_proc p
-        WHERE p.oid IN ('make_partitions(date, date)'::regprocedure, 'drop_partitions(date)'::regprocedure,
-          'erase_notifications(uuid[], timestamptz, boolean)'::regprocedure, 'delete_expired_records(date, timestamptz, int)'::regprocedure)
-    )
-    SELECT DISTINCT format('REVOKE ALL ON %s FROM %s CASCADE', t.name, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END)
-      FROM things t, aclexplode(t.acl) a WHERE a.grantee <> t.owner AND a.grantee <> ALL (ours)
-    UNION ALL
-    SELECT DISTINCT format('ALTER DEFAULT PRIVILEGES FOR ROLE %s %s REVOKE ALL ON TABLES FROM %s', d.defaclrole::regrole,
-        CASE d.defaclnamespace WHEN 0 THEN '' ELSE 'IN SCHEMA ' || ledger::text END, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END)
-      FROM pg_default_acl d, aclexplode(d.defaclacl) a
-      WHERE d.defaclobjtype = 'r' AND d.defaclnamespace IN (0, ledger::oid) AND a.grantee <> d.defaclrole AND a.grantee <> ALL (ours)
-        AND d.defaclrole = (SELECT p.proowner FROM pg_proc p WHERE p.oid = 'make_partitions(date, date)'::regprocedure)
-  LOOP
-    EXECUTE shut;
+  PERFORM pg_advisory_xact_lock(hashtextextended('notifier partitions', 0));
+  FOR day IN SELECT generate_series(first, last, '1 day')::date LOOP
+    FOREACH base IN ARRAY ARRAY['notification', 'delivery', 'outcome', 'attempt_end', 'evidence'] LOOP
+      name := base || '_' || to_char(day, 'YYYYMMDD');
+      IF to_regclass('pg_temp.' || name) IS NOT NULL THEN
+        RAISE 'the temporary table % has the name of a partition: drop it', name;
+      END IF;
+      CONTINUE WHEN to_regclass(name) IS NOT NULL;
+      EXECUTE format('CREATE TABLE %I (LIKE %I INCLUDING ALL)', name, base);
+      SELECT string_agg(DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END, ', ') INTO others
+        FROM pg_class c, aclexplode(c.relacl) a
+        WHERE c.oid = to_regclass(name) AND a.grantee <> c.relowner AND pg_get_userbyid(a.grantee) <> 'notifier_reader';
+      IF others IS NOT NULL THEN
+        EXECUTE format('REVOKE ALL ON %I FROM %s', name, others);
+      END IF;
+      EXECUTE format('ALTER TABLE %I ATTACH PARTITION %I FOR VALUES FROM (%L) TO (%L)', base, name, day_bound(day), day_bound(day + 1));
+      made := made + 1;
+    END LOOP;
   END LOOP;
+  RETURN made;
+END $$;
+
+-- pg_temp is listed last because it would otherwise be searched first.
+DO $$ BEGIN
+  EXECUTE format('ALTER FUNCTION make_partitions(date, date) SET search_path = %I, pg_temp', current_schema());
+  EXECUTE format('ALTER FUNCTION drop_partitions(date) SET search_path = %I, pg_temp', current_schema());
 END $$;
 
 COMMIT;

@@ -111,7 +111,7 @@ func TestRoles_ANodeCannotChangeWhatHasHappened(t *testing.T) {
 		`UPDATE meta SET ledger_id = gen_random_uuid()`, `UPDATE schema_version SET version = 99`, `DELETE FROM pause`,
 		`UPDATE receipt SET body = ''`,
 		`DELETE FROM suppression`, `UPDATE suppression SET subject = ''`,
-		`CREATE TABLE mine (a int)`, `CREATE TEMPORARY TABLE q (nid uuid)`, `CREATE SCHEMA mine`, `DROP TABLE evidence`, `ALTER TABLE q ADD x int`,
+		`CREATE TABLE mine (a int)`, `CREATE SCHEMA mine`, `DROP TABLE evidence`, `ALTER TABLE q ADD x int`,
 		`DELETE FROM outcome_` + time.Now().UTC().Format("20060102"),
 	} {
 		if _, err := c.Exec(t.Context(), statement); !isPermissionDenied(err) {

@@ -9,6 +9,16 @@ DO $$ BEGIN RAISE 'NODE_PASSWORD is not set: set it to the password for the node
 \endif
 SELECT 'CREATE ROLE node LOGIN IN ROLE notifier_node' WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = 'node') \gexec
 
+-- Roles are shared by all databases, so another application may already use this name.
+SELECT NOT EXISTS (SELECT FROM pg_auth_members WHERE member = 'node'::regrole AND roleid = 'notifier_node'::regrole) AS unrelated \gset
+\if :unrelated
+DO $$ BEGIN
+  RAISE 'the role node is not a member of notifier_node, so it may belong to another application'
+    USING HINT = 'If it is the login for notifier, run: GRANT notifier_node TO node. Otherwise, use another name in a copy of this script.';
+END $$;
+\quit
+\endif
+
 -- Since Postgres 16, altering a role also requires the ADMIN option on it, which pg_upgrade
 -- and restores do not give to the role's creator. A role can alter itself, so the script
 -- continues as node. That login fails if NODE_PASSWORD is not the current password.

@@ -33,7 +33,7 @@ func TestDeploy_NodeRoleWithoutPermissionToAlterIt(t *testing.T) {
 	runScript := func(password string) (string, error) {
 		return psql(strings.Replace(superuser, "postgres@", "owner@", 1), password, "-f", filepath.Join(deploy, "node.sql"))
 	}
-	admin(`CREATE ROLE owner LOGIN; CREATE ROLE node LOGIN PASSWORD 'old';
+	admin(`CREATE ROLE owner LOGIN; CREATE ROLE notifier_node; CREATE ROLE node LOGIN PASSWORD 'old';
 		DO $$ BEGIN IF current_setting('server_version_num')::int >= 160000 THEN ALTER ROLE owner CREATEROLE; END IF; END $$`)
 	if err := os.WriteFile(admin("SHOW hba_file"), []byte("host all node 127.0.0.1/32 scram-sha-256\nhost all all 127.0.0.1/32 trust\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -43,6 +43,13 @@ func TestDeploy_NodeRoleWithoutPermissionToAlterIt(t *testing.T) {
 		_, err := psql(strings.Replace(superuser, "postgres@", "node@", 1), "", "-c", "SELECT")
 		return err != nil
 	})
+
+	// Until it is a member of notifier_node, the role may be another application's, and keeps its password.
+	const grant = "GRANT notifier_node TO node"
+	if out, err := psql(superuser, "other", "-f", filepath.Join(deploy, "node.sql")); err == nil || !strings.Contains(out, grant) {
+		t.Fatalf("with an unrelated role: got %v, %s; want an error and advice", err, out)
+	}
+	admin(grant)
 
 	if out, err := runScript("old"); err != nil {
 		t.Fatalf("with the current password: %v\n%s", err, out)

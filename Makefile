@@ -125,6 +125,7 @@ packages: servers ## install and run each release package (requires root on Debi
 interop: ## test against Postfix, Exim, Mailpit, HAProxy, web-push-testing, Standard Webhooks, provider SDKs, generated clients and the docs' non-Go examples (requires Python, Java, node, npm and HAProxy)
 	@test/interop/install.sh
 	$(SCRATCH) go test -vet=off -count=1 -timeout 20m -tags interop $(ARGS) ./test/interop
+	$(SCRATCH) go test -vet=off -count=1 -timeout 20m -tags interop -run '^TestBackupPage_Litestream$$' $(ARGS) ./test/e2e
 	$(SCRATCH) go test -vet=off -count=1 -timeout 20m -run '^TestSimulator_' $(ARGS) ./channels/apns ./channels/fcm ./channels/webpush
 
 .PHONY: kubernetes

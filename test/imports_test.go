@@ -188,6 +188,7 @@ var graph = map[string]imports{
 		ours: []string{
 			".", "internal/storage/usage", "ledger", "internal/engine/account", "internal/engine/pause", "internal/engine/stats", "internal/engine/store",
 			"internal/engine/suppression", "internal/reach", "internal/request", "internal/storage/action", "internal/storage/fanout",
+			"internal/storage/transfer",
 		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},

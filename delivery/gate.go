@@ -40,7 +40,7 @@ func (w *work) precheck() error {
 	case w.lease.Cancelled != notifier.ReasonNone:
 		return errCancelled
 	case w.lease.Suppressed != "":
-		return errSuppressed
+		return w.checkSuppressed(now)
 	case !w.e.cfg.allows(&w.lease.Delivery):
 		return errNotAllowed
 	case w.isPaused(&w.lease.Delivery):
@@ -53,6 +53,20 @@ func (w *work) precheck() error {
 		return errBlocked
 	}
 	return nil
+}
+
+// checkSuppressed returns the reason why a suppressed delivery is not sent. A restore brings back suppressions that were
+// removed after the backup, so a delivery that its pause holds does not end before an operator can remove them again.
+func (w *work) checkSuppressed(now clock.Reading) error {
+	if w.e.pauses.Stale(now) {
+		return errPausesStale
+	}
+	for _, p := range w.e.pauses.Active() {
+		if p.Cause == notifier.PauseRewound && p.Matches(&w.lease.Delivery) {
+			return errPaused
+		}
+	}
+	return errSuppressed
 }
 
 // endOrRequeue ends or requeues a delivery whose attempt failed precheck with the given error.

@@ -218,3 +218,40 @@ func TestRewound_HoldsEarlierSendFirst(t *testing.T) {
 		}
 	})
 }
+
+// A restored suppression ends a held delivery only if it still exists when the operator resumes.
+func TestRewound_HoldsSuppressedDeliveries(t *testing.T) {
+	t.Parallel()
+	const common = "channels: [{channel: apns}]\nexpires_after: 1h\ndata: {n: {required: true}}\n"
+	for _, order := range []string{"claim_first", "send_first"} {
+		t.Run(order, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, withPolicy("nudge", common+"order: "+order))
+				schedule := func(address string) (notifier.ID, notifier.Suppression) {
+					r := requestTo("nudge", address, address, time.Time{})
+					r.SendAt = w.engine.LedgerTime().Add(10 * time.Second)
+					return w.accept(r).ID, w.suppress(notifier.Suppression{Address: notifier.Address{Value: address}})
+				}
+				resubscribed, outdated := schedule("ann")
+				unsubscribed, _ := schedule("bob")
+				<-time.After(time.Second)
+				p := w.pause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, Why: "a test"})
+				<-time.After(time.Minute)
+
+				notHeld := w.accept(requestTo("alert", "new", "bob", time.Time{})).ID
+				if d := w.waitEnded(notHeld); d.State != notifier.StateSuppressed {
+					t.Errorf("a new send_first delivery: got %s, want suppressed during the pause", d.State)
+				}
+				w.unsuppress(outdated.ID)
+				w.resume(p.ID)
+				if d := w.waitEnded(resubscribed); d.State != notifier.StateSent {
+					t.Errorf("after the removal: got %s, want sent", d.State)
+				}
+				if d := w.waitEnded(unsubscribed); d.State != notifier.StateSuppressed {
+					t.Errorf("without a removal: got %s, want suppressed", d.State)
+				}
+			})
+		})
+	}
+}

@@ -163,6 +163,10 @@ func TestBackup_DamagedFilesAreRejected(t *testing.T) {
 	live.start()
 	live.awaitFinished([]string{live.mustSend(messageTo(sim, "once", "webhook", 0), false)})
 	backup := expectExit(t, live.dir, 0, "SQLite format 3", "backup", "-")
+	withoutLog, err := os.ReadFile(live.ledgerPath())
+	if err != nil {
+		t.Fatal(err)
+	}
 	live.stop()
 	if _, err := os.Stat(live.ledgerPath() + ".new"); err == nil {
 		t.Error("the marker of a new ledger remains after the first start")
@@ -175,6 +179,7 @@ func TestBackup_DamagedFilesAreRejected(t *testing.T) {
 	postgres := nodeFolder(t, live.dir, servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).URL())
 	for name, tc := range map[string]struct{ content, want string }{
 		"empty":                      {"", "is empty"},
+		"a copy without its log":     {string(withoutLog), "is empty"},
 		"one byte":                   {backup[:1], "truncated"},
 		"without its last bytes":     {backup[:len(backup)-3000], "truncated"},
 		"without its last page":      {backup[:len(backup)-page], "truncated"},

@@ -37,6 +37,8 @@ type terminal struct {
 	screen *os.File
 	// mayFail allows commands to fail, for an example that shows an error.
 	mayFail bool
+	// systemctl implements the systemctl commands, by their arguments. They never reach the machine's own services.
+	systemctl map[string]func()
 }
 
 // job is a background command.
@@ -100,6 +102,13 @@ func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string
 		}
 		if m := reloadCommand.FindStringSubmatch(line); m != nil {
 			term.reloadJob(t, term.jobs[m[1][0]-'1'])
+			continue
+		}
+		if args, ok := strings.CutPrefix(line, "systemctl "); ok {
+			if term.systemctl[args] == nil {
+				t.Fatalf("%s: the test does not implement this command", line)
+			}
+			term.systemctl[args]()
 			continue
 		}
 		if term.ports != nil {
@@ -224,4 +233,11 @@ func startAndCapture(t *testing.T, cmd *exec.Cmd, start func(*exec.Cmd) error) (
 		}
 	})
 	return printed
+}
+
+func requireNoError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/transfer"
 )
 
 // Fragments of statements about the finished notification whose ID is ?1.
@@ -73,7 +74,8 @@ func (w *writer) execForNotification(id notifier.ID, statements ...string) error
 const scrubWait = 100 * time.Millisecond
 
 // Scrub empties the write-ahead log, which holds copies of erased data. It retries until no
-// reader needs the log or ctx ends. It is meant for the delivery engine.
+// reader needs the log or ctx ends, unless that reader is Litestream, which never finishes. It is
+// meant for the delivery engine.
 func (l *Ledger) Scrub(ctx context.Context) error {
 	for {
 		var result row
@@ -86,6 +88,9 @@ func (l *Ledger) Scrub(ctx context.Context) error {
 		if err != nil || result.int(0) == 0 {
 			return err
 		}
+		if l.isReplicated(ctx) {
+			return transfer.ErrReplicated
+		}
 		select {
 		case <-time.After(4 * scrubWait):
 		case <-ctx.Done():
@@ -93,6 +98,12 @@ func (l *Ledger) Scrub(ctx context.Context) error {
 				Message: "the records are erased, but a reader such as a backup is keeping copies in the write-ahead log; retry when it has finished"}
 		}
 	}
+}
+
+// isReplicated reports whether the ledger is known to have the table that Litestream adds to each database.
+func (l *Ledger) isReplicated(ctx context.Context) bool {
+	const find = `SELECT 1 FROM sqlite_schema WHERE name = '_litestream_seq'`
+	return l.reads.QueryRowContext(ctx, find).Scan(new(int)) == nil
 }
 
 func (w *writer) setBusyTimeout(d time.Duration) error {

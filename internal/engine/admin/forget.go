@@ -3,12 +3,14 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/transfer"
 )
 
 // Forget cancels and erases the notifications of sel.Recipient. Acted.Done counts the erased
@@ -58,7 +60,13 @@ func (s *Service) Forget(ctx context.Context, sel notifier.Selection, by string)
 		return out, nil
 	}
 	// Scrub even if nothing was erased, because an earlier call may have crashed before this step.
-	return out, s.ledger.Scrub(ctx)
+	err = s.ledger.Scrub(ctx)
+	if errors.Is(err, transfer.ErrReplicated) {
+		// No retry could succeed, and the replica has the same copies.
+		s.log.Warn("erased data remains in the ledger's files and its Litestream replica: see docs/privacy.md", "tenant", sel.Tenant)
+		return out, nil
+	}
+	return out, err
 }
 
 // eraseNotifications erases notifications, cancelling them where necessary, and returns how many remain.

@@ -1,10 +1,14 @@
 package transfer
 
 import (
+	"errors"
 	"time"
 
 	"github.com/notifier/notifier"
 )
+
+// ErrReplicated reports that a ledger's write-ahead log cannot be emptied, because a continuous backup always reads it.
+var ErrReplicated = errors.New("the write-ahead log is in use by Litestream")
 
 // RestorePause returns the pause for a ledger that was restored from a backup. newest is when its newest notification
 // was accepted, or zero if it has none.

@@ -1,5 +1,5 @@
 // Package transfer defines what the SQLite and Postgres ledgers exchange when a ledger moves from one to the other,
-// and the pause that protects a restored one.
+// and what the server needs to handle backups and restores.
 package transfer
 
 import (

@@ -131,14 +131,27 @@ func listManualPages(t *testing.T) []string {
 	return all
 }
 
-// Every shell block is either run by a test or exempted with a reason.
+// Every shell block is either run by a test or exempted with a reason. The tests can start Postgres and Redis, so
+// needing them is not a reason.
 func TestPages_EveryBlockIsRun(t *testing.T) {
 	t.Parallel()
-	typed := regexp.MustCompile(`^(readme|request|nodes|live|page|backup|outbox|packages|none: .{10,})$`)
+	anywhere := regexp.MustCompile(`^(readme|request|nodes|live|page|backup|outbox|packages|none: .{10,})$`)
+	needsStore := regexp.MustCompile(`(?i)^none: .*(postgres|redis)`)
+	steps := map[string][]string{
+		"nodes.md":  {"create-database", "owner-config", "migrate", "undo-roles", "move"},
+		"backup.md": {"dump", "restore", "litestream"},
+		"maintenance.md": {
+			"ready", "switch-postgres", "pgbouncer", "redis-replica", "switch-sentinel", "switch-redis",
+			"rotate-postgres", "add-redis-password", "rotate-redis", "remove-redis-password", "restart",
+		},
+	}
 	for _, page := range listManualPages(t) {
 		for _, b := range readShellExamples(t, page) {
-			if !typed.MatchString(b.mark) {
+			if !anywhere.MatchString(b.mark) && !slices.Contains(steps[filepath.Base(page)], b.mark) {
 				t.Errorf("%s: the block that begins with %q has the mark %q, want the test that runs it, or none: and the reason", page, b.commands[0], b.mark)
+			}
+			if needsStore.MatchString(b.mark) {
+				t.Errorf("%s: the block that begins with %q is exempt because it needs Postgres or Redis, want a test that runs it", page, b.commands[0])
 			}
 		}
 	}

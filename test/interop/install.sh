@@ -59,6 +59,18 @@ if [ ! -x helm ]; then
 	fi
 fi
 
+if [ ! -x litestream ]; then
+	if command -v litestream >/dev/null; then
+		ln -sfn "$(command -v litestream)" litestream
+	elif command -v micromamba >/dev/null; then
+		micromamba create -q -y -p "$PWD/litestream-env" --override-channels -c conda-forge litestream=0.5.10 >&2
+		ln -sfn litestream-env/bin/litestream litestream
+	else
+		echo "make interop needs Litestream 0.5: put it on the PATH, or install micromamba to fetch it from conda-forge" >&2
+		exit 1
+	fi
+fi
+
 # moto imitates Amazon SES and verifies signatures.
 if [ -n "${NOTIFIER_MOTO:-}" ]; then
 	ln -sfn "$NOTIFIER_MOTO" moto_server

@@ -1,0 +1,72 @@
+package suppression
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/ledger/sqlite"
+)
+
+// storedText holds the columns in which a choice is encoded.
+type storedText struct{ Tenant, By, Cause, Type, Evidence string }
+
+func textOf(s notifier.Suppression) storedText {
+	return storedText{s.Tenant, s.By, string(s.Cause), s.Type, s.Evidence}
+}
+
+// Release 0.6.0 writes and parses exactly these bytes.
+func TestStoredFormat(t *testing.T) {
+	t.Parallel()
+	f := enginetest.New(t, sqlite.Open)
+	m := newManager(t, f, "")
+	d := notifier.Delivery{ID: notifier.DeliveryID{Notification: notifier.ID{1}}, Tenant: "shop"}
+	optOut := func(typ string, r notifier.Receipt) {
+		r.Channel = d.Lane.Channel
+		r.Account = d.Lane.Account
+		r.Address = d.Address.Value
+		c, err := m.RecordOptOut(t.Context(), &r)
+		enginetest.Must(t, err)
+		d.Type = typ
+		_, err = m.OptOut(t.Context(), &d, c)
+		enginetest.Must(t, err)
+	}
+	d.Lane = notifier.Lane{Channel: notifier.ChannelSMS, Account: "main"}
+	d.Address.Value = "+15555550100"
+	optOut("a", notifier.Receipt{ProviderStatus: "replied STOP"})
+	optOut("b", notifier.Receipt{ProviderStatus: "replied OPTOUT", SparesCodes: true})
+	optOut("c", notifier.Receipt{ProviderStatus: "replied END", BackupsOnly: true})
+	enginetest.Must(t, m.AddFromReceipt(&d, notifier.CauseStop, "failed 21610; "+d.ID.String()+", by receipt", time.Now()))
+	d.Lane.Channel = notifier.ChannelEmail
+	d.Address.Value = "ann@example.com"
+	optOut("d", notifier.Receipt{ProviderStatus: "Subscription", List: "news"})
+	enginetest.Must(t, m.OptIn(t.Context(), &notifier.Receipt{Channel: d.Lane.Channel, Account: "main", Address: d.Address.Value, List: "7"}, "shop"))
+
+	var got []storedText
+	for _, tenant := range []string{"", "shop"} {
+		list, err := m.List(t.Context(), notifier.SuppressionFilter{Tenant: tenant, Limit: 100})
+		enginetest.Must(t, err)
+		for _, s := range slices.Backward(list) {
+			got = append(got, textOf(s))
+		}
+	}
+	id := d.ID.String()
+	want := []storedText{
+		{"", "(choice)", "opt_out", ", via account main", "replied STOP"},
+		{"", "(choice)", "opt_out_except_codes", ", via account main", "replied OPTOUT (codes exempt)"},
+		{"", "(choice)", "opt_out_of_backups", ", via account main", "replied END"},
+		{"", "(choice)", "opt_out", ", via account main, list news", "Subscription"},
+		{"", "(choice)", "opt_in", ", via account main, list 7", "shop"},
+		{"shop", "provider", "stop", "a", "replied STOP; " + id + ", via account main"},
+		{"shop", "provider", "stop", "b", "replied OPTOUT (codes exempt); " + id + ", via account main"},
+		{"shop", "provider", "stop", "c", "failed 21610; " + id + ", by receipt, via account main"},
+		{"shop", "provider", "unsubscribe", "d", "Subscription; " + id + ", via account main, list news"},
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("stored rows (-want +got):\n%s", diff)
+	}
+}

@@ -2,51 +2,69 @@ package suppression
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/spelling"
 )
 
-// reporterPrefix precedes the reporting account at the end of an opt-out's evidence.
-const reporterPrefix = ", via account "
+// This file stores the opt-outs and opt-ins that providers report.
 
-// formatReporter returns the end of an opt-out's evidence, by which OptIn recognizes it.
-func formatReporter(account, list string) string {
-	if list != "" {
-		return reporterPrefix + account + ", list " + list
+func canonicalAddress(address string) string {
+	return spelling.CanonicalNumber(notifier.Folded(address))
+}
+
+func (m *Manager) readRecords(ctx context.Context, ch notifier.Channel, address string) (all records, err error) {
+	if address == "" || m.ledger.Choices() == nil {
+		return nil, nil
 	}
-	return reporterPrefix + account
-}
-
-// optOutCause returns the cause under which a provider's opt-outs on a channel are stored.
-func optOutCause(ch notifier.Channel) notifier.SuppressionCause {
-	if channeltable.Rows[ch].StopReplies {
-		return notifier.CauseStop
+	rows, err := m.ledger.Suppressions(ctx, notifier.SuppressionFilter{Address: canonicalAddress(address), Channel: ch, Limit: math.MaxInt32})
+	for i := range rows {
+		all = append(all, decode(&rows[i]))
 	}
-	return notifier.CauseUnsubscribe
+	return all, err
 }
 
-// HasLinks reports whether a type's policy enables unsubscribe links.
-func (m *Manager) HasLinks(typ string) bool {
-	p := m.rules().Policies.Policy(typ)
-	return p != nil && p.Unsubscribe
-}
-
-// hasCode reports whether a type has a one-time code.
-func (m *Manager) hasCode(typ string) bool {
-	if p := m.rules().Policies.Policy(typ); p != nil {
-		for _, variable := range p.Data {
-			if variable.Code {
-				return true
-			}
+// newRecord returns the record of r. If r has no time, as with SMS replies, it follows the earlier records.
+func (m *Manager) newRecord(r *notifier.Receipt, kind choiceKind, earlier records) *Choice {
+	c := &Choice{
+		kind: kind, channel: r.Channel, address: canonicalAddress(r.Address), via: source{account: r.Account},
+		list: r.List, status: r.ProviderStatus, chosenAt: r.At,
+	}
+	if r.At.IsZero() {
+		c.chosenAt = m.ledger.Clock.Now()
+		for _, previous := range earlier {
+			c.chosenAt = clock.Later(c.chosenAt, previous.chosenAt.Add(time.Microsecond))
 		}
 	}
-	return false
+	return c
+}
+
+// RecordOptOut stores the opt-out r, at a cost that depends on neither tenants nor history. It stores nothing until the
+// upgrade is finished, because a node of an earlier release would not record the opt-in that ends it.
+func (m *Manager) RecordOptOut(ctx context.Context, r *notifier.Receipt) (*Choice, error) {
+	earlier, err := m.readRecords(ctx, r.Channel, r.Address)
+	allowed := false
+	if err == nil && r.Address != "" && m.ledger.Choices() != nil {
+		allowed, err = m.ledger.Choices().AllowsOptOutRecords(ctx)
+	}
+	c := m.newRecord(r, optedOut, earlier)
+	switch {
+	case r.BackupsOnly && allowed: // without a record, only suppressions can hold a backup
+		c.kind = optedOutOfBackups
+	case r.SparesCodes:
+		c.kind = optedOutExceptCodes
+	}
+	if err != nil || !allowed {
+		return c, err
+	}
+	saved, err := m.ledger.Suppress(ctx, c.encode())
+	c.id = saved.ID
+	return c, err
 }
 
 // laterOptIn is the reason for ending an opt-out that was written while the recipient opted in.
@@ -55,13 +73,14 @@ const laterOptIn = "the recipient has since opted in"
 // OptOut suppresses the address and type of d if the opt-out c covers them, and the recipient has not opted in since. It
 // returns the suppression, or the zero value. It is idempotent.
 func (m *Manager) OptOut(ctx context.Context, d *notifier.Delivery, c *Choice) (notifier.Suppression, error) {
-	if d.Address.Value == "" || !m.covers(c, d.Type, false) {
+	msg := describeMessage(m.rules(), d, "")
+	msg.prompted = true
+	if d.Address.Value == "" || decide(c, nil, msg) != block {
 		return notifier.Suppression{}, nil
 	}
-	s := notifier.Suppression{
-		Tenant: d.Tenant, Address: notifier.Address{Value: d.Address.Value}, Channel: c.Channel, Type: d.Type, Cause: optOutCause(c.Channel),
-		Evidence: fmt.Sprintf("%s; %s%s", c.Evidence, d.ID, c.Type), By: notifier.ByProvider, Since: c.Since,
-	}
+	listed := c.listFor(d)
+	listed.delivery = d.ID.String()
+	s := listed.encode()
 	return m.saveOptOut(ctx, &s, func(ctx context.Context) (notifier.Suppression, error) {
 		if s.Cause == notifier.CauseStop {
 			return m.ledger.Suppress(ctx, s)
@@ -87,8 +106,8 @@ func (m *Manager) saveOptOut(ctx context.Context, s *notifier.Suppression, write
 }
 
 func (m *Manager) isOutdated(ctx context.Context, s *notifier.Suppression) (bool, error) {
-	all, err := m.readChoices(ctx, s.Channel, s.Address.Value)
-	return all.outdate(s), err
+	all, err := m.readRecords(ctx, s.Channel, s.Address.Value)
+	return all.revoke(decode(s)), err
 }
 
 // endOptOut ends a provider's opt-out, unless a person has taken it over.
@@ -104,26 +123,26 @@ func (m *Manager) endOptOut(ctx context.Context, s *notifier.Suppression, why st
 // START ends them in every tenant. A resubscribe ends those of the given tenant or, if that is empty, of the only tenant
 // that has any. OptIn is idempotent.
 func (m *Manager) OptIn(ctx context.Context, r *notifier.Receipt, tenant string) error {
-	earlier, err := m.readChoices(ctx, r.Channel, r.Address)
+	earlier, err := m.readRecords(ctx, r.Channel, r.Address)
 	if err != nil || r.Address == "" || m.ledger.Choices() == nil {
 		return err
 	}
-	in := m.newChoice(r, optedIn, earlier)
-	in.Evidence = tenant
-	if _, err := m.ledger.Suppress(ctx, notifier.Suppression(*in)); err != nil {
+	in := m.newRecord(r, optedIn, earlier)
+	in.tenant = tenant
+	if _, err := m.ledger.Suppress(ctx, in.encode()); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(earlier, func(c Choice) bool { return c.Cause != optedIn && c.Type == in.Type && c.Since.After(in.Since) }) {
+	if slices.ContainsFunc(earlier, func(c *Choice) bool { return in.reverses(c) && c.chosenAt.After(in.chosenAt) }) {
 		return nil // the recipient has opted out again
 	}
-	active, err := m.ledger.Choices().ProviderOptOuts(ctx, r.Channel, in.Address.Value)
+	active, err := m.ledger.Choices().ProviderOptOuts(ctx, r.Channel, in.address)
 	if err != nil {
 		return err
 	}
 	var revoked []*notifier.Suppression
 	for i := range active {
-		if s := &active[i]; canonicalAddress(s.Address.Value) == in.Address.Value && (tenant == "" || tenant == s.Tenant) {
-			if ok, err := m.isRevokedBy(ctx, s, r); err != nil {
+		if s := &active[i]; canonicalAddress(s.Address.Value) == in.address && (tenant == "" || tenant == s.Tenant) {
+			if ok, err := m.isRevokedBy(ctx, s, r, in); err != nil {
 				return err
 			} else if ok {
 				revoked = append(revoked, s)
@@ -135,21 +154,22 @@ func (m *Manager) OptIn(ctx context.Context, r *notifier.Receipt, tenant string)
 		return nil
 	}
 	for _, s := range revoked {
-		if err := m.endOptOut(ctx, s, r.ProviderStatus+in.Type); err != nil {
+		if err := m.endOptOut(ctx, s, r.ProviderStatus+in.formatReporter()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// isRevokedBy reports whether the opt-in r ends the provider's opt-out s.
-func (m *Manager) isRevokedBy(ctx context.Context, s *notifier.Suppression, r *notifier.Receipt) (bool, error) {
+// isRevokedBy reports whether the opt-in r, whose record is in, ends the provider's opt-out s.
+func (m *Manager) isRevokedBy(ctx context.Context, s *notifier.Suppression, r *notifier.Receipt, in *Choice) (bool, error) {
+	out := decode(s)
 	origin, automatic := originOf(s)
 	switch {
 	case !automatic || !r.At.IsZero() && r.At.Before(s.Since):
 		return false, nil
-	case strings.Contains(s.Evidence, reporterPrefix):
-		return strings.HasSuffix(s.Evidence, formatReporter(r.Account, r.List)), nil
+	case out.via.account != "":
+		return in.answers(out), nil
 	}
 	// Earlier releases did not record the account. Once the delivery is deleted, it is known only if there is no other.
 	_, state, err := m.ledger.Delivery(ctx, origin)
@@ -166,50 +186,4 @@ func (m *Manager) isRevokedBy(ctx context.Context, s *notifier.Suppression, r *n
 	return slices.ContainsFunc(state.Attempts, func(a notifier.AttemptView) bool {
 		return a.Account == r.Account && a.Outcome != notifier.OutcomeNotSent.String()
 	}), nil
-}
-
-// OptedOutAtProvider reports whether the recipient of d has opted out in a way that forbids sending d through the named
-// backup account. That includes a STOP or a provider's unsubscribe for another type, because the provider may block all
-// types.
-func (m *Manager) OptedOutAtProvider(ctx context.Context, d *notifier.Delivery, backup string) (bool, error) {
-	cause, filters := optOutCause(d.Lane.Channel), []notifier.SuppressionFilter{{Address: d.Address.Value}}
-	switch {
-	case cause == notifier.CauseStop: // applications report a STOP too, possibly by recipient
-		filters = append(filters, notifier.SuppressionFilter{Recipient: d.Recipient})
-		if former := notifier.Folded(d.Recipient); d.Terms.Fanout && former != d.Recipient {
-			filters = append(filters, notifier.SuppressionFilter{Recipient: former})
-		}
-	case m.hasCode(d.Type):
-		return false, nil
-	}
-	all, err := m.readChoices(ctx, d.Lane.Channel, d.Address.Value)
-	if err != nil {
-		return false, err
-	}
-	if c, err := m.findOptOut(ctx, all, d, backup); c != nil || err != nil {
-		return err == nil, err
-	}
-	holds := func(s notifier.Suppression) bool {
-		switch {
-		case s.Channel != "" && s.Channel != d.Lane.Channel:
-			return false
-		case cause == notifier.CauseStop:
-			return !all.outdate(&s) && !(strings.Contains(s.Evidence, exceptCodesNote) && m.hasCode(d.Type))
-		}
-		return s.By == notifier.ByProvider
-	}
-	for _, f := range filters {
-		if f.Subject() == "" {
-			continue // an empty filter would match everyone
-		}
-		f.Tenant, f.Cause, f.Limit = d.Tenant, cause, math.MaxInt32
-		active, err := m.ledger.Suppressions(ctx, f)
-		if err != nil {
-			return false, err
-		}
-		if slices.ContainsFunc(active, holds) {
-			return true, nil
-		}
-	}
-	return false, nil
 }

@@ -52,6 +52,9 @@ func TestStoredFormat(t *testing.T) {
 		enginetest.Must(t, err)
 		for _, s := range slices.Backward(list) {
 			got = append(got, textOf(s))
+			if again := decode(&s).encode(); textOf(again) != textOf(s) {
+				t.Errorf("decoding and encoding %q yields %q", textOf(s), textOf(again))
+			}
 		}
 	}
 	id := d.ID.String()

@@ -207,7 +207,9 @@ func newAddressSuppression(d *notifier.Delivery, cause notifier.SuppressionCause
 		Cause: cause, Evidence: evidence, By: notifier.ByProvider, Since: since,
 	}
 	if cause == notifier.CauseStop {
-		s.Type, s.Evidence = d.Type, evidence+formatReporter(d.Lane.Account, "")
+		refusal := Choice{kind: optedOut, channel: d.Lane.Channel, via: source{account: d.Lane.Account}, status: evidence}
+		s.Type = d.Type
+		s.Evidence = refusal.listFor(d).encode().Evidence
 	}
 	return s
 }

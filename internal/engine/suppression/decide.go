@@ -1,0 +1,114 @@
+package suppression
+
+import (
+	"slices"
+	"time"
+)
+
+// source is an account that sends messages and reports choices.
+type source struct {
+	account string
+}
+
+// matches reports whether a choice made at one source applies to the other.
+func (s source) matches(other source) bool {
+	return s.account != "" && s.account == other.account
+}
+
+// records holds the records of one address on one channel.
+type records []*Choice
+
+// revoke reports whether a later opt-in has ended the opt-out.
+func (all records) revoke(out *Choice) bool {
+	return slices.ContainsFunc(all, func(in *Choice) bool { return in.answers(out) && in.chosenAt.After(out.chosenAt) })
+}
+
+// answers reports whether c is an opt-in that covers the opt-out, regardless of which is later.
+func (c *Choice) answers(out *Choice) bool {
+	sameTenant := c.tenant == "" || out.tenant == "" || c.tenant == out.tenant
+	return c.reverses(out) && sameTenant
+}
+
+// reverses reports whether c is an opt-in, and out an opt-out, for the same source and list.
+func (c *Choice) reverses(out *Choice) bool {
+	opposite := c.kind == optedIn && out.kind != optedIn
+	return opposite && c.via.matches(out.via) && c.list == out.list
+}
+
+// message holds the facts about a delivery on which the effect of an opt-out depends.
+type message struct {
+	// sms is true if recipients opt out by replying STOP, and false if they unsubscribe.
+	sms bool
+	typ string
+	// own is the delivery's account. backup is zero if it has none.
+	own, backup source
+	// code is true for a one-time code.
+	code bool
+	// hasLink is true for an email with an unsubscribe link.
+	hasLink bool
+	// prompted is true if the opt-out is known to be a response to this type: the account that received the STOP has
+	// sent it, or its unsubscribe link was used.
+	prompted bool
+	// removedAt is when a person last removed an opt-out of the same tenant, address and type.
+	removedAt time.Time
+}
+
+// effect is what an opt-out does to a message. Each effect includes the ones before it.
+type effect int
+
+const (
+	allow effect = iota
+	// holdBackup lets only the message's own account send it.
+	holdBackup
+	block
+)
+
+// decide returns the effect of the choice c on m, given all records of the address.
+func decide(c *Choice, all records, m *message) effect {
+	if !c.listed {
+		related := m.prompted || c.via.matches(m.own) || c.via.matches(m.backup)
+		if c.kind == optedIn || !related || m.removedAt.After(c.storedAt) {
+			return allow
+		}
+	}
+	if m.sms {
+		return decideStop(c, all, m)
+	}
+	return decideUnsubscribe(c, all, m)
+}
+
+func decideStop(c *Choice, all records, m *message) effect {
+	switch {
+	case all.revoke(c), m.code && c.kind == optedOutExceptCodes:
+		return allow
+	case c.listed && (c.typ == "" || c.typ == m.typ):
+		return block
+	case c.listed, c.kind == optedOutOfBackups: // the provider may be blocking this type too
+		return holdBackup
+	case m.prompted, c.via.matches(m.own):
+		return block
+	}
+	return holdBackup
+}
+
+func decideUnsubscribe(c *Choice, all records, m *message) effect {
+	switch {
+	case m.code: // providers add their link to any email, and a click must not lock the recipient out
+		return allow
+	case c.byPerson: // no provider has it, so it has no effect beyond Suppression.Matches
+		return allow
+	case c.listed && c.typ == m.typ:
+		return block
+	case c.listed: // even after a resubscribe, which ends nothing if it matches several tenants
+		return holdBackup
+	case all.revoke(c):
+		return allow
+	case c.kind == optedOutOfBackups:
+		return holdBackup
+	case m.prompted:
+		return block
+	case m.hasLink:
+		return holdBackup
+	}
+	return allow
+}

@@ -1,0 +1,93 @@
+package suppression
+
+import (
+	"cmp"
+	"testing"
+	"time"
+)
+
+var (
+	viaMain   = source{account: "main"}
+	viaBackup = source{account: "backup"}
+	viaOther  = source{account: "other"}
+
+	chosenAt   = time.Unix(1_700_000_000, 0)
+	justBefore = chosenAt.Add(-time.Second)
+	justAfter  = chosenAt.Add(time.Second)
+)
+
+// decisionCase is an opt-out at chosenAt, and by default a message of the type offer from viaMain, with viaBackup as its backup.
+type decisionCase struct {
+	name string
+	out  Choice
+	in   Choice
+	msg  message
+	want effect
+}
+
+func checkDecisions(t *testing.T, sms bool, cases []decisionCase) {
+	t.Helper()
+	names := []string{allow: "allow", holdBackup: "hold the backup", block: "block"}
+	for _, tc := range cases {
+		tc.out.kind = cmp.Or(tc.out.kind, optedOut)
+		tc.out.chosenAt = chosenAt
+		tc.out.storedAt = chosenAt
+		tc.in.kind = optedIn
+		tc.in.chosenAt = cmp.Or(tc.in.chosenAt, justAfter)
+		tc.msg.sms = sms
+		tc.msg.typ = "offer"
+		tc.msg.own = cmp.Or(tc.msg.own, viaMain)
+		tc.msg.backup = cmp.Or(tc.msg.backup, viaBackup)
+		if got := decide(&tc.out, records{&tc.in}, &tc.msg); got != tc.want {
+			t.Errorf("%s: got %s, want %s", tc.name, names[got], names[tc.want])
+		}
+	}
+}
+
+func TestDecide_SMS(t *testing.T) {
+	t.Parallel()
+	stop := Choice{via: viaMain}
+	informal := Choice{kind: optedOutExceptCodes, via: viaMain}
+	code := message{code: true}
+	checkDecisions(t, true, []decisionCase{
+		{name: "STOP", out: stop, want: block},
+		{name: "STOP, code", out: stop, msg: code, want: block},
+		{name: "STOP to another number", out: Choice{via: viaOther}, want: allow},
+		{name: "only a START", out: Choice{kind: optedIn, via: viaMain}, want: allow},
+		{name: "later START", out: stop, in: Choice{via: viaMain}, want: allow},
+		{name: "earlier START", out: stop, in: Choice{via: viaMain, chosenAt: justBefore}, want: block},
+		{name: "START to the backup", out: stop, in: Choice{via: viaBackup}, want: block},
+
+		{name: "STOP to the backup", out: Choice{via: viaBackup}, want: holdBackup},
+		{name: "STOP to the backup that sent the type", out: Choice{via: viaBackup}, msg: message{prompted: true, code: true}, want: block},
+
+		{name: "informal reply", out: informal, want: block},
+		{name: "informal reply, code", out: informal, msg: code, want: allow},
+
+		{name: "ambiguous reply", out: Choice{kind: optedOutOfBackups, via: viaMain}, msg: message{prompted: true}, want: holdBackup},
+		{name: "listed for this type", out: Choice{listed: true, typ: "offer", via: viaOther}, want: block},
+		{name: "listed for another type", out: Choice{listed: true, typ: "news", via: viaMain}, want: holdBackup},
+		{name: "listed, later START", out: Choice{listed: true, typ: "offer", via: viaMain}, in: Choice{via: viaMain}, want: allow},
+		{name: "added by a person, later START", out: Choice{listed: true, byPerson: true}, in: Choice{via: viaMain}, want: block},
+		{name: "removed by a person", out: stop, msg: message{removedAt: justAfter}, want: allow},
+		{name: "STOP after a removal", out: stop, msg: message{removedAt: justBefore}, want: block},
+	})
+}
+
+func TestDecide_Email(t *testing.T) {
+	t.Parallel()
+	news := Choice{via: viaMain, list: "news"}
+	linked := message{hasLink: true}
+	checkDecisions(t, false, []decisionCase{
+		{name: "its own type", out: news, msg: message{prompted: true}, want: block},
+		{name: "code", out: news, msg: message{prompted: true, code: true}, want: allow},
+		{name: "another type", out: news, want: allow},
+		{name: "another type with a link", out: news, msg: linked, want: holdBackup},
+		{name: "another account", out: Choice{via: viaOther}, msg: linked, want: allow},
+		{name: "rejoined", out: news, in: news, msg: linked, want: allow},
+		{name: "rejoined another list", out: news, in: Choice{via: viaMain, list: "tips"}, msg: linked, want: holdBackup},
+		{name: "listed for this type", out: Choice{listed: true, typ: "offer", via: viaMain}, want: block},
+		{name: "listed for another type", out: Choice{listed: true, typ: "news", via: viaMain}, in: Choice{via: viaMain}, want: holdBackup},
+		{name: "added by a person for another type", out: Choice{listed: true, typ: "news", byPerson: true}, msg: linked, want: allow},
+	})
+}

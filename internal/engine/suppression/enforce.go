@@ -1,0 +1,133 @@
+package suppression
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/clock"
+	"github.com/notifier/notifier/internal/engine/store"
+)
+
+// This file applies the stored choices to a delivery that is about to be sent.
+
+// ApplyReplies checks a leased SMS against the replies from its number. If a STOP is in effect, it adds the tenant's
+// suppression and marks l with it. outdated is true if a START has ended the suppression with which l was marked, so
+// that l must be leased again.
+func (m *Manager) ApplyReplies(ctx context.Context, l *notifier.Leased) (outdated bool, err error) {
+	all, err := m.readRecords(ctx, l.Lane.Channel, l.Address.Value)
+	if err != nil {
+		return false, err
+	}
+	if l.Suppressed != "" {
+		return m.endOutdated(ctx, all, l)
+	}
+	c, err := m.findRecord(ctx, all, &l.Delivery, "", block)
+	if c == nil || err != nil {
+		return false, err
+	}
+	s, err := m.OptOut(ctx, &l.Delivery, c)
+	l.Suppressed = s.ID
+	l.Cause = s.Cause
+	return false, err
+}
+
+// endOutdated reports whether the suppression of l has ended. It first ends those that a START missed, because they
+// were written at the same moment.
+func (m *Manager) endOutdated(ctx context.Context, all records, l *notifier.Leased) (bool, error) {
+	if l.Cause != notifier.CauseStop || !slices.ContainsFunc(all, func(c *Choice) bool { return c.kind == optedIn }) {
+		return false, nil
+	}
+	active, err := m.ledger.Suppressions(ctx, notifier.SuppressionFilter{Tenant: l.Tenant, Address: l.Address.Value, Cause: l.Cause, Limit: math.MaxInt32})
+	for i := 0; i < len(active) && err == nil; i++ {
+		if all.revoke(decode(&active[i])) {
+			err = m.endOptOut(ctx, &active[i], laterOptIn)
+		}
+	}
+	if err != nil {
+		return false, err
+	}
+	ended, err := m.listEnded(ctx, &l.Delivery)
+	return slices.ContainsFunc(ended, func(s notifier.Suppression) bool { return s.ID == l.Suppressed }), err
+}
+
+// OptedOutAtProvider reports whether the recipient of d has opted out in a way that forbids sending d through the named
+// backup account.
+func (m *Manager) OptedOutAtProvider(ctx context.Context, d *notifier.Delivery, backup string) (bool, error) {
+	cause := optOutCause(d.Lane.Channel)
+	if cause == notifier.CauseUnsubscribe && isCode(m.rules(), d) {
+		return false, nil // decide would allow it, so the code need not wait for the reads
+	}
+	all, err := m.readRecords(ctx, d.Lane.Channel, d.Address.Value)
+	if err != nil {
+		return false, err
+	}
+	if c, err := m.findRecord(ctx, all, d, backup, holdBackup); c != nil || err != nil {
+		return err == nil, err
+	}
+	active, err := listActive(ctx, m.ledger, d, cause)
+	if len(active) == 0 {
+		return false, err
+	}
+	msg := describeMessage(m.rules(), d, backup)
+	return slices.ContainsFunc(active, func(s notifier.Suppression) bool { return decide(decode(&s), all, msg) >= holdBackup }), nil
+}
+
+// findRecord returns a record that has at least the given effect on d, or nil.
+func (m *Manager) findRecord(ctx context.Context, all records, d *notifier.Delivery, backup string, least effect) (*Choice, error) {
+	if len(all) == 0 {
+		return nil, nil
+	}
+	msg := describeMessage(m.rules(), d, backup)
+	applies := func(c *Choice) bool { return decide(c, all, msg) >= least }
+	if !slices.ContainsFunc(all, applies) {
+		return nil, nil
+	}
+	ended, err := m.listEnded(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range ended {
+		if s.EndedBy != notifier.ByProvider {
+			msg.removedAt = clock.Later(msg.removedAt, s.EndedAt)
+		}
+	}
+	if i := slices.IndexFunc(all, applies); i >= 0 {
+		return all[i], nil
+	}
+	return nil, nil
+}
+
+// listActive returns the tenant's suppressions of d's address or recipient on d's channel, for any type. An empty
+// cause selects all causes.
+func listActive(ctx context.Context, ledger *store.Ledger, d *notifier.Delivery, cause notifier.SuppressionCause) ([]notifier.Suppression, error) {
+	filters := []notifier.SuppressionFilter{{Address: d.Address.Value}}
+	if cause != notifier.CauseUnsubscribe { // only providers' unsubscribes matter to decide, and they name an address
+		filters = append(filters, notifier.SuppressionFilter{Recipient: d.Recipient})
+		if former := notifier.Folded(d.Recipient); d.Terms.Fanout && former != d.Recipient {
+			filters = append(filters, notifier.SuppressionFilter{Recipient: former})
+		}
+	}
+	var active []notifier.Suppression
+	for _, f := range filters {
+		if f.Subject() == "" {
+			continue // an empty filter would match everyone
+		}
+		f.Tenant = d.Tenant
+		f.Cause = cause
+		f.Limit = math.MaxInt32
+		found, err := ledger.Suppressions(ctx, f)
+		if err != nil {
+			return nil, err
+		}
+		active = append(active, found...)
+	}
+	return slices.DeleteFunc(active, func(s notifier.Suppression) bool { return s.Channel != "" && s.Channel != d.Lane.Channel }), nil
+}
+
+// listEnded returns the removed opt-outs of d's tenant, address and type.
+func (m *Manager) listEnded(ctx context.Context, d *notifier.Delivery) ([]notifier.Suppression, error) {
+	return m.ledger.Suppressions(ctx, notifier.SuppressionFilter{Tenant: d.Tenant, Address: d.Address.Value, Channel: d.Lane.Channel,
+		Type: d.Type, Cause: optOutCause(d.Lane.Channel), Ended: true, Limit: math.MaxInt32})
+}

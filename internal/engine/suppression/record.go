@@ -1,0 +1,156 @@
+package suppression
+
+import (
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
+)
+
+// A recipient's choice at a provider is stored in two forms.
+//
+// Its record is a suppression of the empty tenant, so that it applies even if no message to the address is stored.
+// There is one record for each address, account, list and kind. Records never end: an opt-out is in effect unless an
+// opt-in is later, so concurrent and late reports need no lock.
+//
+// An opt-out is also listed as an ordinary suppression of each tenant and type that it is found to block.
+//
+//	                  Type        Evidence
+//	opt-out record    REPORTER    STATUS NOTES
+//	opt-in record     REPORTER    the tenant, if any
+//	listed opt-out    the type    STATUS NOTES; DELIVERY REPORTER
+
+// Nodes of earlier releases parse these phrases, so they must not change.
+const (
+	accountPrefix   = ", via account "
+	listPrefix      = ", list "
+	deliveryPrefix  = "; "
+	exceptCodesNote = " (codes exempt)"
+)
+
+// choiceKind is stored as the cause of a record.
+type choiceKind string
+
+const (
+	optedIn  choiceKind = "opt_in"
+	optedOut choiceKind = "opt_out"
+	// optedOutExceptCodes is an informal reply, which the provider did not recognize.
+	optedOutExceptCodes choiceKind = "opt_out_except_codes"
+	// optedOutOfBackups is a reply that may not be an opt-out at all.
+	optedOutOfBackups choiceKind = "opt_out_of_backups"
+)
+
+// Choice is a recipient's opt-out or opt-in.
+type Choice struct {
+	id      string
+	kind    choiceKind
+	channel notifier.Channel
+	address string
+	// via reported the choice. It is zero for a suppression that a person or an early release added.
+	via source
+	// list is the provider's stream, group or contact list, if the choice is limited to one.
+	list string
+	// status is the provider's description of an opt-out.
+	status string
+	// chosenAt is when the recipient made the choice, and storedAt is when the ledger stored it.
+	chosenAt, storedAt time.Time
+	// tenant owns a listed opt-out, or limits an opt-in.
+	tenant string
+
+	// listed is true for a tenant's suppression. The remaining fields are zero for a record.
+	listed bool
+	// typ is the suppressed type, or "" for all types.
+	typ string
+	// delivery is the ID of the delivery for which a record was listed.
+	delivery string
+	// byPerson is true unless a provider reported the opt-out.
+	byPerson bool
+}
+
+// IsStored is false for an opt-out that is known only through the suppressions that OptOut adds.
+func (c *Choice) IsStored() bool { return c.id != "" }
+
+// listFor returns the opt-out c as a suppression of d's tenant, address and type.
+func (c *Choice) listFor(d *notifier.Delivery) *Choice {
+	listed := *c
+	listed.listed = true
+	listed.tenant = d.Tenant
+	listed.address = d.Address.Value
+	listed.typ = d.Type
+	return &listed
+}
+
+// encode returns the row that stores a choice which a provider reported.
+func (c *Choice) encode() notifier.Suppression {
+	s := notifier.Suppression{
+		Address: notifier.Address{Value: c.address}, Channel: c.channel, Type: c.formatReporter(),
+		Cause: notifier.SuppressionCause(c.kind), Evidence: c.status, By: reach.ByChoice, Since: c.chosenAt,
+	}
+	if c.kind == optedOutExceptCodes {
+		s.Evidence += exceptCodesNote
+	}
+	switch {
+	case c.kind == optedIn:
+		s.Evidence = c.tenant
+	case c.listed:
+		s.Tenant = c.tenant
+		s.Type = c.typ
+		s.Cause = optOutCause(c.channel)
+		s.By = notifier.ByProvider
+		s.Evidence += formatOptional(deliveryPrefix, c.delivery) + c.formatReporter()
+	}
+	return s
+}
+
+// decode parses a record, or a tenant's suppression with the cause stop or unsubscribe.
+func decode(s *notifier.Suppression) *Choice {
+	c := &Choice{id: s.ID, kind: choiceKind(s.Cause), channel: s.Channel, address: s.Address.Value, chosenAt: s.Since, storedAt: s.At}
+	status := s.Evidence
+	reporter := strings.TrimPrefix(s.Type, accountPrefix)
+	switch {
+	case s.By != reach.ByChoice:
+		c.listed = true
+		c.kind = optedOut
+		c.tenant = s.Tenant
+		c.typ = s.Type
+		if strings.Contains(status, exceptCodesNote) {
+			c.kind = optedOutExceptCodes
+		}
+		if s.By != notifier.ByProvider {
+			c.byPerson = true
+			return c
+		}
+		status, reporter = cutLast(status, accountPrefix)
+		before, id := cutLast(status, deliveryPrefix)
+		if _, err := notifier.ParseDeliveryID(id); err == nil { // a refusal names its delivery within the status
+			status = before
+			c.delivery = id
+		}
+	case c.kind == optedIn:
+		c.tenant = s.Evidence
+		status = ""
+	}
+	c.via.account, c.list, _ = strings.Cut(reporter, listPrefix)
+	c.status = strings.TrimSuffix(status, exceptCodesNote)
+	return c
+}
+
+func (c *Choice) formatReporter() string {
+	return accountPrefix + c.via.account + formatOptional(listPrefix, c.list)
+}
+
+func formatOptional(prefix, value string) string {
+	if value == "" {
+		return ""
+	}
+	return prefix + value
+}
+
+// cutLast is like strings.Cut for the last instance of sep.
+func cutLast(s, sep string) (before, after string) {
+	if i := strings.LastIndex(s, sep); i >= 0 {
+		return s[:i], s[i+len(sep):]
+	}
+	return s, ""
+}

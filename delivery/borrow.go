@@ -55,7 +55,7 @@ func (w *work) waitsForResume(obstacle error) bool {
 func returnUnborrowable(attempts []*work) []*work {
 	var checks sync.WaitGroup
 	for i, w := range attempts {
-		if w.primary == nil || w.lease.Suppressed != "" || w.lease.Cancelled != notifier.ReasonNone || w.lease.Unreadable != nil {
+		if w.primary == nil || w.lease.Cancelled != notifier.ReasonNone || w.lease.Unreadable != nil {
 			continue // the attempt makes no call
 		}
 		checks.Go(func() {

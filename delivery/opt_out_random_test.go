@@ -3,11 +3,13 @@ package delivery_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -15,22 +17,23 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// TestOptOut_Random interleaves replies, retried and late callbacks, operators' changes, erasure, failover and restarts.
+// TestOptOut_Random interleaves replies, retried and late callbacks, operators' changes, erasure, failover and renames.
 // A model of the recipients' choices judges each SMS by the providers' log. The providers accept every request, so that
 // they cannot hide a missed STOP.
 func TestOptOut_Random(t *testing.T) {
 	t.Parallel()
 	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
 		m := &replyModel{providerPair: newProviderPair(), rand: rand.New(rand.NewPCG(*featuresSeed, 0)), store: l, sole: sole,
-			starts: map[replyLine]int{}, removals: map[smsScope]int{}, byPerson: map[smsScope]bool{}, verdicts: map[string]int{}}
+			starts: map[replyLine]int{}, removals: map[smsScope]int{}, byPerson: map[smsScope]bool{}, verdicts: map[string]int{},
+			refused: map[smsScope]bool{}, lent: map[smsScope]bool{}, storedOnBackup: map[smsScope]bool{}}
 		m.world = &world{t: t, stop: func() {}}
 		m.restart()
 		actions := slices.Concat(slices.Repeat([]func(){func() { m.sendAndJudge(m.randomScope()) }}, 10), []func(){
 			m.replyStop, m.replyStop, m.replyStart, m.replyStart, m.replyStart, m.retryReply, m.refuseLate, m.refuseDuringStart, m.replyDuringSends,
-			m.addByOperator, m.removeByOperator, m.removeByOperator, m.forget, m.toggleFailover,
+			m.addByOperator, m.removeByOperator, m.removeByOperator, m.forget, m.toggleFailover, m.refuseAtGateway, m.stopAfterFailover,
 		})
 		for m.step = 1; m.step <= testkit.Size(300, 1000) && !t.Failed(); m.step++ {
-			if m.step%100 == 0 {
+			if m.step%75 == 0 {
 				m.restart()
 			}
 			actions[m.rand.IntN(len(actions))]()
@@ -43,15 +46,18 @@ func TestOptOut_Random(t *testing.T) {
 
 var (
 	modelTenants = []string{"default", "bank", "clinic"}
-	modelTypes   = []string{"text", "text2", "text_code"}
+	// The types text and text_code belong to the primary, and twin_text to another account with the same number. All
+	// three can fail over. The gateway has no backup, and reports no replies.
+	modelTypes   = []string{"text", "twin_text", "text_code"}
+	gatewayTypes = []string{"gateway_text", "gateway_code"}
 	// modelNumbers lists the spellings of each number.
 	modelNumbers = [][]string{{"+447700900123", "+44 07700 900123"}, {"+525555550100", "+52 1 55 5555 0100"}}
 )
 
-// replyLine is a number's conversation with one account.
+// replyLine is a number's conversation with one of our senders, main or backup.
 type replyLine struct {
-	account string
-	number  int
+	sender string
+	number int
 }
 
 // smsScope is what a tenant's suppression covers.
@@ -60,10 +66,15 @@ type smsScope struct {
 	number      int
 }
 
+func (s smsScope) isCode() bool { return strings.HasSuffix(s.typ, "_code") }
+
 type modelReply struct {
 	replyLine
 	notifier.Receipt
-	step int
+	step    int
+	account string
+	// prompted holds the scopes that a STOP to the backup must block because the backup had sent them.
+	prompted map[smsScope]bool
 }
 
 type modelSMS struct {
@@ -79,6 +90,12 @@ type replyModel struct {
 	store    checkedLedger
 	sole     bool
 	failover bool
+	gateway  *pairProvider
+	// primary is the current name of the primary account.
+	primary string
+	// standby is true while no policy names the backup. standbyUntil is the last step at which that ended.
+	standby      bool
+	standbyUntil int
 	// duringCall, if set, runs during the next request, which is then refused because of a STOP. mu protects it.
 	duringCall func(account string)
 
@@ -91,10 +108,13 @@ type replyModel struct {
 	starts   map[replyLine]int
 	removals map[smsScope]int
 	byPerson map[smsScope]bool
+	// refused holds what the gateway has refused, lent what was submitted during a failover, and storedOnBackup what the
+	// backup has sent since the last erasure.
+	refused, lent, storedOnBackup map[smsScope]bool
 }
 
 type modelProvider struct {
-	*pairProvider
+	numberedProvider
 	model *replyModel
 }
 
@@ -124,22 +144,60 @@ func (m *replyModel) check(err error) {
 	}
 }
 
+// senderOf returns the sender that an account uses.
+func senderOf(account string) string {
+	if account == "twin" || strings.HasPrefix(account, "main") {
+		return "main"
+	}
+	return account
+}
+
+func (m *replyModel) isConfigured(account string) bool {
+	return account == m.primary || !strings.HasPrefix(account, "main")
+}
+
+// restart renames the primary, and gives the backup a type of its own or takes it away.
 func (m *replyModel) restart() {
-	m.notef("restart")
 	m.stop()
-	m.world = m.startOn(m.t, m.store, m.sole, func(c *delivery.Config, policies map[string]string) {
-		addTextTypes(policies)
-		for name, a := range c.Accounts[notifier.ChannelSMS] {
-			a.Channel, a.Failover.Force = modelProvider{a.Channel.(*pairProvider), m}, m.failover && name == "main"
-			c.Accounts[notifier.ChannelSMS][name] = a
+	m.primary = fmt.Sprint("main", m.step)
+	if m.standby {
+		m.standbyUntil = m.step
+	}
+	m.standby = !m.standby
+	m.notef("restart as %s, standby %t", m.primary, m.standby)
+	m.world = m.startOn(m.t, m.store, m.sole, m.installSMS)
+}
+
+func (m *replyModel) installSMS(c *delivery.Config, policies map[string]string) {
+	addTextTypes(policies)
+	if !m.standby {
+		pinType(policies, "backup_text", "text", "backup")
+	}
+	pinType(policies, "twin_text", "text", "twin")
+	pinType(policies, "gateway_text", "text", "gateway")
+	pinType(policies, "gateway_code", "text_code", "gateway")
+	pinType(policies, "text", "text", m.primary)
+	pinType(policies, "text_code", "text_code", m.primary)
+	clear(c.Accounts[notifier.ChannelSMS])
+	for _, name := range []string{m.primary, "twin", "backup", "gateway"} {
+		provider := &pairProvider{pair: m.providerPair, name: name, behaves: working}
+		settings := smsAccount{from: senderOf(name), gateway: name == "gateway"}
+		a := delivery.Account{Channel: modelProvider{numberedProvider{provider, settings}, m}}
+		switch settings.from {
+		case "main":
+			a.Failover = channels.FailoverConfig{To: "backup", Force: m.failover}
+		case "gateway":
+			m.gateway = provider
 		}
-	})
+		c.Accounts[notifier.ChannelSMS][name] = a
+	}
 }
 
 func (m *replyModel) toggleFailover() {
 	m.failover = !m.failover
 	m.notef("failover %t", m.failover)
-	m.engine.ForceFailover(notifier.ChannelSMS, "main", m.failover)
+	m.engine.ForceFailover(notifier.ChannelSMS, m.primary, m.failover)
+	m.engine.ForceFailover(notifier.ChannelSMS, "twin", m.failover)
 }
 
 func (m *replyModel) randomScope() smsScope {
@@ -153,11 +211,21 @@ func (m *replyModel) randomLine() replyLine {
 // reply posts a new reply and updates the model.
 func (m *replyModel) reply(line replyLine, r notifier.Receipt) {
 	r.Address, r.ProviderID = modelNumbers[line.number][0], fmt.Sprint("SM", len(m.replies))
-	m.notef("reply to %v: STOP %t, spares codes %t, backups only %t", line, r.OptOut, r.SparesCodes, r.BackupsOnly)
-	if m.replies = append(m.replies, modelReply{line, r, m.step}); r.OptIn {
+	reply := modelReply{replyLine: line, Receipt: r, step: m.step, account: line.sender}
+	if line.sender == "main" {
+		reply.account = []string{m.primary, "twin"}[len(m.replies)%2]
+	}
+	m.notef("reply to %v via %s: STOP %t, spares codes %t, backups only %t", line, reply.account, r.OptOut, r.SparesCodes, r.BackupsOnly)
+	if r.OptIn {
 		m.starts[line] = m.step
 	}
-	m.postReceipt("sms."+line.account, r)
+	began := time.Now()
+	m.postReceipt("sms."+reply.account, r)
+	// The search for the types has a time limit. A type that a STOP to the primary already suppresses ends with that STOP.
+	if time.Since(began) < time.Second && !m.isStopped(replyLine{"main", line.number}, anyStop) {
+		reply.prompted = maps.Clone(m.storedOnBackup)
+	}
+	m.replies = append(m.replies, reply)
 }
 
 func (m *replyModel) replyStop() {
@@ -168,8 +236,10 @@ func (m *replyModel) replyStop() {
 func (m *replyModel) replyStart() { m.reply(m.randomLine(), notifier.Receipt{OptIn: true}) }
 
 func (m *replyModel) retryReply() {
-	if len(m.replies) > 0 {
-		r := pickOne(m.rand, m.replies)
+	if len(m.replies) == 0 {
+		return
+	}
+	if r := pickOne(m.rand, m.replies); m.isConfigured(r.account) {
 		m.notef("retry the reply of step %d", r.step)
 		m.postReceipt("sms."+r.account, r.Receipt)
 	}
@@ -178,7 +248,7 @@ func (m *replyModel) retryReply() {
 // refuseLate reports that an SMS from before the latest START was refused.
 func (m *replyModel) refuseLate() {
 	for i, s := range slices.Backward(m.sent) {
-		if s.step < m.starts[replyLine{s.account, s.scope.number}] {
+		if s.step < m.starts[replyLine{senderOf(s.account), s.scope.number}] && m.isConfigured(s.account) {
 			m.sent = slices.Delete(m.sent, i, i+1)
 			m.notef("late refusal of step %d", s.step)
 			m.postReceipt("sms."+s.account, lateRefusal(s.id))
@@ -197,7 +267,7 @@ func (m *replyModel) refuseDuringStart() {
 		<-waiting
 		start := func() {
 			defer close(done)
-			m.reply(replyLine{account, scope.number}, notifier.Receipt{OptIn: true})
+			m.reply(replyLine{senderOf(account), scope.number}, notifier.Receipt{OptIn: true})
 		}
 		if race {
 			go start()
@@ -231,8 +301,41 @@ func (m *replyModel) replyDuringSends() {
 	sends.Wait()
 }
 
+// stopAfterFailover answers an SMS from the backup with STOP, and then tries every type through the primary.
+func (m *replyModel) stopAfterFailover() {
+	scope := m.randomScope()
+	if !m.failover {
+		m.toggleFailover()
+	}
+	m.sendAndJudge(scope)
+	m.reply(replyLine{"backup", scope.number}, notifier.Receipt{OptOut: true})
+	m.toggleFailover()
+	for _, scope.typ = range modelTypes {
+		m.sendAndJudge(scope)
+	}
+	m.reply(replyLine{"backup", scope.number}, notifier.Receipt{OptIn: true})
+}
+
+// refuseAtGateway lets the gateway refuse an SMS, and accept the next one as if the recipient had replied START.
+func (m *replyModel) refuseAtGateway() {
+	scope := m.randomScope()
+	scope.typ = pickOne(m.rand, gatewayTypes)
+	for _, response := range []behavior{refusedAfterStop, working} {
+		m.gateway.set(response)
+		key, id := m.submit(scope)
+		offered := m.awaitAccount(scope.tenant, key, id) != ""
+		want := !m.byPerson[scope] && (scope.isCode() || !m.refused[scope])
+		if offered != want {
+			m.t.Errorf("step %d: %s offered to the gateway: got %t, want %t", m.step, key, offered, want)
+		}
+		m.refused[scope] = m.refused[scope] || offered
+		m.verdicts[fmt.Sprint(scope.typ, " offered ", want)]++
+	}
+}
+
 func (m *replyModel) addByOperator() {
 	scope := m.randomScope()
+	scope.typ = pickOne(m.rand, slices.Concat(modelTypes, gatewayTypes))
 	m.notef("add %v", scope)
 	s := notifier.Suppression{Tenant: scope.tenant, Channel: notifier.ChannelSMS, Type: scope.typ, Cause: notifier.CauseStop, By: "ann"}
 	var err error
@@ -243,6 +346,7 @@ func (m *replyModel) addByOperator() {
 	}
 	m.check(err)
 	m.byPerson[scope] = true
+	m.sendAndJudge(scope)
 }
 
 // removeByOperator removes one tenant's suppressions of a number.
@@ -256,18 +360,21 @@ func (m *replyModel) removeByOperator() {
 		_, err := m.engine.Unsuppress(m.t.Context(), s.Tenant, s.ID, "ann", "asked")
 		m.check(err)
 		m.removals[scope], m.byPerson[scope] = m.step, false
+		m.refused[scope] = false
 	}
 }
 
 func (m *replyModel) forget() {
 	tenant := pickOne(m.rand, modelTenants)
 	m.notef("forget in %s", tenant)
+	maps.DeleteFunc(m.storedOnBackup, func(s smsScope, _ bool) bool { return s.tenant == tenant })
 	_, err := m.engine.Forget(m.t.Context(), notifier.Selection{Tenant: tenant, Filter: notifier.Filter{Recipient: "u_1"}}, "ann")
 	m.check(err)
 }
 
 func (m *replyModel) submit(scope smsScope) (key string, id notifier.DeliveryID) {
 	m.keys++
+	m.lent[scope] = m.lent[scope] || m.failover
 	req := pairMessage(scope.typ, fmt.Sprint("k", m.keys))
 	req.Tenant, req.To[notifier.ChannelSMS][0].Value = scope.tenant, pickOne(m.rand, modelNumbers[scope.number])
 	m.notef("send %s to %v", req.Key, scope)
@@ -299,30 +406,66 @@ func (m *replyModel) isStopped(line replyLine, applies func(modelReply) bool) bo
 	})
 }
 
+func anyStop(modelReply) bool { return true }
+
+// findProhibition returns the reason why a sender must not send an SMS, or "".
+func (m *replyModel) findProhibition(scope smsScope, sender string) string {
+	main := replyLine{"main", scope.number}
+	backup := replyLine{"backup", scope.number}
+	mayCover := func(r modelReply) bool { return r.step > m.removals[scope] && (!r.SparesCodes || !scope.isCode()) }
+	covers := func(r modelReply) bool { return mayCover(r) && !r.BackupsOnly }
+	switch {
+	case m.byPerson[scope]:
+		return "a person's suppression"
+	case m.isStopped(main, covers):
+		return "a STOP to its number"
+	case m.isStopped(backup, func(r modelReply) bool { return covers(r) && r.prompted[scope] }):
+		return "a STOP to the backup that sent it"
+	case m.standby && !scope.isCode() && m.isStopped(backup, covers):
+		return "a STOP to the standby"
+	case sender == "backup" && (m.isStopped(main, mayCover) || m.isStopped(backup, mayCover)):
+		return "a reply that may cover it"
+	case sender == "backup" && m.hasManualStop(scope):
+		return "a suppression of another type"
+	}
+	return ""
+}
+
+// hasManualStop reports whether the scope's tenant and number have a STOP of any type that only a person can remove.
+func (m *replyModel) hasManualStop(scope smsScope) bool {
+	return slices.ContainsFunc(slices.Concat(modelTypes, gatewayTypes), func(typ string) bool {
+		scope.typ = typ
+		return m.byPerson[scope] || m.refused[scope]
+	})
+}
+
+// mayWithhold reports whether an SMS without a prohibition may still be held or blocked.
+func (m *replyModel) mayWithhold(scope smsScope) bool {
+	backup := replyLine{"backup", scope.number}
+	if m.failover {
+		return m.isStopped(replyLine{"main", scope.number}, anyStop) || m.isStopped(backup, anyStop) || m.hasManualStop(scope)
+	}
+	return m.isStopped(backup, func(r modelReply) bool {
+		wasStandby := r.step < m.standbyUntil && !scope.isCode()
+		return !r.BackupsOnly && (m.lent[scope] || wasStandby)
+	})
+}
+
 func (m *replyModel) sendAndJudge(scope smsScope) {
 	key, id := m.submit(scope)
 	account := m.awaitAccount(scope.tenant, key, id)
-	main, backup := replyLine{"main", scope.number}, replyLine{"backup", scope.number}
-	covers := func(r modelReply) bool {
-		return r.step > m.removals[scope] && (!r.BackupsOnly || account == "backup") && (!r.SparesCodes || scope.typ != "text_code")
-	}
-	anyStop := func(modelReply) bool { return true }
-	// A STOP of any type can hold a backup, even one that an operator added.
-	mayWait := m.failover && (m.isStopped(main, anyStop) || slices.ContainsFunc(modelTypes, func(typ string) bool {
-		return m.byPerson[smsScope{scope.tenant, typ, scope.number}]
-	}))
-	verdict := "either"
-	switch {
-	case m.byPerson[scope], m.isStopped(main, covers), account == "backup" && m.isStopped(backup, covers):
-		if verdict = "blocked"; account != "" {
-			m.t.Errorf("step %d: %s was sent through %s after an opt-out", m.step, key, account)
-		}
-	case !mayWait && !m.isStopped(backup, anyStop):
-		if verdict = "sent"; account == "" {
-			m.t.Errorf("step %d: %s was blocked without an opt-out", m.step, key)
-		}
-	}
-	if m.verdicts[verdict+" "+account]++; account != "" {
+	switch prohibition := m.findProhibition(scope, senderOf(account)); {
+	case prohibition != "" && account != "":
+		m.t.Errorf("step %d: %s was sent through %s despite %s", m.step, key, account, prohibition)
+	case prohibition != "":
+		m.verdicts["blocked by "+prohibition]++
+	case account != "":
+		m.verdicts["sent by "+senderOf(account)]++
 		m.sent = append(m.sent, modelSMS{account, scope, id, m.step})
+		m.storedOnBackup[scope] = m.storedOnBackup[scope] || account == "backup"
+	case m.mayWithhold(scope):
+		m.verdicts["withheld"]++
+	default:
+		m.t.Errorf("step %d: %s was blocked without an opt-out", m.step, key)
 	}
 }

@@ -8,13 +8,15 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
-// applyReplies checks an SMS against the STOP and START replies from its number, which can set w.lease.Suppressed. It
-// returns false if it has requeued the delivery.
+// applyReplies checks an SMS against the STOP and START replies from its number, which can set or clear
+// w.lease.Suppressed. It returns false if it has requeued the delivery. It runs once per attempt, because a borrowed
+// delivery that was cleared later would have skipped checkBorrowable.
 func (w *work) applyReplies() bool {
-	if !w.lease.Replied {
+	needed := !w.repliesApplied && w.e.suppressions.NeedsReplies(w.lease)
+	w.repliesApplied = true
+	if !needed {
 		return true
 	}
-	w.lease.Replied = false
 	ctx, cancel := context.WithTimeout(context.Background(), min(store.Timeout, w.timeLeft()/4))
 	defer cancel()
 	switch outdated, err := w.e.suppressions.ApplyReplies(ctx, w.lease); {

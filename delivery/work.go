@@ -36,6 +36,8 @@ type work struct {
 
 	// ended is true once the attempt has moved the delivery to a final state.
 	ended bool
+	// repliesApplied is true once applyReplies has run.
+	repliesApplied bool
 	// counted is true once the frequency caps have allowed the attempt.
 	counted bool
 	// permitted is true once the ledger has granted a permit.

@@ -120,6 +120,18 @@ func (s *Sender) isOwnSender(to, service string) bool {
 	return to == "" || spelling.SameNumber(to, s.cfg.From) || strings.ContainsFunc(s.cfg.From, unicode.IsLetter)
 }
 
+// ReplySender returns the number or messaging service that recipients reply to, or "" if the sender is a name.
+// hidesStart is true if Receipts cannot report a START. It is meant for the delivery engine.
+func (s *Sender) ReplySender() (sender string, hidesStart bool) {
+	switch {
+	case serviceSID.MatchString(s.cfg.From):
+		sender = strings.ToUpper(s.cfg.From)
+	case !strings.ContainsFunc(s.cfg.From, unicode.IsLetter):
+		sender = spelling.Number(s.cfg.From)
+	}
+	return sender, s.gateway != nil
+}
+
 // deliveryStateForStatus maps a Twilio message status to a delivery state. It returns "" for
 // inbound and unknown statuses.
 // https://www.twilio.com/docs/messaging/api/message-resource#message-status-values

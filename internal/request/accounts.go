@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/notifier/notifier"
 )
 
 // AccountUse holds the settings that determine who sends through an account.
@@ -19,6 +21,7 @@ type AccountUse struct {
 // value restricts no account and has no default.
 type AccountAccess struct {
 	accounts map[string]AccountUse
+	isBackup map[string]bool
 	// shared and own hold the sorted candidates for the default account: the shared ones, and each tenant's.
 	shared []string
 	own    map[string][]string
@@ -35,7 +38,7 @@ func NewAccountAccess(accounts map[string]AccountUse) AccountAccess {
 			isBackup[use.Backup], backsUpShared[use.Backup] = true, backsUpShared[use.Backup] || use.Tenants == nil
 		}
 	}
-	a := AccountAccess{accounts: accounts, own: map[string][]string{}}
+	a := AccountAccess{accounts: accounts, isBackup: isBackup, own: map[string][]string{}}
 	var spare []string
 	for _, name := range slices.Sorted(maps.Keys(accounts)) {
 		switch tenants := accounts[name].Tenants; {
@@ -81,6 +84,9 @@ func (a AccountAccess) Default(tenant string) string {
 // Owners returns the tenants that have candidates of their own, sorted.
 func (a AccountAccess) Owners() []string { return slices.Sorted(maps.Keys(a.own)) }
 
+// Backup returns the name of an account's backup, or "".
+func (a AccountAccess) Backup(account string) string { return a.accounts[account].Backup }
+
 // CheckBackup returns an error if a tenant of the account primary may not use its backup.
 func (a AccountAccess) CheckBackup(primary string) error {
 	use := a.accounts[primary]
@@ -95,4 +101,19 @@ func (a AccountAccess) CheckBackup(primary string) error {
 		return fmt.Errorf("account %q excludes some tenants of %q: add %s to its tenants", use.Backup, primary, strings.Join(excluded, ", "))
 	}
 	return nil
+}
+
+// HasOwnMessages is false for a backup that is no tenant's default, and that no policy names.
+func (r *Rules) HasOwnMessages(ch notifier.Channel, account string) bool {
+	if access := r.Access[ch]; !access.isBackup[account] || access.Default("") == account {
+		return true
+	}
+	for _, typ := range r.Policies.Types() {
+		for _, c := range r.Policies.Policy(typ).Channels {
+			if c.Channel == ch && c.Account == account {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -3,10 +3,10 @@ package admin
 import (
 	"cmp"
 	"context"
-	"math"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/request"
 )
@@ -76,15 +76,6 @@ func (s *Service) matchSuppressions(ctx context.Context, stored *notifier.Delive
 	}
 	l := notifier.Leased{Delivery: *d}
 	l.Terms = stored.Terms
-	for _, f := range []notifier.SuppressionFilter{{Address: d.Address.Value}, {Recipient: d.Recipient}, {Recipient: notifier.Folded(d.Recipient)}} {
-		f.Tenant, f.Limit = d.Tenant, math.MaxInt32
-		active, err := s.ledger.Suppressions(ctx, f)
-		if err != nil {
-			return l, err
-		}
-		for i := range active {
-			reach.MarkSuppressed(&l, &active[i])
-		}
-	}
-	return l, nil
+	err = suppression.Mark(ctx, s.ledger, s.rules(), &l)
+	return l, err
 }

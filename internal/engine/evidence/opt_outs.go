@@ -80,7 +80,7 @@ func (s *Receipts) optOut(ctx context.Context, r *notifier.Receipt) error {
 }
 
 // findCovered returns a delivery for each tenant and type that an opt-out may cover. A STOP covers every type that
-// the account has sent to the number. An unsubscribe covers the type of its email or, if that is not found, the
+// its number has sent to the recipient. An unsubscribe covers the type of its email or, if that is not found, the
 // types that have unsubscribe links, provided that they belong to one tenant.
 func (s *Receipts) findCovered(ctx context.Context, r *notifier.Receipt, choice *suppression.Choice) ([]*notifier.Delivery, error) {
 	if channeltable.Rows[r.Channel].StopReplies {
@@ -149,7 +149,7 @@ func (s *Receipts) isOfOtherGroup(ctx context.Context, r *notifier.Receipt, d *n
 	return len(own) > 0 && !slices.ContainsFunc(strings.Fields(r.Groups), func(left string) bool { return slices.Contains(own, left) }), nil
 }
 
-// findOnePerType returns, for each tenant and wanted type, a stored delivery to r.Address through r's account. After
+// findOnePerType returns, for each tenant and wanted type, a stored delivery to r.Address from r's sender. After
 // an error, it also returns those found so far.
 func (s *Receipts) findOnePerType(ctx context.Context, r *notifier.Receipt, wanted func(typ string) bool) (found []*notifier.Delivery, err error) {
 	if r.Address == "" || s.ledger.Searcher == nil {
@@ -160,6 +160,7 @@ func (s *Receipts) findOnePerType(ctx context.Context, r *notifier.Receipt, want
 	if err != nil {
 		return nil, err
 	}
+	accounts := s.suppressions.ListSameSender(r.Channel, r.Account)
 	for _, tenant := range tenants {
 		byType := map[string][]notifier.DeliveryID{}
 		q := notifier.Search{Tenant: tenant, Filter: notifier.Filter{Channel: r.Channel, Address: r.Address}, Limit: optOutCandidates,
@@ -177,7 +178,7 @@ func (s *Receipts) findOnePerType(ctx context.Context, r *notifier.Receipt, want
 				if err != nil && store.ErrorCode(err) != notifier.CodeNotFound {
 					return found, err
 				}
-				if err == nil && mayReport(r.Account, state) {
+				if err == nil && slices.ContainsFunc(accounts, func(name string) bool { return mayReport(name, state) }) {
 					found = append(found, d)
 					break
 				}

@@ -8,11 +8,17 @@ import (
 // source is an account that sends messages and reports choices.
 type source struct {
 	account string
+	// sender is the number or messaging service that recipients reply to, if there is one.
+	sender string
+	// hidesStart is true if the provider cannot report a START. It is not stored.
+	hidesStart bool
 }
 
 // matches reports whether a choice made at one source applies to the other.
 func (s source) matches(other source) bool {
-	return s.account != "" && s.account == other.account
+	sameAccount := s.account != "" && s.account == other.account
+	sameSender := s.sender != "" && s.sender == other.sender
+	return sameAccount || sameSender
 }
 
 // records holds the records of one address on one channel.
@@ -42,6 +48,8 @@ type message struct {
 	typ string
 	// own is the delivery's account. backup is zero if it has none.
 	own, backup source
+	// standby is true if the backup has no messages of its own.
+	standby bool
 	// code is true for a one-time code.
 	code bool
 	// hasLink is true for an email with an unsubscribe link.
@@ -63,7 +71,14 @@ const (
 	block
 )
 
-// decide returns the effect of the choice c on m, given all records of the address.
+// decide returns the effect of the choice c on m, given all records of the address:
+//
+//  1. A STOP blocks every SMS from the number that received it, until a START to that number.
+//  2. A STOP to a backup also blocks the types that prompted it. If the backup is a standby, it blocks all other types
+//     too, except codes.
+//  3. Codes go out after an informal opt-out, and are always offered to a provider that cannot report a START.
+//  4. A provider's unsubscribe blocks the type that prompted it, never a code, until the recipient rejoins.
+//  5. A message that an opt-out might cover does not fail over, and no opt-in ends what a person added.
 func decide(c *Choice, all records, m *message) effect {
 	if !c.listed {
 		related := m.prompted || c.via.matches(m.own) || c.via.matches(m.backup)
@@ -78,14 +93,22 @@ func decide(c *Choice, all records, m *message) effect {
 }
 
 func decideStop(c *Choice, all records, m *message) effect {
+	// Only the provider can tell whether such a STOP still stands, and it refuses the code if so.
+	offerCode := m.code && !c.byPerson && (c.via.hidesStart || m.own.hidesStart)
 	switch {
 	case all.revoke(c), m.code && c.kind == optedOutExceptCodes:
 		return allow
+	case offerCode && m.backup.hidesStart && c.via.matches(m.backup):
+		return allow
+	case offerCode:
+		return holdBackup
 	case c.listed && (c.typ == "" || c.typ == m.typ):
 		return block
 	case c.listed, c.kind == optedOutOfBackups: // the provider may be blocking this type too
 		return holdBackup
 	case m.prompted, c.via.matches(m.own):
+		return block
+	case m.standby && !m.code: // the STOP can only have been meant for a primary's messages
 		return block
 	}
 	return holdBackup

@@ -7,7 +7,7 @@ import (
 )
 
 var (
-	viaMain   = source{account: "main"}
+	viaMain   = source{account: "main", sender: "+15005550006"}
 	viaBackup = source{account: "backup"}
 	viaOther  = source{account: "other"}
 
@@ -49,10 +49,15 @@ func TestDecide_SMS(t *testing.T) {
 	stop := Choice{via: viaMain}
 	informal := Choice{kind: optedOutExceptCodes, via: viaMain}
 	code := message{code: true}
+	renamed := source{account: "former", sender: viaMain.sender}
+	gateway := source{account: "gateway", hidesStart: true}
+	refusal := Choice{listed: true, typ: "offer", via: gateway}
 	checkDecisions(t, true, []decisionCase{
 		{name: "STOP", out: stop, want: block},
 		{name: "STOP, code", out: stop, msg: code, want: block},
 		{name: "STOP to another number", out: Choice{via: viaOther}, want: allow},
+		{name: "STOP to the same number under another name", out: Choice{via: renamed}, want: block},
+		{name: "STOP to the account's former number", out: Choice{via: source{account: "main", sender: "+15005550001"}}, want: block},
 		{name: "only a START", out: Choice{kind: optedIn, via: viaMain}, want: allow},
 		{name: "later START", out: stop, in: Choice{via: viaMain}, want: allow},
 		{name: "earlier START", out: stop, in: Choice{via: viaMain, chosenAt: justBefore}, want: block},
@@ -60,7 +65,15 @@ func TestDecide_SMS(t *testing.T) {
 
 		{name: "STOP to the backup", out: Choice{via: viaBackup}, want: holdBackup},
 		{name: "STOP to the backup that sent the type", out: Choice{via: viaBackup}, msg: message{prompted: true, code: true}, want: block},
+		{name: "STOP to a standby", out: Choice{via: viaBackup}, msg: message{standby: true}, want: block},
+		{name: "STOP to a standby, code", out: Choice{via: viaBackup}, msg: message{standby: true, code: true}, want: holdBackup},
+		{name: "ambiguous reply to a standby", out: Choice{kind: optedOutOfBackups, via: viaBackup}, msg: message{standby: true}, want: holdBackup},
 
+		{name: "gateway's refusal", out: refusal, msg: message{own: gateway}, want: block},
+		{name: "gateway's refusal, code", out: refusal, msg: message{own: gateway, code: true}, want: holdBackup},
+		{name: "refusal by a gateway that is the backup, code", out: refusal, msg: message{backup: gateway, code: true}, want: allow},
+		{name: "refusal without an account, code", out: Choice{listed: true, typ: "offer"}, msg: message{own: gateway, code: true}, want: holdBackup},
+		{name: "added by a person, code at a gateway", out: Choice{listed: true, byPerson: true}, msg: message{own: gateway, code: true}, want: block},
 		{name: "informal reply", out: informal, want: block},
 		{name: "informal reply, code", out: informal, msg: code, want: allow},
 

@@ -1,6 +1,9 @@
 package suppression
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/request"
@@ -16,17 +19,62 @@ func optOutCause(ch notifier.Channel) notifier.SuppressionCause {
 	return notifier.CauseUnsubscribe
 }
 
+// replyTarget is a channel whose recipients can reply STOP.
+type replyTarget interface {
+	ReplySender() (sender string, hidesStart bool)
+}
+
+func describeSource(rules *request.Rules, ch notifier.Channel, account string) source {
+	s := source{account: account}
+	if target, ok := rules.Accounts[ch][account].(replyTarget); ok {
+		s.sender, s.hidesStart = target.ReplySender()
+	}
+	return s
+}
+
+// describeChoice decodes s, and completes the source of an opt-out. An opt-in gets no sender, because its account may
+// since have moved to a number that received no START.
+func describeChoice(rules *request.Rules, s *notifier.Suppression) *Choice {
+	c := decode(s)
+	if c.kind != optedIn {
+		current := describeSource(rules, c.channel, c.via.account)
+		c.via.sender = cmp.Or(c.via.sender, current.sender) // release 0.6.0 stored none
+		c.via.hidesStart = current.hidesStart
+	}
+	return c
+}
+
+// ListSameSender returns the given account, followed by the others with the same number or messaging service.
+func (m *Manager) ListSameSender(ch notifier.Channel, account string) []string {
+	return listSameSender(m.rules(), ch, account)
+}
+
+func listSameSender(rules *request.Rules, ch notifier.Channel, account string) []string {
+	own := describeSource(rules, ch, account)
+	names := []string{account}
+	for name := range rules.Accounts[ch] {
+		if name != account && own.matches(describeSource(rules, ch, name)) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // describeMessage returns the facts about d that need no I/O. backup names its account's backup, or is empty.
 func describeMessage(rules *request.Rules, d *notifier.Delivery, backup string) *message {
 	ch := d.Lane.Channel
-	return &message{
+	m := &message{
 		sms:     channeltable.Rows[ch].StopReplies,
 		typ:     d.Type,
-		own:     source{account: d.Lane.Account},
-		backup:  source{account: backup},
+		own:     describeSource(rules, ch, d.Lane.Account),
+		backup:  describeSource(rules, ch, backup),
 		code:    isCode(rules, d),
 		hasLink: hasLinks(rules, d.Type),
 	}
+	if m.sms && backup != "" {
+		m.standby = !slices.ContainsFunc(listSameSender(rules, ch, backup), func(name string) bool { return rules.HasOwnMessages(ch, name) })
+	}
+	return m
 }
 
 // HasLinks reports whether a type's policy enables unsubscribe links.

@@ -8,14 +8,28 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // This file applies the stored choices to a delivery that is about to be sent.
 
+// NeedsReplies reports whether ApplyReplies can change l.
+func (m *Manager) NeedsReplies(l *notifier.Leased) bool { return l.Replied || m.isStoppedCode(l) }
+
+func (m *Manager) isStoppedCode(l *notifier.Leased) bool {
+	return l.Cause == notifier.CauseStop && isCode(m.rules(), &l.Delivery)
+}
+
 // ApplyReplies checks a leased SMS against the replies from its number. If a STOP is in effect, it adds the tenant's
-// suppression and marks l with it. outdated is true if a START has ended the suppression with which l was marked, so
-// that l must be leased again.
+// suppression and marks l with it. It unmarks a code that is exempt. outdated is true if a START has overtaken the STOP
+// that blocked l, so that l must be leased again.
 func (m *Manager) ApplyReplies(ctx context.Context, l *notifier.Leased) (outdated bool, err error) {
+	if m.isStoppedCode(l) { // a lease names only one of its suppressions, so read the others too
+		if err := Mark(ctx, m.ledger, m.rules(), l); err != nil {
+			return false, err
+		}
+	}
 	all, err := m.readRecords(ctx, l.Lane.Channel, l.Address.Value)
 	if err != nil {
 		return false, err
@@ -23,14 +37,35 @@ func (m *Manager) ApplyReplies(ctx context.Context, l *notifier.Leased) (outdate
 	if l.Suppressed != "" {
 		return m.endOutdated(ctx, all, l)
 	}
-	c, err := m.findRecord(ctx, all, &l.Delivery, "", block)
+	backup := m.rules().Access[l.Lane.Channel].Backup(l.Lane.Account)
+	c, err := m.findRecord(ctx, all, &l.Delivery, backup, block)
 	if c == nil || err != nil {
 		return false, err
 	}
 	s, err := m.OptOut(ctx, &l.Delivery, c)
 	l.Suppressed = s.ID
 	l.Cause = s.Cause
-	return false, err
+	return s.ID == "", err
+}
+
+// Mark sets l.Suppressed and l.Cause from the tenant's active suppressions. Unlike the ledger, it skips a STOP from which
+// l is exempt.
+func Mark(ctx context.Context, ledger *store.Ledger, rules *request.Rules, l *notifier.Leased) error {
+	active, err := listActive(ctx, ledger, &l.Delivery, "")
+	if err != nil {
+		return err
+	}
+	l.Suppressed = ""
+	l.Cause = ""
+	msg := describeMessage(rules, &l.Delivery, "")
+	for i := range active {
+		s := &active[i]
+		exempt := msg.sms && s.Cause == notifier.CauseStop && decide(describeChoice(rules, s), nil, msg) != block
+		if !exempt {
+			reach.MarkSuppressed(l, s)
+		}
+	}
+	return nil
 }
 
 // endOutdated reports whether the suppression of l has ended. It first ends those that a START missed, because they
@@ -41,7 +76,7 @@ func (m *Manager) endOutdated(ctx context.Context, all records, l *notifier.Leas
 	}
 	active, err := m.ledger.Suppressions(ctx, notifier.SuppressionFilter{Tenant: l.Tenant, Address: l.Address.Value, Cause: l.Cause, Limit: math.MaxInt32})
 	for i := 0; i < len(active) && err == nil; i++ {
-		if all.revoke(decode(&active[i])) {
+		if all.revoke(describeChoice(m.rules(), &active[i])) {
 			err = m.endOptOut(ctx, &active[i], laterOptIn)
 		}
 	}
@@ -71,7 +106,10 @@ func (m *Manager) OptedOutAtProvider(ctx context.Context, d *notifier.Delivery, 
 		return false, err
 	}
 	msg := describeMessage(m.rules(), d, backup)
-	return slices.ContainsFunc(active, func(s notifier.Suppression) bool { return decide(decode(&s), all, msg) >= holdBackup }), nil
+	holds := func(s notifier.Suppression) bool {
+		return decide(describeChoice(m.rules(), &s), all, msg) >= holdBackup
+	}
+	return slices.ContainsFunc(active, holds), nil
 }
 
 // findRecord returns a record that has at least the given effect on d, or nil.

@@ -24,7 +24,7 @@ func (m *Manager) readRecords(ctx context.Context, ch notifier.Channel, address 
 	}
 	rows, err := m.ledger.Suppressions(ctx, notifier.SuppressionFilter{Address: canonicalAddress(address), Channel: ch, Limit: math.MaxInt32})
 	for i := range rows {
-		all = append(all, decode(&rows[i]))
+		all = append(all, describeChoice(m.rules(), &rows[i]))
 	}
 	return all, err
 }
@@ -32,7 +32,7 @@ func (m *Manager) readRecords(ctx context.Context, ch notifier.Channel, address 
 // newRecord returns the record of r. If r has no time, as with SMS replies, it follows the earlier records.
 func (m *Manager) newRecord(r *notifier.Receipt, kind choiceKind, earlier records) *Choice {
 	c := &Choice{
-		kind: kind, channel: r.Channel, address: canonicalAddress(r.Address), via: source{account: r.Account},
+		kind: kind, channel: r.Channel, address: canonicalAddress(r.Address), via: describeSource(m.rules(), r.Channel, r.Account),
 		list: r.List, status: r.ProviderStatus, chosenAt: r.At,
 	}
 	if r.At.IsZero() {
@@ -107,7 +107,7 @@ func (m *Manager) saveOptOut(ctx context.Context, s *notifier.Suppression, write
 
 func (m *Manager) isOutdated(ctx context.Context, s *notifier.Suppression) (bool, error) {
 	all, err := m.readRecords(ctx, s.Channel, s.Address.Value)
-	return all.revoke(decode(s)), err
+	return all.revoke(describeChoice(m.rules(), s)), err
 }
 
 // endOptOut ends a provider's opt-out, unless a person has taken it over.
@@ -119,7 +119,7 @@ func (m *Manager) endOptOut(ctx context.Context, s *notifier.Suppression, why st
 	return err
 }
 
-// OptIn records the opt-in r, and ends the earlier opt-outs that r's account reported for the same address and list. A
+// OptIn records the opt-in r, and ends the earlier opt-outs for the same sender, address and list. A
 // START ends them in every tenant. A resubscribe ends those of the given tenant or, if that is empty, of the only tenant
 // that has any. OptIn is idempotent.
 func (m *Manager) OptIn(ctx context.Context, r *notifier.Receipt, tenant string) error {
@@ -129,7 +129,7 @@ func (m *Manager) OptIn(ctx context.Context, r *notifier.Receipt, tenant string)
 	}
 	in := m.newRecord(r, optedIn, earlier)
 	in.tenant = tenant
-	if _, err := m.ledger.Suppress(ctx, in.encode()); err != nil {
+	if err := m.recordOptIn(ctx, in, earlier); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(earlier, func(c *Choice) bool { return in.reverses(c) && c.chosenAt.After(in.chosenAt) }) {
@@ -161,9 +161,27 @@ func (m *Manager) OptIn(ctx context.Context, r *notifier.Receipt, tenant string)
 	return nil
 }
 
+// recordOptIn stores an opt-in under every account name that it answers, including former names, because its record
+// has no field for a sender.
+func (m *Manager) recordOptIn(ctx context.Context, in *Choice, earlier records) error {
+	names := m.ListSameSender(in.channel, in.via.account)
+	for _, out := range earlier {
+		if in.reverses(out) && !slices.Contains(names, out.via.account) {
+			names = append(names, out.via.account)
+		}
+	}
+	rows := make([]notifier.Suppression, len(names))
+	for i, name := range names {
+		named := *in
+		named.via.account = name
+		rows[i] = named.encode()
+	}
+	return m.ledger.SuppressMany(ctx, rows)
+}
+
 // isRevokedBy reports whether the opt-in r, whose record is in, ends the provider's opt-out s.
 func (m *Manager) isRevokedBy(ctx context.Context, s *notifier.Suppression, r *notifier.Receipt, in *Choice) (bool, error) {
-	out := decode(s)
+	out := describeChoice(m.rules(), s)
 	origin, automatic := originOf(s)
 	switch {
 	case !automatic || !r.At.IsZero() && r.At.Before(s.Since):

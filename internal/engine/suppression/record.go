@@ -29,6 +29,12 @@ const (
 	exceptCodesNote = " (codes exempt)"
 )
 
+// Release 0.6.0 takes these notes for a part of the status, and copies them when it lists a record.
+const (
+	senderNote = " (sender "
+	noteEnd    = ")"
+)
+
 // choiceKind is stored as the cause of a record.
 type choiceKind string
 
@@ -87,6 +93,7 @@ func (c *Choice) encode() notifier.Suppression {
 		Address: notifier.Address{Value: c.address}, Channel: c.channel, Type: c.formatReporter(),
 		Cause: notifier.SuppressionCause(c.kind), Evidence: c.status, By: reach.ByChoice, Since: c.chosenAt,
 	}
+	s.Evidence += formatNote(senderNote, c.via.sender)
 	if c.kind == optedOutExceptCodes {
 		s.Evidence += exceptCodesNote
 	}
@@ -114,12 +121,9 @@ func decode(s *notifier.Suppression) *Choice {
 		c.kind = optedOut
 		c.tenant = s.Tenant
 		c.typ = s.Type
-		if strings.Contains(status, exceptCodesNote) {
-			c.kind = optedOutExceptCodes
-		}
 		if s.By != notifier.ByProvider {
 			c.byPerson = true
-			return c
+			return c // the evidence is free text
 		}
 		status, reporter = cutLast(status, accountPrefix)
 		before, id := cutLast(status, deliveryPrefix)
@@ -132,7 +136,11 @@ func decode(s *notifier.Suppression) *Choice {
 		status = ""
 	}
 	c.via.account, c.list, _ = strings.Cut(reporter, listPrefix)
-	c.status = strings.TrimSuffix(status, exceptCodesNote)
+	status, exceptCodes := strings.CutSuffix(status, exceptCodesNote)
+	if exceptCodes {
+		c.kind = optedOutExceptCodes
+	}
+	c.status, c.via.sender = cutNote(status, senderNote)
 	return c
 }
 
@@ -145,6 +153,19 @@ func formatOptional(prefix, value string) string {
 		return ""
 	}
 	return prefix + value
+}
+
+func formatNote(note, value string) string {
+	if value == "" {
+		return ""
+	}
+	return note + value + noteEnd
+}
+
+// cutNote removes a note from the end of a status, and returns its value.
+func cutNote(status, note string) (rest, value string) {
+	rest, value = cutLast(status, note)
+	return rest, strings.TrimSuffix(value, noteEnd)
 }
 
 // cutLast is like strings.Cut for the last instance of sep.

@@ -73,3 +73,35 @@ func TestStoredFormat(t *testing.T) {
 		t.Errorf("stored rows (-want +got):\n%s", diff)
 	}
 }
+
+func TestStoredFormat_Notes(t *testing.T) {
+	t.Parallel()
+	id := notifier.DeliveryID{Notification: notifier.ID{1}}.String()
+	for want, c := range map[storedText]Choice{
+		{"", "(choice)", "opt_out", ", via account main", "replied STOP (sender +15005550006)"}: {
+			kind: optedOut, via: viaMain, status: "replied STOP",
+		},
+		{"shop", "provider", "stop", "a", "replied STOP (sender +15005550006) (codes exempt); " + id + ", via account main"}: {
+			kind: optedOutExceptCodes, channel: notifier.ChannelSMS, via: viaMain, status: "replied STOP", listed: true, tenant: "shop", typ: "a", delivery: id,
+		},
+		{"shop", "provider", "stop", "a", "400 21610; " + id + ", attempt 1 (sender +15005550006), via account main"}: {
+			kind: optedOut, channel: notifier.ChannelSMS, via: viaMain, status: "400 21610; " + id + ", attempt 1", listed: true, tenant: "shop", typ: "a",
+		},
+	} {
+		s := c.encode()
+		if got := textOf(s); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		if got := *decode(&s); got != c {
+			t.Errorf("%q: decoded %+v, want %+v", want, got, c)
+		}
+	}
+}
+
+func TestDecode_IgnoresPhrasesInAPersonsNote(t *testing.T) {
+	t.Parallel()
+	got := decode(&notifier.Suppression{Cause: notifier.CauseStop, By: "ann", Evidence: "replied STOP (codes exempt), via account main"})
+	if want := (Choice{kind: optedOut, listed: true, byPerson: true}); *got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -151,7 +151,7 @@ func (m *Manager) AddFromReceipt(d *notifier.Delivery, cause notifier.Suppressio
 	}
 	ctx, cancel := store.WriteContext()
 	defer cancel()
-	s := newAddressSuppression(d, cause, evidence, since)
+	s := m.newAddressSuppression(d, cause, evidence, since)
 	write := func(ctx context.Context) (notifier.Suppression, error) { return m.ledger.Suppress(ctx, s) }
 	var err error
 	if cause == notifier.CauseStop {
@@ -185,7 +185,7 @@ func (m *Manager) ForResult(l *notifier.Leased, res *channels.Result, started ti
 		return nil
 	}
 	evidence := fmt.Sprintf("%s%s; %s, attempt %d", res.ProviderStatus, detail, l.ID, l.Fence)
-	s := newAddressSuppression(&l.Delivery, cause, evidence, since)
+	s := m.newAddressSuppression(&l.Delivery, cause, evidence, since)
 	if cause == notifier.CauseStop {
 		s.Since = m.ledger.Clock.FromLocal(started)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -201,13 +201,13 @@ func (m *Manager) ForResult(l *notifier.Leased, res *channels.Result, started ti
 // newAddressSuppression builds a suppression of the delivery's address on its channel. If the recipient
 // replied STOP to an SMS, only that notification type is suppressed. The recipient opted out of
 // one sender and may still want other messages, such as login codes.
-func newAddressSuppression(d *notifier.Delivery, cause notifier.SuppressionCause, evidence string, since time.Time) notifier.Suppression {
+func (m *Manager) newAddressSuppression(d *notifier.Delivery, cause notifier.SuppressionCause, evidence string, since time.Time) notifier.Suppression {
 	s := notifier.Suppression{
 		Tenant: d.Tenant, Address: notifier.Address{Value: d.Address.Value}, Channel: d.Lane.Channel,
 		Cause: cause, Evidence: evidence, By: notifier.ByProvider, Since: since,
 	}
 	if cause == notifier.CauseStop {
-		refusal := Choice{kind: optedOut, channel: d.Lane.Channel, via: source{account: d.Lane.Account}, status: evidence}
+		refusal := Choice{kind: optedOut, channel: d.Lane.Channel, via: describeSource(m.rules(), d.Lane.Channel, d.Lane.Account), status: evidence}
 		s.Type = d.Type
 		s.Evidence = refusal.listFor(d).encode().Evidence
 	}

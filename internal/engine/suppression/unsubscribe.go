@@ -49,7 +49,7 @@ func (m *Manager) parseToken(token string) (s notifier.Suppression, id notifier.
 	if err != nil {
 		return s, id, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "unsubscribe link not found", Err: err}
 	}
-	s = newAddressSuppression(d, notifier.CauseUnsubscribe, "the link in "+d.ID.String(), time.Time{})
+	s = m.newAddressSuppression(d, notifier.CauseUnsubscribe, "the link in "+d.ID.String(), time.Time{})
 	s.Type, s.By = d.Type, notifier.ByRecipient
 	return s, d.ID, nil
 }

@@ -144,6 +144,19 @@ func (f *forwarder) UnsubscribeGroups(c notifier.Content) []string {
 	return nil
 }
 
+func (f *forwarder) ReplySender() (sender string, hidesStart bool) {
+	g := f.acquire()
+	defer g.release()
+	if sms, ok := g.Channel.(replyTarget); ok {
+		return sms.ReplySender()
+	}
+	return "", false
+}
+
+type replyTarget interface {
+	ReplySender() (sender string, hidesStart bool)
+}
+
 type grouper interface {
 	UnsubscribeGroups(notifier.Content) []string
 }

@@ -1,0 +1,189 @@
+package delivery_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/delivery"
+)
+
+// smsAccount describes an SMS account. A gateway cannot report replies.
+type smsAccount struct {
+	name, from, backup string
+	gateway            bool
+}
+
+type numberedProvider struct {
+	*pairProvider
+	account smsAccount
+}
+
+func (p numberedProvider) ReplySender() (string, bool) { return p.account.from, p.account.gateway }
+
+// pinType adds a copy of an SMS type that names its account.
+func pinType(policies map[string]string, name, like, account string) {
+	policies[name] = strings.Replace(policies[like], "sms}", "sms, account: "+account+"}", 1)
+}
+
+// restartWith restarts the engine with other SMS accounts. The first sends the types of addTextTypes. Each further
+// one, unless it is named backup, sends a type with its own name.
+func (p *providerPair) restartWith(accounts ...smsAccount) {
+	p.stop()
+	p.world = openWorld(p.t, p.path, p.install, func(c *delivery.Config, policies map[string]string) {
+		clear(c.Accounts[notifier.ChannelSMS])
+		for i, a := range accounts {
+			provider := p.main
+			switch {
+			case a.name == "backup":
+				provider = p.backup
+			case i > 0:
+				provider = &pairProvider{pair: p, name: a.name, behaves: working}
+				pinType(policies, a.name, "text", a.name)
+			}
+			c.Accounts[notifier.ChannelSMS][a.name] = delivery.Account{Channel: numberedProvider{provider, a}, Failover: channels.FailoverConfig{To: a.backup}}
+		}
+		pinType(policies, "text", "text", accounts[0].name)
+		addTextTypes(policies)
+	})
+}
+
+// sendEach sends one message of each type. The keys are the prefix followed by the type.
+func (p *providerPair) sendEach(prefix string, types ...string) {
+	p.t.Helper()
+	for _, typ := range types {
+		p.send(pairMessage(typ, prefix+typ))
+	}
+}
+
+func TestOptOut_Senders(t *testing.T) {
+	t.Parallel()
+	const usual, spare = "+15005550006", "+15005550007"
+	primary := smsAccount{name: "main", from: usual, backup: "backup"}
+	gateway := smsAccount{name: "main", from: usual, backup: "backup", gateway: true}
+	backup := smsAccount{name: "backup", from: spare}
+	marketing := smsAccount{name: "marketing", from: spare}
+	failOver := func(p *providerPair, on bool) { p.engine.ForceFailover(notifier.ChannelSMS, "main", on) }
+	for name, test := range map[string]func(*providerPair){
+		"a STOP to a standby blocks everything but codes": func(p *providerPair) {
+			p.restartWith(primary, backup)
+			p.postReceipt("sms.backup", stopReply("1"))
+			p.postReceipt("sms.main", startReply("2"))
+			p.sendEach("", "text", "text_code")
+			p.wantLog("text_code:main")
+			p.postReceipt("sms.backup", startReply("3"))
+			p.sendEach("next-", "text")
+			p.wantLog("next-text:main")
+		},
+		"a STOP to a backup with its own messages blocks only what it sent": func(p *providerPair) {
+			p.restartWith(smsAccount{name: "main", from: usual, backup: "marketing"}, marketing)
+			failOver(p, true)
+			p.sendEach("first-", "text")
+			failOver(p, false)
+			p.postReceipt("sms.marketing", stopReply("1"))
+			p.sendEach("", "text", "text2", "marketing")
+			p.wantLog("first-text:marketing text2:main")
+		},
+		"a backup that shares another account's number is no standby": func(p *providerPair) {
+			p.restartWith(primary, backup, marketing)
+			failOver(p, true)
+			p.sendEach("first-", "text")
+			failOver(p, false)
+			p.postReceipt("sms.marketing", stopReply("1"))
+			p.sendEach("", "text", "text2")
+			p.wantLog("first-text:backup text2:main")
+		},
+		"accounts with one number share replies": func(p *providerPair) {
+			p.restartWith(smsAccount{name: "main", from: spare}, marketing)
+			p.postReceipt("sms.marketing", stopReply("1"))
+			code := pairMessage("text_code", "code")
+			code.Tenant = "bank"
+			p.send(code)
+			p.sendEach("", "marketing")
+			p.wantBlocked("bank/text_code:stop default/marketing:stop")
+			p.postReceipt("sms.main", startReply("2"))
+			p.sendEach("next-", "text_code", "marketing")
+			p.wantLog("next-text_code:main next-marketing:marketing")
+		},
+		"replies survive renames": func(p *providerPair) {
+			p.restartWith(primary, backup)
+			p.postReceipt("sms.main", stopReply("1"))
+			p.sendEach("", "text_code")
+			p.restartWith(smsAccount{name: "twilio", from: usual})
+			p.sendEach("", "text")
+			p.postReceipt("sms.twilio", startReply("2"))
+			p.restartWith(smsAccount{name: "us", from: usual})
+			p.sendEach("next-", "text", "text_code")
+			p.wantLog("next-text:main next-text_code:main")
+		},
+		"a STOP follows its account to a new number": func(p *providerPair) {
+			p.restartWith(smsAccount{name: "main", from: usual})
+			p.postReceipt("sms.main", stopReply("1"))
+			p.restartWith(smsAccount{name: "main", from: spare})
+			p.sendEach("", "text")
+			p.postReceipt("sms.main", startReply("2"))
+			p.sendEach("next-", "text")
+			p.wantLog("next-text:main")
+		},
+		"a START does not follow its account to a stopped number": func(p *providerPair) {
+			p.restartWith(smsAccount{name: "main", from: usual}, marketing)
+			p.postReceipt("sms.marketing", stopReply("1"))
+			p.postReceipt("sms.main", startReply("2"))
+			p.restartWith(smsAccount{name: "main", from: spare}, marketing)
+			p.sendEach("", "text", "marketing")
+			p.wantLog("")
+		},
+		"a STOP that was stored without a number has its account's": func(p *providerPair) {
+			p.postReceipt("sms.main", stopReply("1"))
+			p.restartWith(smsAccount{name: "main", from: spare}, marketing)
+			p.sendEach("", "marketing")
+			p.wantLog("")
+		},
+		"a gateway is offered codes after a refusal, and its backup is not": func(p *providerPair) {
+			p.restartWith(gateway, backup)
+			p.main.set(refusedAfterStop)
+			p.sendEach("", "text", "text_code")
+			p.main.set(working)
+			p.sendEach("next-", "text", "text_code")
+			p.wantLog("text:main text_code:main next-text_code:main")
+			failOver(p, true)
+			p.sendEach("held-", "text_code")
+			p.wantLog("")
+			failOver(p, false)
+			p.sleep(time.Minute)
+			p.wantLog("held-text_code:main")
+		},
+		"a gateway that is the backup is offered codes after its own refusal": func(p *providerPair) {
+			p.restartWith(primary, smsAccount{name: "backup", from: spare, gateway: true})
+			failOver(p, true)
+			p.backup.set(refusedAfterStop)
+			p.sendEach("", "text_code")
+			p.sendEach("next-", "text_code")
+			p.wantLog("text_code:backup next-text_code:backup")
+		},
+		"a gateway's refusal neither hides another suppression nor prevents a redrive": func(p *providerPair) {
+			p.restartWith(gateway, backup)
+			p.main.set(refusedAfterStop)
+			p.sendEach("", "text_code")
+			p.wantLog("text_code:main")
+			for _, cause := range []notifier.SuppressionCause{notifier.CauseOperator, notifier.CauseStop} {
+				s := p.suppress(notifier.Suppression{Recipient: "u_1", Cause: cause, By: "ann"})
+				id := p.send(pairMessage("text_code", string(cause)))
+				p.wantTimeline(id, "suppressed suppression:")
+				if _, err := p.engine.Unsuppress(p.t.Context(), "default", s.ID, "ann", "asked"); err != nil {
+					p.t.Fatal(err)
+				}
+				redrive := notifier.Redrive{ID: notifier.DeliveryID{Notification: id}, By: "ann", Why: "asked"}
+				if _, _, err := p.engine.Redrive(p.t.Context(), "default", redrive); err != nil {
+					p.t.Fatal(err)
+				}
+				p.sleep(time.Second)
+				p.wantLog(string(cause) + ":main")
+			}
+		},
+	} {
+		runPair(t, name, test)
+	}
+}

@@ -43,8 +43,8 @@ type Receipt struct {
 	// the provider's list that it applies to, if the provider has several.
 	OptOut, OptIn bool   `json:",omitzero"`
 	List          string `json:",omitzero"`
-	// Groups names the groups or topics that an unsubscribe is limited to, separated by spaces. They need not include
-	// that of the email.
+	// Groups names the groups or topics that an unsubscribe or resubscribe is limited to, separated by spaces. They need
+	// not include that of the email.
 	Groups string `json:",omitzero"`
 	// SparesCodes is true for a STOP that the provider did not recognize, and so did not explain how to undo. It does not
 	// apply to one-time codes. BackupsOnly is true for a reply that may not be a STOP. It only prevents a failover.

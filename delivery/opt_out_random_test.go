@@ -18,7 +18,7 @@ import (
 )
 
 // TestOptOut_Random interleaves replies, retried and late callbacks, operators' changes, erasure, failover and renames.
-// A model of the recipients' choices judges each SMS by the providers' log. The providers accept every request, so that
+// A model of the recipients' choices judges each message by the providers' log. The providers accept every request, so that
 // they cannot hide a missed STOP.
 func TestOptOut_Random(t *testing.T) {
 	t.Parallel()
@@ -28,9 +28,10 @@ func TestOptOut_Random(t *testing.T) {
 			refused: map[smsScope]bool{}, lent: map[smsScope]bool{}, storedOnBackup: map[smsScope]bool{}}
 		m.world = &world{t: t, stop: func() {}}
 		m.restart()
+		topics := &topicModel{replyModel: m, left: map[string]bool{}, blocked: map[string]bool{}}
 		actions := slices.Concat(slices.Repeat([]func(){func() { m.sendAndJudge(m.randomScope()) }}, 10), []func(){
 			m.replyStop, m.replyStop, m.replyStart, m.replyStart, m.replyStart, m.retryReply, m.refuseLate, m.refuseDuringStart, m.replyDuringSends,
-			m.addByOperator, m.removeByOperator, m.removeByOperator, m.forget, m.toggleFailover, m.refuseAtGateway, m.stopAfterFailover,
+			m.addByOperator, m.removeByOperator, m.removeByOperator, m.forget, m.toggleFailover, m.refuseAtGateway, m.stopAfterFailover, topics.toggleTopic,
 		})
 		for m.step = 1; m.step <= testkit.Size(300, 1000) && !t.Failed(); m.step++ {
 			if m.step%75 == 0 {
@@ -165,7 +166,7 @@ func (m *replyModel) restart() {
 	}
 	m.standby = !m.standby
 	m.notef("restart as %s, standby %t", m.primary, m.standby)
-	m.world = m.startOn(m.t, m.store, m.sole, m.installSMS)
+	m.world = m.startOn(m.t, m.store, m.sole, m.installSMS, m.installEmail)
 }
 
 func (m *replyModel) installSMS(c *delivery.Config, policies map[string]string) {
@@ -198,6 +199,7 @@ func (m *replyModel) toggleFailover() {
 	m.notef("failover %t", m.failover)
 	m.engine.ForceFailover(notifier.ChannelSMS, m.primary, m.failover)
 	m.engine.ForceFailover(notifier.ChannelSMS, "twin", m.failover)
+	m.engine.ForceFailover(notifier.ChannelEmail, "main", m.failover)
 }
 
 func (m *replyModel) randomScope() smsScope {

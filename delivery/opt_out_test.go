@@ -166,8 +166,12 @@ func TestOptOut_Stop(t *testing.T) {
 	}
 }
 
-// UnsubscribeGroups puts every email in one group.
-func (*pairProvider) UnsubscribeGroups(notifier.Content) []string { return []string{"shipping"} }
+var modelTopics = []string{"shipping", "offers"}
+
+// UnsubscribeGroups returns the topics that the email's subject, which is its key, mentions.
+func (*pairProvider) UnsubscribeGroups(c notifier.Content) []string {
+	return slices.DeleteFunc(slices.Clone(modelTopics), func(topic string) bool { return !bytes.Contains(c, []byte(topic)) })
+}
 
 func TestOptOut_Unsubscribe(t *testing.T) {
 	t.Parallel()
@@ -252,13 +256,39 @@ func TestOptOut_Unsubscribe(t *testing.T) {
 			p.wantLog("b:backup")
 		},
 		"ignores another group than the email's own": func(p *providerPair) {
-			r := unsubscribe(send(p, "claim_first", "a"))
+			r := unsubscribe(send(p, "claim_first", "shipping"))
 			r.Groups = "offers"
 			p.postReceipt("email.main", r)
 			p.wantBlocked("")
 			r.Groups, r.At = "offers shipping", r.At.Add(time.Second)
 			p.postReceipt("email.main", r)
 			p.wantBlocked("default/claim_first:unsubscribe")
+		},
+		"a group that was left from another email does not fail over": func(p *providerPair) {
+			r := unsubscribe(send(p, "claim_first", "shipping"))
+			p.engine.ForceFailover(notifier.ChannelEmail, "main", true)
+			send(p, "send_first", "offers-1")
+			r.Groups = "offers"
+			p.postReceipt("email.main", r)
+			send(p, "send_first", "offers-2")
+			send(p, "send_first", "receipt")
+			p.wantLog("shipping:main offers-1:backup receipt:backup")
+		},
+		"ends topic by topic, even after erasure": func(p *providerPair) {
+			p.postReceipt("email.main", unsubscribe(send(p, "claim_first", "shipping")), unsubscribe(send(p, "send_first", "offers")))
+			if _, err := p.engine.Forget(p.t.Context(), notifier.Selection{Tenant: "default", Filter: notifier.Filter{Recipient: "u_1"}}, "ann"); err != nil {
+				p.t.Fatal(err)
+			}
+			p.postReceipt("email.main", notifier.Receipt{OptIn: true, Address: ann, List: "news", Groups: "tips shipping", At: time.Now().Add(time.Second)})
+			p.wantBlocked("default/send_first:unsubscribe")
+		},
+		"an earlier release's suppression has the topic of its email": func(p *providerPair) {
+			for typ, topic := range map[string]string{"claim_first": "shipping", "send_first": "offers"} {
+				p.suppress(notifier.Suppression{Address: notifier.Address{Value: ann}, Channel: notifier.ChannelEmail, Type: typ, Cause: notifier.CauseUnsubscribe,
+					By: notifier.ByProvider, Evidence: "Subscription; " + send(p, typ, topic).String() + ", via account main, list news"})
+			}
+			p.postReceipt("email.main", notifier.Receipt{OptIn: true, Address: ann, List: "news", Groups: "shipping", At: time.Now().Add(time.Second)})
+			p.wantBlocked("default/send_first:unsubscribe")
 		},
 		"a hard bounce without IDs belongs to the account's last email before it": func(p *providerPair) {
 			first, last := send(p, "claim_first", "a"), send(p, "claim_first", "b")

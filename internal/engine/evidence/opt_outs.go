@@ -5,11 +5,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/provider/channeltable"
@@ -68,11 +66,7 @@ func (s *Receipts) optOut(ctx context.Context, r *notifier.Receipt) error {
 		s.log.Warn("opt-out not recorded: it matches no stored delivery", "channel", string(r.Channel), "account", r.Account, "provider_id", r.ProviderID)
 	}
 	for _, d := range covered {
-		other, err := s.isOfOtherGroup(ctx, r, d)
-		if err == nil && !other {
-			_, err = s.suppressions.OptOut(ctx, d, choice)
-		}
-		if err != nil {
+		if _, err := s.suppressions.OptOut(ctx, d, choice); err != nil {
 			return err
 		}
 	}
@@ -127,26 +121,6 @@ func (s *Receipts) findEmail(ctx context.Context, r *notifier.Receipt) (*notifie
 		return d, nil
 	}
 	return nil, nil
-}
-
-// grouper is a channel whose messages can belong to a provider's unsubscribe groups.
-type grouper interface {
-	UnsubscribeGroups(notifier.Content) []string
-}
-
-// isOfOtherGroup reports whether d is known to belong to none of the groups that r is limited to. A provider's
-// preferences page lets a recipient leave any group, and reports the email whose link was used.
-func (s *Receipts) isOfOtherGroup(ctx context.Context, r *notifier.Receipt, d *notifier.Delivery) (bool, error) {
-	channel, ok := s.providers()[account.Key{Channel: r.Channel, Name: r.Account}].(grouper)
-	if !ok || r.Groups == "" || s.ledger.Deliveries == nil {
-		return false, nil
-	}
-	stored, err := s.ledger.Deliveries.StoredDelivery(ctx, d.Tenant, d.ID)
-	if err != nil || stored.Content == nil {
-		return false, err
-	}
-	own := channel.UnsubscribeGroups(stored.Content)
-	return len(own) > 0 && !slices.ContainsFunc(strings.Fields(r.Groups), func(left string) bool { return slices.Contains(own, left) }), nil
 }
 
 // findOnePerType returns, for each tenant and wanted type, a stored delivery to r.Address from r's sender. After

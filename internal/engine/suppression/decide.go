@@ -32,7 +32,8 @@ func (all records) revoke(out *Choice) bool {
 // answers reports whether c is an opt-in that covers the opt-out, regardless of which is later.
 func (c *Choice) answers(out *Choice) bool {
 	sameTenant := c.tenant == "" || out.tenant == "" || c.tenant == out.tenant
-	return c.reverses(out) && sameTenant
+	sameTopic := c.topic == "" || c.topic == out.topic
+	return c.reverses(out) && sameTenant && sameTopic
 }
 
 // reverses reports whether c is an opt-in, and out an opt-out, for the same source and list.
@@ -52,7 +53,7 @@ type message struct {
 	standby bool
 	// code is true for a one-time code.
 	code bool
-	// hasLink is true for an email with an unsubscribe link.
+	// hasLink is true for an email with an unsubscribe link, or in a provider's group or topic.
 	hasLink bool
 	// prompted is true if the opt-out is known to be a response to this type: the account that received the STOP has
 	// sent it, or its unsubscribe link was used.
@@ -134,4 +135,20 @@ func decideUnsubscribe(c *Choice, all records, m *message) effect {
 		return holdBackup
 	}
 	return allow
+}
+
+// matchTopic reports whether leaving some groups or topics covers an email that belongs to own. If so, topic is the one
+// that the recipient must rejoin, or "" for the whole list. left is empty for the whole list, and own if it is unknown.
+//
+// A provider's preferences page lets a recipient leave any group, and reports the email whose link was used.
+func matchTopic(left, own []string) (topic string, covered bool) {
+	if len(own) == 0 && len(left) == 1 {
+		return left[0], true
+	}
+	for _, topic := range own {
+		if len(left) == 0 || slices.Contains(left, topic) {
+			return topic, true
+		}
+	}
+	return "", len(own) == 0
 }

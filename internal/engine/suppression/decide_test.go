@@ -2,6 +2,7 @@ package suppression
 
 import (
 	"cmp"
+	"strings"
 	"testing"
 	"time"
 )
@@ -98,9 +99,29 @@ func TestDecide_Email(t *testing.T) {
 		{name: "another type with a link", out: news, msg: linked, want: holdBackup},
 		{name: "another account", out: Choice{via: viaOther}, msg: linked, want: allow},
 		{name: "rejoined", out: news, in: news, msg: linked, want: allow},
+		{name: "rejoined only one topic", out: news, in: Choice{via: viaMain, list: "news", topic: "a"}, msg: linked, want: holdBackup},
 		{name: "rejoined another list", out: news, in: Choice{via: viaMain, list: "tips"}, msg: linked, want: holdBackup},
 		{name: "listed for this type", out: Choice{listed: true, typ: "offer", via: viaMain}, want: block},
 		{name: "listed for another type", out: Choice{listed: true, typ: "news", via: viaMain}, in: Choice{via: viaMain}, want: holdBackup},
 		{name: "added by a person for another type", out: Choice{listed: true, typ: "news", byPerson: true}, msg: linked, want: allow},
 	})
+}
+
+func TestMatchTopic(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		left, own, topic string
+		covered          bool
+	}{
+		{"", "", "", true},
+		{"", "a", "a", true},
+		{"a b", "b", "b", true},
+		{"a", "b", "", false},
+		{"a", "", "a", true},
+		{"a b", "", "", true},
+	} {
+		if topic, covered := matchTopic(strings.Fields(tc.left), strings.Fields(tc.own)); topic != tc.topic || covered != tc.covered {
+			t.Errorf("%+v: got %q, %t", tc, topic, covered)
+		}
+	}
 }

@@ -24,6 +24,11 @@ type replyTarget interface {
 	ReplySender() (sender string, hidesStart bool)
 }
 
+// grouper is a channel whose messages can belong to a provider's unsubscribe groups.
+type grouper interface {
+	UnsubscribeGroups(notifier.Content) []string
+}
+
 func describeSource(rules *request.Rules, ch notifier.Channel, account string) source {
 	s := source{account: account}
 	if target, ok := rules.Accounts[ch][account].(replyTarget); ok {
@@ -70,6 +75,9 @@ func describeMessage(rules *request.Rules, d *notifier.Delivery, backup string) 
 		backup:  describeSource(rules, ch, backup),
 		code:    isCode(rules, d),
 		hasLink: hasLinks(rules, d.Type),
+	}
+	if channel, ok := rules.Accounts[ch][d.Lane.Account].(grouper); ok && !m.hasLink {
+		m.hasLink = len(channel.UnsubscribeGroups(d.Content)) > 0
 	}
 	if m.sms && backup != "" {
 		m.standby = !slices.ContainsFunc(listSameSender(rules, ch, backup), func(name string) bool { return rules.HasOwnMessages(ch, name) })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -53,6 +54,7 @@ func (m *Manager) RecordOptOut(ctx context.Context, r *notifier.Receipt) (*Choic
 		allowed, err = m.ledger.Choices().AllowsOptOutRecords(ctx)
 	}
 	c := m.newRecord(r, optedOut, earlier)
+	c.left = r.Groups
 	switch {
 	case r.BackupsOnly && allowed: // without a record, only suppressions can hold a backup
 		c.kind = optedOutOfBackups
@@ -78,7 +80,16 @@ func (m *Manager) OptOut(ctx context.Context, d *notifier.Delivery, c *Choice) (
 	if d.Address.Value == "" || decide(c, nil, msg) != block {
 		return notifier.Suppression{}, nil
 	}
+	own, err := m.readGroups(ctx, c, d.Tenant, d.ID)
+	if err != nil {
+		return notifier.Suppression{}, err
+	}
+	topic, covered := matchTopic(strings.Fields(c.left), own)
+	if !covered {
+		return notifier.Suppression{}, nil
+	}
 	listed := c.listFor(d)
+	listed.topic = topic
 	listed.delivery = d.ID.String()
 	s := listed.encode()
 	return m.saveOptOut(ctx, &s, func(ctx context.Context) (notifier.Suppression, error) {
@@ -87,6 +98,24 @@ func (m *Manager) OptOut(ctx context.Context, d *notifier.Delivery, c *Choice) (
 		}
 		return m.ledger.Unsubscribe(ctx, s, d.ID)
 	})
+}
+
+// readGroups returns the groups or topics that a stored email has at the provider that reported c. It returns nil if
+// they are unknown, or if c concerns the whole account.
+func (m *Manager) readGroups(ctx context.Context, c *Choice, tenant string, id notifier.DeliveryID) ([]string, error) {
+	channel, ok := m.rules().Accounts[c.channel][c.via.account].(grouper)
+	wholeAccount := c.list == "" && c.left == ""
+	if !ok || wholeAccount || m.ledger.Deliveries == nil {
+		return nil, nil
+	}
+	stored, err := m.ledger.Deliveries.StoredDelivery(ctx, tenant, id)
+	if store.ErrorCode(err) == notifier.CodeNotFound {
+		return nil, nil
+	}
+	if err != nil || stored.Content == nil {
+		return nil, err
+	}
+	return channel.UnsubscribeGroups(stored.Content), nil
 }
 
 // saveOptOut stores a provider's opt-out s with write, unless it began before the latest opt-in. It checks again
@@ -119,16 +148,26 @@ func (m *Manager) endOptOut(ctx context.Context, s *notifier.Suppression, why st
 	return err
 }
 
-// OptIn records the opt-in r, and ends the earlier opt-outs for the same sender, address and list. A
+// OptIn records the opt-in r, and ends the earlier opt-outs for the same sender, address, list and topic. A
 // START ends them in every tenant. A resubscribe ends those of the given tenant or, if that is empty, of the only tenant
 // that has any. OptIn is idempotent.
 func (m *Manager) OptIn(ctx context.Context, r *notifier.Receipt, tenant string) error {
+	for topic := range strings.SplitSeq(r.Groups, " ") { // without groups, the only topic is "", the whole list
+		if err := m.optInToTopic(ctx, r, tenant, topic); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *Manager) optInToTopic(ctx context.Context, r *notifier.Receipt, tenant, topic string) error {
 	earlier, err := m.readRecords(ctx, r.Channel, r.Address)
 	if err != nil || r.Address == "" || m.ledger.Choices() == nil {
 		return err
 	}
 	in := m.newRecord(r, optedIn, earlier)
 	in.tenant = tenant
+	in.topic = topic
 	if err := m.recordOptIn(ctx, in, earlier); err != nil {
 		return err
 	}
@@ -186,7 +225,10 @@ func (m *Manager) isRevokedBy(ctx context.Context, s *notifier.Suppression, r *n
 	switch {
 	case !automatic || !r.At.IsZero() && r.At.Before(s.Since):
 		return false, nil
-	case out.via.account != "":
+	case in.topic != "" && out.topic == "" && in.reverses(out): // release 0.6.0 stored no topic
+		own, err := m.readGroups(ctx, in, s.Tenant, origin)
+		return slices.Contains(own, in.topic), err
+	case out.via.account != "", in.topic != "":
 		return in.answers(out), nil
 	}
 	// Earlier releases did not record the account. Once the delivery is deleted, it is known only if there is no other.

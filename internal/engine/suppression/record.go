@@ -11,15 +11,15 @@ import (
 // A recipient's choice at a provider is stored in two forms.
 //
 // Its record is a suppression of the empty tenant, so that it applies even if no message to the address is stored.
-// There is one record for each address, account, list and kind. Records never end: an opt-out is in effect unless an
-// opt-in is later, so concurrent and late reports need no lock.
+// There is one record for each address, account, list and kind, and for each rejoined topic. Records never end: an
+// opt-out is in effect unless an opt-in is later, so concurrent and late reports need no lock.
 //
 // An opt-out is also listed as an ordinary suppression of each tenant and type that it is found to block.
 //
-//	                  Type        Evidence
-//	opt-out record    REPORTER    STATUS NOTES
-//	opt-in record     REPORTER    the tenant, if any
-//	listed opt-out    the type    STATUS NOTES; DELIVERY REPORTER
+//	                  Type              Evidence
+//	opt-out record    REPORTER          STATUS NOTES
+//	opt-in record     REPORTER TOPIC    the tenant, if any
+//	listed opt-out    the type          STATUS NOTES; DELIVERY REPORTER
 
 // Nodes of earlier releases parse these phrases, so they must not change.
 const (
@@ -29,9 +29,11 @@ const (
 	exceptCodesNote = " (codes exempt)"
 )
 
-// Release 0.6.0 takes these notes for a part of the status, and copies them when it lists a record.
+// Release 0.6.0 takes these notes for a part of the status, and copies them when it lists a record. It takes the
+// topic of an opt-in for a part of the list, which then matches nothing.
 const (
 	senderNote = " (sender "
+	topicNote  = " (topic "
 	noteEnd    = ")"
 )
 
@@ -57,6 +59,10 @@ type Choice struct {
 	via source
 	// list is the provider's stream, group or contact list, if the choice is limited to one.
 	list string
+	// topic is the group or topic within the list that an opt-in is limited to, or that ends a listed opt-out.
+	topic string
+	// left names the groups or topics that a new opt-out is limited to, separated by spaces. It is not stored.
+	left string
 	// status is the provider's description of an opt-out.
 	status string
 	// chosenAt is when the recipient made the choice, and storedAt is when the ledger stored it.
@@ -93,12 +99,13 @@ func (c *Choice) encode() notifier.Suppression {
 		Address: notifier.Address{Value: c.address}, Channel: c.channel, Type: c.formatReporter(),
 		Cause: notifier.SuppressionCause(c.kind), Evidence: c.status, By: reach.ByChoice, Since: c.chosenAt,
 	}
-	s.Evidence += formatNote(senderNote, c.via.sender)
+	s.Evidence += formatNote(senderNote, c.via.sender) + formatNote(topicNote, c.topic)
 	if c.kind == optedOutExceptCodes {
 		s.Evidence += exceptCodesNote
 	}
 	switch {
 	case c.kind == optedIn:
+		s.Type += formatNote(topicNote, c.topic)
 		s.Evidence = c.tenant
 	case c.listed:
 		s.Tenant = c.tenant
@@ -133,13 +140,17 @@ func decode(s *notifier.Suppression) *Choice {
 		}
 	case c.kind == optedIn:
 		c.tenant = s.Evidence
-		status = ""
+		reporter, c.topic = cutNote(reporter, topicNote)
 	}
 	c.via.account, c.list, _ = strings.Cut(reporter, listPrefix)
+	if c.kind == optedIn {
+		return c
+	}
 	status, exceptCodes := strings.CutSuffix(status, exceptCodesNote)
 	if exceptCodes {
 		c.kind = optedOutExceptCodes
 	}
+	status, c.topic = cutNote(status, topicNote)
 	c.status, c.via.sender = cutNote(status, senderNote)
 	return c
 }

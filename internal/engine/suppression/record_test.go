@@ -87,6 +87,12 @@ func TestStoredFormat_Notes(t *testing.T) {
 		{"shop", "provider", "stop", "a", "400 21610; " + id + ", attempt 1 (sender +15005550006), via account main"}: {
 			kind: optedOut, channel: notifier.ChannelSMS, via: viaMain, status: "400 21610; " + id + ", attempt 1", listed: true, tenant: "shop", typ: "a",
 		},
+		{"shop", "provider", "unsubscribe", "a", "Subscription (topic tips); " + id + ", via account other, list news"}: {
+			kind: optedOut, via: viaOther, list: "news", topic: "tips", status: "Subscription", listed: true, tenant: "shop", typ: "a", delivery: id,
+		},
+		{"", "(choice)", "opt_in", ", via account other, list news (topic tips)", "shop"}: {
+			kind: optedIn, via: viaOther, list: "news", topic: "tips", tenant: "shop",
+		},
 	} {
 		s := c.encode()
 		if got := textOf(s); got != want {

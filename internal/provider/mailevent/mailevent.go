@@ -69,7 +69,7 @@ type Event struct {
 	// then Other. List identifies the provider's stream, group or contact list, if the event is limited to one.
 	OptOut, OptIn bool
 	List          string
-	// Groups names the SendGrid group or the SES topics that an opt-out is limited to, separated by spaces.
+	// Groups names the SendGrid group or the SES topics that an opt-out or opt-in is limited to, separated by spaces.
 	Groups string
 
 	// diagnostic is the status code and text with which the recipient's server reported a failure.

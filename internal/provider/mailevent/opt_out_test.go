@@ -21,14 +21,29 @@ func TestParse_OptOuts(t *testing.T) {
 		return `"topicSubscriptionStatus":[{"topicName":"a","subscriptionStatus":"` + a + `"},{"topicName":"b","subscriptionStatus":"` + b + `"}]`
 	}
 	const all = `"unsubscribeAll":true`
-	groups := map[string]string{
-		ses(topics("OptOut", "OptIn"), topics("OptOut", "OptOut")): "b",
-		ses("", topics("OptOut", "OptOut")):                        "a b",
-		ses("", all+","+topics("OptOut", "OptIn")):                 "",
-	}
-	for fields, want := range groups {
-		if events, err := Parse(SES, []byte("{"+common[SES]+","+fields+"}")); err != nil || !events[0].OptOut || events[0].Groups != want {
-			t.Errorf("%s: got %+v, %v; want the groups %q", fields, events, err, want)
+	for fields, want := range map[string]string{
+		ses(topics("OptOut", "OptIn"), topics("OptOut", "OptOut")):       "out(b)",
+		ses("", topics("OptOut", "OptOut")):                              "out(a b)",
+		ses("", all+","+topics("OptOut", "OptIn")):                       "out()",
+		ses(topics("OptOut", "OptOut"), topics("OptOut", "OptIn")):       "in(b)",
+		ses(topics("OptOut", "OptIn"), topics("OptIn", "OptOut")):        "out(b)in(a)",
+		ses(topics("OptOut", "OptIn"), all+","+topics("OptIn", "OptIn")): "out()",
+		ses(all, topics("OptOut", "OptIn")):                              "in(b)",
+		ses(all, topics("OptIn", "OptIn")):                               "in()",
+		ses(all, topics("OptOut", "OptOut")):                             "",
+	} {
+		events, err := Parse(SES, []byte("{"+common[SES]+","+fields+"}"))
+		got := ""
+		for _, e := range events {
+			if e.OptOut {
+				got += "out(" + e.Groups + ")"
+			}
+			if e.OptIn {
+				got += "in(" + e.Groups + ")"
+			}
+		}
+		if got != want || err != nil {
+			t.Errorf("%s: got %q, %v; want %q", fields, got, err, want)
 		}
 	}
 	for _, tc := range []struct {
@@ -39,8 +54,8 @@ func TestParse_OptOuts(t *testing.T) {
 	}{
 		{SES, ses("", all), true, false, "news"},
 		{SES, ses(topics("OptOut", "OptIn"), topics("OptOut", "OptOut")), true, false, "news"},
-		{SES, ses(topics("OptOut", "OptOut"), topics("OptOut", "OptIn")), false, false, "news"},
-		{SES, ses(all, topics("OptOut", "OptIn")), false, false, "news"},
+		{SES, ses(topics("OptOut", "OptOut"), topics("OptOut", "OptIn")), false, true, "news"},
+		{SES, ses(all, topics("OptOut", "OptIn")), false, true, "news"},
 		{SES, ses(all, topics("OptIn", "OptIn")), false, true, "news"},
 		{SendGrid, `"event":"unsubscribe"`, true, false, ""},
 		{SendGrid, `"event":"group_unsubscribe","asm_group_id":10`, true, false, "10"},

@@ -77,13 +77,12 @@ func parseSES(data []byte) ([]Event, error) {
 	case "Reject", "Rendering Failure":
 		e.Kind = Dropped
 	case "Subscription":
-		// The event does not name the email's topic, so an opt-in requires that no topic is left opted out.
-		before, after := v.Subscription.OldTopicPreferences.optOuts(), v.Subscription.NewTopicPreferences.optOuts()
-		left := slices.DeleteFunc(slices.Clone(after), func(topic string) bool { return slices.Contains(before, topic) || slices.Contains(before, allTopics) })
-		if e.OptOut = len(left) > 0; !slices.Contains(left, allTopics) {
-			e.Groups = strings.Join(left, " ")
+		e.List = v.Subscription.ContactList
+		var events []Event
+		for _, change := range splitSubscription(e, v.Subscription.OldTopicPreferences, v.Subscription.NewTopicPreferences) {
+			events = append(events, change.copyPerRecipient(v.Mail.Destination)...)
 		}
-		e.OptIn, e.List = len(before) > 0 && len(after) == 0, v.Subscription.ContactList
+		return events, nil
 	case "Complaint":
 		feedback, subtype := v.Complaint.ComplaintFeedbackType, v.Complaint.ComplaintSubType
 		e.Status += " " + cmp.Or(subtype, feedback)
@@ -141,6 +140,40 @@ func (p sesPreferences) optOuts() (topics []string) {
 		}
 	}
 	return topics
+}
+
+// excludes reports whether the contact has opted out of a topic, or of the whole list.
+func (p sesPreferences) excludes(topic string) bool {
+	return p.UnsubscribeAll || slices.Contains(p.optOuts(), topic)
+}
+
+// splitSubscription returns the events for a change of preferences, which can leave some topics and rejoin others.
+func splitSubscription(e Event, before, after sesPreferences) []Event {
+	if len(after.optOuts()) == 0 {
+		e.OptIn = len(before.optOuts()) > 0
+		return []Event{e}
+	}
+	var events []Event
+	if left := slices.DeleteFunc(after.optOuts(), before.excludes); len(left) > 0 {
+		out := e
+		out.OptOut = true
+		if !after.UnsubscribeAll {
+			out.Groups = strings.Join(left, " ")
+		}
+		events = append(events, out)
+	}
+	var rejoined []string
+	for _, t := range after.TopicSubscriptionStatus {
+		if before.excludes(t.TopicName) && !after.excludes(t.TopicName) {
+			rejoined = append(rejoined, t.TopicName)
+		}
+	}
+	e.OptIn = len(rejoined) > 0
+	e.Groups = strings.Join(rejoined, " ")
+	if e.OptIn || len(events) == 0 {
+		events = append(events, e)
+	}
+	return events
 }
 
 // sesRecipient is an address that an SES event names. Only bounces have the other fields.

@@ -43,7 +43,9 @@ func parseSendGrid(data []byte) (Event, error) {
 		e.OptOut = true
 	case "group_unsubscribe", "group_resubscribe":
 		e.OptOut, e.OptIn, e.List = v.Event == "group_unsubscribe", v.Event == "group_resubscribe", strings.Trim(string(v.Group), `"`)
-		e.Groups = e.List
+		if e.OptOut { // the group is the whole list, so a resubscribe needs no further limit
+			e.Groups = e.List
+		}
 	case "bounce":
 		e.Kind, e.diagnostic = HardBounce, string(v.Status)+" "+v.Reason
 		if v.Type != "" && v.Type != "bounce" {

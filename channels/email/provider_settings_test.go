@@ -217,3 +217,27 @@ func TestInbox_SameThroughEveryProvider(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckCall_UnsubscribePlaceholders(t *testing.T) {
+	t.Parallel()
+	s := startServer(t)
+	placeholders := map[string]string{
+		"postmark": "{{{ pm:unsubscribe }}}",
+		"sendgrid": "<%asm_group_unsubscribe_raw_url%>",
+		"ses":      "{{amazonSESUnsubscribeUrl}}",
+	}
+	backups := map[string]*email.Sender{"smtp": openSender(t, simulatedAccount(s))}
+	for provider := range placeholders {
+		backups[provider] = openAPI(t, provider, s)
+	}
+	for owner, placeholder := range placeholders {
+		for _, body := range []string{"text", "html"} {
+			call := callWith(t, map[string]any{"subject": "Sale", body: `<a href="` + placeholder + `">Unsubscribe</a>`})
+			for provider, backup := range backups {
+				if err := backup.CheckCall(call); (err == nil) != (provider == owner) {
+					t.Errorf("%s in %s, through %s: got %v", placeholder, body, provider, err)
+				}
+			}
+		}
+	}
+}

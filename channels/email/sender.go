@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/mail"
+	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -22,8 +23,8 @@ type Sender struct {
 	id, key   customHeader
 	keyWindow time.Duration
 	keyScope  string
-	// postmark and ses identify those providers, over HTTP or SMTP.
-	postmark, ses bool
+	// postmark, sendGrid and ses identify those providers, over HTTP or SMTP.
+	postmark, sendGrid, ses bool
 	// shortNames limits a name and address to sesMaxMailbox. It is set for SES and for any SMTP server, which may relay to SES.
 	shortNames bool
 	// webhook processes the provider's events. If it is nil, receiptKeys verify receipts in
@@ -98,12 +99,15 @@ func (s *Sender) CheckAddress(a notifier.Address) error {
 // CheckCall returns an error if the provider cannot send the whole of an email that was accepted
 // for another account. It performs no I/O.
 func (s *Sender) CheckCall(call *channels.Call) error {
-	if s.ses {
-		return nil
-	}
 	c, err := decodeContent(call.Delivery)
 	if err != nil {
 		return err
+	}
+	if err := s.checkPlaceholders(c); err != nil {
+		return err
+	}
+	if s.ses {
+		return nil
 	}
 	if c.header(sesListHeader) != "" {
 		return errors.New("only SES can apply the opt-outs of an SES contact list")
@@ -117,6 +121,23 @@ func (s *Sender) CheckCall(call *channels.Call) error {
 	}
 	_, err = t.provider.encode(c, call)
 	return err
+}
+
+// checkPlaceholders returns an error if the email's unsubscribe link is a placeholder of another provider.
+func (s *Sender) checkPlaceholders(c *content) error {
+	for _, p := range []struct {
+		provider, text string
+		replaced       bool
+	}{
+		{"Postmark", "pm:unsubscribe", s.postmark},
+		{"SendGrid", "<%asm_", s.sendGrid},
+		{"SES", "amazonSESUnsubscribeUrl", s.ses},
+	} {
+		if !p.replaced && (strings.Contains(c.Text, p.text) || strings.Contains(c.HTML, p.text)) {
+			return fmt.Errorf("only %s can replace its unsubscribe placeholder", p.provider)
+		}
+	}
+	return nil
 }
 
 // Lookup implements [channels.Looker]. It returns [channels.ErrNoLookup] unless the provider is Postmark.

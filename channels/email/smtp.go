@@ -47,6 +47,7 @@ func (s *Sender) configureSMTP(cfg Config) (err error) {
 	t.server, _ = cfg.parseServer()
 	s.transport, s.shortNames = t, true
 	s.postmark = cfg.ReceiptProvider == string(mailevent.Postmark) || strings.HasSuffix(strings.ToLower(t.server.host), ".postmarkapp.com")
+	s.sendGrid = cfg.ReceiptProvider == string(mailevent.SendGrid) || strings.HasSuffix(strings.ToLower(t.server.host), ".sendgrid.net")
 	s.ses = cfg.ReceiptProvider == string(mailevent.SES) || strings.HasSuffix(strings.ToLower(t.server.host), ".amazonaws.com")
 	s.id, s.key, _ = cfg.parseCustomHeaders()
 	if s.keyWindow = cfg.KeyWindow; s.keyWindow > 0 {

@@ -122,6 +122,8 @@ type Terms struct {
 	Secret bool `json:"secret,omitzero"`
 	// IgnoreComplaints is true if the type is exempt from complaint suppressions.
 	IgnoreComplaints bool `json:"ignore_complaints,omitzero"`
+	// IgnoreUnsubscribes is true if the type is exempt from unsubscribe suppressions that name no type.
+	IgnoreUnsubscribes bool `json:"ignore_unsubscribes,omitzero"`
 	// Attachments is true if the delivery is sent with the notification's attachments.
 	Attachments bool `json:"attachments,omitzero"`
 	// Versioned is true if the notification is a numbered update about an entity, such as an

@@ -74,13 +74,16 @@ type Suppression struct {
 }
 
 // Matches reports whether the suppression blocks d. A suppression for an invalid address
-// does not block d if the address was registered again after it became invalid. A complaint
-// does not block a type that ignores complaints, unless the suppression names that type.
+// does not block d if the address was registered again after it became invalid. A complaint or an
+// unsubscribe does not block a type that ignores that cause, unless the suppression names that type.
 //
 // All spellings of a phone number are blocked, such as those with and without a trunk prefix. An invalid address is the
 // exception, because another spelling may be the correction.
 func (s *Suppression) Matches(d *Delivery) bool {
 	if d.Terms.IgnoreComplaints && s.Cause == CauseComplaint && s.Type == "" {
+		return false
+	}
+	if d.Terms.IgnoreUnsubscribes && s.Cause == CauseUnsubscribe && s.Type == "" {
 		return false
 	}
 	if s.Tenant != d.Tenant || s.Channel != "" && s.Channel != d.Lane.Channel || s.Type != "" && s.Type != d.Type {

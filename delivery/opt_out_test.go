@@ -34,6 +34,8 @@ func withOptOutTypes(c *delivery.Config, policies map[string]string) {
 	addTextTypes(policies)
 	policies["backup_text"] = strings.Replace(policies["text"], "sms}", "sms, account: backup}", 1)
 	policies["code"] = strings.Replace(policies["send_first"], "required: true", "required: true, code: true", 1)
+	policies["reset"] = policies["send_first"] + "ignore_unsubscribes: true\n"
+	policies["text_reset"] = policies["text"] + "ignore_unsubscribes: true\n"
 	policies["digest"] = policies["send_first"] + "unsubscribe: true\n"
 	c.PublicURL, c.LinkSecret = publicURL, c.Ledger.(*faultyLedger).LinkSecret()
 }
@@ -136,6 +138,10 @@ func TestOptOut_Stop(t *testing.T) {
 			p.send(pairMessage("text_code", "c"))
 			p.wantLog("a:main c:backup")
 		},
+		"even an informal one blocks a type that ignores unsubscribes": func(p *providerPair) {
+			p.postReceipt("sms.main", notifier.Receipt{OptOut: true, SparesCodes: true, Address: phone, ProviderID: "1"})
+			p.wantTimeline(p.send(pairMessage("text_reset", "a")), "suppressed suppression:")
+		},
 		"a START ends a suppression that it missed": func(p *providerPair) {
 			began := time.Now()
 			p.sleep(time.Second)
@@ -195,6 +201,18 @@ func TestOptOut_Unsubscribe(t *testing.T) {
 			p.engine.ForceFailover(notifier.ChannelEmail, "main", false)
 			p.sleep(time.Minute)
 			p.wantLog("c:main")
+		},
+		"an import blocks even codes, unless they ignore unsubscribes": func(p *providerPair) {
+			p.suppress(notifier.Suppression{Address: notifier.Address{Value: ann}, Cause: notifier.CauseUnsubscribe, By: "import"})
+			send(p, "code", "a")
+			send(p, "reset", "b")
+			p.wantLog("b:main")
+		},
+		"a type that ignores unsubscribes counts as a code": func(p *providerPair) {
+			p.postReceipt("email.main", unsubscribe(send(p, "reset", "a")), unsubscribe(send(p, "digest", "b")))
+			p.engine.ForceFailover(notifier.ChannelEmail, "main", true)
+			send(p, "reset", "c")
+			p.wantLog("a:main b:main c:backup")
 		},
 		"our own link does not keep other types from the backup": func(p *providerPair) {
 			p.suppress(notifier.Suppression{Address: notifier.Address{Value: ann}, Type: "digest", Cause: notifier.CauseUnsubscribe, By: notifier.ByRecipient})

@@ -251,6 +251,9 @@ func (c *checker) checkUnsubscribe() {
 	if !c.Unsubscribe {
 		return
 	}
+	if c.IgnoreUnsubscribes {
+		c.addError(at("ignore_unsubscribes"), "cannot be combined with unsubscribe: true; set one of them to false")
+	}
 	if _, taken := c.Data[DatumUnsubscribe]; taken {
 		c.addError(at("data", DatumUnsubscribe), "this variable is set automatically when unsubscribe is true; remove the declaration")
 	}

@@ -30,7 +30,8 @@ type file struct {
 	Sequence     string                 `yaml:"sequence"`
 	Resend       ResendRule             `yaml:"resend"`
 
-	IgnoreComplaints bool `yaml:"ignore_complaints"`
+	IgnoreComplaints   bool `yaml:"ignore_complaints"`
+	IgnoreUnsubscribes bool `yaml:"ignore_unsubscribes"`
 
 	Attachments Attachments `yaml:"attachments"`
 }
@@ -100,6 +101,7 @@ func (p *Policy) fillFromFile(f *file) {
 	p.Lease, p.DedupeWindow, p.ExpiresAfter, p.Tombstone = f.Lease, f.DedupeWindow, f.ExpiresAfter, f.Tombstone
 	p.Unknown, p.Sequence, p.Priority, p.Unsubscribe = f.Unknown, f.Sequence, f.Priority, f.Unsubscribe
 	p.IgnoreComplaints, p.Resend = f.IgnoreComplaints, cmp.Or(f.Resend, defaultResend(f.Order))
+	p.IgnoreUnsubscribes = f.IgnoreUnsubscribes
 	p.Attachments = f.Attachments
 	p.Retry = notifier.Retry(f.Retry)
 	p.Data = make(map[string]Datum, len(f.Data))

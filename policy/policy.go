@@ -63,6 +63,9 @@ type Policy struct {
 	Unsubscribe bool
 	// IgnoreComplaints exempts the type from suppressions caused by spam complaints.
 	IgnoreComplaints bool
+	// IgnoreUnsubscribes exempts the type from unsubscribe suppressions that name no type, and from the unsubscribes that
+	// email providers report.
+	IgnoreUnsubscribes bool
 	// Attachments limits the files in a request. By default, none are allowed.
 	Attachments Attachments
 	// Sequence names a group of message types whose entity versions are compared with each

@@ -24,6 +24,7 @@ type canonical struct {
 	Unsubscribe                                      bool
 	Sequence                                         string     `json:",omitzero"`
 	IgnoreComplaints                                 bool       `json:",omitzero"`
+	IgnoreUnsubscribes                               bool       `json:",omitzero"`
 	MaxAttachmentBytes                               int        `json:",omitzero"`
 	Resend                                           ResendRule `json:",omitzero"`
 }
@@ -44,7 +45,7 @@ func (p *Policy) hashSettings() string {
 		RetryInitial: int64(p.Retry.Initial), RetryMax: int64(p.Retry.Max), RetryFactor: p.Retry.Factor,
 		MaxAttempts: p.Retry.MaxAttempts, MaxUnknown: p.Retry.MaxUnknown,
 		Caps: p.Caps, QuietHours: p.QuietHours, Unsubscribe: p.Unsubscribe, Sequence: p.Sequence,
-		IgnoreComplaints: p.IgnoreComplaints, MaxAttachmentBytes: p.Attachments.MaxBytes,
+		IgnoreComplaints: p.IgnoreComplaints, IgnoreUnsubscribes: p.IgnoreUnsubscribes, MaxAttachmentBytes: p.Attachments.MaxBytes,
 	}
 	if p.Resend != defaultResend(p.Order) {
 		c.Resend = p.Resend

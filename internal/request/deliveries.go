@@ -216,6 +216,7 @@ func (r *Rules) baseDelivery(p *policy.Policy, pc *policy.Channel, req *notifier
 		Quiet:     p.QuietHoursIn(req.TimeZone),
 	}
 	d.Terms.IgnoreComplaints = p.IgnoreComplaints
+	d.Terms.IgnoreUnsubscribes = p.IgnoreUnsubscribes
 	if HasLink(p, pc.Channel) {
 		d.Terms.Unsubscribe = r.PublicURL + notifier.UnsubscribePath
 	}

@@ -33,6 +33,7 @@ func Settings(p *policy.Policy) []Setting {
 		{at("priority"), p.Priority},
 		{at("unsubscribe"), p.Unsubscribe},
 		{at("ignore_complaints"), p.IgnoreComplaints},
+		{at("ignore_unsubscribes"), p.IgnoreUnsubscribes},
 		{at("resend"), p.Resend},
 		{at("attachments", "max_bytes"), p.Attachments.MaxBytes},
 		{at("retry"), p.Retry},

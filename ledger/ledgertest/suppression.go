@@ -117,24 +117,10 @@ var suppressionRows = []row{
 		want(tenant, finished.ID.Notification, addressee.Addressee{Delivery: finished.ID, Type: "order_shipped"})
 	}},
 	{"a notification that may ignore spam complaints is still blocked by all other suppressions", func(w *world) {
-		address := notifier.Address{Value: "a@example.com"}
-		exempt := func(key string) notifier.Intent {
-			in := w.intentTo(key, address.Value)
-			in.Deliveries[0].Terms.IgnoreComplaints = true
-			return in
-		}
-		complaint := w.suppress(notifier.Suppression{Address: address, Cause: notifier.CauseComplaint})
-		w.wantSuppressedBy(w.intentTo("default", address.Value), complaint.ID)
-		w.wantSuppressedBy(exempt("exempt"), "")
-		for _, cause := range notifier.AllSuppressionCauses() {
-			in, s := exempt(string(cause)), notifier.Suppression{Address: address, Cause: cause}
-			if cause == notifier.CauseComplaint {
-				s.Type = in.Type
-			}
-			s = w.suppress(s)
-			w.wantSuppressedBy(in, s.ID)
-			w.unsuppress(s.ID)
-		}
+		w.wantExemptOnlyFrom(notifier.CauseComplaint, func(t *notifier.Terms) { t.IgnoreComplaints = true })
+	}},
+	{"a notification that may ignore unsubscribes is still blocked by all other suppressions", func(w *world) {
+		w.wantExemptOnlyFrom(notifier.CauseUnsubscribe, func(t *notifier.Terms) { t.IgnoreUnsubscribes = true })
 	}},
 	{"a new suppression has an ID and a creation time, and is listed", func(w *world) {
 		s := notifier.Suppression{Tenant: tenant, Address: notifier.Address{Value: "a@example.com"}, Channel: notifier.ChannelEmail, Type: "digest",
@@ -330,4 +316,26 @@ var suppressionRows = []row{
 		again.Key = "still"
 		w.wantSuppressedBy(again, first.ID)
 	}},
+}
+
+// wantExemptOnlyFrom checks that ignore exempts a delivery only from the suppressions with one cause that name no type.
+func (w *world) wantExemptOnlyFrom(ignored notifier.SuppressionCause, ignore func(*notifier.Terms)) {
+	address := notifier.Address{Value: "a@example.com"}
+	exempt := func(key string) notifier.Intent {
+		in := w.intentTo(key, address.Value)
+		ignore(&in.Deliveries[0].Terms)
+		return in
+	}
+	allTypes := w.suppress(notifier.Suppression{Address: address, Cause: ignored})
+	w.wantSuppressedBy(w.intentTo("default", address.Value), allTypes.ID)
+	w.wantSuppressedBy(exempt("exempt"), "")
+	for _, cause := range notifier.AllSuppressionCauses() {
+		in, s := exempt(string(cause)), notifier.Suppression{Address: address, Cause: cause}
+		if cause == ignored {
+			s.Type = in.Type
+		}
+		s = w.suppress(s)
+		w.wantSuppressedBy(in, s.ID)
+		w.unsuppress(s.ID)
+	}
 }

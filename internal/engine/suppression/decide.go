@@ -51,7 +51,7 @@ type message struct {
 	own, backup source
 	// standby is true if the backup has no messages of its own.
 	standby bool
-	// code is true for a one-time code.
+	// code is true for a one-time code, and for an email that ignores unsubscribes.
 	code bool
 	// hasLink is true for an email with an unsubscribe link, or in a provider's group or topic.
 	hasLink bool

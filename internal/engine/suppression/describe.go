@@ -93,11 +93,14 @@ func hasLinks(rules *request.Rules, typ string) bool {
 	return p != nil && p.Unsubscribe
 }
 
-// isCode reports whether d's type has a one-time code.
+// isCode reports whether d's type has a one-time code. An email that ignores unsubscribes counts as one too.
 func isCode(rules *request.Rules, d *notifier.Delivery) bool {
 	p := rules.Policies.Policy(d.Type)
 	if p == nil {
 		return false
+	}
+	if p.IgnoreUnsubscribes && optOutCause(d.Lane.Channel) == notifier.CauseUnsubscribe {
+		return true
 	}
 	for _, variable := range p.Data {
 		if variable.Code {

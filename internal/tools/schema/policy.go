@@ -43,7 +43,8 @@ func policyFields() map[string]field {
 		"tombstone":     {doc: "How long the claim store remembers a completed send."},
 		"unsubscribe":   {doc: "Lets recipients opt out of this type, and adds an unsubscribe link to emails."},
 
-		"ignore_complaints": {doc: "Exempts this type from suppressions caused by spam complaints."},
+		"ignore_complaints":   {doc: "Exempts this type from suppressions caused by spam complaints."},
+		"ignore_unsubscribes": {doc: "Exempts this type from unsubscribes that name no type, and from those that email providers report. A STOP still applies."},
 
 		"attachments":           {doc: "Allows requests to attach files to emails."},
 		"attachments.max_bytes": {doc: "The largest total size of the files, at most 10485760 (10 MiB).", min: "0"},

@@ -22,6 +22,10 @@ retry: {initial: 1s, factor: 2, max: 20s}
 # A quarter of the account's capacity is reserved for high priority.
 priority: high
 
+# Leaving a newsletter, or reporting one as spam, must not lock the user out.
+ignore_unsubscribes: true
+ignore_complaints: true
+
 caps:
   # This frequency cap limits login abuse and clients stuck in a loop.
   - {name: login-codes, per: [recipient], limit: 10, window: 10m}

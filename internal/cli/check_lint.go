@@ -26,6 +26,7 @@ func addLintWarnings(pr *config.Project, advice []strictyaml.Problem) {
 		}
 		warnRepeatedChannels(pr, p)
 		warnAboutCaps(pr, p)
+		warnAboutLockouts(pr, p)
 		warnAboutRetries(pr, p)
 	}
 	pr.Problems = strictyaml.Sort(slices.Concat(pr.Problems, advice))
@@ -60,6 +61,14 @@ func warnAboutCaps(pr *config.Project, p *policy.Policy) {
 		if d.Code && sendsSMS && !limitsSMS {
 			addWarning(pr, p, []any{"data", name}, "data.%s: a script that creates accounts can request any number of these codes by SMS; add a cap with scope: address, and one with scope: country", name)
 		}
+	}
+}
+
+// warnAboutLockouts warns about a type with secret data whose policy does not state whether unsubscribes apply to it.
+func warnAboutLockouts(pr *config.Project, p *policy.Policy) {
+	secrets := p.SecretData()
+	if len(secrets) > 0 && !p.Unsubscribe && p.Source("ignore_unsubscribes") == "default" {
+		addWarning(pr, p, []any{"data", secrets[0]}, "data.%s: an unsubscribe that names no type, such as an imported one, blocks this message and can lock the recipient out; set ignore_unsubscribes: true, or false if that is intended", secrets[0])
 	}
 }
 

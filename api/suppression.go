@@ -19,6 +19,8 @@ var suppressionParameters = [...]string{"recipient", "address", "channel", "type
 type suppressionView struct {
 	*notifier.Suppression
 	Address string `json:"address,omitempty"`
+	// BlocksSecretTypes is set only in the response to a POST.
+	BlocksSecretTypes []string `json:"blocks_secret_types,omitempty"`
 }
 
 func redactSuppression(s *notifier.Suppression) suppressionView {
@@ -102,7 +104,9 @@ func (h *handler) createSuppression(w *recorder, r *http.Request, who *calls.Cal
 		return err
 	}
 	w.Header().Set("Location", suppressionPath+created.ID)
-	return writeJSON(w, http.StatusOK, redactSuppression(&created))
+	view := redactSuppression(&created)
+	view.BlocksSecretTypes = h.svc.ListBlockedSecretTypes(created)
+	return writeJSON(w, http.StatusOK, view)
 }
 
 // decodeSuppressionField decodes the fields that a suppression and an import share. subjects names the

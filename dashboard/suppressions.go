@@ -124,8 +124,12 @@ func (d *Dashboard) addOrRemoveSuppression(v *request, form url.Values) (result,
 		_, err := d.desk.Unsuppress(v.Context(), v.who, id, form.Get("why"))
 		return result{to: cmp.Or(backPath(q), linkWithParam(suppressionsPath, q, "cursor", "")), flash: "Suppression removed."}, err
 	}
-	_, err := d.desk.Suppress(v.Context(), v.who, notifier.Suppression{
+	created, err := d.desk.Suppress(v.Context(), v.who, notifier.Suppression{
 		Address: notifier.Address{Value: strings.TrimSpace(form.Get("address"))}, Recipient: strings.TrimSpace(form.Get("recipient")),
 		Channel: notifier.Channel(form.Get("channel")), Type: form.Get("type"), Cause: notifier.CauseOperator, Evidence: form.Get("why")})
-	return result{to: suppressionsPath, flash: "Suppression added."}, err
+	flash := "Suppression added."
+	if len(d.desk.ListBlockedSecretTypes(created)) > 0 {
+		flash += " It blocks messages with codes or other secrets, which can lock the recipient out."
+	}
+	return result{to: suppressionsPath, flash: flash}, err
 }

@@ -42,7 +42,8 @@ func suppressionCommands() []command {
 // suppressionView is a suppression as the API returns it, with a redacted address.
 type suppressionView struct {
 	notifier.Suppression
-	Address string `json:"address"`
+	Address           string   `json:"address"`
+	BlocksSecretTypes []string `json:"blocks_secret_types,omitempty"`
 }
 
 // suppressionFields defines the flags shared by suppress and suppressions. Parsing fills
@@ -136,6 +137,7 @@ func (c *client) requestAndPrintSuppression(ctx context.Context, p *process, asJ
 	if err := json.Unmarshal(a.Body, &one); err != nil || one.ID == "" {
 		return errors.New("unexpected response: not a suppression; check that -server points to a notifier of this version")
 	}
+	warnAboutSecretTypes(p.stderr, one.BlocksSecretTypes)
 	switch {
 	case asJSON:
 		fmt.Fprintf(p.stdout, "%s\n", a.Body)
@@ -145,6 +147,15 @@ func (c *client) requestAndPrintSuppression(ctx context.Context, p *process, asJ
 	}
 	printSuppression(p.stdout, &one)
 	return nil
+}
+
+// warnAboutSecretTypes prints a warning if a new suppression blocks types such as login codes.
+func warnAboutSecretTypes(w io.Writer, types []string) {
+	if len(types) == 0 {
+		return
+	}
+	fmt.Fprintf(w, "warning: this blocks types with codes or other secrets, which can lock recipients out: %s\n", phrase.Printable(phrase.List(types)))
+	fmt.Fprintln(w, "With -cause unsubscribe or complaint, ignore_unsubscribes or ignore_complaints in a policy exempts its type, unless -type names it.")
 }
 
 // suppressions lists all suppressions that match the flags.

@@ -42,6 +42,8 @@ type importReport struct {
 	Problems []checkProblem `json:"problems"`
 	// Notes describe the headers, columns and fields that were skipped.
 	Notes []string `json:"notes,omitempty"`
+	// BlocksSecretTypes lists the types with secret data that the import blocks.
+	BlocksSecretTypes []string `json:"blocks_secret_types,omitempty"`
 }
 
 // suppressFile suppresses every valid address in a file and reports the invalid ones. The
@@ -64,8 +66,9 @@ func (c *client) suppressFile(ctx context.Context, p *process, file *importOptio
 	report := importReport{Addresses: len(list.Addresses), Repeated: list.Duplicates, Problems: []checkProblem{}, Notes: list.Notes}
 	var failed error
 	if !file.dryRun {
-		report.Suppressed, failed = c.suppressAll(ctx, p, file, list)
+		failed = c.suppressAll(ctx, p, file, list, &report)
 	}
+	warnAboutSecretTypes(p.stderr, report.BlocksSecretTypes)
 	for _, problem := range strictyaml.Sort(list.Problems) {
 		report.Problems = append(report.Problems, checkProblem(problem))
 	}
@@ -104,9 +107,9 @@ func (r *importReport) incompleteError(file *importOptions, failed error) error 
 	return nil
 }
 
-// suppressAll suppresses each address and returns how many the server confirmed. A
+// suppressAll suppresses each address and adds the server's results to report. A
 // rejected address is recorded as a problem. Any other error stops the import.
-func (c *client) suppressAll(ctx context.Context, p *process, file *importOptions, list *addresslist.List) (done int, err error) {
+func (c *client) suppressAll(ctx context.Context, p *process, file *importOptions, list *addresslist.List, report *importReport) error {
 	var placed atomic.Int64
 	defer p.showProgressFunc(time.Now(), func() string {
 		return fmt.Sprintf("suppress: %d of %s", placed.Load(), phrase.Count(len(list.Addresses), "address"))
@@ -117,21 +120,24 @@ func (c *client) suppressAll(ctx context.Context, p *process, file *importOption
 			addresses[i] = batch[i].Value
 		}
 		result, err := c.suppressBatch(ctx, file.body, addresses)
-		done = int(placed.Add(int64(result.Suppressed)))
+		report.Suppressed = int(placed.Add(int64(result.Suppressed)))
+		blocked := slices.Concat(report.BlocksSecretTypes, result.BlocksSecretTypes)
+		slices.Sort(blocked)
+		report.BlocksSecretTypes = slices.Compact(blocked)
 		for _, r := range result.Rejected {
 			if r.Index < 0 || r.Index >= len(batch) {
-				return done, fmt.Errorf("invalid response: the request has no address %d", r.Index)
+				return fmt.Errorf("invalid response: the request has no address %d", r.Index)
 			}
 			list.Problems = append(list.Problems, strictyaml.Problem{File: file.name, Line: batch[r.Index].Line, Message: phrase.Printable(r.Detail)})
 		}
 		switch {
 		case err != nil && ctx.Err() != nil:
-			return done, errors.New("interrupted")
+			return errors.New("interrupted")
 		case err != nil:
-			return done, err
+			return err
 		}
 	}
-	return done, nil
+	return nil
 }
 
 // suppressBatch suppresses addresses in one request. It sends them one at a time if the server
@@ -147,9 +153,14 @@ func (c *client) suppressBatch(ctx context.Context, shared map[string]string, ad
 		return result, err
 	}
 	for i, address := range addresses {
-		switch _, err := postSuppression(ctx, c, "/v1/suppressions", shared, "address", address); {
+		switch response, err := postSuppression(ctx, c, "/v1/suppressions", shared, "address", address); {
 		case err == nil:
 			result.Suppressed++
+			var created suppressionView
+			if err := json.Unmarshal(response.Body, &created); err != nil {
+				return result, err
+			}
+			result.BlocksSecretTypes = append(result.BlocksSecretTypes, created.BlocksSecretTypes...)
 		case errors.As(err, &rejected) && rejected.field == "address":
 			result.Rejected = append(result.Rejected, calls.RejectedAddress{Index: i, Detail: rejected.detail})
 		default:

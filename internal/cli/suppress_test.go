@@ -178,3 +178,39 @@ func TestSuppress_CommonErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestSuppress_WarnsAboutSecretTypes(t *testing.T) {
+	t.Parallel()
+	dir, _ := newSimulatedProject(t)
+	testkit.WriteFiles(t, dir, map[string]string{
+		"policies/reset.yaml":        "order: claim_first\nchannels: [{channel: email}]\ndata: {link: {secret: true, filled: true}}\n",
+		"templates/reset/email.yaml": "subject: Reset\ntext: Open {{.link}}\n",
+		"list.txt":                   "ann@example.com\nbob@example.com\n",
+	})
+	c := newCLI(t, nil)
+	c.env = map[string]string{"NOTIFIER_SERVER": c.serve(filepath.Join(dir, configName)).url}
+	file := filepath.Join(dir, "list.txt")
+	// login_code sends no email, and ignores unsubscribes and complaints.
+	for _, tc := range []struct {
+		args []string
+		want string
+	}{
+		{[]string{"-file", file, "-cause", "unsubscribe"}, "reset"},
+		{[]string{"-file", file, "-cause", "unsubscribe", "-type", "weekly_digest"}, ""},
+		{[]string{"-address", "ann@example.com"}, "reset"},
+		{[]string{"-address", "+15555550100", "-cause", "stop"}, "login_code"},
+		{[]string{"-recipient", "u_7"}, "login_code, reset"},
+		{[]string{"-recipient", "u_7", "-cause", "complaint"}, "reset"},
+		{[]string{"-recipient", "u_7", "-cause", "unsubscribe", "-channel", "sms"}, ""},
+	} {
+		stdout, stderr, code := c.run(append([]string{"suppress", "-json"}, tc.args...)...)
+		var result importReport
+		err := json.Unmarshal([]byte(stdout), &result)
+		if code != 0 || err != nil || strings.Join(result.BlocksSecretTypes, ", ") != tc.want {
+			t.Errorf("%v: got %d, %s, %v, want the types %q", tc.args, code, stdout, err, tc.want)
+		}
+		if !strings.Contains(stderr, tc.want) || strings.Contains(stderr, "warning") != (tc.want != "") {
+			t.Errorf("%v: got the warning %q, want the types %q", tc.args, stderr, tc.want)
+		}
+	}
+}

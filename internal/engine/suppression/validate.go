@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/request"
@@ -43,7 +42,7 @@ func validateSuppression(rules *request.Rules, s *notifier.Suppression) error {
 // CheckAddress rejects an address that could never match a delivery, such as a phone
 // number with spaces. If channel is empty, it is inferred from the address.
 func CheckAddress(rules *request.Rules, channel notifier.Channel, address string) error {
-	kind := rules.Kinds[cmp.Or(channel, inferChannel(address))]
+	kind := rules.Kinds[cmp.Or(channel, request.InferChannel(address))]
 	if kind == nil {
 		return nil
 	}
@@ -53,16 +52,4 @@ func CheckAddress(rules *request.Rules, channel notifier.Channel, address string
 		return nil
 	}
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: "address", Message: invalid.Message}
-}
-
-func inferChannel(address string) notifier.Channel {
-	switch {
-	case strings.Contains(address, "://"):
-		return notifier.ChannelWebhook
-	case strings.Contains(address, "@"):
-		return notifier.ChannelEmail
-	case !strings.ContainsFunc(address, unicode.IsLetter):
-		return notifier.ChannelSMS
-	}
-	return notifier.ChannelFCM // FCM's token syntax also accepts APNs tokens
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/notifier/notifier"
@@ -42,6 +43,23 @@ func (svc *Service) Suppress(ctx context.Context, who *Caller, s notifier.Suppre
 	return created, nil
 }
 
+// ListBlockedSecretTypes returns the sorted types with secret data that any of the suppressions blocks. Their recipients
+// may be unable to log in. The caller must be allowed to create the suppressions, which implies access to those types.
+func (svc *Service) ListBlockedSecretTypes(list ...notifier.Suppression) []string {
+	if svc.policies == nil {
+		return nil
+	}
+	policies := svc.policies.Policies()
+	var blocked []string
+	for _, typ := range policies.Types() {
+		p := policies.Policy(typ)
+		if slices.ContainsFunc(list, func(s notifier.Suppression) bool { return request.BlocksSecretType(&s, p) }) {
+			blocked = append(blocked, typ)
+		}
+	}
+	return blocked
+}
+
 // prepareSuppression sets the tenant and author of s from the caller, and checks its limits, permissions and region.
 func (svc *Service) prepareSuppression(ctx context.Context, who *Caller, s *notifier.Suppression) error {
 	s.Tenant, s.By = who.Tenant, who.Name
@@ -61,8 +79,9 @@ type importer interface {
 
 // Imported is the result of SuppressAll. Suppressed includes addresses that were already suppressed.
 type Imported struct {
-	Suppressed int               `json:"suppressed"`
-	Rejected   []RejectedAddress `json:"rejected"`
+	Suppressed        int               `json:"suppressed"`
+	Rejected          []RejectedAddress `json:"rejected"`
+	BlocksSecretTypes []string          `json:"blocks_secret_types,omitempty"`
 }
 
 // RejectedAddress identifies an invalid address by its position in the request.
@@ -86,12 +105,17 @@ func (svc *Service) SuppressAll(ctx context.Context, who *Caller, s notifier.Sup
 	if err != nil {
 		return out, fmt.Errorf("import suppressions: %w", who.hideForbiddenTypes(err))
 	}
+	var created []notifier.Suppression
 	for i := range addresses {
 		if detail, ok := rejected[i]; ok {
 			out.Rejected = append(out.Rejected, RejectedAddress{i, detail})
+			continue
 		}
+		s.Address.Value = addresses[i]
+		created = append(created, s)
 	}
-	out.Suppressed = len(addresses) - len(rejected)
+	out.Suppressed = len(created)
+	out.BlocksSecretTypes = svc.ListBlockedSecretTypes(created...)
 	return out, nil
 }
 

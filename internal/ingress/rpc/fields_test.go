@@ -6,11 +6,13 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/policy"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
@@ -118,7 +120,17 @@ func (f *recordingBackend) PausesEnded(context.Context, time.Time) ([]notifier.P
 
 func (f *recordingBackend) Suppress(_ context.Context, s notifier.Suppression) (notifier.Suppression, error) {
 	f.recordArguments(s)
-	return newPopulated[notifier.Suppression](), nil
+	created := newPopulated[notifier.Suppression]()
+	created.Type = "reset"
+	created.Channel = notifier.ChannelEmail
+	return created, nil
+}
+
+// Policies returns a type with secret data, which the result of Suppress blocks.
+func (*recordingBackend) Policies() *policy.Set {
+	const reset = "order: claim_first\nchannels: [{channel: email}]\ndata: {link: {secret: true}}\n"
+	set, _ := policy.Load(fstest.MapFS{"policies/reset.yaml": {Data: []byte(reset)}}, "policies")
+	return set
 }
 
 func (f *recordingBackend) Unsuppress(_ context.Context, tenant, id, by, why string) (notifier.Suppression, error) {

@@ -61,7 +61,7 @@ func (s *notifierService) Suppress(ctx context.Context, in *notifierv1.SuppressR
 	if err != nil {
 		return nil, err
 	}
-	return &notifierv1.SuppressResponse{Suppression: encodeSuppression(&created)}, nil
+	return &notifierv1.SuppressResponse{Suppression: encodeSuppression(&created), BlocksSecretTypes: s.svc.ListBlockedSecretTypes(created)}, nil
 }
 
 // Unsuppress removes a suppression.

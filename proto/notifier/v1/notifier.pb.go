@@ -4061,10 +4061,12 @@ func (x *SuppressRequest) GetHome() string {
 
 // SuppressResponse contains the new or existing suppression.
 type SuppressResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Suppression   *Suppression           `protobuf:"bytes,1,opt,name=suppression,proto3" json:"suppression,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Suppression *Suppression           `protobuf:"bytes,1,opt,name=suppression,proto3" json:"suppression,omitempty"`
+	// The types with secret data, such as login codes, that the suppression blocks.
+	BlocksSecretTypes []string `protobuf:"bytes,2,rep,name=blocks_secret_types,json=blocksSecretTypes,proto3" json:"blocks_secret_types,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *SuppressResponse) Reset() {
@@ -4100,6 +4102,13 @@ func (*SuppressResponse) Descriptor() ([]byte, []int) {
 func (x *SuppressResponse) GetSuppression() *Suppression {
 	if x != nil {
 		return x.Suppression
+	}
+	return nil
+}
+
+func (x *SuppressResponse) GetBlocksSecretTypes() []string {
+	if x != nil {
+		return x.BlocksSecretTypes
 	}
 	return nil
 }
@@ -4988,9 +4997,10 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x04type\x18\x04 \x01(\tR\x04type\x12\x14\n" +
 	"\x05cause\x18\x05 \x01(\tR\x05cause\x12\x1a\n" +
 	"\bevidence\x18\x06 \x01(\tR\bevidence\x12\x12\n" +
-	"\x04home\x18\a \x01(\tR\x04home\"N\n" +
+	"\x04home\x18\a \x01(\tR\x04home\"~\n" +
 	"\x10SuppressResponse\x12:\n" +
-	"\vsuppression\x18\x01 \x01(\v2\x18.notifier.v1.SuppressionR\vsuppression\"I\n" +
+	"\vsuppression\x18\x01 \x01(\v2\x18.notifier.v1.SuppressionR\vsuppression\x12.\n" +
+	"\x13blocks_secret_types\x18\x02 \x03(\tR\x11blocksSecretTypes\"I\n" +
 	"\x11UnsuppressRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03why\x18\x02 \x01(\tR\x03why\x12\x12\n" +

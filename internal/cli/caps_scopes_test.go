@@ -22,7 +22,7 @@ func TestCheck_LintCapsAndSegments(t *testing.T) {
 	} {
 		dir, c := t.TempDir(), newCLI(t, nil)
 		testkit.WriteFiles(t, dir, map[string]string{
-			"policies/t.yaml":      "order: send_first\nexpires_after: 5m\nchannels: [{channel: sms}]\ndata: {c: {code: true, filled: true}}\ncaps: [" + tc.caps + "]\n",
+			"policies/t.yaml":      "order: send_first\nexpires_after: 5m\nchannels: [{channel: sms}]\ndata: {c: {code: true, filled: true}}\ncaps: [" + tc.caps + "]\nignore_unsubscribes: true\n",
 			"templates/t/sms.yaml": "text: " + tc.text + " {{.c}}\n",
 		})
 		args := []string{"check", "-strict", "-policies", filepath.Join(dir, "policies"), "-templates", filepath.Join(dir, "templates")}

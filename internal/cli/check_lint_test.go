@@ -11,7 +11,11 @@ import (
 func TestCheck_Lint(t *testing.T) {
 	t.Parallel()
 	for policy, want := range map[string]string{
-		"order: send_first\ndata: {c: {code: true, filled: true}}":                "",
+		"order: send_first\ndata: {c: {secret: true, filled: true}}":                             "t.yaml:2: warning: data.c: an unsubscribe that names no type",
+		"order: send_first\ndata: {c: {secret: true, filled: true}}\nignore_unsubscribes: false": "",
+		"order: send_first\ndata: {c: {secret: true, filled: true}}\nunsubscribe: true":          "",
+		"order: send_first\ndata: {c: {code: true, filled: true}}\nignore_unsubscribes: true":    "",
+
 		"order: claim_first\ndata: {c: {code: true, filled: true}}":               "t.yaml:1: warning: order: claim_first",
 		"order: claim_first\ndata: {c: {filled: true}}":                           "",
 		"order: claim_first\ndata: {c: {filled: true}}\nretry: {max_attempts: 3}": "t.yaml:3: warning: retry: the retry delays total 25s",

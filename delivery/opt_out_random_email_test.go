@@ -18,7 +18,6 @@ type topicModel struct {
 }
 
 const (
-	topicTenant  = "default"
 	topicAddress = "ann@example.com"
 	// topicCode is a one-time code in the topic shipping.
 	topicCode = "shipping_code"
@@ -70,7 +69,7 @@ func (m *topicModel) mailAndJudge(typ string) notifier.DeliveryID {
 	case m.failover && len(m.left) > 0 && typ != topicCode:
 		want = "held"
 	}
-	if account := m.awaitAccount(topicTenant, req.Key, id); (account != "") != (want == "sent") {
+	if account := m.awaitAccount(req.Tenant, req.Key, id); (account != "") != (want == "sent") {
 		m.t.Errorf("step %d: %s reached the account %q, want it %s", m.step, req.Key, account, want)
 	}
 	m.verdicts["email "+want]++

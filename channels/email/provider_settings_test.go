@@ -232,7 +232,12 @@ func TestCheckCall_UnsubscribePlaceholders(t *testing.T) {
 	}
 	for owner, placeholder := range placeholders {
 		for _, body := range []string{"text", "html"} {
-			call := callWith(t, map[string]any{"subject": "Sale", body: `<a href="` + placeholder + `">Unsubscribe</a>`})
+			content, err := email.Kind{}.Prepare(map[string]any{"subject": "Sale", body: `<a href="` + placeholder + `">Unsubscribe</a>`})
+			if err != nil {
+				t.Fatal(err)
+			}
+			call := callWith(t, map[string]any{})
+			call.Delivery.Content = content
 			for provider, backup := range backups {
 				if err := backup.CheckCall(call); (err == nil) != (provider == owner) {
 					t.Errorf("%s in %s, through %s: got %v", placeholder, body, provider, err)

@@ -148,8 +148,8 @@ func (m *Manager) endOptOut(ctx context.Context, s *notifier.Suppression, why st
 	return err
 }
 
-// OptIn records the opt-in r, and ends the earlier opt-outs for the same sender, address, list and topic. A
-// START ends them in every tenant. A resubscribe ends those of the given tenant or, if that is empty, of the only tenant
+// OptIn records the opt-in r, and ends the earlier opt-outs for the same sender, address, list and topic. A START ends
+// them in every tenant. A resubscribe ends those of the given tenant or, if that is empty, of the only tenant
 // that has any. OptIn is idempotent.
 func (m *Manager) OptIn(ctx context.Context, r *notifier.Receipt, tenant string) error {
 	for topic := range strings.SplitSeq(r.Groups, " ") { // without groups, the only topic is "", the whole list

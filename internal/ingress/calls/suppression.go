@@ -44,7 +44,7 @@ func (svc *Service) Suppress(ctx context.Context, who *Caller, s notifier.Suppre
 }
 
 // ListBlockedSecretTypes returns the sorted types with secret data that any of the suppressions blocks. Their recipients
-// may be unable to log in. The caller must be allowed to create the suppressions, which implies access to those types.
+// may be unable to log in. Permission to create a suppression implies access to those types.
 func (svc *Service) ListBlockedSecretTypes(list ...notifier.Suppression) []string {
 	if svc.policies == nil {
 		return nil

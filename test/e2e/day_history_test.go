@@ -141,8 +141,11 @@ func (d *day) writeSuppressions(l *store.Ledger, rules *request.Rules) {
 	ctx := d.t.Context()
 	manager, err := suppression.New(l, nil, func() *request.Rules { return rules }, []byte(daySecret + daySecret + daySecret + daySecret)[:32], slog.New(slog.DiscardHandler))
 	d.requireNoError(err)
-	stop, err := manager.RecordOptOut(ctx, &notifier.Receipt{Channel: notifier.ChannelSMS, Account: primaryAccount, Address: "+12025550100", OptOut: true})
+	_, err = manager.RecordOptOut(ctx, &notifier.Receipt{Channel: notifier.ChannelSMS, Account: primaryAccount, Address: "+12025550100", OptOut: true})
 	d.requireNoError(err)
+	records, err := l.Suppressions(ctx, notifier.SuppressionFilter{Address: "+12025550100", Limit: 1})
+	d.requireNoError(err)
+	stop := records[0]
 	var all []notifier.Suppression
 	for n := dayScale.history; n < dayScale.history+dayScale.suppressions; n++ {
 		s := notifier.Suppression{Tenant: d.tenantOfPerson(n), Address: notifier.Address{Value: mailboxOf(n)}, Channel: notifier.ChannelEmail, Cause: notifier.CauseUnsubscribe, By: "import"}
@@ -151,7 +154,7 @@ func (d *day) writeSuppressions(l *store.Ledger, rules *request.Rules) {
 		}
 		if all = append(all, s); n%8 == 1 {
 			stop.ID, stop.Address = "", s.Address
-			all = append(all, notifier.Suppression(*stop))
+			all = append(all, stop)
 		}
 	}
 	for batch := range slices.Chunk(all, 1000) {

@@ -219,6 +219,10 @@ bench-caps: servers ## measure the cost of a tenant cap, of a million units that
 	go test -count=1 -v -run TestLarge_WindowExpiresAtOnce ./caps -large 1000000
 	$(call measure,TestMeasureTenantCap TestMeasureHeld,./test/e2e)
 
+.PHONY: bench-receipts
+bench-receipts: servers ## measure whole messages with their receipts, and login codes during batches of receipts
+	$(call measure,TestMeasureWholeMessage TestMeasureReceiptStream,./test/e2e)
+
 .PHONY: bench-attachments
 bench-attachments: servers ## measure ledger growth and memory use with large attachments
 	$(call measure,TestAttachments,./test/e2e)

@@ -210,6 +210,7 @@ var graph = map[string]imports{
 	},
 	"internal/engine/evidence": {
 		ours: []string{
+			"internal/engine/batch",
 			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/stats", "internal/engine/store",
 			"internal/engine/suppression", "internal/provider/channeltable", "internal/reach", "internal/text/spelling",
 		},
@@ -237,7 +238,7 @@ var graph = map[string]imports{
 	"internal/engine/stats": {
 		ours: []string{
 			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/reach",
-			"internal/request", "internal/tally", "internal/text/country", "internal/text/phrase", "ledger", "policy",
+			"internal/request", "internal/tally", "internal/text/country", "internal/text/phrase", "internal/text/spelling", "ledger", "policy",
 		},
 		theirs: []string{prometheus},
 		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
@@ -430,7 +431,7 @@ var graph = map[string]imports{
 	},
 	"ledger/postgres": {
 		ours: []string{
-			"internal/storage/transfer",
+			"internal/engine/batch", "internal/storage/transfer",
 			".", "internal/storage/usage", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
 			"internal/storage/corrupt", "internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park",
 			"internal/storage/route", "internal/text/serverurl", "ledger",

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"regexp"
 	"strings"
 
 	"github.com/emersion/go-smtp"
@@ -201,12 +200,23 @@ func redactMailbox(text, mailbox string) string {
 	if mailbox == "" {
 		return text
 	}
-	pattern := "(?i)" + regexp.QuoteMeta(mailbox)
+	forms := []string{mailbox}
 	local, domain, _ := strings.Cut(mailbox, "@")
 	if content, ok := spelling.UnquoteLocal(local); ok {
-		pattern += "|" + regexp.QuoteMeta(content+"@"+domain) // servers may drop the quotes
+		forms = append(forms, content+"@"+domain) // servers may drop the quotes
 	}
-	return regexp.MustCompile(pattern).ReplaceAllLiteralString(text, notifier.Redact(mailbox))
+	var out strings.Builder
+	copied := 0
+	for i := range text {
+		for _, form := range forms {
+			if after, found := spelling.CutPrefixFold(text[i:], form); found && i >= copied {
+				out.WriteString(text[copied:i])
+				out.WriteString(notifier.Redact(mailbox))
+				copied = len(text) - len(after)
+			}
+		}
+	}
+	return out.String() + text[copied:]
 }
 
 func formatReply(e *smtp.SMTPError) string {

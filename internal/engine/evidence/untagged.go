@@ -146,5 +146,8 @@ func (s *Receipts) logUnmatched(ctx context.Context, r *notifier.Receipt) {
 	if _, warned := s.warnedUnmatched.LoadOrStore(account.Key{Channel: r.Channel, Name: r.Account}, true); warned {
 		level = slog.LevelDebug
 	}
+	if !s.log.Enabled(ctx, level) {
+		return
+	}
 	s.log.Log(ctx, level, string(r.Channel)+" event without a delivery ID skipped", "account", r.Account, "provider_id", r.ProviderID, "status", stats.Redact(r.ProviderStatus, notifier.Address{Value: r.Address}))
 }

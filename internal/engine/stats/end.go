@@ -107,6 +107,9 @@ func (r *Recorder) logFailure(e *End) {
 	if e.Reason == notifier.ReasonInvalidAddress {
 		level = slog.LevelInfo // invalid addresses are routine and suppressed automatically
 	}
+	if !r.log.Enabled(context.Background(), level) {
+		return
+	}
 	r.log.LogAttrs(context.Background(), level, "delivery ended", e.logAttrs(slog.String("state", string(e.State)))...)
 }
 

@@ -5,9 +5,12 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/text/spelling"
 )
 
 var (
@@ -60,13 +63,35 @@ func redactAddress(text string, to notifier.Address) string {
 
 // redactWord removes whole-word matches of word, ignoring case.
 func redactWord(text, word string) string {
-	if word == "" || text == "" {
+	if word == "" {
 		return text
 	}
-	pattern := regexp.MustCompile(`(?i)(^|[^\pL\pN])` + regexp.QuoteMeta(word) + `($|[^\pL\pN])`)
-	// Adjacent occurrences share a separator, so one pass finds only every other one.
-	for range 2 {
-		text = pattern.ReplaceAllString(text, "${1}…${2}")
+	redacted := replaceWord(text, word)
+	if redacted == text {
+		return text
 	}
-	return text
+	// A replacement can turn an adjacent occurrence into a whole word, as in "+123+123".
+	return redactWord(redacted, word)
 }
+
+func replaceWord(text, word string) string {
+	var out strings.Builder
+	copied := 0
+	for i := range text {
+		after, found := spelling.CutPrefixFold(text[i:], word)
+		if !found || i < copied {
+			continue
+		}
+		previous, _ := utf8.DecodeLastRuneInString(text[:i])
+		next, _ := utf8.DecodeRuneInString(after)
+		if isAlphanumeric(previous) || isAlphanumeric(next) {
+			continue
+		}
+		out.WriteString(text[copied:i])
+		out.WriteString("…")
+		copied = len(text) - len(after)
+	}
+	return out.String() + text[copied:]
+}
+
+func isAlphanumeric(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }

@@ -1,6 +1,9 @@
 package stats
 
 import (
+	"math/rand/v2"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/notifier/notifier"
@@ -56,5 +59,34 @@ func TestRedactResponse(t *testing.T) {
 		if got := RedactResponse(tc.response, d); got != tc.want {
 			t.Errorf("%s, secret %t: got %q, want %q", tc.channel, tc.secret, got, tc.want)
 		}
+	}
+}
+
+// redactWord removes the same text as this regular expression, which is too slow to compile for every message.
+func TestRedactWord_MatchesRegexp(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 1))
+	for _, word := range []string{"a", "ann@example.com", "Ann Lee", "Ann L.", "+15555550100", "kiß", "Σοφίας", "山田"} {
+		pattern := regexp.MustCompile(`(?i)(^|[^\pL\pN])` + regexp.QuoteMeta(word) + `($|[^\pL\pN])`)
+		pieces := []string{word, strings.ToUpper(word), word[:len(word)/2], "\u212aIẞ", " ", "<", "_", "\n", "x", "7", "½", "é", "…", "\xff"}
+		for range 1000 {
+			var text string
+			for range random.IntN(7) {
+				text += pieces[random.IntN(len(pieces))]
+			}
+			want := text
+			for pattern.MatchString(want) {
+				want = pattern.ReplaceAllString(want, "${1}…${2}")
+			}
+			if got := redactWord(text, word); got != want {
+				t.Errorf("%q in %q: got %q, want %q", word, text, got, want)
+			}
+		}
+	}
+}
+
+func TestRedactWord_Allocations(t *testing.T) {
+	if got := testing.AllocsPerRun(100, func() { redactWord("no mailbox by the name of ann", "ann") }); got > 4 {
+		t.Errorf("got %v allocations, want at most 4", got)
 	}
 }

@@ -40,18 +40,20 @@ func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifi
 		c := writeBuffer{l: l, now: now}
 		for i := range back {
 			h := rows[back[i].ID]
+			if h == nil { // the item may repeat an earlier one, whose writes findEarlierReturn must see
+				if err := c.flush(ctx, tx); err != nil {
+					return err
+				}
+				c.batch = pgx.Batch{}
+			}
 			if out[i], err = l.returnDelivery(ctx, tx, &c, owner, &back[i], h); err != nil {
 				return fmt.Errorf("return %v: %w", back[i].ID, err)
 			}
 			if out[i].Verdict != notifier.VerdictFenced && out[i].Verdict != notifier.VerdictAlready {
 				delete(rows, back[i].ID) // a duplicate in the same batch gets VerdictAlready
-				if err := c.flush(ctx, tx); err != nil {
-					return fmt.Errorf("return %v: %w", back[i].ID, err)
-				}
-				c.batch = pgx.Batch{}
 			}
 		}
-		return nil
+		return c.flush(ctx, tx)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("return: %w", err)

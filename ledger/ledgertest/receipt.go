@@ -1,9 +1,13 @@
 package ledgertest
 
 import (
+	"strconv"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 )
 
 const keptFor = 72 * time.Hour
@@ -87,6 +91,55 @@ var receiptRows = append([]row{
 		if n := len(w.deliveryState(l.ID).Receipts); n != 1 {
 			w.Errorf("got %d receipts, want 1", n)
 		}
+	}},
+	{"of concurrent duplicates of a receipt, exactly one is reported as new", func(w *world) {
+		adder := requireCapability[store.EvidenceAdder](w)
+		l := w.acceptLeased(sendFirst)
+		messages := []string{"p-1", "p-2", invalidText}
+		added := make([]atomic.Int64, len(messages))
+		var callbacks sync.WaitGroup
+		for i := range 5 * len(messages) {
+			callbacks.Go(func() {
+				r := newReceipt(l.ID, messages[i%len(messages)], delivered, noReason)
+				isNew, err := adder.AddEvidence(w.ctx, notifier.Owner(r.ProviderID), r.Evidence())
+				if err != nil {
+					w.Error(err)
+				}
+				if isNew {
+					added[i%len(messages)].Add(1)
+				}
+			})
+		}
+		callbacks.Wait()
+		for i := range added {
+			wantEqual(w, "new receipts of "+strconv.Quote(messages[i]), added[i].Load(), 1)
+		}
+		wantEqual(w, "stored receipts", len(w.deliveryState(l.ID).Receipts), len(messages))
+	}},
+	{"concurrent readers get their own copy, and only of their tenant's notification", func(w *world) {
+		tenants := []string{tenant, "other"}
+		var ids []notifier.ID
+		for _, name := range tenants {
+			in := w.newIntent("k", sendFirst, 1)
+			in.Tenant = name
+			ids = append(ids, w.accept(in)[0].ID)
+		}
+		var readers sync.WaitGroup
+		for i := range 40 {
+			readers.Go(func() {
+				reader, owner := i%2, i/2%2
+				n, err := w.l.Notification(w.ctx, tenants[reader], ids[owner])
+				switch {
+				case reader != owner:
+					wantEqual(w, "another tenant's notification is not found", isNotFound(err), true)
+				case err != nil || n.ID != ids[owner] || n.Deliveries[0].NextAttemptAt.IsZero():
+					w.Errorf("got %+v, %v; want an unmodified %v", n, err, ids[owner])
+				default:
+					*n.Deliveries[0].NextAttemptAt = time.Time{}
+				}
+			})
+		}
+		readers.Wait()
 	}},
 	{"receipts are ordered by the provider's time", func(w *world) {
 		l := w.acceptLeased(sendFirst)

@@ -163,27 +163,3 @@ func (e *completionColumns) add(c *notifier.Completion) {
 func sanitizeText(s string) string {
 	return strings.ReplaceAll(strings.ToValidUTF8(s, "\uFFFD"), "\x00", "\uFFFD")
 }
-
-// Witness stores evidence about attempts whose outcome is already recorded. It is
-// idempotent.
-func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []notifier.Evidence) error {
-	// The provider's text is not stored for an erased notification. The lock serializes the insert with a concurrent
-	// erasure.
-	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at)
-		SELECT $2::uuid, $3, $4, $5, $6, $7, $8, CASE WHEN erased THEN '' ELSE $9 END, CASE WHEN erased AND $10::text LIKE '%://%' THEN '' ELSE $10 END, $11, ` + sqlNow + `
-		FROM (SELECT (SELECT recipient = '' FROM notification WHERE nid = $2 AND nid BETWEEN $day FOR SHARE) AS erased OFFSET 0) n ON CONFLICT DO NOTHING`
-	if len(evidence) == 0 {
-		return nil
-	}
-	batch := new(pgx.Batch)
-	for i := range evidence {
-		e := &evidence[i]
-		batch.Queue(withDayBounds(insert, idDay(e.ID.Notification)), l.clockArgument(), [16]byte(e.ID.Notification), e.ID.Ordinal, e.Fence, sanitizeText(string(owner)), e.Kind, e.Attempt.Outcome.String(),
-			e.Attempt.Reason, sanitizeText(e.Attempt.ProviderStatus), sanitizeText(e.Attempt.ProviderID), zeroToNull(e.Attempt.StartedAt))
-	}
-	if err := l.hot.SendBatch(ctx, batch).Close(); err != nil {
-		return fmt.Errorf("store evidence: %w", err)
-	}
-	l.commits.Add(1)
-	return nil
-}

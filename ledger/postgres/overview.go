@@ -64,7 +64,11 @@ func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.
 	var address, effectKey, c []byte
 	var caps string
 	var termsID int32
-	err := l.reads.QueryRow(ctx, withDayBounds(find, idDay(id.Notification)), [16]byte(id.Notification), id.Ordinal, sanitizeText(tenant)).Scan(&address, &effectKey, &c, &termsID, &caps)
+	statements := new(pgx.Batch)
+	statements.Queue(readByKeySQL)
+	read := statements.Queue(withDayBounds(find, idDay(id.Notification)), [16]byte(id.Notification), id.Ordinal, sanitizeText(tenant))
+	read.QueryRow(func(row pgx.Row) error { return row.Scan(&address, &effectKey, &c, &termsID, &caps) })
+	err := l.reads.SendBatch(ctx, statements).Close()
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil, ledger.NoSuch("delivery")

@@ -84,11 +84,12 @@ func TestPooler_Modes(t *testing.T) {
 	}
 }
 
-// deliverBatches sends three batches of deliveries, so that prepared statements are reused.
+// deliverBatches sends three batches of deliveries with their receipts, so that prepared statements are reused.
 func deliverBatches(t *testing.T, l *postgres.Ledger, prefix string, order notifier.Order) {
 	t.Helper()
 	for round := range 3 {
 		sent := sendAll(t, l, prefix+string(rune('a'+round)), 5, order)
+		markDelivered(t, l, sent)
 		if n, err := l.Notification(t.Context(), "shop", sent[0].ID.Notification); err != nil || n.Key == "" {
 			t.Fatalf("got %+v, %v", n, err)
 		}

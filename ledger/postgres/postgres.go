@@ -16,6 +16,9 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/batch"
 )
 
 // Ledger is a PostgreSQL ledger. It is safe for concurrent use, and multiple processes
@@ -30,6 +33,11 @@ type Ledger struct {
 	login atomic.Pointer[login]
 	// clock replaces the database clock in tests, and is otherwise nil.
 	clock func() time.Time
+
+	// timelines and evidence combine concurrent calls. evidenceSlots is the semaphore for evidenceConnections.
+	timelines     *batch.Group[notifier.ID, *timeline]
+	evidence      *batch.Group[evidenceRow, bool]
+	evidenceSlots chan struct{}
 
 	lookups    idCache
 	ids        idGenerator
@@ -97,11 +105,18 @@ func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err er
 	if err := l.makePartitions(ctx); err != nil {
 		return nil, err
 	}
+	l.evidenceSlots = make(chan struct{}, evidenceConnections)
+	l.evidence = batch.StartGroup(l.insertEvidenceGroup)
+	l.timelines = batch.StartGroup(l.readTimelines)
 	return l, nil
 }
 
 // Close closes the connections.
 func (l *Ledger) Close() {
+	if l.timelines != nil { // Open succeeded
+		l.timelines.Stop()
+		l.evidence.Stop()
+	}
 	for _, p := range []*pool{l.hot, l.reads} {
 		if p != nil {
 			p.conns.Close()

@@ -15,8 +15,11 @@ import (
 // Delivery returns the addressing and state of any tenant's delivery, without content
 // or terms, or a *notifier.Error with CodeNotFound.
 func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifier.Delivery, *notifier.DeliveryState, error) {
-	const facts = `SELECT d.address, split_part(l.priority, '/', 1) FROM delivery d JOIN lane l ON l.id = d.lane WHERE d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2`
-	n, err := l.readNotification(ctx, id.Notification, nil)
+	t, err := l.timelines.Do(ctx, id.Notification)
+	if err != nil {
+		return nil, nil, err
+	}
+	n, err := t.show()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -24,11 +27,8 @@ func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifie
 		return nil, nil, ledger.NoSuch("delivery")
 	}
 	d := ledger.Outline(n, id.Ordinal)
-	var address []byte
-	if err := l.reads.QueryRow(ctx, withDayBounds(facts, idDay(id.Notification)), [16]byte(id.Notification), id.Ordinal).Scan(&address, &d.Lane.Priority); err != nil {
-		return nil, nil, fmt.Errorf("read the address of %v: %w", id, err)
-	}
-	d.Address = addressOrZero(address)
+	d.Lane = t.records[id.Ordinal].Delivery.Lane
+	d.Address = t.records[id.Ordinal].Delivery.Address
 	return d, &n.Deliveries[id.Ordinal], nil
 }
 

@@ -95,27 +95,3 @@ func (w *writer) findEarlierOutcome(owner notifier.Owner, h notifier.Hold, close
 	}
 	return notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.State(r.str(0)), Reason: notifier.Reason(r.str(1))}, nil
 }
-
-// Witness stores evidence about attempts whose outcome is already recorded. It is
-// idempotent.
-func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []notifier.Evidence) error {
-	const erased = `(SELECT recipient = '' FROM notification WHERE n = ` + itsNumber + `)`
-	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at)
-		VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, iif(` + erased + `, '', ?8), iif(instr(?9, '://') AND ` + erased + `, '', ?9), ?10, ?11)
-		ON CONFLICT DO NOTHING`
-	if len(evidence) == 0 {
-		return nil
-	}
-	return l.writeAndWait(ctx, func(w *writer) error {
-		for i := range evidence {
-			e := &evidence[i]
-			_, err := w.exec(insert, e.ID.Notification[:], int64(e.ID.Ordinal), e.Fence, string(owner), string(e.Kind),
-				e.Attempt.Outcome.String(), string(e.Attempt.Reason), e.Attempt.ProviderStatus, e.Attempt.ProviderID,
-				toMicros(e.Attempt.StartedAt), toMicros(w.now))
-			if err != nil {
-				return fmt.Errorf("store evidence for %v: %w", e.ID, err)
-			}
-		}
-		return nil
-	})
-}

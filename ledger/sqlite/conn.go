@@ -270,6 +270,8 @@ type value struct {
 
 func (r row) int(i int) int64 { return r[i].i }
 
+func (r row) bool(i int) bool { return r[i].i != 0 }
+
 func (r row) str(i int) string { return r[i].s }
 
 func (r row) bytes(i int) []byte { return r[i].b }

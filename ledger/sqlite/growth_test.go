@@ -23,32 +23,50 @@ func TestGrowth(t *testing.T) {
 		return growth.Subject{
 			Ledger: l, KeysPerSweep: 2 * trimSlice,
 			Analyze: func() {}, // the ledger never collects statistics
-			Pages:   func() (int, string) { return writerPageAccesses(t, l) + readerPageAccesses(t, l.reads), "" },
+			Pages: func() (int, string) {
+				return writerPageAccesses(t, l) + timelinePageAccesses(t, l) + readerPageAccesses(t, l.reads), ""
+			},
 		}
 	})
 }
 
-// writerPageAccesses returns and resets the writer's count of page cache hits and misses.
 func writerPageAccesses(t *testing.T, l *Ledger) (total int) {
-	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
-		const size = unsafe.Sizeof(int32(0))
-		out, err := w.malloc(2 * int(size))
-		if err != nil {
-			return err
-		}
-		defer libc.Xfree(w.tls, out)
-		for _, counter := range []int32{sqlite3.SQLITE_DBSTATUS_CACHE_HIT, sqlite3.SQLITE_DBSTATUS_CACHE_MISS} {
-			if rc := sqlite3.Xsqlite3_db_status(w.tls, w.db, counter, out, out+size, 1); rc != sqlite3.SQLITE_OK {
-				return w.resultError(rc)
-			}
-			total += int(*pointerAt[int32](out))
-		}
-		return nil
+	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) (err error) {
+		total, err = pageAccesses(w.conn)
+		return err
 	}))
 	return total
 }
 
-// readerPageAccesses does the same for all read connections.
+func timelinePageAccesses(t *testing.T, l *Ledger) (total int) {
+	for range readers {
+		c := <-l.timelines
+		defer func() { l.timelines <- c }()
+		n, err := pageAccesses(c)
+		requireNoError(t, err)
+		total += n
+	}
+	return total
+}
+
+// pageAccesses returns and resets a connection's count of page cache hits and misses.
+func pageAccesses(c *conn) (total int, err error) {
+	const size = unsafe.Sizeof(int32(0))
+	out, err := c.malloc(2 * int(size))
+	if err != nil {
+		return 0, err
+	}
+	defer libc.Xfree(c.tls, out)
+	for _, counter := range []int32{sqlite3.SQLITE_DBSTATUS_CACHE_HIT, sqlite3.SQLITE_DBSTATUS_CACHE_MISS} {
+		if rc := sqlite3.Xsqlite3_db_status(c.tls, c.db, counter, out, out+size, 1); rc != sqlite3.SQLITE_OK {
+			return 0, c.resultError(rc)
+		}
+		total += int(*pointerAt[int32](out))
+	}
+	return total, nil
+}
+
+// readerPageAccesses does the same for the SQL driver's connections.
 func readerPageAccesses(t *testing.T, db *sql.DB) (total int) {
 	for range readers {
 		c, err := db.Conn(t.Context())

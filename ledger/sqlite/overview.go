@@ -61,7 +61,10 @@ func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.
 		CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` CROSS JOIN delivery d ON d.d = q.d CROSS JOIN terms t ON t.id = d.terms WHERE n.tenant = ?`
 	var address, effectKey, c, encodedTerms []byte
 	var caps string
-	err := l.reads.QueryRowContext(ctx, find, id.Notification[:], id.Ordinal, id.Notification[:], id.Ordinal, tenant).Scan(&address, &effectKey, &c, &caps, &encodedTerms)
+	stmt, err := l.prepareRead(ctx, find)
+	if err == nil {
+		err = stmt.QueryRowContext(ctx, id.Notification[:], id.Ordinal, id.Notification[:], id.Ordinal, tenant).Scan(&address, &effectKey, &c, &caps, &encodedTerms)
+	}
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return nil, ledger.NoSuch("delivery")

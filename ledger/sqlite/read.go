@@ -3,11 +3,9 @@ package sqlite
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/storage/attachment"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -16,50 +14,35 @@ import (
 func (l *Ledger) Notification(ctx context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
 	const where = `n.n = coalesce((SELECT ` + queueParentSQL + ` FROM queue q WHERE q.nid = ? LIMIT 1), (SELECT ` + outcomeParentSQL + ` FROM outcome o WHERE o.nid = ? LIMIT 1))
 		AND n.tenant = ?`
-	return l.readNotification(ctx, where, id[:], id[:], tenant)
+	n, _, err := l.readTimeline(ctx, notificationSQL+where, id[:], id[:], tenant)
+	return n, err
 }
 
 // ByKey returns the newest notification with the given idempotency key, while the key
 // is retained. Errors are as for Notification.
 func (l *Ledger) ByKey(ctx context.Context, tenant, key string) (*notifier.Notification, error) {
-	return l.readNotification(ctx, "n.n = (SELECT n FROM idem WHERE tenant = ? AND key = ?)", tenant, key)
+	const where = `n.n = (SELECT n FROM idem WHERE tenant = ? AND key = ?)`
+	n, _, err := l.readTimeline(ctx, notificationSQL+where, tenant, key)
+	return n, err
 }
 
-func (l *Ledger) readNotification(ctx context.Context, where string, args ...any) (n *notifier.Notification, err error) {
-	const find = `SELECT n.n, n.nid, n.deliveries, n.tenant, n.key, n.type, n.recipient, n.ord, n.policy_version,
-		n.accepted_at, n.send_at, n.expires_at, n.repeats, (SELECT a.list FROM attachment a WHERE a.nid = n.nid) FROM notification n WHERE `
-	tx, err := l.reads.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
+// readTimeline reads the notification that query finds. query must start with notificationSQL.
+func (l *Ledger) readTimeline(ctx context.Context, query string, args ...any) (*notifier.Notification, ledger.Records, error) {
+	t := timeline{now: toMicros(l.now())}
+	err := l.inSnapshot(ctx, func(c *conn) error {
+		t.conn = c
+		return t.read(query, args)
+	})
 	if err != nil {
-		return nil, fmt.Errorf("read a notification: %w", err)
+		return nil, nil, fmt.Errorf("read a notification: %w", err)
 	}
-	reads := &snapshot{l: l, tx: tx}
-	defer func() { err = errors.Join(err, reads.close(ctx)) }()
-	var (
-		first, deliveries            int64
-		nid, files                   []byte
-		acceptedAt, sendAt, expireAt int64
-	)
-	err = queryEachRow(ctx, reads, find+where+" LIMIT 1", func(scan func(...any) error) error {
-		n = new(notifier.Notification)
-		return scan(&first, &nid, &deliveries, &n.Tenant, &n.Key, &n.Type, &n.Recipient, &n.Order,
-			&n.PolicyVersion, &acceptedAt, &sendAt, &expireAt, &n.Repeats, &files)
-	}, args...)
-	if err != nil {
-		return nil, fmt.Errorf("read a notification: %w", err)
+	if t.notification == nil {
+		return nil, nil, ledger.NoSuch("notification")
 	}
-	if n == nil {
-		return nil, ledger.NoSuch("notification")
+	if err := t.records.Show(t.notification); err != nil {
+		return nil, nil, fmt.Errorf("read notification %v: %w", t.id, err)
 	}
-	n.Attachments = attachment.List(files)
-	n.ID, n.AcceptedAt, n.SendAt, n.ExpiresAt = idFromBytes(nid), fromMicros(acceptedAt), fromMicros(sendAt), fromMicros(expireAt)
-	t := timeline{tx: reads, now: toMicros(l.now()), id: n.ID}
-	if err = t.read(ctx, first, deliveries); err == nil {
-		err = t.records.Show(n)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read notification %v: %w", n.ID, err)
-	}
-	return n, nil
+	return t.notification, t.records, nil
 }
 
 type querier interface {
@@ -89,30 +72,6 @@ func (l *Ledger) prepareRead(ctx context.Context, text string) (*sql.Stmt, error
 		stmt, _ = l.statements.LoadOrStore(text, fresh) // Close also releases a statement that lost this race
 	}
 	return stmt.(*sql.Stmt), nil
-}
-
-// snapshot is like preparedReads, but within a transaction. It prepares new statements only in close, because
-// transactions that wait for a second connection could exhaust the pool and deadlock.
-type snapshot struct {
-	l          *Ledger
-	tx         *sql.Tx
-	unprepared []string
-}
-
-func (s *snapshot) QueryContext(ctx context.Context, text string, args ...any) (*sql.Rows, error) {
-	if stmt, ok := s.l.statements.Load(text); ok {
-		return s.tx.StmtContext(ctx, stmt.(*sql.Stmt)).QueryContext(ctx, args...)
-	}
-	s.unprepared = append(s.unprepared, text)
-	return s.tx.QueryContext(ctx, text, args...)
-}
-
-func (s *snapshot) close(ctx context.Context) error {
-	err := s.tx.Rollback()
-	for _, text := range s.unprepared {
-		_, _ = s.l.prepareRead(ctx, text) // if this fails, the next snapshot tries again
-	}
-	return err
 }
 
 // queryAll runs a query and returns one value per row, which decode fills. It prefixes an error with name.

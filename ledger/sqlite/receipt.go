@@ -14,23 +14,15 @@ import (
 // Delivery returns the addressing and state of any tenant's delivery, without content
 // or terms, or a *notifier.Error with CodeNotFound.
 func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifier.Delivery, *notifier.DeliveryState, error) {
-	const (
-		where = `n.n = coalesce((SELECT ` + queueParentSQL + ` FROM queue q WHERE q.nid = ? AND q.ch = ?),
-			(SELECT ` + outcomeParentSQL + ` FROM outcome o WHERE o.nid = ? AND o.ch = ?))`
-		facts = `SELECT d.address, l.priority FROM delivery d CROSS JOIN lane l ON l.id = d.lane
-			WHERE d.d = coalesce((SELECT d FROM queue WHERE nid = ? AND ch = ?), (SELECT d FROM outcome WHERE nid = ? AND ch = ?))`
-	)
-	args := []any{id.Notification[:], id.Ordinal, id.Notification[:], id.Ordinal}
-	n, err := l.readNotification(ctx, where, args...)
+	const where = `n.n = coalesce((SELECT ` + queueParentSQL + ` FROM queue q WHERE q.nid = ?1 AND q.ch = ?2),
+		(SELECT ` + outcomeParentSQL + ` FROM outcome o WHERE o.nid = ?1 AND o.ch = ?2))`
+	n, records, err := l.readTimeline(ctx, notificationSQL+where, id.Notification[:], int64(id.Ordinal))
 	if err != nil {
 		return nil, nil, err
 	}
 	d := ledger.Outline(n, id.Ordinal)
-	var address string
-	if err := l.reads.QueryRowContext(ctx, facts, args...).Scan(&address, &d.Lane.Priority); err != nil {
-		return nil, nil, fmt.Errorf("read the address of %v: %w", id, err)
-	}
-	d.Lane, d.Address = flow.Base(d.Lane), addressOrZero(address)
+	d.Lane = flow.Base(records[id.Ordinal].Delivery.Lane)
+	d.Address = records[id.Ordinal].Delivery.Address
 	return d, &n.Deliveries[id.Ordinal], nil
 }
 

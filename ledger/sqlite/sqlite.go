@@ -52,6 +52,7 @@ type Ledger struct {
 	file        ledgerFile
 	releaseScan releaseScan
 	reads       *sql.DB
+	timelines   timelineConns
 	statements  sync.Map // query text to *sql.Stmt; see preparedReads
 	// ops queues operations for a group commit. permits queues those that are committed at once.
 	ops     chan *op
@@ -178,8 +179,11 @@ func (l *Ledger) openConnections(ctx context.Context, path string, s settings) (
 	}
 	l.reads.SetMaxOpenConns(readers)
 	l.reads.SetMaxIdleConns(readers)
-	if err := l.queued.start(l.reads); err != nil {
+	if l.timelines, err = openTimelineConns(path, s.vfs); err != nil {
 		return nil, errors.Join(err, l.reads.Close(), c.close())
+	}
+	if err := l.queued.start(l.reads); err != nil {
+		return nil, errors.Join(err, l.timelines.close(readers), l.reads.Close(), c.close())
 	}
 	w.suppressions.startLoading(l.reads, l.queued.counted)
 	return w, nil

@@ -1,29 +1,42 @@
 package sqlite
 
 import (
-	"context"
-	"database/sql"
+	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/attachment"
 	"github.com/notifier/notifier/ledger"
 )
 
 // timeline reads the history of one notification's deliveries.
 type timeline struct {
-	tx  querier
-	now int64
-	id  notifier.ID
+	conn *conn
+	now  int64
+	id   notifier.ID
+	// notification has no deliveries. It is nil if none was found.
+	notification *notifier.Notification
 	// records are the deliveries, by ordinal.
 	records ledger.Records
 }
 
-func (t *timeline) read(ctx context.Context, first, deliveries int64) error {
-	if err := t.readDeliveries(ctx, first, deliveries); err != nil {
+// notificationSQL is the start of a query for one notification, n.
+const notificationSQL = `SELECT n.n, n.deliveries, n.nid, n.tenant, n.key, n.type, n.recipient, n.ord, n.policy_version,
+	n.accepted_at, n.send_at, n.expires_at, n.repeats, (SELECT a.list FROM attachment a WHERE a.nid = n.nid) FROM notification n WHERE `
+
+func (t *timeline) read(query string, args []any) error {
+	r, err := t.conn.queryRow(query, args...)
+	if err != nil || r == nil {
 		return err
 	}
-	for _, table := range []func(context.Context) error{t.readEvidence, t.readEarlierAttempts, t.readOutcomes, t.readQueued} {
-		if err := table(ctx); err != nil {
-			return err
+	t.id = idFromBytes(r.bytes(2))
+	t.notification = &notifier.Notification{
+		ID: t.id, Tenant: r.str(3), Key: r.str(4), Type: r.str(5), Recipient: r.str(6), Order: notifier.Order(r.str(7)), PolicyVersion: r.str(8),
+		AcceptedAt: r.time(9), SendAt: r.time(10), ExpiresAt: r.time(11), Repeats: int(r.int(12)), Attachments: attachment.List(r.bytes(13)),
+	}
+	readDeliveries := func() error { return t.readDeliveries(r.int(0), r.int(1)) }
+	for _, table := range []func() error{readDeliveries, t.readEvidence, t.readEarlierAttempts, t.readOutcomes, t.readQueued} {
+		if err := table(); err != nil {
+			return fmt.Errorf("%v: %w", t.id, err)
 		}
 	}
 	return nil
@@ -32,9 +45,9 @@ func (t *timeline) read(ctx context.Context, first, deliveries int64) error {
 // isCopySQL is an SQL expression for Terms.Copy, given a row d of delivery and its row l of lane.
 const isCopySQL = `(l.channel = 'email' AND (SELECT ` + termsSQL + ` ->> '$.copy' FROM terms t WHERE t.id = d.terms) IS 1)`
 
-func (t *timeline) readDeliveries(ctx context.Context, first, deliveries int64) error {
+func (t *timeline) readDeliveries(first, deliveries int64) error {
 	const (
-		columns = `SELECT l.channel, l.account, d.address, d.collapse_id, CASE WHEN l.channel = 'sms' THEN d.content END, d.redrive_of + 1,
+		columns = `SELECT l.channel, l.account, l.priority, d.address, d.collapse_id, CASE WHEN l.channel = 'sms' THEN d.content END, d.redrive_of + 1,
 			coalesce((SELECT ` + termsSQL + ` ->> '$.hop' FROM terms t WHERE t.id = d.terms), 0),
 			coalesce((SELECT ` + termsSQL + ` ->> '$.segments' FROM terms t WHERE l.channel = 'sms' AND t.id = d.terms), 0), ` + isCopySQL + `, `
 		facts = columns + `d.d - ? AS ch FROM delivery d CROSS JOIN lane l ON l.id = d.lane WHERE d.d >= ? AND d.d < ?
@@ -43,70 +56,59 @@ func (t *timeline) readDeliveries(ctx context.Context, first, deliveries int64) 
 			ORDER BY ch`
 	)
 	t.records = make(ledger.Records, 0, deliveries)
-	return queryEachRow(ctx, t.tx, facts, func(scan func(...any) error) error {
-		var (
-			d       notifier.Delivery
-			address string
-			of      sql.NullInt64
-		)
-		if err := scan(&d.Lane.Channel, &d.Lane.Account, &address, &d.CollapseID, (*[]byte)(&d.Content), &of, &d.Terms.Hop, &d.Terms.Segments, &d.Terms.Copy, &d.ID.Ordinal); err != nil {
-			return err
-		}
-		d.ID.Notification, d.Address = t.id, addressOrZero(address)
-		d.RedriveOf = originalDeliveryID(d.ID, of.Int64)
-		t.records = append(t.records, ledger.Record{Delivery: d})
+	return t.conn.forEachRow(facts, func(r row) error {
+		id := notifier.DeliveryID{Notification: t.id, Ordinal: uint16(r.int(10))}
+		t.records = append(t.records, ledger.Record{Delivery: notifier.Delivery{
+			ID:         id,
+			Lane:       notifier.Lane{Channel: notifier.Channel(r.str(0)), Account: r.str(1), Priority: notifier.Priority(r.str(2))},
+			Address:    addressOrZero(r.str(3)),
+			CollapseID: r.str(4),
+			Content:    r.bytes(5),
+			RedriveOf:  originalDeliveryID(id, r.int(6)),
+			Terms:      notifier.Terms{Hop: int(r.int(7)), Segments: int(r.int(8)), Copy: r.bool(9)},
+		}})
 		return nil
 	}, first, first, first+deliveries, t.id[:], t.id[:])
 }
 
 // forEachAttempt runs a query whose first columns describe an attempt, and calls add for each row. The
-// remaining columns are scanned into more.
-func (t *timeline) forEachAttempt(ctx context.Context, text string, more []any, add func(*ledger.Record, notifier.AttemptView)) error {
-	var (
-		ch                int
-		a                 notifier.AttemptView
-		started, finished int64
-	)
-	columns := append([]any{&ch, &a.Fence, &a.Worker, &a.Outcome, &a.Reason, &a.ProviderStatus, &a.ProviderID, &started, &finished}, more...)
-	return queryEachRow(ctx, t.tx, text, func(scan func(...any) error) error {
-		if err := scan(columns...); err != nil {
-			return err
-		}
-		r, err := t.records.At(ch)
+// remaining columns are passed as more.
+func (t *timeline) forEachAttempt(text string, add func(r *ledger.Record, a notifier.AttemptView, more row)) error {
+	return t.conn.forEachRow(text, func(r row) error {
+		record, err := t.records.At(int(r.int(0)))
 		if err != nil {
 			return err
 		}
-		a.StartedAt, a.FinishedAt = optionalTimeFromMicros(started), optionalTimeFromMicros(finished)
-		add(r, a)
+		attempt := notifier.AttemptView{
+			Fence: r.int(1), Worker: r.str(2), Outcome: r.str(3), Reason: notifier.Reason(r.str(4)), ProviderStatus: r.str(5), ProviderID: r.str(6),
+			StartedAt: optionalTimeFromMicros(r.int(7)), FinishedAt: optionalTimeFromMicros(r.int(8)),
+		}
+		add(record, attempt, r[9:])
 		return nil
 	}, t.id[:])
 }
 
-func (t *timeline) readEvidence(ctx context.Context) error {
+func (t *timeline) readEvidence() error {
 	const late = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, at, kind, person, why
 		FROM evidence WHERE nid = ? ORDER BY at`
-	var l ledger.Learned
-	return t.forEachAttempt(ctx, late, []any{&l.Kind, &l.By, &l.Why}, func(r *ledger.Record, a notifier.AttemptView) {
-		l.Attempt = a
-		r.Learned = append(r.Learned, l)
+	return t.forEachAttempt(late, func(r *ledger.Record, a notifier.AttemptView, more row) {
+		r.Learned = append(r.Learned, ledger.Learned{Attempt: a, Kind: notifier.EvidenceKind(more.str(0)), By: more.str(1), Why: more.str(2)})
 	})
 }
 
-func (t *timeline) readEarlierAttempts(ctx context.Context) error {
+func (t *timeline) readEarlierAttempts() error {
 	const ends = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, finished_at, maybe
 		FROM attempt WHERE nid = ? ORDER BY ch, fence`
-	var maybe bool
-	return t.forEachAttempt(ctx, ends, []any{&maybe}, func(r *ledger.Record, a notifier.AttemptView) {
-		r.Tried = append(r.Tried, ledger.Tried{Attempt: a, Maybe: maybe})
+	return t.forEachAttempt(ends, func(r *ledger.Record, a notifier.AttemptView, more row) {
+		r.Tried = append(r.Tried, ledger.Tried{Attempt: a, Maybe: more.bool(0)})
 	})
 }
 
-func (t *timeline) readOutcomes(ctx context.Context) error {
+func (t *timeline) readOutcomes() error {
 	const ends = `SELECT ch, fence, owner, outcome, attempt_reason, provider_status, provider_id, started_at, finished_at, state, reason, called
 		FROM outcome WHERE nid = ?`
-	var end ledger.End
-	return t.forEachAttempt(ctx, ends, []any{&end.State, &end.Reason, &end.Called}, func(r *ledger.Record, a notifier.AttemptView) {
-		r.End = &ledger.End{State: end.State, Reason: end.Reason, Called: end.Called, Attempt: a}
+	return t.forEachAttempt(ends, func(r *ledger.Record, a notifier.AttemptView, more row) {
+		r.End = &ledger.End{Attempt: a, State: notifier.State(more.str(0)), Reason: notifier.Reason(more.str(1)), Called: more.bool(2)}
 	})
 }
 
@@ -115,29 +117,20 @@ const shownReasonSQL = `CASE WHEN timed AND due <= ? THEN 'due' WHEN ` + ledger.
 	AND (SELECT ` + termsSQL + ` ->> '$.versioned' FROM delivery v CROSS JOIN terms t ON t.id = v.terms WHERE v.d = q.d)
 	AND NOT EXISTS (SELECT 1 FROM entity e WHERE e.nid = q.nid) THEN 'stale' ELSE reason END`
 
-func (t *timeline) readQueued(ctx context.Context) error {
+func (t *timeline) readQueued() error {
 	const open = `SELECT ch, fence, owner, state, ` + shownReasonSQL + `, due, leased_at FROM queue q WHERE nid = ?`
-	return queryEachRow(ctx, t.tx, open, func(scan func(...any) error) error {
-		var (
-			ch            int
-			a             notifier.AttemptView
-			state         string
-			reason        notifier.Reason
-			due, leasedAt int64
-		)
-		if err := scan(&ch, &a.Fence, &a.Worker, &state, &reason, &due, &leasedAt); err != nil {
-			return err
-		}
-		r, err := t.records.At(ch)
+	return t.conn.forEachRow(open, func(r row) error {
+		record, err := t.records.At(int(r.int(0)))
 		if err != nil {
 			return err
 		}
+		state := r.str(3)
 		if state == statePending {
-			r.Wait = &ledger.Wait{Reason: reason, Due: optionalTimeFromMicros(due)}
+			record.Wait = &ledger.Wait{Reason: notifier.Reason(r.str(4)), Due: optionalTimeFromMicros(r.int(5))}
 			return nil
 		}
-		a.StartedAt = optionalTimeFromMicros(leasedAt)
-		r.Lease = &ledger.Lease{Permitted: state == stateSending, Attempt: a}
+		attempt := notifier.AttemptView{Fence: r.int(1), Worker: r.str(2), StartedAt: optionalTimeFromMicros(r.int(6))}
+		record.Lease = &ledger.Lease{Permitted: state == stateSending, Attempt: attempt}
 		return nil
 	}, t.now, t.id[:])
 }

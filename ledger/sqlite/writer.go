@@ -141,7 +141,7 @@ func (l *Ledger) runWriter(w *writer) {
 			l.commitGroup(w, group)
 		case <-l.closing:
 			w.suppressions.stopLoading() // it uses a connection that is about to be closed
-			l.closed = errors.Join(l.reads.Close(), w.conn.close(), l.locks.unlock())
+			l.closed = errors.Join(l.timelines.close(readers), l.reads.Close(), w.conn.close(), l.locks.unlock())
 			return
 		}
 	}

@@ -31,6 +31,7 @@ type BuiltIn interface {
 	AttemptReader
 	Eraser
 	EventLog
+	EvidenceAdder
 	Fanouts
 	Importer
 	RegionBinder
@@ -65,6 +66,22 @@ type StoredDeliveries interface {
 	// StoredDelivery returns a tenant's delivery with Address, EffectKey, Terms and
 	// Content set. Content is nil if it has been removed.
 	StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error)
+}
+
+// EvidenceAdder is a ledger that reports duplicate evidence.
+type EvidenceAdder interface {
+	// AddEvidence is like Witness for one record. Among all nodes, at most one call reports that it added the record.
+	AddEvidence(ctx context.Context, owner notifier.Owner, e notifier.Evidence) (added bool, err error)
+}
+
+// AddEvidence calls the ledger's [EvidenceAdder]. If the ledger does not implement that interface, every record counts
+// as new.
+func (l *Ledger) AddEvidence(ctx context.Context, owner notifier.Owner, e notifier.Evidence) (added bool, err error) {
+	if l.evidenceAdder != nil {
+		return l.evidenceAdder.AddEvidence(ctx, owner, e)
+	}
+	err = l.Witness(ctx, owner, []notifier.Evidence{e})
+	return err == nil, err
 }
 
 // TenantLister is a ledger that can search all of its tenants.

@@ -45,6 +45,7 @@ type Ledger struct {
 	addressBook   AddressBook
 	attemptReader AttemptReader
 	eraser        Eraser
+	evidenceAdder EvidenceAdder
 	upgradeGate   upgradeGate
 	latestGate    latestGate
 	grantChecker  GrantChecker
@@ -83,6 +84,7 @@ func New(l ledger.Ledger) *Ledger {
 	s.addressBook, _ = l.(AddressBook)
 	s.attemptReader, _ = l.(AttemptReader)
 	s.eraser, _ = l.(Eraser)
+	s.evidenceAdder, _ = l.(EvidenceAdder)
 	s.upgradeGate, _ = l.(upgradeGate)
 	s.latestGate, _ = l.(latestGate)
 	s.grantChecker, _ = l.(GrantChecker)

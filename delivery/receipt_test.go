@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,6 +84,29 @@ func TestReceive_ResolvesUnknown(t *testing.T) {
 		}
 		if got := sumGauge(t, reg, "notifier_unknown_deliveries"); got != 0 {
 			t.Errorf("got %v unknown deliveries, want none", got)
+		}
+	})
+}
+
+func TestReceive_OverlappingCallbacksCountOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const messages = 20
+		reg := prometheus.NewRegistry()
+		w := newWorld(t, withReceipts, withRegistry(reg))
+		for i := range messages {
+			id := w.waitEnded(w.accept(newRequest("nudge", numberedKey(i))).ID).ID
+			delivered := newReceipt(id, notifier.StateDelivered, "")
+			otherCopy := delivered
+			otherCopy.ProviderID = "m-2"
+			var callbacks sync.WaitGroup
+			for _, r := range []notifier.Receipt{newReceipt(id, notifier.StateSent, ""), delivered, delivered, otherCopy} {
+				callbacks.Go(func() { w.postReceipt("apns.shop", r) })
+			}
+			callbacks.Wait()
+		}
+		if got := sumCounterByLabel(t, reg, "notifier_finished_total", "delivered"); got != messages {
+			t.Errorf("got %v delivered, want %d", got, messages)
 		}
 	})
 }

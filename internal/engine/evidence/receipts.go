@@ -11,7 +11,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -40,8 +39,6 @@ const (
 	// ledger again. Each check handles up to matchBatch receipts.
 	matchInterval = 10 * time.Second
 	matchBatch    = 200
-	// batchWorkers is the number of receipts of one callback that are stored concurrently.
-	batchWorkers = 4
 )
 
 // Observer is notified of each stored receipt, for tracing.
@@ -64,11 +61,18 @@ type Receipts struct {
 	warnedUnmatched sync.Map
 	// warnedRejected maps an account's key to the time of logRejected's last warning.
 	warnedRejected sync.Map
+	// saving serializes this node's receipts for each delivery, so that each state change is counted once.
+	saving deliveryLocks
+	// singleCalls is the semaphore for maxSingleCalls.
+	singleCalls chan struct{}
 }
 
 // NewReceipts returns a Receipts. The observer may be nil.
 func NewReceipts(l *store.Ledger, providers Providers, suppressions *suppression.Manager, rec *stats.Recorder, observer Observer, log *slog.Logger) *Receipts {
-	return &Receipts{ledger: l, providers: providers, suppressions: suppressions, stats: rec, observer: observer, log: log}
+	return &Receipts{
+		ledger: l, providers: providers, suppressions: suppressions, stats: rec, observer: observer, log: log,
+		singleCalls: make(chan struct{}, maxSingleCalls),
+	}
 }
 
 // Receive authenticates and parses a provider's callback and stores its receipts. It is
@@ -116,46 +120,24 @@ func (s *Receipts) logRejected(key account.Key, err error) {
 
 func hasDeliveryID(r notifier.Receipt) bool { return !r.Delivery.Notification.IsZero() }
 
-// saveBatch stores receipts concurrently, because a batch can contain thousands. All receipts
-// of a delivery go to the same worker, so that each state change is counted once.
-func (s *Receipts) saveBatch(ctx context.Context, receipts []notifier.Receipt) error {
-	switch len(receipts) {
-	case 0:
-		return nil
-	case 1:
-		return s.saveReceipt(ctx, &receipts[0])
-	}
-	var errs [batchWorkers]error
-	var wg sync.WaitGroup
-	seed := maphash.MakeSeed()
-	for worker := range uint64(batchWorkers) {
-		wg.Go(func() {
-			for i := 0; i < len(receipts) && errs[worker] == nil; i++ {
-				if maphash.Comparable(seed, receipts[i].Delivery)%batchWorkers == worker {
-					errs[worker] = s.saveReceipt(ctx, &receipts[i])
-				}
-			}
-		})
-	}
-	wg.Wait()
-	return cmp.Or(errs[:]...)
-}
-
 // saveReceipt stores one receipt. If its delivery is not found, the receipt is kept for Run to match later.
 func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 	began := time.Now()
 	ctx, cancelRead := context.WithTimeout(ctx, store.Timeout)
 	defer cancelRead()
+	unlock, err := s.saving.lock(ctx, r.Delivery)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	d, state, err := s.ledger.Delivery(ctx, r.Delivery)
 	switch {
 	case store.ErrorCode(err) == notifier.CodeNotFound:
-		writeCtx, cancel := store.WriteContext()
-		defer cancel()
 		kept := *r
 		if kept.Address != "" {
 			kept.Address = addressDigest(kept.Address) // store a hash, because erasing a recipient skips unmatched receipts
 		}
-		return s.ledger.KeepReceipt(writeCtx, kept)
+		return s.limitSingleCall(func(ctx context.Context) error { return s.ledger.KeepReceipt(ctx, kept) })
 	case err != nil:
 		return fmt.Errorf("find the delivery of a receipt: %w", err)
 	case d.Lane.Channel != r.Channel || !mayReport(r.Account, state):
@@ -178,7 +160,7 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 			s.stats.RecordDuplicateWithAge(stats.HopReceipt, d.Type, s.ledger.Clock.Now().Sub(state.Receipts[i].At))
 		}
 		// The process may have crashed after storing the earlier receipt but before advancing the route.
-		return s.advanceRoute(ctx, state, r)
+		return s.advanceRoute(state, r)
 	}
 	// Suppress the address before storing the receipt. If the suppression fails, the provider
 	// then retries the callback. With the receipt already stored, that retry would be ignored as
@@ -190,18 +172,28 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 	defer cancel()
 	stored := r.Evidence()
 	stored.Attempt.ProviderStatus = reach.MarkStop(r.ProviderStatus, r.Cause)
-	if err := s.ledger.Witness(writeCtx, owner, []notifier.Evidence{stored}); err != nil {
+	added, err := s.ledger.AddEvidence(writeCtx, owner, stored)
+	if err != nil {
 		return fmt.Errorf("store receipt: %w", err)
 	}
-	d.Terms.Secret = r.State == notifier.StateRejected && s.mayBeSecret(ctx, d) // a bounce can quote the message
-	s.log.Debug("receipt stored", "delivery", d.ID.String(), "state", string(r.State), "reason", string(r.Reason), "status", stats.RedactResponse(r.ProviderStatus, d))
-	s.stats.RecordReceipt(d, state)
-	s.stats.RecordFeedback(r, state.Receipts)
-	s.recordStateChange(ctx, d, state, r)
+	if added { // otherwise, it was counted when it was first stored, possibly by another node
+		s.recordReceipt(writeCtx, d, state, r, began)
+	}
+	return s.advanceRoute(state, r)
+}
+
+// recordReceipt logs, counts and traces a receipt that was just stored.
+func (s *Receipts) recordReceipt(ctx context.Context, d *notifier.Delivery, previous *notifier.DeliveryState, r *notifier.Receipt, began time.Time) {
+	d.Terms.Secret = r.State == notifier.StateRejected && s.mayBeSecret(d) // a bounce can quote the message
+	if s.log.Enabled(ctx, slog.LevelDebug) {
+		s.log.Debug("receipt stored", "delivery", d.ID.String(), "state", string(r.State), "reason", string(r.Reason), "status", stats.RedactResponse(r.ProviderStatus, d))
+	}
+	s.stats.RecordReceipt(d, previous)
+	s.stats.RecordFeedback(r, previous.Receipts)
+	s.recordStateChange(ctx, d, previous, r)
 	if s.observer != nil {
 		s.observer.Received(r, began, time.Now())
 	}
-	return s.advanceRoute(ctx, state, r)
 }
 
 // receiptOwner returns the owner under which a receipt is stored. The ledger keeps one record per owner and evidence
@@ -223,12 +215,17 @@ func (s *Receipts) receiptOwner(r *notifier.Receipt, primary string) notifier.Ow
 
 // advanceRoute applies the routing rules after a receipt is stored. That can end a delivery that awaits a retry, end
 // fallbacks that are no longer needed, or start a fallback. An error makes the provider retry the callback.
-func (s *Receipts) advanceRoute(ctx context.Context, previous *notifier.DeliveryState, r *notifier.Receipt) error {
+func (s *Receipts) advanceRoute(previous *notifier.DeliveryState, r *notifier.Receipt) error {
 	changesRoute := previous.Hop > 0 && (r.State == notifier.StateRejected || !previous.Arrived())
-	if s.Advance == nil || !changesRoute && previous.State != notifier.StatePending || s.Advance(ctx, r.Delivery.Notification) {
+	if s.Advance == nil || !changesRoute && previous.State != notifier.StatePending {
 		return nil
 	}
-	return fmt.Errorf("advance the route of %v after its receipt", r.Delivery)
+	return s.limitSingleCall(func(ctx context.Context) error {
+		if s.Advance(ctx, r.Delivery.Notification) {
+			return nil
+		}
+		return fmt.Errorf("advance the route of %v after its receipt", r.Delivery)
+	})
 }
 
 // followsFailedPart reports whether r confirms one part of a long SMS of which another part has failed.
@@ -273,31 +270,55 @@ func (s *Receipts) suppressAddress(d *notifier.Delivery, state *notifier.Deliver
 			}
 		}
 	}
-	return s.suppressions.AddFromReceipt(d, cause, fmt.Sprintf("%s; %s, by receipt", r.ProviderStatus, d.ID), since)
+	return s.limitSingleCall(func(context.Context) error {
+		return s.suppressions.AddFromReceipt(d, cause, fmt.Sprintf("%s; %s, by receipt", r.ProviderStatus, d.ID), since)
+	})
 }
 
 // mayBeSecret reports whether d has secret content, or the ledger could not be read.
-func (s *Receipts) mayBeSecret(ctx context.Context, d *notifier.Delivery) bool {
+func (s *Receipts) mayBeSecret(d *notifier.Delivery) bool {
 	if s.ledger.Deliveries == nil {
 		return false
 	}
-	stored, err := s.ledger.Deliveries.StoredDelivery(ctx, d.Tenant, d.ID)
+	var stored *notifier.Delivery
+	err := s.limitSingleCall(func(ctx context.Context) (err error) {
+		stored, err = s.ledger.Deliveries.StoredDelivery(ctx, d.Tenant, d.ID)
+		return err
+	})
 	return err != nil || stored.Terms.Secret
 }
 
 // recordStateChange updates the statistics if the receipt changed the delivery's state.
 func (s *Receipts) recordStateChange(ctx context.Context, d *notifier.Delivery, previous *notifier.DeliveryState, r *notifier.Receipt) {
-	_, current, err := s.ledger.Delivery(ctx, d.ID)
+	state, reason, err := s.stateAfter(ctx, previous, r)
 	if err != nil {
 		s.log.Warn("failed to read delivery after storing receipt", "delivery", d.ID.String(), "err", err)
 		return
 	}
 	before, _ := effectiveState(previous)
-	if state, reason := effectiveState(current); state != before {
+	if state != before {
 		end := stats.EndOf(d, state, reason)
 		end.Previous, end.ProviderStatus, end.ProviderID = previous, r.ProviderStatus, r.ProviderID
 		s.stats.RecordEnd(&end)
 	}
+}
+
+// stateAfter returns a delivery's effective state after r was stored. It reads the ledger again only if a receipt
+// reports a failure, whose effect depends on the reporting account and the stored outcome. previous shows neither.
+func (s *Receipts) stateAfter(ctx context.Context, previous *notifier.DeliveryState, r *notifier.Receipt) (state notifier.State, reason notifier.Reason, err error) {
+	receipt := notifier.ReceiptView{State: r.State, Reason: r.Reason}
+	isFailure := func(v notifier.ReceiptView) bool { return v.State == notifier.StateRejected }
+	if !isFailure(receipt) && !slices.ContainsFunc(previous.Receipts, isFailure) {
+		state, reason = effectiveState(previous)
+		state, reason = notifier.Settle(state, reason, "", []notifier.ReceiptView{receipt})
+		return state, reason, nil
+	}
+	_, current, err := s.ledger.Delivery(ctx, r.Delivery)
+	if err != nil {
+		return "", "", err
+	}
+	state, reason = effectiveState(current)
+	return state, reason, nil
 }
 
 // effectiveState returns a delivery's final state. If no outcome is recorded yet, it derives

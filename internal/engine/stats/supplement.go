@@ -133,6 +133,10 @@ func (r *Recorder) correctCountsAfterEvidence(e *End) {
 // countIfDuplicate adds delta to the count of possible duplicates if the recipient may have received two copies.
 // It reads the ledger in the background to find out.
 func (r *Recorder) countIfDuplicate(e *End, delta int64) {
+	sentAtMostOnce := e.Previous != nil && e.Previous.State.Finished() && e.Previous.PossibleEffects <= 1
+	if sentAtMostOnce && e.ID.Ordinal == 0 {
+		return // there is no earlier attempt or delivery to duplicate
+	}
 	s := r.supplementFor(e.Tenant, e.Type, e.Lane.Channel)
 	r.queueDeliveryRead(e.Tenant, e.ID, func(n *notifier.Notification, d *notifier.DeliveryState) {
 		if mayDuplicate(n, d) {

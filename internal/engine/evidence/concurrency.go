@@ -1,0 +1,93 @@
+package evidence
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/batch"
+	"github.com/notifier/notifier/internal/engine/store"
+)
+
+// maxSingleCalls limits a node's concurrent ledger calls that serve only one receipt, such as storing a suppression.
+// Each takes a database connection, so a batch of bounces would otherwise leave none for sending.
+const maxSingleCalls = 3
+
+// saveBatch stores receipts concurrently, so that the ledger can combine their reads and commits. The receipts of each
+// delivery are stored in order.
+func (s *Receipts) saveBatch(ctx context.Context, receipts []notifier.Receipt) error {
+	switch len(receipts) {
+	case 0:
+		return nil
+	case 1:
+		return s.saveReceipt(ctx, &receipts[0])
+	}
+	byDelivery := make(map[notifier.DeliveryID][]*notifier.Receipt, len(receipts))
+	deliveries := make(chan notifier.DeliveryID, len(receipts))
+	for i := range receipts {
+		id := receipts[i].Delivery
+		if byDelivery[id] == nil {
+			deliveries <- id
+		}
+		byDelivery[id] = append(byDelivery[id], &receipts[i])
+	}
+	close(deliveries)
+	// After an error, the other workers continue, so that one damaged delivery does not block the rest.
+	work := func() error {
+		for id := range deliveries {
+			for _, r := range byDelivery[id] {
+				if err := s.saveReceipt(ctx, r); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}
+	errs := make([]error, min(len(byDelivery), batch.GroupSize))
+	var workers sync.WaitGroup
+	for i := range errs {
+		workers.Go(func() { errs[i] = work() })
+	}
+	workers.Wait()
+	return cmp.Or(errs...)
+}
+
+// limitSingleCall runs call within the limit of maxSingleCalls. It continues if the provider disconnects, because the
+// provider may not retry.
+func (s *Receipts) limitSingleCall(call func(context.Context) error) error {
+	ctx, cancel := store.WriteContext()
+	defer cancel()
+	select {
+	case s.singleCalls <- struct{}{}:
+		defer func() { <-s.singleCalls }()
+		return call(ctx)
+	case <-ctx.Done():
+		return fmt.Errorf("wait for other receipts: %w", ctx.Err())
+	}
+}
+
+// deliveryLocks is a lock for each delivery. The zero value is ready to use.
+type deliveryLocks struct {
+	// held maps a locked delivery's ID to a channel that is closed when it is unlocked.
+	held sync.Map
+}
+
+func (l *deliveryLocks) lock(ctx context.Context, id notifier.DeliveryID) (unlock func(), err error) {
+	unlocked := make(chan struct{})
+	for {
+		holder, locked := l.held.LoadOrStore(id, unlocked)
+		if !locked {
+			return func() {
+				l.held.Delete(id)
+				close(unlocked)
+			}, nil
+		}
+		select {
+		case <-holder.(chan struct{}):
+		case <-ctx.Done():
+			return nil, fmt.Errorf("wait for another receipt of %v: %w", id, ctx.Err())
+		}
+	}
+}

@@ -46,7 +46,8 @@ func (h *handler) postNotification(w *recorder, r *http.Request) error {
 }
 
 func (h *handler) writeAccepted(w *recorder, r *http.Request, who *calls.Caller, acc notifier.Accepted) error {
-	n, err := h.svc.Accepted(r.Context(), who, acc, h.applyWait(w, r, who, acc.ID))
+	h.applyWait(w, r, who, &acc)
+	n, err := h.svc.Accepted(r.Context(), who, acc)
 	if err != nil {
 		return err
 	}
@@ -60,14 +61,14 @@ func (h *handler) writeAccepted(w *recorder, r *http.Request, who *calls.Caller,
 	return nil
 }
 
-// applyWait delays the response as requested by "Prefer: wait", and reports whether it did. The
-// Preference-Applied header is set only in that case.
-func (h *handler) applyWait(w http.ResponseWriter, r *http.Request, who *calls.Caller, id notifier.ID) bool {
+// applyWait delays the response as requested by "Prefer: wait". It sets the
+// Preference-Applied header only if the request waited.
+func (h *handler) applyWait(w http.ResponseWriter, r *http.Request, who *calls.Caller, acc *notifier.Accepted) {
 	d, ok := parsePreferWait(r.Header)
 	if !ok {
-		return false
+		return
 	}
-	held := h.svc.Hold(r.Context(), who, id, d, func() {
+	held := h.svc.Hold(r.Context(), who, acc, d, func() {
 		// Extend the server's write timeout to cover the wait. SetWriteDeadline fails only in tests that have
 		// no connection.
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(d + waitGrace))
@@ -75,7 +76,6 @@ func (h *handler) applyWait(w http.ResponseWriter, r *http.Request, who *calls.C
 	if held {
 		w.Header().Set("Preference-Applied", "wait="+strconv.Itoa(int(d/time.Second)))
 	}
-	return held
 }
 
 // readRequest decodes a send request, whose idempotency key is in the header or the body.

@@ -153,6 +153,26 @@ func TestWait_Drain(t *testing.T) {
 	})
 }
 
+// deliveringWaiter returns a state that its fakeEngine does not store.
+type deliveringWaiter struct{ *fakeEngine }
+
+func (w deliveringWaiter) WaitResult(ctx context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
+	n, err := w.Notification(ctx, tenant, id)
+	if err == nil {
+		n.State = notifier.StateDelivered
+	}
+	return n, err
+}
+
+func TestWait_DoesNotReadTheResultAgain(t *testing.T) {
+	t.Parallel()
+	s := newTestAPI(func(c *Config) { c.Waiter = deliveringWaiter{c.Waiter.(*fakeEngine)} })
+	w := s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k", "Prefer", "wait=10")
+	if n := wantNotification(t, w, http.StatusAccepted); n.State != notifier.StateDelivered {
+		t.Errorf("got %s, want the waiter's result", n.State)
+	}
+}
+
 func TestWait_NotApplied(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

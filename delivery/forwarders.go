@@ -35,6 +35,12 @@ func (e *Engine) ByKey(ctx context.Context, tenant, key string) (*notifier.Notif
 
 // Wait blocks until every delivery of the notification has ended or ctx is done.
 func (e *Engine) Wait(ctx context.Context, tenant string, id notifier.ID) error {
+	_, err := e.admin.Wait(ctx, tenant, id)
+	return err
+}
+
+// WaitResult is like Wait, but also returns the finished notification.
+func (e *Engine) WaitResult(ctx context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
 	return e.admin.Wait(ctx, tenant, id)
 }
 

@@ -46,8 +46,10 @@ func (s *Service) Cancel(ctx context.Context, tenant string, id notifier.ID, by 
 	}
 	waitCtx, cancel := context.WithTimeout(ctx, inFlightWait)
 	defer cancel()
-	_ = s.Wait(waitCtx, tenant, id) // after a timeout, return the current state
-	return s.loadNotification(ctx, tenant, id)
+	if finished, err := s.Wait(waitCtx, tenant, id); err == nil {
+		return finished, nil
+	}
+	return s.loadNotification(ctx, tenant, id) // after a timeout, return the current state
 }
 
 // cancelTargets cancels deliveries in one commit. For the returned counts, see recordCancelled.

@@ -59,9 +59,9 @@ func (s *Service) loadNotification(ctx context.Context, tenant string, id notifi
 	})
 }
 
-// Wait blocks until every delivery of the notification has ended or ctx is done. It notices
+// Wait blocks until every delivery of the notification has ended, and returns the notification. It notices
 // deliveries ended by this process immediately, and polls for those ended by other nodes.
-func (s *Service) Wait(ctx context.Context, tenant string, id notifier.ID) error {
+func (s *Service) Wait(ctx context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
 	ended, stop := s.stats.Watch(id)
 	defer stop()
 	poll := time.Tick(time.Second)
@@ -69,14 +69,18 @@ func (s *Service) Wait(ctx context.Context, tenant string, id notifier.ID) error
 		n, err := store.Query(ctx, func(ctx context.Context) (*notifier.Notification, error) {
 			return s.ledger.Notification(ctx, tenant, id)
 		})
-		if err != nil || n.State != notifier.StatePending {
-			return err
+		if err != nil {
+			return nil, err
+		}
+		if n.State != notifier.StatePending {
+			s.AnnotateWaits(n)
+			return n, nil
 		}
 		select {
 		case <-ended:
 		case <-poll:
 		case <-ctx.Done():
-			return ctx.Err()
+			return nil, ctx.Err()
 		}
 	}
 }

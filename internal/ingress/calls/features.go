@@ -1,6 +1,6 @@
 package calls
 
-// Backend has every optional capability of a Reader, Canceller and Suppressor. The server asserts it at compile
+// Backend has every optional capability of a Reader, Waiter, Canceller and Suppressor. The server asserts it at compile
 // time, so that a changed method cannot disable a feature.
 type Backend interface {
 	policyReader
@@ -10,6 +10,7 @@ type Backend interface {
 	rejectionRecorder
 	FormerHome
 	batchReader
+	resultWaiter
 	forgetter
 	resender
 	usageReader
@@ -26,6 +27,7 @@ type features struct {
 	rejections   rejectionRecorder
 	formerHome   FormerHome
 	batchReader  batchReader
+	resultWaiter resultWaiter
 	forgetter    forgetter
 	resender     resender
 	usage        usageReader
@@ -44,6 +46,7 @@ func resolveFeatures(cfg *Config) (f features) {
 	f.batchReader, _ = cfg.Reader.(batchReader)
 	f.resender, _ = cfg.Reader.(resender)
 	f.usage, _ = cfg.Reader.(usageReader)
+	f.resultWaiter, _ = cfg.Waiter.(resultWaiter)
 	f.forgetter, _ = cfg.Canceller.(forgetter)
 	f.importer, _ = cfg.Suppressor.(importer)
 	f.suppressions, _ = cfg.Suppressor.(suppressionSearcher)

@@ -33,8 +33,9 @@ func (svc *Service) Accept(ctx context.Context, who *Caller, req notifier.Reques
 
 // Hold blocks until all deliveries finish, the wait times out or the server drains.
 // It returns false without waiting if MaxWaits requests are already waiting. begin
-// is called before the wait starts.
-func (svc *Service) Hold(ctx context.Context, who *Caller, id notifier.ID, wait time.Duration, begin func()) bool {
+// is called before the wait starts. A wait outdates acc.Fresh, so Hold replaces it
+// with the finished notification, or with nil.
+func (svc *Service) Hold(ctx context.Context, who *Caller, acc *notifier.Accepted, wait time.Duration, begin func()) bool {
 	if svc.Waiter == nil {
 		return false
 	}
@@ -54,17 +55,32 @@ func (svc *Service) Hold(ctx context.Context, who *Caller, id notifier.ID, wait 
 		case <-ctx.Done():
 		}
 	}()
-	if err := svc.Waiter.Wait(ctx, who.Tenant, id); err != nil && ctx.Err() == nil {
-		svc.Log.LogAttrs(ctx, slog.LevelWarn, "waiting for notification failed", slog.String("id", id.String()), slog.Any("error", err))
+	finished, err := svc.waitResult(ctx, who.Tenant, acc.ID)
+	if err != nil && ctx.Err() == nil {
+		svc.Log.LogAttrs(ctx, slog.LevelWarn, "waiting for notification failed", slog.String("id", acc.ID.String()), slog.Any("error", err))
 	}
+	acc.Fresh = finished
 	return true
 }
 
-// Accepted returns the accepted notification. held is true if the request waited.
+// resultWaiter is a Waiter that returns the finished notification, which saves reading it again.
+type resultWaiter interface {
+	WaitResult(ctx context.Context, tenant string, id notifier.ID) (*notifier.Notification, error)
+}
+
+// waitResult waits until a notification has finished. It returns the notification if the Waiter provides it.
+func (svc *Service) waitResult(ctx context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
+	if svc.resultWaiter != nil {
+		return svc.resultWaiter.WaitResult(ctx, tenant, id)
+	}
+	return nil, svc.Waiter.Wait(ctx, tenant, id)
+}
+
+// Accepted returns the accepted notification.
 // The notification is already stored, so a failed read is a server error.
-func (svc *Service) Accepted(ctx context.Context, who *Caller, acc notifier.Accepted, held bool) (*notifier.Notification, error) {
+func (svc *Service) Accepted(ctx context.Context, who *Caller, acc notifier.Accepted) (*notifier.Notification, error) {
 	n := acc.Fresh
-	if held || n == nil {
+	if n == nil {
 		var err error
 		if n, err = svc.Reader.Notification(ctx, who.Tenant, acc.ID); err != nil {
 			err = fmt.Errorf("read accepted notification %s: %w", acc.ID, err)

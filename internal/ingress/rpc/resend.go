@@ -19,7 +19,7 @@ func (s *notifierService) Resend(ctx context.Context, in *notifierv1.ResendReque
 	if err != nil {
 		return nil, err
 	}
-	n, err := s.svc.Accepted(ctx, callerOf(ctx), acc, false)
+	n, err := s.svc.Accepted(ctx, callerOf(ctx), acc)
 	if err != nil {
 		return nil, err
 	}

@@ -69,8 +69,8 @@ func (s *notifierService) Send(ctx context.Context, in *notifierv1.SendRequest) 
 	if err != nil {
 		return nil, err
 	}
-	held := in.Wait != nil && s.svc.Hold(ctx, who, acc.ID, min(in.Wait.AsDuration(), calls.MaxWait), func() {})
-	n, err := s.svc.Accepted(ctx, who, acc, held)
+	held := in.Wait != nil && s.svc.Hold(ctx, who, &acc, min(in.Wait.AsDuration(), calls.MaxWait), func() {})
+	n, err := s.svc.Accepted(ctx, who, acc)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package e2e
 import (
 	"math"
 	"net/http"
+	"strconv"
 	"testing"
 	"time"
 
@@ -54,6 +55,43 @@ func TestServe_AllocationsPerMessage(t *testing.T) {
 		bytes = min(bytes, (r[1]-scrapeBytes-(idleBytes-scrapeBytes)*r[2]/idleSeconds)/messages)
 	}
 	if t.Logf("%.0f objects and %.0f bytes per message, and %.0f objects per idle second", objects, bytes, (idleObjects-scrapeObjects)/idleSeconds); objects > maxObjects || bytes > maxBytes {
+		t.Errorf("want at most %d objects and %d bytes", maxObjects, maxBytes)
+	}
+}
+
+func TestServe_AllocationsPerReceipt(t *testing.T) {
+	t.Parallel()
+	// The limits are about 20% above the measured values, which include a share of one scrape.
+	const maxObjects, maxBytes, rounds, receipts = 106, 15_500, 3, 300
+	sim := startProviders(t)
+	dir := writeInstallation(t, sim, 8, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})
+	webhook := addSendGridWebhook(t, dir)
+	s := newServer(t, testkit.Binary(t), dir)
+	s.start()
+	messages := make([]message, receipts)
+	for i := range messages {
+		messages[i] = messageTo(sim, "note", "email", i)
+	}
+	sent := s.awaitFinished(s.mustSendBatch(messages))
+	objects, bytes := math.Inf(1), math.Inf(1)
+	for round := range rounds {
+		events := sendGridEvents("delivered", sent...)
+		for i := range events {
+			events[i].MessageID += strconv.Itoa(round) // a duplicate would not be stored
+		}
+		before := s.metrics()
+		if err := webhook.post(s, events); err != nil {
+			t.Fatal(err)
+		}
+		after := s.metrics()
+		perReceipt := func(name string) float64 {
+			return (sumSeries(t, after, name, "") - sumSeries(t, before, name, "")) / receipts
+		}
+		objects = min(objects, perReceipt("go_memstats_mallocs_total"))
+		bytes = min(bytes, perReceipt("go_memstats_alloc_bytes_total"))
+	}
+	t.Logf("%.0f objects and %.0f bytes per receipt", objects, bytes)
+	if objects > maxObjects || bytes > maxBytes {
 		t.Errorf("want at most %d objects and %d bytes", maxObjects, maxBytes)
 	}
 }

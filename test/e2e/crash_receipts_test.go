@@ -1,0 +1,145 @@
+package e2e
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/ledger/postgres"
+	"github.com/notifier/notifier/servertest"
+)
+
+// A node is killed during a batch of receipts, and again as soon as it has acknowledged the provider's retry. Every
+// receipt, suppression, fallback and event then exists exactly once.
+func TestCrash_ReceiptBatch(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ ledger, point string }{
+		{"sqlite", "advance.before"},
+		{"postgres", "advance.after"},
+		{"pgbouncer session", "advance.before"},
+		{"pgbouncer transaction", "advance.after"},
+	} {
+		t.Run(tc.ledger, func(t *testing.T) {
+			t.Parallel()
+			testReceiptBatchCrash(t, tc.ledger, tc.point)
+		})
+	}
+}
+
+// finalEvent returns the event that follows "processed" for message i. Bounces are rare enough that automatic
+// suppression continues after a restart.
+func finalEvent(i int) string {
+	switch i % 20 {
+	case 5:
+		return "bounce"
+	case 10:
+		return "spamreport"
+	}
+	return "delivered"
+}
+
+func testReceiptBatchCrash(t *testing.T, ledger, point string) {
+	const emails, bounces, complaints = 120, 6, 6
+	const routed = quickRetries + "order: send_first\nlease: 2m\nroute: first\n" +
+		"channels: [{channel: email, template: note, give_up_after: 30m, send_timeout: 1m}, {channel: apns, template: note, send_timeout: 1m}]\n"
+	sim := startProviders(t)
+	dir := writeInstallation(t, sim, 8, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0), "routed": routed})
+	webhook := addSendGridWebhook(t, dir)
+	replaceInConfig(t, dir, "channels:\n", "tenants: {default: {events: {}}}\nchannels:\n")
+	faults := t.TempDir()
+	s := newServer(t, testkit.Binary(t, "faultpoint"), folderWithEventLedger(t, dir, ledger), "NOTIFIER_FAULT_DIR="+faults)
+	s.start()
+
+	messages := make([]message, emails)
+	for i := range messages {
+		messages[i] = messageTo(sim, "note", "email", i)
+		if finalEvent(i) == "bounce" {
+			messages[i].Type = "routed"
+			maps.Copy(messages[i].To, addressesFor(sim, "apns", i))
+		}
+	}
+	ids := s.mustSendBatch(messages)
+	sent := s.awaitFinished(ids)
+	events := sendGridEvents("processed", sent...)
+	for i, n := range sent {
+		events = append(events, sendGridEvents(finalEvent(i), n)...)
+	}
+
+	// The fallbacks are paused, so that a kill cannot interrupt one and cause a retry.
+	newCLI(t, nil).mustRun("pause", "-server", s.url(), "-channel", "apns", "-why", "test")
+	testkit.WriteFiles(t, faults, map[string]string{"any." + point: "kill"})
+	testkit.Eventually(t, "the batch kills the node", func() bool {
+		if webhook.post(s, events) == nil {
+			t.Fatal("the batch was acknowledged before its routes had advanced")
+		}
+		return statusOf(strings.TrimPrefix(s.url(), "http://")+"/healthz") != http.StatusOK
+	})
+	s.awaitDeath()
+	s.start()
+	testkit.Eventually(t, "the retry is acknowledged", func() bool { return webhook.post(s, events) == nil })
+	s.kill()
+	s.start()
+	pause, _, _ := strings.Cut(newCLI(t, nil).mustRun("pauses", "-server", s.url()), " ")
+	newCLI(t, nil).mustRun("resume", pause, "-server", s.url(), "-why", "test")
+
+	finished := s.awaitFinished(ids)
+	for i, n := range finished {
+		wantState, wantEffects := notifier.StateDelivered, 1
+		if finalEvent(i) == "bounce" {
+			wantState, wantEffects = notifier.StateRejected, 2
+		}
+		if email := &n.Deliveries[0]; email.State != wantState || len(email.Receipts) != 2 {
+			t.Errorf("message %d: got %s with %+v, want %s with two receipts", i, email.State, email.Receipts, wantState)
+		}
+		if got := countEffects(effectsOf(sim, messages[i].addresses())); got != wantEffects {
+			t.Errorf("message %d: the providers got %d messages, want %d", i, got, wantEffects)
+		}
+	}
+	if got := len(testkit.Suppressions(t, s.url(), "channel=email")); got != bounces+complaints {
+		t.Errorf("got %d suppressions, want %d", got, bounces+complaints)
+	}
+	s.wantEachEventOnce(finished)
+}
+
+// folderWithEventLedger returns the installation in dir, or a copy that uses Postgres and captures events.
+func folderWithEventLedger(t *testing.T, dir, ledger string) string {
+	if ledger == "sqlite" {
+		return dir
+	}
+	url := ledgerDatabase(t)
+	if err := postgres.CaptureEvents(t.Context(), url, true); err != nil {
+		t.Fatal(err)
+	}
+	if mode, pooled := strings.CutPrefix(ledger, "pgbouncer "); pooled {
+		url = servertest.NewPgBouncer(t, servertest.SharedPostgres(t), "pool_mode = "+mode).URL(url)
+	}
+	return nodeFolder(t, dir, url, servertest.SharedRedis(t).URL())
+}
+
+// wantEachEventOnce waits until the feed has the final state of every delivery, and checks that no event is repeated.
+func (s *server) wantEachEventOnce(finished []notifier.Notification) {
+	var feed notifier.EventPage
+	for _, n := range finished {
+		for _, d := range n.Deliveries {
+			testkit.Eventually(s.t, "the feed has the final state of "+d.ID.String(), func() bool {
+				if slices.ContainsFunc(feed.Events, func(e notifier.Event) bool { return e.Delivery == d.ID && e.State == d.State }) {
+					return true
+				}
+				_, _ = s.requestJSON(http.MethodGet, "/v1/events?limit=1000", "", &feed) // an error is retried
+				return false
+			})
+		}
+	}
+	for i, e := range feed.Events {
+		isSame := func(other notifier.Event) bool {
+			return other.Delivery == e.Delivery && other.State == e.State
+		}
+		if slices.ContainsFunc(feed.Events[:i], isSame) {
+			s.t.Errorf("the feed repeats %+v", e)
+		}
+	}
+}

@@ -104,7 +104,7 @@ topologySpreadConstraints:
 {{- end }}
 
 {{/* The environment of the server and the jobs. "ledgerSecret" replaces the Secret that has the ledger's URL.
-The server reads the URLs from files, so that it can reload them. It needs the variables only during a rollback to 0.6.0 or earlier. */}}
+The server itself reads the URLs from files, so that it can reload them. */}}
 {{- define "notifier.env" -}}
 {{- $values := .root.Values -}}
 {{- if or (eq $values.mode "postgres") $values.env -}}
@@ -126,18 +126,26 @@ helm.sh/hook-weight: {{ quote . }}
 helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 {{- end }}
 
-{{/* The ConfigMap entries for notifier.yaml and the files. */}}
+{{/* The server's configuration. Takes the root context, and "ledger" and "claims" for Postgres mode. */}}
+{{- define "notifier.config" -}}
+listen: {http: "0.0.0.0:8080", admin: "0.0.0.0:8081", grpc: "0.0.0.0:8090"}
+watch: true
+{{- if eq .root.Values.mode "postgres" }}
+ledger: {{ .ledger }}
+claims: {{ .claims }}
+{{- else }}
+ledger: sqlite:/var/lib/notifier/notifier.db
+{{- end }}
+{{ toYaml .root.Values.config }}
+{{- end }}
+
+{{/* The ConfigMap entries for the configuration and the files. Pods mount server.yaml. Those of release 0.6.0 and earlier
+mount notifier.yaml and lack the URL files, but must be able to reload and restart until the rollout replaces them. */}}
 {{- define "notifier.configData" -}}
+server.yaml: |
+  {{- include "notifier.config" (dict "root" . "ledger" "file:notifier-stores/ledger-url" "claims" "file:notifier-stores/redis-url") | nindent 2 }}
 notifier.yaml: |
-  listen: {http: "0.0.0.0:8080", admin: "0.0.0.0:8081", grpc: "0.0.0.0:8090"}
-  watch: true
-  {{- if eq .Values.mode "postgres" }}
-  ledger: file:notifier-stores/ledger-url
-  claims: file:notifier-stores/redis-url
-  {{- else }}
-  ledger: sqlite:/var/lib/notifier/notifier.db
-  {{- end }}
-  {{- toYaml .Values.config | nindent 2 }}
+  {{- include "notifier.config" (dict "root" . "ledger" "${LEDGER_URL}" "claims" "${REDIS_URL}") | nindent 2 }}
 {{- range $path, $text := .Values.files }}
 {{ include "notifier.fileKey" $path }}: {{ quote $text }}
 {{- end }}
@@ -172,7 +180,7 @@ resources: {{ toJson .Values.resources }}
       - configMap:
           name: {{ .name }}
           items:
-            - {key: notifier.yaml, path: notifier.yaml}
+            - {key: server.yaml, path: notifier.yaml}
             {{- range $path, $_ := .root.Values.files }}
             - {key: {{ include "notifier.fileKey" $path }}, path: {{ $path }}}
             {{- end }}

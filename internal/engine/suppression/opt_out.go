@@ -10,20 +10,16 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/text/spelling"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // This file stores the opt-outs and opt-ins that providers report.
-
-func canonicalAddress(address string) string {
-	return spelling.CanonicalNumber(notifier.Folded(address))
-}
 
 func (m *Manager) readRecords(ctx context.Context, ch notifier.Channel, address string) (all records, err error) {
 	if address == "" || m.ledger.Choices() == nil {
 		return nil, nil
 	}
-	rows, err := m.ledger.Suppressions(ctx, notifier.SuppressionFilter{Address: canonicalAddress(address), Channel: ch, Limit: math.MaxInt32})
+	rows, err := m.ledger.Suppressions(ctx, notifier.SuppressionFilter{Address: reach.CanonicalAddress(address), Channel: ch, Limit: math.MaxInt32})
 	for i := range rows {
 		all = append(all, describeChoice(m.rules(), &rows[i]))
 	}
@@ -33,7 +29,7 @@ func (m *Manager) readRecords(ctx context.Context, ch notifier.Channel, address 
 // newRecord returns the record of r. If r has no time, as with SMS replies, it follows the earlier records.
 func (m *Manager) newRecord(r *notifier.Receipt, kind choiceKind, earlier records) *Choice {
 	c := &Choice{
-		kind: kind, channel: r.Channel, address: canonicalAddress(r.Address), via: describeSource(m.rules(), r.Channel, r.Account),
+		kind: kind, channel: r.Channel, address: reach.CanonicalAddress(r.Address), via: describeSource(m.rules(), r.Channel, r.Account),
 		list: r.List, status: r.ProviderStatus, chosenAt: r.At,
 	}
 	if r.At.IsZero() {
@@ -180,7 +176,7 @@ func (m *Manager) optInToTopic(ctx context.Context, r *notifier.Receipt, tenant,
 	}
 	var revoked []*notifier.Suppression
 	for i := range active {
-		if s := &active[i]; canonicalAddress(s.Address.Value) == in.address && (tenant == "" || tenant == s.Tenant) {
+		if s := &active[i]; reach.CanonicalAddress(s.Address.Value) == in.address && (tenant == "" || tenant == s.Tenant) {
 			if ok, err := m.isRevokedBy(ctx, s, r, in); err != nil {
 				return err
 			} else if ok {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -80,7 +81,6 @@ type maintained struct {
 	sim              *simulate.Server
 	primary, standby *servertest.Postgres
 	redis            *servertest.Redis
-	relay            *runningRelay
 	// secrets is the directory of the files that hold the servers' URLs.
 	secrets string
 	// accepted counts each node's accepted requests.
@@ -119,7 +119,7 @@ func startMaintained(t *testing.T) *maintained {
 		r.Out.URL.Scheme, r.Out.URL.Host, _ = strings.Cut(node.url(), "://")
 	}})
 	t.Cleanup(balancer.Close)
-	m.relay = launchRelay(t, m.writeSecret("source", m.postgresURL("relay:first")), balancer.URL)
+	launchRelay(t, m.writeSecret("source", m.postgresURL("relay:first")), balancer.URL)
 	return m
 }
 
@@ -218,9 +218,9 @@ func (m *maintained) awaitTraffic() {
 	for i, node := range m.nodes {
 		before := m.accepted[i].Load()
 		testkit.Eventually(m.t, "each node accepts more messages", func() bool { return m.accepted[i].Load() > before+50 })
-		testkit.Eventually(m.t, "each node is healthy", func() bool {
+		testkit.Eventually(m.t, "each node reports only the pause", func() bool {
 			degraded, ready := node.readDegradedComponents()
-			return ready && len(degraded) == 0
+			return ready && slices.Equal(degraded, []string{"paused"})
 		})
 	}
 }

@@ -34,7 +34,8 @@ func TestReload_WholeAccounts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := writeFiles(t, map[string]string{FileName: shared + own})
+			dir := writeFiles(t, map[string]string{FileName: shared + own,
+				"policies/note.yaml": "order: claim_first\nchannels: [{channel: email}]\n", "templates/note/email.yaml": "subject: Hi\ntext: Hi\n"})
 			keys, err := simulate.Init(dir, simulate.Config{})
 			if err != nil {
 				t.Fatal(err)

@@ -42,6 +42,7 @@ func TestPlannedMaintenance(t *testing.T) {
 		mayReject bool
 	}{
 		{"switchover", m.switchOver, true},
+		{"return of the old primary", m.rejoinOldPrimary, true},
 		{"Postgres password rotation", m.rotatePostgresLogins, false},
 		{"Redis password rotation", m.rotateRedisPassword, false},
 		{"replacement of all connections", m.closeConnections, true},
@@ -245,6 +246,15 @@ func (m *maintained) switchOver() {
 	m.awaitSQL("the standby catches up", `SELECT replay_lsn >= pg_current_wal_flush_lsn() FROM pg_stat_replication`)
 	m.database = m.standby.URL()
 	execSQL(m.t, m.database, `SELECT pg_promote()`)
+}
+
+// rejoinOldPrimary makes the first host in the URLs a synchronous standby, so that it receives the new passwords.
+func (m *maintained) rejoinOldPrimary() {
+	backup := m.t.TempDir()
+	m.requireNoError(m.standby.BaseBackupWith(backup, "--write-recovery-conf"))
+	m.requireNoError(m.primary.RestoreFrom(backup))
+	m.awaitSQL("the old primary streams", `SELECT EXISTS (SELECT FROM pg_stat_replication WHERE state = 'streaming')`)
+	execSQL(m.t, m.database, `ALTER SYSTEM SET synchronous_standby_names = '*'`, `SELECT pg_reload_conf()`)
 }
 
 // rotatePostgresLogins moves the nodes to a second role, and changes the relay's password in place.

@@ -132,8 +132,10 @@ func fileEntity(f notifier.Attachment, disposition string) (entity, error) {
 // quoteParameter quotes a MIME parameter even if it is a valid token. Unquoted, an apostrophe or
 // an asterisk is mistaken for the syntax of RFC 2231, which truncates the name.
 func quoteParameter(s string) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s) + `"`
+	return `"` + quoteEscaper.Replace(s) + `"`
 }
+
+var quoteEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // multipartEntity returns a multipart entity of first and rest, or first if rest is empty.
 func multipartEntity(subtype, effectKey string, first entity, rest []entity) entity {

@@ -10,8 +10,8 @@ import (
 // Receipts matches provider receipts to deliveries.
 type Receipts interface {
 	// Delivery returns a delivery and its state, whichever tenant owns it. The message
-	// content and policy settings are omitted. An unknown id returns a *notifier.Error with
-	// CodeNotFound.
+	// content and policy settings are omitted, except for Terms.Secret, which keeps a bounce that
+	// quotes the message out of the log. An unknown id returns a *notifier.Error with CodeNotFound.
 	Delivery(ctx context.Context, id notifier.DeliveryID) (*notifier.Delivery, *notifier.DeliveryState, error)
 	// KeepReceipt stores a receipt whose delivery was not found. It is idempotent.
 	KeepReceipt(ctx context.Context, r notifier.Receipt) error
@@ -24,7 +24,7 @@ type Receipts interface {
 }
 
 // Outline builds a partial Delivery for the delivery at the given index of n, for
-// implementations of Receipts.Delivery. It does not set the address or priority.
+// implementations of Receipts.Delivery. It does not set the address, priority or Terms.Secret.
 func Outline(n *notifier.Notification, ordinal uint16) *notifier.Delivery {
 	d := &n.Deliveries[ordinal]
 	return &notifier.Delivery{ID: d.ID, Tenant: n.Tenant, Key: n.Key, Type: n.Type, Recipient: n.Recipient, Order: n.Order,

@@ -210,6 +210,15 @@ var receiptRows = append([]row{
 			}
 		}
 	}},
+	{"reading a delivery by ID reports whether its content is secret", func(w *world) {
+		requireCapability[store.StoredDeliveries](w)
+		in := w.newIntent("k", sendFirst, 1)
+		in.Deliveries[0].Terms.Secret = true
+		got, _, err := w.l.Delivery(w.ctx, notifier.DeliveryID{Notification: w.accept(in)[0].ID})
+		if err != nil || !got.Terms.Secret {
+			w.Errorf("got %+v, %v; want it secret", got, err)
+		}
+	}},
 	{"a receipt for a nonexistent delivery is stored once and discarded after its retention period", func(w *world) {
 		stray := newReceipt(notifier.DeliveryID{Notification: notifier.ID{1, 2}}, invalidText, delivered, noReason)
 		for range 2 {

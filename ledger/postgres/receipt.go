@@ -13,7 +13,7 @@ import (
 )
 
 // Delivery returns the addressing and state of any tenant's delivery, without content
-// or terms, or a *notifier.Error with CodeNotFound.
+// or terms other than Secret, or a *notifier.Error with CodeNotFound.
 func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifier.Delivery, *notifier.DeliveryState, error) {
 	t, err := l.timelines.Do(ctx, id.Notification)
 	if err != nil {
@@ -29,6 +29,7 @@ func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifie
 	d := ledger.Outline(n, id.Ordinal)
 	d.Lane = t.records[id.Ordinal].Delivery.Lane
 	d.Address = t.records[id.Ordinal].Delivery.Address
+	d.Terms.Secret = t.records[id.Ordinal].Delivery.Terms.Secret
 	return d, &n.Deliveries[id.Ordinal], nil
 }
 

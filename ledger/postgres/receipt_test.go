@@ -145,7 +145,7 @@ func TestPlans_ReceiptsOnAnalyzedEmptyPartitions(t *testing.T) {
 	for i := range 7 { // by default, Postgres caches a plan after five executions
 		sent := sendAll(t, sender, strconv.Itoa(i), 1, notifier.OrderSendFirst)
 		markDelivered(t, l, sent)
-		// A bounce also needs these two calls.
+		// An unsubscribe or a bounce can also need these two calls.
 		if _, err := l.StoredDelivery(t.Context(), "shop", sent[0].ID); err != nil {
 			t.Fatal(err)
 		}

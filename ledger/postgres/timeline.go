@@ -114,24 +114,27 @@ const hopSQL = `substring(t.body FROM '"hop":([0-9]{1,5})')::int`
 // segmentsSQL is like hopSQL for Terms.Segments.
 const segmentsSQL = `substring(t.body FROM '"segments":([0-9]{1,5})')::int`
 
+// readDeliveries treats a delivery as secret if its terms are missing or truncated.
 func (t *timelineReader) readDeliveries() {
 	const facts = `SELECT l.channel, l.account, split_part(l.priority, '/', 1), d.address, d.collapse_id, d.effect_key, CASE WHEN l.channel = 'sms' THEN d.content END, d.redrive_of,
 			coalesce((SELECT ` + hopSQL + ` FROM terms t WHERE t.id = d.terms), 0),
 			coalesce((SELECT ` + segmentsSQL + ` FROM terms t WHERE l.channel = 'sms' AND t.id = d.terms), 0),
-			l.channel = 'email' AND (SELECT t.body LIKE '%"copy":true%' FROM terms t WHERE t.id = d.terms) IS TRUE
+			l.channel = 'email' AND (SELECT t.body LIKE '%"copy":true%' FROM terms t WHERE t.id = d.terms) IS TRUE,
+			(SELECT t.body LIKE '%"secret":true%' OR t.body NOT LIKE '{"%}' FROM terms t WHERE t.id = d.terms) IS NOT FALSE
 		FROM delivery d JOIN lane l ON l.id = d.lane
 		WHERE d.nid = s.id AND d.nid BETWEEN $day ORDER BY d.ch`
 	var lane notifier.Lane
 	var address, collapse, effect, content []byte
 	var of *uint16
 	var hop, segments int
-	var isCopy bool
-	t.forEachRow(facts, []any{&lane.Channel, &lane.Account, &lane.Priority, &address, &collapse, &effect, &content, &of, &hop, &segments, &isCopy}, func() error {
+	var isCopy, secret bool
+	t.forEachRow(facts, []any{&lane.Channel, &lane.Account, &lane.Priority, &address, &collapse, &effect, &content, &of, &hop, &segments, &isCopy, &secret}, func() error {
 		var f fact
 		f.unpackColumns(address, collapse, effect)
 		f.ID = notifier.DeliveryID{Notification: t.id, Ordinal: uint16(len(t.current.records))}
 		f.Lane, f.Content, f.RedriveOf = lane, slices.Clone(content), originalDeliveryID(f.ID, of)
 		f.Terms.Hop, f.Terms.Segments, f.Terms.Copy = hop, segments, isCopy
+		f.Terms.Secret = secret
 		t.current.records = append(t.current.records, ledger.Record{Delivery: f.Delivery})
 		return nil
 	})

@@ -12,7 +12,7 @@ import (
 )
 
 // Delivery returns the addressing and state of any tenant's delivery, without content
-// or terms, or a *notifier.Error with CodeNotFound.
+// or terms other than Secret, or a *notifier.Error with CodeNotFound.
 func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifier.Delivery, *notifier.DeliveryState, error) {
 	const where = `n.n = coalesce((SELECT ` + queueParentSQL + ` FROM queue q WHERE q.nid = ?1 AND q.ch = ?2),
 		(SELECT ` + outcomeParentSQL + ` FROM outcome o WHERE o.nid = ?1 AND o.ch = ?2))`
@@ -23,6 +23,7 @@ func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifie
 	d := ledger.Outline(n, id.Ordinal)
 	d.Lane = flow.Base(records[id.Ordinal].Delivery.Lane)
 	d.Address = records[id.Ordinal].Delivery.Address
+	d.Terms.Secret = records[id.Ordinal].Delivery.Terms.Secret
 	return d, &n.Deliveries[id.Ordinal], nil
 }
 

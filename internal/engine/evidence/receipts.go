@@ -184,7 +184,6 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 
 // recordReceipt logs, counts and traces a receipt that was just stored.
 func (s *Receipts) recordReceipt(ctx context.Context, d *notifier.Delivery, previous *notifier.DeliveryState, r *notifier.Receipt, began time.Time) {
-	d.Terms.Secret = r.State == notifier.StateRejected && s.mayBeSecret(d) // a bounce can quote the message
 	if s.log.Enabled(ctx, slog.LevelDebug) {
 		s.log.Debug("receipt stored", "delivery", d.ID.String(), "state", string(r.State), "reason", string(r.Reason), "status", stats.RedactResponse(r.ProviderStatus, d))
 	}
@@ -273,19 +272,6 @@ func (s *Receipts) suppressAddress(d *notifier.Delivery, state *notifier.Deliver
 	return s.limitSingleCall(func(context.Context) error {
 		return s.suppressions.AddFromReceipt(d, cause, fmt.Sprintf("%s; %s, by receipt", r.ProviderStatus, d.ID), since)
 	})
-}
-
-// mayBeSecret reports whether d has secret content, or the ledger could not be read.
-func (s *Receipts) mayBeSecret(d *notifier.Delivery) bool {
-	if s.ledger.Deliveries == nil {
-		return false
-	}
-	var stored *notifier.Delivery
-	err := s.limitSingleCall(func(ctx context.Context) (err error) {
-		stored, err = s.ledger.Deliveries.StoredDelivery(ctx, d.Tenant, d.ID)
-		return err
-	})
-	return err != nil || stored.Terms.Secret
 }
 
 // recordStateChange updates the statistics if the receipt changed the delivery's state.

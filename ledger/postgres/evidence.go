@@ -16,6 +16,10 @@ import (
 // calls while the first waits for a lock.
 const evidenceConnections = 2
 
+// evidenceLinger is how long AddEvidence waits for more calls under load. It is long enough to collect bounces, which
+// arrive one suppression at a time.
+const evidenceLinger = 5 * time.Millisecond
+
 // insertEvidenceSQL inserts one day's evidence in the order of its arguments, and returns the keys of the new rows. The
 // provider's text is not stored for an erased notification. The lock serializes the insert with a concurrent erasure.
 // Readers sort evidence by its time, so each row reads the clock.

@@ -106,8 +106,8 @@ func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err er
 		return nil, err
 	}
 	l.evidenceSlots = make(chan struct{}, evidenceConnections)
-	l.evidence = batch.StartGroup(l.insertEvidenceGroup)
-	l.timelines = batch.StartGroup(l.readTimelines)
+	l.evidence = batch.StartGroup(evidenceLinger, l.insertEvidenceGroup)
+	l.timelines = batch.StartGroup(timelineLinger, l.readTimelines)
 	return l, nil
 }
 

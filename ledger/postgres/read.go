@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/ledger"
 )
+
+// timelineLinger is how long a read waits for more reads under load.
+const timelineLinger = time.Millisecond
 
 // Notification returns a tenant's notification with all its deliveries and
 // attempts, or a *notifier.Error with CodeNotFound.

@@ -10,8 +10,6 @@ import (
 const (
 	// GroupSize is the maximum number of calls that a Group combines.
 	GroupSize = 64
-	// groupLinger is how long a Group waits for more calls under load.
-	groupLinger = time.Millisecond
 	// groupStall is how long a Group waits for a batch before it starts the next one beside it.
 	groupStall = 50 * time.Millisecond
 )
@@ -44,11 +42,11 @@ type startedBatch[O any] struct {
 }
 
 // StartGroup returns a running Group. run must return one result per item, in the same order, and may be called
-// concurrently.
-func StartGroup[I, O any](run func(context.Context, []I) ([]O, error)) *Group[I, O] {
+// concurrently. linger is as in Config.
+func StartGroup[I, O any](linger time.Duration, run func(context.Context, []I) ([]O, error)) *Group[I, O] {
 	stop := make(chan struct{})
 	g := &Group[I, O]{run: run, stop: sync.OnceFunc(func() { close(stop) })}
-	g.batcher = New(Config[I, member[O]]{Write: g.startBatch, MaxSize: GroupSize, Linger: groupLinger, Timeout: groupStall})
+	g.batcher = New(Config[I, member[O]]{Write: g.startBatch, MaxSize: GroupSize, Linger: linger, Timeout: groupStall})
 	go g.batcher.Run(stop)
 	return g
 }

@@ -22,7 +22,7 @@ var errBadItem = errors.New("bad item")
 // startEcho returns a Group whose results are its items, and the number of its batches so far.
 func startEcho(t *testing.T) (*Group[int, int], *atomic.Int64) {
 	batches := new(atomic.Int64)
-	g := StartGroup(func(ctx context.Context, items []int) ([]int, error) {
+	g := StartGroup(time.Millisecond, func(ctx context.Context, items []int) ([]int, error) {
 		batches.Add(1)
 		time.Sleep(echoTime)
 		if slices.Contains(items, badItem) {

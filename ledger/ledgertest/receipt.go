@@ -211,7 +211,7 @@ var receiptRows = append([]row{
 		}
 	}},
 	{"reading a delivery by ID reports whether its content is secret", func(w *world) {
-		requireCapability[store.StoredDeliveries](w)
+		requireCapability[store.EvidenceAdder](w)
 		in := w.newIntent("k", sendFirst, 1)
 		in.Deliveries[0].Terms.Secret = true
 		got, _, err := w.l.Delivery(w.ctx, notifier.DeliveryID{Notification: w.accept(in)[0].ID})

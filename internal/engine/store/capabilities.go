@@ -84,6 +84,10 @@ func (l *Ledger) AddEvidence(ctx context.Context, owner notifier.Owner, e notifi
 	return err == nil, err
 }
 
+// HidesSecrecy reports whether the ledger stores Terms.Secret, but may omit it from the result of Delivery. That applies
+// to custom ledgers that predate [EvidenceAdder].
+func (l *Ledger) HidesSecrecy() bool { return l.Deliveries != nil && l.evidenceAdder == nil }
+
 // TenantLister is a ledger that can search all of its tenants.
 type TenantLister interface {
 	TenantsSendingTo(ctx context.Context, address string, since time.Time) (addressee.Senders, error)

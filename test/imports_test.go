@@ -54,7 +54,7 @@ var graph = map[string]imports{
 	"api": {
 		ours: []string{
 			".", "internal/storage/usage", "internal/ingress/calls", "internal/ingress/peers", "internal/ingress/strictjson", "internal/provider/channeltable",
-			"internal/request", "internal/storage/fanout", "internal/text/phrase", "internal/text/timestamp",
+			"internal/request", "internal/storage/fanout", "internal/text/nearest", "internal/text/phrase", "internal/text/timestamp",
 		},
 		theirs: []string{jsonv2, prometheus},
 		tests:  []string{"policy", openapi},
@@ -275,7 +275,7 @@ var graph = map[string]imports{
 		},
 	},
 	"internal/ingress/strictjson": {
-		ours:   []string{".", "internal/request", "internal/text/textfile", "internal/text/timestamp"},
+		ours:   []string{".", "internal/request", "internal/text/nearest", "internal/text/textfile", "internal/text/timestamp"},
 		theirs: []string{jsonv2},
 	},
 	"internal/provider/adapter":      {ours: []string{".", "channels"}},
@@ -451,7 +451,7 @@ var graph = map[string]imports{
 	},
 	"policy": {
 		ours: []string{
-			".", "internal/provider/channeltable", "internal/text/country", "internal/text/phrase", "internal/text/textfile",
+			".", "internal/provider/channeltable", "internal/text/country", "internal/text/nearest", "internal/text/phrase", "internal/text/textfile",
 			"internal/text/timestamp", "pure", "strictyaml",
 		},
 		tests: []string{"internal/testkit/golden"},

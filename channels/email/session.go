@@ -38,6 +38,8 @@ type session struct {
 type wire struct {
 	net.Conn
 	reading, torn bool
+	// received is set once the server has sent anything.
+	received bool
 }
 
 func (w *wire) Write(b []byte) (int, error) {
@@ -50,7 +52,9 @@ func (w *wire) Write(b []byte) (int, error) {
 
 func (w *wire) Read(b []byte) (int, error) {
 	w.reading = true
-	return w.Conn.Read(b)
+	n, err := w.Conn.Read(b)
+	w.received = w.received || n > 0
+	return n, err
 }
 
 // openSession connects, negotiates TLS and authenticates. The session is then ready for MAIL.
@@ -68,9 +72,28 @@ func openSession(ctx context.Context, srv server, t *tls.Config) (*session, stag
 	}
 	if err != nil {
 		_ = nc.Close()
-		return nil, at, err
+		return nil, at, c.explainTLSMismatch(srv, err)
 	}
 	return c, at, nil
+}
+
+// explainTLSMismatch names the tls setting in an error that a wrong value of it can cause. The advice precedes the
+// cause, because a provider status is truncated.
+func (c *session) explainTLSMismatch(srv server, err error) error {
+	const noGreeting = "the SMTP server sent no greeting; if it expects TLS from the start, as on port 465, set tls: implicit"
+	if srv.tls == tlsImplicit {
+		if _, plaintext := errors.AsType[tls.RecordHeaderError](err); plaintext {
+			return fmt.Errorf("the SMTP server does not start with TLS; set tls: starttls, or use port 465 (%w)", err)
+		}
+		return err
+	}
+	switch {
+	case c.wire.received:
+		return err
+	case errors.Is(err, net.ErrClosed): // openSession closed the connection at its timeout
+		return errors.New(noGreeting)
+	}
+	return fmt.Errorf("%s (%w)", noGreeting, err)
 }
 
 func (c *session) handshakeAndLogin(ctx context.Context, srv server, t *tls.Config) (stage, error) {
@@ -112,7 +135,7 @@ func startTLS(nc net.Conn, hello string) error {
 		return err
 	}
 	if ok, _ := c.Extension("STARTTLS"); !ok {
-		return errors.New("the SMTP server does not offer STARTTLS")
+		return errors.New("the SMTP server does not offer STARTTLS; use its TLS port, or set tls: none for a trusted local relay")
 	}
 	if _, err := io.WriteString(conn, "STARTTLS"+crlf); err != nil {
 		return err

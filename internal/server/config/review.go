@@ -31,6 +31,7 @@ func (p *Project) Review(now time.Time) Review {
 	k.adviseOnCertificate(now)
 	k.adviseOnLedgerFile()
 	k.adviseOnPublicURL()
+	k.adviseOnSMTPPorts()
 	k.adviseOnKeyTypes(p.Policies.Types())
 	for _, account := range p.Channels.SMS {
 		c.advice = append(c.advice, account.Advice()...)

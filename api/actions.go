@@ -3,7 +3,6 @@ package api
 import (
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
@@ -14,7 +13,7 @@ import (
 // decodeActionField decodes one field of an action, which must be among those allowed.
 func decodeActionField(d *strictjson.Decoder, o *calls.ActionParams, home *string, name string, allowed []string) error {
 	if !slices.Contains(allowed, name) {
-		return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", strings.Join(allowed, ", "))
+		return d.UnknownField(name, allowed...)
 	}
 	switch name {
 	case "filter":
@@ -73,7 +72,7 @@ func parseFilter(d *strictjson.Decoder, f *notifier.Filter) error {
 			}
 			return d.Invalid("must be a fan-out id; omit the field to match all notifications")
 		default:
-			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: type, channel, account, state, reason, recipient, address, since, until, fanout")
+			return d.UnknownField(name, "type", "channel", "account", "state", "reason", "recipient", "address", "since", "until", "fanout")
 		}
 	})
 	if err != nil {

@@ -1,12 +1,59 @@
 package api
 
 import (
+	"fmt"
+
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/nearest"
 )
+
+// decodeAddress decodes a channel's address at the given index, from an object or a string.
+func decodeAddress(d *strictjson.Decoder, ch notifier.Channel, index int) (a notifier.Address, err error) {
+	if isShortAddress(d, ch) {
+		err = d.String(&a.Value)
+		return a, err
+	}
+	if d.Peek() != jsontext.KindBeginObject {
+		return a, d.WrongShape("must be a JSON object, such as %s%s", exampleAddress(ch), shortFormHint(ch))
+	}
+	value := channeltable.Rows[ch].Address.Value
+	hasValue := false
+	err = d.Members(func(name string) error {
+		hasValue = hasValue || name == value
+		return decodeAddressField(d, ch, &a, name)
+	})
+	if err == nil && !hasValue {
+		err = &notifier.Error{Code: notifier.CodeInvalid, Field: fmt.Sprintf("to.%s[%d].%s", ch, index, value), Message: value + " is required"}
+	}
+	return a, err
+}
+
+// isShortAddress reports whether the next value is a string that ch accepts as an address.
+func isShortAddress(d *strictjson.Decoder, ch notifier.Channel) bool {
+	form := channeltable.Rows[ch].Address
+	return d.Peek() == jsontext.KindString && form.HasShortForm()
+}
+
+// exampleAddress returns an address object for an error message.
+func exampleAddress(ch notifier.Channel) string {
+	row := channeltable.Rows[ch]
+	keys := ""
+	if row.Address.Has(channeltable.FieldKeys) {
+		keys = `, "keys": {"p256dh": "…", "auth": "…"}`
+	}
+	return fmt.Sprintf("{%q: %q%s}", row.Address.Value, row.Example.Value, keys)
+}
+
+func shortFormHint(ch notifier.Channel) string {
+	if form := channeltable.Rows[ch].Address; form.HasShortForm() {
+		return ", or the " + form.Value + " as a string"
+	}
+	return ""
+}
 
 // decodeAddressField decodes the named field of an address into a, if channel ch allows that field.
 func decodeAddressField(d *strictjson.Decoder, ch notifier.Channel, a *notifier.Address, name string) error {
@@ -32,7 +79,7 @@ func decodeAddressField(d *strictjson.Decoder, ch notifier.Channel, a *notifier.
 			return d.String(&a.Secret)
 		}
 	}
-	return d.Errorf(notifier.CodeUnknownField, "unknown field for %s addresses; allowed: %s", ch, form.Names())
+	return d.Errorf(notifier.CodeUnknownField, "unknown field for %s addresses; allowed: %s%s", ch, form.Names(), nearest.Hint(name, form.Fields()))
 }
 
 // decodePushKeys decodes the keys of a Web Push subscription. Package webpush validates them later.

@@ -45,7 +45,7 @@ func (p *sendBody) decodeAttachments(d *strictjson.Decoder) error {
 			case "content":
 				return d.Base64(&f.Content)
 			}
-			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: filename, content_type, content_id, content")
+			return d.UnknownField(name, "filename", "content_type", "content_id", "content")
 		})
 		if p.req.Attachments = append(p.req.Attachments, f); err == nil && len(p.req.Attachments) > request.MaxAttachments {
 			return request.Check(&p.req)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/http"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
 )
@@ -45,7 +44,7 @@ func splitBatch(body []byte) (items [][]byte, err error) {
 	err = d.Document(func(name string) (err error) {
 		switch {
 		case name != "notifications":
-			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: notifications")
+			return d.UnknownField(name, "notifications")
 		case seen:
 			return d.Invalid("duplicate field %q", name)
 		}

@@ -4,12 +4,13 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
-	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/request"
 )
 
@@ -74,8 +75,10 @@ func (p *sendBody) decodeField(d *strictjson.Decoder, name string) error {
 		return d.String(&p.req.Home)
 	case "time_zone":
 		return d.String(&p.req.TimeZone)
+	case "subject", "title", "text", "html", "body", "message", "from":
+		return d.Errorf(notifier.CodeUnknownField, "unknown field; the content comes from the type's template, such as templates/TYPE/email.yaml, so send type and data; allowed: %s", allowedFields)
 	default:
-		return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", allowedFields)
+		return d.UnknownField(name, strings.Split(allowedFields, ", ")...)
 	}
 }
 
@@ -119,6 +122,9 @@ func (p *sendBody) decodeAddresses(d *strictjson.Decoder) error {
 	if d.Null() {
 		return nil
 	}
+	if d.Peek() != jsontext.KindBeginObject {
+		return d.WrongShape(`must be a JSON object with the addresses by channel, such as {"email": "ann@example.com"}`)
+	}
 	n := 0
 	p.req.To = map[notifier.Channel][]notifier.Address{}
 	return d.Members(func(name string) error {
@@ -129,21 +135,21 @@ func (p *sendBody) decodeAddresses(d *strictjson.Decoder) error {
 		if d.Null() {
 			return nil
 		}
-		return d.Items(func() error {
-			var a notifier.Address
-			value, named := channeltable.Rows[ch].Address.Value, false
-			err := d.Members(func(name string) error {
-				named = named || name == value
-				return decodeAddressField(d, ch, &a, name)
-			})
-			if err == nil && !named {
-				err = &notifier.Error{Code: notifier.CodeInvalid, Field: fmt.Sprintf("to.%s[%d].%s", ch, len(p.req.To[ch]), value), Message: value + " is required"}
-			}
+		decodeOne := func() error {
+			a, err := decodeAddress(d, ch, len(p.req.To[ch]))
 			p.req.To[ch] = append(p.req.To[ch], a)
-			if n++; err == nil && n > request.MaxAddresses {
+			n++
+			if err == nil && n > request.MaxAddresses {
 				return request.Check(&p.req)
 			}
 			return err
-		})
+		}
+		switch {
+		case isShortAddress(d, ch):
+			return decodeOne()
+		case d.Peek() == jsontext.KindBeginArray:
+			return d.Items(decodeOne)
+		}
+		return d.WrongShape("must be a JSON array, such as [%s]%s", exampleAddress(ch), shortFormHint(ch))
 	})
 }

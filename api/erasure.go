@@ -3,7 +3,6 @@ package api
 import (
 	"net/http"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
 	"github.com/notifier/notifier/internal/request"
@@ -28,7 +27,7 @@ func (h *handler) postErasure(w *recorder, r *http.Request) error {
 		case "dry_run":
 			return d.Bool(&e.DryRun)
 		}
-		return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: recipient, cursor, dry_run, home")
+		return d.UnknownField(name, "recipient", "cursor", "dry_run", "home")
 	})
 	if err != nil {
 		return err

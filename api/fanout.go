@@ -12,7 +12,6 @@ import (
 	"github.com/notifier/notifier/internal/ingress/strictjson"
 	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/storage/fanout"
-	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 const (
@@ -132,7 +131,7 @@ func splitFanout(body []byte) (shared []byte, recipients [][]byte, err error) {
 	err = d.Document(func(name string) (err error) {
 		switch {
 		case !slices.Contains(fanoutFields[:], name):
-			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", phrase.List(fanoutFields[:]))
+			return d.UnknownField(name, fanoutFields[:]...)
 		case seen[name]:
 			return d.Invalid("duplicate field %q", name)
 		}
@@ -166,7 +165,7 @@ func parseFanoutPart(what string, text []byte, allowed []string) (p fanoutPart, 
 	err = d.Document(func(name string) error {
 		switch {
 		case !slices.Contains(allowed, name):
-			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", phrase.List(allowed))
+			return d.UnknownField(name, allowed...)
 		case name == "dry_run":
 			return d.Bool(&p.dryRun)
 		case name == "dedupe_id":

@@ -64,7 +64,7 @@ func (h *handler) createPause(w *recorder, r *http.Request, who *calls.Caller) e
 			}
 			return d.Errorf(notifier.CodeUnsupportedField, "a fan-out cannot be paused; pause its type, or cancel the fan-out with POST /v1/cancellations")
 		default:
-			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: type, channel, account, tenant, until, why")
+			return d.UnknownField(name, "type", "channel", "account", "tenant", "until", "why")
 		}
 	})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/text/nearest"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -31,7 +32,7 @@ func checkQuery(r *http.Request, allowed, unsupported []string) error {
 			return &notifier.Error{Code: notifier.CodeUnsupportedField, Field: name, Message: "this endpoint does not support the parameter; nothing was stored"}
 		default:
 			return &notifier.Error{Code: notifier.CodeUnknownField, Field: request.Truncate(name),
-				Message: "unknown query parameter; allowed: " + phrase.List(allowed)}
+				Message: "unknown query parameter; allowed: " + phrase.List(allowed) + nearest.Hint(name, allowed)}
 		}
 	}
 	return nil

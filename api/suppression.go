@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
@@ -124,7 +125,7 @@ func decodeSuppressionField(d *strictjson.Decoder, s *notifier.Suppression, home
 	case "home":
 		return d.String(home)
 	}
-	return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s, channel, type, cause, evidence, home", subjects)
+	return d.UnknownField(name, strings.Split(subjects+", channel, type, cause, evidence, home", ", ")...)
 }
 
 // importSuppressions serves POST /v1/suppression-imports.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/nearest"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/pure"
 	"github.com/notifier/notifier/strictyaml"
@@ -93,7 +94,8 @@ func (c *checker) checkOrder() {
 		case !c.own.Has("order"):
 			c.problems = append(c.problems, c.own.Problem(at("order"), "order: required; allowed: claim_first, send_first"))
 		case !c.hasDecodeError("order"):
-			c.addError(at("order"), "invalid value %q; allowed: claim_first, send_first", c.Order)
+			hint := nearest.Hint(string(c.Order), []string{"claim_first", "send_first"})
+			c.addError(at("order"), "invalid value %q; allowed: claim_first, send_first%s", c.Order, hint)
 		}
 	}
 	switch c.RedisDown {

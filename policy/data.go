@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/nearest"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -24,8 +25,9 @@ const DatumUnsubscribe = "unsubscribe_url"
 func (p *Policy) CheckData(data map[string]any) error {
 	undeclared := func(name string) bool { _, declared := p.Data[name]; return !declared }
 	if name, ok := firstMatchingKey(data, undeclared); ok {
+		names := p.variableNames()
 		return &notifier.Error{Code: notifier.CodeUnknownField, Field: "data." + name,
-			Message: fmt.Sprintf("message type %s does not declare this variable; allowed: %s", p.Type, phrase.List(p.variableNames()))}
+			Message: fmt.Sprintf("message type %s does not declare this variable; allowed: %s%s", p.Type, phrase.List(names), nearest.Hint(name, names))}
 	}
 	missing := func(name string) bool { return p.Data[name].Required && data[name] == nil }
 	empty := func(name string) bool { return p.Data[name].Filled && isEmpty(data[name]) }

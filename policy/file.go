@@ -37,7 +37,7 @@ type file struct {
 }
 
 type fileChannel struct {
-	Channel     notifier.Channel `yaml:"channel"`
+	Channel     notifier.Channel `yaml:"channel" short:"true"`
 	Account     string           `yaml:"account"`
 	Template    string           `yaml:"template"`
 	Collapse    strictyaml.Text  `yaml:"collapse"`

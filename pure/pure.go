@@ -359,6 +359,9 @@ func parseError(err error) *Error {
 	}
 	if f := notDefined.FindStringSubmatch(message); f != nil {
 		message = unknownFunctionMessage(f[1])
+		if f[1] != "include" {
+			message += fmt.Sprintf("; a variable needs a dot, as in {{.%s}}", f[1])
+		}
 	}
 	return &Error{Line: line, Message: message}
 }

@@ -33,7 +33,8 @@ const (
 
 // Decode reads src into the struct or map that into points to, and returns all errors and
 // warnings. Omitted fields keep their values, so one file can override another. Field names come
-// from yaml tags, which may use ",inline". The document is never nil.
+// from yaml tags, which may use ",inline". A struct with a field that is tagged short:"true" can also be
+// written as a string, which sets that field. The document is never nil.
 func Decode(file string, src []byte, into any) (*Document, []Problem) {
 	doc := &Document{file: file}
 	if len(src) > MaxBytes {

@@ -158,18 +158,14 @@ const minPartialName = 3
 
 // intendedField returns the field that resembles an unknown name, or "" if none does.
 func intendedField(unknown string, fields []string) string {
+	if near := nearest.Name(unknown, fields); near != "" {
+		return near
+	}
 	typed := nameSeparators.Replace(strings.ToLower(unknown))
-	byName, names := map[string]string{}, make([]string, len(fields))
-	for i, f := range fields {
-		names[i] = nameSeparators.Replace(f)
-		byName[names[i]] = f
-	}
-	if near := nearest.Word(typed, names); near != "" {
-		return byName[near]
-	}
-	for _, name := range names {
+	for _, field := range fields {
+		name := nameSeparators.Replace(field)
 		if len(typed) >= minPartialName && (strings.Contains(name, typed) || strings.Contains(typed, name)) {
-			return byName[name]
+			return field
 		}
 	}
 	return ""

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/notifier/notifier/internal/text/nearest"
 )
 
 var (
@@ -41,14 +43,15 @@ func (d *decoder) decodeValue(n *yaml.Node, v reflect.Value, path []any) {
 		}
 		d.decodeValue(n, v.Elem(), path)
 	case reflect.Struct:
-		if d.expectKind(n, yaml.MappingNode, path, "a mapping of fields") {
+		expandShortForm(n, v.Type())
+		if d.expectKind(n, yaml.MappingNode, path, "a mapping of fields, such as "+exampleOf(v.Type())) {
 			d.decodeStruct(n, v, path)
 		}
 	case reflect.Map:
 		if n.Kind == yaml.SequenceNode && len(n.Content) == 0 {
 			return // accept [] as an empty mapping
 		}
-		if d.expectKind(n, yaml.MappingNode, path, "a mapping") {
+		if d.expectKind(n, yaml.MappingNode, path, "a mapping, such as "+exampleOf(v.Type())) {
 			d.decodeMap(n, v, path)
 		}
 	case reflect.Slice:
@@ -62,6 +65,41 @@ func (d *decoder) decodeValue(n *yaml.Node, v reflect.Value, path []any) {
 	default:
 		d.decodeScalar(n, v, path)
 	}
+}
+
+// expandShortForm rewrites a string to a mapping that sets the field of t with the tag short:"true", if there is one.
+// Both forms then have the same paths in the Document.
+func expandShortForm(n *yaml.Node, t reflect.Type) {
+	if n.Kind != yaml.ScalarNode || n.ShortTag() != tagStr {
+		return
+	}
+	for f := range t.Fields() {
+		if f.Tag.Get("short") == "true" {
+			key := yaml.Node{Kind: yaml.ScalarNode, Value: f.Tag.Get("yaml"), Line: n.Line}
+			value := *n
+			*n = yaml.Node{Kind: yaml.MappingNode, Line: n.Line, Content: []*yaml.Node{&key, &value}}
+			return
+		}
+	}
+}
+
+// exampleOf shows the shape of a map or struct in YAML.
+func exampleOf(t reflect.Type) string {
+	switch {
+	case t.Kind() == reflect.Map && t.Elem().Kind() == reflect.Struct:
+		return "{NAME: " + exampleOf(t.Elem()) + "}"
+	case t.Kind() == reflect.Map:
+		return "{NAME: …}"
+	case t == textType || t == treeType:
+		return "…"
+	}
+	const maxFields = 5
+	_, names := structFields(reflect.New(t).Elem())
+	var fields []string
+	for _, name := range names[:min(len(names), maxFields)] {
+		fields = append(fields, name+": …")
+	}
+	return "{" + strings.Join(fields, ", ") + "}"
 }
 
 // decodeCustom decodes the types that have their own rules, and reports whether v is one of them.
@@ -115,7 +153,7 @@ func (d *decoder) decodeStruct(n *yaml.Node, v reflect.Value, path []any) {
 			continue
 		}
 		if !known {
-			d.addError(k, path, "unknown field %q; allowed: %s", k.Value, strings.Join(names, ", "))
+			d.addError(k, path, "unknown field %q; allowed: %s%s", k.Value, strings.Join(names, ", "), nearest.Hint(k.Value, names))
 			d.unknown[n] = append(d.unknown[n], intendedField(k.Value, names))
 			continue
 		}

@@ -63,9 +63,9 @@ func Check(req *notifier.Request) error {
 	}
 	switch {
 	case req.Type == "":
-		return invalidField("type", "type is required")
+		return invalidField("type", "type is required; use the name of a policy, which GET /v1/types lists")
 	case req.Recipient == "":
-		return invalidField("recipient", "recipient is required")
+		return invalidField("recipient", "recipient is required; use your application's id for the user, such as u_42")
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/cell"
 	"github.com/notifier/notifier/internal/text/table"
 )
@@ -190,9 +191,11 @@ func (f *File) parseJSON(line string) (Row, error) {
 	if to, ok := object["to"].(map[string]any); ok {
 		r.fields = object
 		for channel, addresses := range to {
-			r.to[channel], _ = addresses.([]any) // the server reports other types
+			to[channel] = expandShortAddresses(notifier.Channel(channel), addresses)
+			r.to[channel], _ = to[channel].([]any) // the server reports other types
 		}
-		return Row{Item: json.RawMessage(item), recipient: r}, nil
+		expanded, err := replaceAddresses(item, to)
+		return Row{Item: expanded, recipient: r}, err
 	}
 	names, fields := slices.Sorted(maps.Keys(object)), make([][]string, len(object))
 	for i, name := range names {

@@ -22,6 +22,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/text/nearest"
 	"github.com/notifier/notifier/internal/text/textfile"
 	"github.com/notifier/notifier/internal/text/timestamp"
 )
@@ -154,6 +155,22 @@ func (d *Decoder) Errorf(code notifier.Code, format string, args ...any) error {
 	return &notifier.Error{Code: code, Field: d.currentPath(), Message: fmt.Sprintf(format, args...)}
 }
 
+// UnknownField returns the error for the name that was read last, which is not among those allowed.
+func (d *Decoder) UnknownField(name string, allowed ...string) error {
+	return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s%s", strings.Join(allowed, ", "), nearest.Hint(name, allowed))
+}
+
+// Peek returns the kind of the next value without reading it.
+func (d *Decoder) Peek() jsontext.Kind { return d.dec.PeekKind() }
+
+// WrongShape rejects the next value with the given message, or with its syntax error.
+func (d *Decoder) WrongShape(format string, args ...any) error {
+	if _, err := d.Token(); err != nil {
+		return err
+	}
+	return d.Invalid(format, args...)
+}
+
 // Body is the value of notifier.Error.Field for problems with a whole request body.
 const Body = "body"
 
@@ -195,7 +212,7 @@ func (d *Decoder) Members(f func(name string) error) error {
 		return err
 	}
 	if tok.Kind() != jsontext.KindBeginObject {
-		return d.Invalid("must be a JSON object")
+		return d.Invalid(`must be a JSON object, such as {"name": "value"}`)
 	}
 	for {
 		tok, err := d.Token()
@@ -222,7 +239,7 @@ func (d *Decoder) Items(f func() error) error {
 		return err
 	}
 	if tok.Kind() != jsontext.KindBeginArray {
-		return d.Invalid("must be a JSON array")
+		return d.Invalid("must be a JSON array, such as [first, second]")
 	}
 	for d.dec.PeekKind() != jsontext.KindEndArray {
 		if err := f(); err != nil {

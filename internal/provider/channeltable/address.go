@@ -37,7 +37,14 @@ const (
 // Has reports whether an address may have the field.
 func (a *Address) Has(f AddressField) bool { return slices.Contains(a.Also, f) }
 
+// HasShortForm reports whether a request may give the address as a string, which is its value. An address that requires
+// keys has no such form.
+func (a *Address) HasShortForm() bool { return !a.Has(FieldKeys) }
+
+// Fields returns the names of all fields.
+func (a *Address) Fields() []string { return append([]string{a.Value}, phrase.Strings(a.Also)...) }
+
 // Names lists the fields for an error message.
 func (a *Address) Names() string {
-	return phrase.List(append([]string{a.Value}, phrase.Strings(a.Also)...))
+	return phrase.List(a.Fields())
 }

@@ -9,7 +9,12 @@ import (
 
 func policySchema() *jsonschema.Schema {
 	s := format{fields: policyFields()}.schemaForType(policy.FileType())
-	s.Properties.Value("channels").MinItems = new(uint64(1))
+	channels := s.Properties.Value("channels")
+	channels.MinItems = new(uint64(1))
+	// An entry is a mapping, or only the channel's name.
+	entry := channels.Items
+	entry.Type = ""
+	entry.AnyOf = []*jsonschema.Schema{{Type: "object"}, {Enum: entry.Properties.Value("channel").Enum}}
 	return s
 }
 

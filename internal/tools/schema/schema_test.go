@@ -106,6 +106,8 @@ func TestValues(t *testing.T) {
 		{"config", "channels: {fcm: {shop: {credentials_file: f, breaker: {probe: 1w}}}}", "/breaker/probe"},
 		{"config", "api_keys: [{name: a, tenant: b, sha256: c, scopes: [send], repeats_within: 14d}]", ""},
 		{"config", "api_keys: [{name: a, tenant: b, sha256: c, scopes: [all]}]", "/scopes/0"},
+		{"policy", "order: send_first\nchannels: [email, {channel: sms}]", ""},
+		{"policy", "order: send_first\nchannels: [fax]", "/channels/0"},
 		{"policy", "order: send_first\nchannels: [{channel: sms}]\ndata:\n  name:\nsequence: orders", ""},
 		{"defaults", "{lease: 1h30.5m, unknown: resend_keyed, quiet_hours: {from: '22:00', to: '07:00', zone: UTC}}", ""},
 		{"defaults", "quiet_hours: {then: suppress}", "then"},

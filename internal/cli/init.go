@@ -15,12 +15,19 @@ func (c command) initProject(_ context.Context, p *process, args []string) error
 	f := c.flags()
 	simulated := f.Bool("simulated", false, "configure every channel for the simulated providers, and generate their keys and certificates")
 	schemasOnly := f.Bool("schemas", false, "only write or update the JSON Schemas for editors, in an existing project")
+	server := f.String("smtp", "", "create the smallest project that sends email through this `URL`, such as smtp://USER:PASSWORD@HOST:587; - reads it from standard input")
+	from := f.String("from", "", "the sender's email `address`, for -smtp")
 	got, err := c.parse(f, args, "DIR")
 	if err != nil {
 		return err
 	}
 	dir := got[0]
+	realEmail := wasSet(f, "smtp") || wasSet(f, "from")
 	switch {
+	case realEmail && (*schemasOnly || *simulated):
+		return usageErrorf("init: -smtp and -from cannot be used with -schemas or -simulated")
+	case realEmail:
+		return initSMTP(p, dir, *server, *from)
 	case *schemasOnly && *simulated:
 		return usageErrorf("init: specify -schemas or -simulated, not both")
 	case *schemasOnly:
@@ -69,12 +76,17 @@ func initialConfig(dir string, simulated bool) ([]byte, error) {
 	})
 }
 
+// serveCommand returns the command that serves the project in dir.
+func serveCommand(dir string) string {
+	if file := filepath.Join(dir, configName); file != configName {
+		return "notifier serve -config " + quoteArgument(file)
+	}
+	return "notifier serve"
+}
+
 // printNextSteps prints the commands to run after init.
 func printNextSteps(p *process, dir string, simulated bool) {
-	serve := "notifier serve"
-	if file := filepath.Join(dir, configName); file != configName {
-		serve += " -config " + file
-	}
+	serve := serveCommand(dir)
 	if !simulated {
 		fmt.Fprintf(p.stdout, "\nnext: fill in the accounts in %s, run \"notifier check\", then:\n  %s\n", filepath.Join(dir, configName), serve)
 		return
@@ -84,5 +96,5 @@ next, run each command in a separate terminal:
   notifier simulate -dir %s
   %s
   notifier send -type order_shipped -recipient u_42 -key order-42/shipped -to email=ann@example.com -data order_id=42 -data carrier=DHL -wait 10s
-`, dir, serve)
+`, quoteArgument(dir), serve)
 }

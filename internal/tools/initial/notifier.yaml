@@ -51,7 +51,7 @@ channels:
   #   site: {vapid_private_key: "file:vapid.key", subject: "mailto:ops@example.com"}
 
 # API keys. Clients send "Authorization: Bearer <key>", and sha256 is the key's
-# SHA-256 hash in hex. Generate a key with: openssl rand -hex 32
+# SHA-256 hash in hex. "notifier keys new" generates a key and its entry.
 # The tenant "default" keeps the suppressions and idempotency keys stored so far.
 # api_keys:
 #   - {name: orders, tenant: default, scopes: [send, read], types: ["order_*"], sha256: …}

@@ -1,0 +1,92 @@
+package cli
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"net/mail"
+	"net/netip"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/notifier/notifier/channels/email"
+	"github.com/notifier/notifier/internal/text/serverurl"
+	"github.com/notifier/notifier/internal/tools/initial"
+)
+
+// initSMTP creates the smallest project that sends an email, and prints the commands that send one to its sender.
+func initSMTP(p *process, dir, server, from string) error {
+	if server == "-" {
+		if p.interactive {
+			fmt.Fprint(p.stderr, "SMTP URL: ")
+		}
+		line, err := bufio.NewReader(p.stdin).ReadString('\n')
+		if err != nil && !errors.Is(err, io.EOF) {
+			return fmt.Errorf("read standard input: %w", err)
+		}
+		server = strings.TrimPrefix(line, "\ufeff")
+	}
+	account := smtpAccount(strings.TrimSpace(server), from)
+	if problems := account.Validate(); len(problems) > 0 {
+		return usageErrorf("init: -%v", problems[0])
+	}
+	sender, err := mail.ParseAddress(from)
+	if err != nil {
+		return usageErrorf("init: -from must be an address such as you@example.com or 'Shop <you@example.com>'")
+	}
+	files := initial.SMTPProject(account.SMTP, account.TLS, from)
+	if err := initial.RefuseExisting(dir, files); err != nil {
+		return err
+	}
+	// Ignore the password's file before it exists.
+	if err := initial.IgnoreSecrets(dir); err != nil {
+		return err
+	}
+	for _, file := range files {
+		if err := file.Write(dir); err != nil {
+			return err
+		}
+		fmt.Fprintf(p.stdout, "created %s\n", filepath.Join(dir, file.Name))
+	}
+	fmt.Fprintf(p.stdout, `added the secrets and the ledger to %s
+
+next, start the server and send yourself an email:
+  %s &
+  notifier send -type hello -recipient me -key hello/1 -to %s -data name=Ann -wait 30s
+`, filepath.Join(dir, ".gitignore"), serveCommand(dir), quoteArgument("email="+sender.Address))
+	return nil
+}
+
+// smtpAccount returns an account whose TLS mode follows from the URL. The caller validates it.
+func smtpAccount(server, from string) email.Config {
+	account := email.Config{SMTP: server, From: from, TLS: "starttls"}
+	u, err := serverurl.Parse(server)
+	if err != nil {
+		return account
+	}
+	at := url.URL{Host: u.Hosts[0]}
+	ip, _ := netip.ParseAddr(at.Hostname()) // the zero value is not a loopback address
+	switch {
+	case u.Scheme == "smtps":
+		account.SMTP = "smtp" + server[len("smtps"):]
+		account.TLS = "implicit"
+	case at.Port() == "465":
+		account.TLS = "implicit"
+	case u.User == nil && (ip.IsLoopback() || at.Hostname() == "localhost"):
+		account.TLS = "none"
+	}
+	return account
+}
+
+var plainArgument = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// quoteArgument quotes s for a shell, if necessary.
+func quoteArgument(s string) string {
+	if plainArgument.MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}

@@ -1,0 +1,62 @@
+package initial
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+const (
+	smtpConfiguration = `# Validate this file and test the login with "notifier check -live".
+listen: {http: %q}
+channels:
+  email:
+    main:
+      smtp: file:smtp.secret   # smtp://USER:PASSWORD@HOST:PORT
+      tls: %s   # starttls, implicit (port 465) or none
+      from: %q
+`
+	helloPolicy = `order: send_first   # at-least-once; claim_first is at-most-once
+channels: [email]
+data:
+  name: {filled: true, example: Ann}
+expires_after: 1h
+`
+	helloTemplate = `subject: Hello from notifier
+text: |
+  Hello {{.name}},
+
+  This email was rendered from templates/hello/email.yaml.
+`
+	// ignoreRules starts with a line break, because an existing file may not end with one.
+	ignoreRules = `
+# notifier's secrets and ledger
+/*.secret
+/notifier.db*
+`
+)
+
+// SMTPProject returns a project with one email account and the message type hello. The configuration is last.
+func SMTPProject(url, tls, from string) []File {
+	return []File{
+		{Name: "smtp.secret", Content: []byte(url + "\n"), Secret: true},
+		{Name: "policies/hello.yaml", Content: []byte(helloPolicy)},
+		{Name: "templates/hello/email.yaml", Content: []byte(helloTemplate)},
+		{Name: "notifier.yaml", Content: fmt.Appendf(nil, smtpConfiguration, HTTPAddress, tls, from)},
+	}
+}
+
+// IgnoreSecrets appends the secrets and the ledger of an [SMTPProject] to dir's .gitignore, which it creates if necessary.
+func IgnoreSecrets(dir string) error {
+	name := filepath.Join(dir, ".gitignore")
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		return fmt.Errorf("create the directory for %s: %w", name, err)
+	}
+	w, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = w.WriteString(ignoreRules)
+	return errors.Join(err, w.Close())
+}

@@ -98,6 +98,12 @@ func (a *action) parse(args []string, prefix string, others ...*string) error {
 	if err != nil {
 		return err
 	}
+	// For cancel, a fan-out's ID is short for -fanout.
+	isFanout := len(got) == 1 && strings.HasPrefix(got[0], "fan_")
+	if isFanout && a.c.name == "cancel" && a.filter["fanout"] == "" {
+		a.filter["fanout"] = got[0]
+		got = nil
+	}
 	named := 0
 	for _, o := range others {
 		if *o != "" {

@@ -31,9 +31,29 @@ type command struct {
 	run           func(c command, ctx context.Context, p *process, args []string) error
 }
 
+// commandGroup holds the commands for one task.
+type commandGroup struct {
+	task     string
+	commands []command
+}
+
+func commandGroups() []commandGroup {
+	return []commandGroup{
+		{"Set up a project", projectCommands()},
+		{"Run the service", serviceCommands()},
+		{"Send and inspect notifications", append(clientCommands(), reconcileCommand())},
+		{"Cancel, retry or erase deliveries", actionCommands()},
+		{"Hold or block sending", slices.Concat(pauseCommands(), suppressionCommands())},
+		{"Other", otherCommands()},
+	}
+}
+
 // commands returns all commands, in the order in which help lists them.
-func commands() []command {
-	return slices.Concat(projectCommands(), serviceCommands(), clientCommands(), actionCommands(), []command{reconcileCommand()}, suppressionCommands(), otherCommands())
+func commands() (all []command) {
+	for _, group := range commandGroups() {
+		all = append(all, group.commands...)
+	}
+	return all
 }
 
 // projectCommands returns the commands that need no running server.
@@ -46,7 +66,7 @@ func projectCommands() []command {
 			envVars: []envVar{envFolder},
 			choices: map[string][]string{"scene": demo.SceneNames()},
 		}, {
-			name: "init", args: "[-simulated | -schemas] DIR", run: (command).initProject,
+			name: "init", args: "[-smtp URL -from ADDRESS | -simulated | -schemas] DIR", run: (command).initProject,
 			about:   "creates a configuration with example policies and templates",
 			example: "notifier init -simulated .",
 		}, {
@@ -69,7 +89,7 @@ func projectCommands() []command {
 	}
 }
 
-// serviceCommands returns the long-running commands, and those that open the ledger.
+// serviceCommands returns the long-running commands, and those that maintain a server.
 func serviceCommands() []command {
 	return []command{
 		{
@@ -78,6 +98,12 @@ func serviceCommands() []command {
 			handlesHangup: true,
 			example:       "notifier serve -config notifier.yaml",
 			envVars:       []envVar{envConfig, envPostgres, envCerts, envGo, envTraces},
+		}, {
+			name: "keys", args: "new -name N -scopes send,read [-tenant T] [-types 'order_*'] [-config FILE] [-json]", run: (command).keys,
+			about:   "generates an API key and its configuration entry",
+			example: "notifier keys new -name orders -scopes send,read -types 'order_*'",
+			envVars: []envVar{envConfig},
+			choices: map[string][]string{"new": {"new"}},
 		}, {
 			name: "migrate", args: "[-config FILE] [-events | -finish [-force] | -from sqlite:FILE [-force]] | -print-roles", run: (command).migrate,
 			about:   "applies pending schema migrations to a Postgres ledger, or moves a SQLite ledger into it",
@@ -141,7 +167,13 @@ func clientCommands() []command {
 			about:   "counts a month's messages and SMS segments by tenant, type, channel, account and country",
 			example: "notifier usage -month 2026-11 -csv",
 			envVars: clientEnvVars,
-		}, {
+		},
+	}
+}
+
+func pauseCommands() []command {
+	return []command{
+		{
 			name: "pause", args: "[-type T] [-channel C] [-account A] [-tenant T] [-until TIME] [-why TEXT] [-json]", run: (command).pause,
 			about:   "stops new attempts for matching deliveries on all nodes until resumed",
 			example: `notifier pause -type weekly_digest -until 2h -why "the prices are wrong"`,
@@ -200,12 +232,6 @@ func actionCommands() []command {
 func otherCommands() []command {
 	return []command{
 		{
-			name: "keys", args: "new -name N -scopes send,read [-tenant T] [-types 'order_*'] [-config FILE] [-json]", run: (command).keys,
-			about:   "generates an API key and its configuration entry",
-			example: "notifier keys new -name orders -scopes send,read -types 'order_*'",
-			envVars: []envVar{envConfig},
-			choices: map[string][]string{"new": {"new"}},
-		}, {
 			name: "bench", args: "[-server URL -type T] [-inflight N] [-duration D] [-rate N] [-order O] [-pending N] [-soak D] [-profiles DIR] [-json]", run: (command).bench,
 			about:   "benchmarks a server against a stateless proxy and checks for lost or duplicate messages",
 			example: "notifier bench -order send_first -duration 10s",
@@ -232,12 +258,15 @@ func otherCommands() []command {
 	}
 }
 
-// findCommand returns the named command. If there is none, the error suggests the closest name.
+// findCommand returns the named command. If there is none, the error suggests one by meaning or by spelling.
 func findCommand(name string) (command, error) {
 	for _, c := range commands() {
 		if c.name == name {
 			return c, nil
 		}
+	}
+	if advice := commandAdvice(name); advice != "" {
+		return command{}, usageErrorf("unknown command %q; %s", name, advice)
 	}
 	if meant := nearest.Word(name, commandNames()); meant != "" {
 		return command{}, usageErrorf("unknown command %q; %s; did you mean %q?", name, commandListHint(), meant)

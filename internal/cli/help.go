@@ -36,9 +36,11 @@ func (c command) declaredFlags() *helpRequest {
 
 func printCommandList(w io.Writer) {
 	fmt.Fprintln(w, "usage: notifier COMMAND [flags]; \"notifier COMMAND -h\" lists a command's flags")
-	fmt.Fprintln(w)
-	for _, c := range commands() {
-		fmt.Fprintf(w, "  %-10s  %s\n", c.name, c.about)
+	for _, group := range commandGroups() {
+		fmt.Fprintf(w, "\n%s:\n", group.task)
+		for _, c := range group.commands {
+			fmt.Fprintf(w, "  %-12s  %s\n", c.name, c.about)
+		}
 	}
 	fmt.Fprint(w, `
 To try the examples shown by -h, run "notifier init -simulated ." in an empty

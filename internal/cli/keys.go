@@ -65,7 +65,7 @@ func (c command) keys(_ context.Context, p *process, args []string) error {
 		return err
 	}
 	if got[0] != "new" {
-		return usageErrorf(`keys: unknown subcommand %q; use "notifier keys new" to create an API key`, got[0])
+		return c.errorWithExample(`keys: unknown subcommand %q; use "notifier keys new" to create an API key`, got[0])
 	}
 	cfg, _, err := config.Read(*file, wasSet(f, "config"), p.getenv)
 	if err != nil {

@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // resendRequest is the body of POST /v1/deliveries/{id}/resend.
@@ -43,16 +45,19 @@ func (c command) resend(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	id, err := notifier.ParseDeliveryID(got[0])
 	switch {
-	case err != nil:
-		return usageErrorf(`resend: %q is not a delivery id such as %s…; find the id with "notifier status"`, got[0], notifier.DeliveryPrefix)
+	case !isID(got[0]):
+		return usageErrorf(`resend: %q is not a delivery id such as dlv_… or a notification id such as ntf_…; find the id with "notifier status"`, got[0])
 	case r.Key == "" && !r.DryRun:
 		return usageErrorf("resend: -key is missing: add -key, an idempotency key that stays the same across retries, such as ticket-4711")
 	case *wait < 0:
 		return usageErrorf("resend: -wait %s is negative; use a duration such as 10s", *wait)
 	}
 	cl, err := newClient(*server, p.getenv)
+	if err != nil {
+		return err
+	}
+	id, err := cl.findResendable(ctx, got[0])
 	if err != nil {
 		return err
 	}
@@ -70,4 +75,37 @@ func (c command) resend(ctx context.Context, p *process, args []string) error {
 	}
 	_, err = fmt.Fprintln(p.stdout, "dry run: the delivery can be resent, unless a cap, suppression or pause stops it")
 	return err
+}
+
+// findResendable returns the delivery with the given ID or, for a notification's ID, its only delivery that can be resent.
+func (c *client) findResendable(ctx context.Context, id string) (notifier.DeliveryID, error) {
+	if delivery, err := notifier.ParseDeliveryID(id); err == nil {
+		return delivery, nil
+	}
+	body, err := c.fetchNotification(ctx, []string{id}, "")
+	if err != nil {
+		return notifier.DeliveryID{}, err
+	}
+	n, err := parseNotification(body)
+	if err != nil {
+		return notifier.DeliveryID{}, err
+	}
+	var found notifier.DeliveryID
+	var choices, reasons []string
+	for i := range n.Deliveries {
+		d := &n.Deliveries[i]
+		if err := reach.CheckResend(d); err != nil {
+			reasons = append(reasons, fmt.Sprintf("%s: %v", d.ID, err))
+			continue
+		}
+		found = d.ID
+		choices = append(choices, fmt.Sprintf("%s (%s %s)", d.ID, d.Channel, phrase.Printable(d.Address)))
+	}
+	switch len(choices) {
+	case 0:
+		return notifier.DeliveryID{}, fmt.Errorf("resend: no delivery of %s can be resent; %s", id, strings.Join(reasons, "; "))
+	case 1:
+		return found, nil
+	}
+	return notifier.DeliveryID{}, usageErrorf("resend: %s has several deliveries; specify one of %s", id, strings.Join(choices, ", "))
 }

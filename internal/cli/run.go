@@ -121,7 +121,7 @@ func (c command) parse(f *flag.FlagSet, args []string, names ...string) ([]strin
 			return nil, &helpRequest{f, names}
 		}
 		if err != nil {
-			return nil, usageErrorf(`%s: %v; "notifier %s -h" lists the flags`, c.name, err, c.name)
+			return nil, c.errorWithExample(`%s: %v%s; "notifier %s -h" lists the flags`, c.name, err, c.flagAdvice(f, err), c.name)
 		}
 		if f.NArg() == 0 {
 			break
@@ -133,9 +133,9 @@ func (c command) parse(f *flag.FlagSet, args []string, names ...string) ([]strin
 	}
 	switch {
 	case len(got) < len(names) && !strings.HasPrefix(names[len(got)], "["):
-		return nil, usageErrorf("%s requires %s; usage: notifier %s %s", c.name, names[len(got)], c.name, c.args)
+		return nil, c.errorWithExample("%s requires %s; usage: notifier %s %s", c.name, names[len(got)], c.name, c.args)
 	case len(got) > len(names):
-		return nil, usageErrorf("%s: unexpected argument %q; usage: notifier %s %s", c.name, got[len(names)], c.name, c.args)
+		return nil, c.errorWithExample("%s: unexpected argument %q; usage: notifier %s %s", c.name, got[len(names)], c.name, c.args)
 	}
 	return got, nil
 }
@@ -147,7 +147,7 @@ func (c command) parseShow(f *flag.FlagSet, args []string, name string) (string,
 		return "", err
 	}
 	if got[0] != "show" {
-		return "", usageErrorf("%s: unknown subcommand %q; usage: notifier %s %s", c.name, got[0], c.name, c.args)
+		return "", c.errorWithExample("%s: unknown subcommand %q; usage: notifier %s %s", c.name, got[0], c.name, c.args)
 	}
 	return got[1], nil
 }

@@ -122,14 +122,18 @@ func (c command) send(ctx context.Context, p *process, args []string) error {
 	if _, err := c.parse(f, args); err != nil {
 		return err
 	}
+	var missing []string
 	for _, must := range []struct{ flag, value, about string }{
 		{"-type", m.Type, "the name of a policy, such as order_shipped"},
 		{"-recipient", m.Recipient, "your id for the recipient, such as u_42"},
 		{"-key", m.Key, "an idempotency key that stays the same across retries, such as order-42/shipped"},
 	} {
 		if must.value == "" {
-			return usageErrorf("send: %s is missing: add %s, %s", must.flag, must.flag, must.about)
+			missing = append(missing, fmt.Sprintf("%s is missing: add %s, %s", must.flag, must.flag, must.about))
 		}
+	}
+	if len(missing) > 0 {
+		return usageErrorf("send: %s", strings.Join(missing, "; "))
 	}
 	if (m.Entity == "") != (m.Version == 0) {
 		return usageErrorf("send: -entity and -version must be used together, such as -entity order-42 -version 3")

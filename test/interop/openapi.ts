@@ -11,6 +11,9 @@ type Data = components["schemas"]["NotificationRequest"]["data"];
 // @ts-expect-error: template variables must be JSON values
 ({ order: { total: 1n } }) satisfies Data;
 
+// An address is an object, not a union with the short form, so code can read its fields.
+message("1").to?.email?.[0].address satisfies string | null | undefined;
+
 function message(order_id: string): components["schemas"]["NotificationRequest"] {
 	return {
 		type: "order_shipped",

@@ -277,10 +277,17 @@ func TestOutboxPage(t *testing.T) {
 	term.runExamples(t, markedExamples(t, repoPath("docs", "outbox.md"), "outbox"))
 }
 
-// TestGoingLivePage rehearses the guide: the API key works, a receipt arrives, and the allowlist blocks the email.
+// TestGoingLivePage rehearses the guide: the API key works, and the allowlist blocks one of two emails.
 func TestGoingLivePage(t *testing.T) {
 	t.Parallel()
 	term := newTerminal(t)
+	term.runCommands(t, []string{
+		"notifier init -simulated .", "notifier simulate -dir . &",
+		// Replace the project with the README's first one, which uses the simulator as its mail server.
+		"mkdir simulated && mv notifier.yaml policies templates simulated",
+		`notifier init -smtp "$(grep -o 'smtp://[^"]*' simulated/notifier.yaml)" -from you@example.com .`,
+		"grep -m1 '^      ca_file:' simulated/notifier.yaml >>notifier.yaml",
+	})
 	examples := markedExamples(t, repoPath("docs", "going-live.md"), "live")
 	for _, line := range examples[0].commands {
 		// Each command has its own shell, so the terminal must keep exported variables.
@@ -291,8 +298,8 @@ func TestGoingLivePage(t *testing.T) {
 		term.runCommands(t, []string{line})
 	}
 	term.runExamples(t, examples[1:])
-	testkit.Eventually(t, "the SMS is delivered and the email is blocked", func() bool {
-		timeline := term.runCommands(t, []string{"notifier status -key order-42/shipped"})["status"]
-		return strings.Contains(timeline, "delivered") && strings.Contains(timeline, "not_allowed")
+	testkit.Eventually(t, "one email is sent and the other is blocked", func() bool {
+		timeline := term.runCommands(t, []string{"notifier status -key hello/2"})["status"]
+		return strings.Contains(timeline, "250 ") && strings.Contains(timeline, "not_allowed")
 	})
 }

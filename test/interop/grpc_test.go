@@ -32,16 +32,16 @@ func findShellBlock(t *testing.T, program string) string {
 	return ""
 }
 
-// findPython returns an interpreter that has grpcio. Debian's package is installed for the system
+// findPython returns an interpreter that has a module. Debian's packages are installed for the system
 // Python, which may not be first on the PATH.
-func findPython(t *testing.T) string {
+func findPython(t *testing.T, module string) string {
 	t.Helper()
 	for _, name := range []string{"python3", "/usr/bin/python3"} {
-		if exec.Command(name, "-c", "import grpc").Run() == nil {
+		if exec.Command(name, "-c", "import "+module).Run() == nil {
 			return name
 		}
 	}
-	t.Fatal("no Python here has grpcio: run make interop, which installs it")
+	t.Fatalf("no Python here has %s: run make interop, which installs it", module)
 	return ""
 }
 
@@ -68,7 +68,7 @@ func TestPages_CallersByGRPC(t *testing.T) {
 		if filepath.Ext(name) == ".go" {
 			return runCommand(t, clone, "NOTIFIER_GRPC="+wire, "go", "run", filepath.Join(dir, name)) // resolve imports in this module
 		}
-		return runCommand(t, dir, "NOTIFIER_GRPC="+wire, findPython(t), name)
+		return runCommand(t, dir, "NOTIFIER_GRPC="+wire, findPython(t, "grpc"), name)
 	}
 	for _, name := range names {
 		first := played(name)

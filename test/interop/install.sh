@@ -5,8 +5,8 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 
-# python3-grpcio installs for the system Python, which may not be first on PATH.
-has_grpc() { python3 -c 'import grpc' 2>/dev/null || /usr/bin/python3 -c 'import grpc' 2>/dev/null; }
+# Debian installs modules for the system Python, which may not be first on PATH.
+has_module() { python3 -c "import $1" 2>/dev/null || /usr/bin/python3 -c "import $1" 2>/dev/null; }
 
 # When run as root, install missing tools from Debian, except Go and Node, which are too old there.
 missing=()
@@ -17,7 +17,8 @@ command -v javac >/dev/null || missing+=(default-jdk-headless)
 command -v protoc >/dev/null || missing+=(protobuf-compiler)
 command -v grpc_python_plugin >/dev/null || missing+=(protobuf-compiler-grpc)
 [ -f /usr/include/google/protobuf/timestamp.proto ] || missing+=(libprotobuf-dev)
-has_grpc || missing+=(python3-grpcio)
+has_module grpc || missing+=(python3-grpcio)
+has_module psycopg || missing+=(python3-psycopg)
 if [ "${#missing[@]}" -gt 0 ] && [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null; then
 	{ apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "${missing[@]}"; } >&2 || true
 fi
@@ -25,7 +26,8 @@ for tool in go node npm python3 javac protoc grpc_python_plugin haproxy; do
 	command -v "$tool" >/dev/null || { echo "make interop needs $tool, which is not on the PATH: install it and try again" >&2; exit 1; }
 done
 [ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] || { echo "make interop needs Node 20 or later, but the PATH has $(node --version)" >&2; exit 1; }
-has_grpc || { echo "make interop needs grpcio for Python: install it and try again" >&2; exit 1; }
+has_module psycopg || { echo "make interop needs psycopg 3 for Python: install it and try again" >&2; exit 1; }
+has_module grpc || { echo "make interop needs grpcio for Python: install it and try again" >&2; exit 1; }
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/notifier-interop/$(cat install.sh redis.sh mail_servers.sh package-lock.json | sha256sum | cut -c1-16)
 mkdir -p "$cache"
 [ -L .cache ] || rm -rf .cache

@@ -158,10 +158,12 @@ func (s *mailServer) startPostfix(receiver *service, settings ...string) {
 	s.start()
 }
 
-func (s *mailServer) startExim(receiver *service) {
+// startExim starts Exim. changes holds pairs of old and new text for its configuration.
+func (s *mailServer) startExim(receiver *service, changes ...string) {
 	s.t.Helper()
+	config := strings.NewReplacer(changes...).Replace(eximConfig)
 	s.writeConfig(receiver, map[string]string{
-		"exim.conf": strings.Replace(eximConfig, "@ADDR@", "["+strings.Replace(s.addr, ":", "]:", 1), 1),
+		"exim.conf": strings.Replace(config, "@ADDR@", "["+strings.Replace(s.addr, ":", "]:", 1), 1),
 		"passwd":    "root:x:0:0::/:/bin/false\nDebian-exim:x:@UID@:@UID@::/:/bin/false\n",
 		"group":     "root:x:0:\nDebian-exim:x:@UID@:\n",
 	})

@@ -8,7 +8,7 @@ order: send_first
 description: Confirms an appointment, with its time and place.
 
 channels:
-  - channel: sms
+  - sms
 
 # The Twilio lookup matches on the message text. That works here because each
 # text contains the appointment time. A text that never changes could match an

@@ -13,7 +13,7 @@ channels:
     give_up_after: 20s
   - channel: fcm
     same_hop: true
-  - channel: sms
+  - sms
 
 data:
   # code: hides the value in logs, the dashboard and lists. The type must expire.

@@ -15,8 +15,8 @@ channels:
     collapse: "order-{{.order_id}}"
   - channel: webpush
     collapse: "order-{{.order_id}}"
-  - channel: email
-  - channel: sms
+  - email
+  - sms
 
 data:
   # filled: rejects a request in which the variable is missing or empty, which

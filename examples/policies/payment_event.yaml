@@ -6,7 +6,7 @@ order: send_first
 description: The state of a payment, for the merchant's own system.
 
 channels:
-  - channel: webhook
+  - webhook
 
 data:
   payment_id: {filled: true, example: pay_77}

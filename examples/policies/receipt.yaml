@@ -6,7 +6,7 @@ order: send_first
 description: Confirms a payment and lists the purchased items.
 
 channels:
-  - channel: email
+  - email
 
 data:
   name: {filled: true, example: Anna}

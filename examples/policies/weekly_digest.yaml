@@ -7,7 +7,7 @@ order: claim_first
 description: A mail with the week's articles.
 
 channels:
-  - channel: email
+  - email
 
 data:
   week: {filled: true, example: "49"}

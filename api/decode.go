@@ -75,8 +75,6 @@ func (p *sendBody) decodeField(d *strictjson.Decoder, name string) error {
 		return d.String(&p.req.Home)
 	case "time_zone":
 		return d.String(&p.req.TimeZone)
-	case "subject", "title", "text", "html", "body", "message", "from":
-		return d.Errorf(notifier.CodeUnknownField, "unknown field; the content comes from the type's template, such as templates/TYPE/email.yaml, so send type and data; allowed: %s", allowedFields)
 	default:
 		return d.UnknownField(name, strings.Split(allowedFields, ", ")...)
 	}

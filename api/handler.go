@@ -205,12 +205,15 @@ func (h *handler) serveEndpoint(w *recorder, r *http.Request, t endpoint) error 
 	if t.serve == nil {
 		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path",
 			Message: "path not found; available paths: /v1/notifications, /v1/batches, /v1/fanouts, /v1/deliveries/{id}/resolve, /redrive and /resend, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/usage, /v1/types, /v1/events, /v1/erasures, /v1/receipts/{account}, /healthz, /readyz and /metrics; " +
-				"send on any channel with POST /v1/notifications, and see /openapi.json for the reference"}
+				cmp.Or(pathAdvice(r.URL.Path), "send on any channel with POST /v1/notifications, and see /openapi.json for the reference")}
 	}
 	if !t.allowsMethod(r.Method) {
 		w.Header().Set("Allow", t.methods)
-		writeProblem(w, http.StatusMethodNotAllowed, &notifier.Error{Code: notifier.CodeInvalid, Field: "method",
-			Message: "method not allowed; use " + t.methods})
+		message := "method not allowed; use " + t.methods
+		if advice := pathAdvice(r.URL.Path); advice != "" {
+			message += ", or " + advice
+		}
+		writeProblem(w, http.StatusMethodNotAllowed, &notifier.Error{Code: notifier.CodeInvalid, Field: "method", Message: message})
 		return nil
 	}
 	// A POST takes its slot in readBodyAndAcquireSlot, after its body has arrived.

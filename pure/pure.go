@@ -21,6 +21,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/notifier/notifier/internal/text/localize"
+	"github.com/notifier/notifier/internal/text/nearest"
 )
 
 const (
@@ -361,6 +362,9 @@ func parseError(err error) *Error {
 		message = unknownFunctionMessage(f[1])
 		if f[1] != "include" {
 			message += fmt.Sprintf("; a variable needs a dot, as in {{.%s}}", f[1])
+			if meant := nearest.Name(f[1], Functions()); meant != "" {
+				message += ", and the closest function is " + meant
+			}
 		}
 	}
 	return &Error{Line: line, Message: message}

@@ -58,7 +58,7 @@ func Decode(file string, src []byte, into any) (*Document, []Problem) {
 	case err != nil:
 		d.problems = append(d.problems, syntaxProblem(file, src, err))
 	default:
-		d.addError(&second, nil, "unexpected second YAML document; only one is allowed per file")
+		d.addError(&second, nil, "unexpected second YAML document; only one is allowed per file, so remove the --- line and put what follows in a field")
 	}
 	root := first.Content[0]
 	if root.Kind == yaml.ScalarNode && root.ShortTag() == tagNull {

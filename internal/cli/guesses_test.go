@@ -64,6 +64,7 @@ func TestGuesses_Commands(t *testing.T) {
 		"retry $ONE":                          `"notifier redrive"`,
 		"token create":                        "notifier keys new",
 		"keys create":                         "example: notifier keys new -name",
+		"suppressions add bob@example.com":    `"notifier suppress"`,
 		"reload":                              "SIGHUP",
 		"render -type order_shipped":          "example: notifier render order_shipped",
 		"send order_shipped":                  "example: notifier send -type",
@@ -96,6 +97,7 @@ func TestGuesses_Requests(t *testing.T) {
 		{`"to": {"sms": [{"phone": "+15555550123"}]}`, `did you mean "number"?`},
 		{`"to": {"webpush": "https://push.example.com/1"}`, `"keys": {"p256dh"`},
 		{`"to": {"email": [` + strings.Repeat(`"a@example.com",`, 100) + `"a@example.com"]}`, "more than 100 addresses"},
+		{`"cc": []`, `"role": "cc"`},
 		{`"payload": {}`, `did you mean "data"?`},
 		{`"scheduled_at": ""`, `did you mean "send_at"?`},
 		{`"timeZone": ""`, `did you mean "time_zone"?`},
@@ -110,6 +112,9 @@ func TestGuesses_Requests(t *testing.T) {
 		"/v1/notifications?status=failed": `did you mean "state"?`,
 		"/v1/notifications?email=a":       `did you mean "address"?`,
 		"/v1/emails":                      "POST /v1/notifications",
+		"/v1/batch":                       "POST /v1/batches",
+		"/v1/notifications/ntf_1/cancel":  "DELETE /v1/notifications/{id}",
+		"/v1/webhooks":                    "events.url",
 		"/docs":                           "/openapi.json",
 	} {
 		if got := server.respond(t, http.MethodGet, path, "", ""); !strings.Contains(got, want) {
@@ -128,6 +133,11 @@ func TestGuesses_Files(t *testing.T) {
 		{policy, "order: claim_first\nchannels:\n  - email\n  - fax", "hello.yaml:4: channels[1].channel"},
 		{policy, "order: claim_first\nchannels: [email]\ndata: [name]", "such as {NAME: {required: "},
 		{"templates/hello/email.yaml", "subject: Hi\ntext: Hi {{name}}", "{{.name}}"},
+		{"templates/hello/email.yaml", "subject: Hi\ntext: Hi {{currency .name}}", "closest function is money"},
+		{policy, "channels: [{channel: sms, fallback: email}]", "set route: first"},
+		{policy, "data: {name: {default: Ann}}", "set a default in the template"},
+		{policy, "quiet_hours: {start: '22:00'}", `did you mean "from"?`},
+		{configName, "redis: {}", `did you mean "claims"?`},
 		{"smtp.secret", "smtp://mail.example.com:465", "set tls: implicit"},
 	} {
 		dir := t.TempDir()

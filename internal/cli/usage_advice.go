@@ -2,6 +2,7 @@ package cli
 
 import (
 	"flag"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -74,5 +75,18 @@ func (c command) flagAdvice(f *flag.FlagSet, err error) string {
 
 // errorWithExample returns a usage error that ends with the command's example.
 func (c command) errorWithExample(format string, args ...any) error {
-	return usageErrorf(format+"; example: %s", append(args, c.example)...)
+	return usageErrorf("%s%s; example: %s", fmt.Sprintf(format, args...), c.listingAdvice(), c.example)
+}
+
+// listingAdvice returns a clause that names the commands that change what c only lists, or "".
+func (c command) listingAdvice() string {
+	switch c.name {
+	case "suppressions":
+		return `; to add or remove one, use "notifier suppress" or "notifier unsuppress"`
+	case "pauses":
+		return `; to start or end one, use "notifier pause" or "notifier resume"`
+	case "fanouts":
+		return `; to start or stop one, use "notifier fanout" or "notifier cancel"`
+	}
+	return ""
 }

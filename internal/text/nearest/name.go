@@ -9,8 +9,12 @@ import (
 // maxName limits the work that a client can cause with a long name.
 const maxName = 128
 
-// Hint returns the end of an error message that suggests the result of [Name], or "" if there is none.
+// Hint returns the end of an error message about an unknown name. It explains the alternative or suggests the result of
+// [Name], and is empty if there is neither.
 func Hint(typed string, allowed []string) string {
+	if beside, advice := alternative(fold(typed)); advice != "" && slices.Contains(allowed, beside) {
+		return "; " + advice
+	}
 	if name := Name(typed, allowed); name != "" {
 		return fmt.Sprintf("; did you mean %q?", name)
 	}
@@ -46,6 +50,25 @@ func fold(name string) string {
 	}, strings.ToLower(name))
 }
 
+// alternative returns advice for a field that has no direct equivalent. It applies where the field beside is allowed.
+func alternative(name string) (beside, advice string) {
+	switch name {
+	case "subject", "title", "text", "html", "body", "message", "from":
+		return "send_at", "the content comes from the type's template, such as templates/TYPE/email.yaml, so send type and data"
+	case "cc", "bcc":
+		return "time_zone", fmt.Sprintf(`add {"address": "bob@example.com", "role": %q} to the list in to.email`, name)
+	case "fallback":
+		return "give_up_after", "to fall back, set route: first, list the channels in order, and set give_up_after on all but the last"
+	case "type":
+		return "filled", "variables have no declared type, so remove it and give an example"
+	case "default":
+		return "filled", `set a default in the template, as in {{.name | default "there"}}`
+	case "host", "port", "username", "password":
+		return "smtp", "write the server as smtp: smtp://USER:PASSWORD@HOST:PORT"
+	}
+	return "", ""
+}
+
 // synonyms returns notifier's names for a name that other services use, the likeliest first. All names are folded.
 func synonyms(name string) []string {
 	switch name {
@@ -71,8 +94,28 @@ func synonyms(name string) []string {
 		return []string{"expiresafter", "expiresat"}
 	case "lang", "language":
 		return []string{"locale"}
-	case "tz":
-		return []string{"timezone"}
+	case "tz", "timezone":
+		return []string{"timezone", "zone"}
+	case "start", "after":
+		return []string{"from", "since"}
+	case "end", "before":
+		return []string{"until", "to"}
+	case "backoff", "multiplier":
+		return []string{"factor"}
+	case "initialdelay", "initialinterval":
+		return []string{"initial"}
+	case "maxdelay", "maxinterval":
+		return []string{"max"}
+	case "fallback":
+		return []string{"route", "failover"}
+	case "providers", "accounts":
+		return []string{"channels"}
+	case "redis":
+		return []string{"claims"}
+	case "o", "output", "format":
+		return []string{"json"}
+	case "currency":
+		return []string{"money"}
 	case "status":
 		return []string{"state"}
 	case "retries", "maxretries", "attempts":
@@ -81,10 +124,10 @@ func synonyms(name string) []string {
 		return []string{"caps", "maxpersecond"}
 	case "body", "message", "text":
 		return []string{"text", "body"}
-	case "database", "db":
+	case "database", "db", "postgres":
 		return []string{"ledger"}
 	case "reason":
-		return []string{"why"}
+		return []string{"why", "cause"}
 	case "pagesize", "perpage":
 		return []string{"limit"}
 	case "page", "offset":

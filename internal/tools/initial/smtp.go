@@ -22,6 +22,8 @@ channels: [email]
 data:
   name: {filled: true, example: Ann}
 expires_after: 1h
+caps:               # stops a client that is stuck in a loop
+  - {name: hellos, per: [recipient], limit: 20, window: 1h}
 `
 	helloTemplate = `subject: Hello from notifier
 text: |

@@ -362,7 +362,8 @@ func parseError(err error) *Error {
 		message = unknownFunctionMessage(f[1])
 		if f[1] != "include" {
 			message += fmt.Sprintf("; a variable needs a dot, as in {{.%s}}", f[1])
-			if meant := nearest.Name(f[1], Functions()); meant != "" {
+			// Short names such as "not" and "len" resemble too many words.
+			if meant := nearest.Name(f[1], Functions()); len(meant) > 3 {
 				message += ", and the closest function is " + meant
 			}
 		}

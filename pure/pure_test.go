@@ -84,7 +84,7 @@ func TestParse_Errors(t *testing.T) {
 		line                 int
 		form                 pure.Form
 	}{
-		{name: "clock", template: "a\n{{now}}", line: 2, want: `unknown function "now"; ` + allowed},
+		{name: "clock", template: "a\n{{now}}", line: 2, want: `unknown function "now"; ` + allowed + "; a variable needs a dot, as in {{.now}}"},
 		{name: "call", template: "{{call .f}}", line: 1, want: `unknown function "call"; ` + allowed},
 		{name: "hidden function", template: "{{_print `x` .f}}", line: 1, want: `unknown function "_print"; ` + allowed},
 		{name: "call within parentheses", template: "{{upper (html .a)}}", line: 1, want: `unknown function "html"; ` + allowed},

@@ -137,9 +137,9 @@ func TestPost_HostileJSON(t *testing.T) {
 		{"expires_at in the year 9999", `{"type":"t","recipient":"r","expires_at":"9999-12-31T23:59:59Z"}`, invalid, "expires_at"},
 
 		{"to is an array", `{"type":"t","recipient":"r","to":[]}`, invalid, "to"},
-		{"to a string", `{"type":"t","recipient":"r","to":{"email":"ann@example.com"}}`, invalid, "to.email"},
+		{"to a string", `{"type":"t","recipient":"r","to":{"webpush":"https://push.example.com/1"}}`, invalid, "to.webpush"},
 		{"to an object", `{"type":"t","recipient":"r","to":{"email":{"address":"ann@example.com"}}}`, invalid, "to.email"},
-		{"address is a string", `{"type":"t","recipient":"r","to":{"email":["ann@example.com"]}}`, invalid, "to.email[0]"},
+		{"address is a string", `{"type":"t","recipient":"r","to":{"webpush":["https://push.example.com/1"]}}`, invalid, "to.webpush[0]"},
 		{"address is null", `{"type":"t","recipient":"r","to":{"apns":[{"token":"a"},null]}}`, invalid, "to.apns[1]"},
 		{"token missing", `{"type":"t","recipient":"r","to":{"apns":[{"token":"a"},{"account":"x"}]}}`, invalid, "to.apns[1].token"},
 		{"address missing", `{"type":"t","recipient":"r","to":{"email":[{"name":"Ann"}]}}`, invalid, "to.email[0].address"},

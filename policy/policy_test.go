@@ -250,7 +250,7 @@ func TestCheckData(t *testing.T) {
 		{name: "missing", data: map[string]any{}, want: &notifier.Error{Code: notifier.CodeDataMissing, Field: "data.order_id", Message: "message type order_shipped requires this variable"}},
 		{name: "null", data: map[string]any{"order_id": nil}, want: &notifier.Error{Code: notifier.CodeDataMissing, Field: "data.order_id", Message: "message type order_shipped requires this variable"}},
 		{name: "undeclared", data: map[string]any{"order_id": "42", "orderid": "42"}, want: &notifier.Error{Code: notifier.CodeUnknownField, Field: "data.orderid",
-			Message: "message type order_shipped does not declare this variable; allowed: note, order_id, pin, token, unread"}},
+			Message: "message type order_shipped does not declare this variable; allowed: note, order_id, pin, token, unread; did you mean \"order_id\"?"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

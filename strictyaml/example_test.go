@@ -18,7 +18,7 @@ func ExampleDecode() {
 	}
 	fmt.Println(doc.Problem([]any{"listen"}, "the port is taken"))
 	// Output:
-	// notifier.yaml:2: unknown field "wiat"; allowed: listen, wait
+	// notifier.yaml:2: unknown field "wiat"; allowed: listen, wait; did you mean "wait"?
 	// notifier.yaml:3: wait: 5 is not a duration; write a number with its unit, such as "20s", "12m", "24h" or "7d"
 	// notifier.yaml:1: the port is taken
 }

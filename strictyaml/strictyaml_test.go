@@ -119,7 +119,7 @@ more: true
 		got = append(got, p.String())
 	}
 	want := []string{
-		`f.yaml:1: unknown field "nmae"; allowed: endpoint, name, count, small, factor, on, wait, wait2, words, nested, maybe, by_name, any, text, tree`,
+		`f.yaml:1: unknown field "nmae"; allowed: endpoint, name, count, small, factor, on, wait, wait2, words, nested, maybe, by_name, any, text, tree; did you mean "name"?`,
 		`f.yaml:2: name: 012 is a number, not a string; put it in quotes`,
 		`f.yaml:3: count: "many" is not a whole number`,
 		`f.yaml:4: small: 300 is out of range`,
@@ -130,7 +130,7 @@ more: true
 		`f.yaml:9: words: a mapping is not a list, such as [a, b]`,
 		`f.yaml:10: duplicate field "words"; first defined on line 9`,
 		`f.yaml:10: words[1]: 2 is a number, not a string; put it in quotes`,
-		`f.yaml:11: nested: a list is not a mapping of fields`,
+		`f.yaml:11: nested: a list is not a mapping of fields, such as {a: …, b: …}`,
 		`f.yaml:12: maybe.a: has no value; provide a string or remove the field`,
 		`f.yaml:12: maybe: unknown field "c"; allowed: a, b`,
 		`f.yaml:13: by_name.x: the anchor &anchor is not supported; repeat the value wherever it is needed`,
@@ -139,7 +139,7 @@ more: true
 		`f.yaml:15: text: a list is not a string`,
 		`f.yaml:16: tree: the key 1 is a number; put it in quotes`,
 		`f.yaml:16: tree: the merge key << is not supported; list the fields explicitly`,
-		`f.yaml:17: unexpected second YAML document; only one is allowed per file`,
+		`f.yaml:17: unexpected second YAML document; only one is allowed per file, so remove the --- line and put what follows in a field`,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("problems (-want +got):\n%s", diff)
@@ -155,8 +155,8 @@ func TestDecode_NotYAML(t *testing.T) {
 		{"bad indentation", "a:\n  b: 1\n c: 2\n", "f.yaml:3: invalid YAML: did not find expected key"},
 		{"tab", "a: 1\nb:\n\tc: 1\n", "f.yaml:3: invalid YAML: a tab is used for indentation; YAML requires spaces"},
 		{"unknown alias", "a: *x\n", "f.yaml:1: invalid YAML: unknown anchor 'x' referenced"},
-		{"no mapping", "- a\n", "f.yaml:1: a list is not a mapping of fields"},
-		{"a word", "hello\n", `f.yaml:1: "hello" is not a mapping of fields`},
+		{"no mapping", "- a\n", "f.yaml:1: a list is not a mapping of fields, such as {endpoint: …, name: …, count: …, small: …, factor: …}"},
+		{"a word", "hello\n", `f.yaml:1: "hello" is not a mapping of fields, such as {endpoint: …, name: …, count: …, small: …, factor: …}`},
 		{"too long", strings.Repeat("#", strictyaml.MaxBytes+1), "f.yaml:1: the file is 16777217 bytes long; the limit is 16777216"},
 	}
 	for _, tt := range tests {

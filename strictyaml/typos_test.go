@@ -51,7 +51,7 @@ func TestDecode_Typos(t *testing.T) {
 		{"no blank after a colon", "name:x\ncount: 1\n", "f:1: invalid YAML: " + missing + "name: VALUE"},
 		{"and in the last line", "count: 1\nname:x\n", "f:2: invalid YAML: " + missing + "name: VALUE"},
 		{"and below a field", "nested:\n  a:x\n", "f:2: nested: " + missing + "a: VALUE"},
-		{"an address is no field", "nested: localhost:8080\n", `f:1: nested: "localhost:8080" is not a mapping of fields`},
+		{"an address is no field", "nested: localhost:8080\n", `f:1: nested: "localhost:8080" is not a mapping of fields, such as {a: …, b: …}`},
 		{"full-width colon", "name\uff1ax\ncount: 1\n", "f:1: invalid YAML: found a full-width colon (U+FF1A); replace it with an ASCII colon and a space"},
 		{"code fence", "```yaml\nname: x\n```\n", "f:1: invalid YAML: ``` is a Markdown code fence; remove this line"},
 		{"its end alone", "name: x\n```\n", "f:2: invalid YAML: ``` is a Markdown code fence; remove this line"},

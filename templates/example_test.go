@@ -20,7 +20,7 @@ func ExampleLoad() {
 	}
 	fmt.Println(set.Find("order_shipped", notifier.ChannelAPNs, "fr-CA").File)
 	// Output:
-	// templates/order_shipped/email.yaml:3: text: unknown function "now"; allowed: and, date, default, eq, ge, gt, index, join, json, le, len, linebreaks, lower, lt, money, ne, not, number, or, plural, printf, rawurl, slackescape, slice, time, trim, truncate, upper, urlquery
+	// templates/order_shipped/email.yaml:3: text: unknown function "now"; allowed: and, date, default, eq, ge, gt, index, join, json, le, len, linebreaks, lower, lt, money, ne, not, number, or, plural, printf, rawurl, slackescape, slice, time, trim, truncate, upper, urlquery; a variable needs a dot, as in {{.now}}
 	// templates/order_shipped/fr/push.yaml
 }
 

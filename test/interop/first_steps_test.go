@@ -104,7 +104,7 @@ PLAIN:
 			if strings.Contains(out, password) {
 				t.Errorf("the output contains the password:\n%s", out)
 			}
-			testkit.Eventually(t, "the email is in the mailbox", func() bool { return len(s.inbox()[""]) == 1 })
+			testkit.Eventually(t, "the email is in the mailbox", func() bool { return len(s.inbox()) == 1 })
 		})
 	}
 }

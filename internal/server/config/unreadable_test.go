@@ -43,7 +43,7 @@ func TestLoad_OneErrorPerUnreadableFile(t *testing.T) {
 		{"configuration is no YAML", "", "notifier.yaml", "channels: [\n", []string{"notifier.yaml:2: invalid YAML: did not find expected node content"}},
 		{"configuration with a tab", "", "notifier.yaml", "channels:\n\twebhook: {}\n",
 			[]string{"notifier.yaml:2: invalid YAML: a tab is used for indentation; YAML requires spaces"}},
-		{"accounts are no mapping", "", "notifier.yaml", "channels:\n  webhook: out\n", []string{`notifier.yaml:2: channels.webhook: "out" is not a mapping`}},
+		{"accounts are no mapping", "", "notifier.yaml", "channels:\n  webhook: out\n", []string{`notifier.yaml:2: channels.webhook: "out" is not a mapping, such as {NAME: {endpoint: …, trust_endpoint: …, proxy: …, ca_file: …, allow_private: …}}`}},
 		{"configuration is empty", "", "notifier.yaml", "", []string{
 			"policies/hello.yaml:2: channels[0]: no account for webhook is configured; add one under channels.webhook in notifier.yaml"}},
 		{"configuration called .yml", "notifier.yaml", "notifier.yml", settings, []string{

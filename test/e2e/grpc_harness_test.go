@@ -41,7 +41,9 @@ var listensForGRPC = regexp.MustCompile(`(?m)^listening on (\S+) for gRPC$`)
 func (s *server) grpcAddr() (addr string) {
 	s.t.Helper()
 	testkit.Eventually(s.t, "the server prints its gRPC address", func() bool {
-		found := listensForGRPC.FindAllStringSubmatch(s.readLog(), -1)
+		// The log also has the addresses of earlier starts.
+		_, current, _ := strings.Cut(s.readLog(), "listening on "+s.url())
+		found := listensForGRPC.FindAllStringSubmatch(current, -1)
 		if len(found) > 0 {
 			addr = found[len(found)-1][1]
 		}

@@ -113,9 +113,8 @@ func (s *reasonEnv) runEarlierProcesses(t *testing.T, p *config.Project, gateway
 		s.send(t, first, rowOf(r), message{number: number}).waitUntil(t, "it is leased", func(d *notifier.DeliveryState) bool { return d.State == notifier.StateSending })
 	}
 	first.stop()
-	again := s.requestBody(drained, message{number: number})
 	eventually(t, func() bool {
-		return first.callAPI(t, apiKey, http.MethodPost, "/v1/notifications", again, nil, "Idempotency-Key", string(drained.reason)) == http.StatusServiceUnavailable
+		return first.callAPI(t, apiKey, http.MethodGet, "/readyz", "", nil) == http.StatusServiceUnavailable
 	}, func() string { return "the engine drains" })
 	gateway.open()
 	first.end()

@@ -461,7 +461,7 @@ var graph = map[string]imports{
 	"rates":              {ours: []string{"redisscript"}, tests: []string{"rates/ratestest", "servertest"}},
 	"rates/ratestest":    {ours: []string{"rates"}},
 	"redisaudit":         {ours: []string{"redisscript"}, theirs: []string{goredis}, tests: []string{"servertest"}},
-	"redisscript":        {ours: []string{"internal/text/serverurl"}, theirs: []string{goredis}, tests: []string{"servertest"}},
+	"redisscript":        {ours: []string{"internal/text/serverurl"}, theirs: []string{goredis}, tests: []string{"internal/testkit", "servertest"}},
 	"servertest":         {theirs: []string{goredis, pgx, sys}},
 	"servertest/browser": {ours: []string{"servertest"}, theirs: []string{"github.com/chromedp/chromedp"}},
 	"servertest/with":    {ours: []string{"servertest"}},

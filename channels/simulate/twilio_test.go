@@ -124,7 +124,7 @@ func TestTwilio_Refuses(t *testing.T) {
 			if err := json.Unmarshal([]byte(got.Body), &e); err != nil || got.Status != tt.status || e.Status != tt.status || e.Code != tt.code {
 				t.Errorf("got %+v, %v, want %d with %d", got, err, tt.status, tt.code)
 			}
-			later := tt.status == 401 || slices.Contains([]int{21212, 21603, 21606, 21611, 21659, 21660, 21661, 21701}, tt.code)
+			later := tt.status == 401 || slices.Contains([]int{21212, 21603, 21606, 21609, 21611, 21659, 21660, 21661, 21701}, tt.code)
 			if e := onlyEntry(t, s); e.TookEffect || e.MayTakeEffect == later {
 				t.Errorf("log: got %+v", e)
 			}

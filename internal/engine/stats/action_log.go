@@ -3,6 +3,7 @@ package stats
 import (
 	"context"
 	"log/slog"
+	"time"
 
 	"github.com/notifier/notifier"
 )
@@ -20,8 +21,13 @@ type Action struct {
 	Why string
 }
 
-// Log writes the action's audit record. All records start with the same fields, which details follow.
+// Log writes the action's audit record, whatever the log's level. All records start with the same fields, which
+// details follow.
 func (a Action) Log(log *slog.Logger, details ...slog.Attr) {
-	log.LogAttrs(context.Background(), slog.LevelInfo, "audit", append([]slog.Attr{slog.String("action", a.Name), slog.String("tenant", a.Tenant),
-		slog.String("target", a.Target), slog.String("by", a.By), slog.String("why", Redact(a.Why, notifier.Address{}))}, details...)...)
+	record := slog.NewRecord(time.Now(), slog.LevelInfo, "audit", 0)
+	record.AddAttrs(slog.String("action", a.Name), slog.String("tenant", a.Tenant), slog.String("target", a.Target),
+		slog.String("by", a.By), slog.String("why", Redact(a.Why, notifier.Address{})))
+	record.AddAttrs(details...)
+	// The logger checks the level, and the handler does not. The server's log buffer reports failed writes.
+	_ = log.Handler().Handle(context.Background(), record)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/usage"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
@@ -118,13 +119,14 @@ func TestExpireRecords_HeldDay(t *testing.T) {
 	h.clock.add(17*oneDay + time.Minute)
 	leaseAndComplete(t, h.Ledger, 1)
 	h.enforce(time.Hour, "reminder")
+	h.enforce(heldRetention, "reminder")
 	h.enforce(oneDay)
 	if n := h.count("held_day"); n != 0 {
 		t.Errorf("%d days are still held", n)
 	}
 }
 
-// A notification without an idempotency key stays while it is locked or unfinished, and for a day after that.
+// A notification without an idempotency key stays while it is locked or unfinished, and for the retention period after that.
 func TestExpireRecords_KeepsRedrives(t *testing.T) {
 	t.Parallel()
 	h := newHeldDay(t)
@@ -154,7 +156,41 @@ func TestExpireRecords_KeepsRedrives(t *testing.T) {
 	h.clock.add(oneDay)
 	leaseAndComplete(t, h.Ledger, 1)
 	h.enforce(time.Hour, "reminder", "dead")
+	h.enforce(heldRetention, "reminder", "dead")
 	h.enforce(oneDay+time.Hour, "reminder")
+}
+
+func TestUsage_CountsRemindersUntilRetentionEnds(t *testing.T) {
+	t.Parallel()
+	h := newHeldDay(t)
+	acceptAndComplete(t, h.Ledger, "sent", notifier.StateSent)
+	h.accept("reminder", 180*oneDay, oneDay)
+	h.clock.add(180*oneDay + time.Minute)
+	q := usage.Query{AllTenants: true, Since: h.clock.now().Add(-oneDay), Until: h.clock.now().Add(oneDay)}
+	leaseAndComplete(t, h.Ledger, 1)
+	h.enforce(20*oneDay, "reminder")
+	var attempts int64
+	err := h.CountUsage(t.Context(), &q, notifier.ID{}, notifier.NewID(q.Until, 0, [8]byte{}), func(c usage.Count) { attempts += c.Attempts })
+	if err != nil || attempts != 1 {
+		t.Errorf("got %d attempts, %v; want the reminder", attempts, err)
+	}
+	h.enforce(11 * oneDay)
+}
+
+// A day with outcomes after midnight waits for them, and none of its rows is deleted singly.
+func TestDrop_TakesAnOrdinaryDayWhole(t *testing.T) {
+	t.Parallel()
+	h := newHeldDay(t)
+	acceptAndComplete(t, h.Ledger, "sent", notifier.StateSent)
+	h.accept("next day", oneDay, oneDay)
+	h.clock.add(oneDay + time.Minute)
+	leaseAndComplete(t, h.Ledger, 1)
+	h.enforce(heldRetention, "next day", "sent")
+	h.clock.add(oneDay)
+	if more, err := h.ExpireRecords(t.Context(), heldRetention); more || err != nil {
+		t.Errorf("got %v, %v; want no pass before the drop", more, err)
+	}
+	h.enforce(0)
 }
 
 func TestAudit_TooFewLocksForHeldDays(t *testing.T) {

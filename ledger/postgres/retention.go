@@ -10,8 +10,8 @@ import (
 )
 
 // Drop drops daily partitions older than keep and returns their names. It skips days
-// with unfinished deliveries or retained idempotency keys, and leaves busy tables for
-// the next call. If nodes call it concurrently, only one does the work.
+// with unfinished deliveries, retained idempotency keys or outcomes within keep, and leaves
+// busy tables for the next call. If nodes call it concurrently, only one does the work.
 func (l *Ledger) Drop(ctx context.Context, keep time.Duration) (dropped []string, err error) {
 	const day = `SELECT drop_partitions($1::date)`
 	now, err := l.readNow(ctx)
@@ -41,8 +41,9 @@ func (l *Ledger) Drop(ctx context.Context, keep time.Duration) (dropped []string
 	}
 }
 
-// ExpireRecords deletes some finished notifications whose idempotency keys have expired, on the days older than keep
-// that Drop has skipped. Call it again while more is true. If nodes call it concurrently, only one does the work.
+// ExpireRecords deletes some notifications that finished at least keep ago and whose idempotency keys have expired, on
+// the days that Drop has skipped and will not take within a week. Call it again while more is true.
+// If nodes call it concurrently, only one does the work.
 func (l *Ledger) ExpireRecords(ctx context.Context, keep time.Duration) (more bool, err error) {
 	const batch = 1000
 	now, err := l.readNow(ctx)

@@ -133,6 +133,7 @@ var ledgerComments = map[string]map[string]string{
 		"flow":                         "The fan-out or tenant that each sub-lane serves.",
 		"held_day":                     "Days that are past retention but cannot be dropped yet. Their finished notifications are deleted in passes.",
 		"held_day.due":                 "when the next pass starts",
+		"held_day.last_outcome":        "the UTC date of the day's last outcome, if that kept it from being dropped",
 		"held_day.nid":                 "the last notification that the current pass visited",
 		"held_day.next_due":            "when the first of the notifications that the current pass kept can be deleted",
 		"flow.seen":                    "when a node last queued deliveries for the flow",
@@ -181,8 +182,8 @@ var functionComments = map[string]string{
 	"day_bound":  "Returns the smallest notification ID of a day (UTC).",
 	"day_in_use": "Reports whether a day has an unfinished delivery or a remembered idempotency key.",
 	"drop_partitions": "Drops the partitions of the oldest unused day before the given one, and returns their names. It never drops today or yesterday. " +
-		"It adds the days that are in use to held_day.",
-	"delete_expired_records": "Deletes a batch of the finished notifications without an idempotency key on a held day before the given one. " +
+		"It adds the days that are in use, or have an outcome on or after the given day, to held_day.",
+	"delete_expired_records": "Deletes a batch of a held day's notifications that finished before the given day and have no idempotency key. " +
 		"It returns false if no pass is due.",
 	"erase_notifications": "Erases the content of the notifications that finished by ended_by and, if personal is true, everything " +
 		"else that identifies the recipient. It returns the other notifications with the time they finished, or infinity.",

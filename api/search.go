@@ -51,7 +51,19 @@ func parseTimeRange(q url.Values, since, until *time.Time) (err error) {
 			if *at, err = timestamp.Parse(value); err != nil {
 				return invalidParameter(name, "must be a time such as 2026-12-01T09:00:00Z")
 			}
+			*at = clampYear(*at)
 		}
 	}
 	return nil
+}
+
+// clampYear limits t to the years that a response can contain. A UTC offset can move a valid time beyond them.
+func clampYear(t time.Time) time.Time {
+	switch year := t.UTC().Year(); {
+	case year < 1:
+		return time.Time{}.Add(time.Second) // the zero time would mean no value
+	case year > 9999:
+		return time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
+	}
+	return t
 }

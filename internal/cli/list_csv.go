@@ -19,6 +19,10 @@ import (
 // cells in many locales.
 var formulaStart = regexp.MustCompile(`(^|;)([\pZ"]*[-+=@－＋＝＠])`)
 
+// alteredNumber matches the IDs that a spreadsheet changes by reading them as numbers: those with a leading zero or an
+// exponent, and those with 12 or more digits, which it abbreviates and, from 16, rounds.
+var alteredNumber = regexp.MustCompile(`^(0\d+|\d{12,}|\d+[eE]\d+)$`)
+
 // writeCSVRow writes cells that a spreadsheet reads as text or numbers. An error is reported by w.Error after a flush.
 func writeCSVRow(w *csv.Writer, cells ...string) {
 	for i := range cells {
@@ -31,6 +35,7 @@ func writeCSVRow(w *csv.Writer, cells ...string) {
 func (c *client) exportDeliveries(ctx context.Context, p *process, q url.Values, limit int) error {
 	w, rows, more := csv.NewWriter(p.stdout), 0, false
 	var since time.Time
+	altered := 0
 	writeCSVRow(w, "delivery", "notification", "accepted_at", "type", "recipient", "channel", "account", "address", "state", "reason", "key")
 	err := c.search(ctx, q, limit, func(page *searchResult) error {
 		since, more = cmp.Or(since, page.Since), page.NextCursor != ""
@@ -43,11 +48,17 @@ func (c *client) exportDeliveries(ctx context.Context, p *process, q url.Values,
 				writeCSVRow(w, d.ID.String(), n.ID.String(), formatTime(&n.AcceptedAt), n.Type, n.Recipient, string(d.Channel), d.Account, d.Address,
 					string(d.State), string(d.Reason), n.Key)
 				rows++
+				if alteredNumber.MatchString(n.Recipient) || alteredNumber.MatchString(n.Key) {
+					altered++
+				}
 			}
 		}
 		w.Flush()
 		return w.Error()
 	})
+	if altered > 0 {
+		fmt.Fprintf(p.stderr, "list: a spreadsheet may round or drop zeros from the recipient or key in %s; import those columns as text\n", phrase.Count(altered, "row"))
+	}
 	switch {
 	case err != nil && rows > 0:
 		return fmt.Errorf("the export is incomplete after %s: %w", phrase.Count(rows, "row"), err)

@@ -76,7 +76,7 @@ func (c command) redrive(ctx context.Context, p *process, args []string) error {
 	body := map[string]any{}
 	maps.Copy(body, expires)
 	if a.id == "" {
-		return a.applyToFilter(ctx, "/v1/redrives", body)
+		return a.redriveByFilter(ctx, body, args)
 	}
 	var d notifier.DeliveryState
 	got, err := a.post(ctx, "/v1/deliveries/"+a.id+"/redrive", body, &d)

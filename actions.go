@@ -63,6 +63,26 @@ type ActView struct {
 	Why string `json:"why"`
 }
 
+// ResendView links a delivery to its resend or to its original. Exactly one of ResentAs and ResendOf is set.
+type ResendView struct {
+	At       time.Time  `json:"at"`
+	ResentAs DeliveryID `json:"resent_as,omitzero"`
+	ResendOf DeliveryID `json:"resend_of,omitzero"`
+	// By is the name of the API key that the operator used.
+	By  string `json:"by"`
+	Why string `json:"why"`
+}
+
+// Resent reports whether an operator has resent the delivery as a new notification.
+func (d *DeliveryState) Resent() bool {
+	for _, r := range d.Resends {
+		if r.ResentAs != (DeliveryID{}) {
+			return true
+		}
+	}
+	return false
+}
+
 // Act returns the operator action recorded by evidence of kind k with outcome o. ok is
 // false if k is not an operator action.
 func (k EvidenceKind) Act(o Outcome) (act ActKind, ok bool) {
@@ -76,7 +96,7 @@ func (k EvidenceKind) Act(o Outcome) (act ActKind, ok bool) {
 			return ActSent, true
 		}
 		return ActNotSent, true
-	case EvidenceLate, EvidenceLateUnsent, EvidenceLookup, EvidenceLookupNone, EvidenceComplaint:
+	case EvidenceLate, EvidenceLateUnsent, EvidenceLookup, EvidenceLookupNone, EvidenceComplaint, EvidenceResend, EvidenceResendOf:
 	}
 	return "", false
 }

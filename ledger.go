@@ -48,6 +48,9 @@ type Intent struct {
 	// ExtendedContent is true if a delivery's content uses a feature, such as push options,
 	// that an earlier release might not send in full. It is not stored.
 	ExtendedContent bool
+	// Resend is set if the intent's only delivery is a resend. Its ResendOf, By and Why are stored
+	// with the notification, as evidence on both deliveries.
+	Resend *ResendView
 }
 
 // NeedsUpgrade reports whether the notification uses a feature, such as quiet hours,
@@ -250,6 +253,10 @@ const (
 	EvidencePerson  EvidenceKind = "person"
 	EvidenceCancel  EvidenceKind = "cancel"
 	EvidenceRedrive EvidenceKind = "redrive"
+	// EvidenceResend and EvidenceResendOf record a resend on the original and on the new delivery.
+	// Their owner is the other delivery's ID.
+	EvidenceResend   EvidenceKind = "resend"
+	EvidenceResendOf EvidenceKind = "resend_of"
 )
 
 // Settles reports whether e resolves an unknown outcome as sent.

@@ -115,6 +115,8 @@ type DeliveryState struct {
 	Receipts []ReceiptView `json:"receipts,omitempty"`
 	// Acts lists operator actions, oldest first.
 	Acts []ActView `json:"acts,omitempty"`
+	// Resends lists the resend that created the delivery, if any, and those that copied it, oldest first.
+	Resends []ResendView `json:"resends,omitempty"`
 	// EndedAt is when the outcome was recorded, or zero if the delivery is unfinished.
 	EndedAt time.Time `json:"-"`
 	// LookupMiss is set if the provider lookups for an unknown outcome ended without finding the
@@ -207,6 +209,10 @@ type Event struct {
 	Address   string `json:"address,omitzero"`
 	// Cause is the same as in [DeliveryState]. It is empty after the retention period.
 	Cause SuppressionCause `json:"cause,omitzero"`
+	// ResendOf is the delivery that a resend copied. OriginalKey is then the idempotency key of the
+	// notification that the application sent, unless that is past the retention period.
+	ResendOf    DeliveryID `json:"resend_of,omitzero"`
+	OriginalKey string     `json:"original_key,omitzero"`
 }
 
 // EventPage is a part of a tenant's event feed, oldest first.

@@ -26,7 +26,7 @@ type Filter struct {
 	EndedSince, EndedUntil time.Time
 	// ActiveSince excludes the deliveries that ended before it.
 	ActiveSince time.Time
-	// Unhandled excludes deliveries that were redriven or resolved as not sent.
+	// Unhandled excludes deliveries that were redriven, resent or resolved as not sent.
 	Unhandled bool
 	// Unreached matches the deliveries of finished send_first notifications that reached
 	// no main recipient and were not declined. Only the built-in ledgers support it.
@@ -45,7 +45,7 @@ func (f *Filter) Picks(d *DeliveryState) bool {
 	return (f.Channel == "" || f.Channel == d.Channel) && (f.Account == "" || f.Account == d.Account) &&
 		(f.State == "" || f.State == d.State) && (f.Reason == "" || f.Reason == d.Reason) && !(f.Unfinished && d.State.Finished()) &&
 		!(d.State.Finished() && d.EndedAt.Before(f.ActiveSince)) &&
-		(!f.BoundsEnd() || f.matchesEndTime(d.EndedAt)) && !(f.Unhandled && (d.hasAction(ActNotSent) || d.hasAction(ActRedrive)))
+		(!f.BoundsEnd() || f.matchesEndTime(d.EndedAt)) && !(f.Unhandled && d.isHandled())
 }
 
 // BoundsEnd reports whether EndedSince or EndedUntil is set.
@@ -118,4 +118,8 @@ type Resolution struct {
 	Force bool
 	// DryRun validates the request without applying it.
 	DryRun bool
+}
+
+func (d *DeliveryState) isHandled() bool {
+	return d.hasAction(ActNotSent) || d.hasAction(ActRedrive) || d.Resent()
 }

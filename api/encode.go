@@ -159,6 +159,10 @@ func appendDelivery(b []byte, d *notifier.DeliveryState) []byte {
 		o.addName("acts")
 		o.b = appendList(o.b, d.Acts, appendAct)
 	}
+	if len(d.Resends) > 0 {
+		o.addName("resends")
+		o.b = appendList(o.b, d.Resends, appendResend)
+	}
 	return append(o.b, '}')
 }
 
@@ -168,6 +172,20 @@ func appendAct(b []byte, a *notifier.ActView) []byte {
 	o.addString("act", string(a.Act))
 	o.addString("by", a.By)
 	o.addString("why", a.Why)
+	return append(o.b, '}')
+}
+
+func appendResend(b []byte, r *notifier.ResendView) []byte {
+	o := objectWriter{b: append(b, '{')}
+	o.addTime("at", r.At)
+	if r.ResentAs != (notifier.DeliveryID{}) {
+		o.addString("resent_as", r.ResentAs.String())
+	}
+	if r.ResendOf != (notifier.DeliveryID{}) {
+		o.addString("resend_of", r.ResendOf.String())
+	}
+	o.addString("by", r.By)
+	o.addString("why", r.Why)
 	return append(o.b, '}')
 }
 

@@ -32,6 +32,7 @@ func (e *Engine) Resend(ctx context.Context, r request.Resend) (notifier.Accepte
 	}
 	if accepted.Fresh != nil {
 		accepted.Fresh.ResendOf = original.ID
+		accepted.Fresh.Deliveries[0].Resends = []notifier.ResendView{{At: accepted.Fresh.AcceptedAt, ResendOf: original.ID, By: r.By, Why: r.Why}}
 	}
 	// A replay is logged too, because the node may have crashed between the first call's commit and its record.
 	stats.Action{Name: "resend", Tenant: r.Tenant, Target: original.ID.String(), By: r.By, Why: r.Why}.Log(e.log,

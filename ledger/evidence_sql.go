@@ -5,8 +5,8 @@ package ledger
 // reports it as sent, or any receipt.
 const SettledSQL = `(e.kind IN ('late', 'lookup', 'person') AND e.outcome = 'sent' OR e.kind LIKE 'receipt%')`
 
-// dismissedSQL is true if evidence row e records a redrive or a manual resolution.
-const dismissedSQL = `(e.kind IN ('redrive', 'person'))`
+// dismissedSQL is true if evidence row e records a redrive, a resend or a manual resolution.
+const dismissedSQL = `(e.kind IN ('redrive', 'resend', 'person'))`
 
 // HandledSQL is an SQL predicate that is true if evidence row e means that an unknown
 // outcome needs no more attention from an operator. It matches everything that

@@ -189,6 +189,9 @@ func matchesSearch(s *notifier.Search, n *Seen) (found bool) {
 	if s.Unreached && !reach.Unreached(&n.Notification) {
 		return false
 	}
+	if s.Unreached && s.Unhandled && reach.Resent(n.Deliveries) {
+		return false
+	}
 	if s.Show != nil && slices.ContainsFunc(n.Deliveries, func(d notifier.DeliveryState) bool { return d.State == notifier.StatePending }) {
 		s.Show(&n.Notification)
 	}

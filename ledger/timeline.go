@@ -189,6 +189,13 @@ func (t *timeline) addEvidence(l *Learned, w *Word) {
 		t.shown.LookupMiss = new(t.withAccount(a))
 		return
 	}
+	if link, ok := reach.ResendLink(l.Kind, w.Owner); ok {
+		link.At = came
+		link.By = l.By
+		link.Why = l.Why
+		t.shown.Resends = append(t.shown.Resends, link)
+		return
+	}
 	if act, byPerson := l.Kind.Act(w.Outcome); byPerson {
 		t.shown.Acts = append(t.shown.Acts, notifier.ActView{Act: act, At: came, By: l.By, Why: l.Why})
 		return

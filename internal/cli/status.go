@@ -143,6 +143,21 @@ func printDelivery(w io.Writer, d *notifier.DeliveryState, step string) {
 	for i := range d.Acts {
 		printAction(w, &d.Acts[i])
 	}
+	for i := range d.Resends {
+		printResend(w, &d.Resends[i])
+	}
+}
+
+// printResend names the other notification rather than its delivery, because that is the ID that status takes, and
+// scripts search the output for delivery IDs.
+func printResend(w io.Writer, r *notifier.ResendView) {
+	relation := "resent as " + r.ResentAs.Notification.String()
+	if r.ResendOf != (notifier.DeliveryID{}) {
+		relation = "resend of " + r.ResendOf.Notification.String()
+	}
+	fmt.Fprintf(w, "  by %s  %s  %s", phrase.Printable(r.By), formatTime(&r.At), relation)
+	printIfSet(w, ": %s", r.Why)
+	fmt.Fprintln(w)
 }
 
 func printReceipt(w io.Writer, r *notifier.ReceiptView) {

@@ -9,12 +9,15 @@ import (
 
 // CheckRedrive returns a conflict if the notification's other deliveries forbid a redrive of
 // delivery i. bulk is true if a filter selected the delivery. That is less deliberate than
-// naming its ID, so it must not override a cancellation or send on a second hop.
+// naming its ID, so it must not override a cancellation, repeat a resend or send on a second hop.
 func CheckRedrive(order notifier.Order, all []notifier.DeliveryState, i int, bulk bool) error {
 	const useID = "; to send it anyway, redrive the delivery by its ID"
 	d, atMostOnce := &all[i], order == notifier.OrderClaimFirst
 	if bulk && Cancelled(all) {
 		return conflictError("the notification was cancelled" + useID)
+	}
+	if bulk && (d.Resent() || d.Hop > 0 && Resent(all)) {
+		return conflictError("the message was already resent" + useID)
 	}
 	for j := range all {
 		other := &all[j]

@@ -74,6 +74,7 @@ func (r *Rules) ResendIntent(o *Original, now, nodeNow time.Time) (in notifier.I
 		return in, resendAddressError(err)
 	}
 	in.Deliveries = []notifier.Delivery{d}
+	in.Resend = &notifier.ResendView{ResendOf: o.ID, By: o.By, Why: o.Why}
 	addScopedCaps(p, in.Deliveries)
 	return in, nil
 }

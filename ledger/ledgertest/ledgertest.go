@@ -83,6 +83,7 @@ func Run(t *testing.T, open Open) {
 		{"expire", expireRows},
 		{"redrive", redriveRows},
 		{"redrive keys", redriveKeyRows},
+		{"resend", resendRows},
 		{"bulk", bulkRows},
 		{"erasure", erasureRows},
 		{"entity", entityRows},

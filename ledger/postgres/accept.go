@@ -235,35 +235,52 @@ func (a *acceptCall) insertIntents(ctx context.Context, which []int) (stored map
 	if a.extra != nil {
 		statement, args = acceptExtendedSQL, append(args, a.extra.args()...)
 	}
-	rows, err := conn.Query(ctx, statement, args...)
-	if err != nil {
+	var inserted insertedIntents
+	if a.hasResends(which) {
+		inserted, err = a.insertAndLinkResends(ctx, conn, statement, args)
+	} else {
+		inserted, err = a.runInsert(ctx, conn.executor, statement, args)
+	}
+	conn.Release()
+	if err != nil || len(inserted.stored) == 0 {
 		return nil, err
 	}
-	stored = make(map[int]bool, len(in.idx))
-	ids := make([]notifier.ID, len(a.intents))
-	var i int
-	var nid [16]byte
-	var now time.Time
-	var suppressed bool
-	_, err = pgx.ForEachRow(rows, []any{&i, &nid, &now, &suppressed}, func() error {
-		stored[i], ids[i] = true, nid
-		a.l.ids.observeID(nid)
-		return nil
-	})
-	conn.Release()
-	if err != nil || len(stored) == 0 {
-		return stored, err
-	}
 	a.l.commits.Add(1)
-	if suppressed {
+	if inserted.suppressed {
 		a.findSuppressions(ctx)
 	}
-	for i := range stored {
-		if a.out[i], err = a.newResult(i, ids[i], now.UTC()); err != nil {
+	for i := range inserted.stored {
+		if a.out[i], err = a.newResult(i, inserted.ids[i], inserted.at.UTC()); err != nil {
 			return nil, err
 		}
 	}
-	return stored, nil
+	return inserted.stored, nil
+}
+
+// insertedIntents is the result of an accept statement. stored and ids are indexed like acceptCall.intents.
+type insertedIntents struct {
+	stored     map[int]bool
+	ids        []notifier.ID
+	at         time.Time
+	suppressed bool
+}
+
+// runInsert runs acceptSQL or acceptExtendedSQL.
+func (a *acceptCall) runInsert(ctx context.Context, db executor, statement string, args []any) (insertedIntents, error) {
+	rows, err := db.Query(ctx, statement, args...)
+	if err != nil {
+		return insertedIntents{}, err
+	}
+	out := insertedIntents{stored: make(map[int]bool, len(a.open)), ids: make([]notifier.ID, len(a.intents))}
+	var i int
+	var nid [16]byte
+	_, err = pgx.ForEachRow(rows, []any{&i, &nid, &out.at, &out.suppressed}, func() error {
+		out.stored[i] = true
+		out.ids[i] = nid
+		a.l.ids.observeID(nid)
+		return nil
+	})
+	return out, err
 }
 
 // newResult builds the result for an intent that this call stored, possibly in a round whose response was lost.

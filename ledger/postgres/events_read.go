@@ -38,7 +38,12 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 			return err
 		}
 		page = b.Page(after, events)
-		return joinRecipients(ctx, tx, page.Events)
+		if err := joinRecipients(ctx, tx, page.Events); err != nil {
+			return err
+		}
+		return feed.LinkResends(page.Events, func(typ string, id notifier.ID) (string, error) {
+			return readOriginalKey(ctx, tx, tenant, typ, id)
+		})
 	})
 	if err != nil {
 		return notifier.EventPage{}, fmt.Errorf("read events: %w", err)

@@ -128,6 +128,11 @@ func (w *writer) insertNotification(in *notifier.Intent, n int64, contents [][]b
 			return s, err
 		}
 	}
+	if in.Resend != nil {
+		if err := w.linkResend(in.Resend, notifier.DeliveryID{Notification: s.ID}); err != nil {
+			return s, fmt.Errorf("link the resend: %w", err)
+		}
+	}
 	if in.Version > 0 {
 		if err := w.storeEntityVersion(in, s.ID); err != nil {
 			return s, fmt.Errorf("store the entity version: %w", err)

@@ -61,6 +61,12 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 		events = append(events, e)
 		return nil
 	}, tenant, after.Sequence, limit)
+	if err != nil {
+		return page, err
+	}
+	err = feed.LinkResends(events, func(typ string, id notifier.ID) (string, error) {
+		return readOriginalKey(ctx, tx, tenant, typ, id)
+	})
 	return b.Page(after, events), err
 }
 

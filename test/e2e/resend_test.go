@@ -87,7 +87,12 @@ func TestResend(t *testing.T) {
 		resend(1, "(address)", bounced, "2", "-address", "no address")
 		resend(0, "sent", bounced, "2", "-address", "fixed@example.com")
 
+		s.wantCommand(t, 0, "  resent as ntf_", "status", "-key", "c")
+		s.wantCommand(t, 0, `"why":"ticket"`, "list", "-json")
 		s.wantCommand(t, 0, "", "forget", "-recipient", "u_1", "-yes")
+		if all := s.wantCommand(t, 0, `"resent_as"`, "list", "-json"); strings.Contains(all, "ticket") {
+			t.Errorf("the reason for a resend remains after the erasure: %s", all)
+		}
 		resend(0, "already accepted", sent, "1")
 		resend(1, "erased", sent, "3")
 
@@ -106,12 +111,17 @@ func TestResend(t *testing.T) {
 	})
 }
 
-// A resend that is retried after a crash before or after its commit sends one more message.
+// A resend that is retried after a crash before or after its commit sends one more message. In between, it is either
+// linked or absent.
 func TestResend_SurvivesACrash(t *testing.T) {
 	t.Parallel()
+	onBothLedgers(t, testResendSurvivesACrash)
+}
+
+func testResendSurvivesACrash(t *testing.T, place func(string) string) {
 	sim := startProviders(t)
 	for i, point := range []string{"accept.before", "accept.after"} {
-		dir := writeInstallation(t, sim, 0, map[string]string{"note": failoverPolicy(notifier.OrderClaimFirst, "email") + "resend: same_address"})
+		dir := place(writeInstallation(t, sim, 0, map[string]string{"note": failoverPolicy(notifier.OrderClaimFirst, "email") + "resend: same_address"}))
 		s := newServer(t, testkit.Binary(t, "faultpoint"), dir)
 		s.start()
 		m := messageTo(sim, "note", "email", i)
@@ -122,9 +132,18 @@ func TestResend_SurvivesACrash(t *testing.T) {
 		s.wantCommand(t, 1, "retry with the same -key", "resend", id.String(), "-key", "k")
 		s.awaitDeath()
 		s.start()
+		wantResends := func(want int) {
+			t.Helper()
+			all := s.wantCommand(t, 0, "", "list", "-json")
+			if strings.Count(all, `"key":"resend/`) != want || strings.Count(all, `"resent_as"`) != want || strings.Count(all, `"resends"`) != 2*want {
+				t.Errorf("%s: want %d resends, linked in both directions: %s", point, want, all)
+			}
+		}
+		wantResends(i)
 		for range 2 {
 			s.wantCommand(t, 0, "sent", "resend", id.String(), "-key", "k", "-wait", "30s")
 		}
+		wantResends(1)
 		if got := countEffects(effectsOf(sim, m.addresses())); got != 2 {
 			t.Errorf("%s: the provider delivered %d emails, want the original and one resend", point, got)
 		}

@@ -83,7 +83,19 @@ func encodeDelivery(d *notifier.DeliveryState) *notifierv1.Delivery {
 		a := &d.Acts[i]
 		out.Acts = append(out.Acts, &notifierv1.Act{At: encodeTime(a.At), Act: string(a.Act), By: a.By, Why: a.Why})
 	}
+	for _, r := range d.Resends {
+		out.Resends = append(out.Resends, &notifierv1.ResendLink{
+			At: encodeTime(r.At), ResentAs: encodeOptionalID(r.ResentAs), ResendOf: encodeOptionalID(r.ResendOf), By: r.By, Why: r.Why,
+		})
+	}
 	return out
+}
+
+func encodeOptionalID(id notifier.DeliveryID) string {
+	if id == (notifier.DeliveryID{}) {
+		return ""
+	}
+	return id.String()
 }
 
 func encodeAttempt(a *notifier.AttemptView) *notifierv1.Attempt {

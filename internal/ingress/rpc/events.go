@@ -18,6 +18,7 @@ func (s *notifierService) ListEvents(ctx context.Context, in *notifierv1.ListEve
 			Id: e.ID, Sequence: e.Sequence, At: encodeTime(e.At), Notification: e.Notification.String(), Delivery: e.Delivery.String(),
 			Type: e.Type, Channel: string(e.Channel), Account: e.Account, State: string(e.State), Reason: string(e.Reason),
 			Complaint: e.Complaint, Unsubscribed: e.Unsubscribed, Key: e.Key, Recipient: e.Recipient, Address: e.Address, Cause: string(e.Cause),
+			ResendOf: encodeOptionalID(e.ResendOf), OriginalKey: e.OriginalKey,
 		})
 	}
 	return out, nil

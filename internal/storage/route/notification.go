@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -166,6 +167,8 @@ func ApplyEvidence(v *notifier.DeliveryState, providerID string, evidence []ledg
 	for _, e := range evidence {
 		if state, ok := e.Kind.Receipt(); ok {
 			v.Receipts = append(v.Receipts, notifier.ReceiptView{At: e.At, State: state, Reason: e.Reason, ProviderID: e.Message})
+		} else if link, ok := reach.ResendLink(e.Kind, e.Owner); ok {
+			v.Resends = append(v.Resends, link)
 		} else if e.Outcome == notifier.OutcomeSent {
 			v.Attempts = append(v.Attempts, notifier.AttemptView{Outcome: e.Outcome.String(), Late: true})
 		}

@@ -168,7 +168,11 @@ type Event struct {
 	// True if the recipient used the email's unsubscribe link, or the provider's.
 	Unsubscribed bool `protobuf:"varint,15,opt,name=unsubscribed,proto3" json:"unsubscribed,omitempty"`
 	// The delivery's cause, such as "stop" for a number that is valid but has opted out.
-	Cause         string `protobuf:"bytes,16,opt,name=cause,proto3" json:"cause,omitempty"`
+	Cause string `protobuf:"bytes,16,opt,name=cause,proto3" json:"cause,omitempty"`
+	// The delivery that a resend copied.
+	ResendOf string `protobuf:"bytes,17,opt,name=resend_of,json=resendOf,proto3" json:"resend_of,omitempty"`
+	// For a resend, the idempotency key of the notification that the application sent, while that is retained.
+	OriginalKey   string `protobuf:"bytes,18,opt,name=original_key,json=originalKey,proto3" json:"original_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -315,6 +319,20 @@ func (x *Event) GetCause() string {
 	return ""
 }
 
+func (x *Event) GetResendOf() string {
+	if x != nil {
+		return x.ResendOf
+	}
+	return ""
+}
+
+func (x *Event) GetOriginalKey() string {
+	if x != nil {
+		return x.OriginalKey
+	}
+	return ""
+}
+
 var File_notifier_v1_events_proto protoreflect.FileDescriptor
 
 const file_notifier_v1_events_proto_rawDesc = "" +
@@ -327,7 +345,7 @@ const file_notifier_v1_events_proto_rawDesc = "" +
 	"\x06events\x18\x01 \x03(\v2\x12.notifier.v1.EventR\x06events\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
 	"nextCursor\x12\x19\n" +
-	"\bhas_more\x18\x03 \x01(\bR\ahasMore\"\xb7\x03\n" +
+	"\bhas_more\x18\x03 \x01(\bR\ahasMore\"\xf7\x03\n" +
 	"\x05Event\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x03R\bsequence\x12*\n" +
@@ -345,7 +363,9 @@ const file_notifier_v1_events_proto_rawDesc = "" +
 	"\trecipient\x18\r \x01(\tR\trecipient\x12\x18\n" +
 	"\aaddress\x18\x0e \x01(\tR\aaddress\x12\"\n" +
 	"\funsubscribed\x18\x0f \x01(\bR\funsubscribed\x12\x14\n" +
-	"\x05cause\x18\x10 \x01(\tR\x05cause2b\n" +
+	"\x05cause\x18\x10 \x01(\tR\x05cause\x12\x1b\n" +
+	"\tresend_of\x18\x11 \x01(\tR\bresendOf\x12!\n" +
+	"\foriginal_key\x18\x12 \x01(\tR\voriginalKey2b\n" +
 	"\fEventService\x12R\n" +
 	"\n" +
 	"ListEvents\x12\x1e.notifier.v1.ListEventsRequest\x1a\x1f.notifier.v1.ListEventsResponse\"\x03\x90\x02\x01BBP\x01Z>github.com/notifier/notifier/proto/notifier/v1;notifierv1b\x06proto3"

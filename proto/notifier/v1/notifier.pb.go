@@ -1554,7 +1554,9 @@ type Delivery struct {
 	// has opted out. May be empty.
 	Cause string `protobuf:"bytes,16,opt,name=cause,proto3" json:"cause,omitempty"`
 	// True if the address has the role "cc" or "bcc".
-	Copy          bool `protobuf:"varint,17,opt,name=copy,proto3" json:"copy,omitempty"`
+	Copy bool `protobuf:"varint,17,opt,name=copy,proto3" json:"copy,omitempty"`
+	// The resend that created this delivery, if any, and those that copied it, oldest first.
+	Resends       []*ResendLink `protobuf:"bytes,18,rep,name=resends,proto3" json:"resends,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1708,6 +1710,91 @@ func (x *Delivery) GetCopy() bool {
 	return false
 }
 
+func (x *Delivery) GetResends() []*ResendLink {
+	if x != nil {
+		return x.Resends
+	}
+	return nil
+}
+
+// ResendLink links a delivery to its resend or to its original. Exactly one of resent_as and resend_of is set.
+type ResendLink struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	At       *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
+	ResentAs string                 `protobuf:"bytes,2,opt,name=resent_as,json=resentAs,proto3" json:"resent_as,omitempty"`
+	ResendOf string                 `protobuf:"bytes,3,opt,name=resend_of,json=resendOf,proto3" json:"resend_of,omitempty"`
+	// The name of the operator's API key.
+	By            string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	Why           string `protobuf:"bytes,5,opt,name=why,proto3" json:"why,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResendLink) Reset() {
+	*x = ResendLink{}
+	mi := &file_notifier_v1_notifier_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResendLink) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResendLink) ProtoMessage() {}
+
+func (x *ResendLink) ProtoReflect() protoreflect.Message {
+	mi := &file_notifier_v1_notifier_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResendLink.ProtoReflect.Descriptor instead.
+func (*ResendLink) Descriptor() ([]byte, []int) {
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *ResendLink) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *ResendLink) GetResentAs() string {
+	if x != nil {
+		return x.ResentAs
+	}
+	return ""
+}
+
+func (x *ResendLink) GetResendOf() string {
+	if x != nil {
+		return x.ResendOf
+	}
+	return ""
+}
+
+func (x *ResendLink) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *ResendLink) GetWhy() string {
+	if x != nil {
+		return x.Why
+	}
+	return ""
+}
+
 // Act records a cancellation, resolution or redrive.
 type Act struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1723,7 +1810,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[18]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1735,7 +1822,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[18]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1748,7 +1835,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{18}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Act) GetAt() *timestamppb.Timestamp {
@@ -1806,7 +1893,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[19]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1818,7 +1905,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[19]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1831,7 +1918,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{19}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Attempt) GetFence() int64 {
@@ -1922,7 +2009,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[20]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1934,7 +2021,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[20]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1947,7 +2034,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{20}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Receipt) GetAt() *timestamppb.Timestamp {
@@ -2023,7 +2110,7 @@ type Filter struct {
 
 func (x *Filter) Reset() {
 	*x = Filter{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[21]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2035,7 +2122,7 @@ func (x *Filter) String() string {
 func (*Filter) ProtoMessage() {}
 
 func (x *Filter) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[21]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2048,7 +2135,7 @@ func (x *Filter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Filter.ProtoReflect.Descriptor instead.
 func (*Filter) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{21}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Filter) GetType() string {
@@ -2143,7 +2230,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[22]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2155,7 +2242,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[22]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2168,7 +2255,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{22}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CancelRequest) GetName() isCancelRequest_Name {
@@ -2251,7 +2338,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[23]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2263,7 +2350,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[23]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2276,7 +2363,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{23}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CancelResponse) GetId() string {
@@ -2328,7 +2415,7 @@ type CancelledDelivery struct {
 
 func (x *CancelledDelivery) Reset() {
 	*x = CancelledDelivery{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[24]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2340,7 +2427,7 @@ func (x *CancelledDelivery) String() string {
 func (*CancelledDelivery) ProtoMessage() {}
 
 func (x *CancelledDelivery) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[24]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2353,7 +2440,7 @@ func (x *CancelledDelivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelledDelivery.ProtoReflect.Descriptor instead.
 func (*CancelledDelivery) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{24}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CancelledDelivery) GetId() string {
@@ -2424,7 +2511,7 @@ type CancelAllRequest struct {
 
 func (x *CancelAllRequest) Reset() {
 	*x = CancelAllRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[25]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2436,7 +2523,7 @@ func (x *CancelAllRequest) String() string {
 func (*CancelAllRequest) ProtoMessage() {}
 
 func (x *CancelAllRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[25]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2449,7 +2536,7 @@ func (x *CancelAllRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAllRequest.ProtoReflect.Descriptor instead.
 func (*CancelAllRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{25}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CancelAllRequest) GetFilter() *Filter {
@@ -2502,7 +2589,7 @@ type CancelAllResponse struct {
 
 func (x *CancelAllResponse) Reset() {
 	*x = CancelAllResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[26]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2514,7 +2601,7 @@ func (x *CancelAllResponse) String() string {
 func (*CancelAllResponse) ProtoMessage() {}
 
 func (x *CancelAllResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[26]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2527,7 +2614,7 @@ func (x *CancelAllResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAllResponse.ProtoReflect.Descriptor instead.
 func (*CancelAllResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{26}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CancelAllResponse) GetCancelled() int32 {
@@ -2575,7 +2662,7 @@ type ResolveRequest struct {
 
 func (x *ResolveRequest) Reset() {
 	*x = ResolveRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[27]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2587,7 +2674,7 @@ func (x *ResolveRequest) String() string {
 func (*ResolveRequest) ProtoMessage() {}
 
 func (x *ResolveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[27]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2600,7 +2687,7 @@ func (x *ResolveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveRequest.ProtoReflect.Descriptor instead.
 func (*ResolveRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{27}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ResolveRequest) GetId() string {
@@ -2669,7 +2756,7 @@ type ResolveResponse struct {
 
 func (x *ResolveResponse) Reset() {
 	*x = ResolveResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[28]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2681,7 +2768,7 @@ func (x *ResolveResponse) String() string {
 func (*ResolveResponse) ProtoMessage() {}
 
 func (x *ResolveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[28]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2694,7 +2781,7 @@ func (x *ResolveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveResponse.ProtoReflect.Descriptor instead.
 func (*ResolveResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{28}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ResolveResponse) GetDelivery() *Delivery {
@@ -2748,7 +2835,7 @@ type ResolveAllRequest struct {
 
 func (x *ResolveAllRequest) Reset() {
 	*x = ResolveAllRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[29]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2760,7 +2847,7 @@ func (x *ResolveAllRequest) String() string {
 func (*ResolveAllRequest) ProtoMessage() {}
 
 func (x *ResolveAllRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[29]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2773,7 +2860,7 @@ func (x *ResolveAllRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveAllRequest.ProtoReflect.Descriptor instead.
 func (*ResolveAllRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{29}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ResolveAllRequest) GetFilter() *Filter {
@@ -2860,7 +2947,7 @@ type ResolveAllResponse struct {
 
 func (x *ResolveAllResponse) Reset() {
 	*x = ResolveAllResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[30]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2872,7 +2959,7 @@ func (x *ResolveAllResponse) String() string {
 func (*ResolveAllResponse) ProtoMessage() {}
 
 func (x *ResolveAllResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[30]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2885,7 +2972,7 @@ func (x *ResolveAllResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveAllResponse.ProtoReflect.Descriptor instead.
 func (*ResolveAllResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{30}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ResolveAllResponse) GetResolved() int32 {
@@ -2954,7 +3041,7 @@ type RedriveRequest struct {
 
 func (x *RedriveRequest) Reset() {
 	*x = RedriveRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[31]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2966,7 +3053,7 @@ func (x *RedriveRequest) String() string {
 func (*RedriveRequest) ProtoMessage() {}
 
 func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[31]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2979,7 +3066,7 @@ func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveRequest.ProtoReflect.Descriptor instead.
 func (*RedriveRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{31}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RedriveRequest) GetId() string {
@@ -3022,7 +3109,7 @@ type RedriveResponse struct {
 
 func (x *RedriveResponse) Reset() {
 	*x = RedriveResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[32]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3034,7 +3121,7 @@ func (x *RedriveResponse) String() string {
 func (*RedriveResponse) ProtoMessage() {}
 
 func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[32]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3047,7 +3134,7 @@ func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveResponse.ProtoReflect.Descriptor instead.
 func (*RedriveResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{32}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RedriveResponse) GetDelivery() *Delivery {
@@ -3085,7 +3172,7 @@ type RedriveAllRequest struct {
 
 func (x *RedriveAllRequest) Reset() {
 	*x = RedriveAllRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[33]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3097,7 +3184,7 @@ func (x *RedriveAllRequest) String() string {
 func (*RedriveAllRequest) ProtoMessage() {}
 
 func (x *RedriveAllRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[33]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3110,7 +3197,7 @@ func (x *RedriveAllRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveAllRequest.ProtoReflect.Descriptor instead.
 func (*RedriveAllRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{33}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RedriveAllRequest) GetFilter() *Filter {
@@ -3174,7 +3261,7 @@ type RedriveAllResponse struct {
 
 func (x *RedriveAllResponse) Reset() {
 	*x = RedriveAllResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[34]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3186,7 +3273,7 @@ func (x *RedriveAllResponse) String() string {
 func (*RedriveAllResponse) ProtoMessage() {}
 
 func (x *RedriveAllResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[34]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3199,7 +3286,7 @@ func (x *RedriveAllResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveAllResponse.ProtoReflect.Descriptor instead.
 func (*RedriveAllResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{34}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RedriveAllResponse) GetRedriven() int32 {
@@ -3257,7 +3344,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[35]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3269,7 +3356,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[35]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3282,7 +3369,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{35}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Refusal) GetDetail() string {
@@ -3317,7 +3404,7 @@ type ListPausesRequest struct {
 
 func (x *ListPausesRequest) Reset() {
 	*x = ListPausesRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[36]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3329,7 +3416,7 @@ func (x *ListPausesRequest) String() string {
 func (*ListPausesRequest) ProtoMessage() {}
 
 func (x *ListPausesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[36]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3342,7 +3429,7 @@ func (x *ListPausesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPausesRequest.ProtoReflect.Descriptor instead.
 func (*ListPausesRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{36}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListPausesRequest) GetEnded() bool {
@@ -3362,7 +3449,7 @@ type ListPausesResponse struct {
 
 func (x *ListPausesResponse) Reset() {
 	*x = ListPausesResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[37]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3374,7 +3461,7 @@ func (x *ListPausesResponse) String() string {
 func (*ListPausesResponse) ProtoMessage() {}
 
 func (x *ListPausesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[37]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3387,7 +3474,7 @@ func (x *ListPausesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPausesResponse.ProtoReflect.Descriptor instead.
 func (*ListPausesResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{37}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListPausesResponse) GetPauses() []*Pause {
@@ -3418,7 +3505,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[38]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3430,7 +3517,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[38]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3443,7 +3530,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{38}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PauseRequest) GetType() string {
@@ -3498,7 +3585,7 @@ type PauseResponse struct {
 
 func (x *PauseResponse) Reset() {
 	*x = PauseResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[39]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3510,7 +3597,7 @@ func (x *PauseResponse) String() string {
 func (*PauseResponse) ProtoMessage() {}
 
 func (x *PauseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[39]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3523,7 +3610,7 @@ func (x *PauseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseResponse.ProtoReflect.Descriptor instead.
 func (*PauseResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{39}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PauseResponse) GetPause() *Pause {
@@ -3546,7 +3633,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[40]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3558,7 +3645,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[40]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3571,7 +3658,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{40}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ResumeRequest) GetId() string {
@@ -3598,7 +3685,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[41]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3610,7 +3697,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[41]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3623,7 +3710,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{41}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ResumeResponse) GetPause() *Pause {
@@ -3666,7 +3753,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[42]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3678,7 +3765,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[42]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3691,7 +3778,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{42}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Pause) GetId() string {
@@ -3822,7 +3909,7 @@ type ListSuppressionsRequest struct {
 
 func (x *ListSuppressionsRequest) Reset() {
 	*x = ListSuppressionsRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[43]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3834,7 +3921,7 @@ func (x *ListSuppressionsRequest) String() string {
 func (*ListSuppressionsRequest) ProtoMessage() {}
 
 func (x *ListSuppressionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[43]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3847,7 +3934,7 @@ func (x *ListSuppressionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSuppressionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSuppressionsRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{43}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ListSuppressionsRequest) GetAddress() string {
@@ -3918,7 +4005,7 @@ type ListSuppressionsResponse struct {
 
 func (x *ListSuppressionsResponse) Reset() {
 	*x = ListSuppressionsResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[44]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3930,7 +4017,7 @@ func (x *ListSuppressionsResponse) String() string {
 func (*ListSuppressionsResponse) ProtoMessage() {}
 
 func (x *ListSuppressionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[44]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3943,7 +4030,7 @@ func (x *ListSuppressionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSuppressionsResponse.ProtoReflect.Descriptor instead.
 func (*ListSuppressionsResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{44}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ListSuppressionsResponse) GetSuppressions() []*Suppression {
@@ -3982,7 +4069,7 @@ type SuppressRequest struct {
 
 func (x *SuppressRequest) Reset() {
 	*x = SuppressRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[45]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3994,7 +4081,7 @@ func (x *SuppressRequest) String() string {
 func (*SuppressRequest) ProtoMessage() {}
 
 func (x *SuppressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[45]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4007,7 +4094,7 @@ func (x *SuppressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuppressRequest.ProtoReflect.Descriptor instead.
 func (*SuppressRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{45}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SuppressRequest) GetAddress() string {
@@ -4071,7 +4158,7 @@ type SuppressResponse struct {
 
 func (x *SuppressResponse) Reset() {
 	*x = SuppressResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[46]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4083,7 +4170,7 @@ func (x *SuppressResponse) String() string {
 func (*SuppressResponse) ProtoMessage() {}
 
 func (x *SuppressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[46]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4096,7 +4183,7 @@ func (x *SuppressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuppressResponse.ProtoReflect.Descriptor instead.
 func (*SuppressResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{46}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SuppressResponse) GetSuppression() *Suppression {
@@ -4128,7 +4215,7 @@ type UnsuppressRequest struct {
 
 func (x *UnsuppressRequest) Reset() {
 	*x = UnsuppressRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[47]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4140,7 +4227,7 @@ func (x *UnsuppressRequest) String() string {
 func (*UnsuppressRequest) ProtoMessage() {}
 
 func (x *UnsuppressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[47]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4153,7 +4240,7 @@ func (x *UnsuppressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsuppressRequest.ProtoReflect.Descriptor instead.
 func (*UnsuppressRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{47}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *UnsuppressRequest) GetId() string {
@@ -4187,7 +4274,7 @@ type UnsuppressResponse struct {
 
 func (x *UnsuppressResponse) Reset() {
 	*x = UnsuppressResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[48]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4199,7 +4286,7 @@ func (x *UnsuppressResponse) String() string {
 func (*UnsuppressResponse) ProtoMessage() {}
 
 func (x *UnsuppressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[48]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4212,7 +4299,7 @@ func (x *UnsuppressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsuppressResponse.ProtoReflect.Descriptor instead.
 func (*UnsuppressResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{48}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *UnsuppressResponse) GetSuppression() *Suppression {
@@ -4257,7 +4344,7 @@ type Suppression struct {
 
 func (x *Suppression) Reset() {
 	*x = Suppression{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[49]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4269,7 +4356,7 @@ func (x *Suppression) String() string {
 func (*Suppression) ProtoMessage() {}
 
 func (x *Suppression) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[49]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4282,7 +4369,7 @@ func (x *Suppression) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suppression.ProtoReflect.Descriptor instead.
 func (*Suppression) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{49}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Suppression) GetId() string {
@@ -4406,7 +4493,7 @@ type ListCapsRequest struct {
 
 func (x *ListCapsRequest) Reset() {
 	*x = ListCapsRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[50]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4418,7 +4505,7 @@ func (x *ListCapsRequest) String() string {
 func (*ListCapsRequest) ProtoMessage() {}
 
 func (x *ListCapsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[50]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4431,7 +4518,7 @@ func (x *ListCapsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCapsRequest.ProtoReflect.Descriptor instead.
 func (*ListCapsRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{50}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ListCapsRequest) GetRecipient() string {
@@ -4466,7 +4553,7 @@ type ListCapsResponse struct {
 
 func (x *ListCapsResponse) Reset() {
 	*x = ListCapsResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[51]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4478,7 +4565,7 @@ func (x *ListCapsResponse) String() string {
 func (*ListCapsResponse) ProtoMessage() {}
 
 func (x *ListCapsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[51]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4491,7 +4578,7 @@ func (x *ListCapsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCapsResponse.ProtoReflect.Descriptor instead.
 func (*ListCapsResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{51}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ListCapsResponse) GetRecipient() string {
@@ -4539,7 +4626,7 @@ type CapUsage struct {
 
 func (x *CapUsage) Reset() {
 	*x = CapUsage{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[52]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4551,7 +4638,7 @@ func (x *CapUsage) String() string {
 func (*CapUsage) ProtoMessage() {}
 
 func (x *CapUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[52]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4564,7 +4651,7 @@ func (x *CapUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapUsage.ProtoReflect.Descriptor instead.
 func (*CapUsage) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{52}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *CapUsage) GetName() string {
@@ -4780,7 +4867,7 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\tresend_of\x18\x0f \x01(\tR\bresendOf\x1a9\n" +
 	"\vCountsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xa7\x04\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xda\x04\n" +
 	"\bDelivery\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\achannel\x18\x02 \x01(\tR\achannel\x12\x18\n" +
@@ -4801,7 +4888,15 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x04acts\x18\x0e \x03(\v2\x10.notifier.v1.ActR\x04acts\x12\x10\n" +
 	"\x03hop\x18\x0f \x01(\x05R\x03hop\x12\x14\n" +
 	"\x05cause\x18\x10 \x01(\tR\x05cause\x12\x12\n" +
-	"\x04copy\x18\x11 \x01(\bR\x04copy\"e\n" +
+	"\x04copy\x18\x11 \x01(\bR\x04copy\x121\n" +
+	"\aresends\x18\x12 \x03(\v2\x17.notifier.v1.ResendLinkR\aresends\"\x94\x01\n" +
+	"\n" +
+	"ResendLink\x12*\n" +
+	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x1b\n" +
+	"\tresent_as\x18\x02 \x01(\tR\bresentAs\x12\x1b\n" +
+	"\tresend_of\x18\x03 \x01(\tR\bresendOf\x12\x0e\n" +
+	"\x02by\x18\x04 \x01(\tR\x02by\x12\x10\n" +
+	"\x03why\x18\x05 \x01(\tR\x03why\"e\n" +
 	"\x03Act\x12*\n" +
 	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x10\n" +
 	"\x03act\x18\x02 \x01(\tR\x03act\x12\x0e\n" +
@@ -5085,7 +5180,7 @@ func file_notifier_v1_notifier_proto_rawDescGZIP() []byte {
 	return file_notifier_v1_notifier_proto_rawDescData
 }
 
-var file_notifier_v1_notifier_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
+var file_notifier_v1_notifier_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
 var file_notifier_v1_notifier_proto_goTypes = []any{
 	(*SendRequest)(nil),              // 0: notifier.v1.SendRequest
 	(*Attachment)(nil),               // 1: notifier.v1.Attachment
@@ -5105,155 +5200,158 @@ var file_notifier_v1_notifier_proto_goTypes = []any{
 	(*ListResponse)(nil),             // 15: notifier.v1.ListResponse
 	(*Notification)(nil),             // 16: notifier.v1.Notification
 	(*Delivery)(nil),                 // 17: notifier.v1.Delivery
-	(*Act)(nil),                      // 18: notifier.v1.Act
-	(*Attempt)(nil),                  // 19: notifier.v1.Attempt
-	(*Receipt)(nil),                  // 20: notifier.v1.Receipt
-	(*Filter)(nil),                   // 21: notifier.v1.Filter
-	(*CancelRequest)(nil),            // 22: notifier.v1.CancelRequest
-	(*CancelResponse)(nil),           // 23: notifier.v1.CancelResponse
-	(*CancelledDelivery)(nil),        // 24: notifier.v1.CancelledDelivery
-	(*CancelAllRequest)(nil),         // 25: notifier.v1.CancelAllRequest
-	(*CancelAllResponse)(nil),        // 26: notifier.v1.CancelAllResponse
-	(*ResolveRequest)(nil),           // 27: notifier.v1.ResolveRequest
-	(*ResolveResponse)(nil),          // 28: notifier.v1.ResolveResponse
-	(*ResolveAllRequest)(nil),        // 29: notifier.v1.ResolveAllRequest
-	(*ResolveAllResponse)(nil),       // 30: notifier.v1.ResolveAllResponse
-	(*RedriveRequest)(nil),           // 31: notifier.v1.RedriveRequest
-	(*RedriveResponse)(nil),          // 32: notifier.v1.RedriveResponse
-	(*RedriveAllRequest)(nil),        // 33: notifier.v1.RedriveAllRequest
-	(*RedriveAllResponse)(nil),       // 34: notifier.v1.RedriveAllResponse
-	(*Refusal)(nil),                  // 35: notifier.v1.Refusal
-	(*ListPausesRequest)(nil),        // 36: notifier.v1.ListPausesRequest
-	(*ListPausesResponse)(nil),       // 37: notifier.v1.ListPausesResponse
-	(*PauseRequest)(nil),             // 38: notifier.v1.PauseRequest
-	(*PauseResponse)(nil),            // 39: notifier.v1.PauseResponse
-	(*ResumeRequest)(nil),            // 40: notifier.v1.ResumeRequest
-	(*ResumeResponse)(nil),           // 41: notifier.v1.ResumeResponse
-	(*Pause)(nil),                    // 42: notifier.v1.Pause
-	(*ListSuppressionsRequest)(nil),  // 43: notifier.v1.ListSuppressionsRequest
-	(*ListSuppressionsResponse)(nil), // 44: notifier.v1.ListSuppressionsResponse
-	(*SuppressRequest)(nil),          // 45: notifier.v1.SuppressRequest
-	(*SuppressResponse)(nil),         // 46: notifier.v1.SuppressResponse
-	(*UnsuppressRequest)(nil),        // 47: notifier.v1.UnsuppressRequest
-	(*UnsuppressResponse)(nil),       // 48: notifier.v1.UnsuppressResponse
-	(*Suppression)(nil),              // 49: notifier.v1.Suppression
-	(*ListCapsRequest)(nil),          // 50: notifier.v1.ListCapsRequest
-	(*ListCapsResponse)(nil),         // 51: notifier.v1.ListCapsResponse
-	(*CapUsage)(nil),                 // 52: notifier.v1.CapUsage
-	nil,                              // 53: notifier.v1.Notification.CountsEntry
-	nil,                              // 54: notifier.v1.ListCapsRequest.DataEntry
-	(*timestamppb.Timestamp)(nil),    // 55: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 56: google.protobuf.Duration
+	(*ResendLink)(nil),               // 18: notifier.v1.ResendLink
+	(*Act)(nil),                      // 19: notifier.v1.Act
+	(*Attempt)(nil),                  // 20: notifier.v1.Attempt
+	(*Receipt)(nil),                  // 21: notifier.v1.Receipt
+	(*Filter)(nil),                   // 22: notifier.v1.Filter
+	(*CancelRequest)(nil),            // 23: notifier.v1.CancelRequest
+	(*CancelResponse)(nil),           // 24: notifier.v1.CancelResponse
+	(*CancelledDelivery)(nil),        // 25: notifier.v1.CancelledDelivery
+	(*CancelAllRequest)(nil),         // 26: notifier.v1.CancelAllRequest
+	(*CancelAllResponse)(nil),        // 27: notifier.v1.CancelAllResponse
+	(*ResolveRequest)(nil),           // 28: notifier.v1.ResolveRequest
+	(*ResolveResponse)(nil),          // 29: notifier.v1.ResolveResponse
+	(*ResolveAllRequest)(nil),        // 30: notifier.v1.ResolveAllRequest
+	(*ResolveAllResponse)(nil),       // 31: notifier.v1.ResolveAllResponse
+	(*RedriveRequest)(nil),           // 32: notifier.v1.RedriveRequest
+	(*RedriveResponse)(nil),          // 33: notifier.v1.RedriveResponse
+	(*RedriveAllRequest)(nil),        // 34: notifier.v1.RedriveAllRequest
+	(*RedriveAllResponse)(nil),       // 35: notifier.v1.RedriveAllResponse
+	(*Refusal)(nil),                  // 36: notifier.v1.Refusal
+	(*ListPausesRequest)(nil),        // 37: notifier.v1.ListPausesRequest
+	(*ListPausesResponse)(nil),       // 38: notifier.v1.ListPausesResponse
+	(*PauseRequest)(nil),             // 39: notifier.v1.PauseRequest
+	(*PauseResponse)(nil),            // 40: notifier.v1.PauseResponse
+	(*ResumeRequest)(nil),            // 41: notifier.v1.ResumeRequest
+	(*ResumeResponse)(nil),           // 42: notifier.v1.ResumeResponse
+	(*Pause)(nil),                    // 43: notifier.v1.Pause
+	(*ListSuppressionsRequest)(nil),  // 44: notifier.v1.ListSuppressionsRequest
+	(*ListSuppressionsResponse)(nil), // 45: notifier.v1.ListSuppressionsResponse
+	(*SuppressRequest)(nil),          // 46: notifier.v1.SuppressRequest
+	(*SuppressResponse)(nil),         // 47: notifier.v1.SuppressResponse
+	(*UnsuppressRequest)(nil),        // 48: notifier.v1.UnsuppressRequest
+	(*UnsuppressResponse)(nil),       // 49: notifier.v1.UnsuppressResponse
+	(*Suppression)(nil),              // 50: notifier.v1.Suppression
+	(*ListCapsRequest)(nil),          // 51: notifier.v1.ListCapsRequest
+	(*ListCapsResponse)(nil),         // 52: notifier.v1.ListCapsResponse
+	(*CapUsage)(nil),                 // 53: notifier.v1.CapUsage
+	nil,                              // 54: notifier.v1.Notification.CountsEntry
+	nil,                              // 55: notifier.v1.ListCapsRequest.DataEntry
+	(*timestamppb.Timestamp)(nil),    // 56: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 57: google.protobuf.Duration
 }
 var file_notifier_v1_notifier_proto_depIdxs = []int32{
 	3,  // 0: notifier.v1.SendRequest.to:type_name -> notifier.v1.Addresses
-	55, // 1: notifier.v1.SendRequest.send_at:type_name -> google.protobuf.Timestamp
-	55, // 2: notifier.v1.SendRequest.expires_at:type_name -> google.protobuf.Timestamp
-	56, // 3: notifier.v1.SendRequest.wait:type_name -> google.protobuf.Duration
+	56, // 1: notifier.v1.SendRequest.send_at:type_name -> google.protobuf.Timestamp
+	56, // 2: notifier.v1.SendRequest.expires_at:type_name -> google.protobuf.Timestamp
+	57, // 3: notifier.v1.SendRequest.wait:type_name -> google.protobuf.Duration
 	1,  // 4: notifier.v1.SendRequest.attachments:type_name -> notifier.v1.Attachment
-	55, // 5: notifier.v1.SendRequest.created_at:type_name -> google.protobuf.Timestamp
+	56, // 5: notifier.v1.SendRequest.created_at:type_name -> google.protobuf.Timestamp
 	4,  // 6: notifier.v1.Addresses.apns:type_name -> notifier.v1.ApnsAddress
 	5,  // 7: notifier.v1.Addresses.fcm:type_name -> notifier.v1.FcmAddress
 	6,  // 8: notifier.v1.Addresses.webpush:type_name -> notifier.v1.WebPushAddress
 	8,  // 9: notifier.v1.Addresses.email:type_name -> notifier.v1.EmailAddress
 	9,  // 10: notifier.v1.Addresses.sms:type_name -> notifier.v1.SmsAddress
 	10, // 11: notifier.v1.Addresses.webhook:type_name -> notifier.v1.WebhookAddress
-	55, // 12: notifier.v1.ApnsAddress.registered_at:type_name -> google.protobuf.Timestamp
-	55, // 13: notifier.v1.FcmAddress.registered_at:type_name -> google.protobuf.Timestamp
+	56, // 12: notifier.v1.ApnsAddress.registered_at:type_name -> google.protobuf.Timestamp
+	56, // 13: notifier.v1.FcmAddress.registered_at:type_name -> google.protobuf.Timestamp
 	7,  // 14: notifier.v1.WebPushAddress.keys:type_name -> notifier.v1.WebPushKeys
-	55, // 15: notifier.v1.WebPushAddress.registered_at:type_name -> google.protobuf.Timestamp
-	55, // 16: notifier.v1.SmsAddress.registered_at:type_name -> google.protobuf.Timestamp
+	56, // 15: notifier.v1.WebPushAddress.registered_at:type_name -> google.protobuf.Timestamp
+	56, // 16: notifier.v1.SmsAddress.registered_at:type_name -> google.protobuf.Timestamp
 	16, // 17: notifier.v1.SendResponse.notification:type_name -> notifier.v1.Notification
 	16, // 18: notifier.v1.GetResponse.notification:type_name -> notifier.v1.Notification
-	55, // 19: notifier.v1.ListRequest.since:type_name -> google.protobuf.Timestamp
-	55, // 20: notifier.v1.ListRequest.until:type_name -> google.protobuf.Timestamp
+	56, // 19: notifier.v1.ListRequest.since:type_name -> google.protobuf.Timestamp
+	56, // 20: notifier.v1.ListRequest.until:type_name -> google.protobuf.Timestamp
 	16, // 21: notifier.v1.ListResponse.notifications:type_name -> notifier.v1.Notification
-	55, // 22: notifier.v1.ListResponse.since:type_name -> google.protobuf.Timestamp
-	53, // 23: notifier.v1.Notification.counts:type_name -> notifier.v1.Notification.CountsEntry
-	55, // 24: notifier.v1.Notification.accepted_at:type_name -> google.protobuf.Timestamp
-	55, // 25: notifier.v1.Notification.send_at:type_name -> google.protobuf.Timestamp
-	55, // 26: notifier.v1.Notification.expires_at:type_name -> google.protobuf.Timestamp
+	56, // 22: notifier.v1.ListResponse.since:type_name -> google.protobuf.Timestamp
+	54, // 23: notifier.v1.Notification.counts:type_name -> notifier.v1.Notification.CountsEntry
+	56, // 24: notifier.v1.Notification.accepted_at:type_name -> google.protobuf.Timestamp
+	56, // 25: notifier.v1.Notification.send_at:type_name -> google.protobuf.Timestamp
+	56, // 26: notifier.v1.Notification.expires_at:type_name -> google.protobuf.Timestamp
 	17, // 27: notifier.v1.Notification.deliveries:type_name -> notifier.v1.Delivery
 	2,  // 28: notifier.v1.Notification.attachments:type_name -> notifier.v1.AttachmentView
-	55, // 29: notifier.v1.Delivery.next_attempt_at:type_name -> google.protobuf.Timestamp
-	19, // 30: notifier.v1.Delivery.attempts:type_name -> notifier.v1.Attempt
-	20, // 31: notifier.v1.Delivery.receipts:type_name -> notifier.v1.Receipt
-	18, // 32: notifier.v1.Delivery.acts:type_name -> notifier.v1.Act
-	55, // 33: notifier.v1.Act.at:type_name -> google.protobuf.Timestamp
-	55, // 34: notifier.v1.Attempt.started_at:type_name -> google.protobuf.Timestamp
-	55, // 35: notifier.v1.Attempt.finished_at:type_name -> google.protobuf.Timestamp
-	55, // 36: notifier.v1.Receipt.at:type_name -> google.protobuf.Timestamp
-	55, // 37: notifier.v1.Filter.since:type_name -> google.protobuf.Timestamp
-	55, // 38: notifier.v1.Filter.until:type_name -> google.protobuf.Timestamp
-	24, // 39: notifier.v1.CancelResponse.deliveries:type_name -> notifier.v1.CancelledDelivery
-	21, // 40: notifier.v1.CancelAllRequest.filter:type_name -> notifier.v1.Filter
-	55, // 41: notifier.v1.ResolveRequest.expires_at:type_name -> google.protobuf.Timestamp
-	17, // 42: notifier.v1.ResolveResponse.delivery:type_name -> notifier.v1.Delivery
-	17, // 43: notifier.v1.ResolveResponse.redriven:type_name -> notifier.v1.Delivery
-	21, // 44: notifier.v1.ResolveAllRequest.filter:type_name -> notifier.v1.Filter
-	55, // 45: notifier.v1.ResolveAllRequest.expires_at:type_name -> google.protobuf.Timestamp
-	55, // 46: notifier.v1.ResolveAllRequest.include_redrives_before:type_name -> google.protobuf.Timestamp
-	35, // 47: notifier.v1.ResolveAllResponse.refusals:type_name -> notifier.v1.Refusal
-	55, // 48: notifier.v1.RedriveRequest.expires_at:type_name -> google.protobuf.Timestamp
-	17, // 49: notifier.v1.RedriveResponse.delivery:type_name -> notifier.v1.Delivery
-	21, // 50: notifier.v1.RedriveAllRequest.filter:type_name -> notifier.v1.Filter
-	55, // 51: notifier.v1.RedriveAllRequest.expires_at:type_name -> google.protobuf.Timestamp
-	55, // 52: notifier.v1.RedriveAllRequest.include_redrives_before:type_name -> google.protobuf.Timestamp
-	35, // 53: notifier.v1.RedriveAllResponse.refusals:type_name -> notifier.v1.Refusal
-	42, // 54: notifier.v1.ListPausesResponse.pauses:type_name -> notifier.v1.Pause
-	55, // 55: notifier.v1.PauseRequest.until:type_name -> google.protobuf.Timestamp
-	42, // 56: notifier.v1.PauseResponse.pause:type_name -> notifier.v1.Pause
-	42, // 57: notifier.v1.ResumeResponse.pause:type_name -> notifier.v1.Pause
-	55, // 58: notifier.v1.Pause.since:type_name -> google.protobuf.Timestamp
-	55, // 59: notifier.v1.Pause.until:type_name -> google.protobuf.Timestamp
-	55, // 60: notifier.v1.Pause.ended_at:type_name -> google.protobuf.Timestamp
-	55, // 61: notifier.v1.Pause.first_expiry:type_name -> google.protobuf.Timestamp
-	49, // 62: notifier.v1.ListSuppressionsResponse.suppressions:type_name -> notifier.v1.Suppression
-	49, // 63: notifier.v1.SuppressResponse.suppression:type_name -> notifier.v1.Suppression
-	49, // 64: notifier.v1.UnsuppressResponse.suppression:type_name -> notifier.v1.Suppression
-	55, // 65: notifier.v1.Suppression.at:type_name -> google.protobuf.Timestamp
-	55, // 66: notifier.v1.Suppression.since:type_name -> google.protobuf.Timestamp
-	55, // 67: notifier.v1.Suppression.ended_at:type_name -> google.protobuf.Timestamp
-	54, // 68: notifier.v1.ListCapsRequest.data:type_name -> notifier.v1.ListCapsRequest.DataEntry
-	52, // 69: notifier.v1.ListCapsResponse.caps:type_name -> notifier.v1.CapUsage
-	55, // 70: notifier.v1.CapUsage.frees_at:type_name -> google.protobuf.Timestamp
-	0,  // 71: notifier.v1.NotifierService.Send:input_type -> notifier.v1.SendRequest
-	12, // 72: notifier.v1.NotifierService.Get:input_type -> notifier.v1.GetRequest
-	14, // 73: notifier.v1.NotifierService.List:input_type -> notifier.v1.ListRequest
-	22, // 74: notifier.v1.NotifierService.Cancel:input_type -> notifier.v1.CancelRequest
-	25, // 75: notifier.v1.NotifierService.CancelAll:input_type -> notifier.v1.CancelAllRequest
-	27, // 76: notifier.v1.NotifierService.Resolve:input_type -> notifier.v1.ResolveRequest
-	29, // 77: notifier.v1.NotifierService.ResolveAll:input_type -> notifier.v1.ResolveAllRequest
-	31, // 78: notifier.v1.NotifierService.Redrive:input_type -> notifier.v1.RedriveRequest
-	33, // 79: notifier.v1.NotifierService.RedriveAll:input_type -> notifier.v1.RedriveAllRequest
-	36, // 80: notifier.v1.NotifierService.ListPauses:input_type -> notifier.v1.ListPausesRequest
-	38, // 81: notifier.v1.NotifierService.Pause:input_type -> notifier.v1.PauseRequest
-	40, // 82: notifier.v1.NotifierService.Resume:input_type -> notifier.v1.ResumeRequest
-	43, // 83: notifier.v1.NotifierService.ListSuppressions:input_type -> notifier.v1.ListSuppressionsRequest
-	45, // 84: notifier.v1.NotifierService.Suppress:input_type -> notifier.v1.SuppressRequest
-	47, // 85: notifier.v1.NotifierService.Unsuppress:input_type -> notifier.v1.UnsuppressRequest
-	50, // 86: notifier.v1.CapService.ListCaps:input_type -> notifier.v1.ListCapsRequest
-	11, // 87: notifier.v1.NotifierService.Send:output_type -> notifier.v1.SendResponse
-	13, // 88: notifier.v1.NotifierService.Get:output_type -> notifier.v1.GetResponse
-	15, // 89: notifier.v1.NotifierService.List:output_type -> notifier.v1.ListResponse
-	23, // 90: notifier.v1.NotifierService.Cancel:output_type -> notifier.v1.CancelResponse
-	26, // 91: notifier.v1.NotifierService.CancelAll:output_type -> notifier.v1.CancelAllResponse
-	28, // 92: notifier.v1.NotifierService.Resolve:output_type -> notifier.v1.ResolveResponse
-	30, // 93: notifier.v1.NotifierService.ResolveAll:output_type -> notifier.v1.ResolveAllResponse
-	32, // 94: notifier.v1.NotifierService.Redrive:output_type -> notifier.v1.RedriveResponse
-	34, // 95: notifier.v1.NotifierService.RedriveAll:output_type -> notifier.v1.RedriveAllResponse
-	37, // 96: notifier.v1.NotifierService.ListPauses:output_type -> notifier.v1.ListPausesResponse
-	39, // 97: notifier.v1.NotifierService.Pause:output_type -> notifier.v1.PauseResponse
-	41, // 98: notifier.v1.NotifierService.Resume:output_type -> notifier.v1.ResumeResponse
-	44, // 99: notifier.v1.NotifierService.ListSuppressions:output_type -> notifier.v1.ListSuppressionsResponse
-	46, // 100: notifier.v1.NotifierService.Suppress:output_type -> notifier.v1.SuppressResponse
-	48, // 101: notifier.v1.NotifierService.Unsuppress:output_type -> notifier.v1.UnsuppressResponse
-	51, // 102: notifier.v1.CapService.ListCaps:output_type -> notifier.v1.ListCapsResponse
-	87, // [87:103] is the sub-list for method output_type
-	71, // [71:87] is the sub-list for method input_type
-	71, // [71:71] is the sub-list for extension type_name
-	71, // [71:71] is the sub-list for extension extendee
-	0,  // [0:71] is the sub-list for field type_name
+	56, // 29: notifier.v1.Delivery.next_attempt_at:type_name -> google.protobuf.Timestamp
+	20, // 30: notifier.v1.Delivery.attempts:type_name -> notifier.v1.Attempt
+	21, // 31: notifier.v1.Delivery.receipts:type_name -> notifier.v1.Receipt
+	19, // 32: notifier.v1.Delivery.acts:type_name -> notifier.v1.Act
+	18, // 33: notifier.v1.Delivery.resends:type_name -> notifier.v1.ResendLink
+	56, // 34: notifier.v1.ResendLink.at:type_name -> google.protobuf.Timestamp
+	56, // 35: notifier.v1.Act.at:type_name -> google.protobuf.Timestamp
+	56, // 36: notifier.v1.Attempt.started_at:type_name -> google.protobuf.Timestamp
+	56, // 37: notifier.v1.Attempt.finished_at:type_name -> google.protobuf.Timestamp
+	56, // 38: notifier.v1.Receipt.at:type_name -> google.protobuf.Timestamp
+	56, // 39: notifier.v1.Filter.since:type_name -> google.protobuf.Timestamp
+	56, // 40: notifier.v1.Filter.until:type_name -> google.protobuf.Timestamp
+	25, // 41: notifier.v1.CancelResponse.deliveries:type_name -> notifier.v1.CancelledDelivery
+	22, // 42: notifier.v1.CancelAllRequest.filter:type_name -> notifier.v1.Filter
+	56, // 43: notifier.v1.ResolveRequest.expires_at:type_name -> google.protobuf.Timestamp
+	17, // 44: notifier.v1.ResolveResponse.delivery:type_name -> notifier.v1.Delivery
+	17, // 45: notifier.v1.ResolveResponse.redriven:type_name -> notifier.v1.Delivery
+	22, // 46: notifier.v1.ResolveAllRequest.filter:type_name -> notifier.v1.Filter
+	56, // 47: notifier.v1.ResolveAllRequest.expires_at:type_name -> google.protobuf.Timestamp
+	56, // 48: notifier.v1.ResolveAllRequest.include_redrives_before:type_name -> google.protobuf.Timestamp
+	36, // 49: notifier.v1.ResolveAllResponse.refusals:type_name -> notifier.v1.Refusal
+	56, // 50: notifier.v1.RedriveRequest.expires_at:type_name -> google.protobuf.Timestamp
+	17, // 51: notifier.v1.RedriveResponse.delivery:type_name -> notifier.v1.Delivery
+	22, // 52: notifier.v1.RedriveAllRequest.filter:type_name -> notifier.v1.Filter
+	56, // 53: notifier.v1.RedriveAllRequest.expires_at:type_name -> google.protobuf.Timestamp
+	56, // 54: notifier.v1.RedriveAllRequest.include_redrives_before:type_name -> google.protobuf.Timestamp
+	36, // 55: notifier.v1.RedriveAllResponse.refusals:type_name -> notifier.v1.Refusal
+	43, // 56: notifier.v1.ListPausesResponse.pauses:type_name -> notifier.v1.Pause
+	56, // 57: notifier.v1.PauseRequest.until:type_name -> google.protobuf.Timestamp
+	43, // 58: notifier.v1.PauseResponse.pause:type_name -> notifier.v1.Pause
+	43, // 59: notifier.v1.ResumeResponse.pause:type_name -> notifier.v1.Pause
+	56, // 60: notifier.v1.Pause.since:type_name -> google.protobuf.Timestamp
+	56, // 61: notifier.v1.Pause.until:type_name -> google.protobuf.Timestamp
+	56, // 62: notifier.v1.Pause.ended_at:type_name -> google.protobuf.Timestamp
+	56, // 63: notifier.v1.Pause.first_expiry:type_name -> google.protobuf.Timestamp
+	50, // 64: notifier.v1.ListSuppressionsResponse.suppressions:type_name -> notifier.v1.Suppression
+	50, // 65: notifier.v1.SuppressResponse.suppression:type_name -> notifier.v1.Suppression
+	50, // 66: notifier.v1.UnsuppressResponse.suppression:type_name -> notifier.v1.Suppression
+	56, // 67: notifier.v1.Suppression.at:type_name -> google.protobuf.Timestamp
+	56, // 68: notifier.v1.Suppression.since:type_name -> google.protobuf.Timestamp
+	56, // 69: notifier.v1.Suppression.ended_at:type_name -> google.protobuf.Timestamp
+	55, // 70: notifier.v1.ListCapsRequest.data:type_name -> notifier.v1.ListCapsRequest.DataEntry
+	53, // 71: notifier.v1.ListCapsResponse.caps:type_name -> notifier.v1.CapUsage
+	56, // 72: notifier.v1.CapUsage.frees_at:type_name -> google.protobuf.Timestamp
+	0,  // 73: notifier.v1.NotifierService.Send:input_type -> notifier.v1.SendRequest
+	12, // 74: notifier.v1.NotifierService.Get:input_type -> notifier.v1.GetRequest
+	14, // 75: notifier.v1.NotifierService.List:input_type -> notifier.v1.ListRequest
+	23, // 76: notifier.v1.NotifierService.Cancel:input_type -> notifier.v1.CancelRequest
+	26, // 77: notifier.v1.NotifierService.CancelAll:input_type -> notifier.v1.CancelAllRequest
+	28, // 78: notifier.v1.NotifierService.Resolve:input_type -> notifier.v1.ResolveRequest
+	30, // 79: notifier.v1.NotifierService.ResolveAll:input_type -> notifier.v1.ResolveAllRequest
+	32, // 80: notifier.v1.NotifierService.Redrive:input_type -> notifier.v1.RedriveRequest
+	34, // 81: notifier.v1.NotifierService.RedriveAll:input_type -> notifier.v1.RedriveAllRequest
+	37, // 82: notifier.v1.NotifierService.ListPauses:input_type -> notifier.v1.ListPausesRequest
+	39, // 83: notifier.v1.NotifierService.Pause:input_type -> notifier.v1.PauseRequest
+	41, // 84: notifier.v1.NotifierService.Resume:input_type -> notifier.v1.ResumeRequest
+	44, // 85: notifier.v1.NotifierService.ListSuppressions:input_type -> notifier.v1.ListSuppressionsRequest
+	46, // 86: notifier.v1.NotifierService.Suppress:input_type -> notifier.v1.SuppressRequest
+	48, // 87: notifier.v1.NotifierService.Unsuppress:input_type -> notifier.v1.UnsuppressRequest
+	51, // 88: notifier.v1.CapService.ListCaps:input_type -> notifier.v1.ListCapsRequest
+	11, // 89: notifier.v1.NotifierService.Send:output_type -> notifier.v1.SendResponse
+	13, // 90: notifier.v1.NotifierService.Get:output_type -> notifier.v1.GetResponse
+	15, // 91: notifier.v1.NotifierService.List:output_type -> notifier.v1.ListResponse
+	24, // 92: notifier.v1.NotifierService.Cancel:output_type -> notifier.v1.CancelResponse
+	27, // 93: notifier.v1.NotifierService.CancelAll:output_type -> notifier.v1.CancelAllResponse
+	29, // 94: notifier.v1.NotifierService.Resolve:output_type -> notifier.v1.ResolveResponse
+	31, // 95: notifier.v1.NotifierService.ResolveAll:output_type -> notifier.v1.ResolveAllResponse
+	33, // 96: notifier.v1.NotifierService.Redrive:output_type -> notifier.v1.RedriveResponse
+	35, // 97: notifier.v1.NotifierService.RedriveAll:output_type -> notifier.v1.RedriveAllResponse
+	38, // 98: notifier.v1.NotifierService.ListPauses:output_type -> notifier.v1.ListPausesResponse
+	40, // 99: notifier.v1.NotifierService.Pause:output_type -> notifier.v1.PauseResponse
+	42, // 100: notifier.v1.NotifierService.Resume:output_type -> notifier.v1.ResumeResponse
+	45, // 101: notifier.v1.NotifierService.ListSuppressions:output_type -> notifier.v1.ListSuppressionsResponse
+	47, // 102: notifier.v1.NotifierService.Suppress:output_type -> notifier.v1.SuppressResponse
+	49, // 103: notifier.v1.NotifierService.Unsuppress:output_type -> notifier.v1.UnsuppressResponse
+	52, // 104: notifier.v1.CapService.ListCaps:output_type -> notifier.v1.ListCapsResponse
+	89, // [89:105] is the sub-list for method output_type
+	73, // [73:89] is the sub-list for method input_type
+	73, // [73:73] is the sub-list for extension type_name
+	73, // [73:73] is the sub-list for extension extendee
+	0,  // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_notifier_v1_notifier_proto_init() }
@@ -5265,20 +5363,20 @@ func file_notifier_v1_notifier_proto_init() {
 		(*GetRequest_Id)(nil),
 		(*GetRequest_Key)(nil),
 	}
-	file_notifier_v1_notifier_proto_msgTypes[22].OneofWrappers = []any{
+	file_notifier_v1_notifier_proto_msgTypes[23].OneofWrappers = []any{
 		(*CancelRequest_Id)(nil),
 		(*CancelRequest_Key)(nil),
 	}
-	file_notifier_v1_notifier_proto_msgTypes[27].OneofWrappers = []any{}
-	file_notifier_v1_notifier_proto_msgTypes[29].OneofWrappers = []any{}
-	file_notifier_v1_notifier_proto_msgTypes[52].OneofWrappers = []any{}
+	file_notifier_v1_notifier_proto_msgTypes[28].OneofWrappers = []any{}
+	file_notifier_v1_notifier_proto_msgTypes[30].OneofWrappers = []any{}
+	file_notifier_v1_notifier_proto_msgTypes[53].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_notifier_v1_notifier_proto_rawDesc), len(file_notifier_v1_notifier_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   55,
+			NumMessages:   56,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -1,0 +1,85 @@
+package ledgertest
+
+import (
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/ledger"
+)
+
+// resendIntent returns a resend of a delivery. Only the built-in ledgers support resends.
+func (w *world) resendIntent(of notifier.DeliveryID) notifier.Intent {
+	if !isBuiltIn(w.l) {
+		w.Skip("the ledger does not link resends")
+	}
+	w.advanceClock(time.Second)
+	in := w.newIntent(reach.ResendKey(of, "ticket"), sendFirst, 1)
+	in.Resend = &notifier.ResendView{ResendOf: of, By: "sam", Why: "private"}
+	return in
+}
+
+// acceptBounced stores an intent whose delivery has an invalid address.
+func (w *world) acceptBounced(in notifier.Intent) notifier.DeliveryID {
+	w.accept(in)
+	h := w.leaseHold(me)
+	w.complete(me, rejectedCompletion(h, notifier.ReasonInvalidAddress))
+	return h.ID
+}
+
+func (w *world) wantLinked(original, resend notifier.DeliveryID, why string) {
+	w.Helper()
+	at := w.readNotification(resend.Notification).AcceptedAt
+	wantEqual(w, "the original's links", w.deliveryState(original).Resends, []notifier.ResendView{{At: at, ResentAs: resend, By: "sam", Why: why}})
+	wantEqual(w, "the resend's links", w.deliveryState(resend).Resends, []notifier.ResendView{{At: at, ResendOf: original, By: "sam", Why: why}})
+}
+
+var resendRows = []row{
+	{"a resend is linked once, and erasure removes its why", func(w *world) {
+		original := w.acceptBounced(w.newIntent("k", sendFirst, 1))
+		resend := w.acceptBounced(w.resendIntent(original))
+		w.accept(w.resendIntent(original), w.newIntent("other", sendFirst, 1))
+		w.wantLinked(original, resend, "private")
+		w.wantState(original, notifier.StateRejected, notifier.ReasonInvalidAddress, 0)
+		wantEqual(w, "attempts", len(w.deliveryState(original).Attempts), 1)
+		w.erase(original.Notification, resend.Notification)
+		w.wantLinked(original, resend, "")
+	}},
+	{"a resend that follows an erasure stores no why", func(w *world) {
+		original := w.acceptBounced(w.newIntent("k", sendFirst, 1))
+		w.erase(original.Notification)
+		w.wantLinked(original, w.acceptBounced(w.resendIntent(original)), "")
+	}},
+	{"a failed resend needs attention instead of its original", func(w *world) {
+		open := notifier.Filter{State: notifier.StateRejected, Unreached: true, Unhandled: true}
+		original := w.acceptBounced(w.newIntent("k", sendFirst, 1))
+		in := w.resendIntent(original)
+		w.wantFound(open, original.Notification)
+		w.wantFound(open, w.acceptBounced(in).Notification)
+	}},
+	{"a resent delivery is redriven only by its ID", func(w *world) {
+		original := w.acceptBounced(w.newIntent("k", sendFirst, 1))
+		w.accept(w.resendIntent(original))
+		for _, bulk := range []bool{true, false} {
+			_, err := requireCapability[ledger.Redriver](w).Redrive(w.ctx, tenant, notifier.Redrive{ID: original, Bulk: bulk})
+			wantEqual(w, "rejected", err != nil, bulk)
+		}
+	}},
+	{"events have the key at the root of a chain, within the tenant", withFeed(func(w *feedWorld) {
+		original := w.acceptBounced(w.newIntent("k", sendFirst, 1))
+		w.publishAll()
+		first := w.acceptBounced(w.resendIntent(original))
+		w.publishAll()
+		w.acceptBounced(w.resendIntent(first))
+		w.publishAll()
+		in := w.newIntent("secret", sendFirst, 1)
+		in.Tenant = "bank"
+		foreign := w.acceptBounced(in)
+		w.acceptBounced(w.newIntent(reach.ResendKey(foreign, "forged"), sendFirst, 1))
+		var got []notifier.Event
+		for _, e := range w.readEvents("", 100).Events {
+			got = append(got, notifier.Event{ResendOf: e.ResendOf, OriginalKey: e.OriginalKey})
+		}
+		wantEqual(w.world, "events", got, []notifier.Event{{}, {ResendOf: original, OriginalKey: "k"}, {ResendOf: first, OriginalKey: "k"}, {ResendOf: foreign}})
+	})},
+}

@@ -42,8 +42,7 @@ func healthAlert(blocks bool, text string) alert {
 
 // collectAlerts returns the current problems, most urgent first. A failed query is a problem too,
 // so an empty result means that everything was checked.
-func (d *Dashboard) collectAlerts(v *request, queue func() (*queueView, error)) []alert {
-	groups := async(func() ([]notifier.ToSettle, error) { return d.listGroups(v) })
+func (d *Dashboard) collectAlerts(v *request, queue func() (*queueView, error), groups func() ([]notifier.ToSettle, error)) []alert {
 	all := d.pauseAlerts(v)
 	for _, p := range d.listDegradations(v) {
 		all = append(all, healthAlert(p.Blocking, p.Problem))
@@ -58,7 +57,7 @@ func (d *Dashboard) collectAlerts(v *request, queue func() (*queueView, error)) 
 	if d.sectionError(v, err) != "" {
 		all = append(all, alert{advisory, "Unresolved deliveries could not be counted", "Search", link(searchPath, "state", "unknown")})
 	}
-	all = append(all, unresolvedAlerts(list, v.now)...)
+	all = append(all, d.unresolvedAlerts(list, v.now)...)
 	slices.SortStableFunc(all, func(a, b alert) int { return cmp.Compare(a.severity, b.severity) })
 	return all
 }
@@ -118,8 +117,8 @@ func accountProblem(a notifier.AccountView) string {
 	return reasons[a.Why].meaning
 }
 
-// unresolvedAlerts returns one alert per type and state: unknown before dead, largest first.
-func unresolvedAlerts(groups []notifier.ToSettle, now time.Time) (all []alert) {
+// unresolvedAlerts returns one alert per type and state, by urgency and then largest first.
+func (d *Dashboard) unresolvedAlerts(groups []notifier.ToSettle, now time.Time) (all []alert) {
 	var totals []notifier.ToSettle
 	for _, g := range groups {
 		i := slices.IndexFunc(totals, func(t notifier.ToSettle) bool { return t.Type == g.Type && t.State == g.State })
@@ -135,7 +134,7 @@ func unresolvedAlerts(groups []notifier.ToSettle, now time.Time) (all []alert) {
 		}
 	}
 	slices.SortStableFunc(totals, func(a, b notifier.ToSettle) int {
-		return cmp.Or(cmp.Compare(b.State, a.State), cmp.Compare(b.Count, a.Count))
+		return cmp.Or(d.compareUrgency(a, b), cmp.Compare(b.Count, a.Count))
 	})
 	for _, t := range totals {
 		age := formatRoundedDuration(now.Sub(t.Oldest))

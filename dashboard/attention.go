@@ -86,13 +86,24 @@ func (d *Dashboard) listGroups(v *request) ([]notifier.ToSettle, error) {
 	return slices.DeleteFunc(slices.Clone(all), func(g notifier.ToSettle) bool { return v.who.RequireType(g.Type) != nil }), nil
 }
 
+// compareUrgency sorts send_first types first, because their messages must arrive, and then unknown before other states.
+func (d *Dashboard) compareUrgency(a, b notifier.ToSettle) int {
+	rank := func(typ string) int {
+		if p := d.policy(typ); p != nil && p.Order == notifier.OrderSendFirst {
+			return 0
+		}
+		return 1
+	}
+	return cmp.Or(cmp.Compare(rank(a.Type), rank(b.Type)), cmp.Compare(b.State, a.State))
+}
+
 type attentionPage struct {
 	Type, Error string
 	Groups      []group
 	Pager       pager
 }
 
-// showAttention lists the groups, by state with unknown first and then newest first, or shows one of them.
+// showAttention lists the groups, by urgency and then newest first, or shows one of them.
 func (d *Dashboard) showAttention(v *request) (result, error) {
 	q := v.URL.Query()
 	all, err := d.listGroups(v)
@@ -107,7 +118,7 @@ func (d *Dashboard) showAttention(v *request) (result, error) {
 		}
 	}
 	slices.SortStableFunc(body.Groups, func(a, b group) int {
-		return cmp.Or(cmp.Compare(b.State, a.State), b.Hour.Compare(a.Hour), cmp.Compare(b.Count, a.Count))
+		return cmp.Or(d.compareUrgency(a.ToSettle, b.ToSettle), b.Hour.Compare(a.Hour), cmp.Compare(b.Count, a.Count))
 	})
 	start, err := strconv.Atoi(q.Get("cursor"))
 	if err != nil || start < 0 || start >= len(body.Groups) {

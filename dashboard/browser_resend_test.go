@@ -2,6 +2,7 @@ package dashboard_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -71,4 +72,51 @@ func TestBrowser_Resend(t *testing.T) {
 	if diff := cmp.Diff([]string{"ann@example.com", "ann@example.com", "anna@example.org", "bob@example.com"}, got); diff != "" {
 		t.Errorf("the provider's log (-want +got):\n%s", diff)
 	}
+}
+
+// An agent follows a bounce from the overview, resends it to a corrected address, and leaves nothing for a colleague.
+func TestBrowser_ResendAfterBounce(t *testing.T) {
+	t.Parallel()
+	s := startShop(t)
+	original := s.bounce("statement", "may/statement", "u_42", emailTo("typo@example.com"))
+
+	o := &operator{t: t, ctx: browser.Open(t)}
+	browse(t, o.ctx, s.url+"/")
+	o.submit("#key", supportKey)
+	o.waitForText("1 delivery is still open.")
+	if got := evaluate[string](t, o.ctx, `document.querySelector(".tenant").innerText`); got != "Tenant default" {
+		t.Errorf("got %q, want the tenant's name", got)
+	}
+	o.click(`#totals a[href*="rejected"]`)
+	o.see("bounce-1-list", "Your statement")
+
+	const visibleFields = `[...document.querySelectorAll(".filters .field")].filter((f) => f.checkVisibility()).length`
+	uitest.WaitFor(t, o.ctx, visibleFields+" === 8")
+	browser.Do(t, o.ctx, chromedp.EmulateViewport(390, 800))
+	uitest.WaitFor(t, o.ctx, visibleFields+" === 1")
+	o.click(".more-filters")
+	uitest.WaitFor(t, o.ctx, visibleFields+" === 8")
+
+	o.click(`tbody a[href$="` + original.ID.String() + `"]`)
+	o.see("bounce-2-original", "Further messages to this address are blocked.")
+	if text := evaluate[string](t, o.ctx, `document.body.innerText`); strings.Contains(text, "STOP") || strings.Count(text, "the address is invalid") != 1 {
+		t.Errorf("want the reason once, and no advice about STOP:\n%s", text)
+	}
+	o.click(".resend summary")
+	evaluate[string](t, o.ctx, `document.querySelector(".resend [name=why]").value = "ticket 4712"`)
+	o.submit(".resend [name=address]", "ann@example.com")
+	o.waitForText("Queued by sam")
+	o.waitForText("Sent once")
+	o.click(".history a")
+	o.waitForText("ticket 4712 as dlv_")
+	o.see("bounce-3-resent", "sam resent this message")
+
+	browse(t, o.ctx, s.url+"/attention")
+	o.waitForText("No deliveries need attention.")
+	browse(t, o.ctx, s.url+"/")
+	o.see("bounce-4-overview", "Nothing is still open.")
+
+	sameAddress := s.bounce("order_shipped", "order-7", "u_7", emailTo("gone@example.com"))
+	browse(t, o.ctx, s.url+"/notifications/"+sameAddress.ID.String())
+	o.waitForText("Resend is unavailable: the address is blocked")
 }

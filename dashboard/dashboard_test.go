@@ -84,8 +84,8 @@ func TestOverview(t *testing.T) {
 		"Sent 321,600", "Unknown 3", "Failed 1,204", "order_shipped at least once send_first 0 241,200 1,204", "order_shipped 17 0 0 242,404")
 
 	f.accounts[2].State = notifier.AccountWorking
-	if got := s.get(t, "/").text("h1"); got != "3 weekly_digest deliveries have an unknown outcome (oldest 12 min)" {
-		t.Errorf("got %q first, want the unresolved deliveries", got)
+	if got := s.get(t, "/").text("h1"); got != "1,204 order_shipped deliveries ran out of attempts (oldest 3 h)" {
+		t.Errorf("got %q first, want the send_first failures", got)
 	}
 	f.backlog = []notifier.Backlog{{Channel: notifier.ChannelEmail, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 1240, OldestDue: now.Add(-3 * time.Minute)},
 		{Channel: notifier.ChannelAPNs, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 9, OldestDue: now.Add(-time.Second)}}

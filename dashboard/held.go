@@ -56,7 +56,7 @@ func (d *Dashboard) listCaps(v *request, typ string) (rows []capRow, err error) 
 	}
 	for _, u := range usage {
 		window, _ := time.ParseDuration(u.Window)
-		rows = append(rows, capRow{u, int64(*u.Count), int64(u.Limit), sentPath(typ, v.now.Add(-window))})
+		rows = append(rows, capRow{u, int64(*u.Count), int64(u.Limit), figurePath(sentStates, typ, v.now.Add(-window))})
 	}
 	return rows, err
 }

@@ -56,6 +56,16 @@ type deliveryCard struct {
 	Content *contentView
 }
 
+// LatestResend returns the newest resend of the delivery, or nil if it was not resent.
+func (c deliveryCard) LatestResend() *notifier.ResendView {
+	for _, r := range slices.Backward(c.Resends) {
+		if r.ResentAs != (notifier.DeliveryID{}) {
+			return &r
+		}
+	}
+	return nil
+}
+
 // InDoubt reports whether a resolution is needed before the delivery can be redriven.
 func (c deliveryCard) InDoubt() bool {
 	return slices.Contains(c.Resolutions, resolveNotSent) && !c.Redrivable
@@ -118,7 +128,7 @@ func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, detail
 	switch {
 	case reach.Has(d, notifier.ActRedrive):
 		c.Advice = "This delivery was redriven as a new delivery below."
-	case reach.Has(d, notifier.ActNotSent):
+	case reach.Has(d, notifier.ActNotSent), d.Resent():
 	case c.Step != "" && d.Reason == notifier.ReasonGaveUp:
 		// Show no advice: the default text says that nothing arrived, but another step may have been sent.
 	case d.State == notifier.StateRejected && len(d.Receipts) > 0:
@@ -176,6 +186,7 @@ func maskedJSON(n notifier.Notification, cards []deliveryCard) (string, error) {
 		d.Attempts = maskEach(d.Attempts, func(a *notifier.AttemptView) *string { return &a.ProviderStatus })
 		d.Receipts = maskEach(d.Receipts, func(r *notifier.ReceiptView) *string { return &r.ProviderStatus })
 		d.Acts = maskEach(d.Acts, func(a *notifier.ActView) *string { return &a.Why })
+		d.Resends = maskEach(d.Resends, func(r *notifier.ResendView) *string { return &r.Why })
 	}
 	var out strings.Builder
 	enc := json.NewEncoder(&out)

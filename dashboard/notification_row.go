@@ -3,6 +3,7 @@ package dashboard
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -78,8 +79,11 @@ func (d *Dashboard) notificationRows(v *request, notifications []*notifier.Notif
 // the filter, then a main recipient, then a step that its route used, then an address that people recognize.
 func representativeDelivery(n *notifier.Notification, f *notifier.Filter) (best *notifier.DeliveryState) {
 	bestRank, s := -1, notifier.Search{Filter: *f}
-	if string(f.State) == sentStates {
-		s.State, s.States = "", []notifier.State{notifier.StateSent, notifier.StateDelivered}
+	if strings.Contains(string(f.State), ",") {
+		s.State = ""
+		for state := range strings.SplitSeq(string(f.State), ",") {
+			s.States = append(s.States, notifier.State(state))
+		}
 	}
 	for i := range n.Deliveries {
 		d, rank := &n.Deliveries[i], 0
@@ -104,6 +108,9 @@ func (r *notificationRow) addDelivery(d *notifier.DeliveryState) {
 	if r.Detail == "" && d.State == r.State {
 		if r.Detail = endCause(d); reach.Has(d, notifier.ActNotSent) {
 			r.Detail = "resolved"
+		}
+		if d.Resent() {
+			r.Detail = "resent"
 		}
 	}
 	if d.Copy && slices.ContainsFunc(r.Deliveries, func(o notifier.DeliveryState) bool { return o.Channel == d.Channel && !o.Copy }) {

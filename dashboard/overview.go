@@ -27,6 +27,32 @@ type overviewPage struct {
 	StatsError string
 	Queue      *queueView
 	Accounts   []notifier.AccountView
+
+	groups func() ([]notifier.ToSettle, error)
+}
+
+// openCount is a number of deliveries that need attention. More is true if it is a lower limit.
+type openCount struct {
+	Count int64
+	More  bool
+	Path  string
+}
+
+// StillOpen counts the deliveries that need attention now, of one type or, if typ is empty, of all. It returns nil if
+// they could not be counted, which collectAlerts reports.
+func (p *overviewPage) StillOpen(typ string) *openCount {
+	groups, err := p.groups()
+	if err != nil {
+		return nil
+	}
+	open := &openCount{Path: link(attentionPath, "type", typ)}
+	for _, g := range groups {
+		open.More = open.More || g.More // the uncounted deliveries can be of any type
+		if typ == "" || g.Type == typ {
+			open.Count += g.Count
+		}
+	}
+	return open
 }
 
 func (d *Dashboard) showOverview(v *request) (result, error) {
@@ -36,9 +62,11 @@ func (d *Dashboard) showOverview(v *request) (result, error) {
 	}
 	stats := async(func() (*statistics, error) { return d.loadStatistics(v, selected) })
 	queue := async(func() (*queueView, error) { return d.loadQueue(v) })
-	alerts := d.collectAlerts(v, queue)
+	groups := async(func() ([]notifier.ToSettle, error) { return d.listGroups(v) })
+	alerts := d.collectAlerts(v, queue, groups)
 	visible := min(len(alerts), maxAlerts)
 	body := &overviewPage{Alerts: alerts[:visible], MoreAlerts: alerts[visible:], Range: selected, Ranges: overviewRanges, Accounts: d.visibleAccounts(v)}
+	body.groups = groups
 	if q, err := queue(); err == nil && q != nil && q.Counted { // collectAlerts reports the error
 		body.Queue = q
 	}

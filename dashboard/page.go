@@ -163,7 +163,7 @@ var templateFuncs = template.FuncMap{
 	"select":      newSelect,
 	"reasons":     searchableReasons,
 	"channels":    func() []string { return phrase.Strings(notifier.AllChannels()) },
-	"states":      func() []string { return append(phrase.Strings(notifier.AllStates()), sentStates) },
+	"states":      func() []string { return append(phrase.Strings(notifier.AllStates()), sentStates, failedStates) },
 	"causes":      func() []string { return phrase.Strings(notifier.AllSuppressionCauses()) },
 	"meaning":     func(r notifier.Reason) string { return formatSentence(reasons[r].meaning) },
 	"nextStep":    func(r notifier.Reason) string { return formatSentence(reasons[r].nextStep) },

@@ -39,7 +39,7 @@ var reasons = map[notifier.Reason]explanation{
 	notifier.ReasonWorkerLost:    {"a notifier node crashed or stalled during the attempt", checkLog},
 	notifier.ReasonUnknownsUsed:  {"the limit on attempts with an unknown outcome is reached", checkLog},
 	// Other outcomes.
-	notifier.ReasonInvalidAddress:   {"the address is invalid", "remove the address from your application, unless its owner replied STOP"},
+	notifier.ReasonInvalidAddress:   {"the address is invalid", "remove the address from your application"},
 	notifier.ReasonForbiddenAddress: {"the address is private or does not use TLS", "if this is intended, set allow_private on the account"},
 	notifier.ReasonBadContent:       {"the content is too large or invalid for this channel", "fix the template and send a new notification"},
 	notifier.ReasonRefused:          {"the provider rejected the message", "read the provider's response, and check the account and template if many are rejected"},
@@ -73,7 +73,11 @@ func explain(d *notifier.DeliveryState, r notifier.Reason) explanation {
 	if r == notifier.ReasonInvalidAddress && d.Cause == notifier.CauseStop {
 		return explanation{causes[d.Cause], "the number is valid, so keep it; the recipient can reply START"}
 	}
-	return reasons[r]
+	e := reasons[r]
+	if r == notifier.ReasonInvalidAddress && d.Channel == notifier.ChannelSMS {
+		e.nextStep += ", unless its owner replied STOP"
+	}
+	return e
 }
 
 // formatAdvice states the reason of d or of one of its attempts, the number of possible effects and the next step.

@@ -17,7 +17,7 @@ type resendOffer struct {
 	// Key is the form's idempotency key, so that submitting it twice sends once.
 	Key                               string
 	Allowed, AnyAddress, NeedsAddress bool
-	// Blocker explains why the server would reject a resend of a delivery that has arrived.
+	// Blocker explains why a delivery that arrived or bounced cannot be resent.
 	Blocker string
 }
 
@@ -25,7 +25,13 @@ type resendOffer struct {
 // blocks the original address.
 func (d *Dashboard) offerResend(ctx context.Context, v *request, n *notifier.Notification, delivery *notifier.DeliveryState, blocked bool) resendOffer {
 	offer, p := resendOffer{Key: rand.Text()}, d.policy(n.Type)
-	if !v.who.May(calls.Redrive) || !reach.Resendable(delivery) || ctx.Err() != nil {
+	if !reach.Resendable(delivery) || ctx.Err() != nil {
+		return offer
+	}
+	if !v.who.May(calls.Redrive) {
+		if !delivery.Arrived() {
+			offer.Blocker = "it requires the support or operate scope"
+		}
 		return offer
 	}
 	if _, err := d.desk.Resend(ctx, v.who, delivery.ID.String(), calls.ResendParams{DryRun: true}); err != nil {
@@ -34,6 +40,9 @@ func (d *Dashboard) offerResend(ctx context.Context, v *request, n *notifier.Not
 	}
 	offer.AnyAddress, offer.NeedsAddress = p != nil && p.Resend == policy.ResendAnyAddress, blocked
 	offer.Allowed = offer.AnyAddress || !blocked
+	if !offer.Allowed {
+		offer.Blocker = `the address is blocked, and sending to another requires "resend: any_address" in the type's policy`
+	}
 	return offer
 }
 

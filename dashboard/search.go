@@ -26,9 +26,12 @@ const anyTime = "all"
 // sentStates is the state filter for the deliveries that count as sent.
 const sentStates = string(notifier.StateSent + "," + notifier.StateDelivered)
 
-// sentPath returns the list behind a figure of sent deliveries. Those count when they end, whenever they were accepted.
-func sentPath(typ string, since time.Time) string {
-	return link(searchPath, "type", typ, "state", sentStates, "ended_since", since.UTC().Format(time.RFC3339), "within", anyTime)
+// failedStates is the state filter for the deliveries that failed.
+const failedStates = string(notifier.StateRejected + "," + notifier.StateExpired + "," + notifier.StateDead)
+
+// figurePath returns the list behind a figure of deliveries. Those count when they end, whenever they were accepted.
+func figurePath(states, typ string, since time.Time) string {
+	return link(searchPath, "type", typ, "state", states, "ended_since", since.UTC().Format(time.RFC3339), "within", anyTime)
 }
 
 // epoch is a Filter.Since that sets no limit. The zero time would select the default range.
@@ -46,6 +49,16 @@ type searchPage struct {
 	Pager pager
 	// Invalid explains an invalid filter.
 	Invalid string
+}
+
+// CollapsedFilters counts the active filters whose fields are collapsed on a phone, except for the time range.
+func (p *searchPage) CollapsedFilters() (n int) {
+	for _, name := range []string{"address", "type", "channel", "state", "reason", "day"} {
+		if p.Query.Get(name) != "" {
+			n++
+		}
+	}
+	return n
 }
 
 type filterChip struct{ Name, Value, RemovePath string }

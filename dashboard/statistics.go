@@ -22,8 +22,8 @@ type figures struct {
 	Sent, Unknown, Failed, Skipped int64
 	// Subsets of the finished deliveries.
 	PossiblyDuplicated, PossiblyLost, Capped int64
-	// SentPath lists the sent deliveries. It is empty for an interval.
-	SentPath string
+	// SentPath and FailedPath list those deliveries. They are empty for an interval.
+	SentPath, FailedPath string
 
 	rejectedByCode map[notifier.Reason]int64
 	timeToSend     [len(tally.Buckets)]int64
@@ -157,9 +157,11 @@ func sumTallies(tallies []notifier.Tally, who *calls.Caller, since time.Time, st
 			*figure = max(*figure, 0)
 		}
 	}
-	s.Total.SentPath = sentPath("", since)
+	s.Total.SentPath = figurePath(sentStates, "", since)
+	s.Total.FailedPath = figurePath(failedStates, "", since)
 	for _, t := range s.Types {
-		t.SentPath = sentPath(t.Type, since)
+		t.SentPath = figurePath(sentStates, t.Type, since)
+		t.FailedPath = figurePath(failedStates, t.Type, since)
 		for i, figure := range t.correctableCounts() {
 			*s.Total.correctableCounts()[i] -= min(*figure, 0)
 			*figure = max(*figure, 0)

@@ -129,6 +129,9 @@ func (s *summarizer) describeDelivery(d *notifier.DeliveryState) string {
 	if d.State == notifier.StatePending && d.PossibleEffects == 0 {
 		return "Will not be sent: " + s.describeReason(d)
 	}
+	if d.Resent() {
+		return "Resent after it failed: " + s.describeReason(d)
+	}
 	if !reach.MayHaveArrived(d) {
 		return "Not sent: " + s.describeReason(d)
 	}

@@ -97,7 +97,7 @@ func TestLinks_MaskRecipient(t *testing.T) {
 		return page
 	}
 	bounce := open("/notifications/"+n.ID.String(), http.StatusOK, 0)
-	bounce.wantText(t, http.StatusOK, "Further messages are blocked because the address bounced", "Redrive is unavailable")
+	bounce.wantText(t, http.StatusOK, "Further messages to this address are blocked", "Redrive is unavailable")
 	open(bounce.link("a***@example.com"), http.StatusOK, 1)
 	open("/suppressions?recipient_of="+n.ID.String(), http.StatusOK, 1)
 	suppression := open(bounce.link("View the suppression"), http.StatusOK, 1)

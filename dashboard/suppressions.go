@@ -39,8 +39,11 @@ type suppressionNote struct{ Text, Path string }
 func newSuppressionNote(d *notifier.DeliveryState, details admin.Details) *suppressionNote {
 	switch {
 	case details.BlockedBy != "":
-		return &suppressionNote{"Further messages are blocked because " + causes[details.Cause] + ".",
-			link(suppressionsPath, "id", details.BlockedBy, "delivery", d.ID.String())}
+		text := "Further messages are blocked because " + causes[details.Cause] + "."
+		if d.Reason == notifier.ReasonInvalidAddress && details.Cause == notifier.CauseInvalidAddress {
+			text = "Further messages to this address are blocked." // the summary has the cause
+		}
+		return &suppressionNote{text, link(suppressionsPath, "id", details.BlockedBy, "delivery", d.ID.String())}
 	case d.Reason == notifier.ReasonSuppression && details.Address != "" && !reach.Has(d, notifier.ActRedrive):
 		return &suppressionNote{Text: "No suppression blocks this delivery any more."}
 	}

@@ -73,7 +73,7 @@ var reasonRows = []reasonRow{
 	// Other outcomes.
 	{reason: notifier.ReasonRefused, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusForbidden},
 		advice: noEffect + "read the provider's response, and check the account and template if many are rejected."},
-	{reason: notifier.ReasonInvalidAddress, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultDeadToken}, advice: noEffect + "remove the address from your application, unless its owner replied STOP."},
+	{reason: notifier.ReasonInvalidAddress, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultDeadToken}, advice: noEffect + "remove the address from your application."},
 	{reason: notifier.ReasonForbiddenAddress, cause: sendAndWaitForReason, account: "strict", advice: noEffect + "if this is intended, set allow_private on the account."},
 	{reason: notifier.ReasonBadContent, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusRequestEntityTooLarge},
 		advice: noEffect + "fix the template and send a new notification."},

@@ -16,7 +16,7 @@ import (
 type event struct {
 	At                          time.Time
 	Tone, Title, Detail, Advice string
-	// Related is the other delivery of a redrive, and Relation the words that precede its ID, if there is one.
+	// Related is the other delivery of a redrive or resend, and Relation the words that precede its ID, if there is one.
 	Relation string
 	Related  notifier.DeliveryID
 }
@@ -57,6 +57,17 @@ func buildTimeline(n *notifier.Notification, d *notifier.DeliveryState) []event 
 			e.Relation, e.Related = "as", n.Deliveries[i].ID
 		}
 		all = append(all, e)
+	}
+	for _, r := range d.Resends {
+		e := event{At: r.At, Tone: "wait", Title: "Resent by " + r.By, Detail: maskAddresses(r.Why), Relation: "as", Related: r.ResentAs}
+		if r.ResendOf == (notifier.DeliveryID{}) {
+			all = append(all, e)
+			continue
+		}
+		e.Title = "Queued by " + r.By
+		e.Relation = "as a resend of"
+		e.Related = r.ResendOf
+		all[0] = e
 	}
 	// Sort by whole seconds. Many receipts have no finer timestamp, and would otherwise precede their attempt.
 	slices.SortStableFunc(all[1:], func(a, b event) int { return cmp.Compare(a.At.Unix(), b.At.Unix()) })
@@ -122,9 +133,10 @@ func attemptEvent(d *notifier.DeliveryState, a *notifier.AttemptView) event {
 	case a.Late:
 		e.Title += " (late response)"
 	}
+	summarized := d.State == notifier.StateRejected && a.Reason == d.Reason
 	if slices.Contains(notifier.AllAttemptReasons(), a.Reason) {
 		e.Advice = formatAdvice(d, a.Reason, effects)
-	} else if a.Reason != notifier.ReasonNone {
+	} else if a.Reason != notifier.ReasonNone && !summarized {
 		e.Advice = fmt.Sprintf("%s: %s.", a.Reason, explain(d, a.Reason).meaning) // the next step is shown with the delivery
 	}
 	e.Detail = attemptDetail(a)

@@ -1,4 +1,4 @@
-// Adds automatic refresh and copy buttons. Every page also works without this script.
+// Adds automatic refresh, copy buttons and collapsed filters. Every page also works without this script.
 "use strict";
 
 const refreshInterval = 4000; // milliseconds
@@ -96,6 +96,10 @@ if (rendered.size > 0) {
   toggle.checked = sessionStorage.getItem("auto-refresh") !== "false";
   toggle.addEventListener("change", () => sessionStorage.setItem("auto-refresh", toggle.checked));
 }
+
+document.querySelector(".more-filters")?.addEventListener("click", ({ target }) => {
+  target.setAttribute("aria-expanded", target.getAttribute("aria-expanded") === "false");
+});
 
 // copyText copies an element's text. If it cannot, it leaves the text selected.
 async function copyText(source) {

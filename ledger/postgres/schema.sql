@@ -163,6 +163,7 @@ CREATE TABLE held_day (
   due timestamptz NOT NULL DEFAULT '-infinity'::timestamp with time zone, -- when the next pass starts
   nid uuid,                              -- the last notification that the current pass visited
   next_due timestamptz,                  -- when the first of the notifications that the current pass kept can be deleted
+  last_outcome date,                     -- the UTC date of the day's last outcome, if that kept it from being dropped
   PRIMARY KEY (day)
 );
 
@@ -506,7 +507,7 @@ AS $function$
     OR EXISTS (SELECT 1 FROM idem WHERE nid >= day_bound(day) AND nid < day_bound(day + 1))
 $function$;
 
--- Deletes a batch of the finished notifications without an idempotency key on a held day before the given one. It
+-- Deletes a batch of a held day's notifications that finished before the given day and have no idempotency key. It
 -- returns false if no pass is due.
 CREATE OR REPLACE FUNCTION public.delete_expired_records(before date, now timestamp with time zone, batch integer)
  RETURNS boolean
@@ -528,7 +529,8 @@ BEGIN
   IF NOT pg_try_advisory_xact_lock(hashtextextended('notifier held days', 0)) THEN
     RETURN false;
   END IF;
-  SELECT * INTO pass FROM held_day WHERE day < before AND due <= now ORDER BY day LIMIT 1 FOR UPDATE;
+  SELECT * INTO pass FROM held_day WHERE day < before AND due <= now
+    AND (last_outcome BETWEEN before - 1 AND before + 6) IS NOT TRUE ORDER BY day LIMIT 1 FOR UPDATE;
   IF NOT FOUND THEN
     RETURN false;
   END IF;
@@ -554,7 +556,7 @@ BEGIN
     EXECUTE format('SELECT ARRAY(SELECT nid FROM (SELECT nid, 1 AS open FROM %I WHERE nid = ANY ($1)
         UNION ALL SELECT nid, -1 FROM %I WHERE nid = ANY ($1) AND finished_at <= $2) x GROUP BY nid HAVING sum(open) = 0)',
         'delivery' || suffix, 'outcome' || suffix)
-      INTO finished USING finished, least(now, clock_timestamp()) - interval '24 hours';
+      INTO finished USING finished, least(before::timestamp AT TIME ZONE 'UTC', least(now, clock_timestamp()) - interval '24 hours');
     IF cardinality(finished) < cardinality(expired) THEN
       expiry := now;
     END IF;
@@ -567,7 +569,7 @@ BEGIN
 END $function$;
 
 -- Drops the partitions of the oldest unused day before the given one, and returns their names. It never drops today or
--- yesterday. It adds the days that are in use to held_day.
+-- yesterday. It adds the days that are in use, or have an outcome on or after the given day, to held_day.
 CREATE OR REPLACE FUNCTION public.drop_partitions(before date)
  RETURNS SETOF text
  LANGUAGE plpgsql
@@ -579,6 +581,7 @@ DECLARE
   oldest date;
   keyed  date[];
   held   boolean;
+  ended  date;
   base   text;
   name   text;
 BEGIN
@@ -591,11 +594,20 @@ BEGIN
       WHERE i.inhparent = 'notification'::regclass AND right(c.relname, 8) < to_char(before, 'YYYYMMDD') ORDER BY 1
   LOOP
     held := ((SELECT nid FROM later WHERE nid >= day_bound(oldest) ORDER BY nid LIMIT 1) < day_bound(oldest + 1)) IS TRUE;
+    held := held OR EXISTS (SELECT FROM held_day WHERE day = oldest AND last_outcome >= before);
     IF NOT held AND keyed IS NULL THEN
       keyed := ARRAY(SELECT DISTINCT date '1970-01-01' + (('x' || encode(substr(uuid_send(nid), 1, 6), 'hex'))::bit(48)::bigint / 86400000)::int
         FROM idem WHERE nid < day_bound(before));
     END IF;
     IF NOT held AND oldest <> ALL (keyed) THEN
+      name := 'outcome_' || to_char(oldest, 'YYYYMMDD');
+      IF to_regclass(name) IS NOT NULL THEN
+        EXECUTE format('SELECT (max(finished_at) AT TIME ZONE ''UTC'')::date FROM %I', name) INTO ended;
+        IF ended >= before THEN
+          INSERT INTO held_day (day, last_outcome) VALUES (oldest, ended) ON CONFLICT (day) DO UPDATE SET last_outcome = ended;
+          CONTINUE;
+        END IF;
+      END IF;
       -- No accept can commit into the day between this check and the drop.
       EXECUTE format('LOCK TABLE %I IN SHARE MODE', 'notification_' || to_char(oldest, 'YYYYMMDD'));
       IF NOT day_in_use(oldest) THEN

@@ -3,6 +3,7 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -131,6 +132,7 @@ func testResendSurvivesACrash(t *testing.T, place func(string) string) {
 		s.start()
 		s.wantCommand(t, 1, "retry with the same -key", "resend", id.String(), "-key", "k")
 		s.awaitDeath()
+		expirePostgresLeases(t, dir)
 		s.start()
 		wantResends := func(want int) {
 			t.Helper()
@@ -147,5 +149,15 @@ func testResendSurvivesACrash(t *testing.T, place func(string) string) {
 		if got := countEffects(effectsOf(sim, m.addresses())); got != 2 {
 			t.Errorf("%s: the provider delivered %d emails, want the original and one resend", point, got)
 		}
+	}
+}
+
+// expirePostgresLeases saves waiting for the leases of a dead node. A SQLite ledger recovers them at startup.
+func expirePostgresLeases(t *testing.T, dir string) {
+	t.Helper()
+	config, err := os.ReadFile(filepath.Join(dir, configName))
+	requireNoError(t, err)
+	if url := regexp.MustCompile(`postgres://[^\s"]+`).Find(config); url != nil {
+		execSQL(t, string(url), `UPDATE q SET lease_until = now() WHERE lease_until IS NOT NULL`)
 	}
 }

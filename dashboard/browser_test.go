@@ -96,7 +96,7 @@ func (o *operator) resolveAndRedriveFailures() {
 	o.openNotification("dead", "Sent, and may have arrived up to 2 times")
 
 	o.followSidebarLink("/attention", "note unknown 1")
-	o.click("tbody a")
+	o.click(`#groups a[href*="unknown"]`)
 	o.waitForText("1 note delivery has an unknown outcome")
 	o.click("[value=again]", "[name=force]")
 	o.submit("[name=why]", "not in their log")

@@ -234,7 +234,7 @@ func TestActions_Group(t *testing.T) {
 	other := f.notifications[3]
 	other.Deliveries[0].Account = "second"
 	s := newSite(f.config())
-	page := s.get(t, "/attention").link("Review")
+	page := s.get(t, "/attention").link("weekly_digest")
 	form := findFormName(t, s.get(t, page), "weekly_digest")
 	s.submitForm(t, page, form, url.Values{"act": {"not_sent"}}).wantText(t, http.StatusBadRequest, "Note: is required")
 	s.submitForm(t, page, form, url.Values{"why": {"x"}}).wantText(t, http.StatusBadRequest, "Choose an action.")

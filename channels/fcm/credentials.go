@@ -36,9 +36,9 @@ type credentialsFile struct {
 	ProjectID   string `json:"project_id"`
 	ClientEmail string `json:"client_email"`
 
-	TokenURL         string `json:"token_url"`
-	ImpersonationURL string `json:"service_account_impersonation_url"`
-	Source map[string]json.RawMessage `json:"credential_source"`
+	TokenURL         string                     `json:"token_url"`
+	ImpersonationURL string                     `json:"service_account_impersonation_url"`
+	Source           map[string]json.RawMessage `json:"credential_source"`
 }
 
 // loadCredentials loads and validates the account's credentials, without connecting. hc is the

@@ -12,8 +12,8 @@ readonly nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 out=$(realpath -m "${1:-dist}")
 
 VERSION=$(release/version.sh)
-commit=$(git rev-parse HEAD)
-SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
+source=$(release/commit.sh)
+read -r commit SOURCE_DATE_EPOCH _ <<<"$source"
 export VERSION SOURCE_DATE_EPOCH LC_ALL=C TZ=UTC
 umask 022
 
@@ -45,6 +45,7 @@ common() {
 	cp api/openapi.json "$to/api"
 	cp --parents proto/notifier/v1/*.proto "$to"
 	cp -r deploy "$to/deploy"
+	sed -i "s/^version: .*/version: $VERSION\nappVersion: \"$VERSION\"/" "$to/deploy/helm/notifier/Chart.yaml"
 
 	# Packages keep the ledger in a directory that the service can write to, and the
 	# webhook secret in a separate file that is generated at installation.

@@ -44,7 +44,12 @@ tar -xzf "$dist"/*.tar.gz -C "$work"
 for file in THIRD_PARTY_LICENSES api/openapi.json proto/notifier/v1/*.proto deploy/helm/notifier/Chart.yaml; do
 	test -s "$work"/notifier_*/"$file" || fail "the archive lacks $file"
 done
-demo "$(echo "$work"/notifier_*/notifier)"
+version=$("$work/here/release/version.sh")
+binary=$(echo "$work"/notifier_*/notifier)
+"$binary" version | grep -qF "notifier v$version," || fail "the binary does not have version $version"
+grep -qxF "version: $version" "$work"/notifier_*/deploy/helm/notifier/Chart.yaml || fail "the chart does not have version $version"
+[ "$(dpkg-deb --field "$dist"/*.deb Version)" = "${version/-/\~}" ] || fail "the .deb does not have version $version"
+demo "$binary"
 
 # Redirect the module URL to the local clone for this command, and reuse the local
 # module and build caches.

@@ -71,8 +71,8 @@ groups:
         keep_firing_for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.job }}: the ledger has lost recent commits, and all claim_first types are paused"
-          description: Check the providers' logs for messages sent since the backup, then end the pause with "notifier resume".
+          summary: "{{ $labels.job }}: the ledger has lost recent commits, so claim_first types and earlier send_first deliveries are paused"
+          description: Check the providers' logs for messages sent since the backup, and repeat lost cancellations. Then end the pause with "notifier resume".
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierledgerrewound
 
       - alert: NotifierAssertionFailed

@@ -82,8 +82,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: notifier, severity: page}
             exp_annotations:
-              summary: "notifier: the ledger has lost recent commits, and all claim_first types are paused"
-              description: "Check the providers' logs for messages sent since the backup, then end the pause with \"notifier resume\"."
+              summary: "notifier: the ledger has lost recent commits, so claim_first types and earlier send_first deliveries are paused"
+              description: "Check the providers' logs for messages sent since the backup, and repeat lost cancellations. Then end the pause with \"notifier resume\"."
               runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierledgerrewound"
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: [

@@ -56,12 +56,27 @@ type Pause struct {
 // other order that were accepted before it began, unless they have high priority or secret content.
 // The ledger may have lost their cancellation. A zero d.AcceptedAt means that d is being accepted.
 func (p *Pause) Matches(d *Delivery) bool {
-	return (p.Type == "" || p.Type == d.Type) &&
-		(p.Channel == "" || p.Channel == d.Lane.Channel) &&
-		(p.Account == "" || p.Account == d.Lane.Account) &&
-		(p.Tenant == "" || p.Tenant == d.Tenant) &&
-		(p.Order == "" || p.Order == d.Order || p.Cause == PauseRewound && !d.AcceptedAt.IsZero() &&
-			d.AcceptedAt.Before(p.Since) && d.Lane.Priority != PriorityHigh && !d.Terms.Secret)
+	switch {
+	case p.Type != "" && p.Type != d.Type:
+		return false
+	case p.Channel != "" && p.Channel != d.Lane.Channel:
+		return false
+	case p.Account != "" && p.Account != d.Lane.Account:
+		return false
+	case p.Tenant != "" && p.Tenant != d.Tenant:
+		return false
+	}
+	return p.Order == "" || p.Order == d.Order || p.holdsAfterRestore(d)
+}
+
+// holdsAfterRestore reports whether p holds d because a restored ledger may have lost d's cancellation.
+func (p *Pause) holdsAfterRestore(d *Delivery) bool {
+	if p.Cause != PauseRewound {
+		return false
+	}
+	acceptedBefore := !d.AcceptedAt.IsZero() && d.AcceptedAt.Before(p.Since)
+	urgent := d.Lane.Priority == PriorityHigh || d.Terms.Secret
+	return acceptedBefore && !urgent
 }
 
 // Covers reports whether the pause applies to every delivery of an account.

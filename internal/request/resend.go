@@ -46,37 +46,69 @@ func (o *Original) Request() notifier.Request {
 
 // ResendIntent is like Intent for a resend. It copies what depends on the original request: the recipient, account, content,
 // attachments, quiet hours and recipient's caps. The other terms come from the current policy, without a route.
-func (r *Rules) ResendIntent(o *Original, now, nodeNow time.Time) (in notifier.Intent, err error) {
+func (r *Rules) ResendIntent(o *Original, now, nodeNow time.Time) (notifier.Intent, error) {
 	p := r.Policies.Policy(o.Type)
+	d, err := r.resendDelivery(p, o, now, nodeNow)
+	if err != nil {
+		return notifier.Intent{}, err
+	}
+	req := o.Request()
+	in, err := ReplayIntent(&req)
+	if err != nil {
+		return notifier.Intent{}, err
+	}
+	in.ReplayOnly = false
+	in.Resend = &notifier.ResendView{ResendOf: o.ID, By: o.By, Why: o.Why}
+
+	in.Type = o.Type
+	in.Recipient = o.Recipient
+	in.Attachments = o.Attachments
+
+	in.Order = p.Order
+	in.PolicyVersion = p.Version
+	in.KeepFor = p.DedupeWindow
+
+	in.ExpiresAt = d.ExpiresAt
+	in.Deliveries = []notifier.Delivery{d}
+	addScopedCaps(p, in.Deliveries)
+	return in, nil
+}
+
+// resendDelivery returns the only delivery of a resend. p is nil if the original's type no longer has a policy.
+func (r *Rules) resendDelivery(p *policy.Policy, o *Original, now, nodeNow time.Time) (notifier.Delivery, error) {
 	pc, err := r.checkResend(p, o)
 	if err != nil {
-		return in, err
+		return notifier.Delivery{}, err
 	}
 	address, err := r.resendAddress(p, o)
 	if err != nil {
-		return in, err
+		return notifier.Delivery{}, err
 	}
-	req := o.Request()
-	if in, err = ReplayIntent(&req); err != nil {
-		return in, err
-	}
-	in.ReplayOnly, in.Type, in.Recipient, req.Recipient = false, o.Type, o.Recipient, o.Recipient
-	in.Order, in.PolicyVersion, in.KeepFor, in.ExpiresAt = p.Order, p.Version, p.DedupeWindow, now.Add(p.ExpiresAfter)
 	content, err := withoutAddressLists(o.Delivery.Content)
 	if err != nil {
-		return in, err
+		return notifier.Delivery{}, err
 	}
-	d, stored := r.baseDelivery(p, &pc, &req, Message{Content: content}), &o.Delivery.Terms
-	d.ExpiresAt, d.Terms.Quiet, d.Terms.Attachments, in.Attachments = in.ExpiresAt, stored.Quiet, stored.Attachments, o.Attachments
-	d.Terms.Caps = slices.DeleteFunc(slices.Clone(stored.Caps), func(c notifier.Cap) bool { return c.Scope != notifier.ScopeRecipient })
-	d.Terms.Unsubscribe = cmp.Or(stored.Unsubscribe, d.Terms.Unsubscribe) // the content may have a placeholder for the link
+
+	req := o.Request()
+	req.Recipient = o.Recipient
+	d := r.baseDelivery(p, &pc, &req, Message{Content: content})
+	d.ExpiresAt = now.Add(p.ExpiresAfter)
+	inheritTerms(&d.Terms, &o.Delivery.Terms)
 	if err := r.setAddress(&d, &pc, &addressEntry{Address: address, channel: pc.Channel}, nodeNow); err != nil {
-		return in, resendAddressError(err)
+		return notifier.Delivery{}, resendAddressError(err)
 	}
-	in.Deliveries = []notifier.Delivery{d}
-	in.Resend = &notifier.ResendView{ResendOf: o.ID, By: o.By, Why: o.Why}
-	addScopedCaps(p, in.Deliveries)
-	return in, nil
+	return d, nil
+}
+
+// inheritTerms copies the terms that depend on the original request, and so cannot be derived from the policy.
+func inheritTerms(resend, original *notifier.Terms) {
+	resend.Quiet = original.Quiet
+	resend.Attachments = original.Attachments
+	resend.Caps = slices.DeleteFunc(slices.Clone(original.Caps), func(c notifier.Cap) bool {
+		return c.Scope != notifier.ScopeRecipient
+	})
+	// The stored content may have a placeholder for the unsubscribe link.
+	resend.Unsubscribe = cmp.Or(original.Unsubscribe, resend.Unsubscribe)
 }
 
 // checkResend returns the policy's settings for the original's channel and account, or a conflict if it must not be resent.

@@ -19,30 +19,51 @@ const (
 	localFaultSpacing = 2 * time.Millisecond
 )
 
-// countLoss returns a failed call's effect on the account's breaker, which it opens itself after maxLosses. Calls are
-// ordered by their start, so that timeouts that end together do not look consecutive. The caller holds a.mu.
+// countLoss returns a failed call's effect on the account's breaker, which it opens itself after maxLosses.
+// The caller holds a.mu.
 func (a *Account) countLoss(c *Call, o *origin, res *channels.Result, now time.Time, verdict *Verdict) callHealth {
-	s := a.origins
 	if c.Probe {
 		return callFailed
 	}
-	// Origins that fail while others work are still probed when all else is quiet, which shows nothing about the account.
-	knownBroken := !o.isClosed() && !s.mayBeLocal(o)
-	if res.Outcome != notifier.OutcomeUnknown || !c.First || knownBroken || c.Began.Before(s.lastHealthyBegan) || !a.breaker.isClosed() {
+	s := a.origins
+	if !a.breaker.isClosed() || !s.isConsecutiveLoss(c, o, res) {
 		return callInconclusive
 	}
-	if s.losses++; s.losses == 1 {
+
+	s.losses++
+	if s.losses == 1 {
 		s.lossesBegan = c.Began
 	}
-	if s.losses >= max(maxLosses, s.slots) && a.breaker.failureThreshold > 0 && a.breaker.trip(now) {
-		s.losses, verdict.Opened = 0, notifier.ReasonBreaker
+	breakerEnabled := a.breaker.failureThreshold > 0
+	if breakerEnabled && s.losses >= max(maxLosses, s.slots) {
+		opened := a.breaker.trip(now)
+		if opened {
+			s.losses = 0
+			verdict.Opened = notifier.ReasonBreaker
+		}
 	}
-	// A response or a recent success shows that the network works, and one origin's failures show nothing about it.
-	if res.Reason == notifier.ReasonProviderError || now.Sub(s.lastHealthyAt) < s.probeInterval || !o.isClosed() || o.streakID == s.streakID {
+
+	// A response or a recent success shows that the network works.
+	if res.Reason == notifier.ReasonProviderError || now.Sub(s.lastHealthyAt) < s.probeInterval {
+		return callInconclusive
+	}
+	// Each origin counts once per streak, because its repeated failures show nothing about the network.
+	if !o.isClosed() || o.streakID == s.streakID {
 		return callInconclusive
 	}
 	o.streakID = s.streakID
 	return callFailed
+}
+
+// isConsecutiveLoss reports whether a failed call may have lost a message, with no success since it began. Calls are
+// ordered by their start, so that timeouts that end together do not look consecutive.
+func (s *origins) isConsecutiveLoss(c *Call, o *origin, res *channels.Result) bool {
+	if res.Outcome != notifier.OutcomeUnknown || !c.First {
+		return false
+	}
+	// An origin that fails while others work is still probed when all else is quiet. That shows nothing about the account.
+	knownBroken := !o.isClosed() && !s.mayBeLocal(o)
+	return !knownBroken && !c.Began.Before(s.lastHealthyBegan)
 }
 
 // mayBeLocal reports whether no origin has worked since o's breaker opened.

@@ -79,7 +79,7 @@ func initialConfig(dir string, simulated bool) ([]byte, error) {
 // serveCommand returns the command that serves the project in dir.
 func serveCommand(dir string) string {
 	if file := filepath.Join(dir, configName); file != configName {
-		return "notifier serve -config " + quoteArgument(file)
+		return "notifier serve -config " + shellWords(file)
 	}
 	return "notifier serve"
 }
@@ -96,5 +96,5 @@ next, run each command in a separate terminal:
   notifier simulate -dir %s
   %s
   notifier send -type order_shipped -recipient u_42 -key order-42/shipped -to email=ann@example.com -data order_id=42 -data carrier=DHL -wait 10s
-`, quoteArgument(dir), serve)
+`, shellWords(dir), serve)
 }

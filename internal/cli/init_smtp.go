@@ -9,7 +9,6 @@ import (
 	"net/netip"
 	"net/url"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/notifier/notifier/channels/email"
@@ -56,7 +55,7 @@ func initSMTP(p *process, dir, server, from string) error {
 next, start the server and send yourself an email:
   %s &
   notifier send -type hello -recipient me -key hello/1 -to %s -data name=Ann -wait 30s
-`, filepath.Join(dir, ".gitignore"), serveCommand(dir), quoteArgument("email="+sender.Address))
+`, filepath.Join(dir, ".gitignore"), serveCommand(dir), shellWords("email="+sender.Address))
 	return nil
 }
 
@@ -79,14 +78,4 @@ func smtpAccount(server, from string) email.Config {
 		account.TLS = "none"
 	}
 	return account
-}
-
-var plainArgument = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-// quoteArgument quotes s for a shell, if necessary.
-func quoteArgument(s string) string {
-	if plainArgument.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

@@ -3,9 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -32,21 +30,8 @@ func (a *action) redriveByFilter(ctx context.Context, body map[string]any, args 
 			fmt.Fprintf(a.p.stderr, "redrive: %s deliveries are not included, and could not be counted: %s\n", state, phrase.Printable(err.Error()))
 		case omitted.Redriven > 0:
 			fmt.Fprintf(a.p.stderr, "redrive: %d %s not included; to include them, run: notifier redrive -state %[2]s %s\n",
-				omitted.Redriven, state, joinShellWords(args))
+				omitted.Redriven, state, shellWords(args...))
 		}
 	}
 	return nil
-}
-
-var plainShellWord = regexp.MustCompile(`^[\w@+=:,./-]+$`)
-
-// joinShellWords formats arguments for a POSIX shell.
-func joinShellWords(args []string) string {
-	words := slices.Clone(args)
-	for i, word := range words {
-		if !plainShellWord.MatchString(word) {
-			words[i] = "'" + strings.ReplaceAll(phrase.Printable(word), "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(words, " ")
 }

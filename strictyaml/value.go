@@ -44,14 +44,14 @@ func (d *decoder) decodeValue(n *yaml.Node, v reflect.Value, path []any) {
 		d.decodeValue(n, v.Elem(), path)
 	case reflect.Struct:
 		expandShortForm(n, v.Type())
-		if d.expectKind(n, yaml.MappingNode, path, "a mapping of fields, such as "+exampleOf(v.Type())) {
+		if d.expectMapping(n, v.Type(), path, "a mapping of fields") {
 			d.decodeStruct(n, v, path)
 		}
 	case reflect.Map:
 		if n.Kind == yaml.SequenceNode && len(n.Content) == 0 {
 			return // accept [] as an empty mapping
 		}
-		if d.expectKind(n, yaml.MappingNode, path, "a mapping, such as "+exampleOf(v.Type())) {
+		if d.expectMapping(n, v.Type(), path, "a mapping") {
 			d.decodeMap(n, v, path)
 		}
 	case reflect.Slice:
@@ -81,6 +81,14 @@ func expandShortForm(n *yaml.Node, t reflect.Type) {
 			return
 		}
 	}
+}
+
+// expectMapping is like expectKind, but adds an example of t to the error.
+func (d *decoder) expectMapping(n *yaml.Node, t reflect.Type, path []any, want string) bool {
+	if n.Kind == yaml.MappingNode {
+		return true
+	}
+	return d.expectKind(n, yaml.MappingNode, path, want+", such as "+exampleOf(t))
 }
 
 // exampleOf shows the shape of a map or struct in YAML.

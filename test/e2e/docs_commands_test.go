@@ -158,6 +158,45 @@ func TestPages_EveryBlockIsRun(t *testing.T) {
 	}
 }
 
+// gnuSed matches the common uses of sed that fail on macOS.
+var gnuSed = regexp.MustCompile(`\bsed\b(` + strings.Join([]string{
+	`( +('[^']*'|"[^"]*"|[^\s'"|;&]+))* +(-[Enr]*[isz]|--\w)`, // -i, and options that only GNU has
+	`( +-\w+)* +['"][^'"]*\\[nsSwWb+?|]`,                      // GNU escapes
+	`( +-\w+)* +['"](/[^/]*/|\d+|\$)[aic]( |\\.)`,             // text on the same line as a, i or c
+}, "|") + `)`)
+
+func TestGNUSed(t *testing.T) {
+	t.Parallel()
+	for command, want := range map[string]bool{
+		`sed -i 's/a/b/' f`:                    true,
+		`sed -e 's|a|b|' --in-place f`:         true,
+		`sed 's/a/b\nc/' f`:                    true,
+		`sed '/smtp:/a\  b' f`:                 true,
+		"sed '/smtp:/a\\\nb' f":                false,
+		`sed 1d f | grep -i a`:                 false,
+		`a=$(sed 's/a/b/' f) && printf '%s\n'`: false,
+	} {
+		if got := gnuSed.MatchString(command); got != want {
+			t.Errorf("%s: got %t, want %t", command, got, want)
+		}
+	}
+}
+
+// The manual supports macOS, but its commands are usually tested on Linux. The portable sed -i.bak is rejected too,
+// because its backup file can keep an old password.
+func TestPages_NoGNUSed(t *testing.T) {
+	t.Parallel()
+	for _, page := range listManualPages(t) {
+		for _, example := range readShellExamples(t, page) {
+			for _, command := range example.commands {
+				if found := gnuSed.FindString(command); found != "" {
+					t.Errorf("%s: got %q, want only POSIX sed", page, found)
+				}
+			}
+		}
+	}
+}
+
 // wantSent checks that the output of send and status shows a sent notification.
 func wantSent(t *testing.T, seen map[string]string) {
 	t.Helper()
@@ -177,6 +216,7 @@ func TestREADME_FirstMessage(t *testing.T) {
 	if seen := term.runCommands(t, markedCommands(t, repoPath("README.md"), "request")); !strings.Contains(seen["-i"], `"state":"sent"`) {
 		t.Errorf("curl printed %s, want a notification that is sent", seen["-i"])
 	}
+	term.runCommands(t, []string{reloadCommand, stopCommand})
 }
 
 // Without a network namespace, the same commands run on other ports.
@@ -191,7 +231,7 @@ func startInstallation(t *testing.T) *terminal {
 	t.Helper()
 	term := newTerminal(t)
 	term.runCommands(t, []string{
-		"notifier init -simulated .", "notifier simulate -dir . &", "notifier serve &",
+		"notifier init -simulated .", "notifier simulate -dir . &", "notifier serve &", "SERVER_PID=$!",
 		// Wait for the simulator, because a page's first command might not.
 		"curl -s --retry 60 --retry-delay 1 --retry-connrefused http://127.0.0.1:2080/_simulate/inbox",
 	})
@@ -244,7 +284,7 @@ func TestBackupPage(t *testing.T) {
 	term := startInstallation(t)
 	term.runExamples(t, markedExamples(t, repoPath("docs", "backup.md"), "backup"))
 	// A graceful stop finishes any request in flight.
-	inbox := term.runCommands(t, []string{"kill %3; wait %3", "curl -s http://127.0.0.1:2080/_simulate/inbox"})["-s"]
+	inbox := term.runCommands(t, []string{stopCommand, "curl -s http://127.0.0.1:2080/_simulate/inbox"})["-s"]
 	if strings.Count(inbox, `"address"`) != 1 || !strings.Contains(inbox, "bob@example.com") {
 		t.Errorf("got the inbox %s, want only Bob's reminder", inbox)
 	}
@@ -258,7 +298,8 @@ func TestNodesPage(t *testing.T) {
 	examples := markedExamples(t, repoPath("docs", "nodes.md"), "nodes")
 	lines := examples[0].commands
 	for i, line := range lines {
-		if lines[i] = servers.Replace(line); strings.HasPrefix(line, "sed") && strings.Contains(lines[i], "localhost") {
+		lines[i] = servers.Replace(line)
+		if strings.Contains(line, "sed ") && strings.Contains(lines[i], "localhost") {
 			t.Fatalf("%s: want it to name the servers of this test", lines[i])
 		}
 	}

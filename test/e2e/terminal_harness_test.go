@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -31,8 +30,10 @@ type terminal struct {
 	ports *strings.Replacer
 	// simulators holds the flags that make the simulator listen on the replaced addresses.
 	simulators string
-	// jobs holds the background commands, in the order of a shell's job numbers.
+	// jobs holds the background commands, oldest first.
 	jobs []job
+	// savedJobs maps each variable that was assigned $! to its job.
+	savedJobs map[string]job
 	// screen, if set, receives the output of foreground commands.
 	screen *os.File
 	// mayFail allows commands to fail, for an example that shows an error.
@@ -87,7 +88,7 @@ func makeTerminal(t *testing.T, start func(*exec.Cmd) error) *terminal {
 		t.Fatal(err)
 	}
 	bin := filepath.Dir(testkit.Binary(t))
-	return &terminal{t: t, dir: t.TempDir(), start: start, env: append(os.Environ(), "HOME="+home,
+	return &terminal{t: t, dir: t.TempDir(), start: start, savedJobs: map[string]job{}, env: append(os.Environ(), "HOME="+home,
 		"PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"))}
 }
 
@@ -96,12 +97,16 @@ func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string
 	t.Helper()
 	seen = map[string]string{}
 	for _, line := range lines {
-		if m := stopCommand.FindStringSubmatch(line); m != nil {
-			term.stopJob(t, term.jobs[m[1][0]-'1'].cmd)
+		if variable, ok := strings.CutSuffix(line, "=$!"); ok {
+			term.savedJobs[variable] = term.jobs[len(term.jobs)-1]
 			continue
 		}
-		if m := reloadCommand.FindStringSubmatch(line); m != nil {
-			term.reloadJob(t, term.jobs[m[1][0]-'1'])
+		if line == stopCommand {
+			term.stopJob(t, term.savedServer(t).cmd)
+			continue
+		}
+		if line == reloadCommand {
+			term.reloadJob(t, term.savedServer(t))
 			continue
 		}
 		if args, ok := strings.CutPrefix(line, "systemctl "); ok {
@@ -160,11 +165,21 @@ func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string
 	return seen
 }
 
-// These match the job control that the manual uses. The terminal interprets it, because each command has its own shell.
-var (
-	stopCommand   = regexp.MustCompile(`^kill %([1-9]); wait %[1-9]$`)
-	reloadCommand = regexp.MustCompile(`^kill -HUP %([1-9]); sleep 1$`)
+// The manual signals the server with these commands. The terminal interprets them, because each command has its own shell.
+const (
+	stopCommand   = "kill $SERVER_PID && wait $SERVER_PID"
+	reloadCommand = "kill -HUP $SERVER_PID && sleep 1"
 )
+
+// savedServer returns the job whose process ID is in SERVER_PID.
+func (term *terminal) savedServer(t *testing.T) job {
+	t.Helper()
+	server, ok := term.savedJobs["SERVER_PID"]
+	if !ok {
+		t.Fatal("no command has set SERVER_PID")
+	}
+	return server
+}
 
 // reloadJob waits for the reload itself, because a second may not be enough on a busy machine.
 func (term *terminal) reloadJob(t *testing.T, server job) {

@@ -27,7 +27,7 @@ func (c command) backup(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	write := func(w io.Writer) error {
-		buffered := bufio.NewWriterSize(w, 1<<20)
+		buffered := newBackupWriter(w)
 		if err := sqlite.Backup(ctx, cfg.LedgerFile, buffered); err != nil {
 			return fmt.Errorf("back up %s: %w", cfg.LedgerFile, err)
 		}
@@ -47,6 +47,36 @@ func (c command) backup(ctx context.Context, p *process, args []string) error {
 		return usageErrorf("a terminal would corrupt the backup: redirect standard output, and do not pass -t to docker or kubectl")
 	}
 	return write(p.stdout)
+}
+
+// backupChunk is how much of a backup is written and synced at a time. A file system makes the ledger's commits wait
+// for a sync in progress, so syncing the whole backup at once would stall the server.
+const backupChunk = 1 << 20
+
+type syncableFile interface {
+	io.Writer
+	Stat() (os.FileInfo, error)
+	Sync() error
+}
+
+// newBackupWriter buffers w. If w is a regular file, which includes redirected standard output, each chunk is synced.
+func newBackupWriter(w io.Writer) *bufio.Writer {
+	if f, ok := w.(syncableFile); ok {
+		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+			w = syncingWriter{f}
+		}
+	}
+	return bufio.NewWriterSize(w, backupChunk)
+}
+
+type syncingWriter struct{ file syncableFile }
+
+func (w syncingWriter) Write(p []byte) (int, error) {
+	n, err := w.file.Write(p)
+	if err != nil {
+		return n, err
+	}
+	return n, w.file.Sync()
 }
 
 // createAtomically creates a private file that appears only when it is complete and durable. It refuses an existing

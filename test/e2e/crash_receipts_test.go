@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"slices"
@@ -30,8 +31,7 @@ func TestCrash_ReceiptBatch(t *testing.T) {
 	}
 }
 
-// finalEvent returns the event that follows "processed" for message i. Bounces are rare enough that automatic
-// suppression continues after a restart.
+// finalEvent returns the event that follows "processed" for message i.
 func finalEvent(i int) string {
 	switch i % 20 {
 	case 5:
@@ -43,7 +43,7 @@ func finalEvent(i int) string {
 }
 
 func testReceiptBatchCrash(t *testing.T, ledger, point string) {
-	const emails, bounces, complaints = 120, 6, 6
+	const emails, bounces, complaints = 600, 30, 30
 	const routed = quickRetries + "order: send_first\nlease: 2m\nroute: first\n" +
 		"channels: [{channel: email, template: note, give_up_after: 30m, send_timeout: 1m}, {channel: apns, template: note, send_timeout: 1m}]\n"
 	sim := startProviders(t)
@@ -99,7 +99,7 @@ func testReceiptBatchCrash(t *testing.T, ledger, point string) {
 			t.Errorf("message %d: the providers got %d messages, want %d", i, got, wantEffects)
 		}
 	}
-	if got := len(testkit.Suppressions(t, s.url(), "channel=email")); got != bounces+complaints {
+	if got := len(testkit.Suppressions(t, s.url(), "channel=email&limit=100")); got != bounces+complaints {
 		t.Errorf("got %d suppressions, want %d", got, bounces+complaints)
 	}
 	s.wantEachEventOnce(finished)
@@ -122,23 +122,27 @@ func folderWithEventLedger(t *testing.T, dir, ledger string) string {
 
 // wantEachEventOnce waits until the feed has the final state of every delivery, and checks that no event is repeated.
 func (s *server) wantEachEventOnce(finished []notifier.Notification) {
-	var feed notifier.EventPage
+	var events []notifier.Event
+	var cursor string
 	for _, n := range finished {
 		for _, d := range n.Deliveries {
 			testkit.Eventually(s.t, "the feed has the final state of "+d.ID.String(), func() bool {
-				if slices.ContainsFunc(feed.Events, func(e notifier.Event) bool { return e.Delivery == d.ID && e.State == d.State }) {
+				if slices.ContainsFunc(events, func(e notifier.Event) bool { return e.Delivery == d.ID && e.State == d.State }) {
 					return true
 				}
-				_, _ = s.requestJSON(http.MethodGet, "/v1/events?limit=1000", "", &feed) // an error is retried
+				var page notifier.EventPage
+				_, _ = s.requestJSON(http.MethodGet, "/v1/events?limit=1000&cursor="+cursor, "", &page) // an error is retried
+				events = append(events, page.Events...)
+				cursor = cmp.Or(page.NextCursor, cursor)
 				return false
 			})
 		}
 	}
-	for i, e := range feed.Events {
+	for i, e := range events {
 		isSame := func(other notifier.Event) bool {
 			return other.Delivery == e.Delivery && other.State == e.State
 		}
-		if slices.ContainsFunc(feed.Events[:i], isSame) {
+		if slices.ContainsFunc(events[:i], isSame) {
 			s.t.Errorf("the feed repeats %+v", e)
 		}
 	}

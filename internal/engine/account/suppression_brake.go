@@ -7,7 +7,8 @@ import (
 
 // Automatic suppression is suspended when invalid addresses exceed maxInvalidShare of the last
 // hour's final responses, which suggests a provider fault or another app's credentials. To discount
-// small samples, the number of responses is taken to be at least minBrakeSample.
+// small samples, the number of responses is taken to be at least minBrakeSample. If the node has received
+// more receipts than responses, as after a restart, the receipts are the sample.
 const (
 	maxInvalidShare = 0.2
 	minBrakeSample  = 50
@@ -24,6 +25,9 @@ const (
 // may be suppressed. tripped is true if this call suspended automatic suppression.
 func (a *Account) MaySuppress() (may, tripped bool) { return a.brake.countInvalidAddress(time.Now()) }
 
+// CountDelivered counts n receipts that confirm a delivery, and so a valid address.
+func (a *Account) CountDelivered(n int) { a.brake.countDelivered(n, time.Now()) }
+
 // SuppressionSuspended reports whether automatic suppression of invalid addresses is suspended.
 func (a *Account) SuppressionSuspended() bool { return a.brake.isSuspended(time.Now()) }
 
@@ -39,8 +43,8 @@ type brake struct {
 
 // brakeBucket holds the counts of one time bucket. n is its index since the Unix epoch.
 type brakeBucket struct {
-	n                           int64
-	responses, invalidAddresses int
+	n                                      int64
+	responses, delivered, invalidAddresses int
 }
 
 // countResponse counts a final response: sent, rejected or invalid address.
@@ -48,6 +52,12 @@ func (b *brake) countResponse(now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.currentBucket(now).responses++
+}
+
+func (b *brake) countDelivered(n int, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.currentBucket(now).delivered += n
 }
 
 // countInvalidAddress implements Account.MaySuppress.
@@ -77,11 +87,14 @@ func (b *brake) currentBucket(now time.Time) *brakeBucket {
 }
 
 func (b *brake) exceedsInvalidShare(now time.Time) bool {
-	n, responses, invalid := now.UnixNano()/int64(brakeBucketSize), 0, 0
+	n := now.UnixNano() / int64(brakeBucketSize)
+	var responses, delivered, invalid int
 	for i := range b.buckets {
 		if s := &b.buckets[i]; s.n > n-brakeBuckets && s.n <= n {
-			responses, invalid = responses+s.responses, invalid+s.invalidAddresses
+			responses += s.responses
+			delivered += s.delivered
+			invalid += s.invalidAddresses
 		}
 	}
-	return float64(invalid) > maxInvalidShare*float64(max(responses, minBrakeSample))
+	return float64(invalid) > maxInvalidShare*float64(max(responses, delivered+invalid, minBrakeSample))
 }

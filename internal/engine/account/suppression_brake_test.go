@@ -5,6 +5,25 @@ import (
 	"time"
 )
 
+// A node can receive receipts for messages that it did not send, or sent before it restarted.
+func TestBrake_ReceiptsWithoutResponses(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	for delivered, want := range map[int]int{0: 10, 200: 50, 1900: 100} {
+		var b brake
+		b.countDelivered(delivered, now)
+		suppressed := 0
+		for range 100 {
+			if allowed, _ := b.countInvalidAddress(now); allowed {
+				suppressed++
+			}
+		}
+		if suppressed != want {
+			t.Errorf("100 bounces and %d deliveries: got %d suppressed, want %d", delivered, suppressed, want)
+		}
+	}
+}
+
 func TestBrake(t *testing.T) {
 	t.Parallel()
 	var b brake

@@ -125,7 +125,9 @@ func TestReceive_CopiesOfTwoAccounts(t *testing.T) {
 	enginetest.Must(t, err)
 	p := &fakeProvider{}
 	providers := providerMap{account.KeyOf(f.Lane): p, {Channel: f.Lane.Channel, Name: "backup"}: p}
-	s := NewReceipts(f.Ledger, providers.get, nil, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
+	suppressions, err := suppression.New(f.Ledger, f.Accounts, f.Rules, nil, f.Log)
+	enginetest.Must(t, err)
+	s := NewReceipts(f.Ledger, providers.get, suppressions, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
 	for _, step := range []struct {
 		account        string
 		reported, want notifier.State

@@ -96,6 +96,7 @@ func (s *Receipts) Receive(ctx context.Context, accountName, url string, header 
 	receipts = slices.DeleteFunc(receipts, isChoice)
 	untagged := slices.DeleteFunc(slices.Clone(receipts), hasDeliveryID)
 	tagged := slices.DeleteFunc(receipts, func(r notifier.Receipt) bool { return !hasDeliveryID(r) })
+	s.suppressions.CountDelivered(key, tagged)
 	// Store the receipts that have a delivery ID first. They may supply the provider IDs by which the others are
 	// matched.
 	if err := s.saveBatch(ctx, tagged); err != nil {

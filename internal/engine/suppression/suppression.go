@@ -214,6 +214,20 @@ func (m *Manager) newAddressSuppression(d *notifier.Delivery, cause notifier.Sup
 	return s
 }
 
+// CountDelivered counts the deliveries that a callback confirms, against which the account's share of invalid
+// addresses is measured. Duplicates count too, because the node that stored them may have crashed.
+func (m *Manager) CountDelivered(key account.Key, receipts []notifier.Receipt) {
+	delivered := 0
+	for i := range receipts {
+		if receipts[i].State == notifier.StateDelivered {
+			delivered++
+		}
+	}
+	if a := m.accounts()[key]; a != nil {
+		a.CountDelivered(delivered)
+	}
+}
+
 // allowInvalidation reports whether to suppress an address that the provider considers
 // invalid as of the given time. It returns false if the address was registered again later,
 // or if the account reports so many invalid addresses that a misconfiguration is more

@@ -13,30 +13,36 @@ import (
 // with unfinished deliveries, retained idempotency keys or outcomes within keep, and leaves
 // busy tables for the next call. If nodes call it concurrently, only one does the work.
 func (l *Ledger) Drop(ctx context.Context, keep time.Duration) (dropped []string, err error) {
-	const day = `SELECT drop_partitions($1::date)`
+	dropped, _, err = l.TryDrop(ctx, keep)
+	return dropped, err
+}
+
+// TryDrop is like Drop, but also reports whether it stopped at a busy table. It is meant for the server.
+func (l *Ledger) TryDrop(ctx context.Context, keep time.Duration) (dropped []string, busy bool, err error) {
+	const dropNext = `SELECT drop_partitions($1::date)`
 	now, err := l.readNow(ctx)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	before := firstRetainedDay(now, keep)
 	for {
 		var names []string
 		err := l.withoutTimeout(ctx, func(tx pgx.Tx) (err error) { // scans all idempotency keys
-			rows, _ := tx.Query(ctx, day, before) // CollectRows returns the error
+			rows, _ := tx.Query(ctx, dropNext, before) // CollectRows returns the error
 			names, err = pgx.CollectRows(rows, pgx.RowTo[string])
 			return err
 		})
 		switch {
 		case sqlState(err) == lockUnavailable || sqlState(err) == deadlock:
-			return dropped, nil
+			return dropped, true, nil
 		case err != nil:
-			return dropped, fmt.Errorf("drop old partitions: %w", err)
+			return dropped, false, fmt.Errorf("drop old partitions: %w", err)
 		case len(names) > 0:
 			dropped = append(dropped, names...)
 		case len(dropped) > 0 || l.jobs.startIfDue("old index", now, 24*time.Hour): // every old day may be held
-			return dropped, errors.Join(l.trimDirectory(ctx, before), l.deleteOldTallies(ctx, before))
+			return dropped, false, errors.Join(l.trimDirectory(ctx, before), l.deleteOldTallies(ctx, before))
 		default:
-			return dropped, nil
+			return dropped, false, nil
 		}
 	}
 }

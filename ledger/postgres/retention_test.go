@@ -67,6 +67,9 @@ func TestAccept_RaceAcrossMidnight(t *testing.T) {
 	}
 	t.Logf("%d pairs over %d midnights: the copy before it was first %d times, the one after it %d times; %d partitions were dropped meanwhile",
 		day*callers*batch, day, firsts[0].Load(), firsts[1].Load(), dropped.Load())
+	if _, err := nodes[1].Drop(t.Context(), 0); err != nil { // a busy table may have left a day half dropped
+		t.Fatal(err)
+	}
 	checkInvariants(t, nodes[1])
 }
 

@@ -219,7 +219,7 @@ func TestRoles_NodeCannotDropLivePartitions(t *testing.T) {
 	execSQL(t, owner, `INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
 		SELECT lane, nid, ch, 'send_first', false, 'scheduled', 0, '', '', now(), now(), 1, terms, 0, 0, 0, '' FROM delivery WHERE nid = '`+formatUUID(waiting[0].ID)+`'`)
 	c := connectDirectly(t, node)
-	for range 40 {
+	for range 5 * 40 { // each call drops one of a day's five tables
 		if _, err := c.Exec(t.Context(), `SELECT drop_partitions('2999-01-01')`); err != nil {
 			t.Fatal(err)
 		}

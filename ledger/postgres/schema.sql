@@ -568,8 +568,9 @@ BEGIN
   RETURN true;
 END $function$;
 
--- Drops the partitions of the oldest unused day before the given one, and returns their names. It never drops today or
--- yesterday. It adds the days that are in use, or have an outcome on or after the given day, to held_day.
+-- Drops one partition of the oldest unused day before the given one, starting with its notifications, and returns its
+-- name. It never drops today or yesterday. It adds the days that are in use, or have an outcome on or after the given
+-- day, to held_day.
 CREATE OR REPLACE FUNCTION public.drop_partitions(before date)
  RETURNS SETOF text
  LANGUAGE plpgsql
@@ -578,17 +579,31 @@ CREATE OR REPLACE FUNCTION public.drop_partitions(before date)
  SET search_path TO 'public', 'pg_temp'
 AS $function$
 DECLARE
+  -- Without its outcome, a delivery would look unfinished, and without its evidence, an outcome unresolved.
+  others regclass[] := ARRAY['delivery', 'outcome', 'attempt_end', 'evidence'];
   oldest date;
   keyed  date[];
   held   boolean;
   ended  date;
-  base   text;
   name   text;
 BEGIN
   IF NOT pg_try_advisory_xact_lock(hashtextextended('notifier drop', 0)) THEN
     RETURN;
   END IF;
   before := least(before, (clock_timestamp() AT TIME ZONE 'UTC')::date - 1);
+
+  -- Finish a day whose notifications are gone.
+  SELECT c.relname INTO name FROM pg_inherits i JOIN pg_class c ON c.oid = i.inhrelid
+    WHERE i.inhparent = ANY (others)
+      AND c.relname ~ '_[0-9]{8}$' AND right(c.relname, 8) < to_char(before, 'YYYYMMDD')
+      AND to_regclass('notification_' || right(c.relname, 8)) IS NULL
+    ORDER BY array_position(others, i.inhparent::regclass) LIMIT 1;
+  IF FOUND THEN
+    EXECUTE format('DROP TABLE %I', name);
+    RETURN NEXT name;
+    RETURN;
+  END IF;
+
   FOR oldest IN
     SELECT to_date(right(c.relname, 8), 'YYYYMMDD') FROM pg_inherits i JOIN pg_class c ON c.oid = i.inhrelid
       WHERE i.inhparent = 'notification'::regclass AND right(c.relname, 8) < to_char(before, 'YYYYMMDD') ORDER BY 1
@@ -609,15 +624,12 @@ BEGIN
         END IF;
       END IF;
       -- No accept can commit into the day between this check and the drop.
-      EXECUTE format('LOCK TABLE %I IN SHARE MODE', 'notification_' || to_char(oldest, 'YYYYMMDD'));
+      name := 'notification_' || to_char(oldest, 'YYYYMMDD');
+      EXECUTE format('LOCK TABLE %I IN SHARE MODE', name);
       IF NOT day_in_use(oldest) THEN
         DELETE FROM held_day WHERE day = oldest;
-        FOREACH base IN ARRAY ARRAY['evidence', 'attempt_end', 'outcome', 'delivery', 'notification'] LOOP
-          name := base || '_' || to_char(oldest, 'YYYYMMDD');
-          CONTINUE WHEN to_regclass(name) IS NULL;
-          EXECUTE format('DROP TABLE %I', name);
-          RETURN NEXT name;
-        END LOOP;
+        EXECUTE format('DROP TABLE %I', name);
+        RETURN NEXT name;
         RETURN;
       END IF;
     END IF;

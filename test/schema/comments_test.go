@@ -181,7 +181,8 @@ var ledgerComments = map[string]map[string]string{
 var functionComments = map[string]string{
 	"day_bound":  "Returns the smallest notification ID of a day (UTC).",
 	"day_in_use": "Reports whether a day has an unfinished delivery or a remembered idempotency key.",
-	"drop_partitions": "Drops the partitions of the oldest unused day before the given one, and returns their names. It never drops today or yesterday. " +
+	"drop_partitions": "Drops one partition of the oldest unused day before the given one, starting with its notifications, and returns its name. " +
+		"It never drops today or yesterday. " +
 		"It adds the days that are in use, or have an outcome on or after the given day, to held_day.",
 	"delete_expired_records": "Deletes a batch of a held day's notifications that finished before the given day and have no idempotency key. " +
 		"It returns false if no pass is due.",

@@ -14,8 +14,13 @@ import (
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
-// retentionInterval is how often a retention job that has caught up looks for more work.
-const retentionInterval = time.Minute
+const (
+	// retentionInterval is how often a retention job that has caught up looks for more work.
+	retentionInterval = time.Minute
+	// dropInterval is how often old partitions are dropped, and firstDropRetry the first delay if a table is busy.
+	dropInterval   = time.Hour
+	firstDropRetry = 15 * time.Second
+)
 
 // enforceRetention calls expire repeatedly to remove data older than keep, until ctx ends. It does nothing if keep is
 // zero. While there is a backlog, it sleeps as long as each call took, which leaves the ledger time for sending.
@@ -45,21 +50,13 @@ func maintainSQLite(ctx context.Context, l *sqlite.Ledger, c *config.Settings, l
 	enforceRetention(ctx, l.ExpireRecords, c.RecordsKept, log)
 }
 
-// maintainPostgres removes old content and records, and drops old partitions every hour, until ctx ends.
+// maintainPostgres removes old content and records, and drops old partitions, until ctx ends.
 func maintainPostgres(ctx context.Context, l *postgres.Ledger, c *config.Settings, log *slog.Logger) {
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
 	jobs.Go(func() { enforceRetention(ctx, l.ExpireContent, c.ContentKept, log) })
 	jobs.Go(func() { enforceRetention(ctx, l.ExpireRecords, c.RecordsKept, log) })
-	tick := time.Tick(time.Hour)
-	for {
-		dropExpiredRecords(ctx, l, c.RecordsKept, log)
-		select {
-		case <-tick:
-		case <-ctx.Done():
-			return
-		}
-	}
+	dropOldPartitions(ctx, l.TryDrop, c.RecordsKept, log)
 }
 
 // auditPostgres returns a function that lists the Postgres settings that weaken the delivery guarantees. It skips the
@@ -80,12 +77,30 @@ func auditPostgres(l *postgres.Ledger, accepted []string) func(context.Context) 
 	}
 }
 
-func dropExpiredRecords(ctx context.Context, l *postgres.Ledger, keep time.Duration, log *slog.Logger) {
-	dropped, err := l.Drop(ctx, keep)
-	if err != nil && ctx.Err() == nil {
-		log.Error("failed to drop old records", "err", err)
-	}
-	if len(dropped) > 0 {
-		log.Info("dropped old records", "tables", dropped)
+// dropOldPartitions calls drop every dropInterval until ctx ends. While a table is busy, as during pg_dump, it retries
+// with backoff, because each attempt briefly blocks other queries.
+func dropOldPartitions(ctx context.Context, drop func(context.Context, time.Duration) (dropped []string, busy bool, err error), keep time.Duration, log *slog.Logger) {
+	backoff := firstDropRetry
+	for {
+		dropped, busy, err := drop(ctx, keep)
+		if err != nil && ctx.Err() == nil {
+			log.Error("failed to drop old records", "err", err)
+		}
+		if len(dropped) > 0 {
+			log.Info("dropped old records", "tables", dropped)
+		}
+		rest := dropInterval
+		if busy {
+			rest = backoff
+			backoff = min(2*backoff, dropInterval)
+			log.Warn("old records not dropped: a long query or transaction is using their table", "retry_in", rest.String())
+		} else {
+			backoff = firstDropRetry
+		}
+		select {
+		case <-time.After(rest):
+		case <-ctx.Done():
+			return
+		}
 	}
 }

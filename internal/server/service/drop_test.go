@@ -1,0 +1,41 @@
+package service
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestDropOldPartitions_RetriesABusyTable(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		busy := []bool{true, true, false, true, false}
+		want := []time.Duration{0, firstDropRetry, 2 * firstDropRetry, dropInterval, firstDropRetry}
+
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		var waits []time.Duration
+		last := time.Now()
+		drop := func(context.Context, time.Duration) ([]string, bool, error) {
+			waits = append(waits, time.Since(last))
+			last = time.Now()
+			if len(waits) == len(busy) {
+				cancel()
+			}
+			return nil, busy[len(waits)-1], nil
+		}
+		var log strings.Builder
+		dropOldPartitions(ctx, drop, time.Hour, slog.New(slog.NewTextHandler(&log, nil)))
+
+		if !slices.Equal(waits, want) {
+			t.Errorf("got the waits %v, want %v", waits, want)
+		}
+		if got := strings.Count(log.String(), "old records not dropped"); got != 3 {
+			t.Errorf("got %d warnings, want 3:\n%s", got, &log)
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -51,53 +52,48 @@ func (d *day) checkAlerts(incidents ...string) {
 	d.t.Logf("alerts so far: %q", slices.Sorted(maps.Keys(fired)))
 }
 
-// measureLatency returns, by type, the p99 of the time from request to provider for healthy addresses.
-func (d *day) measureLatency() map[string]time.Duration {
-	all := map[string][]time.Duration{}
-	for _, shift := range d.shifts {
-		slowest := make([]time.Duration, shift[1].Sub(shift[0])/time.Second+1)
-		for _, m := range d.sent {
-			if m.want != mustArrive || m.Type != "login_code" && m.Type != "payment_event" || m.sentAt.Before(shift[0]) || m.sentAt.After(shift[1]) {
-				continue
-			}
-			if d.awaitFinished(m); d.arrivalOf(m) == nil {
-				d.t.Fatalf("%s %s did not arrive", m.Type, m.id)
-			}
-			took, second := d.arrivalOf(m).Time.Sub(m.sentAt), m.sentAt.Sub(shift[0])/time.Second
-			all[m.Type], slowest[second] = append(all[m.Type], took), max(slowest[second], took.Round(time.Millisecond))
-		}
-		d.logProgress(fmt.Sprint("a shift's slowest message in each second: ", slowest))
-	}
-	if len(all["login_code"]) == 0 || len(all["payment_event"]) == 0 {
-		d.t.Fatal("the shifts have no healthy login codes or webhooks to measure")
-	}
-	byType := map[string]time.Duration{}
-	for typ, took := range all {
-		byType[typ] = p99(took)
-		d.logProgress(fmt.Sprintf("%d of %s: median %s, p99 %s", len(took), typ, medianDuration(took).Round(time.Microsecond), byType[typ].Round(time.Microsecond)))
-	}
-	return byType
-}
-
-func (d *day) checkLatency(baseline *day) {
-	livedIn := d.measureLatency()
-	for typ, before := range baseline.measureLatency() {
-		ratio := float64(livedIn[typ]) / float64(before)
-		if d.t.Logf("the p99 of %s is %.2f times that of a new, healthy installation", typ, ratio); ratio > 3 {
-			d.t.Errorf("the p99 of %s is too high: want at most 3 times", typ)
+// finish lets the day's messages and receipts finish, and stops the nodes.
+func (d *day) finish() {
+	var notDue []*dayMessage
+	for _, m := range d.past.dueReminders {
+		if m.SendAt.Before(time.Now()) {
+			d.record(m, m.id)
+		} else {
+			notDue = append(notDue, m)
 		}
 	}
-}
-
-// checkRecords stops the day, and compares the providers' logs with the expectations, the ledger and the usage report.
-func (d *day) checkRecords() {
-	d.awaitFinished(slices.DeleteFunc(slices.Clone(d.sent), func(m *dayMessage) bool { return m.want == mayArrive && m.To.Webhook != nil })...)
-	// Broken hosts are retried for days, so pause them. A graceful shutdown then records the attempts in flight.
+	toBrokenHost := func(m *dayMessage) bool { return m.want == mayArrive && m.To.Webhook != nil }
+	d.awaitFinished(slices.DeleteFunc(slices.Clone(d.sent), toBrokenHost)...)
+	d.receipts.stop()
+	for _, m := range d.sent {
+		if m.hasFallback() {
+			d.awaitRecorded(m)
+		}
+	}
+	// Broken hosts are retried for days, and reminders keep falling due, so pause both. A graceful shutdown then records
+	// the attempts in flight.
 	d.call(dayOperator, http.MethodPost, "/v1/pauses", `{"channel": "webhook"}`)
+	d.call(dayOperator, http.MethodPost, "/v1/pauses", `{"channel": "sms"}`)
 	d.hosts.release()
 	d.eachNode(func(s *server) { s.stop(); s.kill() })
+	for _, m := range notDue {
+		if d.arrivalOf(m) != nil {
+			d.record(m, m.id)
+		}
+	}
+}
+
+// checkRecords compares the providers' logs with the expectations, the ledger, the events and the usage report.
+// The nodes must have stopped.
+func (d *day) checkRecords() {
+	notifications := d.readNotifications()
+	d.checkProviderLogs(slices.Clone(notifications))
+
 	d.nodes[0].start()
-	today, before := d.readUsage(d.created, time.Now()), d.readUsage(d.created.Add(-2*historyLength), d.created)
+	d.feeds.check(notifications)
+	d.checkRetention()
+	d.checkUsage()
+	d.checkPastUsage()
 	d.nodes[0].stop()
 	d.checkLogsForSecrets()
 
@@ -106,21 +102,30 @@ func (d *day) checkRecords() {
 	for _, wrong := range l.Check(d.t.Context()) {
 		d.t.Errorf("check: %s", wrong)
 	}
-	notifications := d.readNotifications(store.New(l))
+	for _, name := range []string{
+		"STOP and START", "unsubscribe", "page view", "stored reminder", "fallback of login_code", "fallback of routed_email",
+		"email delivered by receipt", "email rejected by receipt", "sms delivered by receipt",
+	} {
+		if d.counts[name] == 0 {
+			d.t.Errorf("there was no %s", name)
+		}
+	}
+	d.logProgress(fmt.Sprint("the checks have ended: ", d.counts))
+}
+
+func (d *day) checkProviderLogs(notifications []notifier.Notification) {
 	primary, others := d.primary.Effects(), d.sim.Effects()
 	log := slices.Concat(primary, others, d.own.Effects(), d.hosts.log)
 	requests := map[string][]simulate.Entry{}
 	for _, e := range log {
 		requests[e.Delivery] = append(requests[e.Delivery], e)
 	}
+	d.checkOutcomes(notifications, providerRecords{requests, d.receipts.acknowledged})
+
 	waiting := map[string]bool{}
 	for i, m := range d.sent {
 		for j, delivery := range notifications[i].Deliveries {
 			waiting[delivery.ID.String()] = m.To.Webhook != nil && d.hosts.isBroken(m.To.Webhook[j].URL)
-		}
-		if problem := m.checkExpectation(&notifications[i], requests); problem != "" {
-			timeline, _ := json.Marshal(notifications[i])
-			d.t.Errorf("%s: %s", problem, timeline)
 		}
 	}
 	// The simulator rejects a bad mailbox before the message, and logs no request.
@@ -134,17 +139,14 @@ func (d *day) checkRecords() {
 			d.t.Error(v)
 		}
 	}
-	d.checkUsage(today, before)
-	for _, event := range []string{"STOP and START", "unsubscribe", "page view"} {
-		if d.counts[event] == 0 {
-			d.t.Errorf("there was no %s", event)
-		}
-	}
-	d.logProgress(fmt.Sprintf("%d notifications, %d provider requests, %d emails through the backup, %v", len(d.sent), len(log), countEffects(emails), d.counts))
+	d.logProgress(fmt.Sprintf("%d notifications, %d provider requests, %d emails through the backup", len(d.sent), len(log), countEffects(emails)))
 }
 
 // readNotifications returns the ledger's record of each message in d.sent.
-func (d *day) readNotifications(l *store.Ledger) (all []notifier.Notification) {
+func (d *day) readNotifications() (all []notifier.Notification) {
+	opened, closeLedger := d.openLedger(time.Now)
+	defer closeLedger()
+	l := store.New(opened)
 	found := map[notifier.ID]*notifier.Notification{}
 	if l.Batches != nil {
 		byTenant := map[string][]notifier.ID{}
@@ -171,20 +173,6 @@ func (d *day) readNotifications(l *store.Ledger) (all []notifier.Notification) {
 	return all
 }
 
-// checkExpectation describes how the providers' requests, by delivery, differ from what m's sender or recipient expects.
-func (m *dayMessage) checkExpectation(n *notifier.Notification, requests map[string][]simulate.Entry) (problem string) {
-	made := requests[n.Deliveries[0].ID.String()]
-	switch arrived := countEffects(made); {
-	case arrived > 1: // no provider loses a response, so even send_first has no cause for a duplicate
-		return "duplicated"
-	case m.want == mustNotArrive && len(made) > 0:
-		return "sent although the recipient opted out or was erased"
-	case m.want == mustArrive && arrived == 0 && (n.State != notifier.StateRejected || len(made) == 0):
-		return "lost"
-	}
-	return ""
-}
-
 func (d *day) readUsage(since, until time.Time) usage.Totals {
 	totals, query := usage.Totals{}, url.Values{"since": {since.Format(time.RFC3339Nano)}, "until": {until.Format(time.RFC3339Nano)}}
 	for {
@@ -200,24 +188,22 @@ func (d *day) readUsage(since, until time.Time) usage.Totals {
 	}
 }
 
-// checkUsage compares today's usage with the providers' logs, and that of the days before with the history.
-func (d *day) checkUsage(today, before usage.Totals) {
-	byID := map[notifier.ID]*dayMessage{}
-	for _, m := range d.sent {
-		byID[m.id] = m
-	}
+// checkUsage compares today's usage with the providers' logs.
+func (d *day) checkUsage() {
+	today := d.readUsage(d.created, time.Now())
+	byID := d.messagesByID()
 	logged := usage.Totals{}
 	for _, row := range today.Rows() {
 		logged.Add(usage.Row{Group: row.Group})
 	}
-	for emailAccount, sim := range map[string]*simulate.Server{primaryAccount: d.primary, backupAccount: d.sim, addedTenant: d.own} {
+	for emailAccount, sim := range map[string]*simulate.Server{primaryAccount: d.primary, backupAccount: d.sim, "": d.own} {
 		for _, e := range sim.Effects() {
 			id, err := notifier.ParseDeliveryID(e.Delivery)
 			d.requireNoError(err)
 			m := byID[id.Notification]
 			g := usage.Group{Tenant: m.tenant, Type: m.Type, Channel: notifier.Channel(e.Channel), Account: primaryAccount}
 			if e.Channel == "email" {
-				g.Account = emailAccount
+				g.Account = cmp.Or(emailAccount, m.tenant) // an added tenant's account has its name
 			}
 			if e.TookEffect {
 				logged.Add(usage.Row{Group: g, Accepted: 1})
@@ -230,11 +216,21 @@ func (d *day) checkUsage(today, before usage.Totals) {
 			d.t.Errorf("usage reports %+v, but the provider accepted %d", got, want.Accepted)
 		}
 	}
-	var history int64
-	for _, row := range before.Rows() {
-		history += row.Accepted
+}
+
+// checkPastUsage compares the usage within the retention period with the history.
+func (d *day) checkPastUsage() {
+	since := d.created.Add(24*time.Hour - recordsKept)
+	var got, want int64
+	for _, row := range d.readUsage(since, d.created).Rows() {
+		got += row.Accepted
 	}
-	if history != int64(dayScale.history) {
-		d.t.Errorf("usage reports %d messages before today, want %d", history, dayScale.history)
+	for _, round := range d.past.rounds {
+		if round.at.After(since) {
+			want += round.sent
+		}
+	}
+	if got != want {
+		d.t.Errorf("usage reports %d messages before today, want %d", got, want)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -23,13 +24,44 @@ import (
 )
 
 const (
-	historyLength = 30 * 24 * time.Hour
+	// retentionBacklog is the period whose expired content and records the nodes have yet to remove.
+	retentionBacklog = 10 * 24 * time.Hour
+	historyLength    = recordsKept + retentionBacklog
 	// historyRounds is the number of batches in which the history is written.
 	historyRounds = 150
-	historyOwner  = "history"
-	// contentKept is the retention.content that "notifier init" writes.
-	contentKept = 7 * 24 * time.Hour
+	// firstReminderRound leaves the oldest days without reminders, so that Postgres can drop them whole.
+	firstReminderRound = 6
+	historyOwner       = "history"
+	// merchants is the number of recipients, the first ones, who get half of all webhooks.
+	merchants = 10
 )
+
+// pastPeople returns the number of recipients in the history.
+func pastPeople() int { return dayScale.history / 3 }
+
+// dayPast describes the history of an installation. It is empty for a new one.
+type dayPast struct {
+	rounds []*pastRound
+	// invalid holds the addresses that a provider has reported as invalid.
+	invalid map[tenantAddress]bool
+	// dueReminders holds the stored reminders that fall due today.
+	dueReminders []*dayMessage
+}
+
+type tenantAddress struct{ tenant, address string }
+
+// pastRound describes one batch of the history.
+type pastRound struct {
+	at time.Time
+	// sent is the number of messages that the providers accepted, and sample is one such email of largestTenant.
+	sent   int64
+	sample notifier.ID
+}
+
+func (p *dayPast) isInvalid(m *dayMessage) bool {
+	_, address := m.address()
+	return p.invalid[tenantAddress{m.tenant, *address}]
+}
 
 // dayLedger is the ledger of a day, opened while no node runs.
 type dayLedger interface {
@@ -50,42 +82,34 @@ func (d *day) openLedger(now func() time.Time) (_ dayLedger, closeLedger func())
 	return l, func() { d.requireNoError(l.Close()) }
 }
 
-// writeHistory writes to the ledger as nodes would have in the last 30 days. Person n, below dayScale.history, got one
-// notification from tenantOfPerson(n). The next dayScale.suppressions people are suppressed by their tenant.
+// writeHistory writes to the ledger as nodes would have during historyLength. Person n, below pastPeople(), got about
+// three notifications from tenantOfPerson(n). The dayScale.suppressions people from dayScale.history on are suppressed
+// by their tenant.
 func (d *day) writeHistory() {
 	var clock atomic.Int64
 	now := func() time.Time { return time.UnixMicro(clock.Load()) }
-	first := time.Now().Add(-historyLength)
-	clock.Store(first.UnixMicro())
+	clock.Store(d.created.Add(-historyLength).UnixMicro())
 	l, closeLedger := d.openLedger(now)
 	defer closeLedger()
-	rules, ctx, r := d.loadRules(), d.t.Context(), d.newRand()
-	for round := range historyRounds {
-		var intents []notifier.Intent
-		add := func(m *dayMessage) {
-			in, _, err := rules.Intent(m.request(), now(), now())
-			d.requireNoError(err)
-			if m.SendAt.IsZero() {
-				in.Lease = notifier.FirstLease{Owner: historyOwner, Count: len(in.Deliveries)}
-			}
-			intents = append(intents, in)
+	rules := d.loadRules()
+	ctx := d.t.Context()
+	r := d.newRand()
+	d.past.invalid = map[tenantAddress]bool{}
+	for i := range historyRounds {
+		round := &pastRound{at: now()}
+		sample := d.newMessage(largestTenant, "order_shipped", d.newPerson())
+		messages := slices.Concat([]*dayMessage{sample}, d.newPastMessages(r, i), d.newReminders(r, i, round.at))
+		for batch := range slices.Chunk(messages, 250) {
+			leased := d.writeAccepted(l, rules, batch, round.at)
+			round.sample = sample.id
+			d.writeOutcomes(l, r, leased, round)
 		}
-		for n := round; n < dayScale.history; n += historyRounds {
-			add(d.newMessage(d.tenantOfPerson(n), []string{"appointment", "order_shipped", "login_code", "payment_event", "price_drop"}[n/historyRounds%5], n))
-		}
-		for n := round; n < dayScale.reminders; n += historyRounds {
-			m := d.newMessage(d.tenantOfPerson(n), "appointment", n)
-			m.SendAt = first.Add(historyLength + time.Hour)
-			m.SendAt = m.SendAt.Add(time.Duration(r.Int64N(int64(now().Add(400 * 24 * time.Hour).Sub(m.SendAt)))))
-			add(m)
-		}
-		for batch := range slices.Chunk(intents, 250) {
-			d.writeSent(l, batch, now())
-		}
+		d.past.rounds = append(d.past.rounds, round)
+
 		// The sweep creates partitions, deletes expired keys and extends the search index.
 		clock.Add((historyLength / historyRounds).Microseconds())
 		_, err := l.Sweep(ctx, 100, false)
-		for more := true; more && err == nil; {
+		for more := d.created.Sub(now()) > retentionBacklog; more && err == nil; {
 			more, err = l.ExpireContent(ctx, contentKept)
 		}
 		d.requireNoError(err)
@@ -103,27 +127,121 @@ func (d *day) writeHistory() {
 	d.logProgress("the history is written")
 }
 
-// writeSent accepts notifications, and records those that are due as sent.
-func (d *day) writeSent(l dayLedger, intents []notifier.Intent, now time.Time) {
-	ctx := d.t.Context()
-	stored, err := l.Accept(ctx, intents)
+// newPastMessages returns a round's share of the history.
+func (d *day) newPastMessages(r *rand.Rand, round int) (all []*dayMessage) {
+	types := []string{"appointment", "order_shipped", "login_code", "payment_event", "price_drop"}
+	for n := round; n < dayScale.history; n += historyRounds {
+		typ := types[r.IntN(len(types))]
+		person := n % pastPeople()
+		if typ == "payment_event" && r.IntN(2) == 0 {
+			person = r.IntN(merchants)
+		}
+		m := d.newMessage(d.tenantOfPerson(person), typ, person)
+		if d.past.isInvalid(m) {
+			m = d.newMessage(m.tenant, "appointment", person)
+		}
+		all = append(all, m)
+	}
+	return all
+}
+
+// newReminders returns a round's share of the reminders. Most are due within 400 days of now, but after the test.
+func (d *day) newReminders(r *rand.Rand, round int, now time.Time) (all []*dayMessage) {
+	const rounds = historyRounds - firstReminderRound
+	if round < firstReminderRound {
+		return nil
+	}
+	earliest := d.created.Add(time.Hour)
+	span := now.Add(400 * 24 * time.Hour).Sub(earliest)
+	for n := round - firstReminderRound; n < dayScale.reminders; n += rounds {
+		m := d.newMessage(d.tenantOfPerson(n), "appointment", n)
+		m.SendAt = earliest.Add(time.Duration(r.Int64N(int64(span))))
+		all = append(all, m)
+	}
+	for n := round - firstReminderRound; n < dayScale.dueReminders; n += rounds {
+		person := d.returningPerson()
+		m := d.newMessage(d.tenantOfPerson(person), "appointment", person)
+		m.SendAt = d.created.Add(time.Duration(n) * time.Second)
+		all = append(all, m)
+		d.past.dueReminders = append(d.past.dueReminders, m)
+	}
+	return all
+}
+
+// writeAccepted stores messages and sets their IDs. It returns the deliveries that are due.
+func (d *day) writeAccepted(l dayLedger, rules *request.Rules, messages []*dayMessage, now time.Time) (due []notifier.Leased) {
+	var intents []notifier.Intent
+	for _, m := range messages {
+		in, _, err := rules.Intent(m.request(), now, now)
+		d.requireNoError(err)
+		if m.SendAt.IsZero() {
+			in.Lease = notifier.FirstLease{Owner: historyOwner, Count: len(in.Deliveries)}
+		}
+		intents = append(intents, in)
+	}
+	stored, err := l.Accept(d.t.Context(), intents)
 	d.requireNoError(err)
+	for i, s := range stored {
+		messages[i].id = s.ID
+		due = append(due, s.Leased...)
+	}
+	return due
+}
+
+// pastOutcome returns how a delivery of the history ended. draw is its percentile: the highest tenth have failed.
+func pastOutcome(l *notifier.Leased, draw int, now time.Time) notifier.Completion {
+	called := func(state notifier.State, reason notifier.Reason, outcome notifier.Outcome, status string) notifier.Completion {
+		attempt := notifier.Attempt{StartedAt: now, Outcome: outcome, Reason: reason, ProviderStatus: status}
+		return notifier.Completion{Hold: l.Hold(), State: state, Reason: reason, Called: true, Attempt: attempt}
+	}
+	// Recipients share the webhook hosts, and fallbacks need working numbers.
+	mustStayValid := l.Lane.Channel == notifier.ChannelWebhook || l.Lane.Channel == notifier.ChannelSMS
+	switch {
+	case draw < 90:
+		return called(notifier.StateSent, notifier.ReasonNone, notifier.OutcomeSent, "200")
+	case draw < 92:
+		return notifier.Completion{Hold: l.Hold(), State: notifier.StateExpired, Reason: notifier.ReasonTooLate}
+	case draw < 94:
+		return called(notifier.StateUnknown, notifier.ReasonProviderError, notifier.OutcomeUnknown, "500")
+	case draw < 96 || mustStayValid:
+		return called(notifier.StateRejected, notifier.ReasonRefused, notifier.OutcomeRejected, "400")
+	}
+	end := called(notifier.StateRejected, notifier.ReasonInvalidAddress, notifier.OutcomeInvalidAddress, "410")
+	end.Suppress = &notifier.Suppression{
+		Tenant: l.Tenant, Address: l.Address, Channel: l.Lane.Channel,
+		Cause: notifier.CauseInvalidAddress, By: notifier.ByProvider, Since: now,
+	}
+	return end
+}
+
+// writeOutcomes ends deliveries of a round, and adds them to the dashboard's totals.
+func (d *day) writeOutcomes(l dayLedger, r *rand.Rand, due []notifier.Leased, round *pastRound) {
 	var permits []notifier.Permit
 	var ends []notifier.Completion
 	counts := map[ledger.TenantTally]int64{}
-	for _, s := range stored {
-		for _, sent := range s.Leased {
-			if sent.Order == notifier.OrderClaimFirst {
-				permits = append(permits, notifier.Permit{Hold: sent.Hold(), For: time.Minute})
-			}
-			ends = append(ends, notifier.Completion{Hold: sent.Hold(), State: notifier.StateSent, Called: true,
-				Attempt: notifier.Attempt{StartedAt: now, Outcome: notifier.OutcomeSent, ProviderStatus: "200"}})
-			for _, state := range []notifier.State{notifier.StatePending, notifier.StateSent} {
-				counts[ledger.TenantTally{Tenant: sent.Tenant, Tally: notifier.Tally{From: now.UTC().Truncate(time.Minute), Type: sent.Type, Channel: sent.Lane.Channel, State: state}}]++
-			}
+	for _, delivery := range due {
+		draw := r.IntN(100)
+		if delivery.ID.Notification == round.sample {
+			draw = 0
+		}
+		end := pastOutcome(&delivery, draw, round.at)
+		ends = append(ends, end)
+		if end.Called && delivery.Order == notifier.OrderClaimFirst {
+			permits = append(permits, notifier.Permit{Hold: delivery.Hold(), For: time.Minute})
+		}
+		if end.State == notifier.StateSent {
+			round.sent++
+		}
+		if end.Suppress != nil {
+			d.past.invalid[tenantAddress{delivery.Tenant, delivery.Address.Value}] = true
+		}
+		for _, state := range []notifier.State{notifier.StatePending, end.State} {
+			tally := notifier.Tally{From: round.at.UTC().Truncate(time.Minute), Type: delivery.Type, Channel: delivery.Lane.Channel, State: state}
+			counts[ledger.TenantTally{Tenant: delivery.Tenant, Tally: tally}]++
 		}
 	}
-	_, err = l.Permit(ctx, historyOwner, permits)
+	ctx := d.t.Context()
+	_, err := l.Permit(ctx, historyOwner, permits)
 	d.requireNoError(err)
 	_, err = l.Complete(ctx, historyOwner, ends)
 	d.requireNoError(err)

@@ -27,13 +27,11 @@ import (
 
 // Tenants are numbered by falling size. These have a role.
 const (
-	// largestTenant sends the campaigns, and only its content has dayMarker.
+	// largestTenant is the only one whose content has dayMarker.
 	largestTenant = "tenant-0"
 	runawayTenant = "runaway"
 	// badTenant sends only to bad addresses.
 	badTenant = "bad"
-	// addedTenant is added by a reload.
-	addedTenant = "added"
 	// dayOperator has an API key that covers all tenants.
 	dayOperator = "operator"
 )
@@ -57,9 +55,12 @@ type day struct {
 
 	// postgres is nil with SQLite.
 	postgres *servertest.Postgres
-	// primary serves the email account that fails over, own serves that of addedTenant, and sim all others.
+	// primary serves the email account that fails over, own serves those of added tenants, and sim all others.
 	primary, own, sim *simulate.Server
 	hosts             *dayHosts
+	receipts          *dayReceipts
+	feeds             *dayFeeds
+	past              dayPast
 	// sizes holds the cumulative share of the numbered tenants.
 	sizes []float64
 	// publicURL is a load balancer's URL. The tenants' clients skip it, and use balanced.
@@ -69,12 +70,13 @@ type day struct {
 	targets    string
 
 	created, restartedAt time.Time
-	// shifts holds the start and end of each period in which latency is measured.
-	shifts [][2]time.Time
-	// campaignTook is how long the campaign took through the primary account.
+	shifts               []dayPeriod
+	// campaignTook is how long a campaign took through the primary account.
 	campaignTook time.Duration
 	// people numbers the recipients, and keys the notifications.
 	people, keys atomic.Int64
+	// returned is how many people of the history have been sent a message today.
+	returned atomic.Int64
 	// arrivals maps a notification's ID to the first of its messages that took effect.
 	arrivals sync.Map
 	// sessions maps a tenant to the HTTP client of its dashboard session.
@@ -83,7 +85,7 @@ type day struct {
 
 	mu   sync.Mutex
 	sent []*dayMessage
-	// counts holds how often each minor event happened.
+	// counts holds how often each minor scenario or outcome occurred.
 	counts map[string]int
 }
 
@@ -95,10 +97,12 @@ func newDay(t *testing.T, ledger string, seed uint64, livedIn bool) *day {
 		total += math.Pow(float64(i+1), -1.3)
 		d.sizes = append(d.sizes, total)
 	}
+	d.receipts = newDayReceipts(d)
 	d.startProviders()
+	d.feeds = newDayFeeds(d)
 	transport := &http.Transport{MaxIdleConnsPerHost: 100}
 	d.balanced = &http.Client{Transport: balancer{d.cluster, transport}}
-	public := httptest.NewServer(d.newPublicProxy())
+	public := httptest.NewServer(d.receipts)
 	t.Cleanup(func() { public.Close(); transport.CloseIdleConnections() })
 	d.publicURL = public.URL
 
@@ -120,17 +124,42 @@ func newDay(t *testing.T, ledger string, seed uint64, livedIn bool) *day {
 	if livedIn {
 		d.writeHistory()
 	}
-	d.eachNode((*server).start)
-	d.targets = filepath.Join(t.TempDir(), "targets.json")
-	writeTargets(t, d.targets, d.nodes)
-	d.prometheus = startPrometheus(t, speedUpRules, fmt.Sprintf("{job_name: notifier, authorization: {credentials: %s}, file_sd_configs: [{files: [%q], refresh_interval: 1s}]}",
-		dayKeyPrefix+dayOperator, d.targets))
-	testkit.Eventually(t, "Prometheus has seen every node ready", func() bool {
-		return len(d.prometheus.query(t, `notifier_ready == 1 unless on (instance) notifier_degraded{part="caps_rebuilding"} > 0`)) == len(d.nodes)
-	})
-	d.logProgress("the nodes have started")
+	if d.postgres != nil {
+		d.requireNoError(postgres.CaptureEvents(t.Context(), d.database, true))
+	}
 	return d
 }
+
+// start starts the nodes, Prometheus and the event consumer.
+func (d *day) start() {
+	d.eachNode((*server).start)
+	d.targets = filepath.Join(d.t.TempDir(), "targets.json")
+	writeTargets(d.t, d.targets, d.nodes)
+	const job = "{job_name: notifier, authorization: {credentials: %s}, file_sd_configs: [{files: [%q], refresh_interval: 1s}]}"
+	d.prometheus = startPrometheus(d.t, speedUpRules, fmt.Sprintf(job, dayKeyPrefix+dayOperator, d.targets))
+	operator := http.Header{"Authorization": {"Bearer " + dayKeyPrefix + dayOperator}}
+	for _, s := range d.nodes {
+		direct := &http.Client{Transport: balancer{&cluster{nodes: []*server{s}}, http.DefaultTransport}}
+		testkit.Eventually(d.t, "a node has rebuilt its caps", func() bool {
+			status, text := d.request(direct, http.MethodGet, "/readyz", operator, nil)
+			return status == http.StatusOK && !strings.Contains(text, "caps_rebuilding")
+		})
+	}
+	close(d.receipts.ready)
+	d.feeds.startPolling()
+	d.logProgress("the nodes have started")
+}
+
+// routedEmailPolicy is the policy of routed_email. No example type falls back after a bounce.
+const routedEmailPolicy = `order: send_first
+expires_after: 1h
+route: first
+channels:
+  - {channel: email, template: order_shipped, give_up_after: 30m}
+  - {channel: sms, template: order_shipped}
+data: {order_id: {filled: true}, carrier: {filled: true}, tracking_url: {}}
+caps: [{name: routed, per: [recipient], limit: 5, window: 1h}]
+`
 
 // writeInstallation uses the example policies. Apart from addresses and credentials, it sets only what the manual advises.
 func (d *day) writeInstallation() (dir string) {
@@ -139,16 +168,16 @@ func (d *day) writeInstallation() (dir string) {
 	keys := fmt.Sprintf("  - {name: %s, tenant: default, scopes: [read, operate], sha256: %s}\n", dayOperator, testkit.HashKey(dayKeyPrefix+dayOperator))
 	var tenants strings.Builder
 	for i := range dayScale.tenants {
-		tenants.WriteString(dayKeyEntry(fmt.Sprint("tenant-", i)))
+		tenants.WriteString(dayKeyEntry(numberedTenant(i)))
 	}
 	f := d.sim.Files()
 	testkit.WriteFiles(d.t, dir, map[string]string{configName: fmt.Sprintf(`listen: {http: "${%s}"}
 public_url: %q
 ledger: sqlite:notifier.db
-retention: {content: %s, records: 2160h}
+retention: {content: %s, records: %s}
 api_keys:
 %schannels:
-`, listenVariable, d.publicURL, contentKept, keys+dayKeyEntry(runawayTenant)+dayKeyEntry(badTenant)+tenants.String()) +
+`, listenVariable, d.publicURL, contentKept, recordsKept, keys+dayKeyEntry(runawayTenant)+dayKeyEntry(badTenant)+tenants.String()) +
 		fmt.Sprintf("  apns:\n    main: {key_file: %q, key_id: %s, team_id: %s, topic: %s, environment: production, endpoint: %q, ca_file: %q, allow_private: true}\n",
 			f.APNsKeyFile, f.APNsKeyID, f.APNsTeamID, f.APNsTopic, d.sim.APNsURL(), f.CAFile) +
 		fmt.Sprintf("  fcm:\n    main: {credentials_file: %q, endpoint: %q, ca_file: %q, allow_private: true}\n", f.FCMCredentialsFile, d.sim.FCMURL(), f.CAFile) +
@@ -156,7 +185,11 @@ api_keys:
 		fmt.Sprintf("  sms:\n    main: {provider: twilio, account_sid: %s, auth_token: %q, from: %q, endpoint: %q, allow_private: true}\n",
 			f.TwilioAccountSID, f.TwilioAuthToken, f.TwilioFrom, d.sim.HTTPURL()) +
 		fmt.Sprintf("  webhook:\n    main: {secrets: {default: [%q]}, allow_private: true, max_in_flight: %d}\n", f.WebhookSecret, 100+7*d.hosts.broken/3) +
-		"  email:\n" + smtpAccountEntry(primaryAccount, d.primary, ", failover: {to: backup}") + smtpAccountEntry(backupAccount, d.sim, "")})
+		"  email:\n" +
+		smtpAccountEntry(primaryAccount, d.primary, ", failover: {to: backup}, "+d.receipts.sendGrid.settings) +
+		smtpAccountEntry(backupAccount, d.sim, ", "+d.receipts.sendGrid.settings) +
+		d.feeds.config()})
+	testkit.WriteFiles(d.t, dir, map[string]string{"policies/routed_email.yaml": routedEmailPolicy})
 	files := &server{dir: dir}
 	files.replaceInFile(d.t, "policies/weekly_digest.yaml", "# unsubscribe: true", "unsubscribe: true")
 	files.replaceInFile(d.t, "policies/weekly_digest.yaml", "limit: 100000", fmt.Sprint("limit: ", runawayLimit()))
@@ -167,7 +200,7 @@ api_keys:
 func runawayLimit() int { return dayScale.campaign * 11 / 10 }
 
 func dayKeyEntry(tenant string) string {
-	return fmt.Sprintf("  - {name: %s, tenant: %[1]s, scopes: [send, read, operate], tenant_only: true, sha256: %s}\n", tenant, testkit.HashKey(dayKeyPrefix+tenant))
+	return fmt.Sprintf("  - {name: %s, tenant: %[1]s, scopes: [send, read, operate, events], tenant_only: true, sha256: %s}\n", tenant, testkit.HashKey(dayKeyPrefix+tenant))
 }
 
 func smtpAccountEntry(name string, sim *simulate.Server, more string) string {
@@ -175,15 +208,17 @@ func smtpAccountEntry(name string, sim *simulate.Server, more string) string {
 	return fmt.Sprintf("    %s: {smtp: \"smtp://%s:%s@%s\", ca_file: %q, from: no-reply@example.com%s}\n", name, f.SMTPUser, f.SMTPPassword, sim.SMTPAddr(), f.CAFile, more)
 }
 
+func numberedTenant(i int) string { return fmt.Sprint("tenant-", i) }
+
 // pickTenant returns a numbered tenant, with a probability that follows its size.
 func (d *day) pickTenant(r *rand.Rand) string {
 	i, _ := slices.BinarySearch(d.sizes, r.Float64()*d.sizes[len(d.sizes)-1])
-	return fmt.Sprint("tenant-", i)
+	return numberedTenant(i)
 }
 
-func (d *day) pickOtherTenant(r *rand.Rand, than string) string {
+func (d *day) pickOtherTenant(r *rand.Rand, than ...string) string {
 	for {
-		if tenant := d.pickTenant(r); tenant != than {
+		if tenant := d.pickTenant(r); !slices.Contains(than, tenant) {
 			return tenant
 		}
 	}
@@ -206,12 +241,16 @@ func (b balancer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return nil, errors.New("no node is running")
 }
 
-// clientOf returns a tenant's client, which retries until ctx ends.
-func (d *day) clientOf(tenant string) (_ *client.Client, ctx context.Context, cancel func()) {
+func (d *day) newClient(tenant string) *client.Client {
 	api, err := client.New(client.Config{URL: d.publicURL, APIKey: dayKeyPrefix + tenant, HTTPClient: d.balanced})
 	d.requireNoError(err)
+	return api
+}
+
+// clientOf returns a tenant's client, which retries until ctx ends.
+func (d *day) clientOf(tenant string) (_ *client.Client, ctx context.Context, cancel func()) {
 	ctx, cancel = context.WithTimeout(context.Background(), testkit.Timeout)
-	return api, ctx, cancel
+	return d.newClient(tenant), ctx, cancel
 }
 
 // call makes an API request that must succeed, and returns the response body.

@@ -24,20 +24,39 @@ const badAddresses = 100
 func badToken(i int) string   { return fmt.Sprintf("bad%061x", i) }
 func badMailbox(i int) string { return fmt.Sprintf("bad%d@example.com", i) }
 
+const (
+	// bouncingPrefix starts the mailboxes whose emails are accepted, and then bounce.
+	bouncingPrefix = "gone-"
+	// filteredMailbox rejects the type "receipt" as spam, and quotes it.
+	filteredMailbox = "filtered@example.com"
+	// rejectedNumber's provider rejects every login code, and quotes it.
+	rejectedNumber = "+12025550199"
+	// unreachableNumber is the number for which the simulator reports "undelivered".
+	unreachableNumber = "+15005553005"
+)
+
 func (d *day) startProviders() {
-	config := simulate.Config{Seed: d.seed, Arrived: d.recordArrival}
-	d.primary, d.own, d.sim = startProvidersWith(d.t, config), startProvidersWith(d.t, config), startProvidersWith(d.t, config)
-	for _, sim := range []*simulate.Server{d.primary, d.own, d.sim} {
-		sim.SetFaults(d.backgroundFaults())
-	}
+	d.primary = d.startProvider(primaryAccount)
+	d.sim = d.startProvider(backupAccount)
+	d.own = d.startProvider("")
 	d.startHosts()
 }
 
-func (d *day) recordArrival(e simulate.Entry) {
-	if id, err := notifier.ParseDeliveryID(e.Delivery); err == nil && e.TookEffect {
+// startProvider starts a simulator that posts its email receipts to the given account, unless that is empty.
+func (d *day) startProvider(emailAccount string) *simulate.Server {
+	sim := startProvidersWith(d.t, simulate.Config{Seed: d.seed, Arrived: func(e simulate.Entry) {
+		id, err := notifier.ParseDeliveryID(e.Delivery)
+		if err != nil || !e.TookEffect {
+			return
+		}
+		if e.Channel == "email" && emailAccount != "" {
+			d.receipts.reportEmail(emailAccount, id, &e)
+		}
 		e.Text = ""
 		d.arrivals.LoadOrStore(id.Notification, &e)
-	}
+	}})
+	sim.SetFaults(d.backgroundFaults())
+	return sim
 }
 
 // backgroundFaults returns what is always wrong with the providers, and their latency.
@@ -49,15 +68,12 @@ func (d *day) backgroundFaults() (faults []simulate.Fault) {
 		faults = append(faults,
 			simulate.Fault{Channel: "sms", Type: "login_code", Address: rejectedNumber, Kind: simulate.FaultStatus, Status: http.StatusBadRequest,
 				Reason: "21617 The body '" + daySecret + " is your code' is too long"},
-			// Only largestTenant sends receipts.
-			simulate.Fault{Channel: "email", Type: "receipt", Probability: 0.02, Kind: simulate.FaultReply, Stage: simulate.StageDot, Status: 554,
+			// Only largestTenant sends this type.
+			simulate.Fault{Channel: "email", Type: "receipt", Address: filteredMailbox, Kind: simulate.FaultReply, Stage: simulate.StageDot, Status: 554,
 				Reason: "5.7.1 The subject '" + dayMarker + "' looks like spam"})
 	}
 	return append(faults, simulate.Fault{Kind: simulate.FaultDelay, Delay: 50 * time.Millisecond})
 }
-
-// rejectedNumber's provider rejects every login code, and quotes it.
-const rejectedNumber = "+12025550199"
 
 // dayHosts holds the receivers of webhooks. The healthy ones forward to the simulator.
 type dayHosts struct {
@@ -108,33 +124,6 @@ func (h *dayHosts) isBroken(url string) bool {
 	return slices.ContainsFunc(h.urls[:h.broken], func(host string) bool { return strings.HasPrefix(url, host+"/") })
 }
 
-// newPublicProxy forwards the providers' receipts to the nodes. In a lived-in installation, some are late, duplicated or lost.
-func (d *day) newPublicProxy() http.Handler {
-	var mu sync.Mutex
-	r := d.newRand()
-	return http.HandlerFunc(func(_ http.ResponseWriter, receipt *http.Request) {
-		body, _ := io.ReadAll(receipt.Body) // an incomplete receipt fails its signature check
-		mu.Lock()
-		fate, late := r.IntN(100), time.Duration(r.Int64N(int64(10*time.Second)))
-		mu.Unlock()
-		delays := []time.Duration{0}
-		switch {
-		case !d.livedIn:
-		case fate < 5:
-			delays = nil
-		case fate < 15:
-			delays = []time.Duration{late}
-		case fate < 25:
-			delays = []time.Duration{0, late}
-		}
-		for _, delay := range delays {
-			time.AfterFunc(delay, func() {
-				d.request(d.balanced, http.MethodPost, receipt.URL.RequestURI(), receipt.Header, body)
-			})
-		}
-	})
-}
-
 // request makes one request, and returns the status and body, or 0 without a response.
 func (d *day) request(c *http.Client, method, path string, header http.Header, body []byte) (status int, text string) {
 	req, err := http.NewRequestWithContext(d.t.Context(), method, d.publicURL+path, bytes.NewReader(body))
@@ -156,15 +145,21 @@ func (d *day) request(c *http.Client, method, path string, header http.Header, b
 	return res.StatusCode, string(response)
 }
 
-// postForm posts a form until a node responds. Only a restart may keep it from succeeding at once.
 func (d *day) postForm(path string, header http.Header, form string) {
 	d.t.Helper()
 	header.Set("Content-Type", "application/x-www-form-urlencoded")
+	d.post(path, header, []byte(form))
+}
+
+// post retries a request until a node acknowledges it or the test ends. Only a restart may make a retry necessary.
+func (d *day) post(path string, header http.Header, body []byte) {
+	d.t.Helper()
 	testkit.Eventually(d.t, "a node responds to "+path, func() bool {
-		status, text := d.request(d.balanced, http.MethodPost, path, header, []byte(form))
-		if status != http.StatusOK && !d.isRestarting() {
+		status, text := d.request(d.balanced, http.MethodPost, path, header, body)
+		done := status == http.StatusOK || d.t.Context().Err() != nil
+		if !done && !d.isRestarting() {
 			d.t.Fatalf("POST %s: got %d %s", path, status, text)
 		}
-		return status == http.StatusOK
+		return done
 	})
 }

@@ -17,6 +17,8 @@ var daySeed = flag.Uint64("day.seed", 0, "the seed of TestDay, or 0 for a random
 // daySize is the scale of an ordinary day.
 type daySize struct {
 	tenants, suppressions, history, reminders, hosts int
+	// dueReminders is the number of stored reminders that fall due today, one per second.
+	dueReminders int
 	// campaign is the number of emails in a campaign. It and the steady traffic are sent at a rate per second.
 	campaign, campaignRate, rate int
 	// shift is the minimum length of a shift.
@@ -25,10 +27,16 @@ type daySize struct {
 
 // The rates leave two cores some headroom with three nodes. Otherwise latency would measure only the wait for a CPU.
 var dayScale = byScale(
-	daySize{tenants: 40, suppressions: 2000, history: 1500, reminders: 400, hosts: 120, campaign: 100, campaignRate: 25, rate: 25, shift: 6 * time.Second},
-	daySize{tenants: 2000, suppressions: 200_000, history: 150_000, reminders: 20_000, hosts: 300, campaign: 600, campaignRate: 60, rate: 70, shift: 16 * time.Second})
+	daySize{
+		tenants: 40, suppressions: 2000, history: 1500, reminders: 400, hosts: 120, dueReminders: 120,
+		campaign: 100, campaignRate: 25, rate: 25, shift: 6 * time.Second,
+	},
+	daySize{
+		tenants: 2000, suppressions: 200_000, history: 150_000, reminders: 20_000, hosts: 300, dueReminders: 900,
+		campaign: 600, campaignRate: 60, rate: 70, shift: 16 * time.Second,
+	})
 
-// An installation with many tenants, a history and a few broken receivers goes through ordinary events. The providers'
+// An installation with many tenants, a history and a few broken receivers goes through ordinary scenarios. The providers'
 // logs and Prometheus must show that it stays correct, private, quiet and, under "make day", fast.
 func TestDay(t *testing.T) {
 	if !measured {
@@ -50,11 +58,15 @@ func TestDay(t *testing.T) {
 			// The installations take turns, so that a change in the machine's speed affects both.
 			for shift := range dayShifts {
 				for _, installation := range installations {
+					if shift == 0 {
+						installation.start() // not sooner, so that the first shift runs while retention catches up
+					}
 					installation.runShift(shift)
 				}
 			}
 			for _, baseline := range installations[1:] {
 				d.checkLatency(baseline)
+				baseline.receipts.stop()
 				baseline.eachNode((*server).kill)
 			}
 			stop := d.startTraffic()
@@ -64,33 +76,46 @@ func TestDay(t *testing.T) {
 			d.restartEachNode()
 			stop()
 			d.checkAlerts("NotifierCapPaused", "NotifierFailedOver")
+			d.finish()
 			d.checkRecords()
 		})
 	}
 }
 
-// runShift runs the steady traffic and a shift's share of the events that must not affect latency.
+// runShift runs the steady traffic, and the scenarios that must not affect its latency. They start a second apart, in
+// an order that depends on the seed.
 func (d *day) runShift(shift int) {
-	list := []struct {
+	type scenario struct {
 		name string
 		run  func()
-	}{{"campaign", d.sendCampaign}, {"runaway", d.runAway}, {"flood", d.floodOneRecipient}, {"erasure", d.erase}, {"resend", d.resend}, {"reload", d.addTenant}, {"backup", d.backUp}}
-	stop, began := d.startTraffic(), time.Now()
+	}
+	mailing := scenario{"campaign", func() { d.sendCampaign(numberedTenant(shift)) }}
+	if shift == dayShifts-1 {
+		mailing = scenario{"runaway", d.runAway}
+	}
+	list := []scenario{
+		mailing,
+		{"flood", d.floodOneRecipient},
+		{"erasure", func() { d.erase(merchants + shift) }},
+		{"resend", d.resend},
+		{"reload", func() { d.addTenant(fmt.Sprint("added-", shift)) }},
+		{"backup", d.backUp},
+	}
+	began := time.Now()
+	stop := d.startTraffic()
 	defer stop()
-	var events sync.WaitGroup
+	var running sync.WaitGroup
 	var names []string
-	for i, slot := range rand.New(rand.NewPCG(d.seed, 0)).Perm(len(list)) {
-		if slot%dayShifts == shift {
-			names = append(names, list[i].name)
-			events.Go(func() {
-				time.Sleep(dayWarmUp + time.Duration(slot/dayShifts)*time.Second)
-				list[i].run()
-			})
-		}
+	for slot, i := range rand.New(rand.NewPCG(d.seed, uint64(shift))).Perm(len(list)) {
+		names = append(names, list[i].name)
+		running.Go(func() {
+			time.Sleep(dayWarmUp + time.Duration(slot)*time.Second)
+			list[i].run()
+		})
 	}
 	time.Sleep(dayScale.shift)
-	events.Wait()
-	d.shifts = append(d.shifts, [2]time.Time{began.Add(dayWarmUp), time.Now()})
+	running.Wait()
+	d.shifts = append(d.shifts, dayPeriod{began.Add(dayWarmUp), time.Now()})
 	d.logProgress(fmt.Sprintf("shift %d with %v has ended", shift+1, names))
 }
 
@@ -122,6 +147,7 @@ func (d *day) startTraffic() (stop func()) {
 	repeat(time.Second/time.Duration(dayScale.rate), d.sendOrdinary)
 	repeat(20*time.Second/time.Duration(dayScale.rate), d.sendToBadAddress)
 	repeat(5*time.Second, d.sendToAllBrokenHosts)
+	repeat(2*time.Second, d.sendWithFallbacks)
 	repeat(3*time.Second, d.stopAndStart)
 	repeat(2*time.Second, d.unsubscribe)
 	repeat(250*time.Millisecond, d.browse)

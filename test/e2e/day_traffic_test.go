@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// expectation is what the providers' logs must show for a notification.
+// expectation is what the providers' logs must show for a notification's first address.
 type expectation string
 
 const (
@@ -22,7 +22,7 @@ const (
 	mayArrive expectation = ""
 )
 
-// dayMessage is a notification with one address, unless it is for all broken hosts.
+// dayMessage is a notification with one address, unless it has a fallback or is for all broken hosts.
 type dayMessage struct {
 	client.Message
 	tenant string
@@ -37,6 +37,16 @@ func (d *day) tenantOfPerson(n int) string {
 }
 
 func (d *day) newPerson() int { return int(d.people.Add(1)) }
+
+// returningPerson returns a person of the history who has had no message today, or a new person once all have had one.
+func (d *day) returningPerson() int {
+	// The first people are merchants, and each shift erases one of the next.
+	person := merchants + dayShifts + int(d.returned.Add(1))
+	if person >= pastPeople() {
+		return d.newPerson()
+	}
+	return person
+}
 
 // newMessage returns a notification of an example type to a healthy address of a person.
 func (d *day) newMessage(tenant, typ string, person int) *dayMessage {
@@ -55,7 +65,7 @@ func (d *day) newMessage(tenant, typ string, person int) *dayMessage {
 		m.Data = map[string]any{"payment_id": text, "status": daySecret, "amount": 4200, "currency": "EUR"}
 	case "appointment":
 		m.Data = map[string]any{"at": "Tue 12 May, 14:30", "with": text}
-	case "order_shipped":
+	case "order_shipped", "routed_email":
 		m.Data = map[string]any{"order_id": text, "carrier": "DHL"}
 	case "weekly_digest":
 		m.Data = map[string]any{"week": text, "articles": []any{map[string]any{"title": "Coffee", "url": "https://shop.example/coffee"}}}
@@ -100,8 +110,15 @@ func (m *dayMessage) address() (notifier.Channel, *string) {
 	return notifier.ChannelWebhook, &m.To.Webhook[0].URL
 }
 
-// spoil gives a share of messages a bad address: 5% of webhooks, 3% of pushes, 2% of emails and 1% of login codes by SMS.
-// draw is the message's percentile.
+// addFallback gives a routed message the person's number as its second hop.
+func (m *dayMessage) addFallback(person int) { m.To.SMS = []client.Phone{{Number: numberOf(person)}} }
+
+func (m *dayMessage) hasFallback() bool {
+	first, _ := m.address()
+	return m.To.SMS != nil && first != notifier.ChannelSMS
+}
+
+// spoil gives a few percent of messages a bad first address. draw is the message's percentile.
 func (d *day) spoil(r *rand.Rand, m *dayMessage, draw int) {
 	switch channel, address := m.address(); {
 	case channel == notifier.ChannelWebhook && draw < 5:
@@ -112,6 +129,12 @@ func (d *day) spoil(r *rand.Rand, m *dayMessage, draw int) {
 		*address = badMailbox(r.IntN(badAddresses))
 	case channel == notifier.ChannelSMS && m.Type == "login_code" && draw < 1:
 		*address = rejectedNumber
+	case m.Type == "appointment" && draw < 3:
+		*address = unreachableNumber
+	case m.Type == "receipt" && draw < 4:
+		*address = filteredMailbox
+	case channel == notifier.ChannelEmail && draw < 3:
+		*address = bouncingPrefix + *address
 	default:
 		return
 	}
@@ -132,15 +155,51 @@ func (d *day) newSuppressedMessage(r *rand.Rand) *dayMessage {
 // sendOrdinary starts sending one notification of the steady traffic.
 func (d *day) sendOrdinary(r *rand.Rand) {
 	mix := slices.Concat(slices.Repeat([]string{"login_code", "payment_event"}, 7), []string{"order_shipped", "order_shipped", "price_drop", "price_drop", "appointment", "receipt"})
-	tenant, typ := d.pickTenant(r), mix[r.IntN(len(mix))]
+	typ := mix[r.IntN(len(mix))]
+	person := d.pickPerson(r, typ)
+	tenant := d.tenantOfPerson(person)
 	if typ == "receipt" {
 		tenant = largestTenant
 	}
-	m := d.newMessage(tenant, typ, d.newPerson())
-	if d.spoil(r, m, r.IntN(100)); r.IntN(50) == 0 {
+	m := d.newMessage(tenant, typ, person)
+	if typ == "login_code" && r.IntN(2) == 0 {
+		m.addFallback(person)
+	}
+	if d.past.isInvalid(m) {
+		m.want = mustNotArrive
+	}
+	d.spoil(r, m, r.IntN(100))
+	if r.IntN(50) == 0 {
 		m = d.newSuppressedMessage(r)
 	}
 	d.senders.Go(func() { d.send(m) })
+}
+
+// pickPerson returns the recipient of an ordinary message. Half of them have a history.
+func (d *day) pickPerson(r *rand.Rand, typ string) int {
+	switch {
+	case r.IntN(2) == 0:
+		return d.newPerson()
+	case typ == "payment_event":
+		return r.IntN(merchants)
+	}
+	return d.returningPerson()
+}
+
+// sendWithFallbacks sends three routed messages: a healthy email, one that bounces, and a login code to a dead token.
+func (d *day) sendWithFallbacks(r *rand.Rand) {
+	send := func(typ string, first client.To, want expectation) {
+		person := d.newPerson()
+		m := d.newMessage(d.pickTenant(r), typ, person)
+		m.To = first
+		m.want = want
+		m.addFallback(person)
+		d.send(m)
+	}
+	mailbox := mailboxOf(d.newPerson())
+	send("routed_email", client.To{Email: []client.Email{{Address: mailbox}}}, mustArrive)
+	send("routed_email", client.To{Email: []client.Email{{Address: bouncingPrefix + mailbox}}}, mustArrive)
+	send("login_code", client.To{APNs: []client.Device{{Token: badToken(r.IntN(badAddresses))}}}, mayArrive)
 }
 
 func (d *day) sendToBadAddress(r *rand.Rand) {
@@ -174,6 +233,15 @@ func (d *day) record(m *dayMessage, id notifier.ID) {
 	defer d.mu.Unlock()
 	m.id = id
 	d.sent = append(d.sent, m)
+}
+
+// messagesByID must not be called while messages are being sent.
+func (d *day) messagesByID() map[notifier.ID]*dayMessage {
+	byID := map[notifier.ID]*dayMessage{}
+	for _, m := range d.sent {
+		byID[m.id] = m
+	}
+	return byID
 }
 
 // sendFanout sends a fan-out of emails at a steady rate, and returns its messages. Unless onlyHealthy is true, some
@@ -222,18 +290,26 @@ func (d *day) awaitFinished(messages ...*dayMessage) {
 		if m.want == mustArrive && testkit.Within(time.Second, func() bool { return d.arrivalOf(m) != nil }) {
 			continue
 		}
-		api, ctx, cancel := d.clientOf(m.tenant)
-		for d.arrivalOf(m) == nil {
-			n, err := api.Get(ctx, m.id)
-			if err != nil {
-				d.t.Fatalf("%s %s of %s has not finished: %v", m.Type, m.id, m.tenant, err)
-			}
-			if n.State != notifier.StatePending {
-				break
-			}
-			time.Sleep(100 * time.Millisecond)
+		if d.arrivalOf(m) == nil {
+			d.awaitRecorded(m)
 		}
-		cancel()
+	}
+}
+
+// awaitRecorded waits until the ledger has an outcome for every delivery of a message.
+func (d *day) awaitRecorded(m *dayMessage) {
+	d.t.Helper()
+	api, ctx, cancel := d.clientOf(m.tenant)
+	defer cancel()
+	for {
+		n, err := api.Get(ctx, m.id)
+		if err != nil {
+			d.t.Fatalf("%s %s of %s has not finished: %v", m.Type, m.id, m.tenant, err)
+		}
+		if n.State != notifier.StatePending {
+			return
+		}
+		time.Sleep(100 * time.Millisecond)
 	}
 }
 

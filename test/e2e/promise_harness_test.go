@@ -78,6 +78,11 @@ func (d *loggedDelivery) findAttempt(fence int64) *notifier.AttemptView {
 	return nil
 }
 
+// hasCertainOutcome reports whether the provider is recorded as having accepted or rejected the message.
+func (d *loggedDelivery) hasCertainOutcome() bool {
+	return d.State == notifier.StateSent || d.State == notifier.StateDelivered || d.State == notifier.StateRejected
+}
+
 func (d *loggedDelivery) lastFence() (fence int64) {
 	for i := range d.Attempts {
 		fence = max(fence, d.Attempts[i].Fence)
@@ -172,7 +177,7 @@ func (c *logCheck) checkClaimFirst(d *loggedDelivery) {
 			c.fail("J3", d, "a request under fence %d, of which the ledger says %s %s", e.Fence, a.Outcome, a.Reason)
 		}
 	}
-	ended := d.State == notifier.StateSent || d.State == notifier.StateRejected || d.State == notifier.StateUnknown
+	ended := d.hasCertainOutcome() || d.State == notifier.StateUnknown
 	if !ended && len(d.lines) > 0 {
 		c.fail("J4", d, "%s with %d requests", d.State, len(d.lines))
 	}
@@ -218,7 +223,7 @@ func (c *logCheck) checkTotals() {
 			}
 		case d.State == notifier.StateUnknown:
 			unknown++
-		case d.State == notifier.StateSent || d.State == notifier.StateRejected:
+		case d.hasCertainOutcome():
 			certain++
 		}
 	}

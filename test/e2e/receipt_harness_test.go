@@ -24,6 +24,8 @@ import (
 type sendGridWebhook struct {
 	key    *ecdsa.PrivateKey
 	client *http.Client
+	// settings makes an email account accept the events.
+	settings string
 }
 
 type sendGridEvent struct {
@@ -36,6 +38,13 @@ type sendGridEvent struct {
 // addSendGridWebhook makes the email account of an installation accept SendGrid's events.
 func addSendGridWebhook(t *testing.T, dir string) *sendGridWebhook {
 	t.Helper()
+	w := newSendGridWebhook(t)
+	replaceInConfig(t, dir, "{smtp:", "{"+w.settings+", smtp:")
+	return w
+}
+
+func newSendGridWebhook(t *testing.T) *sendGridWebhook {
+	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -44,8 +53,11 @@ func addSendGridWebhook(t *testing.T, dir string) *sendGridWebhook {
 	if err != nil {
 		t.Fatal(err)
 	}
-	replaceInConfig(t, dir, "{smtp:", fmt.Sprintf("{receipt_provider: sendgrid, receipt_secrets: [%q], smtp:", base64.StdEncoding.EncodeToString(public)))
-	return &sendGridWebhook{key, &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}, Timeout: testkit.Timeout}}
+	return &sendGridWebhook{
+		key:      key,
+		client:   &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}, Timeout: testkit.Timeout},
+		settings: fmt.Sprintf("receipt_provider: sendgrid, receipt_secrets: [%q]", base64.StdEncoding.EncodeToString(public)),
+	}
 }
 
 // sendGridEvents returns an event about the first delivery of each notification.
@@ -57,15 +69,25 @@ func sendGridEvents(event string, about ...notifier.Notification) (events []send
 	return events
 }
 
-// post sends events in one request. It returns nil if they were acknowledged.
-func (w *sendGridWebhook) post(to *server, events []sendGridEvent) error {
+// sign returns the header and body of a request with the given events.
+func (w *sendGridWebhook) sign(events []sendGridEvent) (http.Header, []byte, error) {
 	body, err := json.Marshal(events)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	at := strconv.FormatInt(time.Now().Unix(), 10)
 	digest := sha256.Sum256(append([]byte(at), body...))
 	signature, err := ecdsa.SignASN1(rand.Reader, w.key, digest[:])
+	header := http.Header{
+		"X-Twilio-Email-Event-Webhook-Timestamp": {at},
+		"X-Twilio-Email-Event-Webhook-Signature": {base64.StdEncoding.EncodeToString(signature)},
+	}
+	return header, body, err
+}
+
+// post sends events in one request. It returns nil if they were acknowledged.
+func (w *sendGridWebhook) post(to *server, events []sendGridEvent) error {
+	header, body, err := w.sign(events)
 	if err != nil {
 		return err
 	}
@@ -73,8 +95,7 @@ func (w *sendGridWebhook) post(to *server, events []sendGridEvent) error {
 	if err != nil {
 		return err
 	}
-	req.Header.Set("X-Twilio-Email-Event-Webhook-Timestamp", at)
-	req.Header.Set("X-Twilio-Email-Event-Webhook-Signature", base64.StdEncoding.EncodeToString(signature))
+	req.Header = header
 	res, err := w.client.Do(req)
 	if err != nil {
 		return err

@@ -16,11 +16,11 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-func (d *day) sendCampaign() { d.campaignTook = d.timeCampaign("weekly_digest") }
+func (d *day) sendCampaign(tenant string) { d.campaignTook = d.timeCampaign(tenant, "weekly_digest") }
 
-func (d *day) timeCampaign(typ string) time.Duration {
+func (d *day) timeCampaign(tenant, typ string) time.Duration {
 	began := time.Now()
-	d.awaitFinished(d.sendFanout(largestTenant, typ, dayScale.campaign, false)...)
+	d.awaitFinished(d.sendFanout(tenant, typ, dayScale.campaign, false)...)
 	return time.Since(began)
 }
 
@@ -46,7 +46,8 @@ func (d *day) stopAndStart(r *rand.Rand) {
 
 // unsubscribe has a person click the link in a digest, which must not affect other tenants or types.
 func (d *day) unsubscribe(r *rand.Rand) {
-	person, tenant := d.newPerson(), d.pickOtherTenant(r, largestTenant)
+	person := d.newPerson()
+	tenant := d.pickOtherTenant(r, largestTenant, numberedTenant(1)) // their campaigns nearly use up their caps
 	first := d.arrivalOf(d.sendAndAwait(tenant, "weekly_digest", person, mustArrive))
 	if first == nil {
 		return // checkRecords decides whether it may be lost
@@ -103,8 +104,7 @@ func (d *day) countArrivals(messages []*dayMessage) (n int) {
 }
 
 // erase forgets a person with a history and a reminder that would be due today.
-func (d *day) erase() {
-	person := d.newRand().IntN(dayScale.reminders)
+func (d *day) erase(person int) {
 	reminder := d.newMessage(d.tenantOfPerson(person), "appointment", person)
 	reminder.SendAt, reminder.want = time.Now().Add(dayShifts*dayScale.shift), mustNotArrive
 	d.send(reminder)
@@ -124,12 +124,7 @@ func (d *day) erase() {
 // resend sends an email again, and retries that request.
 func (d *day) resend() {
 	original := d.sendAndAwait(largestTenant, "order_shipped", d.newPerson(), mustArrive)
-	api, ctx, cancel := d.clientOf(largestTenant)
-	defer cancel()
-	testkit.Eventually(d.t, "the original is recorded as sent", func() bool {
-		n, err := api.Get(ctx, original.id)
-		return err == nil && n.State == notifier.StateSent
-	})
+	d.awaitRecorded(original)
 	var first, retry notifier.Notification
 	for _, response := range []*notifier.Notification{&first, &retry} {
 		path := "/v1/deliveries/" + notifier.DeliveryID{Notification: original.id}.String() + "/resend"
@@ -143,18 +138,20 @@ func (d *day) resend() {
 }
 
 // addTenant adds an API key and an email account by a reload.
-func (d *day) addTenant() {
+func (d *day) addTenant(tenant string) {
 	for _, s := range d.nodes {
-		s.replaceInFile(d.t, configName, "api_keys:\n", "api_keys:\n"+dayKeyEntry(addedTenant))
-		s.replaceInFile(d.t, configName, "  email:\n", "  email:\n"+smtpAccountEntry(addedTenant, d.own, ", tenants: ["+addedTenant+"]"))
+		s.replaceInFile(d.t, configName, "api_keys:\n", "api_keys:\n"+dayKeyEntry(tenant))
+		s.replaceInFile(d.t, configName, "  email:\n", "  email:\n"+smtpAccountEntry(tenant, d.own, ", tenants: ["+tenant+"]"))
 		if log := s.reload(d.t); !strings.Contains(log, "account added") {
 			d.t.Fatalf("the reload added no account:\n%s", log)
 		}
 	}
-	m := d.sendAndAwait(addedTenant, "order_shipped", d.newPerson(), mustArrive)
+	m := d.sendAndAwait(tenant, "order_shipped", d.newPerson(), mustArrive)
 	d.t.Cleanup(func() {
-		if log := d.own.Effects(); len(log) != 1 || log[0].Address != m.To.Email[0].Address {
-			d.t.Errorf("the added tenant's provider got %+v, want only its email", log)
+		log := d.own.Effects()
+		isOwn := func(e simulate.Entry) bool { return e.Address == m.To.Email[0].Address }
+		if len(log) != dayShifts || !slices.ContainsFunc(log, isOwn) {
+			d.t.Errorf("the added tenants' provider got %+v, want only one email of each", log)
 		}
 	})
 }
@@ -168,14 +165,14 @@ func (d *day) backUp() {
 	}
 }
 
-// failOver takes the primary email provider down during a second campaign. Its errors quote largestTenant's receipts.
+// failOver takes the primary email provider down during another campaign. Its errors quote largestTenant's receipts.
 func (d *day) failOver() {
 	outage := simulate.Fault{Channel: "email", Type: "receipt", Kind: simulate.FaultReply, Stage: simulate.StageDot, Status: 421, Reason: "4.3.0 Cannot queue '" + dayMarker + "'"}
 	d.primary.SetFaults(slices.Insert(d.backgroundFaults(), 0, outage))
 	d.checkQuotedResponse()
 	d.primary.SetFaults(emailOutage())
 	d.awaitAlert("NotifierFailedOver")
-	took := d.timeCampaign("order_shipped")
+	took := d.timeCampaign(largestTenant, "order_shipped")
 	d.t.Logf("a campaign took %s through the primary, and %s through the backup", d.campaignTook.Round(time.Millisecond), took.Round(time.Millisecond))
 	if measured && took > 3*d.campaignTook {
 		d.t.Errorf("a campaign took %.1f times as long through the backup, want at most 3", float64(took)/float64(d.campaignTook))

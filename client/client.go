@@ -1,7 +1,7 @@
 // Package client is the Go client for the notifier HTTP API.
 //
 // Every message needs an idempotency key that you derive from your own data. The client
-// encodes a message once and retries network errors, 5xx and 429 responses with the same
+// encodes a message once and retries network errors, 5xx, 408 and 429 responses with the same
 // bytes until the context ends, so give each call a deadline.
 //
 // A failed send either stored nothing or returns an error that matches [ErrMaybeStored].

@@ -88,6 +88,9 @@ func (o *outage) wantDegradedIfFailing() {
 		recipients[r.key] = true
 	}
 	if len(recipients) >= 3 && time.Since(log[0].at) >= 30*time.Second && !o.degraded() {
+		for _, r := range log {
+			o.t.Logf("after %v, %s got %q", r.at.Sub(log[0].at), r.key, r.name)
+		}
 		o.t.Fatalf("the account is not degraded after %v and %d failures, the last with %q", time.Since(log[0].at), len(log), log[len(log)-1].name)
 	}
 }

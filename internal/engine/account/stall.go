@@ -67,8 +67,11 @@ func (s *stall) record(c *Call, res *channels.Result, p progress, now time.Time)
 		s.failures, s.connectionLimits, s.recipients = 0, 0, nil
 		return false
 	}
-	if !wasFailing || now.Sub(s.failedAt) >= stallLifetime {
-		s.since = later(c.Began, s.concludedAt.load())
+	began := later(c.Began, s.concludedAt.load())
+	startsRun := !wasFailing || now.Sub(s.failedAt) >= stallLifetime
+	// A call that timed out can have begun before the failures that are already recorded.
+	if startsRun || began.Before(s.since) {
+		s.since = began
 	}
 	s.failedAt, s.lastOutcome, s.lastResponse = now, res.Outcome, c.Response
 	if p == progressRecipientFailed {

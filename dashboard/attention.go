@@ -25,6 +25,10 @@ func (g group) Title() string {
 	switch {
 	case g.Reason == notifier.ReasonCapped:
 		return title + " " + plural(g.Count, "was", "were") + " stopped by a frequency cap, with no confirmed arrival"
+	case g.State == notifier.StateSuppressed:
+		return title + " " + plural(g.Count, "was", "were") + " suppressed, with no confirmed arrival"
+	case g.State == notifier.StateExpired:
+		return title + " expired with no confirmed arrival"
 	case g.isUnreached():
 		return title + " failed with no confirmed arrival"
 	case g.State == notifier.StateDead:

@@ -3,6 +3,7 @@ package ledger
 import (
 	"bytes"
 	"encoding/binary"
+	"iter"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -106,6 +107,17 @@ func (s *Stretch) Enter(id notifier.ID, names ...Entry) {
 type Page struct {
 	From    int64
 	Entries []byte
+}
+
+// Keys returns the key of each entry in the page, which has the given number.
+func (p *Page) Keys(number int) iter.Seq[Entry] {
+	return func(yield func(Entry) bool) {
+		for i := len(p.Entries) - entrySize; i >= 0; i -= entrySize {
+			if !yield(Entry{Page: number, hash: [hashBytes]byte(p.Entries[i:])}) {
+				return
+			}
+		}
+	}
 }
 
 // Find returns when the notifications indexed under the key e were accepted, in Unix

@@ -212,7 +212,7 @@ var graph = map[string]imports{
 		ours: []string{
 			"internal/engine/batch",
 			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/stats", "internal/engine/store",
-			"internal/engine/suppression", "internal/provider/channeltable", "internal/reach", "internal/text/spelling",
+			"internal/engine/suppression", "internal/provider/channeltable", "internal/reach",
 		},
 		tests: []string{"channels/sms", "internal/engine/enginetest", "internal/provider/rotation", "ledger/sqlite"},
 	},
@@ -352,7 +352,7 @@ var graph = map[string]imports{
 	},
 	"internal/server/tracing":     {ours: []string{".", "internal/ingress/calls", "internal/text/serverurl"}, theirs: []string{grpc, otel}},
 	"internal/storage/action":     {ours: []string{"."}},
-	"internal/storage/addressee":  {ours: []string{".", "ledger"}},
+	"internal/storage/addressee":  {ours: []string{".", "internal/reach", "ledger"}},
 	"internal/storage/attachment": {ours: []string{".", "internal/storage/corrupt"}},
 	"internal/storage/corrupt":    {ours: []string{"."}},
 	"internal/storage/fanout":     {ours: []string{".", "internal/reach", "ledger"}},

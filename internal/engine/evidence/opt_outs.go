@@ -11,7 +11,6 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/provider/channeltable"
-	"github.com/notifier/notifier/internal/text/spelling"
 )
 
 // optOutCandidates limits the search for the types that an opt-out covers to an address's newest notifications.
@@ -129,8 +128,7 @@ func (s *Receipts) findOnePerType(ctx context.Context, r *notifier.Receipt, want
 	if r.Address == "" || s.ledger.Searcher == nil {
 		return nil, nil
 	}
-	spellings := append([]string{r.Address}, spelling.OtherNumbers(notifier.Folded(r.Address))...)
-	tenants, err := s.ledger.TenantsSendingTo(ctx, time.Time{}, spellings...)
+	tenants, err := s.ledger.TenantsSendingTo(ctx, time.Time{}, r.Address)
 	if err != nil {
 		return nil, err
 	}

@@ -30,21 +30,22 @@ type Unsubscriber interface {
 // Choices returns the ledger's [Unsubscriber], or nil.
 func (l *Ledger) Choices() Unsubscriber { return l.unsubscriber }
 
-// TenantsSendingTo returns the tenants that may have a notification to one of the addresses since the given time. It
-// searches from the newest notification, and omits what it has not reached when ctx is about to expire.
-func (l *Ledger) TenantsSendingTo(ctx context.Context, since time.Time, addresses ...string) (tenants []string, err error) {
-	for i := 0; i < len(addresses) && l.tenantLister != nil; i++ {
-		found, err := l.tenantLister.TenantsSendingTo(ctx, addresses[i], since)
-		if err != nil {
+// TenantsSendingTo returns the tenants that may have a notification to any spelling of an address since the given time.
+// It searches from the newest notification, and omits what it has not reached when ctx is about to expire.
+func (l *Ledger) TenantsSendingTo(ctx context.Context, since time.Time, address string) ([]string, error) {
+	if l.tenantLister == nil {
+		return nil, nil
+	}
+	found, err := l.tenantLister.TenantsSendingTo(ctx, address, since)
+	if err != nil {
+		return nil, err
+	}
+	tenants := found.Tenants
+	for _, id := range found.Unindexed {
+		if d, _, err := l.Delivery(ctx, notifier.DeliveryID{Notification: id}); err == nil {
+			tenants = append(tenants, d.Tenant)
+		} else if ErrorCode(err) != notifier.CodeNotFound {
 			return nil, err
-		}
-		tenants = append(tenants, found.Tenants...)
-		for _, id := range found.Unindexed {
-			if d, _, err := l.Delivery(ctx, notifier.DeliveryID{Notification: id}); err == nil {
-				tenants = append(tenants, d.Tenant)
-			} else if ErrorCode(err) != notifier.CodeNotFound {
-				return nil, err
-			}
 		}
 	}
 	slices.Sort(tenants)

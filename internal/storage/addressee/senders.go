@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -23,8 +24,8 @@ const scanRows, indexSegments = 5000, 100
 // maxUnindexed limits Senders.Unindexed, because the caller reads each notification to learn its tenant.
 const maxUnindexed = 100
 
-// FindSenders searches for s.Address since s.Since in one pass for all tenants, newest first. It stops after half of the
-// time that ctx has left, so that the caller can still use the result.
+// FindSenders searches for s.Address since s.Since in one pass for all tenants and spellings, newest first. It stops
+// after half of the time that ctx has left, so that the caller can still use the result.
 func FindSenders(ctx context.Context, s *notifier.Search, tenants []string, l ledger.Looker) (found Senders, err error) {
 	deadline, limited := ctx.Deadline()
 	stop := time.Now().Add(time.Until(deadline) / 2)
@@ -38,15 +39,7 @@ func FindSenders(ctx context.Context, s *notifier.Search, tenants []string, l le
 			found.Unindexed, in.To = append(found.Unindexed, got.IDs...), got.Next
 		}
 	}
-	// The index hashes an address together with its tenant.
-	byPage := map[int]map[ledger.Entry][]string{}
-	for _, tenant := range tenants {
-		e := ledger.AddressEntry(tenant, s.Address)
-		if byPage[e.Page] == nil {
-			byPage[e.Page] = map[ledger.Entry][]string{}
-		}
-		byPage[e.Page][e] = append(byPage[e.Page][e], tenant)
-	}
+	byPage := indexKeys(tenants, s.Address)
 	since := s.Since.UnixMilli()
 	from, to, err := l.Listed(ctx)
 	scan(ledger.Range{From: ledger.Lowest(max(to, since)), To: ledger.Lowest(1<<48 - 1)})
@@ -60,10 +53,12 @@ func FindSenders(ctx context.Context, s *notifier.Search, tenants []string, l le
 			if len(pages) == indexSegments {
 				next = max(next, pages[indexSegments-1].From-1)
 			}
-			for e, names := range wanted {
-				if slices.ContainsFunc(pages, func(p ledger.Page) bool { return p.Find(e) != nil }) {
-					found.Tenants = append(found.Tenants, names...)
-					delete(wanted, e)
+			for _, page := range pages {
+				for key := range page.Keys(number) {
+					if names, ok := wanted[key]; ok {
+						found.Tenants = append(found.Tenants, names...)
+						delete(wanted, key)
+					}
 				}
 			}
 		}
@@ -75,4 +70,20 @@ func FindSenders(ctx context.Context, s *notifier.Search, tenants []string, l le
 	}
 	found.Unindexed = found.Unindexed[:min(len(found.Unindexed), maxUnindexed)]
 	return found, err
+}
+
+// indexKeys returns, by page number, the keys under which the search index may list an address, and the tenants of
+// each. The index hashes the address as it was spelled, together with its tenant.
+func indexKeys(tenants []string, address string) map[int]map[ledger.Entry][]string {
+	byPage := map[int]map[ledger.Entry][]string{}
+	for _, spelled := range append(reach.OtherSpellings(address), address) {
+		for _, tenant := range tenants {
+			key := ledger.AddressEntry(tenant, spelled)
+			if byPage[key.Page] == nil {
+				byPage[key.Page] = map[ledger.Entry][]string{}
+			}
+			byPage[key.Page][key] = append(byPage[key.Page][key], tenant)
+		}
+	}
+	return byPage
 }

@@ -33,7 +33,7 @@ func (x *index) Pages(_ context.Context, number int, in ledger.Range, n int) (pa
 	return pages, nil
 }
 
-func TestFindSenders_ReadsEverySegment(t *testing.T) {
+func TestFindSenders_ReadsEverySegmentAndSpelling(t *testing.T) {
 	t.Parallel()
 	x := &index{segments: make([]ledger.Stretch, 2*indexSegments+50)}
 	var tenants, want []string
@@ -41,11 +41,11 @@ func TestFindSenders_ReadsEverySegment(t *testing.T) {
 		s := &x.segments[i]
 		s.From, s.To = int64(i+1)*1000, int64(i+2)*1000
 		sender, other := fmt.Sprintf("sender%03d", i), fmt.Sprint("other", i)
-		s.Add(ledger.Lowest(s.From), sender, "u_1", "+1 555 555 0100")
-		s.Add(ledger.Lowest(s.From), other, "u_1", "+15555550101")
+		s.Add(ledger.Lowest(s.From), sender, "u_1", []string{"+44 7700 900123", "+44 07700 900123"}[i%2])
+		s.Add(ledger.Lowest(s.From), other, "u_1", "+447700900124")
 		tenants, want = append(tenants, sender, other), append(want, sender)
 	}
-	got, err := FindSenders(t.Context(), &notifier.Search{Filter: notifier.Filter{Address: "+15555550100"}}, tenants, x)
+	got, err := FindSenders(t.Context(), &notifier.Search{Filter: notifier.Filter{Address: "+447700900123"}}, tenants, x)
 	if slices.Sort(got.Tenants); err != nil || !slices.Equal(got.Tenants, want) {
 		t.Errorf("got %v, %v; want the %d senders", got.Tenants, err, len(want))
 	}

@@ -156,7 +156,7 @@ func (l *Ledger) advanceOldestDue(ctx context.Context, cached []notifier.Backlog
 	return current, nil
 }
 
-// countLanes counts the deliveries of each lane. It reuses the count of distant deliveries if that is recent and they
+// countLanes counts the unfinished deliveries of each lane. It reuses the count of distant deliveries if that is recent and they
 // still occupy the same lanes, so a campaign that was just scheduled, cancelled or resumed shows at once.
 func (l *Ledger) countLanes(ctx context.Context) ([]backlogRow, error) {
 	const (
@@ -166,8 +166,6 @@ func (l *Ledger) countLanes(ctx context.Context) ([]backlogRow, error) {
 			UNION ALL SELECT b.id, 'pending', r.*, false FROM ` + waitingLanesSQL + ` b CROSS JOIN LATERAL (
 				SELECT ` + waitReason + `, count(*), min(due) FILTER (WHERE due <= $1) FROM later WHERE lane = b.id AND due <= $2 GROUP BY 1) r
 			UNION ALL SELECT lane, 'pending', reason, count(*), NULL, true FROM later WHERE $3 AND due > $2 GROUP BY 1, 3
-			UNION ALL SELECT o.lane, 'unknown', o.reason, count(*), NULL, false FROM outcome o WHERE o.state = 'unknown' AND NOT EXISTS (
-				SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `) GROUP BY 1, 3
 			ORDER BY 1`
 	)
 	c := &l.backlog
@@ -202,8 +200,19 @@ func (l *Ledger) countLanes(ctx context.Context) ([]backlogRow, error) {
 	return all, err
 }
 
+// unknownsByLaneSQL reads every partition, and so is slow to plan. As a separate statement without parameters, it is
+// planned once per connection.
+const unknownsByLaneSQL = `SELECT o.lane, 'unknown', o.reason, count(*), NULL::timestamptz, false FROM outcome o
+	WHERE o.state = 'unknown' AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `)
+	GROUP BY 1, 3`
+
 func (l *Ledger) countBacklog(ctx context.Context) ([]notifier.Backlog, error) {
 	rows, err := l.countLanes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	unknowns, _ := l.reads.Query(ctx, unknownsByLaneSQL) // AppendRows returns the error
+	rows, err = pgx.AppendRows(rows, unknowns, pgx.RowToStructByPos[backlogRow])
 	if err != nil {
 		return nil, err
 	}

@@ -24,6 +24,9 @@ func (l *Ledger) ToSettle(ctx context.Context, tenant string) (all []notifier.To
 		newest = `) ORDER BY o.state DESC, o.nid DESC LIMIT @most) s JOIN lane l ON l.id = s.lane JOIN policy p ON p.id = s.policy GROUP BY 1, 2, 3, 4, 5`
 	)
 	err = l.inSearchTransaction(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, _ time.Time, _ bool) error {
+		if _, err := tx.Exec(ctx, reusePlansSQL); err != nil {
+			return err
+		}
 		all, err = ledger.ToSettle(func(state notifier.State, handled string, most int) (out []notifier.ToSettle, err error) {
 			rows, _ := tx.Query(ctx, group+handled+newest, pgx.NamedArgs{"tenant": sanitizeText(tenant), "state": state, "most": most,
 				"first": [16]byte{}, "last": maxDeliveryKey.nid}) // ForEachRow returns the error

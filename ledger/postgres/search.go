@@ -24,6 +24,11 @@ func (l *Ledger) Search(ctx context.Context, s notifier.Search) (page notifier.P
 		if none, err := k.resolveFilterIDs(ctx); none || err != nil {
 			return err
 		}
+		if s.Unreached && s.Since.IsZero() {
+			if _, err := tx.Exec(ctx, reusePlansSQL); err != nil {
+				return err
+			}
+		}
 		page, err = ledger.Search(ctx, &s, k)
 		return err
 	})
@@ -32,6 +37,10 @@ func (l *Ledger) Search(ctx context.Context, s notifier.Search) (page notifier.P
 	}
 	return page, nil
 }
+
+// reusePlansSQL is for the dashboard's counts, which read every partition. A custom plan could skip none, and would
+// take longer to make than to run.
+const reusePlansSQL = `SET LOCAL plan_cache_mode = force_generic_plan`
 
 // inSearchTransaction runs a transaction that forces index scans, regardless of statistics, and custom plans, which
 // skip irrelevant partitions. It passes directory=false if the node's role cannot access the directory table yet.

@@ -70,34 +70,76 @@ func (w *writer) execForNotification(id notifier.ID, statements ...string) error
 	return nil
 }
 
-// scrubWait is how long one attempt of Scrub blocks writes while it waits for readers.
-const scrubWait = 100 * time.Millisecond
+const (
+	// scrubInterval is the time between the attempts of Scrub.
+	scrubInterval = 50 * time.Millisecond
+	// Short reads can overlap without end. After scrubTries attempts that only such reads have prevented, the next one
+	// blocks writes for up to scrubWait, so that the readers can finish.
+	scrubTries = 10
+	scrubWait  = 100 * time.Millisecond
+)
 
 // Scrub empties the write-ahead log, which holds copies of erased data. It retries until no
 // reader needs the log or ctx ends, unless that reader is Litestream, which never finishes. It is
 // meant for the delivery engine.
 func (l *Ledger) Scrub(ctx context.Context) error {
-	for {
-		var result row
-		err := l.submitAndWait(ctx, l.direct, func(w *writer) (err error) {
-			if err = w.setBusyTimeout(scrubWait); err == nil {
-				result, err = w.queryRow(`PRAGMA wal_checkpoint(TRUNCATE)`)
-			}
-			return errors.Join(err, w.setBusyTimeout(busyTimeout))
-		})
-		if err != nil || result.int(0) == 0 {
+	var pace scrubPace
+	for wait := time.Duration(0); ; {
+		done, copied, err := l.truncateLog(ctx, wait)
+		if err != nil || done {
 			return err
 		}
-		if l.isReplicated(ctx) {
+		switch {
+		case !l.isReplicated(ctx):
+			wait = pace.nextWait(copied)
+		case wait == 0:
+			wait = scrubWait // Litestream may be stopped, and the reader another one
+		default:
 			return transfer.ErrReplicated
 		}
 		select {
-		case <-time.After(4 * scrubWait):
+		case <-time.After(scrubInterval):
 		case <-ctx.Done():
 			return &notifier.Error{Code: notifier.CodeLedgerUnavailable,
 				Message: "the records are erased, but a reader such as a backup is keeping copies in the write-ahead log; retry when it has finished"}
 		}
 	}
+}
+
+// scrubPace decides which attempts of Scrub may block writes.
+type scrubPace struct {
+	copied int64
+	tries  int
+}
+
+// nextWait returns how long the next attempt may wait for readers. copied is the result of the last one. If that is
+// unchanged, a long read such as a backup holds the log, and waiting for it would only delay sends.
+func (p *scrubPace) nextWait(copied int64) time.Duration {
+	if copied == p.copied {
+		return 0
+	}
+	p.copied = copied
+	p.tries++
+	if p.tries%scrubTries != 0 {
+		return 0
+	}
+	return scrubWait
+}
+
+// truncateLog tries to empty the write-ahead log, and blocks writes while it waits for readers. If it is not done,
+// copied is how far the oldest reader allowed the log to be copied to the database.
+func (l *Ledger) truncateLog(ctx context.Context, wait time.Duration) (done bool, copied int64, err error) {
+	var result row
+	err = l.submitAndWait(ctx, l.direct, func(w *writer) (err error) {
+		if err = w.setBusyTimeout(wait); err == nil {
+			result, err = w.queryRow(`PRAGMA wal_checkpoint(TRUNCATE)`)
+		}
+		return errors.Join(err, w.setBusyTimeout(busyTimeout))
+	})
+	if err != nil {
+		return false, 0, err
+	}
+	return result.int(0) == 0, result.int(2), nil
 }
 
 // isReplicated reports whether the ledger is known to have the table that Litestream adds to each database.

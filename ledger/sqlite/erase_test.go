@@ -94,6 +94,59 @@ func TestScrub_FailsWhileAReaderNeedsTheLog(t *testing.T) {
 	requireNoError(t, l.Scrub(t.Context()))
 }
 
+// Scrub blocks writes now and then for readers that come and go, but never for one that stays.
+func TestScrub_BlocksWritesOnlyForShortReads(t *testing.T) {
+	t.Parallel()
+	for _, longRead := range []bool{true, false} {
+		l, err := Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"))
+		requireNoError(t, err)
+		defer l.Close()
+		beginRead := func() (end func() error) {
+			tx, err := l.reads.BeginTx(t.Context(), nil)
+			requireNoError(t, err)
+			requireNoError(t, tx.QueryRow(`SELECT count(*) FROM outcome`).Scan(new(int)))
+			return tx.Rollback
+		}
+		var pace scrubPace
+		var blocked time.Duration
+		endRead := beginRead()
+		for i := range 2 * scrubTries {
+			acceptAndMarkSent(t, l, newIntent(fmt.Sprint("k", i)))
+			done, copied, err := l.truncateLog(t.Context(), 0)
+			if done || err != nil {
+				t.Fatalf("got %v, %v; want the log kept for the reader", done, err)
+			}
+			blocked += pace.nextWait(copied)
+			if !longRead {
+				requireNoError(t, endRead())
+				endRead = beginRead()
+			}
+		}
+		requireNoError(t, endRead())
+		if (blocked == 0) != longRead {
+			t.Errorf("with a long read = %v, writes were blocked for up to %s", longRead, blocked)
+		}
+	}
+}
+
+// A retention job takes small batches when there is little traffic, and larger ones to keep up with more.
+func TestRetention_BatchFollowsTheTraffic(t *testing.T) {
+	t.Parallel()
+	w := &writer{now: time.UnixMilli(1), ids: idGenerator{ms: 1}, retentionMarks: map[string]int64{}}
+	for _, tc := range []struct{ accepted, want int }{{0, minRetentionBatch}, {10, 40}, {5000, maxRetentionBatch}, {1, minRetentionBatch}} {
+		w.next += int64(tc.accepted)
+		for _, job := range []string{"content", "records"} {
+			if got := w.nextRetentionBatch(job); got != tc.want {
+				t.Errorf("%s after %d deliveries: got a batch of %d, want %d", job, tc.accepted, got, tc.want)
+			}
+		}
+	}
+	w.now = w.now.Add(time.Minute)
+	if got := w.nextRetentionBatch("content"); got != maxRetentionBatch {
+		t.Errorf("idle: got a batch of %d, want %d", got, maxRetentionBatch)
+	}
+}
+
 func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour

@@ -8,9 +8,11 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// retentionBatch is how many notifications a retention job visits per commit. It applies separately to first visits and
-// to revisits. It is small because other writes wait for that commit.
-const retentionBatch = 100
+// These limit how many notifications a retention job visits per commit, separately for first visits and revisits.
+const (
+	minRetentionBatch = 5
+	maxRetentionBatch = 100
+)
 
 // retentionBytes is how many bytes of attachments a job overwrites before it defers the rest
 // of a batch.
@@ -56,7 +58,8 @@ func (l *Ledger) ExpireRecords(ctx context.Context, keep time.Duration) (more bo
 func (w *writer) runRetention(job *retentionJob) (more bool, err error) {
 	const postpone = `INSERT INTO retention_deferred (job, since, nid) VALUES (?, ?, ?)`
 	cutoff := w.now.Add(-job.keep)
-	ids, err := w.takeRetentionBatch(job.name, cutoff)
+	size := w.nextRetentionBatch(job.name)
+	ids, err := w.takeRetentionBatch(job.name, cutoff, size)
 	if err != nil {
 		return false, err
 	}
@@ -76,12 +79,24 @@ func (w *writer) runRetention(job *retentionJob) (more bool, err error) {
 			return false, err
 		}
 	}
-	return len(ids) >= retentionBatch || overwritten > retentionBytes, nil
+	return len(ids) >= size || overwritten > retentionBytes, nil
+}
+
+// nextRetentionBatch returns the size of a job's next batch. Other writes wait for its commit, so unless the ledger
+// is idle, it is only large enough to outpace the deliveries that were accepted since the previous one.
+func (w *writer) nextRetentionBatch(job string) int {
+	const lead = 4
+	accepted := w.next - w.retentionMarks[job]
+	w.retentionMarks[job] = w.next
+	if lastAccept := time.UnixMilli(w.ids.ms); w.now.Sub(lastAccept) > time.Second {
+		return maxRetentionBatch
+	}
+	return int(min(max(lead*accepted, minRetentionBatch), maxRetentionBatch))
 }
 
 // takeRetentionBatch advances a job's cursor over notifications accepted before cutoff, and
 // returns them along with the deferred ones that are due.
-func (w *writer) takeRetentionBatch(job string, cutoff time.Time) (ids []notifier.ID, err error) {
+func (w *writer) takeRetentionBatch(job string, cutoff time.Time, size int) (ids []notifier.ID, err error) {
 	const (
 		unvisited = ` WHERE nid > coalesce((SELECT nid FROM retention_cursor WHERE job = ?1), x'') AND nid < ?2`
 		fresh     = `SELECT nid FROM outcome` + unvisited + ` UNION SELECT nid FROM queue` + unvisited + ` ORDER BY 1 LIMIT ?3`
@@ -94,11 +109,11 @@ func (w *writer) takeRetentionBatch(job string, cutoff time.Time) (ids []notifie
 		return nil
 	}
 	end := ledger.Lowest(cutoff.UnixMilli())
-	if err = w.forEachRow(fresh, add, job, end[:], int64(retentionBatch)); err == nil && len(ids) > 0 {
+	if err = w.forEachRow(fresh, add, job, end[:], int64(size)); err == nil && len(ids) > 0 {
 		_, err = w.exec(advance, job, ids[len(ids)-1][:])
 	}
 	if err == nil {
-		err = w.forEachRow(due, add, job, toMicros(cutoff), int64(retentionBatch))
+		err = w.forEachRow(due, add, job, toMicros(cutoff), int64(size))
 	}
 	return ids, err
 }
@@ -133,7 +148,7 @@ func (w *writer) trimDirectory(cutoff time.Time) (deleted bool, err error) {
 // to tenant, because the primary key does not start with the time.
 func (w *writer) trimTallies(cutoff time.Time) (more bool, err error) {
 	const (
-		limit = 10 * retentionBatch
+		limit = 10 * maxRetentionBatch
 		key   = `tenant, span, minute, type, channel, state, reason`
 		trim  = `WITH RECURSIVE tenants(name) AS (SELECT min(tenant) FROM tally
 				UNION ALL SELECT (SELECT min(tenant) FROM tally WHERE tenant > name) FROM tenants WHERE name IS NOT NULL)

@@ -39,6 +39,8 @@ type writer struct {
 	trim         keyCursor
 	directory    directoryBuffer
 	suppressions suppressionFilter
+	// retentionMarks holds the value of next at each retention job's last batch.
+	retentionMarks map[string]int64
 }
 
 func newWriter(c *conn, clock func() time.Time) (*writer, error) {
@@ -48,6 +50,7 @@ func newWriter(c *conn, clock func() time.Time) (*writer, error) {
 		return nil, fmt.Errorf("find the newest delivery: %w", err)
 	}
 	w := &writer{conn: c, clock: clock, next: r.int(0) + 1, lookups: newIDCache(), flows: newFlows(), leases: make(map[notifier.DeliveryID]int64), moved: make(map[queueGroup]int64)}
+	w.retentionMarks = map[string]int64{}
 	if r, err = c.queryRow(newestSQL); err != nil {
 		return nil, fmt.Errorf("find the newest id: %w", err)
 	}

@@ -17,13 +17,15 @@ import (
 const (
 	// retentionInterval is how often a retention job that has caught up looks for more work.
 	retentionInterval = time.Minute
+	// minRetentionRest is the shortest pause between a job's batches, so that small ones rarely delay a send.
+	minRetentionRest = 20 * time.Millisecond
 	// dropInterval is how often old partitions are dropped, and firstDropRetry the first delay if a table is busy.
 	dropInterval   = time.Hour
 	firstDropRetry = 15 * time.Second
 )
 
 // enforceRetention calls expire repeatedly to remove data older than keep, until ctx ends. It does nothing if keep is
-// zero. While there is a backlog, it sleeps as long as each call took, which leaves the ledger time for sending.
+// zero. While there is a backlog, it sleeps at least as long as each call took, which leaves the ledger time for sending.
 func enforceRetention(ctx context.Context, expire func(context.Context, time.Duration) (more bool, err error), keep time.Duration, log *slog.Logger) {
 	for keep > 0 {
 		began, rest := time.Now(), retentionInterval
@@ -32,7 +34,7 @@ func enforceRetention(ctx context.Context, expire func(context.Context, time.Dur
 			log.Error("failed to enforce retention", "err", err)
 		}
 		if more {
-			rest = time.Since(began)
+			rest = max(time.Since(began), minRetentionRest)
 		}
 		select {
 		case <-time.After(rest):

@@ -11,7 +11,8 @@ import (
 // The directory must be empty or missing.
 func (p *Postgres) BaseBackup(dir string) error { return p.BaseBackupWith(dir) }
 
-// BaseBackupWith is like BaseBackup, with further options for pg_basebackup.
+// BaseBackupWith is like BaseBackup, with further options for pg_basebackup. If dir is os.DevNull, the backup is
+// streamed and discarded, which loads the server as a backup to another host does.
 func (p *Postgres) BaseBackupWith(dir string, options ...string) error {
 	binary, err := findPostgresProgram("pg_basebackup")
 	if err != nil {
@@ -20,6 +21,15 @@ func (p *Postgres) BaseBackupWith(dir string, options ...string) error {
 	cmd := exec.Command(binary, "--pgdata", dir, "--dbname", p.URL(),
 		"--checkpoint", "fast", "--wal-method", "fetch", "--no-sync", "--no-manifest")
 	cmd.Args, cmd.Env = append(cmd.Args, options...), append(os.Environ(), "LC_ALL=C")
+	if dir == os.DevNull {
+		cmd.Args = append(cmd.Args, "--pgdata", "-", "--format", "tar")
+		discard, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+		if err != nil {
+			return reportError(p.tb, err)
+		}
+		defer discard.Close()
+		cmd.Stdout = discard
+	}
 	if out, err := combinedOutput(cmd); err != nil {
 		return reportError(p.tb, fmt.Errorf("back up Postgres: %w\n%s", err, out))
 	}

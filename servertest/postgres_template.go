@@ -74,7 +74,10 @@ func combinedOutput(cmd *exec.Cmd) (string, error) {
 	}
 	defer os.Remove(out.Name())
 	defer out.Close()
-	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Stderr = out
+	if cmd.Stdout == nil {
+		cmd.Stdout = out
+	}
 	err = startChild(cmd)
 	if err == nil {
 		err = cmd.Wait()

@@ -29,8 +29,8 @@ const (
 	historyLength    = recordsKept + retentionBacklog
 	// historyRounds is the number of batches in which the history is written.
 	historyRounds = 150
-	// firstReminderRound leaves the oldest days without reminders, so that Postgres can drop them whole.
-	firstReminderRound = 6
+	// firstReminderRound leaves the oldest day without reminders, so that Postgres can drop it whole.
+	firstReminderRound = 2
 	historyOwner       = "history"
 	// merchants is the number of recipients, the first ones, who get half of all webhooks.
 	merchants = 10
@@ -188,7 +188,7 @@ func (d *day) writeAccepted(l dayLedger, rules *request.Rules, messages []*dayMe
 	return due
 }
 
-// pastOutcome returns how a delivery of the history ended. draw is its percentile: the highest tenth have failed.
+// pastOutcome returns how a delivery of the history ended. draw is its percentile: the highest 5% have failed.
 func pastOutcome(l *notifier.Leased, draw int, now time.Time) notifier.Completion {
 	called := func(state notifier.State, reason notifier.Reason, outcome notifier.Outcome, status string) notifier.Completion {
 		attempt := notifier.Attempt{StartedAt: now, Outcome: outcome, Reason: reason, ProviderStatus: status}
@@ -197,13 +197,13 @@ func pastOutcome(l *notifier.Leased, draw int, now time.Time) notifier.Completio
 	// Recipients share the webhook hosts, and fallbacks need working numbers.
 	mustStayValid := l.Lane.Channel == notifier.ChannelWebhook || l.Lane.Channel == notifier.ChannelSMS
 	switch {
-	case draw < 90:
+	case draw < 95:
 		return called(notifier.StateSent, notifier.ReasonNone, notifier.OutcomeSent, "200")
-	case draw < 92:
+	case draw < 96:
 		return notifier.Completion{Hold: l.Hold(), State: notifier.StateExpired, Reason: notifier.ReasonTooLate}
-	case draw < 94:
+	case draw < 97:
 		return called(notifier.StateUnknown, notifier.ReasonProviderError, notifier.OutcomeUnknown, "500")
-	case draw < 96 || mustStayValid:
+	case draw < 98 || mustStayValid:
 		return called(notifier.StateRejected, notifier.ReasonRefused, notifier.OutcomeRejected, "400")
 	}
 	end := called(notifier.StateRejected, notifier.ReasonInvalidAddress, notifier.OutcomeInvalidAddress, "410")

@@ -130,25 +130,32 @@ func newDay(t *testing.T, ledger string, seed uint64, livedIn bool) *day {
 	return d
 }
 
-// start starts the nodes, Prometheus and the event consumer.
+// start starts the nodes, Prometheus and the event consumer. Traffic begins at once, because an idle ledger would
+// finish its retention before the first shift.
 func (d *day) start() {
 	d.eachNode((*server).start)
+	close(d.receipts.ready)
+	d.feeds.startPolling()
+	stop := d.startTraffic()
+	defer stop()
 	d.targets = filepath.Join(d.t.TempDir(), "targets.json")
 	writeTargets(d.t, d.targets, d.nodes)
 	const job = "{job_name: notifier, authorization: {credentials: %s}, file_sd_configs: [{files: [%q], refresh_interval: 1s}]}"
-	d.prometheus = startPrometheus(d.t, speedUpRules, fmt.Sprintf(job, dayKeyPrefix+dayOperator, d.targets))
-	operator := http.Header{"Authorization": {"Bearer " + dayKeyPrefix + dayOperator}}
-	for _, s := range d.nodes {
-		direct := &http.Client{Transport: balancer{&cluster{nodes: []*server{s}}, http.DefaultTransport}}
-		testkit.Eventually(d.t, "a node has rebuilt its caps", func() bool {
-			status, text := d.request(direct, http.MethodGet, "/readyz", operator, nil)
-			return status == http.StatusOK && !strings.Contains(text, "caps_rebuilding")
-		})
+	rules := speedUpRules
+	if !d.livedIn {
+		rules = func(string) string { return baselineRules }
 	}
-	close(d.receipts.ready)
-	d.feeds.startPolling()
+	d.prometheus = startPrometheus(d.t, rules, fmt.Sprintf(job, dayKeyPrefix+dayOperator, d.targets))
+	testkit.Eventually(d.t, "Prometheus has seen every node ready", func() bool {
+		const ready = `notifier_ready == 1 unless on (instance) notifier_degraded{part="caps_rebuilding"} > 0`
+		return len(d.prometheus.query(d.t, ready)) == len(d.nodes)
+	})
 	d.logProgress("the nodes have started")
 }
+
+// baselineRules has the one alert that the new installation's operator waits for. Its other alerts are not checked, and
+// evaluating them would take CPU time from both installations.
+const baselineRules = `groups: [{name: baseline, rules: [{alert: NotifierCapPaused, expr: notifier_cap_pause_expiry_timestamp_seconds}]}]`
 
 // routedEmailPolicy is the policy of routed_email. No example type falls back after a bounce.
 const routedEmailPolicy = `order: send_first

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -156,13 +157,15 @@ func (d *day) addTenant(tenant string) {
 	})
 }
 
+// backUp follows the manual: it streams Postgres as if to another host, and copies SQLite to the same disk.
 func (d *day) backUp() {
-	file := filepath.Join(d.t.TempDir(), "backup")
-	if d.database != "" {
-		d.requireNoError(d.postgres.BaseBackupWith(file, "--max-rate", "32M"))
-	} else {
-		newCLI(d.t, map[string]string{listenVariable: anyPort}).mustRun("backup", "-config", filepath.Join(d.nodes[0].dir, configName), file)
+	if d.postgres != nil {
+		d.requireNoError(d.postgres.BaseBackupWith(os.DevNull, "--max-rate", "32M"))
+		return
 	}
+	config := filepath.Join(d.nodes[0].dir, configName)
+	file := filepath.Join(d.t.TempDir(), "backup")
+	newCLI(d.t, map[string]string{listenVariable: anyPort}).mustRun("backup", "-config", config, file)
 }
 
 // failOver takes the primary email provider down during another campaign. Its errors quote largestTenant's receipts.

@@ -147,6 +147,33 @@ func TestRetention_BatchFollowsTheTraffic(t *testing.T) {
 	}
 }
 
+func TestExpireRecords_TrimsTheTalliesOfEveryTenant(t *testing.T) {
+	t.Parallel()
+	const tenants, day = 120, 24 * time.Hour
+	l, err := Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"))
+	requireNoError(t, err)
+	defer l.Close()
+	var tallies []ledger.TenantTally
+	for i := range tenants {
+		for age := range 8 {
+			from := time.Now().Add(-time.Duration(age) * day)
+			tallies = append(tallies, ledger.TenantTally{Tenant: fmt.Sprint("t", i), Tally: notifier.Tally{From: from, Count: 1}})
+		}
+	}
+	requireNoError(t, l.AddTallies(t.Context(), "me", 1, tallies))
+	for _, days := range []int{7, 1} {
+		for more := true; more; {
+			more, err = l.ExpireRecords(t.Context(), time.Duration(days)*day-day/2)
+			requireNoError(t, err)
+		}
+		var got int
+		requireNoError(t, l.reads.QueryRow(`SELECT count(*) FROM tally`).Scan(&got))
+		if want := tenants * days * len(ledger.TallySpans); got != want {
+			t.Errorf("%d days: %d tallies remain, want %d", days, got, want)
+		}
+	}
+}
+
 func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour

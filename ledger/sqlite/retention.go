@@ -144,20 +144,32 @@ func (w *writer) trimDirectory(cutoff time.Time) (deleted bool, err error) {
 	return r != nil, err
 }
 
-// trimTallies deletes some of the dashboard's counts from before cutoff. It skips from tenant
-// to tenant, because the primary key does not start with the time.
+// trimTallies deletes some of the dashboard's counts from before cutoff. It visits a few tenants per call, because the
+// primary key does not start with the time.
 func (w *writer) trimTallies(cutoff time.Time) (more bool, err error) {
 	const (
-		limit = 10 * maxRetentionBatch
-		key   = `tenant, span, minute, type, channel, state, reason`
-		trim  = `WITH RECURSIVE tenants(name) AS (SELECT min(tenant) FROM tally
-				UNION ALL SELECT (SELECT min(tenant) FROM tally WHERE tenant > name) FROM tenants WHERE name IS NOT NULL)
-			DELETE FROM tally WHERE (` + key + `) IN (SELECT ` + key + ` FROM tenants CROSS JOIN tally ON tenant = name AND span = ? AND minute < ? LIMIT ?)`
+		maxTenants = 50
+		maxRows    = 250
+		next       = `SELECT tenant FROM tally WHERE tenant >= ? ORDER BY tenant LIMIT 1`
+		key        = `tenant, span, minute, type, channel, state, reason`
+		trim       = `DELETE FROM tally WHERE (` + key + `) IN (SELECT ` + key + ` FROM tally WHERE tenant = ? AND span = ? AND minute < ? LIMIT ?)`
 	)
-	for _, span := range ledger.TallySpans {
-		if n, err := w.exec(trim, span, ledger.MinuteOf(cutoff)-span, int64(limit)); err != nil || n == limit {
-			return true, err
+	remaining := int64(maxRows)
+	for range maxTenants {
+		r, err := w.queryRow(next, w.nextTallyTenant)
+		if err != nil || r == nil {
+			w.nextTallyTenant = ""
+			return false, err
 		}
+		tenant := r.str(0)
+		for _, span := range ledger.TallySpans {
+			deleted, err := w.exec(trim, tenant, span, ledger.MinuteOf(cutoff)-span, remaining)
+			remaining -= deleted
+			if err != nil || remaining == 0 {
+				return true, err
+			}
+		}
+		w.nextTallyTenant = tenant + "\x01" // sorts before any later name
 	}
-	return false, nil
+	return true, nil
 }

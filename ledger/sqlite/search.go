@@ -42,7 +42,8 @@ type searchReader struct {
 	now  int64
 	from ledger.Sources
 	// rows maps the IDs of candidates to their row numbers.
-	rows map[notifier.ID]int64
+	rows    map[notifier.ID]int64
+	yielder yielder
 }
 
 type candidate struct {
@@ -132,7 +133,7 @@ func (k *searchReader) listCandidates(ctx context.Context, in ledger.Range, n in
 
 func (k *searchReader) appendCandidates(ctx context.Context, all *[]candidate, text string, args ...any) error {
 	address := reach.CanonicalAddress(k.s.Address)
-	return queryEachRow(ctx, k.tx, text, func(scan func(...any) error) error {
+	return k.yielder.queryEachRow(ctx, k.tx, text, func(scan func(...any) error) error {
 		var nid []byte
 		var c candidate
 		into, whole := any(&c.fits), ""
@@ -169,7 +170,7 @@ func (k *searchReader) Pages(ctx context.Context, number int, in ledger.Range, n
 	if number == ledger.TypesPage {
 		find = typed
 	}
-	err = queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
+	err = k.yielder.queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
 		var p ledger.Page
 		err := scan(&p.From, &p.Entries)
 		pages = append(pages, p)

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/route"
@@ -11,6 +12,23 @@ import (
 
 // Read loads the candidates that match the search's notification-level filters.
 func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
+	// One query for all could run for a long time without returning a row, and so without yielding.
+	const perQuery = 250
+	for part := range slices.Chunk(ids, perQuery) {
+		found, err := k.readMatching(ctx, part)
+		if err != nil {
+			return nil, err
+		}
+		seen = append(seen, found...)
+	}
+	if len(seen) == 0 || !ledger.WantsDeliveries(k.s) {
+		return seen, nil
+	}
+	return seen, k.addDeliveries(ctx, seen)
+}
+
+// readMatching is like Read, but omits the deliveries.
+func (k *searchReader) readMatching(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
 	const find = `SELECT n.nid, n.type, n.ord, n.key FROM json_each(?) s CROSS JOIN notification n ON n.n = s.value
 		WHERE n.tenant = ? AND ? IN ('', n.recipient) AND n.accepted_at >= ? AND n.accepted_at < ?
 			AND (? = '' OR instr(n.key, ? || '/') = 1)`
@@ -18,7 +36,7 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 	if err != nil {
 		return nil, err
 	}
-	err = queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
+	err = k.yielder.queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
 		var nid []byte
 		one := ledger.Seen{Notification: notifier.Notification{Tenant: k.s.Tenant}}
 		err := scan(&nid, &one.Type, &one.Order, &one.Key)
@@ -27,10 +45,7 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 		}
 		return err
 	}, numbers, k.s.Tenant, k.s.Recipient, toMicros(k.s.Since), toMicrosOrNever(k.s.Until), k.s.Fanout, k.s.Fanout)
-	if err != nil || len(seen) == 0 || !ledger.WantsDeliveries(k.s) {
-		return seen, err
-	}
-	return seen, k.addDeliveries(ctx, seen)
+	return seen, err
 }
 
 // addDeliveries adds the deliveries on the searched channel to seen.
@@ -81,10 +96,10 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 	if k.s.Unreached {
 		channel = "" // the classification needs all deliveries
 	}
-	if err := queryEachRow(ctx, k.tx, ended, add, numbers, channel); err != nil {
+	if err := k.yielder.queryEachRow(ctx, k.tx, ended, add, numbers, channel); err != nil {
 		return err
 	}
-	return queryEachRow(ctx, k.tx, open, add, k.now, numbers, channel)
+	return k.yielder.queryEachRow(ctx, k.tx, open, add, k.now, numbers, channel)
 }
 
 // readEvidence reads the evidence about the notifications' deliveries, such as receipts and resolutions.
@@ -92,7 +107,7 @@ func (k *searchReader) readEvidence(ctx context.Context, numbers string) (map[no
 	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner, e.person FROM json_each(?) s
 		CROSS JOIN notification n ON n.n = s.value CROSS JOIN evidence e ON e.nid = n.nid WHERE e.kind <> 'lookup_none' ORDER BY e.at`
 	all := make(map[notifier.DeliveryID][]ledger.Word)
-	err := queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
+	err := k.yielder.queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
 		var (
 			nid         []byte
 			id          notifier.DeliveryID

@@ -21,7 +21,7 @@ func (l *Ledger) ListTenants(ctx context.Context) (tenants []string, err error) 
 				UNION ALL SELECT min(s.tenant) FROM suppression s WHERE s.tenant > t.tenant AND s.ended_at = 0) candidates)
 			FROM t WHERE t.tenant IS NOT NULL)
 		SELECT tenant FROM t WHERE tenant <> ''`
-	err = queryEachRow(ctx, l.reads, list, func(scan func(...any) error) error {
+	err = new(yielder).queryEachRow(ctx, l.reads, list, func(scan func(...any) error) error {
 		tenants = append(tenants, "")
 		return scan(&tenants[len(tenants)-1])
 	})

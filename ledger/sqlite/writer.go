@@ -41,6 +41,8 @@ type writer struct {
 	suppressions suppressionFilter
 	// retentionMarks holds the value of next at each retention job's last batch.
 	retentionMarks map[string]int64
+	// nextTallyTenant is where trimTallies continues.
+	nextTallyTenant string
 }
 
 func newWriter(c *conn, clock func() time.Time) (*writer, error) {

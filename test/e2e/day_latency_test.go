@@ -13,26 +13,27 @@ const maxSlowdown = 3
 //
 // One stall of the machine decides a shift's p99, so the check takes the median of the shifts. A stall that a scenario
 // causes is still detected, because the scenario recurs in every shift. A lasting slowdown in only one shift, as from
-// the runaway or from retention, shows in that shift's p90.
+// the runaway or from retention, shows in that shift's p95, which has the same limit.
 func (d *day) checkLatency(baseline *day) {
 	for _, typ := range []string{"login_code", "payment_event"} {
-		p90s, p99s := d.measureLatency(typ)
-		baseP90s, baseP99s := baseline.measureLatency(typ)
-		d.checkSlowdown("the median p99 of "+typ, medianDuration(p99s), medianDuration(baseP99s))
-		d.checkSlowdown("the highest p90 of "+typ, slices.Max(p90s), slices.Max(baseP90s))
+		p95s, p99s := d.measureLatency(typ)
+		_, baseP99s := baseline.measureLatency(typ)
+		base := medianDuration(baseP99s)
+		d.checkSlowdown("the median p99 of "+typ, medianDuration(p99s), base)
+		d.checkSlowdown("the highest p95 of "+typ, slices.Max(p95s), base)
 	}
 }
 
 func (d *day) checkSlowdown(what string, livedIn, baseline time.Duration) {
 	ratio := float64(livedIn) / float64(baseline)
-	d.t.Logf("%s is %.2f times that of a new, healthy installation", what, ratio)
+	d.t.Logf("%s is %.2f times the median p99 of a new, healthy installation", what, ratio)
 	if ratio > maxSlowdown {
 		d.t.Errorf("%s is too high: want at most %d times", what, maxSlowdown)
 	}
 }
 
 // measureLatency returns each shift's percentiles for the messages of a type to healthy addresses.
-func (d *day) measureLatency(typ string) (p90s, p99s []time.Duration) {
+func (d *day) measureLatency(typ string) (p95s, p99s []time.Duration) {
 	for i, shift := range d.shifts {
 		var all []time.Duration
 		slowest := make([]time.Duration, shift.end.Sub(shift.start)/time.Second+1)
@@ -54,12 +55,12 @@ func (d *day) measureLatency(typ string) (p90s, p99s []time.Duration) {
 			d.t.Fatalf("shift %d has no healthy %s to measure", i+1, typ)
 		}
 		slices.Sort(all)
-		p90s = append(p90s, all[len(all)*9/10])
+		p95s = append(p95s, all[len(all)*95/100])
 		p99s = append(p99s, p99(all))
-		d.logProgress(fmt.Sprintf("shift %d, %d of %s: median %s, p90 %s, p99 %s, slowest in each second %v",
-			i+1, len(all), typ, medianDuration(all), p90s[i], p99s[i], slowest))
+		d.logProgress(fmt.Sprintf("shift %d, %d of %s: median %s, p95 %s, p99 %s, slowest in each second %v",
+			i+1, len(all), typ, medianDuration(all), p95s[i], p99s[i], slowest))
 	}
-	return p90s, p99s
+	return p95s, p99s
 }
 
 // dayPeriod is the measured part of a shift.

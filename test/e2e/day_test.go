@@ -82,8 +82,8 @@ func TestDay(t *testing.T) {
 	}
 }
 
-// runShift runs the steady traffic, and the scenarios that must not affect its latency. They start a second apart, in
-// an order that depends on the seed.
+// runShift runs the steady traffic, and the scenarios that must not affect its latency. They start one after the
+// other, in an order that depends on the seed, and the long ones overlap.
 func (d *day) runShift(shift int) {
 	type scenario struct {
 		name string
@@ -109,7 +109,7 @@ func (d *day) runShift(shift int) {
 	for slot, i := range rand.New(rand.NewPCG(d.seed, uint64(shift))).Perm(len(list)) {
 		names = append(names, list[i].name)
 		running.Go(func() {
-			time.Sleep(dayWarmUp + time.Duration(slot)*time.Second)
+			time.Sleep(dayWarmUp + time.Duration(slot)*dayScale.shift/9)
 			list[i].run()
 		})
 	}
@@ -125,9 +125,10 @@ func (d *day) startTraffic() (stop func()) {
 	var steady sync.WaitGroup
 	repeat := func(interval time.Duration, step func(*rand.Rand)) {
 		r := d.newRand()
+		first := time.Now().Add(time.Duration(r.Int64N(int64(interval)))) // independent users do not act in step
 		steady.Go(func() {
 			// Unlike a ticker, this catches up after a short stall, which must not lighten the load.
-			for next := time.Now().Add(interval); ; next = clock.Later(next, time.Now().Add(-time.Second)).Add(interval) {
+			for next := first; ; next = clock.Later(next, time.Now().Add(-time.Second)).Add(interval) {
 				select {
 				case <-done:
 					return

@@ -1,12 +1,12 @@
 package postgres_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
 )
 
 var partitionedTables = []string{"notification", "delivery", "outcome", "attempt_end", "evidence"}
@@ -67,7 +67,8 @@ func TestDrop_ResumesAfterABusyTable(t *testing.T) {
 					t.Errorf("the search %+v found %v", f, got)
 				}
 			}
-			if _, _, err := h.Delivery(t.Context(), id); store.ErrorCode(err) != notifier.CodeNotFound {
+			_, _, err := h.Delivery(t.Context(), id)
+			if e, ok := errors.AsType[*notifier.Error](err); !ok || e.Code != notifier.CodeNotFound {
 				t.Errorf("read the delivery: got %v, want not found", err)
 			}
 

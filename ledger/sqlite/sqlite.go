@@ -41,6 +41,8 @@ const (
 	// the WAL file is then truncated.
 	checkpointPages = 4000
 	journalBytes    = 64 << 20
+	// checkpointCommits triggers earlier, and so shorter, checkpoints while commits are small.
+	checkpointCommits = 128
 )
 
 // Ledger is an open ledger. It is safe for concurrent use.

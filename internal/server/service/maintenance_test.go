@@ -88,6 +88,7 @@ func (l *steadyLoad) advanceAndSend(d time.Duration, n int) {
 	}
 	senders.Wait()
 	sent := time.Now()
+	l.clock.Add(2 * time.Second) // retention takes full batches once the ledger is idle
 	cleanup.Wait()
 	l.lag += time.Since(sent)
 	_, sweepErr := l.ledger.Sweep(l.t.Context(), 1, false) // writes the search index

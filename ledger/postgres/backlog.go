@@ -101,8 +101,8 @@ const (
 )
 
 // Backlog counts unfinished deliveries and unresolved unknown outcomes. OldestDue is
-// set only on the entry with each channel's oldest due delivery. Counts of a large
-// queue can be up to a minute old, but OldestDue is current.
+// set only on the entry with each channel's oldest due delivery. Large counts are
+// cached for up to two minutes, but OldestDue is current.
 func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 	l.backlog.mu.Lock()
 	defer l.backlog.mu.Unlock()
@@ -200,22 +200,16 @@ func (l *Ledger) countLanes(ctx context.Context) ([]backlogRow, error) {
 	return all, err
 }
 
-// unknownsByLaneSQL reads every partition, and so is slow to plan. As a separate statement without parameters, it is
-// planned once per connection.
-const unknownsByLaneSQL = `SELECT o.lane, 'unknown', o.reason, count(*), NULL::timestamptz, false FROM outcome o
-	WHERE o.state = 'unknown' AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `)
-	GROUP BY 1, 3`
-
 func (l *Ledger) countBacklog(ctx context.Context) ([]notifier.Backlog, error) {
 	rows, err := l.countLanes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	unknowns, _ := l.reads.Query(ctx, unknownsByLaneSQL) // AppendRows returns the error
-	rows, err = pgx.AppendRows(rows, unknowns, pgx.RowToStructByPos[backlogRow])
+	unknowns, err := l.countUnknownsByLane(ctx)
 	if err != nil {
 		return nil, err
 	}
+	rows = append(rows, unknowns...)
 	type key struct {
 		channel notifier.Channel
 		state   notifier.State
@@ -250,26 +244,6 @@ func (l *Ledger) countBacklog(ctx context.Context) ([]notifier.Backlog, error) {
 	}), nil
 }
 
-// Unknowns counts unresolved unknown outcomes by type.
-func (l *Ledger) Unknowns(ctx context.Context) ([]notifier.Unknowns, error) {
-	const unknown = `SELECT p.type, count(*), min(o.finished_at) FROM outcome o JOIN notification n ON n.nid = o.nid JOIN policy p ON p.id = n.policy
-		WHERE o.state = 'unknown' AND NOT EXISTS (SELECT 1 FROM evidence e
-			WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `)
-		GROUP BY 1 ORDER BY 1`
-	rows, _ := l.reads.Query(ctx, unknown) // ForEachRow returns the error
-	var out []notifier.Unknowns
-	var u notifier.Unknowns
-	_, err := pgx.ForEachRow(rows, []any{&u.Type, &u.Count, &u.Oldest}, func() error {
-		u.Oldest = u.Oldest.UTC()
-		out = append(out, u)
-		return nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("count the unknown outcomes: %w", err)
-	}
-	return out, nil
-}
-
 // Spent calls yield for each cap unit spent since the given time by an attempt that
 // may have arrived or is in flight. The spend time is the attempt's start, or else the
 // lease's. It stops at the first error from yield and returns it.
@@ -291,9 +265,11 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 		caps       string
 		of         *uint16
 	)
-	// Rebuilding caps can read a whole day, and runs only as fast as yield returns.
-	err := l.withoutTimeout(ctx, func(tx pgx.Tx) error {
-		rows, _ := tx.Query(ctx, spent, since) // ForEachRow returns the error
+	// Rebuilding caps can read a whole day, and runs only as fast as yield returns. A batch's transaction ends as soon as
+	// the server has sent the last row. An explicit one would be idle until yield has caught up, and would time out.
+	statements := new(pgx.Batch)
+	statements.Queue(`SELECT set_config('statement_timeout', '0', true)`)
+	statements.Queue(spent, since).Query(func(rows pgx.Rows) error {
 		_, err := pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &unit, &at, &channel, &caps, &of, &sendAt, &body}, func() error {
 			id.Notification = nid
 			d := notifier.Delivery{ID: id, Lane: notifier.Lane{Channel: channel}, RedriveOf: originalDeliveryID(id, of), SendAt: sendAt.UTC(), Terms: terms.Decode(body)}
@@ -301,7 +277,7 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 		})
 		return err
 	})
-	if err != nil {
+	if err := l.reads.SendBatch(ctx, statements).Close(); err != nil {
 		return fmt.Errorf("read frequency cap usage: %w", err)
 	}
 	return nil

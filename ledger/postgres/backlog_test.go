@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"sync"
 	"testing"
 	"time"
 
@@ -36,4 +37,48 @@ func TestTimedLanes_ReturnsLedgerTime(t *testing.T) {
 	}
 	clock.Add(time.Second)
 	look(map[notifier.Lane]time.Time{busyLane: due})
+}
+
+// Rebuilding caps is only as fast as Redis, and can read a whole day. If a timeout ended a slow rebuild, every retry
+// would fail too.
+func TestSpent_OutlastsTheSessionTimeouts(t *testing.T) {
+	t.Parallel()
+	const timeout, slow = "2s", 3 * time.Second
+	url := pooledDatabase(t)
+	intents := newIntents("k", 1, notifier.OrderSendFirst)
+	intents[0].Deliveries[0].Terms.Caps = []notifier.Cap{{Name: "daily", Key: "u_42", Limit: 5, Window: time.Hour, Then: notifier.CapDefer}}
+	sendIntents(t, openTestLedger(t, url), intents)
+
+	l, err := postgres.Open(t.Context(), url+"&pool_max_conns=1&statement_timeout="+timeout+"&idle_in_transaction_session_timeout="+timeout)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	readUnits := func(what string, delay time.Duration) {
+		t.Helper()
+		units := 0
+		err := l.Spent(t.Context(), time.Time{}, func(notifier.Spent) error {
+			units++
+			time.Sleep(delay)
+			return nil
+		})
+		if err != nil || units != 1 {
+			t.Errorf("%s: got %d units, %v; want 1", what, units, err)
+		}
+	}
+	readUnits("slow caller", slow)
+
+	blocker := connectDirectly(t, url)
+	if _, err := blocker.Exec(t.Context(), `BEGIN; LOCK TABLE attempt_end`); err != nil {
+		t.Fatal(err)
+	}
+	var unblocking sync.WaitGroup
+	defer unblocking.Wait()
+	unblocking.Go(func() {
+		time.Sleep(slow)
+		if _, err := blocker.Exec(t.Context(), `ROLLBACK`); err != nil {
+			t.Error(err)
+		}
+	})
+	readUnits("slow query", 0)
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/notifier/notifier"
 )
 
@@ -34,8 +36,11 @@ func withDayRange(text string, first, last int64) string {
 // if there are none. Periodic joins use it, because planning one for all partitions takes hundreds of milliseconds.
 func (l *Ledger) limitToDays(ctx context.Context, text, candidates string, args ...any) (string, error) {
 	var first, last *[16]byte
-	err := l.reads.QueryRow(ctx, `SELECT min(nid::text COLLATE "C")::uuid, max(nid::text COLLATE "C")::uuid FROM (`+candidates+`) c`, args...).Scan(&first, &last)
-	if err != nil || first == nil {
+	statements := new(pgx.Batch)
+	statements.Queue(`SELECT set_config('plan_cache_mode', 'force_generic_plan', true)`) // a custom plan could skip no partition
+	bounds := statements.Queue(`SELECT min(nid::text COLLATE "C")::uuid, max(nid::text COLLATE "C")::uuid FROM (`+candidates+`) c`, args...)
+	bounds.QueryRow(func(row pgx.Row) error { return row.Scan(&first, &last) })
+	if err := l.reads.SendBatch(ctx, statements).Close(); err != nil || first == nil {
 		return "", err
 	}
 	return withDayRange(text, idDay(*first), idDay(*last)), nil

@@ -44,6 +44,9 @@ type Ledger struct {
 	lanes      laneCache
 	watermarks watermarks
 	backlog    backlogCache
+
+	unknownsByType unknownsCache[notifier.Unknowns]
+	unknownsByLane unknownsCache[backlogRow]
 	// lapses and expiries track the scans for expired leases and expired deliveries.
 	lapses, expiries tableScan
 	// trims tracks the scan for expired idempotency keys, and trimming is true while one is in progress.

@@ -133,6 +133,9 @@ func (d *day) request(c *http.Client, method, path string, header http.Header, b
 	if header != nil {
 		req.Header = header.Clone()
 	}
+	// A node closes a connection that has sent no request for five seconds, and the transport may pick it just then.
+	// This header is not sent, but allows the transport to retry on another connection.
+	req.Header["Idempotency-Key"] = nil
 	res, err := c.Do(req)
 	if err != nil {
 		return 0, err.Error()

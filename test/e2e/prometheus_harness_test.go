@@ -25,23 +25,40 @@ type prometheusServer string
 // has two foreign targets, which no alert or panel may report: itself as the job "foreign", and one that is down.
 func startPrometheus(t *testing.T, edit func(rules string) string, jobs ...string) prometheusServer {
 	dir, address := t.TempDir(), testkit.FreeAddress(t)
-	files := map[string]string{"prometheus.yaml": fmt.Sprintf(`
+	jobs = append(jobs, staticJob("foreign", address, testkit.FreeAddress(t)))
+	testkit.WriteFiles(t, dir, map[string]string{"prometheus.yaml": fmt.Sprintf(`
 global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}
-rule_files: [rules.yaml, relay_rules.yaml]
+rule_files: ["*rules.yaml"]
 scrape_configs: [%s]
-`, strings.Join(append(jobs, staticJob("foreign", address, testkit.FreeAddress(t))), ", "))}
+`, strings.Join(jobs, ", "))})
+	startInBackground(t, exec.CommandContext(t.Context(), servertest.PrometheusBinary(t, "prometheus"), "--web.enable-lifecycle",
+		"--config.file="+filepath.Join(dir, "prometheus.yaml"), "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+address))
+	testkit.Eventually(t, "Prometheus is ready", func() bool { return statusOf(address+"/-/ready") == http.StatusOK })
+
+	// Prometheus has no targets for its first five seconds, which accelerated rules would report as an outage of minutes.
+	p := prometheusServer(address)
+	testkit.Eventually(t, "Prometheus has scraped every job", func() bool { return len(p.query(t, "count by (job) (up)")) == len(jobs) })
+	p.loadRules(t, dir, edit)
+	return p
+}
+
+// loadRules writes the rules in deploy/, as changed by edit, to dir, and reloads Prometheus.
+func (p prometheusServer) loadRules(t *testing.T, dir string, edit func(rules string) string) {
 	for _, name := range []string{"rules.yaml", "relay_rules.yaml"} {
 		rules, err := os.ReadFile(filepath.Join(deploy, "prometheus", name))
 		if err != nil {
 			t.Fatal(err)
 		}
-		files[name] = edit(string(rules))
+		testkit.WriteFiles(t, dir, map[string]string{name: edit(string(rules))})
 	}
-	testkit.WriteFiles(t, dir, files)
-	startInBackground(t, exec.CommandContext(t.Context(), servertest.PrometheusBinary(t, "prometheus"),
-		"--config.file="+filepath.Join(dir, "prometheus.yaml"), "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+address))
-	testkit.Eventually(t, "Prometheus is ready", func() bool { return statusOf(address+"/-/ready") == http.StatusOK })
-	return prometheusServer(address)
+	res, err := testkit.Client.Post("http://"+string(p)+"/-/reload", "", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	if res.StatusCode != http.StatusOK {
+		t.Fatalf("reload Prometheus: got %s", res.Status)
+	}
 }
 
 // staticJob returns a scrape job for addresses or HTTP URLs. Its instances are named after it: job1, job2 and so on.

@@ -102,6 +102,8 @@ type Dashboard struct {
 	log    *slog.Logger
 	assets map[string]asset
 
+	sessionKeys sessionKeys
+
 	tallies    cache[[]notifier.Tally]
 	backlog    cache[[]notifier.Backlog]
 	unresolved cache[[]notifier.ToSettle]

@@ -86,13 +86,12 @@ func (d *Dashboard) signedIn(r *http.Request, now time.Time) (who *calls.Caller,
 	if err != nil {
 		return nil, "", nil
 	}
-	payload, mac, _ := strings.Cut(c.Value, ".")
+	payload, _, _ := strings.Cut(c.Value, ".")
 	expiry, _, _ := strings.Cut(payload, "-")
 	if end, err := strconv.ParseInt(expiry, 10, 64); err != nil || now.Unix() >= end {
 		return nil, "", nil
 	}
-	who = d.desk.Ring.FindCaller(func(sum [sha256.Size]byte) bool { return d.signer.verify(mac, "session", payload, keyHash(sum)) })
-	if who == nil {
+	if who = d.findSessionCaller(c.Value); who == nil {
 		return nil, "", nil
 	}
 	switch revoked, err := d.isRevoked(r.Context(), c.Value); {

@@ -28,7 +28,8 @@ func (c command) backup(ctx context.Context, p *process, args []string) error {
 	}
 	write := func(w io.Writer) error {
 		buffered := newBackupWriter(w)
-		if err := sqlite.Backup(ctx, cfg.LedgerFile, buffered); err != nil {
+		// Checking and copying the pages keeps one CPU busy, which would delay the server's sends on a small machine.
+		if err := withLowPriority(func() error { return sqlite.Backup(ctx, cfg.LedgerFile, buffered) }); err != nil {
 			return fmt.Errorf("back up %s: %w", cfg.LedgerFile, err)
 		}
 		return buffered.Flush()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -84,6 +85,9 @@ func (h history) applyEvent(e event) {
 // older is the number of callers that use an earlier release's script.
 func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 	const callers, calls = 16, 250
+	// The windows pass in real time, so a slow machine denies fewer calls. It makes more calls to reach minEach.
+	const minEach, maxCalls = callers * calls / 20, 10 * calls
+	var denials atomic.Int64
 	prefix := crand.Text()
 	var mu sync.Mutex
 	bySlot := map[string][]event{}
@@ -101,7 +105,7 @@ func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 		}
 		all.Go(func() {
 			random := rand.New(rand.NewPCG(7, uint64(i)))
-			for range calls {
+			for n := 0; n < calls || n < maxCalls && denials.Load() < minEach; n++ {
 				slot, e := randomCall(random, strconv.Itoa(i))
 				e.older = i < older
 				var err error
@@ -113,6 +117,9 @@ func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 				if err != nil {
 					t.Error(err)
 					return
+				}
+				if !e.refund && !e.got.Granted {
+					denials.Add(1)
 				}
 				mu.Lock()
 				bySlot[slot] = append(bySlot[slot], e)
@@ -144,7 +151,7 @@ func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 			}
 		}
 	}
-	if granted < callers*calls/20 || denied < callers*calls/20 {
+	if granted < minEach || denied < minEach {
 		t.Errorf("%d granted and %d denied: the limits were hardly met", granted, denied)
 	}
 }

@@ -101,6 +101,19 @@ func (r *Recorder) RecordReplay(req *notifier.Request, typeLabel string, age tim
 	r.tallies.add(tallyKey{tenant: req.Tenant, typ: req.Type})
 }
 
+// countSegments counts the segments of an SMS by country. Both are costly to compute, so it prefers the values that were
+// stored at acceptance.
+func (r *Recorder) countSegments(l *notifier.Leased) {
+	segments, code := l.Terms.Segments, l.Terms.Country
+	if code == "" { // an earlier release accepted the SMS
+		segments = notifier.Segments(l.Lane.Channel, l.Content)
+		code = country.Of(l.Address.Value)
+	}
+	if segments > 0 {
+		r.segments.WithLabelValues(l.Type, l.Lane.Account, code).Add(float64(segments))
+	}
+}
+
 // RecordAttempt counts a provider call that has just returned. firstByte is when the
 // request began to be written, or zero if it never was.
 func (r *Recorder) RecordAttempt(l *notifier.Leased, res *channels.Result, started, firstByte time.Time) {
@@ -110,8 +123,8 @@ func (r *Recorder) RecordAttempt(l *notifier.Leased, res *channels.Result, start
 	if l.Lane.Channel == notifier.ChannelEmail && res.Outcome == notifier.OutcomeInvalidAddress {
 		r.feedback.WithLabelValues(name, feedbackBounce).Inc()
 	}
-	if segments := notifier.Segments(l.Lane.Channel, l.Content); segments > 0 && ledger.MayHaveArrived(res.Outcome) {
-		r.segments.WithLabelValues(l.Type, name, country.Of(l.Address.Value)).Add(float64(segments))
+	if l.Lane.Channel == notifier.ChannelSMS && ledger.MayHaveArrived(res.Outcome) {
+		r.countSegments(l)
 	}
 	// The latency metric excludes intentional waits: it skips a route's fallback channels, and
 	// starts measuring when quiet hours end.

@@ -60,13 +60,27 @@ func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []n
 		rows[i] = newEvidenceRow(owner, &evidence[i])
 	}
 	_, err := l.insertEvidence(ctx, rows)
+	for failed := 1; awaitEvidenceRetry(ctx, err, failed); failed++ {
+		_, err = l.insertEvidence(ctx, rows)
+	}
 	return err
 }
 
 // AddEvidence is like Witness for one record, and reports whether it was new. Concurrent calls share a commit. It is
 // meant for the delivery engine.
 func (l *Ledger) AddEvidence(ctx context.Context, owner notifier.Owner, e notifier.Evidence) (added bool, err error) {
-	return l.evidence.Do(ctx, newEvidenceRow(owner, &e))
+	row := newEvidenceRow(owner, &e)
+	added, err = l.evidence.Do(ctx, row)
+	for failed := 1; awaitEvidenceRetry(ctx, err, failed); failed++ {
+		added, err = l.evidence.DoAlone(ctx, row) // in a group, other receipts would wait for the lock too
+	}
+	return added, err
+}
+
+// awaitEvidenceRetry reports whether to retry a failed insert, and waits first if so. Retention or a bulk action can
+// lock a notification for longer than the lock timeout, and a provider may never repeat its report.
+func awaitEvidenceRetry(ctx context.Context, err error, failed int) bool {
+	return isTransactionConflict(err) && waitBeforeRetry(ctx, failed)
 }
 
 // insertEvidenceGroup is insertEvidence within the limit of evidenceConnections.

@@ -113,6 +113,42 @@ func TestAddEvidence_DuringErasure(t *testing.T) {
 	}
 }
 
+// Retention locks a batch of old notifications, which can include a reminder that was just sent. Its receipt must
+// outlast the lock timeout, because some providers never retry a callback.
+func TestAddEvidence_OutlastsLockTimeout(t *testing.T) {
+	t.Parallel()
+	ctx, url := t.Context(), pooledDatabase(t)
+	sent := sendAll(t, openTestLedger(t, url), "k", 2, notifier.OrderSendFirst)
+	l, err := postgres.Open(ctx, url+"&statement_timeout=2min") // with the default lock timeout
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	tx, err := connectDirectly(t, url).Begin(ctx)
+	if err == nil {
+		_, err = tx.Exec(ctx, `SELECT erase_notifications(ARRAY[$1::uuid], '-infinity', false)`, [16]byte(sent[0].ID.Notification))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	var blocked sync.WaitGroup
+	blocked.Go(func() { markDelivered(t, l, sent[:1]) })
+	waiters := map[string]bool{}
+	testkit.Eventually(t, "the receipt waits in a second transaction", func() bool {
+		const find = `SELECT virtualtransaction FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid))`
+		var waiter string
+		if tx.QueryRow(ctx, find).Scan(&waiter) == nil {
+			waiters[waiter] = true
+		}
+		return len(waiters) > 1 || t.Failed()
+	})
+	markDelivered(t, l, sent[1:])
+	if err := tx.Commit(ctx); err != nil {
+		t.Error(err)
+	}
+	blocked.Wait()
+}
+
 // Each day has its own statements, so one read can have more than the driver caches.
 func TestNotifications_ManyDays(t *testing.T) {
 	t.Parallel()

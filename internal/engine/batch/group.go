@@ -61,7 +61,7 @@ func (g *Group[I, O]) Do(ctx context.Context, in I) (out O, err error) {
 	}
 	m, err := g.batcher.Submit(in)
 	if err != nil { // the group has stopped
-		return g.runAlone(ctx, in)
+		return g.DoAlone(ctx, in)
 	}
 	if err := m.batch.wait(ctx); err != nil {
 		return out, err
@@ -72,10 +72,11 @@ func (g *Group[I, O]) Do(ctx context.Context, in I) (out O, err error) {
 	case m.batch.size == 1:
 		return out, m.batch.err
 	}
-	return g.runAlone(ctx, in)
+	return g.DoAlone(ctx, in)
 }
 
-func (g *Group[I, O]) runAlone(ctx context.Context, in I) (out O, err error) {
+// DoAlone is like Do, but shares no batch with other calls.
+func (g *Group[I, O]) DoAlone(ctx context.Context, in I) (out O, err error) {
 	outs, err := g.run(ctx, []I{in})
 	if err != nil {
 		return out, err

@@ -111,7 +111,7 @@ func (l *Ledger) readNow(ctx context.Context) (now time.Time, err error) {
 	if l.clock != nil {
 		return l.clock(), nil
 	}
-	if err := l.reads.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now); err != nil {
+	if err := l.hot.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now); err != nil {
 		return now, fmt.Errorf("read database clock: %w", err)
 	}
 	return now.UTC(), nil

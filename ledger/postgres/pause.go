@@ -113,20 +113,21 @@ const maxEndedPauses = 200
 func (l *Ledger) PausesEnded(ctx context.Context, since time.Time) ([]notifier.Pause, error) {
 	const list = `SELECT ` + pauseColumns + ` FROM pause p WHERE NOT (` + pauseActiveSQL + `) AND least(p.until, p.resumed_at) >= $2
 		ORDER BY least(p.until, p.resumed_at) DESC, p.id LIMIT $3`
-	return l.listPauses(ctx, list, since, maxEndedPauses)
+	return l.listPauses(ctx, l.reads, list, since, maxEndedPauses)
 }
 
 // Pauses returns the active pauses, oldest first.
 func (l *Ledger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
 	const list = `SELECT ` + pauseColumns + ` FROM pause p WHERE ` + pauseActiveSQL + ` ORDER BY p.since, p.id`
-	return l.listPauses(ctx, list)
+	// A node stops sending while its pauses are out of date, so this query must not wait behind searches.
+	return l.listPauses(ctx, l.hot, list)
 }
 
 // listPauses runs a query for pauseColumns, with the current time as $1.
-func (l *Ledger) listPauses(ctx context.Context, list string, args ...any) (out []notifier.Pause, err error) {
+func (l *Ledger) listPauses(ctx context.Context, db querier, list string, args ...any) (out []notifier.Pause, err error) {
 	now, err := l.readNow(ctx)
 	if err == nil {
-		out, err = readPauses(ctx, l.reads, now, list, append([]any{now}, args...)...)
+		out, err = readPauses(ctx, db, now, list, append([]any{now}, args...)...)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list the pauses: %w", err)
@@ -147,5 +148,5 @@ func (l *Ledger) DeclinePause(ctx context.Context, id, by, why string) error {
 func (l *Ledger) Approvals(ctx context.Context) ([]notifier.Pause, error) {
 	const list = `SELECT DISTINCT ON (p.tenant, p.type) ` + pauseColumns + ` FROM pause p
 		WHERE p.cause = 'cap' AND NOT p.declined AND p.resumed_at IS NOT NULL ORDER BY p.tenant DESC, p.type DESC, p.resumed_at DESC`
-	return readPauses(ctx, l.reads, time.Time{}, list)
+	return readPauses(ctx, l.hot, time.Time{}, list) // see Pauses
 }

@@ -1,0 +1,15 @@
+package postgres
+
+import "testing"
+
+// OccupyReadConnections takes every connection for API and dashboard queries until the test ends.
+func OccupyReadConnections(t *testing.T, l *Ledger) {
+	t.Helper()
+	for range l.reads.conns.Config().MaxConns {
+		c, err := l.reads.Acquire(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(c.Release)
+	}
+}

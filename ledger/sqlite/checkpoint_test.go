@@ -24,3 +24,35 @@ func TestCheckpoint_SmallCommitsKeepTheLogShort(t *testing.T) {
 		t.Errorf("the log has grown to %d pages, want a checkpoint before %d", pages, checkpointPages)
 	}
 }
+
+func TestCheckpoint_CopiesDuringAWrite(t *testing.T) {
+	t.Parallel()
+	const size = 1 << 20
+	path := filepath.Join(t.TempDir(), "notifier.db")
+	writer, err := openConn(path, "")
+	requireNoError(t, err)
+	defer writer.close()
+	requireNoError(t, writer.execScript(`PRAGMA journal_mode(WAL); CREATE TABLE t (b)`))
+	c, err := openCheckpointer(writer, path, "")
+	requireNoError(t, err)
+	defer c.close()
+	requireCopied := func(rows int64) {
+		t.Helper()
+		database, err := os.Stat(path)
+		requireNoError(t, err)
+		if got := database.Size() / size; got != rows {
+			t.Fatalf("the database file has %d rows, want %d", got, rows)
+		}
+	}
+	insert := fmt.Sprintf(`INSERT INTO t VALUES (zeroblob(%d));`, size)
+
+	requireNoError(t, writer.execScript(insert+`BEGIN IMMEDIATE;`+insert))
+	requireCopied(0)
+	c.startIfDue(checkpointCommits)
+	<-c.copied
+	requireCopied(1)
+
+	requireNoError(t, writer.execScript(`COMMIT`))
+	c.finish()
+	requireCopied(2)
+}

@@ -41,8 +41,6 @@ const (
 	// the WAL file is then truncated.
 	checkpointPages = 4000
 	journalBytes    = 64 << 20
-	// checkpointCommits triggers earlier, and so shorter, checkpoints while commits are small.
-	checkpointCommits = 128
 )
 
 // Ledger is an open ledger. It is safe for concurrent use.
@@ -184,8 +182,11 @@ func (l *Ledger) openConnections(ctx context.Context, path string, s settings) (
 	if l.timelines, err = openTimelineConns(path, s.vfs); err != nil {
 		return nil, errors.Join(err, l.reads.Close(), c.close())
 	}
-	if err := l.queued.start(l.reads); err != nil {
+	if w.checkpoints, err = openCheckpointer(c, path, s.vfs); err != nil {
 		return nil, errors.Join(err, l.timelines.close(readers), l.reads.Close(), c.close())
+	}
+	if err := l.queued.start(l.reads); err != nil {
+		return nil, errors.Join(err, w.checkpoints.close(), l.timelines.close(readers), l.reads.Close(), c.close())
 	}
 	w.suppressions.startLoading(l.reads, l.queued.counted)
 	return w, nil

@@ -43,8 +43,7 @@ type writer struct {
 	retentionMarks map[string]int64
 	// nextTallyTenant is where trimTallies continues.
 	nextTallyTenant string
-	// checkpointed is the number of commits at the last checkpoint of checkpointIfDue.
-	checkpointed int64
+	checkpoints     *checkpointer
 }
 
 func newWriter(c *conn, clock func() time.Time) (*writer, error) {
@@ -141,30 +140,21 @@ func (l *Ledger) runWriter(w *writer) {
 		case o := <-l.permits:
 			l.commitGroup(w, []*op{o})
 		case o := <-l.direct:
+			w.checkpoints.finish() // SQLite allows one checkpoint at a time
 			o.err = o.run(w)
 			close(o.done)
 		case o := <-l.ops:
 			group = l.gatherCommitGroup(w, append(group[:0], o))
 			l.commitGroup(w, group)
-			w.checkpointIfDue(l.commits.Load())
+			w.checkpoints.startIfDue(l.commits.Load())
+		case <-w.checkpoints.copied:
+			w.checkpoints.finish()
 		case <-l.closing:
 			w.suppressions.stopLoading() // it uses a connection that is about to be closed
-			l.closed = errors.Join(l.timelines.close(readers), l.reads.Close(), w.conn.close(), l.locks.unlock())
+			l.closed = errors.Join(l.timelines.close(readers), l.reads.Close(), w.checkpoints.close(), w.conn.close(), l.locks.unlock())
 			return
 		}
 	}
-}
-
-// checkpointIfDue copies the write-ahead log to the database every checkpointCommits commits. Writes wait for a
-// checkpoint, and in a large ledger a full log has many scattered pages. Under heavy load, commits are large, so the
-// log reaches checkpointPages first.
-func (w *writer) checkpointIfDue(commits int64) {
-	if commits-w.checkpointed < checkpointCommits {
-		return
-	}
-	w.checkpointed = commits
-	// As with an automatic checkpoint, a failure loses nothing: the commits stay in the log for the next one.
-	_, _ = w.queryRow(`PRAGMA wal_checkpoint(PASSIVE)`)
 }
 
 // gatherCommitGroup collects operations for one commit. It yields the processor for as long as more arrive, because a commit

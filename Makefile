@@ -46,7 +46,7 @@ SUITE := -vet=off -count=1 -timeout 60m -p 4 $(ARGS) ./test/e2e ./ledger/postgre
 # The tests that "make test" samples or skips and "make thorough" runs in full, and their packages.
 THOROUGH := TestNodes_CapScopes TestCrashMatrix TestCrashMatrix_Failover TestChaosMatrix TestAlerts_Promtool TestBrowser_Accessible TestGrowth TestHealth_Random
 THOROUGH += TestUsage_AgreesWithTheProviders TestProve TestOutages TestMove_AtScale TestBench_MeasuresAndChecks TestBench_MeasuresSharedStores TestRedis_BytesPerClaim TestRedis_BytesPerScopeAndUnit
-THOROUGH += TestReload_AddsAccountsUnderTraffic TestReceivers_ATenthFails TestDay TestPlannedMaintenance
+THOROUGH += TestReload_AddsAccountsUnderTraffic TestReceivers_ATenthFails TestPlannedMaintenance
 THOROUGH_PACKAGES := ./test/e2e ./dashboard ./ledger/postgres ./ledger/sqlite ./delivery ./claims ./caps ./internal/server/service
 
 # Targets that CI runs before the tests, in order.
@@ -77,11 +77,14 @@ quick: ## run the tests that need no servers or subprocesses
 test: servers ## run the test suite at small scale against real servers
 	$(SCRATCH) -memory go test $(SUITE)
 
+# TestDay runs by itself. It expects exact caps and no pages, but a node that other tests starve of CPU time treats
+# Redis as unavailable.
 .PHONY: thorough
 thorough: export NOTIFIER_THOROUGH := 1
 thorough: servers ## run in full the crash matrices and other large tests that "make test" samples or skips
-	@for name in $(THOROUGH); do grep -rqs --include='*_test.go' "^func $$name(" $(THOROUGH_PACKAGES) || { echo "no test in $(THOROUGH_PACKAGES) is named $$name"; exit 1; }; done
+	@for name in $(THOROUGH) TestDay; do grep -rqs --include='*_test.go' "^func $$name(" $(THOROUGH_PACKAGES) || { echo "no test in $(THOROUGH_PACKAGES) is named $$name"; exit 1; }; done
 	$(SCRATCH) -memory go test -vet=off -count=1 -timeout 60m -p 3 -run "^($$(tr ' ' '|' <<<'$(THOROUGH)'))$$" $(ARGS) $(THOROUGH_PACKAGES)
+	$(SCRATCH) -memory go test -vet=off -count=1 -timeout 30m -run '^TestDay$$' $(ARGS) ./test/e2e
 
 times: servers ## run the tests and report the time per package and test
 	$(SCRATCH) -memory servertest/times.sh $(SUITE)

@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -121,6 +122,7 @@ func newDay(t *testing.T, ledger string, seed uint64, livedIn bool) *day {
 	for _, folder := range folders {
 		d.nodes = append(d.nodes, newServer(t, testkit.Binary(t), folder))
 	}
+	t.Cleanup(d.logNodeErrors)
 	if livedIn {
 		d.writeHistory()
 	}
@@ -128,6 +130,20 @@ func newDay(t *testing.T, ledger string, seed uint64, livedIn bool) *day {
 		d.requireNoError(postgres.CaptureEvents(t.Context(), d.database, true))
 	}
 	return d
+}
+
+// logNodeErrors logs each node's first errors if the test has failed. The end of a long log rarely shows the cause.
+func (d *day) logNodeErrors() {
+	const limit = 10
+	if !d.t.Failed() {
+		return
+	}
+	errorLine := regexp.MustCompile(`.*"level":"ERROR".*`)
+	for i, s := range d.nodes {
+		for _, line := range errorLine.FindAllString(s.readLog(), limit) {
+			d.t.Logf("node %d: %s", i+1, line)
+		}
+	}
 }
 
 // start starts the nodes, Prometheus and the event consumer. Traffic begins at once, because an idle ledger would

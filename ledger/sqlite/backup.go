@@ -56,7 +56,7 @@ func Backup(ctx context.Context, path string, w io.Writer) (err error) {
 		return m.Err()
 	}
 	// One statement reads one snapshot, which includes the commits in the write-ahead log.
-	return queryEachRow(ctx, db, `SELECT pgno, data FROM sqlite_dbpage ORDER BY pgno`, func(scan func(...any) error) error {
+	return new(yielder).queryEachRow(ctx, db, `SELECT pgno, data FROM sqlite_dbpage ORDER BY pgno`, func(scan func(...any) error) error {
 		var number int64
 		var page sql.RawBytes
 		if err := scan(&number, &page); err != nil {

@@ -9,9 +9,9 @@ import (
 // minScanSlice is the shortest time for which a scan runs between two yields.
 const minScanSlice = 250 * time.Microsecond
 
-// A yielder runs the queries of one long scan, and lets other goroutines run in between. SQLite runs as Go code, so a
-// scan would otherwise keep its processor for 10 ms at a time. On a small machine, each step of a send would then wait
-// that long. The zero value is ready to use.
+// A yielder runs the queries of one long scan, and lets other goroutines and threads run in between. SQLite runs as Go
+// code, so a scan would otherwise keep its processor for 10 ms at a time, and its CPU for the kernel's time slice. On a
+// small machine, each step of a send would then wait that long, including its fsync. The zero value is ready to use.
 type yielder struct{ next time.Time }
 
 // queryEachRow is like the function of that name.
@@ -31,6 +31,7 @@ func (y *yielder) yieldIfDue() {
 	}
 	if !y.next.IsZero() {
 		runtime.Gosched()
+		yieldThread()
 	}
 	y.next = time.Now().Add(max(time.Since(now), minScanSlice))
 }

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package sqlite
+
+// yieldThread yields the CPU only on Linux.
+func yieldThread() {}

@@ -36,18 +36,18 @@ func (w *writer) insertPause(p notifier.Pause) (notifier.Pause, error) {
 		return p, fmt.Errorf("check for an existing entry: %w", err)
 	}
 	if r != nil {
-		return w.scanPause(r), nil
+		return scanPause(r, w.now), nil
 	}
 	p.ID, p.Since, p.Until = notifier.PauseID(w.ids.nextID(w.now)), w.now, fromMicros(until)
 	_, err = w.exec(insert, p.ID, p.Type, channel, p.Account, p.Tenant, order, cause, p.Why, p.By, toMicros(w.now), until, toMicros(p.FirstExpiry))
 	return p, err
 }
 
-func (w *writer) scanPause(r row) notifier.Pause {
+func scanPause(r row, now time.Time) notifier.Pause {
 	return notifier.Pause{
 		ID: r.str(0), Type: r.str(1), Channel: notifier.Channel(r.str(2)), Account: r.str(3), Tenant: r.str(4), Order: notifier.Order(r.str(5)),
 		Cause: notifier.PauseCause(r.str(6)), Why: r.str(7), By: r.str(8), Since: r.time(9), Until: r.time(10),
-		EndedAt: ledger.PauseEnd(r.time(10), r.time(11), w.now), EndedBy: r.str(12), EndedWhy: r.str(13), FirstExpiry: r.time(14),
+		EndedAt: ledger.PauseEnd(r.time(10), r.time(11), now), EndedBy: r.str(12), EndedWhy: r.str(13), FirstExpiry: r.time(14),
 	}
 }
 
@@ -78,7 +78,7 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 		case r == nil:
 			return ledger.NoSuch("pause")
 		}
-		p = w.scanPause(r)
+		p = scanPause(r, w.now)
 		return nil
 	})
 	if err != nil {
@@ -116,15 +116,19 @@ func (l *Ledger) PausesEnded(ctx context.Context, since time.Time) ([]notifier.P
 	return l.listPauses(ctx, list, toMicros(l.now()), toMicros(since), int64(maxEndedPauses))
 }
 
+// listPauses runs a query for pauseColumns. A node stops sending while its pauses are out of date, so it must not wait
+// for the connections that searches use.
 func (l *Ledger) listPauses(ctx context.Context, list string, args ...any) (out []notifier.Pause, err error) {
 	now := l.now()
-	return queryAll(ctx, preparedReads{l}, "list the pauses", list, func(p *notifier.Pause, scan func(...any) error) error {
-		var since, until, resumed, expiry int64
-		err := scan(&p.ID, &p.Type, &p.Channel, &p.Account, &p.Tenant, &p.Order, &p.Cause, &p.Why, &p.By, &since, &until, &resumed, &p.EndedBy, &p.EndedWhy, &expiry)
-		p.Since, p.Until, p.FirstExpiry = fromMicros(since), fromMicros(until), fromMicros(expiry)
-		p.EndedAt = ledger.PauseEnd(p.Until, fromMicros(resumed), now)
-		return err
-	}, args...)
+	add := func(r row) error {
+		out = append(out, scanPause(r, now))
+		return nil
+	}
+	err = l.inSnapshot(ctx, func(c *conn) error { return c.forEachRow(list, add, args...) })
+	if err != nil {
+		return nil, fmt.Errorf("list the pauses: %w", err)
+	}
+	return out, nil
 }
 
 // DeclinePause ends an active pause without approving its deliveries. It is meant for the delivery engine.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-// timelineConns holds the idle connections that read timelines. Like the writer's, they bypass the SQL driver, which
-// costs more than these statements. A statement cannot be interrupted, so each must be a lookup by key.
+// timelineConns holds the idle connections that read timelines and pauses. Like the writer's, they bypass the SQL
+// driver, which costs more than these statements. A statement cannot be interrupted, so none may scan a large table.
 type timelineConns chan *conn
 
 func openTimelineConns(path, vfs string) (timelineConns, error) {

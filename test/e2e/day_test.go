@@ -132,7 +132,7 @@ func (d *day) startTraffic() (stop func()) {
 				select {
 				case <-done:
 					return
-				case <-time.After(time.Until(next)):
+				case <-time.After(time.Until(next) + rand.N(min(interval, maxJitter))):
 					step(r)
 				}
 			}
@@ -160,6 +160,9 @@ const (
 	dayShifts = 3
 	// dayWarmUp is the start of a shift, in which the nodes open their connections. It is not measured.
 	dayWarmUp = time.Second
+	// maxJitter limits the random delay of each step of the steady traffic. At exact intervals, a message would meet a
+	// job that runs once a second either every time or never, and that chance would decide a shift's p99.
+	maxJitter = 100 * time.Millisecond
 )
 
 // newRand returns the seed's next generator. Each goroutine needs its own.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/rates"
@@ -25,6 +26,7 @@ func TestFeatures_Random(t *testing.T) {
 	t.Parallel()
 	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
 		m := &featureMix{world: &world{t: t}, rand: rand.New(rand.NewPCG(*featuresSeed, 0)), store: l, sole: sole, byKey: map[string]*mixCase{}}
+		m.sharedCaps = caps.NewMemory()
 		m.restart()
 		defer func() { m.stop() }()
 		for i := range 110 {
@@ -124,6 +126,8 @@ type featureMix struct {
 	sole    bool
 	plots   []*mixCase
 	resumes int
+	// sharedCaps outlives a restart, as Redis does. Only a sole owner loads its caps from the ledger.
+	sharedCaps *caps.Memory
 
 	mu                  sync.Mutex
 	byKey               map[string]*mixCase
@@ -164,6 +168,9 @@ func (m *featureMix) restart() {
 		c.Accounts[notifier.ChannelAPNs]["slow"], c.Drain = delivery.Account{Channel: m, MaxPerSecond: 4}, time.Minute
 		c.Accounts[notifier.ChannelEmail] = map[string]delivery.Account{"shop": {Channel: m, Failover: channels.FailoverConfig{To: "backup"}}, "backup": {Channel: m}}
 		c.Rates = rates.NewMemory()
+		if !m.sole {
+			c.Caps = m.sharedCaps
+		}
 	})
 }
 

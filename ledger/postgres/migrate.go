@@ -19,7 +19,7 @@ var schema embed.FS
 var ErrSchema = errors.New("incompatible ledger schema")
 
 // releases lists the number of migrations in each release.
-var releases = []int{9, 12, 19, 21, 25, 26}
+var releases = []int{9, 12, 19, 21, 25, 26, 28}
 
 // migrationVersion returns the version under which the nth migration is recorded.
 //

@@ -70,9 +70,11 @@ func (l *Ledger) makePartitions(ctx context.Context) error {
 	return nil
 }
 
-const trimSQL = `DELETE FROM idem WHERE (tenant, key, nid) IN (
-	SELECT i.tenant, i.key, i.nid FROM idem i WHERE i.ctid >= $3 AND i.ctid < $4 AND i.keep_until <= $1 AND NOT ` + keyInUseSQL + `
-	LIMIT $2 FOR UPDATE OF i SKIP LOCKED)`
+// trimSQL deletes by row position. With a join on the key, the planner can compare every expired key with every other.
+// The statement also needs hotSettings: otherwise a plan made for empty queues scans them once per key.
+const trimSQL = `DELETE FROM idem WHERE ctid = ANY (ARRAY (
+	SELECT i.ctid FROM idem i WHERE i.ctid >= $3 AND i.ctid < $4 AND i.keep_until <= $1 AND NOT ` + keyInUseSQL + `
+	LIMIT $2 FOR UPDATE OF i SKIP LOCKED))`
 
 // deleteExpiredKeys deletes expired idempotency keys that have no unfinished deliveries. Accept checks expiry
 // itself, so there is no hurry, and each call scans only the next range of pages. Each batch is a
@@ -94,7 +96,7 @@ func (l *Ledger) deleteExpiredKeys(ctx context.Context) error {
 	}
 	from, to := l.trims.nextSlice(pages)
 	for range trimSlices {
-		tag, err := l.reads.Exec(ctx, trimSQL, now, trimSlice, pageStart(from), pageStart(to))
+		tag, err := l.hot.Exec(ctx, trimSQL, now, trimSlice, pageStart(from), pageStart(to))
 		if err != nil {
 			return fmt.Errorf("delete expired idempotency keys: %w", err)
 		}

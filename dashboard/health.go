@@ -21,6 +21,7 @@ type degradation struct {
 var degradations = map[string]degradation{
 	"ledger_rewound":       {"The ledger lost recent commits, so all claim_first types and earlier send_first messages are paused", "Repeat recent cancellations, reconcile with the providers' logs, then resume the pause.", true},
 	"ledger_failing":       {"Ledger operations keep failing, so deliveries are delayed", "/readyz lists them, and the log has the errors.", true},
+	"job_failing":          {"A background job, such as retention, keeps failing", "/readyz names it, and the log has the error.", false},
 	"ledger_grants":        {"The Postgres role lacks privileges, so unsubscribes, receipts or sends may fail", "Run deploy/roles.sql as the database owner.", true},
 	"redis":                {"Redis is unavailable, and some types are waiting for it", "Restore Redis.", true},
 	"redis_refuses":        {"Redis rejects a command, and some types are waiting for it", "Reapply the ACL line from deploy/redis.conf. The log shows the command.", true},

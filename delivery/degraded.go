@@ -10,6 +10,7 @@ const (
 	partRedisConfig   = "redis_config"
 	partLedgerConfig  = "ledger_config"
 	partLedgerFailing = "ledger_failing"
+	partJobFailing    = "job_failing"
 	partLedgerGrants  = "ledger_grants"
 )
 
@@ -31,6 +32,7 @@ func (e *Engine) checkComponents() []componentHealth {
 		{"caps_rebuilding", redis.Rebuilding},
 		{partLedgerConfig, len(e.auditor.Faults()) > 0},
 		{partLedgerFailing, len(e.health.Failures.Faults()) > 0},
+		{partJobFailing, len(e.health.Failures.BackgroundFaults()) > 0},
 		{partLedgerGrants, len(e.grants.Faults()) > 0},
 		{"paused", len(e.pauses.Active()) > 0},
 		{string(notifier.PauseRewound), e.pauses.PausedForRewind()},
@@ -65,6 +67,7 @@ func (e *Engine) Faults() (faults []string) {
 	add(partLedgerConfig, e.auditor.Faults())
 	add(partLedgerGrants, e.grants.Faults())
 	add(partLedgerFailing, e.health.Failures.Faults())
+	add(partJobFailing, e.health.Failures.BackgroundFaults())
 	add(partRedisConfig, e.monitor.Status().Faults)
 	return append(faults, e.accountFaults()...)
 }

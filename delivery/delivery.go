@@ -144,7 +144,8 @@ func New(cfg Config) (*Engine, error) {
 	if err := e.initServices(); err != nil {
 		return nil, err
 	}
-	if err := e.stats.Register(cfg.Registerer, stats.NewBacklogCollector(e.admin, e.ledger), degradedCollector{e}, accountCollector{e}, e.pauses, e.coord); err != nil {
+	backlog := stats.NewBacklogCollector(e.admin, e.ledger, e.health.Failures.RecordJob)
+	if err := e.stats.Register(cfg.Registerer, backlog, degradedCollector{e}, accountCollector{e}, e.pauses, e.coord); err != nil {
 		return nil, err
 	}
 	if err := e.suppressions.CheckLinks(rules); err != nil {
@@ -279,10 +280,11 @@ func (e *Engine) Run(ctx context.Context) error {
 	e.grants.Check(ctx, startupAuditTimeout)
 	drainLoops.Go(func() { e.health.Run(drainCtx) })
 	for _, run := range []func(context.Context){
-		e.sweepLoop, e.pollLoop, e.monitor.Run, e.auditor.Run, e.grants.Run, e.coord.Run, e.lookups.Run, e.receipts.Run, e.stats.Run,
+		e.runJobs, e.pollLoop, e.monitor.Run, e.auditor.Run, e.grants.Run, e.coord.Run,
 	} {
 		loops.Go(func() { run(ctx) })
 	}
+	loops.Go(func() { e.stats.Run(ctx, e.health.Failures.RecordJob) })
 	loops.Go(func() { e.runDispatchers(ctx) })
 	e.started.Store(true)
 	<-ctx.Done()

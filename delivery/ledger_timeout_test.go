@@ -66,8 +66,7 @@ func TestLedger_HungQueriesTimeOut(t *testing.T) {
 		var l *hangingLedger
 		w := newWorld(t, withReceipts, func(c *delivery.Config, _ map[string]string) {
 			ledger, _ := c.Ledger.(*faultyLedger)
-			// Let the startup sweep succeed, and hang on later queries.
-			l = &hangingLedger{faultyLedger: ledger, asked: map[string]int{"expire": -1}}
+			l = &hangingLedger{faultyLedger: ledger, asked: map[string]int{}}
 			c.Ledger = l
 		})
 		w.provider.answer = scriptResults(lostReply) // forces a retry, which first checks for receipts

@@ -2,14 +2,13 @@ package delivery
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
-	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/coord"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 )
@@ -17,14 +16,19 @@ import (
 const (
 	sweepInterval = time.Second
 	sweepBatch    = 500
+	// batchTimeout limits a batch that needs further queries for each delivery. Each query has its own timeout.
+	batchTimeout = 5 * time.Minute
 )
 
 // recoverAtStartup recovers the deliveries that crashed processes had leased, and then loads
 // in-memory frequency cap counts from the ledger. Recovery comes first because it may end
 // deliveries as unknown, and those must be included in the counts.
 func (e *Engine) recoverAtStartup(ctx context.Context) error {
-	if err := e.sweep(ctx, e.cfg.SoleOwner); err != nil {
-		return err
+	for more := true; more; {
+		var err error
+		if more, err = e.recoverLeases(job.Separately(ctx), e.cfg.SoleOwner); err != nil {
+			return fmt.Errorf("sweep leases: %w", err)
+		}
 	}
 	// Only in-memory frequency caps need loading. Counts kept in Redis survive a restart of this
 	// process.
@@ -34,41 +38,44 @@ func (e *Engine) recoverAtStartup(ctx context.Context) error {
 	return nil
 }
 
-// sweepLoop cleans up expired leases and deliveries every second until ctx is done.
-func (e *Engine) sweepLoop(ctx context.Context) {
-	for tick, running := time.Tick(sweepInterval), true; running; running = clock.Wait(ctx, tick) {
-		err := e.sweep(ctx, false)
-		if err != nil && ctx.Err() == nil {
-			e.log.Error("sweep failed", "err", err)
-		}
-		e.health.Failures.Record(store.OpSweep, err)
-	}
+// RunJobs runs the server's periodic jobs until ctx is done, and includes their failures in e's health.
+func RunJobs(ctx context.Context, e *Engine, jobs ...job.Job) {
+	job.Run(ctx, e.health.Failures.RecordJob, jobs...)
 }
 
-// sweep cleans up expired leases and permits, advances due routes and ends expired
-// deliveries. If allLeases is true, it treats every lease as expired.
-func (e *Engine) sweep(ctx context.Context, allLeases bool) error {
-	leases := func(ctx context.Context) ([]notifier.Swept, error) { return e.ledger.Sweep(ctx, sweepBatch, allLeases) }
-	expired := func(ctx context.Context) ([]notifier.Swept, error) { return e.ledger.Expire(ctx, sweepBatch) }
-	err := sweepInBatches(ctx, "sweep leases", leases, func(s *notifier.Swept) { e.handleExpiredLease(ctx, s) })
-	e.routes.AdvanceDue(ctx, sweepInterval)
-	return errors.Join(err, sweepInBatches(ctx, "expire deliveries", expired, e.stats.RecordSwept))
+// runJobs runs the periodic jobs of the engine and its ledger until ctx is done.
+func (e *Engine) runJobs(ctx context.Context) {
+	recoverExpired := func(ctx context.Context) (bool, error) { return e.recoverLeases(ctx, false) }
+	jobs := []job.Job{
+		{Name: "sweep of expired leases", Interval: sweepInterval, Timeout: batchTimeout, Critical: true, Run: recoverExpired},
+		{Name: "sweep of expired deliveries", Interval: sweepInterval, Critical: true, Run: e.expireDeliveries},
+		{Name: "poll for due routes", Interval: sweepInterval, Timeout: batchTimeout, Critical: true, Run: e.routes.AdvanceDue},
+		e.receipts.Job(),
+		e.lookups.Job(),
+	}
+	if e.ledger.Housekeeper != nil {
+		ctx = job.Separately(ctx)
+		jobs = append(jobs, e.ledger.Housekeeper.Housekeeping()...)
+	}
+	RunJobs(ctx, e, jobs...)
 }
 
-// sweepInBatches repeats query until it returns less than a full batch, and calls handle for each delivery.
-func sweepInBatches(ctx context.Context, name string, query func(context.Context) ([]notifier.Swept, error), handle func(*notifier.Swept)) error {
-	for {
-		swept, err := store.Query(ctx, query)
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		for i := range swept {
-			handle(&swept[i])
-		}
-		if len(swept) < sweepBatch {
-			return nil
-		}
+// recoverLeases recovers a batch of expired leases and permits. If all is true, it treats every lease as expired.
+func (e *Engine) recoverLeases(ctx context.Context, all bool) (more bool, err error) {
+	swept, err := store.Query(ctx, func(ctx context.Context) ([]notifier.Swept, error) { return e.ledger.Sweep(ctx, sweepBatch, all) })
+	for i := range swept {
+		e.handleExpiredLease(ctx, &swept[i])
 	}
+	return len(swept) >= sweepBatch, err
+}
+
+// expireDeliveries ends a batch of expired deliveries.
+func (e *Engine) expireDeliveries(ctx context.Context) (more bool, err error) {
+	swept, err := e.ledger.Expire(ctx, sweepBatch)
+	for i := range swept {
+		e.stats.RecordSwept(&swept[i])
+	}
+	return len(swept) >= sweepBatch, err
 }
 
 // handleExpiredLease follows up on a delivery that the ledger has requeued or ended because

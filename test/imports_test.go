@@ -151,7 +151,7 @@ var graph = map[string]imports{
 	},
 	"delivery": {
 		ours: []string{
-			".", "internal/storage/usage", "caps", "channels", "claims", "internal/engine/account", "internal/engine/admin", "internal/engine/batch",
+			"internal/engine/job", ".", "internal/storage/usage", "caps", "channels", "claims", "internal/engine/account", "internal/engine/admin", "internal/engine/batch",
 			"internal/engine/clock", "internal/engine/coord", "internal/engine/evidence", "internal/engine/fallback",
 			"internal/engine/fanouts", "internal/engine/filecache", "internal/engine/pause", "internal/engine/stats",
 			"internal/engine/store", "internal/engine/suppression", "internal/provider/channeltable", "internal/reach", "internal/request", "internal/storage/attachment",
@@ -204,13 +204,13 @@ var graph = map[string]imports{
 		ours: []string{".", "internal/engine/account", "internal/engine/store", "internal/request", "ledger", "policy"},
 	},
 	"internal/engine/events": {
-		ours:   []string{".", "channels", "channels/webhook", "internal/engine/store", "internal/storage/feed"},
+		ours:   []string{"internal/engine/job", ".", "channels", "channels/webhook", "internal/engine/store", "internal/storage/feed"},
 		theirs: []string{prometheus},
 		tests:  []string{"ledger/ledgertest", "ledger/sqlite"},
 	},
 	"internal/engine/evidence": {
 		ours: []string{
-			"internal/engine/batch",
+			"internal/engine/job", "internal/engine/batch",
 			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/stats", "internal/engine/store",
 			"internal/engine/suppression", "internal/provider/channeltable", "internal/reach",
 		},
@@ -235,9 +235,10 @@ var graph = map[string]imports{
 		theirs: []string{prometheus},
 		tests:  []string{"internal/engine/enginetest", "ledger", "ledger/sqlite"},
 	},
+	"internal/engine/job": {},
 	"internal/engine/stats": {
 		ours: []string{
-			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/reach",
+			"internal/engine/job", ".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/reach",
 			"internal/request", "internal/tally", "internal/text/country", "internal/text/phrase", "internal/text/spelling", "ledger", "policy",
 		},
 		theirs: []string{prometheus},
@@ -245,7 +246,7 @@ var graph = map[string]imports{
 	},
 	"internal/engine/store": {
 		ours: []string{
-			".", "internal/storage/usage", "internal/engine/clock", "internal/storage/action", "internal/storage/addressee", "internal/storage/fanout",
+			"internal/engine/job", ".", "internal/storage/usage", "internal/engine/clock", "internal/storage/action", "internal/storage/addressee", "internal/storage/fanout",
 			"internal/storage/feed", "internal/storage/route", "ledger",
 		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
@@ -337,7 +338,7 @@ var graph = map[string]imports{
 	},
 	"internal/server/service": {
 		ours: []string{
-			"internal/storage/transfer",
+			"internal/engine/job", "internal/storage/transfer",
 			".", "internal/storage/usage", "api", "caps", "channels", "claims", "dashboard", "delivery", "internal/engine/allowlist", "internal/engine/events",
 			"internal/engine/store", "internal/ingress/calls", "internal/ingress/peers", "internal/ingress/rpc",
 			"internal/provider/rotation", "internal/server/config", "internal/server/tracing", "ledger/postgres", "ledger/sqlite",
@@ -431,7 +432,7 @@ var graph = map[string]imports{
 	},
 	"ledger/postgres": {
 		ours: []string{
-			"internal/engine/batch", "internal/storage/transfer",
+			"internal/engine/job", "internal/engine/batch", "internal/storage/transfer",
 			".", "internal/storage/usage", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
 			"internal/storage/corrupt", "internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park",
 			"internal/storage/route", "internal/text/serverurl", "ledger",
@@ -441,7 +442,7 @@ var graph = map[string]imports{
 	},
 	"ledger/sqlite": {
 		ours: []string{
-			"internal/storage/transfer",
+			"internal/engine/job", "internal/storage/transfer",
 			".", "internal/storage/usage", "internal/reach", "internal/storage/action", "internal/storage/addressee", "internal/storage/attachment",
 			"internal/storage/corrupt", "internal/storage/fanout", "internal/storage/feed", "internal/storage/flow", "internal/storage/park",
 			"internal/storage/route", "internal/text/spelling", "ledger",

@@ -60,7 +60,7 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 		failed++
 		if sqlState(err) == checkViolation && failed == 1 {
 			// Today's partition is missing, for example because the host was suspended.
-			if err := l.makePartitions(ctx); err != nil {
+			if err := l.makeTodaysPartitions(ctx); err != nil {
 				return nil, mapAcceptError(err)
 			}
 			continue

@@ -72,6 +72,9 @@ type backlogCache struct {
 	last []notifier.Backlog
 	took time.Duration
 	at   time.Time
+	// After a count fails, failure is returned until retryAt.
+	failure error
+	retryAt time.Time
 	// distant counts the deliveries that are due after horizon, such as a scheduled campaign. It is reused until
 	// distantUntil, while the other deliveries are counted each time.
 	distant               []backlogRow
@@ -91,6 +94,8 @@ type backlogRow struct {
 const (
 	backlogCacheFactor = 200
 	maxBacklogAge      = time.Minute
+	// backlogRetryFactor is the pause after a failed count, as a multiple of its duration.
+	backlogRetryFactor = 3
 	// Caching begins at a queue size of longQueue bytes, or with manyDue due deliveries. If a smaller queue is slow to
 	// count, the cause is load, not size.
 	longQueue = 4 << 20
@@ -110,12 +115,17 @@ func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 		return l.advanceOldestDue(ctx, l.backlog.last)
 	}
 	began := time.Now()
+	if began.Before(l.backlog.retryAt) {
+		return nil, l.backlog.failure
+	}
 	got, err := l.countBacklog(ctx)
 	took := time.Since(began)
 	if err != nil {
-		// Delay the next count too, because it would probably also time out.
-		l.backlog.took, l.backlog.at = took, time.Now()
-		return nil, fmt.Errorf("count the backlog: %w", err)
+		l.backlog.failure = fmt.Errorf("count the backlog: %w", err)
+		if isTimeout(err) { // the next count would probably also time out
+			l.backlog.retryAt = time.Now().Add(backlogRetryFactor * took)
+		}
+		return nil, l.backlog.failure
 	}
 	var size int64
 	if err := l.reads.QueryRow(ctx, `SELECT pg_relation_size('q')`).Scan(&size); err != nil {

@@ -103,10 +103,10 @@ func newPool(ctx context.Context, address string, by pooler, settings map[string
 }
 
 // withoutTimeout runs do in a transaction without a statement timeout. A session-level setting could leak
-// to other users of the connection.
+// to other users of the connection. Waits for locks are still limited, so that a locked table does not use up the pool.
 func (l *Ledger) withoutTimeout(ctx context.Context, do func(pgx.Tx) error) error {
 	return pgx.BeginFunc(ctx, l.reads, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, `SET LOCAL statement_timeout = 0`); err != nil {
+		if _, err := tx.Exec(ctx, `SELECT set_config('statement_timeout', '0', true), set_config('lock_timeout', '5s', true)`); err != nil {
 			return err
 		}
 		return do(tx)

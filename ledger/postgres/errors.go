@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"slices"
 
@@ -12,6 +13,7 @@ const (
 	deadlock          = "40P01"
 	serialization     = "40001"
 	lockUnavailable   = "55P03"
+	queryCanceled     = "57014"
 	undefinedTable    = "42P01"
 	sequenceExhausted = "2200H"
 	permissionDenied  = "42501"
@@ -23,6 +25,11 @@ const (
 // isTransactionConflict reports whether a statement lost a conflict with another transaction. It wrote nothing and can be retried.
 func isTransactionConflict(err error) bool {
 	return slices.Contains([]string{deadlock, serialization, lockUnavailable}, sqlState(err))
+}
+
+// isTimeout reports whether a statement exceeded statement_timeout or its caller's deadline.
+func isTimeout(err error) bool {
+	return sqlState(err) == queryCanceled || errors.Is(err, context.DeadlineExceeded)
 }
 
 // mayHaveCommitted reports whether a write may have committed despite the error.

@@ -2,8 +2,12 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
+
+	"github.com/notifier/notifier/internal/engine/job"
 )
 
 // daysAhead is how many days in advance partitions are created.
@@ -23,49 +27,65 @@ const (
 	maxTrimRest = time.Hour
 )
 
-// runHousekeeping runs with each sweep. It creates partitions, deletes expired idempotency keys, extends the
-// search directory and releases deliveries whose pause has ended.
+// Housekeeping returns the jobs that Sweep runs for a program that uses the ledger directly. It is meant for the
+// delivery engine, which runs them independently.
+func (l *Ledger) Housekeeping() []job.Job {
+	return []job.Job{
+		{Name: job.PauseRelease, Interval: time.Second, Critical: true, Run: job.SingleBatch(l.releasePaused)},
+		{Name: "partition creation", Interval: partitionsEvery, Timeout: time.Minute, Run: job.SingleBatch(l.makePartitions)},
+		{Name: job.KeyDeletion, Interval: trimEvery, Timeout: time.Minute, Run: job.SingleBatch(l.deleteExpiredKeys)},
+		{Name: job.Indexing, Interval: directoryEvery, Timeout: time.Minute, Run: job.SingleBatch(l.extendDirectory)},
+	}
+}
+
+// runHousekeeping runs the critical jobs and those that are due, unless the caller runs them separately.
 func (l *Ledger) runHousekeeping(ctx context.Context) error {
+	if job.AreSeparate(ctx) {
+		return nil
+	}
 	now := time.Now()
 	if l.clock != nil {
 		now = l.clock()
 	}
-	if l.jobs.startIfDue("partitions", now, partitionsEvery) {
-		if err := l.makePartitions(ctx); err != nil {
-			return err
-		}
-	}
-	if l.jobs.startIfDue("old keys", now, trimEvery) {
-		if err := l.deleteExpiredKeys(ctx); err != nil {
-			return err
-		}
-	}
-	if l.jobs.startIfDue("directory", now, directoryEvery) {
-		if err := l.extendDirectory(ctx); err != nil {
-			return err
-		}
-	}
-	return l.releasePaused(ctx)
+	due := slices.DeleteFunc(l.Housekeeping(), func(j job.Job) bool {
+		return !j.Critical && !l.jobs.startIfDue(j.Name, now, j.Interval)
+	})
+	_, err := job.RunInline(ctx, due)
+	return err
 }
 
 // makePartitions creates the partitions for the coming week, and for yesterday, whose accepts may still be in flight.
-// It uses one statement per day, starting with today. On a busy server, one statement for all days would time out, and
-// so would every starting node that waits for it.
+// It uses one statement per day. On a busy server, one statement for all days would time out, and so would every
+// starting node that waits for it.
 func (l *Ledger) makePartitions(ctx context.Context) error {
-	const make = `SELECT make_partitions($1::date, $1::date)`
 	now, err := l.readNow(ctx)
 	if err != nil {
 		return err
 	}
-	today := now.UTC().Truncate(24 * time.Hour)
-	for i := range daysAhead + 2 {
-		day := today.AddDate(0, 0, i)
-		if i > daysAhead {
-			day = today.AddDate(0, 0, -1)
-		}
-		if _, err := l.reads.Exec(ctx, make, day); err != nil {
-			return fmt.Errorf("create upcoming partitions: %w", err)
-		}
+	for i := -1; i <= daysAhead; i++ {
+		err = errors.Join(err, l.makeDayPartitions(ctx, now.UTC().AddDate(0, 0, i)))
+	}
+	return err
+}
+
+// makeTodaysPartitions creates only the partitions that accepting a notification needs.
+func (l *Ledger) makeTodaysPartitions(ctx context.Context) error {
+	now, err := l.readNow(ctx)
+	if err != nil {
+		return err
+	}
+	return l.makeDayPartitions(ctx, now)
+}
+
+// makeDayPartitions creates the partitions of the UTC day that includes at. If they exist, it does not wait for another
+// node that is creating those of a later day.
+func (l *Ledger) makeDayPartitions(ctx context.Context, at time.Time) error {
+	const create = `SELECT make_partitions($1::date, $1::date) WHERE EXISTS (
+		SELECT FROM unnest(ARRAY['notification', 'delivery', 'outcome', 'attempt_end', 'evidence']) AS base
+		WHERE to_regclass(base || to_char($1::date, '_YYYYMMDD')) IS NULL)`
+	day := at.UTC().Truncate(24 * time.Hour)
+	if _, err := l.reads.Exec(ctx, create, day); err != nil {
+		return fmt.Errorf("create the partitions for %s: %w", day.Format(time.DateOnly), err)
 	}
 	return nil
 }

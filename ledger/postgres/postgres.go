@@ -105,7 +105,7 @@ func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err er
 	} else if err != nil {
 		return nil, fmt.Errorf("read the secret for unsubscribe links: %w", err)
 	}
-	if err := l.makePartitions(ctx); err != nil {
+	if err := l.makeTodaysPartitions(ctx); err != nil {
 		return nil, err
 	}
 	l.evidenceSlots = make(chan struct{}, evidenceConnections)

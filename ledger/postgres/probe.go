@@ -26,7 +26,7 @@ func (l *Ledger) Probe(ctx context.Context) error {
 	err := l.writeProbe(ctx, tails[0])
 	if sqlState(err) == checkViolation {
 		// Today's partition is missing, for example because the host was suspended.
-		if err := l.makePartitions(ctx); err != nil {
+		if err := l.makeTodaysPartitions(ctx); err != nil {
 			return err
 		}
 		err = l.writeProbe(ctx, tails[0])

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier/internal/engine/job"
 )
 
 // Drop drops daily partitions older than keep and returns their names. It skips days
@@ -19,12 +21,23 @@ func (l *Ledger) Drop(ctx context.Context, keep time.Duration) (dropped []string
 
 // TryDrop is like Drop, but also reports whether it stopped at a busy table. It is meant for the server.
 func (l *Ledger) TryDrop(ctx context.Context, keep time.Duration) (dropped []string, busy bool, err error) {
-	const dropNext = `SELECT drop_partitions($1::date)`
 	now, err := l.readNow(ctx)
 	if err != nil {
 		return nil, false, err
 	}
-	before := firstRetainedDay(now, keep)
+	dropped, busy, err = l.dropPartitions(ctx, firstRetainedDay(now, keep))
+	if busy {
+		return dropped, true, nil
+	}
+	if len(dropped) > 0 || l.jobs.startIfDue("summaries", now, 24*time.Hour) { // every old day may be held
+		_, summaryErr := job.RunInline(ctx, l.SummaryRetention(keep))
+		err = errors.Join(err, summaryErr)
+	}
+	return dropped, false, err
+}
+
+func (l *Ledger) dropPartitions(ctx context.Context, before time.Time) (dropped []string, busy bool, err error) {
+	const dropNext = `SELECT drop_partitions($1::date)`
 	for {
 		var names []string
 		err := l.withoutTimeout(ctx, func(tx pgx.Tx) (err error) { // scans all idempotency keys
@@ -39,12 +52,36 @@ func (l *Ledger) TryDrop(ctx context.Context, keep time.Duration) (dropped []str
 			return dropped, false, fmt.Errorf("drop old partitions: %w", err)
 		case len(names) > 0:
 			dropped = append(dropped, names...)
-		case len(dropped) > 0 || l.jobs.startIfDue("old index", now, 24*time.Hour): // every old day may be held
-			return dropped, false, errors.Join(l.trimDirectory(ctx, before), l.deleteOldTallies(ctx, before))
 		default:
 			return dropped, false, nil
 		}
 	}
+}
+
+// SummaryRetention returns the jobs with which Drop trims the search index and the statistics. It is meant for the
+// server, which runs them independently.
+func (l *Ledger) SummaryRetention(keep time.Duration) []job.Job {
+	hourly := func(name string, trim func(context.Context, time.Time) error) job.Job {
+		return job.Job{Name: name, Interval: time.Hour, Timeout: 30 * time.Minute, Run: func(ctx context.Context) (bool, error) {
+			now, err := l.readNow(ctx)
+			if err != nil {
+				return false, err
+			}
+			return false, trim(ctx, firstRetainedDay(now, keep))
+		}}
+	}
+	var trimmedTo time.Time
+	trimTallies := func(ctx context.Context, before time.Time) error {
+		if before.Equal(trimmedTo) { // the deletion scans the table, and finds nothing new until the next day
+			return nil
+		}
+		if err := l.deleteOldTallies(ctx, before); err != nil {
+			return err
+		}
+		trimmedTo = before
+		return nil
+	}
+	return []job.Job{hourly(job.IndexRetention, l.trimDirectory), hourly(job.StatisticsRetention, trimTallies)}
 }
 
 // ExpireRecords deletes some notifications that finished at least keep ago and whose idempotency keys have expired, on

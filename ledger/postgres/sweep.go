@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
@@ -105,7 +106,8 @@ var (
 )
 
 // Sweep recovers up to limit expired leases (T8) and permits (T8'); see
-// [ledger.Course.Lapse]. Nodes can sweep concurrently because each skips locked rows.
+// [ledger.Course.Lapse]. Nodes can sweep concurrently because each skips locked rows. It then runs the
+// [Ledger.Housekeeping] jobs that are due.
 func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swept, error) {
 	var out []notifier.Swept
 	var err error
@@ -115,14 +117,14 @@ func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swe
 		out, err = l.sweepQueue(ctx, &l.lapses, limit, (*writeBuffer).recoverLease, &expiredLeases)
 	}
 	// Housekeeping runs last, so that it cannot delay the recovery of leases.
-	return sweepResult("sweep", out, errors.Join(err, l.runHousekeeping(ctx)))
+	return sweepResult(ctx, "sweep", out, errors.Join(err, l.runHousekeeping(ctx)))
 }
 
-// sweepResult drops err if any deliveries were swept, because no later sweep would report them. A persistent error
-// recurs in the next sweep.
-func sweepResult(doing string, out []notifier.Swept, err error) ([]notifier.Swept, error) {
-	if err != nil && len(out) == 0 {
-		return nil, fmt.Errorf("%s: %w", doing, err)
+// sweepResult drops err if any deliveries were swept, because callers ignore the result of a failed call, and no later
+// sweep would report them. A persistent error recurs in the next sweep. The engine's jobs handle both results.
+func sweepResult(ctx context.Context, doing string, out []notifier.Swept, err error) ([]notifier.Swept, error) {
+	if err != nil && (len(out) == 0 || job.AreSeparate(ctx)) {
+		return out, fmt.Errorf("%s: %w", doing, err)
 	}
 	return out, nil
 }
@@ -131,12 +133,9 @@ func sweepResult(doing string, out []notifier.Swept, err error) ([]notifier.Swep
 func (l *Ledger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error) {
 	const waiting = `SELECT ` + laterColumns + `
 		FROM (SELECT * FROM later WHERE expires_at <= $1 ORDER BY expires_at LIMIT $2 FOR UPDATE SKIP LOCKED) q`
-	out, _, err := l.sweepRows(ctx, limit, (*writeBuffer).expireDelivery, waiting, false)
-	if err != nil {
-		return nil, fmt.Errorf("expire: %w", err)
-	}
-	queue, err := l.sweepQueue(ctx, &l.expiries, limit-len(out), (*writeBuffer).expireDelivery, &expiredDeliveries)
-	return sweepResult("expire", append(out, queue...), err)
+	out, _, laterErr := l.sweepRows(ctx, limit, (*writeBuffer).expireDelivery, waiting, false)
+	queue, queueErr := l.sweepQueue(ctx, &l.expiries, limit-len(out), (*writeBuffer).expireDelivery, &expiredDeliveries)
+	return sweepResult(ctx, "expire", append(out, queue...), errors.Join(laterErr, queueErr))
 }
 
 // sweepQueue sweeps all of a short queue, or the lane heads and the next slice of a long one.
@@ -176,7 +175,7 @@ func (l *Ledger) sweepQueue(ctx context.Context, s *tableScan, limit int, one sw
 
 func (l *Ledger) countPages(ctx context.Context, table string) (n int64, err error) {
 	const ask = `SELECT pg_relation_size($1::regclass) / current_setting('block_size')::int`
-	if err := l.reads.QueryRow(ctx, ask, table).Scan(&n); err != nil {
+	if err := l.hot.QueryRow(ctx, ask, table).Scan(&n); err != nil {
 		return 0, fmt.Errorf("read the size of %s: %w", table, err)
 	}
 	return n, nil

@@ -21,7 +21,7 @@ func TestGrowth(t *testing.T) {
 		requireNoError(t, err)
 		t.Cleanup(func() { requireNoError(t, l.Close()) })
 		return growth.Subject{
-			Ledger: l, KeysPerSweep: 2 * trimSlice,
+			Ledger: l, KeysPerSweep: trimSlice,
 			Analyze: func() {}, // the ledger never collects statistics
 			Pages: func() (int, string) {
 				return writerPageAccesses(t, l) + timelinePageAccesses(t, l) + readerPageAccesses(t, l.reads), ""

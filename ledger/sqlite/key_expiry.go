@@ -2,11 +2,11 @@ package sqlite
 
 import "fmt"
 
-// trimSlice is how many idempotency keys one sweep examines.
-const trimSlice = 100
+// trimSlice is how many idempotency keys one run examines.
+const trimSlice = 200
 
 // keyCursor is the position of the scan for expired idempotency keys, which wraps around and advances trimSlice keys
-// per sweep. Accept checks expiry itself, so deletion can be slow and keep_until needs no index.
+// per run. Accept checks expiry itself, so deletion can be slow and keep_until needs no index.
 type keyCursor struct{ tenant, key string }
 
 // deleteExpiredKeys examines the next trimSlice idempotency keys, and deletes the expired ones with no unfinished deliveries.

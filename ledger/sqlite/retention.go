@@ -2,9 +2,11 @@ package sqlite
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -43,15 +45,25 @@ func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bo
 func (l *Ledger) ExpireRecords(ctx context.Context, keep time.Duration) (more bool, err error) {
 	const idleSince = `max(` + lastEnd + `, coalesce((SELECT i.keep_until - ?3 FROM notification n
 		CROSS JOIN idem i ON i.tenant = n.tenant AND i.key = n.key AND i.n = n.n WHERE n.n = ` + itsNumber + `), 0))`
-	return writeValue(ctx, l, "delete old records", func(w *writer) (more bool, err error) {
-		if more, err = w.runRetention(&retentionJob{"records", keep, idleSince, (*writer).deleteRecords}); err != nil || more {
-			return more, err
-		}
-		if more, err = w.trimDirectory(w.now.Add(-keep)); err != nil || more {
-			return more, err
-		}
-		return w.trimTallies(w.now.Add(-keep))
+	more, err = writeValue(ctx, l, "delete old records", func(w *writer) (bool, error) {
+		return w.runRetention(&retentionJob{"records", keep, idleSince, (*writer).deleteRecords})
 	})
+	if more {
+		return true, nil
+	}
+	more, summaryErr := job.RunInline(ctx, l.SummaryRetention(keep))
+	return more, errors.Join(err, summaryErr)
+}
+
+// SummaryRetention returns the jobs with which ExpireRecords trims the search index and the statistics. It is meant for
+// the server, which runs them independently.
+func (l *Ledger) SummaryRetention(keep time.Duration) []job.Job {
+	newJob := func(name string, trim func(*writer, time.Time) (bool, error)) job.Job {
+		return job.Job{Name: name, Interval: time.Minute, Paced: true, Run: func(ctx context.Context) (bool, error) {
+			return writeValue(ctx, l, "delete old rows", func(w *writer) (bool, error) { return trim(w, w.now.Add(-keep)) })
+		}}
+	}
+	return []job.Job{newJob(job.IndexRetention, (*writer).trimDirectory), newJob(job.StatisticsRetention, (*writer).trimTallies)}
 }
 
 // runRetention applies job to one batch of notifications, and defers those whose retention period has not ended.

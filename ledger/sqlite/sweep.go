@@ -2,26 +2,39 @@ package sqlite
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
 
 // Sweep recovers up to limit expired leases and permits (transitions T8 and T8' in package ledger); see
-// [ledger.Course.Lapse]. It first releases the deliveries of ended pauses and updates the search index.
+// [ledger.Course.Lapse]. It then runs the [Ledger.Housekeeping] jobs.
 func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swept, error) {
 	const lapsed = `SELECT ` + queueRowColumns + `, n.tenant, n.type, d.effect_key, d.redrive_of + 1
 		FROM queue q INDEXED BY queue_open CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + queueParentSQL + `
 		WHERE ` + isOpen + ` AND q.lease_until <= ? ORDER BY q.lease_until LIMIT ?`
-	if err := l.releasePaused(ctx); err != nil {
-		return nil, fmt.Errorf("release paused deliveries: %w", err)
+	swept, err := l.sweepRows(ctx, "sweep", lapsed, all, limit, (*writer).recoverLease)
+	_, jobErr := job.RunInline(ctx, l.Housekeeping())
+	if len(swept) > 0 { // no later sweep would report them, whereas a persistent error recurs
+		return swept, nil
 	}
-	if err := l.flushDirectory(ctx); err != nil {
-		return nil, err
+	return nil, errors.Join(err, jobErr)
+}
+
+// Housekeeping returns the jobs that Sweep runs for a program that uses the ledger directly. It is meant for the
+// delivery engine, which runs them independently.
+func (l *Ledger) Housekeeping() []job.Job {
+	deleteKeys := func(ctx context.Context) error { return l.writeAndWait(ctx, (*writer).deleteExpiredKeys) }
+	return []job.Job{
+		{Name: job.PauseRelease, Interval: time.Second, Critical: true, Run: job.SingleBatch(l.releasePaused)},
+		{Name: job.KeyDeletion, Interval: time.Second, Run: job.SingleBatch(deleteKeys)},
+		{Name: job.Indexing, Interval: time.Second, Run: job.SingleBatch(l.flushDirectory)},
 	}
-	return l.sweepRows(ctx, "sweep", lapsed, all, limit, (*writer).recoverLease)
 }
 
 // Expire ends up to limit waiting deliveries whose expiry has passed (transition T10 in package ledger).
@@ -60,7 +73,7 @@ func (l *Ledger) sweepRows(ctx context.Context, verb, query string, all bool, li
 				return nil, fmt.Errorf("close %v: %w", rows[i].id, err)
 			}
 		}
-		return out, w.deleteExpiredKeys()
+		return out, nil
 	})
 }
 

@@ -4,6 +4,7 @@ package events
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -15,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/feed"
 )
@@ -44,15 +46,11 @@ type Service struct {
 	log     *slog.Logger
 	// capturing is false while the ledger's triggers are missing.
 	capturing atomic.Bool
-	// nextMaintenance is used only by Run.
-	nextMaintenance time.Time
 }
 
 // Open registers the feeds. Call it before the engine starts, so that no outcome is missed.
 func Open(ctx context.Context, cfg Config) (*Service, error) {
-	s := &Service{ledger: cfg.Ledger, tenants: slices.Sorted(maps.Keys(cfg.Tenants)), pushers: map[string]*pusher{}, log: cfg.Log,
-		// Delay the first trim, so that after a long downtime webhooks can resume before old events are deleted.
-		nextMaintenance: time.Now().Add(maintenanceInterval)}
+	s := &Service{ledger: cfg.Ledger, tenants: slices.Sorted(maps.Keys(cfg.Tenants)), pushers: map[string]*pusher{}, log: cfg.Log}
 	if len(s.tenants) == 0 {
 		return s, nil
 	}
@@ -73,67 +71,59 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 		return nil, err
 	}
 	if _, err := s.refreshStatus(ctx); err != nil {
-		return nil, err
+		s.capturing.Store(true) // until it is known; the publishing job retries, and reports the failure
 	}
 	return s, nil
 }
 
-// Run publishes, pushes and trims events until ctx is done. A webhook in flight is then aborted,
+// Run pushes events to the tenants' webhooks until ctx is done. A webhook in flight is then aborted,
 // and retried by the next node.
 func (s *Service) Run(ctx context.Context) {
-	if len(s.tenants) == 0 {
-		return
-	}
 	var pushers sync.WaitGroup
-	defer pushers.Wait()
 	for _, p := range s.pushers {
 		pushers.Go(func() { p.run(ctx) })
 	}
-	var logged time.Time
-	for ctx.Err() == nil {
-		more, err := store.Query(ctx, s.runJobs)
-		if err != nil && ctx.Err() == nil {
+	pushers.Wait()
+}
+
+// Jobs returns the jobs that publish events, keep the feeds registered and delete old events.
+func (s *Service) Jobs() []job.Job {
+	if len(s.tenants) == 0 {
+		return nil
+	}
+	return []job.Job{
+		{Name: "event publishing", Interval: pollInterval, Timeout: 2 * store.Timeout, Run: s.countFailures(s.publishEvents)},
+		{Name: "event feed registration", Interval: maintenanceInterval, Delay: maintenanceInterval, Run: s.countFailures(s.registerFeeds)},
+		// After a long downtime, the delay lets webhooks resume before old events are deleted.
+		{Name: "event retention", Interval: maintenanceInterval, Delay: maintenanceInterval, Run: s.countFailures(s.trimEvents)},
+	}
+}
+
+func (s *Service) countFailures(run func(context.Context) (bool, error)) func(context.Context) (bool, error) {
+	return func(ctx context.Context) (bool, error) {
+		more, err := run(ctx)
+		if err != nil && !errors.Is(err, context.Canceled) {
 			s.metrics.publishFailures.Inc()
-			if time.Since(logged) > time.Minute {
-				logged = time.Now()
-				s.log.Error("failed to publish events", "error", err)
-			}
 		}
-		if err != nil || !more {
-			select {
-			case <-time.After(pollInterval):
-			case <-ctx.Done():
-			}
-		}
+		return more, err
 	}
 }
 
-// runJobs does one batch of publishing and maintenance, and reports whether more work is waiting.
-func (s *Service) runJobs(ctx context.Context) (more bool, err error) {
-	status, err := s.refreshStatus(ctx)
-	if err != nil {
-		return false, err
+// publishEvents publishes one batch, unless the status shows that nothing is waiting.
+func (s *Service) publishEvents(ctx context.Context) (more bool, err error) {
+	status, statusErr := store.Query(ctx, s.refreshStatus)
+	if statusErr == nil && !status.Unpublished {
+		return false, s.checkCapturing()
 	}
-	if time.Now().After(s.nextMaintenance) {
-		if more, err = s.maintainFeeds(ctx); !more {
-			s.nextMaintenance = time.Now().Add(maintenanceInterval)
-		}
-		if err != nil {
-			return false, err
-		}
-	}
-	if status.Unpublished {
-		consumed, err := s.ledger.PublishEvents(ctx, batchSize)
-		return more || consumed >= batchSize, err
-	}
-	return more, s.checkCapturing()
+	consumed, err := s.ledger.PublishEvents(ctx, batchSize)
+	return consumed >= batchSize, errors.Join(statusErr, err)
 }
 
-// maintainFeeds keeps the feeds registered and trims one batch of events.
-func (s *Service) maintainFeeds(ctx context.Context) (more bool, err error) {
-	if err := s.ledger.RegisterFeeds(ctx, s.tenants); err != nil {
-		return false, err
-	}
+func (s *Service) registerFeeds(ctx context.Context) (more bool, err error) {
+	return false, s.ledger.RegisterFeeds(ctx, s.tenants)
+}
+
+func (s *Service) trimEvents(ctx context.Context) (more bool, err error) {
 	deleted, err := s.ledger.TrimEvents(ctx, batchSize)
 	return deleted >= batchSize, err
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/feed"
 	"github.com/notifier/notifier/ledger/ledgertest"
@@ -39,7 +40,7 @@ func newServiceWithEvent(t *testing.T, dir string, hook Webhook) (*Service, *led
 	mustSucceed(t, err)
 	_, err = l.Cancel(ctx, "shop", []notifier.DeliveryID{{Notification: stored[0].ID}}, notifier.ReasonCaller)
 	mustSucceed(t, err)
-	_, err = s.runJobs(ctx)
+	_, err = s.publishEvents(ctx)
 	mustSucceed(t, err)
 	return s, clock
 }
@@ -97,8 +98,7 @@ func TestStep_TrimsOldEvents(t *testing.T) {
 	t.Parallel()
 	s, clock := newServiceWithEvent(t, t.TempDir(), Webhook{})
 	clock.Add(feed.Retention + time.Second)
-	s.nextMaintenance = time.Time{}
-	_, err := s.runJobs(t.Context())
+	_, err := job.RunInline(t.Context(), s.Jobs())
 	mustSucceed(t, err)
 	if _, err := s.Events(t.Context(), "shop", feed.Position{}.String(), 1); store.ErrorCode(err) != notifier.CodeCursorExpired {
 		t.Errorf("got %v, want cursor_expired", err)

@@ -14,6 +14,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
@@ -62,7 +63,7 @@ func TestLookups_Schedule(t *testing.T) {
 			id := f.Unknown("k").ID
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute+time.Second)
 			defer cancel()
-			newLookups(f, p).Run(ctx)
+			job.Run(ctx, func(job.Job, error) {}, newLookups(f, p).Job())
 			if got := f.State(id).State; got != tc.state || p.lookups != tc.lookups {
 				t.Errorf("%s: got %s after %d lookups, want %s after %d", tc.name, got, p.lookups, tc.state, tc.lookups)
 			}

@@ -156,25 +156,19 @@ func (a *Advancer) isCovered(lane notifier.Lane, age time.Duration) bool {
 	return age < failoverDelay || ok && now.Sub(last.(time.Time)) <= age
 }
 
-// AdvanceDue updates every route that is due for a check, by priority, and then the bulk routes that are queued for a
-// failing account. It starts no new work after timeLimit, so that a backlog does not hold up the rest of the sweep.
-func (a *Advancer) AdvanceDue(ctx context.Context, timeLimit time.Duration) {
+// AdvanceDue updates the routes that are due for a check, by priority, and then the bulk routes that are queued for a
+// failing account. It handles one batch, and reports whether more routes may be due.
+func (a *Advancer) AdvanceDue(ctx context.Context) (more bool, err error) {
 	if a.Router == nil {
-		return
+		return false, nil
 	}
-	for deadline := time.Now().Add(timeLimit); time.Now().Before(deadline); {
-		working := a.checkAccounts()
-		ids, err := store.Query(ctx, func(ctx context.Context) ([]notifier.ID, error) {
-			return a.Router.RoutesToAdvance(ctx, working, batchSize)
-		})
-		a.Failures.Record(store.OpDueRoutes, err)
-		if err != nil && ctx.Err() == nil {
-			a.Log.Error("failed to read due routes", "err", err)
-		}
-		if len(ids) == 0 || !a.advanceAll(ctx, ids) || len(ids) < batchSize {
-			return
-		}
+	ids, err := store.Query(ctx, func(ctx context.Context) ([]notifier.ID, error) {
+		return a.Router.RoutesToAdvance(ctx, a.checkAccounts(), batchSize)
+	})
+	if len(ids) == 0 {
+		return false, err
 	}
+	return a.advanceAll(ctx, ids) && len(ids) >= batchSize, err
 }
 
 // checkAccounts notes the accounts that are failed over, and returns the names of those that are not failing.

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
@@ -33,14 +34,15 @@ type BacklogReader interface {
 }
 
 // NewBacklogCollector returns a collector that exports r's counts and l's queue delays as
-// gauges. It reads them at scrape time and caches them for a few seconds.
-func NewBacklogCollector(r BacklogReader, l *store.Ledger) prometheus.Collector {
-	return &backlogCollector{reader: r, ledger: l}
+// gauges. It reads them at scrape time and caches them for a few seconds. report receives the result of each count.
+func NewBacklogCollector(r BacklogReader, l *store.Ledger, report job.Reporter) prometheus.Collector {
+	return &backlogCollector{reader: r, ledger: l, report: report}
 }
 
 type backlogCollector struct {
 	reader BacklogReader
 	ledger *store.Ledger
+	report job.Reporter
 
 	mu        sync.Mutex
 	refreshed time.Time
@@ -90,21 +92,45 @@ func (c *backlogCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
+// refreshCounts runs the counts concurrently, so that each gets its full timeout and the scrape still responds in time.
 func (c *backlogCollector) refreshCounts() {
-	ctx, cancel := context.WithTimeout(context.Background(), backlogTimeout)
-	defer cancel()
 	c.refreshed = time.Now()
-	if backlog, err := c.reader.Backlog(ctx); err == nil {
-		c.backlog, c.failingSince = backlog, time.Time{}
-	} else if c.failingSince.IsZero() {
-		c.failingSince = c.ledger.Clock.Now()
+	var counts sync.WaitGroup
+	for _, j := range []job.Job{
+		{Name: "count of queued deliveries", Timeout: backlogTimeout, Run: job.SingleBatch(c.countQueue)},
+		{Name: "count of unknown outcomes", Timeout: backlogTimeout, Run: job.SingleBatch(c.countUnknowns)},
+	} {
+		counts.Go(func() {
+			_, err := j.RunOnce(context.Background())
+			c.report(j, err)
+		})
 	}
-	if !slices.ContainsFunc(c.backlog, func(b notifier.Backlog) bool { return !b.OldestDue.IsZero() }) {
+	counts.Wait()
+}
+
+func (c *backlogCollector) countQueue(ctx context.Context) error {
+	backlog, err := c.reader.Backlog(ctx)
+	if err != nil {
+		c.failingSince = cmp.Or(c.failingSince, c.ledger.Clock.Now())
+		return err
+	}
+	c.backlog = backlog
+	c.failingSince = time.Time{}
+	if !slices.ContainsFunc(backlog, func(b notifier.Backlog) bool { return !b.OldestDue.IsZero() }) {
 		c.lanes = nil
-	} else if lanes, err := c.ledger.Lanes(ctx); err == nil {
+		return nil
+	}
+	lanes, err := c.ledger.Lanes(ctx)
+	if err == nil {
 		c.lanes = lanes
 	}
-	if unknowns, err := c.reader.Unknowns(ctx); err == nil {
+	return err
+}
+
+func (c *backlogCollector) countUnknowns(ctx context.Context) error {
+	unknowns, err := c.reader.Unknowns(ctx)
+	if err == nil {
 		c.unknowns = unknowns
 	}
+	return err
 }

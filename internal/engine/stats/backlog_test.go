@@ -11,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
@@ -33,7 +34,13 @@ func TestBacklogCollector_AgeStopsWhileTheLedgerFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := enginetest.New(t, sqlite.Open)
 		reader, reg := &failingBacklog{BacklogReader: f.Ledger}, prometheus.NewRegistry()
-		enginetest.Must(t, reg.Register(NewBacklogCollector(reader, f.Ledger)))
+		var reported error
+		report := func(j job.Job, err error) {
+			if j.Name == "count of queued deliveries" {
+				reported = err
+			}
+		}
+		enginetest.Must(t, reg.Register(NewBacklogCollector(reader, f.Ledger, report)))
 		f.Accept("k")
 		unavailable := errors.New("unavailable")
 		for i, step := range []struct {
@@ -44,6 +51,9 @@ func TestBacklogCollector_AgeStopsWhileTheLedgerFails(t *testing.T) {
 			reader.err = step.err
 			families, err := reg.Gather()
 			enginetest.Must(t, err)
+			if !errors.Is(reported, step.err) {
+				t.Errorf("scrape %d: reported %v, want %v", i, reported, step.err)
+			}
 			var got float64
 			for _, family := range families {
 				if family.GetName() == "notifier_oldest_due_seconds" {

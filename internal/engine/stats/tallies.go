@@ -8,6 +8,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/clock"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/tally"
 	"github.com/notifier/notifier/ledger"
@@ -101,7 +102,7 @@ func (t *tallies) addAt(k tallyKey, at time.Time, n int64) {
 	}
 }
 
-func (t *tallies) run(ctx context.Context) {
+func (t *tallies) run(ctx context.Context, report job.Reporter) {
 	if t.ledger == nil {
 		return
 	}
@@ -116,25 +117,29 @@ func (t *tallies) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		t.flush(ctx, store.Timeout)
+		if err := t.flush(ctx, store.Timeout); ctx.Err() == nil {
+			report(job.Job{Name: "statistics write"}, err)
+		}
 		last = time.Now()
 	}
 }
 
-// flush writes all counts to the ledger. After an error, the next call continues where
-// this one stopped.
-func (t *tallies) flush(ctx context.Context, timeout time.Duration) {
-	writeCtx, cancel := context.WithTimeout(ctx, timeout)
+// flush writes the counts to the ledger. It writes only as many batches as were waiting at its start, because traffic
+// adds new counts during each write. After an error, the next call continues where this one stopped.
+func (t *tallies) flush(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for t.prepareBatch() {
-		if err := t.ledger.AddTallies(writeCtx, t.owner, t.sequence, t.batch); err != nil {
-			if ctx.Err() == nil {
-				t.log.Error("failed to write statistics", "err", err)
-			}
-			return
+	t.mu.Lock()
+	waiting := len(t.batch) + len(t.counts)
+	t.mu.Unlock()
+	for waiting > 0 && t.prepareBatch() {
+		if err := t.ledger.AddTallies(ctx, t.owner, t.sequence, t.batch); err != nil {
+			return err
 		}
+		waiting -= len(t.batch)
 		t.batch = nil
 	}
+	return nil
 }
 
 // prepareBatch fills t.batch if it is empty, and reports whether there is anything to write.

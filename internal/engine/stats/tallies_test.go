@@ -57,3 +57,29 @@ func TestTallies_BufferIsLimited(t *testing.T) {
 		}
 	})
 }
+
+// busyTallier calls during in each write.
+type busyTallier struct {
+	fakeTallier
+	during func()
+}
+
+func (b *busyTallier) AddTallies(ctx context.Context, _ notifier.Owner, _ int64, _ []ledger.TenantTally) error {
+	b.during()
+	return ctx.Err()
+}
+
+func TestTallies_FlushEndsUnderSustainedTraffic(t *testing.T) {
+	t.Parallel()
+	l := new(busyTallier)
+	counts := newTallies(store.New(l), "me", slog.New(slog.DiscardHandler))
+	writes := 0
+	l.during = func() {
+		writes++
+		counts.add(tallyKey{tenant: "shop"})
+	}
+	counts.add(tallyKey{tenant: "shop"})
+	if err := counts.flush(t.Context(), time.Minute); err != nil || writes != 1 {
+		t.Errorf("got %d writes and %v, want one write", writes, err)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/storage/addressee"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/storage/feed"
@@ -33,6 +34,7 @@ type BuiltIn interface {
 	EventLog
 	EvidenceAdder
 	Fanouts
+	Housekeeper
 	Importer
 	RegionBinder
 	Rescheduler
@@ -53,6 +55,11 @@ type Shared interface {
 	GrantChecker
 	upgradeGate
 	latestGate
+}
+
+// Housekeeper is a ledger whose Sweep also runs other jobs, unless it is called with [job.Separately].
+type Housekeeper interface {
+	Housekeeping() []job.Job
 }
 
 // AttachmentLoader is a ledger that stores Intent.Attachments.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/job"
 )
 
 // Operation is a use of the ledger that deliveries depend on. Its value names it in /readyz and the log.
@@ -24,9 +25,7 @@ const (
 	OpCapPause     Operation = "pause by a frequency cap"
 	OpPermit       Operation = "permit write"
 	OpOutcome      Operation = "outcome write"
-	OpSweep        Operation = "sweep"
 	OpRoute        Operation = "route update"
-	OpDueRoutes    Operation = "poll for due routes"
 	OpUnpark       Operation = "release of parked deliveries"
 	OpNotification Operation = "notification read"
 	OpVersion      Operation = "version check"
@@ -40,6 +39,8 @@ const (
 	// forgetAfter ends the report of an operation that is no longer attempted, for example
 	// because its deliveries expired.
 	forgetAfter = time.Minute
+	// jobLogInterval is how often the error of a failing job is logged.
+	jobLogInterval = time.Minute
 )
 
 // Failures detects operations that keep failing although the ledger is writable, for example
@@ -50,12 +51,16 @@ type Failures struct {
 	tracking atomic.Bool
 	mu       sync.Mutex
 	streaks  map[task]streak
+	// loggedAt holds the time of the last logged error of each job.
+	loggedAt map[string]time.Time
 }
 
 // task is an operation on one lane. The lane is zero for all operations but OpLease.
 type task struct {
 	op   Operation
 	lane notifier.Lane
+	// background is true for a job that deliveries do not depend on.
+	background bool
 }
 
 func (t task) String() string {
@@ -75,7 +80,23 @@ func (f *Failures) Record(op Operation, err error) { f.record(task{op: op}, err)
 
 // RecordLease records the result of leasing from a lane. Each lane is tracked separately, so
 // that working lanes do not hide a failing one.
-func (f *Failures) RecordLease(lane notifier.Lane, err error) { f.record(task{OpLease, lane}, err) }
+func (f *Failures) RecordLease(lane notifier.Lane, err error) {
+	f.record(task{op: OpLease, lane: lane}, err)
+}
+
+// RecordJob records the result of a periodic job, and logs its error. It is a [job.Reporter].
+func (f *Failures) RecordJob(j job.Job, err error) {
+	f.record(task{op: Operation(j.Name), background: !j.Critical}, err)
+	if err == nil {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.loggedAt[j.Name]) >= jobLogInterval {
+		f.loggedAt[j.Name] = time.Now()
+		f.log.Error("job failed", "job", j.Name, "err", err)
+	}
+}
 
 func (f *Failures) record(t task, err error) {
 	if err == nil && !f.tracking.Load() {
@@ -92,27 +113,36 @@ func (f *Failures) record(t task, err error) {
 		return
 	}
 	s := streak{cmp.Or(before.first, now), now}
-	if s.reported() && !before.reported() {
+	if s.reported() && !before.reported() && !t.background {
 		f.log.Error("ledger operation keeps failing; deliveries are delayed", "operation", t.String(), "err", err)
 	}
 	f.streaks[t] = s
 	f.tracking.Store(true)
 }
 
-// prune forgets the operations that have not failed for longer than age.
-func (f *Failures) prune(age time.Duration) {
+// prune forgets the operations that are no longer attempted, or all of them if all is true. A background job may run
+// rarely, so its failure lasts until it succeeds.
+func (f *Failures) prune(all bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	maps.DeleteFunc(f.streaks, func(_ task, s streak) bool { return time.Since(s.last) >= age })
+	maps.DeleteFunc(f.streaks, func(t task, s streak) bool {
+		return all || !t.background && time.Since(s.last) >= forgetAfter
+	})
 	f.tracking.Store(len(f.streaks) > 0)
 }
 
-// Faults describes the operations that keep failing. It omits the errors, because /readyz requires no API key.
-func (f *Failures) Faults() (faults []string) {
+// Faults describes the operations that keep failing and delay deliveries. It omits the errors, because /readyz
+// requires no API key.
+func (f *Failures) Faults() []string { return f.describeFaults(false) }
+
+// BackgroundFaults is like Faults for the jobs that deliveries do not depend on.
+func (f *Failures) BackgroundFaults() []string { return f.describeFaults(true) }
+
+func (f *Failures) describeFaults(background bool) (faults []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for t, s := range f.streaks {
-		if s.reported() {
+		if s.reported() && t.background == background {
 			faults = append(faults, fmt.Sprintf("%v has failed for %v; see the log", t, s.last.Sub(s.first).Round(time.Second)))
 		}
 	}

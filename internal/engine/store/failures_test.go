@@ -29,7 +29,7 @@ func TestFailures(t *testing.T) {
 		failFor(8)
 		want(0, "with a long gap in between")
 		failFor(4)
-		h.Failures.Record(OpSweep, nil)
+		h.Failures.Record(OpUnpark, nil)
 		want(1, "after 12 seconds of failures")
 		<-time.After(forgetAfter)
 		want(0, "when the operation is no longer attempted")

@@ -55,7 +55,7 @@ type Health struct {
 // successful write or probe. embedded is true for a ledger inside this process.
 func NewHealth(p ledger.Prober, embedded bool, log *slog.Logger) *Health {
 	h := &Health{prober: p, log: log, interval: probeInterval, grace: probeGrace, epoch: time.Now().Add(-time.Hour)}
-	h.Failures.log, h.Failures.streaks = log, map[task]streak{}
+	h.Failures = Failures{log: log, streaks: map[task]streak{}, loggedAt: map[string]time.Time{}}
 	if embedded {
 		h.interval, h.grace = embeddedProbeInterval, embeddedProbeGrace
 	}
@@ -153,11 +153,7 @@ func (h *Health) Run(ctx context.Context) {
 				h.log.Error("ledger not writable; notifications cannot be accepted", "err", cmp.Or(lastErr, errNoResponse))
 			}
 		}
-		if writable {
-			h.Failures.prune(forgetAfter)
-		} else {
-			h.Failures.prune(0)
-		}
+		h.Failures.prune(!writable)
 		if now := time.Now(); h.probeDue(now) {
 			h.lastProbe.Store(int64(now.Sub(h.epoch)))
 			h.probesInFlight.Add(1)

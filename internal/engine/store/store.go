@@ -22,21 +22,22 @@ type Ledger struct {
 	Clock clock.Ledger
 
 	// Each of these is nil if the ledger does not implement the interface.
-	Searcher   ledger.Searcher
-	Batches    BatchReader
-	Resolver   ledger.Resolver
-	Redriver   ledger.Redriver
-	Tallier    ledger.Tallier
-	ToSettler  ledger.ToSettler
-	Contents   ledger.Contents
-	Files      AttachmentLoader
-	Marker     ledger.Marker
-	Admitter   Admitter
-	Fanouts    Fanouts
-	Router     Router
-	Deliveries StoredDeliveries
-	Approver   Approver
-	Usage      usage.Ledger
+	Searcher    ledger.Searcher
+	Batches     BatchReader
+	Resolver    ledger.Resolver
+	Redriver    ledger.Redriver
+	Tallier     ledger.Tallier
+	ToSettler   ledger.ToSettler
+	Contents    ledger.Contents
+	Files       AttachmentLoader
+	Marker      ledger.Marker
+	Admitter    Admitter
+	Fanouts     Fanouts
+	Router      Router
+	Deliveries  StoredDeliveries
+	Approver    Approver
+	Usage       usage.Ledger
+	Housekeeper Housekeeper
 
 	upgrader      Upgrader
 	canceller     ledger.Canceller
@@ -77,6 +78,7 @@ func New(l ledger.Ledger) *Ledger {
 	s.Deliveries, _ = l.(StoredDeliveries)
 	s.Approver, _ = l.(Approver)
 	s.Usage, _ = l.(usage.Ledger)
+	s.Housekeeper, _ = l.(Housekeeper)
 	s.upgrader, _ = l.(Upgrader)
 	s.canceller, _ = l.(ledger.Canceller)
 	s.timekeeper, _ = l.(ledger.Timekeeper)

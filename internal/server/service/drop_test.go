@@ -8,13 +8,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/notifier/notifier/internal/engine/job"
 )
 
-func TestDropOldPartitions_RetriesABusyTable(t *testing.T) {
+func TestPartitionJob_RetriesABusyTable(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		busy := []bool{true, true, false, true, false}
-		want := []time.Duration{0, firstDropRetry, 2 * firstDropRetry, dropInterval, firstDropRetry}
+		want := []time.Duration{0, firstDropRetry, 2 * firstDropRetry, dropInterval - 3*firstDropRetry, firstDropRetry}
 
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -29,7 +31,12 @@ func TestDropOldPartitions_RetriesABusyTable(t *testing.T) {
 			return nil, busy[len(waits)-1], nil
 		}
 		var log strings.Builder
-		dropOldPartitions(ctx, drop, time.Hour, slog.New(slog.NewTextHandler(&log, nil)))
+		report := func(_ job.Job, err error) {
+			if err != nil {
+				t.Errorf("a busy table was reported as a failure: %v", err)
+			}
+		}
+		job.Run(ctx, report, partitionJob(drop, time.Hour, slog.New(slog.NewTextHandler(&log, nil))))
 
 		if !slices.Equal(waits, want) {
 			t.Errorf("got the waits %v, want %v", waits, want)

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"flag"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/ledger/ledgertest"
 	"github.com/notifier/notifier/ledger/sqlite"
 )
@@ -101,9 +101,12 @@ func (l *steadyLoad) advanceAndSend(d time.Duration, n int) {
 }
 
 func (l *steadyLoad) runRetentionUntilCaughtUp(expire func(context.Context, time.Duration) (bool, error), keep time.Duration) {
+	if keep == 0 {
+		return
+	}
 	ctx, stop := context.WithCancel(l.t.Context())
 	defer stop()
-	enforceRetention(ctx, func(ctx context.Context, keep time.Duration) (more bool, err error) {
+	job.Run(ctx, func(job.Job, error) {}, retentionJob("retention", func(ctx context.Context, keep time.Duration) (more bool, err error) {
 		if more, err = expire(ctx, keep); err != nil {
 			l.t.Error(err)
 		}
@@ -111,7 +114,7 @@ func (l *steadyLoad) runRetentionUntilCaughtUp(expire func(context.Context, time
 			stop()
 		}
 		return more, err
-	}, keep, slog.New(slog.DiscardHandler))
+	}, keep))
 }
 
 // send stores one sent message and returns how long its acceptance took.

@@ -19,6 +19,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/allowlist"
 	"github.com/notifier/notifier/internal/engine/events"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/server/config"
@@ -177,19 +178,13 @@ func (s *Service) GRPCAddr() string {
 // starting attempts, records the outcomes of attempts in flight, and stops the servers. It
 // calls ready once notifications are accepted. Run can be called only once.
 func (s *Service) Run(ctx context.Context, ready func()) error {
-	if s.stores.maintain != nil {
-		maintaining, stopMaintaining := context.WithCancel(ctx)
-		var maintained sync.WaitGroup
-		maintained.Go(func() { s.stores.maintain(maintaining, s.log) })
-		defer maintained.Wait()
-		defer stopMaintaining()
-	}
-
-	eventsCtx, stopEvents := context.WithCancel(ctx)
-	var publishing sync.WaitGroup
-	publishing.Go(func() { s.events.Run(eventsCtx) })
-	defer publishing.Wait()
-	defer stopEvents()
+	jobs := append(s.stores.retention(s.log), s.events.Jobs()...)
+	backgroundCtx, stopBackground := context.WithCancel(ctx)
+	var background sync.WaitGroup
+	background.Go(func() { delivery.RunJobs(job.Separately(backgroundCtx), s.engine, jobs...) })
+	background.Go(func() { s.events.Run(backgroundCtx) })
+	defer background.Wait()
+	defer stopBackground()
 
 	// The engine outlives ctx, so that it stops only after the APIs report draining.
 	engineCtx, stopEngine := context.WithCancel(context.WithoutCancel(ctx))

@@ -17,6 +17,7 @@ import (
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/storage/usage"
@@ -57,9 +58,9 @@ type stores struct {
 	audit func(context.Context) ([]string, error)
 	// roundTrips counts round trips to Redis. It is nil without Redis.
 	roundTrips func() int64
-	// maintain runs the retention jobs until ctx ends.
-	maintain func(context.Context, *slog.Logger)
-	close    []func() error
+	// retention returns the jobs that remove old data.
+	retention func(*slog.Logger) []job.Job
+	close     []func() error
 }
 
 // openStores opens the configured stores. Redis may be unavailable, in which case the service
@@ -87,7 +88,9 @@ func openStores(ctx context.Context, c *config.Settings) (*stores, error) {
 	s.close = append(s.close, client.Close)
 	s.useRedis(client, l.LedgerID(), c.AcceptedSettings...)
 	s.audit = auditPostgres(l, c.AcceptedSettings)
-	s.maintain = func(ctx context.Context, log *slog.Logger) { maintainPostgres(ctx, l, c, log) }
+	s.retention = func(log *slog.Logger) []job.Job {
+		return append(retentionJobs(l, c), partitionJob(l.TryDrop, c.RecordsKept, log))
+	}
 	return s, nil
 }
 
@@ -117,7 +120,7 @@ func openEmbedded(ctx context.Context, c *config.Settings) (*stores, error) {
 		log.Info("using the embedded SQLite ledger", "ledger", c.LedgerFile, "claims", c.Claims)
 	},
 		ledger: l, claims: claims.NewMemory(), caps: caps.NewMemory(), rates: pacing.NewMemory(), embedded: true, close: []func() error{l.Close},
-		maintain: func(ctx context.Context, log *slog.Logger) { maintainSQLite(ctx, l, c, log) }}, nil
+		retention: func(*slog.Logger) []job.Job { return retentionJobs(l, c) }}, nil
 }
 
 // Close closes the stores in reverse order.

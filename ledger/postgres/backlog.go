@@ -263,7 +263,8 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 			UNION ALL SELECT nid, ch, unit, spent_at FROM attempt_end WHERE spent_at >= $1
 			UNION ALL SELECT nid, ch, maybe + 1, leased_at FROM q WHERE capped AND leased_at >= $1
 				AND (status = 2 OR status = 1 AND ord <> 'claim_first')
-		) s JOIN delivery d ON d.nid = s.nid AND d.ch = s.ch JOIN lane l ON l.id = d.lane LEFT JOIN terms t ON t.id = d.terms`
+		) s CROSS JOIN LATERAL (SELECT lane, terms, caps, redrive_of, send_at FROM delivery WHERE nid = s.nid AND ch = s.ch OFFSET 0) d
+		JOIN lane l ON l.id = d.lane LEFT JOIN terms t ON t.id = d.terms`
 	var (
 		nid        [16]byte
 		id         notifier.DeliveryID

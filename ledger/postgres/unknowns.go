@@ -14,11 +14,12 @@ import (
 )
 
 // manyUnknowns is the number of unresolved unknown outcomes from which their counts are reused for maxBacklogAge. They
-// accumulate over months, and counting many makes the planner read every notification.
+// accumulate over months, and each one costs two index lookups.
 const manyUnknowns = 1000
 
-// unresolvedSQL is true if outcome o is unknown and still needs an operator's attention.
-const unresolvedSQL = `o.state = 'unknown' AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `)`
+// unresolvedSQL is true if outcome o is unknown and still needs an operator's attention. Without OFFSET 0, the
+// planner reads every receipt.
+const unresolvedSQL = `o.state = 'unknown' AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + ` OFFSET 0)`
 
 // unknownsCache holds the last count of unknown outcomes, if it was large.
 type unknownsCache[Row any] struct {
@@ -52,7 +53,7 @@ func (c *unknownsCache[Row]) load(ctx context.Context, db *pool, query string, c
 // Unknowns counts unresolved unknown outcomes by type. Large counts can be up to a minute old.
 func (l *Ledger) Unknowns(ctx context.Context) ([]notifier.Unknowns, error) {
 	const byType = `SELECT p.type, count(*), min(o.finished_at)
-		FROM outcome o JOIN notification n ON n.nid = o.nid JOIN policy p ON p.id = n.policy
+		FROM outcome o CROSS JOIN LATERAL (SELECT policy FROM notification WHERE nid = o.nid OFFSET 0) n JOIN policy p ON p.id = n.policy
 		WHERE ` + unresolvedSQL + ` GROUP BY 1 ORDER BY 1`
 	all, err := l.unknownsByType.load(ctx, l.reads, byType, func(u notifier.Unknowns) int { return u.Count })
 	if err != nil {

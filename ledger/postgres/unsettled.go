@@ -19,11 +19,11 @@ import (
 func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]notifier.Unsettled, error) {
 	const lookedUp = `t.body LIKE '%"unknown":"lookup"%'`
 	const find = `SELECT o.nid, o.ch, o.fence, o.finished_at, o.lane, o.ord, d.terms
-		FROM outcome o JOIN delivery d ON d.nid = o.nid AND d.ch = o.ch JOIN terms t ON t.id = d.terms
-		WHERE o.state = 'unknown' AND o.finished_at >= $1 AND ` + lookedUp + ` AND d.content IS NOT NULL
-			AND o.nid BETWEEN $day AND d.nid BETWEEN $day
+		FROM outcome o CROSS JOIN LATERAL (SELECT terms FROM delivery
+			WHERE nid = o.nid AND ch = o.ch AND nid BETWEEN $day AND content IS NOT NULL OFFSET 0) d JOIN terms t ON t.id = d.terms
+		WHERE o.state = 'unknown' AND o.finished_at >= $1 AND o.nid BETWEEN $day AND ` + lookedUp + `
 			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND e.nid BETWEEN $day
-				AND (e.kind = 'lookup_none' OR ` + ledger.SettledSQL + `))
+				AND (e.kind = 'lookup_none' OR ` + ledger.SettledSQL + `) OFFSET 0)
 		ORDER BY o.finished_at LIMIT $2`
 	var used bool
 	var bounded string

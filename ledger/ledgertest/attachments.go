@@ -64,6 +64,17 @@ var attachmentRows = []row{
 			wantEqual(w, "address", d.Address, notifier.Address{})
 		}
 	}},
+	{"erasure continues after large attachments", func(w *world) {
+		large := w.accept(w.intentWithAttachments("large", string(make([]byte, 5<<20))))[0].ID
+		small := w.accept(w.intentWithAttachments("small", "private"))[0].ID
+		for _, l := range w.lease(2, me) {
+			w.complete(me, w.sentCompletion(l.Hold()))
+		}
+		waiting := w.accept(w.intentWithAttachments("waiting", "private"))[0].ID
+		wantEqual(w, "unfinished", w.erase(large, waiting, small), []notifier.ID{waiting})
+		w.wantFiles(large, nil)
+		w.wantFiles(small, nil)
+	}},
 	{"a replayed request does not replace the attachments", func(w *world) {
 		first := w.intentWithAttachments("k", "first")
 		id := w.accept(first, w.intentWithAttachments("k", "same batch"))[0].ID

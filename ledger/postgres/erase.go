@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -12,28 +13,71 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// retentionBatch limits one ExpireContent call to this many new notifications and as many deferred ones.
-const retentionBatch = 200
+const (
+	// retentionBatch limits one ExpireContent call to this many new notifications and as many deferred ones.
+	retentionBatch = 200
+	// erasureBytes limits the attachments that one transaction erases, because Postgres writes about as much to the WAL.
+	erasureBytes = 16 << 20
+)
+
+// erasureLimit adapts the number of notifications per transaction to the server's speed, so that a batch that is too
+// large is not retried forever. The zero value allows retentionBatch.
+type erasureLimit struct{ reduction atomic.Int64 }
+
+func (e *erasureLimit) size() int { return retentionBatch - int(e.reduction.Load()) }
+
+// record halves the limit after a timeout, and raises it by one after a success.
+func (e *erasureLimit) record(err error) {
+	size := e.size()
+	switch {
+	case isTimeout(err):
+		size = max(size/2, 1)
+	case err == nil:
+		size = min(size+1, retentionBatch)
+	}
+	e.reduction.Store(int64(retentionBatch - size))
+}
+
+// countWithinErasureBytes returns how many of the leading notifications fit in erasureBytes, and at least one.
+func countWithinErasureBytes(ctx context.Context, tx pgx.Tx, nids [][16]byte) (n int, err error) {
+	// octet_length does not read the attachments.
+	const count = `SELECT greatest(count(*), 1) FROM (
+		SELECT sum((SELECT octet_length(attachment_data) FROM notification WHERE nid = s.nid)) OVER (ORDER BY i) AS bytes
+		FROM unnest($1::uuid[]) WITH ORDINALITY AS s(nid, i)) running WHERE coalesce(bytes, 0) <= $2`
+	err = tx.QueryRow(ctx, count, nids, erasureBytes).Scan(&n)
+	return n, err
+}
 
 // Erase removes the recipient, addresses, content and provider responses of finished
 // notifications, and returns the unfinished ones. It is meant for the delivery engine.
 func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error) {
-	const erase = `SELECT kept FROM erase_notifications($1, 'infinity', true)`
-	var kept []struct{ ID [16]byte }
-	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, _ time.Time) (err error) {
-		kept, err = queryRows[struct{ ID [16]byte }](ctx, tx, erase, toNIDs(ids))
-		return err
-	})
-	if sqlState(err) == permissionDenied {
-		return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Err: err, Message: "the database role may not erase data: run deploy/roles.sql again, then retry"}
-	}
-	if err != nil {
-		return nil, fmt.Errorf("erase notifications: %w", err)
-	}
-	for _, k := range kept {
-		unfinished = append(unfinished, k.ID)
+	for len(ids) > 0 {
+		visited, kept, err := l.eraseBatch(ctx, toNIDs(ids[:min(len(ids), l.erasures.size())]))
+		l.erasures.record(err)
+		if sqlState(err) == permissionDenied {
+			return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Err: err, Message: "the database role may not erase data: run deploy/roles.sql again, then retry"}
+		}
+		if err != nil {
+			return nil, fmt.Errorf("erase notifications: %w", err)
+		}
+		for _, nid := range kept {
+			unfinished = append(unfinished, nid)
+		}
+		ids = ids[visited:]
 	}
 	return unfinished, nil
+}
+
+// eraseBatch visits as many of the leading notifications as fit in one transaction, and erases the finished ones.
+func (l *Ledger) eraseBatch(ctx context.Context, nids [][16]byte) (visited int, unfinished [][16]byte, err error) {
+	const erase = `SELECT ARRAY(SELECT kept FROM erase_notifications($1, 'infinity', true))`
+	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, _ time.Time) (err error) {
+		if visited, err = countWithinErasureBytes(ctx, tx, nids); err != nil {
+			return err
+		}
+		return tx.QueryRow(ctx, erase, nids[:visited]).Scan(&unfinished)
+	})
+	return visited, unfinished, err
 }
 
 // ExpireContent erases the content of some notifications that finished at least keep ago. Call
@@ -45,9 +89,11 @@ func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bo
 			advanced AS (UPDATE retention_cursor SET nid = newest.nid FROM (SELECT nid FROM fresh ORDER BY nid DESC LIMIT 1) newest),
 			due AS (DELETE FROM retention_deferred WHERE ctid = ANY (ARRAY(
 				SELECT ctid FROM retention_deferred WHERE since <= $3 ORDER BY since LIMIT $4)) RETURNING nid)
-			SELECT ARRAY(SELECT nid FROM fresh UNION ALL SELECT nid FROM due)`
-		erase = `INSERT INTO retention_deferred (since, nid) SELECT least(ended_at, $3), kept FROM erase_notifications($1, $2, false)`
+			SELECT ARRAY(SELECT nid FROM due UNION ALL SELECT nid FROM fresh)`
+		erase    = `INSERT INTO retention_deferred (since, nid) SELECT least(ended_at, $3), kept FROM erase_notifications($1, $2, false)`
+		postpone = `INSERT INTO retention_deferred (since, nid) SELECT $2, unnest($1::uuid[])`
 	)
+	size := l.erasures.size()
 	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) error {
 		var cursor [16]byte
 		switch err := tx.QueryRow(ctx, lock).Scan(&cursor); {
@@ -58,12 +104,21 @@ func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bo
 		}
 		var nids [][16]byte
 		cutoff := now.Add(-keep)
-		err := tx.QueryRow(ctx, visit, cursor, [16]byte(ledger.Lowest(cutoff.UnixMilli())), cutoff, retentionBatch).Scan(&nids)
-		if more = len(nids) >= retentionBatch; err == nil && len(nids) > 0 {
-			_, err = tx.Exec(ctx, erase, nids, cutoff, now)
+		err := tx.QueryRow(ctx, visit, cursor, [16]byte(ledger.Lowest(cutoff.UnixMilli())), cutoff, size).Scan(&nids)
+		if err != nil || len(nids) == 0 {
+			return err
 		}
-		return err
+		fitting, err := countWithinErasureBytes(ctx, tx, nids)
+		if err != nil {
+			return err
+		}
+		more = len(nids) >= size || fitting < len(nids)
+		statements := new(pgx.Batch)
+		statements.Queue(erase, nids[:fitting], cutoff, now)
+		statements.Queue(postpone, nids[fitting:], cutoff)
+		return tx.SendBatch(ctx, statements).Close()
 	})
+	l.erasures.record(err)
 	if err != nil {
 		return false, fmt.Errorf("erase old content: %w", err)
 	}

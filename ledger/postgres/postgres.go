@@ -53,6 +53,7 @@ type Ledger struct {
 	trims       tableScan
 	trimming    atomic.Bool
 	releaseScan releaseScan
+	erasures    erasureLimit
 	commits     atomic.Int64
 	jobs        jobs
 	lastMark    issuedMark

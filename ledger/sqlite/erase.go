@@ -22,21 +22,44 @@ const (
 // Erase removes the recipient, addresses, content and provider responses of finished
 // notifications, and returns the unfinished ones. It is meant for the delivery engine.
 func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error) {
-	return writeValue(ctx, l, "erase notifications", func(w *writer) (unfinished []notifier.ID, err error) {
-		for _, id := range ids {
-			switch open, err := w.queryRow(`SELECT 1 FROM queue WHERE nid = ? LIMIT 1`, id[:]); {
-			case err != nil:
-				return nil, err
-			case open != nil:
-				unfinished = append(unfinished, id)
-			default:
-				if err := w.eraseNotification(id); err != nil {
-					return nil, err
-				}
-			}
+	for len(ids) > 0 {
+		var kept, rest []notifier.ID
+		err := l.write(ctx, "erase notifications", func(w *writer) (err error) {
+			kept, rest, err = w.eraseBatch(ids)
+			return err
+		})
+		if err != nil {
+			return nil, err
 		}
-		return unfinished, nil
-	})
+		unfinished = append(unfinished, kept...)
+		ids = rest
+	}
+	return unfinished, nil
+}
+
+// eraseBatch erases finished notifications until it has overwritten retentionBytes of attachments, because other
+// writes wait for its commit. rest lists the notifications that it did not visit.
+func (w *writer) eraseBatch(ids []notifier.ID) (unfinished, rest []notifier.ID, err error) {
+	const inspect = `SELECT EXISTS (SELECT 1 FROM queue WHERE nid = ?1), (SELECT length(data) FROM attachment WHERE nid = ?1)`
+	var overwritten int64
+	for i, id := range ids {
+		if overwritten > retentionBytes {
+			return unfinished, ids[i:], nil
+		}
+		r, err := w.queryRow(inspect, id[:])
+		if err != nil {
+			return nil, nil, err
+		}
+		if r.int(0) != 0 {
+			unfinished = append(unfinished, id)
+			continue
+		}
+		overwritten += r.int(1)
+		if err := w.eraseNotification(id); err != nil {
+			return nil, nil, err
+		}
+	}
+	return unfinished, nil, nil
 }
 
 func (w *writer) eraseNotification(id notifier.ID) error {

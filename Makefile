@@ -46,7 +46,7 @@ SUITE := -vet=off -count=1 -timeout 60m -p 4 $(ARGS) ./test/e2e ./ledger/postgre
 # The tests that "make test" samples or skips and "make thorough" runs in full, and their packages.
 THOROUGH := TestNodes_CapScopes TestCrashMatrix TestCrashMatrix_Failover TestChaosMatrix TestAlerts_Promtool TestBrowser_Accessible TestGrowth TestHealth_Random
 THOROUGH += TestUsage_AgreesWithTheProviders TestProve TestOutages TestMove_AtScale TestBench_MeasuresAndChecks TestBench_MeasuresSharedStores TestRedis_BytesPerClaim TestRedis_BytesPerScopeAndUnit
-THOROUGH += TestReload_AddsAccountsUnderTraffic TestReceivers_ATenthFails TestPlannedMaintenance
+THOROUGH += TestReload_AddsAccountsUnderTraffic TestReceivers_ATenthFails TestPlannedMaintenance TestJobs_FailIndependently
 THOROUGH_PACKAGES := ./test/e2e ./dashboard ./ledger/postgres ./ledger/sqlite ./delivery ./claims ./caps ./internal/server/service
 
 # Targets that CI runs before the tests, in order.

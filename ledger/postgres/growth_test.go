@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/growth"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
@@ -11,6 +12,9 @@ import (
 
 func TestGrowth(t *testing.T) {
 	t.Parallel()
+	if testkit.Thorough() {
+		t.Run("aging", checkPlansWhileAging)
+	}
 	const (
 		// Placeholders keep the ledger from creating partitions for days that the test's clock does not reach.
 		setup = `CREATE EXTENSION pg_stat_statements; SELECT make_partitions('2026-12-01', '2026-12-01');

@@ -110,18 +110,20 @@ func (o *opened) checkStoredOptOuts() {
 
 func (o *opened) postIncomingSMS(m incomingSMS) {
 	o.Helper()
-	const path = "/v1/receipts/sms.main"
-	form := url.Values{"Body": {m.Body}, "From": {m.From}, "MessageSid": {fmt.Sprintf("SM%032d", m.SID)}, "SmsStatus": {"received"}, "To": {"+15005550006"}}
+	o.postIncomingSMSTo("main", "+15005550006", m)
+}
+
+func (o *opened) postIncomingSMSTo(account, number string, m incomingSMS) {
+	o.Helper()
+	path := "/v1/receipts/sms." + account
+	form := url.Values{"Body": {m.Body}, "From": {m.From}, "MessageSid": {fmt.Sprintf("SM%032d", m.SID)}, "SmsStatus": {"received"}, "To": {number}}
 	mac := hmac.New(sha1.New, []byte("not-a-secret"))
 	fmt.Fprint(mac, "https://notify.example.com", path)
 	for _, name := range slices.Sorted(maps.Keys(form)) {
 		fmt.Fprint(mac, name, form.Get(name))
 	}
-	response, value := o.sendRequest(o.T, "POST "+path, form.Encode(),
+	o.postCallback(path, form.Encode(),
 		"Content-Type", "application/x-www-form-urlencoded", "X-Twilio-Signature", base64.StdEncoding.EncodeToString(mac.Sum(nil)))
-	if response.StatusCode >= http.StatusMultipleChoices {
-		o.Errorf("incoming SMS %v: got %s, %v", m, response.Status, value)
-	}
 }
 
 func (o *opened) resumeMatching(match func(pause map[string]any) bool) {

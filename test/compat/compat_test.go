@@ -28,6 +28,7 @@ import (
 	"github.com/notifier/notifier/test/compat/v0eec6c3"
 	"github.com/notifier/notifier/test/compat/v1a055ab"
 	"github.com/notifier/notifier/test/compat/v6c8c1c1"
+	"github.com/notifier/notifier/test/compat/vee758f1"
 )
 
 // release describes the baselines of a released version.
@@ -53,6 +54,7 @@ var releases = []release{
 		backedUp: []string{"copy_claim@example.com", "copy_send@example.com"}},
 	{name: "v0eec6c3", tags: v0eec6c3.Tags(), checkLedger: (*opened).checkResendsAndOptOuts, actions: true, outbox: true, events: true, key: mainTenant,
 		backedUp: []string{"copy_claim@example.com", "copy_send@example.com", "copy_urgent@example.com"}},
+	{name: "vee758f1", tags: vee758f1.Tags(), checkLedger: (*opened).checkLinksAndSenders, actions: true, outbox: true, events: true, key: mainTenant},
 }
 
 func must(t *testing.T, err error) {

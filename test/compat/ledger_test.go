@@ -64,6 +64,14 @@ type recording struct {
 	// These fields are set only in recordings from 0.6.0 onwards.
 	Numbers map[string]string         // phone numbers by scenario
 	Resends map[string]recordedResend // by the names in IDs
+
+	// These fields are set only in recordings from 0.7.0 onwards.
+	Replays          []recordedReplay
+	BlockedSpellings []string         // spellings of numbers that have a STOP or a suppression
+	Removable        string           // the ID of the suppression of unblocked@example.com
+	Outdated         int64            // a Unix time before the recipients rejoined their groups and topics
+	Cutoffs          map[string]int64 // by the names in IDs: a Unix time after the last outcome of that notification's day
+	Hello            map[string]any   // the first notification of project/
 }
 
 // finishedGroups names the groups whose deliveries have all finished and must not change.
@@ -76,6 +84,8 @@ type opened struct {
 	release  release
 	provider *provider
 	recording
+	ledger   string // its URL
+	claims   string
 	postgres bool
 	moved    bool // the Postgres ledger was moved from SQLite
 }
@@ -121,19 +131,22 @@ func (r release) copySQLite(t *testing.T) string {
 // disableRetention keeps the stored notifications from being deleted as they age.
 func disableRetention(t *testing.T, config string) {
 	t.Helper()
+	setRetention(t, config, 876000*time.Hour)
+}
+
+// setRetention appends retention.records to a configuration file, or replaces the value that it appended earlier.
+func setRetention(t *testing.T, config string, records time.Duration) {
+	t.Helper()
 	b, err := os.ReadFile(config)
-	if err == nil {
-		err = os.WriteFile(config, append(b, "retention: {records: 876000h}\n"...), 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	settings, _, _ := strings.Cut(string(b), "retention: ")
+	must(t, os.WriteFile(config, fmt.Appendf(nil, "%sretention: {records: %s}\n", settings, records), 0o600))
 }
 
 // openLedger starts a server on ledger. kind selects the recording: sqlite or postgres.
 func openLedger(t *testing.T, r release, dir, kind, ledger, claims string, args ...string) *opened {
 	t.Helper()
-	o := &opened{T: t, release: r, provider: newProvider(t, dir), postgres: !strings.HasPrefix(ledger, "sqlite:")}
+	o := &opened{T: t, release: r, provider: newProvider(t, dir), ledger: ledger, claims: claims, postgres: !strings.HasPrefix(ledger, "sqlite:")}
 	o.moved = o.postgres && kind == "sqlite"
 	b, err := os.ReadFile(r.file(kind + ".json"))
 	if err == nil {
@@ -161,6 +174,7 @@ func ledgerEnv(p *provider, ledger, claims string) []string {
 		"FX_LISTEN=127.0.0.1:0", "FX_LEDGER=" + ledger, "FX_CLAIMS=" + claims, "FX_APNS=" + unused, "FX_FCM=" + unused,
 		"FX_PUSH=" + p.push.Listener.Addr().String(),
 		"FX_HTTP=" + p.web.Listener.Addr().String(), "FX_SMTP=smtp://" + p.mail.Addr().String(), "FX_SMTP_TLS=none", "FX_REGION=eu",
+		"FX_SNS=" + p.signer.sns.Listener.Addr().String(), "FX_SENDGRID_KEY=" + p.signer.sendGridPublicKey,
 	}
 }
 

@@ -33,9 +33,10 @@ import (
 // provider accepts webhooks, Web Push, FCM, SMS and email. Unlike the simulator, it does not verify
 // signatures or encryption, because the stored ledgers were written with other keys.
 type provider struct {
-	web  *httptest.Server
-	push *httptest.Server // FCM requires HTTP/2 over TLS
-	mail net.Listener
+	web    *httptest.Server
+	push   *httptest.Server // FCM requires HTTP/2 over TLS
+	mail   net.Listener
+	signer *eventSigner
 
 	mu        sync.Mutex
 	sent      map[string]int            // by notification
@@ -61,6 +62,7 @@ const (
 func newProvider(t *testing.T, dir string) *provider {
 	t.Helper()
 	p := &provider{sent: map[string]int{}, emails: map[string]string{}, webhooks: map[string]map[string]any{}}
+	p.signer = newEventSigner(t, dir)
 	p.web = httptest.NewServer(http.HandlerFunc(p.serveHTTP))
 	t.Cleanup(p.web.Close)
 	certificate, err := tls.LoadX509KeyPair(filepath.Join(dir, "server.pem"), filepath.Join(dir, "server-key.pem"))

@@ -9,6 +9,13 @@ import (
 	"strings"
 )
 
+// The expected results of a new message to an address that may have opted out.
+const (
+	sent    = "sent"
+	blocked = "suppressed/suppression"
+	held    = "" // it waits for the primary account, so it never reaches the provider
+)
+
 // recordedResend is the request that created a stored resend.
 type recordedResend struct {
 	Original string // a name in recording.IDs
@@ -52,13 +59,14 @@ func (o *opened) resend(status int, name, body string) map[string]any {
 	return o.expectStatus(status, fmt.Sprint("POST /v1/deliveries/", first["id"], "/resend"), body)
 }
 
+func (o *opened) lastDelivery(id string) map[string]any {
+	o.Helper()
+	deliveries := o.getNotification(id)["deliveries"].([]any)
+	return deliveries[len(deliveries)-1].(map[string]any)
+}
+
 // checkRecordedChoices sends to each address that has a recorded choice, and returns the addresses that must get a message.
 func (o *opened) checkRecordedChoices() (reached []string) {
-	const (
-		sent    = "sent"
-		blocked = "suppressed/suppression"
-		held    = "" // it waits for the primary account, so it never reaches the provider
-	)
 	for i, step := range []struct{ reply, name, typ, tenant, want string }{
 		{"", "backups_only", "fx_sms_diverted", "shop", held},
 		{"", "unsubscribed", "fx_news_diverted", "shop", held},

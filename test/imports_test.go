@@ -482,7 +482,7 @@ var graph = map[string]imports{
 		tests: []string{
 			".", "api", "channels/simulate", "client", "client/outbox", "delivery", "internal/testkit", "policy", "proto/notifier/v1",
 			"servertest", "test/compat/a1eb76e", "test/compat/aa7d601", "test/compat/b22a32b", "test/compat/v1a055ab", "test/compat/v6c8c1c1",
-			"test/compat/v0eec6c3",
+			"test/compat/v0eec6c3", "test/compat/vee758f1",
 			"ledger/postgres", "github.com/emersion/go-smtp", "github.com/standard-webhooks/standard-webhooks/libraries", "google.golang.org/genproto", grpc,
 			"modernc.org/sqlite", pgx, prometheus, protobuf,
 		},
@@ -506,6 +506,10 @@ var graph = map[string]imports{
 		theirs: []string{"github.com/chromedp/chromedp", goredis, grpc, prometheus, protobuf, yaml},
 	},
 	"test/compat/v6c8c1c1": {
+		ours:   []string{everything},
+		theirs: []string{"github.com/chromedp/chromedp", goredis, grpc, prometheus, protobuf, yaml},
+	},
+	"test/compat/vee758f1": {
 		ours:   []string{everything},
 		theirs: []string{"github.com/chromedp/chromedp", goredis, grpc, prometheus, protobuf, yaml},
 	},

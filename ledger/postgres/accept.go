@@ -116,34 +116,29 @@ type acceptCall struct {
 	open []int
 }
 
-// insertOrReplay inserts one unresolved intent per idempotency key. An intent whose key is already stored is treated as a
-// replay.
+// insertOrReplay inserts one unresolved intent per idempotency key, and then resolves all others as replays. The
+// number of statements therefore does not grow with the copies of a key in the batch.
 func (a *acceptCall) insertOrReplay(ctx context.Context) error {
-	var insert, wait []int
-	for n, i := range a.open {
-		if n > 0 && compareIdempotencyKeys(&a.intents[a.open[n-1]], &a.intents[i]) == 0 {
-			wait = append(wait, i) // a duplicate within the batch becomes a replay in the next round
-			continue
-		}
-		insert = append(insert, i)
-	}
-	stored, err := a.insertIntents(ctx, insert)
+	stored, err := a.insertIntents(ctx, slices.CompactFunc(slices.Clone(a.open), a.haveSameKey))
 	if err != nil {
 		return err
 	}
-	var look []int
-	for _, i := range insert {
+	var others []int
+	for _, i := range a.open {
 		if !stored[i] {
-			look = append(look, i)
+			others = append(others, i)
 		}
 	}
-	left, err := a.resolveReplays(ctx, look)
+	left, err := a.resolveReplays(ctx, others)
 	if err != nil {
 		return err
 	}
-	a.open = append(left, wait...)
-	slices.SortStableFunc(a.open, func(x, y int) int { return compareIdempotencyKeys(&a.intents[x], &a.intents[y]) })
+	a.open = left
 	return nil
+}
+
+func (a *acceptCall) haveSameKey(i, j int) bool {
+	return compareIdempotencyKeys(&a.intents[i], &a.intents[j]) == 0
 }
 
 // acceptSQL stores idempotency keys, notifications, deliveries and queue rows in one statement. Only

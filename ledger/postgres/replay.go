@@ -28,8 +28,8 @@ const reusableKeysSQL = `SELECT i.nid FROM unnest($1::uuid[]) AS i(nid) WHERE NO
 // originalsSQL reads the fingerprints of one day's notifications.
 const originalsSQL = `SELECT n.nid, n.fingerprint, n.parts, n.accepted_at FROM notification n WHERE n.nid = ANY($1::uuid[]) AND n.nid BETWEEN $day`
 
-// resolveReplays sets the results of intents whose idempotency keys exist. It returns the intents that must be
-// inserted again, because their keys have expired or been deleted.
+// resolveReplays sets the results of intents whose idempotency keys exist. It returns the intents that need
+// another round, because their keys are not stored or have expired. Both lists are sorted by key.
 func (a *acceptCall) resolveReplays(ctx context.Context, which []int) (left []int, err error) {
 	if len(which) == 0 {
 		return nil, nil
@@ -62,7 +62,8 @@ func (a *acceptCall) resolveReplays(ctx context.Context, which []int) (left []in
 		}
 	}
 	for _, i := range which {
-		if !found[i] && !a.intents[i].ReplayOnly {
+		followsInsert := len(left) > 0 && a.haveSameKey(left[len(left)-1], i)
+		if !found[i] && (!a.intents[i].ReplayOnly || followsInsert) {
 			left = append(left, i)
 		}
 	}

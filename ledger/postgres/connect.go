@@ -95,11 +95,12 @@ func newPool(ctx context.Context, address string, by pooler, settings map[string
 	if err != nil {
 		return nil, fmt.Errorf("ledger: %w", err)
 	}
-	if err := conns.Ping(ctx); err != nil {
+	p := wrapPool(conns, by)
+	if err := p.Ping(ctx); err != nil {
 		conns.Close()
 		return nil, connectError(cfg.ConnConfig, err)
 	}
-	return &pool{by.isolate(conns), conns, by}, nil
+	return p, nil
 }
 
 // withoutTimeout runs do in a transaction without a statement timeout. A session-level setting could leak

@@ -9,17 +9,18 @@ import (
 )
 
 const (
-	readOnly          = "25006"
-	deadlock          = "40P01"
-	serialization     = "40001"
-	lockUnavailable   = "55P03"
-	queryCanceled     = "57014"
-	undefinedTable    = "42P01"
-	sequenceExhausted = "2200H"
-	permissionDenied  = "42501"
-	dataCorrupted     = "XX001"
-	outOfMemory       = "53200" // also returned if the lock table is full
-	checkViolation    = "23514" // also returned if a row has no partition
+	readOnly           = "25006"
+	deadlock           = "40P01"
+	serialization      = "40001"
+	lockUnavailable    = "55P03"
+	queryCanceled      = "57014"
+	undefinedTable     = "42P01"
+	sequenceExhausted  = "2200H"
+	permissionDenied   = "42501"
+	dataCorrupted      = "XX001"
+	outOfMemory        = "53200" // also returned if the lock table is full
+	tooManyConnections = "53300"
+	checkViolation     = "23514" // also returned if a row has no partition
 )
 
 // isTransactionConflict reports whether a statement lost a conflict with another transaction. It wrote nothing and can be retried.

@@ -6,7 +6,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // readCommitted is the isolation level that the ledger's statements assume. At a stricter level, a statement would miss
@@ -18,32 +17,6 @@ type executor interface {
 	querier
 	SendBatch(context.Context, *pgx.Batch) pgx.BatchResults
 }
-
-// pool is a connection pool whose transactions use READ COMMITTED, whatever the database's default.
-type pool struct {
-	executor
-	conns  *pgxpool.Pool
-	pooler pooler
-}
-
-func (p *pool) Begin(ctx context.Context) (pgx.Tx, error) { return p.BeginTx(ctx, readCommitted) }
-
-func (p *pool) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
-	return p.conns.BeginTx(ctx, options)
-}
-
-func (p *pool) Acquire(ctx context.Context) (pooledConn, error) {
-	c, err := p.conns.Acquire(ctx)
-	return pooledConn{p.pooler.isolate(c), c}, err
-}
-
-// pooledConn is a connection of a pool.
-type pooledConn struct {
-	executor
-	conn *pgxpool.Conn
-}
-
-func (c pooledConn) Release() { c.conn.Release() }
 
 // isolate makes db use READ COMMITTED. The session's default does that, unless the pooler discards sessions.
 func (p pooler) isolate(db executor) executor {

@@ -19,7 +19,8 @@ import (
 // Accept validates a request against its type's policy and stores the notification. If it
 // returns no error, the notification is durable; Accepted.Replayed is true if the same
 // idempotency key had already been accepted. A *notifier.Error with a 4xx code means that
-// this call stored nothing.
+// this call stored nothing. An overloaded engine returns CodeOverloaded, as it does if ctx ends
+// while the request waits to be rendered. A commit is never cancelled.
 //
 // Accept does not limit field lengths. Callers that take untrusted input must do so, as
 // package api does.
@@ -40,6 +41,9 @@ func (e *Engine) accept(ctx context.Context, req *notifier.Request, original *re
 	in, ignored, reserved, err := e.buildIntent(ctx, req, original)
 	defer reserved.release()
 	if err != nil {
+		if store.ErrorCode(err) == notifier.CodeOverloaded {
+			return notifier.Accepted{}, err // looking for a replay would lengthen the ledger's queue
+		}
 		return e.replayOrReject(req, err)
 	}
 	faultPoint(acceptBefore, &in.Deliveries[0])

@@ -15,8 +15,6 @@ const (
 	// maxCommitBytes limits one commit, because the Postgres driver holds several copies of a
 	// statement's arguments. A larger notification is committed alone.
 	maxCommitBytes = 4 << 20
-	// maxRenders limits concurrent renders, whose size is unknown until they finish.
-	maxRenders = 8
 	// maxPendingBytes limits the rendered content that waits for a commit.
 	maxPendingBytes = 32 << 20
 	// Content of up to smallContent bytes is exempt from maxPendingBytes. The APIs' limit on concurrent requests is
@@ -41,12 +39,16 @@ func commitSize(a *acceptance) int {
 
 // renderBudget limits the memory of notifications between rendering and commit.
 type renderBudget struct {
-	renders chan struct{}
+	queue   renderQueue
 	pending *semaphore.Weighted
 }
 
-func newRenderBudget() *renderBudget {
-	return &renderBudget{make(chan struct{}, maxRenders), semaphore.NewWeighted(maxPendingBytes)}
+// newRenderBudget returns an unused budget. lagging is as in renderQueue.
+func newRenderBudget(lagging func(time.Duration) <-chan struct{}) *renderBudget {
+	return &renderBudget{
+		queue:   renderQueue{renders: make(chan struct{}, maxRenders), lagging: lagging},
+		pending: semaphore.NewWeighted(maxPendingBytes),
+	}
 }
 
 // renderAndReserve calls render, which writes the content to the intent, and reserves memory for that content. The
@@ -55,7 +57,7 @@ func newRenderBudget() *renderBudget {
 // If the budget is full, the content is discarded and rendered again once there is room, so a waiting request holds no
 // content and does not delay small notifications.
 func (b *renderBudget) renderAndReserve(ctx context.Context, in *notifier.Intent, render func() error) (reservation, error) {
-	if err := b.limitRenders(render); err != nil {
+	if err := b.queue.run(ctx, render); err != nil {
 		return reservation{}, err
 	}
 	size := int64(min(contentSize(in), maxPendingBytes))
@@ -69,16 +71,10 @@ func (b *renderBudget) renderAndReserve(ctx context.Context, in *notifier.Intent
 	ctx, cancel := context.WithTimeout(ctx, maxBudgetWait)
 	defer cancel()
 	if b.pending.Acquire(ctx, size) != nil {
-		return reservation{}, &notifier.Error{Code: notifier.CodeOverloaded, Message: "too many large notifications are waiting to be stored; retry with the same idempotency key"}
+		return reservation{}, overloadedError("too many large notifications are waiting to be stored")
 	}
 	// This render bypasses the limit on concurrent renders, because its memory is already reserved.
 	return reservation{b.pending, size}, render()
-}
-
-func (b *renderBudget) limitRenders(render func() error) error {
-	b.renders <- struct{}{}
-	defer func() { <-b.renders }()
-	return render()
 }
 
 // reservation is a share of a renderBudget. The zero value is empty.

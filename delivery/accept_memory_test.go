@@ -12,7 +12,7 @@ import (
 func TestRenderBudget(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newRenderBudget()
+		b := newRenderBudget(nil)
 		// reserve renders size bytes for each of two addresses. A second render fails with rerenderErr.
 		reserve := func(in *notifier.Intent, size int, rerenderErr error) (reservation, error) {
 			var next error

@@ -153,7 +153,8 @@ func New(cfg Config) (*Engine, error) {
 	}
 	e.setRules(rules)
 	e.initBatchers()
-	e.budget, e.urgentBudget = newRenderBudget(), newRenderBudget()
+	e.budget = newRenderBudget(e.accepts.Lagging)
+	e.urgentBudget = newRenderBudget(nil)
 	return e, nil
 }
 

@@ -78,6 +78,8 @@ type Batcher[I, O any] struct {
 	lastSize int
 	// blocked is the number of queued items that were not allowed to join the latest batch.
 	blocked int
+	// taken, if not nil, is closed when the next batch leaves the queue.
+	taken chan struct{}
 }
 
 // item is a submitted input. Its out and err fields are valid once done.Wait returns.
@@ -87,6 +89,7 @@ type item[I, O any] struct {
 	err  error
 	done sync.WaitGroup
 
+	queuedAt   time.Time
 	bytes      int
 	urgent     bool
 	overtook   bool // queued ahead of earlier items
@@ -94,7 +97,7 @@ type item[I, O any] struct {
 }
 
 func newItem[I, O any](in I) *item[I, O] {
-	i := &item[I, O]{in: in}
+	i := &item[I, O]{in: in, queuedAt: time.Now()}
 	i.done.Add(1)
 	return i
 }
@@ -167,6 +170,20 @@ func (b *Batcher[I, O]) CountQueued(match func(I) bool) (n int) {
 		}
 	}
 	return n
+}
+
+// Lagging returns nil unless the first queued item has waited for longer than limit. It then returns a channel that is
+// closed when the next batch leaves the queue.
+func (b *Batcher[I, O]) Lagging(limit time.Duration) <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.queue) == 0 || time.Since(b.queue[0].queuedAt) <= limit {
+		return nil
+	}
+	if b.taken == nil {
+		b.taken = make(chan struct{})
+	}
+	return b.taken
 }
 
 // Run writes batches until stop is closed. It then writes all queued items, ignoring
@@ -271,6 +288,10 @@ func (b *Batcher[I, O]) takeBatch(size int) []*item[I, O] {
 	}
 	if len(items) > 0 {
 		b.lastSize = size + len(items)
+		if b.taken != nil {
+			close(b.taken)
+			b.taken = nil
+		}
 	}
 	return items
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // Limits of one batch.
@@ -81,6 +82,7 @@ func (svc *Service) acceptItems(ctx context.Context, who *Caller, n int, item fu
 		return results
 	}
 	defer svc.Limits.batches.Release(1)
+	ctx = request.WithBatch(ctx)
 	starting, cancel := context.WithTimeout(ctx, batchTimeout)
 	defer cancel()
 

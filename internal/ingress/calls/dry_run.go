@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // dryRunner is an optional capability of a Reader. It is separate from Accepter, so that an
@@ -43,7 +44,7 @@ func (svc *Service) DryRunFanout(ctx context.Context, who *Caller, c *FanoutCall
 		return nil, nil, Overloaded("too many concurrent batches; retry later")
 	}
 	defer svc.Limits.batches.Release(1)
-	ctx, cancel := context.WithTimeout(ctx, batchTimeout)
+	ctx, cancel := context.WithTimeout(request.WithBatch(ctx), batchTimeout)
 	defer cancel()
 	results = make([]Result, c.Count)
 	for i := range results {

@@ -31,6 +31,14 @@ func (h *handler) decodeBody(w *recorder, r *http.Request, limit int, decode fun
 // readBodyAndAcquireSlot reads a body of at most limit bytes, and then takes one of the maxInFlight request slots.
 // Taking the slot last keeps slow uploads from blocking other requests.
 func (h *handler) readBodyAndAcquireSlot(w *recorder, r *http.Request, limit int) ([]byte, error) {
+	body, err := h.readBody(w, r, limit)
+	if err != nil {
+		return nil, err
+	}
+	return body, h.acquireSlot(w, h.slots, nil)
+}
+
+func (h *handler) readBody(w *recorder, r *http.Request, limit int) ([]byte, error) {
 	if r.ContentLength > int64(limit) {
 		return nil, bodyTooLarge(limit)
 	}
@@ -38,10 +46,9 @@ func (h *handler) readBodyAndAcquireSlot(w *recorder, r *http.Request, limit int
 	peer.SetStage(peers.Arriving)
 	body, err := h.readWithinBudget(w, r, limit)
 	peer.SetStage(peers.Busy)
-	if err == nil {
-		return body, h.acquireSlot(w)
-	}
 	switch {
+	case err == nil:
+		return body, nil
 	case errors.As(err, new(*notifier.Error)):
 		return nil, err
 	case errors.As(err, new(*http.MaxBytesError)):

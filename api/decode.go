@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -41,7 +42,7 @@ func peekType(body []byte) string {
 	var req struct {
 		Type string `json:"type"`
 	}
-	_ = json.Unmarshal(body, &req) // keeps what was read before an error
+	_ = json.Unmarshal(bytes.TrimPrefix(body, []byte("\ufeff")), &req) // keeps what was read before an error
 	return req.Type
 }
 

@@ -19,8 +19,9 @@ type handler struct {
 	cfg Config
 	log *slog.Logger
 	// svc has the request logic shared with gRPC. The handler only decodes requests and encodes responses.
-	svc   *calls.Service
-	slots chan struct{}
+	svc *calls.Service
+	// slots and receiptSlots are the semaphores for maxInFlight and maxReceipts.
+	slots, receiptSlots calls.Slots
 }
 
 // NewHandler returns the API's handler. It panics if cfg lacks Accepter or Reader, or if Registerer
@@ -31,7 +32,7 @@ func NewHandler(cfg Config) http.Handler {
 	}
 	svc := NewService(cfg)
 	cfg.Ring = svc.Ring
-	return &handler{cfg: cfg, log: svc.Log, svc: svc, slots: make(chan struct{}, maxInFlight)}
+	return &handler{cfg: cfg, log: svc.Log, svc: svc, slots: make(calls.Slots, maxInFlight), receiptSlots: make(calls.Slots, maxReceipts)}
 }
 
 // NewService returns the request logic of NewHandler(cfg), for the server's gRPC API and dashboard.
@@ -218,22 +219,17 @@ func (h *handler) serveEndpoint(w *recorder, r *http.Request, t endpoint) error 
 	}
 	// A POST takes its slot in readBodyAndAcquireSlot, after its body has arrived.
 	if t.limited && r.Method != http.MethodPost {
-		if err := h.acquireSlot(w); err != nil {
+		if err := h.acquireSlot(w, h.slots, nil); err != nil {
 			return err
 		}
 	}
 	return t.serve(h, w, r)
 }
 
-// acquireSlot takes one of the maxInFlight slots. recorder.release returns it.
-func (h *handler) acquireSlot(w *recorder) error {
-	select {
-	case h.slots <- struct{}{}:
-	default:
-		return calls.Overloaded("too many concurrent requests")
-	}
-	w.slots = h.slots
-	return nil
+// acquireSlot calls Service.AcquireSlot. recorder.release returns the slot.
+func (h *handler) acquireSlot(w *recorder, slots calls.Slots, sendType func() string) (err error) {
+	w.slots, err = h.svc.AcquireSlot(slots, sendType)
+	return err
 }
 
 func (h *handler) serveNotifications(w *recorder, r *http.Request) error {
@@ -284,7 +280,7 @@ type recorder struct {
 	http.ResponseWriter
 	status int
 	// slots is the semaphore in which the request holds a slot, or nil.
-	slots chan struct{}
+	slots calls.Slots
 	// releaseBody frees the memory reserved for a large request body. It may be nil.
 	releaseBody func()
 	// isSend is true for a send, batch or fan-out that is not a dry run. If it fails, it is recorded as a
@@ -299,7 +295,7 @@ func (r *recorder) release() {
 		r.releaseBody()
 	}
 	if r.slots != nil {
-		<-r.slots
+		r.slots.Release()
 	}
 }
 

@@ -25,8 +25,15 @@ func (h *handler) postNotification(w *recorder, r *http.Request) error {
 	if err := checkJSONContentType(r.Header); err != nil {
 		return err
 	}
-	body, err := h.readBodyAndAcquireSlot(w, r, h.svc.SendLimit(who))
+	body, err := h.readBody(w, r, h.svc.SendLimit(who))
 	if err != nil {
+		return err
+	}
+	var sendType func() string
+	if !dryRun {
+		sendType = func() string { return peekType(body) }
+	}
+	if err := h.acquireSlot(w, h.slots, sendType); err != nil {
 		return err
 	}
 	w.sendBody = body

@@ -24,6 +24,9 @@ const (
 	maxBodyBytes   = calls.MaxBody
 	// maxInFlight limits the requests that have been read in full and await a response. Further requests get 503.
 	maxInFlight = 1024
+	// maxReceipts is the same limit for providers' callbacks. They wait for an unavailable ledger, so they have slots of
+	// their own. All slots together fit within the connections of one load balancer (peers.MaxPerAddress).
+	maxReceipts = 768
 	// waitGrace is the time allowed for reading the notification and responding after "Prefer: wait" ends.
 	waitGrace = 10 * time.Second
 )

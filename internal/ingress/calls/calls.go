@@ -94,6 +94,7 @@ type Service struct {
 	Config
 	features
 	waits  chan struct{}
+	urgent Slots
 	accept prometheus.Histogram
 }
 
@@ -107,6 +108,7 @@ func NewService(cfg Config) *Service {
 		Help:    "Time from reading the request body to the ledger commit, for accepted and replayed requests.",
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 	})}
+	svc.urgent = make(Slots, UrgentSlots)
 	if cfg.Registerer == nil {
 		return svc
 	}

@@ -10,9 +10,11 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/tap"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/peers"
+	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
 // messageLimit returns the size limit in bytes of a method's request message.
@@ -43,17 +45,20 @@ func (s *Server) admitStream(ctx context.Context, info *tap.Info) (context.Conte
 	return ctx, nil
 }
 
-// acquireSlot takes one of the maxInFlight slots until leave is called.
-func (s *Server) acquireSlot(ctx context.Context) (leave func(), err error) {
-	select {
-	case s.slots <- struct{}{}:
-	default:
-		return func() {}, calls.Overloaded("too many concurrent requests; retry later")
+// acquireSlot takes a slot for the request in until leave is called.
+func (s *Server) acquireSlot(ctx context.Context, in proto.Message) (leave func(), err error) {
+	var sendType func() string
+	if send, ok := in.(*notifierv1.SendRequest); ok {
+		sendType = send.GetType
+	}
+	slots, err := s.svc.AcquireSlot(s.slots, sendType)
+	if err != nil {
+		return func() {}, err
 	}
 	done := connOf(ctx).markBusy()
 	return func() {
 		done()
-		<-s.slots
+		slots.Release()
 	}, nil
 }
 

@@ -58,7 +58,7 @@ func (c methodHandler) serveCall(srv any, ctx context.Context, read func(any) er
 		if typed, ok := in.(interface{ GetType() string }); ok {
 			typ = typed.GetType()
 		}
-		leave, err = c.server.acquireSlot(ctx)
+		leave, err = c.server.acquireSlot(ctx, in.(proto.Message))
 		return err
 	}, nil)
 }

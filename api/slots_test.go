@@ -1,0 +1,79 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"testing/synctest"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/policy"
+)
+
+// urgentReader has one policy, for the high-priority type "code".
+type urgentReader struct {
+	Reader
+	set *policy.Set
+}
+
+func (r urgentReader) Policies() *policy.Set { return r.set }
+
+func withUrgentType(c *Config) {
+	set, _ := policy.Load(fstest.MapFS{"code.yaml": {Data: []byte("order: claim_first\npriority: high\nchannels: [apns]\n")}}, ".")
+	c.Reader = urgentReader{c.Reader, set}
+}
+
+func TestSlots_HighPriorityHasMore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestAPI(withUrgentType)
+		s.Handler.(*handler).slots = make(calls.Slots) // none is free
+		code := strings.Replace(shipped, "order_shipped", "code", 1)
+		wantOverloaded := func(path, body string) {
+			t.Helper()
+			wantProblem(t, s.doRequest("POST", path, body, keyHeader, "k"), http.StatusServiceUnavailable, notifier.CodeOverloaded, "")
+		}
+		wantOverloaded("/v1/notifications", shipped)
+		wantOverloaded("/v1/notifications?dry_run=true", code)
+		wantOverloaded("/v1/fanouts", `{"type":"code","recipients":[{"recipient":"u"}]}`)
+
+		s.hang = make(chan struct{})
+		for range calls.UrgentSlots {
+			go s.doRequest("POST", "/v1/notifications", code, keyHeader, "k")
+		}
+		synctest.Wait()
+		wantOverloaded("/v1/notifications", code)
+		close(s.hang)
+		synctest.Wait()
+		if n := wantNotification(t, s.doRequest("POST", "/v1/notifications", code, keyHeader, "k"), http.StatusOK); n.Repeats != calls.UrgentSlots {
+			t.Errorf("%d sends got a slot, want %d", n.Repeats, calls.UrgentSlots)
+		}
+	})
+}
+
+// blockedReceiver waits until it is closed.
+type blockedReceiver chan struct{}
+
+func (b blockedReceiver) Receive(context.Context, string, string, http.Header, []byte) error {
+	<-b
+	return nil
+}
+
+func TestSlots_WaitingReceiptsDoNotBlockSends(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ledger := make(blockedReceiver)
+		defer close(ledger)
+		s := newTestAPI(func(c *Config) { c.Receiver = ledger })
+		s.Handler.(*handler).slots = make(calls.Slots, 1)
+		for range maxReceipts {
+			go s.doRequest("GET", "/v1/receipts/sms.main", "")
+		}
+		synctest.Wait()
+		wantProblem(t, s.doRequest("POST", "/v1/receipts/sms.main", "x"), http.StatusServiceUnavailable, notifier.CodeOverloaded, "")
+		wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k"), http.StatusAccepted)
+	})
+}

@@ -1,0 +1,47 @@
+package rpc
+
+import (
+	"testing"
+	"testing/fstest"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/policy"
+	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
+)
+
+// urgentReader has one policy, for the high-priority type "code".
+type urgentReader struct {
+	calls.Reader
+	set *policy.Set
+}
+
+func (r urgentReader) Policies() *policy.Set { return r.set }
+
+func withUrgentType(c *calls.Config) {
+	set, _ := policy.Load(fstest.MapFS{"code.yaml": {Data: []byte("order: claim_first\npriority: high\nchannels: [apns]\n")}}, ".")
+	c.Reader = urgentReader{c.Reader, set}
+}
+
+func TestLimits_HighPriorityHasMoreSlots(t *testing.T) {
+	t.Parallel()
+	s := newTestServer(withUrgentType)
+	s.slots = make(calls.Slots) // none is free
+	close(s.proceed)
+	conn := s.start(t)
+	client := notifierv1.NewNotifierServiceClient(conn)
+	req := newSendRequest("a")
+	_, err := client.Send(t.Context(), req)
+	wantStatus(t, "normal priority", err, codes.Unavailable, notifier.CodeOverloaded, "")
+	_, err = notifierv1.NewFanoutServiceClient(conn).SendFanout(t.Context(), &notifierv1.SendFanoutRequest{Type: "code"})
+	wantStatus(t, "fan-out", err, codes.Unavailable, notifier.CodeOverloaded, "")
+	req.Type = "code"
+	for range calls.UrgentSlots + 1 { // each call must return its slot
+		if _, err := client.Send(t.Context(), req); err != nil {
+			t.Fatalf("high priority: %v", err)
+		}
+		<-s.began
+	}
+}

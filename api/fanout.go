@@ -68,7 +68,7 @@ func (h *handler) postFanout(w *recorder, r *http.Request) error {
 		return err
 	}
 	w.sendBody = body
-	call, dryRun, err := readFanout(r, body)
+	call, dryRun, err := h.readFanout(w, r, body)
 	if err != nil {
 		return err
 	}
@@ -101,13 +101,16 @@ func (h *handler) dryRunFanout(w *recorder, r *http.Request, who *calls.Caller, 
 }
 
 // readFanout checks the syntax of the whole body and decodes the fields that all recipients share.
-func readFanout(r *http.Request, body []byte) (call *calls.FanoutCall, dryRun bool, err error) {
+func (h *handler) readFanout(w *recorder, r *http.Request, body []byte) (call *calls.FanoutCall, dryRun bool, err error) {
 	key, inHeader, err := calls.HeaderKey(r.Header.Values(calls.KeyHeader))
 	if err != nil {
 		return nil, false, err
 	}
 	text, recipients, err := splitFanout(body)
 	if err != nil {
+		return nil, false, err
+	}
+	if w.data, err = h.svc.ReserveData(r.Context(), text, nil); err != nil {
 		return nil, false, err
 	}
 	shared, err := parseFanoutPart("shared data", text, fanoutFields[:])

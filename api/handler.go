@@ -283,6 +283,8 @@ type recorder struct {
 	slots calls.Slots
 	// releaseBody frees the memory reserved for a large request body. It may be nil.
 	releaseBody func()
+	// data is the memory reserved for the decoded body.
+	data calls.DataReservation
 	// isSend is true for a send, batch or fan-out that is not a dry run. If it fails, it is recorded as a
 	// rejection with the sender and body that were read by then.
 	isSend   bool
@@ -291,6 +293,7 @@ type recorder struct {
 }
 
 func (r *recorder) release() {
+	r.data.Release()
 	if r.releaseBody != nil {
 		r.releaseBody()
 	}

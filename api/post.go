@@ -38,6 +38,9 @@ func (h *handler) postNotification(w *recorder, r *http.Request) error {
 	}
 	w.sendBody = body
 	start := time.Now()
+	if w.data, err = h.svc.ReserveData(r.Context(), body, sendType); err != nil {
+		return err
+	}
 	req, err := readRequest(r, body)
 	if err != nil {
 		return err
@@ -49,6 +52,7 @@ func (h *handler) postNotification(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	w.data.Release() // before any wait for the outcome
 	return h.writeAccepted(w, r, who, acc)
 }
 

@@ -77,3 +77,38 @@ func TestSlots_WaitingReceiptsDoNotBlockSends(t *testing.T) {
 		wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k"), http.StatusAccepted)
 	})
 }
+
+func TestDataBudget(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestAPI(withUrgentType)
+		reserveAll := func() calls.DataReservation {
+			all, err := s.Handler.(*handler).svc.ReserveData(t.Context(), []byte(strings.Repeat("{}", calls.MaxBody/2)), nil)
+			if err != nil {
+				t.Fatalf("the budget is in use: %v", err)
+			}
+			return all
+		}
+		all := reserveAll()
+		rows := "[" + strings.Repeat("{},", 200) + "{}]"
+		report := strings.Replace(shipped, `"42"`, rows, 1)
+		for path, body := range map[string]string{
+			"/v1/notifications":              report,
+			"/v1/notifications?dry_run=true": report,
+			"/v1/fanouts":                    `{"type":"code","recipients":[{"recipient":"u"}],"data":{"rows":` + rows + `}}`,
+		} {
+			wantProblem(t, s.doRequest("POST", path, body, keyHeader, "k"), http.StatusServiceUnavailable, notifier.CodeOverloaded, "")
+		}
+		for key, body := range map[string]string{"small": shipped, "urgent": strings.Replace(report, "order_shipped", "code", 1)} {
+			wantNotification(t, s.doRequest("POST", "/v1/notifications", body, keyHeader, key), http.StatusAccepted)
+		}
+		all.Release()
+
+		// Neither a rejected request nor one that waits for its outcome keeps its memory.
+		s.doRequest("POST", "/v1/notifications", report)
+		go s.doRequest("POST", "/v1/notifications", report, keyHeader, "k", "Prefer", "wait=30")
+		defer close(s.settled)
+		synctest.Wait()
+		reserveAll()
+	})
+}

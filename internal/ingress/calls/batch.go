@@ -91,25 +91,21 @@ func (svc *Service) acceptItems(ctx context.Context, who *Caller, n int, item fu
 	done := make([]sync.WaitGroup, n)
 	lastWithKey := make(map[string]*sync.WaitGroup, n)
 	for i := range n {
-		it := item(i)
-		if it.Err == nil {
-			it.Err = notifier.CheckKey(it.Request.Key)
+		it, err := svc.Limits.activateItem(starting, func() Item { return item(i) })
+		if err != nil {
+			rejectAll(results[i:], timedOut)
+			break
 		}
 		if it.Err != nil {
 			results[i].Err = PublicError(it.Err)
 			continue
-		}
-		weight := int64(min(1+it.Size/itemUnit, MaxActiveItems))
-		if svc.Limits.items.Acquire(starting, weight) != nil {
-			rejectAll(results[i:], timedOut)
-			break
 		}
 		earlier := lastWithKey[it.Request.Key]
 		lastWithKey[it.Request.Key] = &done[i]
 		done[i].Add(1)
 		svc.Limits.workers.Go(func() {
 			defer done[i].Done()
-			defer svc.Limits.items.Release(weight)
+			defer svc.Limits.items.Release(it.weight())
 			if earlier != nil {
 				earlier.Wait()
 				if starting.Err() != nil {
@@ -125,6 +121,25 @@ func (svc *Service) acceptItems(ctx context.Context, who *Caller, n int, item fu
 	}
 	return results
 }
+
+// activateItem decodes an item and, if it is valid, acquires its weight from l.items. It fails if ctx ends first.
+func (l *Limits) activateItem(ctx context.Context, decode func() Item) (Item, error) {
+	if err := l.decoding.Acquire(ctx, 1); err != nil {
+		return Item{}, err
+	}
+	defer l.decoding.Release(1)
+	it := decode()
+	if it.Err == nil {
+		it.Err = notifier.CheckKey(it.Request.Key)
+	}
+	if it.Err != nil {
+		return it, nil
+	}
+	return it, l.items.Acquire(ctx, it.weight())
+}
+
+// weight returns the item's share of MaxActiveItems.
+func (it *Item) weight() int64 { return int64(min(1+it.Size/itemUnit, MaxActiveItems)) }
 
 func rejectAll(results []Result, message string) {
 	err := PublicError(Overloaded(message))

@@ -32,7 +32,9 @@ func TestAcceptAll_Limits(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			engine := &stalledAccepter{resume: make(chan struct{})}
 			svc, who := NewService(Config{Accepter: engine}), &Caller{}
+			var decoded atomic.Int64
 			item := func(i int) Item {
+				decoded.Add(1)
 				return Item{Request: notifier.Request{Type: "digest", Key: strconv.Itoa(i)}, Size: size}
 			}
 			var batches sync.WaitGroup
@@ -49,6 +51,9 @@ func TestAcceptAll_Limits(t *testing.T) {
 				})
 			}
 			synctest.Wait()
+			if got := decoded.Load(); got != active+maxDecodingItems {
+				t.Errorf("items of %d bytes: %d are in memory, want %d", size, got, active+maxDecodingItems)
+			}
 			start := time.Now()
 			if r := svc.AcceptAll(t.Context(), who, 1, item); r[0].Err == nil || r[0].Err.Code != notifier.CodeOverloaded {
 				t.Errorf("one batch too many: got %+v, want overloaded", r)

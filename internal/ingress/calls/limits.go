@@ -23,6 +23,8 @@ const (
 	MaxActiveItems = 256
 	// itemUnit is the size in bytes that counts as one extra item toward MaxActiveItems.
 	itemUnit = 8 << 10
+	// maxDecodingItems limits the batch items that are being decoded or are waiting to become active.
+	maxDecodingItems = 8
 )
 
 // Limits holds a node's capacity for batches and large request bodies. Its APIs share
@@ -32,8 +34,9 @@ type Limits struct {
 	// anonymous uploads cannot exclude authenticated callers.
 	Bodies, PublicBodies Budget
 
-	batches, items *semaphore.Weighted
-	workers        workers.Pool
+	data, urgentData         dataBudget
+	batches, items, decoding *semaphore.Weighted
+	workers                  workers.Pool
 }
 
 // NewLimits returns the limits of an idle node.
@@ -41,6 +44,9 @@ func NewLimits() *Limits {
 	return &Limits{
 		Bodies:       Budget{semaphore.NewWeighted(BodyBudget)},
 		PublicBodies: Budget{semaphore.NewWeighted(BodyBudget)},
+		data:         newDataBudget(),
+		urgentData:   newDataBudget(),
+		decoding:     semaphore.NewWeighted(maxDecodingItems),
 		batches:      semaphore.NewWeighted(MaxBatches),
 		items:        semaphore.NewWeighted(MaxActiveItems),
 	}
@@ -50,7 +56,7 @@ func NewLimits() *Limits {
 type Budget struct{ bytes *semaphore.Weighted }
 
 // Reserve reserves room for a body until release is called. It returns CodeOverloaded
-// instead of waiting. Bodies up to MaxBody always fit, because their number is limited.
+// instead of waiting. Bodies up to MaxBody always fit; see ReserveData.
 func (b Budget) Reserve(size int) (release func(), err error) {
 	if size <= MaxBody {
 		return func() {}, nil

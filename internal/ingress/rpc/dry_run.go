@@ -12,6 +12,11 @@ func (s *notifierService) DryRun(ctx context.Context, in *notifierv1.DryRunReque
 	if in.Notification == nil {
 		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: "notification", Message: "is required"}
 	}
+	data, err := s.svc.ReserveData(ctx, []byte(in.Notification.Data), nil)
+	if err != nil {
+		return nil, err
+	}
+	defer data.Release()
 	req, err := readKeyedRequest(ctx, in.Notification)
 	if err != nil {
 		return nil, err

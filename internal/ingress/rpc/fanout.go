@@ -14,6 +14,11 @@ import (
 
 // SendFanout adds recipients to a fan-out.
 func (s *notifierService) SendFanout(ctx context.Context, in *notifierv1.SendFanoutRequest) (*notifierv1.SendFanoutResponse, error) {
+	data, err := s.svc.ReserveData(ctx, []byte(in.Data), nil)
+	if err != nil {
+		return nil, err
+	}
+	defer data.Release()
 	shared, err := readSharedFields(ctx, in)
 	if err != nil {
 		return nil, err

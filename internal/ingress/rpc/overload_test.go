@@ -1,8 +1,10 @@
 package rpc
 
 import (
+	"strings"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 
 	"google.golang.org/grpc/codes"
 
@@ -44,4 +46,29 @@ func TestLimits_HighPriorityHasMoreSlots(t *testing.T) {
 		}
 		<-s.began
 	}
+}
+
+func TestLimits_DecodedData(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestServer(withUrgentType)
+		close(s.proceed)
+		conn := s.start(t)
+		if _, err := s.svc.ReserveData(t.Context(), []byte(strings.Repeat("{}", calls.MaxBody/2)), nil); err != nil {
+			t.Fatal(err)
+		}
+		client := notifierv1.NewNotifierServiceClient(conn)
+		req := newSendRequest("a")
+		req.Data = `{"rows":[` + strings.Repeat("{},", 200) + "{}]}"
+		_, err := client.Send(t.Context(), req)
+		wantStatus(t, "send", err, codes.Unavailable, notifier.CodeOverloaded, "")
+		_, err = notifierv1.NewDryRunServiceClient(conn).DryRun(t.Context(), &notifierv1.DryRunRequest{Notification: req})
+		wantStatus(t, "dry run", err, codes.Unavailable, notifier.CodeOverloaded, "")
+		_, err = notifierv1.NewFanoutServiceClient(conn).SendFanout(t.Context(), &notifierv1.SendFanoutRequest{Data: req.Data})
+		wantStatus(t, "fan-out", err, codes.Unavailable, notifier.CodeOverloaded, "")
+		req.Type = "code"
+		if _, err := client.Send(t.Context(), req); err != nil {
+			t.Errorf("high priority: %v", err)
+		}
+	})
 }

@@ -61,6 +61,11 @@ type notifierService struct {
 // get a client error.
 func (s *notifierService) Send(ctx context.Context, in *notifierv1.SendRequest) (*notifierv1.SendResponse, error) {
 	arrived, who := time.Now(), callerOf(ctx)
+	data, err := s.svc.ReserveData(ctx, []byte(in.Data), in.GetType)
+	if err != nil {
+		return nil, err
+	}
+	defer data.Release()
 	req, err := readKeyedRequest(ctx, in)
 	if err != nil {
 		return nil, err
@@ -69,6 +74,7 @@ func (s *notifierService) Send(ctx context.Context, in *notifierv1.SendRequest) 
 	if err != nil {
 		return nil, err
 	}
+	data.Release() // before any wait for the outcome
 	held := in.Wait != nil && s.svc.Hold(ctx, who, &acc, min(in.Wait.AsDuration(), calls.MaxWait), func() {})
 	n, err := s.svc.Accepted(ctx, who, acc)
 	if err != nil {

@@ -103,6 +103,7 @@ type container struct {
 
 type probe struct {
 	HTTP struct{ Path, Scheme string } `yaml:"httpGet"`
+	TCP  struct{ Port string }         `yaml:"tcpSocket"`
 }
 
 // objects holds the manifests of a release by "Kind/name".

@@ -94,7 +94,10 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 				t.Fatalf("the server did not start: %v", err)
 			}
 			base := strings.TrimPrefix(strings.TrimSpace(line), "listening on ")
-			for _, p := range []probe{server.Startup, server.Liveness, server.Readiness} {
+			if server.Liveness.TCP.Port != "admin" {
+				t.Errorf("got the liveness probe %+v, want a connection to the admin port, which overload cannot fail", server.Liveness)
+			}
+			for _, p := range []probe{server.Startup, server.Readiness} {
 				if got := requestStatusWithAPIKey(t, "", "GET", base+p.HTTP.Path, ""); got != http.StatusOK {
 					t.Errorf("probe %q: got %d, want 200", p.HTTP.Path, got)
 				}

@@ -97,7 +97,7 @@ topologySpreadConstraints: []
 
 # The remaining values apply to every pod, including jobs and relays.
 resources:
-  requests: {cpu: 100m, memory: 256Mi}
+  requests: {cpu: 500m, memory: 256Mi}
 # An existing service account. Without one, pods get no Kubernetes API token.
 serviceAccountName: ""
 podLabels: {}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"syscall"
 
 	"github.com/notifier/notifier/api"
@@ -88,8 +89,19 @@ func openHTTP(field, address string, h http.Handler, c *certificates, log *slog.
 		port = tls.NewListener(port, c.serverConfig("http/1.1"))
 	}
 	s := api.NewServer(address, h)
-	s.ErrorLog = slog.NewLogLogger(log.Handler(), slog.LevelWarn)
+	s.ErrorLog = slog.NewLogLogger(probeFilter{log.Handler()}, slog.LevelWarn)
 	return s, port, nil
+}
+
+// probeFilter drops the error that a TLS server logs for each TCP health probe.
+type probeFilter struct{ slog.Handler }
+
+// Handle implements slog.Handler.
+func (f probeFilter) Handle(ctx context.Context, r slog.Record) error {
+	if strings.HasPrefix(r.Message, "http: TLS handshake error") && strings.HasSuffix(r.Message, ": EOF") {
+		return nil
+	}
+	return f.Handler.Handle(ctx, r)
 }
 
 // openPort listens on address. field is the setting's name under "listen", for errors.

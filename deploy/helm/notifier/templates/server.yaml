@@ -55,8 +55,10 @@ spec:
             {{- include "notifier.probe" (dict "tls" $tls "path" "/healthz") | nindent 12 }}
             periodSeconds: 2
             failureThreshold: 300
+          # A restart makes overload worse. The kernel answers this probe, on a port that clients do not use.
           livenessProbe:
-            {{- include "notifier.probe" (dict "tls" $tls "path" "/healthz") | nindent 12 }}
+            tcpSocket: {port: admin}
+            timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
             {{- include "notifier.probe" (dict "tls" $tls "path" "/readyz") | nindent 12 }}

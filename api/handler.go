@@ -63,6 +63,18 @@ func (t endpoint) isPublic() bool {
 	return strings.HasPrefix(t.name, receiptPath) || strings.HasPrefix(t.name, notifier.UnsubscribePath)
 }
 
+func (t endpoint) source() calls.Source {
+	switch {
+	case strings.HasPrefix(t.name, receiptPath):
+		return calls.SourceReceipt
+	case strings.HasPrefix(t.name, notifier.UnsubscribePath):
+		return calls.SourceUnsubscribe
+	case t.name == pagesName:
+		return calls.SourceDashboard
+	}
+	return calls.SourceHTTP
+}
+
 func (t endpoint) allowsMethod(method string) bool {
 	for allowed := range strings.SplitSeq(t.methods, ", ") {
 		if method == allowed {
@@ -187,6 +199,9 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if rec.isSend {
 			h.svc.RecordRejection(rec.sender, peekType(rec.sendBody), err)
 		}
+		if t.name != "/readyz" { // its 503 is a correct response
+			h.svc.RecordFailure(t.source(), err)
+		}
 		h.writeError(rec, r, err)
 	}
 }
@@ -266,6 +281,7 @@ func (h *handler) handlePanic(rec *recorder, r *http.Request, p any) {
 	}
 	h.log.LogAttrs(r.Context(), slog.LevelError, "request handler panicked",
 		slog.String("route", matchRoute(r.URL.Path).name), slog.String("panic", calls.PanicText(p)), slog.String("stack", string(debug.Stack())))
+	h.svc.RecordFailure(h.findEndpoint(r.URL.Path).source(), calls.PublicError(nil))
 	if rec.status == 0 {
 		writeProblem(rec, http.StatusInternalServerError, calls.PublicError(nil))
 		return

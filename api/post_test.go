@@ -223,7 +223,7 @@ func TestPost_AcceptSeconds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(families) != 1 || families[0].GetName() != "notifier_accept_seconds" {
+	if len(families) != 2 || families[0].GetName() != "notifier_accept_seconds" {
 		t.Fatalf("got families %v", families)
 	}
 	if n := families[0].GetMetric()[0].GetHistogram().GetSampleCount(); n != 2 {

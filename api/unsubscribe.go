@@ -84,6 +84,7 @@ func (h *handler) writeUnsubscribeError(w *recorder, r *http.Request, err error)
 		return err
 	}
 	h.log.LogAttrs(r.Context(), calls.LogLevel(e.Code), "unsubscribe", slog.String("code", string(e.Code)), slog.Any("error", err))
+	h.svc.RecordFailure(calls.SourceUnsubscribe, err)
 	// Unsubscribing is idempotent, so the mailbox provider can safely retry.
 	w.Header().Set("Retry-After", "60")
 	return writePage(w, http.StatusServiceUnavailable, viewUnavailable, "")

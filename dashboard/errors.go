@@ -17,11 +17,12 @@ func unsupportedError(feature string) error {
 	return &notifier.Error{Code: notifier.CodeNotFound, Message: "this server does not support " + feature}
 }
 
-// reportError logs a server-side error, and returns the form of err that is safe to display.
+// reportError logs and counts a server-side error, and returns the form of err that is safe to display.
 func (d *Dashboard) reportError(r *http.Request, err error) *notifier.Error {
 	e := calls.PublicError(err)
 	if calls.IsServerError(e.Code) && r.Context().Err() == nil {
 		d.log.LogAttrs(r.Context(), calls.LogLevel(e.Code), "dashboard request failed", slog.String("code", string(e.Code)), slog.Any("error", err))
+		d.desk.RecordFailure(calls.SourceDashboard, err)
 	}
 	return e
 }

@@ -32,6 +32,11 @@ var metricRows = []struct {
 			t.Error(err)
 		}
 	}},
+	{"notifier_failed_requests_total", "item", func(t *testing.T, open engineStarter) {
+		w := open()
+		w.desk.Accepter = new(delivery.Engine) // it has not started
+		w.desk.AcceptAll(t.Context(), &calls.Caller{}, 1, func(int) calls.Item { return calls.Item{Request: newRequest("nudge", "k")} })
+	}},
 	{"notifier_accept_to_send_seconds", "nudge", sendOne("nudge")},
 	{"notifier_send_seconds", "shop", sendOne("nudge")},
 	{"notifier_attempts_total", "sent", sendOne("nudge")},

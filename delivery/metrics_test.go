@@ -119,7 +119,9 @@ func wantKnownLabels(t *testing.T, reg *prometheus.Registry) {
 		"outcome": {"unknown", "sent", "rejected", "invalid_address", "not_sent"},
 		"order":   {"claim_first", "send_first"}, "effects": {"0", "1", "2", "more"},
 		"code": strings.Fields(`key_required key_reused invalid unknown_field unsupported_field data_missing template_failed no_address forbidden
-			state_conflict version_conflict request_too_large payload_too_large wrong_region rate_limited unknown_type unauthenticated unsupported_media_type`),
+			state_conflict version_conflict request_too_large payload_too_large wrong_region rate_limited unknown_type unauthenticated unsupported_media_type
+			internal ledger_unavailable overloaded key_busy`),
+		"source":    {"http", "grpc", "item", "receipt", "unsubscribe", "dashboard"},
 		"priority":  {"high", "normal", "bulk"},
 		"hop":       {"api", "claim", "receipt"},
 		"cause":     append(toStrings(notifier.AllPauseCauses()), "reply_lost", "lease_lapsed", "ledger_rewound", "operator"),

@@ -28,6 +28,7 @@ func TestDrill(t *testing.T) {
 		{"Redis outage", d.testRedisOutage},
 		{"Redis has lost its data", d.testRedisDataLoss},
 		{"read-only ledger", d.testReadOnlyLedger},
+		{"failing requests", d.testFailingRequests},
 		{"restored ledger", d.testLedgerRestore},
 	} {
 		t.Run(failure.name, func(t *testing.T) {

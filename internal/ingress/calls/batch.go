@@ -70,11 +70,11 @@ func (svc *Service) AcceptAll(ctx context.Context, who *Caller, n int, item func
 		types[i] = it.Request.Type
 		return it
 	})
-	svc.recordRejectedItems(who, results, func(i int) string { return types[i] })
+	svc.recordItemErrors(who, results, func(i int) string { return types[i] })
 	return results
 }
 
-// acceptItems is AcceptAll without recording rejections.
+// acceptItems is AcceptAll without recording errors.
 func (svc *Service) acceptItems(ctx context.Context, who *Caller, n int, item func(i int) Item) []Result {
 	results := make([]Result, n)
 	if !svc.Limits.batches.TryAcquire(1) {

@@ -96,6 +96,7 @@ type Service struct {
 	waits  chan struct{}
 	urgent Slots
 	accept prometheus.Histogram
+	failed *prometheus.CounterVec
 }
 
 // NewService returns a Service. It panics if cfg.Registerer has conflicting metrics.
@@ -103,20 +104,32 @@ func NewService(cfg Config) *Service {
 	if cfg.Limits == nil {
 		cfg.Limits = NewLimits()
 	}
-	svc := &Service{Config: cfg, features: resolveFeatures(&cfg), waits: make(chan struct{}, MaxWaits), accept: prometheus.NewHistogram(prometheus.HistogramOpts{
+	accept := prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name:    "notifier_accept_seconds",
 		Help:    "Time from reading the request body to the ledger commit, for accepted and replayed requests.",
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
-	})}
-	svc.urgent = make(Slots, UrgentSlots)
-	if cfg.Registerer == nil {
-		return svc
+	})
+	return &Service{
+		Config:   cfg,
+		features: resolveFeatures(&cfg),
+		waits:    make(chan struct{}, MaxWaits),
+		urgent:   make(Slots, UrgentSlots),
+		accept:   registerShared(cfg.Registerer, accept),
+		failed:   registerShared(cfg.Registerer, newFailureCounter()),
 	}
-	err := cfg.Registerer.Register(svc.accept)
-	if there, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
-		svc.accept = there.ExistingCollector.(prometheus.Histogram)
-	} else if err != nil {
+}
+
+// registerShared registers and returns c, or returns the equal collector of another Service. reg may be nil.
+func registerShared[C prometheus.Collector](reg prometheus.Registerer, c C) C {
+	if reg == nil {
+		return c
+	}
+	err := reg.Register(c)
+	if registered, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
+		return registered.ExistingCollector.(C)
+	}
+	if err != nil {
 		panic(err)
 	}
-	return svc
+	return c
 }

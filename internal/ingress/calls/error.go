@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -42,12 +43,10 @@ func Overloaded(message string) error {
 }
 
 // IsServerError reports whether code is a server error rather than a client error.
-func IsServerError(code notifier.Code) bool {
-	switch code {
-	case notifier.CodeInternal, notifier.CodeLedgerUnavailable, notifier.CodeOverloaded, notifier.CodeKeyBusy:
-		return true
-	}
-	return false
+func IsServerError(code notifier.Code) bool { return slices.Contains(serverErrorCodes(), code) }
+
+func serverErrorCodes() []notifier.Code {
+	return []notifier.Code{notifier.CodeInternal, notifier.CodeLedgerUnavailable, notifier.CodeOverloaded, notifier.CodeKeyBusy}
 }
 
 // LogLevel returns the log level of a server error. Load-related errors use the debug

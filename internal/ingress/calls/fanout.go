@@ -72,7 +72,7 @@ func (c *FanoutCall) buildMember(id string, i int) Item {
 // A fan-out is created with its first valid recipient; until then the ID is empty.
 func (svc *Service) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) (string, []Result, error) {
 	id, results, err := svc.addRecipients(ctx, who, c)
-	svc.recordRejectedItems(who, results, func(int) string { return c.Shared.Type })
+	svc.recordItemErrors(who, results, func(int) string { return c.Shared.Type })
 	return id, results, err
 }
 

@@ -39,7 +39,7 @@ func (s *Server) admitStream(ctx context.Context, info *tap.Info) (context.Conte
 	select {
 	case s.open <- struct{}{}:
 	default:
-		return ctx, newStatus(calls.PublicError(calls.Overloaded("too many concurrent requests; retry later"))).Err()
+		return ctx, s.failCall(calls.Overloaded("too many concurrent requests; retry later"))
 	}
 	context.AfterFunc(ctx, func() { <-s.open })
 	return ctx, nil

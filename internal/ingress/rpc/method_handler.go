@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
@@ -98,12 +97,18 @@ func (c methodHandler) convertError(ctx context.Context, err error) error {
 		c.server.log.LogAttrs(ctx, calls.LogLevel(e.Code), "rpc failed",
 			slog.String("method", c.method.MethodName), slog.String("code", string(e.Code)), slog.Any("error", err))
 	}
-	return newStatus(e).Err()
+	return c.server.failCall(err)
 }
 
 // handlePanic logs a panic and returns an internal error.
 func (c methodHandler) handlePanic(ctx context.Context, p any) error {
 	c.server.log.LogAttrs(ctx, slog.LevelError, "rpc panicked",
 		slog.String("method", c.method.MethodName), slog.String("panic", calls.PanicText(p)), slog.String("stack", string(debug.Stack())))
-	return newStatus(&notifier.Error{Code: notifier.CodeInternal, Message: calls.PublicError(nil).Message}).Err()
+	return c.server.failCall(calls.PublicError(nil))
+}
+
+// failCall returns the status for err, and counts it if it is a server error.
+func (s *Server) failCall(err error) error {
+	s.svc.RecordFailure(calls.SourceGRPC, err)
+	return newStatus(calls.PublicError(err)).Err()
 }

@@ -6,6 +6,7 @@ import (
 	"testing/fstest"
 	"testing/synctest"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/codes"
 
 	"github.com/notifier/notifier"
@@ -71,4 +72,31 @@ func TestLimits_DecodedData(t *testing.T) {
 			t.Errorf("high priority: %v", err)
 		}
 	})
+}
+
+func TestFailedCalls_AreCounted(t *testing.T) {
+	t.Parallel()
+	for name, sabotage := range map[string]func(*Server){
+		"no slot":   func(s *Server) { s.slots = nil },
+		"no stream": func(s *Server) { s.open = nil },
+		"panic":     func(s *Server) { s.svc.Accepter = nil },
+	} {
+		reg := prometheus.NewRegistry()
+		s := newTestServer(func(c *calls.Config) { c.Registerer = reg })
+		sabotage(s.Server)
+		_, sendErr := notifierv1.NewNotifierServiceClient(s.start(t)).Send(t.Context(), newSendRequest("a"))
+		families, err := reg.Gather()
+		if err != nil {
+			t.Fatal(err)
+		}
+		var failed float64
+		for _, f := range families {
+			for _, m := range f.GetMetric() {
+				failed += m.GetCounter().GetValue()
+			}
+		}
+		if failed != 1 {
+			t.Errorf("%s: counted %v failures for %v, want 1", name, failed, sendErr)
+		}
+	}
 }

@@ -148,9 +148,10 @@ func (t *twilioServer) sendCallback(ctx context.Context, m *text) {
 	}
 }
 
-// TwilioSignature returns the X-Twilio-Signature value for a callback.
+// TwilioSignature returns the X-Twilio-Signature value for a callback. Twilio does not sign the URL's fragment.
 // https://www.twilio.com/docs/usage/security#validating-requests
 func TwilioSignature(token, callback string, form url.Values) string {
+	callback, _, _ = strings.Cut(callback, "#")
 	mac := hmac.New(sha1.New, []byte(token))
 	mac.Write([]byte(callback))
 	names := make([]string, 0, len(form))

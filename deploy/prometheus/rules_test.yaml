@@ -591,6 +591,35 @@ tests:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 21m, exp_samples: [{labels: '{alertname="NotifierLedgerFails"}', value: 1}]}
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 30m, exp_samples: []}
 
+  - name: "NotifierRequestsFail: sends keep failing, and receipts fail during a switchover"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x30'}
+      - {series: 'notifier_ready{job="notifier", instance="a"}', values: '1x30'}
+      - {series: 'notifier_failed_requests_total{job="notifier", instance="a", source="http", code="ledger_unavailable"}', values: '0+1x20 20x9'}
+      - {series: 'notifier_failed_requests_total{job="notifier", instance="a", source="receipt", code="ledger_unavailable"}', values: '0x3 500 900x25'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: NotifierRequestsFail
+        exp_alerts:
+          - exp_labels: {job: notifier, source: http, code: ledger_unavailable, severity: page}
+            exp_annotations:
+              summary: "notifier: http requests keep failing with ledger_unavailable"
+              description: "Notifications, receipts or unsubscribes are lost unless their senders retry. Look up the code in the runbook."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierrequestsfail"
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing", source="receipt"}[30m])', eval_time: 30m, exp_samples: []}
+      - {expr: 'ALERTS', eval_time: 30m, exp_samples: []}
+
+  - name: "NotifierRequestsFail: a ledger outage pages only once"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x20'}
+      - {series: 'notifier_ready{job="notifier", instance="a"}', values: '1 0x19'}
+      - {series: 'notifier_failed_requests_total{job="notifier", instance="a", source="http", code="ledger_unavailable"}', values: '0+60x20'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{alertname="NotifierAcceptsNothing"}', value: 1}]}
+
   - name: "NotifierLedgerFails: a grant is revoked"
     interval: 1m
     input_series:

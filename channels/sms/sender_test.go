@@ -86,7 +86,7 @@ func TestSender_Request(t *testing.T) {
 		}
 		want := request{"POST", "/2010-04-01/Accounts/" + sid + "/Messages.json", sid, "secret", "application/x-www-form-urlencoded", d.ID.String(), "7",
 			url.Values{"To": {"+15555550100"}, name: {from}, "Body": {text}, validitySeconds: {"36000"}, "SmartEncoded": {"false"},
-				"StatusCallback": {"https://notify.example.com/v1/receipts/sms.main?delivery=" + d.ID.String()}}}
+				"StatusCallback": {"https://notify.example.com/v1/receipts/sms.main?delivery=" + d.ID.String() + "#rc=5&rp=all"}}}
 		if diff := cmp.Diff(want, <-seen); diff != "" {
 			t.Errorf("request (-want +got):\n%s", diff)
 		}

@@ -1,18 +1,33 @@
 #!/usr/bin/env bash
 # Runs a command with its own TMPDIR and removes that directory afterwards. If a
-# run is killed, the next run cleans up.
+# run is killed, the next run cleans up. The command does not inherit the variables that
+# select the user's own servers and credentials.
 #
 #	servertest/scratch.sh [-memory] go test ./...
 #
 # With -memory, the directory is in /dev/shm unless TMPDIR is set, or /dev/shm is too
 # small or forbids executables. Databases keep their production settings, but fsync
 # returns at once. Crash tests lose nothing by that, because the page cache also survives
-# a killed process. Benchmarks must use the disk.
+# a killed process. The Go tools and the tests also collect garbage less often. Benchmarks
+# must not use -memory.
 set -euo pipefail
+
+for name in $(compgen -e); do
+	case $name in
+	NOTIFIER_SERVER | NOTIFIER_GRPC | NOTIFIER_API_KEY* | NOTIFIER_KEY_* | NOTIFIER_RELAY_* | DATABASE_URL | \
+		PG* | REDIS* | OTEL_* | AWS_* | GOOGLE_* | GCE_*) unset "$name" ;;
+	esac
+done
+export PSQLRC=/dev/null
+# Downloads may need the user's proxy, but curl would also use it for the tests' servers.
+no_proxy=${no_proxy:-${NO_PROXY:-}}
+[ "$no_proxy" = '*' ] || no_proxy=127.0.0.1,localhost${no_proxy:+,$no_proxy}
+export no_proxy
 
 parent=${TMPDIR:-/tmp}
 if [ "$1" = -memory ]; then
 	shift
+	export GOGC=${GOGC:-400} GOMEMLIMIT=${GOMEMLIMIT:-1GiB}
 	free_kib=$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $4 }') || true
 	if [ -z "${TMPDIR:-}" ] && [ "${free_kib:-0}" -ge $((6 << 20)) ] && ! grep -qs ' /dev/shm .*noexec' /proc/mounts; then
 		parent=/dev/shm

@@ -77,11 +77,12 @@ func startReportNode(t *testing.T, ledger string) *server {
 		"templates/report/email.yaml":  "subject: Report\ntext: |\n" + strings.Repeat("  "+text+"\n", 10),
 		"templates/archive/email.yaml": "subject: Archive\ntext: |\n" + strings.Repeat("  "+text+"\n", 100),
 	})
+	productionGC := []string{"GOGC=", "GOMEMLIMIT="}
 	if ledger == "postgres" {
 		database := ledgerDatabase(t)
-		return newCluster(t, testkit.Binary(t), dir, 1, database, database, servertest.NewRedis(t).URL()).nodes[0]
+		return newCluster(t, testkit.Binary(t), dir, 1, database, database, servertest.NewRedis(t).URL(), productionGC...).nodes[0]
 	}
-	node := newServer(t, testkit.Binary(t), dir)
+	node := newServer(t, testkit.Binary(t), dir, productionGC...)
 	node.start()
 	return node
 }

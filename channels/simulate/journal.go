@@ -1,9 +1,7 @@
 package simulate
 
 import (
-	"bufio"
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -60,6 +58,7 @@ type journal struct {
 	arrived func(Entry)
 	keys    keyMemory
 	inbox   inbox
+	reader  logReader
 
 	mu     sync.Mutex
 	queue  []record
@@ -121,19 +120,19 @@ func truncatePartialLine(f *os.File) error {
 // append queues e for the log and calls after once with the result of the write. after normally runs on the log's
 // goroutine, so it must not block.
 func (j *journal) append(e *Entry, after func(error)) {
+	logged := *e
+	logged.Time = e.Time.UTC()
 	if j.keys.checkAndRecordKey(e) {
-		duplicate := *e
-		duplicate.TookEffect = false
-		e = &duplicate
+		logged.TookEffect = false
 	}
-	line := e.appendLine(make([]byte, 0, 512))
+	line := logged.appendLine(make([]byte, 0, 512))
 	j.mu.Lock()
 	if j.closed {
 		j.mu.Unlock()
 		after(errJournalClosed)
 		return
 	}
-	j.queue = append(j.queue, record{*e, line, after})
+	j.queue = append(j.queue, record{logged, line, after})
 	j.mu.Unlock()
 	select {
 	case j.wake <- struct{}{}:
@@ -193,29 +192,4 @@ func (j *journal) Close() error {
 	}
 	<-j.ended
 	return j.out.Close()
-}
-
-// ReadLog reads a provider log, ignoring an incomplete last line.
-func ReadLog(path string) ([]Entry, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, fmt.Errorf("open the provider log: %w", err)
-	}
-	defer f.Close()
-	var entries []Entry
-	r := bufio.NewReaderSize(f, 1<<16)
-	for n := 1; ; n++ {
-		line, err := r.ReadBytes('\n')
-		if err == io.EOF {
-			return entries, nil
-		}
-		if err != nil {
-			return nil, fmt.Errorf("read the provider log %q: %w", path, err)
-		}
-		var e Entry
-		if err := json.Unmarshal(line, &e); err != nil {
-			return nil, fmt.Errorf("read the provider log %q: line %d: %w", path, n, err)
-		}
-		entries = append(entries, e)
-	}
 }

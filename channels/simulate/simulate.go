@@ -262,7 +262,7 @@ func (s *Server) SetFaults(f []Fault) {
 // Effects returns all log entries in order, including requests that were not
 // delivered.
 func (s *Server) Effects() []Entry {
-	entries, err := ReadLog(s.journal.path)
+	entries, err := s.journal.reader.read(s.journal.path)
 	if err != nil {
 		// Callers cannot recover from an unreadable log, and an empty result would
 		// wrongly suggest that nothing was sent.

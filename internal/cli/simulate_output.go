@@ -69,7 +69,7 @@ func (a *messagePrinter) printMessage(w io.Writer, e *simulate.Entry) {
 	if len(address) > 60 {
 		address = notifier.Redact(address)
 	}
-	fmt.Fprintf(w, "%s  %-7s  %s", e.Time.Format("15:04:05"), e.Channel, phrase.Printable(address))
+	fmt.Fprintf(w, "%s  %-7s  %s", e.Time.Local().Format("15:04:05"), e.Channel, phrase.Printable(address))
 	if title := phrase.Printable(e.Title); title != "" {
 		fmt.Fprintf(w, "  %q", truncate(title, 60))
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/smtpreply"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -30,12 +31,12 @@ func (r apiReply) fromProvider() bool { return r.code != "" || r.message != "" }
 
 // interruptedText matches an error that ended a request at an unknown point, such as AWS's
 // RequestAbortedException, which has status 400.
-var interruptedText = compileAlternatives(`abort`, `interrupt`, `request\W?(?:was )?cancel`, `time[d _-]*out`, `deadline`,
+var interruptedText = smtpreply.AnyOf(`abort`, `interrupt`, `request\W?(?:was )?cancel`, `time[d _-]*out`, `deadline`,
 	`internal[ _]?(?:server|service|error|failure)`)
 
 // declined reports whether r is the provider's own decision not to accept a request.
 func (r apiReply) declined() bool {
-	return r.fromProvider() && !interruptedText.MatchString(strings.ToLower(r.code+" "+addressOrURL.ReplaceAllString(r.message, "")))
+	return r.fromProvider() && !interruptedText.MatchString(smtpreply.Normalize(r.code+" "+r.message))
 }
 
 // verdict is the meaning of an error response.
@@ -72,7 +73,7 @@ func findResponseRule(rules []responseRule, r apiReply) responseRule {
 		return responseRule{}
 	}
 	// An address in the message must not match a rule's text.
-	text := strings.ToLower(addressOrURL.ReplaceAllString(r.message, ""))
+	text := smtpreply.Normalize(r.message)
 	for _, rule := range rules {
 		if rule.status == r.status && (rule.code == "" || rule.code == r.code) && strings.Contains(text, rule.text) {
 			return rule

@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/smtpreply"
 )
 
 // Verify tests the account's credentials and sender without sending an email. It implements
@@ -61,12 +62,12 @@ func (t *smtpTransport) verify(ctx context.Context) (notVerified []string, err e
 	return notVerified, nil
 }
 
-var denialText = compileAlternatives(`denied`, `prohibit`, not)
+var denialText = smtpreply.AnyOf(`denied`, `prohibit`, `not (?:allowed|permitted|authori[sz]ed)`)
 
 // isDenial reports whether err is a permanent rejection by the server's access rules.
 func isDenial(err error) bool {
 	reply, ok := errors.AsType[*smtp.SMTPError](err)
-	return ok && reply.Code/100 == 5 && (reply.EnhancedCode[1] == 7 || reply.EnhancedCode[1] <= 0 && denialText.MatchString(normalizeReplyText(reply)))
+	return ok && reply.Code/100 == 5 && (reply.EnhancedCode[1] == 7 || reply.EnhancedCode[1] <= 0 && denialText.MatchString(smtpreply.Normalize(reply.Message)))
 }
 
 // resultError describes the failure of a request that sends no email.

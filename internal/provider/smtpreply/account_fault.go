@@ -1,4 +1,4 @@
-package email
+package smtpreply
 
 import (
 	"regexp"
@@ -15,40 +15,40 @@ import (
 // could be sent once the account is fixed, so this file also matches the reply text.
 //
 // Ambiguous phrases such as "quota exceeded" count as account errors only if the reply
-// also refers to sending. The tests list each provider's wording.
+// also refers to sending. The tests of channels/email list each provider's wording.
 
-// fault describes an account error reported by the server.
-type fault struct {
-	reason notifier.Reason
-	// sender is set if only the From address was rejected, and recipient if the account may send to others.
-	sender, recipient bool
-	// wait is how long to pause sending, or zero if unknown.
-	wait time.Duration
+// Fault describes an account error reported by the server.
+type Fault struct {
+	Reason notifier.Reason
+	// Sender is set if only the From address was rejected, and Recipient if the account may send other emails.
+	Sender, Recipient bool
+	// Wait is how long to pause sending, or zero if unknown.
+	Wait time.Duration
 }
 
 // accountCodes lists the enhanced SMTP status codes, such as 5.7.8, that indicate a
 // problem with our account rather than with one email.
 // https://learn.microsoft.com/en-us/exchange/mail-flow-best-practices/non-delivery-reports-in-exchange-online/non-delivery-reports-in-exchange-online
-var accountCodes = map[smtp.EnhancedCode]fault{
-	{5, 1, 7}:   {reason: notifier.ReasonBadCredentials, sender: true}, // RFC 3463: bad sender address (5.1.7) or domain (5.1.8)
-	{5, 1, 8}:   {reason: notifier.ReasonBadCredentials, sender: true},
-	{5, 7, 3}:   {reason: notifier.ReasonBadCredentials},
-	{5, 7, 8}:   {reason: notifier.ReasonBadCredentials}, // RFC 4954 section 6
-	{5, 7, 9}:   {reason: notifier.ReasonBadCredentials},
-	{5, 7, 57}:  {reason: notifier.ReasonBadCredentials},
-	{5, 7, 60}:  {reason: notifier.ReasonBadCredentials, sender: true},
-	{5, 7, 64}:  {reason: notifier.ReasonBadCredentials},
-	{5, 7, 139}: {reason: notifier.ReasonBadCredentials},
-	{5, 2, 252}: {reason: notifier.ReasonBadCredentials, sender: true},
-	{5, 7, 501}: {reason: notifier.ReasonBadCredentials},
-	{5, 7, 502}: {reason: notifier.ReasonBadCredentials},
-	{5, 7, 503}: {reason: notifier.ReasonBadCredentials},
-	{5, 7, 705}: {reason: notifier.ReasonBadCredentials},
-	{5, 7, 708}: {reason: notifier.ReasonBadCredentials},
-	{5, 7, 750}: {reason: notifier.ReasonBadCredentials, sender: true},
-	{5, 1, 90}:  {reason: notifier.ReasonThrottled},
-	{5, 7, 232}: {reason: notifier.ReasonThrottled},
-	{5, 7, 233}: {reason: notifier.ReasonThrottled},
+var accountCodes = map[smtp.EnhancedCode]Fault{
+	{5, 1, 7}:   {Reason: notifier.ReasonBadCredentials, Sender: true}, // RFC 3463: bad sender address (5.1.7) or domain (5.1.8)
+	{5, 1, 8}:   {Reason: notifier.ReasonBadCredentials, Sender: true},
+	{5, 7, 3}:   {Reason: notifier.ReasonBadCredentials},
+	{5, 7, 8}:   {Reason: notifier.ReasonBadCredentials}, // RFC 4954 section 6
+	{5, 7, 9}:   {Reason: notifier.ReasonBadCredentials},
+	{5, 7, 57}:  {Reason: notifier.ReasonBadCredentials},
+	{5, 7, 60}:  {Reason: notifier.ReasonBadCredentials, Sender: true},
+	{5, 7, 64}:  {Reason: notifier.ReasonBadCredentials},
+	{5, 7, 139}: {Reason: notifier.ReasonBadCredentials},
+	{5, 2, 252}: {Reason: notifier.ReasonBadCredentials, Sender: true},
+	{5, 7, 501}: {Reason: notifier.ReasonBadCredentials},
+	{5, 7, 502}: {Reason: notifier.ReasonBadCredentials},
+	{5, 7, 503}: {Reason: notifier.ReasonBadCredentials},
+	{5, 7, 705}: {Reason: notifier.ReasonBadCredentials},
+	{5, 7, 708}: {Reason: notifier.ReasonBadCredentials},
+	{5, 7, 750}: {Reason: notifier.ReasonBadCredentials, Sender: true},
+	{5, 1, 90}:  {Reason: notifier.ReasonThrottled},
+	{5, 7, 232}: {Reason: notifier.ReasonThrottled},
+	{5, 7, 233}: {Reason: notifier.ReasonThrottled},
 }
 
 // accountPhrases lists the phrases in SMTP replies that indicate a problem with our
@@ -56,15 +56,15 @@ var accountCodes = map[smtp.EnhancedCode]fault{
 // and URLs before matching.
 var accountPhrases = []struct {
 	words *regexp.Regexp
-	fault fault
+	fault Fault
 }{
 	// A per-second rate limit was exceeded.
-	{compileAlternatives(
+	{AnyOf(
 		`(?:sending|send|message) rate exceeded`,
 		`(?:exceeded|reached|only|too many|limit)`+near+`per second\b`,
-	), fault{reason: notifier.ReasonThrottled, wait: time.Second}},
+	), Fault{Reason: notifier.ReasonThrottled, Wait: time.Second}},
 	// A quota or another rate limit was exceeded.
-	{compileAlternatives(
+	{AnyOf(
 		period+near+bound, bound+near+period,
 		`\byou(?:r|'ve)?\b`+near+`(?:exceeded|reached|used up)`+near+bound,
 		bound+near+`your (?:account|domain|plan|tenant)\b`,
@@ -76,46 +76,42 @@ var accountPhrases = []struct {
 		`\bcredits? (?:limit|(?:is |are )?(?:exceeded|exhausted|used up))`,
 		`throttling failure`, `\bon probation\b`, `\bthrottled\b`, `rate[ -]?limit`, `submissionquota`,
 		`too many requests`, `too (?:fast|quickly|frequently)\b`, `slow down`,
-	), fault{reason: notifier.ReasonThrottled}},
+	), Fault{Reason: notifier.ReasonThrottled}},
 	// The server does not allow this account to relay email to other domains.
-	{compileAlternatives(
+	{AnyOf(
 		`relay(?:ing)?`+near+`(?:denied|disallowed|prohibited|rejected|refused|`+not+`)`,
 		`(?:unable|refus\w+|denie[sd]|do(?:es)? not|`+not+`) (?:to )?relay`,
 		`credentials for relay`,
-	), fault{reason: notifier.ReasonBadCredentials}},
+	), Fault{Reason: notifier.ReasonBadCredentials}},
 	// The client is not authenticated, or its IP address is blocked.
-	{compileAlternatives(
+	{AnyOf(
 		`authentication (?:is )?(?:required|needed)`, `auth(?:enticate)? (?:required|first)`, `must (?:first )?authenticate`,
 		`not authenticated`, `unauthenticated`, `not logged in`,
 		`client host\b`, `unauthori[sz]ed ip\b`, `from this ip\b`,
 		`(?:blocked|denied|rejected|refused|listed)`+near+`your ip\b`, `\byour ip`+near+`(?:blocked|denied|rejected|refused|listed|blacklisted|`+not+`)`,
-	), fault{reason: notifier.ReasonBadCredentials}},
+	), Fault{Reason: notifier.ReasonBadCredentials}},
 	// The server rejects the name in EHLO, which Postfix reports only after RCPT.
-	{compileAlternatives(
+	{AnyOf(
 		`\b(?:helo|ehlo) (?:command|name|host ?name|argument|domain|string|rejected)`, `\b(?:invalid|bad|forged) (?:helo|ehlo)\b`,
-	), fault{reason: notifier.ReasonBadCredentials}},
+	), Fault{Reason: notifier.ReasonBadCredentials}},
 	// The account is suspended.
-	{compileAlternatives(
+	{AnyOf(
 		`(?:sending|outgoing|outbound)`+near+stopped,
 		`\byour (?:[\w-]+ ){0,3}(?:account|domain|tenant|server|organi[sz]ation|subscription)`+near+stopped,
 		`account (?:is )?(?:pending approval|under review)`,
 		`outgoing mail hold`, `outboundspam`, `bad outbound`,
-	), fault{reason: notifier.ReasonBadCredentials}},
+	), Fault{Reason: notifier.ReasonBadCredentials}},
 	// The account is in a sandbox that allows only approved recipients.
-	{compileAlternatives(`sandbox`, `test(?:ing)? (?:purposes|e-?mails)`, `authori[sz]ed recipients`), fault{reason: notifier.ReasonBadCredentials, recipient: true}},
+	{AnyOf(`sandbox`, `test(?:ing)? (?:purposes|e-?mails)`, `authori[sz]ed recipients`), Fault{Reason: notifier.ReasonBadCredentials, Recipient: true}},
 	// The account may not use this From address.
-	{compileAlternatives(
+	{AnyOf(
 		`sender (?:address )?(?:is )?(?:rejected|denied|refused|invalid|not (?:valid|verified|found)|`+not+`)`, `sender verify failed`,
 		`(?:not|n't|denied|unable|permissions?)`+near+`send(?:ing)? (?:as|on behalf|from)\b`, `sendasdenied`,
 		not+` to (?:send|perform|use)`, `not owned by`, `not one of your`, `not belong to`,
 		`(?:sender|from)`+near+`(?:mismatch|must (?:be (?:the )?same|equal|match))`,
 		`(?:sender|from|domain|identit\w+|e-?mail address)`+near+`(?:not|isn't|never|hasn't)(?: been| yet)? (?:verified|confirmed|validated)`,
 		`unverified (?:sender|sending|domain|from|identity)`, `sender (?:signature|identity)`, `unconfigured sending`,
-	), fault{reason: notifier.ReasonBadCredentials, sender: true}},
-}
-
-func compileAlternatives(patterns ...string) *regexp.Regexp {
-	return regexp.MustCompile(strings.Join(patterns, "|"))
+	), Fault{Reason: notifier.ReasonBadCredentials, Sender: true}},
 }
 
 const (
@@ -143,97 +139,86 @@ var (
 
 	// senderText matches SMTP replies that are about our account or From address, rather
 	// than about the recipient.
-	senderText = compileAlternatives(`\bsend(?:er|ing)\b`, `submission`, `\bout(?:going|bound|mail)`, `authenticat`, `relay limit`, `too many requests`,
+	senderText = AnyOf(`\bsend(?:er|ing)\b`, `submission`, `\bout(?:going|bound|mail)`, `authenticat`, `relay limit`, `too many requests`,
 		`\byou(?: have|'ve) (?:exceeded|reached)`, `\byour (?:account|domain|plan|tenant)\b`)
 	// recipientText matches text that explicitly refers to the recipient.
-	recipientText = compileAlternatives(`you (?:are trying|tried) to (?:reach|contact)`, `to send (?:\S+ ){0,3}to (?:this|the|that|these|any of)\b`,
+	recipientText = AnyOf(`you (?:are trying|tried) to (?:reach|contact)`, `to send (?:\S+ ){0,3}to (?:this|the|that|these|any of)\b`,
 		`\breceiv(?:e|ing)\b`, `restriction check`, `\brecipient(?:'s| thread| has| is)\b`,
 		`\b(?:for|to|by) (?:this |that |the )?(?:recipient|destination)(?:$|[^\w ]| address| domain)`, `\bto (?:this|that) (?:user|address|mailbox)\b`)
-	unknownUserText = compileAlternatives(`\b(?:user|recipient|mailbox) (?:is |was )?(?:unknown|not found)`, `\b(?:unknown|no such) (?:user|recipient|mailbox)`,
+	unknownUserText = AnyOf(`\b(?:user|recipient|mailbox) (?:is |was )?(?:unknown|not found)`, `\b(?:unknown|no such) (?:user|recipient|mailbox)`,
 		`\b(?:user|recipient|mailbox|account|address)`+near+`does(?: not|n't) exist`)
-	fullMailboxText = compileAlternatives(`(?:mail ?box|inbox|mailfolder)`+near+`(?:full|over|quota|exceeded)\b`, `over[ -]?quota`, `storage`, `disk (?:quota|space)`)
+	fullMailboxText = AnyOf(`(?:mail ?box|inbox|mailfolder)`+near+`(?:full|over|quota|exceeded)\b`, `over[ -]?quota`, `storage`, `disk (?:quota|space)`)
 	// contentText matches a rejection of the message's size or content.
-	contentText = compileAlternatives(`\bsize\b`, `mailsize`, `too (?:big|large)\b`, `\b(?:virus|malware|attachment)\b`)
+	contentText = AnyOf(`\bsize\b`, `mailsize`, `too (?:big|large)\b`, `\b(?:virus|malware|attachment)\b`)
 	// connectionLimitText matches SMTP replies about too many connections. The account can
 	// keep sending on connections that are already open.
-	connectionLimitText = compileAlternatives(`(?:too many|concurrent|simultaneous|number of)`+near+`connections\b`, `connections? (?:limit|rate|per)\b`,
+	connectionLimitText = AnyOf(`(?:too many|concurrent|simultaneous|number of)`+near+`connections\b`, `connections? (?:limit|rate|per)\b`,
 		`sender thread limit`)
 	// otherCauseText matches rejections for reasons such as spam or a quota, which do not
 	// mean that the recipient's address is invalid.
-	otherCauseText = compileAlternatives(`quota`, `\bspam\b`, `\bblocked\b`, `(?:block|black|gr[ae]y)[ -]?list`, `\b(?:policy|reputation|spf|dkim|dmarc)\b`,
+	otherCauseText = AnyOf(`quota`, `\bspam\b`, `\bblocked\b`, `(?:block|black|gr[ae]y)[ -]?list`, `\b(?:policy|reputation|spf|dkim|dmarc)\b`,
 		`temporar`, `try (?:again )?later`)
 
 	// stoppedAccountText matches phrases such as "account suspended". They are taken to
 	// mean our account, unless the reply also mentions a mailbox or recipient.
 	stoppedAccountText = regexp.MustCompile(`\baccount` + near + stopped)
 	mailboxText        = regexp.MustCompile(`\b(?:mailbox|recipient|user|e-?mail account)\b`)
-
-	addressOrURL = regexp.MustCompile(`<[^>]*>|\S*@\S*|https?://\S+`)
-	// innerDot matches a dot within a host name or number, which does not end a sentence.
-	innerDot = regexp.MustCompile(`\.\b`)
 )
 
-// normalizeReplyText normalizes the text of an SMTP reply for keyword matching. It removes
-// email addresses and URLs, so that an address like quota@example.com cannot cause a
-// false match.
-func normalizeReplyText(reply *smtp.SMTPError) string {
-	text := strings.ReplaceAll(addressOrURL.ReplaceAllString(reply.Message, ""), "\n", " ")
-	return strings.ToLower(innerDot.ReplaceAllString(text, "-"))
-}
-
-// findAccountFault returns the account error that a reply reports. ok is false if the reply is
-// not a failure, or concerns only this message, its recipient or its connection.
-func findAccountFault(at stage, reply *smtp.SMTPError, recipient string) (f fault, ok bool) {
+// FindAccountFault returns the account error that a reply reports. ok is false if the reply is
+// not a failure, or concerns only this message, its recipient or its connection. beforeRcpt is true if the reply precedes
+// the RCPT command, and quotesRecipient if it contains the recipient's address.
+func FindAccountFault(reply *smtp.SMTPError, beforeRcpt, quotesRecipient bool) (f Fault, ok bool) {
 	if class := reply.Code / 100; class != 4 && class != 5 {
 		return f, false
 	}
-	text, code := normalizeReplyText(reply), [2]int{reply.EnhancedCode[1], reply.EnhancedCode[2]}
+	text, code := Normalize(reply.Message), [2]int{reply.EnhancedCode[1], reply.EnhancedCode[2]}
 	// Before RCPT the server does not have the recipient, so a mailbox that the reply mentions
 	// must be the sender's.
-	aboutSender := at < stageRcpt || senderText.MatchString(text)
+	aboutSender := beforeRcpt || senderText.MatchString(text)
 	full := fullMailboxText.MatchString(text)
 	if f, ok = accountCodes[reply.EnhancedCode]; ok && (aboutSender || !full) {
 		return f, true
 	}
 	switch {
 	case sizeCodes[code], contentText.MatchString(text), connectionLimitText.MatchString(text),
-		at >= stageRcpt && recipientText.MatchString(text),
+		!beforeRcpt && recipientText.MatchString(text),
 		!aboutSender && (recipientCodes[code] || full || unknownUserText.MatchString(text)),
 		// Code 552 means "exceeded storage allocation", so the reply is about the recipient's
 		// full mailbox and not about our sending quota.
 		!aboutSender && reply.Code == 552 && mailboxText.MatchString(text):
-		return fault{}, false
+		return Fault{}, false
 	}
 	if f, ok = matchFault(text); ok {
 		// The sandbox of Amazon SES lists the unverified addresses, which can be the sender or the recipient.
-		f.recipient = f.recipient || strings.Contains(text, "identities failed") && redactMailbox(reply.Message, recipient) != reply.Message
+		f.Recipient = f.Recipient || strings.Contains(text, "identities failed") && quotesRecipient
 		return f, true
 	}
 	// Some servers, including Microsoft 365, stop sending when the sender's mailbox is full.
 	senderFull := full && reply.Code/100 == 5 &&
-		(at < stageRcpt && !strings.Contains(text, "storage") || strings.Contains(text, "storedrv-submission"))
-	namesRecipient := code[0] == 1 || code[0] == 2 || mailboxText.MatchString(text) || redactMailbox(reply.Message, recipient) != reply.Message
+		(beforeRcpt && !strings.Contains(text, "storage") || strings.Contains(text, "storedrv-submission"))
+	namesRecipient := code[0] == 1 || code[0] == 2 || mailboxText.MatchString(text) || quotesRecipient
 	if senderFull || stoppedAccountText.MatchString(text) && !namesRecipient {
-		return fault{reason: notifier.ReasonBadCredentials}, true
+		return Fault{Reason: notifier.ReasonBadCredentials}, true
 	}
-	return fault{}, false
+	return Fault{}, false
 }
 
 // matchFault returns the first account error whose pattern matches text.
-func matchFault(text string) (fault, bool) {
+func matchFault(text string) (Fault, bool) {
 	for _, row := range accountPhrases {
 		if row.words.MatchString(text) {
 			return row.fault, true
 		}
 	}
-	return fault{}, false
+	return Fault{}, false
 }
 
-// contradictsInvalidAddress checks a reply whose status code means "invalid address".
+// ContradictsInvalidAddress checks a reply whose status code means "invalid address".
 // It reports whether the reply gives a different cause, such as a full mailbox or
 // spam. If so, the address must not be added to the suppression list.
-func contradictsInvalidAddress(reply *smtp.SMTPError) bool {
-	text := normalizeReplyText(reply)
+func ContradictsInvalidAddress(reply *smtp.SMTPError) bool {
+	text := Normalize(reply.Message)
 	if fullMailboxText.MatchString(text) {
 		return true
 	}

@@ -1,0 +1,36 @@
+// Package smtpreply interprets the text of SMTP replies, whether they arrive in a session or are quoted in a bounce.
+package smtpreply
+
+import (
+	"regexp"
+	"strings"
+)
+
+var (
+	addressOrURL = regexp.MustCompile(`<[^>]*>|\S*@\S*|https?://\S+`)
+	// innerDot matches a dot within a host name or number, which does not end a sentence.
+	innerDot = regexp.MustCompile(`\.\b`)
+)
+
+// Normalize prepares the text of a reply for keyword matching. It lowercases the text, and removes email addresses and
+// URLs, so that an address like quota@example.com cannot cause a false match.
+func Normalize(text string) string {
+	text = strings.ReplaceAll(addressOrURL.ReplaceAllString(text, ""), "\n", " ")
+	return strings.ToLower(innerDot.ReplaceAllString(text, "-"))
+}
+
+// AnyOf compiles a regular expression that matches any of the patterns.
+func AnyOf(patterns ...string) *regexp.Regexp {
+	return regexp.MustCompile(strings.Join(patterns, "|"))
+}
+
+// ReportsConnectionLimit reports whether normalized text is about too many connections.
+func ReportsConnectionLimit(text string) bool { return connectionLimitText.MatchString(text) }
+
+// ReportsFullStorage reports whether normalized text is about a full mailbox or disk.
+func ReportsFullStorage(text string) bool { return fullMailboxText.MatchString(text) }
+
+// ReportsFullMailbox is like ReportsFullStorage, but requires that the text mention a mailbox or its owner.
+func ReportsFullMailbox(text string) bool {
+	return ReportsFullStorage(text) && mailboxText.MatchString(text)
+}

@@ -8,11 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/notifier/notifier/internal/provider/smtpreply"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -133,14 +133,19 @@ func parseReport(p Provider, data []byte) (events []Event, err error) {
 		if e.Kind != Other && e.At.IsZero() {
 			return nil, errors.New("the timestamp is missing or out of range")
 		}
-		code := findEnhancedStatusCode(e.diagnostic)
-		if e.Kind == HardBounce && (unrelatedToAddress.MatchString(code) || mailboxFull.MatchString(e.diagnostic)) {
+		code := smtpreply.FindEnhancedCode(e.diagnostic)
+		if e.Kind == HardBounce && !e.provesDeadMailbox() {
 			e.Kind = SoftBounce
 		}
 		e.At, e.Recipient = e.At.UTC(), BareAddress(e.Recipient)
 		e.Status = strings.Join(strings.Fields(e.Status+" "+code), " ")
 	}
 	return events, nil
+}
+
+func (e *Event) provesDeadMailbox() bool {
+	failure := smtpreply.Failure{Code: smtpreply.FindEnhancedCode(e.diagnostic), Text: e.diagnostic, HardBounce: e.Kind == HardBounce}
+	return failure.ProvesDeadMailbox()
 }
 
 func asSlice(e Event, err error) ([]Event, error) { return []Event{e}, err }
@@ -164,32 +169,6 @@ func BareAddress(s string) string {
 		return address
 	}
 	return strings.TrimSpace(s)
-}
-
-var (
-	// unrelatedToAddress matches the codes for a transient failure, an invalid sender, a full
-	// mailbox, and rejections for size, content or policy. Providers sometimes classify these as
-	// hard bounces, but they do not justify suppressing the address.
-	unrelatedToAddress = regexp.MustCompile(`^(4\..*|5\.1\.[78]|5\.2\.[23]|5\.3\.4|5\.[67]\..*)$`)
-	// mailboxFull matches the ways to report a full mailbox without the code 5.2.2. The SMTP code
-	// 552 means that a storage or size limit was exceeded.
-	mailboxFull = regexp.MustCompile(`(?i)(^|[\s;"])552([\s"-]|$)|(box|folder|account) (is )?full\b|\bover[ -]?quota|quota (is |has been )?(exceeded|reached|violation)|` +
-		`(exceed\w*|out of|insufficient) (\w+ ){0,2}(storage|quota|space)\b`)
-	// codeInText matches an enhanced status code that is not part of an IP address.
-	codeInText = regexp.MustCompile(`(?:^|[^0-9.])([45]\.[0-7]\.[0-9]{1,3})(?:$|[^0-9.])`)
-)
-
-// findEnhancedStatusCode returns the enhanced status code of a failure in text, or "". It prefers the first
-// specific code to a generic one such as 5.0.0, which providers use as a placeholder.
-func findEnhancedStatusCode(text string) (code string) {
-	for _, word := range strings.Fields(text) {
-		if m := codeInText.FindStringSubmatch(word); m != nil {
-			if code = m[1]; !strings.HasSuffix(code, ".0.0") {
-				break
-			}
-		}
-	}
-	return code
 }
 
 // unixTime converts Unix seconds to a time. It returns the zero time if they are out of range.

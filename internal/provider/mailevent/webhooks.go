@@ -113,7 +113,7 @@ func parseMailgun(data []byte) (Event, error) {
 			e.Kind = Deferred
 		case strings.HasPrefix(v.Reason, "suppress-"):
 			e.Kind = Dropped
-		case v.Reason == "bounce", findEnhancedStatusCode(e.diagnostic) == "5.1.1":
+		case v.Reason == "bounce", e.provesDeadMailbox():
 			e.Kind = HardBounce
 		default:
 			e.Kind = SoftBounce

@@ -154,10 +154,6 @@ var (
 	// keep sending on connections that are already open.
 	connectionLimitText = AnyOf(`(?:too many|concurrent|simultaneous|number of)`+near+`connections\b`, `connections? (?:limit|rate|per)\b`,
 		`sender thread limit`)
-	// otherCauseText matches rejections for reasons such as spam or a quota, which do not
-	// mean that the recipient's address is invalid.
-	otherCauseText = AnyOf(`quota`, `\bspam\b`, `\bblocked\b`, `(?:block|black|gr[ae]y)[ -]?list`, `\b(?:policy|reputation|spf|dkim|dmarc)\b`,
-		`temporar`, `try (?:again )?later`)
 
 	// stoppedAccountText matches phrases such as "account suspended". They are taken to
 	// mean our account, unless the reply also mentions a mailbox or recipient.
@@ -212,19 +208,4 @@ func matchFault(text string) (Fault, bool) {
 		}
 	}
 	return Fault{}, false
-}
-
-// ContradictsInvalidAddress checks a reply whose status code means "invalid address".
-// It reports whether the reply gives a different cause, such as a full mailbox or
-// spam. If so, the address must not be added to the suppression list.
-func ContradictsInvalidAddress(reply *smtp.SMTPError) bool {
-	text := Normalize(reply.Message)
-	if fullMailboxText.MatchString(text) {
-		return true
-	}
-	if unknownUserText.MatchString(text) {
-		return false
-	}
-	_, accountError := matchFault(text)
-	return accountError || reply.Code == 552 || otherCauseText.MatchString(text) || contentText.MatchString(text)
 }

@@ -46,7 +46,7 @@ const (
 	unknown        verdict = iota
 	accountError           // not sent because of the credentials or billing
 	senderError            // not sent because of the From address, or an address that the message names
-	recipientError         // not sent because a sandbox or trial account does not allow this recipient, or its contact list is missing
+	recipientError         // not sent because a sandbox or trial account does not allow this recipient, or an SES list or set is missing
 	throttled              // not sent because of a rate limit or quota
 	rejected               // not sent because of this email
 	tooLarge

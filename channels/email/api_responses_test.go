@@ -90,3 +90,26 @@ func TestAPI_ResponseBodies(t *testing.T) {
 		}
 	}
 }
+
+// An email waits for a setting that the account's owner can correct.
+func TestAPI_MisconfiguredAccount(t *testing.T) {
+	t.Parallel()
+	accountWaits := channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonBadCredentials}
+	emailWaits := accountWaits
+	emailWaits.AddressOnly = true
+	for _, tc := range []struct {
+		provider string
+		status   int
+		body     string
+		want     channels.Result
+	}{
+		{"resend", 400, `{"statusCode":400,"message":"The associated domain with your API key is not verified."}`, accountWaits},
+		{"resend", 403, `{"statusCode":403,"message":"The response is not verified."}`, unknownResult}, // an API gateway
+		{"ses", 400, `{"__type":"BadRequestException","message":"Configuration set <events> does not exist."}`, emailWaits},
+		{"ses", 404, `{"__type":"NotFoundException","message":"Configuration set <events> does not exist."}`, emailWaits},
+	} {
+		if got := sendForResponse(t, tc.provider, false, tc.status, tc.body); got != tc.want {
+			t.Errorf("%s, %s: got %+v, want %+v", tc.provider, tc.body, got, tc.want)
+		}
+	}
+}

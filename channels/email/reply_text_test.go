@@ -66,6 +66,7 @@ func TestClassifyError_AccountErrors(t *testing.T) {
 		"550 5.7.708 Service unavailable. Access denied, traffic not accepted from this IP":                                                credentials,
 		"530 5.7.57 Client not authenticated to send mail":                                                                                 credentials,
 		"550 5.7.54 SMTP; Unable to relay recipient in non-accepted domain":                                                                credentials,
+		"550 5.7.30 Basic authentication is not supported for Client Submission":                                                           credentials,
 		"550 5.7.1 Unable to relay": credentials,
 		// Gmail and Google Workspace
 		"550 5.4.5 Daily user sending limit exceeded. For more information on Gmail sending limits go to":              throttled,
@@ -290,6 +291,8 @@ func TestClassifyError_Scope(t *testing.T) {
 		{stageConnect, "421 4.7.0 Too many connections", false, connections},
 		{stageDot, "432 4.3.2 STOREDRV.ClientSubmit; sender thread limit exceeded", false, connections},
 		{stageDot, "554 Your account is on probation and domains are limited to 100 messages / hour", false, account},
+		{stageDot, "554 Configuration set <events> does not exist.", false, recipient},
+		{stageDot, "554 Transaction failed: Configuration set 'user-events' does not exist.", false, recipient},
 		{stageDot, "554 Sandbox subdomains are for test purposes only", false, recipient},
 		{stageDot, "554 Message rejected: Email address is not verified. The following identities failed the check: ann@example.com", false, recipient},
 		{stageDot, "554 Message rejected: Email address is not verified. The following identities failed the check: shop@example.com", false, account},

@@ -35,6 +35,7 @@ var accountCodes = map[smtp.EnhancedCode]Fault{
 	{5, 7, 3}:   {Reason: notifier.ReasonBadCredentials},
 	{5, 7, 8}:   {Reason: notifier.ReasonBadCredentials}, // RFC 4954 section 6
 	{5, 7, 9}:   {Reason: notifier.ReasonBadCredentials},
+	{5, 7, 30}:  {Reason: notifier.ReasonBadCredentials}, // Microsoft 365 has disabled passwords
 	{5, 7, 57}:  {Reason: notifier.ReasonBadCredentials},
 	{5, 7, 60}:  {Reason: notifier.ReasonBadCredentials, Sender: true},
 	{5, 7, 64}:  {Reason: notifier.ReasonBadCredentials},
@@ -154,6 +155,9 @@ var (
 	// keep sending on connections that are already open.
 	connectionLimitText = AnyOf(`(?:too many|concurrent|simultaneous|number of)`+near+`connections\b`, `connections? (?:limit|rate|per)\b`,
 		`sender thread limit`)
+	// missingSetText matches the reply of Amazon SES about a deleted configuration set. A template can name its own set, so
+	// the account may still send other emails.
+	missingSetText = regexp.MustCompile(`configuration ?set.{0,80}not ?exist`)
 
 	// stoppedAccountText matches phrases such as "account suspended". They are taken to
 	// mean our account, unless the reply also mentions a mailbox or recipient.
@@ -177,6 +181,8 @@ func FindAccountFault(reply *smtp.SMTPError, beforeRcpt, quotesRecipient bool) (
 		return f, true
 	}
 	switch {
+	case missingSetText.MatchString(text): // first, because the set's name can contain any keyword
+		return Fault{Reason: notifier.ReasonBadCredentials, Recipient: true}, true
 	case sizeCodes[code], contentText.MatchString(text), connectionLimitText.MatchString(text),
 		!beforeRcpt && recipientText.MatchString(text),
 		!aboutSender && (recipientCodes[code] || full || unknownUserText.MatchString(text)),

@@ -50,7 +50,8 @@ func (s *Sender) Verify(ctx context.Context) (notVerified []string, err error) {
 		return nil, errors.New(problem)
 	}
 	if account.Type == "Trial" {
-		notVerified = append(notVerified, "the recipients, because a trial account can send only to verified numbers")
+		notVerified = append(notVerified, "the recipients, because a trial account can send only to verified numbers",
+			"the text, because a trial account may allow only Twilio's sample texts until you upgrade it")
 	}
 	return notVerified, nil
 }

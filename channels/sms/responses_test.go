@@ -24,7 +24,7 @@ func TestClassify_EveryRow(t *testing.T) {
 		}
 		got := Config{}.classifyResponse(&channels.Answer{Status: row.status, Header: http.Header{"Retry-After": {"3"}}, Body: body}, time.Now())
 		want := channels.Result{Outcome: row.outcome, Reason: row.reason, ProviderStatus: words, RetryAfter: 3 * time.Second,
-			AccountWide: row.status == 429 || row.code == 21611, Congested: row.status == 429, AddressOnly: row.code == 21608 || row.code == 21657 || row.code/1000 == 572}
+			AccountWide: row.status == 429 || row.code == 21611, Congested: row.status == 429, AddressOnly: row.code == 21608 || row.code == 21657}
 		if row.code == 21610 {
 			want.Cause = notifier.CauseStop
 		}
@@ -59,10 +59,13 @@ func TestClassify_StatusFirst(t *testing.T) {
 		{404, `{"code":20404}`, notSent, notifier.ReasonBadCredentials},
 		{408, "", unknown, notifier.ReasonProviderError},
 		{410, `{"code":21211}`, rejected, notifier.ReasonRefused},
+		{422, `{"code":21211}`, dead, notifier.ReasonInvalidAddress},
+		{422, `{"code":422}`, rejected, notifier.ReasonRefused},
 		{429, `{"code":20429}`, notSent, notifier.ReasonThrottled},
 		{429, "<html>", notSent, notifier.ReasonThrottled},
 		{500, `{"code":21211}`, unknown, notifier.ReasonProviderError},
 		{503, `{"code":20503}`, unknown, notifier.ReasonProviderError},
+		{500, `{"code":572006}`, unknown, notifier.ReasonProviderError},
 		{507, "", unknown, notifier.ReasonProviderError},
 		{599, "", unknown, notifier.ReasonProviderError},
 	} {
@@ -118,6 +121,20 @@ func TestClassify_TrialAccount(t *testing.T) {
 		got := Config{From: "+15555550100"}.classifyResponse(&channels.Answer{Status: 400, Body: fmt.Appendf(nil, `{"code":%d}`, code)}, time.Now())
 		if got.Outcome != notSent || got.Reason != notifier.ReasonBadCredentials || !got.AddressOnly {
 			t.Errorf("%d: got %+v, want only this delivery to wait", code, got)
+		}
+	}
+}
+
+// A restriction of a trial account holds the one message, not the account.
+func TestClassify_TrialRestrictions(t *testing.T) {
+	t.Parallel()
+	for _, status := range []int{400, 403, 422} {
+		for _, code := range []int{21608, 572002, 572005, 572006, 572999} {
+			got := Config{}.classifyResponse(&channels.Answer{Status: status, Body: fmt.Appendf(nil, `{"code":%d}`, code)}, time.Now())
+			want := channels.Result{Outcome: notSent, Reason: notifier.ReasonBadCredentials, AddressOnly: true, ProviderStatus: fmt.Sprint(status, code)}
+			if got != want {
+				t.Errorf("got %+v, want %+v", got, want)
+			}
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/providertext"
 	"github.com/notifier/notifier/internal/provider/smtpreply"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
@@ -97,7 +98,7 @@ func (t *apiTransport) classify(a *channels.Answer, from, to string) channels.Re
 		return channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: strconv.Itoa(r.status), ProviderID: channels.ShortStatus(r.id)}
 	}
 	to = spelling.Mailbox(to)
-	status := redactMailbox(strings.Join(strings.Fields(strconv.Itoa(r.status)+" "+r.code+" "+r.message), " "), to)
+	status := providertext.MaskMailbox(strings.Join(strings.Fields(strconv.Itoa(r.status)+" "+r.code+" "+r.message), " "), to)
 	if t.cfg.APIKey != "" {
 		status = strings.ReplaceAll(status, t.cfg.APIKey, "[api_key]")
 	}

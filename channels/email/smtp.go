@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/mailevent"
+	"github.com/notifier/notifier/internal/provider/providertext"
 )
 
 const (
@@ -181,7 +182,7 @@ func (t *smtpTransport) releaseSession(c *session) {
 
 // sentResult builds the result for an accepted message, including the server's message ID.
 func sentResult(r *smtp.DataResponse, to string) channels.Result {
-	res := channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: channels.ShortStatus("250 " + redactMailbox(r.StatusText, to))}
+	res := channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: channels.ShortStatus("250 " + providertext.MaskMailbox(r.StatusText, to))}
 	for _, form := range queued {
 		if m := form.FindStringSubmatch(r.StatusText); m != nil && !strings.EqualFold(m[1], to) {
 			res.ProviderID = channels.ShortStatus(strings.TrimRight(m[1], ".,;"))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/providertext"
 )
 
 // Action is a change that an operator, or anyone else, made to deliveries, pauses or suppressions.
@@ -26,7 +27,7 @@ type Action struct {
 func (a Action) Log(log *slog.Logger, details ...slog.Attr) {
 	record := slog.NewRecord(time.Now(), slog.LevelInfo, "audit", 0)
 	record.AddAttrs(slog.String("action", a.Name), slog.String("tenant", a.Tenant), slog.String("target", a.Target),
-		slog.String("by", a.By), slog.String("why", Redact(a.Why, notifier.Address{})))
+		slog.String("by", a.By), slog.String("why", providertext.ForLog(a.Why, notifier.Address{})))
 	record.AddAttrs(details...)
 	// The logger checks the level, and the handler does not. The server's log buffer reports failed writes.
 	_ = log.Handler().Handle(context.Background(), record)

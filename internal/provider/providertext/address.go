@@ -1,0 +1,103 @@
+package providertext
+
+import (
+	"net/url"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/text/spelling"
+)
+
+var (
+	// addressPattern matches URLs, email addresses and device tokens.
+	addressPattern = regexp.MustCompile(`[a-zA-Z][a-zA-Z0-9+.-]*://\S+|[^\s<>"'(),:;\[\]=]+(?:@|%40)[^\s<>"'(),:;\[\]]+|[A-Za-z0-9_:%=-]{32,}`)
+	// phonePattern matches phone numbers, with or without separators.
+	phonePattern = regexp.MustCompile(`(?:\+|%2[Bb])?\(?\d(?:[ ().\-/]{0,2}\d){6,}`)
+)
+
+// ForLog makes a provider's response safe to log. It removes the recipient's address,
+// which providers often quote, and anything else that looks like an address.
+func ForLog(response string, to notifier.Address) string {
+	code := phrase.StatusCode(response) // it must not be mistaken for a phone number
+	rest := RemoveAddress(response[len(code):], to)
+	rest = addressPattern.ReplaceAllLiteralString(rest, "…")
+	return code + phonePattern.ReplaceAllLiteralString(rest, "…")
+}
+
+// RemoveAddress removes one address and its identifying parts. For example, an SMTP server
+// may quote only the local part: "no mailbox here by the name of ann".
+func RemoveAddress(text string, to notifier.Address) string {
+	parts := []string{to.Value, to.Name}
+	if u, err := url.Parse(to.Value); err == nil && u.Host != "" {
+		parts = append(parts, u.Host, u.Hostname(), strings.Trim(u.RequestURI(), "/"))
+	} else if at := strings.LastIndex(to.Value, "@"); at > 0 {
+		parts = append(parts, to.Value[:at])
+	}
+	for _, part := range parts {
+		text = redactWord(text, part)
+	}
+	return text
+}
+
+// redactWord removes whole-word matches of word, ignoring case.
+func redactWord(text, word string) string {
+	if word == "" {
+		return text
+	}
+	redacted := replaceWord(text, word)
+	if redacted == text {
+		return text
+	}
+	// A replacement can turn an adjacent occurrence into a whole word, as in "+123+123".
+	return redactWord(redacted, word)
+}
+
+func replaceWord(text, word string) string {
+	var out strings.Builder
+	copied := 0
+	for i := range text {
+		after, found := spelling.CutPrefixFold(text[i:], word)
+		if !found || i < copied {
+			continue
+		}
+		previous, _ := utf8.DecodeLastRuneInString(text[:i])
+		next, _ := utf8.DecodeRuneInString(after)
+		if isAlphanumeric(previous) || isAlphanumeric(next) {
+			continue
+		}
+		out.WriteString(text[copied:i])
+		out.WriteString("…")
+		copied = len(text) - len(after)
+	}
+	return out.String() + text[copied:]
+}
+
+func isAlphanumeric(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }
+
+// MaskMailbox masks the recipient address, which many servers echo in their replies.
+func MaskMailbox(text, mailbox string) string {
+	if mailbox == "" {
+		return text
+	}
+	forms := []string{mailbox}
+	local, domain, _ := strings.Cut(mailbox, "@")
+	if content, ok := spelling.UnquoteLocal(local); ok {
+		forms = append(forms, content+"@"+domain) // servers may drop the quotes
+	}
+	var out strings.Builder
+	copied := 0
+	for i := range text {
+		for _, form := range forms {
+			if after, found := spelling.CutPrefixFold(text[i:], form); found && i >= copied {
+				out.WriteString(text[copied:i])
+				out.WriteString(notifier.Redact(mailbox))
+				copied = len(text) - len(after)
+			}
+		}
+	}
+	return out.String() + text[copied:]
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/adapter"
+	"github.com/notifier/notifier/internal/provider/providertext"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -78,6 +79,9 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 		return channels.TransportResult(err, c.Guard)
 	}
 	res, expired := classifyResponse(a, time.Now())
+	if res.Outcome == sent {
+		return res
+	}
 	if expired {
 		// Renew the expired authentication token and request a retry. If the token was signed
 		// only recently, the system clock is probably wrong, so report bad credentials
@@ -89,7 +93,9 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	if needsNewConnection(&res) {
 		c.Guard.LeaveConnection()
 	}
-	return s.account.VerifyRejection(res, a, isAppleError)
+	redactor := providertext.Redactor{Delivery: c.Delivery, Credentials: []string{used}}
+	res.ProviderStatus = redactor.RemoveQuotes(res.ProviderStatus)
+	return redactor.Explain(s.account.VerifyRejection(res, a, isAppleError), a.Body)
 }
 
 // newNotification returns the push without its payload, which attemptTransport adds.

@@ -9,6 +9,7 @@ package channelstest
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -47,7 +48,8 @@ type Case struct {
 	// it.
 	Fault simulate.Fault
 	// Want is the expected result. Its ProviderStatus and ProviderID are compared only if
-	// set. The actual RetryAfter may be shorter by up to a minute per hour, because a
+	// set, and the actual status may continue with a colon and the provider's explanation.
+	// The actual RetryAfter may be shorter by up to a minute per hour, because a
 	// delay given as an HTTP date shrinks while the test runs.
 	Want channels.Result
 	// Also is an alternative acceptable result, for cases that depend on network
@@ -253,7 +255,7 @@ func (b *harness) checkResult(c Case, got channels.Result, received []simulate.E
 	if c.Also != nil && got.Outcome == c.Also.Outcome {
 		want = *c.Also
 	}
-	if want.ProviderStatus == "" {
+	if want.ProviderStatus == "" || strings.HasPrefix(got.ProviderStatus, want.ProviderStatus+": ") {
 		want.ProviderStatus = got.ProviderStatus
 	}
 	if want.ProviderID == "" {

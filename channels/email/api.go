@@ -95,7 +95,7 @@ func (t *apiTransport) send(ctx context.Context, c *content, call *channels.Call
 		return failure
 	}
 	from, _ := t.sender.fromAddress(c) // encode has validated it
-	res := t.classify(a, from.Address, d.Address.Value)
+	res := t.classify(a, from.Address, d)
 	if res.Outcome == notifier.OutcomeUnknown && t.parse(a).declined() {
 		unlisted := t.cfg.ClassifyUnlisted(a.Status)
 		unlisted.ProviderStatus, unlisted.RetryAfter = res.ProviderStatus, res.RetryAfter
@@ -150,7 +150,7 @@ func (t *apiTransport) query(ctx context.Context, r *apiRequest, result any) (ap
 	reply := t.parse(a)
 	switch {
 	case a.Status != http.StatusOK:
-		return reply, resultError(t.classify(a, "", ""))
+		return reply, resultError(t.classify(a, "", &notifier.Delivery{}))
 	case result != nil && json.Unmarshal(a.Body, result) != nil:
 		// Do not quote the body, which can contain API keys.
 		return reply, fmt.Errorf("%s: the response is not in the format of %s; check the account's endpoint", notifier.ReasonProviderError, t.name)

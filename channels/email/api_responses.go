@@ -91,18 +91,29 @@ func (t *apiTransport) parse(a *channels.Answer) apiReply {
 	return r
 }
 
-// classify returns the result of an email with the given sender and recipient.
-func (t *apiTransport) classify(a *channels.Answer, from, to string) channels.Result {
+// redactor returns the redactor for responses about d.
+func (t *apiTransport) redactor(d *notifier.Delivery) providertext.Redactor {
+	credentials := []string{t.cfg.APIKey, "api:" + t.cfg.APIKey} // the second is Mailgun's basic authentication
+	if aws := t.cfg.AWS; aws != nil {
+		credentials = []string{aws.AccessKeyID, aws.SecretAccessKey, aws.SessionToken}
+	}
+	return providertext.Redactor{Delivery: d, Credentials: credentials}
+}
+
+// describe returns the provider status of an error response.
+func (r apiReply) describe(redactor providertext.Redactor) string {
+	codes := strings.TrimSpace(strconv.Itoa(r.status) + " " + redactor.RemoveQuotes(r.code))
+	return channels.ShortStatus(codes + " " + redactor.Redact(r.message))
+}
+
+// classify returns the result of sending d from the given address.
+func (t *apiTransport) classify(a *channels.Answer, from string, d *notifier.Delivery) channels.Result {
 	r := t.parse(a)
 	if r.accepted {
 		return channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: strconv.Itoa(r.status), ProviderID: channels.ShortStatus(r.id)}
 	}
-	to = spelling.Mailbox(to)
-	status := providertext.MaskMailbox(strings.Join(strings.Fields(strconv.Itoa(r.status)+" "+r.code+" "+r.message), " "), to)
-	if t.cfg.APIKey != "" {
-		status = strings.ReplaceAll(status, t.cfg.APIKey, "[api_key]")
-	}
-	res := channels.Result{ProviderStatus: channels.ShortStatus(status), RetryAfter: retryDelay(a, r.retryAt, time.Now())}
+	redactor := t.redactor(d)
+	res := channels.Result{ProviderStatus: r.describe(redactor), RetryAfter: retryDelay(a, r.retryAt, time.Now())}
 	switch rule := findResponseRule(t.responses, r); rule.verdict {
 	case unknown:
 		res.Reason = notifier.ReasonProviderError
@@ -113,7 +124,7 @@ func (t *apiTransport) classify(a *channels.Answer, from, to string) channels.Re
 		names := func(address string) bool {
 			return strings.Contains(strings.ToLower(r.message), strings.ToLower(address))
 		}
-		res.AddressOnly = from != t.sender.from.Address || names(to) && !names(from)
+		res.AddressOnly = from != t.sender.from.Address || names(spelling.Mailbox(d.Address.Value)) && !names(from)
 	case recipientError:
 		res.Outcome, res.Reason, res.AddressOnly = notifier.OutcomeNotSent, notifier.ReasonBadCredentials, true
 	case throttled:
@@ -124,7 +135,11 @@ func (t *apiTransport) classify(a *channels.Answer, from, to string) channels.Re
 	case tooLarge:
 		res.Outcome, res.Reason = notifier.OutcomeRejected, notifier.ReasonBadContent
 	}
-	return t.cfg.VerifyRejection(res, a, func([]byte) bool { return r.fromProvider() })
+	res = t.cfg.VerifyRejection(res, a, func([]byte) bool { return r.fromProvider() })
+	if r.message == "" {
+		return redactor.Explain(res, a.Body)
+	}
+	return res
 }
 
 // maxResetDelay limits the effect of a wrong clock on a delay that is given as a time.

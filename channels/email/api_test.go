@@ -187,7 +187,7 @@ func TestAPI_RateLimitReset(t *testing.T) {
 			w.Header().Set("X-RateLimit-Reset", strconv.FormatInt(reset, 10))
 			http.Error(w, `{"message": "the-api-key is over its limit"}`, http.StatusTooManyRequests)
 		})
-		if got := sendAttempt(t, sender, smallDelivery(t), time.Minute, nil); got.RetryAfter != want || got.ProviderStatus != "429 [api_key] is over its limit" {
+		if got := sendAttempt(t, sender, smallDelivery(t), time.Minute, nil); got.RetryAfter != want || got.ProviderStatus != "429 … is over its limit" {
 			t.Errorf("reset at %d: got %+v, want a delay of %s", reset, got, want)
 		}
 	}

@@ -76,3 +76,28 @@ func TestSES_CredentialsFromEnvironment(t *testing.T) {
 		})
 	}
 }
+
+func TestSES_ExplainsRefusedCredentials(t *testing.T) {
+	tokenFile := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(tokenFile, []byte("eyJhbGciOiJub25lIn0.e30.c2ln"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	sts := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		token := r.FormValue("WebIdentityToken")
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprintf(w, `<ErrorResponse><Error><Code>AccessDenied</Code><Message>The role does not trust %s</Message></Error></ErrorResponse>`, token)
+	}))
+	defer sts.Close()
+	t.Setenv("AWS_ACCESS_KEY_ID", "")
+	t.Setenv("AWS_ENDPOINT_URL_STS", sts.URL)
+	t.Setenv("AWS_WEB_IDENTITY_TOKEN_FILE", tokenFile)
+	t.Setenv("AWS_ROLE_ARN", "arn:aws:iam::123456789012:role/notifier")
+	cfg := apiAccount("ses", sts.URL, "")
+	cfg.AWS = &email.AWSConfig{FromEnvironment: true}
+	sender := openSender(t, cfg)
+	defer sender.Close()
+	const want = "bad_credentials: no AWS credentials: AccessDenied The role does not trust …"
+	if err := sender.Check(t.Context()); fmt.Sprint(err) != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}

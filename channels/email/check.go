@@ -28,9 +28,10 @@ func (s *Sender) Check(ctx context.Context) error {
 // verify logs in, begins an email from the sender to itself, and quits before DATA. It names a
 // recipient because some servers, such as Postfix, report a rejected sender only after RCPT.
 func (t *smtpTransport) verify(ctx context.Context) (notVerified []string, err error) {
+	probe := message{redactor: t.redactor(nil)}
 	c, at, err := openSession(ctx, t.server, t.tls)
 	if err != nil {
-		return nil, resultError(classifyError(ctx, at, err, ""))
+		return nil, resultError(probe.classifyError(ctx, at, err))
 	}
 	defer c.close()
 	stop := context.AfterFunc(ctx, c.close)
@@ -44,10 +45,10 @@ func (t *smtpTransport) verify(ctx context.Context) (notVerified []string, err e
 	// The second address tells a rule for the account from a rule for a no-reply address.
 	if _, domain, _ := strings.Cut(from, "@"); t.server.user == "" && at == stageRcpt && isDenial(err) && isDenial(c.client.Rcpt("postmaster@"+domain, nil)) {
 		return nil, fmt.Errorf("%s: %s; the account has no login, so add a user and password to smtp, or allow this host on the server",
-			notifier.ReasonBadCredentials, classifyError(ctx, at, err, "").ProviderStatus)
+			notifier.ReasonBadCredentials, probe.classifyError(ctx, at, err).ProviderStatus)
 	}
 	if err != nil {
-		res := classifyError(ctx, at, err, "")
+		res := probe.classifyError(ctx, at, err)
 		if res.Reason == notifier.ReasonBadCredentials || res.Reason == notifier.ReasonUnreachable {
 			return nil, fmt.Errorf("%w (while testing the sender %s)", resultError(res), from)
 		}

@@ -2,13 +2,14 @@ package email
 
 import (
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/emersion/go-sasl"
 	"github.com/emersion/go-smtp"
+
+	"github.com/notifier/notifier/internal/provider/providertext"
 )
 
 const (
@@ -48,26 +49,13 @@ func (c *session) authenticate(ctx context.Context, srv server) error {
 			if srv.tokens != nil {
 				srv.tokens.evictToken(secret)
 			}
-			reply.Message = redactSecrets(reply.Message, string(first), secret)
+			// Some servers echo a rejected AUTH line.
+			reply.Message = providertext.RemoveCredentials(reply.Message, string(first), secret)
 		}
 		return err
 	}
 	_, offered := c.client.Extension("AUTH")
 	return fmt.Errorf("%w: the SMTP server offers %q, but the account requires %s", errNoAuth, offered, strings.Join(names, " or "))
-}
-
-// minSecretLen is the length of the shortest secret that is redacted. Shorter ones would match ordinary text.
-const minSecretLen = 4
-
-// redactSecrets masks secrets in a reply, because some servers echo a rejected AUTH line.
-func redactSecrets(text string, secrets ...string) string {
-	for _, secret := range secrets {
-		if len(secret) >= minSecretLen {
-			text = strings.ReplaceAll(text, base64.StdEncoding.EncodeToString([]byte(secret)), "…")
-			text = strings.ReplaceAll(text, secret, "…")
-		}
-	}
-	return text
 }
 
 // loginClient implements AUTH LOGIN. Prompts vary between servers, so it ignores them and

@@ -203,7 +203,7 @@ func TestSend_NoToken(t *testing.T) {
 	status := atomic.Int32{}
 	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(int(status.Load()))
-		_, _ = io.WriteString(w, `{"error": "invalid_client", "error_description": "secret"}`)
+		_, _ = io.WriteString(w, `{"error": "invalid_client", "error_description": "AADSTS7000222: secret has expired"}`)
 	}))
 	defer endpoint.Close()
 	cfg := simulatedAccount(s)
@@ -214,8 +214,9 @@ func TestSend_NoToken(t *testing.T) {
 	for code, want := range map[int]notifier.Reason{401: notifier.ReasonBadCredentials, 400: notifier.ReasonBadCredentials,
 		429: notifier.ReasonThrottled, 503: notifier.ReasonUnreachable} {
 		status.Store(int32(code))
+		wantStatus := fmt.Sprintf("no access token: the token endpoint returned %d invalid_client: AADSTS7000222: … has expired", code)
 		got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil)
-		if got.Outcome != notifier.OutcomeNotSent || got.Reason != want || strings.Contains(got.ProviderStatus, "secret") {
+		if got.Outcome != notifier.OutcomeNotSent || got.Reason != want || got.ProviderStatus != wantStatus {
 			t.Errorf("%d: got %+v, want not_sent, %s", code, got, want)
 		}
 	}

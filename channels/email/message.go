@@ -18,6 +18,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/adapter"
+	"github.com/notifier/notifier/internal/provider/providertext"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -43,6 +44,8 @@ type message struct {
 	// With attachments, bytes holds only the headers, and writeRest writes the body.
 	writeRest func(io.Writer) error
 	restSize  byteCounter
+	// redactor redacts an SMTP server's replies to the message.
+	redactor providertext.Redactor
 }
 
 func (m *message) size() int64 { return int64(len(m.bytes)) + int64(m.restSize) }

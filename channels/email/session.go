@@ -221,7 +221,7 @@ func (c *session) sendFinalDot(ctx context.Context, m *message) (channels.Result
 			_, _ = io.WriteString(c.conn, "QUIT"+crlf) // otherwise Exim logs a lost connection
 			usable = false
 		}
-		return sentResult(r, m.to), usable
+		return m.sentResult(r), usable
 	case c.wire.torn:
 		return m.classifyError(ctx, stageContent, err), false
 	}

@@ -84,6 +84,7 @@ func (t *smtpTransport) send(ctx context.Context, stored *content, call *channel
 		return rejectContent(call, err)
 	}
 	m.templateSender, m.typ = m.from != s.from.Address, call.Delivery.Type
+	m.redactor = t.redactor(call.Delivery)
 	// Connecting and transmitting the email get only part of the timeout, to leave time
 	// for the server's confirmation. A timeout during those steps is safe, because the
 	// server discards an incomplete email.
@@ -107,6 +108,11 @@ func (t *smtpTransport) send(ctx context.Context, stored *content, call *channel
 		c.close()
 	}
 	return res
+}
+
+// redactor returns the redactor for replies about d, which may be nil.
+func (t *smtpTransport) redactor(d *notifier.Delivery) providertext.Redactor {
+	return providertext.Redactor{Delivery: d, Credentials: []string{t.server.password}}
 }
 
 // transmitContext returns the context for connecting, logging in and transmitting an email. It
@@ -181,11 +187,13 @@ func (t *smtpTransport) releaseSession(c *session) {
 }
 
 // sentResult builds the result for an accepted message, including the server's message ID.
-func sentResult(r *smtp.DataResponse, to string) channels.Result {
-	res := channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: channels.ShortStatus("250 " + providertext.MaskMailbox(r.StatusText, to))}
+func (m *message) sentResult(r *smtp.DataResponse) channels.Result {
+	reply := m.redactor.RemoveSecretContent("250 " + r.StatusText)
+	res := channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: channels.ShortStatus(providertext.MaskMailbox(reply, m.to))}
 	for _, form := range queued {
-		if m := form.FindStringSubmatch(r.StatusText); m != nil && !strings.EqualFold(m[1], to) {
-			res.ProviderID = channels.ShortStatus(strings.TrimRight(m[1], ".,;"))
+		// A match that redaction has removed from the reply is a quote of the email.
+		if id := form.FindStringSubmatch(r.StatusText); id != nil && !strings.EqualFold(id[1], m.to) && strings.Contains(reply, id[1]) {
+			res.ProviderID = channels.ShortStatus(strings.TrimRight(id[1], ".,;"))
 			break
 		}
 	}

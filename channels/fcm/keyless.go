@@ -9,11 +9,14 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"cloud.google.com/go/compute/metadata"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
+
+	"github.com/notifier/notifier/internal/provider/providertext"
 )
 
 // fetchMetadataToken fetches an access token for the service account of the pod, service or instance.
@@ -98,8 +101,20 @@ func (t *federationTransport) RoundTrip(req *http.Request) (*http.Response, erro
 	}
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxTokenAnswer)) // the status is enough to classify it
-	t.rejection = &oauth2.RetrieveError{Response: resp, Body: body}
+	redacted := providertext.RemoveCredentials(string(body), requestTokens(req)...)
+	t.rejection = &oauth2.RetrieveError{Response: resp, Body: []byte(redacted)}
 	return nil, t.rejection
+}
+
+// requestTokens returns the tokens in a request, which an error response can quote.
+func requestTokens(req *http.Request) []string {
+	_, bearer, _ := strings.Cut(req.Header.Get("Authorization"), " ")
+	if req.GetBody == nil {
+		return []string{bearer}
+	}
+	sent := req.Clone(req.Context())
+	sent.Body, _ = req.GetBody() // it copies a buffer, and cannot fail
+	return []string{bearer, sent.PostFormValue("subject_token")}
 }
 
 func (t *federationTransport) isGoogle(host string) bool {

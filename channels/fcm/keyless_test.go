@@ -117,10 +117,11 @@ func TestFederation_Rejections(t *testing.T) {
 	} {
 		g := startFakeGoogle(t, respondAccepted, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Location", "/elsewhere")
-			http.Error(w, `{"error": "invalid_grant", "error_description": "secret"}`, status)
+			http.Error(w, `{"error": "invalid_grant", "error_description": "made.up.token has expired"}`, status)
 		})
-		got := sendAttempt(t, g.newKeylessSender(t, g.writeFederationFile(t, nil)), newDelivery(t))
-		wantResult := channels.Result{Outcome: notifier.OutcomeNotSent, Reason: want, ProviderStatus: fmt.Sprintf("no access token: %d invalid_grant", status)}
+		file := g.writeFederationFile(t, map[string]any{"credential_source": map[string]string{"file": writeFile(t, []byte("made.up.token"))}})
+		got := sendAttempt(t, g.newKeylessSender(t, file), newDelivery(t))
+		wantResult := channels.Result{Outcome: notifier.OutcomeNotSent, Reason: want, ProviderStatus: fmt.Sprintf("no access token: %d invalid_grant: … has expired", status)}
 		if got != wantResult || g.requestCount() > 0 {
 			t.Errorf("got %+v and %d other requests, want %+v and none", got, g.requestCount(), wantResult)
 		}

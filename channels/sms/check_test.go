@@ -91,6 +91,8 @@ func TestVerify_TwilioSenders(t *testing.T) {
 		{number, bodies{numbers: `{"incoming_phone_numbers":[{"phone_number":"+15005550006","capabilities":{"sms":false}}]}`}, "error: the number +15005550006 cannot send SMS"},
 		{number, bodies{numbers: `{"incoming_phone_numbers":[{"phone_number":"+150055500061"}]}`}, "error: the Twilio account does not own"},
 		{number, bodies{numbers: `{"incoming_phone_numbers":[]}`, account + ".json": `{"status":"active","type":"Trial"}`}, "not verified: the sender, because a trial"},
+		{number, bodies{numbers: `{"incoming_phone_numbers":[{"phone_number":"` + number + `"}]}`, account + ".json": `{"status":"active","type":"Trial"}`},
+			"not verified: the recipients, because a trial account can send only to verified numbers; the text, because a trial account may allow only Twilio's sample texts until you upgrade it"},
 		{number, bodies{}, "not verified: the sender, because the phone numbers could not be listed"},
 		{"12345", bodies{"ShortCodes.json": `{"short_codes":[{"short_code":"12345"}]}`}, "ok"},
 		{service, bodies{"Services": empty}, "error: the Twilio account has no messaging service"},

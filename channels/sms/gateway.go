@@ -16,6 +16,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/providertext"
 	"github.com/notifier/notifier/internal/text/asciijson"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
@@ -26,6 +27,8 @@ type gateway struct {
 	cfg Config
 	// account holds the placeholders that are the same in every request.
 	account bindings
+	// credentials holds the values that a response must not reveal.
+	credentials []string
 	// receiptKey signs callback URLs. Without it, no receipts are requested or accepted.
 	receiptKey []byte
 }
@@ -37,6 +40,11 @@ func newGateway(cfg Config, d *definition) *gateway {
 	}
 	for name, v := range cfg.vars() {
 		g.account[varPrefix+name] = v
+		g.credentials = append(g.credentials, v)
+	}
+	if len(d.BasicAuth) > 0 {
+		login, _ := g.account.fill(strings.Join(d.BasicAuth, ":"))
+		g.credentials = append(g.credentials, login)
 	}
 	return g
 }
@@ -126,8 +134,8 @@ func normalizeHeader(value string) string {
 	}, value)
 }
 
-// classify returns the Result of a message with the given number and text.
-func (g *gateway) classify(a *channels.Answer, to, text string, now time.Time) channels.Result {
+// classify returns the Result of sending text for d.
+func (g *gateway) classify(a *channels.Answer, d *notifier.Delivery, text string, now time.Time) channels.Result {
 	doc := parseJSON(a.Body)
 	res, note := g.applyRules(a, doc)
 	if res.Outcome == sent && g.ID != "" && len(g.ID.present(doc)) == 0 {
@@ -144,10 +152,12 @@ func (g *gateway) classify(a *channels.Answer, to, text string, now time.Time) c
 			note = strings.TrimSpace(note + " with ? for characters outside " + g.charset.String())
 		}
 	}
-	res.ProviderStatus = g.sanitize(strings.ReplaceAll(g.describe(a, doc), strings.TrimPrefix(spelling.Number(to), "+"), "…") + " " + note)
+	redactor := providertext.Redactor{Delivery: d, Credentials: g.credentials}
+	res.ProviderStatus = g.sanitize(redactor.RemoveQuotes(g.describe(a, doc)) + " " + note)
 	res.RetryAfter, _ = channels.ParseRetryAfter(a.Header.Get("Retry-After"), now)
 	res.Congested = res.Reason == notifier.ReasonThrottled && a.Status == http.StatusTooManyRequests
-	return g.cfg.VerifyRejection(res, a, func([]byte) bool { return g.hasListedCode(doc) })
+	res = g.cfg.VerifyRejection(res, a, func([]byte) bool { return g.hasListedCode(doc) })
+	return redactor.Explain(res, tokenInURL.ReplaceAllLiteral(a.Body, []byte("…")))
 }
 
 // hasListedCode reports whether a response has a code of the definition, which shows that the
@@ -162,19 +172,9 @@ func (g *gateway) describe(a *channels.Answer, doc any) string {
 	return strings.TrimSpace(strconv.Itoa(a.Status) + " " + strings.Join(g.Code.present(doc), ","))
 }
 
-// minSecret is the length of the shortest value that is redacted. Shorter ones would match
-// unrelated text.
-const minSecret = 4
-
-// sanitize prepares text from the gateway for logs and timelines. A gateway may quote the
+// sanitize prepares a code or ID from the gateway for logs and timelines. A gateway may quote the
 // request, so it removes the account's vars and the callback's token.
 func (g *gateway) sanitize(s string) string {
 	s = tokenInURL.ReplaceAllLiteralString(s, "…")
-	// Start with the longest value, which may contain a shorter one.
-	for _, v := range slices.SortedFunc(maps.Values(g.cfg.vars()), func(a, b string) int { return len(b) - len(a) }) {
-		if len(v) >= minSecret {
-			s = strings.NewReplacer(v, "…", url.QueryEscape(v), "…").Replace(s)
-		}
-	}
-	return channels.ShortStatus(s)
+	return channels.ShortStatus(providertext.RemoveCredentials(s, g.credentials...))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/providertext"
 )
 
 // verifyGateway runs the definition's checks.
@@ -34,7 +35,7 @@ func (s *Sender) verifyGatewayCredentials(ctx context.Context) error {
 	doc := parseJSON(a.Body)
 	// Some gateways report errors with a successful status.
 	res, _ := g.applyRules(a, doc)
-	status := g.sanitize(g.describe(a, doc))
+	status := g.describeCheck(a)
 	switch {
 	case res.Reason == notifier.ReasonBadCredentials, a.Status == http.StatusUnauthorized, a.Status == http.StatusForbidden:
 		return fmt.Errorf("%s: %s: check the account's vars", notifier.ReasonBadCredentials, status)
@@ -63,13 +64,19 @@ func (s *Sender) verifyGatewaySender(ctx context.Context) (why string, err error
 	notFound := a.Status == http.StatusNotFound && len(g.Code.present(doc)) > 0
 	switch {
 	case !notFound && (!isSuccess(a.Status) || doc == nil):
-		return "its lookup returned " + g.sanitize(g.describe(a, doc)), nil
+		return "its lookup returned " + g.describeCheck(a), nil
 	case !notFound && slices.ContainsFunc(g.SenderCheck.Field.present(doc), func(v string) bool { return v != "false" }):
 		return "", nil
 	case g.SenderCheck.Optional:
 		return "the account does not own " + s.cfg.From + ", which some countries require", nil
 	}
 	return "", fmt.Errorf("the account does not own %s, or the number is not set up for SMS: check from", s.cfg.From)
+}
+
+// describeCheck returns the status, codes and explanation of a failed check.
+func (g *gateway) describeCheck(a *channels.Answer) string {
+	redactor := providertext.Redactor{Credentials: g.credentials}
+	return redactor.Append(redactor.RemoveQuotes(g.describe(a, parseJSON(a.Body))), a.Body)
 }
 
 func (s *Sender) queryGateway(ctx context.Context, url string) (*channels.Answer, error) {

@@ -153,7 +153,8 @@ func (s *Sender) fetchJSON(ctx context.Context, from string, into any) error {
 	case err != nil:
 		return err
 	case a.Status != http.StatusOK:
-		return &statusError{s.cfg.classifyResponse(a, time.Now()), a.Status}
+		res := s.cfg.classifyResponse(a, time.Now())
+		return &statusError{s.twilioRedactor(nil).Explain(res, a.Body), a.Status}
 	case a.Err != nil:
 		return fmt.Errorf("truncated response: %w", a.Err)
 	}

@@ -171,7 +171,8 @@ func TestSender_Numbers(t *testing.T) {
 				test.edit(&c)
 			}
 			got := sendAttempt(t, openWithConfig(t, c), newDelivery(t, test.to, "a"), 1)
-			if got.Outcome != test.outcome || got.Reason != test.reason || test.status != "" && got.ProviderStatus != test.status {
+			codes, _, _ := strings.Cut(got.ProviderStatus, ": ")
+			if got.Outcome != test.outcome || got.Reason != test.reason || test.status != "" && codes != test.status {
 				t.Errorf("got %+v, want %v, %s, %s", got, test.outcome, test.reason, test.status)
 			}
 			if (got.ProviderID != "") != (test.outcome == notifier.OutcomeSent) {

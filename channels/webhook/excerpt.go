@@ -1,23 +1,15 @@
 package webhook
 
 import (
-	"cmp"
 	"net/http"
 	"net/url"
-	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/providertext"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
-
-// minSecretLen is the length of the shortest value that is redacted. Shorter ones would match ordinary text.
-const minSecretLen = 4
-
-// secretPart matches the parts of a secret that percent-encoding and JSON or HTML escaping leave unchanged.
-var secretPart = regexp.MustCompile(`[A-Za-z0-9]{8,}`)
 
 // showsResponse reports whether an attempt's status may include the start of the response body, which can quote the
 // request. It may not if the content is secret, or if the status is copied to a record that erasure does not reach:
@@ -43,13 +35,5 @@ func (s *Sender) excerpt(body []byte, address string, req *http.Request) string 
 	if user, password, ok := req.BasicAuth(); ok {
 		secrets = append(secrets, user, password)
 	}
-	secrets = append(secrets, secretPart.FindAllString(strings.Join(secrets, " "), -1)...)
-	slices.SortFunc(secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
-	text := string(body)
-	for _, secret := range secrets {
-		if len(secret) >= minSecretLen {
-			text = strings.ReplaceAll(text, secret, "…")
-		}
-	}
-	return strings.Join(strings.Fields(text), " ")
+	return providertext.Redactor{Credentials: secrets}.RemoveQuotes(string(body))
 }

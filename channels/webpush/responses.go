@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/providertext"
 )
 
 // responseRule maps a response to an outcome.
@@ -103,7 +104,7 @@ func lookUpOutcome(status, errno int, body string) (notifier.Outcome, notifier.R
 }
 
 // classifyResponse maps a push service's response to an outcome. A truncated or non-JSON body is not an error.
-func classifyResponse(a *channels.Answer, now time.Time) channels.Result {
+func classifyResponse(a *channels.Answer, redactor providertext.Redactor, now time.Time) channels.Result {
 	// Mozilla's push service describes errors in the errno and message fields. Apple's
 	// uses the reason field, and Microsoft's uses headers.
 	var body struct {
@@ -128,7 +129,11 @@ func classifyResponse(a *channels.Answer, now time.Time) channels.Result {
 	if body.Errno != 0 {
 		res.ProviderStatus += " errno " + strconv.Itoa(body.Errno)
 	}
-	res.ProviderStatus = channels.ShortStatus(res.ProviderStatus + " " + cmp.Or(body.Reason, body.Message, microsoftReason(a.Header)))
+	explanation := cmp.Or(redactor.RemoveQuotes(body.Reason), redactor.Redact(cmp.Or(body.Message, microsoftReason(a.Header))))
+	res.ProviderStatus = channels.ShortStatus(res.ProviderStatus + " " + explanation)
+	if explanation == "" { // Google responds in plain text
+		res = redactor.Explain(res, a.Body)
+	}
 	// The Location header holds the URL that the push service assigned to the message,
 	// which serves as its ID (RFC 8030 section 5).
 	res.ProviderID = channels.ShortStatus(a.Header.Get("Location"))

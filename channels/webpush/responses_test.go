@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/providertext"
 )
 
 func TestClassifyResponse_MicrosoftHeaders(t *testing.T) {
@@ -21,7 +22,7 @@ func TestClassifyResponse_MicrosoftHeaders(t *testing.T) {
 		a := &channels.Answer{Status: tc.code, Header: http.Header{}}
 		a.Header.Set("X-WNS-Status", tc.status)
 		a.Header.Set("X-WNS-Error-Description", tc.description)
-		if got := classifyResponse(a, time.Now()).ProviderStatus; got != tc.want {
+		if got := classifyResponse(a, providertext.Redactor{}, time.Now()).ProviderStatus; got != tc.want {
 			t.Errorf("got %q, want %q", got, tc.want)
 		}
 	}

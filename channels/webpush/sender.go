@@ -18,6 +18,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/adapter"
+	"github.com/notifier/notifier/internal/provider/providertext"
 )
 
 // maxTTL is the longest that a push service may keep a message for an offline browser.
@@ -103,7 +104,8 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	if a == nil {
 		return adapter.URLResult(err, c.Guard)
 	}
-	res := s.account.VerifyRejection(classifyResponse(a, time.Now()), a, isServiceError)
+	redactor := providertext.Redactor{Delivery: d, Credentials: req.Header.Values("Authorization")}
+	res := s.account.VerifyRejection(classifyResponse(a, redactor, time.Now()), a, isServiceError)
 	if res.Reason == notifier.ReasonBadCredentials {
 		s.tokens.evictRejected(endpoint.Scheme+"://"+endpoint.Host, time.Now())
 	}

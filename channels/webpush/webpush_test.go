@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/push"
+	"github.com/notifier/notifier/internal/provider/providertext"
 )
 
 // The keys of the example in RFC 8291 section 5.
@@ -333,7 +334,7 @@ func TestRead(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	answered := func(status int, body string) channels.Result {
-		return classifyResponse(&channels.Answer{Status: status, Body: []byte(body)}, now)
+		return classifyResponse(&channels.Answer{Status: status, Body: []byte(body)}, providertext.Redactor{}, now)
 	}
 	for status := 200; status < 600; status++ {
 		got, want := answered(status, "<html>"), channels.Result{ProviderStatus: fmt.Sprint(status)}
@@ -369,16 +370,17 @@ func TestRead(t *testing.T) {
 		{400, `{"errno":112}`, rejected, notifier.ReasonRefused, "400 errno 112"},
 		{400, `{"errno":108}`, rejected, notifier.ReasonInvalidAddress, "400 errno 108"},
 		{400, `{"reason":"BadWebPushTopic"}`, rejected, notifier.ReasonRefused, "400 BadWebPushTopic"},
-		{400, "UnauthorizedRegistration", notSent, notifier.ReasonBadCredentials, "400"},
-		{400, "invalid JWT provided", notSent, notifier.ReasonBadCredentials, "400"},
+		{400, "UnauthorizedRegistration", notSent, notifier.ReasonBadCredentials, "400: UnauthorizedRegistration"},
+		{400, "invalid JWT provided", notSent, notifier.ReasonBadCredentials, "400: invalid JWT provided"},
 		// Each of three push services reports a key mismatch differently.
 		{400, `{"reason":"VapidPkHashMismatch"}`, notSent, notifier.ReasonBadCredentials, "400 VapidPkHashMismatch"},
 		{401, `{"errno":109,"message":"VAPID public key mismatch"}`, notSent, notifier.ReasonBadCredentials, "401 errno 109 VAPID public key mismatch"},
 		{403, "the VAPID credentials in the authorization header do not correspond to the credentials used to create the subscriptions.\n",
-			notSent, notifier.ReasonBadCredentials, "403"},
+			notSent, notifier.ReasonBadCredentials,
+			"403: the VAPID credentials in the authorization header do not correspond to the credentials used to create the subscriptions."},
 		{403, `{"reason":"BadJwtToken"}`, notSent, notifier.ReasonBadCredentials, "403 BadJwtToken"},
 		{503, `{"errno":201}`, notSent, notifier.ReasonThrottled, "503 errno 201"},
-		{503, `{"errno":202,"error":"x"}`, notSent, notifier.ReasonThrottled, "503 errno 202"},
+		{503, `{"errno":202,"error":"x"}`, notSent, notifier.ReasonThrottled, "503 errno 202: x"},
 		{503, `{"errno":"201"}`, unknown, notifier.ReasonProviderError, "503"},
 		{503, `{"errno":201`, unknown, notifier.ReasonProviderError, "503"},
 		{500, `{"errno":201}`, unknown, notifier.ReasonProviderError, "500 errno 201"},

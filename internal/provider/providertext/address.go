@@ -13,10 +13,16 @@ import (
 )
 
 var (
-	// addressPattern matches URLs, email addresses and device tokens.
-	addressPattern = regexp.MustCompile(`[a-zA-Z][a-zA-Z0-9+.-]*://\S+|[^\s<>"'(),:;\[\]=]+(?:@|%40)[^\s<>"'(),:;\[\]]+|[A-Za-z0-9_:%=-]{32,}`)
+	// addressPattern matches URLs, email addresses, JSON Web Tokens, base64 and other long tokens.
+	addressPattern = regexp.MustCompile(`[a-zA-Z][a-zA-Z0-9+.-]*://\S+|[^\s<>"'(),:;\[\]=]+(?:@|%40)[^\s<>"'(),:;\[\]]+|` +
+		`\beyJ[\w.-]+|[A-Za-z0-9+/]{40,}[\w+/:%=-]*|[\w:%=-]{32,}`)
 	// phonePattern matches phone numbers, with or without separators.
 	phonePattern = regexp.MustCompile(`(?:\+|%2[Bb])?\(?\d(?:[ ().\-/]{0,2}\d){6,}`)
+	// numberPattern is like phonePattern, but matches the whole of an error code from Microsoft's token endpoint.
+	numberPattern = regexp.MustCompile(`(?:AADSTS)?` + phonePattern.String())
+	// diagnosticPattern matches what resembles an address but explains a failure: the name of an exception, Microsoft's
+	// error code, or an IP address such as that of a blocked server.
+	diagnosticPattern = regexp.MustCompile(`^(?:(?:[A-Z][a-z]{1,15}:?)+|AADSTS\d+|\(?\d{1,3}(?:\.\d{1,3}){3})$`)
 )
 
 // ForLog makes a provider's response safe to log. It removes the recipient's address,
@@ -24,8 +30,20 @@ var (
 func ForLog(response string, to notifier.Address) string {
 	code := phrase.StatusCode(response) // it must not be mistaken for a phone number
 	rest := RemoveAddress(response[len(code):], to)
-	rest = addressPattern.ReplaceAllLiteralString(rest, "…")
-	return code + phonePattern.ReplaceAllLiteralString(rest, "…")
+	rest = addressPattern.ReplaceAllLiteralString(rest, ellipsis)
+	return code + phonePattern.ReplaceAllLiteralString(rest, ellipsis)
+}
+
+// removeLookalikes removes anything that looks like an address, a URL or a token.
+func removeLookalikes(text string) string {
+	replace := func(match string) string {
+		if diagnosticPattern.MatchString(match) {
+			return match
+		}
+		return ellipsis
+	}
+	text = addressPattern.ReplaceAllStringFunc(text, replace)
+	return numberPattern.ReplaceAllStringFunc(text, replace)
 }
 
 // RemoveAddress removes one address and its identifying parts. For example, an SMTP server
@@ -70,7 +88,7 @@ func replaceWord(text, word string) string {
 			continue
 		}
 		out.WriteString(text[copied:i])
-		out.WriteString("…")
+		out.WriteString(ellipsis)
 		copied = len(text) - len(after)
 	}
 	return out.String() + text[copied:]

@@ -38,7 +38,7 @@ var (
 
 // Intact reports whether Redis has kept its data since this process last checked. The first call reports whether any
 // process has called Filled. Intact creates missing marker keys. Once it has returned false, it keeps returning false
-// until Filled is called.
+// until Filled is called. It returns an error if Redis rejects writes.
 func (a *Audit) Intact(ctx context.Context) (bool, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -248,3 +248,24 @@ func TestSentinel_Failover(t *testing.T) {
 	wantMark(t, a, "", "", "1")
 	wantFaults(t, a)
 }
+
+func TestIntact_FailsWhileAnyPrimaryIsFull(t *testing.T) {
+	t.Parallel()
+	cluster := servertest.NewRedisCluster(t)
+	a := newAudit(t, cluster.URL())
+	wantIntact(t, a, false)
+	markFilled(t, a)
+	for _, server := range cluster.Nodes() {
+		setMaxMemory := func(bytes string) {
+			if err := server.Client().ConfigSet(t.Context(), "maxmemory", bytes).Err(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		setMaxMemory("1")
+		if _, err := a.Intact(t.Context()); err == nil {
+			t.Errorf("got no error while %s is full", server.Addr())
+		}
+		setMaxMemory("0")
+		wantIntact(t, a, true)
+	}
+}

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrUnreachable reports that Redis was down, unresponsive or rejecting all writes
-// until Run timed out. The call may have been executed any number of times.
+// until Run timed out, or that it is full. The call may have been executed any number of times.
 var ErrUnreachable = errors.New("redis is unreachable")
 
 func wrapUnreachable(cause error) error {
@@ -78,6 +78,13 @@ func (r *Runner) isMisdirected(err error) bool {
 
 // isSlotMigration reports whether err is caused by keys moving between two healthy cluster nodes.
 func isSlotMigration(err error) bool { return hasReplyPrefix(err, "TRYAGAIN", "MOVED ", "ASK ") }
+
+// isOutOfMemory reports whether the server rejected a write because it has reached maxmemory. Redis 6 wraps that
+// error if it occurs in a script.
+func isOutOfMemory(err error) bool {
+	reply, ok := errors.AsType[redis.Error](err)
+	return ok && strings.Contains(reply.Error(), "OOM command not allowed")
+}
 
 // isUnknownScript reports whether the server has not cached the script, and so executed nothing.
 func isUnknownScript(err error) bool { return hasReplyPrefix(err, "NOSCRIPT") }

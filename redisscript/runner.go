@@ -3,7 +3,8 @@
 //
 // [Runner.Run] retries lost replies for up to two seconds and then returns
 // [ErrUnreachable]. Later calls fail fast until Redis recovers. If Redis rejects a
-// script, Run returns [ErrRefused] immediately.
+// script, Run returns [ErrRefused] immediately. If Redis is full, a script that needs
+// memory returns ErrUnreachable immediately, and other scripts still run.
 //
 // A script may execute more than once, even after Run returns, and must produce the
 // same result and state as a single execution. Only Run retries, and only while its
@@ -105,6 +106,12 @@ func (r *Runner) Run(ctx context.Context, s *Script, keys []string, args ...any)
 			l.recordSuccess(s.name)
 			r.slotsKnown.Store(true)
 			return value, nil
+		case isOutOfMemory(err) && s.together && !mode.alone:
+			mode.alone = true // the write may belong to another call of the group
+			continue
+		case isOutOfMemory(err):
+			// Retrying would only delay the caller's fallback. Other calls must not fail fast, because reads still work.
+			return nil, wrapUnreachable(err)
 		case r.isMisdirected(err):
 			err = fmt.Errorf("the Redis server is a cluster node: use redis+cluster://host:6379: %w", err)
 			l.markUnavailable(err, misdirectedProbeEvery)

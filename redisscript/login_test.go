@@ -29,7 +29,7 @@ func TestLogin_Set(t *testing.T) {
 			url, primaries := start(t)
 			urlOf := func(user string) string { return strings.Replace(url, "://", "://"+user+":hunter-"+user+"@", 1) }
 			addUser := func(r *servertest.Redis, user string) {
-				mustRunCommand(t, r, "acl", "setuser", user, "on", ">hunter-"+user, "~*", "+@all", "-ping")
+				mustRunCommand(t, r, "acl", "setuser", user, "on", ">hunter-"+user, "resetkeys", "~{ledger*", "~?", "+@all", "-ping")
 			}
 			for _, r := range primaries {
 				addUser(r, "first")
@@ -39,6 +39,7 @@ func TestLogin_Set(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer client.Close()
+			login.KeyPrefix = "ledger"
 			runner := NewRunner(client).Patient(time.Minute)
 			runEverywhere := func() {
 				for _, key := range []string{"a", "b", "c"} { // one for each primary of the cluster
@@ -55,8 +56,20 @@ func TestLogin_Set(t *testing.T) {
 				runEverywhere()
 				addUser(r, "second")
 			}
-			if err := login.Set(t.Context(), urlOf("second")); err != nil {
-				t.Fatal(err)
+			for _, r := range primaries {
+				for _, rule := range []string{"resetkeys", "-set"} {
+					mustRunCommand(t, r, "acl", "setuser", "second", rule)
+					if err := login.Set(t.Context(), urlOf("second")); err == nil {
+						t.Fatalf("got no error with the ACL rule %s on one primary", rule)
+					}
+					addUser(r, "second")
+				}
+			}
+			for _, maxMemory := range []string{"1", "0"} { // full, and then unlimited
+				mustRunCommand(t, primaries[0], "config", "set", "maxmemory", maxMemory)
+				if err := login.Set(t.Context(), urlOf("second")); err != nil {
+					t.Fatalf("with maxmemory %s: %v", maxMemory, err)
+				}
 			}
 			for _, r := range primaries {
 				mustRunCommand(t, r, "acl", "deluser", "first")

@@ -81,6 +81,7 @@ func openStores(ctx context.Context, c *config.Settings) (*stores, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("claims: %w", err), s.Close())
 	}
+	redisLogin.KeyPrefix = l.LedgerID()
 	s.logins = logins{
 		{store: "ledger", url: func(c *config.Settings) string { return c.Ledger }, set: l.SetLogin, active: c.Ledger},
 		{store: "claims", url: func(c *config.Settings) string { return c.Claims }, set: redisLogin.Set, active: c.Claims},

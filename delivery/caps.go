@@ -28,9 +28,16 @@ func (w *work) spendCaps(ctx context.Context) bool {
 	}
 	switch {
 	case err != nil:
-		return w.handleCapsUnavailable(ctx, err)
+		w.claim.Release(ctx)
+		w.requeueForRedis(err)
+		return false
 	case decision.Granted:
 		w.counted = true
+		if w.capUnits.Partial {
+			for _, c := range w.lease.Terms.Caps {
+				w.e.stats.CapsUncounted.WithLabelValues(c.Name).Inc()
+			}
+		}
 		return true
 	}
 	w.e.stats.CapsDenied.WithLabelValues(decision.Denied).Inc()
@@ -100,21 +107,6 @@ func (w *work) requeueAndWake(reason notifier.Reason, delay time.Duration) {
 	if a, lane := cmp.Or(w.primary, w.account), w.lease.Lane.Priority; delay < time.Minute {
 		time.AfterFunc(delay, func() { a.DueAt(lane, time.Now()) })
 	}
-}
-
-// handleCapsUnavailable applies the redis_down policy when the caps cannot be checked. It
-// returns true to send anyway, or requeues the delivery and returns false.
-func (w *work) handleCapsUnavailable(ctx context.Context, cause error) bool {
-	if !w.proceedsWithoutRedis() {
-		w.claim.Release(ctx)
-		w.requeueForRedis(cause)
-		return false
-	}
-	for _, c := range w.lease.Terms.Caps {
-		w.e.stats.CapsUncounted.WithLabelValues(c.Name).Inc()
-	}
-	w.capUnits.Bypass(ctx, cause)
-	return true
 }
 
 // releaseCapsAndClaim removes an unsent message from the frequency cap counts and releases the

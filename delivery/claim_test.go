@@ -125,13 +125,10 @@ func TestStoreUnavailable_UncountedAttemptsMetric(t *testing.T) {
 		s := newStore()
 		s.away.Store(true)
 		w := newWorld(t, withPolicy("alert", cappedAlert), s.installInto)
-		for _, key := range []string{"a", "b"} {
-			if d := w.waitEnded(w.accept(newRequest("alert", key)).ID); d.State != notifier.StateSent {
-				t.Errorf("got %s %s, want sent beyond the cap", d.State, d.Reason)
-			}
-		}
-		if got := sumCounterByLabel(t, s.reg, "notifier_caps_uncounted_total", "one"); got != 2 {
-			t.Errorf("got %v uncounted attempts of the cap, want 2", got)
+		w.wantSent("alert", "a")
+		w.wantCapped("b") // by the node's own count
+		if got := sumCounterByLabel(t, s.reg, "notifier_caps_uncounted_total", "one"); got != 1 {
+			t.Errorf("got %v uncounted attempts of the cap, want 1", got)
 		}
 	})
 }

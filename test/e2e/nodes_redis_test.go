@@ -196,6 +196,9 @@ func (c *cluster) checkSendsDuringRedisOutages(t *testing.T, f *flood, entries [
 		uncounted += s.metric(`notifier_caps_uncounted_total`)
 	}
 	const limit = 4
+	if most := limit * (1 + len(c.nodes)); requests["capped"] > most {
+		t.Errorf("%d messages passed a cap of %d, want at most %d", requests["capped"], limit, most)
+	}
 	t.Logf("requests %v, of them without Redis %v; the metric names %v attempts without their cap", requests, meanwhile, uncounted)
 	if over := requests["capped"] - limit; meanwhile["capped"] == 0 || float64(over) > uncounted {
 		t.Errorf("the cap of %d was exceeded by %d; %d attempts were made without it, and the metric names %v", limit, over, meanwhile["capped"], uncounted)

@@ -23,6 +23,10 @@ type CapUnits struct {
 	// groups holds the caps, narrowest first. The first spent of them have counted the attempt.
 	groups []capGroup
 	spent  int
+	// local holds the node's own counts if they include the attempt, and is nil otherwise.
+	local *caps.Memory
+	// Partial is true if Spend used counts that may lack some sends, so the attempt may exceed a cap.
+	Partial bool
 	// ApprovedAt is the last approval of the delivery's type, if it has a cap that pauses.
 	ApprovedAt time.Time
 	// rebuilds is how many rebuilds of the frequency caps had started when this attempt was counted. Recount uses it to
@@ -84,17 +88,33 @@ func (u *CapUnits) groupCaps() {
 func (u *CapUnits) holderID() string { return u.lease.ID.String() }
 
 // Spend counts the attempt against its frequency caps, and stops at the first that is full. The caller must then call
-// Refund, because a narrower cap may have counted it. Spend returns an error if the store is unavailable or the counts
-// are being rebuilt.
+// Refund, because a narrower cap may have counted it.
+//
+// Under "redis_down: wait", Spend returns an error if the store is unavailable or its counts are incomplete. Under
+// "proceed", it never fails: it uses the store's counts as they are or, failing that, this node's own.
 func (u *CapUnits) Spend(ctx context.Context) (caps.Decision, error) {
-	c := u.client
 	u.groupCaps()
-	switch u.spent = 0; {
-	case len(u.groups) == 0:
+	u.spent = 0
+	if len(u.groups) == 0 {
 		return caps.Decision{Granted: true}, nil
-	case c.rebuilding.Load():
+	}
+	u.Partial = u.client.countsIncomplete()
+	if u.Partial && !u.proceeds() {
 		return caps.Decision{}, errRebuilding
 	}
+	decision, err := u.spendInStore(ctx)
+	if err == nil || !u.proceeds() {
+		return decision, err
+	}
+	u.Partial = true
+	u.spent++ // the store may have executed the call that failed
+	return u.spendLocally(), nil
+}
+
+func (u *CapUnits) proceeds() bool { return u.lease.Terms.RedisDown == notifier.RedisDownProceed }
+
+func (u *CapUnits) spendInStore(ctx context.Context) (caps.Decision, error) {
+	c := u.client
 	u.rebuilds = c.rebuilds.Load()
 	ctx, cancel := c.withLeaseTimeout(ctx, decisionTimeout, u.validity)
 	defer cancel()
@@ -113,7 +133,11 @@ func (u *CapUnits) Spend(ctx context.Context) (caps.Decision, error) {
 	if c.recordResult(err); err != nil {
 		return decision, nil
 	}
-	return u.spendGroups(ctx)
+	second, err := u.spendGroups(ctx)
+	if err != nil && u.proceeds() {
+		return decision, nil // the store's denial is better evidence than the node's own counts
+	}
+	return second, err
 }
 
 func (u *CapUnits) spendGroups(ctx context.Context) (caps.Decision, error) {
@@ -140,16 +164,6 @@ func (u *CapUnits) refundGroups(ctx context.Context, groups []capGroup) error {
 	return nil
 }
 
-// Bypass records that the message will be sent although its frequency caps could not be checked.
-// If spendErr shows that the counts are being rebuilt, the message is counted now, ignoring the
-// limits. If the store is unavailable, the message is counted later from the ledger.
-func (u *CapUnits) Bypass(ctx context.Context, spendErr error) {
-	u.spent, u.rebuilds = 0, u.client.rebuilds.Load()
-	if errors.Is(spendErr, errRebuilding) {
-		u.forceCount(ctx)
-	}
-}
-
 // Recount makes sure that the frequency caps still include this attempt if a rebuild of their
 // counts has started in the meantime. Call it after the attempt's permit is committed. A rebuild
 // counts the permits in the ledger, so it may have missed one that was not yet committed.
@@ -168,7 +182,9 @@ func (u *CapUnits) forceCount(ctx context.Context) {
 		for _, c := range g.caps {
 			err := u.client.caps.Fill(ctx, c, g.unit, u.holderID(), now)
 			if u.client.recordBestEffort("failed to update frequency caps", u.lease.ID, err); err != nil {
-				return // the rebuild after the outage counts the units
+				// Even a timeout must start an outage, because only the rebuild that follows it counts the units.
+				u.client.recordResult(err)
+				return
 			}
 		}
 	}
@@ -179,6 +195,7 @@ func (u *CapUnits) forceCount(ctx context.Context) {
 // A claim_first attempt that has lost its claim gets no refund. A newer attempt shares the same
 // entry in the counts and may be sending the message.
 func (u *CapUnits) Refund(ctx context.Context, claim *Claim) {
+	u.refundLocally()
 	if u.spent == 0 {
 		return
 	}

@@ -12,6 +12,7 @@ package coord
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -44,8 +45,8 @@ const (
 	// bestEffortTimeout limits store calls that are allowed to fail, such as releasing a claim.
 	// It is short, so that an unresponsive store does not delay writing outcomes to the ledger.
 	bestEffortTimeout = 500 * time.Millisecond
-	// outageTimeout limits every call while the store is known to be unavailable.
-	outageTimeout = 250 * time.Millisecond
+	// lateWriteLogInterval is the minimum time between warnings about best-effort writes that timed out.
+	lateWriteLogInterval = time.Minute
 	// One call may use at most 1/leaseDivisor of the remaining lease, which leaves time to send
 	// the message. The timeout is never below minTimeout, because even a healthy store can take
 	// that long.
@@ -68,8 +69,11 @@ type Client struct {
 	pending    pendingWrites
 	deadlines  clock.Deadlines
 	tenantCaps usedCounters
+	local      localCaps
 
-	// down is true if the most recent call failed.
+	// lateWriteLoggedAt is the time of the last warning about a late write, in Unix nanoseconds.
+	lateWriteLoggedAt atomic.Int64
+	// down is true from a failed call until the next successful health check or, without a Monitor, the next successful call.
 	down atomic.Bool
 	// outageStart is when the store became unavailable, in Unix nanoseconds. It is reset to 0
 	// when the frequency caps start being rebuilt to include the messages sent since then.
@@ -112,9 +116,6 @@ func (c *Client) withTimeout(ctx context.Context, d time.Duration) (context.Cont
 	if c.inProcess {
 		return ctx, func() {}
 	}
-	if c.down.Load() {
-		d = min(d, outageTimeout)
-	}
 	// Nearly all calls use one of these two timeouts and a context that cannot be cancelled, so they can share timers.
 	if ctx == context.Background() && (d == decisionTimeout || d == bestEffortTimeout) {
 		return c.deadlines.WithTimeout(ctx, d), func() {}
@@ -122,31 +123,58 @@ func (c *Client) withTimeout(ctx context.Context, d time.Duration) (context.Cont
 	return context.WithTimeout(ctx, d)
 }
 
-// recordResult updates the store's availability from the result of a call.
+// recordResult updates the store's availability from the result of a call. A success does not end the outage of a
+// monitored store, because reads and deletions still succeed on a full Redis. See recordHealthCheck.
 func (c *Client) recordResult(err error) {
-	failed := err != nil
-	if c.down.Load() == failed || !c.down.CompareAndSwap(!failed, failed) {
-		return
-	}
 	switch {
-	case failed:
+	case err != nil:
 		c.outageStart.CompareAndSwap(0, time.Now().UnixNano())
-	case c.monitored:
-		// The outage is over, but the caps do not include the messages sent during it.
-		c.rebuilding.Store(true)
+		c.down.Store(true)
+	case !c.monitored && c.down.Load():
+		c.down.Store(false)
 	}
 }
 
-// recordBestEffort records the result of a best-effort write and logs msg if it failed.
-// Failures during a known outage are logged at debug level to avoid flooding the log.
-func (c *Client) recordBestEffort(msg string, id notifier.DeliveryID, err error) {
-	expected := c.down.Load() || c.rejecting.Load()
+// recordHealthCheck updates the store's availability from the result of the Monitor's test write.
+func (c *Client) recordHealthCheck(err error) {
 	c.recordResult(err)
+	if err == nil && c.down.Load() {
+		// The outage is over, but the caps do not include the messages that any node sent during it.
+		c.rebuilding.Store(true)
+		c.down.Store(false)
+	}
+}
+
+// countsIncomplete reports whether the store's cap counts may lack some sends.
+func (c *Client) countsIncomplete() bool {
+	return c.monitored && c.down.Load() || c.rebuilding.Load()
+}
+
+// isLate reports whether a call timed out. For a best-effort write, that is no sign of an outage, because a busy node
+// or one slow disk write can exceed its short timeout.
+func isLate(err error) bool { return errors.Is(err, context.DeadlineExceeded) }
+
+// recordBestEffort records the result of a best-effort write and logs msg if it failed.
+// Repeated failures are logged at debug level to avoid flooding the log.
+func (c *Client) recordBestEffort(msg string, id notifier.DeliveryID, err error) {
+	repeated := c.down.Load() || c.rejecting.Load()
+	if isLate(err) {
+		repeated = repeated || !c.lateWriteWarningDue()
+	} else {
+		c.recordResult(err)
+	}
 	switch {
 	case err == nil:
-	case expected:
+	case repeated:
 		c.log.Debug(msg, "delivery", id.String(), "err", err)
 	default:
 		c.log.Warn(msg, "delivery", id.String(), "err", err)
 	}
+}
+
+// lateWriteWarningDue returns true at most once per lateWriteLogInterval.
+func (c *Client) lateWriteWarningDue() bool {
+	now := time.Now().UnixNano()
+	last := c.lateWriteLoggedAt.Load()
+	return now-last >= int64(lateWriteLogInterval) && c.lateWriteLoggedAt.CompareAndSwap(last, now)
 }

@@ -81,7 +81,7 @@ func NewMonitor(client *Client, server Server, l *store.Ledger, onRewind RewindF
 
 // Status lists the current problems of the coordination store.
 type Status struct {
-	Down       bool     // the most recent call failed
+	Down       bool     // a call has failed, and no health check has passed since
 	Rejecting  bool     // the server is reachable but rejects some commands
 	DataLost   bool     // tombstones that would still be valid were lost
 	Rebuilding bool     // the frequency caps are incomplete
@@ -170,7 +170,7 @@ func (m *Monitor) checkRedisAndRebuildCaps(runCtx context.Context) {
 	if runCtx.Err() != nil {
 		return
 	}
-	m.client.recordResult(err)
+	m.client.recordHealthCheck(err)
 	m.logAvailability(err)
 	if err != nil {
 		m.auditFailures = 0

@@ -89,7 +89,9 @@ func (c *Client) retryWrite(ctx context.Context, id claims.Claim) bool {
 	} else if ttl > 0 {
 		err = c.claims.Settle(ctx, id, w.outcome, ttl)
 	}
-	c.recordResult(err)
+	if !isLate(err) {
+		c.recordResult(err)
+	}
 	if err == nil {
 		c.pending.remove(id, w)
 	}
@@ -103,7 +105,7 @@ func (c *Client) Run(ctx context.Context) {
 		running = clock.Wait(ctx, tick)
 		for _, id := range c.pending.pruneAndListClaims() {
 			c.retryWrite(context.WithoutCancel(ctx), id)
-			if c.down.Load() {
+			if _, failed := c.pending.find(id); failed {
 				break
 			}
 		}

@@ -60,7 +60,7 @@ func (c *Client) readCounts(ctx context.Context, rows []notifier.CapUsage, limit
 			return nil
 		})
 	}
-	if err := reads.Wait(); err != nil || c.rebuilding.Load() || c.monitored && c.down.Load() {
+	if err := reads.Wait(); err != nil || c.countsIncomplete() {
 		return &notifier.Error{Code: notifier.CodeOverloaded, Err: err, Message: "frequency caps are unavailable or being rebuilt; retry the request"}
 	}
 	return nil

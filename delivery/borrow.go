@@ -51,7 +51,7 @@ func (w *work) waitsForResume(obstacle error) bool {
 
 // returnUnborrowable requeues the borrowed deliveries that only their primary may send, and returns
 // the other attempts. Ledger.Lease cannot filter them out. Doing so before the attempts start keeps
-// them from using up the backup's rate limit and probes.
+// them from using up the backup's slots and probes.
 func returnUnborrowable(attempts []*work) []*work {
 	var checks sync.WaitGroup
 	for i, w := range attempts {

@@ -40,6 +40,7 @@ func (w *work) spendCaps(ctx context.Context) bool {
 		}
 		return true
 	}
+	w.ticket.Discard() // the next lease need not wait for this outcome
 	w.e.stats.CapsDenied.WithLabelValues(decision.Denied).Inc()
 	// Crash here: nothing was sent, but narrower caps have counted the message. The retry refunds them.
 	w.releaseCapsAndClaim(ctx)

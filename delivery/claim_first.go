@@ -23,7 +23,7 @@ func (w *work) claimFirst(ctx context.Context) {
 		return
 	}
 	// Crash here: nothing was sent. The claim expires and the sweep requeues the delivery.
-	if w.stopIfOtherHopSent(ctx) || !w.spendCaps(ctx) || w.stopIfSuperseded(ctx) {
+	if w.stopIfOtherHopSent(ctx) || !w.spendCaps(ctx) || !w.awaitToken(ctx) || w.stopIfSuperseded(ctx) {
 		return
 	}
 	// Crash here: nothing was sent. The frequency caps have counted the message, and do not count

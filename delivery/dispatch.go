@@ -41,9 +41,8 @@ func (e *Engine) dispatchLoop(ctx context.Context, a *liveAccount) {
 	}
 }
 
-// dispatchOnce takes one step for an account: it starts due deliveries, tests a failing provider
-// or reserves rate limit capacity. If more is true, the caller should call it again immediately;
-// otherwise sleep is how long to wait.
+// dispatchOnce takes one step for an account: it starts due deliveries or tests a failing provider.
+// If more is true, the caller should call it again immediately; otherwise sleep is how long to wait.
 func (e *Engine) dispatchOnce(ctx context.Context, a *liveAccount) (sleep time.Duration, more bool, err error) {
 	if ctx.Err() != nil || e.unwritten.Load() > 0 || e.pauses.Stale(clock.Read()) {
 		return pollInterval, false, nil
@@ -54,11 +53,6 @@ func (e *Engine) dispatchOnce(ctx context.Context, a *liveAccount) (sleep time.D
 	case next.ProbeFrom != nil:
 		sleep, err := e.startProbe(a, next)
 		return sleep, false, err
-	case next.NeedsTokens:
-		if err := a.RefillTokens(ctx); err != nil && ctx.Err() == nil {
-			a.log.Error("failed to reserve rate limit capacity", "err", err)
-		}
-		return 0, true, nil
 	default:
 		return next.Sleep, false, nil
 	}

@@ -3,7 +3,9 @@ package delivery_test
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -73,5 +75,76 @@ func TestNew_RateWithoutAStore(t *testing.T) {
 	}})
 	if err == nil {
 		t.Error("got no error")
+	}
+}
+
+func withRate(perSecond float64, store delivery.Rates) option {
+	return func(c *delivery.Config, policies map[string]string) {
+		withLimits(func(a *delivery.Account) { a.MaxPerSecond = perSecond })(c, policies)
+		c.Rates = store
+	}
+}
+
+// Capped deliveries neither spend the tokens of the account that makes the calls, nor save them up for a burst.
+func TestRate_CappedDeliveriesSpendNoTokens(t *testing.T) {
+	t.Parallel()
+	const capped = "\nexpires_after: 1h\nchannels: [email]\ndata: {n: {required: true}}\ncaps: [{name: one, limit: 1, window: 1h}]\n"
+	for _, order := range []string{"claim_first", "send_first"} {
+		for _, name := range []string{"main", "backup"} {
+			opts := []option{withPolicy("capped", "order: "+order+capped), withEmailAccount(name, func(a *delivery.Account) { a.MaxPerSecond = 1 })}
+			if name == "backup" {
+				opts = append(opts, forced)
+			}
+			runPair(t, order+" through "+name, func(p *providerPair) {
+				for i := range 33 {
+					req := pairMessage("capped", numberedKey(i))
+					if i >= 30 {
+						req.Recipient = req.Key
+					}
+					p.accept(req)
+				}
+				for second := 1; second <= 4; second++ {
+					p.sleep(time.Second)
+					if got := p.requests(); len(got) != second {
+						p.t.Fatalf("after %d s: got the requests %v, want one per second", second, got)
+					}
+				}
+			}, opts...)
+		}
+	}
+}
+
+// An attempt that gets no token, because another node has taken it, leaves no trace.
+func TestRate_WaitEndsWithoutToken(t *testing.T) {
+	t.Parallel()
+	for _, order := range []string{"claim_first", "send_first"} {
+		for _, cause := range []string{"timeout", "shutdown"} {
+			t.Run(order+" "+cause, func(t *testing.T) {
+				t.Parallel()
+				synctest.Test(t, func(t *testing.T) {
+					s := newStore()
+					policy := withPolicy("alert", strings.Replace(cappedAlert, "send_first", order, 1))
+					limit := withRate(0.05, rates.NewMemory())
+					newWorld(t, limit).wantSent("nudge", "takes-the-token")
+					w := newWorld(t, policy, limit, s.installInto)
+					id := w.accept(newRequest("alert", "a")).ID
+					time.Sleep(time.Second)
+					if cause == "shutdown" {
+						start := time.Now()
+						w.stop()
+						if waited := time.Since(start); waited > time.Second {
+							t.Errorf("the shutdown waited %v of fake time for a token", waited)
+						}
+					} else {
+						time.Sleep(5 * time.Second)
+						if d := w.readStored(id); d.State != notifier.StatePending || len(d.Attempts) != 0 {
+							t.Errorf("got %s with the attempts %+v, want pending with none", d.State, d.Attempts)
+						}
+					}
+					sharedCaps := func(c *delivery.Config, _ map[string]string) { c.Caps = &s.caps }
+					newWorld(t, policy, sharedCaps).wantSent("alert", "needs-the-refund")
+				})
+			})
+		}
 	}
 }

@@ -27,7 +27,7 @@ func (w *work) sendFirst(ctx context.Context) {
 		return
 	}
 	// Crash here: nothing was sent. The retry checks again for an earlier send.
-	if !w.spendCaps(ctx) || w.stopIfSuperseded(ctx) {
+	if !w.spendCaps(ctx) || !w.awaitToken(ctx) || w.stopIfSuperseded(ctx) {
 		return
 	}
 	// Crash here: nothing was sent, but the frequency caps have counted the message. The sweep

@@ -25,6 +25,8 @@ type work struct {
 	owner    notifier.Owner
 	claim    coord.Claim
 	capUnits coord.CapUnits
+	// ticket is nil if the account has no rate limit.
+	ticket *account.Ticket
 	// attachments is set while the attempt holds the delivery's files.
 	attachments *[]notifier.Attachment
 
@@ -109,6 +111,8 @@ func (e *Engine) startAttempt(w *work) {
 func (w *work) run() {
 	l := w.lease
 	defer w.account.Leave(l.Lane.Priority, &w.visit)
+	w.ticket = w.account.TakeTicket(l.Lane.Priority)
+	defer w.ticket.Discard()
 	defer w.endProbe()
 	defer w.releaseAttachments()
 	if account.HasManyOrigins(w.account.key.Channel) {

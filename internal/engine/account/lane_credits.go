@@ -2,11 +2,12 @@ package account
 
 import (
 	"math"
+	"slices"
 
 	"github.com/notifier/notifier"
 )
 
-// laneCredits holds the number of slots that each lane has earned by waiting for higher priorities. It prevents
+// laneCredits holds the number of slots or tokens that each lane has earned by waiting for higher priorities. It prevents
 // starvation under a rate limit or a very low concurrency limit, where reserved slots cannot.
 type laneCredits map[notifier.Priority]float64
 
@@ -39,6 +40,15 @@ func (t laneCredits) nextOwedLane(isDue func(notifier.Priority) bool) notifier.P
 		}
 	}
 	return ""
+}
+
+// moveOwedLaneFirst moves the result of nextOwedLane to the front of lanes.
+func (t laneCredits) moveOwedLaneFirst(lanes []notifier.Priority, isDue func(notifier.Priority) bool) {
+	first := t.nextOwedLane(isDue)
+	if i := slices.Index(lanes, first); i > 0 {
+		copy(lanes[1:i+1], lanes[:i])
+		lanes[0] = first
+	}
 }
 
 // slotLimit returns how many slots a lane may take at once. A lane served ahead of its priority

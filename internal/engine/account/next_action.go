@@ -2,7 +2,6 @@ package account
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -16,8 +15,6 @@ type Next struct {
 	// ProbeFrom lists the lanes to choose a probe from, highest priority first. The dispatcher
 	// calls TakeCandidates for them, BeginProbe if it chooses a delivery, and then EndProbeChoice.
 	ProbeFrom []notifier.Priority
-	// NeedsTokens is true if the dispatcher must call RefillTokens for more rate limit tokens.
-	NeedsTokens bool
 	// Sleep is how long the dispatcher may wait, unless Woken signals first.
 	Sleep time.Duration
 }
@@ -39,7 +36,7 @@ func (a *Account) Next() Next {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		taken, sleep := a.reserveSlots(time.Now())
-		return Next{Lease: taken, NeedsTokens: a.poolToRefill != nil, Sleep: sleep}
+		return Next{Lease: taken, Sleep: sleep}
 	case probe:
 		return a.nextProbe()
 	default:
@@ -56,7 +53,11 @@ func (a *Account) reserveSlots(now time.Time) (taken Slots, sleep time.Duration)
 	}
 	a.adaptive.expire(now)
 	gathered := 0 // free slots held back for an earlier lane's batch
-	for _, lane := range a.laneOrder(notifier.AllPriorities(), now) {
+	lanes := notifier.AllPriorities()
+	if !a.reservesSlots() {
+		a.credits.moveOwedLaneFirst(lanes, func(lane notifier.Priority) bool { return a.isDue(lane, now) })
+	}
+	for _, lane := range lanes {
 		t, known := a.due[lane]
 		if !known {
 			continue
@@ -70,38 +71,25 @@ func (a *Account) reserveSlots(now time.Time) (taken Slots, sleep time.Duration)
 			sleep, gathered = min(sleep, more), gathered+n
 			continue
 		}
-		if n > 0 && a.usesLaneCredits() {
+		if n > 0 && !a.reservesSlots() {
 			n = min(n, a.credits.slotLimit(lane))
 		}
 		if n > 0 && a.rateLimit != nil {
-			if n = min(n, a.rateLimit.usableTokens(lane, now)); n == 0 {
-				sleep = min(sleep, a.planTokenRefill(lane, now))
+			if delay := a.rateLimit.leaseDelay(lane, now); delay > 0 {
+				sleep = min(sleep, delay)
+				continue
 			}
+			n = min(n, a.availableTickets(lane, now))
 		}
 		if n > 0 {
 			// Clear the due time before the lease query, so that a concurrent DueAt is not lost.
 			delete(a.due, lane)
 			a.used[lane] += n
-			if a.rateLimit != nil {
-				a.rateLimit.consumeTokens(lane, n, now)
-			}
+			a.rateLimit.addTickets(lane, n)
 			return Slots{Lane: lane, N: n}, 0
 		}
 	}
 	return Slots{}, sleep
-}
-
-// laneOrder moves a lane that is owed a slot (see laneCredits) to the front of lanes, and returns them.
-func (a *Account) laneOrder(lanes []notifier.Priority, now time.Time) []notifier.Priority {
-	if !a.usesLaneCredits() {
-		return lanes
-	}
-	first := a.credits.nextOwedLane(func(lane notifier.Priority) bool { return a.isDue(lane, now) })
-	if i := slices.Index(lanes, first); i > 0 {
-		copy(lanes[1:i+1], lanes[:i])
-		lanes[0] = first
-	}
-	return lanes
 }
 
 // maxGatherDelay is the longest that a lane waits for more free slots before leasing.
@@ -116,12 +104,4 @@ func (a *Account) gatherDelay(lane notifier.Priority, n int, now time.Time) time
 		return 0
 	}
 	return a.lastFullLease[lane].Add(maxGatherDelay).Sub(now)
-}
-
-// planTokenRefill sets poolToRefill for a lane with no usable rate limit token, and returns how long to sleep.
-func (a *Account) planTokenRefill(lane notifier.Priority, now time.Time) time.Duration {
-	if a.poolToRefill == nil {
-		a.poolToRefill = a.rateLimit.findEmptyPool(lane, now)
-	}
-	return a.rateLimit.timeUntilTokens(lane, now)
 }

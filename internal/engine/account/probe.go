@@ -9,8 +9,8 @@ import (
 // While the circuit breaker is open, the dispatcher leases a few candidate deliveries per
 // lane, sends one as the probe and requeues the rest.
 
-// nextProbe returns the lanes that have probe candidates and consumes one rate limit token.
-// It returns no lanes if no slot is free.
+// nextProbe returns the lanes that have probe candidates. It returns no lanes if no slot is free or
+// the next rate limit token is too far off.
 func (a *Account) nextProbe() Next {
 	if a.paused.Load() {
 		return Next{Sleep: untilWoken}
@@ -33,12 +33,8 @@ func (a *Account) nextProbe() Next {
 	if len(next.ProbeFrom) == 0 {
 		return next
 	}
-	if a.rateLimit != nil {
-		if a.rateLimit.usableTokens(notifier.PriorityHigh, now) == 0 {
-			sleep := a.planTokenRefill(notifier.PriorityHigh, now)
-			return Next{NeedsTokens: a.poolToRefill != nil, Sleep: sleep}
-		}
-		a.rateLimit.consumeTokens(notifier.PriorityHigh, 1, now)
+	if delay := a.rateLimit.leaseDelay(notifier.PriorityNormal, now); delay > 0 {
+		return Next{Sleep: delay}
 	}
 	a.choosingProbe = true
 	return next
@@ -60,6 +56,7 @@ func (a *Account) TakeCandidates(lane notifier.Priority, most, above int) Slots 
 	n := min(max(1, a.unusedSlots()/(above+1)), most)
 	delete(a.due, lane)
 	a.used[lane] += n
+	a.rateLimit.addTickets(lane, n)
 	return Slots{Lane: lane, N: n, candidates: true}
 }
 
@@ -80,7 +77,7 @@ func (a *Account) ProbeDue(now time.Time) bool {
 	return probe && a.MayCall(true, now)
 }
 
-// maxProbeTokenWait is the longest wait for a rate limit token for which a probe still counts as imminent.
+// maxProbeTokenWait is the longest wait for the rate limit for which a probe still counts as imminent.
 const maxProbeTokenWait = 100 * time.Millisecond
 
 // ProbeImminent reports whether the account's dispatcher is about to choose a probe from the lane. Its
@@ -91,7 +88,7 @@ func (a *Account) ProbeImminent(lane notifier.Priority, now time.Time) bool {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	hasToken := a.rateLimit == nil || a.rateLimit.timeUntilTokens(notifier.PriorityHigh, now) <= maxProbeTokenWait
+	hasToken := a.rateLimit.leaseDelay(notifier.PriorityNormal, now) <= maxProbeTokenWait
 	return a.choosingProbe || hasToken && a.isDue(lane, now) && a.unusedSlots() > 0
 }
 

@@ -23,19 +23,20 @@ func TestProbe_UsesOneToken(t *testing.T) {
 		a := newTrippedAccount(time.Second, Limits{MaxInFlight: 8, MaxPerSecond: 1, Rates: rates.NewMemory(), RateKey: "sms/main"})
 		a.DueAt(notifier.PriorityNormal, time.Now())
 		<-time.After(time.Second)
-		if next := a.Next(); next.ProbeFrom != nil || !next.NeedsTokens {
-			t.Fatalf("got %+v, want it to ask for a start", next)
-		}
-		if err := a.RefillTokens(t.Context()); err != nil {
-			t.Fatal(err)
-		}
 		if next := a.Next(); len(next.ProbeFrom) != 1 {
-			t.Fatalf("got %+v with a start, want a probe", next)
+			t.Fatalf("got %+v, want a probe", next)
 		}
 		taken := a.TakeCandidates(notifier.PriorityNormal, 64, 0)
 		a.Leased(taken, taken.N)
+		for range taken.N - 1 {
+			a.TakeTicket(taken.Lane).Discard()
+			a.Leave(taken.Lane, nil)
+		}
+		if ok, err := a.TakeTicket(taken.Lane).AwaitToken(time.Millisecond, func() bool { return true }); !ok {
+			t.Fatalf("the probe got no token: %v", err)
+		}
 		if next := a.Next(); next.ProbeFrom != nil {
-			t.Errorf("got %+v, want no other probe by the same start", next)
+			t.Errorf("got %+v, want no other probe until the next token is near", next)
 		}
 	})
 }

@@ -26,12 +26,22 @@ const (
 	// failure.
 	tokenRequestTimeout = 250 * time.Millisecond
 	tokenRetryDelay     = 200 * time.Millisecond
+	// yieldStep is the unit of Ticket.yield. Two steps and a round trip must fit in rates.Ahead, or tokens are missed.
+	yieldStep = 75 * time.Millisecond
 )
 
 // rateLimiter holds this process's unused rate limit tokens for an account. A quarter of the rate
 // is reserved for high priority, and all lanes share the rest. It is guarded by Account.mu.
 type rateLimiter struct {
 	highPriority, shared tokenPool
+	lanes                map[notifier.Priority]*ticketQueue
+	// credits tracks the tokens owed to lower-priority lanes.
+	credits laneCredits
+	// granting is true while grantTokens runs. changed interrupts its sleep.
+	granting bool
+	changed  chan struct{}
+	// err is the error of the last request to Rates, until an attempt reports it.
+	err error
 }
 
 // tokenPool is a pool of n rate limit tokens. Token i becomes usable at the time at + i*every.
@@ -52,11 +62,15 @@ func newRateLimiter(key string, perSecond float64) *rateLimiter {
 	if perSecond == 0 {
 		return nil
 	}
-	p := &rateLimiter{}
+	p := &rateLimiter{lanes: map[notifier.Priority]*ticketQueue{}, credits: laneCredits{}, changed: make(chan struct{}, 1)}
+	for _, lane := range notifier.AllPriorities() {
+		p.lanes[lane] = &ticketQueue{pools: []*tokenPool{&p.shared}}
+	}
 	own := math.Floor(perSecond / 4)
 	p.shared = newTokenPool(key, perSecond-own)
 	if own > 0 {
 		p.highPriority = newTokenPool(key+"/high", own)
+		p.lanes[notifier.PriorityHigh].pools = []*tokenPool{&p.highPriority, &p.shared}
 	}
 	return p
 }
@@ -79,80 +93,116 @@ func (s *tokenPool) usableTokens(now time.Time) int {
 	return min(s.n, int(now.Sub(s.at)/s.every)+1)
 }
 
-// consumeTokens consumes n tokens, or puts tokens back if n is negative.
-func (s *tokenPool) consumeTokens(n int) {
-	s.at, s.n = s.at.Add(time.Duration(n)*s.every), s.n-n
+// consumeToken consumes one usable token. A token is never put back, because late calls would exceed the rate limit.
+func (s *tokenPool) consumeToken() {
+	s.at = s.at.Add(s.every)
+	s.n--
 	if s.n == 0 {
 		s.requestSize = min(2*s.requestSize, int(maxTokenSpan/s.Every)+1)
 	}
 }
 
-// timeUntilTokens returns the time until a batch of tokens is usable or, for an empty pool, until it can be refilled.
-func (s *tokenPool) timeUntilTokens(now time.Time) time.Duration {
-	if s.n == 0 {
-		return s.nextRequestAt.Sub(now)
-	}
+// timeUntilBatch returns the time until a batch of tokens is usable. The pool must not be empty.
+func (s *tokenPool) timeUntilBatch(now time.Time) time.Duration {
 	return s.at.Add(min(tokenGrace/2, time.Duration(s.n-1)*s.every)).Sub(now)
 }
 
-// usableTokens returns the number of tokens that a lane may use now.
-func (p *rateLimiter) usableTokens(lane notifier.Priority, now time.Time) int {
-	n := p.shared.usableTokens(now)
-	if lane == notifier.PriorityHigh && p.highPriority.Key != "" {
-		n += p.highPriority.usableTokens(now)
+// takeToken consumes a token for a call in the lane. It returns false if none is usable now.
+func (a *Account) takeToken(lane notifier.Priority, now time.Time) bool {
+	p := a.rateLimit
+	for _, pool := range p.lanes[lane].pools {
+		if pool.usableTokens(now) > 0 {
+			pool.consumeToken()
+			p.credits.recordUsage(lane, 1, func(other notifier.Priority) bool {
+				return p.lanes[other].tickets > 0 || a.isDue(other, now)
+			})
+			return true
+		}
 	}
-	return n
+	return false
 }
 
-// consumeTokens consumes n tokens. The high-priority lane uses its reserved pool first.
-func (p *rateLimiter) consumeTokens(lane notifier.Priority, n int, now time.Time) {
-	if lane == notifier.PriorityHigh && p.highPriority.Key != "" {
-		mine := min(n, p.highPriority.usableTokens(now))
-		p.highPriority.consumeTokens(mine)
-		n -= mine
-	}
-	p.shared.consumeTokens(n)
-}
-
-// findEmptyPool returns the empty token pool to refill for a lane. It returns nil if no pool is
-// empty or it is too early to request more.
-func (p *rateLimiter) findEmptyPool(lane notifier.Priority, now time.Time) *tokenPool {
-	if s := &p.highPriority; lane == notifier.PriorityHigh && s.Key != "" && s.n == 0 && !now.Before(s.nextRequestAt) {
-		return s
-	}
-	if s := &p.shared; s.n == 0 && !now.Before(s.nextRequestAt) {
-		return s
-	}
-	return nil
-}
-
-// timeUntilTokens returns how long a lane with no usable token should wait.
-func (p *rateLimiter) timeUntilTokens(lane notifier.Priority, now time.Time) time.Duration {
-	d := p.shared.timeUntilTokens(now)
-	if lane == notifier.PriorityHigh && p.highPriority.Key != "" {
-		d = min(d, p.highPriority.timeUntilTokens(now))
-	}
-	return max(d, time.Millisecond)
-}
-
-// RefillTokens requests more rate limit tokens from Rates. Call it when Next.NeedsTokens is
-// true.
-func (a *Account) RefillTokens(ctx context.Context) error {
-	a.mu.Lock()
-	s := a.poolToRefill
-	a.poolToRefill = nil
-	if s == nil {
+// grantTokens hands out tokens until no attempt is waiting. It has its own goroutine, because tokens would expire
+// while the dispatcher waits for the ledger.
+func (a *Account) grantTokens() {
+	p := a.rateLimit
+	for {
+		a.mu.Lock()
+		now := time.Now()
+		for a.grantNextToken(now) {
+		}
+		empty, sleep := p.planRefill(now)
+		waiting := sleep != untilWoken
+		p.granting = waiting
 		a.mu.Unlock()
-		return nil
+		switch {
+		case !waiting:
+			return
+		case empty != nil:
+			a.refillPool(empty)
+		default:
+			select {
+			case <-time.After(sleep):
+			case <-p.changed:
+			}
+		}
 	}
-	p, n := s.Pace, s.requestSize
+}
+
+// grantNextToken gives a token to the attempt whose turn it is, and reports whether it did.
+func (a *Account) grantNextToken(now time.Time) bool {
+	p := a.rateLimit
+	isWaiting := func(lane notifier.Priority) bool { return len(p.lanes[lane].waiting) > 0 }
+	lanes := notifier.AllPriorities()
+	p.credits.moveOwedLaneFirst(lanes, isWaiting)
+	for _, lane := range lanes {
+		if isWaiting(lane) && a.takeToken(lane, now) {
+			q := p.lanes[lane]
+			t := q.waiting[0]
+			q.waiting = q.waiting[1:]
+			t.free()
+			close(t.granted)
+			return true
+		}
+	}
+	return false
+}
+
+// planRefill returns an empty pool that a waiting attempt needs or, if none can be refilled yet, how long to sleep.
+// The sleep is untilWoken if no attempt is waiting.
+func (p *rateLimiter) planRefill(now time.Time) (empty *tokenPool, sleep time.Duration) {
+	sleep = untilWoken
+	for _, lane := range notifier.AllPriorities() {
+		q := p.lanes[lane]
+		if len(q.waiting) == 0 {
+			continue
+		}
+		for _, pool := range q.pools {
+			switch requestAt := pool.nextRequestAt.Add(q.waiting[0].yield(now)); {
+			case pool.n > 0:
+				sleep = min(sleep, pool.timeUntilBatch(now))
+			case requestAt.After(now):
+				sleep = min(sleep, requestAt.Sub(now))
+			default:
+				return pool, 0
+			}
+		}
+	}
+	return nil, max(sleep, time.Millisecond)
+}
+
+// refillPool requests tokens for an empty pool from Rates.
+func (a *Account) refillPool(s *tokenPool) {
+	a.mu.Lock()
+	n := s.requestSize
 	a.mu.Unlock()
-	requestCtx, cancel := context.WithTimeout(ctx, tokenRequestTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), tokenRequestTimeout)
 	defer cancel()
-	got, err := a.rates.Take(requestCtx, p, n)
+	got, err := a.rates.Take(ctx, s.Pace, n)
 	now := time.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.rateLimit.err = err
 	switch {
 	case err != nil:
 		s.nextRequestAt = now.Add(tokenRetryDelay)
@@ -162,5 +212,12 @@ func (a *Account) RefillTokens(ctx context.Context) error {
 		s.at, s.n, s.every = now.Add(got.First), got.N, got.Every
 		s.nextRequestAt = time.Time{}
 	}
-	return err
+}
+
+// wakeGranter makes grantTokens plan again.
+func (p *rateLimiter) wakeGranter() {
+	select {
+	case p.changed <- struct{}{}:
+	default:
+	}
 }

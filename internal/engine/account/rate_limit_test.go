@@ -3,6 +3,7 @@ package account
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,14 +12,21 @@ import (
 	"github.com/notifier/notifier/rates"
 )
 
-// rateLimitedCluster simulates nodes that share an account's rate limit. Their leases and calls
-// take no time.
+// rateLimitedCluster simulates nodes that share an account's rate limit. Their calls take no time.
 type rateLimitedCluster struct {
 	t     *testing.T
 	rates *flakyRates
 	nodes []*Account
-	calls map[notifier.Priority][]time.Time
-	all   []time.Time
+	// leaseTime is the duration of a lease query.
+	leaseTime time.Duration
+	// drops, if set, reports whether the nth attempt of a node ends without a call.
+	drops func(lane notifier.Priority, n int) bool
+
+	mu sync.Mutex
+	// timeouts counts the attempts that got no token in time, and failures those that reported an error.
+	timeouts, failures int
+	calls              map[notifier.Priority][]time.Time
+	all                []time.Time
 }
 
 type flakyRates struct {
@@ -36,41 +44,75 @@ func (s *flakyRates) Take(ctx context.Context, p rates.Pace, n int) (rates.Slots
 func newRateLimitedCluster(t *testing.T, perSecond float64, nodes int) *rateLimitedCluster {
 	p := &rateLimitedCluster{t: t, rates: &flakyRates{Rates: rates.NewMemory()}, calls: map[notifier.Priority][]time.Time{}}
 	for range nodes {
-		p.nodes = append(p.nodes, New(Limits{MaxInFlight: 10_000, MaxPerSecond: perSecond, Rates: p.rates, RateKey: "sms/main"}))
+		p.nodes = append(p.nodes, New(Limits{MaxInFlight: 100, MaxPerSecond: perSecond, Rates: p.rates, RateKey: "sms/main"}))
 	}
 	return p
 }
 
 // runDispatchers runs every node for a duration, with an endless backlog in the given lanes.
 func (p *rateLimitedCluster) runDispatchers(lasts time.Duration, lanes ...notifier.Priority) {
-	type wake struct{ at time.Time }
-	next := make([]wake, len(p.nodes))
-	for start := time.Now(); time.Since(start) < lasts; <-time.After(time.Millisecond) {
-		for i, a := range p.nodes {
-			for _, lane := range lanes {
-				a.due[lane] = start
-			}
-			for !time.Now().Before(next[i].at) {
-				does := a.Next()
-				if does.Lease.N == 0 {
-					if does.NeedsTokens {
-						if err := a.RefillTokens(context.Background()); (err != nil) != p.rates.unavailable {
-							p.t.Errorf("got %v from a store that is away: %v", err, p.rates.unavailable)
-						}
-						continue
-					}
-					next[i].at = time.Now().Add(does.Sleep)
-					break
-				}
-				lane := does.Lease.Lane
-				for range does.Lease.N {
-					p.calls[lane] = append(p.calls[lane], time.Now())
-					p.all = append(p.all, time.Now())
-				}
-				a.Leased(does.Lease, does.Lease.N)
-				a.used[lane] -= does.Lease.N
+	ctx, cancel := context.WithTimeout(p.t.Context(), lasts)
+	defer cancel()
+	var dispatchers sync.WaitGroup
+	for _, a := range p.nodes {
+		for _, lane := range lanes {
+			a.DueAt(lane, time.Now())
+		}
+		dispatchers.Go(func() { p.dispatch(ctx, a) })
+	}
+	dispatchers.Wait()
+	synctest.Wait()
+	for _, a := range p.nodes {
+		for lane, q := range a.rateLimit.lanes {
+			if q.tickets != 0 {
+				p.t.Errorf("the idle lane %s holds %d tickets", lane, q.tickets)
 			}
 		}
+	}
+}
+
+func (p *rateLimitedCluster) dispatch(ctx context.Context, a *Account) {
+	var attempts sync.WaitGroup
+	defer attempts.Wait()
+	for n := 0; ctx.Err() == nil; {
+		next := a.Next()
+		if next.Lease.N == 0 {
+			select {
+			case <-a.Woken():
+			case <-time.After(min(next.Sleep, time.Hour)):
+			case <-ctx.Done():
+			}
+			continue
+		}
+		time.Sleep(p.leaseTime)
+		for range next.Lease.N {
+			n++
+			dropped := p.drops != nil && p.drops(next.Lease.Lane, n)
+			attempts.Go(func() { p.attempt(ctx, a, next.Lease.Lane, dropped) })
+		}
+		a.Leased(next.Lease, next.Lease.N)
+	}
+}
+
+func (p *rateLimitedCluster) attempt(ctx context.Context, a *Account, lane notifier.Priority, dropped bool) {
+	defer a.Leave(lane, nil)
+	ticket := a.TakeTicket(lane)
+	defer ticket.Discard()
+	if dropped {
+		time.Sleep(5 * time.Millisecond)
+		return
+	}
+	ok, err := ticket.AwaitToken(MaxTokenWait, func() bool { return ctx.Err() == nil })
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case ok:
+		p.calls[lane] = append(p.calls[lane], time.Now())
+		p.all = append(p.all, time.Now())
+	case err != nil:
+		p.failures++
+	case ctx.Err() == nil:
+		p.timeouts++
 	}
 }
 
@@ -129,28 +171,78 @@ func TestPace_Lanes(t *testing.T) {
 	})
 }
 
-// Unused tokens can be put back and used until they expire.
-func TestPace_GivenBack(t *testing.T) {
+// The rate is reached but not exceeded, and no delivery is leased so early that its wait times out.
+func TestPace_LeasesAhead(t *testing.T) {
+	t.Parallel()
+	nineInTen := func(_ notifier.Priority, n int) bool { return n%10 != 0 }
+	allNormal := func(lane notifier.Priority, _ int) bool { return lane == notifier.PriorityNormal }
+	for name, c := range map[string]struct {
+		perSecond float64
+		nodes     int
+		leaseTime time.Duration
+		drops     func(notifier.Priority, int) bool
+		wantCalls int
+	}{
+		"slow ledger":                 {perSecond: 100, nodes: 1, leaseTime: 100 * time.Millisecond, wantCalls: 2000},
+		"most attempts make no call":  {perSecond: 1, nodes: 1, drops: nineInTen, wantCalls: 28},
+		"a higher lane makes no call": {perSecond: 1, nodes: 1, drops: allNormal, wantCalls: 28},
+		"very low rate":               {perSecond: 0.1, nodes: 1, wantCalls: 3},
+		"nodes take turns":            {perSecond: 2, nodes: 3, wantCalls: 56},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newRateLimitedCluster(t, c.perSecond, c.nodes)
+				p.leaseTime = c.leaseTime
+				p.drops = c.drops
+				p.runDispatchers(30*time.Second, notifier.PriorityNormal, notifier.PriorityBulk)
+				p.checkRate(p.all, max(1, int(c.perSecond)))
+				if len(p.all) < c.wantCalls || p.timeouts > 0 {
+					t.Errorf("got %d calls and %d timeouts, want at least %d calls and no timeout", len(p.all), p.timeouts, c.wantCalls)
+				}
+			})
+		})
+	}
+}
+
+// Even if none of the rate is reserved, high priority overtakes the backlogs of all nodes.
+func TestPace_HighPriorityOvertakesOtherNodes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		p := newRateLimiter("k", 1000)
-		now := time.Now()
-		p.shared.at, p.shared.n = now.Add(-20*time.Millisecond), 30
-		lane := notifier.PriorityNormal
-		ready := p.usableTokens(lane, now)
-		if want := int(20*time.Millisecond/p.shared.every) + 1; ready != want {
-			t.Fatalf("got %d ready, want %d", ready, want)
+		p := newRateLimitedCluster(t, 1, 4)
+		var backlog sync.WaitGroup
+		defer backlog.Wait()
+		backlog.Go(func() { p.runDispatchers(time.Minute, notifier.PriorityBulk) })
+		for _, a := range p.nodes {
+			time.Sleep(5 * time.Second)
+			for !a.Reserve(notifier.PriorityHigh) {
+				time.Sleep(10 * time.Millisecond)
+			}
+			if ok, err := a.TakeTicket(notifier.PriorityHigh).AwaitToken(1500*time.Millisecond, func() bool { return true }); !ok {
+				t.Errorf("high priority did not get the next free token: %v", err)
+			}
 		}
-		p.consumeTokens(lane, ready, now)
-		if got := p.usableTokens(lane, now); got != 0 {
-			t.Errorf("got %d ready after all were used, want none", got)
+	})
+}
+
+func TestTicket_HeldUpAttemptDoesNotBlockItsLane(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const lane = notifier.PriorityNormal
+		a := newRateLimitedCluster(t, 1, 1).nodes[0]
+		if !a.Reserve(lane) || a.Reserve(lane) {
+			t.Fatal("want exactly one ticket")
 		}
-		p.shared.consumeTokens(-5)
-		if got := p.usableTokens(lane, now); got != 5 {
-			t.Errorf("got %d ready after five were given back, want 5", got)
+		slow := a.TakeTicket(lane)
+		time.Sleep(2 * time.Second)
+		if !a.Reserve(lane) {
+			t.Fatal("the slow attempt still holds the ticket")
 		}
-		if got := p.usableTokens(lane, now.Add(tokenGrace+30*time.Millisecond)); got != 0 {
-			t.Errorf("got %d ready when their time is over, want none", got)
+		a.Release(lane)
+		ok, err := slow.AwaitToken(time.Second, func() bool { return true })
+		slow.Discard()
+		synctest.Wait()
+		if tickets := a.rateLimit.lanes[lane].tickets; !ok || tickets != 0 {
+			t.Errorf("got %v, %v and %d tickets in use; want a token and no tickets", ok, err, tickets)
 		}
 	})
 }
@@ -161,10 +253,11 @@ func TestPace_StoreThatFailsStopsIt(t *testing.T) {
 		p := newRateLimitedCluster(t, 100, 1)
 		p.rates.unavailable = true
 		p.runDispatchers(time.Second, notifier.PriorityNormal)
-		if len(p.all) != 0 {
-			t.Errorf("got %d calls without a start, want none", len(p.all))
+		if len(p.all) != 0 || p.failures == 0 {
+			t.Errorf("got %d calls and %d errors, want only errors", len(p.all), p.failures)
 		}
 		p.rates.unavailable = false
+		time.Sleep(tokenRetryDelay)
 		p.runDispatchers(time.Second, notifier.PriorityNormal)
 		if len(p.all) < 50 {
 			t.Errorf("got %d calls in the second after it came back, want 50 or more", len(p.all))

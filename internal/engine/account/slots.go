@@ -35,9 +35,6 @@ func (a *Account) reservesSlots() bool {
 	return a.slots >= minSlotsForReservations && !a.adaptive.isLowered()
 }
 
-// usesLaneCredits reports whether lanes must take turns (see laneCredits) because reserved slots cannot prevent starvation.
-func (a *Account) usesLaneCredits() bool { return a.rateLimit != nil || !a.reservesSlots() }
-
 // availableSlots returns the number of slots that a lane may take now. A quarter of all slots is
 // reserved for high priority, and an eighth for each lower lane with due deliveries, to
 // prevent starvation.
@@ -91,29 +88,29 @@ func (a *Account) Reserve(lane notifier.Priority) bool {
 	if !a.MayCall(false, now) || a.availableSlots(lane, now) < 1 {
 		return false
 	}
-	if a.rateLimit != nil {
-		if a.rateLimit.usableTokens(lane, now) < 1 {
-			return false
-		}
-		a.rateLimit.consumeTokens(lane, 1, now)
+	if a.rateLimit != nil && (a.rateLimit.leaseDelay(lane, now) > 0 || a.availableTickets(lane, now) < 1) {
+		return false
 	}
+	a.rateLimit.addTickets(lane, 1)
 	a.used[lane]++
 	return true
 }
 
 // Release frees a slot that was reserved but not used.
-func (a *Account) Release(lane notifier.Priority) { a.Leave(lane, nil) }
+func (a *Account) Release(lane notifier.Priority) {
+	a.mu.Lock()
+	a.rateLimit.addTickets(lane, -1)
+	a.mu.Unlock()
+	a.Leave(lane, nil)
+}
 
 // Leased records how many deliveries were leased for s and frees the unused slots. If all
 // slots were filled, the lane is marked as due, because it may have more deliveries.
 func (a *Account) Leased(s Slots, got int) {
 	a.mu.Lock()
 	a.used[s.Lane] -= s.N - got
-	if a.rateLimit != nil && !s.candidates { // candidates share the single token that nextProbe took
-		// Put back the unused rate limit tokens, which are valid until they expire.
-		a.rateLimit.shared.consumeTokens(got - s.N)
-	}
-	if now := time.Now(); a.usesLaneCredits() && !s.candidates && got > 0 {
+	a.rateLimit.addTickets(s.Lane, got-s.N)
+	if now := time.Now(); !a.reservesSlots() && !s.candidates && got > 0 {
 		a.credits.recordUsage(s.Lane, got, func(lane notifier.Priority) bool { return a.isDue(lane, now) })
 	}
 	if got == s.N {

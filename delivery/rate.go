@@ -1,0 +1,30 @@
+package delivery
+
+import (
+	"context"
+
+	"github.com/notifier/notifier/internal/engine/account"
+)
+
+// awaitToken waits until the rate limit of the account that makes the call allows it. If it returns false, the caps
+// are refunded and the delivery has been requeued or ended.
+func (w *work) awaitToken(ctx context.Context) bool {
+	if w.ticket == nil {
+		return true
+	}
+	// A shutdown, pause or open circuit breaker ends the wait early.
+	var obstacle error
+	ok, err := w.ticket.AwaitToken(min(account.MaxTokenWait, w.timeLeft()/2), func() bool {
+		obstacle = w.precheck()
+		return obstacle == nil
+	})
+	if ok {
+		return true
+	}
+	if err != nil {
+		w.account.log.Error("failed to reserve rate limit capacity", "err", err)
+	}
+	w.releaseCapsAndClaim(ctx)
+	w.endOrRequeue(obstacle) // after a timeout, obstacle is nil and the delivery is due again at once
+	return false
+}

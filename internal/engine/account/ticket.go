@@ -1,0 +1,219 @@
+package account
+
+import (
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+// Only a call spends a rate limit token, so an attempt takes its token after the lease and the frequency caps. To keep
+// the waits short, each lane leases only a few deliveries ahead of the rate. Each of them holds a ticket.
+
+const (
+	// leaseAhead is how far leasing runs ahead of the rate. A lane has a ticket for each token in this period, plus one.
+	leaseAhead = 500 * time.Millisecond
+	// MaxTokenWait is the longest that an attempt should wait for its token.
+	MaxTokenWait = 5 * time.Second
+	// recheckInterval is how often a waiting attempt checks whether it still needs a token. It exceeds the usual wait,
+	// so that most attempts wake up only once.
+	recheckInterval = leaseAhead * 3 / 2
+)
+
+// ticketQueue is the rate limiter's state for one lane.
+type ticketQueue struct {
+	// pools holds the token pools that the lane may use, in order of preference.
+	pools []*tokenPool
+	// tickets counts the tickets in use, including those reserved for a lease in progress.
+	tickets int
+	// waiting holds the attempts that need only a token, oldest first.
+	waiting []*Ticket
+	// droppingSince is the time since which all of the lane's attempts have ended without requesting a token, or zero.
+	droppingSince time.Time
+}
+
+// needsTokens reports whether the lane has leased deliveries that are likely to make a call.
+func (q *ticketQueue) needsTokens(now time.Time) bool {
+	onlyDrops := !q.droppingSince.IsZero() && now.Sub(q.droppingSince) > leaseAhead
+	return len(q.waiting) > 0 || q.tickets > 0 && !onlyDrops
+}
+
+// addTickets changes the number of tickets that a lane uses. p may be nil.
+func (p *rateLimiter) addTickets(lane notifier.Priority, n int) {
+	if p != nil {
+		p.lanes[lane].tickets += n
+	}
+}
+
+// leaseDelay returns how long a lane must wait until its next token can be within leaseAhead. Under a very low rate
+// limit, deliveries therefore wait in the ledger, where they are safe from a crash. p may be nil.
+func (p *rateLimiter) leaseDelay(lane notifier.Priority, now time.Time) time.Duration {
+	if p == nil {
+		return 0
+	}
+	delay := untilWoken
+	for _, pool := range p.lanes[lane].pools {
+		earliest := later(pool.at, pool.nextRequestAt)
+		delay = min(delay, earliest.Sub(now.Add(leaseAhead)))
+	}
+	return delay
+}
+
+// availableTickets returns how many more deliveries a lane may lease ahead of the rate. Lanes have separate tickets, so
+// that a backlog cannot keep a higher priority from leasing.
+func (a *Account) availableTickets(lane notifier.Priority, now time.Time) int {
+	p := a.rateLimit
+	q := p.lanes[lane]
+	ahead := 0
+	for _, pool := range q.pools {
+		ahead += int(leaseAhead / pool.every)
+	}
+	if a.isOutranked(lane, now) {
+		return min(1, int(p.credits[lane])) + ahead/callsPerCredit - q.tickets
+	}
+	return 1 + ahead - q.tickets
+}
+
+// isOutranked reports whether the backlog of a higher priority leaves a lane only the tokens that it is owed.
+func (a *Account) isOutranked(lane notifier.Priority, now time.Time) bool {
+	for _, above := range notifier.AllPriorities() {
+		if above == lane {
+			break
+		}
+		if a.rateLimit.lanes[above].needsTokens(now) && a.isDue(above, now) {
+			return true
+		}
+	}
+	return false
+}
+
+// Ticket is an attempt's place among those that are leased but have no rate limit token yet.
+type Ticket struct {
+	account *Account
+	lane    notifier.Priority
+	expiry  *time.Timer
+
+	// The remaining fields are guarded by Account.mu.
+
+	// held is true while the ticket counts towards its lane's limit.
+	held bool
+	// requestedAt is when AwaitToken was called, or zero.
+	requestedAt time.Time
+	// granted is closed when a waiting attempt gets its token.
+	granted chan struct{}
+}
+
+// TakeTicket returns the ticket that was reserved with an attempt's slot, or nil if the account has no rate limit.
+// Every attempt must call it once, and then call Discard.
+func (a *Account) TakeTicket(lane notifier.Priority) *Ticket {
+	if a.rateLimit == nil {
+		return nil
+	}
+	t := &Ticket{account: a, lane: lane, held: true}
+	// An attempt that is held up, for example by a slow receiver or lookup, must not keep others from using the rate.
+	t.expiry = time.AfterFunc(leaseAhead+a.rateLimit.shared.Every, t.freeIfUnused)
+	return t
+}
+
+// Discard makes room for another lease if the attempt has not requested a token. It is idempotent, and t may be nil.
+func (t *Ticket) Discard() {
+	if t != nil && t.expiry.Stop() {
+		t.freeIfUnused()
+	}
+}
+
+func (t *Ticket) freeIfUnused() {
+	t.account.mu.Lock()
+	defer t.account.mu.Unlock()
+	if !t.requestedAt.IsZero() {
+		return
+	}
+	if q := t.queue(); q.droppingSince.IsZero() {
+		q.droppingSince = time.Now()
+	}
+	t.free()
+}
+
+func (t *Ticket) queue() *ticketQueue { return t.account.rateLimit.lanes[t.lane] }
+
+// free returns the ticket to its lane. The caller holds Account.mu.
+func (t *Ticket) free() {
+	t.held = false
+	t.queue().tickets--
+	if len(t.account.due) > 0 {
+		t.account.wake()
+	}
+}
+
+// AwaitToken exchanges the ticket for a token, which allows one call now. It returns false after timeout, or once
+// needed returns false. In that case, err is set if Rates is failing.
+func (t *Ticket) AwaitToken(timeout time.Duration, needed func() bool) (ok bool, err error) {
+	t.expiry.Stop()
+	if t.takeTokenOrEnqueue() {
+		return true, nil
+	}
+	deadline := time.Now().Add(timeout)
+	for left := timeout; left > 0 && needed(); left = time.Until(deadline) {
+		select {
+		case <-t.granted:
+			return true, nil
+		case <-time.After(min(left, recheckInterval)):
+		}
+	}
+	return t.stopWaiting()
+}
+
+// takeTokenOrEnqueue returns true if it took a token, and otherwise queues the attempt for grantTokens.
+func (t *Ticket) takeTokenOrEnqueue() bool {
+	a := t.account
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	p, q := a.rateLimit, t.queue()
+	t.requestedAt = time.Now()
+	q.droppingSince = time.Time{}
+	if !t.held { // the ticket has expired
+		t.held = true
+		q.tickets++
+	}
+	if !p.granting && a.takeToken(t.lane, t.requestedAt) {
+		t.free()
+		return true
+	}
+	t.granted = make(chan struct{})
+	q.waiting = append(q.waiting, t)
+	switch {
+	case !p.granting:
+		p.granting = true
+		go a.grantTokens()
+	case len(q.waiting) == 1:
+		p.wakeGranter()
+	}
+	return false
+}
+
+// stopWaiting removes the attempt from its queue. It returns true if the token has arrived in the meantime.
+func (t *Ticket) stopWaiting() (ok bool, err error) {
+	t.account.mu.Lock()
+	defer t.account.mu.Unlock()
+	if !t.held {
+		return true, nil
+	}
+	p, q := t.account.rateLimit, t.queue()
+	q.waiting = slices.DeleteFunc(q.waiting, func(other *Ticket) bool { return other == t })
+	t.free()
+	p.wakeGranter()
+	err = p.err
+	p.err = nil
+	return false, err
+}
+
+// yield returns how long to delay the request for a contested token, which goes to the node that requests it first.
+// High priority wins, and otherwise the attempt that has waited longest.
+func (t *Ticket) yield(now time.Time) time.Duration {
+	remaining := max(0, MaxTokenWait-now.Sub(t.requestedAt))
+	delay := yieldStep * remaining / MaxTokenWait
+	if t.lane != notifier.PriorityHigh {
+		delay += yieldStep
+	}
+	return delay
+}

@@ -3,8 +3,10 @@ package evidence
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/batch"
@@ -54,40 +56,43 @@ func (s *Receipts) saveBatch(ctx context.Context, receipts []notifier.Receipt) e
 	return cmp.Or(errs...)
 }
 
-// limitSingleCall runs call within the limit of maxSingleCalls. It continues if the provider disconnects, because the
-// provider may not retry.
-func (s *Receipts) limitSingleCall(call func(context.Context) error) error {
-	ctx, cancel := store.WriteContext()
-	defer cancel()
-	select {
-	case s.singleCalls <- struct{}{}:
-		defer func() { <-s.singleCalls }()
-		return call(ctx)
-	case <-ctx.Done():
-		return fmt.Errorf("wait for other receipts: %w", ctx.Err())
-	}
+// limitSingleCall runs a write within the limit of maxSingleCalls, and retries it. Ending ctx does not cancel it.
+func (s *Receipts) limitSingleCall(ctx context.Context, call func(context.Context) error) error {
+	return retry(context.WithoutCancel(ctx), func(ctx context.Context) error {
+		select {
+		case s.singleCalls <- struct{}{}:
+			defer func() { <-s.singleCalls }()
+			return call(ctx)
+		case <-ctx.Done():
+			return fmt.Errorf("wait for other receipts: %w", ctx.Err())
+		}
+	})
 }
 
-// deliveryLocks is a lock for each delivery. The zero value is ready to use.
-type deliveryLocks struct {
-	// held maps a locked delivery's ID to a channel that is closed when it is unlocked.
+// locks is a lock for each key. The zero value is ready to use.
+type locks[K comparable] struct {
+	// held maps a locked key to a channel that is closed when it is unlocked.
 	held sync.Map
 }
 
-func (l *deliveryLocks) lock(ctx context.Context, id notifier.DeliveryID) (unlock func(), err error) {
+// lock waits for up to store.Timeout.
+func (l *locks[K]) lock(ctx context.Context, key K) (unlock func(), err error) {
+	deadline := time.Now().Add(store.Timeout)
 	unlocked := make(chan struct{})
 	for {
-		holder, locked := l.held.LoadOrStore(id, unlocked)
+		holder, locked := l.held.LoadOrStore(key, unlocked)
 		if !locked {
 			return func() {
-				l.held.Delete(id)
+				l.held.Delete(key)
 				close(unlocked)
 			}, nil
 		}
 		select {
 		case <-holder.(chan struct{}):
 		case <-ctx.Done():
-			return nil, fmt.Errorf("wait for another receipt of %v: %w", id, ctx.Err())
+			return nil, ctx.Err()
+		case <-time.After(time.Until(deadline)):
+			return nil, errors.New("timed out waiting for an earlier receipt")
 		}
 	}
 }

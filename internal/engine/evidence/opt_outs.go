@@ -28,18 +28,28 @@ func isChoice(r notifier.Receipt) bool { return r.OptOut || r.OptIn }
 func (s *Receipts) applyChoices(ctx context.Context, choices []notifier.Receipt) error {
 	slices.SortStableFunc(choices, func(a, b notifier.Receipt) int { return a.At.Compare(b.At) })
 	for i := range choices {
-		r := &choices[i]
-		digest := notifier.Child("choice", string(r.Channel), r.Account, r.ProviderID, notifier.Folded(r.Address), r.List,
-			fmt.Sprint(r.OptOut), r.At.UTC().Format(time.RFC3339Nano))
-		apply := s.optIn
-		if r.OptOut {
-			apply = s.optOut
-		}
-		if err := s.ledger.ApplyChoiceOnce(ctx, digest, func(ctx context.Context) error { return apply(ctx, r) }); err != nil {
+		if err := s.applyChoice(ctx, &choices[i]); err != nil {
 			return store.WriteError(fmt.Errorf("apply an opt-out or opt-in: %w", err))
 		}
 	}
 	return nil
+}
+
+func (s *Receipts) applyChoice(ctx context.Context, r *notifier.Receipt) error {
+	unlock, err := s.choosing.lock(ctx, notifier.Folded(r.Address))
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	digest := notifier.Child("choice", string(r.Channel), r.Account, r.ProviderID, notifier.Folded(r.Address), r.List,
+		fmt.Sprint(r.OptOut), r.At.UTC().Format(time.RFC3339Nano))
+	apply := s.optIn
+	if r.OptOut {
+		apply = s.optOut
+	}
+	return retry(ctx, func(ctx context.Context) error {
+		return s.ledger.ApplyChoiceOnce(ctx, digest, func(ctx context.Context) error { return apply(ctx, r) })
+	})
 }
 
 // optIn applies a START, or a resubscribe for the tenant of its email.

@@ -70,7 +70,7 @@ var graph = map[string]imports{
 	},
 	"channels/apns": {
 		ours: []string{
-			".", "channels", "channels/push", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
+			".", "channels", "channels/push", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/providertext", "internal/provider/pushoptions", "internal/text/keyfile",
 			"internal/text/spelling", "internal/text/textfile",
 		},
 		theirs: []string{"github.com/sideshow/apns2"},
@@ -80,7 +80,7 @@ var graph = map[string]imports{
 	"channels/email": {
 		ours: []string{
 			".", "channels", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/mailevent", "internal/provider/mailhook",
-			"internal/text/asciijson", "internal/text/serverurl", "internal/text/spelling", "internal/text/textfile",
+			"internal/provider/providertext", "internal/provider/smtpreply", "internal/text/asciijson", "internal/text/serverurl", "internal/text/spelling", "internal/text/textfile",
 		},
 		theirs: []string{
 			"github.com/aws/aws-sdk-go-v2", "github.com/emersion/go-message", "github.com/emersion/go-sasl",
@@ -93,7 +93,7 @@ var graph = map[string]imports{
 	},
 	"channels/fcm": {
 		ours: []string{
-			".", "channels", "channels/push", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
+			".", "channels", "channels/push", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/providertext", "internal/provider/pushoptions", "internal/text/keyfile",
 			"internal/text/serverurl", "internal/text/spelling", "internal/text/textfile",
 		},
 		theirs: []string{firebase, "cloud.google.com/go/compute/metadata", "golang.org/x/oauth2", "google.golang.org/api"},
@@ -106,14 +106,14 @@ var graph = map[string]imports{
 	},
 	"channels/sms": {
 		ours: []string{
-			".", "channels", "internal/provider/adapter", "internal/provider/channeltable", "internal/text/asciijson", "internal/text/serverurl", "internal/text/spelling",
+			".", "channels", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/providertext", "internal/text/asciijson", "internal/text/serverurl", "internal/text/spelling",
 			"strictyaml",
 		},
 		theirs: []string{"golang.org/x/text"},
 		tests:  []string{"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest"},
 	},
 	"channels/webhook": {
-		ours:   []string{".", "channels", "internal/provider/adapter", "internal/provider/channeltable", "internal/text/serverurl", "internal/text/spelling"},
+		ours:   []string{".", "channels", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/providertext", "internal/text/serverurl", "internal/text/spelling"},
 		theirs: []string{"golang.org/x/net"},
 		tests: []string{
 			"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest",
@@ -122,7 +122,7 @@ var graph = map[string]imports{
 	},
 	"channels/webpush": {
 		ours: []string{
-			".", "channels", "channels/push", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
+			".", "channels", "channels/push", "internal/provider/adapter", "internal/provider/channeltable", "internal/provider/providertext", "internal/provider/pushoptions", "internal/text/keyfile",
 			"internal/text/serverurl", "internal/text/spelling",
 		},
 		theirs: []string{jwt},
@@ -212,7 +212,7 @@ var graph = map[string]imports{
 		ours: []string{
 			"internal/engine/job", "internal/engine/batch",
 			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/stats", "internal/engine/store",
-			"internal/engine/suppression", "internal/provider/channeltable", "internal/reach",
+			"internal/engine/suppression", "internal/provider/channeltable", "internal/provider/providertext", "internal/reach",
 		},
 		tests: []string{"channels/sms", "internal/engine/enginetest", "internal/provider/rotation", "ledger/sqlite"},
 	},
@@ -238,7 +238,7 @@ var graph = map[string]imports{
 	"internal/engine/job": {},
 	"internal/engine/stats": {
 		ours: []string{
-			"internal/engine/job", ".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/reach",
+			"internal/engine/job", ".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/provider/providertext", "internal/reach",
 			"internal/request", "internal/tally", "internal/text/country", "internal/text/phrase", "internal/text/spelling", "ledger", "policy",
 		},
 		theirs: []string{prometheus},
@@ -281,7 +281,7 @@ var graph = map[string]imports{
 	},
 	"internal/provider/adapter":      {ours: []string{".", "channels"}},
 	"internal/provider/channeltable": {ours: []string{".", "internal/provider/pushoptions", "internal/text/phrase"}, tests: []string{"proto/notifier/v1", protobuf}},
-	"internal/provider/mailevent":    {ours: []string{"internal/text/spelling"}},
+	"internal/provider/mailevent":    {ours: []string{"internal/provider/smtpreply", "internal/text/spelling"}},
 	"internal/provider/mailhook": {
 		ours: []string{".", "channels", "internal/provider/mailevent"},
 		tests: []string{
@@ -290,11 +290,13 @@ var graph = map[string]imports{
 			"github.com/standard-webhooks/standard-webhooks/libraries",
 		},
 	},
-	"internal/provider/pushoptions": {},
+	"internal/provider/providertext": {ours: []string{".", "channels", "internal/text/phrase", "internal/text/spelling"}},
+	"internal/provider/pushoptions":  {},
 	"internal/provider/rotation": {
 		ours:  []string{".", "channels"},
 		tests: []string{"channels/apns", "channels/email", "channels/sms", "channels/webhook"},
 	},
+	"internal/provider/smtpreply":         {ours: []string{"."}, theirs: []string{"github.com/emersion/go-smtp"}},
 	"internal/provider/streams":           {theirs: []string{http2}},
 	"internal/provider/tunnel":            {ours: []string{"internal/text/serverurl"}, tests: []string{"internal/provider/tunnel/tunneltest"}},
 	"internal/provider/tunnel/tunneltest": {},

@@ -35,8 +35,8 @@ type RedisDownRule string
 const (
 	// RedisDownWait postpones the attempt until Redis is available.
 	RedisDownWait RedisDownRule = "wait"
-	// RedisDownProceed sends during a Redis outage without taking a claim or checking
-	// frequency caps. The send is added to the cap counters later.
+	// RedisDownProceed sends during a Redis outage without taking a claim. Each node counts
+	// frequency caps on its own, and the send is added to the shared counters later.
 	RedisDownProceed RedisDownRule = "proceed"
 )
 

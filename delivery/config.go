@@ -105,6 +105,8 @@ type Store interface {
 	// Intact reports whether the server has kept its data since the previous call. The first call
 	// reports whether any node has initialized the server. After a loss, Intact keeps returning
 	// false until Filled is called to record that the data has been rebuilt.
+	//
+	// Intact is also the health check that ends an outage, so it should fail if the server rejects writes.
 	Intact(ctx context.Context) (bool, error)
 	// Filled records that the data found missing by the last Intact call has been restored.
 	Filled(ctx context.Context) error

@@ -92,7 +92,7 @@ func newMetrics() *Metrics {
 		CapsDenied:        all.newCounter("caps_denied_total", "Deliveries suppressed, deferred or paused by a frequency cap.", "cap"),
 		CapsDropped:       all.newCounter("caps_dropped_total", "Deliveries suppressed by an address, country or tenant cap.", "type", "cap", "scope"),
 		segments:          all.newCounter("sms_segments_total", "Segments of the SMS that were or may have been sent.", "type", "account", "country"),
-		CapsUncounted:     all.newCounter("caps_uncounted_total", "Attempts made while their frequency cap could not be checked.", "cap"),
+		CapsUncounted:     all.newCounter("caps_uncounted_total", "Attempts that their frequency cap allowed on incomplete counts.", "cap"),
 		BudgetExhausted:   all.newCounter("retry_budget_exhausted_total", "Retries postponed because the retry budget was exhausted.", "channel", "account"),
 		AssertionsFailed:  all.newCounter("assertions_failed_total", "Violations of internal invariants. Any value above 0 indicates a bug.", "assertion"),
 		ReceiptsUnmatched: all.newCounter("receipts_unmatched_total", "Receipts discarded because no matching delivery was found within 72 hours.").WithLabelValues(),

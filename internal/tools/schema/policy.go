@@ -35,7 +35,7 @@ func policyFields() map[string]field {
 			enum: enumNames(policy.RouteAll, policy.RouteFirst)},
 		"unknown": {doc: "What to do when a request may or may not have reached the provider.",
 			enum: enumNames(notifier.UnknownStop, notifier.UnknownResend, notifier.UnknownLookup, notifier.UnknownResendKeyed)},
-		"redis_down": {doc: "Whether to wait, or to send without claims and caps, while Redis is unavailable.",
+		"redis_down": {doc: "Whether to wait, or to send with caps counted per node, while Redis is unavailable.",
 			enum: enumNames(notifier.RedisDownWait, notifier.RedisDownProceed)},
 		"resend": {doc: "Where an operator may resend an email or SMS. Defaults to same_address, or to never with claim_first.",
 			enum: enumNames(policy.ResendNever, policy.ResendSameAddress, policy.ResendAnyAddress)},

@@ -227,6 +227,17 @@ tests:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [
           {labels: '{alertname="NotifierProviderFails"}', value: 1}]}
 
+  - name: "NotifierRedisAway: for a flapping Redis, but not for two short outages"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x32'}
+      - {series: 'notifier_ready{job="notifier", instance="a"}', values: '1x32'}
+      - {series: 'notifier_degraded{job="notifier", instance="a", part="redis"}', values: '0 1 0 1 0x15 1 1 0 1 1 0 1 1 0 1 1 0'}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 19m, exp_samples: []}
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 31m, exp_samples: [
+          {labels: '{alertname="NotifierRedisAway"}', value: 1}]}
+
   - name: "NotifierRedisAway: one node cannot reach Redis"
     interval: 1m
     input_series:
@@ -242,7 +253,7 @@ tests:
           - exp_labels: {job: notifier, part: redis, severity: page}
             exp_annotations:
               summary: "notifier: Redis is unavailable"
-              description: "Message types with \"redis_down\" set to \"wait\" are blocked, and the others are sent without frequency caps. Restore Redis, or grant its user the permissions in deploy/redis.conf."
+              description: "Message types with \"redis_down\" set to \"wait\" are blocked, and the others count frequency caps per node. Restore Redis, raise its maxmemory if it is full, or grant its user the permissions in deploy/redis.conf."
               runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierredisaway"
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 13m, exp_samples: [

@@ -26,6 +26,7 @@ func TestDrill(t *testing.T) {
 		{"rejected credentials", d.testRejectedCredentials},
 		{"retries have new keys", d.testNewKeyRetries},
 		{"Redis outage", d.testRedisOutage},
+		{"full Redis", d.testFullRedis},
 		{"Redis has lost its data", d.testRedisDataLoss},
 		{"read-only ledger", d.testReadOnlyLedger},
 		{"failing requests", d.testFailingRequests},

@@ -280,6 +280,8 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 	// the server has sent the last row. An explicit one would be idle until yield has caught up, and would time out.
 	statements := new(pgx.Batch)
 	statements.Queue(`SELECT set_config('statement_timeout', '0', true)`)
+	// For a day with few capped sends, the planner has no correlation for spent_at, and would ignore its BRIN index.
+	statements.Queue(`SELECT set_config('enable_seqscan', 'off', true)`)
 	statements.Queue(spent, since).Query(func(rows pgx.Rows) error {
 		_, err := pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &unit, &at, &channel, &caps, &of, &sendAt, &body}, func() error {
 			id.Notification = nid

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier/internal/testkit/growth"
 	"github.com/notifier/notifier/ledger/ledgertest"
@@ -41,13 +42,13 @@ func checkPlansWhileAging(t *testing.T) {
 	}
 	clock := ledgertest.NewClock()
 	// The planner's estimate for a lookup grows with the number of partitions.
-	exec(fmt.Sprintf(`SELECT make_partitions(date '%s' - 10, date '%[1]s' + 10)`, clock.Now().UTC().Format("2006-01-02")))
+	exec(fmt.Sprintf(`SELECT make_partitions(date '%s' - 1, date '%[1]s' + 30)`, clock.Now().UTC().Format(time.DateOnly)))
 	growth.Age(t, openTestLedger(t, url, postgres.WithClock(clock.Now)), clock, func(age string, work func()) {
 		exec(`VACUUM q`)
 		exec(`SELECT brin_summarize_new_values(c.oid) FROM pg_class c JOIN pg_am a ON a.oid = c.relam WHERE a.amname = 'brin' AND c.relkind = 'i'`)
-		// Like autovacuum, skip the parents of partitions, and the partitions that are still empty.
+		// Like autovacuum, skip the parents of partitions. The empty partitions stand in for quiet days.
 		exec(`DO $$ DECLARE t regclass; BEGIN
-			FOR t IN SELECT oid FROM pg_class WHERE relkind = 'r' AND relnamespace = current_schema()::regnamespace AND pg_relation_size(oid) > 0 LOOP
+			FOR t IN SELECT oid FROM pg_class WHERE relkind = 'r' AND relnamespace = current_schema()::regnamespace LOOP
 				EXECUTE format('ANALYZE %s', t);
 			END LOOP; END $$`)
 		before, _ := server.Log() // an error fails the test

@@ -2,6 +2,7 @@ package growth
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -15,7 +16,7 @@ const (
 	Campaign = 12_000
 	// One in lostEvery messages has an unknown outcome and an unmatched receipt.
 	lostEvery   = 50
-	cappedSends = 200
+	cappedSends = 500
 )
 
 // AgingLedger is a ledger with daily partitions.
@@ -41,26 +42,31 @@ type aging struct {
 func Age(t *testing.T, l AgingLedger, clock *ledgertest.Clock, inspect func(age string, work func())) {
 	a := &aging{run: &run{t: t, clock: clock, Subject: Subject{Ledger: l}}, ledger: l, start: clock.Now()}
 	a.check(l.RegisterFeeds(t.Context(), []string{"shop"}))
-	for _, n := range []int{Campaign, 400, 400} {
-		a.addHistory(n)
+	// The planner treats a few receipts differently from many.
+	receipts := a.addHistory(Campaign)
+	a.addReceipts(receipts[:fillBatch])
+	inspect("the first receipts", a.readHistory)
+	a.addReceipts(receipts[fillBatch:])
+	for range 2 {
 		clock.Add(day)
+		a.addReceipts(a.addHistory(2 * fillBatch))
 	}
+	clock.Add(day)
 	a.addReminders(Campaign / 2)
+	a.addCappedSends()
 	inspect("three days", func() {
 		a.readHistory()
+		a.rebuildCaps()
 		a.runJobs()
 	})
 	clock.Add(10 * day)
-	inspect("two weeks", func() {
-		a.readHistory()
-		a.runJobs()
-	})
+	inspect("two weeks", a.runJobs)
 	clock.Add(90 * day)
 	inspect("three months", a.runJobs)
 }
 
-// addHistory sends n messages. Most get a receipt.
-func (a *aging) addHistory(n int) {
+// addHistory sends n messages, and returns the receipts of those that arrived.
+func (a *aging) addHistory(n int) (receipts []notifier.Evidence) {
 	ctx := a.t.Context()
 	delivered := notifier.Receipt{State: notifier.StateDelivered}
 	for range n / fillBatch {
@@ -71,7 +77,6 @@ func (a *aging) addHistory(n int) {
 			intents[i].Deliveries[0].Terms.Unknown = notifier.UnknownLookup
 		}
 		var ends []notifier.Completion
-		var receipts []notifier.Evidence
 		for i, l := range a.accept(intents) {
 			if i%lostEvery == 0 {
 				a.lost++
@@ -87,7 +92,13 @@ func (a *aging) addHistory(n int) {
 		}
 		_, err := a.Complete(ctx, owner, ends)
 		a.check(err)
-		a.check(a.Witness(ctx, owner, receipts))
+	}
+	return receipts
+}
+
+func (a *aging) addReceipts(receipts []notifier.Evidence) {
+	for some := range slices.Chunk(receipts, fillBatch) {
+		a.check(a.Witness(a.t.Context(), owner, some))
 	}
 }
 
@@ -116,18 +127,19 @@ func (a *aging) readHistory() {
 	a.check(err)
 	_, err = a.ledger.Search(ctx, notifier.Search{Tenant: "shop", Filter: notifier.Filter{State: notifier.StateUnknown}, Limit: 50})
 	a.check(err)
-	a.rebuildCaps()
 }
 
-func (a *aging) rebuildCaps() {
-	since := a.clock.Now()
+func (a *aging) addCappedSends() {
 	intents := a.newIntents(mainLane, cappedSends, true)
 	for i := range intents {
 		intents[i].Deliveries[0].Terms.Caps = []notifier.Cap{{Name: "daily", Key: intents[i].Key, Limit: 3, Window: day}}
 	}
 	a.complete(a.accept(intents))
+}
+
+func (a *aging) rebuildCaps() {
 	spent := 0
-	a.check(a.Spent(a.t.Context(), since, func(notifier.Spent) error {
+	a.check(a.Spent(a.t.Context(), a.clock.Now().Add(-time.Hour), func(notifier.Spent) error {
 		spent++
 		return nil
 	}))

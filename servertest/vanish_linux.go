@@ -21,7 +21,8 @@ func (p *Proxy) Vanish() error {
 	return nil
 }
 
-// dropIncomingPackets attaches a socket filter that discards every packet before TCP sees it.
+// dropIncomingPackets makes the socket discard every packet, by requiring a higher TTL than packets are sent with.
+// Unlike a socket filter, that needs no privileges.
 func dropIncomingPackets(conn net.Conn) (err error) {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
@@ -31,9 +32,9 @@ func dropIncomingPackets(conn net.Conn) (err error) {
 	if err != nil {
 		return err
 	}
-	nothing := []unix.SockFilter{{Code: unix.BPF_RET | unix.BPF_K, K: 0}}
+	const maxTTL = 255
 	refused := raw.Control(func(fd uintptr) {
-		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &nothing[0]})
+		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MINTTL, maxTTL)
 	})
 	return errors.Join(refused, err)
 }

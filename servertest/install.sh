@@ -10,14 +10,22 @@ missing() {
 	PATH=$PATH:/usr/sbin command -v pgbouncer >/dev/null || echo pgbouncer
 	PATH=$PATH:/usr/sbin command -v nats-server >/dev/null || echo nats-server
 	command -v promtool >/dev/null || echo prometheus
-	command -v chromium >/dev/null || echo chromium
+	command -v chromium >/dev/null || printf '%s\n' chromium chromium-sandbox # users other than root may need the sandbox helper
 }
 
-# give_up REASON lists the packages to install manually and exits.
+# give_up REASON prints the command that installs the missing packages, and exits.
 give_up() {
 	local names
-	mapfile -t names < <(missing)
-	echo "Cannot install the test dependencies: $1. Install these packages manually: ${names[*]}" >&2
+	names=$(missing)
+	names=${names//$'\n'/ }
+	cat >&2 <<END
+Cannot install the servers that the tests need: $1.
+On Debian, install them with this command. On other systems, install the equivalent packages.
+
+    sudo apt-get update && sudo apt-get install $names
+
+To run only the tests that need no servers, use "make quick".
+END
 	exit 1
 }
 

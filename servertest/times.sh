@@ -2,6 +2,7 @@
 # Runs "go test" with the given arguments. Prints CPU time per package, including
 # the subprocesses that its tests wait for, then the slowest tests by wall time.
 set -euo pipefail
+export LC_ALL=C # for decimal points
 
 # go test -exec invokes this script for each test binary.
 if [ "${1:-}" = -measured ]; then
@@ -14,7 +15,7 @@ fi
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 status=0
-go test -v -exec "$(realpath "$0") -measured" "$@" >"$log" 2>&1 || status=$?
+go test -v -exec "\"$(realpath "$0")\" -measured" "$@" >"$log" 2>&1 || status=$?
 awk '
 	$1 == "processor" { cpu = $2 + $3 }
 	/^--- / { gsub(/[()s]/, "", $4); tests[++n] = $4 " " $3 }

@@ -88,8 +88,14 @@ func makeTerminal(t *testing.T, start func(*exec.Cmd) error) *terminal {
 		t.Fatal(err)
 	}
 	bin := filepath.Dir(testkit.Binary(t))
-	return &terminal{t: t, dir: t.TempDir(), start: start, savedJobs: map[string]job{}, env: append(os.Environ(), "HOME="+home,
-		"PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"))}
+	// A reader of the manual may have exported any of its variables, such as OWNER_URL, for a real server.
+	env := []string{"HOME=" + home, "PATH=" + bin + string(os.PathListSeparator) + os.Getenv("PATH")}
+	for _, name := range []string{"TMPDIR", "TZ", "GOGC"} {
+		if value, ok := os.LookupEnv(name); ok {
+			env = append(env, name+"="+value)
+		}
+	}
+	return &terminal{t: t, dir: t.TempDir(), start: start, savedJobs: map[string]job{}, env: env}
 }
 
 // runCommands runs commands that must succeed. It returns their output by subcommand, the second word of each line.

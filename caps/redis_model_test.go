@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -85,9 +84,7 @@ func (h history) applyEvent(e event) {
 // older is the number of callers that use an earlier release's script.
 func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 	const callers, calls = 16, 250
-	// The windows pass in real time, so a slow machine denies fewer calls. It makes more calls to reach minEach.
-	const minEach, maxCalls = callers * calls / 20, 10 * calls
-	var denials atomic.Int64
+	const minEach = callers * calls / 20
 	prefix := crand.Text()
 	var mu sync.Mutex
 	bySlot := map[string][]event{}
@@ -105,7 +102,7 @@ func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 		}
 		all.Go(func() {
 			random := rand.New(rand.NewPCG(7, uint64(i)))
-			for n := 0; n < calls || n < maxCalls && denials.Load() < minEach; n++ {
+			for range calls {
 				slot, e := randomCall(random, strconv.Itoa(i))
 				e.older = i < older
 				var err error
@@ -117,9 +114,6 @@ func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 				if err != nil {
 					t.Error(err)
 					return
-				}
-				if !e.refund && !e.got.Granted {
-					denials.Add(1)
 				}
 				mu.Lock()
 				bySlot[slot] = append(bySlot[slot], e)
@@ -170,14 +164,21 @@ func (h history) checkLimits(t *testing.T, e event) {
 	}
 }
 
-// randomCall returns a call for one of three recipients. Callers share units but not holders.
+// randomCall returns a call for one of four recipients. Callers share units but not holders.
 func randomCall(random *rand.Rand, caller string) (slot string, e event) {
-	slot = "recipient " + strconv.Itoa(random.IntN(3))
+	recipient := random.IntN(4)
+	slot = "recipient " + strconv.Itoa(recipient)
 	all := []Cap{
 		{Name: "a", Key: slot + "/a", Slot: slot, Limit: 2, Window: 4 * time.Millisecond},
 		{Name: "b", Key: slot + "/b", Slot: slot, Limit: 3, Window: 10 * time.Millisecond},
 		{Name: "c", Key: slot + "/c", Slot: slot, Limit: 5, Window: 25 * time.Millisecond},
 		{Name: "d", Key: slot + "/c", Slot: slot, Limit: 8, Window: 60 * time.Millisecond},
+	}
+	if recipient == 0 {
+		// A slow machine may never fill the short windows. These outlast the test, so they deny calls at any speed.
+		for i := range all {
+			all[i].Window += time.Hour
+		}
 	}
 	e = event{unit: strconv.Itoa(random.IntN(12)), holder: caller + "/" + strconv.Itoa(random.IntN(2)), refund: random.IntN(4) == 0, on: all}
 	if random.IntN(2) == 0 {

@@ -34,7 +34,9 @@ func TestOperatorActions_Random(t *testing.T) {
 		defer stop()
 		o := &randomOperator{world: &world{t: t, engine: e}, log: p, rand: rand.New(rand.NewPCG(*actionsSeed, 0)),
 			frozen: map[notifier.DeliveryID]int{}}
-		for round := range 8 {
+		// Whether an action finds a delivery pending depends on scheduling, so rounds continue until each kind has.
+		const minRounds, maxRounds = 8, 200
+		for round := 0; round < minRounds || round < maxRounds && !o.exercisedAll(); round++ {
 			o.runRound("u_" + numberedKey(round))
 		}
 		stop()
@@ -42,7 +44,7 @@ func TestOperatorActions_Random(t *testing.T) {
 			t.Errorf("ledger invariant: %s", problem)
 		}
 		t.Logf("seed %d: %+v", *actionsSeed, o.seen)
-		if *actionsSeed == 1 && (o.seen.redriven == 0 || o.seen.skipped == 0 || o.seen.cancelled == 0 || o.seen.stoppedByReceipt == 0) {
+		if !o.exercisedAll() {
 			t.Error("the run did not exercise every guarantee")
 		}
 	})
@@ -95,6 +97,10 @@ type randomOperator struct {
 	// frozen maps each stopped delivery to the most messages that the provider may receive for it.
 	frozen map[notifier.DeliveryID]int
 	seen   struct{ redriven, skipped, cancelled, tooLate, stoppedByReceipt int }
+}
+
+func (o *randomOperator) exercisedAll() bool {
+	return min(o.seen.redriven, o.seen.skipped, o.seen.cancelled, o.seen.stoppedByReceipt) > 0
 }
 
 func (o *randomOperator) runRound(recipient string) {

@@ -45,6 +45,9 @@ func TestFeatures_Random(t *testing.T) {
 			time.Sleep(mixDeadline / 8)
 		}
 		m.withLock(func() { m.recovered = time.Now() })
+		if m.resumes == 0 { // the number of attempts so far depends on the machine's speed
+			m.exceedRunawayCap()
+		}
 		m.postReceiptsUntilEnded()
 		for _, p := range m.plots {
 			m.checkDelivered(p)
@@ -53,7 +56,8 @@ func TestFeatures_Random(t *testing.T) {
 		for _, p := range m.plots {
 			m.checkNothingExtra(p)
 		}
-		if m.stop(); m.resumes == 0 && *featuresSeed == 1 { // other seeds may not reach the cap
+		m.stop()
+		if m.resumes == 0 {
 			t.Error("no cap paused its type")
 		}
 		for _, problem := range l.Check(context.Background()) {
@@ -63,6 +67,9 @@ func TestFeatures_Random(t *testing.T) {
 }
 
 const mixDeadline, mixLease = time.Second, 30 * time.Second
+
+// mixRunawayLimit is the limit of the tenant cap that pauses a type.
+const mixRunawayLimit = 30
 
 // fate is how the provider treats the messages to an address.
 type fate string
@@ -149,8 +156,8 @@ func (m *featureMix) restart() {
 	m.engine, _, m.stop = startEngine(m.t, m.store, m.sole, func(c *delivery.Config, policies map[string]string) {
 		common := fmt.Sprintf("expires_after: 1h\nlease: %s\nroute: first\ndata: {n: {required: true}}\ncaps: [{name: few, limit: 2, window: 1h},\n"+
 			"  {name: address, scope: address, limit: 2, window: 1h}, {name: all, scope: tenant, limit: 5000, window: 1h},\n"+
-			"  {name: runaway, scope: tenant, limit: 30, window: 1h, then: pause}]\n"+
-			"retry: {initial: 300ms, factor: 1, max_attempts: 50, max_unknown: 5}\nchannels:\n", mixLease)
+			"  {name: runaway, scope: tenant, limit: %d, window: 1h, then: pause}]\n"+
+			"retry: {initial: 300ms, factor: 1, max_attempts: 50, max_unknown: 5}\nchannels:\n", mixLease, mixRunawayLimit)
 		hop := func(channel, account string) string {
 			return fmt.Sprintf("- {channel: %s, account: %s, give_up_after: %s}\n", channel, account, mixDeadline)
 		}
@@ -194,6 +201,14 @@ func (m *featureMix) randomCase(i int) *mixCase {
 		p.typ, p.hops = p.typ+"_shared", [3]int{1, 1, 2}
 	}
 	return p
+}
+
+// exceedRunawayCap submits more messages than the cap allows. They use the last hop, which has no deadline.
+func (m *featureMix) exceedRunawayCap() {
+	for range mixRunawayLimit + 1 {
+		fates := [3]fate{fateRejected, fateRejected, fateHealthy}
+		m.submit(&mixCase{key: numberedKey(len(m.plots)), typ: "send_first", hops: [3]int{1, 2, 3}, fates: fates})
+	}
 }
 
 func (m *featureMix) submit(p *mixCase) {

@@ -11,6 +11,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -134,7 +135,7 @@ func (p *page) write(w http.ResponseWriter, r *http.Request, status int, res res
 		entry = "main"
 	}
 	var b bytes.Buffer
-	if err := pages[res.page].ExecuteTemplate(&b, entry, p); err != nil {
+	if err := pages()[res.page].ExecuteTemplate(&b, entry, p); err != nil {
 		return fmt.Errorf("render page %s: %w", res.page, err)
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
@@ -173,7 +174,8 @@ var templateFuncs = template.FuncMap{
 var pageFiles embed.FS
 
 // pages holds each page's template, combined with the layout and partials.
-var pages = parsePages()
+// They are parsed on first use, so that commands without a dashboard start faster.
+var pages = sync.OnceValue(parsePages)
 
 func parsePages() map[string]*template.Template {
 	layout := template.Must(template.New("layout").Funcs(templateFuncs).ParseFS(pageFiles, "pages/layout.html", "pages/partials.html"))

@@ -101,7 +101,8 @@ func SharedPostgres(tb testing.TB) *Postgres {
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 	if shared.postgres == nil {
-		p, err := StartPostgres()
+		// Compiling a query of all partitions takes far longer than running it on a test's few rows.
+		p, err := StartPostgres("jit_above_cost=-1")
 		if err != nil {
 			tb.Fatal(err)
 		}

@@ -43,7 +43,8 @@ func finalEvent(i int) string {
 }
 
 func testReceiptBatchCrash(t *testing.T, ledger, point string) {
-	const emails, bounces, complaints = 600, 30, 30
+	emails := testkit.Size(200, 600)
+	bounces, complaints := emails/20, emails/20
 	const routed = quickRetries + "order: send_first\nlease: 2m\nroute: first\n" +
 		"channels: [{channel: email, template: note, give_up_after: 30m, send_timeout: 1m}, {channel: apns, template: note, send_timeout: 1m}]\n"
 	sim := startProviders(t)

@@ -13,10 +13,11 @@ jobs:
   check:
     runs-on: ubuntu-latest
     timeout-minutes: 90
-    # The tests install their servers from Debian packages, as root.
+    # The tests install their servers from Debian packages, as root. They use /dev/shm only if it has
+    # 6 GB free and allows executables. Chromium's sandbox needs SYS_ADMIN to create namespaces.
     container:
       image: golang:1.26-bookworm
-      options: --init --shm-size=1g
+      options: --init --tmpfs /dev/shm:rw,exec,size=7g,mode=1777 --cap-add SYS_ADMIN
     steps:
       - uses: actions/checkout@v4
         with:

@@ -29,10 +29,10 @@ jobs:
           - {target: seeds, timeout: 210}
     timeout-minutes: ${{ matrix.timeout }}
     # The tests install their servers from Debian packages, as root. "make seeds" keeps its
-    # databases in /dev/shm only if 6 GB are free there.
+    # databases in /dev/shm only if it has 6 GB free and allows executables.
     container:
       image: golang:1.26-bookworm
-      options: --init --shm-size=7g
+      options: --init --tmpfs /dev/shm:rw,exec,size=7g,mode=1777
     steps:
       - uses: actions/checkout@v4
         with:

@@ -12,7 +12,7 @@ ARG COMMIT=
 RUN CGO_ENABLED=0 go build -trimpath -tags disable_grpc_modules -ldflags "-s -w -X main.version=$VERSION -X main.commit=$COMMIT" -o /notifier ./cmd/notifier
 RUN mkdir /data && release/licenses.sh >/THIRD_PARTY_LICENSES
 
-FROM gcr.io/distroless/static-debian12:nonroot
+FROM gcr.io/distroless/static-debian13:nonroot
 COPY --from=build /notifier /notifier
 COPY --from=build /src/LICENSE /THIRD_PARTY_LICENSES /usr/share/doc/notifier/
 # For SQLite, mount a volume here and set "ledger: sqlite:/var/lib/notifier/notifier.db".

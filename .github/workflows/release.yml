@@ -32,7 +32,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version: '1.26'
+          check-latest: true # the latest patch, not the one in go.mod or the runner's cache
           cache: false
       - run: make release
       - name: Install the .deb and check its version

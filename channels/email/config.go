@@ -2,6 +2,7 @@ package email
 
 import (
 	"cmp"
+	"errors"
 	"net"
 	"net/netip"
 	"net/url"
@@ -143,14 +144,14 @@ func (c Config) parseServer() (server, []*channels.FieldError) {
 	if c.SMTP == "" {
 		return s, []*channels.FieldError{channels.Wrong("smtp", "is required, for example smtp://user:password@host:587")}
 	}
-	u, ok := parseServerURL(c.SMTP)
-	if !ok {
-		return s, []*channels.FieldError{channels.Wrong("smtp", "is not of the form smtp://user:password@host:587")}
+	u, err := parseServerURL(c.SMTP)
+	if err != nil {
+		return s, []*channels.FieldError{channels.Wrong("smtp", "%v", err)}
 	}
 	s.user = u.User.Username()
 	s.password, _ = u.User.Password()
 	if c.Endpoint != "" {
-		if u, ok = parseServerURL(c.Endpoint); !ok || u.User != nil {
+		if u, err = parseServerURL(c.Endpoint); err != nil || u.User != nil {
 			return s, []*channels.FieldError{channels.Wrong("endpoint", "is not of the form smtp://host:port")}
 		}
 	}
@@ -163,14 +164,22 @@ func (c Config) parseServer() (server, []*channels.FieldError) {
 	return s, nil
 }
 
+var errServerURL = errors.New("is not of the form smtp://user:password@host:587")
+
 // parseServerURL parses smtp://user:password@host:port.
-func parseServerURL(s string) (*serverurl.URL, bool) {
+func parseServerURL(s string) (*serverurl.URL, error) {
 	u, err := serverurl.Parse(s)
+	if _, ok := errors.AsType[*serverurl.OptionError](err); ok {
+		return nil, err
+	}
 	if err != nil || u.Scheme != "smtp" || len(u.Hosts) != 1 {
-		return nil, false
+		return nil, errServerURL
 	}
 	at := url.URL{Host: u.Hosts[0]}
-	return u, at.Hostname() != "" && serverurl.PortExists(at.Port())
+	if at.Hostname() == "" || !serverurl.PortExists(at.Port()) {
+		return nil, errServerURL
+	}
+	return u, nil
 }
 
 func isLoopback(host string) bool {

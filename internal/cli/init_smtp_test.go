@@ -55,6 +55,7 @@ func TestInitSMTP_InvalidFlags(t *testing.T) {
 		"-from a@example.com":                                   "-smtp: is required",
 		"-smtp a:hunter2@host -from a@example.com":              "smtp://user:password@host:587",
 		"-smtp smtp://a:hunter2@host:70000 -from a@example.com": "smtp://user:password@host:587",
+		"-smtp smtps://a:hunter2@host:465?cc=a@example.org":     "-smtp: takes no options: remove ?cc ",
 		"-smtp smtp://host -from ann":                           "-from",
 		"-smtp smtp://host -from a@example.com -simulated":      "cannot be used with",
 	} {

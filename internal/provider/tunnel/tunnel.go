@@ -42,6 +42,9 @@ type Proxy struct {
 func New(rawURL string, t *tls.Config) (*Proxy, error) {
 	invalid := errors.New("invalid proxy URL: must be http://host:port or https://host:port, optionally with user:password@ before the host")
 	u, err := serverurl.Parse(rawURL)
+	if _, ok := errors.AsType[*serverurl.OptionError](err); ok {
+		return nil, fmt.Errorf("a proxy URL %w", err)
+	}
 	if err != nil || len(u.Hosts) != 1 {
 		return nil, invalid
 	}

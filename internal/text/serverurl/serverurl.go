@@ -3,10 +3,10 @@
 //
 // Generated passwords are often inserted without escaping, so a password may contain any character.
 // The credentials end at the first @ that is followed by a valid host, not at the first slash. %XX
-// is decoded only if an encoder could have produced it: it stays literal for letters, digits, - . _
-// ~, control characters and invalid UTF-8. Everything else, including +, is literal.
+// is decoded only if an encoder could have produced it: it stays literal for letters, digits, - . _,
+// control characters and invalid UTF-8. Everything else, including +, is literal.
 //
-// Errors never quote the URL, because any part of it may be a misplaced password.
+// Errors never quote the URL, because any part of it may be a misplaced password. At most, they name an option.
 package serverurl
 
 import (
@@ -49,8 +49,8 @@ var (
 
 var errForm = errors.New("cannot be parsed: expected a host and an optional numeric port after the last @")
 
-// Parse reads the URL of a server that has no path and no options.
-func Parse(raw string) (*URL, error) { return parse(raw, server) }
+// Parse reads the URL of a server that has no path and no options. It ignores surrounding spaces.
+func Parse(raw string) (*URL, error) { return parse(strings.TrimSpace(raw), server) }
 
 // ParseStore parses a database URL, which may have a path and options.
 func ParseStore(raw string) (*URL, error) { return parse(raw, store) }
@@ -72,6 +72,12 @@ func parse(raw string, form *regexp.Regexp) (*URL, error) {
 				u.Path, u.Query = decodeEscapes(m[2]), parseOptions(m[3])
 			}
 			return u, nil
+		}
+		if name, found := findOptions(login, rest[from:]); found {
+			if form == store {
+				return nil, errStoreOptions
+			}
+			return nil, &OptionError{name}
 		}
 		at := strings.IndexByte(rest[from:], '@')
 		if at < 0 {
@@ -164,7 +170,7 @@ func decodeEscapes(s string) string {
 		var made strings.Builder
 		for at := 0; at < len(bytes); {
 			c, size := utf8.DecodeRune(bytes[at:])
-			if c == utf8.RuneError && size == 1 || unicode.IsControl(c) || isUnreserved(c) {
+			if c == utf8.RuneError && size == 1 || unicode.IsControl(c) || isNeverEscaped(c) {
 				made.WriteString(row[at*escapeLength : (at+size)*escapeLength])
 			} else {
 				made.WriteRune(c)
@@ -175,7 +181,7 @@ func decodeEscapes(s string) string {
 	})
 }
 
-// isUnreserved reports whether encoders leave c unescaped (RFC 3986 section 2.3).
-func isUnreserved(c rune) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.ContainsRune("-._~", c)
+// isNeverEscaped reports whether all encoders leave c unescaped. RFC 3986 also lists ~, but form encoders escape it.
+func isNeverEscaped(c rune) bool {
+	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.ContainsRune("-._", c)
 }

@@ -30,6 +30,7 @@ var passwords = map[string]string{
 	"a%2Fb%40c%3a%25%23":   "a/b@c:%#",
 	"a%2Bb%3D%20%C3%A4":    "a+b= ä",          // escaped by an encoder
 	"50%bar%ff%0a%C3":      "50%bar%ff%0a%C3", // invalid UTF-8 and control characters
+	"a%7Eb%7e~%257E":       "a~b~~%7E",
 	"a%252Fb":              "a%2Fb",
 	"%%41%2541":            "%%41%41",
 	"p@ss/w@rd@":           "p@ss/w@rd@",
@@ -45,6 +46,7 @@ func TestPasswordsArriveAsTheyAre(t *testing.T) {
 		}{
 			{Parse, "smtp://me@example.com:", "mail.example.com:587"},
 			{Parse, "smtp://u:", "mail.example.com"},
+			{Parse, " \tsmtp://u:", "mail.example.com:587 \r\n"},
 			{ParseStore, "postgres://u:", "a:1,b/db?sslmode=disable&application_name=me@x"},
 			{ParseStore, "redis://:", "[::1]:6379/0"},
 		} {

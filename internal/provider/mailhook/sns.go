@@ -26,7 +26,7 @@ const (
 )
 
 var (
-	topicARN        = regexp.MustCompile(`^arn:(aws|aws-us-gov|aws-cn):sns:([a-z]{2}(?:-[a-z]+)+-[0-9]+):[0-9]{12}:[\w-]{1,256}$`)
+	topicARN        = regexp.MustCompile(`^arn:(?:aws|aws-us-gov|aws-cn|aws-eusc):sns:([a-z]{2,4}(?:-[a-z]+)+-[0-9]+):[0-9]{12}:[\w-]{1,256}$`)
 	certificateName = regexp.MustCompile(`^SimpleNotificationService-[0-9A-Za-z]{1,64}\.pem$`)
 )
 
@@ -38,11 +38,18 @@ func parseTopic(arn string) (topic, error) {
 	if m == nil {
 		return topic{}, fmt.Errorf("invalid topic ARN %q: must have the form arn:aws:sns:us-east-1:123456789012:name", arn)
 	}
-	host := "sns." + m[2] + ".amazonaws.com"
-	if m[1] == "aws-cn" {
-		host += ".cn"
+	return topic{arn, "https://sns." + AWSDomain(m[1]) + "/"}, nil
+}
+
+// AWSDomain returns the domain of an AWS region's endpoints, such as us-east-1.amazonaws.com.
+func AWSDomain(region string) string {
+	switch {
+	case strings.HasPrefix(region, "cn-"):
+		return region + ".amazonaws.com.cn"
+	case strings.HasPrefix(region, "eusc-"):
+		return region + ".amazonaws.eu"
 	}
-	return topic{arn, "https://" + host + "/"}, nil
+	return region + ".amazonaws.com"
 }
 
 // sns verifies Amazon SNS messages and confirms subscriptions. Amazon signs the messages of

@@ -33,9 +33,22 @@ text: |
 `
 	// ignoreRules starts with a line break, because an existing file may not end with one.
 	ignoreRules = `
-# notifier's secrets and ledger
+# notifier's secrets
+/secrets/
 /*.secret
-/notifier.db*
+/*.token
+/*.url
+/*-url
+/*.key
+/*.p8
+/*key.pem
+/service-account*.json
+/*-firebase-adminsdk-*.json
+# notifier's ledger and its backups
+notifier.db*
+/*.db
+/*.db-*
+/*.dump
 `
 )
 
@@ -49,7 +62,7 @@ func SMTPProject(url, tls, from string) []File {
 	}
 }
 
-// IgnoreSecrets appends the secrets and the ledger of an [SMTPProject] to dir's .gitignore, which it creates if necessary.
+// IgnoreSecrets appends the manual's names for secrets, ledgers and backups to dir's .gitignore, which it creates if necessary.
 func IgnoreSecrets(dir string) error {
 	name := filepath.Join(dir, ".gitignore")
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {

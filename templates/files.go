@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/textfile"
 	"github.com/notifier/notifier/strictyaml"
 )
@@ -51,6 +52,7 @@ func (l *loader) readInclude(t *Template, name string, at position) (source, *so
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
+		l.opened[file] = true
 		l.included[file], l.included[path.Join(l.root, t.Name, name)] = true, true
 		if err == nil && (!info.Mode().IsRegular() || info.Size() > maxSource) {
 			return source{}, at.errorf("%s must be a regular file of at most %d bytes", file, maxSource)
@@ -79,6 +81,24 @@ func (l *loader) warnUnusedTranslations() {
 		if original := path.Join(file, "../..", path.Base(file)); l.included[original] && !l.included[file] {
 			l.addError(file, "file ignored: no template of this locale uses it; add a template such as email.yaml to this folder")
 			l.problems[len(l.problems)-1].Warning = true
+		}
+	}
+}
+
+const (
+	emailKind     = Kind(notifier.ChannelEmail)
+	usualHTMLFile = "email.html"
+)
+
+// findUnusedHTML records, for Lint, each email.html that its author probably expects to be sent without html_file.
+func (l *loader) findUnusedHTML() {
+	for _, t := range l.set.All() {
+		file := path.Join(path.Dir(t.File), usualHTMLFile)
+		if t.Kind != emailKind || l.opened[file] {
+			continue
+		}
+		if _, err := fs.Stat(l.fsys, file); err == nil {
+			t.unusedHTML = file
 		}
 	}
 }

@@ -27,6 +27,9 @@ func (t *Template) Lint(declared []string, unsubscribe bool) (warnings []stricty
 	warn := func(at position, format string, args ...any) {
 		warnings = append(warnings, strictyaml.Problem{File: at.file, Line: at.line, Message: fmt.Sprintf(format, args...), Warning: true})
 	}
+	if t.unusedHTML != "" {
+		warn(position{t.unusedHTML, 1}, "no template uses this file; to send it, set html_file: %s in email.yaml", usualHTMLFile)
+	}
 	for _, f := range t.fields {
 		for _, l := range leavesOf(f.node) {
 			literal := wholeAction.ReplaceAllStringFunc(l.text, func(action string) string { return "\x00" + strings.Repeat("\n", strings.Count(action, "\n")) })
@@ -36,6 +39,11 @@ func (t *Template) Lint(declared []string, unsubscribe bool) (warnings []stricty
 					if j := slices.IndexFunc(declared, func(d string) bool { return strings.EqualFold(d, name) }); j >= 0 {
 						warn(l.lines.at(i+1), "%q is sent as written; to insert the variable, write {{.%s}}", strings.TrimSpace(m[0]), declared[j])
 					}
+				}
+			}
+			if t.Kind == emailKind {
+				for _, link := range findBrokenLinks(literal, f.rule.Name == "html") {
+					warn(l.lines.at(1+strings.Count(literal[:link.offset], "\n")), "%s", link.problem)
 				}
 			}
 			if problem := lintMailbox(f.rule, literal); problem != "" {

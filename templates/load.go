@@ -27,7 +27,7 @@ var (
 // that could be decoded, including invalid ones. An empty or missing folder yields an
 // empty set.
 func Load(fsys fs.FS, dir string) (*Set, []strictyaml.Problem) {
-	l := &loader{fsys: fsys, root: path.Clean(dir), included: map[string]bool{},
+	l := &loader{fsys: fsys, root: path.Clean(dir), included: map[string]bool{}, opened: map[string]bool{},
 		set: &Set{byName: map[string]map[string]map[Kind]*Template{}, unread: map[string]bool{}}}
 	for _, e := range l.listVisible(dir) {
 		file := path.Join(dir, e.Name())
@@ -44,6 +44,7 @@ func Load(fsys fs.FS, dir string) (*Set, []strictyaml.Problem) {
 		}
 	}
 	l.warnUnusedTranslations()
+	l.findUnusedHTML()
 	return l.set, strictyaml.Sort(l.problems)
 }
 
@@ -53,8 +54,10 @@ type loader struct {
 	problems []strictyaml.Problem
 	// root is the templates folder.
 	root string
-	// included holds the path of each file that a template refers to. It also holds the path that the file would have
-	// directly in the type's folder, which warnUnusedTranslations needs.
+	// opened holds the path of each file that a template refers to.
+	opened map[string]bool
+	// included is like opened, but also holds the path that each file would have directly in the type's folder, which
+	// warnUnusedTranslations needs.
 	included map[string]bool
 	// translations lists the files in locale folders that are not templates.
 	translations []string

@@ -66,6 +66,8 @@ type Template struct {
 	uses  map[string][]Use
 	// misread is true if the file has errors.
 	misread bool
+	// unusedHTML is the path of an email.html beside the file, if no template uses it.
+	unusedHTML string
 }
 
 // Misread reports whether Load found errors in the file. If so, the template may lack

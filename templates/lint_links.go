@@ -1,0 +1,47 @@
+package templates
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+var (
+	// encodedAction matches a template action whose braces are percent-encoded. Encoded JSON never starts with two braces.
+	encodedAction = regexp.MustCompile(`(?i)%7B%7B[^\n<>]*?%7D%7D`)
+	// linkTarget captures the target of a link or image.
+	linkTarget = regexp.MustCompile(`(?i)<(?:a|area|img)\s(?:[^<>]*?\s)?(?:href|src)\s*=\s*["']?\s*([^\s"'<>]+)`)
+	// relativeURL matches a path or host without a scheme. It excludes a bare word, which may be a provider's placeholder.
+	relativeURL = regexp.MustCompile(`^(?:[\w.-]*[/?]|[\w-]+\.[\w.-]+(?:#|$))`)
+	// blockedScheme matches the URLs that email clients do not open.
+	blockedScheme = regexp.MustCompile(`(?i)^(?:javascript|file):`)
+)
+
+// brokenLink is a link that cannot work in an email, at a byte offset in a template's text.
+type brokenLink struct {
+	offset  int
+	problem string
+}
+
+// findBrokenLinks checks the text of an email field, in which a NUL replaces each template action.
+func findBrokenLinks(literal string, isHTML bool) (links []brokenLink) {
+	add := func(start, end int, problem string) {
+		shown := strings.ReplaceAll(literal[start:end], "\x00", "{{…}}")
+		links = append(links, brokenLink{start, fmt.Sprintf("%q %s", shown, problem)})
+	}
+	for _, m := range encodedAction.FindAllStringIndex(literal, -1) {
+		add(m[0], m[1], "is sent as written, because it is percent-encoded, perhaps by a CSS inliner; restore the {{ and }}")
+	}
+	if !isHTML {
+		return links
+	}
+	for _, m := range linkTarget.FindAllStringSubmatchIndex(literal, -1) {
+		switch target := literal[m[2]:m[3]]; {
+		case relativeURL.MatchString(target), blockedScheme.MatchString(target):
+			add(m[2], m[3], "cannot be opened from an email; use a full URL that starts with https://")
+		case strings.IndexAny(target, "“”„‘’") == 0:
+			add(m[2], m[3], "is in typographic quotes, which become part of the URL; use straight quotes")
+		}
+	}
+	return links
+}

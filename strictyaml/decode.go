@@ -132,6 +132,10 @@ func (d *decoder) rejectUnsupported(n *yaml.Node, path []any) {
 	if n.Style&yaml.TaggedStyle != 0 {
 		d.addError(n, path, "the tag %s is not supported; remove it", n.Tag)
 	}
+	if isUnquotedTemplate(n) {
+		d.addError(n, path, quoteTemplate)
+		return
+	}
 	switch n.Kind {
 	case yaml.MappingNode:
 		d.rejectInvalidKeys(n, path)

@@ -106,6 +106,9 @@ func diagnoseSyntaxError(src []byte, at int, message string) (line int, why stri
 			}
 		}
 	}
+	if line := findUnquotedTemplate(lines, at); line > 0 {
+		return line, quoteTemplate
+	}
 	if at > len(lines) {
 		return at, ""
 	}

@@ -23,6 +23,7 @@ func TestDecode_Typos(t *testing.T) {
 		tab     = "a tab is used for indentation; YAML requires spaces"
 		before  = "a no-break space (U+00A0) is used for indentation; replace it with a space"
 		after   = "a no-break space (U+00A0) follows the colon; replace it with a space"
+		quote   = "a value that starts with {{ must be in quotes, such as '{{.code}} is your code'"
 		missing = "missing space after the colon; write "
 	)
 	for _, test := range []struct{ name, src, want string }{
@@ -47,6 +48,14 @@ func TestDecode_Typos(t *testing.T) {
 		{"in a name", "by_name:\n  one\u00a0: {a: x}\n", `f:2: warning: by_name: the key "one\u00a0" contains a no-break space (U+00A0); remove it`},
 		{"zero-width space after a colon", "name: x\ncount:\u200b1\nfactor: 1\n", "f:2: invalid YAML: an invisible character (U+200B) follows the colon; replace it with a space"},
 		{"byte-order mark of a second file", "name: x\n\ufeffcount: 1\n", "f:2: a byte-order mark (U+FEFF) is used for indentation; replace it with a space"},
+
+		{"unquoted template", "name: {{.code}} is your code\n", "f:1: invalid YAML: " + quote},
+		{"and after a block of text", "# c\nname: |\n  a: {{.a}} b\nnested:\n  b: 1\n  a: {{.a}}, b\n", "f:6: invalid YAML: " + quote},
+		{"and in a list", "words:\n  - a\n  - {{if .a}}b{{end}}\n", "f:3: invalid YAML: " + quote},
+		{"and inside braces", "count: 1\nnested: {a: {{.a}}-b}\n", "f:2: invalid YAML: " + quote},
+		{"and as the whole value", "name: {{.code}}\n", "f:1: name: " + quote},
+		{"and after another error", "count: 1: 2\nname: {{.a}} b\n", "f:1: invalid YAML: mapping values are not allowed in this context"},
+		{"a colon before a template", "name: Code: {{.a}}\n", "f:1: invalid YAML: mapping values are not allowed in this context"},
 
 		{"no blank after a colon", "name:x\ncount: 1\n", "f:1: invalid YAML: " + missing + "name: VALUE"},
 		{"and in the last line", "count: 1\nname:x\n", "f:2: invalid YAML: " + missing + "name: VALUE"},

@@ -262,6 +262,8 @@ func (d *decoder) expectString(n *yaml.Node, path []any) bool {
 		d.addError(n, path, "has no value; provide a string or remove the field")
 	case n.Kind == yaml.ScalarNode:
 		d.addError(n, path, "%s is %s, not a string; put it in quotes", n.Value, describeType(n))
+	case isUnquotedTemplate(n):
+		d.unread[n] = true // rejectUnsupported has reported it
 	default:
 		d.addError(n, path, "%s is not a string", describeNode(n))
 	}

@@ -1,0 +1,43 @@
+package strictyaml
+
+import (
+	"regexp"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+const quoteTemplate = `a value that starts with {{ must be in quotes, such as '{{.code}} is your code'`
+
+// templateStart matches a line up to the {{ that starts a field's value, a list item or the line.
+var templateStart = regexp.MustCompile(`^[-\s]*(?:[\w.-]+:\s+)?(?:\{[^#'"]*:\s+)?\{\{`)
+
+// findUnquotedTemplate returns the line on which a value starts with {{, if that caused the syntax error at or after
+// line from. Otherwise, it returns 0. The parser often reports only the first line of the enclosing mapping.
+func findUnquotedTemplate(lines []string, from int) int {
+	const maxCandidates = 100 // each one parses the file again
+	candidates := 0
+	for i := max(from-1, 0); i < len(lines) && candidates < maxCandidates; i++ {
+		if !templateStart.MatchString(lines[i]) {
+			continue
+		}
+		candidates++
+		if isValidYAML(lines[:i+1]) {
+			continue // the line is in a block of text, for example
+		}
+		if isValidYAML(lines[:i]) {
+			return i + 1
+		}
+	}
+	return 0
+}
+
+func isValidYAML(lines []string) bool {
+	return yaml.Unmarshal([]byte(strings.Join(lines, "\n")), new(yaml.Node)) == nil
+}
+
+// isUnquotedTemplate reports whether n was written like {{.code}}, which YAML reads as a mapping whose key is a mapping.
+func isUnquotedTemplate(n *yaml.Node) bool {
+	isFlowMapping := n.Kind == yaml.MappingNode && n.Style&yaml.FlowStyle != 0
+	return isFlowMapping && len(n.Content) == 2 && n.Content[0].Kind == yaml.MappingNode
+}

@@ -121,6 +121,9 @@ func printDelivery(w io.Writer, d *notifier.DeliveryState, step string) {
 	if step != "" {
 		fmt.Fprintf(w, "  route %s\n", step)
 	}
+	if d.Reason == notifier.ReasonNotAllowed {
+		fmt.Fprintln(w, `  the address was not on the server's allowlist; to allow it, add it to "only" in notifier.yaml and reload`)
+	}
 	for _, a := range d.Attempts {
 		outcome := cmp.Or(a.Outcome, "in flight")
 		fmt.Fprintf(w, "  #%d  %s", a.Fence, formatTime(a.StartedAt))

@@ -39,12 +39,15 @@ ARGS :=
 # Packages tested by "make race".
 CONCURRENT := ./redisscript ./redisaudit ./claims ./caps ./rates ./channels/... ./delivery ./ledger/... ./api ./client ./internal/relay ./internal/engine/... ./internal/ingress/peers ./internal/ingress/rpc ./internal/server/service
 
+# Omits unused dependencies, as in releases, so that the tests compile and link faster.
+RELEASE_TAGS := -tags disable_grpc_modules
+
 # The slowest packages start first, so that none runs alone at the end. Their tests mostly
 # wait for servers, so four packages run at once even on two CPUs.
-SUITE := -vet=off -count=1 -timeout 60m -p 4 $(ARGS) ./test/e2e ./ledger/postgres ./delivery ./dashboard ./internal/cli ./...
+SUITE := $(RELEASE_TAGS) -vet=off -count=1 -timeout 60m -p 4 $(ARGS) ./test/e2e ./ledger/postgres ./delivery ./dashboard ./internal/cli ./...
 
 # The tests that "make test" samples or skips and "make thorough" runs in full, and their packages.
-THOROUGH := TestNodes_CapScopes TestCrashMatrix TestCrashMatrix_Failover TestChaosMatrix TestAlerts_Promtool TestBrowser_Accessible TestGrowth TestHealth_Random
+THOROUGH := TestCrash_ReceiptBatch TestNodes_CapScopes TestCrashMatrix TestCrashMatrix_Failover TestChaosMatrix TestAlerts_Promtool TestBrowser_Accessible TestGrowth TestHealth_Random
 THOROUGH += TestUsage_AgreesWithTheProviders TestProve TestOutages TestMove_AtScale TestBench_MeasuresAndChecks TestBench_MeasuresSharedStores TestRedis_BytesPerClaim TestRedis_BytesPerScopeAndUnit
 THOROUGH += TestReload_AddsAccountsUnderTraffic TestReceivers_ATenthFails TestPlannedMaintenance TestJobs_FailIndependently
 THOROUGH_PACKAGES := ./test/e2e ./dashboard ./ledger/postgres ./ledger/sqlite ./delivery ./claims ./caps ./internal/server/service
@@ -71,7 +74,7 @@ run: ## run the demo, then serve the API on 127.0.0.1:8080
 	go run ./cmd/notifier demo
 
 quick: ## run the tests that need no servers or subprocesses
-	$(SCRATCH) -memory go test -short -vet=off $(ARGS) ./...
+	$(SCRATCH) -memory go test $(RELEASE_TAGS) -short -vet=off $(ARGS) ./...
 
 # go vet runs in "make lint". The timeout is only there to catch hangs.
 test: servers ## run the test suite at small scale against real servers

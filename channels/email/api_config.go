@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/mailevent"
+	"github.com/notifier/notifier/internal/provider/mailhook"
 )
 
 // providerSMTP is the default Config.Provider. Package mailevent lists the others.
@@ -18,8 +19,8 @@ const providerSMTP = "smtp"
 type api struct {
 	// fields lists the provider-specific settings that an account can have.
 	fields []string
-	// origins maps each region to its URL. The key "" is the default, and "*" is any region,
-	// whose name replaces {region}.
+	// origins maps each region to its URL. The key "" is the default, and "*" is any AWS region,
+	// whose domain replaces {domain}.
 	origins map[string]string
 	// showsLists is true if the API accepts a MIME message with a separate recipient. The other
 	// APIs deliver to every listed address, so their emails list only the recipient.
@@ -100,5 +101,5 @@ func checkCredential(field, value string) []*channels.FieldError {
 
 // baseURL returns the URL that precedes the paths of a's requests.
 func (c Config) baseURL(a *api) string {
-	return strings.TrimSuffix(cmp.Or(c.Endpoint, a.origins[c.Region], strings.Replace(a.origins["*"], "{region}", c.Region, 1)), "/")
+	return strings.TrimSuffix(cmp.Or(c.Endpoint, a.origins[c.Region], strings.Replace(a.origins["*"], "{domain}", mailhook.AWSDomain(c.Region), 1)), "/")
 }

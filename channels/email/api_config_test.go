@@ -12,6 +12,7 @@ import (
 func TestBaseURL(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ provider, region, host string }{
+		{"ses", "eusc-de-east-1", "email.eusc-de-east-1.amazonaws.eu"},
 		{"ses", "us-east-2", "email.us-east-2.amazonaws.com"}, {"sendgrid", "", "api.sendgrid.com"}, {"sendgrid", "eu", "api.eu.sendgrid.com"},
 		{"mailgun", "us", "api.mailgun.net"}, {"mailgun", "eu", "api.eu.mailgun.net"}, {"postmark", "", "api.postmarkapp.com"}, {"resend", "", "api.resend.com"},
 	} {

@@ -30,7 +30,10 @@ type AWSConfig struct {
 	FromEnvironment bool `yaml:"from_environment"`
 }
 
-var awsRegion = regexp.MustCompile(`^[a-z]+(-[a-z]+)+-[0-9]+$`)
+var (
+	awsRegion = regexp.MustCompile(`^[a-z]+(-[a-z]+)+-[0-9]+$`)
+	awsHost   = regexp.MustCompile(`(?i)\.amazonaws\.(com|eu)$`)
+)
 
 func (c Config) checkAWS() (wrong []*channels.FieldError) {
 	if !awsRegion.MatchString(c.Region) {

@@ -49,7 +49,7 @@ func (s *Sender) configureSMTP(cfg Config) (err error) {
 	s.transport, s.shortNames = t, true
 	s.postmark = cfg.ReceiptProvider == string(mailevent.Postmark) || strings.HasSuffix(strings.ToLower(t.server.host), ".postmarkapp.com")
 	s.sendGrid = cfg.ReceiptProvider == string(mailevent.SendGrid) || strings.HasSuffix(strings.ToLower(t.server.host), ".sendgrid.net")
-	s.ses = cfg.ReceiptProvider == string(mailevent.SES) || strings.HasSuffix(strings.ToLower(t.server.host), ".amazonaws.com")
+	s.ses = cfg.ReceiptProvider == string(mailevent.SES) || awsHost.MatchString(t.server.host)
 	s.id, s.key, _ = cfg.parseCustomHeaders()
 	if s.keyWindow = cfg.KeyWindow; s.keyWindow > 0 {
 		// Leave the password out of this hash of the account settings, because the hash is stored in the ledger.

@@ -2,6 +2,7 @@
 image: {repository: registry.example.com/notifier, tag: "1.0.0"}
 secrets: [notifier]
 config:
+  retention: {content: 168h, records: 2160h}   # 7 and 90 days after a notification finishes
   api_keys:
     - {name: orders, tenant: default, scopes: [send, read], sha256: "file:orders.sha256"}
   channels:

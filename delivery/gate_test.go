@@ -21,6 +21,8 @@ type noPauses struct{ Ledger }
 
 func (noPauses) Pauses(context.Context) ([]notifier.Pause, error) { return nil, nil }
 
+func (noPauses) PausesEnded(context.Context, time.Time) ([]notifier.Pause, error) { return nil, nil }
+
 // newIdleEngine returns an engine that is not running. Its only account is shop.
 func newIdleEngine(t *testing.T, cfg Config, slots int) *Engine {
 	t.Helper()

@@ -182,6 +182,46 @@ func TestRewound_NewServerIsTrustedAfterCheck(t *testing.T) {
 	})
 }
 
+// A process that starts after the resume marks the same deliveries as possible duplicates.
+func TestRewound_MarkSurvivesARestart(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		laterPauses int
+		options     []option
+	}{
+		"more later pauses than the ledger lists": {laterPauses: 201},
+		"custom ledger": {laterPauses: 1, options: []option{func(c *delivery.Config, _ map[string]string) {
+			c.Ledger = struct{ delivery.Ledger }{c.Ledger}
+		}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				first := newWorld(t)
+				backlog := first.pause(notifier.Pause{Channel: notifier.ChannelAPNs})
+				before := first.accept(newRequest("nudge", "before")).ID
+				<-time.After(time.Second)
+				first.resume(first.pause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound}).ID)
+				<-time.After(time.Second)
+				after := first.accept(newRequest("nudge", "after")).ID
+				for range tc.laterPauses {
+					first.resume(first.pause(notifier.Pause{Type: "alert"}).ID)
+				}
+				first.stop()
+				<-time.After(2 * time.Hour)
+
+				w := openWorld(t, first.path, tc.options...)
+				w.resume(backlog.ID)
+				if got := w.firstAttempt(before).Reason; got != notifier.ReasonLedgerRewound {
+					t.Errorf("accepted before the resume: got reason %q, want ledger_rewound", got)
+				}
+				if got := w.firstAttempt(after).Reason; got != notifier.ReasonNone {
+					t.Errorf("accepted after the resume: got reason %q, want none", got)
+				}
+			})
+		})
+	}
+}
+
 // A restore's pause holds the send_first deliveries that were accepted before it, unless they are urgent.
 func TestRewound_HoldsEarlierSendFirst(t *testing.T) {
 	t.Parallel()

@@ -123,6 +123,18 @@ func (l *Ledger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
 	return l.listPauses(ctx, l.hot, list)
 }
 
+// RewindResumedAt returns when a notifier.PauseRewound was last resumed, or zero if none was. It is meant for the
+// delivery engine.
+func (l *Ledger) RewindResumedAt(ctx context.Context) (time.Time, error) {
+	const last = `SELECT ` + pauseColumns + ` FROM pause p WHERE p.cause = 'ledger_rewound' AND p.resumed_at IS NOT NULL
+		ORDER BY p.resumed_at DESC LIMIT 1`
+	found, err := readPauses(ctx, l.hot, time.Time{}, last) // see Pauses
+	if err != nil || len(found) == 0 {
+		return time.Time{}, err
+	}
+	return found[0].EndedAt, nil
+}
+
 // listPauses runs a query for pauseColumns, with the current time as $1.
 func (l *Ledger) listPauses(ctx context.Context, db querier, list string, args ...any) (out []notifier.Pause, err error) {
 	now, err := l.readNow(ctx)

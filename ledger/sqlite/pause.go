@@ -116,6 +116,18 @@ func (l *Ledger) PausesEnded(ctx context.Context, since time.Time) ([]notifier.P
 	return l.listPauses(ctx, list, toMicros(l.now()), toMicros(since), int64(maxEndedPauses))
 }
 
+// RewindResumedAt returns when a notifier.PauseRewound was last resumed, or zero if none was. It is meant for the
+// delivery engine.
+func (l *Ledger) RewindResumedAt(ctx context.Context) (time.Time, error) {
+	const last = `SELECT ` + pauseColumns + ` FROM pause p WHERE p.cause = 'ledger_rewound' AND p.resumed_at > 0
+		ORDER BY p.resumed_at DESC LIMIT 1`
+	found, err := l.listPauses(ctx, last)
+	if err != nil || len(found) == 0 {
+		return time.Time{}, err
+	}
+	return found[0].EndedAt, nil
+}
+
 // listPauses runs a query for pauseColumns. A node stops sending while its pauses are out of date, so it must not wait
 // for the connections that searches use.
 func (l *Ledger) listPauses(ctx context.Context, list string, args ...any) (out []notifier.Pause, err error) {

@@ -155,11 +155,27 @@ func (m *Manager) reload(ctx context.Context) error {
 	if err == nil {
 		err = m.loadApprovals(ctx)
 	}
+	if err == nil && m.Stale(clock.Read()) {
+		err = m.loadRewindEnd(ctx)
+	}
 	if err == nil {
 		m.setActive(list)
 		m.readFrom.Store(server)
 	}
 	return err
+}
+
+// loadRewindEnd reads the end of a restore's pause that this process may never have seen, because it started later or
+// could not reach the ledger. The caller holds m.mu.
+func (m *Manager) loadRewindEnd(ctx context.Context) error {
+	resumed, err := m.ledger.RewindResumedAt(ctx)
+	if err != nil {
+		return fmt.Errorf("find the last restore: %w", err)
+	}
+	if !resumed.IsZero() {
+		m.rewindEnd.Store(max(m.rewindEnd.Load(), resumed.UnixNano()))
+	}
+	return nil
 }
 
 // setActive replaces the cached pauses and updates which accounts are fully paused. The caller

@@ -52,6 +52,7 @@ type Ledger struct {
 	grantChecker  GrantChecker
 	importer      Importer
 	rescheduler   Rescheduler
+	rewindHistory RewindHistory
 	scrubber      Scrubber
 	tenantFinder  TenantFinder
 	tenantLister  TenantLister
@@ -92,6 +93,7 @@ func New(l ledger.Ledger) *Ledger {
 	s.grantChecker, _ = l.(GrantChecker)
 	s.importer, _ = l.(Importer)
 	s.rescheduler, _ = l.(Rescheduler)
+	s.rewindHistory, _ = l.(RewindHistory)
 	s.scrubber, _ = l.(Scrubber)
 	s.tenantFinder, _ = l.(TenantFinder)
 	s.tenantLister, _ = l.(TenantLister)

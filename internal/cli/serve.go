@@ -68,7 +68,7 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 	}
 
 	tracer := tracing.Open(ctx, p.getenv, p.buildInfo().Version, log)
-	defer func() { err = errors.Join(err, tracer.Close()) }()
+	defer tracer.Close()
 	s, err := service.Open(ctx, pr, service.Options{Log: log, Tracer: tracer, Restored: *restored, RestoredToken: *token})
 	if err != nil {
 		return err

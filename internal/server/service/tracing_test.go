@@ -65,9 +65,7 @@ func TestService_Traces(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}
-	if err := tracer.Close(); err != nil {
-		t.Error(err)
-	}
+	tracer.Close()
 
 	request, accept, attempt, call := got.all["request"], got.all["accept"], got.all["attempt"], got.all["call webhook"]
 	if request == nil || accept == nil || attempt == nil || call == nil {

@@ -10,7 +10,6 @@ package tracing
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -30,6 +29,7 @@ type Tracer struct {
 	provider *sdktrace.TracerProvider
 	tracer   trace.Tracer
 	sampler  sdktrace.Sampler
+	log      *slog.Logger
 }
 
 // Open returns a tracer configured by the standard OTEL_* variables, or nil if they name
@@ -52,12 +52,12 @@ func Open(ctx context.Context, getenv func(string) string, version string, log *
 	if err != nil {
 		log.Warn("invalid entries in OTEL_RESOURCE_ATTRIBUTES ignored: use key=value,key=value", "error", err)
 	}
-	return newTracer(env.newSampler(), sdktrace.WithBatcher(exporter), sdktrace.WithResource(about))
+	return newTracer(log, env.newSampler(), sdktrace.WithBatcher(exporter), sdktrace.WithResource(about))
 }
 
-func newTracer(sampler sdktrace.Sampler, options ...sdktrace.TracerProviderOption) *Tracer {
+func newTracer(log *slog.Logger, sampler sdktrace.Sampler, options ...sdktrace.TracerProviderOption) *Tracer {
 	provider := sdktrace.NewTracerProvider(append(options, sdktrace.WithIDGenerator(generator{}), sdktrace.WithSampler(sampler))...)
-	return &Tracer{provider, provider.Tracer("github.com/notifier/notifier"), sampler}
+	return &Tracer{provider, provider.Tracer("github.com/notifier/notifier"), sampler, log}
 }
 
 // contextWithParent returns a context whose parent is a root span that another node may have
@@ -70,15 +70,14 @@ func (t *Tracer) contextWithParent(root spanRef) context.Context {
 	return trace.ContextWithRemoteSpanContext(ctx, root.spanContext().WithTraceFlags(flags))
 }
 
-// Close exports the remaining spans, waiting for at most flushTime.
-func (t *Tracer) Close() error {
+// Close exports the remaining spans, waiting for at most flushTime. Traces are best-effort, so a failure is only logged.
+func (t *Tracer) Close() {
 	if t == nil {
-		return nil
+		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), flushTime)
 	defer cancel()
 	if err := t.provider.Shutdown(ctx); err != nil {
-		return fmt.Errorf("flush traces: %w", err)
+		t.log.Warn("spans dropped at shutdown: the tracing collector is slow or unavailable", "error", err)
 	}
-	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -21,7 +22,7 @@ import (
 
 func newMemoryTracer() (*Tracer, *tracetest.InMemoryExporter) {
 	kept := tracetest.NewInMemoryExporter()
-	return newTracer(sdktrace.AlwaysSample(), sdktrace.WithSyncer(kept)), kept
+	return newTracer(slog.Default(), sdktrace.AlwaysSample(), sdktrace.WithSyncer(kept)), kept
 }
 
 // A retry or receipt can occur days later on another node. Each starts a trace that links to the
@@ -126,6 +127,28 @@ func TestOpen_Environment(t *testing.T) {
 	}
 }
 
+// hangingExporter is a collector that never responds.
+type hangingExporter struct{ tracetest.NoopExporter }
+
+func (*hangingExporter) ExportSpans(ctx context.Context, _ []sdktrace.ReadOnlySpan) error {
+	<-ctx.Done()
+	return nil
+}
+
+func TestClose_HangingCollector(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		tracer := newTracer(slog.New(slog.NewTextHandler(&log, nil)), sdktrace.AlwaysSample(), sdktrace.WithBatcher(new(hangingExporter)))
+		tracer.Called(&notifier.Leased{}, notifier.Attempt{}, time.Now(), time.Now())
+		tracer.Close()
+		if !strings.Contains(log.String(), "spans dropped at shutdown") {
+			t.Errorf("got the log %q, want a warning", &log)
+		}
+		<-time.After(time.Minute) // the abandoned export times out
+	})
+}
+
 func samplerFor(name, arg string) sdktrace.Sampler {
 	env := map[string]string{"OTEL_TRACES_SAMPLER": name, "OTEL_TRACES_SAMPLER_ARG": arg}
 	return environment{func(key string) string { return env[key] }, slog.New(slog.DiscardHandler)}.newSampler()
@@ -150,7 +173,7 @@ func TestSampler_Parent(t *testing.T) {
 	} {
 		for flags, want := range map[trace.TraceFlags]string{trace.FlagsSampled: c.sampled, 0: c.unsampled} {
 			kept := tracetest.NewInMemoryExporter()
-			tracer := newTracer(samplerFor(c.sampler, c.arg), sdktrace.WithSyncer(kept))
+			tracer := newTracer(slog.Default(), samplerFor(c.sampler, c.arg), sdktrace.WithSyncer(kept))
 			ctx := trace.ContextWithRemoteSpanContext(t.Context(), deriveSpanRef(nil).spanContext().WithTraceFlags(flags))
 			for _, replayed := range []bool{false, true} {
 				next := accepterFunc(func(notifier.Request) (notifier.Accepted, error) { return notifier.Accepted{Replayed: replayed}, nil })

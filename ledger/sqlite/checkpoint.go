@@ -3,6 +3,8 @@ package sqlite
 import (
 	"errors"
 	"fmt"
+	"log/slog"
+	"time"
 )
 
 const (
@@ -12,6 +14,8 @@ const (
 	// backgroundPasses is how often a checkpoint copies the log before it blocks writes. SQLite syncs the database only
 	// after a pass that no commit has overlapped, which is usually the short second one.
 	backgroundPasses = 2
+	// checkpointLogInterval limits how often a failed checkpoint is logged.
+	checkpointLogInterval = time.Minute
 )
 
 // A checkpointer copies the write-ahead log to the database. In a large ledger, the log's pages are scattered and slow
@@ -23,6 +27,9 @@ type checkpointer struct {
 	started int64
 	// copied is closed when the background passes end. It is nil if no checkpoint is in progress.
 	copied chan struct{}
+	log    *slog.Logger
+	// loggedAt is when a failure was last logged. It needs no lock, because passes never overlap.
+	loggedAt time.Time
 }
 
 func openCheckpointer(writer *conn, path, vfs string) (*checkpointer, error) {
@@ -34,7 +41,7 @@ func openCheckpointer(writer *conn, path, vfs string) (*checkpointer, error) {
 	if err := c.execScript(settings); err != nil {
 		return nil, errors.Join(err, c.close())
 	}
-	return &checkpointer{writer: writer, background: c}, nil
+	return &checkpointer{writer: writer, background: c, log: slog.Default().With("ledger", path)}, nil
 }
 
 // startIfDue starts a checkpoint every checkpointCommits commits. Call finish once copied is closed.
@@ -52,7 +59,7 @@ func (c *checkpointer) startIfDue(commits int64) {
 	go func() {
 		defer close(copied)
 		for range backgroundPasses {
-			copyLog(c.background)
+			c.copyLog(c.background)
 		}
 	}()
 }
@@ -64,7 +71,7 @@ func (c *checkpointer) finish() {
 	}
 	<-c.copied
 	c.copied = nil
-	copyLog(c.writer)
+	c.copyLog(c.writer)
 }
 
 func (c *checkpointer) close() error {
@@ -74,6 +81,10 @@ func (c *checkpointer) close() error {
 
 // copyLog copies as much of the log as its readers allow. As with an automatic checkpoint, a failure loses nothing:
 // the commits stay in the log for the next one.
-func copyLog(c *conn) {
-	_, _ = c.queryRow(`PRAGMA wal_checkpoint(PASSIVE)`)
+func (c *checkpointer) copyLog(on *conn) {
+	_, err := on.queryRow(`PRAGMA wal_checkpoint(PASSIVE)`)
+	if err != nil && time.Since(c.loggedAt) >= checkpointLogInterval {
+		c.loggedAt = time.Now()
+		c.log.Error("SQLite checkpoint failed: the -wal file grows until one succeeds; check the ledger's disk", "err", err)
+	}
 }

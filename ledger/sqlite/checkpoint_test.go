@@ -2,9 +2,13 @@ package sqlite
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestCheckpoint_SmallCommitsKeepTheLogShort(t *testing.T) {
@@ -55,4 +59,35 @@ func TestCheckpoint_CopiesDuringAWrite(t *testing.T) {
 	requireNoError(t, writer.execScript(`COMMIT`))
 	c.finish()
 	requireCopied(2)
+}
+
+func TestCheckpoint_FailuresAreLoggedOnceAMinute(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "notifier.db")
+		writer, err := openConn(path, "")
+		requireNoError(t, err)
+		defer writer.close()
+		requireNoError(t, writer.execScript(`PRAGMA journal_mode(WAL); CREATE TABLE t (b)`))
+		c, err := openCheckpointer(writer, path, "")
+		requireNoError(t, err)
+		defer c.close()
+		var log strings.Builder
+		c.log = slog.New(slog.NewTextHandler(&log, nil))
+		checkpoint := func(wantLines int) {
+			t.Helper()
+			c.startIfDue(c.started + checkpointCommits)
+			c.finish()
+			if got := strings.Count(log.String(), "checkpoint failed"); got != wantLines {
+				t.Fatalf("got %d log lines, want %d:\n%s", got, wantLines, &log)
+			}
+		}
+
+		checkpoint(0)
+		requireNoError(t, c.background.execScript(`BEGIN IMMEDIATE`)) // a checkpoint fails inside a transaction
+		checkpoint(1)
+		checkpoint(1)
+		<-time.After(checkpointLogInterval)
+		checkpoint(2)
+	})
 }

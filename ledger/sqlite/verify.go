@@ -15,7 +15,19 @@ import (
 )
 
 // errDamaged reports a ledger file that would silently lose data.
-var errDamaged = errors.New("the file is truncated or malformed, so restore another backup")
+var errDamaged = errors.New("the file is truncated or malformed")
+
+// withDamageAdvice adds the operator's next step to an errDamaged. Unlike a backup, a ledger that has been in use may
+// hold the only copy of recent records.
+func withDamageAdvice(err error, isBackup bool) error {
+	switch {
+	case !errors.Is(err, errDamaged):
+		return err
+	case isBackup:
+		return fmt.Errorf("%w; restore another backup", err)
+	}
+	return fmt.Errorf(`%w; keep this ledger and your earlier backups, and follow "Damaged SQLite ledger" in docs/on-call.md`, err)
+}
 
 // verifyBeforeOpen checks the locked ledger file before SQLite writes to it. It reads every page only if the file
 // is a backup that no server has opened yet, or if full is true.
@@ -34,13 +46,15 @@ func verifyBeforeOpen(ctx context.Context, f *os.File, full bool) error {
 		return fmt.Errorf("%s-wal belongs to the previous ledger and would corrupt this backup: move it and the -shm file away", f.Name())
 	}
 	if !isNewBackup && !full {
-		return verifyLength(f.Name(), int64(binary.BigEndian.Uint16(header[pageSizeOffset:])))
+		pageSize := int64(binary.BigEndian.Uint16(header[pageSizeOffset:]))
+		return withDamageAdvice(verifyLength(f.Name(), pageSize), isNewBackup)
 	}
 	db, err := openReaders(f.Name(), "")
 	if err != nil {
 		return err
 	}
-	return errors.Join(verifyPages(ctx, db, f.Name()), db.Close())
+	err = verifyPages(ctx, db, f.Name())
+	return errors.Join(withDamageAdvice(err, isNewBackup), db.Close())
 }
 
 // verifyPages checks the length of a ledger file and the structure of all its tables and indexes.

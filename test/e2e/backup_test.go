@@ -196,6 +196,13 @@ func TestBackup_DamagedFilesAreRejected(t *testing.T) {
 			}
 		})
 	}
+	// Only a backup can simply be replaced with another.
+	testkit.WriteFiles(t, live.dir, map[string]string{"notifier.db": backup[:len(backup)-page]})
+	expectExit(t, live.dir, 1, "restore another backup", "serve")
+	testkit.WriteFiles(t, live.dir, map[string]string{"notifier.db": string(unmarked[:len(unmarked)-1])})
+	expectExit(t, live.dir, 1, "keep this ledger", "serve")
+	expectExit(t, live.dir, 1, "keep this ledger", "backup", "-")
+
 	testkit.WriteFiles(t, live.dir, map[string]string{"notifier.db": backup, "notifier.db-wal": "of the previous ledger"})
 	expectExit(t, live.dir, 1, "previous ledger", "serve")
 }

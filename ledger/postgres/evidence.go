@@ -12,27 +12,44 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// evidenceConnections is the number of connections that AddEvidence may take from sending. The second one serves other
-// calls while the first waits for a lock.
+// evidenceConnections is the number of connections that AddEvidence may take from sending. Only one of them ever
+// waits for a locked notification, so the other is available to unrelated calls.
 const evidenceConnections = 2
 
 // evidenceLinger is how long AddEvidence waits for more calls under load. It is long enough to collect bounces, which
 // arrive one suppression at a time.
 const evidenceLinger = 5 * time.Millisecond
 
-// insertEvidenceSQL inserts one day's evidence in the order of its arguments, and returns the keys of the new rows. The
-// provider's text is not stored for an erased notification. The lock serializes the insert with a concurrent erasure.
-// Readers sort evidence by its time, so each row reads the clock.
-const insertEvidenceSQL = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at)
-	SELECT s.nid, s.ch, s.fence, s.owner, s.kind, s.outcome, s.reason,
-		CASE WHEN n.erased THEN '' ELSE s.provider_status END,
-		CASE WHEN n.erased AND s.provider_id LIKE '%://%' THEN '' ELSE s.provider_id END,
-		s.started_at, coalesce($1::timestamptz, clock_timestamp())
-	FROM unnest($2::uuid[], $3::int[], $4::bigint[], $5::text[], $6::text[], $7::text[], $8::text[], $9::text[], $10::text[], $11::timestamptz[])
-		AS s(nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at)
-	LEFT JOIN LATERAL (SELECT recipient = '' AS erased FROM notification WHERE nid = s.nid AND nid BETWEEN $day FOR SHARE) n ON true
-	ON CONFLICT DO NOTHING
-	RETURNING nid, ch, fence, owner, kind`
+// These statements insert one day's evidence in the order of their arguments, and return the keys of the new and the
+// skipped rows. The provider's text is not stored for an erased notification. The lock serializes the insert with a
+// concurrent erasure. Readers sort evidence by its time, so each row reads the clock.
+const (
+	// insertEvidenceSQL waits for locked notifications.
+	insertEvidenceSQL = `WITH r AS (SELECT s.*, n.erased, false AS skipped
+		FROM ` + evidenceArgumentsSQL + ` LEFT JOIN LATERAL (` + lockForEvidenceSQL + `) n ON true), ` + storeEvidenceSQL
+	// insertUnlockedEvidenceSQL skips the evidence of notifications that exist, but are locked.
+	insertUnlockedEvidenceSQL = `WITH r AS (SELECT s.*, n.erased,
+			n.erased IS NULL AND (SELECT nid FROM notification WHERE nid = s.nid AND nid BETWEEN $day) IS NOT NULL AS skipped
+		FROM ` + evidenceArgumentsSQL + ` LEFT JOIN LATERAL (` + lockForEvidenceSQL + ` SKIP LOCKED) n ON true), ` + storeEvidenceSQL
+
+	evidenceArgumentsSQL = `unnest($2::uuid[], $3::int[], $4::bigint[], $5::text[], $6::text[], $7::text[], $8::text[], $9::text[], $10::text[], $11::timestamptz[])
+		AS s(nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at)`
+	lockForEvidenceSQL = `SELECT recipient = '' AS erased FROM notification WHERE nid = s.nid AND nid BETWEEN $day FOR SHARE`
+	storeEvidenceSQL   = `added AS (
+			INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at)
+			SELECT nid, ch, fence, owner, kind, outcome, reason,
+				CASE WHEN erased THEN '' ELSE provider_status END,
+				CASE WHEN erased AND provider_id LIKE '%://%' THEN '' ELSE provider_id END,
+				started_at, coalesce($1::timestamptz, clock_timestamp())
+			FROM r WHERE NOT skipped
+			ON CONFLICT DO NOTHING
+			RETURNING nid, ch, fence, owner, kind)
+		SELECT nid, ch, fence, owner, kind, false FROM added
+		UNION ALL SELECT nid, ch, fence, owner, kind, true FROM r WHERE skipped`
+)
+
+// evidenceResult is the result of inserting one row. Neither field is set for a duplicate.
+type evidenceResult struct{ added, skipped bool }
 
 // evidenceKey is the primary key of the table evidence.
 type evidenceKey struct {
@@ -50,7 +67,8 @@ func newEvidenceRow(owner notifier.Owner, e *notifier.Evidence) evidenceRow {
 }
 
 // Witness stores evidence about attempts whose outcome is already recorded. It is
-// idempotent.
+// idempotent. It retries until ctx ends, because retention or a bulk action can lock a notification for longer than
+// the lock timeout, and a provider may never repeat its report.
 func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []notifier.Evidence) error {
 	if len(evidence) == 0 {
 		return nil
@@ -59,9 +77,9 @@ func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []n
 	for i := range evidence {
 		rows[i] = newEvidenceRow(owner, &evidence[i])
 	}
-	_, err := l.insertEvidence(ctx, rows)
-	for failed := 1; awaitEvidenceRetry(ctx, err, failed); failed++ {
-		_, err = l.insertEvidence(ctx, rows)
+	_, err := l.insertEvidence(ctx, insertEvidenceSQL, rows)
+	for failed := 1; isTransactionConflict(err) && waitBeforeRetry(ctx, failed); failed++ {
+		_, err = l.insertEvidence(ctx, insertEvidenceSQL, rows)
 	}
 	return err
 }
@@ -70,56 +88,79 @@ func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []n
 // meant for the delivery engine.
 func (l *Ledger) AddEvidence(ctx context.Context, owner notifier.Owner, e notifier.Evidence) (added bool, err error) {
 	row := newEvidenceRow(owner, &e)
-	added, err = l.evidence.Do(ctx, row)
-	for failed := 1; awaitEvidenceRetry(ctx, err, failed); failed++ {
-		added, err = l.evidence.DoAlone(ctx, row) // in a group, other receipts would wait for the lock too
+	result, err := l.evidence.Do(ctx, row)
+	for failed := 1; result.skipped || isTransactionConflict(err); failed++ {
+		if !waitBeforeRetry(ctx, failed) {
+			return false, fmt.Errorf("store evidence: wait for a lock: %w", ctx.Err())
+		}
+		result, err = l.retryEvidence(ctx, row)
 	}
-	return added, err
+	return result.added, err
 }
 
-// awaitEvidenceRetry reports whether to retry a failed insert, and waits first if so. Retention or a bulk action can
-// lock a notification for longer than the lock timeout, and a provider may never repeat its report.
-func awaitEvidenceRetry(ctx context.Context, err error, failed int) bool {
-	return isTransactionConflict(err) && waitBeforeRetry(ctx, failed)
+// retryEvidence waits for the lock on a row's notification. If another retry is already waiting, it only tries the
+// lock, so that a short lock does not queue behind long ones.
+func (l *Ledger) retryEvidence(ctx context.Context, row evidenceRow) (evidenceResult, error) {
+	if !l.evidenceWaits.CompareAndSwap(false, true) {
+		return l.evidence.Do(ctx, row)
+	}
+	defer l.evidenceWaits.Store(false)
+	results, err := l.insertEvidenceInSlot(ctx, insertEvidenceSQL, []evidenceRow{row})
+	if err != nil {
+		return evidenceResult{}, err
+	}
+	return results[0], nil
 }
 
-// insertEvidenceGroup is insertEvidence within the limit of evidenceConnections.
-func (l *Ledger) insertEvidenceGroup(ctx context.Context, rows []evidenceRow) (added []bool, err error) {
+// insertEvidenceGroup stores the rows of concurrent calls, which must not wait for each other's locks.
+func (l *Ledger) insertEvidenceGroup(ctx context.Context, rows []evidenceRow) ([]evidenceResult, error) {
+	return l.insertEvidenceInSlot(ctx, insertUnlockedEvidenceSQL, rows)
+}
+
+// insertEvidenceInSlot is insertEvidence within the limit of evidenceConnections.
+func (l *Ledger) insertEvidenceInSlot(ctx context.Context, statement string, rows []evidenceRow) ([]evidenceResult, error) {
 	select {
 	case l.evidenceSlots <- struct{}{}:
 		defer func() { <-l.evidenceSlots }()
-		return l.insertEvidence(ctx, rows)
+		return l.insertEvidence(ctx, statement, rows)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 }
 
-// insertEvidence stores rows in one round trip and one commit, and reports which of them were new.
-func (l *Ledger) insertEvidence(ctx context.Context, rows []evidenceRow) (added []bool, err error) {
+// insertEvidence stores rows in one round trip and one commit.
+func (l *Ledger) insertEvidence(ctx context.Context, statement string, rows []evidenceRow) ([]evidenceResult, error) {
 	inserted := make(map[evidenceKey]bool, len(rows))
+	skipped := map[evidenceKey]bool{}
 	scanKeys := func(keys pgx.Rows) error {
 		var k evidenceKey
-		_, err := pgx.ForEachRow(keys, []any{(*[16]byte)(&k.ID.Notification), &k.ID.Ordinal, &k.Fence, &k.owner, &k.kind}, func() error {
-			inserted[k] = true
+		var wasSkipped bool
+		_, err := pgx.ForEachRow(keys, []any{(*[16]byte)(&k.ID.Notification), &k.ID.Ordinal, &k.Fence, &k.owner, &k.kind, &wasSkipped}, func() error {
+			if wasSkipped {
+				skipped[k] = true
+			} else {
+				inserted[k] = true
+			}
 			return nil
 		})
 		return err
 	}
 	statements := new(pgx.Batch)
 	for _, c := range splitEvidenceByDay(rows) {
-		statements.Queue(withDayBounds(insertEvidenceSQL, c.day), l.clockArgument(),
+		statements.Queue(withDayBounds(statement, c.day), l.clockArgument(),
 			c.nid, c.ch, c.fence, c.owner, c.kind, c.outcome, c.reason, c.status, c.providerID, c.started).Query(scanKeys)
 	}
 	if err := l.hot.SendBatch(ctx, statements).Close(); err != nil {
 		return nil, fmt.Errorf("store evidence: %w", err)
 	}
 	l.commits.Add(1)
-	added = make([]bool, len(rows))
+	results := make([]evidenceResult, len(rows))
 	for i := range rows {
-		added[i] = inserted[rows[i].evidenceKey]
-		delete(inserted, rows[i].evidenceKey) // a later row with this key is a duplicate
+		k := rows[i].evidenceKey
+		results[i] = evidenceResult{added: inserted[k], skipped: skipped[k] && !inserted[k]}
+		delete(inserted, k) // a later row with this key is a duplicate
 	}
-	return added, nil
+	return results, nil
 }
 
 // splitEvidenceByDay returns rows in ID order. Erasures and other nodes lock in that order too, which avoids deadlocks.

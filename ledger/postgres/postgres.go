@@ -36,8 +36,10 @@ type Ledger struct {
 
 	// timelines and evidence combine concurrent calls. evidenceSlots is the semaphore for evidenceConnections.
 	timelines     *batch.Group[notifier.ID, *timeline]
-	evidence      *batch.Group[evidenceRow, bool]
+	evidence      *batch.Group[evidenceRow, evidenceResult]
 	evidenceSlots chan struct{}
+	// evidenceWaits is true while one of those connections may be waiting for a locked notification.
+	evidenceWaits atomic.Bool
 
 	lookups    idCache
 	ids        idGenerator

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -147,6 +148,49 @@ func TestAddEvidence_OutlastsLockTimeout(t *testing.T) {
 		t.Error(err)
 	}
 	blocked.Wait()
+}
+
+// Receipts for many locked notifications leave a connection for others, even for those that arrive in the same group.
+func TestAddEvidence_ManyLockedNotifications(t *testing.T) {
+	t.Parallel()
+	ctx, url := t.Context(), pooledDatabase(t)
+	l := openTestLedger(t, url)
+	sent := sendAll(t, l, "k", 40, notifier.OrderSendFirst)
+	locked, together, later := sent[:30], sent[30:35], sent[35:]
+	tx, err := connectDirectly(t, url).Begin(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var receipts sync.WaitGroup
+	defer receipts.Wait()
+	defer func() {
+		if err := tx.Commit(ctx); err != nil {
+			t.Error(err)
+		}
+	}()
+	for _, d := range locked {
+		if _, err := tx.Exec(ctx, `SELECT FROM notification WHERE nid = $1 FOR UPDATE`, [16]byte(d.ID.Notification)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	countWaiting := func() (n int) {
+		const count = `SELECT count(*) FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid))`
+		if err := tx.QueryRow(ctx, count).Scan(&n); err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+
+	receipts.Go(func() { markDelivered(t, l, locked) })
+	for _, unrelated := range [][]notifier.Leased{together, later} {
+		var stored atomic.Bool
+		receipts.Go(func() {
+			markDelivered(t, l, unrelated)
+			stored.Store(true)
+		})
+		testkit.Eventually(t, "the unrelated receipts are stored", stored.Load)
+		testkit.Eventually(t, "exactly one connection waits for a lock", func() bool { return countWaiting() == 1 })
+	}
 }
 
 // Each day has its own statements, so one read can have more than the driver caches.

@@ -187,12 +187,18 @@ func (l *Ledger) appendQueuedOps(group []*op) []*op {
 	return group
 }
 
+// errBegin marks a failure to start a transaction, which no operation can have caused.
+var errBegin = errors.New("begin")
+
 // commitGroup runs a group in one transaction. If that fails, it retries the operations singly, so that one
 // bad operation does not fail the others.
 func (l *Ledger) commitGroup(w *writer, group []*op) {
 	err := l.runTransaction(w, group)
+	// While another program holds the lock, each retry would wait for busyTimeout, long after its caller's deadline.
+	retrySingly := err != nil && len(group) > 1 && !errors.Is(err, errBegin)
 	for _, o := range group {
-		if o.err = err; err != nil && len(group) > 1 {
+		o.err = err
+		if retrySingly {
 			o.err = l.runTransaction(w, []*op{o})
 		}
 		close(o.done)
@@ -207,7 +213,7 @@ func (l *Ledger) runTransaction(w *writer, group []*op) error {
 		return err
 	}
 	if err := w.begin(); err != nil {
-		return fmt.Errorf("begin: %w", err)
+		return fmt.Errorf("%w: %w", errBegin, err)
 	}
 	for _, o := range group {
 		w.now = w.clock().Truncate(time.Microsecond).UTC()

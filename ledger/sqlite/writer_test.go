@@ -255,3 +255,26 @@ func TestWriter_EndsATransactionThatWasLeftOpen(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A group waits for another program's lock once, and not once more for each operation.
+func TestCommitGroup_LockedByAnotherProgram(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "notifier.db")
+	l, err := Open(t.Context(), path)
+	requireNoError(t, err)
+	defer l.Close()
+	other, err := openConn(path, "")
+	requireNoError(t, err)
+	defer other.close()
+	requireNoError(t, other.execScript(`BEGIN IMMEDIATE`))
+
+	group := []*op{{done: make(chan struct{})}, {done: make(chan struct{})}}
+	requireNoError(t, l.submitAndWait(t.Context(), l.direct, func(w *writer) error {
+		err := w.setBusyTimeout(0)
+		l.commitGroup(w, group)
+		return err
+	}))
+	if group[0].err == nil || !errors.Is(group[1].err, group[0].err) {
+		t.Errorf("got %v and %v, want both to have the error of a single transaction", group[0].err, group[1].err)
+	}
+}

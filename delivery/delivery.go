@@ -120,6 +120,9 @@ type Engine struct {
 	callCtx     context.Context
 	cancelCalls context.CancelFunc
 	deadlines   clock.Deadlines
+	// writeCtx is the parent context of batched ledger writes. It is cancelled finalWriteTime after draining times out.
+	writeCtx     context.Context
+	cancelWrites context.CancelFunc
 }
 
 const (
@@ -141,6 +144,7 @@ func New(cfg Config) (*Engine, error) {
 	e := &Engine{cfg: cfg, owner: notifier.Owner(rand.Text()[:ownerLength]), log: cfg.Log, accountsChanged: make(chan struct{}, 1)}
 	e.accountSet.Store(accounts)
 	e.callCtx, e.cancelCalls = context.WithCancel(context.Background())
+	e.writeCtx, e.cancelWrites = context.WithCancel(context.Background())
 	if err := e.initServices(); err != nil {
 		return nil, err
 	}
@@ -215,7 +219,7 @@ func (e *Engine) initBatchers() {
 	accepts := batch.Config[*acceptance, notifier.Stored]{
 		MaxSize: largeAcceptBatch, MaxBytes: maxCommitBytes, Bytes: commitSize, Timeout: store.Timeout, RetrySingly: true, Write: e.writeAccepts,
 	}
-	e.uploads = batch.New(accepts)
+	e.uploads = newBatcher(e, accepts)
 	accepts.MaxSize = acceptBatch
 	// Permit writes are never retried. If the ledger's response is lost, the permit is treated as
 	// denied and the provider is not called.
@@ -231,10 +235,10 @@ func (e *Engine) initBatchers() {
 	}
 	// High-priority notifications have their own batcher, so that they never wait behind the items
 	// of a fan-out.
-	e.urgent = batch.New(accepts)
+	e.urgent = newBatcher(e, accepts)
 	accepts.Limit = e.acceptLimit
-	e.accepts, e.admits, e.permits = batch.New(accepts), batch.New(admits), batch.New(permits)
-	e.completes.Batcher, e.returns.Batcher = batch.New(completes), batch.New(returns)
+	e.accepts, e.admits, e.permits = newBatcher(e, accepts), newBatcher(e, admits), newBatcher(e, permits)
+	e.completes.Batcher, e.returns.Batcher = newBatcher(e, completes), newBatcher(e, returns)
 }
 
 // Run recovers from any earlier crash and then sends deliveries until ctx is done. At
@@ -289,27 +293,20 @@ func (e *Engine) Run(ctx context.Context) error {
 	loops.Go(func() { e.runDispatchers(ctx) })
 	e.started.Store(true)
 	<-ctx.Done()
+	stopDeadlines := e.limitDrain()
+	defer stopDeadlines()
 	e.accepting.Lock()
 	e.draining.Store(true)
 	e.accepting.Unlock()
 	loops.Wait()
-	e.drain()
+	e.inFlight.Wait()
 	e.accepting.Lock()
 	e.drained.Store(true)
 	e.accepting.Unlock()
-	e.stats.Flush(context.WithoutCancel(ctx))
+	e.stats.Flush(e.writeCtx)
 	stopDrainLoops()
 	drainLoops.Wait()
 	return nil
-}
-
-// drain waits for the attempts in flight. Calls that outlast Config.Drain are cancelled,
-// and their workers record an unknown outcome.
-func (e *Engine) drain() {
-	timeout := time.AfterFunc(e.cfg.Drain, e.cancelCalls)
-	defer timeout.Stop()
-	e.inFlight.Wait()
-	e.cancelCalls()
 }
 
 // Ready returns a *notifier.Error if the engine is draining or cannot accept notifications. Otherwise it

@@ -38,8 +38,8 @@ func outcomeConfig[I any](e *Engine, write func(Ledger, context.Context, notifie
 // retried, and the engine leases no new deliveries meanwhile.
 //
 // onFailure is called after the first failure and returns a deadline for the retries. The
-// deadline applies only at shutdown or if other writes are succeeding. During a ledger outage,
-// the retries continue indefinitely.
+// deadline applies only if other writes are succeeding. During a ledger outage, the retries
+// continue until the drain of a shutdown times out.
 func (o *outcomeWriter[I]) write(e *Engine, outcome I, onFailure func() time.Time) (notifier.Settled, bool) {
 	result, err := o.Submit(outcome)
 	if err == nil {
@@ -50,8 +50,9 @@ func (o *outcomeWriter[I]) write(e *Engine, outcome I, onFailure func() time.Tim
 	defer e.unwritten.Add(-1)
 	deadline := onFailure()
 	for delay, written := 50*time.Millisecond, o.written.Load(); ; delay = min(2*delay, time.Second) {
-		mayGiveUp := e.draining.Load() || o.written.Load() != written
-		if errors.Is(err, batch.ErrStopped) || mayGiveUp && time.Now().After(deadline) {
+		stopping := errors.Is(err, batch.ErrStopped) || e.callCtx.Err() != nil
+		overdue := o.written.Load() != written && time.Now().After(deadline)
+		if stopping || overdue {
 			break
 		}
 		e.logUnwritten(err)

@@ -34,7 +34,7 @@ func TestOutcomeWriter_OutlastsAnOutage(t *testing.T) {
 			if others {
 				time.AfterFunc(30*time.Second, func() { b.written.Add(1) })
 			}
-			e, start := &Engine{log: slog.New(slog.DiscardHandler)}, time.Now()
+			e, start := &Engine{log: slog.New(slog.DiscardHandler), callCtx: t.Context()}, time.Now()
 			_, ok := b.write(e, 1, func() time.Time { return start.Add(time.Minute) })
 			if took := time.Since(start); ok == others || others && took > 2*time.Minute {
 				t.Errorf("other writes succeed = %v: got %v after %v", others, ok, took)

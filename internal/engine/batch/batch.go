@@ -47,6 +47,8 @@ type Config[I, O any] struct {
 	Bytes    func(I) int
 	// Timeout limits each call to Write.
 	Timeout time.Duration
+	// Context is the optional parent of the contexts that Write receives.
+	Context context.Context
 	// Linger is how long a partial batch waits for more items under load.
 	Linger time.Duration
 	// RetrySingly retries the items of a failed batch one at a time, so that one bad
@@ -114,6 +116,9 @@ func (i *item[I, O]) fail(err error) {
 
 // New returns a Batcher. Call Run to start it.
 func New[I, O any](cfg Config[I, O]) *Batcher[I, O] {
+	if cfg.Context == nil {
+		cfg.Context = context.Background()
+	}
 	return &Batcher[I, O]{cfg: cfg, wake: make(chan struct{}, 1)}
 }
 
@@ -336,7 +341,7 @@ func (b *Batcher[I, O]) writeBatch(items []*item[I, O]) {
 	for i := range items {
 		ins[i] = items[i].in
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), b.cfg.Timeout)
+	ctx, cancel := context.WithTimeout(b.cfg.Context, b.cfg.Timeout)
 	defer cancel()
 	outs, err := b.cfg.Write(ctx, ins)
 	if err == nil && len(outs) != len(ins) {
@@ -362,7 +367,7 @@ func (b *Batcher[I, O]) retrySingly(items []*item[I, O], batchErr error) {
 			it.fail(batchErr)
 			continue
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), b.cfg.Timeout)
+		ctx, cancel := context.WithTimeout(b.cfg.Context, b.cfg.Timeout)
 		outs, err := b.cfg.Write(ctx, []I{it.in})
 		cancel()
 		if err != nil || len(outs) != 1 {

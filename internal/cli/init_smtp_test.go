@@ -36,6 +36,9 @@ func TestInitSMTP(t *testing.T) {
 		if got := loadTestProject(t, dir).Channels.Email["main"]; got.TLS != tls || got.SMTP != strings.Replace(url, "smtps", "smtp", 1) {
 			t.Errorf("%s: got %s with tls: %s, want %s", url, got.SMTP, got.TLS, tls)
 		}
+		if got := loadTestProject(t, dir); got.ContentKept != 7*24*time.Hour || got.RecordsKept != 90*24*time.Hour {
+			t.Errorf("content is kept for %s and records for %s, want 7 and 90 days", got.ContentKept, got.RecordsKept)
+		}
 		if info, err := os.Stat(filepath.Join(dir, "smtp.secret")); err != nil || info.Mode().Perm() != 0o600 {
 			t.Errorf("got %v, %v; want the mode 0600", info, err)
 		}

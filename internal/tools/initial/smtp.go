@@ -10,6 +10,7 @@ import (
 const (
 	smtpConfiguration = `# Validate this file and test the login with "notifier check -live".
 listen: {http: %q}
+retention: {content: 168h, records: 2160h}   # 7 and 90 days after a notification finishes
 channels:
   email:
     main:

@@ -65,7 +65,7 @@ func (c command) suppress(ctx context.Context, p *process, args []string) error 
 	evidence := f.String("evidence", "", "`text` that records why the suppression was created")
 	home := f.String("home", "", homeUsage)
 	file := f.String("file", "", "import addresses from `FILE`: a plain list, or a provider's CSV or JSON export")
-	column := f.String("column", "", "the CSV `column` (header or number) or JSON field to import (default: detected)")
+	column := f.String("column", "", "the CSV `column` (header or number) or JSON field to import, even for people marked as subscribed (default: detected)")
 	dryRun := f.Bool("dry-run", false, "validate the file and count its addresses without suppressing them")
 	asJSON := f.Bool("json", false, "print the result as JSON")
 	if _, err := c.parse(f, args); err != nil {

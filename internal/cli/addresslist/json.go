@@ -9,6 +9,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -30,6 +31,8 @@ var (
 // jsonValue is a scalar in a JSON export.
 type jsonValue struct {
 	line int
+	// record identifies the document, array element or address key that the value belongs to.
+	record int
 	// field is the value's path without array indexes, such as "items.address".
 	field string
 	text  string
@@ -61,11 +64,39 @@ func (r *Reader) readJSON(text []byte) (*List, error) {
 			}
 		}
 	})
+	if err == nil && r.Column == "" {
+		err = r.checkJSONStatuses(text, fields, GuessChannel(list.Addresses[0].Value))
+	}
+	if err != nil {
+		return nil, err
+	}
 	list.reportSkipped(skipped)
 	if nextToken > 0 {
 		list.addNote(nextToken, "the export has a NextToken; import its remaining pages too")
 	}
-	return list, err
+	return list, nil
+}
+
+// checkJSONStatuses returns an error if a record with one of the address fields is marked as subscribed.
+func (r *Reader) checkJSONStatuses(text []byte, fields map[string]bool, channel notifier.Channel) error {
+	s := newStatuses()
+	columns := map[string]*statusColumn{}
+	addressField := ""
+	err := r.walkJSON(text, func(v jsonValue) {
+		if fields[v.field] && r.hasAddress(v.text) {
+			addressField = v.field
+			s.imported[v.record] = true
+			return
+		}
+		if columns[v.field] == nil {
+			columns[v.field] = newStatusColumn(fmt.Sprintf("field %q", v.field), v.field, channel)
+		}
+		s.add(v.record, v.line, columns[v.field], v.text)
+	})
+	if err != nil {
+		return err
+	}
+	return s.check(r.File, strconv.Quote(addressField))
 }
 
 // selectFields returns the fields that -column names or, without it, the one field that
@@ -119,6 +150,7 @@ func (r *Reader) walkJSON(text []byte, visit func(jsonValue)) error {
 	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	line, offset := 1, int64(0)
 	paths := []string{""} // the current field at each depth
+	records := []int{0}   // the offset of the current record at each depth
 	for {
 		token, err := d.ReadToken()
 		if errors.Is(err, io.EOF) {
@@ -135,10 +167,16 @@ func (r *Reader) walkJSON(text []byte, visit func(jsonValue)) error {
 		depth, value := len(paths)-1, ""
 		switch token.Kind() {
 		case '{', '[':
+			record := records[depth]
+			if parent, _ := d.StackIndex(depth); parent != '{' {
+				record = int(offset)
+			}
 			paths = append(paths, paths[depth])
+			records = append(records, record)
 			continue
 		case '}', ']':
 			paths = paths[:depth]
+			records = records[:depth]
 			continue
 		case jsontext.KindNull, jsontext.KindInvalid:
 		case jsontext.KindString, jsontext.KindNumber, jsontext.KindTrue, jsontext.KindFalse:
@@ -148,12 +186,13 @@ func (r *Reader) walkJSON(text []byte, visit func(jsonValue)) error {
 			isAddress, name := GuessChannel(value) != "" && value[0] != '@', value
 			if isAddress {
 				name = "*"
+				records[depth] = int(offset)
 			}
 			paths[depth] = strings.TrimPrefix(paths[depth-1]+"."+name, ".")
 			if !isAddress {
 				continue
 			}
 		}
-		visit(jsonValue{line, cmp.Or(paths[depth], "*"), value, d.StackPointer})
+		visit(jsonValue{line, records[depth], cmp.Or(paths[depth], "*"), value, d.StackPointer})
 	}
 }

@@ -74,8 +74,39 @@ func (r *Reader) readTable(t *sheet) (*List, error) {
 			list.addProblem(row.Line, "%v", err)
 		}
 	}
+	if r.Column == "" {
+		if err := r.readTableStatuses(t, titles, column, list).check(r.File, strconv.Itoa(column+1)); err != nil {
+			return nil, err
+		}
+	}
 	list.reportSkipped(r.findSkipped(t, column, GuessChannel(list.Addresses[0].Value)))
 	return list, nil
+}
+
+// readTableStatuses collects the statuses beside the address column. titles is the number of header rows.
+func (r *Reader) readTableStatuses(t *sheet, titles, column int, list *List) *statuses {
+	var header table.Row
+	for _, row := range t.rows[:titles] {
+		if len(row.Filled()) >= len(header.Filled()) {
+			header = row
+		}
+	}
+	s := newStatuses()
+	for i := range t.width() {
+		label := fmt.Sprint("column ", i+1)
+		if header.Cell(i) != "" {
+			label = fmt.Sprintf("column %q", header.Cell(i))
+		}
+		c := newStatusColumn(label, header.Cell(i), GuessChannel(list.Addresses[0].Value))
+		for _, row := range t.rows[titles:] {
+			if i != column {
+				s.add(row.Line, row.Line, c, row.Cell(i))
+			} else if r.hasAddress(row.Cell(i)) {
+				s.imported[row.Line] = true
+			}
+		}
+	}
+	return s
 }
 
 // findSkipped returns the addresses outside the imported column. Unless the user chose the
@@ -162,14 +193,19 @@ func (r *Reader) findAddressColumn(t *sheet) (int, error) {
 }
 
 func (r *Reader) findNamedColumn(t *sheet) (int, error) {
+	n, err := strconv.Atoi(r.Column)
+	isNumber := err == nil && n >= 1 && n <= t.width()
 	for _, row := range t.rows {
+		if isNumber && r.countAddresses(row.Cells) > 0 {
+			break // below the header, an equal number is data
+		}
 		for i := range row.Cells {
 			if strings.EqualFold(row.Cell(i), strings.TrimSpace(r.Column)) {
 				return i, nil
 			}
 		}
 	}
-	if n, err := strconv.Atoi(r.Column); err == nil && n >= 1 && n <= t.width() {
+	if isNumber {
 		return n - 1, nil
 	}
 	return 0, fmt.Errorf("%s: no column %q; set -column to a header name or a number from 1 to %d", r.File, r.Column, t.width())

@@ -1,0 +1,169 @@
+package addresslist
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
+
+	"github.com/notifier/notifier"
+)
+
+// This file detects an export of all contacts, whose subscribers must not be suppressed.
+
+// status is what one cell shows about a person. The highest status of a record applies, so an active customer who
+// declined marketing is no subscriber, and neither is a subscriber whose mailbox bounced.
+type status int
+
+const (
+	noStatus status = iota
+	// unmarked counts as active only if the same column marks someone else as declined or blocked.
+	unmarked
+	active
+	declined
+	subscribed
+	blocked
+)
+
+// These patterns match headers and values after normalizeWord.
+var (
+	blockedValue    = regexp.MustCompile(`unsub|opt(ed)?out|bounce|complain|^(cleaned|spam|junk|suppress|block|blacklist|invalid|abgemeldet|désabonné|désinscrit)`)
+	subscribedValue = regexp.MustCompile(`^((re)?subscribed?|(double|single|confirmed)?opt(ed)?in|angemeldet|abonniert|abonnée?|inscrite?|suscrit[oa])$`)
+	declinedValue   = regexp.MustCompile(`^((not|non|never)subscribed|inactive|disabled|cancell?ed)$`)
+	activeValue     = regexp.MustCompile(`^(active|subscriber|enabled|confirmed|mailable|aktiv|actif|activ[oa])$`)
+	yesValue        = regexp.MustCompile(`^(true|t|yes|y|1|x|ja|wahr|oui|vrai|sí)$`)
+	noValue         = regexp.MustCompile(`^(false|f|no|n|0|nein|falsch|non|faux)$`)
+
+	// ignoredHeader matches columns that hold history, details or an export's own settings.
+	ignoredHeader = regexp.MustCompile(`previous|^old|source|method|level|double|campaign|count$|ip$|name$`)
+	blockedHeader = regexp.MustCompile(`(unsub(scribed?)?|opt(ed)?out|donot(e?mail|contact)|suppressed|bl[ao]ck(list)?ed)` +
+		`(of|from)?(all)?(emails?|sms|marketing)?(at|on|date|time|status|flag)?$`)
+	bounceHeader     = regexp.MustCompile(`(bounced|complained|cleaned)(at|on|date|time)?$`)
+	subscribedHeader = regexp.MustCompile(`(subscribed?|subscription|opt(ed)?in|consent|marketing|newsletter)(to)?(emails?|sms)?(status|flag)?$`)
+	statusHeader     = regexp.MustCompile(`(status|state|statut|estado)$|^(is)?(active|enabled)$`)
+	smsHeader        = regexp.MustCompile(`sms|phone|whatsapp`)
+)
+
+// maxStatusBytes is the length above which a value is free text.
+const maxStatusBytes = 40
+
+// normalizeWord keeps only letters and digits, in lowercase, so that "Opted-in" equals "OPTED_IN".
+func normalizeWord(s string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return unicode.ToLower(r)
+		}
+		return -1
+	}, s)
+}
+
+// statusColumn interprets the values of a CSV column or a JSON field.
+type statusColumn struct {
+	label   string
+	ignored bool
+	// These are the meanings of the values that depend on the header.
+	ifYes, ifNo, ifActive, ifEmpty, otherwise status
+	// marksOptOuts is true once a value was declined or blocked.
+	marksOptOuts bool
+}
+
+// newStatusColumn returns the column with the given header or JSON path, in a file of one channel's addresses.
+func newStatusColumn(label, header string, channel notifier.Channel) *statusColumn {
+	c := &statusColumn{label: label}
+	path := normalizeWord(header)
+	name := normalizeWord(header[strings.LastIndexByte(header, '.')+1:])
+	switch {
+	case ignoredHeader.MatchString(name),
+		channel == notifier.ChannelEmail && smsHeader.MatchString(path),
+		channel == notifier.ChannelSMS && strings.Contains(path, "email"):
+		c.ignored = true
+	case blockedHeader.MatchString(name):
+		c.ifYes = blocked
+		c.ifNo = active
+		c.ifEmpty = unmarked
+		c.otherwise = blocked // such as the date of an unsubscribe
+	case bounceHeader.MatchString(name): // its absence means nothing, because a list of unsubscribes can have it too
+		c.ifYes = blocked
+		c.otherwise = blocked
+	case subscribedHeader.MatchString(name):
+		c.ifYes = subscribed
+		c.ifNo = declined
+		c.ifActive = active
+	case name == "":
+		c.ifActive = active
+	case statusHeader.MatchString(name):
+		c.ifYes = unmarked
+		c.ifNo = declined
+		c.ifActive = active
+	}
+	return c
+}
+
+func (c *statusColumn) interpret(value string) status {
+	if c.ignored || len(value) > maxStatusBytes || GuessChannel(value) != "" {
+		return noStatus
+	}
+	switch word := normalizeWord(value); {
+	case word == "", word == "null", word == "na":
+		return c.ifEmpty
+	case yesValue.MatchString(word):
+		return c.ifYes
+	case noValue.MatchString(word):
+		return c.ifNo
+	case activeValue.MatchString(word):
+		return c.ifActive
+	case declinedValue.MatchString(word):
+		return declined
+	case subscribedValue.MatchString(word):
+		return subscribed
+	case blockedValue.MatchString(word):
+		return blocked
+	}
+	return c.otherwise
+}
+
+// statusCell is a value that may mark a subscriber.
+type statusCell struct {
+	record, line int
+	column       *statusColumn
+	value        string
+	status       status
+}
+
+// statuses collects the statuses of a file's records.
+type statuses struct {
+	// imported holds the records that have an address.
+	imported map[int]bool
+	// optOuts holds the records that are declined or blocked.
+	optOuts    map[int]status
+	candidates []statusCell
+}
+
+func newStatuses() *statuses {
+	return &statuses{imported: map[int]bool{}, optOuts: map[int]status{}}
+}
+
+func (s *statuses) add(record, line int, c *statusColumn, value string) {
+	switch found := c.interpret(value); found {
+	case noStatus:
+	case declined, blocked:
+		c.marksOptOuts = true
+		s.optOuts[record] = max(s.optOuts[record], found)
+	case unmarked, active, subscribed:
+		s.candidates = append(s.candidates, statusCell{record, line, c, value, found})
+	}
+}
+
+// check returns an error if any record is a subscriber's. addressColumn is the value of -column that overrides it.
+func (s *statuses) check(file, addressColumn string) error {
+	for _, cell := range s.candidates {
+		meaningless := cell.status == unmarked && !cell.column.marksOptOuts
+		if meaningless || !s.imported[cell.record] || s.optOuts[cell.record] > cell.status {
+			continue
+		}
+		return fmt.Errorf("%s:%d: %s is %q, which marks a person as still subscribed, so nothing was imported; "+
+			"export only the people to suppress, or set -column %s to suppress everyone in the file",
+			file, cell.line, cell.column.label, cell.value, addressColumn)
+	}
+	return nil
+}

@@ -1,0 +1,63 @@
+package addresslist
+
+import (
+	"strings"
+	"testing"
+)
+
+func expandAddresses(text string) string {
+	return strings.NewReplacer("ANN", "ann@example.com", "BOB", "bob@example.com").Replace(text)
+}
+
+func TestRead_RejectsSubscribers(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ text, want string }{
+		{"email,status\nANN,active\nBOB,unsubscribed", `f:2: column "status" is "active"`},
+		{"Contacts;\nE-Mail;Status\nANN;Abgemeldet\nBOB;Angemeldet", `f:4: column "Status"`},
+		{"ANN,cleaned\nBOB,Opted-In", "f:2: column 2"},
+		{"email,status\nANN,subscribed\nBOB,subscribed", `column "status"`},
+		{"email,status\nANN,0\nBOB,1", `f:3: column "status"`},
+		{"email,HasOptedOutOfEmail\nANN,TRUE\nBOB,FALSE", `f:3: column "HasOptedOutOfEmail"`},
+		{"email,unsubscribed_at\nANN,2026-05-03\nBOB", `f:3: column "unsubscribed_at" is ""`},
+		{"Email,Accepts Email Marketing,Accepts SMS Marketing\nANN,no,yes\nBOB,yes,no", `f:3: column "Accepts Email Marketing"`},
+		{"phone,email_status,sms_status\n+15555550100,unsubscribed,subscribed\n+15555550101,,", `column "sms_status"`},
+		{`{"members":[{"status":"subscribed","email":"ANN"},{"status":"cleaned","email":"BOB"}]}`, `field "members.status"`},
+		{`{"email":"ANN","prefs":{"unsubscribed":true}}` + "\n" + `{"email":"BOB","prefs":{"unsubscribed":false}}`, `f:2: field "prefs.unsubscribed"`},
+		{`{"ANN":{"state":"active"},"BOB":{"state":"bounced"}}`, `field "*.state"`},
+	} {
+		text := expandAddresses(tc.text)
+		_, err := readList(text, "", "")
+		if err == nil || !strings.Contains(err.Error(), tc.want) {
+			t.Errorf("%q: got %v, want an error with %s", tc.text, err, tc.want)
+			continue
+		}
+		_, advice, _ := strings.Cut(err.Error(), "-column ")
+		column := strings.Trim(strings.Fields(advice)[0], `"`)
+		if list, err := readList(text, column, ""); err != nil || len(list.Addresses) != 2 {
+			t.Errorf("%q with -column %s: got %+v, %v; want both addresses", tc.text, column, list, err)
+		}
+	}
+}
+
+func TestRead_ImportsOnlyOptOuts(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		"email,status\nANN,unsubscribed\nBOB,cleaned",
+		"email,status\nANN,5.1.1\nBOB,",
+		"email,status\nANN,1\nBOB,1",
+		"ANN,1\nBOB,0",
+		"email,status,reason\nANN,active,Hard bounce\nBOB,active,complaint",
+		"email,account status,newsletter\nANN,active,no\nBOB,active,no",
+		"email,unsubscribed,bounced\nANN,true,false\nBOB,false,true",
+		"email,bounced\nANN,true\nBOB,false",
+		"email,unsubscribed_at\nANN,\nBOB,",
+		"email,previous status,company,double opt-in\nANN,subscribed,Active,yes\nBOB,subscribed,,no",
+		"Email Address,OPTIN_TIME,UNSUB_TIME,UNSUB_REASON\nANN,2025-01-01,2026-05-03,\nBOB,,2026-05-04,other",
+		"email,SMS consent\nANN,SUBSCRIBED\nBOB,",
+		`{"status":"active","Bounces":[{"Email":"ANN","Inactive":true},{"Email":"BOB","Inactive":false}]}`,
+	} {
+		if list, err := readList(expandAddresses(text), "", ""); err != nil || len(list.Addresses) != 2 {
+			t.Errorf("%q: got %+v, %v; want both addresses", text, list, err)
+		}
+	}
+}

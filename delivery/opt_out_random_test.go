@@ -182,7 +182,7 @@ func (m *replyModel) installSMS(c *delivery.Config, policies map[string]string) 
 	clear(c.Accounts[notifier.ChannelSMS])
 	for _, name := range []string{m.primary, "twin", "backup", "gateway"} {
 		provider := &pairProvider{pair: m.providerPair, name: name, behaves: working}
-		settings := smsAccount{from: senderOf(name), gateway: name == "gateway"}
+		settings := smsAccount{from: senderOf(name)}
 		a := delivery.Account{Channel: modelProvider{numberedProvider{provider, settings}, m}}
 		switch settings.from {
 		case "main":

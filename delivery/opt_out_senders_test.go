@@ -10,10 +10,9 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// smsAccount describes an SMS account. A gateway cannot report replies.
+// smsAccount describes an SMS account.
 type smsAccount struct {
 	name, from, backup string
-	gateway            bool
 }
 
 type numberedProvider struct {
@@ -21,7 +20,7 @@ type numberedProvider struct {
 	account smsAccount
 }
 
-func (p numberedProvider) ReplySender() (string, bool) { return p.account.from, p.account.gateway }
+func (p numberedProvider) ReplySender() (string, bool) { return p.account.from, false }
 
 // pinType adds a copy of an SMS type that names its account.
 func pinType(policies map[string]string, name, like, account string) {
@@ -62,7 +61,6 @@ func TestOptOut_Senders(t *testing.T) {
 	t.Parallel()
 	const usual, spare = "+15005550006", "+15005550007"
 	primary := smsAccount{name: "main", from: usual, backup: "backup"}
-	gateway := smsAccount{name: "main", from: usual, backup: "backup", gateway: true}
 	backup := smsAccount{name: "backup", from: spare}
 	marketing := smsAccount{name: "marketing", from: spare}
 	failOver := func(p *providerPair, on bool) { p.engine.ForceFailover(notifier.ChannelSMS, "main", on) }
@@ -141,8 +139,8 @@ func TestOptOut_Senders(t *testing.T) {
 			p.sendEach("", "marketing")
 			p.wantLog("")
 		},
-		"a gateway is offered codes after a refusal, and its backup is not": func(p *providerPair) {
-			p.restartWith(gateway, backup)
+		"a provider is offered codes after a refusal, and its backup is not": func(p *providerPair) {
+			p.restartWith(primary, backup)
 			p.main.set(refusedAfterStop)
 			p.sendEach("", "text", "text_code")
 			p.main.set(working)
@@ -155,16 +153,27 @@ func TestOptOut_Senders(t *testing.T) {
 			p.sleep(time.Minute)
 			p.wantLog("held-text_code:main")
 		},
-		"a gateway that is the backup is offered codes after its own refusal": func(p *providerPair) {
-			p.restartWith(primary, smsAccount{name: "backup", from: spare, gateway: true})
+		"a backup is offered codes after its own refusal": func(p *providerPair) {
+			p.restartWith(primary, backup)
 			failOver(p, true)
 			p.backup.set(refusedAfterStop)
 			p.sendEach("", "text_code")
 			p.sendEach("next-", "text_code")
 			p.wantLog("text_code:backup next-text_code:backup")
 		},
-		"a gateway's refusal neither hides another suppression nor prevents a redrive": func(p *providerPair) {
-			p.restartWith(gateway, backup)
+		"a STOP that arrives after a refusal blocks codes": func(p *providerPair) {
+			p.restartWith(primary, backup)
+			p.main.set(refusedAfterStop)
+			p.sendEach("", "text_code")
+			p.main.set(working)
+			p.postReceipt("sms.main", stopReply("1"))
+			p.sendEach("stopped-", "text_code")
+			p.postReceipt("sms.main", startReply("2"))
+			p.sendEach("started-", "text_code")
+			p.wantLog("text_code:main started-text_code:main")
+		},
+		"a refusal neither hides another suppression nor prevents a redrive": func(p *providerPair) {
+			p.restartWith(primary, backup)
 			p.main.set(refusedAfterStop)
 			p.sendEach("", "text_code")
 			p.wantLog("text_code:main")

@@ -53,6 +53,8 @@ func TestGateway_Receipts(t *testing.T) {
 		{"vonage", "", ref + "&status=rejected&err-code=9", failed(notifier.ReasonInvalidAddress, notifier.CauseStop, "rejected 9", "")},
 		{"telnyx", "", `{"data":{"payload":{"id":"m1","to":[{"status":"sending_failed"}],"errors":[{"code":"40300"}]}}}`,
 			failed(notifier.ReasonInvalidAddress, notifier.CauseStop, "sending_failed 40300", "m1")},
+		{"telnyx", "", `{"data":{"payload":{"id":"m1","to":[{"status":"delivery_failed"}],"errors":[{"code":"40012"}]}}}`,
+			failed(notifier.ReasonRefused, "", "delivery_failed 40012", "m1")},
 		{"telnyx", "", `{"data":{"payload":{"id":"m1","to":[{"status":"delivered"},{"status":"delivery_failed"}],"errors":[]}}}`,
 			failed(notifier.ReasonRefused, "", "delivered,delivery_failed", "m1")},
 		{"testdata/acme.yaml", "", "state=FAILED", failed(notifier.ReasonRefused, "", "FAILED", "")},

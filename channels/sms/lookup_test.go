@@ -183,7 +183,7 @@ func TestLookup_UndeliveredMessage(t *testing.T) {
 	for fields, want := range map[string]channels.Found{
 		`"status":"sent","error_code":null`:         {ProviderStatus: "sent"},
 		`"status":"failed","error_code":30001`:      {ProviderStatus: "failed 30001", Failure: notifier.ReasonRefused},
-		`"status":"undelivered","error_code":30005`: {ProviderStatus: "undelivered 30005", Failure: notifier.ReasonInvalidAddress},
+		`"status":"undelivered","error_code":30005`: {ProviderStatus: "undelivered 30005", Failure: notifier.ReasonRefused},
 		`"status":"failed","error_code":21610`:      {ProviderStatus: "failed 21610", Failure: notifier.ReasonInvalidAddress, Cause: notifier.CauseStop},
 	} {
 		c := simulatedAccount(startProvider(t))

@@ -69,7 +69,8 @@ func TestReceipts_States(t *testing.T) {
 		{"read", "", notifier.StateDelivered, notifier.ReasonNone},
 		{"partially_delivered", "", notifier.StateDelivered, notifier.ReasonNone},
 		{"undelivered", "30003", notifier.StateRejected, notifier.ReasonRefused},
-		{"undelivered", "30005", notifier.StateRejected, notifier.ReasonInvalidAddress},
+		{"undelivered", "30005", notifier.StateRejected, notifier.ReasonRefused},
+		{"failed", "21614", notifier.StateRejected, notifier.ReasonInvalidAddress},
 		{"undelivered", "30006", notifier.StateRejected, notifier.ReasonRefused},
 		{"undelivered", "30007", notifier.StateRejected, notifier.ReasonRefused},
 		{"undelivered", "30008", notifier.StateRejected, notifier.ReasonRefused},
@@ -180,7 +181,7 @@ func TestReceipts_FromTheProvider(t *testing.T) {
 	}{
 		"delivered":       {"+15555550100", simulate.Fault{}, []string{"sent queued", "sent sent", "delivered delivered"}},
 		"reply dropped":   {"+15555550100", simulate.Fault{Kind: simulate.FaultDropReply}, []string{"sent queued", "sent sent", "delivered delivered"}},
-		"unknown handset": {"+15005553005", simulate.Fault{}, []string{"sent queued", "sent sent", "rejected undelivered 30005 invalid_address"}},
+		"unknown handset": {"+15005553005", simulate.Fault{}, []string{"sent queued", "sent sent", "rejected undelivered 30005 refused"}},
 		"no carrier": {"+15555550100", simulate.Fault{Kind: simulate.FaultDeadToken, Reason: "30006"},
 			[]string{"sent queued", "sent sent", "rejected undelivered 30006 refused"}},
 		"filtered": {"+15555550100", simulate.Fault{Kind: simulate.FaultReceipt, Reason: "undelivered 30007", Delay: time.Millisecond},

@@ -37,7 +37,7 @@ const textFaults = `[
  {"channel": "sms", "address": "` + quietNumber + `", "kind": "receipt", "reason": "queued"},
  {"channel": "sms", "address": "` + hangingClaim + `", "kind": "hang"},
  {"channel": "sms", "address": "` + hangingSend + `", "kind": "hang", "times": 1},
- {"channel": "sms", "address": "` + deadNumber + `", "kind": "dead_token", "reason": "30005"}
+ {"channel": "sms", "address": "` + deadNumber + `", "kind": "receipt", "reason": "undelivered 21614"}
 ]`
 
 var mailSecret = "whsec_" + base64.StdEncoding.EncodeToString([]byte(strings.Repeat("s", 32)))
@@ -212,7 +212,7 @@ func (w *receiptEnv) testCallbacks(t *testing.T) {
 	if dead.Reason != notifier.ReasonInvalidAddress {
 		t.Errorf("got %q, want invalid_address", dead.Reason)
 	}
-	if list := testkit.Suppressions(t, w.url(), "channel=sms"); len(list) != 1 || !strings.HasPrefix(list[0].Evidence, "undelivered 30005") {
+	if list := testkit.Suppressions(t, w.url(), "channel=sms"); len(list) != 1 || !strings.HasPrefix(list[0].Evidence, "undelivered 21614") {
 		t.Errorf("got %+v, want the dead number suppressed", list)
 	}
 	for label, want := range map[string]float64{`reason="reply_lost",state="unknown"`: 1, `state="delivered",type="claim"`: 2, `state="delivered",type="send"`: 2} {

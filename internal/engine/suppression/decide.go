@@ -10,8 +10,6 @@ type source struct {
 	account string
 	// sender is the number or messaging service that recipients reply to, if there is one.
 	sender string
-	// hidesStart is true if the provider cannot report a START. It is not stored.
-	hidesStart bool
 }
 
 // matches reports whether a choice made at one source applies to the other.
@@ -77,7 +75,7 @@ const (
 //  1. A STOP blocks every SMS from the number that received it, until a START to that number.
 //  2. A STOP to a backup also blocks the types that prompted it. If the backup is a standby, it blocks all other types
 //     too, except codes.
-//  3. Codes go out after an informal opt-out, and are always offered to a provider that cannot report a START.
+//  3. Codes go out after an informal opt-out, and after a STOP that is known only from a provider's refusal.
 //  4. A provider's unsubscribe blocks the type that prompted it, never a code, until the recipient rejoins.
 //  5. A message that an opt-out might cover does not fail over, and no opt-in ends what a person added.
 func decide(c *Choice, all records, m *message) effect {
@@ -94,12 +92,12 @@ func decide(c *Choice, all records, m *message) effect {
 }
 
 func decideStop(c *Choice, all records, m *message) effect {
-	// Only the provider can tell whether such a STOP still stands, and it refuses the code if so.
-	offerCode := m.code && !c.byPerson && (c.via.hidesStart || m.own.hidesStart)
+	// Only the provider can tell whether the STOP behind its refusal still stands, and it refuses the code if so.
+	offerCode := m.code && c.isRefusal()
 	switch {
 	case all.revoke(c), m.code && c.kind == optedOutExceptCodes:
 		return allow
-	case offerCode && m.backup.hidesStart && c.via.matches(m.backup):
+	case offerCode && c.via.account == m.backup.account: // a shared number is not enough, because providers do not share opt-outs
 		return allow
 	case offerCode:
 		return holdBackup

@@ -51,8 +51,7 @@ func TestDecide_SMS(t *testing.T) {
 	informal := Choice{kind: optedOutExceptCodes, via: viaMain}
 	code := message{code: true}
 	renamed := source{account: "former", sender: viaMain.sender}
-	gateway := source{account: "gateway", hidesStart: true}
-	refusal := Choice{listed: true, typ: "offer", via: gateway}
+	refusal := Choice{listed: true, typ: "offer", via: viaMain}
 	checkDecisions(t, true, []decisionCase{
 		{name: "STOP", out: stop, want: block},
 		{name: "STOP, code", out: stop, msg: code, want: block},
@@ -70,11 +69,13 @@ func TestDecide_SMS(t *testing.T) {
 		{name: "STOP to a standby, code", out: Choice{via: viaBackup}, msg: message{standby: true, code: true}, want: holdBackup},
 		{name: "ambiguous reply to a standby", out: Choice{kind: optedOutOfBackups, via: viaBackup}, msg: message{standby: true}, want: holdBackup},
 
-		{name: "gateway's refusal", out: refusal, msg: message{own: gateway}, want: block},
-		{name: "gateway's refusal, code", out: refusal, msg: message{own: gateway, code: true}, want: holdBackup},
-		{name: "refusal by a gateway that is the backup, code", out: refusal, msg: message{backup: gateway, code: true}, want: allow},
-		{name: "refusal without an account, code", out: Choice{listed: true, typ: "offer"}, msg: message{own: gateway, code: true}, want: holdBackup},
-		{name: "added by a person, code at a gateway", out: Choice{listed: true, byPerson: true}, msg: message{own: gateway, code: true}, want: block},
+		{name: "refusal", out: refusal, want: block},
+		{name: "refusal, code", out: refusal, msg: code, want: holdBackup},
+		{name: "refusal by the backup, code", out: Choice{listed: true, typ: "offer", via: viaBackup}, msg: code, want: allow},
+		{name: "refusal, code, backup with the same number", out: refusal, msg: message{backup: renamed, code: true}, want: holdBackup},
+		{name: "refusal without an account, code", out: Choice{listed: true, typ: "offer"}, msg: code, want: holdBackup},
+		{name: "listed reply, code", out: Choice{listed: true, typ: "offer", via: viaMain, delivery: "ntf_1.0"}, msg: code, want: block},
+		{name: "added by a person, code", out: Choice{listed: true, byPerson: true}, msg: code, want: block},
 		{name: "informal reply", out: informal, want: block},
 		{name: "informal reply, code", out: informal, msg: code, want: allow},
 

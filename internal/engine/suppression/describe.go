@@ -32,7 +32,7 @@ type grouper interface {
 func describeSource(rules *request.Rules, ch notifier.Channel, account string) source {
 	s := source{account: account}
 	if target, ok := rules.Accounts[ch][account].(replyTarget); ok {
-		s.sender, s.hidesStart = target.ReplySender()
+		s.sender, _ = target.ReplySender()
 	}
 	return s
 }
@@ -44,7 +44,6 @@ func describeChoice(rules *request.Rules, s *notifier.Suppression) *Choice {
 	if c.kind != optedIn {
 		current := describeSource(rules, c.channel, c.via.account)
 		c.via.sender = cmp.Or(c.via.sender, current.sender) // release 0.6.0 stored none
-		c.via.hidesStart = current.hidesStart
 	}
 	return c
 }

@@ -15,17 +15,36 @@ import (
 // This file applies the stored choices to a delivery that is about to be sent.
 
 // NeedsReplies reports whether ApplyReplies can change l.
-func (m *Manager) NeedsReplies(l *notifier.Leased) bool { return l.Replied || m.isStoppedCode(l) }
+func (m *Manager) NeedsReplies(l *notifier.Leased) bool { return l.Replied || m.mayBeExempt(l) }
 
-func (m *Manager) isStoppedCode(l *notifier.Leased) bool {
+// mayBeExempt reports whether Mark can skip the suppression that the ledger found for l.
+func (m *Manager) mayBeExempt(l *notifier.Leased) bool {
+	if l.Cause == notifier.CauseInvalidAddress {
+		return isSecretSMS(&l.Delivery)
+	}
 	return l.Cause == notifier.CauseStop && isCode(m.rules(), &l.Delivery)
+}
+
+// isSecretSMS reports whether d is an SMS with a login code, a reset link or another secret.
+func isSecretSMS(d *notifier.Delivery) bool {
+	return d.Lane.Channel == notifier.ChannelSMS && d.Terms.Secret
+}
+
+// isExempt reports whether d is sent even if s matches it.
+func isExempt(rules *request.Rules, s *notifier.Suppression, d *notifier.Delivery) bool {
+	if s.Cause == notifier.CauseInvalidAddress {
+		// Numbers return to service, and their owners need a code to confirm that.
+		return s.By == notifier.ByProvider && isSecretSMS(d)
+	}
+	msg := describeMessage(rules, d, "")
+	return msg.sms && s.Cause == notifier.CauseStop && decide(describeChoice(rules, s), nil, msg) != block
 }
 
 // ApplyReplies checks a leased SMS against the replies from its number. If a STOP is in effect, it adds the tenant's
 // suppression and marks l with it. It unmarks a code that is exempt. outdated is true if a START has overtaken the STOP
 // that blocked l, so that l must be leased again.
 func (m *Manager) ApplyReplies(ctx context.Context, l *notifier.Leased) (outdated bool, err error) {
-	if m.isStoppedCode(l) { // a lease names only one of its suppressions, so read the others too
+	if m.mayBeExempt(l) { // a lease names only one of its suppressions, so read the others too
 		if err := Mark(ctx, m.ledger, m.rules(), l); err != nil {
 			return false, err
 		}
@@ -48,7 +67,7 @@ func (m *Manager) ApplyReplies(ctx context.Context, l *notifier.Leased) (outdate
 	return s.ID == "", err
 }
 
-// Mark sets l.Suppressed and l.Cause from the tenant's active suppressions. Unlike the ledger, it skips a STOP from which
+// Mark sets l.Suppressed and l.Cause from the tenant's active suppressions. Unlike the ledger, it skips those from which
 // l is exempt.
 func Mark(ctx context.Context, ledger *store.Ledger, rules *request.Rules, l *notifier.Leased) error {
 	active, err := listActive(ctx, ledger, &l.Delivery, "")
@@ -57,11 +76,8 @@ func Mark(ctx context.Context, ledger *store.Ledger, rules *request.Rules, l *no
 	}
 	l.Suppressed = ""
 	l.Cause = ""
-	msg := describeMessage(rules, &l.Delivery, "")
 	for i := range active {
-		s := &active[i]
-		exempt := msg.sms && s.Cause == notifier.CauseStop && decide(describeChoice(rules, s), nil, msg) != block
-		if !exempt {
+		if s := &active[i]; !isExempt(rules, s, &l.Delivery) {
 			reach.MarkSuppressed(l, s)
 		}
 	}

@@ -83,6 +83,9 @@ type Choice struct {
 // IsStored is false for an opt-out that is known only through the suppressions that OptOut adds.
 func (c *Choice) IsStored() bool { return c.id != "" }
 
+// isRefusal reports whether a STOP is known only because a provider refused an SMS, and not from the reply itself.
+func (c *Choice) isRefusal() bool { return c.listed && !c.byPerson && c.delivery == "" }
+
 // listFor returns the opt-out c as a suppression of d's tenant, address and type.
 func (c *Choice) listFor(d *notifier.Delivery) *Choice {
 	listed := *c

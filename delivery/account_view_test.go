@@ -19,9 +19,9 @@ func TestAccountViews(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []notifier.AccountView{
-		{Channel: notifier.ChannelAPNs, Name: "shop", State: notifier.AccountWorking, Limit: 1, MaxInFlight: 1},
-		{Channel: notifier.ChannelEmail, Name: "bulk", State: notifier.AccountWorking, Limit: 1, MaxInFlight: 1},
-		{Channel: notifier.ChannelEmail, Name: "main", State: notifier.AccountWorking, Limit: 1, MaxInFlight: 1},
+		{Channel: notifier.ChannelAPNs, Name: "shop", State: notifier.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
+		{Channel: notifier.ChannelEmail, Name: "bulk", State: notifier.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
+		{Channel: notifier.ChannelEmail, Name: "main", State: notifier.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
 	}
 	if diff := cmp.Diff(want, e.AccountViews()); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)

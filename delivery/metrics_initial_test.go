@@ -22,7 +22,8 @@ func TestMetrics_FinalStatesStartAtZero(t *testing.T) {
 	t.Parallel()
 	for policy, want := range map[string][]string{
 		"order: claim_first\nchannels: [{channel: apns}]\n": {
-			"dead attempts_used", "dead bad_content", "expired too_late", "rejected bad_content", "rejected invalid_address", "rejected refused", "sent ",
+			"dead attempts_used", "dead bad_content", "expired too_late", "rejected bad_content", "rejected forbidden_address", "rejected invalid_address",
+			"rejected refused", "sent ",
 			"unknown provider_error", "unknown reply_lost", "unknown time_out", "unknown worker_lost",
 		},
 		"order: send_first\nexpires_after: 1h\nchannels: [{channel: webhook}]\n": {
@@ -30,7 +31,8 @@ func TestMetrics_FinalStatesStartAtZero(t *testing.T) {
 			"rejected refused", "sent ", "unknown unknowns_used",
 		},
 		"order: send_first\nexpires_after: 1h\nunknown: stop\nchannels: [{channel: sms}]\n": {
-			"dead attempts_used", "dead bad_content", "expired too_late", "rejected bad_content", "rejected invalid_address", "rejected refused", "sent ",
+			"dead attempts_used", "dead bad_content", "expired too_late", "rejected bad_content", "rejected forbidden_address", "rejected invalid_address",
+			"rejected refused", "sent ",
 			"unknown provider_error", "unknown reply_lost", "unknown time_out", "unknown unknowns_used", "unknown worker_lost",
 		},
 	} {

@@ -133,6 +133,9 @@ func TestInvalidation_OnlyForInvalidAddress(t *testing.T) {
 				if tc.res.Outcome == notifier.OutcomeInvalidAddress && d.State != notifier.StateRejected {
 					t.Errorf("got %s, want it rejected", d.State)
 				}
+				if kept := tc.want == 0; tc.res.Outcome == notifier.OutcomeInvalidAddress && kept != (d.Reason == notifier.ReasonForbiddenAddress) {
+					t.Errorf("got the reason %s with %d suppressions", d.Reason, tc.want)
+				}
 				list := w.listSuppressions()
 				if len(list) != tc.want {
 					t.Fatalf("got %+v, want %d", list, tc.want)

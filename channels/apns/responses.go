@@ -43,10 +43,10 @@ var responseRules = [...]responseRule{
 	// The device token is invalid, or is a sandbox token used in production or vice versa.
 	// The address is not added to the suppression list, because it may work with another
 	// account.
-	{400, "BadDeviceToken", rejected, notifier.ReasonInvalidAddress},
+	{400, "BadDeviceToken", rejected, notifier.ReasonForbiddenAddress},
 	// The device token belongs to another app, and Apple advises against retrying. Only
 	// this delivery fails, so that one wrong token cannot block the whole account.
-	{400, "DeviceTokenNotForTopic", rejected, notifier.ReasonInvalidAddress},
+	{400, "DeviceTokenNotForTopic", rejected, notifier.ReasonForbiddenAddress},
 	// The configured topic (the app's bundle ID) is wrong, which affects every push from
 	// this account.
 	{400, "TopicDisallowed", notSent, notifier.ReasonBadCredentials},

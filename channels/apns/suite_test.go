@@ -65,7 +65,7 @@ func TestChannel(t *testing.T) {
 		channelstest.Case{Name: "bad_key", Fault: statusFault(403, "InvalidProviderToken"), Received: 1,
 			Want: wantResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403 InvalidProviderToken")},
 		channelstest.Case{Name: "bad_device_token", Fault: statusFault(400, "BadDeviceToken"), Received: 1,
-			Want: wantResult(notifier.OutcomeRejected, notifier.ReasonInvalidAddress, "400 BadDeviceToken")},
+			Want: wantResult(notifier.OutcomeRejected, notifier.ReasonForbiddenAddress, "400 BadDeviceToken")},
 		channelstest.Case{Name: "unregistered", Fault: simulate.Fault{Kind: simulate.FaultDeadToken}, Received: 1,
 			Want: wantResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress, "410 Unregistered"),
 			After: func(t *testing.T, r channels.Result) {

@@ -69,7 +69,7 @@ var responseRules = [...]responseRule{
 
 	// The device token belongs to another Firebase project. The address is not added to
 	// the suppression list, because it may work with that project's account.
-	{403, "SENDER_ID_MISMATCH", rejected, notifier.ReasonInvalidAddress, 0},
+	{403, "SENDER_ID_MISMATCH", rejected, notifier.ReasonForbiddenAddress, 0},
 	// The service account lacks permission, or the API is disabled.
 	{403, "", notSent, notifier.ReasonBadCredentials, 0},
 

@@ -72,7 +72,7 @@ func TestChannel(t *testing.T) {
 		channelstest.Case{Name: "unregistered", Fault: simulate.Fault{Kind: simulate.FaultDeadToken}, Received: 1,
 			Want: expectedResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress, "404 UNREGISTERED")},
 		channelstest.Case{Name: "other_sender", Fault: statusFault(403, "SENDER_ID_MISMATCH"), Received: 1,
-			Want: expectedResult(notifier.OutcomeRejected, notifier.ReasonInvalidAddress, "403 SENDER_ID_MISMATCH")},
+			Want: expectedResult(notifier.OutcomeRejected, notifier.ReasonForbiddenAddress, "403 SENDER_ID_MISMATCH")},
 		channelstest.Case{Name: "may_not_send", Fault: statusFault(403, "PERMISSION_DENIED"), Received: 1,
 			Want: expectedResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403 PERMISSION_DENIED")},
 		channelstest.Case{Name: "403_html", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 403, HTML: true}, Received: 1,

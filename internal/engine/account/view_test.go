@@ -19,6 +19,7 @@ func TestAccount_View(t *testing.T) {
 		want := func(w notifier.AccountView) {
 			t.Helper()
 			w.Limit, w.MaxInFlight = 1, 1
+			w.Untested = true
 			if diff := cmp.Diff(w, a.View(time.Now())); diff != "" {
 				t.Errorf("-want +got:\n%s", diff)
 			}

@@ -1,0 +1,67 @@
+package account
+
+import (
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+)
+
+func TestRejecting(t *testing.T) {
+	t.Parallel()
+	refused := channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonRefused}
+	transmitted := Call{Transmitted: true}
+	const calls = 200
+	for _, tc := range []struct {
+		name string
+		call Call
+		res  channels.Result
+		// One call in every sentEvery succeeds, starting with the first.
+		addresses, sentEvery int
+		want                 bool
+	}{
+		{"all but one", transmitted, refused, calls, calls, true},
+		{"95%", transmitted, refused, calls, 20, true},
+		{"90%", transmitted, refused, calls, 10, false},
+		{"ten addresses", transmitted, refused, 10, calls, true},
+		{"nine addresses", transmitted, refused, 9, calls, false},
+		{"webhooks", Call{Transmitted: true, Webhook: true}, refused, calls, calls, false},
+		{"STOP", transmitted, channels.Result{Outcome: notifier.OutcomeInvalidAddress, Cause: notifier.CauseStop}, calls, calls, false},
+		{"oversized", Call{}, channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonBadContent}, calls, calls, false},
+		{"malformed", Call{}, channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonInvalidAddress}, calls, calls, false},
+	} {
+		a := New(Limits{MaxInFlight: 1, BreakAfter: 1})
+		record := func(res channels.Result) {
+			a.BeginCall(time.Now())
+			a.RecordResult(tc.call, &res)
+		}
+		tc.call.Response = func() string { return "400" }
+		for i := range calls {
+			tc.call.Address = strconv.Itoa(i % tc.addresses)
+			if i%tc.sentEvery == 0 {
+				record(channels.Result{Outcome: notifier.OutcomeSent})
+			} else {
+				record(tc.res)
+			}
+		}
+		now := time.Now()
+		v := a.View(now)
+		if got := v.State == notifier.AccountRejecting && v.LastResponse == "400"; got != tc.want || a.Degraded(now) != tc.want || v.Untested {
+			t.Errorf("%s: got %+v, want rejecting to be %t", tc.name, v, tc.want)
+		}
+		if !a.MayCall(false, now) {
+			t.Errorf("%s: the account stopped sending", tc.name)
+		}
+		if a.Rejecting(now.Add(rejectingLifetime)) {
+			t.Errorf("%s: still rejecting after an hour", tc.name)
+		}
+		for range 4 {
+			record(channels.Result{Outcome: notifier.OutcomeSent})
+		}
+		if a.Rejecting(now) {
+			t.Errorf("%s: still rejecting after four accepted messages", tc.name)
+		}
+	}
+}

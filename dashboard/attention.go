@@ -25,6 +25,8 @@ func (g group) Title() string {
 	switch {
 	case g.Reason == notifier.ReasonCapped:
 		return title + " " + plural(g.Count, "was", "were") + " stopped by a frequency cap, with no confirmed arrival"
+	case g.Reason == notifier.ReasonNotAllowed:
+		return title + " " + plural(g.Count, "was", "were") + " blocked by the allowlist"
 	case g.State == notifier.StateSuppressed:
 		return title + " " + plural(g.Count, "was", "were") + " suppressed, with no confirmed arrival"
 	case g.State == notifier.StateExpired:
@@ -91,6 +93,7 @@ func (d *Dashboard) listGroups(v *request) ([]notifier.ToSettle, error) {
 }
 
 // compareUrgency sorts send_first types first, because their messages must arrive, and then unknown before other states.
+// Deliveries that the allowlist blocked come last.
 func (d *Dashboard) compareUrgency(a, b notifier.ToSettle) int {
 	rank := func(typ string) int {
 		if p := d.policy(typ); p != nil && p.Order == notifier.OrderSendFirst {
@@ -98,7 +101,7 @@ func (d *Dashboard) compareUrgency(a, b notifier.ToSettle) int {
 		}
 		return 1
 	}
-	return cmp.Or(cmp.Compare(rank(a.Type), rank(b.Type)), cmp.Compare(b.State, a.State))
+	return cmp.Or(cmp.Compare(severityOf(a), severityOf(b)), cmp.Compare(rank(a.Type), rank(b.Type)), cmp.Compare(b.State, a.State))
 }
 
 type attentionPage struct {

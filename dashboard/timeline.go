@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 type event struct {
@@ -27,7 +28,16 @@ var actionTitles = map[notifier.ActKind]string{
 
 // internalReasons are the attempt failures that notifier itself causes, rather than the provider.
 var internalReasons = []notifier.Reason{notifier.ReasonWorkerLost, notifier.ReasonLeaseLapsed, notifier.ReasonGate, notifier.ReasonDrain,
-	notifier.ReasonClaimHeld, notifier.ReasonLedgerRewound, notifier.ReasonForbiddenAddress, notifier.ReasonRedisDown, notifier.ReasonPaused}
+	notifier.ReasonClaimHeld, notifier.ReasonLedgerRewound, notifier.ReasonRedisDown, notifier.ReasonPaused}
+
+// failedInternally reports whether notifier itself ended an attempt. A provider can forbid an address too, and the
+// attempt then has its status code.
+func failedInternally(a *notifier.AttemptView) bool {
+	if a.Reason == notifier.ReasonForbiddenAddress {
+		return phrase.StatusCode(a.ProviderStatus) == ""
+	}
+	return slices.Contains(internalReasons, a.Reason)
+}
 
 // buildTimeline returns a delivery's history, oldest first.
 func buildTimeline(n *notifier.Notification, d *notifier.DeliveryState) []event {
@@ -126,7 +136,7 @@ func attemptEvent(d *notifier.DeliveryState, a *notifier.AttemptView) event {
 		e.At = *a.FinishedAt
 	}
 	switch {
-	case a.Outcome != notifier.OutcomeSent.String() && slices.Contains(internalReasons, a.Reason):
+	case a.Outcome != notifier.OutcomeSent.String() && failedInternally(a):
 		e.Title = "Attempt interrupted in notifier"
 	case a.Late && a.StartedAt == nil && a.Outcome == notifier.OutcomeSent.String():
 		e.Title = "Lookup: found in the records of " + provider

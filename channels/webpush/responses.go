@@ -55,7 +55,7 @@ var responseRules = [...]responseRule{
 	{400, 111, "", rejected, notifier.ReasonRefused},
 	{400, 112, "", rejected, notifier.ReasonRefused},
 	{400, 113, "", rejected, notifier.ReasonRefused},
-	{400, 108, "", rejected, notifier.ReasonInvalidAddress},
+	{400, 108, "", rejected, notifier.ReasonForbiddenAddress},
 	// Apple and Google report some authentication failures with status 400. These keywords
 	// match their errors, such as VapidPkHashMismatch, BadVapidPublicKey and
 	// UnauthorizedRegistration.

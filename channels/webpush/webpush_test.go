@@ -368,7 +368,7 @@ func TestRead(t *testing.T) {
 	}{
 		{400, `{"code":400,"errno":110,"message":"vapid, of all words"}`, rejected, notifier.ReasonBadContent, "400 errno 110 vapid, of all words"},
 		{400, `{"errno":112}`, rejected, notifier.ReasonRefused, "400 errno 112"},
-		{400, `{"errno":108}`, rejected, notifier.ReasonInvalidAddress, "400 errno 108"},
+		{400, `{"errno":108}`, rejected, notifier.ReasonForbiddenAddress, "400 errno 108"},
 		{400, `{"reason":"BadWebPushTopic"}`, rejected, notifier.ReasonRefused, "400 BadWebPushTopic"},
 		{400, "UnauthorizedRegistration", notSent, notifier.ReasonBadCredentials, "400: UnauthorizedRegistration"},
 		{400, "invalid JWT provided", notSent, notifier.ReasonBadCredentials, "400: invalid JWT provided"},

@@ -303,6 +303,23 @@ tests:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [
           {labels: '{alertname="NotifierMessagesFail"}', value: 1}]}
 
+  - name: "Forbidden addresses: a wrong environment pages, and a few debug tokens raise nothing"
+    interval: 1m
+    input_series:
+      - {series: 'up{job="notifier", instance="a"}', values: '1x20'}
+      - {series: 'notifier_ready{job="notifier", instance="a"}', values: '1x20'}
+      - {series: 'notifier_degraded{job="notifier", instance="a", part="account:apns.shop"}', values: '1x20'}
+      - {series: 'notifier_finished_total{job="notifier", instance="a", type="sale", channel="apns", state="rejected", reason="forbidden_address"}', values: '0+9x20'}
+      - {series: 'notifier_finished_total{job="notifier", instance="a", type="sale", channel="fcm", state="sent", reason=""}', values: '0+8x20'}
+      - {series: 'notifier_finished_total{job="notifier", instance="a", type="sale", channel="fcm", state="rejected", reason="forbidden_address"}', values: '0+2x20'}
+      - {series: 'notifier_finished_total{job="notifier", instance="a", type="sale", channel="webhook", state="sent", reason=""}', values: '0+8x20'}
+      - {series: 'notifier_finished_total{job="notifier", instance="a", type="sale", channel="webhook", state="rejected", reason="forbidden_address"}', values: '0+2x20'}
+    promql_expr_test:
+      - {expr: 'count by (alertname, channel) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [
+          {labels: '{alertname="NotifierDegraded"}', value: 1},
+          {labels: '{alertname="NotifierMessagesFail", channel="webhook"}', value: 1},
+          {labels: '{alertname="NotifierMostMessagesFail", channel="apns"}', value: 1}]}
+
   - name: "NotifierUnknownUnsettled: the age reaches one day at minute 10"
     interval: 1m
     input_series:

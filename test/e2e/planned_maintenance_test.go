@@ -25,7 +25,8 @@ import (
 )
 
 // Two nodes and a relay go through the procedures of docs/maintenance.md under traffic, with the shipped roles and
-// ACL. The provider receives every message once, and none of a paused type before the resume.
+// ACL. The provider receives every message once, and none of a paused type before the resume. No callback is lost
+// in the switchover, although its provider never retries.
 func TestPlannedMaintenance(t *testing.T) {
 	testkit.RequireThorough(t)
 	t.Parallel()
@@ -80,6 +81,7 @@ type maintained struct {
 	*cluster
 	t                *testing.T
 	sim              *simulate.Server
+	webhook          *sendGridWebhook
 	primary, standby *servertest.Postgres
 	redis            *servertest.Redis
 	// secrets is the directory of the files that hold the servers' URLs.
@@ -111,7 +113,9 @@ func startMaintained(t *testing.T) *maintained {
 		// A lease whose commit response is lost must expire within the test.
 		policies[typ] = strings.Replace(quickPolicy(order, 5), "lease: 2m", "lease: 20s", 1)
 	}
-	m.cluster = newCluster(t, testkit.Binary(t), writeInstallation(t, m.sim, 0, policies), len(m.accepted), m.database,
+	dir := writeInstallation(t, m.sim, 0, policies)
+	m.webhook = addSendGridWebhook(t, dir)
+	m.cluster = newCluster(t, testkit.Binary(t), dir, len(m.accepted), m.database,
 		m.writeSecret("ledger", m.postgresURL("node:first")), m.writeSecret("claims", m.redis.AsNode(t, filepath.Join(deploy, "redis.conf"))))
 
 	var turn atomic.Int64
@@ -239,13 +243,46 @@ func (m *maintained) awaitSQL(what, query string) {
 
 // switchOver promotes the standby. The old primary turns read-only, and keeps its connections.
 func (m *maintained) switchOver() {
+	emails := m.sendEmails(20)
 	m.fillOutbox()
 	execSQL(m.t, m.database, `ALTER SYSTEM SET default_transaction_read_only = on`, `SELECT pg_reload_conf()`)
 	m.awaitSQL("earlier transactions end", `SELECT current_setting('transaction_read_only')::bool AND NOT EXISTS (
 		SELECT FROM pg_stat_activity WHERE backend_type = 'client backend' AND (xact_start < pg_conf_load_time() OR backend_xid IS NOT NULL))`)
 	m.awaitSQL("the standby catches up", `SELECT replay_lsn >= pg_current_wal_flush_lsn() FROM pg_stat_replication`)
+
+	var callbacks sync.WaitGroup
+	defer callbacks.Wait()
+	for i, n := range emails {
+		callbacks.Go(func() { m.reportDelivered(m.nodes[i%len(m.nodes)], n) })
+	}
+	time.Sleep(time.Second) // the callbacks arrive while no server is writable
 	m.database = m.standby.URL()
 	execSQL(m.t, m.database, `SELECT pg_promote()`)
+}
+
+// sendEmails returns count emails that the provider has accepted.
+func (m *maintained) sendEmails(count int) []notifier.Notification {
+	messages := make([]message, count)
+	m.mu.Lock()
+	for i := range messages {
+		to := addressesFor(m.sim, "email", i)
+		address := to["email"][0]["address"]
+		m.types[address] = "note"
+		messages[i] = message{Key: address, Type: "note", Recipient: address, To: to, Data: map[string]string{"text": "Hello"}}
+	}
+	m.mu.Unlock()
+	return m.nodes[0].awaitFinished(m.nodes[0].mustSendBatch(messages))
+}
+
+// reportDelivered posts an email's receipt only once, and checks that it is stored.
+func (m *maintained) reportDelivered(node *server, email notifier.Notification) {
+	if err := m.webhook.post(node, sendGridEvents("delivered", email)); err != nil {
+		m.t.Errorf("the receipt of %s was lost: %v", email.Key, err)
+		return
+	}
+	if n, ok := node.getNotification(email.ID.String()); !ok || n.Deliveries[0].State != notifier.StateDelivered {
+		m.t.Errorf("%s is %q after its receipt, want delivered", email.Key, n.State)
+	}
 }
 
 // rejoinOldPrimary makes the first host in the URLs a synchronous standby, so that it receives the new passwords.

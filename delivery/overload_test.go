@@ -92,11 +92,11 @@ func TestOverload_RejectsTheExcess(t *testing.T) {
 	runLagging(t, func(w *laggingWorld) {
 		ctx := w.t.Context()
 		items := w.offer(request.WithBatch(ctx), "nudge", 10)
-		burst := w.offer(ctx, "nudge", 140)
+		burst := w.offer(ctx, "nudge", 260)
 		time.Sleep(1900 * time.Millisecond)
 		w.wantResponses("before the timeout", burst, 0, 0)
 		time.Sleep(200 * time.Millisecond)
-		w.wantResponses("after the timeout", burst, 0, 12)
+		w.wantResponses("after the timeout", burst, 0, 244)
 
 		next := w.offer(ctx, "nudge", 5)
 		w.wantResponses("high priority", w.offer(ctx, "code", 20), 20, 0)
@@ -108,7 +108,7 @@ func TestOverload_RejectsTheExcess(t *testing.T) {
 		time.Sleep(time.Second)
 		close(w.gate)
 		w.wantResponses("a second after the last rejection", later, 5, 0)
-		w.wantResponses("the burst", burst, 128, 12)
+		w.wantResponses("the burst", burst, 16, 244)
 		w.wantResponses("batch items", items, 10, 0)
 	})
 }
@@ -116,12 +116,12 @@ func TestOverload_RejectsTheExcess(t *testing.T) {
 // A fan-out in progress does not make the other traffic heavy.
 func TestOverload_AbsorbsAStallUnderLightTraffic(t *testing.T) {
 	runLagging(t, func(w *laggingWorld) {
-		items := w.offer(request.WithBatch(w.t.Context()), "nudge", 130)
-		singles := w.offer(w.t.Context(), "nudge", 30)
+		items := w.offer(request.WithBatch(w.t.Context()), "nudge", 160)
+		singles := w.offer(w.t.Context(), "nudge", 100)
 		time.Sleep(8 * time.Second)
 		close(w.gate)
-		w.wantResponses("single sends", singles, 30, 0)
-		w.wantResponses("batch items", items, 130, 0)
+		w.wantResponses("single sends", singles, 100, 0)
+		w.wantResponses("batch items", items, 160, 0)
 	})
 }
 

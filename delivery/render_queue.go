@@ -18,15 +18,16 @@ const (
 	// maxRenderPause limits that pause for each request, so that a hung ledger fails it before the APIs' write timeout.
 	maxRenderPause = 5 * time.Second
 
-	// longQueue is the number of waiting single requests above which the node rejects those that time out. A shorter
-	// queue, as during a ledger stall under light traffic, soon clears.
-	longQueue = 128
-	// queueTimeout absorbs a burst, but is shorter than clients' usual timeouts.
+	// A request that has waited for queueTimeout is rejected if more than longQueue single requests are waiting. That
+	// absorbs a burst, and responds before clients usually time out.
 	queueTimeout = 2 * time.Second
-	// overloadedQueueTimeout applies for overloadPeriod after each rejection, because waiting does not help in
-	// sustained overload.
+	longQueue    = 64
+	// A commit lag of stallLag is a ledger stall. The queue clears quickly afterwards, so it may be longer.
+	stallLag         = time.Second
+	stalledLongQueue = 256
+	// These apply after a rejection, because waiting does not help in sustained overload.
 	overloadedQueueTimeout = 250 * time.Millisecond
-	overloadPeriod         = time.Second
+	overloadedLongQueue    = 2 * maxRenders
 	// batchQueueTimeout is longer, because the APIs limit the batch items in progress.
 	batchQueueTimeout = 10 * time.Second
 )
@@ -38,8 +39,18 @@ type renderQueue struct {
 	// neither pauses nor times out.
 	lagging func(time.Duration) <-chan struct{}
 
-	waiting    atomic.Int64
-	rejectedAt atomic.Pointer[time.Time]
+	waiting          atomic.Int64
+	rejection, stall recentEvent
+}
+
+// recentEvent reports whether something happened in the last second.
+type recentEvent struct{ at atomic.Pointer[time.Time] }
+
+func (e *recentEvent) record() { e.at.Store(new(time.Now())) }
+
+func (e *recentEvent) isRecent() bool {
+	at := e.at.Load()
+	return at != nil && time.Since(*at) < time.Second
 }
 
 // run calls render when it is the request's turn. It returns CodeOverloaded if the wait times out or ctx ends first.
@@ -82,15 +93,15 @@ func (q *renderQueue) awaitTurn(ctx context.Context) bool {
 	arrived := time.Now()
 	timeout := batchQueueTimeout
 	if !request.InBatch(ctx) {
-		timeout = q.singleTimeout(arrived)
+		timeout = q.singleTimeout()
 		q.waiting.Add(1)
 		defer q.waiting.Add(-1)
 	}
 	ctx, reject := context.WithCancel(ctx)
 	defer reject()
 	timer := time.AfterFunc(timeout, func() {
-		if q.waiting.Load() > longQueue {
-			q.rejectedAt.Store(new(time.Now()))
+		if q.waiting.Load() > q.lengthLimit() {
+			q.rejection.record()
 			reject()
 		}
 	})
@@ -112,8 +123,22 @@ func (q *renderQueue) awaitTurn(ctx context.Context) bool {
 	return true
 }
 
-func (q *renderQueue) singleTimeout(now time.Time) time.Duration {
-	if at := q.rejectedAt.Load(); at != nil && now.Sub(*at) < overloadPeriod {
+// lengthLimit returns the number of waiting single requests above which one that times out is rejected.
+func (q *renderQueue) lengthLimit() int64 {
+	if q.lagging(stallLag) != nil {
+		q.stall.record()
+	}
+	switch {
+	case q.rejection.isRecent():
+		return overloadedLongQueue
+	case q.stall.isRecent():
+		return stalledLongQueue
+	}
+	return longQueue
+}
+
+func (q *renderQueue) singleTimeout() time.Duration {
+	if q.rejection.isRecent() {
 		return overloadedQueueTimeout
 	}
 	return queueTimeout

@@ -51,3 +51,30 @@ func TestRenderQueue_NeverRejectsHighPriority(t *testing.T) {
 		}
 	})
 }
+
+func TestRenderQueue_SlowNodeRejectsOnlyALongQueue(t *testing.T) {
+	t.Parallel()
+	for waiting, wantRejected := range map[int]int{longQueue: 0, longQueue + 1: longQueue + 1 - overloadedLongQueue} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newRenderBudget(func(time.Duration) <-chan struct{} { return nil })
+			render := func() error {
+				time.Sleep(2 * queueTimeout)
+				return nil
+			}
+			done := make(chan error, maxRenders+waiting)
+			for range cap(done) {
+				go func() { done <- b.queue.run(t.Context(), render) }()
+				time.Sleep(time.Microsecond)
+			}
+			rejected := 0
+			for range cap(done) {
+				if <-done != nil {
+					rejected++
+				}
+			}
+			if rejected != wantRejected {
+				t.Errorf("%d of %d waiting requests were rejected, want %d", rejected, waiting, wantRejected)
+			}
+		})
+	}
+}

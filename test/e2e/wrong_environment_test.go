@@ -39,10 +39,10 @@ func testWrongEnvironment(t *testing.T, shared bool) {
 	t.Cleanup(following.Wait)
 
 	sim.SetFaults([]simulate.Fault{{Channel: "apns", Kind: simulate.FaultStatus, Status: http.StatusBadRequest, Reason: "BadDeviceToken"}})
-	var tokens []string
+	var ids, tokens []string
 	for n := range devices {
 		m := messageTo(sim, "digest", "apns", n)
-		nodes[0].mustSend(m, false)
+		ids = append(ids, nodes[0].mustSend(m, false))
 		tokens = append(tokens, m.address())
 	}
 	if deleted := app.awaitDeletions(devices); len(deleted) > 0 {
@@ -67,8 +67,10 @@ func testWrongEnvironment(t *testing.T, shared bool) {
 			t.Errorf("the application deleted %q, want only the uninstalled app's token", deleted)
 		}
 	}
+	nodes[0].awaitFinished(ids)
 	for _, token := range tokens[1:] {
-		if got := len(effectsOf(sim, map[string]bool{token: true})); got != 1 {
+		requests := effectsOf(sim, map[string]bool{token: true})
+		if got := len(slices.DeleteFunc(requests, func(e simulate.Entry) bool { return !e.TookEffect })); got != 1 {
 			t.Errorf("%s got %d pushes, want 1", token, got)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 // The example sets a retention period. The chart itself must not, or an upgrade would start deleting records.
 func TestHelm_RetentionIsOnlyInTheExample(t *testing.T) {
 	t.Parallel()
-	config := renderChart(t)["ConfigMap/notifier"].Data["notifier.yaml"]
+	config := renderChart(t)["ConfigMap/notifier"].Data["server.yaml"]
 	if !strings.Contains(config, "content: 168h") || !strings.Contains(config, "records: 2160h") {
 		t.Errorf("the example's configuration lacks a retention of 7 and 90 days:\n%s", config)
 	}

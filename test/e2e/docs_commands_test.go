@@ -138,9 +138,10 @@ func TestPages_EveryBlockIsRun(t *testing.T) {
 	anywhere := regexp.MustCompile(`^(readme|request|nodes|live|page|backup|outbox|packages|none: .{10,})$`)
 	needsStore := regexp.MustCompile(`(?i)^none: .*(postgres|redis)`)
 	steps := map[string][]string{
-		"nodes.md":   {"create-database", "owner-config", "migrate", "undo-roles", "move"},
-		"recipes.md": {"remove-customer"},
-		"backup.md":  {"dump", "restore", "litestream"},
+		"nodes.md":            {"create-database", "owner-config", "migrate", "undo-roles"},
+		"move-to-postgres.md": {"move"},
+		"recipes.md":          {"remove-customer"},
+		"backup.md":           {"dump", "restore", "litestream"},
 		"maintenance.md": {
 			"ready", "switch-postgres", "pgbouncer", "redis-replica", "switch-sentinel", "switch-redis",
 			"rotate-postgres", "add-redis-password", "rotate-redis", "remove-redis-password", "restart",

@@ -31,6 +31,10 @@ func TestRecipes_RemoveCustomer(t *testing.T) {
 
 	r.follow("recipes.md", "remove-customer")
 	r.wantOutput("cat acme-usage.csv", "acme,order_shipped,email,main,,1,")
+	const exported = "address,recipient,channel,type,cause\ngone@example.com,,,,operator"
+	if got := r.run("cat acme-suppressions.csv"); got != exported {
+		t.Errorf("got the export %q, want %q", got, exported)
+	}
 	r.wantOutput("notifier status -key scheduled", "cancelled (operator)")
 	remaining := r.run(`psql -At "$OWNER_URL" -c "SELECT tenant FROM notification WHERE recipient <> ''
 		UNION ALL SELECT tenant FROM suppression UNION ALL SELECT tenant FROM later JOIN notification USING (nid)"`)

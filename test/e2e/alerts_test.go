@@ -120,7 +120,7 @@ func (a *queryChecker) checkExpression(where, text string) nameSet {
 			continue
 		}
 		if !regexp.MustCompile("[`\"]" + regexp.QuoteMeta(value) + "[`\"]").MatchString(a.docs) {
-			a.t.Errorf("%s: the %s %q is not documented in on-call.md, metrics.md or states.md", where, label, value)
+			a.t.Errorf("%s: the %s %q is not documented in on-call.md, reasons.md, metrics.md or states.md", where, label, value)
 		}
 	}
 	maps.Copy(a.rated, e.rated)
@@ -147,7 +147,11 @@ var (
 // Every metric and label in the alert rules and Grafana dashboards exists on a running server.
 func TestAlertsAndDashboards_UseExistingMetrics(t *testing.T) {
 	t.Parallel()
-	a := &queryChecker{t: t, metrics: collectMetrics(t), docs: readManualPage(t, "on-call.md") + readManualPage(t, "metrics.md") + readManualPage(t, "states.md"), rated: nameSet{}}
+	var docs string
+	for _, page := range []string{"on-call.md", "reasons.md", "metrics.md", "states.md"} {
+		docs += readManualPage(t, page)
+	}
+	a := &queryChecker{t: t, metrics: collectMetrics(t), docs: docs, rated: nameSet{}}
 	for _, r := range readAlertRules(t) {
 		if level, _, ok := strings.Cut(r.Record, ":"); ok {
 			a.metrics.all[r.Record] = setOf(strings.Split(level, "_")...) // a rule may refer to itself

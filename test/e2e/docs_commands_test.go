@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -120,25 +121,52 @@ func markedCommands(t *testing.T, page, mark string) (all []string) {
 // listManualPages returns the paths of all pages whose shell blocks are tested.
 func listManualPages(t *testing.T) []string {
 	t.Helper()
-	all := []string{repoPath("README.md")}
-	for _, pattern := range []string{repoPath("docs", "*.md"), repoPath("channels", "*", "README.md")} {
-		found, err := filepath.Glob(pattern)
-		if err != nil || len(found) < 5 {
-			t.Fatalf("%s finds %v, %v, want the pages", pattern, found, err)
-		}
-		all = append(all, found...)
+	channels, err := filepath.Glob(repoPath("channels", "*", "README.md"))
+	if err != nil || len(channels) < 5 {
+		t.Fatalf("the pages are %v, %v, want those of the channels", channels, err)
 	}
-	return all
+	return slices.Concat([]string{repoPath("README.md")}, listDocs(t), channels)
+}
+
+// listDocs returns the paths of the pages under docs/, at any depth.
+func listDocs(t *testing.T) (pages []string) {
+	t.Helper()
+	err := filepath.WalkDir(repoPath("docs"), func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(path) == ".md" {
+			pages = append(pages, path)
+		}
+		return err
+	})
+	if err != nil || len(pages) < 10 {
+		t.Fatalf("the pages are %v, %v, want the manual", pages, err)
+	}
+	return pages
+}
+
+// The index links to every page, and a page whose commands need the quick start links to it before the first of them.
+func TestPages_AreIntroduced(t *testing.T) {
+	t.Parallel()
+	index := readManualPage(t, "README.md")
+	for _, page := range listDocs(t) {
+		name := strings.TrimPrefix(page, repoPath("docs")+"/")
+		if name != "README.md" && !strings.Contains(index, "]("+name+")") {
+			t.Errorf("docs/README.md does not link to %s", name)
+		}
+		intro, _, found := strings.Cut(readManualPage(t, name), "\n<!-- test:page -->")
+		if found && !strings.Contains(intro, "quick-start.md") && !strings.Contains(intro, "init -simulated .") {
+			t.Errorf("docs/%s does not state that its commands need the quick start", name)
+		}
+	}
 }
 
 // Every shell block is either run by a test or exempted with a reason. The tests can start Postgres and Redis, so
 // needing them is not a reason.
 func TestPages_EveryBlockIsRun(t *testing.T) {
 	t.Parallel()
-	anywhere := regexp.MustCompile(`^(readme|request|nodes|live|page|backup|outbox|packages|none: .{10,})$`)
+	anywhere := regexp.MustCompile(`^(quick-start|request|nodes|live|page|backup|outbox|packages|none: .{10,})$`)
 	needsStore := regexp.MustCompile(`(?i)^none: .*(postgres|redis)`)
 	steps := map[string][]string{
-		"nodes.md":            {"create-database", "owner-config", "migrate", "undo-roles"},
+		"nodes.md":            {"create-database", "owner-config", "migrate"},
 		"move-to-postgres.md": {"move"},
 		"recipes.md":          {"remove-customer"},
 		"backup.md":           {"dump", "restore", "litestream"},
@@ -209,11 +237,11 @@ func wantSent(t *testing.T, seen map[string]string) {
 	}
 }
 
-// The README's quick start works.
+// The quick start works, and so does the README's request.
 func TestREADME_FirstMessage(t *testing.T) {
 	t.Parallel()
 	term := newTerminal(t)
-	wantSent(t, term.runCommands(t, markedCommands(t, repoPath("README.md"), "readme")))
+	wantSent(t, term.runCommands(t, markedCommands(t, repoPath("docs", "quick-start.md"), "quick-start")))
 	if seen := term.runCommands(t, markedCommands(t, repoPath("README.md"), "request")); !strings.Contains(seen["-i"], `"state":"sent"`) {
 		t.Errorf("curl printed %s, want a notification that is sent", seen["-i"])
 	}
@@ -223,7 +251,7 @@ func TestREADME_FirstMessage(t *testing.T) {
 // Without a network namespace, the same commands run on other ports.
 func TestREADME_FirstMessageOnOtherPorts(t *testing.T) {
 	t.Parallel()
-	wantSent(t, newHostTerminal(t).runCommands(t, markedCommands(t, repoPath("README.md"), "readme")))
+	wantSent(t, newHostTerminal(t).runCommands(t, markedCommands(t, repoPath("docs", "quick-start.md"), "quick-start")))
 }
 
 // startInstallation starts the server and simulator that the manual's examples assume, and returns a terminal in
@@ -239,22 +267,18 @@ func startInstallation(t *testing.T) *terminal {
 	return term
 }
 
-// TestManual runs each page's commands in order, after the README's quick start. All must succeed and print
+// TestManual runs each page's commands in order, after the quick start. All must succeed and print
 // the output that the page shows.
 func TestManual(t *testing.T) {
 	t.Parallel()
-	pages, err := filepath.Glob(repoPath("docs", "*.md"))
-	if err != nil || len(pages) < 10 {
-		t.Fatalf("the pages are %v, %v, want the manual", pages, err)
-	}
-	for _, page := range pages {
+	for _, page := range listDocs(t) {
 		if !slices.ContainsFunc(readShellExamples(t, page), func(b shellExample) bool { return b.mark == "page" }) {
 			continue
 		}
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
 			term := startInstallation(t)
-			term.runCommands(t, slices.DeleteFunc(markedCommands(t, repoPath("README.md"), "readme"), func(line string) bool {
+			term.runCommands(t, slices.DeleteFunc(markedCommands(t, repoPath("docs", "quick-start.md"), "quick-start"), func(line string) bool {
 				return !strings.HasPrefix(line, "notifier send")
 			}))
 			term.runExamples(t, markedExamples(t, page, "page"))

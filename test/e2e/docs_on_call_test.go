@@ -174,7 +174,7 @@ func (r *recordingRegistry) degradedParts(t *testing.T) (words []string) {
 	return words
 }
 
-// The runbook and the metrics page document every /readyz value, reason and metric.
+// The runbook and the reference document every /readyz value, reason and metric.
 func TestPageOnCall_IsComplete(t *testing.T) {
 	t.Parallel()
 	all, metrics := readManualPage(t, "on-call.md"), registeredMetrics(t)
@@ -190,7 +190,7 @@ func TestPageOnCall_IsComplete(t *testing.T) {
 			wantRows(t, text, "/readyz error", findStringLiterals(t, f, `^the `))
 		}
 	}
-	wantRows(t, sectionOf(t, all, "Reasons"), "reason", slices.DeleteFunc(reasonValues(t), func(s string) bool { return s == "" }))
+	wantRows(t, readManualPage(t, "reasons.md"), "reason", slices.DeleteFunc(reasonValues(t), func(s string) bool { return s == "" }))
 
 	text = readManualPage(t, "metrics.md")
 	var names []string

@@ -135,7 +135,7 @@ func TestPages_MoveAndRestoreOnNewServer(t *testing.T) {
 	r.stopNode()
 }
 
-func TestNodesPage_UndoEarlierRoles(t *testing.T) {
+func TestChangelog_UndoEarlierRoles(t *testing.T) {
 	t.Parallel()
 	r := newRunbook(t)
 	r.useRedis(servertest.SharedRedis(t).URL())
@@ -144,7 +144,7 @@ func TestNodesPage_UndoEarlierRoles(t *testing.T) {
 	r.run(`psql "$OWNER_URL" -c 'CREATE TABLE shop (item int);
 		GRANT SELECT ON shop TO notifier_reader;
 		REVOKE TEMPORARY ON DATABASE notifier FROM PUBLIC'`)
-	r.follow("nodes.md", "undo-roles")
+	r.runExamples(t, markedExamples(t, repoPath("CHANGELOG.md"), "undo-roles"))
 	r.wantOutput(`psql -At "$OWNER_URL" -c "SELECT has_database_privilege('public', 'notifier', 'TEMPORARY'),
 		has_table_privilege('notifier_reader', 'shop', 'SELECT'), has_table_privilege('notifier_reader', 'outcome', 'SELECT')"`, "t|f|t")
 }

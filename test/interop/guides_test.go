@@ -91,7 +91,7 @@ func TestGuides(t *testing.T) {
 		got[message.Channel+": "+message.Title]++
 	}
 	want := map[string]int{
-		"email: Hello, Ann":          4,
+		"email: Hello from notifier": 4,
 		"email: Reset your password": 4,
 		"email: Your login code":     1,
 		"sms: ":                      2,

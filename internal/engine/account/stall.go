@@ -13,7 +13,13 @@ import (
 
 // No table of provider responses is complete, so an account's health is also judged by its progress. An attempt is
 // conclusive if the provider sent or rejected the message. An account that keeps trying without a conclusive attempt
-// is stalled, whatever the responses were.
+// is stalled, whatever the responses were. That requires one of these within stallAfter:
+//
+//   - The account failed at least twice, or is still throttled. With SMTP, a 421 reply, or any 4xx reply before RCPT,
+//     is a failure of the account rather than of one recipient.
+//   - One call hung before transmitting its message, or three hung while waiting for a response. With fewer than three
+//     slots, it is enough that every slot has a hung call. Accounts with a breaker per origin are exempt.
+//   - First attempts to three different addresses, or origins, failed.
 
 const (
 	// stallAfter is how long an account may fail without a conclusive attempt.

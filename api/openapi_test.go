@@ -192,7 +192,7 @@ func TestOpenAPI_Scopes(t *testing.T) {
 func TestOpenAPI_ExamplesOfTheManual(t *testing.T) {
 	t.Parallel()
 	var page []byte
-	for _, name := range []string{"../docs/api.md", "../docs/errors.md"} {
+	for _, name := range []string{"../docs/reference/api.md", "../docs/reference/errors.md"} {
 		text, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)

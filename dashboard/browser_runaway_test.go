@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier/servertest/browser"
 )
 
-// An operator cancels one runaway and releases the next, as in docs/limits.md.
+// An operator cancels one runaway and releases the next, as in docs/guides/limit-the-damage.md.
 func TestBrowser_Runaway(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)

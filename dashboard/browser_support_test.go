@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/servertest/browser"
 )
 
-// With a support key, an agent finds, unblocks and resends a bounced customer's receipt, as in docs/support.md.
+// With a support key, an agent finds, unblocks and resends a bounced customer's receipt, as in docs/guides/support.md.
 func TestBrowser_Support(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)

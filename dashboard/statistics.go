@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/internal/tally"
 )
 
-// figures are sums of tallies. docs/dashboard.md defines them.
+// figures are sums of tallies. docs/operations/dashboard.md defines them.
 type figures struct {
 	// Requests, by result.
 	Notifications, Replays, Rejected, KeyConflicts int64

@@ -24,7 +24,7 @@ func renderFor(locale pure.Locale, form pure.Form, text string, data map[string]
 }
 
 func TestFormat_DocumentedExamples(t *testing.T) {
-	page, err := os.ReadFile("../docs/formatting.md")
+	page, err := os.ReadFile("../docs/reference/formatting.md")
 	rows := regexp.MustCompile("(?m)^\\| `(.*)` \\| (.*) \\| (.*) \\|").FindAllStringSubmatch(string(page), -1)
 	if len(rows) == 0 {
 		t.Fatalf("no examples found: %v", err)

@@ -72,7 +72,7 @@ mmdebstrap --variant=apt --dpkgopt=force-unsafe-io --include=systemd-sysv,ca-cer
 say 'test the .deb under systemd'
 shared=$work/shared
 mkdir -p "$shared/postgres"
-cp "$dist"/*.deb "$dist"/*.tar.gz docs/install.md release/test-service.sh "$shared"
+cp "$dist"/*.deb "$dist"/*.tar.gz docs/operations/install.md release/test-service.sh "$shared"
 release/test-postgres.sh "$shared/postgres" &
 postgres=$!
 cat >"$root/etc/systemd/system/test.service" <<-END

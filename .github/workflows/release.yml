@@ -1,4 +1,4 @@
-# Publishes the packages of a tag as a GitHub release. See docs/releasing.md.
+# Publishes the packages of a tag as a GitHub release. See docs/development/releasing.md.
 name: Release
 
 on:

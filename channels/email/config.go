@@ -21,7 +21,7 @@ import (
 type Config struct {
 	channels.AccountConfig `yaml:",inline"`
 
-	// Provider is "smtp" (the default), or a name from docs/email-providers.md, such as "ses", for an HTTP API.
+	// Provider is "smtp" (the default), or a name from docs/providers/email-providers.md, such as "ses", for an HTTP API.
 	Provider string `yaml:"provider"`
 	// APIKey authenticates with every HTTP provider except SES.
 	APIKey string `yaml:"api_key"`

@@ -17,7 +17,7 @@ import (
 //go:embed gateways/*.yaml
 var embedded embed.FS
 
-// definition describes the HTTP API of an SMS gateway. docs/sms-gateways.md documents the format.
+// definition describes the HTTP API of an SMS gateway. docs/providers/sms-gateways.md documents the format.
 type definition struct {
 	URL       string            `yaml:"url"`
 	BasicAuth []string          `yaml:"basic_auth"`

@@ -89,7 +89,7 @@ func TestDefinition_Errors(t *testing.T) {
 
 func TestDefinition_InManual(t *testing.T) {
 	t.Parallel()
-	if !strings.Contains(readText(t, "../../docs/sms-gateways.md"), readText(t, "testdata/acme.yaml")) {
+	if !strings.Contains(readText(t, "../../docs/providers/sms-gateways.md"), readText(t, "testdata/acme.yaml")) {
 		t.Error("the example in the manual differs from testdata/acme.yaml")
 	}
 }

@@ -1,4 +1,4 @@
-# Example values for one webhook type. docs/kubernetes.md creates the Secret.
+# Example values for one webhook type. docs/operations/kubernetes.md creates the Secret.
 image: {repository: registry.example.com/notifier, tag: "1.0.0"}
 secrets: [notifier]
 config:

@@ -1,5 +1,5 @@
 # A shell with the SQLite volume of the release "notifier", for restoring a backup. The server's
-# image has no shell. See docs/kubernetes.md.
+# image has no shell. See docs/operations/kubernetes.md.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -12,7 +12,7 @@ import (
 // maxListed limits the length of each list in a report. The totals include the omitted entries.
 const maxListed = 10_000
 
-// A Report is the result of a reconciliation. docs/reconcile.md defines its figures.
+// A Report is the result of a reconciliation. docs/operations/reconcile.md defines its figures.
 type Report struct {
 	// Since and Until are the time range after the slack is removed.
 	Since time.Time `json:"since"`
@@ -36,7 +36,7 @@ type Row struct {
 	Order         notifier.Order `json:"order"`
 	Notifications int            `json:"notifications"`
 	// Unreached counts the finished send_first notifications that are not known to have reached anyone. It excludes
-	// declined notifications, as defined in docs/states.md.
+	// declined notifications, as defined in docs/concepts/states.md.
 	Unreached  int                    `json:"unreached"`
 	Deliveries int                    `json:"deliveries"`
 	States     map[notifier.State]int `json:"states"`

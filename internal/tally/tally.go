@@ -26,7 +26,7 @@ const (
 	RejectedRequests notifier.State = "rejected_requests"
 	// ResolvedNotSent counts unknown deliveries that an operator resolved as not sent.
 	ResolvedNotSent notifier.State = "resolved_not_sent"
-	// PossiblyDuplicated and PossiblyLost count deliveries as docs/reconcile.md defines.
+	// PossiblyDuplicated and PossiblyLost count deliveries as docs/operations/reconcile.md defines.
 	PossiblyDuplicated notifier.State = "possibly_duplicated"
 	PossiblyLost       notifier.State = "possibly_lost"
 	// TimeToSend is a histogram of first attempts. The reason is a Bucket's name.

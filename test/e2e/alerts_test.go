@@ -148,7 +148,7 @@ var (
 func TestAlertsAndDashboards_UseExistingMetrics(t *testing.T) {
 	t.Parallel()
 	var docs string
-	for _, page := range []string{"on-call.md", "reasons.md", "metrics.md", "states.md"} {
+	for _, page := range []string{"on-call.md", "reference/reasons.md", "reference/metrics.md", "concepts/states.md"} {
 		docs += readManualPage(t, page)
 	}
 	a := &queryChecker{t: t, metrics: collectMetrics(t), docs: docs, rated: nameSet{}}

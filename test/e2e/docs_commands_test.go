@@ -153,7 +153,7 @@ func TestPages_AreIntroduced(t *testing.T) {
 			t.Errorf("docs/README.md does not link to %s", name)
 		}
 		intro, _, found := strings.Cut(readManualPage(t, name), "\n<!-- test:page -->")
-		if found && !strings.Contains(intro, "quick-start.md") && !strings.Contains(intro, "init -simulated .") {
+		if found && !strings.Contains(intro, "guides/quick-start.md") && !strings.Contains(intro, "init -simulated .") {
 			t.Errorf("docs/%s does not state that its commands need the quick start", name)
 		}
 	}
@@ -241,7 +241,7 @@ func wantSent(t *testing.T, seen map[string]string) {
 func TestREADME_FirstMessage(t *testing.T) {
 	t.Parallel()
 	term := newTerminal(t)
-	wantSent(t, term.runCommands(t, markedCommands(t, repoPath("docs", "quick-start.md"), "quick-start")))
+	wantSent(t, term.runCommands(t, markedCommands(t, repoPath("docs", "guides/quick-start.md"), "quick-start")))
 	if seen := term.runCommands(t, markedCommands(t, repoPath("README.md"), "request")); !strings.Contains(seen["-i"], `"state":"sent"`) {
 		t.Errorf("curl printed %s, want a notification that is sent", seen["-i"])
 	}
@@ -251,7 +251,7 @@ func TestREADME_FirstMessage(t *testing.T) {
 // Without a network namespace, the same commands run on other ports.
 func TestREADME_FirstMessageOnOtherPorts(t *testing.T) {
 	t.Parallel()
-	wantSent(t, newHostTerminal(t).runCommands(t, markedCommands(t, repoPath("docs", "quick-start.md"), "quick-start")))
+	wantSent(t, newHostTerminal(t).runCommands(t, markedCommands(t, repoPath("docs", "guides/quick-start.md"), "quick-start")))
 }
 
 // startInstallation starts the server and simulator that the manual's examples assume, and returns a terminal in
@@ -278,7 +278,7 @@ func TestManual(t *testing.T) {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
 			term := startInstallation(t)
-			term.runCommands(t, slices.DeleteFunc(markedCommands(t, repoPath("docs", "quick-start.md"), "quick-start"), func(line string) bool {
+			term.runCommands(t, slices.DeleteFunc(markedCommands(t, repoPath("docs", "guides/quick-start.md"), "quick-start"), func(line string) bool {
 				return !strings.HasPrefix(line, "notifier send")
 			}))
 			term.runExamples(t, markedExamples(t, page, "page"))
@@ -307,7 +307,7 @@ func TestChannelPages(t *testing.T) {
 func TestBackupPage(t *testing.T) {
 	t.Parallel()
 	term := startInstallation(t)
-	term.runExamples(t, markedExamples(t, repoPath("docs", "backup.md"), "backup"))
+	term.runExamples(t, markedExamples(t, repoPath("docs", "operations/backup.md"), "backup"))
 	// A graceful stop finishes any request in flight.
 	inbox := term.runCommands(t, []string{stopCommand, "curl -s http://127.0.0.1:2080/_simulate/inbox"})["-s"]
 	if strings.Count(inbox, `"address"`) != 1 || !strings.Contains(inbox, "bob@example.com") {
@@ -320,7 +320,7 @@ func TestNodesPage(t *testing.T) {
 	t.Parallel()
 	servers := strings.NewReplacer("postgres://postgres@localhost/postgres", servertest.SharedPostgres(t).Database(t),
 		"redis://localhost:6379/0", servertest.SharedRedis(t).URL())
-	examples := markedExamples(t, repoPath("docs", "nodes.md"), "nodes")
+	examples := markedExamples(t, repoPath("docs", "operations/nodes.md"), "nodes")
 	lines := examples[0].commands
 	for i, line := range lines {
 		lines[i] = servers.Replace(line)
@@ -341,7 +341,7 @@ func TestOutboxPage(t *testing.T) {
 	term := newHostTerminal(t)
 	term.env = append(term.env, "DATABASE_URL="+servertest.SharedPostgres(t).Database(t))
 	term.runCommands(t, []string{"notifier init -simulated .", "notifier simulate -dir . &", "notifier serve &"})
-	term.runExamples(t, markedExamples(t, repoPath("docs", "outbox.md"), "outbox"))
+	term.runExamples(t, markedExamples(t, repoPath("docs", "guides/outbox.md"), "outbox"))
 }
 
 // TestGoingLivePage rehearses the guide: the API key works, and the allowlist blocks one of two emails.
@@ -355,7 +355,7 @@ func TestGoingLivePage(t *testing.T) {
 		`notifier init -smtp "$(grep -o 'smtp://[^"]*' simulated/notifier.yaml)" -from you@example.com .`,
 		"grep -m1 '^      ca_file:' simulated/notifier.yaml >>notifier.yaml",
 	})
-	examples := markedExamples(t, repoPath("docs", "going-live.md"), "live")
+	examples := markedExamples(t, repoPath("docs", "guides/going-live.md"), "live")
 	for _, line := range examples[0].commands {
 		// Each command has its own shell, so the terminal must keep exported variables.
 		if assignment, ok := strings.CutPrefix(line, "export "); ok {

@@ -127,7 +127,7 @@ func allowedAPIFields(t *testing.T, path, body string) []string {
 
 func TestPages_APIFields(t *testing.T) {
 	t.Parallel()
-	page := readFieldPage(t, "api.md")
+	page := readFieldPage(t, "reference/api.md")
 	for _, field := range allowedAPIFields(t, "/v1/notifications", `{"`+noField+`": 1}`) {
 		page.wantRow(field)
 	}
@@ -141,15 +141,15 @@ func TestPages_APIFields(t *testing.T) {
 			page.wantRow(field.name)
 		}
 	}
-	page = readFieldPage(t, "authentication.md")
+	page = readFieldPage(t, "reference/authentication.md")
 	for _, field := range taggedFields(reflect.TypeFor[api.Key](), "yaml") {
 		page.wantRow(field.name)
 	}
-	page = readFieldPage(t, "errors.md")
+	page = readFieldPage(t, "reference/errors.md")
 	for _, code := range errorCodes(t) {
 		page.wantMention(code)
 	}
-	page = readFieldPage(t, "suppressions.md")
+	page = readFieldPage(t, "reference/suppressions.md")
 	for _, field := range allowedAPIFields(t, "/v1/suppressions", `{"`+noField+`": 1}`) {
 		page.wantRow(field)
 	}
@@ -197,7 +197,7 @@ func allowedYAMLFields(t *testing.T, problems []strictyaml.Problem) (fields []st
 
 func TestPages_PolicyFields(t *testing.T) {
 	t.Parallel()
-	page := readFieldPage(t, "policies.md")
+	page := readFieldPage(t, "reference/policies.md")
 	problems := func(text string) []strictyaml.Problem {
 		_, found := policy.Load(fstest.MapFS{"policies/x.yaml": {Data: []byte(text)}}, "policies")
 		return found
@@ -225,7 +225,7 @@ func TestPages_PolicyFields(t *testing.T) {
 
 func TestPages_TemplateFields(t *testing.T) {
 	t.Parallel()
-	page := readFieldPage(t, "templates.md")
+	page := readFieldPage(t, "reference/templates.md")
 	for _, kind := range append([]notifier.Channel{notifier.Channel(templates.KindPush)}, notifier.AllChannels()...) {
 		_, problems := templates.Load(fstest.MapFS{"templates/x/" + string(kind) + ".yaml": {Data: []byte(noField + ": 1")}}, "templates")
 		fields := allowedYAMLFields(t, problems)
@@ -262,7 +262,7 @@ func taggedFields(of reflect.Type, tag string) (fields []taggedField) {
 
 func TestPages_ConfigurationFields(t *testing.T) {
 	t.Parallel()
-	page := readFieldPage(t, "configuration.md")
+	page := readFieldPage(t, "reference/configuration.md")
 	// Nested fields are documented by their path, such as listen.http.
 	var named func(prefix string, fields []taggedField)
 	named = func(prefix string, fields []taggedField) {
@@ -292,7 +292,7 @@ func TestPages_ConfigurationFields(t *testing.T) {
 
 func TestPages_Faults(t *testing.T) {
 	t.Parallel()
-	page := readFieldPage(t, "simulator.md")
+	page := readFieldPage(t, "reference/simulator.md")
 	err := simulate.CheckFaults([]simulate.Fault{{Kind: noField}})
 	if err == nil {
 		t.Fatalf("the kind %s is allowed", noField)

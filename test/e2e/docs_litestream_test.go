@@ -21,7 +21,7 @@ func TestBackupPage_Litestream(t *testing.T) {
 	r.run("litestream version")
 	start := func(wantPauses int) {
 		t.Helper()
-		r.follow("backup.md", "litestream")
+		r.follow("operations/backup.md", "litestream")
 		if list := r.run("notifier pauses"); strings.Count(list, "ledger_rewound") != wantPauses {
 			t.Fatalf("got the pauses %q, want %d", list, wantPauses)
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-const maintenancePage = "maintenance.md"
+const maintenancePage = "operations/maintenance.md"
 
 // A node with the shipped roles and ACL sends after each procedure. The switchovers follow the rotations, so that the
 // node must connect with its new logins.
@@ -23,7 +23,7 @@ func TestMaintenancePage(t *testing.T) {
 	sentinel := startShippedSentinel(t, redis)
 	r.useRedis("redis+sentinel://node:CHANGE-ME@" + sentinel.addr + "/primary?sentinel_password=sentinel-secret")
 	primary := r.useNewPostgres()
-	r.follow("nodes.md", "migrate")
+	r.follow("operations/nodes.md", "migrate")
 	standby := startStandby(t, primary, "sync")
 	r.usePostgresHosts(primary.Addr() + "," + standby.Addr())
 	r.systemctl = map[string]func(){

@@ -190,9 +190,9 @@ func TestPageOnCall_IsComplete(t *testing.T) {
 			wantRows(t, text, "/readyz error", findStringLiterals(t, f, `^the `))
 		}
 	}
-	wantRows(t, readManualPage(t, "reasons.md"), "reason", slices.DeleteFunc(reasonValues(t), func(s string) bool { return s == "" }))
+	wantRows(t, readManualPage(t, "reference/reasons.md"), "reason", slices.DeleteFunc(reasonValues(t), func(s string) bool { return s == "" }))
 
-	text = readManualPage(t, "metrics.md")
+	text = readManualPage(t, "reference/metrics.md")
 	var names []string
 	for name, labels := range metrics.labels {
 		names = append(names, name)
@@ -202,7 +202,7 @@ func TestPageOnCall_IsComplete(t *testing.T) {
 		}
 		for _, label := range labels {
 			if !strings.Contains(row[1], "`"+label+"`") {
-				t.Errorf("docs/metrics.md does not name the label %s of %s", label, name)
+				t.Errorf("docs/reference/metrics.md does not name the label %s of %s", label, name)
 			}
 		}
 	}

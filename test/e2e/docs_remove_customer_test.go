@@ -16,7 +16,7 @@ func TestRecipes_RemoveCustomer(t *testing.T) {
 	r := newRunbook(t)
 	r.useRedis(servertest.NewRedis(t).URL())
 	r.useNewPostgres()
-	r.follow("nodes.md", "migrate")
+	r.follow("operations/nodes.md", "migrate")
 	const entry = `{name: %[1]s, tenant: %[1]s, scopes: [send, read, operate], tenant_only: true, sha256: "%x"}`
 	keyEntry := func(tenant string) string { return fmt.Sprintf(entry, tenant, sha256.Sum256([]byte("key-of-"+tenant))) }
 	r.run("echo 'api_keys: [" + keyEntry("acme") + ", " + keyEntry("bank") + "]' >> " + configName)
@@ -29,7 +29,7 @@ func TestRecipes_RemoveCustomer(t *testing.T) {
 		r.run("notifier suppress -address gone@example.com")
 	}
 
-	r.follow("recipes.md", "remove-customer")
+	r.follow("guides/recipes.md", "remove-customer")
 	r.wantOutput("cat acme-usage.csv", "acme,order_shipped,email,main,,1,")
 	const exported = "address,recipient,channel,type,cause\ngone@example.com,,,,operator"
 	if got := r.run("cat acme-suppressions.csv"); got != exported {

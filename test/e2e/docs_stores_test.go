@@ -91,7 +91,7 @@ func (r runbook) useNewPostgres() *servertest.Postgres {
 	const rules = "host all,replication postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n"
 	requireNoError(r.t, os.WriteFile(r.run(`psql -Atc 'SHOW hba_file' "$ADMIN_URL"`), []byte(rules), 0o600))
 	execSQL(r.t, server.URL(), "SELECT pg_reload_conf()")
-	r.follow("nodes.md", "create-database", "owner-config")
+	r.follow("operations/nodes.md", "create-database", "owner-config")
 	return server
 }
 
@@ -111,14 +111,14 @@ func TestPages_MoveAndRestoreOnNewServer(t *testing.T) {
 	redis := servertest.NewRedis(t)
 	r.useRedis(redis.URL())
 	lost := r.useNewPostgres()
-	r.follow("nodes.md", "migrate")
+	r.follow("operations/nodes.md", "migrate")
 	r.export("SQLITE_FILE", "notifier.db")
-	r.follow("move-to-postgres.md", "move")
+	r.follow("guides/move-to-postgres.md", "move")
 	r.run("notifier migrate -config owner.yaml -events")
 	r.startNode()
 	r.sendOnce("ann")
 	r.sendOnce("bob")
-	r.follow("backup.md", "dump")
+	r.follow("operations/backup.md", "dump")
 	const listPrivileges = `psql -At "$OWNER_URL" -c "SELECT proname, proacl FROM pg_proc WHERE prosecdef UNION ALL
 		SELECT relname, relacl FROM pg_class WHERE relnamespace = 'public'::regnamespace AND relacl IS NOT NULL AND NOT relispartition ORDER BY 1"`
 	privileges := r.run(listPrivileges)
@@ -127,7 +127,7 @@ func TestPages_MoveAndRestoreOnNewServer(t *testing.T) {
 	requireNoError(t, redis.Flush())
 
 	r.useNewPostgres()
-	r.follow("backup.md", "restore")
+	r.follow("operations/backup.md", "restore")
 	r.wantOutput(listPrivileges, privileges)
 	for _, name := range []string{"ann", "bob", "cat"} {
 		r.sendOnce(name)
@@ -140,7 +140,7 @@ func TestChangelog_UndoEarlierRoles(t *testing.T) {
 	r := newRunbook(t)
 	r.useRedis(servertest.SharedRedis(t).URL())
 	r.useNewPostgres()
-	r.follow("nodes.md", "migrate")
+	r.follow("operations/nodes.md", "migrate")
 	r.run(`psql "$OWNER_URL" -c 'CREATE TABLE shop (item int);
 		GRANT SELECT ON shop TO notifier_reader;
 		REVOKE TEMPORARY ON DATABASE notifier FROM PUBLIC'`)

@@ -11,10 +11,10 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// The recipe in docs/authentication.md adds a customer to a running server.
+// The recipe in docs/reference/authentication.md adds a customer to a running server.
 func TestRecipes_AddCustomer(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(repoPath("docs", "authentication.md"))
+	page, err := os.ReadFile(repoPath("docs", "reference/authentication.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

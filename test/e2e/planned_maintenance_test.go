@@ -24,7 +24,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Two nodes and a relay go through the procedures of docs/maintenance.md under traffic, with the shipped roles and
+// Two nodes and a relay go through the procedures of docs/operations/maintenance.md under traffic, with the shipped roles and
 // ACL. The provider receives every message once, and none of a paused type before the resume. No callback is lost
 // in the switchover, although its provider never retries.
 func TestPlannedMaintenance(t *testing.T) {

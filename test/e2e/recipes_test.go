@@ -77,16 +77,16 @@ func mustPostJSON[T any](t *testing.T, url, body string) (response T) {
 	return response
 }
 
-// recipe holds the examples in one section of docs/recipes.md.
+// recipe holds the examples in one section of docs/guides/recipes.md.
 type recipe struct {
 	files   map[string]string
 	request map[string]any
 }
 
-// readRecipeText returns one section of docs/recipes.md.
+// readRecipeText returns one section of docs/guides/recipes.md.
 func readRecipeText(t *testing.T, heading string) string {
 	t.Helper()
-	page, err := os.ReadFile(repoPath("docs", "recipes.md"))
+	page, err := os.ReadFile(repoPath("docs", "guides/recipes.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// TestMeasureStorage reports the Postgres bytes per sent push notification, for docs/performance.md.
+// TestMeasureStorage reports the Postgres bytes per sent push notification, for docs/operations/performance.md.
 func TestMeasureStorage(t *testing.T) {
 	const total, perBatch = 50_000, 1000
 	bin, sim := testkit.Binary(t, "faultpoint"), startProviders(t)

@@ -126,7 +126,7 @@ func (u *upgrade) message(typ string, n, version int) message {
 	return m
 }
 
-// The procedure in docs/upgrade.md, under load, delivers every message exactly once.
+// The procedure in docs/operations/upgrade.md, under load, delivers every message exactly once.
 func TestUpgrade_UnderLoad(t *testing.T) {
 	t.Run("previous", func(t *testing.T) { testRollingUpgrade(t, previousRelease) })
 	t.Run("older", func(t *testing.T) { testRollingUpgrade(t, olderRelease) })

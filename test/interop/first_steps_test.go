@@ -116,7 +116,7 @@ func TestPasswordReset(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page := readText(t, "../../docs/password-reset.md")
+	page := readText(t, "../../docs/guides/password-reset.md")
 	for language, file := range map[string]string{"python": "app.py", "yaml": "policies/password_reset.yaml"} {
 		excerpt := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(page)
 		if excerpt == nil || !strings.Contains(readText(t, filepath.Join(example, file)), excerpt[1]) {

@@ -13,13 +13,13 @@ import (
 	"time"
 )
 
-// shellBlock matches the shell blocks of docs/grpc.md that these tests run.
+// shellBlock matches the shell blocks of docs/reference/grpc.md that these tests run.
 var shellBlock = regexp.MustCompile("(?s)<!-- test:none: make interop runs it -->\n```sh\n(.*?)\n```\n")
 
-// findShellBlock returns the block of docs/grpc.md that starts with a program's name.
+// findShellBlock returns the block of docs/reference/grpc.md that starts with a program's name.
 func findShellBlock(t *testing.T, program string) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join("../..", "docs", "grpc.md"))
+	page, err := os.ReadFile(filepath.Join("../..", "docs", "reference/grpc.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func findPython(t *testing.T, module string) string {
 	return ""
 }
 
-// Each send program in docs/grpc.md sends one message, even when run twice, and the programs in testdata
+// Each send program in docs/reference/grpc.md sends one message, even when run twice, and the programs in testdata
 // exercise the remaining RPCs. The page's setup commands run first.
 func TestPages_CallersByGRPC(t *testing.T) {
 	t.Parallel()
@@ -54,7 +54,7 @@ func TestPages_CallersByGRPC(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names, others := extractPrograms(t, "grpc.md", dir), copyPrograms(t, dir, "grpc_calls.go", "grpc_calls.py")
+	names, others := extractPrograms(t, "reference/grpc.md", dir), copyPrograms(t, dir, "grpc_calls.go", "grpc_calls.py")
 	if len(names) != 2 {
 		t.Fatalf("the page has the programs %v, want one in Go and one in Python", names)
 	}
@@ -87,7 +87,7 @@ func TestPages_CallersByGRPC(t *testing.T) {
 }
 
 // grpcurl needs only server reflection, not the .proto files. The test runs the command from
-// docs/grpc.md on another port, and then sends, gets and cancels a notification.
+// docs/reference/grpc.md on another port, and then sends, gets and cancels a notification.
 func TestGRPC_ByReflectionAlone(t *testing.T) {
 	t.Parallel()
 	dir, program := t.TempDir(), installedPath(t, "grpcurl")

@@ -23,12 +23,12 @@ var program = regexp.MustCompile("(?s)<!-- interop:(\\S+) -->\n```[a-z]+\n(.*?\n
 // runners maps file extensions to the commands that run them.
 var runners = map[string][]string{".py": {"python3"}, ".mjs": {"node"}, ".java": {"java"}, ".go": {"go", "run"}}
 
-// Each program in docs/clients.md sends one message, even when
+// Each program in docs/guides/clients.md sends one message, even when
 // run twice. testdata/calls.py exercises the other endpoints.
 func TestPages_Callers(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	names, others := extractPrograms(t, "clients.md", dir), copyPrograms(t, dir, "calls.py")
+	names, others := extractPrograms(t, "guides/clients.md", dir), copyPrograms(t, dir, "calls.py")
 	if len(names) < len(runners) {
 		t.Fatalf("the page has the programs %v, want one for each of %v", names, runners)
 	}

@@ -1,4 +1,4 @@
-# See docs/kubernetes.md, and ../example.yaml for a complete set of values.
+# See docs/operations/kubernetes.md, and ../example.yaml for a complete set of values.
 
 # Required. No image is published: build deploy/Dockerfile and push it to your registry.
 image: {repository: "", tag: ""}

@@ -63,7 +63,7 @@ func (s *Service) Forget(ctx context.Context, sel notifier.Selection, by string)
 	err = s.ledger.Scrub(ctx)
 	if errors.Is(err, transfer.ErrReplicated) {
 		// No retry could succeed, and the replica has the same copies.
-		s.log.Warn("erased data remains in the ledger's files and its Litestream replica: see docs/privacy.md", "tenant", sel.Tenant)
+		s.log.Warn("erased data remains in the ledger's files and its Litestream replica: see docs/operations/privacy.md", "tenant", sel.Tenant)
 		return out, nil
 	}
 	return out, err

@@ -24,7 +24,7 @@ type scenario struct {
 	Safeguard, Description string
 	route                  route
 	run                    func(*round, context.Context) error
-	// Expectations holds the expected result for each element of orders, following docs/guarantee.md. Scenarios are
+	// Expectations holds the expected result for each element of orders, following docs/concepts/guarantee.md. Scenarios are
 	// deterministic, so the counts are exact.
 	Expectations [2]expectation
 }

@@ -36,7 +36,7 @@ func openLab(t *testing.T) *Lab {
 	return l
 }
 
-// Every scenario runs against real processes. The expected counts follow docs/guarantee.md.
+// Every scenario runs against real processes. The expected counts follow docs/concepts/guarantee.md.
 func TestLab_EveryFailure(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -94,7 +94,10 @@ func TestGuides(t *testing.T) {
 		"email: Hello from notifier": 4,
 		"email: Reset your password": 4,
 		"email: Your login code":     1,
-		"sms: ":                      2,
+
+		"sms: 481516 is your login code. It expires in five minutes.": 1,
+		"sms: 123456 is your login code. It expires in five minutes.": 1,
+
 		// The two pushes about order 42 collapse into one.
 		"apns: Order 42": 1,
 		"fcm: Order 42":  1,

@@ -153,7 +153,7 @@ func TestPages_AreIntroduced(t *testing.T) {
 			t.Errorf("docs/README.md does not link to %s", name)
 		}
 		intro, _, found := strings.Cut(readManualPage(t, name), "\n<!-- test:page -->")
-		if found && !strings.Contains(intro, "quick-start.md") && !strings.Contains(intro, "init -simulated .") {
+		if found && !strings.Contains(intro, "quick-start.md") {
 			t.Errorf("docs/%s does not state that its commands need the quick start", name)
 		}
 	}

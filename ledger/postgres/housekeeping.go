@@ -80,9 +80,10 @@ func (l *Ledger) makeTodaysPartitions(ctx context.Context) error {
 // makeDayPartitions creates the partitions of the UTC day that includes at. If they exist, it does not wait for another
 // node that is creating those of a later day.
 func (l *Ledger) makeDayPartitions(ctx context.Context, at time.Time) error {
+	// to_regclass would cache a miss, and make_partitions would then overlook a table that was created while it waited.
 	const create = `SELECT make_partitions($1::date, $1::date) WHERE EXISTS (
-		SELECT FROM unnest(ARRAY['notification', 'delivery', 'outcome', 'attempt_end', 'evidence']) AS base
-		WHERE to_regclass(base || to_char($1::date, '_YYYYMMDD')) IS NULL)`
+		SELECT FROM unnest(ARRAY['notification', 'delivery', 'outcome', 'attempt_end', 'evidence']) AS base WHERE NOT EXISTS (
+			SELECT FROM pg_class WHERE relname = (base || to_char($1::date, '_YYYYMMDD'))::name AND pg_table_is_visible(oid) OFFSET 0))`
 	day := at.UTC().Truncate(24 * time.Hour)
 	if _, err := l.reads.Exec(ctx, create, day); err != nil {
 		return fmt.Errorf("create the partitions for %s: %w", day.Format(time.DateOnly), err)

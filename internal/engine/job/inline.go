@@ -34,7 +34,7 @@ func RunInline(ctx context.Context, jobs []Job) (more bool, err error) {
 		return false, nil
 	}
 	for _, j := range jobs {
-		jobMore, jobErr := j.RunOnce(ctx)
+		jobMore, jobErr := j.Run(ctx) // the caller chooses the deadline
 		more = more || jobMore
 		if jobErr != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", j.Name, jobErr))

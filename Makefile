@@ -158,6 +158,7 @@ upgrade: servers ## upgrade three nodes from earlier releases under load (built 
 
 # The race detector covers one process, so tests that start servers or subprocesses
 # are skipped. To include them: make race ARGS=-short=false
+# "ThreadSanitizer: CHECK failed" is a Go bug (go.dev/issue/78156) that ARGS=-cpu=1 avoids.
 race: ## test the concurrent packages with the race detector
 	$(SCRATCH) -memory go test -race -short -vet=off -timeout 60m $(ARGS) $(CONCURRENT)
 

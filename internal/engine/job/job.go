@@ -61,15 +61,9 @@ func (j Job) RunOnce(ctx context.Context) (more bool, err error) {
 }
 
 func (j Job) repeat(ctx context.Context, report Reporter) {
-	timer := time.NewTimer(j.Delay)
-	defer timer.Stop()
+	rest := j.Delay
 	backoff := firstRetry
-	for {
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			return
-		}
+	for sleep(ctx, rest) {
 		began := time.Now()
 		more, err := j.RunOnce(ctx)
 		if ctx.Err() != nil {
@@ -77,12 +71,12 @@ func (j Job) repeat(ctx context.Context, report Reporter) {
 		}
 		report(j, err)
 		if err != nil {
-			timer.Reset(min(backoff, j.Interval))
+			rest = min(backoff, j.Interval)
 			backoff = min(2*backoff, maxRetry)
 			continue
 		}
 		backoff = firstRetry
-		timer.Reset(j.restAfter(time.Since(began), more))
+		rest = j.restAfter(time.Since(began), more)
 	}
 }
 
@@ -95,4 +89,16 @@ func (j Job) restAfter(took time.Duration, more bool) time.Duration {
 		return max(took, minRest)
 	}
 	return 0
+}
+
+// sleep waits for d, and reports whether ctx is still active. It starts no timer unless d is positive: under synctest,
+// goroutines that read expired timers in parallel crash the race detector (go.dev/issue/78156).
+func sleep(ctx context.Context, d time.Duration) bool {
+	if d > 0 {
+		select {
+		case <-time.After(d):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err() == nil
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -134,7 +135,7 @@ func classifyResponse(a *channels.Answer, now time.Time) (res channels.Result, e
 	// APNs always includes a reason, so a rejection without one comes from a proxy and
 	// may be transient.
 	res.NotFinal = res.Reason == notifier.ReasonRefused && a.Status != http.StatusBadRequest && body.Reason == ""
-	res.ProviderStatus = channels.ShortStatus(strconv.Itoa(a.Status) + " " + body.Reason)
+	res.ProviderStatus = strings.TrimSpace(strconv.Itoa(a.Status) + " " + body.Reason) // the caller redacts, then truncates it
 	res.ProviderID = channels.ShortStatus(a.Header.Get("Apns-Id"))
 	res.RetryAfter, _ = channels.ParseRetryAfter(a.Header.Get("Retry-After"), now)
 	// A 429 delays the whole account only if our authentication token changed too often.

@@ -94,7 +94,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 		c.Guard.LeaveConnection()
 	}
 	redactor := providertext.Redactor{Delivery: c.Delivery, Credentials: []string{used}}
-	res.ProviderStatus = redactor.RemoveQuotes(res.ProviderStatus)
+	res.ProviderStatus = channels.ShortStatus(redactor.RemoveQuotes(res.ProviderStatus))
 	return redactor.Explain(s.account.VerifyRejection(res, a, isAppleError), a.Body)
 }
 

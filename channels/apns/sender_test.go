@@ -269,3 +269,18 @@ func TestSender_Unreachable(t *testing.T) {
 		t.Errorf("the status quotes the device token: %q", got.ProviderStatus)
 	}
 }
+
+// If the status were truncated first, the start of a quoted device token would not be recognized.
+func TestSender_RedactsBeforeTruncating(t *testing.T) {
+	t.Parallel()
+	d := newDelivery(t, map[string]any{"title": "Hi"})
+	padding := strings.Repeat("x ", 90)
+	server := startRecordingServer(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusGone)
+		_, _ = io.WriteString(w, `{"reason": "`+padding+d.Address.Value+" "+padding+`"}`)
+	})
+	got := sendAttempt(t, server.newSender(t), d, 1).ProviderStatus
+	if strings.Contains(got, d.Address.Value[:12]) || !strings.HasPrefix(got, "410 "+padding) || got != channels.ShortStatus(got) {
+		t.Errorf("got %q, want a truncated status without the device token", got)
+	}
+}

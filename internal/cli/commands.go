@@ -143,7 +143,7 @@ func clientCommands() []command {
 		}, {
 			name: "list", args: "[-type T] [-channel C] [-account A] [-state S,…] [-reason R] [-recipient R] [-address A] [-fanout ID] [-since 2h|TIME] [-until TIME] [-limit N] [-json | -csv]", run: (command).list,
 			about:   "lists notifications, newest first, or exports their deliveries",
-			example: "notifier list -state unknown -since 2h",
+			example: "notifier list -state unknown",
 			envVars: clientEnvVars,
 			choices: map[string][]string{"channel": phrase.Strings(notifier.AllChannels())},
 		}, {
@@ -213,7 +213,7 @@ func actionCommands() []command {
 		}, {
 			name: "redrive", args: "(ID | " + filter + ") [-expires TIME] [-why TEXT] [-dry-run] [-yes] [-json]", run: (command).redrive,
 			about:   "retries dead, unknown, expired or rejected deliveries",
-			example: "notifier redrive -type order_shipped -state dead -since 2h -dry-run",
+			example: "notifier redrive -type order_shipped -state dead -dry-run",
 			envVars: clientEnvVars, choices: words,
 		}, {
 			name: "resend", args: "ID -key K [-address A] [-why TEXT] [-wait 10s] [-dry-run] [-json]", run: (command).resend,

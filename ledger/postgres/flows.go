@@ -54,6 +54,7 @@ type dueLanes struct {
 	at    time.Time
 	// nextFull is when the search next ignores the watermarks, to find rows that were committed late.
 	nextFull time.Time
+	fullCost scanCost
 }
 
 // turnsTime is how long a cached list of due sub-lanes is reused, provided that it yields full batches.
@@ -187,8 +188,11 @@ func (l *Ledger) findDueLanes(ctx context.Context, lane notifier.Lane, due *dueL
 	if err != nil {
 		return fmt.Errorf("find due queues: %w", err)
 	}
-	if due.turns, due.at = due.turns.With(ids), time.Now(); !began.Before(due.nextFull) {
-		due.nextFull = began.Add(max(nearEvery, scanIntervalFactor*time.Since(began)))
+	due.turns = due.turns.With(ids)
+	due.at = time.Now()
+	if !began.Before(due.nextFull) {
+		due.fullCost.record(time.Since(began))
+		due.nextFull = began.Add(max(nearEvery, due.fullCost.interval()))
 	}
 	return nil
 }

@@ -26,10 +26,9 @@ type tableScan struct {
 	mu sync.Mutex
 	// page is where the next slice starts, and pages is its length. Zero pages means slicePages.
 	page, pages uint32
-	// took and at are the duration and time of the last scan of the lane heads, which is slow while
-	// vacuum cannot remove dead index entries.
-	took time.Duration
-	at   time.Time
+	// headCost is the cost of scanning the lane heads, and at is the time of the last such scan.
+	headCost scanCost
+	at       time.Time
 }
 
 const (
@@ -40,21 +39,20 @@ const (
 	sliceTime     = 5 * time.Millisecond
 	// headRows is how many rows at the head of each lane are checked first.
 	headRows = 1000
-	// scanIntervalFactor is the minimum interval between expensive scans, as a multiple of the last one's duration.
-	scanIntervalFactor = 20
 )
 
 // headsThrottled reports whether it is too soon for another scan of the lane heads.
 func (s *tableScan) headsThrottled() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return time.Since(s.at) < scanIntervalFactor*s.took
+	return time.Since(s.at) < s.headCost.interval()
 }
 
 func (s *tableScan) recordHeadScan(took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.took, s.at = took, time.Now()
+	s.headCost.record(took)
+	s.at = time.Now()
 }
 
 // nextSlice returns the next range to scan in a table with the given number of pages.

@@ -25,9 +25,8 @@ type watermarks struct {
 type watermark struct {
 	low        notifier.ID
 	near, full time.Time
-	// took is the duration of the last lease that started below the watermark. Such leases are slow
-	// while dead entries accumulate, and then become less frequent.
-	took time.Duration
+	// lookbackCost is the cost of a lease that starts below the watermark.
+	lookbackCost scanCost
 }
 
 const (
@@ -54,7 +53,7 @@ func (w *watermarks) leaseStart(base notifier.Lane, lane int16) (from notifier.I
 	case now.Sub(m.full) >= fullEvery:
 		m.full = now
 		return from, true
-	case now.Sub(m.near) >= max(nearEvery, scanIntervalFactor*m.took) && !m.low.IsZero():
+	case now.Sub(m.near) >= max(nearEvery, m.lookbackCost.interval()) && !m.low.IsZero():
 		m.near = now
 		return ledger.Lowest(m.low.Time().Add(-lateCommit).UnixMilli()), true
 	}
@@ -76,7 +75,7 @@ func (w *watermarks) recordLookback(lane int16, began time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if m := w.of[lane]; m != nil {
-		m.took = time.Since(began)
+		m.lookbackCost.record(time.Since(began))
 	}
 }
 

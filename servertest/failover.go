@@ -56,7 +56,21 @@ func (s *Sentinel) KillPrimary() error {
 	if err := s.primary.Kill(); err != nil {
 		return err
 	}
-	return s.ReleaseReplica()
+	if err := s.ReleaseReplica(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), serverTimeout)
+	defer cancel()
+	return reportError(s.tb, s.setDownAfter(ctx, expectedDownAfter))
+}
+
+func (s *Sentinel) setDownAfter(ctx context.Context, d time.Duration) error {
+	for _, w := range s.watchers {
+		if err := w.client.Do(ctx, "SENTINEL", "SET", sentinelName, "down-after-milliseconds", d.Milliseconds()).Err(); err != nil {
+			return fmt.Errorf("configure the sentinel at %s: %w", w.port.addr(), err)
+		}
+	}
+	return nil
 }
 
 // WaitPromoted waits until the replica has become the primary and every sentinel agrees. It then
@@ -80,6 +94,7 @@ func (s *Sentinel) WaitPromoted(ctx context.Context) error {
 	})
 	if err == nil {
 		s.primary, s.replica = s.replica, s.primary
+		err = s.setDownAfter(ctx, downAfter)
 	}
 	return reportError(s.tb, err)
 }

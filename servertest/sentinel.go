@@ -19,10 +19,16 @@ const (
 	sentinels    = 3
 	quorum       = 2
 	sentinelName = "primary"
+
+	// downAfter is how long the sentinels wait for a server's reply. It is shortened to expectedDownAfter only during a
+	// planned failure, because a busy machine would otherwise cause failovers of its own.
+	downAfter         = 5 * time.Second
+	expectedDownAfter = time.Second
 )
 
 // Sentinel is a Redis primary, a replica and three sentinels, which promote the replica about two
-// seconds after the primary fails. Its methods are not safe for concurrent use.
+// seconds after KillPrimary, and a few seconds later after any other failure. Its methods are not
+// safe for concurrent use.
 type Sentinel struct {
 	tb               testing.TB
 	primary, replica *Redis
@@ -117,12 +123,12 @@ func checkReplicationInfo(ctx context.Context, r *Redis, want string) error {
 }
 
 // sentinelConfig lists the replica and the other sentinels, which saves several seconds of
-// discovery. A down-after time below one second would mistake a busy machine for a dead server.
+// discovery.
 func (s *Sentinel) sentinelConfig(ids []string, ports []*port, myself int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "bind 127.0.0.1\nport %d\nsentinel myid %s\n", ports[myself].number, ids[myself])
 	fmt.Fprintf(&b, "sentinel monitor %s 127.0.0.1 %d %d\n", sentinelName, s.primary.port.number, quorum)
-	fmt.Fprintf(&b, "sentinel down-after-milliseconds %s 1000\n", sentinelName)
+	fmt.Fprintf(&b, "sentinel down-after-milliseconds %s %d\n", sentinelName, downAfter.Milliseconds())
 	fmt.Fprintf(&b, "sentinel failover-timeout %s 2000\n", sentinelName)
 	fmt.Fprintf(&b, "sentinel known-replica %s 127.0.0.1 %d\n", sentinelName, s.replica.port.number)
 	for i, id := range ids {

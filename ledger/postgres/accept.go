@@ -51,20 +51,13 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 	})
 	failed := 0
 	for len(a.open) > 0 {
-		err := a.insertOrReplay(ctx)
+		err := l.withPartitions(ctx, func() error { return a.insertOrReplay(ctx) })
 		if err == nil {
 			continue
 		}
 		// Retrying after a lost response is safe. This call generated the IDs, so it recognizes the rows of its own
 		// earlier insert and does not report them as replays.
 		failed++
-		if sqlState(err) == checkViolation && failed == 1 {
-			// Today's partition is missing, for example because the host was suspended.
-			if err := l.makeTodaysPartitions(ctx); err != nil {
-				return nil, mapAcceptError(err)
-			}
-			continue
-		}
 		if !isTransactionConflict(err) && !mayHaveCommitted(err) || failed == acceptTries || !waitBeforeRetry(ctx, failed) {
 			return nil, mapAcceptError(err)
 		}

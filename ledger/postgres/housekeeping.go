@@ -68,6 +68,21 @@ func (l *Ledger) makePartitions(ctx context.Context) error {
 	return err
 }
 
+// withPartitions runs insert. If today's partitions are missing, for example because the host was suspended, it creates
+// them and retries. One retry is not enough: the day can end meanwhile, and a partition that another node has just
+// created appears in the catalog before other sessions can insert into it.
+func (l *Ledger) withPartitions(ctx context.Context, insert func() error) error {
+	for failed := 1; ; failed++ {
+		err := insert()
+		if sqlState(err) != checkViolation || failed == acceptTries || !waitBeforeRetry(ctx, failed) {
+			return err
+		}
+		if err := l.makeTodaysPartitions(ctx); err != nil {
+			return err
+		}
+	}
+}
+
 // makeTodaysPartitions creates only the partitions that accepting a notification needs.
 func (l *Ledger) makeTodaysPartitions(ctx context.Context) error {
 	now, err := l.readNow(ctx)

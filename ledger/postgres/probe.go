@@ -23,14 +23,7 @@ const probeSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 // and the URL leads to a writable one, the ledger moves there.
 func (l *Ledger) Probe(ctx context.Context) error {
 	_, tails := l.ids.nextSuffixes(1)
-	err := l.writeProbe(ctx, tails[0])
-	if sqlState(err) == checkViolation {
-		// Today's partition is missing, for example because the host was suspended.
-		if err := l.makeTodaysPartitions(ctx); err != nil {
-			return err
-		}
-		err = l.writeProbe(ctx, tails[0])
-	}
+	err := l.withPartitions(ctx, func() error { return l.writeProbe(ctx, tails[0]) })
 	if sqlState(err) == readOnly {
 		err = errors.Join(err, l.leaveReadOnlyServer(ctx))
 	}

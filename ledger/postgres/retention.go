@@ -25,7 +25,8 @@ func (l *Ledger) TryDrop(ctx context.Context, keep time.Duration) (dropped []str
 	if err != nil {
 		return nil, false, err
 	}
-	dropped, busy, err = l.dropPartitions(ctx, firstRetainedDay(now, keep))
+	// Accepts may still be writing to yesterday. drop_partitions also refuses to drop it, but ignores WithClock.
+	dropped, busy, err = l.dropPartitions(ctx, firstRetainedDay(now, max(keep, 24*time.Hour)))
 	if busy {
 		return dropped, true, nil
 	}

@@ -19,7 +19,7 @@ func TestAccept_RaceAcrossMidnight(t *testing.T) {
 	t.Parallel()
 	const midnights, callers, batch = 10, 4, 10
 	url := privateDatabase(t)
-	midnight := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, -200) // old enough to be dropped
+	midnight := pastMidnight()
 	var at atomic.Int64
 	at.Store(midnight.UnixNano())
 	node := func(off time.Duration) *postgres.Ledger {

@@ -138,7 +138,7 @@ func TestMailServer_PostfixRestart(t *testing.T) {
 				case 20:
 					s.awaitDelivery(ids[n], notifier.State.Finished)
 				case emailCount / 2:
-					server.stop()
+					server.stopPostfix()
 				case emailCount * 3 / 4:
 					server.start()
 				}

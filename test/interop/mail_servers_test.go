@@ -186,10 +186,25 @@ func (s *mailServer) start() {
 		s.t.Fatal(err)
 	}
 	s.stop = func() { _, _ = input.Close(), cmd.Wait() }
-	testkit.Eventually(s.t, "the mail server listens", func() bool {
-		c, err := net.Dial("tcp", s.addr)
-		return err == nil && c.Close() == nil
-	})
+	testkit.Eventually(s.t, "the mail server listens", s.isListening)
+}
+
+// stopPostfix stops Postfix so that it can start again. The master's children outlive it briefly. Their copy of its
+// socket would pass for the new server, and their copy of its locks would make the new master exit.
+func (s *mailServer) stopPostfix() {
+	s.t.Helper()
+	s.stop()
+	for _, lock := range []string{"queue/pid/master.pid", "data/master.lock"} {
+		if out, err := exec.Command("flock", "--wait", "60", filepath.Join(s.dir, lock), "true").CombinedOutput(); err != nil {
+			s.t.Fatalf("wait for %s: %v: %s", lock, err, out)
+		}
+	}
+	testkit.Eventually(s.t, "Postfix closes its port", func() bool { return !s.isListening() })
+}
+
+func (s *mailServer) isListening() bool {
+	c, err := net.Dial("tcp", s.addr)
+	return err == nil && c.Close() == nil
 }
 
 func (s *mailServer) log() (all []byte) {

@@ -213,8 +213,12 @@ func (p *Postgres) startAfterCrash() error {
 	return p.proc.start()
 }
 
-// Stop kills the server and removes its data.
+// Stop shuts the server down and removes its data.
 func (p *Postgres) Stop() error {
+	// Try an immediate shutdown first, because a killed server leaks its shared memory until the next reboot.
+	if p.proc.resume() == nil {
+		_ = p.proc.stop(syscall.SIGQUIT)
+	}
 	if err := p.proc.stop(syscall.SIGKILL); err != nil {
 		return err
 	}

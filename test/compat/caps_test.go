@@ -115,8 +115,13 @@ func (o *opened) postIncomingSMS(m incomingSMS) {
 
 func (o *opened) postIncomingSMSTo(account, number string, m incomingSMS) {
 	o.Helper()
-	path := "/v1/receipts/sms." + account
 	form := url.Values{"Body": {m.Body}, "From": {m.From}, "MessageSid": {fmt.Sprintf("SM%032d", m.SID)}, "SmsStatus": {"received"}, "To": {number}}
+	o.postTwilioForm("/v1/receipts/sms."+account, form)
+}
+
+// postTwilioForm posts a callback with Twilio's signature.
+func (o *opened) postTwilioForm(path string, form url.Values) {
+	o.Helper()
 	mac := hmac.New(sha1.New, []byte("not-a-secret"))
 	fmt.Fprint(mac, "https://notify.example.com", path)
 	for _, name := range slices.Sorted(maps.Keys(form)) {

@@ -72,6 +72,12 @@ type recording struct {
 	Outdated         int64            // a Unix time before the recipients rejoined their groups and topics
 	Cutoffs          map[string]int64 // by the names in IDs: a Unix time after the last outcome of that notification's day
 	Hello            map[string]any   // the first notification of project/
+
+	// These fields are set only in recordings from 0.8.0 onwards.
+	Addresses map[string]string         // by the names in IDs, as the provider logs them
+	Statuses  map[string]recordedStatus // by the same names
+	Bounces   []json.RawMessage         // forwarded reports
+	Redrives  []struct{ Body, Response map[string]any }
 }
 
 // finishedGroups names the groups whose deliveries have all finished and must not change.

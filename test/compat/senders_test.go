@@ -226,6 +226,11 @@ func (o *opened) checkFirstProject() (reached []string) {
 	o.service = startServer(o.T, dir, nil)
 
 	o.compareJSON("the first email", o.Hello, o.getNotification(o.Hello["id"].(string)))
+	return o.sendHello()
+}
+
+// sendHello sends the project's message type, which must keep its policy version and content.
+func (o *opened) sendHello() (reached []string) {
 	n := o.expectStatus(http.StatusAccepted, "POST /v1/notifications",
 		`{"key": "hello/newcomer", "type": "hello", "recipient": "me", "to": {"email": "newcomer@example.com"}, "data": {"name": "Ann"}}`)
 	id := n["id"].(string)

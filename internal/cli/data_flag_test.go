@@ -43,6 +43,7 @@ func TestReadObject_Encodings(t *testing.T) {
 		{"a comma too many", "{\n  \"shop\": 1,\n}\n", "invalid JSON on line 3: invalid character '}' looking for beginning of object key string"},
 		{"two objects", "{}\n{}\n", "invalid JSON on line 2: invalid character '{' after top-level value"},
 		{"cut off", "{\n  \"shop\": 1", "invalid JSON on line 2: unexpected end of JSON input"},
+		{"cut off after an accent", "{\"shop\": \"Société", "invalid JSON on line 1: unexpected end of JSON input"},
 		{"a list", "[1]", `is not a JSON object such as {"order_id": "42"}`},
 		{"empty", "\ufeff\n", `is not a JSON object such as {"order_id": "42"}`},
 	} {

@@ -2,7 +2,6 @@ package delivery_test
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,6 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/rates"
 	"github.com/notifier/notifier/redisscript"
 	"github.com/notifier/notifier/servertest"
@@ -21,13 +21,17 @@ func TestMain(m *testing.M) { servertest.Main(m) }
 // Two engines that share Redis both send, and together stay within the account's rate limit.
 func TestRate_TwoEnginesTogether(t *testing.T) {
 	t.Parallel()
-	const perSecond, each = 100, 100
+	const (
+		perSecond = 100
+		backlog   = 40 // waiting deliveries per engine
+		each      = 60 // calls that each engine must make while the other has a backlog
+	)
 	client, err := redisscript.Open(servertest.SharedRedis(t).AsNode(t, redisConf))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	calls := make(chan int, 2*each)
+	calls := make(chan int, 2*backlog)
 	var ws []*world
 	for i := range 2 {
 		w := newWorld(t, withLimits(func(a *delivery.Account) { a.MaxPerSecond = perSecond }), func(c *delivery.Config, _ map[string]string) {
@@ -41,31 +45,41 @@ func TestRate_TwoEnginesTogether(t *testing.T) {
 	}
 	began := time.Now()
 	var ids [2][]notifier.ID
-	for n := range each {
-		for i, w := range ws {
-			ids[i] = append(ids[i], w.accept(newRequest("nudge", numberedKey(n))).ID)
+	addDelivery := func(i int) {
+		ids[i] = append(ids[i], ws[i].accept(newRequest("nudge", numberedKey(len(ids[i])))).ID)
+	}
+	for range backlog {
+		addDelivery(0)
+		addDelivery(1)
+	}
+	// Each call is replaced with a new delivery, so an engine that starved the other would do so forever.
+	var made [2]int
+	for hang := time.After(testkit.Timeout); min(made[0], made[1]) < each; {
+		select {
+		case i := <-calls:
+			made[i]++
+			addDelivery(i)
+		case <-hang:
+			t.Fatalf("the engines made %v calls, want %d each", made, each)
 		}
 	}
-	var order []int
-	for range 2 * each {
-		order = append(order, <-calls)
+	for range 2 * backlog {
+		<-calls
 	}
 	took := time.Since(began)
-	// A quarter of the rate is reserved for high priority.
-	if least := time.Second * (2*each - perSecond*3/4) / (perSecond * 3 / 4); took < least {
-		t.Errorf("%d calls took %v, want %v or more", 2*each, took, least)
+	total := len(ids[0]) + len(ids[1])
+	const bulkRate = perSecond * 3 / 4 // a quarter of the rate is reserved for high priority
+	if least := time.Second * time.Duration(total-bulkRate) / bulkRate; took < least {
+		t.Errorf("%d calls took %v, want %v or more", total, took, least)
 	}
 	for i := range ws {
-		if got := len(slices.DeleteFunc(slices.Clone(order[:each]), func(o int) bool { return o != i })); got < each/20 {
-			t.Errorf("engine %d made %d of the first %d calls", i, got, each)
-		}
 		for _, id := range ids[i] {
 			if d := ws[i].waitEnded(id); d.State != notifier.StateSent || len(d.Attempts) != 1 {
 				t.Errorf("%s ended %s after %d attempts, want sent after one", d.ID, d.State, len(d.Attempts))
 			}
 		}
 	}
-	t.Logf("%d calls in %v", 2*each, took)
+	t.Logf("%d calls in %v, of which %v with both backlogs", total, took, made)
 }
 
 func TestNew_RateWithoutAStore(t *testing.T) {

@@ -140,8 +140,8 @@ func TestSendFirst_TheStoreFallsSilent(t *testing.T) {
 	}
 }
 
-// This is TestSendFirst_TheStoreFallsSilent with a real Redis and real time. On a busy machine
-// some leases may expire, but not all.
+// With a real Redis that stops responding, each message is sent by its first attempt. The lease is long enough for a busy
+// machine, and TestSendFirst_TheStoreFallsSilent covers short ones.
 func TestSendFirst_RedisFallsSilent(t *testing.T) {
 	t.Parallel()
 	for name, fall := range map[string]func(*servertest.Redis) error{"stopped": (*servertest.Redis).Pause, "killed": (*servertest.Redis).Kill} {
@@ -154,7 +154,7 @@ func TestSendFirst_RedisFallsSilent(t *testing.T) {
 			}
 			t.Cleanup(func() { _ = client.Close() })
 			run := redisscript.NewRunner(client)
-			w := newWorld(t, withPolicy("alert", cappedOnce+"lease: 1s\n"), func(c *delivery.Config, _ map[string]string) {
+			w := newWorld(t, withPolicy("alert", cappedOnce+"lease: 2m\n"), func(c *delivery.Config, _ map[string]string) {
 				c.Claims, c.Caps, c.SoleOwner = claims.NewRedis(run, "ledger"), caps.NewRedis(run, "ledger"), false
 			})
 			w.wantSent("alert", "before")
@@ -167,14 +167,10 @@ func TestSendFirst_RedisFallsSilent(t *testing.T) {
 				req.Recipient = numberedKey(i)
 				ids = append(ids, w.accept(req).ID)
 			}
-			first := 0
 			for _, id := range ids {
-				if d := w.waitEnded(id); d.State == notifier.StateSent && len(d.Attempts) == 1 {
-					first++
+				if d := w.waitEnded(id); d.State != notifier.StateSent || len(d.Attempts) != 1 {
+					t.Errorf("%s ended %s after %d attempts, want sent after one", d.ID, d.State, len(d.Attempts))
 				}
-			}
-			if t.Logf("%d of %d were sent by their first attempt", first, len(ids)); first == 0 {
-				t.Error("none was sent by its first attempt")
 			}
 		})
 	}

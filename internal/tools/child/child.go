@@ -17,8 +17,7 @@ import (
 	"time"
 )
 
-// Process is a running child process. On Linux it dies with its parent, even if the parent is
-// killed.
+// Process is a running child process. It dies with its parent, even if the parent is killed.
 type Process struct {
 	// Name identifies the process, such as "serve".
 	Name string

@@ -1,0 +1,6 @@
+package child
+
+import "syscall"
+
+// DieWithParent returns nil. Ctrl-C reaches both the parent and its children.
+func DieWithParent() *syscall.SysProcAttr { return nil }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/testkit/programs"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/ledger/sqlite"
 	"github.com/notifier/notifier/servertest"
@@ -70,6 +71,7 @@ func TestUnreadable_SQLite(t *testing.T) {
 
 func TestUnreadable_Postgres(t *testing.T) {
 	t.Parallel()
+	servertest.Program(t, programs.PostgresContrib)
 	url := servertest.SharedPostgres(t).Database(t)
 	if _, err := postgres.Migrate(t.Context(), url); err != nil {
 		t.Fatal(err)

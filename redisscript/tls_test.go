@@ -70,6 +70,7 @@ func newAuthority(t *testing.T, dir, name string) *authority {
 // startTLSRedis starts a server that uses TLS and returns its address. Its certificate is valid only for host.
 func startTLSRedis(t *testing.T, dir string, by *authority, host string) string {
 	t.Helper()
+	servertest.Program(t, "redis-server")
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: "redis"}}
 	if ip := net.ParseIP(host); ip != nil {
 		template.IPAddresses = []net.IP{ip}
@@ -194,7 +195,7 @@ tls-auth-clients no
 tls-replication yes
 sentinel monitor main 127.0.0.1 %s 1
 `, port, primaryPort)
-	sentinel := exec.Command("redis-server", "sentinel.conf", "--sentinel")
+	sentinel := exec.Command(servertest.Program(t, "redis-server"), "sentinel.conf", "--sentinel")
 	sentinel.Dir = dir
 	if err := errors.Join(os.WriteFile(filepath.Join(dir, "sentinel.conf"), []byte(conf), 0o600), servertest.Start(sentinel)); err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ func (p *Postgres) BaseBackup(dir string) error { return p.BaseBackupWith(dir) }
 // BaseBackupWith is like BaseBackup, with further options for pg_basebackup. If dir is os.DevNull, the backup is
 // streamed and discarded, which loads the server as a backup to another host does.
 func (p *Postgres) BaseBackupWith(dir string, options ...string) error {
-	binary, err := findPostgresProgram("pg_basebackup")
+	binary, err := findProgram("pg_basebackup")
 	if err != nil {
 		return reportError(p.tb, err)
 	}
@@ -55,7 +55,7 @@ func (p *Postgres) restoreBackup(dir string) error {
 
 // RestoreDump loads a "pg_dump -Fc" file into the empty database at a URL.
 func (p *Postgres) RestoreDump(database, file string) error {
-	binary, err := findPostgresProgram("pg_restore")
+	binary, err := findProgram("pg_restore")
 	if err != nil {
 		return reportError(p.tb, err)
 	}

@@ -29,7 +29,7 @@ type Cluster struct {
 // redis-server for every node.
 func NewRedisCluster(tb testing.TB, args ...string) *Cluster {
 	tb.Helper()
-	skipIfShort(tb)
+	Program(tb, "redis-server")
 	c, err := StartRedisCluster(args...)
 	if err != nil {
 		tb.Fatal(err)

@@ -7,7 +7,7 @@ import (
 
 // Dump returns the plain-text output of pg_dump for the database at a URL.
 func (p *Postgres) Dump(database string) ([]byte, error) {
-	binary, err := findPostgresProgram("pg_dump")
+	binary, err := findProgram("pg_dump")
 	if err != nil {
 		return nil, reportError(p.tb, err)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
 	"strconv"
 	"strings"
 	"syscall"
@@ -21,14 +20,7 @@ type NATS struct {
 // NewNATS starts a server for a test. The arguments are additional nats-server flags.
 func NewNATS(tb testing.TB, args ...string) *NATS {
 	tb.Helper()
-	skipIfShort(tb)
-	binary, err := exec.LookPath("nats-server")
-	if err != nil {
-		// Debian installs it outside a regular user's PATH.
-		if binary, err = exec.LookPath("/usr/sbin/nats-server"); err != nil {
-			tb.Fatal(notInstalledError("nats-server", "nats-server"))
-		}
-	}
+	binary := Program(tb, "nats-server")
 	dir, err := newServerDir("nats")
 	if err != nil {
 		tb.Fatal(err)

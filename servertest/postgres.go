@@ -32,7 +32,7 @@ type Postgres struct {
 // NewPostgres starts a server for a test. Settings such as "wal_level=logical" override the defaults.
 func NewPostgres(tb testing.TB, settings ...string) *Postgres {
 	tb.Helper()
-	skipIfShort(tb)
+	Program(tb, "postgres")
 	p, err := StartPostgres(settings...)
 	if err != nil {
 		tb.Fatal(err)
@@ -65,7 +65,7 @@ func StartPostgres(settings ...string) (*Postgres, error) {
 
 // preparePostgres creates a server's directory and command line.
 func preparePostgres(port *port, settings []string) (*Postgres, error) {
-	binary, err := findPostgresProgram("postgres")
+	binary, err := findProgram("postgres")
 	if err != nil {
 		return nil, err
 	}
@@ -86,6 +86,7 @@ func preparePostgres(port *port, settings []string) (*Postgres, error) {
 		"port=" + strconv.Itoa(port.number), "listen_addresses=127.0.0.1", "unix_socket_directories=",
 		"fsync=on", "synchronous_commit=on", "full_page_writes=on", "max_connections=200",
 		"timezone=UTC", "log_timezone=UTC", "log_destination=stderr", "logging_collector=off",
+		"dynamic_shared_memory_type=mmap", // in the data directory, because POSIX shared memory outlives a killed server
 	}, settings...) {
 		args = append(args, "-c", setting)
 	}
@@ -94,7 +95,8 @@ func preparePostgres(port *port, settings []string) (*Postgres, error) {
 	return p, nil
 }
 
-// checkReady verifies that the server accepts statements and is not another server on the same port.
+// checkReady verifies that the server accepts statements and is not another server on the same port. It then
+// arranges for the release of its shared memory.
 func (p *Postgres) checkReady(ctx context.Context, _ int) error {
 	return p.withAdminConn(ctx, func(ctx context.Context, conn *pgx.Conn) error {
 		var data string
@@ -104,7 +106,7 @@ func (p *Postgres) checkReady(ctx context.Context, _ int) error {
 		if data != p.data {
 			return errAddressInUse
 		}
-		return nil
+		return p.releaseMemoryOnExit()
 	})
 }
 
@@ -215,7 +217,7 @@ func (p *Postgres) startAfterCrash() error {
 
 // Stop shuts the server down and removes its data.
 func (p *Postgres) Stop() error {
-	// Try an immediate shutdown first, because a killed server leaks its shared memory until the next reboot.
+	// Try an immediate shutdown first, so that the server itself releases its semaphores.
 	if p.proc.resume() == nil {
 		_ = p.proc.stop(syscall.SIGQUIT)
 	}

@@ -37,7 +37,7 @@ func newDataDir(dir string, owner *syscall.Credential) (string, error) {
 }
 
 func initDataDir(owner *syscall.Credential) (string, error) {
-	binary, err := findPostgresProgram("initdb")
+	binary, err := findProgram("initdb")
 	if err != nil {
 		return "", err
 	}

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/notifier/notifier/internal/testkit/procstate"
 )
 
 // serverTimeout limits how long a server may take to start or stop. It allows for a machine that is
@@ -66,7 +68,7 @@ func (p *process) start() error {
 	return nil
 }
 
-// Start starts a process that dies with the current one, even after SIGKILL. It gets its own
+// Start starts a process that dies with the current one, even after SIGKILL. It runs in another
 // process group, so an interrupt from the terminal does not reach it.
 func Start(cmd *exec.Cmd) error {
 	cmd.SysProcAttr = childAttributes(nil)
@@ -147,7 +149,7 @@ func (p *process) stopLocked(signal syscall.Signal) error {
 	// The next start needs the shared memory and files that children may still hold.
 	return poll(ctx, time.Millisecond, func(context.Context) error {
 		for _, child := range family {
-			if !hasExited(child) {
+			if !procstate.HasExited(child) {
 				return fmt.Errorf("stop %s: child %d is still running", p.name, child)
 			}
 		}

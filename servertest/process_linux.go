@@ -60,16 +60,6 @@ func listChildren(parent int) []int {
 	return all
 }
 
-// hasExited reports whether a process is gone or a zombie.
-func hasExited(pid int) bool {
-	stat, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
-	if err != nil {
-		return true
-	}
-	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-	return len(fields) == 0 || string(fields[0]) == "Z" || string(fields[0]) == "X"
-}
-
 // lockPort reserves a port until the result is closed or the process exits. The lock is an abstract
 // Unix socket, which leaves no file behind.
 func lockPort(port int) (io.Closer, error) {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier/internal/testkit/procstate"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -56,6 +57,8 @@ func serveUntilKilled(kinds string) error {
 // Servers die with a killed test process, even paused ones, and the next process removes their files.
 func TestServers_EndWithTheirProcess(t *testing.T) {
 	t.Parallel()
+	servertest.Program(t, "redis-server")
+	servertest.Program(t, "postgres")
 	temporary, err := os.MkdirTemp("", "doomed-*")
 	if err != nil {
 		t.Fatal(err)
@@ -108,16 +111,13 @@ func startServersInSubprocess(t *testing.T, temporary, kinds string) (pids []str
 
 func awaitExit(t *testing.T, pid string) {
 	t.Helper()
-	if _, err := strconv.Atoi(pid); err != nil {
+	number, err := strconv.Atoi(pid)
+	if err != nil {
 		t.Fatal(err)
 	}
 	ticker, late := time.NewTicker(5*time.Millisecond), time.After(2*time.Minute)
 	defer ticker.Stop()
-	for {
-		stat, err := os.ReadFile(filepath.Join("/proc", pid, "stat"))
-		if err != nil || strings.Contains(string(stat), ") Z ") {
-			return
-		}
+	for !procstate.HasExited(number) {
 		select {
 		case <-ticker.C:
 		case <-late:

@@ -29,7 +29,7 @@ type Redis struct {
 // NewRedis starts a server for a test. Arguments such as "--maxmemory", "1mb" override the defaults.
 func NewRedis(tb testing.TB, args ...string) *Redis {
 	tb.Helper()
-	skipIfShort(tb)
+	Program(tb, "redis-server")
 	r, err := StartRedis(args...)
 	if err != nil {
 		tb.Fatal(err)
@@ -67,7 +67,7 @@ func startRedisOn(name string, p *port, args ...string) (*Redis, error) {
 
 // prepareRedis creates a server's directory and command line.
 func prepareRedis(name string, p *port, args ...string) (*Redis, error) {
-	binary, err := findRedis()
+	binary, err := findProgram("redis-server")
 	if err != nil {
 		return nil, err
 	}

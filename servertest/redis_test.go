@@ -92,6 +92,7 @@ func TestRedis_PausedAnswersNothing(t *testing.T) {
 
 func TestRedis_ControllingADeadServerIsAnError(t *testing.T) {
 	t.Parallel()
+	servertest.Program(t, "redis-server")
 	r, err := servertest.StartRedis()
 	if err != nil {
 		t.Fatal(err)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs a command with its own TMPDIR and removes that directory afterwards. If a
-# run is killed, the next run cleans up. The command does not inherit the variables that
-# select the user's own servers and credentials.
+# run is killed, the next run cleans up on Linux. The command does not inherit the variables
+# that select the user's own servers and credentials.
 #
 #	servertest/scratch.sh [-memory] go test ./...
 #
@@ -24,7 +24,9 @@ no_proxy=${no_proxy:-${NO_PROXY:-}}
 [ "$no_proxy" = '*' ] || no_proxy=127.0.0.1,localhost${no_proxy:+,$no_proxy}
 export no_proxy
 
-parent=${TMPDIR:-/tmp}
+# Tests compare paths. On macOS, TMPDIR contains a symbolic link and ends in a slash.
+mkdir -p "${TMPDIR:-/tmp}"
+parent=$(cd "${TMPDIR:-/tmp}" && pwd -P)
 if [ "$1" = -memory ]; then
 	shift
 	export GOGC=${GOGC:-400} GOMEMLIMIT=${GOMEMLIMIT:-1GiB}
@@ -34,17 +36,20 @@ if [ "$1" = -memory ]; then
 	fi
 fi
 
-# Use the first unlocked numbered directory rather than a random one, because go test
-# reuses cached results only if TMPDIR is unchanged. Child processes inherit the
-# directory lock, so it is held until the last one exits.
-for n in {1..99}; do
-	scratch=$parent/notifier-scratch-$(id -u)-$n
-	mkdir -p "$scratch"
-	exec 9<"$scratch"
-	command -v flock >/dev/null || break
-	# The previous owner may have removed the directory before it was locked.
-	if flock --nonblock 9 && [ "/proc/self/fd/9" -ef "$scratch" ]; then break; fi
-done
+if command -v flock >/dev/null && [ -d /proc/self/fd ]; then
+	# Use the first unlocked numbered directory rather than a random one, because go test
+	# reuses cached results only if TMPDIR is unchanged. Child processes inherit the
+	# directory lock, so it is held until the last one exits.
+	for n in {1..99}; do
+		scratch=$parent/notifier-scratch-$(id -u)-$n
+		mkdir -p "$scratch"
+		exec 9<"$scratch"
+		# The previous owner may have removed the directory before it was locked.
+		if flock --nonblock 9 && [ "/proc/self/fd/9" -ef "$scratch" ]; then break; fi
+	done
+else
+	scratch=$(mktemp -d "$parent/notifier.XXXXXX")
+fi
 trap 'rm -rf "$scratch"' EXIT
 rm -rf "${scratch:?}"/*
 # Servers that run as another user need to traverse the directory.

@@ -46,7 +46,7 @@ type watcher struct {
 // NewRedisSentinel starts the servers for a test.
 func NewRedisSentinel(tb testing.TB) *Sentinel {
 	tb.Helper()
-	skipIfShort(tb)
+	Program(tb, "redis-server")
 	s, err := StartRedisSentinel()
 	if err != nil {
 		tb.Fatal(err)
@@ -140,7 +140,7 @@ func (s *Sentinel) sentinelConfig(ids []string, ports []*port, myself int) strin
 }
 
 func startSentinelProcess(config string, p *port) (*watcher, error) {
-	binary, err := findRedis()
+	binary, err := findProgram("redis-server")
 	if err != nil {
 		return nil, err
 	}

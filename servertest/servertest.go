@@ -3,9 +3,9 @@
 // them, and inject network faults with a Proxy.
 //
 // A server is ready when it is returned, and never shares a port or directory with another, even
-// across processes. On Linux, it dies with the process that started it, and the next process
-// removes any files that were left behind. The servers require no authentication. A missing server
-// binary fails the test, and only -short skips it.
+// across processes. It dies with the process that started it, and the next process removes any
+// files that were left behind. The servers require no authentication. If a server is not installed,
+// [Program] decides whether the test is skipped or fails.
 //
 // The New functions fail the test on error and clean up after it. The Start functions are for
 // programs: they return errors, and the caller must call Stop. Methods return their error and also
@@ -60,7 +60,7 @@ func StopShared() {
 // and must not stop or reconfigure it.
 func SharedRedis(tb testing.TB) *Redis {
 	tb.Helper()
-	skipIfShort(tb)
+	Program(tb, "redis-server")
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 	if shared.redis == nil {
@@ -78,7 +78,7 @@ func SharedRedis(tb testing.TB) *Redis {
 // SharedRedisCluster is like SharedRedis, for a cluster.
 func SharedRedisCluster(tb testing.TB) *Cluster {
 	tb.Helper()
-	skipIfShort(tb)
+	Program(tb, "redis-server")
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 	if shared.cluster == nil {
@@ -97,7 +97,7 @@ func SharedRedisCluster(tb testing.TB) *Cluster {
 // Database and must not stop or reconfigure the server.
 func SharedPostgres(tb testing.TB) *Postgres {
 	tb.Helper()
-	skipIfShort(tb)
+	Program(tb, "postgres")
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 	if shared.postgres == nil {
@@ -112,13 +112,6 @@ func SharedPostgres(tb testing.TB) *Postgres {
 	view := *shared.postgres
 	view.tb = tb
 	return &view
-}
-
-func skipIfShort(tb testing.TB) {
-	tb.Helper()
-	if testing.Short() {
-		tb.Skip("-short: the servers that this test needs are not started")
-	}
 }
 
 // reportError fails the test, if there is one, and returns err.

@@ -35,18 +35,26 @@ func TestScratch_HidesTheUsersServers(t *testing.T) {
 	}
 }
 
-func TestInstall_ExplainsMissingServers(t *testing.T) {
+// macOS has no flock, and its TMPDIR ends in a slash.
+func TestScratch_ConcurrentRunsWithoutFlock(t *testing.T) {
 	t.Parallel()
-	cat, err := exec.LookPath("cat")
-	if err != nil {
-		t.Fatal(err)
+	bin := t.TempDir()
+	for _, name := range []string{"bash", "chmod", "id", "mkdir", "mktemp", "rm"} {
+		path, err := exec.LookPath(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Symlink(path, filepath.Join(bin, name)); err != nil {
+			t.Fatal(err)
+		}
 	}
-	bin := t.TempDir() // has neither the servers nor apt-get
-	if err := os.Symlink(cat, filepath.Join(bin, "cat")); err != nil {
-		t.Fatal(err)
+	parent := t.TempDir() + "/"
+	const script = `: >"$TMPDIR/file" && TMPDIR=$1 servertest/scratch.sh true && test -e "$TMPDIR/file" && printf %s "$TMPDIR"`
+	dir, err := runScript(t, []string{"PATH=" + bin, "TMPDIR=" + parent}, "servertest/scratch.sh", "bash", "-c", script, "bash", parent)
+	if err != nil || dir != filepath.Clean(dir) {
+		t.Errorf("got %v, %q; want a clean path whose files survive another run", err, dir)
 	}
-	out, err := runScript(t, []string{"PATH=" + bin}, "servertest/install.sh")
-	if err == nil || !strings.Contains(out, "apt-get install redis-server ") || !strings.Contains(out, "make quick") {
-		t.Errorf("got %v, %q; want a failure, the installation command and make quick", err, out)
+	if left, err := os.ReadDir(parent); err != nil || len(left) > 0 {
+		t.Errorf("got %v, %v; want nothing left behind", left, err)
 	}
 }

@@ -32,3 +32,24 @@ jobs:
         with:
           init-shell: none
       - run: .ci/run
+
+  # The README's "make test", on macOS and with the newest Go. It installs its own servers.
+  test:
+    name: make test (${{ matrix.os }}, Go ${{ matrix.go }})
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {os: macos-latest, go: '1.26'}
+          - {os: ubuntu-latest, go: stable}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version: ${{ matrix.go }}
+          check-latest: true
+      - run: make test

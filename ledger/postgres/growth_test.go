@@ -6,12 +6,14 @@ import (
 
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/growth"
+	"github.com/notifier/notifier/internal/testkit/programs"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
 )
 
 func TestGrowth(t *testing.T) {
 	t.Parallel()
+	servertest.Program(t, programs.PostgresContrib)
 	if testkit.Thorough() {
 		t.Run("aging", checkPlansWhileAging)
 	}

@@ -32,3 +32,6 @@ func (l *Ledger) CheckQueueCounts(ctx context.Context) []string {
 	}
 	return wrong
 }
+
+// Lockable reports whether the ledger's lock covers hard links.
+const Lockable = lockable

@@ -157,6 +157,9 @@ func TestOpen_TwoNamesOfOneFileAreOneLock(t *testing.T) {
 // separate logs.
 func TestOpen_HardLinkIsTheSameLedger(t *testing.T) {
 	t.Parallel()
+	if !sqlite.Lockable {
+		t.Skip("this system cannot lock the ledger file itself")
+	}
 	dir := t.TempDir()
 	path, link := filepath.Join(dir, "notifier.db"), filepath.Join(dir, "link.db")
 	l, err := sqlite.Open(t.Context(), path)

@@ -1,4 +1,4 @@
-// Package browser starts Chromium for tests.
+// Package browser starts Chromium or Chrome for tests.
 package browser
 
 import (
@@ -25,6 +25,8 @@ func Open(t *testing.T) context.Context {
 		// Despite those flags, Chromium contacts Google, for example for the time. A proxy would bypass the rules.
 		chromedp.Flag("host-resolver-rules", "MAP *.google.com ~NOTFOUND, MAP *.googleapis.com ~NOTFOUND, MAP *.gstatic.com ~NOTFOUND"),
 		chromedp.Flag("no-proxy-server", true),
+		// Without these, Chrome asks for access to the user's keychain.
+		chromedp.Flag("use-mock-keychain", true), chromedp.Flag("password-store", "basic"),
 	}
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // the sandbox does not start as root

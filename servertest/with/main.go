@@ -34,7 +34,8 @@ func run(args []string) (err error) {
 	}
 	// Ctrl-C also interrupts the child command. Wait for it to exit before stopping the servers.
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
-	db, err := servertest.StartPostgres("max_wal_size=8GB", "checkpoint_timeout=15min", "wal_compression=lz4", "shared_buffers=512MB")
+	db, err := servertest.StartPostgres("max_wal_size=8GB", "checkpoint_timeout=15min", "wal_compression=lz4", "shared_buffers=512MB",
+		"dynamic_shared_memory_type=posix")
 	if err != nil {
 		return err
 	}

@@ -203,13 +203,3 @@ func (a *arena) resumeNode(s *server) {
 	s.stop()
 	s.start()
 }
-
-// processState returns a process's state letter, as shown by ps.
-func processState(pid int) string {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return ""
-	}
-	fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-	return fields[0]
-}

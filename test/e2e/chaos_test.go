@@ -18,6 +18,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/procstate"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -338,7 +339,7 @@ func claimCallNumber(c *chaosCell) int {
 
 func (a *arena) suspendedNode() *server {
 	for _, s := range a.nodes {
-		if processState(s.cmd.Process.Pid) == "T" {
+		if procstate.IsStopped(s.cmd.Process.Pid) {
 			return s
 		}
 	}

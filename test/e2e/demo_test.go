@@ -3,7 +3,6 @@ package e2e
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -23,6 +22,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/procstate"
 	"github.com/notifier/notifier/internal/tools/demo"
 	"github.com/notifier/notifier/internal/tools/initial"
 )
@@ -124,18 +124,8 @@ func (r *demoRun) checkProcessesExited() {
 		if err != nil {
 			r.t.Fatal(err)
 		}
-		testkit.Eventually(r.t, "process "+m[1]+" is gone", func() bool { return !isRunning(pid, r.cmd.Path) })
+		testkit.Eventually(r.t, "process "+m[1]+" is gone", func() bool { return procstate.HasExited(pid) })
 	}
-}
-
-// isRunning reports whether pid is a live process of the binary. Comparing the executable rules out
-// zombies and reused process IDs.
-func isRunning(pid int, binary string) bool {
-	if errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
-		return false
-	}
-	exe, err := os.Readlink("/proc/" + strconv.Itoa(pid) + "/exe")
-	return err == nil && exe == binary
 }
 
 func (r *demoRun) checkTempDirEmpty() {

@@ -17,7 +17,7 @@ func TestDeploy_NodeRoleWithoutPermissionToAlterIt(t *testing.T) {
 	t.Parallel()
 	superuser := servertest.NewPostgres(t).URL()
 	psql := func(url, password string, args ...string) (string, error) {
-		cmd := exec.CommandContext(t.Context(), "psql", append([]string{url, "-XAtqw", "-v", "ON_ERROR_STOP=1"}, args...)...)
+		cmd := exec.CommandContext(t.Context(), servertest.Program(t, "psql"), append([]string{url, "-XAtqw", "-v", "ON_ERROR_STOP=1"}, args...)...)
 		cmd.Env = append(cmd.Environ(), "NODE_PASSWORD="+password)
 		out, err := cmd.CombinedOutput()
 		return strings.TrimSpace(string(out)), err

@@ -97,7 +97,7 @@ func TestDeploy_ANodeRunsUnderItsRole(t *testing.T) {
 		t.Fatal(err)
 	}
 	ledger := regexp.MustCompile(`postgres://(\w+)@\S+`).FindSubmatch(config)
-	cmd := exec.Command("psql", string(ledger[0]), "-v", "ON_ERROR_STOP=1", "-f", filepath.Join(deploy, "roles.sql"), "-f", filepath.Join(deploy, "node.sql"))
+	cmd := exec.Command(servertest.Program(t, "psql"), string(ledger[0]), "-v", "ON_ERROR_STOP=1", "-f", filepath.Join(deploy, "roles.sql"), "-f", filepath.Join(deploy, "node.sql"))
 	cmd.Env = append(cmd.Environ(), "NODE_PASSWORD=it's")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("make the roles (with Debian's postgresql-client): %v\n%s", err, out)
@@ -125,7 +125,7 @@ func TestDeploy_ANodeRunsUnderItsRole(t *testing.T) {
 	if _, stderr, code := runToExit(bin, owner, "migrate"); code != 0 {
 		t.Errorf("migrate as a node where there is nothing to do: got exit code %d, %s", code, stderr)
 	}
-	older := exec.Command("psql", string(ledger[0]), "-v", "ON_ERROR_STOP=1", "-c", "DELETE FROM schema_version WHERE version = (SELECT max(version) FROM schema_version WHERE version < 898)")
+	older := exec.Command(servertest.Program(t, "psql"), string(ledger[0]), "-v", "ON_ERROR_STOP=1", "-c", "DELETE FROM schema_version WHERE version = (SELECT max(version) FROM schema_version WHERE version < 898)")
 	if out, err := older.CombinedOutput(); err != nil {
 		t.Fatalf("take the schema back: %v\n%s", err, out)
 	}

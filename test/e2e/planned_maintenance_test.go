@@ -129,7 +129,7 @@ func startMaintained(t *testing.T) *maintained {
 }
 
 func (m *maintained) runScripts(password string, args ...string) {
-	psql := exec.Command("psql", append([]string{m.database, "-v", "ON_ERROR_STOP=1"}, args...)...)
+	psql := exec.Command(servertest.Program(m.t, "psql"), append([]string{m.database, "-v", "ON_ERROR_STOP=1"}, args...)...)
 	psql.Env = append(psql.Environ(), "NODE_PASSWORD="+password)
 	if out, err := psql.CombinedOutput(); err != nil {
 		m.t.Fatalf("psql %v: %v\n%s", args, err, out)

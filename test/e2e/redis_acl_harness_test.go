@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/servertest"
 )
 
 // shippedRedis is a Redis server or sentinel that runs from a configuration file, with the ACL of deploy/redis.conf.
@@ -73,7 +74,7 @@ func startShippedRedis(t *testing.T, login, conf string, flags ...string) *shipp
 
 func (s *shippedRedis) start() {
 	s.t.Helper()
-	s.cmd = exec.CommandContext(s.t.Context(), "redis-server", s.args...)
+	s.cmd = exec.CommandContext(s.t.Context(), servertest.Program(s.t, "redis-server"), s.args...)
 	startInBackground(s.t, s.cmd)
 	s.await("PONG", "PING")
 }
@@ -89,7 +90,7 @@ func (s *shippedRedis) adminURL() string { return "redis://" + s.login + "@" + s
 // query returns the reply to a command, or the error message.
 func (s *shippedRedis) query(command ...string) string {
 	args := append([]string{"--no-auth-warning", "-u", s.adminURL()}, command...)
-	out, err := exec.CommandContext(s.t.Context(), "redis-cli", args...).CombinedOutput()
+	out, err := exec.CommandContext(s.t.Context(), servertest.Program(s.t, "redis-cli"), args...).CombinedOutput()
 	if err != nil {
 		return fmt.Sprintf("%v: %s", err, out)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/programs"
 	"github.com/notifier/notifier/internal/tools/initial"
 	"github.com/notifier/notifier/servertest"
 )
@@ -87,15 +88,28 @@ func makeTerminal(t *testing.T, start func(*exec.Cmd) error) *terminal {
 	if err := os.WriteFile(filepath.Join(home, ".curlrc"), []byte("fail-with-body\nsilent\nshow-error\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	bin := filepath.Dir(testkit.Binary(t))
+	path := []string{filepath.Dir(testkit.Binary(t)), linkStoreClients(t), os.Getenv("PATH")}
 	// A reader of the manual may have exported any of its variables, such as OWNER_URL, for a real server.
-	env := []string{"HOME=" + home, "PATH=" + bin + string(os.PathListSeparator) + os.Getenv("PATH")}
+	env := []string{"HOME=" + home, "PATH=" + strings.Join(path, string(os.PathListSeparator))}
 	for _, name := range []string{"TMPDIR", "TZ", "GOGC"} {
 		if value, ok := os.LookupEnv(name); ok {
 			env = append(env, name+"="+value)
 		}
 	}
 	return &terminal{t: t, dir: t.TempDir(), start: start, savedJobs: map[string]job{}, env: env}
+}
+
+// linkStoreClients returns a directory with the installed clients of the test servers, which need not be on the PATH.
+func linkStoreClients(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	var system programs.System
+	for _, name := range []string{"psql", "pg_dump", "pg_restore", "redis-cli"} {
+		if path, err := system.Find(name); err == nil {
+			requireNoError(t, os.Symlink(path, filepath.Join(dir, name)))
+		}
+	}
+	return dir
 }
 
 // runCommands runs commands that must succeed. It returns their output by subcommand, the second word of each line.

@@ -75,7 +75,7 @@ func (u *upgrade) run(bin string, wantCode int, wantText string, args ...string)
 
 func (u *upgrade) psql(args ...string) {
 	u.t.Helper()
-	cmd := exec.Command("psql", append([]string{u.database, "-v", "ON_ERROR_STOP=1"}, args...)...)
+	cmd := exec.Command(servertest.Program(u.t, "psql"), append([]string{u.database, "-v", "ON_ERROR_STOP=1"}, args...)...)
 	cmd.Env = append(cmd.Environ(), "NODE_PASSWORD=test")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		u.t.Fatalf("psql %v: %v\n%s", args, err, out)

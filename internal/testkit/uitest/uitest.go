@@ -68,7 +68,11 @@ func tryClick(t *testing.T, ctx context.Context, selector string) bool {
 func Type(t *testing.T, ctx context.Context, selector, keys string) {
 	t.Helper()
 	Click(t, ctx, selector)
-	browser.Do(t, ctx, chromedp.KeyEvent("a", chromedp.KeyModifiers(chromedp.ModifierCtrl)), chromedp.KeyEvent(keys))
+	// The shortcut that selects all text depends on the operating system.
+	if _, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`document.activeElement.select(), true`)); err != nil {
+		t.Fatalf("select the text of %s: %v", selector, err)
+	}
+	browser.Do(t, ctx, chromedp.KeyEvent(keys))
 }
 
 // Select chooses an option of a select element by typing its label.

@@ -1,0 +1,43 @@
+package dashboard_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/tally"
+)
+
+func TestOverview_RejectedRequests(t *testing.T) {
+	t.Parallel()
+	const healthy = "No problems detected"
+	type minute struct{ ago, accepted, rejected int64 }
+	for _, c := range []struct {
+		name, typ string
+		code      notifier.Reason
+		minutes   []minute
+		want      string
+	}{
+		{"after a deployment", "login_code", "data_missing", []minute{{3, 5000, 0}, {1, 0, 40}},
+			"40 of the last 40 requests for login_code were rejected, most often with data_missing, and will not be sent. Make the application"},
+		{"a quiet type", "login_code", "invalid", []minute{{50, 0, 5}, {5, 0, 5}}, "10 of the last 10 requests"},
+		{"a renamed type", "unknown", "unknown_type", []minute{{1, 0, 40}}, "40 recent requests without a known type"},
+		{"a few bad requests", "login_code", "invalid", []minute{{1, 0, 9}}, healthy},
+		{"a minority", "login_code", "invalid", []minute{{1, 101, 100}}, healthy},
+		{"rate limited", "login_code", "rate_limited", []minute{{1, 0, 40}}, healthy},
+		{"fixed", "login_code", "data_missing", []minute{{2, 0, 5000}, {1, 20, 0}}, healthy},
+		{"no longer sent", "login_code", "data_missing", []minute{{16, 0, 40}}, healthy},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := newFake(t)
+			for _, m := range c.minutes {
+				from := time.Now().Add(-time.Duration(m.ago) * time.Minute)
+				f.tallies = append(f.tallies,
+					notifier.Tally{From: from, Type: c.typ, State: tally.RejectedRequests, Reason: c.code, Count: m.rejected},
+					notifier.Tally{From: from, Type: c.typ, State: tally.Notifications, Count: m.accepted})
+			}
+			newSite(f.config()).get(t, "/?range=7d").wantText(t, http.StatusOK, c.want)
+		})
+	}
+}

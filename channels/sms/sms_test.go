@@ -80,6 +80,7 @@ func TestKind_PrepareTidies(t *testing.T) {
 		{"a byte-order mark", "\ufeffHello", "Hello", gsm7},
 		{"marks around a number that was copied on Windows", "\u202a+15555550100\u202c", "+15555550100", gsm7},
 		{"a line separator", "a\u2028b", "a\nb", gsm7},
+		{"final line breaks", "a\n\n@shop.example #1\r\n\n", "a\n\n@shop.example #1", gsm7},
 		{"line breaks stay", "a\r\n b ", "a\r\n b ", gsm7},
 		{"a typographic quote stays, as people see it", "It’s\u00a0here", "It’s here", ucs2},
 		{"emoji stay joined", "👩\u200d💻\u00a0ok", "👩\u200d💻 ok", ucs2},

@@ -8,6 +8,7 @@ import (
 	"net/url"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/plainjson"
 )
 
 // Accepted identifies a durably stored notification.
@@ -54,7 +55,7 @@ func (m *Message) encode() ([]byte, error) {
 	if err := checkKey(m.Key); err != nil {
 		return nil, err
 	}
-	body, err := json.Marshal(m)
+	body, err := plainjson.Marshal(m)
 	if err != nil {
 		return nil, fmt.Errorf("encode message: %w", err)
 	}

@@ -9,11 +9,11 @@ import (
 	"context"
 	"database/sql"
 	_ "embed"
-	"encoding/json"
 	"fmt"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/internal/text/plainjson"
 )
 
 // Schema is the SQL that creates the notifier_outbox table if it does not exist.
@@ -69,7 +69,7 @@ func encodeMessage(m *client.Message) ([]byte, error) {
 	}
 	withoutFiles := *m
 	withoutFiles.Attachments = nil
-	body, err := json.Marshal(&withoutFiles)
+	body, err := plainjson.Marshal(&withoutFiles)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("encode message: %w", err)
@@ -78,5 +78,5 @@ func encodeMessage(m *client.Message) ([]byte, error) {
 	case len(m.Attachments) == 0:
 		return body, nil
 	}
-	return json.Marshal(m)
+	return plainjson.Marshal(m)
 }

@@ -13,8 +13,9 @@ const (
 	MaxDepth = 32
 	MaxItems = 1000
 	// MaxName is the longest name of a member, in bytes.
-	MaxName   = 256
-	maxString = 64 << 10
+	MaxName = 256
+	// maxString is the size limit of a whole request.
+	maxString = 256 << 10
 	maxEcho   = 256
 )
 

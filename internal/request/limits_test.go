@@ -79,8 +79,8 @@ func TestCheck(t *testing.T) {
 		{"100 addresses", to(notifier.ChannelSMS, repeatAddress100("a")...), ok, ""},
 		{"101 addresses", to(notifier.ChannelSMS, append(repeatAddress100("a"), notifier.Address{Value: "b"})...), invalid, "to"},
 
-		{"longest string", withData(longString(64 << 10)), ok, ""},
-		{"string too long", withData([]any{1, longString(64<<10 + 1)}), invalid, "data.x[1]"},
+		{"longest string", withData(longString(256 << 10)), ok, ""},
+		{"string too long", withData([]any{1, longString(256<<10 + 1)}), invalid, "data.x[1]"},
 		{"NUL", withData(map[string]any{"b": "\x00", "a": "\x00"}), invalid, "data.x.a"},
 		{"string that is not UTF-8", withData("\xff"), invalid, "data.x"},
 		{"NUL in a name", withData(map[string]any{"\x00": 1}), invalid, "data.x.\x00"},

@@ -15,7 +15,7 @@ import (
 
 func TestInit_FilesMatchTheSchemasInTheirModelines(t *testing.T) {
 	t.Parallel()
-	for _, args := range [][]string{{"init"}, {"init", "-simulated"}} {
+	for _, args := range [][]string{{"init"}, {"init", "-simulated"}, {"init", "-smtp", "smtp://127.0.0.1:25", "-from", "a@example.com"}} {
 		dir := t.TempDir()
 		newCLI(t, nil).mustRun(append(args, dir)...)
 		err := filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {

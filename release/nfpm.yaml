@@ -52,8 +52,8 @@ scripts:
   postremove: scripts/postremove.sh
 
 overrides:
-  deb: {depends: [ca-certificates, init-system-helpers]}
-  rpm: {depends: [ca-certificates, /usr/sbin/useradd]}
+  deb: {depends: [ca-certificates, init-system-helpers, tzdata]}
+  rpm: {depends: [ca-certificates, /usr/sbin/useradd, tzdata]}
 
 deb: {predepends: [passwd]}
 rpm: {buildhost: localhost, summary: At-most-once or at-least-once notification delivery}

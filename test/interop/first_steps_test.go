@@ -117,13 +117,16 @@ func TestPasswordReset(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := readText(t, "../../docs/guides/password-reset.md")
-	for language, file := range map[string]string{"python": "app.py", "yaml": "policies/password_reset.yaml"} {
-		excerpt := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(page)
-		if excerpt == nil || !strings.Contains(readText(t, filepath.Join(example, file)), excerpt[1]) {
-			t.Errorf("the guide's %s block differs from %s", language, file)
+	files := []string{"policies/password_reset.yaml", "request.mjs", "events.mjs", "app.py"}
+	excerpts := regexp.MustCompile("(?s)```(?:yaml|js|python)\n(.*?)```").FindAllStringSubmatch(page, -1)
+	for i, file := range files {
+		if len(excerpts) != len(files) || !strings.Contains(readText(t, filepath.Join(example, file)), excerpts[i][1]) {
+			t.Errorf("the guide's excerpt differs from %s", file)
 		}
 	}
-	blocks := markedBlocks(t, page, 3)
+	blocks := markedBlocks(t, page, 7)
+	const forgeEvent = `until curl -so /dev/null 127.0.0.1:8000; do sleep 0.1; done
+curl -si -d '{"events": []}' -H "webhook-timestamp: $(date +%s)" -H "webhook-signature: v1,$(openssl rand -base64 32)" 127.0.0.1:8000 | grep 401`
 	simulated := t.TempDir()
 	runShell(t, simulated, "notifier init -simulated .")
 	providers, err := simulate.Start(simulate.Config{Dir: simulated})
@@ -133,11 +136,13 @@ func TestPasswordReset(t *testing.T) {
 	t.Cleanup(func() { _ = providers.Close() })
 	script := strings.Join([]string{
 		"sed -i.old s/" + simulate.DefaultSMTP + "/" + providers.SMTPAddr() + "/ notifier.yaml",
-		blocks[0],
-		blocks[2],
+		strings.Join(blocks[:4], ""),
+		forgeEvent,
+		blocks[4],
+		blocks[6],
 		`psql -c 'TRUNCATE notifier_outbox, password_resets RESTART IDENTITY' "$DATABASE_URL"`,
-		blocks[2],
-		blocks[1],
+		blocks[6],
+		blocks[5],
 		`until psql -Atc "SELECT email_state FROM password_resets WHERE user_id = 'u_42'" "$DATABASE_URL" | grep sent; do sleep 0.2; done`,
 	}, "\n")
 	handler := testkit.FreeAddress(t)

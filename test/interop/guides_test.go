@@ -54,23 +54,48 @@ notifier send -type hello -recipient ann -key last/hello -to email=ann@example.c
 notifier send -type login_code -recipient ann -key last/code -to sms=+15555550124 -data code=123456 -wait 30s
 notifier send -type order_status -recipient ann -key last/push -to apns=$IOS_TOKEN -to apns=$DEAD_TOKEN -to fcm=$ANDROID_TOKEN \
 	-data order_id=43 -data status=shipped -wait 30s
-python3 "$EXAMPLE/app.py" request ann ann@example.com
 for event in hello/3 last/hello last/code '"apns"[^}]*"sent"[^}]*last/push' '"fcm"[^}]*last/push' "invalid_address[^}]*$DEAD_TOKEN"; do
 	until curl -fsS -H "Authorization: Bearer $NOTIFIER_API_KEY" "$NOTIFIER_SERVER/v1/events" | grep -q "$event"; do sleep 0.2; done
 done
-` + awaitResets
+`
+
+// The last password reset of each variant. Its event must reach the deployed handler.
+const (
+	resetWithOutbox = `python3 "$EXAMPLE/app.py" request ann ann@example.com` + awaitResets
+	resetDirectly   = `node "$EXAMPLE/request.mjs" ann ann@example.com
+until grep -q 'password_reset sent' "$HANDLER_LOG"; do sleep 0.2; done`
+)
 
 // One project follows the guides in order, in one shell outside the clone. Every message and event arrives.
 func TestGuides(t *testing.T) {
 	t.Parallel()
+	for name, outbox := range map[string]bool{"with the outbox": true, "without the outbox": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			followGuides(t, outbox)
+		})
+	}
+}
+
+func followGuides(t *testing.T, outbox bool) {
 	p := newGuideProject(t)
+	p.skippedMark = "with the outbox"
+	resetGuideEnd := "## Optional"
+	lastReset := resetDirectly
+	resets := 3
+	if outbox {
+		p.skippedMark = "without the outbox"
+		resetGuideEnd = "### Test it"
+		lastReset = resetWithOutbox
+		resets = 6
+	}
 	deadToken := strings.Repeat("de", 32)
 	p.providers.SetFaults([]simulate.Fault{{Channel: "apns", Address: deadToken, Kind: "dead_token"}})
 	script := strings.Join([]string{
 		fakeSystemd,
 		p.readSteps("README.md", "## Send a real email", "\n## "),
 		"kill $! && wait $!",
-		p.readSteps("docs/guides/password-reset.md", "", "## Test it"),
+		p.readSteps("docs/guides/password-reset.md", "", resetGuideEnd),
 		p.readSteps("docs/guides/login-code.md", "", ""),
 		p.readSteps("docs/guides/push.md", "", ""),
 		// Like an installed package, this configuration has example types and shared templates.
@@ -84,6 +109,7 @@ func TestGuides(t *testing.T) {
 		p.readSteps("docs/operations/nodes.md", "## Set up Postgres", "\n##"),
 		p.readSteps("docs/guides/move-to-postgres.md", "## Create the database", ""),
 		sendEveryType,
+		lastReset,
 		"notifier check -strict -lint",
 	}, "\n")
 	out := p.run(script, "IOS_TOKEN="+strings.Repeat("ab", 32), "DEAD_TOKEN="+deadToken,
@@ -95,11 +121,11 @@ func TestGuides(t *testing.T) {
 	}
 	want := map[string]int{
 		"email: Hello from notifier": 4,
-		"email: Reset your password": 4,
+		"email: Reset your password": resets,
 		"email: Your login code":     1,
 
-		"sms: 481516 is your login code. It expires in five minutes.": 1,
-		"sms: 123456 is your login code. It expires in five minutes.": 1,
+		"sms: 481516 is your login code. It expires in five minutes.\n\n@shop.example.com #481516": 1,
+		"sms: 123456 is your login code. It expires in five minutes.\n\n@shop.example.com #123456": 1,
 
 		// The two pushes about order 42 collapse into one.
 		"apns: Order 42": 1,
@@ -119,6 +145,8 @@ type guideProject struct {
 	providers *simulate.Server
 	// simulated holds the settings of each channel's simulated account.
 	simulated map[string]accountSettings
+	// skippedMark is in the marks of the blocks that do not apply to this project.
+	skippedMark string
 }
 
 // accountSettings holds an account's fields in notifier.yaml, whose types vary.
@@ -168,7 +196,7 @@ func newGuideProject(t *testing.T) *guideProject {
 	return p
 }
 
-var guideBlock = regexp.MustCompile("(?ms)^```(sh|yaml)\n(.*?)^```$")
+var guideBlock = regexp.MustCompile("(?ms)^(<!--[^\n]*\n)?```(sh|yaml)\n(.*?)^```$")
 
 // readSteps returns the commands of a page between two texts. An empty text is the page's start or end.
 func (p *guideProject) readSteps(page, from, to string) string {
@@ -179,7 +207,10 @@ func (p *guideProject) readSteps(page, from, to string) string {
 	}
 	var steps strings.Builder
 	for _, block := range guideBlock.FindAllStringSubmatch(text, -1) {
-		language, code := block[1], block[2]
+		if strings.Contains(block[1], p.skippedMark) {
+			continue
+		}
+		language, code := block[2], block[3]
 		if language == "sh" {
 			steps.WriteString(code)
 		} else if strings.HasPrefix(code, "channels:\n") {
@@ -239,6 +270,7 @@ func (p *guideProject) run(script string, env ...string) string {
 		"/etc/systemd/system", t.TempDir(),
 		"/var/lib/notifier", t.TempDir(),
 		"-g notifier", fmt.Sprint("-g ", os.Getgid()),
+		`events.mjs" &`, `events.mjs" >"$HANDLER_LOG" &`,
 		"runuser -u notifier -- ", "",
 		"python3", findPython(t, "psycopg")+" -B",
 	).Replace(script)
@@ -247,6 +279,7 @@ func (p *guideProject) run(script string, env ...string) string {
 		"EXAMPLE="+filepath.Join(clone, "examples", "password-reset"),
 		"DEPLOY="+filepath.Join(clone, "deploy"),
 		"PORT="+port,
+		"HANDLER_LOG="+filepath.Join(p.dir, "events.log"),
 		"DATABASE_URL="+postgres.Database(t),
 		"PRODUCTION_URL="+postgres.Database(t),
 		"ADMIN_URL="+postgres.URL(),

@@ -36,6 +36,16 @@ func TestStalledAccount(t *testing.T) {
 	s.get(t, "/pauses").wantText(t, http.StatusOK, "Its requests are failing.", "Last response: 421 4.3.2 Service not available")
 }
 
+func TestDeferredRetries(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	f := newIncidentFake(t, now)
+	f.accounts = []notifier.AccountView{
+		{Channel: notifier.ChannelWebhook, Name: "out", State: notifier.AccountWorking, RetriesDeferredSince: now.Add(-11 * time.Minute)},
+	}
+	newSite(f.config()).get(t, "/").wantText(t, http.StatusOK, "webhook.out: the retry budget has been delaying retries for 11 min")
+}
+
 func TestPartlyFailingAccount(t *testing.T) {
 	t.Parallel()
 	now := time.Now()

@@ -177,6 +177,14 @@ var metricRows = []struct {
 			w.accept(newRequest("alert", numberedKey(i)))
 		}
 	}},
+	{"notifier_account_retries_deferred", "shop", func(_ *testing.T, open engineStarter) {
+		w := open(withBreaker(100, channels.DefaultBreakerAfter))
+		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result { return result404 }
+		for i := range 40 {
+			w.accept(newRequest("alert", numberedKey(i)))
+		}
+		time.Sleep(3 * time.Minute)
+	}},
 	{"notifier_receipts_unmatched_total", "", func(t *testing.T, open engineStarter) {
 		var ahead atomic.Int64
 		w := open(withClock(t, func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }))

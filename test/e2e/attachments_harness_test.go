@@ -48,7 +48,7 @@ func newFileWorld(t *testing.T, ledger string, maxBytes int) *fileWorld {
 	testkit.WriteFiles(t, dir, map[string]string{
 		configName: fmt.Sprintf(`listen: {http: "${%s}"}
 ledger: sqlite:notifier.db
-channels: {email: {main: {smtp: "smtp://%s", tls: none, from: shop@example.com, allow_private: true, retry_budget: 1}}}
+channels: {email: {main: {smtp: "smtp://%s", tls: none, from: shop@example.com, allow_private: true}}}
 `, listenVariable, l.Addr()),
 		"policies/note.yaml": fmt.Sprintf("order: send_first\nexpires_after: 1h\nchannels: [{channel: email}]\nattachments: {max_bytes: %d}\n"+
 			"retry: {initial: 50ms, factor: 1, max: 50ms}\n", maxBytes),

@@ -93,7 +93,7 @@ func chaosPolicy(order notifier.Order, lease string) string {
 	}
 	return fmt.Sprintf("order: %s\ndescription: For a test.\nchannels: [{channel: apns, template: note, send_timeout: %s}]\n"+
 		"data: {text: {required: true}}\nlease: %s\nexpires_after: 1h\n"+
-		"retry: {initial: 50ms, factor: 1, max: 50ms, max_attempts: 20, max_unknown: 20}\n"+
+		"retry: {initial: 50ms, factor: 1, max: 50ms}\n"+
 		"caps: [{name: hourly-%s-%s, per: [recipient], limit: %d, window: 1h}]\n", order, lease, lease, strings.ReplaceAll(string(order), "_", "-"), lease, limit)
 }
 

@@ -22,6 +22,7 @@ func startKeyedResendServer(t *testing.T, window time.Duration) (*simulate.Serve
 		policies[rule] = quickRetries + "order: send_first\nlease: 2m\nchannels: [{channel: webhook, template: note, send_timeout: 1m}]\nunknown: " + rule + "\n"
 	}
 	dir := writeInstallation(t, sim, 0, policies)
+	// The tests lose every first response. At its default threshold, the circuit breaker would send them one probe at a time.
 	replaceInConfig(t, dir, "out: {", fmt.Sprintf("out: {key_window: %s, breaker: {after: 1000, probe: 100ms}, ", window))
 	s := newServer(t, bin, dir)
 	s.start()
@@ -49,7 +50,7 @@ func TestCrash_KeyedResendAfterLostResponses(t *testing.T) {
 	testkit.Eventually(t, "the first request arrives", func() bool { return len(sim.Effects()) > 0 })
 	s.kill()
 	s.start()
-	// Finish each batch before the next, because only recent first attempts earn retry budget.
+	// Finish each batch before the next, whose faults replace this batch's.
 	notes := s.awaitFinished(ids[:1])
 	for len(notes) < len(ids) {
 		from, to := len(notes), min(len(notes)+batch, len(ids))

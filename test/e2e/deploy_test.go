@@ -103,7 +103,7 @@ func TestDeploy_ANodeRunsUnderItsRole(t *testing.T) {
 		t.Fatalf("make the roles (with Debian's postgresql-client): %v\n%s", err, out)
 	}
 	config = bytes.Replace(config, slices.Concat(ledger[1], []byte("@")), []byte("node@"), 1)
-	config = bytes.ReplaceAll(config, []byte("retry_budget:"), []byte("max_per_second: 100, retry_budget:"))
+	config = bytes.ReplaceAll(config, []byte("max_in_flight:"), []byte("max_per_second: 100, max_in_flight:"))
 	if err := os.WriteFile(filepath.Join(owner, configName), config, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -36,7 +36,7 @@ func (p providerPair) addPrimary(t *testing.T, dir, channel, settings string) {
 		account = fmt.Sprintf("provider: twilio, account_sid: %q, auth_token: %q, from: %q, endpoint: %q",
 			f.TwilioAccountSID, f.TwilioAuthToken, f.TwilioFrom, p.primary.HTTPURL())
 	}
-	replaceInConfig(t, dir, channel+":\n    main: {", fmt.Sprintf("%s:\n    %s: {%s, allow_private: true, retry_budget: 1, %s}\n    %s: {",
+	replaceInConfig(t, dir, channel+":\n    main: {", fmt.Sprintf("%s:\n    %s: {%s, allow_private: true, %s}\n    %s: {",
 		channel, primaryAccount, account, settings, backupAccount))
 }
 

@@ -35,8 +35,10 @@ func startProvidersWith(t *testing.T, cfg simulate.Config) *simulate.Server {
 }
 
 // writeInstallation writes a directory for "notifier serve" whose accounts use the simulated providers.
-// inFlight is each account's max_in_flight, or 0 for the default. policies holds YAML by type. The
-// retry budget is at its maximum, because injected faults cause many retries.
+// inFlight is each account's max_in_flight, or 0 for the default. policies holds YAML by type.
+//
+// The harness shortens durations, but keeps the default retry budget, attempt limits and circuit breaker
+// thresholds. A test that needs another value sets it itself, and states why.
 func writeInstallation(t testing.TB, sim *simulate.Server, inFlight int, policies map[string]string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -47,11 +49,11 @@ listen: {http: "${%[1]s}"}
 ledger: sqlite:notifier.db
 channels:
   apns:
-    shop: {key_file: %[3]q, key_id: %[4]q, team_id: %[5]q, topic: %[6]q, environment: production, endpoint: %[7]q, ca_file: %[8]q, allow_private: true, max_in_flight: %[2]d, retry_budget: 1}
+    shop: {key_file: %[3]q, key_id: %[4]q, team_id: %[5]q, topic: %[6]q, environment: production, endpoint: %[7]q, ca_file: %[8]q, allow_private: true, max_in_flight: %[2]d}
   email:
-    main: {smtp: "smtp://%[9]s:%[10]s@%[11]s", tls: starttls, ca_file: %[12]q, from: "Shop <no-reply@example.com>", allow_private: true, max_in_flight: %[2]d, retry_budget: 1}
+    main: {smtp: "smtp://%[9]s:%[10]s@%[11]s", tls: starttls, ca_file: %[12]q, from: "Shop <no-reply@example.com>", allow_private: true, max_in_flight: %[2]d}
   webhook:
-    out: {secrets: {default: [%[13]q]}, allow_private: true, max_in_flight: %[2]d, retry_budget: 1}
+    out: {secrets: {default: [%[13]q]}, allow_private: true, max_in_flight: %[2]d}
 `, listenVariable, cmp.Or(inFlight, delivery.DefaultMaxInFlight), f.APNsKeyFile, f.APNsKeyID, f.APNsTeamID, f.APNsTopic, sim.APNsURL(), f.CAFile,
 			f.SMTPUser, f.SMTPPassword, sim.SMTPAddr(), f.CAFile, f.WebhookSecret),
 		"templates/note/push.yaml":    "title: Note\nbody: \"{{.text}}\"\n",
@@ -84,8 +86,7 @@ func quickPolicy(order notifier.Order, capped int) string {
 		fmt.Fprintf(&b, "  - {channel: %s, template: note, send_timeout: 1m}\n", ch)
 	}
 	b.WriteString("data: {text: {required: true}}\nlease: 2m\nexpires_after: 1h\n")
-	// Every kill can cost an attempt, and no delivery may run out of them.
-	b.WriteString("retry: {initial: 50ms, factor: 1, max: 50ms, max_attempts: 100, max_unknown: 100}\n")
+	b.WriteString("retry: {initial: 50ms, factor: 1, max: 50ms}\n")
 	if capped > 0 {
 		fmt.Fprintf(&b, "caps: [{name: hourly, per: [recipient], limit: %d, window: 1h}]\n", capped)
 	}

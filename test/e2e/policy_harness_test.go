@@ -14,9 +14,9 @@ import (
 
 var bothOrders = [...]notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst}
 
-// quickRetries is the part of a policy that retries at once and for longer than any test.
+// quickRetries is the part of a policy that retries at once, with the default attempt limits.
 const quickRetries = "description: For a test.\ndata: {text: {required: true}}\nexpires_after: 1h\n" +
-	"retry: {initial: 50ms, factor: 2, max: 100ms, max_attempts: 100, max_unknown: 100}\n"
+	"retry: {initial: 50ms, factor: 2, max: 100ms}\n"
 
 // routePolicy returns a policy that tries push and then the fallback channel.
 func routePolicy(order notifier.Order, fallback string, giveUpAfter, pushTimeout time.Duration) string {

@@ -10,8 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// drainTimeout is how long draining may make no progress. A restarted node has an empty retry budget, which can
-// defer a retry for five minutes.
+// drainTimeout is how long draining may make no progress. The retry budget can defer a retry for five minutes.
 const drainTimeout = 5*time.Minute + testkit.Timeout
 
 // drain waits until every delivery has finished. If that stops making progress, it prints their timelines and fails.

@@ -19,8 +19,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// provePolicies returns a plain, a routed and a versioned type for each order. Their limits
-// are high enough that send_first never gives up.
+// provePolicies returns a plain, a routed and a versioned type for each order.
 func provePolicies() map[string]string {
 	policies := map[string]string{}
 	channel := func(name, extra string) string {

@@ -202,6 +202,8 @@ func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 	})
 	p.nodes[0].start()
 	p.drain() // such a node can also apply a redrive late
+	p.redriveAbandoned()
+	p.drain()
 	p.logProgress("verifying")
 }
 

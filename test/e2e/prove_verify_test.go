@@ -35,7 +35,7 @@ type sharedTotals struct {
 
 type proveTotals struct {
 	sharedTotals
-	arrived, byFallback, byBackup, withdrawn, lost int
+	arrived, byFallback, byBackup, byRedrive, withdrawn, lost int
 }
 
 func (p *proof) verify() *verdict {
@@ -49,12 +49,7 @@ func (p *proof) verify() *verdict {
 	for _, b := range append(checkLog(log, notifications), checkAccounts(primary, others, notifications)...) {
 		v.broken = append(v.broken, b.String())
 	}
-	effects := map[string]int{}
-	for i := range log {
-		if log[i].TookEffect {
-			effects[log[i].Delivery]++
-		}
-	}
+	effects := p.countEffectsByDelivery()
 	borrowed := map[string]bool{}
 	for i := range others {
 		if others[i].TookEffect && others[i].Channel == "email" {
@@ -107,6 +102,9 @@ func (t *proveTotals) add(n *notifier.Notification, effects map[string]int, supe
 		count := effects[d.ID.String()]
 		if messages > 0 && d.RedriveOf != (notifier.DeliveryID{}) {
 			requested += min(count, 1)
+		}
+		if messages == 0 && d.RedriveOf != (notifier.DeliveryID{}) && slices.ContainsFunc(n.Deliveries, wasRedriven) {
+			t.byRedrive += min(count, 1)
 		}
 		if messages == 0 && d.Hop > 1 {
 			t.byFallback += min(count, 1)
@@ -167,6 +165,7 @@ func (p *proof) formatResultsMarkdown(v *verdict) string {
 	row("Arrived", c.arrived, s.arrived)
 	row("Arrived through a fallback", c.byFallback, s.byFallback)
 	row("Arrived through the backup account", c.byBackup, s.byBackup)
+	row("Arrived only after a redrive", c.byRedrive, s.byRedrive)
 	row("Cancelled or superseded", c.withdrawn, s.withdrawn)
 	row("**Lost**", c.lost, s.lost)
 	row("**Duplicates**", c.Duplicates, s.Duplicates)

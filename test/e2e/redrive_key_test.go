@@ -42,9 +42,10 @@ func TestRedrive_ReceiverThatStoresResponses(t *testing.T) {
 	for _, ledger := range []string{"sqlite", "postgres"} {
 		t.Run(ledger, func(t *testing.T) {
 			t.Parallel()
+			// Two attempts are enough to replay a stored response.
 			const policy = "order: send_first\nexpires_after: 1h\nchannels: [{channel: webhook, template: note}]\n" +
 				"retry: {initial: 10ms, max_attempts: 2}\n"
-			settings := "channels: {webhook: {out: {allow_private: true, key_window: 24h, retry_budget: 1, breaker: {after: 100}, " +
+			settings := "channels: {webhook: {out: {allow_private: true, key_window: 24h, " +
 				"secrets: {default: [" + ownReceiverSecret + "]}}}}\n"
 			if ledger == "postgres" {
 				url := servertest.SharedPostgres(t).Database(t)

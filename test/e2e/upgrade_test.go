@@ -97,6 +97,7 @@ func (u *upgrade) replace(s *server) {
 	u.t.Helper()
 	const common = "order: send_first\ndata: {text: {required: true}}\nexpires_after: 24h\n"
 	policies, now := releasedPolicies(), time.Now().UTC()
+	// With one attempt, the first failure starts the fallback.
 	policies["routed"] = common + "route: first\nretry: {max_attempts: 1, max_unknown: 1}\n" +
 		"channels: [{channel: apns, template: note, give_up_after: 10m}, {channel: email, template: note}]\n"
 	policies["keyed"] = common + "unknown: resend_keyed\nchannels: [{channel: apns, template: note}]\n"

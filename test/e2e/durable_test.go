@@ -34,7 +34,7 @@ func TestDurable_KilledAfterEveryAnswer(t *testing.T) {
 	sim := startProviders(t)
 	dir := writeInstallation(t, sim, 0, map[string]string{
 		"claim_first": quickPolicy(notifier.OrderClaimFirst, 0),
-		"send_first":  quickPolicy(notifier.OrderSendFirst, 0),
+		"send_first":  outlastKills(quickPolicy(notifier.OrderSendFirst, 0), kills),
 	})
 	s := newServer(t, testkit.Binary(t), dir)
 	s.start()

@@ -1,46 +1,37 @@
 package e2e
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 
 	"github.com/notifier/notifier"
 )
 
-// reachedAttemptLimit reports whether a send_first delivery ended at a default attempt limit, with a recorded reason.
-func reachedAttemptLimit(d notifier.DeliveryState) bool {
-	const maxAttempts, lowestMaxUnknown = 8, 3
-	if d.Reason == notifier.ReasonNone {
-		return false
-	}
-	if d.State == notifier.StateDead {
-		return len(d.Attempts) >= maxAttempts
-	}
-	return d.State == notifier.StateUnknown && len(d.Attempts) >= lowestMaxUnknown
-}
-
 // wasRedriven reports whether an operator redrove d.
 func wasRedriven(d notifier.DeliveryState) bool {
 	return slices.ContainsFunc(d.Acts, func(a notifier.ActView) bool { return a.Act == notifier.ActRedrive })
 }
 
-// redriveAbandoned redrives each send_first notification that reached an attempt limit without arriving. It leaves any
+// redriveAbandoned redrives each notification that reached an attempt limit without arriving. It leaves any
 // other loss for verify to report.
 func (p *proof) redriveAbandoned() {
 	effects := p.countEffectsByDelivery()
 	arrived := func(d notifier.DeliveryState) bool { return effects[d.ID.String()] > 0 }
+	abandoned := map[string]int{}
 	for _, n := range p.readAll(p.nodes[0].url()) {
-		if n.Order != notifier.OrderSendFirst || slices.ContainsFunc(n.Deliveries, arrived) {
+		if slices.ContainsFunc(n.Deliveries, arrived) {
 			continue
 		}
 		for _, d := range slices.Backward(n.Deliveries) {
-			if reachedAttemptLimit(d) {
-				p.t.Logf("redriving %s of type %s: %s (%s) after %d attempts", d.ID, n.Type, d.State, d.Reason, len(d.Attempts))
-				p.sendOperatorRequest("final redrive", http.MethodPost, "/v1/deliveries/"+d.ID.String()+"/redrive", nil)
+			if d.Reason == notifier.ReasonAttemptsUsed || d.Reason == notifier.ReasonUnknownsUsed {
+				abandoned[fmt.Sprintf("%s %s %s", n.Order, d.Channel, d.Reason)]++
+				p.sendOperatorRequest("final redrive", http.MethodPost, "/v1/deliveries/"+d.ID.String()+"/redrive", []byte("{}"))
 				break
 			}
 		}
 	}
+	p.t.Logf("reached an attempt limit without arriving: %v", abandoned)
 }
 
 // countEffectsByDelivery returns how many messages arrived for each delivery ID.

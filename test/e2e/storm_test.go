@@ -84,9 +84,9 @@ func newStorm(t *testing.T, bin string, seed uint64) *storm {
 	sim.SetFaults([]simulate.Fault{{Kind: simulate.FaultDelay, Delay: stormAnswerDelay}})
 	dir := writeInstallation(t, sim, stormInFlight, map[string]string{
 		"claim":        quickPolicy(notifier.OrderClaimFirst, 0),
-		"send":         quickPolicy(notifier.OrderSendFirst, 0),
+		"send":         outlastKills(quickPolicy(notifier.OrderSendFirst, 0), stormKills),
 		"claim_capped": quickPolicy(notifier.OrderClaimFirst, stormCap),
-		"send_capped":  quickPolicy(notifier.OrderSendFirst, stormCap),
+		"send_capped":  outlastKills(quickPolicy(notifier.OrderSendFirst, stormCap), stormKills),
 	})
 	return &storm{t: t, sim: sim, server: newServer(t, bin, dir), rand: rand.New(rand.NewPCG(seed, 0))}
 }

@@ -30,6 +30,7 @@ func TestHAProxy_BackendCutCausesNoDuplicate(t *testing.T) {
 	t.Cleanup(func() { _ = provider.Close() })
 	backend := servertest.NewProxy(t, strings.TrimPrefix(provider.APNsURL(), "https://"))
 	f := provider.Files()
+	// Each round fails many requests on purpose, and the next one must not wait for a circuit breaker.
 	s := startServiceWithOrder(t, notifier.OrderClaimFirst, "apns", fmt.Sprintf(
 		"{key_file: %q, key_id: %s, team_id: %s, topic: %s, environment: sandbox, endpoint: %q, ca_file: %q, allow_private: true, breaker: {after: 1000}}",
 		f.APNsKeyFile, f.APNsKeyID, f.APNsTeamID, f.APNsTopic, "https://"+startHAProxy(t, f, backend.Addr()), f.CAFile), "title: \"{{.name}}\"\n")

@@ -99,6 +99,8 @@ func (g *gateway) parseReceipt(callback string, body []byte) ([]notifier.Receipt
 		} else if containsAny(f.InvalidAddress, codes) {
 			r.Reason = notifier.ReasonInvalidAddress
 		}
+		// "expired" is SMPP's status for a phone that stayed off, and most gateways pass it on.
+		r.Unreachable = strings.EqualFold(status, "expired") || containsAny(unreachableCodes(g.cfg.Provider), codes)
 		status += " " + strings.Join(codes, ",")
 	case !slices.ContainsFunc(statuses, func(s string) bool { return !isListed(f.Delivered, s) }):
 		r.State = notifier.StateDelivered

@@ -38,6 +38,11 @@ func TestGateway_Receipts(t *testing.T) {
 	failed := func(reason notifier.Reason, cause notifier.SuppressionCause, status, id string) notifier.Receipt {
 		return notifier.Receipt{State: notifier.StateRejected, Reason: reason, Cause: cause, ProviderStatus: status, ProviderID: id}
 	}
+	unreachable := func(status, id string) notifier.Receipt {
+		r := failed(notifier.ReasonRefused, "", status, id)
+		r.Unreachable = true
+		return r
+	}
 	for _, test := range []struct {
 		gateway, query, body string
 		want                 notifier.Receipt
@@ -48,13 +53,16 @@ func TestGateway_Receipts(t *testing.T) {
 		{"vonage", "", `{"client-ref":"` + d.ID.String() + `","status":"delivered"}`, delivered},
 		{"vonage", "", ref + "&status=buffered", notifier.Receipt{State: notifier.StateSent, ProviderStatus: "buffered"}},
 		{"vonage", "", ref + "&status=unknown&err-code=3", notifier.Receipt{State: notifier.StateSent, ProviderStatus: "unknown"}},
-		{"vonage", "", ref + "&status=expired&err-code=2", failed(notifier.ReasonRefused, "", "expired 2", "")},
+		{"vonage", "", ref + "&status=expired&err-code=2", unreachable("expired 2", "")},
+		{"vonage", "", ref + "&status=expired&err-code=1", unreachable("expired 1", "")},
+		{"vonage", "", ref + "&status=failed&err-code=7", unreachable("failed 7", "")},
+		{"vonage", "", ref + "&status=failed&err-code=6", failed(notifier.ReasonRefused, "", "failed 6", "")},
 		{"vonage", "", ref + "&status=failed&err-code=3", failed(notifier.ReasonInvalidAddress, "", "failed 3", "")},
 		{"vonage", "", ref + "&status=rejected&err-code=9", failed(notifier.ReasonInvalidAddress, notifier.CauseStop, "rejected 9", "")},
 		{"telnyx", "", `{"data":{"payload":{"id":"m1","to":[{"status":"sending_failed"}],"errors":[{"code":"40300"}]}}}`,
 			failed(notifier.ReasonInvalidAddress, notifier.CauseStop, "sending_failed 40300", "m1")},
 		{"telnyx", "", `{"data":{"payload":{"id":"m1","to":[{"status":"delivery_failed"}],"errors":[{"code":"40012"}]}}}`,
-			failed(notifier.ReasonRefused, "", "delivery_failed 40012", "m1")},
+			unreachable("delivery_failed 40012", "m1")},
 		{"telnyx", "", `{"data":{"payload":{"id":"m1","to":[{"status":"delivered"},{"status":"delivery_failed"}],"errors":[]}}}`,
 			failed(notifier.ReasonRefused, "", "delivered,delivery_failed", "m1")},
 		{"testdata/acme.yaml", "", "state=FAILED", failed(notifier.ReasonRefused, "", "FAILED", "")},

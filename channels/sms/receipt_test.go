@@ -105,6 +105,7 @@ func TestReceipts_States(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s %s: %v", test.status, test.code, err)
 		}
+		want.Unreachable = test.code == "30003" || test.code == "30005" || test.code == "30006"
 		if test.code == "21610" {
 			want.Cause = notifier.CauseStop
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/request"
 )
@@ -27,24 +28,47 @@ func (l gatedLedger) Accept(ctx context.Context, intents []notifier.Intent) ([]n
 	return l.faultyLedger.Accept(ctx, intents)
 }
 
-// laggingWorld starts with one commit in progress and a notification that has waited too long for the next.
+// gatedKind makes each render that starts while slow is set wait for a value from gate.
+type gatedKind struct {
+	channels.Kind
+	slow *atomic.Bool
+	gate chan struct{}
+}
+
+func (k gatedKind) Prepare(fields map[string]any) (notifier.Content, error) {
+	if k.slow.Load() {
+		<-k.gate
+	}
+	return k.Kind.Prepare(fields)
+}
+
+// laggingWorld has a gatedLedger and a gatedKind.
 type laggingWorld struct {
 	*world
-	gate chan struct{}
-	keys int
+	gate        chan struct{}
+	slowRenders atomic.Bool
+	keys        int
 }
 
 // responses counts the results of a group of requests.
 type responses struct{ accepted, overloaded atomic.Int64 }
 
-func runLagging(t *testing.T, test func(*laggingWorld)) {
+func runGated(t *testing.T, test func(*laggingWorld)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := &laggingWorld{gate: make(chan struct{})}
 		w.world = newWorld(t, withPolicy("code", defaultPolicies["alert"]+"priority: high\n"), func(c *delivery.Config, _ map[string]string) {
 			c.Ledger = gatedLedger{c.Ledger.(*faultyLedger), w.gate}
+			c.Kinds[notifier.ChannelAPNs] = gatedKind{c.Kinds[notifier.ChannelAPNs], &w.slowRenders, w.gate}
 		})
-		ctx, disconnect := context.WithCancel(t.Context())
+		test(w)
+	})
+}
+
+// runLagging starts with one commit in progress and a notification that has waited too long for the next.
+func runLagging(t *testing.T, test func(*laggingWorld)) {
+	runGated(t, func(w *laggingWorld) {
+		ctx, disconnect := context.WithCancel(w.t.Context())
 		committing := w.offer(ctx, "nudge", 1)
 		queued := w.offer(ctx, "nudge", 1)
 		disconnect()
@@ -89,9 +113,11 @@ func (w *laggingWorld) wantResponses(what string, got *responses, accepted, over
 
 // The ledger is blocked while the rejections arrive, so they cannot have looked for a replay.
 func TestOverload_RejectsTheExcess(t *testing.T) {
-	runLagging(t, func(w *laggingWorld) {
+	runGated(t, func(w *laggingWorld) {
 		ctx := w.t.Context()
+		w.slowRenders.Store(true)
 		items := w.offer(request.WithBatch(ctx), "nudge", 10)
+		w.slowRenders.Store(false)
 		burst := w.offer(ctx, "nudge", 260)
 		time.Sleep(1900 * time.Millisecond)
 		w.wantResponses("before the timeout", burst, 0, 0)
@@ -117,10 +143,10 @@ func TestOverload_RejectsTheExcess(t *testing.T) {
 func TestOverload_AbsorbsAStallUnderLightTraffic(t *testing.T) {
 	runLagging(t, func(w *laggingWorld) {
 		items := w.offer(request.WithBatch(w.t.Context()), "nudge", 160)
-		singles := w.offer(w.t.Context(), "nudge", 100)
+		singles := w.offer(w.t.Context(), "nudge", 400)
 		time.Sleep(8 * time.Second)
 		close(w.gate)
-		w.wantResponses("single sends", singles, 100, 0)
+		w.wantResponses("single sends", singles, 400, 0)
 		w.wantResponses("batch items", items, 160, 0)
 	})
 }

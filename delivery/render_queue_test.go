@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -74,6 +75,63 @@ func TestRenderQueue_SlowNodeRejectsOnlyALongQueue(t *testing.T) {
 			}
 			if rejected != wantRejected {
 				t.Errorf("%d of %d waiting requests were rejected, want %d", rejected, waiting, wantRejected)
+			}
+		})
+	}
+}
+
+// The node can render 200 requests a second, and its ledger stalls from the fifth second to the ninth.
+func TestRenderQueue_Stall(t *testing.T) {
+	t.Parallel()
+	const stallFrom, stallTo, seconds = 5, 9, 20
+	for name, tc := range map[string]struct {
+		// The load is 400 requests a second in this period, and otherwise 100.
+		overloadFrom, overloadTo int
+		// rejectsAt is a second with rejections, and recoveredAt the one from which there are none.
+		rejectsAt, recoveredAt int
+	}{
+		"light traffic":                    {},
+		"overload begins during the stall": {overloadFrom: 6, overloadTo: 14, rejectsAt: 12, recoveredAt: 18},
+		"overload begins before the stall": {overloadFrom: 0, overloadTo: 10, rejectsAt: 8, recoveredAt: 12},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			resumed := make(chan struct{})
+			time.AfterFunc(stallTo*time.Second, func() { close(resumed) })
+			b := newRenderBudget(func(limit time.Duration) <-chan struct{} {
+				if now := time.Since(start); now > stallFrom*time.Second+limit && now < stallTo*time.Second {
+					return resumed
+				}
+				return nil
+			})
+			render := func() error {
+				time.Sleep(maxRenders * time.Second / 200)
+				return nil
+			}
+			var rejected [2 * seconds]atomic.Int64
+			var requests sync.WaitGroup
+			for second := range seconds {
+				rate := 100
+				if second >= tc.overloadFrom && second < tc.overloadTo {
+					rate = 400
+				}
+				for range rate {
+					requests.Go(func() {
+						if b.queue.run(t.Context(), render) != nil {
+							rejected[time.Since(start)/time.Second].Add(1)
+						}
+					})
+					time.Sleep(time.Second / time.Duration(rate))
+				}
+			}
+			requests.Wait()
+			if tc.rejectsAt > 0 && rejected[tc.rejectsAt].Load() == 0 {
+				t.Errorf("%s: no rejections in second %d", name, tc.rejectsAt)
+			}
+			for second := tc.recoveredAt; second < len(rejected); second++ {
+				if n := rejected[second].Load(); n > 0 {
+					t.Errorf("%s: %d rejections in second %d", name, n, second)
+				}
 			}
 		})
 	}

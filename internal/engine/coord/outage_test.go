@@ -198,3 +198,23 @@ func TestLocalCaps_ForgetWhenFull(t *testing.T) {
 		f.wantDecision(false, oncePerHour("ann"))
 	})
 }
+
+// failingAfterRefund makes the store fail once it has executed a refund.
+type failingAfterRefund struct {
+	Caps
+	store *flakyCaps
+}
+
+func (f failingAfterRefund) Refund(ctx context.Context, unit, holder string, of []caps.Cap) error {
+	f.store.err = errFull
+	return f.Caps.Refund(ctx, unit, holder, of)
+}
+
+// The node's own counts are empty, and would allow the message.
+func TestOutage_DenialStandsIfTheSecondCheckFails(t *testing.T) {
+	runWithOutageFixture(t, func(_ *testing.T, f *outageFixture) {
+		f.wantDecision(true, oncePerHour("ann"))
+		f.caps.Caps = failingAfterRefund{f.caps.Caps, &f.caps}
+		f.wantDecision(false, oncePerHour("ann"))
+	})
+}

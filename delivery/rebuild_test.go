@@ -1,0 +1,68 @@
+package delivery_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/delivery"
+)
+
+// onlyLeases is a shared ledger whose deliveries are all leased whenever the caps are rebuilt.
+type onlyLeases struct{ *faultyLedger }
+
+func (onlyLeases) SpentWithoutLeases(context.Context, time.Time, func(notifier.Spent) error) error {
+	return nil
+}
+
+// rebuildDuringCall starts a call that fills a cap while Redis is unavailable, and rebuilds the caps before its response.
+func rebuildDuringCall(t *testing.T, losesData bool, outcome notifier.Outcome) *world {
+	s := newSharedStore()
+	w := newWorld(t, withPolicy("alert", cappedAlert), s.installInto, func(c *delivery.Config, _ map[string]string) {
+		c.Ledger = onlyLeases{c.Ledger.(*faultyLedger)}
+	})
+	w.provider.answer = func(_ context.Context, _ int, c *channels.Call) channels.Result {
+		if c.Delivery.Key != "slow" {
+			return newResult(notifier.OutcomeSent, notifier.ReasonNone)
+		}
+		time.Sleep(5 * time.Second)
+		return channels.Result{Outcome: outcome}
+	}
+	s.withLock(func() { s.away = true })
+	w.accept(newRequest("alert", "slow"))
+	<-w.provider.seen
+	if losesData {
+		s.loseData()
+	}
+	s.withLock(func() { s.away = false })
+	time.Sleep(2 * time.Second)
+	return w
+}
+
+func TestRebuild_CountsLeasesOnlyAfterDataLoss(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		rebuildDuringCall(t, false, notifier.OutcomeRejected).wantSent("alert", "next")
+	})
+	synctest.Test(t, func(t *testing.T) {
+		rebuildDuringCall(t, true, notifier.OutcomeSent).wantCapped("next")
+	})
+}
+
+func TestRebuild_CallCountsWhenItEnds(t *testing.T) {
+	t.Parallel()
+	for _, outcome := range []notifier.Outcome{notifier.OutcomeSent, notifier.OutcomeRejected} {
+		synctest.Test(t, func(t *testing.T) {
+			w := rebuildDuringCall(t, false, outcome)
+			time.Sleep(4 * time.Second)
+			if outcome == notifier.OutcomeSent {
+				w.wantCapped("next")
+			} else {
+				w.wantSent("alert", "next")
+			}
+		})
+	}
+}

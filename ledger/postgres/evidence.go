@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/job"
 )
 
 // evidenceConnections is the number of connections that AddEvidence may take from sending. Only one of them ever
@@ -122,7 +123,7 @@ func (l *Ledger) insertEvidenceInSlot(ctx context.Context, statement string, row
 	select {
 	case l.evidenceSlots <- struct{}{}:
 		defer func() { <-l.evidenceSlots }()
-		return l.insertEvidence(ctx, statement, rows)
+		return l.insertEvidence(job.InBackground(ctx), statement, rows)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

@@ -7,6 +7,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/notifier/notifier/internal/engine/job"
 )
 
 // pool is a connection pool whose transactions use READ COMMITTED, whatever the database's default. It runs statements
@@ -15,23 +17,63 @@ type pool struct {
 	conns  *pgxpool.Pool
 	pooler pooler
 	limit  connectionLimit
-	// searches is the semaphore for read-only transactions, which serve searches, reports and the event feed. It leaves
-	// one connection to the short reads that sending depends on.
-	searches chan struct{}
+	// searches is the share for read-only transactions, which serve searches, reports and the event feed.
+	searches poolShare
+	// background is the share for periodic jobs and receipts.
+	background poolShare
 }
 
 func wrapPool(conns *pgxpool.Pool, by pooler) *pool {
 	return &pool{
 		conns:    conns,
 		pooler:   by,
-		limit:    connectionLimit{turn: make(chan struct{}, 1)},
-		searches: make(chan struct{}, max(1, conns.Stat().MaxConns()-1)),
+		limit:    connectionLimit{conns: conns, turn: make(chan struct{}, 1), holdsLogins: by == poolsSessions},
+		searches: newPoolShare(conns),
 	}
 }
 
+// poolShare is a semaphore that makes one kind of slow work leave a connection for sending. A nil share is unlimited.
+type poolShare chan struct{}
+
+func newPoolShare(conns *pgxpool.Pool) poolShare {
+	return make(poolShare, max(1, conns.Stat().MaxConns()-1))
+}
+
+// enter waits for room in the share. leave is idempotent.
+func (s poolShare) enter(ctx context.Context) (leave func(), err error) {
+	if s == nil {
+		return func() {}, nil
+	}
+	select {
+	case s <- struct{}{}:
+		return sync.OnceFunc(func() { <-s }), nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func (p *pool) shareOf(ctx context.Context) poolShare {
+	if job.IsBackground(ctx) {
+		return p.background
+	}
+	return nil
+}
+
 func (p *pool) Acquire(ctx context.Context) (pooledConn, error) {
-	c, err := p.limit.acquire(ctx, p.conns)
-	return pooledConn{p.pooler.isolate(c), c}, err
+	return p.acquireWithin(ctx, p.shareOf(ctx))
+}
+
+func (p *pool) acquireWithin(ctx context.Context, share poolShare) (pooledConn, error) {
+	leave, err := share.enter(ctx)
+	if err != nil {
+		return pooledConn{}, err
+	}
+	c, err := p.limit.acquire(ctx)
+	if err != nil {
+		leave()
+		return pooledConn{}, err
+	}
+	return pooledConn{p.pooler.isolate(c), c, leave}, nil
 }
 
 func (p *pool) Ping(ctx context.Context) error {
@@ -62,7 +104,7 @@ func (p *pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, er
 		c.Release()
 		return rows, err
 	}
-	return pooledRows{rows, c.conn}, nil
+	return pooledRows{rows, c}, nil
 }
 
 func (p *pool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
@@ -70,7 +112,7 @@ func (p *pool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	if err != nil {
 		return pgx.FailedBatchResults(new(pgx.Batch), err).QueryRow()
 	}
-	return pooledRow{c.QueryRow(ctx, sql, args...), c.conn}
+	return pooledRow{c.QueryRow(ctx, sql, args...), c}
 }
 
 func (p *pool) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
@@ -78,60 +120,57 @@ func (p *pool) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
 	if err != nil {
 		return pgx.FailedBatchResults(b, err)
 	}
-	return pooledBatch{c.SendBatch(ctx, b), c.conn}
+	return pooledBatch{c.SendBatch(ctx, b), c}
 }
 
 func (p *pool) Begin(ctx context.Context) (pgx.Tx, error) { return p.BeginTx(ctx, readCommitted) }
 
 func (p *pool) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
-	endSearch := func() {}
+	share := p.shareOf(ctx)
 	if options.AccessMode == pgx.ReadOnly {
-		select {
-		case p.searches <- struct{}{}:
-			endSearch = sync.OnceFunc(func() { <-p.searches })
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
+		share = p.searches
 	}
-	c, err := p.Acquire(ctx)
+	c, err := p.acquireWithin(ctx, share)
 	if err != nil {
-		endSearch()
 		return nil, err
 	}
-	tx := pooledTx{conn: c.conn, endSearch: endSearch}
-	if tx.Tx, err = c.conn.BeginTx(ctx, options); err != nil {
-		tx.release()
+	tx, err := c.conn.BeginTx(ctx, options)
+	if err != nil {
+		c.Release()
 		return nil, err
 	}
-	return tx, nil
+	return pooledTx{tx, c}, nil
 }
 
 // pooledConn is a connection of a pool.
 type pooledConn struct {
 	executor
-	conn *pgxpool.Conn
+	conn       *pgxpool.Conn
+	leaveShare func()
 }
 
-func (c pooledConn) Release() { c.conn.Release() }
+func (c pooledConn) Release() {
+	c.conn.Release()
+	c.leaveShare()
+}
 
 // These types release their connection when they are finished. Releasing is idempotent.
 type (
 	pooledRow struct {
 		pgx.Row
-		conn *pgxpool.Conn
+		conn pooledConn
 	}
 	pooledRows struct {
 		pgx.Rows
-		conn *pgxpool.Conn
+		conn pooledConn
 	}
 	pooledBatch struct {
 		pgx.BatchResults
-		conn *pgxpool.Conn
+		conn pooledConn
 	}
 	pooledTx struct {
 		pgx.Tx
-		conn      *pgxpool.Conn
-		endSearch func()
+		conn pooledConn
 	}
 )
 
@@ -159,16 +198,11 @@ func (b pooledBatch) Close() error {
 }
 
 func (tx pooledTx) Commit(ctx context.Context) error {
-	defer tx.release()
+	defer tx.conn.Release()
 	return tx.Tx.Commit(ctx)
 }
 
 func (tx pooledTx) Rollback(ctx context.Context) error {
-	defer tx.release()
+	defer tx.conn.Release()
 	return tx.Tx.Rollback(ctx)
-}
-
-func (tx pooledTx) release() {
-	tx.conn.Release()
-	tx.endSearch()
 }

@@ -57,8 +57,18 @@ func Run(ctx context.Context, report Reporter, jobs ...Job) {
 func (j Job) RunOnce(ctx context.Context) (more bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(j.Timeout, defaultTimeout))
 	defer cancel()
-	return j.Run(ctx)
+	return j.Run(InBackground(ctx))
 }
+
+type backgroundKey struct{}
+
+// InBackground marks ledger calls that must leave a connection free for accepting and sending. Every job has the mark.
+func InBackground(ctx context.Context) context.Context {
+	return context.WithValue(ctx, backgroundKey{}, true)
+}
+
+// IsBackground reports whether ctx derives from [InBackground].
+func IsBackground(ctx context.Context) bool { return ctx.Value(backgroundKey{}) != nil }
 
 func (j Job) repeat(ctx context.Context, report Reporter) {
 	rest := j.Delay

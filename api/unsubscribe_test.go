@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 // fakeUnsubscriber accepts only knownLink.
@@ -127,4 +128,11 @@ func TestUnsubscribe_Failures(t *testing.T) {
 		t.Errorf("got %q, want nothing done", fake.done)
 	}
 	wantPage(t, newTestAPI().doRequest("GET", notifier.UnsubscribePath+knownLink, ""), http.StatusNotFound, "is not valid")
+}
+
+func TestUnsubscribe_WhileSendsHoldEverySlot(t *testing.T) {
+	t.Parallel()
+	s, _ := newUnsubscribeAPI()
+	s.Handler.(*handler).slots = make(calls.Slots)
+	wantPage(t, s.doRequest("POST", notifier.UnsubscribePath+knownLink, "List-Unsubscribe=One-Click"), http.StatusOK, "You are unsubscribed")
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/batch"
+	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
@@ -58,11 +59,11 @@ func (s *Receipts) saveBatch(ctx context.Context, receipts []notifier.Receipt) e
 
 // limitSingleCall runs a write within the limit of maxSingleCalls, and retries it. Ending ctx does not cancel it.
 func (s *Receipts) limitSingleCall(ctx context.Context, call func(context.Context) error) error {
-	return retry(context.WithoutCancel(ctx), func(ctx context.Context) error {
+	return store.Retry(context.WithoutCancel(ctx), func(ctx context.Context) error {
 		select {
 		case s.singleCalls <- struct{}{}:
 			defer func() { <-s.singleCalls }()
-			return call(ctx)
+			return call(job.InBackground(ctx))
 		case <-ctx.Done():
 			return fmt.Errorf("wait for other receipts: %w", ctx.Err())
 		}

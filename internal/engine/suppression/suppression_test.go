@@ -1,7 +1,10 @@
 package suppression
 
 import (
+	"context"
+	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -85,5 +88,33 @@ func TestLink(t *testing.T) {
 		if _, err := newManager(t, f, secret).ParseToken(bad); store.ErrorCode(err) != notifier.CodeNotFound {
 			t.Errorf("secret %q, token %s: got %v, want not_found", secret, bad, err)
 		}
+	}
+}
+
+// switchingLedger fails unsubscribes until a time.
+type switchingLedger struct {
+	*sqlite.Ledger
+	until time.Time
+}
+
+func (l switchingLedger) Unsubscribe(ctx context.Context, s notifier.Suppression, id notifier.DeliveryID) (notifier.Suppression, error) {
+	if time.Now().Before(l.until) {
+		return s, errors.New("no server is writable")
+	}
+	return l.Ledger.Unsubscribe(ctx, s, id)
+}
+
+func TestUnsubscribe_WaitsForTheLedger(t *testing.T) {
+	t.Parallel()
+	for outage, want := range map[time.Duration]notifier.Code{9 * time.Second: "", time.Minute: notifier.CodeLedgerUnavailable} {
+		synctest.Test(t, func(t *testing.T) {
+			f := enginetest.New(t, sqlite.Open)
+			f.Ledger = store.New(switchingLedger{f.Ledger.Ledger.(*sqlite.Ledger), time.Now().Add(outage)})
+			m := newManager(t, f, "secret")
+			token := m.links.encrypt(&notifier.Delivery{Tenant: "shop", Type: "news", Address: notifier.Address{Value: "ann@example.com"}})
+			if s, err := m.Unsubscribe(token, "one click"); store.ErrorCode(err) != want || err == nil && s.ID == "" {
+				t.Errorf("an outage of %s: got %+v, %v; want the code %q", outage, s, err, want)
+			}
+		})
 	}
 }

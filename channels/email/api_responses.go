@@ -97,7 +97,7 @@ func (t *apiTransport) redactor(d *notifier.Delivery) providertext.Redactor {
 	if aws := t.cfg.AWS; aws != nil {
 		credentials = []string{aws.AccessKeyID, aws.SecretAccessKey, aws.SessionToken}
 	}
-	return providertext.Redactor{Delivery: d, Credentials: credentials}
+	return providertext.Redactor{Delivery: d, Credentials: credentials, Sender: t.sender.from.Address}
 }
 
 // describe returns the provider status of an error response.

@@ -152,7 +152,7 @@ func (g *gateway) classify(a *channels.Answer, d *notifier.Delivery, text string
 			note = strings.TrimSpace(note + " with ? for characters outside " + g.charset.String())
 		}
 	}
-	redactor := providertext.Redactor{Delivery: d, Credentials: g.credentials}
+	redactor := providertext.Redactor{Delivery: d, Credentials: g.credentials, Sender: g.cfg.From}
 	res.ProviderStatus = g.sanitize(redactor.RemoveQuotes(g.describe(a, doc)) + " " + note)
 	res.RetryAfter, _ = channels.ParseRetryAfter(a.Header.Get("Retry-After"), now)
 	res.Congested = res.Reason == notifier.ReasonThrottled && a.Status == http.StatusTooManyRequests

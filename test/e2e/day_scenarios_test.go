@@ -170,7 +170,8 @@ func (d *day) backUp() {
 
 // failOver takes the primary email provider down during another campaign. Its errors quote largestTenant's receipts.
 func (d *day) failOver() {
-	outage := simulate.Fault{Channel: "email", Type: "receipt", Kind: simulate.FaultReply, Stage: simulate.StageDot, Status: 421, Reason: "4.3.0 Cannot queue '" + dayMarker + "'"}
+	// The quote is garbled, so that redaction misses it and only permissions keep it from other tenants.
+	outage := simulate.Fault{Channel: "email", Type: "receipt", Kind: simulate.FaultReply, Stage: simulate.StageDot, Status: 421, Reason: "4.3.0 Cannot queue '" + dayMarker + "3D'"}
 	d.primary.SetFaults(slices.Insert(d.backgroundFaults(), 0, outage))
 	d.checkQuotedResponse()
 	d.primary.SetFaults(emailOutage())

@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // contentIndex holds a message's words in lowercase, each between spaces. The ledger stores only rendered content, so
@@ -23,8 +24,24 @@ var (
 	// plainWord matches a word of prose or an acronym, with its punctuation.
 	plainWord = regexp.MustCompile(`^['"(]?(?:[\p{Lu}\p{Ll}]\p{Ll}{0,19}(?:'[st])?|[A-Z]{2,5})['").,:;!?]{0,3}$`)
 	// identifier matches a word, a number or a whole message ID.
-	identifier = regexp.MustCompile(`[\pL\pN]+(?:[_.@-]+[\pL\pN]+)*`)
+	identifier = regexp.MustCompile(`[\pL\pN]+(?:[_.@-]+[\pL\pN]+)*(?:['’]t\b)?`)
+	// negation matches the words whose removal would reverse an explanation.
+	negation = regexp.MustCompile(`(?i)^(?:no|not|non|none|nor|neither|never|nothing|cannot|unable|unless|without|` +
+		`(?:is|are|was|were|do|does|did|has|have|had|ca|could|wo|would|should|must)n['’]t)$`)
+	// requestPart matches the words with which an explanation names the part of the request that is wrong.
+	requestPart = regexp.MustCompile(`(?i)^(?:to|from|sender|email|address|number|subject|text|body|request|account|password|token)$`)
+	// proseWord matches an unquoted word in lowercase.
+	proseWord = regexp.MustCompile(`^\p{Ll}+[.,:;]?$`)
 )
+
+// trimPunctuation removes the quotes, brackets and punctuation around a word.
+func trimPunctuation(word string) string { return strings.Trim(word, "'\"`‘’“”()<>[].,:;!?") }
+
+// isEssential reports whether an explanation keeps a word even if the message has it too.
+func isEssential(word string) bool {
+	word = trimPunctuation(word)
+	return negation.MatchString(word) || requestPart.MatchString(word)
+}
 
 func indexContent(content notifier.Content) contentIndex {
 	var text strings.Builder
@@ -61,7 +78,7 @@ func (c contentIndex) contains(word string) bool {
 // removeWords removes the words of text that occur in the content.
 func (c contentIndex) removeWords(text string) string {
 	return identifier.ReplaceAllStringFunc(text, func(word string) string {
-		if c.contains(word) {
+		if c.contains(word) && !isEssential(word) {
 			return ellipsis
 		}
 		return word
@@ -72,10 +89,47 @@ func (c contentIndex) removeWords(text string) string {
 func (c contentIndex) keepOtherPlainWords(text string) string {
 	words := strings.Fields(text)
 	for i, word := range words {
-		if !plainWord.MatchString(word) || c.contains(word) {
+		mayBeContent := !plainWord.MatchString(word) || c.contains(word)
+		if mayBeContent && !isEssential(word) {
 			words[i] = ellipsis
 		}
 	}
+	return joinWords(words)
+}
+
+// RemoveQuotedContent removes the phrases, names and numbers of a message from a response. An ordinary word that merely
+// occurs in both remains, because a long email contains most words of any explanation.
+func RemoveQuotedContent(response string, content notifier.Content) string {
+	code := phrase.StatusCode(response)
+	words := strings.Fields(response[len(code):])
+	c := indexContent(content)
+	kept := slices.Clone(words)
+	for i, word := range words {
+		if c.mayBeQuoted(words, i) {
+			kept[i] = c.removeWords(word)
+		}
+	}
+	if slices.Equal(kept, words) {
+		return response
+	}
+	return strings.TrimSpace(code + " " + joinWords(kept))
+}
+
+// mayBeQuoted reports whether the ith word is anything but prose, or has the same neighbor in the content.
+func (c contentIndex) mayBeQuoted(words []string, i int) bool {
+	word := words[i]
+	if i+1 < len(words) && c.contains(word+" "+words[i+1]) {
+		return true
+	}
+	if i == 0 {
+		return !proseWord.MatchString(strings.ToLower(word))
+	}
+	previous := words[i-1]
+	return !proseWord.MatchString(word) || strings.HasSuffix(previous, ":") || c.contains(previous+" "+word)
+}
+
+// joinWords joins words, with one ellipsis for each run of removed ones.
+func joinWords(words []string) string {
 	words = slices.CompactFunc(words, func(a, b string) bool { return a == ellipsis && b == ellipsis })
 	return strings.Join(words, " ")
 }

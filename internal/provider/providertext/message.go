@@ -2,6 +2,7 @@ package providertext
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"html"
 	"regexp"
@@ -18,7 +19,7 @@ func findMessage(body []byte) string {
 	}
 	switch body[0] {
 	case '{', '[', '"':
-		return findJSONMessage(body, maxDepth)
+		return cmp.Or(findJSONMessage(body, maxDepth), findInfobipMessage(body))
 	case '<':
 		if m := xmlMessage.FindSubmatch(body); m != nil {
 			return html.UnescapeString(string(m[1]))
@@ -26,6 +27,19 @@ func findMessage(body []byte) string {
 		return ""
 	}
 	return string(body)
+}
+
+// findInfobipMessage reads Infobip's format. It needs the whole path, because elsewhere a field "text" is the SMS itself.
+func findInfobipMessage(body []byte) string {
+	var response struct {
+		RequestError struct {
+			ServiceException struct{ Text string }
+		}
+	}
+	if json.Unmarshal(body, &response) != nil {
+		return ""
+	}
+	return response.RequestError.ServiceException.Text
 }
 
 // messageFields lists the JSON fields that hold an explanation, or an object or list with one, in order of preference.

@@ -1,6 +1,9 @@
 package providertext
 
 import (
+	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,6 +14,9 @@ import (
 func TestAppend_Formats(t *testing.T) {
 	t.Parallel()
 	for body, want := range map[string]string{
+		`{"requestError": {"serviceException": {"text": "No credit"}}}`: "400 denied: No credit",
+		`{"messages": [{"text": "Hello Ann"}]}`:                         "400 denied",
+
 		`{"code": 1, "message": "No\ncredit"}`:                  "400 denied: No credit",
 		`{"error": {"code": 403, "message": "No credit"}}`:      "400 denied: No credit",
 		`{"error": "denied", "error_description": "No credit"}`: "400 denied: No credit",
@@ -77,6 +83,66 @@ func TestExplain_OmitsSuccessAndSuppressionEvidence(t *testing.T) {
 		want := channels.Result{Outcome: outcome, ProviderStatus: "410"}
 		if got := (Redactor{}).Explain(want, []byte("Ann has left")); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}
+
+// The explanations are modelled on those of SES, Gmail, Resend, SendGrid, Twilio and FCM.
+func TestRedact_KeepsMeaningWithExampleTemplates(t *testing.T) {
+	t.Parallel()
+	// An explanation is clear without these words.
+	withoutFillers := func(text string) string {
+		for _, filler := range []string{"a", "is", "for", ellipsis} {
+			text = strings.ReplaceAll(text, " "+filler+" ", " ")
+		}
+		return text
+	}
+	for _, file := range []string{"password-reset/templates/password_reset/email.yaml", "templates/login_code/sms.yaml", "templates/login_code/push.yaml"} {
+		template, err := os.ReadFile(filepath.Join("../../../examples", file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		content, _ := json.Marshal(string(template))
+		r := Redactor{Delivery: &notifier.Delivery{Content: content, Terms: notifier.Terms{Secret: true}}, Sender: "no-reply@shop.example.com"}
+		for _, text := range []string{
+			"Email address is not verified. The following identities failed the check: no-reply@shop.example.com",
+			"Username and Password not accepted.",
+			"The shop.example.com domain is not verified.",
+			"The from address does not match a verified Sender Identity.",
+			"Permission to send an SMS has not been enabled for the region indicated by the 'To' number",
+			"Message body is required.",
+			"The registration token is not a valid FCM registration token",
+		} {
+			if got := r.Redact(text); withoutFillers(got) != withoutFillers(text) {
+				t.Errorf("%s: got %q, want %q", file, got, text)
+			}
+		}
+	}
+}
+
+func TestRedact_KeepsNegations(t *testing.T) {
+	t.Parallel()
+	const negations = "No not NEVER cannot can't didn’t without"
+	r := Redactor{Delivery: &notifier.Delivery{
+		Address: notifier.Address{Value: "no@example.com"}, Content: notifier.Content(`"` + negations + ` fox"`), Terms: notifier.Terms{Secret: true},
+	}}
+	for _, redact := range []func(string) string{r.Redact, r.RemoveQuotes} {
+		if got, want := redact(negations+" fox"), negations+" …"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestRedact_KeepsOnlyTheOwnSender(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ sender, text, want string }{
+		{"ann@example.com", "<ANN@example.com>: denied for ann@example.org", "<ANN@example.com>: denied for a…g"},
+		{"ann@example.com", "x.ann@example.com.au https://example.com/r/1", "… …"},
+		{"+15005550006", "+15005550006 or 15005550006, not +150055500061", "+15005550006 or 15005550006, not …"},
+	} {
+		r := Redactor{Delivery: &notifier.Delivery{Address: notifier.Address{Value: "ann@example.org"}}, Sender: tc.sender}
+		if got := r.Redact(tc.text); got != tc.want {
+			t.Errorf("%q: got %q, want %q", tc.text, got, tc.want)
 		}
 	}
 }

@@ -66,7 +66,6 @@ func TestSlots_WaitingReceiptsDoNotBlockSends(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ledger := make(blockedReceiver)
-		defer close(ledger)
 		s := newTestAPI(func(c *Config) { c.Receiver = ledger })
 		s.Handler.(*handler).slots = make(calls.Slots, 1)
 		for range maxReceipts {
@@ -75,6 +74,11 @@ func TestSlots_WaitingReceiptsDoNotBlockSends(t *testing.T) {
 		synctest.Wait()
 		wantProblem(t, s.doRequest("POST", "/v1/receipts/sms.main", "x"), http.StatusServiceUnavailable, notifier.CodeOverloaded, "")
 		wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k"), http.StatusAccepted)
+		close(ledger)
+		synctest.Wait()
+		if got := s.doRequest("POST", "/v1/receipts/sms.main", "x").Code; got != http.StatusOK {
+			t.Errorf("after the receipts were stored: got %d, want 200", got)
+		}
 	})
 }
 

@@ -48,7 +48,7 @@ func TestAlerts_Promtool(t *testing.T) {
 	for _, args := range [][]string{
 		{"check", "rules", "rules.yaml"},
 		{"check", "config", "--syntax-only", "prometheus.yaml"}, // the API key file does not exist here
-		append([]string{"test", "rules", "rules_hours_test.yaml"}, testkit.Size(nil, []string{"rules_test.yaml", "rules_days_test.yaml"})...),
+		append([]string{"test", "rules", "rules_hours_test.yaml"}, testkit.Size(nil, []string{"rules_test.yaml", "rules_days_test.yaml", "rules_recovery_test.yaml"})...),
 	} {
 		cmd := exec.Command(promtool, args...)
 		cmd.Dir = filepath.Join(deploy, "prometheus")

@@ -23,7 +23,14 @@ func TestUsage_AgreesWithTheProviders(t *testing.T) {
 		for _, order := range bothOrders {
 			policies[string(order)] = quickRetries + fmt.Sprintf("order: %s\nlease: 2s\nchannels: [{channel: sms, template: note, send_timeout: 1s}, {channel: email, template: note, send_timeout: 1s}]\n", order)
 		}
-		s := newServer(t, testkit.Binary(t), place(providers.writeInstallation(t, "sms", "failover: {to: backup}", policies)))
+		// A tenth of the responses are lost throughout, so the default retry budget would never be lifted, and the
+		// retries after each kill would take minutes.
+		const budget = "retry_budget: 1, "
+		dir := providers.writeInstallation(t, "sms", budget+"failover: {to: backup}", policies)
+		for _, account := range []string{backupAccount + ": {", "email:\n    main: {"} {
+			replaceInConfig(t, dir, account, account+budget)
+		}
+		s := newServer(t, testkit.Binary(t), place(dir))
 		s.start()
 		lossy := []simulate.Fault{{Kind: simulate.FaultDropReply, Times: 1}, {Kind: simulate.FaultDropReply, Probability: 0.1}, {Kind: simulate.FaultDelay, Delay: 20 * time.Millisecond}}
 		providers.primary.SetFaults(lossy)

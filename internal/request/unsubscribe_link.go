@@ -49,3 +49,43 @@ func formatLink(attributes []html.Attribute, target string) string {
 
 // removeSlots keeps the sender from writing the recipient's unsubscribe token into text.
 func removeSlots(text string) string { return strings.ReplaceAll(text, channels.UnsubscribeSlot, "-") }
+
+// withoutSlots applies removeSlots to the strings in a template variable. It does not modify value.
+func withoutSlots(value any) any {
+	if !containsSlot(value) {
+		return value
+	}
+	switch value := value.(type) {
+	case string:
+		return removeSlots(value)
+	case []any:
+		items := make([]any, len(value))
+		for i, item := range value {
+			items[i] = withoutSlots(item)
+		}
+		return items
+	case map[string]any:
+		members := make(map[string]any, len(value))
+		for name, member := range value {
+			members[name] = withoutSlots(member)
+		}
+		return members
+	}
+	return value
+}
+
+func containsSlot(value any) bool {
+	switch value := value.(type) {
+	case string:
+		return strings.Contains(value, channels.UnsubscribeSlot)
+	case []any:
+		return slices.ContainsFunc(value, containsSlot)
+	case map[string]any:
+		for _, member := range value {
+			if containsSlot(member) {
+				return true
+			}
+		}
+	}
+	return false
+}

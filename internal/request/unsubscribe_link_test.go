@@ -2,6 +2,7 @@ package request
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -26,5 +27,14 @@ func TestFillUnsubscribeLinks(t *testing.T) {
 		if got, want := fillUnsubscribeLinks(expand(c.page), link), expand(cmp.Or(c.want, c.page)); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
+	}
+}
+
+func TestTemplateData_VariablesCannotCollectTheLink(t *testing.T) {
+	t.Parallel()
+	user := map[string]any{"avatar": "https://eve.example/" + channels.UnsubscribeSlot}
+	data := TemplateData(newTestRules(t).Policies.Policy("news"), "email", "", map[string]any{"n": []any{1, user}})
+	if got, want := fmt.Sprint(data["n"]), "[1 map[avatar:https://eve.example/-]]"; got != want || !containsSlot(user) {
+		t.Errorf("got %s, want %s and an unchanged request", got, want)
 	}
 }

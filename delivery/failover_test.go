@@ -444,3 +444,29 @@ func TestNew_RejectsInvalidBackup(t *testing.T) {
 		t.Errorf("got %v, want an error that lists the accounts", err)
 	}
 }
+
+// slowBackupLeases delays the lease queries of a backup.
+type slowBackupLeases struct{ *faultyLedger }
+
+func (l slowBackupLeases) Lease(ctx context.Context, lane notifier.Lane, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
+	leased, err := l.faultyLedger.Lease(ctx, lane, limit, owner)
+	if _, backup := owner.Split(); backup != "" {
+		time.Sleep(100 * time.Millisecond)
+	}
+	return leased, err
+}
+
+// A delivery that the backup has leased after the end of a failover is neither parked nor sent by the backup.
+func TestFailover_EndsDuringALease(t *testing.T) {
+	t.Parallel()
+	slowLeases := func(c *delivery.Config, _ map[string]string) { c.Ledger = slowBackupLeases{c.Ledger.(*faultyLedger)} }
+	for _, typ := range []string{"keyed", "send_first"} {
+		runPair(t, typ, func(p *providerPair) {
+			p.accept(pairMessage(typ, "a"))
+			p.sleep(50 * time.Millisecond)
+			p.engine.ForceFailover(notifier.ChannelEmail, "main", false)
+			p.sleep(60 * time.Millisecond)
+			p.wantLog("a:main")
+		}, forced, slowLeases)
+	}
+}

@@ -468,6 +468,8 @@ func (m *replyModel) sendAndJudge(scope smsScope) {
 	case m.mayWithhold(scope):
 		m.verdicts["withheld"]++
 	default:
-		m.t.Errorf("step %d: %s was blocked without an opt-out", m.step, key)
+		_, d, err := m.store.Delivery(m.t.Context(), id)
+		m.check(err)
+		m.t.Errorf("step %d: %s ended as %s (%s) without an opt-out", m.step, key, d.State, d.Reason)
 	}
 }

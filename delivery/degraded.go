@@ -37,10 +37,7 @@ func (e *Engine) checkComponents() []componentHealth {
 		{"paused", len(e.pauses.Active()) > 0},
 		{string(notifier.PauseRewound), e.pauses.PausedForRewind()},
 	}
-	accounts := e.degradedAccounts()
-	if missing := e.missingAccounts.Load(); missing != nil {
-		accounts = append(accounts, *missing...)
-	}
+	accounts := append(e.degradedAccounts(), e.missingAccounts.degradedParts()...)
 	for _, name := range accounts {
 		parts = append(parts, componentHealth{name, true})
 	}

@@ -107,6 +107,17 @@ func (w *feedWorld) feedStatus() feed.Status {
 	return s
 }
 
+// wantPushDue checks that both the status and a lease report the next webhook as due, or as not due. It returns the lease.
+func (w *feedWorld) wantPushDue(when string, want bool) *feed.Push {
+	w.Helper()
+	wantEqual(w.world, "leased "+when, w.feedStatus().Tenants[tenant].Leased, !want)
+	p := w.leasePush()
+	if got := p != nil; got != want {
+		w.Fatalf("%s: got the lease %+v, want one: %t", when, p, want)
+	}
+	return p
+}
+
 // unsubscribe uses the unsubscribe link of a delivery, and returns the suppression's ID.
 func (w *feedWorld) unsubscribe(tenant string, id notifier.DeliveryID) string {
 	w.Helper()
@@ -257,6 +268,46 @@ var eventRows = []row{
 		w.wantEvents(w.leasePush().After.String(), "4 sent")
 		w.advanceClock(2 * feed.Retention) // the webhook was removed from the configuration
 		w.trimAndWantCount(10, 1)
+	})},
+	{"event webhooks continue after the clock is set back", withFeed(func(w *feedWorld) {
+		w.sendNotifications(tenant, 4)
+		w.mustSucceed(w.log.AckPush(w.ctx, w.leasePush()))
+		w.advanceClock(-time.Second)
+		w.wantPushDue("after an acknowledgement", true)
+		w.advanceClock(-time.Hour)
+		p := w.wantPushDue("after an abandoned lease", true)
+		w.wantPushDue("during the new lease", false)
+		w.mustSucceed(w.log.FailPush(w.ctx, p, "503", time.Second))
+		w.advanceClock(-feed.LeaseHorizon)
+		p = w.wantPushDue("after a failure", true)
+		wantEqual(w.world, "position", p.After.Sequence, 3)
+		w.mustSucceed(w.log.FailPush(w.ctx, p, "503", time.Second))
+		w.wantPushDue("during the new backoff", false)
+	})},
+	{"an event webhook keeps its lease and its longest backoff when the clock is set back slightly", withFeed(func(w *feedWorld) {
+		w.sendNotifications(tenant, 1)
+		p := w.leasePush()
+		w.advanceClock(-time.Second)
+		w.wantPushDue("during the lease", false)
+		w.mustSucceed(w.log.FailPush(w.ctx, p, "429", feed.MaxPushDelay))
+		w.advanceClock(-time.Second)
+		w.wantPushDue("during the backoff", false)
+		w.advanceClock(feed.MaxPushDelay + time.Second)
+		w.wantPushDue("after the backoff", true)
+	})},
+	{"events are captured, published and deleted after the clock is set back", withFeed(func(w *feedWorld) {
+		l := w.acceptLeased(sendFirst)
+		w.sendNotifications(tenant, 1)
+		w.wantEvents("", "1 sent")
+		w.advanceClock(-2 * time.Hour)
+		w.mustSucceed(w.log.RegisterFeeds(w.ctx, []string{tenant}))
+		w.complete(me, w.sentCompletion(l.Hold()))
+		w.unsubscribe(tenant, l.ID)
+		wantEqual(w.world, "unpublished", w.feedStatus().Unpublished, true)
+		w.wantEvents("", "1 sent", "2 sent", "3 sent unsubscribed")
+		w.trimAndWantCount(10, 0)
+		w.advanceClock(feed.Retention + time.Second)
+		w.trimAndWantCount(10, 3)
 	})},
 	{"the event webhook resends the same events until they are acknowledged", withFeed(func(w *feedWorld) {
 		wantEqual(w.world, "lease without events", w.leasePush(), nil)

@@ -26,7 +26,7 @@ const (
 
 	firstRetry    = 500 * time.Millisecond
 	maxRetry      = time.Minute
-	maxRetryAfter = 10 * time.Minute
+	maxRetryAfter = feed.MaxPushDelay
 )
 
 // Webhook is the receiver of a tenant's events. Without a URL, events are not pushed.

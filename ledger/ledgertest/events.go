@@ -330,6 +330,7 @@ var eventRows = []row{
 		for _, want := range [][3]int{{0, 2, 1}, {2, 3, 0}, {5, 1, 0}} {
 			p := w.leasePush()
 			wantEqual(w.world, "position, count and failures", [3]int{int(p.After.Sequence), p.Count, p.Failures}, want)
+			wantEqual(w.world, "position in the status", w.feedStatus().Tenants[tenant].PendingAfter, p.After.Sequence)
 			w.mustSucceed(w.log.AckPush(w.ctx, p))
 		}
 		wantEqual(w.world, "status", w.feedStatus().Tenants[tenant], feed.PushStatus{})

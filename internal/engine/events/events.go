@@ -140,7 +140,7 @@ func (s *Service) refreshStatus(ctx context.Context) (feed.Status, error) {
 		t := status.Tenants[tenant]
 		s.metrics.pending.WithLabelValues(tenant).Set(float64(t.Pending))
 		s.metrics.pushLag.WithLabelValues(tenant).Set(t.PushLag.Seconds())
-		if t.Pending > 0 && !t.Leased {
+		if p.headStart.recordStatus(t, p.now()) {
 			p.wake()
 		}
 	}

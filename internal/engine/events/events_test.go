@@ -35,14 +35,20 @@ func newServiceWithEvent(t *testing.T, dir string, hook Webhook) (*Service, *led
 	hook.Secret = "whsec_" + strings.Repeat("a", 32)
 	s, err := Open(ctx, Config{Ledger: l, Tenants: map[string]Webhook{"shop": hook}, Log: slog.New(slog.DiscardHandler)})
 	mustSucceed(t, err)
-	stored, err := l.Accept(ctx, []notifier.Intent{{Tenant: "shop", Key: "k", Type: "note", Order: notifier.OrderSendFirst, KeepFor: time.Hour,
-		Deliveries: []notifier.Delivery{{Lane: notifier.Lane{Channel: notifier.ChannelSMS, Account: "main", Priority: notifier.PriorityNormal}}}}})
-	mustSucceed(t, err)
-	_, err = l.Cancel(ctx, "shop", []notifier.DeliveryID{{Notification: stored[0].ID}}, notifier.ReasonCaller)
-	mustSucceed(t, err)
+	cancelNotification(t, l, "shop", "k")
 	_, err = s.publishEvents(ctx)
 	mustSucceed(t, err)
 	return s, clock
+}
+
+// cancelNotification accepts and cancels a notification, which the feed captures as one change.
+func cancelNotification(t *testing.T, l *sqlite.Ledger, tenant, key string) {
+	t.Helper()
+	stored, err := l.Accept(t.Context(), []notifier.Intent{{Tenant: tenant, Key: key, Type: "note", Order: notifier.OrderSendFirst, KeepFor: time.Hour,
+		Deliveries: []notifier.Delivery{{Lane: notifier.Lane{Channel: notifier.ChannelSMS, Account: "main", Priority: notifier.PriorityNormal}}}}})
+	mustSucceed(t, err)
+	_, err = l.Cancel(t.Context(), tenant, []notifier.DeliveryID{{Notification: stored[0].ID}}, notifier.ReasonCaller)
+	mustSucceed(t, err)
 }
 
 func attemptNextWebhook(t *testing.T, s *Service) Status {

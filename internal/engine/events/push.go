@@ -45,6 +45,9 @@ type pusher struct {
 	failures prometheus.Counter
 	log      *slog.Logger
 	due      chan struct{}
+
+	headStart headStart
+	now       func() time.Time
 }
 
 // target is a webhook with the sender that signs its requests.
@@ -66,7 +69,7 @@ func (s *Service) newPusher(tenant string, hook Webhook) (*pusher, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &pusher{tenant: tenant, ledger: s.ledger, due: make(chan struct{}, 1),
+	p := &pusher{tenant: tenant, ledger: s.ledger, due: make(chan struct{}, 1), now: time.Now,
 		failures: s.metrics.pushFailures.WithLabelValues(tenant), log: s.log.With("tenant", tenant)}
 	p.target.Store(t)
 	return p, nil
@@ -114,6 +117,9 @@ func (p *pusher) run(ctx context.Context) {
 
 // pushNext makes one attempt at the next webhook, if it is due.
 func (p *pusher) pushNext(ctx context.Context) error {
+	if !p.headStart.allowsLease(p.now()) {
+		return nil
+	}
 	push, err := store.Query(ctx, func(ctx context.Context) (*feed.Push, error) {
 		return p.ledger.LeasePush(ctx, p.tenant, eventsPerWebhook, pushLease)
 	})
@@ -125,6 +131,8 @@ func (p *pusher) pushNext(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	unreachable := isUnreachable(&result)
+	p.headStart.recordAttempt(unreachable)
 	write, cancel := store.WriteContext()
 	defer cancel()
 	if result.Outcome == notifier.OutcomeSent {
@@ -140,6 +148,10 @@ func (p *pusher) pushNext(ctx context.Context) error {
 	failure, delay := fmt.Sprintf("%s: %s", result.Reason, result.ProviderStatus), retryDelay(push.Failures, result.RetryAfter)
 	p.failures.Inc()
 	p.log.Warn("event webhook failed", "error", failure, "retry_in", delay.String())
+	if unreachable {
+		// The head start is part of the backoff, so that it does not slow down a single node.
+		delay -= headStartAfter(push.Failures + 1)
+	}
 	return p.ledger.FailPush(write, push, failure, delay)
 }
 

@@ -131,6 +131,8 @@ type PushStatus struct {
 	// Pending counts unacknowledged events, and PushLag is the age of the first.
 	Pending int64
 	PushLag time.Duration
+	// PendingAfter is the sequence number that the pending events follow, or 0 if there are none.
+	PendingAfter int64
 	// Leased is true while an attempt is in flight or a retry is not due yet.
 	Leased bool
 	// Failures counts consecutive failed attempts, and LastError describes the latest.

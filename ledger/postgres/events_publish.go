@@ -104,12 +104,9 @@ func readChanges(ctx context.Context, tx pgx.Tx, now time.Time, day int64, ids [
 
 // appendEvents stores and returns the events for changes.
 func appendEvents(ctx context.Context, tx pgx.Tx, now time.Time, changes []feed.Change) ([]feed.Change, error) {
-	const (
-		insert = `INSERT INTO event (published_at, seq, tag, at, nid, ch, complaint, tenant, type, channel, account, state, reason)
-			SELECT $1, * FROM unnest($2::bigint[], $3::bigint[], $4::timestamptz[], $5::uuid[], $6::int[], $7::boolean[],
-				$8::text[], $9::text[], $10::text[], $11::text[], $12::text[], $13::text[])`
-		advance = `UPDATE event_feed SET head = $2 WHERE tenant = $1`
-	)
+	const insert = `INSERT INTO event (published_at, seq, tag, at, nid, ch, complaint, tenant, type, channel, account, state, reason)
+		SELECT $1, * FROM unnest($2::bigint[], $3::bigint[], $4::timestamptz[], $5::uuid[], $6::int[], $7::boolean[],
+			$8::text[], $9::text[], $10::text[], $11::text[], $12::text[], $13::text[])`
 	events, heads := feed.Number(changes)
 	if len(events) == 0 {
 		return nil, nil
@@ -132,12 +129,21 @@ func appendEvents(ctx context.Context, tx pgx.Tx, now time.Time, changes []feed.
 	if _, err := tx.Exec(ctx, insert, now, sequences, tags, times, nids, ordinals, complaints, tenants, types, channels, accounts, states, reasons); err != nil {
 		return nil, err
 	}
+	return events, advanceHeads(ctx, tx, heads)
+}
+
+// advanceHeads stores the last sequence number of each tenant.
+func advanceHeads(ctx context.Context, tx pgx.Tx, heads map[string]int64) error {
+	// Unlike a join, this looks each feed up by key whatever the table's statistics are.
+	const advance = `UPDATE event_feed SET head = ($2::bigint[])[array_position($1::text[], tenant)] WHERE tenant = ANY ($1)`
+	var tenants []string
+	var sequences []int64
 	for tenant, head := range heads {
-		if _, err := tx.Exec(ctx, advance, tenant, head); err != nil {
-			return nil, err
-		}
+		tenants = append(tenants, tenant)
+		sequences = append(sequences, head)
 	}
-	return events, nil
+	_, err := tx.Exec(ctx, advance, tenants, sequences)
+	return err
 }
 
 // TrimEvents deletes up to limit expired events per tenant, and returns their number.
@@ -160,13 +166,12 @@ func (l *Ledger) TrimEvents(ctx context.Context, limit int) (deleted int, err er
 		if err != nil {
 			return err
 		}
+		var removals pgx.Batch
 		for _, s := range spans {
-			if _, err := tx.Exec(ctx, remove, s.Tenant, s.After, s.Last); err != nil {
-				return err
-			}
+			removals.Queue(remove, s.Tenant, s.After, s.Last)
 			deleted += int(s.Last - s.After)
 		}
-		return nil
+		return tx.SendBatch(ctx, &removals).Close()
 	})
 	if err != nil {
 		return 0, fmt.Errorf("trim events: %w", err)

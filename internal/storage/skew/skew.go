@@ -1,0 +1,26 @@
+// Package skew recognizes stored times that are in the future because the ledger's clock was set back.
+package skew
+
+import (
+	"context"
+	"time"
+)
+
+// Tolerance is how far a stored time may be ahead of the ledger's clock without special handling.
+const Tolerance = 2 * time.Second
+
+// IsAhead reports whether stored is more than Tolerance after now.
+func IsAhead(stored, now time.Time) bool { return stored.Sub(now) > Tolerance }
+
+// Detector is an optional interface of a ledger.Looker.
+type Detector interface {
+	// HasFutureIDs reports whether the newest notification ID is ahead of the ledger's clock. IDs keep increasing
+	// when the clock is set back, so an ID's timestamp can then be much later than its acceptance.
+	HasFutureIDs(ctx context.Context) (bool, error)
+}
+
+// DescribeFutureID returns the fault for a ledger whose newest notification ID has the given future timestamp.
+func DescribeFutureID(newest time.Time) string {
+	return "the ledger's clock was set back: the newest notification ID is dated " + newest.UTC().Format(time.RFC3339) +
+		", and until then retention is late and searches by time are slower; check the date and run NTP on the ledger's host"
+}

@@ -17,7 +17,7 @@ func TestWatermarks_BackOffOnlyWhileLookbacksStaySlow(t *testing.T) {
 		w := newWatermarks()
 		looksBack := func() bool {
 			_, back := w.leaseStart(notifier.Lane{}, lane)
-			w.advanceTo(lane, ledger.Lowest(time.Now().UnixMilli()))
+			w.recordLease(lane, ledger.Lowest(time.Now().UnixMilli()), time.Now())
 			return back
 		}
 		awaitLookback := func() {
@@ -43,4 +43,25 @@ func TestWatermarks_BackOffOnlyWhileLookbacksStaySlow(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestWatermarks_RecordLease(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	at := func(d time.Duration) notifier.ID { return ledger.Lowest(now.Add(d).UnixMilli()) }
+	for name, c := range map[string]struct{ low, head, want notifier.ID }{
+		"follows the head":          {low: at(-time.Hour), head: at(-time.Minute), want: at(-time.Minute)},
+		"empty lane":                {low: at(-time.Hour), want: at(-lateCommit)},
+		"within the tolerance":      {low: at(2 * time.Second), want: at(2 * time.Second)},
+		"in the future":             {low: at(3 * time.Second), head: at(time.Hour)},
+		"head in the future":        {head: at(time.Hour), want: at(-lateCommit)},
+		"lookback finds older rows": {low: at(0), head: at(-time.Hour), want: at(-time.Hour)},
+	} {
+		w := newWatermarks()
+		w.of[1] = &watermark{low: c.low}
+		w.recordLease(1, c.head, now)
+		if got := w.of[1].low; got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got.Time(), c.want.Time())
+		}
+	}
 }

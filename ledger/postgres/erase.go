@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/skew"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -90,8 +91,10 @@ func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bo
 			due AS (DELETE FROM retention_deferred WHERE ctid = ANY (ARRAY(
 				SELECT ctid FROM retention_deferred WHERE since <= $3 ORDER BY since LIMIT $4)) RETURNING nid)
 			SELECT ARRAY(SELECT nid FROM due UNION ALL SELECT nid FROM fresh)`
-		erase    = `INSERT INTO retention_deferred (since, nid) SELECT least(ended_at, $3), kept FROM erase_notifications($1, $2, false)`
-		postpone = `INSERT INTO retention_deferred (since, nid) SELECT $2, unnest($1::uuid[])`
+		// After a rewind, the cursor can revisit a notification that is already deferred.
+		erase    = `INSERT INTO retention_deferred (since, nid) SELECT least(ended_at, $3), kept FROM erase_notifications($1, $2, false) ON CONFLICT DO NOTHING`
+		rewind   = `UPDATE retention_cursor SET nid = $1`
+		postpone = `INSERT INTO retention_deferred (since, nid) SELECT $2, unnest($1::uuid[]) ON CONFLICT DO NOTHING`
 	)
 	size := l.erasures.size()
 	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) error {
@@ -101,6 +104,12 @@ func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bo
 			return nil
 		case err != nil:
 			return err
+		}
+		if skew.IsAhead(notifier.ID(cursor).Time(), now) { // the clock was set back, so new IDs precede the cursor
+			cursor = ledger.Lowest(now.Add(-stepMargin).UnixMilli())
+			if _, err := tx.Exec(ctx, rewind, cursor); err != nil {
+				return err
+			}
 		}
 		var nids [][16]byte
 		cutoff := now.Add(-keep)

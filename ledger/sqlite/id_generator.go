@@ -36,3 +36,24 @@ func (m *idGenerator) nextMillisecond() int64 {
 	m.ms, m.seq = m.ms+1, 0
 	return m.ms
 }
+
+// skipCoveredIDs advances the generator past the search index and the retention cursors, which would miss earlier IDs.
+// After the clock is set back, they can be ahead of both the clock and the newest notification.
+func (w *writer) skipCoveredIDs() error {
+	r, err := w.queryRow(directoryRangeSQL)
+	if err != nil {
+		return err
+	}
+	w.ids.skipThrough(r.int(1) - 1)
+	return w.forEachRow(`SELECT nid FROM retention_cursor`, func(r row) error {
+		w.ids.skipThrough(idFromBytes(r.bytes(0)).Time().UnixMilli())
+		return nil
+	})
+}
+
+// skipThrough makes all further IDs later than the Unix millisecond ms.
+func (m *idGenerator) skipThrough(ms int64) {
+	if ms >= m.ms {
+		*m = idGenerator{ms: ms, seq: maxSeq}
+	}
+}

@@ -54,3 +54,26 @@ func TestLedgerClock(t *testing.T) {
 		}
 	})
 }
+
+func TestLedgerClock_ResetsOnceAfterAWallClockStep(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		for step, want := range map[time.Duration]bool{10 * time.Minute: true, -2 * time.Second: true, time.Second: false} {
+			var c Ledger
+			resets := func() bool {
+				before := c.last.Load()
+				c.Observe(time.Now(), time.Now().Add(time.Hour))
+				return c.last.Load() != before
+			}
+			resets()
+			p := c.last.Load()
+			p.local.wall = p.local.wall.Add(-step)
+			if got := resets(); got != want {
+				t.Errorf("step of %v: got reset=%t, want %t", step, got, want)
+			}
+			if resets() {
+				t.Errorf("step of %v: the next query reset the estimate too", step)
+			}
+		}
+	})
+}

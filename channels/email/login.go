@@ -20,17 +20,25 @@ const (
 // errNoAuth means that the server offers no mechanism that the account can use.
 var errNoAuth = errors.New("no supported authentication mechanism")
 
+// staleTokenError wraps the permanent rejection of a cached access token. A new token may still be accepted.
+type staleTokenError struct{ error }
+
+// Unwrap returns the server's reply.
+func (e staleTokenError) Unwrap() error { return e.error }
+
 // authenticate logs in with XOAUTH2 if the account uses OAuth. Otherwise it prefers PLAIN
 // and falls back to LOGIN, which Microsoft 365 requires.
 func (c *session) authenticate(ctx context.Context, srv server) error {
 	var mechanisms []sasl.Client
 	secret := srv.password
+	usesCachedToken := false
 	if srv.tokens != nil {
-		token, err := srv.tokens.currentToken(ctx)
+		token, cached, err := srv.tokens.currentToken(ctx)
 		if err != nil {
 			return err
 		}
 		secret = token
+		usesCachedToken = cached
 		mechanisms = []sasl.Client{&xoauth2Client{srv.user, token}}
 	} else {
 		mechanisms = []sasl.Client{sasl.NewPlainClient("", srv.user, srv.password), &loginClient{answers: []string{srv.user, srv.password}}}
@@ -51,6 +59,9 @@ func (c *session) authenticate(ctx context.Context, srv server) error {
 			}
 			// Some servers echo a rejected AUTH line.
 			reply.Message = providertext.RemoveCredentials(reply.Message, string(first), secret)
+			if usesCachedToken && !reply.Temporary() {
+				return staleTokenError{err}
+			}
 		}
 		return err
 	}

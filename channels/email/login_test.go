@@ -225,3 +225,48 @@ func TestSend_NoToken(t *testing.T) {
 		t.Errorf("nobody there: got %+v, want unreachable", got)
 	}
 }
+
+func TestLogin_RetriesOnceWithANewToken(t *testing.T) {
+	t.Parallel()
+	const accepted, rejected = "235 2.7.0 Ok", "535 5.7.3 No"
+	var fetched atomic.Int32
+	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = fmt.Fprintf(w, `{"access_token": "token-%d", "expires_in": 3600}`, fetched.Add(1))
+	}))
+	defer endpoint.Close()
+	for name, tt := range map[string]struct {
+		replies     []string // to the logins that follow a successful one
+		wantReason  notifier.Reason
+		wantFetches int32
+	}{
+		"valid token":     {[]string{accepted}, notifier.ReasonNone, 1},
+		"stale token":     {[]string{"501 5.5.127 Expiring", accepted}, notifier.ReasonNone, 2},
+		"revoked access":  {[]string{rejected, rejected}, notifier.ReasonBadCredentials, 2},
+		"transient error": {[]string{"421 4.7.0 Later"}, notifier.ReasonThrottled, 1},
+	} {
+		fetched.Store(0)
+		replies := append([]string{accepted}, tt.replies...)
+		var logins atomic.Int32
+		addr, _ := startAuthServer(t, "AUTH XOAUTH2", func(line string) string {
+			if !strings.HasPrefix(line, "AUTH") {
+				return "221 Bye"
+			}
+			return replies[int(logins.Add(1)-1)%len(replies)]
+		})
+		cfg := email.Config{SMTP: "smtp://shop@" + addr, TLS: "none", From: "no-reply@example.com"}
+		cfg.AllowPrivate = true
+		cfg.OAuth = email.OAuthConfig{TokenURL: endpoint.URL, ClientID: "app", ClientSecret: "secret"}
+		sender := openSender(t, cfg)
+		defer sender.Close()
+		if err := sender.Check(t.Context()); err != nil { // caches a token, but no session
+			t.Fatal(err)
+		}
+		if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Reason != tt.wantReason {
+			t.Errorf("%s: got %+v, want reason %q", name, got, tt.wantReason)
+		}
+		if int(logins.Load()) != len(replies) || fetched.Load() != tt.wantFetches {
+			t.Errorf("%s: got %d logins and %d tokens, want %d and %d", name, logins.Load(), fetched.Load(), len(replies), tt.wantFetches)
+		}
+	}
+}

@@ -45,7 +45,7 @@ func (w *writer) skipCoveredIDs() error {
 		return err
 	}
 	w.ids.skipThrough(r.int(1) - 1)
-	return w.forEachRow(`SELECT nid FROM retention_cursor`, func(r row) error {
+	return w.forEachRow(`SELECT nid FROM retention_cursor WHERE job IN ('content', 'records')`, func(r row) error {
 		w.ids.skipThrough(idFromBytes(r.bytes(0)).Time().UnixMilli())
 		return nil
 	})

@@ -117,6 +117,25 @@ func TestStepBack_CampaignStaysOnEmail(t *testing.T) {
 	})
 }
 
+// Emails that fail before their node has stepped back wait behind the campaign. They fall back only if the failure
+// may be the recipient's.
+func TestStepBack_EarlierFailures(t *testing.T) {
+	t.Parallel()
+	greylisted := &channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, AddressOnly: true, Routine: true}
+	for fault, wantFallback := range map[*channels.Result]bool{nodeFaults["no egress"]: false, nodeFaults["stale credential"]: false, greylisted: true} {
+		runFleet(t, func(f *fleet) {
+			f.addNode(fault).queueCampaign(60)
+			time.Sleep(3 * time.Second)
+			f.addNode(nil)
+			time.Sleep(time.Minute)
+			sms := len(f.findArrivals("sms.main", ""))
+			if emails := len(f.findArrivals("email.main", "")); emails == 0 || (sms > 0) != wantFallback {
+				f.t.Errorf("%s: got %d emails and %d SMS, want a fallback: %t", fault.Reason, emails, sms, wantFallback)
+			}
+		})
+	}
+}
+
 // A node that never steps back starts the timers that the others stop. That must cost one round per give_up_after.
 func TestStepBack_BesideAnOldNode(t *testing.T) {
 	t.Parallel()

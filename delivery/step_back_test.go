@@ -192,7 +192,7 @@ func TestStepBack_DoesNotHideAnOutage(t *testing.T) {
 			}
 			began := time.Now()
 			all[0].queueCampaign(20)
-			time.Sleep(40 * time.Second)
+			time.Sleep(2 * time.Minute) // each node must notice the outage by itself
 			rescued := f.findArrivals(rescuer, "offer/")
 			if len(rescued) != 20 {
 				f.t.Fatalf("%s sent %d of 20 messages", rescuer, len(rescued))

@@ -172,6 +172,55 @@ func TestOptOut_Senders(t *testing.T) {
 			p.sendEach("started-", "text_code")
 			p.wantLog("text_code:main started-text_code:main")
 		},
+		"a refusal does not hide a STOP to the backup that sent a code": func(p *providerPair) {
+			p.restartWith(primary, backup)
+			failOver(p, true)
+			p.sendEach("first-", "text_code")
+			failOver(p, false)
+			p.main.set(refusedAfterStop)
+			p.sendEach("refused-", "text_code")
+			p.main.set(working)
+			p.postReceipt("sms.backup", stopReply("1"))
+			p.sendEach("stopped-", "text_code")
+			p.postReceipt("sms.backup", startReply("2"))
+			p.sendEach("started-", "text_code")
+			p.wantLog("first-text_code:backup refused-text_code:main started-text_code:main")
+		},
+		"a refusal that a START missed does not hide a STOP to the backup": func(p *providerPair) {
+			p.restartWith(smsAccount{name: "main", from: usual, backup: "marketing"}, marketing)
+			failOver(p, true)
+			p.sendEach("first-", "text")
+			failOver(p, false)
+			p.main.set(refusedAfterStop)
+			p.sendEach("refused-", "text")
+			p.main.set(working)
+			refusals, err := p.engine.Suppressions(p.t.Context(), notifier.SuppressionFilter{Tenant: "default", Limit: 2})
+			if err != nil || len(refusals) != 1 {
+				p.t.Fatalf("got %v, %v, want one suppression", refusals, err)
+			}
+			p.sleep(time.Second)
+			p.postReceipt("sms.main", startReply("1"))
+			// Store the refusal again, as if it had been committed just after the START.
+			if _, err := p.ledger.Suppress(p.t.Context(), refusals[0]); err != nil {
+				p.t.Fatal(err)
+			}
+			p.postReceipt("sms.marketing", stopReply("2"))
+			p.sendEach("stopped-", "text")
+			p.sleep(time.Minute)
+			p.wantLog("first-text:marketing refused-text:main")
+		},
+		"a START to the backup does not end the primary's refusal": func(p *providerPair) {
+			p.restartWith(primary, backup)
+			failOver(p, true)
+			p.sendEach("first-", "text")
+			failOver(p, false)
+			p.main.set(refusedAfterStop)
+			p.sendEach("refused-", "text")
+			p.postReceipt("sms.backup", stopReply("1"))
+			p.postReceipt("sms.backup", startReply("2"))
+			p.sendEach("next-", "text")
+			p.wantLog("first-text:backup refused-text:main")
+		},
 		"a refusal neither hides another suppression nor prevents a redrive": func(p *providerPair) {
 			p.restartWith(primary, backup)
 			p.main.set(refusedAfterStop)

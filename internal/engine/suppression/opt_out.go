@@ -90,10 +90,27 @@ func (m *Manager) OptOut(ctx context.Context, d *notifier.Delivery, c *Choice) (
 	s := listed.encode()
 	return m.saveOptOut(ctx, &s, func(ctx context.Context) (notifier.Suppression, error) {
 		if s.Cause == notifier.CauseStop {
-			return m.ledger.Suppress(ctx, s)
+			return m.writeStop(ctx, s, msg)
 		}
 		return m.ledger.Unsubscribe(ctx, s, d.ID)
 	})
+}
+
+// writeStop stores the STOP s, which blocks msg. The ledger keeps only the first STOP of an address and type, so
+// writeStop replaces one that lets msg through: the refusal of a code, or a STOP that a concurrent START missed.
+func (m *Manager) writeStop(ctx context.Context, s notifier.Suppression, msg *message) (notifier.Suppression, error) {
+	active, err := m.ledger.Suppress(ctx, s)
+	if err != nil || active.Evidence == s.Evidence || m.ledger.Choices() == nil {
+		return active, err
+	}
+	all, err := m.readRecords(ctx, s.Channel, s.Address.Value)
+	if err != nil || decide(describeChoice(m.rules(), &active), all, msg) == block {
+		return active, err
+	}
+	if err := m.endOptOut(ctx, &active, "replaced by the recipient's STOP"); err != nil {
+		return active, err
+	}
+	return m.ledger.Suppress(ctx, s)
 }
 
 // readGroups returns the groups or topics that a stored email has at the provider that reported c. It returns nil if

@@ -15,11 +15,41 @@ import (
 // sessionTimeout limits the browser's startup, and then its whole session. It only detects hangs.
 const sessionTimeout = 5 * time.Minute
 
+// startAttempts limits how often a test tries to start its browser. Chromium occasionally crashes during startup,
+// before it loads a page. A later crash fails the test.
+const startAttempts = 3
+
 // Open starts a browser with an empty profile, and closes it when the test ends.
 func Open(t *testing.T) context.Context {
 	t.Helper()
+	ctx, err := startWithRetries(t, servertest.Chromium(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, sessionTimeout)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// startWithRetries calls start until it succeeds, or until startAttempts or sessionTimeout is reached.
+func startWithRetries(t *testing.T, program string) (context.Context, error) {
+	t.Helper()
+	deadline := time.Now().Add(sessionTimeout)
+	for attempt := 1; ; attempt++ {
+		ctx, err := start(t, program)
+		if err == nil || attempt == startAttempts || time.Now().After(deadline) {
+			return ctx, err
+		}
+		t.Logf("browser startup attempt %d of %d failed: %v", attempt, startAttempts, err)
+	}
+}
+
+// start runs program with a new profile, and stops it when the test ends.
+func start(t *testing.T, program string) (context.Context, error) {
+	t.Helper()
 	options := []chromedp.ExecAllocatorOption{
-		chromedp.ExecPath(servertest.Chromium(t)), chromedp.UserDataDir(t.TempDir()), chromedp.Headless, chromedp.DisableGPU, chromedp.NoFirstRun, chromedp.StartTimeout(sessionTimeout),
+		chromedp.ExecPath(program), chromedp.UserDataDir(t.TempDir()), chromedp.StartTimeout(sessionTimeout),
+		chromedp.Headless, chromedp.DisableGPU, chromedp.NoFirstRun,
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-background-networking", true),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-sync", true),
 		// Despite those flags, Chromium contacts Google, for example for the time. A proxy would bypass the rules.
@@ -35,10 +65,8 @@ func Open(t *testing.T) context.Context {
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
 	t.Cleanup(cancel)
-	Do(t, ctx) // the first call starts the browser, which lives as long as that call's context
-	ctx, cancel = context.WithTimeout(ctx, sessionTimeout)
-	t.Cleanup(cancel)
-	return ctx
+	// The first call starts the browser, which lives as long as that call's context.
+	return ctx, chromedp.Do(ctx)
 }
 
 // Do runs steps in order, and fails the test on the first error.

@@ -32,12 +32,20 @@ func markedBlocks(t *testing.T, page string, count int) (blocks []string) {
 	t.Helper()
 	marked := regexp.MustCompile("(?s)<!-- test:none: " + t.Name() + " [^\n]*\n```sh\n(.*?)```")
 	for _, found := range marked.FindAllStringSubmatch(page, -1) {
-		blocks = append(blocks, found[1])
+		blocks = append(blocks, withServerWait(found[1]))
 	}
 	if len(blocks) != count {
 		t.Fatalf("got %d marked blocks, want %d", len(blocks), count)
 	}
 	return blocks
+}
+
+// withServerWait makes a block that starts the server wait until it is ready, as a reader does before the next block.
+func withServerWait(block string) string {
+	if !strings.Contains(block, "SERVER_PID=$!") {
+		return block
+	}
+	return block + `until curl -fso /dev/null "$NOTIFIER_SERVER/readyz"; do kill -0 $SERVER_PID; sleep 0.1; done` + "\n"
 }
 
 // runShell runs commands until one fails, and then stops their background jobs. The server in dir gets a private port.

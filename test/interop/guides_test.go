@@ -212,7 +212,7 @@ func (p *guideProject) readSteps(page, from, to string) string {
 		}
 		language, code := block[2], block[3]
 		if language == "sh" {
-			steps.WriteString(code)
+			steps.WriteString(withServerWait(code))
 		} else if strings.HasPrefix(code, "channels:\n") {
 			steps.WriteString(p.addAccounts(code))
 		}

@@ -131,6 +131,8 @@ func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, detail
 	case reach.Has(d, notifier.ActNotSent), d.Resent():
 	case c.Step != "" && d.Reason == notifier.ReasonGaveUp:
 		// Show no advice: the default text says that nothing arrived, but another step may have been sent.
+	case details.LastRetry && (d.Reason == notifier.ReasonBackoff || d.Reason == notifier.ReasonBreaker):
+		c.Advice = lastRetryAdvice
 	case d.State == notifier.StateRejected && len(d.Receipts) > 0:
 		c.Advice = formatAdvice(d, d.Reason, max(0, d.PossibleEffects-1)) // the bounced copy did not arrive
 	case d.Reason != notifier.ReasonNone:

@@ -23,8 +23,12 @@ func (w *work) stopIfAlreadySent(ctx context.Context) bool {
 		w.finish(notifier.Completion{State: notifier.StateSent})
 		return true
 	}
+	lookUp := e.lookups.BeforeRetry
+	if w.heldFor > 0 {
+		lookUp = e.lookups.WhileHeld
+	}
 	// Leave half of the remaining lease for the send itself.
-	switch found := e.lookups.BeforeRetry(ctx, l, w.timeLeft()/2); {
+	switch found := lookUp(ctx, l, w.timeLeft()/2); {
 	case found.Sent:
 		w.writeTombstone(ctx, notifier.OutcomeSent)
 		// Store the evidence first, because it explains why the delivery counts as sent.

@@ -114,7 +114,9 @@ func (w *work) requeue(r notifier.Return) {
 		if r.Maybe {
 			w.e.stats.RecordPossibleDuplicate(w.lease.Type, w.lease.Lane.Channel, stats.CauseReplyLost)
 		}
-		cmp.Or(w.primary, w.account).DueAt(w.lease.Lane.Priority, time.Now().Add(r.After))
+		if w.heldFor == 0 { // the poll reports a held retry, so that a node that has sent leases it first
+			cmp.Or(w.primary, w.account).DueAt(w.lease.Lane.Priority, time.Now().Add(r.After))
+		}
 	case notifier.VerdictFenced:
 		if w.callStart.IsZero() && !r.Unsent {
 			return // there was no call and no permit, so there is nothing to report

@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
+	"github.com/notifier/notifier/internal/engine/risk"
 )
 
 // probeCandidates is how many deliveries are leased from each queue in order to pick one that
@@ -34,8 +35,9 @@ func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Durat
 		candidates = append(candidates, leased...)
 		a.DeferBlocked(a.destinationVisits(leased)...)
 		for _, w := range leased {
+			w.assessCandidate()
 			switch {
-			case w.visit.Deferred() || chosen != nil && !w.betterProbeThan(chosen, canLose):
+			case w.heldFor > 0 || w.visit.Deferred() || chosen != nil && !w.betterProbeThan(chosen, canLose):
 			case w.isSavedForBackup():
 				spared = w
 			default:
@@ -46,6 +48,9 @@ func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Durat
 		if err != nil || settled {
 			break
 		}
+	}
+	if chosen != nil && chosen.probeRisk(canLose) == risk.OnlyAttempt && a.postponeRiskyProbe(candidates) {
+		chosen = nil
 	}
 	sleep = next.Sleep
 	// If all candidates are left to the backup, one of them holds the probe without making a call. That delays the next
@@ -74,7 +79,7 @@ func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Durat
 //
 //  1. A delivery that has not been refused, so that a few problem recipients cannot be every probe.
 //     This does not apply if canLose is true, because the provider is then failing in another way.
-//  2. send_first, because a failed claim_first probe may end as unknown and is not retried.
+//  2. The lowest risk, and then send_first, because a failed claim_first probe may end as unknown and is not retried.
 //  3. Fewer unknown outcomes, so that a long outage does not exhaust one delivery's max_unknown.
 func (w *work) betterProbeThan(other *work, canLose bool) bool {
 	if account.HasManyOrigins(w.account.key.Channel) {
@@ -85,6 +90,9 @@ func (w *work) betterProbeThan(other *work, canLose bool) bool {
 	if !canLose && w.wasRefused() != other.wasRefused() {
 		return other.wasRefused()
 	}
+	if own, others := w.probeRisk(canLose), other.probeRisk(canLose); own != others {
+		return own < others
+	}
 	if w.lease.Order != other.lease.Order {
 		return w.lease.Order == notifier.OrderSendFirst
 	}
@@ -93,7 +101,31 @@ func (w *work) betterProbeThan(other *work, canLose bool) bool {
 
 // isSafeProbe reports whether the delivery meets the first two criteria of betterProbeThan.
 func (w *work) isSafeProbe(canLose bool) bool {
-	return w.lease.Order == notifier.OrderSendFirst && (canLose || !w.wasRefused())
+	if w.lease.Order != notifier.OrderSendFirst || w.probeRisk(canLose) != risk.Retried {
+		return false
+	}
+	return canLose || !w.wasRefused()
+}
+
+// probeRisk returns what the delivery risks as a probe. That is nothing while failures provably leave messages unsent.
+func (w *work) probeRisk(canLose bool) risk.Level {
+	if !canLose {
+		return risk.Retried
+	}
+	return w.risk
+}
+
+// postponeRiskyProbe reports whether it is too early to use one of the candidates as a probe that can lose its message.
+func (a *liveAccount) postponeRiskyProbe(candidates []*work) bool {
+	waiting := make([]risk.Candidate, len(candidates))
+	held := 0
+	for i, w := range candidates {
+		waiting[i] = risk.Candidate{Level: w.risk, Priority: w.lease.Lane.Priority, TimeLeft: w.timeLeftToRetry()}
+		if w.heldFor > 0 {
+			held++
+		}
+	}
+	return a.PostponeRiskyProbe(waiting, held)
 }
 
 func (w *work) probeCandidate() account.ProbeCandidate {

@@ -148,7 +148,11 @@ func (p incidentProvider) Send(ctx context.Context, c *channels.Call) channels.R
 	if err := c.Guard.Pass(); err != nil {
 		return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonGate}
 	}
-	res := p.respond(c.Delivery.Key)
+	return awaitResponse(ctx, p.respond(c.Delivery.Key))
+}
+
+// awaitResponse returns res after the provider's latency, or after the timeout if res is a lost reply.
+func awaitResponse(ctx context.Context, res channels.Result) channels.Result {
 	if res.Reason == notifier.ReasonReplyLost {
 		<-ctx.Done()
 	} else {
@@ -290,11 +294,11 @@ func abandonLeases(stopped *world, ch notifier.Channel) {
 	}
 }
 
-func (r *incidentRun) awaitEmptyQueue(t *testing.T) {
+func (w *world) awaitEmptyQueue() {
 	for {
-		backlog, err := r.node.Load().engine.Backlog(t.Context())
+		backlog, err := w.engine.Backlog(w.t.Context())
 		if err != nil {
-			t.Fatal(err)
+			w.t.Fatal(err)
 		}
 		if !slices.ContainsFunc(backlog, func(b notifier.Backlog) bool { return b.Count > 0 && !b.State.Finished() }) {
 			return

@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/coord"
+	"github.com/notifier/notifier/internal/engine/risk"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -55,6 +56,10 @@ type work struct {
 	probe bool
 	// candidates is the number of probe candidates, if all of them were left to the backup.
 	candidates int
+	// risk is what the delivery loses if the outcome is unknown. It is set by assessRisk.
+	risk risk.Level
+	// heldFor is the time until the next check if the delivery is a last retry that must wait, and otherwise zero.
+	heldFor time.Duration
 	// testedProvider is true if the call's result showed the circuit breaker whether the provider works.
 	testedProvider bool
 	// countsTowardStall is true if the call failed in a way that stalls the account if it continues.

@@ -126,6 +126,13 @@ func (b *breaker) abandonProbe(delay time.Duration, now time.Time) {
 	}
 }
 
+// postponeProbe delays an open breaker's probe that is due.
+func (b *breaker) postponeProbe(delay time.Duration, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.probeAt = now.Add(min(delay, b.interval))
+}
+
 // recordResult records a call's result and reports whether it opened or closed the breaker. Only a
 // probe can close the breaker, because other calls began before it opened.
 func (b *breaker) recordResult(health callHealth, reason notifier.Reason, probe bool, now time.Time) (changed bool) {

@@ -5,6 +5,8 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
+	"github.com/notifier/notifier/internal/engine/risk"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/reach"
@@ -26,6 +28,8 @@ type Details struct {
 	// only if a suppression or an invalid address ended the delivery, and it was not redriven.
 	BlockedBy string
 	Cause     notifier.SuppressionCause
+	// LastRetry is true if the delivery's next attempt is its last, and therefore waits until the provider works.
+	LastRetry bool
 }
 
 type messageIdentifier interface {
@@ -42,7 +46,7 @@ func (s *Service) Inspect(ctx context.Context, tenant string, d *notifier.Delive
 	if err != nil {
 		return Details{}, err
 	}
-	details := Details{Address: stored.Address.Value, ContentRemoved: stored.Content == nil}
+	details := Details{Address: stored.Address.Value, ContentRemoved: stored.Content == nil, LastRetry: s.awaitsLastRetry(stored, d)}
 	called := d.Account
 	if n := len(d.Attempts); n > 0 {
 		called = cmp.Or(d.Attempts[n-1].Account, called) // the Message-ID of a backup account differs
@@ -63,6 +67,14 @@ func (s *Service) Inspect(ctx context.Context, tenant string, d *notifier.Delive
 		details.Suppression = l.Suppressed
 	}
 	return details, nil
+}
+
+func (s *Service) awaitsLastRetry(stored *notifier.Delivery, d *notifier.DeliveryState) bool {
+	a := s.accounts()[account.Key{Channel: d.Channel, Name: d.Account}]
+	if a == nil || d.State != notifier.StatePending || d.Reason == notifier.ReasonStale {
+		return false
+	}
+	return a.RiskOf(stored, risk.HistoryOf(d), s.ledger.Clock.Now()) == risk.LastRetry
 }
 
 // Rules returns the current policies and templates, for previews.

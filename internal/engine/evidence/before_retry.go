@@ -38,6 +38,22 @@ func (s *Lookups) BeforeRetry(ctx context.Context, l *notifier.Leased, timeout t
 	return Result{}
 }
 
+// heldLookupInterval is the time between a node's lookups for a held last retry.
+const heldLookupInterval = 5 * time.Minute
+
+// WhileHeld is like BeforeRetry, for a retry that is not sent yet. It is called at every check of the delivery, so it
+// limits the lookups, and never asks for a postponement.
+func (s *Lookups) WhileHeld(ctx context.Context, l *notifier.Leased, timeout time.Duration) Result {
+	if l.Terms.Unknown != notifier.UnknownLookup || s.retryMisses.missedSince(l, time.Now().Add(-heldLookupInterval)) {
+		return Result{}
+	}
+	if found := s.BeforeRetry(ctx, l, timeout); found.Sent {
+		return found
+	}
+	s.retryMisses.store(l, time.Now())
+	return Result{}
+}
+
 // retryMissTTL is how long a "not found" response is remembered.
 const retryMissTTL = time.Hour
 
@@ -54,23 +70,44 @@ type miss struct {
 	at       time.Time
 }
 
+// follows reports whether m was recorded since t and since the delivery's latest unknown outcome.
+func (m miss) follows(l *notifier.Leased, t time.Time) bool {
+	return m.unknowns == l.Maybe && !m.at.Before(t)
+}
+
 // recordMiss records a "not found" response and reports whether it is the first since the
 // delivery's latest unknown outcome.
 func (r *retryMisses) recordMiss(l *notifier.Leased, now time.Time) (first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	expired := func(m miss) bool { return now.Sub(m.at) > retryMissTTL }
-	if m, ok := r.byDelivery[l.ID]; ok && m.unknowns == l.Maybe && !expired(m) {
+	if r.byDelivery[l.ID].follows(l, now.Add(-retryMissTTL)) {
 		delete(r.byDelivery, l.ID)
 		return false
 	}
+	r.storeLocked(l, now)
+	return true
+}
+
+// missedSince reports whether a lookup since t, and since the delivery's latest unknown outcome, has not found it.
+func (r *retryMisses) missedSince(l *notifier.Leased, t time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.byDelivery[l.ID].follows(l, t)
+}
+
+func (r *retryMisses) store(l *notifier.Leased, now time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.storeLocked(l, now)
+}
+
+func (r *retryMisses) storeLocked(l *notifier.Leased, now time.Time) {
 	if r.byDelivery == nil {
 		r.byDelivery = map[notifier.DeliveryID]miss{}
 	}
 	if now.Sub(r.pruned) > retryMissTTL {
-		maps.DeleteFunc(r.byDelivery, func(_ notifier.DeliveryID, m miss) bool { return expired(m) })
+		maps.DeleteFunc(r.byDelivery, func(_ notifier.DeliveryID, m miss) bool { return now.Sub(m.at) > retryMissTTL })
 		r.pruned = now
 	}
 	r.byDelivery[l.ID] = miss{l.Maybe, now}
-	return true
 }

@@ -1,0 +1,101 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/clock"
+	"github.com/notifier/notifier/internal/engine/risk"
+	"github.com/notifier/notifier/internal/engine/store"
+)
+
+// This file holds a send_first delivery's last retry until its provider works. Package risk has the rules.
+
+// assessRisk sets w.risk. A backup sends the deliveries that it borrows without regard to it.
+func (w *work) assessRisk() {
+	if w.primary != nil || w.lease.Unreadable != nil {
+		return
+	}
+	history := risk.History{Tries: w.lease.Tries, Maybe: w.lease.Maybe, Attempts: w.readAttempts}
+	w.risk = w.account.RiskOf(&w.lease.Delivery, history, w.lease.LeasedAt)
+}
+
+// readAttempts returns the delivery's recorded attempts, or nil if they cannot be read.
+func (w *work) readAttempts() []notifier.AttemptView {
+	ctx, cancel := context.WithTimeout(context.Background(), min(store.Timeout, w.timeLeft()/4))
+	defer cancel()
+	_, state, err := w.e.ledger.LoadDelivery(ctx, w.lease.ID)
+	if err != nil {
+		w.e.log.Warn("failed to read attempts before retry", "delivery", w.lease.ID.String(), "err", err)
+		return nil
+	}
+	return state.Attempts
+}
+
+// assessCandidate sets w.risk and w.heldFor for a probe candidate. A held retry is never a probe.
+func (w *work) assessCandidate() {
+	w.assessRisk()
+	if w.risk == risk.LastRetry {
+		w.heldFor = w.account.HoldLastRetry(w.describeLastRetry())
+	}
+}
+
+// isHeldCandidate reports whether precheck failed only because the delivery is a held retry behind an open circuit breaker.
+func (w *work) isHeldCandidate(precheckErr error) bool {
+	return w.heldFor > 0 && errors.Is(precheckErr, errBlocked)
+}
+
+// takeLastRetry reports whether the attempt is a last retry that the account has just released. If the retry must wait
+// instead, it sets w.heldFor. Probe candidates were assessed when they were leased.
+func (w *work) takeLastRetry() bool {
+	if w.probe || w.unusedCandidate || w.lease.Maybe == 0 {
+		return false
+	}
+	w.assessRisk()
+	if w.risk != risk.LastRetry {
+		return false
+	}
+	w.heldFor = w.account.TakeLastRetry(w.describeLastRetry())
+	return w.heldFor == 0
+}
+
+func (w *work) describeLastRetry() risk.Retry {
+	l := w.lease
+	now := w.ledgerTime(clock.Read())
+	due := l.ScheduledAt()
+	return risk.Retry{
+		Priority: l.Lane.Priority,
+		Age:      now.Sub(due),
+		Lifetime: l.ExpiresAt.Sub(due),
+		TimeLeft: untilQuietHours(l.Terms.Quiet, now, w.timeLeftToRetry()),
+		MaxDelay: l.Terms.Retry.Max,
+	}
+}
+
+// untilQuietHours returns the time until quiet hours begin, or limit if that is sooner. It looks only an hour ahead,
+// which is far beyond the next check.
+func untilQuietHours(quiet notifier.QuietHours, now time.Time, limit time.Duration) time.Duration {
+	for minutes := range 60 {
+		t := now.Truncate(time.Minute).Add(time.Duration(minutes+1) * time.Minute)
+		if quiet.NextAllowed(t).After(t) {
+			return min(limit, t.Sub(now))
+		}
+	}
+	return limit
+}
+
+// holdLastRetry requeues a held retry without using an attempt. Like any retry that is due, the delivery ends instead if
+// it is superseded or an earlier attempt is confirmed.
+func (w *work) holdLastRetry(ctx context.Context) {
+	if !w.admitVersion() || !w.acquireClaim(ctx) {
+		return
+	}
+	// Crash here: nothing was sent, but the expired lease counts as an unknown outcome.
+	if w.stopIfAlreadySent(ctx) || w.stopIfSuperseded(ctx) {
+		return
+	}
+	w.claim.Release(ctx)
+	w.requeue(notifier.Return{Reason: notifier.ReasonBackoff, After: w.heldFor})
+}

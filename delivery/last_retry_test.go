@@ -1,0 +1,212 @@
+package delivery_test
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/delivery"
+)
+
+// heldRun is a run in which an outage has ended, but one message's last retry is still held.
+type heldRun struct {
+	*quietRun
+	id notifier.ID
+}
+
+// startHeldRun returns after the first check. If others is two or more, they open the circuit breaker.
+func startHeldRun(t *testing.T, typ string, others int, edits ...func(*notifier.Request)) heldRun {
+	r := heldRun{quietRun: startQuietRun(t, quietOutage{phases: failFor(2*time.Minute, result500)})}
+	r.id = r.submit(typ, edits...)
+	for range others {
+		r.submit("alert/other")
+	}
+	r.sleepUntil(4 * time.Minute)
+	r.wantState(notifier.StatePending, notifier.ReasonBackoff)
+	return r
+}
+
+func (r heldRun) wantState(state notifier.State, reason notifier.Reason) {
+	r.t.Helper()
+	synctest.Wait()
+	if d := r.node(0).readStored(r.id); d.State != state || d.Reason != reason {
+		r.t.Fatalf("the delivery is %s (%s), want %s (%s)", d.State, d.Reason, state, reason)
+	}
+}
+
+func (r heldRun) wantRequests(name string, want int) {
+	r.t.Helper()
+	if got := r.countArrivals()[name].mostRequests; got != want {
+		r.t.Errorf("the provider got %d requests, want %d", got, want)
+	}
+}
+
+// release sends another message, and waits for the next check.
+func (r heldRun) release() {
+	r.submit("reminder")
+	time.Sleep(time.Minute)
+}
+
+func (r *quietRun) reportsHeldRetries() bool {
+	return slices.ContainsFunc(r.node(0).engine.AccountViews(), func(v notifier.AccountView) bool { return !v.RetriesDeferredSince.IsZero() })
+}
+
+func TestHeldRetry_IsReportedUntilItIsSent(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := startHeldRun(t, "alert", 0)
+		r.sleepUntil(8 * time.Minute)
+		before := r.leases.Load()
+		for range 30 {
+			if !r.reportsHeldRetries() {
+				t.Fatalf("held retries are not reported after %s", time.Since(r.start))
+			}
+			time.Sleep(10 * time.Second)
+		}
+		if checks := r.leases.Load() - before; checks > 7 {
+			t.Errorf("got %d checks in five minutes, want at most 7", checks)
+		}
+		d := r.node(0).readFirstDeliveryView(r.id)
+		if details, err := delivery.NewInspector(r.node(0).engine).Inspect(t.Context(), "default", &d); err != nil || !details.LastRetry {
+			t.Errorf("got %+v, %v, want a last retry", details, err)
+		}
+		r.release()
+		r.wantState(notifier.StateSent, notifier.ReasonNone)
+		r.wantRequests("alert", 3)
+		if r.reportsHeldRetries() {
+			t.Error("held retries are still reported")
+		}
+	})
+}
+
+func TestHeldRetry_NotHeldOnAWorkingAccount(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := heldRun{quietRun: startQuietRun(t, quietOutage{})}
+		r.id = r.submit("broken")
+		for range 16 { // the two delays last at most 150 seconds
+			r.submit("reminder")
+			time.Sleep(10 * time.Second)
+			if r.reportsHeldRetries() {
+				t.Fatal("held retries are reported")
+			}
+		}
+		r.wantState(notifier.StateUnknown, notifier.ReasonUnknownsUsed)
+	})
+}
+
+func TestHeldRetry_EndsLikeAnyRetry(t *testing.T) {
+	t.Parallel()
+	version := func(n int64) func(*notifier.Request) {
+		return func(req *notifier.Request) {
+			req.Recipient = "ann"
+			req.Entity = "order-1"
+			req.Version = n
+		}
+	}
+	for name, test := range map[string]func(r heldRun){
+		"cancelled": func(r heldRun) {
+			if _, err := r.node(0).engine.Cancel(r.t.Context(), "default", r.id, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"}); err != nil {
+				r.t.Fatal(err)
+			}
+			r.release()
+			r.wantState(notifier.StateCancelled, notifier.ReasonCaller)
+		},
+		"paused": func(r heldRun) {
+			r.node(0).pause(notifier.Pause{Type: "capped", By: "ann", Why: "a test"})
+			r.release()
+			r.wantState(notifier.StatePending, notifier.ReasonPaused)
+		},
+		"suppressed": func(r heldRun) {
+			r.node(0).suppress(notifier.Suppression{Tenant: "default", Recipient: "ann", Cause: notifier.CauseOperator, By: "ann"})
+			time.Sleep(time.Minute)
+			r.wantState(notifier.StateSuppressed, notifier.ReasonSuppression)
+		},
+		"superseded": func(r heldRun) {
+			r.submit("capped/newer", version(2), func(req *notifier.Request) { req.SendAt = time.Now().Add(time.Hour) })
+			time.Sleep(time.Minute)
+			r.wantState(notifier.StateSuppressed, notifier.ReasonStale)
+		},
+		"confirmed": func(r heldRun) {
+			r.node(0).postReceipt("sms.main", newReceipt(r.node(0).readStored(r.id).ID, notifier.StateDelivered, notifier.ReasonNone))
+			time.Sleep(time.Minute)
+			r.wantState(notifier.StateDelivered, notifier.ReasonNone)
+			if r.node(0).readStored(r.id).EndedAt.IsZero() {
+				r.t.Error("the delivery is still queued")
+			}
+		},
+	} {
+		for breaker, others := range map[string]int{"closed": 0, "open": 2} {
+			t.Run(name+", breaker "+breaker, func(t *testing.T) {
+				t.Parallel()
+				synctest.Test(t, func(t *testing.T) {
+					r := startHeldRun(t, "capped", others, version(1))
+					test(r)
+					r.wantRequests("capped", 2)
+				})
+			})
+		}
+	}
+}
+
+func TestHeldRetry_IsLookedUp(t *testing.T) {
+	t.Parallel()
+	t.Run("found", func(t *testing.T) {
+		t.Parallel()
+		synctest.Test(t, func(t *testing.T) {
+			phases := []faultPhase{{until: 5 * time.Second, result: result500}, {until: time.Hour, result: result500, arrives: true}}
+			r := heldRun{quietRun: startQuietRun(t, quietOutage{phases: phases})}
+			r.id = r.submit("looked_up")
+			r.sleepUntil(3 * time.Minute)
+			r.wantState(notifier.StateSent, notifier.ReasonNone)
+			r.wantRequests("looked_up", 2)
+		})
+	})
+	t.Run("not found", func(t *testing.T) {
+		t.Parallel()
+		synctest.Test(t, func(t *testing.T) {
+			r := startHeldRun(t, "looked_up", 0)
+			before := r.lookups.Load()
+			time.Sleep(6 * time.Minute)
+			if got := r.lookups.Load() - before; got != 1 {
+				t.Errorf("got %d lookups in six minutes, want 1", got)
+			}
+			r.release()
+			r.wantState(notifier.StateSent, notifier.ReasonNone)
+			r.wantRequests("looked_up", 3)
+		})
+	})
+}
+
+// testManyHeldRetries checks that thousands of held retries neither hide a new message from the search for a probe nor
+// delay another tenant. A fan-out or tenant with a backlog has its own sub-lane.
+func testManyHeldRetries(t *testing.T) {
+	const held = 2000
+	r := startQuietRun(t, quietOutage{phases: failFor(4*time.Minute, result500)})
+	r.node(0).stop()
+	r.running[0] = newWorld(t, r.shared, r.withAccounts(true), func(c *delivery.Config, _ map[string]string) {
+		// Without a circuit breaker or a budget, the whole backlog reaches its last retry.
+		c.Accounts[notifier.ChannelSMS]["main"] = delivery.Account{Channel: quietProvider{run: r, faulty: true}}
+	})
+	for range held {
+		r.submit("alert")
+	}
+	r.sleepUntil(time.Minute)
+	r.node(0).stop()
+	r.running[0] = r.startNode(true)
+	for range 10 {
+		r.submit("reminder") // they open the breaker, and then wait between probes
+	}
+	r.sleepUntil(4 * time.Minute)
+	r.submit("alert/other tenant", func(req *notifier.Request) { req.Tenant = "other" })
+	r.node(0).awaitEmptyQueue()
+	for name, limit := range map[string]time.Duration{"alert": 2 * time.Minute, "alert/other tenant": 20 * time.Second} {
+		got := r.countArrivals()[name]
+		t.Logf("%s: %+v", name, got)
+		if got.lost > 0 || got.delay > limit || got.mostRequests > 3 {
+			t.Errorf("%s: got %+v, want no loss, at most 3 requests and a delay of at most %s", name, got, limit)
+		}
+	}
+}

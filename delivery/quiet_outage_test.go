@@ -1,0 +1,253 @@
+package delivery_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+)
+
+// quietCase is a row of TestRecovery for an account with little traffic.
+type quietCase struct {
+	name string
+	quietOutage
+	// want has the limits of each stream that is judged.
+	want map[string]arrivalLimits
+}
+
+type arrivalLimits struct {
+	lost  int
+	delay time.Duration
+}
+
+// allowedRequests returns how many requests that may arrive a message's policy allows.
+func allowedRequests(stream string) int {
+	switch typ, _, _ := strings.Cut(stream, "/"); typ {
+	case "reminder", "short_reminder", "urgent", "no_retry":
+		return 1
+	case "two_attempts":
+		return 2
+	case "capped_briefly":
+		return 5
+	}
+	return 3
+}
+
+func (tc quietCase) check(t *testing.T) {
+	r := startQuietRun(t, tc.quietOutage)
+	r.play()
+	all := r.countArrivals()
+	for name, got := range all {
+		t.Logf("%s: %s: %d of %d lost, the rest within %s", t.Name(), name, got.lost, got.accepted, got.delay)
+		if limit := allowedRequests(name); got.mostRequests > limit {
+			t.Errorf("%s: a message had %d requests, want at most %d", name, got.mostRequests, limit)
+		}
+	}
+	for name, want := range tc.want {
+		if got := all[name]; got.accepted == 0 || got.lost > want.lost || got.delay > want.delay {
+			t.Errorf("%s: %d of %d lost and the rest within %s, want at most %d lost and %s", name, got.lost, got.accepted, got.delay, want.lost, want.delay)
+		}
+	}
+}
+
+func testQuietOutages(t *testing.T) {
+	cases := append(heldRetryCases(), riskyProbeCases()...)
+	for fault, result := range map[string]channels.Result{"500": result500, "hang": lostReply} {
+		for _, tc := range append(totalOutageCases(result), partialFailureCases(result)...) {
+			tc.name = fault + "/" + tc.name
+			cases = append(cases, tc)
+		}
+	}
+	for _, tc := range cases {
+		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, tc.check)
+		})
+	}
+}
+
+func totalOutageCases(result channels.Result) []quietCase {
+	const m = time.Minute
+	quarter, hour := failFor(15*m, result), failFor(time.Hour, result)
+	everyMinute := func(name string, until time.Duration) []messageStream {
+		return []messageStream{sendEvery(name, m, 0, until)}
+	}
+	none := func(name string, delay time.Duration) map[string]arrivalLimits {
+		return map[string]arrivalLimits{name: {0, delay}}
+	}
+	return []quietCase{
+		{"send_first, an hour", quietOutage{phases: hour, traffic: everyMinute("alert", 63*m)}, none("alert", 3*m)},
+		{"send_first, restart", quietOutage{phases: quarter, traffic: everyMinute("alert", 18*m), restarts: []time.Duration{12*m + m/2}}, none("alert", 3*m)},
+		{"send_first, three nodes", quietOutage{phases: quarter, traffic: everyMinute("alert", 20*m), nodes: 3, spread: true}, none("alert", 5*m)},
+		{"send_first, one of three nodes accepts", quietOutage{phases: quarter, traffic: everyMinute("alert", 20*m), nodes: 3}, none("alert", 5*m)},
+		{"send_first, cap of 3", quietOutage{phases: quarter, traffic: everyMinute("capped", 18*m)}, none("capped", 3*m)},
+		{"send_first, max_attempts of 3", quietOutage{phases: quarter, traffic: everyMinute("three_attempts", 18*m)}, none("three_attempts", 3*m)},
+		{"send_first, single message", quietOutage{phases: quarter, traffic: everyMinute("alert", m)}, none("alert", time.Hour)},
+		{"claim_first, an hour", quietOutage{phases: hour, traffic: everyMinute("reminder", time.Hour)}, map[string]arrivalLimits{"reminder": {22, 5 * m}}},
+		{
+			"claim_first, an hour, six a minute",
+			quietOutage{phases: hour, traffic: []messageStream{sendEvery("reminder", m/6, 0, time.Hour)}},
+			map[string]arrivalLimits{"reminder": {30, 5 * m}},
+		},
+	}
+}
+
+// partialFailureCases have a campaign whose last retries are the only traffic left. Its losses are those of three random
+// failures in a row: 1.6% and 12.5% on average.
+func partialFailureCases(result channels.Result) (cases []quietCase) {
+	for percent, lost := range map[int]int{25: 10, 50: 30} {
+		for seed := range uint64(6) {
+			o := quietOutage{
+				phases:  []faultPhase{{until: 5 * time.Minute, result: result, percent: percent}},
+				traffic: []messageStream{sendAt("alert", 0, 100)},
+				nodes:   1 + 2*int(seed%2),
+				spread:  true,
+				seed:    seed,
+			}
+			name := fmt.Sprintf("%d%%, %d nodes, seed %d", percent, o.nodes, seed)
+			cases = append(cases, quietCase{name, o, map[string]arrivalLimits{"alert": {lost, 5 * time.Minute}}})
+		}
+	}
+	return cases
+}
+
+func heldRetryCases() []quietCase {
+	const s, m = time.Second, time.Minute
+	type traffic = []messageStream
+	type limits = map[string]arrivalLimits
+	then := func(result channels.Result) []faultPhase {
+		return []faultPhase{{until: 10 * m, result: result500}, {until: 12 * m, result: result}}
+	}
+	blip := failFor(45*s, result500)
+	duringCampaign := func(until time.Duration) []faultPhase {
+		return []faultPhase{{until: 3 * s, result: channels.Result{Outcome: notifier.OutcomeSent}}, {until: until, result: result500}}
+	}
+	var everyMinute []time.Duration
+	for at := m / 2; at < 20*m; at += m {
+		everyMinute = append(everyMinute, at)
+	}
+	return []quietCase{
+		{
+			"follows the next message",
+			quietOutage{phases: blip, traffic: traffic{sendAt("alert", 0, 1), sendAt("reminder", 20*m, 1)}},
+			limits{"alert": {0, 21*m - 45*s}, "reminder": {0, s}},
+		},
+		{
+			"500, then unreachable",
+			quietOutage{phases: then(resultUnreachable), traffic: traffic{sendEvery("alert", m, 0, 11*m), sendAt("code", 13*m, 1)}},
+			limits{"alert": {0, 6 * m}, "code": {0, 11 * s}},
+		},
+		{
+			"500, then 401",
+			quietOutage{phases: then(result401), traffic: traffic{sendEvery("alert", m, 0, 11*m), sendAt("code", 13*m, 1)}},
+			limits{"alert": {0, 6 * m}, "code": {0, 11 * s}},
+		},
+		{
+			"code behind held retries",
+			quietOutage{phases: failFor(10*m, result500), traffic: traffic{sendEvery("alert", m, 0, 9*m), sendAt("code", 9*m+30*s, 1)}},
+			limits{"alert": {0, 4 * m}, "code": {0, 3 * m}},
+		},
+		{
+			"lone code",
+			quietOutage{phases: failFor(20*s, result500), traffic: traffic{sendAt("code", 0, 1)}},
+			limits{"code": {0, 30 * s}},
+		},
+		{"short lifetime", quietOutage{phases: blip, traffic: traffic{sendAt("reset", 0, 1)}}, limits{"reset": {0, 8 * m}}},
+		{"quiet hours", quietOutage{phases: blip, traffic: traffic{sendAt("daytime", 0, 1)}}, limits{"daytime": {0, 10 * m}}},
+		{"key window", quietOutage{phases: blip, traffic: traffic{sendAt("keyed", 0, 1)}}, limits{"keyed": {0, quietKeyWindow}}},
+		{
+			"one unknown outcome",
+			quietOutage{phases: failFor(2*s, result500), traffic: traffic{sendAt("two_attempts", 0, 1)}},
+			limits{"two_attempts": {0, 35 * s}},
+		},
+		{"cap whose window has passed", quietOutage{phases: blip, traffic: traffic{sendAt("capped_briefly", 0, 1)}}, limits{"capped_briefly": {0, 2 * m}}},
+		{
+			"route falls back when its attempts run out",
+			quietOutage{phases: failFor(6*m, result500), traffic: traffic{sendAt("routed", 0, 3)}},
+			limits{"routed": {0, 0}},
+		},
+		{
+			"four slots",
+			quietOutage{phases: failFor(20*m, result500), traffic: traffic{sendEvery("alert", 20*s, 0, 19*m), sendAt("code", 22*m, 1)}, maxInFlight: 4},
+			limits{"alert": {0, 4 * m}, "code": {0, 11 * s}},
+		},
+		{
+			"rate limit",
+			quietOutage{phases: failFor(20*m, result500), traffic: traffic{sendEvery("alert", 30*s, 0, 19*m), sendAt("code", 22*m, 1)}, maxPerSecond: 1},
+			limits{"alert": {0, 4 * m}, "code": {0, 11 * s}},
+		},
+		{
+			"outage during a campaign",
+			quietOutage{phases: duringCampaign(15 * m), traffic: traffic{sendAt("alert", 0, 60), sendAt("reminder", 17*m, 1)}, maxInFlight: 4},
+			limits{"alert": {4, 4 * m}},
+		},
+		{
+			"an hour's outage during a campaign",
+			quietOutage{phases: duringCampaign(time.Hour), traffic: traffic{sendAt("alert", 0, 60), sendAt("reminder", 62*m, 1)}, maxInFlight: 4},
+			limits{"alert": {8, 4 * m}},
+		},
+		{
+			"outage that outlasts retry.max",
+			quietOutage{phases: failFor(70*m, result500), traffic: traffic{sendAt("alert", 0, 2), sendAt("reminder", 72*m, 1)}},
+			limits{"alert": {1, 4 * m}},
+		},
+		{
+			"restart after retry.max",
+			quietOutage{phases: failFor(70*m, result500), traffic: traffic{sendEvery("alert", 90*s, 0, 74*m)}, restarts: []time.Duration{65 * m}},
+			limits{"alert": {0, 3 * m}},
+		},
+		{
+			"restart every minute",
+			quietOutage{phases: failFor(15*m, result500), traffic: traffic{sendEvery("alert", m, 0, 20*m)}, restarts: everyMinute},
+			limits{"alert": {0, 5 * m}},
+		},
+		{
+			"one bad node of three",
+			quietOutage{
+				phases:  failFor(time.Hour, result500),
+				traffic: traffic{sendEvery("alert", m, 0, 15*m), sendEvery("reminder", m, 15*m, 20*m)},
+				nodes:   3, spread: true, lastNodeOnly: true,
+			},
+			limits{"alert": {0, 5 * m}},
+		},
+	}
+}
+
+func riskyProbeCases() []quietCase {
+	const s, m = time.Second, time.Minute
+	type traffic = []messageStream
+	type limits = map[string]arrivalLimits
+	outage := failFor(10*m, result500)
+	reminders := sendEvery("reminder", 20*s, 0, 10*m)
+	return []quietCase{
+		{
+			"high priority after an outage",
+			quietOutage{phases: outage, traffic: traffic{reminders, sendAt("urgent", 10*m, 1)}},
+			limits{"reminder": {12, 15 * s}, "urgent": {0, 11 * s}},
+		},
+		{
+			"short lifetime after an outage",
+			quietOutage{phases: outage, traffic: traffic{reminders, sendAt("short_reminder", 10*m, 1)}},
+			limits{"reminder": {12, 30 * s}, "short_reminder": {0, 25 * s}},
+		},
+		{
+			"code behind unknown: stop",
+			quietOutage{phases: outage, traffic: traffic{sendEvery("no_retry", 20*s, 0, 10*m), sendAt("code", 10*m, 1)}},
+			limits{"no_retry": {12, 15 * s}, "code": {0, 11 * s}},
+		},
+		{
+			"broken messages on a working account",
+			quietOutage{traffic: traffic{sendEvery("broken", m, 0, 12*m), sendAt("reminder", 10*m+5*s, 1), sendEvery("reminder/later", 20*s, 12*m, 20*m)}},
+			limits{"reminder": {0, 30 * s}, "reminder/later": {0, m}},
+		},
+		{
+			"unreachable provider",
+			quietOutage{phases: failFor(10*m, resultUnreachable), traffic: traffic{reminders}},
+			limits{"reminder": {0, 30 * m}},
+		},
+	}
+}

@@ -1,0 +1,125 @@
+package account
+
+import (
+	"sync"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/risk"
+)
+
+// This file holds the state to which package risk applies its rules.
+
+// checkSlack is how late the check of a held retry can be, because nothing is leased while a probe is in flight.
+const checkSlack = time.Minute
+
+// heldRetries tracks the last retries that this node holds.
+type heldRetries struct {
+	// startedAt is when the node opened the account.
+	startedAt time.Time
+
+	mu sync.Mutex
+	// firstFailedAt and lastFailedAt are the limits of the latest failures without a send between them. Unlike a stall,
+	// that period does not end while the account is idle.
+	firstFailedAt, lastFailedAt time.Time
+	// released counts the last retries whose attempt is running.
+	released int
+	// Retries have been held from since to heldAt without interruption, and the next check is expected by until.
+	since, heldAt, until time.Time
+}
+
+func (h *heldRetries) recordFailure(began, sentAt, now time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.lastFailedAt.After(sentAt) {
+		h.firstFailedAt = later(began, sentAt)
+	}
+	h.lastFailedAt = now
+}
+
+// isHolding reports whether retries are held. A send ends that, because it releases them. The caller holds h.mu.
+func (h *heldRetries) isHolding(sentAt, now time.Time) bool {
+	return h.heldAt.After(sentAt) && now.Before(h.until)
+}
+
+// RiskOf returns the risk of a delivery's next attempt through this account. now is in ledger time. The rules do not
+// apply to an account with many origins, which back off separately, or with a backup, which has its own rules.
+func (a *Account) RiskOf(d *notifier.Delivery, h risk.History, now time.Time) risk.Level {
+	if a.origins != nil || a.Failover.Enabled() {
+		return risk.Retried
+	}
+	return risk.Of(d, h, now)
+}
+
+// HoldLastRetry returns when to check a last retry again, or zero if it may be sent.
+func (a *Account) HoldLastRetry(r risk.Retry) time.Duration {
+	a.held.mu.Lock()
+	defer a.held.mu.Unlock()
+	return a.holdLastRetry(r, time.Now())
+}
+
+// TakeLastRetry is like HoldLastRetry, for a retry that is about to be sent. If it returns zero, the caller must call
+// EndLastRetry after the attempt. Until then, no other last retry is released merely to test the provider.
+func (a *Account) TakeLastRetry(r risk.Retry) time.Duration {
+	a.held.mu.Lock()
+	defer a.held.mu.Unlock()
+	delay := a.holdLastRetry(r, time.Now())
+	if delay == 0 {
+		a.held.released++
+	}
+	return delay
+}
+
+// EndLastRetry records the end of an attempt that TakeLastRetry has released.
+func (a *Account) EndLastRetry() {
+	a.held.mu.Lock()
+	defer a.held.mu.Unlock()
+	a.held.released--
+}
+
+// holdLastRetry applies risk.HoldDelay, and records a hold. The caller holds a.held.mu.
+func (a *Account) holdLastRetry(r risk.Retry, now time.Time) time.Duration {
+	h := &a.held
+	sentAt := a.LastSentAt()
+	p := risk.Provider{
+		ProbeInterval: a.probeInterval(),
+		Blocked:       !a.MayCall(false, now),
+		Observed:      now.Sub(h.startedAt),
+		SinceSend:     now.Sub(sentAt),
+	}
+	if h.released == 0 && a.stall.inFlight.count.Load() == 0 {
+		p.SinceFailure = now.Sub(h.lastFailedAt)
+	}
+	if h.lastFailedAt.After(sentAt) {
+		p.FailingFor = h.lastFailedAt.Sub(h.firstFailedAt)
+	}
+	delay := risk.HoldDelay(r, p)
+	if delay == 0 {
+		return 0
+	}
+	if !h.isHolding(sentAt, now) {
+		h.since = now
+	}
+	h.heldAt = now
+	h.until = later(h.until, now.Add(delay+checkSlack))
+	return delay
+}
+
+// holdingSince returns when the node began to hold last retries, or zero if it holds none.
+func (a *Account) holdingSince(now time.Time) time.Time {
+	a.held.mu.Lock()
+	defer a.held.mu.Unlock()
+	if !a.held.isHolding(a.LastSentAt(), now) {
+		return time.Time{}
+	}
+	return a.held.since
+}
+
+// PollDelay returns how long the node leaves a polled delivery to other nodes. Only a node that has sent releases held
+// retries, so those that still hold them give it a head start.
+func (a *Account) PollDelay(now time.Time) time.Duration {
+	if !a.sharesLedger || a.holdingSince(now).IsZero() {
+		return 0
+	}
+	return headStart
+}

@@ -1,0 +1,90 @@
+package risk
+
+import (
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+// These durations are in probe intervals, so that they scale with breaker.probe.
+const (
+	// blockedWait is the shortest wait while the account is blocked. New messages test the provider then, so even a login
+	// code, whose retry.max is seconds, can keep its last retry. A node that has just started waits as long.
+	blockedWait = 12
+	// doubtfulWait is the first wait after failures that may have been chance.
+	doubtfulWait = 6
+	// deadlineChecks is how long before its deadline a delivery is released.
+	deadlineChecks = 3
+	// longestCheck is the longest time between two checks.
+	longestCheck = 5
+)
+
+const (
+	// MaxCheckDelay limits the time between two checks of a held retry, so that it follows a successful send within a minute.
+	MaxCheckDelay = 50 * time.Second
+	// minDeadlineMargin is the time that a released delivery may need to be polled, leased and sent.
+	minDeadlineMargin = 5 * time.Second
+	// checksPerAge makes the time between checks grow with the delivery's age, because each costs two ledger writes.
+	checksPerAge = 8
+)
+
+// Retry describes a delivery of the level [LastRetry].
+type Retry struct {
+	Priority notifier.Priority
+	// Age is the time since the delivery first became due. Lifetime runs from then until it expires.
+	Age, Lifetime time.Duration
+	// TimeLeft is the time until it expires, misses its key window or enters quiet hours.
+	TimeLeft time.Duration
+	// MaxDelay is the policy's retry.max.
+	MaxDelay time.Duration
+}
+
+// Provider holds what one node has observed of an account's provider.
+type Provider struct {
+	// ProbeInterval is the account's breaker.probe.
+	ProbeInterval time.Duration
+	// Blocked is true while the circuit breaker is open or the provider throttles the account.
+	Blocked bool
+	// Observed is the time since the node opened the account.
+	Observed time.Duration
+	// SinceSend and SinceFailure are the times since the last such request, and very long if there was none.
+	// SinceFailure is zero while a request is in flight, because its result is about to show whether the provider works.
+	SinceSend, SinceFailure time.Duration
+	// FailingFor is the time from the first to the latest failure since the last send.
+	FailingFor time.Duration
+}
+
+// HoldDelay returns when to check a last retry again, or zero if it may be sent. It is held until one of these is true:
+//
+//   - The node has sent through the account since the delivery became due, and has not kept failing since.
+//   - Nothing has tested the provider for a while, so the retry itself must.
+//   - The delivery's deadline is near.
+//
+// Without evidence, the retry waits. A node that is idle or has just restarted therefore needs no shared state.
+func HoldDelay(r Retry, p Provider) time.Duration {
+	sentSinceDue := p.SinceSend < r.Age
+	if sentSinceDue && p.FailingFor < p.ProbeInterval {
+		return 0
+	}
+	wait := r.MaxDelay
+	if p.Blocked {
+		wait = max(wait, blockedWait*p.ProbeInterval)
+	}
+	if sentSinceDue {
+		// The failures may be chance, and these retries may be the only traffic left. The wait grows if they keep failing.
+		wait = min(wait, max(doubtfulWait*p.ProbeInterval, p.FailingFor/2))
+	}
+	wait = min(wait, r.Lifetime/4)
+	untilTest := max(wait-min(r.Age, p.SinceFailure), min(wait, blockedWait*p.ProbeInterval)-p.Observed)
+	margin := max(deadlineChecks*min(p.ProbeInterval, wait), minDeadlineMargin)
+	return max(0, min(untilTest, r.TimeLeft-margin, checkDelay(r, p.ProbeInterval)))
+}
+
+// checkDelay returns the usual time between two checks. It does not grow for a message that a person is waiting for.
+func checkDelay(r Retry, probeInterval time.Duration) time.Duration {
+	delay := probeInterval
+	if r.Priority != notifier.PriorityHigh {
+		delay = min(max(delay, r.Age/checksPerAge), longestCheck*probeInterval)
+	}
+	return min(delay, MaxCheckDelay)
+}

@@ -43,7 +43,7 @@ func TestDeferredRetries(t *testing.T) {
 	f.accounts = []notifier.AccountView{
 		{Channel: notifier.ChannelWebhook, Name: "out", State: notifier.AccountWorking, RetriesDeferredSince: now.Add(-11 * time.Minute)},
 	}
-	newSite(f.config()).get(t, "/").wantText(t, http.StatusOK, "webhook.out: the retry budget has been delaying retries for 11 min")
+	newSite(f.config()).get(t, "/").wantText(t, http.StatusOK, "webhook.out: retries have been waiting for 11 min")
 }
 
 func TestPartlyFailingAccount(t *testing.T) {

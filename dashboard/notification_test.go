@@ -33,6 +33,29 @@ func (d fixedDetails) Inspect(context.Context, string, *notifier.DeliveryState) 
 	return d.details, nil
 }
 
+func TestNotification_ExplainsLastRetry(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		reason          notifier.Reason
+		lastRetry, want bool
+	}{
+		{notifier.ReasonBackoff, true, true},
+		{notifier.ReasonBreaker, true, true},
+		{notifier.ReasonPaused, true, false},
+		{notifier.ReasonBackoff, false, false},
+	} {
+		f := newFake(t)
+		n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: time.Now()},
+			notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: tc.reason, PossibleEffects: 2})
+		cfg := f.config()
+		cfg.Inspector = fixedDetails{details: admin.Details{LastRetry: tc.lastRetry}}
+		page := newSite(cfg).get(t, "/notifications/"+n.ID.String()).Body.String()
+		if got := strings.Contains(page, "This is the last retry"); got != tc.want {
+			t.Errorf("%s, last retry %t: got explanation %t, want %t", tc.reason, tc.lastRetry, got, tc.want)
+		}
+	}
+}
+
 // Neither a notification nor its group offers a redrive that the ledger would reject.
 func TestRedrive_OfferedOnlyIfAllowed(t *testing.T) {
 	t.Parallel()

@@ -210,3 +210,27 @@ func testManyHeldRetries(t *testing.T) {
 		}
 	}
 }
+
+// testWaitingIsNotLateness checks that deliveries that wait on purpose do not raise NotifierOldestDue, whose limit is five minutes.
+func testWaitingIsNotLateness(t *testing.T) {
+	r := startQuietRun(t, quietOutage{phases: failFor(time.Hour, lostReply)})
+	for minute := range 60 {
+		r.submit("reminder")
+		if minute < 5 {
+			r.submit("alert")
+		}
+		time.Sleep(time.Minute)
+		backlog, err := r.node(0).engine.Backlog(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, b := range backlog {
+			if !b.OldestDue.IsZero() && time.Since(b.OldestDue) > 5*time.Minute {
+				t.Fatalf("minute %d: a delivery (%s) has been due for %s", minute, b.Reason, time.Since(b.OldestDue))
+			}
+		}
+		if minute > 5 && !r.reportsHeldRetries() {
+			t.Fatalf("minute %d: held retries are not reported", minute)
+		}
+	}
+}

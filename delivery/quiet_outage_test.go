@@ -81,6 +81,11 @@ func totalOutageCases(result channels.Result) []quietCase {
 	}
 	return []quietCase{
 		{"send_first, an hour", quietOutage{phases: hour, traffic: everyMinute("alert", 63*m)}, none("alert", 3*m)},
+		{
+			"send_first, an hour, six a minute",
+			quietOutage{phases: hour, traffic: []messageStream{sendEvery("alert", m/6, 0, 63*m)}},
+			none("alert", 3*m),
+		},
 		{"send_first, restart", quietOutage{phases: quarter, traffic: everyMinute("alert", 18*m), restarts: []time.Duration{12*m + m/2}}, none("alert", 3*m)},
 		{"send_first, three nodes", quietOutage{phases: quarter, traffic: everyMinute("alert", 20*m), nodes: 3, spread: true}, none("alert", 5*m)},
 		{"send_first, one of three nodes accepts", quietOutage{phases: quarter, traffic: everyMinute("alert", 20*m), nodes: 3}, none("alert", 5*m)},

@@ -20,8 +20,8 @@ const (
 )
 
 const (
-	// MaxCheckDelay limits the time between two checks of a held retry, so that it follows a successful send within a minute.
-	MaxCheckDelay = 50 * time.Second
+	// maxCheckDelay limits the time between two checks of a held retry, so that it follows a successful send within a minute.
+	maxCheckDelay = 50 * time.Second
 	// minDeadlineMargin is the time that a released delivery may need to be polled, leased and sent.
 	minDeadlineMargin = 5 * time.Second
 	// checksPerAge makes the time between checks grow with the delivery's age, because each costs two ledger writes.
@@ -86,5 +86,5 @@ func checkDelay(r Retry, probeInterval time.Duration) time.Duration {
 	if r.Priority != notifier.PriorityHigh {
 		delay = min(max(delay, r.Age/checksPerAge), longestCheck*probeInterval)
 	}
-	return min(delay, MaxCheckDelay)
+	return min(delay, maxCheckDelay)
 }

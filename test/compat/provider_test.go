@@ -42,6 +42,7 @@ type provider struct {
 	sent      map[string]int            // by notification
 	addresses []string                  // of each accepted message, and of each push to an invalid address
 	emails    map[string]string         // the latest, by address
+	texts     map[string]string         // the latest SMS, by number
 	webhooks  map[string]map[string]any // the latest, by path
 	batches   []eventBatch              // without retries
 }
@@ -61,7 +62,7 @@ const (
 // newProvider starts a provider with the certificate in dir, and makes it the token endpoint of the FCM account there.
 func newProvider(t *testing.T, dir string) *provider {
 	t.Helper()
-	p := &provider{sent: map[string]int{}, emails: map[string]string{}, webhooks: map[string]map[string]any{}}
+	p := &provider{sent: map[string]int{}, emails: map[string]string{}, texts: map[string]string{}, webhooks: map[string]map[string]any{}}
 	p.signer = newEventSigner(t, dir)
 	p.web = httptest.NewServer(http.HandlerFunc(p.serveHTTP))
 	t.Cleanup(p.web.Close)
@@ -129,6 +130,12 @@ func (p *provider) email(address string) string {
 	return p.emails[address]
 }
 
+func (p *provider) sms(number string) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.texts[number]
+}
+
 // webhook returns the id, key and body of the latest request to a path.
 func (p *provider) webhook(path string) map[string]any {
 	p.mu.Lock()
@@ -167,6 +174,11 @@ func (p *provider) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
 		_, _ = io.WriteString(w, `{"code": 21211, "message": "invalid number", "status": 400}`)
 		return
+	}
+	if form.Has("To") {
+		p.mu.Lock()
+		p.texts[form.Get("To")] = form.Get("Body")
+		p.mu.Unlock()
 	}
 	if content := any(nil); json.Unmarshal(body, &content) == nil {
 		p.mu.Lock()

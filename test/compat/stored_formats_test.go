@@ -7,20 +7,22 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	first "github.com/notifier/notifier/test/compat/aa7d601"
+	latest "github.com/notifier/notifier/test/compat/v00ad635"
 )
 
 // TestTags checks that the fields of exported types keep their JSON and YAML names,
 // because programs store and transmit these types.
 func TestTags(t *testing.T) {
 	t.Parallel()
-	for _, r := range releases {
-		for _, tag := range r.tags {
-			f, _ := tag.Of.FieldByName(tag.Field)
-			if name, _, _ := strings.Cut(f.Tag.Get(tag.Key), ","); name != tag.Name {
-				t.Errorf("%s: %s.%s was %q in %s, is %q", r.name, tag.Of, tag.Field, tag.Name, tag.Key, name)
-			}
+	for _, tag := range slices.Concat(first.Tags(), latest.Tags()) {
+		f, _ := tag.Of.FieldByName(tag.Field)
+		if name, _, _ := strings.Cut(f.Tag.Get(tag.Key), ","); name != tag.Name {
+			t.Errorf("%s.%s was %q in %s, is %q", tag.Of, tag.Field, tag.Name, tag.Key, name)
 		}
 	}
 }

@@ -1,0 +1,3 @@
+order: send_first
+channels: [{channel: sms, account: main}]
+data: {n: {required: true}}

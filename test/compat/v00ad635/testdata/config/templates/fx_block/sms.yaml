@@ -1,0 +1,3 @@
+text: |
+  Fixture
+  {{.n}}

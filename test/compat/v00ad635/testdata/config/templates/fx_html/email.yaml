@@ -1,0 +1,3 @@
+subject: Fixture
+text: "Unsubscribe: {{.unsubscribe_url}}"
+html: "{{.n}}"

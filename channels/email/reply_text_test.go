@@ -174,6 +174,32 @@ func TestClassifyError_RecipientErrors(t *testing.T) {
 	}
 }
 
+// A limit that the server applies before it has received the email lowers the concurrency.
+func TestClassifyError_Congested(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		at    stage
+		reply string
+		want  bool
+	}{
+		{stageConnect, "554 5.7.1 Rate limit exceeded", true},
+		{stageAuth, "454 4.7.0 Too many login attempts, please try again later.", true},
+		{stageAuth, "421 4.7.0 You are logging in too fast", true},
+		{stageMail, "451 4.7.1 Rate limit exceeded", true},
+		{stageRcpt, "550 5.4.5 Daily user sending limit exceeded", true},
+		{stageAuth, "535 5.7.8 Username and Password not accepted", false},
+		{stageRcpt, "451 4.7.1 Greylisted", false},
+		{stageRcpt, "451 4.7.1 Rate limit exceeded for this recipient", false},
+		{stageDot, "454 Throttling failure: Maximum sending rate exceeded.", false},
+		{stageDot, "550 5.4.5 Daily user sending limit exceeded", false},
+	} {
+		got := classifyError(t.Context(), tc.at, parseReply(tc.reply), "ann@example.com")
+		if got.Outcome != notifier.OutcomeNotSent || got.Congested != tc.want {
+			t.Errorf("%s at stage %d: got %+v, want not_sent and Congested = %v", tc.reply, tc.at, got, tc.want)
+		}
+	}
+}
+
 // A per-second rate limit pauses the account for only one second.
 func TestClassifyError_PerSecondLimit(t *testing.T) {
 	t.Parallel()

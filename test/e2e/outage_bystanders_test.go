@@ -44,7 +44,7 @@ func (w *outageWorld) measureBystanders(calm *outageWorld) (b bystanders) {
 
 func (w *outageWorld) startBystanders() *flood {
 	f := &flood{c: w.cluster, stop: make(chan struct{}), to: func(n int) map[string][]map[string]string {
-		return map[string][]map[string]string{"fcm": {{"token": fmt.Sprintf("fGh-12345678:APA91b%0120d", n)}}}
+		return addressesFor(w.sim, "fcm", n)
 	}}
 	w.n += 1_000_000 // reserve a range of recipient numbers
 	f.start("other", w.every, w.n)

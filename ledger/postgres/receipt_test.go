@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/internal/testkit"
@@ -173,13 +175,6 @@ func TestAddEvidence_ManyLockedNotifications(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	countWaiting := func() (n int) {
-		const count = `SELECT count(*) FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid))`
-		if err := tx.QueryRow(ctx, count).Scan(&n); err != nil {
-			t.Fatal(err)
-		}
-		return n
-	}
 
 	receipts.Go(func() { markDelivered(t, l, locked) })
 	for _, unrelated := range [][]notifier.Leased{together, later} {
@@ -189,8 +184,54 @@ func TestAddEvidence_ManyLockedNotifications(t *testing.T) {
 			stored.Store(true)
 		})
 		testkit.Eventually(t, "the unrelated receipts are stored", stored.Load)
-		testkit.Eventually(t, "exactly one connection waits for a lock", func() bool { return countWaiting() == 1 })
+		testkit.Eventually(t, "exactly one connection waits for a lock", func() bool { return countWaitingFor(t, tx) == 1 })
 	}
+}
+
+// Later receipts are stored while a batch is stuck in the database.
+func TestAddEvidence_StuckBatch(t *testing.T) {
+	t.Parallel()
+	ctx, url := t.Context(), pooledDatabase(t)
+	l := openTestLedger(t, url+"&lock_timeout=0&statement_timeout=0")
+	sent := sendAll(t, l, "k", 200, notifier.OrderSendFirst)
+	stuck, later := sent[:1], sent[1:]
+	markDelivered(t, l, stuck)
+	tx, err := connectDirectly(t, url).Begin(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var receipts sync.WaitGroup
+	defer receipts.Wait()
+	defer func() {
+		if err := tx.Commit(ctx); err != nil {
+			t.Error(err)
+		}
+	}()
+	// The insert of the same receipt waits for this transaction.
+	if _, err := tx.Exec(ctx, `DELETE FROM evidence`); err != nil {
+		t.Fatal(err)
+	}
+	receipts.Go(func() { markDelivered(t, l, stuck) })
+	testkit.Eventually(t, "the batch is stuck", func() bool { return countWaitingFor(t, tx) == 1 })
+
+	var stored atomic.Bool
+	receipts.Go(func() {
+		began := time.Now()
+		markDelivered(t, l, later)
+		t.Logf("%d later receipts took %s", len(later), time.Since(began))
+		stored.Store(true)
+	})
+	testkit.Eventually(t, "the later receipts are stored", stored.Load)
+}
+
+// countWaitingFor returns the number of connections that wait for a lock of tx.
+func countWaitingFor(t *testing.T, tx pgx.Tx) (n int) {
+	t.Helper()
+	const count = `SELECT count(*) FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid))`
+	if err := tx.QueryRow(t.Context(), count).Scan(&n); err != nil {
+		t.Fatal(err)
+	}
+	return n
 }
 
 // Each day has its own statements, so one read can have more than the driver caches.

@@ -15,14 +15,15 @@ const (
 	badItem   = -1
 	stuckItem = -2
 	echoTime  = 10 * time.Millisecond
+	echoLimit = 2
 )
 
 var errBadItem = errors.New("bad item")
 
-// startEcho returns a Group whose results are its items, and the number of its batches so far.
-func startEcho(t *testing.T) (*Group[int, int], *atomic.Int64) {
+// newEcho returns a Group whose results are its items, and the number of its batches so far.
+func newEcho() (*Group[int, int], *atomic.Int64) {
 	batches := new(atomic.Int64)
-	g := StartGroup(time.Millisecond, func(ctx context.Context, items []int) ([]int, error) {
+	g := NewGroup(echoLimit, time.Millisecond, func(ctx context.Context, items []int) ([]int, error) {
 		batches.Add(1)
 		time.Sleep(echoTime)
 		if slices.Contains(items, badItem) {
@@ -33,7 +34,6 @@ func startEcho(t *testing.T) (*Group[int, int], *atomic.Int64) {
 		}
 		return items, ctx.Err()
 	})
-	t.Cleanup(g.Stop)
 	return g, batches
 }
 
@@ -46,7 +46,7 @@ func wantEcho(t *testing.T, g *Group[int, int], item int) {
 func TestGroup_CombinesCalls(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		g, batches := startEcho(t)
+		g, batches := newEcho()
 		var calls sync.WaitGroup
 		calls.Go(func() { wantEcho(t, g, 0) })
 		synctest.Wait()
@@ -60,9 +60,6 @@ func TestGroup_CombinesCalls(t *testing.T) {
 		if got := batches.Load(); got != 3 {
 			t.Errorf("got %d batches, want 3", got)
 		}
-		g.Stop()
-		synctest.Wait()
-		wantEcho(t, g, 1)
 	})
 }
 
@@ -77,7 +74,7 @@ func TestGroup_CallerFailsAlone(t *testing.T) {
 		"cancelled": {7, 0, context.DeadlineExceeded},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			g, _ := startEcho(t)
+			g, _ := newEcho()
 			var calls sync.WaitGroup
 			for i := range 3 { // the first call makes the others share a batch
 				calls.Go(func() { wantEcho(t, g, i) })
@@ -97,7 +94,7 @@ func TestGroup_CallerFailsAlone(t *testing.T) {
 func TestGroup_StuckBatch(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		g, _ := startEcho(t)
+		g, _ := newEcho()
 		began := time.Now()
 		var calls sync.WaitGroup
 		calls.Go(func() { wantEcho(t, g, 0) })
@@ -116,6 +113,73 @@ func TestGroup_StuckBatch(t *testing.T) {
 		if got, want := time.Since(began), groupStall+2*echoTime; got != want {
 			t.Errorf("a later call returned after %s, want %s", got, want)
 		}
+		for i := range 10 * GroupSize {
+			calls.Go(func() {
+				wantEcho(t, g, i)
+				if got := time.Since(began); got > time.Second {
+					t.Errorf("a call of a burst returned after %s, want at most 1s", got)
+				}
+			})
+		}
 		calls.Wait()
+	})
+}
+
+// While every connection is busy, calls merge instead of forming a growing queue of small batches.
+func TestGroup_SlowDatabase(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const batchTime = 600 * time.Millisecond
+		connections := make(chan struct{}, echoLimit)
+		g := NewGroup(echoLimit, time.Millisecond, func(_ context.Context, items []int) ([]int, error) {
+			connections <- struct{}{}
+			time.Sleep(batchTime)
+			<-connections
+			return items, nil
+		})
+		var calls sync.WaitGroup
+		var late atomic.Int64
+		for i := range 1000 {
+			calls.Go(func() {
+				began := time.Now()
+				wantEcho(t, g, i)
+				if time.Since(began) > 2*batchTime+groupStall {
+					late.Add(1)
+				}
+			})
+			time.Sleep(10 * time.Millisecond)
+		}
+		calls.Wait()
+		if late.Load() > 0 {
+			t.Errorf("%d calls waited for more than one earlier batch", late.Load())
+		}
+	})
+}
+
+// A call keeps its deadline while no batch can start, and its cancellation does not affect the next call.
+func TestGroup_AllBatchesStuck(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g, batches := newEcho()
+		wantTimeout := func(item int, timeout time.Duration) {
+			began := time.Now()
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			if _, err := g.Do(ctx, item); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != timeout {
+				t.Errorf("got %v after %s, want a timeout after %s", err, time.Since(began), timeout)
+			}
+		}
+		var calls sync.WaitGroup
+		for range echoLimit {
+			calls.Go(func() { wantTimeout(stuckItem, time.Minute) })
+			time.Sleep(time.Second)
+		}
+		wantTimeout(1, time.Second)
+		if got := batches.Load(); got != echoLimit {
+			t.Errorf("got %d batches, want %d", got, echoLimit)
+		}
+		wantEcho(t, g, 2)
+		calls.Wait()
+		time.Sleep(time.Second) // lets the cancelled batches end
 	})
 }

@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"log/slog"
 	"net/http"
@@ -121,6 +122,13 @@ func TestStores_ReportUnsafeSettings(t *testing.T) {
 				if time.Now().After(end) {
 					t.Fatalf("got %q, %q, want %q with %q, there and in the log", ready.Degraded, ready.Faults, c.part, c.words)
 				}
+			}
+			sizes := "connections.write_pool=8 connections.read_pool=4"
+			if c.pool == "session" {
+				sizes = "connections.write_pool=3 connections.read_pool=2"
+			}
+			if want := "connections.pooler=" + cmp.Or(c.pool, "none") + " " + sizes; !log.contains(want) {
+				t.Errorf("the log lacks %q", want)
 			}
 		})
 	}

@@ -117,20 +117,25 @@ func TestStepBack_CampaignStaysOnEmail(t *testing.T) {
 	})
 }
 
-// Emails that fail before their node has stepped back wait behind the campaign. They fall back only if the failure
-// may be the recipient's.
+// Only the emails that failed before their node stepped back fall back. Another node's sends do not excuse a failure,
+// because the provider may refuse that message on every node.
 func TestStepBack_EarlierFailures(t *testing.T) {
 	t.Parallel()
+	const size = 60
 	greylisted := &channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, AddressOnly: true, Routine: true}
-	for fault, wantFallback := range map[*channels.Result]bool{nodeFaults["no egress"]: false, nodeFaults["stale credential"]: false, greylisted: true} {
+	for _, fault := range []*channels.Result{nodeFaults["no egress"], nodeFaults["stale credential"], greylisted} {
 		runFleet(t, func(f *fleet) {
-			f.addNode(fault).queueCampaign(60)
+			bad := f.addNode(fault)
+			bad.queueCampaign(size)
 			time.Sleep(3 * time.Second)
 			f.addNode(nil)
 			time.Sleep(time.Minute)
+			emails := len(f.findArrivals("email.main", ""))
 			sms := len(f.findArrivals("sms.main", ""))
-			if emails := len(f.findArrivals("email.main", "")); emails == 0 || (sms > 0) != wantFallback {
-				f.t.Errorf("%s: got %d emails and %d SMS, want a fallback: %t", fault.Reason, emails, sms, wantFallback)
+			failures := int(bad.calls.Load())
+			if emails+sms != size || emails == 0 || sms == 0 || sms > failures {
+				f.t.Errorf("%s: got %d emails and %d SMS after %d failed calls, want %d messages and a fallback only after a failure",
+					fault.Reason, emails, sms, failures, size)
 			}
 		})
 	}

@@ -97,7 +97,7 @@ func (l *Ledger) loadNotifications(ctx context.Context, tx pgx.Tx, tenant string
 
 // loadFailures sets the Failures of the deliveries that need them.
 func (all loaded) loadFailures(ctx context.Context, tx pgx.Tx) error {
-	const find = `SELECT a.nid, a.ch, a.fence, a.owner, a.finished_at, a.outcome, a.reason FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
+	const find = `SELECT a.nid, a.ch, a.fence, a.owner, a.finished_at FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
 		CROSS JOIN LATERAL (SELECT * FROM attempt_end f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch AND ` + route.FailureSQL + ` OFFSET 0) a
 		ORDER BY a.fence`
 	for day, ids := range groupByDay(all.findDeliveries((*route.Delivery).NeedsFailures)) {

@@ -171,15 +171,13 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 
 // loadFailures sets the Failures of the deliveries that need them.
 func (w *writer) loadFailures(n *loaded) error {
-	const find = `SELECT ch, fence, owner, finished_at, outcome, reason FROM attempt WHERE nid = ? AND ` + route.FailureSQL + ` ORDER BY ch, fence`
+	const find = `SELECT ch, fence, owner, finished_at FROM attempt WHERE nid = ? AND ` + route.FailureSQL + ` ORDER BY ch, fence`
 	if !slices.ContainsFunc(n.Deliveries, (*route.Delivery).NeedsFailures) {
 		return nil
 	}
 	return w.forEachRow(find, func(r row) error {
 		d := n.Deliveries[r.int(0)]
-		d.Failures = append(d.Failures, route.Failure{
-			Fence: r.int(1), Owner: notifier.Owner(r.str(2)), At: r.time(3), Outcome: r.str(4), Reason: notifier.Reason(r.str(5)),
-		})
+		d.Failures = append(d.Failures, route.Failure{Fence: r.int(1), Owner: notifier.Owner(r.str(2)), At: r.time(3)})
 		return nil
 	}, n.ID[:])
 }

@@ -75,16 +75,6 @@ func (t *Tracker) ListSentElsewhere() (keys []account.Key) {
 	return keys
 }
 
-// SentByAnother reports whether a node other than owner is known to have sent through the account after a local time.
-func (t *Tracker) SentByAnother(key account.Key, owner notifier.Owner, after time.Time) bool {
-	if t == nil || account.HasManyOrigins(key.Channel) {
-		return false
-	}
-	a := t.Accounts()[key]
-	sentHere := a != nil && a.LastSentAt().After(after)
-	return sentHere && owner != t.Self || t.SentElsewhere(key)
-}
-
 func (t *Tracker) decideNow(key account.Key) decision {
 	if t == nil {
 		return decision{}

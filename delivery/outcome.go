@@ -74,7 +74,7 @@ func (w *work) requeueAfterCall(r notifier.Return) {
 // call's result as evidence instead.
 func (w *work) finish(c notifier.Completion) {
 	c.Hold = w.lease.Hold()
-	c.WakeRoute = w.lease.Terms.Hop > 0 && w.lease.Lane.Priority == notifier.PriorityBulk
+	c.WakeRoute = w.lease.Terms.Hop > 0
 	c.State, c.Reason = keyedFinalState(w.lease, c.State, c.Reason)
 	result, ok := w.e.completes.write(w.e, owned[notifier.Completion]{w.owner, c}, func() time.Time {
 		w.extendTombstone(c.Attempt.Outcome)

@@ -167,6 +167,49 @@ func TestRoute_Cost(t *testing.T) {
 	})
 }
 
+// failingAdvances is a ledger that cannot advance routes while failing is true.
+type failingAdvances struct {
+	*faultyLedger
+	failing atomic.Bool
+}
+
+func (l *failingAdvances) AdvanceRoutes(ctx context.Context, ids []notifier.ID, o route.Options) (route.Result, error) {
+	if l.failing.Load() {
+		return route.Result{}, context.DeadlineExceeded
+	}
+	return l.faultyLedger.AdvanceRoutes(ctx, ids, o)
+}
+
+// If a worker cannot advance the route of a hop that it has ended, the sweep does so long before the hop's deadline.
+func TestRoute_FailedAdvance(t *testing.T) {
+	t.Parallel()
+	const policy = "order: send_first\nexpires_after: 12h\nroute: first\nchannels: [{channel: apns, give_up_after: 1h}, {channel: email, account: main}]\n"
+	for _, priority := range []string{"high", "normal", "bulk"} {
+		for name, tc := range map[string]struct {
+			first      response
+			stuck, end string
+		}{
+			"sent":     {respondOK, "sent, pending next_channel", "sent, suppressed gave_up"},
+			"rejected": {respondRefused, "rejected refused, pending next_channel", "rejected refused, sent"},
+		} {
+			l := &failingAdvances{}
+			runScenario(t, priority+" "+name, policy+"priority: "+priority, func(s *scenario) {
+				l.failing.Store(true)
+				s.scriptResponses(tc.first)
+				id := s.send(noteRequest("k"))
+				time.Sleep(5 * time.Second)
+				s.wantStates(id, tc.stuck)
+				l.failing.Store(false)
+				time.Sleep(2 * time.Second)
+				s.wantStates(id, tc.end)
+			}, func(_ *testing.T, c *delivery.Config) {
+				l.faultyLedger = c.Ledger.(*faultyLedger)
+				c.Ledger = l
+			})
+		}
+	}
+}
+
 // bounce stores a failure receipt for a delivery, as the provider of email.main would.
 func (s *scenario) bounce(id notifier.ID, ordinal uint16) {
 	time.Sleep(time.Second)

@@ -137,8 +137,7 @@ func (w *work) run() {
 	default:
 		w.e.log.Error("unknown order", "delivery", l.ID.String(), "order", string(l.Order))
 	}
-	// Crash here: the outcome is recorded. If the route must fall back to its next channel, the
-	// sweep starts that channel when the current hop times out.
+	// Crash here: the outcome is recorded, and its commit has made the route due, so the sweep advances it.
 	if w.ended && l.Terms.Hop > 0 {
 		w.e.routes.HopEnded(ctx, &l.Delivery)
 	}

@@ -215,6 +215,21 @@ var pauseRows = []row{
 			w.wantDue(id)
 		}
 	}},
+	{"resuming does not release a notification's delivery that another pause matches", func(w *world) {
+		other := w.accountLane("other")
+		resumed := w.pause(notifier.Pause{Channel: lane.Channel, Account: lane.Account})
+		w.pause(notifier.Pause{Channel: other.Channel, Account: other.Account})
+		in := w.newIntent("k", sendFirst, 2)
+		in.Deliveries[1].Lane = other
+		released := w.acceptPaused(in)
+		held, err := w.l.Lease(w.ctx, other, 1, me)
+		wantEqual(w, "error", err, nil)
+		w.returnAsPaused(held[0].Hold())
+		w.resume(resumed.ID)
+		w.sweep(false)
+		w.wantDue(released)
+		w.wantPaused(held[0].ID)
+	}},
 	{"deliveries are released when the last matching pause expires", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.pause(notifier.Pause{Tenant: tenant, Until: w.clock.Now().Add(time.Minute)})

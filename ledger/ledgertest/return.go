@@ -125,6 +125,34 @@ var returnRows = []row{
 			w.Errorf("got %v, want already", v)
 		}
 	}},
+	{"a retried return is not confused with another delivery of its notification", func(w *world) {
+		w.accept(w.newIntent("k", sendFirst, 2))
+		leased := w.lease(2, me)
+		recorded := lostResponseReturn(leased[0].Hold())
+		unrecorded := notifier.Return{Hold: leased[1].Hold(), Reason: notifier.ReasonCap, After: time.Hour}
+		w.returnLease(me, recorded)
+		w.advanceClock(leaseFor)
+		w.sweep(false)
+		// Both deliveries have the same fence and owner, but the second one was swept.
+		wantEqual(w, "the returned delivery", w.returnLease(me, recorded).Verdict, notifier.VerdictAlready)
+		wantEqual(w, "the swept delivery", w.returnLease(me, unrecorded).Verdict, notifier.VerdictFenced)
+	}},
+	{"retrying a return is idempotent while another delivery of its notification waits", func(w *world) {
+		in := w.newIntent("k", sendFirst, 3)
+		in.Deliveries[0].Lane = w.accountLane("other")
+		in.Deliveries[2].Lane = w.accountLane("other")
+		w.accept(in)
+		b := notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Hour}
+		others, err := w.l.Lease(w.ctx, w.accountLane("other"), 2, you)
+		wantEqual(w, "error", err, nil)
+		for _, l := range others {
+			w.returnLease(you, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonCap, After: time.Hour})
+		}
+		w.returnLease(me, b)
+		wantEqual(w, "retry", w.returnLease(me, b).Verdict, notifier.VerdictAlready)
+		b.ID = others[0].ID
+		wantEqual(w, "another owner's delivery", w.returnLease(me, b).Verdict, notifier.VerdictFenced)
+	}},
 	{"a return is rejected for another owner, another fence or a swept lease", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		if v := w.returnLease(you, lostResponseReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {

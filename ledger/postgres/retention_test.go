@@ -214,7 +214,7 @@ func TestDrop_KeepsConcurrentAccept(t *testing.T) {
 		} else if try == 20 {
 			t.Fatal(err) // earlier lock timeouts are retried
 		}
-		execSQL(t, url, `DELETE FROM idem`)
+		execSQL(t, url, `DELETE FROM idem; DELETE FROM notification`) // the next try inserts the same ID
 	}
 	var left int
 	if err := caller.QueryRow(t.Context(), `SELECT count(*) FROM pg_class WHERE relkind = 'r' AND relname LIKE '%\_' || replace($1, '-', '')`, day).Scan(&left); err != nil {

@@ -36,18 +36,18 @@ if [ "$1" = -memory ]; then
 	fi
 fi
 
-if command -v flock >/dev/null && [ -d /proc/self/fd ]; then
-	# Use the first unlocked numbered directory rather than a random one, because go test
-	# reuses cached results only if TMPDIR is unchanged. Child processes inherit the
-	# directory lock, so it is held until the last one exits.
+# Use the first unlocked numbered directory rather than a random one, because go test
+# reuses cached results only if TMPDIR is unchanged. Child processes inherit the
+# directory lock, so it is held until the last one exits.
+lock_numbered_directory() {
 	for n in {1..99}; do
 		scratch=$parent/notifier-scratch-$(id -u)-$n
-		mkdir -p "$scratch"
-		exec 9<"$scratch"
-		# The previous owner may have removed the directory before it was locked.
-		if flock --nonblock 9 && [ "/proc/self/fd/9" -ef "$scratch" ]; then break; fi
-	done
-else
+		# The previous owner can remove the directory after any step until it is locked.
+		if mkdir -p "$scratch" && exec 9<"$scratch" && flock --nonblock 9 && [ /proc/self/fd/9 -ef "$scratch" ]; then return; fi
+	done 2>/dev/null
+	return 1
+}
+if ! { command -v flock >/dev/null && [ -d /proc/self/fd ] && lock_numbered_directory; }; then
 	scratch=$(mktemp -d "$parent/notifier.XXXXXX")
 fi
 trap 'rm -rf "$scratch"' EXIT

@@ -58,3 +58,14 @@ func TestScratch_ConcurrentRunsWithoutFlock(t *testing.T) {
 		t.Errorf("got %v, %v; want nothing left behind", left, err)
 	}
 }
+
+// A run that ends removes its directory, possibly just after another run has found that it exists.
+func TestScratch_DirectoryRemovedByAnotherRun(t *testing.T) {
+	t.Parallel()
+	const script = `mkdir() { command mkdir "$@" && if [[ $2 = */notifier-scratch-*-1 ]]; then rmdir "$2"; fi; }
+		export -f mkdir
+		servertest/scratch.sh bash -c 'test -d "$TMPDIR"'`
+	if out, err := runScript(t, []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + t.TempDir()}, "-c", script); err != nil || out != "" {
+		t.Errorf("got %v, %q; want a silent run in another directory", err, out)
+	}
+}

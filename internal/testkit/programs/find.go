@@ -66,8 +66,9 @@ func (s System) listCandidates(d dependency, program string) []string {
 		}
 		return []string{program}
 	case browser:
+		// Chrome comes first, because Chromium cannot start its sandbox on GitHub's Ubuntu runners.
 		return []string{
-			"chromium", "chromium-browser", "google-chrome", "google-chrome-stable",
+			"google-chrome", "google-chrome-stable", "chromium", "chromium-browser",
 			s.root + "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
 			s.root + "/Applications/Chromium.app/Contents/MacOS/Chromium",
 		}

@@ -6,8 +6,12 @@ import (
 	"time"
 )
 
-// maxSlowdown is the highest allowed ratio of a lived-in installation's latency to that of a new one.
-const maxSlowdown = 3
+const (
+	// maxSlowdown is the highest allowed ratio of a lived-in installation's latency to that of a new one.
+	maxSlowdown = 3
+	// A latency under unnoticeable passes at any ratio, because shared cores cannot resolve such differences.
+	unnoticeable = 100 * time.Millisecond
+)
 
 // checkLatency compares the time from request to provider with that of a new installation.
 //
@@ -26,9 +30,9 @@ func (d *day) checkLatency(baseline *day) {
 
 func (d *day) checkSlowdown(what string, livedIn, baseline time.Duration) {
 	ratio := float64(livedIn) / float64(baseline)
-	d.t.Logf("%s is %.2f times the median p99 of a new, healthy installation", what, ratio)
-	if ratio > maxSlowdown {
-		d.t.Errorf("%s is too high: want at most %d times", what, maxSlowdown)
+	d.t.Logf("%s is %s, or %.2f times the median p99 of a new, healthy installation", what, livedIn, ratio)
+	if ratio > maxSlowdown && livedIn >= unnoticeable {
+		d.t.Errorf("%s is too high: want at most %d times, or under %s", what, maxSlowdown, unnoticeable)
 	}
 }
 

@@ -20,12 +20,17 @@ func TestOverview_RejectedRequests(t *testing.T) {
 		want      string
 	}{
 		{"after a deployment", "login_code", "data_missing", []minute{{3, 5000, 0}, {1, 0, 40}},
-			"40 of the last 40 requests for login_code were rejected, most often with data_missing, and will not be sent. Make the application"},
+			"40 of the last 40 requests for login_code were rejected, most often with data_missing, and will not be sent unless they are retried. Make the application"},
 		{"a quiet type", "login_code", "invalid", []minute{{50, 0, 5}, {5, 0, 5}}, "10 of the last 10 requests"},
 		{"a renamed type", "unknown", "unknown_type", []minute{{1, 0, 40}}, "40 recent requests without a known type"},
 		{"a few bad requests", "login_code", "invalid", []minute{{1, 0, 9}}, healthy},
 		{"a minority", "login_code", "invalid", []minute{{1, 101, 100}}, healthy},
 		{"rate limited", "login_code", "rate_limited", []minute{{1, 0, 40}}, healthy},
+		{"another region", "login_code", "wrong_region", []minute{{1, 0, 40}}, healthy},
+		{"a cancelled fan-out", "login_code", "state_conflict", []minute{{1, 0, 40}}, healthy},
+		{"held by the relay", "login_code", notifier.Reason(tally.TooEarly), []minute{{1, 0, 40}}, healthy},
+		{"a rerun with changed data", "login_code", "key_reused", []minute{{3, 40, 0}, {1, 0, 40}}, healthy},
+		{"corrected within the minute", "login_code", "data_missing", []minute{{1, 100, 100}}, healthy},
 		{"fixed", "login_code", "data_missing", []minute{{2, 0, 5000}, {1, 20, 0}}, healthy},
 		{"no longer sent", "login_code", "data_missing", []minute{{16, 0, 40}}, healthy},
 	} {
@@ -38,6 +43,26 @@ func TestOverview_RejectedRequests(t *testing.T) {
 					notifier.Tally{From: from, Type: c.typ, State: tally.Notifications, Count: m.accepted})
 			}
 			newSite(f.config()).get(t, "/?range=7d").wantText(t, http.StatusOK, c.want)
+		})
+	}
+}
+
+// A rerun stores nothing new, and its invalid rows are rejected again.
+func TestOverview_FanoutRerun(t *testing.T) {
+	t.Parallel()
+	for name, valid := range map[string]notifier.Tally{
+		"same data":    {State: tally.Replays},
+		"changed data": {State: tally.RejectedRequests, Reason: "key_reused"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for count, want := range map[int64]string{80: "No problems detected", 5: "20 of the last 25 requests"} {
+				f := newFake(t)
+				valid.From = time.Now()
+				valid.Type = "weekly_digest"
+				valid.Count = count
+				f.tallies = []notifier.Tally{valid, {From: valid.From, Type: valid.Type, State: tally.RejectedRequests, Reason: "no_address", Count: 20}}
+				newSite(f.config()).get(t, "/").wantText(t, http.StatusOK, want)
+			}
 		})
 	}
 }

@@ -34,7 +34,7 @@ func (f *figures) add(t *notifier.Tally) {
 	case notifier.StateSending, notifier.StateDelivered: // already counted as created and as sent
 	case tally.Notifications:
 		f.Notifications += t.Count
-	case "":
+	case tally.Replays:
 		f.Replays += t.Count
 	case tally.RejectedRequests:
 		if f.Rejected += t.Count; f.rejectedByCode == nil {

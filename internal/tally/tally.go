@@ -20,9 +20,11 @@ func Tenant(tenant string) string { return tenant + " (supplementary)" }
 const (
 	// Notifications counts accepted notifications.
 	Notifications notifier.State = "notifications"
+	// Replays counts requests that reused an idempotency key with the same content. It is an ordinary count.
+	Replays notifier.State = ""
 	// KeyConflicts counts requests that reused an idempotency key with different content.
 	KeyConflicts notifier.State = "key_conflicts"
-	// RejectedRequests counts sends that were refused, including KeyConflicts. The reason is the error code.
+	// RejectedRequests counts sends that were refused, including KeyConflicts. The reason is the error code, or TooEarly.
 	RejectedRequests notifier.State = "rejected_requests"
 	// ResolvedNotSent counts unknown deliveries that an operator resolved as not sent.
 	ResolvedNotSent notifier.State = "resolved_not_sent"
@@ -32,6 +34,10 @@ const (
 	// TimeToSend is a histogram of first attempts. The reason is a Bucket's name.
 	TimeToSend notifier.State = "time_to_send"
 )
+
+// TooEarly replaces the code invalid in a count of requests whose send_at is too far ahead. The relay holds such a
+// request, and submits it again.
+const TooEarly notifier.Code = "invalid (send_at)"
 
 // A Bucket holds the durations above the previous bucket's limit, up to its own.
 type Bucket struct {

@@ -45,8 +45,12 @@ type Rejection struct {
 // RecordRejection counts and logs a rejection. It omits the error's message, which can quote the request.
 func (r *Recorder) RecordRejection(e Rejection) {
 	r.rejected.WithLabelValues(e.TypeLabel, string(e.Err.Code)).Inc()
+	code := e.Err.Code
+	if e.Err.Details["not_before"] != nil {
+		code = tally.TooEarly
+	}
 	if e.Tenant != "" {
-		r.tallies.add(tallyKey{supplementary: true, tenant: e.Tenant, typ: e.TypeLabel, state: tally.RejectedRequests, reason: notifier.Reason(e.Err.Code)})
+		r.tallies.add(tallyKey{supplementary: true, tenant: e.Tenant, typ: e.TypeLabel, state: tally.RejectedRequests, reason: notifier.Reason(code)})
 	}
 	if count := r.rejectionLog.take(rejectionKey{e.TypeLabel, e.Err.Code}, time.Now()); count > 0 {
 		r.log.Warn("request rejected", slog.String("type", shortenName(e.Type)), slog.String("code", string(e.Err.Code)),

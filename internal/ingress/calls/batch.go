@@ -65,12 +65,16 @@ func checkItemCount(field string, n, limit int) error {
 // CodeOverloaded, possibly without being decoded.
 func (svc *Service) AcceptAll(ctx context.Context, who *Caller, n int, item func(i int) Item) []Result {
 	types := make([]string, n)
+	isProbe := false // the relay tests its connection with one empty item
 	results := svc.acceptItems(ctx, who, n, func(i int) Item {
 		it := item(i)
 		types[i] = it.Request.Type
+		isProbe = n == 1 && it.Size == len("{}")
 		return it
 	})
-	svc.recordItemErrors(who, results, func(i int) string { return types[i] })
+	if !isProbe {
+		svc.recordItemErrors(who, results, func(i int) string { return types[i] })
+	}
 	return results
 }
 

@@ -48,6 +48,7 @@ func TestRejectedRequests(t *testing.T) {
 		{"shop", "notifications", `{"type": "second_typo", ` + to + `}`},
 		{"revoked", "notifications", `{"type": "note"}`},
 		{"shop", "batches", `{"notifications": [{"key": "a", "type": "note", ` + to + `}, {"typo": 1, "type": "note"}]}`},
+		{"shop", "batches", `{"notifications": [{}]}`}, // the relay's probe
 		{"shop", "fanouts", `{"type": "note", "recipients": [{` + to + `}]}`},
 		{"shop", "fanouts", `{"type": "note", "dry_run": true, "recipients": [{` + to + `}]}`},
 		{"shop", "fanouts", `{"type": "note", "recipients": []}`},

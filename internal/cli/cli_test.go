@@ -336,6 +336,9 @@ func TestSend_KeyReused(t *testing.T) {
 	if code != 1 || !strings.Contains(stderr, "key_reused") || !strings.Contains(stderr, `"notifier status ntf_`) {
 		t.Errorf("got %d, %q; want key_reused and where the first is shown", code, stderr)
 	}
+	if strings.Contains(stderr, "new -key") {
+		t.Errorf("got %q, want no advice that would send a duplicate", stderr)
+	}
 }
 
 func TestServe_RequiresAPIKey(t *testing.T) {

@@ -61,8 +61,6 @@ func adviceFor(code notifier.Code, field string) string {
 		return "check whether a proxy is modifying the request"
 	case notifier.CodeWrongRegion:
 		return "set -server to the URL of the home region"
-	case notifier.CodeKeyReused:
-		return "use a new -key for each distinct notification"
 	case notifier.CodeRateLimited:
 		return "retry later with the same -key"
 	case notifier.CodeInternal, notifier.CodeLedgerUnavailable, notifier.CodeOverloaded, notifier.CodeKeyBusy:

@@ -38,7 +38,7 @@ func (u *upload) recordRowResult(row *recipients.Row, r *sdk.Result) error {
 func (u *upload) recordAccepted(row *recipients.Row, r *sdk.Result) {
 	duplicate, err := u.duplicates.Check(row)
 	if !duplicate && slices.Contains(r.Ignored, "to") {
-		err = errors.New("the recipient was already added with other addresses, so those on this line get no message; notify them under a new -key")
+		err = errors.New("the recipient was already added with other addresses and is not notified again")
 	}
 	switch {
 	case err != nil:
@@ -82,9 +82,8 @@ func (u *upload) reportIgnored(line int, field string) {
 // warnUnchanged explains that a rerun does not render messages again, so it cannot correct their text.
 func (u *upload) warnUnchanged() {
 	if u.replayed > 0 {
-		fmt.Fprintf(u.p.stderr, "fanout: the stored text of %s added earlier is unchanged, even if the template has changed; to replace it, run "+
-			"\"notifier cancel -fanout %s\", then this command with a new -key, which also notifies those who already got the message\n",
-			phrase.Count(u.replayed, "recipient"), u.summary.ID)
+		fmt.Fprintf(u.p.stderr, "fanout: the stored text of %s added earlier is unchanged, even if the template has changed; "+
+			"to stop the unsent messages, run \"notifier cancel -fanout %s\"\n", phrase.Count(u.replayed, "recipient"), u.summary.ID)
 	}
 }
 
@@ -133,7 +132,7 @@ func (s *uploadSummary) print(w io.Writer, asJSON bool) (err error) {
 func (s *uploadSummary) err() error {
 	switch {
 	case s.Rejected > 0:
-		return fmt.Errorf("%s rejected; correct the file and run the same command again", phrase.Count(s.Rejected, "row"))
+		return fmt.Errorf("%s rejected; if recipients are still missing, correct their rows and run the same command again", phrase.Count(s.Rejected, "row"))
 	case s.Unused > 0:
 		return fmt.Errorf("no message for %s; see the lines above", phrase.Count(s.Unused, "address"))
 	}

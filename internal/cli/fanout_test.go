@@ -44,6 +44,9 @@ func (f *fanoutTest) upload(text, flags string, wantCode int, wants ...string) {
 	if code != wantCode || slices.ContainsFunc(wants, func(want string) bool { return !strings.Contains(stdout+stderr, want) }) {
 		f.t.Errorf("fanout %s: got exit code %d and\n%s%swant %d and %q", flags, code, stdout, stderr, wantCode, wants)
 	}
+	if strings.Contains(stderr, "new -key") || strings.Contains(stderr, "new key") {
+		f.t.Errorf("fanout %s advises a new key, which would notify everyone again:\n%s", flags, stderr)
+	}
 }
 
 // wantEmails waits until nothing is pending, and compares the address and subject of each email.
@@ -85,6 +88,14 @@ func TestFanout_ReportsAddressesWithoutMessage(t *testing.T) {
 	f.upload("recipient,email\n1,b@example.com\n", "", 1, "f.csv:2: the recipient was already added with other addresses")
 	f.upload("recipient,email,phone\n4,e@example.com,+15555550100\n", "", 1, "no message for 1 address")
 	f.wantEmails("a@example.com: Customer paid $0.00", "c@example.com: Customer paid $0.00", "d@example.com: Customer paid $0.00", "e@example.com: Customer paid $0.00")
+}
+
+func TestFanout_RerunWithChangedData(t *testing.T) {
+	t.Parallel()
+	f := newFanoutTest(t)
+	f.upload("recipient,email,total\n1,a@example.com,5\n", "", 0, "1 added")
+	f.upload("recipient,email,total\n1,a@example.com,6\n2,b@example.com,7\n", "", 1, "f.csv:2: key_reused", "is not notified again", "1 added")
+	f.wantEmails("a@example.com: Customer paid $5.00", "b@example.com: Customer paid $7.00")
 }
 
 func TestFanout_UnusedColumns(t *testing.T) {

@@ -1,7 +1,9 @@
 package dashboard
 
 import (
+	"encoding/json"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"golang.org/x/net/html"
@@ -11,12 +13,20 @@ import (
 
 const urlMask = "***"
 
+const (
+	// urlEnd lists the characters that end a URL. Chinese and Japanese have no spaces, so it includes their punctuation.
+	urlEnd = `\s"<>\x{3000}-\x{3002}\x{3008}-\x{3011}！（），：；？`
+	// urlRest captures what follows a host. Words in those languages can follow a URL directly, but can also be part of
+	// it. So they end it only after its last delimiter, and only if other characters come first.
+	urlRest = `((?:[^` + urlEnd + `]*[/?#&=%+._~-])?(?:[^` + urlEnd + `\p{Han}\p{Hiragana}\p{Katakana}]+|[^` + urlEnd + `]*))`
+)
+
 // urlPattern matches a URL with a scheme, a URL without one as in an SMS, or the query of a relative URL. Its groups
 // capture the parts to hide.
 var urlPattern = regexp.MustCompile(
-	`://(?:([^\s"<>/?#]+)@)?[^\s"<>/?#]*(?:[/?#]([^\s"<>]+))?` +
-		`|[\pL\d]\.\pL{2,}(?::\d+)?[/?#]([^\s"<>]+)` +
-		`|[?#]([\w.-]+=[^\s"<>]+)`)
+	`://(?:([^/?#` + urlEnd + `]+)@)?[^/?#` + urlEnd + `]*(?:[/?#]` + urlRest + `)?` +
+		`|[\pL\d]\.\pL{2,}(?::\d+)?[/?#]` + urlRest +
+		`|[?#&]([\w.-]+=` + urlRest + `)`)
 
 // maskedText is a text, and which of its bytes are hidden.
 type maskedText struct {
@@ -51,6 +61,23 @@ func (m maskedText) slice(start, end int) string {
 
 // maskURLs hides the credentials of each URL in text, and everything after its host.
 func maskURLs(text string) string { return newMaskedText(text).slice(0, len(text)) }
+
+var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+
+// maskJSONURLs is like maskURLs for a JSON document, in which an escape such as \n can end a URL.
+func maskJSONURLs(document string) string {
+	if !json.Valid([]byte(document)) {
+		return maskURLs(document)
+	}
+	return jsonString.ReplaceAllStringFunc(document, func(quoted string) string {
+		var text string
+		_ = json.Unmarshal([]byte(quoted), &text) // the document is valid
+		if masked := maskURLs(text); masked != text {
+			return strconv.Quote(masked)
+		}
+		return quoted
+	})
+}
 
 // inlineElements can appear in the middle of a printed URL.
 var inlineElements = map[string]bool{

@@ -26,6 +26,39 @@ func TestMaskURLs(t *testing.T) {
 	}
 }
 
+func TestMaskURLs_WithoutSpaces(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ text, want string }{
+		{"详情见https://a.example/t/SECRET，柜号88127。", "详情见https://a.example/***，柜号88127。"},
+		{"「a.example/SECRET」を開く", "「a.example/***」を開く"},
+		{"https://a.example/v?t=SECRETを開いてください", "https://a.example/***を開いてください"},
+		{"https://a.example，或联系ann@example.com", "https://a.example，或联系ann@example.com"},
+		{"https://a.example/验证/SECRET。谢谢", "https://a.example/***。谢谢"},
+		{"https://a.example/2026年报告-SECRET", "https://a.example/***"},
+		{"https://a.example/v?name=张三SECRET", "https://a.example/***"},
+		{"https://a.example/v?q=你好，世界&t=SECRET", "https://a.example/***，世界&***"},
+		{"https://a.example/SECRETまたはhttps://b.example/SECRET", "https://a.example/***"},
+	} {
+		if got := maskURLs(c.text); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
+func TestMaskJSONURLs(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ document, want string }{
+		{`{"text": "https://a.example/SECRET\nLocker 7", "n": 1.0}`, `{"text": "https://a.example/***\nLocker 7", "n": 1.0}`},
+		{`["<a href=\"https://a.example/SECRET\">Go", "\u0007"]`, `["<a href=\"https://a.example/***\">Go", "\u0007"]`},
+		{`["https:\/\/a.example\/SECRET\uff0c\u67dc"]`, `["https://a.example/***，柜"]`},
+		{`not JSON: https://a.example/SECRET`, `not JSON: https://a.example/***`},
+	} {
+		if got := maskJSONURLs(c.document); got != c.want {
+			t.Errorf("got %s, want %s", got, c.want)
+		}
+	}
+}
+
 func TestMaskHTMLURLs(t *testing.T) {
 	t.Parallel()
 	const unchanged = `<!DOCTYPE html PUBLIC "a"><style>td.a > p.note#b {color: red}</style><p>a &lt;b&gt;</p><img src="data:image/png;base64,a/b=">`

@@ -18,6 +18,7 @@ func TestCheck_ContentThatRecipientsMiss(t *testing.T) {
 		push   = "title: Order {{.id}}\n"
 		dir    = "templates/t/"
 	)
+	trusting := strings.Replace(policy, "filled", "trusted_html: true, filled", 1) + "unsubscribe: true\n"
 	type files = map[string]string
 	for _, c := range []struct {
 		name    string
@@ -43,10 +44,12 @@ func TestCheck_ContentThatRecipientsMiss(t *testing.T) {
 		{"data image", files{dir + "email.yaml": email + "\nhtml: <img src='data:image/png;base64,AAAA'>"}, "Gmail does not show", false},
 		{"clipped", files{dir + "email.yaml": email + "\nhtml: " + strings.Repeat("a", 103_000)}, "Gmail clips", false},
 		{"not clipped", files{dir + "email.yaml": email + "\nhtml: " + strings.Repeat("a", 100_000)}, "", false},
-		{"link in the application's HTML", files{
-			"policies/t.yaml":  strings.Replace(policy, "filled", "trusted_html: true, filled", 1) + "unsubscribe: true\n",
-			dir + "email.yaml": "subject: s\nhtml: '{{.id}}'",
-		}, "", false},
+		{"link in the application's HTML", files{"policies/t.yaml": trusting, dir + "email.yaml": "subject: s\nhtml: |\n  {{.id}}\n"}, "", false},
+		{"layout around the application's HTML", files{
+			"policies/t.yaml":   trusting,
+			dir + "email.yaml":  "subject: s\nhtml: '{{.id}}'\nhtml_layout: layout.html",
+			dir + "layout.html": "<html><body>{{content}}<p>The shop</p></body></html>",
+		}, "html: has no visible unsubscribe link", false},
 	} {
 		project := files{"policies/t.yaml": policy, dir + "email.yaml": email, dir + "push.yaml": push}
 		maps.Copy(project, c.files)

@@ -27,6 +27,8 @@ func (g group) Title() string {
 		return title + " " + plural(g.Count, "was", "were") + " stopped by a frequency cap, with no confirmed arrival"
 	case g.Reason == notifier.ReasonNotAllowed:
 		return title + " " + plural(g.Count, "was", "were") + " blocked by the allowlist"
+	case g.Reason == notifier.ReasonInvalidAddress:
+		return title + " had an invalid address"
 	case g.State == notifier.StateSuppressed:
 		return title + " " + plural(g.Count, "was", "were") + " suppressed, with no confirmed arrival"
 	case g.State == notifier.StateExpired:
@@ -92,8 +94,7 @@ func (d *Dashboard) listGroups(v *request) ([]notifier.ToSettle, error) {
 	return slices.DeleteFunc(slices.Clone(all), func(g notifier.ToSettle) bool { return v.who.RequireType(g.Type) != nil }), nil
 }
 
-// compareUrgency sorts send_first types first, because their messages must arrive, and then unknown before other states.
-// Deliveries that the allowlist blocked come last.
+// compareUrgency sorts by severity, and then send_first types first, because their messages must arrive.
 func (d *Dashboard) compareUrgency(a, b notifier.ToSettle) int {
 	rank := func(typ string) int {
 		if p := d.policy(typ); p != nil && p.Order == notifier.OrderSendFirst {
@@ -101,7 +102,7 @@ func (d *Dashboard) compareUrgency(a, b notifier.ToSettle) int {
 		}
 		return 1
 	}
-	return cmp.Or(cmp.Compare(severityOf(a), severityOf(b)), cmp.Compare(rank(a.Type), rank(b.Type)), cmp.Compare(b.State, a.State))
+	return cmp.Or(cmp.Compare(severityOf(a), severityOf(b)), cmp.Compare(rank(a.Type), rank(b.Type)))
 }
 
 type attentionPage struct {

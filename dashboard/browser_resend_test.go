@@ -83,7 +83,7 @@ func TestBrowser_ResendAfterBounce(t *testing.T) {
 	o := &operator{t: t, ctx: browser.Open(t)}
 	browse(t, o.ctx, s.url+"/")
 	o.submit("#key", supportKey)
-	o.waitForText("1 delivery is still open.")
+	o.waitForText("1 delivery needs attention.")
 	if got := evaluate[string](t, o.ctx, `document.querySelector(".tenant").innerText`); got != "Tenant default" {
 		t.Errorf("got %q, want the tenant's name", got)
 	}
@@ -114,7 +114,7 @@ func TestBrowser_ResendAfterBounce(t *testing.T) {
 	browse(t, o.ctx, s.url+"/attention")
 	o.waitForText("No deliveries need attention.")
 	browse(t, o.ctx, s.url+"/")
-	o.see("bounce-4-overview", "Nothing is still open.")
+	o.see("bounce-4-overview", "No finished delivery needs attention.")
 
 	sameAddress := s.bounce("order_shipped", "order-7", "u_7", emailTo("gone@example.com"))
 	browse(t, o.ctx, s.url+"/notifications/"+sameAddress.ID.String())

@@ -234,7 +234,7 @@ func TestBrowser_Accessible(t *testing.T) {
 	checkVisibleRowCount(t, ctx)
 	few := f.notifications
 	f.notifications = []*notifier.Notification{few[0], few[1], few[5]}
-	paths := append(pagePathsOf(f), newSite(f.config()).get(t, "/attention").link("Review"), "/nothing")
+	paths := append(pagePathsOf(f), newSite(f.config()).get(t, "/attention").link("Review"), "/accounts?id=sms.main", "/nothing")
 	for _, path := range testkit.Size([]string{"/", "/notifications/" + few[0].ID.String()}, paths) {
 		browser.Do(t, ctx, chromedp.EmulateViewport(390, 844), chromedp.Navigate(s.URL+path))
 		evaluate[any](t, ctx, `document.querySelectorAll("details").forEach((d) => d.open = true)`)

@@ -91,7 +91,7 @@ func TestPages_EscapeUntrustedText(t *testing.T) {
 	for _, text := range hostile {
 		f := newFakeWithText(t, text, now)
 		s := newSite(f.config())
-		for _, path := range append(pagePathsOf(plain), "/notifications?q={}", "/notifications?type={}&state={}&within={}&cursor={}", "/attention?type={}", "/pauses?type={}", "/suppressions?address={}&cursor={}", "/notifications?account={}", "/?range={}", "/?note={}", "/sign-in?next={}") {
+		for _, path := range append(pagePathsOf(plain), "/notifications?q={}", "/notifications?type={}&state={}&within={}&cursor={}", "/attention?type={}", "/pauses?type={}", "/accounts?id=email.{}", "/suppressions?address={}&cursor={}", "/notifications?account={}", "/?range={}", "/?note={}", "/sign-in?next={}") {
 			want := usual.get(t, strings.ReplaceAll(path, "{}", "harmless"))
 			got := s.get(t, strings.ReplaceAll(path, "{}", url.QueryEscape(text)))
 			if diff := cmp.Diff(pageStructure(want), pageStructure(got)); diff != "" {

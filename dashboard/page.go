@@ -158,6 +158,7 @@ var templateFuncs = template.FuncMap{
 	"maskAddress": maskAddress,
 	"pauseScope":  pauseScope,
 	"recipient":   newRecipientView,
+	"account":     accountPath,
 	"delivery":    deliveryPath,
 	"fanoutOf":    fanoutOf,
 	"join":        strings.Join,

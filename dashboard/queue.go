@@ -36,6 +36,24 @@ type queueRow struct {
 	Path       string
 }
 
+// providerWaits are the reasons of deliveries that only need a working account, unlike those that are scheduled or paused.
+var providerWaits = []notifier.Reason{
+	notifier.ReasonDue, notifier.ReasonBackoff, notifier.ReasonThrottled, notifier.ReasonBreaker, notifier.ReasonBadCredentials,
+}
+
+// waiting counts the deliveries that wait for a channel's providers. q may be nil.
+func (q *queueView) waiting(ch notifier.Channel) (n int64) {
+	if q == nil {
+		return 0
+	}
+	for _, row := range q.Rows {
+		if row.Channel == ch && row.State == notifier.StatePending && slices.Contains(providerWaits, row.Reason) {
+			n += row.Deliveries
+		}
+	}
+	return n
+}
+
 // loadQueue returns the queue summary. It covers all tenants, so it is nil unless the caller may read metrics.
 func (d *Dashboard) loadQueue(v *request) (*queueView, error) {
 	if d.cfg.Queue == nil || !v.who.May(calls.ReadMetrics) {

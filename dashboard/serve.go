@@ -19,6 +19,7 @@ const (
 	fanoutsPath      = "/fanouts"
 	suppressionsPath = "/suppressions"
 	pausesPath       = "/pauses"
+	accountsPath     = "/accounts"
 	policiesPath     = "/policies"
 	signInPath       = "/sign-in"
 	signOutPath      = "/sign-out"
@@ -68,6 +69,7 @@ var endpoints = []endpoint{
 	{fanoutsPath, "", "Fan-outs", (*Dashboard).showFanouts, (*Dashboard).cancelFanout, allFormsNeed(calls.Cancel)},
 	{suppressionsPath, "", "Suppressions", (*Dashboard).showSuppressions, (*Dashboard).addOrRemoveSuppression, allFormsNeed(calls.ManageSuppressions)},
 	{pausesPath, "/stopped", "Pauses", (*Dashboard).showPauses, (*Dashboard).submitPause, allFormsNeed(calls.ManagePauses)},
+	{accountsPath, "", "", (*Dashboard).showAccount, nil, nil},
 	{policiesPath, "", "Policies", (*Dashboard).showPolicies, nil, nil},
 }
 

@@ -58,7 +58,7 @@ func TestTenants_ResponsesAreIsolated(t *testing.T) {
 		"another tenant": n.callAs("other", `email.main: last response: 451 4.3.0"`, "GET /readyz", ""),
 		"unknown secret": n.callAs("other", "no secret", postNotification, notificationJSON("claim_first", "k", `"webhook": [{"url": "https://example.com", "secret": "x"}]`)),
 	}
-	for _, path := range []string{"/", "/pauses"} {
+	for _, path := range []string{"/", "/pauses", "/accounts?id=email.main"} {
 		_, seen[path] = b.get(path)
 	}
 	for where, text := range seen {

@@ -91,7 +91,7 @@ func TestRejectedRequests(t *testing.T) {
 
 	// The relay holds a record that is too early, so the overview must not take it for another invalid request.
 	for range 5 {
-		callAPI(t, http.MethodPost, s.URL()+"/v1/notifications", "shop", `{"type": "note", "data": {"text": "a"}, "send_at": "2200-01-01T00:00:00Z", `+to+`}`)
+		callAPI(t, http.MethodPost, s.URL()+"/v1/notifications", "shop", `{"type": "note", "data": {"text": "a"}, "send_at": "2199-01-01T00:00:00Z", `+to+`}`)
 	}
 	testkit.Eventually(t, "the overview counts early requests apart", func() bool {
 		_, page := b.get("/")

@@ -11,29 +11,31 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/apnsreply"
 )
 
 func TestClassify_EveryRow(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	for i, row := range responseRules {
+	rules := apnsreply.Rules()
+	for i, row := range rules {
 		body := []byte("<html>")
-		words := fmt.Sprint(row.status)
-		if row.name != "" {
-			body = fmt.Appendf(nil, `{"reason":%q}`, row.name)
-			words += " " + row.name
+		words := fmt.Sprint(row.Status)
+		if row.Name != "" {
+			body = fmt.Appendf(nil, `{"reason":%q}`, row.Name)
+			words += " " + row.Name
 		}
-		got, expired := classifyResponse(&channels.Answer{Status: row.status, Header: http.Header{"Retry-After": {"3"}}, Body: body}, now)
-		want := channels.Result{Outcome: row.outcome, Reason: row.reason, ProviderStatus: words, RetryAfter: 3 * time.Second,
-			AccountWide: row.name == "TooManyProviderTokenUpdates", AddressOnly: row.name == "TooManyRequests", Routine: row.name == "TooManyRequests"}
+		got, expired := classifyResponse(&channels.Answer{Status: row.Status, Header: http.Header{"Retry-After": {"3"}}, Body: body}, now)
+		want := channels.Result{Outcome: row.Outcome, Reason: row.Reason, ProviderStatus: words, RetryAfter: 3 * time.Second,
+			AccountWide: row.Name == "TooManyProviderTokenUpdates", AddressOnly: row.Name == "TooManyRequests", Routine: row.Name == "TooManyRequests"}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", words, diff)
 		}
-		if expired != (row.name == expiredToken) {
+		if expired != (row.Name == apnsreply.ExpiredProviderToken) {
 			t.Errorf("%s: expired %v", words, expired)
 		}
-		for _, earlier := range responseRules[:i] {
-			if earlier.status == row.status && (earlier.name == row.name || earlier.name == "") {
+		for _, earlier := range rules[:i] {
+			if earlier.Status == row.Status && (earlier.Name == row.Name || earlier.Name == "") {
 				t.Errorf("%s: an earlier row hides this one", words)
 			}
 		}
@@ -91,7 +93,7 @@ func TestClassify_AccountErrors(t *testing.T) {
 		{401, "<html>"}, {402, "<html>"}, {404, "<html>"}, {407, "<html>"},
 	} {
 		got, _ := classifyResponse(&channels.Answer{Status: test.status, Body: []byte(test.body)}, time.Now())
-		if got.Outcome != notSent || got.Reason != notifier.ReasonBadCredentials || got.AddressOnly {
+		if got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonBadCredentials || got.AddressOnly {
 			t.Errorf("%d %s: got %+v, want it to wait for the account", test.status, test.body, got)
 		}
 	}

@@ -79,16 +79,14 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 		return channels.TransportResult(err, c.Guard)
 	}
 	res, expired := classifyResponse(a, time.Now())
-	if res.Outcome == sent {
+	if res.Outcome == notifier.OutcomeSent {
 		return res
 	}
-	if expired {
-		// Renew the expired authentication token and request a retry. If the token was signed
-		// only recently, the system clock is probably wrong, so report bad credentials
-		// instead.
-		if res.Again = renewToken(s.key, used, time.Now()); !res.Again {
-			res.Reason = notifier.ReasonBadCredentials
-		}
+	// Renew an expired authentication token and request a retry. If the token was signed only
+	// recently, the system clock is probably wrong, so the result remains an account error.
+	if expired && renewToken(s.key, used, time.Now()) {
+		res.Again = true
+		res.Reason = notifier.ReasonNone
 	}
 	if needsNewConnection(&res) {
 		c.Guard.LeaveConnection()

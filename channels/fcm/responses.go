@@ -49,7 +49,7 @@ const (
 )
 
 // responseRules classifies FCM responses. The first matching row applies, and channels.ClassifyStatus
-// handles the rest. Codes and delays follow Google's documentation:
+// handles the rest. An [appleError] can override the row. Codes and delays follow Google's documentation:
 // https://firebase.google.com/docs/reference/fcm/rest/v1/ErrorCode
 // https://firebase.google.com/docs/cloud-messaging/scale-fcm#handling-retries
 var responseRules = [...]responseRule{
@@ -113,8 +113,11 @@ type reply struct {
 		Message string `json:"message"`
 		Status  string `json:"status"`
 		Details []struct {
-			Type       string `json:"@type"`
-			ErrorCode  string `json:"errorCode"`
+			Type      string `json:"@type"`
+			ErrorCode string `json:"errorCode"`
+			// StatusCode and Reason are the response of APNs.
+			StatusCode int    `json:"statusCode"`
+			Reason     string `json:"reason"`
 			Violations []struct {
 				Field string `json:"field"`
 			} `json:"fieldViolations"`
@@ -196,5 +199,8 @@ func classifyResponse(a *channels.Answer, now time.Time) (res channels.Result, u
 	res.Congested = res.AccountWide
 	res.Routine = a.Status == http.StatusTooManyRequests && !res.AccountWide
 	res.AddressOnly = res.Routine || row.code == thirdParty
+	if apple, ok := body.findAppleError(); ok {
+		return apple.refine(res, a.Status), false
+	}
 	return res, a.Status == http.StatusUnauthorized && row.code == ""
 }

@@ -97,8 +97,9 @@ type response struct {
 	retryAfter string
 	html       bool
 	location   string
-	errno      int    // Web Push error number
-	payload    []byte // replaces the default APNs body
+	errno      int       // Web Push error number
+	payload    []byte    // replaces the default APNs body
+	cause      *response // the response of APNs inside an FCM error
 }
 
 // body returns the response body, which is empty for an APNs success.

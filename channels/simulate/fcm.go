@@ -92,6 +92,8 @@ func (s *fcmServer) requestAttrs(p *push) (requestAttrs, bool) {
 // FCM can send after accepting the message.
 func (s *fcmServer) mayTakeEffect(a *response) bool {
 	switch a.status {
+	case http.StatusBadRequest:
+		return a.cause == nil || a.cause.mayTakeEffect()
 	case http.StatusUnauthorized, http.StatusPaymentRequired, http.StatusProxyAuthRequired, http.StatusTooManyRequests:
 		return false
 	case http.StatusForbidden:

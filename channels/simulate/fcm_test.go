@@ -320,6 +320,8 @@ func TestFCM_Faults(t *testing.T) {
 			{"403", Fault{Kind: FaultStatus, Status: 403, Reason: "PERMISSION_DENIED"}, 403, `"status":"PERMISSION_DENIED"`, "403 PERMISSION_DENIED", false, false},
 			{"redirect", Fault{Kind: FaultRedirect}, 307, "", "307", false, true},
 			{"dead", Fault{Kind: FaultDeadToken, Address: registration}, 404, `"errorCode":"UNREGISTERED"`, "404 UNREGISTERED", false, true},
+			{"dead at Apple", Fault{Kind: FaultStatus, Status: 400, Reason: "INVALID_ARGUMENT APNs 410 Unregistered"}, 400,
+				`v1.ApnsError","reason":"Unregistered","statusCode":410}`, "400 INVALID_ARGUMENT APNs 410 Unregistered", false, true},
 			{"of another device", Fault{Kind: FaultDeadToken, Address: registration + "x"}, 200, `"name"`, "200", true, true},
 			{"of a delivery", Fault{Kind: FaultDeadToken, Delivery: "dlv_1"}, 404, "", "404 UNREGISTERED", false, true},
 		} {

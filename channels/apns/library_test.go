@@ -62,7 +62,7 @@ func TestSimulator_PlainClient(t *testing.T) {
 		{"other topic", nil, apns2.Notification{Topic: "com.example.other"}, 400, apns2.ReasonTopicDisallowed},
 		{"other push type", nil, apns2.Notification{PushType: "loud"}, 400, "InvalidPushType"},
 		{"too large", nil, apns2.Notification{Payload: `{"aps":"` + strings.Repeat("x", 4096) + `"}`}, 413, apns2.ReasonPayloadTooLarge},
-		{"dead", &simulate.Fault{Kind: simulate.FaultDeadToken}, apns2.Notification{}, 410, apns2.ReasonUnregistered},
+		{"dead", &simulate.Fault{Kind: simulate.FaultDeadToken, Delay: time.Hour}, apns2.Notification{}, 410, apns2.ReasonUnregistered},
 		{"too many", &simulate.Fault{Kind: simulate.FaultStatus, Status: 429, Reason: "TooManyRequests"}, apns2.Notification{}, 429, apns2.ReasonTooManyRequests},
 		{"closing", &simulate.Fault{Kind: simulate.FaultStatus, Status: 503, Reason: "Shutdown"}, apns2.Notification{}, 503, apns2.ReasonShutdown},
 	} {

@@ -52,6 +52,7 @@ func wantResult(o notifier.Outcome, r notifier.Reason, words string) channels.Re
 
 func TestChannel(t *testing.T) {
 	t.Parallel()
+	registered := time.Now()
 	cases := append(channelstest.HTTPCases(), channelstest.HTTP2Cases()...)
 	for i := range cases {
 		if want := &cases[i].Want; cases[i].Fault.Reason == "TooManyRequests" { // one device's rate limit
@@ -66,11 +67,18 @@ func TestChannel(t *testing.T) {
 			Want: wantResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403 InvalidProviderToken")},
 		channelstest.Case{Name: "bad_device_token", Fault: statusFault(400, "BadDeviceToken"), Received: 1,
 			Want: wantResult(notifier.OutcomeRejected, notifier.ReasonForbiddenAddress, "400 BadDeviceToken")},
-		channelstest.Case{Name: "unregistered", Fault: simulate.Fault{Kind: simulate.FaultDeadToken}, Received: 1,
+		channelstest.Case{Name: "unregistered", Fault: simulate.Fault{Kind: simulate.FaultDeadToken, Delay: time.Hour}, Received: 1,
 			Want: wantResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress, "410 Unregistered"),
 			After: func(t *testing.T, r channels.Result) {
 				if age := time.Since(r.InvalidSince); age < 59*time.Minute || age > 61*time.Minute {
 					t.Errorf("invalid since %v, want an hour ago", r.InvalidSince)
+				}
+			}},
+		channelstest.Case{Name: "just_unregistered", Fault: simulate.Fault{Kind: simulate.FaultDeadToken}, Received: 1,
+			Want: wantResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress, "410 Unregistered"),
+			After: func(t *testing.T, r channels.Result) {
+				if r.InvalidSince.Before(registered) {
+					t.Errorf("invalid since %v, want a time after the registration at %v", r.InvalidSince, registered)
 				}
 			}},
 		channelstest.Case{Name: "410_html", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 410, HTML: true}, Received: 1,

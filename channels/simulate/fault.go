@@ -104,6 +104,7 @@ type Fault struct {
 	Kind        FaultKind
 	// Delay is how long the simulator waits before sending the response or status callbacks. If the fault drops or
 	// corrupts an SMS response, Delay instead hides the SMS from Twilio's message list for that long.
+	// For FaultDeadToken on APNs, it is how long ago the app was uninstalled.
 	Delay  time.Duration
 	Status int
 	Reason string

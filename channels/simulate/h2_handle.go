@@ -121,7 +121,9 @@ func (c *h2Conn) goAway(p *push, e *Entry, a *response) {
 func (f *Fault) httpResponse(ok *response) *response {
 	switch f.Kind {
 	case FaultDeadToken:
-		return &response{status: 410, id: ok.id, reason: "Unregistered", timestamp: time.Now().Add(-time.Hour).UnixMilli()}
+		// Round up, so that the uninstall follows a registration in the same millisecond.
+		uninstalled := time.Now().Add(-f.Delay).UnixMilli() + 1
+		return &response{status: 410, id: ok.id, reason: "Unregistered", timestamp: uninstalled}
 	case FaultRedirect:
 		return &response{status: 307, id: ok.id, location: "/redirected"}
 	case FaultStatus, FaultDelay, FaultHang, FaultDropReply, FaultDropBefore, FaultTruncate, FaultCutHeaders, FaultMalformed, FaultRSTStream, FaultGoAway,

@@ -34,7 +34,7 @@ func newWebServer(s *Server) *http.Server {
 	mux.HandleFunc("GET /_simulate/inbox", localOnly(s.getInbox))
 	mux.HandleFunc("DELETE /_simulate/inbox", localOnly(s.deleteInbox))
 	mux.HandleFunc("GET /_simulate/{$}", localOnly(s.getInboxPage))
-	mux.HandleFunc("POST /_simulate/webpush/subscribe", s.handleSubscribe)
+	mux.HandleFunc("POST "+subscribePath, s.handleSubscribe)
 	mux.HandleFunc("DELETE /_simulate/webpush/subscriptions/{token}", s.handleUnsubscribe)
 	mux.HandleFunc("GET /_simulate/webhooks/{id}", s.handleWebhookLookup)
 	mux.HandleFunc("/_simulate/", http.NotFound)
@@ -55,6 +55,11 @@ func newWebServer(s *Server) *http.Server {
 		// So can the requests of an SMS gateway.
 		if r.Header.Get("X-Channel") == channelSMS {
 			sms.ServeHTTP(w, r)
+			return
+		}
+		// So can a push to a subscription that the simulator did not issue.
+		if strings.HasPrefix(r.Header.Get("Authorization"), "vapid ") {
+			s.handleWebPush(w, r)
 			return
 		}
 		mux.ServeHTTP(w, r)

@@ -36,7 +36,7 @@ const (
 // browser would drop silently.
 func (s *Server) handleWebPush(w http.ResponseWriter, r *http.Request) {
 	h := r.Header
-	token := r.PathValue("token")
+	token := strings.TrimPrefix(r.URL.Path, pushPath)
 	b, known := s.push.browserForToken(token, r.Host)
 	address := "https://" + r.Host + r.URL.Path
 	if known {
@@ -85,7 +85,7 @@ func (s *Server) validateAndDecryptPush(b *browser, m *message, e *Entry) *respo
 	case m.Method != http.MethodPost:
 		return apnsError(http.StatusMethodNotAllowed, "Method not allowed")
 	case b == nil:
-		return pushErrorResponse(http.StatusNotFound, errnoUnknownURL, "Invalid token")
+		return pushErrorResponse(http.StatusNotFound, errnoUnknownURL, "Unknown subscription: get one from the simulator with POST "+subscribePath)
 	case s.push.isUnsubscribed(b.token):
 		return pushErrorResponse(http.StatusGone, errnoGone, "No such subscription")
 	}

@@ -20,8 +20,9 @@ const (
 	pushHost = "push.simulated.example"
 	// pushPath is the path prefix of every subscription URL. The rest of the path
 	// identifies the subscription.
-	pushPath     = "/wpush/v2/"
-	maxSubscribe = 1 << 16
+	pushPath      = "/wpush/v2/"
+	subscribePath = "/_simulate/webpush/subscribe"
+	maxSubscribe  = 1 << 16
 )
 
 // PushKeys holds the browser's public key and authentication secret, which a sender

@@ -56,7 +56,7 @@ func TestServe_DeadAddressAndACrash(t *testing.T) {
 	t.Parallel()
 	bin := testkit.Binary(t, "faultpoint")
 	sim := startProviders(t)
-	sim.SetFaults([]simulate.Fault{{Channel: "apns", Kind: simulate.FaultDeadToken}})
+	sim.SetFaults([]simulate.Fault{{Channel: "apns", Kind: simulate.FaultDeadToken, Delay: time.Hour}})
 	n := 0
 	for _, tc := range []struct {
 		order notifier.Order

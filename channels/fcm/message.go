@@ -2,13 +2,10 @@ package fcm
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"regexp"
 	"strconv"
-	"strings"
 	"time"
 
 	"firebase.google.com/go/v4/messaging"
@@ -68,9 +65,7 @@ func setAndroidFields(m *messaging.Message, d *notifier.Delivery, ttl time.Durat
 		m.Android = &messaging.AndroidConfig{}
 	}
 	m.Android.TTL, m.Android.Priority = &ttl, "normal"
-	// Use high priority only for visible or urgent messages. Google deprioritizes apps
-	// whose high-priority messages display nothing.
-	if d.Lane.Priority == notifier.PriorityHigh || m.Notification != nil && d.Lane.Priority != notifier.PriorityBulk {
+	if adapter.IsUrgent(d.Lane.Priority, m.Notification != nil) {
 		m.Android.Priority = "high"
 	}
 	if m.Notification == nil {
@@ -124,16 +119,13 @@ func setWebPushFields(m *messaging.Message, d *notifier.Delivery, ttl time.Durat
 	if m.Webpush == nil {
 		m.Webpush = &messaging.WebpushConfig{}
 	}
-	h := map[string]string{"TTL": strconv.FormatInt(int64(ttl/time.Second), 10), "Urgency": "normal"}
-	switch {
-	case d.Lane.Priority == notifier.PriorityHigh:
-		h["Urgency"] = "high"
-	case m.Notification == nil, d.Lane.Priority == notifier.PriorityBulk:
-		h["Urgency"] = "low"
+	h := map[string]string{
+		"TTL":     strconv.FormatInt(int64(ttl/time.Second), 10),
+		"Urgency": adapter.WebPushUrgency(d.Lane.Priority, m.Notification != nil),
 	}
 	if m.Notification != nil {
 		if d.Collapses() { // Google keeps only four topics for an offline browser
-			h["Topic"] = webPushTopic(d)
+			h["Topic"] = adapter.WebPushTopic(d)
 		}
 		// The size check at acceptance did not include the browser's collapse ID (Tag), so
 		// omit it if the message is close to FCM's size limit.
@@ -153,29 +145,11 @@ func setWebPushFields(m *messaging.Message, d *notifier.Delivery, ttl time.Durat
 // IDs add to a stored payload.
 const tagsRoom = 400
 
-const (
-	// maxTagBytes is Apple's length limit for a collapse ID. It also applies to Android
-	// and browsers, because all platforms are sent the same ID.
-	maxTagBytes = 64
-	// maxTopicBytes is the maximum length of a Topic header (RFC 8030 section 5.4).
-	maxTopicBytes = 32
-)
+// maxTagBytes is Apple's length limit for a collapse ID. It also applies to Android
+// and browsers, because all platforms are sent the same ID.
+const maxTagBytes = 64
 
 // collapseTag returns the tag shared by messages that replace each other.
 func collapseTag(d *notifier.Delivery) string {
 	return adapter.CollapseHeader(cmp.Or(d.CollapseID, d.EffectKey))
-}
-
-// webPushTopic returns the collapse ID if it has fewer than 32 characters, all from the
-// base64url alphabet, and otherwise a 32-character hash.
-func webPushTopic(d *notifier.Delivery) string {
-	id := cmp.Or(d.CollapseID, d.EffectKey)
-	outside := func(r rune) bool {
-		return (r < '0' || r > '9') && (r < 'A' || r > 'Z') && (r < 'a' || r > 'z') && r != '-' && r != '_'
-	}
-	if id != "" && len(id) < maxTopicBytes && strings.IndexFunc(id, outside) < 0 {
-		return id
-	}
-	sum := sha256.Sum256([]byte(id))
-	return base64.RawURLEncoding.EncodeToString(sum[:])[:maxTopicBytes]
 }

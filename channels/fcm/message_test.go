@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/adapter"
 )
 
 func TestTag(t *testing.T) {
@@ -41,21 +42,21 @@ func TestTag(t *testing.T) {
 
 var (
 	legalTag   = regexp.MustCompile(`^[\x20-\x7e]{1,64}$`)
-	legalTopic = regexp.MustCompile(`^[A-Za-z0-9_-]{1,32}$`) // RFC 8030 section 5.4
+	legalTopic = regexp.MustCompile(`^[A-Za-z0-9_-]{32}$`) // RFC 8030 section 5.4, and valid base64 for Apple
 )
 
 // checkTagAndTopic checks that the tag and topic of a collapse ID are valid.
 func checkTagAndTopic(t *testing.T, s string) (tagged, topical string) {
 	t.Helper()
 	d := &notifier.Delivery{CollapseID: s, EffectKey: strings.Repeat("0", 64)}
-	tagged, topical = collapseTag(d), webPushTopic(d)
+	tagged, topical = collapseTag(d), adapter.WebPushTopic(d)
 	if !legalTag.MatchString(tagged) || strings.TrimSpace(tagged) != tagged {
 		t.Fatalf("%q: the tag %q is not a legal header", s, tagged)
 	}
 	if !legalTopic.MatchString(topical) {
 		t.Fatalf("%q: %q is not a legal topic", s, topical)
 	}
-	if collapseTag(d) != tagged || webPushTopic(d) != topical {
+	if collapseTag(d) != tagged || adapter.WebPushTopic(d) != topical {
 		t.Fatalf("%q: not the same the second time", s)
 	}
 	var wire bytes.Buffer
@@ -122,17 +123,17 @@ func TestAttemptMessage(t *testing.T) {
 	}{
 		{"shown", shown, notifier.PriorityNormal, d.ExpiresAt,
 			`{"data":{` + id + `},"notification":{"title":"T"},"android":{"ttl":"3599s","priority":"high","notification":{"tag":"order-42"}},` +
-				`"webpush":{"headers":{"TTL":"3599","Topic":"order-42","Urgency":"normal"},"notification":{"tag":"order-42"}},` +
+				`"webpush":{"headers":{"TTL":"3599","Topic":"O_ixV8Qjju_lrkpm7Kgca4h9Tc7bWN1n","Urgency":"high"},"notification":{"tag":"order-42"}},` +
 				`"apns":{"headers":{"apns-collapse-id":"order-42","apns-expiration":"1764557576","apns-priority":"10","apns-push-type":"alert"}},"token":"device"}`},
 		{"bulk, for longer than FCM keeps it", shown, notifier.PriorityBulk, now.AddDate(1, 0, 0),
 			`{"data":{` + id + `},"notification":{"title":"T"},"android":{"ttl":"2419200s","priority":"normal","notification":{"tag":"order-42"}},` +
-				`"webpush":{"headers":{"TTL":"2419200","Topic":"order-42","Urgency":"low"},"notification":{"tag":"order-42"}},` +
+				`"webpush":{"headers":{"TTL":"2419200","Topic":"O_ixV8Qjju_lrkpm7Kgca4h9Tc7bWN1n","Urgency":"low"},"notification":{"tag":"order-42"}},` +
 				`"apns":{"headers":{"apns-collapse-id":"order-42","apns-expiration":"1796089976","apns-priority":"10","apns-push-type":"alert"}},"token":"device"}`},
 		{"unseen, expired and high", unseen, notifier.PriorityHigh, time.Time{},
 			`{"data":{"a":"1",` + id + `},"android":{"ttl":"0s","priority":"high"},"webpush":{"headers":{"TTL":"0","Urgency":"high"}},` +
 				`"apns":{"headers":{"apns-expiration":"0","apns-priority":"5","apns-push-type":"background"},"payload":{"aps":{"content-available":1}}},"token":"device"}`},
 		{"a badge alone", mustPrepare(t, map[string]any{"badge": 0}), notifier.PriorityNormal, d.ExpiresAt,
-			`{"data":{"badge":"0",` + id + `},"android":{"ttl":"3599s","priority":"normal"},"webpush":{"headers":{"TTL":"3599","Urgency":"low"}},` +
+			`{"data":{"badge":"0",` + id + `},"android":{"ttl":"3599s","priority":"normal"},"webpush":{"headers":{"TTL":"3599","Urgency":"normal"}},` +
 				`"apns":{"headers":{"apns-expiration":"1764557576","apns-priority":"10","apns-push-type":"alert"},"payload":{"aps":{"badge":0,"content-available":1}}},"token":"device"}`},
 	} {
 		d := *d

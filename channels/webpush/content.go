@@ -29,7 +29,7 @@ const (
 	uuidBytes = 36
 	// idsBytes is the number of bytes by which the stored JSON payload grows when the "id"
 	// and "tag" fields are added.
-	idsBytes = len(beforeID) + uuidBytes + len(beforeTag) + topicBytes + len(afterTag) - 1
+	idsBytes = len(beforeID) + uuidBytes + len(beforeTag) + adapter.TopicBytes + len(afterTag) - 1
 )
 
 // Prepare builds the JSON object for the service worker from title, body,
@@ -76,8 +76,14 @@ func buildPlaintext(d *notifier.Delivery) ([]byte, bool) {
 	}
 	b := make([]byte, 0, len(d.Content)+idsBytes)
 	b = append(append(append(b, open...), beforeID...), notifier.UUID(d.EffectKey)...)
-	b = append(append(append(b, beforeTag...), topicHeader(d)...), afterTag...)
+	b = append(append(append(b, beforeTag...), adapter.WebPushTopic(d)...), afterTag...)
 	return b, len(b) <= maxPlaintext
+}
+
+// isVisible reports whether stored content has a title or a body.
+func isVisible(content notifier.Content) bool {
+	var m struct{ Title, Body string }
+	return json.Unmarshal(content, &m) == nil && (m.Title != "" || m.Body != "")
 }
 
 // message is the service worker's payload, with keys in alphabetical order.

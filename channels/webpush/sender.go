@@ -2,17 +2,16 @@ package webpush
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
-	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -96,6 +95,10 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	if err != nil || (Kind{}).CheckAddress(d.Address) != nil {
 		return adapter.Rejected(notifier.ReasonInvalidAddress, "the address is not a subscription")
 	}
+	if isUnresolvable(endpoint) {
+		c.Guard.ProveUnsent()
+		return channels.Result{Outcome: dead, Reason: notifier.ReasonInvalidAddress, ProviderStatus: "the browser subscribed without a push service"}
+	}
 	req, err := s.newRequest(channels.WithGuard(ctx, c.Guard), c, endpoint, text)
 	if err != nil {
 		return channels.TransportResult(err, c.Guard)
@@ -130,11 +133,11 @@ func (s *Sender) newRequest(ctx context.Context, c *channels.Call, endpoint *url
 	req.Header = http.Header{
 		"Authorization": {authorization}, "User-Agent": {"notifier"},
 		"Content-Encoding": {"aes128gcm"}, "Content-Type": {"application/octet-stream"},
-		"Ttl": {strconv.Itoa(ttlSeconds(d.ExpiresAt, now))}, "Urgency": {urgencyHeader(d.Lane.Priority)},
+		"Ttl": {strconv.Itoa(ttlSeconds(d.ExpiresAt, now))}, "Urgency": {adapter.WebPushUrgency(d.Lane.Priority, isVisible(d.Content))},
 	}
 	// Google keeps only four topics for an offline browser, so a topic per message would lose messages.
 	if d.Collapses() {
-		req.Header.Set("Topic", topicHeader(d))
+		req.Header.Set("Topic", adapter.WebPushTopic(d))
 	}
 	if s.via != nil {
 		req.URL.Scheme, req.URL.Host = s.via.Scheme, s.via.Host
@@ -149,27 +152,8 @@ func ttlSeconds(expires, now time.Time) int {
 	return int(min(max(expires.Sub(now), 0), maxTTL) / time.Second)
 }
 
-// urgencyHeader maps a priority to the Urgency header, which devices use to save battery
-// (RFC 8030 section 5.3).
-func urgencyHeader(p notifier.Priority) string {
-	switch p {
-	case notifier.PriorityHigh:
-		return "high"
-	case notifier.PriorityBulk:
-		return "low"
-	case notifier.PriorityNormal:
-	}
-	return "normal"
-}
-
-// topicBytes is the maximum length of the Topic header, which carries the collapse ID
-// (RFC 8030 section 5.4).
-const topicBytes = 32
-
-// topicHeader returns the value of the Topic header: a 32-character base64url hash of the
-// collapse ID. Hashing hides the ID from the push service, and satisfies Apple's
-// requirement that the value be valid base64.
-func topicHeader(d *notifier.Delivery) string {
-	sum := sha256.Sum256([]byte(cmp.Or(d.CollapseID, d.EffectKey)))
-	return base64.RawURLEncoding.EncodeToString(sum[:topicBytes*6/8])
+// isUnresolvable reports whether an endpoint's host is under .invalid, which never resolves (RFC 6761 section 6.4).
+// Some versions of Edge subscribe with such a host. A failed DNS lookup proves nothing, because it may be transient.
+func isUnresolvable(endpoint *url.URL) bool {
+	return strings.HasSuffix(strings.TrimSuffix(endpoint.Hostname(), "."), ".invalid")
 }

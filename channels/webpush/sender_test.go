@@ -153,16 +153,20 @@ func TestSender_TTLAndUrgency(t *testing.T) {
 	var got func() []recorded
 	cfg.Endpoint, got = startRecorder(t, sim)
 	s := openWithConfig(t, cfg)
+	silent := map[string]any{"data": map[string]any{"title": "T"}}
 	for i, test := range []struct {
 		left      time.Duration
 		priority  notifier.Priority
+		fields    map[string]any
 		ttl, asks string
 	}{
-		{-time.Second, notifier.PriorityNormal, "0", "normal"},
-		{500 * time.Millisecond, notifier.PriorityBulk, "0", "low"},
-		{365 * 24 * time.Hour, notifier.PriorityHigh, "2419200", "high"},
+		{-time.Second, notifier.PriorityNormal, map[string]any{"title": "T"}, "0", "high"},
+		{-time.Second, notifier.PriorityNormal, map[string]any{"body": "B"}, "0", "high"},
+		{-time.Second, notifier.PriorityNormal, silent, "0", "normal"},
+		{500 * time.Millisecond, notifier.PriorityBulk, testFields(), "0", "low"},
+		{365 * 24 * time.Hour, notifier.PriorityHigh, silent, "2419200", "high"},
 	} {
-		d := newDelivery(t, testAddress(sim, i), testFields())
+		d := newDelivery(t, testAddress(sim, i), test.fields)
 		d.ExpiresAt, d.Lane.Priority = time.Now().Add(test.left), test.priority
 		if r := sendAttempt(t, s, d, 1); r.Outcome != notifier.OutcomeSent {
 			t.Fatalf("got %+v, want sent", r)
@@ -173,6 +177,44 @@ func TestSender_TTLAndUrgency(t *testing.T) {
 		}
 	}
 }
+
+// A host under .invalid is dead without a request. The account's endpoint receives the requests for other hosts.
+func TestSender_UnresolvableHost(t *testing.T) {
+	t.Parallel()
+	sim := startSimulator(t)
+	s := openWithConfig(t, simulatedAccount(sim))
+	for host, requests := range map[string]int{
+		"permanently-removed.invalid":       0,
+		"Permanently-Removed.INVALID.:8443": 0,
+		"push.invalid.example":              1,
+		"push.notinvalid":                   1,
+	} {
+		before := len(sim.Effects())
+		to := notifier.Address{Value: "https://" + host + "/fcm/send/a.invalid", Keys: testAddress(sim, 1).Keys}
+		got := sendAttempt(t, s, newDelivery(t, to, testFields()), 1)
+		if made := len(sim.Effects()) - before; made != requests {
+			t.Errorf("%s: got %d requests, want %d", host, made, requests)
+		}
+		if requests == 0 && (got.Outcome != notifier.OutcomeInvalidAddress || got.Reason != notifier.ReasonInvalidAddress) {
+			t.Errorf("%s: got %+v, want an invalid address", host, got)
+		}
+	}
+}
+
+// The simulator does not take an invented subscription for a webhook, and its advice survives redaction.
+func TestSender_InventedSubscription(t *testing.T) {
+	t.Parallel()
+	sim := startSimulator(t)
+	s := openWithConfig(t, simulatedAccount(sim))
+	for _, path := range []string{"/send/c1KrmpTuRm", "/wpush/v2/c1KrmpTuRm", "/wpush/v2/a/b", "/v2/email", "//w/?token=a"} {
+		to := notifier.Address{Value: "https://push.example.com" + path, Keys: testAddress(sim, 1).Keys}
+		if got := sendAttempt(t, s, newDelivery(t, to, testFields()), 1); got.ProviderStatus != unknownSubscription {
+			t.Errorf("%s: got %+v, want %q", path, got, unknownSubscription)
+		}
+	}
+}
+
+const unknownSubscription = "404 errno 102 Unknown subscription: get one from the simulator with POST /_simulate/webpush/subscribe"
 
 // The longest message is exactly 4096 encrypted bytes for any characters, and the push service
 // accepts it.
@@ -283,7 +325,7 @@ func TestSender_Subscriptions(t *testing.T) {
 	s := openWithConfig(t, simulatedAccount(sim))
 	never := newDelivery(t, testAddress(sim, 1), testFields())
 	never.Address.Value += "AAAA"
-	if got := sendAttempt(t, s, never, 1); got.Outcome != notifier.OutcomeInvalidAddress || got.ProviderStatus != "404 errno 102 Invalid token" {
+	if got := sendAttempt(t, s, never, 1); got.Outcome != notifier.OutcomeInvalidAddress || got.ProviderStatus != unknownSubscription {
 		t.Errorf("an unknown one: got %+v, want invalid_address", got)
 	}
 	token := good.Address.Value[strings.LastIndex(good.Address.Value, "/")+1:]

@@ -8,17 +8,18 @@ import (
 	"unicode/utf8"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/adapter"
 )
 
 func topicOf(collapse string) string {
-	return topicHeader(&notifier.Delivery{CollapseID: collapse, EffectKey: notifier.Child("effect")})
+	return adapter.WebPushTopic(&notifier.Delivery{CollapseID: collapse, EffectKey: notifier.Child("effect")})
 }
 
 // isValidTopic reports whether topic satisfies RFC 8030 section 5.4 and Apple, which requires
 // decodable base64url.
 func isValidTopic(topic string) bool {
 	raw, err := base64.RawURLEncoding.Strict().DecodeString(topic)
-	return err == nil && len(topic) == topicBytes && len(raw) == 24
+	return err == nil && len(topic) == adapter.TopicBytes && len(raw) == 24
 }
 
 func TestTopic(t *testing.T) {
@@ -36,8 +37,8 @@ func TestTopic(t *testing.T) {
 	if got := topicOf("order-42"); got != "O_ixV8Qjju_lrkpm7Kgca4h9Tc7bWN1n" {
 		t.Errorf("got %q, want the first 192 bits of its SHA-256", got)
 	}
-	alone := topicHeader(&notifier.Delivery{EffectKey: "effect"})
-	if same := topicHeader(&notifier.Delivery{CollapseID: "effect", EffectKey: "other"}); alone != same {
+	alone := adapter.WebPushTopic(&notifier.Delivery{EffectKey: "effect"})
+	if same := adapter.WebPushTopic(&notifier.Delivery{CollapseID: "effect", EffectKey: "other"}); alone != same {
 		t.Errorf("without a collapse id: got %q, want the effect key's %q", alone, same)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/push"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/providertext"
 )
 
@@ -155,7 +156,7 @@ func TestPlaintext(t *testing.T) {
 	if err := json.Unmarshal(text, &got); err != nil {
 		t.Fatal(err)
 	}
-	want := map[string]any{"data": map[string]any{"id": "theirs"}, "title": "T", "id": notifier.UUID(d.EffectKey), "tag": topicHeader(d)}
+	want := map[string]any{"data": map[string]any{"id": "theirs"}, "title": "T", "id": notifier.UUID(d.EffectKey), "tag": adapter.WebPushTopic(d)}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("plaintext (-want +got):\n%s", diff)
 	}
@@ -184,7 +185,7 @@ func TestPlaintext_HostileFields(t *testing.T) {
 		if err := json.Unmarshal(text, &got); err != nil || !ok {
 			t.Errorf("%q: %s is no push: %v", s, text, err)
 		}
-		want := map[string]any{"title": s, "body": s, "data": map[string]any{s: s}, "id": notifier.UUID(d.EffectKey), "tag": topicHeader(d)}
+		want := map[string]any{"title": s, "body": s, "data": map[string]any{s: s}, "id": notifier.UUID(d.EffectKey), "tag": adapter.WebPushTopic(d)}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%q (-want +got):\n%s", s, diff)
 		}

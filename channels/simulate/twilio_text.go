@@ -61,6 +61,7 @@ var twilioWords = map[int]string{
 	21614: "'To' number is not a valid mobile number",
 	21617: "The concatenated message body exceeds the 1600 character limit",
 	21624: "Invalid validity period value",
+	21635: "'To' number cannot be a landline",
 	21701: "The Messaging Service does not exist",
 }
 

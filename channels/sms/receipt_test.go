@@ -84,6 +84,7 @@ func TestReceipts_States(t *testing.T) {
 		{"partially_delivered", "", notifier.StateDelivered, notifier.ReasonNone},
 		{"undelivered", "30003", notifier.StateRejected, notifier.ReasonRefused},
 		{"undelivered", "30005", notifier.StateRejected, notifier.ReasonRefused},
+		{"failed", "21635", notifier.StateRejected, notifier.ReasonInvalidAddress},
 		{"failed", "21614", notifier.StateRejected, notifier.ReasonInvalidAddress},
 		{"undelivered", "30006", notifier.StateRejected, notifier.ReasonRefused},
 		{"undelivered", "30007", notifier.StateRejected, notifier.ReasonRefused},

@@ -64,6 +64,7 @@ func TestChannel(t *testing.T) {
 		answered(400, "21211", dead, notifier.ReasonInvalidAddress),
 		answered(400, "21217", dead, notifier.ReasonInvalidAddress),
 		answered(400, "21614", dead, notifier.ReasonInvalidAddress),
+		answered(400, "21635", dead, notifier.ReasonInvalidAddress),
 		answered(400, "21610", dead, notifier.ReasonInvalidAddress),
 		answered(400, "21408", rejected, notifier.ReasonRefused),
 		answered(400, "21606", notSent, notifier.ReasonBadCredentials),

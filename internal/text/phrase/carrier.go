@@ -28,7 +28,7 @@ func CarrierError(status string) string {
 		return "The carrier did not deliver the message, and gave no reason. If this repeats, contact the provider."
 	case "30032":
 		return "The sender's toll-free number is not verified. Complete its verification with the provider."
-	case "30034":
+	case "30034", "40010":
 		return "The sender's number is not registered for US business messaging (A2P 10DLC). Register it with the provider."
 	case "30036", "40005", "40014":
 		return "The message expired in the queue of the provider or carrier. Check whether the sender's number has a backlog."

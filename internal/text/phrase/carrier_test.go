@@ -10,6 +10,7 @@ func TestCarrierError(t *testing.T) {
 	for status, want := range map[string]string{
 		"undelivered 30007":           "spam filter",
 		"delivery_failed 40001,40008": "landline",
+		"delivery_failed 40010":       "10DLC",
 		"undelivered 300071":          "",
 		"delivered":                   "",
 	} {

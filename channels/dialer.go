@@ -14,7 +14,7 @@ import (
 
 // ErrForbiddenAddress is returned when a connection to a non-public address is
 // blocked. Nothing was sent.
-var ErrForbiddenAddress = errors.New("the address is not on the public internet")
+var ErrForbiddenAddress = errors.New("the address is not on the public internet; if that is intended, set allow_private: true")
 
 const (
 	dialTimeout = 10 * time.Second

@@ -255,6 +255,8 @@ func TestSend_TLS(t *testing.T) {
 			for range 2 { // on a new and on a pooled connection
 				if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != tt.want {
 					t.Errorf("got %+v, want %v", got, tt.want)
+				} else if tt.cfg.CAFile == "" && !strings.Contains(got.ProviderStatus, "set ca_file") {
+					t.Errorf("got %q, want the advice to set ca_file", got.ProviderStatus)
 				}
 			}
 		})

@@ -254,6 +254,17 @@ func TestSender_ForbiddenAddress(t *testing.T) {
 	}
 }
 
+func TestSender_PrivateHostNamesTheSetting(t *testing.T) {
+	t.Parallel()
+	r := startReceiver(t, func(http.ResponseWriter, *http.Request) { t.Error("a request arrived") })
+	cfg := loopbackConfig()
+	cfg.AllowPrivate = false
+	got := sendAttempt(t, newSender(t, cfg), newDelivery(strings.Replace(r.URL, "http:", "https:", 1)), 1)
+	if got.Reason != notifier.ReasonForbiddenAddress || !strings.HasSuffix(got.ProviderStatus, "set allow_private: true") {
+		t.Errorf("got %+v, want forbidden_address with the setting that allows the host", got)
+	}
+}
+
 func TestSender_CannotBeMade(t *testing.T) {
 	t.Parallel()
 	s := newSender(t, loopbackConfig())

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -62,11 +61,7 @@ func verifyAccount(ctx context.Context, channel notifier.Channel, a config.Accou
 	if err == nil {
 		return result
 	}
-	message := err.Error()
-	if !a.Common.AllowPrivate && strings.Contains(message, channels.ErrForbiddenAddress.Error()) {
-		message += "; to allow private addresses, set allow_private: true on the account"
-	}
-	return accountResult{Message: message}
+	return accountResult{Message: err.Error()}
 }
 
 // liveCheckLimits returns what a channel's test does not cover, unless the channel reports that itself as a

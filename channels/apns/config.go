@@ -29,8 +29,10 @@ type Config struct {
 
 	// KeyFile is the .p8 file of the authentication key.
 	KeyFile string `yaml:"key_file"`
-	KeyID   string `yaml:"key_id"`
-	TeamID  string `yaml:"team_id"`
+	// Key replaces KeyFile with the file's content, which may be in base64 or have escaped line breaks.
+	Key    string `yaml:"key"`
+	KeyID  string `yaml:"key_id"`
+	TeamID string `yaml:"team_id"`
 	// Topic is the app's bundle ID, optionally with a suffix such as .voip that selects a push type.
 	Topic string `yaml:"topic"`
 	// TopicIsBundleID declares that Topic has no suffix, even if it ends like one.
@@ -42,8 +44,11 @@ type Config struct {
 // Validate returns all configuration errors. It does not read files.
 func (c Config) Validate() []*channels.FieldError {
 	wrong := adapter.ValidateAccount(c.AccountConfig, false, "")
-	if c.KeyFile == "" {
-		wrong = append(wrong, channels.Wrong("key_file", "is required: the path of the AuthKey .p8 file"))
+	switch {
+	case c.KeyFile == "" && c.Key == "":
+		wrong = append(wrong, channels.Wrong("key_file", "is required: set key_file to the path of the AuthKey .p8 file, or key to its content"))
+	case c.KeyFile != "" && c.Key != "":
+		wrong = append(wrong, channels.Wrong("key", "cannot be combined with key_file"))
 	}
 	// Apple's IDs for signing keys and for developer accounts (teams) have ten characters.
 	// https://developer.apple.com/documentation/usernotifications/establishing-a-token-based-connection-to-apns
@@ -74,14 +79,31 @@ func (c Config) baseURL() string {
 	}
 }
 
+// loadKey loads the authentication key. Errors never include the key.
 func (c Config) loadKey() (*token.Token, error) {
+	if c.Key != "" {
+		text := keyfile.Decode(c.Key)
+		key, ok := c.parseKey(text)
+		if !ok {
+			return nil, fmt.Errorf("key is %s; expected the content of an APNs .p8 file (for a path, use key_file)", keyfile.Kind(text))
+		}
+		return key, nil
+	}
 	text, err := os.ReadFile(c.KeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the key file %q: %w", c.KeyFile, err)
 	}
-	key, err := token.AuthKeyFromBytes(textfile.Unmarked(text))
-	if err != nil || key.Curve != elliptic.P256() {
+	key, ok := c.parseKey(textfile.Unmarked(text))
+	if !ok {
 		return nil, fmt.Errorf("read the key file %q: the file is %s; expected an APNs .p8 key", c.KeyFile, keyfile.Kind(text))
 	}
-	return &token.Token{AuthKey: key, KeyID: c.KeyID, TeamID: c.TeamID}, nil
+	return key, nil
+}
+
+func (c Config) parseKey(text []byte) (_ *token.Token, ok bool) {
+	key, err := token.AuthKeyFromBytes(text)
+	if err != nil || key.Curve != elliptic.P256() {
+		return nil, false
+	}
+	return &token.Token{AuthKey: key, KeyID: c.KeyID, TeamID: c.TeamID}, true
 }

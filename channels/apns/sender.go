@@ -38,7 +38,7 @@ func New(cfg Config) (*Sender, error) {
 		return nil, err
 	}
 	if _, err := key.Generate(); err != nil {
-		return nil, fmt.Errorf("sign a token with %q: %w", cfg.KeyFile, err)
+		return nil, fmt.Errorf("sign a token with the key %s: %w", cfg.KeyID, err)
 	}
 	hc, err := channels.NewClient(cfg.AccountConfig, channels.HTTP2)
 	if err != nil {

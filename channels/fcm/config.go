@@ -18,7 +18,9 @@ type Config struct {
 
 	// CredentialsFile is the JSON key file of a service account, or a Workload Identity Federation file.
 	CredentialsFile string `yaml:"credentials_file"`
-	// ProjectID is the Firebase project. It defaults to the one in CredentialsFile.
+	// Credentials replaces CredentialsFile with the file's content, which may be in base64.
+	Credentials string `yaml:"credentials"`
+	// ProjectID is the Firebase project. It defaults to the one in the credentials.
 	ProjectID string `yaml:"project_id"`
 	// FromEnvironment replaces CredentialsFile with the file that GOOGLE_APPLICATION_CREDENTIALS names or,
 	// without that variable, with Google Cloud's metadata server. It requires ProjectID.
@@ -33,8 +35,13 @@ var projectID = regexp.MustCompile(`^([a-z0-9.-]+:)?[a-z][a-z0-9-]{4,28}[a-z0-9]
 func (c Config) Validate() []*channels.FieldError {
 	wrong := adapter.ValidateAccount(c.AccountConfig, false, "")
 	switch {
-	case !c.FromEnvironment && c.CredentialsFile == "":
-		wrong = append(wrong, channels.Wrong("credentials_file", "is required: the path of a service account's JSON key file or a federation file; on Google Cloud, set from_environment: true instead"))
+	case !c.FromEnvironment && c.CredentialsFile == "" && c.Credentials == "":
+		wrong = append(wrong, channels.Wrong("credentials_file", "is required: set credentials_file to the path of a service account's JSON key file or a federation file, "+
+			"or credentials to its content; on Google Cloud, set from_environment: true instead"))
+	case c.Credentials != "" && c.CredentialsFile != "":
+		wrong = append(wrong, channels.Wrong("credentials", "cannot be combined with credentials_file"))
+	case c.FromEnvironment && c.Credentials != "":
+		wrong = append(wrong, channels.Wrong("from_environment", "cannot be combined with credentials"))
 	case c.FromEnvironment && c.CredentialsFile != "":
 		wrong = append(wrong, channels.Wrong("from_environment", "cannot be combined with credentials_file"))
 	case c.FromEnvironment && c.ProjectID == "":

@@ -44,6 +44,9 @@ type credentialsFile struct {
 // loadCredentials loads and validates the account's credentials, without connecting. hc is the
 // client for Google's token endpoints. Errors never include a private key.
 func (c Config) loadCredentials(hc *http.Client) (*credentials, error) {
+	if c.Credentials != "" {
+		return c.decodeCredentials(hc)
+	}
 	path := c.CredentialsFile
 	if c.FromEnvironment {
 		path = os.Getenv("GOOGLE_APPLICATION_CREDENTIALS")
@@ -58,6 +61,19 @@ func (c Config) loadCredentials(hc *http.Client) (*credentials, error) {
 	got, err := c.parseCredentials(textfile.Unmarked(b), hc)
 	if err != nil {
 		return nil, fmt.Errorf("read the credentials %q: %w", path, err)
+	}
+	return got, nil
+}
+
+// decodeCredentials loads the file whose content is in the credentials setting.
+func (c Config) decodeCredentials(hc *http.Client) (*credentials, error) {
+	b := keyfile.Decode(c.Credentials)
+	if !json.Valid(b) {
+		return nil, fmt.Errorf("credentials is %s; expected the content of a JSON key file or federation file (for a path, use credentials_file)", keyfile.Kind(b))
+	}
+	got, err := c.parseCredentials(b, hc)
+	if err != nil {
+		return nil, fmt.Errorf("read the credentials: %w", err)
 	}
 	return got, nil
 }
@@ -95,6 +111,9 @@ func (c Config) newKeyFetcher(b []byte, file *credentialsFile, hc *http.Client) 
 	key, err := google.JWTConfigFromJSON(b, scope)
 	if err != nil {
 		return nil, errors.New("invalid service account key file")
+	}
+	if c.Credentials != "" {
+		key.PrivateKey = keyfile.Decode(string(key.PrivateKey)) // its line breaks may have been escaped twice
 	}
 	if err := checkRSAPrivateKey(key.PrivateKey); err != nil {
 		return nil, fmt.Errorf("private_key %w", err)

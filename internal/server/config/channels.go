@@ -110,6 +110,17 @@ func keyFile(c any) string {
 	return ""
 }
 
+// contentSetting returns the account setting that takes the content of the file in another setting, or "" if there is none.
+func contentSetting(fileSetting string) string {
+	switch fileSetting {
+	case "key_file":
+		return "key"
+	case "credentials_file":
+		return "credentials"
+	}
+	return ""
+}
+
 func newChannel[C interface{ Validate() []*channels.FieldError }, S channels.Channel](
 	kind channels.Kind, configs map[string]C, open func(C) (S, error), common func(C) channels.AccountConfig,
 ) Channel {

@@ -226,6 +226,10 @@ func (c *checker) checkAccounts() {
 				wrong = append(wrong, channels.Wrong("max_in_flight", "must be at least 1; omit it to use the default"))
 			}
 			for _, e := range wrong {
+				// If the file sets key instead of key_file and its reference fails, the error belongs to that line.
+				if content := contentSetting(e.Field); content != "" && c.doc.Has(appendPath(path, content)...) {
+					e.Field = content
+				}
 				c.addError(append(path, fieldPath(e.Field)...), "%s", e.Message)
 			}
 			if len(wrong) > 0 {

@@ -1,6 +1,8 @@
 package config
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/notifier/notifier/internal/text/keyfile"
 	"github.com/notifier/notifier/internal/text/textfile"
 	"github.com/notifier/notifier/strictyaml"
 )
@@ -166,9 +169,23 @@ func (e *expander) resolvePath(name string) string {
 // resolveSetting is like resolvePath for a setting that takes a path. It rejects a file's content, which is often a
 // private key, because the error from opening it would quote it.
 func (e *expander) resolveSetting(path []any, name string) string {
-	if strings.ContainsAny(name, "\r\n") || strings.HasPrefix(name, "{") || strings.Contains(name, "-----BEGIN") {
-		e.addError(path, "must be a path, but is the content of a file; write the path without file:")
-		return placeholder
+	if !isFileContent(name) {
+		return e.resolvePath(name)
 	}
-	return e.resolvePath(name)
+	const problem = "must be a path, but is the content of a file"
+	if content := contentSetting(fmt.Sprint(path[len(path)-1])); content != "" && path[0] == "channels" {
+		e.addError(path, "%s; use %s for the content, or write the path without file:", problem, content)
+		return "" // the account is then invalid, so it is not opened
+	}
+	e.addError(path, "%s; write the path without file:", problem)
+	return placeholder
+}
+
+// isFileContent reports whether a value has several lines, or is a JSON or PEM file in any form that keyfile.Decode accepts.
+func isFileContent(value string) bool {
+	if strings.ContainsAny(value, "\r\n") || strings.HasPrefix(value, "{") {
+		return true
+	}
+	file := keyfile.Decode(value)
+	return bytes.Contains(file, []byte("-----BEGIN")) || bytes.HasPrefix(file, []byte("{")) && json.Valid(file)
 }

@@ -81,9 +81,10 @@ func TestLoad_NeverQuotesSecrets(t *testing.T) {
 	const sms, email = `from: "+15005550006"`, "from: a@example.com"
 	for name, text := range map[string]string{
 		"settings": "api_keys: [{name: a, scopes: [send], sha256: " + strings.Repeat("a", 64) + "}]\ntls: {cert_file: server.pem, key_file: server-key.pem}",
-		"apns":     "{a: {key_file: AuthKey.p8, key_id: SIMKEY0001, team_id: SIMTEAM001, topic: com.example.shop, environment: sandbox}}",
-		"fcm":      "{a: {credentials_file: service-account.json}}",
-		"webpush":  `{a: {vapid_private_key: AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAE, subject: "mailto:ops@example.com"}}`,
+		"apns": "{a: {key_file: AuthKey.p8, key_id: SIMKEY0001, team_id: SIMTEAM001, topic: com.example.shop, environment: sandbox}, " +
+			`b: {key: "file:AuthKey.p8", key_id: SIMKEY0001, team_id: SIMTEAM001, topic: com.example.shop, environment: sandbox}}`,
+		"fcm":     `{a: {credentials_file: service-account.json}, b: {credentials: "file:service-account.json"}}`,
+		"webpush": `{a: {vapid_private_key: AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAE, subject: "mailto:ops@example.com"}}`,
 		"email": "{a: {smtp: smtp://a@example.com, " + email + "}, b: {provider: mailgun, api_key: key, domain: example.com, " + email + "}, " +
 			"c: {provider: ses, region: eu-west-1, aws: {access_key_id: id, secret_access_key: key}, " + email + "}}",
 		"sms": "{a: {provider: twilio, account_sid: AC" + strings.Repeat("0", 32) + ", auth_token: token, " + sms + "}, " +
@@ -151,6 +152,7 @@ func TestRead_NeverQuotesPastedSecrets(t *testing.T) {
 	t.Parallel()
 	for _, format := range []string{
 		"channels: {apns: {a: {key_file: %q}}}", "channels: {fcm: {a: {credentials_file: %q}}}", "tls: {cert_file: a, key_file: %q}",
+		"channels: {apns: {a: {key: %q, key_id: SIMKEY0001, team_id: SIMTEAM001, topic: a.b, environment: sandbox}}}", "channels: {fcm: {a: {credentials: %q}}}",
 		"channels: {email: {a: {receipt_secrets: %q}}}", "channels: {webhook: {a: {secrets: {default: %q}}}}", "channels: {sms: {a: {vars: %q}}}",
 	} {
 		for _, kind := range []string{"private key", "JSON"} {

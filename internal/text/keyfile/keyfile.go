@@ -1,5 +1,5 @@
-// Package keyfile identifies the contents of a key file. Providers issue several similar files, so
-// an error should name the one that was supplied by mistake.
+// Package keyfile identifies the contents of a key file, and recovers one from an environment variable.
+// Providers issue several similar files, so an error should name the one that was supplied by mistake.
 package keyfile
 
 import (
@@ -32,10 +32,10 @@ func Kind(src []byte) string {
 		return "a DER certificate"
 	case isPKCS12(src):
 		return "a PKCS #12 file (.p12 or .pfx)"
+	case bytes.HasPrefix(text, []byte("{")): // before PEM, which a service account's file contains
+		return jsonKind(text)
 	case bytes.Contains(text, []byte("-----BEGIN")):
 		return "malformed PEM (check its line breaks)"
-	case bytes.HasPrefix(text, []byte("{")):
-		return jsonKind(text)
 	case bytes.Contains(text, []byte("<plist")):
 		return "a property list, such as GoogleService-Info.plist for an app"
 	default:

@@ -99,7 +99,8 @@ func accountFields() map[string]field {
 func providerFields() map[string]field {
 	return map[string]field{
 		"apns":                    {doc: "Apple Push Notification service accounts, by name."},
-		"apns.key_file":           {doc: "The .p8 key file.", required: true},
+		"apns.key_file":           {doc: "The .p8 key file. Required unless key is set."},
+		"apns.key":                {doc: "The content of the .p8 key file, such as ${APNS_KEY}, instead of key_file."},
 		"apns.key_id":             {doc: "The key's ten-character ID.", required: true},
 		"apns.team_id":            {doc: "The ten-character team ID.", required: true},
 		"apns.topic":              {doc: "The app's bundle ID, optionally with a suffix such as .voip.", required: true},
@@ -108,8 +109,9 @@ func providerFields() map[string]field {
 
 		"fcm":                  {doc: "Firebase Cloud Messaging accounts, by name."},
 		"fcm.credentials_file": {doc: "A service account's JSON key file, or a Workload Identity Federation file."},
+		"fcm.credentials":      {doc: "The content of the JSON file, such as ${FCM_CREDENTIALS}, instead of credentials_file."},
 		"fcm.from_environment": {doc: "Uses GOOGLE_APPLICATION_CREDENTIALS, or the identity of the pod, service or instance, instead of credentials_file."},
-		"fcm.project_id":       {doc: "The Firebase project. Required unless credentials_file names it."},
+		"fcm.project_id":       {doc: "The Firebase project. Required unless the credentials name it."},
 
 		"webpush":                   {doc: "Web Push accounts, by name."},
 		"webpush.vapid_private_key": {doc: "The VAPID private key: 32 bytes in base64url.", required: true},

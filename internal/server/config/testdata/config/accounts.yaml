@@ -1,6 +1,6 @@
 channels:
   apns:
-    Shop: # want: channels.apns.Shop: invalid account name: must be 1 to 64 characters from a-z, 0-9, - and _, starting with a letter or digit # want: channels.apns.Shop.key_file: is required: the path of the AuthKey .p8 file
+    Shop: # want: channels.apns.Shop: invalid account name: must be 1 to 64 characters from a-z, 0-9, - and _, starting with a letter or digit # want: channels.apns.Shop.key_file: is required: set key_file to the path of the AuthKey .p8 file, or key to its content
       key_id: short # want: channels.apns.Shop.key_id: invalid key ID "short": must be 10 characters from A-Z and 0-9
       team_id: ABCDE12345
       topic: com.example.app

@@ -66,7 +66,7 @@ func projectCommands() []command {
 			envVars: []envVar{envFolder},
 			choices: map[string][]string{"scene": demo.SceneNames()},
 		}, {
-			name: "init", args: "[-smtp URL -from ADDRESS | -simulated | -schemas] DIR", run: (command).initProject,
+			name: "init", args: "[-smtp URL -from ADDRESS [-container] | -simulated | -schemas] DIR", run: (command).initProject,
 			about:   "creates a configuration with example policies and templates",
 			example: "notifier init -simulated .",
 		}, {

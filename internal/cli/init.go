@@ -17,6 +17,7 @@ func (c command) initProject(_ context.Context, p *process, args []string) error
 	schemasOnly := f.Bool("schemas", false, "only write or update the JSON Schemas for editors, in an existing project")
 	server := f.String("smtp", "", "create the smallest project that sends email through this `URL`, such as smtp://USER:PASSWORD@HOST:587; - reads it from standard input")
 	from := f.String("from", "", "the sender's email `address`, for -smtp")
+	container := f.Bool("container", false, "with -smtp, listen on every interface, require a new API key, and reload edited files")
 	got, err := c.parse(f, args, "DIR")
 	if err != nil {
 		return err
@@ -27,7 +28,9 @@ func (c command) initProject(_ context.Context, p *process, args []string) error
 	case realEmail && (*schemasOnly || *simulated):
 		return usageErrorf("init: -smtp and -from cannot be used with -schemas or -simulated")
 	case realEmail:
-		return initSMTP(p, dir, *server, *from)
+		return initSMTP(p, dir, *server, *from, *container)
+	case *container:
+		return usageErrorf("init: -container requires -smtp and -from")
 	case *schemasOnly && *simulated:
 		return usageErrorf("init: specify -schemas or -simulated, not both")
 	case *schemasOnly:

@@ -26,7 +26,7 @@ func TestInitSMTP_GitIgnoresTheManualsSecrets(t *testing.T) {
 		return strings.Fields(string(out))
 	}
 	private := []string{
-		"smtp.secret", "twilio.token", "AuthKey_ABCDE12345.p8", "service-account.json", "vapid.key", "key.pem",
+		"smtp.secret", "twilio.token", "AuthKey_ABCDE12345.p8", "service-account.json", "vapid.key", "api.key", "key.pem",
 		"secrets/acme.url", "ledger-url", "redis-url",
 		"notifier.db", "notifier.db-wal", "before-restore/notifier.db", "nightly.db", "ledger.dump",
 	}

@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -51,10 +54,35 @@ func TestInitSMTP(t *testing.T) {
 	}
 }
 
+func TestInitSMTP_Container(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	c := newCLI(t, nil)
+	c.mustRun("init", "-container", "-smtp", "smtp://mail.example.com", "-from", "a@example.com", dir)
+	c.mustRun("check", "-strict", "-lint", "-config", filepath.Join(dir, configName))
+	file := filepath.Join(dir, "api.key")
+	key, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	hash := fmt.Sprintf("%x", sha256.Sum256(bytes.TrimSpace(key)))
+	got := loadTestProject(t, dir)
+	if len(got.APIKeys) != 1 || got.APIKeys[0].SHA256 != hash {
+		t.Errorf("got the API keys %v, want one with the hash %s", got.APIKeys, hash)
+	}
+	if got.Listen.HTTP != "0.0.0.0:8080" || !got.Watch {
+		t.Errorf("got listen.http %s and watch %t, want 0.0.0.0:8080 and true", got.Listen.HTTP, got.Watch)
+	}
+	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("got %v, %v; want the mode 0600", info, err)
+	}
+}
+
 func TestInitSMTP_InvalidFlags(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]string{
 		"-smtp smtp://a:hunter2@host":                           "-from: is required",
+		"-container -simulated":                                 "-container requires -smtp",
 		"-from a@example.com":                                   "-smtp: is required",
 		"-smtp a:hunter2@host -from a@example.com":              "smtp://user:password@host:587",
 		"-smtp smtp://a:hunter2@host:70000 -from a@example.com": "smtp://user:password@host:587",

@@ -71,9 +71,8 @@ func (c command) keys(_ context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	secret := keyPrefix + rand.Text()
-	sum := sha256.Sum256([]byte(secret))
-	item.SHA256 = hex.EncodeToString(sum[:])
+	secret, hash := generateAPIKey()
+	item.SHA256 = hash
 	if err := item.validate(cfg.APIKeys); err != nil {
 		return err
 	}
@@ -89,6 +88,13 @@ func (c command) keys(_ context.Context, p *process, args []string) error {
 		fmt.Fprint(p.stdout, "This is the first API key, so add \"api_keys:\" above the entry. All callers will then need an API key.\n")
 	}
 	return nil
+}
+
+// generateAPIKey returns a new API key and its SHA-256 hash in hex.
+func generateAPIKey() (key, hash string) {
+	key = keyPrefix + rand.Text()
+	sum := sha256.Sum256([]byte(key))
+	return key, hex.EncodeToString(sum[:])
 }
 
 const keyText = `Store this API key securely. It will not be shown again:

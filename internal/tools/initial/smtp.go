@@ -9,7 +9,7 @@ import (
 
 const (
 	smtpConfiguration = `# Validate this file and test the login with "notifier check -live".
-listen: {http: %q}
+%s
 retention: {content: 168h, records: 2160h}   # 7 and 90 days after a notification finishes
 channels:
   email:
@@ -18,6 +18,10 @@ channels:
       tls: %s   # starttls, implicit (port 465) or none
       from: %q
 `
+	containerSettings = `listen: {http: "0.0.0.0:8080"}   # Docker cannot publish a loopback port
+api_keys:   # add more with "notifier keys new"
+  - {name: admin, tenant: default, scopes: [send, read, operate], sha256: %q}
+watch: true   # reloads edited files`
 	helloPolicy = `order: send_first   # at-least-once; claim_first is at-most-once
 channels: [email]
 data:
@@ -53,13 +57,26 @@ notifier.db*
 `
 )
 
+// APIKeyFile is the file in which ContainerProject stores the API key. The server does not read it.
+const APIKeyFile = "api.key"
+
 // SMTPProject returns a project with one email account and the message type hello. The configuration is last.
 func SMTPProject(url, tls, from string) []File {
+	return smtpFiles(fmt.Sprintf("listen: {http: %q}", HTTPAddress), url, tls, from)
+}
+
+// ContainerProject is like SMTPProject, but the server listens on every interface and requires the given API key.
+func ContainerProject(url, tls, from, key, keyHash string) []File {
+	keyFile := File{Name: APIKeyFile, Content: []byte(key + "\n"), Secret: true}
+	return append([]File{keyFile}, smtpFiles(fmt.Sprintf(containerSettings, keyHash), url, tls, from)...)
+}
+
+func smtpFiles(serverSettings, url, tls, from string) []File {
 	return []File{
 		{Name: "smtp.secret", Content: []byte(url + "\n"), Secret: true},
 		{Name: "policies/hello.yaml", Content: []byte(helloPolicy)},
 		{Name: "templates/hello/email.yaml", Content: []byte(helloTemplate)},
-		{Name: "notifier.yaml", Content: fmt.Appendf(nil, smtpConfiguration, HTTPAddress, tls, from)},
+		{Name: "notifier.yaml", Content: fmt.Appendf(nil, smtpConfiguration, serverSettings, tls, from)},
 	}
 }
 

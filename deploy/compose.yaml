@@ -1,10 +1,8 @@
-# An example deployment of three nodes that share one Postgres and one Redis:
-#   export WEBHOOK_SECRET=whsec_$(openssl rand -base64 32) KEY=$(openssl rand -hex 32)
-#   export NOTIFIER_KEY_SHA256=$(printf %s "$KEY" | sha256sum | cut -d' ' -f1)
-#   docker compose -f deploy/compose.yaml up --build
-# The nodes listen on ports 8081 to 8083, require $KEY as the API key and use a policy
-# from examples/. Migrations run as the database owner. The nodes use a restricted role
-# that cannot modify delivery history.
+# An example deployment of three nodes that share one Postgres and one Redis. The nodes listen
+# on ports 8081 to 8083, and read their configuration from config/. Secrets come from the file
+# .env in this directory: docs/operations/install.md#compose shows how to write it.
+# Migrations run as the database owner. The nodes use a restricted role that cannot modify
+# delivery history.
 name: notifier
 
 x-node: &node
@@ -14,12 +12,10 @@ x-node: &node
   environment: &environment
     PGUSER: node
     PGPASSWORD: ${NODE_PASSWORD:-node}
-    NOTIFIER_KEY_SHA256: ${NOTIFIER_KEY_SHA256:?the SHA-256 of an API key, in hex}
-    WEBHOOK_SECRET: ${WEBHOOK_SECRET:?a Standard Webhooks secret, whsec_…}
-  volumes:
-    - ./notifier.yaml:/etc/notifier/notifier.yaml:ro
-    - ../examples/policies/payment_event.yaml:/etc/notifier/policies/payment_event.yaml:ro
-    - ../examples/templates/payment_event:/etc/notifier/templates/payment_event:ro
+    NOTIFIER_KEY_SHA256: ${NOTIFIER_KEY_SHA256:?set it in .env to the SHA-256 of an API key, in hex}
+    WEBHOOK_SECRET: ${WEBHOOK_SECRET:?set it in .env to a Standard Webhooks secret, whsec_…}
+  # Mount the whole directory. A mounted file keeps its old content after an editor replaces it.
+  volumes: ["./config:/etc/notifier:ro"]
   depends_on:
     roles: {condition: service_completed_successfully}
     redis: {condition: service_healthy}
@@ -39,7 +35,7 @@ services:
   migrate:
     <<: *node
     command: [migrate, -config, /etc/notifier/notifier.yaml]
-    environment: {<<: *environment, PGUSER: notifier, PGPASSWORD: "${PGPASSWORD:-notifier}"}
+    environment: {<<: *environment, PGUSER: notifier, PGPASSWORD: "${NOTIFIER_OWNER_PASSWORD:-notifier}"}
     depends_on:
       postgres: {condition: service_healthy}
     restart: "no"
@@ -50,7 +46,7 @@ services:
       PGHOST: postgres
       PGDATABASE: notifier
       PGUSER: notifier
-      PGPASSWORD: ${PGPASSWORD:-notifier}
+      PGPASSWORD: ${NOTIFIER_OWNER_PASSWORD:-notifier}
       NODE_PASSWORD: ${NODE_PASSWORD:-node}
     volumes: ["./roles.sql:/roles.sql:ro", "./node.sql:/node.sql:ro"]
     depends_on:
@@ -59,7 +55,7 @@ services:
   postgres:
     image: postgres:15
     restart: unless-stopped
-    environment: {POSTGRES_USER: notifier, POSTGRES_DB: notifier, POSTGRES_PASSWORD: "${PGPASSWORD:-notifier}"}
+    environment: {POSTGRES_USER: notifier, POSTGRES_DB: notifier, POSTGRES_PASSWORD: "${NOTIFIER_OWNER_PASSWORD:-notifier}"}
     command: [postgres, -cconfig_file=/etc/notifier/postgresql.conf, "-clisten_addresses=*"]
     volumes: ["./postgresql.conf:/etc/notifier/postgresql.conf:ro", "postgres:/var/lib/postgresql/data"]
     # Check over TCP, which the image enables only after it has initialised the

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
@@ -15,29 +16,14 @@ import (
 func TestDeploy_FilesAreValid(t *testing.T) {
 	t.Parallel()
 	deploy := filepath.Join("..", "..", "deploy")
-	dir := t.TempDir()
-	for from, to := range map[string]string{
-		filepath.Join(deploy, "notifier.yaml"):                                     "notifier.yaml",
-		filepath.Join("..", "..", "examples/policies/payment_event.yaml"):          "policies/payment_event.yaml",
-		filepath.Join("..", "..", "examples/templates/payment_event/webhook.yaml"): "templates/payment_event/webhook.yaml",
-	} {
-		text, err := os.ReadFile(from)
-		if err != nil {
-			t.Fatal(err)
-		}
-		name := filepath.Join(dir, filepath.FromSlash(to))
-		if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(name, text, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
 	env := map[string]string{"PGUSER": "node", "PGPASSWORD": "hunter2", "WEBHOOK_SECRET": "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw",
 		"NOTIFIER_KEY_SHA256": "8254c329a92850f6d539dd376f4816ee2764517da5e0235514af433164480d7a"}
-	cfg, problems, err := config.Read(filepath.Join(dir, "notifier.yaml"), true, func(name string) string { return env[name] })
-	if err != nil || len(problems) > 0 {
-		t.Fatalf("deploy/notifier.yaml: %v, %v", problems, err)
+	cfg, err := config.Load(config.Sources{File: filepath.Join(deploy, "config", configName), Required: true}, func(name string) string { return env[name] })
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(cfg.Problems) > 0 || cfg.Policies.Policy("payment_event") == nil {
+		t.Fatalf("deploy/config has the problems %v and the types %v, want only payment_event", cfg.Problems, cfg.Policies.Types())
 	}
 	if cfg.LedgerFile != "" || cfg.RecordsKept != config.RecordsByDefault {
 		t.Errorf("it keeps records for %s in the file %q; want the default, in Postgres", cfg.RecordsKept, cfg.LedgerFile)
@@ -46,11 +32,15 @@ func TestDeploy_FilesAreValid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if strings.Contains(string(text), "${PG") {
+		t.Error("compose.yaml reads a PG… variable, which the shell may have exported for another database")
+	}
 	var compose struct {
 		Services map[string]struct {
 			Command     []string          `yaml:"command"`
 			Restart     string            `yaml:"restart"`
 			Environment map[string]string `yaml:"environment"`
+			Volumes     []string          `yaml:"volumes"`
 		} `yaml:"services"`
 	}
 	if err := yaml.Unmarshal(text, &compose); err != nil {
@@ -60,6 +50,9 @@ func TestDeploy_FilesAreValid(t *testing.T) {
 		s := compose.Services[node]
 		if len(s.Command) == 0 || !slices.ContainsFunc(commands(), func(c command) bool { return c.name == s.Command[0] }) {
 			t.Errorf("%s runs %q, which is no command", node, s.Command)
+		}
+		if want := []string{"./config:/etc/notifier:ro"}; !slices.Equal(s.Volumes, want) {
+			t.Errorf("%s mounts %q, want %q: a reload does not see a replaced file that is mounted alone", node, s.Volumes, want)
 		}
 		for name := range env {
 			if _, ok := s.Environment[name]; !ok {

@@ -1,10 +1,11 @@
-# Configuration for a multi-node deployment. All nodes use the same file.
+# Configuration for the nodes of ../compose.yaml. All nodes use the same file.
 listen: {http: "0.0.0.0:8080"}
 # Percent-encode special characters in the password.
 ledger: postgres://${PGUSER}:${PGPASSWORD}@postgres:5432/notifier
 claims: redis://redis:6379/0
 policies: policies
 templates: templates
+watch: true   # reloads edited files
 retention: {records: 2160h}
 channels:
   webhook:

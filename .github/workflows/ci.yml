@@ -33,6 +33,16 @@ jobs:
           init-shell: none
       - run: .ci/run
 
+  # The container commands in docs/operations/install.md, with Docker.
+  image:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: .github/test-image.sh
+
   # The README's "make test", on macOS and with the newest Go. It installs its own servers.
   test:
     name: make test (${{ matrix.os }}, Go ${{ matrix.go }})

@@ -1,4 +1,5 @@
-# Publishes the packages of a tag as a GitHub release. See docs/development/releasing.md.
+# Publishes the packages of a tag as a GitHub release, and its image in GitHub's registry.
+# See docs/development/releasing.md.
 name: Release
 
 on:
@@ -46,22 +47,66 @@ jobs:
           path: dist/
           if-no-files-found: error
 
-  # The image is tested, but not pushed to a registry.
+  # Each architecture is built and tested on its own hardware.
   image:
+    name: image (${{ matrix.arch }})
     needs: tag
-    runs-on: ubuntu-latest
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
+    strategy:
+      matrix:
+        include:
+          - {arch: amd64, runner: ubuntu-24.04}
+          - {arch: arm64, runner: ubuntu-24.04-arm}
+    env:
+      ARCH: ${{ matrix.arch }}
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - run: docker build -f deploy/Dockerfile -t notifier --build-arg VERSION="v$(release/version.sh)" --build-arg COMMIT="$(git rev-parse HEAD)" .
-      - run: docker run --rm notifier version | grep -F "notifier $GITHUB_REF_NAME,"
-      - run: docker run --rm notifier demo -once
+      - name: Build the image
+        run: |
+          docker build -f deploy/Dockerfile -t "notifier:$ARCH" \
+            --build-arg VERSION="v$(release/version.sh)" --build-arg COMMIT="$(git rev-parse HEAD)" \
+            --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
+      - run: docker run --rm "notifier:$ARCH" version | grep -F "notifier $GITHUB_REF_NAME,"
+      - run: docker run --rm "notifier:$ARCH" demo -once
+      - run: docker save --output "$ARCH.tar" "notifier:$ARCH"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: image-${{ matrix.arch }}
+          path: ${{ matrix.arch }}.tar
+          if-no-files-found: error
+
+  # Only this job can write to the registry. It runs neither the repository's code nor the images.
+  publish-image:
+    needs: [ci, packages, image]
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    permissions:
+      packages: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: image-*
+          merge-multiple: true
+      - name: Push both architectures under one tag
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          image=ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          for arch in amd64 arm64; do
+            docker load --input "$arch.tar"
+            docker tag "notifier:$arch" "$image-$arch"
+            docker push "$image-$arch"
+          done
+          docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
 
   # Only this job can write to the repository, and it runs none of the repository's code.
+  # It is last, so that every release has an image.
   publish:
-    needs: [ci, packages, image]
+    needs: publish-image
     runs-on: ubuntu-latest
     timeout-minutes: 15
     permissions:

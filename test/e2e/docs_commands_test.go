@@ -170,6 +170,8 @@ func TestPages_EveryBlockIsRun(t *testing.T) {
 		"move-to-postgres.md": {"move"},
 		"recipes.md":          {"remove-customer"},
 		"backup.md":           {"dump", "restore", "litestream"},
+		// .github/test-image.sh runs these with Docker.
+		"install.md": {"image-init", "image-serve", "image-check", "image-demo", "compose-up", "compose-send"},
 		"maintenance.md": {
 			"ready", "switch-postgres", "pgbouncer", "redis-replica", "switch-sentinel", "switch-redis",
 			"rotate-postgres", "add-redis-password", "rotate-redis", "remove-redis-password", "restart",

@@ -2,7 +2,6 @@ package config
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -181,11 +180,10 @@ func (e *expander) resolveSetting(path []any, name string) string {
 	return placeholder
 }
 
-// isFileContent reports whether a value has several lines, or is a JSON or PEM file in any form that keyfile.Decode accepts.
+// isFileContent reports whether a value has several lines, is JSON, or contains a PEM key in any form that keyfile.Decode accepts.
 func isFileContent(value string) bool {
 	if strings.ContainsAny(value, "\r\n") || strings.HasPrefix(value, "{") {
 		return true
 	}
-	file := keyfile.Decode(value)
-	return bytes.Contains(file, []byte("-----BEGIN")) || bytes.HasPrefix(file, []byte("{")) && json.Valid(file)
+	return bytes.Contains(keyfile.Decode(value), []byte("-----BEGIN"))
 }

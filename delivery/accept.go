@@ -235,7 +235,7 @@ func (e *Engine) handleReplay(req *notifier.Request, in *notifier.Intent, first 
 		e.stats.RecordKeyConflict(req.Tenant, e.typeLabel(req.Type))
 		return notifier.Accepted{}, &notifier.Error{
 			Code: notifier.CodeKeyReused, Field: "key",
-			Message: fmt.Sprintf("this idempotency key was already used for a different request (%s); use a new key for each notification", first.ID),
+			Message: fmt.Sprintf("this idempotency key was already used for a different request (%s); another key would create a second notification", first.ID),
 			Details: map[string]any{"differs": differs, "id": first.ID.String()},
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/storage/attachment"
+	"github.com/notifier/notifier/ledger"
 )
 
 // Accept validates a request against its type's policy and stores the notification. If it
@@ -223,7 +224,11 @@ func (e *Engine) startAccepted(in *notifier.Intent, stored *notifier.Stored, slo
 			continue // the poll or the route wakes the dispatcher
 		}
 		lane := in.Deliveries[i].Lane
-		e.accounts()[account.KeyOf(lane)].DueAt(lane.Priority, due)
+		a := e.accounts()[account.KeyOf(lane)]
+		if !a.MayCall(false, time.Now()) && !in.SendAt.After(stored.AcceptedAt) {
+			a.recordQueued(new(ledger.Accepted(in, i, stored.ID, stored.AcceptedAt)))
+		}
+		a.DueAt(lane.Priority, due)
 	}
 }
 

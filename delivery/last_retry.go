@@ -8,7 +8,6 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/risk"
-	"github.com/notifier/notifier/internal/engine/store"
 )
 
 // This file holds a send_first delivery's last retry until its provider works. Package risk has the rules.
@@ -22,9 +21,17 @@ func (w *work) assessRisk() {
 	w.risk = w.account.RiskOf(&w.lease.Delivery, history, w.lease.LeasedAt)
 }
 
-// readAttempts returns the delivery's recorded attempts, or nil if they cannot be read.
+// attemptsReadLimit is how long after the start of a lease its attempts may be read. Probe candidates are assessed one
+// after another, so a slow ledger would otherwise use up their leases.
+const attemptsReadLimit = 2 * time.Second
+
+// readAttempts returns the delivery's recorded attempts, or nil if they cannot be read in time.
 func (w *work) readAttempts() []notifier.AttemptView {
-	ctx, cancel := context.WithTimeout(context.Background(), min(store.Timeout, w.timeLeft()/4))
+	timeout := min(attemptsReadLimit, w.initialLease.Length/4) - clock.Read().Sub(w.initialLease.Start)
+	if timeout <= 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	_, state, err := w.e.ledger.LoadDelivery(ctx, w.lease.ID)
 	if err != nil {
@@ -69,9 +76,14 @@ func (w *work) describeLastRetry() risk.Retry {
 		Priority: l.Lane.Priority,
 		Age:      now.Sub(due),
 		Lifetime: l.ExpiresAt.Sub(due),
-		TimeLeft: untilQuietHours(l.Terms.Quiet, now, w.timeLeftToRetry()),
+		TimeLeft: w.timeLeftToSend(),
 		MaxDelay: l.Terms.Retry.Max,
 	}
+}
+
+// timeLeftToSend returns the time until the delivery expires, misses its key window or enters quiet hours.
+func (w *work) timeLeftToSend() time.Duration {
+	return untilQuietHours(w.lease.Terms.Quiet, w.ledgerTime(clock.Read()), w.timeLeftToRetry())
 }
 
 // untilQuietHours returns the time until quiet hours begin, or limit if that is sooner. It looks only an hour ahead,

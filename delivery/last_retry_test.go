@@ -81,6 +81,22 @@ func TestHeldRetry_IsReportedUntilItIsSent(t *testing.T) {
 	})
 }
 
+func TestHeldRetry_IsReportedBetweenProbes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := startQuietRun(t, quietOutage{phases: failFor(time.Hour, result500), probeInterval: 5 * time.Minute})
+		r.submit("alert")
+		r.sleepUntil(3 * time.Minute)
+		for minute := range 12 {
+			if !r.reportsHeldRetries() {
+				t.Fatalf("minute %d: held retries are not reported", minute)
+			}
+			r.submit("reminder")
+			time.Sleep(time.Minute)
+		}
+	})
+}
+
 func TestHeldRetry_NotHeldOnAWorkingAccount(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -164,6 +180,20 @@ func TestHeldRetry_IsLookedUp(t *testing.T) {
 			r.wantRequests("looked_up", 2)
 		})
 	})
+	t.Run("listed late", func(t *testing.T) {
+		t.Parallel()
+		synctest.Test(t, func(t *testing.T) {
+			// The first retry is postponed for a lookup, and arrives after 315 to 330 seconds. It is held by 450 seconds.
+			phases := []faultPhase{{until: 5 * time.Second, result: result500}, {until: 6 * time.Minute, result: result500, arrives: true}}
+			r := heldRun{quietRun: startQuietRun(t, quietOutage{phases: phases, listedAfter: 5 * time.Minute})}
+			r.id = r.submit("looked_up")
+			r.sleepUntil(8 * time.Minute)
+			r.release()
+			r.node(0).awaitEmptyQueue()
+			r.wantState(notifier.StateSent, notifier.ReasonNone)
+			r.wantRequests("looked_up", 2)
+		})
+	})
 	t.Run("not found", func(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
@@ -181,7 +211,7 @@ func TestHeldRetry_IsLookedUp(t *testing.T) {
 }
 
 // testManyHeldRetries checks that thousands of held retries neither hide a new message from the search for a probe nor
-// delay another tenant. A fan-out or tenant with a backlog has its own sub-lane.
+// delay another tenant.
 func testManyHeldRetries(t *testing.T) {
 	const held = 2000
 	r := startQuietRun(t, quietOutage{phases: failFor(4*time.Minute, result500)})

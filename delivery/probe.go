@@ -23,6 +23,7 @@ func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Durat
 	defer a.EndProbeChoice()
 	var candidates []*work
 	var chosen, spared *work
+	var partial bool
 	canLose := a.ProbesCanLoseMessages()
 	manyOrigins := account.HasManyOrigins(a.key.Channel)
 	for higherLanes, lane := range slices.Backward(next.ProbeFrom) {
@@ -33,6 +34,7 @@ func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Durat
 			return 0, err
 		}
 		candidates = append(candidates, leased...)
+		partial = partial || len(leased) == slots.N
 		a.DeferBlocked(a.destinationVisits(leased)...)
 		for _, w := range leased {
 			w.assessCandidate()
@@ -49,7 +51,7 @@ func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Durat
 			break
 		}
 	}
-	if chosen != nil && chosen.probeRisk(canLose) == risk.OnlyAttempt && a.postponeRiskyProbe(candidates) {
+	if chosen != nil && chosen.probeRisk(canLose) == risk.OnlyAttempt && a.PostponeRiskyProbe(describeSearch(candidates, partial)) {
 		chosen = nil
 	}
 	sleep = next.Sleep
@@ -115,17 +117,24 @@ func (w *work) probeRisk(canLose bool) risk.Level {
 	return w.risk
 }
 
-// postponeRiskyProbe reports whether it is too early to use one of the candidates as a probe that can lose its message.
-func (a *liveAccount) postponeRiskyProbe(candidates []*work) bool {
-	waiting := make([]risk.Candidate, len(candidates))
-	held := 0
-	for i, w := range candidates {
-		waiting[i] = risk.Candidate{Level: w.risk, Priority: w.lease.Lane.Priority, TimeLeft: w.timeLeftToRetry()}
+func describeSearch(candidates []*work, partial bool) account.ProbeSearch {
+	search := account.ProbeSearch{Partial: partial}
+	for _, w := range candidates {
+		search.Candidates = append(search.Candidates, risk.Candidate{Level: w.risk, Priority: w.lease.Lane.Priority, TimeLeft: w.timeLeftToSend()})
 		if w.heldFor > 0 {
-			held++
+			search.Held++
 		}
 	}
-	return a.PostponeRiskyProbe(waiting, held)
+	return search
+}
+
+// recordQueued informs a blocked account of a new delivery, which its search for a probe may not reach.
+func (a *liveAccount) recordQueued(d *notifier.Delivery) {
+	a.RecordQueued(risk.Candidate{
+		Level:    a.RiskOf(d, risk.History{}, d.AcceptedAt),
+		Priority: d.Lane.Priority,
+		TimeLeft: untilQuietHours(d.Terms.Quiet, d.AcceptedAt, d.ExpiresAt.Sub(d.AcceptedAt)),
+	})
 }
 
 func (w *work) probeCandidate() account.ProbeCandidate {

@@ -36,7 +36,11 @@ type quietOutage struct {
 	restarts     []time.Duration
 	maxInFlight  int
 	maxPerSecond float64
-	seed         uint64
+	// probeInterval, if set, replaces the default breaker.probe.
+	probeInterval time.Duration
+	// listedAfter is how long the provider's lookups take to find a message.
+	listedAfter time.Duration
+	seed        uint64
 }
 
 // faultPhase lasts from the end of the previous phase. Times are offsets from the start of the run.
@@ -94,6 +98,7 @@ func quietPolicies(t *testing.T) map[string]string {
 		"no_retry":       sendFirst + "unknown: stop\n",
 		"reminder":       claimFirst + "expires_after: 24h\n",
 		"short_reminder": claimFirst + "expires_after: 2m\n",
+		"day_reminder":   claimFirst + "expires_after: 6h\nquiet_hours: {from: \"00:10\", to: \"10:00\", zone: UTC}\n",
 		"urgent":         claimFirst + "expires_after: 1h\npriority: high\n",
 	}
 }
@@ -167,6 +172,7 @@ func (r *quietRun) withAccounts(faulty bool) option {
 		main := accountWithDefaults(quietProvider{run: r, faulty: faulty})
 		main.MaxInFlight = r.maxInFlight
 		main.MaxPerSecond = r.maxPerSecond
+		main.Breaker.Probe = cmp.Or(r.probeInterval, main.Breaker.Probe)
 		for _, ch := range []notifier.Channel{notifier.ChannelSMS, notifier.ChannelEmail} {
 			c.Kinds[ch] = defaultTimeoutKind{fakeKind{ch}}
 			c.Accounts[ch] = map[string]delivery.Account{"main": main}
@@ -273,7 +279,10 @@ func (p quietProvider) Lookup(_ context.Context, d *notifier.Delivery, _ time.Ti
 	p.run.lookups.Add(1)
 	p.run.mu.Lock()
 	defer p.run.mu.Unlock()
-	return channels.Found{Sent: !p.run.messages[d.Key].arrivedAt.IsZero()}, nil
+	if arrivedAt := p.run.messages[d.Key].arrivedAt; arrivedAt.IsZero() || time.Since(arrivedAt) < p.run.listedAfter {
+		return channels.Found{AskAgain: p.run.listedAfter}, nil
+	}
+	return channels.Found{Sent: true}, nil
 }
 
 func (p quietProvider) Send(ctx context.Context, c *channels.Call) channels.Result {

@@ -27,7 +27,7 @@ type arrivalLimits struct {
 // allowedRequests returns how many requests that may arrive a message's policy allows.
 func allowedRequests(stream string) int {
 	switch typ, _, _ := strings.Cut(stream, "/"); typ {
-	case "reminder", "short_reminder", "urgent", "no_retry":
+	case "reminder", "short_reminder", "day_reminder", "urgent", "no_retry":
 		return 1
 	case "two_attempts":
 		return 2
@@ -161,6 +161,11 @@ func heldRetryCases() []quietCase {
 			quietOutage{phases: failFor(20*s, result500), traffic: traffic{sendAt("code", 0, 1)}},
 			limits{"code": {0, 30 * s}},
 		},
+		{
+			"codes after a brief fault",
+			quietOutage{phases: failFor(25*s, result500), traffic: traffic{sendEvery("code", 3*s, 0, 9*s)}},
+			limits{"code": {0, 40 * s}},
+		},
 		{"short lifetime", quietOutage{phases: blip, traffic: traffic{sendAt("reset", 0, 1)}}, limits{"reset": {0, 8 * m}}},
 		{"quiet hours", quietOutage{phases: blip, traffic: traffic{sendAt("daytime", 0, 1)}}, limits{"daytime": {0, 10 * m}}},
 		{"key window", quietOutage{phases: blip, traffic: traffic{sendAt("keyed", 0, 1)}}, limits{"keyed": {0, quietKeyWindow}}},
@@ -238,6 +243,29 @@ func riskyProbeCases() []quietCase {
 			"short lifetime after an outage",
 			quietOutage{phases: outage, traffic: traffic{reminders, sendAt("short_reminder", 10*m, 1)}},
 			limits{"reminder": {12, 30 * s}, "short_reminder": {0, 25 * s}},
+		},
+		{
+			"short lifetime behind a backlog",
+			quietOutage{phases: failFor(6*m, result500), traffic: traffic{sendAt("reminder", 0, 1200), sendAt("short_reminder", 6*m+10*s, 1)}},
+			limits{"reminder": {125, m}, "short_reminder": {0, m}},
+		},
+		{
+			"send_first behind a backlog",
+			quietOutage{phases: failFor(6*m, result500), traffic: traffic{sendAt("reminder", 0, 1200), sendAt("alert", 6*m+10*s, 1)}},
+			limits{"reminder": {125, m}, "alert": {0, m}},
+		},
+		{
+			"quiet hours after an outage",
+			quietOutage{phases: failFor(7*m, result500), traffic: traffic{sendEvery("day_reminder", 3*s, 0, 6*m)}},
+			limits{"day_reminder": {35, 30 * s}},
+		},
+		{
+			"two brief faults, ten minutes apart",
+			quietOutage{
+				phases:  failFor(10*m+3*s, result500), // no request falls between them
+				traffic: traffic{sendAt("reminder/first", 0, 5), sendAt("reminder", 10*m, 20)},
+			},
+			limits{"reminder": {1, 15 * s}},
 		},
 		{
 			"code behind unknown: stop",

@@ -8,12 +8,10 @@ import (
 	"github.com/notifier/notifier/internal/engine/risk"
 )
 
-// This file holds the state to which package risk applies its rules.
-
-// checkSlack is how late the check of a held retry can be, because nothing is leased while a probe is in flight.
+// checkSlack is how long after its last expected check a hold is still reported. Another node may have made the check.
 const checkSlack = time.Minute
 
-// heldRetries tracks the last retries that this node holds.
+// heldRetries holds the state for risk.HoldDelay, and tracks the last retries that this node holds.
 type heldRetries struct {
 	// startedAt is when the node opened the account.
 	startedAt time.Time
@@ -115,11 +113,20 @@ func (a *Account) holdingSince(now time.Time) time.Time {
 	return a.held.since
 }
 
-// PollDelay returns how long the node leaves a polled delivery to other nodes. Only a node that has sent releases held
-// retries, so those that still hold them give it a head start.
-func (a *Account) PollDelay(now time.Time) time.Duration {
-	if !a.sharesLedger || a.holdingSince(now).IsZero() {
-		return 0
+// PolledDueAt is like DueAt, for a lane's earliest due time in the ledger.
+//
+// Only a node that has sent releases held retries, so those that still hold them give it a head start. An overdue
+// delivery also prolongs the report of a hold, because nothing is checked during or between probes.
+func (a *Account) PolledDueAt(lane notifier.Priority, t time.Time) {
+	now := time.Now()
+	a.held.mu.Lock()
+	holding := a.held.isHolding(a.LastSentAt(), now)
+	if holding && t.Before(now) && !a.MayCall(false, now) {
+		a.held.until = later(a.held.until, now.Add(checkSlack))
 	}
-	return headStart
+	a.held.mu.Unlock()
+	if holding && a.sharesLedger {
+		t = t.Add(headStart)
+	}
+	a.DueAt(lane, t)
 }

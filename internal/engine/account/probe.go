@@ -1,11 +1,9 @@
 package account
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/risk"
 )
 
 // While the circuit breaker is open, the dispatcher leases a few candidate deliveries per
@@ -106,30 +104,4 @@ func (a *Account) ProbesCanLoseMessages() bool {
 	a.stall.mu.Lock()
 	defer a.stall.mu.Unlock()
 	return a.stall.lastOutcome != notifier.OutcomeNotSent
-}
-
-// minSearchDelay is the shortest time between two searches that find only probes that must wait.
-const minSearchDelay = 2 * time.Second
-
-// PostponeRiskyProbe reports whether it is too early for a probe that can lose its message. If so, it schedules the next
-// search, in which a safer probe may be found. waiting describes the candidates, of which held are held last retries.
-func (a *Account) PostponeRiskyProbe(waiting []risk.Candidate, held int) bool {
-	now := time.Now()
-	openedAt, _ := a.breaker.times()
-	// Only lost probes count, because the failure of another probe may be due to its own message.
-	lostAt := a.lostProbeAt.load()
-	if !lostAt.After(openedAt) || now.Sub(lostAt) >= risk.ProbeSpacing(lostAt.Sub(openedAt), a.probeInterval(), waiting) {
-		return false
-	}
-	// Held retries leave the front of the queue, and must not slow the search for the deliveries behind them.
-	delay := time.Duration(len(waiting)-held) * probeRetryDelay
-	if held == 0 {
-		delay = max(delay, minSearchDelay)
-	}
-	a.breaker.postponeProbe(delay, now)
-	return true
-}
-
-func (a *Account) probeInterval() time.Duration {
-	return cmp.Or(a.breaker.probeEvery, defaultProbeEvery)
 }

@@ -24,6 +24,15 @@ func (s *Lookups) BeforeRetry(ctx context.Context, l *notifier.Leased, timeout t
 	if l.Terms.Unknown != notifier.UnknownLookup {
 		return Result{}
 	}
+	found := s.lookUpRetry(ctx, l, timeout)
+	if found.Sent || found.AskAgain > 0 && s.retryMisses.recordMiss(l, time.Now()) {
+		return found
+	}
+	return Result{}
+}
+
+// lookUpRetry queries the provider. It returns the zero value if the query fails.
+func (s *Lookups) lookUpRetry(ctx context.Context, l *notifier.Leased, timeout time.Duration) Result {
 	found, err := s.queryProviders(ctx, &l.Delivery, min(lookupTimeout, timeout))
 	if !s.saveFailure(ctx, &l.Delivery, found) {
 		return Result{}
@@ -32,33 +41,33 @@ func (s *Lookups) BeforeRetry(ctx context.Context, l *notifier.Leased, timeout t
 		return found
 	}
 	s.log.Info("provider lookup before retry found no message", "delivery", l.ID.String(), "found", false, "err", stats.RedactError(err, l.Address))
-	if err == nil && found.AskAgain > 0 && s.retryMisses.recordMiss(l, time.Now()) {
-		return found
+	if err != nil {
+		return Result{}
 	}
-	return Result{}
+	return found
 }
 
 // heldLookupInterval is the time between a node's lookups for a held last retry.
 const heldLookupInterval = 5 * time.Minute
 
 // WhileHeld is like BeforeRetry, for a retry that is not sent yet. It is called at every check of the delivery, so it
-// limits the lookups, and never asks for a postponement.
+// limits the lookups. It never asks for a postponement, and does not use up the one that BeforeRetry can ask for.
 func (s *Lookups) WhileHeld(ctx context.Context, l *notifier.Leased, timeout time.Duration) Result {
-	if l.Terms.Unknown != notifier.UnknownLookup || s.retryMisses.missedSince(l, time.Now().Add(-heldLookupInterval)) {
+	if l.Terms.Unknown != notifier.UnknownLookup || s.heldMisses.missedSince(l, time.Now().Add(-heldLookupInterval)) {
 		return Result{}
 	}
-	if found := s.BeforeRetry(ctx, l, timeout); found.Sent {
+	if found := s.lookUpRetry(ctx, l, timeout); found.Sent {
 		return found
 	}
-	s.retryMisses.store(l, time.Now())
+	s.heldMisses.store(l, time.Now())
 	return Result{}
 }
 
 // retryMissTTL is how long a "not found" response is remembered.
 const retryMissTTL = time.Hour
 
-// retryMisses remembers the deliveries that a provider lookup has already failed to find, so that their retry is
-// postponed only once. Losing an entry only causes one extra lookup. The zero value is ready to use.
+// retryMisses remembers the deliveries that a provider lookup has already failed to find.
+// Losing an entry only causes one extra lookup. The zero value is ready to use.
 type retryMisses struct {
 	mu         sync.Mutex
 	byDelivery map[notifier.DeliveryID]miss

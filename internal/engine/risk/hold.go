@@ -8,9 +8,9 @@ import (
 
 // These durations are in probe intervals, so that they scale with breaker.probe.
 const (
-	// blockedWait is the shortest wait while the account is blocked. New messages test the provider then, so even a login
-	// code, whose retry.max is seconds, can keep its last retry. A node that has just started waits as long.
-	blockedWait = 12
+	// trafficWait is how long new messages get to test the provider, after a node has started or an outage has lasted that
+	// long. Even a login code, whose retry.max is seconds, can then keep its last retry.
+	trafficWait = 12
 	// doubtfulWait is the first wait after failures that may have been chance.
 	doubtfulWait = 6
 	// deadlineChecks is how long before its deadline a delivery is released.
@@ -68,14 +68,14 @@ func HoldDelay(r Retry, p Provider) time.Duration {
 	}
 	wait := r.MaxDelay
 	if p.Blocked {
-		wait = max(wait, blockedWait*p.ProbeInterval)
+		wait = max(wait, min(p.FailingFor, trafficWait*p.ProbeInterval))
 	}
 	if sentSinceDue {
 		// The failures may be chance, and these retries may be the only traffic left. The wait grows if they keep failing.
 		wait = min(wait, max(doubtfulWait*p.ProbeInterval, p.FailingFor/2))
 	}
 	wait = min(wait, r.Lifetime/4)
-	untilTest := max(wait-min(r.Age, p.SinceFailure), min(wait, blockedWait*p.ProbeInterval)-p.Observed)
+	untilTest := max(wait-min(r.Age, p.SinceFailure), min(wait, trafficWait*p.ProbeInterval)-p.Observed)
 	margin := max(deadlineChecks*min(p.ProbeInterval, wait), minDeadlineMargin)
 	return max(0, min(untilTest, r.TimeLeft-margin, checkDelay(r, p.ProbeInterval)))
 }

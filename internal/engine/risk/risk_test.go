@@ -99,7 +99,12 @@ func TestHoldDelay(t *testing.T) {
 	code := func(r *risk.Retry, _ *risk.Provider) {
 		*r = risk.Retry{Priority: notifier.PriorityHigh, Age: 2 * m, Lifetime: 5 * m, TimeLeft: 3 * m, MaxDelay: 20 * s}
 	}
-	blocked := func(_ *risk.Retry, p *risk.Provider) { p.Blocked = true }
+	blockedFor := func(d time.Duration) change {
+		return func(_ *risk.Retry, p *risk.Provider) {
+			p.Blocked = true
+			p.FailingFor = d
+		}
+	}
 	startedAgo := func(d time.Duration) change {
 		return func(_ *risk.Retry, p *risk.Provider) {
 			p.Observed = d
@@ -127,7 +132,8 @@ func TestHoldDelay(t *testing.T) {
 		"old, on a new node":            {[]change{idleFor(2 * time.Hour), startedAgo(100 * s)}, 20 * s},
 		"the same, two minutes later":   {[]change{idleFor(2 * time.Hour), startedAgo(2 * m)}, 0},
 		"code":                          {[]change{code}, 0},
-		"code, while blocked":           {[]change{code, blocked}, 10 * s},
+		"code, after a brief fault":     {[]change{code, blockedFor(25 * s)}, 0},
+		"code, during an outage":        {[]change{code, blockedFor(2 * m)}, 10 * s},
 		"deadline after the next check": {[]change{timeLeft(35 * s)}, 5 * s},
 		"deadline":                      {[]change{timeLeft(30 * s)}, 0},
 	} {
@@ -159,6 +165,29 @@ func TestProbeSpacing(t *testing.T) {
 	} {
 		waiting := []risk.Candidate{{Level: risk.OnlyAttempt, TimeLeft: day}, tc.other}
 		if got := risk.ProbeSpacing(tc.outage, probeInterval, waiting); got != tc.want {
+			t.Errorf("%s: got %s, want %s", name, got, tc.want)
+		}
+	}
+}
+
+func TestProbeSpacing_LongProbeInterval(t *testing.T) {
+	t.Parallel()
+	if got := risk.ProbeSpacing(time.Hour, time.Minute, nil); got != 4*time.Minute {
+		t.Errorf("got %s, want 4m", got)
+	}
+}
+
+func TestUnspacedFor(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		risk.Candidate
+		want time.Duration
+	}{
+		"expires soon": {risk.Candidate{Level: risk.OnlyAttempt, TimeLeft: 30 * time.Minute}, 30 * time.Minute},
+		"safe probe":   {risk.Candidate{Level: risk.Retried, TimeLeft: time.Hour}, 15 * time.Second},
+		"can wait":     {risk.Candidate{Level: risk.OnlyAttempt, TimeLeft: time.Hour}, 0},
+	} {
+		if got := risk.UnspacedFor(tc.Candidate, probeInterval); got != tc.want {
 			t.Errorf("%s: got %s, want %s", name, got, tc.want)
 		}
 	}

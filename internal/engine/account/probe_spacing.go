@@ -1,0 +1,74 @@
+package account
+
+import (
+	"cmp"
+	"sync"
+	"time"
+
+	"github.com/notifier/notifier/internal/engine/risk"
+)
+
+// minSearchDelay is the shortest time between two searches that find only probes that must wait.
+const minSearchDelay = 2 * time.Second
+
+// probeSpacing holds the state for risk.ProbeSpacing.
+type probeSpacing struct {
+	mu sync.Mutex
+	// lostAt is when a probe last lost a message that had only one attempt. The failure of another probe does not count,
+	// because it may be due to its own message.
+	lostAt time.Time
+	// unspacedUntil applies while a backlog may hide the deliveries that were passed to RecordQueued.
+	unspacedUntil time.Time
+}
+
+func (s *probeSpacing) recordLoss(now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lostAt = now
+}
+
+// ProbeSearch describes the result of a search for a probe.
+type ProbeSearch struct {
+	Candidates []risk.Candidate
+	// Held counts the candidates that are held last retries.
+	Held int
+	// Partial is true if more deliveries may be due than were leased.
+	Partial bool
+}
+
+// RecordQueued records a new delivery that waits behind the open circuit breaker.
+func (a *Account) RecordQueued(c risk.Candidate) {
+	until := time.Now().Add(risk.UnspacedFor(c, a.probeInterval()))
+	a.spacing.mu.Lock()
+	defer a.spacing.mu.Unlock()
+	a.spacing.unspacedUntil = later(a.spacing.unspacedUntil, until)
+}
+
+// PostponeRiskyProbe reports whether it is too early for a probe that can lose its message. If so, it schedules the next
+// search, in which a safer probe may be found.
+func (a *Account) PostponeRiskyProbe(search ProbeSearch) bool {
+	now := time.Now()
+	a.spacing.mu.Lock()
+	lostAt, unspacedUntil := a.spacing.lostAt, a.spacing.unspacedUntil
+	a.spacing.mu.Unlock()
+	if search.Partial && now.Before(unspacedUntil) {
+		return false
+	}
+	// The breaker of an idle account stays open, but the run of failures ends.
+	openedAt, _ := a.breaker.times()
+	began := later(openedAt, a.stall.currentRun().since)
+	if !lostAt.After(began) || now.Sub(lostAt) >= risk.ProbeSpacing(lostAt.Sub(began), a.probeInterval(), search.Candidates) {
+		return false
+	}
+	// Held retries leave the front of the queue, and must not slow the search for the deliveries behind them.
+	delay := time.Duration(len(search.Candidates)-search.Held) * probeRetryDelay
+	if search.Held == 0 {
+		delay = max(delay, minSearchDelay)
+	}
+	a.breaker.postponeProbe(delay, now)
+	return true
+}
+
+func (a *Account) probeInterval() time.Duration {
+	return cmp.Or(a.breaker.probeEvery, defaultProbeEvery)
+}

@@ -1,0 +1,103 @@
+# Long fault runs and benchmarks, which produce the figures in the manual. The Makefile
+# includes this file, and "make help-measure" lists its targets.
+
+# Deliveries queued per order (claim_first, send_first) in each "make outages" scenario.
+ORDERS := 50000
+
+# The size of "make prove".
+NOTIFICATIONS := 100000
+FAULTS := 210
+
+# The number of seeds that "make seeds" tries.
+SEEDS := 200
+
+# $(call measure,PREFIXES,PACKAGE) runs the matching tests at full scale and enforces
+# their performance limits. A prefix that matches no test is an error, so a renamed
+# test cannot be skipped silently.
+define measure
+	@known=$$(go test -tags measure -list '^Test' $(2)); \
+	for name in $(1); do grep -q "^$$name" <<<"$$known" || { echo "no test in $(2) begins with $$name"; exit 1; }; done
+	$(SCRATCH) go test -tags measure -count=1 -timeout 90m -v -run "^($$(tr ' ' '|' <<<'$(1)'))" $(ARGS) $(2)
+endef
+
+.PHONY: chaos prove day seeds outages drill times
+.PHONY: bench bench-load bench-retention bench-bulk bench-crowd bench-growth bench-caps bench-receipts bench-attachments bench-reconcile bench-move bench-providers bench-fanout bench-ledger
+
+chaos: servers ## inject faults into three nodes with Postgres and Redis, check latency limits and print the results
+	$(call measure,TestChaosMatrix TestStalls TestNodes TestStorm TestCrash TestDurable TestEvents,./test/e2e)
+
+prove: export NOTIFIER_PROVE_NOTIFICATIONS := $(NOTIFICATIONS)
+prove: export NOTIFIER_PROVE_FAULTS := $(FAULTS)
+prove: servers ## send NOTIFICATIONS through FAULTS random faults on three nodes, and reconcile them with the provider's log
+	$(call measure,TestProve,./test/e2e)
+
+day: servers ## run an ordinary day of a lived-in installation on both ledgers, and compare its latency with a new one; SEED=N repeats a run
+	$(SCRATCH) go test -tags measure -count=1 -timeout 30m -v -run '^TestDay$$' $(ARGS) ./test/e2e -day.seed $(or $(SEED),0)
+
+seeds: servers ## run the random tests of delivery with SEEDS fresh seeds, and print those that fail; SEED=N sets the first
+	@bin=$$(mktemp); trap 'rm -f "$$bin"' EXIT; go test -c -vet=off -o "$$bin" ./delivery; cd delivery; \
+	first=$(or $(SEED),$$((RANDOM * 32768 + RANDOM))); failed=0; \
+	for ((seed = first; seed < first + $(SEEDS); seed++)); do \
+		out=$$(../$(SCRATCH) -memory "$$bin" -test.run '_Random$$' -test.timeout 10m -health.rounds 4 -{health,actions,features}.seed=$$seed 2>&1) || \
+			{ echo "$$out"; echo "seed $$seed failed; to repeat it: make seeds SEED=$$seed SEEDS=1"; failed=$$((failed + 1)); }; \
+	done; \
+	echo "$$failed of $(SEEDS) seeds failed, starting at $$first"; test $$failed = 0
+
+outages: export NOTIFIER_OUTAGE_ORDERS := $(ORDERS)
+outages: servers ## measure five provider outages with 100,000 deliveries on three nodes, and a failing webhook gateway (for one: ARGS='-run TestOutages/503')
+	$(call measure,TestOutages,./test/e2e)
+
+drill: servers ## test the Prometheus alerts in deploy/ and the procedures in docs/on-call.md on three nodes
+	$(call measure,TestDrill,./test/e2e)
+
+bench: bench-load bench-crowd bench-ledger ## run the main benchmarks (10 GB of disk, about 30 minutes)
+
+bench-load: servers ## benchmark against a stateless proxy; BENCH="-soak 10m" tracks memory over time
+	$(call measure,TestRedis_RoundTripsPerDelivery,./claims)
+	go run ./cmd/notifier bench -pending 1000000 $(BENCH)
+	go run ./servertest/with -- sh -c 'go run ./cmd/notifier bench -ledger "$$LEDGER" -claims "$$CLAIMS" -pending 1000000 $(BENCH)'
+
+bench-retention: ## measure the SQLite file and accept latency over ten retention periods
+	go test -count=1 -v -run Retention_FileStopsGrowing ./internal/server/service -per-period 10000
+
+bench-bulk: servers ## compare bulk actions on 100,000 rows with accepting them
+	go test -count=1 -parallel 1 -v -run BulkActions_AtScale ./delivery -bulk 100000
+
+bench-crowd: servers ## measure high-priority deliveries alongside a failing account and a bulk backlog of one million
+	$(call measure,TestMeasureCrowd,./test/e2e)
+
+bench-growth: export NOTIFIER_THOROUGH := 1
+bench-growth: servers ## check that a million waiting or finished rows do not slow other work; ROWS=N sets the size
+	$(SCRATCH) go test -vet=off -count=1 -timeout 4h -v -run '^TestGrowth$$' $(ARGS) ./ledger/postgres ./ledger/sqlite -growth $(or $(ROWS),1000000)
+	$(call measure,TestMeasureCampaign,./test/e2e)
+
+bench-caps: servers ## measure the cost of a tenant cap, of a million units that expire at once, and of a million held messages
+	go test -count=1 -v -run TestLarge_WindowExpiresAtOnce ./caps -large 1000000
+	$(call measure,TestMeasureTenantCap TestMeasureHeld,./test/e2e)
+
+bench-receipts: servers ## measure whole messages with their receipts, and login codes during batches of receipts
+	$(call measure,TestMeasureWholeMessage TestMeasureReceiptStream,./test/e2e)
+
+bench-attachments: servers ## measure ledger growth and memory use with large attachments
+	$(call measure,TestAttachments,./test/e2e)
+
+bench-reconcile: ## measure the time and memory of "notifier reconcile" for 100,000 and one million notifications
+	$(call measure,TestReconcile_PlantedDifferences,./test/e2e)
+
+bench-move: servers ## measure the time and memory of "notifier migrate -from" for 100,000 and one million notifications
+	$(call measure,TestMove_AtScale,./test/e2e)
+
+bench-providers: ## measure throughput at realistic provider latency, a connection limit and fairness
+	$(call measure,TestMeasureProviders,./test/e2e)
+
+bench-fanout: servers ## send a fan-out to 200,000 recipients on three nodes, with and without kills; RECIPIENTS=N sets the size
+	$(call measure,TestMeasureFanout TestFanout_Kills,./test/e2e)
+
+bench-ledger: servers ## measure the ledger at 1M and 10M sent deliveries, with an open transaction and without statistics, and the dashboard and usage at 1M
+	$(call measure,TestMeasure_,./ledger/postgres)
+	$(call measure,TestMeasure_Search,./ledger/sqlite)
+	$(call measure,TestMeasureStorage,./test/e2e)
+	$(call measure,TestMeasureDashboard TestMeasureUsage,./internal/server/service)
+
+times: servers ## run the tests and report the time per package and test
+	$(SCRATCH) -memory servertest/times.sh $(SUITE)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/pushoptions"
+	"github.com/notifier/notifier/internal/text/plainjson"
 	"github.com/notifier/notifier/strictyaml"
 )
 
@@ -116,7 +117,7 @@ func (m *Message) Silent(fields map[string]any, names ...string) (bool, error) {
 
 // Encode returns deterministic JSON with sorted map keys. It disables HTML
 // escaping, which would expand each <, > and & to six bytes.
-func Encode(v any) ([]byte, error) { return adapter.EncodeJSON(v) }
+func Encode(v any) ([]byte, error) { return plainjson.Marshal(v) }
 
 // EncodeWith is like Encode, but first adds options to the object at path within v.
 func EncodeWith(v any, options map[string]any, path ...string) ([]byte, error) {

@@ -19,6 +19,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/plainjson"
 	"github.com/notifier/notifier/internal/text/serverurl"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
@@ -81,7 +82,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	if !ok || body == nil {
 		return nil, adapter.TemplateError("body", "a webhook body is required", nil)
 	}
-	content, err := adapter.EncodeJSON(body)
+	content, err := plainjson.Marshal(body)
 	if err != nil {
 		return nil, adapter.TemplateError("body", "cannot be encoded as JSON", err)
 	}

@@ -2,10 +2,8 @@
 package adapter
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -47,15 +45,6 @@ func TooLarge(ch notifier.Channel, what string, size, limit int) error {
 		Message: fmt.Sprintf("the %s has %d bytes; at most %d are allowed", what, size, limit),
 		Details: map[string]any{"channel": string(ch), "size": size, "limit": limit},
 	}
-}
-
-// EncodeJSON encodes v without HTML escaping or a trailing newline.
-func EncodeJSON(v any) ([]byte, error) {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	err := enc.Encode(v)
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
 }
 
 // IsVisibleASCII reports whether s has only printable ASCII characters and no spaces.

@@ -1,4 +1,4 @@
-// Package plainjson encodes request bodies.
+// Package plainjson encodes JSON without HTML escaping.
 package plainjson
 
 import (
@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 )
 
-// Marshal is like json.Marshal, but does not escape <, > and &. Each would take six bytes of a request's size limit.
+// Marshal is like json.Marshal, but does not escape <, > and &. Each would take six bytes of a request's or message's size limit.
 func Marshal(v any) ([]byte, error) {
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)

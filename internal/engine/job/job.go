@@ -1,5 +1,5 @@
 // Package job runs a node's periodic work. Each job has its own goroutine and deadline, so one that fails or is slow
-// does not hold up another.
+// does not hold up another. Startup does not wait for jobs, and one that keeps failing is reported in /readyz.
 package job
 
 import (

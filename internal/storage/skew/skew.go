@@ -1,4 +1,7 @@
 // Package skew recognizes stored times that are in the future because the ledger's clock was set back.
+//
+// Postgres resets a lease watermark, search index segment or retention cursor that is in the future. SQLite keeps new
+// IDs ahead of its index and cursors instead. While the newest ID is in the future, searches have no upper ID limit.
 package skew
 
 import (

@@ -12,7 +12,8 @@ import (
 
 // probeCandidates is how many deliveries are leased from each queue in order to pick one that
 // tests a failing provider. It is limited because the rest must be requeued, at two ledger writes
-// each.
+// each. A delivery behind thousands of others from its tenant can therefore wait for dozens of
+// probes before it becomes a candidate.
 const probeCandidates = 64
 
 // startProbe tests whether a provider has recovered while its circuit breaker is open. It leases

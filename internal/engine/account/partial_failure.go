@@ -36,6 +36,7 @@ type partialFailure struct {
 }
 
 // needsOperator reports whether a delivery will probably wait until the account is fixed. An origin's own refusal is excluded.
+// That leaves a rejection of the credentials or sender, and a refusal whose error code the channel does not recognize.
 func needsOperator(c *Call, res *channels.Result) bool {
 	return res.Outcome == notifier.OutcomeNotSent && !res.Again &&
 		(res.Unlisted || res.Reason == notifier.ReasonBadCredentials && (res.AddressOnly || c.origin() == ""))

@@ -36,7 +36,8 @@ func (b *retryBacklog) age(now time.Time) time.Duration {
 // ledgerDelay is the result of deferralLoad.add.
 //
 // A stored deferral cannot be shortened when the provider recovers. A retry whose turn is far away therefore falls
-// due early, and is deferred again if the provider still fails.
+// due early, and is deferred again if the provider still fails. It also falls due before its deadline, unless too
+// little time remains to lease and send it.
 func (b *retryBacklog) add(r Retry, apart, ledgerDelay time.Duration, now time.Time) time.Duration {
 	if b.isEmpty(now) {
 		b.since = now

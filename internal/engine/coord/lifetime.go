@@ -17,6 +17,9 @@ const (
 //
 // A notification that reuses an expired idempotency key has the same claim keys, so an earlier tombstone would end it
 // unsent. An idempotency key lasts for dedupe_window after the expiry, which is at least the tombstone period.
+//
+// This does not cover a redrive, which can write a tombstone after the idempotency key has expired. That tombstone can
+// end a redrive of the new notification, or another hop of its claim_first route, unsent.
 func MaxTTL(expiresAt time.Time, tombstone time.Duration, now time.Time) time.Duration {
 	if expiresAt.IsZero() {
 		return math.MaxInt64

@@ -10,6 +10,9 @@ import (
 // Retention tracks the longest tombstone lifetime and cap window of all policies loaded
 // since startup. The values never shrink, because accepted deliveries keep their original
 // settings when a policy is changed or removed.
+//
+// A rebuild of the caps reads only as far back as the longest window. During a rollout, a node
+// that has not loaded a new type can therefore undercount that type's caps.
 type Retention struct{ tombstone, capWindow atomic.Int64 }
 
 // Extend increases the longest tombstone lifetime and cap window if any of the policies has a

@@ -3,6 +3,9 @@
 // A node steps back from an account only while it cannot send through it, and the ledger shows that another node has
 // done so recently and since the trouble began. A shared ledger alone proves nothing, because the other nodes may have
 // the same trouble, or may not exist. Circuit breakers, stalls and failovers are not affected.
+//
+// A node can therefore still delay the messages of an account that sends less often than once per evidenceLifetime. So
+// can a node whose calls hang, because it notices no trouble until they time out or the account stalls.
 package stepback
 
 import (

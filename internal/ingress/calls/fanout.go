@@ -191,7 +191,8 @@ func (svc *Service) findFanout(ctx context.Context, who *Caller, field, id strin
 }
 
 // narrowToFanout returns the fan-out that a filter names, if any. It defaults the filter's type and start time to the
-// fan-out's, so that a search can use indexes.
+// fan-out's, so that a search can use indexes. If the ledger's clock was set back by more than clockMargin, that default
+// can exclude the members that were added afterwards.
 func (svc *Service) narrowToFanout(ctx context.Context, who *Caller, field string, filter *notifier.Filter) (*fanout.Fanout, error) {
 	const clockMargin = time.Minute // in case the ledger's clock was set back
 	if filter.Fanout == "" {

@@ -36,7 +36,7 @@ func (g *webhookGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // testGatewayOutage sends claim_first webhooks through a gateway that returns 503 for every host, with the default circuit
 // breaker. There are so many hosts that their own breakers would not stop the loss.
 func testGatewayOutage(t *testing.T, bin string) {
-	// The guarantee page's bound per node is max_in_flight + maxLosses + one per probe.
+	// The outages page's bound per node is max_in_flight + maxLosses + one per probe.
 	const maxLosses, probe = 100, 10 * time.Second
 	size, hosts := outageParameters(), make([]string, byScale(100, 1000))
 	messages := min(max(size.orders, 4*len(hosts)), 10*len(hosts))

@@ -3,11 +3,15 @@
 package compat
 
 import (
+	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier/internal/testkit"
 )
@@ -22,7 +26,10 @@ func TestActions(t *testing.T) {
 		}
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
-			s, o := surface{}, openSQLite(t, r)
+			dir := r.copySQLite(t)
+			ledger := filepath.Join(dir, "ledger.db")
+			postponePauseChecks(t, ledger)
+			s, o := surface{}, openLedger(t, r, dir, "sqlite", "sqlite:"+ledger, "memory")
 			if r.name == "b22a32b" {
 				// Its gRPC response has has_more only after the server has published more events than were stored.
 				testkit.Eventually(t, "a second page of events exists", func() bool {
@@ -33,6 +40,17 @@ func TestActions(t *testing.T) {
 			s.compareBaseline(t, r, "actions.txt")
 		})
 	}
+}
+
+// postponePauseChecks moves the hourly check of a SQLite ledger's paused deliveries an hour ahead. An overdue check leases
+// them briefly at startup, so a request could find them sending, and actions cannot be repeated as in awaitUnchanged.
+func postponePauseChecks(t *testing.T, ledger string) {
+	t.Helper()
+	db, err := sql.Open("sqlite", ledger)
+	must(t, err)
+	const postpone = `UPDATE queue SET due = ? WHERE state = 'pending' AND reason = 'paused'`
+	_, err = db.ExecContext(t.Context(), postpone, time.Now().Add(time.Hour).UnixMicro())
+	must(t, errors.Join(err, db.Close()))
 }
 
 // checkActions checks a ledger that contains cancellations, resolutions and redrives.

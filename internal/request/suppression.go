@@ -22,8 +22,8 @@ func InferChannel(address string) notifier.Channel {
 	return notifier.ChannelFCM // FCM's token syntax also accepts APNs tokens
 }
 
-// mayUse reports whether an address can belong to a channel. It does not distinguish between tokens and URLs.
-func mayUse(ch notifier.Channel, address string) bool {
+// MayUse reports whether an address can belong to a channel. It does not distinguish between tokens and URLs.
+func MayUse(ch notifier.Channel, address string) bool {
 	distinct := []notifier.Channel{notifier.ChannelEmail, notifier.ChannelSMS}
 	inferred := InferChannel(address)
 	return inferred == ch || !slices.Contains(distinct, inferred) && !slices.Contains(distinct, ch)
@@ -40,6 +40,6 @@ func BlocksSecretType(s *notifier.Suppression, p *policy.Policy) bool {
 	}
 	return slices.ContainsFunc(p.Channels, func(c policy.Channel) bool {
 		d.Lane.Channel = c.Channel
-		return s.Matches(&d) && (s.Recipient != "" || mayUse(c.Channel, s.Address.Value))
+		return s.Matches(&d) && (s.Recipient != "" || MayUse(c.Channel, s.Address.Value))
 	})
 }

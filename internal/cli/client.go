@@ -36,10 +36,15 @@ type client struct {
 
 // statusCommand returns the command that shows a notification.
 func (c *client) statusCommand(id string) string {
+	return "notifier status " + id + c.serverArgument()
+}
+
+// serverArgument returns the text that makes a suggested command use the same server.
+func (c *client) serverArgument() string {
 	if c.serverFlagSet {
-		return fmt.Sprintf("notifier status %s -server %s", id, config.Place(c.base))
+		return " -server " + config.Place(c.base)
 	}
-	return "notifier status " + id
+	return ""
 }
 
 func serverFlag(f *flag.FlagSet) *string {

@@ -209,11 +209,19 @@ func (c command) suppressions(ctx context.Context, p *process, args []string) er
 	}
 	switch {
 	case *asJSON:
-		return json.NewEncoder(p.stdout).Encode(map[string]any{"suppressions": list})
+		err = json.NewEncoder(p.stdout).Encode(map[string]any{"suppressions": list})
 	case len(list) == 0:
 		fmt.Fprintln(p.stdout, "no matching suppressions")
 	}
-	return nil
+	filter := notifier.SuppressionFilter{
+		Address: given["address"],
+		Channel: notifier.Channel(given["channel"]),
+		Type:    given["type"],
+		Cause:   notifier.SuppressionCause(given["cause"]),
+		Ended:   *ended,
+	}
+	cl.reportRecipientSuppressions(ctx, p.stderr, filter, len(list))
+	return err
 }
 
 var errNoSuppressions = errors.New("unexpected response: not a suppression list; check that -server points to a notifier of this version")

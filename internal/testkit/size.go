@@ -6,7 +6,7 @@ import (
 )
 
 // Thorough reports whether the tests run at the sizes of "make thorough" rather than those of "make test".
-// A test that depends on it must be listed in the Makefile's THOROUGH.
+// "make thorough" finds and runs every test that depends on it, even through a helper or variable.
 func Thorough() bool { return os.Getenv("NOTIFIER_THOROUGH") != "" }
 
 // Size returns large if Thorough is true, and small otherwise.

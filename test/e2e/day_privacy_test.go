@@ -74,7 +74,7 @@ func (d *day) signIn(tenant string) *http.Client {
 // Then it reads every page as others.
 func (d *day) checkQuotedResponse() {
 	testkit.Eventually(d.t, "the operator sees the quoted content", func() bool {
-		return strings.Contains(d.readPage(dayOperator, "/readyz")+d.readPage(dayOperator, "/pauses"), dayMarker)
+		return strings.Contains(d.readPage(dayOperator, "/readyz")+d.readPage(dayOperator, "/"), dayMarker)
 	})
 	for range 3 * len(d.nodes) { // the balancer picks a random node
 		for _, path := range dayPages {

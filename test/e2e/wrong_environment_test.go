@@ -54,7 +54,7 @@ func testWrongEnvironment(t *testing.T, shared bool) {
 	if reporter < 0 {
 		t.Fatal("no node reports the account")
 	}
-	command := regexp.MustCompile(`<code>notifier (redrive [^<]+)`).FindStringSubmatch(nodes[reporter].readPage("/pauses"))
+	command := regexp.MustCompile(`<code>notifier (redrive [^<]+)`).FindStringSubmatch(nodes[reporter].readPage("/accounts?id=apns.shop"))
 	if command == nil {
 		t.Fatal("the dashboard shows no redrive command")
 	}

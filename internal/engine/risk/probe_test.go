@@ -1,0 +1,48 @@
+package risk_test
+
+import (
+	"cmp"
+	"testing"
+
+	"github.com/notifier/notifier/internal/engine/risk"
+)
+
+func TestCompareProbes(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		canLose bool
+		// ranks lists groups of equally good probes, best first.
+		ranks [][]risk.Probe
+	}{
+		"unknown outcomes": {true, [][]risk.Probe{
+			{{}, {Refused: true}},
+			{{Unknowns: 1}},
+			{{Unknowns: 4}},
+			{{NeedsAttempt: true}},
+			{{NeedsAttempt: true, Unknowns: 1}},
+			{{ClaimFirst: true}},
+			{{Level: risk.LastRetry, Unknowns: 2}},
+		}},
+		"refused connections": {false, [][]risk.Probe{
+			{{}, {NeedsAttempt: true}},
+			{{Unknowns: 2}, {Level: risk.LastRetry, Unknowns: 2}},
+			{{ClaimFirst: true}},
+			{{Refused: true}},
+			{{Refused: true, ClaimFirst: true}},
+		}},
+	} {
+		rankOf := map[risk.Probe]int{}
+		for rank, group := range tc.ranks {
+			for _, p := range group {
+				rankOf[p] = rank
+			}
+		}
+		for a := range rankOf {
+			for b := range rankOf {
+				if got, want := risk.CompareProbes(a, b, tc.canLose), cmp.Compare(rankOf[a], rankOf[b]); got != want {
+					t.Errorf("%s: CompareProbes(%+v, %+v) = %d, want %d", name, a, b, got, want)
+				}
+			}
+		}
+	}
+}

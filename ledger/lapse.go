@@ -1,6 +1,9 @@
 package ledger
 
-import "github.com/notifier/notifier"
+import (
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
+)
 
 // Next returns a delivery's state after an attempt that did not finish it. The delivery
 // ends if it has no attempts left, was cancelled, or its route has given up on this
@@ -83,7 +86,7 @@ func (c *Course) Lapse(permitted bool, t *notifier.Terms) Lapse {
 	c.Maybe += boolToInt(l.Maybe)
 	l.State, l.Reason = Next(t.Retry, c.Tries, c.Maybe, c.Cancel)
 	keyed := t.Unknown == notifier.UnknownResendKeyed
-	stop := t.Unknown == notifier.UnknownStop || keyed && t.KeyWindow == 0
+	stop := reach.AtMostOnce(c.Order, t)
 	if l.Maybe && (stop && (l.State == notifier.StatePending || l.State == notifier.StateSuppressed) || keyed && l.State == notifier.StateDead) {
 		// The policy prefers an unknown outcome to a possible duplicate.
 		l.State, l.Reason = notifier.StateUnknown, notifier.ReasonWorkerLost

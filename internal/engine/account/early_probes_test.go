@@ -14,7 +14,7 @@ import (
 // startFirstAttempt starts a first attempt on the origin "shared". It is claim_first if url ends in "!".
 func (a *Account) startFirstAttempt(url string) *Visit {
 	url, once := strings.CutSuffix(url, "!")
-	v := &Visit{Origin: "shared", URL: url, First: true, SendFirst: !once, OnlyAttempt: once}
+	v := &Visit{Origin: "shared", URL: url, First: true, OnlyAttempt: once}
 	a.enterAndBegin(v)
 	return v
 }
@@ -111,7 +111,7 @@ func TestEarlyProbes_LeaveTheAccountsBreakerClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newOriginAccount(100, channels.DefaultBreakerAfter)
 		for i := range 4 * maxFailedURLs {
-			v := &Visit{Origin: fmt.Sprint(i % 4), URL: fmt.Sprint(i), First: true, SendFirst: true}
+			v := &Visit{Origin: fmt.Sprint(i % 4), URL: fmt.Sprint(i), First: true}
 			a.enterAndBegin(v)
 			a.finishAttempt(v, lostResult, 0)
 		}

@@ -10,7 +10,7 @@ import (
 
 func (a *Account) startAttempts(n int) (all []*Visit) {
 	for range n {
-		v := &Visit{Origin: "x", SendFirst: true}
+		v := &Visit{Origin: "x"}
 		a.Enter(v)
 		go a.awaitAndBegin(v)
 		all = append(all, v)

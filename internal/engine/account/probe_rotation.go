@@ -7,8 +7,9 @@ type ProbeGroup struct{ Tenant, Type string }
 
 // ProbeCandidate describes a delivery that could be the probe of an account with many origins.
 type ProbeCandidate struct {
-	Group     ProbeGroup
-	SendFirst bool
+	Group ProbeGroup
+	// OnlyAttempt is as in Visit.
+	OnlyAttempt bool
 	// Failures counts the consecutive failures of the delivery's origin.
 	Failures int
 }
@@ -27,14 +28,14 @@ type ProbeRotation struct {
 	lastProbe map[ProbeGroup]int
 	// groupsFirst is true if the next probe ranks groups before origins.
 	groupsFirst bool
-	// prefersSendFirst is true after a claim_first probe, which may have lost its message.
-	prefersSendFirst bool
+	// prefersRetried is true after a probe with only one attempt, which may have lost its message.
+	prefersRetried bool
 }
 
 // Compare returns a negative number if a is the better probe, a positive one if b is, and zero for a tie.
 func (r *ProbeRotation) Compare(a, b ProbeCandidate) int {
-	if r.prefersSendFirst && a.SendFirst != b.SendFirst {
-		if a.SendFirst {
+	if r.prefersRetried && a.OnlyAttempt != b.OnlyAttempt {
+		if b.OnlyAttempt {
 			return -1
 		}
 		return 1
@@ -54,10 +55,10 @@ func (r *ProbeRotation) RecordProbe(c ProbeCandidate) {
 	}
 	r.probes++
 	r.lastProbe[c.Group] = r.probes
-	// A probe that excluded claim_first deliveries does not use up a turn, or they would always miss the same ranking.
-	excludedClaimFirst := r.prefersSendFirst && c.SendFirst
-	if !excludedClaimFirst {
+	// A probe that excluded single-attempt deliveries does not use up a turn, or they would always miss the same ranking.
+	excludedOthers := r.prefersRetried && !c.OnlyAttempt
+	if !excludedOthers {
 		r.groupsFirst = !r.groupsFirst
 	}
-	r.prefersSendFirst = !c.SendFirst
+	r.prefersRetried = c.OnlyAttempt
 }

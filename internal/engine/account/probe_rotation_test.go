@@ -8,10 +8,10 @@ import (
 func TestProbeRotation(t *testing.T) {
 	t.Parallel()
 	sendFirst := func(tenant string, failures int) ProbeCandidate {
-		return ProbeCandidate{Group: ProbeGroup{Tenant: tenant}, SendFirst: true, Failures: failures}
+		return ProbeCandidate{Group: ProbeGroup{Tenant: tenant}, Failures: failures}
 	}
 	claimFirst := func(tenant string, failures int) ProbeCandidate {
-		return ProbeCandidate{Group: ProbeGroup{Tenant: tenant}, Failures: failures}
+		return ProbeCandidate{Group: ProbeGroup{Tenant: tenant}, OnlyAttempt: true, Failures: failures}
 	}
 	for name, tc := range map[string]struct {
 		candidates []ProbeCandidate

@@ -15,20 +15,20 @@ func TestCompareProbes(t *testing.T) {
 		ranks [][]risk.Probe
 	}{
 		"unknown outcomes": {true, [][]risk.Probe{
-			{{}, {Refused: true}},
+			{{}, {Refused: true}, {Limit: risk.CapLimit, Expiring: true}},
 			{{Unknowns: 1}},
 			{{Unknowns: 4}},
-			{{NeedsAttempt: true}},
-			{{NeedsAttempt: true, Unknowns: 1}},
-			{{ClaimFirst: true}},
-			{{Level: risk.LastRetry, Unknowns: 2}},
+			{{Limit: risk.CapLimit}, {Limit: risk.RetryLimit}},
+			{{Limit: risk.RetryLimit, Unknowns: 1}},
+			{{Limit: risk.AtMostOnce}, {Limit: risk.AtMostOnce, Expiring: true}},
+			{{Limit: risk.RetryLimit, LastRetry: true, Unknowns: 2}},
 		}},
 		"refused connections": {false, [][]risk.Probe{
-			{{}, {NeedsAttempt: true}},
-			{{Unknowns: 2}, {Level: risk.LastRetry, Unknowns: 2}},
-			{{ClaimFirst: true}},
+			{{}, {Limit: risk.RetryLimit}},
+			{{Unknowns: 2}, {Limit: risk.RetryLimit, LastRetry: true, Unknowns: 2}},
+			{{Limit: risk.AtMostOnce}},
 			{{Refused: true}},
-			{{Refused: true, ClaimFirst: true}},
+			{{Refused: true, Limit: risk.AtMostOnce}},
 		}},
 	} {
 		rankOf := map[risk.Probe]int{}

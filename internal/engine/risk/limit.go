@@ -1,0 +1,42 @@
+package risk
+
+import (
+	"slices"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/ledger"
+)
+
+// Limit is the rule that prevents a retry after an unknown outcome.
+type Limit int
+
+const (
+	// NoLimit means that the delivery is retried.
+	NoLimit Limit = iota
+	// AtMostOnce means that the policy prefers a loss to a duplicate, so its route ends too.
+	AtMostOnce
+	// RetryLimit is max_unknown or max_attempts.
+	RetryLimit
+	// CapLimit is a frequency cap that suppresses, and that the delivery's own attempts may fill.
+	CapLimit
+)
+
+// EndedBy returns the limit that ends a delivery if its next attempt has an unknown outcome. Rules for probes and failover
+// must call it instead of reading the order, because a send_first delivery can lack a retry too.
+func EndedBy(d *notifier.Delivery, h History) Limit {
+	if reach.AtMostOnce(d.Order, &d.Terms) {
+		return AtMostOnce
+	}
+	if next, _ := ledger.Next(d.Terms.Retry, h.Tries+1, h.Maybe+1, notifier.ReasonNone); next != notifier.StatePending {
+		return RetryLimit
+	}
+	mayFill := func(c notifier.Cap) bool { return c.Then == notifier.CapSuppress && c.Limit <= h.Maybe+1 }
+	if slices.ContainsFunc(d.Terms.Caps, mayFill) {
+		return CapLimit
+	}
+	return NoLimit
+}
+
+// HasOneAttempt reports whether an unknown outcome of a delivery's first attempt ends the delivery.
+func HasOneAttempt(d *notifier.Delivery) bool { return EndedBy(d, History{}) != NoLimit }

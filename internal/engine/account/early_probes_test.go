@@ -77,6 +77,63 @@ func TestEarlyProbes(t *testing.T) {
 	}
 }
 
+func TestEarlyProbes_ConfirmARecovery(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		failed string
+		wait   time.Duration
+		want   int
+	}{
+		"no loss":                           {"a a a a a b", 0, 1},
+		"losses at one URL":                 {"a! a! a! a! a! b", 0, 1},
+		"losses at two URLs":                {"a! b! a a a", 0, 1},
+		"the same and a failed early probe": {"a! b! a a a c", 0, 3},
+		"a loss in an early probe":          {"a a a a a b!", 0, 3},
+		"the same, then a scheduled probe":  {"a a a a a b!", 10 * time.Second, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			a := newOriginAccount(100, channels.DefaultBreakerAfter)
+			a.callURLs(t, tc.failed, lostResult, 0)
+			time.Sleep(tc.wait)
+			o := a.origins.known["shared"]
+			successes := 0
+			for ; !o.isClosed() && successes < 10; successes++ {
+				a.callURLs(t, "ok", sentResult, 0)
+			}
+			if successes != tc.want {
+				t.Errorf("%s: the breaker closed after %d successes, want %d", name, successes, tc.want)
+			}
+		})
+	}
+}
+
+func TestEarlyProbes_ExcludeRetries(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := newOriginAccount(100, channels.DefaultBreakerAfter)
+		a.callURLs(t, "a a a a a", lostResult, 0)
+		retry := &Visit{Origin: "shared", URL: "b"}
+		a.enterAndBegin(retry)
+		if !retry.Deferred() {
+			t.Error("a retry was admitted as an early probe")
+		}
+	})
+}
+
+func TestEarlyProbes_ScheduledProbeForgetsTheOldestURL(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := newOriginAccount(100, channels.DefaultBreakerAfter)
+		a.callURLs(t, "a b c c c", lostResult, 0)
+		time.Sleep(10 * time.Second)
+		a.callURLs(t, "c", lostResult, 0)
+		if !a.startFirstAttempt("b").Deferred() {
+			t.Error("the second URL got another chance too")
+		}
+		a.callURLs(t, "a", sentResult, 0)
+	})
+}
+
 func TestEarlyProbes_KeepTheSchedule(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -146,4 +203,29 @@ func TestHangingURLs_AreLimitedUntilTheyRespond(t *testing.T) {
 		a.finishAttempt(first, sentResult, 0)
 		wantAdmitted("a", 20)
 	})
+}
+
+func TestHangingURLs_ReleaseTheirSlots(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := newOriginAccount(100, channels.DefaultBreakerAfter)
+		a.callURLs(t, "a a a a a", lostResult, 30*time.Second)
+		a.callURLs(t, "b", sentResult, 0)
+		a.startFirstAttempt("b") // an idle origin would be evicted, along with its count of hanging calls
+		for range 2 * channels.DefaultBreakerAfter {
+			a.callURLs(t, "a", lostResult, 30*time.Second)
+			a.callURLs(t, "b", sentResult, 0)
+		}
+	})
+}
+
+func TestHangingURLs_AreTrimmed(t *testing.T) {
+	t.Parallel()
+	hanging := hangingURLs{}
+	for i := range 2 * maxHangingURLs {
+		hanging.addSlow([]failedURL{{url: fmt.Sprint(i), slow: true}})
+	}
+	if len(hanging) != maxHangingURLs {
+		t.Errorf("got %d URLs, want %d", len(hanging), maxHangingURLs)
+	}
 }

@@ -1,0 +1,56 @@
+package account
+
+import (
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+// This file decides whether failing origins are reported as an outage of their account.
+
+// activeOriginWindow is how long an origin counts as active after a call.
+const activeOriginWindow = time.Minute
+
+// totalOriginOutage returns the reason and start of an outage in which every recently called origin's breaker is
+// open, or ReasonNone. Without recent calls, it checks the origin that last responded, so that one dead server does
+// not look like an outage when traffic is low.
+func (a *Account) totalOriginOutage(now time.Time) (why notifier.Reason, since time.Time) {
+	s := a.origins
+	if s == nil {
+		return notifier.ReasonNone, time.Time{}
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	called := false
+	for _, o := range s.known {
+		recent := o.calls > 0 || now.Sub(o.calledAt) < activeOriginWindow
+		if o.isClosed() && recent {
+			return notifier.ReasonNone, time.Time{}
+		}
+		if called = called || recent; !o.isClosed() && o.openedAt.After(since) {
+			why, since = o.why, o.openedAt
+		}
+	}
+	lastHealthyFailed := s.lastHealthyFailed()
+	oneWorks := now.Sub(s.otherHealthyAt) < activeOriginWindow || now.Sub(s.lastHealthyAt) < activeOriginWindow && !lastHealthyFailed
+	if oneWorks || !called && !lastHealthyFailed && !s.lastHealthyAt.IsZero() {
+		return notifier.ReasonNone, time.Time{}
+	}
+	return why, since
+}
+
+// lastHealthyOriginWorks reports whether an origin has responded, and the last one to do so has not failed since.
+func (a *Account) lastHealthyOriginWorks() bool {
+	s := a.origins
+	if s == nil {
+		return false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return !s.lastHealthyAt.IsZero() && !s.lastHealthyFailed()
+}
+
+func (s *origins) lastHealthyFailed() bool {
+	o := s.known[s.lastHealthyOrigin]
+	return o != nil && !o.isClosed()
+}

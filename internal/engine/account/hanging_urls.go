@@ -20,11 +20,16 @@ func (h hangingURLs) addSlow(failed []failedURL) {
 			h[f.url] = true
 		}
 	}
-	for url := range h {
-		if len(h) <= maxHangingURLs {
-			break
+	trimSet(h, maxHangingURLs)
+}
+
+// trimSet removes arbitrary members of set until at most limit remain.
+func trimSet(set map[string]bool, limit int) {
+	for member := range set {
+		if len(set) <= limit {
+			return
 		}
-		delete(h, url)
+		delete(set, member)
 	}
 }
 

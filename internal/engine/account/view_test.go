@@ -67,3 +67,41 @@ func TestAccount_ViewOfFailingReceivers(t *testing.T) {
 		want("while the account's own breaker is open", 0)
 	})
 }
+
+func TestAccount_ReportsDeadReceiversOnce(t *testing.T) {
+	t.Parallel()
+	refusal := &channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonRefused, NotFinal: true}
+	for name, failure := range map[string]*channels.Result{"500": {Reason: notifier.ReasonProviderError}, "404": refusal} {
+		synctest.Test(t, func(t *testing.T) {
+			a := newOriginAccount(8, channels.DefaultBreakerAfter)
+			failAndWant := func(step string, want bool) {
+				t.Helper()
+				for _, origin := range []string{"a", "b", "c"} {
+					a.completeCall(t, origin, failure)
+				}
+				time.Sleep(time.Minute)
+				now := time.Now()
+				if !a.Stalled(now) {
+					t.Errorf("%s, %s: the sending rules see no stall", name, step)
+				}
+				for report, got := range map[string]bool{
+					"stall":    a.ReportsStall(now),
+					"outage":   !a.OutageSince(now).IsZero(),
+					"degraded": a.Degraded(now),
+					"view":     a.View(now).State != notifier.AccountWorking,
+				} {
+					if got != want {
+						t.Errorf("%s, %s: %s is %t, want %t", name, step, report, got, want)
+					}
+				}
+			}
+			failAndWant("at first", true)
+			a.completeCall(t, "d", sentResult)
+			failAndWant("after another receiver worked", false)
+			a.completeCall(t, "d", refusal)
+			failAndWant("after that receiver failed too", true)
+			a.completeCall(t, "a", sentResult)
+			failAndWant("after a repaired receiver failed again", true)
+		})
+	}
+}

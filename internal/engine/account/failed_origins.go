@@ -1,0 +1,59 @@
+package account
+
+import (
+	"sync"
+	"time"
+)
+
+// failedOrigins recognizes a stall that only broken receivers cause. On a quiet account, their failures follow each other
+// without a success in between, again and again. But if they were already failing when another receiver last worked,
+// they are no evidence of an outage.
+//
+// The origins' breakers cannot show this, because they count a response such as 401 or 404 as healthy.
+type failedOrigins struct {
+	mu sync.Mutex
+	// names holds up to maxOrigins origins whose latest call failed.
+	names map[string]bool
+	// spreading is true if another origin, or the account itself, has failed since the last conclusive attempt.
+	spreading bool
+}
+
+func (f *failedOrigins) record(origin string, p progress) {
+	if origin == "" || p == progressUnknown {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if p == progressConclusive {
+		delete(f.names, origin)
+		f.spreading = false
+		return
+	}
+	if p == progressRecipientFailed && f.names[origin] {
+		return
+	}
+	f.spreading = true
+	if f.names == nil {
+		f.names = map[string]bool{}
+	}
+	f.names[origin] = true
+	trimSet(f.names, maxOrigins)
+}
+
+func (f *failedOrigins) explainStall() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.names) > 0 && !f.spreading
+}
+
+// ReportsStall is like Stalled, but omits a stall that only receivers that were already broken cause. Alarms use it.
+// Sending rules must not.
+func (a *Account) ReportsStall(now time.Time) bool { return !a.reportedStallSince(now).IsZero() }
+
+func (a *Account) reportedStallSince(now time.Time) time.Time {
+	if a.stall.origins.explainStall() {
+		return time.Time{}
+	}
+	since, _ := a.stalledSince(now)
+	return since
+}

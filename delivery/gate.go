@@ -96,6 +96,9 @@ func (w *work) endOrRequeue(cause error) {
 		}
 	case errors.Is(cause, errBlocked):
 		r.Reason, r.After = w.blockedReason()
+		if w.visit.BlockedByURL() {
+			w.e.stats.RecordBlockedByURL(w.lease)
+		}
 	case errors.Is(cause, errDraining):
 		r.Record = true
 		r.Attempt = notifier.Attempt{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonDrain}

@@ -157,8 +157,10 @@ func sumInterval(tallies []notifier.Tally) Counts {
 			continue
 		case tally.Failed:
 			c.Failed += t.Count
+			c.Delayed += countDelayed(t)
 		case tally.Routine:
 			c.Routine += t.Count
+			c.DelayedRoutine += countDelayed(t)
 		case tally.Late:
 			c.Late += t.Count
 			c.Bounced += countBounced(t)
@@ -169,6 +171,7 @@ func sumInterval(tallies []notifier.Tally) Counts {
 			notifier.StateUnknown, notifier.StateSuppressed, notifier.StateExpired, notifier.StateDead, notifier.StateCancelled:
 			continue // outcomes are never stored under a delivery's state
 		}
+		c.Capped = c.Capped || t.Reason == notifier.ReasonCapped
 		if t.Count > mostFailures {
 			mostFailures = t.Count
 			c.Reason = t.Reason
@@ -177,6 +180,13 @@ func sumInterval(tallies []notifier.Tally) Counts {
 	// Evidence can retract a failure that was never counted, because of a crash or an earlier release.
 	c.Failed = max(c.Failed, 0)
 	return c
+}
+
+func countDelayed(failures notifier.Tally) int64 {
+	if !tally.IsWait(failures.Reason) {
+		return 0
+	}
+	return failures.Count
 }
 
 // countBounced returns how many of a tally's late failures are failed receipts. Deliveries that expire or run out of

@@ -53,6 +53,10 @@ type Counts struct {
 	Late, LateRoutine int64
 	// Bounced and BouncedRoutine are the parts of Late and LateRoutine that receipts have reported.
 	Bounced, BouncedRoutine int64
+	// Delayed and DelayedRoutine are the parts of Failed and Routine that were counted while their deliveries still waited.
+	Delayed, DelayedRoutine int64
+	// Capped is true if some late failures are retries that a frequency cap dropped.
+	Capped bool
 	// Reason is the most frequent reason of the failures.
 	Reason notifier.Reason
 }
@@ -62,7 +66,14 @@ type Run struct {
 	// First and Last are the starts of the intervals in which those deliveries ended.
 	First, Last time.Time
 	OK, Failed  int64
+	// Delayed is the part of Failed that was counted while its deliveries still waited.
+	Delayed int64
+	// Capped is true if a frequency cap dropped the retries of some deliveries.
+	Capped bool
 }
+
+// Ended returns the number of deliveries that ended in a failure.
+func (r Run) Ended() int64 { return max(0, r.Failed-r.Delayed) }
 
 // weights are the points that each outcome adds to a score. The ratio of a failure's to a success's sets the share of
 // failures above which the score rises.
@@ -136,8 +147,10 @@ func replay(series []Counts, w weights, now time.Time) (run Run, failing bool) {
 			okInARow = 0
 		}
 		failed := c.Failed
+		delayed := c.Delayed
 		if w.routine > 0 {
 			failed += c.Routine
+			delayed += c.DelayedRoutine
 		}
 		// The order within an interval is unknown, so its successes are taken to precede its failures.
 		okInARow += c.OK
@@ -151,6 +164,8 @@ func replay(series []Counts, w weights, now time.Time) (run Run, failing bool) {
 			}
 			run.Last = c.From
 			run.Failed += failed
+			run.Delayed += delayed
+			run.Capped = run.Capped || c.Capped
 			okInARow = 0
 		}
 		score += w.ok*c.OK + w.failed*c.Failed + w.routine*c.Routine

@@ -99,8 +99,20 @@ func ofFailures(failures []failing.Failure, now time.Time) (problems []Problem) 
 		problems = append(problems, Problem{
 			Subject: Subject{Type: f.Key},
 			Summary: fmt.Sprintf("A message type is failing on %s", f.Channel),
-			Detail:  fmt.Sprintf("%s is failing on %s: %s, usually with the reason %s", f.Type, f.Channel, phrase.Count(int(f.Failed), "failure"), f.Reason),
+			Detail:  fmt.Sprintf("%s is failing on %s: %s, usually with the reason %s", f.Type, f.Channel, describeCounts(f.Run), f.Reason),
 		})
 	}
 	return problems
+}
+
+func describeCounts(r failing.Run) string {
+	failed := phrase.Count(int(r.Ended()), "failure")
+	delayed := phrase.Count(int(r.Delayed), "delayed delivery")
+	switch {
+	case r.Delayed == 0:
+		return failed
+	case r.Ended() == 0:
+		return delayed
+	}
+	return failed + " and " + delayed
 }

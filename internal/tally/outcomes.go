@@ -24,6 +24,11 @@ const (
 	LateRoutine notifier.State = "late_routine"
 )
 
+// IsWait reports whether the failures that are stored with a reason were counted while their deliveries still waited.
+func IsWait(r notifier.Reason) bool {
+	return r == notifier.ReasonBadCredentials || r == notifier.ReasonBreaker || r == notifier.ReasonBackoff
+}
+
 // IsDerived reports whether name is a result of Tenant or Outcomes, rather than the name of a tenant.
 func IsDerived(name string) bool {
 	return strings.HasSuffix(name, supplementarySuffix) || strings.HasSuffix(name, outcomesSuffix)

@@ -78,7 +78,7 @@ func (s *emailSite) checkRefusedSender() {
 		invoices = append(invoices, s.sender.mustSend(invoice, false))
 		s.wantLastStates(s.send(1, "welcome", "email"), notifier.StateSent)
 	}
-	s.awaitProblemOnBothNodes("invoice is failing on email: 10 failures, usually with the reason bad_credentials")
+	s.awaitProblemOnBothNodes("invoice is failing on email: 10 delayed deliveries, usually with the reason bad_credentials")
 	s.wantArrived(s.people - len(invoices))
 
 	s.sim.SetFaults(nil)

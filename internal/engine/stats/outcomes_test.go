@@ -33,6 +33,8 @@ func TestCountOutcome(t *testing.T) {
 	const sent, rejected, unknown, expired = notifier.StateSent, notifier.StateRejected, notifier.StateUnknown, notifier.StateExpired
 	const refused, invalid = notifier.ReasonRefused, notifier.ReasonInvalidAddress
 	otherAddress := func(e *End) { e.Address.Value = "+15555550101" }
+	retried := func(e *End) { e.EarlierEffects = 1 }
+	webhook := func(e *End) { e.Lane.Channel = notifier.ChannelWebhook }
 	f := enginetest.New(t, sqlite.Open)
 	for i, c := range []struct {
 		name string
@@ -48,6 +50,10 @@ func TestCountOutcome(t *testing.T) {
 		{"a dead address with a fallback", []End{end(rejected, invalid, func(e *End) { e.hasNextHop = true })}, counts{}},
 		{"withheld", []End{end(expired, "", func(e *End) { e.withheld = true })}, counts{}},
 		{"suppressed and cancelled", []End{end(notifier.StateSuppressed, notifier.ReasonGaveUp), end(notifier.StateCancelled, "")}, counts{}},
+		{"a capped message", []End{end(notifier.StateSuppressed, notifier.ReasonCapped)}, counts{}},
+		{"a capped retry", []End{end(notifier.StateSuppressed, notifier.ReasonCapped, retried)}, counts{tally.Late: 1}},
+		{"a webhook's capped retry", []End{end(notifier.StateSuppressed, notifier.ReasonCapped, retried, webhook)}, counts{}},
+		{"an abandoned retry", []End{end(notifier.StateSuppressed, notifier.ReasonGaveUp, retried)}, counts{}},
 		{"unknown twice", []End{end(unknown, ""), end(unknown, "")}, counts{tally.Failed: 2}},
 		{"unknown, then found", []End{end(unknown, ""), end(sent, "", after(unknown, 0))}, counts{tally.OK: 1}},
 		{"unknown, then undelivered", []End{end(unknown, ""), end(rejected, refused, after(unknown, 0))}, counts{tally.Failed: 1}},

@@ -119,7 +119,8 @@ type Result struct {
 	// never counts as a provider failure.
 	Draining bool
 	// ProviderStatus is the provider's status, such as "410 Unregistered" or "250", or
-	// a one-line transport error.
+	// a one-line transport error. It is stored as it is, so the channel must remove
+	// credentials, addresses and message content from it.
 	ProviderStatus string
 	// ProviderID is the provider's message ID, if any.
 	ProviderID string

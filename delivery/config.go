@@ -3,6 +3,7 @@ package delivery
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/claims"
+	"github.com/notifier/notifier/internal/engine/coord"
 	"github.com/notifier/notifier/internal/engine/evidence"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/rates"
@@ -66,6 +68,23 @@ func (c *Config) setDefaults() {
 		c.Registerer = prometheus.NewRegistry()
 	}
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+}
+
+// checkDependencies returns an error if sending the given message types would use a nil dependency.
+func (c *Config) checkDependencies(policies *policy.Set, content *templates.Set) error {
+	switch {
+	case policies == nil:
+		return errors.New("missing Config.Policies: use policy.Load")
+	case len(policies.Types()) == 0:
+		return nil
+	case content == nil:
+		return errors.New("missing Config.Templates: use templates.Load")
+	case c.Claims == nil:
+		return errors.New("missing Config.Claims: use claims.NewMemory, or claims.NewRedis with several nodes")
+	case c.Caps == nil && coord.LongestCapWindow(policies) > 0:
+		return errors.New("missing Config.Caps, which frequency caps require: use caps.NewMemory, or caps.NewRedis with several nodes")
+	}
+	return nil
 }
 
 func (c *Config) allows(d *notifier.Delivery) bool {

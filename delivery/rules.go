@@ -104,9 +104,12 @@ func PrepareReload(ctx context.Context, e *Engine, policies *policy.Set, templat
 
 const failoverDisabled = `account failover is disabled until the upgrade is finished; upgrade all nodes, then run "notifier migrate -finish"`
 
-// prepareRules returns the active rules with other policies and templates, after checking that the unsubscribe link
-// settings they need are configured.
+// prepareRules returns the active rules with other policies and templates, after checking that the stores and
+// unsubscribe link settings they need are configured.
 func (e *Engine) prepareRules(ctx context.Context, policies *policy.Set, templates *templates.Set) (*request.Rules, error) {
+	if err := e.cfg.checkDependencies(policies, templates); err != nil {
+		return nil, err
+	}
 	rules := *e.rules.Load()
 	rules.Policies, rules.Templates = policies, templates
 	if window := coord.LongestCapWindow(policies); e.cfg.SoleOwner && window > e.monitor.Retention.CapWindow() {

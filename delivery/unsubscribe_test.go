@@ -14,6 +14,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
 )
 
@@ -176,6 +177,7 @@ func TestNew_LinksRequireURLAndSecret(t *testing.T) {
 		"no secret": {PublicURL: publicURL},
 	} {
 		cfg.Policies, cfg.Templates = policies, templates
+		cfg.Claims = claims.NewMemory()
 		if _, err := delivery.New(cfg); err == nil || !strings.Contains(err.Error(), "digest") {
 			t.Errorf("%s: got %v, want an error that names the type", name, err)
 		}

@@ -136,7 +136,8 @@ func (e *Engine) Redrive(ctx context.Context, tenant string, r notifier.Redrive)
 // remains after about ten seconds, it returns a cursor in Acted.Next.
 //
 // With the state pending, it creates no deliveries, and instead retries the send_first webhooks
-// that are waiting after a failed attempt.
+// that are waiting after a failed attempt. Each retry that fails uses an attempt, and a frequency
+// cap can drop the retries above its limit.
 func (e *Engine) RedriveAll(ctx context.Context, s notifier.Selection, r notifier.Redrive) (notifier.Acted, error) {
 	return e.admin.RedriveAll(ctx, s, r)
 }

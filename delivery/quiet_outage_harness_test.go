@@ -27,6 +27,8 @@ import (
 type quietOutage struct {
 	phases  []faultPhase
 	traffic []messageStream
+	// policies, if set, replaces quietPolicies.
+	policies map[string]string
 	// nodes defaults to one. The first node accepts all messages, unless spread is true.
 	nodes  int
 	spread bool
@@ -43,6 +45,8 @@ type quietOutage struct {
 	maxPerSecond float64
 	// probeInterval, if set, replaces the default breaker.probe.
 	probeInterval time.Duration
+	// ignoresKeys is true if the providers have no key window.
+	ignoresKeys bool
 	// listedAfter is how long the provider's lookups take to find a message.
 	listedAfter time.Duration
 	seed        uint64
@@ -167,6 +171,9 @@ func startQuietRun(t *testing.T, o quietOutage) *quietRun {
 	t.Cleanup(func() { _ = l.Close() })
 	r := &quietRun{quietOutage: o, t: t, ledger: l, random: rand.New(rand.NewPCG(o.seed, 1)), messages: map[string]*quietMessage{}}
 	r.nodes = max(1, r.nodes)
+	if r.policies == nil {
+		r.policies = quietPolicies(t)
+	}
 	sharedClaims, sharedCaps, sharedRates := claims.NewMemory(), caps.NewMemory(), rates.NewMemory()
 	r.shared = func(c *delivery.Config, policies map[string]string) {
 		c.Ledger = leaseCountingLedger{l, &r.leases}
@@ -174,7 +181,7 @@ func startQuietRun(t *testing.T, o quietOutage) *quietRun {
 		c.Caps = sharedCaps
 		c.Rates = sharedRates
 		c.SoleOwner = r.nodes == 1
-		maps.Copy(policies, quietPolicies(t))
+		maps.Copy(policies, r.policies)
 	}
 	r.start = time.Now()
 	for i := range r.nodes {
@@ -305,7 +312,12 @@ type quietProvider struct {
 
 const quietKeyWindow = 20 * time.Minute
 
-func (quietProvider) KeyWindow() (time.Duration, string) { return quietKeyWindow, "scope" }
+func (p quietProvider) KeyWindow() (time.Duration, string) {
+	if p.run.ignoresKeys {
+		return 0, ""
+	}
+	return quietKeyWindow, "scope"
+}
 
 func (p quietProvider) Lookup(_ context.Context, d *notifier.Delivery, _ time.Time) (channels.Found, error) {
 	p.run.lookups.Add(1)

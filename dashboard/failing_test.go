@@ -1,0 +1,36 @@
+package dashboard
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier/internal/failing"
+)
+
+func TestFailingAlert_ListsWhatItCounts(t *testing.T) {
+	t.Parallel()
+	const ended = "rejected,expired,dead,unknown"
+	for _, tc := range []struct {
+		run          failing.Run
+		text, states string
+	}{
+		{failing.Run{Failed: 8}, ": 8 deliveries failed,", ended},
+		{failing.Run{Failed: 8, Capped: true}, ": 8 deliveries failed,", ended + ",suppressed"},
+		{failing.Run{Failed: 8, Delayed: 8}, ": 8 deliveries had to wait,", ended + ",pending"},
+		{failing.Run{Failed: 8, Delayed: 3}, ": 5 deliveries failed and 3 had to wait,", ended + ",pending"},
+	} {
+		f := failing.Failure{Run: tc.run}
+		if got := describeFailure(f, "", time.Time{}); !strings.Contains(got, tc.text) {
+			t.Errorf("got %q, want %q in it", got, tc.text)
+		}
+		target, err := url.Parse(failurePath(f))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if q := target.Query(); q.Get("state") != tc.states || q.Has("ended_since") != (tc.run.Delayed == 0) {
+			t.Errorf("%+v: got the link %s, want the states %s, and an end time only if none waits", tc.run, target, tc.states)
+		}
+	}
+}

@@ -81,6 +81,10 @@ type recording struct {
 
 	// Failing lists the types that were failing, in order. It is set only in recordings from 0.11.0 onwards.
 	Failing []string
+
+	// Secrets lists the secrets with which the release signed each webhook, by the names in IDs. It is set only in
+	// recordings from 0.12.0 onwards.
+	Secrets map[string][]string
 }
 
 // finishedGroups names the groups whose deliveries have all finished and must not change.

@@ -43,8 +43,15 @@ type provider struct {
 	addresses []string                  // of each accepted message, and of each push to an invalid address
 	emails    map[string]string         // the latest, by address
 	texts     map[string]string         // the latest SMS, by number
-	webhooks  map[string]map[string]any // the latest, by path
+	webhooks  map[string]webhookRequest // the latest, by path
 	batches   []eventBatch              // without retries
+}
+
+// webhookRequest is one request to a webhook receiver.
+type webhookRequest struct {
+	header  http.Header
+	body    []byte
+	content any // the decoded body
 }
 
 // eventBatch is one request to the event webhook.
@@ -62,7 +69,7 @@ const (
 // newProvider starts a provider with the certificate in dir, and makes it the token endpoint of the FCM account there.
 func newProvider(t *testing.T, dir string) *provider {
 	t.Helper()
-	p := &provider{sent: map[string]int{}, emails: map[string]string{}, texts: map[string]string{}, webhooks: map[string]map[string]any{}}
+	p := &provider{sent: map[string]int{}, emails: map[string]string{}, texts: map[string]string{}, webhooks: map[string]webhookRequest{}}
 	p.signer = newEventSigner(t, dir)
 	p.web = httptest.NewServer(http.HandlerFunc(p.serveHTTP))
 	t.Cleanup(p.web.Close)
@@ -138,6 +145,11 @@ func (p *provider) sms(number string) string {
 
 // webhook returns the id, key and body of the latest request to a path.
 func (p *provider) webhook(path string) map[string]any {
+	r := p.latestWebhook(path)
+	return map[string]any{"id": r.header.Get("webhook-id"), "key": r.header.Get("Idempotency-Key"), "body": r.content}
+}
+
+func (p *provider) latestWebhook(path string) webhookRequest {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.webhooks[path]
@@ -182,7 +194,7 @@ func (p *provider) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if content := any(nil); json.Unmarshal(body, &content) == nil {
 		p.mu.Lock()
-		p.webhooks[r.URL.Path] = map[string]any{"id": r.Header.Get("webhook-id"), "key": r.Header.Get("Idempotency-Key"), "body": content}
+		p.webhooks[r.URL.Path] = webhookRequest{header: r.Header, body: body, content: content}
 		p.mu.Unlock()
 	}
 	p.recordMessage(r.Header.Get("X-Delivery"), cmp.Or(form.Get("To"), r.URL.Path))

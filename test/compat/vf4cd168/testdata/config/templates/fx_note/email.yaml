@@ -1,0 +1,2 @@
+subject: Fixture
+text: "{{.n}}"

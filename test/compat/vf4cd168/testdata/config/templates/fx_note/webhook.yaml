@@ -1,0 +1,1 @@
+body: {n: "{{.n}}", discount: "{{.discount | default nil}}"}

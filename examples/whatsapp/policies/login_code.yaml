@@ -1,0 +1,19 @@
+order: send_first           # claim_first would not fall back after a failure receipt
+route: first
+channels:
+  - {channel: sms, account: whatsapp, template: login_code_whatsapp, give_up_after: 30s}
+  - {channel: sms, account: main}
+data:
+  code: {filled: true, code: true, example: "314159"}
+expires_after: 5m
+retry: {initial: 1s, factor: 2, max: 20s}
+lease: 20s
+priority: high
+quiet_hours: {}
+ignore_unsubscribes: true
+ignore_complaints: true
+caps:                       # both hops count, and so does each retry after an unknown outcome
+  - {name: codes-per-user, per: [recipient], limit: 20, window: 10m}
+  - {name: codes-per-number, scope: address, limit: 20, window: 1h}
+  # This cap limits SMS pumping. Replace US and CA with your users' countries.
+  - {name: codes-abroad, scope: country, except: [US, CA], limit: 40, window: 1h}

@@ -6,4 +6,5 @@ channels:
       secrets:
         default: ["file:webhook.secret"]     # required, but no customer gets it
         "endpoints/*": ["file:root.secret"]
+      max_in_flight: 400                     # leaves room beside slow and hanging receivers
       allow_private: true                    # only for the local receiver

@@ -33,7 +33,7 @@ await_failure() { until notifier status -key "endpoint-42/url-1/$1" | grep -q pr
 sed -i.old 's/^retry: {/&initial: 1h, /' policies/customer_event.yaml
 rm policies/*.old
 `
-	blocks := markedBlocks(t, page, 9)
+	blocks := markedBlocks(t, page, 10)
 	script := strings.Join([]string{
 		functions,
 		strings.Replace(blocks[0], "python3", delayRetries+"python3", 1),
@@ -63,6 +63,17 @@ rm policies/*.old
 		"echo 500 >status; send moved; await_failure moved; rm status",
 		blocks[8], "has moved cancelled",
 		"send moved; await url-2/moved sent",
+
+		// Send a successful event again.
+		"python3 app.py move 42 http://127.0.0.1:8001/new",
+		"send moved; await url-3/moved sent",
+
+		// Add the type for imports.
+		blocks[9], "notifier check -strict -lint",
+		`until curl -fsS "$NOTIFIER_SERVER/v1/types" | grep -q customer_import; do sleep 0.1; done`,
+		`curl -fsS "$NOTIFIER_SERVER/v1/notifications" -H 'Content-Type: application/json' -d '` +
+			strings.NewReplacer("customer_event", "customer_import", "evt_1", "imported", "42.1", "42.2").Replace(excerpt("json")) + "'",
+		"await imported sent",
 	}, "\n")
 	receiver := testkit.FreeAddress(t)
 	_, port, _ := net.SplitHostPort(receiver)
@@ -73,12 +84,14 @@ rm policies/*.old
 	slices.Sort(got)
 	want := []string{
 		`200 /hooks {"coupon":null,"id":"evt_1","total":4200}`,
+		`200 /hooks {"coupon":null,"id":"imported","total":4200}`,
 		`200 /hooks {"id":"blocked"}`,
 		`200 /hooks {"id":"evt_2"}`,
 		`200 /hooks {"id":"evt_3"}`,
 		`200 /hooks {"id":"evt_4"}`,
 		`200 /hooks {"id":"new_secret"}`,
 		`200 /hooks {"id":"old_secret"}`,
+		`200 /new {"id":"moved"}`,
 		`200 /new {"id":"moved"}`,
 		`410 /hooks {"id":"evt_4"}`,
 		`500 /hooks {"id":"evt_3"}`,
@@ -87,4 +100,38 @@ rm policies/*.old
 	if !slices.Equal(got, want) {
 		t.Errorf("the receiver logged %q, want %q:\n%s", got, want, out)
 	}
+}
+
+// The application rejects an unusable URL or root secret, and stores nothing.
+func TestCustomerWebhooks_InvalidInput(t *testing.T) {
+	t.Parallel()
+	const script = `cp -R examples/customer-webhooks/. "$PROJECT"
+cd "$PROJECT"
+for name in root webhook; do echo "whsec_$(openssl rand -base64 32)" >$name.secret; done
+notifier serve &
+fails_with() {
+	if out=$(python3 app.py "${@:2}" 2>&1) || [[ $out != *"$1"* ]]; then
+		echo "${*:2}: got '$out', want an error with '$1'"
+		exit 1
+	fi
+}
+python3 app.py register 1 "$NOTIFIER_SERVER/hooks"
+cp app.db before.db
+
+fails_with 'username or password' register 2 https://shop:letmein@127.0.0.1/hooks
+fails_with 'http or https URL' register 2 127.0.0.1/hooks
+fails_with fragment move 1 'https://127.0.0.1/hooks#new'
+
+for root in '' whsec_ whsec_c2hvcnQ= 'an error message instead of the root secret'; do
+	echo "$root" >root.secret
+	fails_with root.secret register 2 "$NOTIFIER_SERVER/hooks"
+done
+rm root.secret
+fails_with root.secret rotate 1
+
+sed -i.old 's/^ALLOW_PRIVATE = True/ALLOW_PRIVATE = False/' app.py
+fails_with 'must use https' move 1 http://127.0.0.1/hooks
+fails_with 'public IP address' move 1 https://localhost/hooks
+cmp app.db before.db`
+	runShell(t, "../..", script, "PROJECT="+t.TempDir(), "no_proxy=127.0.0.1")
 }

@@ -1,0 +1,51 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+// The example's cap delays a burst and its retries. It drops no event, and waiting for it uses no attempt.
+func TestCustomerWebhooksExample_Burst(t *testing.T) {
+	t.Parallel()
+	const events, failing = 45, 4
+	s := newExampleServer(t, "customer-webhooks")
+	testkit.WriteFiles(t, s.dir, map[string]string{"webhook.secret": ownReceiverSecret, "root.secret": "whsec_" + strings.Repeat("B", 32)})
+	s.replaceInFile(t, "policies/customer_event.yaml", "max_attempts: 160", "max_attempts: 2, initial: 10ms")
+	s.start()
+
+	requests := map[string]int{}
+	receiver := startLoggingReceiver(t, func(w http.ResponseWriter, _ http.Header, body string) string {
+		requests[body]++
+		if requests[body] == 1 && len(requests) <= failing {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		return body
+	})
+	var ids []string
+	for i := range events {
+		key := fmt.Sprint("evt_", i)
+		ids = append(ids, s.mustSend(message{
+			Key:       key,
+			Type:      "customer_event",
+			Recipient: "endpoint-42",
+			To:        map[string][]map[string]string{"webhook": {{"url": receiver.URL, "secret": "endpoints/42.1"}}},
+			Data:      map[string]string{"payload": key},
+		}, false))
+	}
+	for _, n := range s.awaitFinished(ids) {
+		if n.State != notifier.StateSent {
+			t.Errorf("%s is %s, want sent", n.Key, n.State)
+		}
+	}
+	receiver.mu.Lock()
+	defer receiver.mu.Unlock()
+	if len(requests) != events || len(receiver.log) != events+failing {
+		t.Errorf("got %d events in %d requests, want %d in %d", len(requests), len(receiver.log), events, events+failing)
+	}
+}

@@ -172,20 +172,26 @@ func isLoopback(host string) bool {
 	return err == nil && ip.Unmap().IsLoopback()
 }
 
-// checkTenant rejects a tenant that has no API key, so that a typo cannot create a pause without
-// effect.
-func (r *Keyring) checkTenant(tenant string) error {
+// Tenants returns the sorted names of the tenants that have an API key, or DefaultTenant if none is required.
+func (r *Keyring) Tenants() []string {
 	ring := r.keys.Load()
+	if ring.open {
+		return []string{DefaultTenant}
+	}
 	var tenants []string
 	for i := range ring.keys {
 		tenants = append(tenants, ring.keys[i].Tenant)
 	}
-	if ring.open {
-		tenants = []string{DefaultTenant}
-	}
+	slices.Sort(tenants)
+	return slices.Compact(tenants)
+}
+
+// checkTenant rejects a tenant that has no API key, so that a typo cannot create a pause without
+// effect.
+func (r *Keyring) checkTenant(tenant string) error {
+	tenants := r.Tenants()
 	if tenant == "" || slices.Contains(tenants, tenant) {
 		return nil
 	}
-	slices.Sort(tenants)
-	return invalidFieldError("tenant", fmt.Sprintf("unknown tenant %q; known tenants: %s", tenant, strings.Join(slices.Compact(tenants), ", ")))
+	return invalidFieldError("tenant", fmt.Sprintf("unknown tenant %q; known tenants: %s", tenant, strings.Join(tenants, ", ")))
 }

@@ -92,16 +92,21 @@ func (svc *Service) authorizeResume(ctx context.Context, who *Caller, id string)
 			return err
 		}
 		if i := slices.IndexFunc(list, func(p notifier.Pause) bool { return p.ID == id }); i >= 0 {
-			if who.TenantOnly && list[i].Tenant != who.Tenant {
-				return outsideTenantError(who)
-			}
-			return who.RequireType(list[i].Type)
+			return who.RequirePause(&list[i])
 		}
 		if !who.TenantOnly {
 			return nil // the pause is not active, and the caller may read all ended ones
 		}
 	}
 	return withIDField(&notifier.Error{Code: notifier.CodeNotFound, Message: "pause not found"})
+}
+
+// RequirePause returns an error if p applies to tenants or types beyond the caller's restrictions.
+func (c *Caller) RequirePause(p *notifier.Pause) error {
+	if c.TenantOnly && p.Tenant != c.Tenant {
+		return outsideTenantError(c)
+	}
+	return c.RequireType(p.Type)
 }
 
 func outsideTenantError(who *Caller) error {

@@ -20,7 +20,7 @@ func TestFailover_IsShown(t *testing.T) {
 			Attempts: []notifier.AttemptView{{StartedAt: &now, FinishedAt: &now, Outcome: "sent", Account: "spare"}}})
 	s := newSite(f.config())
 	s.get(t, "/").wantText(t, http.StatusOK, "its deliveries are sent through spare", "failed over to other (forced)")
-	s.get(t, "/pauses").wantText(t, http.StatusOK, "failed over to spare")
+	s.get(t, "/accounts?id=email.main").wantText(t, http.StatusOK, "failed over to spare")
 	s.get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "Accepted by the email provider of the backup account spare")
 }
 
@@ -33,7 +33,7 @@ func TestStalledAccount(t *testing.T) {
 	}
 	s := newSite(f.config())
 	s.get(t, "/").wantText(t, http.StatusOK, "email.main stopped sending 11 min ago: its requests are failing. Last response: 421 4.3.2 Service not available", "email.main stalled")
-	s.get(t, "/pauses").wantText(t, http.StatusOK, "Its requests are failing.", "Last response: 421 4.3.2 Service not available")
+	s.get(t, "/accounts?id=email.main").wantText(t, http.StatusOK, "Its requests are failing.", "Last response: 421 4.3.2 Service not available")
 }
 
 func TestDeferredRetries(t *testing.T) {
@@ -55,5 +55,5 @@ func TestPartlyFailingAccount(t *testing.T) {
 	}
 	s := newSite(f.config())
 	s.get(t, "/").wantText(t, http.StatusOK, "fcm.shop stopped sending some of its deliveries 11 min ago: the provider refuses them", "401 THIRD_PARTY_AUTH_ERROR", "fcm.shop partly failing")
-	s.get(t, "/pauses").wantText(t, http.StatusOK, "Some of its requests are failing.", "Last response: 401 THIRD_PARTY_AUTH_ERROR")
+	s.get(t, "/accounts?id=fcm.shop").wantText(t, http.StatusOK, "Some of its requests are failing.", "Last response: 401 THIRD_PARTY_AUTH_ERROR")
 }

@@ -29,6 +29,8 @@ type heldPage struct {
 	// Error explains why the deliveries are not shown. MayCancel is false if the caller cannot access them.
 	Error     string
 	MayCancel bool
+	// ReleaseBlocker is empty if the caller may release the deliveries.
+	ReleaseBlocker string
 }
 
 // capRow is the use of a country or tenant cap.
@@ -85,7 +87,7 @@ func (d *Dashboard) checkHeldAccess(v *request, p *notifier.Pause) error {
 }
 
 func (d *Dashboard) showHeld(v *request, p *notifier.Pause) (result, error) {
-	body := &heldPage{Pause: p}
+	body := &heldPage{Pause: p, ReleaseBlocker: resumeBlocker(v.who, *p)}
 	err := d.checkHeldAccess(v, p)
 	if body.MayCancel = err == nil; body.MayCancel {
 		caps, _ := d.listCaps(v, p.Type) // the pause itself names the cap and its limit

@@ -97,6 +97,14 @@ func (p *page) Form(words ...string) formView {
 type selectField struct {
 	Label, Name, Selected string
 	Options               []string
+	// Empty is the label of the empty value.
+	Empty string
+}
+
+// WithEmpty returns the field with another label for its empty value.
+func (f selectField) WithEmpty(label string) selectField {
+	f.Empty = label
+	return f
 }
 
 // newSelect adds selected to the options if it is missing, as for a type that was removed.
@@ -104,7 +112,7 @@ func newSelect(label, name, selected string, options []string) selectField {
 	if selected != "" && !slices.Contains(options, selected) {
 		options = append(slices.Clone(options), selected)
 	}
-	return selectField{label, name, selected, options}
+	return selectField{Label: label, Name: name, Selected: selected, Options: options, Empty: "All"}
 }
 
 // period is a selectable duration.
@@ -148,28 +156,29 @@ func (p *page) write(w http.ResponseWriter, r *http.Request, status int, res res
 }
 
 var templateFuncs = template.FuncMap{
-	"count":       formatCount,
-	"duration":    formatDuration,
-	"round":       formatRoundedDuration,
-	"plural":      plural,
-	"tone":        stateClass,
-	"guarantee":   guaranteeOf,
-	"mask":        maskAddresses,
-	"maskAddress": maskAddress,
-	"pauseScope":  pauseScope,
-	"recipient":   newRecipientView,
-	"account":     accountPath,
-	"delivery":    deliveryPath,
-	"fanoutOf":    fanoutOf,
-	"peer":        peerOf,
-	"join":        strings.Join,
-	"select":      newSelect,
-	"reasons":     searchableReasons,
-	"channels":    func() []string { return phrase.Strings(notifier.AllChannels()) },
-	"states":      func() []string { return append(phrase.Strings(notifier.AllStates()), sentStates, failedStates) },
-	"causes":      func() []string { return phrase.Strings(notifier.AllSuppressionCauses()) },
-	"meaning":     func(c notifier.Channel, r notifier.Reason) string { return formatSentence(explainOn(c, r).meaning) },
-	"nextStep":    func(c notifier.Channel, r notifier.Reason) string { return formatSentence(explainOn(c, r).nextStep) },
+	"count":         formatCount,
+	"duration":      formatDuration,
+	"round":         formatRoundedDuration,
+	"plural":        plural,
+	"tone":          stateClass,
+	"guarantee":     guaranteeOf,
+	"mask":          maskAddresses,
+	"maskAddress":   maskAddress,
+	"pauseScope":    pauseScope,
+	"resumeBlocker": resumeBlocker,
+	"recipient":     newRecipientView,
+	"account":       accountPath,
+	"delivery":      deliveryPath,
+	"fanoutOf":      fanoutOf,
+	"peer":          peerOf,
+	"join":          strings.Join,
+	"select":        newSelect,
+	"reasons":       searchableReasons,
+	"channels":      func() []string { return phrase.Strings(notifier.AllChannels()) },
+	"states":        func() []string { return append(phrase.Strings(notifier.AllStates()), sentStates, failedStates) },
+	"causes":        func() []string { return phrase.Strings(notifier.AllSuppressionCauses()) },
+	"meaning":       func(c notifier.Channel, r notifier.Reason) string { return formatSentence(explainOn(c, r).meaning) },
+	"nextStep":      func(c notifier.Channel, r notifier.Reason) string { return formatSentence(explainOn(c, r).nextStep) },
 }
 
 //go:embed pages

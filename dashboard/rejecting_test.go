@@ -23,7 +23,7 @@ func TestRejectingAccount(t *testing.T) {
 	})
 	s := newSite(f.config())
 	s.get(t, "/").wantText(t, http.StatusOK, "rejects nearly all messages. Last response: "+response, "apns.shop rejecting", "email.main nothing sent yet")
-	s.get(t, "/pauses").wantText(t, http.StatusOK, response, "notifier redrive -state rejected -channel apns -account shop")
+	s.get(t, "/accounts?id=apns.shop").wantText(t, http.StatusOK, response, "notifier redrive -state rejected -channel apns -account shop")
 	s.get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "Rejected by APNs", "keep the address", "environment, topic or project")
 }
 

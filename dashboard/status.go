@@ -50,6 +50,9 @@ func addProblems(alerts []alert, problems []status.Problem, who *calls.Caller) [
 		}
 		// Without details, several problems can have the same text.
 		added := problemAlert(p, who.May(calls.ReadMetrics))
+		if p.Tenant != "" && p.Tenant != who.Tenant {
+			added = added.withoutLink("Its deliveries are visible only to an API key of that tenant")
+		}
 		if !slices.ContainsFunc(alerts, func(a alert) bool { return a.Text == added.Text }) {
 			alerts = append(alerts, added)
 		}

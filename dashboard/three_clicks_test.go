@@ -56,7 +56,7 @@ var reasonRows = []reasonRow{
 		fault:  simulate.Fault{Channel: "sms", Kind: simulate.FaultStatus, Status: http.StatusUnauthorized},
 		advice: noEffect + "fix the account's key, password or sender."},
 	{reason: notifier.ReasonCap, policy: "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h, then: defer}]", cause: sendSecondNotification, advice: noEffect + automatic},
-	{reason: notifier.ReasonPaused, cause: sendWhilePaused, advice: noEffect + "review or resume the pause on the Pauses page."},
+	{reason: notifier.ReasonPaused, cause: sendWhilePaused, advice: noEffect + "an operator can resume it on the Pauses page."},
 	{reason: notifier.ReasonRedisDown, cause: sendWithoutRedis, advice: noEffect + "restore Redis."},
 	{reason: notifier.ReasonQuietHours, policy: quietHoursNow(), cause: sendAndWaitForReason, advice: noEffect + automatic},
 	{reason: notifier.ReasonEntityBusy, account: "pair", cause: sendWhileOlderVersionInFlight, advice: noEffect + automatic},

@@ -114,7 +114,7 @@ func parseAction(value string, form url.Values, now time.Time) (action, *calls.A
 			if err != nil {
 				return a, nil, err
 			}
-			params.ExpiresAt = now.Add(expiry.length)
+			params.ExpiresAt = now.Add(expiry.length).UTC()
 		}
 		return a, params, calls.CheckWhy(params.Why)
 	}

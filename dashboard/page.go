@@ -50,6 +50,9 @@ func (p *page) May(permission calls.Permission) bool { return p.Who != nil && p.
 // Now returns when the page was rendered.
 func (p *page) Now() timestamp { return p.At(p.now) }
 
+// Zone returns the name of the time zone in which the page shows times.
+func (p *page) Zone() string { return p.now.Location().String() }
+
 // At prepares a time for display.
 func (p *page) At(t time.Time) timestamp { return newTimestamp(t, p.now) }
 
@@ -140,7 +143,7 @@ func (p *page) write(w http.ResponseWriter, r *http.Request, status int, res res
 	p.Name, p.Title, p.Body = res.page, res.title, res.body
 	entry := "layout"
 	if r.Header.Get(refreshHeader) != "" {
-		entry = "main"
+		entry = "refresh"
 	}
 	var b bytes.Buffer
 	if err := pages()[res.page].ExecuteTemplate(&b, entry, p); err != nil {

@@ -3,7 +3,9 @@ package dashboard_test
 import (
 	"net/http"
 	"net/url"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
@@ -40,4 +42,39 @@ func TestActions_GroupOnService(t *testing.T) {
 	again.Set("force", "yes")
 	p.submitForm(t, page, form, again).wantText(t, http.StatusOK, "2 note deliveries redriven.")
 	eventually(t, func() bool { return len(s.providers.Effects()) == 5 }, func() string { return "three were sent, and two of them again" })
+}
+
+func TestAttention_MergesRoutineFailures(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	now := time.Now()
+	fail := func(hoursAgo int, reason notifier.Reason) {
+		at := now.Add(-time.Duration(hoursAgo) * time.Hour)
+		f.addNotification(notifier.Notification{Type: "receipt", Recipient: "u_1", AcceptedAt: at},
+			notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateRejected, Reason: reason, EndedAt: at})
+		f.toSettle = append(f.toSettle, notifier.ToSettle{Type: "receipt", Channel: notifier.ChannelEmail, Account: "main",
+			State: notifier.StateRejected, Reason: reason, Hour: at.Truncate(time.Hour), Oldest: at, Count: 1})
+	}
+	for _, hoursAgo := range []int{4, 150, 30} {
+		fail(hoursAgo, notifier.ReasonInvalidAddress)
+	}
+	link := newSite(f.config()).get(t, "/attention").link("Review")
+	fail(0, notifier.ReasonInvalidAddress)
+	fail(5, notifier.ReasonRefused)
+	fail(6, notifier.ReasonRefused)
+
+	s := newSite(f.config())
+	group := s.get(t, link)
+	group.wantText(t, http.StatusOK, "3 receipt deliveries had an invalid address")
+	s.get(t, group.link("View all")).wantText(t, http.StatusOK, "Unresolved, ended ")
+	for path, want := range map[string]int{"/attention": 3, group.link("Review or redrive by hour"): 6} {
+		if got := s.get(t, path).countRows(); got != want {
+			t.Errorf("%s: got %d groups, want %d", path, got, want)
+		}
+	}
+	if strings.Contains(group.Body.String(), `value="redrive"`) {
+		t.Error("a merged group offers a redrive")
+	}
+	s.submitForm(t, link, "", url.Values{"act": {"redrive"}, "why": {"fixed"}}).wantText(t, http.StatusBadRequest, "Redrive one hour at a time.")
+	s.submitForm(t, link, "", url.Values{"act": {"dismiss"}, "why": {"bounces"}}).wantText(t, http.StatusOK, "3 receipt deliveries dismissed.")
 }

@@ -150,7 +150,7 @@ func (o *operator) addAndRemoveSuppression() {
 	o.waitForText("Suppression removed.")
 	o.waitForText("No suppressions found.")
 	uitest.Select(o.t, o.ctx, "[name=ended]", "Removed")
-	o.click("[role=search] button")
+	o.click("main [role=search] button")
 	o.waitForText("by on-call")
 	screenshot(o.t, o.ctx, "suppressions-removed")
 }

@@ -32,7 +32,9 @@ type page struct {
 	Token string
 	// Flash confirms an action, and Problem reports an error.
 	Flash, Problem string
-	Body           any
+	// Warnings report unknown names in the page's filter.
+	Warnings []string
+	Body     any
 
 	path string
 	now  time.Time

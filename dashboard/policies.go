@@ -74,6 +74,15 @@ func (d *Dashboard) showPolicies(v *request) (result, error) {
 	return result{page: "policies", title: "Policies", body: body}, nil
 }
 
+// sampleRequestPath returns the path of a sample request, or "" if the caller has no types.
+func (d *Dashboard) sampleRequestPath(v *request) string {
+	types := d.allowedTypes(v.who)
+	if len(types) == 0 {
+		return ""
+	}
+	return link(policiesPath, "type", types[0]) + "#request"
+}
+
 func settingsOf(p *policy.Policy) (all []setting) {
 	add := func(value string, path ...any) {
 		all = append(all, setting{strictyaml.Path(path...), value, p.Source(path...)})

@@ -44,7 +44,7 @@ func TestBrowser_OnCall(t *testing.T) {
 	o.waitForText("note u_1") // after an automatic refresh
 	o.submit("#q", "first")
 	o.waitForText("Sent once; accepted by the receiver")
-	o.click(".copy")
+	o.click(".trace summary", ".copy")
 	// The copy button shows "Copied" only briefly, but the ARIA live region keeps the text.
 	uitest.WaitFor(t, o.ctx, `document.getElementById("news").textContent === "Copied"`)
 

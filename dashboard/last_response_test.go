@@ -33,18 +33,19 @@ func TestNotification_LeadsWithResponse(t *testing.T) {
 	bounced := delivery("sms", "rejected", "refused", attempt("sent", "", "201 queued"))
 	bounced.Receipts = []notifier.ReceiptView{{At: now, State: notifier.StateRejected, ProviderStatus: "undelivered 30007"}}
 
+	const plainWords = "Not sent: the provider rejected the message" // only a webhook's headline is its response
 	for name, tc := range map[string]struct {
 		delivery           notifier.DeliveryState
 		headline, response string
 	}{
 		"webhook":        {exhausted, "The receiver returned 500", "500 <b>no database</b>"},
-		"email":          {rejected("email", "550 5.7.1 <ann@example.com> blocked"), "The email provider returned 550 5.7.1", "<a***@example.com> blocked"},
-		"SMS":            {rejected("sms", "400 +15555550100 is blocked"), "The SMS provider returned 400", "***0100 is blocked"},
-		"APNs":           {rejected("apns", "400 BadTopic"), "APNs returned 400", "BadTopic"},
-		"FCM":            {rejected("fcm", "400 INVALID_ARGUMENT"), "FCM returned 400", "INVALID_ARGUMENT"},
-		"Web Push":       {rejected("webpush", "403"), "The push service returned 403", "403"},
+		"email":          {rejected("email", "550 5.7.1 <ann@example.com> blocked"), plainWords, "<a***@example.com> blocked"},
+		"SMS":            {rejected("sms", "400 +15555550100 is blocked"), plainWords, "***0100 is blocked"},
+		"APNs":           {rejected("apns", "400 BadTopic"), plainWords, "BadTopic"},
+		"FCM":            {rejected("fcm", "400 INVALID_ARGUMENT"), plainWords, "INVALID_ARGUMENT"},
+		"Web Push":       {rejected("webpush", "403"), plainWords, "403"},
 		"error in a 200": {rejected("webhook", `200 {"ok":false}`), "The receiver returned 200, but did not report success", `"ok"`},
-		"receipt":        {bounced, "The SMS provider reported that the delivery failed", "undelivered 30007 A spam filter"},
+		"receipt":        {bounced, plainWords, "undelivered 30007 A spam filter"},
 		"timeout":        {waiting(serverError, attempt("unknown", "time_out", "deadline")), "The receiver did not respond in time", "deadline"},
 		"no connection":  {waiting(attempt("not_sent", "unreachable", "no such host")), "The receiver could not be reached", "no such host"},
 		"shutdown":       {waiting(serverError, attempt("not_sent", "drain", "")), "The receiver returned 500", "no database"},

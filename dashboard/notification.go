@@ -18,7 +18,7 @@ import (
 
 type notificationPage struct {
 	*notifier.Notification
-	// Failure is the headline if a response explains why nothing arrived. Otherwise Summary is.
+	// Failure is the headline if a webhook's response explains why nothing arrived. Otherwise Summary is.
 	Failure, Summary string
 	Identifiers      []identifier
 	// Expired is true if a redrive needs a new expiry.
@@ -144,10 +144,8 @@ func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, detail
 		// Show no advice: the default text says that nothing arrived, but another step may have been sent.
 	case s.held[d.ID]:
 		c.Advice = lastRetryAdvice
-	case d.State == notifier.StateRejected && len(d.Receipts) > 0:
-		c.Advice = explain(d, d.Reason).advise(d.Reason, max(0, d.PossibleEffects-1)) // the bounced copy did not arrive
 	case d.Reason != notifier.ReasonNone:
-		c.Advice = explain(d, d.Reason).advise(d.Reason, d.PossibleEffects)
+		c.Advice = explain(d, d.Reason).advise(describeDeliveryEffects(n, d))
 	}
 	var actions []action
 	actions, c.RedriveBlocker = availableActions(n, d, details, false)

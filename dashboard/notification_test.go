@@ -116,7 +116,7 @@ func TestNotification_Timeline(t *testing.T) {
 		notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StateDelivered,
 			Attempts: []notifier.AttemptView{{FinishedAt: &now, Outcome: "unknown", Reason: notifier.ReasonWorkerLost}, {FinishedAt: &now, Outcome: "sent", Late: true}},
 			Receipts: []notifier.ReceiptView{{At: now, State: notifier.StateDelivered}}})
-	newSite(f.config()).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "Attempt interrupted in notifier worker_lost: a notifier node crashed",
+	newSite(f.config()).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "Attempt interrupted in notifier A notifier node crashed",
 		"Lookup: found in the records of the SMS provider", "Receipt: delivered", "Attachment week.pdf", `"state": "delivered"`)
 }
 

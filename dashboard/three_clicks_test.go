@@ -31,8 +31,9 @@ type reasonRow struct {
 }
 
 const (
-	oneEffect = "the message may have arrived once; "
-	noEffect  = "nothing has reached the recipient; "
+	oneEffect = "The message may have arrived once; "
+	noEffect  = "Nothing has reached the recipient; "
+	notSent   = "This attempt sent nothing; "
 	checkLog  = "ask the receiver's owner to search their log for the webhook-id, then resolve the delivery."
 	automatic = "sending continues automatically."
 	noAction  = "no action is needed."
@@ -90,18 +91,18 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonOperator, cause: cancelWithKey(apiKey), advice: noEffect + noAction},
 	{reason: notifier.ReasonStale, cause: sendAfterNewerVersion, advice: noEffect + noAction},
 	{reason: notifier.ReasonGaveUp, cause: confirmOriginalDuringRedrive, order: notifier.OrderSendFirst, policy: "unknown: stop", fault: simulate.Fault{Kind: simulate.FaultDropReply},
-		advice: noEffect + noAction},
+		advice: "This delivery has not arrived; " + noAction},
 	{reason: notifier.ReasonNotAllowed, cause: sendToUnlistedHost, advice: noEffect + noAction},
 	{reason: notifier.ReasonForgotten, cause: eraseScheduled, advice: noEffect + noAction},
 
 	// Reasons that only attempts have.
 	{reason: notifier.ReasonUnreachable, cause: sendToUntrustedServer, account: "direct",
-		advice: noEffect + "ask the receiver's owner to check its TLS certificate: the expiry, host name and chain."},
-	{reason: notifier.ReasonGate, account: "late", cause: pauseDuringHandshake, advice: noEffect + automatic},
-	{reason: notifier.ReasonLeaseLapsed, policy: lateSMS, cause: waitForReasonFromEarlierProcess, advice: noEffect + "check the node's log, memory and host."},
-	{reason: notifier.ReasonDrain, policy: lateSMS, cause: waitForReasonFromEarlierProcess, advice: noEffect + automatic},
+		advice: notSent + "ask the receiver's owner to check its TLS certificate: the expiry, host name and chain."},
+	{reason: notifier.ReasonGate, account: "late", cause: pauseDuringHandshake, advice: notSent + automatic},
+	{reason: notifier.ReasonLeaseLapsed, policy: lateSMS, cause: waitForReasonFromEarlierProcess, advice: notSent + "check the node's log, memory and host."},
+	{reason: notifier.ReasonDrain, policy: lateSMS, cause: waitForReasonFromEarlierProcess, advice: notSent + automatic},
 	{reason: notifier.ReasonClaimHeld, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "1"}, cause: sendAgainstHeldClaim,
-		advice: noEffect + automatic},
+		advice: notSent + automatic},
 	{reason: notifier.ReasonLedgerRewound, cause: waitForReasonFromEarlierProcess, advice: oneEffect + "check the receiver's log for messages sent since the backup."},
 }
 
@@ -128,11 +129,11 @@ func TestThreeClicks(t *testing.T) {
 func (s *reasonEnv) checkFindable(t *testing.T, row *reasonRow) {
 	t.Helper()
 	sent := s.latestNotification(row)
-	want, query := string(row.reason)+": "+row.advice, map[string]string{"q": string(row.reason), "day": sent.day}
+	want, query := row.advice, map[string]string{"q": string(row.reason), "day": sent.day}
 	if row.reason == notifier.ReasonForgotten { // the recipient is erased
 		query["q"], query["reason"] = "", string(row.reason)
 	}
-	if got := findAdvice(sent.openViaSearch(t, query), row.reason); got != want {
+	if got := findAdvice(sent.openViaSearch(t, query), row.reason); !strings.HasSuffix(got, want) {
 		t.Errorf("got the sentence %q\nwant %q", got, want)
 	}
 	if !slices.Contains(notifier.AllAttemptReasons(), row.reason) {
@@ -206,7 +207,7 @@ func selectOptions(a response, field string) (texts []string) {
 func findAdvice(a response, r notifier.Reason) string {
 	for _, kind := range []string{"p", "small"} {
 		for _, n := range a.findElements(kind) {
-			if got := textOf(n); strings.HasPrefix(got, string(r)+": ") && strings.Contains(got, ";") {
+			if got := textOf(n); attr(n, "title") == string(r) && strings.Contains(got, ";") {
 				return got
 			}
 		}

@@ -51,6 +51,7 @@ func TestBrowser_OnCall(t *testing.T) {
 	o.resolveAndRedriveFailures()
 	o.pauseAndCancel()
 	o.addAndRemoveSuppression()
+	o.keepRowsInPlace()
 
 	o.followSidebarLink("/policies", "note at most once")
 	o.click("tbody a")
@@ -62,14 +63,16 @@ func TestBrowser_OnCall(t *testing.T) {
 
 	// A link from another site opens the page without a second sign-in.
 	chat := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(w, `<!doctype html><main><a href="`+s.url+`/find?q=first">an alert</a></main>`)
+		_, _ = io.WriteString(w, `<!doctype html><main><a href="`+s.url+`/find?q=first#details">an alert</a></main>`)
 	}))
 	defer chat.Close()
 	browse(t, o.ctx, strings.Replace(chat.URL, "127.0.0.1", "localhost", 1))
 	o.click("a")
 	o.waitForText("Sent once; accepted by the receiver")
+	uitest.WaitFor(t, o.ctx, `location.hash === "#details"`)
 	o.click("footer button")
 	o.waitForText("Sign in")
+	o.signInDuringAction()
 }
 
 type operator struct {
@@ -220,7 +223,7 @@ func checkVisibleRowCount(t *testing.T, ctx context.Context) {
 	screenshot(t, ctx, "overview-lowered-limit")
 }
 
-// No page overflows its window or has a serious accessibility violation, in either color scheme.
+// No page overflows its window or has an accessibility violation, in either color scheme.
 func TestBrowser_Accessible(t *testing.T) {
 	t.Parallel()
 	f := newIncidentFake(t, time.Now())
@@ -231,7 +234,9 @@ func TestBrowser_Accessible(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx := browser.Open(t)
+	browseFromLosAngeles(t, ctx, s.URL+"/pauses")
 	checkVisibleRowCount(t, ctx)
+	checkLongValues(t, ctx)
 	few := f.notifications
 	f.notifications = []*notifier.Notification{few[0], few[1], few[5]}
 	paths := append(pagePathsOf(f), newSite(f.config()).get(t, "/attention").link("Review"), "/accounts?id=sms.main", "/nothing")
@@ -252,7 +257,7 @@ func TestBrowser_Accessible(t *testing.T) {
 				t.Errorf("%s is %d pixels wider than a window of %d", path, wider, window.width)
 			}
 			faults, err := chromedp.Run(ctx, chromedp.Evaluate[[]string](`axe.run(document, {`+window.rules+`resultTypes: ["violations"], iframes: false}).then((found) =>
-				found.violations.filter((v) => ["serious", "critical"].includes(v.impact)).map((v) => v.help + ": " + v.nodes.map((n) => n.html).join(" ")))`, chromedp.EvalAwaitPromise))
+				found.violations.map((v) => v.help + ": " + v.nodes.map((n) => n.html).join(" ")))`, chromedp.EvalAwaitPromise))
 			if err != nil {
 				t.Fatal(err)
 			}

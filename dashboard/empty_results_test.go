@@ -50,3 +50,14 @@ func TestFilters_UnknownNames(t *testing.T) {
 	}
 	s.get(t, "/notifications?account=mainn").wantText(t, http.StatusOK, `account "mainn"; did you mean "main"?`)
 }
+
+func TestSuppressions_AddressOfBlockedRecipient(t *testing.T) {
+	t.Parallel()
+	s := startShop(t)
+	s.send("statement", "k", "u_7", emailTo("cara@example.com"))
+	s.callAPI(t, apiKey, http.MethodPost, "/v1/suppressions", `{"recipient": "u_7", "evidence": "ticket 4711"}`, &struct{}{})
+	const hidden = "Search for the customer's recipient ID too. No suppressions found."
+	for key, want := range map[string]string{supportKey: "ticket 4711", ordersKey: hidden, bankKey: hidden} {
+		s.signInWith(t, key).get(t, "/suppressions?address=cara@example.com").wantText(t, http.StatusOK, want)
+	}
+}

@@ -52,7 +52,7 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonThrottled, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "3600"},
 		advice: noEffect + "if this happens often, lower the account's max_per_second."},
 	{reason: notifier.ReasonBreaker, account: "broken", fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusInternalServerError}, cause: sendSecondNotification,
-		advice: noEffect + "recent requests to the receiver's host failed, and sending continues when it recovers."},
+		advice: noEffect + "recent requests to this URL or its host failed, and sending continues when it recovers."},
 	{reason: notifier.ReasonBadCredentials, cause: sendSMS, policy: "channels: [{channel: sms, template: note, account: main}]",
 		fault:  simulate.Fault{Channel: "sms", Kind: simulate.FaultStatus, Status: http.StatusUnauthorized},
 		advice: noEffect + "fix the account's key, password or sender."},

@@ -105,7 +105,9 @@ type NotifierServiceClient interface {
 	// operate or support.
 	//
 	// With the state "pending", it creates no deliveries, and instead retries the send_first
-	// webhooks that are waiting after a failed attempt.
+	// webhooks that are waiting after a failed attempt. Each retry that fails uses an attempt, so
+	// do not retry on a schedule. A frequency cap can drop the retries above its limit, and only
+	// a filter with the reason "capped" redrives those.
 	RedriveAll(ctx context.Context, in *RedriveAllRequest, opts ...grpc.CallOption) (*RedriveAllResponse, error)
 	// ListPauses lists the pauses of all tenants. A tenant_only API key gets only its tenant's
 	// pauses and those that apply to every tenant. Scope: operate.
@@ -320,7 +322,9 @@ type NotifierServiceServer interface {
 	// operate or support.
 	//
 	// With the state "pending", it creates no deliveries, and instead retries the send_first
-	// webhooks that are waiting after a failed attempt.
+	// webhooks that are waiting after a failed attempt. Each retry that fails uses an attempt, so
+	// do not retry on a schedule. A frequency cap can drop the retries above its limit, and only
+	// a filter with the reason "capped" redrives those.
 	RedriveAll(context.Context, *RedriveAllRequest) (*RedriveAllResponse, error)
 	// ListPauses lists the pauses of all tenants. A tenant_only API key gets only its tenant's
 	// pauses and those that apply to every tenant. Scope: operate.

@@ -52,6 +52,7 @@ func (h *handler) serveCancellations(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	addWarnings(w, h.svc.FilterWarnings(who, o.Filter))
 	return writeJSON(w, http.StatusOK, &struct {
 		Cancelled  int    `json:"cancelled"`
 		TooLate    int    `json:"too_late"`

@@ -240,6 +240,7 @@ func TestPost_UnknownTypeListsAllowedTypes(t *testing.T) {
 	s.acceptErr = request.NoPolicy("login_cod", []string{"login_code", "login_link", "order_shipped"})
 	body := strings.Replace(shipped, "order_shipped", "login_cod", 1)
 	for key, want := range map[string]string{"logins": "available types: login_code, login_link", "send": "available types: login_code, login_link, order_shipped"} {
+		want += `; did you mean "login_code"?`
 		p := wantProblem(t, s.doRequest("POST", "/v1/notifications", body, append(bearerHeader(key), keyHeader, "k")...), 400, notifier.CodeUnknownType, "type")
 		if !strings.HasSuffix(p.Detail, want) {
 			t.Errorf("%s: got %q, want %q at its end", key, p.Detail, want)

@@ -28,6 +28,7 @@ func (h *handler) searchNotifications(w *recorder, r *http.Request, who *calls.C
 	if err != nil {
 		return err
 	}
+	addWarnings(w, h.svc.FilterWarnings(who, &s.Filter))
 	return writeJSON(w, http.StatusOK, &searchResponse{notificationPage{got.Notifications, got.Next}, got.Since})
 }
 

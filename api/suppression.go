@@ -52,6 +52,7 @@ func (h *handler) serveSuppressions(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	addWarnings(w, h.svc.FilterWarnings(who, &notifier.Filter{Type: f.Type}))
 	page := struct {
 		Suppressions []suppressionView `json:"suppressions"`
 		NextCursor   string            `json:"next_cursor"`

@@ -23,5 +23,6 @@ func (h *handler) serveUsage(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	addWarnings(w, h.svc.TenantWarnings(who, q.Tenant))
 	return writeJSON(w, http.StatusOK, &report)
 }

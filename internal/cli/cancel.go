@@ -30,7 +30,7 @@ func (c command) cancel(ctx context.Context, p *process, args []string) error {
 }
 
 func (a *action) cancelByID(ctx context.Context) (*response, error) {
-	cl, err := a.newClient()
+	cl, err := a.connect()
 	if err != nil {
 		return nil, err
 	}

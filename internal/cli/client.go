@@ -7,9 +7,11 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -32,6 +34,8 @@ type client struct {
 	retryAdvice string
 	// serverFlagSet is true if -server was set.
 	serverFlagSet bool
+	// warnings, if set, receives the server's warnings about the next request only, because later pages repeat them.
+	warnings io.Writer
 }
 
 // statusCommand returns the command that shows a notification.
@@ -93,7 +97,21 @@ func (c *client) call(ctx context.Context, method, path string, header http.Head
 	if err != nil {
 		return nil, c.explainError(err)
 	}
+	if c.warnings != nil {
+		printServerWarnings(c.warnings, resp.Header)
+		c.warnings = nil
+	}
 	return &response{Replayed: resp.Header.Get("Idempotent-Replayed") == "true", Body: resp.Body}, nil
+}
+
+// printServerWarnings prints a response's Warning headers, which report unknown names in a filter.
+func printServerWarnings(w io.Writer, header http.Header) {
+	for _, value := range header.Values("Warning") {
+		if text, err := strconv.Unquote(strings.TrimPrefix(value, "299 - ")); err == nil {
+			value = text
+		}
+		fmt.Fprintln(w, "warning:", phrase.Printable(value))
+	}
 }
 
 // post sends body as JSON.

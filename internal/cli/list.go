@@ -58,6 +58,7 @@ func (c command) list(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	cl.retryAdvice = "run the command again"
+	cl.warnings = p.stderr
 	if *asCSV {
 		most := math.MaxInt
 		if wasSet(f, "limit") {

@@ -55,6 +55,9 @@ func (c command) reconcile(ctx context.Context, p *process, args []string) error
 	if err != nil {
 		return err
 	}
+	if err := ledger.checkAccounts(ctx, p.stderr, r.Channel, r.Account); err != nil {
+		return err
+	}
 	report, err := r.run(ctx, p, ledger)
 	if err != nil {
 		return err

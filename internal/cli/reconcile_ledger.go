@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -33,6 +35,23 @@ func newRemoteLedger(server string, getenv func(string) string) (*remoteLedger, 
 	}
 	cl.api, err = sdk.New(cfg)
 	return l, err
+}
+
+// checkAccounts warns about the unknown names in a comma-separated list. Scan does not filter by account, so it runs a
+// minimal search for each.
+func (l *remoteLedger) checkAccounts(ctx context.Context, warnings io.Writer, channel notifier.Channel, accounts string) error {
+	if accounts == "" {
+		return nil
+	}
+	q := url.Values{"channel": {string(channel)}, "since": {time.Now().UTC().Format(time.RFC3339)}, "limit": {"1"}}
+	for account := range strings.SplitSeq(accounts, ",") {
+		q.Set("account", account)
+		l.warnings = warnings
+		if _, err := l.call(ctx, http.MethodGet, "/v1/notifications?"+q.Encode(), nil, nil, 0); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (l *remoteLedger) Scan(ctx context.Context, since, until time.Time, visit func(*notifier.Notification) error) error {

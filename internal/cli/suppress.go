@@ -179,6 +179,7 @@ func (c command) suppressions(ctx context.Context, p *process, args []string) er
 	if err != nil {
 		return err
 	}
+	cl.warnings = p.stderr
 	list := []json.RawMessage{}
 	for more := true; more; {
 		a, err := cl.call(ctx, http.MethodGet, "/v1/suppressions?"+query.Encode(), nil, nil, 0)

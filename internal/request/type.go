@@ -42,7 +42,8 @@ func (u *UnknownType) Among(may func(typ string) bool) error {
 }
 
 func (u *UnknownType) apiError() error {
-	return &notifier.Error{Code: notifier.CodeUnknownType, Field: "type", Message: u.Problem + "; " + describeTypes(u.Typed, u.Types), Err: u}
+	message := u.Problem + "; " + describeTypes(u.Typed, u.Types) + nearest.Hint(u.Typed, u.Types)
+	return &notifier.Error{Code: notifier.CodeUnknownType, Field: "type", Message: message, Err: u}
 }
 
 // describeTypes lists the available types or, if there are many, those most similar to the requested name.

@@ -4,6 +4,7 @@ package calls
 // time, so that a changed method cannot disable a feature.
 type Backend interface {
 	policyReader
+	accountChecker
 	capReader
 	dryRunner
 	eventReader
@@ -21,6 +22,7 @@ type Backend interface {
 // features holds the optional capabilities of a Config's dependencies. Those that they lack are nil.
 type features struct {
 	policies     policyReader
+	accounts     accountChecker
 	caps         capReader
 	dryRunner    dryRunner
 	events       eventReader
@@ -38,6 +40,7 @@ type features struct {
 
 func resolveFeatures(cfg *Config) (f features) {
 	f.policies, _ = cfg.Reader.(policyReader)
+	f.accounts, _ = cfg.Reader.(accountChecker)
 	f.caps, _ = cfg.Reader.(capReader)
 	f.dryRunner, _ = cfg.Reader.(dryRunner)
 	f.events, _ = cfg.Reader.(eventReader)

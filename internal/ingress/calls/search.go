@@ -63,8 +63,7 @@ func (svc *Service) Search(ctx context.Context, who *Caller, cursor string, s no
 
 func checkSearch(s *notifier.Search, cursor string) (err error) {
 	s.Limit = cmp.Or(s.Limit, DefaultLimit)
-	reasons := slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons())
-	err = cmp.Or(checkOneOf("channel", s.Channel, notifier.AllChannels()), splitStates(s), checkOneOf("reason", s.Reason, reasons))
+	err = cmp.Or(checkOneOf("channel", s.Channel, notifier.AllChannels()), splitStates(s), checkOneOf("reason", s.Reason, filterReasons()))
 	if err != nil {
 		return err
 	}

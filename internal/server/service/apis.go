@@ -93,6 +93,11 @@ func (b *backend) DryRun(ctx context.Context, req notifier.Request) (*notifier.N
 	return delivery.DryRun(ctx, b.Engine, req)
 }
 
+// DescribeUnknownAccount lets the HTTP API warn about an unknown account in a filter.
+func (b *backend) DescribeUnknownAccount(tenant string, channel notifier.Channel, name string) string {
+	return delivery.NewInspector(b.Engine).Rules().DescribeUnknownAccount(tenant, channel, name)
+}
+
 // Usage adds the retention period to a query, so that the report can warn about deleted records.
 func (b *backend) Usage(ctx context.Context, q usage.Query) (usage.Report, error) {
 	q.Retention = b.retention

@@ -1,0 +1,45 @@
+package calls
+
+import (
+	"slices"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+// accountChecker is an optional capability of a Reader.
+type accountChecker interface {
+	DescribeUnknownAccount(tenant string, channel notifier.Channel, name string) string
+}
+
+// FilterWarnings describes the unknown names in a filter, and suggests only names that the caller may use. Such a name is
+// not an error, because the deliveries of a deleted type or account must remain selectable.
+func (svc *Service) FilterWarnings(who *Caller, f *notifier.Filter) []string {
+	if svc.policies == nil || svc.accounts == nil {
+		return nil
+	}
+	types := slices.DeleteFunc(slices.Clone(svc.policies.Policies().Types()), func(typ string) bool { return !request.MatchType(who.Types, typ) })
+	return withoutEmpty(
+		request.DescribeUnknownName("type", f.Type, types),
+		request.DescribeUnknownName("reason", string(f.Reason), phrase.Strings(filterReasons())),
+		svc.accounts.DescribeUnknownAccount(who.Tenant, f.Channel, f.Account),
+	)
+}
+
+// TenantWarnings is like FilterWarnings for the tenant of a usage report.
+func (svc *Service) TenantWarnings(who *Caller, tenant string) []string {
+	if !who.May(ReadMetrics) {
+		return nil // the caller must not learn the names of other tenants
+	}
+	return withoutEmpty(request.DescribeUnknownName("tenant", tenant, svc.Ring.Tenants()))
+}
+
+// filterReasons returns the reasons that a delivery can have.
+func filterReasons() []notifier.Reason {
+	return slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons())
+}
+
+func withoutEmpty(warnings ...string) []string {
+	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
+}

@@ -62,7 +62,7 @@ type syncableFile interface {
 
 // newBackupWriter buffers w. If w is a regular file, which includes redirected standard output, each chunk is synced.
 func newBackupWriter(w io.Writer) *bufio.Writer {
-	if f, ok := w.(syncableFile); ok {
+	if f, ok := unwrapOutput(w).(syncableFile); ok {
 		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
 			w = syncingWriter{f}
 		}

@@ -32,9 +32,14 @@ func Main(version, commit string) int {
 // execute runs a command and returns its exit code. It prints any error as one line
 // on stderr.
 func execute(ctx context.Context, p *process, args []string) int {
+	stdout := &checkedOutput{w: p.stdout}
+	p.stdout = stdout
 	err := run(ctx, p, args)
-	if p.log != nil {
+	switch {
+	case p.log != nil: // a service does not depend on its standard output
 		err = errors.Join(err, p.log.flush())
+	case err == nil && stdout.err() != nil:
+		err = fmt.Errorf("the command ran, but its output could not be written: %w", stdout.err())
 	}
 	if err != nil {
 		fmt.Fprintln(p.stderr, "notifier: "+errorLine(err))

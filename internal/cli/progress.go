@@ -11,7 +11,7 @@ import (
 // isTerminal reports whether w is a character device. That includes non-terminals such as /dev/null, where progress
 // output is harmless.
 func isTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
+	f, ok := unwrapOutput(w).(*os.File)
 	if !ok {
 		return false
 	}

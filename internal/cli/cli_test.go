@@ -247,8 +247,8 @@ func TestRun_CommonErrors(t *testing.T) {
 		code int
 		want string // a substring of the error
 	}{
-		"no command":         {nil, 2, "commands: demo, init, check"},
-		"unknown command":    {[]string{"srve"}, 2, `unknown command "srve"; commands: demo, init, check`},
+		"swapped letters":    {[]string{"lsit"}, 2, `did you mean "list"?`},
+		"unknown command":    {[]string{"srve"}, 2, `unknown command "srve"; did you mean "serve"?`},
 		"forget nobody":      {[]string{"forget"}, 2, "forget requires -recipient"},
 		"unknown flag":       {[]string{"serve", "-port", "1"}, 2, `"notifier serve -h" lists the flags`},
 		"too many arguments": {[]string{"status", "a", "b"}, 2, `unexpected argument "b"`},

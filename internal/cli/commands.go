@@ -269,7 +269,7 @@ func findCommand(name string) (command, error) {
 		return command{}, usageErrorf("unknown command %q; %s", name, advice)
 	}
 	if meant := nearest.Word(name, commandNames()); meant != "" {
-		return command{}, usageErrorf("unknown command %q; %s; did you mean %q?", name, commandListHint(), meant)
+		return command{}, usageErrorf("unknown command %q; did you mean %q?", name, meant)
 	}
 	return command{}, usageErrorf("unknown command %q; %s", name, commandListHint())
 }

@@ -100,3 +100,11 @@ func TestPageCommands_HasEveryCommand(t *testing.T) {
 		}
 	}
 }
+
+func TestHelp_NoCommand(t *testing.T) {
+	t.Parallel()
+	c := newCLI(t, nil)
+	if stdout, stderr, code := c.run(); code != 2 || stdout != c.mustRun("help") || stderr != "notifier: missing command\n" {
+		t.Errorf("got %d, %q and %q; want 2, the help and an error", code, stdout, stderr)
+	}
+}

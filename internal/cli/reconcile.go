@@ -79,11 +79,11 @@ func (c command) reconcile(ctx context.Context, p *process, args []string) error
 func (r *reconciliation) defineFlags(f *flag.FlagSet, now time.Time) {
 	setTime := func(t *time.Time) func(string) error {
 		return func(s string) (err error) {
-			*t, err = parseTime(s, now, past)
+			*t, err = parseTimeOrDate(s, now, past)
 			return err
 		}
 	}
-	f.Func("since", "start of the range: a `time` such as 2026-12-01T09:00:00Z, or 2h for two hours ago (default: 24 hours before -until)", setTime(&r.Since))
+	f.Func("since", "start of the range: a `time` such as 2026-12-01T09:00:00Z, 2026-12-01 (00:00 UTC) or 2h for two hours ago (default: 24 hours before -until)", setTime(&r.Since))
 	f.Func("until", "end of the range: a `time` in the same format as -since (default: now)", setTime(&r.Until))
 	f.DurationVar(&r.Slack, "slack", 15*time.Minute, "exclude this `duration` at both ends of the range and of the provider log")
 	f.DurationVar(&r.stuckAfter, "stuck-after", time.Hour, "report a delivery as stuck when it is overdue by this `duration`")

@@ -82,7 +82,8 @@ func errorLine(err error) string {
 
 func run(ctx context.Context, p *process, args []string) error {
 	if len(args) == 0 {
-		return usageErrorf("missing command; %s", commandListHint())
+		printCommandList(p.stdout)
+		return usageErrorf("missing command")
 	}
 	name := args[0]
 	if name == "-h" || name == "--help" || name == "-help" {

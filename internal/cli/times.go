@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/notifier/notifier/internal/text/timestamp"
@@ -15,6 +16,8 @@ const (
 	future direction = 1
 )
 
+var errNotATime = errors.New("must be a time such as 2026-12-01T09:00:00Z or a duration such as 2h")
+
 // parseTime parses an absolute time, or a duration that is measured from now.
 func parseTime(s string, now time.Time, dir direction) (time.Time, error) {
 	d, err := timestamp.ParseDuration(s)
@@ -26,9 +29,21 @@ func parseTime(s string, now time.Time, dir direction) (time.Time, error) {
 	}
 	t, err := timestamp.Parse(s)
 	if err != nil {
-		return t, errors.New("must be a time such as 2026-12-01T09:00:00Z or a duration such as 2h")
+		return t, errNotATime
 	}
 	return t, nil
+}
+
+// parseTimeOrDate is like parseTime, but also accepts a date. It starts at 00:00 UTC, because the commands print times in UTC.
+func parseTimeOrDate(s string, now time.Time, dir direction) (time.Time, error) {
+	if day, err := time.Parse(time.DateOnly, s); err == nil {
+		return day, nil
+	}
+	t, err := parseTime(s, now, dir)
+	if errors.Is(err, errNotATime) {
+		return t, fmt.Errorf("%w, or a date such as 2026-12-01 (00:00 UTC)", err)
+	}
+	return t, err
 }
 
 // formatTime formats a time like the API: in UTC, to the millisecond.

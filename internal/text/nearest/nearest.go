@@ -28,22 +28,29 @@ func First(typed string, words []string, most int) []string {
 	return sorted[:min(most, len(sorted))]
 }
 
-// editDistance returns the Levenshtein distance between a and b.
+// editDistance returns the number of insertions, deletions, substitutions and swaps of adjacent letters that turn a into b.
 func editDistance(a, b string) int {
-	row := make([]int, len(b)+1) // distances from a[:i] to each prefix of b
+	// The rows hold the distances from a[:i-1], a[:i] and a[:i+1] to each prefix of b.
+	previous := make([]int, len(b)+1)
+	row := make([]int, len(b)+1)
+	next := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
 	}
 	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
+		next[0] = i + 1
 		for j := range len(b) {
-			change := diagonal
+			change := row[j]
 			if a[i] != b[j] {
 				change++
 			}
-			diagonal, row[j+1] = row[j+1], min(change, row[j]+1, row[j+1]+1)
+			swapped := i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j]
+			if swapped {
+				change = min(change, previous[j-1]+1)
+			}
+			next[j+1] = min(change, next[j]+1, row[j+1]+1)
 		}
+		previous, row, next = row, next, previous
 	}
 	return row[len(b)]
 }

@@ -163,9 +163,9 @@ const terminalWidth = 80
 func testDemoRunsMainScenes(t *testing.T, bin string) {
 	r := startDemo(t, bin, "-once")
 	out := r.checkScenes(slices.DeleteFunc(demo.Scenes(), func(s demo.Scene) bool { return !s.Main }),
-		"price_drop claim_first 9 9 0 9 0 7",
+		"price_drop claim_first 9 9 0 9 0 3",
 		"weekly_digest claim_first [2-6] [2-6] 0 [2-6] 0 0",
-		"order_shipped send_first 12 22 19 22 8 1",
+		"order_shipped send_first 12 18 19 18 4 1",
 	)
 	// Progress lines depend on the speed of the machine.
 	if n := strings.Count(out, "\n") - strings.Count(out, "waiting for"); n > 80 {
@@ -175,11 +175,11 @@ func testDemoRunsMainScenes(t *testing.T, bin string) {
 
 func testDemoRunsAllScenes(t *testing.T, bin string) {
 	startDemo(t, bin, "-once", "-all").checkScenes(demo.Scenes(),
-		"price_drop claim_first 11 12 0 11 0 8",
+		"price_drop claim_first 11 12 0 11 0 4",
 		"weekly_digest claim_first [2-6] [2-6] 0 [2-6] 0 0",
 		"appointment send_first 1 1 0 1 0 0",
 		"login_code send_first 14 13 0 12 0 0",
-		"order_shipped send_first 16 27 19 27 10 1",
+		"order_shipped send_first 16 23 19 23 6 1",
 		"payment_event send_first 2 3 0 2 0 0",
 	)
 }
@@ -229,7 +229,7 @@ func TestDemo_SeesMissingPermit(t *testing.T) {
 	if !want.MatchString(stderr) {
 		t.Errorf("stderr: got %q, want one line like %s", stderr, want)
 	}
-	if !regexp.MustCompile(`(?m)^price_drop +claim_first +8 +14 +0 +14 `).MatchString(out) {
+	if !regexp.MustCompile(`(?m)^price_drop +claim_first +8 +10 +0 +10 `).MatchString(out) {
 		t.Errorf("the table does not show the second effects:\n%s", out)
 	}
 	r.checkProcessesExited()

@@ -109,14 +109,14 @@ func (d *demo) serve(ctx context.Context) error {
 	}
 	d.out.printf(`
 The API is available at %[1]s until Ctrl-C. In a browser:
-  %[1]s/  the dashboard, with traffic from a simulated shop
+  %[1]s%[4]s  the dashboard of a simulated shop
   %[3]s/  the lab: inject a failure at each hop
 Send this twice, and check that the provider received one SMS:
   curl %[1]s/v1/notifications -H 'Idempotency-Key: demo/1' \
     -H 'Content-Type: application/json' -d '{"type": "login_code",
     "recipient": "you", "to": {"sms": [{"number": "+15555550199"}]},
     "data": {"code": "123456"}}'
-  curl -s %[2]s/_simulate/effects | grep 15555550199`, d.Server.URL, d.Simulator.URL, d.lab.URL)
+  curl -s %[2]s/_simulate/effects | grep 15555550199`, d.Server.URL, d.Simulator.URL, d.lab.URL, overviewPath)
 	ctx, cancel := context.WithCancel(ctx)
 	var traffic sync.WaitGroup
 	defer traffic.Wait()

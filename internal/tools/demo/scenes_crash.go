@@ -23,8 +23,9 @@ type volley struct {
 
 const (
 	volleySize = 8
-	// volleyAnswered is how many deliveries of each volley finish before the crash.
-	volleyAnswered = 2
+	// volleyAnswered is how many deliveries of each volley finish before the crash. That leaves two unknown outcomes.
+	// A third in a row could make the dashboard report price_drop as failing, however many successes came before.
+	volleyAnswered = volleySize - 2
 )
 
 // playCrash kills the server with provider calls in flight, and restarts it on the same ledger.
@@ -56,7 +57,7 @@ func (d *demo) playCrash(ctx context.Context) error {
 }
 
 // startVolleys sends the volleys. It returns once the providers have received every request and are
-// delaying most of the responses.
+// delaying some of the responses.
 func (d *demo) startVolleys(ctx context.Context, volleys []*volley) error {
 	var held []simulate.Fault
 	for _, v := range volleys {

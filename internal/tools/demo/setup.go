@@ -20,6 +20,9 @@ const sharedTemplates = "_shared"
 
 const enableEvents = "tenants: {default: {events: {}}}\n"
 
+// overviewPath selects the dashboard's shortest range, because the demo has only just started.
+const overviewPath = "/?range=15m"
+
 type demo struct {
 	out *printer
 	stage.Stage
@@ -62,7 +65,7 @@ func (d *demo) start(ctx context.Context, listen string) error {
 once), and send_first sends and then records (at least once).
   notifier   process %d, with the simulated providers in process %d`, d.Server.Pid, d.Simulator.Pid)
 	if d.lab != nil {
-		d.out.printf("  dashboard  %s/\n  lab        %s/", d.Server.URL, d.lab.URL)
+		d.out.printf("  dashboard  %s\n  lab        %s/", d.Server.URL+overviewPath, d.lab.URL)
 	}
 	return nil
 }

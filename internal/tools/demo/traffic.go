@@ -2,7 +2,6 @@ package demo
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -20,8 +19,10 @@ const (
 type trafficStep func(ctx context.Context, n int) error
 
 // runTraffic runs every step once, so that the dashboard has data immediately. It then runs
-// a random routine step per interval and the incidents in rotation, until ctx is cancelled or
+// the routine steps and the incidents in rotation, until ctx is cancelled or
 // trafficDuration has passed. Only the first error is printed.
+//
+// Nothing is random, because an unlucky run of failures would show an outage on the dashboard.
 func runTraffic(ctx context.Context, out *printer, routine, incidents []trafficStep) {
 	n, reported := 0, false
 	run := func(step trafficStep) {
@@ -42,7 +43,7 @@ func runTraffic(ctx context.Context, out *printer, routine, incidents []trafficS
 			return
 		case <-ticker.C:
 		}
-		run(routine[rand.IntN(len(routine))])
+		run(routine[tick%len(routine)])
 		if tick%incidentEvery == 0 {
 			run(incidents[tick/incidentEvery%len(incidents)])
 		}

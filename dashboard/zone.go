@@ -20,11 +20,11 @@ func browserZone(r *http.Request) *time.Location {
 	return time.UTC
 }
 
-// zoneAbbreviation names the zone of t, as in "PST", or as in "UTC+05:45" if it has no abbreviation.
+// zoneAbbreviation names the zone of t, as in "PST", or as in "UTC+04" if it has no abbreviation.
 func zoneAbbreviation(t time.Time) string {
 	name := t.Format("MST")
 	if name[0] == '+' || name[0] == '-' {
-		return "UTC" + t.Format("-07:00")
+		return "UTC" + name
 	}
 	return name
 }

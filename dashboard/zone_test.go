@@ -16,7 +16,7 @@ func TestTimeZone(t *testing.T) {
 	s := newSite(f.config())
 	for zone, want := range map[string]string{
 		"America/Los_Angeles": "7 Sep 2024 20:30 PDT",
-		"Asia/Kathmandu":      "8 Sep 2024 09:15 UTC+05:45",
+		"Asia/Kathmandu":      "8 Sep 2024 09:15 UTC+0545",
 		"Local":               "8 Sep 2024 03:30 UTC",
 		"":                    "8 Sep 2024 03:30 UTC",
 	} {

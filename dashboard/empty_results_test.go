@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 func TestEmptyResults(t *testing.T) {
@@ -36,12 +35,12 @@ func TestEmptyResults(t *testing.T) {
 
 func TestFilters_UnknownNames(t *testing.T) {
 	t.Parallel()
-	f := newIncidentFake(t, time.Now())
-	s := newSite(f.config())
-	restricted := signInToFake(t, f, calls.Key{Types: []string{"receipt"}})
+	shop := startShop(t)
+	s := shop.signIn(t)
+	restricted := shop.signInWith(t, ordersKey)
 	for _, path := range []string{"/notifications", "/attention", "/suppressions", "/pauses", "/policies"} {
 		s.get(t, path+"?type=weekly-digest").wantText(t, http.StatusOK, `type "weekly-digest"; did you mean "weekly_digest"?`)
-		if strings.Contains(s.get(t, path+"?type=weekly_digest").text("main"), "Unknown or removed") {
+		if strings.Contains(s.get(t, path+"?type=weekly_digest").text("main"), "Unknown type") {
 			t.Errorf("%s warns of a known type", path)
 		}
 		if strings.Contains(restricted.get(t, path+"?type=weekly-digest").text("main"), "weekly_digest") {

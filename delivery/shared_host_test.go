@@ -76,6 +76,8 @@ func newCustomerWorld(t *testing.T, ch notifier.Channel, outage time.Duration) *
 		policies["once"] = common + "order: claim_first"
 		policies["unknown_stop"] = common + "order: send_first\nunknown: stop"
 		policies["one_unknown"] = common + "order: send_first\nretry: {max_unknown: 1}"
+		policies["routed"] = fmt.Sprintf("channels: [{channel: %s, give_up_after: 1h}, apns]\n", ch) +
+			"route: first\nexpires_after: 24h\ndata: {n: {required: true}}\norder: send_first\nretry: {max_unknown: 1}"
 		c.Kinds[ch] = fakeKind{ch}
 		c.Accounts[ch] = map[string]delivery.Account{"main": {
 			Channel:     endpoints,

@@ -123,6 +123,27 @@ func TestSingleAttempt_WaitsForItsURL(t *testing.T) {
 	}
 }
 
+// A hop that falls back after an unknown outcome loses nothing by trying, so it must not wait for its URL.
+func TestSingleAttempt_FallsBackAtOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newCustomerWorld(t, notifier.ChannelWebhook, 0)
+		for i := range 7 {
+			req := newRequest("routed", fmt.Sprint("routed-", i))
+			req.To[notifier.ChannelWebhook] = []notifier.Address{{Value: "https://shared.example/broken"}}
+			id := w.accept(req).ID
+			time.Sleep(2 * time.Second)
+			if hop := w.readFirstDeliveryView(id); hop.State != notifier.StateUnknown {
+				t.Errorf("message %d: the first hop is %s, want it tried", i, hop.State)
+			}
+			if fallback := w.waitDeliveries(id)[1]; fallback.State != notifier.StateSent {
+				t.Errorf("message %d: the fallback is %s, want sent", i, fallback.State)
+			}
+			w.sendToEach("event", "https://shared.example/healthy")
+		}
+	})
+}
+
 // The messages that wait for a URL raise the alarm that their loss would have raised, and each counts once.
 func TestStatus_BlockedURL(t *testing.T) {
 	t.Parallel()

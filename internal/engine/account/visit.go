@@ -15,7 +15,8 @@ type Visit struct {
 	URL string
 	// First is true for a delivery's first attempt.
 	First bool
-	// OnlyAttempt is true if the delivery's terms allow no retry after an unknown outcome. Others are preferred as probes.
+	// OnlyAttempt is true if the delivery's terms allow neither a retry nor a fallback after an unknown outcome. Other
+	// deliveries are preferred as probes.
 	OnlyAttempt bool
 	// Failures is set by DeferBlocked to the origin's number of consecutive failures.
 	Failures int

@@ -2,6 +2,7 @@ package risk
 
 import (
 	"slices"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/reach"
@@ -31,7 +32,9 @@ func EndedBy(d *notifier.Delivery, h History) Limit {
 	if next, _ := ledger.Next(d.Terms.Retry, h.Tries+1, h.Maybe+1, notifier.ReasonNone); next != notifier.StatePending {
 		return RetryLimit
 	}
-	mayFill := func(c notifier.Cap) bool { return c.Then == notifier.CapSuppress && c.Limit <= h.Maybe+1 }
+	mayFill := func(c notifier.Cap) bool {
+		return c.Then == notifier.CapSuppress && c.Limit <= h.Maybe+1 && c.Window > earliestRetry(d.Terms.Retry)
+	}
 	if slices.ContainsFunc(d.Terms.Caps, mayFill) {
 		return CapLimit
 	}
@@ -40,3 +43,16 @@ func EndedBy(d *notifier.Delivery, h History) Limit {
 
 // HasOneAttempt reports whether an unknown outcome of a delivery's first attempt ends the delivery.
 func HasOneAttempt(d *notifier.Delivery) bool { return EndedBy(d, History{}) != NoLimit }
+
+const (
+	// UnknownBackoffFactor lengthens the backoff after an unknown outcome. The message may have arrived, so the retry is
+	// less urgent and risks a duplicate.
+	UnknownBackoffFactor = 6
+	// MaxStallBackoff limits the backoff after a failure that may lead to a failover, so that the delivery is due by then.
+	MaxStallBackoff = 10 * time.Second
+)
+
+// earliestRetry returns the shortest possible delay after an unknown outcome. Jitter can halve the backoff.
+func earliestRetry(r notifier.Retry) time.Duration {
+	return min(UnknownBackoffFactor*min(r.Initial, r.Max)/2, MaxStallBackoff)
+}

@@ -21,6 +21,7 @@ func TestCompareProbes(t *testing.T) {
 			{{Limit: risk.CapLimit}, {Limit: risk.RetryLimit}},
 			{{Limit: risk.RetryLimit, Unknowns: 1}},
 			{{Limit: risk.AtMostOnce}, {Limit: risk.AtMostOnce, Expiring: true}},
+			{{Limit: risk.AtMostOnce, ClaimFirst: true}},
 			{{Limit: risk.RetryLimit, LastRetry: true, Unknowns: 2}},
 		}},
 		"refused connections": {false, [][]risk.Probe{

@@ -96,7 +96,7 @@ func (w *work) endOrRequeue(cause error) {
 		}
 	case errors.Is(cause, errBlocked):
 		r.Reason, r.After = w.blockedReason()
-		if w.visit.BlockedByURL() {
+		if w.account.RecordURLWait(&w.visit, w.lease) {
 			w.e.stats.RecordBlockedByURL(w.lease)
 		}
 	case errors.Is(cause, errDraining):

@@ -144,7 +144,8 @@ func TestSingleAttempt_FallsBackAtOnce(t *testing.T) {
 	})
 }
 
-// The messages that wait for a URL raise the alarm that their loss would have raised, and each counts once.
+// The messages that wait for a URL raise the alarm that their loss would have raised. Each wait counts once, and
+// two of the waiting messages are then lost as probes.
 func TestStatus_BlockedURL(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

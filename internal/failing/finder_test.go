@@ -85,6 +85,20 @@ func TestFind_DescribesTheLatestRun(t *testing.T) {
 	}
 }
 
+func TestFind_SeparatesDelayedAndCapped(t *testing.T) {
+	t.Parallel()
+	stored := newCounts(t, notifier.ChannelWebPush, time.Hour)
+	stored.add(start, tally.Failed, notifier.ReasonBreaker, 8)
+	stored.add(start, tally.Routine, notifier.ReasonBadCredentials, 4)
+	stored.add(start, tally.Failed, notifier.ReasonTimeOut, 2)
+	stored.add(start, tally.Late, notifier.ReasonCapped, 1)
+	run := Run{First: start, Last: start, Failed: 15, Delayed: 12, Capped: true}
+	want := []Failure{{Key{testType, notifier.ChannelWebPush}, run, notifier.ReasonBreaker}}
+	if diff := cmp.Diff(want, stored.find(start)); diff != "" {
+		t.Errorf("failures (-want +got):\n%s", diff)
+	}
+}
+
 func TestFind_ReadsHistoryOnceAQuarter(t *testing.T) {
 	t.Parallel()
 	stored := newCounts(t, notifier.ChannelEmail, time.Hour)

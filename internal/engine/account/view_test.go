@@ -1,6 +1,7 @@
 package account
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -103,5 +104,16 @@ func TestAccount_ReportsDeadReceiversOnce(t *testing.T) {
 			a.completeCall(t, "a", sentResult)
 			failAndWant("after a repaired receiver failed again", true)
 		})
+	}
+}
+
+func TestFailedOrigins_AreTrimmed(t *testing.T) {
+	t.Parallel()
+	var failed failedOrigins
+	for i := range 2 * maxOrigins {
+		failed.record(fmt.Sprint(i), progressRecipientFailed)
+	}
+	if len(failed.names) != maxOrigins {
+		t.Errorf("got %d origins, want %d", len(failed.names), maxOrigins)
 	}
 }

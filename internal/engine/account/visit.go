@@ -34,8 +34,8 @@ type Visit struct {
 	closedOrigin bool
 	// testsURL is the URL's open breaker, if the attempt is its probe.
 	testsURL *urlBreaker
-	// blockedByURL is true if the URL's breaker deferred the delivery.
-	blockedByURL bool
+	// blockedBy is the URL's breaker, if that deferred the delivery.
+	blockedBy *urlBreaker
 	// lost is true if the delivery's only attempt failed, and was not provably unsent.
 	lost bool
 	// mayHang is true if the attempt was admitted while its URL was in origins.hanging.
@@ -55,9 +55,6 @@ func (v *Visit) Begin() {
 
 // IsProbe reports whether the attempt tests its origin's open breaker.
 func (v *Visit) IsProbe() bool { return v.probe }
-
-// BlockedByURL reports whether the circuit breaker of the delivery's URL has deferred it.
-func (v *Visit) BlockedByURL() bool { return v.blockedByURL }
 
 func (v *Visit) isScheduledProbe() bool { return v.probe && !v.early }
 

@@ -27,9 +27,7 @@ func (r *Recorder) countRefusal(l *notifier.Leased, res *channels.Result) {
 // RecordBlockedByURL counts a new delivery that waits for the circuit breaker of its URL. The breaker prevents losses, and
 // would otherwise also prevent their alarm.
 func (r *Recorder) RecordBlockedByURL(l *notifier.Leased) {
-	if l.Fence == 1 {
-		r.countWait(l, notifier.ReasonBreaker)
-	}
+	r.countWait(l, notifier.ReasonBreaker)
 }
 
 func (r *Recorder) countWait(l *notifier.Leased, reason notifier.Reason) {

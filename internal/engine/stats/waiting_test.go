@@ -26,7 +26,7 @@ func TestRecordAttempt_CountsAFailingWebhook(t *testing.T) {
 	}{
 		"fifth attempt":              {attempt: 5, due: hour, sent: 2 * hour, want: 1},
 		"fourth attempt":             {attempt: 4, due: hour, sent: 2 * hour},
-		"sixth attempt":              {attempt: 6, due: hour, sent: 2 * hour},
+		"sixth attempt":              {attempt: 6, due: hour, sent: 2 * hour, want: 1},
 		"last attempt":               {attempt: 5, maxUnknown: 5, due: hour, sent: 2 * hour},
 		"a success since it was due": {attempt: 5, due: 3 * hour, sent: 2 * hour},
 		"a success within the hour":  {attempt: 5, due: hour / 4, sent: hour / 2},
@@ -45,8 +45,10 @@ func TestRecordAttempt_CountsAFailingWebhook(t *testing.T) {
 
 		l.LeasedAt = now
 		l.SendAt = now.Add(-tc.due)
-		l.Maybe = tc.attempt - 1
-		r.RecordAttempt(l, &channels.Result{Reason: notifier.ReasonProviderError}, now, time.Time{})
+		for earlier := range tc.attempt {
+			l.Maybe = earlier
+			r.RecordAttempt(l, &channels.Result{Reason: notifier.ReasonProviderError}, now, time.Time{})
+		}
 		r.Flush(t.Context())
 
 		stored, err := f.Ledger.Tallier.Tallies(t.Context(), tally.Outcomes(name), now.Add(-hour), time.Minute)

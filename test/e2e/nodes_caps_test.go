@@ -22,7 +22,7 @@ func TestNodes_CapScopes(t *testing.T) {
 			"redis_down: wait\nretry: {initial: 50ms, factor: 1, max: 50ms}\ncaps: [%s]\n", order, channel, caps)
 	}
 	runaway := fmt.Sprintf("{name: runaway, scope: tenant, limit: %d, window: 1h, then: pause}", perTenant)
-	sim, redis, database := startProviders(t), servertest.NewRedisCluster(t), servertest.SharedPostgres(t).Database(t)
+	sim, redis, database := startProviders(t), servertest.NewRedisCluster(t), ledgerDatabase(t)
 	dir := writeInstallation(t, sim, 0, map[string]string{
 		"claim_first": policy("claim_first", "apns", runaway),
 		"send_first":  policy("send_first", "webhook", runaway),

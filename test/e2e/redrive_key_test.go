@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -48,10 +47,7 @@ func TestRedrive_ReceiverThatStoresResponses(t *testing.T) {
 			settings := "channels: {webhook: {out: {allow_private: true, key_window: 24h, " +
 				"secrets: {default: [" + ownReceiverSecret + "]}}}}\n"
 			if ledger == "postgres" {
-				url := servertest.SharedPostgres(t).Database(t)
-				if _, err := postgres.Migrate(t.Context(), url); err != nil {
-					t.Fatal(err)
-				}
+				url := ledgerDatabase(t)
 				settings += fmt.Sprintf("ledger: %q\nclaims: %q\n", url, servertest.NewRedis(t).URL())
 			}
 			s := newServerWithFiles(t, map[string]string{configName: settings, "templates/note/webhook.yaml": "body: Hi",

@@ -17,7 +17,6 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/ledger/postgres"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 	"github.com/notifier/notifier/servertest"
 )
@@ -39,10 +38,7 @@ func newRepairEnv(t *testing.T, ledger string) *repairEnv {
 	e := &repairEnv{t: t, cli: newCLI(t, nil)}
 	settings := "channels: {webhook: {out: {allow_private: true, secrets: {default: [" + ownReceiverSecret + "]}}}}\n"
 	if ledger == "postgres" {
-		e.database = servertest.SharedPostgres(t).Database(t)
-		if _, err := postgres.Migrate(t.Context(), e.database); err != nil {
-			t.Fatal(err)
-		}
+		e.database = ledgerDatabase(t)
 		settings += fmt.Sprintf("ledger: %q\nclaims: %q\n", e.database, servertest.NewRedis(t).URL())
 	}
 	e.server = newServerWithFiles(t, map[string]string{configName: settings, "templates/paid/webhook.yaml": "body: Hi",

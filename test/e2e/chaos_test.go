@@ -31,9 +31,6 @@ const (
 	chaosTable = "testdata/chaos.txt"
 )
 
-// runsEveryCell reports whether the matrices run in full. Otherwise, each runs a fixed sample.
-func runsEveryCell() bool { return measured || testkit.Thorough() || *update }
-
 // arenas returns the number of cells that run concurrently, each on its own cluster. Cells with a Redis failover
 // share one additional cluster.
 func arenas() int {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/engine/clock"
-	"github.com/notifier/notifier/internal/testkit"
 )
 
 var daySeed = flag.Uint64("day.seed", 0, "the seed of TestDay, or 0 for a random one")
@@ -76,9 +75,7 @@ var dayScale = byScale(
 // can fail the latency check. The test logs each second's slowest message, which shows whether a failure comes from such
 // stalls or from a lasting slowdown.
 func TestDay(t *testing.T) {
-	if !measured {
-		testkit.RequireThorough(t)
-	}
+	requireFullRun(t)
 	seed := *daySeed
 	if seed == 0 {
 		seed = 1 + rand.Uint64N(1e9)

@@ -230,9 +230,7 @@ func TestMove_BadInput(t *testing.T) {
 
 // TestMove_AtScale moves 30 days of notifications, of which a tenth are waiting.
 func TestMove_AtScale(t *testing.T) {
-	if !measured {
-		testkit.RequireThorough(t)
-	}
+	requireFullRun(t)
 	sizes, days := []int{100}, 2
 	if measured {
 		sizes, days = []int{100_000, 1_000_000}, 30

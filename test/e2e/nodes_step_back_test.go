@@ -56,9 +56,7 @@ const (
 
 // While one of three nodes cannot send, a routed campaign stays on email, and login codes stay prompt.
 func TestNodes_OneCannotSend(t *testing.T) {
-	if !measured {
-		testkit.RequireThorough(t)
-	}
+	requireFullRun(t)
 	parallelUnlessMeasured(t)
 	for _, fault := range nodeFaults {
 		t.Run(fault.name, func(t *testing.T) {

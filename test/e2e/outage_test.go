@@ -81,9 +81,7 @@ var outages = [...]struct {
 // A backlog builds up on several nodes during a provider outage. In a measured run, each outage gets a new
 // cluster, and another cluster without an outage is the baseline.
 func TestOutages(t *testing.T) {
-	if !measured {
-		testkit.RequireThorough(t)
-	}
+	requireFullRun(t)
 	t.Parallel()
 	bin := testkit.Binary(t)
 	t.Run("webhook_gateway", func(t *testing.T) { testGatewayOutage(t, bin) })

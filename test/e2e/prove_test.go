@@ -26,9 +26,7 @@ import (
 // Three nodes deliver a mixed load through random faults and operator actions. Both
 // "notifier reconcile" and checkLog then verify the guarantees from the providers' logs.
 func TestProve(t *testing.T) {
-	if !measured {
-		testkit.RequireThorough(t)
-	}
+	requireFullRun(t)
 	parallelUnlessMeasured(t)
 	p := newProof(t, testkit.Binary(t, "faultpoint"))
 	faults := p.faultKinds()

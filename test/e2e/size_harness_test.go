@@ -1,0 +1,18 @@
+package e2e
+
+import (
+	"testing"
+
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+// runsEveryCell reports whether the matrices run in full. Otherwise, each runs a fixed sample.
+func runsEveryCell() bool { return measured || testkit.Thorough() || *update }
+
+// requireFullRun skips a test in "make test". It runs in "make thorough" and with the measure build tag.
+func requireFullRun(t *testing.T) {
+	t.Helper()
+	if !runsEveryCell() {
+		testkit.RequireThorough(t)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/uitest"
 	"github.com/notifier/notifier/servertest/browser"
 )
@@ -32,6 +33,7 @@ func (o *operator) see(name, text string) {
 
 // An agent goes from the overview to a sent email, and resends it to the same and to a corrected address.
 func TestBrowser_Resend(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	s := startShop(t)
 	original := s.send("statement", "may/statement", "u_42", emailTo("ann@example.com"))
@@ -76,6 +78,7 @@ func TestBrowser_Resend(t *testing.T) {
 
 // An agent follows a bounce from the overview, resends it to a corrected address, and leaves nothing for a colleague.
 func TestBrowser_ResendAfterBounce(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	s := startShop(t)
 	original := s.bounce("statement", "may/statement", "u_42", emailTo("typo@example.com"))

@@ -9,12 +9,14 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/uitest"
 	"github.com/notifier/notifier/servertest/browser"
 )
 
 // An operator cancels one runaway and releases the next, as in docs/guides/limit-the-damage.md.
 func TestBrowser_Runaway(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	s := startShop(t)
 	upload := func(key string, from, to int) int {

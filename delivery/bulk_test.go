@@ -43,6 +43,7 @@ var bulkSize = flag.Int("bulk", 600, "the number of rows in TestBulkActions_AtSc
 // The test checks the counts of bulk actions, and logs their durations relative to accepting
 // as many notifications. "make bench-bulk" runs it at full size.
 func TestBulkActions_AtScale(t *testing.T) {
+	requireThoroughOrRace(t)
 	t.Parallel()
 	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
 		e, _, stop := startEngine(t, l, sole)

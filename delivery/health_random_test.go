@@ -140,6 +140,9 @@ func (o *outage) lostAtOnset() (n int) {
 // Health and failover must hold for any response at any stage, whether or not a table lists it. Everything is judged
 // from the providers' logs.
 func TestHealth_Random(t *testing.T) {
+	if *healthRounds == 1 { // "make seeds" sets more rounds
+		requireThoroughOrRace(t)
+	}
 	t.Parallel()
 	all := recordResponses(t)
 	where := func(keep func(reaction) bool) []reaction {

@@ -45,6 +45,7 @@ func (*brokenTenth) Close() error { return nil }
 
 // A tenth of the hosts fail, and each event goes to all hosts. The others get it within two seconds of virtual time.
 func TestReceivers_ATenthFails(t *testing.T) {
+	requireThoroughOrRace(t)
 	t.Parallel()
 	hosts, events := testkit.Size(80, 1000), testkit.Size(5, 8)
 	unreachable := newResult(notifier.OutcomeNotSent, notifier.ReasonUnreachable)

@@ -120,6 +120,7 @@ func TestStepBack_CampaignStaysOnEmail(t *testing.T) {
 // Only the emails that failed before their node stepped back fall back. Another node's sends do not excuse a failure,
 // because the provider may refuse that message on every node.
 func TestStepBack_EarlierFailures(t *testing.T) {
+	requireThoroughOrRace(t)
 	t.Parallel()
 	const size = 60
 	greylisted := &channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, AddressOnly: true, Routine: true}
@@ -182,6 +183,7 @@ func TestStepBack_FailedSamplesAreNoEvidence(t *testing.T) {
 
 // If no node can send, fallback and failover begin at most five seconds later than on nodes that never step back.
 func TestStepBack_DoesNotHideAnOutage(t *testing.T) {
+	requireThoroughOrRace(t)
 	t.Parallel()
 	timeRescue := func(t *testing.T, nodes int, fault *channels.Result, rescuer string, opts ...option) (took time.Duration) {
 		runFleet(t, func(f *fleet) {

@@ -60,6 +60,7 @@ bench-load: servers ## benchmark against a stateless proxy; BENCH="-soak 10m" tr
 bench-retention: ## measure the SQLite file and accept latency over ten retention periods
 	go test -count=1 -v -run Retention_FileStopsGrowing ./internal/server/service -per-period 10000
 
+bench-bulk: export NOTIFIER_THOROUGH := 1
 bench-bulk: servers ## compare bulk actions on 100,000 rows with accepting them
 	go test -count=1 -parallel 1 -v -run BulkActions_AtScale ./delivery -bulk 100000
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
 )
@@ -13,6 +14,7 @@ import (
 // Default privileges can give other roles access to every new table. roles.sql revokes it for the
 // ledger's existing tables and future partitions, but not for unrelated tables.
 func TestRoles_RevokeDefaultPrivileges(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	const nothing = `SELECT 1`
 	for name, c := range map[string]struct{ role, give string }{

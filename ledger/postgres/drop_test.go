@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 var partitionedTables = []string{"notification", "delivery", "outcome", "attempt_end", "evidence"}
@@ -49,6 +50,7 @@ func TestDrop_LocksOneTablePerTransaction(t *testing.T) {
 
 // A drop that stops at a busy table reports it. Readers see none of the half-dropped day, and the next call finishes it.
 func TestDrop_ResumesAfterABusyTable(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	for _, table := range partitionedTables[1:] {
 		t.Run(table, func(t *testing.T) {

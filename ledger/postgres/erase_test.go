@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/ledgertest"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
 // Erasure finishes on a server that times out if one statement erases too many attachments.
 func TestErasure_LimitsItsBatches(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	const slowServer = `CREATE FUNCTION time_out() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
 			IF (SELECT count(attachments) FROM erased) > 2 THEN RAISE query_canceled; END IF;

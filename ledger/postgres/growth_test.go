@@ -12,11 +12,10 @@ import (
 )
 
 func TestGrowth(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	servertest.Program(t, programs.PostgresContrib)
-	if testkit.Thorough() {
-		t.Run("aging", checkPlansWhileAging)
-	}
+	t.Run("aging", checkPlansWhileAging)
 	const (
 		// Placeholders keep the ledger from creating partitions for days that the test's clock does not reach.
 		setup = `CREATE EXTENSION pg_stat_statements; SELECT make_partitions('2026-12-01', '2026-12-01');

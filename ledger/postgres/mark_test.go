@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
 )
@@ -87,6 +88,7 @@ func TestMark_ManyNodes(t *testing.T) {
 // A restored ledger rejects a mark issued after the backup, even once it has issued as many marks
 // again, until an operator resumes it.
 func TestMark_RestoredLedger(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	server := servertest.NewPostgres(t)
 	url := createMigratedDatabase(t, server)

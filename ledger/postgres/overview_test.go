@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
@@ -133,6 +134,7 @@ func TestTallies_EndWithTheRecords(t *testing.T) {
 
 // ToSettle uses its index even if statistics show empty tables, and counts only the newest 10,000 deliveries.
 func TestPlans_ToSettleWithEmptyStatistics(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	url := privateDatabase(t)
 	logPlans(t, url)

@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
 // Plans are made while a day's partitions are empty, and stay cached as they fill. None may scan a
 // whole partition for a few IDs.
 func TestPlans_EmptyPartitions(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	server := servertest.NewPostgres(t, "session_preload_libraries=auto_explain", "auto_explain.log_min_duration=0", "autovacuum=off")
 	url := createMigratedDatabase(t, server)

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -40,6 +41,7 @@ func newIntents(prefix string, n int, order notifier.Order) []notifier.Intent {
 // An open transaction preserves the queue's dead rows, and statistics from an empty queue favor full
 // scans. Even so, no statement scans the whole queue, and most leases skip the dead index entries.
 func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	const rounds, size = 40, 50
 	url := privateDatabase(t)

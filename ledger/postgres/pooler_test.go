@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
 )
@@ -18,6 +19,7 @@ const ignoreParameters = "ignore_startup_parameters = statement_timeout, lock_ti
 // The ledger can be migrated repeatedly and used with every pooling mode. Audit reports each resulting
 // weakness by its name in accepted_settings.
 func TestPooler_Modes(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	server := servertest.NewPostgres(t)
 	execSQL(t, server.URL(), `CREATE ROLE test_node LOGIN`)

@@ -252,6 +252,7 @@ func TestNotifications_ManyDays(t *testing.T) {
 
 // Plans that were made for empty, analyzed partitions stay cached as those fill, and must still read by key.
 func TestPlans_ReceiptsOnAnalyzedEmptyPartitions(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	server := servertest.NewPostgres(t, "session_preload_libraries=auto_explain", "autovacuum=off")
 	url := createMigratedDatabase(t, server)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
@@ -16,6 +17,7 @@ import (
 // keys and partitions are being deleted. Exactly one creates the notification, and the other returns a
 // replay.
 func TestAccept_RaceAcrossMidnight(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	const midnights, callers, batch = 10, 4, 10
 	url := privateDatabase(t)
@@ -106,6 +108,7 @@ func acceptOnBothNodes(t *testing.T, nodes [2]*postgres.Ledger, in []notifier.In
 // An idempotency key yields replays until it expires, even while nodes drop partitions and delete
 // keys, and its day has ended.
 func TestDrop_KeepsUnexpiredKeys(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	url := privateDatabase(t)
 	clock := &struct {

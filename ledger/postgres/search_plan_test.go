@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -37,6 +38,7 @@ func logPlans(t *testing.T, url string) {
 
 // Every search reads a small index range, even if statistics show empty tables.
 func TestPlans_SearchesWithEmptyStatistics(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	const most = 400 // pages, enough for about 50 rows; the smallest table or index has twice as many
 	url := privateDatabase(t)

@@ -2,12 +2,14 @@ package postgres_test
 
 import (
 	"context"
+	"regexp"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/ledgertest"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
@@ -15,9 +17,22 @@ import (
 
 func TestMain(m *testing.M) { servertest.Main(m) }
 
+// laterSeed matches the conformance cases that repeat a randomized case with another seed.
+var laterSeed = regexp.MustCompile(`seed_[1-9]\d*$`)
+
 // The conformance suite passes with the nodes' role.
 func TestLedger(t *testing.T) {
 	t.Parallel()
+	runConformanceCases(t, func(name string) bool { return !laterSeed.MatchString(name) })
+}
+
+func TestLedger_LaterSeeds(t *testing.T) {
+	testkit.RequireThorough(t)
+	t.Parallel()
+	runConformanceCases(t, laterSeed.MatchString)
+}
+
+func runConformanceCases(t *testing.T, selected func(name string) bool) {
 	// The suite has its own databases, because its fake clock needs partitions for other dates, and each extra
 	// partition slows statements down.
 	pool := databasePool{make: func(t *testing.T) string {
@@ -33,6 +48,9 @@ func TestLedger(t *testing.T) {
 		return url
 	}}
 	ledgertest.Run(t, func(t *testing.T, now func() time.Time) ledgertest.Ledger {
+		if !selected(t.Name()) {
+			t.Skip("each case runs in either TestLedger or TestLedger_LaterSeeds")
+		}
 		url := pool.take(t)
 		return openTestLedger(t, nodeRoleURL(t, url), postgres.WithClock(now))
 	})

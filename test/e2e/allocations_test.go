@@ -14,6 +14,7 @@ import (
 
 // Garbage collection has no single cause in a profile, so small additions to the sending path add up unnoticed.
 func TestServe_AllocationsPerMessage(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	// The limits are about 10% above the measured values. Messages are sent one at a time, so none shares a commit.
 	const maxObjects, maxBytes, messages = 295, 25_500, 150
@@ -60,6 +61,7 @@ func TestServe_AllocationsPerMessage(t *testing.T) {
 }
 
 func TestServe_AllocationsPerReceipt(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	// The limits are about 20% above the measured values, which include a share of one scrape.
 	const maxObjects, maxBytes, rounds, receipts = 116, 16_200, 3, 300

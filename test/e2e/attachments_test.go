@@ -23,7 +23,7 @@ import (
 
 func TestAttachments(t *testing.T) {
 	t.Parallel()
-	for _, ledger := range []string{"sqlite", "postgres"} {
+	for _, ledger := range ledgersToTest() {
 		t.Run(ledger, func(t *testing.T) {
 			limit := byScale(300<<10, notifier.MaxAttachmentBytes)
 			w := newFileWorld(t, ledger, limit)

@@ -117,7 +117,7 @@ func TestBackup_CopyProtectsItself(t *testing.T) {
 
 func TestServe_RestoredTokenPausesOnce(t *testing.T) {
 	t.Parallel()
-	for _, ledger := range []string{"sqlite", "postgres"} {
+	for _, ledger := range ledgersToTest() {
 		t.Run(ledger, func(t *testing.T) {
 			t.Parallel()
 			sim := startProviders(t)
@@ -211,7 +211,7 @@ func TestBackup_DamagedFilesAreRejected(t *testing.T) {
 // messages that were accepted in between. The first hop of a held route is not given up.
 func TestServe_EachRestoreHoldsItsMessages(t *testing.T) {
 	t.Parallel()
-	for _, ledger := range []string{"sqlite", "postgres"} {
+	for _, ledger := range ledgersToTest() {
 		t.Run(ledger, func(t *testing.T) {
 			t.Parallel()
 			sim := startProviders(t)

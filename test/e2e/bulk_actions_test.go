@@ -97,7 +97,7 @@ func (o *operator) sendMessages(typ string, n int, at *timestamppb.Timestamp, ho
 func TestActs_ByFilterOverBothLedgers(t *testing.T) {
 	t.Parallel()
 	bin := testkit.Binary(t)
-	for _, ledger := range []string{"sqlite", "postgres"} {
+	for _, ledger := range ledgersToTest() {
 		t.Run(ledger, func(t *testing.T) {
 			t.Parallel()
 			sim := startProviders(t)

@@ -33,25 +33,15 @@ const (
 
 // arenas returns the number of cells that run concurrently, each on its own cluster. Cells with a Redis failover
 // share one additional cluster.
-func arenas() int {
-	if runsEveryCell() {
-		return 4
-	}
-	return 2
-}
+func arenas() int { return sampleOrAll(1, 4) }
 
-// chaosSample maps each fault to the order and step at which it is injected if not every cell runs.
+// chaosSample maps the faults of "make test" to the order and step at which they are injected. It must kill a node
+// under each order.
 var chaosSample = map[string]string{
 	chaosKilledBefore:   "send_first settle",
 	chaosKilledAfter:    "claim_first call",
-	chaosPaused:         "claim_first call",
-	chaosProviderLost:   "send_first call",
-	chaosRedisLost:      "claim_first claim",
 	chaosPostgresLost:   "claim_first permit",
-	chaosCommitLost:     "send_first complete",
 	chaosRedisFlushed:   "claim_first caps",
-	chaosRedisEmpty:     "send_first lease",
-	chaosRedisFailover:  "claim_first permit",
 	chaosPostgresKilled: "send_first accept",
 }
 
@@ -75,8 +65,9 @@ func TestChaosMatrix(t *testing.T) {
 			plain <- i
 		}
 	}
-	if n := len(plain) + len(failover); n < len(chaosFaults) {
-		t.Fatalf("%d cells for %d faults: chaosSample needs a possible cell for each fault", n, len(chaosFaults))
+	wantCells := sampleOrAll(len(chaosSample), len(chaosFaults))
+	if n := len(plain) + len(failover); n < wantCells {
+		t.Fatalf("%d cells for %d faults: chaosSample needs a possible cell for each fault", n, wantCells)
 	}
 	close(plain)
 	close(failover)
@@ -115,6 +106,7 @@ var optionalSteps = [...]string{"admit", "route", "advance"}
 
 // No process or ledger failure at an optional step loses or duplicates a message.
 func TestNodes_ChaosAtOptionalSteps(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	bin := testkit.Binary(t, "faultpoint")
 	faults := byScale([]string{chaosKilledAfter}, []string{chaosKilledBefore, chaosKilledAfter, chaosPaused, chaosPostgresKilled})

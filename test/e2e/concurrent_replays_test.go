@@ -93,6 +93,7 @@ var differences = []struct {
 // Fifty copies of a request reach three nodes at once over both protocols, and half of them differ.
 // Exactly one is stored. The others are replays that list their ignored fields, or key conflicts.
 func TestSend_FiftyConcurrentCopies(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	sim := startProviders(t)
 	policy := strings.Replace(quickPolicy(notifier.OrderSendFirst, 0), "data: {", "data: {more: {}, ", 1)

@@ -34,6 +34,7 @@ func startBorrowing(t *testing.T, dir, point string) *server {
 // precedes the choice of an account, so it has no rows here. The table also records which account made each attempt,
 // and how many messages each provider delivered.
 func TestCrashMatrix_Failover(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	cells := slices.DeleteFunc(slices.Clone(crashMatrix), func(c crashCell) bool { return c.none != "" || c.step == "accept" })
 	providers := startProviderPair(t)
@@ -53,9 +54,6 @@ func TestCrashMatrix_Failover(t *testing.T) {
 	rows := make([]string, len(cells))
 	t.Run("cell", func(t *testing.T) {
 		for i, c := range cells {
-			if !runsCrashRow(i) {
-				continue
-			}
 			// SMTP rejects an invalid address before the message, which leaves nothing in the provider's log.
 			channel := "sms"
 			if i%2 == 0 && c.step != "advance" {

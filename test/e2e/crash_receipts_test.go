@@ -17,6 +17,7 @@ import (
 // A node is killed during a batch of receipts, and again as soon as it has acknowledged the provider's retry. Every
 // receipt, suppression, fallback and event then exists exactly once.
 func TestCrash_ReceiptBatch(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	for _, tc := range []struct{ ledger, point string }{
 		{"sqlite", "advance.before"},
@@ -43,7 +44,7 @@ func finalEvent(i int) string {
 }
 
 func testReceiptBatchCrash(t *testing.T, ledger, point string) {
-	emails := testkit.Size(200, 600)
+	const emails = 600
 	bounces, complaints := emails/20, emails/20
 	const routed = quickRetries + "order: send_first\nlease: 2m\nroute: first\n" +
 		"channels: [{channel: email, template: note, give_up_after: 30m, send_timeout: 1m}, {channel: apns, template: note, send_timeout: 1m}]\n"

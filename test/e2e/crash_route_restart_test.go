@@ -69,6 +69,7 @@ func TestCrash_RouteResumes(t *testing.T) {
 // A bulk redrive restarts a suppressed route, whose first hop then fails. The server is killed just
 // before or after the route advances, and the redrive is retried. The provider's log has one SMS.
 func TestCrash_RouteRestarts(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	for _, order := range bothOrders {
 		for _, point := range []string{"advance.before", "advance.after"} {

@@ -25,6 +25,7 @@ type pushFailure struct {
 // Push fails in four ways, and the server is killed at each step. Under send_first the SMS
 // always follows. Under claim_first at most one hop takes effect.
 func TestCrash_Fallback(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	bin := testkit.Binary(t, "faultpoint")
 	_, points := parseEngineSteps(t)

@@ -217,6 +217,7 @@ func fenceWithoutHolds(attempts []notifier.AttemptView, i int) int64 {
 // The crash matrix must be able to fail. In a build without permits, a claim_first message is sent again after a
 // crash, and checkLog must detect the duplicate.
 func TestCrashMatrix_SeesAMissingPermit(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	bin := testkit.Binary(t, "faultpoint", "mutant_no_permit")
 	sim := startProviders(t)

@@ -269,6 +269,9 @@ func startInstallation(t *testing.T) *terminal {
 	return term
 }
 
+// sampledPages are the pages whose commands TestManual runs in "make test".
+var sampledPages = []string{"actions.md", "api.md"}
+
 // TestManual runs each page's commands in order, after the quick start. All must succeed and print
 // the output that the page shows.
 func TestManual(t *testing.T) {
@@ -278,6 +281,9 @@ func TestManual(t *testing.T) {
 			continue
 		}
 		t.Run(filepath.Base(page), func(t *testing.T) {
+			if !slices.Contains(sampledPages, filepath.Base(page)) {
+				requireFullRun(t)
+			}
 			t.Parallel()
 			term := startInstallation(t)
 			term.runCommands(t, slices.DeleteFunc(markedCommands(t, repoPath("docs", "guides/quick-start.md"), "quick-start"), func(line string) bool {

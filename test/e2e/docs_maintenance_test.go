@@ -17,6 +17,7 @@ const maintenancePage = "operations/maintenance.md"
 // A node with the shipped roles and ACL sends after each procedure. The switchovers follow the rotations, so that the
 // node must connect with its new logins.
 func TestMaintenancePage(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	r := newRunbook(t)
 	redis, replica := startShippedRedisPair(t)

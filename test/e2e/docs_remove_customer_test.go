@@ -12,6 +12,7 @@ import (
 
 // The recipe removes one tenant's messages and personal data, and leaves another's alone.
 func TestRecipes_RemoveCustomer(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	r := newRunbook(t)
 	r.useRedis(servertest.NewRedis(t).URL())

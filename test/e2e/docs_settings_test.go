@@ -19,6 +19,7 @@ func readFirstYAML(t *testing.T, page string) string {
 
 // TestManual_Settings applies the settings that a page describes to the quick start, and checks their effect.
 func TestManual_Settings(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	const sendOrder = "notifier send -type order_shipped -recipient u_42 -key order-5/shipped -to email=ann@example.com " +
 		"-data order_id=5 -data carrier=DHL"

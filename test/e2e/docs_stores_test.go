@@ -102,6 +102,7 @@ func (r runbook) usePostgresHosts(hosts string) {
 
 // A ledger moves from SQLite to Postgres. After both stores are lost, its dump is restored on a server without its roles.
 func TestPages_MoveAndRestoreOnNewServer(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	r := newRunbook(t)
 	r.startNode()
@@ -136,6 +137,7 @@ func TestPages_MoveAndRestoreOnNewServer(t *testing.T) {
 }
 
 func TestChangelog_UndoEarlierRoles(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	r := newRunbook(t)
 	r.useRedis(servertest.SharedRedis(t).URL())

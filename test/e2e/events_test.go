@@ -106,7 +106,7 @@ func (c *eventConsumer) awaitStates(notes []notifier.Notification) {
 // for a while. On Postgres, one transaction also commits long after later ones.
 func TestEvents_NoGaps(t *testing.T) {
 	t.Parallel()
-	for _, ledger := range []string{"sqlite", "postgres"} {
+	for _, ledger := range ledgersToTest() {
 		t.Run(ledger, func(t *testing.T) {
 			t.Parallel()
 			testEventFeed(t, ledger == "postgres")

@@ -111,6 +111,7 @@ func (r *fanoutRun) recordRSS(nodes ...*server) {
 // Nodes and the command are killed at random points of the upload. After a final rerun,
 // each recipient has one notification, and the provider received none twice.
 func TestFanout_Kills(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	r := newFanoutRun(t)
 	points := slices.Sorted(slices.Values(rand.Perm(r.recipients)[:byScale(2, 10)]))

@@ -31,7 +31,7 @@ const forgotten = "zq7private"
 // completes the erasure.
 func TestForget_LeavesNoTrace(t *testing.T) {
 	t.Parallel()
-	for _, ledger := range []string{"sqlite", "postgres"} {
+	for _, ledger := range ledgersToTest() {
 		t.Run(ledger, func(t *testing.T) {
 			t.Parallel()
 			testForget(t, ledger == "postgres")

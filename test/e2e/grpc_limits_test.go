@@ -135,6 +135,7 @@ func checkBothProtocolsServed(t *testing.T, s *server, service notifierv1.Notifi
 // Under a flood of idle connections and incomplete messages, the server rejects the oldest calls,
 // limits its memory, and still serves other clients over both protocols.
 func TestGRPC_Flood(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	sim := startProviders(t)
 	dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})

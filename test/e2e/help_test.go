@@ -8,6 +8,7 @@ import (
 
 // TestExamples runs the example in each command's help, in the order listed.
 func TestExamples(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	c := newCLI(t, nil)
 	var lines []string

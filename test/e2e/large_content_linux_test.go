@@ -17,6 +17,7 @@ import (
 // Small requests that render to large messages are all stored, after client retries, and the node's memory stays
 // below 400 MB.
 func TestAccept_LargeContent(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	for _, ledger := range []string{"sqlite", "postgres"} {
 		t.Run(ledger, func(t *testing.T) {

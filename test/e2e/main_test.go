@@ -36,7 +36,8 @@
 //   - statusz: /statusz fails while messages do not arrive, and recovers afterwards, with servers
 //     on both ledgers. Only "make thorough" runs it.
 //   - docs: the manual's commands work in a terminal, and its reference pages are complete.
-//     "make test" runs them, except for Litestream's commands, which are in "make interop".
+//     "make test" samples them, and "make thorough" runs the rest. Litestream's commands are in
+//     "make interop".
 //   - deploy, alerts, grafana: the files in deploy/ work with the real stores and Prometheus, and
 //     use only metrics that exist. "make test" and "make thorough" run them.
 //

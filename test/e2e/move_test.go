@@ -99,6 +99,7 @@ func (m *move) killAt(lock string, abort bool) {
 
 // The move is killed at each of its steps. At most one ledger can be served after each, and every message is sent once.
 func TestMove_KilledAtEachStep(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	m := newMove(t)
 	var messages []message
@@ -178,6 +179,7 @@ func TestMove_KilledAtEachStep(t *testing.T) {
 
 // A moved backup stays protected, and values that Postgres cannot store or read fail at most their own delivery.
 func TestMove_DamagedBackupThroughAPooler(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	m := newMove(t)
 	m.old.start()

@@ -15,6 +15,7 @@ import (
 // Three nodes on a Redis Cluster are killed under traffic, and Redis loses its data. The providers' log must stay within
 // every limit, each runaway type gets one pause, and a resume sends the held messages as their order promises.
 func TestNodes_CapScopes(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	const perNumber, perCountry, perTenant = 3, 8, 25
 	policy := func(order, channel, caps string) string {
@@ -40,7 +41,7 @@ func TestNodes_CapScopes(t *testing.T) {
 			m.To["sms"][0]["number"] = number
 			codes = append(codes, node.mustSend(m, false))
 		}
-		if i%testkit.Size(23, 6) == 1 {
+		if i%6 == 1 {
 			node.kill()
 			node.start()
 		}

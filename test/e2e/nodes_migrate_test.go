@@ -66,6 +66,7 @@ func TestMigrate_TwoProcessesAtOnce(t *testing.T) {
 
 // Two nodes that start at once with -migrate on an empty database both come up.
 func TestServe_TwoMigrateAtOnce(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	bin, dir := testkit.Binary(t), writePostgresInstallation(t)
 	var both sync.WaitGroup

@@ -18,6 +18,7 @@ import (
 // A pause applies on every node, survives a kill of all nodes, and affects no other type. With the measure
 // tag, it must also apply within two seconds and add no latency.
 func TestNodes_PauseOfOneType(t *testing.T) {
+	requireFullRun(t)
 	parallelUnlessMeasured(t)
 	rounds, calm, every := byScale(1, 5), byScale(time.Second, 10*time.Second), byScale(100*time.Millisecond, 10*time.Millisecond)
 	sim := startProviders(t)

@@ -12,6 +12,7 @@ import (
 
 // Quiet hours survive a kill, and the request's time zone overrides the policy's.
 func TestNodes_QuietHours(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	bin, sim := testkit.Binary(t, "faultpoint"), startProviders(t)
 	database, redis := ledgerDatabase(t), servertest.NewRedis(t)

@@ -23,6 +23,7 @@ var (
 // During a Redis outage, notifications are still accepted, send_first continues, and claim_first waits for recovery.
 // A frequency cap is exceeded by at most the number of attempts that the metrics report as unchecked.
 func TestNodes_RedisDeadForTenLeases(t *testing.T) {
+	requireFullRun(t)
 	parallelUnlessMeasured(t)
 	rounds, calm, every := byScale(1, 5), byScale(time.Second, redisAway), byScale(100*time.Millisecond, 10*time.Millisecond)
 	sim := startProviders(t)

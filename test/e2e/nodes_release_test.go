@@ -30,6 +30,7 @@ func claimScriptSHA1(t *testing.T, name string) []byte {
 // that outlasts the lease. The retry must not wait for the claim to expire, because a claim with a permit lasts as
 // long as a tombstone.
 func TestNodes_ReleaseOfAClaimIsLost(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	for name, away := range map[string]time.Duration{"its reply": 0, "for longer than the call": 5 * time.Second} {
 		t.Run(name, func(t *testing.T) {

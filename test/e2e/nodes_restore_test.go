@@ -47,6 +47,7 @@ func TestNodes_RestoreWithinTheTombstones(t *testing.T) {
 // After the tombstones have expired, nothing in the backup is sent again until an operator resumes it. New send_first
 // requests are sent, and all duplicates are recorded as such.
 func TestNodes_RestoreAfterTheTombstones(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	r := newRestore(t, "1s", "4s")
 	r.backUpAndSend()
@@ -262,6 +263,7 @@ func (r *restore) resumeAll() {
 // The backup contains a delivery's lease but not its permit, and the node dies during the provider request. After the
 // restore, the sweep records the attempt as not sent, but must keep the claim in Redis.
 func TestNodes_RestoreLosesPermit(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	sim, faults, backup := startProviders(t), t.TempDir(), t.TempDir()+"/backup"
 	// The lease must outlast the backup.

@@ -17,6 +17,7 @@ import (
 // Five versions of each entity arrive in random order at three nodes, which are killed in
 // turn. The provider never receives a lower version after a higher one.
 func TestNodes_EntityVersions(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	const versions = 5
 	kills, perKill := byScale(2, 12), byScale(12, 50)

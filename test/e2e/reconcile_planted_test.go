@@ -148,6 +148,7 @@ func (l *plantedLedger) checkReport(t *testing.T, report *reconcile.Report, slac
 }
 
 func TestReconcile_PlantedDifferences(t *testing.T) {
+	requireFullRun(t)
 	parallelUnlessMeasured(t)
 	const slack = 10 * time.Second
 	bin := testkit.Binary(t)

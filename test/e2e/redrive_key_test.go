@@ -38,7 +38,7 @@ func startStoringReceiver(t *testing.T, statuses ...int) *loggingReceiver {
 
 func TestRedrive_ReceiverThatStoresResponses(t *testing.T) {
 	t.Parallel()
-	for _, ledger := range []string{"sqlite", "postgres"} {
+	for _, ledger := range ledgersToTest() {
 		t.Run(ledger, func(t *testing.T) {
 			t.Parallel()
 			// Two attempts are enough to replay a stored response.

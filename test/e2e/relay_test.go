@@ -139,6 +139,7 @@ func newRelayMessage(i int) sdk.Message {
 }
 
 func TestRelay_OneNotificationPerRecord(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	relaytest.Each(t, func(t *testing.T, source relaytest.Source) {
 		sim := startProviders(t)

@@ -115,6 +115,7 @@ func TestResend(t *testing.T) {
 // A resend that is retried after a crash before or after its commit sends one more message. In between, it is either
 // linked or absent.
 func TestResend_SurvivesACrash(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	onBothLedgers(t, testResendSurvivesACrash)
 }

@@ -132,7 +132,7 @@ const retryAllPending = `{"filter": {"state": "pending"}}`
 
 func TestRetryNow_SendsNoExtraCopy(t *testing.T) {
 	t.Parallel()
-	for _, ledger := range []string{"sqlite", "postgres"} {
+	for _, ledger := range ledgersToTest() {
 		t.Run(ledger, func(t *testing.T) {
 			t.Parallel()
 			const webhooks = 4

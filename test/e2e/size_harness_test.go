@@ -16,3 +16,16 @@ func requireFullRun(t *testing.T) {
 		testkit.RequireThorough(t)
 	}
 }
+
+// sampleOrAll returns sample in "make test", and all in a full run.
+func sampleOrAll[T any](sample, all T) T {
+	if runsEveryCell() {
+		return all
+	}
+	return sample
+}
+
+// ledgersToTest returns the ledgers on which a feature's test runs. "make test" leaves Postgres to the conformance suite.
+func ledgersToTest() []string {
+	return sampleOrAll([]string{"sqlite"}, []string{"sqlite", "postgres"})
+}

@@ -62,6 +62,7 @@ type stormKill struct {
 // A measured run has the machine to itself, because the number of interrupted requests depends on the
 // available CPU.
 func TestStorm(t *testing.T) {
+	requireFullRun(t)
 	parallelUnlessMeasured(t)
 	bin := testkit.Binary(t, "faultpoint")
 	for seed := range stormSeeds {

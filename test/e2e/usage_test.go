@@ -17,6 +17,7 @@ import (
 // After kills, a failover, duplicates and erasures, each provider's log lies between the accepted attempts and their sum
 // with the unknown ones.
 func TestUsage_AgreesWithTheProviders(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	onBothLedgers(t, func(t *testing.T, place func(string) string) {
 		providers, policies, began := startProviderPair(t), map[string]string{}, time.Now()
@@ -35,7 +36,7 @@ func TestUsage_AgreesWithTheProviders(t *testing.T) {
 		lossy := []simulate.Fault{{Kind: simulate.FaultDropReply, Times: 1}, {Kind: simulate.FaultDropReply, Probability: 0.1}, {Kind: simulate.FaultDelay, Delay: 20 * time.Millisecond}}
 		providers.primary.SetFaults(lossy)
 		providers.backup.SetFaults(lossy)
-		messages := testkit.Size(40, 1000)
+		const messages = 1000
 		var ids []string
 		segments, countries := map[string]int64{}, map[string]string{}
 		for i := range messages {

@@ -19,7 +19,7 @@ import (
 // able to deliver the at-most-once campaign after the correction.
 func TestWrongAPNsEnvironment(t *testing.T) {
 	t.Parallel()
-	for _, ledger := range []string{"sqlite", "postgres"} {
+	for _, ledger := range ledgersToTest() {
 		t.Run(ledger, func(t *testing.T) {
 			t.Parallel()
 			testWrongEnvironment(t, ledger == "postgres")

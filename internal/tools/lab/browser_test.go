@@ -9,6 +9,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/uitest"
 	"github.com/notifier/notifier/servertest/browser"
 )
@@ -16,6 +17,7 @@ import (
 // Runs three scenarios and then all of them in a browser, and checks the accessibility of each
 // result.
 func TestBrowser_ThreeFailures(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	l := openLab(t)
 	ctx := browser.Open(t)

@@ -26,6 +26,7 @@ import (
 
 // An operator uses every page and action of a real server, behind a proxy with a sub-path.
 func TestBrowser_OnCall(t *testing.T) {
+	testkit.RequireThorough(t)
 	t.Parallel()
 	s := startServer(t)
 	target, err := url.Parse(s.url)
@@ -240,7 +241,7 @@ func TestBrowser_Accessible(t *testing.T) {
 	few := f.notifications
 	f.notifications = []*notifier.Notification{few[0], few[1], few[5]}
 	paths := append(pagePathsOf(f), newSite(f.config()).get(t, "/attention").link("Review"), "/accounts?id=sms.main", "/nothing")
-	for _, path := range testkit.Size([]string{"/", "/notifications/" + few[0].ID.String()}, paths) {
+	for _, path := range testkit.Size([]string{"/"}, paths) {
 		browser.Do(t, ctx, chromedp.EmulateViewport(390, 844), chromedp.Navigate(s.URL+path))
 		evaluate[any](t, ctx, `document.querySelectorAll("details").forEach((d) => d.open = true)`)
 		evaluate[any](t, ctx, string(axe)+"; null")

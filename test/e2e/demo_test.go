@@ -144,7 +144,6 @@ func TestDemo(t *testing.T) {
 	bin := testkit.Binary(t)
 	for name, test := range map[string]func(*testing.T, string){
 		"runs the main scenes":           testDemoRunsMainScenes,
-		"runs all scenes":                testDemoRunsAllScenes,
 		"serves until interrupted":       testDemoServesUntilInterrupted,
 		"serves pages during the scenes": testDemoServesPagesDuringScenes,
 		"interrupted in a scene":         testDemoInterruptedInScene,
@@ -173,8 +172,10 @@ func testDemoRunsMainScenes(t *testing.T, bin string) {
 	}
 }
 
-func testDemoRunsAllScenes(t *testing.T, bin string) {
-	startDemo(t, bin, "-once", "-all").checkScenes(demo.Scenes(),
+func TestDemo_RunsAllScenes(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	startDemo(t, testkit.Binary(t), "-once", "-all").checkScenes(demo.Scenes(),
 		"price_drop claim_first 11 12 0 11 0 4",
 		"weekly_digest claim_first [2-6] [2-6] 0 [2-6] 0 0",
 		"appointment send_first 1 1 0 1 0 0",
@@ -221,6 +222,7 @@ func (r *demoRun) checkScenes(scenes []demo.Scene, rows ...string) string {
 
 // Without the permit, a crash makes claim_first send a duplicate. The demo must detect it.
 func TestDemo_SeesMissingPermit(t *testing.T) {
+	requireFullRun(t)
 	t.Parallel()
 	r := startDemo(t, testkit.Binary(t, "faultpoint", "mutant_no_permit"), "-once", "-scene", "crash")
 	r.awaitExit(3)

@@ -53,7 +53,7 @@ func parsePause(form url.Values, now time.Time) (notifier.Pause, error) {
 		p.Account = name
 	}
 	if !p.Selects() {
-		return p, invalidFieldError("", "Choose a type, a channel or an account to pause.")
+		return p, invalidFieldError("", "Choose a tenant, a type, a channel or an account to pause.")
 	}
 	if form.Get("until") != "" {
 		duration, err := parsePeriod("until", form.Get("until"), pauseDurations)

@@ -12,7 +12,7 @@ func TestAccountViews(t *testing.T) {
 	t.Parallel()
 	set := loadPolicy(t, "note", "order: claim_first\nchannels: [{channel: email, account: main}]\n")
 	one := Account{MaxInFlight: 1}
-	e, err := New(Config{Policies: set, Accounts: map[notifier.Channel]map[string]Account{
+	e, err := newEngineWithoutContent(Config{Policies: set, Accounts: map[notifier.Channel]map[string]Account{
 		notifier.ChannelEmail: {"main": one, "bulk": one}, notifier.ChannelAPNs: {"shop": one},
 	}})
 	if err != nil {

@@ -7,7 +7,9 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/policy"
+	"github.com/notifier/notifier/templates"
 )
 
 func loadPolicy(t *testing.T, name, body string) *policy.Set {
@@ -21,10 +23,17 @@ func loadPolicy(t *testing.T, name, body string) *policy.Set {
 	return set
 }
 
+// newEngineWithoutContent returns an engine for a test that sends nothing.
+func newEngineWithoutContent(cfg Config) (*Engine, error) {
+	cfg.Claims = claims.NewMemory()
+	cfg.Templates = new(templates.Set)
+	return New(cfg)
+}
+
 func TestAdopt(t *testing.T) {
 	t.Parallel()
 	const body = "order: send_first\nexpires_after: 1h\nchannels: [{channel: email}]\ntombstone: "
-	e, err := New(Config{Policies: loadPolicy(t, "first", body+"20m\n"), PublicURL: "https://notify.example.com",
+	e, err := newEngineWithoutContent(Config{Policies: loadPolicy(t, "first", body+"20m\n"), PublicURL: "https://notify.example.com",
 		Accounts: map[notifier.Channel]map[string]Account{notifier.ChannelEmail: {"main": {}}}})
 	if err != nil {
 		t.Fatal(err)
@@ -36,12 +45,12 @@ func TestAdopt(t *testing.T) {
 		}
 	}
 	want("first", "second", "20m0s")
-	if err := e.Adopt(t.Context(), loadPolicy(t, "second", body+"30m\n"), nil); err != nil {
+	if err := e.Adopt(t.Context(), loadPolicy(t, "second", body+"30m\n"), new(templates.Set)); err != nil {
 		t.Fatal(err)
 	}
 	want("second", "first", "30m0s")
 	// This engine has no secret for unsubscribe links.
-	err = e.Adopt(t.Context(), loadPolicy(t, "third", body+"40m\nunsubscribe: true\n"), nil)
+	err = e.Adopt(t.Context(), loadPolicy(t, "third", body+"40m\nunsubscribe: true\n"), new(templates.Set))
 	if err == nil || !strings.Contains(err.Error(), "third") {
 		t.Errorf("got %v, want an error that names the type", err)
 	}
@@ -49,14 +58,14 @@ func TestAdopt(t *testing.T) {
 		"a removal":    {"other": {}},
 		"a new backup": {"main": {Failover: channels.FailoverConfig{To: "other"}}, "other": {}},
 	} {
-		_, err = PrepareReload(t.Context(), e, loadPolicy(t, "fourth", body+"50m\n"), nil, map[notifier.Channel]map[string]Account{notifier.ChannelEmail: accounts})
+		_, err = PrepareReload(t.Context(), e, loadPolicy(t, "fourth", body+"50m\n"), new(templates.Set), map[notifier.Channel]map[string]Account{notifier.ChannelEmail: accounts})
 		if err == nil || !strings.Contains(err.Error(), "email.main") || len(e.accounts()) != 1 {
 			t.Errorf("%s: got %v and %d accounts, want an error that names the account, and no change", change, err, len(e.accounts()))
 		}
 	}
 	want("second", "third", "30m0s")
 	// The tombstone retention period does not shrink, because accepted deliveries keep their original settings.
-	if err := e.Adopt(t.Context(), loadPolicy(t, "fifth", body+"15m\n"), nil); err != nil {
+	if err := e.Adopt(t.Context(), loadPolicy(t, "fifth", body+"15m\n"), new(templates.Set)); err != nil {
 		t.Fatal(err)
 	}
 	want("fifth", "second", "30m0s")

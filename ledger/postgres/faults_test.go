@@ -15,11 +15,13 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
+// longTimeouts is a suffix for a ledger's URL.
+const longTimeouts = "&statement_timeout=2min&lock_timeout=1min&idle_in_transaction_session_timeout=2min"
+
 // openTestLedger opens a migrated database, with timeouts long enough for a busy machine.
 func openTestLedger(t testing.TB, url string, options ...postgres.Option) *postgres.Ledger {
 	t.Helper()
-	const patient = "&statement_timeout=2min&lock_timeout=1min&idle_in_transaction_session_timeout=2min"
-	l, err := postgres.Open(t.Context(), url+patient, options...)
+	l, err := postgres.Open(t.Context(), url+longTimeouts, options...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,13 +47,51 @@ func runConformanceCases(t *testing.T, selected func(name string) bool) {
 				END LOOP; END $$`)
 		return url
 	}}
+	open := testkit.Size(newConnectionCache(t).openLedger, openTestLedger)
 	ledgertest.Run(t, func(t *testing.T, now func() time.Time) ledgertest.Ledger {
 		if !selected(t.Name()) {
 			t.Skip("each case runs in either TestLedger or TestLedger_LaterSeeds")
 		}
 		url := pool.take(t)
-		return openTestLedger(t, nodeRoleURL(t, url), postgres.WithClock(now))
+		return open(t, nodeRoleURL(t, url), postgres.WithClock(now))
 	})
+}
+
+// connectionCache lets consecutive tests of a database reuse its connections. Otherwise, a small test spends most of its
+// time on starting Postgres processes and planning their statements.
+type connectionCache struct {
+	mu sync.Mutex
+	// owners has the ledger that owns the connections to each URL.
+	owners map[string]*postgres.Ledger
+}
+
+func newConnectionCache(t *testing.T) *connectionCache {
+	c := &connectionCache{owners: map[string]*postgres.Ledger{}}
+	t.Cleanup(func() {
+		for _, owner := range c.owners {
+			owner.Close()
+		}
+	})
+	return c
+}
+
+// openLedger returns a new ledger that uses the cached connections to url.
+func (c *connectionCache) openLedger(t testing.TB, url string, options ...postgres.Option) *postgres.Ledger {
+	t.Helper()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.owners[url] == nil {
+		owner, err := postgres.Open(context.Background(), url+longTimeouts, options...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.owners[url] = owner
+	}
+	l, err := postgres.OpenWithPoolsOf(t.Context(), c.owners[url], options...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
 }
 
 // pooledDatabase returns an empty, migrated database that later tests reuse. The test must not change its schema.

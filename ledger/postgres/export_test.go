@@ -1,0 +1,22 @@
+package postgres
+
+import "context"
+
+// OpenWithPoolsOf is like Open, but uses the connections of owner, and none of its other state. Close only owner.
+func OpenWithPoolsOf(ctx context.Context, owner *Ledger, options ...Option) (*Ledger, error) {
+	l := newLedger(options)
+	l.pooler = owner.pooler
+	l.hot = reusePool(owner.hot)
+	l.reads = reusePool(owner.reads)
+	return l, l.initialize(ctx)
+}
+
+// reusePool wraps the connections of p again. It empties a pool that a concurrent test has filled, because a machine with
+// many cores would otherwise exceed the server's connection limit.
+func reusePool(p *pool) *pool {
+	const maxReused = 3
+	if p.conns.Stat().TotalConns() > maxReused {
+		p.conns.Reset()
+	}
+	return wrapPool(p.conns, p.pooler)
+}

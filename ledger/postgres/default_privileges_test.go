@@ -14,7 +14,6 @@ import (
 // Default privileges can give other roles access to every new table. roles.sql revokes it for the
 // ledger's existing tables and future partitions, but not for unrelated tables.
 func TestRoles_RevokeDefaultPrivileges(t *testing.T) {
-	testkit.RequireThorough(t)
 	t.Parallel()
 	const nothing = `SELECT 1`
 	for name, c := range map[string]struct{ role, give string }{
@@ -28,6 +27,9 @@ func TestRoles_RevokeDefaultPrivileges(t *testing.T) {
 		"no default rights":            {"test_other", nothing},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "default rights in the schema" {
+				testkit.RequireThorough(t)
+			}
 			t.Parallel()
 			database := servertest.SharedPostgres(t).Database(t)
 			execSQL(t, database, createRoleSQL("test_host", "LOGIN CREATEROLE"))

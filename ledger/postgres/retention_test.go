@@ -108,7 +108,6 @@ func acceptOnBothNodes(t *testing.T, nodes [2]*postgres.Ledger, in []notifier.In
 // An idempotency key yields replays until it expires, even while nodes drop partitions and delete
 // keys, and its day has ended.
 func TestDrop_KeepsUnexpiredKeys(t *testing.T) {
-	testkit.RequireThorough(t)
 	t.Parallel()
 	url := privateDatabase(t)
 	clock := &struct {

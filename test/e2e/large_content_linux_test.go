@@ -17,9 +17,8 @@ import (
 // Small requests that render to large messages are all stored, after client retries, and the node's memory stays
 // below 400 MB.
 func TestAccept_LargeContent(t *testing.T) {
-	requireFullRun(t)
 	t.Parallel()
-	for _, ledger := range []string{"sqlite", "postgres"} {
+	for _, ledger := range ledgersToTest() {
 		t.Run(ledger, func(t *testing.T) {
 			node := startReportNode(t, ledger)
 			api, err := client.New(client.Config{URL: node.url(), Retry: func(_ error, elapsed time.Duration) bool { return elapsed < 10*time.Minute }})

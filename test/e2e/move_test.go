@@ -179,7 +179,6 @@ func TestMove_KilledAtEachStep(t *testing.T) {
 
 // A moved backup stays protected, and values that Postgres cannot store or read fail at most their own delivery.
 func TestMove_DamagedBackupThroughAPooler(t *testing.T) {
-	requireFullRun(t)
 	t.Parallel()
 	m := newMove(t)
 	m.old.start()

@@ -11,7 +11,6 @@ import (
 
 // A rolling restart under load causes no losses, duplicates or expired leases.
 func TestNodes_RollingRestart(t *testing.T) {
-	requireFullRun(t)
 	t.Parallel()
 	sim := startProviders(t)
 	dir := writeInstallation(t, sim, 0, map[string]string{

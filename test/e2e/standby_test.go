@@ -23,9 +23,8 @@ import (
 // every acknowledged notification survives. With an asynchronous one, some are lost, and /readyz
 // has warned about it. The node has the restricted role and a URL with both hosts.
 func TestStandby_Promotion(t *testing.T) {
-	requireFullRun(t)
 	t.Parallel()
-	for _, mode := range []string{"sync", "async"} {
+	for _, mode := range sampleOrAll([]string{"async"}, []string{"sync", "async"}) {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
 			sim, bin := startProviders(t), testkit.Binary(t)

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
@@ -27,6 +28,7 @@ func TestCustomerWebhooksExample_Burst(t *testing.T) {
 		}
 		return body
 	})
+	began := time.Now()
 	var ids []string
 	for i := range events {
 		key := fmt.Sprint("evt_", i)
@@ -42,6 +44,10 @@ func TestCustomerWebhooksExample_Burst(t *testing.T) {
 		if n.State != notifier.StateSent {
 			t.Errorf("%s is %s, want sent", n.Key, n.State)
 		}
+	}
+	// The events need three of the cap's windows. A slow machine cannot fail this check.
+	if took := time.Since(began); took < 2*time.Second {
+		t.Errorf("%d events were sent in %s, want at most 20 a second", events, took)
 	}
 	receiver.mu.Lock()
 	defer receiver.mu.Unlock()

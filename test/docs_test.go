@@ -73,6 +73,7 @@ func TestPages_LinksResolve(t *testing.T) {
 		}
 		pages = append(pages, found...)
 	}
+	anchors := map[string][]string{} // by page
 	for _, page := range pages {
 		for _, link := range linked.FindAllStringSubmatch(readProse(t, page), -1) {
 			if absoluteURL.MatchString(link[1]) {
@@ -87,7 +88,13 @@ func TestPages_LinksResolve(t *testing.T) {
 				t.Errorf("%s: the link %s leads to no file", page, link[1])
 				continue
 			}
-			if anchor != "" && !slices.Contains(headingAnchors(readProse(t, to)), anchor) {
+			if anchor == "" {
+				continue
+			}
+			if anchors[to] == nil {
+				anchors[to] = headingAnchors(readProse(t, to))
+			}
+			if !slices.Contains(anchors[to], anchor) {
 				t.Errorf("%s: the link %s leads to no heading", page, link[1])
 			}
 		}

@@ -43,11 +43,11 @@ jobs:
           persist-credentials: false
       - run: .github/test-image.sh
 
-  # The README's "make test", on macOS and with the newest Go. It installs its own servers.
+  # The README's "make test", and then the tests that it samples, on macOS and with the newest Go. They install their own servers.
   test:
     name: make test (${{ matrix.os }}, Go ${{ matrix.go }})
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 60
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
@@ -63,3 +63,4 @@ jobs:
           go-version: ${{ matrix.go }}
           check-latest: true
       - run: make test
+      - run: make thorough

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/redisscript"
 	"github.com/notifier/notifier/servertest"
 )
@@ -198,6 +199,7 @@ func TestRedis_AgreesWithTheModel(t *testing.T) {
 		testRedisAgreesWithTheModel(t, servertest.SharedRedis(t).URL(), 8)
 	})
 	t.Run("cluster", func(t *testing.T) {
+		testkit.RequireThorough(t)
 		t.Parallel()
 		testRedisAgreesWithTheModel(t, servertest.NewRedisCluster(t).URL(), 0)
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/notifier/notifier/dashboard"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/uitest"
 	"github.com/notifier/notifier/servertest/browser"
 )
@@ -46,7 +47,8 @@ func checkLongValues(t *testing.T, ctx context.Context) {
 		const cut = !cell.checkVisibility() || cell.scrollWidth > cell.clientWidth;
 		return outside || cut && !cell.closest(".notifications");
 	}).map((cell) => cell.textContent)`
-	for _, path := range []string{"/pauses", "/suppressions", "/attention", "/fanouts", "/policies?type=receipt", "/notifications"} {
+	paths := []string{"/pauses", "/suppressions", "/attention", "/fanouts", "/policies?type=receipt", "/notifications"}
+	for _, path := range testkit.Size([]string{"/pauses", "/notifications"}, paths) {
 		browse(t, ctx, s.URL+path)
 		for _, width := range []int64{390, 1280} {
 			browser.Do(t, ctx, chromedp.EmulateViewport(width, 844))

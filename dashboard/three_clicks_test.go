@@ -11,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // maxClicks is the most clicks allowed from the overview to a delivery's explanation.
@@ -110,7 +111,7 @@ var reasonRows = []reasonRow{
 func TestThreeClicks(t *testing.T) {
 	t.Parallel()
 	s := newReasonEnv(t)
-	for _, r := range slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons(), notifier.AllAttemptReasons()) {
+	for i, r := range slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons(), notifier.AllAttemptReasons()) {
 		at := slices.IndexFunc(reasonRows, func(row reasonRow) bool { return row.reason == r })
 		if at < 0 {
 			t.Errorf("%s has no row", r)
@@ -118,6 +119,9 @@ func TestThreeClicks(t *testing.T) {
 		}
 		row := &reasonRows[at]
 		t.Run(string(r), func(t *testing.T) {
+			if i%3 != 0 {
+				testkit.RequireThorough(t)
+			}
 			t.Parallel()
 			row.cause(t, s, row)
 			s.checkFindable(t, row)

@@ -25,7 +25,7 @@ var actionsSeed = flag.Uint64("actions.seed", 1, "seed of TestOperatorActions_Ra
 // actions, but not how they interleave with attempts.
 func TestOperatorActions_Random(t *testing.T) {
 	t.Parallel()
-	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
+	onSampledLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
 		p := &lossyProvider{effects: map[notifier.DeliveryID]int{}}
 		e, _, stop := startEngine(t, l, sole, func(c *delivery.Config, policies map[string]string) {
 			policies["alert"] = strings.Replace(policies["alert"], "max_unknown: 3", "max_unknown: 2", 1)

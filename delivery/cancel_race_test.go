@@ -32,7 +32,19 @@ func TestCancel_RacesTheAttempt(t *testing.T) {
 }
 
 // onBothLedgers runs test on an empty SQLite ledger and an empty Postgres ledger.
-func onBothLedgers(t *testing.T, test func(t *testing.T, l checkedLedger, sole bool)) {
+func onBothLedgers(t *testing.T, test ledgerTest) {
+	onSQLite(t, test)
+	onPostgres(t, test)
+}
+
+// onSampledLedgers is like onBothLedgers, but leaves Postgres to "make thorough".
+func onSampledLedgers(t *testing.T, test ledgerTest) {
+	testkit.Size(onSQLite, onBothLedgers)(t, test)
+}
+
+type ledgerTest func(t *testing.T, l checkedLedger, sole bool)
+
+func onSQLite(t *testing.T, test ledgerTest) {
 	t.Run("sqlite", func(t *testing.T) {
 		t.Parallel()
 		l, err := sqlite.Open(t.Context(), testkit.LedgerFile(t, sqlite.Open))
@@ -42,6 +54,9 @@ func onBothLedgers(t *testing.T, test func(t *testing.T, l checkedLedger, sole b
 		t.Cleanup(func() { _ = l.Close() })
 		test(t, l, true)
 	})
+}
+
+func onPostgres(t *testing.T, test ledgerTest) {
 	t.Run("postgres", func(t *testing.T) {
 		t.Parallel()
 		l, err := postgres.Open(t.Context(), ledgerdb.New(t, postgres.Migrate))

@@ -22,7 +22,7 @@ import (
 // they cannot hide a missed STOP.
 func TestOptOut_Random(t *testing.T) {
 	t.Parallel()
-	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
+	onSampledLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
 		m := &replyModel{providerPair: newProviderPair(), rand: rand.New(rand.NewPCG(*featuresSeed, 0)), store: l, sole: sole,
 			starts: map[replyLine]int{}, removals: map[smsScope]int{}, byPerson: map[smsScope]bool{}, verdicts: map[string]int{},
 			refused: map[smsScope]bool{}, lent: map[smsScope]bool{}, storedOnBackup: map[smsScope]bool{}}

@@ -39,6 +39,9 @@ func TestReceivers_ThrottledURLsAndHosts(t *testing.T) {
 		"a limited host, many URLs": {10, func(i int) string { return fmt.Sprint(i) }},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "one throttled URL" && name != "a limited host, five URLs" {
+				requireThoroughOrRace(t)
+			}
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				w := newReceiverWorld(t, slots, 5, withPolicy("order", withBackoff))

@@ -17,6 +17,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // hostileText is text that has a special meaning in some output format. It is written as raw JSON,
@@ -195,7 +196,9 @@ func TestInjection(t *testing.T) {
 	sim.Watch(seen.add)
 	base := newCLI(t, nil).serve(filepath.Join(dir, configName)).url
 	all := requestFields(sim)
-	for _, p := range append(all, requestField{allFreeText, "", true}) {
+	// In the sample, each field gets a different quarter of the corpus.
+	stride := testkit.Size(4, 1)
+	for field, p := range append(all, requestField{allFreeText, "", true}) {
 		t.Run(p.name, func(t *testing.T) {
 			usual, _ := seen.postAndParse(t, base, injectedBody(all, p.name, "", "/"+p.name), "", false)
 			if len(usual) < 100 {
@@ -204,6 +207,9 @@ func TestInjection(t *testing.T) {
 			for i, h := range corpus {
 				if p.isFreeText && h.isFreeText != (p.name == allFreeText) {
 					continue // free text is tested in all fields at once, and other text field by field
+				}
+				if p.name != allFreeText && (field+i)%stride != 0 {
+					continue
 				}
 				got, unsent := seen.postAndParse(t, base, injectedBody(all, p.name, h.json, fmt.Sprintf("/%s/%d", p.name, i)), h.decode(), !p.isFreeText)
 				switch {

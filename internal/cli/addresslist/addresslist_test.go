@@ -10,6 +10,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func readList(text, column, channel string) (*List, error) {
@@ -133,7 +134,7 @@ func TestRead_AnyText(t *testing.T) {
 	t.Parallel()
 	parts := []string{"a@b.example", "+15555550100", "x", "\"", "\"\"", "\n", "\n", "\r\n", ",", ";", "\t", "|", " ", "sep=;", "<", ">", "=", "\ufeff"}
 	random := rand.New(rand.NewPCG(1, 2))
-	for range 20_000 {
+	for range testkit.Size(2_000, 20_000) {
 		var b strings.Builder
 		for range random.IntN(16) {
 			b.WriteString(parts[random.IntN(len(parts))])
@@ -175,7 +176,7 @@ func TestRead_NoSilentDrops(t *testing.T) {
 	forms := []string{"%s", "%s", "<%s>", "Ann <%s>", `"Lee, Ann" <%s>`, "Lee, Ann <%s>", `"%s"`, `"%s`, `%s"`, "%s (Ann)", "7,%s"}
 	separators := []string{"\n", "\n", "\n", ",", ", ", ";", ";\n", " ", "\t", "|"}
 	random := rand.New(rand.NewPCG(3, 4))
-	for range 10_000 {
+	for range testkit.Size(1_000, 10_000) {
 		var b strings.Builder
 		want := 1 + random.IntN(5)
 		for i := range want {

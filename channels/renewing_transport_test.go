@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -81,7 +82,12 @@ func (c *renewalClient) advanceClock(d time.Duration) { c.elapsed.Add(int64(d)) 
 // post reports an error unless it gets a complete response.
 func (c *renewalClient) post(t *testing.T, url string) {
 	t.Helper()
-	req, _ := http.NewRequestWithContext(WithGuard(t.Context(), &Guard{}), http.MethodPost, url, strings.NewReader("{}"))
+	c.postWithContext(t, t.Context(), url)
+}
+
+func (c *renewalClient) postWithContext(t *testing.T, ctx context.Context, url string) {
+	t.Helper()
+	req, _ := http.NewRequestWithContext(WithGuard(ctx, &Guard{}), http.MethodPost, url, strings.NewReader("{}"))
 	resp, err := c.Do(req)
 	if err != nil {
 		t.Error(err)
@@ -140,6 +146,24 @@ func TestURLClient_RenewalKeepsRequestInFlight(t *testing.T) {
 			oldServer.awaitNoConnections(t)
 		})
 	}
+}
+
+// net/http marks a connection idle before it returns an empty response. A renewal in between must not lose the response.
+func TestURLClient_RenewalKeepsEmptyResponse(t *testing.T) {
+	t.Parallel()
+	oldServer := startCountingServer(t, respondEmpty)
+	newServer := startCountingServer(t, respondEmpty)
+	c := newRenewalClient(t, oldServer)
+	renewed := make(chan struct{})
+	trace := &httptrace.ClientTrace{PutIdleConn: func(error) {
+		defer close(renewed)
+		c.resolvesTo.Store(newServer)
+		c.advanceClock(poolLifetime)
+		c.post(t, oldServer.URL)
+	}}
+	c.postWithContext(t, httptrace.WithClientTrace(t.Context(), trace), oldServer.URL)
+	<-renewed
+	oldServer.awaitNoConnections(t)
 }
 
 func TestURLClient_RenewalUnderLoad(t *testing.T) {

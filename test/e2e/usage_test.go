@@ -21,8 +21,9 @@ func TestUsage_AgreesWithTheProviders(t *testing.T) {
 	t.Parallel()
 	onBothLedgers(t, func(t *testing.T, place func(string) string) {
 		providers, policies, began := startProviderPair(t), map[string]string{}, time.Now()
+		// After a kill, Postgres waits for send_timeout. It must still allow a burst of TLS handshakes on a busy machine.
 		for _, order := range bothOrders {
-			policies[string(order)] = quickRetries + fmt.Sprintf("order: %s\nlease: 2s\nchannels: [{channel: sms, template: note, send_timeout: 1s}, {channel: email, template: note, send_timeout: 1s}]\n", order)
+			policies[string(order)] = quickRetries + fmt.Sprintf("order: %s\nlease: 2s\nchannels: [{channel: sms, template: note, send_timeout: 20s}, {channel: email, template: note, send_timeout: 20s}]\n", order)
 		}
 		// A tenth of the responses are lost throughout, so the default retry budget would never be lifted, and the
 		// retries after each kill would take minutes.

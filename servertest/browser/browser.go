@@ -13,7 +13,7 @@ import (
 )
 
 // sessionTimeout limits the browser's startup, and then its whole session. It only detects hangs.
-const sessionTimeout = 5 * time.Minute
+const sessionTimeout = 15 * time.Minute
 
 // startAttempts limits how often a test tries to start its browser. Chromium occasionally crashes during startup,
 // before it loads a page. A later crash fails the test.

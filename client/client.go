@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode"
 
@@ -51,6 +52,8 @@ type Client struct {
 	regions map[string]Region
 	http    *http.Client
 	retry   func(error, time.Duration) bool
+	// timedOut has a flag for each server's URL, which is set after a timeout. See roundTrip.
+	timedOut map[string]*atomic.Bool
 }
 
 // New validates cfg and returns a client. It does not connect to the server.
@@ -60,6 +63,7 @@ func New(cfg Config) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{server: server, regions: map[string]Region{}, http: cmp.Or(cfg.HTTPClient, new(http.Client)), retry: cfg.Retry}
+	c.timedOut = map[string]*atomic.Bool{server.URL: new(atomic.Bool)}
 	for name, r := range cfg.Regions {
 		if name == "" {
 			return nil, errors.New("a region name must not be empty")
@@ -67,6 +71,7 @@ func New(cfg Config) (*Client, error) {
 		if c.regions[name], err = newRegion(r.URL, cmp.Or(r.APIKey, cfg.APIKey)); err != nil {
 			return nil, fmt.Errorf("region %s: %w", name, err)
 		}
+		c.timedOut[c.regions[name].URL] = new(atomic.Bool)
 	}
 	return c, nil
 }

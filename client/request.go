@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"mime"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -109,10 +111,7 @@ func (c *Client) requestOnce(ctx context.Context, server Region, r Request) (*Re
 	if server.APIKey != "" {
 		req.Header.Set("Authorization", "Bearer "+server.APIKey)
 	}
-	// A redirect would send the API key and the message to an unconfigured server.
-	hc := *c.http
-	hc.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	resp, err := hc.Do(req)
+	resp, err := c.roundTrip(server, req)
 	if err != nil {
 		if dialed.Load() && !connected.Load() {
 			return nil, notSentError{err}
@@ -125,6 +124,24 @@ func (c *Client) requestOnce(ctx context.Context, server Region, r Request) (*Re
 		return nil, &url.Error{Op: "Read", URL: req.URL.Redacted(), Err: err}
 	}
 	return parseResponse(resp, body)
+}
+
+// roundTrip sends req, and returns once the response's headers have arrived.
+//
+// A timeout leaves an HTTP/2 connection in the transport's pool, even if the connection is dead. The next request
+// therefore sets Close, which retires its connection but lets the other requests on it finish. HTTP/2 pings would
+// require changing the transport, which belongs to the program.
+func (c *Client) roundTrip(server Region, req *http.Request) (*http.Response, error) {
+	// A redirect would send the API key and the message to an unconfigured server.
+	hc := *c.http
+	hc.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	timedOut := c.timedOut[server.URL]
+	req.Close = timedOut.Swap(false)
+	resp, err := hc.Do(req)
+	if err != nil && (os.IsTimeout(err) || errors.Is(req.Context().Err(), context.DeadlineExceeded)) {
+		timedOut.Store(true)
+	}
+	return resp, err
 }
 
 func parseResponse(resp *http.Response, body []byte) (*Response, error) {

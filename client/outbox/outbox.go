@@ -16,8 +16,9 @@ import (
 	"github.com/notifier/notifier/internal/text/plainjson"
 )
 
-// Schema is the SQL that creates the notifier_outbox table if it does not exist. A new table
-// is closed to the roles anon and authenticated, which Supabase exposes to the internet.
+// Schema is the SQL that creates the notifier_outbox table if it does not exist. Applying it
+// again does not lock the table. A new table is closed to the roles anon and authenticated,
+// which Supabase exposes to the internet.
 //
 //go:embed schema.sql
 var Schema string

@@ -25,4 +25,11 @@ EXCEPTION WHEN duplicate_table THEN
 END
 $$;
 
-CREATE INDEX IF NOT EXISTS notifier_outbox_due ON notifier_outbox (due_at) WHERE state = 'pending';
+DO $$
+BEGIN
+    -- Even if the index exists, CREATE INDEX waits for open transactions, and blocks inserts meanwhile.
+    IF to_regclass(quote_ident(current_schema()) || '.notifier_outbox_due') IS NULL THEN
+        CREATE INDEX IF NOT EXISTS notifier_outbox_due ON notifier_outbox (due_at) WHERE state = 'pending';
+    END IF;
+END
+$$;

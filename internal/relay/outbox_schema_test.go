@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier/client/outbox"
+	"github.com/notifier/notifier/internal/relay/relaytest"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -52,5 +53,31 @@ func TestOutboxSchema_Grants(t *testing.T) {
 			t.Errorf("%s: got access for %q and the error %v, want access for %q", name, got, err, tc.want)
 		}
 		check(t, tx.Rollback(t.Context()))
+	}
+}
+
+func TestOutboxSchema_DoesNotWaitForInserts(t *testing.T) {
+	t.Parallel()
+	db := relaytest.NewPostgres(t)
+	open, err := db.Pool.Begin(t.Context())
+	check(t, err)
+	defer open.Rollback(t.Context())
+	_, err = open.Exec(t.Context(), `INSERT INTO notifier_outbox (message) VALUES ('{}')`)
+	check(t, err)
+	_, err = db.Pool.Exec(t.Context(), "SET LOCAL lock_timeout = '10s';"+outbox.Schema)
+	check(t, err)
+}
+
+// The schema public, which is later in the search path, has an outbox with the index.
+func TestOutboxSchema_RestoresMissingIndex(t *testing.T) {
+	t.Parallel()
+	db := relaytest.NewPostgres(t)
+	_, err := db.Pool.Exec(t.Context(), `CREATE SCHEMA "My Shop"; SET LOCAL search_path = "My Shop", public;`+
+		outbox.Schema+`DROP INDEX "My Shop".notifier_outbox_due;`+outbox.Schema)
+	check(t, err)
+	var indexes int
+	check(t, db.Pool.QueryRow(t.Context(), `SELECT count(*) FROM pg_indexes WHERE indexname = 'notifier_outbox_due'`).Scan(&indexes))
+	if indexes != 2 {
+		t.Errorf("got %d indexes, want one in each schema", indexes)
 	}
 }

@@ -28,8 +28,8 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
 	from := f.String("source", "", "the `URL` to read from: postgres://HOST/DATABASE, nats://HOST/STREAM, kafka://HOST/TOPIC, or file:PATH for a file with the URL (default: $NOTIFIER_RELAY_SOURCE)")
-	maxAge := f.Duration("max-age", 24*time.Hour, "never send a record later than this `duration` after its creation or send_at; must be shorter than each type's dedupe_window")
-	listen := f.String("listen", "", "serve /metrics and /healthz on this `address`, such as 127.0.0.1:9090")
+	maxAge := f.Duration("max-age", 24*time.Hour, "never forward a record later than this `duration` after its creation or send_at; if you set it, the message also expires then; must be shorter than each type's dedupe_window")
+	listen := f.String("listen", "", "serve /metrics, /healthz and /statusz on this `address`, such as 127.0.0.1:9090")
 	schema := f.Bool("schema", false, "print the SQL that creates the Postgres outbox table, and exit")
 	var regions []string
 	f.Func("region", "a home region as `name=URL`; may be repeated", func(s string) error {
@@ -54,7 +54,7 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	api, err := newRelayClient(cl.config(), regions, p.getenv)
+	api, regionNames, err := newRelayClient(cl.config(), regions, p.getenv)
 	if err != nil {
 		return usageErrorf("relay: %v", err)
 	}
@@ -68,7 +68,7 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	defer source.Close()
-	r := relay.New(source, api, *maxAge, log)
+	r := relay.New(source, api, relay.Config{MaxAge: *maxAge, KeepLifetimes: !wasSet(f, "max-age"), Regions: regionNames}, log)
 	if *listen != "" {
 		listener, err := net.Listen("tcp", *listen)
 		if err != nil {
@@ -85,17 +85,19 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 	return nil
 }
 
-// newRelayClient returns a client that uses the -region flags and leaves retries to the relay.
-func newRelayClient(cfg sdk.Config, regions []string, getenv func(string) string) (*sdk.Client, error) {
+// newRelayClient returns a client that uses the -region flags and leaves retries to the relay, and the regions' names.
+func newRelayClient(cfg sdk.Config, regions []string, getenv func(string) string) (c *sdk.Client, names []string, err error) {
 	cfg.Retry = func(error, time.Duration) bool { return false }
 	cfg.Regions = map[string]sdk.Region{}
 	for _, region := range regions {
 		name, url, ok := strings.Cut(region, "=")
 		if _, repeated := cfg.Regions[name]; !ok || repeated {
-			return nil, errors.New("-region must be name=URL, once per name, such as eu=https://eu.example.com")
+			return nil, nil, errors.New("-region must be name=URL, once per name, such as eu=https://eu.example.com")
 		}
 		variable := envKey.name + "_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 		cfg.Regions[name] = sdk.Region{URL: url, APIKey: getenv(variable)}
+		names = append(names, name)
 	}
-	return sdk.New(cfg)
+	c, err = sdk.New(cfg)
+	return c, names, err
 }

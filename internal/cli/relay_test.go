@@ -31,9 +31,9 @@ func TestRelay_UsesRegionAPIKey(t *testing.T) {
 		_, _ = w.Write([]byte(r.Header.Get("Authorization")))
 	}))
 	defer server.Close()
-	c, err := newRelayClient(sdk.Config{URL: server.URL}, []string{"eu-west=" + server.URL}, func(name string) string { return name })
-	if err != nil {
-		t.Fatal(err)
+	c, names, err := newRelayClient(sdk.Config{URL: server.URL}, []string{"eu-west=" + server.URL}, func(name string) string { return name })
+	if err != nil || len(names) != 1 || names[0] != "eu-west" {
+		t.Fatalf("got the regions %q, %v; want eu-west", names, err)
 	}
 	if resp, err := c.In("eu-west").Do(t.Context(), sdk.Request{Path: "/"}); err != nil || string(resp.Body) != "Bearer NOTIFIER_API_KEY_EU_WEST" {
 		t.Errorf("got %+v, %v; want the region's API key", resp, err)

@@ -36,10 +36,6 @@ const (
 	deadLetterTimeout = 5 * time.Second
 	// deadLetterRetry is the delay for a record that could not be dead-lettered.
 	deadLetterRetry = 10 * time.Second
-	// An idle source checks every verifyInterval that its NATS consumer or Kafka topic still exists,
-	// because a deleted one looks like an empty one.
-	verifyInterval = 3 * time.Second
-	verifyTimeout  = 5 * time.Second
 )
 
 // errDeadLetter matches a failure to write a dead letter. Valid records are not affected,

@@ -54,8 +54,12 @@ const (
 	blockedPrefix = "blocked-"
 )
 
+func newUnstartedStubServer(t *testing.T) *stubServer {
+	return &stubServer{t: t, problems: map[string]string{}, attempts: map[string]int{}, accepted: map[string]int{}}
+}
+
 func newStubServer(t *testing.T) *stubServer {
-	s := &stubServer{t: t, problems: map[string]string{}, attempts: map[string]int{}, accepted: map[string]int{}}
+	s := newUnstartedStubServer(t)
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
 	s.url = server.URL
@@ -154,7 +158,7 @@ func (s *stubServer) newRelay(url string) *Relay {
 	check(s.t, err)
 	c, err := client.New(client.Config{URL: s.url, Retry: func(error, time.Duration) bool { return false }})
 	check(s.t, err)
-	return New(source, c, time.Hour, slog.New(slog.NewTextHandler(s.t.Output(), nil)))
+	return New(source, c, Config{MaxAge: time.Hour}, slog.New(slog.NewTextHandler(s.t.Output(), nil)))
 }
 
 // startRelay runs a relay until stop is called or the test ends.
@@ -171,6 +175,12 @@ func runRelay(t *testing.T, r *Relay) (stop func()) {
 	stop = sync.OnceFunc(func() { cancel(); running.Wait(); r.source.Close() })
 	t.Cleanup(stop)
 	return stop
+}
+
+func get(r *Relay, path string) *httptest.ResponseRecorder {
+	w := httptest.NewRecorder()
+	r.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+	return w
 }
 
 func awaitNoLag(t *testing.T, source Source) {

@@ -32,6 +32,7 @@ type kafkaSource struct {
 	topicID      [16]byte
 	topicMissing bool
 	verifiedAt   time.Time
+	fetchError   recentError
 	// deadLetterWrite, if not nil, receives the result of the dead letters in flight.
 	deadLetterWrite chan error
 
@@ -80,7 +81,7 @@ func newKafkaRecord(r *kgo.Record) *kafkaRecord {
 func (s *kafkaSource) processBatch(ctx context.Context, forward forwardFunc) error {
 	fetches := s.pollRecords(ctx)
 	s.mu.Lock()
-	fetchErr := s.addFetched(fetches)
+	fetchErr := s.fetchError.update(s.addFetched(fetches), fetches.NumRecords(), time.Now())
 	s.forwardDue(forward)
 	deadErr := s.writeDeadLetters()
 	s.waiting = slices.DeleteFunc(s.waiting, func(r *kafkaRecord) bool { return r.done.Load() })
@@ -92,6 +93,27 @@ func (s *kafkaSource) processBatch(ctx context.Context, forward forwardFunc) err
 		fetchErr = cmp.Or(s.verifyTopicOrReconnect(ctx), fetchErr)
 	}
 	return cmp.Or(errors.Join(fetchErr, commitErr), deadErr)
+}
+
+// fetchErrorLifetime exceeds the Kafka client's longest delay between attempts.
+const fetchErrorLifetime = 10 * time.Second
+
+// recentError keeps the error of a poll. While the Kafka client waits to retry a rejected request,
+// such as to join the group, its polls look like those of an idle topic.
+type recentError struct {
+	err error
+	at  time.Time
+}
+
+// update records the result of a poll. It returns the latest error until a record arrives or fetchErrorLifetime has passed.
+func (e *recentError) update(err error, records int, now time.Time) error {
+	switch {
+	case err != nil:
+		*e = recentError{err: err, at: now}
+	case records > 0, now.Sub(e.at) >= fetchErrorLifetime:
+		e.err = nil
+	}
+	return e.err
 }
 
 // pollRecords reads new records, unless waiting records fill a batch or have reached their limit.

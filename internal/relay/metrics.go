@@ -21,7 +21,7 @@ type metrics struct {
 	sourceErrors prometheus.Counter
 }
 
-func newMetrics(source Source, sourceFailing func() bool, log *slog.Logger) *metrics {
+func newMetrics(source Source, sourceFailing, serverFailing func() bool, log *slog.Logger) *metrics {
 	registry := prometheus.NewRegistry()
 	m := &metrics{
 		handler: promhttp.HandlerFor(registry, promhttp.HandlerOpts{}),
@@ -51,16 +51,19 @@ func newMetrics(source Source, sourceFailing func() bool, log *slog.Logger) *met
 		}
 		return float64(n)
 	})
-	up := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "notifier_relay_source_up", Help: "Whether the last attempt to read and acknowledge a batch succeeded.",
-	}, func() float64 {
-		if sourceFailing() {
+	sourceUp := newUpGauge("notifier_relay_source_up", "Whether the last attempt to read and acknowledge a batch succeeded.", sourceFailing)
+	serverUp := newUpGauge("notifier_relay_server_up", "0 once a server has been unreachable or has rejected the API key for 30 seconds.", serverFailing)
+	registry.MustRegister(m.records, m.delay, m.sourceErrors, lag, sourceUp, serverUp)
+	return m
+}
+
+func newUpGauge(name, help string, failing func() bool) prometheus.GaugeFunc {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+		if failing() {
 			return 0
 		}
 		return 1
 	})
-	registry.MustRegister(m.records, m.delay, m.sourceErrors, lag, up)
-	return m
 }
 
 func (m *metrics) observeVerdict(r *record, v verdict) {

@@ -22,6 +22,9 @@ type postgresSource struct {
 	searchPath string
 	// backlogged is true if the last batch was full.
 	backlogged atomic.Bool
+	// rowsHidden is true if the last batch was empty because of row-level security.
+	rowsHidden          atomic.Bool
+	nextVisibilityCheck time.Time
 }
 
 // The timeout releases the row locks of a relay that freezes or loses its network.
@@ -62,9 +65,14 @@ func (s *postgresSource) processBatch(ctx context.Context, forward forwardFunc) 
 		s.pool.Reset()
 		return fmt.Errorf("process outbox rows: %w", err)
 	}
-	if idle {
-		sleep(ctx, idleWait)
+	if !idle {
+		s.rowsHidden.Store(false)
+		return nil
 	}
+	if err := s.verifyRowsVisible(ctx); err != nil {
+		return err
+	}
+	sleep(ctx, idleWait)
 	return nil
 }
 
@@ -163,6 +171,9 @@ func storeVerdicts(ctx context.Context, tx pgx.Tx, ids []int64, verdicts []verdi
 const lagSQL = `SELECT count(*) FROM notifier_outbox WHERE state = 'pending' AND due_at <= now() + make_interval(secs => $1)`
 
 func (s *postgresSource) countLag(ctx context.Context) (n int64, err error) {
+	if s.rowsHidden.Load() {
+		return 0, errRowsHidden
+	}
 	err = s.inTransaction(ctx, func(tx pgx.Tx) error { return tx.QueryRow(ctx, lagSQL, 2*maxRetryDelay.Seconds()).Scan(&n) })
 	return n, err
 }

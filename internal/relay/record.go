@@ -36,16 +36,19 @@ type record struct {
 
 // message is a record that is ready to be sent.
 type message struct {
-	fields          object
-	sendAt, expires time.Time
+	fields object
+	sendAt time.Time
+	// expires is when the relay stops retrying a message that the server rejects.
+	expires time.Time
 	// addedCreatedAt is true if created_at comes from the relay rather than the producer.
 	addedCreatedAt bool
 	result         client.Result
 }
 
 // toMessage decodes the record and gives it a fixed expiry. If the record is forwarded again after the notifier server
-// has deleted its idempotency key, it is then rejected as expired instead of being sent twice.
-func (r *record) toMessage(now time.Time, maxAge time.Duration) (*message, error) {
+// has deleted its idempotency key, it is then rejected as expired instead of being sent twice. With cfg.KeepLifetimes,
+// the server receives that expiry only once it has passed.
+func (r *record) toMessage(now time.Time, cfg Config) (*message, error) {
 	switch {
 	case r.readErr != nil:
 		return nil, r.readErr
@@ -80,9 +83,11 @@ func (r *record) toMessage(now time.Time, maxAge time.Duration) (*message, error
 	if m.sendAt.After(start) {
 		start = m.sendAt
 	}
-	if limit := start.Add(maxAge); m.expires.IsZero() || m.expires.After(limit) {
+	if limit := start.Add(cfg.MaxAge); m.expires.IsZero() || m.expires.After(limit) {
 		m.expires = limit
-		fields.setTime("expires_at", limit)
+		if !cfg.KeepLifetimes || !now.Before(limit) {
+			fields.setTime("expires_at", limit)
+		}
 	}
 	return m, nil
 }

@@ -60,12 +60,48 @@ func TestRecord_ToMessage(t *testing.T) {
 	} {
 		r := record{body: []byte(tc.body), headerKey: tc.header, created: cmp.Or(tc.created, created)}
 		var got []byte
-		m, err := r.toMessage(created.Add(time.Minute), time.Hour)
+		m, err := r.toMessage(created.Add(time.Minute), Config{MaxAge: time.Hour})
 		if err == nil {
 			got = m.fields.encode()
 		}
 		if (err != nil) != (tc.wantErr != "") || !strings.Contains(string(got), tc.want) || err != nil && !strings.Contains(err.Error(), tc.wantErr) {
 			t.Errorf("%.100q: got %s, %v; want %s%s", tc.body, got, err, tc.want, tc.wantErr)
+		}
+	}
+}
+
+func TestRecord_KeepLifetimes(t *testing.T) {
+	t.Parallel()
+	created := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
+	const (
+		limit      = "2026-12-02T09:00:00Z"
+		plain      = `{"key":"k"}`
+		longLived  = `{"key":"k","expires_at":"2026-12-04T09:00:00Z"}`
+		shortLived = `{"key":"k","expires_at":"2026-12-01T10:00:00Z"}`
+		scheduled  = `{"key":"k","send_at":"2026-12-03T09:00:00Z"}`
+	)
+	for name, tc := range map[string]struct {
+		body          string
+		age           time.Duration
+		wantExpiresAt string
+	}{
+		"new":                     {plain, 0, ""},
+		"nearly too old":          {plain, 24*time.Hour - time.Second, ""},
+		"too old":                 {plain, 24 * time.Hour, limit},
+		"new with a late expiry":  {longLived, 0, "2026-12-04T09:00:00Z"},
+		"old with a late expiry":  {longLived, 25 * time.Hour, limit},
+		"old with a short expiry": {shortLived, 25 * time.Hour, "2026-12-01T10:00:00Z"},
+		"scheduled":               {scheduled, 50 * time.Hour, ""},
+		"scheduled and too old":   {scheduled, 72 * time.Hour, "2026-12-04T09:00:00Z"},
+	} {
+		r := record{body: []byte(tc.body), created: created}
+		m, err := r.toMessage(created.Add(tc.age), Config{MaxAge: 24 * time.Hour, KeepLifetimes: true})
+		check(t, err)
+		if got := m.fields.stringField("expires_at"); got != tc.wantExpiresAt {
+			t.Errorf("%s: got expires_at %q, want %q", name, got, tc.wantExpiresAt)
+		}
+		if m.expires.IsZero() {
+			t.Errorf("%s: a rejected record would be retried forever", name)
 		}
 	}
 }
@@ -88,6 +124,8 @@ func TestVerdictForResult(t *testing.T) {
 		{&client.Error{Status: 403, Code: "forbidden"}, pending, dead, 0},
 		{&client.Error{Status: 421, Code: "wrong_region"}, pending, dead, 0},
 		{&client.Error{Status: 429, Code: "rate_limited", RetryAfter: time.Minute}, pending, pending, time.Minute},
+		{&client.Error{Status: 503, WholeBatch: true, RetryAfter: 20 * time.Second}, pending, pending, 20 * time.Second},
+		{&client.Error{Status: 503, WholeBatch: true, RetryAfter: time.Hour}, pending, pending, time.Minute},
 		{&client.Error{Status: 503, Code: "ledger_unavailable"}, pending, pending, failurePause},
 		{&client.Error{Status: 400, Code: "invalid", WholeBatch: true}, pending, pending, failurePause},
 		{errors.Join(client.ErrMaybeStored, &client.Error{Status: 400}), pending, pending, failurePause},

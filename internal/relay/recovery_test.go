@@ -3,29 +3,27 @@ package relay
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/notifier/notifier/internal/relay/relaytest"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// awaitHealth waits until /healthz and the metric report the given health.
+// awaitHealth waits until /healthz, /statusz and the metric report the given health of the source.
 func awaitHealth(t *testing.T, r *Relay, healthy bool) {
 	t.Helper()
-	get := func(path string) *httptest.ResponseRecorder {
-		w := httptest.NewRecorder()
-		r.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
-		return w
-	}
 	testkit.Eventually(t, fmt.Sprint("the relay's health is ", healthy), func() bool {
-		return (get("/healthz").Code == http.StatusOK) == healthy &&
-			strings.Contains(get("/metrics").Body.String(), "notifier_relay_source_up 1") == healthy
+		return (get(r, "/healthz").Code == http.StatusOK) == healthy &&
+			(get(r, "/statusz").Code == http.StatusOK) == healthy &&
+			strings.Contains(get(r, "/metrics").Body.String(), "notifier_relay_source_up 1") == healthy
 	})
 }
 
@@ -59,6 +57,63 @@ func TestKafka_TopicRecreatedBetweenChecks(t *testing.T) {
 	k.Delete()()
 	k.Publish(bodyWithKey("e"), bodyWithKey("f"))
 	s.awaitAccepted("e", "f")
+}
+
+func TestKafka_StaysUnhealthyWhileItMayNotJoinItsGroup(t *testing.T) {
+	t.Parallel()
+	k, s := relaytest.NewKafka(t, nil), newStubServer(t)
+	var allowed atomic.Bool
+	var rejections atomic.Int32
+	k.Cluster.ControlKey(int16(kmsg.JoinGroup), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		k.Cluster.KeepControl()
+		if allowed.Load() {
+			return nil, nil, false
+		}
+		rejections.Add(1)
+		resp := req.ResponseKind().(*kmsg.JoinGroupResponse)
+		resp.ErrorCode = kerr.GroupAuthorizationFailed.Code
+		return resp, nil, true
+	})
+	r := s.newRelay(k.URL())
+	runRelay(t, r)
+	awaitHealth(t, r, false)
+	// The client's delay doubles with each attempt, and has its maximum by the seventh.
+	testkit.Eventually(t, "the client has retried", func() bool {
+		if !r.sourceFailing.Load() {
+			t.Fatal("the relay is healthy between two attempts to join")
+		}
+		return rejections.Load() >= testkit.Size[int32](5, 9)
+	})
+	allowed.Store(true)
+	k.Publish(bodyWithKey("a"))
+	s.awaitAccepted("a")
+	awaitHealth(t, r, true)
+}
+
+func TestRecentError(t *testing.T) {
+	t.Parallel()
+	denied := kerr.GroupAuthorizationFailed
+	var recent recentError
+	start := time.Now()
+	for _, poll := range []struct {
+		second  time.Duration
+		err     error
+		records int
+		want    error
+	}{
+		{second: 0},
+		{second: 1, err: denied, want: denied},
+		{second: 6, err: denied, want: denied},
+		{second: 15, want: denied},
+		{second: 16}, // the topic is empty
+		{second: 20, err: denied, want: denied},
+		{second: 21, records: 1},
+		{second: 22},
+	} {
+		if got := recent.update(poll.err, poll.records, start.Add(poll.second*time.Second)); got != poll.want {
+			t.Errorf("poll at second %d: got %v, want %v", poll.second, got, poll.want)
+		}
+	}
 }
 
 func TestKafka_DeadLetterTopicRecreated(t *testing.T) {

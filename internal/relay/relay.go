@@ -10,7 +10,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,33 +32,44 @@ const (
 	idleWait = 250 * time.Millisecond
 )
 
+// Config configures a Relay.
+type Config struct {
+	// MaxAge limits how long after its creation or send_at a record can be accepted.
+	MaxAge time.Duration
+	// KeepLifetimes lets an accepted message live as long as its type allows. Otherwise, it also expires at MaxAge.
+	KeepLifetimes bool
+	// Regions lists the home regions for which the client has a server of their own.
+	Regions []string
+}
+
 // Relay forwards the records of one source.
 type Relay struct {
 	source  Source
 	client  *client.Client
-	maxAge  time.Duration
+	cfg     Config
 	log     *slog.Logger
 	metrics *metrics
 	// sourceFailing is true if the last attempt to read or acknowledge a batch failed.
 	sourceFailing atomic.Bool
+	outages       outages
 	// oldServerLogged ensures that the warning about a server that rejects created_at is logged only once.
 	oldServerLogged sync.Once
 }
 
-// New returns a relay whose notifications expire at most maxAge after the record's
-// creation or send_at. Sources schedule retries per record, so c should not retry.
-func New(source Source, c *client.Client, maxAge time.Duration, log *slog.Logger) *Relay {
-	r := &Relay{source: source, client: c, maxAge: maxAge, log: log}
-	r.metrics = newMetrics(source, r.sourceFailing.Load, log)
+// New returns a relay from source to the servers of c. Sources schedule retries per record, so c should not retry.
+func New(source Source, c *client.Client, cfg Config, log *slog.Logger) *Relay {
+	r := &Relay{source: source, client: c, cfg: cfg, log: log}
+	r.metrics = newMetrics(source, r.sourceFailing.Load, r.outages.exceedGrace, log)
 	return r
 }
 
 // Run forwards records until ctx ends. It logs and retries all failures.
 func (r *Relay) Run(ctx context.Context) {
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { r.probeOutages(ctx) })
 	if outbox, ok := r.source.(*postgresSource); ok {
-		var promoter sync.WaitGroup
-		promoter.Go(func() { r.promoteBacklog(ctx, outbox) })
-		defer promoter.Wait()
+		background.Go(func() { r.promoteBacklog(ctx, outbox) })
 	}
 	for ctx.Err() == nil {
 		var pause time.Duration
@@ -90,7 +101,7 @@ func (r *Relay) forwardRecords(ctx context.Context, records []record) (verdicts 
 	messages := make([]*message, 0, len(records))
 	var indexes []int // of each message in records
 	for i := range records {
-		m, err := records[i].toMessage(now, r.maxAge)
+		m, err := records[i].toMessage(now, r.cfg)
 		if err != nil {
 			verdicts[i] = verdict{state: dead, reason: sanitizeReason("invalid: " + err.Error())}
 			continue
@@ -98,10 +109,12 @@ func (r *Relay) forwardRecords(ctx context.Context, records []record) (verdicts 
 		messages, indexes = append(messages, m), append(indexes, i)
 	}
 	r.sendMessages(ctx, messages)
+	r.recordOutages(messages, now)
 	results := make([]client.Result, len(messages))
 	for n, m := range messages {
 		i := indexes[n]
 		results[n] = m.result
+		r.logIgnoredChanges(&records[i], m.result)
 		if isSendAtTooFarAhead(m.result.Err) {
 			verdicts[i] = verdictForEarlyRecord(m.result.Err, m.sendAt.Sub(now), records[i].holdable)
 		} else {
@@ -111,13 +124,26 @@ func (r *Relay) forwardRecords(ctx context.Context, records []record) (verdicts 
 	return verdicts, pauseAfterBatch(results)
 }
 
-// pauseAfterBatch returns the delay that the server requested, or failurePause if the server
-// could not process any message.
+// logIgnoredChanges logs a replay that differs from the first request with its idempotency key, as when an address
+// was corrected. It omits expires_at, which the relay derives from each record's own timestamp.
+func (r *Relay) logIgnoredChanges(rec *record, result client.Result) {
+	if !result.Replayed {
+		return
+	}
+	changed := slices.DeleteFunc(slices.Clone(result.Ignored), func(field string) bool { return field == "expires_at" })
+	if len(changed) > 0 {
+		r.log.Warn("record's changes ignored: its idempotency key was already used; a corrected message needs a new key",
+			"record", rec.origin, "notification", result.ID.String(), "fields", changed)
+	}
+}
+
+// pauseAfterBatch returns the delay that the server requested, up to maxRetryDelay, or failurePause
+// if the server could not process any message.
 func pauseAfterBatch(results []client.Result) (pause time.Duration) {
 	failed := len(results) > 0
 	for _, result := range results {
 		if e, ok := errors.AsType[*client.Error](result.Err); ok {
-			pause = max(pause, e.RetryAfter)
+			pause = max(pause, min(e.RetryAfter, maxRetryDelay))
 		}
 		failed = failed && result.Err != nil && asRejection(result.Err) == nil && !errors.Is(result.Err, errBlocked)
 	}
@@ -142,19 +168,6 @@ func (r *Relay) reportVerdicts(records []record, verdicts []verdict) {
 	if waiting > 0 {
 		r.log.Warn("records will be retried", "count", waiting, "record", records[last].origin, "error", verdicts[last].reason)
 	}
-}
-
-// Handler serves /metrics and /healthz.
-func (r *Relay) Handler() http.Handler {
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", r.metrics.handler)
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		if r.sourceFailing.Load() {
-			// The endpoint has no authentication, so the cause is only logged.
-			http.Error(w, "the source is failing; see the relay's log", http.StatusServiceUnavailable)
-		}
-	})
-	return mux
 }
 
 func sleep(ctx context.Context, d time.Duration) {

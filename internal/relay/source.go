@@ -33,6 +33,10 @@ const (
 	// clientName identifies the relay to a source, and is the default consumer or group.
 	clientName  = "notifier-relay"
 	openTimeout = 20 * time.Second
+	// An idle source checks every verifyInterval that it is really empty. A deleted NATS consumer, a deleted
+	// Kafka topic and an outbox whose rows are hidden all look empty.
+	verifyInterval = 3 * time.Second
+	verifyTimeout  = 5 * time.Second
 )
 
 // Open connects to a source and verifies that it is set up. from is a URL, or file:PATH for a file

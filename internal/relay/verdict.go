@@ -34,7 +34,8 @@ type verdict struct {
 	held bool
 }
 
-// maxRetryDelay limits the delay of a pending record that is not held.
+// maxRetryDelay limits the delay of a pending record that is not held, and the pause that Retry-After can cause.
+// A proxy's maintenance page may request an hour for an outage of seconds.
 const maxRetryDelay = time.Minute
 
 // verdictForResult turns the server's result for a record of the given age into a verdict.

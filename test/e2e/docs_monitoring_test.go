@@ -56,11 +56,16 @@ func TestMonitoringPage_CronLine(t *testing.T) {
 	})
 }
 
-// statusCronLine captures the command that checks /statusz. It excludes %, which cron replaces with a line break.
-var statusCronLine = regexp.MustCompile(`(?m)^\* \* \* \* \* ([^%\n]+/statusz[^%\n]+)$`)
-
-// wantHeartbeats runs the manual's cron line once against nodeURL, and counts its requests to the heartbeat service.
+// wantHeartbeats runs the manual's cron line for a node once against nodeURL.
 func wantHeartbeats(t *testing.T, nodeURL string, want int32) {
+	t.Helper()
+	if got := countHeartbeats(t, "http://127.0.0.1:8080", nodeURL); got != want {
+		t.Errorf("got %d heartbeats, want %d", got, want)
+	}
+}
+
+// countHeartbeats runs the manual's cron line for exampleURL once against realURL, and counts its requests to the heartbeat service.
+func countHeartbeats(t *testing.T, exampleURL, realURL string) int32 {
 	t.Helper()
 	var got atomic.Int32
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -68,15 +73,17 @@ func wantHeartbeats(t *testing.T, nodeURL string, want int32) {
 		_, _ = io.WriteString(w, "OK")
 	}))
 	defer service.Close()
-	line := statusCronLine.FindStringSubmatch(readManualPage(t, "operations/monitoring.md"))
+	// The pattern excludes %, which cron replaces with a line break.
+	cronLine := regexp.MustCompile(`(?m)^\* \* \* \* \* ([^%\n]+` + regexp.QuoteMeta(exampleURL) + `/statusz[^%\n]+)$`)
+	line := cronLine.FindStringSubmatch(readManualPage(t, "operations/monitoring.md"))
 	if line == nil {
-		t.Fatal("the page has no cron line for /statusz")
+		t.Fatalf("the page has no cron line for %s/statusz", exampleURL)
 	}
-	command := strings.NewReplacer("http://127.0.0.1:8080", nodeURL, "https://heartbeat.example.com", service.URL).Replace(line[1])
+	command := strings.NewReplacer(exampleURL, realURL, "https://heartbeat.example.com", service.URL).Replace(line[1])
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", command)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()}
-	out, err := cmd.CombinedOutput()
-	if got.Load() != want || len(out) > 0 { // cron would email any output, every minute
-		t.Errorf("%s: got %d heartbeats, the output %q and %v; want %d and no output", command, got.Load(), out, err, want)
+	if out, err := cmd.CombinedOutput(); len(out) > 0 { // cron would email any output, every minute
+		t.Errorf("%s: got the output %q and %v, want no output", command, out, err)
 	}
+	return got.Load()
 }

@@ -38,8 +38,14 @@ type runningRelay struct {
 
 func launchRelay(t *testing.T, source, server string, args ...string) *runningRelay {
 	t.Helper()
+	return launchRelayWithEnv(t, []string{"NOTIFIER_RELAY_SOURCE=" + source}, server, args...)
+}
+
+func launchRelayWithEnv(t *testing.T, env []string, server string, args ...string) *runningRelay {
+	t.Helper()
 	cmd := exec.Command(testkit.Binary(t), append([]string{"relay", "-server", server, "-listen", anyPort}, args...)...)
-	cmd.Env, cmd.Stderr = []string{"NOTIFIER_RELAY_SOURCE=" + source}, t.Output()
+	cmd.Env = env
+	cmd.Stderr = t.Output()
 	stdout, err := cmd.StdoutPipe()
 	if err := errors.Join(err, servertest.Start(cmd)); err != nil {
 		t.Fatal(err)
@@ -108,7 +114,7 @@ func killRelayAfterAcceptance(t *testing.T, source, server string) {
 // expected number of messages per address.
 func wantRelayed(t *testing.T, s *server, sim *simulate.Server, want map[string]int) {
 	t.Helper()
-	c, err := sdk.New(sdk.Config{URL: s.url()})
+	c, err := sdk.New(sdk.Config{URL: s.url(), HTTPClient: s.client})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -203,6 +209,63 @@ func TestRelay_ReplayAfterWindowSendsNothing(t *testing.T) {
 		t.Errorf("got dead letters %v, want one that expired", dead)
 	}
 	wantRelayed(t, s, sim, map[string]int{})
+}
+
+func TestRelay_MaxAgeShortensLifetimeOnlyIfSet(t *testing.T) {
+	t.Parallel()
+	sim, source := startProviders(t), relaytest.NewPostgres(t)
+	policy := strings.Replace(quickPolicy(notifier.OrderSendFirst, 0), "expires_after: 1h", "expires_after: 72h", 1)
+	s := newServer(t, testkit.Binary(t), writeInstallation(t, sim, 0, map[string]string{"note": policy}))
+	s.start()
+	for i, tc := range []struct {
+		args []string
+		want time.Duration
+	}{{nil, 72 * time.Hour}, {[]string{"-max-age", "24h"}, 24 * time.Hour}} {
+		if err := outbox.Insert(t.Context(), source.Pool, newRelayMessage(i)); err != nil {
+			t.Fatal(err)
+		}
+		r := launchRelay(t, source.URL(), s.url(), tc.args...)
+		r.awaitNoLag()
+		_ = r.stop(syscall.SIGKILL)
+		var id string
+		var created time.Time
+		err := source.Pool.QueryRow(t.Context(), `SELECT notification_id, created_at FROM notifier_outbox ORDER BY id DESC LIMIT 1`).Scan(&id, &created)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n, _ := s.getNotification(id)
+		if got := n.ExpiresAt.Sub(created).Round(time.Minute); got != tc.want {
+			t.Errorf("flags %q: the message expires after %s, want %s", tc.args, got, tc.want)
+		}
+	}
+}
+
+// The manual's statement revives the rows that a faulty template rejected, and no others.
+func TestRelay_RetryAfterTemplateFix(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	sim, source := startProviders(t), relaytest.NewPostgres(t)
+	s := newServer(t, testkit.Binary(t), writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)}))
+	const template, correct, faulty = "templates/note/push.yaml", "{{.text}}", "{{.text.first}}"
+	s.replaceInFile(t, template, correct, faulty)
+	s.start()
+	m := newRelayMessage(1)
+	body, _ := json.Marshal(m)
+	source.Publish(string(body), `{"key": "invalid"}`)
+	r := launchRelay(t, source.URL(), s.url())
+	r.awaitNoLag()
+	if dead := source.DeadLetters(); len(dead) != 2 {
+		t.Fatalf("got dead letters %v, want 2", dead)
+	}
+
+	s.replaceInFile(t, template, faulty, correct)
+	s.reload(t)
+	statement := regexp.MustCompile(`(?m)^UPDATE notifier_outbox .*`).FindString(readManualPage(t, "guides/outbox.md"))
+	if tag, err := source.Pool.Exec(t.Context(), statement); err != nil || tag.RowsAffected() != 1 {
+		t.Fatalf("%s: got %s, %v; want one row", statement, tag, err)
+	}
+	r.awaitNoLag()
+	wantRelayed(t, s, sim, map[string]int{m.To.APNs[0].Token: 1})
 }
 
 func TestRelay_LateEarlyAndLargeRows(t *testing.T) {

@@ -60,7 +60,7 @@ relays: {}
 #    replicas: 1
 #    # The default is the release's Service.
 #    server: ""
-#    args: [-max-age=24h]
+#    args: [-max-age=72h]
 #    env: []
 #    # Replaces the affinity below.
 #    affinity: {}

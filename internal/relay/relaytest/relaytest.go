@@ -4,6 +4,9 @@ package relaytest
 
 import (
 	"context"
+	"crypto/rand"
+	"net/url"
+	"strings"
 	"testing"
 	"time"
 
@@ -98,6 +101,32 @@ func (p *Postgres) Delete() (recreate func()) {
 		_, err := p.Pool.Exec(p.t.Context(), outbox.Schema)
 		requireNoError(p.t, err)
 	}
+}
+
+// Role is a database role with only the grants that a relay needs.
+type Role struct {
+	// URL connects as the role.
+	URL  string
+	name string
+	db   *Postgres
+}
+
+// CreateRole creates a role for a relay. Its name is unique, because roles belong to the whole server.
+func (p *Postgres) CreateRole() *Role {
+	r := &Role{name: "relay_" + strings.ToLower(rand.Text()), db: p}
+	u, err := url.Parse(p.URL())
+	requireNoError(p.t, err)
+	u.User = url.UserPassword(r.name, "password")
+	r.URL = u.String()
+	r.Exec("CREATE ROLE RELAY LOGIN PASSWORD 'password'; GRANT SELECT, UPDATE ON notifier_outbox TO RELAY")
+	return r
+}
+
+// Exec runs statements as the table's owner, after replacing RELAY with the role's name.
+func (r *Role) Exec(statements string) {
+	r.db.t.Helper()
+	_, err := r.db.Pool.Exec(r.db.t.Context(), strings.ReplaceAll(statements, "RELAY", r.name))
+	requireNoError(r.db.t, err)
 }
 
 // NATS is a server with a source stream and a dead-letter stream.

@@ -75,7 +75,7 @@ func (n *node) newRelaySender() sendFunc {
 		defer running.Wait()
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		running.Go(func() { relay.New(source, c, time.Hour, log).Run(ctx) })
+		running.Go(func() { relay.New(source, c, relay.Config{MaxAge: time.Hour}, log).Run(ctx) })
 		testkit.Eventually(t, "the row is forwarded", func() (done bool) {
 			const read = `SELECT state <> 'pending', coalesce(error, '') FROM notifier_outbox ORDER BY id DESC LIMIT 1`
 			noError(t, outbox.Pool.QueryRow(ctx, read).Scan(&done, &reason))

@@ -83,7 +83,7 @@ func TestRelay_RevokedAPIKey(t *testing.T) {
 		defer running.Wait()
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		running.Go(func() { relay.New(source, c, time.Hour, log).Run(ctx) })
+		running.Go(func() { relay.New(source, c, relay.Config{MaxAge: time.Hour}, log).Run(ctx) })
 		testkit.Eventually(t, condition, func() (ok bool) {
 			noError(t, outbox.Pool.QueryRow(ctx, `SELECT `+condition+` IS TRUE FROM notifier_outbox`).Scan(&ok))
 			return ok

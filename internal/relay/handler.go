@@ -1,0 +1,46 @@
+package relay
+
+import (
+	"io"
+	"net/http"
+	"strings"
+)
+
+// The routes have no authentication, so these problems omit the cause, which is logged.
+const (
+	sourceProblem = "the source is failing; see the relay's log"
+	serverProblem = "the server is unreachable or rejects the API key; see the relay's log"
+)
+
+// Handler serves /metrics, /healthz and /statusz.
+func (r *Relay) Handler() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", r.metrics.handler)
+	mux.HandleFunc("GET /healthz", r.serveHealthz)
+	mux.HandleFunc("GET /statusz", r.serveStatusz)
+	return mux
+}
+
+// serveHealthz serves readiness probes. It ignores the server, whose outage must not hold up a rollout of the relay.
+func (r *Relay) serveHealthz(w http.ResponseWriter, _ *http.Request) {
+	if r.sourceFailing.Load() {
+		http.Error(w, sourceProblem, http.StatusServiceUnavailable)
+	}
+}
+
+// serveStatusz serves uptime monitors, with the same status codes as the server's /statusz.
+func (r *Relay) serveStatusz(w http.ResponseWriter, _ *http.Request) {
+	var problems []string
+	if r.sourceFailing.Load() {
+		problems = append(problems, sourceProblem)
+	}
+	if r.outages.exceedGrace() {
+		problems = append(problems, serverProblem)
+	}
+	w.Header().Set("Cache-Control", "no-store")
+	if len(problems) > 0 {
+		http.Error(w, strings.Join(problems, "\n"), http.StatusFailedDependency)
+		return
+	}
+	_, _ = io.WriteString(w, "ok\n") // fails only if the client has disconnected
+}

@@ -41,7 +41,7 @@ func Backup(ctx context.Context, path string, w io.Writer) (err error) {
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
 	if err := verifyPages(ctx, db, path); err != nil {
-		return withDamageAdvice(err, false)
+		return withLockAdvice(withDamageAdvice(err, false), isOnNetworkShare(path))
 	}
 	var version int
 	if err := db.QueryRowContext(ctx, `PRAGMA user_version`).Scan(&version); err != nil {

@@ -252,11 +252,19 @@ func (c *conn) resultError(rc int32) error {
 	general := libc.GoString(sqlite3.Xsqlite3_errstr(c.tls, rc))
 	if c.db != 0 {
 		if said := libc.GoString(sqlite3.Xsqlite3_errmsg(c.tls, c.db)); said != general {
-			return fmt.Errorf("%s: %s (%d)", general, said, rc)
+			return &connError{code: rc, message: general + ": " + said}
 		}
 	}
-	return fmt.Errorf("%s (%d)", general, rc)
+	return &connError{code: rc, message: general}
 }
+
+// connError is an error that SQLite returned to a conn.
+type connError struct {
+	code    int32 // the extended result code
+	message string
+}
+
+func (e *connError) Error() string { return fmt.Sprintf("%s (%d)", e.message, e.code) }
 
 // row is one result row. The accessors return the zero value for NULL.
 type row []value

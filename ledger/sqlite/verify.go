@@ -74,10 +74,13 @@ func verifyPages(ctx context.Context, db *sql.DB, path string) error {
 	return err
 }
 
-// resultCode returns the primary SQLite result code of a reader's error, or 0.
+// resultCode returns the primary SQLite result code of an error, or 0.
 func resultCode(err error) int {
 	if e, ok := errors.AsType[*sqlite.Error](err); ok {
 		return e.Code() & 0xff
+	}
+	if e, ok := errors.AsType[*connError](err); ok {
+		return int(e.code & 0xff)
 	}
 	return 0
 }

@@ -106,6 +106,9 @@ type opened struct {
 func TestLedger(t *testing.T) {
 	t.Parallel()
 	for _, r := range releases {
+		if r.checkLedger == nil {
+			continue
+		}
 		t.Run(r.name+"/sqlite", func(t *testing.T) {
 			t.Parallel()
 			r.checkLedger(openSQLite(t, r))

@@ -14,6 +14,9 @@ import (
 func TestMovedLedger(t *testing.T) {
 	t.Parallel()
 	for _, r := range releases {
+		if r.checkLedger == nil {
+			continue
+		}
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
 			dir, database, claims := r.copySQLite(t), servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).URL()

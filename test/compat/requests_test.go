@@ -77,7 +77,7 @@ func (s surface) callHTTP(t *testing.T, service *service, q request, id string) 
 	at := fmt.Sprintf("%s: %d", q.label(q.Ask), response.StatusCode)
 	content, _, _ := strings.Cut(response.Header.Get("Content-Type"), ";")
 	s.add("%s %s", at, content)
-	for _, name := range []string{"Idempotent-Replayed", "Location", "Preference-Applied", "Www-Authenticate"} {
+	for _, name := range []string{"Idempotent-Replayed", "Location", "Preference-Applied", "Warning", "Www-Authenticate"} {
 		if response.Header.Get(name) != "" {
 			s.add("%s %s", at, name)
 		}

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	first "github.com/notifier/notifier/test/compat/aa7d601"
-	latest "github.com/notifier/notifier/test/compat/vf4cd168"
+	latest "github.com/notifier/notifier/test/compat/v6b696ab2"
 )
 
 // TestTags checks that the fields of exported types keep their JSON and YAML names,

@@ -1,0 +1,46 @@
+# A one-time login code. It uses send_first (at least once) because a lost code
+# locks the user out, while a duplicate is harmless. Content is rendered once, at
+# acceptance, so a retry carries the same code.
+order: send_first
+description: A code that somebody needs to log in.
+
+# Try push first, on Apple and Android devices together. Send an SMS only if every
+# push fails, or none is accepted within 20 seconds. A channel for which the request
+# has no address is skipped.
+route: first
+channels:
+  - channel: apns
+    give_up_after: 20s
+  - channel: fcm
+    same_hop: true
+  - sms
+
+data:
+  # code: hides the value in logs, the dashboard and lists. The type must expire.
+  code: {filled: true, code: true, example: "314159"}
+
+# A late code is useless: the user has already requested a new one.
+expires_after: 5m
+quiet_hours: {}   # overrides any in _defaults.yaml
+
+# Retry quickly to fit within five minutes. Provider timeouts are unaffected.
+retry: {initial: 1s, factor: 2, max: 20s}
+
+# If a node crashes while it sends a code, another one takes over after this time.
+lease: 20s
+
+# A quarter of the account's capacity is reserved for high priority.
+priority: high
+
+# Leaving a newsletter, or reporting one as spam, must not lock the user out.
+ignore_unsubscribes: true
+ignore_complaints: true
+
+caps:
+  # This frequency cap limits login abuse and clients stuck in a loop.
+  - {name: login-codes, per: [recipient], limit: 10, window: 10m}
+  # A script can create many accounts with one victim's number.
+  - {name: per-number, scope: address, on: [sms], limit: 10, window: 1h}
+  # SMS pumping requests codes for expensive foreign numbers. This cap allows each
+  # country 20 per hour. List your home countries under except, which has no limit.
+  # - {name: abroad, scope: country, except: [US, CA], limit: 20, window: 1h}

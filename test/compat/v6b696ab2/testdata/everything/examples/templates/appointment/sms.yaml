@@ -1,0 +1,1 @@
+text: "Your appointment: {{.at}}, with {{.with}}."

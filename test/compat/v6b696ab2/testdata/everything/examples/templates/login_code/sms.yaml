@@ -1,0 +1,1 @@
+text: "{{.code}} is your code. It is good for five minutes."

@@ -1,0 +1,2 @@
+text: Order {{.id}} comes today.
+locale: en

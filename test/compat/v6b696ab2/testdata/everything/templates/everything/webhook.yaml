@@ -1,0 +1,2 @@
+body: {order: "{{.id}}"}
+locale: en

@@ -1,0 +1,1 @@
+body: {text: "Order {{slackescape .id}}"}

@@ -52,6 +52,8 @@ func TestDecide_SMS(t *testing.T) {
 	code := message{code: true}
 	renamed := source{account: "former", sender: viaMain.sender}
 	refusal := Choice{listed: true, typ: "offer", via: viaMain}
+	firstHop := message{code: true, hopsSoFar: []source{viaMain, viaBackup}, laterHops: []source{viaOther, viaBackup, renamed}}
+	listedReply := func(via source) Choice { return Choice{listed: true, typ: "offer", via: via, delivery: "ntf_1.0"} }
 	checkDecisions(t, true, []decisionCase{
 		{name: "STOP", out: stop, want: block},
 		{name: "STOP, code", out: stop, msg: code, want: block},
@@ -78,6 +80,13 @@ func TestDecide_SMS(t *testing.T) {
 		{name: "added by a person, code", out: Choice{listed: true, byPerson: true}, msg: code, want: block},
 		{name: "informal reply", out: informal, want: block},
 		{name: "informal reply, code", out: informal, msg: code, want: allow},
+
+		{name: "STOP to a later hop", out: Choice{via: viaOther}, msg: firstHop, want: allow},
+		{name: "listed STOP to a later hop", out: listedReply(viaOther), msg: firstHop, want: holdBackup},
+		{name: "listed STOP to a later hop with the same number", out: listedReply(renamed), msg: firstHop, want: block},
+		{name: "listed STOP to a backup of both hops", out: listedReply(viaBackup), msg: firstHop, want: block},
+		{name: "listed STOP to an account outside the route", out: listedReply(source{account: "old"}), msg: firstHop, want: block},
+		{name: "added by a person, first hop", out: Choice{listed: true, byPerson: true}, msg: firstHop, want: block},
 
 		{name: "ambiguous reply", out: Choice{kind: optedOutOfBackups, via: viaMain}, msg: message{prompted: true}, want: holdBackup},
 		{name: "listed for this type", out: Choice{listed: true, typ: "offer", via: viaOther}, want: block},

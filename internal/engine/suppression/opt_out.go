@@ -97,7 +97,8 @@ func (m *Manager) OptOut(ctx context.Context, d *notifier.Delivery, c *Choice) (
 }
 
 // writeStop stores the STOP s, which blocks msg. The ledger keeps only the first STOP of an address and type, so
-// writeStop replaces one that lets msg through: the refusal of a code, or a STOP that a concurrent START missed.
+// writeStop replaces one that lets msg through: the refusal of a code, a STOP to a later hop of a code's route, or a
+// STOP that a concurrent START missed.
 func (m *Manager) writeStop(ctx context.Context, s notifier.Suppression, msg *message) (notifier.Suppression, error) {
 	active, err := m.ledger.Suppress(ctx, s)
 	if err != nil || active.Evidence == s.Evidence || m.ledger.Choices() == nil {

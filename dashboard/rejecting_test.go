@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 func TestRejectingAccount(t *testing.T) {
@@ -25,6 +26,15 @@ func TestRejectingAccount(t *testing.T) {
 	s.get(t, "/").wantText(t, http.StatusOK, "rejects nearly all messages. Last response: "+response, "apns.shop rejecting", "email.main nothing sent yet")
 	s.get(t, "/accounts?id=apns.shop").wantText(t, http.StatusOK, response, "notifier redrive -state rejected -channel apns -account shop")
 	s.get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "Rejected by APNs", "keep the address", "environment, topic or project")
+}
+
+func TestRejectingAccount_SMSErrorCodeWithoutMetricsScope(t *testing.T) {
+	t.Parallel()
+	const receipt = "undelivered 30034"
+	f := newFake(t)
+	f.accounts = []notifier.AccountView{{Channel: notifier.ChannelSMS, Name: "main", State: notifier.AccountRejecting, LastResponse: receipt}}
+	s := signInToFake(t, f, calls.Key{Scopes: []calls.Scope{calls.ScopeRead}})
+	s.get(t, "/").wantText(t, http.StatusOK, "Last response: "+receipt)
 }
 
 func TestAllowlistBlocks_RankLast(t *testing.T) {

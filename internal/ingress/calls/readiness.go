@@ -15,7 +15,7 @@ type AccountRestrictor interface {
 }
 
 // RedactReadiness returns degraded components or their faults as a caller may see them. who is nil without a valid API
-// key. Unless the caller may read the metrics, it sees only the status code of an account's last response, and "*" for the
+// key. Unless the caller may read the metrics, it sees only the codes of an account's last response, and "*" for the
 // name of another tenant's account.
 func (svc *Service) RedactReadiness(who *Caller, entries []string) []string {
 	const lastResponse = ": last response: "
@@ -36,7 +36,7 @@ func (svc *Service) RedactReadiness(who *Caller, entries []string) []string {
 				continue
 			}
 		case isResponse:
-			entry = component + lastResponse + phrase.WithoutText(response)
+			entry = component + lastResponse + phrase.WithoutText(notifier.Channel(channel), response)
 		}
 		visible = append(visible, entry)
 	}

@@ -90,6 +90,25 @@ func TestGateway_CallbackSuffixAndCopiedHeader(t *testing.T) {
 	}
 }
 
+func TestGateway_CallbackFragment(t *testing.T) {
+	t.Parallel()
+	endpoint, requests := startGateway(t, 200, `{"id":"m1"}`)
+	c := accountWith(t, "form: {to: '{to}', text: '{text}', url: '{receipt_url}#rc=5'}\nreceipts: {status: s, delivered: [d], failed: [f]}", endpoint)
+	send := func(s *sms.Sender) url.Values {
+		sendAttempt(t, s, newDelivery(t, "+15555550123", "Hi"), 1)
+		form, _ := url.ParseQuery((<-requests).body)
+		return form
+	}
+	if got := send(openSigning(t, c)).Get("url"); !strings.HasPrefix(got, receiptBase+"?") || !strings.HasSuffix(got, "#rc=5") {
+		t.Errorf("got the callback URL %q, want the account's with the fragment", got)
+	}
+	withoutPublicURL := openWithConfig(t, c)
+	defer withoutPublicURL.Close()
+	if form := send(withoutPublicURL); form.Has("url") {
+		t.Errorf("got the callback URL %q without public_url, want no field", form.Get("url"))
+	}
+}
+
 func TestGateway_ValidatesContentSettings(t *testing.T) {
 	t.Parallel()
 	const form, receipts = "form: {to: '{to}', text: '{text}', x: '%s'}\n", "receipts: {status: s, delivered: [d], failed: [f], max_url: 110}"
@@ -101,6 +120,9 @@ func TestGateway_ValidatesContentSettings(t *testing.T) {
 		{"555-0100", "", "", "invalid sender"},
 		{"Shop", "{receipt_url}&s=%d", receipts, ""},
 		{"Shop", "{receipt_url}&" + strings.Repeat("s", 20), receipts, "this gateway allows 110"},
+		{"Shop", "{receipt_url}#rc=5", receipts, ""},
+		{"Shop", "{receipt_url}#" + strings.Repeat("s", 20), receipts, "this gateway allows 110"},
+		{"Shop", "{receipt_url}#{to}", receipts, "followed only by constant parameters"},
 		{"Shop", "{receipt_url}/%d", receipts, "followed only by constant parameters"},
 		{"Shop", "{receipt_url}&to={to}", receipts, "followed only by constant parameters"},
 		{"Shop", "", "ttl: {unit: 1m}", `requires a field of form with the value "{ttl}"`},

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -35,6 +37,7 @@ const (
 	whatsAppAuthToken  = "00000000000000000000000000000002"
 	whatsAppContentSID = "HX00000000000000000000000000000003"
 	whatsAppRecipient  = "+12025550123"
+	whatsAppRecipe     = "Send a login code by WhatsApp, with SMS as the fallback"
 )
 
 func whatsAppEnv() []string {
@@ -58,11 +61,25 @@ type whatsAppTwilio struct {
 	t        *testing.T
 	server   *server
 	behavior whatsAppBehavior
+	// contentSID is the template that WhatsApp messages must have.
+	contentSID string
 
 	mu       sync.Mutex
 	received []string
 	// callback is the StatusCallback of the last accepted WhatsApp message.
 	callback string
+}
+
+// start serves the mock, and makes it the endpoint of all accounts of its server.
+func (m *whatsAppTwilio) start() {
+	endpoint := httptest.NewServer(m)
+	m.t.Cleanup(endpoint.Close)
+	original, err := os.ReadFile(filepath.Join(m.server.dir, configName))
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	config := strings.ReplaceAll(string(original), "provider: ", "allow_private: true\n      endpoint: "+endpoint.URL+"\n      provider: ")
+	testkit.WriteFiles(m.t, m.server.dir, map[string]string{configName: config})
 }
 
 func (m *whatsAppTwilio) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -90,7 +107,7 @@ func (m *whatsAppTwilio) acceptWhatsApp(form url.Values) {
 	for name, want := range map[string]string{
 		"From":       "whatsapp:+15555550101",
 		"To":         "whatsapp:" + whatsAppRecipient,
-		"ContentSid": whatsAppContentSID,
+		"ContentSid": m.contentSID,
 		"Body":       "",
 	} {
 		if got := form.Get(name); got != want {
@@ -139,7 +156,7 @@ func TestWhatsAppExample(t *testing.T) {
 		whatsApp = `WhatsApp: {"1": "081516"}`
 		sms      = "SMS: 081516 is your login code. It expires in five minutes."
 	)
-	request, err := json.Marshal(readRecipe(t, "Send a login code by WhatsApp, with SMS as the fallback").request)
+	request, err := json.Marshal(readRecipe(t, whatsAppRecipe).request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,12 +189,8 @@ func TestWhatsAppExample(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newExampleServer(t, "whatsapp", whatsAppEnv()...)
-			twilio := &whatsAppTwilio{t: t, server: s, behavior: test.behavior}
-			endpoint := httptest.NewServer(twilio)
-			t.Cleanup(endpoint.Close)
-			for _, provider := range []string{"provider: twilio", "provider: http"} {
-				s.replaceInFile(t, configName, provider, provider+"\n      allow_private: true\n      endpoint: "+endpoint.URL)
-			}
+			twilio := &whatsAppTwilio{t: t, server: s, behavior: test.behavior, contentSID: whatsAppContentSID}
+			twilio.start()
 			s.replaceInFile(t, policy, "initial: 1s", "initial: 10ms")
 			if test.waitsForDeadline {
 				s.replaceInFile(t, policy, "give_up_after: 30s", "give_up_after: 1s")
@@ -189,6 +202,7 @@ func TestWhatsAppExample(t *testing.T) {
 			if test.receipt != "" {
 				_, callback := twilio.snapshot()
 				twilio.postReceipt(callback, test.receipt)
+				twilio.postReceipt(callback, test.receipt) // Twilio retries if it loses the response
 			}
 			testkit.Eventually(t, "the notification is sent", func() bool {
 				state := s.awaitFinished(ids)[0].State
@@ -202,12 +216,34 @@ func TestWhatsAppExample(t *testing.T) {
 	}
 }
 
-func TestWhatsAppExample_PassesLint(t *testing.T) {
+// The recipe's commands also lint the example.
+func TestWhatsAppExample_AddedLanguage(t *testing.T) {
 	t.Parallel()
-	check := exec.CommandContext(t.Context(), testkit.Binary(t), "check", "-strict", "-lint")
-	check.Dir = newExampleServer(t, "whatsapp").dir
-	check.Env = append(whatsAppEnv(), listenVariable+"=127.0.0.1:8080")
-	if out, err := check.CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
+	const germanSID = "HX00000000000000000000000000000004"
+	_, steps, _ := strings.Cut(readRecipeText(t, whatsAppRecipe), "### Add a language")
+	env := append(whatsAppEnv(), "TWILIO_CONTENT_SID_DE="+germanSID)
+	s := newExampleServer(t, "whatsapp", env...)
+	s.replaceInFile(t, configName, "  sms:\n", "  sms:\n"+firstYAMLBlock.FindStringSubmatch(steps)[1])
+
+	shell := exec.CommandContext(t.Context(), "sh", "-ec", `notifier() { "$BINARY" "$@"; }; `+shellBlock.FindStringSubmatch(steps)[2])
+	shell.Dir = s.dir
+	shell.Env = append(env, listenVariable+"=127.0.0.1:8080", "BINARY="+s.bin, "PATH="+os.Getenv("PATH"))
+	if out, err := shell.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
+
+	twilio := &whatsAppTwilio{t: t, server: s, behavior: whatsAppBehavior{earlyReceipt: "failed"}, contentSID: germanSID}
+	twilio.start()
+	s.start()
+	request := readRecipe(t, whatsAppRecipe).request
+	request["type"] = "login_code_de"
+	body, err := json.Marshal(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustPostJSON[notifier.Notification](t, s.url()+"/v1/notifications", string(body))
+	testkit.Eventually(t, "the German SMS follows the WhatsApp message", func() bool {
+		received, callback := twilio.snapshot()
+		return callback != "" && slices.Contains(received, "SMS: 081516 ist Ihr Anmeldecode. Er gilt fünf Minuten.")
+	})
 }

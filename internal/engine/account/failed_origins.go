@@ -7,7 +7,7 @@ import (
 
 // failedOrigins recognizes a stall that only broken receivers cause. On a quiet account, their failures follow each other
 // without a success in between, again and again. But if they were already failing when another receiver last worked,
-// they are no evidence of an outage.
+// they are no evidence of an outage, unless they are a joint failure (see joint_failure.go).
 //
 // The origins' breakers cannot show this, because they count a response such as 401 or 404 as healthy.
 type failedOrigins struct {
@@ -16,9 +16,10 @@ type failedOrigins struct {
 	names map[string]bool
 	// spreading is true if another origin, or the account itself, has failed since the last conclusive attempt.
 	spreading bool
+	histories originHistories
 }
 
-func (f *failedOrigins) record(origin string, p progress) {
+func (f *failedOrigins) record(origin string, p progress, began time.Time) {
 	if origin == "" || p == progressUnknown {
 		return
 	}
@@ -27,8 +28,10 @@ func (f *failedOrigins) record(origin string, p progress) {
 	if p == progressConclusive {
 		delete(f.names, origin)
 		f.spreading = false
+		f.histories.recordSuccess(origin, began)
 		return
 	}
+	f.histories.recordFailure(origin, began)
 	if p == progressRecipientFailed && f.names[origin] {
 		return
 	}
@@ -43,17 +46,18 @@ func (f *failedOrigins) record(origin string, p progress) {
 func (f *failedOrigins) explainStall() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.names) > 0 && !f.spreading
+	return len(f.names) > 0 && !f.spreading && !f.histories.showJointFailure()
 }
 
-// ReportsStall is like Stalled, but omits a stall that only receivers that were already broken cause. Alarms use it.
-// Sending rules must not.
+// ReportsStall is like Stalled, but omits a stall that only receivers that were already broken cause, unless they are
+// a joint failure. Alarms use it. Sending rules must not.
 func (a *Account) ReportsStall(now time.Time) bool { return !a.reportedStallSince(now).IsZero() }
 
 func (a *Account) reportedStallSince(now time.Time) time.Time {
-	if a.stall.origins.explainStall() {
+	since, _ := a.stalledSince(now)
+	// Only a stalled account pays for explainStall, which may sort all its origins.
+	if since.IsZero() || a.stall.origins.explainStall() {
 		return time.Time{}
 	}
-	since, _ := a.stalledSince(now)
 	return since
 }

@@ -24,7 +24,7 @@ func (h hangingURLs) addSlow(failed []failedURL) {
 }
 
 // trimSet removes arbitrary members of set until at most limit remain.
-func trimSet(set map[string]bool, limit int) {
+func trimSet[V any](set map[string]V, limit int) {
 	for member := range set {
 		if len(set) <= limit {
 			return

@@ -111,7 +111,7 @@ func TestFailedOrigins_AreTrimmed(t *testing.T) {
 	t.Parallel()
 	var failed failedOrigins
 	for i := range 2 * maxOrigins {
-		failed.record(fmt.Sprint(i), progressRecipientFailed)
+		failed.record(fmt.Sprint(i), progressRecipientFailed, time.Now())
 	}
 	if len(failed.names) != maxOrigins {
 		t.Errorf("got %d origins, want %d", len(failed.names), maxOrigins)

@@ -1,0 +1,250 @@
+package account
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+)
+
+// atMinute returns a time on an arbitrary day, or the zero time for minute 0.
+func atMinute(n int) time.Time {
+	if n == 0 {
+		return time.Time{}
+	}
+	return time.Unix(int64(n)*60, 0)
+}
+
+func TestIsJointFailure(t *testing.T) {
+	t.Parallel()
+	// Each group is a number of origins, and the minutes at which they last worked and first failed.
+	type group struct{ n, worked, failed int }
+	for name, tc := range map[string]struct {
+		groups []group
+		want   bool
+	}{
+		"no origins":                               {nil, false},
+		"three stop":                               {[]group{{3, 1, 2}}, false},
+		"four stop, one works":                     {[]group{{4, 1, 2}, {1, 3, 0}}, true},
+		"four stop, two work":                      {[]group{{4, 1, 2}, {2, 3, 0}}, false},
+		"five stop, two work":                      {[]group{{5, 1, 2}, {2, 3, 0}}, true},
+		"two work at the moment of failure":        {[]group{{4, 1, 2}, {2, 2, 0}}, false},
+		"failures noticed at different times":      {[]group{{2, 1, 5}, {1, 2, 9}, {1, 4, 30}, {1, 31, 0}}, true},
+		"thirty idle":                              {[]group{{30, 1, 0}, {4, 2, 3}, {1, 4, 0}}, true},
+		"thirty worked just before the failure":    {[]group{{4, 1, 3}, {30, 2, 0}, {1, 4, 0}}, true},
+		"one by one":                               {[]group{{1, 1, 2}, {1, 3, 4}, {1, 5, 6}, {1, 7, 8}, {1, 9, 10}}, false},
+		"three, then three":                        {[]group{{3, 1, 2}, {3, 3, 4}}, false},
+		"each overlaps only the next":              {[]group{{1, 1, 4}, {1, 3, 6}, {1, 5, 8}, {1, 7, 10}, {1, 9, 12}}, false},
+		"outage after earlier failures":            {[]group{{3, 1, 2}, {4, 3, 4}, {1, 5, 0}}, true},
+		"another origin fails during the outage":   {[]group{{6, 1, 2}, {1, 3, 4}, {1, 5, 0}}, true},
+		"two worked since, and have failed by now": {[]group{{4, 1, 2}, {2, 3, 4}}, false},
+		"3% of a thousand":                         {[]group{{30, 1, 2}, {970, 3, 0}}, false},
+	} {
+		var histories []originHistory
+		for _, g := range tc.groups {
+			h := originHistory{workedAt: atMinute(g.worked), failedAt: atMinute(g.failed)}
+			histories = append(histories, slices.Repeat([]originHistory{h}, g.n)...)
+		}
+		if got := isJointFailure(histories); got != tc.want {
+			t.Errorf("%s: got %t, want %t", name, got, tc.want)
+		}
+	}
+}
+
+func TestOriginHistories_OrderCallsByStart(t *testing.T) {
+	t.Parallel()
+	// calls lists the minutes at which the calls began, in the order of their results. A failure is negative.
+	for name, tc := range map[string]struct {
+		calls          []int
+		worked, failed int
+	}{
+		"never worked":                  {[]int{-1}, 0, 0},
+		"repeated failures":             {[]int{1, -2, -3}, 1, 2},
+		"recovery":                      {[]int{1, -2, 3}, 3, 0},
+		"timeout after a later failure": {[]int{1, -3, -2}, 1, 2},
+		"timeout after a later success": {[]int{1, 3, -2}, 3, 0},
+		"slow success after a failure":  {[]int{1, -3, 2}, 2, 3},
+		"successes in reverse order":    {[]int{2, 1}, 2, 0},
+	} {
+		var s originHistories
+		for _, minute := range tc.calls {
+			if minute > 0 {
+				s.recordSuccess("a", atMinute(minute))
+			} else {
+				s.recordFailure("a", atMinute(-minute))
+			}
+		}
+		want := originHistory{workedAt: atMinute(tc.worked), failedAt: atMinute(tc.failed)}
+		if got := s.byOrigin["a"]; got != want {
+			t.Errorf("%s: got %v, want %v", name, got, want)
+		}
+	}
+}
+
+// webhookTraffic sends to the hosts of an account with the default limits, in virtual time.
+type webhookTraffic struct {
+	*testing.T
+	account *Account
+	failure *channels.Result
+}
+
+func nameHosts(prefix string, n int) (hosts []string) {
+	for i := range n {
+		hosts = append(hosts, fmt.Sprint(prefix, i))
+	}
+	return hosts
+}
+
+func (w webhookTraffic) send(res *channels.Result, hosts []string) {
+	for _, host := range hosts {
+		time.Sleep(time.Millisecond)
+		w.account.completeCall(w.T, host, res)
+	}
+}
+
+func (w webhookTraffic) succeed(hosts ...string) { w.send(sentResult, hosts) }
+
+func (w webhookTraffic) fail(hosts ...string) { w.send(w.failure, hosts) }
+
+// wantAlarm checks the state that /statusz, /readyz, the gauge and the overview each read.
+func (w webhookTraffic) wantAlarm(want bool) {
+	w.Helper()
+	now := time.Now()
+	for report, got := range map[string]bool{
+		"outage":   !w.account.OutageSince(now).IsZero(),
+		"degraded": w.account.Degraded(now),
+		"stall":    w.account.ReportsStall(now),
+		"view":     w.account.View(now).State != notifier.AccountWorking,
+	} {
+		if got != want {
+			w.Errorf("%s is %t, want %t", report, got, want)
+		}
+	}
+}
+
+// stallAndWantAlarm stalls the account with failures of hosts. The rules for sending must see that stall, alarm or not.
+func (w webhookTraffic) stallAndWantAlarm(hosts []string, want bool) {
+	w.Helper()
+	w.fail(hosts...)
+	time.Sleep(time.Minute)
+	w.wantAlarm(want)
+	if now := time.Now(); !w.account.Stalled(now) || !w.account.InTrouble(now) {
+		w.Error("the rules for sending see no stall")
+	}
+}
+
+// beginOutage lets hosts work and then fail, after which one other host works.
+func (w webhookTraffic) beginOutage(hosts []string) {
+	w.succeed(hosts...)
+	w.fail(hosts...)
+	w.succeed("chat")
+}
+
+func TestAccount_JointFailure(t *testing.T) {
+	t.Parallel()
+	const defaultSlots = 100 // delivery.DefaultMaxInFlight
+	six := nameHosts("customer", 6)
+	for name, play := range map[string]func(w webhookTraffic){
+		"alarm/six hosts fail, one works": func(w webhookTraffic) {
+			w.beginOutage(six)
+			w.stallAndWantAlarm(six, true)
+			w.succeed("chat")
+			w.stallAndWantAlarm(six, true)
+		},
+		"alarm/beside thousands of idle hosts": func(w webhookTraffic) {
+			w.succeed(nameHosts("idle", 2000)...)
+			busy := nameHosts("customer", 20) // a few may be evicted
+			w.beginOutage(busy)
+			w.stallAndWantAlarm(busy, true)
+		},
+		"alarm/thousands of hosts fail": func(w webhookTraffic) {
+			hosts := nameHosts("customer", 2000)
+			w.succeed(hosts...)
+			w.fail(hosts[1000:]...)
+			w.succeed("chat")
+			w.stallAndWantAlarm(hosts[1990:], true)
+			if n := len(w.account.stall.origins.histories.byOrigin); n != maxOrigins {
+				w.Errorf("got %d histories, want %d", n, maxOrigins)
+			}
+		},
+		"healthy/hosts fail one by one": func(w webhookTraffic) {
+			for _, host := range six {
+				w.beginOutage([]string{host})
+			}
+			w.stallAndWantAlarm(six, false)
+		},
+		"healthy/hosts that never worked": func(w webhookTraffic) {
+			w.fail(six...)
+			w.succeed("chat")
+			w.stallAndWantAlarm(six, false)
+		},
+		"healthy/three hosts fail beside idle ones": func(w webhookTraffic) {
+			w.succeed(nameHosts("idle", 30)...)
+			w.beginOutage(six[:3])
+			w.stallAndWantAlarm(six[:3], false)
+		},
+		"healthy/4% of thousands fail": func(w webhookTraffic) {
+			hosts := nameHosts("customer", 2000)
+			w.succeed(hosts...)
+			var broken []string
+			for group := range slices.Chunk(hosts, 25) {
+				broken = append(broken, group[0])
+				w.fail(group[0])
+				w.succeed(group[1:]...)
+			}
+			w.stallAndWantAlarm(broken, false)
+		},
+		"healthy/one message a minute, four of twelve hosts fail": func(w webhookTraffic) {
+			hosts := nameHosts("customer", 12)
+			w.succeed(hosts...)
+			for minute := range 48 {
+				if host := hosts[minute%12]; minute%3 == 0 {
+					w.fail(host)
+				} else {
+					w.succeed(host)
+				}
+				time.Sleep(time.Minute)
+				w.wantAlarm(false)
+			}
+			w.stallAndWantAlarm([]string{hosts[0], hosts[3], hosts[6]}, false)
+		},
+		"ends/the hosts recover": func(w webhookTraffic) {
+			dead := nameHosts("dead", 3)
+			w.fail(dead...)
+			w.beginOutage(six)
+			w.stallAndWantAlarm(six, true)
+			w.succeed(six[0])
+			w.wantAlarm(false)
+			w.succeed(six[1:]...)
+			w.stallAndWantAlarm(dead, false)
+		},
+		"ends/half as many other hosts work": func(w webhookTraffic) {
+			w.beginOutage(six)
+			w.succeed("second")
+			w.stallAndWantAlarm(six, true)
+			w.succeed("third")
+			w.stallAndWantAlarm(six, false)
+		},
+		"ends/the hosts get no more messages": func(w webhookTraffic) {
+			w.beginOutage(six)
+			w.stallAndWantAlarm(six, true)
+			time.Sleep(stallLifetime)
+			w.wantAlarm(false)
+		},
+	} {
+		for cause, failure := range map[string]*channels.Result{
+			"401":         {Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonRefused, NotFinal: true},
+			"unreachable": {Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable},
+		} {
+			t.Run(name+"/"+cause, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					play(webhookTraffic{t, newOriginAccount(defaultSlots, channels.DefaultBreakerAfter), failure})
+				})
+			})
+		}
+	}
+}

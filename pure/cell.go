@@ -13,7 +13,13 @@ import (
 
 // tableCell is untyped text from a table cell. It prints as written, and is parsed only where a template needs a
 // boolean, number, date or list.
-type tableCell struct{ text, locale string }
+type tableCell struct {
+	text string
+	// locale determines how numbers and dates are spelled.
+	locale string
+	// fileLocale determines the calendar. It differs from locale in the items of a list.
+	fileLocale string
+}
 
 // cellItems represents a table cell that is empty, false or a list. It is a slice because text/template ranges
 // over slices and treats an empty one as false. The original tableCell is hidden in the spare capacity.
@@ -22,15 +28,21 @@ type cellItems []any
 // Cell returns template data for the text of a table cell, such as f, 2.500 or {a,b}. locale
 // is the locale in which the table was written, or "" if it is unknown.
 func Cell(text, locale string) any {
-	texts, isList := cell.List(text)
-	if value, isBool := cell.Bool(text); !isList && (value || !isBool) && text != "" {
-		return tableCell{text, locale}
+	return tableCell{text: text, locale: locale, fileLocale: locale}.templateValue()
+}
+
+// templateValue returns c itself, or its cellItems if it is empty, false or a list.
+func (c tableCell) templateValue() any {
+	texts, isList := cell.List(c.text)
+	if value, isBool := cell.Bool(c.text); !isList && (value || !isBool) && c.text != "" {
+		return c
 	}
 	items := make(cellItems, 0, len(texts)+1)
-	for _, item := range texts {
-		items = append(items, Cell(item, "en")) // arrays always have decimal points
+	for _, text := range texts {
+		item := tableCell{text: text, locale: "en", fileLocale: c.fileLocale} // arrays always have decimal points
+		items = append(items, item.templateValue())
 	}
-	return append(items, tableCell{text, locale})[:len(texts)]
+	return append(items, c)[:len(texts)]
 }
 
 func asCell(v any) (c tableCell, ok bool) {
@@ -105,7 +117,7 @@ func comparableValues(a, b any, ordering bool) (_, _ any, err error) {
 		}
 	case string:
 		if !bothCells {
-			other = tableCell{text, "en"}
+			other = tableCell{text: text, locale: "en"}
 		}
 		if text != c.text && (ordering || bothCells) {
 			return comparableCells(c, other, ordering)

@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// SharedFolder holds the layouts and partials that all message types can use.
+// SharedFolder holds the layouts and partials that all message types can use, and the wording of the unsubscribe page.
 const SharedFolder = "_shared"
 
 // includeName matches the names of layouts, partials and HTML files. It excludes paths,

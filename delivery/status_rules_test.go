@@ -136,6 +136,26 @@ func TestStatus_RefusedSender(t *testing.T) {
 	})
 }
 
+func TestStatus_DismissedLiveActivities(t *testing.T) {
+	t.Parallel()
+	dismissed := channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonInvalidAddress, Routine: true}
+	runWatchedSite(t, "every activity", dismissed, func(s *watchedSite) {
+		s.submit(40, "invoice", "default")
+		s.wantFor(2*time.Minute, "")
+		if view := s.world.engine.AccountViews()[0]; view.State == notifier.AccountRejecting {
+			s.t.Errorf("got %+v, want a healthy account", view)
+		}
+	})
+	runWatchedSite(t, "before an outage", dismissed, func(s *watchedSite) {
+		s.submit(40, "invoice", "default")
+		s.mu.Lock()
+		s.fault = channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonForbiddenAddress}
+		s.mu.Unlock()
+		s.submit(5, "invoice", "default")
+		s.wantFor(time.Minute, pushIsFailing)
+	})
+}
+
 func TestStatus_RejectedCredentials(t *testing.T) {
 	t.Parallel()
 	rejection := newResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials)

@@ -24,7 +24,8 @@ func TestTopic_SelectsPushType(t *testing.T) {
 		{".voip-ptt", false, "pushtotalk 10"},
 		{".location-query", false, "location 10"},
 		{".complication", false, "complication 10"},
-		{".push-type.liveactivity", false, "topic: unsupported topic suffix .push-type.liveactivity"},
+		{".push-type.liveactivity", false, "topic: remove the suffix .push-type.liveactivity"},
+		{".push-type.widgets", false, "topic: unsupported topic suffix .push-type.widgets"},
 		{".pushkit.fileprovider", false, "topic: unsupported topic suffix"},
 	} {
 		cfg.Topic, cfg.TopicIsBundleID = "com.example.shop"+tc.suffix, tc.isBundleID

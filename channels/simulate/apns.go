@@ -185,7 +185,7 @@ func (s *apnsServer) checkHeaders(p *push, token string) string {
 	h := p.headers
 	id, expiration, priority := h["apns-id"], h["apns-expiration"], h["apns-priority"]
 	switch {
-	case !isDeviceToken(token):
+	case !isDeviceToken(token, h["apns-push-type"]):
 		return "BadDeviceToken"
 	case h["apns-topic"] == "":
 		return "MissingTopic"
@@ -252,10 +252,14 @@ func (w *provider) earlierRejection(p *push) *response {
 }
 
 // isDeviceToken reports whether s is 32 to 100 hex-encoded bytes, not all zero.
-// Apple documents the length as variable.
-func isDeviceToken(s string) bool {
-	_, err := hex.DecodeString(s)
-	return err == nil && len(s) >= 64 && len(s) <= 200 && strings.Trim(s, "0") != ""
+// Apple documents the length as variable. A Live Activity's token can have 256 bytes.
+func isDeviceToken(s, pushType string) bool {
+	maxBytes := 100
+	if pushType == "liveactivity" {
+		maxBytes = 256
+	}
+	b, err := hex.DecodeString(s)
+	return err == nil && len(b) >= 32 && len(b) <= maxBytes && strings.Trim(s, "0") != ""
 }
 
 func isNonNegativeInt(s string) bool {

@@ -37,10 +37,12 @@ func Collapse(entries []Entry) []Message {
 	return messages
 }
 
-// collapse is like Collapse, but also returns the entry that each message shows.
+// collapse is like Collapse, but also returns the entry that each message shows. If the entries have their content,
+// a Live Activity is one message, which shows its current state.
 func collapse(entries []Entry) (inbox []Message, sources []*Entry) {
 	type shown struct{ channel, address, id string }
 	at := map[shown]int{}
+	activities := map[string]activity{} // by token
 	for i := range entries {
 		e := &entries[i]
 		if !e.TookEffect {
@@ -48,6 +50,21 @@ func collapse(entries []Entry) (inbox []Message, sources []*Entry) {
 		}
 		m := Message{Channel: e.Channel, Address: e.Address, CollapseID: e.CollapseID, Title: e.Title, Delivery: e.Delivery,
 			Fence: e.Fence, EffectKey: e.EffectKey, BodyHash: e.BodyHash, Time: e.Time, Alerts: 1}
+		if p := parseActivityPush(e); p != nil {
+			if p.Alert == nil {
+				m.Alerts = 0
+			}
+			switch a, exists := activities[e.Address]; {
+			case !exists, p.Event == "start": // each start creates another activity
+				activities[e.Address] = activity{index: len(inbox), shown: p}
+				inbox, sources = append(inbox, m), append(sources, e)
+			case a.applies(p):
+				activities[e.Address] = activity{index: a.index, shown: p}
+				m.Alerts += inbox[a.index].Alerts
+				inbox[a.index], sources[a.index] = m, e
+			}
+			continue
+		}
 		key := shown{e.Channel, e.Address, e.CollapseID}
 		collapses := (e.Channel == channelAPNs || e.Channel == channelFCM || e.Channel == channelWebPush) && e.CollapseID != ""
 		if j, ok := at[key]; ok && collapses {

@@ -26,6 +26,8 @@ type inboxMessage struct {
 	// Body and Data belong to a push.
 	Body string          `json:"body,omitempty"`
 	Data json.RawMessage `json:"data,omitempty"`
+	// LiveActivity is set for a Live Activity.
+	LiveActivity *activityState `json:"live_activity,omitempty"`
 	// Payload is the whole JSON of a push or webhook.
 	Payload json.RawMessage `json:"payload,omitempty"`
 }
@@ -44,6 +46,9 @@ func decodeMessage(m Message, e *Entry) *inboxMessage {
 		full.Payload = json.RawMessage(e.Text)
 	default:
 		full.decodePush([]byte(e.Text))
+		if p := parseActivityPush(e); p != nil {
+			full.LiveActivity = &activityState{Event: p.Event, ContentState: p.ContentState}
+		}
 	}
 	return full
 }

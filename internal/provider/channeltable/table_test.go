@@ -32,7 +32,11 @@ func TestRows_Complete(t *testing.T) {
 		if a := row.Address; a.Value == "" || a.MaxBytes <= 0 || a.MaxBytes > channeltable.MaxAddress {
 			t.Errorf("%s: got the address %+v, want a name for it and a length of at most %d", ch, a, channeltable.MaxAddress)
 		}
-		if row.Push != cmp.Equal(row.Template, channeltable.PushTemplate) {
+		shared := row.Template
+		if ch == notifier.ChannelAPNs {
+			shared.Fields = shared.Fields[:len(shared.Fields)-1] // live_activity
+		}
+		if row.Push != cmp.Equal(shared, channeltable.PushTemplate) {
 			t.Errorf("%s: a push has the fields of push.yaml, and no other channel has", ch)
 		}
 		checkTemplate(t, ch, row.Template)

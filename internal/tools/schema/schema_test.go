@@ -98,6 +98,10 @@ func TestValues(t *testing.T) {
 	validate := newSchemaValidator(t)
 	for _, tc := range []struct{ schema, text, wantErr string }{
 		{"config", "", ""},
+		{"apns", "title: Hello", ""},
+		{"apns", "live_activity: {event: end, content-state: '{{.state}}', dismissal-date: 0, stale-date: '2026-11-03T08:00:00Z'}", ""},
+		{"apns", "live_activity: {event: end, content-state: {}, stale-date: 1793692800000}", "stale-date"},
+		{"push", "{title: Hello, live_activity: {}}", "live_activity"},
 		{"config", "api_keys:\nchannels:\n  apns:\n", ""},
 		{"config", `log: {level: "${LEVEL}", format: "file:format"}`, ""},
 		{"config", "log: {level: loud}", "/log/level"},

@@ -1,0 +1,34 @@
+package config
+
+import (
+	"slices"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/pushoptions"
+	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/policy"
+	"github.com/notifier/notifier/templates"
+)
+
+// checkLiveActivity checks the policy's channel i against its templates in all locales, if one of them is a Live Activity.
+func (c *crossChecker) checkLiveActivity(p *policy.Policy, i int, all []*templates.Template) {
+	isActivity := func(t *templates.Template) bool { return t.HasField(pushoptions.LiveActivity) }
+	first := slices.IndexFunc(all, isActivity)
+	if first < 0 {
+		return
+	}
+	for _, t := range all {
+		if !isActivity(t) && !t.Misread() {
+			c.found = append(c.found, p.Problem(at("channels", i),
+				"channels[%d]: %s is a Live Activity, but apns would also use %s, which is not; give that folder an apns.yaml with live_activity, because an activity's token accepts no other push",
+				i, all[first].File, t.File))
+		}
+	}
+	canStart := func(t *templates.Template) bool {
+		return t.HasField(pushoptions.LiveActivity, pushoptions.AttributesType)
+	}
+	if slices.ContainsFunc(all, canStart) && !reach.AtMostOnce(p.Order, &notifier.Terms{Unknown: p.Unknown}) {
+		c.found = append(c.found, p.Warning(at("order"),
+			"order: a retry after a lost response would start a second Live Activity; send the start as its own type, with order: claim_first"))
+	}
+}

@@ -1,0 +1,63 @@
+package config
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier/strictyaml"
+)
+
+func TestLoad_LiveActivity(t *testing.T) {
+	t.Parallel()
+	const (
+		update = "live_activity:\n  event: update\n  content-state: {status: 'Order {{.id}}', none: ''}\n"
+		start  = "live_activity:\n  event: start\n  content-state: {}\n  attributes-type: Order\n  attributes: {id: '{{.id}}'}\n"
+		alert  = "title: Order {{.id}}\n"
+	)
+	for name, tc := range map[string]struct {
+		policy, apns string
+		other        map[string]string
+		want         string
+	}{
+		"update":                   {apns: update},
+		"optional alert":           {apns: update + "title: '{{if eq .id 0}}Here{{end}}'\nsound: default\nlocale: en\n"},
+		"dates":                    {apns: update + "  stale-date: 2026-11-03T08:00:00Z\n  dismissal-date: '{{if .id}}0{{end}}'\n"},
+		"claim_first start":        {policy: "order: claim_first\n", apns: alert + start},
+		"start with unknown: stop": {policy: "order: send_first\nunknown: stop\n", apns: alert + start},
+		"translated activity":      {apns: update, other: map[string]string{"de/apns.yaml": update}},
+		"retried start":            {apns: alert + start, want: "order.yaml:1: warning: order: a retry after a lost response"},
+		"start without an alert":   {policy: "order: claim_first\n", apns: start, want: "apns.yaml:2: live_activity.event: start requires an alert"},
+		"no state":                 {apns: alert + "live_activity: {event: end}\n", want: "apns.yaml:2: live_activity: requires content-state"},
+		"no event":                 {apns: alert + "live_activity: {content-state: {}}\n", want: "apns.yaml:2: live_activity: requires event"},
+		"unknown event":            {apns: strings.Replace(update, "update", "stop", 1), want: "apns.yaml:2: live_activity.event: must be start, update or end"},
+		"state as text":            {apns: "live_activity:\n  event: end\n  content-state: 'id {{.id}}'\n", want: "apns.yaml:3: live_activity.content-state: must be a constant or a single action"},
+		"milliseconds":             {apns: update + "  stale-date: 1793692800000\n", want: "apns.yaml:4: live_activity.stale-date: must be a time"},
+		"link":                     {apns: update + "url: https://example.com\n", want: "apns.yaml:4: url: cannot be combined with live_activity"},
+		"translated push":          {apns: update, other: map[string]string{"de/push.yaml": alert}, want: "de/push.yaml, which is not; give that folder an apns.yaml"},
+		"in push.yaml":             {other: map[string]string{"push.yaml": alert + update}, want: `push.yaml:2: unknown field "live_activity"`},
+	} {
+		if tc.policy == "" {
+			tc.policy = "order: send_first\n"
+		}
+		files := map[string]string{
+			FileName:              "",
+			"policies/order.yaml": tc.policy + "expires_after: 1h\nchannels: [apns]\ndata: {id: {filled: true, example: 7}}\ncaps: [{name: c, limit: 9, window: 1h}]\n",
+		}
+		if tc.apns != "" {
+			files["templates/order/apns.yaml"] = tc.apns
+		}
+		for file, text := range tc.other {
+			files["templates/order/"+file] = text
+		}
+		got := loadProject(t, Sources{File: filepath.Join(writeFiles(t, files), FileName)}).Problems
+		got = slices.DeleteFunc(got, func(p strictyaml.Problem) bool {
+			return strings.Contains(p.Message, "no account") || filepath.Base(p.File) == FileName
+		})
+		if len(got) != min(len(tc.want), 1) || !strings.Contains(fmt.Sprint(got), tc.want) {
+			t.Errorf("%s: got %v, want %q", name, got, tc.want)
+		}
+	}
+}

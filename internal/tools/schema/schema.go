@@ -25,7 +25,7 @@ const draft7 = "http://json-schema.org/draft-07/schema#"
 // durationPattern matches the non-negative durations that timestamp.ParseDuration accepts.
 const durationPattern = `^\+?(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h|d))+)$`
 
-// Generate returns each schema as JSON, by name: "config", "policy", "defaults", and
+// Generate returns each schema as JSON, by name: "config", "policy", "defaults", "unsubscribe", and
 // one per kind of template, such as "push" or "email".
 func Generate() (map[string][]byte, error) {
 	encoded := map[string][]byte{}
@@ -43,7 +43,7 @@ func Generate() (map[string][]byte, error) {
 func allSchemas() map[string]*jsonschema.Schema {
 	schemas := map[string]*jsonschema.Schema{
 		"config": configSchema(), "policy": policySchema(), "defaults": defaultsSchema(),
-		"push": templateSchema(channeltable.PushTemplate),
+		"push": templateSchema(channeltable.PushTemplate), "unsubscribe": unsubscribeSchema(),
 	}
 	for channel, row := range channeltable.Rows {
 		if !reflect.DeepEqual(row.Template, channeltable.PushTemplate) {

@@ -100,7 +100,12 @@ type response struct {
 	errno      int       // Web Push error number
 	payload    []byte    // replaces the default APNs body
 	cause      *response // the response of APNs inside an FCM error
+	// failedTicket marks an error that Expo reports with status 200.
+	failedTicket bool
 }
+
+// accepts reports whether the response confirms the message.
+func (a *response) accepts() bool { return a.status == 200 && !a.failedTicket }
 
 // body returns the response body, which is empty for an APNs success.
 func (a *response) body() []byte {

@@ -23,6 +23,9 @@ const (
 	// channelFCMToken is the channel name for faults in FCM's OAuth token endpoint. A
 	// fault must name it explicitly; faults for all channels skip that endpoint.
 	channelFCMToken = "fcm_token"
+	channelExpo     = "expo"
+	// channelExpoReceipts is like channelFCMToken, for the endpoint that returns Expo's receipts.
+	channelExpoReceipts = "expo_receipts"
 )
 
 // FaultKind is a type of simulated failure.
@@ -42,8 +45,8 @@ const (
 	FaultStatus     FaultKind = "status"      // responds using Status, Reason, RetryAfter and HTML; for SMTP, after the final dot
 	FaultDeadToken  FaultKind = "dead_token"  // returns the provider's invalid-address error; for sms, Reason is the code (30005 arrives in a receipt)
 	FaultRedirect   FaultKind = "redirect"    // responds 307 with another simulator path (not SMTP)
-	FaultRSTStream  FaultKind = "rst_stream"  // sends RST_STREAM with Code; delivered unless REFUSED_STREAM (apns, fcm)
-	FaultGoAway     FaultKind = "goaway"      // GOAWAY, see the GoAway constants (apns, fcm)
+	FaultRSTStream  FaultKind = "rst_stream"  // sends RST_STREAM with Code; delivered unless REFUSED_STREAM (apns, fcm, expo)
+	FaultGoAway     FaultKind = "goaway"      // GOAWAY, see the GoAway constants (apns, fcm, expo)
 
 	FaultCloseBeforeDot  FaultKind = "close_before_dot"  // disconnects after the message headers; not logged (SMTP)
 	FaultCloseAfterDot   FaultKind = "close_after_dot"   // delivered; disconnects without replying (SMTP)
@@ -56,6 +59,9 @@ const (
 	// sending status callbacks. Fault.Reason sets the last status reported, such as
 	// "undelivered 30003", "failed 30008", "delivered", "sent" or "queued". The reason
 	// "none" disables the callbacks.
+	//
+	// If Fault.Channel is "expo", the simulator accepts a push, and its receipt is ready after Fault.Delay.
+	// Fault.Reason is then "ok", "none" or an error code such as "DeviceNotRegistered".
 	FaultReceipt FaultKind = "receipt"
 )
 
@@ -136,7 +142,7 @@ func (f *Fault) check() error {
 	}
 	switch {
 	case !ok:
-		return fmt.Errorf("channel %q: must be apns, fcm, fcm_token, webpush, email, sms or webhook, or omitted to match all", f.Channel)
+		return fmt.Errorf("channel %q: must be apns, fcm, fcm_token, webpush, email, sms, webhook, expo or expo_receipts, or omitted to match all", f.Channel)
 	case !slices.Contains(kinds, f.Kind):
 		return fmt.Errorf("kind %q: must be one of %v", f.Kind, kinds)
 	case f.Times < 0:
@@ -153,8 +159,8 @@ func (f *Fault) check() error {
 		return fmt.Errorf("code %q: must be graceful_processed, graceful_unprocessed or error", f.Code)
 	case strings.ContainsAny(f.Reason+f.RetryAfter, "\r\n"):
 		return fmt.Errorf("reason and retry_after must each be one line")
-	case f.Kind == FaultReceipt && !receiptReason.MatchString(f.Reason):
-		return fmt.Errorf("reason %q: kind receipt requires a reason such as undelivered 30005, failed 30008, delivered, sent, queued or none", f.Reason)
+	case f.Kind == FaultReceipt:
+		return f.checkReceiptReason()
 	}
 	if f.Kind == FaultRSTStream {
 		if _, ok := parseHTTP2ErrCode(f.Code); !ok {
@@ -164,7 +170,21 @@ func (f *Fault) check() error {
 	return nil
 }
 
-var receiptReason = regexp.MustCompile(`^((undelivered|failed) [1-9][0-9]{4}|delivered|sent|queued|none)$`)
+var (
+	receiptReason     = regexp.MustCompile(`^((undelivered|failed) [1-9][0-9]{4}|delivered|sent|queued|none)$`)
+	expoReceiptReason = regexp.MustCompile(`^([A-Z][A-Za-z]+|ok|none)$`)
+)
+
+func (f *Fault) checkReceiptReason() error {
+	pattern, examples := receiptReason, "undelivered 30005, failed 30008, delivered, sent, queued or none"
+	if f.Channel == channelExpo {
+		pattern, examples = expoReceiptReason, "DeviceNotRegistered, InvalidCredentials, ok or none"
+	}
+	if !pattern.MatchString(f.Reason) {
+		return fmt.Errorf("reason %q: kind receipt requires a reason such as %s", f.Reason, examples)
+	}
+	return nil
+}
 
 func faultKinds(channel string) ([]FaultKind, bool) {
 	all := []FaultKind{FaultDelay, FaultHang, FaultDropReply, FaultDropBefore, FaultTruncate, FaultStatus, FaultDeadToken}
@@ -174,8 +194,10 @@ func faultKinds(channel string) ([]FaultKind, bool) {
 	switch channel {
 	case "":
 		return append(append(h2, mail...), FaultReceipt), true
-	case channelAPNs, channelFCM, channelFCMToken:
+	case channelAPNs, channelFCM, channelFCMToken, channelExpoReceipts:
 		return h2, true
+	case channelExpo:
+		return append(h2, FaultReceipt), true
 	case channelWebPush, channelWebhook:
 		return web, true
 	case channelSMS:
@@ -300,6 +322,18 @@ func (f *Fault) matches(a requestAttrs) bool {
 		kinds, _ = faultKinds(channelWebhook)
 		atStage = true
 	}
-	return (f.Channel == "" && a.channel != channelFCMToken || f.Channel == a.channel) && slices.Contains(kinds, f.Kind) && atStage &&
+	return f.matchesChannel(a.channel) && slices.Contains(kinds, f.Kind) && atStage &&
 		(f.Address == "" || f.Address == a.address || f.Address == a.path) && (f.Delivery == "" || f.Delivery == a.delivery) && (f.Type == "" || f.Type == a.typ)
+}
+
+// matchesChannel reports whether f applies to a channel. A fault without a channel applies only to requests that send
+// a message, and its receipt is that of an SMS.
+func (f *Fault) matchesChannel(channel string) bool {
+	switch {
+	case f.Channel != "":
+		return f.Channel == channel
+	case f.Kind == FaultReceipt:
+		return channel == channelSMS
+	}
+	return channel != channelFCMToken && channel != channelExpoReceipts
 }

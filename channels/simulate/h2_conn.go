@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -238,9 +239,17 @@ func (p *push) selectFault(fs *faults, svc service) {
 		return
 	}
 	var a requestAttrs
-	if a, p.met = svc.requestAttrs(p); p.met {
+	if a, p.met = p.route(svc).requestAttrs(p); p.met {
 		p.fault = fs.takeMatching(a)
 	}
+}
+
+// route returns the service that handles p. Expo shares FCM's listener.
+func (p *push) route(listener service) service {
+	if fcm, ok := listener.(*fcmServer); ok && strings.HasPrefix(p.path, expoPath) {
+		return &fcm.srv.expo
+	}
+	return listener
 }
 
 func newPush(f *http2.MetaHeadersFrame) *push {
@@ -255,7 +264,7 @@ func newPush(f *http2.MetaHeadersFrame) *push {
 	return p
 }
 
-// push is an incoming APNs or FCM request.
+// push is an incoming APNs, FCM or Expo request.
 type push struct {
 	id      uint32 // stream ID
 	method  string
@@ -270,7 +279,7 @@ type push struct {
 	fault     *Fault
 	met       bool   // the request has been checked against the fault filters
 	consumed  uint32 // bytes received since the stream's last WINDOW_UPDATE frame
-	// unlogged marks an access token request, which is not logged.
+	// unlogged marks a request for an access token or for receipts, which is not logged.
 	unlogged bool
 }
 

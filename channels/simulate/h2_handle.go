@@ -10,7 +10,7 @@ import (
 // processRequest processes a complete request. It runs on the reading goroutine, so
 // requests are processed in arrival order.
 func (c *h2Conn) processRequest(p *push) {
-	e, a := c.svc.handleRequest(p, &c.who, time.Now())
+	e, a := p.route(c.svc).handleRequest(p, &c.who, time.Now())
 	c.srv.reportPushRequest(e, p)
 	if p.fault != nil && a.status == http.StatusOK {
 		c.injectFault(p, e, a)
@@ -32,7 +32,7 @@ func (c *h2Conn) logThenQueue(e *Entry, p *push, a *response, then op) {
 	if e.Answer == "" {
 		e.Answer = a.String()
 	}
-	c.svc.rememberRejection(p, &c.who, a)
+	p.route(c.svc).rememberRejection(p, &c.who, a)
 	c.srv.journal.append(e, func(err error) {
 		if err != nil {
 			then = dropConnection
@@ -71,8 +71,8 @@ func (c *h2Conn) injectFault(p *push, e *Entry, a *response) {
 		e.Answer = "malformed"
 		c.logThenQueue(e, p, a, func(w *h2Writer) error { return w.writeMalformed(p.id) })
 	case FaultStatus, FaultDeadToken, FaultRedirect:
-		a = c.svc.faultResponse(f, a)
-		e.TookEffect, e.MayTakeEffect = e.MayTakeEffect && f.takesEffect(a.status == 200), e.MayTakeEffect && c.svc.mayTakeEffect(a)
+		a = p.route(c.svc).faultResponse(f, a)
+		e.TookEffect, e.MayTakeEffect = e.MayTakeEffect && f.takesEffect(a.accepts()), e.MayTakeEffect && p.route(c.svc).mayTakeEffect(a)
 		c.logThenQueue(e, p, a, c.responseOp(p.id, a))
 	case FaultRSTStream:
 		code, _ := parseHTTP2ErrCode(f.Code) // checked when the fault was set

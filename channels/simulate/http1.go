@@ -69,7 +69,7 @@ func (h http1) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if p.fault != nil && p.fault.Kind == FaultDropBefore {
 		panic(http.ErrAbortHandler)
 	}
-	e, a := h.svc.handleRequest(p, &provider{}, time.Now())
+	e, a := p.route(h.svc).handleRequest(p, &provider{}, time.Now())
 	h.srv.reportPushRequest(e, p)
 	if p.fault != nil && a.status == http.StatusOK {
 		h.injectFault(w, r, p, e, a)
@@ -98,8 +98,8 @@ func (h http1) injectFault(w http.ResponseWriter, r *http.Request, p *push, e *E
 	e.TookEffect = f.takesEffect(e.TookEffect)
 	switch f.Kind {
 	case FaultStatus, FaultDeadToken, FaultRedirect:
-		a = h.svc.faultResponse(f, a)
-		e.TookEffect, e.MayTakeEffect = e.MayTakeEffect && f.takesEffect(a.status == 200), e.MayTakeEffect && h.svc.mayTakeEffect(a)
+		a = p.route(h.svc).faultResponse(f, a)
+		e.TookEffect, e.MayTakeEffect = e.MayTakeEffect && f.takesEffect(a.accepts()), e.MayTakeEffect && p.route(h.svc).mayTakeEffect(a)
 		h.logRequest(p, e, a)
 		writeResponse(w, a)
 		return

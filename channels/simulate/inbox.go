@@ -66,7 +66,7 @@ func collapse(entries []Entry) (inbox []Message, sources []*Entry) {
 			continue
 		}
 		key := shown{e.Channel, e.Address, e.CollapseID}
-		collapses := (e.Channel == channelAPNs || e.Channel == channelFCM || e.Channel == channelWebPush) && e.CollapseID != ""
+		collapses := slices.Contains([]string{channelAPNs, channelFCM, channelWebPush, channelExpo}, e.Channel) && e.CollapseID != ""
 		if j, ok := at[key]; ok && collapses {
 			m.Alerts += inbox[j].Alerts
 			inbox[j], sources[j] = m, e

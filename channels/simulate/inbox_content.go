@@ -53,7 +53,7 @@ func decodeMessage(m Message, e *Entry) *inboxMessage {
 	return full
 }
 
-// decodePush reads the format of APNs, FCM or notifier's Web Push messages.
+// decodePush reads the format of APNs, FCM, Expo or notifier's Web Push messages.
 func (m *inboxMessage) decodePush(payload []byte) {
 	type alert struct{ Body string }
 	var v struct {

@@ -24,7 +24,7 @@ type Entry struct {
 	Fence    int64  `json:"fence"`
 	// Type is the message type, from the request's X-Type header.
 	Type string `json:"type,omitempty"`
-	// EffectKey is the ID shared by all attempts at a delivery: apns-id, FCM's
+	// EffectKey is the ID shared by all attempts at a delivery: apns-id, FCM's or Expo's
 	// data.notifier_id, Message-ID or webhook-id.
 	EffectKey  string `json:"effect_key"`
 	CollapseID string `json:"collapse_id"`

@@ -34,13 +34,16 @@ func (s *Server) reportHTTPRequest(channel string, r *http.Request, body []byte)
 	})
 }
 
-// reportPushRequest exposes the content of an APNs or FCM request to Server.Watch, Config.Arrived and the inbox.
-// It skips access token requests.
+// reportPushRequest exposes the content of an APNs, FCM or Expo request to Server.Watch, Config.Arrived and the inbox.
+// It skips requests that send no message.
 func (s *Server) reportPushRequest(e *Entry, p *push) {
 	if p.unlogged {
 		return
 	}
-	e.Type, e.Text = p.headers["x-type"], string(p.body)
+	e.Type = p.headers["x-type"]
+	if e.Text == "" {
+		e.Text = string(p.body)
+	}
 	s.notifyWatcher(func() *Request {
 		h := make(map[string][]string, len(p.fields))
 		for _, f := range p.fields {

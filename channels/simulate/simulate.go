@@ -1,4 +1,4 @@
-// Package simulate runs local simulators of APNs, FCM and its token endpoint, a
+// Package simulate runs local simulators of APNs, FCM and its token endpoint, Expo, a
 // Web Push service and its browsers, an SMTP server, five email APIs, Twilio and a webhook
 // receiver. They validate headers, sizes, tokens and credentials, and support
 // fault injection (see [Fault]).
@@ -42,7 +42,7 @@ type Config struct {
 	Dir string
 	// APNs, SMTP, HTTP and FCM are loopback listen addresses; empty selects a free
 	// port. HTTP serves webhooks, Web Push, Twilio, the email APIs and the control endpoints. FCM also
-	// serves the OAuth token endpoint.
+	// serves the OAuth token endpoint and Expo.
 	APNs, SMTP, HTTP, FCM string
 	// Seed initializes the random number generator that decides which requests get a
 	// fault, so that runs are repeatable.
@@ -66,6 +66,7 @@ type Server struct {
 	faults  *faults
 	apns    *apnsServer
 	fcm     *fcmServer
+	expo    expoServer
 	smtp    *smtpServer
 	web     *http.Server
 	push    *pushService
@@ -235,7 +236,7 @@ func (s *Server) closeListeners() {
 // APNsURL returns the base URL of the simulated APNs.
 func (s *Server) APNsURL() string { return "https://" + s.apnsL.Addr().String() }
 
-// FCMURL returns the base URL of the simulated FCM, without /v1.
+// FCMURL returns the base URL of the simulated FCM, without /v1. It is also that of the simulated Expo.
 func (s *Server) FCMURL() string { return "https://" + s.fcmL.Addr().String() }
 
 // SMTPAddr returns the host:port of the SMTP server.

@@ -66,8 +66,12 @@ func (PushKeys) Format(f fmt.State, _ rune) { fmt.Fprint(f, "…") }
 func (PushKeys) LogValue() slog.Value { return slog.StringValue("…") }
 
 // Redact replaces the middle of s with an ellipsis. It keeps four characters at each
-// end if s has at least 16, one if it has at least 6, and otherwise none.
+// end if s has at least 16, one if it has at least 6, and otherwise none. Of an
+// Expo push token, it redacts only the part in brackets and drops the rest, which all share.
 func Redact(s string) string {
+	if id, ok := spelling.ExpoToken(s); ok {
+		s = id
+	}
 	keep, head, tail := 0, 0, len(s)
 	switch n := utf8.RuneCountInString(s); {
 	case n >= 16:

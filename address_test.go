@@ -21,6 +21,8 @@ func TestRedact(t *testing.T) {
 		"ä23456789012345ß": "ä234…345ß",
 		"123456789012345":  "1…5",
 		"740f000000000000000000000000000000000000000000000000000019e7": "740f…19e7",
+		"ExponentPushToken[abcd56789012345678wxyz]":                    "abcd…wxyz",
+		"ExpoPushToken[abc]": "…",
 	} {
 		if got := notifier.Redact(s); got != want {
 			t.Errorf("Redact(%q): got %q, want %q", s, got, want)

@@ -100,7 +100,7 @@ func TestSearch_ReturnsNotifications(t *testing.T) {
 func TestSearch_Rejected(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ query, field, allowed string }{
-		{"channel=mail", "channel", "apns, fcm, webpush, email, sms, webhook"},
+		{"channel=mail", "channel", "apns, fcm, webpush, email, sms, webhook, expo"},
 		{"state=failed", "state", "pending, sending, sent, delivered"},
 		{"reason=why", "reason", "invalid_address"},
 		{"reason=gate", "reason", "invalid_address"}, // an attempt's reason, not a delivery's

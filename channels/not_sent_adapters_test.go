@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/apns"
 	"github.com/notifier/notifier/channels/email"
+	"github.com/notifier/notifier/channels/expo"
 	"github.com/notifier/notifier/channels/fcm"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/channels/sms"
@@ -80,6 +81,8 @@ func httpAdapters(t *testing.T, files simulate.Files) []httpAdapter {
 				return webhook.New(webhook.Config{AccountConfig: c, Secrets: map[string][]string{"default": {files.WebhookSecret}}})
 			},
 		},
+		expoAdapter("expo", `{"errors": [{"code": "CODE", "message": "TEXT"}]}`, "INTERNAL_SERVER_ERROR", "API_ERROR"),
+		expoAdapter("expo ticket", `{"data": [{"status": "error", "message": "TEXT", "details": {"error": "CODE"}}]}`, "ExpoError", "ProviderError"),
 		emailAdapter(email.Config{Provider: "ses", Region: "eu-west-1", AWS: &email.AWSConfig{AccessKeyID: "AKIDEXAMPLE", SecretAccessKey: secret}},
 			`{"__type": "CODE", "message": "TEXT"}`, "InternalFailure", "ServiceUnavailable"),
 		emailAdapter(email.Config{Provider: "sendgrid", APIKey: secret}, `{"errors": [{"message": "TEXT"}]}`, ""),
@@ -92,6 +95,16 @@ func httpAdapters(t *testing.T, files simulate.Files) []httpAdapter {
 			`{"messages": [{"status": "CODE", "error-text": "TEXT"}]}`, "5", "99"),
 		smsAdapter(sms.Config{Provider: "telnyx", Vars: &map[string]string{"key": secret}},
 			`{"errors": [{"code": "CODE", "title": "TEXT"}]}`, "10007", "99999"),
+	}
+}
+
+func expoAdapter(name, format string, codes ...string) httpAdapter {
+	return httpAdapter{
+		name: name, table: "expo/responses.go", format: format, codes: codes,
+		kind: expo.Kind{}, fields: map[string]any{"title": "Hello"}, address: notifier.Address{Value: "ExponentPushToken[xxxxxxxxxxxxxxxxxxxxxx]"},
+		open: func(c channels.AccountConfig) (channels.Channel, error) {
+			return expo.New(expo.Config{AccountConfig: c})
+		},
 	}
 }
 

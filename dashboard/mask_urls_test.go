@@ -84,6 +84,7 @@ func TestParseStoredContent_MasksEveryChannel(t *testing.T) {
 		notifier.ChannelAPNs:    `{"payload": {"aps": {"alert": {"title": "URL", "subtitle": "URL", "body": "URL"}}, "url": "URL", "image": "URL"}}`,
 		notifier.ChannelFCM:     `{"data": {"link": "URL"}}`,
 		notifier.ChannelWebPush: `{"title": "URL", "url": "/login/SECRET"}`,
+		notifier.ChannelExpo:    `{"title": "Hi", "richContent": {"image": "URL"}, "data": {"url": "URL"}}`,
 		notifier.ChannelWebhook: `{"links": ["URL"]}`,
 	} {
 		stored := notifier.Content(strings.ReplaceAll(content, "URL", `https://a.example/v?a=1\u0026t=SECRET`))

@@ -32,6 +32,9 @@ const maxTokenBytes = 256
 
 // CheckAddress checks that the address is a hex-encoded device token.
 func (Kind) CheckAddress(a notifier.Address) error {
+	if _, isExpo := spelling.ExpoToken(a.Value); isExpo {
+		return adapter.InvalidField("token", adapter.ExpoTokenAdvice)
+	}
 	switch b, err := hex.AppendDecode(make([]byte, 0, maxTokenBytes), []byte(spelling.DeviceToken(a.Value))); {
 	case a.Value == "":
 		return adapter.InvalidField("token", "a device token is required")

@@ -18,7 +18,7 @@ func TestSend_NamesAForeignToken(t *testing.T) {
 	const (
 		status = "400 INVALID_ARGUMENT token"
 		apple  = status + ": this looks like an APNs device token"
-		expo   = status + ": this is an Expo push token, which only Expo's service accepts"
+		expo   = status + ": this is an Expo push token, which only Expo's service accepts; send it as expo"
 	)
 	for token, want := range map[string]string{
 		strings.Repeat("0a", 32):                    apple,

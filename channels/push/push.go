@@ -1,4 +1,4 @@
-// Package push parses the template fields shared by the APNs, FCM and Web Push
+// Package push parses the template fields shared by the APNs, FCM, Web Push and Expo
 // channels.
 package push
 

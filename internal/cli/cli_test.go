@@ -283,7 +283,7 @@ func TestRun_CommonErrors(t *testing.T) {
 		"send, no address":             {send(map[string]string{"-to": ""}), 1, "add -to channel=address"},
 		"send, missing variable":       {send(map[string]string{"-data": ""}), 1, "add -data order_id=VALUE"},
 		"send, bad address":            {send(map[string]string{"-to": "email=ann"}), 1, "invalid (to.email[0].address)"},
-		"send, unknown channel":        {send(map[string]string{"-to": "pigeon=1"}), 2, `unknown channel "pigeon"; allowed: apns, fcm, webpush, email, sms, webhook`},
+		"send, unknown channel":        {send(map[string]string{"-to": "pigeon=1"}), 2, `unknown channel "pigeon"; allowed: apns, fcm, webpush, email, sms, webhook, expo`},
 		"send, variable without =":     {send(map[string]string{"-data": "order_id"}), 2, "expected name=value, name:=JSON or @file.json"},
 		"send, file that is no object": {send(map[string]string{"-data": "@" + filepath.Join(bad, "list.json")}), 2, "is not a JSON object such as"},
 		"send, server not there":       {send(map[string]string{"-server": "http://" + closedPort}), 1, `start it with "notifier serve", or set its URL with -server`},

@@ -17,7 +17,7 @@ func (c command) simulate(ctx context.Context, p *process, args []string) error 
 	cfg := simulate.Config{}
 	f.StringVar(&cfg.Dir, "dir", "", "the `DIR` for keys, certificates and the log; missing files are created")
 	f.StringVar(&cfg.APNs, "apns", simulate.DefaultAPNs, "the listen `address` for APNs")
-	f.StringVar(&cfg.FCM, "fcm", simulate.DefaultFCM, "the listen `address` for FCM and its token endpoint")
+	f.StringVar(&cfg.FCM, "fcm", simulate.DefaultFCM, "the listen `address` for FCM, its token endpoint and Expo")
 	f.StringVar(&cfg.SMTP, "smtp", simulate.DefaultSMTP, "the listen `address` for SMTP")
 	f.StringVar(&cfg.HTTP, "http", simulate.DefaultHTTP, "the listen `address` for web push, SMS, webhooks and the control API")
 	f.DurationVar(&cfg.KeyWindow, "key-window", 0, "deduplicate webhooks and emails by idempotency key for this `duration`")
@@ -49,8 +49,8 @@ func (c command) simulate(ctx context.Context, p *process, args []string) error 
 		return fmt.Errorf("simulate: %w", err)
 	}
 	s.SetFaults(list)
-	fmt.Fprintf(p.stdout, "apns     %s\nfcm      %s\nwebpush  %s\nemail    %s\nsms      %s\nwebhook  %s\ninbox    %s/_simulate/\nlog      %s\n",
-		s.APNsURL(), s.FCMURL(), s.HTTPURL(), s.SMTPAddr(), s.HTTPURL(), s.HTTPURL(), s.HTTPURL(), filepath.Join(cfg.Dir, simulate.LogName))
+	fmt.Fprintf(p.stdout, "apns     %s\nfcm      %s\nwebpush  %s\nemail    %s\nsms      %s\nwebhook  %s\nexpo     %s\ninbox    %s/_simulate/\nlog      %s\n",
+		s.APNsURL(), s.FCMURL(), s.HTTPURL(), s.SMTPAddr(), s.HTTPURL(), s.HTTPURL(), s.FCMURL(), s.HTTPURL(), filepath.Join(cfg.Dir, simulate.LogName))
 	arrivals.print(ctx)
 	return s.Close()
 }

@@ -25,9 +25,13 @@ func TestAllows(t *testing.T) {
 		"http://localhost:*/staging/*": {
 			[]string{"webhook=http://localhost:81/staging/a/b", "webhook=http://localhost/staging/"},
 			[]string{"webhook=http://localhost/staging/../live", "webhook=http://localhost/staging/%2e%2e/live", "webhook=http://localhost.invalid/staging/a"}},
-		"ABABABABABABABAB*":  {[]string{"apns=" + strings.Repeat("aB", 32)}, []string{"apns=" + strings.Repeat("ba", 32)}},
-		"device-0001:APA91*": {[]string{"fcm=device-0001:APA91b"}, []string{"fcm=device-0001:apa91b"}},
-		"apns":               {[]string{"apns=any"}, []string{"fcm=any"}},
+		"ABABABABABABABAB*":             {[]string{"apns=" + strings.Repeat("aB", 32)}, []string{"apns=" + strings.Repeat("ba", 32)}},
+		"device-0001:APA91*":            {[]string{"fcm=device-0001:APA91b"}, []string{"fcm=device-0001:apa91b"}},
+		"ExponentPushToken[abcdefgh*]":  {[]string{"expo=ExponentPushToken[abcdefgh12]"}, []string{"expo=ExponentPushToken[ABCDEFGH12]", "fcm=ExponentPushToken[abcdefgh12]"}},
+		"ExponentPushToken[abcdefgh12]": {[]string{"expo= ExponentPushToken[abcdefgh12]"}, []string{"expo=ExponentPushToken[abcdefgh123]"}},
+		"ExponentPushToken*":            {nil, []string{"expo=ExponentPushToken[abcdefgh12]"}},
+		"0a1b2c3d-0000-4000-*":          {[]string{"expo=0a1b2c3d-0000-4000-8000-000000000001"}, []string{"expo=0a1b2c3e-0000-4000-8000-000000000001"}},
+		"apns":                          {[]string{"apns=any"}, []string{"fcm=any"}},
 	} {
 		entry, err := Parse(pattern)
 		if err != nil {
@@ -45,7 +49,7 @@ func TestAllows(t *testing.T) {
 }
 
 func TestParse_Invalid(t *testing.T) {
-	for _, pattern := range []string{"", "*", "example.com", "@example.com", "a@example.com, b@example.com", "1555*", "15555550123", "push", "ftp://a", "https://", "https://a/?b", "https://a/%zz"} {
+	for _, pattern := range []string{"", "*", "example.com", "@example.com", "a@example.com, b@example.com", "1555*", "15555550123", "push", "ExponentPushToken[*]", "ftp://a", "https://", "https://a/?b", "https://a/%zz"} {
 		if _, err := Parse(pattern); err == nil {
 			t.Errorf("%q was accepted", pattern)
 		}

@@ -27,6 +27,9 @@ func validateSuppression(rules *request.Rules, s *notifier.Suppression) error {
 		return invalid("cause", "invalid_address requires an address, not a recipient")
 	case s.Channel != "" && !slices.Contains(notifier.AllChannels(), s.Channel):
 		return invalid("channel", "unknown channel %q; allowed: %s", s.Channel, phrase.List(notifier.AllChannels()))
+	case s.Channel == notifier.ChannelExpo && len(rules.Accounts[s.Channel]) == 0:
+		// Clients that were generated before this channel existed could not decode the list of suppressions.
+		return invalid("channel", "channel %q has no configured account; add the account first, or omit the channel", s.Channel)
 	}
 	if s.Address.Value != "" {
 		if err := CheckAddress(rules, s.Channel, s.Address.Value); err != nil {

@@ -181,6 +181,7 @@ const everyAddress = `{"apns": [{"token": "740f4707bebcf74f9b7c25d48e3358945f6aa
 	"webpush": [{"endpoint": "https://push.example.com/abc", "keys": {"p256dh": "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4", "auth": "BTBZMqHH6r4Tts7J_aSIgg"},
 		"expirationTime": 1, "account": "c", "registered_at": "2026-01-03T00:00:00Z"}],
 	"email": [{"address": "ann@example.com", "name": "Ann", "role": "cc", "account": "e"}], "sms": [{"number": "+15555550123", "account": "d", "registered_at": "2026-01-04T00:00:00Z"}],
+	"expo": [{"token": "ExponentPushToken[xxxxxxxxxxxxxxxxxxxxxx]", "account": "f", "registered_at": "2026-01-05T00:00:00Z"}],
 	"webhook": [{"url": "https://example.com/hook", "secret": "acme"}]}`
 
 var someDelivery = notifier.DeliveryID{Ordinal: 1}.String()

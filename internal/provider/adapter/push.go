@@ -34,3 +34,6 @@ func WebPushUrgency(p notifier.Priority, visible bool) string {
 	}
 	return "normal"
 }
+
+// ExpoTokenAdvice explains the rejection of an Expo push token by another push channel.
+const ExpoTokenAdvice = "this is an Expo push token, which only Expo's service accepts; send it as expo"

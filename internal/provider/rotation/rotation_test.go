@@ -6,11 +6,16 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/apns"
 	"github.com/notifier/notifier/channels/email"
+	"github.com/notifier/notifier/channels/expo"
+	"github.com/notifier/notifier/channels/fcm"
 	"github.com/notifier/notifier/channels/sms"
 	"github.com/notifier/notifier/channels/webhook"
+	"github.com/notifier/notifier/channels/webpush"
+	"github.com/notifier/notifier/internal/provider/adapter"
 )
 
 type stub struct {
@@ -45,21 +50,33 @@ func TestReplace_DuringCall(t *testing.T) {
 	}
 }
 
-func TestWrap_Capabilities(t *testing.T) {
-	capabilities := func(ch channels.Channel) (has [2]bool) {
-		_, has[0] = ch.(channels.Looker)
-		_, has[1] = ch.(channels.Receiver)
-		return has
-	}
-	for _, ch := range []channels.Channel{new(apns.Sender), new(email.Sender), new(sms.Sender), new(webhook.Sender)} {
-		if got, want := capabilities(Wrap(ch)), capabilities(ch); got != want {
-			t.Errorf("%T: got lookups and receipts %v, want %v", ch, got, want)
+var builtInSenders = map[notifier.Channel]channels.Channel{
+	notifier.ChannelAPNs: new(apns.Sender), notifier.ChannelFCM: new(fcm.Sender), notifier.ChannelWebPush: new(webpush.Sender),
+	notifier.ChannelEmail: new(email.Sender), notifier.ChannelSMS: new(sms.Sender), notifier.ChannelWebhook: new(webhook.Sender),
+	notifier.ChannelExpo: new(expo.Sender),
+}
+
+// The engine finds optional interfaces by type assertion, so a method that the wrapper lacks disables its feature silently.
+func TestWrap_BuiltInSenders(t *testing.T) {
+	// These methods are called only on an unwrapped channel: by "notifier check -live", or when it is opened.
+	unwrapped := []string{"Check", "Verify", "SetReceiptSecret"}
+	for _, name := range notifier.AllChannels() {
+		sender := builtInSenders[name]
+		if sender == nil {
+			t.Fatalf("builtInSenders lacks %s", name)
 		}
-		for i := range reflect.TypeOf(ch).NumMethod() {
-			// These methods are called only on an unwrapped channel: by "notifier check -live", or when it is opened.
-			unwrapped := []string{"Check", "Verify", "SetReceiptSecret"}
-			if name := reflect.TypeOf(ch).Method(i).Name; !slices.Contains(unwrapped, name) && !reflect.ValueOf(Wrap(ch)).MethodByName(name).IsValid() {
-				t.Errorf("%T.%s is not forwarded", ch, name)
+		wrapper := Wrap(sender)
+		for _, optional := range []reflect.Type{
+			reflect.TypeFor[channels.Looker](), reflect.TypeFor[channels.Receiver](), reflect.TypeFor[adapter.ReceiptPoller](),
+		} {
+			if got, want := reflect.TypeOf(wrapper).Implements(optional), reflect.TypeOf(sender).Implements(optional); got != want {
+				t.Errorf("%s: the wrapper implements %v: got %t, want %t", name, optional, got, want)
+			}
+		}
+		for method, value := range reflect.ValueOf(sender).Methods() {
+			forwarded := reflect.ValueOf(wrapper).MethodByName(method.Name)
+			if !slices.Contains(unwrapped, method.Name) && (!forwarded.IsValid() || forwarded.Type() != value.Type()) {
+				t.Errorf("%T.%s is not forwarded", sender, method.Name)
 			}
 		}
 	}

@@ -84,6 +84,7 @@ func TestLoad_NeverQuotesSecrets(t *testing.T) {
 		"apns": "{a: {key_file: AuthKey.p8, key_id: SIMKEY0001, team_id: SIMTEAM001, topic: com.example.shop, environment: sandbox}, " +
 			`b: {key: "file:AuthKey.p8", key_id: SIMKEY0001, team_id: SIMTEAM001, topic: com.example.shop, environment: sandbox}}`,
 		"fcm":     `{a: {credentials_file: service-account.json}, b: {credentials: "file:service-account.json"}}`,
+		"expo":    `{a: {access_token: token}}`,
 		"webpush": `{a: {vapid_private_key: AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAE, subject: "mailto:ops@example.com"}}`,
 		"email": "{a: {smtp: smtp://a@example.com, " + email + "}, b: {provider: mailgun, api_key: key, domain: example.com, " + email + "}, " +
 			"c: {provider: ses, region: eu-west-1, aws: {access_key_id: id, secret_access_key: key}, " + email + "}}",

@@ -59,14 +59,14 @@ func TestLoad_OneErrorPerUnreadableFile(t *testing.T) {
 		{"template called .yml", "templates/hello/webhook.yaml", "templates/hello/webhook.yml", template,
 			[]string{"templates/hello/webhook.yml:1: template files must have the extension .yaml; rename it"}},
 		{"template of a channel that is none", "templates/hello/webhook.yaml", "templates/hello/webhok.yaml", template,
-			[]string{`templates/hello/webhok.yaml:1: unknown channel "webhok"; allowed: push, apns, fcm, webpush, email, sms, webhook`}},
+			[]string{`templates/hello/webhok.yaml:1: unknown channel "webhok"; allowed: push, apns, fcm, webpush, email, sms, webhook, expo`}},
 		{"template saved by Notepad, which alone is no error", "templates/hello/webhook.yaml", "templates/hello/webhook.yaml.txt", template, []string{
 			`policies/hello.yaml:2: channels[0].template: template "hello" not found for webhook; create templates/hello/webhook.yaml`,
 			"templates/hello/webhook.yaml.txt:1: warning: file ignored: template files must have the extension .yaml; rename it"}},
 		{"policy is no YAML", "", "policies/hello.yaml", "order: [\n", []string{"policies/hello.yaml:2: invalid YAML: did not find expected node content"}},
 		{"policy called .yml", "policies/hello.yaml", "policies/hello.yml", policy, []string{"policies/hello.yml:1: policy files must have the extension .yaml; rename it"}},
 		{"policy with a channel in capitals", "", "policies/hello.yaml", "order: claim_first\nchannels: [{channel: Webhook}]\n", []string{
-			`policies/hello.yaml:2: channels[0].channel: unknown channel "Webhook"; allowed: apns, fcm, webpush, email, sms, webhook`}},
+			`policies/hello.yaml:2: channels[0].channel: unknown channel "Webhook"; allowed: apns, fcm, webpush, email, sms, webhook, expo`}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

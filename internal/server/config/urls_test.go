@@ -20,6 +20,7 @@ var urlFields = map[string]struct{ file, good string }{
 	"public_url":                  {"public_url: %s", ""},
 	"channels.apns.a.endpoint":    {"channels: {apns: {a: {endpoint: %s}}}", ""},
 	"channels.fcm.a.endpoint":     {"channels: {fcm: {a: {endpoint: %s}}}", ""},
+	"channels.expo.a.endpoint":    {"channels: {expo: {a: {endpoint: %s}}}", ""},
 	"channels.webpush.a.endpoint": {"channels: {webpush: {a: {endpoint: %s}}}", ""},
 	"channels.webpush.a.subject":  {"channels: {webpush: {a: {subject: %s}}}", ""},
 	"channels.sms.a.endpoint":     {"channels: {sms: {a: {endpoint: %s}}}", ""},

@@ -3,8 +3,11 @@ package config
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/notifier/notifier"
 )
 
 // The files are laid out and updated as in a Kubernetes volume.
@@ -31,7 +34,7 @@ func TestWatcher(t *testing.T) {
 	active := loadProject(t, Sources{File: filepath.Join(dir, FileName), Required: true})
 	version := func(p *Project) Digest {
 		all := p.Channels.All()
-		return p.AccountVersion(all[len(all)-1].Accounts["out"])
+		return p.AccountVersion(all[slices.Index(notifier.AllChannels(), notifier.ChannelWebhook)].Accounts["out"])
 	}
 	w := NewWatcher(active)
 	for _, step := range []struct {

@@ -100,3 +100,13 @@ func DeviceToken(s string) string {
 	}
 	return digits
 }
+
+// ExpoToken returns the ID within an Expo push token, which has the form ExponentPushToken[ID] or ExpoPushToken[ID].
+// ok is false if s has another form.
+func ExpoToken(s string) (id string, ok bool) {
+	prefix, rest, _ := strings.Cut(Trim(s), "[")
+	if prefix != "ExponentPushToken" && prefix != "ExpoPushToken" {
+		return "", false
+	}
+	return strings.CutSuffix(rest, "]")
+}

@@ -24,7 +24,8 @@ const (
 	GRPCAddress = "127.0.0.1:8090"
 )
 
-// Addresses holds the simulator's listeners as host:port. HTTP serves Web Push, SMS and webhooks.
+// Addresses holds the simulator's listeners as host:port. HTTP serves Web Push, SMS and webhooks, and FCM also
+// serves Expo.
 type Addresses struct{ APNs, FCM, SMTP, HTTP string }
 
 type settings struct {

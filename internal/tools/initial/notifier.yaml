@@ -43,6 +43,8 @@ channels:
       secrets: {default: ["file:webhook.secret"]}
   # apns:
   #   shop: {key_file: AuthKey.p8, key_id: ABCDE12345, team_id: ABCDE12345, topic: com.example.app, environment: production}
+  # expo:
+  #   app: {access_token: "${EXPO_ACCESS_TOKEN}"}   # without enhanced push security: app: {}
   # fcm:
   #   shop: {credentials_file: service-account.json}   # a service account's key file
   # sms:

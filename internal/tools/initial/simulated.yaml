@@ -28,6 +28,11 @@ channels:
       endpoint: "https://{{.FCMAddr}}"
       ca_file: "{{.CAFile}}"
       allow_private: true
+  expo:
+    app:
+      endpoint: "https://{{.FCMAddr}}"
+      ca_file: "{{.CAFile}}"
+      allow_private: true
   webpush:
     site:
       vapid_private_key: "{{.VAPIDPrivateKey}}"   # public key (applicationServerKey): {{.VAPIDPublicKey}}

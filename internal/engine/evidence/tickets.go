@@ -1,0 +1,88 @@
+package evidence
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+const (
+	// firstPollAge is the age from which a ticket's receipt is requested.
+	firstPollAge = time.Second
+	// maxTicketAge is how long Expo keeps a receipt.
+	maxTicketAge = 24 * time.Hour
+	// maxTickets limits an account's tickets to about 20 MB. The oldest are dropped first.
+	maxTickets = 100_000
+)
+
+// ticket is an accepted message whose receipt is awaited. It holds nothing that an erasure would have to remove.
+type ticket struct {
+	delivery   notifier.DeliveryID
+	providerID string
+	// address is a seeded hash.
+	address uint64
+	sent    time.Time
+
+	// Only the goroutine that polls uses the remaining fields.
+
+	due time.Time
+	// failure is the receipt, from when it is scored until it is stored.
+	failure *notifier.Receipt
+	settled bool
+}
+
+// postpone makes t due again when its age has doubled.
+func (t *ticket) postpone(now time.Time) { t.due = now.Add(now.Sub(t.sent)) }
+
+// tickets holds one account's tickets, in the order of the sends.
+type tickets struct {
+	mu   sync.Mutex
+	list []*ticket
+	// overflowed counts the tickets that maxTickets has dropped since the last prune.
+	overflowed int
+}
+
+func (q *tickets) add(t *ticket) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.list) == maxTickets {
+		q.list[0] = nil
+		q.list = q.list[1:]
+		q.overflowed++
+	}
+	q.list = append(q.list, t)
+}
+
+// dueBy returns the tickets that are due at the given time. They stay in q, so an interrupted poll loses none.
+func (q *tickets) dueBy(at time.Time) (due []*ticket) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, t := range q.list {
+		if !t.due.After(at) {
+			due = append(due, t)
+		}
+	}
+	return due
+}
+
+// pruned counts the tickets that were dropped without a receipt, and those that remain.
+type pruned struct{ overflowed, expired, remaining int }
+
+// prune removes the settled and the expired tickets.
+func (q *tickets) prune(now time.Time) (n pruned) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.list = slices.DeleteFunc(q.list, func(t *ticket) bool {
+		expired := !t.settled && now.Sub(t.sent) >= maxTicketAge
+		if expired {
+			n.expired++
+		}
+		return t.settled || expired
+	})
+	n.remaining = len(q.list)
+	n.overflowed = q.overflowed
+	q.overflowed = 0
+	return n
+}

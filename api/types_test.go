@@ -24,7 +24,7 @@ func TestListTypes(t *testing.T) {
 		t.Fatal(problems)
 	}
 	s := newTestAPI(func(c *Config) { c.Reader = policiesFake{c.Reader, set} })
-	const want = `{"types":[{"type":"code","priority":"high"},{"type":"order_paid","priority":"normal"}]}`
+	const want = `{"types":[{"type":"code","priority":"high","channels":["sms"]},{"type":"order_paid","priority":"normal","channels":["sms"]}]}`
 	if w := s.doRequest("GET", "/v1/types", ""); w.Code != http.StatusOK || strings.TrimSpace(w.Body.String()) != want {
 		t.Errorf("got %d %s, want %s", w.Code, w.Body, want)
 	}

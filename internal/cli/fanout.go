@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -85,6 +86,8 @@ type upload struct {
 	pace *rate.Limiter
 	// reportedOnce lists the ignored fields that were already reported, so that later rows do not repeat the warning.
 	reportedOnce []string
+	// channelsErr is set if the meaning of a column depends on the type's channels, and those could not be read.
+	channelsErr error
 }
 
 func (u *upload) defineFlags(f *flag.FlagSet) {
@@ -163,7 +166,9 @@ func (u *upload) sendFile(ctx context.Context, name string) (err error) {
 		_, err := io.Copy(sink, &u.bar)
 		sink.CloseWithError(err)
 	}()
-	if u.file, err = recipients.Open(name, src, &u.columns); err == nil {
+	u.columns.UsesExpo = sync.OnceValue(func() bool { return u.usesChannel(ctx, notifier.ChannelExpo) })
+	u.file, err = recipients.Open(name, src, &u.columns)
+	if err = cmp.Or(u.channelsErr, err); err == nil {
 		err = u.sendRows(ctx)
 	}
 	if err != nil && ctx.Err() != nil && !u.summary.DryRun {
@@ -200,6 +205,9 @@ func (u *upload) sendRows(ctx context.Context) error {
 
 // sendChunk sends rows and reports the rejected ones. An error stops the upload.
 func (u *upload) sendChunk(ctx context.Context, rows []recipients.Row) (stop error) {
+	if u.channelsErr != nil { // in JSON Lines, any row can introduce a column
+		return u.channelsErr
+	}
 	if u.summary.rows() == 0 && len(rows) > 0 {
 		if err := u.checkColumns(ctx, rows); err != nil {
 			return err

@@ -23,6 +23,9 @@ var (
 type Columns struct {
 	// Locale is the locale in which a CSV file writes numbers and dates, if it is known.
 	Locale string
+	// UsesExpo reports whether the message type has the channel expo. Unless it does, the name expo means a template
+	// variable, because that is also an ordinary word. It is called only if a column or -column has that name.
+	UsesExpo func() bool
 	// assigned maps a header in snake case to the fields that -column gave it.
 	assigned map[string][]string
 	// targets lists all fields that -column names.
@@ -58,12 +61,12 @@ const dedupeField = "dedupe_id"
 
 // fieldsOf returns the fields that a column fills. An assignment by -column overrides a match by header name.
 func (m *Columns) fieldsOf(header string) []string {
-	name, field := snakeCase(header), defaultField(header)
-	fields := slices.Clone(m.assigned[name])
+	name, field := snakeCase(header), m.resolve(defaultField(header))
+	fields := m.resolveAll(m.assigned[name])
 	idIsAddress := isChannel(field) && slices.Equal(fields, []string{"recipient"})
 	if slices.Contains(m.ignored, name) {
 		idIsAddress = false
-	} else if (fields == nil || idIsAddress) && !slices.Contains(m.targets, field) {
+	} else if (fields == nil || idIsAddress) && !m.isTarget(field) {
 		fields = append(fields, field)
 	}
 	if idIsAddress || slices.Contains(fields, "recipient") && slices.ContainsFunc(fields, isChannel) {
@@ -71,6 +74,27 @@ func (m *Columns) fieldsOf(header string) []string {
 	}
 	return fields
 }
+
+// expoField is the result of defaultField that means either the channel or the variable.
+const expoField = string(notifier.ChannelExpo)
+
+// resolve returns the meaning of a result of defaultField for the message type.
+func (m *Columns) resolve(field string) string {
+	if field != expoField || m.UsesExpo != nil && m.UsesExpo() {
+		return field
+	}
+	return "data." + field
+}
+
+func (m *Columns) resolveAll(fields []string) (resolved []string) {
+	for _, field := range fields {
+		resolved = append(resolved, m.resolve(field))
+	}
+	return resolved
+}
+
+// isTarget reports whether -column names a field.
+func (m *Columns) isTarget(field string) bool { return slices.Contains(m.resolveAll(m.targets), field) }
 
 // checkHeader returns an error unless the columns provide a recipient and an address.
 func (m *Columns) checkHeader(headers []string) error {
@@ -104,7 +128,7 @@ func (m *Columns) checkAddressColumns(headers []string, fields [][]string) error
 				continue
 			}
 			for j, other := range headers[:i] {
-				if slices.Contains(fields[j], field) && (!slices.Contains(m.targets, field) || snakeCase(other) == snakeCase(header)) {
+				if slices.Contains(fields[j], field) && (!m.isTarget(field) || snakeCase(other) == snakeCase(header)) {
 					return fmt.Errorf("columns %q and %q both hold %s addresses; give them different headers and select one with -column %[3]s=HEADER; "+
 						"to send to several addresses, repeat that flag, or list them in one cell, as in {a,b}", other, header, field)
 				}
@@ -126,9 +150,17 @@ func isChannel(field string) bool {
 func defaultField(header string) string {
 	header = strings.TrimSpace(header)
 	name := snakeCase(header)
+	variable := name
+	if variableName.MatchString(header) {
+		variable = header
+	}
 	switch letters := strings.ReplaceAll(name, "_", ""); {
 	case strings.HasPrefix(header, "data."):
 		return header
+	case variable == expoField:
+		return expoField
+	case letters == expoField: // such as "Ex-PO"
+		return "data." + variable
 	case letters == "", letters == "recipient", letters == "locale", isChannel(letters):
 		return letters
 	case letters == "timezone":
@@ -137,8 +169,6 @@ func defaultField(header string) string {
 		return "email"
 	case letters == "phone", letters == "phonenumber":
 		return "sms"
-	case variableName.MatchString(header):
-		return "data." + header
 	}
-	return "data." + name
+	return "data." + variable
 }

@@ -111,3 +111,31 @@ func TestFile_DropsIncompleteLine(t *testing.T) {
 		t.Errorf("got %q, want only the read error", got)
 	}
 }
+
+func TestFile_ColumnNamedExpo(t *testing.T) {
+	t.Parallel()
+	const address, variable = `"expo":[{"token":"x"}]`, `"data":{"expo":"x"}`
+	for _, tt := range []struct {
+		header, column string
+		usesExpo       bool
+		want           string
+	}{
+		{header: "Expo", want: variable},
+		{header: "Expo", usesExpo: true, want: address},
+		{header: "Show", column: "expo=show", want: variable},
+		{header: "Token", column: "expo=token", usesExpo: true, want: address},
+		{header: "data.expo", usesExpo: true, want: variable},
+		{header: "Ex PO", usesExpo: true, want: `"data":{"ex_po":"x"}`},
+	} {
+		columns := &Columns{UsesExpo: func() bool { return tt.usesExpo }}
+		if tt.column != "" {
+			if err := columns.Assign(tt.column); err != nil {
+				t.Fatal(err)
+			}
+		}
+		got := describeRecipients(strings.NewReader("recipient,email,"+tt.header+"\nu1,a@example.com,x"), columns)
+		if len(got) != 1 || !strings.Contains(got[0], tt.want) {
+			t.Errorf("%+v: got %q", tt, got)
+		}
+	}
+}

@@ -1,6 +1,8 @@
 package calls
 
 import (
+	"slices"
+
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/policy"
 )
@@ -12,6 +14,8 @@ type policyReader interface{ Policies() *policy.Set }
 type MessageType struct {
 	Type     string            `json:"type"`
 	Priority notifier.Priority `json:"priority"`
+	// Channels lists the policy's channels in their order, without duplicates.
+	Channels []notifier.Channel `json:"channels"`
 }
 
 // Types returns the message types that the caller may send.
@@ -22,8 +26,18 @@ func (svc *Service) Types(who *Caller) ([]MessageType, error) {
 	policies, types := svc.policies.Policies(), []MessageType{}
 	for _, name := range policies.Types() {
 		if who.RequireType(name) == nil {
-			types = append(types, MessageType{name, policies.Policy(name).Priority})
+			types = append(types, newMessageType(policies.Policy(name)))
 		}
 	}
 	return types, nil
+}
+
+func newMessageType(p *policy.Policy) MessageType {
+	t := MessageType{Type: p.Type, Priority: p.Priority}
+	for _, c := range p.Channels {
+		if !slices.Contains(t.Channels, c.Channel) {
+			t.Channels = append(t.Channels, c.Channel)
+		}
+	}
+	return t
 }

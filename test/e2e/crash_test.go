@@ -177,7 +177,11 @@ func (c *crashCell) runCell(t *testing.T, bin string, sim *simulate.Server, chan
 		policy = routePolicy(c.order, "email", 5*time.Second, time.Minute)
 		maps.Copy(m.To, addressesFor(sim, "email", n))
 	}
-	dir := writeInstallation(t, sim, 0, map[string]string{"note": policy})
+	write := writeInstallation
+	if channel == "expo" {
+		write = writeExpoInstallation
+	}
+	dir := write(t, sim, 0, map[string]string{"note": policy})
 	s := newServer(t, bin, dir, "NOTIFIER_FAULT="+c.faultPoint(), "NOTIFIER_FAULT_KEY=victim", "NOTIFIER_FAULT_ONCE="+filepath.Join(dir, "struck"))
 	s.start()
 	id := s.mustSend(m, c.faultPoint() != "")

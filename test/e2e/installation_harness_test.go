@@ -101,6 +101,8 @@ func addressesFor(sim *simulate.Server, channel string, n int) map[string][]map[
 		field, value = "token", fmt.Sprintf("d%063x", n) // the prefix avoids a token of all zeros, which is invalid
 	case "email":
 		field, value = "address", fmt.Sprintf("r%d@example.com", n)
+	case "expo":
+		field, value = "token", fmt.Sprintf("ExponentPushToken[%022d]", n)
 	case "fcm":
 		field, value = "token", fmt.Sprintf("fGh-12345678:APA91b%0120d", n)
 	case "sms":

@@ -32,7 +32,7 @@ func routePolicy(order notifier.Order, fallback string, giveUpAfter, pushTimeout
 }
 
 // replaceInConfig replaces the first occurrence of old in an installation's configuration.
-func replaceInConfig(t *testing.T, dir, old, replacement string) {
+func replaceInConfig(t testing.TB, dir, old, replacement string) {
 	t.Helper()
 	name := filepath.Join(dir, configName)
 	text, err := os.ReadFile(name)

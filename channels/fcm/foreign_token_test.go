@@ -18,7 +18,7 @@ func TestSend_NamesAForeignToken(t *testing.T) {
 	const (
 		status = "400 INVALID_ARGUMENT token"
 		apple  = status + ": this looks like an APNs device token"
-		expo   = status + ": this is an Expo push token, which only Expo's service accepts; send it as expo"
+		expo   = status + ": this is an Expo push token, which only Expo's service accepts"
 	)
 	for token, want := range map[string]string{
 		strings.Repeat("0a", 32):                    apple,
@@ -33,6 +33,9 @@ func TestSend_NamesAForeignToken(t *testing.T) {
 		got := sendAttempt(t, s, d)
 		if kind, _, _ := strings.Cut(got.ProviderStatus, ";"); got.Outcome != notifier.OutcomeInvalidAddress || kind != want {
 			t.Errorf("%s: got %+v, want an invalid address with the status %q", token, got, want)
+		}
+		if want == expo && !strings.HasSuffix(got.ProviderStatus, "; send it as expo") {
+			t.Errorf("%s: got %q, want advice that names the channel", token, got.ProviderStatus)
 		}
 	}
 }

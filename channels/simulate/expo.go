@@ -150,7 +150,7 @@ func (s *expoServer) handlePush(p *push, now time.Time) (*Entry, *response) {
 	case !expoToken.MatchString(m.To):
 		return e, expoFailedTicket("DeviceNotRegistered", m.To)
 	}
-	ticket := expoReport{Status: "ok", ID: expoTicketPrefix + newUUID()[len(expoTicketPrefix):]}
+	ticket := expoReport{Status: "ok", ID: expoTicketPrefix + strings.ToLower(newUUID()[len(expoTicketPrefix):])}
 	e.TookEffect = true
 	switch f := p.fault; {
 	case f != nil && f.Kind == FaultReceipt:

@@ -247,7 +247,7 @@ func (p *push) selectFault(fs *faults, svc service) {
 // route returns the service that handles p. Expo shares FCM's listener.
 func (p *push) route(listener service) service {
 	if fcm, ok := listener.(*fcmServer); ok && strings.HasPrefix(p.path, expoPath) {
-		return &fcm.srv.expo
+		return fcm.srv.expo
 	}
 	return listener
 }

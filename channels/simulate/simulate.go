@@ -66,7 +66,7 @@ type Server struct {
 	faults  *faults
 	apns    *apnsServer
 	fcm     *fcmServer
-	expo    expoServer
+	expo    *expoServer
 	smtp    *smtpServer
 	web     *http.Server
 	push    *pushService
@@ -111,6 +111,7 @@ func Start(cfg Config) (*Server, error) {
 		s.closeListeners()
 		return nil, errors.Join(err, s.journal.Close())
 	}
+	s.expo = new(expoServer)
 	s.web = newWebServer(s)
 	s.serve()
 	return s, nil

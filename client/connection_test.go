@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httptrace"
+	"os"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -133,5 +135,34 @@ func TestDo_RetiresHTTP2ConnectionAfterTimeout(t *testing.T) {
 				t.Errorf("another request on the first connection failed: %v", err)
 			}
 		})
+	}
+}
+
+// timeoutTransport fails like a transport with ResponseHeaderTimeout, whose timeout does not end the request's context.
+type timeoutTransport struct{ closes []bool }
+
+func (tr *timeoutTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	tr.closes = append(tr.closes, r.Close)
+	return nil, os.ErrDeadlineExceeded
+}
+
+func TestDo_RetiresConnectionAfterTransportTimeout(t *testing.T) {
+	t.Parallel()
+	transport := new(timeoutTransport)
+	c, err := New(Config{
+		URL:        "http://notifier.invalid",
+		HTTPClient: &http.Client{Transport: transport},
+		Retry:      func(error, time.Duration) bool { return false },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		if _, err := c.Do(t.Context(), Request{Path: "/"}); err == nil {
+			t.Fatal("the request succeeded")
+		}
+	}
+	if want := []bool{false, true}; !slices.Equal(transport.closes, want) {
+		t.Errorf("got Close = %v, want %v", transport.closes, want)
 	}
 }

@@ -14,9 +14,10 @@ import (
 const (
 	// outageGrace is how long an outage lasts before the relay reports it. It allows for a restart of the server.
 	outageGrace = 30 * time.Second
-	// probeInterval is the pause between probes during an outage, and probeTimeout limits each probe.
+	// probeInterval is the pause between probes during an outage.
 	probeInterval = 3 * time.Second
-	probeTimeout  = 5 * time.Second
+	// probeTimeout is that of a batch, so that a server that is slow but usable ends the outage.
+	probeTimeout = firstSendTimeout
 )
 
 // outages tracks the servers that are unreachable or reject the API key. A server is identified by its

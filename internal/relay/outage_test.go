@@ -244,6 +244,66 @@ func TestOutage_WorkingRegionDoesNotHideAnother(t *testing.T) {
 	}
 }
 
+func TestOutage_OneAcceptedRecordEndsIt(t *testing.T) {
+	t.Parallel()
+	accepted := &message{}
+	failed := &message{result: client.Result{Err: errors.New("timeout")}}
+	for name, batch := range map[string][]*message{
+		"accepted first": {accepted, failed},
+		"accepted last":  {failed, accepted},
+	} {
+		r := new(Relay)
+		r.recordOutages(batch, time.Now().Add(-outageGrace))
+		if r.outages.exceedGrace() {
+			t.Errorf("%s: got an outage although the server accepted a record", name)
+		}
+	}
+}
+
+func TestOutage_HangingProbeDoesNotDelayRecovery(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var hanging atomic.Bool
+		probed := make(chan struct{})
+		f := startOutageFixture(t, "default.invalid", func(r *http.Request) (*http.Response, error) {
+			if !hanging.CompareAndSwap(true, false) {
+				return refuseConnection(r)
+			}
+			close(probed)
+			<-r.Context().Done()
+			return nil, r.Context().Err()
+		})
+		f.failing.Store(true)
+		f.source.publish(bodyWithKey("a"))
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		f.source.takeAll()
+		hanging.Store(true)
+		<-probed
+
+		f.failing.Store(false)
+		time.Sleep(probeTimeout + probeInterval + time.Second)
+		f.wantAlarmFor(time.Minute, false)
+	})
+}
+
+func TestOutage_SlowServerEndsIt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var f *outageFixture
+		f = startOutageFixture(t, "default.invalid", func(r *http.Request) (*http.Response, error) {
+			sleep(r.Context(), 15*time.Second)
+			if r.Context().Err() != nil {
+				return nil, r.Context().Err()
+			}
+			return serveInMemory(f.server.ServeHTTP)(r)
+		})
+		f.failing.Store(true)
+		f.relay.outages.begin("", time.Now())
+		f.wantAlarmFor(time.Minute, false)
+	})
+}
+
 func TestRelay_LogsIgnoredChanges(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct{ result, wantFields string }{

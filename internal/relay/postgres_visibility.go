@@ -36,7 +36,7 @@ func (s *postgresSource) verifyRowsVisible(ctx context.Context) error {
 	case err != nil:
 		s.nextVisibilityCheck = time.Now().Add(failedCheckPause)
 	case hidden:
-		return fmt.Errorf("%w: as the table's owner, run CREATE POLICY relay ON notifier_outbox TO %s USING (true)", errRowsHidden, role)
+		return fmt.Errorf("%w: as the table's owner, run CREATE POLICY relay ON notifier_outbox TO %s USING (true), or correct its existing policies", errRowsHidden, role)
 	default:
 		s.nextVisibilityCheck = time.Now().Add(verifyInterval)
 	}

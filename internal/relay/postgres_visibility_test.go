@@ -78,8 +78,27 @@ func TestPostgres_ReportsHiddenRowsUntilRepaired(t *testing.T) {
 		t.Errorf("got a lag of %d, %v; want an error", n, err)
 	}
 
-	role.Exec(regexp.MustCompile("CREATE POLICY .*").FindString(hidden.Error()))
+	role.Exec(regexp.MustCompile("CREATE POLICY [^,]*").FindString(hidden.Error()))
 	s.awaitAccepted("a")
 	awaitHealth(t, r, true)
 	awaitNoLag(t, r.source)
+}
+
+// A relay with a backlog is never idle, so it does not repeat the check for hidden rows.
+func TestPostgres_CountsLagOnceHiddenRowsAppear(t *testing.T) {
+	t.Parallel()
+	db := relaytest.NewPostgres(t)
+	role := db.CreateRole()
+	role.Exec("ALTER TABLE notifier_outbox ENABLE ROW LEVEL SECURITY")
+	db.Publish(bodyWithKey("a"))
+	source, err := Open(t.Context(), role.URL, discardLogger())
+	check(t, err)
+	defer source.Close()
+	if err := source.processBatch(t.Context(), nil); !errors.Is(err, errRowsHidden) {
+		t.Fatalf("got %v, want an error about hidden rows", err)
+	}
+
+	role.Exec("CREATE POLICY relay ON notifier_outbox TO RELAY USING (true)")
+	check(t, source.processBatch(t.Context(), func([]record) []verdict { return []verdict{{state: pending}} }))
+	wantNonzeroLag(t, source)
 }

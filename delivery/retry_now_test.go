@@ -71,6 +71,7 @@ func TestRetryNow_AfterOutage(t *testing.T) {
 				failed := w.finishedCalls("acme")
 				w.setResponse("acme", nil)
 				time.Sleep(30 * time.Second)
+				synctest.Wait() // a probe that is due at this instant would be skipped, because it is in flight
 				if got := w.retryNow(notifier.Filter{}); got.Done != failed || got.Skipped > 0 {
 					t.Errorf("got %+v, want %d retried and none skipped", got, failed)
 				}

@@ -31,4 +31,10 @@ func (c *crossChecker) checkLiveActivity(p *policy.Policy, i int, all []*templat
 		c.found = append(c.found, p.Warning(at("order"),
 			"order: a retry after a lost response would start a second Live Activity; send the start as its own type, with order: claim_first"))
 	}
+	for n, limit := range p.Caps {
+		if limit.Then == notifier.CapSuppress && !slices.ContainsFunc(all, canStart) {
+			c.found = append(c.found, p.Warning(at("caps", n),
+				"caps[%d]: this cap could drop the newest state of a Live Activity, or its end; set then: defer", n))
+		}
+	}
 }

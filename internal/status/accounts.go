@@ -40,6 +40,8 @@ type Account struct {
 	HoldsRetries bool
 	// Failing is true if a call has failed since the provider last sent or rejected a message.
 	Failing bool
+	// PollOutage is how long the polls for the account's receipts have been failing, or zero.
+	PollOutage time.Duration
 	// Backup is the name of the account to which this one can fail over, or "".
 	Backup string
 	// HasParked is true if the backup has set aside a delivery that only this account may send.

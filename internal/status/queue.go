@@ -57,6 +57,9 @@ func ofQueue(f facts) (problems []Problem) {
 		if !heldUp[id] && f.needsCredentials(id) {
 			problems = append(problems, credentialsProblem(id))
 		}
+		if p, found := ofPolledReceipts(id, f.Accounts[id]); found && f.isWatched(id) {
+			problems = append(problems, p)
+		}
 	}
 	return problems
 }

@@ -25,12 +25,15 @@ type fakePoller struct {
 	ready map[string]notifier.Receipt
 	err   error
 	hangs bool
+	// latency delays each response.
+	latency time.Duration
 	// batches holds the size of each request.
 	batches []int
 }
 
 func (p *fakePoller) PollReceipts(ctx context.Context, ids []string) (receipts []notifier.Receipt, err error) {
 	p.batches = append(p.batches, len(ids))
+	time.Sleep(p.latency)
 	if p.hangs {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -61,7 +64,7 @@ func testPolls(t *testing.T, test func(*testing.T, *pollTest)) {
 		enginetest.Must(t, err)
 		providers := providerMap{account.KeyOf(f.Lane): w.provider}
 		log := slog.New(slog.NewTextHandler(&w.log, nil))
-		w.polls = NewPolls(NewReceipts(f.Ledger, providers.get, suppressions, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, log))
+		w.polls = NewPolls(NewReceipts(f.Ledger, providers.get, suppressions, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, log), f.Accounts)
 		test(t, w)
 	})
 }
@@ -214,7 +217,29 @@ func TestPolls_ProviderOutage(t *testing.T) {
 		if got := len(w.provider.batches); got != runs {
 			t.Errorf("got %d requests in %d runs", got, runs)
 		}
+		state := w.Accounts()[account.KeyOf(w.Lane)]
+		if got, want := state.PollOutage(time.Now()), (runs-1)*pollInterval; got != want {
+			t.Errorf("got an outage of %v, want %v", got, want)
+		}
 		w.provider.err = nil
+		w.mustRun()
+		w.wantReason(l, notifier.ReasonRefused)
+		if got := state.PollOutage(time.Now().Add(time.Second)); got != 0 {
+			t.Errorf("got an outage of %v after the recovery", got)
+		}
+	})
+}
+
+// Every account waits for the end of a run.
+func TestPolls_BacklogIsSplitIntoRuns(t *testing.T) {
+	testPolls(t, func(t *testing.T, w *pollTest) {
+		w.succeed(5 * pollBatch)
+		l := w.fail(1, notifier.ReasonRefused)
+		w.provider.latency = 2 * time.Second
+		w.mustRun()
+		if got := len(w.provider.batches); got != 3 {
+			t.Errorf("got %d requests in one run, want 3", got)
+		}
 		w.mustRun()
 		w.wantReason(l, notifier.ReasonRefused)
 	})
@@ -299,5 +324,42 @@ func TestPolls_FlushWhileTheProviderHangs(t *testing.T) {
 			t.Errorf("the shutdown waited for %v, want %v", took, flushTimeout)
 		}
 		w.wantDropped(dropShutdown, 3*pollBatch)
+	})
+}
+
+// Unlike a callback, a polled receipt is not sent again after an error.
+func TestPolls_FailedWriteIsRetried(t *testing.T) {
+	testPolls(t, func(t *testing.T, w *pollTest) {
+		advances := 0
+		w.polls.receipts.Advance = func(context.Context, notifier.ID) bool {
+			advances++
+			return advances > 1
+		}
+		ticket := w.await(w.Accept("pending"))
+		w.provider.ready[ticket] = notifier.Receipt{ProviderID: ticket, State: notifier.StateRejected, Reason: notifier.ReasonRefused}
+		if w.runAfter(pollInterval) == nil {
+			t.Error("the failed write was not reported")
+		}
+		w.mustRun()
+		if advances != 2 {
+			t.Errorf("the route was advanced %d times, want 2", advances)
+		}
+	})
+}
+
+func TestPolls_ManyPushesToOneDeadToken(t *testing.T) {
+	testPolls(t, func(t *testing.T, w *pollTest) {
+		var last *notifier.Leased
+		for i := range 12 {
+			ticket := fmt.Sprint("ticket-", i)
+			last = w.Lease(ticket)
+			w.polls.Await(account.KeyOf(w.Lane), w.provider, &last.Delivery, &channels.Result{Outcome: notifier.OutcomeSent, ProviderID: ticket})
+			w.provider.ready[ticket] = notifier.Receipt{ProviderID: ticket, State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress}
+		}
+		w.mustRun()
+		w.wantReason(last, notifier.ReasonInvalidAddress)
+		if w.isRejecting() {
+			t.Error("one token made the account rejecting")
+		}
 	})
 }

@@ -48,6 +48,7 @@ func TestCountOutcome(t *testing.T) {
 		{"out of attempts", []End{end(notifier.StateDead, "")}, counts{tally.Late: 1}},
 		{"a dead address", []End{end(rejected, invalid)}, counts{tally.Routine: 1}},
 		{"a dead address with a fallback", []End{end(rejected, invalid, func(e *End) { e.hasNextHop = true })}, counts{}},
+		{"a dismissed activity", []End{end(rejected, invalid, func(e *End) { e.Routine = true })}, counts{}},
 		{"withheld", []End{end(expired, "", func(e *End) { e.withheld = true })}, counts{}},
 		{"suppressed and cancelled", []End{end(notifier.StateSuppressed, notifier.ReasonGaveUp), end(notifier.StateCancelled, "")}, counts{}},
 		{"a capped message", []End{end(notifier.StateSuppressed, notifier.ReasonCapped)}, counts{}},

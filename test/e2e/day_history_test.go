@@ -288,6 +288,9 @@ func (d *day) loadRules() *request.Rules {
 	rules := project.Rules()
 	rules.Accounts, rules.Access = map[notifier.Channel]map[string]channels.Channel{}, map[notifier.Channel]request.AccountAccess{}
 	for _, of := range project.Channels.All() {
+		if len(of.Accounts) == 0 { // the day has no Expo traffic
+			continue
+		}
 		account, err := of.Accounts[primaryAccount].Open()
 		d.requireNoError(err)
 		d.t.Cleanup(func() { d.requireNoError(account.Close()) })

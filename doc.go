@@ -6,4 +6,34 @@
 // under a lease, which gives it temporary ownership. Each lease has a fence, an
 // increasing number that lets the ledger reject writes from earlier owners. The
 // delivery's [Order] selects at-most-once or at-least-once delivery.
+//
+// # Packages for applications
+//
+// An application that sends through a notifier server needs only one of these packages:
+//
+//   - [github.com/notifier/notifier/client] calls the HTTP API.
+//   - [github.com/notifier/notifier/client/outbox] inserts a message in the
+//     application's own Postgres transaction.
+//   - [github.com/notifier/notifier/proto/notifier/v1] contains the gRPC stubs.
+//
+// # Embedding the engine
+//
+// The engine can also run inside a Go program, without a separate server. Start with the
+// example in [github.com/notifier/notifier/delivery], which builds an engine from
+// the packages policy, templates, claims, caps, channels and ledger/sqlite. The program
+// configures the engine in Go, because the loader of notifier.yaml is internal.
+// [github.com/notifier/notifier/api] can serve the HTTP API for an embedded engine,
+// and lists the features that are then missing.
+//
+// An embedded engine can use your own provider or ledger. For a provider, implement
+// [github.com/notifier/notifier/channels.Channel] and test it with
+// channels/channelstest. For a ledger, implement
+// [github.com/notifier/notifier/ledger.Ledger] and test it with ledger/ledgertest.
+//
+// # Supporting packages
+//
+// Packages such as dashboard, pure, strictyaml, redisscript, redisaudit and servertest are
+// parts of the server and its tests. Their exported names stay compatible between
+// releases, but they are not designed for other programs. Neither are functions and
+// methods whose signatures use a type from an internal package.
 package notifier

@@ -94,7 +94,7 @@ func serviceCommands() []command {
 	return []command{
 		{
 			name: "serve", args: "[-config FILE] [-migrate] [-restored] [-restored-token TOKEN] [-supervised]", run: (command).serve,
-			about:         "runs the server; SIGHUP reloads policies, templates and API keys",
+			about:         "runs the server; SIGHUP reloads the configuration",
 			handlesHangup: true,
 			example:       "notifier serve -config notifier.yaml",
 			envVars:       []envVar{envConfig, envPostgres, envCerts, envGo, envTraces},

@@ -30,7 +30,7 @@ func TestActions(t *testing.T) {
 			ledger := filepath.Join(dir, "ledger.db")
 			postponePauseChecks(t, ledger)
 			s, o := surface{}, openLedger(t, r, dir, "sqlite", "sqlite:"+ledger, "memory")
-			if r.name == "b22a32b" {
+			if r.name == "0.4.0" {
 				// Its gRPC response has has_more only after the server has published more events than were stored.
 				testkit.Eventually(t, "a second page of events exists", func() bool {
 					return o.expectStatus(http.StatusOK, "GET /v1/events?limit=27", "")["has_more"] == true

@@ -30,7 +30,7 @@ func TestBreaks(t *testing.T) {
 			{"an exported field", "rates/ratestest/*.go", "Exact", "Precise", "v.Exact undefined"},
 			{"a client function", "client/outbox/*.go", "func InsertSQL(", "func InsertTx(", "undefined: outbox.InsertSQL"},
 		}},
-		{"tests", []string{"test", "-tags=compat", "-vet=off", "-count=1", "-timeout=30m", "-run=^(TestDescriptor|TestSurface|TestLedger)$/^v1a055ab$/^sqlite$", "./test/compat"}, []breakingChange{
+		{"tests", []string{"test", "-tags=compat", "-vet=off", "-count=1", "-timeout=30m", `-run=^(TestDescriptor|TestSurface|TestLedger)$/^0\.2\.0$/^sqlite$`, "./test/compat"}, []breakingChange{
 			{"a flag", "internal/cli/send.go", `"locale"`, `"language"`, "gone: command send -locale VALUE"},
 			{"a metric", "internal/server/service/*.go", `"notifier_ledger_commits_total"`, `"notifier_commits_total"`, "gone: metric notifier_ledger_commits_total"},
 			{"a field of a response", "api/get.go", `json:"degraded"`, `json:"worse"`, "gone: GET /readyz: 200 .degraded slice"},

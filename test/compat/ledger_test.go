@@ -71,7 +71,7 @@ type recording struct {
 	Removable        string           // the ID of the suppression of unblocked@example.com
 	Outdated         int64            // a Unix time before the recipients rejoined their groups and topics
 	Cutoffs          map[string]int64 // by the names in IDs: a Unix time after the last outcome of that notification's day
-	Hello            map[string]any   // the first notification of project/
+	Hello            map[string]any   // the first notification of project.txtar
 
 	// These fields are set only in recordings from 0.8.0 onwards.
 	Addresses map[string]string         // by the names in IDs, as the provider logs them

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	first "github.com/notifier/notifier/test/compat/aa7d601"
-	latest "github.com/notifier/notifier/test/compat/v6b696ab2"
+	first "github.com/notifier/notifier/test/compat/first"
+	latest "github.com/notifier/notifier/test/compat/latest"
 )
 
 // TestTags checks that the fields of exported types keep their JSON and YAML names,

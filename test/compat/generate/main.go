@@ -1,12 +1,11 @@
 // Command generate records a release's Go API as a file that uses every exported name,
 // field and method, and implements every exported interface. Later releases must compile it.
 //
-// Run it at the root of a checkout of the release, whose name must be a Go
-// identifier, such as v2 or aa7d601:
+// Run it at the root of a checkout of the release, with the release's version:
 //
-//	go run ./test/compat/generate NAME
+//	go run ./test/compat/generate 1.2.3
 //
-// It writes test/compat/NAME/exported_GOOS.go, because some names depend on the
+// It writes test/compat/latest/exported_GOOS.go, because some names depend on the
 // operating system. It fails if the release exports a new array.
 package main
 
@@ -23,13 +22,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 )
 
 func main() {
-	if len(os.Args) != 2 || !token.IsIdentifier(os.Args[1]) {
-		fmt.Fprintln(os.Stderr, "usage: go run ./test/compat/generate NAME, at the root of the module; NAME is a Go identifier")
+	if len(os.Args) != 2 || !regexp.MustCompile(`^\d+\.\d+\.\d+$`).MatchString(os.Args[1]) {
+		fmt.Fprintln(os.Stderr, "usage: go run ./test/compat/generate VERSION, at the root of the module; VERSION is a number such as 1.2.3")
 		os.Exit(2)
 	}
 	if err := generate(os.Args[1]); err != nil {
@@ -50,7 +50,7 @@ func generate(release string) error {
 	if err != nil {
 		return fmt.Errorf("format the generated file: %w", err)
 	}
-	dir := filepath.Join("test", "compat", release)
+	dir := filepath.Join("test", "compat", "latest")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}

@@ -1,1 +1,0 @@
-body: {order: "{{.id}}"}

@@ -1,3 +1,0 @@
-subject: Fixture
-text: "Unsubscribe: {{.unsubscribe_url}}"
-html: "{{.n}}"

@@ -1,2 +1,0 @@
-subject: Fixture
-text: "{{.n}}"

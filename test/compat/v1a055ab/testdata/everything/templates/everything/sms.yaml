@@ -1,1 +1,0 @@
-text: Order {{.id}} comes today.

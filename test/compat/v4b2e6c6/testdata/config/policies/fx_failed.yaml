@@ -1,4 +1,0 @@
-# Three messages were rejected.
-order: send_first
-channels: [{channel: sms, account: main, template: fx_note}]
-data: {n: {required: true}}

@@ -1,1 +1,0 @@
-text: "Your appointment: {{.at}}, with {{.with}}."

@@ -1,2 +1,0 @@
-text: Order {{.id}} comes today.
-locale: en

@@ -1,1 +1,0 @@
-body: {text: "Order {{slackescape .id}}"}

@@ -1,1 +1,0 @@
-text: "{{.code}} is your code. It is good for five minutes."

@@ -1,2 +1,0 @@
-body: {order: "{{.id}}"}
-locale: en

@@ -1,1 +1,0 @@
-body: {n: "{{.n}}", discount: "{{.discount | default nil}}"}

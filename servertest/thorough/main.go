@@ -1,6 +1,7 @@
 // Command thorough finds the tests that "make thorough" must run: those that use testkit.Thorough, directly or through
-// other declarations such as testkit.Size. Its arguments are the directories of the module's packages. It prints a
-// pattern for the -run flag of "go test", followed by the directories that contain those tests.
+// other declarations such as testkit.Size. Its arguments are the directories of the module's packages. For each
+// directory with such tests, it prints a line with the directory and a pattern for the -run flag of "go test".
+// exec.sh applies each pattern to its package.
 //
 // It matches declarations by name, without type checking, so it may also select a test that only uses the same name.
 package main
@@ -21,11 +22,19 @@ import (
 
 func main() {
 	log.SetFlags(0)
-	tests, dirs, err := findTests(os.Args[1:])
+	selections, err := findTests(os.Args[1:])
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Printf("^(%s)$ %s\n", strings.Join(tests, "|"), strings.Join(dirs, " "))
+	for _, s := range selections {
+		fmt.Printf("%s ^(%s)$\n", s.dir, strings.Join(s.tests, "|"))
+	}
+}
+
+// A selection lists the tests to run in one directory.
+type selection struct {
+	dir   string
+	tests []string
 }
 
 // A symbol names a function, method or variable. A package and its external tests have the same pkg.
@@ -40,29 +49,34 @@ type declaration struct {
 // A graph maps each symbol to the declarations that use it.
 type graph map[symbol][]declaration
 
-// findTests returns the sorted names of the tests that use testkit.Thorough, and their directories in the order of dirs.
-func findTests(dirs []string) (tests, testDirs []string, err error) {
+// findTests returns the sorted names of the tests that use testkit.Thorough, by directory in the order of dirs.
+func findTests(dirs []string) ([]selection, error) {
 	users := graph{}
 	for _, dir := range dirs {
 		if err := users.addPackage(dir); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
 	found := map[declaration]bool{}
 	users.collect(symbol{"testkit", "Thorough"}, found)
-	for _, dir := range dirs {
-		for d := range found {
-			if d.dir == dir && strings.HasPrefix(d.name, "Test") {
-				tests = append(tests, d.name)
-				testDirs = append(testDirs, dir)
-			}
+	testsByDir := map[string][]string{}
+	for d := range found {
+		if strings.HasPrefix(d.name, "Test") {
+			testsByDir[d.dir] = append(testsByDir[d.dir], d.name)
 		}
 	}
-	if len(tests) == 0 {
-		return nil, nil, errors.New("no test uses testkit.Thorough: pass the directories of all packages")
+	if len(testsByDir) == 0 {
+		return nil, errors.New("no test uses testkit.Thorough: pass the directories of all packages")
 	}
-	slices.Sort(tests)
-	return slices.Compact(tests), slices.Compact(testDirs), nil
+	var selections []selection
+	for _, dir := range dirs {
+		if tests := testsByDir[dir]; tests != nil {
+			slices.Sort(tests)
+			selections = append(selections, selection{dir, tests})
+			delete(testsByDir, dir) // dirs may repeat a directory
+		}
+	}
+	return selections, nil
 }
 
 // collect adds the direct and indirect users of s to found.

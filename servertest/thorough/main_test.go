@@ -1,8 +1,13 @@
 package main
 
 import (
-	"slices"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier/internal/testkit"
 )
@@ -21,20 +26,47 @@ func TestFindTests(t *testing.T) {
 			func TestVariable() { print(rounds) }
 			func TestMethod() { newFixture().fill() }
 			func TestUnrelated() { file.Size() }`,
-		"external/external_test.go": `package external_test; func TestSuite() { suite.Run() }`,
+		"external/external_test.go": `package external_test; func TestSuite() { suite.Run() }; func TestDirect() {}`,
 		"small/small_test.go":       `package small; func TestSameName() { print(rounds) }`,
 	})
-	tests, dirs, err := findTests([]string{"small", "large", "external", "suite", "testkit"})
+	got, err := findTests([]string{"small", "large", "external", "suite", "testkit", "large"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := []string{"TestDirect", "TestMethod", "TestSubtest", "TestSuite", "TestVariable"}; !slices.Equal(tests, want) {
-		t.Errorf("tests = %v, want %v", tests, want)
+	want := []selection{
+		{"large", []string{"TestDirect", "TestMethod", "TestSubtest", "TestVariable"}},
+		{"external", []string{"TestSuite"}},
 	}
-	if want := []string{"large", "external"}; !slices.Equal(dirs, want) {
-		t.Errorf("directories = %v, want %v", dirs, want)
+	if diff := cmp.Diff(want, got, cmp.AllowUnexported(selection{})); diff != "" {
+		t.Errorf("selections (-want +got):\n%s", diff)
 	}
-	if _, _, err := findTests([]string{"small"}); err == nil {
+	if _, err := findTests([]string{"small"}); err == nil {
 		t.Error("no error for an empty selection")
+	}
+}
+
+func TestExec(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs bash")
+	}
+	script, err := filepath.Abs("exec.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		name, selection, want string
+		fails                 bool
+	}{
+		{"selected package", "./servertest ^(TestA)$\n./servertest/thorough ^(TestB|TestC)$\n. ^(TestD)$", "-test.run=^(TestB|TestC)$ -test.v\n", false},
+		{"other package", "./servertest ^(TestA)$", "THOROUGH_SELECTION has no line for", true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			cmd := exec.CommandContext(t.Context(), script, "echo", "-test.v")
+			cmd.Env = append(os.Environ(), "THOROUGH_SELECTION="+c.selection)
+			out, err := cmd.CombinedOutput()
+			if (err != nil) != c.fails || !strings.Contains(string(out), c.want) {
+				t.Errorf("got %q and error %v, want %q", out, err, c.want)
+			}
+		})
 	}
 }

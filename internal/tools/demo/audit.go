@@ -52,6 +52,9 @@ func (c *loggedDelivery) requestsThatMayTakeEffect() (may []*simulate.Entry) {
 	return may
 }
 
+// requestNumber returns the position of e among the delivery's requests, starting at 1.
+func (c *loggedDelivery) requestNumber(e *simulate.Entry) int { return slices.Index(c.requests, e) + 1 }
+
 // findAttempt returns the attempt with the given fence, or nil. Outcomes that were recorded after
 // the lease was lost count too.
 func (c *loggedDelivery) findAttempt(fence int64) *notifier.AttemptView {
@@ -181,10 +184,10 @@ func (j *audit) checkResends() *checkResult {
 			n++
 			a := c.findAttempt(may[i-1].Fence)
 			if may[i].EffectKey != may[0].EffectKey || may[i].BodyHash != may[0].BodyHash {
-				r.addViolation("%s: request %d differs from the first in id or content", c, may[i].Fence)
+				r.addViolation("%s: request %d differs from the first in id or content", c, c.requestNumber(may[i]))
 			}
 			if a == nil || !allowsResend(a) {
-				r.addViolation("%s: request %d was retried but is not recorded as unknown or rejected", c, may[i-1].Fence)
+				r.addViolation("%s: request %d was retried but is not recorded as unknown or rejected", c, c.requestNumber(may[i-1]))
 			}
 		}
 	}
@@ -205,7 +208,7 @@ func (j *audit) checkOneRequestPerAttempt() *checkResult {
 		seen := map[int64]bool{}
 		for _, e := range c.requests {
 			if seen[e.Fence] {
-				r.addViolation("%s: two requests for attempt %d", c, e.Fence)
+				r.addViolation("%s: two requests for the attempt with fence %d", c, e.Fence)
 			}
 			seen[e.Fence] = true
 		}
@@ -219,7 +222,7 @@ func (j *audit) checkRequestsInLedger() *checkResult {
 	for _, c := range j.all {
 		for _, e := range c.requests {
 			if c.findAttempt(e.Fence) == nil {
-				r.addViolation("%s: the ledger has no attempt %d", c, e.Fence)
+				r.addViolation("%s: the ledger has no attempt for request %d", c, c.requestNumber(e))
 			}
 		}
 	}
@@ -237,7 +240,7 @@ func (j *audit) checkSentAttempts() *checkResult {
 			}
 			n++
 			if !slices.ContainsFunc(c.requests, func(e *simulate.Entry) bool { return (e.Fence == a.Fence || isLookup(&a)) && e.TookEffect }) {
-				r.addViolation("%s: attempt %d is recorded as sent, but the provider did not accept it", c, a.Fence)
+				r.addViolation("%s: the attempt with fence %d is recorded as sent, but the provider did not accept it", c, a.Fence)
 			}
 		}
 	}

@@ -126,32 +126,58 @@ func (d *demo) awaitFinalStates(ctx context.Context, quiet bool, intents ...*int
 
 // newProviderLogPrinter returns a function that prints the new provider log entries of some notifications.
 func (d *demo) newProviderLogPrinter(intents []*intent) func() error {
-	printed, mine := map[string]bool{}, map[notifier.ID]bool{}
-	for _, in := range intents {
-		mine[in.id] = true
-	}
+	p := newRequestPrinter(d.out, intents)
 	return func() error {
 		entries, err := d.Log()
 		if err != nil {
 			return err
 		}
-		for _, e := range entries {
-			key := fmt.Sprint(e.Delivery, "#", e.Fence)
-			if id, err := notifier.ParseDeliveryID(e.Delivery); err != nil || !mine[id.Notification] || printed[key] {
-				continue
-			}
-			printed[key] = true
-			who := byProvider
-			if e.Account == stage.BackupAccount {
-				who = byBackup
-			}
-			d.out.printEventAt(e.Time, who, "%s", formatRequest(&e))
-		}
+		p.printNew(entries)
 		return nil
 	}
 }
 
-func formatRequest(e *simulate.Entry) string {
+// requestPrinter prints and numbers the provider requests of some notifications. The fence cannot serve as the number,
+// because it also advances when a lease ends without a request.
+type requestPrinter struct {
+	out           *printer
+	notifications map[notifier.ID]bool
+	// read counts the entries that have been read from each provider's log.
+	read map[string]int
+	// requests counts the printed requests of each delivery.
+	requests map[string]int
+}
+
+func newRequestPrinter(out *printer, intents []*intent) *requestPrinter {
+	p := &requestPrinter{out: out, notifications: map[notifier.ID]bool{}, read: map[string]int{}, requests: map[string]int{}}
+	for _, in := range intents {
+		p.notifications[in.id] = true
+	}
+	return p
+}
+
+// printNew prints the entries that were added to the providers' logs since the last call.
+func (p *requestPrinter) printNew(entries []simulate.Entry) {
+	position := map[string]int{}
+	for i := range entries {
+		e := &entries[i]
+		who := byProvider
+		if e.Account == stage.BackupAccount {
+			who = byBackup
+		}
+		position[who]++
+		if position[who] <= p.read[who] {
+			continue
+		}
+		p.read[who]++
+		if id, err := notifier.ParseDeliveryID(e.Delivery); err == nil && p.notifications[id.Notification] {
+			p.requests[e.Delivery]++
+			p.out.printEventAt(e.Time, who, "%s", formatRequest(e, p.requests[e.Delivery]))
+		}
+	}
+}
+
+func formatRequest(e *simulate.Entry, number int) string {
 	result := "rejected (" + e.Answer + ")"
 	switch {
 	case e.TookEffect && e.Answer == "none":
@@ -159,7 +185,7 @@ func formatRequest(e *simulate.Entry) string {
 	case e.TookEffect:
 		result = "accepted (" + e.Answer + ")"
 	}
-	return fmt.Sprintf("%s attempt %d: %s", describeChannel(notifier.Channel(e.Channel)), e.Fence, result)
+	return fmt.Sprintf("%s request %d: %s", describeChannel(notifier.Channel(e.Channel)), number, result)
 }
 
 // describeChannel returns a channel's name for readers who do not know the push providers.

@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/internal/tools/bench"
 	"github.com/notifier/notifier/internal/tools/demo"
+	"github.com/notifier/notifier/internal/tools/stage"
 )
 
 // command describes a subcommand. Its run function defines its flags; see declaredFlags.
@@ -260,6 +261,9 @@ func otherCommands() []command {
 
 // findCommand returns the named command. If there is none, the error suggests one by meaning or by spelling.
 func findCommand(name string) (command, error) {
+	if name == stage.ServerCommand {
+		return demoServerCommand(), nil
+	}
 	for _, c := range commands() {
 		if c.name == name {
 			return c, nil

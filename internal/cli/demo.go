@@ -9,8 +9,10 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/notifier/notifier/internal/staged"
 	"github.com/notifier/notifier/internal/tools/demo"
 	"github.com/notifier/notifier/internal/tools/initial"
+	"github.com/notifier/notifier/internal/tools/stage"
 )
 
 // demo runs the failure scenarios and checks the provider log against the ledger.
@@ -45,4 +47,28 @@ func (c command) demo(ctx context.Context, p *process, args []string) error {
 		return &checkFailedError{err.Error()}
 	}
 	return err
+}
+
+// demoServerCommand returns the command with which the demo and the lab start their servers. It is not in commands, so
+// the help, the manual and the shell completions omit it.
+func demoServerCommand() command {
+	return command{
+		name: stage.ServerCommand, args: "FILE [LAB_URL]", run: (command).serveDemo,
+		about:         "is internal to the demo, and may change in any release",
+		example:       "notifier demo",
+		handlesHangup: true,
+	}
+}
+
+// serveDemo runs the server with a dashboard that reports that its failures are staged.
+func (c command) serveDemo(ctx context.Context, p *process, args []string) error {
+	got, err := c.parse(c.flags(), args, "FILE", "[LAB_URL]")
+	if err != nil {
+		return err
+	}
+	p.demo = &staged.Demo{}
+	if len(got) > 1 {
+		p.demo.LabURL = got[1]
+	}
+	return c.serve(ctx, p, []string{"-config", got[0]})
 }

@@ -8,6 +8,8 @@ import (
 	"io"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/notifier/notifier/internal/staged"
 )
 
 // process is the environment in which a command runs. Tests substitute their own.
@@ -21,6 +23,8 @@ type process struct {
 	interactive bool
 	// version and commit override Go's embedded build information, unless they are empty.
 	version, commit string
+	// demo is nil unless the demo started this process as its server.
+	demo *staged.Demo
 }
 
 // helpRequest is the error with which parse stops a command that was given -h. It describes the

@@ -69,7 +69,7 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 
 	tracer := tracing.Open(ctx, p.getenv, p.buildInfo().Version, log)
 	defer tracer.Close()
-	s, err := service.Open(ctx, pr, service.Options{Log: log, Tracer: tracer, Restored: *restored, RestoredToken: *token})
+	s, err := service.Open(ctx, pr, service.Options{Log: log, Tracer: tracer, Restored: *restored, RestoredToken: *token, Demo: p.demo})
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/tracing"
+	"github.com/notifier/notifier/internal/staged"
 	"github.com/notifier/notifier/internal/storage/usage"
 )
 
@@ -37,6 +38,8 @@ type backend struct {
 	// secret is shared by all nodes of the ledger.
 	secret []byte
 	log    *slog.Logger
+	// demo is Options.Demo.
+	demo *staged.Demo
 }
 
 var _ calls.Backend = (*backend)(nil)
@@ -73,7 +76,11 @@ func (b *backend) apiConfig(c *config.Settings, ring *calls.Keyring, draining <-
 // newHandlers returns the handlers of the main port (all) and the admin port. The dashboard and metrics are on the
 // admin port if listen.admin is set. Otherwise they are on the main port, and admin is nil.
 func (b *backend) newHandlers(c *config.Settings, served api.Config) (all, admin http.Handler) {
-	served.Pages = b.newDashboard(api.NewService(served), c.TLS.CertFile != "")
+	pages := b.newDashboard(api.NewService(served), c.TLS.CertFile != "")
+	served.Pages = pages
+	if b.demo != nil {
+		served.Pages = demoDashboard{pages, b.demo}
+	}
 	if c.Listen.Admin == "" {
 		return b.tracer.Handler(api.NewHandler(served)), nil
 	}
@@ -86,6 +93,17 @@ func (b *backend) newHandlers(c *config.Settings, served api.Config) (all, admin
 func (b *backend) newDashboard(desk *calls.Service, tls bool) *dashboard.Dashboard {
 	return dashboard.New(dashboard.Config{Desk: desk, Accounts: b, Queue: b, Policies: b, Clock: b, Tallier: b, Settler: b, Archive: b,
 		Inspector: delivery.NewInspector(b.Engine), Events: b.events, Sessions: b.sessions, Secret: b.secret, TLS: tls, Log: b.log})
+}
+
+// demoDashboard is a dashboard whose pages report that their failures are staged.
+type demoDashboard struct {
+	*dashboard.Dashboard
+	demo *staged.Demo
+}
+
+// ServeHTTP implements http.Handler.
+func (d demoDashboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	d.Dashboard.ServeHTTP(w, r.WithContext(staged.NewContext(r.Context(), d.demo)))
 }
 
 // DryRun serves dry runs to the HTTP and gRPC APIs.

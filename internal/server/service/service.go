@@ -24,6 +24,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/tracing"
+	"github.com/notifier/notifier/internal/staged"
 	"github.com/notifier/notifier/internal/status"
 )
 
@@ -53,6 +54,8 @@ type Options struct {
 	Restored bool
 	// RestoredToken is like Restored, but has no effect if it is empty or the ledger has seen it.
 	RestoredToken string
+	// Demo is nil unless the demo started this server.
+	Demo *staged.Demo
 }
 
 // Open opens the stores, accounts and ports of a usable project. The caller must close the
@@ -121,6 +124,7 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 	accepter := o.Tracer.Accepter(limitTenants(p.Tenants, s.engine, s.stores.rates, metrics, s.log))
 	s.listeners, err = openListeners(p.Settings, &backend{
 		Engine:   s.engine,
+		demo:     o.Demo,
 		accepter: accepter,
 		fanouts:  delivery.NewFanouts(s.engine),
 		limits:   calls.NewLimits(),

@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
 	"github.com/notifier/notifier/internal/tools/bench"
+	"github.com/notifier/notifier/internal/tools/stage"
 )
 
 // TestMain lets the test binary act as the lab's child processes, using the same packages as
@@ -26,7 +27,7 @@ func TestMain(m *testing.M) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	run := map[string]func(context.Context, []string) error{"simulate": runProviders, "serve": runServer, "bench": runProxy}[os.Args[1]]
+	run := map[string]func(context.Context, []string) error{"simulate": runProviders, stage.ServerCommand: runServer, "bench": runProxy}[os.Args[1]]
 	if err := run(ctx, os.Args[2:]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -53,7 +54,7 @@ func runProviders(ctx context.Context, args []string) error {
 }
 
 func runServer(ctx context.Context, args []string) error {
-	p, err := config.Load(config.Sources{File: args[len(args)-1], Required: true}, os.Getenv)
+	p, err := config.Load(config.Sources{File: args[0], Required: true}, os.Getenv)
 	if err == nil {
 		err = p.Unusable()
 	}

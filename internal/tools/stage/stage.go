@@ -26,12 +26,18 @@ const waitTimeout = 90 * time.Second
 // AnyPort is a listen address that selects a free port.
 const AnyPort = "127.0.0.1:0"
 
+// ServerCommand is the unlisted command that runs a stage's server. Its arguments are the configuration file and, if
+// there is a lab, the lab's URL.
+const ServerCommand = "demo-server"
+
 // Stage is a temporary directory with a server and a simulator. The zero value is ready for Open.
 type Stage struct {
 	Dir               string
 	Simulator, Server *child.Process
 	// API is a client of the running server.
 	API *client.Client
+	// LabURL, if set before StartServer, is the target of the dashboard's link to the lab.
+	LabURL string
 
 	backup *simulate.Server // nil without OpenBackup
 }
@@ -80,7 +86,11 @@ func (s *Stage) Configure(listen, extraYAML string, files ...initial.File) error
 
 // StartServer starts or restarts the server.
 func (s *Stage) StartServer(ctx context.Context) (err error) {
-	if s.Server, err = child.Start(ctx, s.Dir, child.Listening, "serve", "-config", filepath.Join(s.Dir, config.FileName)); err != nil {
+	command := child.Command{Name: "serve", Dir: s.Dir, Ready: child.Listening, Args: []string{ServerCommand, filepath.Join(s.Dir, config.FileName)}}
+	if s.LabURL != "" {
+		command.Args = append(command.Args, s.LabURL)
+	}
+	if s.Server, err = command.Start(ctx); err != nil {
 		return err
 	}
 	s.Server.URL = s.Server.Printed(child.Listening)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/staged"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -35,6 +36,8 @@ type page struct {
 	// Warnings report unknown names in the page's filter.
 	Warnings []string
 	Body     any
+	// Demo is nil unless the demo started this server.
+	Demo *staged.Demo
 
 	path string
 	now  time.Time
@@ -143,6 +146,7 @@ const refreshHeader = "Notifier-Part"
 
 func (p *page) write(w http.ResponseWriter, r *http.Request, status int, res result) error {
 	p.Name, p.Title, p.Body = res.page, res.title, res.body
+	p.Demo = staged.FromContext(r.Context())
 	entry := "layout"
 	if r.Header.Get(refreshHeader) != "" {
 		entry = "refresh"

@@ -56,6 +56,7 @@ func Play(ctx context.Context, w io.Writer, s Settings) (err error) {
 			return err
 		}
 		defer func() { err = errors.Join(err, d.lab.Close()) }()
+		d.LabURL = d.lab.URL + "/"
 	}
 	if err := d.start(ctx, listen); err != nil {
 		return err
@@ -117,6 +118,7 @@ Send this twice, and check that the provider received one SMS:
     "recipient": "you", "to": {"sms": [{"number": "+15555550199"}]},
     "data": {"code": "123456"}}'
   curl -s %[2]s/_simulate/effects | grep 15555550199`, d.Server.URL, d.Simulator.URL, d.lab.URL, overviewPath)
+	d.lab.Fill() // only now, so that the lab's processes do not slow the scenes
 	ctx, cancel := context.WithCancel(ctx)
 	var traffic sync.WaitGroup
 	defer traffic.Wait()

@@ -58,7 +58,7 @@ func (d *demo) start(ctx context.Context, listen string) error {
 	if err := d.writeConfig(listen); err != nil {
 		return err
 	}
-	if err := d.StartServer(ctx); err != nil {
+	if err := d.startServer(ctx); err != nil {
 		return err
 	}
 	d.out.printf(`Each message type chooses an order: claim_first records and then sends (at most
@@ -66,6 +66,17 @@ once), and send_first sends and then records (at least once).
   notifier   process %d, with the simulated providers in process %d`, d.Server.Pid, d.Simulator.Pid)
 	if d.lab != nil {
 		d.out.printf("  dashboard  %s\n  lab        %s/", d.Server.URL+overviewPath, d.lab.URL)
+	}
+	return nil
+}
+
+// startServer starts or restarts the server, and updates the lab's link to the dashboard, whose port may have changed.
+func (d *demo) startServer(ctx context.Context) error {
+	if err := d.StartServer(ctx); err != nil {
+		return err
+	}
+	if d.lab != nil {
+		d.lab.SetDashboardURL(d.Server.URL + overviewPath)
 	}
 	return nil
 }

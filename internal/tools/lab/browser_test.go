@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
@@ -14,14 +15,25 @@ import (
 	"github.com/notifier/notifier/servertest/browser"
 )
 
-// Runs three scenarios and then all of them in a browser, and checks the accessibility of each
-// result.
+// Watches the table fill, runs three scenarios and then all of them in a browser, and checks the
+// accessibility of each result.
 func TestBrowser_ThreeFailures(t *testing.T) {
 	testkit.RequireThorough(t)
 	t.Parallel()
 	l := openLab(t)
 	ctx := browser.Open(t)
-	browser.Do(t, ctx, chromedp.EmulateViewport(1100, 844), chromedp.Navigate(l.URL))
+	l.SetDashboardURL(l.URL)
+	l.runLock <- struct{}{} // delays the filling
+	resume := sync.OnceFunc(func() { <-l.runLock })
+	defer resume()
+	browser.Do(t, ctx, chromedp.EmulateViewport(1280, 844), chromedp.Navigate(l.URL))
+	checkAccessibility(t, ctx)
+	uitest.Click(t, ctx, `input[value="arrived"]`)
+	resume()
+	uitest.WaitFor(t, ctx, `document.getElementById("announcement").textContent === "All scenarios finished"`)
+	uitest.WaitFor(t, ctx, `document.querySelectorAll(".differs").length === 3 && document.querySelector('[data-outcome="claim_first: lost"]')`)
+	// New results must not reset the form.
+	uitest.WaitFor(t, ctx, `document.activeElement.matches('input[value="arrived"]:checked')`)
 	for _, tc := range []struct{ hop, scenario, want string }{
 		{"worker", "not-arrived", "claim_first: lost, send_first: once"},
 		{"balancer", "no-ledger", "claim_first: twice, send_first: twice"},
@@ -36,11 +48,11 @@ func TestBrowser_ThreeFailures(t *testing.T) {
 		checkAccessibility(t, ctx)
 	}
 	uitest.Click(t, ctx, ".run-all button")
-	uitest.WaitFor(t, ctx, `document.querySelectorAll("#all ~ table td.dim").length === 0`)
+	uitest.WaitFor(t, ctx, `document.getElementById("announcement").textContent === "All scenarios finished"`)
 	checkAccessibility(t, ctx)
 }
 
-// checkAccessibility fails on horizontal overflow and on serious axe violations.
+// checkAccessibility fails on horizontal overflow and on any axe violation.
 func checkAccessibility(t *testing.T, ctx context.Context) {
 	t.Helper()
 	axe, err := os.ReadFile("../../../dashboard/testdata/axe-core-4.14.1/axe.min.js")
@@ -50,7 +62,7 @@ func checkAccessibility(t *testing.T, ctx context.Context) {
 	for _, window := range []struct {
 		width  int64
 		scheme string
-	}{{390, "light"}, {1100, "dark"}} {
+	}{{390, "light"}, {1280, "dark"}} {
 		media := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: window.scheme}}}
 		if _, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, media); err != nil {
 			t.Fatal(err)
@@ -61,7 +73,7 @@ func checkAccessibility(t *testing.T, ctx context.Context) {
 			t.Errorf("the page is %d pixels wider than a window of %d: %v", overflow, window.width, err)
 		}
 		violations, err := chromedp.Run(ctx, chromedp.Evaluate[[]string](string(axe)+`; axe.run(document, {resultTypes: ["violations"]}).then((found) =>
-			found.violations.filter((v) => ["serious", "critical"].includes(v.impact)).map((v) => v.help + ": " + v.nodes.map((n) => n.html).join(" ")))`, chromedp.EvalAwaitPromise))
+			found.violations.map((v) => v.help + ": " + v.nodes.map((n) => n.html).join(" ")))`, chromedp.EvalAwaitPromise))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,6 +3,7 @@ package lab
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
@@ -78,11 +79,13 @@ func (env *environment) startProxy(ctx context.Context) (err error) {
 	return err
 }
 
+// processes returns the processes that have been started.
+func (env *environment) processes() []*child.Process {
+	return slices.DeleteFunc([]*child.Process{env.proxy, env.Server, env.Simulator}, func(p *child.Process) bool { return p == nil })
+}
+
 func (env *environment) running() bool {
-	for _, p := range []*child.Process{env.Simulator, env.Server, env.proxy} {
-		if p == nil {
-			continue
-		}
+	for _, p := range env.processes() {
 		select {
 		case <-p.Exited():
 			return false
@@ -92,9 +95,11 @@ func (env *environment) running() bool {
 	return true
 }
 
+// close kills the processes and removes their directory. A graceful shutdown would wait for the responses that an
+// interrupted scenario is delaying.
 func (env *environment) close() error {
-	if env.proxy != nil {
-		env.proxy.Stop()
+	for _, p := range env.processes() {
+		p.Kill()
 	}
 	return env.Close()
 }

@@ -49,6 +49,13 @@ func forBothOrders(accepted, requests, seen int, description string) [2]expectat
 	return [2]expectation{p, p}
 }
 
+// The page opens on a scenario in which the two orders differ. It is the one that loses a message, because every
+// message of the demo's crash scene arrives.
+const (
+	openingHop      = "worker"
+	openingScenario = "not-arrived"
+)
+
 // hops returns a message's path from the app to the device.
 func hops() []hop {
 	return slices.Concat(ingressHops(), []hop{workerHop(), providerHop(), deviceHop()})
@@ -99,7 +106,7 @@ func workerHop() hop {
 		Safeguard: "The policy's order, claim_first or send_first. It cannot be disabled, because every sender records a send either before or after making it. " +
 			"Choose what the provider had done at the time of the crash.",
 		Scenarios: []scenario{
-			{"arrived", "The provider had accepted the message", "", "The message was delivered, but the ledger has no outcome.",
+			{"arrived", "The provider had accepted the message", "", "The message was delivered, but the ledger, notifier's database, has no outcome.",
 				byEmail, (*round).killWorkerAfterAccept, [2]expectation{
 					{Counts{1, 1, 1}, "Guarantee: at most once. The delivery ends as unknown and is not retried."},
 					{Counts{1, 2, 2}, "Guarantee: at least once. The delivery is retried, so the recipient gets a duplicate."},

@@ -1,9 +1,9 @@
 // Package lab serves a page that injects a failure at each hop between the app and the device
 // and shows the result under each order.
 //
-// The lab runs its own server and simulated providers, and takes its counts from the ledger and
-// the provider log. Safeguards are disabled by changing the client, the policy or the service
-// in use, never by a switch inside notifier.
+// The lab runs its own server and simulated providers, so its runs never appear on the demo's
+// dashboard. It takes its counts from the ledger and the provider log. Safeguards are disabled by
+// changing the client, the policy or the service in use, never by a switch inside notifier.
 package lab
 
 import (
@@ -40,11 +40,17 @@ type Lab struct {
 	runLock chan struct{}
 	env     *environment
 
+	fillOnce sync.Once
+
 	mu sync.Mutex
 	// results holds the latest result of each scenario, by URL path.
 	results map[string]*result
-	// dashboard is the URL of the lab's server. Its port changes on every restart.
-	dashboard string
+	// fillErr is the error that stopped Fill.
+	fillErr error
+	// serverURL is the URL of the lab's own server. Its port changes on every restart.
+	serverURL string
+	// dashboardURL is the URL of the demo's dashboard, which belongs to another server.
+	dashboardURL string
 }
 
 // Open serves the lab on addr, or on any free port if that is taken.
@@ -80,17 +86,34 @@ func (l *Lab) closeEnvironment() error {
 	return env.close()
 }
 
-// run runs a scenario and stores its result under path. Cancelling ctx does not stop a scenario that has started.
-// After a failure, run discards the environment, which may still have an injected fault or a pause.
-func (l *Lab) run(ctx context.Context, path string, s *scenario) (err error) {
+// SetDashboardURL sets the target of the page's link to the demo's dashboard.
+func (l *Lab) SetDashboardURL(url string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.dashboardURL = url
+}
+
+// run runs a scenario and stores its result. Cancelling ctx does not stop a scenario that has started.
+func (l *Lab) run(ctx context.Context, s selection) error {
+	return l.withRunLock(ctx, func() error { return l.runLocked(s) })
+}
+
+// withRunLock calls f while it holds runLock. Callers get the lock in the order of their arrival.
+func (l *Lab) withRunLock(ctx context.Context, f func() error) error {
 	select {
 	case l.runLock <- struct{}{}:
 		defer func() { <-l.runLock }()
+		return f()
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-l.lifetime.Done():
 		return l.lifetime.Err()
 	}
+}
+
+// runLocked is like run, but the caller must hold runLock. After a failure, it discards the environment, which may
+// still have an injected fault or a pause.
+func (l *Lab) runLocked(s selection) (err error) {
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, l.closeEnvironment())
@@ -103,28 +126,18 @@ func (l *Lab) run(ctx context.Context, path string, s *scenario) (err error) {
 	}
 	if l.env == nil {
 		l.env = &environment{}
+		l.env.LabURL = l.URL + "/"
 		if err := l.env.open(l.lifetime); err != nil {
 			return err
 		}
 	}
-	got, err := l.env.run(l.lifetime, s)
+	got, err := l.env.run(l.lifetime, s.scenario)
 	if err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.results[path], l.dashboard = got, l.env.Server.URL
-	return nil
-}
-
-func (l *Lab) runAll(ctx context.Context) error {
-	for i := range l.hops {
-		h := &l.hops[i]
-		for j := range h.Scenarios {
-			if err := l.run(ctx, pathOf(h, &h.Scenarios[j]), &h.Scenarios[j]); err != nil {
-				return fmt.Errorf("%s, %s: %w", h.Name, h.Scenarios[j].Name, err)
-			}
-		}
-	}
+	l.results[s.path()] = got
+	l.serverURL = l.env.Server.URL
 	return nil
 }

@@ -6,10 +6,13 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // openLab opens a lab and checks at cleanup that its directory is removed.
@@ -36,7 +39,30 @@ func openLab(t *testing.T) *Lab {
 	return l
 }
 
-// Every scenario runs against real processes. The expected counts follow docs/concepts/guarantee.md.
+// send sends a request to the lab's handler.
+func send(l *Lab, method, target string, form url.Values) *httptest.ResponseRecorder {
+	r := httptest.NewRequest(method, l.URL+target, strings.NewReader(form.Encode()))
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	w := httptest.NewRecorder()
+	l.handler().ServeHTTP(w, r)
+	return w
+}
+
+// disableFill keeps views of the page from starting processes.
+func disableFill(l *Lab) { l.fillOnce.Do(func() {}) }
+
+// awaitFilled reloads the page until the table has stopped filling, and returns the page.
+func awaitFilled(t *testing.T, l *Lab) (page string) {
+	t.Helper()
+	testkit.Eventually(t, "the table stops filling", func() bool {
+		page = send(l, "GET", "/", nil).Body.String()
+		return !strings.Contains(page, "data-poll")
+	})
+	return page
+}
+
+// Viewing the page runs every scenario once against real processes, despite reloads and a user's own run.
+// The expected counts follow docs/concepts/guarantee.md.
 func TestLab_EveryFailure(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -58,8 +84,23 @@ func TestLab_EveryFailure(t *testing.T) {
 		"device collapse":    {{2, 2, 1}, {2, 2, 1}}, // two pushes, one shown
 		"device no-collapse": {{2, 2, 2}, {2, 2, 2}},
 	}
-	if err := l.runAll(t.Context()); err != nil {
-		t.Fatal(err)
+	send(l, "GET", "/", nil)
+	if w := send(l, "POST", "/", url.Values{"token": {l.token}, "hop": {"device"}, "play": {"no-collapse"}}); w.Code != http.StatusSeeOther {
+		t.Fatalf("a run while the table fills: got %d\n%s", w.Code, w.Body)
+	}
+	page := awaitFilled(t, l)
+	for text, count := range map[string]int{`class="differs"`: 3, `data-outcome="claim_first: lost"`: 1, `data-outcome="send_first: once"`: 1, `class="problem"`: 0} {
+		if got := strings.Count(page, text); got != count {
+			t.Fatalf("got %s %d times, want %d\n%s", text, got, count, page)
+		}
+	}
+	if l.env.rounds != len(want) {
+		t.Errorf("got %d runs, want %d", l.env.rounds, len(want))
+	}
+	// The server has restarted on another port since the opening scenario ran.
+	link := l.results[l.opening().path()].Columns[0].FinalStates[0].Path
+	if got := send(l, "GET", link, nil).Header().Get("Location"); got != l.env.Server.URL+link {
+		t.Errorf("%s redirects to %q, want the server at %s", link, got, l.env.Server.URL)
 	}
 	got := map[string][2]Counts{}
 	for _, h := range l.hops {
@@ -84,12 +125,42 @@ func TestLab_RestartsAfterProcessExit(t *testing.T) {
 		t.Skip("-short: the processes that this test needs are not started")
 	}
 	l := openLab(t)
-	s := &l.hops[1].Scenarios[0]
+	s := selection{&l.hops[1], &l.hops[1].Scenarios[0]}
 	for range 2 {
-		if err := l.run(t.Context(), "here", s); err != nil {
+		if err := l.run(t.Context(), s); err != nil {
 			t.Fatal(err)
 		}
 		l.env.Simulator.Kill()
+	}
+}
+
+// A failure stops the filling and is reported on the page.
+func TestLab_ReportsFailedFill(t *testing.T) {
+	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
+	page := awaitFilled(t, openLab(t))
+	for _, want := range []string{"the table is incomplete: worker, not-arrived: create temporary directory", ">not run<"} {
+		if !strings.Contains(page, want) {
+			t.Errorf("want %q in\n%s", want, page)
+		}
+	}
+}
+
+// The link to the dashboard follows a restart of the demo's server.
+func TestLab_LinksToDashboard(t *testing.T) {
+	t.Parallel()
+	l := openLab(t)
+	disableFill(l)
+	if w := send(l, "GET", dashboardPath, nil); w.Code != http.StatusServiceUnavailable {
+		t.Errorf("before the server starts: got %d, want 503", w.Code)
+	}
+	for _, want := range []string{"http://127.0.0.1:4711/?range=15m", "http://127.0.0.1:4712/?range=15m"} {
+		l.SetDashboardURL(want)
+		if got := send(l, "GET", dashboardPath, nil).Header().Get("Location"); got != want {
+			t.Errorf("got a redirect to %q, want %q", got, want)
+		}
+	}
+	if page := send(l, "GET", "/", nil).Body.String(); !strings.Contains(page, `href="`+dashboardPath+`"`) {
+		t.Errorf("the page has no link to the dashboard:\n%s", page)
 	}
 }
 
@@ -97,6 +168,7 @@ func TestLab_RestartsAfterProcessExit(t *testing.T) {
 func TestLab_ValidatesRequests(t *testing.T) {
 	t.Parallel()
 	l := openLab(t)
+	disableFill(l)
 	for name, tc := range map[string]struct {
 		method, target, host string
 		form                 url.Values
@@ -104,7 +176,9 @@ func TestLab_ValidatesRequests(t *testing.T) {
 		wantText             string
 	}{
 		"the page":          {"GET", "/", "", nil, 200, "Every hop can cause a duplicate"},
-		"selected scenario": {"GET", "/?hop=worker&play=not-arrived", "", nil, 200, `value="not-arrived" checked`},
+		"opening scenario":  {"GET", "/", "", nil, 200, `value="not-arrived" checked`},
+		"selected hop":      {"GET", "/?hop=worker", "", nil, 200, `value="arrived" checked`},
+		"selected scenario": {"GET", "/?hop=app&play=new-key", "", nil, 200, `value="new-key" checked`},
 		"no such page":      {"GET", "/worker", "", nil, 404, "Page not found"},
 		"no such hop":       {"GET", "/?hop=proxy", "", nil, 400, "must be one of app, balancer, service, worker, provider, device."},
 		"no such scenario":  {"GET", "/?hop=app&play=never", "", nil, 400, "must be one of same-key, new-key."},
@@ -143,6 +217,7 @@ func TestOpen_TakenPort(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = second.Close() })
+	disableFill(second)
 	for _, path := range []string{"/", "/lab.css", "/lab.js", "/assets/style.css", "/assets/icon.svg"} {
 		res, err := http.Get(second.URL + path)
 		if err != nil {

@@ -23,12 +23,20 @@ type page struct {
 	Token, Problem string
 	Hops           []hop
 	// Hop and Scenario are the current selection. Result is nil until that scenario has run.
-	Hop       *hop
-	Scenario  *scenario
-	Result    *result
-	Dashboard string
-	results   map[string]*result
+	Hop      *hop
+	Scenario *scenario
+	Result   *result
+	// HasDashboard is true once the demo's dashboard has started.
+	HasDashboard bool
+	// Finished is the number of scenarios that have a result, out of Total.
+	Finished, Total int
+	// FillErr is the error that stopped the table from filling, if any.
+	FillErr error
+	results map[string]*result
 }
+
+// Filling reports whether more results will appear without a click.
+func (p *page) Filling() bool { return p.Finished < p.Total && p.FillErr == nil }
 
 // pathOf returns the URL path and query of a scenario's page.
 func pathOf(h *hop, s *scenario) string {
@@ -41,12 +49,37 @@ func (p *page) Path(h hop, s scenario) string { return pathOf(&h, &s) }
 // Number converts an index to a one-based number.
 func (p *page) Number(i int) int { return i + 1 }
 
-// Columns returns a scenario's latest result, or nil if it has not run.
-func (p *page) Columns(h hop, s scenario) []*column {
-	if r := p.results[pathOf(&h, &s)]; r != nil {
-		return r.Columns
+// ResultOf returns a scenario's latest result, or nil if it has not run.
+func (p *page) ResultOf(h hop, s scenario) *result { return p.results[pathOf(&h, &s)] }
+
+// The page links to both servers through redirects, because a restart can change their ports while the page is open.
+const (
+	dashboardPath    = "/dashboard"
+	notificationPath = "/notifications/"
+)
+
+// redirectToDashboard redirects to the demo's dashboard.
+func (l *Lab) redirectToDashboard(w http.ResponseWriter, r *http.Request) {
+	l.mu.Lock()
+	base := l.dashboardURL
+	l.mu.Unlock()
+	redirectToServer(w, r, base, "")
+}
+
+// redirectToNotification redirects to a notification's page on the lab's own server.
+func (l *Lab) redirectToNotification(w http.ResponseWriter, r *http.Request) {
+	l.mu.Lock()
+	base := l.serverURL
+	l.mu.Unlock()
+	redirectToServer(w, r, base, notificationPath+url.PathEscape(r.PathValue("id")))
+}
+
+func redirectToServer(w http.ResponseWriter, r *http.Request, base, path string) {
+	if base == "" {
+		http.Error(w, "the server has not started yet: try again in a few seconds", http.StatusServiceUnavailable)
+		return
 	}
-	return nil
+	http.Redirect(w, r, base+path, http.StatusSeeOther)
 }
 
 // handler serves the page, its own style sheet and script, and those of the dashboard.
@@ -56,6 +89,8 @@ func (l *Lab) handler() http.Handler {
 	for _, name := range []string{"lab.css", "lab.js"} {
 		mux.HandleFunc("GET /"+name, func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "assets/"+name) })
 	}
+	mux.HandleFunc("GET "+dashboardPath, l.redirectToDashboard)
+	mux.HandleFunc("GET "+notificationPath+"{id}", l.redirectToNotification)
 	mux.HandleFunc("/", l.serve)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		dashboard.SetHeaders(w.Header())
@@ -79,13 +114,19 @@ const runAllPath = "/every"
 
 // serve renders the page on GET and runs the selected scenarios on POST.
 func (l *Lab) serve(w http.ResponseWriter, r *http.Request) {
-	h, s := &l.hops[0], &l.hops[0].Scenarios[0]
+	opening := l.opening()
+	h, s := opening.hop, opening.scenario
 	problem := l.validateRequest(w, r)
 	if problem == nil && r.URL.Path != runAllPath {
 		h, s, problem = l.selectScenario(r)
 	}
-	if problem != nil || r.Method != http.MethodPost {
+	if problem != nil {
 		l.renderPage(w, h, s, problem)
+		return
+	}
+	if r.Method != http.MethodPost {
+		l.Fill()
+		l.renderPage(w, h, s, nil)
 		return
 	}
 	var err error
@@ -93,7 +134,7 @@ func (l *Lab) serve(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == runAllPath {
 		to, err = "/#all", l.runAll(r.Context())
 	} else {
-		err = l.run(r.Context(), pathOf(h, s), s)
+		err = l.run(r.Context(), selection{h, s})
 	}
 	if err != nil {
 		l.renderPage(w, h, s, &pageError{http.StatusInternalServerError, "The scenario failed: " + err.Error() + ". The next run restarts the lab's processes."})
@@ -121,20 +162,21 @@ func (l *Lab) validateRequest(w http.ResponseWriter, r *http.Request) *pageError
 	return nil
 }
 
-// selectScenario returns the requested hop and scenario. Both are required in a POST, and
-// otherwise default to the first.
+// selectScenario returns the requested hop and scenario. Both are required in a POST. Otherwise
+// the default is the opening scenario, or the first scenario of a requested hop.
 func (l *Lab) selectScenario(r *http.Request) (*hop, *scenario, *pageError) {
 	isPost := r.Method == http.MethodPost
-	h := &l.hops[0]
+	opening := l.opening()
+	h, s := opening.hop, opening.scenario
 	if name := r.Form.Get("hop"); name != "" || isPost {
 		i := slices.IndexFunc(l.hops, func(h hop) bool { return h.Name == name })
 		if i < 0 {
 			allowed := joinNames(l.hops, func(h hop) string { return h.Name })
-			return h, &h.Scenarios[0], &pageError{http.StatusBadRequest, fmt.Sprintf("Unknown hop %q: must be one of %s.", name, allowed)}
+			return h, s, &pageError{http.StatusBadRequest, fmt.Sprintf("Unknown hop %q: must be one of %s.", name, allowed)}
 		}
 		h = &l.hops[i]
+		s = &h.Scenarios[0]
 	}
-	s := &h.Scenarios[0]
 	if name := r.Form.Get("play"); name != "" || isPost {
 		i := slices.IndexFunc(h.Scenarios, func(s scenario) bool { return s.Name == name })
 		if i < 0 {
@@ -155,14 +197,18 @@ func joinNames[T any](all []T, name func(T) string) string {
 }
 
 func (l *Lab) renderPage(w http.ResponseWriter, h *hop, s *scenario, problem *pageError) {
-	p := &page{Token: l.token, Hops: l.hops, Hop: h, Scenario: s}
+	p := &page{Token: l.token, Hops: l.hops, Hop: h, Scenario: s, Total: len(l.selections())}
 	status := http.StatusOK
 	if problem != nil {
 		p.Problem, status = problem.message, problem.status
 	}
 	var b bytes.Buffer
 	l.mu.Lock()
-	p.results, p.Result, p.Dashboard = l.results, l.results[pathOf(h, s)], l.dashboard
+	p.results = l.results
+	p.Result = l.results[pathOf(h, s)]
+	p.Finished = len(l.results)
+	p.FillErr = l.fillErr
+	p.HasDashboard = l.dashboardURL != ""
 	err := pages.ExecuteTemplate(&b, "lab.html", p)
 	l.mu.Unlock()
 	if err != nil {

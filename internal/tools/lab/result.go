@@ -20,6 +20,9 @@ type result struct {
 	Columns []*column
 }
 
+// Differs reports whether the number of messages that the recipient saw depends on the order.
+func (r *result) Differs() bool { return r.Columns[0].Actual.Seen != r.Columns[1].Actual.Seen }
+
 // column is a scenario's result under one order, shown as a column of the page.
 type column struct {
 	Order    notifier.Order
@@ -134,7 +137,7 @@ func (r *round) awaitFinalStates(ctx context.Context, m *message, c *column) err
 		}
 		if !known[n.ID] {
 			known[n.ID] = true
-			c.FinalStates = append(c.FinalStates, finalState{"/notifications/" + n.ID.String(), phrase.WithReason(string(n.State), n.Deliveries[0].Reason)})
+			c.FinalStates = append(c.FinalStates, finalState{notificationPath + n.ID.String(), phrase.WithReason(string(n.State), n.Deliveries[0].Reason)})
 		}
 	}
 	c.Actual.Accepted = len(known)

@@ -166,6 +166,11 @@ func testDemoRunsMainScenes(t *testing.T, bin string) {
 		"weekly_digest claim_first [2-6] [2-6] 0 [2-6] 0 0",
 		"order_shipped send_first 12 18 19 18 4 1",
 	)
+	for _, want := range []string{"push request 3: ", "claim_first (at most once): 6 sent, 2 unknown, 0 retried", "send_first (at least once): 8 sent, 2 retried"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output lacks %q:\n%s", want, out)
+		}
+	}
 	// Progress lines depend on the speed of the machine.
 	if n := strings.Count(out, "\n") - strings.Count(out, "waiting for"); n > 80 {
 		t.Errorf("%d lines, want at most 80:\n%s", n, out)
@@ -309,7 +314,7 @@ func (r *demoRun) checkTraffic(serverURL string) {
 	}
 }
 
-// The dashboard and the lab are announced before the first scene and respond from then on.
+// The dashboard and the lab are announced before the first scene and respond from then on. They link to each other.
 func testDemoServesPagesDuringScenes(t *testing.T, bin string) {
 	defaultPort.Lock()
 	defer defaultPort.Unlock()
@@ -317,21 +322,21 @@ func testDemoServesPagesDuringScenes(t *testing.T, bin string) {
 	r.awaitOutput("Scene 1 of 1")
 	out, _ := r.readOutput()
 	intro, _, _ := strings.Cut(out, "Scene 1 of 1")
+	urls := map[string]string{}
 	for _, page := range []string{"dashboard", "lab"} {
 		m := regexp.MustCompile(`(?m)^  ` + page + ` +(http://\S+)$`).FindStringSubmatch(intro)
 		if m == nil {
 			t.Fatalf("no URL for the %s before the first scene:\n%s", page, intro)
 		}
-		resp, err := http.Get(m[1])
-		if err != nil {
-			t.Fatal(err)
-		}
-		resp.Body.Close()
-		if resp.StatusCode != http.StatusOK {
-			t.Errorf("%s: got %s, want 200", page, resp.Status)
-		}
+		urls[page] = m[1]
 	}
+	if page := r.fetch(urls["lab"] + "dashboard"); !bytes.Contains(page, []byte(`<a href="`+urls["lab"]+`">lab</a>`)) {
+		t.Errorf("the lab's link does not lead to a dashboard that links back to %s:\n%s", urls["lab"], page)
+	}
+	r.fetch(urls["dashboard"])
 	r.awaitOutput("waiting for order-1008/shipped") // the backoff after FCM's 503
+	// This view starts to fill the lab's table, so the interrupt arrives while a scenario runs.
+	testkit.Eventually(t, "the lab has a result", func() bool { return bytes.Contains(r.fetch(urls["lab"]), []byte("data-outcome")) })
 	if err := r.cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}

@@ -45,7 +45,7 @@ func Scenes() []Scene {
 		{"lost-reply", "the provider accepts, but its response is lost", (*demo).playLostResponse,
 			"when in doubt, claim_first stops and send_first retries", true},
 		{"crash", "notifier is killed while sends are in flight", (*demo).playCrash,
-			"claim_first sent no duplicates; send_first lost no messages", true},
+			"claim_first risks a loss, and send_first risks a duplicate", true},
 		{"cap", "a frequency cap stops a retry storm", (*demo).playFrequencyCap,
 			"retries count toward the cap, so the user gets three at most", true},
 		{"collapse", "a collapse id hides a duplicate push", (*demo).playCollapseID,

@@ -17,8 +17,10 @@ import (
 type volley struct {
 	typ   string
 	order notifier.Order
-	sent  []*intent
-	ended []*notifier.Notification
+	// guarantee names the order's guarantee, so that the scene can be read without the demo's introduction.
+	guarantee string
+	sent      []*intent
+	ended     []*notifier.Notification
 }
 
 const (
@@ -31,8 +33,8 @@ const (
 // playCrash kills the server with provider calls in flight, and restarts it on the same ledger.
 func (d *demo) playCrash(ctx context.Context) error {
 	volleys := []*volley{
-		{typ: priceDrop, order: notifier.OrderClaimFirst},
-		{typ: orderShipped, order: notifier.OrderSendFirst},
+		{typ: priceDrop, order: notifier.OrderClaimFirst, guarantee: "at most once"},
+		{typ: orderShipped, order: notifier.OrderSendFirst, guarantee: "at least once"},
 	}
 	if err := d.startVolleys(ctx, volleys); err != nil {
 		return err
@@ -73,7 +75,7 @@ func (d *demo) startVolleys(ctx context.Context, volleys []*volley) error {
 	if err != nil {
 		return err
 	}
-	d.out.printEvent(byClient, "%d × %s and %[1]d × %[3]s", volleySize, volleys[0].typ, volleys[1].typ)
+	d.out.printEvent(byClient, "%s, %s", volleys[0], volleys[1])
 	for _, v := range volleys {
 		for i := range volleySize {
 			m, _ := v.message(i)
@@ -98,9 +100,11 @@ func (d *demo) startVolleys(ctx context.Context, volleys []*volley) error {
 			return err
 		}
 	}
-	d.out.printEvent(byProvider, "accepted all %d pushes, but has not yet responded to %d", volleySize*len(volleys), len(held))
+	d.out.printEvent(byProvider, "accepted all %d pushes, but has not responded to %d of each type", volleySize*len(volleys), volleySize-volleyAnswered)
 	return nil
 }
+
+func (v *volley) String() string { return fmt.Sprintf("%d × %s (%s)", volleySize, v.typ, v.order) }
 
 // message returns the volley's ith message and the fault that delays the provider's response to it.
 func (v *volley) message(i int) (*client.Message, simulate.Fault) {
@@ -128,7 +132,7 @@ func (d *demo) killAndRestart(ctx context.Context) error {
 	if err := d.SetFaults(ctx); err != nil {
 		return err
 	}
-	if err := d.StartServer(ctx); err != nil {
+	if err := d.startServer(ctx); err != nil {
 		return err
 	}
 	d.out.printEvent(byNotifier, "killed with SIGKILL and restarted as process %d", d.Server.Pid)
@@ -144,10 +148,14 @@ func (d *demo) reportAndCheckVolley(v *volley, entries []simulate.Entry) {
 	for i := range entries {
 		requests[entries[i].Delivery]++
 	}
-	ends, arrived, twice := map[string]int{}, 0, 0
+	ends := map[string]int{}
+	var retried, arrived, twice int
 	for _, n := range v.ended {
 		s := &n.Deliveries[0]
 		ends[string(s.State)]++
+		if retriedAfterUnknown(s) {
+			retried++
+		}
 		got := requests[s.ID.String()]
 		if got > 0 {
 			arrived++
@@ -160,9 +168,15 @@ func (d *demo) reportAndCheckVolley(v *volley, entries []simulate.Entry) {
 	for _, end := range slices.Sorted(maps.Keys(ends)) {
 		states = append(states, fmt.Sprintf("%d %s", ends[end], end))
 	}
-	d.out.printEvent(byNotifier, "%s (%s): %s", v.typ, v.order, strings.Join(states, ", "))
+	d.out.printEvent(byNotifier, "%s (%s): %s, %d retried", v.order, v.guarantee, strings.Join(states, ", "), retried)
 	d.out.printEvent(byProvider, "received %d of %d, %d of them twice", arrived, len(v.ended), twice)
 	d.checkVolley(v, requests)
+}
+
+// retriedAfterUnknown reports whether the ledger has another attempt after one with an unknown outcome.
+func retriedAfterUnknown(s *notifier.DeliveryState) bool {
+	i := slices.IndexFunc(s.Attempts, func(a notifier.AttemptView) bool { return a.Outcome == notifier.OutcomeUnknown.String() })
+	return i >= 0 && i < len(s.Attempts)-1
 }
 
 // checkVolley checks the deliveries that were in flight during the crash. claim_first ends them as

@@ -8,6 +8,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -152,4 +153,26 @@ func TestFanout_OlderServer(t *testing.T) {
 	f.upload(file, "-dry-run -server "+old.URL, 1, "does not support dry runs")
 	f.upload(file, "-server "+old.URL, 1, "1 added", "f.csv:3:", "the server is too old")
 	f.wantEmails("a@example.com: Customer owes $0.00")
+}
+
+// A running fan-out's count omits the members that workers cancel, so the command points to the totals.
+func TestCancelFanout_ReportsPartialCount(t *testing.T) {
+	t.Parallel()
+	f := newFanoutTest(t)
+	f.mustRun("pause", "-type", "bill")
+	f.upload("recipient,email\n1,a@example.com\n2,b@example.com\n", "", 0, "2 added")
+	id := regexp.MustCompile(`fan_\w+`).FindString(f.mustRun("fanouts"))
+	for _, tc := range []struct {
+		flags, stdout string
+		isPartial     bool
+	}{
+		{"-dry-run", "dry run: 2 cancelled\n", false},
+		{"-yes -recipient 1", "1 cancelled\n", false},
+		{"-yes", "fan-out cancelled: 1 cancelled\n", true},
+	} {
+		stdout, stderr, _ := f.run(strings.Fields("cancel -fanout " + id + " " + tc.flags)...)
+		if stdout != tc.stdout || strings.Contains(stderr, `partial: run "notifier fanouts `+id) != tc.isPartial {
+			t.Errorf("%s: got %q and %q, want %q, and a note about a partial count: %t", tc.flags, stdout, stderr, tc.stdout, tc.isPartial)
+		}
+	}
 }

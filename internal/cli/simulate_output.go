@@ -75,7 +75,7 @@ func (a *messagePrinter) printMessage(w io.Writer, e *simulate.Entry) {
 	}
 	fmt.Fprintf(w, "  %s  %s", phrase.Printable(e.Answer), phrase.Printable(e.Delivery))
 	if e.Fence > 1 {
-		fmt.Fprintf(w, "  attempt %d", e.Fence)
+		fmt.Fprintf(w, "  fence %d", e.Fence)
 	}
 	fmt.Fprintln(w)
 	if !a.show {

@@ -1,13 +1,17 @@
 package dashboard_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/tally"
 )
 
 func TestOverview_StoppedAccount(t *testing.T) {
@@ -66,8 +70,8 @@ func TestOverview_SortsAlertsByHarm(t *testing.T) {
 	page := newSite(f.config()).get(t, "/").text("main")
 	rest := page
 	for _, want := range []string{
-		"email.a4 stopped sending", "sms.quiet", "49 login_code deliveries expired", "2 order_shipped", "80 weekly_digest",
-		"70 order_shipped deliveries had an invalid address", "1 more", "60 order_shipped",
+		"email.a4 stopped sending", "sms.quiet", "49 login_code deliveries expired", "2 order_shipped",
+		"130 order_shipped deliveries had an invalid or suppressed address", "1 more", "80 weekly_digest",
 	} {
 		var found bool
 		if _, rest, found = strings.Cut(rest, want); !found {
@@ -92,4 +96,107 @@ func TestOverview_FailingReceivers(t *testing.T) {
 			t.Errorf("%d receivers: got %q, want only %q", receivers, got, want)
 		}
 	}
+}
+
+// failingTypes counts ten recent failures of each type on SMS, with the given reason.
+type failingTypes map[string]notifier.Reason
+
+func (f failingTypes) Tallies(_ context.Context, tenant string, _ time.Time, _ time.Duration) (all []notifier.Tally, err error) {
+	if tenant != tally.Outcomes(calls.DefaultTenant) {
+		return nil, nil
+	}
+	for typ, reason := range f {
+		all = append(all, notifier.Tally{From: time.Now(), Type: typ, Channel: notifier.ChannelSMS, State: tally.Failed, Reason: reason, Count: 10})
+	}
+	return all, nil
+}
+
+func TestOverview_OneAlertPerOutage(t *testing.T) {
+	t.Parallel()
+	account := func(name string, state notifier.AccountState) notifier.AccountView {
+		return notifier.AccountView{Channel: notifier.ChannelSMS, Name: name, State: state}
+	}
+	stopped := account("main", notifier.AccountStopped)
+	stopped.RetriesDeferredSince = time.Now()
+	throttled := stopped
+	throttled.Why = notifier.ReasonThrottled
+	const (
+		outage  = "bad: sms.main stopped sending"
+		paused  = "bad: price_drop is paused"
+		failing = "bad: login_code is failing on sms"
+	)
+	for name, tc := range map[string]struct {
+		accounts []notifier.AccountView
+		failing  failingTypes
+		want     []string
+		affects  string
+	}{
+		"types that the outage explains": {[]notifier.AccountView{stopped}, failingTypes{"login_code": notifier.ReasonTooLate, "appointment": notifier.ReasonBreaker},
+			[]string{outage, paused}, "Affects appointment, login_code and retries"},
+		"rejected content": {[]notifier.AccountView{stopped}, failingTypes{"login_code": notifier.ReasonBadContent},
+			[]string{outage, paused, failing}, "Affects retries"},
+		"another account works": {[]notifier.AccountView{stopped, account("other", notifier.AccountWorking)}, failingTypes{"login_code": notifier.ReasonTooLate},
+			[]string{outage, paused, failing}, "Affects retries"},
+		"rate limit": {[]notifier.AccountView{throttled}, failingTypes{"login_code": notifier.ReasonTooLate},
+			[]string{paused, failing, "doubt: sms.main stopped sending"}, "Affects retries"},
+		"recovered": {[]notifier.AccountView{account("main", notifier.AccountWorking)}, failingTypes{"login_code": notifier.ReasonTooLate},
+			[]string{paused, failing}, ""},
+	} {
+		f := newFake(t)
+		f.accounts = tc.accounts
+		f.pauses = []notifier.Pause{{ID: "pau_1", Type: "price_drop", Tenant: "default", Cause: notifier.PauseCap}}
+		cfg := f.config()
+		cfg.Tallier = tc.failing
+		overview := newSite(cfg).get(t, "/")
+		if got := alertsOf(overview); !slices.EqualFunc(got, tc.want, strings.HasPrefix) {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+		overview.wantText(t, http.StatusOK, tc.affects, "login_code is failing on sms")
+	}
+}
+
+func TestOverview_MergesRoutineAlertsButShowsLosses(t *testing.T) {
+	t.Parallel()
+	f, now := newFake(t), time.Now()
+	add := func(n int64, typ string, state notifier.State, reason notifier.Reason) {
+		f.toSettle = append(f.toSettle, notifier.ToSettle{Type: typ, State: state, Reason: reason, Count: n, Hour: now, Oldest: now})
+	}
+	var want []string
+	for i, typ := range []string{"appointment", "login_code", "order_shipped", "receipt", "removed"} {
+		add(int64(9-i), typ, notifier.StateDead, notifier.ReasonAttemptsUsed)
+		add(int64(9-i), typ, notifier.StateRejected, notifier.ReasonInvalidAddress)
+		add(1, typ, notifier.StateSuppressed, notifier.ReasonSuppression)
+		want = append(want, fmt.Sprint(9-i, " ", typ, " deliveries ran out of attempts"))
+	}
+	add(2, "price_drop", notifier.StateUnknown, notifier.ReasonReplyLost)
+	add(1, "weekly_digest", notifier.StateUnknown, notifier.ReasonTimeOut)
+	want = append(want, "40 deliveries of appointment, login_code and 3 other types had an invalid or suppressed address", "1 more")
+	s := newSite(f.config())
+	s.get(t, "/attention") // waits for the count
+	overview := s.get(t, "/")
+	visible := overview.visibleText("section")
+	for _, text := range want {
+		if !strings.Contains(visible, text) {
+			t.Errorf("%q is not visible in: %s", text, visible)
+		}
+	}
+	overview.wantText(t, http.StatusOK, "1 more 3 deliveries of price_drop and weekly_digest have an unknown outcome")
+	if got := alertsOf(overview); len(got) != 7 {
+		t.Errorf("got %q, want 7 alerts", got)
+	}
+}
+
+func TestOverview_UnusedFallbackIsNotSkipped(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	count := func(n int64, state notifier.State, reason notifier.Reason) {
+		f.tallies = append(f.tallies, notifier.Tally{From: time.Now(), Type: "login_code", State: state, Reason: reason, Count: n})
+	}
+	count(126, notifier.StatePending, "")
+	count(63, notifier.StateSent, "")
+	count(62, notifier.StateSuppressed, notifier.ReasonGaveUp)
+	count(1, notifier.StateSuppressed, notifier.ReasonCapped)
+	overview := newSite(f.config()).get(t, "/")
+	overview.wantText(t, http.StatusOK, "Sent 63 98.4% of finished", "Skipped 1 1.6% of finished",
+		"126 deliveries created and 64 finished in this range, plus 62 unused fallbacks Type")
 }

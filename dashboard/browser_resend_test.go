@@ -94,11 +94,10 @@ func TestBrowser_ResendAfterBounce(t *testing.T) {
 	o.see("bounce-1-list", "Your statement")
 
 	const visibleFields = `[...document.querySelectorAll(".filters .field")].filter((f) => f.checkVisibility()).length`
-	uitest.WaitFor(t, o.ctx, visibleFields+" === 8")
+	uitest.WaitFor(t, o.ctx, visibleFields+" === 7") // the link has set a filter
 	browser.Do(t, o.ctx, chromedp.EmulateViewport(390, 800))
+	o.click("#filters summary")
 	uitest.WaitFor(t, o.ctx, visibleFields+" === 1")
-	o.click(".more-filters")
-	uitest.WaitFor(t, o.ctx, visibleFields+" === 8")
 
 	o.click(`tbody a[href$="` + original.ID.String() + `"]`)
 	o.see("bounce-2-original", "Further messages to this address are blocked.")

@@ -35,7 +35,7 @@ func TestBrowser_Support(t *testing.T) {
 	see("support-1-search", "suppressed invalid_address receipt u_42")
 
 	o.click(`tbody a[href$="` + receipt.ID.String() + `"]`)
-	see("support-2-suppressed", "Not sent: suppressed because the address bounced or is invalid")
+	see("support-2-suppressed", "Not sent: blocked because the address bounced or is invalid")
 	if evaluate[bool](t, o.ctx, `!!document.querySelector(".redrive")`) {
 		t.Error("a redrive is offered while the suppression is active")
 	}

@@ -130,7 +130,7 @@ func (o *operator) pauseAndCancel() {
 	o.click("tbody a")
 	o.waitForText("0 of 1 recipients finished")
 	o.click(".cancel summary", ".cancel button")
-	o.waitForText("Cancelled the fan-out and 1 pending delivery.")
+	o.waitForText("Cancelled the fan-out. Its pending deliveries will not be sent")
 	o.click("#progress h2 a")
 	o.waitForText("cancelled operator note u_2")
 

@@ -271,8 +271,13 @@ func (s fakeFanouts) Recent(ctx context.Context, _ string, _ int) ([]fanout.Fano
 	return slices.Clone(s.f.fanouts), s.f.simulateRead(ctx)
 }
 
-func (s fakeFanouts) Find(context.Context, string, string) (*fanout.Fanout, error) {
-	return new(s.f.fanouts[0]), nil
+func (s fakeFanouts) Find(_ context.Context, _, id string) (*fanout.Fanout, error) {
+	for _, f := range s.f.fanouts {
+		if f.ID == id {
+			return &f, nil
+		}
+	}
+	return nil, nil
 }
 
 func (s fakeFanouts) Progress(ctx context.Context, _ *fanout.Fanout) (*fanout.Progress, error) {

@@ -2,7 +2,6 @@ package dashboard
 
 import (
 	"context"
-	"fmt"
 	"net/url"
 	"slices"
 	"time"
@@ -125,15 +124,11 @@ func newFanoutRow(f *fanout.Fanout, now time.Time) fanoutRow {
 	return row
 }
 
+// cancelFanout reports no count, because the workers cancel the members that they lease meanwhile, which can be nearly
+// all. The fan-out's page counts every member.
 func (d *Dashboard) cancelFanout(v *request, form url.Values) (result, error) {
+	const flash = "Cancelled the fan-out. Its pending deliveries will not be sent, but those in flight may still arrive."
 	id := v.URL.Query().Get("id")
-	acted, err := d.desk.CancelAll(v.Context(), v.who, &calls.ActionParams{Filter: &notifier.Filter{Fanout: id}, Why: form.Get("why")})
-	flash := fmt.Sprintf("Cancelled the fan-out and %s.", formatDeliveryCount(int64(acted.Done), "pending"))
-	if acted.Refused > 0 {
-		flash += fmt.Sprintf(" It was too late for %s.", formatDeliveryCount(int64(acted.Refused), ""))
-	}
-	if acted.Next != "" {
-		flash += " The rest will be cancelled instead of being sent."
-	}
+	_, err := d.desk.CancelAll(v.Context(), v.who, &calls.ActionParams{Filter: &notifier.Filter{Fanout: id}, Why: form.Get("why")})
 	return result{to: link(fanoutsPath, "id", id), flash: flash}, err
 }

@@ -11,9 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/engine/risk"
-	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/storage/fanout"
-	"github.com/notifier/notifier/ledger"
 )
 
 type notificationPage struct {
@@ -38,45 +36,6 @@ func fanoutOf(key string) string {
 // identifier is a value with a copy button.
 type identifier struct{ Label, Value string }
 
-type deliveryCard struct {
-	*notifier.DeliveryState
-	MaskedAddress, Summary, Advice string
-	Response                       lastResponse
-	// Suppression is nil unless a suppression ended the delivery or now blocks it.
-	Suppression *suppressionNote
-	// Step describes the delivery's place in a route, if any.
-	Step        string
-	Identifiers []identifier
-	// Resolutions and Redrivable are the actions that the ledger would accept.
-	Resolutions []action
-	Redrivable  bool
-	// Retryable is true for a waiting webhook whose URL can be retried now.
-	Retryable bool
-	// RedriveBlocker explains why a failed delivery cannot be redriven.
-	RedriveBlocker string
-	Resend         resendOffer
-	// ForceUntil is set while a resolution requires force.
-	ForceUntil time.Time
-	Timeline   []event
-	// Content is nil in an automatic refresh.
-	Content *contentView
-}
-
-// LatestResend returns the newest resend of the delivery, or nil if it was not resent.
-func (c deliveryCard) LatestResend() *notifier.ResendView {
-	for _, r := range slices.Backward(c.Resends) {
-		if r.ResentAs != (notifier.DeliveryID{}) {
-			return &r
-		}
-	}
-	return nil
-}
-
-// InDoubt reports whether a resolution is needed before the delivery can be redriven.
-func (c deliveryCard) InDoubt() bool {
-	return slices.Contains(c.Resolutions, resolveNotSent) && !c.Redrivable
-}
-
 func (d *Dashboard) showNotification(v *request) (result, error) {
 	if id, ordinal, ok := splitPreviewPath(v.rest); ok {
 		return d.emailPreview(v, id, ordinal)
@@ -100,6 +59,7 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 		s.held[delivery.ID] = details.LastRetry && risk.MayBeHeld(delivery)
 		card := newDeliveryCard(n, delivery, details, s)
 		card.Resend = d.offerResend(ctx, v, n, delivery, details.BlockedBy != "")
+		card.offerActions(v.who)
 		switch {
 		case details.ContentRemoved || body.Erased:
 			card.Content = &contentView{Hidden: contentRemoved}
@@ -113,6 +73,7 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 	body.Summary = s.describeNotification(n)
 	body.Failure = sharedFailure(n)
 	body.JSON, err = maskedJSON(*n, body.Cards)
+	arrangeCards(body.Cards)
 	return result{page: "notification", title: cmp.Or(body.Failure, body.Summary), body: body}, err
 }
 
@@ -126,40 +87,6 @@ func (d *Dashboard) loadDetails(ctx context.Context, v *request, delivery *notif
 		d.reportError(v.Request, err)
 	}
 	return details
-}
-
-func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, details admin.Details, s *summarizer) deliveryCard {
-	c := deliveryCard{DeliveryState: d, MaskedAddress: d.Address, Summary: s.describeDelivery(d), Step: reach.DescribeHop(n, d),
-		Identifiers: identifiersOf(d, details), Timeline: buildTimeline(n, d), Suppression: newSuppressionNote(d, details)}
-	c.Response = findLastResponse(d)
-	if details.Address != "" {
-		c.MaskedAddress = maskAddress(details.Address)
-		c.Retryable = reach.AwaitsRetry(n.Order, d)
-	}
-	switch {
-	case reach.Has(d, notifier.ActRedrive):
-		c.Advice = "This delivery was redriven as a new delivery below."
-	case reach.Has(d, notifier.ActNotSent), d.Resent():
-	case c.Step != "" && d.Reason == notifier.ReasonGaveUp:
-		// Show no advice: the default text says that nothing arrived, but another step may have been sent.
-	case s.held[d.ID]:
-		c.Advice = lastRetryAdvice
-	case d.Reason != notifier.ReasonNone:
-		c.Advice = explain(d, d.Reason).advise(describeDeliveryEffects(n, d))
-	}
-	var actions []action
-	actions, c.RedriveBlocker = availableActions(n, d, details, false)
-	for _, a := range actions {
-		if a.resolves {
-			c.Resolutions = append(c.Resolutions, a)
-		} else {
-			c.Redrivable = true
-		}
-	}
-	if until := d.EndedAt.Add(ledger.SettleAfter); d.State == notifier.StateUnknown && until.After(s.now) {
-		c.ForceUntil = until
-	}
-	return c
 }
 
 // identifiersOf returns the values to search for in the log of a provider or a webhook's receiver.

@@ -66,7 +66,7 @@ func TestNotification_NumbersAttemptsByPosition(t *testing.T) {
 	n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: time.Now()},
 		notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StateSending,
 			Attempts: []notifier.AttemptView{{Fence: 2, Outcome: "unknown", Worker: "a"}, {Fence: 13, Worker: "b"}}})
-	newSite(f.config()).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "Attempt 1 · worker a", "Attempt 2 · worker b")
+	newSite(f.config()).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "Attempt 1 Worker a", "Attempt 2 Worker b")
 }
 
 // Neither a notification nor its group offers a redrive that the ledger would reject.
@@ -165,7 +165,7 @@ func TestNotification_MessageIDAndErasure(t *testing.T) {
 		}
 
 		node.callAPI(t, apiKey, http.MethodPost, "/v1/erasures", `{"recipient": "u"}`, &struct{}{})
-		user.get(t, path).wantText(t, http.StatusOK, "The recipient's data was erased.", "email.main sent", "The content has been removed.")
+		user.get(t, path).wantText(t, http.StatusOK, "The recipient's data was erased.", "remain. email.main Unavailable actions", "The content has been removed.")
 		user.get(t, "/notifications").wantText(t, http.StatusOK, "login Erased")
 	})
 }

@@ -105,7 +105,7 @@ func (p *page) Form(words ...string) formView {
 type selectField struct {
 	Label, Name, Selected string
 	Options               []string
-	// Empty is the label of the empty value.
+	// Empty is the label of the empty value, which is offered only if it has a label.
 	Empty string
 }
 

@@ -14,7 +14,7 @@ var pauseDurations = []period{{"1h", "1 hour", time.Hour}, {"4h", "4 hours", 4 *
 
 // pauseForm holds the options of the form that creates a pause.
 type pauseForm struct {
-	// Tenants is empty if the caller is confined to its own.
+	// Tenants has only the caller's tenant if its API key is confined to that tenant.
 	Tenants []string
 	Types   []string
 	// Accounts have the form CHANNEL.NAME, because channels can share an account name.
@@ -25,7 +25,7 @@ type pauseForm struct {
 }
 
 func (d *Dashboard) newPauseForm(v *request) pauseForm {
-	form := pauseForm{Types: d.allowedTypes(v.who), Durations: pauseDurations}
+	form := pauseForm{Tenants: []string{v.who.Tenant}, Types: d.allowedTypes(v.who), Durations: pauseDurations}
 	if !v.who.TenantOnly {
 		form.Tenants = d.desk.Ring.Tenants()
 	}

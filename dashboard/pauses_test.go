@@ -11,19 +11,26 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/request"
 )
 
-// signInToFake signs in with an API key of the default tenant, on a server that also has the tenant acme.
-func signInToFake(t *testing.T, f *fake, key calls.Key) *site {
-	t.Helper()
+// configWithKey returns a server with an API key of the default tenant, and the other tenant acme.
+func configWithKey(f *fake, key calls.Key) dashboard.Config {
 	key.Name = "user"
 	key.Tenant = calls.DefaultTenant
 	key.SHA256 = fmt.Sprintf("%x", sha256.Sum256([]byte(apiKey)))
 	if key.Scopes == nil {
 		key.Scopes = []calls.Scope{calls.ScopeRead, calls.ScopeOperate}
 	}
-	s := newSite(f.config(key, calls.Key{Name: "acme", Tenant: "acme"}))
+	return f.config(key, calls.Key{Name: "acme", Tenant: "acme"})
+}
+
+// signInToFake signs in to the server of configWithKey.
+func signInToFake(t *testing.T, f *fake, key calls.Key) *site {
+	t.Helper()
+	s := newSite(configWithKey(f, key))
 	s.submitForm(t, "/", "", url.Values{"key": {apiKey}})
 	return s
 }
@@ -53,6 +60,59 @@ func TestPause_Scope(t *testing.T) {
 		t.Errorf("a confined API key is offered the tenants %q", got)
 	}
 	confined.submitForm(t, "/pauses", "pause", url.Values{"channel": {"sms"}}).wantText(t, http.StatusOK, "Paused: channel sms, tenant default.")
+
+	// A browser submits the first option, whose value is its text unless it has that attribute.
+	option := findDescendants(confined.get(t, "/pauses").findElements("select")[0], "option")[0]
+	tenant, hasValue := attrs(option)["value"]
+	if !hasValue {
+		tenant = textOf(option)
+	}
+	confined.submitForm(t, "/pauses", "pause", url.Values{"tenant": {tenant}}).wantText(t, http.StatusOK, "Paused: all deliveries, tenant default.")
+}
+
+// siteAccountsOnly is an inspector whose rules reserve the account sms.acme for that tenant.
+type siteAccountsOnly struct{ fixedDetails }
+
+func (siteAccountsOnly) Rules() *request.Rules {
+	access := request.NewAccountAccess(map[string]request.AccountUse{"main": {}, "acme": {Tenants: &[]string{"acme"}}})
+	return &request.Rules{Access: map[notifier.Channel]request.AccountAccess{notifier.ChannelSMS: access}}
+}
+
+func TestOverview_ReportsOnlyPausesThatAffectSupport(t *testing.T) {
+	t.Parallel()
+	support := calls.Key{Scopes: []calls.Scope{calls.ScopeSupport}}
+	receiptSupport := calls.Key{Scopes: support.Scopes, Types: []string{"receipt"}}
+	monitor := calls.Key{Scopes: []calls.Scope{calls.ScopeRead, calls.ScopeMetrics}}
+	for name, tc := range map[string]struct {
+		key    calls.Key
+		pauses []notifier.Pause
+		want   bool
+	}{
+		"own tenant":                  {support, []notifier.Pause{{Tenant: "default"}}, true},
+		"all tenants":                 {support, []notifier.Pause{{Type: "receipt"}}, true},
+		"another tenant":              {support, []notifier.Pause{{Tenant: "acme"}}, false},
+		"another tenant and own":      {support, []notifier.Pause{{Tenant: "acme"}, {Tenant: "default"}}, true},
+		"another tenant, for metrics": {monitor, []notifier.Pause{{Tenant: "acme"}}, true},
+		"own type":                    {receiptSupport, []notifier.Pause{{Type: "receipt"}}, true},
+		"all types":                   {receiptSupport, []notifier.Pause{{Channel: notifier.ChannelSMS}}, true},
+		"another type":                {receiptSupport, []notifier.Pause{{Type: "price_drop"}}, false},
+		"shared account":              {support, []notifier.Pause{{Account: "main"}}, true},
+		"another tenant's account":    {support, []notifier.Pause{{Channel: notifier.ChannelSMS, Account: "acme"}}, false},
+		"account of another node":     {support, []notifier.Pause{{Account: "new"}}, true},
+	} {
+		f := newFake(t)
+		f.degraded = []string{"paused"}
+		f.pauses = tc.pauses
+		for _, account := range []string{"main", "acme"} {
+			f.accounts = append(f.accounts, notifier.AccountView{Channel: notifier.ChannelSMS, Name: account, State: notifier.AccountWorking})
+		}
+		cfg := configWithKey(f, tc.key)
+		cfg.Inspector = siteAccountsOnly{}
+		overview := newSite(cfg).submitForm(t, "/", "", url.Values{"key": {apiKey}})
+		if got := strings.Contains(overview.text("main"), "A pause is active"); got != tc.want {
+			t.Errorf("%s: got the alerts %q, want one about the pause: %t", name, alertsOf(overview), tc.want)
+		}
+	}
 }
 
 func TestPause_OffersOnlyPermittedActions(t *testing.T) {

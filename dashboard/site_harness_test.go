@@ -174,6 +174,25 @@ func (a response) text(kind string) string {
 	return ""
 }
 
+// visibleText is like text, but omits the content of closed details elements.
+func (a response) visibleText(kind string) string {
+	var words []string
+	var visit func(*html.Node)
+	visit = func(n *html.Node) {
+		if n.Type == html.TextNode {
+			words = append(words, strings.Fields(n.Data)...)
+		}
+		_, isOpen := attrs(n)["open"]
+		for child := range n.ChildNodes() {
+			if n.Data != "details" || isOpen || child.Data == "summary" {
+				visit(child)
+			}
+		}
+	}
+	visit(a.findElements(kind)[0])
+	return strings.Join(words, " ")
+}
+
 // token returns the page's CSRF token.
 func (a response) token() string {
 	for _, input := range a.findElements("input") {

@@ -20,6 +20,9 @@ type figures struct {
 	Created int64
 	// Each finished delivery is in exactly one of these.
 	Sent, Unknown, Failed, Skipped int64
+	// UnusedFallbacks counts the steps that their routes did not need or left, and the redrives that were not needed.
+	// They are not among the finished deliveries, because another delivery has their message's outcome.
+	UnusedFallbacks int64
 	// Subsets of the finished deliveries.
 	PossiblyDuplicated, PossiblyLost, Capped int64
 	// SentPath and FailedPath list those deliveries. They are empty for an interval.
@@ -52,9 +55,7 @@ func (f *figures) add(t *notifier.Tally) {
 	case notifier.StateRejected, notifier.StateExpired, notifier.StateDead, tally.ResolvedNotSent:
 		f.Failed += t.Count
 	case notifier.StateSuppressed, notifier.StateCancelled:
-		if f.Skipped += t.Count; t.Reason == notifier.ReasonCapped {
-			f.Capped += t.Count
-		}
+		f.addWithheld(t)
 	case tally.PossiblyDuplicated:
 		f.PossiblyDuplicated += t.Count
 	case tally.PossiblyLost:
@@ -66,14 +67,29 @@ func (f *figures) add(t *notifier.Tally) {
 	}
 }
 
+// addWithheld adds a tally of suppressed or cancelled deliveries.
+func (f *figures) addWithheld(t *notifier.Tally) {
+	if t.Reason == notifier.ReasonGaveUp {
+		f.UnusedFallbacks += t.Count
+		return
+	}
+	f.Skipped += t.Count
+	if t.Reason == notifier.ReasonCapped {
+		f.Capped += t.Count
+	}
+}
+
 // correctableCounts returns the figures that later evidence can reduce. They can be negative if a
 // crash lost the original count.
 func (f *figures) correctableCounts() [5]*int64 {
 	return [...]*int64{&f.Sent, &f.Unknown, &f.Failed, &f.PossiblyDuplicated, &f.PossiblyLost}
 }
 
-// Finished returns the number of deliveries that ended.
+// Finished returns the number of deliveries that ended, apart from the unused fallbacks.
 func (f *figures) Finished() int64 { return f.Sent + f.Unknown + f.Failed + f.Skipped }
+
+// MoreEndedThanCreated reports whether the counts include deliveries whose creation was not counted.
+func (f *figures) MoreEndedThanCreated() bool { return f.Finished()+f.UnusedFallbacks > f.Created }
 
 // TopRejection returns the most frequent error code of the rejected requests, or "" if there are none.
 func (f *figures) TopRejection() (top notifier.Reason) {

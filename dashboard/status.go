@@ -37,12 +37,12 @@ func concerns(p status.Problem, who *calls.Caller) bool {
 	return who.Tenant == calls.DefaultTenant // the other problems are about the site's accounts
 }
 
-// addProblems gives each problem one blocking alert. An existing alert about its subject has more detail, so it is kept.
+// addProblems gives each problem one red alert. An existing alert about its subject has more detail, so it is kept.
 func addProblems(alerts []alert, problems []status.Problem, who *calls.Caller) []alert {
 	for _, p := range problems {
 		i := slices.IndexFunc(alerts, func(a alert) bool { return a.subject == p.Subject })
 		if i >= 0 {
-			alerts[i].severity = blocking
+			alerts[i].severity = severityOfProblem(p)
 			if p.Remedy != "" {
 				alerts[i].Text = strings.TrimSuffix(alerts[i].Text, ".") + ". " + formatSentence(p.Remedy)
 			}
@@ -63,7 +63,14 @@ func addProblems(alerts []alert, problems []status.Problem, who *calls.Caller) [
 func problemAlert(p status.Problem, detailed bool) alert {
 	channel := cmp.Or(p.Subject.Account.Channel, p.Subject.Lane.Channel, p.Subject.Type.Channel)
 	pending := link(searchPath, "channel", string(channel), "state", string(notifier.StatePending), "within", "7d")
-	return newAlert(blocking, p.Line(detailed), "View pending", pending)
+	return newAlert(severityOfProblem(p), p.Line(detailed), "View pending", pending)
+}
+
+func severityOfProblem(p status.Problem) severity {
+	if p.Subject.Account != (status.AccountID{}) {
+		return outage
+	}
+	return blocking
 }
 
 func accountSubject(ch notifier.Channel, name string) status.Subject {

@@ -215,7 +215,7 @@ func (s *summarizer) describeReason(d *notifier.DeliveryState) string {
 	case d.Reason == notifier.ReasonGaveUp && d.RedriveOf == notifier.DeliveryID{}:
 		return "the route skipped or left this step"
 	case d.Reason == notifier.ReasonSuppression && causes[d.Cause] != "":
-		return "suppressed because " + causes[d.Cause]
+		return "blocked because " + causes[d.Cause]
 	}
 	why, next := cmp.Or(explain(d, d.Reason).meaning, string(d.Reason)), ", next attempt at "
 	if s.held[d.ID] {

@@ -83,7 +83,7 @@ var reasonRows = []reasonRow{
 		advice: noEffect + "fix the template and send a new notification."},
 	{reason: notifier.ReasonCapped, policy: "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h, then: suppress}]", cause: sendSecondNotification,
 		advice: noEffect + "if the message was wanted, redrive it once the cap has room."},
-	{reason: notifier.ReasonSuppression, cause: sendAfterSuppression, advice: noEffect + "check the Suppressions page; after removing the suppression, you can redrive."},
+	{reason: notifier.ReasonSuppression, cause: sendAfterSuppression, advice: noEffect + "if the cause is gone, remove the block, then redrive."},
 	{reason: notifier.ReasonTooLate, policy: "expires_after: 1s", cause: sendWhilePaused,
 		advice: noEffect + "check for a failing receiver, pauses and low account limits."},
 	{reason: notifier.ReasonAttemptsUsed, cause: sendAndWaitForReason, order: notifier.OrderSendFirst, policy: "retry: {initial: 1h, max_attempts: 1, max_unknown: 2}", fault: simulate.Fault{Kind: simulate.FaultDropReply},

@@ -156,6 +156,16 @@ func (svc *Service) Fanout(ctx context.Context, who *Caller, id string) (*fanout
 	return f, err
 }
 
+// FanoutByKey returns a fan-out by its idempotency key, without its progress, or nil if there is none that the caller
+// may read.
+func (svc *Service) FanoutByKey(ctx context.Context, who *Caller, key string) (*fanout.Fanout, error) {
+	f, err := svc.findFanout(ctx, who, "key", fanout.ID(who.Tenant, key))
+	if e := asError(err); e != nil && (e.Code == notifier.CodeNotFound || e.Code == notifier.CodeForbidden) {
+		return nil, nil
+	}
+	return f, err
+}
+
 // RecentFanouts returns the newest fan-outs that the caller may read, without their
 // progress. A limit of zero means DefaultLimit.
 func (svc *Service) RecentFanouts(ctx context.Context, who *Caller, limit int) ([]fanout.Fanout, error) {

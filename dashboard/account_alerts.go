@@ -1,0 +1,153 @@
+package dashboard
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/failing"
+	"github.com/notifier/notifier/policy"
+)
+
+// accountAlerts returns one alert for each account that has a problem, starting with the channel on which most deliveries wait.
+func accountAlerts(accounts []notifier.AccountView, q *queueView, now time.Time) (all []alert) {
+	byWaiting := func(a, b notifier.AccountView) int { return cmp.Compare(q.waiting(b.Channel), q.waiting(a.Channel)) }
+	for _, a := range slices.SortedStableFunc(slices.Values(accounts), byWaiting) {
+		var found []alert
+		if a.State != notifier.AccountWorking || a.LastResponse != "" {
+			found = append(found, outageAlert(a, describeWaiting(a, accounts, q), now))
+		}
+		if !a.RetriesDeferredSince.IsZero() {
+			found = append(found, deferredRetriesAlert(a, now))
+		}
+		if len(found) > 0 {
+			all = append(all, found[0].withEffects(found[1:]...).about(accountSubject(a.Channel, a.Name)))
+		}
+	}
+	return all
+}
+
+// withEffects collapses other alerts below a, which takes the worst severity among them.
+func (a alert) withEffects(effects ...alert) alert {
+	for _, e := range effects {
+		a.severity = min(a.severity, e.severity)
+	}
+	a.Effects = slices.Concat(effects, a.Effects)
+	return a
+}
+
+// Victims names the subjects of the alert's Effects.
+func (a alert) Victims() string {
+	var names []string
+	for _, e := range a.Effects {
+		names = append(names, e.victim)
+	}
+	return joinNames(names)
+}
+
+// nestFailingTypes moves each alert about a failing type below the outage that explains it, if there is one.
+func nestFailingTypes(alerts []alert, accounts []notifier.AccountView, policyOf func(typ string) *policy.Policy) []alert {
+	findOutage := func(a notifier.AccountView) int {
+		subject := accountSubject(a.Channel, a.Name)
+		return slices.IndexFunc(alerts, func(o alert) bool { return o.subject == subject && o.severity == outage })
+	}
+	// The backward order keeps the nested alerts in their order, and the remaining indexes valid.
+	for i := len(alerts) - 1; i >= 0; i-- {
+		failure := alerts[i]
+		if !failure.mayFollowOutage {
+			continue
+		}
+		used := accountsUsedBy(failure.subject.Type, policyOf(failure.subject.Type.Type), accounts)
+		// If one of its accounts works, the type may be failing there for another reason.
+		if len(used) == 0 || slices.ContainsFunc(used, func(a notifier.AccountView) bool { return findOutage(a) < 0 }) {
+			continue
+		}
+		cause := findOutage(used[0])
+		alerts[cause] = alerts[cause].withEffects(failure)
+		alerts = slices.Delete(alerts, i, i+1)
+	}
+	return alerts
+}
+
+// accountsUsedBy returns the accounts that a type's policy names on a channel or, if it names none, all of the channel's
+// accounts. p may be nil.
+func accountsUsedBy(key failing.Key, p *policy.Policy, accounts []notifier.AccountView) []notifier.AccountView {
+	var named []string
+	if p != nil {
+		for _, c := range p.Channels {
+			if c.Channel == key.Channel {
+				named = append(named, c.Account)
+			}
+		}
+	}
+	usesAny := len(named) == 0 || slices.Contains(named, "")
+	return slices.DeleteFunc(slices.Clone(accounts), func(a notifier.AccountView) bool {
+		return a.Channel != key.Channel || !usesAny && !slices.Contains(named, a.Name)
+	})
+}
+
+func outageAlert(a notifier.AccountView, waiting string, now time.Time) alert {
+	text := describeOutage(a, now)
+	if waiting != "" {
+		text += ". " + waiting
+	}
+	if a.LastResponse != "" {
+		text += ". Last response: " + a.LastResponse
+	}
+	return newAlert(accountSeverity(a), text, "View account", accountPath(a))
+}
+
+func accountSeverity(a notifier.AccountView) severity {
+	switch {
+	case a.FailedOverTo != "" && a.State != notifier.AccountRejecting:
+		return advisory
+	case a.Why == notifier.ReasonThrottled, a.FailingReceivers > 0:
+		return delaying
+	}
+	return outage
+}
+
+func describeOutage(a notifier.AccountView, now time.Time) string {
+	switch {
+	case a.State == notifier.AccountRejecting:
+		return accountID(a) + ": the provider rejects nearly all messages"
+	case a.FailingReceivers == 1:
+		return accountID(a) + ": a receiver is failing"
+	case a.FailingReceivers > 1:
+		return accountID(a) + ": several receivers are failing"
+	}
+	text := accountID(a) + " stopped sending"
+	if a.State == notifier.AccountPartlyFailing {
+		text += " some of its deliveries"
+	}
+	if !a.Since.IsZero() {
+		text += " " + formatRoundedDuration(now.Sub(a.Since)) + " ago"
+	}
+	text += ": " + accountProblem(a)
+	if a.FailedOverTo != "" {
+		text += "; its deliveries are sent through " + a.FailedOverTo
+	}
+	return text
+}
+
+func deferredRetriesAlert(a notifier.AccountView, now time.Time) alert {
+	text := fmt.Sprintf("%s.%s: retries have been waiting for %s, because requests failed. They continue when requests succeed again",
+		a.Channel, a.Name, formatRoundedDuration(now.Sub(a.RetriesDeferredSince)))
+	waiting := link(searchPath, "channel", string(a.Channel), "state", string(notifier.StatePending), "reason", string(notifier.ReasonBackoff), "within", "7d")
+	retries := newAlert(delaying, text, "View deliveries", waiting)
+	retries.victim = "retries"
+	return retries
+}
+
+// accountProblem explains why an account is not working.
+func accountProblem(a notifier.AccountView) string {
+	if a.State == notifier.AccountPartlyFailing {
+		return "the provider refuses them until the account's credentials or settings are fixed"
+	}
+	if a.Why == notifier.ReasonNone {
+		return "its requests are failing"
+	}
+	return explainOn(a.Channel, a.Why).meaning
+}

@@ -1,0 +1,114 @@
+package dashboard
+
+import (
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+)
+
+// This file looks up the text of the search box, which can be a recipient ID, an address or an idempotency key.
+
+// pushToken matches the device tokens of APNs, Expo and FCM.
+var pushToken = regexp.MustCompile(`^(?:[0-9A-Fa-f]{64,}|Expo(?:nent)?PushToken\[.+\]|[\w-]+:APA91[\w-]+|[\w:-]{100,})$`)
+
+// resemblesAddress reports whether text may be an email address, a phone number or a URL.
+func resemblesAddress(text string) bool {
+	return addressPattern.MatchString(text) || strings.Contains(text, "://")
+}
+
+// matches is a page of search results.
+type matches struct {
+	calls.SearchResult
+	// invalidAddress explains why the recipient could not also be searched for as an address.
+	invalidAddress string
+}
+
+// searchNotifications returns a page of matches. A recipient that looks like an address also matches addresses. No other
+// recipient does, because addresses have no index.
+func (d *Dashboard) searchNotifications(v *request, f notifier.Filter, cursor string) (matches, error) {
+	if d.desk.Searcher == nil {
+		return matches{}, unsupportedError("search, except by ID and idempotency key")
+	}
+	s := notifier.Search{Limit: pageSize, Filter: f}
+	found, err := d.desk.Search(v.Context(), v.who, cursor, s)
+	if err != nil || f.Address != "" {
+		return matches{SearchResult: found}, err
+	}
+	// A hash that is used as a recipient ID looks like a token too.
+	mayBeToken := pushToken.MatchString(f.Recipient) && len(found.Notifications) == 0
+	if !mayBeToken && !resemblesAddress(f.Recipient) {
+		return matches{SearchResult: found}, nil
+	}
+	s.Address = f.Recipient
+	s.Recipient = ""
+	more, err := d.desk.Search(v.Context(), v.who, cursor, s)
+	if err == nil {
+		return matches{SearchResult: mergePages(found, more)}, nil
+	}
+	// A recipient ID such as gid://shop/Customer/42 resembles an address without being one.
+	if invalid := calls.PublicError(err); invalid.Field == "address" {
+		return matches{found, invalid.Message}, nil
+	}
+	return matches{}, err
+}
+
+// mergePages merges two pages of search results, newest first. It stops at the newer of their cursors, and leaves older
+// matches for the next page.
+func mergePages(a, b calls.SearchResult) calls.SearchResult {
+	newestFirst := func(a, b notifier.ID) int { return slices.Compare(b[:], a[:]) }
+	end, _ := notifier.ParseID(a.Next) // the last page has no cursor, which gives the zero (oldest) ID
+	if other, _ := notifier.ParseID(b.Next); newestFirst(other, end) < 0 {
+		end, a.Next = other, b.Next
+	}
+	all := slices.Concat(a.Notifications, b.Notifications)
+	all = slices.DeleteFunc(all, func(n *notifier.Notification) bool { return newestFirst(n.ID, end) > 0 })
+	slices.SortFunc(all, func(a, b *notifier.Notification) int { return newestFirst(a.ID, b.ID) })
+	a.Notifications = slices.CompactFunc(all, func(a, b *notifier.Notification) bool { return a.ID == b.ID })
+	return a
+}
+
+// keyMatches holds the notification and the fan-out that have an idempotency key. Either may be absent.
+type keyMatches struct {
+	notification *notifier.Notification
+	fanoutPath   string
+}
+
+// findByKey looks up the search text as an idempotency key, on the first page only.
+func (d *Dashboard) findByKey(v *request, q url.Values) (found keyMatches, err error) {
+	key := q.Get("q")
+	if q.Get("cursor") != "" || notifier.CheckKey(key) != nil {
+		return found, nil
+	}
+	if found.notification, err = d.desk.ByKey(v.Context(), v.who, key); err != nil {
+		return found, err
+	}
+	f, err := d.desk.FanoutByKey(v.Context(), v.who, key)
+	if f != nil {
+		found.fanoutPath = link(fanoutsPath, "id", f.ID)
+	}
+	return found, err
+}
+
+// onlyPath returns the page of the only match, or "" if there are none or two.
+func (k keyMatches) onlyPath() string {
+	switch {
+	case k.notification == nil:
+		return k.fanoutPath
+	case k.fanoutPath == "":
+		return notificationPath + k.notification.ID.String()
+	}
+	return ""
+}
+
+// prependTo puts the notification at the start of a list that lacks it.
+func (k keyMatches) prependTo(list []*notifier.Notification) []*notifier.Notification {
+	isMatch := func(n *notifier.Notification) bool { return n.ID == k.notification.ID }
+	if k.notification == nil || slices.ContainsFunc(list, isMatch) {
+		return list
+	}
+	return slices.Insert(list, 0, k.notification)
+}

@@ -1,0 +1,124 @@
+package dashboard
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+func severityOf(g notifier.ToSettle) severity {
+	if g.Reason == notifier.ReasonNotAllowed {
+		return intended
+	}
+	if g.Reason == notifier.ReasonInvalidAddress || g.Reason == notifier.ReasonSuppression {
+		return routine
+	}
+	return unresolved
+}
+
+// unresolvedLine identifies the groups of unresolved deliveries that share an alert. An empty type or state matches all.
+type unresolvedLine struct {
+	severity severity
+	typ      string
+	state    notifier.State
+}
+
+// lineOf returns the alert that counts g. The claim_first types share their alerts, because that guarantee accepts some
+// losses. A loss of any other type is reported by itself, unless it is routine.
+func (d *Dashboard) lineOf(g notifier.ToSettle) unresolvedLine {
+	line := unresolvedLine{severity: severityOf(g)}
+	if line.severity != unresolved {
+		return line
+	}
+	line.state = g.State
+	if !d.isClaimFirst(g) {
+		line.typ = g.Type
+	}
+	return line
+}
+
+// isClaimFirst reports whether g's type is known to be claim_first. Some states are listed only for send_first, even if
+// the policy has changed since.
+func (d *Dashboard) isClaimFirst(g notifier.ToSettle) bool {
+	p := d.policy(g.Type)
+	return p != nil && p.Order == notifier.OrderClaimFirst && !group{ToSettle: g}.isUnreached()
+}
+
+// unresolvedTotal is the sum of the groups on one line. It has the Type and State of the most urgent group, and no
+// Reason if theirs differ.
+type unresolvedTotal struct {
+	notifier.ToSettle
+	severity severity
+	byType   map[string]int64
+}
+
+func (t *unresolvedTotal) add(g notifier.ToSettle) {
+	t.byType[g.Type] += g.Count
+	t.Count += g.Count
+	t.More = t.More || g.More
+	if t.Reason != g.Reason {
+		t.Reason = notifier.ReasonNone
+	}
+	if g.Oldest.Before(t.Oldest) {
+		t.Oldest = g.Oldest
+	}
+}
+
+// unresolvedAlerts returns the alerts about unresolved deliveries, with those of send_first types first, and then the
+// largest.
+func (d *Dashboard) unresolvedAlerts(groups []notifier.ToSettle, now time.Time) (all []alert) {
+	var totals []*unresolvedTotal
+	byLine := map[unresolvedLine]*unresolvedTotal{}
+	for _, g := range slices.SortedStableFunc(slices.Values(groups), d.compareUrgency) {
+		line := d.lineOf(g)
+		if t := byLine[line]; t != nil {
+			t.add(g)
+			continue
+		}
+		byLine[line] = &unresolvedTotal{g, line.severity, map[string]int64{g.Type: g.Count}}
+		totals = append(totals, byLine[line])
+	}
+	slices.SortStableFunc(totals, func(a, b *unresolvedTotal) int {
+		return cmp.Or(cmp.Compare(a.severity, b.severity), d.compareGuarantees(a.Type, b.Type), cmp.Compare(b.Count, a.Count))
+	})
+	for _, t := range totals {
+		a := t.alert(now)
+		a.pinned = t.severity != intended && !d.isClaimFirst(t.ToSettle)
+		all = append(all, a)
+	}
+	return all
+}
+
+func (t *unresolvedTotal) alert(now time.Time) alert {
+	subject := formatDeliveryCount(t.Count, t.Type)
+	path := link(attentionPath, "type", t.Type)
+	if len(t.byType) > 1 {
+		subject = formatDeliveryCount(t.Count, "") + " of " + t.summarizeTypes()
+		path = attentionPath
+	}
+	age := formatRoundedDuration(now.Sub(t.Oldest))
+	if t.More {
+		subject = "At least " + subject
+		age = "over " + age
+	}
+	outcome := group{ToSettle: t.ToSettle}.describeOutcome()
+	if t.severity == routine && t.Reason == notifier.ReasonNone {
+		outcome = "had an invalid or suppressed address"
+	}
+	return newAlert(t.severity, fmt.Sprintf("%s %s (oldest %s)", subject, outcome, age), "Review", path)
+}
+
+// summarizeTypes names up to three types, or else the two with the most deliveries and the number of the others.
+func (t *unresolvedTotal) summarizeTypes() string {
+	types := slices.SortedFunc(maps.Keys(t.byType), func(a, b string) int {
+		return cmp.Or(cmp.Compare(t.byType[b], t.byType[a]), cmp.Compare(a, b))
+	})
+	if len(types) > 3 {
+		types = []string{types[0], types[1], fmt.Sprint(len(types)-2, " other types")}
+	}
+	return joinNames(types)
+}

@@ -9,8 +9,12 @@ import (
 	"github.com/notifier/notifier/internal/reach"
 )
 
-// pagesPerQuery is the number of search index pages read per query.
-const pagesPerQuery = 500
+const (
+	// pagesPerQuery is the number of search index pages read per query.
+	pagesPerQuery = 500
+	// minScanStep is the smallest number of milliseconds that a batch scans before it checks the row limit.
+	minScanStep = 256
+)
 
 // indexSearch finds notifications by recipient or address. It uses the search index (see
 // directory.go) and scans the ranges that the index does not cover.
@@ -21,9 +25,26 @@ type indexSearch struct {
 	others []Entry
 	// listed is the range that the search index covers.
 	listed Range
+	// pageEntries is the number of index entries that fill a page of results if they all match.
+	pageEntries int
+	// expectsMatches is true if the search filters on nothing but the entry, until its first index lookup.
+	expectsMatches bool
 }
 
-func newIndexSearch(ctx context.Context, s *notifier.Search, l Looker) (*indexSearch, error) {
+// entriesForPage returns indexSearch.pageEntries. One more entry shows that there is a next page, and the entry of the
+// cursor's millisecond may have no matches left.
+func entriesForPage(s *notifier.Search) int { return max(s.Limit+2, minSearchBatch) }
+
+// filtersOnlyOnEntry reports whether s selects a recipient or an address in a time range, and nothing else.
+func filtersOnlyOnEntry(s *notifier.Search) bool {
+	plain := notifier.Filter{Recipient: s.Recipient, Since: s.Since, Until: s.Until}
+	if s.Recipient == "" {
+		plain.Address = s.Address
+	}
+	return s.Filter == plain && len(s.States) == 0 && len(s.Types) == 0
+}
+
+func newIndexSearch(ctx context.Context, s *notifier.Search, l Looker) (Looker, error) {
 	entry := RecipientEntry(s.Tenant, s.Recipient)
 	var others []Entry
 	if s.Recipient == "" {
@@ -33,7 +54,11 @@ func newIndexSearch(ctx context.Context, s *notifier.Search, l Looker) (*indexSe
 		}
 	}
 	from, to, err := l.Listed(ctx)
-	return &indexSearch{Looker: l, entry: entry, others: others, listed: Range{Lowest(from), Lowest(to)}}, err
+	search := &indexSearch{
+		Looker: l, entry: entry, others: others, listed: Range{Lowest(from), Lowest(to)},
+		pageEntries: entriesForPage(s), expectsMatches: filtersOnlyOnEntry(s),
+	}
+	return &batchSplitter{Looker: search}, err
 }
 
 // Older returns the next batch of candidates, newest first. It uses the search index for the
@@ -44,6 +69,11 @@ func (d *indexSearch) Older(ctx context.Context, in Range, n int) (Older, error)
 	}
 	if compareIDs(in.To, d.listed.From) <= 0 {
 		return d.Looker.Older(ctx, in, n)
+	}
+	if d.expectsMatches {
+		// The batch size has grown during the scan of unindexed notifications, which rarely match.
+		n = min(n, d.pageEntries)
+		d.expectsMatches = false
 	}
 	out, err := d.lookUpSpellings(ctx, Range{laterID(in.From, d.listed.From), in.To}, n)
 	out.Next = cmp.Or(out.Next, d.listed.From)
@@ -71,7 +101,7 @@ func (d *indexSearch) lookUpSpellings(ctx context.Context, in Range, n int) (Old
 		return out, err
 	}
 	for _, entry := range d.others {
-		other := indexSearch{Looker: d.Looker, entry: entry}
+		other := indexSearch{Looker: d.Looker, entry: entry, pageEntries: d.pageEntries}
 		more, err := other.lookUpIndex(ctx, in, n)
 		if err != nil {
 			return Older{}, err
@@ -81,8 +111,7 @@ func (d *indexSearch) lookUpSpellings(ctx context.Context, in Range, n int) (Old
 		out.Rows = max(out.Rows, more.Rows) // a search reaches as far back for a number as for any address
 	}
 	out.IDs = slices.DeleteFunc(out.IDs, func(id notifier.ID) bool { return compareIDs(id, out.Next) < 0 })
-	slices.SortFunc(out.IDs, func(a, b notifier.ID) int { return compareIDs(b, a) })
-	out.IDs = slices.Compact(out.IDs)
+	out.IDs = sortNewestFirst(out.IDs)
 	return out, nil
 }
 
@@ -98,12 +127,15 @@ func (d *indexSearch) lookUpIndex(ctx context.Context, in Range, n int) (Older, 
 // address or type being searched. last is true if there are no older pages to read.
 func (d *indexSearch) candidatesFromPages(ctx context.Context, pages []Page, last bool, in Range, n int) (Older, error) {
 	out := Older{Rows: len(pages)}
+	oldest, newest := in.From.Time().UnixMilli(), in.To.Time().UnixMilli()
+	// at repeats a millisecond for each of its entries, so that its length estimates the number of matches.
 	var at []int64
 	for i := 0; i < len(pages) && len(at) < n; i++ {
 		for _, ms := range pages[i].Find(d.entry) {
-			// The comparison is inclusive because the previous batch may have read only some of the
-			// notifications accepted in the boundary millisecond.
-			if ms <= in.To.Time().UnixMilli() && ms >= in.From.Time().UnixMilli() {
+			// The range includes its newest millisecond, of which the previous batch may have read only a part. That
+			// millisecond counts once. Otherwise, its entries could fill the batch, and the search would not advance.
+			repeatsNewest := ms == newest && len(at) > 0
+			if ms >= oldest && ms <= newest && !repeatsNewest {
 				at = append(at, ms)
 			}
 		}
@@ -115,15 +147,46 @@ func (d *indexSearch) candidatesFromPages(ctx context.Context, pages []Page, las
 		at = at[:n]
 		out.Next = Lowest(at[n-1])
 	}
-	if len(at) == 0 {
-		return out, nil
-	}
-	ids, err := d.Accepted(ctx, at)
-	for _, id := range ids {
-		if compareIDs(id, in.To) < 0 && compareIDs(id, in.From) >= 0 {
-			out.IDs = append(out.IDs, id)
+	err := d.addCandidates(ctx, &out, slices.Compact(at), in)
+	return out, err
+}
+
+// addCandidates adds the candidates of the given milliseconds to a batch. It scans them in growing steps, and ends the
+// batch early if they exceed the row limit. The first step covers a full page of results.
+func (d *indexSearch) addCandidates(ctx context.Context, batch *Older, at []int64, in Range) error {
+	for step := max(d.pageEntries, minScanStep); len(at) > 0; step *= 2 {
+		part := at[:min(step, len(at))]
+		at = at[len(part):]
+		ids, rows, err := d.listAccepted(ctx, part)
+		if err != nil {
+			return err
+		}
+		for _, id := range ids {
+			if compareIDs(id, in.To) < 0 && compareIDs(id, in.From) >= 0 {
+				batch.IDs = append(batch.IDs, id)
+			}
+		}
+		batch.Rows += rows
+		if len(at) > 0 && batch.Rows >= searchRows {
+			batch.Next = Lowest(part[len(part)-1])
+			break
 		}
 	}
-	out.Rows += len(ids)
-	return out, err
+	return nil
+}
+
+// acceptedFilter is an optional interface of a Looker. The search index names only milliseconds, and a large batch puts
+// thousands of notifications into one. Filtering them in one scan costs far less than passing each to Read.
+type acceptedFilter interface {
+	// FilterAccepted is like Accepted, and also returns the number of notifications that it scanned.
+	FilterAccepted(ctx context.Context, at []int64) (ids []notifier.ID, scanned int, err error)
+}
+
+// listAccepted returns the candidates in the given milliseconds, and the number of rows read.
+func (d *indexSearch) listAccepted(ctx context.Context, at []int64) (ids []notifier.ID, rows int, err error) {
+	if filter, ok := d.Looker.(acceptedFilter); ok {
+		return filter.FilterAccepted(ctx, at)
+	}
+	ids, err = d.Accepted(ctx, at)
+	return ids, len(ids), err
 }

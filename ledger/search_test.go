@@ -194,6 +194,60 @@ func TestSearch_PaginatesByType(t *testing.T) {
 	}
 }
 
+// crowdedLooker is a fakeLooker whose notifications each share their millisecond with those of other recipients.
+type crowdedLooker struct {
+	*fakeLooker
+	scanned int
+}
+
+const crowdSize = 1000
+
+func (m *crowdedLooker) FilterAccepted(ctx context.Context, at []int64) ([]notifier.ID, int, error) {
+	m.scanned += crowdSize * len(at)
+	ids, err := m.Accepted(ctx, at)
+	return ids, crowdSize * len(at), err
+}
+
+// The scan of many unindexed notifications does not enlarge the scan of crowded milliseconds that follows it.
+func TestSearch_LimitsScanOfCrowdedMilliseconds(t *testing.T) {
+	t.Parallel()
+	const listed, unlisted = 2000, 3000
+	for name, c := range map[string]struct {
+		filter          notifier.Filter
+		every, limit    int
+		wantFirstPage   int
+		maxMilliseconds int
+	}{
+		"recipient":             {notifier.Filter{Recipient: "u_1"}, 1, 50, 50, 52},
+		"recipient, large page": {notifier.Filter{Recipient: "u_1"}, 1, 1000, 1000, 1002},
+		"recipient and type":    {notifier.Filter{Recipient: "u_1", Type: "digest"}, 100, 50, 2, minScanStep},
+	} {
+		fits := func(i int) bool { return i < listed && i%c.every == 0 }
+		m := &crowdedLooker{fakeLooker: &fakeLooker{n: listed + unlisted, listed: listed, stretch: 500, fits: fits}}
+		s := notifier.Search{Tenant: "shop", Filter: c.filter, Limit: c.limit}
+		var got, want []notifier.ID
+		for pages := 0; pages == 0 || !s.Before.IsZero(); pages++ {
+			m.scanned = 0
+			page, err := Search(t.Context(), &s, m)
+			if err != nil || pages > listed {
+				t.Fatalf("%s: got %v on page %d", name, err, pages)
+			}
+			if pages == 0 && (len(page.IDs) != c.wantFirstPage || m.scanned > c.maxMilliseconds*crowdSize) {
+				t.Errorf("%s: found %d in %d rows, want %d in %d", name, len(page.IDs), m.scanned, c.wantFirstPage, c.maxMilliseconds*crowdSize)
+			}
+			got, s.Before = append(got, page.IDs...), page.Next
+		}
+		for i := listed - 1; i >= 0; i-- {
+			if fits(i) {
+				want = append(want, m.idAt(i))
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got %d notifications, want %d, newest first", name, len(got), len(want))
+		}
+	}
+}
+
 func TestStretch_Full(t *testing.T) {
 	t.Parallel()
 	now := time.Now()

@@ -74,9 +74,10 @@ func (p *Page) requiresScan(e Entry) bool {
 // scans elsewhere.
 type typeSearch struct{ indexSearch }
 
-func newTypeSearch(ctx context.Context, s *notifier.Search, l Looker) (*typeSearch, error) {
+func newTypeSearch(ctx context.Context, s *notifier.Search, l Looker) (Looker, error) {
 	from, to, err := l.Listed(ctx)
-	return &typeSearch{indexSearch{Looker: l, entry: typeEntry(s.Tenant, s.Type), listed: Range{Lowest(from), Lowest(to)}}}, err
+	search := &typeSearch{indexSearch{Looker: l, entry: typeEntry(s.Tenant, s.Type), listed: Range{Lowest(from), Lowest(to)}, pageEntries: entriesForPage(s)}}
+	return &batchSplitter{Looker: search}, err
 }
 
 // Older returns the next batch of candidates, newest first. It uses the search index for the

@@ -104,6 +104,7 @@ func Run(t *testing.T, open Open) {
 		{"frequency cap usage", spentRows},
 		{"read", readRows},
 		{"search", searchRows},
+		{"search in large batches", largeBatchRows},
 		{"search property", searchPropertyRows},
 		{"search for several states", severalStatesRows},
 		{"usage", usageRows},

@@ -1,0 +1,41 @@
+package postgres
+
+import (
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger"
+)
+
+// SearchWork is the number of index scans that a search started, and of the rows that they returned.
+type SearchWork struct{ Scans, Rows int }
+
+// MeasureSearch is like Search, and also returns the server's work.
+func MeasureSearch(t *testing.T, l *Ledger, s notifier.Search) (page notifier.Page, work SearchWork) {
+	t.Helper()
+	// The counters can include earlier transactions, but are not reset during one.
+	const count = `SELECT sum(pg_stat_get_xact_numscans(oid))::int, sum(pg_stat_get_xact_tuples_returned(oid))::int
+		FROM pg_class WHERE relkind = 'i' AND relnamespace = current_schema()::regnamespace`
+	ctx := t.Context()
+	var before, after SearchWork
+	err := l.inSearchTransaction(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, now time.Time, directory bool) (err error) {
+		k := &searchReader{l: l, tx: tx, s: &s, now: now, directory: directory, from: ledger.SourcesOf(&s)}
+		if _, err := k.resolveFilterIDs(ctx); err != nil {
+			return err
+		}
+		if err := tx.QueryRow(ctx, count).Scan(&before.Scans, &before.Rows); err != nil {
+			return err
+		}
+		if page, err = ledger.Search(ctx, &s, k); err != nil {
+			return err
+		}
+		return tx.QueryRow(ctx, count).Scan(&after.Scans, &after.Rows)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return page, SearchWork{Scans: after.Scans - before.Scans, Rows: after.Rows - before.Rows}
+}

@@ -55,20 +55,39 @@ func nestFailingTypes(alerts []alert, accounts []notifier.AccountView, policyOf 
 	}
 	// The backward order keeps the nested alerts in their order, and the remaining indexes valid.
 	for i := len(alerts) - 1; i >= 0; i-- {
-		failure := alerts[i]
-		if !failure.mayFollowOutage {
+		f := alerts[i].failure
+		if f == nil {
 			continue
 		}
-		used := accountsUsedBy(failure.subject.Type, policyOf(failure.subject.Type.Type), accounts)
+		used := accountsUsedBy(f.Key, policyOf(f.Type), accounts)
 		// If one of its accounts works, the type may be failing there for another reason.
-		if len(used) == 0 || slices.ContainsFunc(used, func(a notifier.AccountView) bool { return findOutage(a) < 0 }) {
+		isUnrelated := func(a notifier.AccountView) bool { return findOutage(a) < 0 || !mayExplain(a, f) }
+		if len(used) == 0 || slices.ContainsFunc(used, isUnrelated) {
 			continue
 		}
 		cause := findOutage(used[0])
-		alerts[cause] = alerts[cause].withEffects(failure)
+		alerts[cause] = alerts[cause].withEffects(alerts[i])
 		alerts = slices.Delete(alerts, i, i+1)
 	}
 	return alerts
+}
+
+// outageReasons are the reasons with which deliveries wait or end while their account is down.
+var outageReasons = []notifier.Reason{
+	notifier.ReasonBackoff, notifier.ReasonThrottled, notifier.ReasonBreaker, notifier.ReasonBadCredentials,
+	notifier.ReasonReplyLost, notifier.ReasonTimeOut, notifier.ReasonProviderError,
+	notifier.ReasonUnknownsUsed, notifier.ReasonAttemptsUsed, notifier.ReasonTooLate, notifier.ReasonCapped,
+}
+
+// mayExplain reports whether a's outage can have caused the latest deliveries of f to fail.
+func mayExplain(a notifier.AccountView, f *failing.Failure) bool {
+	if f.Last.Add(time.Minute).Before(a.Since) { // the counts are by the minute
+		return false
+	}
+	if a.State == notifier.AccountPartlyFailing {
+		return f.Reason == notifier.ReasonBadCredentials
+	}
+	return a.State != notifier.AccountRejecting && slices.Contains(outageReasons, f.Reason)
 }
 
 // accountsUsedBy returns the accounts that a type's policy names on a channel or, if it names none, all of the channel's

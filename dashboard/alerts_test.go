@@ -120,6 +120,9 @@ func TestOverview_OneAlertPerOutage(t *testing.T) {
 	stopped.RetriesDeferredSince = time.Now()
 	throttled := stopped
 	throttled.Why = notifier.ReasonThrottled
+	later := stopped
+	later.Since = time.Now().Add(5 * time.Minute) // the fake's failures are current
+	partly := account("main", notifier.AccountPartlyFailing)
 	const (
 		outage  = "bad: sms.main stopped sending"
 		paused  = "bad: price_drop is paused"
@@ -137,6 +140,10 @@ func TestOverview_OneAlertPerOutage(t *testing.T) {
 			[]string{outage, paused, failing}, "Affects retries"},
 		"another account works": {[]notifier.AccountView{stopped, account("other", notifier.AccountWorking)}, failingTypes{"login_code": notifier.ReasonTooLate},
 			[]string{outage, paused, failing}, "Affects retries"},
+		"failures before the outage": {[]notifier.AccountView{later}, failingTypes{"login_code": notifier.ReasonTooLate},
+			[]string{outage, paused, failing}, "Affects retries"},
+		"a refused sender": {[]notifier.AccountView{partly}, failingTypes{"login_code": notifier.ReasonTooLate, "appointment": notifier.ReasonBadCredentials},
+			[]string{outage, paused, failing}, "Affects appointment"},
 		"rate limit": {[]notifier.AccountView{throttled}, failingTypes{"login_code": notifier.ReasonTooLate},
 			[]string{paused, failing, "doubt: sms.main stopped sending"}, "Affects retries"},
 		"recovered": {[]notifier.AccountView{account("main", notifier.AccountWorking)}, failingTypes{"login_code": notifier.ReasonTooLate},
@@ -198,5 +205,18 @@ func TestOverview_UnusedFallbackIsNotSkipped(t *testing.T) {
 	count(1, notifier.StateSuppressed, notifier.ReasonCapped)
 	overview := newSite(f.config()).get(t, "/")
 	overview.wantText(t, http.StatusOK, "Sent 63 98.4% of finished", "Skipped 1 1.6% of finished",
-		"126 deliveries created and 64 finished in this range, plus 62 unused fallbacks Type")
+		"126 deliveries created and 64 finished in this range, plus 62 bypassed route steps Type")
+}
+
+func TestOverview_FailedCheckIsNotCollapsed(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	for i := range 5 {
+		f.accounts = append(f.accounts, smsAccount(fmt.Sprint("a", i), notifier.AccountStopped))
+	}
+	cfg := f.config()
+	cfg.Desk.Pauser = unreadablePauses{cfg.Desk.Pauser}
+	if got := newSite(cfg).get(t, "/").visibleText("section"); !strings.Contains(got, "Pauses could not be read") {
+		t.Errorf("the failed check is not visible in: %s", got)
+	}
 }

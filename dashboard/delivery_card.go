@@ -47,6 +47,8 @@ type deliveryCard struct {
 	redriveBlocker string
 	// retryable is true for a waiting webhook whose URL can be retried now.
 	retryable bool
+	// routeArrived is true if another step of the delivery's route has arrived.
+	routeArrived bool
 }
 
 // cardAction is a button on a deliveryCard.
@@ -68,6 +70,9 @@ func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, detail
 		c.MaskedAddress = maskAddress(details.Address)
 		c.retryable = reach.AwaitsRetry(n.Order, d)
 	}
+	c.routeArrived = d.Hop > 0 && slices.ContainsFunc(n.Deliveries, func(other notifier.DeliveryState) bool {
+		return other.Hop != d.Hop && !other.Copy && other.Arrived()
+	})
 	c.Advice = c.advise(n, s.held[d.ID])
 	var actions []action
 	actions, c.redriveBlocker = availableActions(n, d, details, false)
@@ -127,6 +132,11 @@ func (c deliveryCard) hasFailed() bool {
 	return reasons[c.Reason].nextStep != noAction
 }
 
+// RisksDuplicate reports whether the recipient may already have the message that a redrive would send.
+func (c deliveryCard) RisksDuplicate() bool {
+	return c.PossibleEffects > 0 || c.Resent() || c.routeArrived
+}
+
 // LatestResend returns the newest resend of the delivery, or nil if it was not resent.
 func (c deliveryCard) LatestResend() *notifier.ResendView {
 	for _, r := range slices.Backward(c.Resends) {
@@ -161,12 +171,14 @@ func (c deliveryCard) preferredActions() []string {
 	switch {
 	case c.retryable:
 		return []string{"retry"}
-	case !c.hasFailed():
+	case !c.hasFailed(), c.routeArrived:
 		return nil
 	case c.State == notifier.StateUnknown:
-		return []string{"resolve", "redrive"}
-	case c.Reason == notifier.ReasonInvalidAddress && c.Resend.AnyAddress && c.Cause != notifier.CauseStop:
+		return []string{"resolve"} // a redrive may be a duplicate
+	case c.Reason == notifier.ReasonInvalidAddress && c.Resend.AnyAddress:
 		return []string{"resend"} // the address may have been mistyped
+	case c.Reason == notifier.ReasonInvalidAddress:
+		return []string{"suppression", "resolve"}
 	case c.Reason == notifier.ReasonBadContent:
 		return []string{"resolve"} // a redrive has the same content
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 // mainActions returns the labels of a page's highlighted buttons.
@@ -100,5 +101,28 @@ func TestNotification_FailedDeliveriesComeFirst(t *testing.T) {
 	// The JSON keeps the API's order, and each delivery's own address.
 	if json := page.text("pre"); strings.Index(json, `"address": "stale"`) > strings.Index(json, `"address": "failed"`) {
 		t.Errorf("the JSON has changed: %s", json)
+	}
+}
+
+// No highlighted button invites a duplicate.
+func TestNotification_RedriveIsNotHighlightedIfMessageMayHaveArrived(t *testing.T) {
+	t.Parallel()
+	push := func(state notifier.State, reason notifier.Reason) notifier.DeliveryState {
+		return notifier.DeliveryState{Channel: notifier.ChannelAPNs, Hop: 1, State: state, Reason: reason}
+	}
+	sms := notifier.DeliveryState{Channel: notifier.ChannelSMS, Hop: 2, State: notifier.StateSent, PossibleEffects: 1}
+	unknown := push(notifier.StateUnknown, notifier.ReasonUnknownsUsed)
+	unknown.PossibleEffects = 1
+	for name, deliveries := range map[string][]notifier.DeliveryState{
+		"the fallback arrived": {push(notifier.StateDead, notifier.ReasonAttemptsUsed), sms},
+		"unknown outcome":      {unknown},
+	} {
+		f := newFake(t)
+		n := f.addNotification(notifier.Notification{Type: "login_code", Recipient: "u_1", AcceptedAt: time.Now()}, deliveries...)
+		page := signInToFake(t, f, calls.Key{Scopes: []calls.Scope{calls.ScopeSupport}}).get(t, "/notifications/"+n.ID.String())
+		page.wantText(t, http.StatusOK, "Redrive…", "The recipient may get a duplicate.")
+		if got := mainActions(page); got != nil {
+			t.Errorf("%s: got the main actions %q, want none", name, got)
+		}
 	}
 }

@@ -28,7 +28,7 @@ type matches struct {
 }
 
 // searchNotifications returns a page of matches. A recipient that looks like an address also matches addresses. No other
-// recipient does, because addresses have no index.
+// recipient does, because a search by address must scan the notifications that are not indexed yet.
 func (d *Dashboard) searchNotifications(v *request, f notifier.Filter, cursor string) (matches, error) {
 	if d.desk.Searcher == nil {
 		return matches{}, unsupportedError("search, except by ID and idempotency key")

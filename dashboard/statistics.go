@@ -20,9 +20,9 @@ type figures struct {
 	Created int64
 	// Each finished delivery is in exactly one of these.
 	Sent, Unknown, Failed, Skipped int64
-	// UnusedFallbacks counts the steps that their routes did not need or left, and the redrives that were not needed.
+	// BypassedSteps counts the steps that their routes did not need or abandoned, and the redrives that were not needed.
 	// They are not among the finished deliveries, because another delivery has their message's outcome.
-	UnusedFallbacks int64
+	BypassedSteps int64
 	// Subsets of the finished deliveries.
 	PossiblyDuplicated, PossiblyLost, Capped int64
 	// SentPath and FailedPath list those deliveries. They are empty for an interval.
@@ -70,7 +70,7 @@ func (f *figures) add(t *notifier.Tally) {
 // addWithheld adds a tally of suppressed or cancelled deliveries.
 func (f *figures) addWithheld(t *notifier.Tally) {
 	if t.Reason == notifier.ReasonGaveUp {
-		f.UnusedFallbacks += t.Count
+		f.BypassedSteps += t.Count
 		return
 	}
 	f.Skipped += t.Count
@@ -85,11 +85,11 @@ func (f *figures) correctableCounts() [5]*int64 {
 	return [...]*int64{&f.Sent, &f.Unknown, &f.Failed, &f.PossiblyDuplicated, &f.PossiblyLost}
 }
 
-// Finished returns the number of deliveries that ended, apart from the unused fallbacks.
+// Finished returns the number of deliveries that ended, apart from the bypassed steps.
 func (f *figures) Finished() int64 { return f.Sent + f.Unknown + f.Failed + f.Skipped }
 
 // MoreEndedThanCreated reports whether the counts include deliveries whose creation was not counted.
-func (f *figures) MoreEndedThanCreated() bool { return f.Finished()+f.UnusedFallbacks > f.Created }
+func (f *figures) MoreEndedThanCreated() bool { return f.Finished()+f.BypassedSteps > f.Created }
 
 // TopRejection returns the most frequent error code of the rejected requests, or "" if there are none.
 func (f *figures) TopRejection() (top notifier.Reason) {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -159,8 +161,9 @@ func TestFanout_OlderServer(t *testing.T) {
 func TestCancelFanout_ReportsPartialCount(t *testing.T) {
 	t.Parallel()
 	f := newFanoutTest(t)
-	f.mustRun("pause", "-type", "bill")
-	f.upload("recipient,email\n1,a@example.com\n2,b@example.com\n", "", 0, "2 added")
+	// No worker leases a scheduled delivery, so the counts are exact.
+	tomorrow := time.Now().Add(24 * time.Hour).Format(time.RFC3339)
+	f.upload("recipient,email\n1,a@example.com\n2,b@example.com\n", "-send-at "+tomorrow, 0, "2 added")
 	id := regexp.MustCompile(`fan_\w+`).FindString(f.mustRun("fanouts"))
 	for _, tc := range []struct {
 		flags, stdout string
@@ -174,5 +177,17 @@ func TestCancelFanout_ReportsPartialCount(t *testing.T) {
 		if stdout != tc.stdout || strings.Contains(stderr, `partial: run "notifier fanouts `+id) != tc.isPartial {
 			t.Errorf("%s: got %q and %q, want %q, and a note about a partial count: %t", tc.flags, stdout, stderr, tc.stdout, tc.isPartial)
 		}
+	}
+}
+
+// The note about a partial count goes to standard error, so standard output remains one JSON value.
+func TestCancelFanout_JSONReportsPartialCount(t *testing.T) {
+	t.Parallel()
+	f := newFanoutTest(t)
+	f.upload("recipient,email\n1,a@example.com\n", "", 0, "1 added")
+	id := regexp.MustCompile(`fan_\w+`).FindString(f.mustRun("fanouts"))
+	stdout, stderr, code := f.run("cancel", "-fanout", id, "-yes", "-json")
+	if code != 0 || !json.Valid([]byte(stdout)) || !strings.Contains(stderr, "this count is partial") {
+		t.Errorf("got exit code %d, %q and %q, want JSON and a note about a partial count", code, stdout, stderr)
 	}
 }

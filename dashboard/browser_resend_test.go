@@ -120,5 +120,6 @@ func TestBrowser_ResendAfterBounce(t *testing.T) {
 
 	sameAddress := s.bounce("order_shipped", "order-7", "u_7", emailTo("gone@example.com"))
 	browse(t, o.ctx, s.url+"/notifications/"+sameAddress.ID.String())
+	o.click(".unavailable summary")
 	o.waitForText("Resend is unavailable: the address is blocked")
 }

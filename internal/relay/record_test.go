@@ -106,6 +106,46 @@ func TestRecord_KeepLifetimes(t *testing.T) {
 	}
 }
 
+func TestRecord_UnsetAndDistantExpiry(t *testing.T) {
+	t.Parallel()
+	created := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
+	const (
+		maxAge  = 24 * time.Hour
+		limit   = `"2026-12-02T09:00:00Z"`
+		omitted = ""
+	)
+	for written, wantIfNew := range map[string]string{
+		"":                                  omitted,
+		"0001-01-01T00:00:00Z":              omitted,
+		"9999-12-31T23:59:59.9999999+00:00": omitted,
+		"9999-12-31T23:59:59-08:00":         omitted,
+		"2199-12-31T23:00:00-01:00":         omitted,
+		"2200-01-01T00:59:59+01:00":         `"2199-12-31T23:59:59Z"`,
+
+		"Fri Dec 04 2026 10:00:00 GMT+0100 (Central European Standard Time)": `"2026-12-04T09:00:00Z"`,
+	} {
+		for name, tc := range map[string]struct {
+			age           time.Duration
+			keepLifetimes bool
+			want          string
+		}{
+			"new":               {0, true, wantIfNew},
+			"too old":           {maxAge, true, limit},
+			"explicit -max-age": {0, false, limit},
+		} {
+			r := record{body: []byte(`{"key":"k","expires_at":"` + written + `"}`), created: created}
+			m, err := r.toMessage(created.Add(tc.age), Config{MaxAge: maxAge, KeepLifetimes: tc.keepLifetimes})
+			check(t, err)
+			if got := string(m.fields["expires_at"]); got != tc.want {
+				t.Errorf("%q, %s: got expires_at %#q, want %#q", written, name, got, tc.want)
+			}
+			if got := m.expires.Sub(created); got != maxAge {
+				t.Errorf("%q, %s: retries end after %s, want %s", written, name, got, maxAge)
+			}
+		}
+	}
+}
+
 func TestVerdictForResult(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {

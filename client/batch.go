@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/relay/regiontrace"
 )
 
 // These are the server's limits on requests. The sizes include attachments.
@@ -78,6 +79,7 @@ func (c *Client) SendBatchJSON(ctx context.Context, messages []json.RawMessage) 
 // batchItem is a message that has no final result yet.
 type batchItem struct {
 	operation
+	index  int
 	body   []byte
 	result *Result
 }
@@ -93,7 +95,7 @@ func (c *Client) sendBatch(ctx context.Context, to *endpoint, n int, encode func
 			results[i].Err = &Error{Status: http.StatusRequestEntityTooLarge, Code: notifier.CodeRequestTooLarge, Field: "body",
 				Detail: fmt.Sprintf("the message exceeds the limit of %d bytes", to.maxBytes)}
 		default:
-			pending = append(pending, &batchItem{operation{server: c.serverFor(home), idempotent: true}, body, &results[i]})
+			pending = append(pending, &batchItem{operation{server: c.serverFor(home), idempotent: true}, i, body, &results[i]})
 		}
 	}
 	for b := newBackoff(); len(pending) > 0; {
@@ -142,6 +144,7 @@ func (c *Client) sendChunks(ctx context.Context, to *endpoint, items []*batchIte
 			}
 			switch item.recordFailure(result.Err, c.regions) {
 			case retryAtHome:
+				regiontrace.ReportRedirect(ctx, item.index, item.redirectedTo)
 				items = append(items, item)
 			case retryLater:
 				retry = append(retry, item)

@@ -16,7 +16,7 @@ import (
 type operation struct {
 	server               Region
 	readOnly, idempotent bool
-	redirected           bool
+	redirectedTo         string
 	maybeStored          bool
 	lastErr              error
 }
@@ -35,8 +35,9 @@ func (op *operation) recordFailure(err error, regions map[string]Region) nextSte
 	var ambiguous, transient, overloaded bool
 	if e, ok := errors.AsType[*Error](err); ok {
 		// Follow only one 421 (wrong region), in case two regions redirect to each other.
-		if home, ok := regions[e.Home]; ok && e.Status == http.StatusMisdirectedRequest && !op.redirected {
-			op.server, op.redirected = home, true
+		if home, ok := regions[e.Home]; ok && e.Status == http.StatusMisdirectedRequest && op.redirectedTo == "" {
+			op.server = home
+			op.redirectedTo = e.Home
 			return retryAtHome
 		}
 		failed := e.Status >= 500 || e.Status == http.StatusRequestTimeout

@@ -10,14 +10,15 @@ groups:
           count by (job) (
             notifier_relay_source_up == 0
               or notifier_relay_server_up == 0
+              or notifier_relay_records_up == 0
               or up{app="notifier-relay"} == 0
               or (up == 0 and on (job) (last_over_time(notifier_relay_source_up[1d]) or ALERTS{alertname="NotifierRelayFailing"}))
               or (last_over_time(notifier_relay_source_up[1h]) unless on (job) up))
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.job }}: a relay is down, or cannot use its source or the server"
-          description: Records stay in the source and may expire. Check the relay's log for the cause.
+          summary: "{{ $labels.job }}: a relay is down, cannot use its source or the server, or has every new record rejected"
+          description: Records are dead-lettered, or stay in the source and may expire. Check the relay's log for the cause.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierrelayfailing
 
       # A waiting record is retried at least once a minute.

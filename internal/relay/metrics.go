@@ -2,7 +2,6 @@ package relay
 
 import (
 	"context"
-	"log/slog"
 	"math"
 	"net/http"
 	"time"
@@ -21,7 +20,7 @@ type metrics struct {
 	sourceErrors prometheus.Counter
 }
 
-func newMetrics(source Source, sourceFailing, serverFailing func() bool, log *slog.Logger) *metrics {
+func newMetrics(r *Relay) *metrics {
 	registry := prometheus.NewRegistry()
 	m := &metrics{
 		handler: promhttp.HandlerFor(registry, promhttp.HandlerOpts{}),
@@ -44,16 +43,17 @@ func newMetrics(source Source, sourceFailing, serverFailing func() bool, log *sl
 	}, func() float64 {
 		ctx, cancel := context.WithTimeout(context.Background(), lagTimeout)
 		defer cancel()
-		n, err := source.countLag(ctx)
+		n, err := r.source.countLag(ctx)
 		if err != nil {
-			log.Warn("lag unavailable", "error", err)
+			r.log.Warn("lag unavailable", "error", err)
 			return math.NaN()
 		}
 		return float64(n)
 	})
-	sourceUp := newUpGauge("notifier_relay_source_up", "Whether the last attempt to read and acknowledge a batch succeeded.", sourceFailing)
-	serverUp := newUpGauge("notifier_relay_server_up", "0 once a server has been unreachable or has rejected the API key for 30 seconds.", serverFailing)
-	registry.MustRegister(m.records, m.delay, m.sourceErrors, lag, sourceUp, serverUp)
+	sourceUp := newUpGauge("notifier_relay_source_up", "Whether the last attempt to read and acknowledge a batch succeeded.", r.sourceFailing.Load)
+	serverUp := newUpGauge("notifier_relay_server_up", "0 once a server has been unreachable or has rejected the API key for 30 seconds.", r.outages.exceedGrace)
+	recordsUp := newUpGauge("notifier_relay_records_up", "0 while every new record is invalid or rejected.", r.streak.isAlarming)
+	registry.MustRegister(m.records, m.delay, m.sourceErrors, lag, sourceUp, serverUp, recordsUp)
 	return m
 }
 

@@ -68,7 +68,7 @@ func (o *outages) exceedGrace() bool {
 func (r *Relay) recordOutages(messages []*message, sentAt time.Time) {
 	reached := map[string]bool{}
 	for _, m := range messages {
-		region := m.fields.stringField("home")
+		region := m.home()
 		if !slices.Contains(r.cfg.Regions, region) {
 			region = ""
 		}

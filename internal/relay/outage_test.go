@@ -3,6 +3,7 @@ package relay
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -25,9 +26,13 @@ type memorySource struct {
 }
 
 func (s *memorySource) publish(body string) {
+	s.add(record{origin: rand.Text(), body: []byte(body), created: time.Now()})
+}
+
+func (s *memorySource) add(r record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.records = append(s.records, record{origin: "memory", body: []byte(body), created: time.Now()})
+	s.records = append(s.records, r)
 }
 
 // takeAll removes the records, as another relay would.
@@ -50,6 +55,7 @@ func (s *memorySource) processBatch(ctx context.Context, forward forwardFunc) er
 	defer s.mu.Unlock()
 	for i, v := range verdicts {
 		if v.state == pending {
+			records[i].retried = true
 			s.records = append(s.records, records[i])
 		}
 	}

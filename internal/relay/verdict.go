@@ -61,6 +61,11 @@ func isSendAtTooFarAhead(err error) bool {
 	return e != nil && e.Field == "send_at" && strings.HasPrefix(e.Detail, "send_at must be at most")
 }
 
+// isPastLifetime reports whether the server rejected a message as older than its type's expires_after.
+func isPastLifetime(e *client.Error) bool {
+	return e.Field == "created_at" && strings.HasPrefix(e.Detail, "the message expired")
+}
+
 // verdictForEarlyRecord returns the verdict for a record whose send_at is too far ahead. A holdable record is retried
 // after half the remaining time, so it is accepted within a few attempts and before send_at.
 func verdictForEarlyRecord(err error, untilSend time.Duration, holdable bool) verdict {

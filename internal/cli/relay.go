@@ -68,7 +68,8 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	defer source.Close()
-	r := relay.New(source, api, relay.Config{MaxAge: *maxAge, KeepLifetimes: !wasSet(f, "max-age"), Regions: regionNames}, log)
+	cfg := relay.Config{MaxAge: *maxAge, KeepLifetimes: !wasSet(f, "max-age"), Regions: regionNames, Version: p.buildInfo().Version}
+	r := relay.New(source, api, cfg, log)
 	if *listen != "" {
 		listener, err := net.Listen("tcp", *listen)
 		if err != nil {
@@ -79,7 +80,7 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 		go func() { _ = metrics.Serve(listener) }() // returns after Close
 		fmt.Fprintf(p.stdout, "listening on http://%s\n", listener.Addr())
 	}
-	log.Info("relay started", "server", config.Place(cl.base), "max_age", maxAge.String())
+	log.Info("relay started", "version", cfg.Version, "server", config.Place(cl.base), "max_age", maxAge.String())
 	r.Run(ctx)
 	log.Info("relay stopped")
 	return nil

@@ -8,6 +8,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/notifier/notifier/internal/buildinfo"
 )
 
 // lagTimeout is shorter than Prometheus's default scrape timeout.
@@ -53,7 +55,7 @@ func newMetrics(r *Relay) *metrics {
 	sourceUp := newUpGauge("notifier_relay_source_up", "Whether the last attempt to read and acknowledge a batch succeeded.", r.sourceFailing.Load)
 	serverUp := newUpGauge("notifier_relay_server_up", "0 once a server has been unreachable or has rejected the API key for 30 seconds.", r.outages.exceedGrace)
 	recordsUp := newUpGauge("notifier_relay_records_up", "0 while every new record is invalid or rejected.", r.streak.isAlarming)
-	registry.MustRegister(m.records, m.delay, m.sourceErrors, lag, sourceUp, serverUp, recordsUp)
+	registry.MustRegister(m.records, m.delay, m.sourceErrors, lag, sourceUp, serverUp, recordsUp, buildinfo.NewCollector(r.cfg.Version))
 	return m
 }
 

@@ -6,9 +6,11 @@
 \else
 \set login node
 \endif
+-- Postgres would treat an empty password as a request to remove the current one.
+\set password ''
 \getenv password NODE_PASSWORD
-\if :{?password}
-\else
+SELECT :'password' = '' AS missing \gset
+\if :missing
 DO $$ BEGIN RAISE 'NODE_PASSWORD is not set: set it to the password for the node role'; END $$;
 \quit
 \endif

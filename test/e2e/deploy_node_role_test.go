@@ -66,6 +66,9 @@ func TestDeploy_NodeRoleWithoutPermissionToAlterIt(t *testing.T) {
 	if out, err := runScript("new"); err != nil || out != "" {
 		t.Fatalf("after %s: got %v, %s", advice, err, out)
 	}
+	if out, err := runScript(""); err == nil || !strings.Contains(out, "NODE_PASSWORD is not set") {
+		t.Errorf("with an empty password: got %v, %s; want an error", err, out)
+	}
 	if out, err := psql(strings.Replace(superuser, "postgres@", "node:new@", 1), "", "-c", "SELECT"); err != nil {
 		t.Errorf("log in with the new password: %v\n%s", err, out)
 	}

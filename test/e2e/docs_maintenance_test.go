@@ -60,6 +60,10 @@ func TestMaintenancePage(t *testing.T) {
 	}
 	r.export("NEW_PASSWORD", "new-secret")
 	r.follow(maintenancePage, "rotate-postgres")
+	testkit.Eventually(t, "the node has closed the old role's connections", func() bool {
+		return r.run(`psql -Atc "SELECT count(*) FROM pg_stat_activity WHERE usename = 'node'" "$OWNER_URL"`) == "0"
+	})
+	r.follow(maintenancePage, "remove-postgres-password")
 	r.wantOutput("psql -c SELECT postgres://node:node-secret@"+primary.Addr()+"/notifier 2>&1 || true", "authentication failed")
 	onEachRedis("add-redis-password")
 	r.follow(maintenancePage, "rotate-redis")

@@ -119,7 +119,7 @@ func (d *drill) runbookCommands(alert string) (lines []string) {
 	_, text, _ := strings.Cut(readManualPage(d.outageWorld.t.(*testing.T), "on-call.md"), "\n### "+alert+"\n")
 	text, _, _ = strings.Cut(text, "\n### ")
 	for _, found := range shellBlock.FindAllStringSubmatch(text, -1) {
-		lines = append(lines, splitCommands(found[2])...)
+		lines = append(lines, splitChains(splitCommands(found[2]))...)
 	}
 	if len(lines) == 0 {
 		d.t.Fatalf("docs/on-call.md has no commands for %s", alert)

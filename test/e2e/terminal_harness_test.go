@@ -116,7 +116,7 @@ func linkStoreClients(t *testing.T) string {
 func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string]string) {
 	t.Helper()
 	seen = map[string]string{}
-	for _, line := range lines {
+	for _, line := range splitChains(lines) {
 		if variable, ok := strings.CutSuffix(line, "=$!"); ok {
 			term.savedJobs[variable] = term.jobs[len(term.jobs)-1]
 			continue
@@ -183,6 +183,26 @@ func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string
 		}
 	}
 	return seen
+}
+
+// splitChains takes the commands that the terminal intercepts out of chains that are joined by "&& \". The caller must
+// require each part to succeed.
+func splitChains(lines []string) (parts []string) {
+	const and = " && \\\n"
+	for _, line := range lines {
+		joinable := false
+		for command := range strings.SplitSeq(line, and) {
+			command = strings.TrimSpace(command)
+			intercepted := strings.HasPrefix(command, "systemctl ") || strings.HasPrefix(command, "notifier init ")
+			if joinable && !intercepted {
+				parts[len(parts)-1] += and + command
+			} else {
+				parts = append(parts, command)
+			}
+			joinable = !intercepted
+		}
+	}
+	return parts
 }
 
 // The manual signals the server with these commands. The terminal interprets them, because each command has its own shell.

@@ -43,7 +43,7 @@ func TestPages_ChatAndCleanup(t *testing.T) {
 	addType := guideBlock.FindStringSubmatch(recipe)[3]
 	script := strings.Join([]string{
 		"echo 'tenants: {default: {events: {}}}' >>notifier.yaml",
-		withServerWait("notifier serve & SERVER_PID=$!\n"),
+		withReaderChecks("notifier serve & SERVER_PID=$!\n"),
 		addType,
 		`until curl -fsS "$NOTIFIER_SERVER/v1/types" | grep -q chat_message; do sleep 0.1; done`,
 		"node chat_app.mjs",

@@ -33,35 +33,35 @@ await_failure() { until notifier status -key "endpoint-42/url-1/$1" | grep -q pr
 sed -i.old 's/^retry: {/&initial: 1h, /' policies/customer_event.yaml
 rm policies/*.old
 `
-	blocks := markedBlocks(t, page, 10)
+	blocks := markedBlocks(t, page, 11)
 	script := strings.Join([]string{
 		functions,
-		strings.Replace(blocks[0], "python3", delayRetries+"python3", 1),
+		blocks[0], delayRetries, blocks[1],
 		"until curl -so /dev/null 127.0.0.1:8001; do sleep 0.1; done",
 
 		// Register and send. The request on the page is a replay of the application's.
-		blocks[1], blocks[2], "await evt_1 sent",
+		blocks[2], blocks[3], "await evt_1 sent",
 		`curl -fsS "$NOTIFIER_SERVER/v1/notifications" -H 'Content-Type: application/json' -d '` + excerpt("json") + "'",
 
 		// Rotate. Each secret also works alone.
-		blocks[3], "await evt_2 sent",
+		blocks[4], "await evt_2 sent",
 		"mv customer.secret both.secret",
 		"head -n 1 both.secret >customer.secret; send old_secret; await old_secret sent",
 		"tail -n 1 both.secret >customer.secret; send new_secret; await new_secret sent",
 
 		// Fail and repair.
-		blocks[4], "await_failure evt_3",
+		blocks[5], "await_failure evt_3",
 		"sleep 31", // a more recent attempt is not retried
-		blocks[5], "await evt_3 sent",
+		blocks[6], "await evt_3 sent",
 
 		// Return 410 and recover.
-		blocks[6], "await evt_4 rejected",
+		blocks[7], "await evt_4 rejected",
 		"send blocked; await blocked suppressed",
-		blocks[7], "await evt_4 sent; await blocked sent",
+		blocks[8], "await evt_4 sent; await blocked sent",
 
 		// Change the URL.
 		"echo 500 >status; send moved; await_failure moved; rm status",
-		blocks[8], "has moved cancelled",
+		blocks[9], "has moved cancelled",
 		"send moved; await url-2/moved sent",
 
 		// Send a successful event again.
@@ -69,7 +69,7 @@ rm policies/*.old
 		"send moved; await url-3/moved sent",
 
 		// Add the type for imports.
-		blocks[9], "notifier check -strict -lint",
+		blocks[10], "notifier check -strict -lint",
 		`until curl -fsS "$NOTIFIER_SERVER/v1/types" | grep -q customer_import; do sleep 0.1; done`,
 		`curl -fsS "$NOTIFIER_SERVER/v1/notifications" -H 'Content-Type: application/json' -d '` +
 			strings.NewReplacer("customer_event", "customer_import", "evt_1", "imported", "42.1", "42.2").Replace(excerpt("json")) + "'",
@@ -102,7 +102,7 @@ rm policies/*.old
 	}
 }
 
-// The application rejects an unusable URL or root secret, and stores nothing.
+// The application rejects an unusable URL or root secret and a repeated rotation, and stores nothing.
 func TestCustomerWebhooks_InvalidInput(t *testing.T) {
 	t.Parallel()
 	const script = `cp -R examples/customer-webhooks/. "$PROJECT"
@@ -116,8 +116,11 @@ fails_with() {
 	fi
 }
 python3 app.py register 1 "$NOTIFIER_SERVER/hooks"
+python3 app.py rotate 1
+python3 app.py rotate 1 --force
 cp app.db before.db
 
+fails_with 'already rotating' rotate 1
 fails_with 'username or password' register 2 https://shop:letmein@127.0.0.1/hooks
 fails_with 'http or https URL' register 2 127.0.0.1/hooks
 fails_with fragment move 1 'https://127.0.0.1/hooks#new'
@@ -127,7 +130,7 @@ for root in '' whsec_ whsec_c2hvcnQ= 'an error message instead of the root secre
 	fails_with root.secret register 2 "$NOTIFIER_SERVER/hooks"
 done
 rm root.secret
-fails_with root.secret rotate 1
+fails_with root.secret rotate 1 --force
 
 sed -i.old 's/^ALLOW_PRIVATE = True/ALLOW_PRIVATE = False/' app.py
 fails_with 'must use https' move 1 http://127.0.0.1/hooks

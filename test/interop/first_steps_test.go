@@ -32,7 +32,7 @@ func markedBlocks(t *testing.T, page string, count int) (blocks []string) {
 	t.Helper()
 	marked := regexp.MustCompile("(?s)<!-- test:none: " + t.Name() + " [^\n]*\n```sh\n(.*?)```")
 	for _, found := range marked.FindAllStringSubmatch(page, -1) {
-		blocks = append(blocks, withServerWait(found[1]))
+		blocks = append(blocks, withReaderChecks(found[1]))
 	}
 	if len(blocks) != count {
 		t.Fatalf("got %d marked blocks, want %d", len(blocks), count)
@@ -40,8 +40,10 @@ func markedBlocks(t *testing.T, page string, count int) (blocks []string) {
 	return blocks
 }
 
-// withServerWait makes a block that starts the server wait until it is ready, as a reader does before the next block.
-func withServerWait(block string) string {
+// withReaderChecks adds what a reader does before the next block: check that the block succeeded, and wait for a server
+// that it started.
+func withReaderChecks(block string) string {
+	block += "test $? = 0\n" // bash -e ignores a failure within a chain of &&
 	if !strings.Contains(block, "SERVER_PID=$!") {
 		return block
 	}

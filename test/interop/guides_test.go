@@ -27,11 +27,11 @@ systemctl() {
 	"start notifier")
 		(cd /var/lib/notifier; exec notifier serve -supervised -config /etc/notifier/notifier.yaml) &
 		SERVICE_PID=$!
-		until curl -fso /dev/null "$NOTIFIER_SERVER/readyz"; do kill -0 $SERVICE_PID; sleep 0.1; done ;;
+		until curl -fso /dev/null "$NOTIFIER_SERVER/readyz"; do kill -0 $SERVICE_PID || exit; sleep 0.1; done ;;
 	"stop notifier")
 		if [ -n "$SERVICE_PID" ]; then kill $SERVICE_PID; wait $SERVICE_PID; fi ;;
 	"restart notifier")
-		systemctl stop notifier
+		systemctl stop notifier || exit
 		systemctl start notifier ;;
 	"enable --now notifier-relay")
 		unit=/etc/systemd/system/notifier-relay.service
@@ -222,7 +222,7 @@ func (p *guideProject) readSteps(page, from, to string) string {
 	for _, block := range guideBlock.FindAllStringSubmatch(text, -1) {
 		language, code := block[2], block[3]
 		if language == "sh" {
-			steps.WriteString(withServerWait(code))
+			steps.WriteString(withReaderChecks(code))
 		} else if strings.HasPrefix(code, "channels:\n") {
 			steps.WriteString(p.addAccounts(code))
 		}
@@ -281,6 +281,7 @@ func (p *guideProject) run(script string, env ...string) string {
 		"/etc/systemd/system", t.TempDir(),
 		"/var/lib/notifier", t.TempDir(),
 		"-g notifier", fmt.Sprint("-g ", os.Getgid()),
+		"chgrp notifier", fmt.Sprint("chgrp ", os.Getgid()),
 		`events.mjs" &`, `events.mjs" >"$HANDLER_LOG" &`,
 		"runuser -u notifier -- ", "",
 		"python3", findPython(t, "psycopg")+" -B",

@@ -38,6 +38,7 @@ func TestChart(t *testing.T) {
 		"previous sqlite":   func(r *release) { testSQLite(r, previous) },
 		"as with Helm 3":    func(r *release) { testSQLite(r, previous, "--server-side=false") },
 		"previous postgres": func(r *release) { testPostgres(r, previous) },
+		"restore commands":  testRestoreCommands,
 		"volume size":       testVolumeSize,
 		"anti-affinity":     testAntiAffinity,
 		"scaling":           testScaling,

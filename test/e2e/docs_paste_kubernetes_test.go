@@ -1,0 +1,74 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+const kubernetesPage = "operations/kubernetes.md"
+
+// If the Secret already exists, the shell keeps the only copy of its API key.
+func TestPaste_KubernetesInstall(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	block := runbook{newHostTerminal(t)}.blockContaining(kubernetesPage, "helm install")
+	block.wantRefusal(brokenCommand("openssl"), "openssl failed")
+	block.wantRefusal(brokenCommand("kubectl"), "kubectl failed")
+	if out, ok := block.enter("NOTIFIER_API_KEY=first\n" + brokenCommand("kubectl") + block.text + "[ $NOTIFIER_API_KEY = first ]"); !ok {
+		t.Errorf("the API key was replaced:\n%s", out)
+	}
+}
+
+func TestPaste_KubernetesBackup(t *testing.T) {
+	t.Parallel()
+	block := runbook{newHostTerminal(t)}.blockContaining(kubernetesPage, "/notifier backup")
+	block.wantSuccess("kubectl() { echo complete; }")
+	block.wantFailure("kubectl() { echo half; echo connection lost >&2; false; }", "connection lost")
+	if got := block.run("cat *.db"); got != "complete" {
+		t.Errorf("the backups contain %q, want only the complete one", got)
+	}
+	block.wantOutput("ls -l *.db", "-rw-------")
+}
+
+func TestPaste_KubernetesRestore(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	// This kubectl runs the pod's command in the directory "volume". It fails for the subcommand FAIL, and uploads at most
+	// LIMIT bytes.
+	const kubectl = `BACKUP=copy.db
+kubectl() {
+	record "$@"
+	if [ "$1" = "$FAIL" ]; then echo "$1 failed" >&2; return 1; fi
+	if [ "$1" = exec ]; then shift 4; head -c "${LIMIT:-100}" | (cd volume && "$@"); fi
+}
+`
+	block := runbook{newHostTerminal(t)}.blockContaining(kubernetesPage, "notifier-volume")
+	testkit.WriteFiles(t, block.dir, map[string]string{
+		"copy.db":                "SQLite format 3\x00backup",
+		"empty.db":               "",
+		"volume/notifier.db":     "ledger,",
+		"volume/notifier.db-wal": "commits",
+	})
+	block.wantRefusal(kubectl+"unset BACKUP", "BACKUP")
+	block.wantRefusal(kubectl+"BACKUP=missing.db", "missing.db")
+	block.wantRefusal(kubectl+"BACKUP=empty.db", "not a SQLite backup")
+	for _, subcommand := range []string{"apply", "scale", "wait", "exec"} {
+		block.wantFailure(kubectl+"FAIL="+subcommand, subcommand+" failed")
+	}
+	block.wantFailure(kubectl+"LIMIT=18", "the upload is incomplete")
+	block.wantOutput("cat volume/notifier.db*", "ledger,commits")
+	if calls := block.run("cat calls"); strings.Contains(calls, "--replicas=1") {
+		t.Errorf("the server was started after a failure:\n%s", calls)
+	}
+
+	block.wantSuccess(kubectl)
+	block.wantSuccess(kubectl)
+	block.run("cat volume/notifier.db* | cmp - copy.db")
+	block.wantOutput("cat volume/before-*/*", "ledger,commits")
+
+	// A replacement for a lost volume has no ledger to save.
+	block.wantSuccess(kubectl + "rm -r volume/*")
+	block.run("cmp volume/notifier.db copy.db")
+}

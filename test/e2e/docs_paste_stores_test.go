@@ -1,0 +1,65 @@
+package e2e
+
+import (
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier/servertest"
+)
+
+// The switchover neither stops the primary without a standby, nor promotes the standby beside a running primary.
+func TestPaste_PostgresSwitchover(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	primary := servertest.NewPostgres(t)
+	r := runbook{newHostTerminal(t)}
+	r.export("PRIMARY_URL", primary.URL())
+	r.export("STANDBY_URL", startStandby(t, primary, "sync").URL())
+
+	block := r.blockContaining(maintenancePage, "pg_promote")
+	block.wantRefusal("unset PRIMARY_URL", "PRIMARY_URL")
+	block.wantRefusal("unset STANDBY_URL", "STANDBY_URL")
+	block.wantRefusal("STANDBY_URL=$PRIMARY_URL", "not a streaming standby")
+	block.wantFailure(brokenCommand("systemctl"), "systemctl failed")
+	// The fake systemctl succeeds and stops nothing, as on the wrong host.
+	block.wantFailure("", "still running")
+	r.wantOutput(`psql -Atc 'SELECT pg_is_in_recovery()::text' "$STANDBY_URL"`, "true")
+}
+
+func TestPaste_KeepsPostgresPasswordInUse(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	r := newRunbook(t)
+	r.useNewPostgres()
+	r.run(`psql -c "CREATE ROLE node LOGIN PASSWORD 'node-secret'" "$OWNER_URL"`)
+	node, err := pgx.Connect(t.Context(), r.run("cat ledger-url"))
+	requireNoError(t, err)
+	defer node.Close(t.Context())
+
+	r.blockContaining(maintenancePage, "PASSWORD NULL").wantFailure("", "still has connections")
+	r.run(`psql -c SELECT "$(cat ledger-url)"`)
+}
+
+func TestPaste_KeepsRedisPasswordInUse(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	redis, _ := startShippedRedisPair(t)
+	r := runbook{newHostTerminal(t)}
+	r.export("REDIS_ADMIN_URL", redis.adminURL())
+	before := redis.query("ACL", "GETUSER", "node")
+
+	add := r.blockContaining(maintenancePage, "SETUSER")
+	remove := r.blockContaining(maintenancePage, "resetpass")
+	add.wantFailure("", "NEW_PASSWORD")
+	remove.wantFailure("", "NEW_PASSWORD")
+	remove.wantFailure("NEW_PASSWORD=never-added", "WRONGPASS")
+	if after := redis.query("ACL", "GETUSER", "node"); after != before {
+		t.Errorf("the user changed from\n%s\nto\n%s", before, after)
+	}
+
+	for _, block := range []pastedBlock{add, add, remove, remove} {
+		block.wantSuccess("NEW_PASSWORD=new")
+	}
+	r.wantOutput(`redis-cli -u "$REDIS_ADMIN_URL" AUTH node new`, "OK")
+}

@@ -30,8 +30,8 @@ type pastedBlock struct {
 	text string
 }
 
-// blockContaining returns the first shell block of a page that contains the text.
-func (r runbook) blockContaining(page, text string) pastedBlock {
+// findPastedBlock returns the first shell block of a page that contains the text.
+func (r runbook) findPastedBlock(page, text string) pastedBlock {
 	r.t.Helper()
 	blocks := readPastableBlocks(r.t, repoPath("docs", page))
 	i := slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, text) })

@@ -13,7 +13,7 @@ const kubernetesPage = "operations/kubernetes.md"
 func TestPaste_KubernetesInstall(t *testing.T) {
 	requireFullRun(t)
 	t.Parallel()
-	block := runbook{newHostTerminal(t)}.blockContaining(kubernetesPage, "helm install")
+	block := runbook{newHostTerminal(t)}.findPastedBlock(kubernetesPage, "helm install")
 	block.wantRefusal(brokenCommand("openssl"), "openssl failed")
 	block.wantRefusal(brokenCommand("kubectl"), "kubectl failed")
 	if out, ok := block.enter("NOTIFIER_API_KEY=first\n" + brokenCommand("kubectl") + block.text + "[ $NOTIFIER_API_KEY = first ]"); !ok {
@@ -23,7 +23,7 @@ func TestPaste_KubernetesInstall(t *testing.T) {
 
 func TestPaste_KubernetesBackup(t *testing.T) {
 	t.Parallel()
-	block := runbook{newHostTerminal(t)}.blockContaining(kubernetesPage, "/notifier backup")
+	block := runbook{newHostTerminal(t)}.findPastedBlock(kubernetesPage, "/notifier backup")
 	block.wantSuccess("kubectl() { echo complete; }")
 	block.wantFailure("kubectl() { echo half; echo connection lost >&2; false; }", "connection lost")
 	if got := block.run("cat *.db"); got != "complete" {
@@ -44,7 +44,7 @@ kubectl() {
 	if [ "$1" = exec ]; then shift 4; head -c "${LIMIT:-100}" | (cd volume && "$@"); fi
 }
 `
-	block := runbook{newHostTerminal(t)}.blockContaining(kubernetesPage, "notifier-volume")
+	block := runbook{newHostTerminal(t)}.findPastedBlock(kubernetesPage, "notifier-volume")
 	testkit.WriteFiles(t, block.dir, map[string]string{
 		"copy.db":                "SQLite format 3\x00backup",
 		"empty.db":               "",

@@ -17,7 +17,7 @@ func TestPaste_PostgresSwitchover(t *testing.T) {
 	r.export("PRIMARY_URL", primary.URL())
 	r.export("STANDBY_URL", startStandby(t, primary, "sync").URL())
 
-	block := r.blockContaining(maintenancePage, "pg_promote")
+	block := r.findPastedBlock(maintenancePage, "pg_promote")
 	block.wantRefusal("unset PRIMARY_URL", "PRIMARY_URL")
 	block.wantRefusal("unset STANDBY_URL", "STANDBY_URL")
 	block.wantRefusal("STANDBY_URL=$PRIMARY_URL", "not a streaming standby")
@@ -37,7 +37,7 @@ func TestPaste_KeepsPostgresPasswordInUse(t *testing.T) {
 	requireNoError(t, err)
 	defer node.Close(t.Context())
 
-	r.blockContaining(maintenancePage, "PASSWORD NULL").wantFailure("", "still has connections")
+	r.findPastedBlock(maintenancePage, "PASSWORD NULL").wantFailure("", "still has connections")
 	r.run(`psql -c SELECT "$(cat ledger-url)"`)
 }
 
@@ -49,8 +49,8 @@ func TestPaste_KeepsRedisPasswordInUse(t *testing.T) {
 	r.export("REDIS_ADMIN_URL", redis.adminURL())
 	before := redis.query("ACL", "GETUSER", "node")
 
-	add := r.blockContaining(maintenancePage, "SETUSER")
-	remove := r.blockContaining(maintenancePage, "resetpass")
+	add := r.findPastedBlock(maintenancePage, "SETUSER")
+	remove := r.findPastedBlock(maintenancePage, "resetpass")
 	add.wantFailure("", "NEW_PASSWORD")
 	remove.wantFailure("", "NEW_PASSWORD")
 	remove.wantFailure("NEW_PASSWORD=never-added", "WRONGPASS")

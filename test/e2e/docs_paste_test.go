@@ -77,7 +77,7 @@ func TestPaste_StopsAtFailure(t *testing.T) {
 		for _, f := range failures {
 			t.Run(filepath.Base(page)+"/"+f.name, func(t *testing.T) {
 				t.Parallel()
-				block := runbook{newHostTerminal(t)}.blockContaining(page, f.block)
+				block := runbook{newHostTerminal(t)}.findPastedBlock(page, f.block)
 				if out, ok := block.enter(f.setup); !ok {
 					t.Fatal(out)
 				}
@@ -114,7 +114,7 @@ func TestPaste_Twice(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			block := runbook{newHostTerminal(t)}.blockContaining(test.page, test.block)
+			block := runbook{newHostTerminal(t)}.findPastedBlock(test.page, test.block)
 			block.export("EXAMPLES", examples)
 			block.wantSuccess(setUpProject + test.setup + "\n" + test.prelude)
 			block.run(editTemplates)
@@ -140,12 +140,12 @@ func TestPaste_EndsOnlyItsOwnHolds(t *testing.T) {
 	r.run("rm notifier.db* && mv copy.db notifier.db")
 	r.startNode()
 
-	if out := r.blockContaining("on-call.md", "notifier resume").wantSuccess(""); !strings.Contains(out, "resumed") {
+	if out := r.findPastedBlock("on-call.md", "notifier resume").wantSuccess(""); !strings.Contains(out, "resumed") {
 		t.Errorf("want the restore's pause to end:\n%s", out)
 	}
 	r.wantOutput("notifier pauses", "keep after ledger_rewound")
 
 	const failToSuppress = `notifier() { [ $1 != suppress ] && [ $1 != send ] && command notifier "$@"; }`
-	r.blockContaining("guides/login-code.md", "unsuppress").wantFailure(failToSuppress, "unsuppress")
+	r.findPastedBlock("guides/login-code.md", "unsuppress").wantFailure(failToSuppress, "unsuppress")
 	r.wantOutput("notifier suppressions", "keep this number blocked")
 }

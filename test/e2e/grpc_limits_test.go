@@ -164,8 +164,8 @@ func TestGRPC_Flood(t *testing.T) {
 	}
 	flood.cancelAll()
 	for status, n := range flood.statuses {
-		if status != "14" && status != "3" { // evicted or timed out
-			t.Errorf("%d calls ended with %s, want UNAVAILABLE or INVALID_ARGUMENT", n, status)
+		if status != "14" { // evicted or timed out
+			t.Errorf("%d calls ended with %s, want UNAVAILABLE", n, status)
 		}
 	}
 	honest("afterwards")

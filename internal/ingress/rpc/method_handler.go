@@ -90,7 +90,7 @@ func readAuthority(md metadata.MD) string {
 // convertError returns the status for err. The cause of a server error is logged but never sent.
 func (c methodHandler) convertError(ctx context.Context, err error) error {
 	if _, ok := status.FromError(err); ok {
-		return err // a transport error from grpc-go
+		return err // already a status, such as a transport error from grpc-go
 	}
 	e := calls.PublicError(err)
 	if calls.IsServerError(e.Code) && ctx.Err() == nil {

@@ -144,3 +144,22 @@ func TestOverview_ReportsUnreadablePauseToSupport(t *testing.T) {
 	cfg.Desk.Pauser = unreadablePauses{f}
 	newSite(cfg).submitForm(t, "/", "", url.Values{"key": {apiKey}}).wantText(t, http.StatusOK, "A pause is active")
 }
+
+func TestOverview_ShowsNodeWarningsBesideBrokenAccounts(t *testing.T) {
+	t.Parallel()
+	f, now := newFake(t), time.Now()
+	for _, name := range []string{"a", "b", "c", "d"} {
+		f.accounts = append(f.accounts, smsAccount(name, notifier.AccountStopped))
+	}
+	f.degraded = []string{"reload_failed", "restart_required", "certificate_expiring", "log_failing", "job_failing", "redis_config"}
+	f.toSettle = []notifier.ToSettle{{Type: "price_drop", State: notifier.StateUnknown, Count: 2, Hour: now, Oldest: now}}
+	visible := countedOverview(t, f).visibleText("section")
+	for _, component := range f.degraded {
+		if !strings.Contains(visible, status.Explain(component).Problem) {
+			t.Errorf("%s is not visible in: %s", component, visible)
+		}
+	}
+	if strings.Contains(visible, "2 price_drop deliveries") {
+		t.Errorf("the unknown claim_first outcomes are not collapsed in: %s", visible)
+	}
+}

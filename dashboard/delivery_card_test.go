@@ -126,3 +126,16 @@ func TestNotification_RedriveIsNotHighlightedIfMessageMayHaveArrived(t *testing.
 		}
 	}
 }
+
+// A push that reached another device is not an arrived fallback, so a redrive to this device duplicates nothing.
+func TestNotification_RedriveIsHighlightedIfOnlyAnotherDeviceGotIt(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	n := f.addNotification(notifier.Notification{Type: "login_code", Recipient: "u_1", AcceptedAt: time.Now()},
+		notifier.DeliveryState{Channel: notifier.ChannelAPNs, Hop: 1, State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed},
+		notifier.DeliveryState{Channel: notifier.ChannelAPNs, Hop: 1, State: notifier.StateSent, PossibleEffects: 1})
+	page := signInToFake(t, f, calls.Key{Scopes: []calls.Scope{calls.ScopeSupport}}).get(t, "/notifications/"+n.ID.String())
+	if got := mainActions(page); !slices.Equal(got, []string{"Redrive…"}) {
+		t.Errorf("got the main actions %q, want a redrive", got)
+	}
+}

@@ -96,8 +96,11 @@ func TestBrowser_ResendAfterBounce(t *testing.T) {
 	const visibleFields = `[...document.querySelectorAll(".filters .field")].filter((f) => f.checkVisibility()).length`
 	uitest.WaitFor(t, o.ctx, visibleFields+" === 7") // the link has set a filter
 	browser.Do(t, o.ctx, chromedp.EmulateViewport(390, 800))
+	browse(t, o.ctx, evaluate[string](t, o.ctx, "location.href"))
+	uitest.WaitFor(t, o.ctx, visibleFields+" === 1") // a phone folds the filters
+	o.waitForText("state: rejected, expired, dead")
 	o.click("#filters summary")
-	uitest.WaitFor(t, o.ctx, visibleFields+" === 1")
+	uitest.WaitFor(t, o.ctx, visibleFields+` === 7 && !document.querySelector(".folded-filters").checkVisibility()`)
 
 	o.click(`tbody a[href$="` + original.ID.String() + `"]`)
 	o.see("bounce-2-original", "Further messages to this address are blocked.")

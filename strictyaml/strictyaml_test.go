@@ -149,8 +149,8 @@ more: true
 func TestDecode_NotYAML(t *testing.T) {
 	t.Parallel()
 	tests := []struct{ name, src, want string }{
-		{"first line", "a: b: c\n", "f.yaml:1: invalid YAML: mapping values are not allowed in this context"},
-		{"later line", "a: 1\nb: c: d\n", "f.yaml:2: invalid YAML: mapping values are not allowed in this context"},
+		{"first line", "a: b: c\n", "f.yaml:1: invalid YAML: " + colonAdvice},
+		{"later line", "a: 1\nb: c: d\n", "f.yaml:2: invalid YAML: " + colonAdvice},
 		{"open list", "a: 1\nb: [1\nc: 2\n", "f.yaml:2: invalid YAML: did not find expected ',' or ']'"},
 		{"bad indentation", "a:\n  b: 1\n c: 2\n", "f.yaml:3: invalid YAML: did not find expected key"},
 		{"tab", "a: 1\nb:\n\tc: 1\n", "f.yaml:3: invalid YAML: a tab is used for indentation; YAML requires spaces"},

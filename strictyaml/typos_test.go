@@ -8,6 +8,8 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
+const colonAdvice = `a value that contains ": " or ends with ":" must be in quotes, such as 'Reminder: your visit'`
+
 func decodeSample(src string) (got sample, problems []string) {
 	_, found := strictyaml.Decode("f", []byte(src), &got)
 	for _, p := range found {
@@ -54,8 +56,8 @@ func TestDecode_Typos(t *testing.T) {
 		{"and in a list", "words:\n  - a\n  - {{if .a}}b{{end}}\n", "f:3: invalid YAML: " + quote},
 		{"and inside braces", "count: 1\nnested: {a: {{.a}}-b}\n", "f:2: invalid YAML: " + quote},
 		{"and as the whole value", "name: {{.code}}\n", "f:1: name: " + quote},
-		{"and after another error", "count: 1: 2\nname: {{.a}} b\n", "f:1: invalid YAML: mapping values are not allowed in this context"},
-		{"a colon before a template", "name: Code: {{.a}}\n", "f:1: invalid YAML: mapping values are not allowed in this context"},
+		{"and after another error", "count: 1: 2\nname: {{.a}} b\n", "f:1: invalid YAML: " + colonAdvice},
+		{"a colon before a template", "name: Code: {{.a}}\n", "f:1: invalid YAML: " + colonAdvice},
 
 		{"no blank after a colon", "name:x\ncount: 1\n", "f:1: invalid YAML: " + missing + "name: VALUE"},
 		{"and in the last line", "count: 1\nname:x\n", "f:2: invalid YAML: " + missing + "name: VALUE"},
@@ -65,7 +67,9 @@ func TestDecode_Typos(t *testing.T) {
 		{"code fence", "```yaml\nname: x\n```\n", "f:1: invalid YAML: ``` is a Markdown code fence; remove this line"},
 		{"its end alone", "name: x\n```\n", "f:2: invalid YAML: ``` is a Markdown code fence; remove this line"},
 		{"control character", "name: x\ncount: 1\a\n", "f:2: invalid YAML: unexpected control character (U+0007); remove it"},
-		{"a value with a colon", "name: x\ncount: 1: 2\n", "f:2: invalid YAML: mapping values are not allowed in this context"},
+		{"a value that ends with a colon", "name: Your code:\n", "f:1: invalid YAML: " + colonAdvice},
+		{"wrong indentation before a quoted colon", "count: 1\n  name: 'a: b'\n", "f:2: invalid YAML: mapping values are not allowed in this context"},
+		{"a value with a colon", "name: x\ncount: 1: 2\n", "f:2: invalid YAML: " + colonAdvice},
 
 		{"Windows-1252", "name: x\nwords: [Soci\xe9t\xe9]\n", "f:2: not UTF-8; save the file as UTF-8"},
 		{"and in a comment", "name: x\r\n\r\n# caf\xe9\r\n", "f:3: not UTF-8; save the file as UTF-8"},

@@ -167,7 +167,7 @@ func TestLoad_Problems(t *testing.T) {
 		{"de", "button: a\nerror: ' '", "de/u.yaml:2: error: must not be empty"},
 		{"de", "button:", "de/u.yaml:1: button: has no value; provide a string or remove the field"},
 		{"de", "button:a", "de/u.yaml:1: missing space after the colon; write button: VALUE"},
-		{"de", "button: a: b", "de/u.yaml:1: invalid YAML: mapping values are not allowed in this context"},
+		{"de", "button: a: b", `de/u.yaml:1: invalid YAML: a value that contains ": " or ends with ":" must be in quotes, such as 'Reminder: your visit'`},
 		{"de", "button: Best\xe4tigen", "de/u.yaml:1: not UTF-8; save the file as UTF-8"},
 		{"de", "\nconfirm: a", "de/u.yaml:2: confirm: " + needsAddress},
 		{"de", "done: a {address} {address}", "de/u.yaml:1: done: " + needsAddress},

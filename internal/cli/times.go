@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/notifier/notifier/internal/text/timestamp"
@@ -28,6 +29,9 @@ func parseTime(s string, now time.Time, dir direction) (time.Time, error) {
 		return time.Time{}, errors.New("must be in the future")
 	}
 	t, err := timestamp.Parse(s)
+	if errors.Is(err, timestamp.ErrNoOffset) {
+		return t, errors.New(timestamp.Advice(err))
+	}
 	if err != nil {
 		return t, errNotATime
 	}
@@ -44,6 +48,14 @@ func parseTimeOrDate(s string, now time.Time, dir direction) (time.Time, error) 
 		return t, fmt.Errorf("%w, or a date such as 2026-12-01 (00:00 UTC)", err)
 	}
 	return t, err
+}
+
+// warnIfPast warns about a -send-at that passed at least a minute ago. That is not an error, because the command may be
+// a rerun or a late job.
+func warnIfPast(stderr io.Writer, sendAt time.Time) {
+	if !sendAt.IsZero() && time.Since(sendAt) >= time.Minute {
+		fmt.Fprintf(stderr, "warning: -send-at %s is in the past, which means that messages are sent immediately\n", sendAt.Format(time.RFC3339))
+	}
 }
 
 // formatTime formats a time like the API: in UTC, to the millisecond.

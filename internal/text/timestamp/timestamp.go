@@ -61,6 +61,14 @@ func ParseIn(s string, zone *time.Location) (time.Time, error) {
 	return t, nil
 }
 
+// Advice explains how to fix a value for which Parse returned err. The text follows the name of the field or flag.
+func Advice(err error) string {
+	if errors.Is(err, ErrNoOffset) {
+		return "must have a UTC offset; add Z for UTC, as in 2026-12-01T09:00:00Z, or the local offset, as in 2026-12-01T09:00:00+01:00"
+	}
+	return "must be a time such as 2026-12-01T09:00:00Z (RFC 3339)"
+}
+
 // splitOffsetSuffix separates the date and time from the offset that follows them. layout is empty if
 // s has no known form.
 func splitOffsetSuffix(s string) (layout, local, suffix string) {

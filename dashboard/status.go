@@ -38,10 +38,11 @@ func concerns(p status.Problem, who *calls.Caller) bool {
 }
 
 // addProblems gives each problem one red alert. An existing alert about its subject has more detail, so it is kept.
+// No such alert describes a problem after the send.
 func addProblems(alerts []alert, problems []status.Problem, who *calls.Caller) []alert {
 	for _, p := range problems {
 		i := slices.IndexFunc(alerts, func(a alert) bool { return a.subject == p.Subject })
-		if i >= 0 {
+		if i >= 0 && !p.AfterSend {
 			alerts[i].severity = severityOfProblem(p)
 			if p.Remedy != "" {
 				alerts[i].Text = strings.TrimSuffix(alerts[i].Text, ".") + ". " + formatSentence(p.Remedy)
@@ -62,8 +63,12 @@ func addProblems(alerts []alert, problems []status.Problem, who *calls.Caller) [
 
 func problemAlert(p status.Problem, detailed bool) alert {
 	channel := cmp.Or(p.Subject.Account.Channel, p.Subject.Lane.Channel, p.Subject.Type.Channel)
-	pending := link(searchPath, "channel", string(channel), "state", string(notifier.StatePending), "within", "7d")
-	return newAlert(severityOfProblem(p), p.Line(detailed), "View pending", pending)
+	state := notifier.StatePending
+	if p.AfterSend {
+		state = notifier.StateSent
+	}
+	affected := link(searchPath, "channel", string(channel), "state", string(state), "within", "7d")
+	return newAlert(severityOfProblem(p), p.Line(detailed), "View "+string(state), affected)
 }
 
 func severityOfProblem(p status.Problem) severity {
@@ -84,8 +89,8 @@ type laneReader interface {
 
 var _ laneReader = (*admin.Service)(nil)
 
-// overdueAlerts reports the overdue deliveries that /statusz omits: those of tenants' own accounts, or all of them if
-// the dashboard is embedded in a server without that route.
+// overdueAlerts reports the overdue deliveries and receipts that /statusz omits: those of tenants' own accounts, or all
+// of them if the dashboard is embedded in a server without that route.
 func (d *Dashboard) overdueAlerts(v *request, queue func() (*queueView, error)) (all []alert, err error) {
 	if !d.mayReadQueue(v) {
 		return nil, nil
@@ -97,7 +102,8 @@ func (d *Dashboard) overdueAlerts(v *request, queue func() (*queueView, error)) 
 	lanes, err := d.lanes.get(v.Context(), "", reader.Queue)
 	_, monitored := d.desk.Health.(calls.Monitor)
 	isOmitted := func(a status.Account) bool { return !monitored || !a.BelongsToSite }
-	for _, p := range status.Overdue(lanes, isOmitted, d.policies(), v.now) {
+	deliveries := status.Overdue(lanes, isOmitted, d.policies(), v.now)
+	for _, p := range slices.Concat(deliveries, status.OverdueReceipts(lanes, isOmitted)) {
 		all = append(all, problemAlert(p, true))
 	}
 	return all, err

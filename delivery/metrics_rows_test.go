@@ -162,6 +162,13 @@ var metricRows = []struct {
 			time.Sleep(5 * time.Second)
 		}
 	}},
+	{"notifier_account_receipts_overdue", "shop", func(_ *testing.T, open engineStarter) {
+		w := open(withExpo(&fakeExpo{stalled: true}))
+		for i := range 5 {
+			w.accept(expoRequest(numberedKey(i)))
+		}
+		time.Sleep(15 * time.Minute)
+	}},
 	{"notifier_concurrency_limit", "shop", func(_ *testing.T, open engineStarter) {
 		w := open(func(c *delivery.Config, _ map[string]string) {
 			c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: &limitedProvider{capacity: 1, sent: map[string]int{}}}

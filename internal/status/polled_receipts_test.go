@@ -19,6 +19,8 @@ func TestOfQueue_PolledReceipts(t *testing.T) {
 		"one failed poll":        {Account{BelongsToSite: true, PollOutage: 10 * time.Second}, ""},
 		"failing polls":          {Account{BelongsToSite: true, PollOutage: time.Minute}, "Receipts cannot be fetched for expo.app"},
 		"revoked key":            {Account{BelongsToSite: true, View: rejecting}, "expo.app rejects nearly all messages; last response: InvalidCredentials"},
+		"overdue receipts":       {Account{BelongsToSite: true, ReceiptsOverdue: true}, "Pushes through expo.app have had no receipt"},
+		"a tenant's receipts":    {Account{ReceiptsOverdue: true}, ""},
 		"a tenant's own account": {Account{PollOutage: time.Hour, View: rejecting}, ""},
 	} {
 		accounts := map[AccountID]Account{{Channel: notifier.ChannelExpo, Name: "app"}: tc.account}

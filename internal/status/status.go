@@ -40,6 +40,8 @@ type Problem struct {
 	Detail string
 	// Remedy is public and optional.
 	Remedy string
+	// AfterSend is true if the affected deliveries are in the state sent, so none of them waits.
+	AfterSend bool
 }
 
 // Line describes the problem, with details if detailed is true.

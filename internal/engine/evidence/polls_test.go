@@ -283,7 +283,7 @@ func TestPolls_NoReceiptAppears(t *testing.T) {
 		for range maxTicketAge/time.Minute - 1 {
 			enginetest.Must(t, w.runAfter(time.Minute))
 		}
-		if got := len(w.provider.batches); got != 11 { // at 1, 2, 4 and up to 1,024 minutes
+		if got := len(w.provider.batches); got != 11 { // at 1, 2, 4, 8, 15, 30 and up to 960 minutes
 			t.Errorf("got %d requests, want 11", got)
 		}
 		if w.runAfter(time.Minute) == nil {

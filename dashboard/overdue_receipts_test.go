@@ -1,0 +1,67 @@
+package dashboard_test
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/status"
+)
+
+func TestOverview_OverdueReceipts(t *testing.T) {
+	t.Parallel()
+	const detailed = "bad: Pushes through expo.app have had no receipt for 15 minutes"
+	site := status.Account{BelongsToSite: true, ReceiptsOverdue: true}
+	own := status.Account{ReceiptsOverdue: true}
+	for name, tc := range map[string]struct {
+		account  status.Account
+		state    notifier.AccountState
+		embedded bool
+		// reader is the tenant of a key with only the read scope. Otherwise the caller is an operator.
+		reader string
+		want   string
+	}{
+		"the site's account":            {account: site, want: detailed},
+		"an account with another alert": {account: site, state: notifier.AccountPartlyFailing, want: detailed},
+		"embedded":                      {account: site, embedded: true, want: detailed},
+		"the site's reader":             {account: site, reader: "default", want: "bad: Pushes on expo have"},
+		"a customer":                    {account: site, reader: "acme"},
+		"a tenant's account":            {account: own, want: detailed},
+		"another tenant's account":      {account: own, reader: "default"},
+		"a tenant's paused account":     {account: status.Account{ReceiptsOverdue: true, Paused: true}},
+		"a tenant's working account":    {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFake(t)
+			tc.account.View = notifier.AccountView{Channel: notifier.ChannelExpo, Name: "app", State: cmp.Or(tc.state, notifier.AccountWorking)}
+			f.accounts = []notifier.AccountView{tc.account.View}
+			queue := status.Queue{Accounts: map[status.AccountID]status.Account{{Channel: notifier.ChannelExpo, Name: "app"}: tc.account}}
+			key := calls.Key{Name: "user", Tenant: tc.reader, Scopes: []calls.Scope{calls.ScopeRead}, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("key")))}
+			if tc.reader == "" {
+				key.Tenant = calls.DefaultTenant
+				key.Scopes = append(key.Scopes, calls.ScopeOperate)
+			}
+			cfg := f.config(key)
+			cfg.Inspector = laneInspector{queue: queue}
+			if !tc.embedded {
+				cfg.Desk.Health = &monitoredFake{fake: f, queue: queue}
+			}
+			got := alertsOf(newSite(cfg).submitForm(t, "/", "", url.Values{"key": {"key"}}))
+			got = slices.DeleteFunc(got, func(alert string) bool { return !strings.Contains(alert, "no receipt") })
+			if len(got) != min(len(tc.want), 1) {
+				t.Fatalf("got %q, want %q", got, tc.want)
+			}
+			for _, alert := range got {
+				if !strings.HasPrefix(alert, tc.want) || !strings.Contains(alert, "View sent") {
+					t.Errorf("got %q, want %q with a link to the sent pushes", alert, tc.want)
+				}
+			}
+		})
+	}
+}

@@ -1,6 +1,8 @@
 package expo_test
 
 import (
+	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -37,6 +39,28 @@ func TestPollReceipts(t *testing.T) {
 		got, err := sender.PollReceipts(t.Context(), []string{ticket})
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
 			t.Errorf("%s: %v (-want +got):\n%s", result, err, diff)
+		}
+	}
+}
+
+// Apple's and Google's codes explain a failure, but never change its reason.
+func TestPollReceipts_PlatformCodes(t *testing.T) {
+	t.Parallel()
+	for details, status := range map[string]string{
+		`"apns": {"reason": "BadDeviceToken", "statusCode": 400}`:     "DeveloperError APNs 400 BadDeviceToken",
+		`"fcm": {"error": "Unavailable", "httpStatus": 503}`:          "DeveloperError FCM 503 Unavailable",
+		`"fcm": {"error": "NotRegistered"}`:                           "DeveloperError FCM NotRegistered",
+		`"fcm": {"error": "ExponentPushToken[a]", "httpStatus": 400}`: "DeveloperError FCM 400",
+		`"apns": {"reason": "no such token 740f4707"}`:                "DeveloperError",
+		`"apns": "gone", "fcm": {"error": {}, "httpStatus": "400"}`:   "DeveloperError",
+	} {
+		sender := openSenderTo(t, func(w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprintf(w, `{"data": {"t": {"details": {%s, "error": "DeveloperError"}, "status": "error", "message": "Failed."}}}`, details)
+		})
+		want := []notifier.Receipt{{ProviderID: "t", State: notifier.StateRejected, Reason: notifier.ReasonRefused, ProviderStatus: status}}
+		got, err := sender.PollReceipts(t.Context(), []string{"t"})
+		if diff := cmp.Diff(want, got); err != nil || diff != "" {
+			t.Errorf("%s: %v (-want +got):\n%s", details, err, diff)
 		}
 	}
 }

@@ -17,6 +17,9 @@ func TestLoad_LiveActivity(t *testing.T) {
 		start  = "live_activity:\n  event: start\n  content-state: {}\n  attributes-type: Order\n  attributes: {id: '{{.id}}'}\n"
 		alert  = "title: Order {{.id}}\n"
 	)
+	withProps := func(props string) string {
+		return "live_activity:\n  event: update\n  content-state: {name: Order, props: '" + props + "'}\n"
+	}
 	for name, tc := range map[string]struct {
 		policy, apns string
 		dropsOverCap bool
@@ -33,6 +36,8 @@ func TestLoad_LiveActivity(t *testing.T) {
 		"update with a dropping cap": {apns: update, dropsOverCap: true, want: "warning: caps[0]: this cap could drop"},
 		"retried start":              {apns: alert + start, want: "order.yaml:1: warning: order: a retry after a lost response"},
 		"start without an alert":     {policy: "order: claim_first\n", apns: start, want: "apns.yaml:2: live_activity.event: start requires an alert"},
+		"expo-widgets":               {apns: withProps(`{"id": {{json .id}}}`)},
+		"unescaped JSON text":        {apns: withProps(`{"id": "{{.id}}"}`), want: "content-state.props: escape each value"},
 		"no state":                   {apns: alert + "live_activity: {event: end}\n", want: "apns.yaml:2: live_activity: requires content-state"},
 		"no event":                   {apns: alert + "live_activity: {content-state: {}}\n", want: "apns.yaml:2: live_activity: requires event"},
 		"unknown event":              {apns: strings.Replace(update, "update", "stop", 1), want: "apns.yaml:2: live_activity.event: must be start, update or end"},
@@ -65,6 +70,33 @@ func TestLoad_LiveActivity(t *testing.T) {
 		})
 		if len(got) != min(len(tc.want), 1) || !strings.Contains(fmt.Sprint(got), tc.want) {
 			t.Errorf("%s: got %v, want %q", name, got, tc.want)
+		}
+	}
+}
+
+// Only a cap that counts apns gets a warning, and following its advice ends the warning.
+func TestLoad_LiveActivityCaps(t *testing.T) {
+	t.Parallel()
+	for settings, want := range map[string]string{
+		"on: [apns, sms]":             "set then: defer",
+		"scope: address":              "set then: defer",
+		"scope: tenant":               "set then: pause",
+		"scope: address, then: defer": "",
+		"scope: tenant, then: pause":  "",
+		"scope: tenant, on: [sms]":    "",
+		"scope: country":              "",
+		"on: [sms]":                   "",
+	} {
+		dir := writeFiles(t, map[string]string{
+			FileName:                    "",
+			"policies/order.yaml":       "order: claim_first\nexpires_after: 24h\nchannels: [apns, sms]\ncaps: [{name: c, limit: 9, window: 1m, " + settings + "}]\n",
+			"templates/order/apns.yaml": "live_activity: {event: update, content-state: {status: ready}}\n",
+			"templates/order/sms.yaml":  "text: Your order is ready.\n",
+		})
+		got := loadProject(t, Sources{File: filepath.Join(dir, FileName)}).Problems
+		got = slices.DeleteFunc(got, func(p strictyaml.Problem) bool { return !strings.HasPrefix(p.Message, "caps") })
+		if len(got) != min(len(want), 1) || !strings.Contains(fmt.Sprint(got), want) {
+			t.Errorf("%s: got %v, want %q", settings, got, want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-# Used for apns, fcm and webpush. Each field is a Go template over the request's data.
+# Used for every push channel. Each field is a Go template over the request's data.
 # Every variable must be declared in the policy.
 title: Order {{.order_id}} is on its way
 body: "{{.carrier}} has your parcel."

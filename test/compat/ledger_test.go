@@ -85,6 +85,10 @@ type recording struct {
 	// Secrets lists the secrets with which the release signed each webhook, by the names in IDs. It is set only in
 	// recordings from 0.12.0 onwards.
 	Secrets map[string][]string
+
+	// Pushes holds the requests that the release sent to APNs and Expo, by the names in IDs, without the fields that
+	// depend on the time of the attempt. It is set only in recordings from 0.14.0 onwards.
+	Pushes map[string]map[string]any
 }
 
 // finishedGroups names the groups whose deliveries have all finished and must not change.

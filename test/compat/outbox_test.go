@@ -65,7 +65,7 @@ func (s surface) addOutboxColumns(t *testing.T) {
 	s.addRows(t, db, `SELECT concat_ws(' ', 'column', column_name, data_type) FROM information_schema.columns WHERE table_name = 'notifier_outbox'`)
 }
 
-// relayOutbox forwards rows from the released table. It records their results and the relay's metrics.
+// relayOutbox forwards rows from the released table. It records their results, and the relay's metrics and health checks.
 func (s surface) relayOutbox(t *testing.T, r release) {
 	t.Helper()
 	schema, err := os.ReadFile(r.file("outbox.sql"))
@@ -95,5 +95,10 @@ func (s surface) relayOutbox(t *testing.T, r release) {
 		return pending == 0
 	})
 	s.addRows(t, db, `SELECT format('row %s: %s notification_id=%s error=%s', message->>'key', state, left(notification_id, 4), error IS NOT NULL) FROM notifier_outbox`)
-	s.addServedMetrics(t, &service{url: "http://" + listen}, nil)
+	monitoring := &service{url: "http://" + listen}
+	s.addServedMetrics(t, monitoring, nil)
+	for _, request := range []string{"GET /healthz", "GET /statusz"} {
+		response, _ := monitoring.sendRequest(t, request, "")
+		s.add("%s: %d", request, response.StatusCode)
+	}
 }

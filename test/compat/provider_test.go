@@ -30,11 +30,11 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// provider accepts webhooks, Web Push, FCM, SMS and email. Unlike the simulator, it does not verify
+// provider accepts webhooks, Web Push, APNs, FCM, Expo, SMS and email. Unlike the simulator, it does not verify
 // signatures or encryption, because the stored ledgers were written with other keys.
 type provider struct {
 	web    *httptest.Server
-	push   *httptest.Server // FCM requires HTTP/2 over TLS
+	push   *httptest.Server // APNs and FCM require HTTP/2 over TLS
 	mail   net.Listener
 	signer *eventSigner
 
@@ -44,6 +44,7 @@ type provider struct {
 	emails    map[string]string         // the latest, by address
 	texts     map[string]string         // the latest SMS, by number
 	webhooks  map[string]webhookRequest // the latest, by path
+	pushes    map[string]map[string]any // the latest to APNs or Expo, by token
 	batches   []eventBatch              // without retries
 }
 
@@ -69,13 +70,24 @@ const (
 // newProvider starts a provider with the certificate in dir, and makes it the token endpoint of the FCM account there.
 func newProvider(t *testing.T, dir string) *provider {
 	t.Helper()
-	p := &provider{sent: map[string]int{}, emails: map[string]string{}, texts: map[string]string{}, webhooks: map[string]webhookRequest{}}
+	p := &provider{
+		sent:     map[string]int{},
+		emails:   map[string]string{},
+		texts:    map[string]string{},
+		webhooks: map[string]webhookRequest{},
+		pushes:   map[string]map[string]any{},
+	}
 	p.signer = newEventSigner(t, dir)
 	p.web = httptest.NewServer(http.HandlerFunc(p.serveHTTP))
 	t.Cleanup(p.web.Close)
 	certificate, err := tls.LoadX509KeyPair(filepath.Join(dir, "server.pem"), filepath.Join(dir, "server-key.pem"))
 	must(t, err)
-	p.push = httptest.NewUnstartedServer(http.HandlerFunc(p.serveFCM))
+	routes := http.NewServeMux()
+	routes.HandleFunc("/3/device/{token}", p.serveAPNs)
+	routes.HandleFunc("/--/api/v2/push/send", p.serveExpo)
+	routes.HandleFunc("/token", p.serveFCM)
+	routes.HandleFunc("/v1/projects/", p.serveFCM)
+	p.push = httptest.NewUnstartedServer(routes)
 	p.push.EnableHTTP2, p.push.TLS = true, &tls.Config{Certificates: []tls.Certificate{certificate}}
 	p.push.StartTLS()
 	t.Cleanup(p.push.Close)

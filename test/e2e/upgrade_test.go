@@ -127,49 +127,24 @@ func (u *upgrade) message(typ string, n, version int) message {
 	return m
 }
 
-// The procedure in docs/operations/upgrade.md, under load, delivers every message exactly once.
-func TestUpgrade_UnderLoad(t *testing.T) {
-	t.Run("previous", func(t *testing.T) { testRollingUpgrade(t, previousRelease) })
-	t.Run("older", func(t *testing.T) { testRollingUpgrade(t, olderRelease) })
-	t.Run("unfinished", func(t *testing.T) { testRollingUpgrade(t, unfinishedRelease) })
-}
-
-func testRollingUpgrade(t *testing.T, from oldRelease) {
-	u := startOldRelease(t, from, 3)
+// startLoad sends notifications of both orders to all nodes.
+func (u *upgrade) startLoad() *flood {
 	f := &flood{c: u.cluster, to: func(n int) map[string][]map[string]string { return addressesFor(u.sim, "apns", n) }, stop: make(chan struct{})}
 	f.start("claim_first", 20*time.Millisecond, 1_000_000)
 	f.start("send_first", 20*time.Millisecond, 2_000_000)
-	traffic := func() {
-		before := f.count("")
-		testkit.Eventually(t, "more notifications are accepted", func() bool { return f.count("") >= before+200 })
-	}
-	traffic()
-	u.migrate()
-	if from == previousRelease { // older releases cannot start on the new schema
-		u.nodes[2].stop()
-		u.nodes[2].start()
-	}
-	var ids []string
-	for i, s := range u.nodes {
-		traffic()
-		if u.lockedOut {
-			u.run(u.current, 1, "still connected", "migrate", "-finish")
-		}
-		u.replace(s)
-		if !u.lacksRoutes { // routes and entity versions keep working while old nodes run
-			ids = append(ids, s.mustSend(u.message("routed", 10+i, 0), false), s.mustSend(u.message("send_first", 20+i, 1), false))
-		}
-	}
-	traffic()
-	if u.lockedOut {
-		u.run(u.current, 0, "upgrade finished", "migrate", "-finish")
-		u.run(u.previous, 1, "schema", "serve")
-	}
-	u.run(u.current, 0, "already finished", "migrate", "-finish")
-	for i, s := range u.nodes {
-		ids = append(ids, s.mustSend(u.message("claim_first", i+1, 1), false))
-	}
-	traffic()
+	return f
+}
+
+func (u *upgrade) awaitTraffic(f *flood) {
+	u.t.Helper()
+	before := f.count("")
+	testkit.Eventually(u.t, "more notifications are accepted", func() bool { return f.count("") >= before+200 })
+}
+
+// checkSentOnce ends the load, and checks that its notifications, and those in ids, each reached the provider once.
+func (u *upgrade) checkSentOnce(f *flood, ids []string) {
+	t := u.t
+	t.Helper()
 	f.end(t)
 	u.awaitAllFinished()
 
@@ -190,6 +165,46 @@ func testRollingUpgrade(t *testing.T, from oldRelease) {
 		t.Error("messages were lost or duplicated")
 	}
 	u.checkLedger()
+}
+
+// The procedure in docs/operations/upgrade.md, under load, delivers every message exactly once.
+func TestUpgrade_UnderLoad(t *testing.T) {
+	t.Run("previous", func(t *testing.T) { testRollingUpgrade(t, previousRelease) })
+	t.Run("older", func(t *testing.T) { testRollingUpgrade(t, olderRelease) })
+	t.Run("unfinished", func(t *testing.T) { testRollingUpgrade(t, unfinishedRelease) })
+}
+
+func testRollingUpgrade(t *testing.T, from oldRelease) {
+	u := startOldRelease(t, from, 3)
+	f := u.startLoad()
+	u.awaitTraffic(f)
+	u.migrate()
+	if from == previousRelease { // older releases cannot start on the new schema
+		u.nodes[2].stop()
+		u.nodes[2].start()
+	}
+	var ids []string
+	for i, s := range u.nodes {
+		u.awaitTraffic(f)
+		if u.lockedOut {
+			u.run(u.current, 1, "still connected", "migrate", "-finish")
+		}
+		u.replace(s)
+		if !u.lacksRoutes { // routes and entity versions keep working while old nodes run
+			ids = append(ids, s.mustSend(u.message("routed", 10+i, 0), false), s.mustSend(u.message("send_first", 20+i, 1), false))
+		}
+	}
+	u.awaitTraffic(f)
+	if u.lockedOut {
+		u.run(u.current, 0, "upgrade finished", "migrate", "-finish")
+		u.run(u.previous, 1, "schema", "serve")
+	}
+	u.run(u.current, 0, "already finished", "migrate", "-finish")
+	for i, s := range u.nodes {
+		ids = append(ids, s.mustSend(u.message("claim_first", i+1, 1), false))
+	}
+	u.awaitTraffic(f)
+	u.checkSentOnce(f, ids)
 }
 
 // An old node that was frozen during "migrate -finish" sends nothing afterwards.

@@ -1,0 +1,119 @@
+//go:build compat
+
+package e2e
+
+import (
+	"encoding/json"
+	"os"
+	"testing"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+// The rollback in docs/operations/upgrade.md, under load, delivers every message exactly once. The previous release
+// recognizes and sends the notifications that the current one left in the ledger.
+func TestUpgrade_RollBackUnderLoad(t *testing.T) {
+	u := startOldRelease(t, previousRelease, 3)
+	f := u.startLoad()
+	u.awaitTraffic(f)
+	u.migrate()
+	for _, s := range u.nodes {
+		u.replace(s)
+	}
+	if !u.lockedOut {
+		u.run(u.current, 0, "already finished", "migrate", "-finish")
+	}
+	u.awaitTraffic(f)
+	// Nodes apply another node's pause after a delay, so only one node runs while the messages are being held.
+	for _, s := range u.nodes[1:] {
+		s.stop()
+	}
+	held := []heldMessage{
+		holdMessage(t, u.nodes[0], u.message("routed", 1, 0)),
+		holdMessage(t, u.nodes[0], u.message("keyed", 2, 1)),
+	}
+	for _, s := range u.nodes[1:] {
+		s.start()
+	}
+
+	for _, s := range u.nodes {
+		restartWithBinary(s, u.previous)
+		u.awaitTraffic(f)
+	}
+	var ids []string
+	for _, m := range held {
+		m.replayAndResume(t, u.nodes[0])
+		ids = append(ids, m.id)
+	}
+	u.checkSentOnce(f, ids)
+}
+
+func TestUpgrade_RollBackSQLite(t *testing.T) {
+	sim := startProviders(t)
+	previous := os.Getenv(previousRelease.variable)
+	s := newServer(t, previous, writeInstallation(t, sim, 0, releasedPolicies()))
+	s.start()
+	restartWithBinary(s, testkit.Binary(t))
+	u := upgrade{sim: sim}
+	var held []heldMessage
+	for i, order := range []string{"claim_first", "send_first"} {
+		s.awaitFinished([]string{s.mustSend(u.message(order, 10+i, 0), false)})
+		held = append(held, holdMessage(t, s, u.message(order, 20+i, 0)))
+	}
+
+	restartWithBinary(s, previous)
+	if got := len(sim.Effects()); got != 2 {
+		t.Fatalf("got %d provider requests before the resume, want 2", got)
+	}
+	for _, m := range held {
+		m.replayAndResume(t, s)
+	}
+	s.stop()
+	if got := len(sim.Effects()); got != 4 {
+		t.Errorf("got %d provider requests, want 4", got)
+	}
+}
+
+// restartWithBinary checks a node's configuration with bin, and restarts the node with it.
+func restartWithBinary(s *server, bin string) {
+	s.t.Helper()
+	if stdout, stderr, code := runToExit(bin, s.dir, "check"); code != 0 {
+		s.t.Fatalf("check: got exit code %d\n%s%s", code, stdout, stderr)
+	}
+	s.stop()
+	s.bin = bin
+	s.start()
+}
+
+// heldMessage is an accepted message whose type is paused.
+type heldMessage struct {
+	message
+	id    string
+	pause string
+}
+
+func holdMessage(t *testing.T, s *server, m message) heldMessage {
+	t.Helper()
+	out := s.wantCommand(t, 0, "", "pause", "-type", m.Type, "-why", "test", "-json")
+	var pause struct{ ID string }
+	requireNoError(t, json.Unmarshal([]byte(out), &pause))
+	id := s.mustSend(m, false)
+	testkit.Eventually(t, m.Key+" is held", func() bool {
+		n, ok := s.getNotification(id)
+		return ok && n.Deliveries[0].Reason == notifier.ReasonPaused
+	})
+	return heldMessage{message: m, id: id, pause: pause.ID}
+}
+
+// replayAndResume checks that s recognizes the message's idempotency key, and sends the message after a resume.
+func (m heldMessage) replayAndResume(t *testing.T, s *server) {
+	t.Helper()
+	if id := s.mustSend(m.message, false); id != m.id {
+		t.Errorf("replay of %s: got %s, want %s", m.Key, id, m.id)
+	}
+	s.wantCommand(t, 0, "", "resume", m.pause, "-why", "test")
+	if n := s.awaitFinished([]string{m.id})[0]; n.State != notifier.StateSent {
+		t.Errorf("%s: got %s, want sent", m.Key, n.State)
+	}
+}

@@ -147,11 +147,11 @@ func isLoopback(host string) bool {
 	return host == "localhost" || err == nil && ip.Unmap().IsLoopback()
 }
 
-// checkStores validates the storage settings. Errors omit the URLs, which may contain passwords.
-func (c *checker) checkStores() {
+// checkLedger validates the ledger's URL, and reports whether several nodes can share that ledger.
+func (c *checker) checkLedger() (shared bool) {
 	// Require "://", or the driver would parse the value as keyword=value pairs.
 	scheme, _, _ := strings.Cut(c.Ledger, "://")
-	shared := scheme == "postgres" || scheme == "postgresql"
+	shared = scheme == "postgres" || scheme == "postgresql"
 	switch {
 	case c.LedgerFile != "":
 	case shared:
@@ -161,6 +161,12 @@ func (c *checker) checkStores() {
 	default:
 		c.addError(at("ledger"), "invalid ledger URL: must be sqlite:PATH, such as sqlite:notifier.db, or postgres://user:password@host/database")
 	}
+	return shared
+}
+
+// checkStores validates the storage settings. Errors omit the URLs, which may contain passwords.
+func (c *checker) checkStores() {
+	shared := c.checkLedger()
 	c.checkClaims(shared)
 	c.checkAcceptedSettings(shared)
 	c.checkRetention(shared)

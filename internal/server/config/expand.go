@@ -164,6 +164,15 @@ func (e *expander) resolvePath(name string) string {
 	return filepath.Join(e.dir, name)
 }
 
+// resolveLedgerFile returns the path in a SQLite ledger's URL, or "" for any other URL.
+func (e *expander) resolveLedgerFile(url string) string {
+	name, ok := strings.CutPrefix(url, "sqlite:")
+	if !ok {
+		return ""
+	}
+	return e.resolveSetting(at("ledger"), name)
+}
+
 // resolveSetting is like resolvePath for a setting that takes a path. It rejects a file's content, which is often a
 // private key, because the error from opening it would quote it.
 func (e *expander) resolveSetting(path []any, name string) string {

@@ -3,6 +3,8 @@ package suppression
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -116,5 +118,22 @@ func TestUnsubscribe_WaitsForTheLedger(t *testing.T) {
 				t.Errorf("an outage of %s: got %+v, %v; want the code %q", outage, s, err, want)
 			}
 		})
+	}
+}
+
+func TestUnsubscribe_LogsTheDelivery(t *testing.T) {
+	t.Parallel()
+	f := enginetest.New(t, sqlite.Open)
+	var log strings.Builder
+	f.Log = slog.New(slog.NewTextHandler(&log, nil))
+	m := newManager(t, f, "secret")
+	d := &f.Lease("k").Delivery
+	token := m.links.encrypt(d)
+	_, err := m.Unsubscribe(token, "one click")
+	enginetest.Must(t, err)
+	for text, want := range map[string]bool{" delivery=" + d.ID.String(): true, token: false, d.Address.Value: false} {
+		if got := strings.Contains(log.String(), text); got != want {
+			t.Errorf("the log contains %q: got %t, want %t\n%s", text, got, want, &log)
+		}
 	}
 }

@@ -93,6 +93,7 @@ func Run(t *testing.T, open Open) {
 		{"route restart", routeRestartRows},
 		{"route outcome", routeOutcomeRows()},
 		{"resolve", resolveRows},
+		{"resolve after a restore", lostSendRows},
 		{"pause", pauseRows},
 		{"suppression", suppressionRows},
 		{"opt-outs reported by providers", optOutRows},

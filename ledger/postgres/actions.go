@@ -13,7 +13,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// Resolve records a manual resolution without modifying the outcome. It is idempotent.
+// Resolve records a manual resolution without modifying the outcome. It is idempotent. During a
+// notifier.PauseRewound, a forced resolution as sent also ends a waiting delivery.
 func (l *Ledger) Resolve(ctx context.Context, tenant string, r notifier.Resolution) (already bool, err error) {
 	result, err := action.Only(l.ResolveMany(ctx, tenant, []notifier.DeliveryID{r.ID}, r))
 	return result.Already, err
@@ -27,7 +28,14 @@ func (l *Ledger) Redrive(ctx context.Context, tenant string, r notifier.Redrive)
 
 // ResolveMany resolves deliveries in one commit. It is meant for the delivery engine.
 func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Resolution) ([]action.Result, error) {
-	return l.applyAction(ctx, tenant, ids, route.Resolve(&r), r.DryRun, func(tx pgx.Tx, now time.Time, all loaded) error {
+	plan, err := route.Resolve(ctx, &r, l.Pauses)
+	if err != nil {
+		return nil, err
+	}
+	return l.applyAction(ctx, tenant, ids, plan, r.DryRun, func(tx pgx.Tx, now time.Time, all loaded) error {
+		if err := l.storePlans(ctx, tx, all, now, ""); err != nil {
+			return err
+		}
 		var resolved []notifier.DeliveryID
 		for _, n := range all.byID {
 			resolved = append(resolved, n.Plan.Resolve...)

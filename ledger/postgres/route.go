@@ -179,6 +179,9 @@ func (l *Ledger) storePlans(ctx context.Context, tx pgx.Tx, all loaded, now time
 	created := map[int64][]*route.Delivery{}
 	for id, n := range all.byID {
 		nid := [16]byte(id)
+		for _, lost := range n.Plan.LostSends {
+			c.recordLostAttempt(all.queued[lost])
+		}
 		for _, e := range n.Plan.End {
 			c.endDelivery(all.queued[e.ID], ledger.ClosedCancel, e.State, e.Reason)
 		}
@@ -210,6 +213,13 @@ func (l *Ledger) storePlans(ctx context.Context, tx pgx.Tx, all loaded, now time
 		}
 	}
 	return c.flush(ctx, tx)
+}
+
+// recordLostAttempt adds a route.LostAttempt to a delivery that is about to end.
+func (c *writeBuffer) recordLostAttempt(h *lockedRow) {
+	h.fence++
+	h.Maybe++
+	c.recordAttempt(h, ledger.EndedLapsed, route.LostAttempt(), true)
 }
 
 // storeRedrives stores redrives that share a day and an operator. Even those that are due go into the later table,

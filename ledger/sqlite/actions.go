@@ -10,7 +10,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// Resolve records a manual resolution without modifying the outcome. It is idempotent.
+// Resolve records a manual resolution without modifying the outcome. It is idempotent. During a
+// notifier.PauseRewound, a forced resolution as sent also ends a waiting delivery.
 func (l *Ledger) Resolve(ctx context.Context, tenant string, r notifier.Resolution) (already bool, err error) {
 	result, err := action.Only(l.ResolveMany(ctx, tenant, []notifier.DeliveryID{r.ID}, r))
 	return result.Already, err
@@ -24,7 +25,14 @@ func (l *Ledger) Redrive(ctx context.Context, tenant string, r notifier.Redrive)
 
 // ResolveMany resolves deliveries in one commit. It is meant for the delivery engine.
 func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Resolution) ([]action.Result, error) {
-	return l.applyAction(ctx, tenant, ids, route.Resolve(&r), r.DryRun, func(w *writer, n *loaded) error {
+	plan, err := route.Resolve(ctx, &r, l.Pauses)
+	if err != nil {
+		return nil, err
+	}
+	return l.applyAction(ctx, tenant, ids, plan, r.DryRun, func(w *writer, n *loaded) error {
+		if err := w.storePlan(n, ""); err != nil {
+			return err
+		}
 		for _, id := range n.Plan.Resolve {
 			if err := w.recordAction(id, notifier.EvidencePerson, ledger.Said(r.Sent), r.By, r.Why, ""); err != nil {
 				return err

@@ -27,8 +27,8 @@ func Public(results []Cancelled, err error) (out []notifier.Cancelled, _ error) 
 	return out, err
 }
 
-// Result is the result of resolving or redriving one delivery. A resolution sets only Err
-// and Already.
+// Result is the result of resolving or redriving one delivery. A resolution sets only Err,
+// Already and Ended.
 type Result struct {
 	// Err is a *notifier.Error if the delivery does not exist or does not allow the action.
 	Err error
@@ -37,6 +37,8 @@ type Result struct {
 	Lane notifier.Lane
 	// Parked lists the channels of the deliveries that a redrive created for the later hops of a route.
 	Parked []notifier.Channel
+	// Ended is set if a resolution ended a waiting delivery. It lists that delivery and the hops that were abandoned.
+	Ended []notifier.Swept
 }
 
 // Wait identifies one wait of a pending delivery. Requeuing the delivery starts another.

@@ -76,6 +76,7 @@ func (r *Report) printComparison(w io.Writer) {
 	if log.Resolved > 0 {
 		fmt.Fprintf(w, "resolved %s as sent\n", phrase.Count(log.Resolved, "unknown outcome"))
 	}
+	fmt.Fprintf(w, "unfinished deliveries that have already arrived: %d\n", log.UnfinishedArrived)
 }
 
 func printOmitted(w io.Writer, total int) {

@@ -101,9 +101,17 @@ func (l singleLedger) Find(context.Context, notifier.ID) (*notifier.Notification
 	return l.n, nil
 }
 
-func (singleLedger) ResolveSent(context.Context, notifier.DeliveryID) (bool, error) { return true, nil }
+func (l singleLedger) ResolveSent(_ context.Context, id notifier.DeliveryID) (bool, error) {
+	return l.n.Deliveries[id.Ordinal].State.Finished(), nil
+}
 
 func runWithLog(t *testing.T, n *notifier.Notification, o Options, f providerlog.Format, text string) *Report {
+	t.Helper()
+	o.Settle = true
+	return runOnLedger(t, singleLedger{n}, o, f, text)
+}
+
+func runOnLedger(t *testing.T, ledger Ledger, o Options, f providerlog.Format, text string) *Report {
 	t.Helper()
 	log, err := NewLog()
 	if err != nil {
@@ -114,8 +122,8 @@ func runWithLog(t *testing.T, n *notifier.Notification, o Options, f providerlog
 	if err := log.Load(t.Context(), "log", strings.NewReader(text), &f); err != nil {
 		t.Fatal(err)
 	}
-	o.Log, o.Since, o.Until, o.Settle = log, noon.Add(-time.Hour), noon.Add(time.Hour), true
-	report, err := Run(t.Context(), singleLedger{n}, o)
+	o.Log, o.Since, o.Until = log, noon.Add(-time.Hour), noon.Add(time.Hour)
+	report, err := Run(t.Context(), ledger, o)
 	if err != nil {
 		t.Fatal(err)
 	}

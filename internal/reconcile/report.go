@@ -93,6 +93,8 @@ type LogSummary struct {
 	// First and Last are the times of the earliest and the latest record.
 	First time.Time `json:"first,omitzero"`
 	Last  time.Time `json:"last,omitzero"`
+	// UnfinishedArrived counts the unfinished deliveries that have arrived, so that another attempt would be a duplicate.
+	UnfinishedArrived int `json:"unfinished_arrived"`
 	// Unmatched counts the messages in the time range that belong to no delivery.
 	Unmatched       int          `json:"unmatched"`
 	Resolved        int          `json:"resolved"`

@@ -26,6 +26,8 @@ func TestBackupPage_Litestream(t *testing.T) {
 			t.Fatalf("got the pauses %q, want %d", list, wantPauses)
 		}
 	}
+	r.startNode() // creates the ledger
+	r.stopNode()
 	start(0)
 	for _, name := range []string{"ann", "bob"} {
 		r.sendOnce(name)
@@ -37,6 +39,8 @@ func TestBackupPage_Litestream(t *testing.T) {
 		r.stopNode()
 
 		r.run("rm notifier.db")
+		r.wantBlockToFail(`REPLICA_URL="$REPLICA_URL/misspelled" sh start.sh`, "no matching backup")
+		r.run("test ! -e notifier.db")
 		start(1)
 		r.wantOutput("notifier status -key "+name, "(erased)")
 		r.run("notifier resume $(notifier pauses | grep ledger_rewound | cut -d' ' -f1)")

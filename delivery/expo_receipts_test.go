@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // fakeExpo accepts every push, and reports its result in a polled receipt.
@@ -142,12 +143,12 @@ func (n expoNode) wantOverdue(want bool) {
 	}
 }
 
-// Two nodes of three stop getting receipts. Only those report it, until Expo catches up, and nothing is resent.
-func TestExpo_OverdueReceiptsOnThreeNodes(t *testing.T) {
+// Only the nodes that get no receipts report it, until Expo catches up. Nothing is resent.
+func TestExpo_OverdueReceiptsOnEachNode(t *testing.T) {
 	t.Parallel()
 	runFleet(t, func(f *fleet) {
 		const pushes = 60
-		stalled := []bool{true, true, false}
+		stalled := testkit.Size([]bool{true}, []bool{true, true, false})
 		nodes := make([]expoNode, len(stalled))
 		for i := range nodes {
 			n := &nodes[i]

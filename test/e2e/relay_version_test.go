@@ -14,7 +14,7 @@ import (
 
 func TestRelay_ReportsItsVersion(t *testing.T) {
 	t.Parallel()
-	cmd := exec.Command(testkit.Binary(t), "relay", "-server", "http://"+testkit.FreeAddress(t), "-listen", anyPort)
+	cmd := exec.CommandContext(t.Context(), testkit.Binary(t), "relay", "-server", "http://"+testkit.FreeAddress(t), "-listen", anyPort)
 	cmd.Env = []string{"NOTIFIER_RELAY_SOURCE=" + relaytest.NewKafka(t, nil).URL()}
 	output := startAndCapture(t, cmd, servertest.Start)
 	awaitOutput := func(pattern string) string {

@@ -3,6 +3,7 @@ package relay
 import (
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -20,7 +21,7 @@ func TestOutboxSchema_Grants(t *testing.T) {
 	defer conn.Close(t.Context())
 	page, err := os.ReadFile("../../docs/guides/outbox.md")
 	check(t, err)
-	manualStep := regexp.MustCompile("ALTER FUNCTION [^`]+").Find(page)
+	manualStep := regexp.MustCompile("ALTER FUNCTION .*\nREVOKE .*").Find(page)
 
 	createRole := func(name string) string {
 		return "CREATE ROLE " + name + "; ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO " + name + ";"
@@ -79,5 +80,27 @@ func TestOutboxSchema_RestoresMissingIndex(t *testing.T) {
 	check(t, db.Pool.QueryRow(t.Context(), `SELECT count(*) FROM pg_indexes WHERE indexname = 'notifier_outbox_due'`).Scan(&indexes))
 	if indexes != 2 {
 		t.Errorf("got %d indexes, want one in each schema", indexes)
+	}
+}
+
+// If the function cannot be changed, revoking the grants would fail the application's transactions.
+func TestOutboxSchema_FailedStepKeepsGrants(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/guides/outbox.md")
+	check(t, err)
+	block := string(regexp.MustCompile("```sql\n([^`]*ALTER FUNCTION [^`]+)").FindSubmatch(page)[1])
+	conn, err := pgx.Connect(t.Context(), servertest.SharedPostgres(t).Database(t))
+	check(t, err)
+	defer conn.Close(t.Context())
+	_, err = conn.Exec(t.Context(), outbox.Schema+"GRANT INSERT ON notifier_outbox TO pg_monitor")
+	check(t, err)
+
+	for statement := range strings.Lines(strings.ReplaceAll(block, "anon, authenticated", "pg_monitor")) {
+		_, _ = conn.Exec(t.Context(), statement) // psql also continues after an error
+	}
+	var granted bool
+	check(t, conn.QueryRow(t.Context(), "SELECT has_table_privilege('pg_monitor', 'notifier_outbox', 'INSERT')").Scan(&granted))
+	if !granted {
+		t.Error("the grant was revoked although the function does not exist")
 	}
 }

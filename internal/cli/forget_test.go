@@ -15,3 +15,23 @@ func TestPrintTimeline_ErasedRecipient(t *testing.T) {
 		t.Errorf("got %q, want it to contain %q", out.String(), want)
 	}
 }
+
+func TestForget_WarnsIfNothingMatches(t *testing.T) {
+	t.Parallel()
+	shop := serveWithKeys(t)("shop")
+	shop.mustRun(sendArgs("", nil)...)
+	for _, c := range []struct{ args, stdout, stderr string }{
+		{"ann@example.com", "0 notifications erased", nothingToEraseWarning},
+		{"ann@example.com -yes", "0 notifications erased", nothingToEraseWarning},
+		{"ann@example.com -dry-run", "dry run: 0 notifications erased", nothingToEraseWarning},
+		{"ann@example.com -json", `"erased"`, nothingToEraseWarning},
+		{"u_42 -dry-run", "dry run: 1 notification erased", ""},
+		{"u_42 -yes", "1 notification erased", ""},
+		{"u_42 -yes", "0 notifications erased", nothingToEraseWarning},
+	} {
+		stdout, stderr, code := shop.run(strings.Fields("forget -recipient " + c.args)...)
+		if code != 0 || !strings.Contains(stdout, c.stdout) || stderr != c.stderr {
+			t.Errorf("%s: got %d, %q, %q; want 0, %q, %q", c.args, code, stdout, stderr, c.stdout, c.stderr)
+		}
+	}
+}

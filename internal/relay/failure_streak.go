@@ -19,6 +19,8 @@ const (
 	burstWindow = 30 * time.Second
 	// streakTimeout ends an alarm that no failure renews, because another relay may get all the valid records.
 	streakTimeout = 15 * time.Minute
+	// An expiry before firstPlausibleYear, such as the Unix epoch, is the producer's error and not a late record.
+	firstPlausibleYear = 1980
 )
 
 // failureStreak detects that every new record fails although the server is reachable. The producer's writes still
@@ -51,7 +53,7 @@ func (s *failureStreak) observe(r *record, m *message, v verdict) {
 // aftermath, and key_reused means that the original message is stored.
 func extendsStreak(m *message) bool {
 	if !time.Now().Before(m.expires) {
-		return false
+		return m.expires.UTC().Year() < firstPlausibleYear
 	}
 	if e := asRejection(m.result.Err); e != nil {
 		return e.Code != notifier.CodeKeyReused && !isPastLifetime(e)

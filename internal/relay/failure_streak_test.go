@@ -105,6 +105,7 @@ func TestFailureStreak_IsReportedUntilARecordIsAccepted(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]streakCase{
 		"missing variable":       {problem: "data_missing"},
+		"expiry at the epoch":    {problem: "invalid", edit: withBody(`{"key":"bad","expires_at":"1970-01-01T00:00:00.000Z"}`)},
 		"unknown type":           {problem: "unknown_type"},
 		"invalid created_at":     {problem: `{"status":400,"code":"invalid","field":"created_at"}`},
 		"too early for a broker": {problem: distantSendAt},

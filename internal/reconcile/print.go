@@ -77,6 +77,9 @@ func (r *Report) printComparison(w io.Writer) {
 		fmt.Fprintf(w, "resolved %s as sent\n", phrase.Count(log.Resolved, "unknown outcome"))
 	}
 	fmt.Fprintf(w, "unfinished deliveries that have already arrived: %d\n", log.UnfinishedArrived)
+	if log.HeldUnchecked > 0 {
+		fmt.Fprintf(w, "warning: held deliveries that were not checked, because the log is empty or lacks their IDs: %d\n", log.HeldUnchecked)
+	}
 }
 
 func printOmitted(w io.Writer, total int) {

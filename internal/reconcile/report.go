@@ -95,6 +95,8 @@ type LogSummary struct {
 	Last  time.Time `json:"last,omitzero"`
 	// UnfinishedArrived counts the unfinished deliveries that have arrived, so that another attempt would be a duplicate.
 	UnfinishedArrived int `json:"unfinished_arrived"`
+	// HeldUnchecked counts the deliveries that wait during a pause, and that the log has no way to identify.
+	HeldUnchecked int `json:"held_unchecked"`
 	// Unmatched counts the messages in the time range that belong to no delivery.
 	Unmatched       int          `json:"unmatched"`
 	Resolved        int          `json:"resolved"`

@@ -34,7 +34,7 @@ func TestSettle_UnknownDeliveryWithASlowPostfixClock(t *testing.T) {
 	const lines = "%s mx postfix/cleanup[1]: A: message-id=<key@example.com>\n%[1]s mx postfix/qmgr[2]: A: from=<>\n"
 	n := notification(notifier.OrderClaimFirst, "unknown lost")
 	n.Deliveries[0].CollapseID = "key"
-	log := fmt.Sprintf(lines, noon.Add(-2*maxMailServerLag).Format(time.RFC3339))
+	log := fmt.Sprintf(lines, noon.Add(-2*maxLogLag).Format(time.RFC3339))
 	if got := runWithLog(t, n, Options{}, providerlog.Format{}, log).Log.Resolved; got != 1 {
 		t.Errorf("got %d resolved deliveries, want 1", got)
 	}

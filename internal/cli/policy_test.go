@@ -66,7 +66,7 @@ data: {host: {filled: true}}
 		"retry.max_unknown.email default 3",
 		"caps[0].then default suppress", // the policy's list replaces the default list
 		"quiet_hours.zone _defaults.yaml:3 Europe/Paris")
-	wantLines(t, show("weekly_digest"), "caps[0].scope weekly_digest.yaml:33 tenant")
+	wantLines(t, show("weekly_digest"), "caps[0].scope weekly_digest.yaml:34 tenant")
 	wantLines(t, show("plain"), "caps[0].then _defaults.yaml:2 defer")
 
 	var report policyReport

@@ -40,10 +40,13 @@ func markedBlocks(t *testing.T, page string, count int) (blocks []string) {
 	return blocks
 }
 
+// statusCheck follows each block, because bash -e ignores a failure within a chain of &&.
+const statusCheck = "test $? = 0\n"
+
 // withReaderChecks adds what a reader does before the next block: check that the block succeeded, and wait for a server
 // that it started.
 func withReaderChecks(block string) string {
-	block += "test $? = 0\n" // bash -e ignores a failure within a chain of &&
+	block += statusCheck
 	if !strings.Contains(block, "SERVER_PID=$!") {
 		return block
 	}
@@ -106,7 +109,7 @@ PLAIN:
 			script := strings.NewReplacer("smtp://USER:PASSWORD@smtp.example.com:587", scheme+"://ann:"+password+"@"+s.addr,
 				"you@example.com", "user@inbox.test").Replace(commands)
 			out := runShell(t, t.TempDir(), script, "SSL_CERT_FILE="+s.dir+"/cert.pem")
-			for _, command := range strings.Split(script, "\n")[1:] {
+			for _, command := range strings.Split(strings.TrimSuffix(script, statusCheck), "\n")[1:] {
 				if !strings.Contains(out, command) {
 					t.Errorf("init did not print the README's command %q:\n%s", command, out)
 				}

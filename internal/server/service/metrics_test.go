@@ -42,6 +42,10 @@ func TestMetrics_EachMoves(t *testing.T) {
 	if began["notifier_ready"] != 1 {
 		t.Errorf("notifier_ready is %v, want 1", began["notifier_ready"])
 	}
+	if began["notifier_build_info"] != 1 {
+		t.Errorf("notifier_build_info is %v, want 1", began["notifier_build_info"])
+	}
+	delete(began, "notifier_build_info")                    // constant
 	delete(began, "notifier_ready")                         // covered by TestNodes_ReadinessFollowsTheLedger in test/e2e
 	delete(began, "notifier_config_last_reload_successful") // see TestReload_FailureIsReported in e2e
 	delete(began, "notifier_config_restart_required")       // see TestReload_RestartRequiredIsReported in e2e

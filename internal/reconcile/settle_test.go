@@ -25,7 +25,7 @@ func TestSettle_ReturnsTheErrorOfAResolution(t *testing.T) {
 	n := notification(notifier.OrderClaimFirst, "pending paused")
 	want := errors.New("the API key lacks the operate scope")
 	r := reconciler{ledger: readOnlyLedger{singleLedger{n}, want}, report: Report{Log: new(LogSummary)}}
-	if err := r.settleUnfinished(t.Context(), n, []match{{messages: 1, arrived: true}}); !errors.Is(err, want) {
+	if err := r.settleUnfinished(t.Context(), n, []match{{messages: 1, arrived: true, confirmed: true}}); !errors.Is(err, want) {
 		t.Errorf("got the error %v, want %v", err, want)
 	}
 }

@@ -316,6 +316,10 @@ func (fs *faults) takeMatching(a requestAttrs) *Fault {
 }
 
 func (f *Fault) matches(a requestAttrs) bool {
+	// A test can have a fault for each of hundreds of addresses, so this check comes before those that allocate.
+	if f.Address != "" && f.Address != a.address && f.Address != a.path {
+		return false
+	}
 	kinds, _ := faultKinds(a.channel)
 	atStage := f.smtpStage(a.channel) == a.stage
 	if a.emailAPI {
@@ -323,7 +327,7 @@ func (f *Fault) matches(a requestAttrs) bool {
 		atStage = true
 	}
 	return f.matchesChannel(a.channel) && slices.Contains(kinds, f.Kind) && atStage &&
-		(f.Address == "" || f.Address == a.address || f.Address == a.path) && (f.Delivery == "" || f.Delivery == a.delivery) && (f.Type == "" || f.Type == a.typ)
+		(f.Delivery == "" || f.Delivery == a.delivery) && (f.Type == "" || f.Type == a.typ)
 }
 
 // matchesChannel reports whether f applies to a channel. A fault without a channel applies only to requests that send

@@ -17,6 +17,35 @@ import (
 
 // Read loads the candidates that match the search's notification-level filters.
 func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
+	for _, group := range groupByNearbyDays(ids) {
+		found, err := k.readGroup(ctx, group)
+		if err != nil {
+			return nil, err
+		}
+		seen = append(seen, found...)
+	}
+	return seen, nil
+}
+
+// maxPartitionVisits limits a statement's number of IDs times the days between its first and last ID. Each lookup reads
+// one daily partition, but Postgres restarts the scans of all partitions in the statement's range.
+const maxPartitionVisits = 3000
+
+// groupByNearbyDays divides ids into groups that stay within maxPartitionVisits, newest first.
+func groupByNearbyDays(ids []notifier.ID) (groups [][]notifier.ID) {
+	rest := slices.SortedFunc(slices.Values(ids), newestFirst)
+	for len(rest) > 0 {
+		size := 1
+		for size < len(rest) && int64(size)*(idDay(rest[0])-idDay(rest[size])) <= maxPartitionVisits {
+			size++
+		}
+		groups = append(groups, rest[:size])
+		rest = rest[size:]
+	}
+	return groups
+}
+
+func (k *searchReader) readGroup(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
 	const find = `SELECT n.nid, n.policy, n.key FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
 			SELECT nid, policy, tenant, recipient, key, accepted_at FROM notification n WHERE n.nid = s.nid AND n.nid >= @low AND n.nid <= @high OFFSET 0) n
 		WHERE n.tenant = @tenant AND @recipient IN ('', n.recipient) AND (@policies::int[] IS NULL OR n.policy = ANY (@policies))
@@ -75,10 +104,11 @@ const (
 )
 
 // addDeliveries adds the deliveries in the searched lanes to seen.
-func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) error {
-	lanes, err := k.l.readAllLanes(ctx, k.tx)
-	if err != nil {
-		return err
+func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) (err error) {
+	if k.allLanes == nil {
+		if k.allLanes, err = k.l.readAllLanes(ctx, k.tx); err != nil {
+			return err
+		}
 	}
 	of, ids := make(map[notifier.ID]*ledger.Seen, len(seen)), make([]notifier.ID, len(seen))
 	for i := range seen {
@@ -112,7 +142,10 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 	)
 	_, err = pgx.ForEachRow(rows, []any{&nid, &d.ID.Ordinal, &copyOf, &lane, &packed, &terms, &d.State, &d.Reason, &message, &due, &ended, &d.Cause, &d.PossibleEffects, &caller}, func() error {
 		one := d
-		one.ID.Notification, one.Channel, one.Account, one.NextAttemptAt = nid, lanes[lane].Channel, lanes[lane].Account, timePtr(due)
+		one.ID.Notification = nid
+		one.Channel = k.allLanes[lane].Channel
+		one.Account = k.allLanes[lane].Account
+		one.NextAttemptAt = timePtr(due)
 		one.RedriveOf = originalDeliveryID(one.ID, copyOf)
 		if one.State.Finished() {
 			one.EndedAt = timeOrZero(ended)

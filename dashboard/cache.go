@@ -24,6 +24,19 @@ const (
 	minStale    = 10 * time.Second
 	staleFactor = 200
 	maxStale    = time.Minute
+	// A passive reader reuses a successful result for passiveFactor times the query's duration, up to maxPassiveTTL.
+	passiveFactor = 40
+	maxPassiveTTL = 30 * time.Second
+)
+
+// readerKind determines how soon a reader repeats a query.
+type readerKind int
+
+const (
+	// activeReader is a page that offers actions on the result. An old result would invite an operator to act twice.
+	activeReader readerKind = iota
+	// passiveReader is a page that only displays the result, and may stay open all day.
+	passiveReader
 )
 
 // errStillRunning reports that a query has no result yet. The query continues, and a later call returns its result.
@@ -54,6 +67,14 @@ func (e *cacheEntry[T]) ttl() time.Duration {
 	return max(cacheTTL, ttlFactor*e.took)
 }
 
+func (e *cacheEntry[T]) needsRefresh(reader readerKind) bool {
+	ttl := e.ttl()
+	if reader == passiveReader && e.err == nil {
+		ttl = max(ttl, min(passiveFactor*e.took, maxPassiveTTL))
+	}
+	return time.Since(e.at) >= ttl
+}
+
 func (e *cacheEntry[T]) usableWhileStale() bool {
 	maxAge := min(max(minStale, staleFactor*e.took), maxStale)
 	return e.err == nil && time.Since(e.at) < max(maxAge, e.ttl()+2*e.took)
@@ -62,12 +83,12 @@ func (e *cacheEntry[T]) usableWhileStale() bool {
 // get returns the cached result or runs query. The query continues if ctx is cancelled,
 // because other requests may be waiting for it.
 func (c *cache[T]) get(ctx context.Context, key string, query func(context.Context) (T, error)) (T, error) {
-	return c.getUntil(ctx, nil, key, query)
+	return c.getUntil(ctx, nil, activeReader, key, query)
 }
 
 // getUntil is like get, but returns errStillRunning if deadline fires first. If the previous query failed recently, it
 // returns that error instead, so that a query that always fails slowly is still reported.
-func (c *cache[T]) getUntil(ctx context.Context, deadline <-chan time.Time, key string, query func(context.Context) (T, error)) (T, error) {
+func (c *cache[T]) getUntil(ctx context.Context, deadline <-chan time.Time, reader readerKind, key string, query func(context.Context) (T, error)) (T, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e := c.entries[key]
@@ -78,7 +99,7 @@ func (c *cache[T]) getUntil(ctx context.Context, deadline <-chan time.Time, key 
 		e = &cacheEntry[T]{}
 		c.entries[key] = e
 	}
-	if e.refreshing == nil && time.Since(e.at) >= e.ttl() {
+	if e.refreshing == nil && e.needsRefresh(reader) {
 		e.refreshing = make(chan struct{})
 		go c.refresh(context.WithoutCancel(ctx), e, query)
 	}

@@ -54,8 +54,9 @@ type day struct {
 	livedIn    bool
 	generators atomic.Uint64
 
-	// postgres is nil with SQLite.
+	// postgres and redis are nil with SQLite.
 	postgres *servertest.Postgres
+	redis    *servertest.Redis
 	// primary serves the email account that fails over, own serves those of added tenants, and sim all others.
 	primary, own, sim *simulate.Server
 	hosts             *dayHosts
@@ -74,6 +75,7 @@ type day struct {
 
 	created, restartedAt time.Time
 	shifts               []dayPeriod
+	shiftUsage           cpuUsage
 	// campaignTook is how long a campaign took through the primary account.
 	campaignTook time.Duration
 	// people numbers the recipients, and keys the notifications.
@@ -115,8 +117,9 @@ func newDay(t *testing.T, ledger string, seed uint64, livedIn bool) *day {
 		d.database = d.postgres.Database(t)
 		_, err := postgres.Migrate(t.Context(), d.database)
 		d.requireNoError(err)
-		for claims := servertest.NewRedis(t).URL(); len(folders) < proveNodes; {
-			folders = append(folders, nodeFolder(t, dir, d.database, claims))
+		d.redis = servertest.NewRedis(t)
+		for range proveNodes {
+			folders = append(folders, nodeFolder(t, dir, d.database, d.redis.URL()))
 		}
 	} else {
 		folders = append(folders, dir)
@@ -154,7 +157,7 @@ func (d *day) start() {
 	d.eachNode((*server).start)
 	close(d.receipts.ready)
 	d.feeds.startPolling()
-	stop := d.startTraffic()
+	stop := d.startTraffic(shiftRateDivisor)
 	defer stop()
 	d.targets = filepath.Join(d.t.TempDir(), "targets.json")
 	writeTargets(d.t, d.targets, d.nodes)

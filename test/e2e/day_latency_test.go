@@ -11,6 +11,8 @@ const (
 	maxSlowdown = 3
 	// A latency under unnoticeable passes at any ratio, because shared cores cannot resolve such differences.
 	unnoticeable = 100 * time.Millisecond
+	// maxBaseline is the highest allowed p99 of the new installation. On an overloaded machine, any ratio would pass.
+	maxBaseline = 400 * time.Millisecond
 )
 
 // checkLatency compares the time from request to provider with that of a new installation.
@@ -23,6 +25,9 @@ func (d *day) checkLatency(baseline *day) {
 		p95s, p99s := d.measureLatency(typ)
 		_, baseP99s := baseline.measureLatency(typ)
 		base := medianDuration(baseP99s)
+		if base > maxBaseline {
+			d.t.Errorf("the median p99 of %s in the new installation is %s, want at most %s; repeat the test on an idle machine", typ, base, maxBaseline)
+		}
 		d.checkSlowdown("the median p99 of "+typ, medianDuration(p99s), base)
 		d.checkSlowdown("the highest p95 of "+typ, slices.Max(p95s), base)
 	}

@@ -24,7 +24,10 @@ type daySize struct {
 	shift time.Duration
 }
 
-// The rates leave two cores some headroom with three nodes. Otherwise latency would measure only the wait for a CPU.
+// shiftRateDivisor divides the rates of messages, page views and STOPs during the shifts, in which two installations
+// share the machine. At the full rates, their latency on two cores would measure only the wait for a CPU.
+var shiftRateDivisor = byScale(1, 3)
+
 var dayScale = byScale(
 	daySize{
 		tenants: 40, suppressions: 2000, history: 1500, reminders: 400, hosts: 120, dueReminders: 120,
@@ -32,13 +35,13 @@ var dayScale = byScale(
 	},
 	daySize{
 		tenants: 2000, suppressions: 200_000, history: 150_000, reminders: 20_000, hosts: 300, dueReminders: 900,
-		campaign: 600, campaignRate: 60, rate: 70, shift: 16 * time.Second,
+		campaign: 600 / shiftRateDivisor, campaignRate: 60 / shiftRateDivisor, rate: 70, shift: 16 * time.Second,
 	})
 
 // TestDay runs an installation that has been in use for months through an ordinary day: once on three nodes with Postgres
 // and Redis, and once on one node with SQLite. Each ledger spends two to three minutes under traffic, so the test cannot
 // reveal a problem that takes hours to develop. "make day" runs it at full scale (see dayScale), and SEED=N repeats a
-// run's scenarios. "make thorough" includes a small run without the latency check.
+// run's scenarios. "make thorough" includes a small run without the latency and CPU checks.
 //
 // The installation uses the example policies. Its accounts have the default limits, except that the webhook account's
 // max_in_flight is raised for the hanging hosts. The day consists of:
@@ -65,6 +68,8 @@ var dayScale = byScale(
 //   - /statusz reports anything except the runaway's pause and a node's restart.
 //   - Login codes or webhooks to healthy addresses take 100 ms or more, and over three times as long as on a new, healthy
 //     installation.
+//   - The new installation's own p99 exceeds 400 ms, which means that the machine is too busy for a comparison.
+//   - The nodes and stores use over twice as much CPU time per message as those of the new installation.
 //
 // To compare latency, the two installations take turns, for three shifts of about 20 seconds each. Every shift includes a
 // campaign, a backup, an erasure and a reload. The test measures each shift's p99 from request to provider, and compares
@@ -102,11 +107,12 @@ func TestDay(t *testing.T) {
 			}
 			for _, baseline := range installations[1:] {
 				d.checkLatency(baseline)
+				d.checkCPU(baseline)
 				baseline.stopWatching()
 				baseline.receipts.stop()
 				baseline.eachNode((*server).kill)
 			}
-			stop := d.startTraffic()
+			stop := d.startTraffic(1)
 			d.checkAlerts("NotifierCapPaused")
 			d.failOver()
 			d.checkAlerts("NotifierCapPaused", "NotifierFailedOver")
@@ -140,7 +146,8 @@ func (d *day) runShift(shift int) {
 		{"backup", d.backUp},
 	}
 	began := time.Now()
-	stop := d.startTraffic()
+	before := d.readCPUUsage()
+	stop := d.startTraffic(shiftRateDivisor)
 	defer stop()
 	var running sync.WaitGroup
 	var names []string
@@ -154,14 +161,16 @@ func (d *day) runShift(shift int) {
 	time.Sleep(dayScale.shift)
 	running.Wait()
 	d.shifts = append(d.shifts, dayPeriod{began.Add(dayWarmUp), time.Now()})
+	d.addCPUUsageSince(before)
 	d.logProgress(fmt.Sprintf("shift %d with %v has ended", shift+1, names))
 }
 
-// startTraffic sends the steady traffic until stop is called.
-func (d *day) startTraffic() (stop func()) {
+// startTraffic sends the steady traffic, at its rates divided by divisor, until stop is called.
+func (d *day) startTraffic(divisor int) (stop func()) {
 	done := make(chan struct{})
 	var steady sync.WaitGroup
 	repeat := func(interval time.Duration, step func(*rand.Rand)) {
+		interval *= time.Duration(divisor)
 		r := d.newRand()
 		first := time.Now().Add(time.Duration(r.Int64N(int64(interval)))) // independent users do not act in step
 		steady.Go(func() {

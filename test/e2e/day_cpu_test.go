@@ -1,0 +1,71 @@
+package e2e
+
+import (
+	"runtime"
+	"time"
+
+	"github.com/prometheus/procfs"
+)
+
+// maxCPURatio is the highest allowed ratio of a lived-in installation's CPU time per message to that of a new one.
+// While the machine has idle cores, latency does not reveal such a cost.
+const maxCPURatio = 2
+
+// cpuUsage is the CPU time of an installation's nodes and stores, and the number of notifications sent to it.
+type cpuUsage struct {
+	cpu      time.Duration
+	messages int64
+}
+
+func (u cpuUsage) cpuPerMessage() time.Duration { return u.cpu / time.Duration(u.messages) }
+
+// readCPUUsage returns the totals so far. The CPU time is available only on Linux.
+func (d *day) readCPUUsage() cpuUsage {
+	usage := cpuUsage{messages: d.keys.Load()}
+	if runtime.GOOS != "linux" {
+		return usage
+	}
+	servers := map[int]bool{}
+	for _, s := range d.nodes {
+		servers[s.cmd.Process.Pid] = true
+	}
+	if d.postgres != nil {
+		servers[d.postgres.Pid()] = true
+		servers[d.redis.Pid()] = true
+	}
+	all, err := procfs.AllProcs()
+	d.requireNoError(err)
+	const tick = 10 * time.Millisecond
+	for _, p := range all {
+		stat, err := p.Stat()
+		if err != nil {
+			continue // the process has ended
+		}
+		if servers[stat.PID] || servers[stat.PPID] {
+			usage.cpu += time.Duration(stat.UTime+stat.STime) * tick
+			usage.cpu += time.Duration(stat.CUTime+stat.CSTime) * tick // Postgres backends that have ended
+		}
+	}
+	return usage
+}
+
+func (d *day) addCPUUsageSince(before cpuUsage) {
+	now := d.readCPUUsage()
+	d.shiftUsage.cpu += now.cpu - before.cpu
+	d.shiftUsage.messages += now.messages - before.messages
+}
+
+// checkCPU compares the CPU time per message during the shifts with that of a new installation.
+func (d *day) checkCPU(baseline *day) {
+	if runtime.GOOS != "linux" {
+		d.t.Log("CPU time is compared only on Linux")
+		return
+	}
+	livedIn := d.shiftUsage.cpuPerMessage()
+	ratio := float64(livedIn) / float64(baseline.shiftUsage.cpuPerMessage())
+	d.t.Logf("each of %d messages took %s of CPU time, or %.2f times as much as each of %d in a new, healthy installation",
+		d.shiftUsage.messages, livedIn, ratio, baseline.shiftUsage.messages)
+	if ratio > maxCPURatio {
+		d.t.Errorf("the CPU time per message is too high: want at most %d times", maxCPURatio)
+	}
+}

@@ -8,6 +8,9 @@ ORDERS := 50000
 NOTIFICATIONS := 100000
 FAULTS := 210
 
+# The number of runs of "make compare".
+RUNS := 1
+
 # The number of seeds that "make seeds" tries.
 SEEDS := 200
 
@@ -20,7 +23,7 @@ define measure
 	$(SCRATCH) go test -tags measure -count=1 -timeout 90m -v -run "^($$(tr ' ' '|' <<<'$(1)'))" $(ARGS) $(2)
 endef
 
-.PHONY: chaos prove day seeds outages drill times
+.PHONY: chaos prove compare day seeds outages drill times
 .PHONY: bench bench-load bench-retention bench-bulk bench-crowd bench-growth bench-caps bench-receipts bench-attachments bench-reconcile bench-move bench-providers bench-fanout bench-ledger
 
 chaos: servers ## inject faults into three nodes with Postgres and Redis, check latency limits and print the results
@@ -30,6 +33,9 @@ prove: export NOTIFIER_PROVE_NOTIFICATIONS := $(NOTIFICATIONS)
 prove: export NOTIFIER_PROVE_FAULTS := $(FAULTS)
 prove: servers ## send NOTIFICATIONS through FAULTS random faults on three nodes, and reconcile them with the provider's log
 	$(call measure,TestProve,./test/e2e)
+
+compare: servers ## count the duplicates and losses of each kind of fault, beside a sender on the River job queue; RUNS=N repeats it
+	$(SCRATCH) go test -tags measure -count=1 -timeout 0 -v $(ARGS) ./test/compare -compare.runs $(RUNS)
 
 day: servers ## run an ordinary day of a lived-in installation on both ledgers, and compare its latency with a new one; SEED=N repeats a run
 	$(SCRATCH) go test -tags measure -count=1 -timeout 30m -v -run '^TestDay$$' $(ARGS) ./test/e2e -day.seed $(or $(SEED),0)

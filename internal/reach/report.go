@@ -18,6 +18,12 @@ func PossiblyLost(d *notifier.DeliveryState) bool {
 	return notifier.Classify(reportOrder, *d).Class == notifier.ClassPossiblyReached
 }
 
+// MayDuplicate reports whether the recipient may have two copies if delivery i arrived. The other copy is from an earlier
+// attempt, another hop of the route, or the original of a redrive.
+func MayDuplicate(all []notifier.DeliveryState, i int) bool {
+	return all[i].PossibleEffects > 1 || Repeats(all, i, func(j int) bool { return MayHaveArrived(&all[j]) })
+}
+
 // Repeats reports whether match(j) is true for any earlier delivery j that delivery i could duplicate:
 // one that i redrives, or one from another hop of the route.
 func Repeats(all []notifier.DeliveryState, i int, match func(j int) bool) bool {

@@ -31,8 +31,8 @@ func (r *Row) Add(n *notifier.Notification, stuckBefore time.Time) {
 		case !d.State.Finished():
 			r.Open++
 		case d.Arrived():
-			if cause := duplicateCause(n, i); cause != "" {
-				r.PossiblyDuplicated[cause]++
+			if reach.MayDuplicate(n.Deliveries, i) {
+				r.PossiblyDuplicated[duplicateCause(n, i)]++
 			} else {
 				r.SentOnce++
 			}

@@ -87,7 +87,7 @@ func (r *Recorder) RecordReceipt(of *notifier.Delivery, previous *notifier.Deliv
 			return
 		}
 		s.addCount(tally.PossiblyLost, -1)
-		if d.Arrived() && mayDuplicate(n, d) {
+		if d.Arrived() && reach.MayDuplicate(n.Deliveries, int(d.ID.Ordinal)) {
 			s.addCount(tally.PossiblyDuplicated, 1)
 		}
 	})
@@ -143,16 +143,10 @@ func (r *Recorder) countIfDuplicate(e *End, delta int64) {
 	}
 	s := r.supplementFor(e.Tenant, e.Type, e.Lane.Channel)
 	r.queueDeliveryRead(e.Tenant, e.ID, func(n *notifier.Notification, d *notifier.DeliveryState) {
-		if mayDuplicate(n, d) {
+		if reach.MayDuplicate(n.Deliveries, int(d.ID.Ordinal)) {
 			s.inMinuteEnded(d).addCount(tally.PossiblyDuplicated, delta)
 		}
 	})
-}
-
-// mayDuplicate reports whether the recipient may have two copies if d arrived. The other copy
-// is from an earlier attempt, an earlier step of the route, or the original of a redrive.
-func mayDuplicate(n *notifier.Notification, d *notifier.DeliveryState) bool {
-	return d.PossibleEffects > 1 || reach.Repeats(n.Deliveries, int(d.ID.Ordinal), func(j int) bool { return reach.MayHaveArrived(&n.Deliveries[j]) })
 }
 
 func endedWithUnknownAttempt(d *notifier.DeliveryState) bool {

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// rate is the approximate number of messages per second for each sender.
-	rate = 100
+	// rate is the approximate number of messages per second for each sender. Twice as many saturate two cores.
+	rate = 50
 	// clients is the number of clients of each sender. Each has one request at a time, so an outage leaves no burst.
 	clients = 20
 	// A client retries a request at retryInterval, for up to submitTimeout.

@@ -31,11 +31,15 @@ type scenario struct {
 
 // ShortLabel returns the label shown beside the hop's title.
 func (s scenario) ShortLabel() string {
-	if s.Safeguard == "" {
-		return strings.ToLower(s.Label[:1]) + s.Label[1:]
+	label := strings.ToLower(s.Label[:1]) + s.Label[1:]
+	if s.route == byProxy {
+		return label + ", without notifier"
 	}
-	return "safeguard " + s.Safeguard
+	return label
 }
+
+// LacksSafeguard reports whether the scenario turns its hop's safeguard off, so that the order makes no difference.
+func (s scenario) LacksSafeguard() bool { return s.Safeguard == "off" }
 
 // expectation is the expected result of a scenario under one order.
 type expectation struct {

@@ -94,6 +94,12 @@ func TestLab_EveryFailure(t *testing.T) {
 			t.Fatalf("got %s %d times, want %d\n%s", text, got, count, page)
 		}
 	}
+	guaranteed, unprotected, _ := strings.Cut(page, "Without the safeguard")
+	for text, want := range map[string][2]int{">twice</td>": {2, 5}, "without notifier)": {0, 3}} {
+		if got := [2]int{strings.Count(guaranteed, text), strings.Count(unprotected, text)}; got != want {
+			t.Errorf("got %s %v times in the tables with and without the safeguard, want %v", text, got, want)
+		}
+	}
 	if l.env.rounds != len(want) {
 		t.Errorf("got %d runs, want %d", l.env.rounds, len(want))
 	}

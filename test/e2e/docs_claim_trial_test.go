@@ -1,0 +1,36 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/servertest"
+)
+
+// A claim's tombstone prevents a duplicate after a restore, and the control without it sends one.
+func TestNodesPage_ClaimTrial(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	const page = "operations/nodes.md"
+	server, _, _ := strings.Cut(servertest.NewPostgres(t).URL(), "/postgres?")
+	redis := servertest.NewRedis(t)
+	private := strings.NewReplacer("postgres://postgres@localhost", server, "localhost:6379", redis.Addr(), "127.0.0.1:8084", testkit.FreeAddress(t))
+	r := runbook{newHostTerminal(t)}
+	trial := r.findPastedBlock(page, "trial_control")
+	trial.text = private.Replace(trial.text)
+
+	r.run("echo 'ledger: sqlite:production.db' >notifier.yaml")
+	trial.wantRefusal("", "run this in the directory")
+	r.run("rm notifier.yaml")
+
+	r.run(private.Replace(markedCommands(t, repoPath("docs", page), "nodes")[0]))
+	r.run("notifier simulate -dir . &")
+	requireNoError(t, redis.Client().Set(t.Context(), "neighbor", "kept", 0).Err())
+	printed := trial.wantSuccess("")
+	if want := markedExamples(t, repoPath("docs", page), "claim-trial")[0].output; want == "" || !strings.Contains(printed, want) {
+		t.Errorf("the manual shows\n%s\nbut the commands printed\n%s", want, printed)
+	}
+	requireNoError(t, redis.Client().Get(t.Context(), "neighbor").Err())
+	trial.wantFailure("", "already exists")
+}

@@ -91,3 +91,28 @@ func TestCache_SlowQuery(t *testing.T) {
 		}
 	})
 }
+
+func TestCache_PassiveReader(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		reader     readerKind
+		took, want time.Duration
+		err        error
+	}{
+		"quick query":     {reader: passiveReader, took: 10 * time.Millisecond, want: 3 * time.Second},
+		"slow query":      {reader: passiveReader, took: 500 * time.Millisecond, want: 20 * time.Second},
+		"very slow query": {reader: passiveReader, took: 2 * time.Second, want: 30 * time.Second},
+		"failed query":    {reader: passiveReader, took: 2 * time.Second, want: 3 * time.Second, err: errors.New("unavailable")},
+		"active reader":   {reader: activeReader, took: 500 * time.Millisecond, want: 3 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			e := cacheEntry[int]{at: time.Now(), took: c.took, err: c.err}
+			for !e.needsRefresh(c.reader) {
+				time.Sleep(time.Second)
+			}
+			if got := time.Since(e.at); got != c.want {
+				t.Errorf("%s: refreshed after %s, want %s", name, got, c.want)
+			}
+		})
+	}
+}

@@ -39,3 +39,15 @@ func MeasureSearch(t *testing.T, l *Ledger, s notifier.Search) (page notifier.Pa
 	}
 	return page, SearchWork{Scans: after.Scans - before.Scans, Rows: after.Rows - before.Rows}
 }
+
+// SettingDuringSearch returns the value of a server setting in a search's transaction.
+func SettingDuringSearch(t *testing.T, l *Ledger, name string) (value string) {
+	t.Helper()
+	err := l.inSearchTransaction(t.Context(), pgx.TxOptions{}, func(tx pgx.Tx, _ time.Time, _ bool) error {
+		return tx.QueryRow(t.Context(), `SELECT current_setting($1)`, name).Scan(&value)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return value
+}

@@ -108,6 +108,8 @@ type DeliveryState struct {
 	PossibleEffects int        `json:"possible_effects"`
 	NextAttemptAt   *time.Time `json:"next_attempt_at"`
 	CollapseID      string     `json:"collapse_id"`
+	// Possibly marks a finished delivery that may have been duplicated or lost. The engine sets it; ledgers do not.
+	Possibly []Possibility `json:"possibly,omitempty"`
 	// Segments is the number of SMS segments, or zero on other channels.
 	Segments int           `json:"segments,omitzero"`
 	Attempts []AttemptView `json:"attempts"`

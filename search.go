@@ -66,6 +66,9 @@ type Search struct {
 	// States matches deliveries in any of several states. Filter.State must then be empty. Only the built-in
 	// ledgers support it.
 	States []State
+	// Possibly matches the deliveries with this Possibility. It is only a hint to the engine and the ledger, which may
+	// return other notifications too. The HTTP and gRPC APIs and the dashboard remove those.
+	Possibly Possibility
 	// Show is an optional callback that can update the reasons why a notification's
 	// deliveries are waiting, because the ledger does not store all of them. It is called on
 	// each notification with a pending delivery, before the filter is applied.
@@ -76,7 +79,7 @@ type Search struct {
 	// Limit is the maximum page size.
 	Limit int
 	// OlderUnfinished also includes notifications accepted before Filter.Since if they have a
-	// matching unfinished delivery. In a search by recipient, address or failure, a delivery that
+	// matching unfinished delivery. In a search by recipient, address, failure or Possibility, a delivery that
 	// ended after Filter.Since counts too. The engine implements this; ledgers ignore it.
 	OlderUnfinished bool
 	// Collect is an optional callback that receives each matching delivery, so that a bulk

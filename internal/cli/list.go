@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -95,6 +96,7 @@ func searchFlags(f *flag.FlagSet, now time.Time) url.Values {
 		{"state", "filter by delivery `state`, or by several, such as sent,delivered"}, {"reason", "filter by the `reason` for a delivery's state, such as invalid_address"},
 		{"recipient", "filter by `recipient`"}, {"address", "filter by complete `address`"},
 		{"fanout", "filter by fan-out `id`"},
+		{"possibly", "filter by possible `result`: duplicated or lost"},
 	} {
 		f.Func(one.name, one.usage, func(s string) error {
 			if s == "" {
@@ -157,7 +159,11 @@ func summarizeDeliveries(n *notifier.Notification) string {
 	counts := map[string]int{}
 	for i := range n.Deliveries {
 		d := &n.Deliveries[i]
-		counts[string(d.Channel)+" "+phrase.WithReason(string(d.State), d.Reason)]++
+		summary := string(d.Channel) + " " + phrase.WithReason(string(d.State), d.Reason)
+		if possibly := describePossibilities(n, i); possibly != "" {
+			summary += " [possibly " + possibly + "]"
+		}
+		counts[summary]++
 	}
 	var all []string
 	for what, n := range counts {
@@ -170,4 +176,10 @@ func summarizeDeliveries(n *notifier.Notification) string {
 		return cmp.Compare(strings.TrimLeft(a, "0123456789 "), strings.TrimLeft(b, "0123456789 "))
 	})
 	return strings.Join(all, ", ")
+}
+
+// describePossibilities returns "duplicated", "lost", "duplicated or lost" or "" for delivery i. It applies the rule
+// itself, because an older server does not set DeliveryState.Possibly.
+func describePossibilities(n *notifier.Notification, i int) string {
+	return strings.Join(phrase.Strings(reach.Possibilities(n.Deliveries, i)), " or ")
 }

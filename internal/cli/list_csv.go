@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -36,7 +37,11 @@ func (c *client) exportDeliveries(ctx context.Context, p *process, q url.Values,
 	w, rows, more := csv.NewWriter(p.stdout), 0, false
 	var since time.Time
 	altered := 0
-	writeCSVRow(w, "delivery", "notification", "accepted_at", "type", "recipient", "channel", "account", "address", "state", "reason", "key")
+	header := []string{"delivery", "notification", "accepted_at", "type", "recipient", "channel", "account", "address", "state", "reason", "key"}
+	if q.Has("possibly") { // programs that load other exports rely on the number of columns
+		header = append(header, "possibly")
+	}
+	writeCSVRow(w, header...)
 	err := c.search(ctx, q, limit, func(page *searchResult) error {
 		since, more = cmp.Or(since, page.Since), page.NextCursor != ""
 		for _, one := range page.Notifications {
@@ -44,9 +49,11 @@ func (c *client) exportDeliveries(ctx context.Context, p *process, q url.Values,
 			if err != nil {
 				return err
 			}
-			for _, d := range matchingDeliveries(n, q) {
-				writeCSVRow(w, d.ID.String(), n.ID.String(), formatTime(&n.AcceptedAt), n.Type, n.Recipient, string(d.Channel), d.Account, d.Address,
-					string(d.State), string(d.Reason), n.Key)
+			for _, i := range matchingDeliveries(n, q) {
+				d := &n.Deliveries[i]
+				cells := []string{d.ID.String(), n.ID.String(), formatTime(&n.AcceptedAt), n.Type, n.Recipient, string(d.Channel), d.Account, d.Address,
+					string(d.State), string(d.Reason), n.Key, describePossibilities(n, i)}
+				writeCSVRow(w, cells[:len(header)]...)
 				rows++
 				if alteredNumber.MatchString(n.Recipient) || alteredNumber.MatchString(n.Key) {
 					altered++
@@ -72,18 +79,23 @@ func (c *client) exportDeliveries(ctx context.Context, p *process, q url.Values,
 	return nil
 }
 
-// matchingDeliveries applies a search's delivery filters, because the server returns whole notifications.
-func matchingDeliveries(n *notifier.Notification, q url.Values) []notifier.DeliveryState {
+// matchingDeliveries returns the indexes of the deliveries that match a search, because the server returns whole notifications.
+func matchingDeliveries(n *notifier.Notification, q url.Values) (all []int) {
 	s := notifier.Search{Filter: notifier.Filter{Channel: notifier.Channel(q.Get("channel")), Account: q.Get("account"), Reason: notifier.Reason(q.Get("reason"))}}
 	for _, state := range strings.Fields(strings.ReplaceAll(q.Get("state"), ",", " ")) {
 		s.States = append(s.States, notifier.State(state))
 	}
-	all := slices.DeleteFunc(n.Deliveries, func(d notifier.DeliveryState) bool { return !s.Picks(&d) })
+	s.Possibly = notifier.Possibility(q.Get("possibly"))
+	for i := range n.Deliveries {
+		if reach.Matches(&s, n.Deliveries, i) {
+			all = append(all, i)
+		}
+	}
 	// Only masked addresses can be compared. If the masks of two spellings differ, keep every delivery rather than none.
 	masked := notifier.Address{Value: q.Get("address")}.String()
-	same := func(d notifier.DeliveryState) bool { return strings.EqualFold(d.Address, masked) }
+	same := func(i int) bool { return strings.EqualFold(n.Deliveries[i].Address, masked) }
 	if q.Has("address") && slices.ContainsFunc(all, same) {
-		all = slices.DeleteFunc(all, func(d notifier.DeliveryState) bool { return !same(d) })
+		all = slices.DeleteFunc(all, func(i int) bool { return !same(i) })
 	}
 	return all
 }

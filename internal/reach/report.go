@@ -1,6 +1,10 @@
 package reach
 
-import "github.com/notifier/notifier"
+import (
+	"slices"
+
+	"github.com/notifier/notifier"
+)
 
 // reportOrder makes reports count rejections and bounces as not sent, whatever the type's order. The
 // stricter proof that claim_first requires matters only when deciding whether to send again.
@@ -22,6 +26,28 @@ func PossiblyLost(d *notifier.DeliveryState) bool {
 // attempt, another hop of the route, or the original of a redrive.
 func MayDuplicate(all []notifier.DeliveryState, i int) bool {
 	return all[i].PossibleEffects > 1 || Repeats(all, i, func(j int) bool { return MayHaveArrived(&all[j]) })
+}
+
+// Possibilities returns what the record of delivery i cannot rule out. An unfinished delivery has none yet.
+//
+// Counts put each delivery in one class, so they treat one that is both possibly duplicated and possibly lost as the latter.
+func Possibilities(all []notifier.DeliveryState, i int) (possibly []notifier.Possibility) {
+	d := &all[i]
+	if !d.State.Finished() {
+		return nil
+	}
+	if MayHaveArrived(d) && MayDuplicate(all, i) {
+		possibly = append(possibly, notifier.PossiblyDuplicated)
+	}
+	if PossiblyLost(d) {
+		possibly = append(possibly, notifier.PossiblyLost)
+	}
+	return possibly
+}
+
+// Matches is like s.Picks for delivery i, and also applies s.Possibly. It needs the notification's full timeline.
+func Matches(s *notifier.Search, all []notifier.DeliveryState, i int) bool {
+	return s.Picks(&all[i]) && (s.Possibly == "" || slices.Contains(Possibilities(all, i), s.Possibly))
 }
 
 // Repeats reports whether match(j) is true for any earlier delivery j that delivery i could duplicate:

@@ -108,6 +108,7 @@ func Run(t *testing.T, open Open) {
 		{"search in large batches", largeBatchRows},
 		{"search property", searchPropertyRows},
 		{"search for several states", severalStatesRows},
+		{"search by possibility", possibilityRows},
 		{"usage", usageRows},
 		{"dashboard counts", tallyRows},
 		{"needs attention", toSettleRows},

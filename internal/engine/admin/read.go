@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // Notification returns a tenant's notification, including the reason why each pending delivery is
@@ -20,7 +21,7 @@ func (s *Service) Notification(ctx context.Context, tenant string, id notifier.I
 	if err != nil {
 		return nil, err
 	}
-	s.AnnotateWaits(n)
+	s.annotate(n)
 	return n, nil
 }
 
@@ -35,7 +36,7 @@ func (s *Service) Notifications(ctx context.Context, tenant string, ids []notifi
 	})
 	for _, id := range ids {
 		if n := found[id]; n != nil {
-			s.AnnotateWaits(n)
+			s.annotate(n)
 			all = append(all, n)
 		}
 	}
@@ -48,7 +49,7 @@ func (s *Service) ByKey(ctx context.Context, tenant, key string) (*notifier.Noti
 	if err != nil {
 		return nil, err
 	}
-	s.AnnotateWaits(n)
+	s.annotate(n)
 	return n, nil
 }
 
@@ -73,7 +74,7 @@ func (s *Service) Wait(ctx context.Context, tenant string, id notifier.ID) (*not
 			return nil, err
 		}
 		if n.State != notifier.StatePending {
-			s.AnnotateWaits(n)
+			s.annotate(n)
 			return n, nil
 		}
 		select {
@@ -82,6 +83,14 @@ func (s *Service) Wait(ctx context.Context, tenant string, id notifier.ID) (*not
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
+	}
+}
+
+// annotate adds the fields that the ledger does not store to a full timeline.
+func (s *Service) annotate(n *notifier.Notification) {
+	s.AnnotateWaits(n)
+	for i := range n.Deliveries {
+		n.Deliveries[i].Possibly = reach.Possibilities(n.Deliveries, i)
 	}
 }
 

@@ -40,7 +40,7 @@ func (s *Service) Search(ctx context.Context, q notifier.Search) (notifier.Page,
 
 // searchPage returns one page of a search. If q.OlderUnfinished is set, the results within
 // the time range are followed by the unfinished notifications from before it. If an index covers
-// the search, those include the ones that finished since, such as reminders.
+// the search, or it is by Possibility, those include the ones that finished since, such as reminders.
 func (s *Service) searchPage(ctx context.Context, q notifier.Search) (notifier.Page, error) {
 	page, err := s.ledger.Searcher.Search(ctx, q)
 	if err != nil || !page.Next.IsZero() || !q.OlderUnfinished || q.Since.IsZero() {
@@ -48,7 +48,7 @@ func (s *Service) searchPage(ctx context.Context, q notifier.Search) (notifier.P
 	}
 	failures := []notifier.State{notifier.StateDead, notifier.StateUnknown, notifier.StateExpired, notifier.StateRejected}
 	switch {
-	case q.Recipient != "" || q.Address != "" || slices.Contains(failures, q.State):
+	case q.Recipient != "" || q.Address != "" || q.Possibly != "" || slices.Contains(failures, q.State):
 		q.ActiveSince = q.Since
 	case len(q.States) > 0:
 		q.ActiveSince = q.Since

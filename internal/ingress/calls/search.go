@@ -47,23 +47,39 @@ func (svc *Service) Search(ctx context.Context, who *Caller, cursor string, s no
 		}
 	}
 	s.Tenant, s.Types = who.Tenant, who.Types
-	ids, err := svc.Searcher.Search(ctx, s)
-	if err != nil {
-		return out, fmt.Errorf("search for notifications: %w", who.hideForbiddenTypes(err))
+	search := svc.searchPage
+	if s.Possibly != "" {
+		search = svc.searchByPossibility
 	}
-	out.Since = s.Since.UTC()
-	if out.Notifications, err = svc.readNotifications(ctx, who.Tenant, ids.IDs); err != nil {
+	found, next, err := search(ctx, who, s)
+	if err != nil {
 		return out, err
 	}
-	if !ids.Next.IsZero() {
-		out.Next = ids.Next.String()
+	out = SearchResult{Notifications: found, Since: s.Since.UTC()}
+	if !next.IsZero() {
+		out.Next = next.String()
 	}
 	return out, nil
 }
 
+// searchPage returns the timelines of one page from the Searcher, and the next page's cursor.
+func (svc *Service) searchPage(ctx context.Context, who *Caller, s notifier.Search) ([]*notifier.Notification, notifier.ID, error) {
+	page, err := svc.Searcher.Search(ctx, s)
+	if err != nil {
+		return nil, notifier.ID{}, fmt.Errorf("search for notifications: %w", who.hideForbiddenTypes(err))
+	}
+	found, err := svc.readNotifications(ctx, who.Tenant, page.IDs)
+	return found, page.Next, err
+}
+
 func checkSearch(s *notifier.Search, cursor string) (err error) {
 	s.Limit = cmp.Or(s.Limit, DefaultLimit)
-	err = cmp.Or(checkOneOf("channel", s.Channel, notifier.AllChannels()), splitStates(s), checkOneOf("reason", s.Reason, filterReasons()))
+	err = cmp.Or(
+		checkOneOf("channel", s.Channel, notifier.AllChannels()),
+		splitStates(s),
+		checkOneOf("reason", s.Reason, filterReasons()),
+		checkOneOf("possibly", s.Possibly, notifier.AllPossibilities()),
+	)
 	if err != nil {
 		return err
 	}

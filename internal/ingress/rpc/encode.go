@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
@@ -69,6 +70,7 @@ func encodeDelivery(d *notifier.DeliveryState) *notifierv1.Delivery {
 		Cause:           string(d.Cause),
 		Copy:            d.Copy,
 		PossibleEffects: int32(d.PossibleEffects),
+		Possibly:        phrase.Strings(d.Possibly),
 		NextAttemptAt:   encodeOptionalTime(d.NextAttemptAt),
 		CollapseId:      d.CollapseID,
 		Hop:             int32(d.Hop),

@@ -204,7 +204,7 @@ func TestOverview_UnusedFallbackIsNotSkipped(t *testing.T) {
 	count(62, notifier.StateSuppressed, notifier.ReasonGaveUp)
 	count(1, notifier.StateSuppressed, notifier.ReasonCapped)
 	overview := newSite(f.config()).get(t, "/")
-	overview.wantText(t, http.StatusOK, "Sent 63 98.4% of finished", "Skipped 1 1.6% of finished",
+	overview.wantText(t, http.StatusOK, "Sent 63 98.4% of deliveries", "Skipped 1 1.6% of deliveries",
 		"126 deliveries created and 64 finished in this range, plus 62 bypassed route steps Type")
 }
 

@@ -18,6 +18,8 @@ type deliveryCard struct {
 	MaskedAddress string
 	// Summary is empty if Step explains the outcome.
 	Summary string
+	// Doubts explains why the delivery is listed as possibly duplicated or possibly lost.
+	Doubts []doubt
 	// Advice states what may have arrived, and the next step.
 	Advice   string
 	Response lastResponse
@@ -73,6 +75,7 @@ func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, detail
 	c.routeArrived = d.Hop > 0 && slices.ContainsFunc(n.Deliveries, func(other notifier.DeliveryState) bool {
 		return other.Hop != d.Hop && !other.Copy && other.Arrived()
 	})
+	c.Doubts = explainPossibilities(n, d)
 	c.Advice = c.advise(n, s.held[d.ID])
 	var actions []action
 	actions, c.redriveBlocker = availableActions(n, d, details, false)

@@ -58,7 +58,7 @@ func (d *Dashboard) listCaps(v *request, typ string) (rows []capRow, err error) 
 	}
 	for _, u := range usage {
 		window, _ := time.ParseDuration(u.Window)
-		rows = append(rows, capRow{u, int64(*u.Count), int64(u.Limit), figurePath(sentStates, typ, v.now.Add(-window))})
+		rows = append(rows, capRow{u, int64(*u.Count), int64(u.Limit), figurePath("state", sentStates, typ, v.now.Add(-window))})
 	}
 	return rows, err
 }
@@ -100,11 +100,11 @@ func (d *Dashboard) showHeld(v *request, p *notifier.Pause) (result, error) {
 
 func (d *Dashboard) loadHeld(v *request, body *heldPage) error {
 	filter := notifier.Filter{Type: body.Type, Reason: notifier.ReasonPaused}
-	found, err := d.searchNotifications(v, filter, "")
+	found, err := d.searchNotifications(v, notifier.Search{Filter: filter}, "")
 	if err != nil {
 		return err
 	}
-	body.Examples = d.notificationRows(v, found.Notifications[:min(len(found.Notifications), heldExamples)], &filter)
+	body.Examples = d.notificationRows(v, found.Notifications[:min(len(found.Notifications), heldExamples)], notifier.Search{Filter: filter})
 	seen := map[string]bool{"": true}
 	for _, n := range found.Notifications {
 		if id := fanoutOf(n.Key); !seen[id] && d.desk.Fanouts != nil {

@@ -185,6 +185,7 @@ var templateFuncs = template.FuncMap{
 	"reasons":       searchableReasons,
 	"channels":      func() []string { return phrase.Strings(notifier.AllChannels()) },
 	"states":        func() []string { return append(phrase.Strings(notifier.AllStates()), sentStates, failedStates) },
+	"possibilities": func() []string { return phrase.Strings(notifier.AllPossibilities()) },
 	"causes":        func() []string { return phrase.Strings(notifier.AllSuppressionCauses()) },
 	"meaning":       func(c notifier.Channel, r notifier.Reason) string { return formatSentence(explainOn(c, r).meaning) },
 	"nextStep":      func(c notifier.Channel, r notifier.Reason) string { return formatSentence(explainOn(c, r).nextStep) },

@@ -29,21 +29,21 @@ type matches struct {
 
 // searchNotifications returns a page of matches. A recipient that looks like an address also matches addresses. No other
 // recipient does, because a search by address must scan the notifications that are not indexed yet.
-func (d *Dashboard) searchNotifications(v *request, f notifier.Filter, cursor string) (matches, error) {
+func (d *Dashboard) searchNotifications(v *request, s notifier.Search, cursor string) (matches, error) {
 	if d.desk.Searcher == nil {
 		return matches{}, unsupportedError("search, except by ID and idempotency key")
 	}
-	s := notifier.Search{Limit: pageSize, Filter: f}
+	s.Limit = pageSize
 	found, err := d.desk.Search(v.Context(), v.who, cursor, s)
-	if err != nil || f.Address != "" {
+	if err != nil || s.Address != "" {
 		return matches{SearchResult: found}, err
 	}
 	// A hash that is used as a recipient ID looks like a token too.
-	mayBeToken := pushToken.MatchString(f.Recipient) && len(found.Notifications) == 0
-	if !mayBeToken && !resemblesAddress(f.Recipient) {
+	mayBeToken := pushToken.MatchString(s.Recipient) && len(found.Notifications) == 0
+	if !mayBeToken && !resemblesAddress(s.Recipient) {
 		return matches{SearchResult: found}, nil
 	}
-	s.Address = f.Recipient
+	s.Address = s.Recipient
 	s.Recipient = ""
 	more, err := d.desk.Search(v.Context(), v.who, cursor, s)
 	if err == nil {

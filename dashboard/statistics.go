@@ -25,8 +25,8 @@ type figures struct {
 	BypassedSteps int64
 	// Subsets of the finished deliveries.
 	PossiblyDuplicated, PossiblyLost, Capped int64
-	// SentPath and FailedPath list those deliveries. They are empty for an interval.
-	SentPath, FailedPath string
+	// These paths list the deliveries behind the figures. They are empty for an interval.
+	SentPath, FailedPath, DuplicatedPath, LostPath string
 
 	rejectedByCode map[notifier.Reason]int64
 	timeToSend     [len(tally.Buckets)]int64
@@ -77,6 +77,14 @@ func (f *figures) addWithheld(t *notifier.Tally) {
 	if t.Reason == notifier.ReasonCapped {
 		f.Capped += t.Count
 	}
+}
+
+// setPaths links the figures to the deliveries of a type or, if typ is empty, of all types.
+func (f *figures) setPaths(typ string, since time.Time) {
+	f.SentPath = figurePath("state", sentStates, typ, since)
+	f.FailedPath = figurePath("state", failedStates, typ, since)
+	f.DuplicatedPath = figurePath("possibly", string(notifier.PossiblyDuplicated), typ, since)
+	f.LostPath = figurePath("possibly", string(notifier.PossiblyLost), typ, since)
 }
 
 // correctableCounts returns the figures that later evidence can reduce. They can be negative if a
@@ -173,11 +181,9 @@ func sumTallies(tallies []notifier.Tally, who *calls.Caller, since time.Time, st
 			*figure = max(*figure, 0)
 		}
 	}
-	s.Total.SentPath = figurePath(sentStates, "", since)
-	s.Total.FailedPath = figurePath(failedStates, "", since)
+	s.Total.setPaths("", since)
 	for _, t := range s.Types {
-		t.SentPath = figurePath(sentStates, t.Type, since)
-		t.FailedPath = figurePath(failedStates, t.Type, since)
+		t.setPaths(t.Type, since)
 		for i, figure := range t.correctableCounts() {
 			*s.Total.correctableCounts()[i] -= min(*figure, 0)
 			*figure = max(*figure, 0)
@@ -195,11 +201,11 @@ func (s *statistics) Share(n int64) string {
 	percent := 100 * float64(n) / float64(max(1, total))
 	switch {
 	case n > 0 && percent < 0.1:
-		return "< 0.1% of finished"
+		return "< 0.1% of deliveries"
 	case n < total && percent > 99.9:
-		return "> 99.9% of finished"
+		return "> 99.9% of deliveries"
 	}
-	return fmt.Sprintf("%.1f%% of finished", percent)
+	return fmt.Sprintf("%.1f%% of deliveries", percent)
 }
 
 // ChartData returns the JSON that charts.js draws.

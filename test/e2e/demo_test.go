@@ -25,6 +25,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit/procstate"
 	"github.com/notifier/notifier/internal/tools/demo"
 	"github.com/notifier/notifier/internal/tools/initial"
+	"github.com/notifier/notifier/servertest"
 )
 
 // demoRun is a running "notifier demo" with its own TMPDIR.
@@ -271,6 +272,10 @@ func testDemoServesUntilInterrupted(t *testing.T, bin string) {
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusAccepted {
 		t.Errorf("a request like the one it shows: got %s, want 202", resp.Status)
+	}
+	request := strings.Replace(markedCommands(t, repoPath("README.md"), "request")[0], "http://127.0.0.1:8080", m[1], 1)
+	if got := makeTerminal(t, servertest.Start).runCommands(t, []string{request})["-i"]; !strings.Contains(got, `"state":"sent"`) {
+		t.Errorf("the README's request: got %s, want a notification that is sent", got)
 	}
 	runLabScenario(t, out)
 	r.checkTraffic(m[1])

@@ -32,7 +32,7 @@ func TestProve(t *testing.T) {
 	faults := p.faultKinds()
 	p.run(intFromEnv(t, "NOTIFICATIONS", 400), intFromEnv(t, "FAULTS", len(faults)), faults)
 	v := p.verify()
-	for _, problem := range slices.Concat(v.broken, v.disagreements) {
+	for _, problem := range slices.Concat(v.broken, v.disagreements, v.mislisted) {
 		t.Error(problem)
 	}
 	if v.exitCode != 0 {

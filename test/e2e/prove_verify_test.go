@@ -25,7 +25,9 @@ type verdict struct {
 	exitCode int
 	// broken lists the violations that the test found. disagreements lists where its totals differ from reconcile's.
 	broken, disagreements []string
-	totals                map[notifier.Order]*proveTotals
+	// mislisted describes the notifications that the lists of possible duplicates and losses got wrong.
+	mislisted []string
+	totals    map[notifier.Order]*proveTotals
 }
 
 // sharedTotals are the figures that both the test and "notifier reconcile" compute.
@@ -36,6 +38,7 @@ type sharedTotals struct {
 type proveTotals struct {
 	sharedTotals
 	arrived, byFallback, byBackup, byRedrive, withdrawn, lost int
+	possiblyDuplicated, possiblyLost                          listTotals
 }
 
 func (p *proof) verify() *verdict {
@@ -65,6 +68,7 @@ func (p *proof) verify() *verdict {
 			v.broken = append(v.broken, fmt.Sprintf("%s: %s", problem, timeline))
 		}
 	}
+	p.checkLists(v, notifications, effects)
 	for order, totals := range v.totals {
 		if diff := cmp.Diff(totals.sharedTotals, sumReportRows(report, order)); diff != "" {
 			v.disagreements = append(v.disagreements, fmt.Sprintf("%s (-harness +reconcile):\n%s", order, diff))
@@ -97,7 +101,7 @@ func (p *proof) readAll(url string) []notifier.Notification {
 
 // add counts a notification that should arrive once, and describes any broken guarantee.
 func (t *proveTotals) add(n *notifier.Notification, effects map[string]int, superseded bool) (problem string) {
-	messages, requested, withdrawn := 0, 0, false
+	var messages, requested int
 	for _, d := range n.Deliveries {
 		count := effects[d.ID.String()]
 		if messages > 0 && d.RedriveOf != (notifier.DeliveryID{}) {
@@ -114,7 +118,6 @@ func (t *proveTotals) add(n *notifier.Notification, effects map[string]int, supe
 			t.UnknownArrived += min(count, 1)
 		}
 		messages += count
-		withdrawn = withdrawn || d.State == notifier.StateCancelled || superseded && d.Reason == notifier.ReasonStale
 	}
 	duplicates := max(0, messages-1-requested)
 	t.Notifications++
@@ -127,7 +130,7 @@ func (t *proveTotals) add(n *notifier.Notification, effects map[string]int, supe
 		if t.arrived++; n.Order == notifier.OrderClaimFirst && duplicates > 0 {
 			return "duplicated"
 		}
-	case withdrawn:
+	case wasWithdrawn(n, superseded):
 		t.withdrawn++
 	default:
 		if t.lost++; n.Order == notifier.OrderSendFirst || n.State != notifier.StateUnknown {
@@ -135,6 +138,13 @@ func (t *proveTotals) add(n *notifier.Notification, effects map[string]int, supe
 		}
 	}
 	return ""
+}
+
+// wasWithdrawn reports whether n was cancelled, or was dropped because a newer version superseded it.
+func wasWithdrawn(n *notifier.Notification, superseded bool) bool {
+	return slices.ContainsFunc(n.Deliveries, func(d notifier.DeliveryState) bool {
+		return d.State == notifier.StateCancelled || superseded && d.Reason == notifier.ReasonStale
+	})
 }
 
 func sumReportRows(report *reconcile.Report, order notifier.Order) (sum sharedTotals) {
@@ -173,6 +183,10 @@ func (p *proof) formatResultsMarkdown(v *verdict) string {
 	row("Unknown outcomes", c.Unknown, s.Unknown)
 	row("Unknown outcomes that arrived", c.UnknownArrived, s.UnknownArrived)
 	row("**Stuck**", c.Unfinished, s.Unfinished)
+	row("Listed as possibly duplicated", c.possiblyDuplicated.listed, s.possiblyDuplicated.listed)
+	row("Listed, and really duplicated", c.possiblyDuplicated.real, s.possiblyDuplicated.real)
+	row("Listed as possibly lost", c.possiblyLost.listed, s.possiblyLost.listed)
+	row("Listed, and really lost", c.possiblyLost.real, s.possiblyLost.real)
 	var faults, actions []string
 	for _, name := range slices.Sorted(maps.Keys(p.faults)) {
 		faults = append(faults, fmt.Sprintf("%s (%d)", name, p.faults[name]))

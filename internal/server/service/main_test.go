@@ -3,7 +3,12 @@ package service_test
 import (
 	"testing"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
-func TestMain(m *testing.M) { servertest.Main(m) }
+func TestMain(m *testing.M) {
+	defer testkit.RemoveBinaries()
+	defer servertest.StopShared()
+	m.Run()
+}

@@ -66,7 +66,12 @@ func (s *Service) searchPage(ctx context.Context, q notifier.Search) (notifier.P
 	older, err := s.ledger.Searcher.Search(ctx, q)
 	switch {
 	case remaining > 0:
-		page.IDs, page.Next = append(page.IDs, older.IDs...), older.Next
+		page.IDs = append(page.IDs, older.IDs...)
+		page.Next = older.Next
+		// The two ranges of IDs overlap to allow for clock skew. A cursor within the overlap would repeat results.
+		if n := len(page.IDs); n > 0 && slices.Compare(page.Next[:], page.IDs[n-1][:]) > 0 {
+			page.Next = page.IDs[n-1]
+		}
 	case len(older.IDs) > 0 || !older.Next.IsZero():
 		page.Next = page.IDs[len(page.IDs)-1]
 	}

@@ -31,8 +31,12 @@ var possibilityRows = []row{
 			c.Reason = notifier.ReasonAttemptsUsed
 			return c
 		})
-		h.wantCandidates(notifier.PossiblyDuplicated, 2)
-		h.wantCandidates(notifier.PossiblyLost, 3)
+		h.add(0)
+		for range maxUnknown {
+			h.loseReply(0) // the last one ends the delivery
+		}
+		h.wantCandidates(notifier.PossiblyDuplicated, 3)
+		h.wantCandidates(notifier.PossiblyLost, 4)
 	}},
 	{"fallbacks", func(w *world) {
 		h := newDoubtHistory(w)
@@ -66,11 +70,14 @@ var possibilityRows = []row{
 		h.wantCandidates(notifier.PossiblyDuplicated, 2)
 		h.wantCandidates(notifier.PossiblyLost, 1)
 	}},
-	{"several batches over several weeks", func(w *world) {
+	{"several batches over several months", func(w *world) {
 		const each = 55
 		h := newDoubtHistory(w)
 		for range 2 {
 			w.advanceClock(20 * 24 * time.Hour)
+			h.add(0) // a period without a match
+			w.finishHop(w.sentCompletion)
+			w.advanceClock(40 * 24 * time.Hour)
 			for range each {
 				h.add(0)
 			}

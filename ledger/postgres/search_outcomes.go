@@ -24,13 +24,24 @@ var _ uncertain.Scanner = (*searchReader)(nil)
 
 // WindowStart implements uncertain.Scanner.
 func (k *searchReader) WindowStart(ctx context.Context, from, to notifier.ID) (notifier.ID, error) {
-	newest, err := k.nthNewestOutcome(ctx, from, to, 0)
+	newest, err := k.newestOutcome(ctx, from, to)
 	if err != nil || newest.IsZero() {
 		return notifier.ID{}, err
 	}
 	spanStart := ledger.Lowest(newest.Time().Add(-outcomeWindowSpan).UnixMilli())
 	start, err := k.nthNewestOutcome(ctx, spanStart, to, outcomeWindow)
 	return cmp.Or(start, spanStart), err
+}
+
+// newestOutcome returns the notification ID of the newest outcome before to. It may return zero if that is before from.
+// It tries the latest span first, because planning a query over all partitions takes far longer than running it.
+func (k *searchReader) newestOutcome(ctx context.Context, from, to notifier.ID) (notifier.ID, error) {
+	end := min(to.Time().UnixMilli(), k.now.UnixMilli())
+	newest, err := k.nthNewestOutcome(ctx, ledger.Lowest(end-outcomeWindowSpan.Milliseconds()), to, 0)
+	if err != nil || !newest.IsZero() {
+		return newest, err
+	}
+	return k.nthNewestOutcome(ctx, from, to, 0)
 }
 
 // nthNewestOutcome returns the notification ID of a range's outcome that has n newer ones, or zero if there is none.

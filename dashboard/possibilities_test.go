@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/tally"
 )
 
 func TestPossibilities_AreListedAndExplained(t *testing.T) {
@@ -57,4 +58,17 @@ func TestPossibilities_AreListedAndExplained(t *testing.T) {
 		}
 	}
 	s.get(t, "/notifications?possibly=twice").wantText(t, http.StatusOK, "must be one of duplicated")
+}
+
+func TestOverview_FigureOfTypeLinksToType(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	f.tallies = []notifier.Tally{{From: time.Now(), Type: "login_code", State: tally.PossiblyDuplicated, Count: 7}}
+	row := findDescendants(newSite(f.config()).get(t, "/").findElements("tbody")[0], "a")
+	link := attr(row[len(row)-1], "href")
+	for _, want := range []string{"type=login_code", "possibly=duplicated", "within=all", "ended_since="} {
+		if !strings.Contains(link, want) {
+			t.Errorf("the link %s lacks %s", link, want)
+		}
+	}
 }

@@ -59,6 +59,9 @@ func TestSearch_Address(t *testing.T) {
 		cfg.Desk.Searcher = c.searches
 		w := newSite(cfg).get(t, "/notifications?q=ann%40example.com")
 		w.wantText(t, http.StatusOK)
+		if got := strings.Contains(w.text("main"), "have not been searched yet"); got != c.more {
+			t.Errorf("%s: reports an incomplete search: %t, want %t", name, got, c.more)
+		}
 		older := w.link("Older") != ""
 		if rows := w.countRows(); rows != c.rows || older != c.more {
 			t.Errorf("%s: got %d rows, more %v; want %d, %v", name, rows, older, c.rows, c.more)

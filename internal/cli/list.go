@@ -96,7 +96,7 @@ func searchFlags(f *flag.FlagSet, now time.Time) url.Values {
 		{"state", "filter by delivery `state`, or by several, such as sent,delivered"}, {"reason", "filter by the `reason` for a delivery's state, such as invalid_address"},
 		{"recipient", "filter by `recipient`"}, {"address", "filter by complete `address`"},
 		{"fanout", "filter by fan-out `id`"},
-		{"possibly", "filter by possible `result`: duplicated or lost"},
+		{"possibly", "filter by possible `result`: duplicated or lost; without -since, this covers the deliveries that ended in the last seven days"},
 	} {
 		f.Func(one.name, one.usage, func(s string) error {
 			if s == "" {

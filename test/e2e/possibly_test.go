@@ -63,6 +63,9 @@ func TestPossibly(t *testing.T) {
 		if want := []string{"[possibly lost]", "[possibly duplicated]"}; !slices.Equal(marks, want) {
 			t.Errorf("got the marks %q, want %q", marks, want)
 		}
+		if status := c.mustRun("status", ann.ID.String()); strings.Count(status, "possibly duplicated") != 1 {
+			t.Errorf("got the status\n%s\nwant one possible duplicate", status)
+		}
 		rows, err := csv.NewReader(strings.NewReader(c.mustRun("list", "-possibly", "duplicated", "-csv"))).ReadAll()
 		if err != nil || len(rows) != 2 || rows[1][0] != ann.Deliveries[1].ID.String() || rows[1][11] != "duplicated" {
 			t.Errorf("got %q, %v; want only Ann's second delivery", rows, err)

@@ -87,7 +87,11 @@ func (f *recordingBackend) ByKey(ctx context.Context, tenant, key string) (*noti
 }
 
 func (f *recordingBackend) Search(_ context.Context, s notifier.Search) (notifier.Page, error) {
+	s.Collect = nil // functions cannot be compared
 	f.recordArguments(s)
+	if s.Possibly != "" {
+		return notifier.Page{}, nil // such a search would follow the same cursor until its time is up
+	}
 	return newPopulated[notifier.Page](), nil
 }
 
@@ -196,6 +200,7 @@ var fullSteps = []step{
 	{http: "GET /v1/notifications?key=k", rpc: "Get", in: `{"key": "k"}`},
 	{http: "GET /v1/notifications?fanout=fan_0123456789abcdef0123456789abcdef", rpc: "List", in: `{"fanout": "fan_0123456789abcdef0123456789abcdef"}`},
 	{http: "POST /v1/redrives", rpc: "RedriveAll", body: `{"filter": {"fanout": "fan_0123456789abcdef0123456789abcdef"}}`},
+	{http: "GET /v1/notifications?possibly=lost&since=2026-01-01T00:00:00Z", rpc: "List", in: `{"possibly": "lost", "since": "2026-01-01T00:00:00Z"}`},
 	{http: "GET /v1/notifications?type=t&channel=sms&account=a&state=unknown&reason=reply_lost&recipient=r&address=a&since=2026-01-01T00:00:00Z&until=2026-01-02T00:00:00Z&limit=7&cursor=ntf_06h9hrqpa9o014uteiee3vrtmk",
 		rpc: "List", in: `{"type": "t", "channel": "sms", "account": "a", "state": "unknown", "reason": "reply_lost", "recipient": "r", "address": "a", "since": "2026-01-01T00:00:00Z", "until": "2026-01-02T00:00:00Z",
 		"limit": 7, "cursor": "ntf_06h9hrqpa9o014uteiee3vrtmk"}`},

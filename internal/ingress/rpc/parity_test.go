@@ -117,6 +117,8 @@ var steps = []step{
 	{"usage of one tenant", "all", getUsage + "&tenant=bank&cursor=1", "GetUsage", "", `{` + usageRange + `, "tenant": "bank", "cursor": "1"}`, "", ""},
 	{"usage with a bad cursor", "all", getUsage + "&cursor=x", "GetUsage", "", `{` + usageRange + `, "cursor": "x"}`, notifier.CodeInvalid, "cursor"},
 	{"usage without a range", "all", "GET /v1/usage", "GetUsage", "", `{}`, notifier.CodeInvalid, "since"},
+	{"search for possible losses", "all", "GET /v1/notifications?possibly=lost", "List", "", `{"possibly": "lost"}`, "", ""},
+	{"search for an unknown possibility", "all", "GET /v1/notifications?possibly=twice", "List", "", `{"possibly": "twice"}`, notifier.CodeInvalid, "possibly"},
 	{"search for several states", "all", "GET /v1/notifications?state=unknown,dead", "List", "", `{"state": "unknown,dead"}`, "", ""},
 	{"search for an empty state", "all", "GET /v1/notifications?state=sent,", "List", "", `{"state": "sent,"}`, notifier.CodeInvalid, "state"},
 	{"the email again", "all", postNotification, "Send", mailRequestJSON, "", "", ""},

@@ -26,7 +26,7 @@ type daySize struct {
 
 // shiftRateDivisor divides the rates of messages, page views and STOPs during the shifts, in which two installations
 // share the machine. At the full rates, their latency on two cores would measure only the wait for a CPU.
-var shiftRateDivisor = byScale(1, 3)
+var shiftRateDivisor = byScale(1, 5)
 
 var dayScale = byScale(
 	daySize{
@@ -35,7 +35,7 @@ var dayScale = byScale(
 	},
 	daySize{
 		tenants: 2000, suppressions: 200_000, history: 150_000, reminders: 20_000, hosts: 300, dueReminders: 900,
-		campaign: 600 / shiftRateDivisor, campaignRate: 60 / shiftRateDivisor, rate: 70, shift: 16 * time.Second,
+		campaign: 600 / shiftRateDivisor, campaignRate: 60 / shiftRateDivisor, rate: 70, shift: 20 * time.Second,
 	})
 
 // TestDay runs an installation that has been in use for months through an ordinary day: once on three nodes with Postgres

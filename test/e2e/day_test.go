@@ -97,12 +97,17 @@ func TestDay(t *testing.T) {
 			// The installations take turns, so that a change in the machine's speed affects both.
 			for shift := range dayShifts {
 				for _, installation := range installations {
+					endWait := func() {}
+					if installation != d {
+						endWait = d.trickleWebhooks()
+					}
 					if shift == 0 {
 						installation.start() // not sooner, so that the first shift runs while retention catches up
 						installation.stopWatching = installation.watchStatus()
 						defer installation.stopWatching()
 					}
 					installation.runShift(shift)
+					endWait()
 				}
 			}
 			for _, baseline := range installations[1:] {
@@ -163,6 +168,29 @@ func (d *day) runShift(shift int) {
 	d.shifts = append(d.shifts, dayPeriod{began.Add(dayWarmUp), time.Now()})
 	d.addCPUUsageSince(before)
 	d.logProgress(fmt.Sprintf("shift %d with %v has ended", shift+1, names))
+}
+
+// trickleWebhooks sends an occasional webhook to a healthy host until stop is called. Without it, an installation that
+// waits for its turn only retries broken hosts, which can count as a stalled account after 25 seconds.
+func (d *day) trickleWebhooks() (stop func()) {
+	done := make(chan struct{})
+	var sender sync.WaitGroup
+	sender.Go(func() {
+		for tick := time.Tick(time.Second); ; {
+			select {
+			case <-done:
+				return
+			case <-tick:
+				d.send(d.newMessage(largestTenant, "payment_event", d.newPerson()))
+			}
+		}
+	})
+	stop = sync.OnceFunc(func() {
+		close(done)
+		sender.Wait()
+	})
+	d.t.Cleanup(stop)
+	return stop
 }
 
 // startTraffic sends the steady traffic, at its rates divided by divisor, until stop is called.

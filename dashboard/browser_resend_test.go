@@ -94,13 +94,13 @@ func TestBrowser_ResendAfterBounce(t *testing.T) {
 	o.see("bounce-1-list", "Your statement")
 
 	const visibleFields = `[...document.querySelectorAll(".filters .field")].filter((f) => f.checkVisibility()).length`
-	uitest.WaitFor(t, o.ctx, visibleFields+" === 7") // the link has set a filter
+	uitest.WaitFor(t, o.ctx, visibleFields+" === 8") // the link has set a filter
 	browser.Do(t, o.ctx, chromedp.EmulateViewport(390, 800))
 	browse(t, o.ctx, evaluate[string](t, o.ctx, "location.href"))
 	uitest.WaitFor(t, o.ctx, visibleFields+" === 1") // a phone folds the filters
 	o.waitForText("state: rejected, expired, dead")
 	o.click("#filters summary")
-	uitest.WaitFor(t, o.ctx, visibleFields+` === 7 && !document.querySelector(".folded-filters").checkVisibility()`)
+	uitest.WaitFor(t, o.ctx, visibleFields+` === 8 && !document.querySelector(".folded-filters").checkVisibility()`)
 
 	o.click(`tbody a[href$="` + original.ID.String() + `"]`)
 	o.see("bounce-2-original", "Further messages to this address are blocked.")

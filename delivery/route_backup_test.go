@@ -22,7 +22,7 @@ func (p *providerPair) wantFallbacks(ids []notifier.ID, want int) {
 		if states := describeStates(n); strings.HasSuffix(states, ", sent") {
 			got++
 		} else if states != "sent, suppressed gave_up" {
-			p.t.Errorf("%s is %q", n.Key, states)
+			p.t.Errorf("%s is %q, with the email %q", n.Key, states, p.timeline(id))
 		}
 	}
 	if got != want {
@@ -48,7 +48,8 @@ func TestRoute_BulkWithBackup(t *testing.T) {
 		runPair(t, "the primary is "+name, func(p *providerPair) {
 			p.main.set(failure)
 			ids := sendCampaign(p, count)
-			p.sleep(2 * time.Minute)
+			// The backoff after an unknown outcome lasts up to two minutes, and the backup then sends one email a second.
+			p.sleep(2*time.Minute + count*time.Second)
 			p.wantFallbacks(ids, 0)
 		}, slowBackup, workingSMS, withEmailAccount("main", func(a *delivery.Account) { a.Breaker = delivery.Breaker{After: 5, Probe: 3 * time.Second} }))
 	}

@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/prometheus/procfs"
-
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
@@ -82,18 +80,14 @@ func TestMeasureTenantCap(t *testing.T) {
 
 // cpuOfDescendants returns the CPU seconds of this process's children and grandchildren.
 func cpuOfDescendants(t *testing.T) (seconds float64) {
-	all, err := procfs.AllProcs()
-	if err != nil {
-		t.Fatal(err)
-	}
-	stats := map[int]procfs.ProcStat{}
-	for _, p := range all {
-		stats[p.PID], _ = p.Stat() // the process may have ended
-	}
-	for _, s := range stats {
-		if s.PPID == os.Getpid() || stats[s.PPID].PPID == os.Getpid() {
-			seconds += s.CPUTime()
+	var children []int
+	for _, p := range listProcesses(t) {
+		if p.PPID == os.Getpid() {
+			children = append(children, p.PID)
 		}
 	}
-	return seconds
+	if len(children) == 0 {
+		t.Fatal("found no child process: CPU time is measured only on Linux")
+	}
+	return cpuTimeOf(t, children).Seconds()
 }

@@ -3,8 +3,6 @@ package e2e
 import (
 	"runtime"
 	"time"
-
-	"github.com/prometheus/procfs"
 )
 
 // maxCPURatio is the highest allowed ratio of a lived-in installation's CPU time per message to that of a new one.
@@ -19,34 +17,13 @@ type cpuUsage struct {
 
 func (u cpuUsage) cpuPerMessage() time.Duration { return u.cpu / time.Duration(u.messages) }
 
-// readCPUUsage returns the totals so far. The CPU time is available only on Linux.
+// readCPUUsage returns the totals so far.
 func (d *day) readCPUUsage() cpuUsage {
-	usage := cpuUsage{messages: d.keys.Load()}
-	if runtime.GOOS != "linux" {
-		return usage
-	}
-	servers := map[int]bool{}
-	for _, s := range d.nodes {
-		servers[s.cmd.Process.Pid] = true
-	}
+	pids := pidsOf(d.nodes)
 	if d.postgres != nil {
-		servers[d.postgres.Pid()] = true
-		servers[d.redis.Pid()] = true
+		pids = append(pids, d.postgres.Pid(), d.redis.Pid())
 	}
-	all, err := procfs.AllProcs()
-	d.requireNoError(err)
-	const tick = 10 * time.Millisecond
-	for _, p := range all {
-		stat, err := p.Stat()
-		if err != nil {
-			continue // the process has ended
-		}
-		if servers[stat.PID] || servers[stat.PPID] {
-			usage.cpu += time.Duration(stat.UTime+stat.STime) * tick
-			usage.cpu += time.Duration(stat.CUTime+stat.CSTime) * tick // Postgres backends that have ended
-		}
-	}
-	return usage
+	return cpuUsage{cpu: cpuTimeOf(d.t, pids), messages: d.keys.Load()}
 }
 
 func (d *day) addCPUUsageSince(before cpuUsage) {

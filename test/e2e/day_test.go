@@ -173,60 +173,55 @@ func (d *day) runShift(shift int) {
 // trickleWebhooks sends an occasional webhook to a healthy host until stop is called. Without it, an installation that
 // waits for its turn only retries broken hosts, which can count as a stalled account after 25 seconds.
 func (d *day) trickleWebhooks() (stop func()) {
-	done := make(chan struct{})
-	var sender sync.WaitGroup
-	sender.Go(func() {
-		for tick := time.Tick(time.Second); ; {
-			select {
-			case <-done:
-				return
-			case <-tick:
-				d.send(d.newMessage(largestTenant, "payment_event", d.newPerson()))
-			}
-		}
-	})
-	stop = sync.OnceFunc(func() {
-		close(done)
-		sender.Wait()
-	})
-	d.t.Cleanup(stop)
-	return stop
+	send := func(*rand.Rand) { d.send(d.newMessage(largestTenant, "payment_event", d.newPerson())) }
+	return d.startActivities(1, []dayActivity{{time.Second, send}})
 }
 
 // startTraffic sends the steady traffic, at its rates divided by divisor, until stop is called.
 func (d *day) startTraffic(divisor int) (stop func()) {
+	return d.startActivities(divisor, []dayActivity{
+		{time.Second / time.Duration(dayScale.rate), d.sendOrdinary},
+		{20 * time.Second / time.Duration(dayScale.rate), d.sendToBadAddress},
+		{5 * time.Second, d.sendToAllBrokenHosts},
+		{2 * time.Second, d.sendWithFallbacks},
+		{3 * time.Second, d.stopAndStart},
+		{2 * time.Second, d.unsubscribe},
+		{250 * time.Millisecond, d.browse},
+	})
+}
+
+// A dayActivity is a step that users repeat at an interval.
+type dayActivity struct {
+	interval time.Duration
+	step     func(*rand.Rand)
+}
+
+// startActivities repeats each activity, at its rate divided by divisor, until stop is called.
+func (d *day) startActivities(divisor int, activities []dayActivity) (stop func()) {
 	done := make(chan struct{})
-	var steady sync.WaitGroup
-	repeat := func(interval time.Duration, step func(*rand.Rand)) {
-		interval *= time.Duration(divisor)
+	var running sync.WaitGroup
+	for _, activity := range activities {
+		interval := activity.interval * time.Duration(divisor)
 		r := d.newRand()
 		first := time.Now().Add(time.Duration(r.Int64N(int64(interval)))) // independent users do not act in step
-		steady.Go(func() {
+		running.Go(func() {
 			// Unlike a ticker, this catches up after a short stall, which must not lighten the load.
 			for next := first; ; next = clock.Later(next, time.Now().Add(-time.Second)).Add(interval) {
 				select {
 				case <-done:
 					return
 				case <-time.After(time.Until(next) + rand.N(min(interval, maxJitter))):
-					step(r)
+					activity.step(r)
 				}
 			}
 		})
 	}
 	stop = sync.OnceFunc(func() {
 		close(done)
-		steady.Wait()
+		running.Wait()
 		d.senders.Wait()
 	})
 	d.t.Cleanup(stop)
-
-	repeat(time.Second/time.Duration(dayScale.rate), d.sendOrdinary)
-	repeat(20*time.Second/time.Duration(dayScale.rate), d.sendToBadAddress)
-	repeat(5*time.Second, d.sendToAllBrokenHosts)
-	repeat(2*time.Second, d.sendWithFallbacks)
-	repeat(3*time.Second, d.stopAndStart)
-	repeat(2*time.Second, d.unsubscribe)
-	repeat(250*time.Millisecond, d.browse)
 	return stop
 }
 

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/prometheus/procfs"
 )
 
 // bystanders compares a healthy account on the cluster that has the outage (here) with the same account on a cluster
@@ -74,18 +72,7 @@ func (w *outageWorld) outcomeP99(f *flood, rounds []span) (all []time.Duration) 
 	return all
 }
 
-func (w *outageWorld) cpuTime() (total time.Duration) {
-	for _, s := range w.nodes {
-		p, err := procfs.NewProc(s.cmd.Process.Pid)
-		if err != nil {
-			continue
-		}
-		if stat, err := p.Stat(); err == nil {
-			total += time.Duration(stat.CPUTime() * float64(time.Second))
-		}
-	}
-	return total
-}
+func (w *outageWorld) cpuTime() time.Duration { return cpuTimeOf(w.t, pidsOf(w.nodes)) }
 
 // checkUnaffected checks that the outage did not slow the healthy account, and returns the corresponding
 // columns of the results table.

@@ -51,3 +51,17 @@ func SettingDuringSearch(t *testing.T, l *Ledger, name string) (value string) {
 	}
 	return value
 }
+
+// NewestWindowStart returns the ID at which the first query of a search by Possibility starts.
+func NewestWindowStart(t *testing.T, l *Ledger) (start notifier.ID) {
+	t.Helper()
+	err := l.inSearchTransaction(t.Context(), pgx.TxOptions{}, func(tx pgx.Tx, now time.Time, _ bool) (err error) {
+		k := &searchReader{tx: tx, now: now}
+		start, err = k.WindowStart(t.Context(), notifier.ID{}, ledger.Lowest(now.UnixMilli()))
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return start
+}

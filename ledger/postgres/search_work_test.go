@@ -57,3 +57,19 @@ func TestSearch_WorkInLargeBatches(t *testing.T) {
 		}
 	}
 }
+
+// A window covers the two weeks before the newest outcome, however long the ledger has been idle since.
+func TestWindowStart_LimitsThePartitions(t *testing.T) {
+	t.Parallel()
+	const week = 7 * 24 * time.Hour
+	clock := ledgertest.NewClock()
+	l := openTestLedger(t, privateDatabase(t), postgres.WithClock(clock.Now))
+	acceptAndComplete(t, l, "u_1", notifier.StateRejected)
+	want := clock.Now().Add(-2 * week)
+	for _, idle := range []time.Duration{time.Minute, 5 * week} {
+		clock.Add(idle)
+		if got := postgres.NewestWindowStart(t, l).Time(); got.Sub(want).Abs() > time.Second {
+			t.Errorf("after %v: the window starts at %v, want %v", idle, got, want)
+		}
+	}
+}

@@ -22,7 +22,7 @@ func (r twoRanges) Search(_ context.Context, s notifier.Search) (notifier.Page, 
 func TestSearchPage_CursorDoesNotRepeatResults(t *testing.T) {
 	t.Parallel()
 	for stoppedAt, want := range map[notifier.ID]notifier.ID{{9}: {5}, {2}: {2}, {}: {}} {
-		ranges := twoRanges{own: notifier.Page{IDs: []notifier.ID{{5}}}, older: notifier.Page{Next: stoppedAt}}
+		ranges := twoRanges{own: notifier.Page{IDs: []notifier.ID{{7}, {5}}}, older: notifier.Page{Next: stoppedAt}}
 		s := &Service{ledger: &store.Ledger{Searcher: ranges}}
 		page, err := s.searchPage(t.Context(), notifier.Search{Filter: notifier.Filter{Since: time.Now()}, OlderUnfinished: true, Limit: 50})
 		if err != nil || page.Next != want {

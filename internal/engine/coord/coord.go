@@ -45,8 +45,8 @@ const (
 	// bestEffortTimeout limits store calls that are allowed to fail, such as releasing a claim.
 	// It is short, so that an unresponsive store does not delay writing outcomes to the ledger.
 	bestEffortTimeout = 500 * time.Millisecond
-	// lateWriteLogInterval is the minimum time between warnings about best-effort writes that timed out.
-	lateWriteLogInterval = time.Minute
+	// warningInterval is the minimum time between warnings about a failure that can affect every delivery.
+	warningInterval = time.Minute
 	// One call may use at most 1/leaseDivisor of the remaining lease, which leaves time to send
 	// the message. The timeout is never below minTimeout, because even a healthy store can take
 	// that long.
@@ -159,7 +159,7 @@ func isLate(err error) bool { return errors.Is(err, context.DeadlineExceeded) }
 func (c *Client) recordBestEffort(msg string, id notifier.DeliveryID, err error) {
 	repeated := c.down.Load() || c.rejecting.Load()
 	if isLate(err) {
-		repeated = repeated || !c.lateWriteWarningDue()
+		repeated = repeated || !isWarningDue(&c.lateWriteLoggedAt)
 	} else {
 		c.recordResult(err)
 	}
@@ -172,9 +172,9 @@ func (c *Client) recordBestEffort(msg string, id notifier.DeliveryID, err error)
 	}
 }
 
-// lateWriteWarningDue returns true at most once per lateWriteLogInterval.
-func (c *Client) lateWriteWarningDue() bool {
+// isWarningDue returns true at most once per warningInterval, and then stores the time in loggedAt.
+func isWarningDue(loggedAt *atomic.Int64) bool {
 	now := time.Now().UnixNano()
-	last := c.lateWriteLoggedAt.Load()
-	return now-last >= int64(lateWriteLogInterval) && c.lateWriteLoggedAt.CompareAndSwap(last, now)
+	last := loggedAt.Load()
+	return now-last >= int64(warningInterval) && loggedAt.CompareAndSwap(last, now)
 }

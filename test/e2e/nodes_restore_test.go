@@ -223,14 +223,17 @@ func (r *restore) retryLostRequests() {
 	r.postAll(r.again)
 }
 
-// awaitSendFirst waits until the resubmitted send_first messages have finished, and those in the backup are held.
+// awaitSendFirst waits until the resubmitted send_first messages are sent, and the others are held or were completed
+// from their tombstones.
 func (r *restore) awaitSendFirst() {
 	r.t.Helper()
-	testkit.Eventually(r.t, "new send_first messages have finished, and the others are paused", func() bool {
+	testkit.Eventually(r.t, "new send_first messages are sent, and the others are paused or sent", func() bool {
 		r.notes = r.c.readNotifications(r.ids)
 		for i := range r.notes {
 			n := &r.notes[i]
-			if isNew := i >= pendingAtBackup && n.Order == notifier.OrderSendFirst; isNew && !n.State.Finished() || !isNew && n.Deliveries[0].Reason != notifier.ReasonPaused {
+			isNew := i >= pendingAtBackup && n.Order == notifier.OrderSendFirst
+			held := !isNew && n.Deliveries[0].Reason == notifier.ReasonPaused
+			if !held && n.State != notifier.StateSent {
 				return false
 			}
 		}

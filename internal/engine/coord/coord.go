@@ -73,6 +73,8 @@ type Client struct {
 
 	// lateWriteLoggedAt is the time of the last warning about a late write, in Unix nanoseconds.
 	lateWriteLoggedAt atomic.Int64
+	// failedLookupLoggedAt is the time of the last warning about a failed tombstone lookup, in Unix nanoseconds.
+	failedLookupLoggedAt atomic.Int64
 	// down is true from a failed call until the next successful health check or, without a Monitor, the next successful call.
 	down atomic.Bool
 	// outageStart is when the store became unavailable, in Unix nanoseconds. It is reset to 0

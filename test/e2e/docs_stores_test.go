@@ -119,7 +119,7 @@ func TestPages_MoveAndRestoreOnNewServer(t *testing.T) {
 	r.startNode()
 	r.sendOnce("ann")
 	r.sendOnce("bob")
-	r.follow("operations/backup.md", "dump")
+	r.follow(backupPage, "dump")
 	const listPrivileges = `psql -At "$OWNER_URL" -c "SELECT proname, proacl FROM pg_proc WHERE prosecdef UNION ALL
 		SELECT relname, relacl FROM pg_class WHERE relnamespace = 'public'::regnamespace AND relacl IS NOT NULL AND NOT relispartition ORDER BY 1"`
 	privileges := r.run(listPrivileges)
@@ -128,7 +128,7 @@ func TestPages_MoveAndRestoreOnNewServer(t *testing.T) {
 	requireNoError(t, redis.Flush())
 
 	r.useNewPostgres()
-	r.follow("operations/backup.md", "restore")
+	r.follow(restorePage, "restore", "start")
 	r.wantOutput(listPrivileges, privileges)
 	for _, name := range []string{"ann", "bob", "cat"} {
 		r.sendOnce(name)

@@ -47,7 +47,7 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	s := &summarizer{now: v.now, policy: d.policy(n.Type), held: map[notifier.DeliveryID]bool{}}
+	s := &summarizer{now: v.now, policy: d.policy(n.Type), held: map[notifier.DeliveryID]bool{}, rewinds: map[notifier.DeliveryID]rewind{}}
 	body := &notificationPage{Notification: n, Expired: isExpired(n, v.now), Erased: isErased(n),
 		Identifiers: []identifier{{"ID", n.ID.String()}}}
 	ctx, cancel := context.WithTimeout(v.Context(), contentTimeout)
@@ -57,6 +57,7 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 		body.Cancellable = body.Cancellable || !delivery.State.Finished()
 		details := d.loadDetails(ctx, v, delivery)
 		s.held[delivery.ID] = details.LastRetry && risk.MayBeHeld(delivery)
+		s.rewinds[delivery.ID] = newRewind(n, delivery, details.Rewinds)
 		card := newDeliveryCard(n, delivery, details, s)
 		card.Resend = d.offerResend(ctx, v, n, delivery, details.BlockedBy != "")
 		card.offerActions(v.who)

@@ -104,7 +104,7 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonDrain, policy: lateSMS, cause: waitForReasonFromEarlierProcess, advice: notSent + automatic},
 	{reason: notifier.ReasonClaimHeld, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "1"}, cause: sendAgainstHeldClaim,
 		advice: notSent + automatic},
-	{reason: notifier.ReasonLedgerRewound, cause: waitForReasonFromEarlierProcess, advice: oneEffect + "check the receiver's log for messages sent since the backup."},
+	{reason: notifier.ReasonLedgerRewound, cause: waitForReasonFromEarlierProcess, advice: "This attempt may be a duplicate; check the receiver's log for messages sent since the backup."},
 }
 
 // Given a recipient and a day, the explanation of any reason is three clicks away.

@@ -3,6 +3,8 @@ package admin
 import (
 	"cmp"
 	"context"
+	"slices"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
@@ -30,6 +32,8 @@ type Details struct {
 	Cause     notifier.SuppressionCause
 	// LastRetry is true if the delivery's next attempt is its last, and therefore waits until the provider works.
 	LastRetry bool
+	// Rewinds are the notifier.PauseRewound pauses that have been active since the notification was accepted.
+	Rewinds []notifier.Pause
 }
 
 type messageIdentifier interface {
@@ -47,6 +51,9 @@ func (s *Service) Inspect(ctx context.Context, tenant string, d *notifier.Delive
 		return Details{}, err
 	}
 	details := Details{Address: stored.Address.Value, ContentRemoved: stored.Content == nil, LastRetry: s.awaitsLastRetry(stored, d)}
+	if details.Rewinds, err = s.listRewinds(ctx, d.ID.Notification.Time()); err != nil {
+		return Details{}, err
+	}
 	called := d.Account
 	if n := len(d.Attempts); n > 0 {
 		called = cmp.Or(d.Attempts[n-1].Account, called) // the Message-ID of a backup account differs
@@ -67,6 +74,20 @@ func (s *Service) Inspect(ctx context.Context, tenant string, d *notifier.Delive
 		details.Suppression = l.Suppressed
 	}
 	return details, nil
+}
+
+// listRewinds returns the notifier.PauseRewound pauses that are active, or ended after since. It queries the ledger only
+// if there are any.
+func (s *Service) listRewinds(ctx context.Context, since time.Time) ([]notifier.Pause, error) {
+	if !s.pauses.AffectedByRewind(since) {
+		return nil, nil
+	}
+	active := s.pauses.Active() // read first, so that a concurrent resume cannot hide a pause
+	ended, err := s.pauses.ListEnded(ctx, since)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Concat(active, ended), func(p notifier.Pause) bool { return p.Cause != notifier.PauseRewound }), nil
 }
 
 func (s *Service) awaitsLastRetry(stored *notifier.Delivery, d *notifier.DeliveryState) bool {

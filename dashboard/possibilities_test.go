@@ -44,14 +44,19 @@ func TestPossibilities_AreListedAndExplained(t *testing.T) {
 	}{
 		"":                                  {4, 3, true},
 		"possibly=duplicated":               {3, 3, false},
-		"possibly=lost":                     {2, 2, false},
+		"possibly=lost":                     {2, 0, false},
 		"possibly=duplicated&q=retried":     {1, 1, false},
 		"possibly=duplicated&state=unknown": {0, 0, false},
 	} {
 		page := s.get(t, "/notifications?"+query)
 		got := want
 		got.rows = page.countRows()
-		got.marked = strings.Count(page.text("section"), "possibly duplicated")
+		got.marked = 0
+		for _, row := range page.findElements("tr") {
+			if strings.Contains(textOf(row), "possibly duplicated") {
+				got.marked++
+			}
+		}
 		_, got.refreshes = attrs(page.findElements("section")[0])["data-live"]
 		if got != want {
 			t.Errorf("%q: got %+v, want %+v", query, got, want)

@@ -13,9 +13,6 @@ func TestExecute_UnwritableOutput(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer readOnly.Close()
-	if !isTerminal(&checkedOutput{w: readOnly}) {
-		t.Error("checkedOutput hides a character device")
-	}
 	c, _ := serveSimulatedProject(t)
 	for _, args := range []string{
 		"keys new -name shop -scopes send", "suppress -recipient u_1", "suppressions", "suppressions -json", "pauses", "list",

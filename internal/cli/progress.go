@@ -6,17 +6,14 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"github.com/mattn/go-isatty"
 )
 
-// isTerminal reports whether w is a character device. That includes non-terminals such as /dev/null, where progress
-// output is harmless.
+// isTerminal reports whether w is a terminal. Other character devices, such as /dev/null, are not.
 func isTerminal(w io.Writer) bool {
 	f, ok := unwrapOutput(w).(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
+	return ok && isatty.IsTerminal(f.Fd())
 }
 
 // showProgress displays a message and the elapsed time on a terminal, updating them every second. The caller must

@@ -1,8 +1,11 @@
 package cli
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func TestReconcile_RejectsInvalidFlags(t *testing.T) {
@@ -21,6 +24,27 @@ func TestReconcile_RejectsInvalidFlags(t *testing.T) {
 	} {
 		if _, stderr, code := newCLI(t, nil).run(strings.Fields("reconcile " + args)...); code != 2 || !strings.Contains(stderr, want) {
 			t.Errorf("%s: got exit code %d and %q, want 2 and %q", args, code, stderr, want)
+		}
+	}
+}
+
+func TestReconcile_StatusThatNoRowHas(t *testing.T) {
+	t.Parallel()
+	c, _ := serveSimulatedProject(t)
+	dir := t.TempDir()
+	testkit.WriteFiles(t, dir, map[string]string{"log.json": `{"at": "2026-12-01T09:00:00Z", "id": "a", "result": {"status": "failed"}}`})
+	for _, tc := range []struct {
+		status, settle string
+		wantCode       int
+		wantMessage    bool
+	}{
+		{"status", "-settle", 1, true},
+		{"status", "-settle=false", 0, true},
+		{"result.status", "-settle", 0, false},
+	} {
+		_, stderr, code := c.run("reconcile", "-provider-log", filepath.Join(dir, "log.json"), "-columns", "time=at,provider_id=id,status="+tc.status, tc.settle)
+		if code != tc.wantCode || strings.Contains(stderr, "no row of the log has the member") != tc.wantMessage {
+			t.Errorf("%+v: got exit code %d and %q", tc, code, stderr)
 		}
 	}
 }

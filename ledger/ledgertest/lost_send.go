@@ -42,6 +42,16 @@ var lostSendRows = []row{
 		wantEqual(w, "reason of the attempt", d.Attempts[0].Reason, notifier.ReasonLedgerRewound)
 		wantEqual(w, "acts", d.Acts, []notifier.ActView{newActView(w.clock.Now(), notifier.ActSent, "looked")})
 	}},
+	{"a delivery that is newer than the pause ends only if the pause holds it", func(w *world) {
+		w.pauseAfterRestore()
+		w.advanceClockAndRoutes(time.Second)
+		held := w.accept(w.newIntent("held", claimFirst, 1))[0].ID
+		w.recordLostSends(held, 0)
+		w.wantRoute(held, "sent")
+		notHeld := w.accept(w.newIntent("not held", sendFirst, 1))[0].ID
+		w.wantConflict("resolve", w.recordLostSends(notHeld, 0)[0].Err, "not ended")
+		w.wantRoute(notHeld, hopDue)
+	}},
 	{"an earlier attempt keeps its record", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Maybe: true, Record: true})
@@ -79,8 +89,8 @@ var lostSendRows = []row{
 		w.wantRoute(id.Notification, hopDue)
 	}},
 	{"no fallback follows a first hop that arrived", func(w *world) {
-		w.pauseAfterRestore()
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
+		w.pauseAfterRestore()
 		wantEqual(w, "ended deliveries", len(w.recordLostSends(id, 0)[0].Ended), 2)
 		w.wantRoute(id, "sent", hopGaveUp)
 		wantEqual(w, "routes to close", w.advanceClockAndRoutes(time.Second), 1)

@@ -54,6 +54,7 @@ func TestRecord_ToMessage(t *testing.T) {
 		{body: `{"key":"a"},{"key":"b"}`, wantErr: "not valid JSON"},
 		{body: `null`, header: "k", wantErr: "must be a JSON object"},
 		{body: ``, wantErr: "must be a JSON object"},
+		{body: `{"key":"k","send_at":"2026-12-03T09:00:00"}`, wantErr: "offset"},
 		{body: `{"key":"k","expires_at":1800000000}`, wantErr: "expires_at must be an RFC 3339 time"},
 		{body: `{"key":"k"}`, created: time.UnixMilli(-1), wantErr: "timestamp"},
 		{body: `{"key":"k"}`, created: created.AddDate(0, 1, 0), wantErr: "timestamp"},

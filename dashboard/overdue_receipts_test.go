@@ -16,7 +16,7 @@ import (
 
 func TestOverview_OverdueReceipts(t *testing.T) {
 	t.Parallel()
-	const detailed = "bad: Pushes through expo.app have had no receipt for 15 minutes"
+	const detailed = "bad: Pushes through expo.app have had no receipt for 30 minutes"
 	site := status.Account{BelongsToSite: true, ReceiptsOverdue: true}
 	own := status.Account{ReceiptsOverdue: true}
 	for name, tc := range map[string]struct {

@@ -130,14 +130,19 @@ type expoNode struct {
 	metrics *prometheus.Registry
 }
 
-// wantOverdue checks the node's status and its metric.
-func (n expoNode) wantOverdue(want bool) {
+// wantAlarm checks the node's status.
+func (n expoNode) wantAlarm(want bool) {
 	n.t.Helper()
 	line := ""
 	if want {
-		line = "Pushes on expo have had no receipt for 15 minutes, so they may not be arriving; check the provider's status page"
+		line = "Pushes on expo have had no receipt for 30 minutes, so they may not be arriving; check the provider's status page"
 	}
 	watchStatus(n.t, n.engine).wantFor(time.Second, line)
+}
+
+// wantOverdue checks the node's metric.
+func (n expoNode) wantOverdue(want bool) {
+	n.t.Helper()
 	if got, _ := readMetric(n.t, n.metrics, "notifier_account_receipts_overdue", "expo"); (got == 1) != want {
 		n.t.Errorf("got the metric %v, want overdue: %t", got, want)
 	}
@@ -168,12 +173,21 @@ func TestExpo_OverdueReceiptsOnEachNode(t *testing.T) {
 		time.Sleep(time.Minute)
 		for i, n := range nodes {
 			n.wantOverdue(stalled[i])
+		}
+		time.Sleep(14 * time.Minute)
+		for _, n := range nodes {
+			n.wantAlarm(false)
+		}
+		time.Sleep(time.Minute)
+		for i, n := range nodes {
+			n.wantAlarm(stalled[i])
 			n.expo.setStalled(false)
 		}
 		time.Sleep(70 * time.Second)
 		sent := 0
 		for _, n := range nodes {
 			n.wantOverdue(false)
+			n.wantAlarm(false)
 			sent += n.expo.pushCount()
 		}
 		if fallbacks := len(f.findArrivals("", "")); sent != pushes || fallbacks > 0 {

@@ -106,7 +106,7 @@ func relayOnce(t *testing.T, bodies []string) (states []string) {
 	return states
 }
 
-// The manual's statement revives the rows that 0.14.0 dead-lettered for an unset expiry, and sends none late or twice.
+// The changelog's statement revives the rows that 0.14.0 dead-lettered for an unset expiry, and sends none late or twice.
 func TestRelay_RetryRowsWithUnsetExpiry(t *testing.T) {
 	t.Parallel()
 	sim, source := startProviders(t), relaytest.NewPostgres(t)
@@ -142,7 +142,7 @@ func TestRelay_RetryRowsWithUnsetExpiry(t *testing.T) {
 		}
 	}
 	r := launchRelay(t, source.URL(), s.url())
-	statement := regexp.MustCompile(`(?m)^UPDATE notifier_outbox .*expires_at.*`).FindString(readManualPage(t, "guides/outbox.md"))
+	statement := regexp.MustCompile(`UPDATE notifier_outbox .*expires_at.*`).FindString(readManualPage(t, "../CHANGELOG.md"))
 	for _, wantRows := range []int64{6, 0} {
 		if tag, err := source.Pool.Exec(t.Context(), statement); err != nil || tag.RowsAffected() != wantRows {
 			t.Fatalf("%s: got %s, %v; want %d rows", statement, tag, err, wantRows)

@@ -8,6 +8,25 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
+// A managed service's administrator can create roles and databases, but is not a superuser.
+func TestPaste_PostgresSetupWithoutSuperuser(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	server := servertest.NewPostgres(t)
+	execSQL(t, server.URL(), "CREATE ROLE administrator LOGIN CREATEROLE CREATEDB")
+	r := newRunbook(t)
+	r.export("ADMIN_URL", "postgres://administrator@"+server.Addr()+"/postgres")
+	r.export("OWNER_PASSWORD", "owner-secret")
+	r.export("NODE_PASSWORD", "node-secret")
+	r.usePostgresHosts(server.Addr())
+	r.useRedis(servertest.NewRedis(t).URL())
+
+	r.follow("operations/nodes.md", "create-database", "owner-config", "migrate")
+	r.startNode()
+	r.sendOnce("ann")
+	r.stopNode()
+}
+
 // The switchover neither stops the primary without a standby, nor promotes the standby beside a running primary.
 func TestPaste_PostgresSwitchover(t *testing.T) {
 	requireFullRun(t)

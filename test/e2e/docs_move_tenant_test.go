@@ -114,24 +114,24 @@ func TestRegionsPage_CopiesOnlySelectedOptOuts(t *testing.T) {
 			t.Fatalf("got %d rows in the new home, want %d", got, want)
 		}
 	}
-	script := findOperatorScript(m.terminal, regionsPage, "NEW_OWNER_URL")
-	script.withFailing("psql", "").wantError("FORMER_OWNER_URL", "FORMER_OWNER_URL=")
-	script.withFailing("psql", " -c SELECT name").wantError("injected failure")
-	script.wantError("from us to eu", "FORMER_OWNER_URL="+m.usDatabase, "NEW_OWNER_URL="+m.euDatabase)
-	script.wantError("from eu to eu", "NEW_OWNER_URL="+m.euDatabase)
-	script.withFailing("psql", "TO STDOUT").wantError("injected failure")
-	script.withFailing("psql", "FROM STDIN").wantError("injected failure")
+	script := m.findPastedBlock(regionsPage, "NEW_OWNER_URL")
+	script.withFailing("psql", "").wantFailure("export FORMER_OWNER_URL=", "FORMER_OWNER_URL")
+	script.withFailing("psql", " -c SELECT name").wantFailure("", "injected failure")
+	script.wantFailure("export FORMER_OWNER_URL="+m.usDatabase+" NEW_OWNER_URL="+m.euDatabase, "from us to eu")
+	script.wantFailure("export NEW_OWNER_URL="+m.euDatabase, "from eu to eu")
+	script.withFailing("psql", "TO STDOUT").wantFailure("", "injected failure")
+	script.withFailing("psql", "FROM STDIN").wantFailure("", "injected failure")
 	wantRows(0)
 
 	_, people, _ := strings.Cut(readManualPage(t, regionsPage), "`people=")
 	people, _, _ = strings.Cut(people, "`")
 	script.text = strings.Replace(script.text, `"true"`, people, 1)
-	withoutSMS := operatorScript{m.terminal, strings.Replace(script.text, "sms.main", "sms.other", 1)}
-	if output := withoutSMS.wantSuccess(); !strings.Contains(output, "sms.main") {
+	withoutSMS := pastedBlock{m.runbook, strings.Replace(script.text, "sms.main", "sms.other", 1)}
+	if output := withoutSMS.wantSuccess(""); !strings.Contains(output, "sms.main") {
 		t.Errorf("the output does not name the omitted account:\n%s", output)
 	}
 	wantRows(2)
-	script.wantSuccess()
+	script.wantSuccess("")
 	wantRows(3)
 }
 
@@ -174,15 +174,15 @@ func TestRegionsPage_MoveSendsRemindersOnce(t *testing.T) {
 	}
 
 	m.changeHome()
-	cancel := findOperatorScript(m.terminal, regionsPage, "SHOP_KEY")
-	cancel.wantError("SHOP_KEY")
-	cancel.wantError("must be confined to shop", "SHOP_KEY=everyday-key")
-	cancel.wantError("its own tenant", "SHOP_KEY=key-of-bank")
+	cancel := m.findPastedBlock(regionsPage, "SHOP_KEY")
+	cancel.wantFailure("", "SHOP_KEY")
+	cancel.wantFailure("export SHOP_KEY=everyday-key", "must be confined to shop")
+	cancel.wantFailure("export SHOP_KEY=key-of-bank", "its own tenant")
 	m.export("SHOP_KEY", "key-of-shop")
-	cancel.wantError("FORMER_SERVER", "FORMER_SERVER=")
-	cancel.wantError("wrong_region", "FORMER_SERVER="+m.us.url())
+	cancel.wantFailure("export FORMER_SERVER=", "FORMER_SERVER")
+	cancel.wantFailure("export FORMER_SERVER="+m.us.url(), "wrong_region")
 	for _, step := range []string{"-state pending", "-home", "-state cancelled"} {
-		cancel.withFailing("notifier", step).wantError("injected failure")
+		cancel.withFailing("notifier", step).wantFailure("", "injected failure")
 	}
 	m.follow(regionsPage, "cancel-scheduled", "cancel-scheduled")
 	for _, key := range otherKeys {

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -39,6 +40,28 @@ func (r runbook) findPastedBlock(page, text string) pastedBlock {
 		r.t.Fatalf("%s has no block with %q", page, text)
 	}
 	return pastedBlock{r, blocks[i]}
+}
+
+// withProgram returns a block in which a shell script replaces a program, even for the block's child processes. The
+// script can run the real program by its name.
+func (b pastedBlock) withProgram(name, script string) pastedBlock {
+	// The shell writes the file, because a file that this process has just written can be too busy to execute.
+	const setUp = `cat >'%[1]s/%[2]s' <<'PROGRAM'
+#!/bin/sh
+PATH=${PATH#*:}
+%[3]s
+PROGRAM
+chmod +x '%[1]s/%[2]s'
+PATH='%[1]s':$PATH
+`
+	b.text = fmt.Sprintf(setUp, b.t.TempDir(), name, script) + b.text
+	return b
+}
+
+// withFailing returns a block in which a program fails whenever its arguments contain text.
+func (b pastedBlock) withFailing(program, text string) pastedBlock {
+	const script = `case "$*" in *'%s'*) echo injected failure >&2; exit 1;; esac; exec %s "$@"`
+	return b.withProgram(program, fmt.Sprintf(script, text, program))
 }
 
 // enter types a script into a new shell, with system paths moved into the terminal's directory. It reports whether the

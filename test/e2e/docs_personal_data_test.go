@@ -19,15 +19,15 @@ func TestPrivacyPage_ExportsOnePerson(t *testing.T) {
 		r.run("notifier suppress -evidence letter " + subject)
 	}
 
-	export := findOperatorScript(r.terminal, "operations/privacy.md", "exported to")
-	export.withFailing("notifier", "list").wantError("injected failure")
-	export.withFailing("notifier", "-address").wantError("injected failure")
+	export := r.findPastedBlock("operations/privacy.md", "exported to")
+	export.withFailing("notifier", "list").wantFailure("", "injected failure")
+	export.withFailing("notifier", "-address").wantFailure("", "injected failure")
 	if left := r.run("find . -name 'export.*'"); left != "" {
 		t.Errorf("a failed export left %s", left)
 	}
-	dir := strings.Fields(strings.SplitAfter(export.wantSuccess(), "exported to")[1])[0]
+	dir := strings.Fields(strings.SplitAfter(export.wantSuccess(""), "exported to")[1])[0]
 	r.wantOutput("notifier forget -recipient u_42 -yes", "1 notification erased")
-	export.wantSuccess() // must not replace the first export
+	export.wantSuccess("") // must not replace the first export
 	for file, want := range map[string]string{
 		"notifications.json":                  "250 2.0.0",
 		"recipient-suppressions.json":         "letter",
@@ -49,7 +49,7 @@ func TestPages_FailedLookupRemovesNoSuppression(t *testing.T) {
 	r := newRunbook(t)
 	r.startNode()
 	r.run("echo real-export >unsubscribes.csv")
-	findOperatorScript(r.terminal, "reference/suppressions.md", "suppress -file").wantSuccess()
+	r.findPastedBlock("reference/suppressions.md", "suppress -file").wantSuccess("")
 	r.wantOutput("cat unsubscribes.csv", "real-export")
 	r.run("notifier suppressions -json | tee all.json >off.json")
 	before := r.run("notifier suppressions")
@@ -59,11 +59,11 @@ func TestPages_FailedLookupRemovesNoSuppression(t *testing.T) {
 		{"reference/suppressions.md", "resubscribed", "notifier", "suppressions"},
 		{"reference/suppressions.md", "wrong file", "notifier", "suppressions"},
 	} {
-		findOperatorScript(r.terminal, c.page, c.block).withFailing(c.program, c.lookup).wantError("injected failure")
+		r.findPastedBlock(c.page, c.block).withFailing(c.program, c.lookup).wantFailure("", "injected failure")
 		r.wantOutput("notifier suppressions", before)
 	}
-	unblock := findOperatorScript(r.terminal, "guides/support.md", "unsuppress").withFailing("notifier", "redrive")
-	if output, _ := unblock.run(); strings.Contains(output, "injected failure") {
+	unblock := r.findPastedBlock("guides/support.md", "unsuppress").withFailing("notifier", "redrive")
+	if output, _ := unblock.enter(unblock.text); strings.Contains(output, "injected failure") {
 		t.Errorf("the redrive ran although no suppression was removed:\n%s", output)
 	}
 }
@@ -75,7 +75,7 @@ func TestActionsPage_BulkExamplesChangeNothing(t *testing.T) {
 	r.startNode()
 	r.run("notifier pause -type weekly_digest -why test")
 	r.run(`notifier send -type weekly_digest -recipient u_42 -key digest -to email=ann@example.com -data week=1 -data 'articles:=[{"title": "A", "url": "https://shop.example"}]'`)
-	findOperatorScript(r.terminal, "guides/actions.md", "wrong content").wantSuccess()
+	r.findPastedBlock("guides/actions.md", "wrong content").wantSuccess("")
 	if got := r.run("notifier status -key digest"); strings.Contains(got, "cancelled") {
 		t.Errorf("the examples cancelled a message:\n%s", got)
 	}
@@ -86,9 +86,9 @@ func TestRecipes_AddLanguageKeepsEarlierFiles(t *testing.T) {
 	t.Parallel()
 	r := runbook{newHostTerminal(t)}
 	r.run("mkdir -p policies templates/login_code_de && echo edited | tee policies/login_code_de.yaml >templates/login_code_de/sms.yaml")
-	add := findOperatorScript(r.terminal, "guides/recipes.md", "login_code_de")
-	add.wantError("policies/login_code.yaml")
+	add := r.findPastedBlock("guides/recipes.md", "login_code_de")
+	add.wantFailure("", "policies/login_code.yaml")
 	r.run("touch policies/login_code.yaml")
-	add.wantError("exists")
+	add.wantFailure("", "exists")
 	r.wantOutput("cat policies/login_code_de.yaml templates/login_code_de/sms.yaml", "edited\nedited")
 }

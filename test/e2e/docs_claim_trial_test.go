@@ -17,8 +17,10 @@ func TestNodesPage_ClaimTrial(t *testing.T) {
 	redis := servertest.NewRedis(t)
 	private := strings.NewReplacer("postgres://postgres@localhost", server, "localhost:6379", redis.Addr(), "127.0.0.1:8084", testkit.FreeAddress(t))
 	r := runbook{newHostTerminal(t)}
-	trial := r.findPastedBlock(page, "trial_control")
-	trial.text = private.Replace(trial.text)
+	trial := r.findPastedBlock(page, "claim-trial.sh")
+	script := readManualPage(t, "../examples/claim-trial.sh")
+	testkit.WriteFiles(t, r.dir, map[string]string{"examples/claim-trial.sh": private.Replace(r.ports.Replace(script))})
+	r.export("EXAMPLES", "examples")
 
 	r.run("echo 'ledger: sqlite:production.db' >notifier.yaml")
 	trial.wantRefusal("", "run this in the directory")

@@ -42,6 +42,7 @@ func newTenantMove(t *testing.T) *tenantMove {
 	m.publicURL = public.URL
 	m.eu = m.startRegion("eu", m.euDatabase)
 	m.us = m.startRegion("us", m.usDatabase)
+	m.export("DEPLOY", absoluteRepoPath(t, "deploy"))
 	m.export("FORMER_OWNER_URL", m.euDatabase)
 	m.export("NEW_OWNER_URL", m.usDatabase)
 	m.export("NOTIFIER_API_KEY", "everyday-key")

@@ -114,18 +114,21 @@ func TestRegionsPage_CopiesOnlySelectedOptOuts(t *testing.T) {
 			t.Fatalf("got %d rows in the new home, want %d", got, want)
 		}
 	}
-	script := m.findPastedBlock(regionsPage, "NEW_OWNER_URL")
+	script := m.findPastedBlock(regionsPage, "copy-opt-outs.sh")
 	script.withFailing("psql", "").wantFailure("export FORMER_OWNER_URL=", "FORMER_OWNER_URL")
 	script.withFailing("psql", " -c SELECT name").wantFailure("", "injected failure")
 	script.wantFailure("export FORMER_OWNER_URL="+m.usDatabase+" NEW_OWNER_URL="+m.euDatabase, "from us to eu")
 	script.wantFailure("export NEW_OWNER_URL="+m.euDatabase, "from eu to eu")
 	script.withFailing("psql", "TO STDOUT").wantFailure("", "injected failure")
 	script.withFailing("psql", "FROM STDIN").wantFailure("", "injected failure")
+	for _, args := range []string{`shop eu us`, `"" eu us sms.main`, `shop eu us "'sms.main'"`, `shop eu us sms.main ""`} {
+		pastedBlock{m.runbook, `sh "$DEPLOY/copy-opt-outs.sh" ` + args}.wantFailure("", "usage:")
+	}
 	wantRows(0)
 
-	_, people, _ := strings.Cut(readManualPage(t, regionsPage), "`people=")
+	_, people, _ := strings.Cut(readManualPage(t, regionsPage), "in lowercase, as in `")
 	people, _, _ = strings.Cut(people, "`")
-	script.text = strings.Replace(script.text, `"true"`, people, 1)
+	script.text = strings.TrimSpace(script.text) + " " + people
 	withoutSMS := pastedBlock{m.runbook, strings.Replace(script.text, "sms.main", "sms.other", 1)}
 	if output := withoutSMS.wantSuccess(""); !strings.Contains(output, "sms.main") {
 		t.Errorf("the output does not name the omitted account:\n%s", output)

@@ -6,10 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"syscall"
+	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -144,4 +146,12 @@ func (b pastedBlock) readTree() map[string]string {
 // brokenCommand returns a shell function that makes a command fail with the message "NAME failed".
 func brokenCommand(name string) string {
 	return name + "() { echo " + name + " failed >&2; return 1; }\n"
+}
+
+// absoluteRepoPath is like repoPath, for commands that run outside the repository.
+func absoluteRepoPath(t *testing.T, name string) string {
+	t.Helper()
+	path, err := filepath.Abs(repoPath(name))
+	requireNoError(t, err)
+	return path
 }

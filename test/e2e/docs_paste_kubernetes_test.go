@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -37,38 +38,39 @@ func TestPaste_KubernetesRestore(t *testing.T) {
 	t.Parallel()
 	// This kubectl runs the pod's command in the directory "volume". It fails for the subcommand FAIL, and uploads at most
 	// LIMIT bytes.
-	const kubectl = `BACKUP=copy.db
-kubectl() {
-	record "$@"
-	if [ "$1" = "$FAIL" ]; then echo "$1 failed" >&2; return 1; fi
-	if [ "$1" = exec ]; then shift 4; head -c "${LIMIT:-100}" | (cd volume && "$@"); fi
-}
-`
-	block := runbook{newHostTerminal(t)}.findPastedBlock(kubernetesPage, "notifier-volume")
+	const kubectl = `echo "$*" >>calls
+case $1 in
+"$FAIL") echo "$1 failed" >&2; exit 1 ;;
+apply) shift $(($# - 1)); ls "$1" ;;
+exec) shift 4; head -c "${LIMIT:-100}" | (cd volume && "$@") ;;
+esac`
+	block := runbook{newHostTerminal(t)}.findPastedBlock(kubernetesPage, "restore-sqlite.sh").withProgram("kubectl", kubectl)
+	block.export("BACKUP", "copy.db")
+	requireNoError(t, os.CopyFS(block.dir+"/deploy/helm", os.DirFS(repoPath("deploy", "helm"))))
 	testkit.WriteFiles(t, block.dir, map[string]string{
 		"copy.db":                "SQLite format 3\x00backup",
 		"empty.db":               "",
 		"volume/notifier.db":     "ledger,",
 		"volume/notifier.db-wal": "commits",
 	})
-	block.wantRefusal(kubectl+"unset BACKUP", "BACKUP")
-	block.wantRefusal(kubectl+"BACKUP=missing.db", "missing.db")
-	block.wantRefusal(kubectl+"BACKUP=empty.db", "not a SQLite backup")
+	block.wantRefusal("unset BACKUP", "BACKUP")
+	block.wantRefusal("BACKUP=missing.db", "missing.db")
+	block.wantRefusal("BACKUP=empty.db", "not a SQLite backup")
 	for _, subcommand := range []string{"apply", "scale", "wait", "exec"} {
-		block.wantFailure(kubectl+"FAIL="+subcommand, subcommand+" failed")
+		block.wantFailure("export FAIL="+subcommand, subcommand+" failed")
 	}
-	block.wantFailure(kubectl+"LIMIT=18", "the upload is incomplete")
+	block.wantFailure("export LIMIT=18", "the upload is incomplete")
 	block.wantOutput("cat volume/notifier.db*", "ledger,commits")
 	if calls := block.run("cat calls"); strings.Contains(calls, "--replicas=1") {
 		t.Errorf("the server was started after a failure:\n%s", calls)
 	}
 
-	block.wantSuccess(kubectl)
-	block.wantSuccess(kubectl)
+	block.wantSuccess("")
+	block.wantSuccess("")
 	block.run("cat volume/notifier.db* | cmp - copy.db")
 	block.wantOutput("cat volume/before-*/*", "ledger,commits")
 
 	// A replacement for a lost volume has no ledger to save.
-	block.wantSuccess(kubectl + "rm -r volume/*")
+	block.wantSuccess("rm -r volume/*")
 	block.run("cmp volume/notifier.db copy.db")
 }

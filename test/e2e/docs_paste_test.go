@@ -91,8 +91,6 @@ func TestPaste_StopsAtFailure(t *testing.T) {
 func TestPaste_Twice(t *testing.T) {
 	requireFullRun(t)
 	t.Parallel()
-	examples, err := filepath.Abs(repoPath("examples"))
-	requireNoError(t, err)
 	const (
 		noServers     = `for name in notifier node psql docker kill sleep; do eval "$name() { :; }"; done; curl() { echo order-8; }; `
 		editTemplates = `for file in templates/*/email.yaml; do echo '# edited' >>"$file"; done`
@@ -115,7 +113,7 @@ func TestPaste_Twice(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			block := runbook{newHostTerminal(t)}.findPastedBlock(test.page, test.block)
-			block.export("EXAMPLES", examples)
+			block.export("EXAMPLES", absoluteRepoPath(t, "examples"))
 			block.wantSuccess(setUpProject + test.setup + "\n" + test.prelude)
 			block.run(editTemplates)
 			block.wantNoChange(func() {

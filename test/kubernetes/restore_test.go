@@ -16,14 +16,17 @@ func testRestoreCommands(r *release) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	block := regexp.MustCompile("```sh\n([^`]*notifier-volume[^`]*)```").FindSubmatch(page)
+	block := regexp.MustCompile("```sh\n([^`]*restore-sqlite[^`]*)```").FindSubmatch(page)
 	if block == nil {
 		r.t.Fatal("the page has no commands for a restore")
 	}
 	dir := r.t.TempDir()
 	testkit.WriteFiles(r.t, dir, map[string]string{"copy.db": "SQLite format 3"})
 	restore := func(upload string) ([]byte, error) {
-		const kubectl = `kubectl() { if [ "$1" = exec ]; then $UPLOAD; else command kubectl --namespace="$NAMESPACE" "$@"; fi; }`
+		// The script runs in bash, because other shells do not inherit functions.
+		const kubectl = `kubectl() { if [ "$1" = exec ]; then $UPLOAD; else command kubectl --namespace="$NAMESPACE" "$@"; fi; }
+export -f kubectl
+sh() { bash "$@"; }`
 		cmd := r.command("bash", "-c", kubectl+"\n"+string(block[1]))
 		cmd.Dir = root
 		cmd.Env = append(cmd.Environ(), "BACKUP="+dir+"/copy.db", "NAMESPACE="+r.namespace, "UPLOAD="+upload)

@@ -1,0 +1,49 @@
+#!/bin/sh
+# Copies a tenant's opt-outs from one region's Postgres ledger to another's. It changes nothing in
+# the former region, and is safe to repeat. See docs/operations/regions.md.
+set -eu
+
+usage() {
+	cat >&2 <<END
+usage: $0 TENANT FORMER_REGION NEW_REGION ACCOUNTS [PEOPLE]
+
+  ACCOUNTS  the tenant's SMS and email accounts, such as sms.main,email.main
+  PEOPLE    a SQL condition on "recipient" and "address" that limits the copy
+
+Export the URLs of the ledgers' owners as FORMER_OWNER_URL and NEW_OWNER_URL.
+END
+	exit 2
+}
+
+[ $# -eq 4 ] || [ $# -eq 5 ] || usage
+tenant=$1
+from=$2
+to=$3
+accounts=$4
+people=${5-true}
+[ -n "$tenant" ] || usage
+[ -n "$people" ] || usage
+case $tenant$accounts in *\'*) usage ;; esac # both become SQL literals
+
+former=$(psql -XAt "${FORMER_OWNER_URL:?}" -c 'SELECT name FROM region')
+new=$(psql -XAt "${NEW_OWNER_URL:?}" -c 'SELECT name FROM region')
+[ "$former $new" = "$from $to" ] || { echo "the URLs lead from $former to $new, not from $from to $to" >&2; exit 1; }
+
+rows=$(mktemp)
+trap 'rm "$rows"' EXIT
+# An opt-out at a provider has no tenant, and its type names the account.
+account="channel || '.' || substring(type FROM 'via account ([^ ,]+)')"
+psql -X -P pager=off "$FORMER_OWNER_URL" -c "SELECT DISTINCT $account AS accounts_not_copied FROM suppression
+	WHERE tenant = '' AND $account <> ALL ('{$accounts}')"
+psql -X "$FORMER_OWNER_URL" >"$rows" -c "COPY (SELECT * FROM suppression
+	WHERE (tenant = '$tenant' OR tenant = '' AND $account = ANY ('{$accounts}')) AND ($people)) TO STDOUT"
+
+same="(s.subject, s.channel, s.type, s.cause) = (c.subject, c.channel, c.type, c.cause) AND c.ended_at IS NULL"
+psql -X "$NEW_OWNER_URL" <"$rows" -c "CREATE TEMPORARY TABLE copied (LIKE suppression) ON COMMIT DROP;
+	COPY copied FROM STDIN;
+	-- Skip suppressions that have since been removed in the new home.
+	DELETE FROM copied c USING suppression s WHERE $same AND s.ended_at > c.at;
+	-- Keep the latest reply, and the latest report of an invalid address.
+	UPDATE suppression s SET since = c.since, at = c.at, evidence = c.evidence, placed_by = c.placed_by FROM copied c
+		WHERE $same AND s.ended_at IS NULL AND c.since > s.since AND (s.tenant = '' OR s.cause = 'invalid_address');
+	INSERT INTO suppression SELECT * FROM copied ON CONFLICT DO NOTHING"

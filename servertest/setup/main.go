@@ -16,7 +16,7 @@ import (
 )
 
 func main() {
-	optional := flag.Bool("optional", false, "succeed although programs are missing, unless CI is set")
+	optional := flag.Bool("optional", false, "install only the programs of make test, and succeed although some are missing, unless CI is set")
 	results := flag.String("report", "", "install nothing, and count the tests that lacked a program in this `file` from go test -json")
 	flag.Parse()
 	var err error
@@ -32,7 +32,7 @@ func main() {
 }
 
 func installPrograms(optional bool) error {
-	err := programs.System{}.Install(os.Stderr, isatty.IsTerminal(os.Stdin.Fd()))
+	err := programs.System{Thorough: !optional}.Install(os.Stderr, isatty.IsTerminal(os.Stdin.Fd()))
 	if errors.Is(err, programs.ErrMissing) && optional && !programs.Strict() {
 		fmt.Fprintf(os.Stderr, "Skipping the tests that need these %v\n", err)
 		return nil

@@ -4,6 +4,7 @@ package interop
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -40,7 +41,7 @@ func TestPages_ChatAndCleanup(t *testing.T) {
 	}
 
 	_, recipe, _ := strings.Cut(readText(t, "../../docs/guides/recipes.md"), "## Push a chat message")
-	addType := guideBlock.FindStringSubmatch(recipe)[3]
+	addType := regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(recipe)[1]
 	script := strings.Join([]string{
 		"echo 'tenants: {default: {events: {}}}' >>notifier.yaml",
 		withReaderChecks("notifier serve & SERVER_PID=$!\n"),

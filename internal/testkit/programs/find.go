@@ -23,6 +23,9 @@ const serversVariable = "NOTIFIER_TEST_SERVERS"
 
 // System is a machine on which the tests run. The zero value is this machine.
 type System struct {
+	// Thorough makes Install include the programs that only "make thorough" needs.
+	Thorough bool
+
 	root string // precedes every fixed path
 }
 
@@ -120,6 +123,9 @@ func isSnap(path string) bool {
 func (s System) listMissing() ([]dependency, error) {
 	var missing []dependency
 	for _, d := range listDependencies() {
+		if d.thorough && !s.Thorough {
+			continue
+		}
 		for _, program := range d.programs {
 			_, err := s.Find(program)
 			if errors.Is(err, ErrMissing) {

@@ -16,6 +16,8 @@ type dependency struct {
 	apt, dnf, brew []string
 	// download is where to get it on a system without a usable package.
 	download string
+	// thorough is set if "make test" does not need it.
+	thorough bool
 }
 
 const (
@@ -76,6 +78,24 @@ func listDependencies() []dependency {
 			dnf:      []string{"chromium"},
 			brew:     []string{"google-chrome"},
 			download: "https://www.google.com/chrome/",
+		},
+		{
+			name:     "zsh",
+			programs: []string{"zsh"},
+			apt:      []string{"zsh"},
+			dnf:      []string{"zsh"},
+			brew:     []string{"zsh"},
+			download: "https://www.zsh.org/",
+			thorough: true,
+		},
+		{
+			name:     "Node",
+			programs: []string{"node"},
+			apt:      []string{"nodejs"},
+			dnf:      []string{"nodejs"},
+			brew:     []string{"node"},
+			download: "https://nodejs.org/",
+			thorough: true,
 		},
 	}
 }

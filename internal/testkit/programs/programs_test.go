@@ -93,6 +93,16 @@ func TestInstall_ContinuesAfterAnUnknownPackage(t *testing.T) {
 	}
 }
 
+func TestInstall_NeedsZshOnlyIfThorough(t *testing.T) {
+	for _, thorough := range []bool{false, true} {
+		s := newSystem(t, nil)
+		s.Thorough = thorough
+		if err := s.Install(t.Output(), false); strings.Contains(fmt.Sprint(err), "zsh") != thorough {
+			t.Errorf("with Thorough set to %t: got %v", thorough, err)
+		}
+	}
+}
+
 func TestReport(t *testing.T) {
 	s := newSystem(t, map[string]string{"/bin/brew": "", "/bin/nats-server": ""})
 	var results []byte

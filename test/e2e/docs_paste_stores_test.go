@@ -8,7 +8,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// A managed service's administrator can create roles and databases, but is not a superuser.
+// A managed service's administrator can create roles and databases, but is not a superuser. The page grants to
+// that role by name, because GRANT TO CURRENT_USER crashes some Supabase servers (github.com/supabase/postgres/issues/2348).
 func TestPaste_PostgresSetupWithoutSuperuser(t *testing.T) {
 	requireFullRun(t)
 	t.Parallel()

@@ -54,6 +54,8 @@ for secret in "$config" /etc/notifier/webhook.secret /var/lib/notifier/notifier.
 	if as nobody test -r "$secret"; then echo "everybody may read $secret"; false; fi
 done
 test -s /usr/share/bash-completion/completions/notifier
+test -s /usr/share/doc/notifier/deploy/copy-opt-outs.sh
+test -s /usr/share/doc/notifier/examples/claim-trial.sh
 test -s "$(sed -n '1s/.*schema=//p' "$config")"
 gzip --test /usr/share/man/man1/notifier.1.gz
 

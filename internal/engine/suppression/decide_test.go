@@ -53,6 +53,7 @@ func TestDecide_SMS(t *testing.T) {
 	renamed := source{account: "former", sender: viaMain.sender}
 	refusal := Choice{listed: true, typ: "offer", via: viaMain}
 	firstHop := message{code: true, hopsSoFar: []source{viaMain, viaBackup}, laterHops: []source{viaOther, viaBackup, renamed}}
+	fallback := message{code: true, earlierHops: []source{viaOther}}
 	listedReply := func(via source) Choice { return Choice{listed: true, typ: "offer", via: via, delivery: "ntf_1.0"} }
 	checkDecisions(t, true, []decisionCase{
 		{name: "STOP", out: stop, want: block},
@@ -87,6 +88,12 @@ func TestDecide_SMS(t *testing.T) {
 		{name: "listed STOP to a backup of both hops", out: listedReply(viaBackup), msg: firstHop, want: block},
 		{name: "listed STOP to an account outside the route", out: listedReply(source{account: "old"}), msg: firstHop, want: block},
 		{name: "added by a person, first hop", out: Choice{listed: true, byPerson: true}, msg: firstHop, want: block},
+
+		{name: "STOP to an earlier hop", out: Choice{via: viaOther}, msg: fallback, want: block},
+		{name: "STOP and START to an earlier hop", out: Choice{via: viaOther}, in: Choice{via: viaOther}, msg: fallback, want: allow},
+		{name: "STOP to an earlier hop, START to this one", out: Choice{via: viaOther}, in: Choice{via: viaMain}, msg: fallback, want: block},
+		{name: "informal reply to an earlier hop, code", out: Choice{kind: optedOutExceptCodes, via: viaOther}, msg: fallback, want: allow},
+		{name: "ambiguous reply to an earlier hop", out: Choice{kind: optedOutOfBackups, via: viaOther}, msg: fallback, want: allow},
 
 		{name: "ambiguous reply", out: Choice{kind: optedOutOfBackups, via: viaMain}, msg: message{prompted: true}, want: holdBackup},
 		{name: "listed for this type", out: Choice{listed: true, typ: "offer", via: viaOther}, want: block},

@@ -1,0 +1,40 @@
+package evidence
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/ledger/sqlite"
+)
+
+func TestReceive_LogsUnstoredReplies(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := enginetest.New(t, sqlite.Open)
+		var log strings.Builder
+		f.Log = slog.New(slog.NewTextHandler(&log, nil))
+		post := startSwitchover(t, f, "Suppress", store.RetryWindow+9*time.Second)
+		stop := notifier.Receipt{Address: enginetest.Address, ProviderID: "SM1", OptOut: true}
+		start := notifier.Receipt{Address: enginetest.Address, ProviderID: "SM2", OptIn: true}
+		if err := post(stop, start); store.ErrorCode(err) != notifier.CodeLedgerUnavailable {
+			t.Errorf("got %v, want ledger_unavailable", err)
+		}
+		enginetest.Must(t, post(stop, start)) // waits for the end of the outage
+
+		for text, want := range map[string]int{
+			`ERROR msg="opt-out may not be stored" account=main provider_id=SM1`: 1,
+			`ERROR msg="opt-in may not be stored" account=main provider_id=SM2`:  1,
+			enginetest.Address: 0,
+		} {
+			if got := strings.Count(log.String(), text); got != want {
+				t.Errorf("the log contains %q %d times, want %d:\n%s", text, got, want, &log)
+			}
+		}
+	})
+}

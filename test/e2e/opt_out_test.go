@@ -44,6 +44,12 @@ func (c smsCustomers) number(customer int) string {
 // reply posts a customer's reply. An empty sid stands for a new one.
 func (c smsCustomers) reply(s *server, customer int, text, sid string) {
 	c.Helper()
+	c.replyThrough("", s, customer, text, sid)
+}
+
+// replyThrough is reply for a server with a public_url, which the signature covers.
+func (c smsCustomers) replyThrough(publicURL string, s *server, customer int, text, sid string) {
+	c.Helper()
 	const path = "/v1/receipts/sms.main"
 	if sid == "" {
 		sid = rand.Text()
@@ -53,7 +59,7 @@ func (c smsCustomers) reply(s *server, customer int, text, sid string) {
 	if err != nil {
 		c.Fatal(err)
 	}
-	req.Header.Set("X-Twilio-Signature", simulate.TwilioSignature(c.sim.Files().TwilioAuthToken, path, form))
+	req.Header.Set("X-Twilio-Signature", simulate.TwilioSignature(c.sim.Files().TwilioAuthToken, publicURL+path, form))
 	res, err := testkit.Client.Do(req)
 	if err != nil {
 		c.Fatal(err)

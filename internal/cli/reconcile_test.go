@@ -32,7 +32,10 @@ func TestReconcile_StatusThatNoRowHas(t *testing.T) {
 	t.Parallel()
 	c, _ := serveSimulatedProject(t)
 	dir := t.TempDir()
-	testkit.WriteFiles(t, dir, map[string]string{"log.json": `{"at": "2026-12-01T09:00:00Z", "id": "a", "result": {"status": "failed"}}`})
+	testkit.WriteFiles(t, dir, map[string]string{
+		"both.json":   `{"at": "2026-12-01T09:00:00Z", "id": "a", "status": "sent", "result": {"status": "sent"}}`,
+		"nested.json": `{"at": "2026-12-01T09:00:00Z", "id": "b", "result": {"status": "failed"}}`,
+	})
 	for _, tc := range []struct {
 		status, settle string
 		wantCode       int
@@ -42,7 +45,8 @@ func TestReconcile_StatusThatNoRowHas(t *testing.T) {
 		{"status", "-settle=false", 0, true},
 		{"result.status", "-settle", 0, false},
 	} {
-		_, stderr, code := c.run("reconcile", "-provider-log", filepath.Join(dir, "log.json"), "-columns", "time=at,provider_id=id,status="+tc.status, tc.settle)
+		_, stderr, code := c.run("reconcile", "-provider-log", filepath.Join(dir, "both.json"), "-provider-log", filepath.Join(dir, "nested.json"),
+			"-columns", "time=at,provider_id=id,status="+tc.status, tc.settle)
 		if code != tc.wantCode || strings.Contains(stderr, "no row of the log has the member") != tc.wantMessage {
 			t.Errorf("%+v: got exit code %d and %q", tc, code, stderr)
 		}

@@ -7,7 +7,7 @@ usage() {
 	cat >&2 <<END
 usage: $0 TENANT FORMER_REGION NEW_REGION ACCOUNTS [PEOPLE]
 
-  ACCOUNTS  the tenant's SMS and email accounts, such as sms.main,email.main
+  ACCOUNTS  the tenant's SMS and email accounts, such as sms.main,email.main, or "none"
   PEOPLE    a SQL condition on "recipient" and "address" that limits the copy
 
 Export the URLs of the ledgers' owners as FORMER_OWNER_URL and NEW_OWNER_URL.
@@ -24,6 +24,8 @@ people=${5-true}
 [ -n "$tenant" ] || usage
 [ -n "$people" ] || usage
 case $tenant$accounts in *\'*) usage ;; esac # both become SQL literals
+# A malformed list would match no account, and so skip their opt-outs.
+printf '%s,\n' "$accounts" | grep -Eqx '( *[a-z]+\.[a-z0-9_-]+ *,)+' || [ "$accounts" = none ] || usage
 
 former=$(psql -XAt "${FORMER_OWNER_URL:?}" -c 'SELECT name FROM region')
 new=$(psql -XAt "${NEW_OWNER_URL:?}" -c 'SELECT name FROM region')

@@ -121,7 +121,10 @@ func TestRegionsPage_CopiesOnlySelectedOptOuts(t *testing.T) {
 	script.wantFailure("export NEW_OWNER_URL="+m.euDatabase, "from eu to eu")
 	script.withFailing("psql", "TO STDOUT").wantFailure("", "injected failure")
 	script.withFailing("psql", "FROM STDIN").wantFailure("", "injected failure")
-	for _, args := range []string{`shop eu us`, `"" eu us sms.main`, `shop eu us "'sms.main'"`, `shop eu us sms.main ""`} {
+	for _, args := range []string{
+		`shop eu us`, `"" eu us sms.main`, `shop eu us sms.main ""`,
+		`shop eu us ""`, `shop eu us "'sms.main'"`, `shop eu us "sms.main email.main"`,
+	} {
 		pastedBlock{m.runbook, `sh "$DEPLOY/copy-opt-outs.sh" ` + args}.wantFailure("", "usage:")
 	}
 	wantRows(0)

@@ -23,7 +23,7 @@ func (w *work) endOrRequeuePaused() {
 	// Crash here: nothing was written. The sweep requeues the delivery, which repeats the lookup.
 	switch {
 	case !ok:
-		w.requeuePaused(min(w.e.pauses.Delay(d), coord.LookupRetryDelay(pauseAge)))
+		w.requeuePaused(min(w.e.pauses.Delay(d), coord.LookupRetryDelay(pauseAge, d.Terms.Tombstone)))
 	case tombstone == nil:
 		w.requeuePaused(w.e.pauses.Delay(d))
 	default:

@@ -15,6 +15,9 @@ import (
 // minLookupRetryDelay is the shortest time between the failed lookups of one delivery.
 const minLookupRetryDelay = 30 * time.Second
 
+// lookupsPerTombstone gives one lookup a minute during the default tombstone period.
+const lookupsPerTombstone = 15
+
 // tombstoneReader is implemented by a store whose tombstones can outlive a restore of the ledger.
 type tombstoneReader interface {
 	Tombstone(ctx context.Context, key string) (claims.Answer, error)
@@ -65,8 +68,12 @@ func endsHeldDelivery(ans *claims.Answer, order notifier.Order, pauseAge time.Du
 	return order == notifier.OrderClaimFirst || ans.Outcome == notifier.OutcomeSent.String()
 }
 
-// LookupRetryDelay returns how long a held delivery waits after FindLostOutcome has failed. The delay starts short,
-// because the tombstone is expiring, and grows with the pause, because each retry costs two ledger writes.
-func LookupRetryDelay(pauseAge time.Duration) time.Duration {
-	return max(pauseAge/2, minLookupRetryDelay)
+// LookupRetryDelay returns how long a held delivery waits after FindLostOutcome has failed. The delay grows with the
+// pause, because each retry costs two ledger writes, but stays short while a tombstone of the given period can exist.
+func LookupRetryDelay(pauseAge, tombstone time.Duration) time.Duration {
+	delay := pauseAge / 2
+	if pauseAge < tombstone {
+		delay = min(delay, tombstone/lookupsPerTombstone)
+	}
+	return max(delay, minLookupRetryDelay)
 }

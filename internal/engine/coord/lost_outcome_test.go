@@ -34,3 +34,17 @@ func TestEndsHeldDelivery(t *testing.T) {
 		}
 	}
 }
+
+func TestLookupRetryDelay(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ pauseAge, tombstone, want time.Duration }{
+		{0, 15 * time.Minute, 30 * time.Second},
+		{12 * time.Minute, 15 * time.Minute, time.Minute},
+		{20 * time.Minute, 15 * time.Minute, 10 * time.Minute},
+		{20 * time.Minute, 24 * time.Hour, 10 * time.Minute},
+	} {
+		if got := LookupRetryDelay(tc.pauseAge, tc.tombstone); got != tc.want {
+			t.Errorf("%+v: got %s", tc, got)
+		}
+	}
+}

@@ -20,6 +20,7 @@ func TestTableLock_CostsNoAttempt(t *testing.T) {
 	requireFullRun(t)
 	t.Parallel()
 	const policy = `order: %s
+data: {text: {required: true}}
 lease: 12s
 expires_after: 1h
 retry: {max_attempts: 1}

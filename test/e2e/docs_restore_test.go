@@ -119,6 +119,26 @@ func testFailoverToLaggingStandby(t *testing.T) {
 	})
 }
 
+// The remaining WAL removes a row that any query on the standby could still see, so a query that waited for the promotion
+// would block it.
+func TestRestorePage_PromotesStandbyWithUnreplayedWAL(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	primary := servertest.NewPostgres(t)
+	standby := startStandby(t, primary, "sync")
+	execSQL(t, standby.URL(), "SELECT pg_wal_replay_pause()")
+	execSQL(t, primary.URL(), "CREATE TABLE note AS SELECT 1 AS n", "UPDATE note SET n = 2", "VACUUM note", "UPDATE note SET n = 3")
+	requireNoError(t, primary.Kill())
+	testkit.Eventually(t, "the standby is disconnected", func() bool {
+		return queryNumber(t, standby.URL(), "SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'") == 0
+	})
+
+	r := runbook{newHostTerminal(t)}
+	r.export("STANDBY_URL", standby.URL())
+	r.findPastedBlock(restorePage, "pg_promote").wantSuccess("")
+	execSQL(t, standby.URL(), "DELETE FROM note")
+}
+
 // The restore skips an extension that only a superuser may create, and the setting that pg_restore 17 and later write.
 // It keeps rows that resemble those statements, and fails if the dump is truncated.
 func TestRestorePage_UnusualDumps(t *testing.T) {

@@ -257,7 +257,7 @@ func (m *maintained) switchOver() {
 	}
 	time.Sleep(time.Second) // the callbacks arrive while no server is writable
 	m.database = m.standby.URL()
-	execSQL(m.t, m.database, `SELECT pg_promote()`)
+	promote(m.t, m.standby)
 }
 
 // sendEmails returns count emails that the provider has accepted.

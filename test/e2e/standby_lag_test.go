@@ -130,7 +130,7 @@ func (s *laggingSite) awaitReplication() {
 func (s *laggingSite) promoteStandby() {
 	s.t.Helper()
 	_ = s.standby.Restart()
-	execSQL(s.t, s.standby.URL(), `SELECT pg_promote()`)
+	promote(s.t, s.standby)
 	s.c.database = s.standby.URL()
 	s.c.awaitDegraded(s.t, "ledger_rewound")
 }

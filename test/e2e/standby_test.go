@@ -55,7 +55,7 @@ func TestStandby_Promotion(t *testing.T) {
 			node.client = nil
 			_ = primary.Kill()
 			_ = standby.Restart()
-			execSQL(t, standby.URL(), `SELECT pg_promote()`)
+			promote(t, standby)
 
 			node.mustSend(numbered(11), false)
 			lost := 0
@@ -112,6 +112,19 @@ func startStandby(t *testing.T, primary *servertest.Postgres, mode string) *serv
 		return conn.QueryRow(t.Context(), streaming, mode).Scan(&ok) == nil && ok
 	})
 	return standby
+}
+
+// promote makes a standby writable. It polls, because the snapshot of a waiting pg_promote can block the replay of the
+// remaining WAL, and Postgres then cancels the call.
+func promote(t *testing.T, standby *servertest.Postgres) {
+	t.Helper()
+	execSQL(t, standby.URL(), `SELECT pg_promote(wait => false)`)
+	testkit.Eventually(t, "the standby is promoted", func() (promoted bool) {
+		conn, err := pgx.Connect(t.Context(), standby.URL())
+		requireNoError(t, err)
+		defer conn.Close(t.Context())
+		return conn.QueryRow(t.Context(), `SELECT NOT pg_is_in_recovery()`).Scan(&promoted) == nil && promoted
+	})
 }
 
 func execSQL(t *testing.T, url string, statements ...string) {

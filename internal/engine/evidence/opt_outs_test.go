@@ -38,3 +38,14 @@ func TestReceive_LogsUnstoredReplies(t *testing.T) {
 		}
 	})
 }
+
+// Email providers retry, and the repair for these log records applies only to SMS.
+func TestLogUnstoredReplies_SkipsEmail(t *testing.T) {
+	t.Parallel()
+	var log strings.Builder
+	s := &Receipts{log: slog.New(slog.NewTextHandler(&log, nil))}
+	s.logUnstoredReplies([]notifier.Receipt{{Channel: notifier.ChannelEmail, ProviderID: "m1", OptOut: true}})
+	if log.Len() > 0 {
+		t.Errorf("got the log %q, want none", &log)
+	}
+}

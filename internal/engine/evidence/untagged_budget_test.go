@@ -98,3 +98,22 @@ func TestReceive_LimitsTheSearchTime(t *testing.T) {
 		})
 	}
 }
+
+func TestReceive_LimitsTheLogOfSkippedComplaints(t *testing.T) {
+	t.Parallel()
+	for skipped, want := range map[int]int{100: 100, 5000: 100} {
+		synctest.Test(t, func(t *testing.T) {
+			f := enginetest.New(t, sqlite.Open)
+			f.Unknown("k")
+			// Each of the first two complaints uses up one budget.
+			complaints := slices.Repeat([]notifier.Receipt{untaggedComplaint("other")}, 2+skipped)
+			log := postWithSlowSearches(t, f, func() { time.Sleep(2600 * time.Millisecond) }, complaints)
+			if got := strings.Count(log, "complaint without a delivery ID skipped"); got != want {
+				t.Errorf("%d skipped complaints: got %d log records, want %d", skipped, got, want)
+			}
+			if total := "complaints=" + strconv.Itoa(skipped) + "\n"; !strings.Contains(log, total) {
+				t.Errorf("the log lacks %q", total)
+			}
+		})
+	}
+}

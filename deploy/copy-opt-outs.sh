@@ -25,7 +25,7 @@ people=${5-true}
 [ -n "$people" ] || usage
 case $tenant$accounts in *\'*) usage ;; esac # both become SQL literals
 # A malformed list would match no account, and so skip their opt-outs.
-printf '%s,\n' "$accounts" | grep -Eqx '( *[a-z]+\.[a-z0-9_-]+ *,)+' || [ "$accounts" = none ] || usage
+printf '%s,' "$accounts" | tr '\n' '?' | grep -Eqx '( *[a-z]+\.[a-z0-9_-]+ *,)+' || [ "$accounts" = none ] || usage
 
 former=$(psql -XAt "${FORMER_OWNER_URL:?}" -c 'SELECT name FROM region')
 new=$(psql -XAt "${NEW_OWNER_URL:?}" -c 'SELECT name FROM region')

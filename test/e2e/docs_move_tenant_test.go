@@ -123,7 +123,7 @@ func TestRegionsPage_CopiesOnlySelectedOptOuts(t *testing.T) {
 	script.withFailing("psql", "FROM STDIN").wantFailure("", "injected failure")
 	for _, args := range []string{
 		`shop eu us`, `"" eu us sms.main`, `shop eu us sms.main ""`,
-		`shop eu us ""`, `shop eu us "'sms.main'"`, `shop eu us "sms.main email.main"`,
+		`shop eu us ""`, `shop eu us "'sms.main'"`, `shop eu us "sms.main email.main"`, "shop eu us 'sms.main\nemail.main'",
 	} {
 		pastedBlock{m.runbook, `sh "$DEPLOY/copy-opt-outs.sh" ` + args}.wantFailure("", "usage:")
 	}

@@ -39,6 +39,7 @@ func TestSlots_ReservedOnlyForOptOuts(t *testing.T) {
 		{"unsubscribe page", notifier.UnsubscribePath + knownLink, pageField + "=page", "", http.StatusOK},
 		{"Twilio receipt", "/v1/receipts/sms.main?delivery=dlv_1", statusForm, "abc", http.StatusServiceUnavailable},
 		{"Twilio receipt for a gateway", "/v1/receipts/sms.whatsapp?t=abc", statusForm, "abc", http.StatusServiceUnavailable},
+		{"reply without a signature", "/v1/receipts/sms.main", stopReplyForm, "", http.StatusServiceUnavailable},
 		{"email events", "/v1/receipts/email.main", "[]", "", http.StatusServiceUnavailable},
 	} {
 		if got := postCallback(s.Handler, tc.path, tc.body, tc.signature); got != tc.want {

@@ -41,6 +41,7 @@ func TestPaste_PostgresSwitchover(t *testing.T) {
 	block.wantRefusal("unset PRIMARY_URL", "PRIMARY_URL")
 	block.wantRefusal("unset STANDBY_URL", "STANDBY_URL")
 	block.wantRefusal("STANDBY_URL=$PRIMARY_URL", "not a streaming standby")
+	block.wantRefusal("PRIMARY_URL=$STANDBY_URL", "PRIMARY_URL is a standby")
 	block.wantFailure(brokenCommand("systemctl"), "systemctl failed")
 	// The fake systemctl succeeds and stops nothing, as on the wrong host.
 	block.wantFailure("", "still running")

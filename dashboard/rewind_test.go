@@ -123,3 +123,53 @@ func TestNotification_PausedAcrossRestore(t *testing.T) {
 	waitForText(earlier, doubtful)
 	waitForText(send("later"), ordinary)
 }
+
+// newRestoredSite returns a dashboard for a ledger that has been paused for a restore since the given time.
+func newRestoredSite(f *fake, since time.Time) *site {
+	cfg := f.config()
+	cfg.Inspector = fixedDetails{details: admin.Details{Rewinds: []notifier.Pause{{Cause: notifier.PauseRewound, Since: since}}}}
+	return newSite(cfg)
+}
+
+func TestGroup_WarnsOfDuplicatesAfterRewind(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	ended := time.Now().Add(-time.Minute)
+	expired := notifier.DeliveryState{Channel: "apns", Account: "shop", State: "expired", Reason: "too_late", EndedAt: ended}
+	f.addNotification(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: ended.Add(-time.Hour)}, expired)
+	// The newest row was scheduled for after the restore, so it cannot have arrived.
+	f.addNotification(notifier.Notification{Type: "price_drop", Recipient: "u_2", AcceptedAt: ended.Add(-30 * time.Minute), SendAt: ended},
+		expired)
+	f.toSettle = []notifier.ToSettle{{Type: "price_drop", Channel: "apns", Account: "shop", State: "expired", Reason: "too_late",
+		Hour: ended.Truncate(time.Hour), Oldest: ended, Count: 2}}
+	s := newRestoredSite(f, ended.Add(-time.Minute))
+	s.get(t, s.get(t, "/attention").link("Review")).wantText(t, http.StatusOK, "may cause duplicates")
+}
+
+func TestNotification_RedriveIsNotTheMainActionAfterRewind(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	ended := time.Now().Add(-time.Minute)
+	n := f.addNotification(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: ended.Add(-time.Hour)},
+		notifier.DeliveryState{Channel: "apns", State: "expired", Reason: "too_late", EndedAt: ended})
+	page := newRestoredSite(f, ended.Add(-time.Minute)).get(t, "/notifications/"+n.ID.String())
+	page.wantText(t, http.StatusOK, "Redrive…")
+	for _, button := range page.findElements("summary") {
+		if attr(button, "class") == "button" {
+			t.Errorf("%q is the main action, although the message may have arrived", textOf(button))
+		}
+	}
+}
+
+func TestNotification_UnknownPushWithoutContentOffersNoRedrive(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	n := f.addNotification(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: time.Now()},
+		notifier.DeliveryState{Channel: "apns", State: "unknown", Reason: "worker_lost", PossibleEffects: 1})
+	cfg := f.config()
+	cfg.Inspector = fixedDetails{details: admin.Details{ContentRemoved: true}}
+	text := newSite(cfg).get(t, "/notifications/"+n.ID.String()).text("main")
+	if !strings.Contains(text, "accept a possible loss") || strings.Contains(text, "risk a second alert") {
+		t.Errorf("want only the advice to accept the loss: %s", text)
+	}
+}

@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
@@ -45,9 +47,10 @@ func (c *readableClaims) Tombstone(ctx context.Context, key string) (claims.Answ
 // The second engine's sends stand for lost commits, or for a staging copy.
 type rewindScenario struct {
 	*scenario
-	other *world
-	redis *readableClaims
-	log   bytes.Buffer
+	other   *world
+	redis   *readableClaims
+	log     bytes.Buffer
+	metrics *prometheus.Registry
 }
 
 func runRewindScenario(t *testing.T, name, policy string, test func(*rewindScenario)) {
@@ -70,7 +73,8 @@ func runRewindScenario(t *testing.T, name, policy string, test func(*rewindScena
 					notifier.ChannelEmail: {"main": {Channel: s.scenario}},
 				}
 			}
-			s.world = newWorld(t, configure)
+			s.metrics = prometheus.NewRegistry()
+			s.world = newWorld(t, configure, withRegistry(s.metrics))
 			s.other = newWorld(t, configure)
 			test(s)
 		})
@@ -210,5 +214,33 @@ func TestRewound_Route(t *testing.T) {
 		s.resume(pause.ID)
 		s.wantEnd(id, "suppressed gave_up, sent")
 		s.wantCalls("k:shop k:main k:main", 11*time.Second)
+	})
+}
+
+func TestRewound_LookupIsRetriedWithinTombstonePeriod(t *testing.T) {
+	t.Parallel()
+	req := newRequest("note", "k")
+	runRewindScenario(t, "Redis returns after 13 of 15 minutes", claimFirstPush, func(s *rewindScenario) {
+		s.sendUnrecorded(req)
+		s.pauseForRewind()
+		s.redis.failing.Store(true)
+		id := s.send(req)
+		time.Sleep(13*time.Minute + 10*time.Second)
+		s.redis.failing.Store(false)
+		time.Sleep(65 * time.Second)
+		s.wantStates(id, "sent")
+	})
+}
+
+func TestRewound_LookupCountsPreventedDuplicate(t *testing.T) {
+	t.Parallel()
+	req := newRequest("note", "k")
+	runRewindScenario(t, "sent tombstone", claimFirstPush, func(s *rewindScenario) {
+		s.sendUnrecorded(req)
+		s.pauseForRewind()
+		s.wantEnd(s.send(req), "sent")
+		if got := sumCounter(s.t, s.metrics, "notifier_repeats_total"); got != 1 {
+			s.t.Errorf("got %v prevented duplicates, want 1", got)
+		}
 	})
 }

@@ -41,9 +41,6 @@ var maxDeliveryKey = deliveryKey{[16]byte(slices.Repeat([]byte{0xff}, 16)), math
 
 // releasePaused makes paused deliveries due again once no active pause matches them, a limited number per call. If no
 // pause has ended since the last complete scan, it reads only the pause table.
-//
-// A ledger_rewound pause does not count as a match. A delivery that another pause had postponed before the restore must
-// become due to read its tombstone in time. The engine then postpones it again.
 func (l *Ledger) releasePaused(ctx context.Context) error {
 	const over = `SELECT p.id, p.xmin::text FROM pause p WHERE NOT p.released AND NOT (` + pauseActiveSQL + `)`
 	p := &l.releaseScan
@@ -89,7 +86,7 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (rest bo
 			WHERE (r.nid, r.ch) > ($3, $4) AND (r.nid, r.ch) <= ($5, $6)
 				AND r.reason = 'paused' AND r.due > $1 AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + `
 					AND p.type IN ('', w.type) AND p.channel IN ('', l.channel) AND p.account IN ('', l.account)
-					AND p.tenant IN ('', n.tenant) AND p.ord IN ('', w.ord) AND p.cause <> 'ledger_rewound')
+					AND p.tenant IN ('', n.tenant) AND p.ord IN ('', w.ord))
 			LIMIT $2 FOR UPDATE OF r))`
 		done = `UPDATE pause SET released = true WHERE (id, xmin::text) IN (SELECT * FROM unnest($1::text[], $2::text[]))`
 	)

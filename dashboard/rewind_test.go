@@ -58,7 +58,7 @@ func TestNotification_AfterRewind(t *testing.T) {
 		},
 		"unknown tombstone": {
 			deliveries{attempted("unknown", "worker_lost", "unknown", before)},
-			[]string{"Outcome unknown: the ledger lost the record of an attempt"},
+			[]string{"Outcome unknown: the ledger lost the record of an attempt", "Attempt missing from the restored ledger"},
 			[]string{"crashed", "interrupted", "20 min"},
 		},
 	} {

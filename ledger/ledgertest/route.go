@@ -166,6 +166,15 @@ var routeRows = []row{
 		w.wantRoute(id, "rejected/bad_content", hopDue)
 		w.wantToAdvance([]string{})
 	}},
+	{"an outcome that suppresses its address makes the route due", func(w *world) {
+		id := w.acceptRoute("k", lane.Priority)
+		leased := w.leaseOnlyDue(me)
+		invalid := w.invalidAddressCompletion(leased.Hold(), "removed-device", w.clock.Now())
+		invalid.WakeRoute = true
+		w.complete(me, invalid) // the worker crashes before it advances the route
+		wantEqual(w, "due after the outcome", w.advanceClockAndRoutes(route.WakeDelay), 1)
+		w.wantRoute(id, "rejected/invalid_address", hopDue)
+	}},
 	{"routes of several tenants advance together", func(w *world) {
 		var ids []notifier.ID
 		for _, name := range []string{tenant, "sent", "bounced", "unsubscribed"} {

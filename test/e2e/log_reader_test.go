@@ -5,8 +5,8 @@ import (
 	"io"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
-	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
@@ -23,14 +23,7 @@ func TestLog_ReaderStalls(t *testing.T) {
 	}
 	defer reader.Close()
 	defer pipe.Close()
-	for written := 1; written > 0; { // fills the pipe
-		if err := pipe.SetWriteDeadline(time.Now().Add(50 * time.Millisecond)); err != nil {
-			t.Fatal(err)
-		}
-		if written, err = pipe.Write(make([]byte, 1<<20)); !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Fatalf("got %v, want a full pipe", err)
-		}
-	}
+	fillPipe(t, pipe)
 	s.output = pipe
 	s.start()
 	if n := s.awaitFinished([]string{s.mustSend(messageTo(sim, "note", "apns", 1), false)})[0]; n.State != notifier.StateSent {
@@ -54,5 +47,22 @@ func TestLog_ReaderStalls(t *testing.T) {
 	defer res.Body.Close()
 	if body, err := io.ReadAll(res.Body); err != nil || !strings.Contains(string(body), `"log_failing"`) {
 		t.Errorf("/readyz: got %s, %v; want log_failing", body, err)
+	}
+}
+
+// fillPipe writes until a pipe is full. A write deadline cannot show that, because it can pass before the write begins.
+func fillPipe(t *testing.T, pipe *os.File) {
+	t.Helper()
+	conn, err := pipe.SyscallConn()
+	requireNoError(t, err)
+	var writeErr error
+	requireNoError(t, conn.Control(func(fd uintptr) {
+		requireNoError(t, syscall.SetNonblock(int(fd), true))
+		for writeErr == nil {
+			_, writeErr = syscall.Write(int(fd), make([]byte, 1<<20))
+		}
+	}))
+	if !errors.Is(writeErr, syscall.EAGAIN) {
+		t.Fatalf("got %v, want a full pipe", writeErr)
 	}
 }

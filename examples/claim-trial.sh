@@ -18,7 +18,7 @@ configure() {
 send() (
 	notifier serve -config trial.yaml ${2:+"$2"} >>trial.log 2>&1 &
 	trap 'kill $! && wait $!' EXIT
-	curl --fail-with-body -sS -o /dev/null --retry 60 --retry-delay 1 --retry-all-errors "http://$LISTEN/readyz" 2>>trial.log ||
+	curl --fail-with-body -sS --retry 60 --retry-delay 1 --retry-all-errors "http://$LISTEN/readyz" >>trial.log 2>&1 ||
 		{ tail trial.log >&2; exit 1; }
 	notifier send -server "http://$LISTEN" -type order_shipped -recipient u_7 -key order-7/shipped \
 		-to email=bob@example.com -data order_id=7 -data carrier=DHL -wait 30s >>trial.log 2>&1 || { tail trial.log >&2; exit 1; }

@@ -1,6 +1,11 @@
 package e2e
 
 import (
+	"errors"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,7 +20,8 @@ func TestNodesPage_ClaimTrial(t *testing.T) {
 	const page = "operations/nodes.md"
 	server, _, _ := strings.Cut(servertest.NewPostgres(t).URL(), "/postgres?")
 	redis := servertest.NewRedis(t)
-	private := strings.NewReplacer("postgres://postgres@localhost", server, "localhost:6379", redis.Addr(), "127.0.0.1:8084", testkit.FreeAddress(t))
+	node := testkit.FreeAddress(t)
+	private := strings.NewReplacer("postgres://postgres@localhost", server, "localhost:6379", redis.Addr(), "127.0.0.1:8084", node)
 	r := runbook{newHostTerminal(t)}
 	trial := r.findPastedBlock(page, "claim-trial.sh")
 	script := readManualPage(t, "../examples/claim-trial.sh")
@@ -29,10 +35,30 @@ func TestNodesPage_ClaimTrial(t *testing.T) {
 	r.run(private.Replace(markedCommands(t, repoPath("docs", page), "nodes")[0]))
 	r.run("notifier simulate -dir . &")
 	requireNoError(t, redis.Client().Set(t.Context(), "neighbor", "kept", 0).Err())
-	printed := trial.wantSuccess("")
+	slowStart := `[ "$1" != serve ] || until [ -e '` + respondNotReadyOnce(t, node) + `' ]; do sleep 0.1; done; exec notifier "$@"`
+	printed := trial.withProgram("notifier", slowStart).wantSuccess("")
 	if want := markedExamples(t, repoPath("docs", page), "claim-trial")[0].output; want == "" || !strings.Contains(printed, want) {
 		t.Errorf("the manual shows\n%s\nbut the commands printed\n%s", want, printed)
 	}
 	requireNoError(t, redis.Client().Get(t.Context(), "neighbor").Err())
 	trial.wantFailure("", "already exists")
+}
+
+// respondNotReadyOnce answers one request with a 503, as a starting node does. It returns the path of a file that
+// appears when the address is free again.
+func respondNotReadyOnce(t *testing.T, address string) (freed string) {
+	t.Helper()
+	listener, err := net.Listen("tcp", address)
+	requireNoError(t, err)
+	freed = filepath.Join(t.TempDir(), "freed")
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if err := errors.Join(listener.Close(), os.WriteFile(freed, nil, 0o600)); err != nil {
+			t.Error(err)
+		}
+		http.Error(w, "not ready", http.StatusServiceUnavailable)
+	})}
+	server.SetKeepAlivesEnabled(false)
+	go server.Serve(listener)
+	t.Cleanup(func() { server.Close() })
+	return freed
 }

@@ -166,27 +166,28 @@ func sumReportRows(report *reconcile.Report, order notifier.Order) (sum sharedTo
 func (p *proof) formatResultsMarkdown(v *verdict) string {
 	var b strings.Builder
 	printer := textmessage.NewPrinter(language.English)
-	row := func(name string, claimFirst, sendFirst int) {
-		b.WriteString(printer.Sprintf("| %s | %d | %d |\n", name, claimFirst, sendFirst))
+	const notifications, copies, deliveries = "Notifications", "Extra copies", "Deliveries"
+	row := func(name, counts string, claimFirst, sendFirst int) {
+		b.WriteString(printer.Sprintf("| %s | %s | %d | %d |\n", name, counts, claimFirst, sendFirst))
 	}
 	c, s := v.totals[notifier.OrderClaimFirst], v.totals[notifier.OrderSendFirst]
-	b.WriteString("| | `claim_first` | `send_first` |\n|---|---:|---:|\n")
-	row("Notifications", c.Notifications, s.Notifications)
-	row("Arrived", c.arrived, s.arrived)
-	row("Arrived through a fallback", c.byFallback, s.byFallback)
-	row("Arrived through the backup account", c.byBackup, s.byBackup)
-	row("Arrived only after a redrive", c.byRedrive, s.byRedrive)
-	row("Cancelled or superseded", c.withdrawn, s.withdrawn)
-	row("**Lost**", c.lost, s.lost)
-	row("**Duplicates**", c.Duplicates, s.Duplicates)
-	row("Duplicates that an operator requested", c.Requested, s.Requested)
-	row("Unknown outcomes", c.Unknown, s.Unknown)
-	row("Unknown outcomes that arrived", c.UnknownArrived, s.UnknownArrived)
-	row("**Stuck**", c.Unfinished, s.Unfinished)
-	row("Listed as possibly duplicated", c.possiblyDuplicated.listed, s.possiblyDuplicated.listed)
-	row("Listed, and really duplicated", c.possiblyDuplicated.real, s.possiblyDuplicated.real)
-	row("Listed as possibly lost", c.possiblyLost.listed, s.possiblyLost.listed)
-	row("Listed, and really lost", c.possiblyLost.real, s.possiblyLost.real)
+	b.WriteString("| | Counts | `claim_first` | `send_first` |\n|---|---|---:|---:|\n")
+	row("Accepted", notifications, c.Notifications, s.Notifications)
+	row("Arrived", notifications, c.arrived, s.arrived)
+	row("Arrived through a fallback", notifications, c.byFallback, s.byFallback)
+	row("Arrived through the backup account", notifications, c.byBackup, s.byBackup)
+	row("Arrived only after a redrive", notifications, c.byRedrive, s.byRedrive)
+	row("Cancelled or superseded", notifications, c.withdrawn, s.withdrawn)
+	row("**Lost**", notifications, c.lost, s.lost)
+	row("**Duplicates**", copies, c.Duplicates, s.Duplicates)
+	row("Duplicates that an operator requested", copies, c.Requested, s.Requested)
+	row("Ended as `unknown`", deliveries, c.Unknown, s.Unknown)
+	row("Ended as `unknown`, but arrived", deliveries, c.UnknownArrived, s.UnknownArrived)
+	row("**Stuck**", deliveries, c.Unfinished, s.Unfinished)
+	row("Listed as possibly duplicated", notifications, c.possiblyDuplicated.listed, s.possiblyDuplicated.listed)
+	row("Listed, and really duplicated", notifications, c.possiblyDuplicated.real, s.possiblyDuplicated.real)
+	row("Listed as possibly lost", notifications, c.possiblyLost.listed, s.possiblyLost.listed)
+	row("Listed, and really lost", notifications, c.possiblyLost.real, s.possiblyLost.real)
 	var faults, actions []string
 	for _, name := range slices.Sorted(maps.Keys(p.faults)) {
 		faults = append(faults, fmt.Sprintf("%s (%d)", name, p.faults[name]))

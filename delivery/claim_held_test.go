@@ -46,3 +46,34 @@ func TestClaim_RetryNoticesLateRelease(t *testing.T) {
 		}
 	})
 }
+
+// After a rewind, two nodes can hold the same fence. That is a failed assertion only if no other node can exist.
+func TestClaim_SameFenceOfAnotherOwner(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		soleOwner      bool
+		wantAssertions float64
+	}{
+		"shared ledger": {false, 0},
+		"sole owner":    {true, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				s := newStore()
+				w := newWorld(t, s.installInto, func(c *delivery.Config, _ map[string]string) { c.SoleOwner = tc.soleOwner })
+				other := claims.Claim{Key: effectKey("a"), Fence: 1, Owner: "other"}
+				if _, err := s.claims.Acquire(t.Context(), other, 5*time.Second); err != nil {
+					t.Fatal(err)
+				}
+				d := w.waitEnded(w.accept(newRequest("alert", "a")).ID)
+				if d.State != notifier.StateSent || d.Attempts[0].Reason != notifier.ReasonLedgerRewound {
+					t.Errorf("got %s after %+v, want it sent after waiting for the other claim", d.State, d.Attempts)
+				}
+				if got, _ := readMetric(t, s.reg, "notifier_assertions_failed_total", "claim_conflict"); got != tc.wantAssertions {
+					t.Errorf("got %v failed assertions, want %v", got, tc.wantAssertions)
+				}
+			})
+		})
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -59,6 +60,31 @@ func TestClaimFirst_PermitWindow(t *testing.T) {
 		}
 		if most := slow.most.Load(); most > batch {
 			t.Errorf("%d calls were permitted and had not passed their gate, want at most %d", most, batch)
+		}
+	})
+}
+
+// An attempt whose permit fails gives up its place in the window. Otherwise a ledger outage would stop the account for good.
+func TestClaimFirst_FailedPermitsLeaveWindow(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const messages = 40 // more than fit in the window
+		w := newWorld(t)
+		w.ledger.setFaults(func() error { return errAway }, nil)
+		ids := make([]notifier.ID, messages)
+		for i := range ids {
+			ids[i] = w.accept(newRequest("nudge", numberedKey(i))).ID
+		}
+		time.Sleep(3 * time.Second)
+		w.ledger.setFaults(nil, nil)
+		time.Sleep(10 * time.Second)
+		for _, id := range ids {
+			if d := w.readStored(id); d.State != notifier.StateSent {
+				t.Fatalf("%s is %s %s, want it sent", d.ID, d.State, d.Reason)
+			}
+		}
+		if got := w.provider.requestCount(); got != messages {
+			t.Errorf("got %d requests, want %d", got, messages)
 		}
 	})
 }

@@ -42,6 +42,13 @@ func TestNodesPage_ClaimTrial(t *testing.T) {
 	}
 	requireNoError(t, redis.Client().Get(t.Context(), "neighbor").Err())
 	trial.wantFailure("", "already exists")
+
+	dropDatabases := "for name in trial trial_restored trial_control; do psql " + server + `/postgres -c "DROP DATABASE $name"; done`
+	r.run(dropDatabases)
+	trial.withFailing("notifier", "serve").wantFailure("", "injected failure")
+	r.run(dropDatabases)
+	requireNoError(t, redis.Kill())
+	trial.wantFailure("", "check that Redis is running")
 }
 
 // respondNotReadyOnce answers one request with a 503, as a starting node does. It returns the path of a file that

@@ -40,8 +40,9 @@ systemctl() {
 }
 `
 
-// awaitServer waits for the server that a block has started.
-const awaitServer = `until curl -o /dev/null "$NOTIFIER_SERVER/readyz"; do kill -0 $SERVER_PID || exit; sleep 0.1; done`
+// awaitServer waits for the server that the previous command started. On a busy machine, that takes longer than
+// "notifier send" waits.
+const awaitServer = `until curl -o /dev/null "$NOTIFIER_SERVER/readyz"; do kill -0 $! || exit; sleep 0.1; done`
 
 // awaitResets waits until the example's event handler has recorded every password reset as sent.
 const awaitResets = `
@@ -129,9 +130,6 @@ func (p *guideProject) follow(page, from, to string) {
 		} else if strings.HasPrefix(code, "channels:\n") {
 			p.paste(p.addAccounts(code))
 		}
-		if strings.Contains(code, "SERVER_PID=$!") {
-			p.paste(awaitServer)
-		}
 		if strings.Contains(code, `app.py" request`) {
 			p.paste(awaitResets)
 		}
@@ -176,7 +174,7 @@ func (p *guideProject) openTerminal(shell []string) {
 	handler := testkit.FreeAddress(t)
 	_, port, _ := net.SplitHostPort(handler)
 	p.private = strings.NewReplacer(
-		"notifier serve &", "sed -i.old 's/127.0.0.1:8080/"+server+"/; s/127.0.0.1:8090/127.0.0.1:0/' notifier.yaml\nnotifier serve &",
+		"notifier serve &", "sed -i.old 's/127.0.0.1:8080/"+server+"/; s/127.0.0.1:8090/127.0.0.1:0/' notifier.yaml\nnotifier serve &\n"+awaitServer,
 		"smtp://USER:PASSWORD@smtp.example.com:587", fmt.Sprint(p.simulated["email"]["smtp"]),
 		"redis://node:PASSWORD@redis.internal:6379/0", servertest.NewRedis(t).URL(),
 		"db.internal", postgres.Addr(),

@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// A table is locked as a route's first hop falls due. Its only attempt is made after the lock, through either account,
+// A table is locked when a route's first hop falls due. Its only attempt is made after the lock, through either account,
 // and no fallback starts.
 func TestTableLock_CostsNoAttempt(t *testing.T) {
 	requireFullRun(t)
@@ -54,7 +54,6 @@ channels:
 				node.mustSend(m, false)
 				messages = append(messages, m)
 			}
-			time.Sleep(time.Until(due) - 2*time.Second)
 			_, err = conn.Exec(t.Context(), "BEGIN; LOCK notification")
 			requireNoError(t, err)
 			testkit.Eventually(t, "a lease fails", func() bool { return strings.Contains(node.readLog(), "failed to lease deliveries") })

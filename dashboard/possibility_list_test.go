@@ -68,6 +68,18 @@ func TestPossibilityList_Empty(t *testing.T) {
 	}
 }
 
+// Only the overview's count of losses can exceed its list.
+func TestPossibilityList_EmptyExplainsHigherCount(t *testing.T) {
+	t.Parallel()
+	s := newSite(newFake(t).config())
+	for possibly, want := range map[string]bool{"lost": true, "duplicated": false} {
+		text := s.get(t, "/notifications?possibly="+possibly).text("main")
+		if got := strings.Contains(text, "The overview can count more"); got != want {
+			t.Errorf("%s: got the explanation: %t, want %t", possibly, got, want)
+		}
+	}
+}
+
 func TestSearch_ShowsEndTimeInReadersZone(t *testing.T) {
 	t.Parallel()
 	s := newSite(newFake(t).config())

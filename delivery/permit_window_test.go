@@ -88,3 +88,21 @@ func TestClaimFirst_FailedPermitsLeaveWindow(t *testing.T) {
 		}
 	})
 }
+
+// A message that expires while it waits for its permit was not sent, so it must not count toward a frequency cap.
+func TestClaimFirst_SkippedPermitRefundsCap(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const capped = "order: claim_first\nexpires_after: 2s\nchannels: [{channel: apns}]\ndata: {n: {required: true}}\n" +
+			"caps: [{name: one, per: [recipient], limit: 1, window: 1h, then: suppress}]\n"
+		w := newWorld(t, withPolicy("capped", capped))
+		w.ledger.setFaults(func() error { time.Sleep(3 * time.Second); return nil }, nil)
+		w.accept(newRequest("nudge", "slow"))
+		time.Sleep(100 * time.Millisecond)
+		if d := w.waitEnded(w.accept(newRequest("capped", "waits")).ID); d.State != notifier.StateExpired {
+			t.Fatalf("got %s %s, want expired", d.State, d.Reason)
+		}
+		w.ledger.setFaults(nil, nil)
+		w.wantSent("capped", "next")
+	})
+}

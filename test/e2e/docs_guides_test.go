@@ -89,6 +89,7 @@ func followGuides(p *guideProject, outbox bool) {
 	p.follow(goingLive, "## Checklist", "")
 	p.paste("NOTIFIER_API_KEY=$(grep -o 'ntk_.*' ops.secret) notifier status -key hello/3")
 	p.paste("diff -r policies /etc/notifier/policies; diff -r templates /etc/notifier/templates")
+	p.paste(`ls /etc/notifier/*.secret && test -z "$(find /etc/notifier -name '*.secret' -perm -004)"`)
 
 	p.follow("guides/move-to-postgres.md", "", "## Create the database")
 	p.follow("operations/nodes.md", "## Set up Postgres", "\n##")

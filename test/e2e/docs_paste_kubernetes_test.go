@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -65,7 +66,12 @@ esac`
 		t.Errorf("the server was started after a failure:\n%s", calls)
 	}
 
-	block.wantSuccess("")
+	block.wantSuccess("rm calls")
+	// The ledger must not be replaced under a server that is still draining.
+	inOrder := regexp.MustCompile(`(?ms)--replicas=0$.*^wait --for=delete [^\n]*pod/notifier-0$.*^exec .*--replicas=1$`)
+	if calls := block.run("cat calls"); !inOrder.MatchString(calls) {
+		t.Errorf("got these calls, want the upload after the server's pod is gone:\n%s", calls)
+	}
 	block.wantSuccess("")
 	block.run("cat volume/notifier.db* | cmp - copy.db")
 	block.wantOutput("cat volume/before-*/*", "ledger,commits")

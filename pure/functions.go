@@ -83,11 +83,11 @@ func allFunctions() texttemplate.FuncMap {
 	f[markFunc], f[safeFunc] = printMarker, checkSafeValue
 	f[markedJoinFunc], f[markedPrintfFunc], f[checkedPrintfFunc] = joinWith(markValue), printfWith(markValue), checkedPrintf
 	f[valueFunc] = func(_ string, v any) string { return markValue(fmt.Sprint(v)) }
-	f[partFunc] = func(at string, v any) (string, error) {
+	f[partFunc] = func(part, exception string, v any) (string, error) {
 		if html, ok := v.(htmltemplate.HTML); ok { // returned by printValue
 			v = string(html)
 		}
-		return stringFunc(func(s string) string { return encodeURLPart(urlPart(at), s) })(v)
+		return stringFunc(urlEncoding{urlPart(part), urlException(exception)}.encode)(v)
 	}
 	return f
 }

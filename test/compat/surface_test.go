@@ -59,7 +59,10 @@ func TestSurface(t *testing.T) {
 			service.key = "compat"
 			s.replayRequests(t, r, "requests.json", service)
 			s.addMetrics(t, service)
-			s.compareBaseline(t, r, "surface.txt")
+			if *update == r.name {
+				s.recordAdditions(t, r)
+			}
+			s.reportMissing(t, r.readSurface(t))
 		})
 	}
 }
@@ -78,7 +81,13 @@ func (s surface) compareBaseline(t *testing.T, r release, name string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for line := range strings.Lines(string(b)) {
+	s.reportMissing(t, string(b))
+}
+
+// reportMissing reports the lines of baseline that s lacks.
+func (s surface) reportMissing(t *testing.T, baseline string) {
+	t.Helper()
+	for line := range strings.Lines(baseline) {
 		if line = strings.TrimSpace(line); !s[line] {
 			t.Errorf("gone: %s", line)
 		}

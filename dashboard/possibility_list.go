@@ -52,6 +52,18 @@ func (r notificationRow) AffectedChannels() string {
 	return strings.Join(names, ", ")
 }
 
+// AffectedLabel returns what the list's title and the row's channels leave open: which of several channels are affected, or
+// how many deliveries of the only one. It returns "" if there is nothing to add.
+func (r notificationRow) AffectedLabel() string {
+	if len(r.Channels) != 1 {
+		return r.AffectedChannels()
+	}
+	if count := r.Channels[0].Affected; count > 1 {
+		return formatDeliveryCount(count, "")
+	}
+	return ""
+}
+
 // AffectedCount describes how many deliveries the page marks, or returns "" if it marks none.
 func (p *searchPage) AffectedCount() string {
 	var deliveries, notifications int64

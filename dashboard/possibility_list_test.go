@@ -2,6 +2,7 @@ package dashboard_test
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,6 +52,25 @@ func TestPossibilityList_MarksAndCountsDeliveries(t *testing.T) {
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%q (-want +got):\n%s", query, diff)
+		}
+	}
+}
+
+func TestPossibilityList_NamesSingleChannelOnce(t *testing.T) {
+	t.Parallel()
+	for devices, want := range map[int]string{1: "", 2: "possibly lost: 2 deliveries"} {
+		f := newFake(t)
+		unknown := []notifier.DeliveryState{{Channel: "apns", State: "unknown", PossibleEffects: 1}}
+		f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: time.Now()}, slices.Repeat(unknown, devices)...)
+		page := newSite(f.config()).get(t, "/notifications?possibly=lost")
+		var got string
+		for _, label := range page.findElements("small") {
+			if strings.Contains(attr(label, "class"), "flagged") {
+				got += textOf(label)
+			}
+		}
+		if row := page.text("tbody"); got != want || strings.Count(row, "apns") != 1 {
+			t.Errorf("%d devices: got the row %q, want the label %q and one mention of the channel", devices, row, want)
 		}
 	}
 }

@@ -76,19 +76,25 @@ func AwaitsRestart(d *notifier.DeliveryState) bool {
 	return IsRedrive(d) && d.Reason == notifier.ReasonNextChannel
 }
 
-// restartedElsewhere reports whether, since d ended, an operator has redriven other hops but
-// not d's. Without this check, a retried bulk redrive would restart a route a second time.
-func restartedElsewhere(all []notifier.DeliveryState, d *notifier.DeliveryState) (restarted bool) {
+// restartedElsewhere reports whether an operator has redriven another hop since d ended, and more recently than d's
+// own hop. Without this check, a retried bulk redrive would restart a route a second time. A restart at d's hop does not
+// count, because it redrives the later hops at the same instant.
+func restartedElsewhere(all []notifier.DeliveryState, d *notifier.DeliveryState) bool {
+	var sameHop, otherHop time.Time
 	for j := range all {
-		switch a := Action(&all[j], notifier.ActRedrive); {
-		case a.Act == "" || a.By == ByRoute || a.At.Before(d.EndedAt):
-		case all[j].Hop == d.Hop:
-			return false
-		default:
-			restarted = true
+		a := Action(&all[j], notifier.ActRedrive)
+		if a.By == ByRoute || a.At.Before(d.EndedAt) {
+			continue
+		}
+		latest := &otherHop
+		if all[j].Hop == d.Hop {
+			latest = &sameHop
+		}
+		if a.At.After(*latest) {
+			*latest = a.At
 		}
 	}
-	return restarted
+	return otherHop.After(sameHop)
 }
 
 func conflictError(format string, args ...any) error {

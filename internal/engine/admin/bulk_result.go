@@ -35,6 +35,18 @@ func (r *bulkResult) addResults(targets []target, results []action.Result) error
 	return nil
 }
 
+// addRedrives is like addResults, for the redrives that follow resolutions.
+func (r *bulkResult) addRedrives(targets []target, results []action.Result) error {
+	for i, result := range results {
+		if result.Err == nil && !result.Already {
+			r.Redriven++
+		} else if err := r.addConflict(targets[i].id, result.Err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // addConflict counts a state conflict and returns nil. It returns other errors unchanged.
 func (r *bulkResult) addConflict(id notifier.DeliveryID, err error) error {
 	apiErr, ok := errors.AsType[*notifier.Error](err)

@@ -1,0 +1,76 @@
+package delivery_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/ledgerdb"
+	"github.com/notifier/notifier/ledger/postgres"
+	"github.com/notifier/notifier/ledger/sqlite"
+)
+
+// twinPageSize limits every search, so that a few notifications fill several pages.
+const twinPageSize = 2
+
+// twinLedger is a real ledger with short pages and the test's clock.
+type twinLedger interface {
+	checkedLedger
+	EndWaits(ctx context.Context, waits []action.Wait) ([]notifier.DeliveryID, error)
+}
+
+type twinLedgerOpener func(t *testing.T, now func() time.Time) twinLedger
+
+type twinSQLite struct {
+	*sqlite.Ledger
+	now func() time.Time
+}
+
+func openTwinSQLite(t *testing.T, now func() time.Time) twinLedger {
+	l, err := sqlite.Open(t.Context(), testkit.LedgerFile(t, sqlite.Open), sqlite.WithClock(now))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	return twinSQLite{l, now}
+}
+
+// TimedLanes makes the engine follow the ledger's clock, as it does with Postgres.
+func (l twinSQLite) TimedLanes(ctx context.Context) (map[notifier.Lane]time.Time, time.Time, error) {
+	lanes, err := l.Lanes(ctx)
+	return lanes, l.now(), err
+}
+
+func (l twinSQLite) Search(ctx context.Context, s notifier.Search) (notifier.Page, error) {
+	s.Limit = twinPageSize
+	return l.Ledger.Search(ctx, s)
+}
+
+func (l twinSQLite) SearchRetries(ctx context.Context, s notifier.Search) (notifier.Page, error) {
+	s.Limit = twinPageSize
+	return l.Ledger.SearchRetries(ctx, s)
+}
+
+type twinPostgres struct{ *postgres.Ledger }
+
+func openTwinPostgres(t *testing.T, now func() time.Time) twinLedger {
+	l, err := postgres.Open(t.Context(), ledgerdb.New(t, postgres.Migrate), postgres.WithClock(now))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(l.Close)
+	return twinPostgres{l}
+}
+
+func (l twinPostgres) Search(ctx context.Context, s notifier.Search) (notifier.Page, error) {
+	s.Limit = twinPageSize
+	return l.Ledger.Search(ctx, s)
+}
+
+func (l twinPostgres) SearchRetries(ctx context.Context, s notifier.Search) (notifier.Page, error) {
+	s.Limit = twinPageSize
+	return l.Ledger.SearchRetries(ctx, s)
+}

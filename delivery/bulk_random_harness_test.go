@@ -105,11 +105,16 @@ func (w *twins) isBusy(d notifier.DeliveryState) bool {
 	if d.State.Finished() {
 		return false
 	}
-	if d.Reason == notifier.ReasonDue {
+	switch d.Reason {
+	case notifier.ReasonDue: // a paused channel's deliveries are never leased
 		return d.Channel != w.activePause.Channel
+	case notifier.ReasonPaused: // a resume can take seconds to make a delivery due
+		return w.activePause.ID == ""
+	case notifier.ReasonScheduled, notifier.ReasonNextChannel, notifier.ReasonBackoff:
+		return false
+	default:
+		return true
 	}
-	longWaits := []notifier.Reason{notifier.ReasonPaused, notifier.ReasonScheduled, notifier.ReasonNextChannel, notifier.ReasonBackoff}
-	return !slices.Contains(longWaits, d.Reason)
 }
 
 // notifications returns a tenant's timelines as the API shows them, oldest first.

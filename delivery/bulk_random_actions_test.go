@@ -104,18 +104,19 @@ func (w *twins) actInBulk(a *twinAction, dryRun bool) (sum twinCounts) {
 	return sum
 }
 
-func (w *twins) callBulkAction(ctx context.Context, a *twinAction, s notifier.Selection) (notifier.Acted, error) {
+func (w *twins) callBulkAction(ctx context.Context, a *twinAction, s notifier.Selection) (got notifier.Acted, err error) {
 	redrive := notifier.Redrive{By: twinOperator, ExpiresAt: a.expiresAt}
 	switch a.kind {
 	case twinCancel:
-		return w.engine.CancelAll(ctx, s, notifier.Cancellation{Reason: notifier.ReasonOperator})
+		got, err = w.engine.CancelAll(ctx, s, notifier.Cancellation{Reason: notifier.ReasonOperator})
 	case twinRedrive, twinRetry:
-		return w.engine.RedriveAll(ctx, s, redrive)
+		got, err = w.engine.RedriveAll(ctx, s, redrive)
 	case twinResolveRedrive:
-		return w.engine.ResolveAll(ctx, s, a.resolution(), &redrive)
-	default:
-		return w.engine.ResolveAll(ctx, s, a.resolution(), nil)
+		got, err = w.engine.ResolveAll(ctx, s, a.resolution(), &redrive)
+	case twinResolveSent, twinResolveNotSent:
+		got, err = w.engine.ResolveAll(ctx, s, a.resolution(), nil)
 	}
+	return got, err
 }
 
 // actOnListed is the model of a bulk action. It acts on each of the single tenant's listed deliveries by its ID.

@@ -238,7 +238,7 @@ func (w *twins) chooseForFinished(a *twinAction, d *notifier.DeliveryState) {
 	case notifier.StateSuppressed:
 		a.filter.State = d.State
 		a.filter.Reason = d.Reason
-	default:
+	case notifier.StatePending, notifier.StateSending, notifier.StateSent, notifier.StateDelivered, notifier.StateCancelled:
 		return // the action selects its default states
 	}
 	if w.oneIn(4) { // like the dashboard's groups

@@ -97,7 +97,10 @@ func TestCancelAll_ByChannelAfterRedrives(t *testing.T) {
 	s := newService(f)
 	id := notifier.DeliveryID{Notification: acceptEmailAndSMS(t, f, "k", notifier.OrderSendFirst, 2), Ordinal: 2}
 	loseSMS(t, f)
-	_, _, err := s.Redrive(t.Context(), tenant, notifier.Redrive{ID: id})
+	emails := notifier.Selection{Tenant: tenant, Filter: notifier.Filter{Channel: notifier.ChannelEmail}}
+	_, err := s.CancelAll(t.Context(), emails, byOperator) // only the redrive will be waiting
+	enginetest.Must(t, err)
+	_, _, err = s.Redrive(t.Context(), tenant, notifier.Redrive{ID: id})
 	enginetest.Must(t, err)
 	if got, err := s.CancelAll(t.Context(), selectSMS(), byOperator); err != nil || got.Done != 1 {
 		t.Errorf("got %+v, %v, want the redrive cancelled", got, err)

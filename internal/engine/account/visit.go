@@ -21,7 +21,7 @@ type Visit struct {
 	// Failures is set by DeferBlocked to the origin's number of consecutive failures.
 	Failures int
 
-	// o is nil if the origin is not tracked or the delivery was deferred immediately.
+	// o is nil if the address has no origin or the delivery was deferred immediately.
 	o *origin
 	// admitted is true once the attempt may call the origin. waits is true until WaitForAdmission admits or defers it.
 	admitted, waits bool

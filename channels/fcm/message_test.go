@@ -235,3 +235,35 @@ func TestSetWebPushFields_NoTopicByDefault(t *testing.T) {
 		}
 	}
 }
+
+func TestMessage_ClickTarget(t *testing.T) {
+	t.Parallel()
+	for link, want := range map[string]string{
+		"https://app.example":                   "https://app.example",
+		"https://app.example/#/orders/42":       "https://app.example/#/orders/42",
+		"https://app.example?a=1#top":           "https://app.example?a=1#top",
+		"https://app.example/a%20b?off=50%#top": "https://app.example/a%20b?off=50%#top",
+		"https://app.example#/orders/42":        "https://app.example/#/orders/42",
+		"https://app.example:8443#top":          "https://app.example:8443/#top",
+		"https://app.example/sale/50%-off":      "",
+		"shop://orders/42":                      "",
+	} {
+		for _, fields := range []map[string]any{{"url": link, "title": "Visible"}, {"url": link, "badge": 1}} {
+			content, err := Kind{}.Prepare(fields)
+			if err != nil {
+				t.Fatal(err)
+			}
+			m, err := buildAttemptMessage(&notifier.Delivery{Content: content}, time.Now())
+			if err != nil {
+				t.Fatal(err)
+			}
+			var got string
+			if m.Webpush.FCMOptions != nil {
+				got = m.Webpush.FCMOptions.Link
+			}
+			if got != want || m.Data["url"] != link {
+				t.Errorf("%v: got the click target %q and data.url %q, want %q and the original link", fields, got, m.Data["url"], want)
+			}
+		}
+	}
+}

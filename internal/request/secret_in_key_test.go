@@ -1,0 +1,34 @@
+package request
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/policy"
+)
+
+func TestSecretInKey_Code(t *testing.T) {
+	t.Parallel()
+	p := &policy.Policy{Data: map[string]policy.Datum{"code": {Secret: true, Code: true}}}
+	for _, c := range []struct {
+		key     string
+		code    any
+		exposed bool
+	}{
+		{"739184", "739184", true},
+		{"u_42/login/739184", "739184", true},
+		{"login_73918426_u42", json.Number("73918426"), true},
+		{"login_73918426_u42", int64(73918426), true},
+		{"login:WDJB-MJHT", "WDJB-MJHT", true},
+		{"login/1797391842000", "739184", false},
+		{"5b0e7c1a-7391-4c2d-9a10-6f3e2b8d4c55", "7391", false},
+		{"5b0e7c1a-1c2b-4c2d-9a10-6fe739184c55", "739184", false},
+		{"login/<nil>", nil, false},
+	} {
+		name := SecretInKey(p, &notifier.Request{Key: c.key, Data: map[string]any{"code": c.code}})
+		if exposed := name == "code"; exposed != c.exposed {
+			t.Errorf("the code %v in the key %q: got exposed = %t, want %t", c.code, c.key, exposed, c.exposed)
+		}
+	}
+}

@@ -31,18 +31,28 @@ func TestRecipes_AddCustomer(t *testing.T) {
 		"secrets/acme.url":                   fmt.Sprintf(url, own.Files().SMTPUser, own.Files().SMTPPassword, own.SMTPAddr()),
 		"policies/order_shipped.yaml":        "order: claim_first\nchannels: [{channel: email}]\ndata: {order_id: {required: true}, carrier: {required: true}}",
 		"templates/order_shipped/email.yaml": "subject: Order {{.order_id}}\ntext: With {{.carrier}}",
+		"policies/reset.yaml":                "order: claim_first\nchannels: [{channel: email, account: main}]",
+		"templates/reset/email.yaml":         "subject: Reset your password\ntext: Hello",
 	})
 	s.start()
 
 	commands := regexp.MustCompile(`(?m)^.*?notifier ((?:keys|send) .*)$`).FindAllStringSubmatch(recipe, 2)
 	printed := newCLI(t, map[string]string{listenVariable: "127.0.0.1:0"}).mustRun(append(strings.Fields(commands[0][1]), "-config", filepath.Join(s.dir, configName))...)
 	key := regexp.MustCompile(`ntk_\w+`).FindString(printed)
+	if !strings.Contains(edited, "types: [order_shipped]") {
+		t.Errorf("the page's key entry allows every type:\n%s", edited)
+	}
 	s.replaceInFile(t, configName, "channels:", "api_keys:\n"+regexp.MustCompile(`(?m)^ +- \{name: acme.*\n`).FindString(printed)+"channels:")
 	s.replaceInFile(t, configName, "    main:", regexp.MustCompile(`(?m)^ +acme:.*\n`).FindString(edited)+"    main:")
 	if log := s.reload(t); !strings.Contains(log, "account added") || strings.Contains(log, "restart") {
 		t.Fatalf("got the log %s, want the account added", log)
 	}
-	newCLI(t, map[string]string{"NOTIFIER_SERVER": s.url(), "NOTIFIER_API_KEY": key}).mustRun(strings.Fields(commands[1][1])...)
+	customer := newCLI(t, map[string]string{"NOTIFIER_SERVER": s.url(), "NOTIFIER_API_KEY": key})
+	_, refusal, code := customer.run("send", "-type", "reset", "-recipient", "u_1", "-key", "r-1", "-to", "email=ann@example.com")
+	if code == 0 || !strings.Contains(refusal, "forbidden") {
+		t.Errorf("the operator's password reset: got exit code %d and %q, want it forbidden", code, refusal)
+	}
+	customer.mustRun(strings.Fields(commands[1][1])...)
 	testkit.Eventually(t, "the email has arrived", func() bool { return len(own.Inbox())+len(shared.Inbox()) > 0 })
 	if got := own.Inbox(); len(got) != 1 || len(shared.Inbox()) > 0 {
 		t.Errorf("the customer's provider got %+v, want the only email", got)

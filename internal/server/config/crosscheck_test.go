@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/notifier/notifier/strictyaml"
 )
@@ -61,5 +62,48 @@ func TestLoad_FoldersAlone(t *testing.T) {
 	}
 	if got := len(pr.Policies.Types()); got != 7 {
 		t.Errorf("got %d types, want 7", got)
+	}
+}
+
+// A variable without an example is rendered as a number. That must not fail a template that a request can make valid.
+func TestCrossCheck_VariablesWithoutExamples(t *testing.T) {
+	t.Parallel()
+	const (
+		push  = "title: '{{money .total \"USD\"}} for {{.a}}'\n"
+		email = "subject: Hi\ntext: '{{.total}}'\n"
+	)
+	for _, c := range []struct {
+		channel, template string
+		valid             bool
+	}{
+		{"fcm", push + "image: '{{.a}}'", true},
+		{"fcm", push + "image: '{{.a}}/photos/{{.total}}.jpg'", true},
+		{"fcm", push + "image: '{{.a}}://cdn.example/1.jpg'", true},
+		{"fcm", push + "image: 'https://{{.a}}/1.jpg'", true},
+		{"fcm", push + "image: 'https://cdn.example{{.a}}'", true},
+		{"fcm", push + `image: '{{.a | default "https://cdn.example/1.jpg"}}'`, true},
+		{"fcm", push + "image: '/photos/{{.a}}.jpg'", false},
+		{"fcm", push + "image: '128x128/{{.a}}.jpg'", false},
+		{"fcm", push + "android: {color: '{{.a}}'}", true},
+		{"apns", push + "apns: {interruption-level: '{{.a}}'}", true},
+		{"apns", push + "live_activity: {event: '{{.a}}', content-state: {n: 1}}", true},
+		{"apns", push + "live_activity: {event: update, content-state: '{{.a}}'}", true},
+		{"email", email + "from: '{{.a}}'", true},
+		{"email", email + "reply_to: 'Host <{{.a}}>'", true},
+		{"email", email + "headers: {X-Order-Id: '{{.a}}'}", true},
+		{"email", email + "headers: {X-SMTPAPI: '{{.a}}'}", true},
+	} {
+		dir := t.TempDir()
+		err := os.CopyFS(dir, fstest.MapFS{
+			"policies/note.yaml":                    {Data: []byte("order: claim_first\nchannels: [" + c.channel + "]\ndata: {a: {required: true}, total: {required: true}}")},
+			"templates/note/" + c.channel + ".yaml": {Data: []byte(c.template)},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := loadProject(t, Sources{File: FileName, PoliciesDir: filepath.Join(dir, "policies"), TemplatesDir: filepath.Join(dir, "templates")})
+		if valid := p.Unusable() == nil; valid != c.valid {
+			t.Errorf("%q: got the problems %v, want valid = %t", c.template, p.Problems, c.valid)
+		}
 	}
 }

@@ -188,6 +188,10 @@ func newSendGrid() *emailAPI {
 				if a.Email == "" {
 					return ""
 				}
+				// net/mail would leave a backslash in an encoded name, which makes the header invalid.
+				if encoded := mime.BEncoding.Encode("utf-8", a.Name); encoded != a.Name && strings.Contains(a.Name, `\`) {
+					return encoded + " <" + a.Email + ">"
+				}
 				return (&netmail.Address{Name: a.Name, Address: a.Email}).String()
 			}
 			e := fieldEmail{from: format(v.From), replyTo: format(v.ReplyTo), subject: v.Subject, headers: v.Headers, files: v.Attachments}

@@ -168,7 +168,8 @@ func (m *fcmMessage) checkOptions() *response {
 		return invalidFieldResponse("message.android.priority", fmt.Sprintf("Invalid value at 'message.android.priority', %q", p))
 	}
 	if link := m.stringAt("webpush", "fcm_options", "link"); link != "" {
-		if u, err := url.Parse(link); err != nil || u.Scheme != "https" {
+		page, _, _ := strings.Cut(link, "#") // unlike a browser, url.Parse rejects a bare % in a fragment
+		if u, err := url.Parse(page); err != nil || u.Scheme != "https" {
 			return invalidFieldResponse("message.webpush.fcm_options.link", "The link must be HTTPS.")
 		}
 	}

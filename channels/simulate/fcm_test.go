@@ -243,6 +243,7 @@ func TestFCM_Takes(t *testing.T) {
 	s := startSimulator(t)
 	c := newFCMClient(t, s, true)
 	for name, message := range map[string]string{
+		"percent sign":    helloMessage(`,"webpush":{"fcm_options":{"link":"https://example.com/?page=2#zoom=50%"}}`),
 		"the limit":       messageOfSize(4096),
 		"camel case":      helloMessage(`,"android":{"collapseKey":"c","notification":{"notificationCount":3}},"fcmOptions":{"analyticsLabel":"x"}`),
 		"apple":           helloMessage(`,"apns":{"headers":{"apns-priority":"5"},"payload":{"aps":{"badge":3},"anything":[1]}}`),

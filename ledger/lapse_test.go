@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier"
 )
@@ -36,6 +37,26 @@ func TestCourse_Lapse(t *testing.T) {
 	} {
 		if got := c.course.Lapse(c.permitted, &c.terms); got != c.want || c.course != c.after {
 			t.Errorf("%s: got %+v and %+v, want %+v and %+v", name, got, c.course, c.want, c.after)
+		}
+	}
+}
+
+// A dead delivery invites a redrive, so only a policy that accepts duplicates may end an unknown attempt that way.
+func TestCourse_LapseInLastAttempt(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		terms notifier.Terms
+		want  notifier.State
+	}{
+		{notifier.Terms{Unknown: notifier.UnknownStop}, notifier.StateUnknown},
+		{notifier.Terms{Unknown: notifier.UnknownResendKeyed}, notifier.StateUnknown},
+		{notifier.Terms{Unknown: notifier.UnknownResendKeyed, KeyWindow: time.Hour}, notifier.StateUnknown},
+		{notifier.Terms{Unknown: notifier.UnknownResend}, notifier.StateDead},
+	} {
+		c.terms.Retry.MaxAttempts = 1
+		course := Course{Order: notifier.OrderSendFirst}
+		if got := course.Lapse(false, &c.terms); got.State != c.want {
+			t.Errorf("unknown: %s with key window %v: got %s, want %s", c.terms.Unknown, c.terms.KeyWindow, got.State, c.want)
 		}
 	}
 }

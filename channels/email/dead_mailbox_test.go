@@ -29,6 +29,15 @@ func TestDeadMailbox_SameForEverySource(t *testing.T) {
 		"550 5.1.1 Sender address rejected: User unknown": false,
 		"550 5.7.1 User unknown":                          false,
 		"450 4.1.1 User unknown":                          false,
+
+		// Only a reply that blames the sender spares the address.
+		"550 5.1.1 <shop@example.com>: unauthorized sender": false,
+		"550 5.1.1 Unauthorised sender":                     false,
+		"550 5.1.1 Invalid sender":                          false,
+		"550 5.1.1 Sender rejected":                         false,
+		"550 5.1.1 Sender denied":                           false,
+		"550 5.1.1 <sender@example.com>: user not found":    true,
+		"550 5.1.1 Mailbox unavailable, return to sender":   true,
 	} {
 		for _, at := range []stage{stageMail, stageRcpt, stageDot} {
 			got := classifyReply(at, parseReply(reply), "ann@example.com")

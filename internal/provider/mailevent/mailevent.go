@@ -63,7 +63,7 @@ type Event struct {
 	// Recipient is the address that the event is about. It can differ from the address that the
 	// email was sent to, for example if a mailing list forwarded the email.
 	Recipient string
-	// Status is the provider's name for the event, followed by the enhanced status code.
+	// Status is the provider's name for the event, followed by the reason for a drop and the enhanced status code.
 	Status string
 	// OptOut is true if the recipient unsubscribed at the provider, and OptIn if that was revoked. Kind is
 	// then Other. List identifies the provider's stream, group or contact list, if the event is limited to one.

@@ -1,6 +1,7 @@
 package mailevent
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -110,6 +111,30 @@ func TestParse_ResendTags(t *testing.T) {
 		events, err := Parse(Resend, []byte(`{"type": "email.sent", "created_at": "2026-01-01T00:00:00Z", "data": {"tags": `+tags+`}}`))
 		if err != nil || len(events) != 1 || events[0].Delivery != want {
 			t.Errorf("%s: got %+v, %v", tags, events, err)
+		}
+	}
+}
+
+func TestParse_ReasonOfDrop(t *testing.T) {
+	t.Parallel()
+	formats := map[Provider]string{
+		SendGrid: `{"event": "dropped", "email": "a@example.com", "timestamp": 1, "reason": %q}`,
+		Resend:   `{"type": "email.failed", "created_at": "2026-01-01T00:00:00Z", "data": {"failed": {"reason": %q}}}`,
+	}
+	for _, tc := range []struct {
+		provider     Provider
+		reason, want string
+	}{
+		{SendGrid, "Bounced Address", "dropped Bounced Address"},
+		{SendGrid, "", "dropped"},
+		{SendGrid, "Invalid: ann@example.com", "dropped"},
+		{SendGrid, "Spam content in Your test results are ready", "dropped"},
+		{Resend, "reached_daily_quota", "email.failed reached_daily_quota"},
+		{Resend, "Your code is 481516", "email.failed"},
+	} {
+		events, err := Parse(tc.provider, fmt.Appendf(nil, formats[tc.provider], tc.reason))
+		if err != nil || len(events) != 1 || events[0].Status != tc.want {
+			t.Errorf("%s %q: got %+v, %v; want status %q", tc.provider, tc.reason, events, err, tc.want)
 		}
 	}
 }

@@ -36,3 +36,59 @@ func TestRun_PostfixMatchesByMessageID(t *testing.T) {
 		}
 	}
 }
+
+// postfixLog builds a log from events such as "A=key A:deferred A>B". These mean that email A is queued with the
+// Message-ID key, gets the status deferred, and is requeued as B. An event such as "-1m" sets the time relative to noon.
+func postfixLog(events string) string {
+	var log strings.Builder
+	at := noon
+	write := func(queueID, text string) {
+		fmt.Fprintf(&log, "%s mx postfix/qmgr[1]: %s: %s\n", at.Format(time.RFC3339), queueID, text)
+	}
+	for event := range strings.FieldsSeq(events) {
+		if offset, err := time.ParseDuration(event); err == nil {
+			at = noon.Add(offset)
+			continue
+		}
+		queueID, value := event[:1], event[2:]
+		switch event[1] {
+		case '=':
+			write(queueID, "message-id=<"+value+"@example.com>")
+		case '>':
+			write(value, "uid=101 from=<shop@example.com> orig_id="+queueID)
+		case ':':
+			write(queueID, "to=<ann@example.com>, status="+value)
+			if value != "deferred" {
+				write(queueID, "removed")
+			}
+		}
+	}
+	return log.String()
+}
+
+func TestRun_PostfixReusesAndChangesQueueIDs(t *testing.T) {
+	once := Comparison{Messages: 1}
+	twice := Comparison{Messages: 2, Duplicates: 1}
+	for name, tt := range map[string]struct {
+		events string
+		want   Comparison
+	}{
+		"queue ID reused":                    {"A=key A:sent 1m A=other A:sent", once},
+		"queue ID of an earlier bounce":      {"-1m A=other A:bounced 0s A=key A:sent", once},
+		"queue ID of a duplicated email":     {"A=key A:sent 1m A=other A:sent B=other B:sent", once},
+		"queue ID reused, and a second copy": {"A=key A:sent B=key B:sent 1m A=other A:sent", twice},
+		"requeued":                           {"A=key A:deferred A>B B=key B:sent", once},
+		"requeued twice":                     {"A=key A:deferred A>B B=key B:deferred B>C C=key C:sent", once},
+		"requeued, then bounced":             {"A=key A:deferred A>B B=key B:bounced", Comparison{Messages: 1, Failed: 1}},
+		"requeued during its delivery":       {"A=key A>B B=key A:sent B:sent", twice},
+	} {
+		for _, collapseID := range []string{"key", "thread"} {
+			n := notification(notifier.OrderClaimFirst, "sent id=A")
+			n.Deliveries[0].CollapseID = collapseID
+			report := runWithLog(t, n, Options{}, providerlog.Format{}, postfixLog(tt.events))
+			if got := *report.Rows[0].Provider; got != tt.want || report.ViolationCount != tt.want.Duplicates {
+				t.Errorf("%s, collapse ID %s: got %+v, %v; want %+v", name, collapseID, got, report.Violations, tt.want)
+			}
+		}
+	}
+}

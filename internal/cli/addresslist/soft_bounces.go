@@ -1,0 +1,20 @@
+package addresslist
+
+import "regexp"
+
+// These patterns match a column that classifies bounces, and its values for a temporary failure, after normalizeWord.
+var (
+	bounceKindHeader = regexp.MustCompile(`(type|reason|status|bounce|event)$`)
+	softBounceValue  = regexp.MustCompile(`^(soft(bounce[ds]?)?|transient|autoresponder)$`)
+)
+
+// checkSoftBounce adds a warning if the value of the named column or field is the first to mark a temporary failure.
+func (l *List) checkSoftBounce(line int, name, value string) {
+	if l.hasSoftBounce || len(value) > maxStatusBytes {
+		return
+	}
+	if softBounceValue.MatchString(normalizeWord(value)) && bounceKindHeader.MatchString(normalizeWord(name)) {
+		l.hasSoftBounce = true
+		l.addNote(line, "warning: %q marks a soft bounce, whose address may still work, but the command suppresses everyone in the file", value)
+	}
+}

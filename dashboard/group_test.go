@@ -29,9 +29,11 @@ func TestActions_GroupOnService(t *testing.T) {
 
 	p := by.signIn(t)
 	page := "/notifications/" + last.id
+	p.get(t, page).wantText(t, http.StatusOK, "a late result may be recorded")
 	p.submitForm(t, page, findFormName(t, p.get(t, page), "resolve "), url.Values{"found": {"not_sent"}, "force": {"yes"}}).wantText(t, http.StatusOK, "Delivery resolved as not sent.")
 	page = p.get(t, "/attention").link("Review")
 	group := p.get(t, page)
+	group.wantText(t, http.StatusOK, "a late result may be recorded")
 	list := p.get(t, group.link("View all"))
 	if list.countRows() != 2 {
 		t.Errorf("want the two of the group: %s", list.text("main"))

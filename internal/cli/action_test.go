@@ -71,12 +71,15 @@ func TestResolve_AndRedrive(t *testing.T) {
 	id := anyDelivery.FindString(status)
 	for _, refused := range []struct{ args, want string }{
 		{"redrive " + id, "first resolve the delivery as not sent"},
-		{"resolve " + id + " -not-sent", "add -force"},
+		{"resolve " + id + " -not-sent", "a late result may still be recorded; wait, or add -force"},
 		{"redrive " + strings.Fields(status)[0], "is not an id such as dlv_…"},
 	} {
 		if _, stderr, code := c.run(strings.Fields(refused.args)...); code == 0 || !strings.Contains(stderr, refused.want) || strings.Count(stderr, "\n") != 1 {
 			t.Errorf("%s: got %d, %q; want one line with %q", refused.args, code, stderr, refused.want)
 		}
+	}
+	if _, stderr, code := c.run("resolve", id, "-sent", "-force", "-dry-run"); code != 0 || !strings.HasPrefix(stderr, "dry run: ") {
+		t.Errorf("resolve -dry-run: got %d, %q; want it marked as a dry run", code, stderr)
 	}
 	for range 2 {
 		out := c.mustRun("resolve", id, "-not-sent", "-force", "-why", "not in the log")

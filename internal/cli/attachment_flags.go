@@ -25,8 +25,8 @@ func attachmentFlags(f *flag.FlagSet, files *[]notifier.Attachment) {
 		*files = append(*files, file)
 		return err
 	}
-	f.Func("attach", "attach this `file` to the email; may be repeated", func(path string) error { return add(path, "") })
-	f.Func("inline", "attach an image `file` that the HTML refers to by name, such as cid:logo.png; may be repeated",
+	defineRepeatable(f, "attach", "attach this `file` to the email; may be repeated", func(path string) error { return add(path, "") })
+	defineRepeatable(f, "inline", "attach an image `file` that the HTML refers to by name, such as cid:logo.png; may be repeated",
 		func(path string) error { return add(path, filepath.Base(path)) })
 }
 

@@ -21,9 +21,6 @@ type dataFlag struct {
 	data map[string]any
 }
 
-// String implements flag.Value.
-func (d *dataFlag) String() string { return "" }
-
 // dataUsage is the help text of -data.
 const dataUsage = "set a template variable as `name=value` or name:=JSON (such as 'items:=[1,2]'), or read a JSON object from @file.json or @- (standard input); may be repeated"
 

@@ -191,3 +191,13 @@ func TestCancelFanout_JSONReportsPartialCount(t *testing.T) {
 		t.Errorf("got exit code %d, %q and %q, want JSON and a note about a partial count", code, stdout, stderr)
 	}
 }
+
+// At this rate, the first request has only one row.
+func TestFanout_ColumnsThatStartEmpty(t *testing.T) {
+	t.Parallel()
+	f := newFanoutTest(t)
+	const file = "recipient,email,Notes,Opted Out\n1,a@example.com,,\n2,b@example.com,,TRUE\n3,c@example.com,called,no\n"
+	f.upload(file, "-rate 20", 1, `f.csv:3: column "Opted Out" marks an opt-out`, `f.csv:4: the skipped column "Notes" has values`)
+	f.wantEmails("a@example.com: Customer paid $0.00", "c@example.com: Customer paid $0.00")
+	f.upload(file, "-rate 20 -ignore opted_out", 0, "1 added, 2 already added")
+}

@@ -47,13 +47,13 @@ func (c command) keys(_ context.Context, p *process, args []string) error {
 	var item keyEntry
 	f.StringVar(&item.Name, "name", "", "unique `name` of the API key, usually the calling service, such as orders")
 	f.StringVar(&item.Tenant, "tenant", api.DefaultTenant, "`tenant` that owns the API key; other tenants cannot see its notifications")
-	f.Func("scopes", "comma-separated `scopes` to grant: send, read, operate, events, metrics, support", func(s string) error {
+	defineRepeatable(f, "scopes", "comma-separated `scopes` to grant: send, read, operate, events, metrics, support; may be repeated", func(s string) error {
 		for _, scope := range splitCommas(s) {
 			item.Scopes = append(item.Scopes, api.Scope(scope))
 		}
 		return nil
 	})
-	f.Func("types", "comma-separated `patterns` of the allowed message types, such as 'order_*' (default: all)", func(s string) error {
+	defineRepeatable(f, "types", "comma-separated `patterns` of the allowed message types, such as 'order_*' (default: all); may be repeated", func(s string) error {
 		item.Types = append(item.Types, splitCommas(s)...)
 		return nil
 	})

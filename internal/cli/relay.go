@@ -32,7 +32,7 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 	listen := f.String("listen", "", "serve /metrics, /healthz and /statusz on this `address`, such as 127.0.0.1:9090")
 	schema := f.Bool("schema", false, "print the SQL that creates the Postgres outbox table, and exit")
 	var regions []string
-	f.Func("region", "a home region as `name=URL`; may be repeated", func(s string) error {
+	defineRepeatable(f, "region", "a home region as `name=URL`; may be repeated", func(s string) error {
 		regions = append(regions, s)
 		return nil
 	})

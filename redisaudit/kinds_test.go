@@ -99,22 +99,26 @@ func TestKinds_InfoIsRefused(t *testing.T) {
 	}
 }
 
-// The audit reports a URL scheme that does not match the kind of server.
+// The audit reports a URL scheme that does not match the kind of server. Its advice must not turn TLS off.
 func TestKinds_WrongURLScheme(t *testing.T) {
 	t.Parallel()
 	server, cluster, pair := servertest.SharedRedis(t), servertest.SharedRedisCluster(t), servertest.NewRedisSentinel(t)
 	sentinels := strings.TrimSuffix(strings.TrimPrefix(pair.URL(), "redis+sentinel://"), "/"+pair.URL()[strings.LastIndex(pair.URL(), "/")+1:])
 	first, _, _ := strings.Cut(sentinels, ",")
-	for name, c := range map[string]struct{ url, want string }{
-		"redis:// at a node of a cluster":     {cluster.Nodes()[0].URL(), "redis+cluster://"},
-		"redis:// at a sentinel":              {"redis://" + first, "redis+sentinel://"},
-		"redis+cluster:// at one server":      {"redis+cluster://" + server.Addr(), "for a single server, set claims in notifier.yaml to redis://"},
-		"redis+sentinel:// at one server":     {"redis+sentinel://" + server.Addr() + "/primary", "are not sentinels"},
-		"redis+sentinel:// with another name": {"redis+sentinel://" + sentinels + "/nobody", "do not monitor the primary"},
+	for name, c := range map[string]struct{ url, want, tlsScheme string }{
+		"redis:// at a node of a cluster":     {cluster.Nodes()[0].URL(), "redis+cluster://", "rediss+cluster://"},
+		"redis:// at a sentinel":              {"redis://" + first, "redis+sentinel://", "rediss+sentinel://"},
+		"redis+cluster:// at one server":      {"redis+cluster://" + server.Addr(), "for a single server, set claims in notifier.yaml to redis://", "rediss://"},
+		"redis+sentinel:// at one server":     {"redis+sentinel://" + server.Addr() + "/primary", "are not sentinels", "rediss://"},
+		"redis+sentinel:// with another name": {"redis+sentinel://" + sentinels + "/nobody", "do not monitor the primary", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			wantFaults(t, newAudit(t, c.url), c.want)
+			audit := newAudit(t, c.url)
+			wantFaults(t, audit, c.want)
+			if c.tlsScheme != "" {
+				wantFaults(t, audit, c.tlsScheme+" for TLS")
+			}
 		})
 	}
 }
@@ -130,7 +134,7 @@ func TestKinds_NodeOfAClusterRefusesAtOnce(t *testing.T) {
 			err = e
 		}
 	}
-	if err == nil || !strings.Contains(err.Error(), "redis+cluster://") {
+	if err == nil || !strings.Contains(err.Error(), "redis+cluster://HOST:PORT, or rediss+cluster:// for TLS") {
 		t.Errorf("got %v, want what to write instead", err)
 	}
 }

@@ -41,7 +41,7 @@ func CaptureEvents(ctx context.Context, url string, enable bool) (err error) {
 		return fmt.Errorf("wait for another migration: %w", err)
 	}
 	defer func() { err = errors.Join(err, turn.Close(context.WithoutCancel(ctx))) }()
-	if err := checkSchema(ctx, c); err != nil {
+	if err := checkSchemaVersion(ctx, c); err != nil {
 		return err
 	}
 	var namespace string

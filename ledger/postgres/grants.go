@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// missingGrantsSQL lists the privileges that deploy/roles.sql grants to notifier_node and the current role
-// lacks. Each row of tables has a table, its table privileges and its updatable columns.
+// nodeTablesSQL is a WITH clause that lists what deploy/roles.sql grants to notifier_node. Each row has a
+// table, its table privileges and its updatable columns.
 // TestMissingGrants_MatchRolesSQL fails if this list and the script differ.
-const missingGrantsSQL = `WITH tables (name, privileges, columns) AS (VALUES
+const nodeTablesSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('attempt_end', 'SELECT INSERT', ''),
 		('choice', 'SELECT INSERT', ''),
 		('delivery', 'SELECT INSERT', ''),
@@ -43,7 +43,10 @@ const missingGrantsSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('tally', 'SELECT INSERT DELETE', 'count'),
 		('tally_added', 'SELECT INSERT DELETE', 'number at'),
 		('terms', 'SELECT INSERT', ''),
-		('unsubscription', 'SELECT INSERT', 'seq'))
+		('unsubscription', 'SELECT INSERT', 'seq'))`
+
+// missingGrantsSQL lists the privileges that deploy/roles.sql grants to notifier_node and the current role lacks.
+const missingGrantsSQL = nodeTablesSQL + `
 	SELECT array(
 		SELECT format('%s ON %s', p, name) FROM tables, string_to_table(privileges, ' ') p
 			WHERE has_table_privilege(to_regclass(name), p) IS NOT TRUE

@@ -83,7 +83,7 @@ func FinishUpgrade(ctx context.Context, url string, force bool) (already bool, e
 		return false, err
 	}
 	defer func() { err = errors.Join(err, c.Close(context.WithoutCancel(ctx))) }()
-	if err := checkSchema(ctx, c); err != nil {
+	if err := checkSchemaVersion(ctx, c); err != nil {
 		return false, err
 	}
 	var clients *string

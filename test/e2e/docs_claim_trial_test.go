@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// A claim's tombstone prevents a duplicate after a restore, and the control without it sends one.
+// A claim blocks a second worker during a send, and its tombstone does so afterwards. The control sends both emails twice.
 func TestNodesPage_ClaimTrial(t *testing.T) {
 	requireFullRun(t)
 	t.Parallel()
@@ -21,7 +21,12 @@ func TestNodesPage_ClaimTrial(t *testing.T) {
 	server, _, _ := strings.Cut(servertest.NewPostgres(t).URL(), "/postgres?")
 	redis := servertest.NewRedis(t)
 	node := testkit.FreeAddress(t)
-	private := strings.NewReplacer("postgres://postgres@localhost", server, "localhost:6379", redis.Addr(), "127.0.0.1:8084", node)
+	private := strings.NewReplacer(
+		"postgres://postgres@localhost", server,
+		"localhost:6379", redis.Addr(),
+		"127.0.0.1:8084", node,
+		"127.0.0.1:8085", testkit.FreeAddress(t),
+	)
 	r := runbook{newHostTerminal(t)}
 	trial := r.findPastedBlock(page, "claim-trial.sh")
 	script := readManualPage(t, "../examples/claim-trial.sh")
@@ -34,9 +39,11 @@ func TestNodesPage_ClaimTrial(t *testing.T) {
 
 	r.run(private.Replace(markedCommands(t, repoPath("docs", page), "nodes")[0]))
 	r.run("notifier simulate -dir . &")
+	const setFaults = "curl -fsS -X PUT http://127.0.0.1:2080/_simulate/faults -d "
+	trial.wantFailure(setFaults+`'[{"channel": "sms", "kind": "hang"}]'`, "would replace the simulator's faults")
 	requireNoError(t, redis.Client().Set(t.Context(), "neighbor", "kept", 0).Err())
 	slowStart := `[ "$1" != serve ] || until [ -e '` + respondNotReadyOnce(t, node) + `' ]; do sleep 0.1; done; exec notifier "$@"`
-	printed := trial.withProgram("notifier", slowStart).wantSuccess("")
+	printed := trial.withProgram("notifier", slowStart).wantSuccess(setFaults + "'[]'")
 	if want := markedExamples(t, repoPath("docs", page), "claim-trial")[0].output; want == "" || !strings.Contains(printed, want) {
 		t.Errorf("the manual shows\n%s\nbut the commands printed\n%s", want, printed)
 	}
@@ -49,6 +56,25 @@ func TestNodesPage_ClaimTrial(t *testing.T) {
 	r.run(dropDatabases)
 	requireNoError(t, redis.Kill())
 	trial.wantFailure("", "check that Redis is running")
+
+	r.run(dropDatabases)
+	serveReadyNeighbor(t, node)
+	trial.wantFailure("", "the node exited")
+}
+
+// serveReadyNeighbor occupies an address with a server that looks like a ready node, and must get no message.
+func serveReadyNeighbor(t *testing.T, address string) {
+	t.Helper()
+	listener, err := net.Listen("tcp", address)
+	requireNoError(t, err)
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/readyz" {
+			t.Errorf("another server got %s %s", r.Method, r.URL)
+		}
+		_, _ = w.Write([]byte(`{"status":"ready"}`))
+	})}
+	go server.Serve(listener)
+	t.Cleanup(func() { server.Close() })
 }
 
 // respondNotReadyOnce answers one request with a 503, as a starting node does. It returns the path of a file that

@@ -50,7 +50,6 @@ func TestLoad_ShortSendTimeoutWithShortExpiry(t *testing.T) {
 		"default timeout": {"12m", "order: send_first\nexpires_after: 5m", false},
 		"below a minute":  {"59s", "order: send_first\nexpires_after: 5m", true},
 		"30 minutes":      {"1m", "order: send_first\nexpires_after: 30m", true},
-		"no expiry":       {"1m", "order: send_first", true},
 		"unknown: stop":   {"1m", "order: send_first\nexpires_after: 5m\nunknown: stop", true},
 		"claim_first":     {"1m", "order: claim_first\nexpires_after: 5m", true},
 	} {

@@ -55,7 +55,7 @@ kill_node() {
 }
 
 set_faults() {
-	curl -fsS -X PUT "$simulator/faults" -d "$1"
+	curl -sS --fail-with-body -X PUT "$simulator/faults" -d "$1"
 }
 
 clean_up() {
@@ -72,7 +72,7 @@ send() {
 }
 
 count_emails() {
-	inbox=$(curl -fsS "$simulator/inbox?address=$1")
+	inbox=$(curl -sS --fail-with-body "$simulator/inbox?address=$1")
 	echo $(($(echo "$inbox" | grep -o '"address":' | wc -l)))
 }
 
@@ -108,7 +108,7 @@ repeat_requests() {
 }
 
 grep -q '"notifier simulate"' notifier.yaml || refuse 'run this in the directory of the three nodes'
-faults=$(curl -fsS "$simulator/faults") || refuse 'start the simulator first: notifier simulate -dir . &'
+faults=$(curl -sS --fail-with-body "$simulator/faults") || refuse 'start the simulator first: notifier simulate -dir . &'
 [ "$faults" = '[]' ] || refuse "the trial would replace the simulator's faults: clear them first"
 psql -q "$postgres/postgres" -c 'CREATE DATABASE trial'
 

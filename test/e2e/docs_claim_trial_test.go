@@ -39,7 +39,7 @@ func TestNodesPage_ClaimTrial(t *testing.T) {
 
 	r.run(private.Replace(markedCommands(t, repoPath("docs", page), "nodes")[0]))
 	r.run("notifier simulate -dir . &")
-	const setFaults = "curl -fsS -X PUT http://127.0.0.1:2080/_simulate/faults -d "
+	const setFaults = "curl -sS --fail-with-body -X PUT http://127.0.0.1:2080/_simulate/faults -d "
 	trial.wantFailure(setFaults+`'[{"channel": "sms", "kind": "hang"}]'`, "would replace the simulator's faults")
 	requireNoError(t, redis.Client().Set(t.Context(), "neighbor", "kept", 0).Err())
 	slowStart := `[ "$1" != serve ] || until [ -e '` + respondNotReadyOnce(t, node) + `' ]; do sleep 0.1; done; exec notifier "$@"`

@@ -2,6 +2,7 @@ package pause
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,6 +62,11 @@ func TestPauseForRewind(t *testing.T) {
 		}
 		if len(m.Active()) != 1 || !m.PausedForRewind() {
 			t.Fatalf("got %v, want one rewind pause", m.Active())
+		}
+		for _, advice := range []string{"opt-outs, cancellations and requests", "give the copy its own Redis"} {
+			if why := m.Active()[0].Why; !strings.Contains(why, advice) {
+				t.Errorf("got the note %q, want it to contain %q", why, advice)
+			}
 		}
 		if !m.Paused(&notifier.Delivery{Order: notifier.OrderClaimFirst}) || m.Paused(&notifier.Delivery{Order: notifier.OrderSendFirst}) {
 			t.Error("want only claim_first paused")

@@ -95,7 +95,7 @@ func TestProbe_FileMoved(t *testing.T) {
 		requireNoError(t, os.Rename(path, path+".old"))
 		replace()
 		await(name+": no writes", refused)
-		if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent(name)}); err == nil || !strings.Contains(err.Error(), "moved or removed") {
+		if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent(name)}); err == nil || !strings.Contains(err.Error(), "moved or removed while open; put the file back") {
 			t.Errorf("%s: got %v, want that the ledger was moved", name, err)
 		}
 		requireNoError(t, os.Rename(path+".old", path))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 
@@ -13,10 +14,12 @@ import (
 
 // openUnlessEmpty opens or creates a SQLite ledger, but rejects a file without tables, which a failed backup leaves. An
 // interrupted first start leaves one too, so a marker file exists while the ledger is created.
-func openUnlessEmpty(ctx context.Context, path string) (*sqlite.Ledger, error) {
+func openUnlessEmpty(ctx context.Context, path string, log *slog.Logger) (*sqlite.Ledger, error) {
 	marker := path + ".new"
 	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) {
+	isNew := errors.Is(err, fs.ErrNotExist)
+	if isNew {
+		keepOrphanedWAL(path, log)
 		_ = os.WriteFile(marker, nil, 0o600) // if this fails, so does Open
 	} else if _, missing := os.Stat(marker); err == nil && missing != nil {
 		if err := checkNotEmpty(path, info.Size()); err != nil {
@@ -24,10 +27,14 @@ func openUnlessEmpty(ctx context.Context, path string) (*sqlite.Ledger, error) {
 		}
 	}
 	l, err := sqlite.Open(ctx, path)
-	if err == nil {
-		_ = os.Remove(marker) // it exists only after a first start
+	if err != nil {
+		return nil, err
 	}
-	return l, err
+	_ = os.Remove(marker) // it exists only after a first start
+	if isNew {
+		log.Info("created a new, empty ledger", "ledger", path)
+	}
+	return l, nil
 }
 
 // checkNotEmpty returns an error if SQLite would take an existing file for a new database.
@@ -41,12 +48,65 @@ func checkNotEmpty(path string, size int64) error {
 	if size != headerPageSize {
 		return nil
 	}
-	target, err := filepath.EvalSymlinks(path)
-	if err != nil {
-		return err
-	}
-	if log, err := os.Stat(target + "-wal"); err == nil && log.Size() > 0 {
+	wal := walPath(path)
+	if info, err := os.Stat(wal); err == nil && info.Size() > 0 {
 		return nil
 	}
-	return fmt.Errorf("the ledger %s is empty, like a copy without its write-ahead log: put %s-wal back, %s", path, target, advice)
+	return fmt.Errorf("the ledger %s is empty, like a copy without its write-ahead log: put %s back, %s", path, wal, advice)
+}
+
+// keepOrphanedWAL saves the write-ahead log of a missing ledger, which has that ledger's latest commits and which SQLite
+// is about to delete. It links the file instead of renaming it, because the ledger is not locked yet, and a running
+// server may still use the log. It never prevents the start, because scripts delete a ledger to reset it.
+func keepOrphanedWAL(ledger string, log *slog.Logger) {
+	wal := walPath(ledger)
+	info, err := os.Stat(wal)
+	if err != nil || info.Size() == 0 {
+		return
+	}
+	kept := wal + "." + info.ModTime().UTC().Format("20060102T150405.000")
+	if err := os.Link(wal, kept); err != nil && !errors.Is(err, fs.ErrExist) {
+		log.Warn("the ledger is missing, and the -wal file with its latest commits cannot be kept", "err", err)
+		return
+	}
+	log.Warn("the ledger is missing, and a new one has none of its suppressions; to go back, stop the server, put the ledger back, "+
+		"and replace its -wal file with the kept file; otherwise, delete the kept file, which holds personal data", "kept", kept)
+}
+
+// lostWALFault advises a clean shutdown, which copies the commits from the open log to the ledger.
+const lostWALFault = "the ledger's -wal file was removed or replaced, so a crash would lose commits and backups may lack them: " +
+	"make sure that the disk has free space, then restart notifier without killing it"
+
+// watchWAL returns a function that reports whether an open ledger's write-ahead log has been removed or replaced.
+func watchWAL(ledger string) (isLost func() bool) {
+	wal := walPath(ledger)
+	opened, err := os.Stat(wal)
+	if err != nil {
+		return func() bool { return false }
+	}
+	return func() bool {
+		current, err := os.Stat(wal)
+		if err != nil {
+			return errors.Is(err, fs.ErrNotExist)
+		}
+		return !os.SameFile(opened, current)
+	}
+}
+
+// walPath returns the path of a ledger's write-ahead log. If the ledger is a symbolic link, the log is beside the
+// link's target, which need not exist.
+func walPath(ledger string) string {
+	const maxLinks = 40
+	for range maxLinks {
+		target, err := os.Readlink(ledger)
+		if err != nil {
+			break
+		}
+		if !filepath.IsAbs(target) {
+			dir, _ := filepath.Split(ledger)
+			target = dir + target // Join would misread ".." after a linked directory
+		}
+		ledger = target
+	}
+	return ledger + "-wal"
 }

@@ -21,6 +21,8 @@
 //     whole matrix.
 //   - storm, stalls, durable: nodes are killed or suspended under load, or killed right after
 //     they respond. They use a server or a cluster. "make chaos" runs them at full scale.
+//   - power_cut: an in-process node restarts on the SQLite files that a simulated power cut leaves.
+//     The fixture is a powerTrace. "make test" samples the cuts, and "make thorough" tries more.
 //   - nodes: nodes cooperate through restarts, restores and store outages, on a cluster.
 //     "make chaos" runs most of them at full scale.
 //   - outage: a backlog builds up during a provider outage and drains, without delaying a healthy

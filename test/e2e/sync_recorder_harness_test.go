@@ -1,9 +1,8 @@
 package e2e
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,45 +13,35 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// syncRecorder is a SQLite VFS that wraps the default one and records every write and sync of the
-// write-ahead log.
+// syncRecorder is a SQLite VFS that wraps the default one and records every change and sync of a database, its
+// write-ahead log and its journal. It omits the -shm file, which SQLite rebuilds after a crash.
 type syncRecorder struct {
 	name string
-	// skipSyncs makes syncs succeed without reaching the disk.
-	skipSyncs bool
+	base uintptr // the default VFS
 
-	// SQLite stores the VFS outside Go's heap, so the functions field keeps the callbacks from being garbage
-	// collected.
-	tls       *libc.TLS
-	base      uintptr // the default VFS
-	functions [3]any
-	logs      sync.Map // the default VFS's methods, by the address of each open WAL file
+	// SQLite stores the VFS outside Go's heap, so these fields keep the callbacks from being garbage collected.
+	open     openFunc
+	remove   deleteFunc
+	write    writeFunc
+	truncate truncateFunc
+	sync     syncFunc
 
-	mu     sync.Mutex
-	writes int
-	synced int // how many of the writes are synced
-	header []byte
-	open   logCommit
-	done   []logCommit
+	mu    sync.Mutex
+	files map[uintptr]recordedFile // by the address of SQLite's handle
+	ops   []diskOp
 }
 
-// logCommit is one transaction in the write-ahead log.
-type logCommit struct {
-	pages [][]byte
-	// last is the number of the commit's last write.
-	last int
+type recordedFile struct {
+	name string
+	base *sqlite3.Tsqlite3_io_methods
 }
-
-// The layout of the write-ahead log (https://www.sqlite.org/fileformat2.html#walformat).
-const (
-	logFileHeader  = 32
-	logFrameHeader = 24
-)
 
 type (
-	openFunc  = func(tls *libc.TLS, vfs, name, file uintptr, flags int32, outFlags uintptr) int32
-	writeFunc = func(tls *libc.TLS, file, buf uintptr, amount int32, offset int64) int32
-	syncFunc  = func(tls *libc.TLS, file uintptr, flags int32) int32
+	openFunc     = func(tls *libc.TLS, vfs, name, file uintptr, flags int32, outFlags uintptr) int32
+	deleteFunc   = func(tls *libc.TLS, vfs, name uintptr, syncDir int32) int32
+	writeFunc    = func(tls *libc.TLS, file, buf uintptr, amount int32, offset int64) int32
+	truncateFunc = func(tls *libc.TLS, file uintptr, size int64) int32
+	syncFunc     = func(tls *libc.TLS, file uintptr, flags int32) int32
 )
 
 // pointerTo converts an address outside Go's heap to a pointer.
@@ -68,113 +57,107 @@ var recorders atomic.Int64
 // registerSyncRecorder registers a syncRecorder with SQLite. To use it, open a ledger with the recorder's name as the VFS.
 func registerSyncRecorder(t *testing.T) *syncRecorder {
 	t.Helper()
-	r := &syncRecorder{tls: libc.NewTLS(), name: fmt.Sprintf("recorded-%d", recorders.Add(1))}
-	r.base = sqlite3.Xsqlite3_vfs_find(r.tls, 0)
+	tls := libc.NewTLS()
+	r := &syncRecorder{name: fmt.Sprintf("recorded-%d", recorders.Add(1)), files: map[uintptr]recordedFile{}}
+	r.base = sqlite3.Xsqlite3_vfs_find(tls, 0)
 	name, err := libc.CString(r.name)
 	if err != nil || r.base == 0 {
-		t.Fatalf("find the default file layer: %v", err)
+		t.Fatalf("find the default VFS: %v", err)
 	}
-	vfs := libc.Xmalloc(r.tls, libc.Tsize_t(unsafe.Sizeof(sqlite3.Tsqlite3_vfs{})))
+	r.open = r.xOpen
+	r.remove = r.xDelete
+	r.write = r.xWrite
+	r.truncate = r.xTruncate
+	r.sync = r.xSync
+
+	vfs := libc.Xmalloc(tls, libc.Tsize_t(unsafe.Sizeof(sqlite3.Tsqlite3_vfs{})))
 	v := pointerTo[sqlite3.Tsqlite3_vfs](vfs)
 	*v = *pointerTo[sqlite3.Tsqlite3_vfs](r.base)
-	open, write, sync := openFunc(r.xOpen), writeFunc(r.xWrite), syncFunc(r.xSync)
-	r.functions = [3]any{open, write, sync}
-	v.FpNext, v.FzName, v.FxOpen = 0, name, toC(open)
-	if rc := sqlite3.Xsqlite3_vfs_register(r.tls, vfs, 0); rc != sqlite3.SQLITE_OK {
-		t.Fatalf("register the file layer: %d", rc)
+	v.FpNext = 0
+	v.FzName = name
+	v.FxOpen = toC(r.open)
+	v.FxDelete = toC(r.remove)
+	if rc := sqlite3.Xsqlite3_vfs_register(tls, vfs, 0); rc != sqlite3.SQLITE_OK {
+		t.Fatalf("register the VFS: %d", rc)
 	}
 	t.Cleanup(func() {
-		sqlite3.Xsqlite3_vfs_unregister(r.tls, vfs)
-		r.tls.Close()
+		if rc := sqlite3.Xsqlite3_vfs_unregister(tls, vfs); rc != sqlite3.SQLITE_OK {
+			t.Errorf("unregister the VFS %s: %d", r.name, rc)
+		}
+		tls.Close()
 	})
 	return r
 }
 
-// xOpen opens a file, and intercepts its writes and syncs if it is a write-ahead log.
+// xOpen opens a file, and intercepts its changes and syncs unless it is temporary.
 func (r *syncRecorder) xOpen(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintptr) int32 {
+	const persistent = sqlite3.SQLITE_OPEN_MAIN_DB | sqlite3.SQLITE_OPEN_WAL | sqlite3.SQLITE_OPEN_MAIN_JOURNAL
 	rc := fromC[openFunc](pointerTo[sqlite3.Tsqlite3_vfs](r.base).FxOpen)(tls, r.base, name, file, flags, outFlags)
-	f := pointerTo[sqlite3.Tsqlite3_file](file)
-	if rc != sqlite3.SQLITE_OK || flags&sqlite3.SQLITE_OPEN_WAL == 0 || f.FpMethods == 0 {
+	if rc != sqlite3.SQLITE_OK || flags&persistent == 0 {
 		return rc
 	}
-	r.logs.Store(file, f.FpMethods)
-	methods := libc.Xmalloc(tls, libc.Tsize_t(unsafe.Sizeof(sqlite3.Tsqlite3_io_methods{})))
-	m := pointerTo[sqlite3.Tsqlite3_io_methods](methods)
-	*m = *pointerTo[sqlite3.Tsqlite3_io_methods](f.FpMethods)
-	m.FxWrite, m.FxSync = toC(r.functions[1].(writeFunc)), toC(r.functions[2].(syncFunc))
-	f.FpMethods = methods
+	f := pointerTo[sqlite3.Tsqlite3_file](file)
+	base := pointerTo[sqlite3.Tsqlite3_io_methods](f.FpMethods)
+	f.FpMethods = libc.Xmalloc(tls, libc.Tsize_t(unsafe.Sizeof(*base)))
+	m := pointerTo[sqlite3.Tsqlite3_io_methods](f.FpMethods)
+	*m = *base
+	m.FxWrite = toC(r.write)
+	m.FxTruncate = toC(r.truncate)
+	m.FxSync = toC(r.sync)
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.files[file] = recordedFile{name: filepath.Base(libc.GoString(name)), base: base}
 	return rc
 }
 
-func (r *syncRecorder) methods(file uintptr) *sqlite3.Tsqlite3_io_methods {
-	base, _ := r.logs.Load(file)
-	return pointerTo[sqlite3.Tsqlite3_io_methods](base.(uintptr))
+func (r *syncRecorder) xDelete(tls *libc.TLS, _, name uintptr, syncDir int32) int32 {
+	rc := fromC[deleteFunc](pointerTo[sqlite3.Tsqlite3_vfs](r.base).FxDelete)(tls, r.base, name, syncDir)
+	return r.record(rc, diskOp{kind: diskDelete, file: filepath.Base(libc.GoString(name))})
 }
 
 func (r *syncRecorder) xWrite(tls *libc.TLS, file, buf uintptr, amount int32, offset int64) int32 {
-	rc := fromC[writeFunc](r.methods(file).FxWrite)(tls, file, buf, amount, offset)
-	if rc == sqlite3.SQLITE_OK {
-		r.recordWrite(slices.Clone(unsafe.Slice(pointerTo[byte](buf), int(amount))), offset)
-	}
-	return rc
+	f := r.lookUp(file)
+	rc := fromC[writeFunc](f.base.FxWrite)(tls, file, buf, amount, offset)
+	data := slices.Clone(unsafe.Slice(pointerTo[byte](buf), int(amount)))
+	return r.record(rc, diskOp{kind: diskWrite, file: f.name, offset: int(offset), data: data})
+}
+
+func (r *syncRecorder) xTruncate(tls *libc.TLS, file uintptr, size int64) int32 {
+	f := r.lookUp(file)
+	rc := fromC[truncateFunc](f.base.FxTruncate)(tls, file, size)
+	return r.record(rc, diskOp{kind: diskTruncate, file: f.name, offset: int(size)})
 }
 
 func (r *syncRecorder) xSync(tls *libc.TLS, file uintptr, flags int32) int32 {
-	if r.skipSyncs {
-		return sqlite3.SQLITE_OK
-	}
+	f := r.lookUp(file)
+	began := r.position()
+	rc := fromC[syncFunc](f.base.FxSync)(tls, file, flags)
+	return r.record(rc, diskOp{kind: diskSync, file: f.name, began: began, handle: file})
+}
+
+func (r *syncRecorder) lookUp(file uintptr) recordedFile {
 	r.mu.Lock()
-	before := r.writes
-	r.mu.Unlock()
-	rc := fromC[syncFunc](r.methods(file).FxSync)(tls, file, flags)
+	defer r.mu.Unlock()
+	return r.files[file]
+}
+
+// record adds an operation if it succeeded, and returns its result code.
+func (r *syncRecorder) record(rc int32, op diskOp) int32 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	if rc == sqlite3.SQLITE_OK {
-		r.mu.Lock()
-		r.synced = max(r.synced, before)
-		r.mu.Unlock()
+		r.ops = append(r.ops, op)
 	}
 	return rc
 }
 
-// recordWrite parses one write to the log. A frame is written as its header and then its page. Only
-// the header of a commit's last frame has a nonzero database size.
-func (r *syncRecorder) recordWrite(b []byte, offset int64) {
+// recorded returns the operations that have finished. The caller must not modify them.
+func (r *syncRecorder) recorded() []diskOp {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.writes++
-	switch {
-	case offset == 0 && len(b) == logFileHeader:
-		return
-	case len(b) == logFrameHeader:
-		r.header = b
-		return
-	}
-	r.open.pages = append(r.open.pages, b)
-	if len(r.header) == logFrameHeader && binary.BigEndian.Uint32(r.header[4:]) != 0 {
-		r.open.last = r.writes
-		r.done = append(r.done, r.open)
-		r.open = logCommit{}
-	}
-	r.header = nil
+	return r.ops
 }
 
-// whyNotDurable returns "" if the first commit that contains key has been synced, and the reason otherwise.
-func (r *syncRecorder) whyNotDurable(key string) (why string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	i := slices.IndexFunc(r.done, func(c logCommit) bool {
-		return slices.ContainsFunc(c.pages, func(page []byte) bool { return bytes.Contains(page, []byte(key)) })
-	})
-	switch {
-	case i < 0:
-		return "no commit in the log has the key"
-	case r.done[i].last > r.synced:
-		return notSynced
-	}
-	return ""
-}
-
-func (r *syncRecorder) counts() (commits, writes, synced int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return len(r.done), r.writes, r.synced
-}
+// position returns the number of finished operations, which serves as the recording's clock.
+func (r *syncRecorder) position() int { return len(r.recorded()) }

@@ -27,7 +27,7 @@ const (
 until grep -q 'password_reset sent' "$HANDLER_LOG"; do sleep 0.2; done`
 )
 
-// The README's first block passes no stray arguments, and its request is sent. TestDemo runs the demo itself.
+// The README's first two blocks pass no stray arguments, and its request is sent. TestDemo runs the demo itself.
 func TestREADME_InTerminal(t *testing.T) {
 	requireFullRun(t)
 	t.Parallel()
@@ -37,9 +37,20 @@ func TestREADME_InTerminal(t *testing.T) {
 		shell := r.openShell(command)
 		shell.paste(`go() { [ "$*" = 'run ./cmd/notifier demo' ]; }; make() { [ "$*" = test ]; }`)
 		shell.paste(r.findPastedBlock("../README.md", "notifier demo").text)
+		shell.paste(r.findPastedBlock("../README.md", "make test").text)
 		shell.paste(r.ports.Replace(r.findPastedBlock("../README.md", "curl").text))
 		shell.paste("until notifier status -key order-43/shipped | grep '^sent '; do sleep 0.2; done")
 	})
+}
+
+// If the demo shared its block with another command, ending the demo with Ctrl-C would start that command.
+func TestREADME_DemoHasItsOwnBlock(t *testing.T) {
+	t.Parallel()
+	const want = "go run ./cmd/notifier demo"
+	blocks := readPastableBlocks(t, repoPath("README.md"))
+	if got := strings.TrimSpace(blocks[0]); got != want {
+		t.Errorf("the first block is %q, want %q", got, want)
+	}
 }
 
 // One project follows the guides in order, in one terminal outside the clone. Every message and event arrives.

@@ -65,6 +65,8 @@ var (
 	subdomain = regexp.MustCompile(`^(?:[\w.~%:+=-]*@)?[\pL\pM\pN_.~%-]*$`)
 	// wholeLink matches a value that starts with a scheme, a path, or a host and a path.
 	wholeLink = regexp.MustCompile(`^(?:` + beginsURL.String() + `|\.{0,2}/|[^\s/]+\.[^\s/]+/)`)
+	// unusualQuery matches a link whose query starts with a list, as in "?ids[]=1", or ends with = before a route.
+	unusualQuery = regexp.MustCompile(`^[^?#]*\?(?:[\w.~-]+(?:\[|%5[Bb])\S*=|[^#]*=#!?/)`)
 	// withFragment splits a link before an anchor, a route or parameters. It does not match the # in "/orders/#1001",
 	// "/scan#a.pdf" or "?color=#fff".
 	withFragment = regexp.MustCompile(`^([^#]*[^#\s=])(#[A-Za-z!/][^\s.#]*|#\S*=\S*)$`)
@@ -104,7 +106,7 @@ func (e urlEncoding) encode(s string) string {
 // encodeWholeLink encodes a link that is the alternative to one that ends in the given part.
 func encodeWholeLink(part urlPart, link string) string {
 	keepStructure := unescapedIn[inPath] + "?#[]%"
-	if part != inPath {
+	if part != inPath || unusualQuery.MatchString(link) {
 		return percentEncode(link, keepStructure)
 	}
 	// Encoding for a path leaves most links intact, and templates rely on it for file names that contain #, ? or %.

@@ -162,7 +162,7 @@ func sumReportRows(report *reconcile.Report, order notifier.Order) (sum sharedTo
 	return sum
 }
 
-// formatResultsMarkdown returns the results for docs/concepts/guarantee.md.
+// formatResultsMarkdown returns the results for docs/development/benchmarks.md.
 func (p *proof) formatResultsMarkdown(v *verdict) string {
 	var b strings.Builder
 	printer := textmessage.NewPrinter(language.English)

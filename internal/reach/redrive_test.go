@@ -37,3 +37,22 @@ func TestCheckRedrive_RestartedRoute(t *testing.T) {
 		}
 	}
 }
+
+// The order of a hop's deliveries need not be the order in which they were redriven.
+func TestCheckRedrive_UsesLatestRedriveOfHop(t *testing.T) {
+	t.Parallel()
+	ended := time.Date(2026, 1, 31, 9, 0, 0, 0, time.UTC)
+	redriven := func(hop int, after time.Duration) notifier.DeliveryState {
+		acts := []notifier.ActView{{Act: notifier.ActRedrive, At: ended.Add(after)}}
+		return notifier.DeliveryState{Hop: hop, State: notifier.StateDead, Acts: acts}
+	}
+	all := []notifier.DeliveryState{
+		{Hop: 1, State: notifier.StateDead, EndedAt: ended},
+		redriven(1, time.Minute),
+		redriven(2, time.Hour),
+		redriven(2, time.Second),
+	}
+	if err := CheckRedrive(notifier.OrderSendFirst, all, 0, true); err == nil {
+		t.Error("got no error, want a conflict with the restart at the second hop")
+	}
+}

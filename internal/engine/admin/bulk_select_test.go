@@ -138,3 +138,55 @@ func TestCancelAll_LogsSelectedChannels(t *testing.T) {
 		}
 	}
 }
+
+func TestCancelAll_LogsChannelsPerNotification(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		f := enginetest.New(t, sqlite.Open)
+		f.Log = slog.New(slog.NewTextHandler(&log, nil))
+		acceptEmailAndSMS(t, f, "both", notifier.OrderSendFirst, 1)
+		time.Sleep(time.Second)
+		acceptEmailAndSMS(t, f, "sms", notifier.OrderSendFirst, 0)
+		_, err := newService(f).CancelAll(t.Context(), selectAll(), byOperator)
+		if err != nil || strings.Count(log.String(), "channels=sms\n") != 1 {
+			t.Errorf("got error %v, want one record with only sms in:\n%s", err, &log)
+		}
+	})
+}
+
+// A redrive from before the cutoff stays selected when the action is repeated.
+func TestRedriveAll_RepeatedWithCutoff(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := enginetest.New(t, sqlite.Open)
+		s := newService(f)
+		acceptEmailAndSMS(t, f, "k", notifier.OrderSendFirst, 1)
+		sel := selectSMS()
+		sel.IncludeRedrivesBefore = time.Now().Add(time.Second)
+		loseSMS(t, f)
+		wantRedriven(t, s, selectSMS(), notifier.Redrive{}, 1)
+		time.Sleep(time.Minute)
+		loseSMS(t, f)
+		wantRedriven(t, s, sel, notifier.Redrive{}, 1)
+		loseSMS(t, f)
+		got, err := s.RedriveAll(t.Context(), sel, notifier.Redrive{})
+		if err != nil || got.Already != 2 || got.Skipped != 1 {
+			t.Errorf("got %+v, %v, want 2 already redriven and 1 skipped", got, err)
+		}
+	})
+}
+
+func TestPredictRedrive_RestartBlocksEarlierHop(t *testing.T) {
+	t.Parallel()
+	n := &notifier.Notification{Order: notifier.OrderClaimFirst, Deliveries: []notifier.DeliveryState{
+		{Hop: 1, State: notifier.StateDead},
+		{Hop: 2, State: notifier.StateDead},
+	}}
+	r := &notifier.Redrive{Bulk: true}
+	_, err := predictRedrive(n, 1, r, time.Now())
+	enginetest.Must(t, err)
+	if _, err := predictRedrive(n, 0, r, time.Now()); err == nil {
+		t.Error("got no error, want a conflict with the restart at the second hop")
+	}
+}

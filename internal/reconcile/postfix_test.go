@@ -92,3 +92,16 @@ func TestRun_PostfixReusesAndChangesQueueIDs(t *testing.T) {
 		}
 	}
 }
+
+// Postfix can relay to a provider, whose log reports the bounces and has no Message-ID.
+func TestWithoutOtherEmails_KeepsOtherFormats(t *testing.T) {
+	records := []record{
+		{Record: providerlog.Record{Message: "A", Copy: "key"}, format: providerlog.Postfix},
+		{Record: providerlog.Record{Message: "A", Copy: "other"}, format: providerlog.Postfix},
+		{Record: providerlog.Record{Message: "B", Failed: true}, format: "sendgrid"},
+	}
+	got := withoutOtherEmails(&notifier.DeliveryState{CollapseID: "key"}, records)
+	if len(got) != 2 || !got[1].Failed {
+		t.Errorf("got %+v, want the delivery's Postfix record and the bounce", got)
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/tools/initial"
+	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 // cli runs commands in the test's process.
@@ -241,6 +242,14 @@ func TestRun_CommonErrors(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "notifier.yaml")
 	testkit.WriteFiles(t, filepath.Dir(empty), map[string]string{"notifier.yaml": "{}\n"})
 	portTaken := copyConfig(t, dir, `http: "127.0.0.1:0"`, `http: "`+taken+`"`)
+	// A start that creates its ledger logs that before the error.
+	existing, err := sqlite.Open(t.Context(), filepath.Join(dir, "other.db"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := existing.Close(); err != nil {
+		t.Fatal(err)
+	}
 
 	for name, tc := range map[string]struct {
 		args []string

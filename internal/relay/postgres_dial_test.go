@@ -2,13 +2,16 @@ package relay
 
 import (
 	"context"
+	"errors"
 	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/notifier/notifier/internal/relay/relaytest"
 	"github.com/notifier/notifier/internal/testkit"
@@ -55,6 +58,42 @@ func TestSkipDeadAddresses(t *testing.T) {
 				_, err := pgconn.ConnectConfig(ctx, cfg)
 				if got := time.Since(began); got != tc.want {
 					t.Errorf("got %v after %s, want a failure after %s", err, got, tc.want)
+				}
+			})
+		})
+	}
+}
+
+func TestAwaitFirstConnection(t *testing.T) {
+	t.Parallel()
+	const attemptTime = 3 * time.Second
+	const allAttempts = (openTimeout/attemptTime + 1) * attemptTime
+	for name, tc := range map[string]struct {
+		err  error
+		want time.Duration
+	}{
+		"refused connection":              {errors.New("connection refused"), attemptTime},
+		"skipped host":                    {errHandshakeTimeout, allAttempts},
+		"skipped host and closed standby": {errors.Join(errHandshakeTimeout, &pgconn.PgError{Code: "57P03"}), allAttempts},
+		"skipped host and wrong password": {errors.Join(errHandshakeTimeout, &pgconn.PgError{Code: "28P01"}), attemptTime},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cfg, err := pgxpool.ParseConfig("postgres://relay@a,b/db")
+				check(t, err)
+				cfg.BeforeConnect = func(context.Context, *pgx.ConnConfig) error {
+					<-time.After(attemptTime)
+					return tc.err
+				}
+				pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
+				check(t, err)
+				defer pool.Close()
+				ctx, cancel := context.WithTimeout(t.Context(), hostListOpenTimeout)
+				defer cancel()
+				began := time.Now()
+				err = awaitFirstConnection(ctx, pool)
+				if got := time.Since(began); got != tc.want || !errors.Is(err, tc.err) {
+					t.Errorf("got %v after %s, want %v after %s", err, got, tc.err, tc.want)
 				}
 			})
 		})

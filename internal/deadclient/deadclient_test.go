@@ -2,6 +2,7 @@ package deadclient_test
 
 import (
 	"context"
+	"runtime"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -33,6 +34,23 @@ func wantSessionSettings(t *testing.T, c *pgx.Conn, want string) {
 	}
 	if got != want {
 		t.Errorf("the session changed %q, want %q", got, want)
+	}
+}
+
+// Without a unit, the keepalives are in seconds, but tcp_user_timeout is in milliseconds.
+func TestEffectiveValues(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("tcp_user_timeout requires Linux")
+	}
+	t.Parallel()
+	c := connect(t, servertest.SharedPostgres(t).URL())
+	deadclient.FreeLocks(t.Context(), c)
+	for name, want := range map[string]string{"tcp_keepalives_idle": "30s", "tcp_keepalives_interval": "5s", "tcp_user_timeout": "60000ms"} {
+		var got string
+		err := c.QueryRow(t.Context(), `SELECT setting || unit FROM pg_settings WHERE name = $1`, name).Scan(&got)
+		if err != nil || got != want {
+			t.Errorf("%s: got %q, %v, want %q", name, got, err, want)
+		}
 	}
 }
 

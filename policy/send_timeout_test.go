@@ -68,6 +68,18 @@ func TestLoad_ShortSendTimeoutWithShortExpiry(t *testing.T) {
 	}
 }
 
+// The exception for a short expiry must not raise the minimum of a channel whose default is under a minute.
+func TestLoad_DefaultSendTimeoutWithShortExpiry(t *testing.T) {
+	t.Parallel()
+	const text = "order: send_first\nexpires_after: 50s\nchannels: [{channel: webhook, send_timeout: 30s}]\n"
+	_, problems := policy.Load(fstest.MapFS{"call.yaml": {Data: []byte(text)}}, ".")
+	for _, p := range problems {
+		if !p.Warning || strings.Contains(p.Message, "is shorter than the default") {
+			t.Error(p)
+		}
+	}
+}
+
 // With the default timeout, a code whose email hangs would expire before its retry.
 func TestShippedLoginCodes_ShortSendTimeout(t *testing.T) {
 	t.Parallel()

@@ -73,6 +73,24 @@ func TestFullDisk_CheckpointsEndWithTheErrors(t *testing.T) {
 	})
 }
 
+func TestFullDisk_CheckpointsDoNotOverlap(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := openTestLedger(t)
+		acceptAndIdle(t, l, "before-the-error")
+		copied := make(chan struct{})
+		defer close(copied)
+		requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
+			w.checkpoints.copied = copied // as if a background checkpoint had started
+			return nil
+		}))
+		failWrite(t, l, sqlite3.SQLITE_FULL)
+		if isCheckpointed(t, l, "before-the-error") {
+			t.Error("the writer made a checkpoint during the background checkpoint")
+		}
+	})
+}
+
 // acceptAndIdle stores a notification, and waits until the ledger is idle.
 func acceptAndIdle(t *testing.T, l *Ledger, key string) {
 	t.Helper()

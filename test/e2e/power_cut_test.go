@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"database/sql"
 	"errors"
 	"flag"
@@ -34,6 +35,7 @@ func TestPowerCut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := recordPowerTrace(t, testkit.Size(3, 40))
+		p.checkSyncedBeforeAccepted()
 		random := rand.New(rand.NewPCG(*powerCutSeed, 0))
 		cuts := 0
 		for _, moment := range slices.Sorted(maps.Keys(p.moments)) {
@@ -106,6 +108,25 @@ func unsyncBackgroundCheckpoints(ops []diskOp) {
 	for i, op := range ops {
 		if syncsLedger(op) && op.handle != writer {
 			ops[i].began = 0
+		}
+	}
+}
+
+// checkSyncedBeforeAccepted checks that each notification's idempotency key was synced before its 202. The cuts are only a
+// sample, so they could miss an occasional early response.
+func (p *powerTrace) checkSyncedBeforeAccepted() {
+	all := p.disk.recorded()
+	for _, r := range p.requests {
+		if r.kind != tracedSend && r.kind != tracedScheduled {
+			continue
+		}
+		ops := all[r.began:r.acknowledged]
+		write := slices.IndexFunc(ops, func(op diskOp) bool { return bytes.Contains(op.data, []byte(r.key)) })
+		coversWrite := func(op diskOp) bool {
+			return op.kind == diskSync && op.file == ops[write].file && op.began > r.began+write
+		}
+		if write < 0 || !slices.ContainsFunc(ops, coversWrite) {
+			p.t.Errorf("%s was acknowledged before it was synced", r.key)
 		}
 	}
 }

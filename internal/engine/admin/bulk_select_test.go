@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"log/slog"
 	"strconv"
 	"strings"
@@ -188,5 +189,29 @@ func TestPredictRedrive_RestartBlocksEarlierHop(t *testing.T) {
 	enginetest.Must(t, err)
 	if _, err := predictRedrive(n, 0, r, time.Now()); err == nil {
 		t.Error("got no error, want a conflict with the restart at the second hop")
+	}
+}
+
+// purgedTimelines is a ledger in which retention has deleted every notification.
+type purgedTimelines struct{}
+
+func (purgedTimelines) Notifications(context.Context, string, []notifier.ID) (map[notifier.ID]*notifier.Notification, error) {
+	return nil, nil
+}
+
+func TestRedriveAll_NotificationDeletedAfterSearch(t *testing.T) {
+	t.Parallel()
+	f := enginetest.New(t, sqlite.Open)
+	s := newService(f)
+	acceptEmailAndSMS(t, f, "redriven", notifier.OrderSendFirst, 0)
+	loseSMS(t, f)
+	wantRedriven(t, s, selectSMS(), notifier.Redrive{}, 1)
+	acceptEmailAndSMS(t, f, "other", notifier.OrderSendFirst, 0)
+	loseSMS(t, f)
+
+	f.Ledger.Batches = purgedTimelines{}
+	got, err := s.RedriveAll(t.Context(), selectSMS(), notifier.Redrive{})
+	if err != nil || got.Done != 1 || got.Skipped != 1 {
+		t.Errorf("got %+v, %v, want the deleted redrive skipped and the other delivery redriven", got, err)
 	}
 }

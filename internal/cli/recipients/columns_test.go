@@ -97,3 +97,15 @@ func TestFile_ValuesInUndeclaredColumn(t *testing.T) {
 		}
 	}
 }
+
+func TestFile_IgnoredAddressColumnStillIdentifiesRecipient(t *testing.T) {
+	t.Parallel()
+	columns := &Columns{ignored: []string{"email"}}
+	if err := columns.Assign("recipient=Email Address"); err != nil {
+		t.Fatal(err)
+	}
+	got := describeRecipients(strings.NewReader("Email Address,sms\na@example.com,+14155550101"), columns)[0]
+	if !strings.Contains(got, `"recipient":"a@example.com"`) || strings.Contains(got, `"email":`) {
+		t.Errorf("got %s, want the address as the recipient ID, and no email", got)
+	}
+}

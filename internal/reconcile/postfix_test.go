@@ -105,3 +105,11 @@ func TestWithoutOtherEmails_KeepsOtherFormats(t *testing.T) {
 		t.Errorf("got %+v, want the delivery's Postfix record and the bounce", got)
 	}
 }
+
+// No attempt has the queue ID if only a receipt reported it, so nothing identifies the delivery's Message-ID.
+func TestWithoutOtherEmails_KeepsRecordsWithoutKnownMessageID(t *testing.T) {
+	records := []record{{Record: providerlog.Record{Message: "A", Copy: "custom"}, format: providerlog.Postfix}}
+	if got := withoutOtherEmails(&notifier.DeliveryState{CollapseID: "key"}, records); len(got) != 1 {
+		t.Errorf("got %+v, want the record kept", got)
+	}
+}

@@ -245,6 +245,7 @@ func TestMessage_ClickTarget(t *testing.T) {
 		"https://app.example/a%20b?off=50%#top": "https://app.example/a%20b?off=50%#top",
 		"https://app.example#/orders/42":        "https://app.example/#/orders/42",
 		"https://app.example:8443#top":          "https://app.example:8443/#top",
+		"https://app.example#/faq#returns":      "https://app.example/#/faq#returns",
 		"https://app.example/sale/50%-off":      "",
 		"shop://orders/42":                      "",
 	} {

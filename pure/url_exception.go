@@ -34,17 +34,16 @@ var (
 // currentException returns the exception for the next value, which is in the given part of a URL.
 func (s *textContext) currentException(form Form, part urlPart, next followingText) urlException {
 	word := s.branchWord
-	if next.isDomain() {
+	if next.isDomain(strings.HasSuffix(word, "://")) {
 		if openHost.MatchString(word) {
 			return beforeDomain
 		}
 		return noException
 	}
-	if part == notInURL {
+	if part == notInURL || next.mayBeDomain {
 		return noException
 	}
-	followsHost := openWebHost.MatchString(word) || word == valueMark // as in {{else}}{{.site}}{{.path}}
-	if followsHost && part != inPath && !next.extendsHost {
+	if openWebHost.MatchString(word) && part != inPath && !next.extendsHost {
 		return afterHost
 	}
 	if strings.ContainsAny(word, "./?#=&"+valueMark) || beginsURL.MatchString(word) {
@@ -63,8 +62,8 @@ func (s *textContext) currentException(form Form, part urlPart, next followingTe
 var (
 	// subdomain allows credentials and international names, because neither can end a host.
 	subdomain = regexp.MustCompile(`^(?:[\w.~%:+=-]*@)?[\pL\pM\pN_.~%-]*$`)
-	// wholeLink matches a value that starts with a scheme, a path, or a host and a path.
-	wholeLink = regexp.MustCompile(`^(?:` + beginsURL.String() + `|\.{0,2}/|[^\s/]+\.[^\s/]+/)`)
+	// wholeLink matches a value that starts with a scheme, a path, a host and a path, or a word with a query.
+	wholeLink = regexp.MustCompile(`^(?:` + beginsURL.String() + `|\.{0,2}/|[^\s/]+\.[^\s/]+/|\S+\?[\w.~-]+=)`)
 	// unusualQuery matches a link whose query starts with a list, as in "?ids[]=1", or ends with = before a route.
 	unusualQuery = regexp.MustCompile(`^[^?#]*\?(?:[\w.~-]+(?:\[|%5[Bb])\S*=|[^#]*=#!?/)`)
 	// withFragment splits a link before an anchor, a route or parameters. It does not match the # in "/orders/#1001",
@@ -106,7 +105,8 @@ func (e urlEncoding) encode(s string) string {
 // encodeWholeLink encodes a link that is the alternative to one that ends in the given part.
 func encodeWholeLink(part urlPart, link string) string {
 	keepStructure := unescapedIn[inPath] + "?#[]%"
-	if part != inPath || unusualQuery.MatchString(link) {
+	keptSlashes := part == inPath || part == asQuery
+	if !keptSlashes || unusualQuery.MatchString(link) {
 		return percentEncode(link, keepStructure)
 	}
 	// Encoding for a path leaves most links intact, and templates rely on it for file names that contain #, ? or %.

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/notifier/notifier"
 )
 
 func TestFailures(t *testing.T) {
@@ -37,5 +39,25 @@ func TestFailures(t *testing.T) {
 		l.setFailure(failure, 0)
 		failFor(30)
 		want(0, "while the ledger is not writable")
+	})
+}
+
+// On a busy node, new notifications share a batch with replays and with the key lookups of invalid requests.
+func TestFailures_MixedBatch(t *testing.T) {
+	withHealth(t, false, func(t *testing.T, h *Health, _ *fakeProber) {
+		failure := errors.New("lock timeout")
+		lookupFirst := []notifier.Intent{{ReplayOnly: true}, {}}
+		h.Failures.RecordBatch(lookupFirst, nil, failure)
+		<-time.After(failingAfter)
+		h.Failures.RecordBatch(lookupFirst, nil, failure)
+		if got := h.Failures.Faults(); len(got) != 1 {
+			t.Errorf("after two failed batches: got %q, want one fault", got)
+		}
+
+		replayFirst := []notifier.Stored{{Replayed: true}, {}}
+		h.Failures.RecordBatch(make([]notifier.Intent, 2), replayFirst, nil)
+		if got := h.Failures.Faults(); len(got) != 0 {
+			t.Errorf("after a stored notification: got %q, want no faults", got)
+		}
 	})
 }

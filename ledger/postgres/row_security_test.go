@@ -40,6 +40,7 @@ func TestAudit_RowSecurity(t *testing.T) {
 	execSQL(t, owner, `ALTER TABLE q DISABLE ROW LEVEL SECURITY`)
 	for policy, warns := range map[string]bool{
 		"USING (true)":                    false,
+		"FOR SELECT USING (true)":         false,
 		"TO notifier_node USING (true)":   false,
 		"TO notifier_reader USING (true)": true,
 		"AS RESTRICTIVE USING (true)":     true,

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/server/config"
@@ -143,6 +144,21 @@ func TestMissingLedger_CommitsCanBeRecovered(t *testing.T) {
 		e.start()
 		e.wantLog()
 		e.wantOptOuts(1)
+	})
+}
+
+// A file that was kept earlier must not prevent keeping the next one.
+func TestMissingLedger_EachWALIsKept(t *testing.T) {
+	t.Parallel()
+	withEmbeddedLedgers(t, func(_ *testing.T, e *embeddedLedger) {
+		for i := range 2 {
+			e.must(os.Rename(e.file, e.file+".moved"))
+			e.stop()
+			modified := time.Date(2027, time.January, 3, 12, 0, i, 0, time.UTC)
+			e.must(os.Chtimes(e.file+"-wal", modified, modified))
+			e.start()
+		}
+		e.wantKeptFiles(2)
 	})
 }
 

@@ -68,7 +68,7 @@ var (
 	unusualQuery = regexp.MustCompile(`^[^?#]*\?(?:[\w.~-]+(?:\[|%5[Bb])\S*=|[^#]*=#!?/)`)
 	// withFragment splits a link before an anchor, a route or parameters. It does not match the # in "/orders/#1001",
 	// "/scan#a.pdf" or "?color=#fff".
-	withFragment = regexp.MustCompile(`^([^#]*[^#\s=])(#[A-Za-z!/][^\s.#]*|#\S*=\S*)$`)
+	withFragment = regexp.MustCompile(`^([^#]*[^#\s=])(#[A-Za-z!/][^\s.#]*|#[^\s&]\S*=\S*)$`)
 )
 
 // urlEncoding determines how an action's output is percent-encoded. The zero value encodes nothing.

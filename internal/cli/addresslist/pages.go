@@ -28,12 +28,17 @@ func (p *pagination) addMetadata(v jsonValue) bool {
 	switch {
 	case strings.EqualFold(v.field, "NextToken") && v.text != "":
 		p.nextTokenLine = v.line
-	case totalField.MatchString(v.field):
+	case totalField.MatchString(v.field) && isCount(v.text):
 		p.total = v
 	default:
 		return false
 	}
 	return true
+}
+
+func isCount(text string) bool {
+	_, err := strconv.Atoi(text)
+	return err == nil
 }
 
 // reportMissingPages adds a note to list for each sign of a missing page.

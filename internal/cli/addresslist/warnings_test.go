@@ -41,3 +41,15 @@ func TestRead_WarnsAboutSoftBouncesAndMissingPages(t *testing.T) {
 		})
 	}
 }
+
+func TestRead_ReportsAddressInFieldNamedTotal(t *testing.T) {
+	t.Parallel()
+	r := Reader{File: "f", Kinds: new(config.Channels).Kinds()}
+	list, err := r.Read(strings.NewReader(`{"email": "ann@example.com"} {"email": "bob@example.com", "total": "eve@example.com"}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if notes := strings.Join(list.Notes, "\n"); !strings.Contains(notes, `field "total"`) {
+		t.Errorf("got notes %q, want one about the skipped address", notes)
+	}
+}

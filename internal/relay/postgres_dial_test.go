@@ -67,7 +67,7 @@ func TestSkipDeadAddresses(t *testing.T) {
 func TestAwaitFirstConnection(t *testing.T) {
 	t.Parallel()
 	const attemptTime = 3 * time.Second
-	const allAttempts = (openTimeout/attemptTime + 1) * attemptTime
+	const allAttempts = (openTimeout/attemptTime + 2) * attemptTime // the last one begins after openTimeout
 	for name, tc := range map[string]struct {
 		err  error
 		want time.Duration

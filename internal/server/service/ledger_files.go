@@ -70,7 +70,8 @@ func keepOrphanedWAL(ledger string, log *slog.Logger) {
 		return
 	}
 	log.Warn("the ledger is missing, and a new one has none of its suppressions; to go back, stop the server, put the ledger back, "+
-		"and replace its -wal file with the kept file; otherwise, delete the kept file, which holds personal data", "kept", kept)
+		"and replace its -wal file with the kept file; otherwise, delete the kept file, which holds personal data and uses disk space",
+		"kept", kept, "bytes", info.Size())
 }
 
 // lostWALFault advises a clean shutdown, which copies the commits from the open log to the ledger.
@@ -79,7 +80,7 @@ const lostWALFault = "the ledger's -wal file was removed or replaced, so a crash
 
 // watchWAL returns a function that reports whether an open ledger's write-ahead log has been removed or replaced.
 func watchWAL(ledger string) (isLost func() bool) {
-	wal := walPath(ledger)
+	wal := resolveLinks(ledger) + "-wal" // a deploy may remove a linked directory that led to the ledger
 	opened, err := os.Stat(wal)
 	if err != nil {
 		return func() bool { return false }
@@ -91,6 +92,19 @@ func watchWAL(ledger string) (isLost func() bool) {
 		}
 		return !os.SameFile(opened, current)
 	}
+}
+
+// resolveLinks returns the absolute path of an existing file without symbolic links, or path itself if that fails.
+func resolveLinks(path string) string {
+	absolute, err := filepath.Abs(path)
+	if err != nil {
+		return path
+	}
+	resolved, err := filepath.EvalSymlinks(absolute)
+	if err != nil {
+		return path
+	}
+	return resolved
 }
 
 // walPath returns the path of a ledger's write-ahead log. If the ledger is a symbolic link, the log is beside the

@@ -217,6 +217,18 @@ func TestLostWAL_ReportEndsWhenTheFileIsBack(t *testing.T) {
 	})
 }
 
+func TestLostWAL_RemovedDirectoryLinkIsNotReported(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	link := filepath.Join(t.TempDir(), "current")
+	e := &embeddedLedger{t: t, configured: filepath.Join(link, "notifier.db")}
+	e.must(os.Symlink(dir, link))
+	e.start()
+	defer e.stop()
+	e.must(os.Remove(link))
+	e.wantFaults()
+}
+
 func TestLostWAL_BackupAndTruncationAreNotReported(t *testing.T) {
 	t.Parallel()
 	withEmbeddedLedgers(t, func(t *testing.T, e *embeddedLedger) {

@@ -51,6 +51,8 @@ func TestLoad_ShortSendTimeoutWithShortExpiry(t *testing.T) {
 		"below a minute":  {"59s", "order: send_first\nexpires_after: 5m", true},
 		"30 minutes":      {"1m", "order: send_first\nexpires_after: 30m", true},
 		"unknown: stop":   {"1m", "order: send_first\nexpires_after: 5m\nunknown: stop", true},
+		"one attempt":     {"1m", "order: send_first\nexpires_after: 5m\nretry: {max_attempts: 1}", true},
+		"one unknown":     {"1m", "order: send_first\nexpires_after: 5m\nretry: {max_unknown: 1}", true},
 		"claim_first":     {"1m", "order: claim_first\nexpires_after: 5m", true},
 	} {
 		text := test.fields + "\nchannels: [{channel: email, send_timeout: " + test.timeout + "}]\n"

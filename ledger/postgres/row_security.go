@@ -12,7 +12,7 @@ import (
 const hiddenTablesSQL = nodeTablesSQL + `
 	SELECT array(SELECT name FROM tables WHERE row_security_active(to_regclass(name)) AND NOT EXISTS (
 			SELECT FROM pg_policy, unnest(polroles) grantee
-			WHERE polrelid = to_regclass(name) AND polpermissive AND polcmd IN ('*', 'r')
+			WHERE polrelid = to_regclass(name) AND polpermissive AND polcmd IN ('*', 'r') AND polqual IS NOT NULL
 				AND (grantee = 0 OR pg_has_role(grantee, 'USAGE')))
 		ORDER BY name)`
 

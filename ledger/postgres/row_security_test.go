@@ -44,6 +44,7 @@ func TestAudit_RowSecurity(t *testing.T) {
 		"TO notifier_node USING (true)":   false,
 		"TO notifier_reader USING (true)": true,
 		"AS RESTRICTIVE USING (true)":     true,
+		"WITH CHECK (true)":               true,
 		"FOR INSERT WITH CHECK (true)":    true,
 	} {
 		execSQL(t, owner, `DROP POLICY IF EXISTS p ON suppression; CREATE POLICY p ON suppression `+policy)

@@ -100,6 +100,26 @@ func TestAwaitFirstConnection(t *testing.T) {
 	}
 }
 
+func TestAwaitFirstConnection_TimeoutKeepsTheCause(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cfg, err := pgxpool.ParseConfig("postgres://relay@a,b/db")
+		check(t, err)
+		cfg.BeforeConnect = func(context.Context, *pgx.ConnConfig) error {
+			<-time.After(2 * openTimeout)
+			return errHandshakeTimeout
+		}
+		pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
+		check(t, err)
+		defer pool.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), hostListOpenTimeout)
+		defer cancel()
+		if err := awaitFirstConnection(ctx, pool); !errors.Is(err, errHandshakeTimeout) {
+			t.Errorf("got %v, want the first attempt's error", err)
+		}
+	})
+}
+
 func TestDeadHost_FirstPostgresHostIsFrozen(t *testing.T) {
 	testkit.RequireThorough(t)
 	t.Parallel()

@@ -1,6 +1,7 @@
 package recipients
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -77,7 +78,9 @@ func TestFile_ValuesInUndeclaredColumn(t *testing.T) {
 		{"Unsubscribe", "https://shop.example/u/1", result{}},
 		{"Unsubscribe", "mailto:leave@shop.example", result{}},
 		{"Opt Out", "https://help.example/tickets/1", optedOut},
+		{"Unsubscribe", "www.shop.example/u/1", result{}},
 		{"Do Not Contact", "Never", optedOut},
+		{"Unsubscribed On", "Never", result{}},
 		{"Unsubscribed", "-", result{}},
 		{"SMS Opt Out", "1", result{}},
 		{"Unsubscribed", "no", result{}},
@@ -102,6 +105,18 @@ func TestFile_ValuesInUndeclaredColumn(t *testing.T) {
 		if got != tt.want {
 			t.Errorf("%q under %q: got %+v, want %+v", tt.value, tt.header, got, tt.want)
 		}
+	}
+}
+
+func TestFile_DoNotMailAllowsSMS(t *testing.T) {
+	t.Parallel()
+	f, err := Open("f", strings.NewReader("recipient,sms,Do Not Mail\nu1,+14155550101,yes"), &Columns{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.SkipField(defaultField("Do Not Mail"))
+	if rows := slices.Collect(f.Rows); len(rows) != 1 || rows[0].Err != nil {
+		t.Errorf("got %+v, want one valid row", rows)
 	}
 }
 

@@ -109,6 +109,7 @@ func (e *Engine) leaseFrom(source, a *liveAccount, slots account.Slots) ([]*work
 	for i := range leased {
 		faultPoint(leaseAfter, &leased[i].Delivery)
 		attempts[i] = newWork(e, a, &leased[i], start)
+		attempts[i].adoptDoubtAfterRestart()
 	}
 	return attempts, nil
 }

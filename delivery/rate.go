@@ -19,7 +19,12 @@ func (w *work) awaitToken(ctx context.Context) bool {
 		return obstacle == nil
 	})
 	if ok {
-		return true
+		if w.awaitLiveCheck() { // an outage may have begun during the wait
+			return true
+		}
+		w.releaseCapsAndClaim(ctx)
+		w.requeueForLiveCheck()
+		return false
 	}
 	if err != nil {
 		w.account.log.Error("failed to reserve rate limit capacity", "err", err)

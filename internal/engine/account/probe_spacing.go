@@ -38,6 +38,7 @@ type ProbeSearch struct {
 
 // RecordQueued records a new delivery that waits behind the open circuit breaker.
 func (a *Account) RecordQueued(c risk.Candidate) {
+	a.recordQueuedWait(c)
 	until := time.Now().Add(risk.UnspacedFor(c, a.probeInterval()))
 	a.spacing.mu.Lock()
 	defer a.spacing.mu.Unlock()

@@ -17,11 +17,13 @@ func TestCaps_DeferralsAreStaggered(t *testing.T) {
 	for name, c := range map[string]struct {
 		limit, devices, waiting, maxDenials int
 		expires                             time.Duration
+		versioned                           bool
 	}{
-		"one per window":   {limit: 1, devices: 1, waiting: 40, maxDenials: 4, expires: time.Hour},
-		"five per window":  {limit: 5, devices: 1, waiting: 100, maxDenials: 4, expires: time.Hour},
-		"three devices":    {limit: 1, devices: 3, waiting: 20, maxDenials: 4, expires: time.Hour},
-		"just enough time": {limit: 1, devices: 1, waiting: 30, maxDenials: 8, expires: 60 * time.Second},
+		"one per window":             {limit: 1, devices: 1, waiting: 40, maxDenials: 4, expires: time.Hour},
+		"five per window":            {limit: 5, devices: 1, waiting: 100, maxDenials: 4, expires: time.Hour},
+		"three devices":              {limit: 1, devices: 3, waiting: 20, maxDenials: 4, expires: time.Hour},
+		"one version of each entity": {limit: 1, devices: 1, waiting: 20, maxDenials: 5, expires: time.Hour, versioned: true},
+		"just enough time":           {limit: 1, devices: 1, waiting: 30, maxDenials: 8, expires: 60 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -34,6 +36,10 @@ func TestCaps_DeferralsAreStaggered(t *testing.T) {
 					req := newRequest("paced", fmt.Sprint(i))
 					for device := 1; device < c.devices; device++ {
 						req.To[notifier.ChannelAPNs] = append(req.To[notifier.ChannelAPNs], notifier.Address{Value: fmt.Sprint("device-", device)})
+					}
+					if c.versioned {
+						req.Entity = req.Key
+						req.Version = 1
 					}
 					w.accept(req)
 				}
@@ -51,4 +57,22 @@ func TestCaps_DeferralsAreStaggered(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Stale versions are never sent, so the newest must not wait for their turns.
+func TestCaps_NewestVersionTakesNextOpening(t *testing.T) {
+	t.Parallel()
+	const policy = "order: send_first\nchannels: [apns]\nexpires_after: 1h\ncaps: [{name: chat, limit: 1, window: 5s, then: defer}]"
+	runScenario(t, "twenty versions", policy, func(s *scenario) {
+		var newest notifier.ID
+		for version := 1; version <= 20; version++ {
+			req := newRequest("note", fmt.Sprint("v", version))
+			req.Entity = "conversation"
+			req.Version = int64(version)
+			newest = s.send(req)
+			time.Sleep(50 * time.Millisecond)
+		}
+		s.wantEnd(newest, "sent")
+		s.wantCalls("v1:shop v20:shop", 5*time.Second)
+	})
 }

@@ -3,6 +3,8 @@ package delivery_test
 import (
 	"testing"
 	"time"
+
+	"github.com/notifier/notifier"
 )
 
 const keyedEmail = "unknown: resend_keyed\nchannels: [{channel: email, account: main}]\n"
@@ -60,4 +62,33 @@ func TestKeyedResend(t *testing.T) {
 		s.wantEnd(s.send(noteRequest("k")), "sent")
 		s.wantCalls(twice, 2*time.Minute)
 	})
+}
+
+// An email's response is lost, and a suppression blocks its retry.
+func TestKeyedResend_Suppressed(t *testing.T) {
+	t.Parallel()
+	const (
+		base    = "order: send_first\nexpires_after: 1h\nretry: {initial: 100ms}\n"
+		routed  = base + "unknown: resend_keyed\nroute: first\nchannels: [{channel: email, account: main, give_up_after: 10s}, {channel: apns}]\n"
+		stopped = "suppressed suppression, suppressed gave_up"
+	)
+	for name, tc := range map[string]struct {
+		policy string
+		cause  notifier.SuppressionCause
+		scope  string
+		end    string
+	}{
+		"unsubscribe":                         {routed, notifier.CauseUnsubscribe, "", stopped},
+		"unsubscribe after an account change": {routed, notifier.CauseUnsubscribe, "another server", stopped},
+		"unsubscribe without a route":         {base + keyedEmail, notifier.CauseUnsubscribe, "", "unknown reply_lost"},
+		"operator's suppression":              {routed, notifier.CauseOperator, "", "unknown reply_lost, sent"},
+	} {
+		runScenario(t, name, tc.policy, func(s *scenario) {
+			s.scriptResponses(respondLost)
+			id := s.send(noteRequest("k"))
+			s.suppress(notifier.Suppression{Address: notifier.Address{Value: "ann@example.com"}, Channel: notifier.ChannelEmail, Cause: tc.cause})
+			s.withLock(func() { s.scope = tc.scope })
+			s.wantEnd(id, tc.end)
+		})
+	}
 }

@@ -58,6 +58,9 @@ func (p *push) token() string {
 }
 
 func (s *apnsServer) requestAttrs(p *push) (requestAttrs, bool) {
+	if isAPNsCheck(p) {
+		return requestAttrs{channel: channelAPNs, liveCheck: true}, true
+	}
 	return requestAttrs{channel: channelAPNs, address: p.token(), delivery: p.headers["x-delivery"], typ: p.headers["x-type"], stage: StageDot}, true
 }
 

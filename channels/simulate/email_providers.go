@@ -19,7 +19,10 @@ import (
 // handleEmailAPIs registers each provider's send endpoint, and those that a live check or lookup reads.
 func (s *Server) handleEmailAPIs(mux *http.ServeMux) {
 	static := func(p *emailAPI, pattern string, status int, body string) {
-		mux.Handle(pattern, p.authenticate(s, func(w http.ResponseWriter, _ *http.Request) {
+		mux.Handle(pattern, p.authenticate(s, func(w http.ResponseWriter, r *http.Request) {
+			if s.failLiveCheck(w, r, channelEmail, p.writer("")) {
+				return
+			}
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(status)
 			_, _ = io.WriteString(w, body) // the client may have disconnected

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -80,13 +81,15 @@ func (s *expoServer) rememberRejection(*push, *provider, *response) {}
 // maxBody is that of FCM, whose listener reads the request.
 func (s *expoServer) maxBody() int { return maxFCMBody }
 
-// requestAttrs returns false for a push until the body has arrived, because the body contains the token.
+// requestAttrs returns false until the body has arrived, because the body contains the token or the tickets.
 func (s *expoServer) requestAttrs(p *push) (requestAttrs, bool) {
-	if p.path == expoReceiptsPath {
-		return requestAttrs{channel: channelExpoReceipts, stage: StageDot}, true
-	}
-	if !p.whole {
+	switch {
+	case !p.whole:
 		return requestAttrs{}, false
+	case p.path == expoReceiptsPath && bytes.Contains(p.body, []byte(expoCheckTicket)):
+		return requestAttrs{channel: channelExpo, liveCheck: true}, true
+	case p.path == expoReceiptsPath:
+		return requestAttrs{channel: channelExpoReceipts, stage: StageDot}, true
 	}
 	m, _ := parseExpoMessage(p.body) // an invalid request may leave the address empty
 	return requestAttrs{channel: channelExpo, address: m.To, delivery: p.headers["x-delivery"], typ: p.headers["x-type"], stage: StageDot}, true

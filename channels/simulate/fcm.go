@@ -84,6 +84,9 @@ func (s *fcmServer) requestAttrs(p *push) (requestAttrs, bool) {
 	if p.whole {
 		_ = json.Unmarshal(p.body, &request) // invalid JSON leaves the address empty
 	}
+	if request.Message.Token == fcmCheckToken {
+		return requestAttrs{channel: channelFCM, liveCheck: true}, true
+	}
 	return requestAttrs{channel: channelFCM, address: cmp.Or(request.Message.Token, request.Message.FID), delivery: p.headers["x-delivery"], typ: p.headers["x-type"], stage: StageDot}, p.whole
 }
 

@@ -1,7 +1,6 @@
 package simulate
 
 import (
-	"net/http"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -12,7 +11,7 @@ import (
 func (c *h2Conn) processRequest(p *push) {
 	e, a := p.route(c.svc).handleRequest(p, &c.who, time.Now())
 	c.srv.reportPushRequest(e, p)
-	if p.fault != nil && a.status == http.StatusOK {
+	if p.faultReplaces(a) {
 		c.injectFault(p, e, a)
 		return
 	}

@@ -71,7 +71,7 @@ func (h http1) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	e, a := p.route(h.svc).handleRequest(p, &provider{}, time.Now())
 	h.srv.reportPushRequest(e, p)
-	if p.fault != nil && a.status == http.StatusOK {
+	if p.faultReplaces(a) {
 		h.injectFault(w, r, p, e, a)
 		return
 	}

@@ -3,7 +3,7 @@
 // receiver. They validate headers, sizes, tokens and credentials, and support
 // fault injection (see [Fault]).
 //
-// Every fully received request is appended to a log file before the response is
+// Every fully received message is appended to a log file before the response is
 // sent. Tests use that log to count how often a message was delivered. A simulator
 // restarted in the same directory continues the same log, even after being killed.
 //

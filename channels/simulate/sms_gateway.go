@@ -286,6 +286,9 @@ func parseGenericSMS(r *http.Request, body []byte) *gatewayMessage {
 
 // serveGatewayQuery serves the credential and sender checks. The account owns one number.
 func (t *twilioServer) serveGatewayQuery(w http.ResponseWriter, r *http.Request) {
+	if t.s.failLiveCheck(w, r, channelSMS, writeResponse) {
+		return
+	}
 	owned := t.s.files.TwilioFrom
 	user, password, _ := r.BasicAuth()
 	number, telnyx := strings.CutPrefix(r.URL.Path, "/v2/messaging_phone_numbers/")

@@ -54,6 +54,20 @@ func (t *twilioServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case !t.isAuthenticated(r):
 		w.Header().Set("WWW-Authenticate", `Basic realm="Twilio API"`)
 		t.writeError(w, r, twilioErrorResponse(20003))
+	default:
+		t.serveQuery(w, r, account)
+	}
+}
+
+// serveQuery serves the authenticated requests that send no SMS. account is the path of the account.
+func (t *twilioServer) serveQuery(w http.ResponseWriter, r *http.Request, account string) {
+	// With an API key, the live check lists one message. A lookup also names a recipient.
+	isCheck := r.URL.Path == account+".json" || r.URL.RequestURI() == account+"/Messages.json?PageSize=1"
+	writeError := func(w http.ResponseWriter, a *response) { t.writeError(w, r, a) }
+	if isCheck && t.s.failLiveCheck(w, r, channelSMS, writeError) {
+		return
+	}
+	switch {
 	case r.URL.Path == account+".json" && r.Method == http.MethodGet:
 		writeJSON(w, map[string]string{"sid": t.s.files.TwilioAccountSID, "friendly_name": "Simulated", "status": "active", "type": "Full"})
 	case r.URL.Path == account+"/Messages.json" && r.Method == http.MethodGet:

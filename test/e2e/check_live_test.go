@@ -51,9 +51,7 @@ func TestCheckLive(t *testing.T) {
 			}
 		})
 	}
-	for _, e := range sim.Effects() {
-		if e.TookEffect {
-			t.Errorf("a check took effect: %+v", e)
-		}
+	if log := sim.Effects(); len(log) > 0 {
+		t.Errorf("the providers logged checks as messages: %+v", log)
 	}
 }

@@ -166,7 +166,7 @@ func (r *quietRun) run() {
 	r.checkArrivals()
 }
 
-// startOutage makes every request fail without reaching its recipient.
+// startOutage makes every send fail without reaching its recipient. The faults match a type, so live checks still pass.
 func (r *quietRun) startOutage() {
 	var faults []simulate.Fault
 	for _, a := range quietAccounts {

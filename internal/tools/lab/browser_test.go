@@ -15,9 +15,9 @@ import (
 	"github.com/notifier/notifier/servertest/browser"
 )
 
-// Watches the table fill, runs three scenarios and then all of them in a browser, and checks the
+// Watches the table fill, runs several scenarios and then all of them in a browser, and checks the
 // accessibility of each result.
-func TestBrowser_ThreeFailures(t *testing.T) {
+func TestBrowser_Scenarios(t *testing.T) {
 	testkit.RequireThorough(t)
 	t.Parallel()
 	l := openLab(t)
@@ -31,12 +31,13 @@ func TestBrowser_ThreeFailures(t *testing.T) {
 	uitest.Click(t, ctx, `input[value="arrived"]`)
 	resume()
 	uitest.WaitFor(t, ctx, `document.getElementById("announcement").textContent === "All scenarios finished"`)
-	uitest.WaitFor(t, ctx, `document.querySelectorAll(".differs").length === 3 && document.querySelector('[data-outcome="claim_first: lost"]')`)
+	uitest.WaitFor(t, ctx, `document.querySelectorAll(".differs").length === 4 && document.querySelector('[data-outcome="claim_first: lost"]')`)
 	// New results must not reset the form.
 	uitest.WaitFor(t, ctx, `document.activeElement.matches('input[value="arrived"]:checked')`)
 	for _, tc := range []struct{ hop, scenario, want string }{
 		{"worker", "not-arrived", "claim_first: lost, send_first: once"},
 		{"balancer", "no-ledger", "claim_first: twice, send_first: twice"},
+		{"provider", "outage", "claim_first: 2 of 3 kept, send_first: 3 of 3 kept"},
 		{"device", "collapse", "claim_first: once, send_first: once"},
 	} {
 		uitest.Click(t, ctx, `.hops a[href="/?hop=`+tc.hop+`"]`)

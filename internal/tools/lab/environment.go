@@ -64,6 +64,7 @@ func (env *environment) open(ctx context.Context) error {
 			initial.File{Name: "policies/" + string(order) + ".yaml", Content: fmt.Appendf(nil, policyText, order, `, collapse: "order-{{.order_id}}"`)},
 			initial.File{Name: "policies/" + string(order) + plainSuffix + ".yaml", Content: fmt.Appendf(nil, policyText, order, "")})
 	}
+	env.APNsProbe = outageProbe
 	if err := env.Configure(stage.AnyPort, "", files...); err != nil {
 		return err
 	}

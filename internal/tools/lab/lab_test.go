@@ -81,6 +81,7 @@ func TestLab_EveryFailure(t *testing.T) {
 		"worker not-arrived": {{1, 1, 0}, {1, 2, 1}}, // claim_first loses it; send_first retries
 		"provider order":     {{1, 1, 1}, {1, 2, 2}},
 		"provider no-order":  {{1, 2, 2}, {1, 2, 2}},
+		"provider outage":    {{3, 3, 2}, {3, 6, 3}}, // three messages; claim_first loses only the first
 		"device collapse":    {{2, 2, 1}, {2, 2, 1}}, // two pushes, one shown
 		"device no-collapse": {{2, 2, 2}, {2, 2, 2}},
 	}
@@ -89,7 +90,7 @@ func TestLab_EveryFailure(t *testing.T) {
 		t.Fatalf("a run while the table fills: got %d\n%s", w.Code, w.Body)
 	}
 	page := awaitFilled(t, l)
-	for text, count := range map[string]int{`class="differs"`: 3, `data-outcome="claim_first: lost"`: 1, `data-outcome="send_first: once"`: 1, `class="problem"`: 0} {
+	for text, count := range map[string]int{`class="differs"`: 4, `data-outcome="claim_first: lost"`: 1, `data-outcome="send_first: once"`: 1, `class="problem"`: 0} {
 		if got := strings.Count(page, text); got != count {
 			t.Fatalf("got %s %d times, want %d\n%s", text, got, count, page)
 		}
@@ -98,6 +99,12 @@ func TestLab_EveryFailure(t *testing.T) {
 	for text, want := range map[string][2]int{">twice</td>": {2, 5}, "without notifier)": {0, 3}} {
 		if got := [2]int{strings.Count(guaranteed, text), strings.Count(unprotected, text)}; got != want {
 			t.Errorf("got %s %v times in the tables with and without the safeguard, want %v", text, got, want)
+		}
+	}
+	outage := send(l, "GET", "/?hop=provider&play=outage", nil).Body.String()
+	for text, count := range map[string]int{"claim_first: 2 of 3 kept": 1, "send_first: 3 of 3 kept": 1, "kept during the outage": 5} {
+		if got := strings.Count(outage, text); got != count {
+			t.Errorf("got %q %d times on the outage's page, want %d", text, got, count)
 		}
 	}
 	if l.env.rounds != len(want) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
@@ -32,10 +33,16 @@ type column struct {
 	Requests []string
 	// FinalStates has one entry per notification in the ledger.
 	FinalStates []finalState
+	// outage is true if each notification is a different message, sent during an outage.
+	outage bool
 }
 
 // finalState is a notification's final state and the path of its dashboard page.
-type finalState struct{ Path, State string }
+type finalState struct {
+	Path, State string
+	// Kept is true if the notification waited in the ledger until an outage ended.
+	Kept bool
+}
 
 // AsExpected reports whether the actual counts match the expected ones.
 func (c *column) AsExpected() bool { return c.Actual == c.Expected.Counts }
@@ -51,8 +58,11 @@ func (c *column) Guarantee() string {
 	return "at least once"
 }
 
-// Outcome describes how many times the recipient saw the message.
+// Outcome describes how many times the recipient saw the message, or how many messages survived an outage.
 func (c *column) Outcome() string {
+	if c.outage {
+		return fmt.Sprintf("%d of %d kept", c.Actual.Seen, c.Actual.Accepted)
+	}
 	switch c.Actual.Seen {
 	case 0:
 		return "lost"
@@ -66,6 +76,12 @@ func (c *column) Outcome() string {
 
 // Tone returns the CSS class for the outcome.
 func (c *column) Tone() string {
+	if c.outage {
+		if c.Actual.Seen == c.Actual.Accepted {
+			return "good"
+		}
+		return "doubt"
+	}
 	switch c.Actual.Seen {
 	case 0:
 		return "bad"
@@ -89,7 +105,7 @@ func (env *environment) run(ctx context.Context, s *scenario) (*result, error) {
 	}
 	out := &result{}
 	for i, m := range r.messages {
-		col := &column{Order: orders[i], Expected: s.Expectations[i]}
+		col := &column{Order: orders[i], Expected: s.Expectations[i], outage: len(m.kept) > 0}
 		if err := r.countResults(ctx, m, col); err != nil {
 			return nil, err
 		}
@@ -137,7 +153,11 @@ func (r *round) awaitFinalStates(ctx context.Context, m *message, c *column) err
 		}
 		if !known[n.ID] {
 			known[n.ID] = true
-			c.FinalStates = append(c.FinalStates, finalState{notificationPath + n.ID.String(), phrase.WithReason(string(n.State), n.Deliveries[0].Reason)})
+			c.FinalStates = append(c.FinalStates, finalState{
+				Path:  notificationPath + n.ID.String(),
+				State: phrase.WithReason(string(n.State), n.Deliveries[0].Reason),
+				Kept:  slices.Contains(m.kept, key),
+			})
 		}
 	}
 	c.Actual.Accepted = len(known)

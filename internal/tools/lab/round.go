@@ -46,6 +46,8 @@ type message struct {
 	keys []string
 	// statuses are the HTTP status codes that the app received.
 	statuses []int
+	// kept are the keys of the notifications that were waiting in the ledger when an outage ended.
+	kept []string
 }
 
 // newRound creates one message per order, each for a new recipient.

@@ -38,6 +38,8 @@ type Stage struct {
 	API *client.Client
 	// LabURL, if set before StartServer, is the target of the dashboard's link to the lab.
 	LabURL string
+	// APNsProbe, if set before Configure, is the APNs account's breaker.probe.
+	APNsProbe time.Duration
 
 	backup *simulate.Server // nil without OpenBackup
 }
@@ -74,6 +76,10 @@ func (s *Stage) Configure(listen, extraYAML string, files ...initial.File) error
 	}
 	if s.backup != nil {
 		content = s.addBackup(content)
+	}
+	if s.APNsProbe > 0 {
+		const account = "  apns:\n    shop:\n"
+		content = bytes.Replace(content, []byte(account), fmt.Appendf(nil, account+"      breaker: {probe: %s}\n", s.APNsProbe), 1)
 	}
 	content = append(content, extraYAML...)
 	for _, file := range append(files, initial.File{Name: config.FileName, Content: content, Secret: true}) {

@@ -138,3 +138,17 @@ func TestParse_ReasonOfDrop(t *testing.T) {
 		}
 	}
 }
+
+func TestParse_ReasonOfResendSuppression(t *testing.T) {
+	t.Parallel()
+	const format = `{"type": "email.suppressed", "created_at": "2026-01-01T00:00:00Z", "data": {"suppressed": {"reason": %q}}}`
+	for reason, want := range map[string]string{
+		"previous_complaint":         "email.suppressed previous_complaint",
+		"ann@example.com complained": "email.suppressed",
+	} {
+		events, err := Parse(Resend, fmt.Appendf(nil, format, reason))
+		if err != nil || len(events) != 1 || events[0].Status != want {
+			t.Errorf("%q: got %+v, %v; want status %q", reason, events, err, want)
+		}
+	}
+}

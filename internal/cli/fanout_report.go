@@ -26,7 +26,8 @@ func (u *upload) recordRowResult(row *recipients.Row, r *sdk.Result) error {
 	case !isResponse || e.WholeBatch || e.Status >= http.StatusTooManyRequests || e.Field == "send_at" || e.Field == "expires_at":
 		return u.client.explainError(r.Err)
 	case e.Code == notifier.CodeUnknownField && strings.HasPrefix(e.Field, "data.") && u.file.IsCSV():
-		return fmt.Errorf("%s:%d: %s; skip the column with -ignore, assign it with -column, or correct -data", u.file.Name, row.Line, phrase.Printable(e.Error()))
+		return fmt.Errorf("%s:%d: %s; correct -data, assign the column with -column, or skip it; %s",
+			u.file.Name, row.Line, phrase.Printable(e.Error()), recipients.IgnoreCaution)
 	default:
 		u.rejectRow(row.Line, e)
 	}
@@ -69,7 +70,8 @@ func (u *upload) reportIgnored(line int, field string) {
 		u.printRowMessage(line, field+" gets no message, because the address is invalid or listed twice; the row's other addresses are notified")
 	case isAddress:
 		u.summary.Unused++
-		u.printRowMessage(line, fmt.Sprintf("%s gets no message, because type %s has no %s channel; skip the column with -ignore", field, u.fanout.Type, channel))
+		u.printRowMessage(line, fmt.Sprintf("%s gets no message, because type %s has no %s channel; "+
+			"the row's other addresses are notified; for future uploads, skip the column with -ignore", field, u.fanout.Type, channel))
 	case field == "recipient": // the stored ID is another spelling of the same address
 	case field != "send_at" && field != "expires_at":
 		u.printRowMessage(line, "ignored "+field)
@@ -83,7 +85,7 @@ func (u *upload) reportIgnored(line int, field string) {
 func (u *upload) warnUnchanged() {
 	if u.replayed > 0 {
 		fmt.Fprintf(u.p.stderr, "fanout: the stored text of %s added earlier is unchanged, even if the template has changed; "+
-			"to stop the unsent messages, run \"notifier cancel -fanout %s\"\n", phrase.Count(u.replayed, "recipient"), u.summary.ID)
+			"to stop the unsent messages, run \"notifier cancel -fanout %s%s\"\n", phrase.Count(u.replayed, "recipient"), u.summary.ID, u.client.serverArgument())
 	}
 }
 

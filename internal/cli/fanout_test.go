@@ -89,7 +89,7 @@ func TestFanout_ReportsAddressesWithoutMessage(t *testing.T) {
 		f.upload(file, flags, 1, "f.csv:3: line 2 has the same recipient", "f.csv:5: to.email[1] gets no message", "f.csv:6: to.sms gets no message", " 1 rejected")
 	}
 	f.upload("recipient,email\n1,b@example.com\n", "", 1, "f.csv:2: the recipient was already added with other addresses")
-	f.upload("recipient,email,phone\n4,e@example.com,+15555550100\n", "", 1, "no message for 1 address")
+	f.upload("recipient,email,phone\n4,e@example.com,+15555550100\n", "", 1, "no message for 1 address", "for future uploads")
 	f.wantEmails("a@example.com: Customer paid $0.00", "c@example.com: Customer paid $0.00", "d@example.com: Customer paid $0.00", "e@example.com: Customer paid $0.00")
 }
 
@@ -197,7 +197,7 @@ func TestFanout_ColumnsThatStartEmpty(t *testing.T) {
 	t.Parallel()
 	f := newFanoutTest(t)
 	const file = "recipient,email,Notes,Opted Out\n1,a@example.com,,\n2,b@example.com,,TRUE\n3,c@example.com,called,no\n"
-	f.upload(file, "-rate 20", 1, `f.csv:3: column "Opted Out" marks an opt-out`, `f.csv:4: the skipped column "Notes" has values`)
+	f.upload(file, "-rate 20", 1, `f.csv:3: column "Opted Out" marks an opt-out`, `f.csv:4: the skipped column "Notes" has values`, "for future uploads")
 	f.wantEmails("a@example.com: Customer paid $0.00", "c@example.com: Customer paid $0.00")
 	f.upload(file, "-rate 20 -ignore opted_out", 0, "1 added, 2 already added")
 }

@@ -33,7 +33,7 @@ func (d *Duplicates) Check(row *Row) (duplicate bool, err error) {
 	case !ok:
 		return false, nil
 	case first.addresses != this.addresses:
-		return true, fmt.Errorf("line %d has the same recipient, so the addresses on this line get no message; list all of a recipient's addresses in one row, as in {a,b}", first.line)
+		return true, fmt.Errorf("line %d has the same recipient, so the addresses on this line get no message; list all of a recipient's addresses in one row, as in {a,b}, before the first upload", first.line)
 	case first.data != this.data:
 		return true, fmt.Errorf("line %d has the same recipient with different data, so this line is not sent", first.line)
 	}

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier/internal/testkit"
 )
@@ -50,5 +52,29 @@ func TestReconcile_StatusThatNoRowHas(t *testing.T) {
 		if code != tc.wantCode || strings.Contains(stderr, "no row of the log has the member") != tc.wantMessage {
 			t.Errorf("%+v: got exit code %d and %q", tc, code, stderr)
 		}
+	}
+}
+
+func TestReconcile_TwoLogs(t *testing.T) {
+	t.Parallel()
+	c, _ := serveSimulatedProject(t)
+	c.mustRun("send", "-type", "order_shipped", "-key", "k", "-recipient", "u_1", "-data", "order_id=1", "-data", "carrier=DHL",
+		"-to", "sms=+15555550100", "-to", "apns="+strings.Repeat("ab", 32), "-wait", "30s")
+	export := "Sid,SentDate,Status\n"
+	for i, offset := range []time.Duration{-time.Hour, time.Hour} {
+		export += fmt.Sprintf("SMf%031d,%s,Hard Bounce\n", i, time.Now().Add(offset).Format(time.RFC3339))
+	}
+	dir := t.TempDir()
+	testkit.WriteFiles(t, dir, map[string]string{
+		"twilio.csv": export,
+		"mail.log":   time.Now().Format(time.RFC3339) + " mx postfix/smtp[12]: 4F2A1B3C9D: to=<a@example.com>, dsn=2.0.0, status=sent (250 ok)\n",
+	})
+	stdout, stderr, code := c.run("reconcile", "-slack", "0s",
+		"-provider-log", filepath.Join(dir, "twilio.csv"), "-provider-log", filepath.Join(dir, "mail.log"))
+	if _, violation, _ := strings.Cut(stdout, "\n1 violation\n"); code != 3 || !strings.Contains(violation, "sms") {
+		t.Errorf("got exit code %d and\n%swant 3, with the SMS missing but not the push", code, stdout)
+	}
+	if strings.Count(stderr, `the unrecognized status "Hard Bounce" (2 rows)`) != 1 {
+		t.Errorf("got %q, want one warning about the status", stderr)
 	}
 }

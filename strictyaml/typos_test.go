@@ -1,6 +1,7 @@
 package strictyaml_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -129,6 +130,25 @@ func TestDecode_Numbers(t *testing.T) {
 		got, problems := decodeSample(test.src)
 		if got.Count != test.count || got.Factor != test.factor || !cmp.Equal(problems, want) {
 			t.Errorf("%s: got %d, %v, %q, want %d, %v, %q", test.src, got.Count, got.Factor, problems, test.count, test.factor, want)
+		}
+	}
+}
+
+func TestDecode_QuoteInsideQuotes(t *testing.T) {
+	t.Parallel()
+	for src, wantAdvice := range map[string]bool{
+		`name: "You paid {{money .v "EUR"}}."`:                 true,
+		"count: 1\nname: 'It's here'":                          true,
+		"words:\n  - \"Say \"hi\"\"":                           true,
+		"name: 'It''s here' # Ann's \"parcel\"\n  count: 1":    false,
+		"name: |\n  \"Hi\" she said, \"it's here\"\n count: 1": false,
+		`name: "Open C:\dir and say \"hi\""`:                   false,
+		`name: "Open C:\dir" # or "D"`:                         false,
+		`"name": "Open C:\dir"`:                                false,
+	} {
+		_, problems := decodeSample(src)
+		if len(problems) != 1 || strings.Contains(problems[0], "the quote that encloses it") != wantAdvice {
+			t.Errorf("%q: got %q, want one problem, with advice about quotes: %t", src, problems, wantAdvice)
 		}
 	}
 }

@@ -63,16 +63,16 @@ webpush, 106 bytes, from ../../examples/templates/order_shipped/fr/push.yaml
     },
     "title": "La commande 42 est en route"
   }
-email, 231 bytes, from ../../examples/templates/order_shipped/email.yaml
+email, 256 bytes, from ../../examples/templates/order_shipped/fr/email.yaml
   {
-    "subject": "Your order 42 is on its way",
-    "text": "Your order 42 left our warehouse with DHL & Sons.\n",
-    "html": "<p>Your order <b>42</b> left our warehouse with DHL &amp; Sons.</p>\n"
+    "subject": "Votre commande 42 est en route",
+    "text": "Votre commande 42 a quitté notre entrepôt avec DHL & Sons.\n",
+    "html": "<p>Votre commande <b>42</b> a quitté notre entrepôt avec DHL &amp; Sons.</p>\n"
   }
-sms, 80 bytes, from ../../examples/templates/order_shipped/sms.yaml
+sms, 89 bytes, from ../../examples/templates/order_shipped/fr/sms.yaml
   segments: 1
   {
-    "text": "Order 42: DHL & Sons has your parcel.",
+    "text": "Commande 42 : votre colis est chez DHL & Sons.",
     "encoding": "GSM-7",
     "segments": 1
   }

@@ -25,13 +25,23 @@ func (p *proof) redriveAbandoned() {
 		}
 		for _, d := range slices.Backward(n.Deliveries) {
 			if d.Reason == notifier.ReasonAttemptsUsed || d.Reason == notifier.ReasonUnknownsUsed {
-				abandoned[fmt.Sprintf("%s %s %s", n.Order, d.Channel, d.Reason)]++
+				abandoned[fmt.Sprintf("%s %s %s after %s", n.Order, d.Channel, d.Reason, unknownReasons(d))]++
 				p.sendOperatorRequest("final redrive", http.MethodPost, "/v1/deliveries/"+d.ID.String()+"/redrive", []byte("{}"))
 				break
 			}
 		}
 	}
 	p.t.Logf("reached an attempt limit without arriving: %v", abandoned)
+}
+
+// unknownReasons returns the reason of each attempt of d that had an unknown outcome.
+func unknownReasons(d notifier.DeliveryState) (reasons []notifier.Reason) {
+	for _, a := range d.Attempts {
+		if a.Outcome == notifier.OutcomeUnknown.String() && !a.Late {
+			reasons = append(reasons, a.Reason)
+		}
+	}
+	return reasons
 }
 
 // countEffectsByDelivery returns how many messages arrived for each delivery ID.

@@ -21,6 +21,9 @@ func TestFilters_ReportUnknownNames(t *testing.T) {
 		{"operator", "redrive -type wéekly_digest", 0, `"wéekly_digest"; ` + meantType},
 		{"operator", "redrive -account main", 0, ""}, // it also counts webhooks, which have no such account
 		{"operator", "resolve -sent -reason reply-lost", 0, `did you mean "reply_lost"?`},
+		{"operator", "cancel -address (555)555-0123 -yes", 0, "warning: filter.address"},
+		{"operator", "cancel -address +1(555)555-0123 -yes", 0, ""},
+		{"operator", "redrive -address ann@example.com", 0, ""},
 		{"operator", "usage -tenant shopp", 0, `did you mean "shop"?`},
 		{"operator", "usage -tenant blog", 0, ""},
 		{"operator", "suppressions -type WeeklyDigest", 0, meantType},

@@ -2,6 +2,11 @@ package reach
 
 import "github.com/notifier/notifier"
 
+// IsOptOut reports whether a suppression with this cause is the recipient's own choice.
+func IsOptOut(cause notifier.SuppressionCause) bool {
+	return cause == notifier.CauseUnsubscribe || cause == notifier.CauseStop || cause == notifier.CauseComplaint
+}
+
 // StopMark is appended to the stored provider status of an outcome or receipt that reports a STOP, and removed on
 // read. Earlier releases treat the status as free text, whereas a new reason would reach their API clients.
 const StopMark = " (STOP)"

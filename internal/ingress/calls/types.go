@@ -10,6 +10,14 @@ import (
 // policyReader is an optional capability of a Reader.
 type policyReader interface{ Policies() *policy.Set }
 
+// findPolicy returns a type's policy, or nil if the type has none or the Reader does not provide policies.
+func (svc *Service) findPolicy(typ string) *policy.Policy {
+	if svc.policies == nil {
+		return nil
+	}
+	return svc.policies.Policies().Policy(typ)
+}
+
 // MessageType holds the settings of a type that a sender may read.
 type MessageType struct {
 	Type     string            `json:"type"`

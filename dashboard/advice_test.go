@@ -30,3 +30,12 @@ func TestAddProblems_LinksOnlyToTheOwnTenant(t *testing.T) {
 		}
 	}
 }
+
+func TestDescribeBulkResult_ResolvedButNotRedriven(t *testing.T) {
+	t.Parallel()
+	acted := notifier.Acted{Done: 2, Refused: 2, Refusals: []notifier.Refusal{{Detail: "expired"}}}
+	const want = "0 deliveries redriven. 2 rejected: expired. 2 resolved as not sent."
+	if got := describeBulkResult(group{}, resolveAndRedrive, &acted); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

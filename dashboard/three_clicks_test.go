@@ -70,7 +70,7 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonTimeOut, cause: sendAndWaitForReason, policy: "channels: [{channel: webhook, template: note, account: out, send_timeout: 1s}]", fault: simulate.Fault{Kind: simulate.FaultHang}, advice: oneEffect + checkLog},
 	{reason: notifier.ReasonProviderError, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusBadGateway}, advice: oneEffect + checkLog},
 	{reason: notifier.ReasonWorkerLost, policy: lateSMS, cause: waitForReasonFromEarlierProcess,
-		advice: oneEffect + "search the provider's log for the delivery's IDs, then resolve it."},
+		advice: oneEffect + "search the provider's log for the address at the time of the attempt, then resolve the delivery."},
 	{reason: notifier.ReasonUnknownsUsed, cause: sendAndWaitForReason, order: notifier.OrderSendFirst, policy: "retry: {initial: 1h, max_unknown: 1}", fault: simulate.Fault{Kind: simulate.FaultDropReply},
 		advice: oneEffect + "send the error and the webhook-id to the receiver's owner, then redrive or resolve the delivery."},
 

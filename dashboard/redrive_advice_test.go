@@ -1,0 +1,68 @@
+package dashboard_test
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
+)
+
+func TestAdvice_ExpiredSignIn(t *testing.T) {
+	t.Parallel()
+	s := startShop(t)
+	s.providers.SetFaults([]simulate.Fault{{Channel: "sms", Kind: simulate.FaultStatus, Status: http.StatusBadRequest}})
+	expiry := time.Now().Add(4 * time.Second)
+	body := `{"type": "login_code", "key": "k", "recipient": "u_1", "to": {"sms": "+15555550100"}, "data": {"code": "481516"},
+		"expires_at": "` + expiry.Format(time.RFC3339Nano) + `"}`
+	var n notifier.Notification
+	if status := s.callAPI(t, apiKey, http.MethodPost, "/v1/notifications", body, &n, "Prefer", "wait=10"); status >= http.StatusMultipleChoices {
+		t.Fatalf("got status %d", status)
+	}
+	time.Sleep(time.Until(expiry) + 100*time.Millisecond)
+	s.providers.SetFaults(nil)
+
+	const warning = "A redrive with a new expiry sends it anyway."
+	site := s.signInWith(t, apiKey)
+	page := site.get(t, "/notifications/"+n.ID.String())
+	page.wantText(t, http.StatusOK, warning)
+	if got := mainActions(page); !slices.Equal(got, []string{"Resolve…"}) {
+		t.Errorf("got the main actions %q, want only Resolve…", got)
+	}
+
+	path := site.get(t, "/attention").link("Review")
+	group := site.get(t, path)
+	group.wantText(t, http.StatusOK, warning)
+	preselected := attr(findDescendants(group.findElements("main")[0], "option")[0], "value")
+	link, err := url.Parse(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	form := url.Values{"act": {"redrive"}, "expires": {preselected}, "why": {"repaired"}}
+	site.submitForm(t, path, link.Query().Get("group"), form).wantText(t, http.StatusOK, "0 login_code deliveries redriven")
+}
+
+func TestAdvice_OptOut(t *testing.T) {
+	t.Parallel()
+	s := startShop(t)
+	s.callAPI(t, apiKey, http.MethodPost, "/v1/suppressions", `{"recipient": "u_1", "cause": "unsubscribe"}`, &notifier.Suppression{})
+	n := s.send("statement", "k", "u_1", emailTo("ann@example.com"))
+	s.signInWith(t, supportKey).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "remove the block only at their request")
+}
+
+func TestAdvice_AfterAFallbackWasSent(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: time.Now()},
+		notifier.DeliveryState{Channel: notifier.ChannelAPNs, Hop: 1, State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed},
+		notifier.DeliveryState{Channel: notifier.ChannelSMS, Hop: 2, State: notifier.StateSent, PossibleEffects: 1})
+	page := newSite(f.config()).get(t, "/notifications/"+n.ID.String())
+	page.wantText(t, http.StatusOK, "fix the cause of the failed attempts. Another step of the route was sent")
+	if text := page.text("main"); strings.Contains(text, "then redrive") {
+		t.Errorf("the page advises a duplicate: %s", text)
+	}
+}

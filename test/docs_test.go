@@ -62,9 +62,9 @@ func TestAnchors(t *testing.T) {
 	}
 }
 
-// Every relative link in the manual points to an existing file and heading.
-func TestPages_LinksResolve(t *testing.T) {
-	t.Parallel()
+// listPages returns the paths of the manual's pages, the READMEs and the top-level documents.
+func listPages(t *testing.T) []string {
+	t.Helper()
 	var pages []string
 	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "*/README.md", "*/*/README.md"} {
 		found, err := filepath.Glob(pattern)
@@ -73,8 +73,35 @@ func TestPages_LinksResolve(t *testing.T) {
 		}
 		pages = append(pages, found...)
 	}
+	return pages
+}
+
+// A repeated heading usually means that a section was copied instead of moved. Links to it reach only the first copy.
+func TestPages_HeadingsAreUnique(t *testing.T) {
+	t.Parallel()
+	for _, page := range listPages(t) {
+		parts := []string{readProse(t, page)}
+		if page == "CHANGELOG.md" {
+			parts = strings.Split(parts[0], "\n## ") // each release has its own "Fixed"
+		}
+		for _, part := range parts {
+			seen := map[string]bool{}
+			for _, h := range heading.FindAllStringSubmatch(part, -1) {
+				title := strings.ToLower(h[1])
+				if seen[title] {
+					t.Errorf("%s: the heading %q is repeated", page, h[1])
+				}
+				seen[title] = true
+			}
+		}
+	}
+}
+
+// Every relative link in the manual points to an existing file and heading.
+func TestPages_LinksResolve(t *testing.T) {
+	t.Parallel()
 	anchors := map[string][]string{} // by page
-	for _, page := range pages {
+	for _, page := range listPages(t) {
 		for _, link := range linked.FindAllStringSubmatch(readProse(t, page), -1) {
 			if absoluteURL.MatchString(link[1]) {
 				continue

@@ -24,8 +24,7 @@
 --
 -- All other roles lose access to the ledger, including roles with default privileges on
 -- new tables, such as Supabase's API roles. Nothing else in the database changes, so
--- other applications can share the database, the schema and the owner. Up to release
--- 0.6.0, this script also changed their privileges: CHANGELOG.md shows how to undo that.
+-- other applications can share the database, the schema and the owner.
 
 BEGIN;
 

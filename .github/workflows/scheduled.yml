@@ -24,6 +24,8 @@ jobs:
           - {target: prove, timeout: 45}
           - {target: drill, timeout: 45}
           - {target: day, timeout: 45}
+          - {target: compat-breaks, timeout: 30}
+          - {target: fuzz-all, timeout: 60}
           - {target: release, timeout: 60}
           - {target: outages, timeout: 105}
           - {target: seeds, timeout: 210}

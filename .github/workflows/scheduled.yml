@@ -26,6 +26,7 @@ jobs:
           - {target: day, timeout: 45}
           - {target: compat-breaks, timeout: 30}
           - {target: fuzz-all, timeout: 60}
+          - {target: race-sqlite, timeout: 45}
           - {target: release, timeout: 60}
           - {target: outages, timeout: 105}
           - {target: seeds, timeout: 210}

@@ -18,6 +18,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -109,7 +110,13 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, `{"reason": "ServiceUnavailable"}`)
 		return
 	}
-	m := p.recordArrival(path.Base(r.URL.Path))
+	token := path.Base(r.URL.Path)
+	if strings.Trim(token, "0") == "" { // a live check
+		w.WriteHeader(http.StatusBadRequest)
+		io.WriteString(w, `{"reason": "BadDeviceToken"}`)
+		return
+	}
+	m := p.recordArrival(token)
 	caller := m.sender.process.Load()
 	time.Sleep(latency)
 	// A killed process's connection can stay open for longer than the latency.

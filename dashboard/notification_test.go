@@ -60,6 +60,15 @@ func TestNotification_ExplainsLastRetry(t *testing.T) {
 	}
 }
 
+func TestNotification_ExplainsLiveCheck(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	stopped := notifier.AttemptView{Outcome: "not_sent", Reason: notifier.ReasonGate, ProviderStatus: "live check: 503"}
+	n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: time.Now()},
+		notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: notifier.ReasonBackoff, Attempts: []notifier.AttemptView{stopped}})
+	newSite(f.config()).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "for the provider to pass a live check", "live check: 503")
+}
+
 func TestNotification_NumbersAttemptsByPosition(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)

@@ -15,6 +15,8 @@ func TestRead_ColumnMatchesSeveralFields(t *testing.T) {
 		{"several lists", `{"bounces":[{"email":"ANN"}],"data":{"complaints":[{"email":"BOB"}]}}`, "ANN BOB", 0},
 		{"joined exports", `{"email":"ANN"} {"data":{"email":"BOB"}}`, "ANN BOB", 0},
 		{"nested copy", `{"email":"ANN","data":{"email":"ANN"}} {"data":{"email":"BOB"}}`, "ANN BOB", 0},
+		{"nested copy from an array", `{"email":["ANN","c@example.com"],"data":{"email":"ANN"}} {"data":{"email":"BOB"}}`, "ANN c@example.com BOB", 0},
+		{"nested copy from a list", `{"email":"ANN, c@example.com","data":{"email":"ANN"}} {"data":{"email":"BOB"}}`, "ANN c@example.com BOB", 0},
 		{"empty exact field", `{"email":null,"contact":{"email":"ANN"}}`, "ANN", 1},
 		{"record with only an owner", `{"email":"ANN","owner":{"email":"BOB"}} {"owner":{"email":"BOB"}}`, "ANN", 1},
 	} {

@@ -203,6 +203,7 @@ func TestAdvice_RedriveAfterResolve(t *testing.T) {
 	in.mustRun("cancel", "-key", "cancelled")
 	in.sim.SetFaults(nil)
 
+	in.wantOutput("resolve -not-sent -redrive -dry-run "+failed, "run: notifier redrive "+failed)
 	in.follow("resolve -not-sent "+replaced, "webhook step was sent")
 	in.follow("resolve -not-sent "+cancelled, "was cancelled")
 	in.follow("resolve -not-sent -server "+in.url+" "+failed, "redrive "+failed+" -server "+in.url)

@@ -40,6 +40,7 @@ func newIncident(t *testing.T) *incident {
 		"capped": email + "data: {v: {filled: true, code: true}}\ncaps: [{name: one, limit: 1, window: 1h}]",
 		"pin":    email + "data: {v: {filled: true, secret: true}}",
 		"once":   "order: claim_first\nchannels: [email]\ndata: {v: {filled: true}}",
+		"otp":    "order: claim_first\nchannels: [email]\ndata: {v: {filled: true, code: true}}",
 		"hook":   "order: send_first\nchannels: [webhook]\ndata: {v: {filled: true}}",
 		"routed": "order: send_first\nroute: first\nchannels: [{channel: email, give_up_after: 1m}, webhook]\ndata: {v: {filled: true}}",
 	} {
@@ -150,6 +151,27 @@ func TestAdvice_RedriveAfterAnOutage(t *testing.T) {
 	in.wantOutput("redrive -type code -state expired -expires 1h -yes", "1 redriven")
 	in.wantOutput("redrive -recipient code -state expired -expires 1h -yes", "1 already done\n")
 	in.wantReceived("delivered", "fresh", "pin", "note", "rejected", "code")
+}
+
+func TestAdvice_SignInsWithoutATypeFilter(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	in.sim.SetFaults([]simulate.Fault{rejectEmails})
+	in.send("otp", "fresh")
+	dir := t.TempDir()
+	testkit.WriteFiles(t, dir, map[string]string{"f.csv": "recipient,email,v\ninvited,invited@example.com,481516\n"})
+	expiry, awaitExpiry := expireSoon()
+	fanout, _, _ := strings.Cut(in.mustRun("fanout", filepath.Join(dir, "f.csv"), "-type", "code", "-key", "k", expiry), ":")
+	in.send("otp", "stale", expiry)
+	awaitExpiry()
+	in.wantReceived()
+	in.sim.SetFaults(nil)
+
+	in.follow("redrive -yes -fanout "+fanout, "too old to send")
+	for _, mode := range []string{"-dry-run", "-yes"} {
+		in.wantOutput("resolve -state rejected -not-sent -redrive -expires 1h "+mode, "1 redriven", request.ExpiredSignIn)
+	}
+	in.wantReceived("fresh")
 }
 
 // A code that is valid now can expire before the cap has room, so the command must keep its expiry.

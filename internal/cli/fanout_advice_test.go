@@ -64,6 +64,7 @@ func TestFanout_OptOutFromOneChannel(t *testing.T) {
 3,c@example.com,+14155550103,,yes
 4,d@example.com,+14155550104,yes,yes
 `
-	f.upload(file, "-rate 20", 1, `"SMS Opt Out" marks as opted out get no sms`, "2 added, 0 already added, 2 rejected")
+	f.upload(file, "-rate 20", 1, `"SMS Opt Out" marks as opted out get no sms`,
+		`f.csv:5: column "Email Opt Out" marks an opt-out`, "2 added, 0 already added, 2 rejected")
 	f.wantEmails("a@example.com: Customer paid $0.00", "b@example.com: Customer paid $0.00")
 }

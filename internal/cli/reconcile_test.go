@@ -3,10 +3,12 @@ package cli
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
@@ -51,6 +53,22 @@ func TestReconcile_StatusThatNoRowHas(t *testing.T) {
 			"-columns", "time=at,provider_id=id,status="+tc.status, tc.settle)
 		if code != tc.wantCode || strings.Contains(stderr, "no row of the log has the member") != tc.wantMessage {
 			t.Errorf("%+v: got exit code %d and %q", tc, code, stderr)
+		}
+	}
+}
+
+func TestCoveredChannels_LogOfCustomColumns(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		logged map[notifier.Channel]bool
+		want   []notifier.Channel
+	}{
+		{map[notifier.Channel]bool{"": true}, nil},
+		{map[notifier.Channel]bool{"": true, "sms": true}, []notifier.Channel{"sms"}},
+		{map[notifier.Channel]bool{"": true, "sms": true, "email": true}, nil},
+	} {
+		if got := coveredChannels(tc.logged); !slices.Equal(got, tc.want) {
+			t.Errorf("%v: got %v, want %v", tc.logged, got, tc.want)
 		}
 	}
 }

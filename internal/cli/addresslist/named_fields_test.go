@@ -12,6 +12,8 @@ func TestRead_ColumnMatchesSeveralFields(t *testing.T) {
 		problems         int
 	}{
 		{"nested owner", `[{"owner":{"email":"BOB"},"email":"ANN"}]`, "ANN", 0},
+		{"capitalized fields", `[{"Owner":{"Email":"BOB"},"Email":"ANN"}]`, "ANN", 0},
+		{"owner who is also listed", `{"email":"ANN","owner":{"email":"BOB"}} {"owner":{"email":"ANN"}}`, "ANN", 0},
 		{"several lists", `{"bounces":[{"email":"ANN"}],"data":{"complaints":[{"email":"BOB"}]}}`, "ANN BOB", 0},
 		{"joined exports", `{"email":"ANN"} {"data":{"email":"BOB"}}`, "ANN BOB", 0},
 		{"nested copy", `{"email":"ANN","data":{"email":"ANN"}} {"data":{"email":"BOB"}}`, "ANN BOB", 0},

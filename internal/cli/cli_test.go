@@ -265,7 +265,7 @@ func TestRun_CommonErrors(t *testing.T) {
 		"init without a folder":   {[]string{"init"}, 2, "init requires DIR; usage: notifier init"},
 		"init over what is there": {[]string{"init", dir}, 1, "nothing was written: choose another directory, or remove the files"},
 
-		"serve without a policy":         {[]string{"serve", "-config", empty}, 1, `: run "notifier init ` + filepath.Dir(empty) + `"`},
+		"serve without a policy":         {[]string{"serve", "-config", empty}, 1, `/policies/: add one as TYPE.yaml, or run "notifier init DIR"`},
 		"serve, configuration not there": {[]string{"serve", "-config", filepath.Join(bad, "none.yaml")}, 1, `pass another path with -config, or run "notifier init`},
 		"serve, bad configuration":       {[]string{"serve", "-config", filepath.Join(bad, "bad.yaml")}, 1, `bad.yaml:1: unknown field "listn"; allowed: listen`},
 		"serve under a supervisor":       {[]string{"serve", "-supervised", "-config", filepath.Join(bad, "bad.yaml")}, 78, `bad.yaml:1: unknown field "listn"`},

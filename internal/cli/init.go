@@ -98,17 +98,23 @@ func initialConfig(dir string, simulated bool) ([]byte, error) {
 
 // serveCommand returns the command that serves the project in dir.
 func serveCommand(dir string) string {
+	return "notifier serve" + configArgument(dir)
+}
+
+// configArgument returns the text that makes a suggested command use the project in dir.
+func configArgument(dir string) string {
 	if file := filepath.Join(dir, configName); file != configName {
-		return "notifier serve -config " + shellWords(file)
+		return " -config " + shellWords(file)
 	}
-	return "notifier serve"
+	return ""
 }
 
 // printNextSteps prints the commands to run after init.
 func printNextSteps(p *process, dir string, simulated bool) {
 	serve := serveCommand(dir)
 	if !simulated {
-		fmt.Fprintf(p.stdout, "\nnext: fill in the accounts in %s, run \"notifier check\", then:\n  %s\n", filepath.Join(dir, configName), serve)
+		fmt.Fprintf(p.stdout, "\nnext: fill in the accounts in %s, run \"notifier check%s\", then:\n  %s\n",
+			filepath.Join(dir, configName), configArgument(dir), serve)
 		return
 	}
 	fmt.Fprintf(p.stdout, `

@@ -156,6 +156,7 @@ func warnAboutSecretTypes(w io.Writer, types []string) {
 	}
 	fmt.Fprintf(w, "warning: this blocks types with codes or other secrets, which can lock recipients out: %s\n", phrase.Printable(phrase.List(types)))
 	fmt.Fprintln(w, "With -cause unsubscribe or complaint, ignore_unsubscribes or ignore_complaints in a policy exempts its type, unless -type names it.")
+	fmt.Fprintln(w, "Adding a suppression with another cause does not replace this one.")
 }
 
 // suppressions lists all suppressions that match the flags.

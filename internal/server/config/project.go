@@ -123,7 +123,11 @@ func (p *Project) Unusable() error {
 
 // NoPolicy returns the error message for a project without policies.
 func (p *Project) NoPolicy() string {
-	return redactSecrets(p.secrets, fmt.Sprintf(`no policy in %s/: run "notifier init %s"`, filepath.ToSlash(p.PoliciesDir), filepath.ToSlash(filepath.Dir(p.PoliciesDir))))
+	advice := fmt.Sprintf(`run "notifier init %s"`, filepath.ToSlash(filepath.Dir(p.PoliciesDir)))
+	if p.Source != "" { // init rejects a directory that has a configuration
+		advice = `add one as TYPE.yaml, or run "notifier init DIR" to create examples in a new directory`
+	}
+	return redactSecrets(p.secrets, fmt.Sprintf("no policy in %s/: %s", filepath.ToSlash(p.PoliciesDir), advice))
 }
 
 // configFlag returns the -config flag to include in a suggested command, or "" if none is needed.

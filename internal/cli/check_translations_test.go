@@ -24,10 +24,13 @@ func TestCheck_NotesMissingTranslations(t *testing.T) {
 		"templates/half/en-GB/email.yaml": email,
 	})
 	args := []string{"check", "-strict", "-config", filepath.Join(dir, configName)}
-	if out := newCLI(t, nil).mustRun(args...); strings.Contains(out, "suits the locale") {
+	if _, _, out := newCLI(t, nil).run(args...); strings.Contains(out, "suits the locale") {
 		t.Errorf("without -lint: got %q, want no note", out)
 	}
-	out := newCLI(t, nil).mustRun(append(args, "-lint")...)
+	code, stdout, out := newCLI(t, nil).run(append(args, "-lint")...)
+	if code != 0 || strings.Contains(stdout, "suits the locale") {
+		t.Errorf("got exit code %d and the output %q, want 0 and no note there", code, stdout)
+	}
 	note := regexp.MustCompile(`sms\.yaml:1: .* suits the locale de;`)
 	if !note.MatchString(out) || strings.Count(out, "suits the locale") != 1 {
 		t.Errorf("got %q, want only a note about the German SMS", out)

@@ -78,7 +78,7 @@ func TestSend_Replay(t *testing.T) {
 	}
 	id, _, _ := strings.Cut(c.mustRun("status", "-server", s.url, "-key", `"order\42"`), " ")
 	stdout, stderr, code := c.run(args...)
-	if want := "send: " + id + " was already accepted with this idempotency key; no new notification was created; to send it again, "; code != 0 || !strings.HasPrefix(stderr, want) {
+	if want := "send: " + id + " was already accepted with this idempotency key; no new notification was created; to send it again if its policy allows that, "; code != 0 || !strings.HasPrefix(stderr, want) {
 		t.Errorf("again: got %d, %q, want %q", code, stderr, want)
 	}
 	if !strings.HasPrefix(stdout, `{"id":"`+id+`"`) || len(sim.Effects()) != 1 {

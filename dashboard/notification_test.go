@@ -66,7 +66,7 @@ func TestNotification_ExplainsLiveCheck(t *testing.T) {
 	stopped := notifier.AttemptView{Outcome: "not_sent", Reason: notifier.ReasonGate, ProviderStatus: "live check: 503"}
 	n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: time.Now()},
 		notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: notifier.ReasonBackoff, Attempts: []notifier.AttemptView{stopped}})
-	newSite(f.config()).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "for the provider to pass a live check", "live check: 503")
+	newSite(f.config()).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "for the provider to pass a live check", "Attempt postponed", "live check: 503")
 }
 
 func TestNotification_NumbersAttemptsByPosition(t *testing.T) {

@@ -224,9 +224,16 @@ func (p *provider) serveFCM(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, `{"access_token": "test", "token_type": "Bearer", "expires_in": 3600}`)
 		return
 	}
-	var body struct{ Message struct{ Token string } }
+	var body struct {
+		Message      struct{ Token string }
+		ValidateOnly bool `json:"validate_only"`
+	}
 	if json.NewDecoder(r.Body).Decode(&body) != nil {
 		return // the request was truncated
+	}
+	if body.ValidateOnly { // a live check
+		http.Error(w, `{"error": {"code": 400, "status": "INVALID_ARGUMENT"}}`, http.StatusBadRequest)
+		return
 	}
 	_, name, _ := strings.Cut(body.Message.Token, ":APA91b_")
 	p.recordMessage(r.Header.Get("X-Delivery"), "fcm:"+name)

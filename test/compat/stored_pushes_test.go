@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"strings"
 )
 
 // checkExpoAndLiveActivities checks a ledger in which a pause holds an Expo push and each event of a Live Activity.
@@ -25,6 +26,10 @@ func (o *opened) checkExpoAndLiveActivities() {
 }
 
 func (p *provider) serveAPNs(w http.ResponseWriter, r *http.Request) {
+	if r.PathValue("token") == strings.Repeat("0", 64) { // a live check
+		http.Error(w, `{"reason": "BadDeviceToken"}`, http.StatusBadRequest)
+		return
+	}
 	var body map[string]any
 	if json.NewDecoder(r.Body).Decode(&body) != nil {
 		return // the request was truncated

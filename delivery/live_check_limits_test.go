@@ -1,0 +1,46 @@
+package delivery_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+)
+
+var checkPassed = channels.Result{Outcome: notifier.OutcomeSent}
+
+func runQuietCases(t *testing.T, cases []quietCase) {
+	for _, tc := range cases {
+		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, tc.check)
+		})
+	}
+}
+
+// passesEverySecondTime returns a check that fails with the sends, except on every second call. Checks never overlap.
+func passesEverySecondTime() func(channels.Result) channels.Result {
+	passes := true
+	return func(send channels.Result) channels.Result {
+		passes = !passes
+		if passes {
+			return checkPassed
+		}
+		return send
+	}
+}
+
+func TestLiveCheck_SpacesProbesOnlyAfterAPassingCheck(t *testing.T) {
+	t.Parallel()
+	const outage = 10 * time.Minute
+	runQuietCases(t, []quietCase{
+		{"check passes at times", quietOutage{check: passesEverySecondTime(), phases: failFor(outage, result500),
+			traffic: []messageStream{sendEvery("reminder", 15*time.Second, 0, outage), sendAt("reminder/later", outage+5*time.Minute, 3)}},
+			map[string]arrivalLimits{"reminder": {10, 5 * time.Minute}, "reminder/later": {0, time.Second}}},
+		{"probe that ignored a failing check", quietOutage{check: failsWithSends, phases: failFor(6*time.Minute, result500),
+			traffic: []messageStream{sendAt("reminder", 0, 1), sendAt("reminder/kept", time.Minute, 1), sendAt("short_reminder", 4*time.Minute, 1)}},
+			map[string]arrivalLimits{"reminder/kept": {0, 45 * time.Second}}},
+	})
+}

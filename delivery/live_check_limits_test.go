@@ -44,3 +44,31 @@ func TestLiveCheck_SpacesProbesOnlyAfterAPassingCheck(t *testing.T) {
 			map[string]arrivalLimits{"reminder/kept": {0, 45 * time.Second}}},
 	})
 }
+
+func TestLiveCheck_WaitDoublesWithEachLoss(t *testing.T) {
+	t.Parallel()
+	const outage = 15 * time.Minute
+	urgent := sendEvery("urgent", time.Minute, 0, outage)
+	// Virtual time starts at midnight.
+	passesOnlyAfterOutage := func(channels.Result) channels.Result {
+		if minute := time.Now().UTC().Minute(); minute >= 15 && minute < 17 {
+			return checkPassed
+		}
+		return result500
+	}
+	outageThenOneFailure := []faultPhase{
+		{until: outage, result: result500},
+		{until: 17 * time.Minute, result: channels.Result{Outcome: notifier.OutcomeSent}},
+		{until: 18 * time.Minute, result: result500, times: 1},
+	}
+	runQuietCases(t, []quietCase{
+		// The first message is lost, and then one after 3, 6 and 12 minutes.
+		{"total outage", quietOutage{check: failsWithSends, phases: failFor(outage, result500), traffic: []messageStream{urgent}},
+			map[string]arrivalLimits{"urgent": {4, 45 * time.Second}}},
+		{"check stays down after an outage", quietOutage{check: alwaysReturns(result500), phases: failFor(outage, result500), traffic: []messageStream{urgent}},
+			map[string]arrivalLimits{"urgent": {4, outage}}},
+		{"single failure after a recovery", quietOutage{check: passesOnlyAfterOutage, phases: outageThenOneFailure,
+			traffic: []messageStream{urgent, sendAt("reminder", 17*time.Minute, 1), sendAt("urgent/later", 18*time.Minute, 1)}},
+			map[string]arrivalLimits{"urgent/later": {0, 200 * time.Second}}},
+	})
+}

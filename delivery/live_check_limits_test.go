@@ -72,3 +72,32 @@ func TestLiveCheck_WaitDoublesWithEachLoss(t *testing.T) {
 			map[string]arrivalLimits{"urgent/later": {0, 200 * time.Second}}},
 	})
 }
+
+// The unknown outcome of a retry loses nothing, but it confirms the check as a loss does.
+func TestLiveCheck_OneRetryIgnoresTheCheckAfterARestart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := startQuietRun(t, quietOutage{check: failsWithSends, phases: failFor(time.Hour, result500), maxInFlight: 40})
+		for range 30 {
+			r.submit("alert")
+		}
+		r.sleepUntil(40 * time.Second)
+		r.node(0).stop()
+		before := r.countRequests()
+		r.maxInFlight = 5
+		r.running[0] = r.startNode(true)
+		r.sleepUntil(90 * time.Second)
+		if got := r.countRequests() - before; got != 1 {
+			t.Errorf("got %d requests after the restart, want 1", got)
+		}
+	})
+}
+
+func (r *quietRun) countRequests() (n int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, m := range r.messages {
+		n += m.requests
+	}
+	return n
+}

@@ -1,6 +1,7 @@
 package delivery_test
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -100,4 +101,24 @@ func (r *quietRun) countRequests() (n int) {
 		n += m.requests
 	}
 	return n
+}
+
+// The search for a probe never reaches a message behind a backlog, so one from the backlog must ignore the check for it.
+func TestLiveCheck_MessageBehindABacklog(t *testing.T) {
+	t.Parallel()
+	const outage = 55 * time.Second // it ends before the backlog's own age overrides the check
+	policies := quietPolicies(t)
+	policies["short_reminder"] = strings.Replace(policies["short_reminder"], "2m", "45s", 1)
+	behindBacklog := func(name string, check func(channels.Result) channels.Result, faultLasts time.Duration) quietOutage {
+		return quietOutage{check: check, phases: failFor(faultLasts, result500), policies: policies, maxInFlight: 10,
+			traffic: []messageStream{sendAt("reminder", 0, 1), sendAt("reminder/backlog", 5*time.Second, 60), sendAt(name, 10*time.Second, 1)}}
+	}
+	runQuietCases(t, []quietCase{
+		{"short lifetime while only the check is down", behindBacklog("short_reminder", alwaysReturns(result500), 3*time.Second),
+			map[string]arrivalLimits{"short_reminder": {0, 30 * time.Second}, "reminder/backlog": {0, 45 * time.Second}}},
+		{"long lifetime in an outage", behindBacklog("reminder/behind", failsWithSends, outage),
+			map[string]arrivalLimits{"reminder/behind": {0, 45 * time.Second}, "reminder/backlog": {0, 45 * time.Second}}},
+		{"short lifetime in an outage", behindBacklog("short_reminder", failsWithSends, outage),
+			map[string]arrivalLimits{"reminder/backlog": {1, 45 * time.Second}}},
+	})
 }

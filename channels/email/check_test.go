@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -138,5 +139,28 @@ func TestVerify_ConnectTimeout(t *testing.T) {
 	got := fmt.Sprint(openSender(t, simulatedAccount(startServer(t))).Check(ctx))
 	if !strings.Contains(got, "blocks the SMTP port") || !strings.HasSuffix(got, "i/o timeout)") {
 		t.Errorf("got %s, want advice about a blocked port, and the cause", got)
+	}
+}
+
+// Postmark and Resend keep accepting email while the rest of their API is down.
+func TestCheckOutage_TestsOnlyTheSendEndpoint(t *testing.T) {
+	t.Parallel()
+	for provider, sendPath := range map[string]string{"postmark": "/email", "resend": "/emails"} {
+		for sendStatus, wantOutage := range map[int]bool{400: false, 401: false, 422: false, 429: false, 500: true, 503: true} {
+			sender := openMock(t, provider, func(w http.ResponseWriter, r *http.Request) {
+				body, _ := io.ReadAll(r.Body)
+				if r.Method == http.MethodPost && r.URL.Path == sendPath && string(body) == "{}" {
+					w.WriteHeader(sendStatus)
+					return
+				}
+				w.WriteHeader(http.StatusServiceUnavailable)
+			})
+			if err := sender.CheckOutage(t.Context()); (err != nil) != wantOutage {
+				t.Errorf("%s, status %d: got %v, want an outage: %t", provider, sendStatus, err, wantOutage)
+			}
+			if err := sender.Check(t.Context()); !strings.Contains(fmt.Sprint(err), "503") {
+				t.Errorf("%s: Check returned %v, want the 503 of the account's endpoint", provider, err)
+			}
+		}
 	}
 }

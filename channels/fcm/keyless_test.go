@@ -90,6 +90,20 @@ func TestFederation_Impersonation(t *testing.T) {
 	g.wantSentWith(t, g.newKeylessSender(t, g.writeFederationFile(t, map[string]any{"service_account_impersonation_url": iam})), "account-for-pod")
 }
 
+// The test also fails if the oauth2 library changes the text of its error.
+func TestFederation_ExplainsFailedImpersonation(t *testing.T) {
+	t.Parallel()
+	g := startFakeGoogle(t, respondAccepted, exchangeToken)
+	iam := startLocalServer(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	const path = "/v1/projects/-/serviceAccounts/notifier@demo-shop.iam.gserviceaccount.com:generateAccessToken"
+	file := g.writeFederationFile(t, map[string]any{"service_account_impersonation_url": iam + path})
+	got := sendAttempt(t, g.newKeylessSender(t, file), newDelivery(t))
+	want := channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable, ProviderStatus: "no access token: EOF"}
+	if got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
 // Without allow_private, the platform's token can come from a private address, but cannot be sent to one.
 func TestFederation_PrivateAddresses(t *testing.T) {
 	t.Parallel()

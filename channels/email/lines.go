@@ -55,6 +55,8 @@ type lines struct {
 	pending string
 	// begun is the status code of the multiline SMTP reply that is being read. It is empty between replies.
 	begun string
+	// greeting is the last line of the server's greeting. It is empty after STARTTLS.
+	greeting string
 }
 
 // newLines wraps conn. If greeting is not empty, it is read in place of the server's greeting.
@@ -122,6 +124,9 @@ func (l *lines) normalizeReply(line []byte) []byte {
 	}
 	if known := successCodes[pending]; known != "" && known[0] == code[0] {
 		line = []byte(known + string(line[3:]))
+	}
+	if pending == newConnection {
+		l.greeting = string(line)
 	}
 	if pending == "EHLO" {
 		line = bytes.ToUpper(line)

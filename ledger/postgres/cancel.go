@@ -78,6 +78,11 @@ func (l *Ledger) cancelDeliveries(ctx context.Context, tx pgx.Tx, now time.Time,
 		case h == nil:
 			continue // the ID does not belong to the tenant
 		case h.status == statusPending, !ledger.MayBeArriving(h.Order, h.status == statusSending):
+			if h.capped && h.status == statusLeased {
+				if err := eachLeasedUnit(ctx, tx, h, now, result.AddUnused); err != nil {
+					return nil, err
+				}
+			}
 			c.endDelivery(h, ledger.ClosedCancel, notifier.StateCancelled, by.Reason)
 			result.State, result.Ended, result.Maybe = notifier.StateCancelled, true, h.Maybe
 			s.ended[id], changed = result.State, append(changed, id) // ids may contain duplicates

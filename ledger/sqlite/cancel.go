@@ -77,10 +77,16 @@ func (w *writer) cancelDelivery(tenant string, id notifier.DeliveryID, by *notif
 		return nil, err
 	}
 	if h.state == statePending || !ledger.MayBeArriving(h.Order, h.state == stateSending) {
+		result := &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: notifier.StateCancelled}, Ended: true, Maybe: h.Maybe}
+		if h.capped && h.state == stateLeased {
+			if err := w.eachLeasedUnit(h, result.AddUnused); err != nil {
+				return nil, err
+			}
+		}
 		if err := w.endDelivery(h, ledger.ClosedCancel, notifier.StateCancelled, by.Reason); err != nil {
 			return nil, err
 		}
-		return &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: notifier.StateCancelled}, Ended: true, Maybe: h.Maybe}, w.recordCancellation(id, by)
+		return result, w.recordCancellation(id, by)
 	}
 	late := &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, TooLate: true, State: notifier.StateSending}}
 	if n, err := w.exec(flag, string(by.Reason), nid, ch); err != nil || n == 0 {

@@ -43,3 +43,18 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 	}
 	return nil
 }
+
+// eachLeasedUnit calls yield for each cap that the current attempt of a leased delivery counts against.
+func (w *writer) eachLeasedUnit(h *queueRow, yield func(notifier.Spent) error) error {
+	const find = `SELECT l.channel, d.caps, d.redrive_of + 1, coalesce(t.json, '')
+		FROM delivery d CROSS JOIN lane l ON l.id = d.lane LEFT JOIN terms t ON t.id = d.terms WHERE d.d = ?`
+	r, err := w.queryRow(find, h.d)
+	if err != nil || r == nil {
+		return err
+	}
+	d := notifier.Delivery{
+		ID: h.id, Lane: notifier.Lane{Channel: notifier.Channel(r.str(0))},
+		RedriveOf: originalDeliveryID(h.id, r.int(2)), Terms: corrupt.TermsCache{}.Decode(r.str(3)),
+	}
+	return ledger.EachSpent(&d, r.str(1), h.Maybe+1, fromMicros(h.leasedAt), yield)
+}

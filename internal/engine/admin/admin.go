@@ -25,15 +25,19 @@ type Service struct {
 	accounts account.Set
 	rules    func() *request.Rules
 	pauses   *pause.Manager
+	caps     CapRefunder
 	stats    *stats.Recorder
 	log      *slog.Logger
 	// usageTurn is held while a page of a usage report is read.
 	usageTurn chan struct{}
 }
 
+// CapRefunder removes the units of cancelled attempts from the frequency cap counts.
+type CapRefunder interface{ RefundUnused([]notifier.Spent) }
+
 // New returns a Service. rules returns the current policies.
-func New(l *store.Ledger, accounts account.Set, rules func() *request.Rules, pauses *pause.Manager, rec *stats.Recorder, log *slog.Logger) *Service {
-	return &Service{ledger: l, accounts: accounts, rules: rules, pauses: pauses, stats: rec, log: log, usageTurn: make(chan struct{}, 1)}
+func New(l *store.Ledger, accounts account.Set, rules func() *request.Rules, pauses *pause.Manager, caps CapRefunder, rec *stats.Recorder, log *slog.Logger) *Service {
+	return &Service{ledger: l, accounts: accounts, rules: rules, pauses: pauses, caps: caps, stats: rec, log: log, usageTurn: make(chan struct{}, 1)}
 }
 
 // actionError converts the failure of an action to an API error. For a state conflict, it

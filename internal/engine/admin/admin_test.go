@@ -20,7 +20,7 @@ const tenant = enginetest.Tenant
 
 func newService(f *enginetest.Fixture) *Service {
 	rec := stats.New(f.Ledger, enginetest.Owner, true, f.Log)
-	return New(f.Ledger, f.Accounts, f.Rules, pause.New(f.Ledger, f.Accounts, f.Rules, rec.Pauses, f.Log), rec, f.Log)
+	return New(f.Ledger, f.Accounts, f.Rules, pause.New(f.Ledger, f.Accounts, f.Rules, rec.Pauses, f.Log), nil, rec, f.Log)
 }
 
 func selectAll() notifier.Selection {

@@ -17,6 +17,15 @@ type Cancelled struct {
 	// may have arrived.
 	Ended bool
 	Maybe int
+	// Unused lists the frequency cap units that the delivery's worker may hold, if this call ended a leased delivery.
+	// The worker can no longer get a permit, so they count no message.
+	Unused []notifier.Spent
+}
+
+// AddUnused appends to c.Unused. Its signature suits ledger.EachSpent.
+func (c *Cancelled) AddUnused(s notifier.Spent) error {
+	c.Unused = append(c.Unused, s)
+	return nil
 }
 
 // Public converts the results of CancelMany to those of CancelFor.

@@ -33,7 +33,7 @@ func (r *run) retryCustomerWebhooks() {
 func (r *run) retryNow(f notifier.Filter) {
 	l := store.New(r.Ledger)
 	l.Clock.Observe(time.Now(), r.clock.Now())
-	service := admin.New(l, nil, nil, nil, nil, slog.New(slog.DiscardHandler))
+	service := admin.New(l, nil, nil, nil, nil, nil, slog.New(slog.DiscardHandler))
 	_, err := service.RedriveAll(r.t.Context(), notifier.Selection{Tenant: "shop", Filter: f}, notifier.Redrive{})
 	r.check(err)
 	r.leased = r.lease(webhookLane, batch)

@@ -17,7 +17,7 @@ import (
 	"github.com/notifier/notifier/rates"
 )
 
-var featuresSeed = flag.Uint64("features.seed", 1, "seed of TestFeatures_Random")
+var featuresSeed = flag.Uint64("features.seed", 1, "seed of TestFeatures_Random and TestLatePermit_Random")
 
 // TestFeatures_Random combines routes, recipient, address and tenant caps, suppressions, receipts, copies, versions, rate
 // limits, failover, restarts and operator actions. It judges each notification by the provider's log.

@@ -136,12 +136,18 @@ func startServiceWithOrder(t *testing.T, order notifier.Order, channel, account,
 func startServer(t *testing.T, dir, bin string, flags ...string) (url string, more *bufio.Reader) {
 	t.Helper()
 	more = startProgram(t, dir, bin, append([]string{"serve", "-config", filepath.Join(dir, "notifier.yaml")}, flags...)...)
-	line, err := more.ReadString('\n')
+	return readServerURL(t, more), more
+}
+
+// readServerURL reads the first line of a server's output.
+func readServerURL(t *testing.T, output *bufio.Reader) string {
+	t.Helper()
+	line, err := output.ReadString('\n')
 	url, ok := strings.CutPrefix(strings.TrimSpace(line), "listening on ")
 	if err != nil || !ok {
 		t.Fatalf("the notifier said %q, %v; want listening on …", line, err)
 	}
-	return url, more
+	return url
 }
 
 // sendHello sends a notification and returns its delivery once it has finished.

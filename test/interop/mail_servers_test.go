@@ -98,7 +98,7 @@ maildir:
 
 var receiptSecret = "whsec_" + base64.StdEncoding.EncodeToString([]byte("a secret only for this test"))
 
-// mailServer is a Postfix or Exim instance in a directory of its own.
+// mailServer is a Postfix, Exim or msmtpd instance in a directory of its own.
 type mailServer struct {
 	t         *testing.T
 	dir, addr string

@@ -59,12 +59,19 @@ func forwardSMTP(client net.Conn, to string, lost *atomic.Bool) {
 	}
 }
 
+// startMailpit returns the URL of a new Mailpit's API, and its SMTP address.
+func startMailpit(t *testing.T) (web, smtp string) {
+	t.Helper()
+	web, smtp = "http://"+testkit.FreeAddress(t), testkit.FreeAddress(t)
+	startProgram(t, t.TempDir(), installedPath(t, "mailpit"), "--listen", strings.TrimPrefix(web, "http://"), "--smtp", smtp, "--disable-version-check")
+	testkit.Eventually(t, "Mailpit answers", func() bool { return requestJSON(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
+	return web, smtp
+}
+
 // Mailpit parses our email correctly. An email whose reply is lost is sent again with the same Message-ID.
 func TestMail_Mailpit(t *testing.T) {
 	t.Parallel()
-	web, smtp := "http://"+testkit.FreeAddress(t), testkit.FreeAddress(t)
-	startProgram(t, t.TempDir(), installedPath(t, "mailpit"), "--listen", strings.TrimPrefix(web, "http://"), "--smtp", smtp, "--disable-version-check")
-	testkit.Eventually(t, "Mailpit answers", func() bool { return requestJSON(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
+	web, smtp := startMailpit(t)
 	lossy := startReplyDroppingProxy(t, smtp)
 	s := startService(t, "email", `{smtp: "smtp://`+lossy+`", tls: none, from: "Shop <no-reply@example.com>", allow_private: true}`,
 		"subject: \"For {{.name}}\"\ntext: \"Dear {{.name}}\"\nhtml: \"<p>Dear {{.name}}</p>\"\n")

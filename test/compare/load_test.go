@@ -38,7 +38,9 @@ func (r *run) startLoad(fault string) (stop func()) {
 						return
 					case <-time.After(rand.N(2 * meanPause)):
 					}
-					if err := s.submit(r.provider.expect(fault, s)); err != nil {
+					token := r.provider.expect(fault, s)
+					body := fmt.Sprintf(`{"type": "push", "recipient": %q, "to": {"apns": %[1]q}}`, token)
+					if err := s.submit(token, body); err != nil {
 						r.t.Errorf("%s did not accept a message: %v", s.name, err)
 						return
 					}
@@ -53,22 +55,21 @@ func (r *run) startLoad(fault string) (stop func()) {
 }
 
 // submit retries a request with the same idempotency key until it is accepted.
-func (s *sender) submit(token string) error {
+func (s *sender) submit(key, body string) error {
 	for deadline := time.Now().Add(submitTimeout); ; time.Sleep(retryInterval) {
-		if err := s.post(token); err == nil || time.Now().After(deadline) {
+		if err := s.post(key, body); err == nil || time.Now().After(deadline) {
 			return err
 		}
 	}
 }
 
-func (s *sender) post(token string) error {
-	body := fmt.Sprintf(`{"type": "push", "recipient": %q, "to": {"apns": %[1]q}}`, token)
+func (s *sender) post(key, body string) error {
 	req, err := http.NewRequest(http.MethodPost, "http://"+s.address+"/v1/notifications", strings.NewReader(body))
 	if err != nil {
 		return err
 	}
 	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set("Idempotency-Key", token)
+	req.Header.Set("Idempotency-Key", key)
 	_, err = fetch(req)
 	return err
 }

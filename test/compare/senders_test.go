@@ -21,7 +21,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// A sender is one process that accepts requests over HTTP, and sends them as pushes.
+// A sender is one process that accepts requests over HTTP, and sends them as pushes or emails.
 type sender struct {
 	name, address string
 	// order is empty for River.
@@ -75,15 +75,21 @@ func (r *run) newSQLiteNode(order notifier.Order) *sender {
 func (r *run) newNode(order notifier.Order, ledger, stores string) *sender {
 	dir := r.t.TempDir()
 	s := r.newSender(fmt.Sprintf("%s, %s", order, ledger))
+	s.order = order
 	testkit.WriteFiles(r.t, dir, map[string]string{
 		"notifier.yaml":            fmt.Sprintf(nodeConfig, stores, s.address, r.provider.keyFile, r.provider.url(), r.provider.caFile),
 		"policies/push.yaml":       fmt.Sprintf("order: %s\nchannels: [apns]\nexpires_after: 1h\n", order),
 		"templates/push/push.yaml": "title: Order shipped\nbody: Your order is on its way.\n",
 	})
+	s.serveWith(r.t, testkit.Binary(r.t), dir)
+	return s
+}
+
+// serveWith makes s a notifier with the configuration in dir, and migrates its ledger.
+func (s *sender) serveWith(t *testing.T, binary, dir string) {
 	config := filepath.Join(dir, "notifier.yaml")
-	runCommand(r.t, testkit.Binary(r.t), "migrate", "-config", config)
-	s.order = order
-	s.command = []string{testkit.Binary(r.t), "serve", "-config", config}
+	runCommand(t, binary, "migrate", "-config", config)
+	s.command = []string{binary, "serve", "-config", config}
 	s.hasUnfinished = func() (bool, error) {
 		req, err := http.NewRequest(http.MethodGet, "http://"+s.address+"/v1/notifications?state=pending,sending&limit=1", nil)
 		if err != nil {
@@ -97,7 +103,6 @@ func (r *run) newNode(order notifier.Order, ledger, stores string) *sender {
 		err = json.Unmarshal(body, &page)
 		return len(page.Notifications) > 0, err
 	}
-	return s
 }
 
 // buildRiver builds the program in ./river, which is a separate module.

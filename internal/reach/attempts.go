@@ -21,3 +21,9 @@ func AttemptNumbers(attempts []notifier.AttemptView) []int {
 	}
 	return numbers
 }
+
+// UnsentAttempt returns a stand-in for a delivery's last attempt, which provably sent nothing. A ledger that does not
+// load the attempts adds it, because notifier.Classify reads the last one.
+func UnsentAttempt(reason notifier.Reason) notifier.AttemptView {
+	return notifier.AttemptView{Outcome: notifier.OutcomeNotSent.String(), Reason: reason}
+}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/text/shell"
 	"github.com/notifier/notifier/internal/tools/initial"
 )
 
@@ -104,7 +105,7 @@ func serveCommand(dir string) string {
 // configArgument returns the text that makes a suggested command use the project in dir.
 func configArgument(dir string) string {
 	if file := filepath.Join(dir, configName); file != configName {
-		return " -config " + shellWords(file)
+		return " -config " + shell.Words(file)
 	}
 	return ""
 }
@@ -122,5 +123,5 @@ next, run each command in a separate terminal:
   notifier simulate -dir %s
   %s
   notifier send -type order_shipped -recipient u_42 -key order-42/shipped -to email=ann@example.com -data order_id=42 -data carrier=DHL -wait 10s
-`, shellWords(dir), serve)
+`, shell.Words(dir), serve)
 }

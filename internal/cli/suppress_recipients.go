@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/text/shell"
 )
 
 // reportRecipientSuppressions reports the suppressions that apply to f.Address through a recipient ID. It prints no
@@ -36,7 +37,7 @@ func (c *client) reportRecipientSuppressions(ctx context.Context, w io.Writer, f
 			args = append(args, "-ended")
 		}
 		fmt.Fprintln(w, phrase.Printable(fmt.Sprintf("warning: the recipient %s has used this address, and %s by ID (%s); for details, run: notifier suppressions %s%s",
-			s.Recipient, state, s.Cause, shellWords(args...), c.serverArgument())))
+			s.Recipient, state, s.Cause, shell.Words(args...), c.serverArgument())))
 	}
 	switch {
 	case err != nil:

@@ -3,7 +3,8 @@ package recipients
 import (
 	"fmt"
 	"strings"
-	"unicode"
+
+	"github.com/notifier/notifier/internal/text/shell"
 )
 
 // IgnoreCaution accompanies advice to use -ignore, because a column can mark opt-outs under any header.
@@ -34,7 +35,7 @@ func (m *Columns) AdviseOnUnused(headers []string) string {
 // same column, because -ignore disregards punctuation.
 func spellForIgnore(header string) string {
 	return strings.Map(func(r rune) rune {
-		if strings.ContainsRune(",$`!\"\\", r) || !unicode.IsPrint(r) {
+		if r == ',' || !shell.IsLiteral(r) {
 			return ' '
 		}
 		return r

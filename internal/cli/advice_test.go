@@ -133,12 +133,12 @@ func TestAdvice_RedriveAfterAnOutage(t *testing.T) {
 	in.sim.SetFaults(nil)
 	in.mustRun("resume", pause)
 
-	in.follow("redrive -type code -yes", "1 expired sign-in message too old", "1 rejected not included")
+	in.follow("redrive -type code -yes", "1 expired sign-in message too old", "anyway, add -state expired and -expires", "1 rejected not included")
 	in.follow("redrive -type code -expires 2h -yes", request.SignInExpiryWarning)
 	in.follow("redrive -type link -yes")
 	in.wantReceived("delivered", "fresh")
 
-	in.follow("redrive -channel email -yes", "2 expired not included", "2 expired sign-in messages too old")
+	in.follow("redrive -channel email -yes", "2 expired not included", "2 expired sign-in messages too old", "anyway, add -type, -state expired and -expires")
 	in.wantOutput("redrive -state rejected -channel email -account main -yes", request.ExpiredSignIn) // the dashboard's command
 	in.wantOutput("resolve -state expired -not-sent -redrive -expires 1h -yes", "2 not eligible", "name its type")
 	in.wantOutput("redrive -type code -state expired -yes", request.ExpiredSignIn)

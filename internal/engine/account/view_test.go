@@ -47,6 +47,54 @@ func TestAccount_View(t *testing.T) {
 	})
 }
 
+func TestAccount_OpenBreakerContinuesAStall(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name string
+		// gap separates the first failures from the one that opens the breaker.
+		gap       time.Duration
+		continues bool
+	}{
+		{"stalled for a minute", time.Minute, true},
+		{"not yet stalled", stallAfter - time.Second, false},
+		{"stall that had ended", stallLifetime, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			a := New(Limits{MaxInFlight: 8, BreakAfter: channels.DefaultBreakerAfter, ProbeEvery: time.Second})
+			fail := func(times int, probe bool) {
+				for range times {
+					a.RecordResult(Call{Began: time.Now(), Probe: probe}, &channels.Result{Reason: notifier.ReasonProviderError})
+				}
+			}
+			wantStoppedSince := func(step string, want time.Time) {
+				t.Helper()
+				v := a.View(time.Now())
+				outage := a.OutageSince(time.Now())
+				if v.State != notifier.AccountStopped || !v.Since.Equal(want) || !outage.Equal(want) {
+					t.Errorf("%s, %s: got %s since %s and an outage since %s, want stopped since %s", c.name, step, v.State, v.Since, outage, want)
+				}
+			}
+			want := time.Now()
+			fail(channels.DefaultBreakerAfter-1, false)
+			time.Sleep(c.gap)
+			fail(1, false)
+			if !c.continues {
+				want = time.Now()
+			}
+			wantStoppedSince("when the breaker opens", want)
+
+			time.Sleep(time.Hour)
+			fail(1, true)
+			wantStoppedSince("after a late probe", want)
+
+			a.RecordResult(Call{Began: time.Now(), Probe: true}, &channels.Result{Outcome: notifier.OutcomeSent})
+			time.Sleep(time.Minute)
+			fail(channels.DefaultBreakerAfter, false)
+			wantStoppedSince("in the next outage", time.Now())
+		})
+	}
+}
+
 func TestAccount_ViewOfFailingReceivers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

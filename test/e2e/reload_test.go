@@ -76,6 +76,25 @@ func startReloadServer(t *testing.T) (*server, *simulate.Server) {
 	return s, sim
 }
 
+func TestReload_WarnsOfRenamedType(t *testing.T) {
+	t.Parallel()
+	s, _ := startReloadServer(t)
+	res, err := s.client.Post(s.url()+"/v1/suppressions", "application/json", strings.NewReader(`{"recipient": "u_1", "type": "note", "cause": "unsubscribe"}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = res.Body.Close()
+	for from, to := range map[string]string{"policies/note.yaml": "policies/memo.yaml", "templates/note": "templates/memo"} {
+		if err := os.Rename(filepath.Join(s.dir, from), filepath.Join(s.dir, to)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.reload(t)
+	testkit.Eventually(t, "the server warns of the opt-out", func() bool {
+		return strings.Contains(s.readLog(), "a removed type has unsubscribes")
+	})
+}
+
 // A reload activates a new type without failing any request.
 func TestReload_UnderLoad(t *testing.T) {
 	t.Parallel()

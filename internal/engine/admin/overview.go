@@ -32,54 +32,6 @@ func (s *Service) Tallies(ctx context.Context, tenant string, since time.Time, s
 	})
 }
 
-// Unresolved returns groups of a tenant's deliveries that no operator has handled yet: unknown
-// and dead ones, and those of send_first notifications that reached nobody.
-func (s *Service) Unresolved(ctx context.Context, tenant string) ([]notifier.ToSettle, error) {
-	if s.ledger.ToSettler == nil {
-		return nil, store.Unsupported("listing unresolved deliveries")
-	}
-	// Each query has its own timeout, because together they can exceed one if many deliveries have failed.
-	groups, err := store.Read(ctx, func(ctx context.Context) ([]notifier.ToSettle, error) {
-		return s.ledger.ToSettler.ToSettle(ctx, tenant)
-	})
-	if _, builtIn := s.ledger.Actor(); err != nil || !builtIn {
-		return groups, err
-	}
-	// Searching by reason skips the unused hops of routes, which are suppressed too.
-	for _, f := range []notifier.Filter{{State: notifier.StateRejected}, {State: notifier.StateExpired},
-		{Reason: notifier.ReasonSuppression}, {Reason: notifier.ReasonCapped}, {Reason: notifier.ReasonNotAllowed}} {
-		more, err := s.groupUnreached(ctx, tenant, f)
-		if err != nil {
-			return nil, err
-		}
-		groups = append(groups, more...)
-	}
-	return groups, nil
-}
-
-// maxUnreached limits the notifications that groupUnreached counts.
-const maxUnreached = 10_000
-
-// groupUnreached groups the unhandled deliveries that match f and whose notification reached
-// nobody. It reads one page of a search.
-func (s *Service) groupUnreached(ctx context.Context, tenant string, f notifier.Filter) (groups []notifier.ToSettle, err error) {
-	f.Unreached, f.Unhandled = true, true
-	targets, next, err := s.selectPage(ctx, s.ledger.Searcher.Search, notifier.Search{Tenant: tenant, Filter: f, Limit: maxUnreached})
-	index := map[notifier.ToSettle]int{}
-	for _, t := range targets {
-		key := notifier.ToSettle{Type: t.typ, Channel: t.channel, Account: t.account, State: t.state, Reason: t.reason,
-			Hour: t.endedAt.Truncate(time.Hour), More: !next.IsZero()}
-		if _, ok := index[key]; !ok {
-			index[key], groups = len(groups), append(groups, key)
-		}
-		g := &groups[index[key]]
-		if g.Count++; g.Oldest.IsZero() || t.endedAt.Before(g.Oldest) {
-			g.Oldest = t.endedAt
-		}
-	}
-	return groups, err
-}
-
 // Unknowns counts the unresolved deliveries with an unknown outcome, by type.
 func (s *Service) Unknowns(ctx context.Context) ([]notifier.Unknowns, error) {
 	return store.Query(ctx, s.ledger.Unknowns)

@@ -84,12 +84,12 @@ func TestReload_WarnsOfRenamedType(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = res.Body.Close()
-	for from, to := range map[string]string{"policies/note.yaml": "policies/memo.yaml", "templates/note": "templates/memo"} {
-		if err := os.Rename(filepath.Join(s.dir, from), filepath.Join(s.dir, to)); err != nil {
-			t.Fatal(err)
-		}
+	if err := os.Rename(filepath.Join(s.dir, "policies/note.yaml"), filepath.Join(s.dir, "policies/memo.yaml")); err != nil {
+		t.Fatal(err)
 	}
-	s.reload(t)
+	if logged := s.reload(t); !strings.Contains(logged, "configuration reloaded") {
+		t.Fatalf("the reload failed: %s", logged)
+	}
 	testkit.Eventually(t, "the server warns of the opt-out", func() bool {
 		return strings.Contains(s.readLog(), "a removed type has unsubscribes")
 	})

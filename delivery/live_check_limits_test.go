@@ -8,6 +8,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 var checkPassed = channels.Result{Outcome: notifier.OutcomeSent}
@@ -62,7 +63,7 @@ func TestLiveCheck_WaitDoublesWithEachLoss(t *testing.T) {
 		{until: 17 * time.Minute, result: channels.Result{Outcome: notifier.OutcomeSent}},
 		{until: 18 * time.Minute, result: result500, times: 1},
 	}
-	runQuietCases(t, []quietCase{
+	cases := []quietCase{
 		// The first message is lost, and then one after 3, 6 and 12 minutes.
 		{"total outage", quietOutage{check: failsWithSends, phases: failFor(outage, result500), traffic: []messageStream{urgent}},
 			map[string]arrivalLimits{"urgent": {4, 45 * time.Second}}},
@@ -71,7 +72,8 @@ func TestLiveCheck_WaitDoublesWithEachLoss(t *testing.T) {
 		{"single failure after a recovery", quietOutage{check: passesOnlyAfterOutage, phases: outageThenOneFailure,
 			traffic: []messageStream{urgent, sendAt("reminder", 17*time.Minute, 1), sendAt("urgent/later", 18*time.Minute, 1)}},
 			map[string]arrivalLimits{"urgent/later": {0, 200 * time.Second}}},
-	})
+	}
+	runQuietCases(t, testkit.Size(cases[:1], cases))
 }
 
 // The unknown outcome of a retry loses nothing, but it confirms the check as a loss does.

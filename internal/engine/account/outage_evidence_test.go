@@ -1,0 +1,119 @@
+package account
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/engine/risk"
+)
+
+func newBreakerAccount() *Account {
+	return New(Limits{MaxInFlight: 8, BreakAfter: channels.DefaultBreakerAfter, ProbeEvery: 10 * time.Second})
+}
+
+// recordServerErrors records n calls like c that get a 5xx.
+func (a *Account) recordServerErrors(n int, c Call) {
+	for range n {
+		a.RecordResult(c, &channels.Result{Reason: notifier.ReasonProviderError})
+	}
+}
+
+func (a *Account) failCheckAfter(d time.Duration) {
+	time.Sleep(d)
+	res := channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable, ProviderStatus: "live check: 503"}
+	a.RecordFailedCheck(time.Now(), &res)
+}
+
+func TestHasOutwaitedCheck_OnlyForDoubtFromARestart(t *testing.T) {
+	t.Parallel()
+	inherit := func(a *Account) { a.InheritDoubt(time.Now().Add(-time.Hour)) }
+	for _, tc := range []struct {
+		name  string
+		doubt func(*Account)
+		want  bool
+	}{
+		{"restart", inherit, true},
+		{"outage on another node", (*Account).Doubt, false},
+		{"restart, then an unknown outcome that loses nothing", func(a *Account) {
+			inherit(a)
+			a.recordServerErrors(1, Call{Began: time.Now()})
+		}, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			a := newBreakerAccount()
+			tc.doubt(a)
+			a.failCheckAfter(time.Second)
+			if got := a.HasOutwaitedCheck(notifier.PriorityHigh); got != tc.want {
+				t.Errorf("%s: got %t, want %t", tc.name, got, tc.want)
+			}
+		})
+	}
+}
+
+func TestHeedsLiveCheck_IgnoresFailuresOfAnEarlierOutage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := newBreakerAccount()
+		a.failCheckAfter(time.Second)
+		time.Sleep(time.Second)
+		a.RecordPassedCheck(time.Now())
+		time.Sleep(2 * time.Hour)
+		a.recordServerErrors(1, Call{Began: time.Now()})
+		reminder := risk.Attempt{Retry: risk.Retry{Lifetime: 24 * time.Hour, TimeLeft: 24 * time.Hour}, Limit: risk.AtMostOnce}
+		if !a.HeedsLiveCheck(reminder) {
+			t.Error("a new single-attempt message ignores the check")
+		}
+	})
+}
+
+// Retries to one receiver can open its breaker without starting a run of failures.
+func TestStoppedSince_OmitsStallThatASuccessEnded(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := newOriginAccount(8, channels.DefaultBreakerAfter)
+		for _, origin := range []string{"a", "b", "c"} {
+			a.recordOriginFailure(origin, false)
+		}
+		time.Sleep(time.Minute)
+		a.recordOriginSuccess("a")
+		time.Sleep(time.Minute)
+		a.recordOriginFailure("a", true)
+		a.wantStoppedSinceOpening(t)
+	})
+}
+
+// Alarms omit the stall of a receiver that was already broken, so an open breaker must not continue it.
+func TestStoppedSince_OmitsStallOfABrokenReceiver(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := newOriginAccount(8, channels.DefaultBreakerAfter)
+		a.recordOriginFailure("broken", false)
+		a.recordOriginSuccess("working")
+		a.recordOriginFailure("broken", false)
+		time.Sleep(time.Minute)
+		a.recordOriginFailure("broken", false)
+		a.wantStoppedSinceOpening(t)
+	})
+}
+
+func (a *Account) recordOriginFailure(origin string, isRetry bool) {
+	c := Call{Began: time.Now(), Visit: &Visit{Origin: origin}, FailedBefore: isRetry}
+	a.stall.record(&c, &channels.Result{Reason: notifier.ReasonProviderError}, progressRecipientFailed, time.Now())
+}
+
+func (a *Account) recordOriginSuccess(origin string) {
+	c := Call{Began: time.Now(), Visit: &Visit{Origin: origin}}
+	a.stall.record(&c, &channels.Result{Outcome: notifier.OutcomeSent}, progressConclusive, time.Now())
+}
+
+// wantStoppedSinceOpening checks that a breaker that opens now continues no earlier outage.
+func (a *Account) wantStoppedSinceOpening(t *testing.T) {
+	t.Helper()
+	now := time.Now()
+	if got := a.stoppedSince(now, now); !got.Equal(now) {
+		t.Errorf("got %s, want the breaker's opening at %s", got, now)
+	}
+}

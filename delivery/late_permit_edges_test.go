@@ -1,0 +1,150 @@
+package delivery_test
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/claims"
+	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/provider/rotation"
+	"github.com/notifier/notifier/internal/testkit/mailserver"
+)
+
+// watchedClaims counts the renewals of claims.
+type watchedClaims struct {
+	*claims.Memory
+	renewals atomic.Int32
+}
+
+func (c *watchedClaims) Renew(ctx context.Context, of claims.Claim, ttl time.Duration) (bool, error) {
+	defer c.renewals.Add(1)
+	return c.Memory.Renew(ctx, of, ttl)
+}
+
+func withClaimStore(store delivery.Claims) option {
+	return func(c *delivery.Config, _ map[string]string) { c.Claims = store }
+}
+
+func TestLatePermit_DialogueOutlastsLease(t *testing.T) {
+	t.Parallel()
+	store := &watchedClaims{Memory: claims.NewMemory()}
+	w := startMailWorld(t, newWatchedLedger(t), false, mailserver.Config{}, emailOnly+"lease: 3s\n", withClaimStore(store))
+	id, hold := w.sendUntil(mailserver.Rcpt, mailboxRequest("ann"))
+	waitUntil(t, "the claim is renewed for a whole lease", func() bool { return store.renewals.Load() >= 3 })
+	hold.Release()
+	w.wantEnd(id, "ann", notifier.StateSent, 1)
+	w.wantTimeline(id, "sent: sent@main")
+}
+
+func TestLatePermit_NoRenewalAfterPermit(t *testing.T) {
+	t.Parallel()
+	l := newWatchedLedger(t)
+	w := startMailWorld(t, l, true, mailserver.Config{}, emailOnly+"lease: 3s\n")
+	id, hold := w.sendUntil(mailserver.Dot, mailboxRequest("ann"))
+	before := l.renewals.Load()
+	time.Sleep(1300 * time.Millisecond) // a renewal would be due within a second
+	hold.Release()
+	w.wantEnd(id, "ann", notifier.StateSent, 1)
+	if got := l.renewals.Load() - before; got > 0 {
+		t.Errorf("got %d renewals after the permit, want none", got)
+	}
+}
+
+// A rebuild omits an email that has no permit yet, so the permit must count the email again.
+func TestLatePermit_RecountsAfterRebuild(t *testing.T) {
+	t.Parallel()
+	s := newSharedStore()
+	w := startMailWorld(t, newWatchedLedger(t), false, mailserver.Config{}, emailOnly+dailyCap, s.installInto)
+	first, hold := w.sendUntil(mailserver.Rcpt, mailboxRequest("first"))
+	s.loseData()
+	w.awaitDegraded(s.reg, "redis_data_lost")
+	waitUntil(t, "the caps are rebuilt", func() bool {
+		intact, _ := s.Intact(t.Context())
+		return intact
+	})
+	hold.Release()
+	w.wantEnd(first, "first", notifier.StateSent, 1)
+	w.wantEnd(w.accept(mailboxRequest("second")).ID, "second", notifier.StateSuppressed, 0)
+}
+
+func TestLatePermit_PauseBeforeCallOpensNoConnection(t *testing.T) {
+	t.Parallel()
+	store := &heldClaims{Memory: claims.NewMemory(), held: newCallBlocker()}
+	w := startMailWorld(t, newWatchedLedger(t), true, mailserver.Config{}, emailOnly, withClaimStore(store))
+	id := w.accept(mailboxRequest("ann")).ID
+	<-store.held.reached
+	w.pause(notifier.Pause{Type: "note", Tenant: "default"})
+	close(store.held.let)
+	waitUntil(t, "the email is requeued", func() bool { return w.readFirstDeliveryView(id).Reason == notifier.ReasonPaused })
+	if got := w.server.Reached(mailserver.Connect); got > 0 {
+		t.Errorf("the paused email opened %d connections", got)
+	}
+}
+
+// A slow ledger is not a failure of the mail server, so the attempt must not count towards the circuit breaker.
+func TestLatePermit_PermitOutlastsTimeout(t *testing.T) {
+	t.Parallel()
+	l := newWatchedLedger(t)
+	w := startMailWorld(t, l, true, mailserver.Config{}, "channels: [{channel: email, send_timeout: 2s}]\n")
+	l.duringNextPermit(func() {
+		for w.server.Connections() > 0 {
+			time.Sleep(10 * time.Millisecond)
+		}
+	})
+	id := w.accept(mailboxRequest("ann")).ID
+	w.wantEnd(id, "ann", notifier.StateSent, 1)
+	blocked := func(a notifier.AttemptView) bool { return a.Reason == notifier.ReasonGate }
+	if attempts := w.readFirstDeliveryView(id).Attempts; !slices.ContainsFunc(attempts, blocked) {
+		t.Errorf("got %+v, want an attempt with the reason gate", attempts)
+	}
+}
+
+func TestLatePermit_ReplyDuringSlowPermit(t *testing.T) {
+	t.Parallel()
+	l := newWatchedLedger(t)
+	w := startMailWorld(t, l, true, mailserver.Config{}, emailOnly)
+	w.server.Hold(mailserver.Data).ReleaseWith("354 Send the text\r\n421 4.4.2 Timeout exceeded")
+	l.duringNextPermit(func() { time.Sleep(200 * time.Millisecond) })
+	id := w.accept(mailboxRequest("ann")).ID
+	w.wantEnd(id, "ann", notifier.StateSent, 1)
+	w.wantTimeline(id, "sent: not_sent@main sent@main")
+}
+
+// The server wraps every sender, so that a reload can replace it.
+func TestLatePermit_ReloadableSender(t *testing.T) {
+	t.Parallel()
+	reloadable := func(c *delivery.Config, _ map[string]string) {
+		accounts := c.Accounts[notifier.ChannelEmail]
+		accounts["main"] = delivery.Account{Channel: rotation.Wrap(accounts["main"].Channel)}
+	}
+	w := startMailWorld(t, newWatchedLedger(t), true, mailserver.Config{}, emailOnly, reloadable)
+	id, hold := w.sendUntil(mailserver.Rcpt, mailboxRequest("ann"))
+	w.cancel(id)
+	hold.Release()
+	w.wantEnd(id, "ann", notifier.StateCancelled, 0)
+}
+
+// A redrive has its own unit of a recipient's cap, and the cancellation must refund each cap.
+func TestLatePermit_CancelledRedriveRefundsEveryCap(t *testing.T) {
+	t.Parallel()
+	const twoCaps = "caps: [{name: daily, limit: 1, window: 24h}, {name: site, scope: tenant, limit: 1, window: 24h}]\n"
+	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
+		w := startMailWorld(t, l, sole, mailserver.Config{}, emailOnly+twoCaps)
+		w.server.Hold(mailserver.Rcpt).ReleaseWith("550 5.7.1 Not welcome")
+		first := w.accept(mailboxRequest("first")).ID
+		w.wantEnd(first, "first", notifier.StateRejected, 0)
+
+		hold := w.server.Hold(mailserver.Rcpt)
+		if _, _, err := w.redrive(w.readFirstDeliveryView(first).ID); err != nil {
+			t.Fatal(err)
+		}
+		waitUntil(t, "the redrive reaches RCPT", hold.IsReached)
+		w.cancel(first)
+		w.wantEnd(w.accept(mailboxRequest("replacement")).ID, "replacement", notifier.StateSent, 1)
+		hold.Release()
+	})
+}

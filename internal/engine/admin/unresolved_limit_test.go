@@ -1,0 +1,30 @@
+package admin
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/ledger/sqlite"
+)
+
+// limitedCounter reaches its limit at an unknown outcome of the given time.
+type limitedCounter struct{ oldest time.Time }
+
+func (c limitedCounter) ToSettle(context.Context, string) ([]notifier.ToSettle, error) {
+	return []notifier.ToSettle{{State: notifier.StateUnknown, Count: 1, Oldest: c.oldest, More: true}}, nil
+}
+
+func TestSearchUnresolved_ReportsTheLimitOfTheLedgersCount(t *testing.T) {
+	t.Parallel()
+	f := enginetest.New(t, sqlite.Open)
+	s := newService(f)
+	oldest := time.Date(2026, 12, 5, 0, 0, 0, 0, time.UTC)
+	f.Ledger.ToSettler = limitedCounter{oldest}
+	got, err := s.SearchUnresolved(t.Context(), tenant)
+	if err != nil || !got.StoppedAt.Equal(oldest) {
+		t.Errorf("got %+v, %v, want a search that stopped at %v", got, err, oldest)
+	}
+}

@@ -99,8 +99,40 @@ func TestStoppedSince_OmitsStallOfABrokenReceiver(t *testing.T) {
 	})
 }
 
+// One slow response is no stall, so the outage that its failure starts gets the whole grace period of an alarm.
+func TestOutageSince_OmitsOneSlowCall(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := New(Limits{MaxInFlight: 8, BreakAfter: 1, ProbeEvery: 10 * time.Second})
+		began := time.Now()
+		a.BeginCall(began)
+		a.EndConnecting(began)
+		time.Sleep(time.Minute)
+		a.RecordResult(Call{Began: began, Transmitted: true}, &channels.Result{Reason: notifier.ReasonReplyLost})
+		if got := a.OutageSince(time.Now()); !got.Equal(time.Now()) {
+			t.Errorf("got an outage since %s, want one that starts now", got)
+		}
+	})
+}
+
+func TestOutageSince_KeepsItsStartAfterALateCheck(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := newBreakerAccount()
+		began := time.Now()
+		a.recordServerErrors(channels.DefaultBreakerAfter-1, Call{Began: began})
+		time.Sleep(4 * time.Minute)
+		a.recordServerErrors(1, Call{Began: time.Now()})
+		a.failCheckAfter(stallLifetime + time.Second)
+		if got := a.OutageSince(time.Now()); !got.Equal(began) {
+			t.Errorf("got an outage since %s, want %s", got, began)
+		}
+	})
+}
+
 func (a *Account) recordOriginFailure(origin string, isRetry bool) {
 	c := Call{Began: time.Now(), Visit: &Visit{Origin: origin}, FailedBefore: isRetry}
+	a.rememberStall(time.Now())
 	a.stall.record(&c, &channels.Result{Reason: notifier.ReasonProviderError}, progressRecipientFailed, time.Now())
 }
 
@@ -113,7 +145,7 @@ func (a *Account) recordOriginSuccess(origin string) {
 func (a *Account) wantStoppedSinceOpening(t *testing.T) {
 	t.Helper()
 	now := time.Now()
-	if got := a.stoppedSince(now, now); !got.Equal(now) {
+	if got := a.stoppedSince(now); !got.Equal(now) {
 		t.Errorf("got %s, want the breaker's opening at %s", got, now)
 	}
 }

@@ -2,7 +2,7 @@ package delivery_test
 
 import (
 	"context"
-	"slices"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -54,21 +54,32 @@ func TestLatePermit_NoRenewalAfterPermit(t *testing.T) {
 	}
 }
 
-// A rebuild omits an email that has no permit yet, so the permit must count the email again.
-func TestLatePermit_RecountsAfterRebuild(t *testing.T) {
+// A rebuild omits an email that has no permit yet, so the email must be counted again before its permit.
+func TestLatePermit_CapHoldsAfterRebuild(t *testing.T) {
 	t.Parallel()
-	s := newSharedStore()
-	w := startMailWorld(t, newWatchedLedger(t), false, mailserver.Config{}, emailOnly+dailyCap, s.installInto)
-	first, hold := w.sendUntil(mailserver.Rcpt, mailboxRequest("first"))
-	s.loseData()
-	w.awaitDegraded(s.reg, "redis_data_lost")
-	waitUntil(t, "the caps are rebuilt", func() bool {
-		intact, _ := s.Intact(t.Context())
-		return intact
-	})
-	hold.Release()
-	w.wantEnd(first, "first", notifier.StateSent, 1)
-	w.wantEnd(w.accept(mailboxRequest("second")).ID, "second", notifier.StateSuppressed, 0)
+	for _, overtaken := range []bool{false, true} {
+		t.Run(fmt.Sprint("overtaken: ", overtaken), func(t *testing.T) {
+			t.Parallel()
+			s := newSharedStore()
+			w := startMailWorld(t, newWatchedLedger(t), false, mailserver.Config{}, emailOnly+dailyCap, s.installInto)
+			first, hold := w.sendUntil(mailserver.Rcpt, mailboxRequest("first"))
+			s.loseData()
+			w.awaitDegraded(s.reg, "redis_data_lost")
+			waitUntil(t, "the caps are rebuilt", func() bool {
+				intact, _ := s.Intact(t.Context())
+				return intact
+			})
+			if overtaken {
+				w.wantEnd(w.accept(mailboxRequest("second")).ID, "second", notifier.StateSent, 1)
+				hold.Release()
+				w.wantEnd(first, "first", notifier.StateSuppressed, 0)
+				return
+			}
+			hold.Release()
+			w.wantEnd(first, "first", notifier.StateSent, 1)
+			w.wantEnd(w.accept(mailboxRequest("second")).ID, "second", notifier.StateSuppressed, 0)
+		})
+	}
 }
 
 func TestLatePermit_PauseBeforeCallOpensNoConnection(t *testing.T) {
@@ -85,22 +96,14 @@ func TestLatePermit_PauseBeforeCallOpensNoConnection(t *testing.T) {
 	}
 }
 
-// A slow ledger is not a failure of the mail server, so the attempt must not count towards the circuit breaker.
+// If the wait for the ledger used up the call's timeout, a slow ledger would stop every email.
 func TestLatePermit_PermitOutlastsTimeout(t *testing.T) {
 	t.Parallel()
+	const sendTimeout = 4 * time.Second
 	l := newWatchedLedger(t)
-	w := startMailWorld(t, l, true, mailserver.Config{}, "channels: [{channel: email, send_timeout: 2s}]\n")
-	l.duringNextPermit(func() {
-		for w.server.Connections() > 0 {
-			time.Sleep(10 * time.Millisecond)
-		}
-	})
-	id := w.accept(mailboxRequest("ann")).ID
-	w.wantEnd(id, "ann", notifier.StateSent, 1)
-	blocked := func(a notifier.AttemptView) bool { return a.Reason == notifier.ReasonGate }
-	if attempts := w.readFirstDeliveryView(id).Attempts; !slices.ContainsFunc(attempts, blocked) {
-		t.Errorf("got %+v, want an attempt with the reason gate", attempts)
-	}
+	w := startMailWorld(t, l, true, mailserver.Config{}, fmt.Sprintf("channels: [{channel: email, send_timeout: %s}]\n", sendTimeout))
+	l.setFaults(func() error { time.Sleep(sendTimeout); return nil }, nil)
+	w.wantEnd(w.accept(mailboxRequest("ann")).ID, "ann", notifier.StateSent, 1)
 }
 
 func TestLatePermit_ReplyDuringSlowPermit(t *testing.T) {

@@ -1,14 +1,11 @@
 package email
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
 	"time"
-
-	"github.com/notifier/notifier/internal/provider/latepermit"
 )
 
 // A claim_first email may still need its permit when its dialogue reaches DATA. A crash after the permit loses the
@@ -22,33 +19,13 @@ const (
 	hangUpTimeout = 5 * time.Millisecond
 )
 
-// permitError is the reason why the engine does not permit the email.
-type permitError struct{ error }
-
-// beginContent sends DATA and acquires the attempt's permit, if it still needs one. The session is then ready for the text.
-func (c *session) beginContent(ctx context.Context) (stage, error) {
-	if c.deliversFromData() {
-		if err := latepermit.Acquire(ctx); err != nil {
-			return stageRcpt, permitError{err}
-		}
+// prepareForText gets the session ready for the text, after a wait for the permit.
+func (c *session) prepareForText(waited time.Duration) (stage, error) {
+	switch {
+	case c.deliversFromData():
 		return c.sendData()
-	}
-	if at, err := c.sendData(); err != nil {
-		return at, err
-	}
-	began := time.Now()
-	if err := latepermit.Acquire(ctx); err != nil {
-		return stageContent, permitError{err}
-	}
-	if time.Since(began) < slowPermit {
-		return stageContent, nil
-	}
-	return stageContent, c.checkAwaitsText()
-}
-
-func (c *session) sendData() (_ stage, err error) {
-	if c.data, err = c.client.Data(); err != nil {
-		return stageRcpt, err
+	case waited >= slowPermit:
+		return stageContent, c.checkAwaitsText()
 	}
 	return stageContent, nil
 }

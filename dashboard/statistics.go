@@ -24,7 +24,7 @@ type figures struct {
 	// They are not among the finished deliveries, because another delivery has their message's outcome.
 	BypassedSteps int64
 	// Subsets of the finished deliveries.
-	PossiblyDuplicated, PossiblyLost, Capped int64
+	PossiblyDuplicated, PossiblyLost, Capped, Expired int64
 	// These paths list the deliveries behind the figures. They are empty for an interval.
 	SentPath, FailedPath, DuplicatedPath, LostPath string
 
@@ -52,7 +52,10 @@ func (f *figures) add(t *notifier.Tally) {
 		f.Sent += t.Count
 	case notifier.StateUnknown:
 		f.Unknown += t.Count
-	case notifier.StateRejected, notifier.StateExpired, notifier.StateDead, tally.ResolvedNotSent:
+	case notifier.StateExpired:
+		f.Failed += t.Count
+		f.Expired += t.Count
+	case notifier.StateRejected, notifier.StateDead, tally.ResolvedNotSent:
 		f.Failed += t.Count
 	case notifier.StateSuppressed, notifier.StateCancelled:
 		f.addWithheld(t)

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -38,6 +39,8 @@ func (c renameCheck) run(ctx context.Context, added, removed []string) {
 	for _, typ := range removed {
 		tenant, err := c.findTenant(ctx, typ)
 		switch {
+		case errors.Is(ctx.Err(), context.Canceled):
+			return // the server is stopping
 		case err != nil:
 			c.log.Warn("could not check a removed type for unsubscribes or other suppressions: if you renamed it, they no longer apply",
 				"type", typ, "added", added, "err", err)

@@ -57,8 +57,8 @@ func TestLatePermit_NoRenewalAfterPermit(t *testing.T) {
 // A rebuild omits an email that has no permit yet, so the email must be counted again before its permit.
 func TestLatePermit_CapHoldsAfterRebuild(t *testing.T) {
 	t.Parallel()
-	for _, overtaken := range []bool{false, true} {
-		t.Run(fmt.Sprint("overtaken: ", overtaken), func(t *testing.T) {
+	for _, event := range []string{"nothing", "second email", "cancellation"} {
+		t.Run(event+" in mid-dialogue", func(t *testing.T) {
 			t.Parallel()
 			s := newSharedStore()
 			w := startMailWorld(t, newWatchedLedger(t), false, mailserver.Config{}, emailOnly+dailyCap, s.installInto)
@@ -69,15 +69,21 @@ func TestLatePermit_CapHoldsAfterRebuild(t *testing.T) {
 				intact, _ := s.Intact(t.Context())
 				return intact
 			})
-			if overtaken {
+			switch event {
+			case "second email":
 				w.wantEnd(w.accept(mailboxRequest("second")).ID, "second", notifier.StateSent, 1)
 				hold.Release()
 				w.wantEnd(first, "first", notifier.StateSuppressed, 0)
-				return
+			case "cancellation":
+				w.cancel(first)
+				hold.Release()
+				w.awaitClosedConnections()
+				w.wantEnd(w.accept(mailboxRequest("second")).ID, "second", notifier.StateSent, 1)
+			default:
+				hold.Release()
+				w.wantEnd(first, "first", notifier.StateSent, 1)
+				w.wantEnd(w.accept(mailboxRequest("second")).ID, "second", notifier.StateSuppressed, 0)
 			}
-			hold.Release()
-			w.wantEnd(first, "first", notifier.StateSent, 1)
-			w.wantEnd(w.accept(mailboxRequest("second")).ID, "second", notifier.StateSuppressed, 0)
 		})
 	}
 }

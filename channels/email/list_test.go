@@ -92,6 +92,7 @@ func FuzzListHeaders(f *testing.F) {
 	f.Add("https://x.example/a>, <mailto:bob@example.com", "\x00", channels.UnsubscribeSlot)
 	f.Add("https://x.example/ /", ">", "")
 	f.Add(strings.Repeat("a", 951), "é", "b")
+	f.Add(link, "order-42", "")
 	f.Fuzz(func(t *testing.T, link, collapse, body string) {
 		d := testDelivery
 		d.CollapseID = collapse
@@ -118,6 +119,9 @@ func FuzzListHeaders(f *testing.F) {
 			}
 		}
 		if collapse != "" {
+			want++
+		}
+		if body == "" { // an email with one part has that part's Content-Transfer-Encoding
 			want++
 		}
 		if len(parsed.Header) != want {

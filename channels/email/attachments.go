@@ -116,7 +116,8 @@ func fileEntity(f notifier.Attachment, disposition string) (entity, error) {
 	}
 	h.AddRaw([]byte("Content-Disposition: " + disposition + crlf))
 	delete(params, "name")
-	delete(params, "") // ParseMediaType accepts a parameter without a name, for which FormatMediaType returns no type at all
+	// ParseMediaType reads "*0=x" as a parameter without a name, which makes FormatMediaType return "".
+	delete(params, "")
 	h.AddRaw([]byte("Content-Type: " + mime.FormatMediaType(media, params) + ";" + crlf + " name=" + name + crlf))
 	return entity{h, func(w io.Writer) error {
 		var line []byte

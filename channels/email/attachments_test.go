@@ -103,11 +103,12 @@ func TestAttachments_Structure(t *testing.T) {
 
 func TestAttachments_TypeWithNamelessParameter(t *testing.T) {
 	t.Parallel()
-	for _, parameter := range []string{"*=utf-8''x", "*0=x", "*0*=utf-8''x; *1=y"} {
-		file := notifier.Attachment{Filename: "a.csv", ContentType: "text/csv; charset=utf-8; " + parameter, Content: []byte("x")}
+	const want = "text/calendar; charset=utf-8; method=REQUEST"
+	for _, parameter := range []string{"*=utf-8''x", "*0=x", `*0=""`, "*0*=utf-8''x; *1=y"} {
+		file := notifier.Attachment{Filename: "a.ics", ContentType: want + "; " + parameter, Content: []byte("x")}
 		m := buildAndCheckEmail(t, shop, content{Subject: "s", Text: "t"}, file)
 		_, files := mimeStructure(t, textproto.MIMEHeader(m.Header), m.Body)
-		if got, want := files[0].ContentType, "text/csv; charset=utf-8"; got != want {
+		if got := files[0].ContentType; got != want {
 			t.Errorf("%s: got the type %q, want %q", parameter, got, want)
 		}
 	}

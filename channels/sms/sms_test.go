@@ -132,7 +132,7 @@ func TestKind_PrepareLimit(t *testing.T) {
 }
 
 func FuzzPrepare(f *testing.F) {
-	for _, s := range []string{"a", "{{.x}}", "a\r\nTo: b", "a&To=+1", "a%0d%0a", "a\u2028b", "<b>"} {
+	for _, s := range []string{"a", "{{.x}}", "a\r\nTo: b", "a&To=+1", "a%0d%0a", "a\u2028b", "<b>", "a\n", "a" + strings.Repeat("\n", 2000)} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -140,13 +140,14 @@ func FuzzPrepare(f *testing.F) {
 		if err != nil {
 			return
 		}
+		want := strings.TrimRight(normalizeText(text), "\r\n")
 		var c content
-		if err := json.Unmarshal(b, &c); err != nil || c.Text != normalizeText(text) || normalizeText(c.Text) != c.Text {
+		if err := json.Unmarshal(b, &c); err != nil || c.Text != want || normalizeText(c.Text) != c.Text {
 			t.Errorf("%q: stored as %q, %v", text, c.Text, err)
 		}
 		// Ten segments never exceed Twilio's limit of 1,600 characters.
-		if n := len(text); c.Encoding == gsm7 && n > 2*1600 || len([]rune(text)) > 1600 {
-			t.Errorf("%d bytes passed", n)
+		if n := len([]rune(c.Text)); n > 1600 {
+			t.Errorf("%d characters passed", n)
 		}
 	})
 }

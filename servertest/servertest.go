@@ -16,6 +16,8 @@ import (
 	"os"
 	"sync"
 	"testing"
+
+	"github.com/notifier/notifier/internal/testkit/parallel"
 )
 
 // shared holds the servers that all tests of the process use.
@@ -31,7 +33,11 @@ var shared struct {
 //	func TestMain(m *testing.M) { servertest.Main(m) }
 //
 // Without it, the servers still die with the process, but their directories remain until the next run.
+//
+// Unless -parallel is set, Main runs at most eight tests at once, so that they stay within the shared Postgres server's
+// connection limit on any number of CPUs.
 func Main(m *testing.M) {
+	parallel.Limit()
 	code := m.Run()
 	StopShared()
 	os.Exit(code)

@@ -20,12 +20,14 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/parallel"
 	"github.com/notifier/notifier/servertest"
 )
 
 func TestMain(m *testing.M) {
 	defer testkit.RemoveBinaries()
 	defer servertest.StopShared()
+	parallel.Limit()
 	m.Run()
 }
 

@@ -18,10 +18,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite each ledger's schema.sql")
 
-func TestMain(m *testing.M) {
-	defer servertest.StopShared()
-	m.Run()
-}
+func TestMain(m *testing.M) { servertest.Main(m) }
 
 func must(t *testing.T, err error) {
 	t.Helper()

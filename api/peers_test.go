@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/ingress/peers"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // startServer serves the API on loopback, with connection limits that change can adjust.
@@ -80,9 +81,11 @@ func wantSendsAccepted(t *testing.T, addr string, n int) {
 // slots.
 func TestPeers_SlowUploadsBlockNoRequest(t *testing.T) {
 	t.Parallel()
+	const uploads = 1200
+	testkit.RequireOpenFiles(t, 3*uploads) // both ends of each connection, and the files of parallel tests
 	_, addr := startServer(t, func(*peers.Peers) {})
 	var slow []net.Conn
-	for range 1200 {
+	for range uploads {
 		slow = append(slow, dialAndWrite(t, addr, halfPost))
 	}
 	wantSendsAccepted(t, addr, 50)

@@ -2,6 +2,7 @@ package delivery_test
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"sync"
@@ -9,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
@@ -179,15 +179,17 @@ func (w *world) listDegraded() []string {
 // awaitDegraded waits until Ready and the gauge report exactly these parts as degraded.
 func (w *world) awaitDegraded(reg *prometheus.Registry, want ...string) {
 	w.t.Helper()
-	waitUntil(w.t, "degraded are "+strconv.Quote(cmp.Diff([]string(nil), want)), func() bool { return slices.Equal(w.listDegraded(), want) })
-	if got := sumGauge(w.t, reg, "notifier_degraded"); got != float64(len(want)) {
-		w.t.Errorf("the gauge reports %v degraded parts, want %d", got, len(want))
-	}
-	for _, part := range want {
-		if got := sumGauge(w.t, reg, "notifier_degraded", part); got != 1 {
-			w.t.Errorf("the gauge of %s is %v, want 1", part, got)
+	waitUntil(w.t, fmt.Sprintf("Ready and the gauge report %q as degraded", want), func() bool {
+		if !slices.Equal(w.listDegraded(), want) {
+			return false
 		}
-	}
+		for _, part := range want {
+			if sumGauge(w.t, reg, "notifier_degraded", part) != 1 {
+				return false
+			}
+		}
+		return sumGauge(w.t, reg, "notifier_degraded") == float64(len(want))
+	})
 }
 
 // wantCapped checks that a frequency cap stops the next notification.

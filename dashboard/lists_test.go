@@ -17,14 +17,13 @@ func TestList_ShowsSubjects(t *testing.T) {
 	s.send("order_shipped", "order-42/shipped", "u_2", `{"email": [{"address": "bob@example.com"}], "sms": [{"number": "+15555550100"}]}`)
 	s.send("pin", "pin-1", "u_3", emailTo("cy@example.com"))
 	site := s.signIn(t)
-	list := site.get(t, "/notifications")
-	list.wantText(t, http.StatusOK, "u_1 a***@example.com", "Your receipt for order 1042", "u_2 b***@example.com", "u_3 c***@example.com", "pin-1")
+	list := site.awaitText(t, "/notifications", "u_1 a***@example.com", "Your receipt for order 1042", "u_2 b***@example.com", "u_3 c***@example.com", "pin-1")
 	for _, hidden := range []string{"Your PIN", "ann@", "order-42/receipt"} {
 		if strings.Contains(list.text("main"), hidden) {
 			t.Errorf("the list shows %q", hidden)
 		}
 	}
-	site.get(t, "/notifications?channel=sms").wantText(t, http.StatusOK, "u_2 ***0100")
+	site.awaitText(t, "/notifications?channel=sms", "u_2 ***0100")
 }
 
 func TestFanout_ShowsWhyItWaits(t *testing.T) {
@@ -43,7 +42,7 @@ func TestFanout_ShowsWhyItWaits(t *testing.T) {
 		}
 	}
 	page := func(key string) response { return site.get(t, "/fanouts?id="+fanout.ID("default", key)) }
-	site.get(t, "/fanouts").wantText(t, http.StatusOK, "later scheduled for "+sendAt.Format("2 Jan"), "held paused")
+	site.awaitText(t, "/fanouts", "later scheduled for "+sendAt.Format("2 Jan"), "held paused")
 	page("later").wantText(t, http.StatusOK, "Send time "+sendAt.Format("2 Jan"), "News")
 	page("held").wantText(t, http.StatusOK, "Send time Immediately", "Your statement")
 	page("secret").wantText(t, http.StatusOK, "The content is hidden because it contains secrets (pin).")

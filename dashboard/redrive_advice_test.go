@@ -10,20 +10,26 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func TestAdvice_ExpiredSignIn(t *testing.T) {
 	t.Parallel()
-	s := startShop(t)
-	s.providers.SetFaults([]simulate.Fault{{Channel: "sms", Kind: simulate.FaultStatus, Status: http.StatusBadRequest}})
-	expiry := time.Now().Add(4 * time.Second)
-	body := `{"type": "login_code", "key": "k", "recipient": "u_1", "to": {"sms": "+15555550100"}, "data": {"code": "481516"},
-		"expires_at": "` + expiry.Format(time.RFC3339Nano) + `"}`
-	var n notifier.Notification
-	if status := s.callAPI(t, apiKey, http.MethodPost, "/v1/notifications", body, &n, "Prefer", "wait=10"); status >= http.StatusMultipleChoices {
+	var s *shop
+	var status int
+	testkit.SetUpAndExpire(t, func(expiry func() time.Time) {
+		s = startShop(t)
+		s.providers.SetFaults([]simulate.Fault{{Channel: "sms", Kind: simulate.FaultStatus, Status: http.StatusBadRequest}})
+		body := `{"type": "login_code", "key": "k", "recipient": "u_1", "to": {"sms": "+15555550100"}, "data": {"code": "481516"},
+			"expires_at": "` + expiry().Format(time.RFC3339Nano) + `"}`
+		status = s.callAPI(t, apiKey, http.MethodPost, "/v1/notifications", body, nil, "Prefer", "wait=30")
+	})
+	if status >= http.StatusMultipleChoices {
 		t.Fatalf("got status %d", status)
 	}
-	time.Sleep(time.Until(expiry) + 100*time.Millisecond)
+	var found struct{ Notifications []notifier.Notification }
+	s.callAPI(t, apiKey, http.MethodGet, "/v1/notifications?key=k", "", &found)
+	n := found.Notifications[0]
 	s.providers.SetFaults(nil)
 
 	const warning = "A redrive with a new expiry sends it anyway."

@@ -1,6 +1,7 @@
 package dashboard_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -215,6 +216,18 @@ func (a response) wantText(t testing.TB, status int, texts ...string) {
 			t.Errorf("the page does not contain %q: %s", text, got)
 		}
 	}
+}
+
+// awaitText reloads a list until it contains the texts. A list omits some details if a slow machine exceeds its time budget.
+func (s *site) awaitText(t *testing.T, path string, texts ...string) (page response) {
+	t.Helper()
+	eventually(t, func() bool {
+		page = s.get(t, path)
+		got := page.text("main")
+		return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(got, text) })
+	}, func() string { return fmt.Sprintf("%s contains %q: %s", path, texts, page.text("main")) })
+	page.wantText(t, http.StatusOK)
+	return page
 }
 
 func attrs(n *html.Node) map[string]string {

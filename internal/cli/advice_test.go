@@ -59,20 +59,29 @@ func newIncident(t *testing.T) *incident {
 // send sends a message, waits for its outcome, and returns the ID of its first delivery.
 func (in *incident) send(typ, name string, flags ...string) string {
 	in.t.Helper()
-	args := []string{"send", "-type", typ, "-key", name, "-recipient", name, "-data", "v=481516", "-wait", "20s",
-		"-to", "email=" + name + "@example.com", "-to", "webhook=" + in.sim.HTTPURL() + "/hooks/" + name}
-	stdout, stderr, _ := in.run(append(args, flags...)...)
-	id := anyDelivery.FindString(stdout)
+	id, stderr := in.trySend(typ, name, flags...)
 	if id == "" {
 		in.t.Fatalf("send %s: %s", name, stderr)
 	}
 	return id
 }
 
-// expireSoon returns the flag for a short expiry, and a function that waits until it has passed.
-func expireSoon() (flag string, wait func()) {
-	at := time.Now().Add(4 * time.Second)
-	return "-expires-at=" + at.Format(time.RFC3339Nano), func() { time.Sleep(time.Until(at) + 100*time.Millisecond) }
+// trySend is like send, but returns "" if the request is rejected, as it is after its expiry.
+func (in *incident) trySend(typ, name string, flags ...string) (id, stderr string) {
+	args := []string{"send", "-type", typ, "-key", name, "-recipient", name, "-data", "v=481516", "-wait", "20s",
+		"-to", "email=" + name + "@example.com", "-to", "webhook=" + in.sim.HTTPURL() + "/hooks/" + name}
+	stdout, stderr, _ := in.run(append(args, flags...)...)
+	return anyDelivery.FindString(stdout), stderr
+}
+
+// newExpiredIncident returns an incident once the messages have expired that setUp sent with the flag from expiry.
+func newExpiredIncident(t *testing.T, setUp func(in *incident, expiry func() string)) (in *incident) {
+	t.Helper()
+	testkit.SetUpAndExpire(t, func(expiry func() time.Time) {
+		in = newIncident(t)
+		setUp(in, func() string { return "-expires-at=" + expiry().Format(time.RFC3339Nano) })
+	})
+	return in
 }
 
 // wantOutput runs a command, and returns both of its outputs, which must contain each wanted text.
@@ -116,19 +125,19 @@ func (in *incident) wantReceived(want ...string) {
 
 func TestAdvice_RedriveAfterAnOutage(t *testing.T) {
 	t.Parallel()
-	in := newIncident(t)
-	in.send("note", "delivered")
-	in.sim.SetFaults([]simulate.Fault{rejectEmails})
-	in.send("code", "fresh")
-	in.send("note", "unsubscribed")
-	in.mustRun("suppress", "-recipient", "unsubscribed", "-cause", "unsubscribe")
-	expiry, awaitExpiry := expireSoon()
-	rejected := in.send("code", "rejected", expiry)
-	pause := strings.Fields(in.mustRun("pause", "-channel", "email"))[0]
-	for _, typ := range []string{"code", "link", "pin", "note"} {
-		in.send(typ, typ, expiry, "-wait=0s")
-	}
-	awaitExpiry()
+	var rejected, pause string
+	in := newExpiredIncident(t, func(in *incident, expiry func() string) {
+		in.send("note", "delivered")
+		in.sim.SetFaults([]simulate.Fault{rejectEmails})
+		in.send("code", "fresh")
+		in.send("note", "unsubscribed")
+		in.mustRun("suppress", "-recipient", "unsubscribed", "-cause", "unsubscribe")
+		rejected, _ = in.trySend("code", "rejected", expiry())
+		pause = strings.Fields(in.mustRun("pause", "-channel", "email"))[0]
+		for _, typ := range []string{"code", "link", "pin", "note"} {
+			in.trySend(typ, typ, expiry(), "-wait=0s")
+		}
+	})
 	in.wantReceived("delivered")
 	in.sim.SetFaults(nil)
 	in.mustRun("resume", pause)
@@ -155,16 +164,17 @@ func TestAdvice_RedriveAfterAnOutage(t *testing.T) {
 
 func TestAdvice_SignInsWithoutATypeFilter(t *testing.T) {
 	t.Parallel()
-	in := newIncident(t)
-	in.sim.SetFaults([]simulate.Fault{rejectEmails})
-	in.send("otp", "fresh")
 	dir := t.TempDir()
 	testkit.WriteFiles(t, dir, map[string]string{"f.csv": "recipient,email,v\ninvited,invited@example.com,481516\n"})
-	expiry, awaitExpiry := expireSoon()
-	fanout, _, _ := strings.Cut(in.mustRun("fanout", filepath.Join(dir, "f.csv"), "-type", "code", "-key", "k", expiry), ":")
-	in.send("otp", "stale", expiry)
-	awaitExpiry()
-	in.wantReceived()
+	var fanout string
+	in := newExpiredIncident(t, func(in *incident, expiry func() string) {
+		in.sim.SetFaults([]simulate.Fault{rejectEmails})
+		in.send("otp", "fresh")
+		stdout, _, _ := in.run("fanout", filepath.Join(dir, "f.csv"), "-type", "code", "-key", "k", expiry())
+		fanout, _, _ = strings.Cut(stdout, ":")
+		in.trySend("otp", "stale", expiry())
+		in.wantReceived()
+	})
 	in.sim.SetFaults(nil)
 
 	in.follow("redrive -yes -fanout "+fanout, "too old to send")
@@ -193,12 +203,13 @@ func TestAdvice_PendingWebhooksStayScheduled(t *testing.T) {
 
 func TestAdvice_RefusedRedriveAfterAResolution(t *testing.T) {
 	t.Parallel()
-	in := newIncident(t)
-	in.sim.SetFaults([]simulate.Fault{loseEmailReply})
-	expiry, awaitExpiry := expireSoon()
-	command := "resolve -not-sent -force -redrive " + in.send("once", "ann", expiry)
-	in.sim.SetFaults(nil)
-	awaitExpiry()
+	var id string
+	in := newExpiredIncident(t, func(in *incident, expiry func() string) {
+		in.sim.SetFaults([]simulate.Fault{loseEmailReply})
+		id, _ = in.trySend("once", "ann", expiry())
+		in.sim.SetFaults(nil)
+	})
+	command := "resolve -not-sent -force -redrive " + id
 
 	const stored = "the delivery was resolved as not sent, but not redriven"
 	if got := in.wantOutput(command+" -dry-run", "has expired"); strings.Contains(got, stored) {

@@ -85,7 +85,8 @@ type Marker interface {
 	//
 	// known is true if the ledger still contains that commit, or if a ledger_rewound pause
 	// has been resumed since. In that case Mark also returns the mark to store for the next
-	// check. The mark changes only if this process has made another commit.
+	// check. The mark changes only if this process has made another commit. A ledger may
+	// also return false if it finds that it has lost a later commit of this process.
 	Mark(ctx context.Context, was string) (is string, known bool, err error)
 	// Used reports whether the ledger retains any accepted notification.
 	Used(ctx context.Context) (bool, error)

@@ -26,6 +26,32 @@ func TestNodes_RestoreWithinTheTombstones(t *testing.T) {
 	t.Parallel()
 	r := newRestore(t, "15m", "1m")
 	r.backUpAndSend()
+	r.restoreAndWantNoDuplicates()
+}
+
+// The backup has the newest mark, so only the nodes' last writes show the gap.
+func TestNodes_RestoreWithoutNewerMarks(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	r := newRestore(t, "15m", "1m")
+	r.blockMarks()
+	r.backUpAndSend()
+	r.restoreAndWantNoDuplicates()
+}
+
+// blockMarks makes every write of a mark fail until Postgres restarts.
+func (r *restore) blockMarks() {
+	r.t.Helper()
+	execSQL(r.t, r.database, fmt.Sprintf(`CREATE FUNCTION block_marks() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			ASSERT pg_postmaster_start_time() > '%s', 'marks are blocked';
+			RETURN NEW;
+		END $$;
+		CREATE TRIGGER block_marks BEFORE UPDATE ON mark FOR EACH ROW EXECUTE FUNCTION block_marks()`, time.Now().Format(time.RFC3339Nano)))
+}
+
+func (r *restore) restoreAndWantNoDuplicates() {
+	t := r.t
+	t.Helper()
 	r.restoreLedger()
 	r.retryLostRequests()
 	r.awaitSendFirst()
@@ -103,6 +129,7 @@ type restore struct {
 	c        *cluster
 	sim      *simulate.Server
 	postgres *servertest.Postgres
+	database string
 	backup   string
 	// holds lists the pauses that were active during the backup, and are active again after the restore.
 	holds   []string
@@ -121,8 +148,8 @@ func newRestore(t *testing.T, tombstone, lease string) *restore {
 		policies[string(order)] = p[:strings.Index(p, "caps:")] + "tombstone: " + tombstone + "\n"
 	}
 	dir := writeInstallation(t, r.sim, 0, policies)
-	database := r.postgres.Database(t)
-	r.c = newCluster(t, testkit.Binary(t, "faultpoint"), dir, 3, database, database, servertest.NewRedis(t).URL())
+	r.database = r.postgres.Database(t)
+	r.c = newCluster(t, testkit.Binary(t, "faultpoint"), dir, 3, r.database, r.database, servertest.NewRedis(t).URL())
 	return r
 }
 

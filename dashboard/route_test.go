@@ -40,6 +40,24 @@ func TestNotification_ExplainsRoute(t *testing.T) {
 	s.get(t, "/policies").wantText(t, http.StatusOK, "apns (for up to 20 s), together with fcm, then sms")
 }
 
+// A redrive of a route copies its fallbacks, which can go unused although no original delivery arrived.
+func TestNotification_ExplainsUnusedRedrive(t *testing.T) {
+	t.Parallel()
+	const originalArrived = "the original delivery arrived"
+	for hop, want := range map[int]string{0: originalArrived, 2: "the route skipped or left this step"} {
+		f := newFake(t)
+		original := notifier.DeliveryState{Channel: notifier.ChannelSMS, Account: "main", Hop: hop, State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}
+		redrive := notifier.DeliveryState{Channel: notifier.ChannelSMS, Account: "main", Hop: hop, State: notifier.StateSuppressed, Reason: notifier.ReasonGaveUp}
+		n := f.addNotification(notifier.Notification{Type: "login_code", Recipient: "u_1", AcceptedAt: time.Now()}, original, redrive)
+		n.Deliveries[1].RedriveOf = n.Deliveries[0].ID
+		page := newSite(f.config()).get(t, "/notifications/"+n.ID.String())
+		page.wantText(t, http.StatusOK, want)
+		if hop > 0 && strings.Contains(page.text("main"), originalArrived) {
+			t.Errorf("the page reports that an unsent delivery arrived: %s", page.text("main"))
+		}
+	}
+}
+
 // quietHoursNow returns a policy line with quiet hours that include the current time.
 func quietHoursNow() string {
 	now := time.Now().UTC()

@@ -30,6 +30,8 @@ type recentWrites struct {
 	writes []recentWrite
 	// server is the result of Ledger.Changes for the server that stored the writes.
 	server int64
+	// started is true after the first check. Without checks, old writes would never be forgotten.
+	started bool
 }
 
 type recentWrite struct {
@@ -43,12 +45,15 @@ type writtenRow struct {
 	suppression  string
 }
 
+// isChecked requires r.mu.
+func (r *recentWrites) isChecked(server int64) bool { return r.started && server == r.server }
+
 // record remembers a row of the current server. While the previous server's rows await their check, it does nothing,
 // so that new rows cannot displace them.
 func (r *recentWrites) record(row writtenRow, server int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if server != r.server {
+	if !r.isChecked(server) {
 		return
 	}
 	if len(r.writes) == maxRecentWrites {
@@ -62,7 +67,7 @@ func (r *recentWrites) record(row writtenRow, server int64) {
 func (r *recentWrites) listUnchecked(server int64) (writes []recentWrite, changed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if server != r.server {
+	if !r.isChecked(server) {
 		return slices.Clone(r.writes), true
 	}
 	r.writes = slices.DeleteFunc(r.writes, func(w recentWrite) bool { return time.Since(w.recordedAt) > recentWriteKept })
@@ -75,13 +80,15 @@ func (r *recentWrites) markChecked(server int64) {
 	defer r.mu.Unlock()
 	r.writes = nil
 	r.server = server
+	r.started = true
 }
 
-// recordWrite remembers a row. Call it only after the row's commit has succeeded.
+// recordWrite remembers a row whose commit has just succeeded. The row must be new, because an older one would displace
+// a write that can still be lost.
 func (l *Ledger) recordWrite(row writtenRow) { l.recentWrites.record(row, l.Changes()) }
 
 // hasRecentWrites reports whether the ledger has the rows that this process last stored on an earlier server, or a
-// ledger_rewound pause has been resumed since the mark was issued.
+// ledger_rewound pause has been resumed since the mark was issued. The zero mark skips the check.
 //
 // Call it only after the server has passed the check of that mark. A read-only server that merely lags fails that check
 // with an error, so it reports no loss.
@@ -90,6 +97,9 @@ func (l *Ledger) hasRecentWrites(ctx context.Context, since mark) (bool, error) 
 	writes, changed := l.recentWrites.listUnchecked(server)
 	if !changed {
 		return true, nil
+	}
+	if since == (mark{}) {
+		writes = nil
 	}
 	for _, w := range slices.Backward(writes) {
 		found, err := l.hasRow(ctx, w.row, since)

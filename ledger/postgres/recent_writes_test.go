@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -121,10 +122,20 @@ func TestMark_LaterWritesHideNoLoss(t *testing.T) {
 	t.Parallel()
 	g := newGapTest(t)
 
-	t.Log("a repeated opt-out, which returns a row from before the gap")
-	g.suppress("ann")
+	t.Log("repeated opt-outs, which return or update a row from before the gap")
+	bounce := notifier.Suppression{Tenant: "default", Channel: notifier.ChannelEmail, Address: notifier.Address{Value: "ann@example.com"}, Cause: notifier.CauseInvalidAddress}
+	repeatOptOuts := func() {
+		g.suppress("ann")
+		_, err := g.ledger.Unsubscribe(t.Context(), optOutOf("ann"), notifier.DeliveryID{})
+		if err := errors.Join(err, g.ledger.SuppressMany(t.Context(), []notifier.Suppression{bounce})); err != nil {
+			t.Fatal(err)
+		}
+	}
+	repeatOptOuts()
 	acceptOne(t, g.ledger, "lost")
-	g.suppress("ann")
+	for range 20 {
+		repeatOptOuts()
+	}
 	execSQL(t, g.url, `TRUNCATE notification`)
 	g.restart()
 	g.wantLossUntilResumed()
@@ -159,6 +170,35 @@ func TestMark_DeletionIsNoLoss(t *testing.T) {
 	execSQL(t, g.url, `TRUNCATE notification`)
 	g.clockOffset.Store(int64(24 * time.Hour))
 	g.restart()
+	g.wantNoLoss()
+}
+
+// A node that starts while Redis is unavailable checks no mark until Redis returns.
+func TestMark_DeletionBeforeTheFirstCheckIsNoLoss(t *testing.T) {
+	t.Parallel()
+	g := newGapTest(t)
+	g.ledger = openTestLedger(t, g.url)
+	g.suppress("ann")
+	execSQL(t, g.url, `DELETE FROM suppression`)
+	g.restart()
+	g.wantNoLoss()
+
+	g.suppress("bob")
+	execSQL(t, g.url, `DELETE FROM suppression`)
+	g.restart()
+	g.wantLossUntilResumed()
+}
+
+func TestMark_FailedLookupIsNoLoss(t *testing.T) {
+	t.Parallel()
+	g := newGapTest(t)
+	g.suppress("ann")
+	g.restart()
+	execSQL(t, g.url, `ALTER TABLE suppression RENAME TO unreadable`)
+	if _, known, err := g.ledger.Mark(t.Context(), g.mark); err == nil {
+		t.Fatalf("got known %t, want an error", known)
+	}
+	execSQL(t, g.url, `ALTER TABLE unreadable RENAME TO suppression`)
 	g.wantNoLoss()
 }
 

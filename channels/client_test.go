@@ -114,7 +114,7 @@ func baseTransport(client *http.Client) *http.Transport {
 	if transport, ok := base.(*http.Transport); ok {
 		return transport
 	}
-	return base.(*renewingTransport).pool.transport
+	return base.(renegotiatingTransport).pool.transport
 }
 
 func TestClient_IdleConnections(t *testing.T) {

@@ -64,7 +64,7 @@ func newRenewalClient(t *testing.T, server *countingServer) *renewalClient {
 	c := &renewalClient{Client: client}
 	c.resolvesTo.Store(server)
 
-	renewing := client.Transport.(SingleShot).Base.(*renewingTransport)
+	renewing := client.Transport.(SingleShot).Base.(renegotiatingTransport)
 	start := renewing.pool.createdAt
 	renewing.now = func() time.Time { return start.Add(time.Duration(c.elapsed.Load())) }
 

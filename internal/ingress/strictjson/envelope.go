@@ -12,7 +12,7 @@ import (
 // tolerates duplicate names and invalid UTF-8, so read each value with Raw or RawItems and
 // decode it strictly afterwards. The caller rejects duplicates among the top-level names.
 func NewEnvelope(src []byte) *Decoder {
-	d := NewDecoder(src)
+	d := newDecoder(src, func(text []byte) []byte { return text }) // each item is repaired when it is decoded
 	d.dec.Reset(&d.in, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	return d
 }

@@ -15,6 +15,7 @@ func TestRecord_ToMessage(t *testing.T) {
 	t.Parallel()
 	created := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
 	const limited = `{"created_at":"2026-12-01T09:00:00Z","expires_at":"2026-12-01T10:00:00Z","key":"k"}`
+	const repaired = `"data":{"x":"a` + "\ufffd" + `"}`
 	for _, tc := range []struct {
 		body, header  string
 		created       time.Time
@@ -51,6 +52,13 @@ func TestRecord_ToMessage(t *testing.T) {
 		{body: `{"key":""}`, wantErr: "no idempotency key"},
 		{body: `{"key":"a","key":"b"}`, wantErr: "duplicate"},
 		{body: "{\"key\":\"\xff\"}", wantErr: "invalid UTF-8"},
+		{body: `{"key":"k","data":{"x":"a\ud83d"}}`, want: repaired},
+		{body: `{"specversion":"1.0","data":{"key":"k","data":{"x":"a\ud83d"}}}`, want: repaired},
+		{body: `{"schema":{},"payload":{"key":"k","data":{"x":"a\ud83d"}}}`, want: repaired},
+		{body: `{"schema":{},"payload":"{\"key\":\"k\",\"data\":{\"x\":\"a\\ud83d\"}}"}`, want: repaired},
+		{body: `{"key":"k","recipient":"r\ud83d"}`, wantErr: "surrogate"},
+		{body: `{"specversion":"1.0","data":{"key":"k","recipient":"r\ud83d"}}`, wantErr: "surrogate"},
+		{body: `{"key":"k","data":{"x":"Zo` + "\xeb" + `\ud83d"}}`, wantErr: "invalid UTF-8"},
 		{body: `{"key":"a"},{"key":"b"}`, wantErr: "not valid JSON"},
 		{body: `null`, header: "k", wantErr: "must be a JSON object"},
 		{body: ``, wantErr: "must be a JSON object"},

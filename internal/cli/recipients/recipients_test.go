@@ -35,6 +35,8 @@ func TestFile(t *testing.T) {
 	)
 	withData := func(data string) string { return `{"data":{` + data + `},` + ann[1:] }
 	withText := func(text string) string { return `{"cells":["text"],` + withData(`"text":` + text)[1:] }
+	repaired := withData(`"text":"a` + "\ufffd" + `"`)
+	const halfPair = "invalid JSON: invalid surrogate pair"
 	const two = `2 {"recipient":"u1","to":{"email":[{"address":"a@example.com"},{"address":"b@example.com"}]}}`
 	for _, tt := range []struct {
 		name, text, column, ignore string
@@ -74,6 +76,16 @@ func TestFile(t *testing.T) {
 			want: []string{"1 " + ann, "3 " + withData(`"n":1.50`), "4 invalid JSON", "5 expected a JSON object", "6 invalid JSON"}},
 		{name: "API format is unchanged", text: `{"recipient":"team <7>",` + to, want: []string{`1 {"recipient":"team <7>",` + to}},
 		{name: "brackets in an ID", text: header + "team <7>,a@example.com", want: []string{`2 {"recipient":"team \u003c7\u003e"`}},
+		{name: "half an emoji in a variable", ignore: "notes", text: withData(`"text":"a\ud83d"`) + `
+			{"recipient":"u1","email":"a@example.com","text":"a\ud83d","notes":"\ud83d"}
+			{"recipient":"u1","email":"a@example.com","data":{"text":"a\ud83d"}}`,
+			want: []string{"1 " + repaired, "2 " + repaired, "3 " + repaired}},
+		{name: "half an emoji in an ID, address or name", column: "recipient=user,data.name=user", text: `{"user":"u\ud83d","email":"a@example.com"}
+			{"user":"u1","email":"a\ud83d@example.com"}
+			{"user":"u1","email":"a@example.com","text\ud83d":"a"}
+			{"recipient":"u1","to":{"email":"a\ud83d@example.com"}}`,
+			want: []string{"1 " + halfPair, "2 " + halfPair, "3 " + halfPair, "4 " + halfPair}},
+		{name: "half an emoji in an ID that -ignore does not skip", ignore: "recipient", text: `{"recipient":"u\ud83d",` + to, want: []string{"1 " + halfPair}},
 		{name: "JSON with a comment", text: "# May\n" + ann, want: []string{"2 " + ann}},
 		{name: "JSON array", text: "[" + ann + "]", want: []string{"f is a JSON array"}},
 		{name: "no header", text: row, want: []string{`f:1: no column "recipient"`}},

@@ -115,7 +115,7 @@ func TestMonitor_RebuildsCapsAfterDataLoss(t *testing.T) {
 		f.Ledger.Marker = &fakeMarker{"1"}
 		f.Unknown("fills-the-cap")
 		c := NewClient(claims.NewMemory(), caps.NewMemory(), false, f.Log)
-		m := NewMonitor(c, server, f.Ledger, nil)
+		m := NewMonitor(c, server, f.Ledger, RewindPause{})
 		m.Retention.Extend(f.Rules().Policies)
 		enginetest.Must(t, m.Start(t.Context()))
 
@@ -137,14 +137,52 @@ func TestRewindDetector(t *testing.T) {
 	t.Parallel()
 	var calls []bool
 	marker, server := &fakeMarker{}, &fakeServer{}
-	d := rewindDetector{marker: marker, server: server, log: slog.New(slog.DiscardHandler), onRewind: func(first bool) error {
-		calls = append(calls, first)
-		return nil
-	}}
+	lostPause := RewindPause{
+		Ensure: func(first bool) error {
+			calls = append(calls, first)
+			return nil
+		},
+		IsActive: func() bool { return false },
+	}
+	d := rewindDetector{marker: marker, server: server, log: slog.New(slog.DiscardHandler), pause: lostPause}
 	for _, marker.commit = range []string{"1", "5", "2", "3"} {
 		enginetest.Must(t, d.checkForRewind(t.Context()))
 	}
 	if !slices.Equal(calls, []bool{true, false}) || server.mark != "5" {
 		t.Errorf("got calls %v and stored mark %s, want [true false] and 5", calls, server.mark)
+	}
+}
+
+// slowMarker reports a loss, and calls duringCheck before that result arrives.
+type slowMarker struct {
+	fakeMarker
+	duringCheck func()
+}
+
+func (m *slowMarker) Mark(context.Context, string) (string, bool, error) {
+	m.duringCheck()
+	return "", false, nil
+}
+
+func TestRewindDetector_ResumeDuringACheck(t *testing.T) {
+	t.Parallel()
+	paused := false
+	pause := RewindPause{
+		Ensure: func(bool) error {
+			paused = true
+			return nil
+		},
+		IsActive: func() bool { return paused },
+	}
+	marker := &slowMarker{duringCheck: func() {}}
+	d := rewindDetector{marker: marker, server: &fakeServer{}, log: slog.New(slog.DiscardHandler), pause: pause}
+	enginetest.Must(t, d.checkForRewind(t.Context()))
+	if !paused {
+		t.Fatal("the loss caused no pause")
+	}
+	marker.duringCheck = func() { paused = false }
+	enginetest.Must(t, d.checkForRewind(t.Context()))
+	if paused {
+		t.Error("the pause returned after its resume")
 	}
 }

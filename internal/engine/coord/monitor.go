@@ -71,11 +71,11 @@ type Monitor struct {
 
 // NewMonitor returns a Monitor for the store that client uses. Call it before using the
 // client. If server is nil, the store is in this process and Start and Run do nothing.
-func NewMonitor(client *Client, server Server, l *store.Ledger, onRewind RewindFunc) *Monitor {
+func NewMonitor(client *Client, server Server, l *store.Ledger, pause RewindPause) *Monitor {
 	client.monitored = server != nil
 	return &Monitor{
 		server: server, client: client, ledger: l, log: client.log,
-		rewind: rewindDetector{marker: l.Marker, server: server, log: client.log, onRewind: onRewind},
+		rewind: rewindDetector{marker: l.Marker, server: server, log: client.log, pause: pause},
 	}
 }
 

@@ -60,7 +60,7 @@ func runWithOutageFixture(t *testing.T, test func(*testing.T, *outageFixture)) {
 		f.claims.Claims = claims.NewMemory()
 		f.caps.Caps = caps.NewMemory()
 		f.client = NewClient(&f.claims, &f.caps, false, f.Log)
-		f.monitor = NewMonitor(f.client, &fakeServer{intact: true}, f.Ledger, nil)
+		f.monitor = NewMonitor(f.client, &fakeServer{intact: true}, f.Ledger, RewindPause{})
 		enginetest.Must(t, f.monitor.Start(t.Context()))
 		test(t, f)
 	})

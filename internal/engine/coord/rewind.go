@@ -10,9 +10,13 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// RewindFunc is called on every check that finds the ledger has lost commits. It must
-// pause claim_first deliveries before it returns. first is true on the initial detection.
-type RewindFunc func(first bool) error
+// RewindPause is the pause of claim_first deliveries that follows a loss of commits.
+type RewindPause struct {
+	// Ensure must pause the deliveries before it returns. first is true on the initial detection.
+	Ensure func(first bool) error
+	// IsActive reports whether the pause is in this node's cache.
+	IsActive func() bool
+}
 
 // rewindDetector detects a rewind: a ledger that has lost acknowledged commits because it
 // was restored from a backup or failed over to a lagging standby. Such a ledger no longer
@@ -21,10 +25,10 @@ type RewindFunc func(first bool) error
 // The ledger issues marks, which identify points in its commit history, and the newest
 // mark is kept in Redis. A ledger that does not recognize that mark has been rewound.
 type rewindDetector struct {
-	marker   ledger.Marker // nil if the ledger does not issue marks
-	server   Server
-	log      *slog.Logger
-	onRewind RewindFunc
+	marker ledger.Marker // nil if the ledger does not issue marks
+	server Server
+	log    *slog.Logger
+	pause  RewindPause
 
 	// loaded is true once the ledger's last known commit position has been read from Redis.
 	// Overwriting that position earlier could hide that the ledger has lost commits.
@@ -55,10 +59,16 @@ func (d *rewindDetector) checkForRewind(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
+	// Look at the pause before the ledger. Otherwise, a resume between the two would leave the loss without a pause, and
+	// this node would pause again.
+	stillPaused := d.rewound && d.pause.IsActive()
 	next, recognized, err := d.marker.Mark(ctx, d.newest)
 	switch {
 	case err != nil:
 		return fmt.Errorf("read the marker that detects lost ledger commits: %w", err)
+	case !recognized && stillPaused:
+		d.marker.Trust(changes)
+		return nil
 	case !recognized:
 		first := !d.rewound
 		d.rewound = true
@@ -66,7 +76,7 @@ func (d *rewindDetector) checkForRewind(ctx context.Context) error {
 			d.log.Error("ledger rewind detected: acknowledged commits are missing; claim_first and earlier send_first deliveries are paused until an operator resumes them",
 				"mark", d.newest, "cause", string(notifier.PauseRewound))
 		}
-		if err := d.onRewind(first); err != nil {
+		if err := d.pause.Ensure(first); err != nil {
 			return err
 		}
 		d.marker.Trust(changes)

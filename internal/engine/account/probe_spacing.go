@@ -39,7 +39,7 @@ type ProbeSearch struct {
 // RecordQueued records a new delivery that waits behind the open circuit breaker.
 func (a *Account) RecordQueued(c risk.Candidate) {
 	a.recordQueuedWait(c)
-	until := time.Now().Add(risk.UnspacedFor(c, a.probeInterval()))
+	until := time.Now().Add(risk.UnspacedFor(c, a.ProbeInterval()))
 	a.spacing.mu.Lock()
 	defer a.spacing.mu.Unlock()
 	a.spacing.unspacedUntil = later(a.spacing.unspacedUntil, until)
@@ -58,7 +58,7 @@ func (a *Account) PostponeRiskyProbe(search ProbeSearch) bool {
 	// The breaker of an idle account stays open, but the run of failures ends.
 	openedAt, _ := a.breaker.times()
 	began := later(openedAt, a.stall.currentRun().since)
-	if !lostAt.After(began) || now.Sub(lostAt) >= risk.ProbeSpacing(lostAt.Sub(began), a.probeInterval(), search.Candidates) {
+	if !lostAt.After(began) || now.Sub(lostAt) >= risk.ProbeSpacing(lostAt.Sub(began), a.ProbeInterval(), search.Candidates) {
 		return false
 	}
 	// Held retries leave the front of the queue, and must not slow the search for the deliveries behind them.
@@ -70,6 +70,7 @@ func (a *Account) PostponeRiskyProbe(search ProbeSearch) bool {
 	return true
 }
 
-func (a *Account) probeInterval() time.Duration {
+// ProbeInterval returns the account's breaker.probe.
+func (a *Account) ProbeInterval() time.Duration {
 	return cmp.Or(a.breaker.probeEvery, defaultProbeEvery)
 }

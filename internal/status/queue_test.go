@@ -29,6 +29,12 @@ func TestOfQueue(t *testing.T) {
 	})
 	paused := func(a *Account) { a.Paused = true }
 	holding := func(a *Account) { a.HoldsRetries = true }
+	// Without a probe interval, one check makes a partial outage last.
+	partlyDown := with(working, func(a *Account) {
+		a.HoldsRetries = true
+		a.PartlyDown = true
+	})
+	const manyFail = "email.main, because many requests to its provider fail; " + partialOutageRemedy
 	const idle = 20 * time.Hour
 	const hasStopped, overdue = "email.main, which has stopped sending", "email.main with normal priority are overdue by 30m"
 	for _, c := range []struct {
@@ -71,6 +77,13 @@ func TestOfQueue(t *testing.T) {
 		{name: "rejected credentials of the site's account that backs up a tenant's", main: Account{Backup: "backup"}, backup: revoked, want: "credentials of email.backup"},
 		{name: "a held retry", earlier: stopped, main: with(failing, holding), want: hasStopped + "; once the provider works, send any message"},
 		{name: "a held retry without an outage", main: with(working, holding)},
+		{name: "partly down", main: partlyDown, want: manyFail},
+		{name: "partly down and stopped", main: with(partlyDown, func(a *Account) { a.Outage = time.Minute }), want: hasStopped + "; " + partialOutageRemedy},
+		{name: "partly down and paused", main: with(partlyDown, paused)},
+		{name: "partly down with a working backup", main: with(partlyDown, hasBackup), backup: working},
+		{name: "partly down with a stopped backup", main: with(partlyDown, hasBackup), backup: stopped, want: manyFail},
+		{name: "forced to a backup that is partly down", main: forced, backup: partlyDown, want: "email.backup, because many requests"},
+		{name: "a tenant's account that is partly down", main: with(partlyDown, func(a *Account) { a.BelongsToSite = false })},
 		{name: "a tenant's own account", main: with(stopped, func(a *Account) { a.BelongsToSite = false }), dueIn: -time.Hour},
 		{name: "a working backup", main: with(stopped, hasBackup), backup: working},
 		{name: "a slow backup", main: with(stopped, hasBackup), backup: working, dueIn: -30 * time.Minute, want: overdue},

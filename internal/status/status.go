@@ -42,6 +42,8 @@ type Problem struct {
 	Remedy string
 	// AfterSend is true if the affected deliveries are in the state sent, so none of them waits.
 	AfterSend bool
+	// PartlyDown is true if the account sends, but many of its requests fail. The account's view does not show that.
+	PartlyDown bool
 }
 
 // Line describes the problem, with details if detailed is true.

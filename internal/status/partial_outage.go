@@ -1,0 +1,61 @@
+package status
+
+import (
+	"fmt"
+	"time"
+)
+
+// A partial outage is reported once every check of a period has found it, and until no check of a shorter period has.
+// Both periods shrink with a breaker.probe below the default.
+const (
+	partialAlarmAfter, partialAlarmIntervals = 15 * time.Minute, 90
+	partialClearAfter, partialClearIntervals = time.Minute, 6
+)
+
+const partialOutageRemedy = "held retries are sent automatically after the provider recovers; " +
+	"until then, pause the claim_first types or force a failover"
+
+// partialOutageHistory is what successive checks show about the holds of a partial outage.
+//
+// The age of the hold would not do. On a busy account with a few failures, some retry is always waiting for its next
+// check, although the account is partly down only for moments.
+type partialOutageHistory struct {
+	// since is the first of the consecutive checks that found the account partly down, or zero. seenAt is the latest.
+	since, seenAt time.Time
+	lasting       bool
+}
+
+// next returns the history after one more check.
+func (h partialOutageHistory) next(a Account, now time.Time) partialOutageHistory {
+	if !a.PartlyDown {
+		h.since = time.Time{}
+		if now.Sub(h.seenAt) >= min(partialClearIntervals*a.ProbeInterval, partialClearAfter) {
+			h.lasting = false
+		}
+		return h
+	}
+	if h.since.IsZero() {
+		h.since = now
+	}
+	h.seenAt = now
+	if now.Sub(h.since) >= min(partialAlarmIntervals*a.ProbeInterval, partialAlarmAfter) {
+		h.lasting = true
+	}
+	return h
+}
+
+// hasLastingPartialOutage reports whether an operator must be told that many of an account's requests fail. The holds
+// prevent the losses that would otherwise make its types fail.
+func (f facts) hasLastingPartialOutage(id AccountID) bool {
+	return f.histories[id].partialOutage.lasting && f.isWatched(id) && !f.hasWorkingBackup(id)
+}
+
+func partialOutageProblem(id AccountID) Problem {
+	return Problem{
+		Subject:    Subject{Account: id},
+		Summary:    fmt.Sprintf("Retries on %s are waiting, because many requests to a provider fail", id.Channel),
+		Detail:     fmt.Sprintf("Retries are waiting for %s, because many requests to its provider fail", id),
+		Remedy:     partialOutageRemedy,
+		PartlyDown: true,
+	}
+}

@@ -18,7 +18,8 @@ func accountID(a notifier.AccountView) string { return string(a.Channel) + "." +
 func accountPath(a notifier.AccountView) string { return link(accountsPath, "id", accountID(a)) }
 
 func (d *Dashboard) showAccount(v *request) (result, error) {
-	accounts := d.visibleAccounts(v)
+	problems, _ := d.statusProblems(v) // the overview reports the error
+	accounts := markPartlyDown(d.visibleAccounts(v), problems)
 	i := slices.IndexFunc(accounts, func(a notifier.AccountView) bool { return accountID(a) == v.URL.Query().Get("id") })
 	if i < 0 {
 		return result{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "This node has no such account. The overview lists its accounts."}

@@ -132,6 +132,8 @@ func describeOutage(a notifier.AccountView, now time.Time) string {
 	switch {
 	case a.State == notifier.AccountRejecting:
 		return accountID(a) + ": the provider rejects nearly all messages"
+	case a.State == accountPartlyDown:
+		return accountID(a) + ": many requests to the provider fail"
 	case a.FailingReceivers == 1:
 		return accountID(a) + ": a receiver is failing"
 	case a.FailingReceivers > 1:

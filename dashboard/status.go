@@ -37,6 +37,22 @@ func concerns(p status.Problem, who *calls.Caller) bool {
 	return who.Tenant == calls.DefaultTenant // the other problems are about the site's accounts
 }
 
+// accountPartlyDown is the state that the dashboard shows for an account whose partial outage /statusz reports. It is not
+// AccountPartlyFailing, which means that the account's settings need a fix.
+const accountPartlyDown notifier.AccountState = "many requests fail"
+
+// markPartlyDown returns a copy of accounts in which none counts as working if a problem reports it as partly down.
+func markPartlyDown(accounts []notifier.AccountView, problems []status.Problem) []notifier.AccountView {
+	marked := slices.Clone(accounts)
+	for i, a := range marked {
+		isReported := func(p status.Problem) bool { return p.PartlyDown && p.Subject == accountSubject(a.Channel, a.Name) }
+		if a.State == notifier.AccountWorking && slices.ContainsFunc(problems, isReported) {
+			marked[i].State = accountPartlyDown
+		}
+	}
+	return marked
+}
+
 // addProblems gives each problem one red alert. An existing alert about its subject has more detail, so it is kept.
 // No such alert describes a problem after the send.
 func addProblems(alerts []alert, problems []status.Problem, who *calls.Caller) []alert {

@@ -178,7 +178,7 @@ func TestPartialOutage_FailedRetriesAreNoSign(t *testing.T) {
 }
 
 const manyRequestsFail = "Retries on sms are waiting, because many requests to a provider fail; " +
-	"held retries are sent automatically after the provider recovers; until then, pause the claim_first types or force a failover"
+	"held retries are sent automatically after the provider recovers; until then, pause the claim_first types that can wait"
 
 func TestStatus_PartialOutage(t *testing.T) {
 	t.Parallel()

@@ -13,7 +13,7 @@ const (
 )
 
 const partialOutageRemedy = "held retries are sent automatically after the provider recovers; " +
-	"until then, pause the claim_first types or force a failover"
+	"until then, pause the claim_first types that can wait"
 
 // partialOutageHistory is what successive checks show about the holds of a partial outage.
 //

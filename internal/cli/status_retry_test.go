@@ -28,7 +28,7 @@ func TestStatus_ExplainsHeldRetry(t *testing.T) {
 		var out strings.Builder
 		printDelivery(&out, &notifier.DeliveryState{Channel: c.channel, State: notifier.StatePending, Reason: c.reason,
 			PossibleEffects: c.unknowns, NextAttemptAt: new(time.Now())}, "")
-		for text, want := range map[string]bool{"next check": c.held, "until the provider accepts": c.held, "next attempt": !c.held} {
+		for text, want := range map[string]bool{"next check": c.held, "held while the provider fails": c.held, "next attempt": !c.held} {
 			if got := strings.Contains(out.String(), text); got != want {
 				t.Errorf("%s: got %q, want %q in it: %t", c.name, &out, text, want)
 			}

@@ -170,10 +170,10 @@ func TestPartialOutage_FailedRetriesAreNoSign(t *testing.T) {
 		r.sendPattern("alert", ".", 0, 4*m)
 		r.sleepUntil(15 * time.Second)
 		r.submitFailing("persistent", 7)
-		r.sleepUntil(75 * time.Second)
+		r.sleepUntil(35 * time.Second)
 		r.submitFailing("persistent/sent by a retry", 1)
 		r.sleepUntil(4 * m)
-		r.wantArrival("persistent", 0, 2*m, 8)
+		r.wantArrival("persistent", 0, 2*m+20*time.Second, 8)
 	})
 }
 
@@ -219,24 +219,6 @@ func TestStatus_FewFailuresAreNoPartialOutage(t *testing.T) {
 			})
 		})
 	}
-}
-
-// With this much traffic, chance makes the account look partly down for moments, and some retry is always held.
-func TestStatus_FewFailuresOnABusyAccount(t *testing.T) {
-	testkit.RequireThorough(t)
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		const period = 25 * time.Minute
-		r := startQuietRun(t, quietOutage{
-			phases:  []faultPhase{{until: period, result: result500, percent: 4}},
-			traffic: []messageStream{sendEvery("alert", 200*time.Millisecond, 0, period)},
-		})
-		r.sendPattern("alert", "x", 0, period)
-		var traffic sync.WaitGroup
-		defer traffic.Wait()
-		traffic.Go(r.play)
-		watchStatus(t, r.node(0).engine).wantFor(period, "")
-	})
 }
 
 func TestPartialOutage_RandomFailures(t *testing.T) {

@@ -17,8 +17,8 @@ const partialOutageRemedy = "held retries are sent automatically after the provi
 
 // partialOutageHistory is what successive checks show about the holds of a partial outage.
 //
-// The age of the hold would not do. On a busy account with a few failures, some retry is always waiting for its next
-// check, although the account is partly down only for moments.
+// The age of the hold is no substitute. If a few percent of a busy account's recipients always fail, some retry can be
+// waiting for its next check at all times, although the account is partly down only for moments.
 type partialOutageHistory struct {
 	// since is the first of the consecutive checks that found the account partly down, or zero. seenAt is the latest.
 	since, seenAt time.Time

@@ -17,6 +17,9 @@ const (
 	maxWindowTime = 500 * time.Millisecond
 )
 
+// maxCloseWait is how long a dial can delay the closing of the pool.
+const maxCloseWait = 2 * time.Second
+
 // A dial opens a session on a goroutine of its own.
 //
 // The email for which a dial starts is its owner, and gets its error. The session goes to the first email in the queue.
@@ -29,7 +32,7 @@ type dial struct {
 	// replied is set once the server has sent any byte, even one of a failed TLS handshake.
 	replied bool
 
-	// done is closed once the fields below are set.
+	// done is closed once the fields below are set, and the pool has handled the result.
 	done     chan struct{}
 	result   sessionResult
 	endedAt  time.Time
@@ -57,10 +60,25 @@ func (p *pool) startDial(owner *waiter) *dial {
 	go func() {
 		p.runDial(ctx, d)
 		d.endedAt = time.Now()
-		close(d.done)
 		p.update(func() { p.finishDial(d) })
+		close(d.done)
 	}()
 	return d
+}
+
+// awaitDials briefly waits for the dials in progress, so that closing the pool can end their sessions with QUIT. It runs
+// without the lock.
+func (p *pool) awaitDials() {
+	var dials []*dial
+	p.update(func() { dials = slices.Clone(p.dials) })
+	timeout := time.After(maxCloseWait)
+	for _, d := range dials {
+		select {
+		case <-d.done:
+		case <-timeout:
+			return
+		}
+	}
 }
 
 // runDial sets the result of d. It runs without the lock, and outside the engine's recovery from panics.

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
 )
@@ -102,6 +104,33 @@ func TestBeginTransaction_UnusedSessionsAreStale(t *testing.T) {
 	transport.pool.discardSession(c)
 	if got := tried.Load(); got != 1 {
 		t.Errorf("the email tried %d stale connections, want 1", got)
+	}
+	wantNoBusySession(t, transport)
+}
+
+func TestSend_FailedEmailFreesItsSession(t *testing.T) {
+	t.Parallel()
+	transport := newSMTPTransport(t, listenSMTP(t, func(nc net.Conn) {
+		_, _ = io.WriteString(nc, "220 mail.example\r\n")
+		for in := bufio.NewScanner(nc); in.Scan() && in.Text() != "DATA"; {
+			_, _ = io.WriteString(nc, "250 Ok"+crlf)
+		}
+		_, _ = io.WriteString(nc, "354 Go on"+crlf)
+	}))
+	d := &notifier.Delivery{Address: notifier.Address{Value: "ann@example.com"}, Content: notifier.Content(`{"subject": "Hi", "text": "Hello"}`)}
+	if got := transport.sender.Send(t.Context(), &channels.Call{Delivery: d, Guard: new(channels.Guard)}); got.Outcome == notifier.OutcomeSent {
+		t.Errorf("got %+v, want a failure", got)
+	}
+	wantNoBusySession(t, transport)
+}
+
+// A session that stayed busy would make the pool expect a response from it, and report an outage late.
+func wantNoBusySession(t *testing.T, transport *smtpTransport) {
+	t.Helper()
+	var busy int
+	transport.pool.update(func() { busy = transport.pool.busy })
+	if busy != 0 {
+		t.Errorf("%d sessions are still busy", busy)
 	}
 }
 

@@ -154,7 +154,7 @@ func describeOutage(a notifier.AccountView, now time.Time) string {
 }
 
 func deferredRetriesAlert(a notifier.AccountView, now time.Time) alert {
-	text := fmt.Sprintf("%s.%s: retries have been waiting for %s, because requests failed. They continue when requests succeed again",
+	text := fmt.Sprintf("%s.%s: retries have been waiting for %s, because requests failed. They continue when the provider works reliably again",
 		a.Channel, a.Name, formatRoundedDuration(now.Sub(a.RetriesDeferredSince)))
 	waiting := link(searchPath, "channel", string(a.Channel), "state", string(notifier.StatePending), "reason", string(notifier.ReasonBackoff), "within", "7d")
 	retries := newAlert(delaying, text, "View deliveries", waiting)

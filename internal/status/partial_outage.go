@@ -45,17 +45,23 @@ func (h partialOutageHistory) next(a Account, now time.Time) partialOutageHistor
 }
 
 // hasLastingPartialOutage reports whether an operator must be told that many of an account's requests fail. The holds
-// prevent the losses that would otherwise make its types fail.
+// prevent the losses that would otherwise make its types fail. A backup is no reason to stay silent unless the failover
+// is forced, because scattered failures may never open the circuit breaker.
 func (f facts) hasLastingPartialOutage(id AccountID) bool {
-	return f.histories[id].partialOutage.lasting && f.isWatched(id) && !f.hasWorkingBackup(id)
+	isBypassed := f.Accounts[id].View.Forced && f.hasWorkingBackup(id)
+	return f.histories[id].partialOutage.lasting && f.isWatched(id) && !isBypassed
 }
 
-func partialOutageProblem(id AccountID) Problem {
-	return Problem{
+func (f facts) partialOutageProblem(id AccountID) Problem {
+	p := Problem{
 		Subject:    Subject{Account: id},
 		Summary:    fmt.Sprintf("Retries on %s are waiting, because many requests to a provider fail", id.Channel),
 		Detail:     fmt.Sprintf("Retries are waiting for %s, because many requests to its provider fail", id),
 		Remedy:     partialOutageRemedy,
 		PartlyDown: true,
 	}
+	if f.hasWorkingBackup(id) {
+		p.Remedy += ", or set failover.force on the account and reload"
+	}
+	return p
 }

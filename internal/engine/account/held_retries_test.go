@@ -1,0 +1,36 @@
+package account
+
+import (
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/engine/risk"
+)
+
+func TestHeldRetries_SignsOfAPartialOutage(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		failure channels.Result
+		retry   Call
+		want    bool
+	}{
+		"random failures":           {want: true},
+		"only last retries succeed": {retry: Call{Risk: risk.LastRetry}},
+		"failures of one address":   {failure: channels.Result{AddressOnly: true}},
+	} {
+		var h heldRetries
+		now := time.Now()
+		sent := channels.Result{Outcome: notifier.OutcomeSent}
+		tc.failure.Outcome = notifier.OutcomeUnknown
+		for range 10 {
+			h.recordResult(&Call{First: true}, &sent, now)
+			h.recordResult(&Call{First: true}, &tc.failure, now)
+			h.recordResult(&tc.retry, &sent, now)
+		}
+		if got := h.partialOutage.Continues(defaultProbeEvery, now); got != tc.want {
+			t.Errorf("%s: got %t, want %t", name, got, tc.want)
+		}
+	}
+}

@@ -70,7 +70,10 @@ func (p *pool) startDial(owner *waiter) *dial {
 // without the lock.
 func (p *pool) awaitDials() {
 	var dials []*dial
-	p.update(func() { dials = slices.Clone(p.dials) })
+	p.update(func() {
+		dials = slices.Clone(p.dials)
+		p.retireIdleSessions() // they may occupy the connections that the dials wait for
+	})
 	timeout := time.After(maxCloseWait)
 	for _, d := range dials {
 		select {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/notifier/notifier/internal/provider/outage"
 )
@@ -15,14 +17,17 @@ type checkedStub struct {
 
 func (s *checkedStub) CheckOutage(context.Context) error { return s.check() }
 
-func TestReplace_DuringLiveCheck(t *testing.T) {
+func TestReplace_DuringLiveCheck(t *testing.T) { synctest.Test(t, testReplaceDuringLiveCheck) }
+
+func testReplaceDuringLiveCheck(t *testing.T) {
 	errOutage := errors.New("503")
 	old := new(checkedStub)
 	next := &checkedStub{check: func() error { return nil }}
 	ch := Wrap(old)
 	old.check = func() error {
 		ch.Replace(next)
-		if old.closed > 0 {
+		synctest.Wait()
+		if old.closed.Load() > 0 {
 			t.Error("the old channel was closed during its check")
 		}
 		return errOutage
@@ -34,7 +39,8 @@ func TestReplace_DuringLiveCheck(t *testing.T) {
 	if err := checker.CheckOutage(t.Context()); err != nil {
 		t.Errorf("the next check returned %v, want the new channel's success", err)
 	}
-	if old.closed != 1 || next.closed != 0 {
-		t.Errorf("closed the old channel %d times and the new one %d times, want 1 and 0", old.closed, next.closed)
+	time.Sleep(time.Minute)
+	if old.closed.Load() != 1 || next.closed.Load() != 0 {
+		t.Errorf("closed the old channel %d times and the new one %d times, want 1 and 0", old.closed.Load(), next.closed.Load())
 	}
 }

@@ -4,7 +4,10 @@ import (
 	"context"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -20,7 +23,7 @@ import (
 
 type stub struct {
 	send   func()
-	closed int
+	closed atomic.Int32
 }
 
 func (s *stub) Send(context.Context, *channels.Call) channels.Result {
@@ -28,26 +31,36 @@ func (s *stub) Send(context.Context, *channels.Call) channels.Result {
 	return channels.Result{}
 }
 
+// Close takes a second, as it can while an SMTP connection is being opened.
 func (s *stub) Close() error {
-	s.closed++
+	s.closed.Add(1)
+	time.Sleep(time.Second)
 	return nil
 }
 
 func TestReplace_DuringCall(t *testing.T) {
-	usedNext := false
-	old, next := new(stub), &stub{send: func() { usedNext = true }}
-	ch := Wrap(old)
-	old.send = func() {
-		ch.Replace(next)
-		ch.Send(t.Context(), nil)
-		if old.closed > 0 {
-			t.Error("the old channel was closed during its call")
+	synctest.Test(t, func(t *testing.T) {
+		usedNext := false
+		old, next := new(stub), &stub{send: func() { usedNext = true }}
+		ch := Wrap(old)
+		old.send = func() {
+			ch.Replace(next)
+			ch.Send(t.Context(), nil)
+			synctest.Wait()
+			if old.closed.Load() > 0 {
+				t.Error("the old channel was closed during its call")
+			}
 		}
-	}
-	ch.Send(t.Context(), nil)
-	if !usedNext || old.closed != 1 || next.closed != 0 {
-		t.Errorf("used the new channel: %v; closed the old one %d times and the new one %d times", usedNext, old.closed, next.closed)
-	}
+		start := time.Now()
+		ch.Send(t.Context(), nil)
+		if waited := time.Since(start); waited > 0 {
+			t.Errorf("the result waited %v for the old channel to close", waited)
+		}
+		time.Sleep(time.Minute)
+		if !usedNext || old.closed.Load() != 1 || next.closed.Load() != 0 {
+			t.Errorf("used the new channel: %v; closed the old one %d times and the new one %d times", usedNext, old.closed.Load(), next.closed.Load())
+		}
+	})
 }
 
 var builtInSenders = map[notifier.Channel]channels.Channel{

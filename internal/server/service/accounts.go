@@ -3,6 +3,7 @@ package service
 import (
 	"fmt"
 	"log/slog"
+	"sync"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -64,9 +65,11 @@ func (all accounts) prepare(c *config.Settings, secret []byte, log *slog.Logger)
 }
 
 func (all accounts) close() {
+	var closing sync.WaitGroup
 	for _, a := range all {
-		_ = a.channel.Close() // only idle connections remain
+		closing.Go(func() { _ = a.channel.Close() }) // only unused connections remain, but some may still be opening
 	}
+	closing.Wait()
 }
 
 // withLimits combines a channel with its account's configured limits.

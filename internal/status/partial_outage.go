@@ -60,8 +60,8 @@ func (f facts) partialOutageProblem(id AccountID) Problem {
 		Remedy:     partialOutageRemedy,
 		PartlyDown: true,
 	}
-	if f.hasWorkingBackup(id) {
-		p.Remedy += ", or set failover.force on the account and reload"
+	if f.hasWorkingBackup(id) && !f.Accounts[f.backupOf(id)].PartlyDown {
+		p.Remedy += ", or set failover.force: true on the account and reload, and remove it after the recovery"
 	}
 	return p
 }

@@ -6,6 +6,16 @@ import (
 	"time"
 )
 
+func TestPartialOutageProblem_AdvisesNoFailingBackup(t *testing.T) {
+	t.Parallel()
+	primary, backup := AccountID{Name: "main"}, AccountID{Name: "backup"}
+	var f facts
+	f.Accounts = map[AccountID]Account{primary: {PartlyDown: true, Backup: backup.Name}, backup: {PartlyDown: true}}
+	if got := f.partialOutageProblem(primary).Remedy; got != partialOutageRemedy {
+		t.Errorf("got %q, want no advice to fail over", got)
+	}
+}
+
 func TestPartialOutageHistory(t *testing.T) {
 	t.Parallel()
 	const defaultProbe = 10 * time.Second

@@ -60,7 +60,9 @@ func (f facts) partialOutageProblem(id AccountID) Problem {
 		Remedy:     partialOutageRemedy,
 		PartlyDown: true,
 	}
-	if f.hasWorkingBackup(id) && !f.Accounts[f.backupOf(id)].PartlyDown {
+	backup := f.backupOf(id)
+	backupIsPartlyDown := f.Accounts[backup].PartlyDown || f.histories[backup].partialOutage.lasting
+	if f.hasWorkingBackup(id) && !backupIsPartlyDown {
 		p.Remedy += ", or set failover.force: true on the account and reload, and remove it after the recovery"
 	}
 	return p

@@ -33,6 +33,9 @@ type partialFailure struct {
 	// since is when score reached the threshold, or zero. refusedAt and lastResponse describe the latest refusal.
 	since, refusedAt time.Time
 	lastResponse     func() string
+	// sentElsewhere is true if another node has sent a refused delivery since the latest refusal. It leaves the score
+	// alone, so that the next refusal is reported if only this node fails.
+	sentElsewhere bool
 }
 
 // needsOperator reports whether a delivery will probably wait until the account is fixed. An origin's own refusal is excluded.
@@ -56,6 +59,7 @@ func (f *partialFailure) record(c *Call, res *channels.Result, p progress, now t
 	}
 	if refused {
 		f.refusedAt, f.lastResponse = now, c.Response
+		f.sentElsewhere = false
 	}
 	switch _, counted := f.first[c.Address]; {
 	case !refused:
@@ -77,6 +81,9 @@ func (f *partialFailure) record(c *Call, res *channels.Result, p progress, now t
 func (f *partialFailure) describe(v *notifier.AccountView, now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.sentElsewhere {
+		return
+	}
 	if v.State == notifier.AccountWorking && !f.since.IsZero() && f.refusedAt.Sub(f.since) >= partialAfter && now.Sub(f.refusedAt) < partialLifetime {
 		v.State, v.Since, v.LastResponse = notifier.AccountPartlyFailing, f.since, f.lastResponse()
 	}

@@ -12,7 +12,7 @@ import (
 // DeliveryLoader returns a delivery's current state from the ledger.
 type DeliveryLoader func(context.Context, notifier.DeliveryID) (*notifier.Delivery, *notifier.DeliveryState, error)
 
-// CheckRefusals ends a partial failure if another node has sent one of its deliveries through this account, named name.
+// CheckRefusals stops reporting a partial failure if another node has sent one of its deliveries through the named account.
 // This node may get none of the retries, and would otherwise report the failure long after its fix. A send before this
 // node's last refusal proves nothing, because only this node may be failing.
 func (a *Account) CheckRefusals(ctx context.Context, name string, load DeliveryLoader, toLedgerTime func(time.Time) time.Time) {
@@ -24,7 +24,7 @@ func (a *Account) CheckRefusals(ctx context.Context, name string, load DeliveryL
 		}
 		last := d.Attempts[len(d.Attempts)-1]
 		if last.Outcome == notifier.OutcomeSent.String() && last.Account == name && d.EndedAt.After(toLedgerTime(refusedAt)) {
-			a.partial.forget(refusedAt)
+			a.partial.markSentElsewhere(refusedAt)
 			return
 		}
 	}
@@ -34,18 +34,15 @@ func (a *Account) CheckRefusals(ctx context.Context, name string, load DeliveryL
 func (f *partialFailure) listRefused() ([]notifier.DeliveryID, time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.since.IsZero() || time.Since(f.refusedAt) >= partialLifetime {
+	if f.since.IsZero() || f.sentElsewhere || time.Since(f.refusedAt) >= partialLifetime {
 		return nil, time.Time{}
 	}
 	return slices.Collect(maps.Values(f.first)), f.refusedAt
 }
 
-// forget ends the partial failure, unless a refusal has followed the one at refusedAt.
-func (f *partialFailure) forget(refusedAt time.Time) {
+// markSentElsewhere has no effect if a refusal has followed the one at refusedAt.
+func (f *partialFailure) markSentElsewhere(refusedAt time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.refusedAt.Equal(refusedAt) {
-		f.score.Store(0)
-		f.since = time.Time{}
-	}
+	f.sentElsewhere = f.refusedAt.Equal(refusedAt)
 }

@@ -48,6 +48,10 @@ func TestCheckRefusals(t *testing.T) {
 			if got := a.View(time.Now()).State; got != tc.want {
 				t.Errorf("%s: got %s, want %s", name, got, tc.want)
 			}
+			a.RecordResult(Call{Began: time.Now(), Transmitted: true, Response: func() string { return "401" }}, refused)
+			if got := a.View(time.Now()).State; got != notifier.AccountPartlyFailing {
+				t.Errorf("%s: got %s after another refusal on this node, want %s", name, got, notifier.AccountPartlyFailing)
+			}
 		})
 	}
 }

@@ -6,11 +6,14 @@ import (
 	"log"
 	"os"
 	"testing"
+
+	"github.com/notifier/notifier/internal/testkit/parallel"
 )
 
 func TestMain(m *testing.M) {
 	if err := os.Chdir(".."); err != nil {
 		log.Fatal(err)
 	}
+	parallel.Limit()
 	os.Exit(m.Run())
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit/parallel"
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
@@ -30,6 +31,7 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
+	parallel.Limit()
 	os.Exit(m.Run())
 }
 

@@ -7,7 +7,8 @@ import (
 	"strconv"
 )
 
-// maxTests keeps tests within the 200 connections of their shared Postgres server. Each ledger opens up to 12.
+// maxTests keeps tests within the 200 connections of their shared Postgres server. Each ledger opens up to 12. It also
+// keeps servers and processes from starving each other if the machine reports more CPUs than the tests may use.
 const maxTests = 8
 
 // Limit lowers the default of -parallel, which is the number of CPUs. Call it in TestMain, before m.Run. A value that

@@ -1,0 +1,12 @@
+package expo_test
+
+import (
+	"testing"
+
+	"github.com/notifier/notifier/internal/testkit/parallel"
+)
+
+func TestMain(m *testing.M) {
+	parallel.Limit()
+	m.Run()
+}

@@ -1,0 +1,12 @@
+package channels
+
+import (
+	"testing"
+
+	"github.com/notifier/notifier/internal/testkit/parallel"
+)
+
+func TestMain(m *testing.M) {
+	parallel.Limit()
+	m.Run()
+}

@@ -118,6 +118,17 @@ func TestMark_WriteAfterTheMark(t *testing.T) {
 	}
 }
 
+// Only retention explains a missing notification, and it deletes none on the day of its acceptance.
+func TestMark_SlowFailoverHidesNoLoss(t *testing.T) {
+	t.Parallel()
+	g := newGapTest(t)
+	acceptOne(t, g.ledger, "lost")
+	execSQL(t, g.url, `TRUNCATE notification`)
+	g.clockOffset.Store(int64(11 * time.Hour))
+	g.restart()
+	g.wantLossUntilResumed()
+}
+
 func TestMark_LaterWritesHideNoLoss(t *testing.T) {
 	t.Parallel()
 	g := newGapTest(t)

@@ -1,0 +1,38 @@
+package dashboard_test
+
+import (
+	"context"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier/dashboard"
+	"github.com/notifier/notifier/internal/engine/admin"
+)
+
+// searchResultSettler returns a fixed result for each search.
+type searchResultSettler struct {
+	dashboard.Settler
+	found admin.UnresolvedGroups
+}
+
+func (s searchResultSettler) SearchUnresolved(context.Context, string) (admin.UnresolvedGroups, error) {
+	return s.found, nil
+}
+
+func TestOverview_CountAfterAStoppedSearchIsALowerBound(t *testing.T) {
+	t.Parallel()
+	count := regexp.MustCompile(`(At least )?[\d,]+ deliveries need attention`)
+	now := time.Now()
+	for want, stoppedAt := range map[string]time.Time{
+		"1,207 deliveries need attention":          {},
+		"At least 1,207 deliveries need attention": now.Add(-48 * time.Hour),
+	} {
+		f := newIncidentFake(t, now)
+		cfg := f.config()
+		cfg.Settler = searchResultSettler{found: admin.UnresolvedGroups{Groups: f.toSettle, StoppedAt: stoppedAt}}
+		if got := count.FindString(newSite(cfg).get(t, "/?range=24h").text("main")); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

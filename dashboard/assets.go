@@ -54,7 +54,7 @@ func Assets() http.Handler {
 func (d *Dashboard) serveAsset(w http.ResponseWriter, r *http.Request, name string) {
 	file, ok := d.assets[name]
 	if !ok || r.Method != http.MethodGet && r.Method != http.MethodHead {
-		http.Error(w, "file not found", http.StatusNotFound)
+		writeTextError(w, http.StatusNotFound, "file not found")
 		return
 	}
 	w.Header().Set("Cache-Control", "no-cache")

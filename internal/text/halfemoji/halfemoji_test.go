@@ -19,6 +19,8 @@ func TestRepairData(t *testing.T) {
 		{"IDs around the data", `{"key":"\ud83d","data":{"to":"\ud83d"},"to":["\ud83d"]}`, `{"key":"\ud83d","data":{"to":"\ufffd"},"to":["\ud83d"]}`},
 		{"later syntax error", `{"data":{"a":"\ud83d",}}`, `{"data":{"a":"\ufffd",}}`},
 		{"Latin-1", `{"data":{"a":"Zo` + "\xeb" + `\ud83d"}}`, `{"data":{"a":"Zo` + "\xeb" + `\ufffd"}}`},
+		// Stopping at a duplicate would require storing every name, which is expensive in a large body.
+		{"after a duplicate name", `{"data":{"a":1,"a":"\ud83d"}}`, `{"data":{"a":1,"a":"\ufffd"}}`},
 		{name: "whole emoji", text: `{"data":{"a":"\ud83d\ude00"}}`},
 		{name: "Windows path", text: `{"data":{"a":"C:\\ud83d"}}`},
 		{name: "variable name", text: `{"data":{"a\ud83d":{"b\ud83d":1}}}`},

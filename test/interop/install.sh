@@ -10,7 +10,7 @@ has_module() { python3 -c "import $1" 2>/dev/null || /usr/bin/python3 -c "import
 
 # When run as root, install missing tools from Debian, except Go and Node, which are too old there.
 missing=()
-PATH=$PATH:/usr/sbin # for haproxy
+PATH=$PATH:/usr/sbin # for haproxy and nginx
 command -v haproxy >/dev/null || missing+=(haproxy)
 command -v python3 >/dev/null || missing+=(python3)
 command -v php >/dev/null || missing+=(php-cli)
@@ -37,6 +37,22 @@ cp package.json package-lock.json "$cache"
 ./redis.sh "$cache"
 ./mail_servers.sh "$cache"
 cd "$cache"
+
+# Debian's nginx is unpacked instead of installed, because its package starts a server on port 80.
+if [ ! -x nginx ]; then
+	if command -v nginx >/dev/null; then
+		ln -sfn "$(command -v nginx)" nginx
+	elif command -v apt-get >/dev/null; then
+		rm -rf nginx_*.deb nginx-package
+		download_nginx() { apt-get download -q -o APT::Sandbox::User=root nginx; }
+		{ download_nginx || { apt-get update -q && download_nginx; }; } >&2
+		dpkg --extract nginx_*.deb nginx-package
+		ln -sfn nginx-package/usr/sbin/nginx nginx
+	else
+		echo "make interop needs nginx, which is not on the PATH: install it and try again" >&2
+		exit 1
+	fi
+fi
 
 readonly mailpit=v1.33.1
 if [ "$(cat mailpit.version 2>/dev/null)" != "$mailpit" ]; then

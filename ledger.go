@@ -127,7 +127,8 @@ type Leased struct {
 	Tries int
 	// Maybe counts the attempts so far that may have arrived.
 	Maybe int
-	// Fails counts failed attempts and determines the backoff.
+	// Fails counts failed attempts and determines the backoff. It omits those whose
+	// backoff was shortened because the provider was down.
 	Fails int
 	// LeasedAt is when the ledger started the lease; it lasts Terms.Lease.
 	LeasedAt time.Time
@@ -313,7 +314,7 @@ type Swept struct {
 type Expiry struct {
 	// WaitReason is why the delivery was not due before it expired, or ReasonNone if it was due.
 	WaitReason Reason
-	// Fails counts the failed attempts.
+	// Fails counts the failed attempts, as [Leased.Fails] does.
 	Fails int
 	// Address is the value of the delivery's address.
 	Address string

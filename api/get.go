@@ -128,6 +128,6 @@ func (h *handler) serveMetrics(w *recorder, r *http.Request) error {
 	if _, err := h.authorize(r, calls.ReadMetrics); err != nil {
 		return err
 	}
-	h.cfg.Metrics.ServeHTTP(w, r)
+	serveWithLength(h.cfg.Metrics, w, r)
 	return nil
 }

@@ -43,6 +43,21 @@ func TestAdd_EvictsFromTheFullestAddress(t *testing.T) {
 	}
 }
 
+// Behind a proxy, all connections have one address, so its limit is reached first.
+func TestAdd_EvictsADiscardingConnectionAtTheAddressLimit(t *testing.T) {
+	t.Parallel()
+	ps := New()
+	ps.MaxPerAddress = 1
+	first, second := net.Pipe()
+	defer second.Close()
+	stalled := ps.Add(first)
+	stalled.SetStage(Discarding)
+	ps.Add(second)
+	if !stalled.WasEvicted() {
+		t.Error("the new connection did not evict the stalled one")
+	}
+}
+
 type addressedConn struct {
 	net.Conn
 	at  net.Addr

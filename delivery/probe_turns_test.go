@@ -155,6 +155,22 @@ func TestProbeTurns_RealOutage(t *testing.T) {
 	}
 }
 
+// A failed probe would fill the code's cooldown cap, which would then drop the retry.
+func TestProbeTurns_SparesACodeWithACooldown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := startQuietRun(t, withCampaign(t, quietOutage{
+			phases:      failFor(time.Minute, result500),
+			maxInFlight: 8,
+			traffic:     []messageStream{sendAt("campaign", 0, 40), sendAt("cooldown_code", 15*time.Second, 1)},
+		}))
+		r.play()
+		if got := r.countArrivals()["cooldown_code"]; got.lost > 0 {
+			t.Errorf("got %+v, want the code to arrive after the outage", got)
+		}
+	})
+}
+
 // Until a turn is offered, a search that finds a good probe leases no urgent delivery.
 func TestProbeTurns_SearchStopsEarlyWithoutATurn(t *testing.T) {
 	t.Parallel()

@@ -186,6 +186,13 @@ func TestRestore_WithoutHardLinks(t *testing.T) {
 			t.Fatal(got.failure)
 		}
 		d.wantRestored(t, path)
+		want, err := statOwner(path)
+		requireNoError(t, err)
+		for _, file := range listBeside(t, path, "before-restore-*/*") {
+			if got, err := statOwner(file); err != nil || got != want {
+				t.Errorf("%s belongs to %v (%v), want %v", file, got, err, want)
+			}
+		}
 	})
 }
 

@@ -97,6 +97,26 @@ func TestRestore_LinksAreRemovedOnceTheirDirectoryIsFixed(t *testing.T) {
 	}
 }
 
+// A later directory without links must not hide the error, or the work directory would be removed.
+func TestRestore_RepeatsAFailedRemovalBesideALaterDirectory(t *testing.T) {
+	t.Parallel()
+	if os.Geteuid() == 0 {
+		t.Skip("root can remove any file")
+	}
+	files := newLedgerFiles(t)
+	path := files.crash(t)
+	keptIn := restoreUntilKept(t, path, files.backup)
+	later := keptIn + "-later"
+	requireNoError(t, os.Mkdir(later, 0o700))
+	requireNoError(t, os.Chmod(keptIn, 0o500))
+	if _, err := Restore(t.Context(), path, bytes.NewReader(files.backup), nil); !errors.Is(err, os.ErrPermission) {
+		t.Errorf("got %v, want the removal's error", err)
+	}
+	requireNoError(t, os.Chmod(keptIn, 0o700))
+	requireNoError(t, os.Remove(later))
+	wantNoLinksAfterAStart(t, files, path)
+}
+
 func TestRestore_LinksThatAFailedRestoreLeftAreRemovedLater(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() == 0 {

@@ -23,6 +23,9 @@ func removeKilledRestore(ledger string) error {
 // removeKeptLinks removes each kept ledger that is a hard link to the live one. Its log becomes stale when a server starts,
 // and opening the kept ledger would then write that log's pages into the live one.
 func removeKeptLinks(ledger string) error {
+	if isMissing(ledger) {
+		return nil
+	}
 	dir := filepath.Dir(ledger)
 	entries, err := os.ReadDir(dir)
 	if err != nil {

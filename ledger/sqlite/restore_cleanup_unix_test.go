@@ -153,6 +153,20 @@ func TestOpen_RemovesLinksBesideUnreadableDirectories(t *testing.T) {
 	}
 }
 
+func TestRestore_MissingLedgerBesideAnUnreadableDirectory(t *testing.T) {
+	t.Parallel()
+	files := newLedgerFiles(t)
+	path := files.crash(t)
+	keptIn := restoreUntilKept(t, path, files.backup)
+	requireNoError(t, os.Remove(path))
+	requireNoError(t, os.Chmod(keptIn, 0))
+	mustRestore(t, path, files.backup)
+	requireNoError(t, os.Chmod(keptIn, 0o700))
+	if !files.isIn(keptIn) {
+		t.Error("the only copy of the old ledger changed")
+	}
+}
+
 func wantNoLinksAfterAStart(t *testing.T, files ledgerFiles, path string) {
 	t.Helper()
 	if got := files.describe(t, path); got != oldLedger {

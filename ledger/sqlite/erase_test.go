@@ -101,6 +101,10 @@ func TestScrub_BlocksWritesOnlyForShortReads(t *testing.T) {
 		l, err := Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"))
 		requireNoError(t, err)
 		defer l.Close()
+		requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
+			<-w.suppressions.loaded // the last of Open's background reads, which would count as a long one
+			return nil
+		}))
 		beginRead := func() (end func() error) {
 			tx, err := l.reads.BeginTx(t.Context(), nil)
 			requireNoError(t, err)

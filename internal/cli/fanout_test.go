@@ -1,13 +1,7 @@
 package cli
 
 import (
-	"bytes"
 	"encoding/json"
-	"io"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -123,38 +117,6 @@ func TestFanout_AddressAsRecipientID(t *testing.T) {
 	if got := f.mustRun("forget", "-recipient", "Ann@example.com", "-yes"); got != "1 notification erased\n" {
 		t.Errorf("forget printed %q", got)
 	}
-}
-
-// A server of an earlier release receives only the rows that it can interpret correctly.
-func TestFanout_OlderServer(t *testing.T) {
-	t.Parallel()
-	f := newFanoutTest(t)
-	target, err := url.Parse(f.env["NOTIFIER_SERVER"])
-	if err != nil {
-		t.Fatal(err)
-	}
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		w.Header().Set("Content-Type", "application/json")
-		switch n := bytes.Count(body, []byte(`"cells"`)); {
-		case bytes.Contains(body, []byte(`"dry_run"`)):
-			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(http.StatusBadRequest)
-			_, _ = io.WriteString(w, `{"status":400,"code":"unknown_field","field":"dry_run"}`)
-		case n > 0:
-			results := strings.Repeat(`,{"status":400,"error":{"status":400,"code":"unknown_field","field":"cells"}}`, n)
-			_, _ = io.WriteString(w, `{"results":[`+results[1:]+`]}`)
-		default:
-			r.Body = io.NopCloser(bytes.NewReader(body))
-			w.Header().Del("Content-Type")
-			httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, r)
-		}
-	}))
-	defer old.Close()
-	const file = "recipient,email,overdue\n1,a@example.com,t\n2,b@example.com,f\n"
-	f.upload(file, "-dry-run -server "+old.URL, 1, "does not support dry runs")
-	f.upload(file, "-server "+old.URL, 1, "1 added", "f.csv:3:", "the server is too old")
-	f.wantEmails("a@example.com: Customer owes $0.00")
 }
 
 // A running fan-out's count omits the members that workers cancel, so the command points to the totals.

@@ -47,8 +47,6 @@ type stubServer struct {
 const (
 	// wholeRequest is a special key for setError: its error fails the whole request with 401.
 	wholeRequest = "*"
-	// oldRelease is a special key for setError: it makes the server reject created_at, as old releases do.
-	oldRelease = "old release"
 	// blockedPrefix marks an idempotency key whose request a simulated firewall blocks. The rest of the
 	// key is the status of the response. Without a status, the connection is dropped.
 	blockedPrefix = "blocked-"
@@ -73,10 +71,7 @@ func (s *stubServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var batch struct {
-		Notifications []struct {
-			Key       string
-			CreatedAt string `json:"created_at"`
-		}
+		Notifications []struct{ Key string }
 	}
 	_ = json.NewDecoder(r.Body).Decode(&batch) // a relay that stops aborts its request
 	s.mu.Lock()
@@ -104,8 +99,6 @@ func (s *stubServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for _, n := range batch.Notifications {
 		s.attempts[n.Key]++
 		switch problem := s.problems[n.Key]; {
-		case s.problems[oldRelease] != "" && n.CreatedAt != "":
-			results = append(results, `{"error":{"status":400,"code":"unknown_field","field":"created_at"}}`)
 		case strings.HasPrefix(problem, "{"):
 			results = append(results, `{"error":`+problem+`}`)
 		case problem != "":

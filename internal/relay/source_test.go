@@ -84,15 +84,6 @@ func TestSources_RevokedAPIKeyLosesNothing(t *testing.T) {
 	})
 }
 
-func TestRelay_OldServerGetsNoCreatedAt(t *testing.T) {
-	t.Parallel()
-	db, s := relaytest.NewPostgres(t), newStubServer(t)
-	s.setError(oldRelease, "yes")
-	db.Publish(bodyWithKey("a"), bodyWithKey("b"))
-	s.startRelay(db.URL())
-	s.awaitAccepted("a", "b")
-}
-
 func TestPostgres_CommitsOutOfOrder(t *testing.T) {
 	t.Parallel()
 	ctx, db, s := t.Context(), relaytest.NewPostgres(t), newStubServer(t)

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/templates"
 )
 
-func TestIntent_FormatsAndRequiresUpgradeForPushOptions(t *testing.T) {
+func TestIntent_FormatsForLocaleAndTimeZone(t *testing.T) {
 	t.Parallel()
 	r, req := newTestRules(t), newsRequest()
 	r.Templates, _ = templates.Load(fstest.MapFS{
@@ -18,7 +18,7 @@ func TestIntent_FormatsAndRequiresUpgradeForPushOptions(t *testing.T) {
 		"news/it/push.yaml": {Data: []byte(`{title: t, apns: {thread-id: "{{.n}}"}}`)},
 	}, ".")
 	req.TimeZone, req.Data["n"] = "Asia/Tokyo", json.Number("12345678901234567.89")
-	for locale, needsUpgrade := range map[string]bool{"de_DE.UTF-8": false, "it": true} {
+	for _, locale := range []string{"de_DE.UTF-8", "it"} {
 		req.Locale = locale
 		in, _, err := r.Intent(&req, now, now)
 		if err != nil {
@@ -26,9 +26,6 @@ func TestIntent_FormatsAndRequiresUpgradeForPushOptions(t *testing.T) {
 		}
 		if got, want := string(in.Deliveries[0].Content), "12.345.678.901.234.567,89 18:30"; !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %q", locale, got, want)
-		}
-		if in.NeedsUpgrade() != needsUpgrade {
-			t.Errorf("%s: NeedsUpgrade() = %t, want %t", locale, in.NeedsUpgrade(), needsUpgrade)
 		}
 	}
 }

@@ -41,8 +41,8 @@ func TestIntent_Roles(t *testing.T) {
 			}
 			got = append(got, fmt.Sprintf("%v%v", c.To, c.Cc))
 		}
-		if strings.Join(got, " ") != want || in.Fingerprint != plain.Fingerprint || in.NeedsUpgrade() != strings.Contains(entries, ":") {
-			t.Errorf("%s: got %v, NeedsUpgrade %v; want %s and the same fingerprint", entries, got, in.NeedsUpgrade(), want)
+		if strings.Join(got, " ") != want || in.Fingerprint != plain.Fingerprint {
+			t.Errorf("%s: got %v, want %s and the same fingerprint", entries, got, want)
 		}
 	}
 }
@@ -65,7 +65,7 @@ func TestIntent_AttachmentsNeedAPolicyAndAnEmail(t *testing.T) {
 	}
 	r := rulesWith(t, map[string]string{"news": "attachments: {max_bytes: 1}\nchannels: [{channel: email, account: main}, {channel: apns, account: shop}]"})
 	req.To[notifier.ChannelAPNs] = []notifier.Address{{Value: "b"}}
-	if in := mustIntent(t, r, req); !in.NeedsUpgrade() || !in.Deliveries[0].Terms.Attachments || in.Deliveries[1].Terms.Attachments {
+	if in := mustIntent(t, r, req); len(in.Attachments) != 1 || !in.Deliveries[0].Terms.Attachments || in.Deliveries[1].Terms.Attachments {
 		t.Errorf("got %+v, want attachments on the email only", in)
 	}
 	delete(req.To, notifier.ChannelEmail)

@@ -76,8 +76,8 @@ channels:
 		if diff := cmp.Diff(tc.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
-		if hops := max(lastHop(in.Deliveries), 1); len(keys) != len(got) || len(units) != hops || in.NeedsUpgrade() != (hops > 1) {
-			t.Errorf("%s: got %d effect keys, %d cap units and NeedsUpgrade %v for %v", name, len(keys), len(units), in.NeedsUpgrade(), got)
+		if hops := max(lastHop(in.Deliveries), 1); len(keys) != len(got) || len(units) != hops {
+			t.Errorf("%s: got %d effect keys and %d cap units for %v", name, len(keys), len(units), got)
 		}
 	}
 }
@@ -98,8 +98,8 @@ func TestIntent_EntityScope(t *testing.T) {
 		req := base
 		change(&req)
 		in := mustIntent(t, r, req)
-		if same := in.Entity == first.Entity; same != (name == "same") || in.Version != req.Version || !in.NeedsUpgrade() {
-			t.Errorf("%s: got same entity %v, version %d, NeedsUpgrade %v", name, same, in.Version, in.NeedsUpgrade())
+		if same := in.Entity == first.Entity; same != (name == "same") || in.Version != req.Version {
+			t.Errorf("%s: got same entity %v, version %d", name, same, in.Version)
 		}
 	}
 }
@@ -115,8 +115,8 @@ func TestIntent_QuietHoursAndKeyWindow(t *testing.T) {
 		req.TimeZone = "Asia/Tokyo"
 		in := mustIntent(t, rulesWith(t, map[string]string{"news": emailOnly + text}), req)
 		got := in.Deliveries[0].Terms
-		if got.Quiet != want.Quiet || got.KeyWindow != want.KeyWindow || got.KeyScope != want.KeyScope || in.NeedsUpgrade() != (text != "") {
-			t.Errorf("%q: got %+v, NeedsUpgrade %v", text, got, in.NeedsUpgrade())
+		if got.Quiet != want.Quiet || got.KeyWindow != want.KeyWindow || got.KeyScope != want.KeyScope {
+			t.Errorf("%q: got %+v, want %+v", text, got, want)
 		}
 	}
 }

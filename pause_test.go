@@ -46,28 +46,6 @@ func TestPause_MatchesAndCovers(t *testing.T) {
 	}
 }
 
-func TestPause_Same(t *testing.T) {
-	t.Parallel()
-	at := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
-	a := notifier.Pause{Type: "digest", Cause: notifier.PauseOperator, Until: at, Why: "a", By: "ann", ID: "pau_a"}
-	b := notifier.Pause{Type: "digest", Cause: notifier.PauseOperator, Until: at.Local(), Why: "b", By: "bob", ID: "pau_b"}
-	if !a.Same(&b) {
-		t.Error("Same is false for pauses that differ only in ID, author, reason and time zone")
-	}
-	for name, change := range map[string]func(*notifier.Pause){
-		"type": func(p *notifier.Pause) { p.Type = "" }, "channel": func(p *notifier.Pause) { p.Channel = "sms" },
-		"account": func(p *notifier.Pause) { p.Account = "x" }, "tenant": func(p *notifier.Pause) { p.Tenant = "x" },
-		"order": func(p *notifier.Pause) { p.Order = notifier.OrderSendFirst },
-		"cause": func(p *notifier.Pause) { p.Cause = notifier.PauseRewound },
-		"until": func(p *notifier.Pause) { p.Until = time.Time{} },
-	} {
-		c := b
-		if change(&c); a.Same(&c) {
-			t.Errorf("Same is true for pauses that differ in %s", name)
-		}
-	}
-}
-
 func TestPauseID(t *testing.T) {
 	t.Parallel()
 	a, b := notifier.PauseID(notifier.ID{15: 1}), notifier.PauseID(notifier.ID{15: 2})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
 // allZones lists the time zones that ship with the Go toolchain.
@@ -32,8 +33,8 @@ func allZones(t *testing.T) (names []string) {
 func TestQuietHours_MatchesSearchAroundTransitions(t *testing.T) {
 	t.Parallel()
 	for _, name := range allZones(t) {
-		if err := notifier.CheckTimeZone(name); err != nil {
-			t.Fatal(err)
+		if _, ok := timestamp.NamedZone(name); !ok {
+			t.Fatalf("%s was rejected", name)
 		}
 		zone, err := time.LoadLocation(name)
 		if err != nil {
@@ -77,11 +78,16 @@ func checkAgainstBruteForce(t *testing.T, q notifier.QuietHours, transition time
 	}
 }
 
-func TestCheckTimeZone_RejectsInvalidNames(t *testing.T) {
+func TestQuietHours_InvalidZoneIsUTC(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"", "Local", "localtime", "right/UTC", "Europe", "Europe//Paris", "./UTC", "+01:00", "Paris"} {
-		if notifier.CheckTimeZone(name) == nil {
+		if _, ok := timestamp.NamedZone(name); ok {
 			t.Errorf("%q was accepted", name)
+		}
+		q := notifier.QuietHours{From: 22 * 60, To: 7 * 60, Zone: name}
+		got := q.NextAllowed(time.Date(2026, 12, 1, 23, 0, 0, 0, time.UTC))
+		if want := time.Date(2026, 12, 2, 7, 0, 0, 0, time.UTC); !got.Equal(want) {
+			t.Errorf("%q: got %v, want %v", name, got, want)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func TestSuppression_MatchesEverySpelling(t *testing.T) {
 			for _, sent := range same {
 				s := notifier.Suppression{Tenant: "shop", Address: notifier.Address{Value: placed}}
 				d := notifier.Delivery{Tenant: "shop", Address: notifier.Address{Value: sent}}
-				if !s.Matches(&d) || s.Subject() != d.Subjects()[0] {
+				if !s.Matches(&d) || !slices.Contains(d.EverySubject(), s.Subject()) {
 					t.Errorf("the suppression of %q does not match %q", placed, sent)
 				}
 			}

@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"os"
@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/notifier/notifier/internal/engine/store"
 )
 
 type transition struct{ number, method, changes string }
@@ -32,11 +34,11 @@ func TestTransitions_MatchDocs(t *testing.T) {
 	if len(want) == 0 || !slices.Equal(got, want) {
 		t.Errorf("the package comment has\n%q\nbut ARCHITECTURE.md has\n%q", got, want)
 	}
+	database := reflect.TypeFor[store.Database]()
 	methods := map[string]bool{}
-	for _, of := range []reflect.Type{reflect.TypeFor[Ledger](), reflect.TypeFor[Redriver]()} {
-		for i := range of.NumMethod() {
-			methods[strings.ToLower(of.Method(i).Name)] = true
-		}
+	for i := range database.NumMethod() {
+		// Operator actions, such as CancelMany, take a batch.
+		methods[strings.ToLower(strings.TrimSuffix(database.Method(i).Name, "Many"))] = true
 	}
 	for _, one := range got {
 		if !methods[one.method] {

@@ -64,11 +64,11 @@ func (m *fakeLooker) Pages(_ context.Context, number int, in Range, n int) (page
 	return pages, nil
 }
 
-func (m *fakeLooker) Accepted(_ context.Context, at []int64) (ids []notifier.ID, err error) {
+func (m *fakeLooker) Accepted(_ context.Context, at []int64) (ids []notifier.ID, scanned int, err error) {
 	for _, ms := range at {
 		ids = append(ids, Lowest(ms))
 	}
-	return ids, nil
+	return ids, len(ids), nil
 }
 
 func (m *fakeLooker) Read(_ context.Context, ids []notifier.ID) (seen []Seen, err error) {
@@ -204,7 +204,7 @@ const crowdSize = 1000
 
 func (m *crowdedLooker) FilterAccepted(ctx context.Context, at []int64) ([]notifier.ID, int, error) {
 	m.scanned += crowdSize * len(at)
-	ids, err := m.Accepted(ctx, at)
+	ids, _, err := m.Accepted(ctx, at)
 	return ids, crowdSize * len(at), err
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/action"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
@@ -51,7 +52,7 @@ func TestMigrate_FromBeforeOperatorActions(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if made, err := l.Redrive(t.Context(), "shop", notifier.Redrive{ID: id, By: "ann"}); err != nil || made.ID.Ordinal != 1 {
+	if made, err := action.Only(l.RedriveMany(t.Context(), "shop", []notifier.DeliveryID{id}, notifier.Redrive{By: "ann"})); err != nil || made.ID.Ordinal != 1 {
 		t.Errorf("redrive: got %+v, %v, want the second delivery", made, err)
 	}
 	checkInvariants(t, l)

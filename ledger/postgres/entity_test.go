@@ -23,11 +23,11 @@ func TestAdmit_WaitsForPermitOfEarlierRelease(t *testing.T) {
 		if err != nil || len(leased) != 1 {
 			t.Fatalf("lease: got %v, %v", leased, err)
 		}
-		reason, err := l.Admit(t.Context(), &leased[0].Delivery)
+		reasons, err := l.AdmitAll(t.Context(), []*notifier.Delivery{&leased[0].Delivery})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return reason
+		return reasons[0]
 	}
 	acceptAndAdmit("older", 1)
 	execSQL(t, url, `UPDATE q SET status = 2, permit_fence = fence, leased_at = now() - interval '5 minutes', lease_until = now() + interval '7 minutes'`)

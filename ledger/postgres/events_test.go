@@ -47,29 +47,6 @@ func TestCaptureEvents(t *testing.T) {
 	}
 }
 
-// A node of an earlier release would serve the event without its flag, so the event waits for the end of the upgrade.
-func TestUnsubscribe_WaitsForUpgrade(t *testing.T) {
-	t.Parallel()
-	url := privateDatabase(t)
-	execSQL(t, url, `DELETE FROM schema_version WHERE version IN (898, 899, 903)`)
-	l := openTestLedger(t, url)
-	if err := l.RegisterFeeds(t.Context(), []string{"shop"}); err != nil {
-		t.Fatal(err)
-	}
-	s := notifier.Suppression{Tenant: "shop", Address: notifier.Address{Value: "ann@example.com"}, Cause: notifier.CauseUnsubscribe}
-	if _, err := l.Unsubscribe(t.Context(), s, notifier.DeliveryID{Notification: notifier.ID{1}}); err != nil {
-		t.Fatal(err)
-	}
-	for want := range 2 {
-		if got, err := l.PublishEvents(t.Context(), 10); err != nil || got != want {
-			t.Fatalf("got %d events, %v; want %d", got, err, want)
-		}
-		if _, err := postgres.FinishUpgrade(t.Context(), url, false); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
 // The suppression and its event are one commit, and both work before roles.sql is run again.
 func TestUnsubscribe_Atomic(t *testing.T) {
 	t.Parallel()

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/action"
 	"github.com/notifier/notifier/internal/storage/usage"
 	"github.com/notifier/notifier/ledger/postgres"
 )
@@ -49,7 +50,7 @@ func (h *heldDay) enforce(elapsed time.Duration, want ...string) (calls int) {
 	h.clock.add(elapsed)
 	// A sweep would also create a week of partitions, which is slow.
 	execSQL(h.t, h.url, `DELETE FROM idem WHERE keep_until <= '`+h.clock.now().Format(time.RFC3339Nano)+`'`)
-	_, err := h.Drop(h.t.Context(), heldRetention)
+	_, _, err := h.TryDrop(h.t.Context(), heldRetention)
 	for more := true; more && err == nil; calls++ {
 		more, err = h.ExpireRecords(h.t.Context(), heldRetention)
 	}
@@ -89,7 +90,7 @@ func TestExpireRecords_HeldDay(t *testing.T) {
 	leaseAndComplete(t, h.Ledger, 1)
 	h.accept("reminder", 100*oneDay, oneDay)
 	cancelled := h.accept("cancelled", 80*oneDay, oneDay)
-	if _, err := h.CancelFor(t.Context(), "shop", []notifier.DeliveryID{cancelled}, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "app"}); err != nil {
+	if _, err := h.CancelMany(t.Context(), "shop", []notifier.DeliveryID{cancelled}, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "app"}); err != nil {
 		t.Fatal(err)
 	}
 	h.index()
@@ -149,7 +150,7 @@ func TestExpireRecords_KeepsRedrives(t *testing.T) {
 	if err := tx.Rollback(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := h.Redrive(t.Context(), "shop", notifier.Redrive{ID: notifier.DeliveryID{Notification: page.IDs[0]}, ExpiresAt: h.clock.now().Add(10 * oneDay)}); err != nil {
+	if _, err := action.Only(h.RedriveMany(t.Context(), "shop", []notifier.DeliveryID{{Notification: page.IDs[0]}}, notifier.Redrive{ExpiresAt: h.clock.now().Add(10 * oneDay)})); err != nil {
 		t.Fatal(err)
 	}
 	h.enforce(2*oneDay, "reminder", "dead")

@@ -49,11 +49,11 @@ func TestDrop_KeepsYesterday(t *testing.T) {
 	first := pastMidnight()
 	l := openTestLedger(t, privateDatabase(t), postgres.WithClock(func() time.Time { return first.AddDate(0, 0, int(days.Load())) }))
 	days.Store(1)
-	if dropped, err := l.Drop(t.Context(), 0); err != nil || len(dropped) > 0 {
+	if dropped, _, err := l.TryDrop(t.Context(), 0); err != nil || len(dropped) > 0 {
 		t.Fatalf("a day later, Drop returned %v, %v; want nothing dropped", dropped, err)
 	}
 	days.Store(2)
-	if dropped, err := l.Drop(t.Context(), 0); err != nil || len(dropped) == 0 {
+	if dropped, _, err := l.TryDrop(t.Context(), 0); err != nil || len(dropped) == 0 {
 		t.Errorf("two days later, Drop returned %v, %v; want the day dropped", dropped, err)
 	}
 }

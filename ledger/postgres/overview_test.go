@@ -102,7 +102,7 @@ func TestTallies_WithoutPrivileges(t *testing.T) {
 	if got := sumTallies(t, l); got != 0 {
 		t.Errorf("got %d, want nothing", got)
 	}
-	if _, err := l.Drop(t.Context(), 24*time.Hour); err != nil {
+	if _, _, err := l.TryDrop(t.Context(), 24*time.Hour); err != nil {
 		t.Error(err)
 	}
 }
@@ -124,7 +124,7 @@ func TestTallies_EndWithTheRecords(t *testing.T) {
 	if got := sumTallies(t, l); got != 12 {
 		t.Errorf("got %d, want 12", got)
 	}
-	if dropped, err := l.Drop(t.Context(), 90*24*time.Hour); err != nil || len(dropped) == 0 {
+	if dropped, _, err := l.TryDrop(t.Context(), 90*24*time.Hour); err != nil || len(dropped) == 0 {
 		t.Fatalf("drop: got %v, %v; want the day of the first", dropped, err)
 	}
 	if got := sumTallies(t, l); got != 7 {

@@ -37,7 +37,7 @@ func TestPlans_EmptyPartitions(t *testing.T) {
 	if _, err := other.Renew(t.Context(), "me", holds); err != nil { // this node has not cached the lanes
 		t.Fatal(err)
 	}
-	if _, err := other.Cancel(t.Context(), "shop", ids, notifier.ReasonCaller); err != nil {
+	if _, err := other.CancelMany(t.Context(), "shop", ids, notifier.Cancellation{Reason: notifier.ReasonCaller}); err != nil {
 		t.Fatal(err)
 	}
 	log, err := server.Log()

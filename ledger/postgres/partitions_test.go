@@ -77,7 +77,7 @@ func TestPartitions_OtherDaysAreNotOpened(t *testing.T) {
 			return fmt.Errorf("got %w, want it not found", err)
 		}},
 		{"cancel", func() error {
-			_, err := l.Cancel(t.Context(), "shop", []notifier.DeliveryID{leased[2].ID}, notifier.ReasonCaller)
+			_, err := l.CancelMany(t.Context(), "shop", []notifier.DeliveryID{leased[2].ID}, notifier.Cancellation{Reason: notifier.ReasonCaller})
 			return err
 		}},
 		{"read a delivery", func() error { _, _, err := l.Delivery(t.Context(), leased[0].ID); return err }},

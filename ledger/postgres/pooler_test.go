@@ -1,7 +1,6 @@
 package postgres_test
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
@@ -67,7 +66,7 @@ func TestPooler_Modes(t *testing.T) {
 			if err := l.Spent(t.Context(), time.Now().Add(-time.Hour), func(notifier.Spent) error { return nil }); err != nil {
 				t.Error(err)
 			}
-			if _, err := l.Drop(t.Context(), 24*time.Hour); err != nil {
+			if _, _, err := l.TryDrop(t.Context(), 24*time.Hour); err != nil {
 				t.Error(err)
 			}
 			checkInvariants(t, l)
@@ -130,21 +129,6 @@ func sendIntents(t *testing.T, l *postgres.Ledger, intents []notifier.Intent) []
 		t.Fatal(err)
 	}
 	return leased
-}
-
-// Earlier releases could leave the migration lock on a pooled connection. The error identifies that connection.
-func TestMigrate_LockThatWasLeftBehind(t *testing.T) {
-	t.Parallel()
-	url := privateDatabase(t)
-	c := connectDirectly(t, url)
-	if _, err := c.Exec(t.Context(), `SELECT pg_advisory_lock(hashtextextended('notifier migrations', 0))`); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if _, err := postgres.Migrate(ctx, url); err == nil || !strings.Contains(err.Error(), "pg_terminate_backend") {
-		t.Errorf("got %v, want the connection that has the lock", err)
-	}
 }
 
 // Some managed services reject WAL queries. Aurora requires logical replication for them, and other

@@ -271,7 +271,7 @@ func TestPlans_ReceiptsOnAnalyzedEmptyPartitions(t *testing.T) {
 		if _, err := l.StoredDelivery(t.Context(), "shop", sent[0].ID); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := l.AdvanceRoute(t.Context(), sent[0].ID.Notification, route.Options{Reopen: true}); err != nil {
+		if _, err := l.AdvanceRoutes(t.Context(), []notifier.ID{sent[0].ID.Notification}, route.Options{Reopen: true}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -40,7 +40,7 @@ func TestAccept_RaceAcrossMidnight(t *testing.T) {
 		var all sync.WaitGroup
 		for _, l := range nodes {
 			all.Go(func() {
-				names, err := l.Drop(t.Context(), 0)
+				names, _, err := l.TryDrop(t.Context(), 0)
 				if err != nil {
 					t.Errorf("drop: %v", err)
 				}
@@ -69,7 +69,7 @@ func TestAccept_RaceAcrossMidnight(t *testing.T) {
 	}
 	t.Logf("%d pairs over %d midnights: the copy before it was first %d times, the one after it %d times; %d partitions were dropped meanwhile",
 		day*callers*batch, day, firsts[0].Load(), firsts[1].Load(), dropped.Load())
-	if _, err := nodes[1].Drop(t.Context(), 0); err != nil { // a busy table may have left a day half dropped
+	if _, _, err := nodes[1].TryDrop(t.Context(), 0); err != nil { // a busy table may have left a day half dropped
 		t.Fatal(err)
 	}
 	checkInvariants(t, nodes[1])
@@ -149,7 +149,7 @@ func TestDrop_KeepsUnexpiredKeys(t *testing.T) {
 		for _, n := range nodes {
 			all.Go(func() {
 				// Both nodes drop partitions and delete keys during the replays.
-				names, err := n.Drop(t.Context(), 0)
+				names, _, err := n.TryDrop(t.Context(), 0)
 				if err != nil {
 					t.Errorf("drop: %v", err)
 				}
@@ -169,7 +169,7 @@ func TestDrop_KeepsUnexpiredKeys(t *testing.T) {
 		}
 		leaseAndComplete(t, nodes[1], 1)
 	}
-	last, err := nodes[0].Drop(t.Context(), 0)
+	last, _, err := nodes[0].TryDrop(t.Context(), 0)
 	if err != nil {
 		t.Fatal(err)
 	}

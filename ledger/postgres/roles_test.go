@@ -192,7 +192,7 @@ func TestRoles_NewPartitionsNeedNoGrant(t *testing.T) {
 		t.Errorf("read from a new partition: got %+v, %v", n, err)
 	}
 	clock.Add(40 * 24 * time.Hour)
-	dropped, err := l.Drop(t.Context(), 60*24*time.Hour)
+	dropped, _, err := l.TryDrop(t.Context(), 60*24*time.Hour)
 	if err != nil || len(dropped) == 0 {
 		t.Errorf("drop: got %v, %v; want the first days dropped", dropped, err)
 	}

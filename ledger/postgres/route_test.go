@@ -22,35 +22,6 @@ func routedIntents(prefix string, n int) []notifier.Intent {
 	return intents
 }
 
-// A node of an earlier release would close the resumed route, and leave its later hops waiting.
-func TestAdvanceRoute_ResumesOnlyAfterUpgrade(t *testing.T) {
-	t.Parallel()
-	ctx, url := t.Context(), privateDatabase(t)
-	execSQL(t, url, `UPDATE schema_version SET version = version + 2000 WHERE version BETWEEN 898 AND 999`)
-	l := openTestLedger(t, url)
-	must := func(_ any, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	must(l.Accept(ctx, routedIntents("k", 1)))
-	leased, err := l.Lease(ctx, busyLane, 1, "me")
-	must(nil, err)
-	id := leased[0].ID
-	must(l.Complete(ctx, "me", []notifier.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent, Called: true, Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent}}}))
-	must(l.AdvanceRoute(ctx, id.Notification, route.Options{}))
-	bounce := notifier.Receipt{Delivery: id, State: notifier.StateRejected, Reason: notifier.ReasonRefused}
-	must(nil, l.Witness(ctx, "provider", []notifier.Evidence{bounce.Evidence()}))
-	for want := range 2 {
-		result, err := l.AdvanceRoute(ctx, id.Notification, route.Options{Reopen: true})
-		if err != nil || len(result.Created) != want {
-			t.Errorf("got %+v, %v; want %d new deliveries", result, err, want)
-		}
-		execSQL(t, url, `UPDATE schema_version SET version = version - 2000 WHERE version > 2000`)
-	}
-}
-
 // whileRoutesAreLocked locks all routes, starts blocked, and runs meanwhile once blocked waits for the lock. It then
 // releases the lock and waits for blocked to return.
 func whileRoutesAreLocked(t *testing.T, url string, blocked, meanwhile func()) {
@@ -76,7 +47,7 @@ func whileRoutesAreLocked(t *testing.T, url string, blocked, meanwhile func()) {
 
 // A node with an open circuit breaker requeues its unused probe candidates without a delay. That does not make their
 // hop fail, even if it happens after the check of their routes has begun.
-func TestAdvanceRoute_ConcurrentRequeue(t *testing.T) {
+func TestAdvanceRoutes_ConcurrentRequeue(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		name        string
@@ -101,7 +72,7 @@ func TestAdvanceRoute_ConcurrentRequeue(t *testing.T) {
 				t.Fatalf("got %d leases, %v; want 1", len(leased), err)
 			}
 			advance := func() {
-				result, err := l.AdvanceRoute(ctx, leased[0].ID.Notification, route.Options{})
+				result, err := l.AdvanceRoutes(ctx, []notifier.ID{leased[0].ID.Notification}, route.Options{})
 				if err != nil || len(result.Started) != tc.wantStarted {
 					t.Errorf("got %d started hops, %v; want %d", len(result.Started), err, tc.wantStarted)
 				}

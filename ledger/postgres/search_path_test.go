@@ -37,9 +37,6 @@ func TestSearchPath_LedgerOutsidePublic(t *testing.T) {
 	if _, err := postgres.Migrate(t.Context(), owner); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := postgres.FinishUpgrade(t.Context(), owner, false); err != nil {
-		t.Fatal(err)
-	}
 	// An existing ledger takes precedence over an earlier schema on the path.
 	captureEvents(t, database+"&search_path=public,%22My-Ledger%22", true)
 	node := nodeRoleURL(t, database) + parameter

@@ -170,7 +170,7 @@ func TestDirectory_EndsWithTheRecords(t *testing.T) {
 	}
 	clock.skew = 0
 	acceptAndComplete(t, l, "bob", notifier.StateSent)
-	if dropped, err := l.Drop(t.Context(), 24*time.Hour); err != nil || len(dropped) == 0 {
+	if dropped, _, err := l.TryDrop(t.Context(), 24*time.Hour); err != nil || len(dropped) == 0 {
 		t.Fatalf("drop: got %v, %v; want the day of the first", dropped, err)
 	}
 	if n := listed(); n != 0 {

@@ -222,7 +222,7 @@ func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
 		t.Fatalf("got %+v, %v, want two replays", got, err)
 	}
 	after(2*day, open[0].ID)
-	_, err = l.CancelFor(t.Context(), "shop", []notifier.DeliveryID{{Notification: open[0].ID}}, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
+	_, err = l.CancelMany(t.Context(), "shop", []notifier.DeliveryID{{Notification: open[0].ID}}, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
 	requireNoError(t, err)
 	after(2 * day)
 	for _, table := range []string{"idem", "notification", "delivery", "outcome", "evidence", "attachment", "tally", "retention_deferred"} {

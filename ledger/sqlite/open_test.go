@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/action"
 )
 
 func TestOpen_FilesArePrivate(t *testing.T) {
@@ -177,7 +178,7 @@ func runAllTransitions(t *testing.T, l *Ledger) {
 	requireNoError(t, err)
 	_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: second, State: notifier.StateSent}, {Hold: second, State: notifier.StateSent}})
 	requireNoError(t, err)
-	_, err = l.Cancel(t.Context(), "shop", []notifier.DeliveryID{first.ID, second.ID}, notifier.ReasonCaller)
+	_, err = l.CancelMany(t.Context(), "shop", []notifier.DeliveryID{first.ID, second.ID}, notifier.Cancellation{Reason: notifier.ReasonCaller})
 	requireNoError(t, err)
 	_, err = l.Sweep(t.Context(), 10, true)
 	requireNoError(t, err)
@@ -205,11 +206,11 @@ func runOperatorActions(t *testing.T, l *Ledger) notifier.Redriven {
 		requireNoError(t, err)
 	}
 	by := notifier.Cancellation{Reason: notifier.ReasonOperator, By: "ann"}
-	_, err = l.Resolve(t.Context(), "shop", notifier.Resolution{ID: notifier.DeliveryID{Notification: s[1].ID}, Force: true})
+	_, err = action.Only(l.ResolveMany(t.Context(), "shop", []notifier.DeliveryID{{Notification: s[1].ID}}, notifier.Resolution{Force: true}))
 	requireNoError(t, err)
-	made, err := l.Redrive(t.Context(), "shop", notifier.Redrive{ID: notifier.DeliveryID{Notification: s[0].ID}})
+	made, err := action.Only(l.RedriveMany(t.Context(), "shop", []notifier.DeliveryID{{Notification: s[0].ID}}, notifier.Redrive{}))
 	requireNoError(t, err)
-	_, err = l.CancelFor(t.Context(), "shop", []notifier.DeliveryID{made.ID}, by)
+	_, err = l.CancelMany(t.Context(), "shop", []notifier.DeliveryID{made.ID}, by)
 	requireNoError(t, err)
 	return made
 }

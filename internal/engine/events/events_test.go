@@ -47,7 +47,7 @@ func cancelNotification(t *testing.T, l *sqlite.Ledger, tenant, key string) {
 	stored, err := l.Accept(t.Context(), []notifier.Intent{{Tenant: tenant, Key: key, Type: "note", Order: notifier.OrderSendFirst, KeepFor: time.Hour,
 		Deliveries: []notifier.Delivery{{Lane: notifier.Lane{Channel: notifier.ChannelSMS, Account: "main", Priority: notifier.PriorityNormal}}}}})
 	mustSucceed(t, err)
-	_, err = l.Cancel(t.Context(), tenant, []notifier.DeliveryID{{Notification: stored[0].ID}}, notifier.ReasonCaller)
+	_, err = l.CancelMany(t.Context(), tenant, []notifier.DeliveryID{{Notification: stored[0].ID}}, notifier.Cancellation{Reason: notifier.ReasonCaller})
 	mustSucceed(t, err)
 }
 

@@ -125,7 +125,7 @@ func TestDeploy_ANodeRunsUnderItsRole(t *testing.T) {
 	if _, stderr, code := runToExit(bin, owner, "migrate"); code != 0 {
 		t.Errorf("migrate as a node where there is nothing to do: got exit code %d, %s", code, stderr)
 	}
-	older := exec.Command(servertest.Program(t, "psql"), string(ledger[0]), "-v", "ON_ERROR_STOP=1", "-c", "DELETE FROM schema_version WHERE version = (SELECT max(version) FROM schema_version WHERE version < 898)")
+	older := exec.Command(servertest.Program(t, "psql"), string(ledger[0]), "-v", "ON_ERROR_STOP=1", "-c", "DELETE FROM schema_version WHERE version = (SELECT max(version) FROM schema_version)")
 	if out, err := older.CombinedOutput(); err != nil {
 		t.Fatalf("take the schema back: %v\n%s", err, out)
 	}

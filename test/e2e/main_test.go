@@ -33,8 +33,8 @@
 //     a drill, three nodes and a real Prometheus. Only "make drill" runs it.
 //   - day: an installation with a long history stays correct, private, quiet and fast on an
 //     ordinary day. The fixture is a day, and the target is "make day".
-//   - upgrade: nodes of earlier releases are replaced under load. The fixture is an upgrade, a
-//     cluster of old binaries. Only "make upgrade" runs it.
+//   - upgrade: nodes of the previous release are replaced under load, and rolled back. The fixture
+//     is an upgrade, a cluster with both binaries. Only "make upgrade" runs it.
 //   - statusz: /statusz fails while messages do not arrive, and recovers afterwards, with servers
 //     on both ledgers. Only "make thorough" runs it.
 //   - docs: the manual's commands work in a terminal, and its reference pages are complete.

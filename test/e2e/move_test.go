@@ -219,7 +219,7 @@ func TestMove_BadInput(t *testing.T) {
 	testkit.WriteFiles(t, embedded, map[string]string{"notifier.db": "", "notes.txt": strings.Repeat("text ", 100)})
 	from := "sqlite:" + embedded
 	expectExit(t, shared, 2, "must be sqlite:FILE", "migrate", "-from", "notifier.db")
-	expectExit(t, shared, 2, "cannot be combined", "migrate", "-from", from, "-finish")
+	expectExit(t, shared, 2, "cannot be combined", "migrate", "-from", from, "-events")
 	expectExit(t, shared, 2, "cannot be combined", "migrate", "-from", from, "-print-roles")
 	expectExit(t, embedded, 1, "needs a Postgres ledger", "migrate", "-from", from)
 	expectExit(t, shared, 1, "no such file", "migrate", "-from", from+"/typo.db")

@@ -6,7 +6,10 @@ import "testing"
 
 // While a node of the previous release runs, either node can handle a STOP or a START, and both obey it.
 func TestUpgrade_OptOuts(t *testing.T) {
-	u := startOldRelease(t, previousRelease, 2)
+	onBothPostgresLedgers(t, 2, testOptOutsDuringUpgrade)
+}
+
+func testOptOutsDuringUpgrade(t *testing.T, u *upgrade) {
 	old, current := u.nodes[0], u.nodes[1]
 	c := smsCustomers{t, u.sim}
 	addSMS := func(s *server) {
@@ -47,7 +50,6 @@ func TestUpgrade_OptOuts(t *testing.T) {
 	c.wantSMS(stoppedDuring, false, old)
 
 	old.stop()
-	u.run(u.current, 0, "already finished", "migrate", "-finish")
 	c.wantSMS(unknown, true, current)
 	for _, customer := range []int{stoppedBefore, stoppedDuring} {
 		c.wantSMS(customer, false, current)

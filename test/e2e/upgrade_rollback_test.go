@@ -4,7 +4,7 @@ package e2e
 
 import (
 	"encoding/json"
-	"os"
+	"strings"
 	"testing"
 
 	"github.com/notifier/notifier"
@@ -14,45 +14,80 @@ import (
 // The rollback in docs/operations/upgrade.md, under load, delivers every message exactly once. The previous release
 // recognizes and sends the notifications that the current one left in the ledger.
 func TestUpgrade_RollBackUnderLoad(t *testing.T) {
-	u := startOldRelease(t, previousRelease, 3)
+	onBothPostgresLedgers(t, 3, func(t *testing.T, u *upgrade) {
+		f := u.startLoad()
+		u.awaitTraffic(f)
+		u.migrate()
+		for _, s := range u.nodes {
+			u.replace(s)
+			u.awaitTraffic(f)
+		}
+		// Nodes apply another node's pause after a delay, so only one node runs while the messages are being held.
+		for _, s := range u.nodes[1:] {
+			s.stop()
+		}
+		held := []heldMessage{
+			holdMessage(t, u.nodes[0], u.message("routed", 1, 0)),
+			holdMessage(t, u.nodes[0], u.message("keyed", 2, 1)),
+		}
+		for _, s := range u.nodes[1:] {
+			s.start()
+		}
+
+		for _, s := range u.nodes {
+			restartWithBinary(s, u.previous)
+			u.awaitTraffic(f)
+		}
+		var ids []string
+		for _, m := range held {
+			if !u.unfinished { // otherwise 0.21.0 rejects requests of these types, but must still send the stored ones
+				m.replay(t, u.nodes[0])
+			}
+			m.resume(t, u.nodes[0])
+			ids = append(ids, m.id)
+		}
+		u.checkSentOnce(f, ids)
+	})
+}
+
+// To 0.21.0, a ledger that the current code created looks unfinished. Its own "migrate -finish" repairs that while the
+// current nodes keep sending.
+func TestUpgrade_RollBackNewLedger(t *testing.T) {
+	u := newUpgrade(t)
+	u.run(u.current, "applied", "migrate")
+	for range 3 {
+		u.addNode(u.current)
+	}
+	old := newServer(t, u.previous, u.ownerDir)
+	old.start()
+	_, _, err := old.post(u.message("tenant_capped", 1, 0))
+	if err == nil || !strings.Contains(err.Error(), "migrate -finish") || !logsUnfinishedUpgrade(old) {
+		t.Fatalf("got %v, want the error and the log record of an unfinished upgrade", err)
+	}
+	old.stop()
+
 	f := u.startLoad()
 	u.awaitTraffic(f)
-	u.migrate()
-	for _, s := range u.nodes {
-		u.replace(s)
-	}
-	if !u.lockedOut {
-		u.run(u.current, 0, "already finished", "migrate", "-finish")
-	}
-	u.awaitTraffic(f)
-	// Nodes apply another node's pause after a delay, so only one node runs while the messages are being held.
-	for _, s := range u.nodes[1:] {
-		s.stop()
-	}
-	held := []heldMessage{
-		holdMessage(t, u.nodes[0], u.message("routed", 1, 0)),
-		holdMessage(t, u.nodes[0], u.message("keyed", 2, 1)),
-	}
-	for _, s := range u.nodes[1:] {
-		s.start()
-	}
-
-	for _, s := range u.nodes {
+	u.run(u.previous, "upgrade finished", "migrate", "-finish")
+	// The command adds constraints and rows of schema_version, with which a current node must still start and send.
+	restartWithBinary(u.nodes[0], u.current)
+	ids := u.sendFeatures(u.nodes[0], 100)
+	u.nodes[0].awaitFinished(ids)
+	for i, s := range u.nodes {
 		restartWithBinary(s, u.previous)
+		if logsUnfinishedUpgrade(s) {
+			t.Errorf("node %d logs an unfinished upgrade", i)
+		}
+		ids = append(ids, u.sendFeatures(s, 10*(i+1))...)
 		u.awaitTraffic(f)
-	}
-	var ids []string
-	for _, m := range held {
-		m.replayAndResume(t, u.nodes[0])
-		ids = append(ids, m.id)
 	}
 	u.checkSentOnce(f, ids)
 }
 
 func TestUpgrade_RollBackSQLite(t *testing.T) {
 	sim := startProviders(t)
-	previous := os.Getenv(previousRelease.variable)
-	s := newServer(t, previous, writeInstallation(t, sim, 0, releasedPolicies()))
+	previous := previousBinary(t)
+	s := newServer(t, previous, writeInstallation(t, sim, 0, upgradePolicies()))
 	s.start()
 	restartWithBinary(s, testkit.Binary(t))
 	u := upgrade{sim: sim}
@@ -67,7 +102,8 @@ func TestUpgrade_RollBackSQLite(t *testing.T) {
 		t.Fatalf("got %d provider requests before the resume, want 2", got)
 	}
 	for _, m := range held {
-		m.replayAndResume(t, s)
+		m.replay(t, s)
+		m.resume(t, s)
 	}
 	s.stop()
 	if got := len(sim.Effects()); got != 4 {
@@ -106,12 +142,17 @@ func holdMessage(t *testing.T, s *server, m message) heldMessage {
 	return heldMessage{message: m, id: id, pause: pause.ID}
 }
 
-// replayAndResume checks that s recognizes the message's idempotency key, and sends the message after a resume.
-func (m heldMessage) replayAndResume(t *testing.T, s *server) {
+// replay checks that s recognizes the message's idempotency key.
+func (m heldMessage) replay(t *testing.T, s *server) {
 	t.Helper()
 	if id := s.mustSend(m.message, false); id != m.id {
 		t.Errorf("replay of %s: got %s, want %s", m.Key, id, m.id)
 	}
+}
+
+// resume ends the pause, and checks that the message is sent.
+func (m heldMessage) resume(t *testing.T, s *server) {
+	t.Helper()
 	s.wantCommand(t, 0, "", "resume", m.pause, "-why", "test")
 	if n := s.awaitFinished([]string{m.id})[0]; n.State != notifier.StateSent {
 		t.Errorf("%s: got %s, want sent", m.Key, n.State)

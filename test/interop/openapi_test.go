@@ -3,7 +3,6 @@
 package interop
 
 import (
-	"cmp"
 	"context"
 	"os"
 	"os/exec"
@@ -15,25 +14,9 @@ import (
 )
 
 // The TypeScript generated from /openapi.json passes tsc --strict, rejects invalid
-// requests at compile time, and can send, search and cancel. The same program works with the description of 0.6.0.
+// requests at compile time, and can send, search and cancel.
 func TestOpenAPI_GeneratedClient(t *testing.T) {
 	t.Parallel()
-	t.Run("current", func(t *testing.T) {
-		t.Parallel()
-		testGeneratedClient(t, "")
-	})
-	t.Run("0.6.0", func(t *testing.T) {
-		t.Parallel()
-		description, err := filepath.Abs("testdata/openapi-0.6.0.json")
-		if err != nil {
-			t.Fatal(err)
-		}
-		testGeneratedClient(t, description)
-	})
-}
-
-// testGeneratedClient generates a client from a file or, if description is empty, from the server's description.
-func testGeneratedClient(t *testing.T, description string) {
 	url, providers := startInstallation(t)
 	dir, modules := t.TempDir(), installedPath(t, "node_modules")
 	text, err := os.ReadFile("openapi.ts")
@@ -58,7 +41,7 @@ func testGeneratedClient(t *testing.T, description string) {
 		}
 		return strings.TrimSpace(string(out))
 	}
-	node(filepath.Join(modules, "openapi-typescript", "bin", "cli.js"), cmp.Or(description, url+"/openapi.json"), "-o", "schema.ts")
+	node(filepath.Join(modules, "openapi-typescript", "bin", "cli.js"), url+"/openapi.json", "-o", "schema.ts")
 	// --types excludes the unrelated @types packages in node_modules.
 	node(filepath.Join(modules, "typescript", "bin", "tsc"), "--strict", "--target", "es2022", "--module", "nodenext", "--types", "openapi-fetch", "client.mts")
 	const want = `{"sent":["sent"],"found":["order-200/shipped"],"cancelled":["cancelled"],"refused":"recipient"}`

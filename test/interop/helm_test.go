@@ -65,8 +65,8 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 		role     string
 	}{
 		"sqlite":          {"StatefulSet/notifier", nil, 0, ""},
-		"postgres":        {"Deployment/notifier", []string{postgres, "--set=postgres.finishUpgrade=0.9.0"}, 1, ""},
-		"restricted role": {"Deployment/notifier", []string{postgres, "--set=postgres.ownerSecret=owner,postgres.finishUpgrade=1.0.0"}, 3, "node"},
+		"postgres":        {"Deployment/notifier", []string{postgres}, 1, ""},
+		"restricted role": {"Deployment/notifier", []string{postgres, "--set=postgres.ownerSecret=owner"}, 2, "node"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -250,6 +250,7 @@ func TestHelm_InvalidValues(t *testing.T) {
 		"--set=files.polices/hello=text":                                "polices/hello",
 		"--set=mode=postgres":                                           "postgres.secret is required",
 		"--set=postgres.secret=stores":                                  "requires mode: postgres",
+		"--set=postgres.ownersecret=owner":                              "ownersecret",
 		"--set=relays.outbox.replicas=2":                                "secret",
 		"--set=ingress.enabled=true":                                    "ingress.host is required",
 		"--set=serviceMonitor.enabled=true":                             "serviceMonitor.secret is required",

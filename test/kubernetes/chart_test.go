@@ -38,6 +38,7 @@ func TestChart(t *testing.T) {
 		"previous sqlite":   func(r *release) { testSQLite(r, previous) },
 		"as with Helm 3":    func(r *release) { testSQLite(r, previous, "--server-side=false") },
 		"previous postgres": func(r *release) { testPostgres(r, previous) },
+		"removed values":    func(r *release) { testRemovedValues(r, previous) },
 		"restore commands":  testRestoreCommands,
 		"volume size":       testVolumeSize,
 		"anti-affinity":     testAntiAffinity,
@@ -96,8 +97,8 @@ func testSQLite(r *release, from string, flags ...string) {
 // testPostgres installs the chart of the source tree from with a restricted role, upgrades it and rolls it back.
 func testPostgres(r *release, from string) {
 	const server = "deployment/notifier"
-	r.install(from+"/deploy/helm/notifier", postgres, extras, "--set=postgres.ownerSecret=owner", "--set-file=postgres.rolesSQL="+from+"/deploy/roles.sql")
-	r.upgrade("--set-string=image.tag=2,postgres.finishUpgrade=2,restored=monday")
+	r.install(from+"/deploy/helm/notifier", postgres, extras, "--set=postgres.ownerSecret=owner")
+	r.upgrade("--set-string=image.tag=2,restored=monday")
 	r.check(server, "{.status.updatedReplicas} {.spec.strategy.rollingUpdate.maxUnavailable}", "3 0")
 	r.check(server, serverArgs, restoredArgs)
 	r.checkPodTemplates("Deployment/notifier", "Deployment/notifier-relay-outbox", "Job/notifier-check", "Job/notifier-migrate")
@@ -109,6 +110,26 @@ func testPostgres(r *release, from string) {
 		r.t.Error("the migration job does not apply the current deploy/roles.sql")
 	}
 	r.run("helm", "rollback", "notifier", "1", "--wait")
+}
+
+// The values that Helm stored with the chart of 0.21.0 include postgres.finishUpgrade and postgres.rolesSQL, even if the
+// operator never set them. --reuse-values passes them to every later chart, which must ignore them.
+func testRemovedValues(r *release, previous string) {
+	r.install(previous+"/deploy/helm/notifier", postgres, "--set=postgres.ownerSecret=owner", "--set-string=postgres.finishUpgrade=2,postgres.rolesSQL=outdated")
+	mounted := r.get("{.spec.template.spec.volumes[*].projected.sources[*].configMap.items[*].key}", "deployment/notifier")
+	r.upgrade("--set-string=image.tag=2")
+	if hooks := r.run("helm", "get", "hooks", "notifier"); strings.Contains(hooks, "-finish") || strings.Contains(hooks, "outdated") {
+		r.t.Errorf("the jobs use a removed value:\n%s", hooks)
+	}
+	// A pod of the previous chart must be able to restart until the rollout replaces it.
+	data := r.objects()["ConfigMap/notifier"].Data
+	for key := range strings.SplitSeq(mounted, " ") {
+		if data[key] == "" {
+			r.t.Errorf("the ConfigMap lacks the key %q, which the previous chart's pods mount", key)
+		}
+	}
+	r.upgrade("--set-string=image.tag=3")
+	r.check("deployment/notifier", "{.status.updatedReplicas}", "3")
 }
 
 func testVolumeSize(r *release) {

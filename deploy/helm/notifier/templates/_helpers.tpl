@@ -103,22 +103,6 @@ topologySpreadConstraints:
   {{- end }}
 {{- end }}
 
-{{/* The environment of the server and the jobs. "ledgerSecret" replaces the Secret that has the ledger's URL.
-The server itself reads the URLs from files, so that it can reload them. */}}
-{{- define "notifier.env" -}}
-{{- $values := .root.Values -}}
-{{- if or (eq $values.mode "postgres") $values.env -}}
-env:
-  {{- if eq $values.mode "postgres" }}
-  - {name: LEDGER_URL, valueFrom: {secretKeyRef: {name: {{ .ledgerSecret | default $values.postgres.secret | quote }}, key: ledger-url}}}
-  - {name: REDIS_URL, valueFrom: {secretKeyRef: {name: {{ quote $values.postgres.secret }}, key: redis-url}}}
-  {{- end }}
-  {{- range $values.env }}
-  - {{ toJson . }}
-  {{- end }}
-{{- end }}
-{{- end }}
-
 {{/* The annotations of a hook. Hooks run in the order of their weights. */}}
 {{- define "notifier.hook" -}}
 helm.sh/hook: pre-install,pre-upgrade
@@ -126,26 +110,24 @@ helm.sh/hook-weight: {{ quote . }}
 helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 {{- end }}
 
-{{/* The server's configuration. Takes the root context, and "ledger" and "claims" for Postgres mode. */}}
+{{/* The server's configuration. */}}
 {{- define "notifier.config" -}}
 listen: {http: "0.0.0.0:8080", admin: "0.0.0.0:8081", grpc: "0.0.0.0:8090"}
 watch: true
-{{- if eq .root.Values.mode "postgres" }}
-ledger: {{ .ledger }}
-claims: {{ .claims }}
+{{- if eq .Values.mode "postgres" }}
+ledger: file:notifier-stores/ledger-url
+claims: file:notifier-stores/redis-url
 {{- else }}
 ledger: sqlite:/var/lib/notifier/notifier.db
 {{- end }}
-{{ toYaml .root.Values.config }}
+{{ toYaml .Values.config }}
 {{- end }}
 
-{{/* The ConfigMap entries for the configuration and the files. Pods mount server.yaml. Those of release 0.6.0 and earlier
-mount notifier.yaml and lack the URL files, but must be able to reload and restart until the rollout replaces them. */}}
+{{/* The ConfigMap entries for the configuration and the files. Running pods mount the key server.yaml, and could not
+restart during a rollout if it were renamed. */}}
 {{- define "notifier.configData" -}}
 server.yaml: |
-  {{- include "notifier.config" (dict "root" . "ledger" "file:notifier-stores/ledger-url" "claims" "file:notifier-stores/redis-url") | nindent 2 }}
-notifier.yaml: |
-  {{- include "notifier.config" (dict "root" . "ledger" "${LEDGER_URL}" "claims" "${REDIS_URL}") | nindent 2 }}
+  {{- include "notifier.config" . | nindent 2 }}
 {{- range $path, $text := .Values.files }}
 {{ include "notifier.fileKey" $path }}: {{ quote $text }}
 {{- end }}

@@ -27,7 +27,9 @@ spec:
           image: {{ include "notifier.image" . | quote }}
           args: [check, -config, /etc/notifier/notifier.yaml]
           {{- include "notifier.containerSettings" . | nindent 10 }}
-          {{- include "notifier.env" (dict "root" .) | nindent 10 }}
+          {{- with .Values.env }}
+          env: {{ toJson . }}
+          {{- end }}
           volumeMounts:
             - {name: config, mountPath: /etc/notifier, readOnly: true}
       volumes:

@@ -151,14 +151,14 @@ func (d *day) readNotifications() (all []notifier.Notification) {
 	defer closeLedger()
 	l := store.New(opened)
 	found := map[notifier.ID]*notifier.Notification{}
-	if l.Batches != nil {
+	if l.Shared != nil {
 		byTenant := map[string][]notifier.ID{}
 		for _, m := range d.sent {
 			byTenant[m.tenant] = append(byTenant[m.tenant], m.id)
 		}
 		for tenant, ids := range byTenant {
 			for part := range slices.Chunk(ids, 500) {
-				batch, err := l.Batches.Notifications(d.t.Context(), tenant, part)
+				batch, err := l.Shared.Notifications(d.t.Context(), tenant, part)
 				d.requireNoError(err)
 				maps.Copy(found, batch)
 			}

@@ -65,8 +65,7 @@ func (p *dayPast) isInvalid(m *dayMessage) bool {
 
 // dayLedger is the ledger of a day, opened while no node runs.
 type dayLedger interface {
-	ledger.Ledger
-	ledger.Tallier
+	store.Database
 	ExpireContent(ctx context.Context, keep time.Duration) (more bool, err error)
 	Check(context.Context) []string
 }

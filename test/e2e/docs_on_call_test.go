@@ -15,7 +15,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/server/service"
 	"github.com/notifier/notifier/ledger/sqlite"
@@ -153,7 +152,7 @@ func registeredMetrics(t *testing.T) *recordingRegistry {
 	if err != nil {
 		t.Fatal(err)
 	}
-	api.NewHandler(api.Config{Accepter: engine, Reader: engine, Registerer: r})
+	newEngineHandler(engine, r)
 	return r
 }
 

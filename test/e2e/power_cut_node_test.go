@@ -9,7 +9,6 @@ import (
 	"testing/fstest"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/webhook"
 	"github.com/notifier/notifier/claims"
@@ -66,10 +65,7 @@ func startInProcess(t *testing.T, ledger *sqlite.Ledger, provider acceptingProvi
 		_, err := engine.Ready(ctx)
 		return err == nil
 	})
-	handler := api.NewHandler(api.Config{
-		Accepter: engine, Reader: engine, Waiter: engine, Health: engine, Canceller: engine, Pauser: engine, Suppressor: engine,
-	})
-	return &inProcessNode{t: t, handler: handler, stop: func() {
+	return &inProcessNode{t: t, handler: newEngineHandler(engine, nil), stop: func() {
 		cancel()
 		if err := <-ended; err != nil {
 			t.Error(err)

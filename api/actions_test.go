@@ -10,11 +10,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 // fakeActions records cancellations, resolutions and redrives, and returns preset results.
 type fakeActions struct {
-	*fakeEngine
+	calls.Backend
 	acted      notifier.Acted
 	err        error
 	already    bool
@@ -80,8 +81,8 @@ func newActionsAPI(t *testing.T, change ...func(*Config)) (*testAPI, *fakeAction
 	t.Helper()
 	d := &fakeActions{state: notifier.StateUnknown}
 	s := newTestAPI(append(change, func(c *Config) {
-		d.fakeEngine = c.Reader.(*fakeEngine)
-		c.Canceller, c.Resolver, c.Redriver = d, d, d
+		d.Backend = c.Backend
+		c.Backend = d
 	})...)
 	var headers []string
 	if len(change) > 0 {
@@ -217,13 +218,12 @@ func TestActions_Rejected(t *testing.T) {
 	if d.calls != 0 {
 		t.Errorf("%d rejected requests were executed", d.calls)
 	}
-	wantProblem(t, newTestAPI().doRequest("POST", "/v1/redrives", `{"filter":{"state":"dead"}}`), 404, notifier.CodeNotFound, "path")
 }
 
 func TestActions_Scopes(t *testing.T) {
 	t.Parallel()
 	s, d, n := newActionsAPI(t, withKeys, func(c *Config) {
-		c.Keys = append(c.Keys, secretKey("some", "shop", []Scope{ScopeSend, ScopeOperate}, "login_*"), secretKey("bank", "bank", []Scope{ScopeSend, ScopeOperate}))
+		c.Ring = calls.NewKeyring(append(testKeys(), secretKey("some", "shop", []calls.Scope{calls.ScopeSend, calls.ScopeOperate}, "login_*"), secretKey("bank", "bank", []calls.Scope{calls.ScopeSend, calls.ScopeOperate})))
 	})
 	notification, delivery := "/v1/notifications/"+n.ID.String(), deliveryPath+n.Deliveries[0].ID.String()
 	for _, tc := range []struct {

@@ -12,24 +12,29 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 // secretKey returns an API key whose secret is "nk_" followed by name.
-func secretKey(name, tenant string, scopes []Scope, types ...string) Key {
+func secretKey(name, tenant string, scopes []calls.Scope, types ...string) calls.Key {
 	sum := sha256.Sum256([]byte("nk_" + name))
-	return Key{Name: name, Tenant: tenant, Scopes: scopes, Types: types, SHA256: hex.EncodeToString(sum[:])}
+	return calls.Key{Name: name, Tenant: tenant, Scopes: scopes, Types: types, SHA256: hex.EncodeToString(sum[:])}
 }
 
 func withKeys(c *Config) {
 	c.Metrics = promhttp.Handler()
-	c.Keys = []Key{
-		secretKey("all", "shop", []Scope{ScopeSend, ScopeRead}),
-		secretKey("send", "shop", []Scope{ScopeSend}),
-		secretKey("read", "shop", []Scope{ScopeRead}),
-		secretKey("orders", "shop", []Scope{ScopeSend, ScopeRead}, "order_*", "invoice"),
-		secretKey("other", "bank", []Scope{ScopeSend, ScopeRead}),
-		secretKey("operate", "shop", []Scope{ScopeOperate}),
-		{Name: "broken", Tenant: "shop", Scopes: []Scope{ScopeSend}, SHA256: "zz"},
+	c.Ring = calls.NewKeyring(testKeys())
+}
+
+func testKeys() []calls.Key {
+	return []calls.Key{
+		secretKey("all", "shop", []calls.Scope{calls.ScopeSend, calls.ScopeRead}),
+		secretKey("send", "shop", []calls.Scope{calls.ScopeSend}),
+		secretKey("read", "shop", []calls.Scope{calls.ScopeRead}),
+		secretKey("orders", "shop", []calls.Scope{calls.ScopeSend, calls.ScopeRead}, "order_*", "invoice"),
+		secretKey("other", "bank", []calls.Scope{calls.ScopeSend, calls.ScopeRead}),
+		secretKey("operate", "shop", []calls.Scope{calls.ScopeOperate}),
+		{Name: "broken", Tenant: "shop", Scopes: []calls.Scope{calls.ScopeSend}, SHA256: "zz"},
 	}
 }
 
@@ -151,12 +156,12 @@ func TestHost_LoopbackOnlyWithoutKeys(t *testing.T) {
 
 func TestKey_Problems(t *testing.T) {
 	t.Parallel()
-	if all := secretKey("a", "b", []Scope{ScopeSend, ScopeRead, ScopeOperate}, "order_*").Problems(); all != nil {
+	if all := secretKey("a", "b", []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}, "order_*").Problems(); all != nil {
 		t.Errorf("a good key has the problems %v", all)
 	}
-	bad := Key{Scopes: []Scope{"send", "admin"}, Types: []string{"order_*", "[", ""}, SHA256: strings.Repeat("a", 63)}
+	bad := calls.Key{Scopes: []calls.Scope{"send", "admin"}, Types: []string{"order_*", "[", ""}, SHA256: strings.Repeat("a", 63)}
 	var got []string
-	for _, err := range append(bad.Problems(), Key{Name: "a", Tenant: "b", SHA256: strings.Repeat("a", 64)}.Problems()...) {
+	for _, err := range append(bad.Problems(), calls.Key{Name: "a", Tenant: "b", SHA256: strings.Repeat("a", 64)}.Problems()...) {
 		var e *notifier.Error
 		if !errors.As(err, &e) {
 			t.Fatalf("got %v", err)
@@ -179,7 +184,7 @@ func TestAuth_KeysAreReplacedWhole(t *testing.T) {
 		t.Errorf("before: got %d and %d, want 200 and 401", old, other)
 	}
 	ring := s.Handler.(*handler).cfg.Ring
-	ring.Replace([]Key{secretKey("new", "shop", []Scope{ScopeRead})})
+	ring.Replace([]calls.Key{secretKey("new", "shop", []calls.Scope{calls.ScopeRead})})
 	if old, other := get("all"), get("new"); old != http.StatusUnauthorized || other != http.StatusOK {
 		t.Errorf("after: got %d and %d, want 401 and 200", old, other)
 	}

@@ -89,7 +89,7 @@ func TestBatch_RejectedRequestStoresNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newTestAPI()
-			status, _ := StatusOf(c.code)
+			status, _ := calls.StatusOf(c.code)
 			wantProblem(t, s.postChunked(c.body), status, c.code, c.field)
 			if len(s.byKey) > 0 {
 				t.Errorf("stored %d notifications", len(s.byKey))
@@ -134,7 +134,7 @@ func TestBatch_HidesInternalErrors(t *testing.T) {
 func TestHome(t *testing.T) {
 	t.Parallel()
 	s := newTestAPI(func(c *Config) {
-		c.Regions = calls.Regions{Local: "us", URLs: map[string]string{"eu": "https://eu.example.com"}, Homes: map[string]string{DefaultTenant: "eu"}}
+		c.Regions = calls.Regions{Local: "us", URLs: map[string]string{"eu": "https://eu.example.com"}, Homes: map[string]string{calls.DefaultTenant: "eu"}}
 	})
 	w := s.doRequest("POST", "/v1/notifications", batchItem("a", ""))
 	wantProblem(t, w, 421, notifier.CodeWrongRegion, "home")

@@ -7,9 +7,10 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-type capsFake struct{ Reader }
+type capsFake struct{ calls.Backend }
 
 func (capsFake) CapUsage(context.Context, notifier.CapQuery) ([]notifier.CapUsage, error) {
 	return []notifier.CapUsage{{Name: "daily", Types: []string{"t"}, Channels: []notifier.Channel{notifier.ChannelSMS},
@@ -18,7 +19,7 @@ func (capsFake) CapUsage(context.Context, notifier.CapQuery) ([]notifier.CapUsag
 
 func TestCaps(t *testing.T) {
 	t.Parallel()
-	s := newTestAPI(func(c *Config) { c.Reader = capsFake{c.Reader} })
+	s := newTestAPI(func(c *Config) { c.Backend = capsFake{c.Backend} })
 	if w := s.doRequest("GET", "/v1/caps?recipient=r", ""); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"count":0`) {
 		t.Errorf("got %d %s, want a count of 0", w.Code, w.Body)
 	}
@@ -26,5 +27,4 @@ func TestCaps(t *testing.T) {
 		wantProblem(t, s.doRequest("GET", "/v1/caps?"+query, ""), http.StatusBadRequest, notifier.CodeInvalid, field)
 	}
 	wantProblem(t, s.doRequest("GET", "/v1/caps?recipient=r&n=1", ""), http.StatusBadRequest, notifier.CodeUnknownField, "n")
-	wantProblem(t, newTestAPI().doRequest("GET", "/v1/caps?recipient=r", ""), http.StatusNotFound, notifier.CodeNotFound, "path")
 }

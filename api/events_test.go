@@ -8,10 +8,11 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 // echoFeed is a fake event feed that returns its arguments in the next cursor, so that tests can check them.
-type echoFeed struct{ Reader }
+type echoFeed struct{ calls.Backend }
 
 func (echoFeed) Events(_ context.Context, tenant, cursor string, limit int) (notifier.EventPage, error) {
 	return notifier.EventPage{NextCursor: fmt.Sprint(tenant, "/", cursor, "/", limit), Events: []notifier.Event{
@@ -23,8 +24,8 @@ func (echoFeed) Events(_ context.Context, tenant, cursor string, limit int) (not
 func TestEvents(t *testing.T) {
 	t.Parallel()
 	s := newTestAPI(func(c *Config) {
-		c.Reader = echoFeed{c.Reader}
-		c.Keys = []Key{secretKey("orders", "shop", []Scope{ScopeEvents}, "order_*"), secretKey("rest", "shop", []Scope{ScopeSend, ScopeRead, ScopeOperate})}
+		c.Backend = echoFeed{c.Backend}
+		c.Ring = calls.NewKeyring([]calls.Key{secretKey("orders", "shop", []calls.Scope{calls.ScopeEvents}, "order_*"), secretKey("rest", "shop", []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate})})
 	})
 	body := s.doRequest("GET", "/v1/events?cursor=latest", "", bearerHeader("orders")...).Body.String()
 	if !strings.Contains(body, `"shop/latest/100"`) || !strings.Contains(body, "order_shipped") || strings.Contains(body, "login_code") {
@@ -35,5 +36,4 @@ func TestEvents(t *testing.T) {
 		wantProblem(t, s.doRequest("GET", "/v1/events?"+query, "", bearerHeader("orders")...), http.StatusBadRequest, notifier.CodeInvalid, field)
 	}
 	wantProblem(t, s.doRequest("GET", "/v1/events?tenant=bank", "", bearerHeader("orders")...), http.StatusBadRequest, notifier.CodeUnknownField, "tenant")
-	wantProblem(t, newTestAPI().doRequest("GET", "/v1/events", ""), http.StatusNotFound, notifier.CodeNotFound, "path")
 }

@@ -24,7 +24,7 @@ func TestFailedRequests_AreCounted(t *testing.T) {
 	unavailable := &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "retry"}
 	s := newTestAPI(func(c *Config) {
 		c.Receiver = &fakeReceiver{err: unavailable}
-		c.Links = failingLinks{err: unavailable}
+		c.Links = failingLinks{Unsubscriber: &fakeUnsubscriber{}, err: unavailable}
 	})
 	s.acceptErr = unavailable
 	item := `{"key":"k",` + shipped[1:]

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -11,20 +12,28 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/status"
+	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/policy"
 )
 
 // fakeEngine stores notifications in memory and detects replays like the real engine. Its fields
 // make it fail, panic or block.
 type fakeEngine struct {
-	mu      sync.Mutex
-	next    uint16
-	byKey   map[string]*stored
-	settled chan struct{} // closed when all deliveries are finished
+	calls.Backend // nil: the tests of the other calls wrap the fake
+
+	mu       sync.Mutex
+	next     uint16
+	byKey    map[string]*stored
+	settled  chan struct{} // closed when all deliveries are finished
+	policies *policy.Set
 
 	acceptErr, readErr, readyErr error
 	acceptPanic                  any
@@ -32,7 +41,7 @@ type fakeEngine struct {
 	began                        chan struct{} // if not nil, Accept signals here before it blocks
 	degraded                     []string
 	ignored                      []string
-	waited                       error // the result of the last Wait
+	waited                       error // the result of the last WaitResult
 	last                         notifier.Request
 }
 
@@ -42,7 +51,8 @@ type stored struct {
 }
 
 func newFakeEngine() *fakeEngine {
-	return &fakeEngine{byKey: map[string]*stored{}, settled: make(chan struct{})}
+	policies, _ := policy.Load(fstest.MapFS{"order_shipped.yaml": {Data: []byte("order: claim_first\nchannels: [apns]\n")}}, ".")
+	return &fakeEngine{byKey: map[string]*stored{}, settled: make(chan struct{}), policies: policies}
 }
 
 func (f *fakeEngine) Accept(_ context.Context, req notifier.Request) (notifier.Accepted, error) {
@@ -117,7 +127,7 @@ func (f *fakeEngine) ByKey(_ context.Context, tenant, key string) (*notifier.Not
 	return f.findStored(func(s *stored) bool { return s.n.Tenant == tenant && s.n.Key == key })
 }
 
-func (f *fakeEngine) Wait(ctx context.Context, _ string, _ notifier.ID) error {
+func (f *fakeEngine) WaitResult(ctx context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
 	var err error
 	select {
 	case <-f.settled:
@@ -125,12 +135,41 @@ func (f *fakeEngine) Wait(ctx context.Context, _ string, _ notifier.ID) error {
 		err = ctx.Err()
 	}
 	f.mu.Lock()
-	defer f.mu.Unlock()
 	f.waited = err
-	return err
+	f.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	return f.Notification(ctx, tenant, id)
 }
 
-func (f *fakeEngine) Ready(context.Context) ([]string, error) { return f.degraded, f.readyErr }
+func (f *fakeEngine) Ready(context.Context) ([]string, error)           { return f.degraded, f.readyErr }
+func (*fakeEngine) Faults() []string                                    { return nil }
+func (*fakeEngine) Problems(context.Context) ([]status.Problem, error)  { return nil, nil }
+func (*fakeEngine) AllowsAccount(string, notifier.Channel, string) bool { return true }
+
+func (f *fakeEngine) Policies() *policy.Set                                        { return f.policies }
+func (*fakeEngine) RecordRejection(_, _, _ string, _ *notifier.Error)              {}
+func (*fakeEngine) DescribeUnknownAccount(string, notifier.Channel, string) string { return "" }
+func (*fakeEngine) DescribeInvalidAddress(notifier.Channel, string) string         { return "" }
+
+func (*fakeEngine) Notifications(context.Context, string, []notifier.ID) ([]*notifier.Notification, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (*fakeEngine) Search(context.Context, notifier.Search) (notifier.Page, error) {
+	return notifier.Page{}, nil
+}
+
+func (*fakeEngine) Replay(_ notifier.Request, ifNew error) (notifier.Accepted, error) {
+	return notifier.Accepted{}, ifNew
+}
+
+// noFanouts is a ledger without fan-outs.
+type noFanouts struct{ calls.Fanouts }
+
+func (noFanouts) Find(context.Context, string, string) (*fanout.Fanout, error) { return nil, nil }
+func (noFanouts) Recent(context.Context, string, int) ([]fanout.Fanout, error) { return nil, nil }
 
 // testAPI is a handler backed by a fakeEngine, with its log and metrics.
 type testAPI struct {
@@ -142,8 +181,11 @@ type testAPI struct {
 
 func newTestAPI(change ...func(*Config)) *testAPI {
 	s := &testAPI{fakeEngine: newFakeEngine(), log: &bytes.Buffer{}, reg: prometheus.NewRegistry()}
-	cfg := Config{Accepter: s.fakeEngine, Reader: s.fakeEngine, Waiter: s.fakeEngine, Health: s.fakeEngine, Registerer: s.reg,
-		Log: slog.New(slog.NewJSONHandler(s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))}
+	cfg := Config{Config: calls.Config{
+		Accepter: s.fakeEngine, Backend: s.fakeEngine, Health: s.fakeEngine, Fanouts: noFanouts{},
+		Ring: calls.NewKeyring(nil), Limits: calls.NewLimits(), Registerer: s.reg,
+		Log: slog.New(slog.NewJSONHandler(s.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+	}}
 	for _, c := range change {
 		c(&cfg)
 	}

@@ -24,12 +24,11 @@ func TestGet_Rejected(t *testing.T) {
 		{"/v1/notifications/" + strings.ToUpper(missing), 404, notifier.CodeNotFound, "id"},
 		{"/v1/notifications/42", 404, notifier.CodeNotFound, "id"},
 		{"/v1/notifications/" + missing + "?verbose=1", 400, notifier.CodeUnknownField, "verbose"},
-		{"/v1/notifications", 400, notifier.CodeInvalid, "key"},
 		{"/v1/notifications?key=a&key=b", 400, notifier.CodeInvalid, "key"},
 		{"/v1/notifications?key=", 400, notifier.CodeKeyRequired, "key"},
 		{"/v1/notifications?key=%00", 400, notifier.CodeInvalid, "key"},
 		{"/v1/notifications?key=a&state=sent", 400, notifier.CodeUnsupportedField, "state"},
-		{"/v1/notifications?cursor=x", 400, notifier.CodeUnsupportedField, "cursor"},
+		{"/v1/notifications?cursor=x", 400, notifier.CodeInvalid, "cursor"},
 		{"/v1/notifications?key=a&colour=red", 400, notifier.CodeUnknownField, "colour"},
 	} {
 		t.Run(tc.path, func(t *testing.T) {

@@ -99,7 +99,7 @@ func FuzzIdempotencyKeyHeader(f *testing.F) {
 	f.Fuzz(func(t *testing.T, value string) {
 		key, _, err := calls.HeaderKey([]string{value})
 		if err != nil {
-			if status, again := StatusOf(calls.PublicError(err).Code); status != http.StatusBadRequest || again != AgainCorrected {
+			if status, again := calls.StatusOf(calls.PublicError(err).Code); status != http.StatusBadRequest || again != calls.AgainCorrected {
 				t.Fatalf("%q: got %v", value, err)
 			}
 			return

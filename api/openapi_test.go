@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/peers"
 	"github.com/notifier/notifier/internal/request"
 )
@@ -153,16 +154,17 @@ func TestOpenAPI_Enums(t *testing.T) {
 // Each operation is allowed by exactly the scopes that openapi.json names. A forbidden error reports the first one.
 func TestOpenAPI_Scopes(t *testing.T) {
 	t.Parallel()
-	scopes := []Scope{ScopeSend, ScopeRead, ScopeOperate, ScopeEvents, ScopeMetrics, ScopeSupport, "none"}
+	scopes := []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate, calls.ScopeEvents, calls.ScopeMetrics, calls.ScopeSupport, "none"}
 	placeholders := strings.NewReplacer("fanouts/{id}", "fanouts/fan_"+strings.Repeat("0", 32), "{", "", "}", "")
-	d := &fakeActions{}
 	s := newTestAPI(withKeys, func(c *Config) {
-		d.fakeEngine = c.Reader.(*fakeEngine)
-		c.Canceller, c.Resolver, c.Redriver, c.Pauser, c.Suppressor = d, d, d, &fakePauser{}, &fakeSuppressor{}
-		c.Receiver, c.Links, c.Keys = &fakeReceiver{}, &fakeUnsubscriber{}, nil
+		c.Backend = &fakeActions{Backend: &fakePauser{Backend: &fakeSuppressor{Backend: echoFeed{capsFake{c.Backend}}}}}
+		c.Receiver = &fakeReceiver{}
+		c.Links = &fakeUnsubscriber{}
+		var keys []calls.Key
 		for _, scope := range scopes {
-			c.Keys = append(c.Keys, secretKey(string(scope), "shop", []Scope{scope}))
+			keys = append(keys, secretKey(string(scope), "shop", []calls.Scope{scope}))
 		}
+		c.Ring = calls.NewKeyring(keys)
 	})
 	for path, item := range fetchOpenAPI(t).Paths.Map() {
 		for method, op := range item.Operations() {

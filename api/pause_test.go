@@ -13,9 +13,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 type fakePauser struct {
+	calls.Backend
 	list    []notifier.Pause
 	err     error
 	by, why string // of the last Resume
@@ -29,7 +31,7 @@ func (b *fakePauser) Pause(_ context.Context, p notifier.Pause) (notifier.Pause,
 		return notifier.Pause{}, b.err
 	}
 	for i := range b.list {
-		if b.list[i].Same(&p) {
+		if old := b.list[i]; old.Type == p.Type && old.Channel == p.Channel && old.Account == p.Account && old.Tenant == p.Tenant {
 			return b.list[i], nil
 		}
 	}
@@ -58,7 +60,10 @@ func (b *fakePauser) PausesEnded(_ context.Context, since time.Time) ([]notifier
 
 func newPauseAPI(change ...func(*Config)) (*testAPI, *fakePauser) {
 	b := &fakePauser{}
-	return newTestAPI(append(change, func(c *Config) { c.Pauser = b })...), b
+	return newTestAPI(append(change, func(c *Config) {
+		b.Backend = c.Backend
+		c.Backend = b
+	})...), b
 }
 
 func mustDecodePause(t *testing.T, status int, body []byte) notifier.Pause {
@@ -166,13 +171,12 @@ func TestPauses_Rejected(t *testing.T) {
 	}
 	fake.err = errors.New("disk I/O error")
 	wantProblem(t, s.doRequest("GET", "/v1/pauses", ""), 500, notifier.CodeInternal, "")
-	wantProblem(t, newTestAPI().doRequest("GET", "/v1/pauses", ""), 404, notifier.CodeNotFound, "path")
 }
 
 func TestPauses_Scopes(t *testing.T) {
 	t.Parallel()
 	s, fake := newPauseAPI(withKeys, func(c *Config) {
-		c.Keys = append(c.Keys, secretKey("some", "shop", []Scope{ScopeOperate}, "order_*"))
+		c.Ring = calls.NewKeyring(append(testKeys(), secretKey("some", "shop", []calls.Scope{calls.ScopeOperate}, "order_*")))
 	})
 	mail := createPauseWithKey(t, s, "operate", `{"channel":"email"}`)
 	if mail.By != "operate" {
@@ -200,7 +204,7 @@ func TestPauses_Scopes(t *testing.T) {
 	if w := s.doRequest("DELETE", pausePath+own.ID, "", bearerHeader("some")...); w.Code != http.StatusOK || fake.by != "some" {
 		t.Errorf("got %d, resumed by %q: %s", w.Code, fake.by, w.Body)
 	}
-	wantProblem(t, newTestAPI(func(c *Config) { c.Pauser = &fakePauser{} }).doRequest("GET", "/v1/pauses", "", "Host", "example.com"),
+	wantProblem(t, newTestAPI().doRequest("GET", "/v1/pauses", "", "Host", "example.com"),
 		403, notifier.CodeForbidden, "Host")
 }
 

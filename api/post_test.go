@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/request"
 )
 
@@ -33,8 +34,8 @@ func TestPost_Accepted(t *testing.T) {
 	if w.Header().Get("Idempotent-Replayed") != "" {
 		t.Error("the first request is marked as a replay")
 	}
-	if s.last.Tenant != DefaultTenant {
-		t.Errorf("got tenant %q, want %q", s.last.Tenant, DefaultTenant)
+	if s.last.Tenant != calls.DefaultTenant {
+		t.Errorf("got tenant %q, want %q", s.last.Tenant, calls.DefaultTenant)
 	}
 	again := s.doRequest("GET", w.Header().Get("Location"), "")
 	if got := wantNotification(t, again, http.StatusOK); got.ID != n.ID {
@@ -75,7 +76,7 @@ func TestPost_Request(t *testing.T) {
 	 "send_at":"2026-12-01T09:00:00Z","expires_at":"2026-12-01T10:00:00.5Z"}`
 	wantNotification(t, s.doRequest("POST", "/v1/notifications", body), http.StatusAccepted)
 	phone := notifier.Address{Value: "aa", Account: "shop", RegisteredAt: time.Date(2026, 1, 2, 2, 4, 5, 0, time.UTC)}
-	want := notifier.Request{Tenant: DefaultTenant, Key: "k1", Type: "t", Recipient: "r", Locale: "fr-CA",
+	want := notifier.Request{Tenant: calls.DefaultTenant, Key: "k1", Type: "t", Recipient: "r", Locale: "fr-CA",
 		To: map[notifier.Channel][]notifier.Address{
 			notifier.ChannelAPNs:    {phone, phone},
 			notifier.ChannelEmail:   {{Value: "ann@example.com", Name: "Ann"}},
@@ -206,7 +207,7 @@ func TestPost_TooLargeWithoutLength(t *testing.T) {
 	t.Parallel()
 	r, _ := http.NewRequest("POST", "/", struct{ *strings.Reader }{strings.NewReader(strings.Repeat(" ", maxBodyBytes+1))})
 	r.Header.Set("Content-Type", "application/json")
-	_, err := NewHandler(Config{Accepter: newFakeEngine(), Reader: newFakeEngine()}).(*handler).readBodyAndAcquireSlot(&recorder{ResponseWriter: httptest.NewRecorder()}, r, maxBodyBytes)
+	_, err := newTestAPI().Handler.(*handler).readBodyAndAcquireSlot(&recorder{ResponseWriter: httptest.NewRecorder()}, r, maxBodyBytes)
 	var e *notifier.Error
 	if !errors.As(err, &e) || e.Code != notifier.CodeRequestTooLarge || e.Details["limit"] != maxBodyBytes {
 		t.Errorf("got %v, want request_too_large", err)
@@ -235,7 +236,7 @@ func TestPost_AcceptSeconds(t *testing.T) {
 func TestPost_UnknownTypeListsAllowedTypes(t *testing.T) {
 	t.Parallel()
 	s := newTestAPI(withKeys, func(c *Config) {
-		c.Keys = append(c.Keys, secretKey("logins", "shop", []Scope{ScopeSend}, "login_*"))
+		c.Ring = calls.NewKeyring(append(testKeys(), secretKey("logins", "shop", []calls.Scope{calls.ScopeSend}, "login_*")))
 	})
 	s.acceptErr = request.NoPolicy("login_cod", []string{"login_code", "login_link", "order_shipped"})
 	body := strings.Replace(shipped, "order_shipped", "login_cod", 1)

@@ -16,26 +16,27 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 // documentedCodes is the manual's table of error codes. TestStatusOf_EveryCode requires it to be
 // complete.
 var documentedCodes = map[notifier.Code]struct {
 	status int
-	again  Again
+	again  calls.Again
 }{
-	notifier.CodeKeyRequired: {400, AgainCorrected}, notifier.CodeInvalid: {400, AgainCorrected},
-	notifier.CodeUnknownField: {400, AgainCorrected}, notifier.CodeUnsupportedField: {400, AgainCorrected},
-	notifier.CodeUnknownType: {400, AgainCorrected}, notifier.CodeDataMissing: {400, AgainCorrected},
-	notifier.CodeTemplateFailed: {400, AgainCorrected}, notifier.CodeNoAddress: {400, AgainCorrected},
-	notifier.CodeUnauthenticated: {401, AgainNo}, notifier.CodeForbidden: {403, AgainNo}, notifier.CodeNotFound: {404, AgainNo},
-	notifier.CodeStateConflict: {409, AgainNo}, notifier.CodeVersionConflict: {409, AgainNo},
-	notifier.CodeWrongRegion:     {421, AgainCorrected},
-	notifier.CodeRequestTooLarge: {413, AgainCorrected}, notifier.CodePayloadTooLarge: {413, AgainCorrected},
-	notifier.CodeUnsupportedMediaType: {415, AgainCorrected}, notifier.CodeKeyReused: {422, AgainBug}, notifier.CodeRateLimited: {429, AgainLater},
-	notifier.CodeCursorExpired: {410, AgainNo},
-	notifier.CodeInternal:      {500, AgainSame}, notifier.CodeLedgerUnavailable: {503, AgainSame},
-	notifier.CodeOverloaded: {503, AgainSame}, notifier.CodeKeyBusy: {503, AgainSame},
+	notifier.CodeKeyRequired: {400, calls.AgainCorrected}, notifier.CodeInvalid: {400, calls.AgainCorrected},
+	notifier.CodeUnknownField: {400, calls.AgainCorrected}, notifier.CodeUnsupportedField: {400, calls.AgainCorrected},
+	notifier.CodeUnknownType: {400, calls.AgainCorrected}, notifier.CodeDataMissing: {400, calls.AgainCorrected},
+	notifier.CodeTemplateFailed: {400, calls.AgainCorrected}, notifier.CodeNoAddress: {400, calls.AgainCorrected},
+	notifier.CodeUnauthenticated: {401, calls.AgainNo}, notifier.CodeForbidden: {403, calls.AgainNo}, notifier.CodeNotFound: {404, calls.AgainNo},
+	notifier.CodeStateConflict: {409, calls.AgainNo}, notifier.CodeVersionConflict: {409, calls.AgainNo},
+	notifier.CodeWrongRegion:     {421, calls.AgainCorrected},
+	notifier.CodeRequestTooLarge: {413, calls.AgainCorrected}, notifier.CodePayloadTooLarge: {413, calls.AgainCorrected},
+	notifier.CodeUnsupportedMediaType: {415, calls.AgainCorrected}, notifier.CodeKeyReused: {422, calls.AgainBug}, notifier.CodeRateLimited: {429, calls.AgainLater},
+	notifier.CodeCursorExpired: {410, calls.AgainNo},
+	notifier.CodeInternal:      {500, calls.AgainSame}, notifier.CodeLedgerUnavailable: {503, calls.AgainSame},
+	notifier.CodeOverloaded: {503, calls.AgainSame}, notifier.CodeKeyBusy: {503, calls.AgainSame},
 }
 
 func TestStatusOf_EveryCode(t *testing.T) {
@@ -59,7 +60,7 @@ func TestStatusOf_EveryCode(t *testing.T) {
 		if !ok {
 			t.Errorf("the code %s has no row", code)
 		}
-		if status, again := StatusOf(notifier.Code(code)); status != want.status || again != want.again {
+		if status, again := calls.StatusOf(notifier.Code(code)); status != want.status || again != want.again {
 			t.Errorf("%s: got %d, %d; want %d, %d", code, status, again, want.status, want.again)
 		}
 		return true
@@ -67,8 +68,8 @@ func TestStatusOf_EveryCode(t *testing.T) {
 	if found != len(documentedCodes) {
 		t.Errorf("found %d codes, want %d", found, len(documentedCodes))
 	}
-	if status, again := StatusOf("no such code"); status != 500 || again != AgainSame {
-		t.Errorf("an unknown code: got %d, %d; want 500, %d", status, again, AgainSame)
+	if status, again := calls.StatusOf("no such code"); status != 500 || again != calls.AgainSame {
+		t.Errorf("an unknown code: got %d, %d; want 500, %d", status, again, calls.AgainSame)
 	}
 }
 
@@ -122,7 +123,7 @@ func TestProblem_RetryAfter(t *testing.T) {
 		s := newTestAPI()
 		e := &notifier.Error{Code: tc.code, Message: "later"}
 		if tc.after != nil {
-			e.Details = map[string]any{DetailRetryAfter: tc.after}
+			e.Details = map[string]any{calls.DetailRetryAfter: tc.after}
 		}
 		s.acceptErr = e
 		w := s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k")

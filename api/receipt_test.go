@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 // fakeReceiver records the last receipt and returns err.
@@ -20,15 +21,19 @@ func (l *fakeReceiver) Receive(_ context.Context, account, url string, header ht
 	return l.err
 }
 
-func newReceiptAPI(l *fakeReceiver, keys ...Key) *testAPI {
-	return newTestAPI(func(c *Config) { c.Receiver, c.PublicURL, c.Keys = l, "https://notify.example.com/n", keys })
+func newReceiptAPI(l *fakeReceiver, keys ...calls.Key) *testAPI {
+	return newTestAPI(func(c *Config) {
+		c.Receiver = l
+		c.PublicURL = "https://notify.example.com/n"
+		c.Ring = calls.NewKeyring(keys)
+	})
 }
 
 // Receipts need no API key, and may use the public host name and any content type.
 func TestReceipt(t *testing.T) {
 	t.Parallel()
-	key := Key{Name: "k", Tenant: "shop", Scopes: []Scope{ScopeSend}, SHA256: strings.Repeat("ab", 32)}
-	for _, keys := range [][]Key{nil, {key}} {
+	key := calls.Key{Name: "k", Tenant: "shop", Scopes: []calls.Scope{calls.ScopeSend}, SHA256: strings.Repeat("ab", 32)}
+	for _, keys := range [][]calls.Key{nil, {key}} {
 		l := &fakeReceiver{}
 		w := newReceiptAPI(l, keys...).doRequest(http.MethodPost, "/v1/receipts/sms.main?delivery=dlv_1&x=a%20b", "MessageStatus=delivered",
 			"Host", "notify.example.com", "Content-Type", "application/x-www-form-urlencoded", "X-Twilio-Signature", "abc")
@@ -99,7 +104,6 @@ func TestReceipt_Rejected(t *testing.T) {
 	wantProblem(t, newReceiptAPI(l).doRequest(http.MethodHead, path, ""), 405, notifier.CodeInvalid, "method")
 	wantProblem(t, newReceiptAPI(l).doRequest(http.MethodGet, "/v1/receipts/email.main", ""), 405, notifier.CodeInvalid, "method")
 	wantProblem(t, newReceiptAPI(l).doRequest(http.MethodPost, path+"/more", "x"), 404, notifier.CodeNotFound, "path")
-	wantProblem(t, newTestAPI().doRequest(http.MethodPost, path, "x"), 404, notifier.CodeNotFound, "path")
 	if l.account != "" {
 		t.Errorf("got a call for %q, want none", l.account)
 	}

@@ -19,6 +19,7 @@ import (
 
 // fakeSearcher records the last search and returns a preset page.
 type fakeSearcher struct {
+	calls.Backend
 	page       notifier.Page
 	err        error
 	lastSearch notifier.Search
@@ -30,7 +31,10 @@ func (f *fakeSearcher) Search(_ context.Context, s notifier.Search) (notifier.Pa
 }
 
 func newSearchAPI(f *fakeSearcher, change ...func(*Config)) *testAPI {
-	return newTestAPI(append(change, func(c *Config) { c.Searcher = f })...)
+	return newTestAPI(append(change, func(c *Config) {
+		f.Backend = c.Backend
+		c.Backend = f
+	})...)
 }
 
 func TestSearch_Parameters(t *testing.T) {
@@ -43,7 +47,7 @@ func TestSearch_Parameters(t *testing.T) {
 	if want := `{"notifications":[],"next_cursor":"","since":"2026-12-01T09:00:00Z"}`; w.Code != http.StatusOK || w.Body.String() != want {
 		t.Errorf("got %d %s, want %s", w.Code, w.Body, want)
 	}
-	want := notifier.Search{Tenant: DefaultTenant, Before: cursor, Limit: 500, Filter: notifier.Filter{Type: "order_shipped", Channel: notifier.ChannelEmail,
+	want := notifier.Search{Tenant: calls.DefaultTenant, Before: cursor, Limit: 500, Filter: notifier.Filter{Type: "order_shipped", Channel: notifier.ChannelEmail,
 		State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, Recipient: "u 42", Address: "Ann+1@example.com", Since: since, Until: until}}
 	if diff := cmp.Diff(want, f.lastSearch); diff != "" {
 		t.Errorf("filter (-want +got):\n%s", diff)
@@ -139,7 +143,7 @@ func TestSearch_RestrictedToCaller(t *testing.T) {
 	t.Parallel()
 	f := new(fakeSearcher)
 	s := newSearchAPI(f, func(c *Config) {
-		c.Keys = []Key{secretKey("orders", "shop", []Scope{ScopeRead}, "order_*"), secretKey("sender", "shop", []Scope{ScopeSend})}
+		c.Ring = calls.NewKeyring([]calls.Key{secretKey("orders", "shop", []calls.Scope{calls.ScopeRead}, "order_*"), secretKey("sender", "shop", []calls.Scope{calls.ScopeSend})})
 	})
 	if w := s.doRequest("GET", "/v1/notifications", "", "Authorization", "Bearer nk_orders"); w.Code != http.StatusOK {
 		t.Errorf("got %d %s", w.Code, w.Body)

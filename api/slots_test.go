@@ -13,17 +13,17 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// urgentReader has one policy, for the high-priority type "code".
-type urgentReader struct {
-	Reader
+// urgentBackend has one policy, for the high-priority type "code".
+type urgentBackend struct {
+	calls.Backend
 	set *policy.Set
 }
 
-func (r urgentReader) Policies() *policy.Set { return r.set }
+func (r urgentBackend) Policies() *policy.Set { return r.set }
 
 func withUrgentType(c *Config) {
 	set, _ := policy.Load(fstest.MapFS{"code.yaml": {Data: []byte("order: claim_first\npriority: high\nchannels: [apns]\n")}}, ".")
-	c.Reader = urgentReader{c.Reader, set}
+	c.Backend = urgentBackend{c.Backend, set}
 }
 
 func TestSlots_HighPriorityHasMore(t *testing.T) {

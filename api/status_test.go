@@ -6,11 +6,12 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/status"
 )
 
 type fakeMonitor struct {
+	calls.Health
 	degraded           []string
 	problems           []status.Problem
 	readyErr, checkErr error
@@ -64,5 +65,4 @@ func TestStatusz(t *testing.T) {
 			}
 		})
 	}
-	wantProblem(t, newTestAPI().doRequest("GET", "/statusz", ""), http.StatusNotFound, notifier.CodeNotFound, "path")
 }

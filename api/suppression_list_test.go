@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 // activeSuppressor lists only active suppressions, like a real ledger.
@@ -24,12 +25,17 @@ func (b activeSuppressor) Suppressions(ctx context.Context, f notifier.Suppressi
 	return active.Suppressions(ctx, f)
 }
 
+func (b activeSuppressor) SearchSuppressions(ctx context.Context, f notifier.SuppressionFilter, _ []string) ([]notifier.Suppression, error) {
+	return b.Suppressions(ctx, f)
+}
+
 // newTypeRestrictedAPI adds the API key "some", which is restricted to order_*.
 func newTypeRestrictedAPI() (*testAPI, *fakeSuppressor) {
 	fake := &fakeSuppressor{}
 	return newTestAPI(withKeys, func(c *Config) {
-		c.Suppressor = activeSuppressor{fake}
-		c.Keys = append(c.Keys, secretKey("some", "shop", []Scope{ScopeOperate}, "order_*"))
+		fake.Backend = c.Backend
+		c.Backend = activeSuppressor{fake}
+		c.Ring = calls.NewKeyring(append(testKeys(), secretKey("some", "shop", []calls.Scope{calls.ScopeOperate}, "order_*")))
 	}), fake
 }
 

@@ -15,9 +15,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 type fakeSuppressor struct {
+	calls.Backend
 	list       []notifier.Suppression
 	err        error
 	by, why    string                     // of the last Unsuppress
@@ -63,9 +65,16 @@ func (b *fakeSuppressor) Suppressions(_ context.Context, f notifier.SuppressionF
 	return out, b.err
 }
 
+func (b *fakeSuppressor) SearchSuppressions(ctx context.Context, f notifier.SuppressionFilter, _ []string) ([]notifier.Suppression, error) {
+	return b.Suppressions(ctx, f)
+}
+
 func newSuppressionAPI(change ...func(*Config)) (*testAPI, *fakeSuppressor) {
 	b := &fakeSuppressor{}
-	return newTestAPI(append(change, func(c *Config) { c.Suppressor = b })...), b
+	return newTestAPI(append(change, func(c *Config) {
+		b.Backend = c.Backend
+		c.Backend = b
+	})...), b
 }
 
 func TestSuppressions_CreateListRemove(t *testing.T) {
@@ -90,7 +99,7 @@ func TestSuppressions_CreateListRemove(t *testing.T) {
 	if at := w.Header().Get("Location"); at != "/v1/suppressions/sup_01" {
 		t.Errorf("got the location %q", at)
 	}
-	created := notifier.Suppression{ID: "sup_01", Tenant: DefaultTenant, Address: notifier.Address{Value: token}, Channel: notifier.ChannelAPNs, Type: "digest",
+	created := notifier.Suppression{ID: "sup_01", Tenant: calls.DefaultTenant, Address: notifier.Address{Value: token}, Channel: notifier.ChannelAPNs, Type: "digest",
 		Cause: notifier.CauseComplaint, Evidence: "a letter", By: "loopback", At: fake.list[0].At, Since: fake.list[0].At}
 	if d := cmp.Diff([]notifier.Suppression{created}, fake.list); d != "" {
 		t.Errorf("stored (-want +got):\n%s", d)
@@ -144,7 +153,7 @@ func TestSuppressions_Pages(t *testing.T) {
 		t.Errorf("got %v, want %v, whatever is added meanwhile", all, want)
 	}
 	s.doRequest("GET", "/v1/suppressions?address=x&channel=sms&type=digest&cause=stop&cursor=sup_9", "")
-	want := notifier.SuppressionFilter{Tenant: DefaultTenant, Address: "x", Channel: notifier.ChannelSMS, Type: "digest", Cause: notifier.CauseStop,
+	want := notifier.SuppressionFilter{Tenant: calls.DefaultTenant, Address: "x", Channel: notifier.ChannelSMS, Type: "digest", Cause: notifier.CauseStop,
 		Before: "sup_9", Limit: 50 + 1}
 	if d := cmp.Diff(want, fake.lastFilter); d != "" {
 		t.Errorf("filter (-want +got):\n%s", d)
@@ -189,13 +198,12 @@ func TestSuppressions_Rejected(t *testing.T) {
 	}
 	fake.err = errors.New("disk I/O error")
 	wantProblem(t, s.doRequest("GET", "/v1/suppressions", ""), 500, notifier.CodeInternal, "")
-	wantProblem(t, newTestAPI().doRequest("GET", "/v1/suppressions", ""), 404, notifier.CodeNotFound, "path")
 }
 
 func TestSuppressions_Scopes(t *testing.T) {
 	t.Parallel()
 	s, fake := newSuppressionAPI(withKeys, func(c *Config) {
-		c.Keys = append(c.Keys, secretKey("some", "shop", []Scope{ScopeOperate}, "order_*"), secretKey("theirs", "other", []Scope{ScopeOperate}))
+		c.Ring = calls.NewKeyring(append(testKeys(), secretKey("some", "shop", []calls.Scope{calls.ScopeOperate}, "order_*"), secretKey("theirs", "other", []calls.Scope{calls.ScopeOperate})))
 	})
 	place := func(key, body string) string {
 		t.Helper()

@@ -9,19 +9,22 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-func withTenantOnlyKey(name string, scopes ...Scope) func(*Config) {
-	return func(c *Config) {
-		key := secretKey(name, "shop", scopes)
-		key.TenantOnly = true
-		c.Keys = append(c.Keys, key)
-	}
+func tenantOnlyKey(name string, scopes ...calls.Scope) calls.Key {
+	key := secretKey(name, "shop", scopes)
+	key.TenantOnly = true
+	return key
+}
+
+func withTenantOnlyKey(name string, scopes ...calls.Scope) func(*Config) {
+	return func(c *Config) { c.Ring = calls.NewKeyring(append(testKeys(), tenantOnlyKey(name, scopes...))) }
 }
 
 func TestPauses_TenantOnly(t *testing.T) {
 	t.Parallel()
-	s, fake := newPauseAPI(withKeys, withTenantOnlyKey("confined", ScopeOperate))
+	s, fake := newPauseAPI(withKeys, withTenantOnlyKey("confined", calls.ScopeOperate))
 	auth := bearerHeader("confined")
 	foreign := createPauseWithKey(t, s, "operate", `{"tenant":"bank"}`)
 	global := createPauseWithKey(t, s, "operate", `{"channel":"email"}`)
@@ -56,8 +59,9 @@ func TestPauses_TenantOnly(t *testing.T) {
 
 func TestMetrics_Scopes(t *testing.T) {
 	t.Parallel()
-	s, _ := newPauseAPI(withKeys, withTenantOnlyKey("confined", ScopeOperate), withTenantOnlyKey("both", ScopeOperate, ScopeMetrics), func(c *Config) {
-		c.Keys = append(c.Keys, secretKey("scraper", "shop", []Scope{ScopeMetrics}))
+	s, _ := newPauseAPI(func(c *Config) {
+		c.Ring = calls.NewKeyring(append(testKeys(), secretKey("scraper", "shop", []calls.Scope{calls.ScopeMetrics}),
+			tenantOnlyKey("confined", calls.ScopeOperate), tenantOnlyKey("both", calls.ScopeOperate, calls.ScopeMetrics)))
 		c.Metrics = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("up 1\n")) })
 	})
 	for key, want := range map[string]int{"scraper": 200, "operate": 200, "both": 200, "confined": 403, "read": 403} {

@@ -12,11 +12,7 @@ func (h *handler) listTypes(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	types, err := h.svc.Types(who)
-	if err != nil {
-		return err
-	}
 	return writeJSON(w, http.StatusOK, &struct {
 		Types []calls.MessageType `json:"types"`
-	}{types})
+	}{h.svc.Types(who)})
 }

@@ -6,11 +6,12 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/policy"
 )
 
 type policiesFake struct {
-	Reader
+	calls.Backend
 	set *policy.Set
 }
 
@@ -23,7 +24,7 @@ func TestListTypes(t *testing.T) {
 	if set == nil {
 		t.Fatal(problems)
 	}
-	s := newTestAPI(func(c *Config) { c.Reader = policiesFake{c.Reader, set} })
+	s := newTestAPI(func(c *Config) { c.Backend = policiesFake{c.Backend, set} })
 	const want = `{"types":[{"type":"code","priority":"high","channels":["sms"]},{"type":"order_paid","priority":"normal","channels":["sms"]}]}`
 	if w := s.doRequest("GET", "/v1/types", ""); w.Code != http.StatusOK || strings.TrimSpace(w.Body.String()) != want {
 		t.Errorf("got %d %s, want %s", w.Code, w.Body, want)

@@ -92,13 +92,9 @@ func newPageData(page unsubscribepage.Page, v unsubscribeView, address string) p
 }
 
 // choosePage returns the wording in the browser's language. The link cannot supply the email's locale: an invalid link
-// reveals nothing, and older nodes would read an added locale as part of the tenant.
+// reveals nothing, and the links in sent emails contain no locale.
 func (h *handler) choosePage(r *http.Request) unsubscribepage.Page {
-	acceptLanguage := strings.Join(r.Header.Values("Accept-Language"), ",")
-	if project, ok := h.cfg.Links.(unsubscribepage.Chooser); ok {
-		return project.UnsubscribePage(acceptLanguage)
-	}
-	return unsubscribepage.Catalog{}.Choose(acceptLanguage)
+	return h.cfg.Links.UnsubscribePage(strings.Join(r.Header.Values("Accept-Language"), ","))
 }
 
 // writePage writes one view of the page. The response is never cached, so it needs no Vary header.

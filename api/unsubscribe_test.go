@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/unsubscribepage"
 )
 
 // fakeUnsubscriber accepts only knownLink.
@@ -33,6 +34,10 @@ func (b *fakeUnsubscriber) Unsubscribe(_ context.Context, link, how string) (not
 		b.done = append(b.done, how)
 	}
 	return s, errors.Join(err, b.err)
+}
+
+func (*fakeUnsubscriber) UnsubscribePage(acceptLanguage string) unsubscribepage.Page {
+	return unsubscribepage.Catalog{}.Choose(acceptLanguage)
 }
 
 func newUnsubscribeAPI(change ...func(*Config)) (*testAPI, *fakeUnsubscriber) {
@@ -127,7 +132,6 @@ func TestUnsubscribe_Failures(t *testing.T) {
 	if len(fake.done) != 0 {
 		t.Errorf("got %q, want nothing done", fake.done)
 	}
-	wantPage(t, newTestAPI().doRequest("GET", notifier.UnsubscribePath+knownLink, ""), http.StatusNotFound, "is not valid")
 }
 
 func TestUnsubscribe_WhileSendsHoldEverySlot(t *testing.T) {

@@ -63,7 +63,7 @@ func TestOverview_NestsTypeBelowItsOwnAccount(t *testing.T) {
 			}, "policies")
 			f.accounts = tc.accounts
 			cfg := f.config()
-			cfg.Tallier = failingTypes{"code": notifier.ReasonTooLate}
+			cfg.Engine = talliedEngine{cfg.Engine, failingTypes{"code": notifier.ReasonTooLate}}
 			overview := newSite(cfg).get(t, "/")
 			wantAlertPrefixes(t, overview, tc.want...)
 			overview.wantText(t, http.StatusOK, "code is failing on sms")
@@ -106,25 +106,24 @@ func TestOverview_MergedAlertCoversAllItsGroups(t *testing.T) {
 	}
 }
 
-type unreadyNode struct{}
+type unreadyNode struct{ calls.Health }
 
 func (unreadyNode) Ready(context.Context) ([]string, error) { return nil, errors.New("disk full") }
 
 // fixedProblems is a ready node whose /statusz reports these problems.
-type fixedProblems []status.Problem
+type fixedProblems struct {
+	calls.Health
+	problems []status.Problem
+}
 
-func (fixedProblems) Ready(context.Context) ([]string, error) { return nil, nil }
-
-func (p fixedProblems) Problems(context.Context) ([]status.Problem, error) { return p, nil }
+func (p fixedProblems) Problems(context.Context) ([]status.Problem, error) { return p.problems, nil }
 
 func TestOverview_OutagesOutrankCapPause(t *testing.T) {
 	t.Parallel()
 	stalled := status.Problem{Subject: status.Subject{Account: status.AccountID{Channel: notifier.ChannelSMS, Name: "main"}}}
-	for name, health := range map[string]interface {
-		Ready(context.Context) ([]string, error)
-	}{
-		"node is not ready":           unreadyNode{},
-		"/statusz reports an account": fixedProblems{stalled},
+	for name, health := range map[string]calls.Health{
+		"node is not ready":           unreadyNode{&fake{}},
+		"/statusz reports an account": fixedProblems{&fake{}, []status.Problem{stalled}},
 	} {
 		f := newFake(t)
 		f.pauses = []notifier.Pause{{ID: "pau_1", Type: "price_drop", Tenant: "default", Cause: notifier.PauseCap}}
@@ -141,7 +140,7 @@ func TestOverview_ReportsUnreadablePauseToSupport(t *testing.T) {
 	f := newFake(t)
 	f.degraded = []string{"paused"}
 	cfg := configWithKey(f, calls.Key{Scopes: []calls.Scope{calls.ScopeSupport}})
-	cfg.Desk.Pauser = unreadablePauses{f}
+	cfg.Desk.Backend = unreadablePauses{f}
 	newSite(cfg).submitForm(t, "/", "", url.Values{"key": {apiKey}}).wantText(t, http.StatusOK, "A pause is active")
 }
 

@@ -153,7 +153,7 @@ func TestOverview_OneAlertPerOutage(t *testing.T) {
 		f.accounts = tc.accounts
 		f.pauses = []notifier.Pause{{ID: "pau_1", Type: "price_drop", Tenant: "default", Cause: notifier.PauseCap}}
 		cfg := f.config()
-		cfg.Tallier = tc.failing
+		cfg.Engine = talliedEngine{cfg.Engine, tc.failing}
 		overview := newSite(cfg).get(t, "/")
 		if got := alertsOf(overview); !slices.EqualFunc(got, tc.want, strings.HasPrefix) {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
@@ -215,7 +215,7 @@ func TestOverview_FailedCheckIsNotCollapsed(t *testing.T) {
 		f.accounts = append(f.accounts, smsAccount(fmt.Sprint("a", i), notifier.AccountStopped))
 	}
 	cfg := f.config()
-	cfg.Desk.Pauser = unreadablePauses{cfg.Desk.Pauser}
+	cfg.Desk.Backend = unreadablePauses{cfg.Desk.Backend}
 	if got := newSite(cfg).get(t, "/").visibleText("section"); !strings.Contains(got, "Pauses could not be read") {
 		t.Errorf("the failed check is not visible in: %s", got)
 	}

@@ -10,13 +10,13 @@ import (
 	"github.com/notifier/notifier/internal/engine/admin"
 )
 
-// searchResultSettler returns a fixed result for each search.
-type searchResultSettler struct {
-	dashboard.Settler
+// fixedSearchResult returns a fixed result for each search.
+type fixedSearchResult struct {
+	dashboard.Inspector
 	found admin.UnresolvedGroups
 }
 
-func (s searchResultSettler) SearchUnresolved(context.Context, string) (admin.UnresolvedGroups, error) {
+func (s fixedSearchResult) SearchUnresolved(context.Context, string) (admin.UnresolvedGroups, error) {
 	return s.found, nil
 }
 
@@ -30,7 +30,7 @@ func TestOverview_CountAfterAStoppedSearchIsALowerBound(t *testing.T) {
 	} {
 		f := newIncidentFake(t, now)
 		cfg := f.config()
-		cfg.Settler = searchResultSettler{found: admin.UnresolvedGroups{Groups: f.toSettle, StoppedAt: stoppedAt}}
+		cfg.Inspector = fixedSearchResult{Inspector: cfg.Inspector, found: admin.UnresolvedGroups{Groups: f.toSettle, StoppedAt: stoppedAt}}
 		if got := count.FindString(newSite(cfg).get(t, "/?range=24h").text("main")); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

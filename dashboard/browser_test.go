@@ -38,7 +38,7 @@ func TestBrowser_OnCall(t *testing.T) {
 	s.url = proxy.URL + proxyPrefix
 	o := &operator{t, browser.Open(t), s}
 
-	browse(t, o.ctx, s.url+"/find")
+	browse(t, o.ctx, s.url+"/notifications")
 	o.submit("#key", apiKey)
 	o.waitForText("No notifications found")
 	s.send(t, "note", "first", "/fine")
@@ -64,7 +64,7 @@ func TestBrowser_OnCall(t *testing.T) {
 
 	// A link from another site opens the page without a second sign-in.
 	chat := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(w, `<!doctype html><main><a href="`+s.url+`/find?q=first#details">an alert</a></main>`)
+		_, _ = io.WriteString(w, `<!doctype html><main><a href="`+s.url+`/notifications?q=first#details">an alert</a></main>`)
 	}))
 	defer chat.Close()
 	browse(t, o.ctx, strings.Replace(chat.URL, "127.0.0.1", "localhost", 1))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
@@ -30,7 +31,7 @@ func TestNotification_UnusualSummaries(t *testing.T) {
 	}
 }
 
-type unreadablePauses struct{ calls.Pauser }
+type unreadablePauses struct{ calls.Backend }
 
 func (unreadablePauses) Pauses(context.Context) ([]notifier.Pause, error) {
 	return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the ledger is unavailable"}
@@ -40,7 +41,7 @@ func (unreadablePauses) Pauses(context.Context) ([]notifier.Pause, error) {
 func TestPauses_Unreadable(t *testing.T) {
 	t.Parallel()
 	cfg := newFake(t).config()
-	cfg.Desk.Pauser = unreadablePauses{cfg.Desk.Pauser}
+	cfg.Desk.Backend = unreadablePauses{cfg.Desk.Backend}
 	s := newSite(cfg)
 	if got := s.get(t, "/").text("h1"); got != "Pauses could not be read" {
 		t.Errorf("got %q", got)
@@ -52,16 +53,16 @@ func TestPauses_Unreadable(t *testing.T) {
 	}
 }
 
-type unreadableQueue struct{}
+type unreadableQueue struct{ dashboard.Engine }
 
-func (unreadableQueue) Late(context.Context, time.Duration) ([]notifier.Backlog, error) {
+func (unreadableQueue) Backlog(context.Context) ([]notifier.Backlog, error) {
 	return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the ledger is unavailable"}
 }
 
 func TestBacklog_Unreadable(t *testing.T) {
 	t.Parallel()
 	cfg := newFake(t).config()
-	cfg.Queue = unreadableQueue{}
+	cfg.Engine = unreadableQueue{cfg.Engine}
 	if got := newSite(cfg).get(t, "/").text("h1"); got != "The queue could not be read" {
 		t.Errorf("got %q", got)
 	}

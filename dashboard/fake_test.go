@@ -3,22 +3,33 @@ package dashboard_test
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/examples"
+	"github.com/notifier/notifier/internal/engine/admin"
+	"github.com/notifier/notifier/internal/engine/events"
+	"github.com/notifier/notifier/internal/failing"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/status"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/policy"
+	"github.com/notifier/notifier/templates"
 )
 
 // fake is an engine that returns fixed data and records actions.
 type fake struct {
+	calls.Backend // nil: the tests with a real server cover the other calls
+
 	mu            sync.Mutex
 	notifications []*notifier.Notification
 	contents      map[notifier.DeliveryID]notifier.Content
@@ -130,17 +141,32 @@ func (f *fake) simulateRead(ctx context.Context) error {
 	}
 }
 
-func (f *fake) Ready(context.Context) ([]string, error) { return f.degraded, f.broken }
+func (f *fake) Ready(context.Context) ([]string, error)           { return f.degraded, f.broken }
+func (*fake) Faults() []string                                    { return nil }
+func (*fake) Problems(context.Context) ([]status.Problem, error)  { return nil, nil }
+func (*fake) AllowsAccount(string, notifier.Channel, string) bool { return true }
+func (*fake) LedgerTime() time.Time                               { return time.Now() }
+
+func (*fake) DescribeUnknownAccount(string, notifier.Channel, string) string { return "" }
+func (*fake) DescribeInvalidAddress(notifier.Channel, string) string         { return "" }
+
+func (*fake) CapUsage(context.Context, notifier.CapQuery) ([]notifier.CapUsage, error) {
+	return nil, nil
+}
+
+func (*fake) Resend(context.Context, request.Resend) (notifier.Accepted, error) {
+	return notifier.Accepted{}, &notifier.Error{Code: notifier.CodeStateConflict, Message: "the policy does not allow resends"}
+}
+
+func (*fake) Notifications(context.Context, string, []notifier.ID) ([]*notifier.Notification, error) {
+	return nil, errors.ErrUnsupported
+}
 
 func (f *fake) Tallies(ctx context.Context, tenant string, _ time.Time, _ time.Duration) ([]notifier.Tally, error) {
 	if tenant != calls.DefaultTenant {
 		return nil, nil
 	}
 	return f.tallies, f.simulateRead(ctx)
-}
-
-func (f *fake) ToSettle(ctx context.Context, _ string) ([]notifier.ToSettle, error) {
-	return f.toSettle, f.simulateRead(ctx)
 }
 
 func (f *fake) Content(ctx context.Context, _ string, id notifier.DeliveryID) (notifier.Content, error) {
@@ -151,7 +177,7 @@ func (f *fake) Content(ctx context.Context, _ string, id notifier.DeliveryID) (n
 	return nil, &notifier.Error{Code: notifier.CodeNotFound, Message: "there is no content any more"}
 }
 
-func (f *fake) Late(ctx context.Context, _ time.Duration) ([]notifier.Backlog, error) {
+func (f *fake) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 	return f.backlog, f.simulateRead(ctx)
 }
 
@@ -250,18 +276,11 @@ func (f *fake) RedriveAll(ctx context.Context, s notifier.Selection, r notifier.
 	return a, err
 }
 
-func (f *fake) Backlog(ctx context.Context) ([]notifier.Backlog, error) { return f.Late(ctx, 0) }
-
-// fakeSuppressor and fakeFanouts implement only reads. The browser test covers the actions.
-type fakeSuppressor struct {
-	calls.Suppressor
-	f *fake
+func (f *fake) SearchSuppressions(ctx context.Context, _ notifier.SuppressionFilter, _ []string) ([]notifier.Suppression, error) {
+	return f.suppressions, f.simulateRead(ctx)
 }
 
-func (s fakeSuppressor) Suppressions(ctx context.Context, _ notifier.SuppressionFilter) ([]notifier.Suppression, error) {
-	return s.f.suppressions, s.f.simulateRead(ctx)
-}
-
+// fakeFanouts implements only reads. The browser test covers the actions.
 type fakeFanouts struct {
 	calls.Fanouts
 	f *fake
@@ -287,10 +306,69 @@ func (s fakeFanouts) Progress(ctx context.Context, _ *fanout.Fanout) (*fanout.Pr
 	return &fanout.Progress{Recipients: 1000, Counts: map[notifier.State]int{notifier.StateSent: 600, notifier.StatePending: 400}}, nil
 }
 
+// fakeInspector has no addresses, previews or templates.
+type fakeInspector struct {
+	dashboard.Inspector
+	f *fake
+}
+
+func (fakeInspector) Inspect(context.Context, string, *notifier.DeliveryState) (admin.Details, error) {
+	return admin.Details{}, nil
+}
+
+func (fakeInspector) Preview(context.Context, string, string, notifier.DeliveryID) (string, notifier.Content, error) {
+	return "", nil, nil
+}
+
+func (fakeInspector) SampleMember(context.Context, *fanout.Fanout) (*notifier.Notification, bool, error) {
+	return nil, false, nil
+}
+
+func (i fakeInspector) Rules() *request.Rules {
+	return &request.Rules{Policies: i.f.policies, Templates: &templates.Set{}}
+}
+
+func (i fakeInspector) SearchUnresolved(ctx context.Context, _ string) (admin.UnresolvedGroups, error) {
+	return admin.UnresolvedGroups{Groups: i.f.toSettle}, i.f.simulateRead(ctx)
+}
+
+func (i fakeInspector) Queue(ctx context.Context) (status.Queue, error) {
+	return status.Queue{}, i.f.simulateRead(ctx)
+}
+
+type noEventFeed struct{}
+
+func (noEventFeed) Status(context.Context, string) (events.Status, error) {
+	return events.Status{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "the tenant has no event feed"}
+}
+
+// fakeSessions holds the digests of revoked sessions.
+type fakeSessions struct{ revoked sync.Map }
+
+func (s *fakeSessions) SessionRevoked(_ context.Context, digest [32]byte) (bool, error) {
+	_, ok := s.revoked.Load(digest)
+	return ok, nil
+}
+
+func (s *fakeSessions) RevokeSession(_ context.Context, digest [32]byte, _ time.Time) error {
+	s.revoked.Store(digest, true)
+	return nil
+}
+
 func (f *fake) config(keys ...calls.Key) dashboard.Config {
-	desk := calls.NewService(calls.Config{Reader: f, Searcher: f, Health: f, Pauser: f, Canceller: f, Resolver: f, Redriver: f,
-		Suppressor: fakeSuppressor{f: f}, Fanouts: fakeFanouts{f: f},
-		Ring: calls.NewKeyring(keys), Log: slog.New(slog.DiscardHandler)})
-	return dashboard.Config{Desk: desk, Tallier: f, Settler: f, Archive: f, Accounts: f, Queue: f, Policies: f,
-		Secret: []byte("the same on all nodes"), Log: slog.New(slog.DiscardHandler)}
+	log := slog.New(slog.DiscardHandler)
+	desk := calls.NewService(calls.Config{Backend: f, Health: f, Fanouts: fakeFanouts{f: f},
+		Ring: calls.NewKeyring(keys), Limits: calls.NewLimits(), Registerer: prometheus.NewRegistry(), Log: log})
+	return dashboard.Config{Desk: desk, Engine: f, Inspector: fakeInspector{f: f}, Events: noEventFeed{}, Sessions: &fakeSessions{},
+		Secret: []byte("the same on all nodes"), Log: log}
+}
+
+// talliedEngine is an engine with other tallies.
+type talliedEngine struct {
+	dashboard.Engine
+	source failing.Tallier
+}
+
+func (e talliedEngine) Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]notifier.Tally, error) {
+	return e.source.Tallies(ctx, tenant, since, step)
 }

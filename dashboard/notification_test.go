@@ -12,21 +12,15 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/engine/admin"
-	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
 )
 
 type fixedDetails struct {
-	*admin.Service
+	dashboard.Inspector
 	details admin.Details
-}
-
-func (fixedDetails) Rules() *request.Rules { return nil }
-
-func (fixedDetails) Preview(context.Context, string, string, notifier.DeliveryID) (string, notifier.Content, error) {
-	return "", nil, nil
 }
 
 func (d fixedDetails) Inspect(context.Context, string, *notifier.DeliveryState) (admin.Details, error) {
@@ -49,7 +43,7 @@ func TestNotification_ExplainsLastRetry(t *testing.T) {
 			notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: tc.reason, PossibleEffects: 2,
 				NextAttemptAt: new(time.Now().Add(time.Hour))})
 		cfg := f.config()
-		cfg.Inspector = fixedDetails{details: admin.Details{LastRetry: tc.lastRetry}}
+		cfg.Inspector = fixedDetails{Inspector: cfg.Inspector, details: admin.Details{LastRetry: tc.lastRetry}}
 		page := newSite(cfg).get(t, "/notifications/"+n.ID.String()).Body.String()
 		if got := strings.Contains(page, "This is the last retry"); got != tc.want {
 			t.Errorf("%s, last retry %t: got explanation %t, want %t", tc.reason, tc.lastRetry, got, tc.want)
@@ -103,7 +97,7 @@ func TestRedrive_OfferedOnlyIfAllowed(t *testing.T) {
 			}
 			f.toSettle = []notifier.ToSettle{{Type: tc.typ, State: state, Hour: now.Truncate(time.Hour), Count: 1}}
 			cfg := f.config()
-			cfg.Inspector = fixedDetails{details: admin.Details{ContentRemoved: tc.removed}}
+			cfg.Inspector = fixedDetails{Inspector: cfg.Inspector, details: admin.Details{ContentRemoved: tc.removed}}
 			s := newSite(cfg)
 			for _, path := range []string{"/notifications/" + n.ID.String(), s.get(t, "/attention").link("Review")} {
 				page := s.get(t, path).Body.String()

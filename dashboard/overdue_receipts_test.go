@@ -20,16 +20,14 @@ func TestOverview_OverdueReceipts(t *testing.T) {
 	site := status.Account{BelongsToSite: true, ReceiptsOverdue: true}
 	own := status.Account{ReceiptsOverdue: true}
 	for name, tc := range map[string]struct {
-		account  status.Account
-		state    notifier.AccountState
-		embedded bool
+		account status.Account
+		state   notifier.AccountState
 		// reader is the tenant of a key with only the read scope. Otherwise the caller is an operator.
 		reader string
 		want   string
 	}{
 		"the site's account":            {account: site, want: detailed},
 		"an account with another alert": {account: site, state: notifier.AccountPartlyFailing, want: detailed},
-		"embedded":                      {account: site, embedded: true, want: detailed},
 		"the site's reader":             {account: site, reader: "default", want: "bad: Pushes on expo have"},
 		"a customer":                    {account: site, reader: "acme"},
 		"a tenant's account":            {account: own, want: detailed},
@@ -48,10 +46,8 @@ func TestOverview_OverdueReceipts(t *testing.T) {
 				key.Scopes = append(key.Scopes, calls.ScopeOperate)
 			}
 			cfg := f.config(key)
-			cfg.Inspector = laneInspector{queue: queue}
-			if !tc.embedded {
-				cfg.Desk.Health = &monitoredFake{fake: f, queue: queue}
-			}
+			cfg.Inspector = laneInspector{Inspector: cfg.Inspector, queue: queue}
+			cfg.Desk.Health = &monitoredFake{fake: f, queue: queue}
 			got := alertsOf(newSite(cfg).submitForm(t, "/", "", url.Values{"key": {"key"}}))
 			got = slices.DeleteFunc(got, func(alert string) bool { return !strings.Contains(alert, "no receipt") })
 			if len(got) != min(len(tc.want), 1) {

@@ -71,7 +71,7 @@ func TestPause_Scope(t *testing.T) {
 }
 
 // siteAccountsOnly is an inspector whose rules reserve the account sms.acme for that tenant.
-type siteAccountsOnly struct{ fixedDetails }
+type siteAccountsOnly struct{ dashboard.Inspector }
 
 func (siteAccountsOnly) Rules() *request.Rules {
 	access := request.NewAccountAccess(map[string]request.AccountUse{"main": {}, "acme": {Tenants: &[]string{"acme"}}})
@@ -107,7 +107,7 @@ func TestOverview_ReportsOnlyPausesThatAffectSupport(t *testing.T) {
 			f.accounts = append(f.accounts, notifier.AccountView{Channel: notifier.ChannelSMS, Name: account, State: notifier.AccountWorking})
 		}
 		cfg := configWithKey(f, tc.key)
-		cfg.Inspector = siteAccountsOnly{}
+		cfg.Inspector = siteAccountsOnly{cfg.Inspector}
 		overview := newSite(cfg).submitForm(t, "/", "", url.Values{"key": {apiKey}})
 		if got := strings.Contains(overview.text("main"), "A pause is active"); got != tc.want {
 			t.Errorf("%s: got the alerts %q, want one about the pause: %t", name, alertsOf(overview), tc.want)

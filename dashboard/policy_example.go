@@ -48,7 +48,7 @@ type preview struct {
 	html    string
 }
 
-// newPolicyExample builds the example for p in a locale. If rules is nil, it has no previews.
+// newPolicyExample builds the example for p in a locale.
 func newPolicyExample(p *policy.Policy, rules *requests.Rules, locale string, needsKey bool) (*policyExample, error) {
 	example := requests.NewExample(p)
 	body, err := example.JSON()
@@ -56,7 +56,7 @@ func newPolicyExample(p *policy.Policy, rules *requests.Rules, locale string, ne
 		return nil, err
 	}
 	e := &policyExample{Missing: example.Missing, Command: curlCommand(p.Type, body, needsKey)}
-	if e.Variables, err = variablesOf(p); err != nil || rules == nil {
+	if e.Variables, err = variablesOf(p); err != nil {
 		return e, err
 	}
 	if e.Locales = localesOf(p, rules); slices.Contains(e.Locales, locale) {

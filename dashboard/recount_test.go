@@ -7,19 +7,20 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/dashboard"
+	"github.com/notifier/notifier/internal/engine/admin"
 )
 
 // slowCount takes 400 ms to count the deliveries that need attention.
 type slowCount struct {
-	*fake
+	dashboard.Inspector
 	calls atomic.Int64
 }
 
-func (c *slowCount) ToSettle(context.Context, string) ([]notifier.ToSettle, error) {
+func (c *slowCount) SearchUnresolved(context.Context, string) (admin.UnresolvedGroups, error) {
 	c.calls.Add(1)
 	time.Sleep(400 * time.Millisecond)
-	return nil, nil
+	return admin.UnresolvedGroups{}, nil
 }
 
 // Needs attention recounts at every refresh, but the overview does not.
@@ -27,9 +28,9 @@ func TestPages_Recount(t *testing.T) {
 	t.Parallel()
 	for path, want := range map[string]int64{"/": 2, "/attention": 8} {
 		synctest.Test(t, func(t *testing.T) {
-			count := &slowCount{fake: newFake(t)}
-			cfg := count.config()
-			cfg.Settler = count
+			cfg := newFake(t).config()
+			count := &slowCount{Inspector: cfg.Inspector}
+			cfg.Inspector = count
 			s := newSite(cfg)
 			for range 8 {
 				s.get(t, path)

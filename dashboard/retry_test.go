@@ -38,9 +38,9 @@ func TestRetryNow_SelectsOneURL(t *testing.T) {
 		notifier.DeliveryState{Channel: notifier.ChannelEmail, State: notifier.StatePending, Reason: notifier.ReasonBreaker},
 		notifier.DeliveryState{Channel: notifier.ChannelWebhook, State: notifier.StatePending, Reason: notifier.ReasonScheduled})
 	redriver := &pagedRedriver{fake: f}
-	inspector := &fixedDetails{details: admin.Details{Address: address}}
 	cfg := f.config()
-	cfg.Desk.Redriver = redriver
+	inspector := &fixedDetails{Inspector: cfg.Inspector, details: admin.Details{Address: address}}
+	cfg.Desk.Backend = redriver
 	cfg.Inspector = inspector
 	s := newSite(cfg)
 	path := "/notifications/" + n.ID.String()

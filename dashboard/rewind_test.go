@@ -66,7 +66,7 @@ func TestNotification_AfterRewind(t *testing.T) {
 			f := newFake(t)
 			n := f.addNotification(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: paused.Add(-time.Hour)}, tc.deliveries...)
 			cfg := f.config()
-			cfg.Inspector = fixedDetails{details: admin.Details{Rewinds: []notifier.Pause{{Cause: notifier.PauseRewound, Since: paused}}}}
+			cfg.Inspector = fixedDetails{Inspector: cfg.Inspector, details: admin.Details{Rewinds: []notifier.Pause{{Cause: notifier.PauseRewound, Since: paused}}}}
 			page := newSite(cfg).get(t, "/notifications/"+n.ID.String())
 			page.wantText(t, http.StatusOK, tc.want...)
 			for _, text := range tc.unwanted {
@@ -127,7 +127,7 @@ func TestNotification_PausedAcrossRestore(t *testing.T) {
 // newRestoredSite returns a dashboard for a ledger that has been paused for a restore since the given time.
 func newRestoredSite(f *fake, since time.Time) *site {
 	cfg := f.config()
-	cfg.Inspector = fixedDetails{details: admin.Details{Rewinds: []notifier.Pause{{Cause: notifier.PauseRewound, Since: since}}}}
+	cfg.Inspector = fixedDetails{Inspector: cfg.Inspector, details: admin.Details{Rewinds: []notifier.Pause{{Cause: notifier.PauseRewound, Since: since}}}}
 	return newSite(cfg)
 }
 
@@ -167,7 +167,7 @@ func TestNotification_UnknownPushWithoutContentOffersNoRedrive(t *testing.T) {
 	n := f.addNotification(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: time.Now()},
 		notifier.DeliveryState{Channel: "apns", State: "unknown", Reason: "worker_lost", PossibleEffects: 1})
 	cfg := f.config()
-	cfg.Inspector = fixedDetails{details: admin.Details{ContentRemoved: true}}
+	cfg.Inspector = fixedDetails{Inspector: cfg.Inspector, details: admin.Details{ContentRemoved: true}}
 	text := newSite(cfg).get(t, "/notifications/"+n.ID.String()).text("main")
 	if !strings.Contains(text, "accept a possible loss") || strings.Contains(text, "risk a second alert") {
 		t.Errorf("want only the advice to accept the loss: %s", text)

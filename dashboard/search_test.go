@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/fanout"
 )
 
@@ -28,7 +29,10 @@ func TestSearch_RemovedType(t *testing.T) {
 }
 
 // searches returns fixed results for a recipient search and an address search.
-type searches struct{ recipient, address notifier.Page }
+type searches struct {
+	calls.Backend
+	recipient, address notifier.Page
+}
 
 func (s searches) Search(_ context.Context, query notifier.Search) (notifier.Page, error) {
 	if query.Address != "" {
@@ -51,12 +55,13 @@ func TestSearch_Address(t *testing.T) {
 		rows int
 		more bool
 	}{
-		"one search hit its limit":  {searches{notifier.Page{Next: ids[2]}, notifier.Page{IDs: ids[:2]}}, 2, true},
-		"both found some":           {searches{notifier.Page{IDs: ids[1:2]}, notifier.Page{IDs: ids[:3]}}, 3, false},
-		"matches beyond the cursor": {searches{notifier.Page{IDs: ids[:2], Next: ids[1]}, notifier.Page{IDs: ids[2:]}}, 2, true},
+		"one search hit its limit":  {searches{recipient: notifier.Page{Next: ids[2]}, address: notifier.Page{IDs: ids[:2]}}, 2, true},
+		"both found some":           {searches{recipient: notifier.Page{IDs: ids[1:2]}, address: notifier.Page{IDs: ids[:3]}}, 3, false},
+		"matches beyond the cursor": {searches{recipient: notifier.Page{IDs: ids[:2], Next: ids[1]}, address: notifier.Page{IDs: ids[2:]}}, 2, true},
 	} {
 		cfg := f.config()
-		cfg.Desk.Searcher = c.searches
+		c.searches.Backend = cfg.Desk.Backend
+		cfg.Desk.Backend = c.searches
 		w := newSite(cfg).get(t, "/notifications?q=ann%40example.com")
 		w.wantText(t, http.StatusOK)
 		if got := strings.Contains(w.text("main"), "have not been searched yet"); got != c.more {

@@ -9,10 +9,14 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 // failingAddressSearch finds one notification by recipient, and fails every search by address.
-type failingAddressSearch struct{ found notifier.ID }
+type failingAddressSearch struct {
+	calls.Backend
+	found notifier.ID
+}
 
 func (s failingAddressSearch) Search(_ context.Context, query notifier.Search) (notifier.Page, error) {
 	if query.Address != "" {
@@ -27,7 +31,7 @@ func TestSearch_FailedAddressSearch(t *testing.T) {
 	n := f.addNotification(notifier.Notification{Type: "receipt", Recipient: "u_1", AcceptedAt: time.Now()},
 		notifier.DeliveryState{Channel: notifier.ChannelEmail, State: notifier.StateSent})
 	cfg := f.config()
-	cfg.Desk.Searcher = failingAddressSearch{n.ID}
+	cfg.Desk.Backend = failingAddressSearch{f, n.ID}
 	s := newSite(cfg)
 	if page := s.get(t, "/notifications?q=ann@example.com"); page.Code < http.StatusInternalServerError {
 		t.Errorf("an email address: got status %d, want an error instead of partial results", page.Code)

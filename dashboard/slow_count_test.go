@@ -10,20 +10,24 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/dashboard"
+	"github.com/notifier/notifier/internal/engine/admin"
 )
 
-// slowSettler finds seven unknown deliveries after a delay, or fails with err.
-type slowSettler struct {
+// slowSearch finds seven unknown deliveries after a delay, or fails with err.
+type slowSearch struct {
+	dashboard.Inspector
 	delay time.Duration
 	err   error
 }
 
-func (s slowSettler) ToSettle(ctx context.Context, _ string) ([]notifier.ToSettle, error) {
+func (s slowSearch) SearchUnresolved(ctx context.Context, _ string) (admin.UnresolvedGroups, error) {
 	select {
 	case <-time.After(s.delay):
-		return []notifier.ToSettle{{Type: "login_code", State: notifier.StateUnknown, Count: 7, Hour: time.Now(), Oldest: time.Now()}}, s.err
+		groups := []notifier.ToSettle{{Type: "login_code", State: notifier.StateUnknown, Count: 7, Hour: time.Now(), Oldest: time.Now()}}
+		return admin.UnresolvedGroups{Groups: groups}, s.err
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return admin.UnresolvedGroups{}, ctx.Err()
 	}
 }
 
@@ -38,20 +42,21 @@ func TestOverview_SlowCount(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name        string
-		settler     slowSettler
+		search      slowSearch
 		first, last string
 	}{
-		{"within the wait", slowSettler{delay: 400 * time.Millisecond}, countResult, countResult},
-		{"three seconds", slowSettler{delay: 3 * time.Second}, countRunning, countResult},
-		{"longer than other queries may take", slowSettler{delay: 25 * time.Second}, countRunning, countResult},
-		{"slow failure", slowSettler{3 * time.Second, errors.New("unavailable")}, countRunning, countFailed},
-		{"no response", slowSettler{delay: time.Hour}, countRunning, countFailed},
+		{"within the wait", slowSearch{delay: 400 * time.Millisecond}, countResult, countResult},
+		{"three seconds", slowSearch{delay: 3 * time.Second}, countRunning, countResult},
+		{"longer than other queries may take", slowSearch{delay: 25 * time.Second}, countRunning, countResult},
+		{"slow failure", slowSearch{delay: 3 * time.Second, err: errors.New("unavailable")}, countRunning, countFailed},
+		{"no response", slowSearch{delay: time.Hour}, countRunning, countFailed},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				defer time.Sleep(time.Minute) // let the last count end
 				cfg := newFake(t).config()
-				cfg.Settler = c.settler
+				c.search.Inspector = cfg.Inspector
+				cfg.Inspector = c.search
 				s := newSite(cfg)
 				headline := func() string {
 					began := time.Now()
@@ -64,7 +69,7 @@ func TestOverview_SlowCount(t *testing.T) {
 				if got := headline(); !strings.HasPrefix(got, c.first) {
 					t.Errorf("got %q at first, want %q", got, c.first)
 				}
-				time.Sleep(min(c.settler.delay, time.Minute))
+				time.Sleep(min(c.search.delay, time.Minute))
 				for i := range 20 {
 					if got := headline(); !strings.HasPrefix(got, c.last) {
 						t.Fatalf("got %q at refresh %d, want %q", got, i, c.last)
@@ -80,7 +85,7 @@ func TestAttention_SlowCount(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cfg := newFake(t).config()
-		cfg.Settler = slowSettler{delay: 15 * time.Second}
+		cfg.Inspector = slowSearch{Inspector: cfg.Inspector, delay: 15 * time.Second}
 		s := newSite(cfg)
 		s.get(t, "/attention").wantText(t, http.StatusOK, countRunning)
 		s.get(t, "/attention").wantText(t, http.StatusOK, "login_code unknown 7")

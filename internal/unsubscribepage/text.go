@@ -56,8 +56,3 @@ type Page struct {
 	Language    string
 	RightToLeft bool
 }
-
-// Chooser returns a project's page for an Accept-Language header.
-type Chooser interface {
-	UnsubscribePage(acceptLanguage string) Page
-}

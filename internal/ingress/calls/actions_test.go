@@ -10,16 +10,20 @@ import (
 	"github.com/notifier/notifier/internal/storage/fanout"
 )
 
-// oneFanout is a ledger with no notifications, and a fan-out of the type news with the key sale in the tenant shop.
-// Any attempt to cancel panics.
-type oneFanout struct {
-	Reader
-	Fanouts
-	readErr, findErr error
+// noNotifications fails every read by key. Any attempt to cancel panics.
+type noNotifications struct {
+	Backend
+	readErr error
 }
 
-func (l oneFanout) ByKey(context.Context, string, string) (*notifier.Notification, error) {
+func (l noNotifications) ByKey(context.Context, string, string) (*notifier.Notification, error) {
 	return nil, l.readErr
+}
+
+// oneFanout has a fan-out of the type news with the key sale in the tenant shop.
+type oneFanout struct {
+	Fanouts
+	findErr error
 }
 
 func (l oneFanout) Find(_ context.Context, tenant, id string) (*fanout.Fanout, error) {
@@ -50,8 +54,7 @@ func TestCancel_KeyOfAFanout(t *testing.T) {
 		{name: "failed read of the notification", who: owner, key: "sale", readErr: unavailable},
 		{name: "failed read of the fan-out", who: owner, key: "sale", readErr: notFound, findErr: errors.New("timeout")},
 	} {
-		ledger := oneFanout{readErr: tc.readErr, findErr: tc.findErr}
-		svc := &Service{Config: Config{Reader: ledger, Fanouts: ledger}}
+		svc := &Service{Config: Config{Backend: noNotifications{readErr: tc.readErr}, Fanouts: oneFanout{findErr: tc.findErr}}}
 		_, err := svc.Cancel(t.Context(), &tc.who, "", &ActionParams{Key: tc.key})
 		got := asError(err)
 		if !tc.wantAdvice {

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/notifier/notifier"
 )
 
@@ -31,7 +33,7 @@ func TestAcceptAll_Limits(t *testing.T) {
 	for size, active := range map[int]int64{100: MaxActiveItems, 3 * itemUnit: MaxActiveItems / 4, BodyBudget: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			engine := &stalledAccepter{resume: make(chan struct{})}
-			svc, who := NewService(Config{Accepter: engine}), &Caller{}
+			svc, who := NewService(Config{Accepter: engine, Limits: NewLimits(), Registerer: prometheus.NewRegistry()}), &Caller{}
 			var decoded atomic.Int64
 			item := func(i int) Item {
 				decoded.Add(1)

@@ -5,13 +5,15 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/notifier/notifier"
 )
 
 func TestReserveData_LimitsWaitingRequests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		svc, text := NewService(Config{}), bytes.Repeat([]byte("{}"), MaxBody/2)
+		svc, text := NewService(Config{Limits: NewLimits(), Registerer: prometheus.NewRegistry()}), bytes.Repeat([]byte("{}"), MaxBody/2)
 		all, err := svc.ReserveData(t.Context(), text, nil)
 		if err != nil {
 			t.Fatalf("a request above the whole budget must run alone: %v", err)

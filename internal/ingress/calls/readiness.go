@@ -9,11 +9,6 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// AccountRestrictor is a Health whose accounts can be restricted to some tenants.
-type AccountRestrictor interface {
-	AllowsAccount(tenant string, channel notifier.Channel, account string) bool
-}
-
 // RedactReadiness returns degraded components or their faults as a caller may see them. who is nil without a valid API
 // key. Unless the caller may read the metrics, it sees only the codes of an account's last response, and "*" for the
 // name of another tenant's account.
@@ -23,7 +18,6 @@ func (svc *Service) RedactReadiness(who *Caller, entries []string) []string {
 	if who.May(ReadMetrics) {
 		return entries
 	}
-	restrictor, _ := svc.Health.(AccountRestrictor)
 	var visible []string
 	for _, entry := range entries {
 		// The form is KIND:CHANNEL.ACCOUNT, and an optional detail.
@@ -31,7 +25,7 @@ func (svc *Service) RedactReadiness(who *Caller, entries []string) []string {
 		kind, key, isAccount := strings.Cut(component, ":")
 		channel, account, _ := strings.Cut(key, ".")
 		switch response, isResponse := strings.CutPrefix(entry, component+lastResponse); {
-		case isAccount && restrictor != nil && !restrictor.AllowsAccount(who.Tenant, notifier.Channel(channel), account):
+		case isAccount && !svc.Health.AllowsAccount(who.Tenant, notifier.Channel(channel), account):
 			if entry = kind + ":" + channel + ".*"; detail != "" || slices.Contains(visible, entry) {
 				continue
 			}

@@ -12,7 +12,7 @@ import (
 // refillTime is how long a search by Possibility keeps reading candidates to fill its page.
 const refillTime = time.Second
 
-// searchByPossibility is like searchPage, but applies s.Possibly. That takes full timelines, so the Searcher only
+// searchByPossibility is like searchPage, but applies s.Possibly. That takes full timelines, so the Backend only
 // supplies candidates.
 func (svc *Service) searchByPossibility(ctx context.Context, who *Caller, s notifier.Search) ([]*notifier.Notification, notifier.ID, error) {
 	limit := s.Limit

@@ -2,6 +2,7 @@ package calls
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -12,10 +13,10 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// unnarrowedLedger ignores Search.Possibly, as a custom ledger does. Its IDs count down from 250, and every twentieth
+// unnarrowedLedger returns every notification as a candidate. Its IDs count down from 250, and every twentieth
 // notification was sent twice.
 type unnarrowedLedger struct {
-	Reader
+	Backend
 	delay time.Duration
 }
 
@@ -42,6 +43,10 @@ func (unnarrowedLedger) Notification(_ context.Context, _ string, id notifier.ID
 	return &notifier.Notification{ID: id, Deliveries: []notifier.DeliveryState{d}}, nil
 }
 
+func (unnarrowedLedger) Notifications(context.Context, string, []notifier.ID) ([]*notifier.Notification, error) {
+	return nil, errors.ErrUnsupported
+}
+
 func TestSearchByPossibility_Pages(t *testing.T) {
 	t.Parallel()
 	all := []int{240, 220, 200, 180, 160, 140, 120, 100, 80, 60, 40, 20}
@@ -56,7 +61,7 @@ func TestSearchByPossibility_Pages(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := unnarrowedLedger{delay: c.delay}
-			svc := &Service{Config: Config{Searcher: l, Reader: l}}
+			svc := &Service{Config: Config{Backend: l}}
 			s := notifier.Search{Possibly: notifier.PossiblyDuplicated, Limit: c.limit}
 			var got [][]int
 			for more := true; more; more = !s.Before.IsZero() {

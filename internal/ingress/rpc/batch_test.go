@@ -1,11 +1,11 @@
 package rpc_test
 
 import (
-	"log/slog"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -28,7 +28,7 @@ func TestSendBatch(t *testing.T) {
 	t.Parallel()
 	for _, encoding := range []string{"identity", "gzip"} {
 		t.Run(encoding, func(t *testing.T) {
-			svc := calls.NewService(calls.Config{Accepter: scriptedEngine{newEngine(t)}, Ring: calls.NewKeyring(keys), Log: slog.New(slog.DiscardHandler)})
+			svc := calls.NewService(newConfig(scriptedEngine{newEngine(t)}, prometheus.NewRegistry()))
 			client := notifierv1.NewBatchServiceClient(serveAndDial(t, rpc.New(rpc.Config{Service: svc})))
 			send := func(as string, want codes.Code, items ...*notifierv1.SendRequest) []*notifierv1.ItemResult {
 				t.Helper()

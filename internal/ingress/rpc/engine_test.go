@@ -19,6 +19,7 @@ import (
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/status"
 	"github.com/notifier/notifier/ledger/sqlite"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/templates"
@@ -38,7 +39,32 @@ var files = fstest.MapFS{
 	"templates/broken/webhook.yaml":  {Data: []byte("body: {text: \"{{index .text 1000}}\"}\n")},
 }
 
-func newEngine(t *testing.T) *delivery.Engine {
+// engineBackend completes an engine to a backend, for a server without an event feed.
+type engineBackend struct{ *delivery.Engine }
+
+func (e engineBackend) DryRun(ctx context.Context, req notifier.Request) (*notifier.Notification, []notifier.Content, error) {
+	return delivery.DryRun(ctx, e.Engine, req)
+}
+
+func (e engineBackend) Replay(req notifier.Request, ifNew error) (notifier.Accepted, error) {
+	return delivery.Replay(e.Engine, req, ifNew)
+}
+
+func (e engineBackend) HasTenant(ctx context.Context, tenant string) (bool, error) {
+	return delivery.HasTenant(ctx, e.Engine, tenant)
+}
+
+func (engineBackend) Events(context.Context, string, string, int) (notifier.EventPage, error) {
+	return notifier.EventPage{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "the tenant has no event feed"}
+}
+
+func (engineBackend) RecordRejection(_, _, _ string, _ *notifier.Error)              {}
+func (engineBackend) DescribeUnknownAccount(string, notifier.Channel, string) string { return "" }
+func (engineBackend) DescribeInvalidAddress(notifier.Channel, string) string         { return "" }
+func (engineBackend) Problems(context.Context) ([]status.Problem, error)             { return nil, nil }
+func (engineBackend) AllowsAccount(string, notifier.Channel, string) bool            { return true }
+
+func newEngine(t *testing.T) engineBackend {
 	t.Helper()
 	ledger, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "ledger.db"))
 	if err != nil {
@@ -73,7 +99,7 @@ func newEngine(t *testing.T) *delivery.Engine {
 	defer tick.Stop()
 	for {
 		if _, err := engine.Ready(ctx); err == nil {
-			return engine
+			return engineBackend{engine}
 		}
 		<-tick.C
 	}
@@ -104,7 +130,7 @@ func (provider) Close() error { return nil }
 
 // scriptedEngine wraps an engine. Accept fails with CODE for the idempotency key fail/CODE, and
 // bulk actions echo their arguments.
-type scriptedEngine struct{ *delivery.Engine }
+type scriptedEngine struct{ engineBackend }
 
 func (s scriptedEngine) Accept(ctx context.Context, req notifier.Request) (notifier.Accepted, error) {
 	code, fails := strings.CutPrefix(req.Key, "fail/")

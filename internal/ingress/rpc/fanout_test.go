@@ -23,8 +23,8 @@ func (anyFanout) Find(_ context.Context, _, id string) (*fanout.Fanout, error) {
 }
 
 func fanoutsOf(in backend) calls.Fanouts {
-	if e, ok := in.(*delivery.Engine); ok {
-		return delivery.NewFanouts(e)
+	if e, ok := in.(engineBackend); ok {
+		return delivery.NewFanouts(e.Engine)
 	}
 	return anyFanout{}
 }
@@ -105,7 +105,7 @@ func TestFanouts(t *testing.T) {
 func TestFanouts_LateMembers(t *testing.T) {
 	t.Parallel()
 	e, ctx := newEngine(t), t.Context()
-	service := delivery.NewFanouts(e)
+	service := delivery.NewFanouts(e.Engine)
 	req := notifier.Request{Tenant: "shop", Key: "k", Type: "note", Data: map[string]any{"text": "x"}}
 	f, err := service.Open(ctx, &req, func() bool { return true })
 	if err != nil {

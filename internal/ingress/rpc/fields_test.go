@@ -2,6 +2,7 @@ package rpc_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -63,7 +64,10 @@ func populateValue(v reflect.Value, n *int) {
 }
 
 // recordingBackend records its arguments and returns fully populated results.
-type recordingBackend struct{ arguments []any }
+type recordingBackend struct {
+	backend
+	arguments []any
+}
 
 func (f *recordingBackend) recordArguments(what ...any) { f.arguments = append(f.arguments, what...) }
 
@@ -100,8 +104,18 @@ func (f *recordingBackend) CapUsage(_ context.Context, q notifier.CapQuery) ([]n
 	return newPopulated[[]notifier.CapUsage](), nil
 }
 
-func (f *recordingBackend) Wait(context.Context, string, notifier.ID) error { return nil }
-func (f *recordingBackend) Ready(context.Context) ([]string, error)         { return nil, nil }
+func (*recordingBackend) WaitResult(context.Context, string, notifier.ID) (*notifier.Notification, error) {
+	return nil, context.DeadlineExceeded
+}
+
+func (*recordingBackend) Notifications(context.Context, string, []notifier.ID) ([]*notifier.Notification, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (*recordingBackend) Ready(context.Context) ([]string, error)                        { return nil, nil }
+func (*recordingBackend) RecordRejection(_, _, _ string, _ *notifier.Error)              {}
+func (*recordingBackend) DescribeUnknownAccount(string, notifier.Channel, string) string { return "" }
+func (*recordingBackend) DescribeInvalidAddress(notifier.Channel, string) string         { return "" }
 
 func (f *recordingBackend) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error) {
 	f.recordArguments(p)
@@ -145,6 +159,10 @@ func (f *recordingBackend) Unsuppress(_ context.Context, tenant, id, by, why str
 func (f *recordingBackend) Suppressions(_ context.Context, s notifier.SuppressionFilter) ([]notifier.Suppression, error) {
 	f.recordArguments(s)
 	return newPopulated[[]notifier.Suppression](), nil
+}
+
+func (f *recordingBackend) SearchSuppressions(ctx context.Context, s notifier.SuppressionFilter, _ []string) ([]notifier.Suppression, error) {
+	return f.Suppressions(ctx, s)
 }
 
 func (f *recordingBackend) Cancel(ctx context.Context, tenant string, id notifier.ID, by notifier.Cancellation) (*notifier.Notification, error) {

@@ -81,25 +81,21 @@ func newEngineHarness(t *testing.T) *harness {
 // backend combines the interfaces that both APIs depend on.
 type backend interface {
 	calls.Accepter
-	calls.Reader
-	calls.Searcher
-	calls.Waiter
+	calls.Backend
 	calls.Health
-	calls.Pauser
-	calls.Suppressor
-	calls.Canceller
-	calls.Resolver
-	calls.Redriver
+}
+
+func newConfig(in backend, reg prometheus.Registerer) calls.Config {
+	return calls.Config{Accepter: in, Backend: in, Health: in, Fanouts: fanoutsOf(in), Regions: regions,
+		Ring: calls.NewKeyring(keys), Limits: calls.NewLimits(), Registerer: reg, Log: slog.New(slog.DiscardHandler)}
 }
 
 func newHarness(t *testing.T, in backend) *harness {
 	t.Helper()
 	w := &harness{reg: prometheus.NewRegistry(), ids: map[string]string{}, seenFields: map[protoreflect.FullName]bool{}}
-	ring, log := calls.NewKeyring(keys), slog.New(slog.DiscardHandler)
-	w.http = api.NewHandler(api.Config{Fanouts: fanoutsOf(in), Regions: regions, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
-		Canceller: in, Resolver: in, Redriver: in, Ring: ring, Registerer: w.reg, Log: log})
-	w.conn = serveAndDial(t, rpc.New(rpc.Config{Service: calls.NewService(calls.Config{Fanouts: fanoutsOf(in), Regions: regions, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
-		Canceller: in, Resolver: in, Redriver: in, Ring: ring, Registerer: w.reg, Log: log})}))
+	cfg := newConfig(in, w.reg)
+	w.http = api.NewHandler(api.Config{Config: cfg})
+	w.conn = serveAndDial(t, rpc.New(rpc.Config{Service: calls.NewService(cfg)}))
 	return w
 }
 

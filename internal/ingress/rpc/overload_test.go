@@ -15,17 +15,17 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// urgentReader has one policy, for the high-priority type "code".
-type urgentReader struct {
-	calls.Reader
+// urgentBackend has one policy, for the high-priority type "code".
+type urgentBackend struct {
+	calls.Backend
 	set *policy.Set
 }
 
-func (r urgentReader) Policies() *policy.Set { return r.set }
+func (r urgentBackend) Policies() *policy.Set { return r.set }
 
 func withUrgentType(c *calls.Config) {
 	set, _ := policy.Load(fstest.MapFS{"code.yaml": {Data: []byte("order: claim_first\npriority: high\nchannels: [apns]\n")}}, ".")
-	c.Reader = urgentReader{c.Reader, set}
+	c.Backend = urgentBackend{c.Backend, set}
 }
 
 func TestLimits_HighPriorityHasMoreSlots(t *testing.T) {

@@ -1,25 +1,19 @@
 package rpc_test
 
 import (
-	"context"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/delivery"
 )
 
 func (s scriptedEngine) Replay(req notifier.Request, ifNew error) (notifier.Accepted, error) {
 	if req.Key == "ledger-down" {
 		return notifier.Accepted{}, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "injected failure"}
 	}
-	return delivery.Replay(s.Engine, req, ifNew)
-}
-
-func (s scriptedEngine) HasTenant(ctx context.Context, tenant string) (bool, error) {
-	return delivery.HasTenant(ctx, s.Engine, tenant)
+	return s.engineBackend.Replay(req, ifNew)
 }
 
 // The server is in region eu, and the tenant's home region is us. Actions fail with wrong_region unless eu holds one of

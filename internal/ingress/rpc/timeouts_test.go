@@ -26,7 +26,7 @@ import (
 
 // slowBackend accepts notifications that never finish. Its writes and reads take the given times.
 type slowBackend struct {
-	calls.Reader
+	calls.Backend
 	writeTime, readTime time.Duration
 	rejections          atomic.Int64
 	metrics             *prometheus.Registry
@@ -36,8 +36,8 @@ func (b *slowBackend) configure(cfg *calls.Config) {
 	b.metrics = prometheus.NewRegistry()
 	cfg.Registerer = b.metrics
 	cfg.Accepter = b
-	cfg.Reader = b
-	cfg.Waiter = b
+	b.Backend = cfg.Backend
+	cfg.Backend = b
 }
 
 // useLedger takes d, or fails like a ledger if ctx's deadline comes first.
@@ -60,9 +60,9 @@ func (b *slowBackend) Notification(ctx context.Context, _ string, _ notifier.ID)
 	return &notifier.Notification{}, useLedger(ctx, b.readTime)
 }
 
-func (b *slowBackend) Wait(ctx context.Context, _ string, _ notifier.ID) error {
+func (b *slowBackend) WaitResult(ctx context.Context, _ string, _ notifier.ID) (*notifier.Notification, error) {
 	<-ctx.Done()
-	return ctx.Err()
+	return nil, ctx.Err()
 }
 
 func (b *slowBackend) RecordRejection(_, _, _ string, _ *notifier.Error) { b.rejections.Add(1) }

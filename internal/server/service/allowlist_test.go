@@ -9,12 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
-	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 func TestAllowlist(t *testing.T) {
@@ -59,29 +55,4 @@ func TestEmptyRestrictions_AreLogged(t *testing.T) {
 	if got := log.String(); len(p.Problems) > 0 || !strings.Contains(got, "field=only") || !strings.Contains(got, "field=api_keys[0].types") {
 		t.Errorf("got the problems %v and the log:\n%s", p.Problems, got)
 	}
-}
-
-func TestAllowlist_RequiresFinishedUpgrade(t *testing.T) {
-	t.Parallel()
-	ctx, ledger := t.Context(), servertest.SharedPostgres(t).Database(t)
-	_, err := postgres.Migrate(ctx, ledger)
-	noError(t, err)
-	db, err := pgx.Connect(ctx, ledger)
-	noError(t, err)
-	defer db.Close(ctx)
-	_, err = db.Exec(ctx, `DELETE FROM schema_version WHERE version > 1000`)
-	noError(t, err)
-
-	sim, stores := startSimulator(t), fmt.Sprintf("ledger: %q\nclaims: %q\n", ledger, servertest.SharedRedis(t).URL())
-	n := startNode(t, stores+simulatedAccounts(sim, ""), "apns")
-	noError(t, os.WriteFile(n.active.Source, []byte(anyPorts+stores+simulatedAccounts(sim, "")+"only: [sms]\n"), 0o600))
-	next, _, err := n.active.Reload(os.Getenv)
-	noError(t, err)
-	_, openErr := service.Open(ctx, next, service.Options{Log: slog.New(slog.DiscardHandler)})
-	for _, err := range []error{openErr, n.Reload(ctx, next)} {
-		if err == nil || !strings.Contains(err.Error(), "migrate -finish") {
-			t.Errorf("got %v, want an error that names the command", err)
-		}
-	}
-	n.expectResponse(`"counts":{"sent":1}`, postNotification, notificationJSON("claim_first", "a", toAPNs))
 }

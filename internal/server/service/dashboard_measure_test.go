@@ -23,7 +23,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/ingress/calls"
@@ -192,8 +191,8 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	ready, ended := make(chan struct{}), make(chan error, 1)
 	go func() { ended <- s.Run(ctx, func() { close(ready) }) }()
 	b := &backend{Engine: s.engine, accepter: s.engine, fanouts: delivery.NewFanouts(s.engine), limits: calls.NewLimits(), health: s.health, events: s.events,
-		metrics: prometheus.NewRegistry(), secret: s.stores.ledger.LinkSecret(), log: log}
-	desk := api.NewService(b.apiConfig(p.Settings, nil, nil))
+		sessions: s.stores.ledger, metrics: prometheus.NewRegistry(), secret: s.stores.ledger.LinkSecret(), log: log}
+	desk := calls.NewService(b.apiConfig(p.Settings, calls.NewKeyring(nil), nil).Config)
 	m := &measured{Service: s, pages: b.newDashboard(desk, false), rows: rows,
 		receiver: httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })),
 		end: sync.OnceFunc(func() {

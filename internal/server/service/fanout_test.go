@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/postgres"
@@ -36,24 +34,6 @@ func (n *node) awaitProgress(key, counts string) {
 	testkit.Eventually(n.t, "the fan-out's counts are "+counts, func() bool {
 		return strings.Contains(n.expectResponse(`"progress"`, "GET /v1/fanouts/"+fanout.ID("default", key), ""), counts)
 	})
-}
-
-func TestFanout_RequiresFinishedUpgrade(t *testing.T) {
-	t.Parallel()
-	ledger, stores := newMigratedStores(t)
-	db, err := pgx.Connect(t.Context(), ledger)
-	noError(t, err)
-	defer db.Close(t.Context())
-	_, err = db.Exec(t.Context(), `DELETE FROM schema_version WHERE version > 1000`)
-	noError(t, err)
-
-	n := startNode(t, stores+simulatedAccounts(startSimulator(t), ""), "email", "apns")
-	if got := n.expectResponse("migrate -finish", postFanout, fanoutToAnnAndBob("a")); !strings.Contains(got, `"status":503`) || strings.Contains(got, "results") {
-		t.Errorf("got %s, want 503 for the whole call", got)
-	}
-	n.expectResponse(`"fanouts":[]`, "GET /v1/fanouts", "")
-	n.expectResponse(`"notifications":[]`, "GET /v1/notifications?type=claim_first", "")
-	n.expectResponse(`"status":202`, "POST /v1/batches", `{"notifications": [`+notificationJSON("claim_first", "a", toAPNs)+`]}`)
 }
 
 // A recipient who was erased still counts in the fan-out's totals. Uploading the fan-out again neither notifies that

@@ -10,7 +10,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/status"
 )
 
@@ -71,7 +70,7 @@ func (h *health) Ready(ctx context.Context) (degraded []string, err error) {
 	return degraded, nil
 }
 
-// Faults implements calls.Explainer. It omits the cause of a failed reload, which may
+// Faults implements calls.Health. It omits the cause of a failed reload, which may
 // quote the configuration: /readyz requires no API key.
 func (h *health) Faults() []string {
 	faults := h.engine.Faults()
@@ -81,9 +80,7 @@ func (h *health) Faults() []string {
 	return faults
 }
 
-var _ calls.AccountRestrictor = (*health)(nil)
-
-// AllowsAccount implements calls.AccountRestrictor.
+// AllowsAccount implements calls.Health.
 func (h *health) AllowsAccount(tenant string, channel notifier.Channel, account string) bool {
 	return delivery.NewInspector(h.engine).Rules().Access[channel].Allows(tenant, account)
 }

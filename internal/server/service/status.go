@@ -6,7 +6,6 @@ import (
 
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/job"
-	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/status"
 )
 
@@ -20,9 +19,7 @@ func (s statusSource) Queue(ctx context.Context) (status.Queue, error) {
 	return delivery.NewInspector(s.Engine).Queue(ctx)
 }
 
-var _ calls.Monitor = (*health)(nil)
-
-// Problems implements calls.Monitor.
+// Problems implements calls.Health.
 func (h *health) Problems(ctx context.Context) ([]status.Problem, error) {
 	return h.monitor.Problems(ctx)
 }

@@ -5,8 +5,10 @@ package compat
 import (
 	"bytes"
 	"os"
+	"slices"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier/client"
@@ -16,7 +18,7 @@ import (
 )
 
 // TestOutbox checks that the relay and outbox.Insert work with a released outbox table, which
-// applications do not migrate, and that a new table still has the released columns.
+// applications do not migrate.
 func TestOutbox(t *testing.T) {
 	t.Parallel()
 	for _, r := range releases {
@@ -25,10 +27,17 @@ func TestOutbox(t *testing.T) {
 		}
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
-			s := surface{}
-			s.addOutboxColumns(t)
-			s.relayOutbox(t, r)
-			s.compareBaseline(t, r, "outbox.txt")
+			db, _ := relayOutbox(t, r)
+			got := queryLines(t, db, `SELECT format('%s: %s notification_id=%s error=%s', message->>'key', state, left(notification_id, 4), error IS NOT NULL)
+				FROM notifier_outbox ORDER BY id`)
+			want := []string{
+				"from-sql: accepted notification_id=ntf_ error=f",
+				"invalid: dead notification_id= error=t",
+				"from-go: accepted notification_id=ntf_ error=f",
+			}
+			if diff := cmp.Diff(want, got); diff != "" {
+				t.Errorf("rows (-want +got):\n%s", diff)
+			}
 		})
 	}
 }
@@ -44,29 +53,40 @@ func createOutbox(t *testing.T, schema string) (db *pgx.Conn, url string) {
 	return db, url
 }
 
-// addRows records the rows of a query that returns one text column.
-func (s surface) addRows(t *testing.T, db *pgx.Conn, query string) {
+// queryLines returns the rows of a query that selects one text column.
+func queryLines(t *testing.T, db *pgx.Conn, query string) []string {
 	t.Helper()
 	rows, _ := db.Query(t.Context(), query) // CollectRows returns the error
 	lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	must(t, err)
-	for _, line := range lines {
-		s.add("%s", line)
-	}
+	return lines
 }
 
-// addOutboxColumns records the columns of a new table, and checks that an application can
-// still insert a row with only a message.
-func (s surface) addOutboxColumns(t *testing.T) {
+// addRelay records the columns of a new outbox table, and the relay's metrics and health checks. It also checks that an
+// application can still insert a row with only a message.
+func (s surface) addRelay(t *testing.T) {
 	t.Helper()
 	schema, err := notifierCommand(t, nil, "relay", "-schema").Output()
 	must(t, err)
 	db, _ := createOutbox(t, string(schema)+`; INSERT INTO notifier_outbox (message) VALUES ('{}')`)
-	s.addRows(t, db, `SELECT concat_ws(' ', 'column', column_name, data_type) FROM information_schema.columns WHERE table_name = 'notifier_outbox'`)
+	for _, column := range queryLines(t, db, `SELECT column_name || ' ' || data_type FROM information_schema.columns WHERE table_name = 'notifier_outbox'`) {
+		s.add("outbox column %s", column)
+	}
+
+	_, monitoring := relayOutbox(t, releases[slices.IndexFunc(releases, func(r release) bool { return r.outbox })])
+	relay := surface{}
+	relay.addServedMetrics(t, monitoring, nil)
+	for _, request := range []string{"GET /healthz", "GET /statusz"} {
+		response, _ := monitoring.sendRequest(t, request, "")
+		relay.add("%s: %d", request, response.StatusCode)
+	}
+	for line := range relay {
+		s.add("relay %s", line)
+	}
 }
 
-// relayOutbox forwards rows from the released table. It records their results, and the relay's metrics and health checks.
-func (s surface) relayOutbox(t *testing.T, r release) {
+// relayOutbox fills the release's outbox table, and starts a relay. It returns when no row is pending.
+func relayOutbox(t *testing.T, r release) (db *pgx.Conn, monitoring *service) {
 	t.Helper()
 	schema, err := os.ReadFile(r.file("outbox.sql"))
 	must(t, err)
@@ -94,11 +114,5 @@ func (s surface) relayOutbox(t *testing.T, r release) {
 		must(t, db.QueryRow(t.Context(), `SELECT count(*) FROM notifier_outbox WHERE state = 'pending'`).Scan(&pending))
 		return pending == 0
 	})
-	s.addRows(t, db, `SELECT format('row %s: %s notification_id=%s error=%s', message->>'key', state, left(notification_id, 4), error IS NOT NULL) FROM notifier_outbox`)
-	monitoring := &service{url: "http://" + listen}
-	s.addServedMetrics(t, monitoring, nil)
-	for _, request := range []string{"GET /healthz", "GET /statusz"} {
-		response, _ := monitoring.sendRequest(t, request, "")
-		s.add("%s: %d", request, response.StatusCode)
-	}
+	return db, &service{url: "http://" + listen}
 }

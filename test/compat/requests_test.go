@@ -22,7 +22,7 @@ type request struct {
 	Ask  string // an HTTP method and path
 	Call string // a gRPC method
 	Run  string // the arguments of a command, separated by spaces
-	// Name labels the step in the baseline file. It is added to an Ask or Call that several steps share, and is used
+	// Name labels the step in surface.txt. It is added to an Ask or Call that several steps share, and is used
 	// instead of a Run whose arguments vary.
 	Name   string
 	Header map[string]string
@@ -38,22 +38,27 @@ func (q *request) label(target string) string {
 	return target + " (" + q.Name + ")"
 }
 
-// replayRequests replays the steps in a file and records the shape of each response.
-func (s surface) replayRequests(t *testing.T, r release, file string, service *service) {
+// readRequests decodes one of the last release's files of steps, with its placeholders for times filled in.
+func readRequests[T any](t *testing.T, name string, steps *T) {
 	t.Helper()
-	b, err := os.ReadFile(r.file(file))
+	b, err := os.ReadFile(lastFile(name))
 	must(t, err)
 	in := func(d time.Duration) string { return time.Now().Add(d).UTC().Format(time.RFC3339) }
 	text := strings.NewReplacer("{now}", in(0), "{soon}", in(time.Hour), "{later}", in(2*time.Hour)).Replace(string(b))
-	var all []request
-	must(t, json.Unmarshal([]byte(text), &all))
+	must(t, json.Unmarshal([]byte(text), steps))
+}
+
+// replayRequests replays the steps and records the shape of each response.
+func (s surface) replayRequests(t *testing.T, steps []request, service *service) {
+	t.Helper()
+	methods := listMethods(readDescriptors(t))
 	id := ""
-	for _, q := range all {
+	for _, q := range steps {
 		q.Body = bytes.ReplaceAll(q.Body, []byte("{id}"), []byte(id))
 		var value any
 		switch {
 		case q.Call != "":
-			value = s.callGRPC(t, listMethods(r.readDescriptors(t)), service, q)
+			value = s.callGRPC(t, methods, service, q)
 		case q.Run != "":
 			value = s.runCommand(t, service, q, id)
 		default:

@@ -202,9 +202,9 @@ type crowdedLooker struct {
 
 const crowdSize = 1000
 
-func (m *crowdedLooker) FilterAccepted(ctx context.Context, at []int64) ([]notifier.ID, int, error) {
+func (m *crowdedLooker) Accepted(ctx context.Context, at []int64) ([]notifier.ID, int, error) {
 	m.scanned += crowdSize * len(at)
-	ids, _, err := m.Accepted(ctx, at)
+	ids, _, err := m.fakeLooker.Accepted(ctx, at)
 	return ids, crowdSize * len(at), err
 }
 

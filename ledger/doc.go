@@ -2,9 +2,8 @@
 // database-independent logic that ledger/sqlite and ledger/postgres share: retry
 // limits, rules for operator actions, timelines, search and encodings.
 //
-// To add a ledger, implement [Ledger] and run the conformance suite in
-// ledger/ledgertest. The engine works without the interfaces in optional.go, but the
-// suite requires all of them except [Timekeeper] and [Marker].
+// Both ledgers pass the conformance suite in ledger/ledgertest. Only Postgres, which
+// several nodes share, implements [Timekeeper] and [Marker].
 //
 // # Transitions
 //
@@ -33,7 +32,7 @@
 // T7 and T8 end the delivery if it has no attempts left. The missing numbers are steps
 // that do not write to the ledger: T2 acquires the claim, T3 spends the cap units, and
 // T5 calls the provider. T1b is the Postgres variant of T1 for delayed deliveries,
-// which have their own table.
+// which have their own table. The methods of T9 and T11 are CancelMany and RedriveMany.
 //
 // The root package declares the arguments and results in ledger.go. ARCHITECTURE.md
 // describes what the caller does when a guard fails.

@@ -21,6 +21,14 @@ type Reader interface {
 	Unknowns(ctx context.Context) ([]notifier.Unknowns, error)
 }
 
+// Contents reads rendered messages.
+type Contents interface {
+	// Content returns the rendered message of a tenant's delivery, or a *notifier.Error with
+	// CodeNotFound if it is missing or was removed. If the delivery's policy declared secret
+	// data, Content returns the error from SecretContent instead.
+	Content(ctx context.Context, tenant string, id notifier.DeliveryID) (notifier.Content, error)
+}
+
 // Finder finds deliveries with an unknown outcome that a query to the provider could
 // resolve.
 type Finder interface {

@@ -3,23 +3,18 @@ package ledger
 import (
 	"context"
 	"slices"
-
-	"github.com/notifier/notifier/internal/storage/uncertain"
 )
 
 // outcomeSearch finds the candidates of a search by Possibility, one window of outcomes at a time.
-type outcomeSearch struct {
-	Looker
-	scanner uncertain.Scanner
-}
+type outcomeSearch struct{ Looker }
 
 // Older returns up to n candidates from the newest window of a range.
 func (o outcomeSearch) Older(ctx context.Context, in Range, n int) (Older, error) {
-	start, err := o.scanner.WindowStart(ctx, in.From, in.To)
+	start, err := o.WindowStart(ctx, in.From, in.To)
 	if err != nil {
 		return Older{}, err
 	}
-	ids, err := o.scanner.ScanWindow(ctx, laterID(in.From, start), in.To, n)
+	ids, err := o.ScanWindow(ctx, laterID(in.From, start), in.To, n)
 	if err != nil {
 		return Older{}, err
 	}

@@ -12,6 +12,7 @@ import (
 // fakeLooker holds n notifications for one recipient, one millisecond apart. The search index
 // covers the positions [unlisted, listed).
 type fakeLooker struct {
+	Looker
 	n, unlisted, listed int
 
 	fits func(i int) bool
@@ -35,6 +36,8 @@ func (m *fakeLooker) Older(_ context.Context, in Range, n int) (out Older, err e
 	m.looked += out.Rows
 	return out, nil
 }
+
+func (m *fakeLooker) HasFutureIDs(context.Context) (bool, error) { return false, nil }
 
 func (m *fakeLooker) Listed(context.Context) (from, to int64, err error) {
 	if m.listed == 0 {

@@ -2,10 +2,19 @@ package ledger
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"github.com/notifier/notifier"
 )
+
+// ToSettler finds deliveries that need an operator's attention.
+type ToSettler interface {
+	// ToSettle returns grouped counts of a tenant's unknown and dead deliveries that have
+	// not been resolved or redriven, newest first. Its cost does not depend on the number of
+	// sent deliveries.
+	ToSettle(ctx context.Context, tenant string) ([]notifier.ToSettle, error)
+}
 
 // maxToSettle limits the deliveries counted per state, to keep the dashboard
 // responsive.

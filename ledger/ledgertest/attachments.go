@@ -1,9 +1,6 @@
 package ledgertest
 
-import (
-	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
-)
+import "github.com/notifier/notifier"
 
 func (w *world) intentWithAttachments(key, content string) notifier.Intent {
 	in := w.newIntent(key, notifier.OrderSendFirst, 1)
@@ -17,7 +14,7 @@ func (w *world) intentWithAttachments(key, content string) notifier.Intent {
 
 func (w *world) wantFiles(id notifier.ID, want []notifier.Attachment) {
 	w.Helper()
-	got, err := requireCapability[store.AttachmentLoader](w).Attachments(w.ctx, id)
+	got, err := w.l.Attachments(w.ctx, id)
 	if err != nil {
 		w.Fatal(err)
 	}
@@ -27,7 +24,6 @@ func (w *world) wantFiles(id notifier.ID, want []notifier.Attachment) {
 
 var attachmentRows = []row{
 	{"each notification of a batch keeps its own attachments", func(w *world) {
-		requireCapability[store.AttachmentLoader](w)
 		intents := []notifier.Intent{w.intentWithAttachments("c", "first"), w.newIntent("b", notifier.OrderSendFirst, 1), w.intentWithAttachments("a", "second")}
 		stored := w.accept(intents...)
 		for i, in := range intents {

@@ -4,14 +4,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/action"
 )
-
-type bulkLedger interface {
-	store.Actor
-	store.Importer
-}
 
 func (w *world) noError(err error) {
 	w.Helper()
@@ -22,7 +16,7 @@ func (w *world) noError(err error) {
 
 func (w *world) redriveMany(ids ...notifier.DeliveryID) []action.Result {
 	w.Helper()
-	got, err := requireCapability[bulkLedger](w).RedriveMany(w.ctx, tenant, ids, notifier.Redrive{By: "ann", ExpiresAt: w.clock.Now().Add(time.Hour)})
+	got, err := w.l.RedriveMany(w.ctx, tenant, ids, notifier.Redrive{By: "ann", ExpiresAt: w.clock.Now().Add(time.Hour)})
 	w.noError(err)
 	return got
 }
@@ -34,7 +28,7 @@ var bulkRows = []row{
 			list = append(list, notifier.Suppression{Tenant: tenant, Address: notifier.Address{Value: address}, Cause: notifier.CauseInvalidAddress})
 		}
 		for _, batch := range [][]notifier.Suppression{nil, list, list} {
-			w.noError(requireCapability[bulkLedger](w).SuppressMany(w.ctx, batch))
+			w.noError(w.l.SuppressMany(w.ctx, batch))
 		}
 		got, err := w.l.Suppressions(w.ctx, notifier.SuppressionFilter{Tenant: tenant, Limit: 9})
 		w.noError(err)
@@ -45,7 +39,7 @@ var bulkRows = []row{
 		leased, due := w.lease(2, me), notifier.DeliveryID{Notification: id, Ordinal: 2}
 		w.returnLease(me, notifier.Return{Hold: leased[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Maybe: true})
 		ids := []notifier.DeliveryID{due, leased[1].ID, {Notification: id, Ordinal: 9}, leased[0].ID, due}
-		got, err := requireCapability[bulkLedger](w).CancelMany(w.ctx, tenant, ids, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
+		got, err := w.l.CancelMany(w.ctx, tenant, ids, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
 		w.noError(err)
 		wantEqual(w, "results", got, []action.Cancelled{
 			{Cancelled: notifier.Cancelled{ID: due, State: notifier.StateCancelled}, Ended: true},
@@ -65,7 +59,7 @@ var bulkRows = []row{
 			}
 			w.advanceClock(24 * time.Hour)
 		}
-		resolved, err := requireCapability[bulkLedger](w).ResolveMany(w.ctx, tenant, []notifier.DeliveryID{ids[0], ids[1], ids[2], ids[0]}, notifier.Resolution{By: "ann"})
+		resolved, err := w.l.ResolveMany(w.ctx, tenant, []notifier.DeliveryID{ids[0], ids[1], ids[2], ids[0]}, notifier.Resolution{By: "ann"})
 		w.noError(err)
 		wantEqual(w, "resolutions", resolved, []action.Result{3: {Redriven: notifier.Redriven{Already: true}}})
 		got := w.redriveMany(append(ids, ids[1], notifier.DeliveryID{})...)

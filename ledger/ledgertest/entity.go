@@ -7,21 +7,9 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
 )
 
-// requireCapability returns the ledger as the optional interface T, or skips the test if T is not implemented.
-func requireCapability[T any](w *world) T {
-	w.Helper()
-	capability, ok := w.l.(T)
-	if !ok {
-		w.Skip("the ledger does not support this feature")
-	}
-	return capability
-}
-
 func (w *world) versionedIntent(key string, version int64) notifier.Intent {
-	requireCapability[store.Admitter](w)
 	in := w.newIntent(key, sendFirst, 1)
 	in.Entity, in.Version, in.Deliveries[0].Terms.Versioned = [32]byte{42}, version, true
 	return in
@@ -30,7 +18,7 @@ func (w *world) versionedIntent(key string, version int64) notifier.Intent {
 func (w *world) wantAdmit(l notifier.Leased, want notifier.Reason) {
 	w.Helper()
 	for range 2 { // admission is idempotent
-		if got, err := requireCapability[store.Admitter](w).AdmitAll(w.ctx, []*notifier.Delivery{&l.Delivery}); err != nil || got[0] != want {
+		if got, err := w.l.AdmitAll(w.ctx, []*notifier.Delivery{&l.Delivery}); err != nil || got[0] != want {
 			w.Fatalf("admit %s: got %q, %v; want %q", l.Key, got, err, want)
 		}
 	}
@@ -66,7 +54,7 @@ var entityRows = []row{
 		}
 		wantReasons := func(all []*notifier.Delivery, want ...notifier.Reason) {
 			w.Helper()
-			got, err := requireCapability[store.Admitter](w).AdmitAll(w.ctx, all)
+			got, err := w.l.AdmitAll(w.ctx, all)
 			w.noError(err)
 			wantEqual(w, "reasons", got, want)
 		}

@@ -1,33 +1,24 @@
 package ledgertest
 
 import (
-	"context"
 	"encoding/json"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/ledger"
 )
-
-type eraser interface {
-	ledger.Contents
-	store.Eraser
-	ExpireContent(context.Context, time.Duration) (bool, error)
-}
 
 func (w *world) erase(ids ...notifier.ID) []notifier.ID {
 	w.Helper()
-	unfinished, err := requireCapability[eraser](w).Erase(w.ctx, ids)
+	unfinished, err := w.l.Erase(w.ctx, ids)
 	w.noError(err)
 	return unfinished
 }
 
 func (w *world) hasContent(id notifier.DeliveryID) bool {
 	w.Helper()
-	_, err := requireCapability[eraser](w).Content(w.ctx, tenant, id)
+	_, err := w.l.Content(w.ctx, tenant, id)
 	if !isNotFound(err) {
 		w.noError(err)
 	}
@@ -55,7 +46,7 @@ var erasureRows = []row{
 		wantEqual(w, "unfinished", w.erase(id), []notifier.ID{id})
 		wantEqual(w, "content in flight", w.hasContent(h.ID), true)
 		w.complete(me, notifier.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true, Attempt: attempt})
-		_, err := w.actionLedger().Resolve(w.ctx, tenant, notifier.Resolution{ID: h.ID, Force: true, Why: "private"})
+		_, err := w.tryResolve(tenant, notifier.Resolution{ID: h.ID, Force: true, Why: "private"})
 		w.noError(err)
 
 		wantEqual(w, "unfinished", append(w.erase(id), w.erase(id)...), nil)
@@ -77,7 +68,6 @@ var erasureRows = []row{
 		w.wantNoLeases("after the replay", w.lease(9, me))
 	}},
 	{"a redrive and a concurrent erasure cannot both succeed", func(w *world) {
-		requireCapability[eraser](w)
 		for _, key := range strings.Split("abcdefgh", "") {
 			id := w.acceptRejected(key)
 			var redriving sync.WaitGroup
@@ -98,7 +88,7 @@ var erasureRows = []row{
 		after := func(d time.Duration, want ...bool) {
 			w.Helper()
 			w.advanceClock(d)
-			_, err := requireCapability[eraser](w).ExpireContent(w.ctx, time.Hour)
+			_, err := w.l.ExpireContent(w.ctx, time.Hour)
 			w.noError(err)
 			wantEqual(w, "content", []bool{w.hasContent(early), w.hasContent(late), w.hasContent(redrive)}, want)
 		}

@@ -12,18 +12,13 @@ import (
 // feedWorld is a world in which the tenant has an event feed.
 type feedWorld struct {
 	*world
-	log  store.EventLog
 	keys int
 }
 
 func withFeed(test func(*feedWorld)) func(*world) {
 	return func(w *world) {
-		log, ok := w.l.(store.EventLog)
-		if !ok {
-			w.Skip("the ledger has no event feed")
-		}
-		f := &feedWorld{world: w, log: log}
-		f.mustSucceed(log.RegisterFeeds(w.ctx, []string{tenant}))
+		f := &feedWorld{world: w}
+		f.mustSucceed(w.l.RegisterFeeds(w.ctx, []string{tenant}))
 		test(f)
 	}
 }
@@ -50,7 +45,7 @@ func (w *feedWorld) sendNotifications(tenant string, n int) {
 func (w *feedWorld) publishAll() {
 	w.Helper()
 	for {
-		n, err := w.log.PublishEvents(w.ctx, 2)
+		n, err := w.l.PublishEvents(w.ctx, 2)
 		if w.mustSucceed(err); n == 0 {
 			return
 		}
@@ -60,7 +55,7 @@ func (w *feedWorld) publishAll() {
 func (w *feedWorld) readEvents(cursor string, limit int) notifier.EventPage {
 	w.Helper()
 	w.publishAll()
-	page, err := w.log.Events(w.ctx, tenant, cursor, limit)
+	page, err := w.l.Events(w.ctx, tenant, cursor, limit)
 	w.mustSucceed(err)
 	return page
 }
@@ -80,14 +75,14 @@ func (w *feedWorld) wantEvents(cursor string, want ...string) {
 
 func (w *feedWorld) wantCursorError(cursor string, code notifier.Code) {
 	w.Helper()
-	if _, err := w.log.Events(w.ctx, tenant, cursor, 1); store.ErrorCode(err) != code {
+	if _, err := w.l.Events(w.ctx, tenant, cursor, 1); store.ErrorCode(err) != code {
 		w.Errorf("cursor %q: got %v, want %s", cursor, err, code)
 	}
 }
 
 func (w *feedWorld) trimAndWantCount(limit, want int) {
 	w.Helper()
-	got, err := w.log.TrimEvents(w.ctx, limit)
+	got, err := w.l.TrimEvents(w.ctx, limit)
 	w.mustSucceed(err)
 	wantEqual(w.world, "trimmed events", got, want)
 }
@@ -95,14 +90,14 @@ func (w *feedWorld) trimAndWantCount(limit, want int) {
 func (w *feedWorld) leasePush() *feed.Push {
 	w.Helper()
 	w.publishAll()
-	p, err := w.log.LeasePush(w.ctx, tenant, 3, leaseFor)
+	p, err := w.l.LeasePush(w.ctx, tenant, 3, leaseFor)
 	w.mustSucceed(err)
 	return p
 }
 
 func (w *feedWorld) feedStatus() feed.Status {
 	w.Helper()
-	s, err := w.log.FeedStatus(w.ctx)
+	s, err := w.l.FeedStatus(w.ctx)
 	w.mustSucceed(err)
 	return s
 }
@@ -168,7 +163,7 @@ var eventRows = []row{
 		wantEqual(w.world, "events", page.Events, []notifier.Event{{ID: page.NextCursor, Sequence: 1, At: w.clock.Now(), Notification: deleted.Notification,
 			Delivery: deleted, Type: "order_shipped", Channel: notifier.ChannelEmail, State: delivered, Unsubscribed: true}})
 		w.advanceClock(2 * feed.Retention)
-		w.mustSucceed(w.log.RegisterFeeds(w.ctx, []string{tenant}))
+		w.mustSucceed(w.l.RegisterFeeds(w.ctx, []string{tenant}))
 		w.trimAndWantCount(10, 1)
 		w.unsubscribe(tenant, deleted)
 		w.wantEvents("")
@@ -217,12 +212,12 @@ var eventRows = []row{
 		wantEqual(w.world, "key of the redrive", w.readEvents("", 10).Events[3].Key, "dead")
 	})},
 	{"tenants have separate feeds", withFeed(func(w *feedWorld) {
-		w.mustSucceed(w.log.RegisterFeeds(w.ctx, []string{"bank"}))
+		w.mustSucceed(w.l.RegisterFeeds(w.ctx, []string{"bank"}))
 		for _, name := range []string{"bank", tenant, "unregistered", tenant} {
 			w.sendNotifications(name, 1)
 		}
 		w.wantEvents("", "1 sent", "2 sent")
-		bank, err := w.log.Events(w.ctx, "bank", "", 10)
+		bank, err := w.l.Events(w.ctx, "bank", "", 10)
 		w.mustSucceed(err)
 		wantEqual(w.world, "events of the other tenant", len(bank.Events), 1)
 		w.wantCursorError(bank.NextCursor, notifier.CodeCursorExpired)
@@ -261,9 +256,9 @@ var eventRows = []row{
 	})},
 	{"old events are kept while the event webhook is failing", withFeed(func(w *feedWorld) {
 		w.sendNotifications(tenant, 4)
-		w.mustSucceed(w.log.AckPush(w.ctx, w.leasePush()))
+		w.mustSucceed(w.l.AckPush(w.ctx, w.leasePush()))
 		w.advanceClock(2 * feed.Retention)
-		w.mustSucceed(w.log.FailPush(w.ctx, w.leasePush(), "503", 0))
+		w.mustSucceed(w.l.FailPush(w.ctx, w.leasePush(), "503", 0))
 		w.trimAndWantCount(10, 3)
 		w.wantEvents(w.leasePush().After.String(), "4 sent")
 		w.advanceClock(2 * feed.Retention) // the webhook was removed from the configuration
@@ -271,17 +266,17 @@ var eventRows = []row{
 	})},
 	{"event webhooks continue after the clock is set back", withFeed(func(w *feedWorld) {
 		w.sendNotifications(tenant, 4)
-		w.mustSucceed(w.log.AckPush(w.ctx, w.leasePush()))
+		w.mustSucceed(w.l.AckPush(w.ctx, w.leasePush()))
 		w.advanceClock(-time.Second)
 		w.wantPushDue("after an acknowledgement", true)
 		w.advanceClock(-time.Hour)
 		p := w.wantPushDue("after an abandoned lease", true)
 		w.wantPushDue("during the new lease", false)
-		w.mustSucceed(w.log.FailPush(w.ctx, p, "503", time.Second))
+		w.mustSucceed(w.l.FailPush(w.ctx, p, "503", time.Second))
 		w.advanceClock(-feed.LeaseHorizon)
 		p = w.wantPushDue("after a failure", true)
 		wantEqual(w.world, "position", p.After.Sequence, 3)
-		w.mustSucceed(w.log.FailPush(w.ctx, p, "503", time.Second))
+		w.mustSucceed(w.l.FailPush(w.ctx, p, "503", time.Second))
 		w.wantPushDue("during the new backoff", false)
 	})},
 	{"an event webhook keeps its lease and its longest backoff when the clock is set back slightly", withFeed(func(w *feedWorld) {
@@ -289,7 +284,7 @@ var eventRows = []row{
 		p := w.leasePush()
 		w.advanceClock(-time.Second)
 		w.wantPushDue("during the lease", false)
-		w.mustSucceed(w.log.FailPush(w.ctx, p, "429", feed.MaxPushDelay))
+		w.mustSucceed(w.l.FailPush(w.ctx, p, "429", feed.MaxPushDelay))
 		w.advanceClock(-time.Second)
 		w.wantPushDue("during the backoff", false)
 		w.advanceClock(feed.MaxPushDelay + time.Second)
@@ -300,7 +295,7 @@ var eventRows = []row{
 		w.sendNotifications(tenant, 1)
 		w.wantEvents("", "1 sent")
 		w.advanceClock(-2 * time.Hour)
-		w.mustSucceed(w.log.RegisterFeeds(w.ctx, []string{tenant}))
+		w.mustSucceed(w.l.RegisterFeeds(w.ctx, []string{tenant}))
 		w.complete(me, w.sentCompletion(l.Hold()))
 		w.unsubscribe(tenant, l.ID)
 		wantEqual(w.world, "unpublished", w.feedStatus().Unpublished, true)
@@ -314,14 +309,14 @@ var eventRows = []row{
 		w.sendNotifications(tenant, 2)
 		lost := w.leasePush()
 		w.sendNotifications(tenant, 4)
-		w.mustSucceed(w.log.RenewPush(w.ctx, lost, 2*leaseFor))
+		w.mustSucceed(w.l.RenewPush(w.ctx, lost, 2*leaseFor))
 		w.advanceClock(leaseFor)
 		wantEqual(w.world, "lease while renewed", w.leasePush(), nil)
 		w.advanceClock(leaseFor)
 		failed := w.leasePush()
-		w.mustSucceed(w.log.AckPush(w.ctx, lost))
+		w.mustSucceed(w.l.AckPush(w.ctx, lost))
 		for range 2 {
-			w.mustSucceed(w.log.FailPush(w.ctx, failed, "503", time.Second))
+			w.mustSucceed(w.l.FailPush(w.ctx, failed, "503", time.Second))
 		}
 		wantEqual(w.world, "status", w.feedStatus(), feed.Status{Capturing: true, Tenants: map[string]feed.PushStatus{
 			tenant: {Pending: 6, PushLag: 2 * leaseFor, Leased: true, Failures: 1, LastError: "503"}}})
@@ -331,7 +326,7 @@ var eventRows = []row{
 			p := w.leasePush()
 			wantEqual(w.world, "position, count and failures", [3]int{int(p.After.Sequence), p.Count, p.Failures}, want)
 			wantEqual(w.world, "position in the status", w.feedStatus().Tenants[tenant].PendingAfter, p.After.Sequence)
-			w.mustSucceed(w.log.AckPush(w.ctx, p))
+			w.mustSucceed(w.l.AckPush(w.ctx, p))
 		}
 		wantEqual(w.world, "status", w.feedStatus().Tenants[tenant], feed.PushStatus{})
 	})},

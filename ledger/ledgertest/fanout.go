@@ -4,21 +4,14 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/fanout"
-	"github.com/notifier/notifier/ledger"
 )
-
-type fanoutLedger interface {
-	ledger.Searcher
-	store.Fanouts
-}
 
 // createFanout creates a fan-out and returns the record that the ledger should hold if the key is new.
 func (w *world) createFanout(key, typ string) fanout.Fanout {
 	w.Helper()
 	f := fanout.Fanout{ID: fanout.ID(tenant, key), Tenant: tenant, Key: key, Type: typ, Fingerprint: []byte(typ)}
-	wantEqual(w, "create", requireCapability[fanoutLedger](w).CreateFanout(w.ctx, &f, time.Hour), nil)
+	wantEqual(w, "create", w.l.CreateFanout(w.ctx, &f, time.Hour), nil)
 	f.CreatedAt, f.ClosesAt = w.clock.Now(), w.clock.Now().Add(time.Hour)
 	return f
 }
@@ -33,21 +26,21 @@ func (w *world) addMember(id, recipient string, deliveries int) notifier.ID {
 
 var fanoutRows = []row{
 	{"creating or cancelling a fan-out again does not change the stored record", func(w *world) {
-		l, a := requireCapability[fanoutLedger](w), w.createFanout("a", "digest")
+		a := w.createFanout("a", "digest")
 		w.advanceClock(time.Second)
 		w.createFanout("a", "other")
 		b := w.createFanout("b", "digest")
 		a.CancelledAt, a.CancelledBy, a.CancelledWhy = w.clock.Now(), "ann", "typo"
 		for _, by := range []string{"ann", "bob"} {
-			wantEqual(w, "cancel", l.CancelFanout(w.ctx, tenant, a.ID, notifier.Cancellation{Reason: notifier.ReasonCaller, By: by, Why: "typo"}), nil)
-			wantEqual(w, "cancel as another tenant", l.CancelFanout(w.ctx, "stranger", b.ID, notifier.Cancellation{Reason: notifier.ReasonCaller}), nil)
+			wantEqual(w, "cancel", w.l.CancelFanout(w.ctx, tenant, a.ID, notifier.Cancellation{Reason: notifier.ReasonCaller, By: by, Why: "typo"}), nil)
+			wantEqual(w, "cancel as another tenant", w.l.CancelFanout(w.ctx, "stranger", b.ID, notifier.Cancellation{Reason: notifier.ReasonCaller}), nil)
 			w.advanceClock(time.Second)
 		}
-		recent, err := l.RecentFanouts(w.ctx, tenant, 10)
+		recent, err := w.l.RecentFanouts(w.ctx, tenant, 10)
 		wantEqual(w, "error", err, nil)
 		wantEqual(w, "recent", recent, []fanout.Fanout{b, a})
 		for owner, want := range map[string]*fanout.Fanout{tenant: &a, "stranger": nil} {
-			got, err := l.Fanout(w.ctx, owner, a.ID)
+			got, err := w.l.Fanout(w.ctx, owner, a.ID)
 			wantEqual(w, "error", err, nil)
 			wantEqual(w, "fan-out of "+owner, got, want)
 		}
@@ -55,7 +48,7 @@ var fanoutRows = []row{
 	{"deliveries leased after their fan-out was cancelled are marked as cancelled", func(w *world) {
 		a, b := w.createFanout("a", "digest"), w.createFanout("b", "digest")
 		want := map[notifier.ID]notifier.Reason{w.addMember(a.ID, "before", 1): notifier.ReasonOperator}
-		wantEqual(w, "cancel", requireCapability[fanoutLedger](w).CancelFanout(w.ctx, tenant, a.ID, notifier.Cancellation{Reason: notifier.ReasonOperator}), nil)
+		wantEqual(w, "cancel", w.l.CancelFanout(w.ctx, tenant, a.ID, notifier.Cancellation{Reason: notifier.ReasonOperator}), nil)
 		want[w.addMember(a.ID, "after", 1)] = notifier.ReasonOperator
 		want[w.addMember(b.ID, "before", 1)] = notifier.ReasonNone
 		want[w.acceptPending(sendFirst).Notification] = notifier.ReasonNone
@@ -69,7 +62,7 @@ var fanoutRows = []row{
 		wantEqual(w, "marks", got, want)
 	}},
 	{"a fan-out's counts and searches include only its own notifications", func(w *world) {
-		l, f := requireCapability[fanoutLedger](w), w.createFanout("a", "digest")
+		f := w.createFanout("a", "digest")
 		sent := w.addMember(f.ID, "ann", 1)
 		w.complete(me, w.sentCompletion(w.leaseHold(me)))
 		cancelled, pending := w.addMember(f.ID, "bob", 1), w.addMember(f.ID, "cy", 2)
@@ -79,7 +72,7 @@ var fanoutRows = []row{
 
 		counts := map[notifier.State]int{}
 		for after, more := "", true; more; more = after != "" {
-			page, err := l.FanoutMembers(w.ctx, tenant, f.ID, after, 2)
+			page, err := w.l.FanoutMembers(w.ctx, tenant, f.ID, after, 2)
 			wantEqual(w, "error", err, nil)
 			for _, state := range page.States {
 				counts[state]++
@@ -92,7 +85,7 @@ var fanoutRows = []row{
 			{Fanout: f.ID, Unfinished: true}:          {pending},
 			{Fanout: f.ID, State: notifier.StateSent}: {sent},
 		} {
-			page, err := l.Search(w.ctx, notifier.Search{Tenant: tenant, Filter: filter, Limit: 10})
+			page, err := w.l.Search(w.ctx, notifier.Search{Tenant: tenant, Filter: filter, Limit: 10})
 			wantEqual(w, "error", err, nil)
 			wantEqual(w, "search", page.IDs, want)
 		}

@@ -10,7 +10,6 @@ import (
 
 func (w *world) pauseAfterRestore() notifier.Pause {
 	w.Helper()
-	requireCapability[store.Actor](w)
 	return w.pause(notifier.Pause{Order: claimFirst, Cause: notifier.PauseRewound})
 }
 
@@ -22,7 +21,7 @@ func (w *world) recordLostSends(id notifier.ID, ordinals ...uint16) []action.Res
 		ids = append(ids, notifier.DeliveryID{Notification: id, Ordinal: ordinal})
 	}
 	r := notifier.Resolution{Sent: true, Force: true, By: "ann", Why: "looked"}
-	results, err := requireCapability[store.Actor](w).ResolveMany(w.ctx, tenant, ids, r)
+	results, err := w.l.ResolveMany(w.ctx, tenant, ids, r)
 	if err != nil {
 		w.Fatalf("resolve: %v", err)
 	}
@@ -76,7 +75,7 @@ var lostSendRows = []row{
 		id := w.acceptPending(claimFirst)
 		resolve := func(tenant string, r notifier.Resolution) error {
 			r.ID = id
-			_, err := w.actionLedger().Resolve(w.ctx, tenant, r)
+			_, err := w.tryResolve(tenant, r)
 			return err
 		}
 		w.wantConflict("without force", resolve(tenant, notifier.Resolution{Sent: true}), "not ended")

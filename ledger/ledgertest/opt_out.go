@@ -14,18 +14,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// withOptOuts skips a test unless the ledger supports the opt-outs that providers report.
-func withOptOuts(test func(*world)) func(*world) {
-	return func(w *world) {
-		if _, ok := w.l.(store.Unsubscriber); !ok {
-			w.Skip("the ledger does not record opt-outs")
-		}
-		test(w)
-	}
-}
-
 var optOutRows = []row{
-	{"a suppression matches both spellings of a number, unless the number is invalid", withOptOuts(func(w *world) {
+	{"a suppression matches both spellings of a number, unless the number is invalid", func(w *world) {
 		for stored, other := range map[string]string{"+5215555550100": "+52 55 5555 0100", "+525555550101": "+5215555550101", "+5491155550100": "+541155550100",
 			"+44 07700 900123": "+447700900123", "+447700900124": "+44 07700 900124"} {
 			invalid := w.suppress(notifier.Suppression{Address: notifier.Address{Value: stored}, Cause: notifier.CauseInvalidAddress})
@@ -37,8 +27,8 @@ var optOutRows = []row{
 			w.wantSuppressions(notifier.SuppressionFilter{Address: other}, stop)
 			w.wantSuppressions(notifier.SuppressionFilter{Address: stored}, stop, invalid)
 		}
-	})},
-	{"suppressions and replies under the keys of release 0.6.0 match every spelling", withOptOuts(func(w *world) {
+	}},
+	{"suppressions and replies under the keys of release 0.6.0 match every spelling", func(w *world) {
 		// That release stored a suppression of written under folded, and a reply from it under canonical.
 		for _, n := range []struct{ written, folded, canonical, international string }{
 			{"+225 (0)1 23 45 67 89", "+225123456789", "+225123456789", "+2250123456789"},
@@ -66,8 +56,8 @@ var optOutRows = []row{
 				wantEqual(w, "replies from "+address, []any{len(replies), err}, []any{1, nil})
 			}
 		}
-	})},
-	{"a search finds every spelling of a number, before and after it is indexed", withOptOuts(func(w *world) {
+	}},
+	{"a search finds every spelling of a number, before and after it is indexed", func(w *world) {
 		spellings := []string{"+447700900123", "+447700900123", "+44 07700 900123"}
 		var want []notifier.ID
 		for i := range 100 { // the first spelling fills more than one batch
@@ -82,9 +72,8 @@ var optOutRows = []row{
 		for _, address := range spellings[1:] {
 			wantEqual(w, address, w.searchAllPages(notifier.Search{Tenant: tenant, Filter: notifier.Filter{Address: address}, Limit: 45}), want)
 		}
-	})},
-	{"a provider's opt-out is found in any spelling, and ends unless a person has taken it over", withOptOuts(func(w *world) {
-		choices := w.l.(store.Unsubscriber)
+	}},
+	{"a provider's opt-out is found in any spelling, and ends unless a person has taken it over", func(w *world) {
 		for i, address := range []string{"+447700900123", "+44 (0)7700 900-123", "tel:+44\u00a07700\u2011900\u2011123", " Ann@Example.com", `"ann"@example.com`} {
 			s := notifier.Suppression{Tenant: fmt.Sprint("t", i), Address: notifier.Address{Value: address}, Channel: notifier.ChannelSMS, Cause: notifier.CauseStop, By: notifier.ByProvider}
 			if i > 2 {
@@ -92,7 +81,7 @@ var optOutRows = []row{
 			}
 			saved, err := w.l.Suppress(w.ctx, s)
 			wantEqual(w, "error", err, nil)
-			found, err := choices.ProviderOptOuts(w.ctx, s.Channel, notifier.Folded(address))
+			found, err := w.l.ProviderOptOuts(w.ctx, s.Channel, notifier.Folded(address))
 			wantEqual(w, address, err == nil && slices.Contains(found, saved), true)
 			if i%2 == 0 {
 				for _, s.By = range []string{"ann", notifier.ByProvider, "bob"} {
@@ -100,11 +89,11 @@ var optOutRows = []row{
 					wantEqual(w, "owner", []any{got.ID, got.By, err}, []any{saved.ID, "ann", nil})
 				}
 			}
-			ended, err := choices.EndProviderOptOut(w.ctx, saved.ID, "START")
+			ended, err := w.l.EndProviderOptOut(w.ctx, saved.ID, "START")
 			wantEqual(w, "ended", []any{ended, err}, []any{i%2 == 1, nil})
 		}
-	})},
-	{"the tenants that sent to an address are found before and after they are indexed", withOptOuts(func(w *world) {
+	}},
+	{"the tenants that sent to an address are found before and after they are indexed", func(w *world) {
 		for i := range 6 {
 			in := w.intentTo("k", fmt.Sprint("address", i%2))
 			in.Tenant = fmt.Sprint("t", i)
@@ -117,8 +106,8 @@ var optOutRows = []row{
 		got, err := store.New(w.l).TenantsSendingTo(w.ctx, time.Time{}, "address0")
 		wantEqual(w, "error", err, nil)
 		wantEqual(w, "tenants", got, []string{"t0", "t2", "t4"})
-	})},
-	{"removed suppressions are listed separately", withOptOuts(func(w *world) {
+	}},
+	{"removed suppressions are listed separately", func(w *world) {
 		first, _ := w.unsuppress(w.suppress(notifier.Suppression{Recipient: "u_1"}).ID)
 		w.advanceClock(time.Second)
 		second, _ := w.unsuppress(w.suppress(notifier.Suppression{Recipient: "u_2"}).ID)
@@ -127,8 +116,8 @@ var optOutRows = []row{
 		w.wantSuppressions(notifier.SuppressionFilter{Ended: true, Before: second.ID}, first)
 		w.wantSuppressions(notifier.SuppressionFilter{Ended: true, Recipient: "u_1"}, first)
 		w.wantSuppressions(notifier.SuppressionFilter{Ended: true, Tenant: "other"})
-	})},
-	{"a tenant with only a suppression is listed, but not the derived names of counts", withOptOuts(func(w *world) {
+	}},
+	{"a tenant with only a suppression is listed, but not the derived names of counts", func(w *world) {
 		w.accept(w.intentTo("k", "a"))
 		w.suppress(notifier.Suppression{Tenant: "a-quiet-one", Recipient: "u_1"})
 		w.suppress(notifier.Suppression{Recipient: "u_1"})
@@ -136,14 +125,12 @@ var optOutRows = []row{
 		for i := range counts {
 			counts[i].Tally = notifier.Tally{From: time.Now(), Count: 1}
 		}
-		wantEqual(w, "error", w.l.(ledger.Tallier).AddTallies(w.ctx, me, 1, counts), nil)
-		got, err := w.l.(interface {
-			ListTenants(context.Context) ([]string, error)
-		}).ListTenants(w.ctx)
+		wantEqual(w, "error", w.l.AddTallies(w.ctx, me, 1, counts), nil)
+		got, err := w.l.ListTenants(w.ctx)
 		wantEqual(w, "error", err, nil)
 		wantEqual(w, "tenants", got, []string{"a-quiet-one", tenant})
-	})},
-	{"a choice is applied until it has succeeded once", withOptOuts(func(w *world) {
+	}},
+	{"a choice is applied until it has succeeded once", func(w *world) {
 		calls, failure := 0, errors.New("failure")
 		for _, result := range []error{failure, nil, nil} {
 			if err := store.New(w.l).ApplyChoiceOnce(w.ctx, "digest", func(context.Context) error { calls++; return result }); !errors.Is(err, result) {
@@ -151,7 +138,7 @@ var optOutRows = []row{
 			}
 		}
 		wantEqual(w, "calls", calls, 2)
-	})},
+	}},
 	{"deliveries and events have the cause of a STOP or a suppression", withFeed(func(w *feedWorld) {
 		var ids []notifier.DeliveryID
 		end := func(key string, completion func(notifier.Hold) notifier.Completion) {

@@ -5,13 +5,12 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/ledger"
 )
 
 func (w *world) wantUnresolvedGroups(want ...notifier.ToSettle) {
 	w.Helper()
-	got, err := w.l.(ledger.ToSettler).ToSettle(w.ctx, tenant)
+	got, err := w.l.ToSettle(w.ctx, tenant)
 	if err != nil {
 		w.Fatalf("to settle: %v", err)
 	}
@@ -86,7 +85,7 @@ var toSettleRows = []row{
 			}
 		}
 		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3))
-		if _, err := w.actionLedger().Redrive(w.ctx, tenant, notifier.Redrive{ID: again.ID, ExpiresAt: w.clock.Now().Add(time.Hour)}); err != nil {
+		if _, err := w.tryRedrive(tenant, notifier.Redrive{ID: again.ID, ExpiresAt: w.clock.Now().Add(time.Hour)}); err != nil {
 			w.Fatal(err)
 		}
 		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 2))
@@ -107,7 +106,6 @@ var toSettleRows = []row{
 
 var contentRows = []row{
 	{"LookupMiss has the time of a provider lookup that found nothing", func(w *world) {
-		requireCapability[store.StoredDeliveries](w)
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
 		if miss := w.deliveryState(l.ID).LookupMiss; miss == nil || miss.FinishedAt == nil {
@@ -115,9 +113,8 @@ var contentRows = []row{
 		}
 	}},
 	{"a stored delivery has its address and effect key", func(w *world) {
-		stored := requireCapability[store.StoredDeliveries](w)
 		in := w.newIntent("k", sendFirst, 2)
-		got, err := stored.StoredDelivery(w.ctx, tenant, notifier.DeliveryID{Notification: w.accept(in)[0].ID, Ordinal: 1})
+		got, err := w.l.StoredDelivery(w.ctx, tenant, notifier.DeliveryID{Notification: w.accept(in)[0].ID, Ordinal: 1})
 		if err != nil {
 			w.Fatal(err)
 		}
@@ -130,7 +127,7 @@ var contentRows = []row{
 		id := notifier.DeliveryID{Notification: w.accept(in)[0].ID}
 		want := func(ordinal uint16, content notifier.Content) {
 			w.Helper()
-			got, err := w.l.(ledger.Contents).Content(w.ctx, tenant, notifier.DeliveryID{Notification: id.Notification, Ordinal: ordinal})
+			got, err := w.l.Content(w.ctx, tenant, notifier.DeliveryID{Notification: id.Notification, Ordinal: ordinal})
 			if err != nil || string(got) != string(content) {
 				w.Errorf("content of %d: got %s, %v; want %s", ordinal, got, err, content)
 			}
@@ -150,7 +147,7 @@ var contentRows = []row{
 			tenant string
 			id     notifier.DeliveryID
 		}{{"other", id}, {invalidText, id}, {tenant, notifier.DeliveryID{Notification: id.Notification, Ordinal: 1}}, {tenant, notifier.DeliveryID{Notification: notifier.ID{1}}}} {
-			if got, err := w.l.(ledger.Contents).Content(w.ctx, c.tenant, c.id); !isNotFound(err) {
+			if got, err := w.l.Content(w.ctx, c.tenant, c.id); !isNotFound(err) {
 				w.Errorf("%v of %q: got %s, %v; want it not found", c.id, c.tenant, got, err)
 			}
 		}

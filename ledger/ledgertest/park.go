@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
 )
 
 // park accepts, leases and parks a delivery that does not expire during the test.
@@ -20,7 +19,7 @@ func (w *world) park(key string) notifier.DeliveryID {
 
 func (w *world) wantUnparked(from notifier.Lane, limit, want int) {
 	w.Helper()
-	if got, err := requireCapability[store.Unparker](w).Unpark(w.ctx, from, limit); err != nil || got != want {
+	if got, err := w.l.Unpark(w.ctx, from, limit); err != nil || got != want {
 		w.Errorf("Unpark(%v, %d) = %d, %v; want %d", from, limit, got, err, want)
 	}
 }

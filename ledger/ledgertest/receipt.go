@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
 )
 
 const keptFor = 72 * time.Hour
@@ -93,7 +92,6 @@ var receiptRows = append([]row{
 		}
 	}},
 	{"of concurrent duplicates of a receipt, exactly one is reported as new", func(w *world) {
-		adder := requireCapability[store.EvidenceAdder](w)
 		l := w.acceptLeased(sendFirst)
 		messages := []string{"p-1", "p-2", invalidText}
 		added := make([]atomic.Int64, len(messages))
@@ -101,7 +99,7 @@ var receiptRows = append([]row{
 		for i := range 5 * len(messages) {
 			callbacks.Go(func() {
 				r := newReceipt(l.ID, messages[i%len(messages)], delivered, noReason)
-				isNew, err := adder.AddEvidence(w.ctx, notifier.Owner(r.ProviderID), r.Evidence())
+				isNew, err := w.l.AddEvidence(w.ctx, notifier.Owner(r.ProviderID), r.Evidence())
 				if err != nil {
 					w.Error(err)
 				}
@@ -211,7 +209,6 @@ var receiptRows = append([]row{
 		}
 	}},
 	{"reading a delivery by ID reports whether its content is secret", func(w *world) {
-		requireCapability[store.EvidenceAdder](w)
 		in := w.newIntent("k", sendFirst, 1)
 		in.Deliveries[0].Terms.Secret = true
 		got, _, err := w.l.Delivery(w.ctx, notifier.DeliveryID{Notification: w.accept(in)[0].ID})

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/route"
 )
 
@@ -49,7 +48,7 @@ func sentByBackup(message string, want notifier.State, receipts ...accountReceip
 				wantEqual(w.world, "event", e.State, want)
 			}
 		}
-		result, err := requireCapability[store.Router](w.world).AdvanceRoutes(w.ctx, []notifier.ID{sent.ID.Notification}, route.Options{Reopen: true})
+		result, err := w.l.AdvanceRoutes(w.ctx, []notifier.ID{sent.ID.Notification}, route.Options{Reopen: true})
 		w.mustSucceed(err)
 		wantEqual(w.world, "fallback resumed", len(result.Created) > 0, want == rejected)
 	})

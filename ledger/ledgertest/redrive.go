@@ -116,7 +116,7 @@ var redriveRows = []row{
 		w.advanceClock(30 * time.Minute)
 		_, err := w.redrive(l.ID)
 		w.wantConflict("without a word", err, "never sends twice")
-		if _, err := w.actionLedger().Resolve(w.ctx, tenant, notifier.Resolution{ID: l.ID, Force: true}); err != nil {
+		if _, err := w.tryResolve(tenant, notifier.Resolution{ID: l.ID, Force: true}); err != nil {
 			w.Fatal(err)
 		}
 		w.mustRedrive(l.ID)
@@ -139,7 +139,7 @@ var redriveRows = []row{
 		w.expire()
 		_, err := w.redrive(id)
 		w.wantConflict("without a new expiry", err, "has expired")
-		if _, err := w.actionLedger().Redrive(w.ctx, tenant, notifier.Redrive{ID: id, ExpiresAt: w.clock.Now().Add(time.Hour)}); err != nil {
+		if _, err := w.tryRedrive(tenant, notifier.Redrive{ID: id, ExpiresAt: w.clock.Now().Add(time.Hour)}); err != nil {
 			w.Fatal(err)
 		}
 		l := w.leaseOnlyDue(me)
@@ -192,13 +192,13 @@ var redriveRows = []row{
 		w.wantConflict("expired", err, "has expired")
 		r := notifier.Redrive{ID: old.ID, ExpiresAt: w.clock.Now()}
 		var e *notifier.Error
-		if _, err := w.actionLedger().Redrive(w.ctx, tenant, r); !errors.As(err, &e) || e.Code != notifier.CodeInvalid || e.Field != "expires_at" {
+		if _, err := w.tryRedrive(tenant, r); !errors.As(err, &e) || e.Code != notifier.CodeInvalid || e.Field != "expires_at" {
 			w.Errorf("an expiry that is over: got %v, want it refused", err)
 		}
 		r.ExpiresAt = w.clock.Now().Add(time.Minute)
 		for _, dry := range []bool{true, false} {
 			r.DryRun = dry
-			if got, err := w.actionLedger().Redrive(w.ctx, tenant, r); err != nil || (got.ID == notifier.DeliveryID{}) != dry {
+			if got, err := w.tryRedrive(tenant, r); err != nil || (got.ID == notifier.DeliveryID{}) != dry {
 				w.Errorf("dry run %v: got %+v, %v", dry, got, err)
 			}
 		}

@@ -13,7 +13,7 @@ func (w *world) endChain(ends ...func(*world, notifier.Hold)) (revisions []int) 
 	l := w.acceptLeased(sendFirst)
 	for _, end := range ends {
 		end(w, l.Hold())
-		_, err := w.actionLedger().Redrive(w.ctx, tenant, notifier.Redrive{ID: l.ID, By: "ann", ExpiresAt: w.clock.Now().Add(expiry)})
+		_, err := w.tryRedrive(tenant, notifier.Redrive{ID: l.ID, By: "ann", ExpiresAt: w.clock.Now().Add(expiry)})
 		w.noError(err)
 		l = w.leaseOnlyDue(me)
 		revisions = append(revisions, l.Terms.KeyRevision)

@@ -1,13 +1,10 @@
 package ledgertest
 
-import (
-	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
-)
+import "github.com/notifier/notifier"
 
 func (w *world) wantTenantExists(name string, want bool) {
 	w.Helper()
-	if got, err := requireCapability[store.TenantFinder](w).HasTenant(w.ctx, name); err != nil || got != want {
+	if got, err := w.l.HasTenant(w.ctx, name); err != nil || got != want {
 		w.Errorf("HasTenant(%q) = %v, %v; want %v", name, got, err, want)
 	}
 }
@@ -26,7 +23,7 @@ var regionRows = []row{
 	}},
 	{"the ledger's region cannot be changed once it is set", func(w *world) {
 		for _, step := range []struct{ name, want string }{{"", ""}, {"eu", "eu"}, {"eu", "eu"}, {"us", "eu"}, {"", "eu"}} {
-			if got, err := requireCapability[store.RegionBinder](w).BindRegion(w.ctx, step.name); err != nil || got != step.want {
+			if got, err := w.l.BindRegion(w.ctx, step.name); err != nil || got != step.want {
 				w.Fatalf("BindRegion(%q) = %q, %v; want %q", step.name, got, err, step.want)
 			}
 		}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/action"
 )
 
@@ -18,7 +17,7 @@ func (w *world) backOff(h notifier.Hold) action.Wait {
 
 func (w *world) wantWaitEnded(what string, wait action.Wait, want bool) {
 	w.Helper()
-	ended, err := requireCapability[store.Retrier](w).EndWaits(w.ctx, []action.Wait{wait})
+	ended, err := w.l.EndWaits(w.ctx, []action.Wait{wait})
 	if err != nil || slices.Contains(ended, wait.ID) != want {
 		w.Errorf("%s: EndWaits = %v, %v; want ended: %t", what, ended, err, want)
 	}
@@ -58,7 +57,7 @@ var retryRows = []row{
 			}
 		}
 		for more := true; more; more = !q.Before.IsZero() {
-			page, err := requireCapability[store.Retrier](w).SearchRetries(w.ctx, q)
+			page, err := w.l.SearchRetries(w.ctx, q)
 			if err != nil {
 				w.Fatal(err)
 			}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/route"
 )
 
@@ -16,7 +15,6 @@ var smsLane = notifier.Lane{Channel: notifier.ChannelSMS, Account: "shop", Prior
 
 // routedIntent returns an intent with one delivery for each of hops, all in the default lane.
 func (w *world) routedIntent(order notifier.Order, hops ...int) notifier.Intent {
-	requireCapability[store.Router](w)
 	in := w.newIntent("routed", order, len(hops))
 	for i, hop := range hops {
 		t := &in.Deliveries[i].Terms
@@ -29,7 +27,7 @@ func (w *world) routedIntent(order notifier.Order, hops ...int) notifier.Intent 
 
 func (w *world) advanceRoute(id notifier.ID, paused route.Paused) route.Result {
 	w.Helper()
-	result, err := requireCapability[store.Router](w).AdvanceRoutes(w.ctx, []notifier.ID{id}, route.Options{Paused: paused})
+	result, err := w.l.AdvanceRoutes(w.ctx, []notifier.ID{id}, route.Options{Paused: paused})
 	if err != nil {
 		w.Fatalf("advance: %v", err)
 	}
@@ -40,7 +38,7 @@ func (w *world) advanceRoute(id notifier.ID, paused route.Paused) route.Result {
 func (w *world) advanceClockAndRoutes(d time.Duration) int {
 	w.Helper()
 	w.advanceClock(d)
-	due, err := requireCapability[store.Router](w).RoutesToAdvance(w.ctx, nil, 10)
+	due, err := w.l.RoutesToAdvance(w.ctx, nil, 10)
 	if err != nil {
 		w.Fatalf("due routes: %v", err)
 	}
@@ -129,7 +127,7 @@ func (w *world) acceptRoute(key string, p notifier.Priority) notifier.ID {
 
 func (w *world) wantToAdvance(working []string, want ...notifier.ID) {
 	w.Helper()
-	got, err := requireCapability[store.Router](w).RoutesToAdvance(w.ctx, working, 10)
+	got, err := w.l.RoutesToAdvance(w.ctx, working, 10)
 	w.noError(err)
 	wantEqual(w, "routes to advance", got, want)
 }
@@ -194,7 +192,7 @@ var routeRows = []row{
 			}
 		}
 		w.advanceClock(giveUpAfter)
-		result, err := requireCapability[store.Router](w).AdvanceRoutes(w.ctx, append(ids, ids...), route.Options{})
+		result, err := w.l.AdvanceRoutes(w.ctx, append(ids, ids...), route.Options{})
 		w.noError(err)
 		var ended []string
 		for _, d := range result.Ended {
@@ -250,7 +248,7 @@ var routeRows = []row{
 			w.complete(me, rejectedCompletion(l.Hold(), notifier.ReasonInvalidAddress))
 		}
 		got, errs := runTwiceConcurrently(func() (route.Result, error) {
-			return requireCapability[store.Router](w).AdvanceRoutes(w.ctx, []notifier.ID{id}, route.Options{})
+			return w.l.AdvanceRoutes(w.ctx, []notifier.ID{id}, route.Options{})
 		})
 		wantEqual(w, "errors", errs, [2]error{})
 		wantEqual(w, "started", append(got[0].Started, got[1].Started...), []notifier.Lane{lane})

@@ -4,9 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/route"
-	"github.com/notifier/notifier/ledger"
 )
 
 // storeBounceAndReopenRoute stores a failure receipt, then reopens the route in two concurrent calls, as duplicate callbacks would.
@@ -14,7 +12,7 @@ func (w *world) storeBounceAndReopenRoute(id notifier.DeliveryID) {
 	w.Helper()
 	w.storeReceipt(newReceipt(id, "p-1", notifier.StateRejected, notifier.ReasonRefused))
 	_, errs := runTwiceConcurrently(func() (route.Result, error) {
-		return requireCapability[store.Router](w).AdvanceRoutes(w.ctx, []notifier.ID{id.Notification}, route.Options{Reopen: true})
+		return w.l.AdvanceRoutes(w.ctx, []notifier.ID{id.Notification}, route.Options{Reopen: true})
 	})
 	wantEqual(w, "errors", errs, [2]error{})
 }
@@ -63,13 +61,13 @@ func (w *world) bounceAfterLaterHopIsSuppressed(end notifier.Completion) notifie
 }
 
 func (w *world) redriveInBulk(id notifier.DeliveryID) error {
-	_, err := w.actionLedger().Redrive(w.ctx, tenant, notifier.Redrive{ID: id, Bulk: true, By: "ann", ExpiresAt: w.clock.Now().Add(expiry)})
+	_, err := w.tryRedrive(tenant, notifier.Redrive{ID: id, Bulk: true, By: "ann", ExpiresAt: w.clock.Now().Add(expiry)})
 	return err
 }
 
 func (w *world) cancelWholeNotification(id notifier.DeliveryID) {
 	w.Helper()
-	_, err := w.actionLedger().CancelFor(w.ctx, tenant, []notifier.DeliveryID{id}, notifier.Cancellation{Reason: notifier.ReasonCaller, Whole: true})
+	_, err := w.tryCancel(tenant, []notifier.DeliveryID{id}, notifier.Cancellation{Reason: notifier.ReasonCaller, Whole: true})
 	w.noError(err)
 }
 
@@ -229,10 +227,10 @@ var routeRestartRows = []row{
 		}
 		healthy, failing := accept("healthy"), accept("failing")
 		w.advanceClockAndRoutes(giveUpAfter)
-		_, err := requireCapability[store.Router](w).AdvanceRoutes(w.ctx, []notifier.ID{failing}, route.Options{Failing: func(notifier.Lane) bool { return true }})
+		_, err := w.l.AdvanceRoutes(w.ctx, []notifier.ID{failing}, route.Options{Failing: func(notifier.Lane) bool { return true }})
 		w.noError(err)
 		w.advanceClock(giveUpAfter)
-		_, err = requireCapability[store.Router](w).AdvanceRoutes(w.ctx, []notifier.ID{failing}, route.Options{Failing: func(notifier.Lane) bool { return true }})
+		_, err = w.l.AdvanceRoutes(w.ctx, []notifier.ID{failing}, route.Options{Failing: func(notifier.Lane) bool { return true }})
 		w.noError(err)
 		w.wantRoute(failing, hopGaveUp, hopDue)
 		w.advanceClockAndRoutes(expiry/2 - time.Minute)
@@ -306,7 +304,7 @@ var routeRestartRows = []row{
 				want = append(want, stored.ID)
 			}
 		}
-		page, err := requireCapability[ledger.Searcher](w).Search(w.ctx, notifier.Search{Tenant: tenant, Limit: 10,
+		page, err := w.l.Search(w.ctx, notifier.Search{Tenant: tenant, Limit: 10,
 			Filter: notifier.Filter{Channel: lane.Channel, State: notifier.StateRejected, Unreached: true}})
 		w.noError(err)
 		wantEqual(w, "unreached", page.IDs, want)

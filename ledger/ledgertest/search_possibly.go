@@ -7,7 +7,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/reach"
-	"github.com/notifier/notifier/internal/storage/usage"
 )
 
 var possibilityRows = []row{
@@ -114,7 +113,6 @@ type doubtHistory struct {
 }
 
 func newDoubtHistory(w *world) *doubtHistory {
-	requireCapability[usage.Ledger](w) // other ledgers may ignore Search.Possibly
 	return &doubtHistory{world: w}
 }
 

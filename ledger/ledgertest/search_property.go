@@ -146,7 +146,7 @@ func (h *history) compareSearches(n int) {
 // compareBatchRead checks that reading notifications together equals reading them singly.
 func (h *history) compareBatchRead() {
 	h.Helper()
-	reader, ok := h.l.(store.BatchReader)
+	reader, ok := h.l.(store.Shared)
 	if !ok {
 		return
 	}

@@ -6,12 +6,10 @@ import (
 	"slices"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/storage/usage"
 )
 
 var severalStatesRows = []row{
 	{"a list of states finds the union of its states", func(w *world) {
-		requireCapability[usage.Ledger](w) // only the built-in ledgers support Search.States
 		h := &history{world: w, rand: rand.New(rand.NewPCG(1, 2)), addresses: map[notifier.ID][]string{}}
 		h.generateNotifications(100) // more than one batch of candidates
 		for i := range 12 {

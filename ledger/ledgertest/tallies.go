@@ -18,14 +18,14 @@ func (w *world) addTallies(by notifier.Owner, number int64, add ...notifier.Tall
 	for i := range add {
 		of[i] = ledger.TenantTally{Tenant: tenant, Tally: add[i]}
 	}
-	if err := w.l.(ledger.Tallier).AddTallies(w.ctx, by, number, of); err != nil {
+	if err := w.l.AddTallies(w.ctx, by, number, of); err != nil {
 		w.Fatalf("add tallies: %v", err)
 	}
 }
 
 func (w *world) wantTallies(since time.Time, step time.Duration, want ...notifier.Tally) {
 	w.Helper()
-	got, err := w.l.(ledger.Tallier).Tallies(w.ctx, tenant, since, step)
+	got, err := w.l.Tallies(w.ctx, tenant, since, step)
 	if err != nil {
 		w.Fatalf("tallies: %v", err)
 	}
@@ -68,14 +68,14 @@ var tallyRows = []row{
 	}},
 	{"tenants have separate counts", func(w *world) {
 		sent := newTally(w.clock.Now().Truncate(time.Minute), notifier.StateSent, "", 1)
-		if err := w.l.(ledger.Tallier).AddTallies(w.ctx, me, 1, []ledger.TenantTally{{Tenant: "other", Tally: sent}, {Tenant: invalidText, Tally: sent}}); err != nil {
+		if err := w.l.AddTallies(w.ctx, me, 1, []ledger.TenantTally{{Tenant: "other", Tally: sent}, {Tenant: invalidText, Tally: sent}}); err != nil {
 			w.Fatal(err)
 		}
 		w.wantTallies(sent.From, time.Minute)
 	}},
 	{"a query's step must be a positive number of whole minutes", func(w *world) {
 		for _, step := range []time.Duration{0, -time.Minute, time.Second, 90 * time.Second} {
-			_, err := w.l.(ledger.Tallier).Tallies(w.ctx, tenant, w.clock.Now(), step)
+			_, err := w.l.Tallies(w.ctx, tenant, w.clock.Now(), step)
 			if e, ok := err.(*notifier.Error); !ok || e.Code != notifier.CodeInvalid || e.Field != "step" {
 				w.Errorf("%s: got %v, want it refused by name", step, err)
 			}

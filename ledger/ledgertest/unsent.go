@@ -1,13 +1,10 @@
 package ledgertest
 
-import (
-	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
-)
+import "github.com/notifier/notifier"
 
 func (w *world) wantReturnedUnsent(owner notifier.Owner, h notifier.Hold, want bool) {
 	w.Helper()
-	if got, err := requireCapability[store.AttemptReader](w).ReturnedUnsent(w.ctx, owner, h); err != nil || got != want {
+	if got, err := w.l.ReturnedUnsent(w.ctx, owner, h); err != nil || got != want {
 		w.Errorf("ReturnedUnsent(%s, fence %d) = %t, %v; want %t", owner, h.Fence, got, err, want)
 	}
 }

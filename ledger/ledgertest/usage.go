@@ -11,14 +11,14 @@ import (
 // wantUsage checks the report for q with the smallest and a large page size.
 func (w *world) wantUsage(q usage.Query, want ...usage.Row) {
 	w.Helper()
-	l, end := requireCapability[usage.Ledger](w), ledger.Lowest(w.clock.Now().Add(time.Hour).UnixMilli())
+	end := ledger.Lowest(w.clock.Now().Add(time.Hour).UnixMilli())
 	for _, limit := range []int{1, 1000} {
 		totals := usage.Totals{}
 		for from := ledger.Lowest(0); from != end; {
-			to, err := l.UsagePageEnd(w.ctx, from, end, limit)
+			to, err := w.l.UsagePageEnd(w.ctx, from, end, limit)
 			w.noError(err)
 			to = ledger.Lowest(max(from.Time().UnixMilli()+1, to.Time().UnixMilli()))
-			w.noError(l.CountUsage(w.ctx, &q, from, to, func(c usage.Count) { totals.Add(c.Row()) }))
+			w.noError(w.l.CountUsage(w.ctx, &q, from, to, func(c usage.Count) { totals.Add(c.Row()) }))
 			from = to
 		}
 		wantEqual(w, "usage", totals.Rows(), append([]usage.Row{}, want...))

@@ -13,8 +13,6 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-var _ skew.Detector = (*searchReader)(nil)
-
 // HasFutureIDs reports whether the newest notification ID is ahead of the ledger's clock.
 func (k *searchReader) HasFutureIDs(ctx context.Context) (bool, error) {
 	_, ahead, err := k.l.findFutureID(ctx, k.tx, k.now)

@@ -20,9 +20,7 @@ const (
 	outcomeWindowSpan = 14 * 24 * time.Hour
 )
 
-var _ uncertain.Scanner = (*searchReader)(nil)
-
-// WindowStart implements uncertain.Scanner.
+// WindowStart implements ledger.Looker.
 func (k *searchReader) WindowStart(ctx context.Context, from, to notifier.ID) (notifier.ID, error) {
 	newest, err := k.newestOutcome(ctx, from, to)
 	if err != nil || newest.IsZero() {
@@ -52,7 +50,7 @@ func (k *searchReader) nthNewestOutcome(ctx context.Context, from, to notifier.I
 	return nid.Bytes, err
 }
 
-// ScanWindow implements uncertain.Scanner.
+// ScanWindow implements ledger.Looker.
 func (k *searchReader) ScanWindow(ctx context.Context, from, to notifier.ID, n int) (ids []notifier.ID, err error) {
 	const follows = `(SELECT d.redrive_of IS NOT NULL OR (SELECT ` + hopSQL + ` FROM terms t WHERE t.id = d.terms) > 1
 		FROM delivery d WHERE d.nid = o.nid AND d.nid >= @from AND d.nid < @to AND d.ch = o.ch)`

@@ -4,23 +4,13 @@
 // IDs ahead of its index and cursors instead. While the newest ID is in the future, searches have no upper ID limit.
 package skew
 
-import (
-	"context"
-	"time"
-)
+import "time"
 
 // Tolerance is how far a stored time may be ahead of the ledger's clock without special handling.
 const Tolerance = 2 * time.Second
 
 // IsAhead reports whether stored is more than Tolerance after now.
 func IsAhead(stored, now time.Time) bool { return stored.Sub(now) > Tolerance }
-
-// Detector is an optional interface of a ledger.Looker.
-type Detector interface {
-	// HasFutureIDs reports whether the newest notification ID is ahead of the ledger's clock. IDs keep increasing
-	// when the clock is set back, so an ID's timestamp can then be much later than its acceptance.
-	HasFutureIDs(ctx context.Context) (bool, error)
-}
 
 // DescribeFutureID returns the fault for a ledger whose newest notification ID has the given future timestamp.
 func DescribeFutureID(newest time.Time) string {

@@ -1,25 +1,16 @@
-// Package uncertain narrows a search for possible duplicates or losses in the built-in ledgers.
+// Package uncertain narrows a search for possible duplicates or losses.
 //
 // An index would add to the cost of every send, so the search scans the outcome table in bounded windows. The scan only
 // selects candidates. It must select every delivery that reach.Possibilities marks, and may select more.
 package uncertain
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/notifier/notifier"
 )
 
-// Scanner is an optional interface of a ledger.Looker. Each range includes from and excludes to.
-type Scanner interface {
-	// WindowStart returns the ID at which the newest window of a range starts, or zero if one window covers the range.
-	WindowStart(ctx context.Context, from, to notifier.ID) (notifier.ID, error)
-	// ScanWindow returns the notification IDs of up to n candidate deliveries in a range, newest first.
-	ScanWindow(ctx context.Context, from, to notifier.ID, n int) ([]notifier.ID, error)
-}
-
-// CandidatesSQL returns the clauses of a ScanWindow query that follow its columns, in both ledgers' dialects. The
+// CandidatesSQL returns the clauses of a ledger.Looker's ScanWindow query that follow its columns, in both ledgers' dialects. The
 // parameters are @from, @to, @endedSince and @n. followsSQL is true if the row o of outcome belongs to a redrive, or to a
 // route's second or later hop.
 func CandidatesSQL(p notifier.Possibility, followsSQL string) string {

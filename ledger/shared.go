@@ -1,0 +1,36 @@
+package ledger
+
+import (
+	"context"
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+// Timekeeper reports the clock of a ledger that several nodes share. SQLite uses the process's clock instead.
+type Timekeeper interface {
+	// TimedLanes is like Lanes but also returns the ledger's current time.
+	TimedLanes(ctx context.Context) (lanes map[notifier.Lane]time.Time, now time.Time, err error)
+}
+
+// Marker detects that the ledger has lost commits, for example after a restore. The
+// ledger issues a mark, a string that identifies a recent commit. The caller stores the
+// mark elsewhere and later checks that the ledger still contains that commit.
+// SQLite has no second store and does not implement Marker.
+type Marker interface {
+	// Mark checks for lost commits. Its argument is a mark: a commit identifier that an
+	// earlier call returned, on this or another node. An empty mark skips the check.
+	//
+	// known is true if the ledger still contains that commit, or if a ledger_rewound pause
+	// has been resumed since. In that case Mark also returns the mark to store for the next
+	// check. The mark changes only if this process has made another commit. known is also
+	// false if the ledger finds that it has lost a later commit of this process.
+	Mark(ctx context.Context, was string) (is string, known bool, err error)
+	// Used reports whether the ledger retains any accepted notification.
+	Used(ctx context.Context) (bool, error)
+	// Changes returns the number of database restarts and failovers detected. After each
+	// one, the ledger stops granting leases and permits. To resume, the caller checks for
+	// lost commits and passes the new count to Trust.
+	Changes() int64
+	Trust(changes int64)
+}

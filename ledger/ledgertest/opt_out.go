@@ -99,8 +99,7 @@ var optOutRows = []row{
 			in.Tenant = fmt.Sprint("t", i)
 			if w.accept(in); i == 3 {
 				w.advanceClock(2 * time.Hour)
-				_, err := w.l.Sweep(w.ctx, 100, false)
-				wantEqual(w, "error", err, nil)
+				w.sweep(false)
 			}
 		}
 		got, err := store.New(w.l).TenantsSendingTo(w.ctx, time.Time{}, "address0")

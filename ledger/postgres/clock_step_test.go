@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger/ledgertest"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
@@ -67,10 +68,10 @@ func TestClockSetBack_SearchIndexIsRebuilt(t *testing.T) {
 	t.Parallel()
 	d := newSteppedDatabase(t)
 	l := d.openNode()
-	sweepAt := func(offset time.Duration, wantSegments int) {
+	indexAt := func(offset time.Duration, wantSegments int) {
 		t.Helper()
 		d.setClock(offset)
-		d.must(l.Sweep(t.Context(), 10, false))
+		d.must(nil, ledgertest.RunJobs(t.Context(), l.Housekeeping()))
 		if got := d.count(`SELECT count(DISTINCT since) FROM directory`); got != wantSegments {
 			t.Errorf("at %v: got %d segments, want %d", offset, got, wantSegments)
 		}
@@ -87,15 +88,15 @@ func TestClockSetBack_SearchIndexIsRebuilt(t *testing.T) {
 		}
 	}
 	acceptAndComplete(t, l, "ann", notifier.StateSent)
-	sweepAt(2*time.Hour, 1)
+	indexAt(2*time.Hour, 1)
 	acceptAndComplete(t, l, "bob", notifier.StateSent)
-	sweepAt(5*time.Hour, 2)
+	indexAt(5*time.Hour, 2)
 	d.setClock(3 * time.Hour)
 	acceptAndComplete(t, l, "eve", notifier.StateSent)
 	findAll()
-	sweepAt(3*time.Hour, 1)
+	indexAt(3*time.Hour, 1)
 	findAll()
-	sweepAt(6*time.Hour, 2)
+	indexAt(6*time.Hour, 2)
 	findAll()
 }
 

@@ -281,7 +281,7 @@ func TestOpen_CommitsAreSynchronousWhateverTheDefault(t *testing.T) {
 	}
 }
 
-// Two nodes that sweep concurrently release every delivery of an ended pause.
+// Two nodes that run their housekeeping concurrently release every delivery of an ended pause.
 func TestRelease_Concurrent(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
@@ -300,7 +300,7 @@ func TestRelease_Concurrent(t *testing.T) {
 	if _, err := nodes[0].Return(t.Context(), "me", []notifier.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
 		t.Fatal(err)
 	}
-	const n = 6000 // more than a single sweep can release
+	const n = 6000 // more than a single run can release
 	execSQL(t, url, `CREATE TEMPORARY TABLE more AS SELECT nid AS old, (left(nid::text, 24) || lpad(to_hex(i), 12, '0'))::uuid AS nid FROM later, generate_series(2, 6000) AS i;
 		INSERT INTO notification (nid, accepted_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
 			SELECT m.nid, accepted_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts FROM notification n JOIN more m ON m.old = n.nid;
@@ -315,8 +315,8 @@ func TestRelease_Concurrent(t *testing.T) {
 	for _, node := range nodes {
 		all.Go(func() {
 			for range 4 {
-				if _, err := node.Sweep(t.Context(), 100, false); err != nil {
-					t.Errorf("sweep: %v", err)
+				if err := ledgertest.RunJobs(t.Context(), node.Housekeeping()); err != nil {
+					t.Errorf("housekeeping: %v", err)
 				}
 			}
 		})

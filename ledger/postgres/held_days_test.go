@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
 	"github.com/notifier/notifier/internal/storage/usage"
+	"github.com/notifier/notifier/ledger/ledgertest"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
@@ -48,9 +50,10 @@ func (h *heldDay) accept(recipient string, delay, keep time.Duration) notifier.D
 func (h *heldDay) enforce(elapsed time.Duration, want ...string) (calls int) {
 	h.t.Helper()
 	h.clock.add(elapsed)
-	// A sweep would also create a week of partitions, which is slow.
+	// Housekeeping would also create a week of partitions, which is slow.
 	execSQL(h.t, h.url, `DELETE FROM idem WHERE keep_until <= '`+h.clock.now().Format(time.RFC3339Nano)+`'`)
 	_, _, err := h.TryDrop(h.t.Context(), heldRetention)
+	err = errors.Join(err, ledgertest.RunJobs(h.t.Context(), h.SummaryRetention(heldRetention)))
 	for more := true; more && err == nil; calls++ {
 		more, err = h.ExpireRecords(h.t.Context(), heldRetention)
 	}
@@ -68,7 +71,7 @@ func (h *heldDay) enforce(elapsed time.Duration, want ...string) (calls int) {
 func (h *heldDay) index() {
 	h.t.Helper()
 	h.clock.add(2 * time.Hour)
-	if _, err := h.Sweep(h.t.Context(), 10, false); err != nil {
+	if err := ledgertest.RunJobs(h.t.Context(), h.Housekeeping()); err != nil {
 		h.t.Fatal(err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/ledger/ledgertest"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
 )
@@ -102,7 +103,7 @@ func TestTallies_WithoutPrivileges(t *testing.T) {
 	if got := sumTallies(t, l); got != 0 {
 		t.Errorf("got %d, want nothing", got)
 	}
-	if _, _, err := l.TryDrop(t.Context(), 24*time.Hour); err != nil {
+	if err := ledgertest.RunJobs(t.Context(), l.SummaryRetention(24*time.Hour)); err != nil {
 		t.Error(err)
 	}
 }
@@ -126,6 +127,9 @@ func TestTallies_EndWithTheRecords(t *testing.T) {
 	}
 	if dropped, _, err := l.TryDrop(t.Context(), 90*24*time.Hour); err != nil || len(dropped) == 0 {
 		t.Fatalf("drop: got %v, %v; want the day of the first", dropped, err)
+	}
+	if err := ledgertest.RunJobs(t.Context(), l.SummaryRetention(90*24*time.Hour)); err != nil {
+		t.Fatal(err)
 	}
 	if got := sumTallies(t, l); got != 7 {
 		t.Errorf("got %d after the day was dropped, want 7", got)

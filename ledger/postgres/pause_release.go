@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// releaseSlice is how many paused deliveries one sweep releases. It keeps the statement short, and
-	// is about as many as can be sent before the next sweep.
+	// releaseSlice is how many paused deliveries one run releases. It keeps the statement short, and
+	// is about as many as can be sent before the next run.
 	releaseSlice = 5000
-	// releaseWindow is how many waiting deliveries one statement examines, and releaseTime limits the scan per sweep.
+	// releaseWindow is how many waiting deliveries one statement examines, and releaseTime limits the scan per run.
 	// The limits matter because another, active pause may hold millions of deliveries.
 	releaseWindow = 20_000
 	releaseTime   = 500 * time.Millisecond
@@ -74,7 +74,7 @@ func (l *Ledger) releasePaused(ctx context.Context) error {
 	return nil
 }
 
-// releaseNextWindow scans the next releaseWindow rows. rest is true if this sweep should stop, because it
+// releaseNextWindow scans the next releaseWindow rows. rest is true if this run should stop, because it
 // has reached releaseSlice or another node is scanning.
 func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (rest bool, err error) {
 	const (

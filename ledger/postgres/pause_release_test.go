@@ -5,9 +5,10 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger/ledgertest"
 )
 
-// A paused delivery is released within a few sweeps, even behind many other waiting rows.
+// A paused delivery is released within a few runs, even behind many other waiting rows.
 func TestRelease_BehindManyWaitingRows(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
@@ -31,8 +32,8 @@ func TestRelease_BehindManyWaitingRows(t *testing.T) {
 	if _, _, err := l.Resume(t.Context(), p.ID, "ann", ""); err != nil {
 		t.Fatal(err)
 	}
-	for sweeps := 1; ; sweeps++ {
-		if _, err := l.Sweep(t.Context(), 100, false); err != nil {
+	for runs := 1; ; runs++ {
+		if err := ledgertest.RunJobs(t.Context(), l.Housekeeping()); err != nil {
 			t.Fatal(err)
 		}
 		var due, released bool
@@ -41,11 +42,11 @@ func TestRelease_BehindManyWaitingRows(t *testing.T) {
 			t.Fatal(err)
 		}
 		if due && released {
-			t.Logf("%d sweeps", sweeps)
+			t.Logf("%d runs", runs)
 			return
 		}
-		if sweeps == 100 {
-			t.Fatalf("after %d sweeps: due %v, the pause released %v; want both", sweeps, due, released)
+		if runs == 100 {
+			t.Fatalf("after %d runs: due %v, the pause released %v; want both", runs, due, released)
 		}
 	}
 }

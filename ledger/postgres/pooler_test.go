@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/ledger/ledgertest"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
 )
@@ -68,6 +69,9 @@ func TestPooler_Modes(t *testing.T) {
 			}
 			if _, _, err := l.TryDrop(t.Context(), 24*time.Hour); err != nil {
 				t.Error(err)
+			}
+			if err := ledgertest.RunJobs(t.Context(), l.SummaryRetention(24*time.Hour)); err != nil {
+				t.Fatal(err)
 			}
 			checkInvariants(t, l)
 			weak, err := l.Audit(t.Context())

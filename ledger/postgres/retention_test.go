@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/ledger/ledgertest"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
@@ -32,7 +33,7 @@ func TestAccept_RaceAcrossMidnight(t *testing.T) {
 	firsts := [2]atomic.Int64{} // the notifications that each node created
 	raced := func() bool { return firsts[0].Load() > 0 && firsts[1].Load() > 0 && dropped.Load() > 0 }
 	day, hangs := 0, time.Now().Add(5*time.Minute)
-	for ; day < midnights || !raced(); day++ { // Drop skips busy tables, so it may need more rounds
+	for ; day < midnights || !raced(); day++ { // TryDrop skips busy tables, so it may need more rounds
 		if time.Now().After(hangs) {
 			t.Fatal("the copies do not race, or nothing is dropped")
 		}
@@ -45,8 +46,8 @@ func TestAccept_RaceAcrossMidnight(t *testing.T) {
 					t.Errorf("drop: %v", err)
 				}
 				dropped.Add(int64(len(names)))
-				if _, err := l.Sweep(t.Context(), 100, false); err != nil {
-					t.Errorf("sweep: %v", err)
+				if err := ledgertest.RunJobs(t.Context(), l.Housekeeping()); err != nil {
+					t.Errorf("housekeeping: %v", err)
 				}
 			})
 		}
@@ -154,8 +155,8 @@ func TestDrop_KeepsUnexpiredKeys(t *testing.T) {
 					t.Errorf("drop: %v", err)
 				}
 				dropped.Add(int64(len(names)))
-				if _, err := n.Sweep(t.Context(), 100, false); err != nil {
-					t.Errorf("sweep: %v", err)
+				if err := ledgertest.RunJobs(t.Context(), n.Housekeeping()); err != nil {
+					t.Errorf("housekeeping: %v", err)
 				}
 			})
 			all.Go(func() { repeat(n) })
@@ -263,7 +264,7 @@ func TestPartitions_AreMadeDuringABackup(t *testing.T) {
 }
 
 // The incremental scan reaches expired keys at the end of a table that is larger than one slice.
-func TestSweep_DeletesExpiredKeysOfLargeTable(t *testing.T) {
+func TestHousekeeping_DeletesExpiredKeysOfLargeTable(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
 	now := time.Now()
@@ -274,7 +275,7 @@ func TestSweep_DeletesExpiredKeysOfLargeTable(t *testing.T) {
 		now() + CASE WHEN i > 4990 THEN interval '-1 hour' ELSE interval '1 day' END FROM generate_series(1, 5000) AS i`)
 	conn := connectDirectly(t, url)
 	for looks := 1; ; looks++ {
-		if _, err := l.Sweep(t.Context(), 100, false); err != nil {
+		if err := ledgertest.RunJobs(t.Context(), l.Housekeeping()); err != nil {
 			t.Fatal(err)
 		}
 		var kept, old int

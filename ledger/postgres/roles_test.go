@@ -181,7 +181,7 @@ func TestRoles_NewPartitionsNeedNoGrant(t *testing.T) {
 	clock.Add(time.Now().AddDate(0, 0, -200).Sub(clock.Now())) // old enough to be dropped
 	l := openTestLedger(t, node, postgres.WithClock(clock.Now))
 	clock.Add(40 * 24 * time.Hour)
-	if _, err := l.Sweep(t.Context(), 1, false); err != nil { // the sweep creates partitions
+	if err := ledgertest.RunJobs(t.Context(), l.Housekeeping()); err != nil { // creates partitions
 		t.Fatal(err)
 	}
 	got, err := l.Accept(t.Context(), newIntents("later", 1, notifier.OrderSendFirst))

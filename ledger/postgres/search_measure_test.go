@@ -37,12 +37,12 @@ type offsetClock struct{ by atomic.Int64 }
 
 func (s *offsetClock) now() time.Time { return time.Now().Add(time.Duration(s.by.Load())) }
 
-// fillDirectory sweeps until the directory covers all notifications.
+// fillDirectory runs housekeeping until the directory covers all notifications.
 func (s *offsetClock) fillDirectory(t *testing.T, l *postgres.Ledger, c *pgx.Conn) {
 	t.Helper()
 	for before := -1; ; {
 		s.by.Add(int64(10 * time.Second))
-		if _, err := l.Sweep(t.Context(), 1, false); err != nil {
+		if err := ledgertest.RunJobs(t.Context(), l.Housekeeping()); err != nil {
 			t.Fatal(err)
 		}
 		var n int
@@ -123,7 +123,7 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 			}
 			accepted := used()
 			clocks[i].by.Add(int64(20 * time.Second)) // newer notifications are not indexed yet
-			if _, err := l.Sweep(t.Context(), 1, false); err != nil {
+			if err := ledgertest.RunJobs(t.Context(), l.Housekeeping()); err != nil {
 				t.Fatal(err)
 			}
 			if round > 0 { // the first round warms up

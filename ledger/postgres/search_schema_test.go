@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger/ledgertest"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
@@ -105,7 +106,7 @@ func TestDirectory(t *testing.T) {
 		errs := make(chan error)
 		for _, l := range nodes {
 			go func() {
-				_, err := l.Sweep(t.Context(), 10, false)
+				err := ledgertest.RunJobs(t.Context(), l.Housekeeping())
 				errs <- err
 			}()
 		}
@@ -141,7 +142,7 @@ func TestDirectory_WithoutPrivileges(t *testing.T) {
 	l := openTestLedger(t, node, postgres.WithClock(clock.now))
 	acceptAndComplete(t, l, "ann", notifier.StateSent)
 	clock.add(2 * time.Hour)
-	if _, err := l.Sweep(t.Context(), 10, false); err != nil {
+	if err := ledgertest.RunJobs(t.Context(), l.Housekeeping()); err != nil {
 		t.Error(err)
 	}
 	if diff := cmp.Diff([]string{"ann"}, searchRecipients(t, l, notifier.Filter{Recipient: "ann"})); diff != "" {
@@ -155,7 +156,7 @@ func TestDirectory_EndsWithTheRecords(t *testing.T) {
 	url, clock := privateDatabase(t), &skewedClock{-100 * 24 * time.Hour}
 	l := openTestLedger(t, url, postgres.WithClock(clock.now))
 	listed := func() (n int) {
-		if _, err := l.Sweep(t.Context(), 10, false); err != nil {
+		if err := ledgertest.RunJobs(t.Context(), l.Housekeeping()); err != nil {
 			t.Fatal(err)
 		}
 		if err := connectDirectly(t, url).QueryRow(t.Context(), `SELECT count(*) FROM directory WHERE page = 0`).Scan(&n); err != nil {
@@ -172,6 +173,9 @@ func TestDirectory_EndsWithTheRecords(t *testing.T) {
 	acceptAndComplete(t, l, "bob", notifier.StateSent)
 	if dropped, _, err := l.TryDrop(t.Context(), 24*time.Hour); err != nil || len(dropped) == 0 {
 		t.Fatalf("drop: got %v, %v; want the day of the first", dropped, err)
+	}
+	if err := ledgertest.RunJobs(t.Context(), l.SummaryRetention(24*time.Hour)); err != nil {
+		t.Fatal(err)
 	}
 	if n := listed(); n != 0 {
 		t.Errorf("got %d stretches after their day was dropped, want none", n)

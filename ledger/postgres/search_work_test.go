@@ -35,7 +35,7 @@ func TestSearch_WorkInLargeBatches(t *testing.T) {
 		clock.Add(time.Millisecond)
 	}
 	clock.Add(2 * time.Hour)
-	if _, err := l.Sweep(t.Context(), 1, false); err != nil { // extends the search index
+	if err := ledgertest.RunJobs(t.Context(), l.Housekeeping()); err != nil { // extends the search index
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {

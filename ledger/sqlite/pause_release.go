@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// releaseSlice is how many paused deliveries one sweep releases. It keeps the commit short, and is
-	// about as many as can be sent before the next sweep.
+	// releaseSlice is how many paused deliveries one run releases. It keeps the commit short, and is
+	// about as many as can be sent before the next run.
 	releaseSlice = 5000
-	// releaseWindow is how many paused deliveries one query examines, and releaseTime is how long one sweep keeps
+	// releaseWindow is how many paused deliveries one query examines, and releaseTime is how long one run keeps
 	// querying. Both are needed because a pause that is still active may hold millions of deliveries.
 	releaseWindow = 20_000
 	releaseTime   = 500 * time.Millisecond
@@ -133,7 +133,7 @@ func (w *writer) releaseDeliveries(free []releasable) error {
 }
 
 // markPausesReleased marks the pauses in p.ended as fully released. If Resume was called during the scan, it does nothing, so
-// that the next sweep scans again.
+// that the next run scans again.
 func (w *writer) markPausesReleased(p *releaseScan) error {
 	if p.resumes.Load() != p.began {
 		return nil

@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// A paused delivery is released within a few sweeps, even if another pause holds many more.
+// A paused delivery is released within a few runs, even if another pause holds many more.
 func TestRelease_BesideALargePause(t *testing.T) {
 	t.Parallel()
 	l := openTestLedger(t)
@@ -46,19 +46,17 @@ func TestRelease_BesideALargePause(t *testing.T) {
 	for i, want := range []int64{30_001, 0} {
 		_, _, err := l.Resume(t.Context(), pauses[1-i].ID, "ann", "")
 		requireNoError(t, err)
-		sweeps := 0
-		for ; waits() > want; sweeps++ {
-			if sweeps == 100 {
-				t.Fatalf("after %d sweeps %d wait, want %d", sweeps, waits(), want)
+		runs := 0
+		for ; waits() > want; runs++ {
+			if runs == 100 {
+				t.Fatalf("after %d runs %d wait, want %d", runs, waits(), want)
 			}
-			_, err := l.Sweep(t.Context(), 100, false)
-			requireNoError(t, err)
+			requireNoError(t, l.releasePaused(t.Context()))
 		}
-		t.Logf("%d sweeps", sweeps)
+		t.Logf("%d runs", runs)
 	}
 	for range 100 { // the scan must also finish
-		_, err := l.Sweep(t.Context(), 100, false)
-		requireNoError(t, err)
+		requireNoError(t, l.releasePaused(t.Context()))
 		if l.releaseScan.ended == nil {
 			return
 		}

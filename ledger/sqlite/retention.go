@@ -40,30 +40,34 @@ func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bo
 	})
 }
 
-// ExpireRecords deletes some notifications that finished at least keep ago and whose
-// idempotency key has expired. Call it again while more is true.
+// ExpireRecords deletes some notifications that finished at least keep ago and whose idempotency key has expired, and
+// some of the search index and the statistics of that age. Call it again while more is true.
 func (l *Ledger) ExpireRecords(ctx context.Context, keep time.Duration) (more bool, err error) {
-	const idleSince = `max(` + lastEnd + `, coalesce((SELECT i.keep_until - ?3 FROM notification n
-		CROSS JOIN idem i ON i.tenant = n.tenant AND i.key = n.key AND i.n = n.n WHERE n.n = ` + itsNumber + `), 0))`
-	more, err = writeValue(ctx, l, "delete old records", func(w *writer) (bool, error) {
-		return w.runRetention(&retentionJob{"records", keep, idleSince, (*writer).deleteRecords})
-	})
-	if more {
-		return true, nil
-	}
-	more, summaryErr := job.RunInline(ctx, l.SummaryRetention(keep))
-	return more, errors.Join(err, summaryErr)
+	more, err = l.deleteOldRecords(ctx, keep)
+	moreIndex, indexErr := l.trimSummary(ctx, keep, (*writer).trimDirectory)
+	moreTallies, talliesErr := l.trimSummary(ctx, keep, (*writer).trimTallies)
+	return more || moreIndex || moreTallies, errors.Join(err, indexErr, talliesErr)
 }
 
-// SummaryRetention returns the jobs with which ExpireRecords trims the search index and the statistics. It is meant for
-// the server, which runs them independently.
+// SummaryRetention returns the jobs that trim the search index and the statistics. The server runs them.
 func (l *Ledger) SummaryRetention(keep time.Duration) []job.Job {
 	newJob := func(name string, trim func(*writer, time.Time) (bool, error)) job.Job {
-		return job.Job{Name: name, Interval: time.Minute, Paced: true, Run: func(ctx context.Context) (bool, error) {
-			return writeValue(ctx, l, "delete old rows", func(w *writer) (bool, error) { return trim(w, w.now.Add(-keep)) })
-		}}
+		run := func(ctx context.Context) (bool, error) { return l.trimSummary(ctx, keep, trim) }
+		return job.Job{Name: name, Interval: time.Minute, Paced: true, Run: run}
 	}
 	return []job.Job{newJob(job.IndexRetention, (*writer).trimDirectory), newJob(job.StatisticsRetention, (*writer).trimTallies)}
+}
+
+func (l *Ledger) deleteOldRecords(ctx context.Context, keep time.Duration) (more bool, err error) {
+	const idleSince = `max(` + lastEnd + `, coalesce((SELECT i.keep_until - ?3 FROM notification n
+		CROSS JOIN idem i ON i.tenant = n.tenant AND i.key = n.key AND i.n = n.n WHERE n.n = ` + itsNumber + `), 0))`
+	return writeValue(ctx, l, "delete old records", func(w *writer) (bool, error) {
+		return w.runRetention(&retentionJob{"records", keep, idleSince, (*writer).deleteRecords})
+	})
+}
+
+func (l *Ledger) trimSummary(ctx context.Context, keep time.Duration, trim func(*writer, time.Time) (bool, error)) (more bool, err error) {
+	return writeValue(ctx, l, "delete old rows", func(w *writer) (bool, error) { return trim(w, w.now.Add(-keep)) })
 }
 
 // runRetention applies job to one batch of notifications, and defers those whose retention period has not ended.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger/ledgertest"
 )
 
 func openTestLedger(t *testing.T) *Ledger {
@@ -109,6 +110,7 @@ func TestWriter_ReadingCommitsNothing(t *testing.T) {
 		if _, err := l.Sweep(t.Context(), 10, false); err != nil {
 			t.Fatal(err)
 		}
+		requireNoError(t, ledgertest.RunJobs(t.Context(), l.Housekeeping()))
 	}
 	if l.Commits() != first || first > before+1 {
 		t.Errorf("%d commits for nothing", l.Commits()-first)

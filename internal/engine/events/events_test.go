@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/feed"
 	"github.com/notifier/notifier/ledger/ledgertest"
@@ -104,8 +103,7 @@ func TestStep_TrimsOldEvents(t *testing.T) {
 	t.Parallel()
 	s, clock := newServiceWithEvent(t, t.TempDir(), Webhook{})
 	clock.Add(feed.Retention + time.Second)
-	_, err := job.RunInline(t.Context(), s.Jobs())
-	mustSucceed(t, err)
+	mustSucceed(t, ledgertest.RunJobs(t.Context(), s.Jobs()))
 	if _, err := s.Events(t.Context(), "shop", feed.Position{}.String(), 1); store.ErrorCode(err) != notifier.CodeCursorExpired {
 		t.Errorf("got %v, want cursor_expired", err)
 	}

@@ -57,17 +57,3 @@ func TestRun_Schedule(t *testing.T) {
 		})
 	}
 }
-
-func TestRunInline(t *testing.T) {
-	t.Parallel()
-	jobs := []Job{
-		{Name: "first", Run: func(context.Context) (bool, error) { return false, errFailed }},
-		{Name: "second", Run: func(context.Context) (bool, error) { return true, nil }},
-	}
-	if more, err := RunInline(t.Context(), jobs); !more || err == nil || err.Error() != "first: failed" {
-		t.Errorf("got %v, %v; want the results of both jobs", more, err)
-	}
-	if more, err := RunInline(Separately(t.Context()), jobs); more || err != nil {
-		t.Errorf("got %v, %v; want no job to run", more, err)
-	}
-}

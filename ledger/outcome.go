@@ -24,6 +24,9 @@ const (
 	EndedLapsed   = "lapsed"
 )
 
+// MayHaveArrivedSQL is the SQL list of the outcomes for which MayHaveArrived is true.
+const MayHaveArrivedSQL = `('sent', 'unknown')`
+
 // MayHaveArrived reports whether a call with outcome o may have reached the recipient.
 func MayHaveArrived(o notifier.Outcome) bool {
 	switch o {

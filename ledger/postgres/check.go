@@ -3,6 +3,8 @@ package postgres
 import (
 	"context"
 	"fmt"
+
+	"github.com/notifier/notifier/ledger"
 )
 
 // invariant pairs a description of a violation with the query that counts such violations.
@@ -36,7 +38,7 @@ func listInvariants() []invariant {
 			AND (called OR state = 'unknown' AND closed <> 'complete') AND state IN ('sent', 'rejected', 'unknown') AND permit_fence IS DISTINCT FROM fence
 			AND attempt_reason <> 'ledger_rewound'`}, // the permit was among the lost commits
 		{"claim_first deliveries have more than one attempt that may have arrived, which violates at-most-once delivery", `SELECT count(*) FROM outcome
-			WHERE ord = 'claim_first' AND maybe + (called AND outcome IN ('sent', 'unknown'))::int > 1`},
+			WHERE ord = 'claim_first' AND maybe + (called AND outcome IN ` + ledger.MayHaveArrivedSQL + `)::int > 1`},
 		{"queued deliveries have a missing or unexpected send permit, or one issued for a different attempt",
 			`SELECT count(*) FROM q WHERE (status = 2) <> (permit_fence IS NOT NULL) OR permit_fence <> fence`},
 		{"deliveries wait for a route that is closed", `SELECT count(*) FROM later q

@@ -92,7 +92,7 @@ const (
 	noStates = `'', '', '', NULL::timestamptz, NULL::timestamptz, '', 0, ''` + searchFacts
 	// Most deliveries are finished, so the queue is read only for those without an outcome.
 	states = `coalesce(o.state, q.state, w.state, ''), coalesce(o.reason, q.reason, w.reason, ''), coalesce(o.provider_id, ''), coalesce(q.due, w.due), o.finished_at,
-			coalesce(o.attempt_reason, ''), coalesce(o.maybe + (o.called AND o.outcome IN ('sent', 'unknown'))::int, 0),
+			coalesce(o.attempt_reason, ''), coalesce(o.maybe + (o.called AND o.outcome IN ` + ledger.MayHaveArrivedSQL + `)::int, 0),
 			CASE WHEN o.called THEN o.owner ELSE '' END` + searchFacts + `
 		LEFT JOIN LATERAL (SELECT * FROM outcome o
 			WHERE o.nid = d.nid AND o.ch = d.ch AND o.nid >= @low AND o.nid <= @high OFFSET 0) o ON true

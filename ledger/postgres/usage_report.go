@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/usage"
+	"github.com/notifier/notifier/ledger"
 )
 
 // UsagePageEnd returns the end of the page of a usage report that starts at from.
@@ -36,7 +37,7 @@ func (l *Ledger) CountUsage(ctx context.Context, q *usage.Query, from, to notifi
 		count = `SELECT g.tenant, p.type, l.channel, l.account, coalesce(substring(t.body FROM '"country":"(\w+)"'), ''), g.backup, g.accepted,
 				coalesce(` + segmentsSQL + `, 0), g.attempts
 			FROM (SELECT n.tenant, n.policy, d.lane, d.terms, split_part(a.owner, '@', 2) AS backup, a.accepted, count(*) AS attempts
-				FROM (` + attempts + `outcome WHERE called AND outcome IN ('sent', 'unknown')` + inRange + `
+				FROM (` + attempts + `outcome WHERE called AND outcome IN ` + ledger.MayHaveArrivedSQL + `` + inRange + `
 					UNION ALL ` + attempts + `attempt_end WHERE maybe` + inRange + `) a
 				CROSS JOIN LATERAL (SELECT tenant, policy FROM notification WHERE nid = a.nid` + inPage + ` AND ($5 OR tenant = $6) OFFSET 0) n
 				CROSS JOIN LATERAL (SELECT lane, terms FROM delivery WHERE nid = a.nid AND ch = a.ch` + inPage + ` OFFSET 0) d

@@ -3,6 +3,8 @@ package sqlite
 import (
 	"context"
 	"fmt"
+
+	"github.com/notifier/notifier/ledger"
 )
 
 // invariant pairs the description of a violation (wrong) with a query that counts its occurrences (count).
@@ -31,7 +33,7 @@ func listInvariants() []invariant {
 			AND (called OR state = 'unknown' AND closed <> 'complete') AND state IN ('sent', 'rejected', 'unknown') AND permit_fence IS NOT fence
 			AND attempt_reason <> 'ledger_rewound'`}, // the permit may have been lost in a restore
 		{"claim_first deliveries have more than one attempt that may have arrived, which violates at-most-once delivery", `SELECT count(*) FROM outcome
-			WHERE ord = 'claim_first' AND maybe + (called AND outcome IN ('sent', 'unknown')) > 1`},
+			WHERE ord = 'claim_first' AND maybe + (called AND outcome IN ` + ledger.MayHaveArrivedSQL + `) > 1`},
 		{"queued deliveries have a missing or unexpected send permit, or one issued for a different attempt",
 			`SELECT count(*) FROM queue WHERE (state = 'sending') <> (permit_fence IS NOT NULL) OR permit_fence <> fence`},
 		{"queued deliveries are leased but missing from the index of active leases, or pending but still in that index",

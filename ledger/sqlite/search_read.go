@@ -52,7 +52,7 @@ func (k *searchReader) readMatching(ctx context.Context, ids []notifier.ID) (see
 func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) error {
 	const (
 		ended = `SELECT o.nid, o.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, o.state, o.reason, o.provider_id, 0, o.finished_at,
-				o.attempt_reason, o.maybe + (o.called AND o.outcome IN ('sent', 'unknown')), iif(o.called, o.owner, ''), ` + isCopySQL + ` FROM json_each(?) s
+				o.attempt_reason, o.maybe + (o.called AND o.outcome IN ` + ledger.MayHaveArrivedSQL + `), iif(o.called, o.owner, ''), ` + isCopySQL + ` FROM json_each(?) s
 			CROSS JOIN notification n ON n.n = s.value CROSS JOIN outcome o ON o.nid = n.nid CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
 			WHERE ? IN ('', l.channel)`
 		open = `SELECT q.nid, q.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + shownReasonSQL + `, '', due, 0, '', 0, '', ` + isCopySQL + ` FROM json_each(?) s

@@ -6,6 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/usage"
+	"github.com/notifier/notifier/ledger"
 )
 
 // UsagePageEnd returns the end of the page of a usage report that starts at from.
@@ -29,7 +30,7 @@ func (l *Ledger) CountUsage(ctx context.Context, q *usage.Query, from, to notifi
 		count    = `SELECT g.tenant, g.type, l.channel, l.account, coalesce(` + termsSQL + ` ->> '$.country', ''), g.backup, g.accepted,
 				coalesce(` + termsSQL + ` ->> '$.segments', 0), g.attempts
 			FROM (SELECT n.tenant, n.type, d.lane, d.terms, substr(o.owner, instr(o.owner || '@', '@') + 1) AS backup, o.accepted, count(*) AS attempts
-				FROM (` + attempts + `outcome WHERE called AND outcome IN ('sent', 'unknown')` + inRange + `
+				FROM (` + attempts + `outcome WHERE called AND outcome IN ` + ledger.MayHaveArrivedSQL + `` + inRange + `
 					UNION ALL ` + attempts + `attempt WHERE maybe` + inRange + `) o
 				CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + ` CROSS JOIN delivery d ON d.d = o.d
 				WHERE ?5 OR n.tenant = ?6 GROUP BY 1, 2, 3, 4, 5, 6) g

@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger"
 )
 
 // CandidatesSQL returns the clauses of a ledger.Looker's ScanWindow query that follow its columns, in both ledgers' dialects. The
@@ -30,7 +31,7 @@ func CandidatesSQL(p notifier.Possibility, followsSQL string) string {
 // lastCallSQL is true if the named row of outcome ended with a provider call that may have arrived. The column maybe
 // counts the earlier such calls.
 func lastCallSQL(row string) string {
-	return fmt.Sprintf(`(%[1]s.called AND %[1]s.outcome IN ('sent', 'unknown'))`, row)
+	return fmt.Sprintf(`(%[1]s.called AND %[1]s.outcome IN %[2]s)`, row, ledger.MayHaveArrivedSQL)
 }
 
 // hasEffectSQL is true if the named row of outcome records an attempt that may have arrived.

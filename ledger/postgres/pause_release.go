@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier/ledger"
 )
 
 const (
@@ -74,20 +76,20 @@ func (l *Ledger) releasePaused(ctx context.Context) error {
 	return nil
 }
 
+// releaseSQL makes up to $2 paused deliveries in a range of keys due, if no active pause matches them.
+var releaseSQL = `UPDATE later SET reason = 'due', due = $1 WHERE ctid = ANY (ARRAY (
+	SELECT d.ctid FROM later d JOIN lane l ON l.id = d.lane
+		CROSS JOIN LATERAL (SELECT * FROM notification f WHERE f.nid = d.nid OFFSET 0) n JOIN policy w ON w.id = n.policy
+	WHERE (d.nid, d.ch) > ($3, $4) AND (d.nid, d.ch) <= ($5, $6) AND d.reason = 'paused' AND d.due > $1
+		AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + ` AND ` + ledger.PauseMatchesSQL("w", mayBeSecretSQL) + `)
+	LIMIT $2 FOR UPDATE OF d))`
+
 // releaseNextWindow scans the next releaseWindow rows. rest is true if this run should stop, because it
 // has reached releaseSlice or another node is scanning.
 func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (rest bool, err error) {
 	const (
 		turn = `SELECT pg_try_advisory_xact_lock(hashtextextended('notifier release', 0))`
 		end  = `SELECT r.nid, r.ch FROM later r WHERE (r.nid, r.ch) > ($1, $2) ORDER BY r.nid, r.ch OFFSET $3 LIMIT 1`
-		due  = `UPDATE later SET reason = 'due', due = $1 WHERE ctid = ANY (ARRAY (
-			SELECT r.ctid FROM later r JOIN lane l ON l.id = r.lane
-				CROSS JOIN LATERAL (SELECT * FROM notification f WHERE f.nid = r.nid OFFSET 0) n JOIN policy w ON w.id = n.policy
-			WHERE (r.nid, r.ch) > ($3, $4) AND (r.nid, r.ch) <= ($5, $6)
-				AND r.reason = 'paused' AND r.due > $1 AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + `
-					AND p.type IN ('', w.type) AND p.channel IN ('', l.channel) AND p.account IN ('', l.account)
-					AND p.tenant IN ('', n.tenant) AND p.ord IN ('', w.ord))
-			LIMIT $2 FOR UPDATE OF r))`
 		done = `UPDATE pause SET released = true WHERE (id, xmin::text) IN (SELECT * FROM unnest($1::text[], $2::text[]))`
 	)
 	to, last := maxDeliveryKey, false
@@ -101,7 +103,7 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (rest bo
 		if last = errors.Is(err, pgx.ErrNoRows); err != nil && !last {
 			return fmt.Errorf("scan waiting deliveries: %w", err)
 		}
-		tag, err := tx.Exec(ctx, due, now, releaseSlice, p.position.nid, p.position.ch, to.nid, to.ch)
+		tag, err := tx.Exec(ctx, releaseSQL, now, releaseSlice, p.position.nid, p.position.ch, to.nid, to.ch)
 		if err != nil {
 			return fmt.Errorf("release paused deliveries: %w", err)
 		}

@@ -114,13 +114,15 @@ const hopSQL = `substring(t.body FROM '"hop":([0-9]{1,5})')::int`
 // segmentsSQL is like hopSQL for Terms.Segments.
 const segmentsSQL = `substring(t.body FROM '"segments":([0-9]{1,5})')::int`
 
-// readDeliveries treats a delivery as secret if its terms are missing or truncated.
+// mayBeSecretSQL is true if the terms of the row d have Terms.Secret, or are missing or truncated.
+const mayBeSecretSQL = `(SELECT t.body LIKE '%"secret":true%' OR t.body NOT LIKE '{"%}' FROM terms t WHERE t.id = d.terms) IS NOT FALSE`
+
 func (t *timelineReader) readDeliveries() {
 	const facts = `SELECT l.channel, l.account, split_part(l.priority, '/', 1), d.address, d.collapse_id, d.effect_key, CASE WHEN l.channel = 'sms' THEN d.content END, d.redrive_of,
 			coalesce((SELECT ` + hopSQL + ` FROM terms t WHERE t.id = d.terms), 0),
 			coalesce((SELECT ` + segmentsSQL + ` FROM terms t WHERE l.channel = 'sms' AND t.id = d.terms), 0),
 			l.channel = 'email' AND (SELECT t.body LIKE '%"copy":true%' FROM terms t WHERE t.id = d.terms) IS TRUE,
-			(SELECT t.body LIKE '%"secret":true%' OR t.body NOT LIKE '{"%}' FROM terms t WHERE t.id = d.terms) IS NOT FALSE
+			` + mayBeSecretSQL + `
 		FROM delivery d JOIN lane l ON l.id = d.lane
 		WHERE d.nid = s.id AND d.nid BETWEEN $day ORDER BY d.ch`
 	var lane notifier.Lane

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger"
 )
 
 const (
@@ -75,13 +76,13 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bo
 		paused = `queue q INDEXED BY queue_paused`
 		within = `q.timed AND q.reason = 'paused' AND (q.nid, q.ch) > (?, ?)`
 		end    = `SELECT q.nid, q.ch FROM ` + paused + ` WHERE ` + within + ` ORDER BY q.nid, q.ch LIMIT 1 OFFSET ?`
-		find   = `SELECT q.nid, q.ch, q.lane
-			FROM ` + paused + ` CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` CROSS JOIN lane l ON l.id = q.lane
-			WHERE ` + within + ` AND (q.nid, q.ch) <= (?, ?) AND q.due > ? AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + `
-				AND p.type IN ('', n.type) AND p.channel IN ('', l.channel) AND p.account IN ('', l.account)
-				AND p.tenant IN ('', n.tenant) AND p.ord IN ('', n.ord))
-			LIMIT ?`
+		secret = `(SELECT ` + mayBeSecretSQL + ` FROM delivery d WHERE d.d = q.d)`
 	)
+	find := `SELECT q.nid, q.ch, q.lane
+		FROM ` + paused + ` CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` CROSS JOIN lane l ON l.id = q.lane
+		WHERE ` + within + ` AND (q.nid, q.ch) <= (?, ?) AND q.due > ?
+			AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + ` AND ` + ledger.PauseMatchesSQL("n", secret) + `)
+		LIMIT ?`
 	nid, ch, last := []byte{0xff}, int64(0), true
 	err = queryEachRow(ctx, l.reads, end, func(scan func(...any) error) error {
 		last = false

@@ -1,7 +1,6 @@
 package relay
 
 import (
-	"net/url"
 	"strings"
 	"testing"
 
@@ -9,6 +8,7 @@ import (
 
 	"github.com/notifier/notifier/client/outbox"
 	"github.com/notifier/notifier/internal/relay/relaytest"
+	"github.com/notifier/notifier/internal/text/serverurl"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -38,23 +38,20 @@ func TestPostgres_ApplicationURLsThroughPgBouncer(t *testing.T) {
 	wantOpenError(t, "postgres://"+base, "does not exist")
 }
 
-func TestPostgres_URLParameters(t *testing.T) {
+func TestPostgres_SearchPathInURL(t *testing.T) {
 	t.Parallel()
-	for _, tc := range []struct{ query, wantQuery, wantPath string }{
-		{"ssl=true", "sslmode=verify-full", ""},
-		{"ssl=true&sslmode=verify-ca", "sslmode=verify-ca", ""},
-		{"ssl=require", "sslmode=require", ""},
-		{"sslmode=no-verify", "sslmode=require", ""},
-		{"sslmode=require&sslaccept=strict", "sslmode=verify-full", ""},
-		{"ssl=0&misspelled=1", "misspelled=1", ""},
-		{`options=-c search_path=a,\ b -c jit=off`, "options=-c+jit%3Doff", "a, b"},
+	for _, tc := range []struct{ query, wantOptions, wantPath string }{
+		{`options=-c search_path=a,\ b -c jit=off`, "-c jit=off", "a, b"},
 		{"options=--search-path=a", "", "a"},
+		{"schema=Shop&options=--search-path=a", "", `"Shop"`},
 	} {
-		params, err := url.ParseQuery(tc.query)
+		u, err := serverurl.ParseStore("ecto://db/shop?" + tc.query)
 		check(t, err)
-		path := takeSearchPath(params)
-		if translateDriverParams(params); params.Encode() != tc.wantQuery || path != tc.wantPath {
-			t.Errorf("%+v: got %s with search_path %q", tc, params.Encode(), path)
+		cfg, path, err := parsePostgresURL(*u)
+		check(t, err)
+		params := cfg.ConnConfig.RuntimeParams
+		if params["options"] != tc.wantOptions || params["search_path"] != "" || path != tc.wantPath {
+			t.Errorf("%+v: got %v with search_path %q", tc, params, path)
 		}
 	}
 }

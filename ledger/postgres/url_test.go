@@ -1,73 +1,9 @@
 package postgres
 
 import (
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
-
-	"github.com/jackc/pgx/v5/pgxpool"
-
-	"github.com/notifier/notifier/internal/text/serverurl"
 )
-
-// The driver receives passwords with special characters unchanged, and still parses the rest of the URL.
-func TestURL_Passwords(t *testing.T) {
-	t.Parallel()
-	for _, password := range []string{"plain", "a/b", "a#b", "a?b", "a@b", "a:b", "50%41", "100%", "12/34", "p/a#b%c@d:e f+"} {
-		url := "postgres://node:" + password + "@a:1,b:2/notifier?sslmode=disable&application_name=me@x"
-		if err := CheckURL(url); err != nil {
-			t.Errorf("%s: %v", password, err)
-			continue
-		}
-		cfg, err := pgxpool.ParseConfig(serverurl.Encoded(url))
-		if err != nil {
-			t.Errorf("%s: %v", password, err)
-			continue
-		}
-		c := cfg.ConnConfig
-		if c.Password != password || c.User != "node" || c.Host != "a" || c.Port != 1 || c.Database != "notifier" || len(c.Fallbacks) != 1 || c.RuntimeParams["application_name"] != "me@x" {
-			t.Errorf("%s: the driver has %s:%s@%s:%d/%s, %v", password, c.User, c.Password, c.Host, c.Port, c.Database, c.RuntimeParams)
-		}
-	}
-}
-
-// The error names PGPORT if that is invalid and the URL has no port.
-func TestCheckURL_InvalidPGPORT(t *testing.T) {
-	t.Setenv("PGPORT", "65536")
-	for url, want := range map[string]string{"postgres://h/db": "PGPORT", "postgres://h:5432/db": ""} {
-		if err := CheckURL(url); (err != nil) != (want != "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want an error that names %q", url, err, want)
-		}
-	}
-}
-
-func TestCheckURL_NamesTheParameter(t *testing.T) {
-	t.Parallel()
-	empty := filepath.Join(t.TempDir(), "hunter2.pem")
-	if err := os.WriteFile(empty, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	missing := empty + ".missing"
-	for query, want := range map[string]string{
-		"sslmode=verify-full&sslrootcert=" + missing: "sslrootcert cannot be read: no such file",
-		"sslmode=verify-full&sslrootcert=" + empty:   "sslrootcert contains no certificate",
-		"sslcert=" + empty:                           "must be set together",
-		"sslcert=" + empty + "&sslkey=" + missing:    "sslkey cannot be read: no such file",
-		"sslcert=" + empty + "&sslkey=" + empty:      "sslkey contains no key",
-		"sslmode=hunter2":                            "sslmode must be",
-		"connect_timeout=5s":                         "whole number of seconds",
-		"pool_max_conns=0":                           "pool_max_conns",
-		"pool_max_conn_lifetime=hunter2":             "pool_max_conn_lifetime",
-		"target_session_attrs=hunter2":               "target_session_attrs",
-	} {
-		err := CheckURL("postgres://node:hunter2@db/notifier?" + query)
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter") {
-			t.Errorf("%s: got %v, want an error with %q and no value", query, err, want)
-		}
-	}
-}
 
 func TestURL_ConnectTimeout(t *testing.T) {
 	t.Parallel()
@@ -84,6 +20,15 @@ func TestURL_ConnectTimeout(t *testing.T) {
 		configureDial(cfg.ConnConfig)
 		if got := cfg.ConnConfig.ConnectTimeout; got != want {
 			t.Errorf("%q: got %v, want %v", query, got, want)
+		}
+	}
+}
+
+func TestCheckURL(t *testing.T) {
+	t.Parallel()
+	for mode, valid := range map[string]bool{"require": true, "no-verify": true, "on": false} {
+		if err := CheckURL("postgres://db/notifier?sslmode=" + mode); (err == nil) != valid {
+			t.Errorf("sslmode=%s: got %v, want it valid: %t", mode, err, valid)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package postgres
+package postgresurl
 
 import (
 	"errors"

@@ -38,6 +38,8 @@ func runConformanceCases(t *testing.T, selected func(name string) bool) {
 	pool := databasePool{make: func(t *testing.T) string {
 		url := createMigratedDatabase(t, servertest.SharedPostgres(t))
 		captureEvents(t, url, true)
+		// Most existing ledgers have these constraints, which every transition must satisfy.
+		execSQL(t, url, upgradeConstraintsSQL)
 		// Empty placeholder tables keep nodes from creating partitions that the suite never uses.
 		execSQL(t, url, `SELECT make_partitions('2026-11-30', '2026-12-03');
 			DO $$ DECLARE name text; BEGIN

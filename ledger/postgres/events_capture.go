@@ -12,9 +12,8 @@ import (
 const capturingSQL = `(SELECT count(*) = 2 FROM pg_trigger
 	WHERE tgrelid IN ('outcome'::regclass, 'evidence'::regclass) AND tgname = 'capture_events' AND tgenabled <> 'D')`
 
-// CaptureEvents installs or removes the triggers that the event feed requires. They also
-// capture the writes of earlier releases. It is idempotent and can run while nodes are
-// serving. Call it after Migrate, as the owner of the tables.
+// CaptureEvents installs or removes the triggers that the event feed requires. It is
+// idempotent and can run while nodes are serving. Call it after Migrate, as the owner of the tables.
 func CaptureEvents(ctx context.Context, url string, enable bool) (err error) {
 	const (
 		// The function runs as its owner, so that a missing grant cannot prevent recording an outcome. It adds rows to

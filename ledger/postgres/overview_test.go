@@ -73,7 +73,7 @@ func TestMigrate_Tallies(t *testing.T) {
 	l := openTestLedger(t, url)
 	acceptAndComplete(t, l, "ann", notifier.StateDead)
 	execSQL(t, url, `DROP TABLE tally, tally_added, revoked_session; DELETE FROM schema_version WHERE name >= 'schema/0012'`)
-	acceptAndComplete(t, l, "bob", notifier.StateDead) // like a node of the previous release
+	acceptAndComplete(t, l, "bob", notifier.StateDead) // before the tables of tallies existed
 	all, err := filepath.Glob("schema/*.sql")
 	if err != nil {
 		t.Fatal(err)

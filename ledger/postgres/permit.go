@@ -11,8 +11,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// permitTag is the value that Permit writes to the column "ended". It shows that the worker, unlike those of earlier
-// releases, never starts a request for a versioned entity after its lease has expired. See Admit.
+// permitTag is the value that Permit writes to the column "ended". Without it, a 0.21.0 node would let the permit block
+// an entity's next version until the permit expires, instead of for one lease period. See checkHolders.
 const permitTag = `'gated'`
 
 // Permit authorizes claim-first provider calls (T4). If the caller crashes after the

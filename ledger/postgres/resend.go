@@ -11,8 +11,8 @@ import (
 )
 
 // linkResendSQL stores evidence of a resend on both deliveries. It omits why if the original was erased since it was
-// read, and stores nothing if it was deleted. The lock serializes it with both. The outcome not_sent keeps earlier
-// releases from counting the rows as sends.
+// read, and stores nothing if it was deleted. The lock serializes it with both. The outcome not_sent keeps the rows
+// from counting as sends.
 const linkResendSQL = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, at, person, why)
 	SELECT link.nid, link.ch, 0, link.owner, link.kind, 'not_sent', '', '', '', $6, $7, CASE WHEN original.erased THEN '' ELSE $8 END
 	FROM (VALUES ($1::uuid, $2::int, $3::text, 'resend'), ($4::uuid, 0, $5::text, 'resend_of')) AS link(nid, ch, owner, kind),

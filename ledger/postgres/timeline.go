@@ -192,7 +192,7 @@ func (t *timelineReader) readOutcomes() {
 	})
 }
 
-// supersededSQL is true if the row r of later waits for its due time, when Admit will find it stale.
+// supersededSQL is true if the row r of later waits for its due time, when AdmitAll will find it stale.
 const supersededSQL = ledger.ClockReasonsSQL + ` AND (SELECT t.body LIKE '%"versioned":true%' FROM terms t WHERE t.id = r.terms)
 	AND (SELECT true FROM entity e WHERE e.nid = r.nid) IS NULL`
 

@@ -14,8 +14,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// movedVersion is added to the schema version of a ledger that was moved to Postgres. Earlier releases then reject the
-// file as too new. Only such a file has the table moved.
+// movedVersion is added to the schema version of a ledger that was moved to Postgres. A release that cannot move
+// ledgers then rejects the file as too new. Only such a file has the table moved.
 const (
 	movedVersion = 1_000_000
 	movedSQL     = `SELECT destination, ledger_id, finished FROM moved`

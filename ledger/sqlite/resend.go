@@ -9,7 +9,7 @@ import (
 )
 
 // linkResend stores evidence of a resend on both deliveries. It omits why if the original was erased since it was read,
-// and stores nothing if it was deleted. The outcome not_sent keeps earlier releases from counting the rows as sends.
+// and stores nothing if it was deleted. The outcome not_sent keeps the rows from counting as sends.
 func (w *writer) linkResend(r *notifier.ResendView, created notifier.DeliveryID) error {
 	const insert = `WITH link (nid, ch, owner, kind) AS (VALUES (?1, ?2, ?3, 'resend'), (?4, 0, ?5, 'resend_of'))
 		INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at, person, why)

@@ -115,7 +115,7 @@ func (t *timeline) readOutcomes() error {
 	})
 }
 
-// shownReasonSQL is like waitReason for the row q of queue, but is stale if Admit will find the delivery superseded once it is due.
+// shownReasonSQL is like waitReason for the row q of queue, but is stale if AdmitAll will find the delivery superseded once it is due.
 const shownReasonSQL = `CASE WHEN timed AND due <= ? THEN 'due' WHEN ` + ledger.ClockReasonsSQL + `
 	AND (SELECT ` + termsSQL + ` ->> '$.versioned' FROM delivery v CROSS JOIN terms t ON t.id = v.terms WHERE v.d = q.d)
 	AND NOT EXISTS (SELECT 1 FROM entity e WHERE e.nid = q.nid) THEN 'stale' ELSE reason END`

@@ -2,8 +2,7 @@
 // does not lease them again and again.
 //
 // A parked delivery is an ordinary waiting one whose due time lies in a window: the first second of an hour, one to two
-// hours ahead. The index of due times therefore finds parked deliveries without reading others. Nodes of earlier releases
-// never unpark them, but send them when they fall due.
+// hours ahead. The index of due times therefore finds parked deliveries without reading others.
 package park
 
 import (

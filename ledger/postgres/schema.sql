@@ -206,8 +206,7 @@ CREATE TABLE later (
   maybe integer NOT NULL,                -- the number of attempts that may have reached the recipient
   fails integer NOT NULL,                -- failed attempts, which determine the backoff
   cancel text NOT NULL,                  -- the reason of a requested cancellation, or ''
-  PRIMARY KEY (nid, ch),
-  CONSTRAINT upgrade_this_node CHECK (fence > 0 OR reason <> 'due'::text OR ended <> ''::text)
+  PRIMARY KEY (nid, ch)
 ) WITH (autovacuum_vacuum_scale_factor=0.02, autovacuum_vacuum_cost_delay=0);
 CREATE INDEX later_due ON later (lane, due);
 CREATE INDEX later_expires ON later (expires_at);
@@ -334,7 +333,7 @@ CREATE TABLE q (
   fence bigint NOT NULL,                 -- the lease number, which every write of a worker must match
   permit_fence bigint,                   -- the lease that was permitted to call the provider, under claim_first
   owner text NOT NULL,                   -- the process that holds or held the lease, with @ACCOUNT if it called a backup
-  ended text NOT NULL,                   -- how the latest lease ended: 'returned' or 'lapsed'; until then, the node's upgrade level
+  ended text NOT NULL,                   -- how the latest lease ended: 'returned' or 'lapsed'; until then, see levelTag and permitTag
   leased_at timestamptz,
   lease_until timestamptz,
   due timestamptz NOT NULL,              -- the earliest time of the next attempt
@@ -345,8 +344,7 @@ CREATE TABLE q (
   maybe integer NOT NULL,                -- the number of attempts that may have reached the recipient
   fails integer NOT NULL,                -- failed attempts, which determine the backoff
   cancel text NOT NULL,                  -- the reason of a requested cancellation, or ''
-  PRIMARY KEY (lane, nid, ch),
-  CONSTRAINT upgrade_this_node CHECK (status = 0 OR (ended <> ALL (ARRAY[''::text, 'level2'::text, 'level3'::text, 'level4'::text])) OR cancel <> ''::text)
+  PRIMARY KEY (lane, nid, ch)
 ) WITH (fillfactor=50, autovacuum_vacuum_scale_factor=0, autovacuum_vacuum_threshold=20000, autovacuum_vacuum_cost_delay=0, autovacuum_vacuum_insert_scale_factor=0, autovacuum_vacuum_insert_threshold=200000);
 
 -- Receipts for deliveries that the ledger does not have, kept for a few days. Other receipts are in evidence.
@@ -405,9 +403,9 @@ CREATE INDEX route_due ON route (due);
 CREATE INDEX route_priority ON route (priority, (due AT TIME ZONE 'UTC'::text));
 CREATE INDEX route_queued ON route (queued_for) WHERE queued_for IS NOT NULL;
 
--- Applied migrations and finished upgrades.
+-- Applied migrations.
 CREATE TABLE schema_version (
-  version integer NOT NULL,              -- see migrationVersion; from 898, a finished upgrade
+  version integer NOT NULL,              -- see migrationVersion; rows from 898, which releases up to 0.21.0 wrote, are ignored
   name text NOT NULL,
   applied_at timestamptz NOT NULL DEFAULT clock_timestamp(),
   PRIMARY KEY (version)

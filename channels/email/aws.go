@@ -18,6 +18,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/oauthclient"
 	"github.com/notifier/notifier/internal/text/keyfile"
 )
 
@@ -112,7 +113,7 @@ func webIdentityCredentials(cfg Config, file awsTokenFile) (aws.CredentialsProvi
 		return nil, err
 	}
 	options := sts.Options{Region: cfg.Region, Retryer: aws.NopRetryer{}, HTTPClient: &http.Client{
-		Timeout:   tokenTimeout,
+		Timeout:   oauthclient.Timeout,
 		Transport: &http.Transport{DialContext: cfg.ProviderDialer(tlsConfig), TLSClientConfig: tlsConfig, DisableKeepAlives: true},
 	}}
 	if url := os.Getenv("AWS_ENDPOINT_URL_STS"); url != "" {

@@ -3,11 +3,15 @@ package email
 import (
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/mailevent"
 	"github.com/notifier/notifier/internal/provider/mailhook"
 )
+
+// webhookHandshakeTimeout limits the TLS handshake of a request that verifies or confirms a webhook.
+const webhookHandshakeTimeout = 15 * time.Second
 
 func (c Config) webhookConfig() mailhook.Config {
 	provider := c.ReceiptProvider
@@ -48,7 +52,7 @@ func (s *Sender) configureReceipts(cfg Config) error {
 		return err
 	}
 	s.webhook, _ = mailhook.New(cfg.webhookConfig(), &http.Transport{
-		DialContext: cfg.ProviderDialer(tlsConfig), TLSClientConfig: tlsConfig, TLSHandshakeTimeout: tokenTimeout, DisableKeepAlives: true,
+		DialContext: cfg.ProviderDialer(tlsConfig), TLSClientConfig: tlsConfig, TLSHandshakeTimeout: webhookHandshakeTimeout, DisableKeepAlives: true,
 	})
 	return nil
 }

@@ -247,6 +247,38 @@ func TestSender_NoToken(t *testing.T) {
 	}
 }
 
+// A token response that cannot be used leaves the message unsent, and its secrets out of the stored status.
+func TestSender_UnusableTokenResponse(t *testing.T) {
+	t.Parallel()
+	const token = "ya29.c.b0Aaekm1KQ7xZp3LrT9vNw2"
+	const start = `{"access_token":"` + token + `",`
+	for name, grant := range map[string]http.HandlerFunc{
+		"truncated":          respondWith(200, start+`"expires_in":3599}`, 8),
+		"invalid JSON":       respondWith(200, start, 0),
+		"invalid lifetime":   respondWith(200, start+`"expires_in":"soon"}`, 0),
+		"invalid ID token":   respondWith(200, start+`"id_token":"`+token+`"}`, 0),
+		"form instead":       respondWith(200, "access_token="+token, 0),
+		"error with a token": respondWith(500, start+`"error":"internal_failure"}`, 0),
+		"error that quotes the assertion": func(w http.ResponseWriter, r *http.Request) {
+			assertion := r.PostFormValue("assertion")
+			respondWith(400, `{"error":"`+assertion+`","error_description":"Invalid JWT `+assertion+`"}`, 0)(w, r)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := startFakeGoogle(t, respondAccepted, grant)
+			got := sendAttempt(t, g.newSender(t), newDelivery(t))
+			if got.Outcome != notifier.OutcomeNotSent || g.requestCount() != 0 {
+				t.Errorf("got %+v after %d requests, want not_sent after none", got, g.requestCount())
+			}
+			const jwtStart = "eyJ"
+			if strings.Contains(got.ProviderStatus, "ya29") || strings.Contains(got.ProviderStatus, jwtStart) {
+				t.Errorf("the status %q contains a secret", got.ProviderStatus)
+			}
+		})
+	}
+}
+
 // A call stops waiting for a token at its deadline, and the next call uses the token that arrives
 // later.
 func TestSender_TokenTooLate(t *testing.T) {

@@ -2,7 +2,6 @@ package channels
 
 import (
 	"fmt"
-	"net/url"
 	"time"
 
 	"github.com/notifier/notifier/internal/provider/tunnel"
@@ -153,17 +152,15 @@ func (c AccountConfig) CheckEndpoint(allowPlain bool) *FieldError {
 	if c.Endpoint == "" {
 		return nil
 	}
-	u, err := url.Parse(c.Endpoint)
+	u, err := serverurl.ParseEndpoint(c.Endpoint)
 	plain := err == nil && u.Scheme == "http"
 	switch {
-	case err != nil || u.Host == "" || (u.Scheme != "https" && !plain):
-		return Wrong("endpoint", "is not a URL: expected https://host:port")
+	case err != nil:
+		return Wrong("endpoint", "%v", err)
 	case plain && !allowPlain:
 		return Wrong("endpoint", "must use https for this channel")
 	case plain && !c.AllowPrivate:
 		return Wrong("endpoint", "must use https unless the account sets allow_private: true")
-	case !serverurl.PortExists(u.Port()):
-		return Wrong("endpoint", "invalid port %s: must be between 1 and 65535", u.Port())
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
 		return Wrong("endpoint", "must not contain credentials, a query or a fragment: expected https://host:port/path")
 	}

@@ -110,6 +110,8 @@ func TestAccountConfig_CheckEndpoint(t *testing.T) {
 		{"ftp://api.example.com", true, true, false},
 		{"api.example.com:443", true, true, false},
 		{"https://", true, true, false},
+		{"https://:443", true, true, false},
+		{"http://:2080", true, true, true},
 		{"https://a b", true, true, false},
 		{"https://api.example.com:65535", false, false, true},
 		{"https://api.example.com:65536", false, false, false},

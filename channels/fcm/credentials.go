@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"os"
 
 	"golang.org/x/oauth2"
@@ -165,14 +164,9 @@ func checkRSAPrivateKey(b []byte) error {
 // checkTokenURI validates the URL from which access tokens are requested. It must have
 // a valid port, and must use https unless the account sets allow_private.
 func (c Config) checkTokenURI(uri string) error {
-	u, err := url.Parse(uri)
-	switch {
-	case err != nil || u.Host == "" || (u.Scheme != "https" && u.Scheme != "http"):
-		return errors.New("is not a URL")
-	case u.Scheme == "http" && !c.AllowPrivate:
+	u, err := serverurl.ParseEndpoint(uri)
+	if err == nil && u.Scheme == "http" && !c.AllowPrivate {
 		return errors.New("must use https unless the account sets allow_private: true")
-	case !serverurl.PortExists(u.Port()):
-		return fmt.Errorf("invalid port %s: must be between 1 and 65535", u.Port())
 	}
-	return nil
+	return err
 }

@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -11,6 +12,8 @@ import (
 	"time"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
 // Phone numbers with special behavior, based on Twilio's test credentials.
@@ -104,7 +107,7 @@ var (
 func validateSMS(m *text, form url.Values, from string) *response {
 	code := 0
 	seconds, err := strconv.Atoi(form.Get("ValidityPeriod"))
-	u, badURL := url.Parse(m.callback)
+	_, badURL := serverurl.ParseEndpoint(m.callback)
 	switch {
 	case m.to == "":
 		code = 21604
@@ -118,7 +121,7 @@ func validateSMS(m *text, form url.Values, from string) *response {
 		code = 21211
 	case form.Has("ValidityPeriod") && (err != nil || seconds < 1 || seconds > 36000):
 		code = 21624
-	case m.callback != "" && (badURL != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http"):
+	case m.callback != "" && errors.Is(badURL, serverurl.ErrNotHTTP):
 		code = 21609
 	case m.service != "" && !serviceID.MatchString(m.service):
 		code = 21701

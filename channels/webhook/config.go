@@ -1,8 +1,8 @@
 package webhook
 
 import (
+	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
 
@@ -79,12 +79,12 @@ func (c Config) validateLookupURL() *channels.FieldError {
 	if c.LookupURL == "" {
 		return nil
 	}
-	u, err := url.Parse(strings.ReplaceAll(c.LookupURL, idPlace, "id"))
+	u, err := serverurl.ParseHTTP(strings.ReplaceAll(c.LookupURL, idPlace, "id"))
 	switch {
-	case err != nil || u.Hostname() == "" || (u.Scheme != "https" && u.Scheme != "http"):
+	case errors.Is(err, serverurl.ErrNotHTTP):
 		return channels.Wrong("lookup_url", "is not a URL: expected https://host/path/%s", idPlace)
-	case !serverurl.PortExists(u.Port()):
-		return channels.Wrong("lookup_url", "invalid port %s: must be between 1 and 65535", u.Port())
+	case err != nil:
+		return channels.Wrong("lookup_url", "%v", err)
 	case !strings.Contains(c.LookupURL, idPlace):
 		return channels.Wrong("lookup_url", "has no ID placeholder: expected https://host/path/%s", idPlace)
 	case u.User != nil || u.Fragment != "":

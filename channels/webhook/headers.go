@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"net"
 	"net/http"
@@ -44,8 +45,8 @@ func (c Config) headersByOrigin() (map[string]http.Header, []*channels.FieldErro
 	var wrong []*channels.FieldError
 	fail := func(format string, args ...any) { wrong = append(wrong, channels.Wrong("headers", format, args...)) }
 	for _, key := range slices.Sorted(maps.Keys(c.Headers)) {
-		u, err := url.Parse(spelling.URL(key))
-		if err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http" {
+		u, err := serverurl.ParseHTTP(spelling.URL(key))
+		if errors.Is(err, serverurl.ErrNotHTTP) {
 			fail("each key must be an origin, such as https://api.example.com, with its headers below it")
 			continue
 		}
@@ -53,8 +54,8 @@ func (c Config) headersByOrigin() (map[string]http.Header, []*channels.FieldErro
 		switch {
 		case u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" || strings.ContainsAny(u.Host, "*$"):
 			fail("%s: an origin has only a scheme, a host and a port, without a path, credentials, wildcards or variables", shown)
-		case !serverurl.PortExists(u.Port()):
-			fail("%s: invalid port: must be between 1 and 65535", shown)
+		case err != nil:
+			fail("%s: %v", shown, err)
 		case u.Scheme == "http" && !c.AllowPrivate:
 			fail("%s: must use https unless the account sets allow_private: true", shown)
 		case byOrigin[origin] != nil:

@@ -12,8 +12,8 @@
 package webhook
 
 import (
+	"errors"
 	"fmt"
-	"net/url"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -55,17 +55,16 @@ func (Kind) CheckAddress(a notifier.Address) error {
 	if !adapter.IsVisibleASCII(address) {
 		return adapter.InvalidField("url", "the URL must be printable ASCII after the host: percent-encode other characters")
 	}
-	u, err := url.Parse(address)
+	u, err := serverurl.ParseHTTP(address)
 	switch {
-	case err != nil || u.Opaque != "" || u.Hostname() == "" || (u.Scheme != "https" && u.Scheme != "http"):
+	case errors.Is(err, serverurl.ErrNotHTTP):
 		return adapter.InvalidField("url", "must be an http or https URL such as https://example.com/hook")
 	case u.User != nil:
 		return adapter.InvalidField("url", "the URL must not contain a username or password")
 	case u.Fragment != "":
 		return adapter.InvalidField("url", "the URL must not contain a fragment")
-	}
-	if !serverurl.PortExists(u.Port()) {
-		return adapter.InvalidField("url", fmt.Sprintf("invalid port %q: must be between 1 and 65535", u.Port()))
+	case err != nil:
+		return adapter.InvalidField("url", err.Error())
 	}
 	return nil
 }

@@ -76,8 +76,8 @@ func isValidContactURL(s string) bool {
 		a, err := mail.ParseAddress(box)
 		return err == nil && a.Address == box && isDottedHostName(box[strings.LastIndexByte(box, '@')+1:])
 	}
-	u, err := url.Parse(s)
-	return err == nil && u.Scheme == "https" && u.User == nil && serverurl.PortExists(u.Port()) && isDottedHostName(u.Hostname())
+	u, err := serverurl.ParseHTTP(s)
+	return err == nil && u.Scheme == "https" && u.User == nil && isDottedHostName(u.Hostname())
 }
 
 func isDottedHostName(host string) bool { return strings.Contains(strings.Trim(host, "."), ".") }

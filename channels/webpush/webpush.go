@@ -13,6 +13,7 @@ package webpush
 import (
 	"crypto/ecdh"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/url"
 	"strings"
@@ -100,15 +101,14 @@ func parseEndpoint(s string) (*url.URL, error) {
 	if !adapter.IsVisibleASCII(s) {
 		return nil, fmt.Errorf("the endpoint must be printable ASCII without spaces")
 	}
-	u, err := url.Parse(s)
+	u, err := serverurl.ParseHTTP(s)
 	switch {
-	case err != nil || u.Opaque != "" || u.Hostname() == "" || u.Scheme != "https":
+	case errors.Is(err, serverurl.ErrNotHTTP) || u.Scheme != "https":
 		return nil, fmt.Errorf("must be an https URL such as https://push.example.com/abc")
 	case u.User != nil || u.Fragment != "":
 		return nil, fmt.Errorf("the endpoint must not contain credentials or a fragment: pass the browser's value unchanged")
-	}
-	if !serverurl.PortExists(u.Port()) {
-		return nil, fmt.Errorf("invalid endpoint port: must be between 1 and 65535")
+	case err != nil:
+		return nil, err
 	}
 	u.Host = strings.TrimSuffix(strings.ToLower(u.Host), ":443")
 	return u, nil

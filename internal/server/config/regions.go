@@ -2,7 +2,6 @@ package config
 
 import (
 	"maps"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -66,7 +65,6 @@ func (c *checker) checkRegions() {
 }
 
 func isBaseURL(s string) bool {
-	u, err := url.Parse(s)
-	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != "" && u.User == nil &&
-		!strings.ContainsAny(s, "?# ") && serverurl.PortExists(u.Port())
+	u, err := serverurl.ParseHTTP(s)
+	return err == nil && u.User == nil && !strings.ContainsAny(s, "?# ")
 }

@@ -1,12 +1,12 @@
 // Package serverurl parses server URLs with credentials, such as smtp://user:password@host:587 and
-// postgres://user:password@host/database.
+// postgres://user:password@host/database. [ParseHTTP] validates HTTP URLs, which have the standard syntax.
 //
 // Generated passwords are often inserted without escaping, so a password may contain any character.
 // The credentials end at the first @ that is followed by a valid host, not at the first slash. %XX
 // is decoded only if an encoder could have produced it: it stays literal for letters, digits, - . _,
 // control characters and invalid UTF-8. Everything else, including +, is literal.
 //
-// Errors never quote the URL, because any part of it may be a misplaced password. At most, they name an option.
+// Errors never quote the URL, because any part of it may be a misplaced password. At most, they name an option or a port.
 package serverurl
 
 import (

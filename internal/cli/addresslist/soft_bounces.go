@@ -1,8 +1,12 @@
 package addresslist
 
-import "regexp"
+import (
+	"regexp"
 
-// These patterns match a column that classifies bounces, and its values for a temporary failure, after normalizeWord.
+	"github.com/notifier/notifier/internal/text/fieldname"
+)
+
+// These patterns match a column that classifies bounces, and its values for a temporary failure, after fieldname.Fold.
 var (
 	bounceKindHeader = regexp.MustCompile(`(type|reason|status|bounce|event)$`)
 	softBounceValue  = regexp.MustCompile(`^(soft(bounce[ds]?)?|transient|autoresponder)$`)
@@ -13,7 +17,7 @@ func (l *List) checkSoftBounce(line int, name, value string) {
 	if l.hasSoftBounce || len(value) > maxStatusBytes {
 		return
 	}
-	if softBounceValue.MatchString(normalizeWord(value)) && bounceKindHeader.MatchString(normalizeWord(name)) {
+	if softBounceValue.MatchString(fieldname.Fold(value)) && bounceKindHeader.MatchString(fieldname.Fold(name)) {
 		l.hasSoftBounce = true
 		l.addNote(line, "warning: %q marks a soft bounce, whose address may still work, but the command suppresses everyone in the file", value)
 	}

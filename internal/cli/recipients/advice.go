@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/notifier/notifier/internal/text/fieldname"
 	"github.com/notifier/notifier/internal/text/shell"
 )
 
@@ -16,7 +17,7 @@ func (m *Columns) AdviseOnUnused(headers []string) string {
 	var advice, ignorable []string
 	for _, header := range headers {
 		switch {
-		case m.assigned[snakeCase(header)] != nil: // -ignore does not undo an assignment
+		case m.assigned[fieldname.SnakeCase(header)] != nil: // -ignore does not undo an assignment
 			advice = append(advice, fmt.Sprintf("correct the variable that -column assigns to column %q", header))
 		case newUndeclaredColumn(0, header).marksOptOuts:
 			advice = append(advice, fmt.Sprintf("if column %q marks opt-outs, remove those people, and only then the column", header))

@@ -3,6 +3,8 @@ package recipients
 import (
 	"slices"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/fieldname"
 )
 
 // ignoredSynonym is an address column whose channel -ignore names, but under another header. An example is the column
@@ -18,7 +20,7 @@ type ignoredSynonym struct {
 // isUnambiguous reports whether -ignore must mean this column. Beside a column "sms", -ignore phone can instead mean a
 // column of landlines that this file lacks.
 func (s ignoredSynonym) isUnambiguous() bool {
-	return s.ignored == s.channel || strings.HasPrefix(snakeCase(s.header), s.ignored)
+	return s.ignored == s.channel || strings.HasPrefix(fieldname.SnakeCase(s.header), s.ignored)
 }
 
 // findIgnoredSynonyms returns the synonyms of the names in -ignore that match no header, except columns that -column
@@ -30,7 +32,7 @@ func (m *Columns) findIgnoredSynonyms(headers []string, fields [][]string) (syno
 			continue
 		}
 		i := slices.IndexFunc(fields, func(filled []string) bool { return slices.Contains(filled, channel) })
-		isHeader := slices.ContainsFunc(headers, func(header string) bool { return snakeCase(header) == name })
+		isHeader := slices.ContainsFunc(headers, func(header string) bool { return fieldname.SnakeCase(header) == name })
 		if i >= 0 && !isHeader {
 			synonyms = append(synonyms, ignoredSynonym{index: i, header: headers[i], channel: channel, ignored: name})
 		}

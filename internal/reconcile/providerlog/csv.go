@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/notifier/notifier/internal/text/fieldname"
 	"github.com/notifier/notifier/internal/text/table"
 )
 
@@ -20,7 +21,7 @@ func (m *mapping) locateColumns(header []string) (csvColumns, error) {
 		for _, column := range m.columns[f] {
 			i := slices.Index(header, column)
 			if i < 0 {
-				i = slices.IndexFunc(header, func(name string) bool { return normalizeColumnName(name) == normalizeColumnName(column) })
+				i = slices.IndexFunc(header, func(name string) bool { return fieldname.Fold(name) == fieldname.Fold(column) })
 			}
 			if i >= 0 {
 				index[column], found = i, true

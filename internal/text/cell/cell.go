@@ -13,9 +13,11 @@ import (
 )
 
 var (
-	nullWords  = strings.Fields(`\N NULL null (null) [NULL] <null> <NA> NaN NaT #N/A #NV #N/D #N/B`)
-	errorWords = strings.Fields(`#NULL! #REF! #VALUE! #NAME? #NUM! #DIV/0! #ERROR! #SPILL! #WERT! #BEZUG! #VALEUR! #¡VALOR! #VALORE! #VALOR!`)
-	trueWords  = strings.Fields(`true t yes y on 1 wahr vrai verdadero vero verdadeiro waar sant sand sann tosi prawda pravda
+	nullWords = strings.Fields(`\N NULL null (null) [NULL] <null> <NA> NaN NaT #N/A #NV #N/D #N/B`)
+	// ambiguousNulls can be real values in free text, such as the country NA.
+	ambiguousNulls = []string{"", "-", "None", "NA", "N/A"}
+	errorWords     = strings.Fields(`#NULL! #REF! #VALUE! #NAME? #NUM! #DIV/0! #ERROR! #SPILL! #WERT! #BEZUG! #VALEUR! #¡VALOR! #VALORE! #VALOR!`)
+	trueWords      = strings.Fields(`true t yes y on 1 wahr vrai verdadero vero verdadeiro waar sant sand sann tosi prawda pravda
 		igaz doğru истина ja oui sí sì sim tak kyllä 是`)
 	falseWords = strings.Fields(`false f no n off falsch faux falso onwaar falskt falsk usann epätosi fałsz nepravda
 		hamis yanliş yanlış ложь nein non não nee nej nie ei 否 ψευδεσ ψευδές n/a`)
@@ -25,6 +27,13 @@ var (
 // IsNull reports whether s marks a missing value, as \N and #N/A do. "Null", "None" and "NA"
 // do not, because they can be names.
 func IsNull(s string) bool { return slices.Contains(nullWords, s) }
+
+// IsMissing is like IsNull, for a column that holds no free text, such as IDs, times, statuses or addresses. It ignores
+// case, and also accepts the empty cell and the words that could be real values elsewhere.
+func IsMissing(s string) bool {
+	matches := func(word string) bool { return strings.EqualFold(s, word) }
+	return slices.ContainsFunc(nullWords, matches) || slices.ContainsFunc(ambiguousNulls, matches)
+}
 
 // Check returns an error if s is a spreadsheet's formula error, or a long number that a spreadsheet has rounded to
 // scientific notation.

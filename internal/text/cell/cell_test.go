@@ -74,3 +74,21 @@ func TestList(t *testing.T) {
 		}
 	}
 }
+
+func TestIsNullAndIsMissing(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		values        []string
+		null, missing bool
+	}{
+		{[]string{`\N`, "NULL", "null", "(null)", "<NA>", "NaN", "NaT", "#N/A", "#NV"}, true, true},
+		{[]string{"", "-", "NA", "Null", "None", "none", "n/a", "#n/a", "Nan", "Nat"}, false, true},
+		{[]string{"N", "0", "false", "?", "✗", "Nina", "nullable"}, false, false},
+	} {
+		for _, s := range tc.values {
+			if null, missing := IsNull(s), IsMissing(s); null != tc.null || missing != tc.missing {
+				t.Errorf("%q: got null %t and missing %t, want %t and %t", s, null, missing, tc.null, tc.missing)
+			}
+		}
+	}
+}

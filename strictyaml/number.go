@@ -36,20 +36,10 @@ func (d *decoder) reportWrongType(n *yaml.Node, path []any, want string, tags ..
 // grouped matches numbers such as 1,5 or 1 000 or 08, in any script's digits.
 var grouped = regexp.MustCompile(`^\p{Nd}+([,.'’_\s\p{Z}]\p{Nd}+)*$`)
 
-// yaml12Number matches a number in YAML 1.2 (section 10.3.2). The parser also accepts YAML 1.1
-// numbers.
-var yaml12Number = regexp.MustCompile(`^(0o[0-7]+|0x[0-9a-fA-F]+|[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?)$`)
-
-// warnAmbiguousNumber warns about a number that YAML 1.2 reads differently. For example, 012 is 10
-// here but 12 in an editor.
-func (d *decoder) warnAmbiguousNumber(n *yaml.Node, v reflect.Value, path []any) {
+// warnOctal warns about a number that the parser reads as octal because of a leading zero: 012 is 10.
+func (d *decoder) warnOctal(n *yaml.Node, v reflect.Value, path []any) {
 	read := v.Convert(reflect.TypeFor[float64]()).Float()
-	written := strconv.FormatFloat(read, 'f', -1, 64)
-	if !yaml12Number.MatchString(n.Value) {
-		d.addWarning(n, path, "%s is read as %s here, but as a string in YAML 1.2; write %s", n.Value, written, written)
-		return
-	}
-	if other, err := strconv.ParseFloat(n.Value, 64); err == nil && other != read {
-		d.addWarning(n, path, "%s is read as %s here, but as %s in YAML 1.2; write the intended number without leading zeros", n.Value, written, strconv.FormatFloat(other, 'f', -1, 64))
+	if decimal, err := strconv.ParseFloat(strings.ReplaceAll(n.Value, "_", ""), 64); err == nil && decimal != read {
+		d.addWarning(n, path, "%s is octal, and is read as %.0f; write the intended number without leading zeros", n.Value, read)
 	}
 }

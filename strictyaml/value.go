@@ -248,7 +248,7 @@ func (d *decoder) decodeScalar(n *yaml.Node, v reflect.Value, path []any) {
 		return
 	}
 	if v.Kind() != reflect.Bool {
-		d.warnAmbiguousNumber(n, v, path)
+		d.warnOctal(n, v, path)
 	}
 }
 

@@ -119,13 +119,5 @@ func checkJSONSyntax(text []byte) error {
 		return nil
 	}
 	at := max(int(syntax.Offset)-1, 0)
-	// The offset follows the first byte of an invalid character in Go 1.26, and its last byte in Go 1.27.
-	for at > 0 && !utf8.RuneStart(text[at]) {
-		at--
-	}
-	problem := syntax.Error()
-	if r, size := utf8.DecodeRune(text[at:]); size > 1 && strings.HasPrefix(problem, "invalid character") {
-		problem = fmt.Sprintf("%+q (%c) is not allowed outside a string; JSON strings use straight quotes: \"", r, r)
-	}
-	return fmt.Errorf("invalid JSON on line %d: %s", textfile.LineAt(text, at), problem)
+	return fmt.Errorf("invalid JSON on line %d: %w", textfile.LineAt(text, at), syntax)
 }

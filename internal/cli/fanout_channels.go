@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -21,12 +20,9 @@ func (u *upload) usesChannel(ctx context.Context, ch notifier.Channel) bool {
 	return slices.Contains(channels, ch)
 }
 
-// readChannels returns the channels of the fan-out's type, or nil if the server is too old to list them.
+// readChannels returns the channels of the fan-out's type.
 func (u *upload) readChannels(ctx context.Context) ([]notifier.Channel, error) {
 	resp, err := u.client.api.Do(ctx, sdk.Request{Method: http.MethodGet, Path: "/v1/types"})
-	if e, ok := errors.AsType[*sdk.Error](err); ok && e.Code == notifier.CodeNotFound {
-		return nil, nil
-	}
 	if err != nil {
 		return nil, u.client.explainError(err)
 	}

@@ -9,12 +9,12 @@ import (
 	"github.com/notifier/notifier/internal/text/localize"
 )
 
-// setFileLocale parses -file-locale. It removes a suffix such as .UTF-8, with which older servers ignore the region.
+// setFileLocale parses -file-locale.
 func (u *upload) setFileLocale(locale string) error {
 	if !localize.Known(locale) {
 		return errors.New("must be a locale such as de-DE or en-US")
 	}
-	u.columns.Locale = localize.TrimPOSIXSuffix(locale)
+	u.columns.Locale = locale
 	return nil
 }
 

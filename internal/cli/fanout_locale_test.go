@@ -11,11 +11,3 @@ func TestFanout_ShowsHowItReadsCells(t *testing.T) {
 	f.upload(file, "-file-locale en_GB.UTF-8", 0, "is read as 3 April 2026", "2.500 is read as two and a half")
 	f.wantEmails("a@example.com: Customer paid $2.50 April 3, 2027")
 }
-
-func TestFanout_TrimsFileLocaleForOlderServers(t *testing.T) {
-	t.Parallel()
-	var u upload
-	if err := u.setFileLocale("en_GB.UTF-8"); err != nil || u.columns.Locale != "en_GB" {
-		t.Errorf("got %q, %v; want en_GB", u.columns.Locale, err)
-	}
-}

@@ -52,7 +52,7 @@ func (c *client) exportDeliveries(ctx context.Context, p *process, q url.Values,
 			for _, i := range matchingDeliveries(n, q) {
 				d := &n.Deliveries[i]
 				cells := []string{d.ID.String(), n.ID.String(), formatTime(&n.AcceptedAt), n.Type, n.Recipient, string(d.Channel), d.Account, d.Address,
-					string(d.State), string(d.Reason), n.Key, describePossibilities(n, i)}
+					string(d.State), string(d.Reason), n.Key, describePossibilities(d)}
 				writeCSVRow(w, cells[:len(header)]...)
 				rows++
 				if alteredNumber.MatchString(n.Recipient) || alteredNumber.MatchString(n.Key) {

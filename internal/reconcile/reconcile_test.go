@@ -32,7 +32,7 @@ func notification(order notifier.Order, deliveries string) *notifier.Notificatio
 		d := notifier.DeliveryState{ID: deliveryID(i), Account: "main", State: notifier.State(words[0])}
 		attempt := func(outcome string, reason notifier.Reason, id string) {
 			d.PossibleEffects++
-			d.Attempts = append(d.Attempts, notifier.AttemptView{StartedAt: &noon, FinishedAt: &noon, Outcome: outcome, Reason: reason, ProviderID: id})
+			d.Attempts = append(d.Attempts, notifier.AttemptView{Account: d.Account, StartedAt: &noon, FinishedAt: &noon, Outcome: outcome, Reason: reason, ProviderID: id})
 		}
 		for _, word := range words[1:] {
 			switch name, value, _ := strings.Cut(word, "="); name {

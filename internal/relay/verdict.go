@@ -55,7 +55,7 @@ func verdictForResult(result client.Result, age time.Duration, expired bool) ver
 }
 
 // isSendAtTooFarAhead reports whether the server rejected a send_at as too far ahead. Only the
-// detail identifies this error in all releases of the server.
+// detail of a client.Error distinguishes it from other errors of that field.
 func isSendAtTooFarAhead(err error) bool {
 	e := asRejection(err)
 	return e != nil && e.Field == "send_at" && strings.HasPrefix(e.Detail, "send_at must be at most")

@@ -99,7 +99,7 @@ func TestStreams_FailedDialIsShared(t *testing.T) {
 			<-release
 			return nil, errors.New("no route")
 		}
-		c := &http.Client{Transport: postTransport{&Poster{client: streams.NewClient(dial, &tls.Config{})}}}
+		c := &http.Client{Transport: &http2Transport{client: streams.NewClient(dial, &tls.Config{})}}
 		var wg sync.WaitGroup
 		for range 50 {
 			wg.Go(func() {
@@ -253,7 +253,7 @@ func TestHostPort(t *testing.T) {
 		"https://[::1]/x":          "[::1]:443",
 		"https://[::1]:8443":       "[::1]:8443",
 	} {
-		if got := HostPort(httptest.NewRequest(http.MethodPost, url, nil).URL); got != want {
+		if got := hostPort(httptest.NewRequest(http.MethodPost, url, nil).URL); got != want {
 			t.Errorf("%s: got %q, want %q", url, got, want)
 		}
 	}

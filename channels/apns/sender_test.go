@@ -143,7 +143,7 @@ func TestSender_OwnIDsOnlyToAnEndpoint(t *testing.T) {
 		return nil, io.EOF
 	})}
 	sendAttempt(t, s, newDelivery(t, map[string]any{"title": "T"}), 1)
-	if addr := channels.HostPort(got.URL); addr != "api.push.apple.com:443" && addr != "api.sandbox.push.apple.com:443" {
+	if addr := strings.TrimSuffix(got.URL.Host, ":443"); addr != "api.push.apple.com" && addr != "api.sandbox.push.apple.com" {
 		t.Errorf("Apple is at %s", addr)
 	}
 	for name := range got.Header {

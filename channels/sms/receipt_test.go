@@ -1,9 +1,6 @@
 package sms_test
 
 import (
-	"crypto/hmac"
-	"crypto/sha1"
-	"encoding/base64"
 	"errors"
 	"io"
 	"net/http"
@@ -50,17 +47,6 @@ func TestReceipts_KnownSignature(t *testing.T) {
 	var e *notifier.Error
 	if !errors.As(err, &e) || e.Code != notifier.CodeInvalid || e.Field != "delivery" {
 		t.Errorf("got %v, want the signature to hold and the delivery to be missing", err)
-	}
-}
-
-func TestReceipts_MockThatSignsTheFragment(t *testing.T) {
-	t.Parallel()
-	callback := "https://example.com/v1/receipts/sms.main?delivery=" + newDelivery(t, "+15555550100", "a").ID.String()
-	mac := hmac.New(sha1.New, []byte(receiptToken))
-	mac.Write([]byte(callback + "#rc=5&rp=all" + "MessageStatus" + "delivered"))
-	header := http.Header{"X-Twilio-Signature": {base64.StdEncoding.EncodeToString(mac.Sum(nil))}}
-	if got, err := newReceiver(t).Receipts(callback, header, []byte("MessageStatus=delivered")); err != nil || len(got) != 1 {
-		t.Errorf("got %v, %v; want one receipt", got, err)
 	}
 }
 

@@ -52,8 +52,8 @@ type activityAlert struct {
 	Sound string `json:"sound,omitempty"`
 }
 
-// prepareActivity validates and encodes a message with live_activity. The content has no "payload", so a node that
-// predates Live Activities rejects it instead of sending it as an alert.
+// prepareActivity validates and encodes a message with live_activity. The content has no "payload", so that it
+// cannot be sent as an alert.
 func prepareActivity(m *push.Message, fields map[string]any) (notifier.Content, error) {
 	aps := m.Options[pushoptions.LiveActivity]
 	set := slices.DeleteFunc(slices.Sorted(maps.Keys(fields)), func(name string) bool { return fields[name] == nil || fields[name] == "" })

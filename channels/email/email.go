@@ -152,7 +152,7 @@ type content struct {
 	// From overrides the account's sender. From and ReplyTo have the form "Name <a@b>".
 	From    string `json:"from,omitempty"`
 	ReplyTo string `json:"reply_to,omitempty"`
-	// MoreReplyTo holds the reply addresses after the first. Nodes of earlier releases ignore it.
+	// MoreReplyTo holds the reply addresses after the first. Stored content has a single address in reply_to.
 	MoreReplyTo []string `json:"more_reply_to,omitempty"`
 	// Headers are the template's custom headers.
 	Headers map[string]string `json:"headers,omitempty"`

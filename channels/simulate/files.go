@@ -91,8 +91,8 @@ func generateInitialFiles(dir string) (Files, error) {
 	}, writeKey(filepath.Join(dir, "AuthKey.p8"), signing)
 }
 
-// generateMissing generates and saves any credentials missing from a directory that is
-// new or was created by an older version.
+// generateMissing generates and saves any credentials missing from a directory. One that an
+// earlier release created keeps its credentials, which configurations refer to.
 func (f Files) generateMissing(dir string, cfg Config) (Files, error) {
 	had := f
 	if f.WebPushSeed == "" {

@@ -135,8 +135,8 @@ func Compare(now, first map[string]string) (differs, ignored []string) {
 }
 
 // setFingerprint sets the intent's fingerprints. A null template variable counts as omitted, because some JSON
-// libraries write null where others omit the field. Earlier releases distinguished the two, so the fingerprint that
-// they would have stored is also computed.
+// libraries write null where others omit the field. Notifications stored by earlier releases have a fingerprint that
+// distinguishes the two, so that one is also computed.
 func setFingerprint(in *notifier.Intent, req *notifier.Request) (err error) {
 	lean := *req
 	if data, had := withoutNulls(req.Data); had {

@@ -65,7 +65,7 @@ func (d *Duplicates) hashRow(row *Row) (id uint64, hashes firstRow) {
 type firstSpellings map[uint64]uint64
 
 // unify makes the server treat r as a replay if an earlier row has another spelling of its number. The first row keeps
-// its own spelling, because an upload by an earlier release may have added the recipient under it.
+// its own spelling, because a stored fan-out that is resumed may have the recipient under it.
 func (first firstSpellings) unify(r *recipient) {
 	id, _ := r.id().(string)
 	spelled, isNumber := numberDigits(id)

@@ -113,7 +113,7 @@ func CanonicalNumber(number string) string {
 	if other := OtherNumber(number); other != "" && len(other) < len(number) {
 		return other
 	}
-	// Release 0.6.0 keeps the STOP records and cap counters of Tajik numbers without their leading zero.
+	// Stored STOP records and cap counters have Tajik numbers without their leading zero.
 	if country, national := splitNumber(number); country == "+992" {
 		return country + strings.TrimPrefix(national, "0")
 	}

@@ -104,7 +104,7 @@ func TestPlans_KeepReleasedKeys(t *testing.T) {
 		number := n.country + n.national
 		key := releasedCanonical(number)
 		if got := CanonicalNumber(number); got != key {
-			t.Errorf("CanonicalNumber(%s) = %s, but an older node reads and writes %s", number, got, key)
+			t.Errorf("CanonicalNumber(%s) = %s, but stored keys have %s", number, got, key)
 		}
 		for _, prefix := range []string{"", "0", "1", "8", "80", "06"} {
 			spelled := n.country + prefix + n.national

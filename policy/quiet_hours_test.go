@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/timestamp"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -50,14 +51,14 @@ func TestQuietHours_Defaults(t *testing.T) {
 	}
 }
 
-// Every release can load the stored zone, because an offset is never stored.
+// An offset is stored as the same period in a named zone.
 func TestQuietHours_Offsets(t *testing.T) {
 	t.Parallel()
 	p := loadOne(t, emailPolicy+"quiet_hours: {from: 22:00, to: 7:00, zone: '+09:00'}")
 	for offset, name := range map[string]string{"": "Asia/Tokyo", "GMT+05:30": "Asia/Kolkata", "-0930": "Pacific/Marquesas", "+14": "Pacific/Kiritimati"} {
 		got, want := p.QuietHoursIn(offset), p.QuietHoursIn(name)
-		if err := notifier.CheckTimeZone(got.Zone); err != nil {
-			t.Error(err)
+		if _, ok := timestamp.NamedZone(got.Zone); !ok {
+			t.Errorf("%q: got the zone %q, want a name", offset, got.Zone)
 		}
 		for quarter := range time.Duration(96) {
 			at := time.Date(2026, 3, 14, 0, 0, 0, 0, time.UTC).Add(quarter * 15 * time.Minute)

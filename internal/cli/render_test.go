@@ -63,7 +63,7 @@ webpush, 106 bytes, from ../../examples/templates/order_shipped/fr/push.yaml
     },
     "title": "La commande 42 est en route"
   }
-email, 256 bytes, from ../../examples/templates/order_shipped/fr/email.yaml
+email, 206 bytes, from ../../examples/templates/order_shipped/fr/email.yaml
   {
     "subject": "Votre commande 42 est en route",
     "text": "Votre commande 42 a quitté notre entrepôt avec DHL & Sons.\n",

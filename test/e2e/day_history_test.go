@@ -19,6 +19,7 @@ import (
 	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/ledger/ledgertest"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/ledger/sqlite"
 )
@@ -105,9 +106,9 @@ func (d *day) writeHistory() {
 		}
 		d.past.rounds = append(d.past.rounds, round)
 
-		// The sweep creates partitions, deletes expired keys and extends the search index.
+		// Housekeeping creates partitions, deletes expired keys and extends the search index.
 		clock.Add((historyLength / historyRounds).Microseconds())
-		_, err := l.Sweep(ctx, 100, false)
+		err := ledgertest.RunJobs(ctx, l.Housekeeping())
 		for more := d.created.Sub(now()) > retentionBacklog; more && err == nil; {
 			more, err = l.ExpireContent(ctx, contentKept)
 		}

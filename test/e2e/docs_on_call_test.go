@@ -15,10 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/server/service"
-	"github.com/notifier/notifier/ledger/sqlite"
-	"github.com/notifier/notifier/policy"
 )
 
 var repository = "../.."
@@ -137,22 +134,10 @@ func (r *recordingRegistry) MustRegister(all ...prometheus.Collector) {
 // registeredMetrics registers the metrics of the engine, API and stores, without starting a server.
 func registeredMetrics(t *testing.T) *recordingRegistry {
 	t.Helper()
-	ledger, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := ledger.Close(); err != nil {
-			t.Error(err)
-		}
-	})
 	r := &recordingRegistry{prometheus.NewRegistry(), map[string][]string{}}
-	service.RegisterStoreCounts(r, ledger.Commits, func() int64 { return 0 })
-	engine, err := delivery.New(delivery.Config{Ledger: ledger, Policies: new(policy.Set), Registerer: r})
-	if err != nil {
-		t.Fatal(err)
-	}
-	newEngineHandler(engine, r)
+	zero := func() int64 { return 0 }
+	service.RegisterStoreCounts(r, zero, zero)
+	newEngineHandler(newIdleEngine(t, r), r)
 	return r
 }
 

@@ -3,6 +3,8 @@ package e2e
 import (
 	"log/slog"
 	"net/http"
+	"path/filepath"
+	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -10,7 +12,24 @@ import (
 	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/policy"
 )
+
+// newIdleEngine returns an engine that has no policies and does not run. metrics may be nil.
+func newIdleEngine(t *testing.T, metrics prometheus.Registerer) *delivery.Engine {
+	t.Helper()
+	ledger, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"))
+	requireNoError(t, err)
+	t.Cleanup(func() {
+		if err := ledger.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	engine, err := delivery.New(delivery.Config{Ledger: ledger, Policies: new(policy.Set), Registerer: metrics})
+	requireNoError(t, err)
+	return engine
+}
 
 // newEngineHandler returns the HTTP API of an engine in the test process, without API keys. metrics may be nil.
 func newEngineHandler(engine *delivery.Engine, metrics prometheus.Registerer) http.Handler {

@@ -18,7 +18,6 @@ import (
 type event struct {
 	at           int64 // microseconds
 	refund       bool
-	older        bool // the caller uses an earlier release's script, which grants every counted unit
 	unit, holder string
 	on           []Cap
 	got          Decision
@@ -28,31 +27,26 @@ type event struct {
 // holder.
 type history map[string]map[string]map[string]int64
 
-// countedUnits returns the times of the other units in the cap's window, oldest first, and whether unit is in
-// that window.
-func (h history) countedUnits(c Cap, unit string, now int64) (times []int64, known bool) {
+// countedUnits returns the times of the other units in the cap's window, oldest first.
+func (h history) countedUnits(c Cap, unit string, now int64) (times []int64) {
 	for u, shares := range h[c.Key] {
 		latest := int64(0)
 		for _, at := range shares {
 			latest = max(latest, at)
 		}
-		switch {
-		case latest <= now-c.Window.Microseconds():
-		case u == unit:
-			known = true
-		default:
+		if u != unit && latest > now-c.Window.Microseconds() {
 			times = append(times, latest)
 		}
 	}
 	slices.Sort(times)
-	return times, known
+	return times
 }
 
 func (h history) expectedDecision(e event) Decision {
 	d := Decision{Granted: true}
 	for _, c := range e.on {
-		times, known := h.countedUnits(c, e.unit, e.at)
-		if known && e.older || len(times) < c.Limit {
+		times := h.countedUnits(c, e.unit, e.at)
+		if len(times) < c.Limit {
 			continue
 		}
 		if d.Granted {
@@ -82,8 +76,7 @@ func (h history) applyEvent(e event) {
 
 // testRedisAgreesWithTheModel spends and refunds concurrently over separate connections, then replays the calls on
 // the model in server time order. Every result must match to the microsecond, and no window may exceed its limit.
-// older is the number of callers that use an earlier release's script.
-func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
+func testRedisAgreesWithTheModel(t *testing.T, url string) {
 	const callers, calls = 16, 250
 	const minEach = callers * calls / 20
 	prefix := crand.Text()
@@ -97,20 +90,15 @@ func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 		}
 		t.Cleanup(func() { _ = client.Close() })
 		r := NewRedis(redisscript.NewRunner(client).Patient(time.Minute), prefix)
-		spend := r.spend
-		if i < older {
-			spend = r.spendLikeOlderRelease
-		}
 		all.Go(func() {
 			random := rand.New(rand.NewPCG(7, uint64(i)))
 			for range calls {
 				slot, e := randomCall(random, strconv.Itoa(i))
-				e.older = i < older
 				var err error
 				if e.refund {
 					e.at, err = r.refund(t.Context(), e.unit, e.holder, e.on)
 				} else {
-					e.got, e.at, err = spend(t.Context(), e.unit, e.holder, e.on)
+					e.got, e.at, err = r.spend(t.Context(), e.unit, e.holder, e.on)
 				}
 				if err != nil {
 					t.Error(err)
@@ -159,7 +147,7 @@ func (h history) checkLimits(t *testing.T, e event) {
 		if c.Name == "c" || c.Name == "d" {
 			continue
 		}
-		if times, _ := h.countedUnits(c, "", e.at); len(times) > c.Limit {
+		if times := h.countedUnits(c, "", e.at); len(times) > c.Limit {
 			t.Fatalf("%d units of %q within %v, want at most %d", len(times), c.Name, c.Window, c.Limit)
 		}
 	}
@@ -192,15 +180,11 @@ func TestRedis_AgreesWithTheModel(t *testing.T) {
 	t.Parallel()
 	t.Run("standalone", func(t *testing.T) {
 		t.Parallel()
-		testRedisAgreesWithTheModel(t, servertest.SharedRedis(t).URL(), 0)
-	})
-	t.Run("beside older nodes", func(t *testing.T) {
-		t.Parallel()
-		testRedisAgreesWithTheModel(t, servertest.SharedRedis(t).URL(), 8)
+		testRedisAgreesWithTheModel(t, servertest.SharedRedis(t).URL())
 	})
 	t.Run("cluster", func(t *testing.T) {
 		testkit.RequireThorough(t)
 		t.Parallel()
-		testRedisAgreesWithTheModel(t, servertest.NewRedisCluster(t).URL(), 0)
+		testRedisAgreesWithTheModel(t, servertest.NewRedisCluster(t).URL())
 	})
 }

@@ -124,7 +124,7 @@ func (w *twins) actOnListed(a *twinAction) (c twinCounts) {
 	ids, skipped := w.listDeliveries(a)
 	switch a.kind {
 	case twinCancel: // the engine cancels only whole notifications by ID
-		_, err := w.store.Cancel(w.t.Context(), singleTenant, ids, notifier.ReasonOperator)
+		_, err := w.store.CancelMany(w.t.Context(), singleTenant, ids, notifier.Cancellation{Reason: notifier.ReasonOperator})
 		w.require(err)
 		c.done = len(ids)
 	case twinRetry:

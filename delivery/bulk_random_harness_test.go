@@ -32,7 +32,7 @@ var twinTenants = []string{bulkTenant, singleTenant}
 type twins struct {
 	*world
 	rand    *rand.Rand
-	store   twinLedger
+	store   checkedLedger
 	sender  *twinProvider
 	skipped atomic.Int64 // time.Duration
 	// ids holds each tenant's notifications, in the same order.

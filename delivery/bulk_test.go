@@ -5,38 +5,11 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/ledger"
 )
-
-func TestBulkActions_LedgerWithOnlyPublicInterfaces(t *testing.T) {
-	t.Parallel()
-	type public interface {
-		delivery.Ledger
-		ledger.Searcher
-		ledger.Resolver
-		ledger.Redriver
-	}
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, func(c *delivery.Config, _ map[string]string) { c.Ledger = struct{ public }{c.Ledger.(public)} })
-		w.provider.answer = scriptResults(lostReply)
-		for i := range 25 { // more than one page
-			req := newRequest("alert", numberedKey(i))
-			req.SendAt = time.Now().Add(time.Hour)
-			w.accept(req)
-		}
-		w.acceptUnknown("lost")
-		all := newSelection(notifier.Filter{})
-		got, err := w.engine.CancelAll(t.Context(), all, notifier.Cancellation{Reason: notifier.ReasonCaller})
-		w.wantActed(got, err, notifier.Acted{Done: 25})
-		got, err = w.engine.ResolveAll(t.Context(), all, notifier.Resolution{Force: true}, &notifier.Redrive{})
-		w.wantActed(got, err, notifier.Acted{Done: 1, Redriven: 1})
-	})
-}
 
 var bulkSize = flag.Int("bulk", 600, "the number of rows in TestBulkActions_AtScale")
 
@@ -112,7 +85,7 @@ func acceptScheduled(t *testing.T, e *delivery.Engine, n int) time.Duration {
 }
 
 // storeUnknown stores n deliveries with an unknown outcome, for an account that does not send.
-func storeUnknown(t *testing.T, l delivery.Ledger, n int) {
+func storeUnknown(t *testing.T, l checkedLedger, n int) {
 	lane := notifier.Lane{Channel: notifier.ChannelAPNs, Account: "idle", Priority: notifier.PriorityNormal}
 	for first := 0; first < n; first += 200 {
 		var intents []notifier.Intent

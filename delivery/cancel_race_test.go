@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/ledgerdb"
 	"github.com/notifier/notifier/ledger/postgres"
@@ -20,7 +21,7 @@ import (
 )
 
 type checkedLedger interface {
-	delivery.Ledger
+	enginestore.Database
 	Check(ctx context.Context) []string
 }
 
@@ -69,7 +70,7 @@ func onPostgres(t *testing.T, test ledgerTest) {
 }
 
 // startEngine runs an engine on l. stop shuts it down and waits for its provider calls.
-func startEngine(t *testing.T, l delivery.Ledger, sole bool, opts ...option) (e *delivery.Engine, p *provider, stop func()) {
+func startEngine(t *testing.T, l enginestore.Database, sole bool, opts ...option) (e *delivery.Engine, p *provider, stop func()) {
 	t.Helper()
 	p = &provider{seen: make(chan effect, 2*cancelRaces)}
 	cfg := delivery.Config{

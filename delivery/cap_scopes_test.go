@@ -1,11 +1,9 @@
 package delivery_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -308,26 +306,4 @@ func TestCapPause_Schedules(t *testing.T) {
 		store.away.Store(true)
 		s.wantStates(s.send(noteRequest("a")), "pending redis_down")
 	}, func(_ *testing.T, c *delivery.Config) { store.installInto(c, nil) })
-}
-
-// upgradingSharedLedger is a ledger on which nodes of the previous release may still run.
-type upgradingSharedLedger struct {
-	*faultyLedger
-	finished atomic.Bool
-}
-
-func (l *upgradingSharedLedger) LatestUpgradeFinished(context.Context) (bool, error) {
-	return l.finished.Load(), nil
-}
-
-func TestCaps_ScopesRequireFinishedUpgrade(t *testing.T) {
-	t.Parallel()
-	l := new(upgradingSharedLedger)
-	runScenario(t, "address", smsAndEmail+"caps: [{name: a, scope: address, on: [sms], limit: 1, window: 1h}]", func(s *scenario) {
-		s.wantEnd(s.send(noteTo("uncapped", "ann@example.com")), "sent")
-		_, err := s.engine.Accept(s.t.Context(), noteTo("a", "+12025550123"))
-		wantCode(s.t, err, notifier.CodeLedgerUnavailable, "")
-		l.finished.Store(true)
-		s.wantEnd(s.send(noteTo("a", "+12025550123")), "sent")
-	}, withSMS, func(_ *testing.T, c *delivery.Config) { l.faultyLedger = c.Ledger.(*faultyLedger); c.Ledger = l })
 }

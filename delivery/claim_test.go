@@ -217,8 +217,6 @@ func TestClaim_NewerThanLedgerPostponesDelivery(t *testing.T) {
 	}
 }
 
-type sharedLedger struct{ *faultyLedger }
-
 func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -267,7 +265,7 @@ func startSecondEngine(t *testing.T, w *world, s *store) *delivery.Engine {
 		bodies[name] = body
 	}
 	cfg := delivery.Config{
-		Ledger: sharedLedger{w.ledger}, Claims: &s.claims, Caps: &s.caps, Drain: 5 * time.Second,
+		Ledger: w.ledger, Claims: &s.claims, Caps: &s.caps, Drain: 5 * time.Second,
 		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: fakeKind{notifier.ChannelAPNs}},
 		Accounts: map[notifier.Channel]map[string]delivery.Account{notifier.ChannelAPNs: {"shop": {Channel: w.provider}}},
 	}

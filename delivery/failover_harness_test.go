@@ -156,7 +156,7 @@ func runPair(t *testing.T, name string, test func(*providerPair), opts ...option
 }
 
 // startOn runs an engine on l in real time.
-func (p *providerPair) startOn(t *testing.T, l delivery.Ledger, sole bool, opts ...option) *world {
+func (p *providerPair) startOn(t *testing.T, l checkedLedger, sole bool, opts ...option) *world {
 	w := &world{t: t}
 	w.engine, _, w.stop = startEngine(t, l, sole, append([]option{p.install}, opts...)...)
 	t.Cleanup(w.stop)

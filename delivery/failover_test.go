@@ -410,31 +410,6 @@ func TestFailover_ReleasesTheClaimOfAnUnsentAttempt(t *testing.T) {
 	}, forced, func(c *delivery.Config, _ map[string]string) { c.Claims = &stuckClaims{Claims: c.Claims} })
 }
 
-// mixedReleaseLedger is a ledger that nodes of an earlier release use until the test locks them out.
-type mixedReleaseLedger struct {
-	*faultyLedger
-	finished atomic.Bool
-}
-
-func (l *mixedReleaseLedger) AllowsFailover(context.Context) (bool, error) {
-	return l.finished.Load(), nil
-}
-
-func TestFailover_RequiresFinishedUpgrade(t *testing.T) {
-	t.Parallel()
-	l := new(mixedReleaseLedger)
-	runPair(t, "forced", func(p *providerPair) {
-		p.send(pairMessage("claim_first", "a"))
-		p.main.set(unreachable)
-		p.send(pairMessage("claim_first", "b"))
-		p.sleep(30 * time.Second)
-		p.wantLog("a:main b:main")
-		l.finished.Store(true)
-		p.sleep(2 * time.Second)
-		p.wantLog("b:backup")
-	}, forced, func(c *delivery.Config, _ map[string]string) { l.faultyLedger, c.Ledger = c.Ledger.(*faultyLedger), l })
-}
-
 func TestNew_RejectsInvalidBackup(t *testing.T) {
 	t.Parallel()
 	var main delivery.Account

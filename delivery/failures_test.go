@@ -15,18 +15,19 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/enginetest"
 )
 
 // partlyBrokenLedger is writable, but one of its methods fails or hangs while broken is set.
 type partlyBrokenLedger struct {
-	*faultyLedger
+	enginetest.Shared
 	method string
 	hangs  bool
 	broken atomic.Bool
 }
 
 func (l *partlyBrokenLedger) install(c *delivery.Config, _ map[string]string) {
-	l.faultyLedger, _ = c.Ledger.(*faultyLedger)
+	l.Database = c.Ledger
 	c.Ledger = l
 }
 
@@ -45,42 +46,42 @@ func (l *partlyBrokenLedger) Lease(ctx context.Context, lane notifier.Lane, n in
 	if err := l.fault(ctx, "Lease "+string(lane.Priority)); err != nil {
 		return nil, err
 	}
-	return l.faultyLedger.Lease(ctx, lane, n, o)
+	return l.Database.Lease(ctx, lane, n, o)
 }
 
-func (l *partlyBrokenLedger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error) {
-	if err := l.fault(ctx, "Lanes"); err != nil {
-		return nil, err
+func (l *partlyBrokenLedger) TimedLanes(ctx context.Context) (map[notifier.Lane]time.Time, time.Time, error) {
+	if err := l.fault(ctx, "TimedLanes"); err != nil {
+		return nil, time.Time{}, err
 	}
-	return l.faultyLedger.Lanes(ctx)
+	return l.Shared.TimedLanes(ctx)
 }
 
 func (l *partlyBrokenLedger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
 	if err := l.fault(ctx, "Pauses"); err != nil {
 		return nil, err
 	}
-	return l.faultyLedger.Pauses(ctx)
+	return l.Database.Pauses(ctx)
 }
 
 func (l *partlyBrokenLedger) Permit(ctx context.Context, o notifier.Owner, p []notifier.Permit) ([]bool, error) {
 	if err := l.fault(ctx, "Permit"); err != nil {
 		return nil, err
 	}
-	return l.faultyLedger.Permit(ctx, o, p)
+	return l.Database.Permit(ctx, o, p)
 }
 
 func (l *partlyBrokenLedger) Complete(ctx context.Context, o notifier.Owner, c []notifier.Completion) ([]notifier.Settled, error) {
 	if err := l.fault(ctx, "Complete"); err != nil {
 		return nil, err
 	}
-	return l.faultyLedger.Complete(ctx, o, c)
+	return l.Database.Complete(ctx, o, c)
 }
 
 func (l *partlyBrokenLedger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error) {
 	if err := l.fault(ctx, "Expire"); err != nil {
 		return nil, err
 	}
-	return l.faultyLedger.Expire(ctx, limit)
+	return l.Database.Expire(ctx, limit)
 }
 
 func (l *partlyBrokenLedger) MissingGrants(ctx context.Context) ([]string, error) {
@@ -100,7 +101,7 @@ func TestDegraded_OurOwnFailures(t *testing.T) {
 	}{
 		{"Lease normal", false, "ledger_failing: lease for apns.shop at normal priority has failed"},
 		{"Lease normal", true, "ledger_failing: lease for apns.shop at normal priority has failed"},
-		{"Lanes", true, "ledger_failing: poll for due deliveries"},
+		{"TimedLanes", true, "ledger_failing: poll for due deliveries"},
 		{"Pauses", false, "ledger_failing: pause refresh"},
 		{"Permit", false, "ledger_failing: permit write"},
 		{"Complete", true, "ledger_failing: outcome write"},

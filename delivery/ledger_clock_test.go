@@ -10,15 +10,18 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/enginetest"
 )
 
 // offsetClockLedger gives the ledger its own clock, offset from the local one.
 type offsetClockLedger struct {
-	*faultyLedger
+	enginetest.Shared
 	off time.Duration
 }
 
 func (l *offsetClockLedger) now() time.Time { return time.Now().Add(l.off) }
+
+func (l *offsetClockLedger) ReadClock(context.Context) (time.Time, error) { return l.now(), nil }
 
 func (l *offsetClockLedger) TimedLanes(ctx context.Context) (map[notifier.Lane]time.Time, time.Time, error) {
 	now := l.now()
@@ -28,7 +31,7 @@ func (l *offsetClockLedger) TimedLanes(ctx context.Context) (map[notifier.Lane]t
 
 func withClockOffset(t *testing.T, off time.Duration) option {
 	return func(c *delivery.Config, p map[string]string) {
-		l := &offsetClockLedger{c.Ledger.(*faultyLedger), off}
+		l := &offsetClockLedger{enginetest.Shared{Database: c.Ledger}, off}
 		withClock(t, l.now)(c, p)
 		c.Ledger = l
 	}

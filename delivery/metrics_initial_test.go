@@ -10,9 +10,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 )
 
-type emptyLedger struct{ Ledger }
+type emptyLedger struct{ store.Database }
 
 func (emptyLedger) Backlog(context.Context) ([]notifier.Backlog, error)   { return nil, nil }
 func (emptyLedger) Unknowns(context.Context) ([]notifier.Unknowns, error) { return nil, nil }

@@ -389,7 +389,7 @@ func (m *replyModel) awaitAccount(tenant, key string, id notifier.DeliveryID) st
 	waitUntil(m.t, key+" has ended", func() bool {
 		_, d, err := m.store.Delivery(m.t.Context(), id)
 		if err == nil && d.Reason == notifier.ReasonBreaker {
-			_, _ = m.store.Cancel(m.t.Context(), tenant, []notifier.DeliveryID{id}, notifier.ReasonCaller) // retried until it ends
+			_, _ = m.store.CancelMany(m.t.Context(), tenant, []notifier.DeliveryID{id}, notifier.Cancellation{Reason: notifier.ReasonCaller}) // retried until it ends
 		}
 		return err == nil && d.State.Finished()
 	})

@@ -13,7 +13,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
-	"github.com/notifier/notifier/delivery"
 )
 
 func TestToSettle(t *testing.T) {
@@ -41,8 +40,7 @@ func TestToSettle(t *testing.T) {
 	})
 }
 
-// Late returns the backlog only once a delivery is overdue by the threshold.
-func TestLate(t *testing.T) {
+func TestBacklog_CountsDeliveryWaitingForASlot(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, withSlots(1))
@@ -53,10 +51,7 @@ func TestLate(t *testing.T) {
 		w.accept(newRequest("alert", "first"))
 		w.accept(newRequest("alert", "second"))
 		time.Sleep(3 * time.Second)
-		if got, err := w.engine.Late(t.Context(), time.Minute); err != nil || len(got) != 0 {
-			t.Errorf("got %+v, %v; want no delivery overdue by a minute", got, err)
-		}
-		got, err := w.engine.Late(t.Context(), 2*time.Second)
+		got, err := w.engine.Backlog(t.Context())
 		if err != nil || !slices.ContainsFunc(got, func(b notifier.Backlog) bool {
 			return b.Reason == notifier.ReasonDue && b.Count == 1 && !b.OldestDue.IsZero()
 		}) {
@@ -99,22 +94,5 @@ func TestOverview_InvalidQueries(t *testing.T) {
 		if _, err := w.engine.Tallies(t.Context(), "default", time.Now().AddDate(0, 0, -7), time.Minute); err != nil {
 			t.Errorf("a week by minutes: %v", err)
 		}
-	})
-}
-
-// If the ledger lacks the optional overview interfaces, sending works and those queries return
-// errors.
-func TestOverview_UnsupportedByLedger(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, func(c *delivery.Config, _ map[string]string) { c.Ledger = struct{ delivery.Ledger }{c.Ledger} })
-		id := w.accept(newRequest("alert", "k")).ID
-		w.waitEnded(id)
-		_, err := w.engine.Tallies(t.Context(), "default", time.Now(), time.Minute)
-		wantField(t, err, notifier.CodeNotFound, "path")
-		_, err = w.engine.ToSettle(t.Context(), "default")
-		wantField(t, err, notifier.CodeNotFound, "path")
-		_, err = w.engine.Content(t.Context(), "default", notifier.DeliveryID{Notification: id})
-		wantField(t, err, notifier.CodeNotFound, "path")
 	})
 }

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/store"
 )
 
 type laneLedger struct {
-	Ledger
+	store.Database
 	due   map[notifier.Lane]time.Time
 	polls int
 }
@@ -19,6 +21,8 @@ func (l *laneLedger) Lanes(context.Context) (map[notifier.Lane]time.Time, error)
 	l.polls++
 	return l.due, nil
 }
+
+func (*laneLedger) Unpark(context.Context, notifier.Lane, int) (int, error) { return 0, nil }
 
 // A node polls faster while a shared ledger has due deliveries and the node has free slots.
 func TestPoll_FastWhileOthersLeaveWork(t *testing.T) {
@@ -59,7 +63,7 @@ func TestPoll_FastWhileOthersLeaveWork(t *testing.T) {
 }
 
 type timedLedger struct {
-	laneLedger
+	enginetest.Shared
 	off time.Duration
 }
 
@@ -79,9 +83,9 @@ func TestPoll_DueByTheLedgersClock(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				ledgers := time.Now().Add(off).Round(0)
-				l := &timedLedger{laneLedger{due: map[notifier.Lane]time.Time{
+				l := &timedLedger{enginetest.Shared{Database: &laneLedger{due: map[notifier.Lane]time.Time{
 					lane(notifier.PriorityNormal): ledgers, lane(notifier.PriorityBulk): ledgers.Add(10 * time.Second),
-				}}, off}
+				}}}, off}
 				e := newIdleEngine(t, Config{Ledger: l}, 8)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 				defer cancel()

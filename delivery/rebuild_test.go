@@ -9,10 +9,11 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/enginetest"
 )
 
 // onlyLeases is a shared ledger whose deliveries are all leased whenever the caps are rebuilt.
-type onlyLeases struct{ *faultyLedger }
+type onlyLeases struct{ enginetest.Shared }
 
 func (onlyLeases) SpentWithoutLeases(context.Context, time.Time, func(notifier.Spent) error) error {
 	return nil
@@ -22,7 +23,7 @@ func (onlyLeases) SpentWithoutLeases(context.Context, time.Time, func(notifier.S
 func rebuildDuringCall(t *testing.T, losesData bool, outcome notifier.Outcome) *world {
 	s := newSharedStore()
 	w := newWorld(t, withPolicy("alert", cappedAlert), s.installInto, func(c *delivery.Config, _ map[string]string) {
-		c.Ledger = onlyLeases{c.Ledger.(*faultyLedger)}
+		c.Ledger = onlyLeases{enginetest.Shared{Database: c.Ledger}}
 	})
 	w.provider.answer = func(_ context.Context, _ int, c *channels.Call) channels.Result {
 		if c.Delivery.Key != "slow" {

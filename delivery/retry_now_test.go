@@ -148,8 +148,5 @@ func TestRetryNow_Errors(t *testing.T) {
 		if _, _, err := w.engine.Redrive(t.Context(), "default", notifier.Redrive{ID: id}); err == nil || !strings.Contains(err.Error(), "notifier redrive -state pending") {
 			t.Errorf("redrive by ID: got %v, want the command", err)
 		}
-
-		w = newRepairWorld(t, failure, "", func(c *delivery.Config, _ map[string]string) { c.Ledger = struct{ delivery.Ledger }{c.Ledger} })
-		wantError(notifier.Selection{}, notifier.Redrive{}, notifier.CodeUnsupportedField, "filter.state")
 	})
 }

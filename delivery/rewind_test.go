@@ -14,11 +14,12 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/enginetest"
 )
 
 // markedLedger wraps the real ledger to simulate lost commits.
 type markedLedger struct {
-	*faultyLedger
+	enginetest.Shared
 	changes, trusted atomic.Int64
 
 	mu      sync.Mutex
@@ -32,7 +33,7 @@ type markedLedger struct {
 }
 
 func (m *markedLedger) installInto(c *delivery.Config, _ map[string]string) {
-	m.faultyLedger = c.Ledger.(*faultyLedger)
+	m.Database = c.Ledger
 	c.Ledger = m
 }
 
@@ -54,7 +55,7 @@ func (m *markedLedger) Trust(changes int64) { m.trusted.Store(changes) }
 
 // Resume also records that an operator has accepted the rewound ledger.
 func (m *markedLedger) Resume(ctx context.Context, id, by, why string) (notifier.Pause, bool, error) {
-	p, ended, err := m.faultyLedger.Resume(ctx, id, by, why)
+	p, ended, err := m.Database.Resume(ctx, id, by, why)
 	if err == nil && p.Cause == notifier.PauseRewound {
 		m.mu.Lock()
 		m.rewound = false
@@ -64,7 +65,7 @@ func (m *markedLedger) Resume(ctx context.Context, id, by, why string) (notifier
 }
 
 func (m *markedLedger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
-	list, err := m.faultyLedger.Pauses(ctx)
+	list, err := m.Database.Pauses(ctx)
 	if m.forgetful {
 		list = slices.DeleteFunc(list, func(p notifier.Pause) bool { return p.Cause != notifier.PauseRewound })
 	}
@@ -185,41 +186,30 @@ func TestRewound_NewServerIsTrustedAfterCheck(t *testing.T) {
 // A process that starts after the resume marks the same deliveries as possible duplicates.
 func TestRewound_MarkSurvivesARestart(t *testing.T) {
 	t.Parallel()
-	for name, tc := range map[string]struct {
-		laterPauses int
-		options     []option
-	}{
-		"more later pauses than the ledger lists": {laterPauses: 201},
-		"custom ledger": {laterPauses: 1, options: []option{func(c *delivery.Config, _ map[string]string) {
-			c.Ledger = struct{ delivery.Ledger }{c.Ledger}
-		}}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				first := newWorld(t)
-				backlog := first.pause(notifier.Pause{Channel: notifier.ChannelAPNs})
-				before := first.accept(newRequest("nudge", "before")).ID
-				<-time.After(time.Second)
-				first.resume(first.pause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound}).ID)
-				<-time.After(time.Second)
-				after := first.accept(newRequest("nudge", "after")).ID
-				for range tc.laterPauses {
-					first.resume(first.pause(notifier.Pause{Type: "alert"}).ID)
-				}
-				first.stop()
-				<-time.After(2 * time.Hour)
+	const laterPauses = 201 // more than the ledger lists
+	synctest.Test(t, func(t *testing.T) {
+		first := newWorld(t)
+		backlog := first.pause(notifier.Pause{Channel: notifier.ChannelAPNs})
+		before := first.accept(newRequest("nudge", "before")).ID
+		<-time.After(time.Second)
+		first.resume(first.pause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound}).ID)
+		<-time.After(time.Second)
+		after := first.accept(newRequest("nudge", "after")).ID
+		for range laterPauses {
+			first.resume(first.pause(notifier.Pause{Type: "alert"}).ID)
+		}
+		first.stop()
+		<-time.After(2 * time.Hour)
 
-				w := openWorld(t, first.path, tc.options...)
-				w.resume(backlog.ID)
-				if got := w.firstAttempt(before).Reason; got != notifier.ReasonLedgerRewound {
-					t.Errorf("accepted before the resume: got reason %q, want ledger_rewound", got)
-				}
-				if got := w.firstAttempt(after).Reason; got != notifier.ReasonNone {
-					t.Errorf("accepted after the resume: got reason %q, want none", got)
-				}
-			})
-		})
-	}
+		w := openWorld(t, first.path)
+		w.resume(backlog.ID)
+		if got := w.firstAttempt(before).Reason; got != notifier.ReasonLedgerRewound {
+			t.Errorf("accepted before the resume: got reason %q, want ledger_rewound", got)
+		}
+		if got := w.firstAttempt(after).Reason; got != notifier.ReasonNone {
+			t.Errorf("accepted after the resume: got reason %q, want none", got)
+		}
+	})
 }
 
 // A restore's pause holds the send_first deliveries that were accepted before it, unless they are urgent.

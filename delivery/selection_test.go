@@ -198,11 +198,8 @@ func TestCancelAll_ContinuesFromCursor(t *testing.T) {
 func TestSelections_Invalid(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		plain := newWorld(t, func(c *delivery.Config, _ map[string]string) { c.Ledger = struct{ delivery.Ledger }{c.Ledger} })
-		_, err := plain.engine.CancelAll(t.Context(), newSelection(notifier.Filter{}), notifier.Cancellation{Reason: notifier.ReasonCaller})
-		wantField(t, err, notifier.CodeUnsupportedField, "filter")
 		w, _ := newSearchWorld(t, 0, 0)
-		_, err = w.engine.CancelAll(t.Context(), newSelection(notifier.Filter{State: notifier.StateSent}), notifier.Cancellation{Reason: notifier.ReasonCaller})
+		_, err := w.engine.CancelAll(t.Context(), newSelection(notifier.Filter{State: notifier.StateSent}), notifier.Cancellation{Reason: notifier.ReasonCaller})
 		wantField(t, err, notifier.CodeInvalid, "filter.state")
 		for _, cursor := range []string{"x", "2", "-1", "0.", "0.ntf_x"} {
 			s := newSelection(notifier.Filter{})

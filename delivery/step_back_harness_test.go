@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/sqlite"
@@ -46,7 +47,7 @@ type fleetNode struct {
 	calls atomic.Int64
 }
 
-// unsampledLedger makes a node behave like those of releases that never step back.
+// unsampledLedger is not a store.Shared, so its node never steps back.
 type unsampledLedger struct {
 	*sqlite.Ledger
 	fleet *fleet
@@ -59,8 +60,9 @@ func (l unsampledLedger) AdvanceRoutes(ctx context.Context, ids []notifier.ID, o
 
 // sampledLedger reports the sends in the providers' log.
 type sampledLedger struct {
-	unsampledLedger
-	self *fleetNode
+	enginetest.Shared
+	fleet *fleet
+	self  *fleetNode
 }
 
 func (l sampledLedger) SentByOthers(context.Context, notifier.Owner, []string, time.Time, bool) (sent, withRedis map[string]time.Time, err error) {
@@ -130,14 +132,14 @@ func (f *fleet) addNode(fault *channels.Result, opts ...option) *fleetNode {
 		policies["code"] = common + "priority: high\nchannels: [email]\n"
 		policies["offer"] = common + "priority: bulk\nroute: first\nchannels: [{channel: email, give_up_after: " + fleetGiveUpAfter.String() + "}, sms]\n"
 	}
-	l := sampledLedger{unsampledLedger{f.ledger, f}, n}
+	l := sampledLedger{enginetest.Shared{Database: unsampledLedger{f.ledger, f}}, f, n}
 	n.engine, _, n.stop = startEngine(f.t, l, false, append([]option{install}, opts...)...)
 	f.t.Cleanup(n.stop)
 	return n
 }
 
 func withoutSamples(c *delivery.Config, _ map[string]string) {
-	c.Ledger = c.Ledger.(sampledLedger).unsampledLedger
+	c.Ledger = c.Ledger.(sampledLedger).Database
 }
 
 func withoutMainAccount(c *delivery.Config, _ map[string]string) {

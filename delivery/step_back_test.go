@@ -143,7 +143,7 @@ func TestStepBack_EarlierFailures(t *testing.T) {
 }
 
 // A node that never steps back starts the timers that the others stop. That must cost one round per give_up_after.
-func TestStepBack_BesideAnOldNode(t *testing.T) {
+func TestStepBack_BesideANodeWithoutSamples(t *testing.T) {
 	t.Parallel()
 	const size = 100
 	runFleet(t, func(f *fleet) {

@@ -262,7 +262,7 @@ func TestInvalidation_WithItsOutcome(t *testing.T) {
 	})
 }
 
-func TestSuppressDelivery(t *testing.T) {
+func TestSuppressFromReceipt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -272,7 +272,7 @@ func TestSuppressDelivery(t *testing.T) {
 		say := func(cause notifier.SuppressionCause, since time.Time) {
 			t.Helper()
 			for range 2 { // receipts can be duplicated
-				if err := w.engine.SuppressDelivery(t.Context(), d, cause, "a receipt", since); err != nil {
+				if err := delivery.SuppressFromReceipt(t.Context(), w.engine, d, cause, "a receipt", since); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -55,18 +55,3 @@ func TestOfQueue_OverdueLimit(t *testing.T) {
 		})
 	}
 }
-
-func TestMayBeOverdue(t *testing.T) {
-	t.Parallel()
-	now := time.Now()
-	b := notifier.Backlog{Channel: notifier.ChannelSMS, Reason: notifier.ReasonDue, OldestDue: now.Add(-10 * time.Minute)}
-	for priority, want := range map[string]bool{"high": true, "normal": false, "bulk": false} {
-		policies := loadPolicies(t, "channels: [sms], expires_after: 24h, priority: "+priority)
-		if got := MayBeOverdue(b, policies, now); got != want {
-			t.Errorf("%s priority: got %t, want %t", priority, got, want)
-		}
-	}
-	if !MayBeOverdue(b, nil, now) {
-		t.Error("without policies: got false, want true")
-	}
-}

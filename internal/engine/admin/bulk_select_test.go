@@ -11,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
@@ -193,7 +194,7 @@ func TestPredictRedrive_RestartBlocksEarlierHop(t *testing.T) {
 }
 
 // purgedTimelines is a ledger in which retention has deleted every notification.
-type purgedTimelines struct{}
+type purgedTimelines struct{ store.Shared }
 
 func (purgedTimelines) Notifications(context.Context, string, []notifier.ID) (map[notifier.ID]*notifier.Notification, error) {
 	return nil, nil
@@ -209,7 +210,7 @@ func TestRedriveAll_NotificationDeletedAfterSearch(t *testing.T) {
 	acceptEmailAndSMS(t, f, "other", notifier.OrderSendFirst, 0)
 	loseSMS(t, f)
 
-	f.Ledger.Batches = purgedTimelines{}
+	f.Ledger.Shared = purgedTimelines{}
 	got, err := s.RedriveAll(t.Context(), selectSMS(), notifier.Redrive{})
 	if err != nil || got.Done != 1 || got.Skipped != 1 {
 		t.Errorf("got %+v, %v, want the deleted redrive skipped and the other delivery redriven", got, err)

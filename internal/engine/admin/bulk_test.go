@@ -39,7 +39,7 @@ func TestCancelAll_CountsSendsDuringTheRequest(t *testing.T) {
 		_, err := f.Ledger.Accept(t.Context(), intents)
 		enginetest.Must(t, err)
 		sent := 0
-		f.Ledger = store.New(hookedLedger{f.Ledger.Ledger.(*sqlite.Ledger), func() {
+		f.Ledger = store.New(hookedLedger{f.Ledger.Database.(*sqlite.Ledger), func() {
 			leased, err := f.Ledger.Lease(t.Context(), f.Lane, 1, enginetest.Owner)
 			enginetest.Must(t, err)
 			_, err = f.Ledger.Complete(t.Context(), enginetest.Owner, []notifier.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent}})

@@ -10,7 +10,10 @@ import (
 )
 
 // twoRanges returns one page for a search's own time range, and another for the older notifications.
-type twoRanges struct{ own, older notifier.Page }
+type twoRanges struct {
+	store.Database
+	own, older notifier.Page
+}
 
 func (r twoRanges) Search(_ context.Context, s notifier.Search) (notifier.Page, error) {
 	if s.Since.IsZero() {
@@ -23,7 +26,7 @@ func TestSearchPage_CursorDoesNotRepeatResults(t *testing.T) {
 	t.Parallel()
 	for stoppedAt, want := range map[notifier.ID]notifier.ID{{9}: {5}, {2}: {2}, {}: {}} {
 		ranges := twoRanges{own: notifier.Page{IDs: []notifier.ID{{7}, {5}}}, older: notifier.Page{Next: stoppedAt}}
-		s := &Service{ledger: &store.Ledger{Searcher: ranges}}
+		s := &Service{ledger: store.New(ranges)}
 		page, err := s.searchPage(t.Context(), notifier.Search{Filter: notifier.Filter{Since: time.Now()}, OlderUnfinished: true, Limit: 50})
 		if err != nil || page.Next != want {
 			t.Errorf("stopped at %v: got the cursor %v, %v; want %v", stoppedAt, page.Next, err, want)

@@ -7,11 +7,15 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 // limitedCounter reaches its limit at an unknown outcome of the given time.
-type limitedCounter struct{ oldest time.Time }
+type limitedCounter struct {
+	store.Database
+	oldest time.Time
+}
 
 func (c limitedCounter) ToSettle(context.Context, string) ([]notifier.ToSettle, error) {
 	return []notifier.ToSettle{{State: notifier.StateUnknown, Count: 1, Oldest: c.oldest, More: true}}, nil
@@ -22,7 +26,7 @@ func TestSearchUnresolved_ReportsTheLimitOfTheLedgersCount(t *testing.T) {
 	f := enginetest.New(t, sqlite.Open)
 	s := newService(f)
 	oldest := time.Date(2026, 12, 5, 0, 0, 0, 0, time.UTC)
-	f.Ledger.ToSettler = limitedCounter{oldest}
+	f.Ledger.Database = limitedCounter{f.Ledger.Database, oldest}
 	got, err := s.SearchUnresolved(t.Context(), tenant)
 	if err != nil || !got.StoppedAt.Equal(oldest) {
 		t.Errorf("got %+v, %v, want a search that stopped at %v", got, err, oldest)

@@ -99,20 +99,21 @@ func (s *fakeServer) Mark(_ context.Context, old, next string) (string, error) {
 }
 
 // fakeMarker is a non-empty ledger that identifies positions in its commit history by commit number.
-type fakeMarker struct{ commit string }
+type fakeMarker struct {
+	enginetest.Shared
+	commit string
+}
 
 func (m *fakeMarker) Mark(_ context.Context, old string) (string, bool, error) {
 	return m.commit, old <= m.commit, nil
 }
 func (*fakeMarker) Used(context.Context) (bool, error) { return true, nil }
-func (*fakeMarker) Changes() int64                     { return 0 }
-func (*fakeMarker) Trust(int64)                        {}
 
 func TestMonitor_RebuildsCapsAfterDataLoss(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f, server := enginetest.New(t, sqlite.Open), &fakeServer{}
-		f.Ledger.Marker = &fakeMarker{"1"}
+		f.Ledger.Shared = &fakeMarker{enginetest.Shared{Database: f.Ledger.Database}, "1"}
 		f.Unknown("fills-the-cap")
 		c := NewClient(claims.NewMemory(), caps.NewMemory(), false, f.Log)
 		m := NewMonitor(c, server, f.Ledger, RewindPause{})

@@ -37,7 +37,7 @@ func (l *slowLedger) Suppress(ctx context.Context, s notifier.Suppression) (noti
 
 // newSlowNode returns the Receipts of a new node on f's ledger.
 func newSlowNode(t *testing.T, f *enginetest.Fixture, observer Observer) (*Receipts, *slowLedger) {
-	slow := &slowLedger{Ledger: f.Ledger.Ledger.(*sqlite.Ledger)}
+	slow := &slowLedger{Ledger: f.Ledger.Database.(*sqlite.Ledger)}
 	l := store.New(slow)
 	suppressions, err := suppression.New(l, f.Accounts, f.Rules, nil, f.Log)
 	enginetest.Must(t, err)

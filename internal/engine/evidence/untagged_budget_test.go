@@ -35,7 +35,7 @@ func postWithSlowSearches(t *testing.T, f *enginetest.Fixture, wait func(), rece
 	t.Helper()
 	var text strings.Builder
 	log := slog.New(slog.NewTextHandler(&text, nil))
-	l := store.New(slowSearchLedger{f.Ledger.Ledger.(*sqlite.Ledger), wait})
+	l := store.New(slowSearchLedger{f.Ledger.Database.(*sqlite.Ledger), wait})
 	suppressions, err := suppression.New(l, f.Accounts, f.Rules, nil, log)
 	enginetest.Must(t, err)
 	p := queuedCallbacks{next: make(chan []notifier.Receipt, 1)}

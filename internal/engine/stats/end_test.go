@@ -40,7 +40,7 @@ func TestRecordEnd(t *testing.T) {
 			t.Errorf("got log %q, want one line without the address", got)
 		}
 		got := map[string]float64{}
-		stored, err := f.Ledger.Tallier.Tallies(t.Context(), d.Tenant, time.Now().Add(-time.Hour), time.Minute)
+		stored, err := f.Ledger.Tallies(t.Context(), d.Tenant, time.Now().Add(-time.Hour), time.Minute)
 		enginetest.Must(t, err)
 		for _, tally := range stored {
 			got[string(tally.State)] += float64(tally.Count)

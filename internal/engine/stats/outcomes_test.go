@@ -71,7 +71,7 @@ func TestCountOutcome(t *testing.T) {
 			}
 			r.Flush(t.Context())
 			for _, tenant := range []string{"shop", tally.AllTenants} {
-				stored, err := f.Ledger.Tallier.Tallies(t.Context(), tally.Outcomes(tenant), time.Now().Add(-2*time.Hour), time.Minute)
+				stored, err := f.Ledger.Tallies(t.Context(), tally.Outcomes(tenant), time.Now().Add(-2*time.Hour), time.Minute)
 				enginetest.Must(t, err)
 				got := counts{}
 				for _, row := range stored {

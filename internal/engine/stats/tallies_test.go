@@ -15,13 +15,9 @@ import (
 )
 
 type fakeTallier struct {
-	ledger.Ledger
+	store.Database
 	available bool
 	sum       int64
-}
-
-func (s *fakeTallier) Tallies(context.Context, string, time.Time, time.Duration) ([]notifier.Tally, error) {
-	return nil, nil
 }
 
 func (s *fakeTallier) AddTallies(_ context.Context, _ notifier.Owner, _ int64, add []ledger.TenantTally) error {

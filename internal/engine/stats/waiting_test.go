@@ -51,7 +51,7 @@ func TestRecordAttempt_CountsAFailingWebhook(t *testing.T) {
 		}
 		r.Flush(t.Context())
 
-		stored, err := f.Ledger.Tallier.Tallies(t.Context(), tally.Outcomes(name), now.Add(-hour), time.Minute)
+		stored, err := f.Ledger.Tallies(t.Context(), tally.Outcomes(name), now.Add(-hour), time.Minute)
 		enginetest.Must(t, err)
 		var got int64
 		for _, row := range stored {

@@ -40,7 +40,7 @@ func TestStoredFormat(t *testing.T) {
 	optOut("a", notifier.Receipt{ProviderStatus: "replied STOP"})
 	optOut("b", notifier.Receipt{ProviderStatus: "replied OPTOUT", SparesCodes: true})
 	optOut("c", notifier.Receipt{ProviderStatus: "replied END", BackupsOnly: true})
-	enginetest.Must(t, m.AddFromReceipt(&d, notifier.CauseStop, "failed 21610; "+d.ID.String()+", by receipt", time.Now()))
+	enginetest.Must(t, m.PrepareFromReceipt(&d, notifier.CauseStop, "failed 21610; "+d.ID.String()+", by receipt", time.Now())(t.Context()))
 	d.Lane.Channel = notifier.ChannelEmail
 	d.Address.Value = "ann@example.com"
 	optOut("d", notifier.Receipt{ProviderStatus: "Subscription", List: "news"})

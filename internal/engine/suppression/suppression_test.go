@@ -111,7 +111,7 @@ func TestUnsubscribe_WaitsForTheLedger(t *testing.T) {
 	for outage, want := range map[time.Duration]notifier.Code{9 * time.Second: "", time.Minute: notifier.CodeLedgerUnavailable} {
 		synctest.Test(t, func(t *testing.T) {
 			f := enginetest.New(t, sqlite.Open)
-			f.Ledger = store.New(switchingLedger{f.Ledger.Ledger.(*sqlite.Ledger), time.Now().Add(outage)})
+			f.Ledger = store.New(switchingLedger{f.Ledger.Database.(*sqlite.Ledger), time.Now().Add(outage)})
 			m := newManager(t, f, "secret")
 			token := m.links.encrypt(&notifier.Delivery{Tenant: "shop", Type: "news", Address: notifier.Address{Value: "ann@example.com"}})
 			if s, err := m.Unsubscribe(token, "one click"); store.ErrorCode(err) != want || err == nil && s.ID == "" {

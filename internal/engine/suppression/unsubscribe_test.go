@@ -19,7 +19,7 @@ func TestUnsubscribe_LogsAFailedWrite(t *testing.T) {
 		d := &f.Lease("k").Delivery
 		var log strings.Builder
 		f.Log = slog.New(slog.NewTextHandler(&log, nil))
-		f.Ledger = store.New(switchingLedger{f.Ledger.Ledger.(*sqlite.Ledger), time.Now().Add(store.RetryWindow + 9*time.Second)})
+		f.Ledger = store.New(switchingLedger{f.Ledger.Database.(*sqlite.Ledger), time.Now().Add(store.RetryWindow + 9*time.Second)})
 		m := newManager(t, f, "secret")
 		token := m.links.encrypt(d)
 

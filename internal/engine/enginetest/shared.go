@@ -1,0 +1,55 @@
+package enginetest
+
+import (
+	"context"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
+)
+
+// Shared makes a single-process ledger a [store.Shared] that has the local clock, loses no commits and sees no other
+// node. A fake that overrides a method of store.Shared must embed it, because the engine calls none of those methods
+// unless the ledger has them all.
+type Shared struct{ store.Database }
+
+var _ store.Shared = Shared{}
+
+// TimedLanes returns the lanes and the local time.
+func (s Shared) TimedLanes(ctx context.Context) (map[notifier.Lane]time.Time, time.Time, error) {
+	lanes, err := s.Lanes(ctx)
+	return lanes, time.Now(), err
+}
+
+// ReadClock returns the local time.
+func (Shared) ReadClock(context.Context) (time.Time, error) { return time.Now(), nil }
+
+// Mark recognizes every mark.
+func (Shared) Mark(_ context.Context, was string) (string, bool, error) { return was, true, nil }
+
+// Used reports an empty ledger.
+func (Shared) Used(context.Context) (bool, error) { return false, nil }
+
+// Changes reports no restart or failover.
+func (Shared) Changes() int64 { return 0 }
+
+// Trust does nothing.
+func (Shared) Trust(int64) {}
+
+// Notifications reads the notifications one at a time.
+func (s Shared) Notifications(ctx context.Context, tenant string, ids []notifier.ID) (map[notifier.ID]*notifier.Notification, error) {
+	return (&store.Ledger{Database: s.Database}).Notifications(ctx, tenant, ids)
+}
+
+// MissingGrants reports no missing privilege.
+func (Shared) MissingGrants(context.Context) ([]string, error) { return nil, nil }
+
+// SpentWithoutLeases includes the leased deliveries, like Spent.
+func (s Shared) SpentWithoutLeases(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error {
+	return s.Spent(ctx, since, yield)
+}
+
+// SentByOthers reports no sends.
+func (Shared) SentByOthers(context.Context, notifier.Owner, []string, time.Time, bool) (sent, withRedis map[string]time.Time, err error) {
+	return nil, nil, nil
+}

@@ -172,6 +172,21 @@ func (m *Memory) Settle(ctx context.Context, c Claim, outcome string, ttl time.D
 	return nil
 }
 
+// Tombstone reads the tombstone of key without acquiring its claim. If there is none, it returns the zero Answer.
+func (m *Memory) Tombstone(ctx context.Context, key string) (Answer, error) {
+	if err := ctx.Err(); err != nil {
+		return Answer{}, fmt.Errorf("read tombstone: %w", err)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := m.evictExpired()
+	e := m.findEntry(key, now)
+	if e == nil || !e.isTombstone() {
+		return Answer{}, nil
+	}
+	return e.toAnswer(StatusDone, now), nil
+}
+
 // evictExpired evicts up to dropsPerCall expired entries and returns the current time.
 func (m *Memory) evictExpired() time.Duration {
 	now := time.Since(m.start)

@@ -44,3 +44,29 @@ func TestMemory_ExpiryIsExact(t *testing.T) {
 		}
 	})
 }
+
+func TestMemory_Tombstone(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := claims.NewMemory()
+		c := claims.Claim{Key: "k", Fence: 1, Owner: "a"}
+		expect := func(when string, want claims.Answer) {
+			t.Helper()
+			if got, err := m.Tombstone(t.Context(), c.Key); err != nil || got != want {
+				t.Errorf("%s: got %+v, %v, want %+v", when, got, err, want)
+			}
+		}
+		expect("free", claims.Answer{})
+		if a, err := m.Acquire(t.Context(), c, time.Second); err != nil || a.Status != claims.StatusGranted {
+			t.Fatalf("got %+v, %v, want the claim", a, err)
+		}
+		expect("claimed", claims.Answer{})
+		if err := m.Settle(t.Context(), c, "sent", 3*time.Minute); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		expect("settled", claims.Answer{Status: claims.StatusDone, Fence: 1, By: "a", Outcome: "sent", Age: time.Minute, Left: 2 * time.Minute})
+		time.Sleep(2 * time.Minute)
+		expect("expired", claims.Answer{})
+	})
+}

@@ -18,7 +18,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// readableClaims adds tombstone lookups to a fake Redis. They hang while it is unavailable.
+// readableClaims counts the tombstone lookups of a fake Redis. They hang while it is unavailable.
 type readableClaims struct {
 	sharedClaims
 	lookups atomic.Int64
@@ -35,12 +35,7 @@ func (c *readableClaims) Tombstone(ctx context.Context, key string) (claims.Answ
 		<-ctx.Done()
 		return claims.Answer{}, ctx.Err()
 	}
-	reader := claims.Claim{Key: key, Fence: 1, Owner: "reader"}
-	ans, err := c.Acquire(ctx, reader, time.Second)
-	if err != nil || ans.Status == claims.StatusDone {
-		return ans, err
-	}
-	return claims.Answer{}, c.Release(ctx, reader)
+	return c.Memory.Tombstone(ctx, key)
 }
 
 // rewindScenario is a scenario with a second engine, which shares its Redis and its providers but not its ledger.

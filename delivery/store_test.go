@@ -132,6 +132,8 @@ func (s *sharedStore) Mark(_ context.Context, was, is string) (string, error) {
 	return s.kept, nil
 }
 
+func (*sharedStore) Refused() []string { return nil }
+
 type sharedClaims struct{ *sharedStore }
 
 func (c sharedClaims) Acquire(ctx context.Context, of claims.Claim, ttl time.Duration) (claims.Answer, error) {
@@ -165,6 +167,14 @@ func (c sharedCaps) Fill(ctx context.Context, of caps.Cap, unit, holder string, 
 		return err
 	}
 	return m.Fill(ctx, of, unit, holder, at)
+}
+
+func (c sharedCaps) Usage(ctx context.Context, of []caps.Cap) ([]caps.Usage, error) {
+	m, err := c.s.capsIfAvailable()
+	if err != nil {
+		return nil, err
+	}
+	return m.Usage(ctx, of)
 }
 
 func (w *world) listDegraded() []string {

@@ -66,6 +66,13 @@ func (s hangingClaims) Settle(ctx context.Context, c claims.Claim, outcome strin
 	return s.claims.Settle(ctx, c, outcome, ttl)
 }
 
+func (s hangingClaims) Tombstone(ctx context.Context, key string) (claims.Answer, error) {
+	if err := s.maybeHang(ctx, "tombstone"); err != nil {
+		return claims.Answer{}, err
+	}
+	return s.claims.Tombstone(ctx, key)
+}
+
 type hangingCaps struct{ *hangingStore }
 
 func (s hangingCaps) Spend(ctx context.Context, unit, holder string, of []caps.Cap) (caps.Decision, error) {
@@ -87,6 +94,13 @@ func (s hangingCaps) Fill(ctx context.Context, of caps.Cap, unit, holder string,
 		return err
 	}
 	return s.caps.Fill(ctx, of, unit, holder, at)
+}
+
+func (s hangingCaps) Usage(ctx context.Context, of []caps.Cap) ([]caps.Usage, error) {
+	if err := s.maybeHang(ctx, "usage"); err != nil {
+		return nil, err
+	}
+	return s.caps.Usage(ctx, of)
 }
 
 const cappedOnce = "order: send_first\nexpires_after: 1h\nchannels: [{channel: apns}]\ndata: {n: {required: true}}\n" +

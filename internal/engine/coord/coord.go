@@ -29,6 +29,7 @@ type Claims interface {
 	Renew(ctx context.Context, c claims.Claim, ttl time.Duration) (bool, error)
 	Release(ctx context.Context, c claims.Claim) error
 	Settle(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error
+	Tombstone(ctx context.Context, key string) (claims.Answer, error)
 }
 
 // Caps counts messages against frequency caps. See package caps for the methods.
@@ -36,6 +37,7 @@ type Caps interface {
 	Spend(ctx context.Context, unit, holder string, of []caps.Cap) (caps.Decision, error)
 	Refund(ctx context.Context, unit, holder string, of []caps.Cap) error
 	Fill(ctx context.Context, c caps.Cap, unit, holder string, at time.Time) error
+	Usage(ctx context.Context, of []caps.Cap) ([]caps.Usage, error)
 }
 
 const (

@@ -83,6 +83,7 @@ type fakeServer struct {
 }
 
 func (*fakeServer) Audit(context.Context) ([]string, error) { return nil, nil }
+func (*fakeServer) Refused() []string                       { return nil }
 func (s *fakeServer) Intact(context.Context) (bool, error)  { return s.intact, nil }
 func (s *fakeServer) Filled(context.Context) error          { s.intact = true; return nil }
 

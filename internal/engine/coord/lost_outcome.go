@@ -18,23 +18,12 @@ const minLookupRetryDelay = 30 * time.Second
 // lookupsPerTombstone gives one lookup a minute during the default tombstone period.
 const lookupsPerTombstone = 15
 
-// tombstoneReader is implemented by a store whose tombstones can outlive a restore of the ledger.
-type tombstoneReader interface {
-	Tombstone(ctx context.Context, key string) (claims.Answer, error)
-}
-
-var _ tombstoneReader = (*claims.Redis)(nil)
-
 // FindLostOutcome returns the tombstone that ends a delivery held by a rewind's pause, or nil. pauseAge is the time
 // since that pause began. It writes nothing to the store.
 //
 // If the lookup fails, ok is false and the failure is logged. The store is not marked as unavailable, because that
 // would postpone deliveries that the pause does not hold.
 func (c *Claim) FindLostOutcome(ctx context.Context, order notifier.Order, pauseAge time.Duration) (tombstone *claims.Answer, ok bool) {
-	reader, canRead := c.client.claims.(tombstoneReader)
-	if !canRead {
-		return nil, true
-	}
 	timeout := decisionTimeout
 	if c.client.down.Load() {
 		// A full Redis and a cluster's other shards still respond, so try, but free the account's slot soon.
@@ -42,7 +31,7 @@ func (c *Claim) FindLostOutcome(ctx context.Context, order notifier.Order, pause
 	}
 	ctx, cancel := c.client.withLeaseTimeout(ctx, timeout, c.validity)
 	defer cancel()
-	ans, err := reader.Tombstone(ctx, c.id.Key)
+	ans, err := c.client.claims.Tombstone(ctx, c.id.Key)
 	if err != nil {
 		if isWarningDue(&c.client.failedLookupLoggedAt) {
 			c.client.log.Warn("failed to read the tombstone of a held delivery; will retry", "delivery", c.delivery.String(), "err", err)

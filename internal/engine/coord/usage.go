@@ -12,11 +12,6 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// usageReader is a frequency cap store whose counts can be read without changing them.
-type usageReader interface {
-	Usage(ctx context.Context, of []caps.Cap) ([]caps.Usage, error)
-}
-
 // CapUsage returns the current count of each frequency cap that matches q. It returns an error if
 // the counts may be incomplete, as they are during an outage or a rebuild.
 func (c *Client) CapUsage(ctx context.Context, rules *request.Rules, q notifier.CapQuery) ([]notifier.CapUsage, error) {
@@ -33,12 +28,8 @@ func (c *Client) CapUsage(ctx context.Context, rules *request.Rules, q notifier.
 // readCounts sets the count of each row that has no missing variables. limits holds the rows' caps.
 func (c *Client) readCounts(ctx context.Context, rows []notifier.CapUsage, limits []notifier.Cap) error {
 	const concurrency = 64
-	reader, ok := c.caps.(usageReader)
-	switch {
-	case !slices.ContainsFunc(rows, func(u notifier.CapUsage) bool { return len(u.Missing) == 0 }):
+	if !slices.ContainsFunc(rows, func(u notifier.CapUsage) bool { return len(u.Missing) == 0 }) {
 		return nil
-	case !ok:
-		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this frequency cap store does not support reading usage"}
 	}
 	ctx, cancel := c.withTimeout(ctx, decisionTimeout)
 	defer cancel()
@@ -50,7 +41,7 @@ func (c *Client) readCounts(ctx context.Context, rows []notifier.CapUsage, limit
 		}
 		reads.Go(func() error {
 			counter, _ := c.counterOf(&limits[i])
-			usage, err := reader.Usage(ctx, []caps.Cap{counter})
+			usage, err := c.caps.Usage(ctx, []caps.Cap{counter})
 			if err != nil {
 				return err
 			}

@@ -177,7 +177,7 @@ func sumInterval(tallies []notifier.Tally) Counts {
 			c.Reason = t.Reason
 		}
 	}
-	// Evidence can retract a failure that was never counted, because of a crash or an earlier release.
+	// Evidence can retract a failure that was never counted, as after a crash.
 	c.Failed = max(c.Failed, 0)
 	return c
 }

@@ -8,7 +8,7 @@ func IsOptOut(cause notifier.SuppressionCause) bool {
 }
 
 // StopMark is appended to the stored provider status of an outcome or receipt that reports a STOP, and removed on
-// read. Earlier releases treat the status as free text, whereas a new reason would reach their API clients.
+// read. Stored attempts and receipts contain it, so it must not change.
 const StopMark = " (STOP)"
 
 // MarkStop returns the provider status to store for a report with the given cause.

@@ -1,7 +1,7 @@
 // Package tally defines the supplementary per-minute counts that the dashboard reads.
 //
 // They share the ledger's table with the counts that [notifier.Tally] describes, but are
-// stored under a separate tenant name, so earlier releases and other readers never see them.
+// stored under a separate tenant name, so other readers never see them.
 // A supplementary count with a real delivery state is a signed correction: added to the
 // ordinary counts, it leaves each finished delivery in exactly one state, with delivered
 // counted as sent. The other counts have one of the pseudo-states below.

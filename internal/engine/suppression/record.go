@@ -21,20 +21,15 @@ import (
 //	opt-in record     REPORTER TOPIC    the tenant, if any
 //	listed opt-out    the type          STATUS NOTES; DELIVERY REPORTER
 
-// Nodes of earlier releases parse these phrases, so they must not change.
+// Stored opt-outs and opt-ins contain these phrases, so they must not change.
 const (
 	accountPrefix   = ", via account "
 	listPrefix      = ", list "
 	deliveryPrefix  = "; "
 	exceptCodesNote = " (codes exempt)"
-)
-
-// Release 0.6.0 takes these notes for a part of the status, and copies them when it lists a record. It takes the
-// topic of an opt-in for a part of the list, which then matches nothing.
-const (
-	senderNote = " (sender "
-	topicNote  = " (topic "
-	noteEnd    = ")"
+	senderNote      = " (sender "
+	topicNote       = " (topic "
+	noteEnd         = ")"
 )
 
 // choiceKind is stored as the cause of a record.
@@ -80,7 +75,7 @@ type Choice struct {
 	byPerson bool
 }
 
-// IsStored is false for an opt-out that is known only through the suppressions that OptOut adds.
+// IsStored is false for an opt-out whose report has no address. Only the suppressions that OptOut adds record it.
 func (c *Choice) IsStored() bool { return c.id != "" }
 
 // isRefusal reports whether a STOP is known only because a provider refused an SMS, and not from the reply itself.

@@ -19,7 +19,7 @@ func textOf(s notifier.Suppression) storedText {
 	return storedText{s.Tenant, s.By, string(s.Cause), s.Type, s.Evidence}
 }
 
-// Release 0.6.0 writes and parses exactly these bytes.
+// Ledgers hold opt-outs and opt-ins in exactly this format.
 func TestStoredFormat(t *testing.T) {
 	t.Parallel()
 	f := enginetest.New(t, sqlite.Open)

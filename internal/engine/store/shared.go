@@ -1,0 +1,36 @@
+package store
+
+import (
+	"context"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger"
+)
+
+// Shared has the methods that only Postgres has, because several nodes share it over a network.
+//
+// [New] ignores all of them if one is missing. A type that wraps Postgres must therefore embed Shared as well as
+// [Database].
+type Shared interface {
+	ledger.Marker
+	ledger.Timekeeper
+	SendSampler
+	// ReadClock returns the ledger's time without listing the lanes, which can time out.
+	ReadClock(ctx context.Context) (time.Time, error)
+	// Notifications reads a tenant's notifications together, which saves round trips. It omits any not found.
+	// The IDs must be distinct.
+	Notifications(ctx context.Context, tenant string, ids []notifier.ID) (map[notifier.ID]*notifier.Notification, error)
+	// SpentWithoutLeases is like Spent, but omits send_first deliveries whose lease is still valid, because they may
+	// never make a call.
+	SpentWithoutLeases(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error
+	// MissingGrants returns the required privileges that the database role lacks.
+	MissingGrants(ctx context.Context) ([]string, error)
+}
+
+// SendSampler shows whether other processes send through an account.
+type SendSampler interface {
+	// SentByOthers returns, by "channel.account", when a process other than self last began a call that sent its message.
+	// It can miss sends. If checkRedis is true, withRedis covers the deliveries that cannot be sent without Redis.
+	SentByOthers(ctx context.Context, self notifier.Owner, accounts []string, since time.Time, checkRedis bool) (sent, withRedis map[string]time.Time, err error)
+}

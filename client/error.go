@@ -28,7 +28,7 @@ type Error struct {
 	Code notifier.Code `json:"code"`
 	// Field is the path of the invalid input, if any.
 	Field string `json:"field"`
-	// Detail describes the problem.
+	// Detail describes the problem. Without a Code, it is the start of a plain-text response, or empty.
 	Detail string `json:"detail"`
 	// ID identifies the original notification if Code is key_reused.
 	ID string `json:"id"`
@@ -43,6 +43,8 @@ type Error struct {
 // Error returns the code, field and detail.
 func (e *Error) Error() string {
 	switch {
+	case e.Code == "" && e.Detail != "":
+		return fmt.Sprintf("unexpected response %d %s: %q", e.Status, http.StatusText(e.Status), e.Detail)
 	case e.Code == "":
 		return fmt.Sprintf("unexpected response %d %s: not from the notifier API", e.Status, http.StatusText(e.Status))
 	case e.Field == "":

@@ -8,6 +8,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/server/config"
 )
 
@@ -138,4 +140,32 @@ func TestCertificates_ExpiryAndRenewal(t *testing.T) {
 			t.Errorf("got %d warnings, want 1", n)
 		}
 	})
+}
+
+// net/http responds to plain HTTP on a TLS port only if no wrapper hides the TLS connection from it.
+func TestTLSPort_RespondsToPlainHTTP(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	files := config.TLSFiles{CertFile: filepath.Join(dir, "cert.pem"), KeyFile: filepath.Join(dir, "key.pem")}
+	writeChain(t, files, 90*day)
+	log := slog.New(slog.DiscardHandler)
+	certificates, err := readCertificates(files, log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, port, err := openHTTP("http", "127.0.0.1:0", http.NotFoundHandler(), certificates, log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() { _ = server.Serve(port) }()
+	defer server.Close()
+
+	c, err := client.New(client.Config{URL: "http://" + port.Addr().String()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = c.Events(t.Context(), "")
+	if want := `400 Bad Request: "Client sent an HTTP request to an HTTPS server."`; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %s", err, want)
+	}
 }

@@ -189,16 +189,32 @@ func TestLoad_Problems(t *testing.T) {
 
 func TestLoad_UnrelatedFile(t *testing.T) {
 	t.Parallel()
-	for _, content := range []string{
-		"", "# button: a", "subject: Bye\ntext: Sorry to see you go", "title: a\nnote: b", "de:\n  button: a", "- a\n- b", "subject: {{.name}} left", "\xff\x00",
+	for content, want := range map[string]string{
+		"# an email\nsubject: Bye": `u.yaml:2: unknown field "subject"; allowed: ` + allFields,
+		"de:\n  button: a":         `u.yaml:1: unknown field "de"; allowed: ` + allFields,
+		"- a\n- b":                 "u.yaml:1: ",
+		"subject: {{.name}} left":  "u.yaml:1: ",
+		"\xff\x00":                 "u.yaml:1: ",
 	} {
+		for _, locale := range []string{"", "de", "drafts"} {
+			_, got := project{locale: content}.load()
+			if len(got) == 0 || !strings.Contains(got[0], want) || strings.Contains(got[0], "warning") {
+				t.Errorf("%q in %q: got %q, want the error %q", content, locale, got, want)
+			}
+		}
+	}
+}
+
+func TestLoad_EmptyFile(t *testing.T) {
+	t.Parallel()
+	for _, content := range []string{"", "# button: a"} {
 		for _, tt := range []struct{ locale, effect, language string }{
 			{"", "only turns the built-in translations off", "en"},
 			{"de", "is ignored", "de"},
 			{"drafts", "is ignored", "de"},
 		} {
 			catalog, got := project{tt.locale: content}.load()
-			want := path.Join(tt.locale, "u.yaml") + ":1: warning: the file sets no text of the unsubscribe page, so it " + tt.effect + "; allowed fields: " + allFields
+			want := path.Join(tt.locale, "u.yaml") + ":1: warning: the file sets no text of the unsubscribe page, so it " + tt.effect
 			if diff := cmp.Diff([]string{want}, got); diff != "" {
 				t.Errorf("%q (-want +got):\n%s", content, diff)
 			}

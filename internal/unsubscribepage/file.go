@@ -26,6 +26,16 @@ func (f File) errorf(line int, format string, args ...any) strictyaml.Problem {
 	return strictyaml.Problem{File: f.Path, Line: line, Message: fmt.Sprintf(format, args...)}
 }
 
+func (f File) warnEmpty() strictyaml.Problem {
+	effect := "is ignored"
+	if f.Locale == "" {
+		effect = "only turns the built-in translations off"
+	}
+	warning := f.errorf(1, "the file sets no text of the unsubscribe page, so it %s", effect)
+	warning.Warning = true
+	return warning
+}
+
 // override is a decoded File.
 type override struct {
 	doc *strictyaml.Document
@@ -66,10 +76,6 @@ func (o override) apply(inherited Text) (Text, []strictyaml.Problem) {
 // decodeFiles returns at most one override for each language, and one without a locale.
 func decodeFiles(files []File) (overrides []override, problems []strictyaml.Problem) {
 	for _, f := range files {
-		if !f.setsAnyField() {
-			problems = append(problems, f.warnUnrelated())
-			continue
-		}
 		o, found, ok := decodeFile(f)
 		problems = append(problems, found...)
 		if !ok {
@@ -88,6 +94,9 @@ func decodeFiles(files []File) (overrides []override, problems []strictyaml.Prob
 // decodeFile decodes and validates a file. ok is false if the file has no usable content or language.
 func decodeFile(f File) (o override, problems []strictyaml.Problem, ok bool) {
 	o.doc, problems = strictyaml.Decode(f.Path, f.Content, &o.text)
+	if o.doc.Empty() && len(problems) == 0 {
+		return o, []strictyaml.Problem{f.warnEmpty()}, false
+	}
 	if o.doc.Empty() {
 		source := textfile.Unmarked(f.Content)
 		if at := unquotedSlot.FindIndex(source); at != nil {

@@ -42,13 +42,6 @@ func (t *Text) fields() []field {
 	}
 }
 
-func fieldNames() (names []string) {
-	for _, f := range new(Text).fields() {
-		names = append(names, f.name)
-	}
-	return names
-}
-
 // Page is a Text with the attributes of its language.
 type Page struct {
 	Text

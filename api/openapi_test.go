@@ -142,11 +142,33 @@ func TestOpenAPI_Enums(t *testing.T) {
 	t.Parallel()
 	schemas := fetchOpenAPI(t).Components.Schemas
 	for name, want := range map[string]any{
-		"Channel": notifier.AllChannels(), "State": notifier.AllStates(), "SuppressionCause": notifier.AllSuppressionCauses(),
-		"Reason": slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons()), "AttemptReason": notifier.AllAttemptReasons(),
+		"Channel": notifier.AllChannels(), "State": notifier.AllStates(),
 	} {
 		if diff := cmp.Diff(fmt.Sprint(want), fmt.Sprint(schemas[name].Value.Enum)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+// Generated clients must decode the reasons and causes that later releases add.
+func TestOpenAPI_ReasonsAndCausesAreOpen(t *testing.T) {
+	t.Parallel()
+	schemas := fetchOpenAPI(t).Components.Schemas
+	for name, schema := range schemas {
+		for _, field := range []string{"reason", "cause"} {
+			if p := schema.Value.Properties[field]; p != nil && p.Value.VisitJSON("added_later") != nil {
+				t.Errorf("%s.%s rejects an unknown value", name, field)
+			}
+		}
+	}
+	for schema, want := range map[*openapi3.SchemaRef]string{
+		schemas["Reason"]:                          fmt.Sprint(slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons())),
+		schemas["AttemptReason"]:                   fmt.Sprint(notifier.AllAttemptReasons()),
+		schemas["SuppressionCause"]:                fmt.Sprint(notifier.AllSuppressionCauses()),
+		schemas["Pause"].Value.Properties["cause"]: fmt.Sprint(notifier.AllPauseCauses()),
+	} {
+		if got := fmt.Sprint(schema.Value.Examples); got != want {
+			t.Errorf("got the known values %s, want %s", got, want)
 		}
 	}
 }

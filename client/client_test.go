@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/notifier/notifier"
 )
 
 // reply is a scripted response. Statuses below 100 are network errors.
@@ -302,5 +304,26 @@ func TestSlotKey_FollowsLocalDays(t *testing.T) {
 		if got, want := SlotKey("job", at, 24*time.Hour), fmt.Sprintf("job/%sT00:00:00", at.Format(time.DateOnly)); got != want {
 			t.Errorf("%s: got %s, want %s", at, got, want)
 		}
+	}
+}
+
+func TestUnknownReasonsAndCauses_PassThrough(t *testing.T) {
+	const added = `"reason":"new_reason","cause":"new_cause"`
+	c, _ := scriptedClient(t,
+		reply{status: 200, body: `{"deliveries":[{` + added + `,"attempts":[{"reason":"of_attempt"}],"receipts":[{"reason":"of_receipt"}]}]}`},
+		reply{status: 200, body: `{"events":[{` + added + `}]}`})
+	n, err := c.Get(t.Context(), notifier.ID{1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d := n.Deliveries[0]; d.Reason != "new_reason" || d.Cause != "new_cause" || d.Attempts[0].Reason != "of_attempt" || d.Receipts[0].Reason != "of_receipt" {
+		t.Errorf("got the delivery %+v", d)
+	}
+	page, err := c.Events(t.Context(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if e := page.Events[0]; e.Reason != "new_reason" || e.Cause != "new_cause" {
+		t.Errorf("got the event %+v", e)
 	}
 }

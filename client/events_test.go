@@ -18,7 +18,7 @@ import (
 
 func TestVerifyEvents(t *testing.T) {
 	t.Parallel()
-	const body = `{"tenant":"shop","events":[{"sequence":7}]}`
+	const body = `{"tenant":"shop","events":[{"sequence":7,"reason":"added_later"}]}`
 	secret, other := "whsec_"+strings.Repeat("a", 32), "whsec_"+strings.Repeat("b", 32)
 	for _, tt := range []struct {
 		name, signedWith, body string
@@ -46,7 +46,7 @@ func TestVerifyEvents(t *testing.T) {
 		r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(tt.body))
 		r.Header = http.Header{"Webhook-Id": {"msg_1"}, "Webhook-Timestamp": {fmt.Sprint(at.Unix())}, "Webhook-Signature": {signature}}
 		got, err := client.VerifyEvents(r, tt.secrets...)
-		if (err == nil) != tt.valid || tt.valid && (got.Tenant != "shop" || got.Events[0].Sequence != 7) {
+		if (err == nil) != tt.valid || tt.valid && (got.Tenant != "shop" || got.Events[0].Sequence != 7 || got.Events[0].Reason != "added_later") {
 			t.Errorf("%s: got %+v, %v; want valid = %t", tt.name, got, err, tt.valid)
 		}
 	}

@@ -156,7 +156,8 @@ type Event struct {
 	Channel string `protobuf:"bytes,7,opt,name=channel,proto3" json:"channel,omitempty"`
 	Account string `protobuf:"bytes,8,opt,name=account,proto3" json:"account,omitempty"`
 	State   string `protobuf:"bytes,9,opt,name=state,proto3" json:"state,omitempty"`
-	Reason  string `protobuf:"bytes,10,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The delivery's reason, if it has one. Later releases may add values.
+	Reason string `protobuf:"bytes,10,opt,name=reason,proto3" json:"reason,omitempty"`
 	// True if the recipient reported the message as spam.
 	Complaint bool `protobuf:"varint,11,opt,name=complaint,proto3" json:"complaint,omitempty"`
 	// The idempotency key. Like recipient and address, it is empty if the notification was
@@ -168,6 +169,7 @@ type Event struct {
 	// True if the recipient used the email's unsubscribe link, or the provider's.
 	Unsubscribed bool `protobuf:"varint,15,opt,name=unsubscribed,proto3" json:"unsubscribed,omitempty"`
 	// The delivery's cause, such as "stop" for a number that is valid but has opted out.
+	// Later releases may add values.
 	Cause string `protobuf:"bytes,16,opt,name=cause,proto3" json:"cause,omitempty"`
 	// The delivery that a resend copied.
 	ResendOf string `protobuf:"bytes,17,opt,name=resend_of,json=resendOf,proto3" json:"resend_of,omitempty"`

@@ -2,8 +2,9 @@
 // HTTP API.
 //
 // Enumerated values such as states, reasons and channels are strings, spelled as in the
-// HTTP API, metrics and logs. New values may be added. Handle an unrecognised value like
-// "unknown".
+// HTTP API, metrics and logs. The states are a closed set. Reasons and causes are open: later
+// releases may add values, so pass an unrecognized one through and decide by the state.
+// docs/reference/reasons.md lists the known reasons.
 //
 // An error status carries these google.rpc details:
 //   ErrorInfo     reason is the error code, such as "key_reused"; domain is "notifier";

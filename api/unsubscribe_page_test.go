@@ -26,7 +26,7 @@ func openEveryView(headers ...string) map[unsubscribeView]*httptest.ResponseReco
 	return pages
 }
 
-// A proxy or a monitor can depend on the English page's markup. The digests are those of release 0.13.0.
+// A proxy or a monitor can depend on the English page's markup.
 func TestUnsubscribePage_EnglishIsUnchanged(t *testing.T) {
 	t.Parallel()
 	want := map[unsubscribeView]string{

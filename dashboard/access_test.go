@@ -166,7 +166,7 @@ func TestContent_StaysSecretAfterPolicyChange(t *testing.T) {
 		wantVisible(plain, true)
 		user.get(t, code).wantText(t, http.StatusOK, "declared secret data")
 
-		// The plain delivery is not marked as secret, like those from earlier releases, so the new policy must hide it.
+		// The plain delivery was stored without a mark as secret, so the new policy must hide it.
 		sendUnder("d", ", code: true")
 		wantVisible(plain, false)
 	})

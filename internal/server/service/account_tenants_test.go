@@ -142,7 +142,7 @@ func TestTenants_AccountsAreIsolated(t *testing.T) {
 	for _, tenant := range []string{"acme", "other"} {
 		b := newPageClient(t, n.URL())
 		b.signIn(tenant)
-		for _, path := range []string{"/", "/stopped"} {
+		for _, path := range []string{"/", "/pauses"} {
 			if _, page := b.get(path); strings.Contains(page, "acme_mail") != (tenant == "acme") {
 				t.Errorf("%s, as %s: want the account shown only to acme:\n%s", path, tenant, page)
 			}

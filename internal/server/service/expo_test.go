@@ -22,8 +22,7 @@ func expoAccount(sim *simulate.Server, settings string) string {
 	return fmt.Sprintf("  expo: {main: {endpoint: %q, ca_file: %q, allow_private: true, %s}}\n", sim.FCMURL(), sim.CAFile(), settings)
 }
 
-// Generated clients of earlier releases cannot decode the channel expo. test/compat allows that value only because no
-// caller can make a server return it before the operator adds an account.
+// No caller can make a server return the channel expo before the operator adds an account.
 func TestExpo_AbsentWithoutAnAccount(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, simulatedAccounts(startSimulator(t), "")+"tenants: {default: {events: {}}}\n", "apns")

@@ -153,8 +153,18 @@ func (*fakeEngine) RecordRejection(_, _, _ string, _ *notifier.Error)           
 func (*fakeEngine) DescribeUnknownAccount(string, notifier.Channel, string) string { return "" }
 func (*fakeEngine) DescribeInvalidAddress(notifier.Channel, string) string         { return "" }
 
-func (*fakeEngine) Notifications(context.Context, string, []notifier.ID) ([]*notifier.Notification, error) {
-	return nil, errors.ErrUnsupported
+func (f *fakeEngine) Notifications(ctx context.Context, tenant string, ids []notifier.ID) (all []*notifier.Notification, _ error) {
+	for _, id := range ids {
+		n, err := f.Notification(ctx, tenant, id)
+		if e, ok := errors.AsType[*notifier.Error](err); ok && e.Code == notifier.CodeNotFound {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, n)
+	}
+	return all, nil
 }
 
 func (*fakeEngine) Search(context.Context, notifier.Search) (notifier.Page, error) {

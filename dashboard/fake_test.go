@@ -158,8 +158,18 @@ func (*fake) Resend(context.Context, request.Resend) (notifier.Accepted, error) 
 	return notifier.Accepted{}, &notifier.Error{Code: notifier.CodeStateConflict, Message: "the policy does not allow resends"}
 }
 
-func (*fake) Notifications(context.Context, string, []notifier.ID) ([]*notifier.Notification, error) {
-	return nil, errors.ErrUnsupported
+func (f *fake) Notifications(ctx context.Context, tenant string, ids []notifier.ID) (all []*notifier.Notification, _ error) {
+	for _, id := range ids {
+		n, err := f.Notification(ctx, tenant, id)
+		if e, ok := errors.AsType[*notifier.Error](err); ok && e.Code == notifier.CodeNotFound {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, n)
+	}
+	return all, nil
 }
 
 func (f *fake) Tallies(ctx context.Context, tenant string, _ time.Time, _ time.Duration) ([]notifier.Tally, error) {

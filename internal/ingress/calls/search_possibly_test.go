@@ -2,7 +2,6 @@ package calls
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -43,8 +42,15 @@ func (unnarrowedLedger) Notification(_ context.Context, _ string, id notifier.ID
 	return &notifier.Notification{ID: id, Deliveries: []notifier.DeliveryState{d}}, nil
 }
 
-func (unnarrowedLedger) Notifications(context.Context, string, []notifier.ID) ([]*notifier.Notification, error) {
-	return nil, errors.ErrUnsupported
+func (l unnarrowedLedger) Notifications(ctx context.Context, tenant string, ids []notifier.ID) (all []*notifier.Notification, _ error) {
+	for _, id := range ids {
+		n, err := l.Notification(ctx, tenant, id)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, n)
+	}
+	return all, nil
 }
 
 func TestSearchByPossibility_Pages(t *testing.T) {

@@ -2,7 +2,6 @@ package rpc_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -108,8 +107,15 @@ func (*recordingBackend) WaitResult(context.Context, string, notifier.ID) (*noti
 	return nil, context.DeadlineExceeded
 }
 
-func (*recordingBackend) Notifications(context.Context, string, []notifier.ID) ([]*notifier.Notification, error) {
-	return nil, errors.ErrUnsupported
+func (f *recordingBackend) Notifications(ctx context.Context, tenant string, ids []notifier.ID) (all []*notifier.Notification, _ error) {
+	for _, id := range ids {
+		n, err := f.Notification(ctx, tenant, id)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, n)
+	}
+	return all, nil
 }
 
 func (*recordingBackend) Ready(context.Context) ([]string, error)                        { return nil, nil }

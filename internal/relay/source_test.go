@@ -216,7 +216,7 @@ func TestOpen_Errors(t *testing.T) {
 		{"hunter2", "is not a URL"},
 		{"amqp://ann:hunter2@" + n.Addr(), "the scheme must be"},
 		{db.Database(t), "notifier relay -schema"},
-		{"postgres://" + db.Addr() + "/x?password=hunter2&sslmode=on", "sslmode is invalid"},
+		{"postgres://" + db.Addr() + "/x?password=hunter2&sslmode=on", "sslmode must be"},
 		{"nats://" + n.Addr(), "expected nats://HOST:PORT/STREAM"},
 		{"nats://127.0.0.1:70000/x", "between 1 and 65535"},
 		{n.URL() + "2", "stream not found"},

@@ -117,9 +117,9 @@ func TestOpen_ErrorsOmitASecretGivenAsAPath(t *testing.T) {
 		nats + "cert_file=relay.go&key_file=hunter2": "key_file: no such file",
 		nats + "creds_file=hunter2":                  "creds_file: no such file",
 		nats + "nkey_file=hunter2":                   "nkey_file: no such file",
-		postgres + "sslrootcert=hunter2":             "CA file: no such file",
-		postgres + "sslcert=relay.go&sslkey=hunter2": "sslkey: no such file",
-		postgres + "service=a&servicefile=hunter2":   "failed to read service file",
+		postgres + "sslrootcert=hunter2":             "sslrootcert cannot be read: no such file",
+		postgres + "sslcert=relay.go&sslkey=hunter2": "sslkey cannot be read: no such file",
+		postgres + "service=a&servicefile=hunter2":   "the service file cannot be read",
 	} {
 		wantOpenError(t, url, want)
 	}

@@ -53,11 +53,10 @@ func (h *heldDay) enforce(elapsed time.Duration, want ...string) (calls int) {
 	// Housekeeping would also create a week of partitions, which is slow.
 	execSQL(h.t, h.url, `DELETE FROM idem WHERE keep_until <= '`+h.clock.now().Format(time.RFC3339Nano)+`'`)
 	_, _, err := h.TryDrop(h.t.Context(), heldRetention)
-	err = errors.Join(err, ledgertest.RunJobs(h.t.Context(), h.SummaryRetention(heldRetention)))
 	for more := true; more && err == nil; calls++ {
 		more, err = h.ExpireRecords(h.t.Context(), heldRetention)
 	}
-	if err != nil {
+	if err := errors.Join(err, ledgertest.RunJobs(h.t.Context(), h.RecordRetention(heldRetention))); err != nil {
 		h.t.Fatal(err)
 	}
 	if diff := cmp.Diff(want, searchRecipients(h.t, h.Ledger, notifier.Filter{})); diff != "" {

@@ -103,7 +103,7 @@ func TestTallies_WithoutPrivileges(t *testing.T) {
 	if got := sumTallies(t, l); got != 0 {
 		t.Errorf("got %d, want nothing", got)
 	}
-	if err := ledgertest.RunJobs(t.Context(), l.SummaryRetention(24*time.Hour)); err != nil {
+	if err := ledgertest.RunJobs(t.Context(), l.RecordRetention(24*time.Hour)); err != nil {
 		t.Error(err)
 	}
 }
@@ -128,7 +128,7 @@ func TestTallies_EndWithTheRecords(t *testing.T) {
 	if dropped, _, err := l.TryDrop(t.Context(), 90*24*time.Hour); err != nil || len(dropped) == 0 {
 		t.Fatalf("drop: got %v, %v; want the day of the first", dropped, err)
 	}
-	if err := ledgertest.RunJobs(t.Context(), l.SummaryRetention(90*24*time.Hour)); err != nil {
+	if err := ledgertest.RunJobs(t.Context(), l.RecordRetention(90*24*time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	if got := sumTallies(t, l); got != 7 {

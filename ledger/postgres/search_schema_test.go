@@ -174,7 +174,7 @@ func TestDirectory_EndsWithTheRecords(t *testing.T) {
 	if dropped, _, err := l.TryDrop(t.Context(), 24*time.Hour); err != nil || len(dropped) == 0 {
 		t.Fatalf("drop: got %v, %v; want the day of the first", dropped, err)
 	}
-	if err := ledgertest.RunJobs(t.Context(), l.SummaryRetention(24*time.Hour)); err != nil {
+	if err := ledgertest.RunJobs(t.Context(), l.RecordRetention(24*time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	if n := listed(); n != 0 {

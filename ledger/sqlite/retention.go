@@ -44,18 +44,22 @@ func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bo
 // some of the search index and the statistics of that age. Call it again while more is true.
 func (l *Ledger) ExpireRecords(ctx context.Context, keep time.Duration) (more bool, err error) {
 	more, err = l.deleteOldRecords(ctx, keep)
-	moreIndex, indexErr := l.trimSummary(ctx, keep, (*writer).trimDirectory)
-	moreTallies, talliesErr := l.trimSummary(ctx, keep, (*writer).trimTallies)
+	moreIndex, indexErr := l.deleteOldIndex(ctx, keep)
+	moreTallies, talliesErr := l.deleteOldTallies(ctx, keep)
 	return more || moreIndex || moreTallies, errors.Join(err, indexErr, talliesErr)
 }
 
-// SummaryRetention returns the jobs that trim the search index and the statistics. The server runs them.
-func (l *Ledger) SummaryRetention(keep time.Duration) []job.Job {
-	newJob := func(name string, trim func(*writer, time.Time) (bool, error)) job.Job {
-		run := func(ctx context.Context) (bool, error) { return l.trimSummary(ctx, keep, trim) }
+// RecordRetention returns the work of ExpireRecords as jobs that can fail independently. The server runs them.
+func (l *Ledger) RecordRetention(keep time.Duration) []job.Job {
+	newJob := func(name string, expire func(context.Context, time.Duration) (bool, error)) job.Job {
+		run := func(ctx context.Context) (bool, error) { return expire(ctx, keep) }
 		return job.Job{Name: name, Interval: time.Minute, Paced: true, Run: run}
 	}
-	return []job.Job{newJob(job.IndexRetention, (*writer).trimDirectory), newJob(job.StatisticsRetention, (*writer).trimTallies)}
+	return []job.Job{
+		newJob(job.RecordRetention, l.deleteOldRecords),
+		newJob(job.IndexRetention, l.deleteOldIndex),
+		newJob(job.StatisticsRetention, l.deleteOldTallies),
+	}
 }
 
 func (l *Ledger) deleteOldRecords(ctx context.Context, keep time.Duration) (more bool, err error) {
@@ -66,8 +70,12 @@ func (l *Ledger) deleteOldRecords(ctx context.Context, keep time.Duration) (more
 	})
 }
 
-func (l *Ledger) trimSummary(ctx context.Context, keep time.Duration, trim func(*writer, time.Time) (bool, error)) (more bool, err error) {
-	return writeValue(ctx, l, "delete old rows", func(w *writer) (bool, error) { return trim(w, w.now.Add(-keep)) })
+func (l *Ledger) deleteOldIndex(ctx context.Context, keep time.Duration) (more bool, err error) {
+	return writeValue(ctx, l, "delete old rows", func(w *writer) (bool, error) { return w.trimDirectory(w.now.Add(-keep)) })
+}
+
+func (l *Ledger) deleteOldTallies(ctx context.Context, keep time.Duration) (more bool, err error) {
+	return writeValue(ctx, l, "delete old rows", func(w *writer) (bool, error) { return w.trimTallies(w.now.Add(-keep)) })
 }
 
 // runRetention applies job to one batch of notifications, and defers those whose retention period has not ended.

@@ -38,6 +38,12 @@ func MayHaveArrived(o notifier.Outcome) bool {
 	return true
 }
 
+// AttemptMayHaveArrived applies MayHaveArrived to an attempt of a timeline. It is false while the attempt has no outcome.
+func AttemptMayHaveArrived(a *notifier.AttemptView) bool {
+	var o notifier.Outcome
+	return o.UnmarshalText([]byte(a.Outcome)) == nil && MayHaveArrived(o)
+}
+
 // MayBeArriving reports whether an in-flight attempt may have reached the recipient.
 // This is possible once a claim-first attempt has a permit or a send-first attempt has
 // a lease.

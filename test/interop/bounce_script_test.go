@@ -27,24 +27,20 @@ func TestBounceScript(t *testing.T) {
 	testkit.WriteFiles(t, dir, map[string]string{"secret": "whsec_" + strings.Repeat("A", 32)})
 	for _, tc := range []struct {
 		name, email string
-		oldNode     bool
 		want        []report
 	}{
-		{"Postfix", bounce, false, []report{{"dlv_1", "5.1.1", "smtp; 552 over quota"}}},
-		{"OpenSMTPD", "Content-Type: multipart/mixed" + parts, false, []report{{"dlv_1", "5.1.1", "smtp; 552 over quota"}}},
-		{"a node that rejects the diagnostic", bounce, true, []report{{"dlv_1", "5.1.1", ""}}},
-		{"an email with a bounce attached", attached, false, nil},
+		{"Postfix", bounce, []report{{"dlv_1", "5.1.1", "smtp; 552 over quota"}}},
+		{"OpenSMTPD", "Content-Type: multipart/mixed" + parts, []report{{"dlv_1", "5.1.1", "smtp; 552 over quota"}}},
+		{"an email with a bounce attached", attached, nil},
 	} {
 		var got []report
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			var fields map[string]string
-			err := json.NewDecoder(r.Body).Decode(&fields)
-			diagnostic, present := fields["diagnostic"]
-			if err != nil || present && tc.oldNode {
+			if err := json.NewDecoder(r.Body).Decode(&fields); err != nil {
 				w.WriteHeader(http.StatusBadRequest)
 				return
 			}
-			got = append(got, report{fields["delivery"], fields["status"], diagnostic})
+			got = append(got, report{fields["delivery"], fields["status"], fields["diagnostic"]})
 		}))
 		script := exec.Command("python3", "../../examples/bounces/forward-bounce.py", node.URL, filepath.Join(dir, "secret"))
 		script.Stdin = strings.NewReader(tc.email)

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/notifier/notifier/delivery"
 	pacing "github.com/notifier/notifier/rates"
 	"github.com/notifier/notifier/redisscript"
 	"github.com/notifier/notifier/servertest"
@@ -29,11 +28,7 @@ func TestStores_ReportDeniedScripts(t *testing.T) {
 	if got, err := s.rates.Take(t.Context(), pacing.Pace{Key: "k", Every: time.Second}, 1); err != nil || got.N != 1 {
 		t.Errorf("got %+v, %v, want a slot of this node's share", got, err)
 	}
-	store, ok := s.shared.(delivery.Refuser)
-	if !ok {
-		t.Fatalf("a %T does not tell", s.shared)
-	}
-	refused := store.Refused()
+	refused := s.shared.Refused()
 	if len(refused) != 1 || !strings.Contains(refused[0], "rates/take.lua") || !strings.Contains(refused[0], "deploy/redis.conf") {
 		t.Errorf("got %q, want the script and what to do", refused)
 	}

@@ -40,6 +40,12 @@ func TestSend_BadResponses(t *testing.T) {
 			func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "<html>", http.StatusBadGateway) },
 			"returned 502 Bad Gateway and does not appear to be a notifier server; check -server",
 		},
+		"plain HTTP on a TLS port": {
+			func(w http.ResponseWriter, _ *http.Request) {
+				http.Error(w, "Client sent an HTTP request to an HTTPS server.", http.StatusBadRequest)
+			},
+			`returned 400 Bad Request: "Client sent an HTTP request to an HTTPS server."; check -server`,
+		},
 		"a proxy's body limit": {
 			func(w http.ResponseWriter, _ *http.Request) {
 				http.Error(w, "<html>", http.StatusRequestEntityTooLarge)

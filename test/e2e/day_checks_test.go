@@ -151,25 +151,21 @@ func (d *day) readNotifications() (all []notifier.Notification) {
 	defer closeLedger()
 	l := store.New(opened)
 	found := map[notifier.ID]*notifier.Notification{}
-	if l.Shared != nil {
-		byTenant := map[string][]notifier.ID{}
-		for _, m := range d.sent {
-			byTenant[m.tenant] = append(byTenant[m.tenant], m.id)
-		}
-		for tenant, ids := range byTenant {
-			for part := range slices.Chunk(ids, 500) {
-				batch, err := l.Shared.Notifications(d.t.Context(), tenant, part)
-				d.requireNoError(err)
-				maps.Copy(found, batch)
-			}
+	byTenant := map[string][]notifier.ID{}
+	for _, m := range d.sent {
+		byTenant[m.tenant] = append(byTenant[m.tenant], m.id)
+	}
+	for tenant, ids := range byTenant {
+		for part := range slices.Chunk(ids, 500) {
+			batch, err := l.Notifications(d.t.Context(), tenant, part)
+			d.requireNoError(err)
+			maps.Copy(found, batch)
 		}
 	}
 	for _, m := range d.sent {
 		n := found[m.id]
 		if n == nil {
-			var err error
-			n, err = l.Notification(d.t.Context(), m.tenant, m.id)
-			d.requireNoError(err)
+			d.t.Fatalf("the ledger lacks notification %s of tenant %s", m.id, m.tenant)
 		}
 		all = append(all, *n)
 	}

@@ -30,12 +30,18 @@ func Parse(address string) (*pgxpool.Config, error) {
 	if err != nil {
 		return parseConfig(address) // the driver also reads keyword=value pairs, and describes what is invalid
 	}
-	return Config(*u)
+	return parseURL(*u)
 }
 
-// Config is like Parse for a parsed URL.
-func Config(u serverurl.URL) (*pgxpool.Config, error) {
+// ParseApplicationURL is like Parse for a URL that an application's own driver also reads. Those drivers verify the
+// certificate if ssl is true, whereas libpq and Parse do not.
+func ParseApplicationURL(u serverurl.URL) (*pgxpool.Config, error) {
 	u.Query = maps.Clone(u.Query)
+	translateSSL(u.Query)
+	return parseURL(u)
+}
+
+func parseURL(u serverurl.URL) (*pgxpool.Config, error) {
 	translateSchema(u.Query)
 	translateDriverParams(u.Query)
 	return parseConfig(u.String())
@@ -62,18 +68,30 @@ func translateSchema(params url.Values) {
 	}
 }
 
-// translateDriverParams rewrites the parameters of other drivers for pgx. It never weakens TLS.
-func translateDriverParams(params url.Values) {
-	mode, ssl := params.Get("sslmode"), params.Get("ssl")
-	switch {
-	case params.Get("sslaccept") == "strict", mode == "" && (ssl == "true" || ssl == "1"):
+// translateSSL rewrites the parameter ssl as sslmode, unless that is set.
+func translateSSL(params url.Values) {
+	ssl := params.Get("ssl")
+	params.Del("ssl")
+	if params.Get("sslmode") != "" {
+		return
+	}
+	switch ssl {
+	case "", "false", "0":
+	case "true", "1":
 		params.Set("sslmode", "verify-full")
-	case mode == "no-verify":
-		params.Set("sslmode", "require")
-	case mode == "" && ssl != "" && ssl != "false" && ssl != "0":
+	default:
 		params.Set("sslmode", ssl) // asyncpg's name for sslmode
 	}
-	params.Del("ssl")
+}
+
+// translateDriverParams rewrites the parameters of other drivers for pgx. It never weakens TLS.
+func translateDriverParams(params url.Values) {
+	switch {
+	case params.Get("sslaccept") == "strict":
+		params.Set("sslmode", "verify-full")
+	case params.Get("sslmode") == "no-verify":
+		params.Set("sslmode", "require")
+	}
 	for _, name := range driverParams {
 		params.Del(name)
 	}

@@ -76,10 +76,23 @@ func TestTranslateDriverParams(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		translateSSL(params)
 		translateDriverParams(params)
 		if got := params.Encode(); got != want {
 			t.Errorf("%s: got %s, want %s", query, got, want)
 		}
+	}
+}
+
+// As in libpq, ssl=true requires TLS and accepts a self-signed certificate.
+func TestParse_SSLTrue(t *testing.T) {
+	t.Parallel()
+	cfg, err := Parse("postgres://db/notifier?ssl=true")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c := cfg.ConnConfig; c.TLSConfig == nil || !c.TLSConfig.InsecureSkipVerify || len(c.Fallbacks) > 0 {
+		t.Errorf("got TLS %+v and %d fallbacks, want TLS without verification and no fallback", c.TLSConfig, len(c.Fallbacks))
 	}
 }
 

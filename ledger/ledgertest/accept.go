@@ -111,7 +111,7 @@ var acceptRows = []row{
 			w.Errorf("got %+v, want a repeat", s)
 		}
 	}},
-	{"the sweep deletes only expired idempotency keys", func(w *world) {
+	{"housekeeping deletes only expired idempotency keys", func(w *world) {
 		var old []notifier.Intent
 		for i := range 250 {
 			old = append(old, w.newIntent(strconv.Itoa(i), sendFirst, 1))

@@ -327,3 +327,19 @@ func TestUnknownReasonsAndCauses_PassThrough(t *testing.T) {
 		t.Errorf("got the event %+v", e)
 	}
 }
+
+// An error quotes only the start of a plain-text response, and nothing of a proxy's HTML page.
+func TestParseResponse_QuotesPlainText(t *testing.T) {
+	long := strings.Repeat("x", 10*maxForeignDetail)
+	for contentType, want := range map[string]string{
+		"":                          long[:maxForeignDetail],
+		"text/plain; charset=utf-8": long[:maxForeignDetail],
+		"text/html":                 "",
+	} {
+		resp := &http.Response{StatusCode: http.StatusBadRequest, Header: http.Header{"Content-Type": {contentType}}}
+		_, err := parseResponse(resp, []byte(long))
+		if e, ok := errors.AsType[*Error](err); !ok || e.Detail != want {
+			t.Errorf("%q: got %v, want a detail of %d bytes", contentType, err, len(want))
+		}
+	}
+}

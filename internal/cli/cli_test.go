@@ -73,7 +73,7 @@ type testServer struct {
 	stop func() (code int, stderr string)
 }
 
-// serve starts the service from a configuration and waits for it to be ready.
+// serve starts the service from a configuration, with a new ledger if it has none, and waits for it to be ready.
 func (c *cli) serve(config string) testServer {
 	c.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -83,7 +83,7 @@ func (c *cli) serve(config string) testServer {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		code = execute(ctx, c.newProcess(out, &errs), []string{"serve", "-config", config})
+		code = execute(ctx, c.newProcess(out, &errs), []string{"serve", "-migrate", "-config", config})
 	}()
 	stop := func() (int, string) {
 		cancel()
@@ -272,7 +272,7 @@ func TestRun_CommonErrors(t *testing.T) {
 		"serve, several mistakes":        {[]string{"serve", "-config", filepath.Join(bad, "bad.yaml")}, 1, `more: run "notifier check -config`},
 		"serve, no account":              {[]string{"serve", "-config", filepath.Join(bad, "no-account.yaml")}, 1, "no account for webhook is configured; add one under channels.webhook"},
 		"serve, ledger in use":           {[]string{"serve", "-config", config}, 1, "stop that process, or use a separate ledger"},
-		"serve, ledger nowhere":          {[]string{"serve", "-config", copyConfig(t, dir, "sqlite:notifier.db", "sqlite:no/such/n.db")}, 1, "create the directory "},
+		"serve, ledger nowhere":          {[]string{"serve", "-migrate", "-config", copyConfig(t, dir, "sqlite:notifier.db", "sqlite:no/such/n.db")}, 1, "create the directory "},
 		"serve, port taken":              {[]string{"serve", "-config", portTaken}, 1, "address already in use: stop the other process, or set another listen.http"},
 
 		"simulate without a folder": {[]string{"simulate"}, 2, `set it to the directory created by "notifier init -simulated"`},

@@ -70,5 +70,5 @@ func (c command) serveDemo(ctx context.Context, p *process, args []string) error
 	if len(got) > 1 {
 		p.demo.LabURL = got[1]
 	}
-	return c.serve(ctx, p, []string{"-config", got[0]})
+	return c.serve(ctx, p, []string{"-migrate", "-config", got[0]})
 }

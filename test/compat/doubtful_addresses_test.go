@@ -135,5 +135,5 @@ func (o *opened) serveNewProject() {
 	must(o.T, err)
 	must(o.T, os.WriteFile(config, []byte(strings.Replace(string(b), ":8080", ":0", 1)), 0o600))
 	must(o.T, os.WriteFile(filepath.Join(dir, "smtp.secret"), []byte("smtp://"+o.provider.mail.Addr().String()), 0o600))
-	o.service = startServer(o.T, dir, nil)
+	o.service = startServer(o.T, dir, nil, "-migrate")
 }

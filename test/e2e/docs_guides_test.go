@@ -87,6 +87,7 @@ func followGuides(p *guideProject, outbox bool) {
 
 	// Like an installed package, this configuration has example types and shared templates.
 	p.paste("notifier init /etc/notifier")
+	p.paste("mv /etc/notifier/notifier.db /var/lib/notifier")
 	p.follow(goingLive, "", "## Rehearse")
 	followOutbox("### Rehearse with the relay", "\n##")
 	p.follow(goingLive, "## Rehearse", "\n## ")

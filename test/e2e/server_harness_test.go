@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -97,6 +98,9 @@ func (s *server) launch(addr string) {
 	}
 	defer out.Close()
 	command := append([]string{s.bin, "serve", "-config", filepath.Join(s.dir, "notifier.yaml")}, s.args...)
+	if s.cmd == nil && s.usesSQLite() {
+		command = append(command, "-migrate") // only the first start may create the ledger
+	}
 	if s.wrapper != "" {
 		command = append([]string{s.wrapper}, command...)
 	}
@@ -121,6 +125,18 @@ func (s *server) launch(addr string) {
 	s.mu.Lock()
 	s.cmd, s.exited = cmd, exited
 	s.mu.Unlock()
+}
+
+var ledgerSetting = regexp.MustCompile(`(?m)^ledger: .*`)
+
+func (s *server) usesSQLite() bool {
+	s.t.Helper()
+	config, err := os.ReadFile(filepath.Join(s.dir, "notifier.yaml"))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	setting := ledgerSetting.Find(config)
+	return setting == nil || bytes.Contains(setting, []byte("sqlite:"))
 }
 
 // kill sends SIGKILL and waits for the process to exit.

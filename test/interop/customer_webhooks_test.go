@@ -108,6 +108,7 @@ func TestCustomerWebhooks_InvalidInput(t *testing.T) {
 	const script = `cp -R examples/customer-webhooks/. "$PROJECT"
 cd "$PROJECT"
 for name in root webhook; do echo "whsec_$(openssl rand -base64 32)" >$name.secret; done
+notifier migrate
 notifier serve &
 fails_with() {
 	if out=$(python3 app.py "${@:2}" 2>&1) || [[ $out != *"$1"* ]]; then

@@ -64,6 +64,7 @@ END
 mkdir -p policies templates/hello
 echo '{order: send_first, expires_after: 1h, channels: [webhook]}' >policies/hello.yaml
 echo 'body: {hello: world}' >templates/hello/webhook.yaml
+notifier migrate
 notifier serve &
 notifier send -type hello -recipient Zoë -key hello-1 -to "webhook=$CUSTOMER"
 until [ "$(wc -l <events.log)" -ge 4 ]; do sleep 0.1; done`

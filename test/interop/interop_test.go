@@ -135,9 +135,9 @@ func startServiceWithOrder(t *testing.T, order notifier.Order, channel, account,
 }
 
 // startServer starts a server with the configuration in dir, and returns its URL and the rest of its output.
-func startServer(t *testing.T, dir, bin string, flags ...string) (url string, more *bufio.Reader) {
+func startServer(t *testing.T, dir, bin string) (url string, more *bufio.Reader) {
 	t.Helper()
-	more = startProgram(t, dir, bin, append([]string{"serve", "-config", filepath.Join(dir, "notifier.yaml")}, flags...)...)
+	more = startProgram(t, dir, bin, "serve", "-migrate", "-config", filepath.Join(dir, "notifier.yaml"))
 	return readServerURL(t, more), more
 }
 

@@ -51,6 +51,7 @@ listen: {http: "127.0.0.1:8080"}
 ledger: sqlite:notifier.db
 channels: {email: {main: {from: shop@example.com, allow_private: true, $ACCOUNT}}}
 END
+notifier migrate
 notifier serve &
 php "$EMAILS" "$EXAMPLE/NotifierTransport.php"
 while notifier list | grep -qE 'pending|sending'; do sleep 0.1; done`,

@@ -83,7 +83,7 @@ func sendThroughKill(t *testing.T, smtpAddr string) notifier.DeliveryState {
 		"templates/hello/email.yaml": "subject: \"For {{.name}}\"\ntext: " + strings.Repeat("This is one line of a long email. ", 500) + "\n",
 	})
 	bin := testkit.Binary(t, "faultpoint")
-	first := exec.CommandContext(t.Context(), bin, "serve", "-config", filepath.Join(dir, "notifier.yaml"))
+	first := exec.CommandContext(t.Context(), bin, "serve", "-migrate", "-config", filepath.Join(dir, "notifier.yaml"))
 	faults := t.TempDir()
 	first.Env = append(os.Environ(), "NOTIFIER_FAULT_DIR="+faults)
 	testkit.WriteFiles(t, faults, map[string]string{"user1.permit.before": "hold"})

@@ -97,7 +97,7 @@ func startTwoNodes(t *testing.T) (addrs [2]string) {
 		"templates/hello/webhook.yaml": "body: {text: \"{{.name}}\"}\n",
 	})
 	for i := range addrs {
-		url, _ := startServer(t, dir, testkit.Binary(t), "-migrate")
+		url, _ := startServer(t, dir, testkit.Binary(t))
 		addrs[i] = strings.TrimPrefix(url, "http://")
 	}
 	return addrs

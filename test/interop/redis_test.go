@@ -38,7 +38,7 @@ func TestRedis_OlderOnesAndOthers(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			url, _ := startServer(t, dir, bin, "-migrate")
+			url, _ := startServer(t, dir, bin)
 			var ready struct{ Degraded, Faults []string }
 			if status := requestJSON(t, http.MethodGet, url+"/readyz", "", "", &ready); status != http.StatusOK {
 				t.Fatalf("got %d, want 200", status)

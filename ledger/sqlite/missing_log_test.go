@@ -1,0 +1,113 @@
+package sqlite
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+// copyRunningLedger returns the files of a ledger that has accepted the notification late since it was opened.
+func copyRunningLedger(t *testing.T) (files ledgerFiles) {
+	t.Helper()
+	path := testkit.LedgerFile(t, Open)
+	l, err := Open(t.Context(), path)
+	requireNoError(t, err)
+	stored, err := l.Accept(t.Context(), []notifier.Intent{newIntent("late")})
+	requireNoError(t, err)
+	files.late = stored[0].ID
+	files.main = readFile(t, path)
+	files.wal = readFile(t, path+"-wal")
+	requireNoError(t, l.Close())
+	return files
+}
+
+func TestMissingLog_IsRejectedUntilTheLogIsBack(t *testing.T) {
+	t.Parallel()
+	files := copyRunningLedger(t)
+	path := writeTempFile(t, files.main)
+	const want = "copy.db-wal back"
+	if err := Backup(t.Context(), path, io.Discard); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("Backup: got %v, want %q", err, want)
+	}
+	for range 2 {
+		if got := files.describe(t, path); !strings.Contains(got, want) {
+			t.Errorf("Open: got %q, want %q", got, want)
+		}
+	}
+	requireNoError(t, os.WriteFile(path+"-wal", files.wal, 0o600))
+	requireNoError(t, Backup(t.Context(), path, io.Discard))
+	if got := files.describe(t, path); got != "late" {
+		t.Errorf("with the log, got %q, want the notification and no pause", got)
+	}
+}
+
+func TestMissingLog_RestoreNeedsTheAdvisedCommand(t *testing.T) {
+	t.Parallel()
+	files := copyRunningLedger(t)
+	path := files.crash(t)
+	if _, err := Restore(t.Context(), path, bytes.NewReader(files.main), nil); !errors.Is(err, errIncompleteCopy) {
+		t.Fatalf("got %v, want %v", err, errIncompleteCopy)
+	}
+	files.wantUnchanged(t, path)
+	_, advice, _ := strings.Cut(errIncompleteCopy.Error(), "sqlite3 FILE ")
+	mustRestore(t, path, withScript(t, files.main, strings.Trim(advice, "'")))
+	if got := files.describe(t, path); got != "ledger_rewound" {
+		t.Errorf("got %q, want only a pause", got)
+	}
+}
+
+// The sqlite3 shell and earlier releases copy a killed server's log to the main file, and remove the log.
+func TestMissingLog_AnotherProgramRemovedTheLog(t *testing.T) {
+	t.Parallel()
+	files := copyRunningLedger(t)
+	path := files.crash(t)
+	c, err := openConn(path, "")
+	requireNoError(t, err)
+	requireNoError(t, errors.Join(c.execScript(`SELECT * FROM meta`), c.close()))
+	if hasLog(path) {
+		t.Fatal("the log remains")
+	}
+	if got := files.describe(t, path); got != "late" {
+		t.Errorf("got %q, want the notification and no pause", got)
+	}
+}
+
+// Litestream and the sqlite3 shell's backup read through SQLite, and write a single file.
+func TestMissingLog_ConsistentCopyNeedsNoLog(t *testing.T) {
+	t.Parallel()
+	files := copyRunningLedger(t)
+	path := files.crash(t)
+	c, err := openConn(path, "")
+	requireNoError(t, err)
+	_, err = c.exec(`VACUUM INTO ?`, path+".copy")
+	requireNoError(t, errors.Join(err, c.close()))
+	if got := files.describe(t, path+".copy"); got != "late" {
+		t.Errorf("got %q, want the notification", got)
+	}
+}
+
+func TestMissingLog_CrashBeforeTheMarkIsRemoved(t *testing.T) {
+	t.Parallel()
+	files := copyRunningLedger(t)
+	path := files.crash(t)
+	c, err := openConn(path, "")
+	requireNoError(t, err)
+	requireNoError(t, setApplicationID(c, needsLogMark))
+	tryCheckpoint(c)
+	files.main = readFile(t, path)
+	files.wal = readFile(t, path+"-wal")
+	requireNoError(t, c.close())
+
+	path = files.crash(t)
+	for range 2 { // the second start finds no log
+		if got := files.describe(t, path); got != "late" {
+			t.Errorf("got %q, want the notification and no pause", got)
+		}
+	}
+}

@@ -79,7 +79,7 @@ func TestHelm_CheckHookSeesTheNewRelease(t *testing.T) {
 	}
 }
 
-const allFeatures = "--set=mode=postgres,postgres.secret=stores,relays.outbox.secret=relay,ingress.enabled=true,ingress.host=api.example," +
+const allFeatures = "--set=mode=postgres,postgres.secret=stores,relays.outbox.secret=relay,ingress.enabled=true,ingress.host=api.example,ingress.tlsSecret=tls," +
 	"ingress.adminHost=admin.example,serviceMonitor.enabled=true,serviceMonitor.secret=metrics"
 
 // selectObjects returns the names of the objects whose labels, as returned by labelsOf, match selector.

@@ -258,11 +258,39 @@ func TestHelm_InvalidValues(t *testing.T) {
 		"--set=relays.outbox.secret=a,config.tls.client_ca_file=ca.crt": "relays.outbox.server is required",
 		`--set-json=existingConfigMaps=[{"name": "a", "items": [{"key": "k", "path": "policies/hello.yaml"}]}]`: "used twice",
 		`--set-json=existingConfigMaps=[{"name": "a", "items": [{"key": "k", "path": "notifier.yaml"}]}]`:       "notifier.yaml",
-		"--set=restored=20260101": "restored",
+		"--set=restored=20260101":                             "restored",
+		"--set=ingress.enabled=true,ingress.host=api.example": "set ingress.tlsSecret, or ingress.externalTLS",
 	} {
 		out, err := exec.CommandContext(t.Context(), installedPath(t, "helm"), helmArgs("template", flag)...).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("%s: got %v, %s; want an error with %q", flag, err, out, want)
 		}
+	}
+}
+
+func TestHelm_ExternalTLSNeedsNoSecret(t *testing.T) {
+	t.Parallel()
+	release := renderChart(t, "--set=ingress.enabled=true,ingress.host=api.example,ingress.externalTLS=true")
+	if rules := release["Ingress/notifier"].Spec.Rules; len(rules) != 1 {
+		t.Errorf("got the rules %v, want one", rules)
+	}
+}
+
+func TestHelm_OnlyAnInstallationCreatesTheLedger(t *testing.T) {
+	t.Parallel()
+	for flags, want := range map[string]bool{
+		"":                                      true,
+		"--is-upgrade":                          false,
+		"--is-upgrade --set=sqlite.create=null": false, // the values of an earlier chart
+		"--is-upgrade --set=sqlite.create=true": true,
+	} {
+		args := renderChart(t, strings.Fields(flags)...)["StatefulSet/notifier"].Spec.Template.Spec.Containers[0].Args
+		if got := slices.Contains(args, "-migrate"); got != want {
+			t.Errorf("%q: got the arguments %q, want -migrate: %t", flags, args, want)
+		}
+	}
+	release := renderChart(t, "--set=mode=postgres,postgres.secret=stores")
+	if args := release["Deployment/notifier"].Spec.Template.Spec.Containers[0].Args; slices.Contains(args, "-migrate") {
+		t.Errorf("got the arguments %q, want only the job to migrate Postgres", args)
 	}
 }

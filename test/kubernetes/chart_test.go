@@ -21,7 +21,7 @@ const (
 	chart    = root + "/deploy/helm/notifier"
 	postgres = "--set=mode=postgres,postgres.secret=stores"
 	// extras enables the optional objects, except the ServiceMonitors, which need the Prometheus Operator.
-	extras = "--set=relays.outbox.secret=relay,ingress.enabled=true,ingress.host=api.example,ingress.adminHost=admin.example"
+	extras = "--set=relays.outbox.secret=relay,ingress.enabled=true,ingress.host=api.example,ingress.adminHost=admin.example,ingress.tlsSecret=tls"
 
 	serverPods = "--selector=app.kubernetes.io/name=notifier"
 	serverArgs = "{.spec.template.spec.containers[0].args}"
@@ -39,6 +39,7 @@ func TestChart(t *testing.T) {
 		"as with Helm 3":    func(r *release) { testSQLite(r, previous, "--server-side=false") },
 		"previous postgres": func(r *release) { testPostgres(r, previous) },
 		"removed values":    func(r *release) { testRemovedValues(r, previous) },
+		"plain Ingress":     func(r *release) { testPlainIngress(r, previous) },
 		"restore commands":  testRestoreCommands,
 		"volume size":       testVolumeSize,
 		"anti-affinity":     testAntiAffinity,
@@ -130,6 +131,13 @@ func testRemovedValues(r *release, previous string) {
 	}
 	r.upgrade("--set-string=image.tag=3")
 	r.check("deployment/notifier", "{.status.updatedReplicas}", "3")
+}
+
+// The chart of 0.21.0 allowed an Ingress without TLS.
+func testPlainIngress(r *release, previous string) {
+	r.install(previous+"/deploy/helm/notifier", "--set=ingress.enabled=true,ingress.host=api.example")
+	r.rejectUpgrade("set ingress.tlsSecret")
+	r.upgrade("--set=ingress.externalTLS=true")
 }
 
 func testVolumeSize(r *release) {

@@ -86,6 +86,16 @@ systemctl start notifier
 within 30 ready
 notifier status -key second | grep sent
 
+step 'it waits for a missing ledger, which an upgrade does not replace'
+systemctl stop notifier
+mv /var/lib/notifier /var/lib/unmounted
+dpkg --install ./*.deb
+within 20 sh -c 'journalctl --no-pager -u notifier | grep -q "notifier.db does not exist"'
+test ! -e /var/lib/notifier/notifier.db
+mv /var/lib/unmounted/notifier.db* /var/lib/notifier
+within 30 ready
+notifier status -key second | grep sent
+
 step 'a mistake in the configuration leaves it failed, and the log says which'
 cp -a "$config" /tmp/good.yaml
 echo 'listn: {}' >>"$config"

@@ -242,7 +242,7 @@ func TestRun_CommonErrors(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "notifier.yaml")
 	testkit.WriteFiles(t, filepath.Dir(empty), map[string]string{"notifier.yaml": "{}\n"})
 	portTaken := copyConfig(t, dir, `http: "127.0.0.1:0"`, `http: "`+taken+`"`)
-	// A start that creates its ledger logs that before the error.
+	// The copied configurations use this ledger.
 	existing, err := sqlite.Open(t.Context(), filepath.Join(dir, "other.db"))
 	if err != nil {
 		t.Fatal(err)

@@ -179,7 +179,7 @@ func TestBackup_DamagedFilesAreRejected(t *testing.T) {
 	postgres := nodeFolder(t, live.dir, servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).URL())
 	for name, tc := range map[string]struct{ content, want string }{
 		"empty":                      {"", "is empty"},
-		"a copy without its log":     {string(withoutLog), "is empty"},
+		"a copy without its log":     {string(withoutLog), "lacks its write-ahead log"},
 		"one byte":                   {backup[:1], "truncated"},
 		"without its last bytes":     {backup[:len(backup)-3000], "truncated"},
 		"without its last page":      {backup[:len(backup)-page], "truncated"},

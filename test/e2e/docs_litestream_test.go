@@ -26,8 +26,6 @@ func TestBackupPage_Litestream(t *testing.T) {
 			t.Fatalf("got the pauses %q, want %d", list, wantPauses)
 		}
 	}
-	r.startNode() // creates the ledger
-	r.stopNode()
 	start(0)
 	for _, name := range []string{"ann", "bob"} {
 		r.sendOnce(name)

@@ -111,6 +111,29 @@ func TestUpgrade_RollBackSQLite(t *testing.T) {
 	}
 }
 
+// Each release continues from a ledger that the other was killed on, or stopped after such a kill, without a pause.
+func TestUpgrade_AlternateAfterKills(t *testing.T) {
+	sim := startProviders(t)
+	previous, current := previousBinary(t), testkit.Binary(t)
+	s := newServer(t, previous, writeInstallation(t, sim, 0, upgradePolicies()))
+	u := upgrade{sim: sim}
+	for i, run := range []struct {
+		bin string
+		end func()
+	}{{previous, s.kill}, {current, s.kill}, {previous, s.stop}, {current, s.stop}} {
+		s.bin = run.bin
+		s.start()
+		if pauses := activePauses(t, s); len(pauses) != 0 {
+			t.Fatalf("start %d: got the pauses %v, want none", i, pauses)
+		}
+		s.awaitFinished([]string{s.mustSend(u.message("claim_first", 10+i, 0), false)})
+		run.end()
+	}
+	if got := len(sim.Effects()); got != 4 {
+		t.Errorf("got %d provider requests, want 4", got)
+	}
+}
+
 // restartWithBinary checks a node's configuration with bin, and restarts the node with it.
 func restartWithBinary(s *server, bin string) {
 	s.t.Helper()

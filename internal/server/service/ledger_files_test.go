@@ -162,6 +162,37 @@ func TestMissingLedger_EachWALIsKept(t *testing.T) {
 	})
 }
 
+func TestMissingLedger_WALThatCannotBeKeptPreventsCreation(t *testing.T) {
+	t.Parallel()
+	// The name leaves no room for a timestamp, so the link fails as on a file system without hard links.
+	path := filepath.Join(t.TempDir(), strings.Repeat("n", 240))
+	if err := os.WriteFile(path+"-wal", []byte("commits"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	log := slog.New(slog.DiscardHandler)
+	if _, err := CreateLedger(t.Context(), path, log); err == nil || !strings.Contains(err.Error(), "move that file away") {
+		t.Fatalf("got %v, want advice", err)
+	}
+	if err := os.Rename(path+"-wal", path+".old"); err != nil {
+		t.Fatal(err)
+	}
+	if created, err := CreateLedger(t.Context(), path, log); !created {
+		t.Errorf("without the log, got %v, want a new ledger", err)
+	}
+}
+
+// A file without tables is a failed backup, or an earlier release's new ledger without its log.
+func TestEmptyLedger_IsRejected(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{0, 4096} {
+		e := &embeddedLedger{t: t, configured: filepath.Join(t.TempDir(), "notifier.db")}
+		e.must(os.WriteFile(e.configured, make([]byte, size), 0o600))
+		if _, err := e.open(); err == nil || !strings.Contains(err.Error(), "is empty") {
+			t.Errorf("%d bytes: got %v, want the file rejected as empty", size, err)
+		}
+	}
+}
+
 func TestMissingLedger_CrashKeepsNoFile(t *testing.T) {
 	t.Parallel()
 	withEmbeddedLedgers(t, func(_ *testing.T, e *embeddedLedger) {

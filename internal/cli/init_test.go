@@ -136,7 +136,7 @@ func TestInit_SimulatedKeepsExistingCredentials(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, entry := range entries {
-		if entry.IsDir() {
+		if entry.IsDir() || strings.HasPrefix(entry.Name(), initialLedger) { // see TestInit_KeepsAnExistingLedger
 			continue
 		}
 		dir, name := t.TempDir(), entry.Name()

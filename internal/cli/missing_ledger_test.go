@@ -41,6 +41,16 @@ func TestInit_CreatesTheLedger(t *testing.T) {
 	}
 }
 
+func TestInit_KeepsAnExistingLedger(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	testkit.WriteFiles(t, dir, map[string]string{initialLedger: "mine"})
+	newCLI(t, nil).mustRun("init", dir)
+	if got, err := os.ReadFile(filepath.Join(dir, initialLedger)); string(got) != "mine" {
+		t.Errorf("the ledger has %.20q, %v; want it unchanged", got, err)
+	}
+}
+
 func TestServe_MissingLedger(t *testing.T) {
 	t.Parallel()
 	config, ledger := newProjectOnTakenPort(t, "-simulated")

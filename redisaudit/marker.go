@@ -58,11 +58,12 @@ func (a *Audit) Intact(ctx context.Context) (bool, error) {
 			continue
 		}
 		a.missed[key] = id
+		a.runs.stored = "" // that key may be lost too
 	}
 	return len(a.missed) == 0, nil
 }
 
-// Filled records that the data missing at the last Intact has been restored. If data
+// Filled records that the data missing at the last Intact or Restarted has been restored. If data
 // was lost again meanwhile, the next Intact still returns false.
 func (a *Audit) Filled(ctx context.Context) error {
 	a.mu.Lock()
@@ -78,14 +79,14 @@ func (a *Audit) Filled(ctx context.Context) error {
 		}
 		delete(a.missed, key)
 	}
-	return nil
+	return a.storeReportedRuns(ctx)
 }
 
 // Lost returns the remaining lifetime of the record of a data loss, or zero if there is none. If lasts is positive,
 // Lost first writes a record with that lifetime. Write the record before calling Filled, so that every process that
 // sees the restored data also sees the record. If another data loss erases the record, Intact detects that loss.
 func (a *Audit) Lost(ctx context.Context, lasts time.Duration) (time.Duration, error) {
-	reply, err := a.run.Run(ctx, lostScript, []string{"{" + a.ledger + "}:lost"}, max(lasts, 0).Milliseconds())
+	reply, err := a.run.Run(ctx, lostScript, []string{a.key("lost")}, max(lasts, 0).Milliseconds())
 	if err != nil {
 		return 0, fmt.Errorf("record data loss: %w", err)
 	}
@@ -97,7 +98,7 @@ func (a *Audit) Lost(ctx context.Context, lasts time.Duration) (time.Duration, e
 // fails, that value is another process's position. If the new position is empty, Mark only reads, and returns "" if
 // none is stored. The value never expires, so a restored backup is detected regardless of its age.
 func (a *Audit) Mark(ctx context.Context, was, is string) (string, error) {
-	reply, err := a.run.Run(ctx, markScript, []string{"{" + a.ledger + "}:mark"}, was, is)
+	reply, err := a.run.Run(ctx, markScript, []string{a.key("mark")}, was, is)
 	if err != nil {
 		return "", fmt.Errorf("store the marker that detects lost ledger commits: %w", err)
 	}

@@ -2,6 +2,7 @@ package delivery_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -282,6 +283,28 @@ func TestRewound_HoldsSuppressedDeliveries(t *testing.T) {
 					t.Errorf("without a removal: got %s, want suppressed", d.State)
 				}
 			})
+		})
+	}
+}
+
+// Only a ledger_rewound pause is subject to the check for another copy.
+func TestCheckResume(t *testing.T) {
+	t.Parallel()
+	for _, cause := range []notifier.PauseCause{notifier.PauseRewound, notifier.PauseOperator} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSharedStore()
+			w := newWorld(t, s.installInto, (&markedLedger{}).installInto) // whose marks all count as another copy's
+			id := w.pause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: cause}).ID
+			err := delivery.CheckResume(t.Context(), w.engine, id)
+			problem, ok := errors.AsType[*notifier.Error](err)
+			conflict := ok && problem.Code == notifier.CodeStateConflict
+			if conflict != (cause == notifier.PauseRewound) || !conflict && err != nil {
+				t.Errorf("%s: got %v", cause, err)
+			}
+			w.resume(id)
+			if err := delivery.CheckResume(t.Context(), w.engine, id); err != nil {
+				t.Errorf("%s, once it has ended: got %v", cause, err)
+			}
 		})
 	}
 }

@@ -132,6 +132,8 @@ func (s *sharedStore) Mark(_ context.Context, was, is string) (string, error) {
 	return s.kept, nil
 }
 
+func (*sharedStore) Restarted(context.Context) (bool, error) { return false, nil }
+
 func (*sharedStore) Refused() []string { return nil }
 
 type sharedClaims struct{ *sharedStore }

@@ -23,9 +23,13 @@ type Marker interface {
 	//
 	// known is true if the ledger still contains that commit, or if a ledger_rewound pause
 	// has been resumed since. In that case Mark also returns the mark to store for the next
-	// check. The mark changes only if this process has made another commit. known is also
+	// check. The mark changes only if this process has made another commit or a successful Probe. known is also
 	// false if the ledger finds that it has lost a later commit of this process.
 	Mark(ctx context.Context, was string) (is string, known bool, err error)
+	// Standing returns the ledger's state in relation to its marks, without issuing one.
+	Standing(ctx context.Context, was string) (MarkStanding, error)
+	// NewestAcceptedAt returns when the newest notification was accepted, or zero if there is none.
+	NewestAcceptedAt(ctx context.Context) (time.Time, error)
 	// Used reports whether the ledger retains any accepted notification.
 	Used(ctx context.Context) (bool, error)
 	// Changes returns the number of database restarts and failovers detected. After each
@@ -33,4 +37,16 @@ type Marker interface {
 	// lost commits and passes the new count to Trust.
 	Changes() int64
 	Trust(changes int64)
+}
+
+// MarkStanding shows whether a ledger may be a restored backup or a copy.
+type MarkStanding struct {
+	// Loaded is true if the ledger was loaded from a dump, and has issued no mark since.
+	Loaded bool
+	// LacksMark is true if the ledger does not recognize the given mark.
+	LacksMark bool
+	// IssuedMark is true if the given mark is one of the last few that this ledger issued.
+	IssuedMark bool
+	// Paused is true if a ledger_rewound pause is active.
+	Paused bool
 }

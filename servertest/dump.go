@@ -1,6 +1,7 @@
 package servertest
 
 import (
+	"bytes"
 	"fmt"
 	"os/exec"
 )
@@ -16,4 +17,18 @@ func (p *Postgres) Dump(database string) ([]byte, error) {
 		return nil, reportError(p.tb, fmt.Errorf("dump Postgres: %w\n%s", err, out))
 	}
 	return []byte(out), nil
+}
+
+// LoadDump runs the result of Dump in the empty database at a URL.
+func (p *Postgres) LoadDump(database string, dump []byte) error {
+	binary, err := findProgram("psql")
+	if err != nil {
+		return reportError(p.tb, err)
+	}
+	cmd := exec.Command(binary, "--no-psqlrc", "--quiet", "--set", "ON_ERROR_STOP=1", "--dbname", database)
+	cmd.Stdin = bytes.NewReader(dump)
+	if out, err := combinedOutput(cmd); err != nil {
+		return reportError(p.tb, fmt.Errorf("load a dump: %w\n%s", err, out))
+	}
+	return nil
 }

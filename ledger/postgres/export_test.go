@@ -1,6 +1,10 @@
 package postgres
 
-import "context"
+import (
+	"context"
+	"fmt"
+	"strings"
+)
 
 // OpenWithPoolsOf is like Open, but uses the connections of owner, and none of its other state. Close only owner.
 func OpenWithPoolsOf(ctx context.Context, owner *Ledger, options ...Option) (*Ledger, error) {
@@ -19,4 +23,11 @@ func reusePool(p *pool) *pool {
 		p.conns.Reset()
 	}
 	return wrapPool(p.conns, p.pooler)
+}
+
+// TokenCheckSQL selects the token that a transaction writes with the random bits $1, and whether a row with that token and
+// xmin counts as loaded from a dump.
+func TokenCheckSQL(transaction int64, xmin uint32) string {
+	token := strings.NewReplacer("$5", "$1", "pg_current_xact_id()", fmt.Sprintf("'%d'::xid8", transaction)).Replace(newTokenSQL)
+	return fmt.Sprintf(`SELECT m.recent[1], %s FROM (SELECT ARRAY[%s] AS recent, '%d'::xid AS xmin) m`, isLoadedSQL, token, xmin)
 }

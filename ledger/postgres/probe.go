@@ -30,6 +30,8 @@ func (l *Ledger) Probe(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("check that the ledger is writable: %w", err)
 	}
+	// Other copies of the ledger take changing marks as a sign that this one is running, even while it is idle.
+	l.lastMark.set(mark{}, 0)
 	return nil
 }
 

@@ -77,15 +77,22 @@ func TestClaim_FailedWritesAreRetried(t *testing.T) {
 }
 
 type fakeServer struct {
-	intact bool
-	lost   time.Duration
-	mark   string
+	intact    bool
+	lost      time.Duration
+	mark      string
+	restarted bool
 }
 
-func (*fakeServer) Audit(context.Context) ([]string, error) { return nil, nil }
-func (*fakeServer) Refused() []string                       { return nil }
-func (s *fakeServer) Intact(context.Context) (bool, error)  { return s.intact, nil }
-func (s *fakeServer) Filled(context.Context) error          { s.intact = true; return nil }
+func (*fakeServer) Audit(context.Context) ([]string, error)   { return nil, nil }
+func (*fakeServer) Refused() []string                         { return nil }
+func (s *fakeServer) Intact(context.Context) (bool, error)    { return s.intact, nil }
+func (s *fakeServer) Restarted(context.Context) (bool, error) { return s.restarted, nil }
+
+func (s *fakeServer) Filled(context.Context) error {
+	s.intact = true
+	s.restarted = false
+	return nil
+}
 
 func (s *fakeServer) Lost(_ context.Context, ttl time.Duration) (time.Duration, error) {
 	s.lost = max(s.lost, ttl)
@@ -133,6 +140,28 @@ func TestMonitor_RebuildsCapsAfterDataLoss(t *testing.T) {
 			t.Error("data loss is reported after all tombstones would have expired")
 		}
 	})
+}
+
+func TestMonitor_RebuildsCapsAfterARestart(t *testing.T) {
+	t.Parallel()
+	for _, restarted := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f, server := enginetest.New(t, sqlite.Open), &fakeServer{intact: true, restarted: restarted}
+			f.Unknown("fills-the-cap")
+			c := NewClient(claims.NewMemory(), caps.NewMemory(), false, f.Log)
+			m := NewMonitor(c, server, f.Ledger, RewindPause{})
+			m.Retention.Extend(f.Rules().Policies)
+			enginetest.Must(t, m.Start(t.Context()))
+
+			if diff := cmp.Diff(Status{}, m.Status()); diff != "" || server.restarted || server.lost != 0 {
+				t.Errorf("restarted %t: got server %+v and status (-want +got):\n%s", restarted, server, diff)
+			}
+			units := c.NewCapUnits(f.Lease("over-the-cap"), validForAnHour())
+			if got, err := units.Spend(t.Context()); err != nil || got.Granted == restarted {
+				t.Errorf("restarted %t: got %+v, %v; want a denial only after a rebuild", restarted, got, err)
+			}
+		})
+	}
 }
 
 func TestRewindDetector(t *testing.T) {

@@ -5,12 +5,12 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/engine/enginetest"
 )
 
 // rewoundLedger has lost every mark. Like Postgres, it grants no leases until its latest restart is trusted.
 type rewoundLedger struct {
-	ledger.Marker
+	enginetest.Shared
 	restarts, trusted int64
 }
 

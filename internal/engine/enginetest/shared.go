@@ -6,6 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/ledger"
 )
 
 // Shared makes a single-process ledger a [store.Shared] that has the local clock, loses no commits and sees no other
@@ -26,6 +27,14 @@ func (Shared) ReadClock(context.Context) (time.Time, error) { return time.Now(),
 
 // Mark recognizes every mark.
 func (Shared) Mark(_ context.Context, was string) (string, bool, error) { return was, true, nil }
+
+// Standing reports a ledger in normal service.
+func (Shared) Standing(context.Context, string) (ledger.MarkStanding, error) {
+	return ledger.MarkStanding{}, nil
+}
+
+// NewestAcceptedAt reports an empty ledger.
+func (Shared) NewestAcceptedAt(context.Context) (time.Time, error) { return time.Time{}, nil }
 
 // Used reports an empty ledger.
 func (Shared) Used(context.Context) (bool, error) { return false, nil }

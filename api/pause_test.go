@@ -21,6 +21,8 @@ type fakePauser struct {
 	list    []notifier.Pause
 	err     error
 	by, why string // of the last Resume
+	// conflict is the result of CheckResume.
+	conflict error
 	// ended is the result of PausesEnded, and since is its last argument.
 	ended []notifier.Pause
 	since time.Time
@@ -40,6 +42,8 @@ func (b *fakePauser) Pause(_ context.Context, p notifier.Pause) (notifier.Pause,
 	b.list = append(b.list, p)
 	return p, nil
 }
+
+func (b *fakePauser) CheckResume(context.Context, string) error { return b.conflict }
 
 func (b *fakePauser) Resume(_ context.Context, id, by, why string) (notifier.Pause, error) {
 	b.by, b.why = by, why
@@ -108,6 +112,22 @@ func TestPauses_CreateListResume(t *testing.T) {
 	if fake.by != "loopback" || fake.why != "all is well" {
 		t.Errorf("resumed by %q because %q", fake.by, fake.why)
 	}
+}
+
+func TestPauses_ResumeByForce(t *testing.T) {
+	t.Parallel()
+	s, b := newPauseAPI()
+	b.list = []notifier.Pause{{ID: "pau_1", Cause: notifier.PauseRewound}}
+	b.conflict = &notifier.Error{Code: notifier.CodeStateConflict, Field: "force", Message: "another copy is running"}
+	for _, query := range []string{"", "?force=false"} {
+		wantProblem(t, s.doRequest("DELETE", "/v1/pauses/pau_1"+query, ""), 409, notifier.CodeStateConflict, "force")
+	}
+	wantProblem(t, s.doRequest("DELETE", "/v1/pauses/pau_1?force=perhaps", ""), 400, notifier.CodeInvalid, "force")
+	if b.by != "" {
+		t.Fatal("a rejected request ended the pause")
+	}
+	w := s.doRequest("DELETE", "/v1/pauses/pau_1?force=true", "")
+	mustDecodePause(t, w.Code, w.Body.Bytes())
 }
 
 func TestPauses_Ended(t *testing.T) {

@@ -37,6 +37,7 @@ type fake struct {
 	toSettle      []notifier.ToSettle
 	accounts      []notifier.AccountView
 	pauses        []notifier.Pause
+	resumeErr     error
 	suppressions  []notifier.Suppression
 	fanouts       []fanout.Fanout
 	degraded      []string
@@ -200,6 +201,8 @@ func (f *fake) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error
 	f.pauses = append(f.pauses, p)
 	return p, nil
 }
+
+func (f *fake) CheckResume(context.Context, string) error { return f.resumeErr }
 
 func (f *fake) Resume(_ context.Context, id, by, why string) (notifier.Pause, error) {
 	f.record("resume " + id + " by " + by + ": " + why)

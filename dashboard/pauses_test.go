@@ -169,3 +169,17 @@ func TestPauses_AdviceAfterRestore(t *testing.T) {
 	signInToFake(t, f, calls.Key{}).get(t, "/pauses").wantText(t, http.StatusOK,
 		"Before you resume, repeat recent opt-outs, cancellations and requests, and check which messages were sent.")
 }
+
+// The form offers to force a resume only after a conflict.
+func TestPauses_ResumeByForce(t *testing.T) {
+	t.Parallel()
+	f := newIncidentFake(t, time.Now())
+	f.pauses = []notifier.Pause{{ID: "pau_1", Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, Since: time.Now()}}
+	f.resumeErr = &notifier.Error{Code: notifier.CodeStateConflict, Field: "force", Message: "another copy of this ledger is running"}
+	s := newSite(f.config())
+	if strings.Contains(s.get(t, "/pauses").Body.String(), `name="force"`) {
+		t.Error("the form offers force before any conflict")
+	}
+	s.submitForm(t, "/pauses", "resume pau_1", nil).wantText(t, http.StatusConflict, "copy of this ledger is running", "this is production")
+	s.submitForm(t, "/pauses", "resume pau_1", url.Values{"force": {"yes"}}).wantText(t, http.StatusOK, "Resumed")
+}

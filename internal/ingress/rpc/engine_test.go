@@ -50,6 +50,10 @@ func (e engineBackend) Replay(req notifier.Request, ifNew error) (notifier.Accep
 	return delivery.Replay(e.Engine, req, ifNew)
 }
 
+func (e engineBackend) CheckResume(ctx context.Context, id string) error {
+	return delivery.CheckResume(ctx, e.Engine, id)
+}
+
 func (e engineBackend) HasTenant(ctx context.Context, tenant string) (bool, error) {
 	return delivery.HasTenant(ctx, e.Engine, tenant)
 }

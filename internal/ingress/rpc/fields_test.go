@@ -128,6 +128,11 @@ func (f *recordingBackend) Pause(_ context.Context, p notifier.Pause) (notifier.
 	return newPopulated[notifier.Pause](), nil
 }
 
+func (f *recordingBackend) CheckResume(_ context.Context, id string) error {
+	f.recordArguments(id)
+	return nil
+}
+
 func (f *recordingBackend) Resume(_ context.Context, id, by, why string) (notifier.Pause, error) {
 	f.recordArguments(id, by, why)
 	return newPopulated[notifier.Pause](), nil
@@ -241,6 +246,7 @@ var fullSteps = []step{
 	{http: "GET /v1/pauses?ended=true", rpc: "ListPauses", in: `{"ended": true}`},
 	{http: "POST /v1/pauses", rpc: "Pause", body: `{"type": "t", "channel": "sms", "account": "a", "tenant": "shop", "until": "2199-01-01T00:00:00Z", "why": "w"}`},
 	{http: "DELETE /v1/pauses/pau_x?why=w", rpc: "Resume", in: `{"id": "pau_x", "why": "w"}`},
+	{http: "DELETE /v1/pauses/pau_x?force=true", rpc: "Resume", in: `{"id": "pau_x", "force": true}`},
 	{http: "GET /v1/suppressions?address=a&channel=sms&type=t&cause=stop&limit=1&cursor=sup_x", rpc: "ListSuppressions",
 		in: `{"address": "a", "channel": "sms", "type": "t", "cause": "stop", "limit": 1, "cursor": "sup_x"}`},
 	{http: "GET /v1/suppressions?recipient=r&ended=true", rpc: "ListSuppressions", in: `{"recipient": "r", "ended": true}`},

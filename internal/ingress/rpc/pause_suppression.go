@@ -33,7 +33,7 @@ func (s *notifierService) Pause(ctx context.Context, in *notifierv1.PauseRequest
 
 // Resume ends a pause.
 func (s *notifierService) Resume(ctx context.Context, in *notifierv1.ResumeRequest) (*notifierv1.ResumeResponse, error) {
-	ended, err := s.svc.Resume(ctx, callerOf(ctx), in.Id, in.Why)
+	ended, err := s.svc.Resume(ctx, callerOf(ctx), in.Id, in.Why, in.Force)
 	if err != nil {
 		return nil, err
 	}

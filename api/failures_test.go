@@ -42,6 +42,19 @@ func TestFailedRequests_AreCounted(t *testing.T) {
 	s.doRequest("GET", "/readyz", "")
 	s.doRequest("GET", "/v1/notifications?key=k", "")
 
+	got := s.countFailures(t)
+	want := map[string]float64{
+		"http ledger_unavailable": 1, "http internal": 1, "item ledger_unavailable": 2,
+		"receipt ledger_unavailable": 1, "unsubscribe ledger_unavailable": 1,
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("failed requests (-want +got):\n%s", diff)
+	}
+}
+
+// countFailures returns the counts of failed requests, by source and error code.
+func (s *testAPI) countFailures(t *testing.T) map[string]float64 {
+	t.Helper()
 	families, err := s.reg.Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -54,11 +67,5 @@ func TestFailedRequests_AreCounted(t *testing.T) {
 			}
 		}
 	}
-	want := map[string]float64{
-		"http ledger_unavailable": 1, "http internal": 1, "item ledger_unavailable": 2,
-		"receipt ledger_unavailable": 1, "unsubscribe ledger_unavailable": 1,
-	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("failed requests (-want +got):\n%s", diff)
-	}
+	return got
 }

@@ -66,14 +66,21 @@ const freshPolicy = "order: send_first\nexpires_after: 1h\nchannels: [{channel: 
 func startReloadServer(t *testing.T) (*server, *simulate.Server) {
 	t.Helper()
 	sim := startProviders(t)
+	s := newReloadServer(t, sim)
+	s.start()
+	return s, sim
+}
+
+// newReloadServer returns an unstarted server with the type "note", and the API keys "stays" and "goes".
+func newReloadServer(t *testing.T, sim *simulate.Server) *server {
+	t.Helper()
 	s := newServer(t, testkit.Binary(t), writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))
 	key := func(name string) string {
 		return fmt.Sprintf("  - {name: %s, tenant: shop, scopes: [send, read, operate], sha256: %s}\n", name, testkit.HashKey(name))
 	}
 	s.replaceInFile(t, configName, "\nledger:", "\napi_keys:\n"+key("stays")+key("goes")+"ledger:")
 	s.client = clientWithKey("stays")
-	s.start()
-	return s, sim
+	return s
 }
 
 func TestReload_WarnsOfRenamedType(t *testing.T) {
@@ -144,7 +151,7 @@ func awaitEffect(t *testing.T, sim *simulate.Server, m message) {
 	})
 }
 
-// A reload with any error is rejected entirely. Each error is logged with its location, and the
+// A reload with any error is rejected, except for its API keys. Each error is logged with its location, and the
 // previous configuration stays active.
 func TestReload_RejectsErrors(t *testing.T) {
 	t.Parallel()

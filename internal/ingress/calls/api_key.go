@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -44,6 +45,11 @@ type Key struct {
 	// TenantOnly confines the operate scope to Tenant: the key creates and ends only that
 	// tenant's pauses, and needs the metrics scope to read metrics.
 	TenantOnly bool `yaml:"tenant_only"`
+}
+
+// CanEndAnyPause reports whether the key can end a pause of all tenants and types, such as the one after a restore.
+func (k Key) CanEndAnyPause() bool {
+	return slices.Contains(k.Scopes, ScopeOperate) && !k.TenantOnly && request.MatchType(k.Types, "")
 }
 
 // Problems validates the key and returns one *notifier.Error per invalid field. A key with a

@@ -21,6 +21,9 @@ type Project struct {
 	Templates *templates.Set
 	// Problems holds all errors and warnings.
 	Problems []strictyaml.Problem
+
+	// loadedTenants holds the tenants of the last complete load. It is nil unless WithKeysOf returned the project.
+	loadedTenants []string
 }
 
 // Sources specifies the files of a project.

@@ -1,0 +1,65 @@
+package e2e
+
+import (
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+// A typo in a policy does not keep a replaced API key or its dashboard session valid.
+func TestReload_FailureStillAppliesAPIKeys(t *testing.T) {
+	t.Parallel()
+	for _, trigger := range []string{"SIGHUP", "watch"} {
+		t.Run(trigger, func(t *testing.T) {
+			t.Parallel()
+			s := newReloadServer(t, startProviders(t))
+			if trigger == "watch" {
+				s.replaceInFile(t, configName, "\nledger:", "\nwatch: true\nledger:")
+			}
+			s.start()
+			read := func(res *http.Response, err error) (status int, body string) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer res.Body.Close()
+				text, _ := io.ReadAll(res.Body)
+				return res.StatusCode, string(text)
+			}
+			browsers := map[string]*http.Client{}
+			for _, key := range []string{"stays", "goes"} {
+				jar, _ := cookiejar.New(nil)
+				browsers[key] = &http.Client{Transport: testkit.Client.Transport, Jar: jar}
+				_, page := read(browsers[key].Get(s.url() + "/sign-in"))
+				form := url.Values{"token": {formToken.FindStringSubmatch(page)[1]}, "key": {key}}
+				if status, page := read(browsers[key].PostForm(s.url()+"/sign-in", form)); status != http.StatusOK {
+					t.Fatalf("sign in as %s: got %d:\n%s", key, status, page)
+				}
+			}
+
+			testkit.WriteFiles(t, s.dir, map[string]string{"policies/fresh.yaml": "order: typo\n"})
+			s.replaceInFile(t, configName, testkit.HashKey("goes"), testkit.HashKey("comes"))
+			if trigger == "SIGHUP" {
+				s.hangUp()
+			}
+			testkit.Eventually(t, "the new API key works", func() bool {
+				status, _ := read(clientWithKey("comes").Get(s.url() + "/v1/pauses"))
+				return status == http.StatusOK
+			})
+			for key, want := range map[string]int{"stays": http.StatusOK, "goes": http.StatusUnauthorized} {
+				if status, _ := read(clientWithKey(key).Get(s.url() + "/v1/pauses")); status != want {
+					t.Errorf("the API key that %s: got %d, want %d", key, status, want)
+				}
+				if _, page := read(browsers[key].Get(s.url() + "/pauses")); strings.Contains(page, `name="key"`) != (key == "goes") {
+					t.Errorf("the session of the API key that %s: got\n%s", key, page)
+				}
+			}
+			s.wantReloadState(t, "with the new API key", "reload_failed", "notifier_config_last_reload_successful 0", true)
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -94,5 +95,30 @@ func TestReconcile_TwoLogs(t *testing.T) {
 	}
 	if strings.Count(stderr, `the unrecognized status "Hard Bounce" (2 rows)`) != 1 {
 		t.Errorf("got %q, want one warning about the status", stderr)
+	}
+}
+
+func TestReconcile_SettleStopsAtPostfixBacklog(t *testing.T) {
+	t.Parallel()
+	c, url := serveSimulatedProject(t)
+	c.mustRun("pause", "-type", "order_shipped")
+	var n struct {
+		Deliveries []struct {
+			ID         string `json:"id"`
+			CollapseID string `json:"collapse_id"`
+		} `json:"deliveries"`
+	}
+	if err := json.Unmarshal([]byte(c.mustRun(sendArgs(url, map[string]string{"-wait": ""})...)), &n); err != nil {
+		t.Fatal(err)
+	}
+	d, dir := n.Deliveries[0], t.TempDir()
+	testkit.WriteFiles(t, dir, map[string]string{
+		"mail.log": time.Now().Format(time.RFC3339) + " mx postfix/cleanup[12]: 4F2A1B3C9D: message-id=<" + d.CollapseID + "@example.com>\n",
+	})
+	for settle, want := range map[string]int{"-settle=false": 0, "-settle": 2} {
+		stdout, stderr, code := c.run("reconcile", "-slack", "0s", "-provider-log", filepath.Join(dir, "mail.log"), settle)
+		if code != want || !strings.Contains(stdout, d.ID+"  queue ID 4F2A1B3C9D") {
+			t.Errorf("%s: got exit code %d, %q and\n%swant %d, with the delivery and its queue ID", settle, code, stderr, stdout, want)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -111,5 +112,46 @@ func TestWithoutOtherEmails_KeepsRecordsWithoutKnownMessageID(t *testing.T) {
 	records := []record{{Record: providerlog.Record{Message: "A", Copy: "custom"}, format: providerlog.Postfix}}
 	if got := withoutOtherEmails(&notifier.DeliveryState{CollapseID: "key"}, records); len(got) != 1 {
 		t.Errorf("got %+v, want the record kept", got)
+	}
+}
+
+func TestSettle_ListsEmailsThatPostfixHasNotStarted(t *testing.T) {
+	const (
+		received    = "smtpd[1]: A: client=app[127.0.0.1]\ncleanup[2]: A: message-id=<key@example.com>\n"
+		interrupted = ": lost connection after DATA (400 bytes) from app[127.0.0.1]\n"
+	)
+	for name, tt := range map[string]struct {
+		delivery, log string
+		listed        bool
+	}{
+		"incoming queue":               {"pending paused", received, true},
+		"hold queue":                   {"pending paused", received + "cleanup[2]: A: hold: header Subject: Hi; from=<shop@example.com>\n", true},
+		"scheduled":                    {"pending", received, true},
+		"held after a lost response":   {"pending lost paused", received, true},
+		"other connection interrupted": {"pending paused", received + "smtpd[3]" + interrupted, true},
+		"next email interrupted":       {"pending paused", received + "smtpd[1]: B: client=app[127.0.0.1]\nsmtpd[1]" + interrupted, true},
+		"interrupted":                  {"pending paused", received + "smtpd[1]" + interrupted, false},
+		"refused":                      {"pending paused", received + "cleanup[2]: A: milter-reject: END-OF-MESSAGE from app[127.0.0.1]: 4.7.1 try later\n", false},
+		"deleted from the queue":       {"pending paused", received + "postsuper[4]: A: removed\n", false},
+		"started":                      {"pending paused", received + "qmgr[4]: A: from=<shop@example.com>, size=400, nrcpt=1 (queue active)\n", false},
+		"another sender's email":       {"pending paused", strings.Replace(received, "<key@", "<other@", 1), false},
+		"in flight":                    {"sending in_flight", received, false},
+		"finished":                     {"sent id=A", received, false},
+	} {
+		n := notification(notifier.OrderClaimFirst, tt.delivery)
+		n.Deliveries[0].Channel = notifier.ChannelEmail
+		n.Deliveries[0].CollapseID = "key"
+		var log strings.Builder
+		for line := range strings.Lines(tt.log) {
+			fmt.Fprintf(&log, "%s mx postfix/%s", noon.Format(time.RFC3339), line)
+		}
+		got := runOnLedger(t, &restoredLedger{singleLedger{n}}, Options{Settle: true}, providerlog.Format{}, log.String()).Log
+		var want []Unconfirmed
+		if tt.listed {
+			want = []Unconfirmed{{deliveryID(0), "A"}}
+		}
+		if !slices.Equal(got.Unconfirmed, want) || (got.Resolved > 0) != (name == "started") {
+			t.Errorf("%s: got %+v, want %v listed", name, got, want)
+		}
 	}
 }

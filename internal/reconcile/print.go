@@ -80,6 +80,13 @@ func (r *Report) printComparison(w io.Writer) {
 	if log.HeldUnchecked > 0 {
 		fmt.Fprintf(w, "warning: held deliveries that were not checked, because the log is empty or lacks their IDs: %d\n", log.HeldUnchecked)
 	}
+	if log.UnconfirmedCount > 0 {
+		fmt.Fprintf(w, "warning: waiting deliveries that may be in Postfix's incoming or hold queue: %d\n", log.UnconfirmedCount)
+	}
+	for _, u := range log.Unconfirmed[:min(len(log.Unconfirmed), maxPrinted)] {
+		fmt.Fprintf(w, "%s\tqueue ID %s\n", u.Delivery, u.QueueID)
+	}
+	printOmitted(w, log.UnconfirmedCount)
 }
 
 func printOmitted(w io.Writer, total int) {

@@ -97,11 +97,20 @@ type LogSummary struct {
 	UnfinishedArrived int `json:"unfinished_arrived"`
 	// HeldUnchecked counts the deliveries that wait during a pause, and that the log has no way to identify.
 	HeldUnchecked int `json:"held_unchecked"`
+	// UnconfirmedCount counts the waiting deliveries whose email may be in Postfix's incoming or hold queue.
+	UnconfirmedCount int           `json:"unconfirmed_count"`
+	Unconfirmed      []Unconfirmed `json:"unconfirmed"`
 	// Unmatched counts the messages in the time range that belong to no delivery.
 	Unmatched       int          `json:"unmatched"`
 	Resolved        int          `json:"resolved"`
 	UnreadableCount int          `json:"unreadable_count"`
 	Unreadable      []Unreadable `json:"unreadable"`
+}
+
+// Unconfirmed is a waiting delivery whose email Postfix has received, but has not started to deliver.
+type Unconfirmed struct {
+	Delivery notifier.DeliveryID `json:"delivery"`
+	QueueID  string              `json:"queue_id"`
 }
 
 // Unreadable is a line of a provider log that could not be parsed.

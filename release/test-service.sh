@@ -63,6 +63,14 @@ step 'systemctl reload reloads the configuration'
 systemctl reload notifier
 within 20 sh -c 'journalctl --no-pager -u notifier | grep -q "configuration reloaded"'
 
+step 'systemctl reload signals the node and fails if the configuration is invalid'
+echo 'order: typo' >/etc/notifier/policies/typo.yaml
+if systemctl reload notifier; then echo 'the reload succeeded'; false; fi
+within 20 sh -c 'journalctl --no-pager -u notifier | grep -q "reload failed: keeping"'
+unit_says ActiveState active
+rm /etc/notifier/policies/typo.yaml
+systemctl reload notifier
+
 step 'the demo runs'
 (cd "$(mktemp -d)" && notifier demo -once >/tmp/demo.log 2>&1) || { cat /tmp/demo.log; false; }
 

@@ -19,7 +19,8 @@ func Answers() []channelstest.Case {
 		if row.outcome != notifier.OutcomeInvalidAddress {
 			status += SimulatedError
 		}
-		cases = append(cases, channelstest.Answer(row.status, "", channels.Result{Outcome: row.outcome, Reason: row.reason, ProviderStatus: status}))
+		want := channels.Result{Outcome: row.outcome, Reason: row.reason, ProviderStatus: status, NotFinal: row.reason == notifier.ReasonRefused}
+		cases = append(cases, channelstest.Answer(row.status, "", want))
 	}
 	return cases
 }

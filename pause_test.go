@@ -64,13 +64,14 @@ func TestPause_MatchesAfterARestore(t *testing.T) {
 		d    notifier.Delivery
 		want bool
 	}{
-		"earlier claim_first":  {notifier.Delivery{Order: notifier.OrderClaimFirst, AcceptedAt: before, Lane: high}, true},
-		"later claim_first":    {notifier.Delivery{Order: notifier.OrderClaimFirst, AcceptedAt: after}, true},
-		"earlier send_first":   {notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: before}, true},
-		"later send_first":     {notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: after}, false},
-		"being accepted":       {notifier.Delivery{Order: notifier.OrderSendFirst}, false},
-		"earlier, but urgent":  {notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: before, Lane: high}, false},
-		"earlier, with a code": {notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: before, Terms: notifier.Terms{Secret: true}}, false},
+		"earlier claim_first":               {notifier.Delivery{Order: notifier.OrderClaimFirst, AcceptedAt: before, Lane: high}, true},
+		"later claim_first":                 {notifier.Delivery{Order: notifier.OrderClaimFirst, AcceptedAt: after}, true},
+		"earlier send_first":                {notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: before}, true},
+		"later send_first":                  {notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: after}, false},
+		"being accepted":                    {notifier.Delivery{Order: notifier.OrderSendFirst}, false},
+		"earlier, but urgent":               {notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: before, Lane: high}, false},
+		"earlier, with a code":              {notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: before, Terms: notifier.Terms{Secret: true, ShortLived: true}}, false},
+		"earlier, with a long-lived secret": {notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: before, Terms: notifier.Terms{Secret: true}}, true},
 	} {
 		if got := p.Matches(&tc.d); got != tc.want {
 			t.Errorf("%s: got %t, want %t", name, got, tc.want)

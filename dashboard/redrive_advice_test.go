@@ -20,7 +20,7 @@ func TestAdvice_ExpiredSignIn(t *testing.T) {
 	testkit.SetUpAndExpire(t, func(expiry func() time.Time) {
 		s = startShop(t)
 		s.providers.SetFaults([]simulate.Fault{{Channel: "sms", Kind: simulate.FaultStatus, Status: http.StatusBadRequest}})
-		body := `{"type": "login_code", "key": "k", "recipient": "u_1", "to": {"sms": "+15555550100"}, "data": {"code": "481516"},
+		body := `{"type": "signup_code", "key": "k", "recipient": "u_1", "to": {"sms": "+15555550100"}, "data": {"code": "481516"},
 			"expires_at": "` + expiry().Format(time.RFC3339Nano) + `"}`
 		status = s.callAPI(t, apiKey, http.MethodPost, "/v1/notifications", body, nil, "Prefer", "wait=30")
 	})
@@ -32,7 +32,7 @@ func TestAdvice_ExpiredSignIn(t *testing.T) {
 	n := found.Notifications[0]
 	s.providers.SetFaults(nil)
 
-	const warning = "A redrive with a new expiry sends it anyway."
+	const warning = "A redrive with a new expiry sends it anyway, unless its content has been erased."
 	site := s.signInWith(t, apiKey)
 	page := site.get(t, "/notifications/"+n.ID.String())
 	page.wantText(t, http.StatusOK, warning)
@@ -49,7 +49,7 @@ func TestAdvice_ExpiredSignIn(t *testing.T) {
 		t.Fatal(err)
 	}
 	form := url.Values{"act": {"redrive"}, "expires": {preselected}, "why": {"repaired"}}
-	site.submitForm(t, path, link.Query().Get("group"), form).wantText(t, http.StatusOK, "0 login_code deliveries redriven")
+	site.submitForm(t, path, link.Query().Get("group"), form).wantText(t, http.StatusOK, "0 signup_code deliveries redriven")
 }
 
 func TestAdvice_OptOut(t *testing.T) {

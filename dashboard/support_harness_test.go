@@ -48,6 +48,8 @@ func startShop(t *testing.T) *shop {
 		"policies/overdue.yaml":          {Data: []byte("order: claim_first\nchannels: [{channel: email}]\ncaps: [{name: overdue, scope: tenant, limit: 3, window: 24h, then: pause}]\n")},
 		"policies/statement.yaml":        {Data: []byte("order: send_first\nexpires_after: 1h\nchannels: [{channel: email}]\nresend: any_address\n")},
 		"policies/pin.yaml":              {Data: []byte("order: claim_first\nchannels: [{channel: email}]\ndata: {pin: {filled: true, secret: true, example: '4711'}}\n")},
+		"policies/signup_code.yaml":      {Data: []byte("order: send_first\nexpires_after: 2h\nchannels: [sms]\ndata: {code: {filled: true, code: true, example: '481516'}}\n")},
+		"templates/signup_code/sms.yaml": {Data: []byte("text: Your code is {{.code}}\n")},
 		"templates/statement/email.yaml": {Data: []byte("subject: Your statement\ntext: All is paid\n")},
 		"templates/pin/email.yaml":       {Data: []byte("subject: Your PIN is {{.pin}}\ntext: Keep it safe\n")},
 		"templates/overdue/email.yaml":   {Data: []byte("subject: Overdue\ntext: Please pay\n")},

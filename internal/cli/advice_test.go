@@ -44,7 +44,11 @@ func newIncident(t *testing.T) *incident {
 		"hook":   "order: send_first\nchannels: [webhook]\ndata: {v: {filled: true}}",
 		"routed": "order: send_first\nroute: first\nchannels: [{channel: email, give_up_after: 1m}, webhook]\ndata: {v: {filled: true}}",
 	} {
-		files["policies/"+typ+".yaml"] = &fstest.MapFile{Data: []byte("expires_after: 1h\n" + policy)}
+		lifetime := "expires_after: 2h\n"
+		if typ == "link" { // only this type's content is erased at its expiry
+			lifetime = "expires_after: 1h\n"
+		}
+		files["policies/"+typ+".yaml"] = &fstest.MapFile{Data: []byte(lifetime + policy)}
 		files["templates/"+typ+"/email.yaml"] = &fstest.MapFile{Data: []byte("subject: Hi\ntext: Use {{.v}}")}
 		files["templates/"+typ+"/webhook.yaml"] = &fstest.MapFile{Data: []byte("body: Use {{.v}}")}
 	}
@@ -147,7 +151,8 @@ func TestAdvice_RedriveAfterAnOutage(t *testing.T) {
 	in.follow("redrive -type link -yes")
 	in.wantReceived("delivered", "fresh")
 
-	in.follow("redrive -channel email -yes", "2 expired not included", "2 expired sign-in messages too old", "anyway, add -type, -state expired and -expires")
+	in.follow("redrive -channel email -yes", "2 expired not included",
+		"1 expired sign-in message too old to send; recipients must request a new code or link\n", "anyway, add -type, -state expired and -expires")
 	in.wantOutput("redrive -state rejected -channel email -account main -yes", request.ExpiredSignIn) // the dashboard's command
 	in.wantOutput("resolve -state expired -not-sent -redrive -expires 1h -yes", "2 not eligible", "name its type")
 	in.wantOutput("redrive -type code -state expired -yes", request.ExpiredSignIn)

@@ -21,14 +21,15 @@ var pauseMatchRows = []row{
 
 // matchVariants each change one property that a pause can depend on.
 var matchVariants = map[string]func(*notifier.Intent){
-	"plain":           func(*notifier.Intent) {},
-	"another type":    func(in *notifier.Intent) { in.Type = "code" },
-	"another tenant":  func(in *notifier.Intent) { in.Tenant = "bank" },
-	"another channel": func(in *notifier.Intent) { in.Deliveries[0].Lane.Channel = notifier.ChannelFCM },
-	"another account": func(in *notifier.Intent) { in.Deliveries[0].Lane.Account = "other" },
-	"high priority":   func(in *notifier.Intent) { in.Deliveries[0].Lane.Priority = notifier.PriorityHigh },
-	"bulk priority":   func(in *notifier.Intent) { in.Deliveries[0].Lane.Priority = notifier.PriorityBulk },
-	"secret":          func(in *notifier.Intent) { in.Deliveries[0].Terms.Secret = true },
+	"plain":              func(*notifier.Intent) {},
+	"another type":       func(in *notifier.Intent) { in.Type = "code" },
+	"another tenant":     func(in *notifier.Intent) { in.Tenant = "bank" },
+	"another channel":    func(in *notifier.Intent) { in.Deliveries[0].Lane.Channel = notifier.ChannelFCM },
+	"another account":    func(in *notifier.Intent) { in.Deliveries[0].Lane.Account = "other" },
+	"high priority":      func(in *notifier.Intent) { in.Deliveries[0].Lane.Priority = notifier.PriorityHigh },
+	"bulk priority":      func(in *notifier.Intent) { in.Deliveries[0].Lane.Priority = notifier.PriorityBulk },
+	"secret":             func(in *notifier.Intent) { in.Deliveries[0].Terms.Secret = true },
+	"short-lived secret": markShortLived,
 }
 
 // matchRow checks that, when another pause ends, exactly the deliveries that p.Matches stay paused.

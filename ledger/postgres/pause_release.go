@@ -81,7 +81,7 @@ var releaseSQL = `UPDATE later SET reason = 'due', due = $1 WHERE ctid = ANY (AR
 	SELECT d.ctid FROM later d JOIN lane l ON l.id = d.lane
 		CROSS JOIN LATERAL (SELECT * FROM notification f WHERE f.nid = d.nid OFFSET 0) n JOIN policy w ON w.id = n.policy
 	WHERE (d.nid, d.ch) > ($3, $4) AND (d.nid, d.ch) <= ($5, $6) AND d.reason = 'paused' AND d.due > $1
-		AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + ` AND ` + ledger.PauseMatchesSQL("w", mayBeSecretSQL) + `)
+		AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + ` AND ` + ledger.PauseMatchesSQL("w", isShortLivedSQL) + `)
 	LIMIT $2 FOR UPDATE OF d))`
 
 // releaseNextWindow scans the next releaseWindow rows. rest is true if this run should stop, because it

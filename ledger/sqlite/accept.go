@@ -128,6 +128,11 @@ func (w *writer) insertNotification(in *notifier.Intent, n int64, contents [][]b
 			return s, err
 		}
 	}
+	if ledger.HasShortLivedSecret(in) {
+		if err := w.scheduleErasures(in.ExpiresAt, s.ID); err != nil {
+			return s, fmt.Errorf("schedule the erasure of the secret: %w", err)
+		}
+	}
 	if in.Resend != nil {
 		if err := w.linkResend(in.Resend, notifier.DeliveryID{Notification: s.ID}); err != nil {
 			return s, fmt.Errorf("link the resend: %w", err)

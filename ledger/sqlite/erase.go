@@ -25,7 +25,7 @@ func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []not
 	for len(ids) > 0 {
 		var kept, rest []notifier.ID
 		err := l.write(ctx, "erase notifications", func(w *writer) (err error) {
-			kept, rest, err = w.eraseBatch(ids)
+			kept, rest, err = w.eraseBatch(ids, w.eraseNotification)
 			return err
 		})
 		if err != nil {
@@ -37,9 +37,9 @@ func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []not
 	return unfinished, nil
 }
 
-// eraseBatch erases finished notifications until it has overwritten retentionBytes of attachments, because other
+// eraseBatch calls erase for finished notifications until it has overwritten retentionBytes of attachments, because other
 // writes wait for its commit. rest lists the notifications that it did not visit.
-func (w *writer) eraseBatch(ids []notifier.ID) (unfinished, rest []notifier.ID, err error) {
+func (w *writer) eraseBatch(ids []notifier.ID, erase func(notifier.ID) error) (unfinished, rest []notifier.ID, err error) {
 	const inspect = `SELECT EXISTS (SELECT 1 FROM queue WHERE nid = ?1), (SELECT length(data) FROM attachment WHERE nid = ?1)`
 	var overwritten int64
 	for i, id := range ids {
@@ -55,7 +55,7 @@ func (w *writer) eraseBatch(ids []notifier.ID) (unfinished, rest []notifier.ID, 
 			continue
 		}
 		overwritten += r.int(1)
-		if err := w.eraseNotification(id); err != nil {
+		if err := erase(id); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -2,7 +2,10 @@ package sqlite
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
+
+	"github.com/notifier/notifier/ledger"
 )
 
 // exportedTable describes the rows for the Postgres table to. They have every column of the SQLite table from, by
@@ -41,6 +44,9 @@ func exportedTables() []exportedTable {
 		// The server that held these leases has stopped, so they expire now, and the first node's sweep recovers them.
 		{to: "q", from: "queue", except: "d state reason timed lease_until", rows: queue + ` WHERE t.state <> 'pending'`,
 			add: terms + `, iif(t.state = 'leased', 1, 2) AS status, min(t.leased_at, unixepoch() * 1000000) AS lease_until`},
+		// Retention starts again from the oldest notification, so only the scheduled erasures of secrets are copied.
+		{to: "retention_deferred", from: "retention_deferred", except: "job since", rows: `retention_deferred t WHERE t.job = '` + secretsJob + `'`,
+			add: fmt.Sprintf(`t.since + %d AS since`, ledger.SecretOffset.Microseconds())},
 	}
 	// event_feed follows outcome and evidence, so that the triggers in Postgres do not capture their rows again.
 	for name := range strings.FieldsSeq(`choice entity evidence event event_feed event_inbox fanout lane link_secret pause receipt region

@@ -73,15 +73,15 @@ func (l *Ledger) releasePaused(ctx context.Context) error {
 // releaseNextWindow scans the next releaseWindow rows. full is true if it released releaseSlice deliveries.
 func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bool, err error) {
 	const (
-		paused = `queue q INDEXED BY queue_paused`
-		within = `q.timed AND q.reason = 'paused' AND (q.nid, q.ch) > (?, ?)`
-		end    = `SELECT q.nid, q.ch FROM ` + paused + ` WHERE ` + within + ` ORDER BY q.nid, q.ch LIMIT 1 OFFSET ?`
-		secret = `(SELECT ` + mayBeSecretSQL + ` FROM delivery d WHERE d.d = q.d)`
+		paused     = `queue q INDEXED BY queue_paused`
+		within     = `q.timed AND q.reason = 'paused' AND (q.nid, q.ch) > (?, ?)`
+		end        = `SELECT q.nid, q.ch FROM ` + paused + ` WHERE ` + within + ` ORDER BY q.nid, q.ch LIMIT 1 OFFSET ?`
+		shortLived = `(SELECT ` + isShortLivedSQL + ` FROM delivery d WHERE d.d = q.d)`
 	)
 	find := `SELECT q.nid, q.ch, q.lane
 		FROM ` + paused + ` CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` CROSS JOIN lane l ON l.id = q.lane
 		WHERE ` + within + ` AND (q.nid, q.ch) <= (?, ?) AND q.due > ?
-			AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + ` AND ` + ledger.PauseMatchesSQL("n", secret) + `)
+			AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + ` AND ` + ledger.PauseMatchesSQL("n", shortLived) + `)
 		LIMIT ?`
 	nid, ch, last := []byte{0xff}, int64(0), true
 	err = queryEachRow(ctx, l.reads, end, func(scan func(...any) error) error {

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -32,6 +33,11 @@ type retentionJob struct {
 
 const lastEnd = `iif(EXISTS (SELECT 1 FROM queue WHERE nid = ?1), ?2, (SELECT max(finished_at) FROM outcome WHERE nid = ?1))`
 
+// Retention returns the jobs that remove old content and records. The delivery engine runs them. Zero means no limit.
+func (l *Ledger) Retention(content, records time.Duration, _ *slog.Logger) []job.Job {
+	return job.Retention(l, content, records)
+}
+
 // ExpireContent erases the content of some notifications that finished at least keep ago. Call
 // it again while more is true.
 func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bool, err error) {
@@ -49,7 +55,7 @@ func (l *Ledger) ExpireRecords(ctx context.Context, keep time.Duration) (more bo
 	return more || moreIndex || moreTallies, errors.Join(err, indexErr, talliesErr)
 }
 
-// RecordRetention returns the work of ExpireRecords as jobs that can fail independently. The server runs them.
+// RecordRetention returns the work of ExpireRecords as jobs that can fail independently.
 func (l *Ledger) RecordRetention(keep time.Duration) []job.Job {
 	newJob := func(name string, expire func(context.Context, time.Duration) (bool, error)) job.Job {
 		run := func(ctx context.Context) (bool, error) { return expire(ctx, keep) }
@@ -125,8 +131,6 @@ func (w *writer) takeRetentionBatch(job string, cutoff time.Time, size int) (ids
 		unvisited = ` WHERE nid > coalesce((SELECT nid FROM retention_cursor WHERE job = ?1), x'') AND nid < ?2`
 		fresh     = `SELECT nid FROM outcome` + unvisited + ` UNION SELECT nid FROM queue` + unvisited + ` ORDER BY 1 LIMIT ?3`
 		advance   = `INSERT OR REPLACE INTO retention_cursor (job, nid) VALUES (?, ?)`
-		due       = `DELETE FROM retention_deferred WHERE (job, since, nid) IN (
-			SELECT job, since, nid FROM retention_deferred WHERE job = ? AND since <= ? LIMIT ?) RETURNING nid`
 	)
 	add := func(r row) error {
 		ids = append(ids, idFromBytes(r.bytes(0)))
@@ -136,9 +140,21 @@ func (w *writer) takeRetentionBatch(job string, cutoff time.Time, size int) (ids
 	if err = w.forEachRow(fresh, add, job, end[:], int64(size)); err == nil && len(ids) > 0 {
 		_, err = w.exec(advance, job, ids[len(ids)-1][:])
 	}
-	if err == nil {
-		err = w.forEachRow(due, add, job, toMicros(cutoff), int64(size))
+	if err != nil {
+		return nil, err
 	}
+	deferred, err := w.takeDeferred(job, cutoff, size)
+	return append(ids, deferred...), err
+}
+
+// takeDeferred removes and returns up to size notifications that a job has deferred since cutoff or earlier.
+func (w *writer) takeDeferred(job string, cutoff time.Time, size int) (ids []notifier.ID, err error) {
+	const take = `DELETE FROM retention_deferred WHERE (job, since, nid) IN (
+		SELECT job, since, nid FROM retention_deferred WHERE job = ? AND since <= ? LIMIT ?) RETURNING nid`
+	err = w.forEachRow(take, func(r row) error {
+		ids = append(ids, idFromBytes(r.bytes(0)))
+		return nil
+	}, job, toMicros(cutoff), int64(size))
 	return ids, err
 }
 

@@ -308,14 +308,14 @@ CREATE TABLE region (
 
 -- The progress of retention, which visits each notification once, in ID order.
 CREATE TABLE retention_cursor (
-  job TEXT PRIMARY KEY,                  -- 'content' or 'records'
+  job TEXT PRIMARY KEY,                  -- 'content', 'records' or 'secrets'
   nid BLOB NOT NULL                      -- the last notification that was visited
 ) WITHOUT ROWID;
 
 -- Notifications that were still in use when retention visited them. They are visited again one retention period after
--- since.
+-- since. The table also schedules the erasure of short-lived secrets: see ledger/secrets.go.
 CREATE TABLE retention_deferred (
-  job TEXT NOT NULL,                     -- 'content' or 'records'
+  job TEXT NOT NULL,                     -- 'content', 'records' or 'secrets'
   since INTEGER NOT NULL,
   nid BLOB NOT NULL,                     -- the notification's ID
   PRIMARY KEY (job, since, nid)

@@ -22,12 +22,12 @@ var movedTo = map[string]string{"attempt": "attempt_end", "queue": "q later", "a
 
 // notMovedByName explains each SQLite table or column that a move skips or renames.
 var notMovedByName = map[string]string{
-	"directory":          "skipped: the sweep rebuilds the search index",
-	"meta":               "skipped: the moved ledger has a new ID",
-	"probe":              "skipped: only the health check writes it",
-	"retention_cursor":   "skipped: retention starts again from the oldest notification",
-	"retention_deferred": "skipped: retention starts again from the oldest notification",
-	"queue.timed":        "skipped: it follows from the reason",
+	"directory":              "skipped: the sweep rebuilds the search index",
+	"meta":                   "skipped: the moved ledger has a new ID",
+	"probe":                  "skipped: only the health check writes it",
+	"retention_cursor":       "skipped: retention starts again from the oldest notification",
+	"retention_deferred.job": "skipped: only the rows for secrets are copied",
+	"queue.timed":            "skipped: it follows from the reason",
 
 	"attachment.data":             "notification.attachment_data",
 	"attachment.list":             "notification.attachments",

@@ -10,9 +10,12 @@ import (
 	"github.com/notifier/notifier/internal/storage/action"
 )
 
-var errExpiredSignIn = &notifier.Error{
-	Code:    notifier.CodeStateConflict,
-	Message: request.ExpiredSignIn + "; to send it anyway, name its type in the filter and set a new expiry",
+func expiredSignInError(shortLived bool) error {
+	message := request.ExpiredSignIn + "; to send it anyway, name its type in the filter and set a new expiry"
+	if shortLived {
+		message = request.ErasedSignIn
+	}
+	return &notifier.Error{Code: notifier.CodeStateConflict, Message: message}
 }
 
 // refuseExpiredSignIns counts the expired sign-in messages among targets as refused, and returns the other targets. It
@@ -34,7 +37,7 @@ func (s *Service) refuseExpiredSignIns(ctx context.Context, res *bulkResult, sel
 		hasExpired := n != nil && !n.ExpiresAt.IsZero() && !n.ExpiresAt.After(now)
 		if !hasExpired || reach.Has(&n.Deliveries[t.id.Ordinal], notifier.ActRedrive) {
 			kept = append(kept, t)
-		} else if err := res.addConflict(t.id, errExpiredSignIn); err != nil {
+		} else if err := res.addConflict(t.id, expiredSignInError(request.IsShortLived(policies.Policy(t.typ)))); err != nil {
 			return nil, err
 		}
 	}

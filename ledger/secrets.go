@@ -1,0 +1,24 @@
+package ledger
+
+import (
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+// The commit that accepts a short-lived secret also schedules its erasure, as a row of the table retention_deferred. The
+// erasure therefore depends on no policy or process, and other notifications cost it nothing.
+const (
+	// SecretInterval is how often a ledger looks for erasures that are due.
+	SecretInterval = 5 * time.Second
+	// SecretRetry postpones the erasure of a notification that is unfinished at its expiry, such as one in flight or redriven.
+	SecretRetry = 30 * time.Second
+	// SecretOffset is added to the time of an erasure in Postgres, whose retention_deferred has no column for the job. It
+	// keeps these rows beyond the range that content retention reads, also in 0.21.0.
+	SecretOffset = 200 * 365 * 24 * time.Hour
+)
+
+// HasShortLivedSecret reports whether an intent's content must be erased once it has expired and finished.
+func HasShortLivedSecret(in *notifier.Intent) bool {
+	return len(in.Deliveries) > 0 && in.Deliveries[0].Terms.ShortLived // all deliveries have the same policy
+}

@@ -44,7 +44,8 @@ func TestRoles_RevokeDefaultPrivileges(t *testing.T) {
 				t.Fatal(err)
 			}
 			execSQL(t, owner, `SELECT make_partitions(current_date, current_date)`)
-			if _, err := other.Exec(t.Context(), `SELECT 1 FROM notification`); isPermissionDenied(err) == (c.give != nothing) {
+			open := strings.Contains(c.give, "test_anon") // Migrate itself revokes the access of PUBLIC
+			if _, err := other.Exec(t.Context(), `SELECT 1 FROM notification`); isPermissionDenied(err) == open {
 				t.Fatalf("before the roles are made: got %v", err)
 			}
 			audited := func(url string) string {
@@ -54,7 +55,7 @@ func TestRoles_RevokeDefaultPrivileges(t *testing.T) {
 				}
 				return fmt.Sprint(weak)
 			}
-			if got := audited(owner); strings.Contains(got, "rights") != (c.give != nothing) {
+			if got := audited(owner); strings.Contains(got, "rights") != open {
 				t.Errorf("before the roles are made: got %s", got)
 			}
 			node := nodeRoleURL(t, owner)

@@ -58,7 +58,13 @@ func CaptureEvents(ctx context.Context, url string, enable bool) (err error) {
 			return fmt.Errorf("change the event trigger on %s: %w", table.name, err)
 		}
 	}
-	return nil
+	// Default privileges have applied to the new functions. The next release's schema is that release's to protect.
+	if err := checkSchemaIsNotNewer(ctx, c); errors.Is(err, ErrSchema) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return revokePublicAccess(ctx, c)
 }
 
 // RegisterFeeds starts or continues the event feeds of tenants.

@@ -52,10 +52,19 @@ func TestRoles_CoverTheWholeLedger(t *testing.T) {
 	}
 	execSQL(t, owner, `UPDATE pg_proc SET proacl = NULL WHERE pronamespace = 'public'::regnamespace`) // as after pg_restore --no-acl
 	nodeRoleURL(t, owner)
-	hidden := selectStrings(t, owner, `SELECT relname::text FROM pg_class WHERE relnamespace = 'public'::regnamespace
-		AND relkind IN ('r', 'p', 'v') AND NOT has_table_privilege('notifier_reader', oid, 'SELECT')`)
-	if diff := cmp.Diff([]string{"link_secret"}, hidden); diff != "" {
-		t.Errorf("the tables that readers cannot read (-want +got):\n%s", diff)
+	hidden := selectStrings(t, owner, `SELECT relname || '.' || attname FROM pg_class JOIN pg_attribute ON attrelid = oid WHERE relnamespace = 'public'::regnamespace
+		AND relkind IN ('r', 'p', 'v') AND NOT relispartition AND attnum > 0 AND NOT attisdropped
+		AND NOT has_column_privilege('notifier_reader', oid, attnum, 'SELECT') ORDER BY 1`)
+	want := strings.Fields(`delivery.content fanout.fingerprint link_secret.one link_secret.secret
+		notification.attachment_data notification.fingerprint notification.parts`)
+	if diff := cmp.Diff(want, hidden); diff != "" {
+		t.Errorf("the columns that readers cannot read (-want +got):\n%s", diff)
+	}
+	execSQL(t, owner, `ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO notifier_reader; SELECT make_partitions(current_date + 30, current_date + 30)`)
+	readable := selectStrings(t, owner, `SELECT relname::text FROM pg_class WHERE relname LIKE 'delivery%'
+		AND CASE relkind WHEN 'r' THEN has_column_privilege('notifier_reader', oid, 'content', 'SELECT') END`)
+	if len(readable) > 0 {
+		t.Errorf("readers can read the content of %q", readable)
 	}
 	callable := selectStrings(t, owner, `SELECT proname::text FROM pg_proc WHERE prosecdef AND has_function_privilege('public', oid, 'EXECUTE')`)
 	if len(callable) > 0 {
@@ -63,19 +72,28 @@ func TestRoles_CoverTheWholeLedger(t *testing.T) {
 	}
 }
 
-// roles.sql only adds lines to make_partitions, so it cannot undo a migration of that function.
+// Migrate and roles.sql only add lines to make_partitions, so they cannot undo a migration of that function.
 func TestRoles_ExtendMakePartitions(t *testing.T) {
 	t.Parallel()
 	const definition = `SELECT pg_get_functiondef('make_partitions'::regproc)`
 	owner := privateDatabase(t)
 	migrated := selectStrings(t, owner, definition)[0]
+	execSQL(t, owner, `ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO PUBLIC`)
+	mustMigrate(t, owner)
+	byMigrate := selectStrings(t, owner, definition)[0]
 	nodeRoleURL(t, owner)
-	rest := selectStrings(t, owner, definition)[0]
-	for line := range strings.Lines(migrated) {
-		var found bool
-		if _, rest, found = strings.Cut(rest, line); !found {
-			t.Fatalf("make_partitions in deploy/roles.sql lacks the line %q", line)
+	byRoles := selectStrings(t, owner, definition)[0]
+	for file, rest := range map[string]string{"private_partitions.sql": byMigrate, "deploy/roles.sql": byRoles} {
+		for line := range strings.Lines(migrated) {
+			var found bool
+			if _, rest, found = strings.Cut(rest, line); !found {
+				t.Fatalf("make_partitions in %s lacks the line %q", file, line)
+			}
 		}
+	}
+	mustMigrate(t, owner)
+	if got := selectStrings(t, owner, definition)[0]; got != byRoles {
+		t.Errorf("Migrate replaced the function of deploy/roles.sql with:\n%s", got)
 	}
 }
 

@@ -11,23 +11,17 @@ const retentionInterval = time.Minute
 // Retainer is a ledger that removes old data.
 type Retainer interface {
 	ExpireContent(ctx context.Context, keep time.Duration) (more bool, err error)
-	ExpireRecords(ctx context.Context, keep time.Duration) (more bool, err error)
-	SummaryRetention(keep time.Duration) []Job
+	RecordRetention(keep time.Duration) []Job
 }
 
 // Retention returns the jobs that both ledgers need for the given retention periods. Zero means no limit.
 func Retention(l Retainer, content, records time.Duration) (jobs []Job) {
 	if content > 0 {
-		jobs = append(jobs, retentionJob("content retention", l.ExpireContent, content))
+		run := func(ctx context.Context) (bool, error) { return l.ExpireContent(ctx, content) }
+		jobs = append(jobs, Job{Name: "content retention", Interval: retentionInterval, Paced: true, Run: run})
 	}
 	if records > 0 {
-		jobs = append(jobs, retentionJob("record retention", l.ExpireRecords, records))
-		jobs = append(jobs, l.SummaryRetention(records)...)
+		jobs = append(jobs, l.RecordRetention(records)...)
 	}
 	return jobs
-}
-
-func retentionJob(name string, expire func(context.Context, time.Duration) (more bool, err error), keep time.Duration) Job {
-	run := func(ctx context.Context) (bool, error) { return expire(ctx, keep) }
-	return Job{Name: name, Interval: retentionInterval, Paced: true, Run: run}
 }

@@ -4,10 +4,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/text/timestamp"
+	"github.com/notifier/notifier/ledger/postgres"
 )
-
-// RecordsByDefault is the default of retention.records with Postgres.
-const RecordsByDefault = 2160 * time.Hour
 
 // checkRetention validates the retention periods. SQLite has no default, so that an upgrade
 // deletes nothing.
@@ -15,7 +13,7 @@ func (c *checker) checkRetention(shared bool) {
 	c.RecordsKept = c.retentionPeriod("records", c.Retention.Records, 24*time.Hour, "2160h")
 	c.ContentKept = c.retentionPeriod("content", c.Retention.Content, time.Hour, "168h")
 	if shared && c.RecordsKept == 0 {
-		c.RecordsKept = RecordsByDefault
+		c.RecordsKept = postgres.DefaultRetention
 	}
 	if !isEmpty(c.SealKeys) {
 		c.addError(at("seal_keys"), "notifier does not encrypt stored content; remove this setting, keep the ledger on encrypted storage and set retention.content")

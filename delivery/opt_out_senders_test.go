@@ -125,6 +125,49 @@ func TestOptOut_Senders(t *testing.T) {
 			p.sendEach("next-", "text")
 			p.wantLog("next-text:main")
 		},
+		"a STOP outlasts a new name and number, except for codes": func(p *providerPair) {
+			p.restartWith(smsAccount{name: "main", from: usual})
+			p.sendEach("first-", "text")
+			p.postReceipt("sms.main", stopReply("1"))
+			p.restartWith(smsAccount{name: "shop", from: spare})
+			p.sendEach("", "text", "text2", "text_code")
+			p.wantLog("first-text:main text_code:main")
+			p.wantBlocked("default/text2:stop default/text:stop")
+			p.postReceipt("sms.shop", startReply("2"))
+			p.wantBlocked("")
+			p.sendEach("next-", "text", "text2")
+			p.wantLog("next-text:main next-text2:main")
+		},
+		"a STOP to a removed account blocks no other tenant": func(p *providerPair) {
+			p.restartWith(smsAccount{name: "main", from: usual}, marketing)
+			offer := pairMessage("marketing", "offer")
+			offer.Tenant = "bank"
+			p.send(offer)
+			p.postReceipt("sms.marketing", stopReply("1"))
+			p.restartWith(smsAccount{name: "main", from: usual})
+			p.sendEach("", "text")
+			p.wantLog("offer:marketing text:main")
+			p.wantBlocked("bank/marketing:stop")
+		},
+		"a START to another number does not end a STOP to a former one": func(p *providerPair) {
+			p.restartWith(smsAccount{name: "main", from: usual}, marketing)
+			p.sendEach("first-", "text")
+			p.postReceipt("sms.main", stopReply("1"))
+			p.restartWith(smsAccount{name: "shop", from: "+15005550008"}, marketing)
+			p.postReceipt("sms.marketing", startReply("2"))
+			p.sendEach("", "text", "text2", "marketing")
+			p.wantLog("first-text:main marketing:marketing")
+		},
+		"an operator can lift a STOP to a former number for one type": func(p *providerPair) {
+			p.restartWith(smsAccount{name: "main", from: usual})
+			p.sendEach("first-", "text")
+			p.postReceipt("sms.main", stopReply("1"))
+			p.restartWith(smsAccount{name: "shop", from: spare})
+			p.sendEach("", "text2")
+			p.unsuppressType("text2")
+			p.sendEach("next-", "text", "text2")
+			p.wantLog("first-text:main next-text2:main")
+		},
 		"a START does not follow its account to a stopped number": func(p *providerPair) {
 			p.restartWith(smsAccount{name: "main", from: usual}, marketing)
 			p.postReceipt("sms.marketing", stopReply("1"))

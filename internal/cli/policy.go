@@ -70,6 +70,10 @@ func newPolicyReport(p *policy.Policy, configured []config.Channel) *policyRepor
 			r.addChannels(configured)
 		case map[string]policy.Datum:
 			r.addData()
+		case []string:
+			for i, item := range v {
+				r.add(item, s.Path[0], i)
+			}
 		case notifier.Retry:
 			r.addRetry()
 		case []policy.Cap:

@@ -34,6 +34,7 @@ func Settings(p *policy.Policy) []Setting {
 		{at("unsubscribe"), p.Unsubscribe},
 		{at("ignore_complaints"), p.IgnoreComplaints},
 		{at("ignore_unsubscribes"), p.IgnoreUnsubscribes},
+		{at("renamed_from"), p.RenamedFrom},
 		{at("resend"), p.Resend},
 		{at("attachments", "max_bytes"), p.Attachments.MaxBytes},
 		{at("retry"), p.Retry},

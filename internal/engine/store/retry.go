@@ -30,13 +30,14 @@ func Retry(ctx context.Context, call func(context.Context) error) error {
 		callCtx, cancel := context.WithTimeout(ctx, Timeout)
 		err := call(callCtx)
 		cancel()
-		if !isUnavailable(err) || !time.Now().Before(deadline) {
+		if !IsUnavailable(err) || !time.Now().Before(deadline) {
 			return err
 		}
 		time.Sleep(min(delay, time.Until(deadline)))
 	}
 }
 
-func isUnavailable(err error) bool {
+// IsUnavailable reports whether a call failed because the ledger is unavailable.
+func IsUnavailable(err error) bool {
 	return err != nil && ErrorCode(WriteError(err)) == notifier.CodeLedgerUnavailable
 }

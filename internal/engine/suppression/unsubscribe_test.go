@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/ledger/sqlite"
@@ -41,4 +42,35 @@ func TestUnsubscribe_LogsAFailedWrite(t *testing.T) {
 			t.Errorf("a stored unsubscribe logged an error: %s", &log)
 		}
 	})
+}
+
+func TestUnsubscribe_LateWriteYieldsToALaterRemoval(t *testing.T) {
+	t.Parallel()
+	for clicksAgain, want := range map[bool]int{false: 0, true: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			f := enginetest.New(t, sqlite.Open)
+			other := newManager(t, f, "secret")
+			token := other.links.encrypt(&f.Lease("k").Delivery)
+			f.Ledger = store.New(switchingLedger{f.Ledger.Database.(*sqlite.Ledger), time.Now().Add(time.Minute)})
+			cutOff := newManager(t, f, "secret")
+			click := func() {
+				if _, err := cutOff.Unsubscribe(token, "one click"); !store.IsUnavailable(err) {
+					t.Errorf("got %v, want ledger_unavailable", err)
+				}
+			}
+			click()
+			s, err := other.Unsubscribe(token, "one click")
+			enginetest.Must(t, err)
+			_, err = other.Remove(s.Tenant, s.ID, "ann", "resubscribed")
+			enginetest.Must(t, err)
+			if clicksAgain {
+				click()
+			}
+			time.Sleep(time.Minute)
+			enginetest.Must(t, cutOff.Unstored.Flush(t.Context(), enginetest.Address))
+			if list, err := other.List(t.Context(), notifier.SuppressionFilter{Tenant: s.Tenant, Limit: 10}); len(list) != want || err != nil {
+				t.Errorf("second click %t: got %v, %v; want %d suppressions", clicksAgain, list, err, want)
+			}
+		})
+	}
 }

@@ -36,7 +36,7 @@ func validateSuppression(rules *request.Rules, s *notifier.Suppression) error {
 			return err
 		}
 	}
-	if s.Type != "" && rules.Policies.Policy(s.Type) == nil {
+	if s.Type != "" && rules.Policies.Current(s.Type) == nil {
 		return request.NoPolicy(s.Type, rules.Policies.Types())
 	}
 	return nil

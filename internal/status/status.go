@@ -92,6 +92,14 @@ func ofPauses(pauses []notifier.Pause) (problems []Problem) {
 				Detail:  fmt.Sprintf("A frequency cap has paused %s for tenant %s", p.Type, p.Tenant),
 			})
 		}
+		if IsRenamePause(p) {
+			problems = append(problems, Problem{
+				Subject: Subject{PauseID: p.ID},
+				Summary: "A new message type is paused because it may be a renamed one",
+				Detail:  fmt.Sprintf("%s is paused because it may be a renamed type", p.Type),
+				Remedy:  "if it is, set renamed_from in its policy; then resume it",
+			})
+		}
 	}
 	return problems
 }

@@ -18,7 +18,8 @@ type suppressionLister interface {
 }
 
 // WarnOfRenamedTypes logs a warning for each type that a reload may have renamed although it has active suppressions,
-// because the new name does not inherit them. It can take a minute, and may run during later reloads.
+// because the new name inherits them only through renamed_from.
+// It can take a minute, and may run during later reloads.
 func (s *Service) WarnOfRenamedTypes(ctx context.Context, added, removed []string) {
 	check := renameCheck{suppressions: s.engine, tenants: s.listeners.ring.Tenants(), log: s.log}
 	check.run(ctx, added, removed)
@@ -45,7 +46,7 @@ func (c renameCheck) run(ctx context.Context, added, removed []string) {
 			c.log.Warn("could not check a removed type for unsubscribes or other suppressions: if you renamed it, they no longer apply",
 				"type", typ, "added", added, "err", err)
 		case tenant != "":
-			c.log.Warn("a removed type has unsubscribes or other suppressions: if you renamed it, restore its name, or they no longer apply",
+			c.log.Warn("a removed type has unsubscribes or other suppressions: if you renamed it, add it to renamed_from, or they no longer apply",
 				"type", typ, "added", added, "tenant", tenant)
 		}
 	}

@@ -1,0 +1,197 @@
+package service_test
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/server/service"
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+// mailer is a node whose email types and API keys change from one start or reload to the next.
+type mailer struct {
+	node
+	settings string
+	stop     func()
+}
+
+// emailTypes maps a type to the further fields of its policy.
+type emailTypes map[string]string
+
+const withLinks = "unsubscribe: true\n"
+
+// onEachLedger runs a test with SQLite and with Postgres.
+func onEachLedger(t *testing.T, test func(*mailer)) {
+	for _, name := range []string{"sqlite", "postgres"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := &mailer{node: node{t: t, dir: t.TempDir()}, stop: func() {}}
+			m.settings = anyPorts + "public_url: https://notify.example.com\nchannels:\n  email:\n" + emailAccount("main", startSimulator(t), "")
+			if name == "postgres" {
+				_, stores := newMigratedStores(t)
+				m.settings += stores
+			}
+			defer func() { m.stop() }()
+			test(m)
+		})
+	}
+}
+
+func (m *mailer) loadProject(types emailTypes, keys ...string) *config.Project {
+	m.t.Helper()
+	noError(m.t, os.RemoveAll(filepath.Join(m.dir, "policies")))
+	files := map[string]string{config.FileName: m.settings, "templates/note/email.yaml": "subject: Hi\ntext: Hi\n"}
+	if len(keys) > 0 {
+		files[config.FileName] += "api_keys:\n" + strings.Join(keys, "")
+	}
+	for typ, fields := range types {
+		files["policies/"+typ+".yaml"] = "order: claim_first\nchannels: [{template: note, channel: email}]\n" + fields
+	}
+	testkit.WriteFiles(m.t, m.dir, files)
+	p, err := config.Load(config.Sources{File: filepath.Join(m.dir, config.FileName)}, os.Getenv)
+	noError(m.t, err)
+	noError(m.t, p.Unusable())
+	return p
+}
+
+// apiKeyEntry returns an entry of api_keys whose secret is its name.
+func apiKeyEntry(name, fields string) string {
+	return fmt.Sprintf("- {name: %s, %s, scopes: [send, read, operate], sha256: %s}\n", name, fields, testkit.HashKey(name))
+}
+
+func (m *mailer) tryRestart(types emailTypes, keys ...string) error {
+	m.t.Helper()
+	m.stop()
+	s, err := service.Open(m.t.Context(), m.loadProject(types, keys...), service.Options{Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	m.Service = s
+	drain := runService(m.t, s)
+	m.stop = sync.OnceFunc(func() {
+		drain()
+		noError(m.t, s.Close())
+	})
+	return nil
+}
+
+func (m *mailer) restart(types emailTypes, keys ...string) {
+	m.t.Helper()
+	noError(m.t, m.tryRestart(types, keys...))
+}
+
+func (m *mailer) tryReload(types emailTypes, keys ...string) error {
+	m.t.Helper()
+	return m.Reload(m.t.Context(), m.loadProject(types, keys...))
+}
+
+// mail sends an email to ann, and checks the state in which it ends.
+func (m *mailer) mail(typ, key, state string, headers ...string) {
+	m.t.Helper()
+	m.expectResponse(`"counts":{"`+state+`":1}`, postNotification, notificationJSON(typ, key, toEmail("")), headers...)
+}
+
+// unsubscribe suppresses a type for ann, and returns the suppression's ID.
+func (m *mailer) unsubscribe(typ string, headers ...string) string {
+	m.t.Helper()
+	body := fmt.Sprintf(`{"address": "ann@example.com", "cause": "unsubscribe", "type": %q}`, typ)
+	return regexp.MustCompile(`sup_\w+`).FindString(m.expectResponse("sup_", "POST /v1/suppressions", body, headers...))
+}
+
+// wantPaused checks which type is paused, if any, and returns the ID of the pause.
+func (m *mailer) wantPaused(typ string) string {
+	m.t.Helper()
+	body := m.expectResponse(typ, "GET /v1/pauses", "")
+	ids := regexp.MustCompile(`pau_\w+`).FindAllString(body, -1)
+	if len(ids) != len(strings.Fields(typ)) || typ != "" && !strings.Contains(body, `"type":"`+typ+`"`) {
+		m.t.Fatalf("got %s, want only %q to be paused", body, typ)
+	}
+	return strings.Join(ids, "")
+}
+
+func TestRename_PausesAnUndeclaredSuccessor(t *testing.T) {
+	t.Parallel()
+	onEachLedger(t, func(m *mailer) {
+		m.restart(emailTypes{"digest": withLinks, "news": withLinks, "yearly": withLinks})
+		m.mail("digest", "a", "sent")
+		m.mail("news", "b", "sent")
+		m.unsubscribe("digest")
+		m.unsubscribe("yearly")
+
+		types := emailTypes{"weekly": withLinks, "news": withLinks, "yearly": withLinks, "invoice": ""}
+		m.restart(types)
+		pause := m.wantPaused("weekly")
+		m.expectResponse("if weekly replaces digest, add the former name to renamed_from", "GET /v1/pauses", "")
+		m.expectResponse("may be a renamed", "GET /statusz", "")
+		m.mail("news", "c", "sent")
+		m.mail("invoice", "d", "sent")
+		m.expectResponse("pending", postNotification, notificationJSON("weekly", "held", toEmail("")), "Prefer", "wait=1")
+
+		types["weekly"] += "renamed_from: [digest]\n"
+		noError(m.t, m.tryReload(types))
+		m.expectResponse(pause, "DELETE /v1/pauses/"+pause, "")
+		m.mail("weekly", "held", "suppressed")
+		m.restart(types)
+		m.expectResponse("ok", "GET /statusz", "")
+	})
+}
+
+func TestRename_PausesOnceAtAReload(t *testing.T) {
+	t.Parallel()
+	onEachLedger(t, func(m *mailer) {
+		m.restart(emailTypes{"advent": withLinks})
+		m.mail("advent", "a", "sent")
+		noError(m.t, m.tryReload(emailTypes{"offers": withLinks}))
+		m.expectResponse("pending", postNotification, notificationJSON("offers", "held", toEmail("")), "Prefer", "wait=1")
+		pause := m.wantPaused("offers")
+		m.expectResponse(pause, "DELETE /v1/pauses/"+pause, "")
+		m.mail("offers", "held", "sent")
+
+		m.restart(emailTypes{"offers": withLinks, "unused": withLinks})
+		pause = m.wantPaused("unused")
+		m.expectResponse(pause, "DELETE /v1/pauses/"+pause, "")
+		m.restart(emailTypes{"offers": withLinks, "unused": withLinks})
+		m.wantPaused("")
+	})
+}
+
+func TestRename_PausesNothingAfterHarmlessChanges(t *testing.T) {
+	t.Parallel()
+	onEachLedger(t, func(m *mailer) {
+		m.restart(emailTypes{"digest": withLinks, "bill": "", "draft": withLinks})
+		m.mail("bill", "a", "sent")
+		m.mail("digest", "b", "sent")
+		types := emailTypes{"weekly": withLinks + "renamed_from: [digest]\n", "offers": withLinks}
+		noError(m.t, m.tryReload(types))
+		m.wantPaused("")
+		m.restart(types)
+		m.wantPaused("")
+	})
+}
+
+func TestRename_KeyOfTheNewNameManagesOldSuppressions(t *testing.T) {
+	t.Parallel()
+	onEachLedger(t, func(m *mailer) {
+		m.restart(emailTypes{"digest": ""})
+		id := m.unsubscribe("digest")
+		const renamed = "renamed_from: [digest]\n"
+		keys := []string{apiKeyEntry("weekly", "tenant: default, types: [weekly]"), apiKeyEntry("other", "tenant: default, types: [other]")}
+		m.restart(emailTypes{"weekly": renamed, "daily": renamed, "other": ""}, keys...)
+		m.callAs("weekly", id, "GET /v1/suppressions?type=weekly", "")
+		if got := m.callAs("other", "", "GET /v1/suppressions", ""); strings.Contains(got, id) {
+			m.t.Errorf("a key of another type got %s", got)
+		}
+		m.callAs("weekly", "forbidden", "DELETE /v1/suppressions/"+id, "") // it blocks daily too
+
+		noError(m.t, m.tryReload(emailTypes{"weekly": renamed, "other": ""}, keys...))
+		m.callAs("other", "forbidden", "DELETE /v1/suppressions/"+id, "")
+		m.callAs("weekly", "ended_at", "DELETE /v1/suppressions/"+id, "")
+	})
+}

@@ -37,14 +37,15 @@ func TestDeploy_RedisACLMatchesCommands(t *testing.T) {
 // findRedisCommands returns the Redis commands in the Go and Lua files under root.
 func findRedisCommands(t *testing.T, root string) (names []string) {
 	t.Helper()
-	call := regexp.MustCompile(`redis\.p?call\s*\(([^,)]*)|redisscript\.Command\(([^)]*)\)`)
+	// Some scripts keep redis.call in the local variable call.
+	call := regexp.MustCompile(`\bcall\(('[A-Z]+')|redis\.p?call\s*\(([^,)]*)|redisscript\.Command\(([^)]*)\)`)
 	err := filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || strings.HasSuffix(name, "_test.go") || !slices.Contains([]string{".lua", ".go"}, filepath.Ext(name)) {
 			return err
 		}
 		text, err := os.ReadFile(name)
 		for _, found := range call.FindAllStringSubmatch(string(text), -1) {
-			word := found[1] + found[2]
+			word := found[1] + found[2] + found[3]
 			command := strings.Trim(word, `'"`)
 			if len(command) != len(word)-2 {
 				t.Errorf("%s: the command in %s must be a literal, so that its permission can be checked", name, found[0])

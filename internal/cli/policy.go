@@ -71,6 +71,9 @@ func newPolicyReport(p *policy.Policy, configured []config.Channel) *policyRepor
 		case map[string]policy.Datum:
 			r.addData()
 		case []string:
+			if len(v) == 0 {
+				r.add(nil, s.Path...)
+			}
 			for i, item := range v {
 				r.add(item, s.Path[0], i)
 			}

@@ -44,6 +44,7 @@ channels:
 retry: {max: 90m}
 caps: [{name: alerts, limit: 2, window: 1h}]
 data: {host: {filled: true}}
+renamed_from: [alarm]
 `,
 		"policies/broken.yaml": "order: claim_first\nchannels: [{channel: email}]\nlease: soon\n",
 	})
@@ -60,6 +61,7 @@ data: {host: {filled: true}}
 		"channels[1].send_timeout default 12m",
 		"channels[1].give_up_after default -",
 		"data.host alert.yaml:8 filled, required",
+		"renamed_from[0] alert.yaml:9 alarm",
 		"expires_after default 24h",
 		"retry.initial _defaults.yaml:1 2s",
 		"retry.max alert.yaml:6 1h30m",
@@ -67,7 +69,7 @@ data: {host: {filled: true}}
 		"caps[0].then default suppress", // the policy's list replaces the default list
 		"quiet_hours.zone _defaults.yaml:3 Europe/Paris")
 	wantLines(t, show("weekly_digest"), "caps[0].scope weekly_digest.yaml:34 tenant")
-	wantLines(t, show("plain"), "caps[0].then _defaults.yaml:2 defer")
+	wantLines(t, show("plain"), "caps[0].then _defaults.yaml:2 defer", "renamed_from default -")
 
 	var report policyReport
 	if err := json.Unmarshal([]byte(c.mustRun(args("show", "alert", "-json")...)), &report); err != nil {

@@ -59,6 +59,9 @@ func lacksLog(ctx context.Context, db *sql.DB, path string) (bool, error) {
 	return id == needsLogMark && !hasLog(path), err
 }
 
+// missingLogError does not only advise a restore, because the file is newer than most backups. It is even complete if a
+// start was killed between the commits of markAsNeedingLog, and another program then emptied the log.
 func missingLogError(path string) error {
-	return fmt.Errorf("the ledger lacks its write-ahead log, which has the latest commits: put %s-wal back, or restore a backup", path)
+	return fmt.Errorf("the ledger lacks its write-ahead log, which has the latest commits: put %s-wal back; if that file is lost, "+
+		"restore a newer backup, or start with -restored after you run: sqlite3 FILE 'PRAGMA application_id = 0'", path)
 }

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -109,5 +110,27 @@ func TestMissingLog_CrashBeforeTheMarkIsRemoved(t *testing.T) {
 		if got := files.describe(t, path); got != "late" {
 			t.Errorf("got %q, want the notification and no pause", got)
 		}
+	}
+}
+
+func TestMissingLog_AdviceKeepsACompleteLedger(t *testing.T) {
+	t.Parallel()
+	files := copyRunningLedger(t)
+	path := files.crash(t)
+	run := func(script string) {
+		c, err := openConn(path, "")
+		requireNoError(t, err)
+		requireNoError(t, errors.Join(c.execScript(script), c.close()))
+	}
+	// This is the result if a start is killed before it removes the mark, and another program then empties the log.
+	run(fmt.Sprintf(`PRAGMA application_id = %d`, needsLogMark))
+	refusal := files.describe(t, path)
+	_, advice, found := strings.Cut(refusal, "sqlite3 FILE ")
+	if !found {
+		t.Fatalf("got %q, want an error with a command", refusal)
+	}
+	run(strings.Trim(advice, "'"))
+	if got := files.describe(t, path); got != "late" {
+		t.Errorf("got %q, want the notification", got)
 	}
 }

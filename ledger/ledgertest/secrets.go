@@ -1,6 +1,7 @@
 package ledgertest
 
 import (
+	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -57,6 +58,20 @@ var secretRows = []row{
 		w.wantFiles(h.ID.Notification, nil)
 		_, err := w.redrive(redrive)
 		w.wantConflict("redrive", err, "content has been removed")
+	}},
+	{"an erasure that does not fit in a batch is left for the next one", func(w *world) {
+		const oversized = 17 << 20 // more than either ledger erases in one commit
+		kept := map[notifier.DeliveryID]bool{}
+		for _, in := range []notifier.Intent{w.intentWithAttachments("large", strings.Repeat("x", oversized)), w.newIntent("small", sendFirst, 1)} {
+			markShortLived(&in)
+			w.accept(in)
+			h := w.leaseHold(me)
+			w.complete(me, w.sentCompletion(h))
+			kept[h.ID] = false
+			w.advanceClock(time.Second)
+		}
+		w.wantKeptAfter(expiry, nil)
+		w.wantKeptAfter(0, kept)
 	}},
 	{"content retention does not take the erasure of a secret that is scheduled far ahead", func(w *world) {
 		const lead = 3 * 24 * time.Hour

@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -307,5 +308,19 @@ func leaseAndComplete(t *testing.T, l *postgres.Ledger, n int) {
 	}
 	if _, err := l.Complete(t.Context(), "me", ends); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestRetention_KeepsDaysBeyondTheDefaultPeriod(t *testing.T) {
+	t.Parallel()
+	url := privateDatabase(t)
+	execSQL(t, url, `SELECT make_partitions(current_date - n, current_date - n) FROM unnest(ARRAY[100, 400]) n`)
+	jobs := openTestLedger(t, url).Retention(0, 365*24*time.Hour, slog.New(slog.DiscardHandler))
+	if err := ledgertest.RunJobs(t.Context(), jobs); err != nil {
+		t.Fatal(err)
+	}
+	const kept = `SELECT n::text FROM unnest(ARRAY[100, 400]) n WHERE to_regclass('notification' || to_char(current_date - n, '_YYYYMMDD')) IS NOT NULL`
+	if got := strings.Join(selectStrings(t, url, kept), " "); got != "100" {
+		t.Errorf("got %q as the ages of the remaining days, want only 100", got)
 	}
 }

@@ -34,7 +34,7 @@ var metricRows = []struct {
 	}},
 	{"notifier_failed_requests_total", "item", func(t *testing.T, open engineStarter) {
 		w := open()
-		w.desk.Accepter = new(delivery.Engine) // it has not started
+		w.desk.Accepter = unavailableAccepter{}
 		w.desk.AcceptAll(t.Context(), &calls.Caller{}, 1, func(int) calls.Item { return calls.Item{Request: newRequest("nudge", "k")} })
 	}},
 	{"notifier_accept_to_send_seconds", "nudge", sendOne("nudge")},
@@ -329,4 +329,11 @@ func outlastLease(_ *testing.T, open engineStarter) {
 		return newResult(notifier.OutcomeSent, "")
 	}
 	w.accept(newRequest("alert", "k"))
+}
+
+// unavailableAccepter fails as a node does while its ledger is unavailable.
+type unavailableAccepter struct{}
+
+func (unavailableAccepter) Accept(context.Context, notifier.Request) (notifier.Accepted, error) {
+	return notifier.Accepted{}, &notifier.Error{Code: notifier.CodeLedgerUnavailable}
 }

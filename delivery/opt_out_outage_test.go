@@ -41,6 +41,12 @@ func TestUnsubscribe_DuringAnOutage(t *testing.T) {
 			synctest.Wait()
 			l.down.Store(false)
 		},
+		"a code to the address does not wait": func(w *world, l *unsubscribeOutage) {
+			if got := w.waitEnded(w.accept(emailRequest("reset", "reset", "ann@example.com")).ID).State; got != notifier.StateSent {
+				w.t.Errorf("got %s, want sent", got)
+			}
+			l.down.Store(false)
+		},
 		"stored before the next attempt, which delays nobody else": func(w *world, l *unsubscribeOutage) {
 			ann := w.accept(emailRequest("digest", "ann", "Ann@example.com")).ID
 			if got := w.waitEnded(w.accept(emailRequest("digest", "bob", "bob@example.com")).ID).State; got != notifier.StateSent {
@@ -57,7 +63,8 @@ func TestUnsubscribe_DuringAnOutage(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				path := filepath.Join(t.TempDir(), "notifier.db")
 				l := &unsubscribeOutage{}
-				w := openWorld(t, path, withEmailLinks, func(c *delivery.Config, _ map[string]string) {
+				w := openWorld(t, path, withEmailLinks, func(c *delivery.Config, policies map[string]string) {
+					policies["reset"] = policies["notes"] + "ignore_unsubscribes: true\n"
 					l.faultyLedger = c.Ledger.(*faultyLedger)
 					c.Ledger = l
 				})

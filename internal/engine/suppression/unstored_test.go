@@ -12,6 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 )
 
 // lateWrites records what happens to the writes of an Unstored.
@@ -93,13 +94,17 @@ func TestUnstored_LimitOfAddresses(t *testing.T) {
 
 func TestUnstored_LogsDroppedWrites(t *testing.T) {
 	t.Parallel()
-	l := lateWrites{failures: map[string]error{"invalid": &notifier.Error{Code: notifier.CodeInvalid}, "waiting": errors.New("no server is writable")}}
-	for _, id := range []string{"invalid", "valid", "waiting", "behind"} {
+	l := lateWrites{failures: map[string]error{
+		"invalid": &notifier.Error{Code: notifier.CodeInvalid},
+		"corrupt": fmt.Errorf("decompress content: %w", corrupt.Err),
+		"waiting": errors.New("no server is writable"),
+	}}
+	for _, id := range []string{"invalid", "corrupt", "valid", "waiting", "behind"} {
 		l.add("ann@example.com", id)
 	}
 	l.Close(t.Context())
 	l.add("bob@example.com", "late")
-	l.wantDropped(t, "invalid", "waiting", "behind", "late")
+	l.wantDropped(t, "invalid", "corrupt", "waiting", "behind", "late")
 	if got := strings.Join(l.stored, " "); got != "valid" {
 		t.Errorf("stored %q, want valid", got)
 	}

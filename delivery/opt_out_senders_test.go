@@ -46,6 +46,7 @@ func (p *providerPair) restartWith(accounts ...smsAccount) {
 		}
 		pinType(policies, "text", "text", accounts[0].name)
 		addTextTypes(policies)
+		policies["text_link"] = strings.Replace(policies["text"], "required: true", "required: true, secret: true", 1)
 	})
 }
 
@@ -125,13 +126,13 @@ func TestOptOut_Senders(t *testing.T) {
 			p.sendEach("next-", "text")
 			p.wantLog("next-text:main")
 		},
-		"a STOP outlasts a new name and number, except for codes": func(p *providerPair) {
+		"a STOP outlasts a new name and number, except for secrets": func(p *providerPair) {
 			p.restartWith(smsAccount{name: "main", from: usual})
 			p.sendEach("first-", "text")
 			p.postReceipt("sms.main", stopReply("1"))
 			p.restartWith(smsAccount{name: "shop", from: spare})
-			p.sendEach("", "text", "text2", "text_code")
-			p.wantLog("first-text:main text_code:main")
+			p.sendEach("", "text", "text2", "text_code", "text_link")
+			p.wantLog("first-text:main text_code:main text_link:main")
 			p.wantBlocked("default/text2:stop default/text:stop")
 			p.postReceipt("sms.shop", startReply("2"))
 			p.wantBlocked("")

@@ -99,6 +99,15 @@ func TestWithKeysOf_IgnoresADamagedList(t *testing.T) {
 	}
 }
 
+// The server stays open, so the log must not report the list as applied.
+func TestWithKeysOf_FirstKeyWaits(t *testing.T) {
+	t.Parallel()
+	next, waiting := failReload(t, startWithKeys(t, ""), apiKeys("a tenant: shop, scopes: [send]")+anAccount)
+	if next != nil || strings.Join(waiting, " ") != "a" {
+		t.Errorf("got applied %t with %q waiting, want no change with a waiting", next != nil, waiting)
+	}
+}
+
 // The error names api_keys, although the list is intact.
 func TestWithKeysOf_NewTenantThatNeedsARestart(t *testing.T) {
 	t.Parallel()

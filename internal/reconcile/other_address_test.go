@@ -10,8 +10,11 @@ import (
 )
 
 func TestSettle_BounceOfAnotherAddress(t *testing.T) {
-	// Each event is its kind, an address and a message ID.
+	// Each event is its kind, an address and a message ID. The delivery's own address is Owner's, and owner2 is redacted alike.
 	for events, resolved := range map[string]int{
+		"delivered:archive:a bounce:owner:a":            0,
+		"delivered:owner:a bounce:archive:a":            1,
+		"delivered:owner:a bounce:owner2:a":             1,
 		"delivered:team:a bounce:member:a":              1,
 		"bounce:archive:a delivered:ann:a":              1,
 		"delivered:team:a bounce:member:":               1,
@@ -27,7 +30,9 @@ func TestSettle_BounceOfAnotherAddress(t *testing.T) {
 			f := strings.Split(event, ":")
 			fmt.Fprintf(&log, `[{"event": %q, "email": "%s@example.com", "sg_message_id": %q, "delivery": "$0", "timestamp": %d}]`+"\n", f[0], f[1], f[2], noon.Unix())
 		}
-		ledger := &restoredLedger{singleLedger{notification(notifier.OrderClaimFirst, "pending paused")}}
+		n := notification(notifier.OrderClaimFirst, "pending paused")
+		n.Deliveries[0].Address = notifier.Redact("Owner@example.com")
+		ledger := &restoredLedger{singleLedger{n}}
 		report := runOnLedger(t, ledger, Options{Settle: true}, providerlog.Format{Name: "sendgrid"}, log.String())
 		if got := report.Log; got.Resolved != resolved || got.Records != len(strings.Fields(events)) {
 			t.Errorf("%s: got %+v, want %d resolved", events, got, resolved)

@@ -150,6 +150,14 @@ func TestOptOut_Senders(t *testing.T) {
 			p.wantLog("offer:marketing text:main")
 			p.wantBlocked("bank/marketing:stop")
 		},
+		"a STOP to a renamed account blocks no other number": func(p *providerPair) {
+			p.restartWith(smsAccount{name: "main", from: usual}, marketing)
+			p.sendEach("first-", "marketing")
+			p.postReceipt("sms.marketing", stopReply("1"))
+			p.restartWith(smsAccount{name: "main", from: usual}, smsAccount{name: "offers", from: spare})
+			p.sendEach("", "text", "offers")
+			p.wantLog("first-marketing:marketing text:main")
+		},
 		"a START to another number does not end a STOP to a former one": func(p *providerPair) {
 			p.restartWith(smsAccount{name: "main", from: usual}, marketing)
 			p.sendEach("first-", "text")

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/fstest"
 	"testing/synctest"
 	"time"
 
@@ -12,7 +13,9 @@ import (
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
+	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/policy"
 )
 
 func TestReceive_RepliesDuringAnOutage(t *testing.T) {
@@ -88,11 +91,17 @@ func TestReceive_RepliesDuringAnOutage(t *testing.T) {
 	}
 }
 
-// The delivery was leased before the STOP was stored.
+// The delivery was leased before the STOP was stored. It is a code, which a STOP blocks too.
 func TestReceive_KeptStopBlocksALeasedSMS(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := enginetest.New(t, sqlite.Open)
+		const code = "order: claim_first\nexpires_after: 10m\nchannels: [sms]\ndata: {code: {code: true}}\n"
+		policies, problems := policy.Load(fstest.MapFS{enginetest.Type + ".yaml": {Data: []byte(code)}}, ".")
+		if policies.Policy(enginetest.Type) == nil {
+			t.Fatal(problems)
+		}
+		f.Rules = func() *request.Rules { return &request.Rules{Policies: policies} }
 		node, post := startNode(t, f, "Suppress", time.Minute)
 		if err := post(notifier.Receipt{Address: enginetest.Address, ProviderID: "SM1", OptOut: true}); !store.IsUnavailable(err) {
 			t.Errorf("got %v, want ledger_unavailable", err)

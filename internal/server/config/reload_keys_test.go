@@ -99,6 +99,15 @@ func TestWithKeysOf_IgnoresADamagedList(t *testing.T) {
 	}
 }
 
+func TestWithKeysOf_ConfinesAWaitingKey(t *testing.T) {
+	t.Parallel()
+	p := startWithKeys(t, apiKeys("a tenant: shop, scopes: [operate]"))
+	next, waiting := failReload(t, p, apiKeys("a tenant: blog, scopes: [operate], tenant_only: true")+anAccount)
+	if next == nil || len(waiting) != 1 || !next.APIKeys[0].TenantOnly {
+		t.Errorf("got %+v with %q waiting, want the key to wait, confined", next, waiting)
+	}
+}
+
 // The server stays open, so the log must not report the list as applied.
 func TestWithKeysOf_FirstKeyWaits(t *testing.T) {
 	t.Parallel()

@@ -324,3 +324,41 @@ func TestRetention_KeepsDaysBeyondTheDefaultPeriod(t *testing.T) {
 		t.Errorf("got %q as the ages of the remaining days, want only 100", got)
 	}
 }
+
+// An embedded engine of 0.21.0 deleted nothing, so its ledger can have records of any age.
+func TestRetention_DefaultSparesALedgerWithOlderRecords(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		age    int
+		keep   time.Duration
+		spared bool
+	}{
+		"100 days, no period":  {100, 0, true},
+		"93 days, no period":   {93, 0, false},
+		"100 days, period set": {100, postgres.DefaultRetention, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			url := privateDatabase(t)
+			past := openTestLedger(t, url, postgres.WithClock(func() time.Time { return time.Now().AddDate(0, 0, -tc.age) }))
+			in := newIntents("k", 1, notifier.OrderSendFirst)
+			in[0].ExpiresAt = time.Time{}
+			if _, err := past.Accept(t.Context(), in); err != nil {
+				t.Fatal(err)
+			}
+			leaseAndComplete(t, past, 1)
+
+			l := openTestLedger(t, url)
+			if err := ledgertest.RunJobs(t.Context(), l.Housekeeping()); err != nil {
+				t.Fatal(err)
+			}
+			err := ledgertest.RunJobs(t.Context(), l.Retention(0, tc.keep, slog.New(slog.DiscardHandler)))
+			if hasAdvice := err != nil && strings.Contains(err.Error(), "RecordsKept"); hasAdvice != tc.spared {
+				t.Errorf("got %v, want advice to set a period: %v", err, tc.spared)
+			}
+			if kept, err := l.Used(t.Context()); err != nil || kept != tc.spared {
+				t.Errorf("notification kept: got %v, %v, want %v", kept, err, tc.spared)
+			}
+		})
+	}
+}

@@ -95,6 +95,27 @@ func TestMark_AdvancesAfterAProbe(t *testing.T) {
 	}
 }
 
+// After a forced resume, the ledger must replace the running copy's mark in Redis, so that the copy pauses.
+func TestMark_ReplacesACopysMarkAfterAResume(t *testing.T) {
+	t.Parallel()
+	l := openTestLedger(t, pooledDatabase(t))
+	p, err := l.Pause(t.Context(), notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := l.Resume(t.Context(), p.ID, "ann", ""); err != nil {
+		t.Fatal(err)
+	}
+	own := wantKnownMark(t, l, "")
+	if got := wantKnownMark(t, l, own); got != own {
+		t.Errorf("got the mark %s without a commit, want %s", got, own)
+	}
+	const ofCopy = "1.0.1000.-7" // has a higher number than this ledger's marks
+	if got := wantKnownMark(t, l, ofCopy); got == ofCopy {
+		t.Error("the ledger kept the copy's mark")
+	}
+}
+
 // xmin has only the low 32 bits of a transaction ID, as an unsigned number.
 func TestStanding_TokenAfterWraparound(t *testing.T) {
 	t.Parallel()

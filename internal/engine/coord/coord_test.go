@@ -148,6 +148,7 @@ func TestMonitor_RebuildsCapsAfterARestart(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f, server := enginetest.New(t, sqlite.Open), &fakeServer{intact: true, restarted: restarted}
 			f.Unknown("fills-the-cap")
+			time.Sleep(50 * time.Minute) // a snapshot can predate any send in the cap's window
 			c := NewClient(claims.NewMemory(), caps.NewMemory(), false, f.Log)
 			m := NewMonitor(c, server, f.Ledger, RewindPause{})
 			m.Retention.Extend(f.Rules().Policies)

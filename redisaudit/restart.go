@@ -1,6 +1,7 @@
 package redisaudit
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"fmt"
@@ -67,7 +68,8 @@ func (a *Audit) Restarted(ctx context.Context) (bool, error) {
 	if runs.running == "" || runs.running == runs.stored || time.Now().Before(runs.deferredUntil) {
 		return false, nil
 	}
-	reply, err := a.run.Run(ctx, restartedScript, a.restartKeys(), runs.running)
+	// Redis lacks the list if it was evicted, or is newer than the snapshot. This process's copy then replaces it.
+	reply, err := a.run.Run(ctx, restartedScript, a.restartKeys(), runs.running, cmp.Or(runs.stored, runs.running))
 	if err != nil {
 		return false, fmt.Errorf("check whether Redis has restarted: %w", err)
 	}

@@ -84,6 +84,32 @@ func TestRestarted_AfterAFlush(t *testing.T) {
 	wantRestarted(t, a, true)
 }
 
+// The key can be evicted, or be newer than the snapshot.
+func TestRestarted_WithoutTheStoredRunIDs(t *testing.T) {
+	t.Parallel()
+	server := servertest.NewRedis(t)
+	a := startAudit(t, server.URL())
+	wantRestarted(t, a, false)
+	mustRunCommand(t, server.Client(), "del", a.key("runs"))
+	wantRestarted(t, a, false)
+	restart(t, server, a)
+	wantRestarted(t, a, true)
+	wantRestarted(t, startAudit(t, server.URL()), true)
+	markFilled(t, a)
+	wantRestarted(t, a, false)
+}
+
+// The shards of a cluster respond in any order.
+func TestRestarted_IgnoresTheOrderOfShards(t *testing.T) {
+	t.Parallel()
+	a := startAudit(t, servertest.NewRedis(t).URL())
+	a.hasReconnected() // so that Restarted keeps the run IDs below
+	for _, ids := range [][]string{{"a", "b"}, {"b", "a"}} {
+		a.setRunning(ids)
+		wantRestarted(t, a, false)
+	}
+}
+
 func TestRestarted_InfoDenied(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewRedis(t, "--user", "default", "on", "nopass", "~*", "&*", "+@all", "--user", "limited", "on", ">secret", "~*", "+@all", "-info")

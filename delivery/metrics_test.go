@@ -1,6 +1,7 @@
 package delivery_test
 
 import (
+	"log/slog"
 	"regexp"
 	"slices"
 	"strings"
@@ -35,7 +36,7 @@ func TestMetrics_EachChangesOnItsEvent(t *testing.T) {
 				var was float64
 				row.event(t, func(opts ...option) *meteredWorld {
 					w := newWorld(t, append(opts, withRegistry(reg))...)
-					m := &meteredWorld{w, calls.NewService(calls.Config{Accepter: w.engine, Registerer: reg})}
+					m := &meteredWorld{w, calls.NewService(calls.Config{Log: slog.New(slog.DiscardHandler), Accepter: w.engine, Registerer: reg})}
 					var series int
 					was, series = readMetric(t, reg, row.name, row.label)
 					if series == 0 && !slices.Contains(ledgerGauges, row.name) && !slices.Contains(createdOnUse, row.name) {
@@ -66,7 +67,7 @@ func TestMetrics_EachHasARow(t *testing.T) {
 	if _, err := delivery.New(delivery.Config{Policies: new(policy.Set), Registerer: reg}); err != nil {
 		t.Fatal(err)
 	}
-	calls.NewService(calls.Config{Registerer: reg})
+	calls.NewService(calls.Config{Log: slog.New(slog.DiscardHandler), Registerer: reg})
 	found := make(chan *prometheus.Desc)
 	go func() { reg.Describe(found); close(found) }()
 	there, rows := map[string]bool{}, map[string]bool{}

@@ -2,6 +2,7 @@ package delivery_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/corrupt"
 )
 
 func secretPolicy(channel, lifetime string) string {
@@ -86,5 +89,24 @@ func TestForget_AuditsTheOldestNotification(t *testing.T) {
 		if got := log.String(); !strings.Contains(got, "target="+oldest.String()) || strings.Contains(got, "u_1") {
 			t.Errorf("got the log %q, want the target %v and no recipient", got, oldest)
 		}
+	})
+}
+
+// corruptContent is a ledger that cannot decompress any stored message.
+type corruptContent struct{ enginestore.Database }
+
+func (corruptContent) StoredDelivery(context.Context, string, notifier.DeliveryID) (*notifier.Delivery, error) {
+	return nil, corrupt.Err
+}
+
+func TestOptOut_FromAGroupOfACorruptEmail(t *testing.T) {
+	t.Parallel()
+	runPair(t, "suppresses the type", func(p *providerPair) {
+		id := p.send(pairMessage("link", "shipping"))
+		p.postReceipt("email.main", notifier.Receipt{OptOut: true, Delivery: notifier.DeliveryID{Notification: id},
+			Address: "shipping@example.com", List: "news", Groups: "offers", At: time.Now()})
+		p.wantBlocked("default/link:unsubscribe")
+	}, withPolicy("link", secretPolicy("email, account: main", "24h")), func(c *delivery.Config, _ map[string]string) {
+		c.Ledger = corruptContent{c.Ledger}
 	})
 }

@@ -46,7 +46,8 @@ func (p *providerPair) restartWith(accounts ...smsAccount) {
 		}
 		pinType(policies, "text", "text", accounts[0].name)
 		addTextTypes(policies)
-		policies["text_link"] = strings.Replace(policies["text"], "required: true", "required: true, secret: true", 1)
+		policies["text_link"] = secretPolicy("sms, account: "+accounts[0].name, "1h")
+		policies["text_balance"] = secretPolicy("sms, account: "+accounts[0].name, "24h")
 	})
 }
 
@@ -126,14 +127,14 @@ func TestOptOut_Senders(t *testing.T) {
 			p.sendEach("next-", "text")
 			p.wantLog("next-text:main")
 		},
-		"a STOP outlasts a new name and number, except for secrets": func(p *providerPair) {
+		"a STOP outlasts a new name and number, except for short-lived secrets": func(p *providerPair) {
 			p.restartWith(smsAccount{name: "main", from: usual})
 			p.sendEach("first-", "text")
 			p.postReceipt("sms.main", stopReply("1"))
 			p.restartWith(smsAccount{name: "shop", from: spare})
-			p.sendEach("", "text", "text2", "text_code", "text_link")
+			p.sendEach("", "text", "text2", "text_code", "text_link", "text_balance")
 			p.wantLog("first-text:main text_code:main text_link:main")
-			p.wantBlocked("default/text2:stop default/text:stop")
+			p.wantBlocked("default/text2:stop default/text:stop default/text_balance:stop")
 			p.postReceipt("sms.shop", startReply("2"))
 			p.wantBlocked("")
 			p.sendEach("next-", "text", "text2")

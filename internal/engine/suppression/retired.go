@@ -13,7 +13,7 @@ import (
 //
 // The account may have been renamed and moved to a new number, or removed with its tenant. The STOP therefore passes only to
 // the tenants for which it is listed, and there to whichever number sends now. That number may have had nothing to do
-// with the STOP, so it still sends codes and other secrets, such as sign-in links.
+// with the STOP, so it still sends codes and other short-lived secrets, such as sign-in links.
 
 // isRetiredStop reports whether c is a STOP to a retired source.
 func isRetiredStop(rules *request.Rules, c *Choice) bool {
@@ -36,7 +36,7 @@ func isRetiredStop(rules *request.Rules, c *Choice) bool {
 func (m *Manager) inheritStops(ctx context.Context, all records, d *notifier.Delivery) (inherited records, err error) {
 	rules := m.rules()
 	mayApply := func(c *Choice) bool { return isRetiredStop(rules, c) && !all.revoke(c) }
-	if isCode(rules, d) || isSecretSMS(d) || !slices.ContainsFunc(all, mayApply) {
+	if isCode(rules, d) || d.Terms.ShortLived || !slices.ContainsFunc(all, mayApply) {
 		return nil, nil
 	}
 	active, err := listActive(ctx, m.ledger, d, notifier.CauseStop)

@@ -362,3 +362,21 @@ func TestRetention_DefaultSparesALedgerWithOlderRecords(t *testing.T) {
 		})
 	}
 }
+
+func TestRetention_DefaultContinuesBesideADistantReminder(t *testing.T) {
+	t.Parallel()
+	url := privateDatabase(t)
+	openAt := func(days int) *postgres.Ledger {
+		return openTestLedger(t, url, postgres.WithClock(func() time.Time { return time.Now().AddDate(0, 0, days) }))
+	}
+	in := newIntents("k", 1, notifier.OrderSendFirst)
+	in[0].ExpiresAt = time.Time{}
+	if _, err := openAt(-100).Accept(t.Context(), in); err != nil {
+		t.Fatal(err)
+	}
+	for _, days := range []int{-7, 0} {
+		if err := ledgertest.RunJobs(t.Context(), openAt(days).Retention(0, 0, slog.New(slog.DiscardHandler))); err != nil {
+			t.Errorf("a start at the age of %d days: %v", 100+days, err)
+		}
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+
+	"github.com/notifier/notifier/internal/text/shell"
 )
 
 // needsLogMark is the application_id of a main file that is incomplete without its write-ahead log.
@@ -63,5 +65,5 @@ func lacksLog(ctx context.Context, db *sql.DB, path string) (bool, error) {
 // start was killed between the commits of markAsNeedingLog, and another program then emptied the log.
 func missingLogError(path string) error {
 	return fmt.Errorf("the ledger lacks its write-ahead log, which has the latest commits: put %s-wal back; if that file is lost, "+
-		"restore a newer backup, or start with -restored after you run: sqlite3 FILE 'PRAGMA application_id = 0'", path)
+		"restore a newer backup, or start with -restored after you run: sqlite3 %s 'PRAGMA application_id = 0'", path, shell.Quote(path))
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/text/shell"
 )
 
 // copyRunningLedger returns the files of a ledger that has accepted the notification late since it was opened.
@@ -125,7 +126,7 @@ func TestMissingLog_AdviceKeepsACompleteLedger(t *testing.T) {
 	// This is the result if a start is killed before it removes the mark, and another program then empties the log.
 	run(fmt.Sprintf(`PRAGMA application_id = %d`, needsLogMark))
 	refusal := files.describe(t, path)
-	_, advice, found := strings.Cut(refusal, "sqlite3 FILE ")
+	_, advice, found := strings.Cut(refusal, "sqlite3 "+shell.Quote(path)+" ")
 	if !found {
 		t.Fatalf("got %q, want an error with a command", refusal)
 	}

@@ -29,8 +29,7 @@ func (c *checker) rejectNullList(path []any, item string) {
 }
 
 // EmptyRestrictions returns the paths of the restrictions, such as the allowlist, that are present but empty and so
-// allow everything. They are not reported as Problems, because "check -strict" would then fail for configurations that
-// earlier releases documented.
+// allow everything. They are not reported as Problems, because "check -strict" must accept these documented settings.
 func (c *Settings) EmptyRestrictions() (paths []string) {
 	if len(c.Only) == 0 && c.doc.Has("only") {
 		paths = append(paths, "only")

@@ -88,7 +88,7 @@ func (e *exampleChecker) usesUndeclared(names []string, ch notifier.Channel) boo
 }
 
 // addFailure records that a valid request fails to render. For a type without examples it is only advice, because
-// earlier releases accept such a project.
+// examples are optional.
 func (e *exampleChecker) addFailure(p strictyaml.Problem) {
 	if len(e.examples) > 0 {
 		e.found = append(e.found, p)

@@ -32,13 +32,14 @@ func (o *opened) checkResendsAndOptOuts() {
 	}
 	o.resend(http.StatusConflict, "erased", `{"key": "new"}`)
 
-	// The restore pause holds claim_first, and earlier send_first messages unless they are urgent or secret.
+	// The restore pause holds claim_first, and earlier send_first messages unless they are urgent or short-lived secrets.
+	// The stored code lives for 50 years.
 	o.resumeMatching(func(p map[string]any) bool { return p["cause"] == "operator" })
-	want := []string{"in_flight@example.com", "urgent@example.com", o.Numbers["code"], "after_restore@example.com"}
+	want := []string{"in_flight@example.com", "urgent@example.com", "after_restore@example.com"}
 	o.awaitAddresses(want)
 	o.resumeMatching(func(p map[string]any) bool { return p["cause"] == "ledger_rewound" })
 	o.resend(http.StatusAccepted, "invoice", `{"key": "new", "address": "accountant@example.com"}`)
-	want = append(want, "before_restore@example.com", "invoice@example.com", "accountant@example.com", o.Numbers["waiting"], o.Numbers["redriven"])
+	want = append(want, "before_restore@example.com", "invoice@example.com", "accountant@example.com", o.Numbers["waiting"], o.Numbers["redriven"], o.Numbers["code"])
 	o.awaitAddresses(want)
 	for _, address := range []string{"invoice@example.com", "accountant@example.com"} {
 		if email := o.provider.email(address); !strings.Contains(email, "Content-Disposition: attachment") {

@@ -54,7 +54,7 @@ func TestPooler_Modes(t *testing.T) {
 					t.Fatalf("migrate: got %q, %v, want it done the first time", applied, err)
 				}
 			}
-			execSQL(t, owner, `GRANT ALL ON ALL TABLES IN SCHEMA public TO test_node; GRANT EXECUTE ON FUNCTION delete_expired_records TO test_node`)
+			execSQL(t, owner, `GRANT ALL ON ALL TABLES IN SCHEMA public TO test_node; GRANT EXECUTE ON FUNCTION delete_expired_records, make_partitions, drop_partitions TO test_node`)
 			execSQL(t, server.URL(), `ALTER ROLE test_node RESET ALL; `+c.role)
 			l, err := postgres.Open(t.Context(), through(withUser(t, "test_node", owner)))
 			if err != nil {

@@ -56,7 +56,7 @@ var redriveRows = []row{
 		if n.State != notifier.StateSent || n.Deliveries[1].RedriveOf != old.ID || n.Deliveries[0].RedriveOf != (notifier.DeliveryID{}) {
 			w.Errorf("got %s, %+v; want sent, and the new delivery to name the old one", n.State, n.Deliveries)
 		}
-		wantEqual(w, "acts", n.Deliveries[0].Acts, []notifier.ActView{newActView(at, notifier.ActRedrive, "mended")})
+		wantEqual(w, "acts", n.Deliveries[0].Acts, []notifier.ActView{newActView(at, notifier.ActRedrive, "fixed")})
 	})},
 	{"repeating a redrive returns the existing copy, even if that was cancelled", func(w *world) {
 		old := w.acceptExhausted("k", sendFirst)

@@ -37,7 +37,7 @@ func (s *Service) refuseExpiredSignIns(ctx context.Context, res *bulkResult, sel
 		hasExpired := n != nil && !n.ExpiresAt.IsZero() && !n.ExpiresAt.After(now)
 		if !hasExpired || reach.Has(&n.Deliveries[t.id.Ordinal], notifier.ActRedrive) {
 			kept = append(kept, t)
-		} else if err := res.addConflict(t.id, expiredSignInError(request.IsShortLived(policies.Policy(t.typ)))); err != nil {
+		} else if err := res.addConflict(t.id, expiredSignInError(policies.Policy(t.typ).ShortLived())); err != nil {
 			return nil, err
 		}
 	}

@@ -188,3 +188,17 @@ func TestConfig_Validate(t *testing.T) {
 		}
 	}
 }
+
+func TestKind_CheckAddress_DecimalPoint(t *testing.T) {
+	t.Parallel()
+	for value, isDecimal := range map[string]bool{
+		"+12025550143.0": true, "+12025550143.00": true, " +12025550143.0 ": true, "+44 7700900123.0": true,
+		"tel:+12025550143.0": true, "0012025550143.0": true,
+		"+1.2025550140": false, "+1202555.0143": false, "+33 6.12.34.56.00": false, "+49.30.1234567.0": false, "+49301234567-0": false,
+	} {
+		err := (Kind{}).CheckAddress(notifier.Address{Value: value})
+		if (err != nil) != isDecimal || isDecimal && !strings.Contains(err.Error(), "decimal number") {
+			t.Errorf("%q: got %v, want an error about a decimal number: %t", value, err, isDecimal)
+		}
+	}
+}

@@ -17,7 +17,8 @@ import (
 var optOutRows = []row{
 	{"a suppression matches both spellings of a number, unless the number is invalid", func(w *world) {
 		for stored, other := range map[string]string{"+5215555550100": "+52 55 5555 0100", "+525555550101": "+5215555550101", "+5491155550100": "+541155550100",
-			"+44 07700 900123": "+447700900123", "+447700900124": "+44 07700 900124"} {
+			"+44 07700 900123": "+447700900123", "+447700900124": "+44 07700 900124",
+			"+554188880142": "+55 41 98888-0142", "+5541988880143": "+554188880143"} {
 			invalid := w.suppress(notifier.Suppression{Address: notifier.Address{Value: stored}, Cause: notifier.CauseInvalidAddress})
 			w.wantSuppressedBy(w.intentTo("invalid"+stored, stored), invalid.ID)
 			w.wantSuppressedBy(w.intentTo("corrected"+stored, other), "")
@@ -36,6 +37,7 @@ var optOutRows = []row{
 			{"+375 029 491 19 12", "+3750294911912", "+375294911912", "+375294911912"},
 			{"+993 8 66 123456", "+993866123456", "+993866123456", "+99366123456"},
 			{"+692 1 235 1234", "+69212351234", "+69212351234", "+6922351234"},
+			{"+55 41 8888-0142", "+554188880142", "+554188880142", "+5541988880142"},
 			{"+992 001 23 4567", "+992001234567", "+99201234567", "+992001234567"},
 			{"+992 0917 12 3456", "+9920917123456", "+992917123456", "+992917123456"},
 		} {

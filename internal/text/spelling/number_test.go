@@ -15,6 +15,9 @@ func TestOtherNumbers(t *testing.T) {
 		{"+78121234567", "+788121234567"},
 		{"+36201234567", "+3606201234567"},
 		{"+541155550100", "+5401155550100", "+5491155550100", "+54091155550100"},
+		{"+5541988880142", "+55041988880142", "+554188880142", "+5504188880142"},
+		{"+5541999990142", "+55041999990142", "+554199990142", "+5504199990142"},
+		{"+551133330142", "+5501133330142"}, {"+5511933330142", "+55011933330142"}, // a landline, and another person's mobile
 		{"+390612345678"}, {"+39612345678"},
 		{"+2250701234567", "+225701234567"},
 		{"+375294911911", "+37580294911911", "+3758294911911", "+3750294911911"},
@@ -30,6 +33,19 @@ func TestOtherNumbers(t *testing.T) {
 			if got, want := OtherNumbers(number), slices.Delete(slices.Clone(spellings), i, i+1); !slices.Equal(got, want) {
 				t.Errorf("OtherNumbers(%q) = %q, want %q", number, got, want)
 			}
+		}
+	}
+}
+
+// The results are those of release 0.21.0, which does not look for a short Brazilian number under its long form.
+func TestRecordedNumber(t *testing.T) {
+	t.Parallel()
+	for number, want := range map[string]string{
+		"+554188880142": "+554188880142", "+5504188880142": "+554188880142", "+5541988880142": "+5541988880142",
+		"+5215555550100": "+525555550100", "+4407700900123": "+447700900123",
+	} {
+		if got := RecordedNumber(number); got != want {
+			t.Errorf("RecordedNumber(%s) = %s, want %s", number, got, want)
 		}
 	}
 }

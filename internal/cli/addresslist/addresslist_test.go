@@ -76,6 +76,16 @@ func TestRead(t *testing.T) {
 		"a JSON field":    {`{"bounces":[{"email":"` + a + `"}],"blocks":[{"email":"` + b + `"}]}`, "Email", "", oneLine},
 		"invalid in JSON": {`[{"email":"` + a + `"},{"email":null},{"email":"bob"}]`, "", "", []string{"1 " + a, "f:1: /1/email: ", "f:1: /2/email: "}},
 
+		"rounded phones":             {"email,Phone\n" + a + ",\n" + b + ",4.47701E+11", "", "", []string{"2 " + a, "3 " + b, "f:3: column 2 (Phone) was not imported"}},
+		"phones without a plus":      {"Phone Number,email\n12025550143," + a, "", "", []string{"2 " + a, "f:2: column 1 (Phone Number) was not imported"}},
+		"decimal phones":             {"email,sms\n" + a + ",+12025550143.0", "", "", []string{"2 " + a, "f:2: column 2 (sms) was not imported"}},
+		"a decimal phone in a list":  {"+12025550142\n+12025550143.0", "", "", []string{"1 +12025550142", "f:2: the phone number ends in .0"}},
+		"phones beside -column":      {"email,phone\n" + a + ",4.47701E+11", "email", "", []string{"2 " + a}},
+		"phones beside -channel":     {"email,phone\n" + a + ",4.47701E+11", "", "email", []string{"2 " + a}},
+		"placeholders for phones":    {"email,phone\n" + a + ",n/a\n" + b + ",000-000-0000", "", "", below},
+		"flags under the header sms": {"email,sms\n" + a + ",1\n" + b + ",0", "", "", below},
+		"numbers under another name": {"email,id\n" + a + ",4.47701E+11", "", "", []string{"2 " + a}},
+
 		"a mistyped one":           {"ann@@example.com\n" + a + "\nbob\n+1 555", "", "", []string{"2 " + a, "f:1: invalid email address", "f:3: invalid address", "f:4: invalid phone number"}},
 		"a quote is not closed":    {a + "\n\"bob,x\n" + b, "", "", []string{"1 " + a, "3 " + b, "f:2: unbalanced double quote"}},
 		"a row without an address": {a + ",1\n,2\n" + b + ",3", "", "", []string{"1 " + a, "3 " + b, "f:2: missing address"}},

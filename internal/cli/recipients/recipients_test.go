@@ -51,10 +51,11 @@ func TestFile(t *testing.T) {
 		{name: "inches", text: header + "u1,a@example.com,27\" screen\n" + row, want: []string{"2 " + withText(`"27\" screen"`), "3 " + ann}},
 		{name: "unclosed quote", text: header + "u2,b@example.com,\"oops\n" + row + row, want: []string{"2 unbalanced", "3 " + ann, "4 " + ann}},
 		{name: "bad rows", text: header + "u2,b@example.com,Lee, Ann\nu3,c@example.com,Zo\xeb\n1.23457E+11,d@example.com\n" + row,
-			want: []string{"2 the row has 4 values", "3 the row is not UTF-8", "4 recipient 1.23457E+11 was rounded", "5 " + ann}},
+			want: []string{"2 the row has 4 values", "3 the file is not UTF-8", "4 recipient 1.23457E+11 was rounded", "5 " + ann}},
 		{name: "address list", text: header + "u1,a@example.com; b@example.com\nu1,\"ann,lee@example.com\"", want: []string{
 			two, `3 {"recipient":"u1","to":{"email":[{"address":"ann,lee@`}},
-		{name: "flags", text: "User ID,email,Notes\nu1,a@example.com,\xff", column: "recipient=user id", ignore: "notes", want: []string{"2 " + ann}},
+		{name: "flags", text: "User ID,email,Notes\nu1,a@example.com,#REF!", column: "recipient=user id", ignore: "notes", want: []string{"2 " + ann}},
+		{name: "not UTF-8 in a skipped column", text: header + "u1,a@example.com,\xff", ignore: "text", want: []string{"2 the file is not UTF-8"}},
 		// A number's first row has the same dedupe_id as in release 0.6.0, so resuming its upload sends nothing twice.
 		{name: "spellings of a number as ID", text: "SMS\n+44 07700 900123\n+447700900123\n+225 (0)1 23 45 67 89\n+2250123456789\n+447700900124", column: "recipient=sms", want: []string{
 			`2 {"dedupe_id":"+4407700900123",`, `3 {"dedupe_id":"+4407700900123",`, `4 {"dedupe_id":"+225123456789",`, `5 {"dedupe_id":"+225123456789",`, `6 {"recipient"`}},

@@ -63,6 +63,8 @@ type Case struct {
 	Fresh bool
 	// Timeout limits the attempt. Leave it zero unless the case expects a timeout.
 	Timeout time.Duration
+	// Pause is how long the channel makes no request after the fault, as after a rejected password.
+	Pause time.Duration
 	// After, if set, makes additional assertions on the result.
 	After func(t *testing.T, r channels.Result)
 }
@@ -233,6 +235,7 @@ func (b *harness) sendWithFault(c Case, d *notifier.Delivery) {
 	b.checkResult(c, got, first)
 
 	b.server.SetFaults(nil)
+	time.Sleep(c.Pause)
 	b.mustSend(d, 2)
 	second := b.logEntries(d, 2)
 	if again := b.logEntries(d, 1); len(again) != len(first) {

@@ -89,6 +89,9 @@ func Answers() []channelstest.Case {
 			if command.at == stageDot {
 				c.Received = 1
 			}
+			if command.at == stageAuth && code == codeBadPassword {
+				c.Pause = firstLoginPause
+			}
 			cases = append(cases, c)
 		}
 	}

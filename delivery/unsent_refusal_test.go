@@ -73,7 +73,7 @@ func TestRefusal_BeforeAndAfterTransmission(t *testing.T) {
 		for name, tc := range cases {
 			t.Run(name, func(t *testing.T) {
 				w := &world{t: t, engine: engine}
-				server.SetFaults([]simulate.Fault{{Kind: simulate.FaultReply, Stage: tc.stage, Status: 554, Reason: "Not welcome"}})
+				server.SetFaults([]simulate.Fault{{Kind: simulate.FaultReply, Stage: tc.stage, Status: 554, Reason: "5.7.1 Not welcome"}})
 				waitEnded := func(id notifier.ID) {
 					if err := engine.Wait(t.Context(), "default", id); err != nil {
 						t.Fatal(err)

@@ -67,7 +67,7 @@ func suiteCases() []channelstest.Case {
 		{Name: "250_by_another_number", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 251, Reason: "2.0.0 Forwarded"}, Want: sent, Received: 1},
 		{Name: "354_at_dot", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 354, Reason: "What"},
 			Want: wantResult(notifier.OutcomeUnknown, notifier.ReasonProviderError), Received: 1},
-		{Name: "auth_535", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: simulate.StageAuth, Status: 535}, Want: credentials, Fresh: true},
+		{Name: "auth_535", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: simulate.StageAuth, Status: 535}, Want: credentials, Fresh: true, Pause: time.Second},
 		{Name: "auth_454", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: simulate.StageAuth, Status: 454}, Want: busy, Fresh: true},
 		{Name: "connect_421", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: simulate.StageConnect, Status: 421}, Want: throttled, Fresh: true},
 		{Name: "connect_554", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: simulate.StageConnect, Status: 554}, Want: credentials, Fresh: true},
@@ -87,6 +87,7 @@ func suiteCases() []channelstest.Case {
 	for _, stage := range []string{simulate.StageMail, simulate.StageRcpt, simulate.StageData, simulate.StageDot} {
 		received, no, localError, greylisted := 0, refused, throttled, throttled
 		localError.AddressOnly, greylisted.AddressOnly, greylisted.Routine = stage != simulate.StageMail, true, true
+		no.Unexplained = true
 		switch stage {
 		case simulate.StageDot:
 			received, localError = 1, wantResult(notifier.OutcomeUnknown, notifier.ReasonProviderError)

@@ -24,7 +24,7 @@ type incident struct {
 }
 
 var (
-	rejectEmails    = simulate.Fault{Channel: "email", Kind: simulate.FaultStatus, Status: 554}
+	rejectEmails    = simulate.Fault{Channel: "email", Kind: simulate.FaultStatus, Status: 554, Reason: "5.7.1 Refused"}
 	loseEmailReply  = simulate.Fault{Channel: "email", Kind: simulate.FaultCloseAfterDot}
 	advisedCommands = regexp.MustCompile(`run: notifier (.*)`)
 )

@@ -213,7 +213,7 @@ func TestServe_SendAndStatus(t *testing.T) {
 func TestSend_WaitFailsUnlessSent(t *testing.T) {
 	t.Parallel()
 	dir, sim := newSimulatedProject(t)
-	sim.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultStatus, Status: 554, Reason: "no"}})
+	sim.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultStatus, Status: 554, Reason: "5.7.1 no"}})
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
 	stdout, stderr, code := c.run(sendArgs(s.url, nil)...)

@@ -17,7 +17,7 @@ import (
 func TestList_Filters(t *testing.T) {
 	t.Parallel()
 	dir, sim := newSimulatedProject(t)
-	sim.SetFaults([]simulate.Fault{{Channel: "email", Address: "bob@example.com", Kind: simulate.FaultStatus, Status: 554, Reason: "no"}})
+	sim.SetFaults([]simulate.Fault{{Channel: "email", Address: "bob@example.com", Kind: simulate.FaultStatus, Status: 554, Reason: "5.7.1 no"}})
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
 	c.env = map[string]string{"NOTIFIER_SERVER": s.url}

@@ -114,7 +114,7 @@ func (s *previewServer) createTarget(variable, name string) string {
 	case "sent":
 		return send("-wait", "20s").Deliveries[0].ID.String()
 	case "rejected":
-		s.provider.SetFaults([]simulate.Fault{{Channel: "email", Address: address, Times: 1, Kind: simulate.FaultStatus, Status: 554, Reason: "no"}})
+		s.provider.SetFaults([]simulate.Fault{{Channel: "email", Address: address, Times: 1, Kind: simulate.FaultStatus, Status: 554, Reason: "5.7.1 no"}})
 		return send("-wait", "20s").Deliveries[0].ID.String()
 	case "scheduledName", "rejectedName":
 		s.createTarget(strings.TrimSuffix(variable, "Name"), name)

@@ -153,7 +153,7 @@ func (s *fileSession) Data(r io.Reader) error {
 	earlier := len(s.w.inbox[s.to])
 	s.w.inbox[s.to] = append(s.w.inbox[s.to], [32]byte(digest.Sum(nil)))
 	if s.to == failingAddress && earlier < 2 {
-		return &smtp.SMTPError{Code: []int{451, 554}[earlier], Message: "failed"}
+		return &smtp.SMTPError{Code: []int{451, 554}[earlier], Message: "content filter failed"}
 	}
 	return nil
 }

@@ -203,7 +203,7 @@ func TestAdvice_Resume(t *testing.T) {
 func TestAdvice_SubmitAnHourlyGroupAgain(t *testing.T) {
 	t.Parallel()
 	in := startIncident(t, "email", sendFirstLine)
-	in.providers.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultStatus, Status: 554, Times: 1}})
+	in.providers.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultStatus, Status: 554, Reason: "5.7.1 Refused", Times: 1}})
 	in.send("ann")
 	in.wantReceived()
 	in.send("delivered")

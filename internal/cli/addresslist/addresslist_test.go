@@ -79,6 +79,8 @@ func TestRead(t *testing.T) {
 		"rounded phones":             {"email,Phone\n" + a + ",\n" + b + ",4.47701E+11", "", "", []string{"2 " + a, "3 " + b, "f:3: column 2 (Phone) was not imported"}},
 		"phones without a plus":      {"Phone Number,email\n12025550143," + a, "", "", []string{"2 " + a, "f:2: column 1 (Phone Number) was not imported"}},
 		"decimal phones":             {"email,sms\n" + a + ",+12025550143.0", "", "", []string{"2 " + a, "f:2: column 2 (sms) was not imported"}},
+		"decimal phones, no header":  {a + ",+12025550143.0", "", "", []string{"1 " + a, "f:1: column 2 was not imported"}},
+		"signed amounts":             {a + ",+120.0", "", "", []string{"1 " + a}},
 		"a decimal phone in a list":  {"+12025550142\n+12025550143.0", "", "", []string{"1 +12025550142", "f:2: the phone number ends in .0"}},
 		"phones beside -column":      {"email,phone\n" + a + ",4.47701E+11", "email", "", []string{"2 " + a}},
 		"phones beside -channel":     {"email,phone\n" + a + ",4.47701E+11", "", "email", []string{"2 " + a}},
@@ -120,6 +122,7 @@ func TestRead_Refused(t *testing.T) {
 	for name, tc := range map[string]struct{ text, column, want string }{
 		"empty":                {"", "", "no addresses found"},
 		"only a heading":       {"email,reason\n", "", "no addresses found"},
+		"only decimal phones":  {"id,phone\n7,+12025550143.0\n", "", "f:2: no addresses found: the phone number ends in .0"},
 		"a workbook":           {"PK\x03\x04…", "", "export it as CSV"},
 		"no text":              {"a\x00b", "", "is not a text file"},
 		"two columns":          {"To,From\nann@example.com,shop@example.com", "", "columns 1 and 2 both contain addresses; select one with -column"},

@@ -274,6 +274,29 @@ func TestSendFanout_OversizedSharedDataIsNotSent(t *testing.T) {
 	}
 }
 
+// A single send would be no member of the fan-out, so a cancellation would miss it.
+func TestSendFanout_LargeRecipientStaysInFanout(t *testing.T) {
+	large := Recipient{ID: "large", Attachments: []notifier.Attachment{{Filename: "a.pdf", Content: make([]byte, maxBatchBytes)}}}
+	for _, tc := range []struct {
+		reply             reply
+		fails, wholeBatch bool
+	}{
+		{reply: batchReply(storedBody)},
+		{reply: reply{status: 413, body: `{"code":"request_too_large"}`}, fails: true},
+		{reply: reply{status: 409, body: `{"code":"state_conflict"}`}, fails: true, wholeBatch: true},
+	} {
+		c, s := scriptedClient(t, batchReply(storedBody), tc.reply, batchReply(storedBody))
+		_, results, _ := c.SendFanout(t.Context(), Fanout{Key: "k"}, []Recipient{{ID: "a"}, large, {ID: "b"}})
+		e, failed := errors.AsType[*Error](results[1].Err)
+		if results[0].Err != nil || results[2].Err != nil || failed != tc.fails || failed && e.WholeBatch != tc.wholeBatch {
+			t.Errorf("%+v: got %+v", tc, results)
+		}
+		if !strings.Contains(s.bodies[1], `"recipients":[{"recipient":"large"`) || !strings.Contains(s.bodies[1], `"filename":"a.pdf"`) {
+			t.Errorf("got the request %.200s, want a fan-out with the file", s.bodies[1])
+		}
+	}
+}
+
 func TestSendBatch_MalformedResponseIsNeverSuccess(t *testing.T) {
 	for _, r := range []reply{batchReply(), batchReply("{}"), batchReply(storedBody, storedBody)} {
 		c, _ := scriptedClient(t, r)

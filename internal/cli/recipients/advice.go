@@ -2,6 +2,7 @@ package recipients
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/notifier/notifier/internal/text/fieldname"
@@ -16,6 +17,9 @@ const IgnoreCaution = "-ignore skips no row, so first remove anyone who opted ou
 func (m *Columns) AdviseOnUnused(headers []string) string {
 	var advice, ignorable []string
 	for _, header := range headers {
+		if !m.HasFiles && slices.Contains(m.fieldsOf(header), "data."+fileField) {
+			advice = append(advice, fmt.Sprintf("to attach the files that column %q names, add -attach-dir", header))
+		}
 		switch {
 		case m.assigned[fieldname.SnakeCase(header)] != nil: // -ignore does not undo an assignment
 			advice = append(advice, fmt.Sprintf("correct the variable that -column assigns to column %q", header))

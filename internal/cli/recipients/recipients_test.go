@@ -46,6 +46,7 @@ func TestFile(t *testing.T) {
 		{name: "UTF-16", text: "\xff\xfe" + strings.Join(strings.Split("recipient\temail\ru1\ta@example.com\r", ""), "\x00") + "\x00", want: []string{"2 " + ann}},
 		{name: "concatenated", text: header + row + "\ufeff" + header + row, want: []string{"2 " + ann, "4 " + ann}},
 		{name: "variable names", text: "recipient,email,First Name,lastName,data.phone\nu1,a@example.com,A,B,007", want: []string{`2 {"cells":["first_name","lastName","phone"],` + withData(`"first_name":"A","lastName":"B","phone":"007"`)[1:]}},
+		{name: "attachment without -attach-dir", text: "recipient,email,Attachment\nu1,a@example.com,cv.pdf", want: []string{`2 {"cells":["attachment"],` + withData(`"attachment":"cv.pdf"`)[1:]}},
 		{name: "markup", text: header + "u1,a@example.com,hi <b>", want: []string{"2 " + withText(`"hi \u003cb\u003e"`)}},
 		{name: "line breaks", text: header + "u1,a@example.com,\"a\r\n\r\n\"\"b\"\"\"\n" + row, want: []string{"2 " + withText(`"a\n\n\"b\""`), "5 " + ann}},
 		{name: "inches", text: header + "u1,a@example.com,27\" screen\n" + row, want: []string{"2 " + withText(`"27\" screen"`), "3 " + ann}},

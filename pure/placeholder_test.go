@@ -14,6 +14,7 @@ func TestRender_ProviderPlaceholder(t *testing.T) {
 		`<a HREF = '{{"{{{ pm:unsubscribe }}}"}}'>`:             `<a HREF = '{{{ pm:unsubscribe }}}'>`,
 		`{{if .v}}<a href="{{"{{x}}"}}">{{"{{x}}"}}</a>{{end}}`: `<a href="{{x}}">{{x}}</a>`,
 		`<!--[if mso]><v:rect href="{{"{{x}}"}}"><![endif]-->`:  `<!--[if mso]><v:rect href="{{x}}"><![endif]-->`,
+		`<a href="{{"{% unsubscribe %}"}}">`:                    `<a href="{% unsubscribe %}">`,
 		// Data, other constants and parts of a link are still encoded.
 		`<a href="{{.v}}">`:            `<a href="%7b%7bx%7d%7d">`,
 		`<a href="{{"{{\"}}"}}">`:      `<a href="%7b%7b%22%7d%7d">`,

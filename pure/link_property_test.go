@@ -34,7 +34,7 @@ func (g generatedLink) open(output string) (host, page string) {
 }
 
 func isRefused(err error) bool {
-	return err != nil && strings.HasPrefix(err.Error(), pure.HostChanged)
+	return err != nil && strings.HasPrefix(err.Error(), pure.LinkChanged)
 }
 
 func TestRender_NoValueMovesLink(t *testing.T) {

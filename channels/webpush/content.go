@@ -55,11 +55,11 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	return content, nil
 }
 
-// Doubt returns a warning if fields has neither a title nor a body, and "" otherwise.
+// Advice returns a warning if fields has neither a title nor a body, and "" otherwise.
 // Browsers require every push to show a notification, and may revoke the permission of
 // a site that sends silent pushes.
 // https://developer.apple.com/documentation/usernotifications/sending-web-push-notifications-in-web-apps-and-browsers
-func (Kind) Doubt(fields map[string]any) string {
+func (Kind) Advice(fields map[string]any) string {
 	if fields["title"] != nil || fields["body"] != nil {
 		return ""
 	}

@@ -40,7 +40,7 @@ func (r *renderer) renderReplyTo(rule channeltable.TemplateField, l *leaf) (any,
 	}
 	list := make([]any, len(addresses))
 	for i, address := range addresses {
-		if list[i], err = r.validateField(rule, address); err != nil {
+		if list[i], err = r.finishMailbox(rule, l, address); err != nil {
 			return nil, err
 		}
 	}
@@ -51,6 +51,14 @@ func (r *renderer) renderReplyTo(rule channeltable.TemplateField, l *leaf) (any,
 		return list[0], nil
 	}
 	return list, nil
+}
+
+// finishMailbox validates a mailbox that l has rendered, and returns it in the form that is stored.
+func (r *renderer) finishMailbox(rule channeltable.TemplateField, l *leaf, mailbox string) (any, error) {
+	if _, err := r.validateField(rule, mailbox); err != nil {
+		return nil, err
+	}
+	return l.quoteMIMEWords(mailbox), nil
 }
 
 // valueBeforeName matches "{{.a}}, Name <address>", in which the value could be an address or a surname.

@@ -70,7 +70,7 @@ func numberOrText(text string) any {
 	if err != nil {
 		return text
 	}
-	return convertNumbers(json.Number(digits))
+	return convertNumbers(json.Number(digits), false)
 }
 
 func trimmedText(v any) string { return strings.TrimSpace(fmt.Sprint(v)) }

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/templates"
 )
 
-// lintEmail returns the warnings of Lint for an email that must load without any.
+// lintEmail returns the findings of Lint for an email that must load without any.
 func lintEmail(t *testing.T, fields, html string) (warnings string) {
 	t.Helper()
 	set, problems := templates.Load(fstest.MapFS{
@@ -28,9 +28,9 @@ func lintEmail(t *testing.T, fields, html string) (warnings string) {
 func TestLint_Links(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ html, want string }{
-		{`<a href="https://example.com/%7B%7B.token%7D%7D">`, `email.html:2: warning: "%7B%7B.token%7D%7D" is sent as written`},
+		{`<a href="https://example.com/%7B%7B.token%7D%7D">`, `email.html:2: "%7B%7B.token%7D%7D" is sent as written`},
 		{`<a href="%7b%7b%20.token%20%7d%7d">`, "percent-encoded"},
-		{"<a class=b\n href='/reset/{{.token}}'>", `email.html:3: warning: "/reset/{{…}}" cannot be opened`},
+		{"<a class=b\n href='/reset/{{.token}}'>", `email.html:3: "/reset/{{…}}" cannot be opened`},
 		{`<A HREF=www.example.com>`, "cannot be opened"},
 		{`<img src="logo.png">`, "cannot be opened"},
 		{`<img src="//example.com/logo.png">`, "cannot be opened"},

@@ -33,7 +33,7 @@ func (t *Template) lintEscapedNewline(rule channeltable.TemplateField, l *leaf, 
 	return `\n is sent as written; for a line break, put the YAML value in double quotes, or start a new line in a | block`
 }
 
-// lintFileName returns a warning if a field is a message's body that consists only of a file name, or else "".
+// lintFileName describes the problem if a field is a message's body that consists only of a file name, or returns "".
 func lintFileName(rule channeltable.TemplateField, n node) string {
 	l, isText := n.(*leaf)
 	if !isText || !slices.Contains([]string{"html", "text", "body"}, rule.Name) {
@@ -43,7 +43,7 @@ func lintFileName(rule channeltable.TemplateField, n node) string {
 	if !contentFile.MatchString(written) {
 		return ""
 	}
-	return fmt.Sprintf("%q is sent as written; %s", written, adviseOnFile(rule, path.Base(written)))
+	return fmt.Sprintf("%q is sent as written; %s%s", written, adviseOnFile(rule, path.Base(written)), quoteAdvice(written))
 }
 
 // adviseOnFile explains how to send a file's content in a field.

@@ -82,7 +82,7 @@ func (a *messagePrinter) printMessage(w io.Writer, e *simulate.Entry) {
 		return
 	}
 	for line := range strings.Lines(readableContent(e)) {
-		fmt.Fprintf(w, "    %s\n", phrase.Printable(strings.TrimRight(line, "\r\n")))
+		fmt.Fprintf(w, "    %s\n", escapeControls(phrase.Printable(strings.TrimRight(line, "\r\n"))))
 	}
 }
 

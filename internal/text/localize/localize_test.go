@@ -38,6 +38,21 @@ func TestMoney(t *testing.T) {
 	}
 }
 
+func TestTime_KeepsOffsetWithoutZone(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ value, zone, want string }{
+		{"2030-03-14T19:30:00-05:00", "", "19:30:00 GMT-05:00"},
+		{"2030-03-14 19:30:00+0530", "", "19:30:00 GMT+05:30"},
+		{"2030-03-14T19:30:00+00:00", "", "19:30:00 UTC"},
+		{"2030-03-14T19:30:00-05:00", "UTC", "00:30:00 UTC"},
+		{"2030-03-14T19:30:00-05:00", "Europe/Berlin", "01:30:00 CET"},
+	} {
+		if got, err := localize.New("en-GB", "", tc.zone).Time(tc.value, "long"); err != nil || got != tc.want {
+			t.Errorf("%+v: got %q, %v", tc, got, err)
+		}
+	}
+}
+
 func TestTime(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ locale, zone, style, want string }{

@@ -320,20 +320,22 @@ func TestRetryFor(t *testing.T) {
 
 func TestRetryFor_Webhook(t *testing.T) {
 	t.Parallel()
-	for settings, want := range map[string]int{
-		"channels: [webhook]":                                                    8,
-		"channels: [webhook]\nretry: {max_attempts: 20}":                         20,
-		"channels: [webhook]\nretry: {max_attempts: 2}":                          5,
-		"channels: [webhook]\nretry: {max_unknown: 5}":                           5,
-		"route: first\nchannels: [{channel: webhook, give_up_after: 6h}, email]": 5,
-		"route: first\nchannels: [{channel: email, give_up_after: 6h}, webhook]": 8,
+	// A limit of zero means none.
+	for settings, want := range map[string]struct{ webhook, push int }{
+		"channels: [webhook]":                                                      {0, 0},
+		"channels: [webhook]\nunknown: resend_keyed":                               {8, 5},
+		"channels: [webhook]\nretry: {max_attempts: 20}":                           {20, 0},
+		"channels: [webhook]\nretry: {max_attempts: 2}":                            {5, 5},
+		"channels: [webhook]\nretry: {max_unknown: 5}":                             {5, 5},
+		"route: first\nchannels: [{channel: webhook, give_up_after: 6h}, email]":   {5, 0},
+		"route: first\nchannels: [{channel: webpush, give_up_after: 6h}, webhook]": {0, 5},
 	} {
 		p := loadOne(t, "order: send_first\nexpires_after: 24h\n"+settings)
-		if got := p.RetryFor(notifier.ChannelWebhook).MaxUnknown; got != want {
-			t.Errorf("%q: max_unknown is %d, want %d", settings, got, want)
+		if got := p.RetryFor(notifier.ChannelWebhook).MaxUnknown; got != want.webhook {
+			t.Errorf("%q: max_unknown is %d, want %d", settings, got, want.webhook)
 		}
-		if got := p.RetryFor(notifier.ChannelWebPush).MaxUnknown; got != 5 {
-			t.Errorf("%q: max_unknown is %d for Web Push, want 5", settings, got)
+		if got := p.RetryFor(notifier.ChannelWebPush).MaxUnknown; got != want.push {
+			t.Errorf("%q: max_unknown is %d for Web Push, want %d", settings, got, want.push)
 		}
 	}
 }

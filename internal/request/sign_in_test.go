@@ -21,6 +21,8 @@ func TestIsSignIn(t *testing.T) {
 		{"code that lasts a day", code + "expires_after: 24h", true},
 		{"link that lasts an hour", link + "expires_after: 1h", true},
 		{"link that lasts longer", link + "expires_after: 61m", false},
+		{"stated for a link that lasts a day", secret + "sign_in: true", true},
+		{"denied for a link that lasts an hour", link + "expires_after: 1h\nsign_in: false", false},
 		{"link with the default expiry", link, false},
 		{"locker PIN", secret + "expires_after: 10m", false},
 		{"no secret", "ignore_unsubscribes: true\nexpires_after: 10m", false},

@@ -115,6 +115,8 @@ func TestValues(t *testing.T) {
 		{"policy", "order: send_first\nchannels: [fax]", "/channels/0"},
 		{"policy", "order: send_first\nchannels: [{channel: sms}]\ndata:\n  name:\nsequence: orders", ""},
 		{"defaults", "{lease: 1h30.5m, unknown: resend_keyed, quiet_hours: {from: '22:00', to: '07:00', zone: UTC}}", ""},
+		{"policy", "order: send_first\nchannels: [sms]\nsign_in: true", ""},
+		{"defaults", "sign_in: true", "sign_in"},
 		{"defaults", "quiet_hours: {then: suppress}", "then"},
 		{"push", `badge: "{{.unread}}"`, ""},
 		{"push", "badge: many", "/badge"},

@@ -28,3 +28,32 @@ func TestPolicyPage_QualifiesAtLeastOnce(t *testing.T) {
 		}
 	}
 }
+
+// policyPageText returns the text of the page of a type with the given policy.
+func policyPageText(t *testing.T, settings string) string {
+	t.Helper()
+	set, problems := policy.Load(fstest.MapFS{"card.yaml": {Data: []byte(settings)}}, ".")
+	if set.Policy("card") == nil {
+		t.Fatal(problems)
+	}
+	f := newFake(t)
+	f.policies = set
+	return newSite(f.config()).get(t, "/policies?type=card").text("main")
+}
+
+func TestPolicyPage_SignInAndRetryLimits(t *testing.T) {
+	t.Parallel()
+	const head = "sign_in: true\norder: send_first\nexpires_after: 5m\ndata: {code: {code: true}}\n"
+	for settings, want := range map[string][]string{
+		"channels: [sms, email]": {"sign_in true card.yaml:1", "priority high card.yaml:1", "retry.max_attempts no limit default", "retry.max_unknown no limit default"},
+		"route: first\nchannels: [{channel: sms, give_up_after: 30s}, email]": {
+			"retry.max_attempts 8 (sms), no limit (email)", "retry.max_unknown 3 (sms), no limit (email)"},
+	} {
+		got := policyPageText(t, head+settings)
+		for _, row := range want {
+			if !strings.Contains(got, row) {
+				t.Errorf("%q: the page lacks %q:\n%s", settings, row, got)
+			}
+		}
+	}
+}

@@ -100,3 +100,35 @@ renamed_from: [alarm]
 		}
 	}
 }
+
+// showPolicyOf returns the output of "policy show" for the type a in a folder of policies.
+func showPolicyOf(t *testing.T, files map[string]string) string {
+	t.Helper()
+	dir := t.TempDir()
+	testkit.WriteFiles(t, dir, files)
+	return strings.ReplaceAll(newCLI(t, nil).mustRun("policy", "show", "a", "-policies", dir), dir+"/", "")
+}
+
+func TestPolicyShow_SignIn(t *testing.T) {
+	t.Parallel()
+	out := showPolicyOf(t, map[string]string{
+		"_defaults.yaml": "priority: bulk\nlease: 5m\nquiet_hours: {from: '22:00', to: '07:00', zone: UTC}\n",
+		"a.yaml":         "sign_in: true\nignore_complaints: false\norder: send_first\nchannels: [email]\nexpires_after: 2h\ndata: {link: {required: true, secret: true}}",
+	})
+	wantLines(t, out, "sign_in a.yaml:1 true", "priority a.yaml:1 high", "lease a.yaml:1 20s", "quiet_hours a.yaml:1 -",
+		"ignore_unsubscribes a.yaml:1 true", "ignore_complaints a.yaml:2 false", "data.link a.yaml:6 filled, required, secret")
+}
+
+func TestPolicyShow_RetryLimits(t *testing.T) {
+	t.Parallel()
+	for settings, want := range map[string][]string{
+		"channels: [email]": {"retry.max_attempts default -", "retry.max_unknown.email default -"},
+		"retry: {max_attempts: 9, max_unknown: 4}\nchannels: [email]": {"retry.max_attempts a.yaml:3 9", "retry.max_unknown a.yaml:3 4"},
+		"route: first\nchannels: [{channel: sms, give_up_after: 1m}, email]": {
+			"retry.max_attempts.sms default 8", "retry.max_attempts.email default -", "retry.max_unknown.sms default 3", "retry.max_unknown.email default -"},
+		"route: first\nchannels: [{channel: sms, account: x, give_up_after: 1m}, {channel: sms, account: z}]": {
+			"retry.max_attempts.sms.x default 8", "retry.max_attempts.sms.z default -"},
+	} {
+		wantLines(t, showPolicyOf(t, map[string]string{"a.yaml": "order: send_first\nexpires_after: 1h\n" + settings}), want...)
+	}
+}

@@ -13,6 +13,7 @@ files:
     order: send_first
     expires_after: 1h
     channels: [{channel: webhook}]
-    data: {name: {required: true}}
+    data: {name: {required: true, example: Ann}}
+    caps: [{name: hellos, limit: 20, window: 1m, then: defer}]
   templates/hello/webhook.yaml: |
     body: {text: "Hello, {{.name}}"}

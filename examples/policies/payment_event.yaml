@@ -16,9 +16,8 @@ data:
 
 expires_after: 72h
 
-# A receiver can be down for a day, so allow more than the default eight attempts,
-# and more attempts with an unknown outcome.
-retry: {initial: 5s, factor: 3, max: 2h, max_attempts: 40, max_unknown: 20}
+# A receiver can be down for a day. Events are retried until they expire.
+retry: {initial: 5s, factor: 3, max: 2h}
 
 caps:
   # This frequency cap contains upstream loops. Excess events wait until they fit or expire.

@@ -23,7 +23,7 @@ data:
 attachments: {max_bytes: 2097152}   # 2 MiB, for the PDF
 
 expires_after: 72h
-retry: {max_attempts: 16}   # outlast a long outage
 
 caps:
-  - {name: per-receipt, per: [recipient, order_id], limit: 3, window: 24h, then: suppress}
+  # Keep the window short, because the cap also paces retries that may be duplicates.
+  - {name: per-receipt, per: [recipient, order_id], limit: 3, window: 1h, then: suppress}

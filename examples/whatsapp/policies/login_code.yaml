@@ -7,12 +7,8 @@ data:
   code: {filled: true, code: true, example: "314159"}
 expires_after: 5m
 retry: {initial: 1s, factor: 2, max: 20s}
-lease: 20s
-priority: high
-quiet_hours: {}
-ignore_unsubscribes: true
-ignore_complaints: true
-caps:                       # both hops count, and so does each retry after an unknown outcome
+sign_in: true               # high priority; quiet hours, unsubscribes and complaints do not block it
+caps:                       # both hops count
   - {name: codes-per-user, per: [recipient], limit: 20, window: 10m}
   - {name: codes-per-number, scope: address, limit: 20, window: 1h}
   # This cap limits SMS pumping. Replace US and CA with your users' countries.

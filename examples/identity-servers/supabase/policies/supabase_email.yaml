@@ -9,10 +9,6 @@ data:
   redirect: {required: true, example: "https://shop.example.com/"}
 sequence: supabase_tokens   # rename it if the database's clock has gone backwards
 expires_after: 1h           # Supabase's email OTP expiry, which must exceed the cap's window
-lease: 20s
-priority: high
-quiet_hours: {}             # overrides any in _defaults.yaml
-ignore_unsubscribes: true
-ignore_complaints: true
+sign_in: true               # high priority; quiet hours, unsubscribes and complaints do not block it
 caps:                       # each request invalidates the previous link, so the last email must not be dropped
   - {name: supabase-emails, per: [recipient], limit: 5, window: 15m, then: defer}

@@ -140,7 +140,7 @@ func TestActions_ByFilter(t *testing.T) {
 	if d.redrive == nil || d.redrive.By != "loopback" || d.redrive.Why != "so" || !d.resolution.Force || d.resolution.Sent {
 		t.Errorf("got the resolution %+v and the redrive %+v", d.resolution, d.redrive)
 	}
-	s.doRequest("POST", "/v1/redrives", `{"filter":{"state":"dead"}}`)
+	s.doRequest("POST", "/v1/redrives", `{"filter":{"state":"dead"},"everyone":true}`)
 	if ago := time.Since(d.selection.EndedSince); ago < 167*time.Hour || ago > 169*time.Hour || !d.selection.Since.IsZero() {
 		t.Errorf("without since: got those accepted since %v that ended in the last %v, want any time and a week", d.selection.Since, ago)
 	}

@@ -125,7 +125,7 @@ func TestActs_ByFilterOverBothLedgers(t *testing.T) {
 func (o *operator) testCancel(hook string) {
 	const n, at = 110, 42
 	ids := o.sendMessages("note", n, timestamppb.New(time.Now().Add(30*time.Minute)), hook)
-	const filter = `{"filter": {"type": "note", "channel": "webhook"}`
+	const filter = `{"filter": {"type": "note", "channel": "webhook"}, "everyone": true`
 	older := filter + `, "cursor": "0.` + ids[at] + `"`
 	for range 2 {
 		o.applyBulk("cancellations", filter+`, "dry_run": true}`, bulkCounts{Cancelled: n})
@@ -165,7 +165,7 @@ func (o *operator) testRedrive(sim *simulate.Server) {
 			o.t.Fatal(err)
 		}
 	}
-	const filter = `{"filter": {"type": "digest", "state": "unknown"}`
+	const filter = `{"filter": {"type": "digest", "state": "unknown"}, "everyone": true`
 	for _, dry := range []string{`, "dry_run": true}`, `}`} {
 		o.applyBulk("redrives", filter+dry, bulkCounts{Already: 1, Refused: n - 1}) // rejected, because a redrive requires a resolution as not sent
 		o.applyBulk("resolutions", filter+`, "sent": false`+dry, bulkCounts{Already: 1, Refused: n - 1})

@@ -58,7 +58,7 @@ func TestCrash_RouteResumes(t *testing.T) {
 			wantSMS("after the bounce", 1)
 
 			var acted struct{ Refused int }
-			if _, err := w.requestJSON(http.MethodPost, "/v1/redrives", `{"filter": {"state": "rejected"}}`, &acted); err != nil || acted.Refused != 1 {
+			if _, err := w.requestJSON(http.MethodPost, "/v1/redrives", `{"filter": {"state": "rejected"}, "everyone": true}`, &acted); err != nil || acted.Refused != 1 {
 				t.Errorf("bulk redrive: got %+v, %v; want the bounced email refused", acted, err)
 			}
 			wantSMS("after a bulk redrive", 1)
@@ -97,7 +97,7 @@ func TestCrash_RouteRestarts(t *testing.T) {
 				s.kill()
 				s.env = []string{"NOTIFIER_FAULT=" + point, "NOTIFIER_FAULT_ONCE=" + filepath.Join(dir, "struck")}
 				s.start()
-				const redrive = `{"filter": {"reason": "suppression"}}`
+				const redrive = `{"filter": {"reason": "suppression"}, "everyone": true}`
 				post("/v1/redrives", redrive)
 				s.awaitDeath()
 				s.start()

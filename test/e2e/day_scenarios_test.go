@@ -68,7 +68,7 @@ func (d *day) runAway() {
 	d.awaitAlert("NotifierCapPaused")
 	var list struct{ Pauses []struct{ ID string } }
 	d.requireNoError(json.Unmarshal(d.call(runawayTenant, http.MethodGet, "/v1/pauses", ""), &list))
-	d.call(runawayTenant, http.MethodPost, "/v1/cancellations", `{"filter": {"type": "weekly_digest"}, "why": "wrong query"}`)
+	d.call(runawayTenant, http.MethodPost, "/v1/cancellations", `{"filter": {"type": "weekly_digest"}, "everyone": true, "why": "wrong query"}`)
 	d.awaitFinished(all...)
 	for _, pause := range list.Pauses {
 		d.call(runawayTenant, http.MethodDelete, "/v1/pauses/"+pause.ID, "")

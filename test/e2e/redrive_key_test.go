@@ -81,7 +81,7 @@ func TestRedrive_ReceiverThatStoresResponses(t *testing.T) {
 			lastDelivery(id)
 			s.stop()
 			s.start()
-			mustPostJSON[struct{}](t, s.url()+"/v1/redrives", `{"filter": {"type": "keyed", "state": "rejected"}}`)
+			mustPostJSON[struct{}](t, s.url()+"/v1/redrives", `{"filter": {"type": "keyed", "state": "rejected"}, "everyone": true}`)
 			if got := lastDelivery(id).State; got != notifier.StateSent {
 				t.Errorf("got %s, want sent", got)
 			}

@@ -128,7 +128,7 @@ func (e *repairEnv) retryConcurrently() int {
 	return int(due.Load())
 }
 
-const retryAllPending = `{"filter": {"state": "pending"}}`
+const retryAllPending = `{"filter": {"state": "pending"}, "everyone": true}`
 
 func TestRetryNow_SendsNoExtraCopy(t *testing.T) {
 	t.Parallel()

@@ -182,7 +182,7 @@ func TestTenants_RedriveNeedsAccessToTheAccount(t *testing.T) {
 	redrive := func(tenant string) string {
 		return "POST /v1/deliveries/" + url.PathEscape(deliveries[tenant]) + "/redrive"
 	}
-	const refusal, filter = "may no longer use the account mail", `{"filter": {"reason": "not_allowed"}}`
+	const refusal, filter = "may no longer use the account mail", `{"filter": {"reason": "not_allowed"}, "everyone": true}`
 	n.callAs("other", refusal, redrive("other"), "{}")
 	n.callAs("other", refusal, "POST /v1/redrives", filter)
 	n.callAs("other", `"not_found"`, redrive("acme"), "{}")

@@ -48,7 +48,7 @@ func TestExpo_AbsentWithoutAnAccount(t *testing.T) {
 		{"POST /v1/suppressions", `{"channel": "expo", "recipient": "u_1"}`, "no configured account"},
 		{"POST /v1/suppression-imports", `{"channel": "expo", "addresses": ["` + expoToken + `"]}`, "no configured account"},
 		{"POST /v1/suppressions", `{"address": "` + expoToken + `"}`, `"cause":"operator"`},
-		{"POST /v1/cancellations", `{"filter": {"channel": "expo"}, "why": "a test"}`, `"cancelled":0`},
+		{"POST /v1/cancellations", `{"filter": {"channel": "expo"}, "everyone": true, "why": "a test"}`, `"cancelled":0`},
 		{"GET /v1/notifications", "", `"apns"`},
 		{"GET /v1/notifications?channel=expo", "", `"notifications":[]`},
 		{"GET /v1/events", "", `"events"`},

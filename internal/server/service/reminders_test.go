@@ -101,8 +101,8 @@ func (n *node) checkOldReminders() {
 	n.wantKeys("address=failed@example.com&state=dead", "failed")
 	n.wantKeys("state=dead", "failed")
 	n.wantKeys("type=send_first", "waiting")
-	n.callAs("acme", `"redriven":1`, "POST /v1/redrives", `{"filter": {"type": "send_first"}, "dry_run": true, "expires_at": "`+time.Now().Add(time.Hour).Format(time.RFC3339)+`"}`)
-	n.callAs("acme", `"cancelled":1`, "POST /v1/cancellations", `{"filter": {"type": "send_first"}, "dry_run": true}`)
+	n.callAs("acme", `"redriven":1`, "POST /v1/redrives", `{"filter": {"type": "send_first"}, "everyone": true, "dry_run": true, "expires_at": "`+time.Now().Add(time.Hour).Format(time.RFC3339)+`"}`)
+	n.callAs("acme", `"cancelled":1`, "POST /v1/cancellations", `{"filter": {"type": "send_first"}, "everyone": true, "dry_run": true}`)
 
 	b := newPageClient(n.t, n.URL())
 	b.signIn("acme")

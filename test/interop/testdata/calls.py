@@ -31,8 +31,8 @@ call("GET", "/v1/notifications?key=order-108/shipped")
 call("GET", "/v1/notifications?recipient=u_42&state=pending")
 call("DELETE", "/v1/notifications/" + sent["id"] + "?why=returned")
 # Preview a bulk resolution and a bulk redrive.
-call("POST", "/v1/resolutions", {"filter": {"state": "unknown"}, "sent": False, "dry_run": True})
-call("POST", "/v1/redrives", {"filter": {"state": "dead"}, "dry_run": True})
+call("POST", "/v1/resolutions", {"filter": {"state": "unknown"}, "everyone": True, "sent": False, "dry_run": True})
+call("POST", "/v1/redrives", {"filter": {"state": "dead"}, "everyone": True, "dry_run": True})
 # Create, list and remove a suppression.
 placed = call("POST", "/v1/suppressions", {"recipient": "u_42", "type": "weekly_digest", "cause": "unsubscribe"})
 call("GET", "/v1/suppressions?recipient=u_42")

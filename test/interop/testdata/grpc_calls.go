@@ -46,8 +46,8 @@ func main() {
 	show(service.List(ctx, &pb.ListRequest{Recipient: "u_42", State: "pending"}))
 	show(service.Cancel(ctx, &pb.CancelRequest{Name: &pb.CancelRequest_Id{Id: id}, Why: "returned"}))
 	// Preview a bulk resolution and a bulk redrive.
-	show(service.ResolveAll(ctx, &pb.ResolveAllRequest{Filter: &pb.Filter{State: "unknown"}, Sent: new(bool), DryRun: true}))
-	show(service.RedriveAll(ctx, &pb.RedriveAllRequest{Filter: &pb.Filter{State: "dead"}, DryRun: true}))
+	show(service.ResolveAll(ctx, &pb.ResolveAllRequest{Filter: &pb.Filter{State: "unknown"}, Everyone: true, Sent: new(bool), DryRun: true}))
+	show(service.RedriveAll(ctx, &pb.RedriveAllRequest{Filter: &pb.Filter{State: "dead"}, Everyone: true, DryRun: true}))
 	// Create, list and remove a suppression.
 	placed := show(service.Suppress(ctx, &pb.SuppressRequest{Recipient: "u_42", Type: "weekly_digest", Cause: "unsubscribe"}))
 	show(service.ListSuppressions(ctx, &pb.ListSuppressionsRequest{Recipient: "u_42"}))

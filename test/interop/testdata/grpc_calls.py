@@ -29,8 +29,8 @@ with grpc.insecure_channel(os.environ.get("NOTIFIER_GRPC", "127.0.0.1:8090")) as
     call(service.List, pb.ListRequest(recipient="u_42", state="pending"))
     call(service.Cancel, pb.CancelRequest(id=sent.id, why="returned"))
     # Preview a bulk resolution and a bulk redrive.
-    call(service.ResolveAll, pb.ResolveAllRequest(filter=pb.Filter(state="unknown"), sent=False, dry_run=True))
-    call(service.RedriveAll, pb.RedriveAllRequest(filter=pb.Filter(state="dead"), dry_run=True))
+    call(service.ResolveAll, pb.ResolveAllRequest(filter=pb.Filter(state="unknown"), everyone=True, sent=False, dry_run=True))
+    call(service.RedriveAll, pb.RedriveAllRequest(filter=pb.Filter(state="dead"), everyone=True, dry_run=True))
     # Create, list and remove a suppression.
     placed = call(service.Suppress, pb.SuppressRequest(recipient="u_42", type="weekly_digest", cause="unsubscribe"))
     call(service.ListSuppressions, pb.ListSuppressionsRequest(recipient="u_42"))

@@ -26,6 +26,12 @@ func TestReconcile_RejectsInvalidFlags(t *testing.T) {
 		"-provider-log x -columns sid=ID":   "must be FIELD=COLUMN",
 		"-provider-log x -channel mail":     "must be one of",
 		"-provider-log x -time-zone Nether": "IANA time zone",
+
+		"-arrived ok":               "-arrived requires -provider-log",
+		"-provider-log x -arrived=": "must not be empty",
+
+		"-provider-log x -columns time=at,delivery=id -settle":               "add -all-arrived",
+		"-provider-log x -columns time=at,delivery=id,status=s -all-arrived": "pass it as -arrived",
 	} {
 		if _, stderr, code := newCLI(t, nil).run(strings.Fields("reconcile " + args)...); code != 2 || !strings.Contains(stderr, want) {
 			t.Errorf("%s: got exit code %d and %q, want 2 and %q", args, code, stderr, want)
@@ -53,6 +59,27 @@ func TestReconcile_StatusThatNoRowHas(t *testing.T) {
 		_, stderr, code := c.run("reconcile", "-provider-log", filepath.Join(dir, "both.json"), "-provider-log", filepath.Join(dir, "nested.json"),
 			"-columns", "time=at,provider_id=id,status="+tc.status, tc.settle)
 		if code != tc.wantCode || strings.Contains(stderr, "no row of the log has the member") != tc.wantMessage {
+			t.Errorf("%+v: got exit code %d and %q", tc, code, stderr)
+		}
+	}
+}
+
+func TestReconcile_ArrivedFlags(t *testing.T) {
+	t.Parallel()
+	c, _ := serveSimulatedProject(t)
+	dir := t.TempDir()
+	testkit.WriteFiles(t, dir, map[string]string{"log.csv": "Sid,SentDate,Status\nSM1,2026-12-01T09:00:00Z,Handset\n"})
+	log := filepath.Join(dir, "log.csv")
+	const columns = "-columns time=SentDate,provider_id=Sid"
+	for _, tc := range []struct{ log, flags, warning string }{
+		{log, columns + " -all-arrived", ""},
+		{log, columns + ",status=Status", `"Handset" (1 row) settles nothing`},
+		{log, columns + ",status=Status -arrived other -arrived handset", ""},
+		{"twilio:" + log, "", `"Handset" (1 row) settles nothing`},
+		{"twilio:" + log, "-arrived handset", ""},
+	} {
+		_, stderr, code := c.run(append([]string{"reconcile", "-settle", "-provider-log", tc.log}, strings.Fields(tc.flags)...)...)
+		if code != 0 || !isOnlyWarning(stderr, tc.warning) {
 			t.Errorf("%+v: got exit code %d and %q", tc, code, stderr)
 		}
 	}

@@ -80,7 +80,7 @@ type Comparison struct {
 	Unchecked int `json:"unchecked"`
 	// Failed counts the deliveries whose messages the provider accepted, but reports as bounced or undelivered.
 	Failed int `json:"failed"`
-	// Unknown counts the deliveries in state unknown, and UnknownArrived those of them that have a message in the log.
+	// Unknown counts the deliveries in state unknown, and UnknownArrived those of them whose arrival the log confirms.
 	Unknown        int `json:"unknown"`
 	UnknownArrived int `json:"unknown_arrived"`
 }

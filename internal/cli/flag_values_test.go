@@ -9,9 +9,9 @@ import (
 func TestParse_RepeatedFlags(t *testing.T) {
 	t.Parallel()
 	for args, dropped := range map[string]string{
-		"suppress -address ann@example.com -address bob@example.com":             "-address",
+		"pause -why default -why override":                                       "-why",
 		"status -server http://ann:secret@localhost ID -server http://localhost": "-server",
-		"list -state dead -state unknown":                                        "-state",
+		"list -limit 1 -limit 2":                                                 "-limit",
 		"cancel -dry-run -dry-run=false":                                         "-dry-run",
 		"list -json -json -state dead -state dead":                               "",
 		"keys new -scopes send -scopes read -types a -types b":                   "",
@@ -25,6 +25,31 @@ func TestParse_RepeatedFlags(t *testing.T) {
 		_, stderr, code := newCLI(t, nil).run(strings.Fields(args + " -h")...)
 		if code != 0 || stderr != want {
 			t.Errorf("%s: got %d, %q; want 0, %q", args, code, stderr, want)
+		}
+	}
+}
+
+func TestParse_RejectsValuesThatWouldChangeTheSelection(t *testing.T) {
+	t.Parallel()
+	const empty, second = "must not be empty", "takes only one value"
+	for args, want := range map[string]string{
+		"suppress -address ann@example.com -address bob@example.com": second,
+		"suppressions -recipient u_1 -recipient u_2":                 second,
+		"cancel -type a -type b":                                     second,
+		"redrive -since 1h -since 2h":                                second,
+		"list -state dead -state unknown":                            second,
+		"pause -type a -type b":                                      second,
+		"cancel -recipient=":                                         empty,
+		"pause -type a -until=":                                      empty,
+		"send -send-at=":                                             empty,
+		"send -expires-at=":                                          empty,
+		"fanout -send-at=":                                           "-send-at",
+		"fanout -expires-at=":                                        "-expires-at",
+	} {
+		// With -h, a command that accepts its flags stops with the code 0.
+		_, stderr, code := newCLI(t, nil).run(strings.Fields(args + " -h")...)
+		if code != 2 || !isOnlyWarning(stderr, want) {
+			t.Errorf("%s: got %d, %q; want 2, %q", args, code, stderr, want)
 		}
 	}
 }

@@ -50,7 +50,7 @@ type suppressionView struct {
 // the returned map with the flags that were set.
 func suppressionFields(f *flag.FlagSet) map[string]string {
 	given := map[string]string{}
-	defineTextFlags(f, given, errors.New("must not be empty"), map[string]string{
+	defineFilters(f, given, map[string]string{
 		"address": "the full `address`, such as ann@example.com or +15555550100", "recipient": "the recipient `id`; covers all of the recipient's addresses",
 		"channel": "the `channel`, such as email (default: all)", "type": "the message `type` (default: all)", "cause": "the `cause`: " + phrase.List(notifier.AllSuppressionCauses()),
 	})

@@ -25,6 +25,9 @@ func DescribeUnknownName(kind, typed string, known []string) string {
 	return problem + "; closest matches: " + strings.Join(nearest.First(typed, known, maxListedNames), ", ")
 }
 
+// IsUnknownNameWarning reports whether a warning is a result of DescribeUnknownName or DescribeUnknownAccount.
+func IsUnknownNameWarning(warning string) bool { return strings.HasPrefix(warning, "unknown ") }
+
 // DescribeUnknownAccount is DescribeUnknownName for the accounts that a tenant may use. An empty channel stands for all.
 func (r *Rules) DescribeUnknownAccount(tenant string, channel notifier.Channel, typed string) string {
 	kind := strings.TrimSpace(string(channel) + " account")

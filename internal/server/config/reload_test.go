@@ -72,21 +72,32 @@ func TestReload(t *testing.T) {
 	}
 }
 
-func TestReload_EmptiedTypesKeepRestricting(t *testing.T) {
+func TestReload_RejectsAnEmptiedRestriction(t *testing.T) {
 	t.Parallel()
 	withTypes := func(types string) string { return strings.Replace(aKey, "scopes", types+"scopes", 1) }
-	for types, want := range map[string][]string{"types: [], ": {"a"}, "types: [b], ": {"b"}, "": nil} {
-		file := filepath.Join(writeFiles(t, map[string]string{FileName: withTypes("types: [a], ")}), FileName)
+	const only = "only: [ann@example.com]\n"
+	for config, wantError := range map[string]string{
+		withTypes("types: [b], ") + only:           "",
+		withTypes("") + only:                       "",
+		withTypes("types: [], ") + only:            "types: has no entries",
+		withTypes("types: [a], ") + "only: []\n":   "only: has no entries",
+		withTypes("types: [a], ") + "only: \"\"\n": "only: ",
+	} {
+		file := filepath.Join(writeFiles(t, map[string]string{FileName: withTypes("types: [a], ") + only}), FileName)
 		started := loadProject(t, Sources{File: file})
-		if err := os.WriteFile(file, []byte(withTypes(types)), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		next, waiting, err := started.Reload(testEnv)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := next.APIKeys[0].Types; !cmp.Equal(got, want) || (len(waiting) > 0) != (types == "types: [], ") {
-			t.Errorf("%q: got the types %q, and %q need a restart; want %q", types, got, waiting, want)
+		if wantError != "" {
+			if err := next.Unusable(); err == nil || !strings.Contains(err.Error(), wantError) {
+				t.Errorf("%q: got %v, want %q", config, err, wantError)
+			}
+		} else if got := next.APIKeys[0].Types; next.Errors() > 0 || len(waiting) > 0 || !cmp.Equal(got, loadProject(t, Sources{File: file}).APIKeys[0].Types) {
+			t.Errorf("%q: got the types %q, the problems %v, and %q need a restart; want the file's types", config, got, next.Problems, waiting)
 		}
 	}
 }

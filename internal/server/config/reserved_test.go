@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
@@ -11,13 +10,13 @@ import (
 func TestRead_FormerlyReservedSettings(t *testing.T) {
 	t.Parallel()
 	for _, value := range []string{"[]", `""`, "{}", "null"} {
-		dir := writeFiles(t, map[string]string{FileName: fmt.Sprintf("only: %[2]s\nseal_keys: %[1]s\nretention: {content: %[1]s}\ntenants: {default: {events: %[1]s}}\n", value, strings.Replace(value, "null", "[]", 1))})
+		dir := writeFiles(t, map[string]string{FileName: fmt.Sprintf("seal_keys: %[1]s\nretention: {content: %[1]s}\ntenants: {default: {events: %[1]s}}\n", value)})
 		c, problems, err := Read(filepath.Join(dir, FileName), true, testEnv)
 		if err != nil || len(problems) > 0 {
 			t.Fatalf("%s: got %v, %v", value, problems, err)
 		}
-		if feed := c.Tenants["default"].Events != nil; feed != (value == "{}") || len(c.Allowlist) > 0 {
-			t.Errorf("%s: got feed %v and allowlist %v", value, feed, c.Only)
+		if feed := c.Tenants["default"].Events != nil; feed != (value == "{}") {
+			t.Errorf("%s: got feed %v", value, feed)
 		}
 	}
 }

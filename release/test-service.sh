@@ -129,6 +129,25 @@ within 30 ready
 cmp "$config" /tmp/mine.yaml
 test ! -e /etc/notifier/policies/weekly_digest.yaml
 
+step 'an upgrade skips the restart if check fails'
+pid=$(systemctl show --property=MainPID --value notifier)
+echo 'only: []' >>"$config"
+dpkg --install ./*.deb >/tmp/upgrade.log 2>&1
+grep 'only: has no entries' /tmp/upgrade.log
+grep 'the service was not restarted' /tmp/upgrade.log
+unit_says MainPID "$pid"
+ready
+
+step 'an upgrade restarts it if check passes, also with a variable that only the service has'
+cp -a /tmp/mine.yaml "$config"
+echo 'ALLOWED=ann@example.com' >>/etc/notifier/environment
+# shellcheck disable=SC2016 # notifier expands the variable
+echo 'only: ["${ALLOWED}"]' >>"$config"
+dpkg --install ./*.deb
+if unit_says MainPID "$pid"; then echo 'it was not restarted'; false; fi
+within 30 ready
+rm /etc/notifier/environment
+
 step 'purging it leaves the ledger'
 dpkg --purge notifier
 test ! -e /etc/notifier

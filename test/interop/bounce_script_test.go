@@ -22,15 +22,20 @@ func TestBounceScript(t *testing.T) {
 		"--b\nContent-Type: text/rfc822-headers\n\nX-Delivery: dlv_1\n\n--b--\n"
 	const bounce = "Content-Type: multipart/report" + parts
 	const attached = "Content-Type: multipart/mixed; boundary=a\n\n--a\nContent-Type: message/rfc822\n\nX-Delivery: dlv_2\n" + bounce + "--a--\n"
-	type report struct{ Delivery, Status, Diagnostic string }
+	withOriginal := func(address string) string {
+		return strings.Replace(bounce, "Action:", "Original-Recipient: rfc822;"+address+"\nAction:", 1)
+	}
+	type report struct{ Delivery, Address, Status, Diagnostic string }
 	dir := t.TempDir()
 	testkit.WriteFiles(t, dir, map[string]string{"secret": "whsec_" + strings.Repeat("A", 32)})
 	for _, tc := range []struct {
 		name, email string
 		want        []report
 	}{
-		{"Postfix", bounce, []report{{"dlv_1", "5.1.1", "smtp; 552 over quota"}}},
-		{"OpenSMTPD", "Content-Type: multipart/mixed" + parts, []report{{"dlv_1", "5.1.1", "smtp; 552 over quota"}}},
+		{"Postfix", bounce, []report{{"dlv_1", "ann@example.org", "5.1.1", "smtp; 552 over quota"}}},
+		{"OpenSMTPD", "Content-Type: multipart/mixed" + parts, []report{{"dlv_1", "ann@example.org", "5.1.1", "smtp; 552 over quota"}}},
+		{"the same address twice", withOriginal("<Ann@example.org>"), []report{{"dlv_1", "Ann@example.org", "5.1.1", "smtp; 552 over quota"}}},
+		{"a member of an alias", withOriginal("billing@example.org"), []report{{"dlv_1", "billing@example.org", "", ""}}},
 		{"an email with a bounce attached", attached, nil},
 	} {
 		var got []report
@@ -40,7 +45,7 @@ func TestBounceScript(t *testing.T) {
 				w.WriteHeader(http.StatusBadRequest)
 				return
 			}
-			got = append(got, report{fields["delivery"], fields["status"], fields["diagnostic"]})
+			got = append(got, report{fields["delivery"], fields["address"], fields["status"], fields["diagnostic"]})
 		}))
 		script := exec.Command("python3", "../../examples/bounces/forward-bounce.py", node.URL, filepath.Join(dir, "secret"))
 		script.Stdin = strings.NewReader(tc.email)

@@ -304,7 +304,7 @@ func TestRun_CommonErrors(t *testing.T) {
 		"status, unknown id":      {[]string{"status", "-server", s.url, "ntf_06h2vpm4j1o01719i8kufcr8u0"}, 1, "not_found (id): "},
 
 		"pause without a selector":   {[]string{"pause", "-server", s.url}, 2, "pause requires at least one of -type"},
-		"pause, empty selector":      {[]string{"pause", "-server", s.url, "-type", ""}, 2, "omit the flag to match everything"},
+		"pause, empty selector":      {[]string{"pause", "-server", s.url, "-type", ""}, 2, "check for an unset shell variable"},
 		"pause, fan-out":             {[]string{"pause", "-server", s.url, "-fanout", "fan_1"}, 2, "a fan-out cannot be paused; pause its type"},
 		"pause, until what":          {[]string{"pause", "-server", s.url, "-type", "login_code", "-until", "tomorrow"}, 2, "or a duration such as 2h"},
 		"pause, until before":        {[]string{"pause", "-server", s.url, "-type", "login_code", "-until", "2020-01-01T00:00:00Z"}, 2, "must be in the future"},

@@ -140,7 +140,7 @@ func TestBulkAction_RequiresConfirmation(t *testing.T) {
 	if out := c.mustRun("redrive", "-state", "dead", "-yes", "-why", "mended"); !strings.HasPrefix(out, sum+"\n") {
 		t.Errorf("redrive printed %q", out)
 	}
-	want := map[string]any{"filter": map[string]any{"state": "dead"}, "why": "mended", "cursor": "0.x"}
+	want := map[string]any{"filter": map[string]any{"state": "dead"}, "everyone": true, "why": "mended", "cursor": "0.x"}
 	if diff := cmp.Diff(want, asked[len(asked)-1]); diff != "" || len(asked) != 4 {
 		t.Errorf("the last of %d requests (-want +got):\n%s", len(asked), diff)
 	}

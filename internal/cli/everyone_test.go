@@ -23,6 +23,7 @@ func TestBulkActions_OnANodeWithoutEveryone(t *testing.T) {
 			return
 		}
 		accepted.Add(1)
+		w.Header().Set("Content-Type", "application/json")
 		fmt.Fprint(w, "{}")
 	}))
 	defer node.Close()

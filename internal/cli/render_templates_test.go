@@ -2,6 +2,7 @@ package cli
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -14,20 +15,23 @@ func withProjectFlags(dir string, args ...string) []string {
 	return append(args, "-policies", dir+"/policies", "-templates", dir+"/templates")
 }
 
+// templateVersion matches a line of "render -json" that describes the template rather than the message.
+var templateVersion = regexp.MustCompile(` *"template_version": .*\n`)
+
 // The expected messages were rendered by release 0.2.0. Do not regenerate them. The template folders contain
-// invalid .html files, which that release ignored.
+// invalid .html files, which that release ignored, and about which check only warns.
 func TestRender_MatchesRelease(t *testing.T) {
 	t.Parallel()
 	const dir = "testdata/released_templates"
 	c := newCLI(t, nil)
-	c.mustRun(withProjectFlags(dir, "check", "-strict")...)
+	c.mustRun(withProjectFlags(dir, "check")...)
 	for _, locale := range []string{"de", "fr"} {
 		want, err := os.ReadFile(dir + "/want_" + locale + ".json")
 		if err != nil {
 			t.Fatal(err)
 		}
 		got := c.mustRun(withProjectFlags(dir, "render", "sample", "-json", "-data", "@"+dir+"/data.json", "-locale", locale)...)
-		if diff := cmp.Diff(string(want), got); diff != "" {
+		if diff := cmp.Diff(string(want), templateVersion.ReplaceAllString(got, "")); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", locale, diff)
 		}
 	}

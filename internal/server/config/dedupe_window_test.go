@@ -12,7 +12,7 @@ func TestLoad_DedupeAndKeyWindows(t *testing.T) {
 		{"scopes: [send], repeats_within: 168h", "", "", ""},
 		{"scopes: [send], repeats_within: 336h", "", "dedupe_window: 336h", ""},
 		{"scopes: [read], repeats_within: 336h", "", "", ""},
-		{"scopes: [send], repeats_within: 336h, types: [x*]", "", "", ""},
+		{"scopes: [send], repeats_within: 336h, types: [x*]", "", "", `warning: api_keys[0].types[0]: "x*" matches no message type`},
 		{"scopes: [send], repeats_within: 336h, types: [h*]", "", "dedupe_window: 24h", `hello.yaml:5: dedupe_window: 24h0m0s is shorter than repeats_within of API key "shop"`},
 		{"scopes: [send], repeats_within: -1h", "", "", "notifier.yaml:2: api_keys[0].repeats_within: -1h0m0s is negative"},
 		{"scopes: [send]", "key_header: X-Key, key_window: 24h", "unknown: resend_keyed", ""},

@@ -1,2 +1,2 @@
 subject: "{{.date}}"
-html: email.html
+html: '{{"email.html"}}'

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// keepLongDecimals is like normalizeNumbers, but leaves a json.Number unchanged if a float64 would round it. JSON
-// output then has every digit. Other functions convert the number with basicValue.
+// keepLongDecimals is like normalizeNumbers, but leaves a json.Number unchanged if a float64 would round it. The form
+// JSON then prints every digit. Functions convert the number with basicValue.
 func keepLongDecimals(v any) any {
 	switch n := v.(type) {
 	case []any, map[string]any:

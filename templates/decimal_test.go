@@ -23,10 +23,9 @@ func TestRender_WebhookKeepsDigits(t *testing.T) {
 		"1e-7":                  "1e-7",
 	} {
 		for body, want := range map[string]string{
-			`"{{.payload}}"`:                               `{"items":[` + want + `]}`,
-			`{a: "{{.n | default nil}}"}`:                  `{"a":` + want + `}`,
-			`'n={{json .n}}'`:                              `"n=` + want + `"`,
-			`'{{if .no}}{{number 1}}{{end}}n={{json .n}}'`: `"n=` + want + `"`,
+			`"{{.payload}}"`:              `{"items":[` + want + `]}`,
+			`{a: "{{or .n (number 1)}}"}`: `{"a":` + want + `}`,
+			`{a: "{{.n | default nil}}"}`: `{"a":` + want + `}`,
 		} {
 			data := map[string]any{"n": number, "payload": map[string]any{"items": []any{number}}}
 			fields, err := loadSingleTemplate(t, notifier.ChannelWebhook, "body: "+body).Render(data)
@@ -40,9 +39,9 @@ func TestRender_WebhookKeepsDigits(t *testing.T) {
 // A database returns such a number for a division.
 func TestRender_LongDecimalIsAFloatElsewhere(t *testing.T) {
 	t.Parallel()
-	const push = `{title: '{{.n}} {{printf "%.2f" .n}} {{lt .n 1}}', data: {n: "{{.n}}"}, apns: {relevance-score: "{{.n}}"}}`
+	const push = `{title: '{{.n}} {{json .n}} {{printf "%.2f" .n}} {{lt .n 1}}', data: {n: "{{.n}}"}, apns: {relevance-score: "{{.n}}"}}`
 	fields, err := loadSingleTemplate(t, notifier.ChannelAPNs, push).Render(map[string]any{"n": json.Number("0.33333333333333333333")})
-	const want = `{"apns":{"relevance-score":0.3333333333333333},"data":{"n":0.3333333333333333},"title":"0.3333333333333333 0.33 true"}`
+	const want = `{"apns":{"relevance-score":0.3333333333333333},"data":{"n":0.3333333333333333},"title":"0.3333333333333333 0.3333333333333333 0.33 true"}`
 	if got, _ := json.Marshal(fields); err != nil || string(got) != want {
 		t.Errorf("got %s, %v, want %s", got, err, want)
 	}

@@ -24,6 +24,7 @@ func TestPreviews_EscapeControls(t *testing.T) {
 		{"render", "note", "-config", config, "-data", "name=" + name, "-json"},
 		{"send", "-server", server.url, "-type", "note", "-key", "k", "-dry-run", "-recipient", "ann", "-to", "email=ann@example.com", "-data", "name=" + name},
 		{"fanout", "-server", server.url, "-type", "note", "-key", "k", "-dry-run", filepath.Join(dir, "list.csv")},
+		{"fanout", "-server", server.url, "-type", "note", "-key", "k", "-dry-run", "-json", filepath.Join(dir, "list.csv")},
 	} {
 		if out := c.mustRun(args...); !strings.Contains(out, want) || strings.ContainsAny(out, "\u009b\u202e") {
 			t.Errorf("%+q: got %+q, want %+q", args, out, want)

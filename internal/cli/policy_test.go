@@ -132,3 +132,11 @@ func TestPolicyShow_RetryLimits(t *testing.T) {
 		wantLines(t, showPolicyOf(t, map[string]string{"a.yaml": "order: send_first\nexpires_after: 1h\n" + settings}), want...)
 	}
 }
+
+func TestPolicyShow_Requirements(t *testing.T) {
+	t.Parallel()
+	out := showPolicyOf(t, map[string]string{"a.yaml": "order: claim_first\nchannels: [email]\nrequire_entity: true\nattachments: {max_bytes: 9, required: true}\n" +
+		"data: {amount: {type: number}, status: {one_of: [pending, refunded]}}"})
+	wantLines(t, out, "require_entity a.yaml:3 true", "attachments.required a.yaml:4 true", "data.amount.type a.yaml:5 number",
+		"data.status.one_of a.yaml:5 pending, refunded")
+}

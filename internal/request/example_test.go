@@ -3,7 +3,9 @@ package request
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -40,5 +42,39 @@ data:
 	var got bytes.Buffer
 	if err := json.Compact(&got, body); err != nil || got.String() != want {
 		t.Errorf("got %s, %v\nwant %s", &got, err, want)
+	}
+}
+
+func TestExample_MeetsThePolicysRequirements(t *testing.T) {
+	t.Parallel()
+	set, problems := policy.Load(fstest.MapFS{"t.yaml": {Data: []byte(`
+order: claim_first
+channels: [email]
+require_entity: true
+attachments: {max_bytes: 100, required: true}
+data:
+  amount: {filled: true, type: number}
+  gift: {filled: true, type: boolean}
+  items: {filled: true, type: list}
+  shop: {filled: true, type: object}
+  status: {filled: true, one_of: [pending]}
+  text: {filled: true, type: string}
+`)}}, ".")
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	p := set.Policy("t")
+	e := NewExample(p)
+	if err := errors.Join(Check(e.Request), checkData(p, e.Request), checkRequirements(p, e.Request), CheckAttachments(p, e.Request.Attachments)); err != nil {
+		t.Error(err)
+	}
+	body, err := e.JSON()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = `"entity":"example-1","version":1,"attachments":[{"filename":"example.txt","content_type":"text/plain","content":"RXhhbXBsZQ=="}]}`
+	var got bytes.Buffer
+	if err := json.Compact(&got, body); err != nil || !strings.HasSuffix(got.String(), want) {
+		t.Errorf("got %s, %v\nwant it to end with %s", &got, err, want)
 	}
 }

@@ -32,6 +32,7 @@ var files = fstest.MapFS{
 	"policies/numbers.yaml":          {Data: []byte("order: send_first\nexpires_after: 1h\nchannels: [{channel: webhook}]\ndata: {text: {required: true}}\n")},
 	"policies/broken.yaml":           {Data: []byte("order: claim_first\nchannels: [{channel: webhook}]\ndata: {text: {required: true}}\n")},
 	"policies/mail.yaml":             {Data: []byte("order: claim_first\nresend: any_address\nchannels: [{channel: email}]\n")},
+	"policies/typed.yaml":            {Data: []byte("order: claim_first\nchannels: [{channel: webhook, template: note}]\nrequire_entity: true\ndata: {text: {type: number}}\n")},
 	"templates/mail/email.yaml":      {Data: []byte("subject: Hello\ntext: Hello\n")},
 	"templates/note/webhook.yaml":    {Data: []byte("body: {text: \"{{.text}}\", again: \"{{.text}}\"}\n")},
 	"templates/once/webhook.yaml":    {Data: []byte("body: {text: \"{{.text}}\"}\n")},

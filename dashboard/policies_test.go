@@ -57,3 +57,15 @@ func TestPolicyPage_SignInAndRetryLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestPolicyPage_Requirements(t *testing.T) {
+	t.Parallel()
+	got := policyPageText(t, "order: claim_first\nchannels: [email]\nrequire_entity: true\nattachments: {max_bytes: 100, required: true}\n"+
+		"data: {amount: {required: true, type: number}, status: {one_of: [pending, refunded]}}")
+	for _, want := range []string{"amount required, number", "status optional, one of: pending | refunded", "require_entity true card.yaml:3",
+		"attachments.required true card.yaml:4", `"amount": 1`, `"entity": "example-1"`} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the page lacks %q:\n%s", want, got)
+		}
+	}
+}

@@ -107,6 +107,11 @@ func variablesOf(p *policy.Policy) (all []variable, err error) {
 				v.Rules = append(v.Rules, rule.name)
 			}
 		}
+		if allowed := p.OneOf(name); allowed != nil {
+			v.Rules = append(v.Rules, "one of: "+strings.Join(allowed, " | "))
+		} else if d.Type != "" {
+			v.Rules = append(v.Rules, string(d.Type))
+		}
 		if value, ok := examples[name]; ok {
 			var text strings.Builder
 			enc := json.NewEncoder(&text)

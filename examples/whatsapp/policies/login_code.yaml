@@ -4,7 +4,7 @@ channels:
   - {channel: sms, account: whatsapp, template: login_code_whatsapp, give_up_after: 30s}
   - {channel: sms, account: main}
 data:
-  code: {filled: true, code: true, example: "314159"}
+  code: {filled: true, code: true, type: string, example: "314159"}
 expires_after: 5m
 retry: {initial: 1s, factor: 2, max: 20s}
 sign_in: true               # high priority; quiet hours, unsubscribes and complaints do not block it

@@ -4,7 +4,7 @@ channels:
   - {channel: email, send_timeout: 30s}   # a new version waits this long for a hung email
 data:
   action: {filled: true, example: recovery}
-  code: {filled: true, code: true, example: "314159"}
+  code: {filled: true, code: true, type: string, example: "314159"}
   hash: {required: true, secret: true, example: EXAMPLE}
   redirect: {required: true, example: "https://shop.example.com/"}
 sequence: supabase_tokens   # rename it if the database's clock has gone backwards

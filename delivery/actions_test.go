@@ -96,18 +96,19 @@ func TestRedrive_ClaimFirstRequiresResolution(t *testing.T) {
 func TestRedrive_NeverPastACap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, withPolicy("alert", defaultPolicies["alert"]+"caps: [{name: few, per: [recipient], limit: 4, window: 24h}]\n"))
-		w.provider.answer = scriptResults(lostReply, lostReply, lostReply)
-		id := w.waitEnded(w.accept(newRequest("alert", "k")).ID).ID // three attempts spend three cap units
+		w := newWorld(t, withPolicy("alert", defaultPolicies["alert"]+"caps: [{name: few, per: [recipient], limit: 3, window: 24h}]\n"))
+		w.failKeys(lostReply, map[string]int{"k": 3})
+		id := w.waitEnded(w.accept(newRequest("alert", "k")).ID).ID // three attempts spend one unit of the cap itself
 		first, _, err := w.redrive(id)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got := w.waitDeliveries(id.Notification)[1]; got.State != notifier.StateSent {
-			t.Errorf("got %s %s, want the fourth unit spent", got.State, got.Reason)
+			t.Errorf("got %s %s, want the second unit spent", got.State, got.Reason)
 		}
 		_, _, err = w.redrive(first.ID)
 		wantConflict(t, err, "dead or unknown", notifier.StateSent)
+		w.wantSent("alert", "third")
 		if d := w.waitEnded(w.accept(newRequest("alert", "next")).ID); d.Reason != notifier.ReasonCapped {
 			t.Errorf("the next ended %s %s, want capped", d.State, d.Reason)
 		}

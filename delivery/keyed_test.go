@@ -27,7 +27,7 @@ func TestKeyedResend(t *testing.T) {
 		"outage":                     {policy, []response{respondLost, respondRetryAfter(25 * time.Second)}, unknown, twice},
 		"window closes at the gate":  {policy, []response{respondLost, respondOK.connectingFor(10 * time.Second)}, unknown, once},
 		"expires while waiting":      {base + "expires_after: 1m\n", []response{respondLost, respondRetryAfter(time.Hour)}, unknown, twice},
-		"capped":                     {policy + onePerHour, []response{respondLost}, unknown, once},
+		"capped":                     {policy + onePerHour, []response{respondLost, respondLost}, "unknown unknowns_used", twice},
 	} {
 		runScenario(t, name, tc.policy, func(s *scenario) {
 			s.scriptResponses(tc.responses...)

@@ -47,6 +47,8 @@ var metricRows = []struct {
 	{"notifier_finished_total", "unknown", loseFirstResponse("nudge")},
 	{"notifier_delivered_total", "shop", postReceiptTwice},
 	{"notifier_recounted_total", "nudge", postReceiptTwice},
+	{"notifier_likely_losses_total", "attempts_used", failBeyondUsualLimit},
+	{"notifier_likely_losses_ended_total", "alert", failBeyondUsualLimit},
 	{"notifier_email_feedback_total", "hard_bounce", func(_ *testing.T, open engineStarter) {
 		w := open(withEmailNudges)
 		w.provider.answer = scriptResults(newResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress))
@@ -336,4 +338,10 @@ type unavailableAccepter struct{}
 
 func (unavailableAccepter) Accept(context.Context, notifier.Request) (notifier.Accepted, error) {
 	return notifier.Accepted{}, &notifier.Error{Code: notifier.CodeLedgerUnavailable}
+}
+
+func failBeyondUsualLimit(_ *testing.T, open engineStarter) {
+	w := open(withPolicy("alert", unlimitedAlert))
+	w.failKeys(transientRejection, map[string]int{"k": 8})
+	w.waitEnded(w.accept(newRequest("alert", "k")).ID)
 }

@@ -261,7 +261,7 @@ func TestCaps(t *testing.T) {
 				channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, RetryAfter: time.Millisecond},
 				newResult(notifier.OutcomeUnknown, ""), newResult(notifier.OutcomeUnknown, ""))
 			d := w.waitEnded(w.accept(newRequest("alert", "k")).ID)
-			if want := (endSummary{notifier.StateSuppressed, notifier.ReasonCapped, 2, 3}); w.summarizeEnd(d) != want {
+			if want := (endSummary{notifier.StateUnknown, notifier.ReasonUnknownsUsed, 2, 3}); w.summarizeEnd(d) != want {
 				t.Errorf("got %+v, want %+v", w.summarizeEnd(d), want)
 			}
 		})

@@ -45,7 +45,8 @@ func (w statusWatcher) reports(prefix string) bool {
 	return slices.ContainsFunc(status.Lines(problems, true), func(line string) bool { return strings.HasPrefix(line, prefix) })
 }
 
-// The provider fails for one campaign. The operator follows the runbook: pause the type, repair it, resume and redrive.
+// The provider fails for one campaign. The operator follows the runbook: pause the type, repair it and resume.
+// No message needs a redrive.
 func TestProbeTurns_FailingCampaign(t *testing.T) {
 	t.Parallel()
 	const campaignSize = 150
@@ -81,11 +82,6 @@ func TestProbeTurns_FailingCampaign(t *testing.T) {
 				r.repairMessages()
 				if _, err := engine.Resume(t.Context(), pause.ID, "operator", ""); err != nil {
 					t.Fatal(err)
-				}
-				failed := notifier.Selection{Tenant: "default", Filter: notifier.Filter{Type: "campaign", State: notifier.StateUnknown}}
-				redriven, err := engine.RedriveAll(t.Context(), failed, notifier.Redrive{By: "operator"})
-				if err != nil || redriven.Done == 0 || redriven.Done > campaignSize/2 {
-					t.Errorf("got %+v, %v; want a redrive of the few that ended before the pause", redriven, err)
 				}
 				r.node(0).awaitEmptyQueue()
 

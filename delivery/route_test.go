@@ -90,10 +90,10 @@ func TestRoute(t *testing.T) {
 		s.wantCalls(push, 0)
 	})
 	runScenario(t, "keyed resend capped", sendFirst+twoAccounts+onePerHour+"unknown: resend_keyed\nretry: {initial: 100ms}", func(s *scenario) {
-		s.scriptResponses(respondLost)
+		s.scriptResponses(respondLost, respondLost)
 		s.send(noteRequest("k"))
 		time.Sleep(slow)
-		s.wantCalls("k:main", 0)
+		s.wantCalls("k:main k:main", 0)
 	})
 	runScenario(t, "claim_first redrive after the fallback", claimFirst+pushThenEmail, func(s *scenario) {
 		s.scriptResponses(respondBadContent)

@@ -18,7 +18,6 @@ func singleAttemptTerms() map[string]string {
 		"keyed without a window": "unknown: resend_keyed",
 		"max_unknown: 1":         "retry: {max_unknown: 1}",
 		"max_attempts: 1":        "retry: {max_attempts: 1}",
-		"a cap of one":           "caps: [{name: cooldown, per: [recipient], limit: 1, window: 1h}]",
 	}
 }
 

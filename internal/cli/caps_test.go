@@ -46,10 +46,10 @@ func testCapsShow(t *testing.T, config string) {
 	show := func(args ...string) string { return c.mustRun(append([]string{"caps", "show"}, args...)...) }
 	const row = "per-order order_shipped email "
 	wantLines(t, regexp.MustCompile(`\d{4}-\S+Z`).ReplaceAllString(show(recipient, "-data", "order_id=42"), "TIME"),
-		row+"3/3 full 1h suppress TIME", "per-order order_shipped sms 0/3 1h suppress -")
-	wantLines(t, show(recipient), row+"?/3 1h suppress add -data order_id=VALUE", "nudges price_drop fcm 0/5 24h defer -")
-	wantLines(t, show(recipient, "-data", "order_id=43"), row+"0/3 1h suppress -")
-	wantLines(t, show("bob", "-data", "order_id=42"), row+"0/3 1h suppress -")
+		row+"3/3 full 0/2 1h suppress TIME", "per-order order_shipped sms 0/3 0/2 1h suppress -")
+	wantLines(t, show(recipient), row+"?/3 ?/2 1h suppress add -data order_id=VALUE", "nudges price_drop fcm 0/5 - 24h defer -")
+	wantLines(t, show(recipient, "-data", "order_id=43"), row+"0/3 0/2 1h suppress -")
+	wantLines(t, show("bob", "-data", "order_id=42"), row+"0/3 0/2 1h suppress -")
 	wantLines(t, show(recipient, "-type", "weekly_digest"), "no frequency caps apply")
 
 	var list struct{ Caps []notifier.CapUsage }

@@ -45,3 +45,17 @@ func TestStatus_NumbersAttemptsByPosition(t *testing.T) {
 		t.Errorf("got %q, want the labels %q", &out, want)
 	}
 }
+
+func TestStatus_ExplainsWaitForRetryCounter(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	printDelivery(&out, &notifier.DeliveryState{
+		Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: notifier.ReasonBackoff, PossibleEffects: 3, NextAttemptAt: new(time.Now()),
+		Attempts: []notifier.AttemptView{{Outcome: "not_sent", Reason: notifier.ReasonGate, ProviderStatus: "retry counter is full: hourly"}},
+	}, "")
+	for text, want := range map[string]bool{"allows no more retries": true, "hourly": true, "next attempt": true, "held": false} {
+		if got := strings.Contains(out.String(), text); got != want {
+			t.Errorf("got %q, want %q in it: %t", &out, text, want)
+		}
+	}
+}

@@ -164,9 +164,11 @@ func sumInterval(tallies []notifier.Tally) Counts {
 		case tally.Late:
 			c.Late += t.Count
 			c.Bounced += countBounced(t)
+			c.LateDelayed += countDelayed(t)
 		case tally.LateRoutine:
 			c.LateRoutine += t.Count
 			c.BouncedRoutine += countBounced(t)
+			c.LateDelayedRoutine += countDelayed(t)
 		case notifier.StatePending, notifier.StateSending, notifier.StateSent, notifier.StateDelivered, notifier.StateRejected,
 			notifier.StateUnknown, notifier.StateSuppressed, notifier.StateExpired, notifier.StateDead, notifier.StateCancelled:
 			continue // outcomes are never stored under a delivery's state

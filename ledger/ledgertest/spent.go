@@ -11,8 +11,12 @@ import (
 
 // spentUnit returns the frequency cap usage expected for the nth attempt that may have been delivered.
 func spentUnit(l *notifier.Leased, n int, at time.Time) notifier.Spent {
+	counter := l.Terms.Caps[0]
+	if n > 1 {
+		counter, _ = counter.RetryCounter(l.Lane.Channel)
+	}
 	return notifier.Spent{
-		Cap: l.Terms.Caps[0], Unit: notifier.CapUnit(l.ID.Notification, l.Lane.Channel, n), Holder: l.ID, SpentAt: at,
+		Cap: counter, Unit: notifier.CapUnit(l.ID.Notification, l.Lane.Channel, n), Holder: l.ID, SpentAt: at,
 	}
 }
 
@@ -29,7 +33,7 @@ func (w *world) wantCapUsage(since time.Time, want ...notifier.Spent) {
 }
 
 var spentRows = []row{
-	{"each attempt that may have arrived counts as a separate frequency cap unit", func(w *world) {
+	{"each attempt that may have arrived counts as a separate unit, of the cap or its retry counter", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		first := w.clock.Now()
 		w.advanceClock(time.Second)

@@ -47,7 +47,7 @@ func TestManual_Settings(t *testing.T) {
 				"notifier send -type login_code -recipient u_42 -key login-8 -to sms=+447700900123 -data code=481516 -wait 10s",
 				"notifier caps",
 			},
-			output: "CAP TYPES CHANNELS USED WINDOW THEN FREES AT\nabroad GB login_code sms 1/20 1h suppress",
+			output: "CAP TYPES CHANNELS USED RETRIES WINDOW THEN FREES AT\nabroad GB login_code sms 1/20 0/19 1h suppress",
 		},
 		"regions.md": {
 			commands: []string{

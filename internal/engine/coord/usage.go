@@ -22,7 +22,37 @@ func (c *Client) CapUsage(ctx context.Context, rules *request.Rules, q notifier.
 	if err := c.readCounts(ctx, rows, limits); err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(rows, func(u notifier.CapUsage) bool { return u.Country != "" && *u.Count == 0 }), nil
+	if err := c.readRetryCounts(ctx, rows, limits); err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(rows, func(u notifier.CapUsage) bool {
+		hasRetries := u.RetryCount != nil && *u.RetryCount > 0
+		return u.Country != "" && *u.Count == 0 && !hasRetries
+	}), nil
+}
+
+// readRetryCounts is like readCounts, for the retry counters of the rows that have a RetryLimit.
+func (c *Client) readRetryCounts(ctx context.Context, rows []notifier.CapUsage, limits []notifier.Cap) error {
+	var owners []*notifier.CapUsage
+	var retries []notifier.CapUsage
+	var counters []notifier.Cap
+	for i := range rows {
+		for _, ch := range rows[i].Channels {
+			if counter, separate := limits[i].RetryCounter(ch); separate && rows[i].RetryLimit > 0 {
+				owners = append(owners, &rows[i])
+				retries = append(retries, notifier.CapUsage{Missing: rows[i].Missing})
+				counters = append(counters, counter)
+				break
+			}
+		}
+	}
+	if err := c.readCounts(ctx, retries, counters); err != nil {
+		return err
+	}
+	for i, row := range owners {
+		row.RetryCount = retries[i].Count
+	}
+	return nil
 }
 
 // readCounts sets the count of each row that has no missing variables. limits holds the rows' caps.

@@ -43,6 +43,7 @@ type Metrics struct {
 	rejected, accepted, attempts, finished      *prometheus.CounterVec
 	repeats, possibleRepeats, lookalikeRequests *prometheus.CounterVec
 	delivered, segments, recounted, feedback    *prometheus.CounterVec
+	likelyLosses, likelyLossesEnded             *prometheus.CounterVec
 	effects                                     *prometheus.GaugeVec
 	repeatAge, acceptToSend, sendSeconds        *prometheus.HistogramVec
 
@@ -85,11 +86,13 @@ func newMetrics() *Metrics {
 		finished:          all.newCounter("finished_total", "Deliveries that reached a final state. A delivery is counted again if a receipt changes its state.", "type", "channel", "state", "reason"),
 		delivered:         all.newCounter("delivered_total", "Deliveries that the provider confirmed as delivered.", "channel", "account"),
 		recounted:         all.newCounter("recounted_total", "Times that notifier_finished_total counted a delivery again.", "type", "channel"),
+		likelyLosses:      all.newCounter("likely_losses_total", "Deliveries under send_first that have failed so often that they will probably not arrive.", "type", "channel", "reason"),
+		likelyLossesEnded: all.newCounter("likely_losses_ended_total", "Likely losses that notifier_finished_total has counted too.", "type", "channel"),
 		feedback:          all.newCounter("email_feedback_total", "Emails that bounced permanently or were reported as spam.", "account", "kind"),
 		possibleRepeats:   all.newCounter("possible_repeats_total", "Retries that may cause a duplicate because an earlier attempt may have reached the recipient.", "type", "channel", "cause"),
 		LeasesLapsed:      all.newCounter("leases_lapsed_total", "Leases and permits that expired before their worker reported an outcome.", "type", "order"),
 		LateOutcomes:      all.newCounter("late_outcomes_total", "Outcomes reported by a worker that had already lost its lease.", "channel"),
-		CapsDenied:        all.newCounter("caps_denied_total", "Deliveries suppressed, deferred or paused by a frequency cap.", "cap"),
+		CapsDenied:        all.newCounter("caps_denied_total", "Deliveries suppressed, deferred or paused by a frequency cap, and retries denied by its retry counter.", "cap"),
 		CapsDropped:       all.newCounter("caps_dropped_total", "Deliveries suppressed by an address, country or tenant cap.", "type", "cap", "scope"),
 		segments:          all.newCounter("sms_segments_total", "Segments of the SMS that were or may have been sent.", "type", "account", "country"),
 		CapsUncounted:     all.newCounter("caps_uncounted_total", "Attempts that their frequency cap allowed on incomplete counts.", "cap"),

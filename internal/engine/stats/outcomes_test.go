@@ -102,7 +102,7 @@ func TestExpiryLog(t *testing.T) {
 		go r.expiryLog.run(ctx)
 		expire := func(n, fails int, paused bool) {
 			for range n {
-				r.RecordExpired(&notifier.Swept{Type: "code", State: notifier.StateExpired, Expiry: notifier.Expiry{Fails: fails}}, paused)
+				r.RecordExpired(t.Context(), &notifier.Swept{Type: "code", State: notifier.StateExpired, Expiry: notifier.Expiry{Fails: fails}}, paused)
 			}
 		}
 		expire(7, 0, true) // withheld on purpose

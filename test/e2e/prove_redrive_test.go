@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"net/http"
 	"slices"
 
@@ -13,35 +12,34 @@ func wasRedriven(d notifier.DeliveryState) bool {
 	return slices.ContainsFunc(d.Acts, func(a notifier.ActView) bool { return a.Act == notifier.ActRedrive })
 }
 
-// redriveAbandoned redrives each notification that reached an attempt limit without arriving. It leaves any
+// neededRedrive reports whether a notification without a route arrived only because an operator redrove it. In a route, a
+// redrive can merely overtake the fallback.
+func neededRedrive(n *notifier.Notification, effects map[string]int) bool {
+	suffices := func(d notifier.DeliveryState) bool {
+		return d.Hop > 0 || d.RedriveOf == (notifier.DeliveryID{}) && effects[d.ID.String()] > 0
+	}
+	return slices.ContainsFunc(n.Deliveries, wasRedriven) && !slices.ContainsFunc(n.Deliveries, suffices)
+}
+
+// redriveAbandoned redrives each claim_first notification that reached its attempt limit without arriving. It leaves any
 // other loss for verify to report.
 func (p *proof) redriveAbandoned() {
 	effects := p.countEffectsByDelivery()
 	arrived := func(d notifier.DeliveryState) bool { return effects[d.ID.String()] > 0 }
-	abandoned := map[string]int{}
+	abandoned := map[notifier.Channel]int{}
 	for _, n := range p.readAll(p.nodes[0].url()) {
-		if slices.ContainsFunc(n.Deliveries, arrived) {
+		if n.Order == notifier.OrderSendFirst || slices.ContainsFunc(n.Deliveries, arrived) {
 			continue
 		}
 		for _, d := range slices.Backward(n.Deliveries) {
-			if d.Reason == notifier.ReasonAttemptsUsed || d.Reason == notifier.ReasonUnknownsUsed {
-				abandoned[fmt.Sprintf("%s %s %s after %s", n.Order, d.Channel, d.Reason, unknownReasons(d))]++
+			if d.Reason == notifier.ReasonAttemptsUsed {
+				abandoned[d.Channel]++
 				p.sendOperatorRequest("final redrive", http.MethodPost, "/v1/deliveries/"+d.ID.String()+"/redrive", []byte("{}"))
 				break
 			}
 		}
 	}
 	p.t.Logf("reached an attempt limit without arriving: %v", abandoned)
-}
-
-// unknownReasons returns the reason of each attempt of d that had an unknown outcome.
-func unknownReasons(d notifier.DeliveryState) (reasons []notifier.Reason) {
-	for _, a := range d.Attempts {
-		if a.Outcome == notifier.OutcomeUnknown.String() && !a.Late {
-			reasons = append(reasons, a.Reason)
-		}
-	}
-	return reasons
 }
 
 // countEffectsByDelivery returns how many messages arrived for each delivery ID.

@@ -130,6 +130,9 @@ func (t *proveTotals) add(n *notifier.Notification, effects map[string]int, supe
 		if t.arrived++; n.Order == notifier.OrderClaimFirst && duplicates > 0 {
 			return "duplicated"
 		}
+		if n.Order == notifier.OrderSendFirst && neededRedrive(n, effects) {
+			return "arrived only after a redrive"
+		}
 	case wasWithdrawn(n, superseded):
 		t.withdrawn++
 	default:

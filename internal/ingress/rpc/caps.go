@@ -16,12 +16,16 @@ func (s *notifierService) ListCaps(ctx context.Context, in *notifierv1.ListCapsR
 	out := &notifierv1.ListCapsResponse{Recipient: in.Recipient}
 	for _, u := range usage {
 		c := &notifierv1.CapUsage{Name: u.Name, Types: u.Types, Per: u.Per, Limit: int64(u.Limit), Window: u.Window,
-			Then: string(u.Then), FreesAt: encodeTime(u.FreesAt), Missing: u.Missing, Scope: string(u.Scope), Country: u.Country}
+			Then: string(u.Then), FreesAt: encodeTime(u.FreesAt), Missing: u.Missing, Scope: string(u.Scope), Country: u.Country,
+			RetryLimit: int64(u.RetryLimit)}
 		for _, ch := range u.Channels {
 			c.Channels = append(c.Channels, string(ch))
 		}
 		if u.Count != nil {
 			c.Count = new(int64(*u.Count))
+		}
+		if u.RetryCount != nil {
+			c.RetryCount = new(int64(*u.RetryCount))
 		}
 		out.Caps = append(out.Caps, c)
 	}

@@ -45,11 +45,28 @@ func TestNotification_ExplainsLastRetry(t *testing.T) {
 		cfg := f.config()
 		cfg.Inspector = fixedDetails{Inspector: cfg.Inspector, details: admin.Details{LastRetry: tc.lastRetry}}
 		page := newSite(cfg).get(t, "/notifications/"+n.ID.String()).Body.String()
-		if got := strings.Contains(page, "This is the last retry"); got != tc.want {
+		if got := strings.Contains(page, "This retry is held"); got != tc.want {
 			t.Errorf("%s, last retry %t: got explanation %t, want %t", tc.reason, tc.lastRetry, got, tc.want)
 		}
 		if strings.Contains(page, "next check at") != tc.want || strings.Contains(page, "next attempt at") == tc.want {
 			t.Errorf("%s, last retry %t: want a next check instead of a next attempt: %t", tc.reason, tc.lastRetry, tc.want)
+		}
+	}
+}
+
+func TestNotification_ExplainsWaitForRetryCounter(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	stopped := notifier.AttemptView{Outcome: "not_sent", Reason: notifier.ReasonGate, ProviderStatus: "retry counter is full: hourly"}
+	n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: time.Now()},
+		notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: notifier.ReasonBackoff, PossibleEffects: 3,
+			NextAttemptAt: new(time.Now().Add(time.Hour)), Attempts: []notifier.AttemptView{stopped}})
+	cfg := f.config()
+	cfg.Inspector = fixedDetails{Inspector: cfg.Inspector, details: admin.Details{LastRetry: true}}
+	page := newSite(cfg).get(t, "/notifications/"+n.ID.String()).Body.String()
+	for text, want := range map[string]bool{"allows no more retries": true, "next attempt at": true, "Attempt postponed": true, "is held": false} {
+		if got := strings.Contains(page, text); got != want {
+			t.Errorf("%q is on the page: got %t, want %t", text, got, want)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -19,8 +20,9 @@ import (
 
 var featuresSeed = flag.Uint64("features.seed", 1, "seed of TestFeatures_Random and TestLatePermit_Random")
 
-// TestFeatures_Random combines routes, recipient, address and tenant caps, suppressions, receipts, copies, versions, rate
-// limits, failover, restarts and operator actions. It judges each notification by the provider's log.
+// TestFeatures_Random combines routes, await_receipt, recipient, address and tenant caps, suppressions, receipts, copies,
+// versions, erased secrets, rate limits, failover, restarts and operator actions.
+// It judges each notification by the provider's log.
 // The seed fixes the notifications and actions, but not how they interleave with attempts.
 func TestFeatures_Random(t *testing.T) {
 	t.Parallel()
@@ -31,6 +33,9 @@ func TestFeatures_Random(t *testing.T) {
 		defer func() { m.stop() }()
 		for i := range 110 {
 			m.submit(m.randomCase(i))
+		}
+		for i := range 40 {
+			m.submit(m.randomReceiptCase(i))
 		}
 		// The faults last longer than two hop deadlines, so that every route tries all its channels.
 		for step := range 40 {
@@ -52,6 +57,7 @@ func TestFeatures_Random(t *testing.T) {
 		for _, p := range m.plots {
 			m.checkDelivered(p)
 		}
+		m.awaitErasure()
 		m.redriveFailures()
 		for _, p := range m.plots {
 			m.checkNothingExtra(p)
@@ -71,6 +77,9 @@ const mixDeadline, mixLease = time.Second, 30 * time.Second
 // mixRunawayLimit is the limit of the tenant cap that pauses a type.
 const mixRunawayLimit = 30
 
+// In these types, the email hop awaits a receipt. mixCode has a secret, and expires before the faults stop.
+const mixReceiptFirst, mixReceiptSecond, mixCode = "receipt_first", "receipt_second", "code"
+
 // fate is how the provider treats the messages to an address.
 type fate string
 
@@ -80,12 +89,17 @@ const (
 	fateErrors       fate = "errors"       // inconclusive until the faults stop, so retries use up the cap
 	fateLostReply    fate = "lost reply"   // arrives, and only a receipt confirms it
 	fateBounce       fate = "bounce"       // accepted, and then reported as failed
+	fateConfirmed    fate = "confirmed"    // accepted, and then reported as delivered
+	fateDropped      fate = "dropped"      // accepted, but never arrives and gets no receipt
 	fateRejected     fate = "rejected"     // rejected until the operator redrives it
 	fateStop         fate = "stop"         // suppressed
 	fateUnsubscribed fate = "unsubscribed" // suppressed
 )
 
 var mixChannels = []notifier.Channel{notifier.ChannelAPNs, notifier.ChannelFCM, notifier.ChannelEmail}
+
+// mixEmail is the index of email in mixChannels.
+const mixEmail = 2
 
 // mixCase is one test notification, with an address on each of mixChannels, and the requests the provider got for it.
 type mixCase struct {
@@ -95,6 +109,7 @@ type mixCase struct {
 	bcc, fixes bool
 	id         notifier.ID
 	cancelled  bool
+	submitted  time.Time
 	requests   []mixRequest
 	// forbidden holds checks for later provider requests. Each returns why a request is forbidden, or "".
 	forbidden []func(mixRequest) string
@@ -112,6 +127,21 @@ type mixRequest struct {
 
 func (p *mixCase) String() string {
 	return fmt.Sprintf("%s (%s, %v, bcc %t)", p.key, p.typ, p.fates, p.bcc)
+}
+
+func (p *mixCase) awaitsReceipt() bool {
+	return p.typ == mixReceiptFirst || p.typ == mixReceiptSecond || p.typ == mixCode
+}
+
+// lastAllowedHop returns the first hop with an unsubscribe, or else the last hop.
+func (p *mixCase) lastAllowedHop() int {
+	last := slices.Max(p.hops[:])
+	for i, f := range p.fates {
+		if f == fateUnsubscribed {
+			last = min(last, p.hops[i])
+		}
+	}
+	return last
 }
 
 // hopsReached returns the hops on which the main recipient got the message.
@@ -169,6 +199,12 @@ func (m *featureMix) restart() {
 			policies[order+"_shared"] = head + common + hop("apns", "shop") + "- {channel: fcm, same_hop: true}\n" + email
 			policies[order+"_bulk"] = head + "priority: bulk\n" + common + hop("apns", "slow") + hop("fcm", "shop") + email
 		}
+		awaiting := fmt.Sprintf("- {channel: email, give_up_after: %s, await_receipt: true}\n", mixDeadline)
+		const fcm = "- {channel: fcm, account: shop}\n"
+		policies[mixReceiptFirst] = "order: send_first\n" + common + awaiting + hop("apns", "shop") + fcm
+		policies[mixReceiptSecond] = "order: send_first\n" + common + hop("apns", "shop") + awaiting + fcm
+		asCode := strings.NewReplacer("expires_after: 1h", "expires_after: 4s", "required: true", "required: true, secret: true")
+		policies[mixCode] = asCode.Replace(policies[mixReceiptFirst])
 		for _, ch := range mixChannels {
 			c.Kinds[ch], c.Accounts[ch] = fakeKind{ch}, map[string]delivery.Account{"shop": {Channel: m}}
 		}
@@ -203,6 +239,27 @@ func (m *featureMix) randomCase(i int) *mixCase {
 	return p
 }
 
+// randomReceiptCase returns a notification whose email hop awaits a receipt.
+func (m *featureMix) randomReceiptCase(i int) *mixCase {
+	p := m.randomCase(len(m.plots))
+	p.typ = []string{mixReceiptFirst, mixReceiptSecond, mixCode}[i%3]
+	p.bcc = false // a type that falls back from email allows no copies
+	p.hops = [3]int{2, 3, 1}
+	if p.typ == mixReceiptSecond {
+		p.hops = [3]int{1, 3, 2}
+	}
+	switch i % 4 {
+	case 0:
+		p.fates[mixEmail] = fateDropped
+	case 1:
+		p.fates[mixEmail] = fateConfirmed
+	}
+	if i%8 == 0 { // only a redrive can reach the recipient
+		p.fates = [3]fate{fateRejected, fateRejected, fateDropped}
+	}
+	return p
+}
+
 // exceedRunawayCap submits more messages than the cap allows. They use the last hop, which has no deadline.
 func (m *featureMix) exceedRunawayCap() {
 	for range mixRunawayLimit + 1 {
@@ -233,6 +290,7 @@ func (m *featureMix) submit(p *mixCase) {
 		m.cancel(&mixCase{id: m.accept(wrong).ID})
 	}
 	m.withLock(func() { m.byKey[p.key], m.plots = p, append(m.plots, p) })
+	p.submitted = time.Now()
 	p.id = m.accept(req).ID
 }
 
@@ -257,10 +315,17 @@ func (m *featureMix) Send(_ context.Context, c *channels.Call) (res channels.Res
 		res, r.arrived, r.reports = channels.Result{Reason: notifier.ReasonReplyLost, RetryAfter: time.Minute}, true, true
 	case r.fate == fateBounce:
 		r.reports = true
+	case r.fate == fateConfirmed:
+		r.arrived = true
+		r.reports = true
+	case r.fate == fateDropped:
 	case r.fate == fateRejected:
 		res = newResult(notifier.OutcomeRejected, notifier.ReasonBadContent)
 	default:
 		r.arrived = true
+	}
+	if len(d.Content) == 0 {
+		m.t.Errorf("%v: hop %d was attempted without its content", p, r.hop)
 	}
 	for _, check := range p.forbidden {
 		if cause := check(r); cause != "" {
@@ -366,22 +431,51 @@ func (m *featureMix) checkDelivered(p *mixCase) {
 	if n.Deliveries[0].Account == "slow" && !p.cancelled && !slices.Equal(p.hopsReached(), []int{1}) {
 		m.t.Errorf("%v: the bulk message arrived on hops %v", p, p.hopsReached())
 	}
-	lastHop := 3
+	if p.typ == mixCode && slices.ContainsFunc(n.Deliveries, func(d notifier.DeliveryState) bool { return d.Reason == notifier.ReasonTooLate }) {
+		return // it may have expired before its working channel's turn or recovery
+	}
 	for i, f := range p.fates {
-		if f == fateUnsubscribed {
-			lastHop = min(lastHop, p.hops[i])
-		}
-		works := p.hops[i] <= lastHop && (f == fateHealthy || f == fateOutage || f == fateLostReply)
+		works := p.hops[i] <= p.lastAllowedHop() && slices.Contains([]fate{fateHealthy, fateConfirmed, fateOutage, fateLostReply}, f)
 		if works && n.Order == notifier.OrderSendFirst && !p.cancelled && len(p.hopsReached()) == 0 {
 			m.t.Errorf("%v is lost: %s", p, describeStates(n))
 		}
 	}
 }
 
+// awaitErasure waits until the secret of some code has been erased, and forbids all requests for the erased codes.
+func (m *featureMix) awaitErasure() {
+	waitUntil(m.t, "an expired code is erased", func() (found bool) {
+		for _, p := range m.plots {
+			if p.typ != mixCode {
+				continue
+			}
+			stored, err := m.store.StoredDelivery(m.t.Context(), "default", notifier.DeliveryID{Notification: p.id})
+			if err != nil {
+				m.t.Fatal(err)
+			}
+			if stored.Content == nil {
+				found = true
+				m.forbidRequests(p, "its erasure", func(mixRequest) bool { return false })
+			}
+		}
+		return found
+	})
+}
+
+// isConfirmed reports whether a main recipient's delivery has arrived, with a receipt if its hop awaits one.
+func (p *mixCase) isConfirmed(n *notifier.Notification) bool {
+	if !p.awaitsReceipt() {
+		return n.State == notifier.StateSent || n.State == notifier.StateDelivered
+	}
+	return slices.ContainsFunc(n.Deliveries, func(d notifier.DeliveryState) bool {
+		return !d.Copy && (d.State == notifier.StateDelivered || d.State == notifier.StateSent && d.Channel != notifier.ChannelEmail)
+	})
+}
+
 // redriveFailures redrives all failed and unused hops in bulk. It does so twice, as a retrying client would.
 func (m *featureMix) redriveFailures() {
 	for _, p := range m.plots {
-		if n := m.notification(p.id); n.State == notifier.StateSent || n.State == notifier.StateDelivered {
+		if p.isConfirmed(m.notification(p.id)) {
 			m.forbidRequests(p, "the notification arrived", func(r mixRequest) bool { return slices.Contains(p.hopsReached(), r.hop) })
 		}
 	}
@@ -408,9 +502,13 @@ func (m *featureMix) checkNothingExtra(p *mixCase) {
 		m.t.Errorf("%v arrived on hops %v", p, p.hopsReached())
 	}
 	var restart []mixRequest
+	emailAccepted := slices.Contains([]fate{fateHealthy, fateConfirmed, fateDropped}, p.fates[mixEmail])
 	for _, r := range p.requests {
-		if i := slices.Index(p.fates[:], fateUnsubscribed); i >= 0 && r.hop > p.hops[i] && !r.redriven {
+		if r.hop > p.lastAllowedHop() && !r.redriven {
 			m.t.Errorf("%v: hop %d was attempted despite the unsubscribe", p, r.hop)
+		}
+		if emailAccepted && r.hop > p.hops[mixEmail] && r.at.Sub(p.submitted) < mixDeadline {
+			m.t.Errorf("%v: hop %d did not wait for the email's receipt", p, r.hop)
 		}
 		if r.redriven && !r.isCopy {
 			restart = append(restart, r)
@@ -421,7 +519,8 @@ func (m *featureMix) checkNothingExtra(p *mixCase) {
 			m.t.Errorf("%v: the redrive was sent on hops %d and %d", p, restart[0].hop, r.hop)
 		}
 	}
-	if p.fates == [3]fate{fateRejected, fateRejected, fateRejected} && !p.cancelled && len(p.hopsReached()) == 0 {
+	needsRedrive := p.fates == [3]fate{fateRejected, fateRejected, fateRejected} || p.fates == [3]fate{fateRejected, fateRejected, fateDropped}
+	if needsRedrive && p.typ != mixCode && !p.cancelled && len(p.hopsReached()) == 0 {
 		m.t.Errorf("%v: the redrive did not arrive: %s", p, describeStates(n))
 	}
 }

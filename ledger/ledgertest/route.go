@@ -1,6 +1,7 @@
 package ledgertest
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -88,7 +89,7 @@ func routeOutcomeRows() (rows []row) {
 		reason                  notifier.Reason
 		atMostOnce, atLeastOnce string
 	}{
-		{"no fallback follows a successful send", notifier.StateSent, "", hopGaveUp, hopGaveUp},
+		{"no fallback follows a successful send, unless its hop awaits a receipt", notifier.StateSent, "", hopGaveUp, hopGaveUp},
 		{"no fallback follows a message that a frequency cap dropped", notifier.StateSuppressed, notifier.ReasonCapped, hopGaveUp, hopGaveUp},
 		{"no fallback follows a message that a newer version replaced", notifier.StateSuppressed, notifier.ReasonStale, hopGaveUp, hopGaveUp},
 		{"the fallback starts if the first address is on the suppression list", notifier.StateSuppressed, notifier.ReasonSuppression, hopDue, hopDue},
@@ -99,20 +100,26 @@ func routeOutcomeRows() (rows []row) {
 	} {
 		first := strings.TrimSuffix(string(c.state)+"/"+string(c.reason), "/")
 		rows = append(rows, row{c.name, func(w *world) {
-			check := func(order notifier.Order, rule notifier.UnknownRule, want string) {
+			check := func(in notifier.Intent, rule notifier.UnknownRule, want string) {
 				w.Helper()
-				in := w.routedIntent(order, 1, 2)
-				in.Key, in.Deliveries[0].Terms.Unknown, in.Deliveries[1].Lane = string(order)+string(rule), rule, smsLane
+				in.Key = fmt.Sprint(in.Order, rule, in.Deliveries[0].Terms.AwaitReceipt)
+				in.Deliveries[0].Terms.Unknown = rule
+				in.Deliveries[1].Lane = smsLane
 				id := w.accept(in)[0].ID
 				w.complete(me, notifier.Completion{Hold: w.leaseAndPermit(), State: c.state, Reason: c.reason})
 				w.advanceRoute(id, nil)
 				w.wantRoute(id, first, want)
 			}
-			check(claimFirst, notifier.UnknownStop, c.atMostOnce)
-			check(sendFirst, notifier.UnknownStop, c.atMostOnce)
-			check(sendFirst, notifier.UnknownResendKeyed, c.atMostOnce) // no key window
-			check(sendFirst, notifier.UnknownResend, c.atLeastOnce)
-			check(sendFirst, notifier.UnknownLookup, c.atLeastOnce)
+			check(w.routedIntent(claimFirst, 1, 2), notifier.UnknownStop, c.atMostOnce)
+			check(w.routedIntent(sendFirst, 1, 2), notifier.UnknownStop, c.atMostOnce)
+			check(w.routedIntent(sendFirst, 1, 2), notifier.UnknownResendKeyed, c.atMostOnce) // no key window
+			check(w.routedIntent(sendFirst, 1, 2), notifier.UnknownResend, c.atLeastOnce)
+			check(w.routedIntent(sendFirst, 1, 2), notifier.UnknownLookup, c.atLeastOnce)
+			awaiting := c.atLeastOnce
+			if c.state == notifier.StateSent {
+				awaiting = hopWaiting
+			}
+			check(w.awaitingIntent(1, 2), notifier.UnknownResend, awaiting)
 		}})
 	}
 	return rows
@@ -132,7 +139,9 @@ func (w *world) wantToAdvance(working []string, want ...notifier.ID) {
 	wantEqual(w, "routes to advance", got, want)
 }
 
-var routeRows = []row{
+var routeRows = slices.Concat(hopRows, awaitReceiptRows)
+
+var hopRows = []row{
 	{"due routes are listed by priority", func(w *world) {
 		var want []notifier.ID
 		for _, p := range []notifier.Priority{notifier.PriorityBulk, notifier.PriorityNormal, notifier.PriorityHigh} {

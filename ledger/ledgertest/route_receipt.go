@@ -1,0 +1,205 @@
+package ledgertest
+
+import (
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/route"
+)
+
+// awaitingIntent returns a send_first route whose first hop awaits a receipt.
+func (w *world) awaitingIntent(hops ...int) notifier.Intent {
+	in := w.routedIntent(sendFirst, hops...)
+	for i := range in.Deliveries {
+		t := &in.Deliveries[i].Terms
+		t.AwaitReceipt = t.Hop == 1
+	}
+	return in
+}
+
+// sendWithoutReceipt accepts a route, sends its first hop, and returns that delivery. No time passes after the send.
+func (w *world) sendWithoutReceipt(in notifier.Intent) notifier.DeliveryID {
+	w.Helper()
+	id := w.accept(in)[0].ID
+	h := w.leaseAndPermit()
+	w.complete(me, w.sentCompletion(h))
+	w.advanceRoute(id, nil)
+	return h.ID
+}
+
+// receiveReceipt stores a receipt and advances its route, as the engine does.
+func (w *world) receiveReceipt(id notifier.DeliveryID, s notifier.State) {
+	w.Helper()
+	w.storeReceipt(newReceipt(id, "p-1", s, ""))
+	_, err := w.l.AdvanceRoutes(w.ctx, []notifier.ID{id.Notification}, route.Options{Reopen: true})
+	w.noError(err)
+}
+
+const hopBadContent = "rejected/bad_content"
+
+var awaitReceiptRows = []row{
+	{"routes that differ only in await_receipt keep their own terms", func(w *world) {
+		plain := w.routedIntent(sendFirst, 1, 2)
+		plain.Key = "plain"
+		stopped, waiting := w.sendWithoutReceipt(plain), w.sendWithoutReceipt(w.awaitingIntent(1, 2))
+		w.wantRoute(stopped.Notification, "sent", hopGaveUp)
+		w.wantRoute(waiting.Notification, "sent", hopWaiting)
+		for id, want := range map[notifier.DeliveryID]bool{stopped: false, waiting: true} {
+			n := w.readNotification(id.Notification)
+			wantEqual(w, "flags", []bool{n.Deliveries[0].AwaitReceipt, n.Deliveries[1].AwaitReceipt}, []bool{want, false})
+			wantEqual(w, "flag of the delivery alone", w.deliveryState(id).AwaitReceipt, want)
+		}
+	}},
+	{"the wait for a receipt starts at the send, and a sent receipt does not end it", func(w *world) {
+		id := w.accept(w.awaitingIntent(1, 2))[0].ID
+		w.advanceClockAndRoutes(giveUpAfter - time.Second)
+		h := w.leaseAndPermit()
+		w.complete(me, w.sentCompletion(h)) // the worker crashes before it advances the route
+		w.advanceClockAndRoutes(2 * time.Second)
+		w.receiveReceipt(h.ID, notifier.StateSent)
+		w.advanceClockAndRoutes(giveUpAfter - 2*time.Second - time.Millisecond)
+		w.wantRoute(id, "sent", hopWaiting)
+		w.advanceClockAndRoutes(time.Millisecond)
+		w.wantRoute(id, "sent", hopDue)
+	}},
+	{"the wait for a receipt starts at the send after a pause", func(w *world) {
+		id := w.accept(w.awaitingIntent(1, 2))[0].ID
+		w.advanceClock(time.Minute)
+		w.advanceRoute(id, func(*notifier.Delivery) bool { return true })
+		w.finishHop(w.sentCompletion)
+		w.advanceClockAndRoutes(giveUpAfter - time.Second)
+		w.wantRoute(id, "sent", hopWaiting)
+		w.advanceClockAndRoutes(time.Second)
+		w.wantRoute(id, "sent", hopDue)
+	}},
+	{"the wait for a receipt is at most half the remaining lifetime", func(w *world) {
+		in := w.awaitingIntent(1, 2)
+		in.ExpiresAt = w.clock.Now().Add(giveUpAfter)
+		id := w.sendWithoutReceipt(in).Notification
+		w.advanceClockAndRoutes(giveUpAfter / 2)
+		w.wantRoute(id, "sent", hopDue)
+	}},
+	{"a delivered receipt stops the route, even if its node crashes before advancing it", func(w *world) {
+		first := w.sendWithoutReceipt(w.awaitingIntent(1, 2))
+		w.storeReceipt(newReceipt(first, "p-1", notifier.StateDelivered, ""))
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.wantRoute(first.Notification, "delivered", hopGaveUp)
+	}},
+	{"a failure receipt ends the wait, and the next hop needs no redrive", func(w *world) {
+		first := w.sendWithoutReceipt(w.awaitingIntent(1, 2))
+		w.storeBounceAndReopenRoute(first)
+		w.wantRoute(first.Notification, hopBounced, hopDue)
+	}},
+	{"a hop with two addresses waits until one is delivered", func(w *world) {
+		id := w.accept(w.awaitingIntent(1, 1, 2))[0].ID
+		for _, l := range w.lease(2, me) {
+			w.complete(me, w.sentCompletion(l.Hold()))
+		}
+		w.storeBounceAndReopenRoute(notifier.DeliveryID{Notification: id})
+		w.wantRoute(id, hopBounced, "sent", hopWaiting)
+		w.receiveReceipt(notifier.DeliveryID{Notification: id, Ordinal: 1}, notifier.StateDelivered)
+		w.wantRoute(id, hopBounced, "delivered", hopGaveUp)
+	}},
+	{"a late receipt gives up the hops that were not sent", func(w *world) {
+		first := w.sendWithoutReceipt(w.awaitingIntent(1, 2, 3))
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.wantRoute(first.Notification, "sent", hopDue, hopWaiting)
+		w.receiveReceipt(first, notifier.StateDelivered)
+		w.wantRoute(first.Notification, "delivered", hopGaveUp, hopGaveUp)
+	}},
+	{"a late receipt leaves a sent fallback alone", func(w *world) {
+		first := w.sendWithoutReceipt(w.awaitingIntent(1, 2))
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.finishHop(w.sentCompletion)
+		w.receiveReceipt(first, notifier.StateDelivered)
+		w.wantRoute(first.Notification, "delivered", "sent")
+	}},
+	{"a late send without a receipt does not end the fallback", func(w *world) {
+		id := w.accept(w.awaitingIntent(1, 2))[0].ID
+		h := w.leaseAndPermit()
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.complete(me, w.sentCompletion(h))
+		w.advanceRoute(id, nil)
+		w.wantRoute(id, "sent", hopDue)
+	}},
+	{"a bounce of the fallback resumes the hop after it, although the first was sent without a receipt", func(w *world) {
+		id := w.sendWithoutReceipt(w.awaitingIntent(1, 2, 3)).Notification
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.storeBounceAndReopenRoute(w.finishHop(w.sentCompletion))
+		w.wantRoute(id, "sent", hopBounced, hopGaveUp, hopDue)
+	}},
+	{"a cancellation that is too late for the hop stops the wait for its receipt", func(w *world) {
+		id := w.accept(w.awaitingIntent(1, 2))[0].ID
+		h := w.leaseAndPermit()
+		w.cancelWholeNotification(h.ID)
+		w.complete(me, w.sentCompletion(h))
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.wantRoute(id, "sent", hopGaveUp)
+	}},
+	{"a resolution as sent after a restore counts as the receipt", func(w *world) {
+		w.pauseAfterRestore()
+		id := w.accept(w.awaitingIntent(1, 2))[0].ID
+		w.recordLostSends(id, 0)
+		w.wantRoute(id, "sent", hopGaveUp)
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.wantConflict("bulk redrive", w.redriveInBulk(notifier.DeliveryID{Notification: id, Ordinal: 1}), "was sent")
+	}},
+	{"a bulk redrive sends a failed fallback only while the receipt is missing", func(w *world) {
+		first := w.sendWithoutReceipt(w.awaitingIntent(1, 2))
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.noError(w.redriveInBulk(w.finishHop(badContentCompletion)))
+		failedAgain := w.finishHop(badContentCompletion)
+		w.receiveReceipt(first, notifier.StateDelivered)
+		w.wantConflict("after the receipt", w.redriveInBulk(failedAgain), "was sent")
+		w.wantRoute(first.Notification, "delivered", hopBadContent, hopBadContent)
+	}},
+	{"a redrive restarts the route only while the receipt is missing", func(w *world) {
+		failLaterHops := func(key string) (first, second notifier.DeliveryID) {
+			in := w.awaitingIntent(1, 2, 3)
+			in.Key = key
+			first = w.sendWithoutReceipt(in)
+			w.advanceClockAndRoutes(giveUpAfter)
+			second = w.finishHop(badContentCompletion)
+			w.finishHop(badContentCompletion)
+			return first, second
+		}
+		first, second := failLaterHops("confirmed")
+		w.receiveReceipt(first, notifier.StateDelivered)
+		w.advanceClock(time.Millisecond)
+		w.mustRedrive(second)
+		w.finishHop(badContentCompletion)
+		w.wantRoute(first.Notification, "delivered", hopBadContent, hopBadContent, hopBadContent)
+
+		first, second = failLaterHops("silent")
+		w.mustRedrive(second)
+		w.finishHop(badContentCompletion)
+		w.wantRoute(first.Notification, "sent", hopBadContent, hopBadContent, hopBadContent, hopDue)
+	}},
+	{"a redriven hop awaits its own receipt", func(w *world) {
+		id := w.accept(w.awaitingIntent(1, 2))[0].ID
+		first := w.finishHop(badContentCompletion)
+		w.finishHop(badContentCompletion)
+		w.mustRedrive(first)
+		w.finishHop(w.sentCompletion)
+		w.wantRoute(id, hopBadContent, hopBadContent, "sent", hopWaiting)
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.wantRoute(id, hopBadContent, hopBadContent, "sent", hopDue)
+	}},
+	{"the erasure of an expired secret spares a redriven hop that waits for a receipt", func(w *world) {
+		in := w.awaitingIntent(1, 2)
+		in.ExpiresAt = w.clock.Now().Add(time.Second)
+		markShortLived(&in)
+		id := w.accept(in)[0].ID
+		first := w.finishHop(badContentCompletion)
+		w.finishHop(badContentCompletion)
+		w.noError(w.redriveInBulk(first)) // with a later expiry
+		w.finishHop(w.sentCompletion)
+		fallback := notifier.DeliveryID{Notification: id, Ordinal: 3}
+		w.wantKeptAfter(giveUpAfter, map[notifier.DeliveryID]bool{fallback: true})
+		w.advanceClockAndRoutes(0)
+		l := w.leaseOnlyDue(me)
+		wantEqual(w, "content of the fallback", l.Content, in.Deliveries[1].Content)
+		w.complete(me, w.sentCompletion(l.Hold()))
+		w.wantKeptAfter(expiry, map[notifier.DeliveryID]bool{first: false, fallback: false})
+	}},
+}

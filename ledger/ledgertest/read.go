@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/waiting"
 )
 
 var readRows = []row{
@@ -125,6 +126,32 @@ var readRows = []row{
 			{Channel: lane.Channel, State: notifier.StateSending, Count: 1},
 			{Channel: lane.Channel, State: notifier.StateUnknown, Reason: notifier.ReasonWorkerLost, Count: 1},
 			{Channel: email.Channel, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 2, OldestDue: now},
+		})
+	}},
+	{"the deliveries that wait for an account are counted by tenant and type", func(w *world) {
+		w.accept(w.newIntent("tried", sendFirst, 4))
+		l := w.lease(4, me) // the last one stays in flight
+		w.returnLease(me, notifier.Return{Hold: l[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour})
+		w.returnLease(me, notifier.Return{Hold: l[1].Hold(), Reason: notifier.ReasonQuietHours, After: time.Hour})
+		w.returnLease(me, notifier.Return{Hold: l[2].Hold(), Reason: notifier.ReasonQuietHours, After: time.Second})
+		scheduled := w.newIntent("scheduled", sendFirst, 1)
+		scheduled.SendAt = w.clock.Now().Add(time.Minute)
+		code := w.newIntent("code", sendFirst, 2)
+		code.Type = "login_code"
+		code.Deliveries[0].Lane.Priority = notifier.PriorityHigh
+		code.Deliveries[1].Lane.Account = "other"
+		foreign := w.newIntent("foreign", sendFirst, 1)
+		foreign.Tenant = "zoo"
+		w.accept(scheduled, code, foreign)
+		w.advanceClock(2 * time.Second)
+		got, err := w.l.CountWaiting(w.ctx, lane.Channel, lane.Account)
+		if err != nil {
+			w.Fatal(err)
+		}
+		wantEqual(w, "counts", got, []waiting.Count{
+			{Tenant: tenant, Type: "login_code", Deliveries: 1},
+			{Tenant: tenant, Type: "order_shipped", Deliveries: 3},
+			{Tenant: "zoo", Type: "order_shipped", Deliveries: 1},
 		})
 	}},
 	{"unknown outcomes are counted by type, with the time of the oldest", func(w *world) {

@@ -1,0 +1,33 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/waiting"
+)
+
+// CountWaiting counts the deliveries that wait for an account, sorted by tenant and type. It is meant for the delivery
+// engine.
+func (l *Ledger) CountWaiting(ctx context.Context, channel notifier.Channel, account string) (counts []waiting.Count, err error) {
+	const count = `SELECT c.tenant, p.type, sum(c.deliveries)::bigint FROM (
+			SELECT n.tenant, n.policy, count(*) AS deliveries FROM lane l
+			CROSS JOIN LATERAL (SELECT nid FROM q WHERE lane = l.id
+				UNION ALL SELECT nid FROM later WHERE lane = l.id AND ` + waitReason + ` IN ` + waiting.ReasonsSQL + ` OFFSET 0) w
+			CROSS JOIN LATERAL (SELECT tenant, policy FROM notification n WHERE n.nid = w.nid OFFSET 0) n
+			WHERE l.channel = $2 AND l.account = $3 GROUP BY 1, 2
+		) c JOIN policy p ON p.id = c.policy GROUP BY 1, 2 ORDER BY 1, 2`
+	err = l.inSearchTransaction(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, now time.Time, _ bool) error {
+		rows, _ := tx.Query(ctx, count, now, channel, sanitizeText(account)) // CollectRows returns the error
+		counts, err = pgx.CollectRows(rows, pgx.RowToStructByPos[waiting.Count])
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("count the waiting deliveries: %w", err)
+	}
+	return counts, nil
+}

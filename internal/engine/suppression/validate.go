@@ -30,6 +30,8 @@ func validateSuppression(rules *request.Rules, s *notifier.Suppression) error {
 	case s.Channel == notifier.ChannelExpo && len(rules.Accounts[s.Channel]) == 0:
 		// Clients that were generated before this channel existed could not decode the list of suppressions.
 		return invalid("channel", "channel %q has no configured account; add the account first, or omit the channel", s.Channel)
+	case s.Channel == "" && request.InferChannel(s.Address.Value) == notifier.ChannelFCM && strings.Contains(s.Address.Value, "."):
+		return invalid("address", "is not an email address, because it has no @; for a device token, set the channel")
 	}
 	if s.Address.Value != "" {
 		if err := CheckAddress(rules, s.Channel, s.Address.Value); err != nil {

@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/notifier/notifier"
@@ -28,18 +27,4 @@ func (d *Dashboard) showAccount(v *request) (result, error) {
 	pending := link(searchPath, "channel", string(a.Channel), "account", a.Name, "state", string(notifier.StatePending))
 	body := &accountPage{AccountView: a, PendingPath: pending}
 	return result{page: "account", title: accountID(a), body: body}, nil
-}
-
-// describeWaiting states how many deliveries wait on a's channel, or returns "" if none are known to. The queue is not
-// counted by account, so the text says so if the channel has several.
-func describeWaiting(a notifier.AccountView, accounts []notifier.AccountView, q *queueView) string {
-	n := q.waiting(a.Channel)
-	if n == 0 {
-		return ""
-	}
-	text := fmt.Sprintf("%s %s waiting", formatDeliveryCount(n, ""), plural(n, "is", "are"))
-	if slices.ContainsFunc(accounts, func(b notifier.AccountView) bool { return b.Channel == a.Channel && b.Name != a.Name }) {
-		text += fmt.Sprintf(" across all %s accounts", a.Channel)
-	}
-	return text
 }

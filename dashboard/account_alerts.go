@@ -8,16 +8,18 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/failing"
+	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/policy"
 )
 
-// accountAlerts returns one alert for each account that has a problem, starting with the channel on which most deliveries wait.
-func accountAlerts(accounts []notifier.AccountView, q *queueView, now time.Time) (all []alert) {
-	byWaiting := func(a, b notifier.AccountView) int { return cmp.Compare(q.waiting(b.Channel), q.waiting(a.Channel)) }
+// accountAlerts returns one alert for each account that has a problem, starting with the one for which most deliveries wait.
+func accountAlerts(accounts []notifier.AccountView, queues accountQueues, now time.Time) (all []alert) {
+	queueOf := func(a notifier.AccountView) accountQueue { return queues[accountSubject(a.Channel, a.Name).Account] }
+	byWaiting := func(a, b notifier.AccountView) int { return cmp.Compare(queueOf(b).total, queueOf(a).total) }
 	for _, a := range slices.SortedStableFunc(slices.Values(accounts), byWaiting) {
 		var found []alert
-		if a.State != notifier.AccountWorking || a.LastResponse != "" {
-			found = append(found, outageAlert(a, describeWaiting(a, accounts, q), now))
+		if hasOutage(a) {
+			found = append(found, outageAlert(a, queueOf(a).describe(), now))
 		}
 		if !a.RetriesDeferredSince.IsZero() {
 			found = append(found, deferredRetriesAlert(a, now))
@@ -29,6 +31,10 @@ func accountAlerts(accounts []notifier.AccountView, q *queueView, now time.Time)
 	return all
 }
 
+func hasOutage(a notifier.AccountView) bool {
+	return a.State != notifier.AccountWorking || a.LastResponse != ""
+}
+
 // withEffects collapses other alerts below a, which takes the worst severity among them.
 func (a alert) withEffects(effects ...alert) alert {
 	for _, e := range effects {
@@ -38,11 +44,17 @@ func (a alert) withEffects(effects ...alert) alert {
 	return a
 }
 
-// Victims names the subjects of the alert's Effects.
+// Victims names the subjects of the alert's Effects, each once.
 func (a alert) Victims() string {
 	var names []string
+	named := map[string]bool{}
 	for _, e := range a.Effects {
-		names = append(names, e.victim)
+		if e.waiting > 0 {
+			names = append(names, fmt.Sprintf("%s (%s waiting)", e.victim, formatCount(e.waiting)))
+		} else if !named[e.victim] {
+			names = append(names, e.victim)
+		}
+		named[e.victim] = true
 	}
 	return joinNames(names)
 }
@@ -112,10 +124,18 @@ func outageAlert(a notifier.AccountView, waiting string, now time.Time) alert {
 	if waiting != "" {
 		text += ". " + waiting
 	}
-	if a.LastResponse != "" {
-		text += ". Last response: " + a.LastResponse
+	if response := shownResponse(a); response != "" {
+		text += ". Last response: " + response
 	}
 	return newAlert(accountSeverity(a), text, "View account", accountPath(a))
+}
+
+// shownResponse returns the account's last response, or "" if nothing remains of it after redaction.
+func shownResponse(a notifier.AccountView) string {
+	if a.LastResponse == phrase.NoStatusCode {
+		return ""
+	}
+	return a.LastResponse
 }
 
 func accountSeverity(a notifier.AccountView) severity {
@@ -170,5 +190,5 @@ func accountProblem(a notifier.AccountView) string {
 	if a.Why == notifier.ReasonNone {
 		return "its requests are failing"
 	}
-	return explainOn(a.Channel, a.Why).meaning
+	return explainAccount(a).meaning
 }

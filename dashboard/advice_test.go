@@ -1,6 +1,8 @@
 package dashboard
 
 import (
+	"net/url"
+	"strings"
 	"testing"
 
 	"github.com/notifier/notifier"
@@ -35,7 +37,57 @@ func TestDescribeBulkResult_ResolvedButNotRedriven(t *testing.T) {
 	t.Parallel()
 	acted := notifier.Acted{Done: 2, Refused: 2, Refusals: []notifier.Refusal{{Detail: "expired"}}}
 	const want = "0 deliveries redriven. 2 rejected: expired. 2 resolved as not sent."
-	if got := describeBulkResult(group{}, resolveAndRedrive, &acted); got != want {
+	if got := describeBulkResult(group{}, resolveAndRedrive, &acted, nil); got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestDescribeBulkResult_SecondClick(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		action action
+		acted  notifier.Acted
+		want   string
+	}{
+		{redrive, notifier.Acted{}, "Already done: an earlier request handled 5 deliveries."},
+		{dismiss, notifier.Acted{Already: 5}, "Already done: an earlier request handled 5 deliveries."},
+		{resolveAndRedrive, notifier.Acted{Already: 5}, "Already done: an earlier request handled 5 deliveries."},
+		{resolveAndRedrive, notifier.Acted{Done: 5, Redriven: 2}, "2 deliveries redriven. An earlier request handled 3 more."},
+		{redrive, notifier.Acted{Done: 2, Already: 1}, "2 deliveries redriven. An earlier request handled 3 more."},
+		{redrive, notifier.Acted{Done: 2, Next: "0"}, "2 deliveries redriven. More deliveries remain: submit the form again."},
+		{redrive, notifier.Acted{Skipped: 5}, "Nothing was left to do. 5 skipped because an earlier redrive created them."},
+	} {
+		if got := describeBulkResult(group{}, tc.action, &tc.acted, url.Values{"shown": {"5"}}); got != tc.want {
+			t.Errorf("%s, %+v: got %q, want %q", tc.action.Value, tc.acted, got, tc.want)
+		}
+	}
+}
+
+func TestExplainThrottling(t *testing.T) {
+	t.Parallel()
+	const (
+		limit       = "the provider is rate limiting requests"
+		deferred    = "the provider has deferred this address"
+		unavailable = "the provider is unavailable"
+		unexplained = "the provider has asked to try again later"
+	)
+	for response, want := range map[string]string{
+		"421 4.3.2 Service not available":      unavailable,
+		"421":                                  unavailable,
+		"451 4.3.0 Temporary system problem":   unavailable,
+		"451 4.7.1 Greylisted, come back soon": deferred,
+		"450 4.2.0":                            deferred,
+		"452 4.2.2 Mailbox full":               deferred,
+		"421 4.7.0 Too many connections":       limit,
+		"429 rate_limit_exceeded":              limit,
+		"454 4.7.0 Temporary failure":          unexplained,
+		"proxy refused the tunnel":             unexplained,
+
+		"454 Throttling failure: Maximum sending rate exceeded": limit,
+	} {
+		got := explainThrottling(notifier.ChannelEmail, response)
+		if got.meaning != want || strings.Contains(got.nextStep, "max_per_second") != (want == limit) {
+			t.Errorf("%q: got %+v, want %q", response, got, want)
+		}
 	}
 }

@@ -7,35 +7,39 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/waiting"
 	"github.com/notifier/notifier/internal/tally"
 )
 
 func TestOverview_StoppedAccount(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testStoppedAccount)
+}
+
+func testStoppedAccount(t *testing.T) {
 	f, now := newFake(t), time.Now()
 	stopped := func(ch notifier.Channel) notifier.AccountView {
 		return notifier.AccountView{Channel: ch, Name: "main", State: notifier.AccountStopped, Why: notifier.ReasonBreaker, LastResponse: "503"}
 	}
 	f.accounts = []notifier.AccountView{stopped(notifier.ChannelEmail), stopped(notifier.ChannelSMS)}
-	for reason, n := range map[notifier.Reason]int{notifier.ReasonBreaker: 50, notifier.ReasonBackoff: 6, notifier.ReasonScheduled: 900} {
-		f.backlog = append(f.backlog, notifier.Backlog{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: reason, Count: n})
-	}
+	f.waiting = map[string][]waiting.Count{"sms.main": {{Tenant: "default", Type: "login_code", Deliveries: 56}}}
 	for _, ch := range []notifier.Channel{notifier.ChannelEmail, notifier.ChannelSMS} {
 		f.addNotification(notifier.Notification{Type: "login_code", Recipient: "u_" + string(ch), AcceptedAt: now},
 			notifier.DeliveryState{Channel: ch, Account: "main", State: notifier.StatePending, Reason: notifier.ReasonBreaker})
 	}
 	s := newSite(f.config())
 	overview := s.get(t, "/")
-	const want = "sms.main stopped sending: the circuit breaker is open. 56 deliveries are waiting. Last response: 503"
+	const want = "sms.main stopped sending: the provider is unavailable. 56 deliveries are waiting. Last response: 503"
 	if got := overview.text("h1"); got != want {
 		t.Errorf("got %q first, want %q", got, want)
 	}
 	account := s.get(t, overview.link("View account"))
-	account.wantText(t, http.StatusOK, "sms.main stopped", "The circuit breaker is open.", "Last response: 503")
+	account.wantText(t, http.StatusOK, "sms.main stopped", "The provider is unavailable.", "Last response: 503")
 	if got := account.countRows(); got != 0 {
 		t.Errorf("the account's page lists %d notifications, want only a link", got)
 	}
@@ -46,8 +50,8 @@ func TestOverview_StoppedAccount(t *testing.T) {
 	}
 	s.get(t, "/accounts?id=sms.other").wantText(t, http.StatusNotFound, "no such account")
 
-	f.accounts = append(f.accounts, notifier.AccountView{Channel: notifier.ChannelSMS, Name: "bulk", State: notifier.AccountWorking})
-	s.get(t, "/").wantText(t, http.StatusOK, "56 deliveries are waiting across all sms accounts")
+	f.waiting["sms.main"] = append(f.waiting["sms.main"], waiting.Count{Tenant: "acme", Type: "invoice", Deliveries: 4})
+	newSite(f.config()).get(t, "/").wantText(t, http.StatusOK, "60 deliveries are waiting across all tenants", "Affects login_code (56 waiting) 56")
 }
 
 func TestOverview_SortsAlertsByHarm(t *testing.T) {

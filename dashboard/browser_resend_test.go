@@ -55,8 +55,9 @@ func TestBrowser_Resend(t *testing.T) {
 	o.see("resend-4-sent", "Resend of "+original.Deliveries[0].ID.String())
 
 	// Submit the same form again, as after a lost response.
-	evaluate[any](t, o.ctx, `fetch("./`+original.ID.String()+`", {method: "POST", body: new URLSearchParams("`+form+`")}).then((r) => location.assign(r.url)); null`)
-	o.waitForText("This form was already submitted, so nothing more was sent.")
+	evaluate[any](t, o.ctx, `fetch("./`+original.ID.String()+`", {method: "POST", body: new URLSearchParams("`+form+`")})
+		.then((r) => r.text()).then((text) => { window.secondResponse = text; }); null`)
+	uitest.WaitFor(t, o.ctx, `window.secondResponse?.includes("already been resent, so nothing more was sent.")`)
 
 	browse(t, o.ctx, s.url+"/notifications/"+original.ID.String())
 	o.click(".resend summary")

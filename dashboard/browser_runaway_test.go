@@ -62,7 +62,7 @@ func TestBrowser_Runaway(t *testing.T) {
 	o.click(`#pauses a.button`)
 	uitest.WaitFor(t, o.ctx, `document.querySelectorAll("tbody tr").length === 5`)
 	o.submit("#cancel [name=why]", "the query lacked a filter")
-	o.waitForText("Cancelled 27 overdue deliveries. The pause has ended.")
+	o.waitForText("27 overdue deliveries cancelled. The pause has ended.")
 	see("runaway-3-cancelled", "overdue tenant overdue email full 3 3")
 	if status := upload("wrong-query", 30, 31); status != http.StatusConflict {
 		t.Errorf("an upload to the cancelled fan-out got status %d, want 409", status)

@@ -54,7 +54,7 @@ func TestNotification_LeadsWithResponse(t *testing.T) {
 			"Not sent: the address is private", "forbidden"},
 		"resolved":        {resolved, "Resolved as not sent by ann", "no database"},
 		"sent by a retry": {delivery("webhook", "sent", "", serverError, attempt("sent", "", "204")), "Sent once", "204"},
-		"no attempt":      {delivery("webhook", "pending", "breaker"), "Pending: the circuit breaker is open", ""},
+		"no attempt":      {delivery("webhook", "pending", "breaker"), "Pending: recent requests to this URL or its host failed", ""},
 	} {
 		f := newFake(t)
 		n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: now}, tc.delivery)

@@ -1,7 +1,9 @@
 package dashboard_test
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -108,33 +110,46 @@ func (s *site) get(t testing.TB, path string) response {
 // submitForm submits the named form of a page, or its first POST form, and follows the redirect.
 func (s *site) submitForm(t testing.TB, path, name string, fields url.Values) response {
 	t.Helper()
+	return s.submit(t, s.fillForm(t, path, name, fields))
+}
+
+// filledForm is a form in an open tab.
+type filledForm struct {
+	action string
+	values url.Values
+}
+
+// fillForm opens a page and fills in the named form, or its first POST form.
+func (s *site) fillForm(t testing.TB, path, name string, fields url.Values) filledForm {
+	t.Helper()
 	from := s.get(t, path)
 	for _, form := range from.findElements("form") {
 		sent := url.Values{}
-		for _, input := range findDescendants(form, "input") {
-			if attr(input, "type") == "hidden" {
+		for _, input := range from.findElements("input") {
+			isAttached := attr(input, "form") != "" && attr(input, "form") == attr(form, "id")
+			if attr(input, "type") == "hidden" && (isAttached || slices.Contains(findDescendants(form, "input"), input)) {
 				sent.Set(attr(input, "name"), attr(input, "value"))
 			}
 		}
 		if attr(form, "method") != "post" || name != "" && sent.Get("form") != name {
 			continue
 		}
-		for field, value := range fields {
-			sent[field] = value
-		}
-		to := attr(form, "action")
-		if to == "" {
-			to = path
-		}
-		w := s.do(t, http.MethodPost, to, sent)
-		if w.Code == http.StatusSeeOther {
-			to, _, _ := strings.Cut(w.Header().Get("Location"), "#")
-			return s.get(t, to)
-		}
-		return w
+		maps.Copy(sent, fields)
+		return filledForm{cmp.Or(attr(form, "action"), path), sent}
 	}
 	t.Fatalf("%s has no form %q: %s", path, name, from.text("main"))
-	return response{}
+	return filledForm{}
+}
+
+// submit submits a form and follows the redirect.
+func (s *site) submit(t testing.TB, form filledForm) response {
+	t.Helper()
+	w := s.do(t, http.MethodPost, form.action, form.values)
+	if w.Code == http.StatusSeeOther {
+		to, _, _ := strings.Cut(w.Header().Get("Location"), "#")
+		return s.get(t, to)
+	}
+	return w
 }
 
 func findDescendants(under *html.Node, kind string) (found []*html.Node) {

@@ -12,7 +12,9 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/examples"
 	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/server/service"
 	"github.com/notifier/notifier/policy"
+	"github.com/notifier/notifier/servertest"
 )
 
 const (
@@ -20,6 +22,8 @@ const (
 	// ordersKey may access only order_shipped, and bankKey belongs to another tenant.
 	ordersKey = "key-of-orders"
 	bankKey   = "key-of-bank"
+	// bankAppKey sends for the tenant of bankKey.
+	bankAppKey = "key-of-bank-app"
 )
 
 // shop is a service with the example policies and templates, and the types "news" with an unsubscribe link,
@@ -33,6 +37,28 @@ type shop struct {
 
 func startShop(t *testing.T) *shop {
 	t.Helper()
+	providers, p := loadShop(t)
+	return &shop{&running{url: runService(t, p)}, t, providers, p.Policies}
+}
+
+// startShopNodes starts two nodes that share Postgres and the providers.
+func startShopNodes(t *testing.T) (nodes []*shop) {
+	t.Helper()
+	providers, p := loadShop(t)
+	p.LedgerFile = ""
+	p.Ledger = servertest.SharedPostgres(t).Database(t)
+	p.Claims = servertest.SharedRedis(t).URL()
+	if _, err := service.Migrate(t.Context(), p.Settings); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		nodes = append(nodes, &shop{&running{url: runService(t, p)}, t, providers, p.Policies})
+	}
+	return nodes
+}
+
+func loadShop(t *testing.T) (*simulate.Server, *config.Project) {
+	t.Helper()
 	dir := t.TempDir()
 	providers, text := startSimulator(t, dir)
 	if err := os.CopyFS(dir, examples.Files()); err != nil {
@@ -41,7 +67,8 @@ func startShop(t *testing.T) *shop {
 	text += "\ntenants: {default: {events: {}}}\napi_keys:\n" + apiKeyConfigLine("on-call", apiKey, "send, read, operate, events") +
 		apiKeyConfigLine("sam", supportKey, "support") +
 		strings.Replace(apiKeyConfigLine("orders", ordersKey, "support"), "scopes", "types: [order_shipped], scopes", 1) +
-		strings.Replace(apiKeyConfigLine("bank", bankKey, "support"), "default", "bank", 1)
+		strings.Replace(apiKeyConfigLine("bank", bankKey, "support"), "default", "bank", 1) +
+		strings.Replace(apiKeyConfigLine("bank-app", bankAppKey, "send"), "default", "bank", 1)
 	p := loadProject(t, dir, config.FileName, fstest.MapFS{
 		config.FileName:                  {Data: []byte(text)},
 		"policies/news.yaml":             {Data: []byte("order: claim_first\nchannels: [{channel: email}]\nunsubscribe: true\n")},
@@ -55,7 +82,21 @@ func startShop(t *testing.T) *shop {
 		"templates/overdue/email.yaml":   {Data: []byte("subject: Overdue\ntext: Please pay\n")},
 		"templates/news/email.yaml":      {Data: []byte("subject: News\ntext: \"Unsubscribe: {{.unsubscribe_url}}\"\n")},
 	})
-	return &shop{&running{url: runService(t, p)}, t, providers, p.Policies}
+	return providers, p
+}
+
+// enqueue sends a type's example data to an email address, without waiting for the result.
+func (s *shop) enqueue(apiKey, typ, key string) (n notifier.Notification) {
+	s.t.Helper()
+	body, err := json.Marshal(map[string]any{"type": typ, "key": key, "recipient": key,
+		"to": json.RawMessage(emailTo(key + "@example.com")), "data": s.policies.Policy(typ).Examples()})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	if status := s.callAPI(s.t, apiKey, http.MethodPost, "/v1/notifications", string(body), &n); status >= http.StatusMultipleChoices {
+		s.t.Fatalf("%s: got status %d", key, status)
+	}
+	return n
 }
 
 // send sends a type's example data and waits for the result. to is the JSON object of addresses.

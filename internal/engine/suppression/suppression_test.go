@@ -44,6 +44,19 @@ func TestAddAndRemove(t *testing.T) {
 	}
 }
 
+func TestAdd_EmailAddressWithoutAt(t *testing.T) {
+	t.Parallel()
+	m := newManager(t, enginetest.New(t, sqlite.Open), "")
+	s := notifier.Suppression{Tenant: enginetest.Tenant, Address: notifier.Address{Value: "zedexample.com"}}
+	if _, err := m.Add(s); store.ErrorCode(err) != notifier.CodeInvalid || !strings.Contains(err.Error(), "no @") {
+		t.Errorf("got %v, want an error that names the missing @", err)
+	}
+	s.Channel = notifier.ChannelFCM
+	if _, err := m.Add(s); err != nil {
+		t.Errorf("with a channel: %v", err)
+	}
+}
+
 func TestForResult(t *testing.T) {
 	t.Parallel()
 	f := enginetest.New(t, sqlite.Open)

@@ -193,7 +193,7 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	b := &backend{Engine: s.engine, accepter: s.engine, fanouts: delivery.NewFanouts(s.engine), limits: calls.NewLimits(), health: s.health, events: s.events,
 		sessions: s.stores.ledger, metrics: prometheus.NewRegistry(), secret: s.stores.ledger.LinkSecret(), log: log}
 	desk := calls.NewService(b.apiConfig(p.Settings, calls.NewKeyring(nil), nil).Config)
-	m := &measured{Service: s, pages: b.newDashboard(desk, false), rows: rows,
+	m := &measured{Service: s, pages: b.newDashboard(desk, p.Settings), rows: rows,
 		receiver: httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })),
 		end: sync.OnceFunc(func() {
 			stop()

@@ -21,6 +21,9 @@ var (
 // StatusCode returns the HTTP or SMTP status code that starts a provider's response, or "".
 func StatusCode(response string) string { return statusCode.FindString(response) }
 
+// NoStatusCode is the result of WithoutText for an error or a response that has no code.
+const NoStatusCode = "no status code"
+
 // WithoutText reduces a provider's response or receipt to its status code, because the rest can quote a message. For
 // an SMS, it also keeps the provider's numeric error codes. It is idempotent.
 func WithoutText(ch notifier.Channel, response string) string {
@@ -34,5 +37,5 @@ func WithoutText(ch notifier.Channel, response string) string {
 	if code := StatusCode(response); code != "" || response == "" {
 		return code
 	}
-	return "no status code"
+	return NoStatusCode
 }

@@ -49,13 +49,13 @@ type preview struct {
 }
 
 // newPolicyExample builds the example for p in a locale.
-func newPolicyExample(p *policy.Policy, rules *requests.Rules, locale string, needsKey bool) (*policyExample, error) {
+func newPolicyExample(p *policy.Policy, rules *requests.Rules, locale, server string, needsKey bool) (*policyExample, error) {
 	example := requests.NewExample(p)
 	body, err := example.JSON()
 	if err != nil {
 		return nil, err
 	}
-	e := &policyExample{Missing: example.Missing, Command: curlCommand(p.Type, body, needsKey)}
+	e := &policyExample{Missing: example.Missing, Command: curlCommand(server, p.Type, body, needsKey)}
 	if e.Variables, err = variablesOf(p); err != nil {
 		return e, err
 	}
@@ -136,10 +136,10 @@ func localesOf(p *policy.Policy, rules *requests.Rules) (locales []string) {
 	return slices.Compact(locales)
 }
 
-// curlCommand returns a shell command that posts a notification. It uses the CLI's environment variables, because the
-// API may be on another port or host than the dashboard.
-func curlCommand(typ string, body []byte, needsKey bool) string {
-	lines := []string{`curl "${NOTIFIER_SERVER:-http://127.0.0.1:8080}/v1/notifications"`}
+// curlCommand returns a shell command that posts a notification. The CLI's environment variable overrides server,
+// because a proxy may not expose the API there.
+func curlCommand(server, typ string, body []byte, needsKey bool) string {
+	lines := []string{`curl "${NOTIFIER_SERVER:-` + server + `}/v1/notifications"`}
 	if needsKey {
 		lines = append(lines, `-H "Authorization: Bearer $NOTIFIER_API_KEY"`)
 	}

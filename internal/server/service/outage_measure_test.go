@@ -86,13 +86,16 @@ func measureOutage(t *testing.T, m *measured) {
 	t.Logf("one count of %d types: %s, CPU %s", len(counts), time.Since(began), processCPU(t)-cpu)
 
 	var took []float64
+	var loadCPU []time.Duration
 	cpu = processCPU(t)
 	for range rounds {
+		before := processCPU(t)
 		took = append(took, m.timePage(t, "/"))
+		loadCPU = append(loadCPU, processCPU(t)-before)
 		time.Sleep(pageEvery)
 	}
-	t.Logf("overview with %d waiting: first %.1f ms, median %.1f ms, slowest %.1f ms; CPU %s in %s",
-		waitingRows, took[0], median(took), slices.Max(took), processCPU(t)-cpu, rounds*pageEvery)
+	t.Logf("overview with %d waiting: first %.1f ms, median %.1f ms, slowest %.1f ms; CPU at most %s per load, and %s in %s",
+		waitingRows, took[0], median(took), slices.Max(took), slices.Max(loadCPU), processCPU(t)-cpu, rounds*pageEvery)
 	if slices.Max(took) > maxOverviewTime {
 		t.Errorf("got load times of %.0f ms, want at most %d", took, maxOverviewTime)
 	}

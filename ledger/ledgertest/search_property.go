@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/store"
 )
 
 var searchPropertyRows = randomSearchCases(3)
@@ -146,17 +145,13 @@ func (h *history) compareSearches(n int) {
 // compareBatchRead checks that reading notifications together equals reading them singly.
 func (h *history) compareBatchRead() {
 	h.Helper()
-	reader, ok := h.l.(store.Shared)
-	if !ok {
-		return
-	}
 	want := map[notifier.ID]*notifier.Notification{}
 	for _, id := range h.ids {
 		want[id] = h.readNotification(id)
 	}
 	ids := append(slices.Clone(h.ids), notifier.NewID(h.clock.Now().AddDate(0, 0, -1), 0, [8]byte{}))
 	for name, want := range map[string]map[notifier.ID]*notifier.Notification{tenant: want, "other": {}} {
-		got, err := reader.Notifications(h.ctx, name, ids)
+		got, err := h.l.Notifications(h.ctx, name, ids)
 		if err != nil {
 			h.Fatalf("read the notifications of %s: %v", name, err)
 		}

@@ -83,7 +83,11 @@ func (c *conn) readRow(s *stmt, r row) {
 			r[i] = value{i: sqlite3.Xsqlite3_column_int64(c.tls, s.p, n)}
 		case sqlite3.SQLITE_TEXT:
 			p := sqlite3.Xsqlite3_column_text(c.tls, s.p, n)
-			r[i] = value{s: string(bytesAt(p, int(sqlite3.Xsqlite3_column_bytes(c.tls, s.p, n))))}
+			text, kept := bytesAt(p, int(sqlite3.Xsqlite3_column_bytes(c.tls, s.p, n))), r[i].s
+			if kept != string(text) { // most columns repeat the previous row's text, which saves an allocation
+				kept = string(text)
+			}
+			r[i] = value{s: kept}
 		case sqlite3.SQLITE_BLOB:
 			p := sqlite3.Xsqlite3_column_blob(c.tls, s.p, n)
 			r[i] = value{b: append([]byte{}, bytesAt(p, int(sqlite3.Xsqlite3_column_bytes(c.tls, s.p, n)))...)}

@@ -12,6 +12,9 @@ import (
 
 // Read loads the candidates that match the search's notification-level filters.
 func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
+	if !ledger.WantsDeliveries(k.s) && k.s.Fanout == "" {
+		seen, ids = k.splitVerified(ids)
+	}
 	// One query for all could run for a long time without returning a row, and so without yielding.
 	const perQuery = 250
 	for part := range slices.Chunk(ids, perQuery) {
@@ -25,6 +28,19 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 		return seen, nil
 	}
 	return seen, k.addDeliveries(ctx, seen)
+}
+
+// splitVerified returns the candidates that need not be read again, with only their IDs set, and the rest.
+func (k *searchReader) splitVerified(ids []notifier.ID) (seen []ledger.Seen, rest []notifier.ID) {
+	seen = make([]ledger.Seen, 0, len(ids))
+	for _, id := range ids {
+		if k.verified[id] {
+			seen = append(seen, ledger.Seen{Notification: notifier.Notification{ID: id}})
+		} else {
+			rest = append(rest, id)
+		}
+	}
+	return seen, rest
 }
 
 // readMatching is like Read, but omits the deliveries.

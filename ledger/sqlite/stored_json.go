@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/corrupt"
@@ -14,6 +15,8 @@ const (
 	addressValueSQL = `coalesce(iif(json_valid(d.address), d.address, NULL) ->> '$.value', '')`
 	// termsSQL is the JSON of a row t of terms.
 	termsSQL = `iif(json_valid(t.json), t.json, NULL)`
+	// isCopySQL is Terms.Copy, given a row d of delivery and its row l of lane.
+	isCopySQL = `(l.channel = 'email' AND (SELECT ` + termsSQL + ` ->> '$.copy' FROM terms t WHERE t.id = d.terms) IS 1)`
 )
 
 func decodeAddress(stored string) (a notifier.Address, err error) {
@@ -25,6 +28,11 @@ func decodeAddress(stored string) (a notifier.Address, err error) {
 
 // addressOrZero returns the zero address if the stored one is unreadable.
 func addressOrZero(stored string) notifier.Address {
+	// Most addresses have no other field and no escapes. Decoding them would add a twentieth to the cost of an export.
+	rest, isObject := strings.CutPrefix(stored, `{"value":"`)
+	if value, isClosed := strings.CutSuffix(rest, `"}`); isObject && isClosed && !strings.ContainsAny(value, `"\`) {
+		return notifier.Address{Value: value}
+	}
 	a, _ := decodeAddress(stored)
 	return a
 }

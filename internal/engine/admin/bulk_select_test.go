@@ -194,7 +194,7 @@ func TestPredictRedrive_RestartBlocksEarlierHop(t *testing.T) {
 }
 
 // purgedTimelines is a ledger in which retention has deleted every notification.
-type purgedTimelines struct{ store.Shared }
+type purgedTimelines struct{ store.Database }
 
 func (purgedTimelines) Notifications(context.Context, string, []notifier.ID) (map[notifier.ID]*notifier.Notification, error) {
 	return nil, nil
@@ -210,7 +210,7 @@ func TestRedriveAll_NotificationDeletedAfterSearch(t *testing.T) {
 	acceptEmailAndSMS(t, f, "other", notifier.OrderSendFirst, 0)
 	loseSMS(t, f)
 
-	f.Ledger.Shared = purgedTimelines{}
+	f.Ledger.Database = purgedTimelines{f.Ledger.Database}
 	got, err := s.RedriveAll(t.Context(), selectSMS(), notifier.Redrive{})
 	if err != nil || got.Done != 1 || got.Skipped != 1 {
 		t.Errorf("got %+v, %v, want the deleted redrive skipped and the other delivery redriven", got, err)

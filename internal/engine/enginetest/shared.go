@@ -45,11 +45,6 @@ func (Shared) Changes() int64 { return 0 }
 // Trust does nothing.
 func (Shared) Trust(int64) {}
 
-// Notifications reads the notifications one at a time.
-func (s Shared) Notifications(ctx context.Context, tenant string, ids []notifier.ID) (map[notifier.ID]*notifier.Notification, error) {
-	return (&store.Ledger{Database: s.Database}).Notifications(ctx, tenant, ids)
-}
-
 // MissingGrants reports no missing privilege.
 func (Shared) MissingGrants(context.Context) ([]string, error) { return nil, nil }
 

@@ -18,9 +18,6 @@ type Shared interface {
 	SendSampler
 	// ReadClock returns the ledger's time without listing the lanes, which can time out.
 	ReadClock(ctx context.Context) (time.Time, error)
-	// Notifications reads a tenant's notifications together, which saves round trips. It omits any not found.
-	// The IDs must be distinct.
-	Notifications(ctx context.Context, tenant string, ids []notifier.ID) (map[notifier.ID]*notifier.Notification, error)
 	// SpentWithoutLeases is like Spent, but omits send_first deliveries whose lease is still valid, because they may
 	// never make a call.
 	SpentWithoutLeases(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error

@@ -1,0 +1,71 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/attachment"
+	"github.com/notifier/notifier/ledger"
+)
+
+// Transcripts is like Notifications, but adds the content and attachments, even if they are secret. It stops after the
+// notification that brings their size to maxBytes, and read counts the IDs up to there. It is meant for the delivery engine.
+func (l *Ledger) Transcripts(ctx context.Context, tenant string, ids []notifier.ID, maxBytes int) (found []ledger.Transcript, read int, err error) {
+	timelines := newTimelines(ids)
+	var selected, withFiles []*timeline
+	err = l.readPage(ctx, timelines, func(tx pgx.Tx) error {
+		for size := 0; read < len(timelines) && size < maxBytes; read++ {
+			t := timelines[read]
+			if !t.belongsTo(tenant) {
+				continue
+			}
+			size += t.size
+			selected = append(selected, t)
+			if t.hasFiles {
+				withFiles = append(withFiles, t)
+			}
+		}
+		statements := new(pgx.Batch)
+		l.queueByDay(statements, selected, (*timelineReader).readContents)
+		l.queueByDay(statements, withFiles, (*timelineReader).readAttachments)
+		return tx.SendBatch(ctx, statements).Close()
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	found = make([]ledger.Transcript, len(selected))
+	for i, t := range selected {
+		n, err := t.show()
+		if err != nil {
+			return nil, 0, err
+		}
+		files, err := attachment.Decode(t.fileList, t.fileData)
+		found[i] = ledger.Transcript{Notification: n, Records: t.records, Attachments: files, Damaged: err != nil}
+	}
+	return found, read, nil
+}
+
+func (t *timelineReader) readContents() {
+	const find = `SELECT d.ch, d.content FROM delivery d WHERE d.nid = s.id AND d.nid BETWEEN $day`
+	var ch int
+	var content []byte
+	t.forEachRow(find, []any{&ch, &content}, func() error {
+		r, err := t.current.records.At(ch)
+		if err != nil {
+			return err
+		}
+		r.Delivery.Content = content // each scan allocates a new slice
+		return nil
+	})
+}
+
+func (t *timelineReader) readAttachments() {
+	const find = `SELECT n.attachments, n.attachment_data FROM notification n WHERE n.nid = s.id AND n.nid BETWEEN $day`
+	var list, data []byte
+	t.forEachRow(find, []any{&list, &data}, func() error {
+		t.current.fileList, t.current.fileData = list, data
+		return nil
+	})
+}

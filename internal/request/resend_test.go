@@ -34,6 +34,7 @@ func TestResendIntent(t *testing.T) {
 	} {
 		o := sentOriginal(t)
 		o.Address = address
+		o.Delivery.Terms.TemplateVersion = "of the original"
 		in, err := r.ResendIntent(o, now, now)
 		if err != nil || len(in.Deliveries) != 1 {
 			t.Fatalf("%q: got %+v, %v", address, in, err)
@@ -46,6 +47,7 @@ func TestResendIntent(t *testing.T) {
 			"lane":        {d.Lane, notifier.Lane{Channel: notifier.ChannelEmail, Account: "keyed", Priority: notifier.PriorityHigh}},
 			"content":     {string(d.Content), `{"subject":"42","text":"stop: https://notify.example.com/unsubscribe/` + channels.UnsubscribeSlot + `"}`},
 			"attachments": {in.Attachments, o.Attachments},
+			"template":    {d.Terms.TemplateVersion, "of the original"},
 			"quiet hours": {d.Terms.Quiet, stored.Terms.Quiet},
 			"caps":        {[]any{len(d.Terms.Caps), d.Terms.Caps[0], d.Terms.Caps[1].Name}, []any{2, stored.Terms.Caps[0], "new"}},
 			"flags":       {[]any{d.Terms.Hop, d.Terms.Fanout, d.Terms.Attachments, in.ReplayOnly}, []any{0, false, true, false}},

@@ -176,7 +176,7 @@ func TestOpenAPI_ReasonsAndCausesAreOpen(t *testing.T) {
 // Each operation is allowed by exactly the scopes that openapi.json names. A forbidden error reports the first one.
 func TestOpenAPI_Scopes(t *testing.T) {
 	t.Parallel()
-	scopes := []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate, calls.ScopeEvents, calls.ScopeMetrics, calls.ScopeSupport, "none"}
+	scopes := []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate, calls.ScopeEvents, calls.ScopeMetrics, calls.ScopeSupport, calls.ScopeExport, "none"}
 	placeholders := strings.NewReplacer("fanouts/{id}", "fanouts/fan_"+strings.Repeat("0", 32), "{", "", "}", "")
 	s := newTestAPI(withKeys, func(c *Config) {
 		c.Backend = &fakeActions{Backend: &fakePauser{Backend: &fakeSuppressor{Backend: echoFeed{capsFake{c.Backend}}}}}

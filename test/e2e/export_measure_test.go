@@ -1,0 +1,242 @@
+//go:build measure
+
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"database/sql"
+	"errors"
+	"flag"
+	"io"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/prometheus/procfs"
+
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/ledger/postgres"
+	"github.com/notifier/notifier/servertest"
+)
+
+var exportRows = flag.Int("export.rows", 300_000, "deliveries in the ledger of TestMeasureExport")
+
+const (
+	// maxExportCost limits the CPU time of an export, as a multiple of a backup's.
+	maxExportCost = 4.0
+	// maxExportGrowth limits how much more memory a process may use for the whole export than for a tenth of it.
+	maxExportGrowth = 32 << 20
+	// maxCodeDelay limits how much an export may add to the median time in which a login code reaches its provider.
+	maxCodeDelay = 5 * time.Millisecond
+	// exportedTime is the period over which the exported notifications were accepted. It ends an hour before the test.
+	exportedTime = 10 * time.Hour
+)
+
+// These statements copy the only notification in a ledger, which is a sent email, and then delete it.
+const (
+	copyInSQLite = `PRAGMA synchronous = off; PRAGMA temp_store = memory; BEGIN;
+		CREATE TEMP TABLE copy AS WITH RECURSIVE i(i) AS (SELECT 2 UNION ALL SELECT i + 1 FROM i WHERE i <= %rows)
+			SELECT i, ms * 1000 AS at, unhex(printf('%012x70008%015x', ms, i)) AS id FROM (SELECT i, %begin + (i - 2) * %time / %rows AS ms FROM i);
+		INSERT INTO idem SELECT tenant, key || '-' || i, i, keep_until FROM copy, (SELECT * FROM idem LIMIT 1);
+		INSERT INTO notification SELECT i, id, 1, tenant, key || '-' || i, type, 'u_' || i, ord, policy_version, fingerprint, parts, at, 0, expires_at, 0
+			FROM copy, (SELECT * FROM notification LIMIT 1);
+		INSERT INTO delivery SELECT i, lane, terms, caps, replace(address, 'r1@', 'r' || i || '@'), content, collapse_id, effect_key, at, NULL
+			FROM copy, (SELECT * FROM delivery LIMIT 1);
+		INSERT INTO outcome SELECT id, 0, i, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe, at + 9000, called, outcome, attempt_reason,
+			provider_status, provider_id, at + 1000, unit, spent_at FROM copy, (SELECT * FROM outcome LIMIT 1);
+		DELETE FROM idem WHERE n = 1; DELETE FROM notification WHERE n = 1; DELETE FROM delivery WHERE d = 1; DELETE FROM outcome WHERE d = 1;
+		DELETE FROM directory; INSERT INTO directory VALUES (0, 0, %begin + %time, x''); COMMIT`
+	copyInPostgres = `SELECT make_partitions(current_date - 2, current_date);
+		CREATE TEMPORARY TABLE original AS SELECT nid FROM notification;
+		CREATE TEMPORARY TABLE copy AS SELECT i, to_timestamp(ms / 1000.0) AS at, (lpad(to_hex(ms), 12, '0') || '70008' || lpad(to_hex(i), 15, '0'))::uuid AS id
+			FROM (SELECT i, %begin + i * %time / %rows AS ms FROM generate_series(0::bigint, %rows - 1) i) i;
+		INSERT INTO idem (tenant, key, nid, keep_until) SELECT tenant, key || '-' || i, id, keep_until FROM copy, idem;
+		INSERT INTO notification (nid, accepted_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
+			SELECT id, at, expires_at, policy, 1, tenant, key || '-' || i, 'u_' || i, sha256(uuid_send(id)), parts FROM copy, notification;
+		INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, effect_key)
+			SELECT id, at, 0, terms, lane, caps, convert_to('tr' || i || '@example.com', 'UTF8'), content, 'x'::bytea || sha256(uuid_send(id) || 'e') FROM copy, delivery;
+		INSERT INTO outcome SELECT id, 0, lane, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe, at, called, outcome, attempt_reason,
+			provider_status, provider_id, at, unit, spent_at FROM copy, outcome;
+		DELETE FROM idem WHERE nid IN (TABLE original); DELETE FROM notification WHERE nid IN (TABLE original);
+		DELETE FROM delivery WHERE nid IN (TABLE original); DELETE FROM outcome WHERE nid IN (TABLE original);
+		DELETE FROM directory; INSERT INTO directory VALUES (0, 0, %begin + %time, '')`
+)
+
+// exportWorld is a node whose ledger has exportRows sent emails.
+type exportWorld struct {
+	*server
+	sim   *simulate.Server
+	begin time.Time
+	// stores lists the processes of the ledger's server, if any.
+	stores []int
+}
+
+func newExportWorld(t *testing.T) *exportWorld {
+	sim := startProviders(t)
+	dir := writeInstallation(t, sim, 0, map[string]string{
+		"receipt": "order: claim_first\nchannels: [{channel: email, template: note}]\ndata: {text: {required: true}}\n",
+		"code":    "order: send_first\npriority: high\nexpires_after: 5m\nchannels: [{channel: apns, template: note}]\ndata: {text: {required: true, secret: true}}\n",
+	})
+	return &exportWorld{server: newServer(t, testkit.Binary(t), dir), sim: sim, begin: time.Now().Add(-exportedTime - time.Hour).Truncate(time.Second)}
+}
+
+// fill sends one email, and has execute copy it while the node is stopped.
+func (w *exportWorld) fill(statements string, execute func(string) error) {
+	w.start()
+	w.awaitFinished([]string{w.mustSend(message{Key: "receipt", Type: "receipt", Recipient: "u_1", To: addressesFor(w.sim, "email", 1),
+		Data: map[string]string{"text": "You paid €17.50 to Example Coffee. Your balance is €1,204.10."}}, false)})
+	w.stop()
+	err := execute(strings.NewReplacer("%rows", strconv.Itoa(*exportRows), "%time", strconv.FormatInt(exportedTime.Milliseconds(), 10),
+		"%begin", strconv.FormatInt(w.begin.UnixMilli(), 10)).Replace(statements))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.start()
+}
+
+func TestMeasureExport_SQLite(t *testing.T) {
+	w := newExportWorld(t)
+	w.fill(copyInSQLite, func(statements string) error {
+		db, err := sql.Open("sqlite", w.ledgerPath())
+		if err != nil {
+			return err
+		}
+		_, err = db.ExecContext(t.Context(), statements)
+		return errors.Join(err, db.Close())
+	})
+	w.measure(w.bin, "backup", filepath.Join(t.TempDir(), "backup.db"))
+}
+
+func TestMeasureExport_Postgres(t *testing.T) {
+	ledgerServer := servertest.NewPostgres(t, "autovacuum=off")
+	database := ledgerServer.Database(t)
+	w := newExportWorld(t)
+	w.dir = nodeFolder(t, w.dir, database, servertest.NewRedis(t).URL())
+	w.stores = []int{ledgerServer.Pid()}
+	_, err := postgres.Migrate(t.Context(), database)
+	requireNoError(t, err)
+	w.fill(copyInPostgres, func(statements string) error {
+		c, err := pgx.Connect(t.Context(), database)
+		if err != nil {
+			return err
+		}
+		defer c.Close(context.Background())
+		if _, err = c.Exec(t.Context(), statements); err == nil {
+			_, err = c.Exec(t.Context(), `VACUUM (ANALYZE)`) // as autovacuum would
+		}
+		return err
+	})
+	w.measure("pg_dump", "-Fc", "-f", filepath.Join(t.TempDir(), "backup.dump"), database)
+}
+
+// commandCost is the CPU time of a command together with the node and the ledger's server, and the peak memory of the
+// command and the node.
+type commandCost struct {
+	cpu           time.Duration
+	command, node uint64
+}
+
+func (w *exportWorld) run(stdout io.Writer, args ...string) (cost commandCost) {
+	servers := append(pidsOf([]*server{w.server}), w.stores...)
+	var stderr bytes.Buffer
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = w.dir, stdout, &stderr
+	cmd.Env = append(cmd.Environ(), listenVariable+"="+anyPort)
+	before := cpuTimeOf(w.t, servers)
+	if err := servertest.Start(cmd); err != nil {
+		w.t.Fatal(err)
+	}
+	exited := make(chan error)
+	go func() { exited <- cmd.Wait() }()
+	for tick := time.Tick(20 * time.Millisecond); ; {
+		select {
+		case <-tick:
+			cost.command = max(cost.command, peakMemoryOf(cmd.Process.Pid))
+		case err := <-exited:
+			if err != nil {
+				w.t.Fatalf("%s: %v\n%s", args, err, &stderr)
+			}
+			cost.cpu = cpuTimeOf(w.t, servers) - before + cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+			cost.node = peakMemoryOf(servers[0])
+			return cost
+		}
+	}
+}
+
+// peakMemoryOf returns the largest resident size of a process so far, or zero if it has ended.
+func peakMemoryOf(pid int) uint64 {
+	p, err := procfs.NewProc(pid)
+	if err != nil {
+		return 0
+	}
+	status, _ := p.NewStatus()
+	return status.VmHWM
+}
+
+type lineCounter int
+
+func (c *lineCounter) Write(p []byte) (int, error) {
+	*c += lineCounter(bytes.Count(p, []byte("\n")))
+	return len(p), nil
+}
+
+// read runs a command over the first of parts equal parts of the period, and checks that it prints every delivery.
+func (w *exportWorld) read(parts, headers int, args ...string) commandCost {
+	var lines lineCounter
+	until := w.begin.Add(exportedTime / time.Duration(parts))
+	args = append(args, "-server", w.url(), "-since", w.begin.Format(time.RFC3339), "-until", until.Format(time.RFC3339))
+	cost := w.run(&lines, append([]string{w.bin}, args...)...)
+	if got, want := int(lines)-headers, *exportRows/parts; got != want {
+		w.t.Fatalf("%s: got %d deliveries, want %d", args, got, want)
+	}
+	return cost
+}
+
+// measure compares an export with a backup, with a tenth of the export, and with an idle node.
+func (w *exportWorld) measure(backupCommand ...string) {
+	tenth := w.read(10, 0, "export")
+	export := w.read(1, 0, "export")
+	backup := w.run(io.Discard, backupCommand...)
+	list := w.read(1, 1, "list", "-csv")
+	ratio := float64(export.cpu) / float64(backup.cpu)
+	w.t.Logf("CPU time for %d deliveries: backup %s, export %s (× %.1f), list -csv %s (× %.1f)", *exportRows, backup.cpu, export.cpu, ratio,
+		list.cpu, float64(list.cpu)/float64(backup.cpu))
+	if ratio > maxExportCost {
+		w.t.Errorf("an export costs %.1f backups, want at most %.0f", ratio, maxExportCost)
+	}
+	w.t.Logf("peak memory for a tenth and for all: command %d and %d MiB, node %d and %d MiB", tenth.command>>20, export.command>>20, tenth.node>>20, export.node>>20)
+	if export.command > tenth.command+maxExportGrowth || export.node > tenth.node+maxExportGrowth {
+		w.t.Errorf("memory grew by more than %d MiB", maxExportGrowth>>20)
+	}
+	w.measureCodes()
+}
+
+// measureCodes sends login codes before, during and after an export.
+func (w *exportWorld) measureCodes() {
+	const idleTime = 2 * time.Second
+	f := &flood{c: &cluster{nodes: []*server{w.server}}, to: func(n int) map[string][]map[string]string { return addressesFor(w.sim, "apns", n) },
+		stop: make(chan struct{})}
+	f.start("code", 20*time.Millisecond, 1)
+	<-time.After(idleTime)
+	during := span{from: time.Now()}
+	w.read(1, 0, "export")
+	during.to = time.Now()
+	<-time.After(idleTime)
+	f.end(w.t)
+	testkit.Eventually(w.t, "the provider has every code", func() bool {
+		return len(providerLatencies(w.sim.Effects(), f.sent)) == len(f.sent)
+	})
+	idle := providerLatencies(w.sim.Effects(), append(f.sentDuring("", span{to: during.from}), f.sentDuring("", span{during.to, time.Now()})...))
+	busy := providerLatencies(w.sim.Effects(), f.sentDuring("", during))
+	w.t.Logf("request to provider: median %s and p99 %s of %d codes when idle, %s and %s of %d during the export",
+		medianDuration(idle), p99(idle), len(idle), medianDuration(busy), p99(busy), len(busy))
+	if delay := medianDuration(busy) - medianDuration(idle); delay > maxCodeDelay {
+		w.t.Errorf("the export delays login codes by %s, want at most %s", delay, maxCodeDelay)
+	}
+}

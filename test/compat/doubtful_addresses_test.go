@@ -92,7 +92,6 @@ func (o *opened) resumeWaitingMessages() (reached []string) {
 // reachDoubtfulAddresses sends to addresses that failed but stay valid, by a redrive, a resend and a new message.
 func (o *opened) reachDoubtfulAddresses() (reached []string) {
 	for _, r := range o.Redrives {
-		r.Body["everyone"] = true // the recorded filters have no recipient
 		o.compareJSON(fmt.Sprint("redrive ", r.Body), r.Response, o.postJSON(http.StatusOK, "/v1/redrives", r.Body))
 	}
 	o.awaitDeliveries(o.IDs["wrong_project"], "rejected/forbidden_address", sent)

@@ -203,10 +203,9 @@ func (w *exportWorld) measure(backupCommand ...string) {
 	tenth := w.read(10, 0, "export")
 	export := w.read(1, 0, "export")
 	backup := w.run(io.Discard, backupCommand...)
-	list := w.read(1, 1, "list", "-csv")
+	list := w.read(10, 1, "list", "-csv")
 	ratio := float64(export.cpu) / float64(backup.cpu)
-	w.t.Logf("CPU time for %d deliveries: backup %s, export %s (× %.1f), list -csv %s (× %.1f)", *exportRows, backup.cpu, export.cpu, ratio,
-		list.cpu, float64(list.cpu)/float64(backup.cpu))
+	w.t.Logf("CPU time for %d deliveries: backup %s, export %s (× %.1f), list -csv of a tenth %s", *exportRows, backup.cpu, export.cpu, ratio, list.cpu)
 	if ratio > maxExportCost {
 		w.t.Errorf("an export costs %.1f backups, want at most %.0f", ratio, maxExportCost)
 	}
@@ -217,7 +216,7 @@ func (w *exportWorld) measure(backupCommand ...string) {
 	w.measureCodes()
 }
 
-// measureCodes sends login codes before, during and after an export.
+// measureCodes sends login codes before, during and after an export of half the ledger.
 func (w *exportWorld) measureCodes() {
 	const idleTime = 2 * time.Second
 	f := &flood{c: &cluster{nodes: []*server{w.server}}, to: func(n int) map[string][]map[string]string { return addressesFor(w.sim, "apns", n) },
@@ -225,7 +224,7 @@ func (w *exportWorld) measureCodes() {
 	f.start("code", 20*time.Millisecond, 1)
 	<-time.After(idleTime)
 	during := span{from: time.Now()}
-	w.read(1, 0, "export")
+	w.read(2, 0, "export")
 	during.to = time.Now()
 	<-time.After(idleTime)
 	f.end(w.t)

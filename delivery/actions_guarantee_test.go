@@ -34,11 +34,11 @@ func (l *interceptedLedger) Search(ctx context.Context, s notifier.Search) (noti
 	return l.faultyLedger.Search(ctx, s)
 }
 
-func (l *interceptedLedger) Notifications(ctx context.Context, tenant string, ids []notifier.ID) (map[notifier.ID]*notifier.Notification, error) {
+func (l *interceptedLedger) Notification(ctx context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
 	if l.unreadable.Load() {
 		return nil, errors.New("connection refused")
 	}
-	return l.faultyLedger.Notifications(ctx, tenant, ids)
+	return l.faultyLedger.Notification(ctx, tenant, id)
 }
 
 func TestCancelAll_DeliveryChangesStateAfterTheSearch(t *testing.T) {

@@ -20,7 +20,7 @@ func (stuckLedger) Search(context.Context, notifier.Search) (page notifier.Page,
 	return page, nil
 }
 
-func (stuckLedger) Notifications(ctx context.Context, _ string, _ []notifier.ID) (map[notifier.ID]*notifier.Notification, error) {
+func (stuckLedger) Notification(ctx context.Context, _ string, _ notifier.ID) (*notifier.Notification, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }

@@ -54,6 +54,16 @@ func TestRoute_AwaitReceipt(t *testing.T) {
 		report(s, accepted.ID, notifier.StateDelivered, "")
 		s.wantStates(accepted.ID, "delivered, suppressed gave_up")
 	})
+	run("delivered receipt repeated after a crash", "", func(s *scenario) {
+		id := s.send(noteRequest("k"))
+		stored := newReceipt(notifier.DeliveryID{Notification: id}, notifier.StateDelivered, "")
+		if _, err := s.ledger.AddEvidence(s.t.Context(), notifier.Owner(stored.ProviderID), stored.Evidence()); err != nil {
+			s.t.Fatal(err)
+		}
+		s.wantStates(id, "delivered, pending next_channel")
+		report(s, id, notifier.StateDelivered, "")
+		s.wantStates(id, "delivered, suppressed gave_up")
+	})
 	run("failure receipt", "", func(s *scenario) {
 		id := s.send(noteRequest("k"))
 		time.Sleep(5 * time.Second)

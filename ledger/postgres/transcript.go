@@ -10,12 +10,16 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
+// smallContent is the size up to which Transcripts reads content along with its delivery. Larger content is read only
+// once it is known to fit.
+const smallContent = 2048
+
 // Transcripts is like Notifications, but adds the content and attachments, even if they are secret. It stops after the
 // notification that brings their size to maxBytes, and read counts the IDs up to there. It is meant for the delivery engine.
 func (l *Ledger) Transcripts(ctx context.Context, tenant string, ids []notifier.ID, maxBytes int) (found []ledger.Transcript, read int, err error) {
 	timelines := newTimelines(ids)
-	var selected, withFiles []*timeline
-	err = l.readPage(ctx, timelines, func(tx pgx.Tx) error {
+	var selected, withLargeContent, withFiles []*timeline
+	err = l.readPage(ctx, timelines, smallContent, func(statements *pgx.Batch) {
 		for size := 0; read < len(timelines) && size < maxBytes; read++ {
 			t := timelines[read]
 			if !t.belongsTo(tenant) {
@@ -23,14 +27,15 @@ func (l *Ledger) Transcripts(ctx context.Context, tenant string, ids []notifier.
 			}
 			size += t.size
 			selected = append(selected, t)
+			if t.lacksContent {
+				withLargeContent = append(withLargeContent, t)
+			}
 			if t.hasFiles {
 				withFiles = append(withFiles, t)
 			}
 		}
-		statements := new(pgx.Batch)
-		l.queueByDay(statements, selected, (*timelineReader).readContents)
+		l.queueByDay(statements, withLargeContent, (*timelineReader).readContents)
 		l.queueByDay(statements, withFiles, (*timelineReader).readAttachments)
-		return tx.SendBatch(ctx, statements).Close()
 	})
 	if err != nil {
 		return nil, 0, err

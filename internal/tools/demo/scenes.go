@@ -47,7 +47,7 @@ func Scenes() []Scene {
 		{"crash", "notifier is killed while sends are in flight", (*demo).playCrash,
 			"claim_first risks a loss, and send_first risks a duplicate", true},
 		{"cap", "a frequency cap stops a retry storm", (*demo).playFrequencyCap,
-			"retries count toward the cap, so the user gets three at most", true},
+			"the cap also limits retries, so the user gets three at most", true},
 		{"collapse", "a collapse id hides a duplicate push", (*demo).playCollapseID,
 			"two pushes arrived, and the phone shows one notification", true},
 		{"failover", "the email provider goes down, and a backup takes over", (*demo).playFailover,
@@ -242,7 +242,9 @@ func (d *demo) playFrequencyCap(ctx context.Context) error {
 		return err
 	}
 	d.out.printEvent(byClient, "order_shipped, which is limited to 3 per order and hour")
-	in, err := d.send(ctx, "order-1006/shipped", orderMessage("u_eve", "1006"))
+	m := orderMessage("u_eve", "1006")
+	m.ExpiresAt = time.Now().Add(30 * time.Minute) // otherwise its retry would wait for the cap's next hour
+	in, err := d.send(ctx, "order-1006/shipped", m)
 	if err != nil {
 		return err
 	}
@@ -251,8 +253,8 @@ func (d *demo) playFrequencyCap(ctx context.Context) error {
 		return err
 	}
 	s := ended[0].Deliveries[0]
-	d.expect(s.State == notifier.StateSuppressed && s.Reason == notifier.ReasonCapped,
-		"a retry storm ended %s, want suppressed (capped)", phrase.WithReason(string(s.State), s.Reason))
+	d.expect(s.State == notifier.StateUnknown && s.Reason == notifier.ReasonUnknownsUsed,
+		"a retry storm ended %s, want unknown (unknowns_used)", phrase.WithReason(string(s.State), s.Reason))
 	return d.expectRequests(map[*intent]int{in: 3})
 }
 

@@ -109,14 +109,14 @@ func TestPartialOutage_LimitsOfAHold(t *testing.T) {
 		},
 		"redriven": func(r *quietRun) {
 			r.sendPattern("alert", ".", 0, 5*m)
-			id := r.submitFailing("two_hours", 5)
+			id := r.submitFailing("limited", 5)
 			r.sendPattern("alert", ".r.", 38*m, 70*m)
 			r.sleepUntil(40 * m)
 			if _, _, err := r.node(0).redrive(r.node(0).readStored(id).ID); err != nil {
 				r.t.Fatal(err)
 			}
 			r.sleepUntil(70 * m)
-			r.wantArrival("two_hours", 60*m, 65*m, 6) // the redrive has 80 minutes
+			r.wantArrival("limited", 60*m, 65*m, 6) // the redrive has 80 minutes
 		},
 		"keyed resend": func(r *quietRun) {
 			r.sendPattern("keyed", ".r.", 0, 25*m)
@@ -138,6 +138,7 @@ func TestPartialOutage_LimitsOfAHold(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				policies := quietPolicies(t)
 				policies["two_hours"] = twoHours
+				policies["limited"] = twoHours + "retry: {max_unknown: 3}\n"
 				test(startQuietRun(t, quietOutage{policies: policies, keyWindow: 150 * m}))
 			})
 		})
@@ -225,7 +226,8 @@ func TestPartialOutage_RandomFailures(t *testing.T) {
 	testkit.RequireThorough(t)
 	t.Parallel()
 	const m = time.Minute
-	for _, typ := range []string{"alert", "capped"} {
+	// A capped message whose third request fails waits for its retry counter, whose window is an hour.
+	for typ, delay := range map[string]time.Duration{"alert": 21 * m, "capped": 65 * m} {
 		t.Run(typ, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, quietCase{
@@ -233,7 +235,7 @@ func TestPartialOutage_RandomFailures(t *testing.T) {
 					phases:  []faultPhase{{until: 20 * m, result: result500, percent: 50}},
 					traffic: []messageStream{sendEvery(typ, 10*time.Second, 0, 25*m)},
 				},
-				want: map[string]arrivalLimits{typ: {4, 21 * m}},
+				want: map[string]arrivalLimits{typ: {0, delay}},
 			}.check)
 		})
 	}

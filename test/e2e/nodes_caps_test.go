@@ -82,15 +82,22 @@ func TestNodes_CapScopes(t *testing.T) {
 			return !n.State.Finished() && n.Deliveries[0].Reason != notifier.ReasonPaused
 		})
 	})
-	requests := map[string]int{}
+	messages, retries, seen := map[string]int{}, map[string]int{}, map[string]bool{}
 	for _, e := range sim.Effects() {
-		if requests[e.Channel]++; e.Channel == "sms" {
-			requests[e.Address[:4]]++
+		what := e.Channel
+		if what == "sms" {
+			what = e.Address[:4]
 		}
+		if seen[e.Delivery] {
+			retries[what]++
+		} else {
+			messages[what]++
+		}
+		seen[e.Delivery] = true
 	}
 	for what, limit := range map[string]int{"apns": perTenant, "webhook": perTenant, "+120": perNumber, "+998": perCountry} {
-		if requests[what] > limit || requests[what] == 0 {
-			t.Errorf("%s: the provider got %d requests, want up to %d", what, requests[what], limit)
+		if messages[what] > limit || messages[what] == 0 || retries[what] > limit-1 {
+			t.Errorf("%s: the provider got %d messages and %d retries, want up to %d and %d", what, messages[what], retries[what], limit, limit-1)
 		}
 	}
 	pauses, err := l.Pauses(t.Context())

@@ -18,8 +18,8 @@ var bothOrders = [...]notifier.Order{notifier.OrderClaimFirst, notifier.OrderSen
 const quickRetries = "description: For a test.\ndata: {text: {required: true}}\nexpires_after: 1h\n" +
 	"retry: {initial: 50ms, factor: 2, max: 100ms}\n"
 
-// outlastKills raises a policy's attempt limits for a test that kills a server in quick succession. Every kill
-// can then interrupt the same delivery, which counts as an attempt with an unknown outcome.
+// outlastKills sets a policy's attempt limits for a test that kills a server in quick succession. Every kill
+// can then interrupt the same delivery, whose eighth expired lease would otherwise end it.
 func outlastKills(policy string, kills int) string {
 	return strings.Replace(policy, "retry: {", fmt.Sprintf("retry: {max_attempts: %d, max_unknown: %[1]d, ", kills+1), 1)
 }

@@ -245,7 +245,7 @@ func (k *stormKill) countInFlight(entries []simulate.Entry) (n int) {
 	return n
 }
 
-// checkCaps checks that no recipient got more than the cap allows, and that the cap suppressed some messages.
+// checkCaps checks that no recipient got more messages or retries than the cap allows, and that the cap suppressed some messages.
 func (s *storm) checkCaps(entries []simulate.Entry, notes []notifier.Notification) {
 	recipient, capped, suppressed := map[string]string{}, 0, 0
 	for i := range notes {
@@ -260,20 +260,28 @@ func (s *storm) checkCaps(entries []simulate.Entry, notes []notifier.Notificatio
 			case d.State == notifier.StateSuppressed && d.Reason == notifier.ReasonCapped:
 				suppressed++
 			case d.State == notifier.StateSent, n.Order == notifier.OrderClaimFirst && d.State == notifier.StateUnknown:
+			case d.Reason == notifier.ReasonUnknownsUsed: // the retry counter has no room before the expiry
 			default:
 				s.t.Errorf("%s %s ended %s %s", n.Type, d.ID, d.State, d.Reason)
 			}
 		}
 	}
-	reached := map[string]int{}
+	reached, retries, seen := map[string]int{}, map[string]int{}, map[string]bool{}
 	for _, e := range entries {
-		if r := recipient[e.Delivery]; r != "" && e.MayTakeEffect {
+		r := recipient[e.Delivery]
+		if r == "" || !e.MayTakeEffect {
+			continue
+		}
+		if seen[e.Delivery] {
+			retries[r]++
+		} else {
 			reached[r]++
 		}
+		seen[e.Delivery] = true
 	}
 	for r, n := range reached {
-		if n > stormCap {
-			s.t.Errorf("%s was reached %d times, the cap is %d", r, n, stormCap)
+		if n > stormCap || retries[r] > stormCap-1 {
+			s.t.Errorf("%s got %d messages and %d duplicates, the cap is %d", r, n, retries[r], stormCap)
 		}
 	}
 	// A recipient may get nothing, if kills interrupted all claim_first messages that the cap allowed.

@@ -71,8 +71,11 @@ func (p *Policy) resolveSignIn(stated bool) {
 	// With several secrets, such as an HTML and a text body, one of them may well be blank.
 	if secrets := p.SecretData(); len(secrets) == 1 {
 		d := p.Data[secrets[0]]
-		d.Filled = d.Required
-		p.Data[secrets[0]] = d
+		if d.Required && !d.Filled {
+			d.Filled = true
+			p.Data[secrets[0]] = d
+			p.filledBySignIn = secrets[0]
+		}
 	}
 }
 

@@ -125,6 +125,18 @@ func TestSignIn_BlankSecret(t *testing.T) {
 	}
 }
 
+func TestSignIn_BlankExample(t *testing.T) {
+	t.Parallel()
+	for rule, wantWarning := range map[string]bool{"required": true, "filled": false} {
+		src := sendFirstEmail + "expires_after: 5m\ncaps: [{name: codes, limit: 5, window: 1m}]\n" +
+			"data: {v: {code: true, example: '', " + rule + ": true}}"
+		_, problems := policy.Load(fstest.MapFS{"t.yaml": {Data: []byte(src)}}, ".")
+		if len(problems) != 1 || !strings.Contains(problems[0].Message, "data.v.example") || problems[0].Warning != wantWarning {
+			t.Errorf("%s: got %v, want one problem with the example, with Warning %t", rule, problems, wantWarning)
+		}
+	}
+}
+
 func TestSignIn_Invalid(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ defaults, settings, want string }{

@@ -63,6 +63,8 @@ func TestCompare_DecimalStrings(t *testing.T) {
 		{"$5.00", "€120.00", fails},
 		{"$1,200.00", "$5,50", fails},
 		{"1.250 kg", "2 kg", fails}, // 1250 in German
+		{"1,200 €", "900 €", fails},
+		{"9 kg", "10 g", fails},
 		{"($5.00)", "($120.00)", fails},
 		{"007", 7, fails},
 		{"1", true, fails},

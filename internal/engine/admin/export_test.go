@@ -78,6 +78,22 @@ func TestAppendRecords_OmitsContentAndHashes(t *testing.T) {
 	}
 }
 
+func TestAppendRecords_RedactsFailuresOfATypeThatBecameSecret(t *testing.T) {
+	t.Parallel()
+	const rejection, acceptance = "554 blocked: your PIN is 4711", "250 queued as A1"
+	for secretNow, want := range map[bool]string{false: rejection, true: "554"} {
+		in := emailTranscript()
+		d := &in.Notification.Deliveries[0]
+		d.Attempts = []notifier.AttemptView{{Outcome: "unknown", ProviderStatus: rejection}, {Outcome: "sent", ProviderStatus: acceptance}}
+		d.Receipts = []notifier.ReceiptView{{State: notifier.StateRejected, ProviderStatus: rejection}}
+		r := appendRecords(nil, in, secretNow)[0]
+		got := []string{r.Attempts[0].ProviderStatus, r.Attempts[1].ProviderStatus, r.Receipts[0].ProviderStatus}
+		if diff := cmp.Diff([]string{want, acceptance, want}, got); diff != "" {
+			t.Errorf("secret now %t: statuses (-want +got):\n%s", secretNow, diff)
+		}
+	}
+}
+
 func TestIsSecretNow(t *testing.T) {
 	t.Parallel()
 	const common = "order: claim_first\nchannels: [sms]\n"
@@ -103,7 +119,7 @@ func (l generatedTranscripts) Transcripts(_ context.Context, _ string, ids []not
 	time.Sleep(l.delay)
 	content := make([]byte, l.contentBytes)
 	for size := 0; read < len(ids) && size < maxBytes; read++ {
-		n := &notifier.Notification{ID: ids[read], Deliveries: make([]notifier.DeliveryState, l.deliveries)}
+		n := &notifier.Notification{ID: ids[read], Recipient: "u_1", Deliveries: make([]notifier.DeliveryState, l.deliveries)}
 		found = append(found, ledger.Transcript{Notification: n, Records: make(ledger.Records, l.deliveries)})
 		found[read].Records[0].Delivery.Content = content
 		size += len(content)
@@ -136,6 +152,24 @@ func TestExport_EndsAPageEarly(t *testing.T) {
 				t.Errorf("%s: got %d records of %d notifications, %v; want all of %d", name, len(records), read, err, tc.want)
 			}
 		})
+	}
+}
+
+func TestExport_AppliesPoliciesAndAuditsEveryBatch(t *testing.T) {
+	t.Parallel()
+	var log bytes.Buffer
+	f := enginetest.New(t, sqlite.Open)
+	f.Log = slog.New(slog.NewTextHandler(&log, nil))
+	f.Ledger.Database = generatedTranscripts{Database: f.Ledger.Database, deliveries: 1}
+	records, _, err := newService(f).Export(t.Context(), tenant, "archive", make([]notifier.ID, 2*exportBatch+1))
+	if err != nil || len(records) <= exportBatch {
+		t.Fatalf("got %d records, %v; want more than one batch", len(records), err)
+	}
+	if got := strings.Count(log.String(), notifier.IDPrefix); got != len(records) {
+		t.Errorf("got %d audited IDs, want %d", got, len(records))
+	}
+	if got := records[0].ContentOmitted; got != request.OmittedSecret {
+		t.Errorf("got the omission %q for a type without a policy, want secret", got)
 	}
 }
 

@@ -94,13 +94,15 @@ func TestFanoutFiles_ReportsFileThatIsNotSent(t *testing.T) {
 func TestFanoutFiles_WarnsOnceAboutSharedFile(t *testing.T) {
 	t.Parallel()
 	f, dir := newFilesTest(t, "10", map[string]string{
-		"1.pdf": "one", "2.pdf": "two",
+		"1.pdf": "one", "2.pdf": "two", "copy.pdf": "one",
+		"copied.csv": filesHeader + "1,a@example.com,1.pdf\n2,b@example.com,copy.pdf\n",
 		"own.csv":    filesHeader + "1,a@example.com,1.pdf\n1,a@example.com,1.pdf\n2,b@example.com,2.pdf\n",
 		"shared.csv": filesHeader + "1,a@example.com,1.pdf\n2,b@example.com,./1.pdf\n3,c@example.com,1.pdf\n",
 	})
-	for name, want := range map[string]int{"own.csv": 0, "shared.csv": 1} {
+	for name, want := range map[string]int{"own.csv": 0, "shared.csv": 1, "copied.csv": 1} {
 		_, stderr, code := f.run("fanout", filepath.Join(dir, name), "-type", "bill", "-key", "k", "-attach-dir", dir, "-dry-run")
-		if code != 0 || strings.Count(stderr, "warning:") != want || strings.Count(stderr, ".csv:3: line 2 names the same file") != want {
+		found := regexp.MustCompile(`\.csv:3: \S+ is identical to the file that line 2 sends`).FindAllString(stderr, -1)
+		if code != 0 || strings.Count(stderr, "warning:") != want || len(found) != want {
 			t.Errorf("%s: got exit code %d and %q, want %d warnings", name, code, stderr, want)
 		}
 	}

@@ -79,6 +79,22 @@ var transcriptRows = []row{
 		wantEqual(w, "transcripts", got, want)
 		wantEqual(w, "read", read, len(ids))
 	}},
+	{"a transcript lists receipts in order of arrival", func(w *world) {
+		l := w.acceptLeased(sendFirst)
+		w.complete(me, w.sentCompletion(l.Hold()))
+		want := []notifier.State{notifier.StateSent, delivered}
+		for _, state := range want {
+			w.advanceClock(time.Second)
+			w.storeReceipt(newReceipt(l.ID, "p-1", state, noReason))
+		}
+		found, _ := w.readTranscripts(1, l.ID.Notification)
+		var times []time.Time
+		for _, learned := range found[0].Records[0].Learned {
+			times = append(times, *learned.Attempt.FinishedAt)
+		}
+		wantEqual(w, "receipts", len(times), len(want))
+		wantEqual(w, "sorted by time", slices.IsSortedFunc(times, time.Time.Compare), true)
+	}},
 	{"transcripts stop after the notification that reaches the size", func(w *world) {
 		large, small := w.newIntent("large", sendFirst, 1), w.newIntent("small", sendFirst, 1)
 		large.Deliveries[0].Content = contentOfSize(50_000) // it counts in full although it compresses well

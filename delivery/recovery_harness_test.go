@@ -21,6 +21,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/rates"
 )
 
@@ -80,8 +81,14 @@ func exampleTiming(t *testing.T, typ string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	timing := regexp.MustCompile(`(?m)^(order|expires_after|retry|lease|priority):.*\n`)
-	return strings.Join(timing.FindAllString(string(text), -1), "")
+	examples, problems := policy.Load(os.DirFS("../examples"), "policies")
+	p := examples.Policy(typ)
+	if p == nil {
+		t.Fatal(problems)
+	}
+	stated := regexp.MustCompile(`(?m)^(order|expires_after|retry):.*\n`).FindAllString(string(text), -1)
+	// The file need not state these two, because sign_in sets them.
+	return strings.Join(stated, "") + fmt.Sprintf("priority: %s\nlease: %s\n", p.Priority, p.Lease)
 }
 
 // defaultTimeoutKind is a fakeKind with the real channel's send timeout.

@@ -116,3 +116,27 @@ func TestLogin_WorkingPasswordIsUsedInParallel(t *testing.T) {
 		t.Error("the logins waited for each other although the password had worked")
 	}
 }
+
+// A lost connection can count toward a ban, in addition to the failed login.
+func TestLogin_QuitsAfterAWrongPassword(t *testing.T) {
+	t.Parallel()
+	var quits atomic.Int32
+	cfg, _ := startCountingServer(t, func(line string, _ int) string {
+		switch verb, _, _ := strings.Cut(line, " "); verb {
+		case "EHLO":
+			return "250-mail.example\r\n250 AUTH PLAIN"
+		case "AUTH":
+			return "535 5.7.8 Wrong password"
+		case "QUIT":
+			quits.Add(1)
+		}
+		return ""
+	})
+	cfg.SMTP = strings.Replace(cfg.SMTP, "://", "://shop:secret@", 1)
+	sender := openSender(t, cfg)
+	defer sender.Close()
+	sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil)
+	if !reachesCount(&quits, 1) {
+		t.Error("the connection was closed without QUIT")
+	}
+}

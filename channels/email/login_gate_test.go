@@ -115,3 +115,21 @@ func TestLoginGate_LongRejection(t *testing.T) {
 		}
 	})
 }
+
+// The pool takes a dial without a response for an outage or a connection limit.
+func TestLoginGate_StoredRejectionCountsAsAResponse(t *testing.T) {
+	t.Parallel()
+	sender, err := New(Config{SMTP: "smtp://shop:secret@mail.example:587", From: "no-reply@shop.example"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer sender.Close()
+	transport := sender.transport.(*smtpTransport)
+	transport.server.logins.history = loginHistory{rejectedAt: time.Now(), pause: time.Hour}
+	transport.server.logins.rejection = *errWrongPassword
+	responded := false
+	_, at, err := transport.pool.open(t.Context(), func() { responded = true })
+	if at != stageAuth || passwordRejection(err) == nil || !responded {
+		t.Errorf("got %v at stage %d, responded %t; want the stored rejection as a response to the login", err, at, responded)
+	}
+}

@@ -100,6 +100,39 @@ var awaitReceiptRows = []row{
 		w.receiveReceipt(notifier.DeliveryID{Notification: id, Ordinal: 1}, notifier.StateDelivered)
 		w.wantRoute(id, hopBounced, "delivered", hopGaveUp)
 	}},
+	{"the wait for a receipt starts at the hop's last send", func(w *world) {
+		id := w.accept(w.awaitingIntent(1, 1, 2))[0].ID
+		for _, l := range w.lease(2, me) {
+			w.advanceClock(time.Second)
+			w.complete(me, w.sentCompletion(l.Hold()))
+		}
+		w.advanceClockAndRoutes(giveUpAfter - time.Millisecond)
+		w.wantRoute(id, "sent", "sent", hopWaiting)
+		w.advanceClockAndRoutes(time.Millisecond)
+		w.wantRoute(id, "sent", "sent", hopDue)
+	}},
+	{"the next hop does not wait for the receipt of a cc", func(w *world) {
+		in := w.awaitingIntent(1, 1, 2)
+		in.Deliveries[1].Terms.Copy = true
+		id := w.accept(in)[0].ID
+		for _, l := range w.lease(2, me) {
+			if l.Terms.Copy {
+				w.complete(me, w.sentCompletion(l.Hold()))
+			} else {
+				w.complete(me, badContentCompletion(l.Hold()))
+			}
+		}
+		w.advanceRoute(id, nil)
+		w.wantRoute(id, hopBadContent, "sent", hopDue)
+	}},
+	{"a failed fallback does not wait for the receipt of an earlier hop", func(w *world) {
+		id := w.accept(w.awaitingIntent(1, 2, 3))[0].ID
+		slow := w.leaseAndPermit()
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.complete(me, w.sentCompletion(slow))
+		w.finishHop(badContentCompletion)
+		w.wantRoute(id, "sent", hopBadContent, hopDue)
+	}},
 	{"a late receipt gives up the hops that were not sent", func(w *world) {
 		first := w.sendWithoutReceipt(w.awaitingIntent(1, 2, 3))
 		w.advanceClockAndRoutes(giveUpAfter)

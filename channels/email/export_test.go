@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/emersion/go-smtp"
 
@@ -96,4 +97,11 @@ func Answers() []channelstest.Case {
 		}
 	}
 	return cases
+}
+
+// PauseLogins puts an idle SMTP account into its longest pause, after a rejection at the given time.
+func PauseLogins(s *Sender, rejectedAt time.Time) {
+	gate := s.transport.(*smtpTransport).server.logins
+	gate.history = loginHistory{rejectedAt: rejectedAt, pause: maxLoginPause}
+	gate.rejection = *errWrongPassword
 }

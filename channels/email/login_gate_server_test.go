@@ -140,3 +140,19 @@ func TestLogin_QuitsAfterAWrongPassword(t *testing.T) {
 		t.Error("the connection was closed without QUIT")
 	}
 }
+
+func TestLogin_HighPriorityEmailShortensThePause(t *testing.T) {
+	t.Parallel()
+	sender, _ := openLoginSender(t, func() string { return "235 2.7.0 Ok" }, func() {})
+	email.PauseLogins(sender, time.Now().Add(-time.Minute))
+	normal, code := smallDelivery(t), smallDelivery(t)
+	code.Lane.Priority = notifier.PriorityHigh
+	if got := sendAttempt(t, sender, normal, 2*time.Minute, nil); got.Reason != notifier.ReasonBadCredentials {
+		t.Errorf("normal priority: got %+v, want bad_credentials", got)
+	}
+	for _, d := range []*notifier.Delivery{code, normal} {
+		if got := sendAttempt(t, sender, d, 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
+			t.Errorf("priority %q: got %+v, want sent", d.Lane.Priority, got)
+		}
+	}
+}

@@ -22,15 +22,18 @@ func TestLoginHistory_NextStep(t *testing.T) {
 		history loginHistory
 		want    loginStep
 	}{
-		"first login":             {loginHistory{}, loginAsTrial},
-		"trial in progress":       {loginHistory{trialAt: ago(9 * time.Second)}, loginAfterTrial},
-		"trial that hangs":        {loginHistory{trialAt: ago(10 * time.Second)}, loginAsTrial},
-		"recent success":          {loginHistory{acceptedAt: ago(9 * time.Second)}, loginNow},
-		"success during a trial":  {loginHistory{acceptedAt: now, trialAt: ago(time.Second)}, loginNow},
-		"old success":             {loginHistory{acceptedAt: ago(10 * time.Second)}, loginAsTrial},
-		"during the pause":        {loginHistory{rejectedAt: ago(3 * time.Second), pause: 4 * time.Second}, loginNever},
-		"after the pause":         {loginHistory{rejectedAt: ago(4 * time.Second), pause: 4 * time.Second}, loginAsTrial},
-		"trial after a rejection": {loginHistory{rejectedAt: ago(time.Minute), pause: time.Second, trialAt: now}, loginAfterTrial},
+		"first login":                 {loginHistory{}, loginAsTrial},
+		"trial in progress":           {loginHistory{trialAt: ago(9 * time.Second)}, loginAfterTrial},
+		"trial that hangs":            {loginHistory{trialAt: ago(10 * time.Second)}, loginAsTrial},
+		"recent success":              {loginHistory{acceptedAt: ago(9 * time.Second)}, loginNow},
+		"success during a trial":      {loginHistory{acceptedAt: now, trialAt: ago(time.Second)}, loginNow},
+		"old success":                 {loginHistory{acceptedAt: ago(10 * time.Second)}, loginAsTrial},
+		"during the pause":            {loginHistory{rejectedAt: ago(3 * time.Second), pause: 4 * time.Second}, loginNever},
+		"after the pause":             {loginHistory{rejectedAt: ago(4 * time.Second), pause: 4 * time.Second}, loginAsTrial},
+		"urgent, early in the pause":  {loginHistory{rejectedAt: ago(19 * time.Second), pause: time.Minute, urgent: true}, loginNever},
+		"urgent, later in the pause":  {loginHistory{rejectedAt: ago(20 * time.Second), pause: time.Minute, urgent: true}, loginAsTrial},
+		"urgent, after a short pause": {loginHistory{rejectedAt: ago(time.Second), pause: time.Second, urgent: true}, loginAsTrial},
+		"trial after a rejection":     {loginHistory{rejectedAt: ago(time.Minute), pause: time.Second, trialAt: now}, loginAfterTrial},
 	} {
 		if got := tc.history.nextStep(now); got != tc.want {
 			t.Errorf("%s: got step %d, want %d", name, got, tc.want)
@@ -55,6 +58,7 @@ func TestLoginHistory_WithResult(t *testing.T) {
 		"first rejection":           {loginHistory{acceptedAt: began}, errWrongPassword, rejected(now, time.Second)},
 		"second rejection":          {rejected(earlier, time.Second), errWrongPassword, rejected(now, 2*time.Second)},
 		"tenth rejection":           {rejected(earlier, 256*time.Second), errWrongPassword, rejected(now, 5*time.Minute)},
+		"urgent rejection":          {loginHistory{rejectedAt: earlier, pause: time.Minute, urgent: true}, errWrongPassword, rejected(now, 2*time.Minute)},
 		"parallel rejection":        {rejected(meanwhile, time.Second), errWrongPassword, rejected(meanwhile, time.Second)},
 		"454":                       {loginHistory{trialAt: began}, &smtp.SMTPError{Code: 454}, loginHistory{}},
 		"lost connection":           {loginHistory{acceptedAt: began}, io.EOF, loginHistory{acceptedAt: began}},
@@ -125,8 +129,7 @@ func TestLoginGate_StoredRejectionCountsAsAResponse(t *testing.T) {
 	}
 	defer sender.Close()
 	transport := sender.transport.(*smtpTransport)
-	transport.server.logins.history = loginHistory{rejectedAt: time.Now(), pause: time.Hour}
-	transport.server.logins.rejection = *errWrongPassword
+	PauseLogins(sender, time.Now())
 	responded := false
 	_, at, err := transport.pool.open(t.Context(), func() { responded = true })
 	if at != stageAuth || passwordRejection(err) == nil || !responded {

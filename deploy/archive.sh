@@ -17,7 +17,7 @@ days_ago() {
 	date -u -d "@$seconds" +%Y-%m-%d 2>/dev/null || date -u -r "$seconds" +%Y-%m-%d
 }
 
-# export_period writes to a file, and fails unless that file is complete and on disk.
+# export_period writes to a file, and fails unless that file is complete and on disk. It sets warnings.
 export_period() {
 	warnings=$(notifier export -since "$1" -until "$2" 2>&1 >"$3") && complete=true || complete=false
 	[ -z "$warnings" ] || printf '%s: %s\n' "$1" "$warnings" >&2
@@ -33,6 +33,7 @@ for age in 6 5 4; do
 	file=$(mktemp "$directory/$day.incomplete.XXXXXX")
 	if export_period "$day" "$next" "$file"; then
 		mv "$file" "$directory/$day.jsonl"
+		case $warnings in *'no outcome yet'*) status=1 ;; esac # someone must export this day again
 	else
 		status=1
 		[ -s "$file" ] || rm "$file" # otherwise it may hold content that the ledger is about to delete

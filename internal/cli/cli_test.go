@@ -223,6 +223,9 @@ func TestSend_WaitFailsUnlessSent(t *testing.T) {
 }
 
 // Each common error produces one line on stderr that includes the fix.
+// warningRecord matches the line that serve logs for a warning about its project.
+var warningRecord = regexp.MustCompile(`(?m)^time=\S+ level=WARN .* at=.*\n`)
+
 func TestRun_CommonErrors(t *testing.T) {
 	t.Parallel()
 	dir, _ := newSimulatedProject(t)
@@ -328,6 +331,7 @@ func TestRun_CommonErrors(t *testing.T) {
 			if code != tc.code {
 				t.Errorf("got exit code %d, want %d", code, tc.code)
 			}
+			stderr = warningRecord.ReplaceAllString(stderr, "")
 			if !strings.HasPrefix(stderr, "notifier: ") || strings.Count(stderr, "\n") != 1 || !strings.Contains(stderr, tc.want) {
 				t.Errorf("got on stderr %q, want one line with %q", stderr, tc.want)
 			}

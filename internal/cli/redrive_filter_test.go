@@ -10,22 +10,22 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-func TestRedrive_ReportsCappedRetries(t *testing.T) {
+func TestRedrive_ReportsCappedWebhooks(t *testing.T) {
 	t.Parallel()
 	dir, sim := newSimulatedProject(t)
-	sim.SetFaults([]simulate.Fault{{Channel: "webhook", Kind: simulate.FaultDropReply}})
-	const policy = "order: send_first\nchannels: [webhook]\nexpires_after: 1h\nretry: {initial: 100ms, max: 100ms}\ncaps: [{name: copies, limit: 2, window: 1h}]\n"
+	const policy = "order: send_first\nchannels: [webhook]\nexpires_after: 1h\ncaps: [{name: hourly, limit: 2, window: 1h, then: suppress}]\n"
 	err := os.CopyFS(dir, fstest.MapFS{"policies/paid.yaml": {Data: []byte(policy)}, "templates/paid/webhook.yaml": {Data: []byte("body: Hi")}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := newCLI(t, map[string]string{"NOTIFIER_SERVER": newCLI(t, nil).serve(filepath.Join(dir, configName)).url})
-	c.mustRun("send", "-type", "paid", "-recipient", "acme", "-key", "k", "-to", "webhook="+sim.HTTPURL()+"/hooks/paid")
-	testkit.Eventually(t, "the retries fill the cap", func() bool { return strings.Contains(c.mustRun("list"), "capped") })
+	for _, key := range []string{"a", "b", "c"} {
+		c.mustRun("send", "-type", "paid", "-recipient", "acme", "-key", key, "-to", "webhook="+sim.HTTPURL()+"/hooks/paid")
+	}
+	testkit.Eventually(t, "the cap drops the third", func() bool { return strings.Contains(c.mustRun("list"), "capped") && len(sim.Effects()) >= 2 })
 
 	const command = "redrive -reason capped -channel webhook -recipient acme -expires 1h"
 	const advice = "1 capped webhook delivery not included; a cap drops both retries and excess new messages; to send both once it has room, run: notifier " + command + "\n"

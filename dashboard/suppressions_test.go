@@ -15,6 +15,7 @@ func TestSuppressions_FilterFindsWhatBlocksCustomer(t *testing.T) {
 		`{"recipient": "u_eve", "channel": "sms", "type": "appointment"}`,
 		`{"recipient": "u_bob", "cause": "unsubscribe"}`,
 		`{"address": "ann@example.com"}`,
+		`{"address": "tel:+1.202.555.0143"}`,
 	} {
 		s.callAPI(t, apiKey, http.MethodPost, "/v1/suppressions", body, nil)
 	}
@@ -28,6 +29,7 @@ func TestSuppressions_FilterFindsWhatBlocksCustomer(t *testing.T) {
 		"recipient=u_bob&type=login_code":                 0, // it ignores unsubscribes
 		"address=ann@example.com&channel=email&type=news": 1,
 		"address=ann@example.com&channel=sms":             0,
+		"address=%2B12025550143&channel=sms":              1,
 		"type=news":                                       1,
 	} {
 		if page := site.get(t, "/suppressions?"+query); page.countRows() != want {
@@ -44,7 +46,7 @@ func TestSuppressions_TypoIsNotAPushToken(t *testing.T) {
 		site.submitForm(t, "/suppressions", "add", url.Values{"address": {typo}}).wantText(t, http.StatusBadRequest, "has no @", "No suppressions found.")
 	}
 	token := url.Values{"address": {"fGh-12345678:APA91b_0123456789abcdefghij"}, "channel": {"fcm"}}
-	for _, form := range []url.Values{token, {"address": {"+12025550123"}}, {"recipient": {"u_eve"}}} {
+	for _, form := range []url.Values{token, {"address": {"+12025550123"}}, {"address": {"tel:+1.202.555.0143"}}, {"recipient": {"u_eve"}}} {
 		site.submitForm(t, "/suppressions", "add", form).wantText(t, http.StatusOK, "Suppression added.")
 	}
 }

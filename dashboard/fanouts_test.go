@@ -30,6 +30,22 @@ func TestFanout_CancelAfterAllWereSent(t *testing.T) {
 	}
 }
 
+// The member counts as sent, although the cancellation has stopped its SMS.
+func TestFanout_CancelAfterOneChannelWasSent(t *testing.T) {
+	t.Parallel()
+	s := startShop(t)
+	s.callAPI(t, apiKey, http.MethodPost, "/v1/pauses", `{"channel": "sms"}`, nil)
+	s.callAPI(t, apiKey, http.MethodPost, "/v1/fanouts", `{"key": "may", "type": "order_shipped", "data": {"order_id": "1", "carrier": "DHL"},
+		"recipients": [{"recipient": "u_1", "to": {"email": "ann@example.com", "sms": "+12025550123"}}]}`, nil)
+	site, id := s.signIn(t), fanout.ID(calls.DefaultTenant, "may")
+	site.awaitText(t, "/notifications?state=sent&fanout="+id, "u_1")
+	form := site.fillForm(t, "/fanouts?id="+id, "cancel", nil)
+	site.submit(t, form)
+	site.awaitText(t, "/fanouts?id="+id, "may cancelled", "1 of 1")
+	site.awaitText(t, "/fanouts", "may cancelled")
+	wantNoText(t, site.submit(t, form), "Nothing to cancel")
+}
+
 type scheduledMember struct{ dashboard.Inspector }
 
 func (scheduledMember) SampleMember(_ context.Context, f *fanout.Fanout) (*notifier.Notification, bool, error) {

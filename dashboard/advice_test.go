@@ -63,6 +63,22 @@ func TestDescribeBulkResult_SecondClick(t *testing.T) {
 	}
 }
 
+func TestDescribeCancelledHeld(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		done, vanished int
+		want           string
+	}{
+		{5, 0, "5 news deliveries cancelled."},
+		{2, 3, "2 news deliveries cancelled. 3 more had already been cancelled or had expired."},
+		{0, 5, "5 news deliveries had already been cancelled or had expired."},
+	} {
+		if got := describeCancelledHeld(tc.done, tc.vanished, "news"); got != tc.want {
+			t.Errorf("got %q, want %q", got, tc.want)
+		}
+	}
+}
+
 func TestExplainThrottling(t *testing.T) {
 	t.Parallel()
 	const (

@@ -15,8 +15,8 @@ import (
 	"github.com/notifier/notifier/internal/storage/waiting"
 )
 
-// waitingCountWait limits how long the overview waits for the counts of all accounts. Counting a long queue takes seconds,
-// so it continues in the background, and a later refresh shows the result.
+// waitingCountWait limits how long the overview waits for the counts of the queue in an outage. Counting a long queue takes
+// seconds, so it continues in the background, and a later refresh shows the result.
 const waitingCountWait = 100 * time.Millisecond
 
 // accountQueue describes the deliveries that wait for an account.
@@ -57,7 +57,7 @@ func (d *Dashboard) loadAccountQueues(v *request, accounts []notifier.AccountVie
 // loadAccountQueue returns the caller's part of a count that all tenants share, because it reads the account's whole queue.
 func (d *Dashboard) loadAccountQueue(v *request, id status.AccountID, deadline <-chan time.Time) (q accountQueue) {
 	counts, err := d.waiting.getUntil(v.Context(), deadline, passiveReader, id.String(), func(ctx context.Context) ([]waiting.Count, error) {
-		return d.cfg.Inspector.CountWaiting(ctx, id.Channel, id.Name)
+		return d.countWaiting(ctx, id)
 	})
 	if errors.Is(err, errStillRunning) {
 		return accountQueue{problem: "Its waiting deliveries are still being counted"}
@@ -77,6 +77,18 @@ func (d *Dashboard) loadAccountQueue(v *request, id status.AccountID, deadline <
 	}
 	slices.SortStableFunc(q.types, func(a, b waiting.Count) int { return cmp.Compare(b.Deliveries, a.Deliveries) })
 	return q
+}
+
+// countWaiting counts one account's queue at a time. SQLite has two connections for reads, and API requests and the
+// attachments of emails need one.
+func (d *Dashboard) countWaiting(ctx context.Context, id status.AccountID) ([]waiting.Count, error) {
+	select {
+	case d.countingWaiting <- struct{}{}:
+		defer func() { <-d.countingWaiting }()
+		return d.cfg.Inspector.CountWaiting(ctx, id.Channel, id.Name)
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }
 
 // describe states how many deliveries wait, or returns "" if none are known to.

@@ -112,6 +112,57 @@ func TestOverview_DoesNotWaitForLongQueue(t *testing.T) {
 	}
 }
 
+// slowBacklog takes a second to summarize the queue.
+type slowBacklog struct{ dashboard.Engine }
+
+func (slowBacklog) Backlog(context.Context) ([]notifier.Backlog, error) {
+	time.Sleep(time.Second)
+	return []notifier.Backlog{{Channel: notifier.ChannelSMS, State: notifier.StatePending, Count: 300_000}}, nil
+}
+
+func TestOverview_WaitsForQueueSummaryExceptInOutage(t *testing.T) {
+	t.Parallel()
+	const counted = "Queue depth 300,000"
+	for state, first := range map[notifier.AccountState]string{
+		notifier.AccountWorking: counted,
+		notifier.AccountStopped: "The queue is still being counted.",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFake(t)
+			f.accounts = []notifier.AccountView{{Channel: notifier.ChannelSMS, Name: "main", State: state}}
+			cfg := f.config()
+			cfg.Engine = slowBacklog{cfg.Engine}
+			cfg.Inspector = slowQueue{Inspector: cfg.Inspector}
+			s, began := newSite(cfg), time.Now()
+			page := s.get(t, "/")
+			if took := time.Since(began); first != counted && took >= 200*time.Millisecond {
+				t.Errorf("the overview of an outage took %s", took)
+			}
+			page.wantText(t, http.StatusOK, first)
+			wantNoText(t, page, "could not be read")
+			time.Sleep(2 * time.Second)
+			s.get(t, "/").wantText(t, http.StatusOK, counted)
+		})
+	}
+}
+
+func TestOverview_CountsOneAccountAtATime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t)
+		f.accounts = []notifier.AccountView{smsAccount("main", notifier.AccountStopped), smsAccount("spare", notifier.AccountStopped)}
+		cfg := f.config()
+		cfg.Inspector = slowQueue{Inspector: cfg.Inspector}
+		s := newSite(cfg)
+		for counted := range 3 {
+			if text := s.get(t, "/").text("main"); strings.Count(text, "receipt (300,000 waiting)") != counted {
+				t.Errorf("want the counts of %d accounts: %s", counted, text)
+			}
+			time.Sleep(2100 * time.Millisecond)
+		}
+	})
+}
+
 // The count of a failing type lags, so it gives way to another count of the same deliveries. The fake's count is 10.
 func TestOverview_CountsFailingTypeOnce(t *testing.T) {
 	t.Parallel()

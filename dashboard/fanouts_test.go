@@ -85,7 +85,34 @@ func TestFanout_CancelLarge(t *testing.T) {
 		cfg.Desk.Backend = backend
 		page := newSite(cfg).submitForm(t, "/fanouts?id="+f.fanouts[0].ID, "cancel", nil)
 		page.wantText(t, http.StatusOK, "truck-7 cancelling", "cancelling 400")
-		wantNoText(t, page, "Cancel fan-out", "pending 400")
+		wantNoText(t, page, "Cancel fan-out", "Finish cancelling", "pending 400")
+		time.Sleep(time.Minute)
+		if got := backend.calls.Load(); got != 3 {
+			t.Errorf("got %d calls, want all 3", got)
+		}
+	})
+}
+
+// failedCancellation cannot cancel any member.
+type failedCancellation struct{ calls.Backend }
+
+func (failedCancellation) CancelAll(context.Context, notifier.Selection, notifier.Cancellation) (notifier.Acted, error) {
+	return notifier.Acted{}, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the ledger is unavailable"}
+}
+
+func TestFanout_FinishInterruptedCancellation(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newIncidentFake(t, time.Now())
+		cfg, path := f.config(), "/fanouts?id="+f.fanouts[0].ID
+		cfg.Desk.Backend = failedCancellation{cfg.Desk.Backend}
+		newSite(cfg).submitForm(t, path, "cancel", nil).wantText(t, http.StatusServiceUnavailable, "truck-7 cancelling", "Finish cancelling")
+
+		time.Sleep(2 * time.Minute)
+		cfg = f.config()
+		backend := &largeFanout{Backend: cfg.Desk.Backend}
+		cfg.Desk.Backend = backend
+		newSite(cfg).submitForm(t, path, "cancel", nil).wantText(t, http.StatusOK, "Cancelled the fan-out.")
 		time.Sleep(time.Minute)
 		if got := backend.calls.Load(); got != 3 {
 			t.Errorf("got %d calls, want all 3", got)

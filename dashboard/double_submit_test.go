@@ -1,9 +1,11 @@
 package dashboard_test
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"regexp"
 	"slices"
@@ -15,6 +17,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
 // tabs holds one session on each of two nodes. It has no JavaScript.
@@ -169,6 +172,52 @@ func TestPause_SubmittedTwiceAroundTheTurnOfAMinute(t *testing.T) {
 			t.Errorf("got %+v, want a second pause for another duration", f.pauses)
 		}
 	})
+}
+
+func TestPause_KeepsPauseWithAnotherNote(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t)
+		s := newSite(f.config())
+		for _, why := range []string{"wrong template", "provider maintenance"} {
+			s.submitForm(t, "/pauses", "pause", url.Values{"type": {"receipt"}, "until": {"1h"}, "why": {why}})
+			time.Sleep(time.Minute)
+		}
+		if len(f.pauses) != 2 {
+			t.Errorf("got %+v, want both pauses", f.pauses)
+		}
+	})
+}
+
+// abortedClick ends the request's context when the action starts, as a second click does.
+type abortedClick struct {
+	calls.Backend
+	abort func()
+}
+
+func (a abortedClick) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, error) {
+	a.abort()
+	if err := ctx.Err(); err != nil {
+		return p, err
+	}
+	return a.Backend.Pause(ctx, p)
+}
+
+func TestForm_ActionOutlivesAbortedRequest(t *testing.T) {
+	t.Parallel()
+	ctx, abort := context.WithCancel(t.Context())
+	defer abort()
+	f := newFake(t)
+	cfg := f.config()
+	cfg.Desk.Backend = abortedClick{cfg.Desk.Backend, abort}
+	s := newSite(cfg)
+	form := s.fillForm(t, "/pauses", "pause", url.Values{"type": {"receipt"}})
+	r := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://localhost/pauses", strings.NewReader(form.values.Encode()))
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	s.ServeHTTP(httptest.NewRecorder(), r)
+	if len(f.pauses) != 1 {
+		t.Errorf("got %+v, want one pause", f.pauses)
+	}
 }
 
 func TestResume_NamesPauseThatStillApplies(t *testing.T) {

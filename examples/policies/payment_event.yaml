@@ -17,7 +17,8 @@ data:
 expires_after: 72h
 
 # A receiver can be down for a day. Events are retried until they expire.
-retry: {initial: 5s, factor: 3, max: 2h}
+# max_attempts keeps the delay from growing beyond max.
+retry: {initial: 5s, factor: 3, max: 2h, max_attempts: 100}
 
 caps:
   # This frequency cap contains upstream loops. Excess events wait until they fit or expire.

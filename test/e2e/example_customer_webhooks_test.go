@@ -17,7 +17,7 @@ func TestCustomerWebhooksExample_Burst(t *testing.T) {
 	const events, failing = 45, 4
 	s := newExampleServer(t, "customer-webhooks")
 	testkit.WriteFiles(t, s.dir, map[string]string{"webhook.secret": ownReceiverSecret, "root.secret": "whsec_" + strings.Repeat("B", 32)})
-	s.replaceInFile(t, "policies/customer_event.yaml", "caps:", "retry: {max_attempts: 2, initial: 10ms}\ncaps:")
+	s.replaceInFile(t, "policies/customer_event.yaml", "max_attempts: 160", "max_attempts: 2, initial: 10ms")
 	s.start()
 
 	requests := map[string]int{}

@@ -17,7 +17,7 @@ data:
 expires_after: 72h
 
 # A receiver can be down for a day. Events are retried until they expire.
-retry: {initial: 5s, factor: 3, max: 2h}
+retry: {initial: 5s, factor: 3, max: 2h, max_attempts: 100}
 
 caps:
   # This frequency cap contains upstream loops. Excess events wait until they fit or expire.

@@ -27,7 +27,7 @@ type arrivalLimits struct {
 
 // allowedRequests returns how many requests that may arrive a message's policy allows. A type without limits gets three,
 // because its third is held until the provider works. Only random failures, and a provider that always fails for the
-// message, can defeat that hold.
+// message, can defeat that hold. It lasts for retry.max at most, so an outage of that length costs a fourth request.
 func (o quietOutage) allowedRequests(stream string) int {
 	const withoutLimit = 12
 	isRandom := slices.ContainsFunc(o.phases, func(f faultPhase) bool { return f.percent > 0 })
@@ -40,6 +40,8 @@ func (o quietOutage) allowedRequests(stream string) int {
 		return 5
 	case typ == "broken_for_an_hour", isRandom:
 		return withoutLimit
+	case o.outlastsHold:
+		return 4
 	}
 	return 3
 }
@@ -108,10 +110,10 @@ func totalOutageCases(result channels.Result) []quietCase {
 	}
 }
 
-// partialFailureCases have a campaign whose last retries are the only traffic left. Its losses are those of three random
-// failures in a row: 1.6% and 12.5% on average.
+// partialFailureCases have a campaign whose last retries are the only traffic left. The slowest messages are those that fail
+// three or more times in a row, and so have a long backoff.
 func partialFailureCases(result channels.Result) (cases []quietCase) {
-	for percent, lost := range map[int]int{25: 10, 50: 30} {
+	for _, percent := range []int{25, 50} {
 		for seed := range uint64(6) {
 			o := quietOutage{
 				phases:  []faultPhase{{until: 5 * time.Minute, result: result, percent: percent}},
@@ -121,7 +123,7 @@ func partialFailureCases(result channels.Result) (cases []quietCase) {
 				seed:    seed,
 			}
 			name := fmt.Sprintf("%d%%, %d nodes, seed %d", percent, o.nodes, seed)
-			cases = append(cases, quietCase{name, o, map[string]arrivalLimits{"alert": {lost, 5 * time.Minute}}})
+			cases = append(cases, quietCase{name, o, map[string]arrivalLimits{"alert": {0, 12 * time.Minute}}})
 		}
 	}
 	return cases
@@ -200,17 +202,17 @@ func heldRetryCases() []quietCase {
 		{
 			"outage during a campaign",
 			quietOutage{phases: duringCampaign(15 * m), traffic: traffic{sendAt("alert", 0, 60), sendAt("reminder", 17*m, 1)}, maxInFlight: 4},
-			limits{"alert": {4, 4 * m}},
+			limits{"alert": {0, 4 * m}},
 		},
 		{
 			"an hour's outage during a campaign",
-			quietOutage{phases: duringCampaign(time.Hour), traffic: traffic{sendAt("alert", 0, 60), sendAt("reminder", 62*m, 1)}, maxInFlight: 4},
-			limits{"alert": {8, 4 * m}},
+			quietOutage{phases: duringCampaign(time.Hour), traffic: traffic{sendAt("alert", 0, 60), sendAt("reminder", 62*m, 1)}, maxInFlight: 4, outlastsHold: true},
+			limits{"alert": {0, 4 * m}},
 		},
 		{
 			"outage that outlasts retry.max",
-			quietOutage{phases: failFor(70*m, result500), traffic: traffic{sendAt("alert", 0, 2), sendAt("reminder", 72*m, 1)}},
-			limits{"alert": {1, 4 * m}},
+			quietOutage{phases: failFor(70*m, result500), traffic: traffic{sendAt("alert", 0, 2), sendAt("reminder", 72*m, 1)}, outlastsHold: true},
+			limits{"alert": {0, 4 * m}},
 		},
 		{
 			"restart after retry.max",

@@ -19,6 +19,7 @@ import (
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/status"
 	"github.com/notifier/notifier/ledger/sqlite"
 	"github.com/notifier/notifier/policy"
@@ -57,6 +58,14 @@ func (e engineBackend) CheckResume(ctx context.Context, id string) error {
 
 func (e engineBackend) HasTenant(ctx context.Context, tenant string) (bool, error) {
 	return delivery.HasTenant(ctx, e.Engine, tenant)
+}
+
+func (e engineBackend) Export(ctx context.Context, tenant, by string, ids []notifier.ID) ([]request.Record, int, error) {
+	return delivery.NewInspector(e.Engine).Export(ctx, tenant, by, ids)
+}
+
+func (e engineBackend) RecordView(tenant, by string, ids []notifier.ID) {
+	delivery.NewInspector(e.Engine).RecordView(tenant, by, ids)
 }
 
 func (engineBackend) Events(context.Context, string, string, int) (notifier.EventPage, error) {

@@ -15,15 +15,20 @@ const maxFormBytes = 64 << 10
 // FromHere reports whether the headers of r are consistent with a same-origin request. Without
 // TLS, browsers omit Sec-Fetch-Site and may hide Origin, so callers must also check a token.
 func FromHere(r *http.Request) bool {
+	if hidesOrigin(r) {
+		return true
+	}
 	if site := r.Header.Get("Sec-Fetch-Site"); site != "" {
 		return site == "same-origin"
 	}
-	origin := r.Header.Get("Origin")
-	if origin == "" || origin == "null" {
-		return true
-	}
-	u, err := url.Parse(origin)
+	u, err := url.Parse(r.Header.Get("Origin"))
 	return err == nil && u.Host == r.Host
+}
+
+// hidesOrigin reports whether no header of r shows which site has sent it.
+func hidesOrigin(r *http.Request) bool {
+	origin := r.Header.Get("Origin")
+	return r.Header.Get("Sec-Fetch-Site") == "" && (origin == "" || origin == "null")
 }
 
 func (d *Dashboard) csrfToken(session string) string { return d.signer.sign("form", session) }

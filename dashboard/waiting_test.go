@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -108,6 +109,39 @@ func TestOverview_DoesNotWaitForLongQueue(t *testing.T) {
 			s.get(t, "/").wantText(t, http.StatusOK, "sms.main stopped sending", "still being counted")
 			time.Sleep(3 * time.Second)
 			s.get(t, "/").wantText(t, http.StatusOK, want)
+		})
+	}
+}
+
+// failedFirstCount fails its first count after a delay, and then counts at once.
+type failedFirstCount struct {
+	dashboard.Inspector
+	delay  time.Duration
+	failed atomic.Bool
+}
+
+func (q *failedFirstCount) CountWaiting(context.Context, notifier.Channel, string) ([]waiting.Count, error) {
+	if !q.failed.Swap(true) {
+		time.Sleep(q.delay)
+		return nil, errors.New("timeout")
+	}
+	return []waiting.Count{{Tenant: calls.DefaultTenant, Type: "receipt", Deliveries: 12}}, nil
+}
+
+func TestOverview_PacesFailedCount(t *testing.T) {
+	t.Parallel()
+	for delay, pause := range map[time.Duration]time.Duration{0: 3 * time.Second, 5 * time.Second: 20 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFake(t)
+			f.accounts = []notifier.AccountView{smsAccount("main", notifier.AccountStopped)}
+			cfg := f.config()
+			cfg.Inspector = &failedFirstCount{Inspector: cfg.Inspector, delay: delay}
+			s := newSite(cfg)
+			s.get(t, "/")
+			time.Sleep(delay + pause - time.Second)
+			s.get(t, "/").wantText(t, http.StatusOK, "could not be counted")
+			time.Sleep(time.Second)
+			s.get(t, "/").wantText(t, http.StatusOK, "receipt (12 waiting)")
 		})
 	}
 }

@@ -222,10 +222,10 @@ func TestSend_WaitFailsUnlessSent(t *testing.T) {
 	}
 }
 
-// Each common error produces one line on stderr that includes the fix.
 // warningRecord matches the line that serve logs for a warning about its project.
 var warningRecord = regexp.MustCompile(`(?m)^time=\S+ level=WARN .* at=.*\n`)
 
+// Each common error produces one line on stderr that includes the fix.
 func TestRun_CommonErrors(t *testing.T) {
 	t.Parallel()
 	dir, _ := newSimulatedProject(t)

@@ -17,6 +17,7 @@ data:
 expires_after: 72h
 
 # A receiver can be down for a day. Events are retried until they expire.
+# Without max_attempts, the delay would keep doubling beyond max.
 retry: {initial: 5s, factor: 3, max: 2h, max_attempts: 100}
 
 caps:

@@ -23,7 +23,13 @@ var errOtherKey = errors.New("the row belongs to another key")
 // parameters, which follow args, are the lowest and highest value of that column.
 func (s scanKeys[K]) forEachRow(reader *timelineReader, query string, each func(K, row) error, args ...any) error {
 	for i := 0; i < len(s.keys); {
-		bounds := []any{s.argument(s.keys[i]), s.argument(s.keys[len(s.keys)-1])}
+		// Each receipt reads a single key, so that case avoids allocations.
+		lowest := s.argument(s.keys[i])
+		highest := lowest
+		if last := len(s.keys) - 1; i < last {
+			highest = s.argument(s.keys[last])
+		}
+		bound := append(append(make([]any, 0, 3), args...), lowest, highest)
 		err := reader.conn.forEachRow(query, func(r row) error {
 			if reader.yielder != nil {
 				reader.yielder.yieldIfDue()
@@ -35,7 +41,7 @@ func (s scanKeys[K]) forEachRow(reader *timelineReader, query string, each func(
 				return errOtherKey
 			}
 			return each(s.keys[i], r)
-		}, slices.Concat(args, bounds)...)
+		}, bound...)
 		if !errors.Is(err, errOtherKey) {
 			return err
 		}
@@ -47,10 +53,13 @@ func (s scanKeys[K]) forEachRow(reader *timelineReader, query string, each func(
 func scanByID(timelines []*timeline) scanKeys[*timeline] {
 	sorted := slices.Clone(timelines)
 	slices.SortFunc(sorted, func(a, b *timeline) int { return bytes.Compare(a.id[:], b.id[:]) })
+	for _, t := range sorted {
+		t.idArgument = t.id[:]
+	}
 	return scanKeys[*timeline]{
 		keys:     sorted,
 		compare:  func(r row, t *timeline) int { return bytes.Compare(r.bytes(0), t.id[:]) },
-		argument: func(t *timeline) any { return t.id[:] },
+		argument: func(t *timeline) any { return t.idArgument },
 	}
 }
 

@@ -63,7 +63,7 @@ func TestServe_AllocationsPerMessage(t *testing.T) {
 func TestServe_AllocationsPerReceipt(t *testing.T) {
 	requireFullRun(t)
 	t.Parallel()
-	// The limits are about 20% above the measured values, which include a share of one scrape.
+	// The limits are 10 to 20% above the measured values, which include a share of one scrape.
 	const maxObjects, maxBytes, rounds, receipts = 116, 16_200, 3, 300
 	sim := startProviders(t)
 	dir := writeInstallation(t, sim, 8, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})

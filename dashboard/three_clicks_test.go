@@ -53,7 +53,7 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonThrottled, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "3600"},
 		advice: noEffect + "if this happens often, lower the account's max_per_second."},
 	{reason: notifier.ReasonBreaker, account: "broken", fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusInternalServerError}, cause: sendSecondNotification,
-		advice: noEffect + "recent requests to this URL or its host failed, and sending continues when it recovers."},
+		advice: noEffect + "sending continues automatically when the receiver recovers."},
 	{reason: notifier.ReasonBadCredentials, cause: sendSMS, policy: "channels: [{channel: sms, template: note, account: main}]",
 		fault:  simulate.Fault{Channel: "sms", Kind: simulate.FaultStatus, Status: http.StatusUnauthorized},
 		advice: noEffect + "fix the account's key, password or sender."},
@@ -85,11 +85,11 @@ var reasonRows = []reasonRow{
 		advice: noEffect + "if the message was wanted, redrive it once the cap has room."},
 	{reason: notifier.ReasonSuppression, cause: sendAfterSuppression, advice: noEffect + "if the cause is gone, remove the block, then redrive."},
 	{reason: notifier.ReasonTooLate, policy: "expires_after: 1s", cause: sendWhilePaused,
-		advice: noEffect + "check for a failing receiver, pauses and low account limits."},
+		advice: noEffect + "check for a failing receiver, pauses and low account limits, then redrive if the message is still wanted."},
 	{reason: notifier.ReasonAttemptsUsed, cause: sendAndWaitForReason, order: notifier.OrderSendFirst, policy: "retry: {initial: 1h, max_attempts: 1, max_unknown: 2}", fault: simulate.Fault{Kind: simulate.FaultDropReply},
 		advice: oneEffect + "check the last error, and redrive when the receiver works again."},
-	{reason: notifier.ReasonCaller, cause: cancelWithKey(appKey), advice: noEffect + noAction},
-	{reason: notifier.ReasonOperator, cause: cancelWithKey(apiKey), advice: noEffect + noAction},
+	{reason: notifier.ReasonCaller, cause: cancelWithKey(appKey), advice: noEffect + sendAnew},
+	{reason: notifier.ReasonOperator, cause: cancelWithKey(apiKey), advice: noEffect + sendAnew},
 	{reason: notifier.ReasonStale, cause: sendAfterNewerVersion, advice: noEffect + noAction},
 	{reason: notifier.ReasonGaveUp, cause: confirmOriginalDuringRedrive, order: notifier.OrderSendFirst, policy: "unknown: stop", fault: simulate.Fault{Kind: simulate.FaultDropReply},
 		advice: "This delivery has not arrived; " + noAction},
@@ -218,3 +218,6 @@ func findAdvice(a response, r notifier.Reason) string {
 	}
 	return ""
 }
+
+// sendAnew is the next step after a cancellation.
+const sendAnew = "no action is needed, but your application must send a new notification if the message is still wanted."

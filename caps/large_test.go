@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/caps"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 var largeUnits = flag.Int("large", 2000, "the number of units that expire at once in TestLarge_WindowExpiresAtOnce")

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/caps"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // A full Redis cannot count, but still denies, even among concurrent calls that fail.

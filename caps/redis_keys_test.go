@@ -10,8 +10,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // keyInspector is a store whose Redis keys a test can inspect.

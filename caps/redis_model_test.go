@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // event is one call with its result and its time on the server's clock.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // lossy is a store behind a proxy that can drop requests and replies.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/caps/capstest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // The suite mostly waits, so more tests can run in parallel than there are CPUs.

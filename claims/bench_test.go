@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/notifier/notifier/claims"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // BenchmarkRedis_Delivery measures the round trips and Redis CPU time per delivery with 100 in flight. A delivery makes

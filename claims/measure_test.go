@@ -5,7 +5,7 @@ package claims_test
 import (
 	"testing"
 
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // With 100 deliveries in flight, pipelining reduces four sequential calls to at most two round trips per

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/claims"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // The stored formats must not change, because nodes of different releases can share a Redis.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 const (

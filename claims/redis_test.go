@@ -13,8 +13,8 @@ import (
 
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/claims/claimstest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // Most of these tests only wait, so more of them can run in parallel than there are CPUs.

@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 func loginPolicy(options string) []byte {

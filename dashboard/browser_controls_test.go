@@ -12,8 +12,8 @@ import (
 
 	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest/browser"
 	"github.com/notifier/notifier/internal/testkit/uitest"
-	"github.com/notifier/notifier/servertest/browser"
 )
 
 // browseFromLosAngeles opens a dashboard's first page, and waits until it has reloaded in the browser's time zone.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest/browser"
 	"github.com/notifier/notifier/internal/testkit/uitest"
-	"github.com/notifier/notifier/servertest/browser"
 )
 
 // startSlowProxy returns the URL of a proxy that delays the response to each form.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/notifier/notifier/servertest/browser"
+	"github.com/notifier/notifier/internal/testkit/servertest/browser"
 )
 
 // browse opens a page. It retries if a reload of the previous page aborts the navigation.

@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest/browser"
 	"github.com/notifier/notifier/internal/testkit/uitest"
-	"github.com/notifier/notifier/servertest/browser"
 )
 
 // see waits for a text, and checks the page on a phone and on a laptop.

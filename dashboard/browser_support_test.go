@@ -6,8 +6,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/notifier/notifier/internal/testkit/servertest/browser"
 	"github.com/notifier/notifier/internal/testkit/uitest"
-	"github.com/notifier/notifier/servertest/browser"
 )
 
 // With a support key, an agent finds, unblocks and resends a bounced customer's receipt, as in docs/guides/support.md.

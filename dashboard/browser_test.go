@@ -20,8 +20,8 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest/browser"
 	"github.com/notifier/notifier/internal/testkit/uitest"
-	"github.com/notifier/notifier/servertest/browser"
 )
 
 // An operator uses every page and action of a real server, behind a proxy with a sub-path.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest/browser"
+	"github.com/notifier/notifier/internal/testkit/servertest/browser"
 )
 
 // An agent reads why webhooks fail, and retries those of a repaired endpoint.

@@ -13,10 +13,10 @@ import (
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/ledger/sqlite"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // Each function in this file produces a delivery with one reason, and returns once the API reports that reason.

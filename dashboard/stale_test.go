@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/dashboard"
+	"github.com/notifier/notifier/internal/testkit/servertest/browser"
 	"github.com/notifier/notifier/internal/testkit/uitest"
-	"github.com/notifier/notifier/servertest/browser"
 )
 
 // A page that cannot refresh shows a warning.

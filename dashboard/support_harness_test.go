@@ -13,8 +13,8 @@ import (
 	"github.com/notifier/notifier/examples"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/policy"
-	"github.com/notifier/notifier/servertest"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/rates"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 func TestMain(m *testing.M) { servertest.Main(m) }

@@ -11,9 +11,9 @@ import (
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/rates"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // redisConf defines the Redis user that nodes use in production.

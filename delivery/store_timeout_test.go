@@ -12,8 +12,8 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // hangingStore is a claim and cap store that stops responding from a chosen call on. Each call then

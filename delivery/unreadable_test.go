@@ -17,9 +17,9 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/testkit/programs"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/ledger/sqlite"
-	"github.com/notifier/notifier/servertest"
 )
 
 const (

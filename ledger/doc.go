@@ -2,7 +2,7 @@
 // database-independent logic that ledger/sqlite and ledger/postgres share: retry
 // limits, rules for operator actions, timelines, search and encodings.
 //
-// Both ledgers pass the conformance suite in ledger/ledgertest. Only Postgres, which
+// Both ledgers pass the conformance suite in internal/testkit/ledgertest. Only Postgres, which
 // several nodes share, implements [Timekeeper] and [Marker].
 //
 // # Transitions

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/rates"
 	"github.com/notifier/notifier/rates/ratestest"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 func TestMain(m *testing.M) { servertest.Main(m) }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 func TestMain(m *testing.M) { servertest.Main(m) }

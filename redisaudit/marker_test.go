@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 func wantIntact(t *testing.T, a *Audit, want bool) {

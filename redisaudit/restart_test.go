@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // startAudit makes a node's first checks, and fills an empty Redis.

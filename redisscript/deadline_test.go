@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // Several calls with short deadlines are enough to detect an unresponsive server, and later its recovery.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 func TestLogin_Set(t *testing.T) {

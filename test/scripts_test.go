@@ -29,7 +29,7 @@ func TestScratch_HidesTheUsersServers(t *testing.T) {
 	} {
 		env = append(env, name+"=production")
 	}
-	out, err := runScript(t, env, "servertest/scratch.sh", "env")
+	out, err := runScript(t, env, "internal/testkit/servertest/scratch.sh", "env")
 	if err != nil || strings.Contains(out, "=production") || !strings.Contains(out, kept) {
 		t.Errorf("got %v and this environment, want only the tests' own settings:\n%s", err, out)
 	}
@@ -49,8 +49,8 @@ func TestScratch_ConcurrentRunsWithoutFlock(t *testing.T) {
 		}
 	}
 	parent := t.TempDir() + "/"
-	const script = `: >"$TMPDIR/file" && TMPDIR=$1 servertest/scratch.sh true && test -e "$TMPDIR/file" && printf %s "$TMPDIR"`
-	dir, err := runScript(t, []string{"PATH=" + bin, "TMPDIR=" + parent}, "servertest/scratch.sh", "bash", "-c", script, "bash", parent)
+	const script = `: >"$TMPDIR/file" && TMPDIR=$1 internal/testkit/servertest/scratch.sh true && test -e "$TMPDIR/file" && printf %s "$TMPDIR"`
+	dir, err := runScript(t, []string{"PATH=" + bin, "TMPDIR=" + parent}, "internal/testkit/servertest/scratch.sh", "bash", "-c", script, "bash", parent)
 	if err != nil || dir != filepath.Clean(dir) {
 		t.Errorf("got %v, %q; want a clean path whose files survive another run", err, dir)
 	}
@@ -64,7 +64,7 @@ func TestScratch_DirectoryRemovedByAnotherRun(t *testing.T) {
 	t.Parallel()
 	const script = `mkdir() { command mkdir "$@" && if [[ $2 = */notifier-scratch-*-1 ]]; then rmdir "$2"; fi; }
 		export -f mkdir
-		servertest/scratch.sh bash -c 'test -d "$TMPDIR"'`
+		internal/testkit/servertest/scratch.sh bash -c 'test -d "$TMPDIR"'`
 	if out, err := runScript(t, []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + t.TempDir()}, "-c", script); err != nil || out != "" {
 		t.Errorf("got %v, %q; want a silent run in another directory", err, out)
 	}

@@ -16,7 +16,7 @@ import (
 
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 func TestMain(m *testing.M) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/notifier/notifier/client/outbox"
 	"github.com/notifier/notifier/internal/relay/relaytest"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // Roles belong to the whole server, so each case creates them in a transaction that it rolls back.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/notifier/notifier/client/outbox"
 	"github.com/notifier/notifier/internal/relay/relaytest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/internal/text/serverurl"
-	"github.com/notifier/notifier/servertest"
 )
 
 func TestPostgres_ApplicationURLsThroughPgBouncer(t *testing.T) {

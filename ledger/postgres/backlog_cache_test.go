@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger/ledgertest"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/ledgertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // While a large queue's count is cached, OldestDue must still follow the queue as it drains.

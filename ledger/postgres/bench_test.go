@@ -15,8 +15,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 // BenchmarkLedger takes deliveries from acceptance to their outcome, and reports the server's CPU time

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 // Default privileges can give other roles access to every new table. roles.sql revokes it for the

@@ -7,7 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/ledger/ledgertest"
+	"github.com/notifier/notifier/internal/testkit/ledgertest"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 

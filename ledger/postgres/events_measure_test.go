@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // TestMeasure_EventPublisher measures the publishing job's two calls for full batches, through a proxy that delays

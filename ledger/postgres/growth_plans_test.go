@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/testkit/growth"
-	"github.com/notifier/notifier/ledger/ledgertest"
+	"github.com/notifier/notifier/internal/testkit/ledgertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 // A statement may examine freeRows, and rowsPerResult more for each row that it changes or returns. One that scans by

@@ -7,8 +7,8 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/growth"
 	"github.com/notifier/notifier/internal/testkit/programs"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 func TestGrowth(t *testing.T) {

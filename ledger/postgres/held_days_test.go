@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
 	"github.com/notifier/notifier/internal/storage/usage"
-	"github.com/notifier/notifier/ledger/ledgertest"
+	"github.com/notifier/notifier/internal/testkit/ledgertest"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // Every write runs at READ COMMITTED, whatever the database's default, the URL and the pooler.

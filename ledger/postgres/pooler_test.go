@@ -7,9 +7,9 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/ledger/ledgertest"
+	"github.com/notifier/notifier/internal/testkit/ledgertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 // ignoreParameters makes PgBouncer ignore the nodes' startup parameters, the usual fix when it rejects them.

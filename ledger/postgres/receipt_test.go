@@ -16,8 +16,8 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 func deliveredEvidence(id notifier.DeliveryID) notifier.Evidence {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 // gapTest is a ledger that writes after its newest mark. Deleting rows and restarting the server stands for a failover

@@ -9,9 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger/ledgertest"
+	"github.com/notifier/notifier/internal/testkit/ledgertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 // A search finds every candidate, although it reads those of distant days in separate statements.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // startSessionPooler returns the URL of a new ledger behind a PgBouncer with the given number of server connections.

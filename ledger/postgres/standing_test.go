@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 func wantStanding(t *testing.T, when string, l *postgres.Ledger, mark string, want ledger.MarkStanding) {

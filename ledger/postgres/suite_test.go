@@ -10,9 +10,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/ledger/ledgertest"
+	"github.com/notifier/notifier/internal/testkit/ledgertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 func TestMain(m *testing.M) { servertest.Main(m) }

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // After a checkpoint, Postgres logs each index page in full when it first changes. Ordered idempotency keys share

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger/ledgertest"
+	"github.com/notifier/notifier/internal/testkit/ledgertest"
 )
 
 func openTestLedger(t *testing.T) *Ledger {

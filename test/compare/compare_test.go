@@ -15,7 +15,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 var runs = flag.Int("compare.runs", 1, "the number of runs, each with new servers")

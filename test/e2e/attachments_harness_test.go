@@ -21,7 +21,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // fileWorld is a node, and an SMTP server that parses attachments with the standard library.

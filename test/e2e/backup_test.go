@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/sqlite"
-	"github.com/notifier/notifier/servertest"
 )
 
 // expectExit runs a command with the configuration in dir, checks its exit code and output, and returns its stdout.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/internal/tools/bench"
-	"github.com/notifier/notifier/servertest"
 )
 
 // A short benchmark run reports every measurement that a long one does.

@@ -15,8 +15,8 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
-	"github.com/notifier/notifier/servertest"
 )
 
 // bulkCounts holds the counts in the response to any bulk action.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 const (

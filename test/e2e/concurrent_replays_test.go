@@ -18,8 +18,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
-	"github.com/notifier/notifier/servertest"
 )
 
 // sendResult is the response to a send, over either protocol.

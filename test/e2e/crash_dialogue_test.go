@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/mailserver"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // dialogueRow is the result of a claim_first email whose node is killed, or frozen past its lease, at one stage of its

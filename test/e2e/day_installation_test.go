@@ -22,8 +22,8 @@ import (
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/examples"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 // Tenants are numbered by falling size. These have a role.

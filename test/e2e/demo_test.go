@@ -23,9 +23,9 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/procstate"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/internal/tools/demo"
 	"github.com/notifier/notifier/internal/tools/initial"
-	"github.com/notifier/notifier/servertest"
 )
 
 // demoRun is a running "notifier demo" with its own TMPDIR.

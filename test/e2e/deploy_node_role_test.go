@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // After pg_upgrade to Postgres 16 or later, the owner may no longer alter the role that it created.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/redisaudit"
-	"github.com/notifier/notifier/servertest"
 )
 
 var deploy = filepath.Join("../..", "deploy")

@@ -18,8 +18,8 @@ import (
 	sdk "github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/relay/relaytest"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
-	"github.com/notifier/notifier/servertest"
 )
 
 const (

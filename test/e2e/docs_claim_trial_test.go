@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // A claim blocks a second worker during a send, and its tombstone does so afterwards. The control sends both emails twice.

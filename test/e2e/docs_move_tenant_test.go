@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 const (

@@ -3,7 +3,7 @@ package e2e
 import (
 	"testing"
 
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 func TestPaste_BackupBeforeUpgrade(t *testing.T) {

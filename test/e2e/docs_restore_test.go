@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // newPostgresDrill returns a drill with a migrated ledger, and its stores.

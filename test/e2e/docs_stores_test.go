@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // runbook follows the manual's procedures in the quick start's directory, with the simulator running.

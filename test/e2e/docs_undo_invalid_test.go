@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // The block removes only the provider's suppressions of one channel and period, and the missed messages can then be redriven.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // drill is three nodes under load, and a Prometheus that scrapes them.

@@ -20,7 +20,7 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/relay/relaytest"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // panelDrill is three nodes and a relay with traffic for every panel, and a Prometheus that scrapes them.

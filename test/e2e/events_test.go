@@ -22,7 +22,7 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 	sdk "github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // eventWebhookYAML returns the YAML for a tenant's "events" setting, which pushes events to url.

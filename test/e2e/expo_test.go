@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // writeExpoInstallation is like writeInstallation, but adds an Expo account, which replaces APNs in the policies.

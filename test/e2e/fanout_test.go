@@ -20,7 +20,7 @@ import (
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // fanoutRun is a cluster of three nodes and a file of recipients, numbered from 1.

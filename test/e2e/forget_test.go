@@ -20,8 +20,8 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
-	"github.com/notifier/notifier/servertest"
 )
 
 // forgotten is a marker string in the recipient, address and content of every message that the test erases.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // Small requests that render to large messages are all stored, after client retries, and the node's memory stays

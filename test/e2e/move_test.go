@@ -18,8 +18,8 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/internal/text/phrase"
-	"github.com/notifier/notifier/servertest"
 )
 
 // move is a SQLite server and the Postgres node that replaces it. Neither is running at first.

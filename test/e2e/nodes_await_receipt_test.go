@@ -15,7 +15,7 @@ import (
 
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // shortReceiptWait is the give_up_after of the type "short". That of "long" outlasts the test, so only a receipt ends its wait.

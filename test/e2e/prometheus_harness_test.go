@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // prometheusServer is the address of a running Prometheus.

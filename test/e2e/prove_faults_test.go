@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 const (

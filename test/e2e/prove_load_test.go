@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/client/outbox"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // provePolicies returns a plain, a routed and a versioned type for each order.

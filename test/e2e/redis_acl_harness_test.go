@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // shippedRedis is a Redis server or sentinel that runs from a configuration file, with the ACL of deploy/redis.conf.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // startStoringReceiver starts a receiver that replays the first response to each idempotency key. It handles new keys

@@ -9,7 +9,7 @@ import (
 
 	"github.com/notifier/notifier/internal/relay/relaytest"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 func TestRelay_ReportsItsVersion(t *testing.T) {

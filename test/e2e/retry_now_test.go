@@ -17,8 +17,8 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
-	"github.com/notifier/notifier/servertest"
 )
 
 // repairEnv is a server that sends webhooks to one customer's endpoint, with hours between retries.

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // Three nodes send a scheduled mailing while the standby lags. The standby is promoted, and the operator resumes after

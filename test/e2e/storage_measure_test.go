@@ -10,7 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // TestMeasureStorage reports the Postgres bytes per sent push notification, for docs/operations/performance.md.

@@ -16,8 +16,8 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/programs"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/internal/tools/initial"
-	"github.com/notifier/notifier/servertest"
 )
 
 // terminal runs the manual's commands in an empty directory, with the binary on the PATH. The ports in the commands

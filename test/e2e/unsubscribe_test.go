@@ -16,8 +16,8 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/internal/tools/initial"
-	"github.com/notifier/notifier/servertest"
 )
 
 // startSimulatorProcess runs "notifier simulate", and returns the addresses and log path that it prints.

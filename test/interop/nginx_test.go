@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 const nginxAPIKey = "ntk_a-key-for-the-test-behind-nginx"

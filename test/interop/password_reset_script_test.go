@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // The example's test script can reuse its database. It rejects an application's database and an unset variable.

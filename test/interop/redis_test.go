@@ -14,9 +14,9 @@ import (
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/rates"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // A node reports a Redis that is too old for frequency caps. It accepts Valkey, which identifies

@@ -22,7 +22,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 const nodeCount = 3

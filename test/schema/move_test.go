@@ -12,9 +12,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier/internal/storage/transfer"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/ledger/sqlite"
-	"github.com/notifier/notifier/servertest"
 )
 
 // movedTo names the Postgres tables of the SQLite tables that have another name there.

@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/engine/clock"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // Deliveries that share a unit get the same due time, even on nodes with different backlogs.

@@ -3,7 +3,7 @@ package coord
 import (
 	"testing"
 
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 func TestMain(m *testing.M) { servertest.Main(m) }

@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // cappedType spends one cap for the messages of a type.

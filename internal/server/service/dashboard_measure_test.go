@@ -27,8 +27,8 @@ import (
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 const (

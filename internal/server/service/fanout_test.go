@@ -8,8 +8,8 @@ import (
 
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 const postFanout = "POST /v1/fanouts"

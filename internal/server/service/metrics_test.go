@@ -16,9 +16,9 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // Every metric that this package registers changes when its event occurs. Package delivery tests the metrics of the

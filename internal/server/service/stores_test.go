@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	pacing "github.com/notifier/notifier/rates"
 	"github.com/notifier/notifier/redisscript"
-	"github.com/notifier/notifier/servertest"
 )
 
 // The store reports each script that Redis denies, with the remedy.

@@ -18,8 +18,8 @@ import (
 
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/usage"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/servertest"
 )
 
 // usageMonth is the period of the generated messages. They belong to 2,000 tenants, and one in 50 has an unknown attempt.

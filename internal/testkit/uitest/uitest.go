@@ -14,7 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest/browser"
+	"github.com/notifier/notifier/internal/testkit/servertest/browser"
 )
 
 const waitTimeout = 30 * time.Second

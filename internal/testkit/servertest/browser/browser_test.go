@@ -8,7 +8,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // writeLauncher writes a shell script that runs in place of the browser, and returns its path.

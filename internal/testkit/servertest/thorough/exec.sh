@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Runs a test binary with the tests that were selected for its package, because "go test -run" applies one pattern to
 # all packages. "go test -exec" starts this script in the package's directory. THOROUGH_SELECTION is the output of
-# "go run ./servertest/thorough".
+# "go run ./internal/testkit/servertest/thorough".
 set -euo pipefail
-root=$(dirname "$0")/../..
+root=$(dirname "$0")/../../../..
 binary=$1
 shift
 

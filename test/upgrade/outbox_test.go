@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/client/outbox"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // TestOutbox checks that the relay and outbox.Insert work with a released outbox table, which

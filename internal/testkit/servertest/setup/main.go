@@ -1,7 +1,7 @@
 // Command setup installs the programs that the tests need, and fails if any is still missing.
 //
-//	go run ./servertest/setup [-optional]
-//	go run ./servertest/setup -report FILE
+//	go run ./internal/testkit/servertest/setup [-optional]
+//	go run ./internal/testkit/servertest/setup -report FILE
 package main
 
 import (

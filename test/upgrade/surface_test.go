@@ -18,8 +18,8 @@ import (
 
 	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/policy"
-	"github.com/notifier/notifier/servertest"
 )
 
 var update = flag.Bool("update", false, "record the current code as the last release")

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/testkit/procstate"
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 // doomed is an environment variable, set to "redis" or "all". It makes the test binary start those servers, print their

@@ -1,7 +1,7 @@
 // Command with runs another command with a temporary Postgres database and Redis, whose URLs it
 // passes in LEDGER and CLAIMS. It removes both when the command exits.
 //
-//	go run ./servertest/with -- sh -c 'notifier bench -ledger "$LEDGER" -claims "$CLAIMS"'
+//	go run ./internal/testkit/servertest/with -- sh -c 'notifier bench -ledger "$LEDGER" -claims "$CLAIMS"'
 //
 // It is meant for benchmarks, so Postgres is durable and tuned for a high write load.
 package main
@@ -15,7 +15,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 func main() {

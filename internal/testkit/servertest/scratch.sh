@@ -3,7 +3,7 @@
 # run is killed, the next run cleans up on Linux. The command does not inherit the variables
 # that select the user's own servers and credentials.
 #
-#	servertest/scratch.sh [-memory] go test ./...
+#	internal/testkit/servertest/scratch.sh [-memory] go test ./...
 #
 # With -memory, the directory is in /dev/shm unless TMPDIR is set, or /dev/shm is too
 # small or forbids executables. Databases keep their production settings, but fsync

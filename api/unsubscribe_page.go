@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/notifier/notifier/internal/unsubscribepage"
+	"github.com/notifier/notifier/internal/text/unsubscribepage"
 )
 
 // unsubscribeView is one state of the unsubscribe page.

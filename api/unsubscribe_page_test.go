@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/unsubscribepage"
+	"github.com/notifier/notifier/internal/text/unsubscribepage"
 )
 
 // openEveryView returns the page in each of its states.

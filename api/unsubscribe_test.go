@@ -10,7 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/unsubscribepage"
+	"github.com/notifier/notifier/internal/text/unsubscribepage"
 )
 
 // fakeUnsubscriber accepts only knownLink.

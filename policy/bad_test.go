@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/internal/testkit/golden"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 	"github.com/notifier/notifier/policy"
-	"github.com/notifier/notifier/strictyaml"
 )
 
 func TestLoad_Bad(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/text/country"
 	"github.com/notifier/notifier/internal/text/phrase"
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 func (c *checker) checkCaps(f *file) {

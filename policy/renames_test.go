@@ -6,8 +6,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/notifier/notifier/internal/text/strictyaml"
 	"github.com/notifier/notifier/policy"
-	"github.com/notifier/notifier/strictyaml"
 )
 
 // loadRenamed loads a policy for each key, with the value as its renamed_from.

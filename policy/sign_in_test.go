@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 	"github.com/notifier/notifier/policy"
-	"github.com/notifier/notifier/strictyaml"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/internal/testkit/golden"
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 	"github.com/notifier/notifier/templates"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 	"github.com/notifier/notifier/internal/text/textfile"
-	"github.com/notifier/notifier/strictyaml"
 )
 
 // SharedFolder holds the layouts and partials that all message types can use, and the wording of the unsubscribe page.

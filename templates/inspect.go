@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/pure"
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/pure"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 // Inspect compares the template with samples of its data, like pure.Template.Inspect. It returns the gaps by file,

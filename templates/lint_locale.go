@@ -8,7 +8,7 @@ import (
 	"golang.org/x/text/language"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 // adviseOnLocales warns about each translation that exists only for its language's main region, such as de-DE. Readers

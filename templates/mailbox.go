@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/pure"
 	"github.com/notifier/notifier/internal/text/spelling"
-	"github.com/notifier/notifier/pure"
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 // replyToField is the only field that can have several addresses.

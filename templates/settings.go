@@ -5,7 +5,7 @@ import (
 
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/text/localize"
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 // A template setting is named after the field that it applies to, plus one of these suffixes, as in html_file.

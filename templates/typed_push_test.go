@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/pure"
+	"github.com/notifier/notifier/internal/text/pure"
 )
 
 // A push field that is a number or a boolean can be optional, and can come from a string or a table cell.

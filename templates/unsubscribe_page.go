@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier/internal/text/textfile"
-	"github.com/notifier/notifier/internal/unsubscribepage"
+	"github.com/notifier/notifier/internal/text/unsubscribepage"
 )
 
 // unsubscribeFile holds a project's wording of the unsubscribe page, in SharedFolder or one of its locale folders.

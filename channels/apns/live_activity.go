@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier/channels/push"
 	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/pushoptions"
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 // activitySuffix follows the bundle ID in the topic of a Live Activity push.

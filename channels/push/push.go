@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/pushoptions"
 	"github.com/notifier/notifier/internal/text/plainjson"
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 // Message is a rendered push notification.

@@ -5,7 +5,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 // checkReport is the result of check, and the output of "check -json".

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 // confineOperators applies the default of tenant_only, which is true outside the tenant default. It changes nothing

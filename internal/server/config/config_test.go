@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 func testEnv(name string) string {

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier/internal/text/keyfile"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 	"github.com/notifier/notifier/internal/text/textfile"
-	"github.com/notifier/notifier/strictyaml"
 )
 
 // maxValueFile is the largest file that a "file:" reference may name.

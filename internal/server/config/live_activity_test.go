@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 func TestLoad_LiveActivity(t *testing.T) {

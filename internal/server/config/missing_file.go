@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/notifier/notifier/internal/text/strictyaml"
 	"github.com/notifier/notifier/internal/text/textfile"
-	"github.com/notifier/notifier/strictyaml"
 )
 
 // missingFileProblem reports a missing configuration file once, instead of a missing account for

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 	"github.com/notifier/notifier/templates"
 )
 

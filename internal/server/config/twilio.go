@@ -2,7 +2,7 @@ package config
 
 import (
 	"github.com/notifier/notifier/channels/sms"
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 // hasOnlyAPIKey reports whether a is a Twilio account without the auth token, which callbacks require.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 // unavailable is a setting whose environment variable or file is missing on this machine.

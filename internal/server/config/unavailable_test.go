@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 // Any string setting can come from a variable, so each must be skipped without causing an error elsewhere.

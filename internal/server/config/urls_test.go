@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 // urlFields lists the fields that hold a URL. file is a configuration with %s for the URL. good is

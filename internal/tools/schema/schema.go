@@ -16,7 +16,7 @@ import (
 	"github.com/invopop/jsonschema"
 
 	"github.com/notifier/notifier/internal/provider/channeltable"
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 // draft7 is the JSON Schema version with the widest editor support.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/invopop/jsonschema"
 
-	"github.com/notifier/notifier/internal/unsubscribepage"
+	"github.com/notifier/notifier/internal/text/unsubscribepage"
 )
 
 // unsubscribeSchema describes a project's wording of the unsubscribe page.

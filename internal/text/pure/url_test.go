@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/pure"
+	"github.com/notifier/notifier/internal/text/pure"
 )
 
 // A value is encoded within a URL, and unchanged in the surrounding text.

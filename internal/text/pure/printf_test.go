@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/pure"
+	"github.com/notifier/notifier/internal/text/pure"
 )
 
 func renderValue(t *testing.T, form pure.Form, template, value string) (string, error) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/pure"
+	"github.com/notifier/notifier/internal/text/pure"
 )
 
 // open returns the host and the resolved path that a browser would request for the link in output.

@@ -3,7 +3,7 @@ package pure_test
 import (
 	"testing"
 
-	"github.com/notifier/notifier/pure"
+	"github.com/notifier/notifier/internal/text/pure"
 )
 
 // A value's encoding is chosen from the whole template when it is parsed. Choosing it from the output at render time

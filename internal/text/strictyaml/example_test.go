@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 func ExampleDecode() {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/notifier/notifier/pure"
+	"github.com/notifier/notifier/internal/text/pure"
 )
 
 func TestRender(t *testing.T) {

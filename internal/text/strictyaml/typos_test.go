@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/notifier/notifier/strictyaml"
+	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
 const colonAdvice = `a value that contains ": " or ends with ":" must be in quotes, such as 'Reminder: your visit'`

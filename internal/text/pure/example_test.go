@@ -3,7 +3,7 @@ package pure_test
 import (
 	"fmt"
 
-	"github.com/notifier/notifier/pure"
+	"github.com/notifier/notifier/internal/text/pure"
 )
 
 func ExampleTemplate_Render() {

@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/text/language"
 
+	"github.com/notifier/notifier/internal/text/strictyaml"
 	"github.com/notifier/notifier/internal/text/textfile"
-	"github.com/notifier/notifier/strictyaml"
 )
 
 // File is a project's own wording for one language.

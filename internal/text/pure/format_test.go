@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/pure"
+	"github.com/notifier/notifier/internal/text/pure"
 )
 
 // renderFor returns the output with ordinary spaces, or the error.
@@ -24,7 +24,7 @@ func renderFor(locale pure.Locale, form pure.Form, text string, data map[string]
 }
 
 func TestFormat_DocumentedExamples(t *testing.T) {
-	page, err := os.ReadFile("../docs/reference/formatting.md")
+	page, err := os.ReadFile("../../../docs/reference/formatting.md")
 	rows := regexp.MustCompile("(?m)^\\| `(.*)` \\| (.*) \\| (.*) \\|").FindAllStringSubmatch(string(page), -1)
 	if len(rows) == 0 {
 		t.Fatalf("no examples found: %v", err)

@@ -3,7 +3,7 @@ package pure_test
 import (
 	"testing"
 
-	"github.com/notifier/notifier/pure"
+	"github.com/notifier/notifier/internal/text/pure"
 )
 
 func TestConditionalComments_Preserved(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/reach"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // action is a way to handle a failed delivery, or a group of them.

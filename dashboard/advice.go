@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // This file chooses the next step for a delivery. Keep it consistent with docs/guides/support.md.

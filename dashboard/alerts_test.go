@@ -12,8 +12,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/internal/storage/waiting"
-	"github.com/notifier/notifier/internal/tally"
 )
 
 func TestOverview_StoppedAccount(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tally"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 func TestPossibilities_AreListedAndExplained(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // This file has what the lists of possible duplicates and losses add to an ordinary search.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tally"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 func TestOverview_RejectedRequests(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/tally"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // figures are sums of tallies. docs/operations/dashboard.md defines them.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/storage/action"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 type twinActionKind string

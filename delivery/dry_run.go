@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // DryRun validates and renders a request like e.Accept, but stores and sends nothing. It returns

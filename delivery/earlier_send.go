@@ -6,7 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // stopIfAlreadySent checks, before a send_first retry, whether an earlier attempt with an unknown

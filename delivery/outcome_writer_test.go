@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/batch"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/batch"
 )
 
 // A failed outcome write is retried for the whole of a ledger outage. It is abandoned at its deadline only if other

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/notifier/notifier/internal/engine/batch"
+	"github.com/notifier/notifier/internal/storage/batch"
 )
 
 // An account at its limit on unused permits delays new notifications only while it is still sending.

@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/reconcile"
-	"github.com/notifier/notifier/internal/tally"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // The dashboard's counts agree with reconciliation after any mix of outcomes, early and late

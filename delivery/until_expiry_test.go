@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/risk"
-	"github.com/notifier/notifier/internal/tally"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // unlimitedAlert sets no retry limits.

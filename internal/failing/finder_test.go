@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tally"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 func TestFind(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // These causes appear only in reconciliation reports, never in the ledger.

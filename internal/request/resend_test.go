@@ -8,7 +8,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // sentOriginal returns a sent email with a Cc list, a file, and the quiet hours of Tokyo.

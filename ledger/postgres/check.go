@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // invariant pairs a description of a violation with the query that counts such violations.

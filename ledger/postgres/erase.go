@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/skew"
-	"github.com/notifier/notifier/ledger"
 )
 
 const (

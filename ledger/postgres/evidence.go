@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/job"
+	"github.com/notifier/notifier/internal/storage/job"
 )
 
 // evidenceConnections is the number of connections that AddEvidence may take from sending. Only one of them ever

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/skew"
-	"github.com/notifier/notifier/ledger"
 )
 
 // HasFutureIDs reports whether the newest notification ID is ahead of the ledger's clock.

@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/internal/storage/flow"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // epoch is the placeholder timestamp in new IDs. The database replaces it on insert.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/ledger"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/notifier/notifier/internal/engine/job"
+	"github.com/notifier/notifier/internal/storage/job"
 )
 
 func TestPartitionJob_RetriesABusyTable(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/notifier/notifier/internal/engine/job"
+	"github.com/notifier/notifier/internal/storage/job"
 )
 
 // pool is a connection pool whose transactions use READ COMMITTED, whatever the database's default. It runs statements

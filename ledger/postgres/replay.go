@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // keyInUseSQL is true if the idempotency key in row i has an unfinished delivery. LIMIT keeps the planner from turning

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/park"
-	"github.com/notifier/notifier/ledger"
 )
 
 // lockSQL locks queue rows by their key.

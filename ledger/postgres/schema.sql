@@ -375,7 +375,7 @@ CREATE TABLE retention_cursor (
 );
 
 -- Notifications that were still in use when retention visited them. They are visited again one retention period after
--- since. The table also schedules the erasure of short-lived secrets: see ledger/secrets.go.
+-- since. The table also schedules the erasure of short-lived secrets: see internal/storage/ledger/secrets.go.
 CREATE TABLE retention_deferred (
   since timestamptz NOT NULL,
   nid uuid NOT NULL,                     -- the notification's ID

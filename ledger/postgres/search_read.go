@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
-	"github.com/notifier/notifier/ledger"
 )
 
 // Read loads the candidates that match the search's notification-level filters.

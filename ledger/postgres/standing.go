@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // A mark's token records the transaction that wrote it, which is also the xmin of the mark's row. A dump or logical

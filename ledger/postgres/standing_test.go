@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/ledger"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 

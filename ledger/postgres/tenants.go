@@ -10,8 +10,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/addressee"
-	"github.com/notifier/notifier/internal/tally"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // ListTenants returns the tenants that have notifications (see HasTenant) or active suppressions.

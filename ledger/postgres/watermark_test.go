@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Only a lookback finds an accept that committed late, so one stall must not postpone the next lookback.

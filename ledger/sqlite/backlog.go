@@ -11,7 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/flow"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // waitReason is SQL for the reason why a queued delivery is waiting at the time ?. A delivery that was waiting only for

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // invariant pairs the description of a violation (wrong) with a query that counts its occurrences (count).

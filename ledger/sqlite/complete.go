@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
-	"github.com/notifier/notifier/ledger"
 )
 
 // Complete removes deliveries from the queue and records their final outcomes (transition T6 in package ledger). A

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // directoryBuffer buffers the newest segment (ledger.Stretch) of the directory, the search index of recipients and

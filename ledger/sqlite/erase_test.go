@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/ledger"
 )
 
 // acceptAndMarkSent accepts intents and ends them as sent, with the address in the provider's response.

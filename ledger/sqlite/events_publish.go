@@ -6,7 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/feed"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // RegisterFeeds starts or continues the event feeds of tenants. Changes are captured from the

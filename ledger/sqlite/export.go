@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/transfer"
-	"github.com/notifier/notifier/ledger"
 )
 
 // movedVersion is added to the schema version of a ledger that was moved to Postgres. A release that cannot move

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // exportedTable describes the rows for the Postgres table to. They have every column of the SQLite table from, by

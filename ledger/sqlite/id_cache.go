@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/internal/storage/flow"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // idCache caches the lookup tables lane and terms in both directions. Their rows are few, and every

@@ -7,7 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/corrupt"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences (transition

@@ -8,7 +8,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 const hourMicros = 3600 * 1_000_000

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // queueRow is a queue row, with the columns needed to end or requeue it.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/job"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/job"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // These limit how many notifications a retention job visits per commit, separately for first visits and revisits.

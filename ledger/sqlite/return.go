@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/park"
-	"github.com/notifier/notifier/ledger"
 )
 
 // Return requeues leased deliveries and, if Unsent is set, those with a permit (transitions T7 and T7' in package

@@ -313,7 +313,7 @@ CREATE TABLE retention_cursor (
 ) WITHOUT ROWID;
 
 -- Notifications that were still in use when retention visited them. They are visited again one retention period after
--- since. The table also schedules the erasure of short-lived secrets: see ledger/secrets.go.
+-- since. The table also schedules the erasure of short-lived secrets: see internal/storage/ledger/secrets.go.
 CREATE TABLE retention_deferred (
   job TEXT NOT NULL,                     -- 'content', 'records' or 'secrets'
   since INTEGER NOT NULL,

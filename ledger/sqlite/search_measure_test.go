@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
-	"github.com/notifier/notifier/ledger"
 )
 
 // searchFill inserts the data that ledgertest.Filled describes, spread over the last twelve hours,

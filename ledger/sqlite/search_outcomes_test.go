@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestWindowStart_LimitsTheRows(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
-	"github.com/notifier/notifier/ledger"
 )
 
 // Read loads the candidates that match the search's notification-level filters.

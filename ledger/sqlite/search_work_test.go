@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
-	"github.com/notifier/notifier/ledger"
 )
 
 // The search index names only milliseconds. A search scans each of them once, and looks up only its candidates.

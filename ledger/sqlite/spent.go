@@ -8,7 +8,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/corrupt"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Spent calls yield for each send that counts against a frequency cap since the given time: an attempt that may have

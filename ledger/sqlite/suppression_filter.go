@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/text/spelling"
-	"github.com/notifier/notifier/ledger"
 )
 
 // suppressionFilter is a bitmap of the hashes of suppressed recipients and addresses, which saves the

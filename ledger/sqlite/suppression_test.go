@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Earlier releases stored a token's suppression without normalizing its case. It still matches either case.

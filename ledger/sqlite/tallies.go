@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // tallyRetryWindow is how long a process's last batch number is kept to detect retries.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // A ledger whose schema predates the per-minute counts (tallies) starts counting after migration, and still lists its

@@ -5,7 +5,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/attachment"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // smallContent is the stored size up to which Transcripts reads content along with its delivery. Larger content is read

@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/internal/storage/flow"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Unsettled returns up to limit deliveries with UnknownLookup that ended unknown at or

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/usage"
-	"github.com/notifier/notifier/ledger"
 )
 
 // UsagePageEnd returns the end of the page of a usage report that starts at from.

@@ -18,8 +18,8 @@ import (
 	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
-	"github.com/notifier/notifier/ledger"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/ledger/sqlite"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 func expiredSignInError(shortLived bool) error {

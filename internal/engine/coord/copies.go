@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // All copies of a ledger use the same Redis keys, so that a restored backup finds its tombstones. If two copies run at

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/engine/enginetest"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestDecideStep(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Shared makes a single-process ledger a [store.Shared] that has the local clock, loses no commits and sees no other

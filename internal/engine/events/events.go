@@ -16,9 +16,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/feed"
+	"github.com/notifier/notifier/internal/storage/job"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/batch"
-	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/batch"
+	"github.com/notifier/notifier/internal/storage/job"
 )
 
 // maxSingleCalls limits a node's concurrent ledger calls that serve only one receipt, such as storing a suppression.

@@ -14,10 +14,10 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/enginetest"
-	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
+	"github.com/notifier/notifier/internal/storage/job"
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/provider/rotation"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // An at-least-once delivery without retry limits fails only when it expires, which is too late for alarms. The usual limits

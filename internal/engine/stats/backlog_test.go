@@ -11,7 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
-	"github.com/notifier/notifier/internal/engine/job"
+	"github.com/notifier/notifier/internal/storage/job"
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // A recipient's choice at a provider is stored in two forms.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // This file applies a suppression to every name of a renamed type. A stored suppression keeps the name that it was created

@@ -12,8 +12,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
-	"github.com/notifier/notifier/ledger"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/ledger/sqlite"
 )

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/internal/engine/job"
 	"github.com/notifier/notifier/internal/status"
+	"github.com/notifier/notifier/internal/storage/job"
 )
 
 // statusTimeout limits one status check, which can consist of several queries.

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // PredictRedrive returns the error that r would get once delivery i of n is resolved as not sent. A dry run stores no

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // Senders is the result of searching all tenants for an address. It can include false matches.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // index is a ledger whose notifications are all in the search index. Its segments are oldest first.

@@ -2,7 +2,7 @@ package feed
 
 import (
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // maxResendChain limits how many resends of resends are followed to find an event's original key.

@@ -8,7 +8,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // CandidatesSQL returns the clauses of a ledger.Looker's ScanWindow query that follow its columns, in both ledgers' dialects. The

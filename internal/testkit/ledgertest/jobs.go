@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/notifier/notifier/internal/engine/job"
+	"github.com/notifier/notifier/internal/storage/job"
 )
 
 // RunJobs runs one batch of each job in turn, whether or not it is due, and stops at the first error.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/reach"
-	"github.com/notifier/notifier/internal/tally"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/reach"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 var optOutRows = []row{

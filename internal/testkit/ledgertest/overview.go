@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func (w *world) wantUnresolvedGroups(want ...notifier.ToSettle) {

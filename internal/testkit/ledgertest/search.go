@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func (w *world) searchPage(s notifier.Search) notifier.Page {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // The search index names only milliseconds, and the suite's clock stands still during a batch.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Filled is a ledger populated for search benchmarks, with consecutive notifications

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func newTally(at time.Time, s notifier.State, r notifier.Reason, n int64) notifier.Tally {

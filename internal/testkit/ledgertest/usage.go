@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/usage"
-	"github.com/notifier/notifier/ledger"
 )
 
 // wantUsage checks the report for q with the smallest and a large page size.

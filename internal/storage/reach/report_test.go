@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 func TestPossibilities(t *testing.T) {

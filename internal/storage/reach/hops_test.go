@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // A message that arrived on another hop has reached the recipient. One that arrived on another device of the same hop

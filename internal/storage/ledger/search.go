@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 	"github.com/notifier/notifier/internal/storage/skew"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/notifier/notifier/internal/deadclient"
+	"github.com/notifier/notifier/internal/storage/deadclient"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 

@@ -30,7 +30,7 @@ func parseTransitions(t *testing.T, file string, row *regexp.Regexp) (all []tran
 func TestTransitions_MatchDocs(t *testing.T) {
 	t.Parallel()
 	got := parseTransitions(t, "doc.go", regexp.MustCompile(`(?m)^//\t(T[0-9]+'?) +(\w+) +(.+?)  `))
-	want := parseTransitions(t, "../ARCHITECTURE.md", regexp.MustCompile(`(?m)^\| \*\*(T[0-9]+'?)\*\* (\w+) \| (.+?) \|`))
+	want := parseTransitions(t, "../../../ARCHITECTURE.md", regexp.MustCompile(`(?m)^\| \*\*(T[0-9]+'?)\*\* (\w+) \| (.+?) \|`))
 	if len(want) == 0 || !slices.Equal(got, want) {
 		t.Errorf("the package comment has\n%q\nbut ARCHITECTURE.md has\n%q", got, want)
 	}

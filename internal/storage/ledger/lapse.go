@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // Next returns a delivery's state after an attempt that did not finish it. The delivery

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // awaitingHop returns a first hop with await_receipt, and with receipts of the given states, oldest first.

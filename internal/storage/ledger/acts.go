@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // SettleAfter is how long an operator must wait before resolving an unknown outcome,

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/reach"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // These values are stored with a delivery's outcome to record which ledger operation

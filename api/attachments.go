@@ -2,9 +2,9 @@ package api
 
 import (
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
-	"github.com/notifier/notifier/internal/request"
 )
 
 // checkSizeWithoutAttachments limits the size of a request body, excluding its attachments. It runs before decoding,

@@ -3,9 +3,9 @@ package api
 import (
 	"net/http"
 
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
-	"github.com/notifier/notifier/internal/request"
 )
 
 // postErasure serves POST /v1/erasures. The recipient is in the body to keep it out of access logs.

@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/request"
 )
 
 const exportPath = "/v1/export?since=2026-12-01T00:00:00Z"

@@ -18,8 +18,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/status"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/policy"
 )

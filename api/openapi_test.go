@@ -18,9 +18,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/peers"
-	"github.com/notifier/notifier/internal/request"
 )
 
 // fetchOpenAPI fetches openapi.json without credentials from a server that has API keys.

@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/request"
 )
 
 func TestPost_Accepted(t *testing.T) {

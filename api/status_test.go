@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/status"
 )
 
 type fakeMonitor struct {

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/status"
 )
 
 func TestDescribeDeliveryEffects_BesideAnUnknownOutcome(t *testing.T) {

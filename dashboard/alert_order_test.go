@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/status"
 	"github.com/notifier/notifier/policy"
 )
 

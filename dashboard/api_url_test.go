@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/dashboard"
-	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/engine/request"
 )
 
 type withPublicURL struct {

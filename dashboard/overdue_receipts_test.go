@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/status"
 )
 
 func TestOverview_OverdueReceipts(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
-	requests "github.com/notifier/notifier/internal/request"
+	requests "github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/policy"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/status"
 	"github.com/notifier/notifier/internal/storage/waiting"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/rates"
+	"github.com/notifier/notifier/internal/engine/rates"
 )
 
 // providerPair is the providers of the accounts email.main and email.backup, with one log. main fails over to backup.

@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/rates"
+	"github.com/notifier/notifier/internal/engine/rates"
 )
 
 var featuresSeed = flag.Uint64("features.seed", 1, "seed of TestFeatures_Random and TestLatePermit_Random")

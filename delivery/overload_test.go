@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/engine/request"
 )
 
 // gatedLedger makes each commit of the type "nudge" wait for a value from gate.

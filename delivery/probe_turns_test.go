@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/status"
+	"github.com/notifier/notifier/internal/engine/status"
 )
 
 // alwaysFails is more failures than any message has attempts.

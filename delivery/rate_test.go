@@ -10,9 +10,9 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/rates"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/rates"
 	"github.com/notifier/notifier/redisscript"
 )
 

@@ -19,10 +19,10 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/rates"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/ledger/sqlite"
 	"github.com/notifier/notifier/policy"
-	"github.com/notifier/notifier/rates"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/engine/stats"
-	"github.com/notifier/notifier/internal/request"
 )
 
 // Resend stores a copy of an email or SMS as a new notification. Like Accept, it is idempotent per key. A dry run returns

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/internal/status"
+	"github.com/notifier/notifier/internal/engine/status"
 )
 
 // watchedSite is an engine with one push account that has the default limits. It is also that account's provider.

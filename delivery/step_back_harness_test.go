@@ -14,10 +14,10 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/rates"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/sqlite"
-	"github.com/notifier/notifier/rates"
 )
 
 // fleet is several engines on one ledger, in virtual time. Each has its own connection to the email provider.

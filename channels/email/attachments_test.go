@@ -17,7 +17,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
-	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/engine/request"
 )
 
 // buildAndCheckEmail builds an email twice, checks its size and lines, and parses it.

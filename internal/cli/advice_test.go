@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/testkit"
 )
 

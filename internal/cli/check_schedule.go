@@ -7,7 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/policy"

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/engine/request"
 )
 
 func TestExport_PrintsWhatWasSent(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
-	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/failing"
+	"github.com/notifier/notifier/internal/engine/failing"
 	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/policy"

@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/redisaudit"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/redisaudit"
 )
 
 var deploy = filepath.Join("../..", "deploy")

@@ -12,7 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/status"
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )

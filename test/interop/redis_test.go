@@ -13,9 +13,9 @@ import (
 
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/claims"
+	"github.com/notifier/notifier/internal/engine/rates"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/rates"
 	"github.com/notifier/notifier/redisscript"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/failing"
+	"github.com/notifier/notifier/internal/engine/failing"
 	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/ledger/sqlite"

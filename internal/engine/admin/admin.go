@@ -14,9 +14,9 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/pause"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/request"
 )
 
 // Service answers queries and performs operator actions. It is safe for concurrent use.

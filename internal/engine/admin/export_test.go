@@ -15,8 +15,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/ledger/sqlite"
 	"github.com/notifier/notifier/policy"

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/storage/action"
 	"github.com/notifier/notifier/internal/storage/reach"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/caps"
-	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/engine/request"
 )
 
 // CapUsage returns the current count of each frequency cap that matches q. It returns an error if

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/engine/request"
 )
 
 // This file keeps a STOP in effect after its source is retired: no account has its name or its number any longer.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/notifier/notifier/internal/status"
+	"github.com/notifier/notifier/internal/engine/status"
 )
 
 // statusTimeout limits the wait for a node's first status check.

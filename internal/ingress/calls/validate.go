@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 

@@ -9,9 +9,9 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
 	"github.com/notifier/notifier/internal/provider/channeltable"
-	"github.com/notifier/notifier/internal/request"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/internal/status"
+	"github.com/notifier/notifier/internal/engine/status"
 )
 
 // health combines the engine's readiness with the state of the last reload, the certificate and the log.

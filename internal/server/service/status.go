@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/internal/status"
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/storage/job"
 )
 

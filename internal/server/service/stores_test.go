@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	pacing "github.com/notifier/notifier/internal/engine/rates"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	pacing "github.com/notifier/notifier/rates"
 	"github.com/notifier/notifier/redisscript"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/notifier/notifier/rates"
+	"github.com/notifier/notifier/internal/engine/rates"
 )
 
 // Rates is the interface that a store must implement.

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/failing"
+	"github.com/notifier/notifier/internal/engine/failing"
 	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/policy"
 )

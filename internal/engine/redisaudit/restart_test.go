@@ -142,7 +142,7 @@ func TestRestarted_EachShard(t *testing.T) {
 func TestIdleNode_Commands(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewRedis(t)
-	a := startAudit(t, server.AsNode(t, "../deploy/redis.conf"))
+	a := startAudit(t, server.AsNode(t, "../../../deploy/redis.conf"))
 	mark := ""
 	check := func() {
 		wantIntact(t, a, true)

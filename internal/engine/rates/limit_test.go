@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/notifier/notifier/internal/engine/rates"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/rates"
 )
 
 // admitUntilFull returns the number of requests admitted in one burst, and the delay before the next.

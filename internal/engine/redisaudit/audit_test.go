@@ -114,8 +114,10 @@ func TestAudit_ServerAway(t *testing.T) {
 func TestAudit_AsANode(t *testing.T) {
 	t.Parallel()
 	for name, open := range map[string]func(*testing.T) string{
-		"standalone": func(t *testing.T) string { return servertest.NewRedis(t).AsNode(t, "../deploy/redis.conf") },
-		"cluster":    func(t *testing.T) string { return servertest.SharedRedisCluster(t).AsNode(t, "../deploy/redis.conf") },
+		"standalone": func(t *testing.T) string { return servertest.NewRedis(t).AsNode(t, "../../../deploy/redis.conf") },
+		"cluster": func(t *testing.T) string {
+			return servertest.SharedRedisCluster(t).AsNode(t, "../../../deploy/redis.conf")
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

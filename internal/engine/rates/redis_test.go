@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier/internal/engine/rates"
+	"github.com/notifier/notifier/internal/engine/rates/ratestest"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/rates"
-	"github.com/notifier/notifier/rates/ratestest"
 	"github.com/notifier/notifier/redisscript"
 )
 
@@ -45,7 +45,7 @@ func runSuite(t *testing.T, url string) {
 }
 
 // conf defines the production ACL user, which the suite runs as.
-const conf = "../deploy/redis.conf"
+const conf = "../../../deploy/redis.conf"
 
 func TestRedis(t *testing.T) {
 	t.Parallel()

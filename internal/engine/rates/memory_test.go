@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/notifier/notifier/rates"
-	"github.com/notifier/notifier/rates/ratestest"
+	"github.com/notifier/notifier/internal/engine/rates"
+	"github.com/notifier/notifier/internal/engine/rates/ratestest"
 )
 
 func TestMemory(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 // Every degraded component in the runbook has an explanation.
 func TestDegradations_Complete(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/on-call.md")
+	page, err := os.ReadFile("../../../docs/on-call.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +36,7 @@ func TestExplain_LedgerRewound(t *testing.T) {
 			t.Errorf("got %q, want it to contain %q", fix, want)
 		}
 	}
-	runbook, err := os.ReadFile("../../docs/operations/restore.md")
+	runbook, err := os.ReadFile("../../../docs/operations/restore.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/policy"
 )
 

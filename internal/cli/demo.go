@@ -9,7 +9,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/notifier/notifier/internal/staged"
+	"github.com/notifier/notifier/internal/ingress/dashboard/staged"
 	"github.com/notifier/notifier/internal/tools/demo"
 	"github.com/notifier/notifier/internal/tools/initial"
 	"github.com/notifier/notifier/internal/tools/stage"

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/ingress/api"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/ledger/sqlite"
 	"github.com/notifier/notifier/policy"

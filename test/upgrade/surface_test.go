@@ -16,8 +16,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/ingress/api"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/policy"
 )

@@ -23,9 +23,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/ledger/postgres"

@@ -15,8 +15,8 @@ import (
 	"github.com/sideshow/apns2/token"
 	"golang.org/x/net/http2"
 
-	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/channels/apns"
+	"github.com/notifier/notifier/internal/ingress/api"
 )
 
 // baseline is a stateless proxy that forwards each request to APNs and waits for the result before responding. It

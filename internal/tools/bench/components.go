@@ -32,7 +32,7 @@ var parts = []struct {
 	name string
 	of   []string
 }{
-	{partAPI, []string{module + "api", module + "internal/ingress/calls", module + "internal/engine/request", module + "internal/ingress/strictjson"}},
+	{partAPI, []string{module + "internal/ingress/api", module + "internal/ingress/calls", module + "internal/engine/request", module + "internal/ingress/strictjson"}},
 	{partEngine, []string{module + "delivery", module + "internal/engine", module + "claims", module + "caps"}},
 	{partLedger, []string{module + "ledger", "github.com/jackc/pgx"}},
 	{partRedis, []string{module + "redisscript", "github.com/redis/go-redis"}},

@@ -56,7 +56,7 @@ func TestBrowser_Scenarios(t *testing.T) {
 // checkAccessibility fails on horizontal overflow and on any axe violation.
 func checkAccessibility(t *testing.T, ctx context.Context) {
 	t.Helper()
-	axe, err := os.ReadFile("../../../dashboard/testdata/axe-core-4.14.1/axe.min.js")
+	axe, err := os.ReadFile("../../../internal/ingress/dashboard/testdata/axe-core-4.14.1/axe.min.js")
 	if err != nil {
 		t.Fatal(err)
 	}

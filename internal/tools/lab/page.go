@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/notifier/notifier/dashboard"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 )
 
 //go:embed pages assets

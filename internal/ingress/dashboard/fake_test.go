@@ -13,7 +13,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/examples"
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/engine/events"
@@ -21,6 +20,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/storage/waiting"
 	"github.com/notifier/notifier/policy"

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/notifier/notifier/dashboard"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/testkit/servertest/browser"
 	"github.com/notifier/notifier/internal/testkit/uitest"
 )

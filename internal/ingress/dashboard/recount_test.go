@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/engine/admin"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 )
 
 // slowCount takes 400 ms to count the deliveries that need attention.

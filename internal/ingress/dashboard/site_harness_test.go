@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/net/html"
 
-	"github.com/notifier/notifier/dashboard"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 )
 
 // site is a dashboard client that behaves like a browser without JavaScript.

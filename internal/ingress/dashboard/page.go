@@ -16,7 +16,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/staged"
+	"github.com/notifier/notifier/internal/ingress/dashboard/staged"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 

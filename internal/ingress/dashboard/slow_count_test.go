@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/engine/admin"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 )
 
 // slowSearch finds seven unknown deliveries after a delay, or fails with err.

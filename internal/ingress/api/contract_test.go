@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	spec "github.com/notifier/notifier/api"
 	"maps"
 	"mime"
 	"net/http"
@@ -37,7 +38,7 @@ type contract struct {
 // loadContract parses openapi.json once for all tests.
 var loadContract = sync.OnceValue(func() *contract {
 	var doc map[string]any
-	if err := json.Unmarshal(openAPIDocument, &doc); err != nil {
+	if err := json.Unmarshal(spec.OpenAPI, &doc); err != nil {
 		panic(err)
 	}
 	adaptSchemas(doc)

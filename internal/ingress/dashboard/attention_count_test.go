@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/engine/admin"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 )
 
 // fixedSearchResult returns a fixed result for each search.

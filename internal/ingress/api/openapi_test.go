@@ -216,7 +216,7 @@ func TestOpenAPI_Scopes(t *testing.T) {
 func TestOpenAPI_ExamplesOfTheManual(t *testing.T) {
 	t.Parallel()
 	var page []byte
-	for _, name := range []string{"../docs/reference/api.md", "../docs/reference/errors.md"} {
+	for _, name := range []string{"../../../docs/reference/api.md", "../../../docs/reference/errors.md"} {
 		text, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)

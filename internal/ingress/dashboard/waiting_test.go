@@ -13,8 +13,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/storage/waiting"
 	"github.com/notifier/notifier/internal/testkit"
 )

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/dashboard"
-	"github.com/notifier/notifier/internal/staged"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
+	"github.com/notifier/notifier/internal/ingress/dashboard/staged"
 )
 
 // Only the demo's pages report that their failures are staged, and they link to the lab only if there is one.

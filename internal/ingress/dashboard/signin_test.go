@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 )
 
 // newAPIKey is an API key whose secret is its name.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 )
 
 func TestNotification_UnusualSummaries(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 )
 
 // configWithKey returns a server with an API key of the default tenant, and the other tenant acme.

@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/engine/request"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 )
 
 type withPublicURL struct {

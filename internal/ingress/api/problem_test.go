@@ -41,7 +41,7 @@ var documentedCodes = map[notifier.Code]struct {
 
 func TestStatusOf_EveryCode(t *testing.T) {
 	t.Parallel()
-	file, err := parser.ParseFile(token.NewFileSet(), "../error.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "../../../error.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

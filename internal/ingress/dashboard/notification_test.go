@@ -12,8 +12,8 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/internal/engine/admin"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
 )

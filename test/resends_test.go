@@ -173,7 +173,7 @@ func TestResends_Source(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if name == "servertest" {
+		if name == "internal/testkit/servertest" {
 			return fs.SkipDir // its Redis client only inspects test servers
 		}
 		if entry.IsDir() {

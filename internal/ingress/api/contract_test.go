@@ -4,7 +4,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	spec "github.com/notifier/notifier/api"
 	"maps"
 	"mime"
 	"net/http"
@@ -21,6 +20,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/notifier/notifier"
+	spec "github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/testkit/parallel"
 	"github.com/notifier/notifier/internal/text/halfemoji"

@@ -16,16 +16,16 @@ func TestPartsOf(t *testing.T) {
 		stack []string // the innermost function first
 		want  string
 	}{
-		{1, []string{"encoding/json.Marshal", module + "api.write", "net/http.(*conn).serve"}, partAPI},
+		{1, []string{"encoding/json.Marshal", module + "internal/ingress/api.write", "net/http.(*conn).serve"}, partAPI},
 		{2, []string{"syscall.Syscall", "net/http.(*conn).serve"}, partAPI},
-		{4, []string{"runtime.mapaccess1", module + "delivery.(*Engine).Accept", module + "api.accept", "net/http.(*conn).serve"}, partEngine},
+		{4, []string{"runtime.mapaccess1", module + "delivery.(*Engine).Accept", module + "internal/ingress/api.accept", "net/http.(*conn).serve"}, partEngine},
 		{8, []string{"modernc.org/sqlite/lib.Xsqlite3_step", module + "ledger/sqlite.(*conn).exec", module + "delivery.(*batcher[go.shape.*uint8]).flush"}, partLedger},
 		{16, []string{"internal/poll.(*FD).Write", "crypto/tls.(*Conn).Write", "golang.org/x/net/http2.(*ClientConn).roundTrip", "net/http.(*Client).do", module + "channels/apns.(*Sender).Send"}, partPush},
-		{32, []string{"runtime.gcAssistAlloc", "runtime.mallocgc", module + "api.decode"}, partGarbage},
+		{32, []string{"runtime.gcAssistAlloc", "runtime.mallocgc", module + "internal/ingress/api.decode"}, partGarbage},
 		{64, []string{"runtime.futex", "runtime.schedule", "runtime.mcall"}, partScheduler},
 		{128, []string{"runtime.copystack", "runtime.newstack", module + "delivery.(*work).run"}, partScheduler},
 		{256, []string{"main.main"}, partRest},
-		{512, []string{module + "apiclient.Call"}, partRest}, // shares a prefix with package api
+		{512, []string{module + "internal/ingress/apiclient.Call"}, partRest}, // shares a prefix with package api
 		{1024, []string{"github.com/redis/go-redis/v9.(*Client).process", module + "claims.(*Redis).Acquire"}, partRedis},
 	} {
 		s := &profile.Sample{Value: []int64{c.times}}

@@ -1,0 +1,27 @@
+package e2e
+
+import "testing"
+
+func TestPasteGuides_StopsAtFailure(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	wantPastesStop(t, map[string][]pasteFailure{
+		"guides/events.md": {
+			{name: "no openssl", block: "events.secret", prelude: brokenCommand("openssl"), message: "openssl failed"},
+		},
+		"guides/identity-servers.md": {
+			{name: "no database URL", block: "hook.sql", prelude: "cp() { :; }; notifier() { :; }; EXAMPLE=a", message: "DATABASE_URL"},
+		},
+	})
+}
+
+func TestPasteGuides_Twice(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	wantPastesRepeatable(t, map[string]repeatedPaste{
+		"event feed": {page: "guides/events.md", block: "tenants:", prelude: noServers},
+		"allowlist":  {page: "guides/staging.md", block: "only:", prelude: noServers},
+		"Supabase":   {page: "guides/identity-servers.md", block: "supabase/", prelude: noServers + "EXAMPLE=$EXAMPLES/identity-servers DATABASE_URL=a"},
+		"Laravel":    {page: "guides/identity-servers.md", block: "laravel/", prelude: noServers + "EXAMPLE=$EXAMPLES/identity-servers"},
+	})
+}

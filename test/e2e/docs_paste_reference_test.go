@@ -1,0 +1,21 @@
+package e2e
+
+import "testing"
+
+func TestPasteReference_StopsAtFailure(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	wantPastesStop(t, map[string][]pasteFailure{
+		"reference/authentication.md": {
+			{name: "failed reload", block: "systemctl reload", prelude: brokenCommand("systemctl") + "notifier() { :; }", message: "systemctl failed"},
+		},
+	})
+}
+
+func TestPasteReference_Twice(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	wantPastesRepeatable(t, map[string]repeatedPaste{
+		"attachments": {page: "reference/email.md", block: "attachments:", prelude: noServers},
+	})
+}

@@ -2,8 +2,13 @@
 # Shows that a claim in Redis stops a second worker while a send is in flight, and that its tombstone
 # does so after the send. Run it after "Try three nodes locally" in docs/operations/nodes.md.
 #
-# It creates three databases and a few Redis keys, and leaves them. It deletes only its own
-# temporary files, and stops only the nodes that it started.
+# The mail server delivers two emails, but never confirms one, so that send stays in flight. The trial
+# repeats both requests on a second node, whose copy of the ledger has lost them, as after a failover.
+# The control is a third node with another such copy, and a Redis database without the claims.
+#
+# It needs psql and curl. It creates a few Redis keys and the databases trial, trial_restored and
+# trial_control, which you must drop before another run. It deletes only its own temporary files, and
+# stops only the nodes that it started.
 set -eu
 
 postgres=postgres://postgres@localhost

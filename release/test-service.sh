@@ -47,7 +47,6 @@ typed Package 1
 within 60 ready
 systemctl is-enabled notifier
 typed Package 2
-typed Package 3
 within 60 ready
 test -s /var/lib/notifier/notifier.db
 for secret in "$config" /etc/notifier/webhook.secret /var/lib/notifier/notifier.db; do
@@ -159,5 +158,10 @@ rm -r /var/lib/notifier
 typed Archive 1
 typed Archive 2
 within 60 ready
-typed 'Shell completion and manual' 1
+for shell in bash fish zsh; do
+	notifier completion "$shell" >/tmp/completion
+	test -s /tmp/completion
+done
+notifier manual >/tmp/notifier.1
+test -s /tmp/notifier.1
 echo 'all passed'

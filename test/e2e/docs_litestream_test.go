@@ -37,7 +37,7 @@ func TestBackupPage_Litestream(t *testing.T) {
 		r.stopNode()
 
 		r.run("rm notifier.db")
-		r.paste(`REPLICA_URL="$REPLICA_URL/misspelled" sh start.sh`).wantFailure("", "no matching backup")
+		r.paste(`REPLICA_URL="$REPLICA_URL/misspelled" sh "$DEPLOY/start-litestream.sh"`).wantFailure("", "no matching backup")
 		r.run("test ! -e notifier.db")
 		start(1)
 		r.wantOutput("notifier status -key "+name, "(erased)")

@@ -76,9 +76,9 @@ func TestMaintenancePage(t *testing.T) {
 	r.follow(maintenancePage, "switch-postgres")
 	wantHealthy("postgres-switchover")
 
-	r.export("REDIS_ADMIN_URL", redis.adminURL())
+	redis.await("state=online", "INFO", "replication")
 	r.export("SENTINEL_URL", sentinel.adminURL())
-	r.follow(maintenancePage, "redis-replica", "switch-sentinel")
+	r.follow(maintenancePage, "switch-sentinel")
 	redis.await("master_link_status:up", "INFO", "replication")
 	wantHealthy("redis-switchover")
 
@@ -106,7 +106,8 @@ func TestMaintenancePage_RedisKeepsItsData(t *testing.T) {
 	// Redis logs a script with several writes as a transaction, and checks permissions when it replays one.
 	r.run("redis-cli -e -u redis://node:CHANGE-ME@" + old.addr + ` EVAL "redis.call('SET', '{a}', 1) redis.call('SET', '{b}', 2)" 0`)
 	r.export("REDIS_ADMIN_URL", old.adminURL())
-	r.follow(maintenancePage, "redis-replica", "switch-redis")
+	old.await("state=online", "INFO", "replication")
+	r.follow(maintenancePage, "switch-redis")
 	old.await("master_link_status:up", "INFO", "replication")
 
 	promoted.await("OK", "CONFIG", "REWRITE")

@@ -3,6 +3,8 @@ package e2e
 import (
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
@@ -16,6 +18,16 @@ func TestPaste_BackupBeforeUpgrade(t *testing.T) {
 	r.startNode()
 	block.wantSuccess("")
 	block.wantFailure("", "exists")
+}
+
+// The upgrade repeats the setup's migration, whose tests therefore cover both.
+func TestUpgradePage_MigratesLikeTheSetup(t *testing.T) {
+	t.Parallel()
+	setup := markedCommands(t, repoPath("docs", "operations/nodes.md"), "migrate")
+	upgrade := markedCommands(t, repoPath("docs", "operations/upgrade.md"), "migrate")
+	if diff := cmp.Diff(setup, upgrade); diff != "" {
+		t.Errorf("commands (-nodes.md +upgrade.md):\n%s", diff)
+	}
 }
 
 // If the script that grants the privileges again cannot run, the reader's role keeps them.

@@ -16,6 +16,6 @@ func TestPasteReference_Twice(t *testing.T) {
 	requireFullRun(t)
 	t.Parallel()
 	wantPastesRepeatable(t, map[string]repeatedPaste{
-		"attachments": {page: "reference/email.md", block: "attachments:", prelude: noServers},
+		"attachments": {page: "reference/templates.md", block: "attachments:", prelude: noServers},
 	})
 }

@@ -24,8 +24,10 @@ func renderFor(locale pure.Locale, form pure.Form, text string, data map[string]
 }
 
 func TestFormat_DocumentedExamples(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/reference/formatting.md")
-	rows := regexp.MustCompile("(?m)^\\| `(.*)` \\| (.*) \\| (.*) \\|").FindAllStringSubmatch(string(page), -1)
+	page, err := os.ReadFile("../../../docs/reference/templates.md")
+	_, section, _ := strings.Cut(string(page), "\n## Formatting\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	rows := regexp.MustCompile("(?m)^\\| `(.*)` \\| (.*) \\| (.*) \\|").FindAllStringSubmatch(section, -1)
 	if len(rows) == 0 {
 		t.Fatalf("no examples found: %v", err)
 	}

@@ -27,7 +27,8 @@ func newMetrics(r *Relay) *metrics {
 	m := &metrics{
 		handler: promhttp.HandlerFor(registry, promhttp.HandlerOpts{}),
 		records: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "notifier_relay_records_total", Help: "Attempts to forward a record, by result.",
+			Name: "notifier_relay_records_total",
+			Help: `Attempts to forward a record. The result is "accepted", "replayed", "pending" (will be retried), "held" (too early) or "dead".`,
 		}, []string{"result"}),
 		delay: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "notifier_relay_delay_seconds", Help: "Time from a record's creation to its first acceptance.",
@@ -41,7 +42,7 @@ func newMetrics(r *Relay) *metrics {
 		m.records.WithLabelValues(result)
 	}
 	lag := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "notifier_relay_lag_records", Help: "Unacknowledged records in the source, or NaN if it is unavailable.",
+		Name: "notifier_relay_lag_records", Help: "Unacknowledged records in the source, or NaN if it is unavailable. Each relay reports the whole source.",
 	}, func() float64 {
 		ctx, cancel := context.WithTimeout(context.Background(), lagTimeout)
 		defer cancel()

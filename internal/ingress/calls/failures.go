@@ -24,7 +24,7 @@ const (
 func newFailureCounter() *prometheus.CounterVec {
 	failed := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "notifier_failed_requests_total",
-		Help: "Requests, batch items and fan-out recipients that failed with a server error.",
+		Help: `Requests that failed with a server error. The source is "http", "grpc", "item" (of a batch or fan-out), "receipt", "unsubscribe" or "dashboard".`,
 	}, []string{"source", "code"})
 	for _, source := range []Source{SourceHTTP, SourceGRPC, SourceItem, SourceReceipt, SourceUnsubscribe, SourceDashboard} {
 		for _, code := range serverErrorCodes() {

@@ -1,6 +1,9 @@
 #!/bin/sh
 # Exports each day that ended three to five days ago to DIRECTORY/DAY.jsonl, unless that file exists.
-# Days are in UTC. Run it every night. See docs/guides/archive.md.
+# Days are in UTC. Run it every night. See "Export" in docs/operations/privacy.md.
+#
+# A day's file appears only when it is complete, and is never replaced. It is empty for a day without notifications.
+# A failed export leaves DAY.incomplete.*, which you can delete once the day has a complete file.
 set -eu
 umask 077
 

@@ -18,8 +18,10 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.job }}: a relay is down, cannot use its source or the server, or has every new record rejected"
-          description: Records are dead-lettered, or stay in the source and may expire. Check the relay's log for the cause.
-          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierrelayfailing
+          description: >-
+            A relay is down, cannot use its source or the server, or has every new record rejected. Records can expire
+            meanwhile. Read its /statusz, and fix the error in its log. If you replace its API key, restart it.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/reference/alerts.md#notifierrelayfailing
 
       # A waiting record is retried at least once a minute.
       - alert: NotifierRelayRetrying
@@ -30,8 +32,10 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }}: the relay has been retrying records for 15 minutes"
-          description: The server, a proxy or the dead-letter destination keeps failing. Check the relay's log for the cause.
-          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierrelayretrying
+          description: >-
+            A relay has been retrying records for 15 minutes, and they may expire. Fix the error in its log. The error
+            "blocked" means that a proxy or firewall rejects its requests.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/reference/alerts.md#notifierrelayretrying
 
       # The second clause covers records that a new pod gave up on before its first scrape.
       - alert: NotifierRelayDeadLetters
@@ -43,5 +47,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }}: the relay dead-lettered records in the last hour"
-          description: They were invalid, expired or too early. Read their errors and fix the producer.
-          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierrelaydeadletters
+          description: >-
+            A relay gave up on records. Search its log for "record rejected", fix the producer, and retry the dead
+            letters as in docs/guides/outbox.md.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/reference/alerts.md#notifierrelaydeadletters

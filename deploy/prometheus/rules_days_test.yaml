@@ -31,13 +31,13 @@ tests:
           - exp_labels: {job: notifier, channel: email, account: main, severity: ticket}
             exp_annotations:
               summary: "notifier: confirmed deliveries of email.main were at 69.23% of their usual share over six hours"
-              description: "Some messages may be lost. Look for a failing carrier, country or domain in the provider's console."
-              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreceiptslow"
+              description: "Receipts have confirmed fewer messages than usual for hours. Look for a failing carrier, country or domain in the provider's console. After some days, this alert can clear without a fix."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/reference/alerts.md#notifierreceiptslow"
           - exp_labels: {job: notifier, channel: email, account: small, severity: ticket}
             exp_annotations:
               summary: "notifier: confirmed deliveries of email.small were at 11.11% of their usual share over six hours"
-              description: "Some messages may be lost. Look for a failing carrier, country or domain in the provider's console."
-              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreceiptslow"
+              description: "Receipts have confirmed fewer messages than usual for hours. Look for a failing carrier, country or domain in the provider's console. After some days, this alert can clear without a fix."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/reference/alerts.md#notifierreceiptslow"
       - {eval_time: 63h, alertname: NotifierReceiptsLow, exp_alerts: []}
 
   # From hour 48, fewer phones confirm an SMS for a night, the receipts of a campaign take three

@@ -43,8 +43,8 @@ tests:
           - exp_labels: {job: notifier, severity: ticket}
             exp_annotations:
               summary: "notifier: a pause has been active for 12 hours"
-              description: "Paused deliveries can expire unsent. Run \"notifier pauses\" to see who created the pause and why, and \"notifier resume\" to end it."
-              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierpauseforgotten"
+              description: "A pause has been active for 12 hours, and its deliveries can expire. Run \"notifier pauses\" to see who created it and why, and \"notifier resume\" to end it."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/reference/alerts.md#notifierpauseforgotten"
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 730m, exp_samples: [
           {labels: '{alertname="NotifierPauseForgotten"}', value: 1}]}
@@ -66,8 +66,8 @@ tests:
           - exp_labels: {job: notifier, channel: sms, account: main, severity: page}
             exp_annotations:
               summary: "notifier: confirmed deliveries of sms.main are at 50% of their usual share"
-              description: "The provider or a carrier may be discarding messages. Check the provider's console, then the account's receipt webhook."
-              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreceiptsdropped"
+              description: "Receipts confirm far fewer of an account's messages than usual. Look for a failing carrier, country or domain in the provider's console, then check its webhook URL."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/reference/alerts.md#notifierreceiptsdropped"
       - {eval_time: 360m, alertname: NotifierReceiptsDropped, exp_alerts: []}
     promql_expr_test:
       - {expr: 'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[420m]))', eval_time: 420m, exp_samples: [{labels: '{alertname="NotifierReceiptsDropped"}', value: 1}]}
@@ -110,22 +110,22 @@ tests:
           - exp_labels: {job: notifier, account: main, kind: hard_bounce, severity: ticket}
             exp_annotations:
               summary: "notifier: 12% of the emails of email.main caused a hard_bounce in the last day"
-              description: "The provider may suspend the account. Find the type that causes this, and pause it."
-              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreputationatrisk"
+              description: "So many emails bounce or are reported as spam that the provider may suspend the account. Find their type from the newest suppressions, pause it, and check where its addresses come from."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/reference/alerts.md#notifierreputationatrisk"
           - exp_labels: {job: notifier, account: main, kind: complaint, severity: ticket}
             exp_annotations:
               summary: "notifier: 3% of the emails of email.main caused a complaint in the last day"
-              description: "The provider may suspend the account. Find the type that causes this, and pause it."
-              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreputationatrisk"
+              description: "So many emails bounce or are reported as spam that the provider may suspend the account. Find their type from the newest suppressions, pause it, and check where its addresses come from."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/reference/alerts.md#notifierreputationatrisk"
           - exp_labels: {job: notifier, account: news, kind: hard_bounce, severity: ticket}
             exp_annotations:
               summary: "notifier: 5.1% of the emails of email.news caused a hard_bounce in the last day"
-              description: "The provider may suspend the account. Find the type that causes this, and pause it."
-              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreputationatrisk"
+              description: "So many emails bounce or are reported as spam that the provider may suspend the account. Find their type from the newest suppressions, pause it, and check where its addresses come from."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/reference/alerts.md#notifierreputationatrisk"
           - exp_labels: {job: notifier, account: news, kind: complaint, severity: ticket}
             exp_annotations:
               summary: "notifier: 0.11% of the emails of email.news caused a complaint in the last day"
-              description: "The provider may suspend the account. Find the type that causes this, and pause it."
-              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreputationatrisk"
+              description: "So many emails bounce or are reported as spam that the provider may suspend the account. Find their type from the newest suppressions, pause it, and check where its addresses come from."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/reference/alerts.md#notifierreputationatrisk"
     promql_expr_test:
       - {expr: 'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[120m]))', eval_time: 120m, exp_samples: [{labels: '{alertname="NotifierReputationAtRisk"}', value: 4}]}

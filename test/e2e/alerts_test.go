@@ -58,7 +58,7 @@ func TestAlerts_Promtool(t *testing.T) {
 	}
 }
 
-// Every alert has a runbook entry with its severity, and a unit test.
+// Every alert links to its entry in the manual, and has a unit test.
 func TestAlerts_HaveAnEntry(t *testing.T) {
 	t.Parallel()
 	var played []byte
@@ -69,30 +69,63 @@ func TestAlerts_HaveAnEntry(t *testing.T) {
 		}
 		played = append(played, text...)
 	}
-	section := sectionOf(t, readManualPage(t, "on-call.md"), "Alerts")
-	var alerts []string
+	page := readManualPage(t, "reference/alerts.md")
 	for _, r := range readAlertRules(t) {
 		if r.Alert == "" {
 			continue
 		}
-		alerts = append(alerts, r.Alert)
-		_, entry, _ := strings.Cut(section, "\n### "+r.Alert+"\n\n")
-		if !strings.HasPrefix(entry, "`"+r.Labels["severity"]+"`. ") {
-			t.Errorf("docs/on-call.md has no entry for %s that begins with its severity, %s", r.Alert, r.Labels["severity"])
+		if !strings.Contains(page, "\n### "+r.Alert+"\n") {
+			t.Errorf("docs/reference/alerts.md has no entry for %s", r.Alert)
 		}
-		if want := "/docs/on-call.md#" + strings.ToLower(r.Alert); !strings.HasSuffix(r.Annotations["runbook_url"], want) {
+		if want := "/docs/reference/alerts.md#" + strings.ToLower(r.Alert); !strings.HasSuffix(r.Annotations["runbook_url"], want) {
 			t.Errorf("%s: the runbook is at %s, want …%s", r.Alert, r.Annotations["runbook_url"], want)
 		}
-		if r.Annotations["summary"] == "" || r.Annotations["description"] == "" {
-			t.Errorf("%s lacks a summary or description", r.Alert)
+		if r.Annotations["summary"] == "" {
+			t.Errorf("%s lacks a summary", r.Alert)
 		}
 		if !strings.Contains(string(played), "alertname: "+r.Alert+"\n") {
 			t.Errorf("no promtool test fires %s", r.Alert)
 		}
 	}
-	for _, heading := range regexp.MustCompile(`(?m)^### (.+)$`).FindAllStringSubmatch(section, -1) {
-		if !slices.Contains(alerts, heading[1]) {
-			t.Errorf("docs/on-call.md has an entry for %s, which is not an alert", heading[1])
+}
+
+// readRunbookCommands returns the commands in the section of docs/on-call.md to which an alert's entry links.
+func readRunbookCommands(t *testing.T, alert string) (lines []string) {
+	t.Helper()
+	entry := regexp.MustCompile(`### ` + alert + `\n\n.*\(\.\./on-call\.md#([\w-]+)\)`)
+	link := entry.FindStringSubmatch(readManualPage(t, "reference/alerts.md"))
+	if link == nil {
+		t.Fatalf("the entry of %s does not link to docs/on-call.md", alert)
+	}
+	for section := range strings.SplitSeq(readManualPage(t, "on-call.md"), "\n## ") {
+		heading, text, _ := strings.Cut(section, "\n")
+		if !strings.EqualFold(heading, strings.ReplaceAll(link[1], "-", " ")) {
+			continue
+		}
+		for _, found := range shellBlock.FindAllStringSubmatch(text, -1) {
+			lines = append(lines, splitChains(splitCommands(found[2]))...)
+		}
+	}
+	if len(lines) == 0 {
+		t.Fatalf("docs/on-call.md has no commands for %s", alert)
+	}
+	return lines
+}
+
+// The alerts that "make drill" plays lead to the commands that it expects.
+func TestAlerts_LeadToCommands(t *testing.T) {
+	t.Parallel()
+	for alert, want := range map[string]string{
+		"NotifierProviderFails":      "notifier list -state pending",
+		"NotifierCredentialsRefused": "notifier check -live",
+		"NotifierLookalikes":         "notifier list -type",
+		"NotifierRedisAway":          "/readyz",
+		"NotifierAcceptsNothing":     "/readyz",
+		"NotifierRequestsFail":       "notifier_failed_requests_total",
+		"NotifierLedgerRewound":      "notifier pauses",
+	} {
+		if got := readRunbookCommands(t, alert); !strings.Contains(got[0], want) {
+			t.Errorf("%s: got the commands %q, want the first to contain %q", alert, got, want)
 		}
 	}
 }
@@ -120,7 +153,7 @@ func (a *queryChecker) checkExpression(where, text string) nameSet {
 			continue
 		}
 		if !regexp.MustCompile("[`\"]" + regexp.QuoteMeta(value) + "[`\"]").MatchString(a.docs) {
-			a.t.Errorf("%s: the %s %q is not documented in on-call.md, reasons.md, metrics.md or states.md", where, label, value)
+			a.t.Errorf("%s: the %s %q is not documented", where, label, value)
 		}
 	}
 	maps.Copy(a.rated, e.rated)
@@ -148,7 +181,9 @@ var (
 func TestAlertsAndDashboards_UseExistingMetrics(t *testing.T) {
 	t.Parallel()
 	var docs string
-	for _, page := range []string{"on-call.md", "reference/reasons.md", "reference/metrics.md", "concepts/states.md"} {
+	for _, page := range []string{
+		"reference/alerts.md", "reference/reasons.md", "reference/metrics.md", "reference/api-fields.md", "concepts/terms.md",
+	} {
 		docs += readManualPage(t, page)
 	}
 	a := &queryChecker{t: t, metrics: collectMetrics(t), docs: docs, rated: nameSet{}}

@@ -12,7 +12,7 @@ import (
 )
 
 // The nightly job gives only a complete export a day's name, and sends its heartbeat only if every day has one.
-func TestArchivePage_NightlyJob(t *testing.T) {
+func TestPrivacyPage_NightlyExport(t *testing.T) {
 	requireFullRun(t)
 	t.Parallel()
 	var heartbeats atomic.Int32
@@ -23,7 +23,7 @@ func TestArchivePage_NightlyJob(t *testing.T) {
 	r.startNode()
 	r.sendOnce("ann")
 	r.run("mkdir archive && touch archive.secret")
-	line := regexp.MustCompile(`(?m)^0 3 \* \* \* (.*)$`).FindStringSubmatch(readManualPage(t, "guides/archive.md"))
+	line := regexp.MustCompile(`(?m)^0 3 \* \* \* (.*)$`).FindStringSubmatch(readManualPage(t, "operations/privacy.md"))
 	if line == nil {
 		t.Fatal("the page has no crontab line")
 	}

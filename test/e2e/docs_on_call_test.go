@@ -158,31 +158,25 @@ func (r *recordingRegistry) degradedParts(t *testing.T) (words []string) {
 	return words
 }
 
-// The runbook and the reference document every /readyz value, reason and metric.
-func TestPageOnCall_IsComplete(t *testing.T) {
+// The generator finds every /readyz value, reason and metric that the code has.
+func TestOperationsReference_IsComplete(t *testing.T) {
 	t.Parallel()
-	all, metrics := readManualPage(t, "on-call.md"), registeredMetrics(t)
+	metrics := registeredMetrics(t)
 
-	text := sectionOf(t, all, "Readiness")
+	text := sectionOf(t, readManualPage(t, "reference/alerts.md"), "Degraded components")
 	wantRows(t, text, "/readyz value", metrics.degradedParts(t))
 	// These prefixes are followed by an account name.
 	for _, name := range []string{"delivery/account_state.go", "delivery/poll.go"} {
 		wantRows(t, text, "/readyz value", findStringLiterals(t, parseGoFile(t, name), `^[a-z_]+:$`))
 	}
-	for _, d := range parseGoFile(t, "delivery/delivery.go").Decls {
-		if f, ok := d.(*ast.FuncDecl); ok && f.Name.Name == "Ready" {
-			wantRows(t, text, "/readyz error", findStringLiterals(t, f, `^the `))
-		}
-	}
 	wantRows(t, readManualPage(t, "reference/reasons.md"), "reason", slices.DeleteFunc(reasonValues(t), func(s string) bool { return s == "" }))
 
 	text = readManualPage(t, "reference/metrics.md")
-	var names []string
 	for name, labels := range metrics.labels {
-		names = append(names, name)
-		row := regexp.MustCompile("(?m)^\\| `" + name + "` \\|([^|]*)\\|").FindStringSubmatch(text)
+		row := regexp.MustCompile("(?m)^\\| `" + name + "` \\| \\w+ \\|([^|]*)\\|").FindStringSubmatch(text)
 		if row == nil {
-			continue // wantRows reports it
+			t.Errorf("docs/reference/metrics.md has no row for %s", name)
+			continue
 		}
 		for _, label := range labels {
 			if !strings.Contains(row[1], "`"+label+"`") {
@@ -190,7 +184,6 @@ func TestPageOnCall_IsComplete(t *testing.T) {
 			}
 		}
 	}
-	wantRows(t, text, "metric", names)
 }
 
 // Every test that the manual names exists, such as one that covers an exempted shell block.

@@ -113,18 +113,10 @@ func (d *drill) awaitAlerts(want ...string) {
 	d.t.Logf("after %v: %v", time.Since(began).Round(time.Second), want)
 }
 
-// runbookCommands returns the commands that docs/on-call.md lists for an alert.
-func (d *drill) runbookCommands(alert string) (lines []string) {
+// runbookCommands returns the commands in the section of docs/on-call.md to which an alert's entry links.
+func (d *drill) runbookCommands(alert string) []string {
 	d.t.Helper()
-	_, text, _ := strings.Cut(readManualPage(d.outageWorld.t.(*testing.T), "on-call.md"), "\n### "+alert+"\n")
-	text, _, _ = strings.Cut(text, "\n### ")
-	for _, found := range shellBlock.FindAllStringSubmatch(text, -1) {
-		lines = append(lines, splitChains(splitCommands(found[2]))...)
-	}
-	if len(lines) == 0 {
-		d.t.Fatalf("docs/on-call.md has no commands for %s", alert)
-	}
-	return lines
+	return readRunbookCommands(d.outageWorld.t.(*testing.T), alert)
 }
 
 // runCommand runs a runbook command against a node, with the node's address and an existing type.

@@ -348,8 +348,8 @@ func TestRelay_AlertRules(t *testing.T) {
 	for _, m := range regexp.MustCompile(`notifier_relay_(\w+(?:\{.*?\})?)`).FindAllSubmatch(rules, -1) {
 		r.readMetric(string(m[1])) // fails unless the series exists from the start
 	}
-	runbook := readManualPage(t, "on-call.md")
-	for _, m := range regexp.MustCompile(`(?s)alert: (\w+).*?severity: (\w+).*?#(\w+)\n`).FindAllStringSubmatch(string(rules), -1) {
+	runbook := readManualPage(t, "reference/alerts.md")
+	for _, m := range regexp.MustCompile(`(?s)alert: (\w+).*?severity: (\w+).*?/reference/alerts\.md#(\w+)\n`).FindAllStringSubmatch(string(rules), -1) {
 		if !strings.Contains(runbook, "### "+m[1]+"\n\n`"+m[2]+"`. ") || m[3] != strings.ToLower(m[1]) {
 			t.Errorf("%s does not link to a runbook entry with the severity %s", m[1], m[2])
 		}

@@ -1,6 +1,10 @@
 package status
 
-import "strings"
+import (
+	"maps"
+	"slices"
+	"strings"
+)
 
 // Degradation explains a degraded component.
 type Degradation struct {
@@ -14,8 +18,8 @@ const rewoundFix = "Before you resume, repeat recent opt-outs, cancellations and
 	"https://github.com/notifier/notifier/blob/main/docs/operations/restore.md (from step 2). " +
 	"If a copy of the ledger, such as staging, shares production's Redis, first give the copy its own Redis."
 
-// degradations explains the values of "degraded" in /readyz. A key that ends with a colon
-// is followed by an account.
+// degradations explains the values of "degraded" in /readyz, for the dashboard and for docs/reference/alerts.md.
+// A key that ends with a colon is followed by an account.
 var degradations = map[string]Degradation{
 	"ledger_rewound":       {"The ledger lost recent commits, so all claim_first types and earlier send_first messages are paused", rewoundFix, true},
 	"ledger_failing":       {"Ledger operations keep failing, so deliveries are delayed or requests fail", "/readyz lists them, and the log has the errors.", true},
@@ -36,6 +40,9 @@ var degradations = map[string]Degradation{
 	"account:":             {"deliveries need this account, which is not configured on this node", "Add the account to notifier.yaml and reload.", true},
 	"invalidation:":        {"automatic suppression stopped after too many invalid addresses", "Check the account's app, key and environment, and the provider's status.", false},
 }
+
+// Components returns the values of "degraded" in /readyz, sorted. A value that ends with a colon is followed by an account.
+func Components() []string { return slices.Sorted(maps.Keys(degradations)) }
 
 // Explain describes a value of "degraded" in /readyz.
 func Explain(component string) Degradation {

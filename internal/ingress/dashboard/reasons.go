@@ -45,7 +45,7 @@ const lastRetryAdvice = "This retry is held while the provider fails, and is sen
 	"If all requests failed and the provider works again, send any message through this account to release it. " +
 	"If only some requests fail, it can wait for hours, and is sent automatically within about 20 minutes of the recovery."
 
-// reasons explains every reason. docs/reference/reasons.md has the details.
+// reasons explains every reason, for the dashboard and for docs/reference/reasons.md.
 var reasons = map[notifier.Reason]explanation{
 	// Reasons of pending deliveries.
 	notifier.ReasonDue:            {"waiting for a free slot", "if this persists, check that a node is running and that the account's limits are high enough"},
@@ -88,6 +88,25 @@ var reasons = map[notifier.Reason]explanation{
 	notifier.ReasonDrain:         {"the node was shutting down", automatic},
 	notifier.ReasonClaimHeld:     {"another attempt holds the claim", automatic},
 	notifier.ReasonLedgerRewound: {"the restored ledger may be missing an attempt", checkLogSinceBackup},
+}
+
+// reasonNotes completes a reason's meaning in the manual, which has no delivery from which to select a special case.
+var reasonNotes = map[notifier.Reason]string{
+	notifier.ReasonBackoff:        "The delivery can also be waiting for a live check, a held retry or the retry budget.",
+	notifier.ReasonThrottled:      "Every temporary SMTP error has this reason too.",
+	notifier.ReasonBreaker:        "For webhooks and Web Push, only one host or URL may be failing.",
+	notifier.ReasonReplyLost:      "A delivery also ends this way if its keyed resend failed.",
+	notifier.ReasonInvalidAddress: `If the cause is "stop", the number is valid and its owner opted out, so keep it.`,
+	notifier.ReasonRefused:        "If a proxy rejected it, the message may still have arrived.",
+	notifier.ReasonGaveUp:         "A hop that its route skipped or abandoned has this reason too, so check the other deliveries.",
+	notifier.ReasonLeaseLapsed:    `A "send_first" message may have arrived.`,
+	notifier.ReasonLedgerRewound:  `With the outcome "sent", the message may be a duplicate. With "unknown", resolve the delivery.`,
+}
+
+// DescribeReason returns a reason's meaning and the operator's next step, as sentences for the manual.
+func DescribeReason(r notifier.Reason) (meaning, nextStep string) {
+	e := reasons[r]
+	return strings.TrimSpace(formatSentence(e.meaning) + " " + reasonNotes[r]), formatSentence(e.nextStep)
 }
 
 // webhookReasons overrides reasons for webhooks. They have no provider, and their receiver usually belongs to someone

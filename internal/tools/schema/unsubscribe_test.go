@@ -7,7 +7,7 @@ import (
 
 func TestUnsubscribeSchema(t *testing.T) {
 	validate := newSchemaValidator(t)
-	english, err := os.ReadFile("../../unsubscribepage/languages/en.yaml")
+	english, err := os.ReadFile("../../text/unsubscribepage/languages/en.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}

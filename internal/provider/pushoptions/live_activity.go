@@ -16,15 +16,15 @@ const (
 const AttributesType = "attributes-type"
 
 // https://developer.apple.com/documentation/activitykit/starting-and-updating-live-activities-with-activitykit-push-notifications
-var liveActivity = Option{Name: LiveActivity, Type: Object, Doc: "Starts, updates or ends a Live Activity.", Fields: []Option{
-	{Name: "event", Doc: "What the push does.", Pattern: regexp.MustCompile(`^(start|update|end)$`), Allowed: "start, update or end"},
-	{Name: "content-state", Type: JSON, Doc: "The properties of the app's ContentState."},
-	{Name: "stale-date", Type: Time, Doc: "When the device marks the state as outdated."},
+var liveActivity = Option{Name: LiveActivity, Type: Object, Doc: "Starts, updates or ends a Live Activity. Only `apns.yaml` can have it, and only with `title`, `body` and `sound`.", Fields: []Option{
+	{Name: "event", Doc: "Required. What the push does.", Pattern: regexp.MustCompile(`^(start|update|end)$`), Allowed: "start, update or end"},
+	{Name: "content-state", Type: JSON, Doc: "Required. The properties of the app's `ContentState`. Swift reads a `Date` in it as seconds since 2001."},
+	{Name: "stale-date", Type: Time, Doc: "When the device marks the state as outdated, in RFC 3339 or Unix seconds."},
 	{Name: "dismissal-date", Type: Time, Doc: "When an ended activity leaves the lock screen. 0 removes it at once."},
 	{Name: "relevance-score", Type: Number, Doc: "The rank among the app's activities."},
-	{Name: AttributesType, Needs: "attributes", Doc: "For start, the name of the app's ActivityAttributes type."},
-	{Name: "attributes", Type: JSON, Needs: AttributesType, Doc: "For start, the properties of that type."},
-	{Name: "input-push-token", Type: Bit, Doc: "For start, makes iOS 18 and later issue a token for updates."},
+	{Name: AttributesType, Needs: "attributes", Doc: "Required for `start`. The name of the app's `ActivityAttributes` type."},
+	{Name: "attributes", Type: JSON, Needs: AttributesType, Doc: "Required for `start`. The properties of that type."},
+	{Name: "input-push-token", Type: Bit, Doc: "For `start`, makes iOS 18 and later issue a token for updates."},
 }}
 
 // CheckLiveActivity returns a problem if a device would drop the push, or a part of it, although Apple accepts it.

@@ -1,5 +1,6 @@
 // Package schema generates JSON Schemas for policies, templates and the configuration,
-// so that editors can complete and validate them.
+// so that editors can complete and validate them. "make generate" writes the reference
+// pages from the same schemas.
 //
 // Field names and types come from the Go types that the loaders decode into. Rules that
 // involve several fields or files are left to the loaders.
@@ -43,11 +44,11 @@ func Generate() (map[string][]byte, error) {
 func allSchemas() map[string]*jsonschema.Schema {
 	schemas := map[string]*jsonschema.Schema{
 		"config": configSchema(), "policy": policySchema(), "defaults": defaultsSchema(),
-		"push": templateSchema(channeltable.PushTemplate), "unsubscribe": unsubscribeSchema(),
+		"push": templateSchema("push", channeltable.PushTemplate), "unsubscribe": unsubscribeSchema(),
 	}
 	for channel, row := range channeltable.Rows {
 		if !reflect.DeepEqual(row.Template, channeltable.PushTemplate) {
-			schemas[string(channel)] = templateSchema(row.Template)
+			schemas[string(channel)] = templateSchema(string(channel), row.Template)
 		}
 	}
 	return schemas
@@ -55,6 +56,7 @@ func allSchemas() map[string]*jsonschema.Schema {
 
 // field holds the facts about a field that its Go type does not express.
 type field struct {
+	// doc is Markdown. It states no default value, which the reference takes from the loaders.
 	doc      string
 	required bool
 	// reserved marks a field that the loader decodes only to reject it.
@@ -78,7 +80,7 @@ func (f format) schemaForType(t reflect.Type) *jsonschema.Schema {
 		Mapper: func(t reflect.Type) *jsonschema.Schema {
 			switch t {
 			case reflect.TypeFor[time.Duration]():
-				return &jsonschema.Schema{Type: "string", Pattern: durationPattern,
+				return &jsonschema.Schema{Title: "duration", Type: "string", Pattern: durationPattern,
 					Extras: map[string]any{"patternErrorMessage": "Expected a duration such as 20s, 12m or 168h."}}
 			case reflect.TypeFor[strictyaml.Text]():
 				return &jsonschema.Schema{Type: "string"}

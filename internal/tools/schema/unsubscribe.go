@@ -11,7 +11,7 @@ import (
 
 // unsubscribeSchema describes a project's wording of the unsubscribe page.
 func unsubscribeSchema() *jsonschema.Schema {
-	const withAddress = " Must contain " + unsubscribepage.AddressSlot + " once."
+	const withAddress = " Must contain `" + unsubscribepage.AddressSlot + "` once."
 	s := format{fields: map[string]field{
 		"confirm_title": {doc: "The heading of the page that the link opens."},
 		"confirm":       {doc: "The text above the button." + withAddress},

@@ -5,8 +5,10 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"net/http"
 	"os"
+	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
@@ -207,6 +209,60 @@ func TestOpenAPI_Scopes(t *testing.T) {
 				if got.Scope != want || (w.Code == http.StatusForbidden) != (want != "") {
 					t.Errorf("%s with the scope %s: got %d and the missing scope %q, want %q", op.OperationID, scope, w.Code, got.Scope, want)
 				}
+			}
+		}
+	}
+}
+
+// The request schemas describe exactly the fields that the handler accepts, which it lists when it rejects an unknown one.
+func TestOpenAPI_RequestFields(t *testing.T) {
+	t.Parallel()
+	doc := fetchOpenAPI(t)
+	s := newTestAPI(func(c *Config) { c.Backend = &fakeSuppressor{Backend: c.Backend} })
+	check := func(schema *openapi3.Schema, path, body string) {
+		t.Helper()
+		var problem struct {
+			Code   notifier.Code `json:"code"`
+			Detail string        `json:"detail"`
+		}
+		w := s.doRequest("POST", path, body)
+		if err := json.Unmarshal(w.Body.Bytes(), &problem); err != nil || problem.Code != notifier.CodeUnknownField {
+			t.Fatalf("%s: got %s, %v; want %s", body, w.Body, err, notifier.CodeUnknownField)
+		}
+		_, list, _ := strings.Cut(problem.Detail, "allowed: ")
+		accepted := strings.Split(list, ", ")
+		slices.Sort(accepted)
+		if diff := cmp.Diff(accepted, slices.Sorted(maps.Keys(schema.Properties))); diff != "" {
+			t.Errorf("%s %s (-accepted +described):\n%s", path, body, diff)
+		}
+		for name, property := range schema.Properties {
+			if property.Value.Description == "" {
+				t.Errorf("%s %s: the field %s has no description", path, body, name)
+			}
+		}
+	}
+	const unknown = `{"no_such_field": 1}`
+	schemas := doc.Components.Schemas
+	check(schemas["NotificationRequest"].Value, "/v1/notifications", unknown)
+	check(schemas["SuppressionRequest"].Value, "/v1/suppressions", unknown)
+	for _, channel := range notifier.AllChannels() {
+		address := schemas["Addresses"].Value.Properties[string(channel)].Value.Items.Value
+		check(address, "/v1/notifications", fmt.Sprintf(`{"to": {%q: [%s]}}`, channel, unknown))
+	}
+}
+
+// The response schemas have every field of the Go types.
+func TestOpenAPI_ResponseFields(t *testing.T) {
+	t.Parallel()
+	schemas := fetchOpenAPI(t).Components.Schemas
+	for name, typ := range map[string]reflect.Type{
+		"Notification": reflect.TypeFor[notifier.Notification](), "Delivery": reflect.TypeFor[notifier.DeliveryState](),
+		"Attempt": reflect.TypeFor[notifier.AttemptView](), "Receipt": reflect.TypeFor[notifier.ReceiptView](),
+	} {
+		for _, f := range reflect.VisibleFields(typ) {
+			field, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+			if !f.Anonymous && field != "-" && schemas[name].Value.Properties[field] == nil {
+				t.Errorf("the schema %s has no property for %s.%s", name, typ, f.Name)
 			}
 		}
 	}

@@ -15,3 +15,17 @@ var (
 	envGo       = envVar{"GOGC, GOMEMLIMIT, GOMAXPROCS", "Go runtime memory and CPU settings; if GOGC is unset, the heap grows about 40 MB beyond live data between collections"}
 	envTraces   = envVar{"OTEL_EXPORTER_OTLP_ENDPOINT, OTEL_…", "the OpenTelemetry collector for traces; tracing is disabled if unset"}
 )
+
+// envVarsOf returns the variables that the commands use, in the order of first use, and the commands that use each.
+func envVarsOf(all []command) (vars []envVar, readers map[envVar][]string) {
+	readers = map[envVar][]string{}
+	for _, c := range all {
+		for _, v := range c.envVars {
+			if readers[v] == nil {
+				vars = append(vars, v)
+			}
+			readers[v] = append(readers[v], c.name)
+		}
+	}
+	return vars, readers
+}

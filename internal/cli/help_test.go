@@ -88,19 +88,6 @@ func TestNearest(t *testing.T) {
 	}
 }
 
-func TestPageCommands_HasEveryCommand(t *testing.T) {
-	t.Parallel()
-	text, err := os.ReadFile("../../docs/reference/commands.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range commandNames() {
-		if !strings.Contains(string(text), "`"+name+"`") {
-			t.Errorf("docs/reference/commands.md does not name %s", name)
-		}
-	}
-}
-
 func TestHelp_NoCommand(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t, nil)

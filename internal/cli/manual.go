@@ -45,18 +45,6 @@ const manualFoot = `.SH FILES
 .I notifier.yaml
 the configuration file, unless \fB\-config\fR is set
 .SH "EXIT STATUS"
-.TP
-0
-success
-.TP
-1
-failure; the error is printed to standard error
-.TP
-2
-usage error
-.TP
-3
-a check failed, or the notification was not sent within \fB\-wait\fR
 `
 
 // writeManual writes the page in man(7) format, dated by the build's commit.
@@ -76,20 +64,14 @@ func writeManual(w io.Writer, b build, all []command) {
 		fmt.Fprintf(w, ".PP\nExample:\n.PP\n.RS 4\n.nf\n%s\n.fi\n.RE\n", escapeRoff(c.example))
 	}
 	fmt.Fprint(w, ".SH ENVIRONMENT\n")
-	var vars []envVar
-	readers := map[envVar][]string{}
-	for _, c := range all {
-		for _, v := range c.envVars {
-			if readers[v] == nil {
-				vars = append(vars, v)
-			}
-			readers[v] = append(readers[v], c.name)
-		}
-	}
+	vars, readers := envVarsOf(all)
 	for _, v := range vars {
 		fmt.Fprintf(w, ".TP\n\\fB%s\\fR\n%s (%s)\n", escapeRoff(v.name), escapeRoff(v.about), strings.Join(readers[v], ", "))
 	}
 	fmt.Fprint(w, manualFoot)
+	for _, status := range exitStatuses() {
+		fmt.Fprintf(w, ".TP\n%s\n%s\n", status.Name, escapeRoff(status.About))
+	}
 }
 
 // escapeRoff escapes text for roff. Hyphens are escaped so that flags can be copied.

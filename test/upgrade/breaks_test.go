@@ -46,7 +46,7 @@ func checkBreaks(changelog, last string, findings []string) (problems []string) 
 func listDeclarations(changelog string) (declarations []string) {
 	heading := ""
 	for line := range strings.SplitSeq(changelog, "\n") {
-		if strings.HasPrefix(line, "##") {
+		if strings.HasPrefix(line, "## ") || strings.HasPrefix(line, "### ") {
 			heading = line
 		}
 		if m := breakComment.FindStringSubmatch(line); m != nil && heading == "### Upgrading" {
@@ -75,6 +75,7 @@ func TestCheckBreaks(t *testing.T) {
 		{"no breaks", unreleased + last, nil, nil},
 		{"undeclared", unreleased + last, []string{flag}, []string{flag}},
 		{"declared", upgrading + step(flag) + step(value) + last, []string{flag, value}, nil},
+		{"declared below a subheading", upgrading + "#### Scripts\n\n" + step(flag) + last, []string{flag}, nil},
 		{"one of two declared", upgrading + step(flag) + last, []string{flag, field}, []string{field}},
 		{"release commit", unreleased + "## 1.3.0 - 2027-02-01\n\n### Upgrading\n\n" + step(flag) + last, []string{flag}, nil},
 		{"declared by the last release", unreleased + last + step(flag), []string{flag}, []string{flag}},

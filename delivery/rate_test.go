@@ -82,14 +82,26 @@ func TestRate_TwoEnginesTogether(t *testing.T) {
 	t.Logf("%d calls in %v, of which %v with both backlogs", total, took, made)
 }
 
-func TestNew_RateWithoutAStore(t *testing.T) {
+// An embedding program cannot name a store for rate limits, so the engine has its own.
+func TestRate_WithoutAStore(t *testing.T) {
 	t.Parallel()
-	_, err := delivery.New(delivery.Config{Accounts: map[notifier.Channel]map[string]delivery.Account{
-		notifier.ChannelAPNs: {"shop": {MaxPerSecond: 1}},
-	}})
-	if err == nil {
-		t.Error("got no error")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const messages = 5
+		w := newWorld(t, withRate(1, nil))
+		began := time.Now()
+		var ids []notifier.ID
+		for i := range messages {
+			ids = append(ids, w.accept(newRequest("nudge", numberedKey(i))).ID)
+		}
+		for _, id := range ids {
+			if d := w.waitEnded(id); d.State != notifier.StateSent {
+				t.Errorf("%s ended as %s, want sent", id, d.State)
+			}
+		}
+		if took := time.Since(began); took < (messages-1)*time.Second {
+			t.Errorf("%d messages at one per second took %v of virtual time", messages, took)
+		}
+	})
 }
 
 func withRate(perSecond float64, store delivery.Rates) option {

@@ -152,6 +152,9 @@ func Child(parts ...string) string {
 
 // EffectKey returns the key that identifies one message to one address. It is the same for every attempt, even if the
 // ledger loses the delivery. Claim keys and the IDs sent to providers derive from it.
+//
+// The notification's ID would not do, because a request that is retried after a lost commit gets a new one. The address
+// is part of the key so that a push to one phone does not block the push to another.
 func EffectKey(tenant, key string, channel Channel, address string) string {
 	return Child(tenant, key, string(channel), address)
 }

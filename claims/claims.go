@@ -14,6 +14,14 @@
 // [Memory] serves one process and [Redis] serves many. Programs without a ledger can
 // generate fences with [Memory.AcquireNext].
 //
+// The result of Acquire depends on the key's entry:
+//
+//	none, or the same fence and owner    granted
+//	the same fence and another owner     conflict
+//	an older fence                       held
+//	a newer fence                        stale
+//	a tombstone                          done
+//
 // Every method is safe to retry. No method reduces a TTL, so a delayed duplicate of a
 // call is harmless.
 package claims

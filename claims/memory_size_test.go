@@ -78,7 +78,7 @@ func TestMemory_ExpiredButNotEvicted(t *testing.T) {
 	})
 }
 
-// This verifies the memory figure in README.md. It measures the heap, so it cannot run in parallel.
+// The test measures the heap, so it cannot run in parallel.
 func TestMemory_BytesPerClaim(t *testing.T) {
 	const n, most = 50_000, 200
 	keys := make([]Claim, n)

@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier/claims"
 )
 
-// model implements the operations table in README.md, without expiry.
+// model implements the rules in the comments of package claims, without expiry.
 type model map[string]held
 
 type held struct {

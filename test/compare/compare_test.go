@@ -1,7 +1,7 @@
 //go:build measure
 
 // Package compare counts the messages that each kind of fault duplicates or loses, in notifier and in a sender that is
-// built on the River job queue. Run it with "make compare". The results are in docs/concepts/guarantee.md.
+// built on the River job queue. Run it with "make compare". The results are in docs/development/benchmarks.md.
 package compare
 
 import (

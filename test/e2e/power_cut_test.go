@@ -31,6 +31,10 @@ var (
 
 // After a simulated power cut, the ledger is undamaged and has every acknowledged write, and both orders keep their
 // guarantees. Each kind of moment is tried first with the loss of all unsynced writes.
+//
+// A kill leaves writes in the kernel's cache, so it cannot reveal a missing sync. This test instead records SQLite's
+// writes and syncs, and rebuilds the files at each cut with the unsynced writes dropped, reordered or torn. It assumes
+// that the disk keeps synced data, and that creating or deleting a file takes effect at once.
 func TestPowerCut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -25,6 +25,9 @@ import (
 
 // Three nodes deliver a mixed load through random faults and operator actions. Both
 // "notifier reconcile" and checkLog then verify the guarantees from the providers' logs.
+//
+// The run fails on a claim_first duplicate that no operator requested, a claim_first loss that is not reported as
+// unknown, a send_first loss, a stuck delivery, or a duplicate or loss that the lists of possible ones omit.
 func TestProve(t *testing.T) {
 	requireFullRun(t)
 	parallelUnlessMeasured(t)

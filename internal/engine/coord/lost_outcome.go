@@ -11,6 +11,17 @@ import (
 // After a rewind, tombstones can expire before an operator resumes sending. A held delivery therefore reads its
 // tombstone during the pause. It ignores its route's tombstone, because ending this hop as unknown would prevent
 // reconciliation from recording the hop that was sent.
+//
+// A tombstone cannot prevent the duplicate of:
+//
+//   - A message with "redis_down: proceed", if Redis is unavailable during either send.
+//   - A send_first message whose attempt had an unknown outcome.
+//   - A message whose node crashed during the attempt, if the ledger is restored before the permit expires.
+//
+// Some deliveries read their tombstones only when they would be sent, after the resume, and so need them to last until
+// then: a send that was in flight when the pause began, a fallback that the restored ledger has not started, a delivery
+// that also waits for a retry, another pause or its account, and any delivery of a ledger that dates from the pause
+// after an earlier restore.
 
 // minLookupRetryDelay is the shortest time between the failed lookups of one delivery.
 const minLookupRetryDelay = 30 * time.Second

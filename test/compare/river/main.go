@@ -51,7 +51,7 @@ func main() {
 	}
 }
 
-// openQueue returns a client with the settings that docs/development/benchmarks.md lists.
+// openQueue returns a client that is tuned to keep up with the load, and to rescue a killed worker's jobs within a run.
 func openQueue(ctx context.Context, database string, attempts int, worker *pushWorker) (*river.Client[pgx.Tx], error) {
 	config, err := pgxpool.ParseConfig(database)
 	if err != nil {

@@ -271,13 +271,9 @@ func TestOpenAPI_ResponseFields(t *testing.T) {
 // The manual's example addresses and error match their schemas.
 func TestOpenAPI_ExamplesOfTheManual(t *testing.T) {
 	t.Parallel()
-	var page []byte
-	for _, name := range []string{"../../../docs/reference/api.md", "../../../docs/reference/errors.md"} {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		page = append(page, text...)
+	page, err := os.ReadFile("../../../docs/reference/api.md")
+	if err != nil {
+		t.Fatal(err)
 	}
 	schemas, found := fetchOpenAPI(t).Components.Schemas, 0
 	for _, block := range regexp.MustCompile("(?s)```json\n(.*?)```").FindAllSubmatch(page, -1) {

@@ -16,7 +16,9 @@ const pageDir = "docs/reference"
 
 // pages returns the functions that build the pages. Each receives the repository's files.
 func pages() []func(repo fs.FS) (*page, error) {
-	return []func(fs.FS) (*page, error){settingsPage, policyFieldsPage, templateFieldsPage, apiFieldsPage, commandsPage}
+	return []func(fs.FS) (*page, error){
+		settingsPage, policyFieldsPage, templateFieldsPage, apiFieldsPage, commandsPage, alertsPage, metricsPage, reasonsPage,
+	}
 }
 
 func main() {

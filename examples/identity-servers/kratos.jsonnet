@@ -13,6 +13,9 @@
 //         body: file:///etc/kratos/kratos.jsonnet
 //     channels:
 //       - {id: sms, type: http, request_config: *notifier}
+//
+// Kratos also retries the messages that notifier rejects. It takes ten messages from its queue at a time, so ten
+// rejected ones block the queue until their retries run out.
 
 // Set this to the output of "openssl rand -hex 32", and keep the file private.
 local secret = '';

@@ -1,23 +1,38 @@
 package e2e
 
-import "testing"
+import (
+	"strings"
+	"testing"
 
-// The corrected text is sent only after the first fan-out is cancelled, or every recipient would get both.
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+// The recipients are listed only after the fan-out is cancelled, or later ones would also get the corrected text.
 func TestPaste_CorrectFanout(t *testing.T) {
 	requireFullRun(t)
 	t.Parallel()
+	const page = "guides/fanouts.md"
 	r := newRunbook(t)
+	r.findPastedBlock(page, "campaign.yaml").wantSuccess("kill() { :; }")
 	r.startNode()
-	correct := r.findPastedBlock("guides/fanouts.md", "truck-7/departed-2")
-	correct.wantFailure("", "no fan-out has this key") // as with another tenant's API key
+	cancel := r.findPastedBlock(page, "notifier cancel")
+	cancel.wantFailure("", "no fan-out has this key") // as with another tenant's API key
 
-	r.findPastedBlock("guides/fanouts.md", ">sample-orders.csv").wantSuccess("")
-	const failingCancel = `notifier() { if [ "$1" = cancel ]; then echo cancel failed >&2; return 1; fi; command notifier "$@"; }`
-	correct.wantFailure(failingCancel, "cancel failed")
-	r.wantOutput("notifier fanouts | grep -c truck-7", "1")
+	r.findPastedBlock(page, ">sample-customers.csv").wantSuccess("")
+	send := r.findPastedBlock(page, "-dry-run")
+	send.text = strings.Replace(send.text, " -dry-run", "", 1)
+	send.wantSuccess("")
+	send.wantSuccess("")
+	testkit.Eventually(t, "each recipient has one email", func() bool {
+		return strings.Count(r.run("notifier list -type campaign -csv"), ",sent,") == 2
+	})
+	cancel.withFailing("notifier", "cancel").wantFailure("", "injected failure")
 
-	correct.wantSuccess("")
-	correct.wantSuccess("")
-	r.wantOutput("notifier list | grep -c order_shipped", "4")
+	for range 2 {
+		if out := cancel.wantSuccess(""); !strings.Contains(out, ",u_1,") || !strings.Contains(out, ",u_2,") {
+			t.Errorf("want both recipients in the list:\n%s", out)
+		}
+	}
+	r.wantOutput("notifier list | grep -c campaign", "2")
 	r.stopNode()
 }

@@ -20,7 +20,8 @@ func TestPasteGuides_Twice(t *testing.T) {
 	t.Parallel()
 	wantPastesRepeatable(t, map[string]repeatedPaste{
 		"event feed": {page: "guides/events.md", block: "tenants:", prelude: noServers},
-		"allowlist":  {page: "guides/staging.md", block: "only:", prelude: noServers},
+		"campaign":   {page: "guides/fanouts.md", block: "campaign.yaml", prelude: noServers},
+		"allowlist":  {page: "guides/testing.md", block: "only:", prelude: noServers},
 		"Supabase":   {page: "guides/identity-servers.md", block: "supabase/", prelude: noServers + "EXAMPLE=$EXAMPLES/identity-servers DATABASE_URL=a"},
 		"Laravel":    {page: "guides/identity-servers.md", block: "laravel/", prelude: noServers + "EXAMPLE=$EXAMPLES/identity-servers"},
 	})

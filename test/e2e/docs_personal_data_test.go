@@ -80,15 +80,3 @@ func TestActionsPage_BulkExamplesChangeNothing(t *testing.T) {
 		t.Errorf("the examples cancelled a message:\n%s", got)
 	}
 }
-
-func TestRecipes_AddLanguageKeepsEarlierFiles(t *testing.T) {
-	requireFullRun(t)
-	t.Parallel()
-	r := runbook{newHostTerminal(t)}
-	r.run("mkdir -p policies templates/login_code_de && echo edited | tee policies/login_code_de.yaml >templates/login_code_de/sms.yaml")
-	add := r.findPastedBlock("guides/recipes.md", "login_code_de")
-	add.wantFailure("", "policies/login_code.yaml")
-	r.run("touch policies/login_code.yaml")
-	add.wantFailure("", "exists")
-	r.wantOutput("cat policies/login_code_de.yaml templates/login_code_de/sms.yaml", "edited\nedited")
-}

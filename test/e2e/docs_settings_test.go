@@ -24,7 +24,7 @@ func TestManual_Settings(t *testing.T) {
 	const sendOrder = "notifier send -type order_shipped -recipient u_42 -key order-5/shipped -to email=ann@example.com " +
 		"-data order_id=5 -data carrier=DHL"
 	for page, example := range map[string]shellExample{
-		"email-receipts.md": {
+		"email-providers.md": {
 			commands: []string{
 				`awk '{ print } /smtp:/ {
 					print "      receipt_provider: postmark"
@@ -39,10 +39,10 @@ func TestManual_Settings(t *testing.T) {
 			},
 			output: "receipt … rejected (invalid_address) HardBounce",
 		},
-		"limit-the-damage.md": {
+		"recipes.md": {
 			commands: []string{
 				"sed '/^caps:/,$d' policies/login_code.yaml >edited && mv edited policies/login_code.yaml",
-				"cat >>policies/login_code.yaml <<'END'\n" + readFirstYAML(t, "guides/limit-the-damage.md") + "END",
+				"cat >>policies/login_code.yaml <<'END'\n" + readFirstYAML(t, "guides/recipes.md") + "END",
 				reloadCommand,
 				"notifier send -type login_code -recipient u_42 -key login-8 -to sms=+447700900123 -data code=481516 -wait 10s",
 				"notifier caps",

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -37,7 +36,6 @@ const (
 	whatsAppAuthToken  = "00000000000000000000000000000002"
 	whatsAppContentSID = "HX00000000000000000000000000000003"
 	whatsAppRecipient  = "+12025550123"
-	whatsAppRecipe     = "Send a login code by WhatsApp, with SMS as the fallback"
 )
 
 func whatsAppEnv() []string {
@@ -156,10 +154,7 @@ func TestWhatsAppExample(t *testing.T) {
 		whatsApp = `WhatsApp: {"1": "081516"}`
 		sms      = "SMS: 081516 is your login code. It expires in five minutes."
 	)
-	request, err := json.Marshal(readRecipe(t, whatsAppRecipe).request)
-	if err != nil {
-		t.Fatal(err)
-	}
+	request := readExampleRequest(t, "whatsapp")
 	for name, test := range map[string]struct {
 		behavior whatsAppBehavior
 		// receipt is a status that is reported once the delivery is sent.
@@ -197,7 +192,7 @@ func TestWhatsAppExample(t *testing.T) {
 			}
 			s.start()
 
-			ids := []string{mustPostJSON[notifier.Notification](t, s.url()+"/v1/notifications", string(request)).ID.String()}
+			ids := []string{mustPostJSON[notifier.Notification](t, s.url()+"/v1/notifications", request).ID.String()}
 			s.awaitFinished(ids)
 			if test.receipt != "" {
 				_, callback := twilio.snapshot()
@@ -216,32 +211,39 @@ func TestWhatsAppExample(t *testing.T) {
 	}
 }
 
-// The recipe's commands also lint the example.
+// A second language has its own account and type, as the example's comment describes.
 func TestWhatsAppExample_AddedLanguage(t *testing.T) {
 	t.Parallel()
 	const germanSID = "HX00000000000000000000000000000004"
-	_, steps, _ := strings.Cut(readRecipeText(t, whatsAppRecipe), "### Add a language")
-	env := append(whatsAppEnv(), "TWILIO_CONTENT_SID_DE="+germanSID)
-	s := newExampleServer(t, "whatsapp", env...)
-	s.replaceInFile(t, configName, "  sms:\n", "  sms:\n"+firstYAMLBlock.FindStringSubmatch(steps)[1])
+	const germanAccount = `    whatsapp_de:
+      provider: http
+      definition_file: twilio-whatsapp.yaml
+      from: "+15555550101"
+      vars:
+        account_sid: "${TWILIO_ACCOUNT_SID}"
+        auth_token: "${TWILIO_AUTH_TOKEN}"
+        content_sid: ` + germanSID + "\n"
+	s := newExampleServer(t, "whatsapp", whatsAppEnv()...)
+	s.replaceInFile(t, configName, "  sms:\n", "  sms:\n"+germanAccount)
+	policy, err := os.ReadFile(filepath.Join(s.dir, "policies", "login_code.yaml"))
+	requireNoError(t, err)
+	testkit.WriteFiles(t, s.dir, map[string]string{
+		"policies/login_code_de.yaml":      strings.Replace(string(policy), "account: whatsapp,", "account: whatsapp_de,", 1),
+		"templates/login_code_de/sms.yaml": `text: "{{.code}} ist Ihr Anmeldecode. Er gilt fünf Minuten."`,
+	})
 
-	shell := exec.CommandContext(t.Context(), "sh", "-ec", `notifier() { "$BINARY" "$@"; }; `+shellBlock.FindStringSubmatch(steps)[2])
-	shell.Dir = s.dir
-	shell.Env = append(env, listenVariable+"=127.0.0.1:8080", "BINARY="+s.bin, "PATH="+os.Getenv("PATH"))
-	if out, err := shell.CombinedOutput(); err != nil {
+	check := exec.CommandContext(t.Context(), s.bin, "check", "-strict")
+	check.Dir = s.dir
+	check.Env = append(whatsAppEnv(), listenVariable+"=127.0.0.1:8080")
+	if out, err := check.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 
 	twilio := &whatsAppTwilio{t: t, server: s, behavior: whatsAppBehavior{earlyReceipt: "failed"}, contentSID: germanSID}
 	twilio.start()
 	s.start()
-	request := readRecipe(t, whatsAppRecipe).request
-	request["type"] = "login_code_de"
-	body, err := json.Marshal(request)
-	if err != nil {
-		t.Fatal(err)
-	}
-	mustPostJSON[notifier.Notification](t, s.url()+"/v1/notifications", string(body))
+	request := strings.Replace(readExampleRequest(t, "whatsapp"), "login_code", "login_code_de", 1)
+	mustPostJSON[notifier.Notification](t, s.url()+"/v1/notifications", request)
 	testkit.Eventually(t, "the German SMS follows the WhatsApp message", func() bool {
 		received, callback := twilio.snapshot()
 		return callback != "" && slices.Contains(received, "SMS: 081516 ist Ihr Anmeldecode. Er gilt fünf Minuten.")

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -77,42 +76,34 @@ func mustPostJSON[T any](t *testing.T, url, body string) (response T) {
 	return response
 }
 
-// recipe holds the examples in one section of docs/guides/recipes.md.
-type recipe struct {
-	files   map[string]string
-	request map[string]any
-}
+// recipe is an example request.
+type recipe map[string]any
 
-// readRecipeText returns one section of docs/guides/recipes.md.
-func readRecipeText(t *testing.T, heading string) string {
-	t.Helper()
-	page, err := os.ReadFile(repoPath("docs", "guides/recipes.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	return section
-}
-
+// readRecipe returns the request in one section of docs/guides/recipes.md.
 func readRecipe(t *testing.T, heading string) recipe {
 	t.Helper()
-	section := readRecipeText(t, heading)
-	r := recipe{files: map[string]string{}}
-	for _, block := range regexp.MustCompile("(?s)```yaml\n# (\\S+)\n(.*?)```").FindAllStringSubmatch(section, -1) {
-		r.files[block[1]] = block[2]
-	}
-	_, request, _ := strings.Cut(section, "```json\n")
-	if err := json.NewDecoder(strings.NewReader(request)).Decode(&r.request); err != nil {
-		t.Fatalf("the request in %q: %v", heading, err)
-	}
+	_, request, _ := strings.Cut(sectionOf(t, readManualPage(t, "guides/recipes.md"), heading), "```json\n")
+	return decodeRecipe(t, request)
+}
+
+// readExampleRequest returns the file request.json of a project under examples/.
+func readExampleRequest(t *testing.T, name string) string {
+	t.Helper()
+	request, err := os.ReadFile(repoPath("examples", name, "request.json"))
+	requireNoError(t, err)
+	return string(request)
+}
+
+func decodeRecipe(t *testing.T, text string) (r recipe) {
+	t.Helper()
+	requireNoError(t, json.NewDecoder(strings.NewReader(text)).Decode(&r))
 	return r
 }
 
 // send sends the recipe's request to a receiver, with some fields changed, and returns the notification's ID.
 func (r recipe) send(t *testing.T, s *server, to *loggingReceiver, changes map[string]any) string {
 	t.Helper()
-	request := maps.Clone(r.request)
+	request := maps.Clone(r)
 	request["to"] = json.RawMessage(`{"webhook": [{"url": "` + to.URL + `/api"}]}`)
 	maps.Copy(request, changes)
 	body, err := json.Marshal(request)
@@ -204,7 +195,7 @@ func TestRecipes_SendOnceEver(t *testing.T) {
 
 func TestRecipes_ChatWebhooks(t *testing.T) {
 	t.Parallel()
-	r := readRecipe(t, "Chat webhooks")
+	r := decodeRecipe(t, readExampleRequest(t, "slack"))
 	chat := startLoggingReceiver(t, func(w http.ResponseWriter, h http.Header, body string) string {
 		if token := h.Get("Authorization"); strings.Contains(body, "archived") {
 			fmt.Fprintf(w, `{"ok":false,"error":"is_archived","token":%q}`, token)
@@ -213,8 +204,9 @@ func TestRecipes_ChatWebhooks(t *testing.T) {
 		}
 		return body
 	})
-	r.files[configName] = strings.Replace(r.files[configName], "https://slack.com", chat.URL, 1) + "      allow_private: true\n"
-	s := newServerWithFiles(t, r.files, "WEBHOOK_SECRET="+ownReceiverSecret, "SLACK_TOKEN=xoxb-test-token")
+	s := newExampleServer(t, "slack", "WEBHOOK_SECRET="+ownReceiverSecret, "SLACK_TOKEN=xoxb-test-token")
+	s.replaceInFile(t, configName, "https://slack.com", chat.URL)
+	s.replaceInFile(t, configName, "    slack:\n", "    slack:\n      allow_private: true\n")
 	s.start()
 	wantRecipeResults(t, s, []string{r.send(t, s, chat, nil)}, "sent")
 	chat.wantLog(t, `{"channel":"C0123456789","mrkdwn":false,"text":"New ticket: &lt;!channel&gt; Q&amp;A"}`)
@@ -232,4 +224,24 @@ func TestRecipes_ChatWebhooks(t *testing.T) {
 	if log := s.readLog(); strings.Contains(log, "xoxb") {
 		t.Errorf("the log contains the token:\n%s", log)
 	}
+}
+
+func TestRecipes_LiveActivity(t *testing.T) {
+	requireFullRun(t)
+	t.Parallel()
+	const update = "notifier send -type order_progress -recipient u_42 -entity order-42 -wait 10s "
+	example := absoluteRepoPath(t, "examples/live-activity")
+	startToken := " -to apns=" + strings.Repeat("1", 64)
+	activityToken := " -to apns=" + strings.Repeat("2", 64)
+	startInstallation(t).runExamples(t, []shellExample{{
+		commands: []string{
+			"cp -R '" + example + "/policies' '" + example + "/templates' .",
+			reloadCommand,
+			"notifier send -type order_start -recipient u_42 -key order-42/start -data id=42 -wait 10s" + startToken,
+			update + "-key order-42/progress/1 -version 1 -data event=update -data status=cooking -data minutes:=20" + activityToken,
+			update + "-key order-42/progress/2 -version 2 -data event=end -data status=delivered -data minutes:=0" + activityToken,
+			"curl 'http://127.0.0.1:2080/_simulate/inbox?type=order_progress'",
+		},
+		output: `"live_activity":{"event":"end","content_state":{"minutes":0,"status":"delivered"}}`,
+	}})
 }

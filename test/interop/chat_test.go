@@ -3,8 +3,8 @@
 package interop
 
 import (
+	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -12,8 +12,8 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// The manual's chat recipe, token cleanup and test helpers work together on iOS, Android and a browser. The
-// application's test in testdata/chat_app.mjs passes twice against one server.
+// The chat example, its test helpers and the manual's token cleanup work together on iOS, Android and a browser.
+// The application's test in testdata/chat_app.mjs passes twice against one server.
 func TestPages_ChatAndCleanup(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -33,19 +33,20 @@ func TestPages_ChatAndCleanup(t *testing.T) {
 		simulate.DefaultSMTP, providers.SMTPAddr(),
 	)
 	files := append(copyPrograms(t, dir, "chat_app.mjs"), "notifier.yaml", "service-account.json")
-	for _, page := range []string{"guides/recipes.md", "guides/push.md", "guides/testing.md"} {
-		files = append(files, extractPrograms(t, page, dir)...)
-	}
+	files = append(files, copyExamples(t, "chat", dir)...)
+	files = append(files, extractPrograms(t, "guides/push.md", dir)...)
 	for _, name := range files {
 		testkit.WriteFiles(t, dir, map[string]string{name: addresses.Replace(readText(t, filepath.Join(dir, name)))})
 	}
 
-	_, recipe, _ := strings.Cut(readText(t, "../../docs/guides/recipes.md"), "## Push a chat message")
-	addType := regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(recipe)[1]
+	for _, name := range []string{"policies", "templates"} {
+		if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join("../../examples/chat", name))); err != nil {
+			t.Fatal(err)
+		}
+	}
 	script := strings.Join([]string{
 		"echo 'tenants: {default: {events: {}}}' >>notifier.yaml",
 		withReaderChecks("notifier serve & SERVER_PID=$!\n"),
-		addType,
 		`until curl -fsS "$NOTIFIER_SERVER/v1/types" | grep -q chat_message; do sleep 0.1; done`,
 		"node chat_app.mjs",
 		"node chat_app.mjs",

@@ -2,6 +2,10 @@
 
 // A mail transport for Laravel 10 to 12. See docs/guides/identity-servers.md.
 // It ignores a message's From address and custom headers, which come from notifier's account and template.
+//
+// It adapts emails that notifier would reject: it fills an empty subject, body or file, replaces forbidden characters in file
+// names, and sends Cc as Bcc if the provider cannot show a Cc list. An attached email becomes application/octet-stream, which
+// Resend may discard. It throws an exception if an email exceeds notifier's limits.
 
 namespace App\Mail;
 

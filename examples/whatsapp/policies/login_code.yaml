@@ -1,3 +1,10 @@
+# The SMS follows if WhatsApp requests fail, or if Twilio reports a failure within give_up_after. No SMS
+# follows a later report, or a message that is accepted but never delivered, as to an offline phone. So also
+# offer a type that sends only by SMS. Use it for users without WhatsApp too, or /statusz can report this
+# type as failing. A lost response can send the code twice.
+#
+# Do not replace the route with failover, which would send the template's variables as the text of the SMS.
+# A cap's limit of 1 drops the SMS. During a WhatsApp outage, one code can use four units of a cap.
 order: send_first           # claim_first would not fall back after a failure receipt
 route: first
 channels:

@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit/uitest"
 )
 
-// An operator cancels one runaway and releases the next, as in docs/guides/limit-the-damage.md.
+// An operator cancels one runaway and releases the next, as in docs/guides/recipes.md.
 func TestBrowser_Runaway(t *testing.T) {
 	testkit.RequireThorough(t)
 	t.Parallel()

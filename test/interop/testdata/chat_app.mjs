@@ -1,4 +1,4 @@
-// An application's test of the manual's chat recipe and token cleanup. The imported files are the manual's.
+// An application's test of examples/chat and the manual's token cleanup, whose files it imports.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,4 @@
-// Sends emails by the manual's recipe, which the test saves as email-data.mjs. The argument is a sign-in token.
+// Sends emails with examples/application-html. The argument is a sign-in token.
 import { Body, Button, Column, Html, Img, Link, Row, Section, Text } from "@react-email/components";
 import { createElement as h } from "react";
 import { emailData } from "./email-data.mjs";

@@ -1,0 +1,3 @@
+subject: "{{.subject}}"
+html: "{{if .html}}{{.html}}{{end}}"
+text: "{{if .text}}{{.text}}{{end}}"

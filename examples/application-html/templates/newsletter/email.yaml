@@ -1,0 +1,6 @@
+subject: "{{.subject}}"
+html: "{{.html}}"
+text: |
+  {{.text}}
+
+  Unsubscribe: {{.unsubscribe_url}}

@@ -1,8 +1,8 @@
 //go:build compat
 
-// Package compat tests two promises: programs that follow the last release's manual keep working, and the data that
+// Package upgrade tests two promises: programs that follow the last release's manual keep working, and the data that
 // any release stored still opens. README.md describes the baselines in testdata/.
-package compat
+package upgrade
 
 import (
 	"bufio"

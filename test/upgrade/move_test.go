@@ -1,6 +1,6 @@
 //go:build compat
 
-package compat
+package upgrade
 
 import (
 	"path/filepath"

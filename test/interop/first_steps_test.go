@@ -131,14 +131,15 @@ func TestPasswordReset(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := readText(t, "../../docs/guides/password-reset.md") + readText(t, filepath.Join(example, "README.md"))
-	files := []string{"policies/password_reset.yaml", "request.mjs", "events.mjs", "app.py"}
-	excerpts := regexp.MustCompile("(?s)```(?:yaml|js|python)\n(.*?)```").FindAllStringSubmatch(page, -1)
+	files := []string{"policies/password_reset.yaml", "request.mjs"}
+	excerpts := regexp.MustCompile("(?s)```(?:yaml|js)\n(.*?)```").FindAllStringSubmatch(page, -1)
 	for i, file := range files {
 		if len(excerpts) != len(files) || !strings.Contains(readText(t, filepath.Join(example, file)), excerpts[i][1]) {
 			t.Errorf("the guide's excerpt differs from %s", file)
 		}
 	}
-	blocks := markedBlocks(t, page, 7)
+	blocks := markedBlocks(t, page, 6)
+	const runTests = `python3 "$EXAMPLE/test_app.py"`
 	const forgeEvent = `until curl -so /dev/null 127.0.0.1:8000; do sleep 0.1; done
 curl -si -d '{"events": []}' -H "webhook-timestamp: $(date +%s)" -H "webhook-signature: v1,$(openssl rand -base64 32)" 127.0.0.1:8000 | grep 401`
 	simulated := t.TempDir()
@@ -153,9 +154,9 @@ curl -si -d '{"events": []}' -H "webhook-timestamp: $(date +%s)" -H "webhook-sig
 		strings.Join(blocks[:4], ""),
 		forgeEvent,
 		blocks[4],
-		blocks[6],
+		runTests,
 		`psql -c 'TRUNCATE notifier_outbox, password_resets RESTART IDENTITY' "$DATABASE_URL"`,
-		blocks[6],
+		runTests,
 		blocks[5],
 		`until psql -Atc "SELECT email_state FROM password_resets WHERE user_id = 'u_42'" "$DATABASE_URL" | grep sent; do sleep 0.2; done`,
 	}, "\n")

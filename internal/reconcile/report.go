@@ -12,7 +12,7 @@ import (
 // maxListed limits the length of each list in a report. The totals include the omitted entries.
 const maxListed = 10_000
 
-// A Report is the result of a reconciliation. docs/operations/reconcile.md defines its figures.
+// A Report is the result of a reconciliation. docs/operations/reconcile.md defines the classes of a Row.
 type Report struct {
 	// Since and Until are the time range after the slack is removed.
 	Since time.Time `json:"since"`

@@ -12,18 +12,19 @@ import (
 	"github.com/notifier/notifier/internal/storage/tally"
 )
 
-// figures are sums of tallies. docs/operations/dashboard.md defines them.
+// figures are sums of tallies. Requests count when they arrive, and deliveries when they finish.
 type figures struct {
 	// Requests, by result.
 	Notifications, Replays, Rejected, KeyConflicts int64
 	// Created counts new deliveries, including redrives.
 	Created int64
-	// Each finished delivery is in exactly one of these.
+	// Each finished delivery is in exactly one of these. Failed counts rejected, expired and dead deliveries, even if
+	// they were redriven, and unknown ones that were resolved as not sent. Skipped counts cancelled and suppressed ones.
 	Sent, Unknown, Failed, Skipped int64
 	// BypassedSteps counts the steps that their routes did not need or abandoned, and the redrives that were not needed.
 	// They are not among the finished deliveries, because another delivery has their message's outcome.
 	BypassedSteps int64
-	// Subsets of the finished deliveries.
+	// Subsets of the finished deliveries. One that is both possibly duplicated and possibly lost counts only as lost.
 	PossiblyDuplicated, PossiblyLost, Capped, Expired int64
 	// These paths list the deliveries behind the figures. They are empty for an interval.
 	SentPath, FailedPath, DuplicatedPath, LostPath string

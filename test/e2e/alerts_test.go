@@ -182,7 +182,8 @@ func TestAlertsAndDashboards_UseExistingMetrics(t *testing.T) {
 	t.Parallel()
 	var docs string
 	for _, page := range []string{
-		"reference/alerts.md", "reference/reasons.md", "reference/metrics.md", "reference/api-fields.md", "concepts/terms.md",
+		"reference/alerts.md", "reference/reasons.md", "reference/metrics.md", "reference/api-fields.md",
+		"reference/policy-fields.md", "concepts/terms.md",
 	} {
 		docs += readManualPage(t, page)
 	}

@@ -139,7 +139,7 @@ func (l *Ledger) Unsuppress(ctx context.Context, tenant, id, by, why string) (s 
 
 // Suppressions returns up to f.Limit suppressions, newest first.
 func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter) ([]notifier.Suppression, error) {
-	const rest = ` AND ? IN ('', s.channel) AND ? IN ('', s.type) AND ? IN ('', s.cause) AND (? = '' OR s.id < ?) ORDER BY s.id DESC LIMIT ?`
+	const rest = ` AND ? IN ('', s.channel) AND ? IN ('', s.type) AND ? IN ('', s.cause) ORDER BY s.id DESC LIMIT ?`
 	index, where, args := `suppression_listed`, `s.ended_at = 0`, []any{f.Tenant}
 	if f.Ended {
 		index, where = `suppression_ended`, `s.ended_at <> 0`
@@ -155,7 +155,11 @@ func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter)
 			args = append(args, subject)
 		}
 	}
-	args = append(args, string(f.Channel), f.Type, string(f.Cause), f.Before, f.Before, f.Limit)
+	if f.Before != "" { // inside an OR, this condition could not start the index scan at the cursor
+		where += ` AND s.id < ?`
+		args = append(args, f.Before)
+	}
+	args = append(args, string(f.Channel), f.Type, string(f.Cause), f.Limit)
 	return l.listSuppressions(ctx, index, `s.tenant = ? AND `+where+rest, args...)
 }
 

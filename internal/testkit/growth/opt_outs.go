@@ -2,6 +2,7 @@ package growth
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
@@ -52,5 +53,19 @@ func (r *run) start() {
 func (r *run) checkBackup() {
 	if held, err := r.suppressions.OptedOutAtProvider(r.t.Context(), new(r.sms()), "backup"); held || err != nil {
 		r.t.Fatalf("the backup is held after a START: %v", err)
+	}
+}
+
+// listLastPages lists suppressions and notifications with a cursor that follows every row. A query that filters by its
+// cursor, instead of starting there, reads all earlier pages.
+func (r *run) listLastPages() {
+	cursor := notifier.NewID(r.clock.Now().Add(-2*time.Hour), 0, [8]byte{})
+	for _, ended := range []bool{false, true} {
+		_, err := r.Suppressions(r.t.Context(), notifier.SuppressionFilter{Tenant: "shop", Ended: ended, Before: notifier.SuppressionID(cursor), Limit: batch})
+		r.check(err)
+	}
+	for _, state := range []notifier.State{"", notifier.StatePending, notifier.StateDead} {
+		_, err := r.Search(r.t.Context(), notifier.Search{Tenant: "shop", Filter: notifier.Filter{State: state}, Before: cursor, Limit: batch})
+		r.check(err)
 	}
 }

@@ -75,28 +75,15 @@ func (l *Ledger) readFanouts(ctx context.Context, where string, args ...any) ([]
 	return found, nil
 }
 
-// FanoutMembers returns the states of up to limit members whose keys follow after.
-func (l *Ledger) FanoutMembers(ctx context.Context, tenant, id, after string, limit int) (page fanout.Page, err error) {
-	const find = `SELECT key, nid FROM idem WHERE tenant = $1 AND key > $2 AND key < $3 ORDER BY tenant, key LIMIT $4`
+// FirstMemberKey returns the lowest idempotency key of a fan-out's members, or "" if it has none.
+func (l *Ledger) FirstMemberKey(ctx context.Context, tenant, id string) (key string, err error) {
+	const find = `SELECT coalesce((SELECT key FROM idem WHERE tenant = $1 AND key > $2 AND key < $3 ORDER BY tenant, key LIMIT 1), '')`
 	low, high := fanout.KeyRange(id)
-	err = l.inSearchTransaction(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, now time.Time, _ bool) error {
-		var ids []notifier.ID
-		var nid [16]byte
-		rows, _ := tx.Query(ctx, find, tenant, max(low, after), high, limit) // ForEachRow returns the error
-		_, err := pgx.ForEachRow(rows, []any{&page.Next, &nid}, func() error {
-			ids = append(ids, nid)
-			return nil
-		})
-		if err != nil || len(ids) == 0 {
-			return err
-		}
-		k := &searchReader{l: l, tx: tx, s: fanout.StateSearch(tenant), now: now}
-		seen, err := k.Read(ctx, ids)
-		page.States = fanout.States(seen)
-		return err
+	err = l.inSearchTransaction(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, _ time.Time, _ bool) error {
+		return tx.QueryRow(ctx, find, tenant, low, high).Scan(&key)
 	})
 	if err != nil {
-		return fanout.Page{}, fmt.Errorf("read fan-out members: %w", err)
+		return "", fmt.Errorf("find a fan-out member: %w", err)
 	}
-	return page, nil
+	return key, nil
 }

@@ -2,11 +2,7 @@ package sqlite
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -68,31 +64,12 @@ func (l *Ledger) readFanouts(ctx context.Context, where string, args ...any) (fo
 	}, args...)
 }
 
-// FanoutMembers returns the states of up to limit members of a fan-out, starting after the given key.
-func (l *Ledger) FanoutMembers(ctx context.Context, tenant, id, after string, limit int) (page fanout.Page, err error) {
-	const find = `SELECT i.key, n.nid, n.n FROM idem i CROSS JOIN notification n ON n.n = i.n
-		WHERE i.tenant = ? AND i.key > ? AND i.key < ? ORDER BY i.key LIMIT ?`
-	tx, err := l.reads.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
-	if err != nil {
-		return page, fmt.Errorf("read fan-out members: %w", err)
-	}
-	defer func() { err = errors.Join(err, tx.Rollback()) }()
-	k := &searchReader{tx: tx, s: fanout.StateSearch(tenant), now: toMicros(l.now()), rows: map[notifier.ID]int64{}}
+// FirstMemberKey returns the lowest idempotency key of a fan-out's members, or "" if it has none.
+func (l *Ledger) FirstMemberKey(ctx context.Context, tenant, id string) (key string, err error) {
+	const find = `SELECT coalesce((SELECT key FROM idem WHERE tenant = ? AND key > ? AND key < ? ORDER BY key LIMIT 1), '')`
 	low, high := fanout.KeyRange(id)
-	err = queryEachRow(ctx, tx, find, func(scan func(...any) error) error {
-		var nid []byte
-		var n int64
-		err := scan(&page.Next, &nid, &n)
-		k.rows[idFromBytes(nid)] = n
-		return err
-	}, tenant, max(low, after), high, limit)
-	if err != nil {
-		return fanout.Page{}, fmt.Errorf("read fan-out members: %w", err)
+	if err := l.reads.QueryRowContext(ctx, find, tenant, low, high).Scan(&key); err != nil {
+		return "", fmt.Errorf("find a fan-out member: %w", err)
 	}
-	seen, err := k.Read(ctx, slices.Collect(maps.Keys(k.rows)))
-	if err != nil {
-		return fanout.Page{}, fmt.Errorf("read the states of fan-out members: %w", err)
-	}
-	page.States = fanout.States(seen)
-	return page, nil
+	return key, nil
 }

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/storage/ledger"
-	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 const (
@@ -45,13 +43,6 @@ type Progress struct {
 	Counts     map[notifier.State]int `json:"counts"`
 	// CountedAt is when the count began.
 	CountedAt time.Time `json:"counted_at"`
-}
-
-// Page holds the states of consecutive members.
-type Page struct {
-	States []notifier.State
-	// Next is the key after which the next page starts, or empty if no members remain.
-	Next string
 }
 
 // ID returns the ID of the fan-out with an idempotency key. Tenants never share an ID.
@@ -97,19 +88,4 @@ func MarkCancelled(leased []notifier.Leased, reasonsOf func(tenants, ids []strin
 		}
 	}
 	return err
-}
-
-// StateSearch returns a search that makes ledger.Looker.Read load the state of every delivery. Any filter on state
-// has that effect, because Read does not apply the filter itself.
-func StateSearch(tenant string) *notifier.Search {
-	return &notifier.Search{Tenant: tenant, Filter: notifier.Filter{Unhandled: true}}
-}
-
-// States returns the state of each notification.
-func States(members []ledger.Seen) []notifier.State {
-	states := make([]notifier.State, len(members))
-	for i := range members {
-		states[i] = reach.State(members[i].Deliveries)
-	}
-	return states
 }

@@ -1,6 +1,9 @@
 package ledgertest
 
 import (
+	"errors"
+	"math/rand/v2"
+	"strconv"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -24,7 +27,109 @@ func (w *world) addMember(id, recipient string, deliveries int) notifier.ID {
 	return w.accept(in)[0].ID
 }
 
+func (w *world) countFanout(tenant, id string) map[notifier.State]int {
+	w.Helper()
+	pages, err := w.l.FanoutPages(w.ctx, tenant, id)
+	w.noError(err)
+	total := map[notifier.State]int{}
+	for _, page := range pages {
+		counts, err := page(w.ctx)
+		w.noError(err)
+		for state, n := range counts {
+			total[state] += n
+		}
+	}
+	return total
+}
+
+// generateMembers accepts a batch that mixes the members of some fan-outs, and gives their deliveries random outcomes,
+// receipts and operator actions. It appends the members' IDs to those of their fan-out.
+func (h *history) generateMembers(members map[string][]notifier.ID, fanouts ...string) {
+	intents := make([]notifier.Intent, 12)
+	for i := range intents {
+		h.n++
+		in := h.newIntent(fanout.MemberKey(pickRandom(h, fanouts...), strconv.Itoa(h.n)), sendFirst, pickRandom(h, 1, 1, 2, 3))
+		in.KeepFor = 7 * 24 * time.Hour // a member is counted only while its key is retained
+		for j := range in.Deliveries {
+			in.Deliveries[j].Lane.Channel = notifier.ChannelEmail
+			in.Deliveries[j].Terms.Copy = j > 0 && h.rand.IntN(3) == 0
+		}
+		switch h.rand.IntN(10) {
+		case 0:
+			in.SendAt = h.clock.Now().Add(time.Minute)
+		case 1: // due
+		default:
+			in.Lease = notifier.FirstLease{Owner: me, Count: len(in.Deliveries)}
+		}
+		intents[i] = in
+	}
+	for i, s := range h.accept(intents...) {
+		id, _ := fanout.OfMember(intents[i].Key)
+		members[id] = append(members[id], s.ID)
+		for j := range s.Leased {
+			h.endRandomly(&s.Leased[j])
+			h.actRandomly(s.Leased[j].ID)
+		}
+	}
+}
+
+// actRandomly may apply an operator's action. The delivery's state often forbids that action.
+func (h *history) actRandomly(id notifier.DeliveryID) {
+	var err error
+	switch h.rand.IntN(10) {
+	case 0:
+		h.cancel(id)
+	case 1:
+		_, err = h.redrive(id)
+	case 2:
+		_, err = h.resolve(id, h.rand.IntN(2) == 0)
+	}
+	if _, rejected := errors.AsType[*notifier.Error](err); !rejected {
+		h.noError(err)
+	}
+}
+
 var fanoutRows = []row{
+	{"a fan-out's counts match the states of its members, after random outcomes", func(w *world) {
+		h := &history{world: w, rand: rand.New(rand.NewPCG(1, 3))}
+		a, b := w.createFanout("a", "digest").ID, w.createFanout("b", "digest").ID
+		members := map[string][]notifier.ID{}
+		compare := func() {
+			for id, ids := range members {
+				want := map[notifier.State]int{}
+				for _, member := range ids {
+					want[w.readNotification(member).State]++
+				}
+				wantEqual(w, "counts", w.countFanout(tenant, id), want)
+			}
+		}
+		for _, pause := range []time.Duration{time.Millisecond, 24 * time.Hour, time.Second} {
+			h.generateMembers(members, a, a, b)
+			w.acceptMany(40)
+			w.advanceClock(time.Millisecond)
+			h.generateMembers(members, a, b)
+			compare()
+			w.advanceClock(pause)
+		}
+		w.advanceClock(expiry)
+		w.sweep(true)
+		w.expire()
+		compare()
+	}},
+	{"a copy that arrived does not count for its member", func(w *world) {
+		f := w.createFanout("a", "digest")
+		for _, isCopy := range []bool{true, false} {
+			in := w.newIntent(fanout.MemberKey(f.ID, strconv.FormatBool(isCopy)), sendFirst, 2)
+			in.Deliveries[0].Lane.Channel = notifier.ChannelEmail
+			in.Deliveries[1].Lane.Channel = notifier.ChannelEmail
+			in.Deliveries[1].Terms.Copy = isCopy
+			in.Lease = notifier.FirstLease{Owner: me, Count: 2}
+			leased := w.accept(in)[0].Leased
+			w.complete(me, rejectedCompletion(leased[0].Hold(), refusedBy))
+			w.complete(me, w.sentCompletion(leased[1].Hold()))
+		}
+		wantEqual(w, "counts", w.countFanout(tenant, f.ID), map[notifier.State]int{notifier.StateRejected: 1, notifier.StateSent: 1})
+	}},
 	{"creating or cancelling a fan-out again does not change the stored record", func(w *world) {
 		a := w.createFanout("a", "digest")
 		w.advanceClock(time.Second)
@@ -70,16 +175,14 @@ var fanoutRows = []row{
 		w.addMember(w.createFanout("b", "digest").ID, "ann", 1)
 		w.accept(w.newIntent(f.ID+"-report", sendFirst, 1))
 
-		counts := map[notifier.State]int{}
-		for after, more := "", true; more; more = after != "" {
-			page, err := w.l.FanoutMembers(w.ctx, tenant, f.ID, after, 2)
+		wantEqual(w, "counts", w.countFanout(tenant, f.ID), map[notifier.State]int{notifier.StateSent: 1, notifier.StateCancelled: 1, notifier.StatePending: 1})
+		wantEqual(w, "counts of another tenant", w.countFanout("stranger", f.ID), map[notifier.State]int{})
+		first := min(fanout.MemberKey(f.ID, "ann"), fanout.MemberKey(f.ID, "bob"), fanout.MemberKey(f.ID, "cy"))
+		for owner, want := range map[string]string{tenant: first, "stranger": ""} {
+			got, err := w.l.FirstMemberKey(w.ctx, owner, f.ID)
 			wantEqual(w, "error", err, nil)
-			for _, state := range page.States {
-				counts[state]++
-			}
-			after = page.Next
+			wantEqual(w, "first member of "+owner, got, want)
 		}
-		wantEqual(w, "counts", counts, map[notifier.State]int{notifier.StateSent: 1, notifier.StateCancelled: 1, notifier.StatePending: 1})
 		for filter, want := range map[notifier.Filter][]notifier.ID{
 			{Fanout: f.ID}:                            {pending, cancelled, sent},
 			{Fanout: f.ID, Unfinished: true}:          {pending},

@@ -1,0 +1,162 @@
+package fanout
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/reach"
+)
+
+const (
+	// PageSize is the largest number of members in a Page.
+	PageSize = 20_000
+	// ListTimeout limits the time in which a ledger divides a fan-out into pages, which grows with the fan-out.
+	ListTimeout = time.Minute
+)
+
+// Page counts some of a fan-out's members by their current state.
+type Page func(context.Context) (map[notifier.State]int, error)
+
+// Tally counts the members of a page from a few columns of their rows, which a ledger adds in any order. Members are
+// identified by their index in the page. A member without rows has been deleted, and is not counted.
+//
+// Most members have one of a few histories, such as "sent, with a receipt for delivery", so the state is computed once
+// per history. The members whose state depends on further details are read in full.
+type Tally struct {
+	members []*history
+	// empty is the root of all histories. pending and detailed are final: no further row changes them.
+	empty, pending, detailed history
+	hasSeveralOutcomes       bool
+}
+
+// history is a node in a tree of facts. Members with the same facts, in the same order, share a node.
+type history struct {
+	earlier *history
+	fact    fact
+	later   []*history
+	// members is set by Count.
+	members int
+}
+
+// fact is the outcome of a delivery, or a receipt for it.
+type fact struct {
+	ordinal   uint16
+	state     notifier.State
+	isReceipt bool
+}
+
+// NewTally returns a Tally for a page of the given size.
+func NewTally(members int) *Tally {
+	t := new(Tally)
+	t.members = slices.Repeat([]*history{&t.empty}, members)
+	return t
+}
+
+// AddUnfinished records that a member has a delivery without an outcome.
+func (t *Tally) AddUnfinished(member int) { t.members[member] = &t.pending }
+
+// AddOutcome records the stored outcome of a member's delivery.
+func (t *Tally) AddOutcome(member int, ordinal uint16, state notifier.State) {
+	t.hasSeveralOutcomes = t.hasSeveralOutcomes || ordinal > 0
+	t.addFact(member, fact{ordinal: ordinal, state: state})
+}
+
+// AddEvidence records evidence about a member's delivery. sent is true if its outcome is notifier.OutcomeSent.
+func (t *Tally) AddEvidence(member int, ordinal uint16, kind notifier.EvidenceKind, sent bool) {
+	state, isReceipt := kind.Receipt()
+	switch {
+	case isReceipt && (state == notifier.StateSent || state == notifier.StateDelivered):
+		t.addFact(member, fact{ordinal: ordinal, state: state, isReceipt: true})
+	case isReceipt || sent: // the effect of a failure depends on times, message IDs and accounts
+		t.AddDetailed(member)
+	}
+}
+
+// NeedsCopies reports whether the ledger must call AddDetailed for each member that has a delivery with Terms.Copy.
+// Call it after adding the outcomes.
+func (t *Tally) NeedsCopies() bool { return t.hasSeveralOutcomes }
+
+// AddDetailed makes Count read a member in full, unless it is unfinished.
+func (t *Tally) AddDetailed(member int) {
+	if t.members[member] != &t.pending {
+		t.members[member] = &t.detailed
+	}
+}
+
+func (t *Tally) addFact(member int, f fact) {
+	h := t.members[member]
+	if h == &t.pending || h == &t.detailed {
+		return
+	}
+	i := slices.IndexFunc(h.later, func(later *history) bool { return later.fact == f })
+	if i < 0 {
+		i = len(h.later)
+		h.later = append(h.later, &history{earlier: h, fact: f})
+	}
+	t.members[member] = h.later[i]
+}
+
+// Count returns the number of members in each state, and must be called only once. If some members must be read in
+// full, it passes them to read, which should use a StateSearch.
+func (t *Tally) Count(read func(members []int) ([]ledger.Seen, error)) (map[notifier.State]int, error) {
+	var detailed []int
+	for i, h := range t.members {
+		h.members++
+		if h == &t.detailed {
+			detailed = append(detailed, i)
+		}
+	}
+	counts := map[notifier.State]int{}
+	if t.pending.members > 0 {
+		counts[notifier.StatePending] = t.pending.members
+	}
+	t.empty.countLater(counts)
+	if len(detailed) == 0 {
+		return counts, nil
+	}
+	seen, err := read(detailed)
+	if err != nil {
+		return nil, err
+	}
+	for i := range seen {
+		counts[reach.State(seen[i].Deliveries)]++
+	}
+	return counts, nil
+}
+
+// countLater adds the members of all histories that continue h to counts.
+func (h *history) countLater(counts map[notifier.State]int) {
+	for _, later := range h.later {
+		if later.members > 0 {
+			counts[reach.State(later.deliveries())] += later.members
+		}
+		later.countLater(counts)
+	}
+}
+
+// deliveries returns the finished deliveries of a member with the history h, in any order.
+func (h *history) deliveries() (all []notifier.DeliveryState) {
+	outcomes := map[uint16]notifier.State{}
+	receipts := map[uint16][]notifier.ReceiptView{}
+	for ; h.earlier != nil; h = h.earlier {
+		if f := h.fact; f.isReceipt {
+			receipts[f.ordinal] = append(receipts[f.ordinal], notifier.ReceiptView{State: f.state})
+		} else {
+			outcomes[f.ordinal] = f.state
+		}
+	}
+	for ordinal, stored := range outcomes {
+		state, _ := notifier.Settle(stored, notifier.ReasonNone, "", receipts[ordinal])
+		all = append(all, notifier.DeliveryState{State: state, Receipts: receipts[ordinal]})
+	}
+	return all
+}
+
+// StateSearch returns a search that makes ledger.Looker.Read load the state of every delivery. Any filter on state
+// has that effect, because Read does not apply the filter itself.
+func StateSearch(tenant string) *notifier.Search {
+	return &notifier.Search{Tenant: tenant, Filter: notifier.Filter{Unhandled: true}}
+}

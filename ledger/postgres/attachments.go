@@ -16,7 +16,7 @@ import (
 func (l *Ledger) Attachments(ctx context.Context, id notifier.ID) ([]notifier.Attachment, error) {
 	const find = `SELECT n.attachments, n.attachment_data FROM notification n WHERE n.nid = $1 AND n.nid BETWEEN $day`
 	var list, data []byte
-	err := l.reads.QueryRow(ctx, withDayBounds(find, idDay(id)), [16]byte(id)).Scan(&list, &data)
+	err := l.urgentReads.QueryRow(ctx, withDayBounds(find, idDay(id)), [16]byte(id)).Scan(&list, &data)
 	if sqlState(err) == dataCorrupted {
 		err = corrupt.Wrap(err)
 	}

@@ -48,7 +48,7 @@ func (l *Ledger) markCancelled(ctx context.Context, leased []notifier.Leased) er
 
 // Fanout returns a tenant's fan-out, or nil if it does not exist.
 func (l *Ledger) Fanout(ctx context.Context, tenant, id string) (*fanout.Fanout, error) {
-	found, err := l.readFanouts(ctx, `tenant = $1 AND id = $2`, tenant, id)
+	found, err := readFanouts(ctx, l.hot, `tenant = $1 AND id = $2`, tenant, id)
 	if len(found) == 0 {
 		return nil, err
 	}
@@ -57,12 +57,12 @@ func (l *Ledger) Fanout(ctx context.Context, tenant, id string) (*fanout.Fanout,
 
 // RecentFanouts returns up to limit fan-outs of a tenant, newest first.
 func (l *Ledger) RecentFanouts(ctx context.Context, tenant string, limit int) ([]fanout.Fanout, error) {
-	return l.readFanouts(ctx, `tenant = $1 ORDER BY created_at DESC LIMIT $2`, tenant, limit)
+	return readFanouts(ctx, l.reads, `tenant = $1 ORDER BY created_at DESC LIMIT $2`, tenant, limit)
 }
 
-func (l *Ledger) readFanouts(ctx context.Context, where string, args ...any) ([]fanout.Fanout, error) {
+func readFanouts(ctx context.Context, db querier, where string, args ...any) ([]fanout.Fanout, error) {
 	const find = `SELECT tenant, id, key, type, fingerprint, created_at, closes_at, cancelled_at, cancelled_by, cancelled_why FROM fanout WHERE `
-	rows, _ := l.hot.Query(ctx, find+where, args...) // CollectRows returns the error
+	rows, _ := db.Query(ctx, find+where, args...) // CollectRows returns the error
 	found, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (f fanout.Fanout, err error) {
 		var created, closes, cancelled pgtype.Timestamptz
 		err = row.Scan(&f.Tenant, &f.ID, &f.Key, &f.Type, &f.Fingerprint, &created, &closes, &cancelled, &f.CancelledBy, &f.CancelledWhy)

@@ -17,7 +17,7 @@ func (l *Ledger) ProviderOptOuts(ctx context.Context, ch notifier.Channel, addre
 	const from = `(SELECT '' UNION SELECT ` + optOutKeySQL + ` FROM (VALUES ($1::text, $2::text)) AS given(channel, address)) AS wanted(key)
 		CROSS JOIN LATERAL (SELECT * FROM suppression WHERE ended_at IS NULL AND placed_by = 'provider' AND cause IN ('stop', 'unsubscribe')
 			AND ` + optOutKeySQL + ` = wanted.key ORDER BY since OFFSET 0) s WHERE s.channel = $1`
-	return l.listSuppressions(ctx, from, ch, sanitizeText(address))
+	return listSuppressions(ctx, l.urgentReads, from, ch, sanitizeText(address))
 }
 
 // EndProviderOptOut ends a suppression unless a person has taken it over, and reports whether it did. It is meant for
@@ -36,7 +36,7 @@ func (l *Ledger) EndProviderOptOut(ctx context.Context, id, why string) (ended b
 
 // HasChoice reports whether RecordChoice was called with digest. It is meant for the delivery engine.
 func (l *Ledger) HasChoice(ctx context.Context, digest string) (found bool, err error) {
-	err = l.reads.QueryRow(ctx, `SELECT EXISTS (SELECT 1 FROM choice WHERE digest = $1)`, digest).Scan(&found)
+	err = l.urgentReads.QueryRow(ctx, `SELECT EXISTS (SELECT 1 FROM choice WHERE digest = $1)`, digest).Scan(&found)
 	return found, err
 }
 

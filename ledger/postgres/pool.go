@@ -16,20 +16,29 @@ import (
 type pool struct {
 	conns  *pgxpool.Pool
 	pooler pooler
-	limit  connectionLimit
+	limit  *connectionLimit
 	// searches is the share for read-only transactions, which serve searches, reports and the event feed.
 	searches poolShare
 	// background is the share for periodic jobs and receipts.
 	background poolShare
+	// foreground is the share for all other work.
+	foreground poolShare
 }
 
 func wrapPool(conns *pgxpool.Pool, by pooler) *pool {
 	return &pool{
 		conns:    conns,
 		pooler:   by,
-		limit:    connectionLimit{conns: conns, turn: make(chan struct{}, 1), holdsLogins: by == poolsSessions},
+		limit:    &connectionLimit{conns: conns, turn: make(chan struct{}, 1), holdsLogins: by == poolsSessions},
 		searches: newPoolShare(conns),
 	}
+}
+
+// leavingOneConnection returns a pool with the connections of p, in which all work but periodic jobs counts as a search.
+func (p *pool) leavingOneConnection() *pool {
+	limited := *p
+	limited.foreground = p.searches
+	return &limited
 }
 
 // poolShare is a semaphore that makes one kind of slow work leave a connection for sending. A nil share is unlimited.
@@ -56,7 +65,7 @@ func (p *pool) shareOf(ctx context.Context) poolShare {
 	if job.IsBackground(ctx) {
 		return p.background
 	}
-	return nil
+	return p.foreground
 }
 
 func (p *pool) Acquire(ctx context.Context) (pooledConn, error) {

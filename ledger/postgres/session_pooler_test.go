@@ -72,7 +72,7 @@ func TestSessionPooler_FitsThreeNodes(t *testing.T) {
 	url := startSessionPooler(t, 15)
 	for node := range 3 {
 		l := openNode(t, url)
-		for _, p := range []*pool{l.hot, l.reads} {
+		for _, p := range []*pool{l.hot, l.urgentReads} {
 			release := occupy(t.Context(), t, p, p.conns.Stat().MaxConns())
 			release()
 		}

@@ -55,7 +55,7 @@ func (l *Ledger) Unknowns(ctx context.Context) ([]notifier.Unknowns, error) {
 	const byType = `SELECT p.type, count(*), min(o.finished_at)
 		FROM outcome o CROSS JOIN LATERAL (SELECT policy FROM notification WHERE nid = o.nid OFFSET 0) n JOIN policy p ON p.id = n.policy
 		WHERE ` + unresolvedSQL + ` GROUP BY 1 ORDER BY 1`
-	all, err := l.unknownsByType.load(ctx, l.reads, byType, func(u notifier.Unknowns) int { return u.Count })
+	all, err := l.unknownsByType.load(ctx, l.urgentReads, byType, func(u notifier.Unknowns) int { return u.Count })
 	if err != nil {
 		return nil, fmt.Errorf("count the unknown outcomes: %w", err)
 	}
@@ -69,5 +69,5 @@ func (l *Ledger) countUnknownsByLane(ctx context.Context) ([]backlogRow, error) 
 	// This reads every partition, and so is slow to plan. As a separate statement without parameters, it is planned once
 	// per connection.
 	const byLane = `SELECT o.lane, 'unknown', o.reason, count(*), NULL::timestamptz, false FROM outcome o WHERE ` + unresolvedSQL + ` GROUP BY 1, 3`
-	return l.unknownsByLane.load(ctx, l.reads, byLane, func(r backlogRow) int { return r.Count })
+	return l.unknownsByLane.load(ctx, l.urgentReads, byLane, func(r backlogRow) int { return r.Count })
 }

@@ -13,7 +13,7 @@ import (
 // Attachments returns a notification's files, or none if it has none or they were erased.
 func (l *Ledger) Attachments(ctx context.Context, id notifier.ID) ([]notifier.Attachment, error) {
 	var list, data []byte
-	err := l.reads.QueryRowContext(ctx, `SELECT list, data FROM attachment WHERE nid = ?`, id[:]).Scan(&list, &data)
+	err := l.urgentReads.QueryRowContext(ctx, `SELECT list, data FROM attachment WHERE nid = ?`, id[:]).Scan(&list, &data)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return nil, fmt.Errorf("read the attachments of %v: %w", id, err)
 	}

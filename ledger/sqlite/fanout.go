@@ -42,7 +42,7 @@ func (w *writer) markCancelled(leased []notifier.Leased) error {
 
 // Fanout returns a tenant's fan-out, or nil if it does not exist.
 func (l *Ledger) Fanout(ctx context.Context, tenant, id string) (*fanout.Fanout, error) {
-	found, err := l.readFanouts(ctx, `tenant = ? AND id = ?`, tenant, id)
+	found, err := readFanouts(ctx, l.urgentReads, `tenant = ? AND id = ?`, tenant, id)
 	if len(found) == 0 {
 		return nil, err
 	}
@@ -51,12 +51,12 @@ func (l *Ledger) Fanout(ctx context.Context, tenant, id string) (*fanout.Fanout,
 
 // RecentFanouts returns up to limit fan-outs of a tenant, newest first.
 func (l *Ledger) RecentFanouts(ctx context.Context, tenant string, limit int) ([]fanout.Fanout, error) {
-	return l.readFanouts(ctx, `tenant = ? ORDER BY created_at DESC LIMIT ?`, tenant, limit)
+	return readFanouts(ctx, l.reads, `tenant = ? ORDER BY created_at DESC LIMIT ?`, tenant, limit)
 }
 
-func (l *Ledger) readFanouts(ctx context.Context, where string, args ...any) (found []fanout.Fanout, err error) {
+func readFanouts(ctx context.Context, db querier, where string, args ...any) (found []fanout.Fanout, err error) {
 	const find = `SELECT tenant, id, key, type, fingerprint, created_at, closes_at, cancelled_at, cancelled_by, cancelled_why FROM fanout WHERE `
-	return queryAll(ctx, l.reads, "read fan-outs", find+where, func(f *fanout.Fanout, scan func(...any) error) error {
+	return queryAll(ctx, db, "read fan-outs", find+where, func(f *fanout.Fanout, scan func(...any) error) error {
 		var created, closes, cancelled int64
 		err := scan(&f.Tenant, &f.ID, &f.Key, &f.Type, &f.Fingerprint, &created, &closes, &cancelled, &f.CancelledBy, &f.CancelledWhy)
 		f.CreatedAt, f.ClosesAt, f.CancelledAt = fromMicros(created), fromMicros(closes), fromMicros(cancelled)

@@ -24,7 +24,7 @@ func TestGrowth(t *testing.T) {
 			Ledger: l, KeysPerSweep: trimSlice,
 			Analyze: func() {}, // the ledger never collects statistics
 			Pages: func() (int, string) {
-				return writerPageAccesses(t, l) + timelinePageAccesses(t, l) + readerPageAccesses(t, l.reads), ""
+				return writerPageAccesses(t, l) + timelinePageAccesses(t, l) + readerPageAccesses(t, l.reads) + readerPageAccesses(t, l.urgentReads), ""
 			},
 		}
 	})

@@ -84,7 +84,7 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bo
 			AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + ` AND ` + ledger.PauseMatchesSQL("n", shortLived) + `)
 		LIMIT ?`
 	nid, ch, last := []byte{0xff}, int64(0), true
-	err = queryEachRow(ctx, l.reads, end, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, l.urgentReads, end, func(scan func(...any) error) error {
 		last = false
 		return scan(&nid, &ch)
 	}, p.nid, p.ch, int64(releaseWindow-1))
@@ -92,7 +92,7 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bo
 		return false, fmt.Errorf("scan paused deliveries: %w", err)
 	}
 	now := toMicros(l.now())
-	free, err := queryAll(ctx, l.reads, "find deliveries to resume", find, func(r *releasable, scan func(...any) error) error {
+	free, err := queryAll(ctx, l.urgentReads, "find deliveries to resume", find, func(r *releasable, scan func(...any) error) error {
 		return scan(&r.nid, &r.ch, &r.lane)
 	}, p.nid, p.ch, nid, ch, now, now, int64(releaseSlice))
 	if err != nil {

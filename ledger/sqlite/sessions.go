@@ -25,7 +25,7 @@ func (l *Ledger) RevokeSession(ctx context.Context, digest [32]byte, keepUntil t
 // SessionRevoked reports whether a dashboard session has been revoked.
 func (l *Ledger) SessionRevoked(ctx context.Context, digest [32]byte) (revoked bool, err error) {
 	const find = `SELECT EXISTS (SELECT 1 FROM revoked_session WHERE digest = ?)`
-	if err := l.reads.QueryRowContext(ctx, find, digest[:]).Scan(&revoked); err != nil {
+	if err := l.urgentReads.QueryRowContext(ctx, find, digest[:]).Scan(&revoked); err != nil {
 		return false, fmt.Errorf("look up session: %w", err)
 	}
 	return revoked, nil

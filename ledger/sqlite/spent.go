@@ -22,7 +22,7 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 				AND (state = 'sending' OR state = 'leased' AND ord <> 'claim_first')
 		) s CROSS JOIN delivery d ON d.d = s.d CROSS JOIN lane l ON l.id = d.lane LEFT JOIN terms t ON t.id = d.terms`
 	from, terms := toMicros(since), corrupt.TermsCache{}
-	err := queryEachRow(ctx, l.reads, spent, func(scan func(...any) error) error {
+	err := queryEachRow(ctx, l.urgentReads, spent, func(scan func(...any) error) error {
 		var (
 			nid            []byte
 			ch, at, sendAt int64

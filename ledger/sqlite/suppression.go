@@ -144,10 +144,13 @@ func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter)
 	if f.Ended {
 		index, where = `suppression_ended`, `s.ended_at <> 0`
 	}
+	db := l.reads
 	if subjects, others := f.EverySubject(), reach.OtherSubjects(&f); len(subjects) > 0 {
 		// Without statistics, the planner would read all of the tenant's suppressions to avoid a sort.
-		if index = `suppression_in_force`; f.Ended {
-			index = `suppression_ended_subject`
+		index = `suppression_ended_subject`
+		if !f.Ended {
+			index = `suppression_in_force`
+			db = l.urgentReads // a subject has few active suppressions, and sending depends on them
 		}
 		where += ` AND s.subject IN (''` + strings.Repeat(`, ?`, len(subjects)) + `)
 			AND (s.cause <> 'invalid_address' OR s.subject NOT IN (''` + strings.Repeat(`, ?`, len(others)) + `))`
@@ -160,11 +163,11 @@ func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter)
 		args = append(args, f.Before)
 	}
 	args = append(args, string(f.Channel), f.Type, string(f.Cause), f.Limit)
-	return l.listSuppressions(ctx, index, `s.tenant = ? AND `+where+rest, args...)
+	return listSuppressions(ctx, db, index, `s.tenant = ? AND `+where+rest, args...)
 }
 
-func (l *Ledger) listSuppressions(ctx context.Context, index, where string, args ...any) (out []notifier.Suppression, err error) {
-	return queryAll(ctx, l.reads, "list the suppressions", `SELECT `+suppressionColumns+` FROM suppression s INDEXED BY `+index+` WHERE `+where, func(s *notifier.Suppression, scan func(...any) error) error {
+func listSuppressions(ctx context.Context, db querier, index, where string, args ...any) (out []notifier.Suppression, err error) {
+	return queryAll(ctx, db, "list the suppressions", `SELECT `+suppressionColumns+` FROM suppression s INDEXED BY `+index+` WHERE `+where, func(s *notifier.Suppression, scan func(...any) error) error {
 		var at, since, ended int64
 		err := scan(&s.ID, &s.Tenant, &s.Address.Value, &s.Recipient, &s.Channel, &s.Type, &s.Cause, &s.Evidence, &s.By, &at, &since, &ended, &s.EndedBy, &s.EndedWhy)
 		s.At, s.Since, s.EndedAt = fromMicros(at), fromMicros(since), fromMicros(ended)

@@ -38,7 +38,7 @@ func (l *Ledger) ListTenants(ctx context.Context) (tenants []string, err error) 
 // unfinished notifications, and tallies are kept as long as the records of older ones.
 func (l *Ledger) HasTenant(ctx context.Context, tenant string) (found bool, err error) {
 	const find = `SELECT EXISTS (SELECT 1 FROM idem WHERE tenant = ?1) OR EXISTS (SELECT 1 FROM tally WHERE tenant = ?1)`
-	if err := l.reads.QueryRowContext(ctx, find, tenant).Scan(&found); err != nil {
+	if err := l.urgentReads.QueryRowContext(ctx, find, tenant).Scan(&found); err != nil {
 		return false, fmt.Errorf("look for notifications of tenant %q: %w", tenant, err)
 	}
 	return found, nil

@@ -59,20 +59,16 @@ func (l *Ledger) inSnapshot(ctx context.Context, read func(*conn) error) (err er
 	return read(c)
 }
 
-// inPageSnapshot is like inSnapshot for many timelines. It leaves a connection for the single reads that sending needs,
-// and its reader yields the CPU.
+// inPageSnapshot is like inSnapshot for a page of a listing. It leaves a connection for the single reads that sending
+// needs, and its reader yields the CPU.
 func (l *Ledger) inPageSnapshot(ctx context.Context, read func(*timelineReader) error) error {
 	select {
 	case l.pages <- struct{}{}:
 		defer func() { <-l.pages }()
 	case <-ctx.Done():
-		return fmt.Errorf("read notifications: %w", ctx.Err())
+		return ctx.Err()
 	}
-	err := l.inSnapshot(ctx, func(c *conn) error {
+	return l.inSnapshot(ctx, func(c *conn) error {
 		return read(&timelineReader{conn: c, now: toMicros(l.now()), yielder: new(yielder)})
 	})
-	if err != nil {
-		return fmt.Errorf("read notifications: %w", err)
-	}
-	return nil
 }

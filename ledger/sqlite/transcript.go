@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/attachment"
@@ -36,7 +37,7 @@ func (l *Ledger) Transcripts(ctx context.Context, tenant string, ids []notifier.
 		return nil
 	})
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, fmt.Errorf("read notifications: %w", err)
 	}
 	return found, read, nil
 }

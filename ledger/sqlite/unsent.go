@@ -12,7 +12,7 @@ import (
 func (l *Ledger) ReturnedUnsent(ctx context.Context, owner notifier.Owner, h notifier.Hold) (unsent bool, err error) {
 	const find = `SELECT EXISTS (SELECT 1 FROM attempt WHERE nid = ? AND ch = ? AND fence = ? AND owner = ?
 		AND ended = 'returned' AND outcome = 'not_sent')`
-	if err := l.reads.QueryRowContext(ctx, find, h.ID.Notification[:], int64(h.ID.Ordinal), h.Fence, string(owner)).Scan(&unsent); err != nil {
+	if err := l.urgentReads.QueryRowContext(ctx, find, h.ID.Notification[:], int64(h.ID.Ordinal), h.Fence, string(owner)).Scan(&unsent); err != nil {
 		return false, fmt.Errorf("read attempt %d of %v: %w", h.Fence, h.ID, err)
 	}
 	return unsent, nil

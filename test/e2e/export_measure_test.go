@@ -42,9 +42,10 @@ const (
 const (
 	copyInSQLite = `PRAGMA synchronous = off; PRAGMA temp_store = memory; BEGIN;
 		CREATE TEMP TABLE copy AS WITH RECURSIVE i(i) AS (SELECT 2 UNION ALL SELECT i + 1 FROM i WHERE i <= %rows)
-			SELECT i, ms * 1000 AS at, unhex(printf('%012x70008%015x', ms, i)) AS id FROM (SELECT i, %begin + (i - 2) * %time / %rows AS ms FROM i);
-		INSERT INTO idem SELECT tenant, key || '-' || i, i, keep_until FROM copy, (SELECT * FROM idem LIMIT 1);
-		INSERT INTO notification SELECT i, id, 1, tenant, key || '-' || i, type, 'u_' || i, ord, policy_version, fingerprint, parts, at, 0, expires_at, 0
+			SELECT i, ms * 1000 AS at, unhex(printf('%012x70008%015x', ms, i)) AS id, lower(hex(randomblob(32))) AS hash
+			FROM (SELECT i, %begin + (i - 2) / %batch * %batch * %time / %rows AS ms FROM i);
+		INSERT INTO idem SELECT tenant, %key, i, keep_until FROM copy, (SELECT * FROM idem LIMIT 1);
+		INSERT INTO notification SELECT i, id, 1, tenant, %key, type, 'u_' || i, ord, policy_version, fingerprint, parts, at, 0, expires_at, 0
 			FROM copy, (SELECT * FROM notification LIMIT 1);
 		INSERT INTO delivery SELECT i, lane, terms, caps, replace(address, 'r1@', 'r' || i || '@'), content, collapse_id, effect_key, at, NULL
 			FROM copy, (SELECT * FROM delivery LIMIT 1);
@@ -54,11 +55,12 @@ const (
 		DELETE FROM directory; INSERT INTO directory VALUES (0, 0, %begin + %time, x''); COMMIT`
 	copyInPostgres = `SELECT make_partitions(current_date - 2, current_date);
 		CREATE TEMPORARY TABLE original AS SELECT nid FROM notification;
-		CREATE TEMPORARY TABLE copy AS SELECT i, to_timestamp(ms / 1000.0) AS at, (lpad(to_hex(ms), 12, '0') || '70008' || lpad(to_hex(i), 15, '0'))::uuid AS id
-			FROM (SELECT i, %begin + i * %time / %rows AS ms FROM generate_series(0::bigint, %rows - 1) i) i;
-		INSERT INTO idem (tenant, key, nid, keep_until) SELECT tenant, key || '-' || i, id, keep_until FROM copy, idem;
+		CREATE TEMPORARY TABLE copy AS SELECT i, to_timestamp(ms / 1000.0) AS at, (lpad(to_hex(ms), 12, '0') || '70008' || lpad(to_hex(i), 15, '0'))::uuid AS id,
+			encode(sha256(int8send(i)), 'hex') AS hash
+			FROM (SELECT i, %begin + i / %batch * %batch * %time / %rows AS ms FROM generate_series(0::bigint, %rows - 1) i) i;
+		INSERT INTO idem (tenant, key, nid, keep_until) SELECT tenant, %key, id, keep_until FROM copy, idem;
 		INSERT INTO notification (nid, accepted_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
-			SELECT id, at, expires_at, policy, 1, tenant, key || '-' || i, 'u_' || i, sha256(uuid_send(id)), parts FROM copy, notification;
+			SELECT id, at, expires_at, policy, 1, tenant, %key, 'u_' || i, sha256(uuid_send(id)), parts FROM copy, notification;
 		INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, effect_key)
 			SELECT id, at, 0, terms, lane, caps, convert_to('tr' || i || '@example.com', 'UTF8'), content, 'x'::bytea || sha256(uuid_send(id) || 'e') FROM copy, delivery;
 		INSERT INTO outcome SELECT id, 0, lane, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe, at, called, outcome, attempt_reason,
@@ -68,60 +70,75 @@ const (
 		DELETE FROM directory; INSERT INTO directory VALUES (0, 0, %begin + %time, '')`
 )
 
-// exportWorld is a node whose ledger has exportRows sent emails.
+// copies describes the notifications that fill a ledger.
+type copies struct {
+	// rows is their number, and batch the number that is accepted in one millisecond.
+	rows, batch int
+	// key is the SQL expression for the idempotency key of copy i. It may use the original's key, and a random hash.
+	key string
+}
+
+func exportedCopies() copies { return copies{rows: *exportRows, batch: 1, key: `key || '-' || i`} }
+
+// exportWorld is a node whose ledger has copies of a sent email.
 type exportWorld struct {
 	*server
+	copies
 	sim   *simulate.Server
 	begin time.Time
 	// stores lists the processes of the ledger's server, if any.
 	stores []int
+	// execute runs statements in the ledger, and backup is the command that backs it up.
+	execute func(string) error
+	backup  []string
 }
 
-func newExportWorld(t *testing.T) *exportWorld {
+func newExportWorld(t *testing.T, c copies) *exportWorld {
 	sim := startProviders(t)
 	dir := writeInstallation(t, sim, 0, map[string]string{
 		"receipt": "order: claim_first\nchannels: [{channel: email, template: note}]\ndata: {text: {required: true}}\n",
 		"code":    "order: send_first\npriority: high\nexpires_after: 5m\nchannels: [{channel: apns, template: note}]\ndata: {text: {required: true, secret: true}}\n",
 	})
-	return &exportWorld{server: newServer(t, testkit.Binary(t), dir), sim: sim, begin: time.Now().Add(-exportedTime - time.Hour).Truncate(time.Second)}
+	return &exportWorld{server: newServer(t, testkit.Binary(t), dir), copies: c, sim: sim, begin: time.Now().Add(-exportedTime - time.Hour).Truncate(time.Second)}
 }
 
-// fill sends one email, and has execute copy it while the node is stopped.
-func (w *exportWorld) fill(statements string, execute func(string) error) {
+// fill sends one email, and copies it while the node is stopped.
+func (w *exportWorld) fill(statements string) {
 	w.start()
 	w.awaitFinished([]string{w.mustSend(message{Key: "receipt", Type: "receipt", Recipient: "u_1", To: addressesFor(w.sim, "email", 1),
 		Data: map[string]string{"text": "You paid €17.50 to Example Coffee. Your balance is €1,204.10."}}, false)})
 	w.stop()
-	err := execute(strings.NewReplacer("%rows", strconv.Itoa(*exportRows), "%time", strconv.FormatInt(exportedTime.Milliseconds(), 10),
-		"%begin", strconv.FormatInt(w.begin.UnixMilli(), 10)).Replace(statements))
+	err := w.execute(strings.NewReplacer("%rows", strconv.Itoa(w.rows), "%batch", strconv.Itoa(w.batch), "%key", w.key,
+		"%time", strconv.FormatInt(exportedTime.Milliseconds(), 10), "%begin", strconv.FormatInt(w.begin.UnixMilli(), 10)).Replace(statements))
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	w.start()
 }
 
-func TestMeasureExport_SQLite(t *testing.T) {
-	w := newExportWorld(t)
-	w.fill(copyInSQLite, func(statements string) error {
+func fillSQLite(t *testing.T, c copies) *exportWorld {
+	w := newExportWorld(t, c)
+	w.backup = []string{w.bin, "backup", filepath.Join(t.TempDir(), "backup.db")}
+	w.execute = func(statements string) error {
 		db, err := sql.Open("sqlite", w.ledgerPath())
 		if err != nil {
 			return err
 		}
 		_, err = db.ExecContext(t.Context(), statements)
 		return errors.Join(err, db.Close())
-	})
-	w.measure(w.bin, "backup", filepath.Join(t.TempDir(), "backup.db"))
+	}
+	w.fill(copyInSQLite)
+	return w
 }
 
-func TestMeasureExport_Postgres(t *testing.T) {
+func fillPostgres(t *testing.T, c copies) *exportWorld {
 	ledgerServer := servertest.NewPostgres(t, "autovacuum=off")
 	database := ledgerServer.Database(t)
-	w := newExportWorld(t)
+	w := newExportWorld(t, c)
 	w.dir = nodeFolder(t, w.dir, database, servertest.NewRedis(t).URL())
 	w.stores = []int{ledgerServer.Pid()}
-	_, err := postgres.Migrate(t.Context(), database)
-	requireNoError(t, err)
-	w.fill(copyInPostgres, func(statements string) error {
+	w.backup = []string{"pg_dump", "-Fc", "-f", filepath.Join(t.TempDir(), "backup.dump"), database}
+	w.execute = func(statements string) error {
 		c, err := pgx.Connect(t.Context(), database)
 		if err != nil {
 			return err
@@ -131,9 +148,16 @@ func TestMeasureExport_Postgres(t *testing.T) {
 			_, err = c.Exec(t.Context(), `VACUUM (ANALYZE)`) // as autovacuum would
 		}
 		return err
-	})
-	w.measure("pg_dump", "-Fc", "-f", filepath.Join(t.TempDir(), "backup.dump"), database)
+	}
+	_, err := postgres.Migrate(t.Context(), database)
+	requireNoError(t, err)
+	w.fill(copyInPostgres)
+	return w
 }
+
+func TestMeasureExport_SQLite(t *testing.T) { fillSQLite(t, exportedCopies()).measure() }
+
+func TestMeasureExport_Postgres(t *testing.T) { fillPostgres(t, exportedCopies()).measure() }
 
 // commandCost is the CPU time of a command together with the node and the ledger's server, and the peak memory of the
 // command and the node.
@@ -142,8 +166,11 @@ type commandCost struct {
 	command, node uint64
 }
 
+// pids lists the node, and then the ledger's server.
+func (w *exportWorld) pids() []int { return append(pidsOf([]*server{w.server}), w.stores...) }
+
 func (w *exportWorld) run(stdout io.Writer, args ...string) (cost commandCost) {
-	servers := append(pidsOf([]*server{w.server}), w.stores...)
+	servers := w.pids()
 	var stderr bytes.Buffer
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = w.dir, stdout, &stderr
@@ -192,20 +219,19 @@ func (w *exportWorld) read(parts, headers int, args ...string) commandCost {
 	until := w.begin.Add(exportedTime / time.Duration(parts))
 	args = append(args, "-server", w.url(), "-since", w.begin.Format(time.RFC3339), "-until", until.Format(time.RFC3339))
 	cost := w.run(&lines, append([]string{w.bin}, args...)...)
-	if got, want := int(lines)-headers, *exportRows/parts; got != want {
+	if got, want := int(lines)-headers, w.rows/parts; got != want {
 		w.t.Fatalf("%s: got %d deliveries, want %d", args, got, want)
 	}
 	return cost
 }
 
 // measure compares an export with a backup, with a tenth of the export, and with an idle node.
-func (w *exportWorld) measure(backupCommand ...string) {
+func (w *exportWorld) measure() {
 	tenth := w.read(10, 0, "export")
 	export := w.read(1, 0, "export")
-	backup := w.run(io.Discard, backupCommand...)
-	list := w.read(10, 1, "list", "-csv")
+	backup := w.run(io.Discard, w.backup...)
 	ratio := float64(export.cpu) / float64(backup.cpu)
-	w.t.Logf("CPU time for %d deliveries: backup %s, export %s (× %.1f), list -csv of a tenth %s", *exportRows, backup.cpu, export.cpu, ratio, list.cpu)
+	w.t.Logf("CPU time for %d deliveries: backup %s, export %s (× %.1f)", w.rows, backup.cpu, export.cpu, ratio)
 	if ratio > maxExportCost {
 		w.t.Errorf("an export costs %.1f backups, want at most %.0f", ratio, maxExportCost)
 	}

@@ -41,7 +41,9 @@ SELECT NOT (rolsuper OR rolcreaterole AND (current_setting('server_version_num')
 ALTER ROLE :"login" PASSWORD :'password';
 
 -- The delivery guarantees depend on these settings. Nodes set them on every connection,
--- but a connection pooler may drop them, so they are also role defaults.
+-- but a connection pooler may drop them, so they are also role defaults. A transaction pooler
+-- can drop search_path too: for a schema other than public, set it on the owner and on
+-- each login with ALTER ROLE.
 ALTER ROLE :"login" SET statement_timeout = '5s';
 ALTER ROLE :"login" SET lock_timeout = '1s';
 ALTER ROLE :"login" SET idle_in_transaction_session_timeout = '5s';

@@ -17,7 +17,8 @@ import (
 // A session is a signed cookie of the form EXPIRY-NONCE.MAC. The MAC also covers the
 // hash of the API key, so removing the key ends the session, and the cookie reveals
 // neither the key nor its hash. Signing out stores a revocation in the ledger, which
-// every request checks.
+// every request checks. Restoring an earlier backup loses that revocation, so a copy of
+// the cookie works again until it expires.
 //
 // A session that cannot be checked is rejected. Operators still need the dashboard
 // while the ledger is unavailable, so signing in at such a time starts a short outage

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// mailgunMaxAge covers eight hours of retries, which may keep the original signature.
+	// mailgunMaxAge covers eight hours of retries, which may keep the original signature. Mailgun does not retry
+	// delivered events, so a 503 loses them.
 	mailgunMaxAge = 9 * time.Hour
 	// tokensPerGeneration limits the memory used to detect reused signatures.
 	tokensPerGeneration = 50_000

@@ -100,6 +100,7 @@ func Lowest(ms int64) (id notifier.ID) {
 }
 
 // searchRange returns the IDs that a search must read. While IDs are ahead of the clock, s.Until does not limit them.
+// Once the clock has caught up, a search omits the IDs dated after s.Until, even if they were accepted before it.
 func searchRange(ctx context.Context, s *notifier.Search, l Looker) (Range, error) {
 	in := Range{To: s.Before}
 	if in.To.IsZero() {

@@ -16,6 +16,8 @@ import (
 )
 
 // Headers of NATS messages and Kafka records. The last three describe a dead letter.
+// A dead letter that would exceed the broker's size limit has omittedHeader and no body, so it can
+// be retried only from the original record. A crash can duplicate a dead letter.
 const (
 	keyHeader     = "Idempotency-Key"
 	errorHeader   = "Notifier-Error"

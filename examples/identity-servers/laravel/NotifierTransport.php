@@ -5,7 +5,8 @@
 //
 // It adapts emails that notifier would reject: it fills an empty subject, body or file, replaces forbidden characters in file
 // names, and sends Cc as Bcc if the provider cannot show a Cc list. An attached email becomes application/octet-stream, which
-// Resend may discard. It throws an exception if an email exceeds notifier's limits.
+// Resend may discard. It throws an exception if an email exceeds notifier's limits, in which embedded images count as attachments.
+// Several To recipients see each other only if the email shows a Cc list.
 
 namespace App\Mail;
 

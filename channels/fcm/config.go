@@ -24,6 +24,7 @@ type Config struct {
 	ProjectID string `yaml:"project_id"`
 	// FromEnvironment replaces CredentialsFile with the file that GOOGLE_APPLICATION_CREDENTIALS names or,
 	// without that variable, with Google Cloud's metadata server. It requires ProjectID.
+	// After replacing that file, restart the node. The credentials of "gcloud auth" are not read.
 	FromEnvironment bool `yaml:"from_environment"`
 }
 

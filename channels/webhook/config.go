@@ -44,7 +44,8 @@ type Config struct {
 
 	// SuccessBody is for receivers that report errors with a 2xx status. It is a JSON object
 	// with one field, such as {"ok": true}. A response with another value of the same type in
-	// that field is a rejection. Any other response has an unknown outcome.
+	// that field is a rejection. Any other response has an unknown outcome. It is also the only way to detect
+	// a firewall that blocks a request with a plain 200, as Imunify360 does.
 	SuccessBody string `yaml:"success_body"`
 }
 

@@ -26,6 +26,7 @@ func encrypt(plaintext []byte, to notifier.PushKeys) ([]byte, error) {
 }
 
 // encryptWith encodes plaintext as one aes128gcm record without padding (RFC 8291 section 3.4).
+// A push service can therefore see a message's length.
 func encryptWith(key *ecdh.PrivateKey, salt, plaintext []byte, to notifier.PushKeys) ([]byte, error) {
 	point, errPoint := decodeKey(to.P256dh)
 	auth, errAuth := decodeKey(to.Auth)

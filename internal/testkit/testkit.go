@@ -1,4 +1,6 @@
 // Package testkit holds test helpers: binaries, polling, ports and fixtures.
+//
+// To check that output omits a short word, choose one with a letter from w to z, which no random ID contains.
 package testkit
 
 import (

@@ -58,6 +58,7 @@ func parseSES(data []byte) ([]Event, error) {
 	if err := json.Unmarshal(data, &v); err != nil {
 		return nil, err
 	}
+	// An identity's notifications lack the tags, and have the headers only if they are configured to include them.
 	e := Event{
 		Delivery:  cmp.Or(firstOrEmpty(v.Mail.Tags.Delivery), v.Mail.Headers.deliveryID()),
 		MessageID: v.Mail.MessageID,

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -114,6 +115,29 @@ func TestList_FollowsThePages(t *testing.T) {
 	stdout, stderr, code := newCLI(t, nil).run("list", "-server", server.URL, "-limit", "2")
 	if code != 0 || !strings.Contains(stdout, "first") || !strings.Contains(stdout, "second") || !strings.Contains(stderr, "there may be more") {
 		t.Errorf("got %d\n%s%s\nwant both notifications, and that there may be more", code, stdout, stderr)
+	}
+}
+
+// The client cuts off a response that exceeds its size limit.
+func TestList_RetriesATruncatedPageWithFewerNotifications(t *testing.T) {
+	t.Parallel()
+	const page = `{"notifications":[{"key":"large","deliveries":[{}]}],"next_cursor":""}`
+	for _, c := range []struct {
+		largestPage, code int
+	}{{smallListPage, 0}, {smallListPage - 1, 1}} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			body := page
+			if limit, _ := strconv.Atoi(r.URL.Query().Get("limit")); limit > c.largestPage {
+				body = page[:len(page)/2]
+			}
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = w.Write([]byte(body))
+		}))
+		t.Cleanup(server.Close)
+		stdout, stderr, code := newCLI(t, nil).run("list", "-server", server.URL, "-csv")
+		if code != c.code || strings.Count(stdout, "large") != 1-c.code {
+			t.Errorf("pages of up to %d fit: got %d\n%s%s\nwant %d", c.largestPage, code, stdout, stderr, c.code)
+		}
 	}
 }
 

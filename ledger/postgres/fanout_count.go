@@ -11,7 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
-	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // packedIDsSQL aggregates the column nid into one value, which costs much less to transfer than a row for each.
@@ -83,13 +83,12 @@ func (l *Ledger) countMembers(ctx context.Context, tenant string, ids []notifier
 		if err := s.read(ctx); err != nil {
 			return err
 		}
-		counts, err = s.tally.Count(func(members []int) ([]ledger.Seen, error) {
+		counts, err = s.tally.Count(func(members []int) ([]notifier.State, error) {
 			detailed := make([]notifier.ID, len(members))
 			for i, member := range members {
 				detailed[i] = ids[member]
 			}
-			k := &searchReader{l: l, tx: tx, s: fanout.StateSearch(tenant), now: now}
-			return k.Read(ctx, detailed)
+			return l.readStates(ctx, tx, now, tenant, detailed)
 		})
 		return err
 	})
@@ -97,6 +96,17 @@ func (l *Ledger) countMembers(ctx context.Context, tenant string, ids []notifier
 		return nil, fmt.Errorf("count fan-out members: %w", err)
 	}
 	return counts, nil
+}
+
+// readStates returns the states of notifications, in any order.
+func (l *Ledger) readStates(ctx context.Context, tx pgx.Tx, now time.Time, tenant string, ids []notifier.ID) (states []notifier.State, err error) {
+	// Any filter on state makes Read load the state of every delivery. Read does not apply the filter itself.
+	k := &searchReader{l: l, tx: tx, s: &notifier.Search{Tenant: tenant, Filter: notifier.Filter{Unhandled: true}}, now: now}
+	seen, err := k.Read(ctx, ids)
+	for i := range seen {
+		states = append(states, reach.State(seen[i].Deliveries))
+	}
+	return states, err
 }
 
 // memberScan adds the rows of a page of members to a tally. The members of one millisecond form a run, which is read by

@@ -3,14 +3,12 @@ package sqlite
 import (
 	"bytes"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
-	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // FanoutPages divides a fan-out's current members into pages. The members' keys are hashes, so the pages follow the
@@ -79,27 +77,17 @@ func (l *Ledger) countMembers(ctx context.Context, tenant string, numbers []int6
 	if err := l.inPageSnapshot(ctx, s.read); err != nil {
 		return nil, err
 	}
-	return s.tally.Count(func(members []int) ([]ledger.Seen, error) {
-		return l.readMembers(ctx, tenant, s, members)
-	})
-}
-
-// readMembers reads some finished members of s in full.
-func (l *Ledger) readMembers(ctx context.Context, tenant string, s *memberScan, members []int) (seen []ledger.Seen, err error) {
-	tx, err := l.reads.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, tx.Rollback()) }()
-	k := &searchReader{tx: tx, s: fanout.StateSearch(tenant), now: toMicros(l.now()), rows: map[notifier.ID]int64{}}
-	var ids []notifier.ID
-	for _, i := range members {
-		if id := s.ids[i]; !id.IsZero() {
-			k.rows[id] = s.numbers[i]
-			ids = append(ids, id)
+	return s.tally.Count(func(members []int) (states []notifier.State, err error) {
+		ids := make([]notifier.ID, len(members))
+		for i, member := range members {
+			ids[i] = s.ids[member]
 		}
-	}
-	return k.Read(ctx, ids)
+		found, err := l.Notifications(ctx, tenant, ids)
+		for _, n := range found {
+			states = append(states, n.State)
+		}
+		return states, err
+	})
 }
 
 // memberScan adds the rows of a page of members to a tally.

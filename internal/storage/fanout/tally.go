@@ -6,13 +6,12 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 const (
 	// PageSize is the largest number of members in a Page.
-	PageSize = 20_000
+	PageSize = 50_000
 	// ListTimeout limits the time in which a ledger divides a fan-out into pages, which grows with the fan-out.
 	ListTimeout = time.Minute
 )
@@ -99,9 +98,10 @@ func (t *Tally) addFact(member int, f fact) {
 	t.members[member] = h.later[i]
 }
 
-// Count returns the number of members in each state, and must be called only once. If some members must be read in
-// full, it passes them to read, which should use a StateSearch.
-func (t *Tally) Count(read func(members []int) ([]ledger.Seen, error)) (map[notifier.State]int, error) {
+// Count returns the number of members in each state, and must be called only once. It passes the members that must
+// be read in full to read, which returns the states of those that still exist.
+func (t *Tally) Count(read func(members []int) ([]notifier.State, error)) (map[notifier.State]int, error) {
+	const perRead = 2000
 	var detailed []int
 	for i, h := range t.members {
 		h.members++
@@ -114,15 +114,14 @@ func (t *Tally) Count(read func(members []int) ([]ledger.Seen, error)) (map[noti
 		counts[notifier.StatePending] = t.pending.members
 	}
 	t.empty.countLater(counts)
-	if len(detailed) == 0 {
-		return counts, nil
-	}
-	seen, err := read(detailed)
-	if err != nil {
-		return nil, err
-	}
-	for i := range seen {
-		counts[reach.State(seen[i].Deliveries)]++
+	for part := range slices.Chunk(detailed, perRead) {
+		states, err := read(part)
+		if err != nil {
+			return nil, err
+		}
+		for _, state := range states {
+			counts[state]++
+		}
 	}
 	return counts, nil
 }
@@ -153,10 +152,4 @@ func (h *history) deliveries() (all []notifier.DeliveryState) {
 		all = append(all, notifier.DeliveryState{State: state, Receipts: receipts[ordinal]})
 	}
 	return all
-}
-
-// StateSearch returns a search that makes ledger.Looker.Read load the state of every delivery. Any filter on state
-// has that effect, because Read does not apply the filter itself.
-func StateSearch(tenant string) *notifier.Search {
-	return &notifier.Search{Tenant: tenant, Filter: notifier.Filter{Unhandled: true}}
 }

@@ -1,11 +1,13 @@
 package pure
 
 import (
+	"bytes"
 	htmltemplate "html/template"
 	"regexp"
 	"slices"
 	"strings"
 	"text/template/parse"
+	"unicode/utf8"
 )
 
 // html/template strips comments, including Outlook's conditional comments:
@@ -15,7 +17,8 @@ import (
 //	<![if !mso]> revealed to other clients <![endif]>
 //
 // To preserve them, each opening and closing marker becomes an action that prints
-// it verbatim. The content between markers is escaped like any other HTML.
+// it verbatim. The content between markers is escaped like any other HTML. After
+// escaping, inlineMarkers turns the actions back into text.
 
 const (
 	openPattern  = `<!(?:--)?\[if\b[^\]]*\]\s*>`
@@ -48,12 +51,45 @@ type conditional struct {
 	comment *span
 }
 
+// usualMarkers lists the markers that email frameworks generate. Each is a whole htmlToken.
+var usualMarkers = [...]string{"<!--[if mso]>", "<!--[if mso | IE]>", "<!--[if !mso]>", "<![endif]-->"}
+
+// findHTMLTokens returns the matches of htmlToken in page. It recognizes usualMarkers without the pattern, which would
+// take as long as parsing and escaping the template.
+func findHTMLTokens(page string) (tokens []span) {
+	for at := 0; ; {
+		i := strings.IndexByte(page[at:], '<')
+		if i < 0 {
+			return tokens
+		}
+		at += i
+		rest := page[at:]
+		if !mayStartToken(rest) {
+			at++
+			continue
+		}
+		var m []int
+		if j := slices.IndexFunc(usualMarkers[:], func(marker string) bool { return strings.HasPrefix(rest, marker) }); j >= 0 {
+			m = []int{0, len(usualMarkers[j])}
+		} else if m = htmlToken.FindStringIndex(rest); m == nil {
+			return tokens
+		}
+		tokens = append(tokens, span{at + m[0], at + m[1]})
+		at += m[1]
+	}
+}
+
+// mayStartToken rules out most tags, which text starts with. The pattern also folds the long s (U+017F) to s.
+func mayStartToken(text string) bool {
+	return len(text) > 1 && (hasByte("!sS", text[1]) || text[1] >= utf8.RuneSelf)
+}
+
 // findMarkers returns the conditional comment markers in page, in order.
 func findMarkers(page string) []span {
 	var markers []span
 	var open []*conditional
-	for _, m := range htmlToken.FindAllStringIndex(page, -1) {
-		at, token := span{m[0], m[1]}, strings.ToLower(page[m[0]:m[1]])
+	for _, at := range findHTMLTokens(page) {
+		token := strings.ToLower(page[at.from:at.to])
 		var block *conditional
 		if len(open) > 0 {
 			block = open[len(open)-1]
@@ -95,6 +131,7 @@ func findMarkers(page string) []span {
 // all text nodes as one string, because a comment or marker can contain actions.
 func (w *walker) keepConditionals() {
 	var page strings.Builder
+	page.Grow(len(w.text) + len(w.texts))
 	starts := make(map[parse.Node]int, len(w.texts))
 	for _, t := range w.texts {
 		starts[t] = page.Len()
@@ -103,10 +140,10 @@ func (w *walker) keepConditionals() {
 	}
 	markers := findMarkers(page.String())
 	for _, l := range w.lists {
-		var nodes []parse.Node
+		nodes := make([]parse.Node, 0, len(l.Nodes))
 		for _, n := range l.Nodes {
 			if start, isText := starts[n]; isText {
-				nodes = append(nodes, w.splitAtMarkers(n.(*parse.TextNode), start, markers)...)
+				nodes = splitAtMarkers(nodes, n.(*parse.TextNode), start, markers)
 			} else {
 				nodes = append(nodes, n)
 			}
@@ -116,9 +153,8 @@ func (w *walker) keepConditionals() {
 }
 
 // splitAtMarkers splits t, which begins at offset start of the scanned page, into
-// text nodes and marker actions.
-func (w *walker) splitAtMarkers(t *parse.TextNode, start int, markers []span) []parse.Node {
-	var nodes []parse.Node
+// text nodes and marker actions, and appends them to nodes.
+func splitAtMarkers(nodes []parse.Node, t *parse.TextNode, start int, markers []span) []parse.Node {
 	done := 0
 	textUpTo := func(to int) *parse.TextNode {
 		return &parse.TextNode{NodeType: parse.NodeText, Pos: t.Pos + parse.Pos(done), Text: t.Text[done:to]}
@@ -130,7 +166,6 @@ func (w *walker) splitAtMarkers(t *parse.TextNode, start int, markers []span) []
 		}
 		marker, at := string(t.Text[from:to]), t.Pos+parse.Pos(from)
 		action := &parse.ActionNode{NodeType: parse.NodeAction, Pos: at, Pipe: newPipeline(newCommand(markFunc, marker, at))}
-		w.prints = append(w.prints, printAction{action, marker, false})
 		nodes = append(nodes, textUpTo(from), action)
 		done = to
 	}
@@ -138,3 +173,56 @@ func (w *walker) splitAtMarkers(t *parse.TextNode, start int, markers []span) []
 }
 
 func printMarker(s string) htmltemplate.HTML { return htmltemplate.HTML(s) }
+
+// inlineMarkers turns the markers' actions back into text, and joins adjacent text. html/template must already have
+// escaped the tree. An action costs several calls through reflection in every rendering, and a layout from MJML has a
+// hundred markers.
+func (w *walker) inlineMarkers() {
+	for _, l := range w.lists {
+		var nodes []parse.Node
+		run := make([][]byte, 0, len(l.Nodes))
+		endRun := func() {
+			if len(run) > 0 {
+				nodes = append(nodes, &parse.TextNode{NodeType: parse.NodeText, Pos: l.Pos, Text: bytes.Join(run, nil)})
+				run = run[:0]
+			}
+		}
+		for _, n := range l.Nodes {
+			if t, isText := n.(*parse.TextNode); isText {
+				run = append(run, t.Text)
+				continue
+			}
+			if marker, isMarker := asMarker(n); isMarker {
+				if printsLikeText(marker) {
+					run = append(run, []byte(marker.source))
+					continue
+				}
+				w.prints = append(w.prints, marker)
+			}
+			endRun()
+			nodes = append(nodes, n)
+		}
+		endRun()
+		l.Nodes = nodes
+	}
+}
+
+// asMarker returns n if splitAtMarkers has created it.
+func asMarker(n parse.Node) (_ printAction, ok bool) {
+	action, ok := n.(*parse.ActionNode)
+	if !ok || functionName(action.Pipe.Cmds[0]) != markFunc {
+		return printAction{}, false
+	}
+	return printAction{ActionNode: action, source: action.Pipe.Cmds[0].Args[1].(*parse.StringNode).Text}, true
+}
+
+// printsLikeText reports whether text can replace an escaped marker's action without changing any result.
+func printsLikeText(marker printAction) bool {
+	// Within a tag, script or style, html/template uses another escaper, which changes the marker.
+	if c := marker.Pipe.Cmds; len(c) != 2 || functionName(c[1]) != "_html_template_htmlescaper" {
+		return false
+	}
+	// checkLinks and checkSafeValue treat an action's output differently from text.
+	mayJoinLink := !strings.HasPrefix(marker.source, "<") || strings.Contains(marker.source, schemeEnd)
+	return !mayJoinLink && !strings.Contains(marker.source, unsafePlaceholder)
+}

@@ -1,6 +1,7 @@
 package pure_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/notifier/notifier/internal/text/pure"
@@ -53,5 +54,17 @@ func TestConditionalComments_WithOtherSyntax(t *testing.T) {
 		if got, err := renderValue(t, pure.HTML, template, `"9>"`); err != nil || got != want {
 			t.Errorf("%s: got %q, %v, want %q", template, got, err, want)
 		}
+	}
+}
+
+func TestConditionalComments_CostNoSteps(t *testing.T) {
+	t.Parallel()
+	const block = "<!--[if mso]><![endif]-->"
+	got, err := renderValue(t, pure.HTML, "{{range 30000}}"+block+"{{end}}", "null")
+	if err != nil || got != strings.Repeat(block, 30000) {
+		t.Errorf("got %d bytes, %v", len(got), err)
+	}
+	if _, err := renderValue(t, pure.HTML, block+"{{range 1000000000}}{{end}}", "null"); err == nil {
+		t.Error("a loop without output is not limited")
 	}
 }

@@ -1,6 +1,7 @@
 package pure
 
 import (
+	"bytes"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,10 +22,13 @@ type followingText struct {
 	mayBeDomain bool
 }
 
+// closingPunctuation and hostTerminators allow for the end of a sentence, or of a link in Markdown or Slack.
+const (
+	closingPunctuation = ".,;!)]。"
+	hostTerminators    = "/?#|" + endsURL
+)
+
 var (
-	// closingPunctuation and hostTerminator allow for the end of a sentence, or of a link in Markdown or Slack.
-	closingPunctuation = regexp.MustCompile(`^[.,;!)\]。]*`)
-	hostTerminator     = regexp.MustCompile(`^[/?#|` + endsURL + `]`)
 	// domainSuffix requires two labels, because a whole host can precede a full stop, a port or a file extension.
 	domainSuffix = regexp.MustCompile(`^\x00*(?:-[\w\x00-]+)?(?:\.[\pL\w\x00-]+)+\.[\w\x00]+`)
 	// possibleDomain is like domainSuffix, but also matches the host after credentials, a domain of one label such as
@@ -68,7 +72,7 @@ func followingTexts(l *parse.ListNode, after followingText) []followingText {
 func (f followingText) prependNode(n parse.Node) followingText {
 	switch n := n.(type) {
 	case *parse.TextNode:
-		return f.prependText(string(n.Text))
+		return f.prependText(n.Text)
 	case *parse.IfNode:
 		return f.prependBranch(&n.BranchNode)
 	case *parse.WithNode:
@@ -76,24 +80,29 @@ func (f followingText) prependNode(n parse.Node) followingText {
 	case *parse.RangeNode:
 		return f.prependIteration(n)
 	default:
-		return f.prependText(valueMark)
+		return f.prependValue()
 	}
 }
 
-func (f followingText) prependText(text string) followingText {
-	if rest := text[len(closingPunctuation.FindString(text)):]; rest != "" {
-		f.extendsHost = !hostTerminator.MatchString(rest)
+func (f followingText) prependText(text []byte) followingText {
+	if rest := bytes.TrimLeft(text, closingPunctuation); len(rest) > 0 {
+		f.extendsHost = !hasByte(hostTerminators, rest[0])
 	}
-	f.start = text + f.start
-	f.start = f.start[:min(len(f.start), maxFollowingText)]
-	suffix := strings.TrimRight(possibleDomain.FindString(f.start), valueMark)
-	startsWithDomain := f.extendsHost && suffix != "" && !fileSuffix.MatchString(suffix)
-	f.mayBeDomain = startsWithDomain || text == valueMark
+	text = text[:min(len(text), maxFollowingText)]
+	f.start = string(text) + f.start[:min(len(f.start), maxFollowingText-len(text))]
+	f.mayBeDomain = string(text) == valueMark || f.extendsHost && startsWithDomain(f.start)
 	return f
 }
 
+func (f followingText) prependValue() followingText { return f.prependText([]byte(valueMark)) }
+
+func startsWithDomain(text string) bool {
+	suffix := strings.TrimRight(possibleDomain.FindString(text), valueMark)
+	return suffix != "" && !fileSuffix.MatchString(suffix)
+}
+
 func (f followingText) prependBranch(b *parse.BranchNode) followingText {
-	result := f.prependText(valueMark)
+	result := f.prependValue()
 	first := f.prependList(b.List)
 	second := f.prependList(b.ElseList)
 	result.extendsHost = first.extendsHost || second.extendsHost
@@ -106,7 +115,7 @@ func (f followingText) prependBranch(b *parse.BranchNode) followingText {
 
 // prependIteration prepends a loop's remaining iterations, of which there may be none.
 func (f followingText) prependIteration(n *parse.RangeNode) followingText {
-	result := f.prependText(valueMark)
+	result := f.prependValue()
 	result.mayBeDomain = f.mayBeDomain || f.prependBranch(&n.BranchNode).mayBeDomain
 	return result
 }

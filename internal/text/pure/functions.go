@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	texttemplate "text/template"
 )
 
@@ -48,6 +49,10 @@ func customFunctions() texttemplate.FuncMap {
 // builtin lists the text/template functions that templates may call.
 var builtin = [...]string{"and", "not", "or"}
 
+// standardFunctions declares to the parser the functions of text/template that customFunctions does not replace. The
+// walker rejects those that are not in builtin.
+var standardFunctions = map[string]any{"and": true, "call": true, "html": true, "js": true, "not": true, "or": true, "print": true, "println": true}
+
 // Functions returns the sorted names of the functions that a template may call:
 //
 //	upper s, lower s, trim s   s in upper or lower case, or without surrounding white space
@@ -74,9 +79,13 @@ func Functions() []string {
 	return names
 }
 
-func isAllowedFunction(name string) bool { return slices.Contains(Functions(), name) }
+// isAllowedFunction reports whether name is in Functions. The names of the walker's own functions start with "_".
+func isAllowedFunction(name string) bool {
+	return slices.Contains(builtin[:], name) || allFunctions()[name] != nil && !strings.HasPrefix(name, "_")
+}
 
-func allFunctions() texttemplate.FuncMap {
+// allFunctions returns customFunctions and the functions that the walker inserts. The result must not be modified.
+var allFunctions = sync.OnceValue(func() texttemplate.FuncMap {
 	f := customFunctions()
 	f[printFunc], f[jsonFunc] = printValue, printJSON
 	f[nullFunc] = func(_ string, v any) (string, error) { return toExactJSON(v) }
@@ -90,6 +99,26 @@ func allFunctions() texttemplate.FuncMap {
 		return stringFunc(urlEncoding{urlPart(part), urlException(exception)}.encode)(v)
 	}
 	return f
+})
+
+// calledFunctions returns the functions that the walked template calls. Each template keeps two copies of its
+// functions, and all of them would take more memory than most templates do.
+func (w *walker) calledFunctions() texttemplate.FuncMap {
+	called := texttemplate.FuncMap{}
+	add := func(name string) {
+		if f := allFunctions()[name]; f != nil {
+			called[name] = f
+		}
+	}
+	for _, f := range w.functions {
+		add(f.Ident)
+	}
+	for _, p := range w.prints {
+		for _, c := range p.Pipe.Cmds {
+			add(functionName(c))
+		}
+	}
+	return called
 }
 
 // stringFunc adapts f for templates and limits the size of its result. Otherwise a loop that

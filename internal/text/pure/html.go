@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"html/template"
 	"regexp"
+	"slices"
 	"strings"
 	"text/template/parse"
 )
@@ -60,16 +61,26 @@ func lineBreaks(v any) (TrustedHTML, error) {
 	return TrustedHTML(s), err
 }
 
-// tagStart matches text that a following value could turn into a tag or comment.
-var tagStart = regexp.MustCompile(`<([/!?-]*)$`)
+// findTagStart returns the position of a "<" that a value after text could turn into a tag or comment, or -1.
+func findTagStart(text []byte) int {
+	if rest := bytes.TrimRight(text, "/!?-"); bytes.HasSuffix(rest, []byte("<")) {
+		return len(rest) - 1
+	}
+	return -1
+}
+
+// savedText is the text of a node as it was written.
+type savedText struct {
+	node *parse.TextNode
+	text []byte
+}
 
 // saveText records the template's text before html/template strips the comments.
-func (w *walker) saveText() map[*parse.TextNode][]byte {
-	saved := map[*parse.TextNode][]byte{}
+func (w *walker) saveText() (saved []savedText) {
 	for _, l := range w.lists {
 		for _, n := range l.Nodes {
 			if t, ok := n.(*parse.TextNode); ok {
-				saved[t] = t.Text
+				saved = append(saved, savedText{t, t.Text})
 			}
 		}
 	}
@@ -77,10 +88,11 @@ func (w *walker) saveText() map[*parse.TextNode][]byte {
 }
 
 // restoreText undoes html/template's changes to the saved text, but keeps a trailing "<" escaped.
-func restoreText(saved map[*parse.TextNode][]byte) {
-	for n, text := range saved {
-		if !tagStart.Match(n.Text) && !bytes.HasSuffix(text, []byte("<!--")) {
-			text = tagStart.ReplaceAll(text, []byte("&lt;$1"))
+func restoreText(saved []savedText) {
+	for _, s := range saved {
+		n, text := s.node, s.text
+		if i := findTagStart(text); i >= 0 && findTagStart(n.Text) < 0 && !bytes.HasSuffix(text, []byte("<!--")) {
+			text = slices.Concat(text[:i], []byte("&lt;"), text[i+1:])
 		}
 		n.Text = text
 	}

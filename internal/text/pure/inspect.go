@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	texttemplate "text/template"
 	"text/template/parse"
 )
 
@@ -24,10 +23,9 @@ type Gap struct {
 // rest of the template unreached.
 func (t *Template) Inspect(locale Locale, samples ...map[string]any) []Gap {
 	in := &inspector{walker: walker{text: t.text, form: Text}, reached: map[string]bool{}}
-	reach := func(id string) string { in.reached[id] = true; return "" }
-	parsed, err := texttemplate.New(name).Funcs(allFunctions()).Funcs(texttemplate.FuncMap{reachFunc: reach}).Parse(t.text)
-	if err != nil || parsed.Tree == nil {
-		return nil // Parse accepted the text, so it is empty
+	parsed, err := parseTree(t.text)
+	if err != nil {
+		return nil // Parse has accepted the text
 	}
 	var data sampleSet
 	for _, s := range samples {
@@ -43,9 +41,18 @@ func (t *Template) Inspect(locale Locale, samples ...map[string]any) []Gap {
 		mark := &parse.ActionNode{NodeType: parse.NodeAction, Pos: b.list.Pos, Pipe: newPipeline(newCommand(reachFunc, b.id, b.list.Pos))}
 		b.list.Nodes = slices.Insert(b.list.Nodes, 0, parse.Node(mark))
 	}
-	traced := &Template{execute: parsed.Execute, names: t.names, formats: t.formats}
+	functions := in.calledFunctions()
+	functions[reachFunc] = func(id string) string { in.reached[id] = true; return "" }
+	execute, err := newExecutor(parsed, functions)
+	if err != nil {
+		return in.gaps
+	}
+	traced := &Template{execute: execute, names: t.names, formats: t.formats}
+	traced.lastSize.Store(t.lastSize.Load())
 	for _, s := range samples {
-		_, _ = traced.RenderFor(locale, NewBudget(), s) // only the branches taken matter
+		if len(in.reached) < len(in.branches) {
+			_, _ = traced.RenderFor(locale, NewBudget(), s) // only the branches taken matter
+		}
 	}
 	for _, b := range in.branches {
 		if !in.reached[b.id] && (b.parent == "" || in.reached[b.parent]) {
@@ -135,15 +142,15 @@ func (in *inspector) inspectBranches(keyword string, b *parse.BranchNode, outer 
 		in.inspectBranch(b.ElseList, vars, parent, Gap{Line: in.lineOf(b.ElseList), Message: "the {{else}} of " + action + " is never reached"})
 	}
 	for name := range outer {
-		if assigns(b, name) {
+		if in.assigns(b, name) {
 			outer[name] = sampleSet{}
 		}
 	}
 }
 
 // assigns reports whether n may assign to the named variable.
-func assigns(n parse.Node, variable string) bool {
-	return variable != "." && strings.Contains(n.String(), variable+" = ")
+func (in *inspector) assigns(n parse.Node, variable string) bool {
+	return variable != "." && strings.Contains(in.text, variable) && strings.Contains(n.String(), variable+" = ")
 }
 
 func (in *inspector) inspectBranch(l *parse.ListNode, vars scope, parent string, gap Gap) {
@@ -154,7 +161,7 @@ func (in *inspector) inspectBranch(l *parse.ListNode, vars scope, parent string,
 		return
 	}
 	for name := range vars {
-		if assigns(l, name) { // a loop can read the new value before the assignment
+		if in.assigns(l, name) { // a loop can read the new value before the assignment
 			vars[name] = sampleSet{}
 		}
 	}

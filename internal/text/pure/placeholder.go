@@ -1,6 +1,7 @@
 package pure
 
 import (
+	"bytes"
 	"fmt"
 	"regexp"
 	"strings"
@@ -24,8 +25,8 @@ func keepPlaceholderLinks(nodes []parse.Node) {
 		if !providerPlaceholder.MatchString(constant) {
 			continue
 		}
-		quote := opensHref.FindStringSubmatch(textAt(nodes, i-1))
-		if quote != nil && strings.HasPrefix(textAt(nodes, i+1), quote[1]) {
+		quote := opensHref.FindSubmatch(textAt(nodes, i-1))
+		if quote != nil && bytes.HasPrefix(textAt(nodes, i+1), quote[1]) {
 			nodes[i] = &parse.TextNode{NodeType: parse.NodeText, Pos: nodes[i].Position(), Text: []byte(constant)}
 		}
 	}

@@ -88,7 +88,7 @@ type Template struct {
 	isURL bool
 	// unmark is set if execute marks the values that it prints. It removes the markers.
 	unmark func(string) (string, error)
-	// lastSize is the size of the previous output, which predicts the next.
+	// lastSize is the size of the previous output, or at first of the source. It predicts the size of the next output.
 	lastSize atomic.Int32
 }
 
@@ -100,15 +100,9 @@ func Parse(text string, form Form) (*Template, error) {
 	if !utf8.ValidString(text) {
 		return nil, &Error{Line: 1, Message: "the template is not valid UTF-8"}
 	}
-	parsed, err := texttemplate.New(name).Funcs(allFunctions()).Parse(text)
+	parsed, err := parseTree(text)
 	if err != nil {
-		return nil, suggestQuoting(parseError(err), text)
-	}
-	if parsed.Tree == nil || parsed.Root == nil {
-		return &Template{execute: func(io.Writer, any) error { return nil }}, nil
-	}
-	if len(parsed.Templates()) > 1 {
-		return nil, &Error{Line: 1, Message: "define and block are not supported; write the content inline"}
+		return nil, err
 	}
 	verbatim, maybeJSON := form == VerbatimHTML, form == JSONText
 	if verbatim {
@@ -133,12 +127,12 @@ func Parse(text string, form Form) (*Template, error) {
 	}
 	t := &Template{text: text, plain: plain, uses: w.uses, single: isSingleAction(parsed.Root), lines: w.newlines, formats: w.formats}
 	t.isURL = form == URL
+	t.lastSize.Store(int32(min(len(text), maxPresized)))
 	for _, u := range w.uses {
 		t.names = append(t.names, u.Name)
 	}
 	slices.Sort(t.names)
 	t.names = slices.Compact(t.names)
-	t.execute = parsed.Execute
 	if maybeJSON && w.markValues() {
 		t.unmark, t.plain, t.single = checkJSON, nil, false
 	}
@@ -150,20 +144,44 @@ func Parse(text string, form Form) (*Template, error) {
 		w.addJSONChecksToPrintf()
 	}
 	if form == HTML {
-		w.keepConditionals()
-		if verbatim {
-			defer restoreText(w.saveText())
-		}
-		t.execute, err = w.escapeHTML(parsed.Tree)
+		t.execute, err = w.escapeHTML(parsed, verbatim)
+	} else {
+		t.execute, err = newExecutor(parsed, w.calledFunctions())
 	}
 	w.announceValues()
 	return t, err
 }
 
+// parseTree checks the syntax of text. The error is an *Error.
+func parseTree(text string) (*parse.Tree, error) {
+	trees, err := parse.Parse(name, text, "", "", allFunctions(), standardFunctions)
+	if err != nil {
+		return nil, suggestQuoting(parseError(err), text)
+	}
+	if len(trees) > 1 {
+		return nil, &Error{Line: 1, Message: "define and block are not supported; write the content inline"}
+	}
+	return trees[name], nil
+}
+
+// newExecutor returns the function that executes a tree without HTML escaping.
+func newExecutor(tree *parse.Tree, functions texttemplate.FuncMap) (func(io.Writer, any) error, error) {
+	t, err := texttemplate.New(name).Funcs(functions).AddParseTree(name, tree)
+	if err != nil {
+		return nil, parseError(err)
+	}
+	return t.Execute, nil
+}
+
 // escapeHTML passes the tree to html/template and forces escaping, so that malformed HTML is
 // reported at load time. It returns the function that executes the template.
-func (w *walker) escapeHTML(tree *parse.Tree) (func(io.Writer, any) error, error) {
-	page, err := htmltemplate.New(name).Funcs(allFunctions()).AddParseTree(name, tree)
+func (w *walker) escapeHTML(tree *parse.Tree, verbatim bool) (func(io.Writer, any) error, error) {
+	w.keepConditionals()
+	var written []savedText
+	if verbatim {
+		written = w.saveText()
+	}
+	page, err := htmltemplate.New(name).AddParseTree(name, tree)
 	if err != nil {
 		return nil, parseError(err)
 	}
@@ -178,9 +196,11 @@ func (w *walker) escapeHTML(tree *parse.Tree) (func(io.Writer, any) error, error
 		}
 		return nil, &Error{Line: max(wrong.Line, 1), Message: wrong.Description}
 	}
+	restoreText(written)
+	w.inlineMarkers()
 	keepRawQueries(w.prints)
 	failOnUnsafeValues(w.prints)
-	return page.Execute, nil
+	return page.Funcs(w.calledFunctions()).Execute, nil
 }
 
 // Uses returns the variable references in source order.

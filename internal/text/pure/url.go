@@ -1,6 +1,7 @@
 package pure
 
 import (
+	"bytes"
 	"fmt"
 	"net/url"
 	"regexp"
@@ -53,16 +54,16 @@ type textContext struct {
 	inTag bool
 }
 
-func (s *textContext) addText(text string) {
-	if i := strings.LastIndexAny(text, endsURL); i >= 0 {
-		s.word = text[i+1:]
+func (s *textContext) addText(text []byte) {
+	if i := bytes.LastIndexAny(text, endsURL); i >= 0 {
+		s.word = string(text[i+1:])
 		s.branchWord = s.word
 		s.afterBracket = text[i] == '<'
 	} else {
-		s.word += text
-		s.branchWord += text
+		s.word += string(text)
+		s.branchWord += string(text)
 	}
-	if open, shut := strings.LastIndexByte(text, '<'), strings.LastIndexByte(text, '>'); open != shut {
+	if open, shut := bytes.LastIndexByte(text, '<'), bytes.LastIndexByte(text, '>'); open != shut {
 		s.inTag = open > shut
 	}
 }
@@ -80,7 +81,7 @@ const (
 
 // currentURLPart returns the part of a URL that the next value is in. next is the text after the
 // value.
-func (s *textContext) currentURLPart(form Form, next string) urlPart {
+func (s *textContext) currentURLPart(form Form, next []byte) urlPart {
 	word := s.word
 	inHTMLTag := form == HTML && s.inTag
 	if form != URL {
@@ -104,7 +105,7 @@ func (s *textContext) currentURLPart(form Form, next string) urlPart {
 	switch {
 	case !strings.ContainsAny(rest, "/?#"):
 		// Encode a value that is part of a host name, but not one that is the whole host.
-		if hasHost && (rest != "" || continuesHost.MatchString(next)) {
+		if hasHost && (rest != "" || continuesHost.Match(next)) {
 			return inHost
 		}
 		return notInURL
@@ -123,7 +124,7 @@ var continuesHost = regexp.MustCompile(`^[A-Za-z0-9.:-]`)
 
 // encodeIfInURL records the encoding of an action, and makes the action apply it. next is the text that directly follows
 // the action in its block.
-func (w *walker) encodeIfInURL(n *parse.ActionNode, next string, following followingText) {
+func (w *walker) encodeIfInURL(n *parse.ActionNode, next []byte, following followingText) {
 	if len(n.Pipe.Decl) > 0 {
 		return
 	}
@@ -138,7 +139,7 @@ func (w *walker) encodeIfInURL(n *parse.ActionNode, next string, following follo
 		n.Pipe.Cmds = append(n.Pipe.Cmds, encode)
 	}
 	w.encodings = append(w.encodings, e)
-	w.context.addText(valueMark)
+	w.context.addText([]byte(valueMark))
 }
 
 // skipsURLEncoding reports whether a pipeline's last function turns off automatic encoding.

@@ -1,7 +1,9 @@
 package pure
 
 import (
+	"bytes"
 	"fmt"
+	"strconv"
 	"strings"
 	"text/template/parse"
 )
@@ -24,10 +26,11 @@ type walker struct {
 	prints   []printAction
 	uses     []Use
 	newlines []int
-	// commands, lists and texts hold every node of those types, in source order.
-	commands []*parse.CommandNode
-	lists    []*parse.ListNode
-	texts    []*parse.TextNode
+	// commands, functions, lists and texts hold every node of those types, in source order.
+	commands  []*parse.CommandNode
+	functions []*parse.IdentifierNode
+	lists     []*parse.ListNode
+	texts     []*parse.TextNode
 	// context describes the text before the next action. encodings holds the URL encoding of each
 	// printing action.
 	context   textContext
@@ -63,8 +66,8 @@ func (w *walker) walkList(l *parse.ListNode, root bool, after followingText) {
 		switch n := n.(type) {
 		case *parse.TextNode:
 			w.texts = append(w.texts, n)
-			w.context.addText(string(n.Text))
-			if strings.ContainsAny(string(n.Text), "\n\r") {
+			w.context.addText(n.Text)
+			if bytes.ContainsAny(n.Text, "\n\r") {
 				w.newlines = append(w.newlines, w.lineOf(n))
 			}
 		case *parse.ActionNode:
@@ -87,14 +90,14 @@ func (w *walker) walkList(l *parse.ListNode, root bool, after followingText) {
 	}
 }
 
-// textAt returns the text of nodes[i], or "" if that is not a text node.
-func textAt(nodes []parse.Node, i int) string {
+// textAt returns the text of nodes[i], or nil if that is not a text node.
+func textAt(nodes []parse.Node, i int) []byte {
 	if i < len(nodes) {
 		if t, ok := nodes[i].(*parse.TextNode); ok {
-			return string(t.Text)
+			return t.Text
 		}
 	}
-	return ""
+	return nil
 }
 
 func (w *walker) walkBranch(b *parse.BranchNode, root, inside bool, after followingText) {
@@ -139,7 +142,7 @@ func newCommand(function, s string, at parse.Pos) *parse.CommandNode {
 }
 
 func newString(s string, at parse.Pos) *parse.StringNode {
-	return &parse.StringNode{NodeType: parse.NodeString, Pos: at, Quoted: fmt.Sprintf("%q", s), Text: s}
+	return &parse.StringNode{NodeType: parse.NodeString, Pos: at, Quoted: strconv.Quote(s), Text: s}
 }
 
 func (w *walker) walkPipe(p *parse.PipeNode, root bool) {
@@ -175,6 +178,7 @@ func (w *walker) walkArg(n parse.Node, root bool) {
 			w.rejectNode(n, "cannot use {{.}} outside range or with; reference a variable, such as .order_id")
 		}
 	case *parse.IdentifierNode:
+		w.functions = append(w.functions, n)
 		if !isAllowedFunction(n.Ident) {
 			w.rejectNode(n, "%s", unknownFunctionMessage(n.Ident))
 		}

@@ -63,7 +63,9 @@ var (
 type composer struct {
 	open func(name string, at position) (source, *sourceError)
 
-	text  strings.Builder
+	// parts holds the non-empty pieces of the expanded text, and size their total length.
+	parts []string
+	size  int
 	lines lineMap
 	// sources lists everything that was expanded, and stack the files being expanded.
 	sources []source
@@ -111,7 +113,7 @@ func (c *composer) insertSource(name string, at position, content *source) (err 
 	if i := slices.Index(c.stack, s.file); i >= 0 {
 		return at.errorf("include cycle: %s -> %s", strings.Join(c.stack[i:], " -> "), s.file)
 	}
-	if len(c.sources) > maxIncludes || c.text.Len()+len(s.text) > maxSource {
+	if len(c.sources) > maxIncludes || c.size+len(s.text) > maxSource {
 		return at.errorf("the field exceeds the limit of %d includes or %d bytes", maxIncludes, maxSource)
 	}
 	s.text = strings.TrimSuffix(s.text, "\n")
@@ -120,12 +122,20 @@ func (c *composer) insertSource(name string, at position, content *source) (err 
 
 // write appends text, which starts at the given line of s, and returns the number of the line on which it ends.
 func (c *composer) write(s source, text string, line int) int {
-	c.text.WriteString(text)
+	c.addPart(text)
 	last := line + strings.Count(text, "\n")
+	c.lines = slices.Grow(c.lines, last-line+1)
 	for ; line <= last; line++ {
 		c.lines = append(c.lines, s.at(line))
 	}
 	return last
+}
+
+func (c *composer) addPart(text string) {
+	if text != "" {
+		c.parts = append(c.parts, text)
+		c.size += len(text)
+	}
 }
 
 const separator = "/*\n*/"
@@ -134,13 +144,14 @@ const separator = "/*\n*/"
 // source files.
 func (c *composer) writeSeparator(trimLeft, trimRight bool) {
 	left, right := "{{", "}}"
-	if trimLeft || strings.HasSuffix(c.text.String(), "{") { // "{{{" is a syntax error
+	followsBrace := len(c.parts) > 0 && strings.HasSuffix(c.parts[len(c.parts)-1], "{")
+	if trimLeft || followsBrace { // "{{{" is a syntax error
 		left = " {{- "
 	}
 	if trimRight {
 		right = " -}}"
 	}
-	c.text.WriteString(left + separator + right)
+	c.addPart(left + separator + right)
 }
 
 // checkSyntax parses each source separately, so that an error such as a missing {{end}}

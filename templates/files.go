@@ -29,7 +29,7 @@ func (l *loader) searchPath(t *Template) []string {
 		entries := l.listVisible(dir)
 		for _, locale := range fallbackLocales(foldLocale(t.Locale)) {
 			for _, e := range entries {
-				if localeName.MatchString(e.Name()) && foldLocale(e.Name()) == locale {
+				if strings.EqualFold(e.Name(), locale) && localeName.MatchString(e.Name()) {
 					dirs = append(dirs, path.Join(dir, e.Name()))
 				}
 			}
@@ -48,28 +48,44 @@ func (l *loader) readInclude(t *Template, name string, at position) (source, *so
 	dirs := l.searchPath(t)
 	for _, dir := range dirs {
 		file := path.Join(dir, name)
-		info, err := fs.Stat(l.fsys, file)
-		if errors.Is(err, fs.ErrNotExist) {
+		s, exists, err := l.readSource(file, at)
+		if !exists {
 			continue
 		}
 		l.opened[file] = true
 		l.included[file], l.included[path.Join(l.root, t.Name, name)] = true, true
-		if err == nil && (!info.Mode().IsRegular() || info.Size() > maxSource) {
-			return source{}, at.errorf("%s must be a regular file of at most %d bytes", file, maxSource)
-		}
-		b, err := fs.ReadFile(l.fsys, file)
-		if err != nil {
-			return source{}, at.errorf("%s cannot be read: %v", file, err)
-		}
-		b, err = textfile.UTF8(b)
-		if invalid, ok := errors.AsType[*textfile.Error](err); ok {
-			return source{}, position{file, invalid.Line}.errorf("%s", invalid.Problem)
-		}
-		// Normalize line endings as YAML does, so that the output is the same on Windows.
-		text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(b))
-		return source{text: text, file: file, lineAt: func(n int) int { return n }}, nil
+		return s, err
 	}
 	return source{}, at.errorf("file %q not found in %s", name, strings.Join(dirs, ", "))
+}
+
+// readSource reads a file that a template refers to at the given position.
+func (l *loader) readSource(file string, at position) (s source, exists bool, _ *sourceError) {
+	if s, ok := l.shared[file]; ok {
+		return s, true, nil
+	}
+	info, err := fs.Stat(l.fsys, file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return s, false, nil
+	}
+	if err == nil && (!info.Mode().IsRegular() || info.Size() > maxSource) {
+		return s, true, at.errorf("%s must be a regular file of at most %d bytes", file, maxSource)
+	}
+	b, err := fs.ReadFile(l.fsys, file)
+	if err != nil {
+		return s, true, at.errorf("%s cannot be read: %v", file, err)
+	}
+	b, err = textfile.UTF8(b)
+	if invalid, ok := errors.AsType[*textfile.Error](err); ok {
+		return s, true, position{file, invalid.Line}.errorf("%s", invalid.Problem)
+	}
+	// Normalize line endings as YAML does, so that the output is the same on Windows.
+	text := strings.ReplaceAll(strings.ReplaceAll(string(b), "\r\n", "\n"), "\r", "\n")
+	s = source{text: text, file: file, lineAt: func(n int) int { return n }}
+	if strings.HasPrefix(file, path.Join(l.root, SharedFolder)+"/") {
+		l.shared[file] = s
+	}
+	return s, true, nil
 }
 
 // warnUnusedTranslations warns about each translation of an included file that no template of its locale uses.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 	"path"
 
 	"github.com/notifier/notifier/internal/server/config"
@@ -35,6 +34,12 @@ func (p *projectFlags) load(getenv func(string) string) (*config.Project, error)
 	return config.Load(p.Sources, getenv)
 }
 
+// loadPolicies is like load, but skips the templates. See config.LoadPolicies.
+func (p *projectFlags) loadPolicies(getenv func(string) string) (*config.Project, error) {
+	p.Required = wasSet(p.set, "config")
+	return config.LoadPolicies(p.Sources, getenv)
+}
+
 // readSettings reads only the configuration file, and returns its first error.
 func (p *projectFlags) readSettings(getenv func(string) string) (*config.Settings, error) {
 	cfg, problems, err := config.Read(p.File, wasSet(p.set, "config"), getenv)
@@ -46,9 +51,7 @@ func (p *projectFlags) readSettings(getenv func(string) string) (*config.Setting
 	return cfg, err
 }
 
-// findPolicy returns a type's policy, or an error if it is missing or invalid. It
-// reloads the folder, because pr.Problems also has errors that do not invalidate the
-// policy itself, such as a missing account.
+// findPolicy returns a type's policy in a project from loadPolicies, or an error if it is missing or invalid.
 func findPolicy(pr *config.Project, typ string) (*policy.Policy, error) {
 	pol := pr.Policies.Policy(typ)
 	switch {
@@ -61,10 +64,8 @@ func findPolicy(pr *config.Project, typ string) (*policy.Policy, error) {
 	}
 	own := *pr
 	own.Problems = nil
-	_, problems := policy.Load(os.DirFS(pr.PoliciesDir), ".")
-	for _, p := range problems {
-		if p.File == path.Base(pol.File) || p.File == "_defaults.yaml" {
-			p.File = path.Join(pr.PoliciesDir, p.File)
+	for _, p := range pr.Problems {
+		if p.File == pol.File || path.Base(p.File) == "_defaults.yaml" {
 			own.Problems = append(own.Problems, p)
 		}
 	}

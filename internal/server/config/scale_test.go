@@ -20,7 +20,7 @@ func TestLoad_ManyTypes(t *testing.T) {
 		p := loadProject(t, Sources{File: filepath.Join(writeFiles(t, files), FileName)})
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		problems := p.crossCheck(true)
+		problems := p.crossCheck(true).found
 		runtime.ReadMemStats(&after)
 		if len(problems) > 0 {
 			t.Fatal(problems[0])

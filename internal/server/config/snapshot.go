@@ -2,97 +2,115 @@ package config
 
 import (
 	"crypto/sha256"
-	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
+	"strconv"
 	"strings"
 )
 
 // Digest identifies the content of a file, or the settings of an account.
 type Digest [sha256.Size]byte
 
-// snapshot maps the files and directories that a project was loaded from to their digests. It
+// stamp is the metadata that changes when a file is written or replaced. The zero value is a missing file.
+type stamp struct {
+	device, inode uint64
+	size          int64
+	// modified and changed are mtime and ctime, in nanoseconds. Unlike mtime, ctime cannot be set back.
+	modified, changed int64
+	isRegular, isDir  bool
+}
+
+// snapshot holds the state of the files and directories that a project was loaded from, by path. It
 // includes those that were missing.
 //
 // Comparing content by path works on any file system, and detects replaced symbolic links such
 // as ..data in a Kubernetes volume, which leave the configured paths untouched.
-type snapshot map[string]Digest
+type snapshot map[string]fileState
+
+// fileState is the digest of a file or directory, and its stamp from before it was read.
+type fileState struct {
+	stamp  stamp
+	digest Digest
+}
 
 // record adds a path. Call it before reading the path, so that no later change is missed.
 func (s snapshot) record(path string) {
-	if _, ok := s[path]; !ok && path != "" {
-		s[path] = digestPath(path)
+	if s.lacks(path) {
+		before, _ := readStamp(path)
+		s[path] = fileState{before, digestPath(path)}
 	}
 }
 
-// rescan returns the current state of the same paths.
-func (s snapshot) rescan() snapshot {
-	now := make(snapshot, len(s))
-	for path := range s {
-		now.record(path)
+// add is like record for a path whose state is known.
+func (s snapshot) add(path string, state fileState) {
+	if s.lacks(path) {
+		s[path] = state
 	}
-	return now
 }
 
-func (s snapshot) equal(other snapshot) bool { return maps.Equal(s, other) }
+// lacks reports whether path has yet to be recorded. A nil snapshot records nothing.
+func (s snapshot) lacks(path string) bool {
+	_, ok := s[path]
+	return !ok && path != "" && s != nil
+}
+
+// isCurrent reports whether no file has been replaced or changed. Unlike a Watcher, it can miss a second write to a
+// file within one tick of the file system's clock.
+func (s snapshot) isCurrent() bool {
+	for path, recorded := range s {
+		now, ok := readStamp(path)
+		mayDiffer := !ok || now != recorded.stamp
+		if mayDiffer && digestPath(path) != recorded.digest {
+			return false
+		}
+	}
+	return true
+}
 
 // digestPath hashes a file's content or a directory's visible names. It returns zero for anything
 // unreadable, and for pipes and devices, whose data it would consume.
 func digestPath(path string) Digest {
 	info, err := os.Stat(path)
-	if err != nil || !info.IsDir() && !info.Mode().IsRegular() {
+	switch {
+	case err == nil && info.IsDir():
+		return digestNames(os.ReadDir(path))
+	case err == nil && info.Mode().IsRegular():
+		return digestFile(path)
+	default:
 		return Digest{}
 	}
-	h, write := sha256.New(), copyFileContent
-	if info.IsDir() {
-		write = writeVisibleFileNames
+}
+
+func digestFile(path string) Digest {
+	f, err := os.Open(path)
+	if err != nil {
+		return Digest{}
 	}
-	if write(h, path) != nil {
+	defer f.Close()
+	h := sha256.New()
+	// io.Copy would allocate 32 KiB for each file, as would File.WriteTo.
+	if _, err := io.CopyBuffer(h, struct{ io.Reader }{f}, make([]byte, 4<<10)); err != nil {
 		return Digest{}
 	}
 	return Digest(h.Sum(nil))
 }
 
-func copyFileContent(w io.Writer, file string) error {
-	f, err := os.Open(file)
+// digestContent returns the digest for the results of os.ReadFile.
+func digestContent(content []byte, err error) Digest {
 	if err != nil {
-		return err
+		return Digest{}
 	}
-	defer f.Close()
-	_, err = io.Copy(w, f)
-	return err
+	return sha256.Sum256(content)
 }
 
-func writeVisibleFileNames(w io.Writer, dir string) error {
-	entries, err := os.ReadDir(dir)
+// digestNames returns the digest for the results of os.ReadDir.
+func digestNames(entries []fs.DirEntry, err error) Digest {
+	var names []byte
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), ".") {
-			fmt.Fprintf(w, "%q", e.Name())
+			names = strconv.AppendQuote(names, e.Name())
 		}
 	}
-	return err
-}
-
-// disk is a file system that records each path it reads. Unlike os.DirFS, it accepts absolute
-// paths and "..", so that errors show paths as the user wrote them.
-type disk struct{ read snapshot }
-
-// Open implements fs.FS.
-func (d disk) Open(name string) (fs.File, error) {
-	d.read.record(name)
-	return os.Open(name)
-}
-
-// ReadFile implements fs.ReadFileFS.
-func (d disk) ReadFile(name string) ([]byte, error) {
-	d.read.record(name)
-	return os.ReadFile(name)
-}
-
-// ReadDir implements fs.ReadDirFS.
-func (d disk) ReadDir(name string) ([]fs.DirEntry, error) {
-	d.read.record(name)
-	return os.ReadDir(name)
+	return digestContent(names, err)
 }

@@ -1,0 +1,39 @@
+package config
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestWithTemplatesOf(t *testing.T) {
+	t.Parallel()
+	const policy = "order: claim_first\nchannels: [email]\n"
+	dir := writeFiles(t, map[string]string{
+		FileName:                      "unknown_setting: 1\n",
+		"policies/note.yaml":          "order: claim_first\nchannels: [{channel: email, template: letter}]\n",
+		"policies/broken.yaml":        policy,
+		"templates/letter/email.yaml": "subject: Hi\nhtml: Hello\nhtml_layout: good.html\n",
+		"templates/broken/email.yaml": "subject: Hi\nhtml: Hello\nhtml_layout: bad.html\n",
+		"templates/_shared/good.html": "<p>{{content}}</p>",
+		"templates/_shared/bad.html":  "{{if}}{{content}}",
+	})
+	p, err := LoadPolicies(Sources{File: filepath.Join(dir, FileName)}, testEnv)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(p.Problems) > 0 {
+		t.Errorf("the policies have the problems %v", p.Problems)
+	}
+
+	note := p.WithTemplatesOf(p.Policies.Policy("note"))
+	if names := note.Templates.Names(); !slices.Equal(names, []string{"letter"}) || len(note.Problems) > 0 {
+		t.Errorf("note has the templates %v and the problems %v, want only letter", names, note.Problems)
+	}
+	err = p.WithTemplatesOf(p.Policies.Policy("broken")).Unusable()
+	if want := "_shared/bad.html:1: html: missing value for if"; !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}

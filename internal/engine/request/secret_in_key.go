@@ -48,7 +48,14 @@ func delimitWords(s string) string {
 // keyExposes reports whether the key contains a secret or, if that is a link, a part of it that resembles a token.
 func keyExposes(req *notifier.Request, secret string) bool {
 	inKey := func(s string) bool { return len(s) >= minExposedSecret && strings.Contains(req.Key, s) }
-	for part := range strings.FieldsFuncSeq(secret, func(r rune) bool { return strings.ContainsRune("/?&=#", r) }) {
+	// A secret can be a whole HTML email, for which strings.FieldsFunc takes longer than rendering does.
+	for rest := secret; rest != ""; {
+		end := strings.IndexAny(rest, "/?&=#")
+		if end < 0 {
+			end = len(rest)
+		}
+		part := rest[:end]
+		rest = rest[min(end+1, len(rest)):]
 		if inKey(part) && part != req.Recipient && strings.ContainsFunc(part, unicode.IsDigit) {
 			return true
 		}

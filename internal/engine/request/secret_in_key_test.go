@@ -32,3 +32,21 @@ func TestSecretInKey_Code(t *testing.T) {
 		}
 	}
 }
+
+func TestSecretInKey_TokenOfALink(t *testing.T) {
+	t.Parallel()
+	const token = "k3J9x0aPq7Lm2Zr8"
+	p := &policy.Policy{Data: map[string]policy.Datum{"link": {Secret: true}}}
+	for link, want := range map[string]string{
+		token + "/confirm":                        "link",
+		"https://shop.example/reset/" + token:     "link",
+		"https://shop.example/?t=" + token + "&":  "link",
+		"https://shop.example/#" + token:          "link",
+		"https://shop.example/" + token + "other": "",
+		"": "",
+	} {
+		if got := SecretInKey(p, &notifier.Request{Key: "reset-" + token, Data: map[string]any{"link": link}}); got != want {
+			t.Errorf("%q: got %q, want %q", link, got, want)
+		}
+	}
+}

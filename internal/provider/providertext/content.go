@@ -2,12 +2,13 @@ package providertext
 
 import (
 	"bytes"
-	"encoding/json"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/phrase"
@@ -45,26 +46,34 @@ func isEssential(word string) bool {
 
 func indexContent(content notifier.Content) contentIndex {
 	var text strings.Builder
-	dec := json.NewDecoder(bytes.NewReader(content))
-	dec.UseNumber()
+	text.Grow(len(content))
+	// Every email with secret data passes through here once it is sent, and encoding/json takes several times as long.
+	dec := jsontext.NewDecoder(bytes.NewReader(content), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	for {
-		token, err := dec.Token()
+		token, err := dec.ReadToken()
 		if err != nil {
 			text.Write(content[dec.InputOffset():]) // empty, unless the content is not JSON
 			return contentIndex(" " + foldWords(text.String()) + " ")
 		}
-		fmt.Fprintln(&text, token)
+		text.WriteString(token.String())
+		text.WriteByte('\n')
 	}
 }
 
 // foldWords lowercases text, and replaces everything but letters and digits with spaces.
 func foldWords(text string) string {
-	return strings.TrimSpace(strings.Map(func(r rune) rune {
-		if isAlphanumeric(r) {
-			return unicode.ToLower(r)
+	folded := make([]byte, 0, len(text))
+	for _, r := range text {
+		switch {
+		case 'a' <= r && r <= 'z':
+			folded = append(folded, byte(r))
+		case isAlphanumeric(r):
+			folded = utf8.AppendRune(folded, unicode.ToLower(r))
+		default:
+			folded = append(folded, ' ')
 		}
-		return ' '
-	}, text))
+	}
+	return string(bytes.TrimSpace(folded))
 }
 
 func (c contentIndex) contains(word string) bool {

@@ -4,6 +4,7 @@ package smtpreply
 import (
 	"regexp"
 	"strings"
+	"sync"
 )
 
 // The second number of an enhanced status code is its subject (RFC 3463).
@@ -27,10 +28,17 @@ func Normalize(text string) string {
 	return strings.ToLower(innerDot.ReplaceAllString(text, "-"))
 }
 
-// AnyOf compiles a regular expression that matches any of the patterns.
-func AnyOf(patterns ...string) *regexp.Regexp {
-	return regexp.MustCompile(strings.Join(patterns, "|"))
+// Phrases is a regular expression that is compiled at its first use. This package's expressions would otherwise slow
+// down the start of every command.
+type Phrases struct{ compiled func() *regexp.Regexp }
+
+// AnyOf returns the Phrases that match any of the patterns.
+func AnyOf(patterns ...string) Phrases {
+	return Phrases{sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(strings.Join(patterns, "|")) })}
 }
+
+// MatchString reports whether text contains one of the phrases.
+func (p Phrases) MatchString(text string) bool { return p.compiled().MatchString(text) }
 
 // ReportsConnectionLimit reports whether normalized text is about too many connections.
 func ReportsConnectionLimit(text string) bool { return connectionLimitText.MatchString(text) }

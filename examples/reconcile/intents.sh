@@ -5,6 +5,8 @@
 #
 # Prints a line for each key that is missing, repeated or invalid, and then exits with 3. Any other
 # nonzero exit code means that the check did not finish.
+#
+# To find repeats, list the keys of a period that is longer than the type's dedupe_window.
 set -u
 export LC_ALL=C
 

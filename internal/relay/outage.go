@@ -21,7 +21,7 @@ const (
 )
 
 // outages tracks the servers that are unreachable or reject the API key. A server is identified by its
-// region, which is "" for the default server.
+// region, which is "" for the default server. Only a failed send begins an outage, so an idle relay detects none.
 type outages struct {
 	mu    sync.Mutex
 	since map[string]time.Time

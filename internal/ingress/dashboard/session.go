@@ -33,7 +33,8 @@ const (
 	sessionsTimeout = 4 * time.Second
 )
 
-// Sessions stores revoked sessions for all nodes, by the SHA-256 of their cookies.
+// Sessions stores revoked sessions for all nodes, by the SHA-256 of their cookies. Restoring an earlier backup loses
+// later revocations, so a copy of a signed-out cookie then works until its session ends.
 type Sessions interface {
 	// RevokeSession durably revokes a session, at least until keepUntil. It is idempotent.
 	RevokeSession(ctx context.Context, digest [32]byte, keepUntil time.Time) error

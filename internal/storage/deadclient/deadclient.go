@@ -18,7 +18,7 @@ const (
 )
 
 // FreeSlot makes Postgres close c about 75 seconds after its host vanishes, if c is idle. A slow or stopped process
-// keeps its connection.
+// keeps its connection. Nodes do not call it behind a pooler, which needs its own keepalives.
 func FreeSlot(ctx context.Context, c *pgx.Conn) { setDefaults(ctx, c, keepalives) }
 
 // FreeLocks makes Postgres close c a minute after its host vanishes, even in the middle of a result. It also disconnects

@@ -16,6 +16,9 @@ import (
 )
 
 // Retention is how long events are kept. Events that await a webhook are kept longer.
+//
+// If the ledger's clock is set back, earlier events keep their time. They are then kept longer by as much as the clock
+// changed, and only Sequence gives their order.
 const Retention = 7 * 24 * time.Hour
 
 // CauseSQL + CauseEndSQL is the cause of an event e whose delivery has the outcome o. Further conditions on its evidence

@@ -2,6 +2,9 @@
 //
 // Postgres resets a lease watermark, search index segment or retention cursor that is in the future. SQLite keeps new
 // IDs ahead of its index and cursors instead. While the newest ID is in the future, searches have no upper ID limit.
+//
+// Other stored times are not corrected, so waiting deliveries, the recovery of leases and the end of a timed pause can
+// be late by as much as the clock changed.
 package skew
 
 import "time"

@@ -22,6 +22,9 @@ import (
 // then: a send that was in flight when the pause began, a fallback that the restored ledger has not started, a delivery
 // that also waits for a retry, another pause or its account, and any delivery of a ledger that dates from the pause
 // after an earlier restore.
+//
+// A tombstone can also cause a loss: a claim_first delivery whose attempt had an unknown outcome stays unknown, and a
+// failure receipt that the ledger lost starts no fallback.
 
 // minLookupRetryDelay is the shortest time between the failed lookups of one delivery.
 const minLookupRetryDelay = 30 * time.Second

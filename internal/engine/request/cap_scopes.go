@@ -23,7 +23,7 @@ func addScopedCaps(p *policy.Policy, all []notifier.Delivery) {
 			if subject, applies := capSubject(c, d); applies {
 				d.Terms.Caps = append(d.Terms.Caps, scopedCap(c, d.Tenant, p.Type, d.Lane.Channel, subject))
 				if c.Then == notifier.CapPause {
-					d.Terms.RedisDown = notifier.RedisDownWait
+					d.Terms.RedisDown = notifier.RedisDownWait // whatever the policy's redis_down
 				}
 			}
 		}
@@ -66,6 +66,7 @@ func capSubject(c *policy.Cap, d *notifier.Delivery) (subject string, applies bo
 				subject = min(subject, other) // the spelling in stored cap keys
 			}
 		}
+		// ann+tag@example.com counts as ann@example.com, so that tags cannot bypass the cap.
 		if at, tag := strings.LastIndexByte(subject, '@'), strings.IndexByte(subject, '+'); d.Lane.Channel == notifier.ChannelEmail && 0 < tag && tag < at {
 			subject = subject[:tag] + subject[at:]
 		}

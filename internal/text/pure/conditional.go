@@ -1,7 +1,6 @@
 package pure
 
 import (
-	"bytes"
 	htmltemplate "html/template"
 	"regexp"
 	"slices"
@@ -174,36 +173,19 @@ func splitAtMarkers(nodes []parse.Node, t *parse.TextNode, start int, markers []
 
 func printMarker(s string) htmltemplate.HTML { return htmltemplate.HTML(s) }
 
-// inlineMarkers turns the markers' actions back into text, and joins adjacent text. html/template must already have
-// escaped the tree. An action costs several calls through reflection in every rendering, and a layout from MJML has a
-// hundred markers.
+// inlineMarkers turns the markers' actions back into text. html/template must already have escaped the tree. An action
+// costs several calls through reflection in every rendering, and a layout from MJML has a hundred markers.
 func (w *walker) inlineMarkers() {
 	for _, l := range w.lists {
-		var nodes []parse.Node
-		run := make([][]byte, 0, len(l.Nodes))
-		endRun := func() {
-			if len(run) > 0 {
-				nodes = append(nodes, &parse.TextNode{NodeType: parse.NodeText, Pos: l.Pos, Text: bytes.Join(run, nil)})
-				run = run[:0]
-			}
-		}
-		for _, n := range l.Nodes {
-			if t, isText := n.(*parse.TextNode); isText {
-				run = append(run, t.Text)
-				continue
-			}
-			if marker, isMarker := asMarker(n); isMarker {
-				if printsLikeText(marker) {
-					run = append(run, []byte(marker.source))
-					continue
-				}
+		for i, n := range l.Nodes {
+			marker, isMarker := asMarker(n)
+			switch {
+			case isMarker && printsLikeText(marker):
+				l.Nodes[i] = &parse.TextNode{NodeType: parse.NodeText, Pos: marker.Pos, Text: []byte(marker.source)}
+			case isMarker:
 				w.prints = append(w.prints, marker)
 			}
-			endRun()
-			nodes = append(nodes, n)
 		}
-		endRun()
-		l.Nodes = nodes
 	}
 }
 

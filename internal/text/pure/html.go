@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"text/template/parse"
+	"unsafe"
 )
 
 // unsafePlaceholder is html/template's replacement for a value that is unsafe in its context.
@@ -95,5 +96,30 @@ func restoreText(saved []savedText) {
 			text = slices.Concat(text[:i], []byte("&lt;"), text[i+1:])
 		}
 		n.Text = text
+	}
+}
+
+// shareSource makes each text node that equals its source point into the source, which halves the memory for a page's
+// text. It also joins such nodes if they are adjacent. Nothing may modify the nodes' bytes afterwards.
+func (w *walker) shareSource() {
+	source := unsafe.Slice(unsafe.StringData(w.text), len(w.text))
+	for _, l := range w.lists {
+		var nodes []parse.Node
+		var last *parse.TextNode // the previous node, if it points into source
+		for _, n := range l.Nodes {
+			t, isText := n.(*parse.TextNode)
+			switch {
+			case !isText || !bytes.HasPrefix(source[t.Pos:], t.Text):
+				last = nil
+				nodes = append(nodes, n)
+			case last != nil && int(last.Pos)+len(last.Text) == int(t.Pos):
+				last.Text = source[last.Pos:][:len(last.Text)+len(t.Text)]
+			default:
+				last = t
+				last.Text = source[t.Pos:][:len(t.Text)]
+				nodes = append(nodes, n)
+			}
+		}
+		l.Nodes = nodes
 	}
 }

@@ -198,6 +198,7 @@ func (w *walker) escapeHTML(tree *parse.Tree, verbatim bool) (func(io.Writer, an
 	}
 	restoreText(written)
 	w.inlineMarkers()
+	w.shareSource()
 	keepRawQueries(w.prints)
 	failOnUnsafeValues(w.prints)
 	return page.Funcs(w.calledFunctions()).Execute, nil

@@ -45,9 +45,47 @@ type source struct {
 func (s source) at(line int) position { return position{s.file, s.lineAt(line)} }
 
 // lineMap holds the origin of each line of an expanded text.
-type lineMap []position
+type lineMap []lineRun
 
-func (m lineMap) at(line int) position { return m[min(max(line, 1), len(m))-1] }
+// lineRun is a number of consecutive lines of one file, from a position on.
+type lineRun struct {
+	position
+	count int
+}
+
+// add appends the origin of the next line.
+func (m *lineMap) add(at position) {
+	if n := len(*m); n > 0 {
+		if last := &(*m)[n-1]; last.file == at.file && last.line+last.count == at.line {
+			last.count++
+			return
+		}
+	}
+	*m = append(*m, lineRun{at, 1})
+}
+
+// at returns the origin of a line, or of the nearest line if it is out of range.
+func (m lineMap) at(line int) (at position) {
+	line = max(line, 1)
+	for _, run := range m {
+		at = position{run.file, run.line + min(line, run.count) - 1}
+		line -= run.count
+		if line <= 0 {
+			break
+		}
+	}
+	return at
+}
+
+// all returns the origin of each line.
+func (m lineMap) all() (all []position) {
+	for _, run := range m {
+		for i := range run.count {
+			all = append(all, position{run.file, run.line + i})
+		}
+	}
+	return all
+}
 
 var (
 	// wholeAction matches a comment or an action, including quoted braces within it.
@@ -124,9 +162,8 @@ func (c *composer) insertSource(name string, at position, content *source) (err 
 func (c *composer) write(s source, text string, line int) int {
 	c.addPart(text)
 	last := line + strings.Count(text, "\n")
-	c.lines = slices.Grow(c.lines, last-line+1)
 	for ; line <= last; line++ {
-		c.lines = append(c.lines, s.at(line))
+		c.lines.add(s.at(line))
 	}
 	return last
 }

@@ -66,7 +66,7 @@ func (t *Template) positionsOf(name string) (all []position) {
 	for _, f := range t.fields {
 		if f.rule.Name == name {
 			for _, l := range leavesOf(f.node) {
-				all = append(all, l.lines...)
+				all = append(all, l.lines.all()...)
 			}
 		}
 	}

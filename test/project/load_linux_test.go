@@ -21,6 +21,8 @@ data:
   items: {filled: true, example: [{title: Lamp, price: "$40"}]}
 `
 
+const layoutFile = "templates/_shared/layout.html"
+
 func layout() string {
 	return "<html><body>" + row("Example Shop") + "{{content}}" + row(paragraph(0)) + "</body></html>"
 }
@@ -28,12 +30,12 @@ func layout() string {
 // newTranslatedProject returns a project whose types each have a 7 kB email in ten locales.
 func newTranslatedProject(b *testing.B, types int, settings string) *project {
 	p := newProject(b, settings)
-	p.write(b, "templates/_shared/layout.html", layout())
+	p.write(b, layoutFile, layout())
 	for i := range types {
 		p.write(b, fmt.Sprintf("policies/receipt_%d.yaml", i), receiptPolicy)
 		for j, locale := range []string{"", "cs", "da", "de", "es", "fi", "fr", "it", "ko", "tr"} {
 			dir := fmt.Sprintf("templates/receipt_%d/%s/", i, locale)
-			p.write(b, dir+"email.yaml", "subject: Your order {{.order}}\nhtml_file: email.html\nhtml_layout: layout.html\n")
+			p.write(b, dir+"email.yaml", fmt.Sprintf("subject: Your order {{.order}} (%d, %d)\nhtml_file: email.html\nhtml_layout: layout.html\n", i, j))
 			p.write(b, dir+"email.html", row("{{if .name}}Hello {{.name}}{{else}}Hello{{end}}")+
 				"{{range .items}}"+row("{{.title}}: {{.price}}")+"{{end}}"+
 				row(`<a href="https://shop.example/orders/{{.order}}">Your order</a>`)+
@@ -68,12 +70,13 @@ func (p *project) parseEachEmail(b *testing.B) time.Duration {
 	})
 }
 
-// BenchmarkLoad compares check, a start and a reload with parsing each email. It also reports the server's peak memory.
+// BenchmarkLoad compares check, a start and a reload with parsing each email, and reports the server's peak memory. The
+// most expensive reload follows an edit of the layout, which changes every email.
 func BenchmarkLoad(b *testing.B) {
 	forEachSize(b, func(b *testing.B, types int) {
 		p := newTranslatedProject(b, types, "")
-		const reloads = 3
-		var floor, checking, starting, reloading time.Duration
+		const edits = 2
+		var floor, checking, starting, reloading, reloadingAll time.Duration
 		var peak uint64
 		for b.Loop() {
 			floor += p.parseEachEmail(b)
@@ -81,10 +84,14 @@ func BenchmarkLoad(b *testing.B) {
 			s := p.serve(b)
 			start := s.cpuTime(b)
 			starting += start
-			for range reloads {
+			s.reload(b, func() {})
+			reloaded := s.cpuTime(b)
+			reloading += reloaded - start
+			for i := range edits {
+				p.write(b, layoutFile, fmt.Sprint(layout(), i))
 				s.reload(b, func() {})
 			}
-			reloading += (s.cpuTime(b) - start) / reloads
+			reloadingAll += (s.cpuTime(b) - reloaded) / edits
 			status, err := s.proc.NewStatus()
 			check(b, err)
 			peak = max(peak, status.VmHWM)
@@ -93,6 +100,7 @@ func BenchmarkLoad(b *testing.B) {
 		reportRatio(b, "check/parse", checking, floor)
 		reportRatio(b, "start/parse", starting, floor)
 		reportRatio(b, "reload/parse", reloading, floor)
+		reportRatio(b, "new-layout/parse", reloadingAll, floor)
 		b.ReportMetric(float64(peak)/1e6, "peak-MB")
 	})
 }

@@ -31,7 +31,7 @@ func (p *Project) WithTemplatesOf(pol *policy.Policy) *Project {
 	}
 	own := *p
 	dir := filepath.ToSlash(p.TemplatesDir)
-	own.Templates, own.Problems = templates.LoadOnly(disk{}, dir, isNeeded)
+	own.Templates, own.Problems = templates.LoadWith(disk{}, dir, templates.Options{Only: isNeeded})
 	if !slices.ContainsFunc(own.Templates.All(), (*templates.Template).Misread) {
 		// The problems in the shared folder are then about the unsubscribe page, which is not part of a message.
 		own.Problems = slices.DeleteFunc(own.Problems, func(problem strictyaml.Problem) bool {

@@ -138,17 +138,19 @@ func (s *memberScan) read(ctx context.Context) error {
 			SELECT ` + packedIDsSQL + runs + `SELECT nid FROM later WHERE` + inRun + `
 				UNION ALL SELECT nid FROM used CROSS JOIN LATERAL (SELECT nid FROM q WHERE lane = used.id AND` + inRun + ` OFFSET 0) q OFFSET 0) d`
 		outcomes = `SELECT ` + packedIDsSQL + `, ch, state` + runs + `SELECT nid, ch, state FROM outcome WHERE` + inRun + ` OFFSET 0) o GROUP BY 2, 3`
-		evidence = `SELECT ` + packedIDsSQL + `, ch, kind, outcome = 'sent'` + runs + `SELECT nid, ch, kind, outcome FROM evidence WHERE` + inRun + ` OFFSET 0) e
-			GROUP BY 2, 3, 4`
+		evidence = `WITH outcomes AS NOT MATERIALIZED (SELECT * FROM outcome WHERE nid BETWEEN $day),
+				reports AS NOT MATERIALIZED (SELECT * FROM evidence WHERE nid BETWEEN $day)
+			SELECT ` + packedIDsSQL + `, ch, kind, detailed` + runs + `
+				SELECT nid, ch, kind, ` + fanout.NeedsDetailsSQL + ` AS detailed FROM reports e WHERE` + inRun + ` OFFSET 0) e GROUP BY 2, 3, 4`
 		copies = `WITH copy AS MATERIALIZED (SELECT id FROM terms WHERE body LIKE '%"copy":true%')
 			SELECT ` + packedIDsSQL + runs + `SELECT nid, terms FROM delivery WHERE` + inRun + ` OFFSET 0) d
 			WHERE EXISTS (TABLE copy) AND terms = ANY (ARRAY(TABLE copy))`
 	)
 	var (
-		ordinal uint16
-		state   notifier.State
-		kind    notifier.EvidenceKind
-		sent    bool
+		ordinal  uint16
+		state    notifier.State
+		kind     notifier.EvidenceKind
+		detailed bool
 	)
 	if err := s.forEachMember(ctx, unfinished, s.tally.AddUnfinished); err != nil {
 		return err
@@ -156,7 +158,7 @@ func (s *memberScan) read(ctx context.Context) error {
 	if err := s.forEachMember(ctx, outcomes, func(member int) { s.tally.AddOutcome(member, ordinal, state) }, &ordinal, &state); err != nil {
 		return err
 	}
-	err := s.forEachMember(ctx, evidence, func(member int) { s.tally.AddEvidence(member, ordinal, kind, sent) }, &ordinal, &kind, &sent)
+	err := s.forEachMember(ctx, evidence, func(member int) { s.tally.AddEvidence(member, ordinal, kind, detailed) }, &ordinal, &kind, &detailed)
 	if err != nil || !s.tally.NeedsCopies() {
 		return err
 	}

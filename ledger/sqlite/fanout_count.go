@@ -178,7 +178,8 @@ func (s *memberScan) readOutcomes(r *timelineReader, run memberRun) error {
 
 // readEvidence must follow readOutcomes, which sets the IDs.
 func (s *memberScan) readEvidence(r *timelineReader, run memberRun) error {
-	const late = `SELECT nid, ch, kind, outcome = 'sent' FROM evidence WHERE nid BETWEEN ? AND ? ORDER BY nid`
+	const late = `WITH outcomes AS NOT MATERIALIZED (SELECT * FROM outcome), reports AS NOT MATERIALIZED (SELECT * FROM evidence)
+		SELECT nid, ch, kind, ` + fanout.NeedsDetailsSQL + ` FROM reports e WHERE nid BETWEEN ? AND ? ORDER BY nid`
 	member := run.first
 	return r.scan(late, func(e row) {
 		for member < run.last && bytes.Compare(s.ids[member][:], e.bytes(0)) < 0 {

@@ -63,14 +63,24 @@ func (t *Tally) AddOutcome(member int, ordinal uint16, state notifier.State) {
 	t.addFact(member, fact{ordinal: ordinal, state: state})
 }
 
-// AddEvidence records evidence about a member's delivery. sent is true if its outcome is notifier.OutcomeSent.
-func (t *Tally) AddEvidence(member int, ordinal uint16, kind notifier.EvidenceKind, sent bool) {
-	state, isReceipt := kind.Receipt()
-	switch {
-	case isReceipt && (state == notifier.StateSent || state == notifier.StateDelivered):
-		t.addFact(member, fact{ordinal: ordinal, state: state, isReceipt: true})
-	case isReceipt || sent: // the effect of a failure depends on times, message IDs and accounts
+// NeedsDetailsSQL is true for a row e of evidence whose effect on the state can depend on times, message IDs or accounts.
+// That is a late report of a send, and any failure but the usual one: a failure of the delivery's only message, from its
+// own account, and with no other receipt than "sent". The statement must define outcomes and reports as the tables
+// outcome and evidence, or as the partitions that contain e.
+const NeedsDetailsSQL = `CASE WHEN e.kind IN ('receipt_delivered', 'receipt_sent', 'receipt_complained') THEN false
+	WHEN e.kind = 'receipt_rejected' THEN e.owner NOT IN (e.provider_id, e.provider_id || '@')
+		OR (SELECT count(*) FROM outcomes o WHERE o.nid = e.nid AND o.ch = e.ch
+			AND e.provider_id IN ('', o.provider_id) AND o.owner NOT LIKE '%@%') = 0
+		OR (SELECT count(*) FROM reports x WHERE x.nid = e.nid AND x.ch = e.ch
+			AND (x.kind NOT IN (e.kind, 'receipt_sent') OR x.owner <> e.owner OR x.provider_id <> e.provider_id)) > 0
+	ELSE e.outcome = 'sent' OR e.kind LIKE 'receipt%' END`
+
+// AddEvidence records evidence about a member's delivery. needsDetails is its value of NeedsDetailsSQL.
+func (t *Tally) AddEvidence(member int, ordinal uint16, kind notifier.EvidenceKind, needsDetails bool) {
+	if needsDetails {
 		t.AddDetailed(member)
+	} else if state, ok := kind.Receipt(); ok {
+		t.addFact(member, fact{ordinal: ordinal, state: state, isReceipt: true})
 	}
 }
 

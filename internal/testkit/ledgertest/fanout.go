@@ -116,6 +116,37 @@ var fanoutRows = []row{
 		w.expire()
 		compare()
 	}},
+	{"a failure receipt counts only if it is about the member's last remaining message", func(w *world) {
+		type receipt struct {
+			message, account string
+			state            notifier.State
+		}
+		for name, c := range map[string]struct {
+			receipts []receipt
+			want     notifier.State
+		}{
+			"failed":                   {[]receipt{{"p-1", "", rejected}}, rejected},
+			"no message ID":            {[]receipt{{"", "", rejected}}, rejected},
+			"own account":              {[]receipt{{"p-1", "@", rejected}}, rejected},
+			"sent, then failed":        {[]receipt{{"p-1", "", notifier.StateSent}, {"p-1", "", rejected}}, rejected},
+			"delivered, then failed":   {[]receipt{{"p-1", "", delivered}, {"p-1", "", rejected}}, rejected},
+			"failed, then delivered":   {[]receipt{{"p-1", "", rejected}, {"p-1", "", delivered}}, delivered},
+			"another message failed":   {[]receipt{{"p-2", "", rejected}}, notifier.StateSent},
+			"another message was sent": {[]receipt{{"p-2", "", notifier.StateSent}, {"p-1", "", rejected}}, notifier.StateSent},
+			"backup account":           {[]receipt{{"", "@backup", rejected}}, notifier.StateSent},
+		} {
+			f := w.createFanout(name, "digest")
+			id := notifier.DeliveryID{Notification: w.addMember(f.ID, "ann", 1)}
+			w.complete(me, w.sentCompletion(w.leaseHold(me)))
+			for _, r := range c.receipts {
+				w.advanceClock(2 * time.Second)
+				stored := newReceipt(id, r.message, r.state, "")
+				w.storeEvidence(notifier.Owner(r.message+r.account), stored.Evidence())
+			}
+			wantEqual(w, name, w.countFanout(tenant, f.ID), map[notifier.State]int{c.want: 1})
+			wantEqual(w, name+": timeline", w.readNotification(id.Notification).State, c.want)
+		}
+	}},
 	{"a copy that arrived does not count for its member", func(w *world) {
 		f := w.createFanout("a", "digest")
 		for _, isCopy := range []bool{true, false} {

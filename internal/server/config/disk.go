@@ -10,7 +10,10 @@ import (
 
 // disk is a file system that records each path it reads. Unlike os.DirFS, it accepts absolute
 // paths and "..", so that errors show paths as the user wrote them.
-type disk struct{ read snapshot }
+type disk struct {
+	read  snapshot
+	pacer *pacer
+}
 
 // Open implements fs.FS.
 func (d disk) Open(name string) (fs.File, error) {
@@ -34,6 +37,7 @@ func (d disk) Stat(name string) (fs.FileInfo, error) {
 
 // ReadFile implements fs.ReadFileFS.
 func (d disk) ReadFile(name string) ([]byte, error) {
+	d.pacer.pause()
 	before, _ := readStamp(name)
 	if !before.isRegular {
 		d.read.record(name)

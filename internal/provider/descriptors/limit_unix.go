@@ -1,15 +1,15 @@
 //go:build unix
 
-package peers
+package descriptors
 
 import (
 	"math"
 	"syscall"
 )
 
-// descriptorLimit returns the soft limit, which the Go runtime raises to about the hard
+// processLimit returns the soft limit, which the Go runtime raises to about the hard
 // limit at startup.
-func descriptorLimit() uint64 {
+func processLimit() uint64 {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		return math.MaxUint64

@@ -1,8 +1,12 @@
 package channels
 
 import (
+	"context"
 	"crypto/tls"
+	"net"
+	"net/http/httptrace"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -19,10 +23,14 @@ const (
 //
 // A burst opens several connections to a new host at once. The others wait for the first one's session. A host that
 // issues none delays them only that once.
+//
+// Some servers abort a handshake that offers a session, instead of ignoring the session. After a failed handshake, a host
+// therefore gets only full handshakes. Otherwise each retry would store a new session, and the next connection would fail.
 type sessionCache struct {
 	sessions tls.ClientSessionCache
-	// none is stored for a host that has been contacted, but has no usable session.
-	none *tls.ClientSessionState
+	// none is stored for a host that has been contacted, but has no usable session. never is stored after a failed
+	// handshake, and is not replaced.
+	none, never *tls.ClientSessionState
 
 	mu sync.Mutex
 	// awaited has a channel for each host in its first handshake, which is closed when the wait ends.
@@ -30,7 +38,29 @@ type sessionCache struct {
 }
 
 func newSessionCache() *sessionCache {
-	return &sessionCache{sessions: tls.NewLRUClientSessionCache(maxSessions), none: new(tls.ClientSessionState), awaited: map[string]chan struct{}{}}
+	return &sessionCache{
+		sessions: tls.NewLRUClientSessionCache(maxSessions),
+		none:     new(tls.ClientSessionState),
+		never:    new(tls.ClientSessionState),
+		awaited:  map[string]chan struct{}{},
+	}
+}
+
+// watchHandshakes returns the context for a request, which reports a failed handshake to c.
+func (c *sessionCache) watchHandshakes(ctx context.Context) context.Context {
+	var address atomic.Value // a handshake runs in another goroutine
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(hostPort string) { address.Store(hostPort) }, // unlike the URL, it has the ASCII name that crypto/tls uses
+		TLSHandshakeDone: func(_ tls.ConnectionState, err error) {
+			if err == nil {
+				return
+			}
+			hostPort, _ := address.Load().(string)
+			if host, _, err := net.SplitHostPort(hostPort); err == nil {
+				c.store(host, c.never)
+			}
+		},
+	})
 }
 
 // Get implements tls.ClientSessionCache.
@@ -39,7 +69,7 @@ func (c *sessionCache) Get(host string) (*tls.ClientSessionState, bool) {
 		<-first
 	}
 	session, ok := c.sessions.Get(host)
-	if !ok || session == c.none {
+	if !ok || session == c.none || session == c.never {
 		return nil, false
 	}
 	return session, true
@@ -66,8 +96,16 @@ func (c *sessionCache) Put(host string, session *tls.ClientSessionState) {
 	if session == nil || !fitsInCache(session) {
 		session = c.none
 	}
-	c.sessions.Put(host, session)
-	c.endWait(host)
+	c.store(host, session)
+}
+
+func (c *sessionCache) store(host string, session *tls.ClientSessionState) {
+	defer c.endWait(host)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if stored, _ := c.sessions.Get(host); stored != c.never {
+		c.sessions.Put(host, session)
+	}
 }
 
 func (c *sessionCache) endWait(host string) {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 var burstHosts = flag.Int("burst.hosts", 20, "the number of hosts in TestURLClient_HandshakesInABurst")
@@ -109,6 +110,7 @@ func TestURLClient_HandshakesInABurst(t *testing.T) {
 func TestURLClient_KeepsConnectionsToManyHosts(t *testing.T) {
 	t.Parallel()
 	const hosts = 200
+	testkit.RequireOpenFiles(t, 16384) // a lower limit allows fewer idle connections
 	server := startHandshakeServer(t, &tls.Config{SessionTicketsDisabled: true})
 	client := server.newClient(t)
 	client.Transport.(SingleShot).Base.(renegotiatingTransport).pool.transport.IdleConnTimeout = time.Hour // for slow machines
@@ -119,6 +121,15 @@ func TestURLClient_KeepsConnectionsToManyHosts(t *testing.T) {
 	}
 	if full := server.full.Load(); full > 2*hosts {
 		t.Errorf("got %d full handshakes for %d hosts", full, hosts)
+	}
+}
+
+func TestExtraIdleURLConns(t *testing.T) {
+	t.Parallel()
+	for share, want := range map[int]int{256: 8, 16384: 400} {
+		if got := extraIdleURLConns(share); got != want {
+			t.Errorf("a share of %d descriptors: got %d connections, want %d", share, got, want)
+		}
 	}
 }
 
@@ -146,7 +157,7 @@ func TestURLClient_FailedResumptionIsNotSent(t *testing.T) {
 		UnwrapSession: func([]byte, tls.ConnectionState) (*tls.SessionState, error) { return nil, net.ErrClosed },
 	})
 	client := server.newClient(t)
-	for i, wantSent := range []bool{true, false, true} { // the failure discards the session
+	for i, wantSent := range []bool{true, false, true, true, true} { // after the failure, the client offers no more sessions
 		g := new(Guard)
 		err := postToHost(t.Context(), client, g, 0)
 		client.CloseIdleConnections()
@@ -154,8 +165,8 @@ func TestURLClient_FailedResumptionIsNotSent(t *testing.T) {
 			t.Errorf("request %d: got %v, want success (%t) or else not_sent", i, err, wantSent)
 		}
 	}
-	if got := server.requests.Load(); got != 2 {
-		t.Errorf("the server got %d requests, want 2", got)
+	if got := server.requests.Load(); got != 4 {
+		t.Errorf("the server got %d requests, want 4", got)
 	}
 }
 
@@ -176,6 +187,23 @@ func TestURLClient_OversizedSessionIsNotKept(t *testing.T) {
 			t.Fatal(err)
 		}
 		client.CloseIdleConnections()
+	}
+}
+
+// crypto/tls discards an expired session in the same way as one whose resumption failed.
+func TestURLClient_ResumesAgainAfterASessionExpired(t *testing.T) {
+	t.Parallel()
+	server := startHandshakeServer(t, new(tls.Config))
+	client := server.newClient(t)
+	client.Transport.(SingleShot).Base.(renegotiatingTransport).sessions.Put("h0.example.com", nil)
+	for range 2 {
+		if err := postToHost(t.Context(), client, new(Guard), 0); err != nil {
+			t.Fatal(err)
+		}
+		client.CloseIdleConnections()
+	}
+	if got := server.resumed.Load(); got != 1 {
+		t.Errorf("got %d resumed handshakes, want 1", got)
 	}
 }
 

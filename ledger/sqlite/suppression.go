@@ -147,11 +147,11 @@ func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter)
 	db := l.reads
 	if subjects, others := f.EverySubject(), reach.OtherSubjects(&f); len(subjects) > 0 {
 		// Without statistics, the planner would read all of the tenant's suppressions to avoid a sort.
-		index = `suppression_ended_subject`
-		if !f.Ended {
-			index = `suppression_in_force`
-			db = l.urgentReads // a subject has few active suppressions, and sending depends on them
+		index = `suppression_in_force`
+		if f.Ended {
+			index = `suppression_ended_subject`
 		}
+		db = l.urgentReads // a subject has few suppressions, and sending depends on the active and the ended ones
 		where += ` AND s.subject IN (''` + strings.Repeat(`, ?`, len(subjects)) + `)
 			AND (s.cause <> 'invalid_address' OR s.subject NOT IN (''` + strings.Repeat(`, ?`, len(others)) + `))`
 		for _, subject := range append(subjects, others...) {

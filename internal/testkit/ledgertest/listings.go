@@ -86,9 +86,9 @@ func listings(l Ledger, id notifier.ID) reads {
 			_, _, err := l.Transcripts(ctx, tenant, ids, 1)
 			return err
 		},
-		"UsagePageEnd":                     func(ctx context.Context) error { return errorOf(l.UsagePageEnd(ctx, notifier.ID{}, id, 1)) },
-		"Suppressions":                     suppressions(notifier.SuppressionFilter{}),
-		"ended Suppressions of an address": suppressions(notifier.SuppressionFilter{Address: "ann@example.com", Ended: true}),
+		"UsagePageEnd":       func(ctx context.Context) error { return errorOf(l.UsagePageEnd(ctx, notifier.ID{}, id, 1)) },
+		"Suppressions":       suppressions(notifier.SuppressionFilter{}),
+		"ended Suppressions": suppressions(notifier.SuppressionFilter{Ended: true}),
 	}
 }
 
@@ -123,6 +123,9 @@ func urgentReads(l Ledger, id notifier.ID) reads {
 		"Unpark":         func(ctx context.Context) error { return errorOf(l.Unpark(ctx, lane, 1)) },
 		"active Suppressions of an address": func(ctx context.Context) error {
 			return errorOf(l.Suppressions(ctx, notifier.SuppressionFilter{Tenant: tenant, Address: "ann@example.com", Limit: 1}))
+		},
+		"ended Suppressions of an address": func(ctx context.Context) error {
+			return errorOf(l.Suppressions(ctx, notifier.SuppressionFilter{Tenant: tenant, Address: "ann@example.com", Ended: true, Limit: 1}))
 		},
 	}
 }

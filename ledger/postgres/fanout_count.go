@@ -64,7 +64,7 @@ func (l *Ledger) listMembers(ctx context.Context, tenant, id string) (ids []noti
 	low, high := fanout.KeyRange(id)
 	var packed []byte
 	err = l.inSearchTransaction(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, _ time.Time, _ bool) error {
-		if _, err := tx.Exec(ctx, settings, fmt.Sprint(fanout.ListTimeout.Milliseconds())); err != nil {
+		if _, err := tx.Exec(ctx, settings, fmt.Sprint(fanout.StepTimeout.Milliseconds())); err != nil {
 			return err
 		}
 		return tx.QueryRow(ctx, list, tenant, low, high).Scan(&packed)

@@ -12,8 +12,8 @@ import (
 const (
 	// PageSize is the largest number of members in a Page.
 	PageSize = 50_000
-	// ListTimeout limits the time in which a ledger divides a fan-out into pages, which grows with the fan-out.
-	ListTimeout = time.Minute
+	// StepTimeout limits the time in which a ledger divides a fan-out into pages, and in which it counts one Page.
+	StepTimeout = time.Minute
 )
 
 // Page counts some of a fan-out's members by their current state.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 )
 
@@ -90,6 +91,22 @@ func TestList_CSV(t *testing.T) {
 		cells := []string{cell}
 		if writeCSVRow(csv.NewWriter(io.Discard), cells...); cells[0] != want {
 			t.Errorf("%q: got %q, want %q", cell, cells[0], want)
+		}
+	}
+}
+
+func TestList_CSVOmitsTheOtherDeliveriesOfAMatch(t *testing.T) {
+	t.Parallel()
+	masked := notifier.Address{Value: "ann@example.com"}.String()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"notifications":[{"deliveries":[{"id":"addressed","address":%q},{"id":"uncertain","possibly":["lost"]}]}]}`, masked)
+	}))
+	t.Cleanup(server.Close)
+	for filter, want := range map[string]string{"-address=ann@example.com": "addressed", "-possibly=lost": "uncertain"} {
+		rows, err := csv.NewReader(strings.NewReader(newCLI(t, nil).mustRun("list", "-server", server.URL, filter, "-csv"))).ReadAll()
+		if err != nil || len(rows) != 2 || rows[1][0] != want {
+			t.Errorf("%s: got %q, %v; want a header and the delivery %s", filter, rows, err, want)
 		}
 	}
 }

@@ -147,6 +147,17 @@ var fanoutRows = []row{
 			wantEqual(w, name+": timeline", w.readNotification(id.Notification).State, c.want)
 		}
 	}},
+	{"the outcome of a redrive counts for its member", func(w *world) {
+		f := w.createFanout("a", "digest")
+		for _, recipient := range []string{"ann", "bob"} {
+			id := notifier.DeliveryID{Notification: w.addMember(f.ID, recipient, 1)}
+			w.complete(me, rejectedCompletion(w.leaseHold(me), refusedBy))
+			_, err := w.redrive(id)
+			w.noError(err)
+			w.complete(me, w.sentCompletion(w.leaseHold(me)))
+		}
+		wantEqual(w, "counts", w.countFanout(tenant, f.ID), map[notifier.State]int{notifier.StateSent: 2})
+	}},
 	{"a copy that arrived does not count for its member", func(w *world) {
 		f := w.createFanout("a", "digest")
 		for _, isCopy := range []bool{true, false} {

@@ -57,8 +57,8 @@ func TestExec(t *testing.T) {
 		name, selection, want string
 		fails                 bool
 	}{
-		{"selected package", "./servertest ^(TestA)$\n./servertest/thorough ^(TestB|TestC)$\n. ^(TestD)$", "-test.run=^(TestB|TestC)$ -test.v\n", false},
-		{"other package", "./servertest ^(TestA)$", "THOROUGH_SELECTION has no line for", true},
+		{"selected package", "./internal/testkit/servertest ^(TestA)$\n./internal/testkit/servertest/thorough ^(TestB|TestC)$\n. ^(TestD)$", "-test.run=^(TestB|TestC)$ -test.v\n", false},
+		{"other package", "./internal/testkit/servertest ^(TestA)$", "THOROUGH_SELECTION has no line for", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), script, "echo", "-test.v")

@@ -16,7 +16,7 @@ jobs:
     # The tests install their servers from Debian packages, as root. They use /dev/shm only if it has
     # 6 GB free and allows executables. Chromium's sandbox needs SYS_ADMIN to create namespaces.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --tmpfs /dev/shm:rw,exec,size=7g,mode=1777 --cap-add SYS_ADMIN
     steps:
       - uses: actions/checkout@v4
@@ -27,7 +27,7 @@ jobs:
       # For "make interop". Debian 12 has only Node 18, and no Redis 6.2 or Valkey.
       - uses: actions/setup-node@v4
         with:
-          node-version: '20.20'
+          node-version: '26'
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
@@ -52,7 +52,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {os: macos-latest, go: '1.26'}
+          - {os: macos-latest, go: '1.27'}
           - {os: ubuntu-latest, go: stable}
     steps:
       - uses: actions/checkout@v4

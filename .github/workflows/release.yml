@@ -33,7 +33,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version: '1.26'
+          go-version: '1.27'
           check-latest: true # the latest patch, not the one in go.mod or the runner's cache
           cache: false
       - run: make release

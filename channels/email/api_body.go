@@ -3,13 +3,12 @@ package email
 import (
 	"bufio"
 	"encoding/base64"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"io"
 	"net/http"
 	"net/mail"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"

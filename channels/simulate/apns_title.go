@@ -1,8 +1,8 @@
 package simulate
 
 import (
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 )
 
 // alertTitle returns the title that a device would display. Like a device, it

@@ -1,4 +1,4 @@
-// Sends one email, with retries: node send.mjs (Node 20 or later). See docs/guides/clients.md.
+// Sends one email, with retries: node send.mjs (Node 26 or later). See docs/guides/clients.md.
 // Because a user may be waiting, send gives up after two seconds if notifier is down, and after about ten
 // if it does not respond. Log the error, whose cause is the last failure.
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,12 +1,11 @@
 package relay
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/notifier/notifier/internal/text/halfemoji"
 	"github.com/notifier/notifier/internal/text/textfile"

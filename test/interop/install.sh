@@ -26,7 +26,7 @@ fi
 for tool in go node npm python3 php javac protoc grpc_python_plugin haproxy; do
 	command -v "$tool" >/dev/null || { echo "make interop needs $tool, which is not on the PATH: install it and try again" >&2; exit 1; }
 done
-[ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] || { echo "make interop needs Node 20 or later, but the PATH has $(node --version)" >&2; exit 1; }
+[ "$(node -p 'parseInt(process.versions.node)')" -ge 26 ] || { echo "make interop needs Node 26 or later, but the PATH has $(node --version)" >&2; exit 1; }
 has_module psycopg || { echo "make interop needs psycopg 3 for Python: install it and try again" >&2; exit 1; }
 has_module grpc || { echo "make interop needs grpcio for Python: install it and try again" >&2; exit 1; }
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/notifier-interop/$(cat install.sh redis.sh mail_servers.sh package-lock.json | sha256sum | cut -c1-16)
@@ -54,13 +54,13 @@ if [ ! -x nginx ]; then
 	fi
 fi
 
-readonly mailpit=v1.33.1
+readonly mailpit=v1.35.1
 if [ "$(cat mailpit.version 2>/dev/null)" != "$mailpit" ]; then
 	GOBIN=$PWD go install "github.com/axllent/mailpit@$mailpit"
 	echo "$mailpit" >mailpit.version
 fi
 
-readonly grpcurl=v1.9.3
+readonly grpcurl=v1.9.4
 if [ "$(cat grpcurl.version 2>/dev/null)" != "$grpcurl" ]; then
 	GOBIN=$PWD go install "github.com/fullstorydev/grpcurl/cmd/grpcurl@$grpcurl"
 	echo "$grpcurl" >grpcurl.version

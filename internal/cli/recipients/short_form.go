@@ -2,9 +2,8 @@ package recipients
 
 import (
 	"encoding/json"
-
-	jsonv2 "github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"

@@ -1,14 +1,13 @@
 package api
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"log/slog"
 	"maps"
 	"net/http"
 	"strconv"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"

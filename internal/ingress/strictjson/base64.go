@@ -3,8 +3,7 @@ package strictjson
 import (
 	"bytes"
 	"encoding/base64"
-
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 )
 
 // Base64 reads a string in standard base64, or a null. Line breaks and padding are optional.

@@ -1,9 +1,8 @@
 package strictjson
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/notifier/notifier"
 )

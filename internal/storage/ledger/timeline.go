@@ -2,12 +2,11 @@ package ledger
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/reach"

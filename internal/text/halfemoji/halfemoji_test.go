@@ -2,10 +2,9 @@ package halfemoji
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"testing"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 func TestRepairData(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nyaruka/phonenumbers"
+	"github.com/nyaruka/phonenumbers/v2"
 )
 
 // sampleNumber is a valid number, with the trunk prefix of its region.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/descriptors"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
@@ -109,8 +110,8 @@ func TestURLClient_HandshakesInABurst(t *testing.T) {
 // A server that issues no sessions needs its connection to be kept, even while many other hosts get requests.
 func TestURLClient_KeepsConnectionsToManyHosts(t *testing.T) {
 	t.Parallel()
-	const hosts = 200
-	testkit.RequireOpenFiles(t, 16384) // a lower limit allows fewer idle connections
+	testkit.RequireOpenFiles(t, 1024)
+	hosts := min(200, defaultIdleConns+extraIdleURLConns(descriptors.Share())) // a low limit allows fewer idle connections
 	server := startHandshakeServer(t, &tls.Config{SessionTicketsDisabled: true})
 	client := server.newClient(t)
 	client.Transport.(SingleShot).Base.(renegotiatingTransport).pool.transport.IdleConnTimeout = time.Hour // for slow machines
@@ -119,7 +120,7 @@ func TestURLClient_KeepsConnectionsToManyHosts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if full := server.full.Load(); full > 2*hosts {
+	if full := int(server.full.Load()); full > 2*hosts {
 		t.Errorf("got %d full handshakes for %d hosts", full, hosts)
 	}
 }

@@ -3,6 +3,7 @@ package channels
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 	"net/http/httptrace"
 	"sync"
@@ -52,7 +53,7 @@ func (c *sessionCache) watchHandshakes(ctx context.Context) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(hostPort string) { address.Store(hostPort) }, // unlike the URL, it has the ASCII name that crypto/tls uses
 		TLSHandshakeDone: func(_ tls.ConnectionState, err error) {
-			if err == nil {
+			if err == nil || errors.Is(err, context.Canceled) { // closing a pool cancels its spare handshakes
 				return
 			}
 			hostPort, _ := address.Load().(string)

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -197,6 +198,35 @@ func TestURLClient_ResumesAgainAfterASessionExpired(t *testing.T) {
 	server := startHandshakeServer(t, new(tls.Config))
 	client := server.newClient(t)
 	client.Transport.(SingleShot).Base.(renegotiatingTransport).sessions.Put("h0.example.com", nil)
+	for range 2 {
+		if err := postToHost(t.Context(), client, new(Guard), 0); err != nil {
+			t.Fatal(err)
+		}
+		client.CloseIdleConnections()
+	}
+	if got := server.resumed.Load(); got != 1 {
+		t.Errorf("got %d resumed handshakes, want 1", got)
+	}
+}
+
+// Renewing the connection pool cancels the handshakes that no request waits for.
+func TestURLClient_ResumesAfterACancelledHandshake(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan struct{})
+	server := startHandshakeServer(t, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		cancel()
+		<-ended
+		return nil, nil
+	}})
+	client := server.newClient(t)
+	trace := &httptrace.ClientTrace{TLSHandshakeDone: func(tls.ConnectionState, error) { close(ended) }}
+	if err := postToHost(httptrace.WithClientTrace(ctx, trace), client, new(Guard), 0); err == nil {
+		t.Fatal("the cancelled request succeeded")
+	}
+	client.CloseIdleConnections()
+	<-ended
 	for range 2 {
 		if err := postToHost(t.Context(), client, new(Guard), 0); err != nil {
 			t.Fatal(err)

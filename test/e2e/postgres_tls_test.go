@@ -1,7 +1,3 @@
-//go:build linux
-
-// Go ignores SSL_CERT_FILE on macOS, where a test therefore cannot replace the system's CA certificates.
-
 package e2e
 
 import (

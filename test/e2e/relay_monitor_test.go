@@ -13,7 +13,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"path/filepath"
-	"runtime"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -43,9 +42,6 @@ func relayKeyEntry(name string) string {
 }
 
 func startRelayPath(t *testing.T) *relayPath {
-	if runtime.GOOS == "darwin" {
-		t.Skip("the relay cannot trust the load balancer, because macOS ignores SSL_CERT_FILE")
-	}
 	p := &relayPath{t: t, outbox: relaytest.NewPostgres(t), sim: startProviders(t), want: map[string]int{}}
 	p.role = p.outbox.CreateRole()
 	p.server = newServer(t, testkit.Binary(t), writeInstallation(t, p.sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))

@@ -92,7 +92,7 @@ func VerifyEvents(r *http.Request, secrets ...string) (*EventWebhook, error) {
 }
 
 func verifySignature(secret string, header http.Header, body []byte) error {
-	// The library accepts an empty key, with which anyone could sign.
+	// The library accepts a key that is short enough to guess.
 	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, "whsec_"))
 	if err != nil || len(key) < minSecretBytes {
 		return fmt.Errorf("invalid secret: must be whsec_ followed by at least %d bytes in base64", minSecretBytes)

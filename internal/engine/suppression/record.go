@@ -130,8 +130,8 @@ func decode(s *notifier.Suppression) *Choice {
 			c.byPerson = true
 			return c // the evidence is free text
 		}
-		status, reporter = cutLast(status, accountPrefix)
-		before, id := cutLast(status, deliveryPrefix)
+		status, reporter, _ = strings.CutLast(status, accountPrefix)
+		before, id, _ := strings.CutLast(status, deliveryPrefix)
 		if _, err := notifier.ParseDeliveryID(id); err == nil { // a refusal names its delivery within the status
 			status = before
 			c.delivery = id
@@ -173,14 +173,6 @@ func formatNote(note, value string) string {
 
 // cutNote removes a note from the end of a status, and returns its value.
 func cutNote(status, note string) (rest, value string) {
-	rest, value = cutLast(status, note)
+	rest, value, _ = strings.CutLast(status, note)
 	return rest, strings.TrimSuffix(value, noteEnd)
-}
-
-// cutLast is like strings.Cut for the last instance of sep.
-func cutLast(s, sep string) (before, after string) {
-	if i := strings.LastIndex(s, sep); i >= 0 {
-		return s[:i], s[i+len(sep):]
-	}
-	return s, ""
 }

@@ -59,7 +59,7 @@ func (d *demo) addMetrics(ctx context.Context, to *totals) error {
 		return fmt.Errorf("read the metrics: %w", err)
 	}
 	for lines := bufio.NewScanner(bytes.NewReader(metrics)); lines.Scan(); {
-		name, value, ok := cutLast(lines.Text(), " ")
+		name, value, ok := strings.CutLast(lines.Text(), " ")
 		if !ok || strings.HasPrefix(name, "#") {
 			continue
 		}
@@ -77,14 +77,6 @@ func (d *demo) addMetrics(ctx context.Context, to *totals) error {
 		}
 	}
 	return nil
-}
-
-func cutLast(s, sep string) (before, after string, found bool) {
-	i := strings.LastIndex(s, sep)
-	if i < 0 {
-		return s, "", false
-	}
-	return s[:i], s[i+len(sep):], true
 }
 
 // awaitFinalStates waits for notifications to finish. Unless quiet is set, it prints their provider

@@ -9,8 +9,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // testDialer lets a test redirect a runner's connections. It is meant for synctest bubbles, whose clock
@@ -86,7 +84,7 @@ func runWithTestDialer(t *testing.T, url string, test func(t *testing.T, r *Runn
 	synctest.Test(t, func(t *testing.T) {
 		w := &testDialer{to: dialDirect}
 		o.Dialer = w.dial
-		client := redis.NewUniversalClient(o)
+		client := newClient(o)
 		test(t, NewRunner(client), w)
 		_ = client.Close()
 		<-time.After(time.Minute) // let the client's background goroutines exit

@@ -42,7 +42,8 @@ const ioTimeout = 900 * time.Millisecond
 // Open does not connect. The client respects context deadlines and never retries,
 // except to follow cluster redirects. Maintenance notifications are disabled because
 // they extend timeouts. go-redis logging is discarded because it duplicates the
-// returned errors.
+// returned errors. A cluster client reads its topology, including the result of
+// ClusterShards, from CLUSTER SLOTS.
 func Open(rawURL string) (redis.UniversalClient, error) {
 	o, err := parseOptions(rawURL)
 	if err != nil {
@@ -53,7 +54,11 @@ func Open(rawURL string) (redis.UniversalClient, error) {
 
 func newClient(o *redis.UniversalOptions) redis.UniversalClient {
 	redis.SetLogger(&logging.VoidLogger{})
-	return redis.NewUniversalClient(o)
+	client := redis.NewUniversalClient(o)
+	if cluster, ok := client.(*redis.ClusterClient); ok {
+		cluster.OnNewNode(func(node *redis.Client) { node.AddHook(slotsHook{node}) })
+	}
+	return client
 }
 
 func defaultOptions() *redis.UniversalOptions {

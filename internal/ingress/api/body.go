@@ -50,6 +50,9 @@ func (h *handler) readBody(w *recorder, r *http.Request, limit int) ([]byte, err
 	switch {
 	case err == nil:
 		w.bodyRead = true
+		if isChunked(r) {
+			w.Header().Del("Connection")
+		}
 		return body, nil
 	case errors.As(err, new(*notifier.Error)):
 		return nil, err
@@ -108,8 +111,17 @@ func discardUnreadBody(w *recorder, r *http.Request, body io.ReadCloser) {
 	}
 	// At the limit, MaxBytesReader makes net/http delay the reset, but only if it has the original writer.
 	rest := http.MaxBytesReader(w.ResponseWriter, body, maxDiscardBytes)
-	_, _ = io.Copy(io.Discard, rest) // after an error, net/http closes the connection
+	_, err := io.Copy(io.Discard, rest) // after an error, net/http closes the connection
+	// If a request with "Expect: 100-continue" gets a final response, net/http closes its body, and then the connection.
+	// The client may be uploading nonetheless.
+	if conn := connOf(r); conn != nil && errors.Is(err, http.ErrBodyReadAfterClose) && r.Header.Get("Expect") != "" {
+		_, _ = io.CopyN(io.Discard, conn, maxDiscardBytes)
+	}
 }
+
+// isChunked reports whether r has an HTTP/1 body of unknown length. Until such a body has been read, the response must
+// have "Connection: close". Otherwise, net/http closes the body when the response starts, before discardUnreadBody.
+func isChunked(r *http.Request) bool { return r.ProtoMajor == 1 && r.ContentLength < 0 }
 
 // delegate calls the handler of the metrics or the pages. Its response to a GET or HEAD request may lack the Content-Length
 // that discardUnreadBody needs, so delegate first reads any body of such a request, or rejects it as too large.

@@ -57,6 +57,7 @@ func NewServer(addr string, h http.Handler) *http.Server {
 // trackConnections reports the state of the server's connections to ps.
 func trackConnections(s *http.Server, ps *peers.Peers) {
 	s.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
+		ctx = context.WithValue(ctx, connKey{}, c)
 		return context.WithValue(ctx, peerKey{}, ps.Add(c))
 	}
 	s.ConnState = func(c net.Conn, state http.ConnState) {
@@ -75,7 +76,16 @@ func trackConnections(s *http.Server, ps *peers.Peers) {
 	s.RegisterOnShutdown(ps.CloseUnused)
 }
 
-type peerKey struct{}
+type (
+	peerKey struct{}
+	connKey struct{}
+)
+
+// connOf returns the connection beneath a request, or nil if the server does not track connections.
+func connOf(r *http.Request) net.Conn {
+	c, _ := r.Context().Value(connKey{}).(net.Conn)
+	return c
+}
 
 // peerOf returns a request's connection, or nil if the server does not track connections.
 func peerOf(r *http.Request) *peers.Peer {

@@ -248,3 +248,29 @@ func TestUnreadBody_RequestKeepsItsBody(t *testing.T) {
 		t.Errorf("the handler replaced the body with a %T", r.Body)
 	}
 }
+
+// The rest of a chunked body is never taken for the next request, but a body that was read leaves the connection usable.
+func TestUnreadBody_ChunkedEndsConnection(t *testing.T) {
+	t.Parallel()
+	_, addr := startServer(t, func(*peers.Peers) {})
+	const (
+		header = " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n"
+		next   = "GET /healthz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
+	)
+	for _, c := range []struct {
+		name, line, body string
+		responses        int
+	}{
+		{"read", "POST /v1/notifications", "2\r\n{}\r\n0\r\n\r\n", 2},
+		{"unread", "POST /v1/typo", "2\r\n{}\r\n0\r\n\r\n", 1},
+		{"malformed chunk", "POST /v1/notifications", "zz\r\n", 1},
+		{"malformed trailer", "POST /v1/notifications", "2\r\n{}\r\n0\r\nno colon\r\n", 1},
+	} {
+		conn := dialAndWrite(t, addr, c.line+header+c.body+next)
+		_ = conn.SetDeadline(time.Now().Add(readTimeout - time.Second))
+		got, err := io.ReadAll(conn)
+		if err != nil || strings.Count(string(got), "HTTP/1.1 ") != c.responses {
+			t.Errorf("%s: got %q, %v; want %d responses", c.name, got, err, c.responses)
+		}
+	}
+}

@@ -31,7 +31,8 @@ func TestVerifyEvents(t *testing.T) {
 		{"wrong secret", other, body, 0, []string{secret}, false},
 		{"changed body", secret, body + " ", 0, []string{secret}, false},
 		{"old timestamp", secret, body, time.Hour, []string{secret}, false},
-		{"empty secret", "", body, 0, []string{""}, false},
+		{"empty secret", secret, body, 0, []string{""}, false},
+		{"short secret", "whsec_AA==", body, 0, []string{"whsec_AA=="}, false}, // signs like an empty key
 		{"no secrets", secret, body, 0, nil, false},
 	} {
 		signer, err := standardwebhooks.NewWebhook(tt.signedWith)

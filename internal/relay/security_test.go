@@ -114,7 +114,7 @@ type natsIdentity struct {
 }
 
 func newNATSIdentity(t *testing.T, kind nkeys.PrefixByte) natsIdentity {
-	pair, err := nkeys.CreatePair(kind)
+	pair, err := nkeys.CreatePair(kind, nkeys.AlgEd25519)
 	check(t, err)
 	public, _ := pair.PublicKey()
 	seed, _ := pair.Seed()

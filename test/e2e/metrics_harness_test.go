@@ -109,7 +109,7 @@ func (s *server) scrapeLabels(all map[string]nameSet) map[string]nameSet {
 		if strings.HasPrefix(line, "#") {
 			continue
 		}
-		series, err := parser.ParseMetric(line[:strings.LastIndexByte(line, ' ')])
+		series, err := parser.NewParser(parser.Options{}).ParseMetric(line[:strings.LastIndexByte(line, ' ')])
 		if err != nil {
 			s.t.Fatalf("%s: %v", line, err)
 		}

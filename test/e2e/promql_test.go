@@ -37,7 +37,7 @@ type expression struct {
 // analyzeExpression parses an expression and returns the labels of its result.
 func analyzeExpression(metrics map[string]nameSet, text string) (*expression, nameSet) {
 	e := &expression{metrics: metrics, rated: nameSet{}, values: nameSet{}}
-	parsed, err := parser.ParseExpr(text)
+	parsed, err := parser.NewParser(parser.Options{}).ParseExpr(text)
 	if err != nil {
 		e.problems = append(e.problems, err.Error())
 		return e, nil

@@ -3,6 +3,7 @@ package delivery_test
 import (
 	"context"
 	"errors"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -261,9 +262,7 @@ func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {
 func startSecondEngine(t *testing.T, w *world, s *store) *delivery.Engine {
 	t.Helper()
 	bodies := map[string]string{}
-	for name, body := range defaultPolicies {
-		bodies[name] = body
-	}
+	maps.Copy(bodies, defaultPolicies)
 	cfg := delivery.Config{
 		Ledger: w.ledger, Claims: &s.claims, Caps: &s.caps, Drain: 5 * time.Second,
 		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: fakeKind{notifier.ChannelAPNs}},

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -93,9 +94,7 @@ func (g *provider) writeKeyFile(t *testing.T, change map[string]any) string {
 	}
 	file := map[string]any{"type": "service_account", "project_id": "demo-shop", "private_key_id": "k1", "client_email": "n@demo-shop.iam.gserviceaccount.com",
 		"private_key": string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})), "token_uri": url + "/token"}
-	for name, value := range change {
-		file[name] = value
-	}
+	maps.Copy(file, change)
 	b, err := json.Marshal(file)
 	if err != nil {
 		t.Fatal(err)

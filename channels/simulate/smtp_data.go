@@ -65,7 +65,7 @@ type mail struct {
 }
 
 func (m *mail) unsubscribeURL() string {
-	for _, each := range strings.Split(m.unsubscribe, ",") {
+	for each := range strings.SplitSeq(m.unsubscribe, ",") {
 		each = strings.TrimSpace(each)
 		if u, ok := strings.CutPrefix(each, "<http"); ok && m.oneClick && strings.HasSuffix(u, ">") {
 			return "http" + strings.TrimSuffix(u, ">")

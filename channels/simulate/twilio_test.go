@@ -307,7 +307,7 @@ func TestTwilio_CallsBack(t *testing.T) {
 			}
 			postSMS(t, s, smsForm("To", tt.to, "StatusCallback", receiver.URL+"/r?delivery=dlv_1"))
 			var got []string
-			for range strings.Fields(tt.want) {
+			for range strings.FieldsSeq(tt.want) {
 				got = append(got, <-called)
 			}
 			if strings.Join(got, " ") != tt.want {

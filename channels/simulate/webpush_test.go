@@ -9,6 +9,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -109,9 +110,7 @@ func (s signer) header(alg string, claims map[string]any) string {
 
 func vapidClaims(edit map[string]any) map[string]any {
 	c := map[string]any{"aud": "https://" + pushHost, "exp": time.Now().Add(time.Hour).Unix(), "sub": "mailto:ops@example.com"}
-	for k, v := range edit {
-		c[k] = v
-	}
+	maps.Copy(c, edit)
 	return c
 }
 

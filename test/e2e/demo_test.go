@@ -210,7 +210,7 @@ func (r *demoRun) checkScenes(scenes []demo.Scene, rows ...string) string {
 			t.Errorf("the table has no row %q", row)
 		}
 	}
-	for _, line := range strings.Split(out, "\n") {
+	for line := range strings.SplitSeq(out, "\n") {
 		if n := utf8.RuneCountInString(line); n > terminalWidth {
 			t.Errorf("%d columns: %s", n, line)
 		}

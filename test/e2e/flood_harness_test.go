@@ -82,7 +82,7 @@ func recipientOf(typ string, n int) string {
 // sendWithFailover sends a message to s, and retries on the other nodes until one responds.
 func (s *server) sendWithFailover(others []*server, m message) (id string, err error) {
 	n := slices.Index(others, s)
-	for tries := 0; tries < 600; tries++ {
+	for tries := range 600 {
 		if id, _, err = others[(n+tries)%len(others)].post(m); err == nil || !strings.Contains(err.Error(), errNoResponse.Error()) {
 			return id, err
 		}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -114,11 +115,9 @@ func (p *powerTrace) runLoneCheckpoint() {
 		began := p.disk.position()
 		p.optOut(fmt.Sprint("lone-opt-out-", i))
 		synctest.Wait()
-		for _, op := range p.disk.recorded()[began:] {
-			if restartsWAL(op) {
-				p.mark(afterLoneCheckpoint, p.disk.position())
-				return
-			}
+		if slices.ContainsFunc(p.disk.recorded()[began:], restartsWAL) {
+			p.mark(afterLoneCheckpoint, p.disk.position())
+			return
 		}
 	}
 	p.t.Fatal("the write-ahead log was never reused")

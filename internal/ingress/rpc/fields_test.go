@@ -54,8 +54,8 @@ func populateValue(v reflect.Value, n *int) {
 			v.Set(reflect.ValueOf(time.Date(2026, 1, 2, 3, 4, *n, *n, time.UTC)))
 			return
 		}
-		for i := range v.NumField() {
-			populateValue(v.Field(i), n)
+		for _, field := range v.Fields() {
+			populateValue(field, n)
 		}
 	default:
 		panic("a field of a new kind: " + v.Kind().String())

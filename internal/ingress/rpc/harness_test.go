@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -138,9 +139,7 @@ func (w *harness) parseResponse(t *testing.T, status string, document []byte, mo
 	}
 	a := response{status, map[string]string{}}
 	w.flattenFields(a.fields, "", all)
-	for name, value := range more {
-		a.fields[name] = value
-	}
+	maps.Copy(a.fields, more)
 	return a
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -95,10 +96,8 @@ func TestBatcher_RetrySinglyIsolatesBadItem(t *testing.T) {
 	bad := errors.New("bad item")
 	for _, retrySingly := range []bool{true, false} {
 		b := newBatcher(8, func(_ context.Context, in []int) ([]int, error) {
-			for _, n := range in {
-				if n == 3 {
-					return nil, bad
-				}
+			if slices.Contains(in, 3) {
+				return nil, bad
 			}
 			return in, nil
 		})

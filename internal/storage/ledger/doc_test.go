@@ -36,9 +36,9 @@ func TestTransitions_MatchDocs(t *testing.T) {
 	}
 	database := reflect.TypeFor[store.Database]()
 	methods := map[string]bool{}
-	for i := range database.NumMethod() {
+	for method := range database.Methods() {
 		// Operator actions, such as CancelMany, take a batch.
-		methods[strings.ToLower(strings.TrimSuffix(database.Method(i).Name, "Many"))] = true
+		methods[strings.ToLower(strings.TrimSuffix(method.Name, "Many"))] = true
 	}
 	for _, one := range got {
 		if !methods[one.method] {

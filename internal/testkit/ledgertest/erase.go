@@ -68,7 +68,7 @@ var erasureRows = []row{
 		w.wantNoLeases("after the replay", w.lease(9, me))
 	}},
 	{"a redrive and a concurrent erasure cannot both succeed", func(w *world) {
-		for _, key := range strings.Split("abcdefgh", "") {
+		for key := range strings.SplitSeq("abcdefgh", "") {
 			id := w.acceptRejected(key)
 			var redriving sync.WaitGroup
 			var err error

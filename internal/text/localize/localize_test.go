@@ -90,7 +90,7 @@ func TestEveryLocale(t *testing.T) {
 			distinct(f.Time("2026-03-14T08:05:00Z", style))
 			distinct(f.Time("2026-03-14T20:05:00Z", style))
 		}
-		for _, code := range strings.Fields("USD EUR GBP JPY CNY MXN CAD AUD SEK NOK DKK") {
+		for code := range strings.FieldsSeq("USD EUR GBP JPY CNY MXN CAD AUD SEK NOK DKK") {
 			distinct(f.Money("1000", code, false))
 			distinct(f.Money("-1000", code, false))
 		}

@@ -177,8 +177,8 @@ func isIgnoredEmpty(n *yaml.Node, t reflect.Type, name string) bool {
 	if n.Value != "" && !isNull(n) || len(n.Content) > 0 {
 		return false
 	}
-	for i := range t.NumField() {
-		if f := t.Field(i); f.Tag.Get("yaml") == name && f.Tag.Get("empty") == "ignore" {
+	for f := range t.Fields() {
+		if f.Tag.Get("yaml") == name && f.Tag.Get("empty") == "ignore" {
 			return n.Kind != yaml.MappingNode || f.Type.Kind() != reflect.Pointer
 		}
 	}

@@ -79,7 +79,7 @@ func TestFiles(t *testing.T) {
 		check(kind, "templates/testdata/good/*/"+kind+".yaml", true)
 		check(kind, "templates/testdata/bad.txtar/body_missing/*/"+kind+".yaml", false)
 	}
-	for _, dir := range strings.Fields(`cap_limit_and_window cap_on_unknown cap_then channel_unknown channels_empty
+	for dir := range strings.FieldsSeq(`cap_limit_and_window cap_on_unknown cap_then channel_unknown channels_empty
 		channels_missing data_field duration_* empty_file list_expected order_* priority_wrong quoted_numbers redis_down
 		retry_attempts retry_factor route_wrong unknown_field* unknown_wrong wrong_type`) {
 		check("policy", "policy/testdata/bad.txtar/"+dir+"/*.yaml", false)

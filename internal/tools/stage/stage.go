@@ -161,8 +161,7 @@ func (s *Stage) Until(ctx context.Context, description string, condition func() 
 func CanListen(addr string) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		var call *os.SyscallError
-		if errors.As(err, &call) {
+		if call, ok := errors.AsType[*os.SyscallError](err); ok {
 			return call.Err
 		}
 		return err

@@ -50,7 +50,7 @@ func (h *handler) readBody(w *recorder, r *http.Request, limit int) ([]byte, err
 	switch {
 	case err == nil:
 		w.bodyRead = true
-		if isChunked(r) {
+		if closesIfUnread(r) {
 			w.Header().Del("Connection")
 		}
 		return body, nil
@@ -119,9 +119,15 @@ func discardUnreadBody(w *recorder, r *http.Request, body io.ReadCloser) {
 	}
 }
 
-// isChunked reports whether r has an HTTP/1 body of unknown length. Until such a body has been read, the response must
-// have "Connection: close". Otherwise, net/http closes the body when the response starts, before discardUnreadBody.
-func isChunked(r *http.Request) bool { return r.ProtoMajor == 1 && r.ContentLength < 0 }
+// closesIfUnread reports whether the response to r must have "Connection: close" until readBody has read its body.
+// Otherwise, net/http would close a chunked body before discardUnreadBody can read it, and after "Expect", discardUnreadBody
+// could consume the connection's next request.
+func closesIfUnread(r *http.Request) bool {
+	if r.ProtoMajor != 1 || r.ContentLength == 0 {
+		return false
+	}
+	return r.ContentLength < 0 || r.Header.Get("Expect") != ""
+}
 
 // delegate calls the handler of the metrics or the pages. Its response to a GET or HEAD request may lack the Content-Length
 // that discardUnreadBody needs, so delegate first reads any body of such a request, or rejects it as too large.

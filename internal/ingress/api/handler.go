@@ -178,7 +178,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec := &recorder{ResponseWriter: w}
 	peer := peerOf(r)
 	peer.SetStage(peers.Busy) // until the response is flushed; see trackConnections
-	if isChunked(r) {
+	if closesIfUnread(r) {
 		w.Header().Set("Connection", "close")
 	}
 	// This runs last, so that a rejected upload holds no slot. It gets the original body, which the dashboard replaces.

@@ -274,3 +274,21 @@ func TestUnreadBody_ChunkedEndsConnection(t *testing.T) {
 		}
 	}
 }
+
+// If a handler reads the body by itself, the connection's next request is served or the connection ends. It is never discarded.
+func TestUnreadBody_ExpectDoesNotSwallowNextRequest(t *testing.T) {
+	t.Parallel()
+	_, addr := startServer(t, func(*peers.Peers) {}, func(c *Config) {
+		c.Pages = testPages{func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			writeResponse(w, http.StatusOK, "text/plain", []byte("ok"))
+		}}
+	})
+	for _, line := range []string{"POST /page HTTP/1.1", "POST /page HTTP/1.0\r\nConnection: keep-alive"} {
+		c := announceBody(t, addr, line+"\r\nExpect: 100-continue", 2)
+		fmt.Fprint(c, "{}GET /healthz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+		if got, err := io.ReadAll(c); err != nil || !strings.Contains(string(got), " 200 OK") {
+			t.Errorf("%q: got %q, %v; want a response, and the end of the connection", line, got, err)
+		}
+	}
+}

@@ -181,6 +181,7 @@ func startRecordServer(t *testing.T, respond func(*recordWriter)) *httptest.Serv
 	server.TLS = &tls.Config{
 		MaxVersion:   tls.VersionTLS12,
 		CipherSuites: []uint16{tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256},
+		//lint:ignore SA1019 newRecordWriter needs a known server random, and a global source would affect parallel tests
 		Rand:         zeroReader{},
 		KeyLogWriter: &keyLog,
 	}

@@ -29,6 +29,7 @@ func (h slotsHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 		if !ok {
 			return next(ctx, cmd)
 		}
+		//lint:ignore SA1019 its replacement is the command that this hook avoids
 		ranges, err := h.node.ClusterSlots(ctx).Result()
 		if err != nil {
 			return err

@@ -123,6 +123,7 @@ func awaitNoSlots(t *testing.T, node *servertest.Redis, observers ...*servertest
 	isOwned := func(s redis.ClusterSlot) bool { return s.Nodes[0].Addr == node.Addr() }
 	for _, o := range observers {
 		for start := time.Now(); ; time.Sleep(10 * time.Millisecond) {
+			//lint:ignore SA1019 nodes read the topology with this command
 			ranges, err := o.Client().ClusterSlots(t.Context()).Result()
 			if err == nil && !slices.ContainsFunc(ranges, isOwned) {
 				break

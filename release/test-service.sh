@@ -158,6 +158,7 @@ rm -r /var/lib/notifier
 typed Archive 1
 typed Archive 2
 within 60 ready
+hash -r # the shell remembers the path of the removed package's binary
 for shell in bash fish zsh; do
 	notifier completion "$shell" >/tmp/completion
 	test -s /tmp/completion

@@ -4,6 +4,8 @@ package e2e
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -70,6 +72,7 @@ func TestUpgrade_RollBackNewLedger(t *testing.T) {
 	u.awaitTraffic(f)
 	u.run(u.previous, "upgrade finished", "migrate", "-finish")
 	// The command adds constraints and rows of schema_version, with which a current node must still start and send.
+	fixPoliciesForCheck(u.nodes[0])
 	restartWithBinary(u.nodes[0], u.current)
 	ids := u.sendFeatures(u.nodes[0], 100)
 	u.nodes[0].awaitFinished(ids)
@@ -89,6 +92,7 @@ func TestUpgrade_RollBackSQLite(t *testing.T) {
 	previous := previousBinary(t)
 	s := newServer(t, previous, writeInstallation(t, sim, 0, upgradePolicies()))
 	s.start()
+	fixPoliciesForCheck(s)
 	restartWithBinary(s, testkit.Binary(t))
 	u := upgrade{sim: sim}
 	var held []heldMessage
@@ -131,6 +135,19 @@ func TestUpgrade_AlternateAfterKills(t *testing.T) {
 	}
 	if got := len(sim.Effects()); got != 4 {
 		t.Errorf("got %d provider requests, want 4", got)
+	}
+}
+
+// fixPoliciesForCheck takes the changelog's steps for the policies that the current check rejects. The previous release
+// must accept the result.
+func fixPoliciesForCheck(s *server) {
+	s.t.Helper()
+	steps := strings.NewReplacer("window: 1h}", "window: 1h, then: suppress}", "unknown: resend_keyed", "unknown: stop")
+	for _, typ := range []string{"send_first", "keyed"} {
+		fixed := steps.Replace(upgradePolicies()[typ])
+		if err := os.WriteFile(filepath.Join(s.dir, "policies", typ+".yaml"), []byte(fixed), 0o600); err != nil {
+			s.t.Fatal(err)
+		}
 	}
 }
 

@@ -19,8 +19,8 @@ func TestNodes_CapScopes(t *testing.T) {
 	t.Parallel()
 	const perNumber, perCountry, perTenant = 3, 8, 25
 	policy := func(order, channel, caps string) string {
-		return fmt.Sprintf("order: %s\nchannels: [{channel: %s, template: note, send_timeout: 2s}]\ndata: {text: {required: true}}\nlease: 2s\nexpires_after: 1h\n"+
-			"redis_down: wait\nretry: {initial: 50ms, factor: 1, max: 50ms}\ncaps: [%s]\n", order, channel, caps)
+		return expireWithinCapWindow(fmt.Sprintf("order: %s\nchannels: [{channel: %s, template: note, send_timeout: 2s}]\ndata: {text: {required: true}}\nlease: 2s\nexpires_after: 1h\n"+
+			"redis_down: wait\nretry: {initial: 50ms, factor: 1, max: 50ms}\ncaps: [%s]\n", order, channel, caps))
 	}
 	runaway := fmt.Sprintf("{name: runaway, scope: tenant, limit: %d, window: 1h, then: pause}", perTenant)
 	sim, redis, database := startProviders(t), servertest.NewRedisCluster(t), ledgerDatabase(t)

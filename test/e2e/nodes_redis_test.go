@@ -101,7 +101,7 @@ func startRedisOutageCluster(t *testing.T, sim *simulate.Server, redis *serverte
 	policies := map[string]string{
 		"claim_first": chaosPolicy(notifier.OrderClaimFirst, redisLease),
 		"send_first":  chaosPolicy(notifier.OrderSendFirst, redisLease),
-		"capped":      strings.Replace(chaosPolicy(notifier.OrderSendFirst, redisLease), "hourly-send-first", "everybody", 1),
+		"capped":      strings.Replace(expireWithinCapWindow(chaosPolicy(notifier.OrderSendFirst, redisLease)), "hourly-send-first", "everybody", 1),
 	}
 	policies["capped"] = strings.Replace(policies["capped"], "per: [recipient]", "per: [recipient, text]", 1)
 	dir := writeInstallation(t, sim, 0, policies)

@@ -24,6 +24,13 @@ func outlastKills(policy string, kills int) string {
 	return strings.Replace(policy, "retry: {", fmt.Sprintf("retry: {max_attempts: %d, max_unknown: %[1]d, ", kills+1), 1)
 }
 
+// expireWithinCapWindow makes a policy's messages expire before an hourly cap has room again. A retry that finds the
+// retry counter full then ends at once. With an expiry of an hour, it would wait for most of that hour if an earlier
+// message had filled the counter. Use it if faults can interrupt several messages that share a cap.
+func expireWithinCapWindow(policy string) string {
+	return strings.Replace(policy, "expires_after: 1h", "expires_after: 30m", 1)
+}
+
 // routePolicy returns a policy that tries push and then the fallback channel.
 func routePolicy(order notifier.Order, fallback string, giveUpAfter, pushTimeout time.Duration) string {
 	return quickRetries + fmt.Sprintf("order: %s\nlease: 2m\nroute: first\nchannels:\n"+

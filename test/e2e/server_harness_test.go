@@ -325,12 +325,23 @@ func (s *server) getNotification(id string) (n notifier.Notification, ok bool) {
 // awaitFinished waits until each notification has finished, and returns them.
 func (s *server) awaitFinished(ids []string) []notifier.Notification {
 	s.t.Helper()
+	return s.awaitEach(ids, "has finished", func(n *notifier.Notification) bool { return n.State != notifier.StatePending })
+}
+
+// awaitEach waits until cond is true of each notification, and returns them. A timeout prints the timeline.
+func (s *server) awaitEach(ids []string, what string, cond func(*notifier.Notification) bool) []notifier.Notification {
+	s.t.Helper()
 	got := make([]notifier.Notification, len(ids))
 	for i, id := range ids {
-		testkit.Eventually(s.t, "notification "+id+" has finished", func() (ok bool) {
+		isMet := func() (ok bool) {
 			got[i], ok = s.getNotification(id)
-			return ok && got[i].State != notifier.StatePending
-		})
+			return ok && cond(&got[i])
+		}
+		if !testkit.Within(testkit.Timeout, isMet) {
+			timeline, err := json.Marshal(got[i])
+			requireNoError(s.t, err)
+			s.t.Fatalf("timed out after %s waiting until notification %s %s: %s", testkit.Timeout, id, what, timeline)
+		}
 	}
 	return got
 }

@@ -19,7 +19,7 @@ func TestStorm_OneRecipient(t *testing.T) {
 	const firstOther, firstCapped = 2_000_000, 3_000_000
 	sim := startProviders(t)
 	redis := servertest.NewRedis(t)
-	policy := chaosPolicy(notifier.OrderSendFirst, "10s") + "priority: high\n"
+	policy := expireWithinCapWindow(chaosPolicy(notifier.OrderSendFirst, "10s")) + "priority: high\n"
 	dir := writeInstallation(t, sim, 0, map[string]string{"capped": policy, "other": policy})
 	// The storm is faster than the rate limit.
 	replaceInConfig(t, dir, "environment: production,", "environment: production, max_per_second: 20,")

@@ -87,7 +87,7 @@ func newStorm(t *testing.T, bin string, seed uint64) *storm {
 		"claim":        quickPolicy(notifier.OrderClaimFirst, 0),
 		"send":         outlastKills(quickPolicy(notifier.OrderSendFirst, 0), stormKills),
 		"claim_capped": quickPolicy(notifier.OrderClaimFirst, stormCap),
-		"send_capped":  outlastKills(quickPolicy(notifier.OrderSendFirst, stormCap), stormKills),
+		"send_capped":  expireWithinCapWindow(outlastKills(quickPolicy(notifier.OrderSendFirst, stormCap), stormKills)),
 	})
 	return &storm{t: t, sim: sim, server: newServer(t, bin, dir), rand: rand.New(rand.NewPCG(seed, 0))}
 }
@@ -260,7 +260,7 @@ func (s *storm) checkCaps(entries []simulate.Entry, notes []notifier.Notificatio
 			case d.State == notifier.StateSuppressed && d.Reason == notifier.ReasonCapped:
 				suppressed++
 			case d.State == notifier.StateSent, n.Order == notifier.OrderClaimFirst && d.State == notifier.StateUnknown:
-			case d.Reason == notifier.ReasonUnknownsUsed: // the retry counter has no room before the expiry
+			case d.Reason == notifier.ReasonUnknownsUsed && countRetries(notes, n.Recipient) >= stormCap-1: // the retry counter is full
 			default:
 				s.t.Errorf("%s %s ended %s %s", n.Type, d.ID, d.State, d.Reason)
 			}
@@ -290,6 +290,16 @@ func (s *storm) checkCaps(entries []simulate.Entry, notes []notifier.Notificatio
 			capped, suppressed, len(reached), 2*stormKills*stormCappedPerRound)
 	}
 	s.t.Logf("caps: %d notifications to %d people, %d suppressed", capped, len(reached), suppressed)
+}
+
+// countRetries returns the number of a recipient's retries that may have arrived, according to the ledger.
+func countRetries(notes []notifier.Notification, recipient string) (retries int) {
+	for i := range notes {
+		if n := &notes[i]; n.Recipient == recipient {
+			retries += max(n.Deliveries[0].PossibleEffects-1, 0)
+		}
+	}
+	return retries
 }
 
 func deliveriesOf(notes []notifier.Notification, types ...string) []notifier.DeliveryState {

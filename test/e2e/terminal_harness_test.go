@@ -290,7 +290,7 @@ func startAndCapture(t *testing.T, cmd *exec.Cmd, start func(*exec.Cmd) error) (
 	return printed
 }
 
-func requireNoError(t *testing.T, err error) {
+func requireNoError(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -2,12 +2,12 @@ package templates
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"text/template/parse"
 
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/pure"
 )
 
@@ -89,12 +89,12 @@ func (m lineMap) all() (all []position) {
 
 var (
 	// wholeAction matches a comment or an action, including quoted braces within it.
-	wholeAction = regexp.MustCompile(`(?s)\{\{(?:-\s)?/\*.*?\*/(?:\s-)?\}\}|\{\{(?:"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|` + "`[^`]*`|[^\"'`]" + `)*?\}\}`)
+	wholeAction = lazyregexp.New(`(?s)\{\{(?:-\s)?/\*.*?\*/(?:\s-)?\}\}|\{\{(?:"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|` + "`[^`]*`|[^\"'`]" + `)*?\}\}`)
 	// directive matches {{include "NAME"}} and {{content}}. Its groups are the left trim
 	// marker, the name and the right trim marker.
-	directive    = regexp.MustCompile(`^\{\{(?:(-)\s)?\s*(?:include\s+"([^"]+)"|content)\s*(?:\s(-))?\}\}$`)
-	variableName = regexp.MustCompile(`\$[\pL\p{Nd}_]+`)
-	syntaxError  = regexp.MustCompile(`(?s)^template: :(\d+): (.*?)(?: started at :(\d+))?$`)
+	directive    = lazyregexp.New(`^\{\{(?:(-)\s)?\s*(?:include\s+"([^"]+)"|content)\s*(?:\s(-))?\}\}$`)
+	variableName = lazyregexp.New(`\$[\pL\p{Nd}_]+`)
+	syntaxError  = lazyregexp.New(`(?s)^template: :(\d+): (.*?)(?: started at :(\d+))?$`)
 )
 
 // composer expands the layout and partials of one field.

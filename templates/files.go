@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/strictyaml"
 	"github.com/notifier/notifier/internal/text/textfile"
 )
@@ -19,7 +19,7 @@ const SharedFolder = "_shared"
 
 // includeName matches the names of layouts, partials and HTML files. It excludes paths,
 // so that a template cannot name a file outside the templates folder.
-var includeName = regexp.MustCompile(`^[\pL\pN_][\pL\pM\pN_. -]*\.(?i:html?|txt|css)$`)
+var includeName = lazyregexp.New(`^[\pL\pN_][\pL\pM\pN_. -]*\.(?i:html?|txt|css)$`)
 
 // searchPath returns the folders in which t's files are looked up, most specific first.
 func (l *loader) searchPath(t *Template) []string {

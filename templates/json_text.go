@@ -2,11 +2,12 @@ package templates
 
 import (
 	"encoding/json"
-	"regexp"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
-var action = regexp.MustCompile(`(?s)\{\{-?.*?-?\}\}`)
+var action = lazyregexp.New(`(?s)\{\{-?.*?-?\}\}`)
 
 // isJSONText reports whether template s is a JSON document written inside a string. It can miss a document that has
 // {{if}} branches, but pure.JSONText still protects the values in those.
@@ -20,7 +21,7 @@ func isJSONText(s string) bool {
 }
 
 // control matches actions that print nothing, such as {{if}} and {{end}}.
-var control = regexp.MustCompile(`(?s)\{\{-?\s*(if|else|end|range|with|/\*).*?-?\}\}`)
+var control = lazyregexp.New(`(?s)\{\{-?\s*(if|else|end|range|with|/\*).*?-?\}\}`)
 
 // findUnescapedAction finds the first action in s that prints a value without the json function,
 // and returns the text before it. ok is false if there is none.
@@ -34,4 +35,4 @@ func findUnescapedAction(s string) (before string, ok bool) {
 }
 
 // escapes matches an action that calls json or pipes its result to json.
-var escapes = regexp.MustCompile(`\{\{-?\s*json\s|\|\s*json\s*-?\}\}`)
+var escapes = lazyregexp.New(`\{\{-?\s*json\s|\|\s*json\s*-?\}\}`)

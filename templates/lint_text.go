@@ -3,18 +3,18 @@ package templates
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 var (
 	// windowsPath matches a path that starts with a drive or a share, such as C:\new or \\nas\news.
-	windowsPath = regexp.MustCompile(`(?:\b[A-Za-z]:|\\\\[\w.-]+)\\\S*`)
+	windowsPath = lazyregexp.New(`(?:\b[A-Za-z]:|\\\\[\w.-]+)\\\S*`)
 	// contentFile matches the name or path of a file that could hold a message's body. It excludes URLs.
-	contentFile = regexp.MustCompile(`^(?:\.{0,2}/)*(?:[\w-]+/)*[\pL\pN_.-]+\.(?i:html?|txt|md|mjml|json|tmpl|tpl|gohtml)$`)
+	contentFile = lazyregexp.New(`^(?:\.{0,2}/)*(?:[\w-]+/)*[\pL\pN_.-]+\.(?i:html?|txt|md|mjml|json|tmpl|tpl|gohtml)$`)
 )
 
 // lintEscapedNewline returns a warning, or "", for a line of l's literal text. It checks only an SMS and a push's visible

@@ -1,11 +1,11 @@
 package templates
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/pure"
 	"github.com/notifier/notifier/internal/text/spelling"
 	"github.com/notifier/notifier/internal/text/strictyaml"
@@ -62,7 +62,7 @@ func (r *renderer) finishMailbox(rule channeltable.TemplateField, l *leaf, mailb
 }
 
 // valueBeforeName matches "{{.a}}, Name <address>", in which the value could be an address or a surname.
-var valueBeforeName = regexp.MustCompile(`(?:^|>\s*[,;])\s*\x00\s*[,;][^<@]*<`)
+var valueBeforeName = lazyregexp.New(`(?:^|>\s*[,;])\s*\x00\s*[,;][^<@]*<`)
 
 // lintMailbox describes an address that would become part of a display name, or returns "". literal is the field's text
 // with a NUL for each action.

@@ -1,9 +1,9 @@
 package templates
 
 import (
-	"regexp"
 	"strings"
 
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -15,7 +15,7 @@ const (
 
 var (
 	// mimeWord matches an encoded word of RFC 2047, or only its start. It captures the part before the encoded text.
-	mimeWord     = regexp.MustCompile(`(=\?[^?\s]+\?[BbQq]\?)[^?\s]*\?=|=\?`)
+	mimeWord     = lazyregexp.New(`(=\?[^?\s]+\?[BbQq]\?)[^?\s]*\?=|=\?`)
 	escapeQuoted = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 )
 

@@ -7,16 +7,16 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/notifier/notifier/internal/provider/pushoptions"
 	"github.com/notifier/notifier/internal/text/cell"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // zeroFraction matches the end of a count that was exported as a decimal. Three zeros could mean thousands.
-var zeroFraction = regexp.MustCompile(`[.,]00?$`)
+var zeroFraction = lazyregexp.New(`[.,]00?$`)
 
 // convertCount converts a rendered badge. It rejects a sign, because other push services read "+1" as an increment.
 func convertCount(v any) (any, error) {

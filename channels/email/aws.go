@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"regexp"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -20,6 +19,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/oauthclient"
 	"github.com/notifier/notifier/internal/text/keyfile"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // AWSConfig holds AWS credentials: either an access key or FromEnvironment.
@@ -34,8 +34,8 @@ type AWSConfig struct {
 }
 
 var (
-	awsRegion = regexp.MustCompile(`^[a-z]+(-[a-z]+)+-[0-9]+$`)
-	awsHost   = regexp.MustCompile(`(?i)\.amazonaws\.(com|eu)$`)
+	awsRegion = lazyregexp.New(`^[a-z]+(-[a-z]+)+-[0-9]+$`)
+	awsHost   = lazyregexp.New(`(?i)\.amazonaws\.(com|eu)$`)
 )
 
 func (c Config) checkAWS() (wrong []*channels.FieldError) {

@@ -5,7 +5,8 @@ import (
 	"bytes"
 	"errors"
 	"net"
-	"regexp"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 const (
@@ -20,10 +21,10 @@ var errReplyTooLong = errors.New("SMTP reply exceeds 64 KiB")
 
 // codesAlone matches an SMTP reply line that has status codes but no text, such as
 // "250" or "250 2.0.0" (RFC 3463).
-var codesAlone = regexp.MustCompile(`^[2-5][0-9]{2}(?:[ -][245]\.[0-9]{1,3}\.[0-9]{1,3})?$`)
+var codesAlone = lazyregexp.New(`^[2-5][0-9]{2}(?:[ -][245]\.[0-9]{1,3}\.[0-9]{1,3})?$`)
 
 // coded matches a line that starts with a reply code.
-var coded = regexp.MustCompile(`^[2-5][0-9]{2}[ -]`)
+var coded = lazyregexp.New(`^[2-5][0-9]{2}[ -]`)
 
 // successCodes maps each SMTP command to the success code that go-smtp expects. A
 // reply with the same first digit is rewritten to that code, for example 251 to 250.

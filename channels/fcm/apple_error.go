@@ -3,11 +3,11 @@ package fcm
 import (
 	"fmt"
 	"net/http"
-	"regexp"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/apnsreply"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // appleError is the response of APNs to a push that FCM forwarded to an Apple device.
@@ -17,7 +17,7 @@ type appleError struct {
 }
 
 // appleErrorName matches the names of Apple's errors. Other text could quote the request, and is not stored.
-var appleErrorName = regexp.MustCompile(`^[A-Za-z]{1,40}$`)
+var appleErrorName = lazyregexp.New(`^[A-Za-z]{1,40}$`)
 
 // findAppleError returns the APNs error in the details of an FCM error, if there is one.
 func (r *reply) findAppleError() (appleError, bool) {

@@ -1,11 +1,11 @@
 package fcm
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/adapter"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // scope is the OAuth scope, limited to messaging.
@@ -30,7 +30,7 @@ type Config struct {
 
 // projectID matches Google Cloud project IDs, including legacy domain-scoped ones.
 // https://cloud.google.com/resource-manager/docs/creating-managing-projects
-var projectID = regexp.MustCompile(`^([a-z0-9.-]+:)?[a-z][a-z0-9-]{4,28}[a-z0-9]$`)
+var projectID = lazyregexp.New(`^([a-z0-9.-]+:)?[a-z][a-z0-9-]{4,28}[a-z0-9]$`)
 
 // Validate returns all configuration errors. It does not read files.
 func (c Config) Validate() []*channels.FieldError {

@@ -5,8 +5,9 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"regexp"
 	"slices"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 const (
@@ -15,7 +16,7 @@ const (
 	maxExpoCollapseID = 64
 )
 
-var expoToken = regexp.MustCompile(`^(Expo(nent)?PushToken\[.+\]|[0-9A-Za-z]{8}(-[0-9A-Za-z]{4}){3}-[0-9A-Za-z]{12})$`)
+var expoToken = lazyregexp.New(`^(Expo(nent)?PushToken\[.+\]|[0-9A-Za-z]{8}(-[0-9A-Za-z]{4}){3}-[0-9A-Za-z]{12})$`)
 
 // expoMessage has the fields of a push to Expo.
 // https://docs.expo.dev/push-notifications/sending-notifications/#message-request-format

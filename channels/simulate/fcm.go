@@ -11,11 +11,12 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // maxFCMBody limits the request body. maxFCMPayload limits the message inside it.
@@ -107,7 +108,7 @@ func (s *fcmServer) mayTakeEffect(a *response) bool {
 	return true
 }
 
-var sendPath = regexp.MustCompile(`^/v1/projects/([^/]+)/messages:send$`)
+var sendPath = lazyregexp.New(`^/v1/projects/([^/]+)/messages:send$`)
 
 func (s *fcmServer) handleRequest(p *push, _ *provider, now time.Time) (*Entry, *response) {
 	if p.path == tokenPath {

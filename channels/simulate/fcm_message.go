@@ -10,11 +10,12 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // Limits of FCM.
@@ -96,10 +97,10 @@ func (m *fcmMessage) bodyHash() string {
 
 // deviceTokenForm matches a registration token. Google does not specify a
 // format; real tokens have about 140 to 200 of these characters.
-var deviceTokenForm = regexp.MustCompile(`^[A-Za-z0-9_:-]{32,}$`)
+var deviceTokenForm = lazyregexp.New(`^[A-Za-z0-9_:-]{32,}$`)
 
 // installationIDForm matches a Firebase installation ID.
-var installationIDForm = regexp.MustCompile(`^[c-f][A-Za-z0-9_-]{21}$`)
+var installationIDForm = lazyregexp.New(`^[c-f][A-Za-z0-9_-]{21}$`)
 
 // check returns FCM's error response, or nil if m is valid.
 func (m *fcmMessage) check() *response {

@@ -3,9 +3,10 @@ package simulate
 import (
 	"fmt"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // FCM error codes that the simulator uses.
@@ -75,7 +76,7 @@ func fcmErrorWithCause(status int, code, message string, apple *response, violat
 }
 
 // appleErrorSuffix matches the end of a fault's reason, as in "INVALID_ARGUMENT APNs 410 Unregistered".
-var appleErrorSuffix = regexp.MustCompile(`(?:^| )APNs ([45]\d\d) (\w+)$`)
+var appleErrorSuffix = lazyregexp.New(`(?:^| )APNs ([45]\d\d) (\w+)$`)
 
 // cutAppleError splits a fault's reason into FCM's part and the response of APNs, which is nil if there is none.
 func cutAppleError(reason string) (string, *response) {

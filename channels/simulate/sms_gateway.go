@@ -10,11 +10,12 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 const (
@@ -46,7 +47,7 @@ type gatewayReceipt struct {
 }
 
 // ttlField matches the remaining lifetime in a form, which differs between attempts.
-var ttlField = regexp.MustCompile(`&ttl=\d+`)
+var ttlField = lazyregexp.New(`&ttl=\d+`)
 
 type jsonObject = map[string]any
 
@@ -252,12 +253,12 @@ func parseTelnyx(r *http.Request, body []byte, owned string) *gatewayMessage {
 }
 
 // recipientField matches the usual names of the recipient in a form or JSON body.
-var recipientField = regexp.MustCompile(`(?i)(?:^|[&"])(?:to|dst|recipients?|destinations?|msisdn|number|phone|mobile)(?:=|":\[?")(?:%2B|\+)?([0-9]{7,15})`)
+var recipientField = lazyregexp.New(`(?i)(?:^|[&"])(?:to|dst|recipients?|destinations?|msisdn|number|phone|mobile)(?:=|":\[?")(?:%2B|\+)?([0-9]{7,15})`)
 
 // textInForm and textInJSON match the usual names of the text.
 var (
-	textInForm = regexp.MustCompile(`(?i)(?:^|&)(?:text|body|message|msg|content)=([^&]*)`)
-	textInJSON = regexp.MustCompile(`(?i)"(?:text|body|message|msg|content)":("(?:[^"\\]|\\.)*")`)
+	textInForm = lazyregexp.New(`(?i)(?:^|&)(?:text|body|message|msg|content)=([^&]*)`)
+	textInJSON = lazyregexp.New(`(?i)"(?:text|body|message|msg|content)":("(?:[^"\\]|\\.)*")`)
 )
 
 // parseGenericSMS accepts any request and keeps it whole, so that the author of a definition can

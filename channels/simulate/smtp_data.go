@@ -8,19 +8,20 @@ import (
 	"errors"
 	"io"
 	"mime"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // ofAccount matches replies that report an account error, such as an exceeded
 // quota, an unauthorized sender or denied relaying.
-var ofAccount = regexp.MustCompile(`^5\.(?:4\.5|1\.90|7\.60) |(?i)relay|quota|not verified|suspended|too many requests`)
+var ofAccount = lazyregexp.New(`^5\.(?:4\.5|1\.90|7\.60) |(?i)relay|quota|not verified|suspended|too many requests`)
 
 // deferral matches temporary SMTP errors (4xx) that state why the email was declined,
 // such as a rate limit or a full mailbox.
-var deferral = regexp.MustCompile(`^4\.[127]\.|(?i)gr[ae]ylist|throttl|limit|too many|full`)
+var deferral = lazyregexp.New(`^4\.[127]\.|(?i)gr[ae]ylist|throttl|limit|too many|full`)
 
 var errTooBig = errors.New("message too large")
 

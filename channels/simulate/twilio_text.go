@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
@@ -97,10 +97,10 @@ type text struct {
 }
 
 var (
-	e164        = regexp.MustCompile(`^\+[1-9][0-9]{6,14}$`)
-	shortCode   = regexp.MustCompile(`^[0-9]{3,8}$`)
-	serviceID   = regexp.MustCompile(`^MG[0-9a-fA-F]{32}$`)
-	alphaSender = regexp.MustCompile(`^[A-Za-z0-9 +_&-]*[A-Za-z][A-Za-z0-9 +_&-]*$`)
+	e164        = lazyregexp.New(`^\+[1-9][0-9]{6,14}$`)
+	shortCode   = lazyregexp.New(`^[0-9]{3,8}$`)
+	serviceID   = lazyregexp.New(`^MG[0-9a-fA-F]{32}$`)
+	alphaSender = lazyregexp.New(`^[A-Za-z0-9 +_&-]*[A-Za-z][A-Za-z0-9 +_&-]*$`)
 )
 
 // validateSMS returns Twilio's error response, or nil if m is valid.

@@ -6,11 +6,11 @@ import (
 	"encoding/base64"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // A callback URL ends with a token: an HMAC of the delivery ID, preceded by that ID and a dot
@@ -23,8 +23,8 @@ const (
 
 var (
 	// tokenInQuery also stops at "?", which some gateways append even if the URL has a query.
-	tokenInQuery = regexp.MustCompile(`(?:^|&)` + tokenParameter + `=((?:dlv_\w+\.)?[\w-]{16})(?:$|[&?])`)
-	tokenInURL   = regexp.MustCompile(`(?i)(\?|%3F)` + tokenParameter + `(=|%3D)[\w.-]+`)
+	tokenInQuery = lazyregexp.New(`(?:^|&)` + tokenParameter + `=((?:dlv_\w+\.)?[\w-]{16})(?:$|[&?])`)
+	tokenInURL   = lazyregexp.New(`(?i)(\?|%3F)` + tokenParameter + `(=|%3D)[\w.-]+`)
 )
 
 // SetReceiptSecret sets the secret with which a gateway's callback URLs are signed. Without one,

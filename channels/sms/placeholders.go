@@ -3,13 +3,14 @@ package sms
 import (
 	"encoding/json"
 	"net/url"
-	"regexp"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 const varPrefix = "vars."
 
-var placeholder = regexp.MustCompile(`\{([^{}"]*)\}`)
+var placeholder = lazyregexp.New(`\{([^{}"]*)\}`)
 
 // bindings maps the names of placeholders to their values.
 type bindings map[string]string
@@ -68,7 +69,7 @@ func (b bindings) fillFields(fields map[string]any) map[string]any {
 	return filled
 }
 
-var originPrefix = regexp.MustCompile(`^[^/?]*(//[^/?]*)?`)
+var originPrefix = lazyregexp.New(`^[^/?]*(//[^/?]*)?`)
 
 // splitOrigin splits a URL before its path. Unlike url.Parse, it leaves placeholders intact.
 func splitOrigin(u string) (origin, rest string) {

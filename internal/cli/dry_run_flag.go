@@ -2,13 +2,14 @@ package cli
 
 import (
 	"flag"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // dryRunFlag includes the misspellings of -dry-run, which are errors unless they are read as a value.
-var dryRunFlag = regexp.MustCompile(`(?i)^--?dry[-_]?run$`)
+var dryRunFlag = lazyregexp.New(`(?i)^--?dry[-_]?run$`)
 
 // findDryRunAsValue returns the name of a flag that would take -dry-run as its value, or "". That happens in
 // "-key $KEY -dry-run" if KEY is empty. Other values can start with a hyphen, as a random key does.

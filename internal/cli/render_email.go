@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/email"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // emailPreview holds the flags with which render writes an email to files.
@@ -60,7 +60,7 @@ func (e *emailPreview) writeEML(content notifier.Content) error {
 	return os.WriteFile(e.eml, eml.Bytes(), 0o600)
 }
 
-var cidURL = regexp.MustCompile(`cid:[\w.@-]+`)
+var cidURL = lazyregexp.New(`cid:[\w.@-]+`)
 
 // writeHTML embeds inline images, because browsers cannot resolve cid: URLs.
 func (e *emailPreview) writeHTML(c *renderedChannel) error {

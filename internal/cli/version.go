@@ -6,11 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"regexp"
 	"runtime"
 	"runtime/debug"
 	"strings"
 	"time"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // build is the output of "version -json". Unknown fields are empty.
@@ -50,7 +51,7 @@ func (p *process) buildInfo() build {
 }
 
 // pseudoVersion matches the commit time and hash that end a Go pseudo-version.
-var pseudoVersion = regexp.MustCompile(`[-.](\d{14})-([0-9a-f]{12})(\+.*)?$`)
+var pseudoVersion = lazyregexp.New(`[-.](\d{14})-([0-9a-f]{12})(\+.*)?$`)
 
 // parseBuildInfo reads version, commit and time. A build from a checkout has VCS
 // settings; "go install …@…" has only the module version.

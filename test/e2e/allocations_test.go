@@ -3,6 +3,9 @@ package e2e
 import (
 	"math"
 	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
 	"strconv"
 	"testing"
 	"time"
@@ -95,5 +98,26 @@ func TestServe_AllocationsPerReceipt(t *testing.T) {
 	t.Logf("%.0f objects and %.0f bytes per receipt", objects, bytes)
 	if objects > maxObjects || bytes > maxBytes {
 		t.Errorf("want at most %d objects and %d bytes", maxObjects, maxBytes)
+	}
+}
+
+// Every command pays for the initializers of all packages. The usual cause is regexp.MustCompile in a package-level
+// variable, which lazyregexp avoids.
+func TestStart_AllocationsOfInitializers(t *testing.T) {
+	t.Parallel()
+	const maxObjects = 4500 // about a third above the measured value
+	cmd := exec.CommandContext(t.Context(), testkit.Binary(t), "version")
+	cmd.Env = append(os.Environ(), "GODEBUG=inittrace=1")
+	trace, err := cmd.CombinedOutput()
+	requireNoError(t, err)
+	ownPackage := regexp.MustCompile(`(?m)^init github\.com/notifier/notifier\S* .* (\d+) allocs$`)
+	objects := 0
+	for _, match := range ownPackage.FindAllSubmatch(trace, -1) {
+		n, err := strconv.Atoi(string(match[1]))
+		requireNoError(t, err)
+		objects += n
+	}
+	if objects == 0 || objects > maxObjects {
+		t.Errorf("this module's initializers allocate %d objects, want 1 to %d:\n%s", objects, maxObjects, ownPackage.FindAll(trace, -1))
 	}
 }

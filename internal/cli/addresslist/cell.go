@@ -2,20 +2,20 @@ package addresslist
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/table"
 )
 
 var (
 	// embeddedEmail matches an email address in free text, such as a bounce message.
-	embeddedEmail = regexp.MustCompile(`(?:"[^"@]+"|[\pL\pN_][^\s<>()\[\]",;:|@]*)@[\pL\pN-]+(?:\.[\pL\pN-]+)*`)
+	embeddedEmail = lazyregexp.New(`(?:"[^"@]+"|[\pL\pN_][^\s<>()\[\]",;:|@]*)@[\pL\pN-]+(?:\.[\pL\pN-]+)*`)
 	// surname matches the first part of an unquoted name such as "Lee, Ann".
-	surname = regexp.MustCompile(`^[\pL\s'-]+\.?$`)
+	surname = lazyregexp.New(`^[\pL\s'-]+\.?$`)
 )
 
 // addCell adds the addresses in a cell to list, and returns an error for each invalid one.

@@ -1,13 +1,14 @@
 package addresslist
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // totalField matches the field with the number of records on all pages of an export.
-var totalField = regexp.MustCompile(`(?i)^(?:data\.|meta\.)?total_?(?:items|count)?$`)
+var totalField = lazyregexp.New(`(?i)^(?:data\.|meta\.)?total_?(?:items|count)?$`)
 
 // pagination collects the signs that a file lacks some pages of a JSON export.
 type pagination struct {

@@ -1,15 +1,14 @@
 package addresslist
 
 import (
-	"regexp"
-
 	"github.com/notifier/notifier/internal/text/fieldname"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // These patterns match a column that classifies bounces, and its values for a temporary failure, after fieldname.Fold.
 var (
-	bounceKindHeader = regexp.MustCompile(`(type|reason|status|bounce|event)$`)
-	softBounceValue  = regexp.MustCompile(`^(soft(bounce[ds]?)?|transient|autoresponder)$`)
+	bounceKindHeader = lazyregexp.New(`(type|reason|status|bounce|event)$`)
+	softBounceValue  = lazyregexp.New(`^(soft(bounce[ds]?)?|transient|autoresponder)$`)
 )
 
 // checkSoftBounce adds a warning if the value of the named column or field is the first to mark a temporary failure.

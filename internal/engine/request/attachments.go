@@ -3,12 +3,12 @@ package request
 import (
 	"fmt"
 	"mime"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/attachment"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -18,7 +18,7 @@ const MaxAttachments = 20
 // maxFileField limits a file's name and type, so that each fits on a header line when encoded.
 const maxFileField = 255
 
-var contentID = regexp.MustCompile(`^[A-Za-z0-9._@-]{0,128}$`)
+var contentID = lazyregexp.New(`^[A-Za-z0-9._@-]{0,128}$`)
 
 // CheckAttachments validates files and checks them against their type's policy.
 func CheckAttachments(p *policy.Policy, files []notifier.Attachment) error {

@@ -2,17 +2,17 @@ package request
 
 import (
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/net/html"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/policy"
 )
 
-var linkPlaceholder = regexp.MustCompile(`^\s*\{\{\s*\.` + policy.DatumUnsubscribe + `\s*\}\}\s*$`)
+var linkPlaceholder = lazyregexp.New(`^\s*\{\{\s*\.` + policy.DatumUnsubscribe + `\s*\}\}\s*$`)
 
 // fillUnsubscribeLinks sets link as the target of each <a> element in an application's HTML whose whole href is the
 // placeholder. The page can contain users' text, so the link appears nowhere else: an image's URL could collect it.

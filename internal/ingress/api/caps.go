@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // capList is the response to GET /v1/caps.
@@ -47,4 +47,4 @@ func parseCapQuery(r *http.Request) (notifier.CapQuery, error) {
 	return q, cmp.Or(checkQuery(r, allowed, nil), rejectRepeated(values, allowed))
 }
 
-var variableName = regexp.MustCompile(`^\w{1,256}$`)
+var variableName = lazyregexp.New(`^\w{1,256}$`)

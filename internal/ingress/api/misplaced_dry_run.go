@@ -4,18 +4,18 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/notifier/notifier/internal/text/cell"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // These patterns capture the value of a dry_run field in any spelling. dryRunInJSON cannot match inside a string.
 // dryRunInText covers forms, multipart forms and malformed JSON.
 var (
-	dryRunInJSON = regexp.MustCompile(`(?i)"dry[-_]?run"\s*:\s*"?(\w+)`)
-	dryRunInText = regexp.MustCompile(`(?i)(?:^|[&{,"'])\s*dry[-_]?run["':=\s]+(\w+)`)
+	dryRunInJSON = lazyregexp.New(`(?i)"dry[-_]?run"\s*:\s*"?(\w+)`)
+	dryRunInText = lazyregexp.New(`(?i)(?:^|[&{,"'])\s*dry[-_]?run["':=\s]+(\w+)`)
 )
 
 // rejectMisplacedDryRun returns an error if a DELETE request asks for a dry run in its body or with a bare ?dry_run,
@@ -45,7 +45,7 @@ func bodyRequestsDryRun(body []byte) bool {
 	return capturesTrue(dryRunInText, body) || hasBareDryRun(string(body))
 }
 
-func capturesTrue(field *regexp.Regexp, body []byte) bool {
+func capturesTrue(field *lazyregexp.Regexp, body []byte) bool {
 	for _, match := range field.FindAllSubmatch(body, -1) {
 		if isTrue, _ := cell.Bool(string(match[1])); isTrue {
 			return true

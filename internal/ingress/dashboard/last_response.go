@@ -2,13 +2,13 @@ package dashboard
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/reach"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -93,7 +93,7 @@ func describeFailedAttempt(d *notifier.DeliveryState, a *notifier.AttemptView) s
 }
 
 // certificateError matches the errors of crypto/tls and crypto/x509, and the hints that the SMTP sender puts before them.
-var certificateError = regexp.MustCompile(`failed to verify certificate|x509: |set ca_file`)
+var certificateError = lazyregexp.New(`failed to verify certificate|x509: |set ca_file`)
 
 // hasCertificateError reports whether an attempt failed on the server's certificate. Only the error's text is stored.
 func hasCertificateError(a *notifier.AttemptView) bool {

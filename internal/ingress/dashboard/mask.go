@@ -2,15 +2,15 @@ package dashboard
 
 import (
 	"net/url"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // addressPattern matches email addresses and phone numbers.
-var addressPattern = regexp.MustCompile(`[^\s/:;,<>"'@]+@[^\s/:;,<>"'@]+|\+[0-9][0-9 ()-]{5,}[0-9]`)
+var addressPattern = lazyregexp.New(`[^\s/:;,<>"'@]+@[^\s/:;,<>"'@]+|\+[0-9][0-9 ()-]{5,}[0-9]`)
 
 // maskAddresses masks the addresses in text from clients and providers.
 func maskAddresses(text string) string { return addressPattern.ReplaceAllStringFunc(text, maskAddress) }

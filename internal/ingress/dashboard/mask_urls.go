@@ -2,11 +2,12 @@ package dashboard
 
 import (
 	"encoding/json"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"golang.org/x/net/html"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // A URL in a stored message can sign its reader in as the recipient, so the dashboard shows only its host.
@@ -23,7 +24,7 @@ const (
 
 // urlPattern matches a URL with a scheme, a URL without one as in an SMS, or the query of a relative URL. Its groups
 // capture the parts to hide.
-var urlPattern = regexp.MustCompile(
+var urlPattern = lazyregexp.New(
 	`://(?:([^/?#` + urlEnd + `]+)@)?[^/?#` + urlEnd + `]*(?:[/?#]` + urlRest + `)?` +
 		`|[\pL\d]\.\pL{2,}(?::\d+)?[/?#]` + urlRest +
 		`|[?#&]([\w.-]+=` + urlRest + `)`)
@@ -62,7 +63,7 @@ func (m maskedText) slice(start, end int) string {
 // maskURLs hides the credentials of each URL in text, and everything after its host.
 func maskURLs(text string) string { return newMaskedText(text).slice(0, len(text)) }
 
-var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+var jsonString = lazyregexp.New(`"(?:[^"\\]|\\.)*"`)
 
 // maskJSONURLs is like maskURLs for a JSON document, in which an escape such as \n can end a URL.
 func maskJSONURLs(document string) string {
@@ -85,7 +86,7 @@ var inlineElements = map[string]bool{
 }
 
 // remoteCSSURL matches a reference to a remote file in a style, which the preview cannot load anyway.
-var remoteCSSURL = regexp.MustCompile(`(?i)url\(\s*["']?(?:https?:)?//[^)]*\)`)
+var remoteCSSURL = lazyregexp.New(`(?i)url\(\s*["']?(?:https?:)?//[^)]*\)`)
 
 // maskHTMLURLs is like maskURLs for the text and attributes of a page. It removes comments, in which Outlook's buttons
 // repeat their links.

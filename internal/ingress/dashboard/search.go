@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 const pageSize = 50
@@ -142,7 +142,7 @@ func resubmittedPath(q url.Values) string {
 	return linkWithParam(searchPath, q, previousText, "")
 }
 
-var numberWithoutPlus = regexp.MustCompile(`^(?:[\pZ\p{Pd}()./]*\d){7,17}$`)
+var numberWithoutPlus = lazyregexp.New(`^(?:[\pZ\p{Pd}()./]*\d){7,17}$`)
 
 // LacksPlus reports whether the search text looks like a phone number without its leading +.
 func (p *searchPage) LacksPlus() bool {

@@ -2,18 +2,18 @@ package dashboard
 
 import (
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // This file looks up the text of the search box, which can be a recipient ID, an address or an idempotency key.
 
 // pushToken matches the device tokens of APNs, Expo and FCM.
-var pushToken = regexp.MustCompile(`^(?:[0-9A-Fa-f]{64,}|Expo(?:nent)?PushToken\[.+\]|[\w-]+:APA91[\w-]+|[\w:-]{100,})$`)
+var pushToken = lazyregexp.New(`^(?:[0-9A-Fa-f]{64,}|Expo(?:nent)?PushToken\[.+\]|[\w-]+:APA91[\w-]+|[\w:-]{100,})$`)
 
 // resemblesAddress reports whether text may be an email address, a phone number or a URL.
 func resemblesAddress(text string) bool {

@@ -1,16 +1,17 @@
 package channeltable
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // HeadersField holds the custom headers of an email template.
 var HeadersField = TemplateField{"headers", HoldsObject}
 
 // HeaderName matches the subset of email header names (RFC 5322 section 2.2) that providers use.
-var HeaderName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]{0,75}$`)
+var HeaderName = lazyregexp.New(`^[A-Za-z][A-Za-z0-9_-]{0,75}$`)
 
 // ReservedHeaders lists, in lower case, the email headers that cannot be configured.
 var ReservedHeaders = []string{"from", "to", "cc", "bcc", "sender", "reply-to", "subject", "date", "message-id", "references", "in-reply-to", "received",

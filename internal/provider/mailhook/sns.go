@@ -10,13 +10,13 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 const (
@@ -26,8 +26,8 @@ const (
 )
 
 var (
-	topicARN        = regexp.MustCompile(`^arn:(?:aws|aws-us-gov|aws-cn|aws-eusc):sns:([a-z]{2,4}(?:-[a-z]+)+-[0-9]+):[0-9]{12}:[\w-]{1,256}$`)
-	certificateName = regexp.MustCompile(`^SimpleNotificationService-[0-9A-Za-z]{1,64}\.pem$`)
+	topicARN        = lazyregexp.New(`^arn:(?:aws|aws-us-gov|aws-cn|aws-eusc):sns:([a-z]{2,4}(?:-[a-z]+)+-[0-9]+):[0-9]{12}:[\w-]{1,256}$`)
+	certificateName = lazyregexp.New(`^SimpleNotificationService-[0-9A-Za-z]{1,64}\.pem$`)
 )
 
 // topic is an SNS topic. baseURL is the endpoint of its region, with a trailing slash.

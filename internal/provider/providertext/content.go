@@ -3,13 +3,13 @@ package providertext
 import (
 	"bytes"
 	"encoding/json/jsontext"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -22,16 +22,16 @@ const minPartLen = 4
 
 var (
 	// plainWord matches a word of prose or an acronym, with its punctuation.
-	plainWord = regexp.MustCompile(`^['"(]?(?:[\p{Lu}\p{Ll}]\p{Ll}{0,19}(?:'[st])?|[A-Z]{2,5})['").,:;!?]{0,3}$`)
+	plainWord = lazyregexp.New(`^['"(]?(?:[\p{Lu}\p{Ll}]\p{Ll}{0,19}(?:'[st])?|[A-Z]{2,5})['").,:;!?]{0,3}$`)
 	// identifier matches a word, a number or a whole message ID.
-	identifier = regexp.MustCompile(`[\pL\pN]+(?:[_.@-]+[\pL\pN]+)*(?:['’]t\b)?`)
+	identifier = lazyregexp.New(`[\pL\pN]+(?:[_.@-]+[\pL\pN]+)*(?:['’]t\b)?`)
 	// negation matches the words whose removal would reverse an explanation.
-	negation = regexp.MustCompile(`(?i)^(?:no|not|non|none|nor|neither|never|nothing|cannot|unable|unless|without|` +
+	negation = lazyregexp.New(`(?i)^(?:no|not|non|none|nor|neither|never|nothing|cannot|unable|unless|without|` +
 		`(?:is|are|was|were|do|does|did|has|have|had|ca|could|wo|would|should|must)n['’]t)$`)
 	// requestPart matches the words with which an explanation names the part of the request that is wrong.
-	requestPart = regexp.MustCompile(`(?i)^(?:to|from|sender|email|address|number|subject|text|body|request|account|password|token)$`)
+	requestPart = lazyregexp.New(`(?i)^(?:to|from|sender|email|address|number|subject|text|body|request|account|password|token)$`)
 	// proseWord matches an unquoted word in lowercase.
-	proseWord = regexp.MustCompile(`^\p{Ll}+[.,:;]?$`)
+	proseWord = lazyregexp.New(`^\p{Ll}+[.,:;]?$`)
 )
 
 // trimPunctuation removes the quotes, brackets and punctuation around a word.

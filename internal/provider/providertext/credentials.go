@@ -4,16 +4,17 @@ import (
 	"cmp"
 	"encoding/base64"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // minCredentialLen is the length of the shortest credential that is removed. Shorter ones would match ordinary text.
 const minCredentialLen = 4
 
 // credentialPart matches the parts of a credential that percent-encoding and JSON or HTML escaping leave unchanged.
-var credentialPart = regexp.MustCompile(`[A-Za-z0-9]{8,}`)
+var credentialPart = lazyregexp.New(`[A-Za-z0-9]{8,}`)
 
 // RemoveCredentials removes credentials from text, whether they are literal, percent-encoded or in base64.
 func RemoveCredentials(text string, credentials ...string) string {

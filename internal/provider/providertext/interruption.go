@@ -1,8 +1,8 @@
 package providertext
 
-import "regexp"
+import "github.com/notifier/notifier/internal/text/lazyregexp"
 
-var interruptedText = regexp.MustCompile(`(?i)abort|interrupt|request\W?(?:was )?cancel|time[d _-]*out|deadline|` +
+var interruptedText = lazyregexp.New(`(?i)abort|interrupt|request\W?(?:was )?cancel|time[d _-]*out|deadline|` +
 	`internal[ _]?(?:server|service|error|failure)|(?:server|system|unexpected|unknown)[ _]?(?:error|failure|problem)`)
 
 // ReportsInterruption reports whether an HTTP error's text shows that the request ended at an unknown point. The provider

@@ -5,11 +5,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"html"
-	"regexp"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // xmlMessage matches an element in which XML APIs explain an error.
-var xmlMessage = regexp.MustCompile(`(?i)<(?:error_?)?(?:message|description)>([^<]+)</`)
+var xmlMessage = lazyregexp.New(`(?i)<(?:error_?)?(?:message|description)>([^<]+)</`)
 
 // findMessage returns the explanation in an error response in JSON, XML or plain text, or "". An HTML page has none.
 func findMessage(body []byte) string {

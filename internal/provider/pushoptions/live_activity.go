@@ -1,8 +1,9 @@
 package pushoptions
 
 import (
-	"regexp"
 	"slices"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // The events of a Live Activity.
@@ -17,7 +18,7 @@ const AttributesType = "attributes-type"
 
 // https://developer.apple.com/documentation/activitykit/starting-and-updating-live-activities-with-activitykit-push-notifications
 var liveActivity = Option{Name: LiveActivity, Type: Object, Doc: "Starts, updates or ends a Live Activity. Only `apns.yaml` can have it, and only with `title`, `body` and `sound`.", Fields: []Option{
-	{Name: "event", Doc: "Required. What the push does.", Pattern: regexp.MustCompile(`^(start|update|end)$`), Allowed: "start, update or end"},
+	{Name: "event", Doc: "Required. What the push does.", Pattern: lazyregexp.New(`^(start|update|end)$`), Allowed: "start, update or end"},
 	{Name: "content-state", Type: JSON, Doc: "Required. The properties of the app's `ContentState`. Swift reads a `Date` in it as seconds since 2001."},
 	{Name: "stale-date", Type: Time, Doc: "When the device marks the state as outdated, in RFC 3339 or Unix seconds."},
 	{Name: "dismissal-date", Type: Time, Doc: "When an ended activity leaves the lock screen. 0 removes it at once."},

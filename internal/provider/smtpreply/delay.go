@@ -1,12 +1,12 @@
 package smtpreply
 
 import (
-	"regexp"
 	"strconv"
 
 	"github.com/emersion/go-smtp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // DelayCause is why a server has postponed an email. All causes share notifier.ReasonThrottled.
@@ -26,7 +26,7 @@ const (
 const subjectSystem = 3
 
 // storedReply matches a reply's code, the parts of its enhanced code, and its text.
-var storedReply = regexp.MustCompile(`^(\d{3})(?:[ -](\d)\.(\d{1,3})\.(\d{1,3}))?\b ?(.*)`)
+var storedReply = lazyregexp.New(`^(\d{3})(?:[ -](\d)\.(\d{1,3})\.(\d{1,3}))?\b ?(.*)`)
 
 // FindDelayCause returns the cause that the stored status of a throttled attempt reports.
 func FindDelayCause(status string) DelayCause {

@@ -2,9 +2,9 @@
 package smtpreply
 
 import (
-	"regexp"
 	"strings"
-	"sync"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // The second number of an enhanced status code is its subject (RFC 3463).
@@ -16,9 +16,9 @@ const (
 )
 
 var (
-	addressOrURL = regexp.MustCompile(`<[^>]*>|\S*@\S*|https?://\S+`)
+	addressOrURL = lazyregexp.New(`<[^>]*>|\S*@\S*|https?://\S+`)
 	// innerDot matches a dot within a host name or number, which does not end a sentence.
-	innerDot = regexp.MustCompile(`\.\b`)
+	innerDot = lazyregexp.New(`\.\b`)
 )
 
 // Normalize prepares the text of a reply for keyword matching. It lowercases the text, and removes email addresses and
@@ -28,17 +28,10 @@ func Normalize(text string) string {
 	return strings.ToLower(innerDot.ReplaceAllString(text, "-"))
 }
 
-// Phrases is a regular expression that is compiled at its first use. This package's expressions would otherwise slow
-// down the start of every command.
-type Phrases struct{ compiled func() *regexp.Regexp }
-
-// AnyOf returns the Phrases that match any of the patterns.
-func AnyOf(patterns ...string) Phrases {
-	return Phrases{sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(strings.Join(patterns, "|")) })}
+// AnyOf returns a regular expression that matches any of the patterns.
+func AnyOf(patterns ...string) *lazyregexp.Regexp {
+	return lazyregexp.New(strings.Join(patterns, "|"))
 }
-
-// MatchString reports whether text contains one of the phrases.
-func (p Phrases) MatchString(text string) bool { return p.compiled().MatchString(text) }
 
 // ReportsConnectionLimit reports whether normalized text is about too many connections.
 func ReportsConnectionLimit(text string) bool { return connectionLimitText.MatchString(text) }

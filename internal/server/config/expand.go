@@ -7,10 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"strings"
 
 	"github.com/notifier/notifier/internal/text/keyfile"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/strictyaml"
 	"github.com/notifier/notifier/internal/text/textfile"
 )
@@ -18,7 +18,7 @@ import (
 // maxValueFile is the largest file that a "file:" reference may name.
 const maxValueFile = 64 << 10
 
-var variable = regexp.MustCompile(`\$\{([^}]*)\}`)
+var variable = lazyregexp.New(`\$\{([^}]*)\}`)
 
 // IsReference reports whether a configuration string refers to a file or contains an environment
 // variable.
@@ -26,7 +26,7 @@ func IsReference(s string) bool {
 	return strings.HasPrefix(s, "file:") || variable.MatchString(s)
 }
 
-var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+var variableName = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // expander resolves ${NAME} and file:PATH in every string of the configuration, and resolves paths
 // relative to the configuration file.

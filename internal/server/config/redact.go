@@ -1,17 +1,18 @@
 package config
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 var (
 	// secretWord matches text that can be part of a key or token.
-	secretWord = regexp.MustCompile(`[A-Za-z0-9+/=_-]{8,}`)
+	secretWord = lazyregexp.New(`[A-Za-z0-9+/=_-]{8,}`)
 	// misplacedSecret matches the value in a type error, such as a string instead of a list, of a setting for credentials.
-	misplacedSecret = regexp.MustCompile(`^(\S*(?:secrets|\.(?:vars|headers|oauth|aws)|api_keys)\S*: )"(?:[^"\\]|\\.)*"\S* is not`)
+	misplacedSecret = lazyregexp.New(`^(\S*(?:secrets|\.(?:vars|headers|oauth|aws)|api_keys)\S*: )"(?:[^"\\]|\\.)*"\S* is not`)
 )
 
 // redactSecrets removes the values of references from a message. Errors often change a value before they quote it,

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"regexp"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
@@ -30,7 +30,7 @@ var parameterProblems = []struct{ phrase, problem string }{
 }
 
 // rejectedParameter matches the driver's messages about other parameters. It captures only the name.
-var rejectedParameter = regexp.MustCompile("^cannot parse ``: (?:cannot parse |invalid |unknown )?([a-z]+_[a-z_]+)")
+var rejectedParameter = lazyregexp.New("^cannot parse ``: (?:cannot parse |invalid |unknown )?([a-z]+_[a-z_]+)")
 
 // redactParseError replaces a parse error, which would contain the URL and its password. It also omits the values of
 // parameters, because a path may be a misplaced key.

@@ -7,9 +7,10 @@ package cell
 import (
 	"encoding/json"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 var (
@@ -21,7 +22,7 @@ var (
 		igaz doğru истина ja oui sí sì sim tak kyllä 是`)
 	falseWords = strings.Fields(`false f no n off falsch faux falso onwaar falskt falsk usann epätosi fałsz nepravda
 		hamis yanliş yanlış ложь nein non não nee nej nie ei 否 ψευδεσ ψευδές n/a`)
-	zero = regexp.MustCompile(`^-?(\p{Sc}\pZ?)?(0|0?[.,]0+)(e[-+]?\d+)?(\pZ?[\p{Sc}%])?$`)
+	zero = lazyregexp.New(`^-?(\p{Sc}\pZ?)?(0|0?[.,]0+)(e[-+]?\d+)?(\pZ?[\p{Sc}%])?$`)
 )
 
 // IsNull reports whether s marks a missing value, as \N and #N/A do. "Null", "None" and "NA"
@@ -62,8 +63,8 @@ func Bool(s string) (value, ok bool) {
 
 var (
 	// arrayItem matches the first item of a Postgres array, and the delimiter after it.
-	arrayItem = regexp.MustCompile(`(?s)^(?:"((?:[^"\\]|\\.)*)"|([^"\\{},]+))(,|\}$)`)
-	escape    = regexp.MustCompile(`(?s)\\(.)`)
+	arrayItem = lazyregexp.New(`(?s)^(?:"((?:[^"\\]|\\.)*)"|([^"\\{},]+))(,|\}$)`)
+	escape    = lazyregexp.New(`(?s)\\(.)`)
 )
 
 // List parses a Postgres array such as {a,"b c"}, or a JSON array of scalars. It omits null

@@ -2,9 +2,9 @@ package cell
 
 import (
 	"errors"
-	"regexp"
 	"strings"
 
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/localize"
 )
 
@@ -17,10 +17,10 @@ var (
 
 	// normalizeMarks replaces each thousands separator that is never a decimal mark with "_".
 	normalizeMarks = strings.NewReplacer(" ", "_", "\u00a0", "_", "\u202f", "_", "\u2009", "_", "'", "_", "’", "_", "\u2212", "-", "_", "?")
-	rounded        = regexp.MustCompile(`^\d([.,]\d+)?E\+(1[1-9]|[2-9]\d)$`)
+	rounded        = lazyregexp.New(`^\d([.,]\d+)?E\+(1[1-9]|[2-9]\d)$`)
 	// Groups of two digits are the Indian style, as in 12,34,567.
-	withDecimalPoint = regexp.MustCompile(`^[-+]?(\d+|[1-9]\d{0,2}((,\d{3})+|(_\d{3})+)|[1-9]\d?(,\d\d)+,\d{3})(\.\d+)?$|^[-+]?\d+(\.\d+)?[eE][-+]?\d{1,3}$`)
-	withDecimalComma = regexp.MustCompile(`^[-+]?(\d+|[1-9]\d{0,2}((\.\d{3})+|(_\d{3})+))(,\d+)?$|^[-+]?\d+(,\d+)?[eE][-+]?\d{1,3}$`)
+	withDecimalPoint = lazyregexp.New(`^[-+]?(\d+|[1-9]\d{0,2}((,\d{3})+|(_\d{3})+)|[1-9]\d?(,\d\d)+,\d{3})(\.\d+)?$|^[-+]?\d+(\.\d+)?[eE][-+]?\d{1,3}$`)
+	withDecimalComma = lazyregexp.New(`^[-+]?(\d+|[1-9]\d{0,2}((\.\d{3})+|(_\d{3})+))(,\d+)?$|^[-+]?\d+(,\d+)?[eE][-+]?\d{1,3}$`)
 	fromPoint        = strings.NewReplacer("+", "", "_", "", ",", "")
 	fromComma        = strings.NewReplacer("+", "", "_", "", ".", "", ",", ".")
 )

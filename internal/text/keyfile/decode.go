@@ -5,19 +5,19 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
-	"regexp"
 	"strings"
 
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/textfile"
 )
 
 var (
 	// spacing matches white space, and line breaks that were escaped once or more.
-	spacing = regexp.MustCompile(`\s|\\+[nr]`)
+	spacing = lazyregexp.New(`\s|\\+[nr]`)
 	// pemBlock matches the type and body of a PEM block, whatever separates its lines.
-	pemBlock = regexp.MustCompile(`(?s)-----BEGIN ([A-Z ]+)-----(.*?)-----END [A-Z ]+-----`)
+	pemBlock = lazyregexp.New(`(?s)-----BEGIN ([A-Z ]+)-----(.*?)-----END [A-Z ]+-----`)
 	// jsonPart matches a JSON string, or escaped white space between strings.
-	jsonPart = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.)*"|\\[nrt]`)
+	jsonPart = lazyregexp.New(`(?s)"(?:[^"\\]|\\.)*"|\\[nrt]`)
 	// standardBase64 converts base64 with either alphabet to the standard one, without padding.
 	standardBase64 = strings.NewReplacer("-", "+", "_", "/", "=", "")
 	lineEscapes    = strings.NewReplacer("\r", "", "\n", `\n`)

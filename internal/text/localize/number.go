@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,8 @@ import (
 
 	"github.com/cockroachdb/apd/v3"
 	"golang.org/x/text/feature/plural"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 	defaultDecimals = 3
 )
 
-var decimalSyntax = regexp.MustCompile(`^[-+]?\d{1,100}(\.\d{1,100})?([eE][-+]?\d{1,3})?$`)
+var decimalSyntax = lazyregexp.New(`^[-+]?\d{1,100}(\.\d{1,100})?([eE][-+]?\d{1,3})?$`)
 
 func parseDecimal(s string) (*apd.Decimal, error) {
 	if !decimalSyntax.MatchString(s) {
@@ -77,7 +78,7 @@ func (f *Formatter) formatNumber(d *apd.Decimal, decimals uint8, trim bool) (str
 }
 
 // digitsPattern matches the number within a pattern, and captures its integer part.
-var digitsPattern = regexp.MustCompile(`([#0,]+)(?:\.[#0]+)?`)
+var digitsPattern = lazyregexp.New(`([#0,]+)(?:\.[#0]+)?`)
 
 // formatDecimal formats every digit of d with a number or currency pattern.
 func (l *localeData) formatDecimal(d *apd.Decimal, pattern string, format currencyFormat) string {
@@ -132,7 +133,7 @@ func (l *localeData) splitGroups(whole string, groups []string) []string {
 
 var (
 	categories = [...]string{plural.Zero: "zero", plural.One: "one", plural.Two: "two", plural.Few: "few", plural.Many: "many", plural.Other: "other"}
-	selector   = regexp.MustCompile(`^(=(0|[1-9]\d*)|` + strings.Join(categories[:], "|") + `)$`)
+	selector   = lazyregexp.New(`^(=(0|[1-9]\d*)|` + strings.Join(categories[:], "|") + `)$`)
 )
 
 // Plural selects the text for count and replaces each # in it with the formatted count.

@@ -1,21 +1,20 @@
 package phrase
 
 import (
-	"regexp"
-
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
-var statusCode = regexp.MustCompile(`^\d{3}(?:[ -]\d\.\d{1,3}\.\d{1,3})?\b`)
+var statusCode = lazyregexp.New(`^\d{3}(?:[ -]\d\.\d{1,3}\.\d{1,3})?\b`)
 
 // These patterns capture the status and the error codes that start an SMS response or receipt. The codes come from a
 // field of their own, and are shorter than a phone number. What follows them is matched too, so that a number which
 // starts a sentence is not taken for a code.
 var (
 	// smsResponseCodes matches "400 21408: TEXT", and a channel's note as in "422 40306,40310 with mixed results".
-	smsResponseCodes = regexp.MustCompile(`^(\d{3} \d{1,6}(?:,\d{1,6})*)(?:$|: | (?:matches|with|without|from) )`)
+	smsResponseCodes = lazyregexp.New(`^(\d{3} \d{1,6}(?:,\d{1,6})*)(?:$|: | (?:matches|with|without|from) )`)
 	// smsReceiptCodes matches "undelivered 30034".
-	smsReceiptCodes = regexp.MustCompile(`^([A-Za-z_,-]+ \d{1,6}(?:,\d{1,6})*)$`)
+	smsReceiptCodes = lazyregexp.New(`^([A-Za-z_,-]+ \d{1,6}(?:,\d{1,6})*)$`)
 )
 
 // StatusCode returns the HTTP or SMTP status code that starts a provider's response, or "".
@@ -28,7 +27,7 @@ const NoStatusCode = "no status code"
 // an SMS, it also keeps the provider's numeric error codes. It is idempotent.
 func WithoutText(ch notifier.Channel, response string) string {
 	if ch == notifier.ChannelSMS {
-		for _, codes := range []*regexp.Regexp{smsResponseCodes, smsReceiptCodes} {
+		for _, codes := range []*lazyregexp.Regexp{smsResponseCodes, smsReceiptCodes} {
 			if m := codes.FindStringSubmatch(response); m != nil {
 				return m[1]
 			}

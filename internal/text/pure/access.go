@@ -3,10 +3,11 @@ package pure
 import (
 	"errors"
 	"reflect"
-	"regexp"
 	"strings"
 	"text/template/parse"
 	"unicode/utf8"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // makeFieldsOptional rewrites a field access such as .a.b to ((.).a).b, and returns
@@ -36,7 +37,7 @@ func newPipeline(c *parse.CommandNode) *parse.PipeNode {
 	return &parse.PipeNode{NodeType: parse.NodePipe, Pos: c.Pos, Cmds: []*parse.CommandNode{c}}
 }
 
-var addedParens = regexp.MustCompile(`\((?:\.|([.$][\pL\pN_.]*))\)\.`)
+var addedParens = lazyregexp.New(`\((?:\.|([.$][\pL\pN_.]*))\)\.`)
 
 // restoreSource undoes makeFieldsOptional and bindFormat in an expression quoted by an error.
 func restoreSource(expr string) string {

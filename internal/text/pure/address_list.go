@@ -2,8 +2,9 @@ package pure
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // maxAddresses limits the parts into which commas and semicolons divide an AddressList.
@@ -16,9 +17,9 @@ const bareAddress = `[^\s<>,;]+@[^\s<>,;]*[.\x00][^\s<>,;]*`
 
 var (
 	// wholeAddress matches "Name <address>" or a@b.example, with an optional comment.
-	wholeAddress = regexp.MustCompile(`(?:<[^<>]*[@\x00][^<>]*>|^` + bareAddress + `)\s*(?:\([^()]*\))?$`)
+	wholeAddress = lazyregexp.New(`(?:<[^<>]*[@\x00][^<>]*>|^` + bareAddress + `)\s*(?:\([^()]*\))?$`)
 	// unnamedAddresses matches the rest of a list, unless it continues a display name, as in "{{.first}} <address>".
-	unnamedAddresses = regexp.MustCompile(`^(?:\s*\x00*\s*[,;])*\s*(?:\x00*\s*$|` + bareAddress + `\s*(?:[,;]|$))`)
+	unnamedAddresses = lazyregexp.New(`^(?:\s*\x00*\s*[,;])*\s*(?:\x00*\s*$|` + bareAddress + `\s*(?:[,;]|$))`)
 )
 
 // RenderAddresses is like RenderFor for an AddressList, but splits the output at each comma or semicolon that the

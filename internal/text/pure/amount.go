@@ -3,8 +3,9 @@ package pure
 import (
 	"errors"
 	"math/big"
-	"regexp"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 const (
@@ -17,11 +18,11 @@ const (
 var (
 	// formattedAmount matches amounts such as 1,200.00, 12,50 € and $5, but not dates or versions such as 1.2.3. It
 	// captures the prefix, the number and the suffix.
-	formattedAmount = regexp.MustCompile(`^(` + amountAffix + `)(` + wholeDigits + `(?:[.,]\d+)?|\.\d+)(` + amountAffix + `)$`)
-	wholePart       = regexp.MustCompile(`^` + wholeDigits + `?$`)
-	phoneNumber     = regexp.MustCompile(`^\+\d+$`)
+	formattedAmount = lazyregexp.New(`^(` + amountAffix + `)(` + wholeDigits + `(?:[.,]\d+)?|\.\d+)(` + amountAffix + `)$`)
+	wholePart       = lazyregexp.New(`^` + wholeDigits + `?$`)
+	phoneNumber     = lazyregexp.New(`^\+\d+$`)
 	// leadingSymbol matches the prefix of $1,200. The locales that omit the space after a symbol have decimal points.
-	leadingSymbol = regexp.MustCompile(`\p{Sc}$`)
+	leadingSymbol = lazyregexp.New(`\p{Sc}$`)
 	withoutSign   = strings.NewReplacer("-", "", "−", "", "+", "")
 
 	errAmounts = errors.New("cannot compare a formatted amount with a value in another format; " +

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"regexp"
 
 	"github.com/notifier/notifier/internal/text/cell"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // tableCell is untyped text from a table cell. It prints as written, and is parsed only where a template needs a
@@ -131,7 +131,7 @@ func comparableValues(a, b any, ordering bool) (_, _ any, err error) {
 }
 
 // identifier matches a number that is more likely a postal code, phone number or hash.
-var identifier = regexp.MustCompile(`^(0\d|\+)|[eE]`)
+var identifier = lazyregexp.New(`^(0\d|\+)|[eE]`)
 
 // comparableCells returns two numbers if both cells are numbers, and otherwise two strings.
 // For ordering, it rewrites dates so that they sort correctly.

@@ -5,7 +5,8 @@ import (
 	"errors"
 	"math/big"
 	"reflect"
-	"regexp"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // equal reports whether a equals any of the other arguments. Numbers are compared by value,
@@ -82,7 +83,7 @@ func compareNumbers(a, b any) (int, bool) {
 
 // plainDecimal matches an amount. A leading zero, plus sign or exponent suggests a postal code, phone number or hash
 // instead. The length is limited to keep comparisons in a loop cheap.
-var plainDecimal = regexp.MustCompile(`^-?(0|[1-9]\d{0,99})(\.\d{1,100})?$`)
+var plainDecimal = lazyregexp.New(`^-?(0|[1-9]\d{0,99})(\.\d{1,100})?$`)
 
 // asDecimal returns the exact value of v as it is printed, so that the float 19.99 equals the string "19.99".
 func asDecimal(v any) (*big.Rat, bool) {

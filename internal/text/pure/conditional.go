@@ -2,11 +2,12 @@ package pure
 
 import (
 	htmltemplate "html/template"
-	"regexp"
 	"slices"
 	"strings"
 	"text/template/parse"
 	"unicode/utf8"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // html/template strips comments, including Outlook's conditional comments:
@@ -26,16 +27,16 @@ const (
 )
 
 var (
-	htmlToken   = regexp.MustCompile(`(?is)` + openPattern + `|` + closePattern + `|` + emptyPattern + `|<!--.*?-->|<style[\s>].*?</style|<script[\s>].*?</script`)
-	openMarker  = regexp.MustCompile(`^` + openPattern)
-	closeMarker = regexp.MustCompile(`^(?:<!--\s*)?` + closePattern)
-	emptyMarker = regexp.MustCompile(`^` + emptyPattern)
+	htmlToken   = lazyregexp.New(`(?is)` + openPattern + `|` + closePattern + `|` + emptyPattern + `|<!--.*?-->|<style[\s>].*?</style|<script[\s>].*?</script`)
+	openMarker  = lazyregexp.New(`^` + openPattern)
+	closeMarker = lazyregexp.New(`^(?:<!--\s*)?` + closePattern)
+	emptyMarker = lazyregexp.New(`^` + emptyPattern)
 	// looseClose matches a comment that acts as a closing marker if a block is open.
-	looseClose = regexp.MustCompile(`^[^\[]*\[endif\][\s-]*>$`)
+	looseClose = lazyregexp.New(`^[^\[]*\[endif\][\s-]*>$`)
 	// inertOpen matches Word's <!--[if !supportLists]-->, an ordinary comment.
-	inertOpen = regexp.MustCompile(`^<!--\[if\b[^\]]*\]-->`)
+	inertOpen = lazyregexp.New(`^<!--\[if\b[^\]]*\]-->`)
 	// misplaced matches conditional comment markers inside a style or script element.
-	misplaced = regexp.MustCompile(`(?i)<!--\[if [^\]]*\]>|<!\[endif\]-->`)
+	misplaced = lazyregexp.New(`(?i)<!--\[if [^\]]*\]>|<!\[endif\]-->`)
 )
 
 // span is a range of byte offsets.

@@ -2,10 +2,11 @@ package pure
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strings"
 	"text/template/parse"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // maxFollowingText is the number of bytes that followingText keeps. No domain name is longer.
@@ -30,17 +31,17 @@ const (
 
 var (
 	// domainSuffix requires two labels, because a whole host can precede a full stop, a port or a file extension.
-	domainSuffix = regexp.MustCompile(`^\x00*(?:-[\w\x00-]+)?(?:\.[\pL\w\x00-]+)+\.[\w\x00]+`)
+	domainSuffix = lazyregexp.New(`^\x00*(?:-[\w\x00-]+)?(?:\.[\pL\w\x00-]+)+\.[\w\x00]+`)
 	// possibleDomain is like domainSuffix, but also matches the host after credentials, a domain of one label such as
 	// "-shop.de" or ".com", an international domain, and a domain from a variable.
-	possibleDomain = regexp.MustCompile(`^(?:@\pL|` +
+	possibleDomain = lazyregexp.New(`^(?:@\pL|` +
 		`(?:-[\w\x00-]+)?(?:(?:\.[\pL\pM\w-]*)+\x00|(?:\.[\pL\pM\w-]+){2,}|\.localhost)|` +
 		`-[\w-]+\.\pL\w+|\.(?i:com|net|org)\b)`)
 	// commonDomain and domainEnd distinguish a domain from the end of a file name.
-	commonDomain = regexp.MustCompile(`(?i)\.(?:com|net|org|edu|gov|io|co|ai|app|dev|eu|uk|de|fr|example|test)$`)
-	domainEnd    = regexp.MustCompile(`^[\pL\w\x00.-]*\.[A-Za-z]+(?:/|:[\d\x00])`)
+	commonDomain = lazyregexp.New(`(?i)\.(?:com|net|org|edu|gov|io|co|ai|app|dev|eu|uk|de|fr|example|test)$`)
+	domainEnd    = lazyregexp.New(`^[\pL\w\x00.-]*\.[A-Za-z]+(?:/|:[\d\x00])`)
 	// fileSuffix matches endings such as ".min.js". Only zip is also a top-level domain, so it must follow a version number.
-	fileSuffix = regexp.MustCompile(`(?i)\.(?:avif|css|csv|gif|gz|html?|ics|jpe?g|js|json|mp[34]|pdf|php|png|svg|txt|webp|xml|` +
+	fileSuffix = lazyregexp.New(`(?i)\.(?:avif|css|csv|gif|gz|html?|ics|jpe?g|js|json|mp[34]|pdf|php|png|svg|txt|webp|xml|` +
 		`7z|apk|aspx|bz2|deb|dmg|docx?|epub|exe|jar|m3u8|msi|pkg|pptx?|rpm|tar|tgz|wav|webm|xlsx?|xz|zst|\d+\.zip)$`)
 )
 

@@ -4,11 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"html/template"
-	"regexp"
 	"slices"
 	"strings"
 	"text/template/parse"
 	"unsafe"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // unsafePlaceholder is html/template's replacement for a value that is unsafe in its context.
@@ -54,7 +55,7 @@ func checkSafeValue(source, s string) (string, error) {
 // inside a tag, script or style. A function that changes it returns an ordinary string.
 type TrustedHTML string
 
-var lineBreak = regexp.MustCompile(`\r\n|[\r\n\x{2028}\x{2029}]`)
+var lineBreak = lazyregexp.New(`\r\n|[\r\n\x{2028}\x{2029}]`)
 
 // lineBreaks implements the template function linebreaks.
 func lineBreaks(v any) (TrustedHTML, error) {

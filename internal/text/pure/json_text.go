@@ -2,11 +2,12 @@ package pure
 
 import (
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 	"text/template/parse"
 	"unicode/utf8"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // A JSONText template prints each value between two markers. After rendering, checkJSON
@@ -104,9 +105,9 @@ func (p printAction) constantCall() (function *parse.IdentifierNode, text string
 }
 
 var (
-	opensJSON   = regexp.MustCompile(`^\s*[{\[]`)
-	opensMember = regexp.MustCompile(`^[\s,]*"[^"]*"\s*:\s*"`)
-	opensObject = regexp.MustCompile(`^[\s\[]*\{\s*"`)
+	opensJSON   = lazyregexp.New(`^\s*[{\[]`)
+	opensMember = lazyregexp.New(`^[\s,]*"[^"]*"\s*:\s*"`)
+	opensObject = lazyregexp.New(`^[\s\[]*\{\s*"`)
 )
 
 // checkJSON removes the markers from rendered text. If the text is JSON, it returns an

@@ -1,20 +1,21 @@
 package pure
 
 import (
-	"regexp"
 	"strings"
 
 	"golang.org/x/net/idna"
 	"golang.org/x/net/publicsuffix"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 var (
 	// harmlessEnd matches what can follow a host name without changing it: a port, and the end of a sentence.
-	harmlessEnd = regexp.MustCompile(`^(?::\d+)?[.,;:!)\]。]*$`)
+	harmlessEnd = lazyregexp.New(`^(?::\d+)?[.,;:!)\]。]*$`)
 	// nextLabel matches template text that adds a label to a host.
-	nextLabel = regexp.MustCompile(`\.\pL`)
+	nextLabel = lazyregexp.New(`\.\pL`)
 	// labelText matches text that cannot end a host.
-	labelText = regexp.MustCompile(`^[\pL\pM\pN_.%-]*$`)
+	labelText = lazyregexp.New(`^[\pL\pM\pN_.%-]*$`)
 )
 
 // checkHost returns the end of the host that starts at start. A value must not extend a host that is already whole,

@@ -3,18 +3,19 @@ package pure
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"strings"
 	"text/template/parse"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // Some email providers replace a placeholder in braces with their unsubscribe link. A template writes one as a string
 // constant, as in href="{{"{{amazonSESUnsubscribeUrl}}"}}".
 var (
-	providerPlaceholder = regexp.MustCompile(`^(?:\{\{\{?[\w:. -]+\}\}\}?|\{%[\w:. -]+%\})$`)
-	opensHref           = regexp.MustCompile(`(?i)\shref\s*=\s*(["'])$`)
+	providerPlaceholder = lazyregexp.New(`^(?:\{\{\{?[\w:. -]+\}\}\}?|\{%[\w:. -]+%\})$`)
+	opensHref           = lazyregexp.New(`(?i)\shref\s*=\s*(["'])$`)
 	// knownPlaceholder matches a placeholder of SES or Postmark. The first group is empty unless an action quotes it.
-	knownPlaceholder = regexp.MustCompile(`(\{\{[-\s]*["\x60])?\{\{\{?\s*(?:amazonSESUnsubscribeUrl|pm:unsubscribe)\s*\}\}\}?`)
+	knownPlaceholder = lazyregexp.New(`(\{\{[-\s]*["\x60])?\{\{\{?\s*(?:amazonSESUnsubscribeUrl|pm:unsubscribe)\s*\}\}\}?`)
 )
 
 // keepPlaceholderLinks turns each constant placeholder that is a whole quoted href into template text. Otherwise

@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // StrictInt is an integer that printf does not convert for verbs such as %f and
@@ -18,9 +19,9 @@ type StrictInt int64
 var (
 	// directive matches one printf directive. Its groups are the flags with width
 	// and precision, the explicit argument index, and the verb.
-	directive = regexp.MustCompile(`(?s)%([-+# 0]*\d*(?:\.\d*)?)(?:\[(\d+)\])?(.?)`)
+	directive = lazyregexp.New(`(?s)%([-+# 0]*\d*(?:\.\d*)?)(?:\[(\d+)\])?(.?)`)
 	// largeWidth matches anything that could be a width or precision above 999.
-	largeWidth = regexp.MustCompile(`\d{4}|\*`)
+	largeWidth = lazyregexp.New(`\d{4}|\*`)
 
 	errArgCount = errors.New("the number of arguments does not match the verbs in the format")
 )

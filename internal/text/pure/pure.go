@@ -11,7 +11,6 @@ import (
 	"fmt"
 	htmltemplate "html/template"
 	"io"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"text/template/parse"
 	"unicode/utf8"
 
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/localize"
 	"github.com/notifier/notifier/internal/text/nearest"
 )
@@ -362,11 +362,11 @@ func (t *Template) renderPlain(budget *Budget, data map[string]any) (string, boo
 var (
 	errTooLong = fmt.Errorf("the rendered output exceeds the limit of %d bytes", MaxOutput)
 	errTooMany = fmt.Errorf("the template exceeds the limit of %d steps; use fewer loop iterations", maxSteps)
-	parseMsg   = regexp.MustCompile(`^(?:html/)?template: ` + name + `:(\d+)(?::\d+)?: (.*)`)
-	renderMsg  = regexp.MustCompile(`(?s)^template: ` + name + `:(\d+)(?::\d+)?: executing ".*?" at <(.*?)>: (.*)$`)
-	callMsg    = regexp.MustCompile(`(?s)^error calling \S+: (.*)$`)
-	notDefined = regexp.MustCompile(`^function "(.*)" not defined$`)
-	startedAt  = regexp.MustCompile(` started at ` + name + `:(\d+)`)
+	parseMsg   = lazyregexp.New(`^(?:html/)?template: ` + name + `:(\d+)(?::\d+)?: (.*)`)
+	renderMsg  = lazyregexp.New(`(?s)^template: ` + name + `:(\d+)(?::\d+)?: executing ".*?" at <(.*?)>: (.*)$`)
+	callMsg    = lazyregexp.New(`(?s)^error calling \S+: (.*)$`)
+	notDefined = lazyregexp.New(`^function "(.*)" not defined$`)
+	startedAt  = lazyregexp.New(` started at ` + name + `:(\d+)`)
 )
 
 // maxPresized limits the memory reserved for an output before its size is known.

@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"net/url"
-	"regexp"
 	"strings"
 	"text/template/parse"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // Values within a URL are percent-encoded, so that an & cannot add a query parameter and a #
@@ -28,15 +29,15 @@ const (
 
 // beginsURL matches the start of a URL in text. Of the schemes without a host, it matches only
 // those that are common in messages.
-var beginsURL = regexp.MustCompile(`(?i)[a-z][a-z0-9+.-]*://|\b(?:mailto|sms|tel):`)
+var beginsURL = lazyregexp.New(`(?i)[a-z][a-z0-9+.-]*://|\b(?:mailto|sms|tel):`)
 
 // valueMark stands for an action's output in scanned text.
 const valueMark = "\x00"
 
 // Output starts a URL if it is followed by a parameter, as in ?name= or #name=, or by the route of a single-page app.
 var (
-	valueWithQuery = regexp.MustCompile(valueMark + `.*[?#](?:.*&)?[A-Za-z0-9_.~-]+=|` + valueMark + `.*#!?/.*\?`)
-	valueWithRoute = regexp.MustCompile(valueMark + `.*#!?/`)
+	valueWithQuery = lazyregexp.New(valueMark + `.*[?#](?:.*&)?[A-Za-z0-9_.~-]+=|` + valueMark + `.*#!?/.*\?`)
+	valueWithRoute = lazyregexp.New(valueMark + `.*#!?/`)
 )
 
 // endsURL lists the characters that end a URL in text.
@@ -120,7 +121,7 @@ func (s *textContext) currentURLPart(form Form, next []byte) urlPart {
 	}
 }
 
-var continuesHost = regexp.MustCompile(`^[A-Za-z0-9.:-]`)
+var continuesHost = lazyregexp.New(`^[A-Za-z0-9.:-]`)
 
 // encodeIfInURL records the encoding of an action, and makes the action apply it. next is the text that directly follows
 // the action in its block.
@@ -184,7 +185,7 @@ func encodeURLPart(at urlPart, s string) string {
 }
 
 // ownQuery matches the start of a query within a path value.
-var ownQuery = regexp.MustCompile(`\?[A-Za-z0-9_.~-]+=`)
+var ownQuery = lazyregexp.New(`\?[A-Za-z0-9_.~-]+=`)
 
 // unescapedIn lists the punctuation that each part allows, besides the unreserved characters.
 var unescapedIn = map[urlPart]string{inHost: "", inPath: "/:@!$&'()*+,;=", inQuery: "", asQuery: "/:@!$&'()*+,;="}

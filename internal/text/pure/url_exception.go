@@ -1,8 +1,9 @@
 package pure
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // currentURLPart reads a template from left to right, as if both branches of each block were printed. Many working links
@@ -26,9 +27,9 @@ const (
 
 // These match a word that ends within the host of its first URL.
 var (
-	openHost = regexp.MustCompile(`^[^/?#]*://[^/?#]*$`)
+	openHost = lazyregexp.New(`^[^/?#]*://[^/?#]*$`)
 	// openWebHost omits the schemes of apps, whose hosts can contain an encoded slash.
-	openWebHost = regexp.MustCompile(`(?i)^[^/?#]*\bhttps?://[^/?#]+$`)
+	openWebHost = lazyregexp.New(`(?i)^[^/?#]*\bhttps?://[^/?#]+$`)
 )
 
 // currentException returns the exception for the next value, which is in the given part of a URL.
@@ -61,14 +62,14 @@ func (s *textContext) currentException(form Form, part urlPart, next followingTe
 // These match values.
 var (
 	// subdomain allows credentials and international names, because neither can end a host.
-	subdomain = regexp.MustCompile(`^(?:[\w.~%:+=-]*@)?[\pL\pM\pN_.~%-]*$`)
+	subdomain = lazyregexp.New(`^(?:[\w.~%:+=-]*@)?[\pL\pM\pN_.~%-]*$`)
 	// wholeLink matches a value that starts with a scheme, a path, a host and a path, or a word with a query.
-	wholeLink = regexp.MustCompile(`^(?:` + beginsURL.String() + `|\.{0,2}/|[^\s/]+\.[^\s/]+/|\S+\?[\w.~-]+=)`)
+	wholeLink = lazyregexp.New(`^(?:` + beginsURL.String() + `|\.{0,2}/|[^\s/]+\.[^\s/]+/|\S+\?[\w.~-]+=)`)
 	// unusualQuery matches a link whose query starts with a list, as in "?ids[]=1", or ends with = before a route.
-	unusualQuery = regexp.MustCompile(`^[^?#]*\?(?:[\w.~-]+(?:\[|%5[Bb])\S*=|[^#]*=#!?/)`)
+	unusualQuery = lazyregexp.New(`^[^?#]*\?(?:[\w.~-]+(?:\[|%5[Bb])\S*=|[^#]*=#!?/)`)
 	// withFragment splits a link before an anchor, a route or parameters. It does not match the # in "/orders/#1001",
 	// "/scan#a.pdf" or "?color=#fff".
-	withFragment = regexp.MustCompile(`^([^#]*[^#\s=])(#[A-Za-z!/][^\s.#]*|#[^\s&]\S*=\S*)$`)
+	withFragment = lazyregexp.New(`^([^#]*[^#\s=])(#[A-Za-z!/][^\s.#]*|#[^\s&]\S*=\S*)$`)
 )
 
 // urlEncoding determines how an action's output is percent-encoded. The zero value encodes nothing.

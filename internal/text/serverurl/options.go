@@ -3,8 +3,9 @@ package serverurl
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 const questionMarkHint = "if the ? is part of the password, write it as %3F"
@@ -25,12 +26,12 @@ func (e *OptionError) Error() string {
 
 var (
 	// withOptions captures the hosts and the name of the first option, which other tools allow to have no value.
-	withOptions = regexp.MustCompile(`^` + hosts + `(?:/[^?#@]*)?\?&?([A-Za-z_][][\w.-]*)(?:&[\w.-]*)*(?:=|$)`)
+	withOptions = lazyregexp.New(`^` + hosts + `(?:/[^?#@]*)?\?&?([A-Za-z_][][\w.-]*)(?:&[\w.-]*)*(?:=|$)`)
 	// qualifiedHost matches the start of a list of hosts whose first is a domain name, an IP address or localhost.
-	qualifiedHost = regexp.MustCompile(`(?i)^(?:(?:[\w-]+\.)+[a-z]{2,}\.?|\d+(?:\.\d+){3}|\[.*:.*\]|localhost)(?::\d|,|$)`)
-	endsInPort    = regexp.MustCompile(`:\d+/?$`)
+	qualifiedHost = lazyregexp.New(`(?i)^(?:(?:[\w-]+\.)+[a-z]{2,}\.?|\d+(?:\.\d+){3}|\[.*:.*\]|localhost)(?::\d|,|$)`)
+	endsInPort    = lazyregexp.New(`:\d+/?$`)
 	// addressOption matches an option that is named like one whose value is an email address.
-	addressOption = regexp.MustCompile(`(?i)[?&][][\w.-]*(?:from|mail|sender|reply|user|address)[][\w.-]*=[^&]*@`)
+	addressOption = lazyregexp.New(`(?i)[?&][][\w.-]*(?:from|mail|sender|reply|user|address)[][\w.-]*=[^&]*@`)
 )
 
 // findOptions reports whether rest, the text after login and its @, is a host with options. If an option contains an @,

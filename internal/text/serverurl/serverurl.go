@@ -13,11 +13,12 @@ import (
 	"encoding/hex"
 	"errors"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // URL is a parsed and decoded server URL.
@@ -41,10 +42,10 @@ const (
 
 var (
 	// server is the pattern for the text after the credentials in a URL without a path or options.
-	server = regexp.MustCompile(`^` + hosts + `/?$`)
+	server = lazyregexp.New(`^` + hosts + `/?$`)
 	// store is like server but also allows a path and options. An option may contain @. A path may not, because the
 	// text before the @ is then read as part of the password.
-	store = regexp.MustCompile(`^` + hosts + `(?:/([^?#@]*))?(?:\?((?:` + option + `(?:&` + option + `)*)?))?$`)
+	store = lazyregexp.New(`^` + hosts + `(?:/([^?#@]*))?(?:\?((?:` + option + `(?:&` + option + `)*)?))?$`)
 )
 
 var errForm = errors.New("cannot be parsed: expected a host and an optional numeric port after the last @")
@@ -56,7 +57,7 @@ func Parse(raw string) (*URL, error) { return parse(strings.TrimSpace(raw), serv
 func ParseStore(raw string) (*URL, error) { return parse(raw, store) }
 
 // parse tries form at the start of the authority and then after each @, and uses the first match.
-func parse(raw string, form *regexp.Regexp) (*URL, error) {
+func parse(raw string, form *lazyregexp.Regexp) (*URL, error) {
 	scheme, rest, ok := strings.Cut(raw, "://")
 	if !ok || scheme == "" {
 		return nil, errors.New("is not a URL: expected scheme://user:password@host:port")
@@ -151,7 +152,7 @@ func EqualExceptLogin(a, b string) bool {
 }
 
 // escapes matches consecutive %XX escapes, because a non-ASCII character takes several.
-var escapes = regexp.MustCompile(`(?:%[0-9A-Fa-f]{2})+`)
+var escapes = lazyregexp.New(`(?:%[0-9A-Fa-f]{2})+`)
 
 // PortExists reports whether port is empty or between 1 and 65535. net/url accepts any number.
 func PortExists(port string) bool {

@@ -2,19 +2,19 @@
 package shell
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
 // expansions holds the characters that start an expansion, even in double quotes.
 const expansions = "$`!"
 
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+var plainWord = lazyregexp.New(`^[\w@%+=:,./-]+$`)
 
 // Words joins arguments, and quotes those that need it.
 func Words(args ...string) string {

@@ -2,8 +2,9 @@ package spelling
 
 import (
 	"net/mail"
-	"regexp"
 	"strings"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // NamedMailbox parses an address with an optional display name, such as Shop
@@ -34,8 +35,8 @@ func requoteLocalPart(address string) string {
 }
 
 var (
-	quotedString = regexp.MustCompile(`^"(?:[ !#-\[\]-~]|\\[ -~])+"$`)
-	quotedPair   = regexp.MustCompile(`\\(.)`)
+	quotedString = lazyregexp.New(`^"(?:[ !#-\[\]-~]|\\[ -~])+"$`)
+	quotedPair   = lazyregexp.New(`\\(.)`)
 )
 
 // UnquoteLocal returns the content of a quoted local part (RFC 5321 section 4.1.2). It
@@ -61,7 +62,7 @@ func minimalQuoting(local string) string {
 var unescapeQuoted = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
 
 // mailboxSeparator matches the end of one mailbox in a list.
-var mailboxSeparator = regexp.MustCompile(`@[^<>]*>\s*[,;]`)
+var mailboxSeparator = lazyregexp.New(`@[^<>]*>\s*[,;]`)
 
 // SeveralMailboxes reports whether s is a list of mailboxes.
 func SeveralMailboxes(s string) bool { return mailboxSeparator.MatchString(s) }

@@ -1,15 +1,16 @@
 package strictyaml
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // textLikeComment matches a comment with no space after its #, or with a template action.
-var textLikeComment = regexp.MustCompile(`^#[^\s#]|\{\{`)
+var textLikeComment = lazyregexp.New(`^#[^\s#]|\{\{`)
 
 // CommentedText reports the unquoted values at or below path whose text YAML cuts off at a #. A comment that starts with
 // #{{ after a string is certainly lost text, and an error. Other comments that resemble text are doubtful, and warnings.

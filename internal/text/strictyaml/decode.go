@@ -8,12 +8,12 @@ import (
 	"io"
 	"maps"
 	"reflect"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/textfile"
 )
 
@@ -73,9 +73,9 @@ func Decode(file string, src []byte, into any) (*Document, []Problem) {
 }
 
 var (
-	syntaxLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
+	syntaxLine = lazyregexp.New(`^yaml: (?:line (\d+): )?`)
 	// zeroBasedErrors matches the errors in which the YAML library counts lines from 0.
-	zeroBasedErrors = regexp.MustCompile(`^did not find expected (<|node content|key|',' or|'-' indicator)`)
+	zeroBasedErrors = lazyregexp.New(`^did not find expected (<|node content|key|',' or|'-' indicator)`)
 )
 
 func syntaxProblem(file string, src []byte, err error) Problem {

@@ -2,12 +2,13 @@ package strictyaml
 
 import (
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // isQuoted reports whether n is a quoted scalar that, without its quotes, would have one of the given YAML tags.
@@ -34,7 +35,7 @@ func (d *decoder) reportWrongType(n *yaml.Node, path []any, want string, tags ..
 }
 
 // grouped matches numbers such as 1,5 or 1 000 or 08, in any script's digits.
-var grouped = regexp.MustCompile(`^\p{Nd}+([,.'’_\s\p{Z}]\p{Nd}+)*$`)
+var grouped = lazyregexp.New(`^\p{Nd}+([,.'’_\s\p{Z}]\p{Nd}+)*$`)
 
 // warnOctal warns about a number that the parser reads as octal because of a leading zero: 012 is 10.
 func (d *decoder) warnOctal(n *yaml.Node, v reflect.Value, path []any) {

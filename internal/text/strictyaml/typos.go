@@ -3,13 +3,13 @@ package strictyaml
 import (
 	"fmt"
 	"reflect"
-	"regexp"
 	"strings"
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/notifier/notifier/internal/text/fieldname"
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/nearest"
 )
 
@@ -17,18 +17,18 @@ import (
 // reports a misleading error, often on another line. This file finds the character that caused it.
 
 var (
-	lineEnd = regexp.MustCompile(`\r\n|[\n\r\x{85}\x{2028}\x{2029}]`)
+	lineEnd = lazyregexp.New(`\r\n|[\n\r\x{85}\x{2028}\x{2029}]`)
 	// lineStart captures the indentation, the first word, the gap before the colon, the colon, and
 	// the next character.
-	lineStart = regexp.MustCompile(`^([-\s` + invisibleClass + `]*)([\pL_][\pL\pN_.-]*)?([\s` + invisibleClass + `]*)([:\x{FF1A}]?)(.?)`)
+	lineStart = lazyregexp.New(`^([-\s` + invisibleClass + `]*)([\pL_][\pL\pN_.-]*)?([\s` + invisibleClass + `]*)([:\x{FF1A}]?)(.?)`)
 	// separator is a colon that ends a key.
-	separator = regexp.MustCompile(`:(\s|$)`)
+	separator = lazyregexp.New(`:(\s|$)`)
 )
 
 // invisibleClass is the body of a regexp character class of spaces and invisible characters.
 const invisibleClass = `\p{Z}\x{200B}-\x{200F}\x{202A}-\x{202E}\x{2060}\x{FEFF}`
 
-var invisibleChar = regexp.MustCompile(`[` + invisibleClass + `]`)
+var invisibleChar = lazyregexp.New(`[` + invisibleClass + `]`)
 
 // describeInvisible names the first invisible character in s other than an ASCII space. It returns
 // "" if there is none.

@@ -1,26 +1,27 @@
 package strictyaml
 
 import (
-	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 const quoteTemplate = `a value that starts with {{ must be in quotes, such as '{{.code}} is your code'`
 
 // templateStart matches a line up to the {{ that starts a field's value, a list item or the line.
-var templateStart = regexp.MustCompile(`^[-\s]*(?:[\w.-]+:\s+)?(?:\{[^#'"]*:\s+)?\{\{`)
+var templateStart = lazyregexp.New(`^[-\s]*(?:[\w.-]+:\s+)?(?:\{[^#'"]*:\s+)?\{\{`)
 
 // nestedQuote does not repeat the value, which could be a secret.
 const nestedQuote = `the value contains the quote that encloses it; use the other kind of quotes around it, or write |- and then the value on an indented line, without quotes`
 
 // textAfterQuote matches a line on which text other than a comment or a colon follows a closing quote.
-var textAfterQuote = regexp.MustCompile(`^[-\s]*(?:[\w.-]+:\s+)?(?:"(?:[^"\\]|\\.)*"\s*[^\s#:].*"|'(?:[^']|'')*'\s*[^\s#:'].*')`)
+var textAfterQuote = lazyregexp.New(`^[-\s]*(?:[\w.-]+:\s+)?(?:"(?:[^"\\]|\\.)*"\s*[^\s#:].*"|'(?:[^']|'')*'\s*[^\s#:'].*')`)
 
 // findInvalidLine returns the line that matches typo, if that line caused the syntax error at or after line from.
 // Otherwise, it returns 0. The parser often reports only the first line of the enclosing mapping.
-func findInvalidLine(lines []string, from int, typo *regexp.Regexp) int {
+func findInvalidLine(lines []string, from int, typo *lazyregexp.Regexp) int {
 	const maxCandidates = 100 // each one parses the file again
 	candidates := 0
 	for i := max(from-1, 0); i < len(lines) && candidates < maxCandidates; i++ {

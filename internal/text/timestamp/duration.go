@@ -3,12 +3,13 @@ package timestamp
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"time"
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // leadingDays captures the sign, the number of days and the remaining units.
-var leadingDays = regexp.MustCompile(`^([+-]?)(\d+(?:\.\d*)?|\.\d+)d([\d.].*[a-z])?$`)
+var leadingDays = lazyregexp.New(`^([+-]?)(\d+(?:\.\d*)?|\.\d+)d([\d.].*[a-z])?$`)
 
 // ParseDuration is like time.ParseDuration, but also accepts a leading number of 24-hour
 // days, as in "7d" or "1d12h".

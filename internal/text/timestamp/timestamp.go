@@ -5,10 +5,10 @@ package timestamp
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"strings"
 	"time"
 
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
@@ -20,13 +20,13 @@ var errInvalid = errors.New(ErrNoOffset.Error())
 
 var (
 	// isoForm captures the date, the hour and minute, the seconds, and the rest.
-	isoForm = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)[Tt ](\d\d?:\d\d)(:\d\d(?:[.,]\d+)?)?(.*)$`)
+	isoForm = lazyregexp.New(`^(\d{4}-\d\d-\d\d)[Tt ](\d\d?:\d\d)(:\d\d(?:[.,]\d+)?)?(.*)$`)
 	// offsetForm captures the sign, hours and minutes of an offset. A zone name may follow,
 	// as in Go (+0100 CET), JavaScript (+0100 (CET)) and Java (+01:00[Europe/Paris]). The
 	// sign may be a space, which is how an unescaped + in a URL query is decoded.
-	offsetForm = regexp.MustCompile(`^(?i)(?: ?(?:Z|UTC|GMT)|(?: ?(?:UTC|GMT)?([+-])| )(\d\d)(?::?(\d\d))?)(?:\[[\w/+:-]+\]| \([^()]+\))?$|^ ([+-])(\d\d)(\d\d) (?:[A-Z]{3,5}|[+-]\d+)$`)
+	offsetForm = lazyregexp.New(`^(?i)(?: ?(?:Z|UTC|GMT)|(?: ?(?:UTC|GMT)?([+-])| )(\d\d)(?::?(\d\d))?)(?:\[[\w/+:-]+\]| \([^()]+\))?$|^ ([+-])(\d\d)(\d\d) (?:[A-Z]{3,5}|[+-]\d+)$`)
 	// wordForm captures the date and time of RFC 2822 or of JavaScript's Date, and the rest.
-	wordForm = regexp.MustCompile(`^(?:[A-Z][a-z]{2},? )?((?:\d\d? [A-Z][a-z]{2}|[A-Z][a-z]{2} \d\d) \d{4} \d\d?:\d\d:\d\d(?:\.\d+)?)(.*)$`)
+	wordForm = lazyregexp.New(`^(?:[A-Z][a-z]{2},? )?((?:\d\d? [A-Z][a-z]{2}|[A-Z][a-z]{2} \d\d) \d{4} \d\d?:\d\d:\d\d(?:\.\d+)?)(.*)$`)
 )
 
 // Parse parses a timestamp that identifies one instant: RFC 3339, its variants in SQL

@@ -2,12 +2,13 @@ package timestamp
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 	_ "time/tzdata" // minimal container images have no time zone database
+
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
 // Zone returns the time zone with the given IANA name or UTC offset.
@@ -28,7 +29,7 @@ func Zone(name string) (*time.Location, error) {
 // zoneName matches the form of an IANA time zone name. It is stricter than
 // time.LoadLocation, which also accepts host-specific files ("localtime", "right/UTC")
 // and alternative spellings of a file path.
-var zoneName = regexp.MustCompile(`^[A-Z][\w+-]{0,31}(/[A-Z][\w+-]{0,31}){0,2}$`)
+var zoneName = lazyregexp.New(`^[A-Z][\w+-]{0,31}(/[A-Z][\w+-]{0,31}){0,2}$`)
 
 // zones caches locations by name, because time.LoadLocation reads a file on every call.
 var zones sync.Map
@@ -52,7 +53,7 @@ func NamedZone(name string) (*time.Location, bool) {
 }
 
 // zoneOffset matches a UTC offset. It rejects three digits, because -300 is probably a number of minutes.
-var zoneOffset = regexp.MustCompile(`^(?i:UTC|GMT)?([+−-])(?:(\d\d?)(?::([0-5]\d))?|(\d\d)([0-5]\d))$`)
+var zoneOffset = lazyregexp.New(`^(?i:UTC|GMT)?([+−-])(?:(\d\d?)(?::([0-5]\d))?|(\d\d)([0-5]\d))$`)
 
 // maxOffset is the largest UTC offset in use, in minutes.
 const maxOffset = 14 * 60

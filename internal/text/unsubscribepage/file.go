@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/text/language"
 
+	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/strictyaml"
 	"github.com/notifier/notifier/internal/text/textfile"
 )
@@ -117,7 +118,7 @@ func decodeFile(f File) (o override, problems []strictyaml.Problem, ok bool) {
 }
 
 // unquotedSlot matches a field whose value YAML reads as a mapping, because it starts with a brace.
-var unquotedSlot = regexp.MustCompile(`(?m)^ *\w+: +` + regexp.QuoteMeta(AddressSlot))
+var unquotedSlot = lazyregexp.New(`(?m)^ *\w+: +` + regexp.QuoteMeta(AddressSlot))
 
 // checkValues validates the fields that a file sets.
 func checkValues(doc *strictyaml.Document, text Text) []strictyaml.Problem {

@@ -120,6 +120,8 @@ type timeline struct {
 	shown *notifier.DeliveryState
 	// words holds the fields of each element of of.Learned that determine the state.
 	words []Word
+	// applicable holds the words from which the outcome follows. See ApplicableEvidence.
+	applicable []Word
 	// last maps each attempt to the kind of its most recent evidence. Only late responses
 	// and provider lookups are tracked.
 	last map[attemptKey]notifier.EvidenceKind
@@ -152,6 +154,10 @@ func (t *timeline) build(order notifier.Order) error {
 		if err := t.words[i].setFrom(&t.of.Learned[i]); err != nil {
 			return err
 		}
+	}
+	t.applicable = t.words
+	if end := t.of.End; end != nil {
+		t.applicable = ApplicableEvidence(t.shown.Channel, end.State, end.Attempt.ProviderID, end.caller(), t.words)
 	}
 	for i := range t.of.Learned {
 		t.addEvidence(&t.of.Learned[i], &t.words[i])
@@ -205,7 +211,8 @@ func (t *timeline) addEvidence(l *Learned, w *Word) {
 	if state, ok := l.Kind.Receipt(); ok {
 		if !w.followsFailedPart(t.shown.Channel, t.words) { // clients treat the latest receipt as the result
 			t.shown.Receipts = append(t.shown.Receipts, notifier.ReceiptView{At: w.At, State: state, Reason: a.Reason,
-				Complaint: l.Kind == notifier.EvidenceComplaint, ProviderStatus: t.cutStopMark(a.ProviderStatus), ProviderID: a.ProviderID})
+				Complaint: l.Kind == notifier.EvidenceComplaint, ProviderStatus: t.cutStopMark(a.ProviderStatus), ProviderID: a.ProviderID,
+				Overridden: len(t.applicable) < len(t.words) && !slices.Contains(t.applicable, *w)})
 		}
 		return
 	}
@@ -238,11 +245,7 @@ func (t *timeline) addEarlierAttempt(a *Tried) {
 // setOutcome sets the delivery's final state, taking later evidence such as receipts into
 // account. It also adds the last provider request, if any, to the timeline.
 func (t *timeline) setOutcome(end *End) error {
-	message, caller := end.Attempt.ProviderID, notifier.Owner("")
-	if end.Called {
-		caller = notifier.Owner(end.Attempt.Worker)
-	}
-	t.shown.State, t.shown.Reason = Shown(end.State, end.Reason, message, ApplicableEvidence(t.shown.Channel, end.State, message, caller, t.words))
+	t.shown.State, t.shown.Reason = Shown(end.State, end.Reason, end.Attempt.ProviderID, t.applicable)
 	t.shown.EndedAt = timeOrZero(end.Attempt.FinishedAt)
 	if !end.Called {
 		if end.Reason == notifier.ReasonSuppression || end.Reason == notifier.ReasonCapped {
@@ -258,6 +261,14 @@ func (t *timeline) setOutcome(end *End) error {
 	call.ProviderStatus = t.cutStopMark(call.ProviderStatus)
 	t.addAttempt(&call, MayHaveArrived(how))
 	return nil
+}
+
+// caller returns the lease owner of the provider call that ended the delivery, or "" if none did.
+func (e *End) caller() notifier.Owner {
+	if !e.Called {
+		return ""
+	}
+	return notifier.Owner(e.Attempt.Worker)
 }
 
 // cutStopMark returns a stored provider status as the provider reported it, and sets t.stopped if it was a STOP.

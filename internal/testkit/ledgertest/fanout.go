@@ -2,6 +2,7 @@ package ledgertest
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"strconv"
 	"time"
@@ -89,6 +90,34 @@ func (h *history) actRandomly(id notifier.DeliveryID) {
 	}
 }
 
+// generateMemberWithReceipts adds a member whose own account or backup account ends its delivery, and stores
+// receipts from either account.
+func (h *history) generateMemberWithReceipts(fanoutID string) (member notifier.ID, description string) {
+	in := h.newIntent(fanout.MemberKey(fanoutID, "ann"), sendFirst, 1)
+	in.Deliveries[0].Lane = pickRandom(h, lane, smsLane)
+	member = h.accept(in)[0].ID
+	owner := pickRandom(h, me, me.Via("backup"))
+	leased, err := h.l.Lease(h.ctx, in.Deliveries[0].Lane, 1, owner)
+	h.noError(err)
+	done := h.sentCompletion(leased[0].Hold())
+	done.Attempt.ProviderID = pickRandom(h, "", "p-1")
+	done.State = pickRandom(h, notifier.StateSent, notifier.StateUnknown, notifier.StateDead, rejected)
+	if done.State != notifier.StateSent {
+		done.Reason = notifier.ReasonReplyLost
+		done.Attempt.Outcome = notifier.OutcomeUnknown
+	}
+	h.complete(owner, done)
+	description = fmt.Sprintf("%s %s by %s as %q", leased[0].Lane.Channel, done.State, owner, done.Attempt.ProviderID)
+	for range 2 + h.rand.IntN(2) {
+		h.advanceClock(2 * time.Second)
+		r := newReceipt(done.ID, pickRandom(h, "", "p-1", "p-2"), pickRandom(h, notifier.StateSent, delivered, rejected), noReason)
+		reporter := notifier.Owner(r.ProviderID + pickRandom(h, "", "@", "@backup"))
+		h.storeEvidence(reporter, r.Evidence())
+		description += fmt.Sprintf(", %s for %q", r.State, reporter)
+	}
+	return member, description
+}
+
 var fanoutRows = []row{
 	{"a fan-out's counts match the states of its members, after random outcomes", func(w *world) {
 		h := &history{world: w, rand: rand.New(rand.NewPCG(1, 3))}
@@ -145,6 +174,14 @@ var fanoutRows = []row{
 			}
 			wantEqual(w, name, w.countFanout(tenant, f.ID), map[notifier.State]int{c.want: 1})
 			wantEqual(w, name+": timeline", w.readNotification(id.Notification).State, c.want)
+		}
+	}},
+	{"a fan-out's counts match the states of its members, after random receipts from two accounts", func(w *world) {
+		h := &history{world: w, rand: rand.New(rand.NewPCG(1, 4))}
+		for i := range 150 {
+			f := w.createFanout(strconv.Itoa(i), "digest")
+			member, description := h.generateMemberWithReceipts(f.ID)
+			wantEqual(w, description, w.countFanout(tenant, f.ID), map[notifier.State]int{w.readNotification(member).State: 1})
 		}
 	}},
 	{"the outcome of a redrive counts for its member", func(w *world) {

@@ -67,4 +67,17 @@ var receiptAccountRows = []row{
 		sentByBackup("", delivered, accountReceipt{"", "", rejected}, accountReceipt{"backup", "", delivered})},
 	{"a message sent through both the primary and the backup account is rejected once both report a failure",
 		sentByBackup("b", rejected, accountReceipt{"backup", "b", rejected}, accountReceipt{"", "", rejected})},
+	{"a dead delivery that the primary account delivered has arrived, although the backup account reports a failure", func(w *world) {
+		id := w.acceptPending(sendFirst)
+		w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
+		for _, r := range []accountReceipt{{"", "a", delivered}, {"backup", "", rejected}} {
+			w.advanceClock(time.Second)
+			receipt := newReceipt(id, r.message, r.state, noReason)
+			w.storeEvidence(notifier.Owner(r.message).Via(r.backup), receipt.Evidence())
+		}
+		n := w.readNotification(id.Notification)
+		wantEqual(w, "state", n.State, notifier.StateSent)
+		wantEqual(w, "receipts", len(n.Deliveries[0].Receipts), 2)
+		wantEqual(w, "redrivable", n.Deliveries[0].Redrivable(sendFirst), false)
+	}},
 }

@@ -40,6 +40,12 @@ func (p *projectFlags) loadPolicies(getenv func(string) string) (*config.Project
 	return config.LoadPolicies(p.Sources, getenv)
 }
 
+// loadPolicyOf is like loadPolicies, but skips other types. See config.LoadPolicyOf.
+func (p *projectFlags) loadPolicyOf(typ string, getenv func(string) string) (*config.Project, error) {
+	p.Required = wasSet(p.set, "config")
+	return config.LoadPolicyOf(typ, p.Sources, getenv)
+}
+
 // readSettings reads only the configuration file, and returns its first error.
 func (p *projectFlags) readSettings(getenv func(string) string) (*config.Settings, error) {
 	cfg, problems, err := config.Read(p.File, wasSet(p.set, "config"), getenv)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestWithTemplatesOf(t *testing.T) {
@@ -35,5 +36,28 @@ func TestWithTemplatesOf(t *testing.T) {
 	err = p.WithTemplatesOf(p.Policies.Policy("broken")).Unusable()
 	if want := "_shared/bad.html:1: html: missing value for if"; !strings.Contains(fmt.Sprint(err), want) {
 		t.Errorf("got %v, want %q", err, want)
+	}
+}
+
+func TestLoadPolicyOf(t *testing.T) {
+	t.Parallel()
+	const policy = "order: claim_first\nchannels: [email]\n"
+	dir := writeFiles(t, map[string]string{
+		FileName:                  "",
+		"policies/_defaults.yaml": "expires_after: 7h\n",
+		"policies/note.yaml":      policy,
+		"policies/note_2.yaml":    policy,
+	})
+	for typ, want := range map[string][]string{"note": {"note"}, "missing": {"note", "note_2"}} {
+		p, err := LoadPolicyOf(typ, Sources{File: filepath.Join(dir, FileName)}, testEnv)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := p.Policies.Types(); !slices.Equal(got, want) {
+			t.Fatalf("%s: got the types %v, want %v", typ, got, want)
+		}
+		if got := p.Policies.Policy("note").ExpiresAfter; got != 7*time.Hour {
+			t.Errorf("%s: note expires after %s, want the default of 7h", typ, got)
+		}
 	}
 }

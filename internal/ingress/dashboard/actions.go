@@ -64,7 +64,7 @@ func availableActions(n *notifier.Notification, d *notifier.DeliveryState, detai
 		}
 	}
 	canResolve := func(sent bool) bool {
-		s := ledger.Standing{State: d.State, Reason: d.Reason, Settled: d.Arrived()}
+		s := ledger.Standing{State: d.State, Reason: d.Reason, Maybe: d.PossibleEffects, Settled: d.Arrived()}
 		_, err := s.Resolve(&notifier.Resolution{Sent: sent, Force: true}, time.Time{})
 		return err == nil && !reach.Has(d, notifier.ActNotSent)
 	}
@@ -73,7 +73,8 @@ func availableActions(n *notifier.Notification, d *notifier.DeliveryState, detai
 		blocker = redriveBlocker(n, d, details, bulk)
 	}
 	inDoubt := d.State == notifier.StateUnknown || failed && !d.Redrivable(n.Order)
-	offer(resolveSent, canResolve(true))
+	// Most deliveries of a dead or expired group did not arrive, so those that did are resolved one at a time.
+	offer(resolveSent, canResolve(true) && (!bulk || d.State == notifier.StateUnknown))
 	offer(resolveNotSent, canResolve(false) && inDoubt)
 	offer(resolveAndRedrive, canResolve(false) && inDoubt && failed && blocker == "")
 	offer(redrive, d.Redrivable(n.Order) && blocker == "")

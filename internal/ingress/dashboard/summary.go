@@ -153,6 +153,9 @@ func (s *summarizer) describeDelivery(d *notifier.DeliveryState) string {
 		return capitalize(describeEffects(d.PossibleEffects)) + " and will be retried: " + s.describeReason(d)
 	case notifier.StateRejected, notifier.StateSuppressed, notifier.StateExpired, notifier.StateDead, notifier.StateCancelled:
 	}
+	if d.Arrived() && reach.Has(d, notifier.ActSent) {
+		return "Resolved as sent by " + reach.Action(d, notifier.ActSent).By
+	}
 	if d.Arrived() {
 		return "Sent, as " + peerOf(d.Channel) + " confirmed after the delivery had ended"
 	}

@@ -70,6 +70,8 @@ func (s *Standing) Resolve(r *notifier.Resolution, now time.Time) (already bool,
 	unknown := s.State == notifier.StateUnknown
 	failed := s.State == notifier.StateRejected || s.State == notifier.StateExpired || s.State == notifier.StateDead ||
 		s.State == notifier.StateSuppressed && s.Reason != notifier.ReasonStale && s.Reason != notifier.ReasonGaveUp
+	endedInDoubt := (s.State == notifier.StateExpired || s.State == notifier.StateDead) && s.Maybe > 0
+	isResolvable := unknown || endedInDoubt || failed && !r.Sent
 	switch {
 	case s.Said == Said(r.Sent).String():
 		return true, nil
@@ -77,8 +79,8 @@ func (s *Standing) Resolve(r *notifier.Resolution, now time.Time) (already bool,
 		return false, stateConflict("sent", "the delivery was already resolved the opposite way, and a resolution is final")
 	case s.State == "":
 		return false, stateConflict("", "the delivery has not ended yet, so it cannot be resolved")
-	case !unknown && (r.Sent || !failed):
-		return false, stateConflict("", "the outcome is known: a delivery can be resolved as sent only if its state is unknown, and as not sent only if it is unknown, dead, rejected, expired or blocked by a suppression, a cap or the allowlist")
+	case !isResolvable:
+		return false, stateConflict("", "the outcome is known: a delivery can be resolved as sent only if it is unknown, or is dead or expired after an attempt that may have arrived, and as not sent only if it is unknown, dead, rejected, expired or blocked by a suppression, a cap or the allowlist")
 	case s.Settled:
 		return false, stateConflict("", "the outcome has since become known: the provider accepted the message")
 	case unknown && !r.Force && now.Before(s.FinishedAt.Add(SettleAfter)):

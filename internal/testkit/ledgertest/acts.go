@@ -162,6 +162,30 @@ var resolveRows = []row{
 		_, err := w.resolve(l.ID, true)
 		w.wantConflict("the opposite", err, "the opposite")
 	}},
+	{"a dead or expired delivery can be resolved as sent only if it may have arrived, and then cannot be redriven", func(w *world) {
+		for state, reason := range map[notifier.State]notifier.Reason{notifier.StateDead: notifier.ReasonAttemptsUsed, notifier.StateExpired: notifier.ReasonTooLate} {
+			accept := func(key string) notifier.DeliveryID {
+				return notifier.DeliveryID{Notification: w.accept(w.newIntent(key+string(state), sendFirst, 1))[0].ID}
+			}
+			unsent := accept("unsent")
+			w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: state, Reason: reason})
+			_, err := w.resolve(unsent, true)
+			w.wantConflict("unsent", err, "is known")
+
+			id := accept("lost")
+			w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+			w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: state, Reason: reason})
+			_, err = w.resolve(id, true)
+			w.noError(err)
+			w.wantState(id, state, reason, 1)
+			wantEqual(w, "notification", w.readNotification(id.Notification).State, notifier.StateSent)
+			w.wantFound(notifier.Filter{State: state, Unhandled: true}, unsent.Notification)
+			_, err = w.redrive(id)
+			w.wantConflict("redrive", err, "become known")
+			_, err = w.resolve(id, false)
+			w.wantConflict("the opposite", err, "the opposite")
+		}
+	}},
 	{"resolving within an hour of the lease's end requires force", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		w.advanceClock(time.Hour - time.Second)

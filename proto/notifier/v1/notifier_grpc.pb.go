@@ -88,8 +88,8 @@ type NotifierServiceClient interface {
 	// CancelAll cancels deliveries by filter. A large selection takes several calls. Scope:
 	// send, operate or support.
 	CancelAll(ctx context.Context, in *CancelAllRequest, opts ...grpc.CallOption) (*CancelAllResponse, error)
-	// Resolve records an operator's finding on whether an "unknown" delivery was sent, or
-	// that a "dead", "rejected" or "expired" one was not. It is idempotent. A conflicting
+	// Resolve records an operator's finding on whether an "unknown", "dead" or "expired"
+	// delivery was sent, or that a "rejected" one was not. It is idempotent. A conflicting
 	// resolution returns FAILED_PRECONDITION. Scope: operate.
 	Resolve(ctx context.Context, in *ResolveRequest, opts ...grpc.CallOption) (*ResolveResponse, error)
 	// ResolveAll resolves deliveries by filter. A large selection takes several calls. Scope:
@@ -305,8 +305,8 @@ type NotifierServiceServer interface {
 	// CancelAll cancels deliveries by filter. A large selection takes several calls. Scope:
 	// send, operate or support.
 	CancelAll(context.Context, *CancelAllRequest) (*CancelAllResponse, error)
-	// Resolve records an operator's finding on whether an "unknown" delivery was sent, or
-	// that a "dead", "rejected" or "expired" one was not. It is idempotent. A conflicting
+	// Resolve records an operator's finding on whether an "unknown", "dead" or "expired"
+	// delivery was sent, or that a "rejected" one was not. It is idempotent. A conflicting
 	// resolution returns FAILED_PRECONDITION. Scope: operate.
 	Resolve(context.Context, *ResolveRequest) (*ResolveResponse, error)
 	// ResolveAll resolves deliveries by filter. A large selection takes several calls. Scope:

@@ -69,3 +69,19 @@ func TestReceipt_Kinds(t *testing.T) {
 		}
 	}
 }
+
+func TestSettle_IgnoresOverriddenReceipts(t *testing.T) {
+	t.Parallel()
+	failed := notifier.ReceiptView{At: time.Unix(2, 0), State: notifier.StateRejected, Overridden: true}
+	delivered := notifier.ReceiptView{At: time.Unix(1, 0), State: notifier.StateDelivered}
+	receipts := []notifier.ReceiptView{failed, delivered}
+	if got, _ := notifier.Settle(notifier.StateUnknown, "", "", receipts); got != notifier.StateDelivered {
+		t.Errorf("got %s, want delivered", got)
+	}
+	if receipts[0] != failed || receipts[1] != delivered {
+		t.Errorf("Settle changed its argument to %+v", receipts)
+	}
+	if got, _ := notifier.Settle(notifier.StateSent, "", "", receipts[:1]); got != notifier.StateSent {
+		t.Errorf("with only an overridden receipt: got %s, want sent", got)
+	}
+}

@@ -292,3 +292,13 @@ func TestUnreadBody_ExpectDoesNotSwallowNextRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreadBody_ExpectKeepsConnectionOnceRead(t *testing.T) {
+	t.Parallel()
+	_, addr := startServer(t, func(*peers.Peers) {}, func(*Config) {})
+	c := announceBody(t, addr, "POST /v1/notifications HTTP/1.1\r\nIdempotency-Key: k\r\nExpect: 100-continue", 2)
+	fmt.Fprint(c, "{}GET /healthz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+	if got, err := io.ReadAll(c); err != nil || !strings.Contains(string(got), " 200 OK") {
+		t.Errorf("got %q, %v; want a response to the second request", got, err)
+	}
+}

@@ -124,6 +124,7 @@ func encodeReceipt(r *notifier.ReceiptView) *notifierv1.Receipt {
 		Complaint:      r.Complaint,
 		ProviderStatus: validUTF8(r.ProviderStatus),
 		ProviderId:     validUTF8(r.ProviderID),
+		Overridden:     r.Overridden,
 	}
 }
 

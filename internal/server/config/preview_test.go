@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -43,11 +44,15 @@ func TestLoadPolicyOf(t *testing.T) {
 	t.Parallel()
 	const policy = "order: claim_first\nchannels: [email]\n"
 	dir := writeFiles(t, map[string]string{
-		FileName:                  "",
-		"policies/_defaults.yaml": "expires_after: 7h\n",
-		"policies/note.yaml":      policy,
-		"policies/note_2.yaml":    policy,
+		FileName:               "",
+		"defaults.yaml":        "expires_after: 7h\n",
+		"policies/note.yaml":   policy,
+		"policies/note_2.yaml": policy,
 	})
+	// Every file of a Kubernetes ConfigMap is a symbolic link.
+	if err := os.Symlink("../defaults.yaml", filepath.Join(dir, "policies", "_defaults.yaml")); err != nil {
+		t.Fatal(err)
+	}
 	for typ, want := range map[string][]string{"note": {"note"}, "missing": {"note", "note_2"}} {
 		p, err := LoadPolicyOf(typ, Sources{File: filepath.Join(dir, FileName)}, testEnv)
 		if err != nil {

@@ -80,4 +80,11 @@ var receiptAccountRows = []row{
 		wantEqual(w, "receipts", len(n.Deliveries[0].Receipts), 2)
 		wantEqual(w, "redrivable", n.Deliveries[0].Redrivable(sendFirst), false)
 	}},
+	{"a delivery that ended as sent without a call is rejected after a failure receipt from the backup account", func(w *world) {
+		id := w.acceptPending(sendFirst)
+		w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: notifier.StateSent})
+		receipt := newReceipt(id, "", rejected, noReason)
+		w.storeEvidence(notifier.Owner("").Via("backup"), receipt.Evidence())
+		wantEqual(w, "state", w.deliveryState(id).State, rejected)
+	}},
 }

@@ -67,6 +67,24 @@ func TestTallies_MatchReconciliation(t *testing.T) {
 	})
 }
 
+func TestTallies_DeadDeliveryResolvedAsSent(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const dies = "order: send_first\nexpires_after: 1h\nchannels: [{channel: apns}]\ndata: {n: {required: true}}\nretry: {max_attempts: 2}\n"
+		w := newWorld(t, withPolicy("dies", dies))
+		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result { return lostReply }
+		id := w.waitEnded(w.accept(newRequest("dies", "k")).ID).ID
+		if _, _, err := w.engine.Resolve(t.Context(), "default", notifier.Resolution{ID: id, Sent: true}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Second)
+		want := comparedCounts{Notifications: 1, Deliveries: 1, Dead: 1, Duplicated: 1}
+		if diff := cmp.Diff(want, w.correctedCounts()); diff != "" {
+			t.Errorf("counts (-want +got):\n%s", diff)
+		}
+	})
+}
+
 type comparedCounts struct{ Notifications, Deliveries, Sent, Unknown, Resolved, Rejected, Dead, Duplicated, Lost int }
 
 func reconciledCounts(r *reconcile.Row) comparedCounts {

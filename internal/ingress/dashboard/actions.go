@@ -65,6 +65,7 @@ func availableActions(n *notifier.Notification, d *notifier.DeliveryState, detai
 	}
 	canResolve := func(sent bool) bool {
 		s := ledger.Standing{State: d.State, Reason: d.Reason, Maybe: d.PossibleEffects, Settled: d.Arrived()}
+		s.Bounced = len(d.Receipts) > 0 && !s.Settled
 		_, err := s.Resolve(&notifier.Resolution{Sent: sent, Force: true}, time.Time{})
 		return err == nil && !reach.Has(d, notifier.ActNotSent)
 	}

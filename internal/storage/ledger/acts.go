@@ -20,6 +20,8 @@ type Standing struct {
 	FinishedAt time.Time
 	// Settled is true if later evidence shows that the provider accepted the message.
 	Settled bool
+	// Bounced is true if receipts show that the message failed.
+	Bounced bool
 	// Said is "sent" or "not_sent" if an operator has resolved the delivery, and empty
 	// otherwise.
 	Said string
@@ -47,6 +49,7 @@ func (s *Standing) ApplyEvidence(providerID string, evidence []Word) {
 	}
 	byEvidence, _ := Shown(notifier.StateUnknown, notifier.ReasonNone, "", evidence)
 	s.Settled = byEvidence == notifier.StateSent || byEvidence == notifier.StateDelivered
+	s.Bounced = byEvidence == notifier.StateRejected
 	if state, reason := Shown(s.State, s.Reason, providerID, evidence); state == notifier.StateRejected {
 		s.State, s.Reason = state, reason
 	}
@@ -70,7 +73,7 @@ func (s *Standing) Resolve(r *notifier.Resolution, now time.Time) (already bool,
 	unknown := s.State == notifier.StateUnknown
 	failed := s.State == notifier.StateRejected || s.State == notifier.StateExpired || s.State == notifier.StateDead ||
 		s.State == notifier.StateSuppressed && s.Reason != notifier.ReasonStale && s.Reason != notifier.ReasonGaveUp
-	endedInDoubt := (s.State == notifier.StateExpired || s.State == notifier.StateDead) && s.Maybe > 0
+	endedInDoubt := (s.State == notifier.StateExpired || s.State == notifier.StateDead) && s.Maybe > 0 && !s.Bounced
 	isResolvable := unknown || endedInDoubt || failed && !r.Sent
 	switch {
 	case s.Said == Said(r.Sent).String():

@@ -186,6 +186,14 @@ var resolveRows = []row{
 			w.wantConflict("the opposite", err, "the opposite")
 		}
 	}},
+	{"a dead delivery with a failure receipt cannot be resolved as sent", func(w *world) {
+		id := w.acceptPending(sendFirst)
+		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+		w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
+		w.storeReceipt(newReceipt(id, "p-1", rejected, refusedBy))
+		_, err := w.resolve(id, true)
+		w.wantConflict("bounced", err, "is known")
+	}},
 	{"resolving within an hour of the lease's end requires force", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		w.advanceClock(time.Hour - time.Second)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
@@ -125,10 +126,10 @@ func TestReconcile_TwoLogs(t *testing.T) {
 	}
 }
 
-func TestReconcile_SettleStopsAtPostfixBacklog(t *testing.T) {
-	t.Parallel()
-	c, url := serveSimulatedProject(t)
-	c.mustRun("pause", "-type", "order_shipped")
+// sendIntoPostfixBacklog sends an email. It returns the delivery's ID, and a Postfix log in which the email was received
+// under the queue ID 4F2A1B3C9D, but has not reached the active queue.
+func sendIntoPostfixBacklog(t *testing.T, c *cli, url string) (id, log string) {
+	t.Helper()
 	var n struct {
 		Deliveries []struct {
 			ID         string `json:"id"`
@@ -142,10 +143,58 @@ func TestReconcile_SettleStopsAtPostfixBacklog(t *testing.T) {
 	testkit.WriteFiles(t, dir, map[string]string{
 		"mail.log": time.Now().Format(time.RFC3339) + " mx postfix/cleanup[12]: 4F2A1B3C9D: message-id=<" + d.CollapseID + "@example.com>\n",
 	})
+	return d.ID, filepath.Join(dir, "mail.log")
+}
+
+func TestReconcile_SettleStopsAtPostfixBacklog(t *testing.T) {
+	t.Parallel()
+	c, url := serveSimulatedProject(t)
+	c.mustRun("pause", "-type", "order_shipped")
+	id, log := sendIntoPostfixBacklog(t, c, url)
 	for settle, want := range map[string]int{"-settle=false": 0, "-settle": 2} {
-		stdout, stderr, code := c.run("reconcile", "-slack", "0s", "-provider-log", filepath.Join(dir, "mail.log"), settle)
-		if code != want || !strings.Contains(stdout, d.ID+"  queue ID 4F2A1B3C9D") {
+		stdout, stderr, code := c.run("reconcile", "-slack", "0s", "-provider-log", log, settle)
+		if code != want || !strings.Contains(stdout, id+"  queue ID 4F2A1B3C9D") {
 			t.Errorf("%s: got exit code %d, %q and\n%swant %d, with the delivery and its queue ID", settle, code, stderr, stdout, want)
 		}
+	}
+}
+
+func TestReconcile_SettleStopsAtLeasedEmailOnlyDuringPause(t *testing.T) {
+	t.Parallel()
+	arrived, respond := make(chan struct{}), make(chan struct{})
+	defer close(respond)
+	dir, _ := newObservedProject(t, func(simulate.Entry) {
+		select {
+		case arrived <- struct{}{}:
+			<-respond
+		case <-respond:
+		}
+	})
+	url := newCLI(t, nil).serve(filepath.Join(dir, configName)).url
+	c := newCLI(t, map[string]string{"NOTIFIER_SERVER": url})
+	id, log := sendIntoPostfixBacklog(t, c, url)
+	<-arrived
+	settle := func(when string, want int) {
+		t.Helper()
+		stdout, stderr, code := c.run("reconcile", "-slack", "0s", "-provider-log", log, "-settle")
+		if code != want || strings.Contains(stdout, id+"  queue ID") != (want != 0) {
+			t.Errorf("%s: got exit code %d, %q and\n%swant %d", when, code, stderr, stdout, want)
+		}
+	}
+	c.mustRun("pause", "-channel", "sms")
+	settle("during the pause of another channel", 0)
+	pause := strings.Fields(c.mustRun("pause", "-type", "order_shipped"))[0]
+	settle("during the pause of its type", 2)
+	c.mustRun("resume", pause)
+	settle("after the pause", 0)
+}
+
+func TestReconcile_ComparesWithoutTheOperateScope(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	testkit.WriteFiles(t, dir, map[string]string{"log.csv": "Sid,SentDate,Status\nSM1,2026-12-01T09:00:00Z,delivered\n"})
+	stdout := serveWithKeys(t)("blog").mustRun("reconcile", "-provider-log", "twilio:"+filepath.Join(dir, "log.csv"))
+	if !strings.Contains(stdout, "provider log: 1 record") {
+		t.Errorf("got\n%swant a comparison with the log", stdout)
 	}
 }

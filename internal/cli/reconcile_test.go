@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -161,24 +162,25 @@ func TestReconcile_SettleStopsAtPostfixBacklog(t *testing.T) {
 
 func TestReconcile_SettleStopsAtLeasedEmailOnlyDuringPause(t *testing.T) {
 	t.Parallel()
-	arrived, respond := make(chan struct{}), make(chan struct{})
+	var arrived atomic.Bool
+	respond := make(chan struct{})
 	defer close(respond)
 	dir, _ := newObservedProject(t, func(simulate.Entry) {
-		select {
-		case arrived <- struct{}{}:
-			<-respond
-		case <-respond:
-		}
+		arrived.Store(true)
+		<-respond
 	})
 	url := newCLI(t, nil).serve(filepath.Join(dir, configName)).url
 	c := newCLI(t, map[string]string{"NOTIFIER_SERVER": url})
 	id, log := sendIntoPostfixBacklog(t, c, url)
-	<-arrived
+	testkit.Eventually(t, "the email is in flight", arrived.Load)
 	settle := func(when string, want int) {
 		t.Helper()
 		stdout, stderr, code := c.run("reconcile", "-slack", "0s", "-provider-log", log, "-settle")
 		if code != want || strings.Contains(stdout, id+"  queue ID") != (want != 0) {
 			t.Errorf("%s: got exit code %d, %q and\n%swant %d", when, code, stderr, stdout, want)
+		}
+		if stdout := c.mustRun("reconcile", "-slack", "0s", "-provider-log", log); strings.Contains(stdout, id+"  queue ID") != (want != 0) {
+			t.Errorf("%s, without -settle: got\n%s", when, stdout)
 		}
 	}
 	c.mustRun("pause", "-channel", "sms")
@@ -189,12 +191,15 @@ func TestReconcile_SettleStopsAtLeasedEmailOnlyDuringPause(t *testing.T) {
 	settle("after the pause", 0)
 }
 
-func TestReconcile_ComparesWithoutTheOperateScope(t *testing.T) {
+func TestReconcile_NeedsThePausesOnlyToSettle(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	testkit.WriteFiles(t, dir, map[string]string{"log.csv": "Sid,SentDate,Status\nSM1,2026-12-01T09:00:00Z,delivered\n"})
-	stdout := serveWithKeys(t)("blog").mustRun("reconcile", "-provider-log", "twilio:"+filepath.Join(dir, "log.csv"))
-	if !strings.Contains(stdout, "provider log: 1 record") {
-		t.Errorf("got\n%swant a comparison with the log", stdout)
+	reader, args := serveWithKeys(t)("blog"), []string{"reconcile", "-provider-log", "twilio:" + filepath.Join(dir, "log.csv")}
+	if stdout, stderr, code := reader.run(args...); code != 0 || stderr != "" || !strings.Contains(stdout, "provider log: 1 record") {
+		t.Errorf("got exit code %d, %q and\n%swant a comparison with the log", code, stderr, stdout)
+	}
+	if _, stderr, code := reader.run(append(args, "-settle")...); code != 1 || !strings.Contains(stderr, "operate") {
+		t.Errorf("-settle: got exit code %d and %q, want an error that names the scope", code, stderr)
 	}
 }

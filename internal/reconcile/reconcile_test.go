@@ -52,6 +52,8 @@ func notification(order notifier.Order, deliveries string) *notifier.Notificatio
 				d.Receipts = []notifier.ReceiptView{{State: notifier.StateRejected}}
 			case "overdue":
 				d.NextAttemptAt = &noon
+			case "future":
+				d.NextAttemptAt = new(time.Now().Add(time.Hour))
 			case "expired":
 				n.ExpiresAt = noon
 			case "before_log":

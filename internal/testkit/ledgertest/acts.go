@@ -187,12 +187,10 @@ var resolveRows = []row{
 		}
 	}},
 	{"a dead delivery with a failure receipt cannot be resolved as sent", func(w *world) {
-		id := w.acceptPending(sendFirst)
-		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
-		w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
-		w.storeReceipt(newReceipt(id, "p-1", rejected, refusedBy))
-		_, err := w.resolve(id, true)
-		w.wantConflict("bounced", err, "is known")
+		w.wantBounceToPreventResolution(notifier.StateDead, notifier.ReasonAttemptsUsed)
+	}},
+	{"an expired delivery with a failure receipt cannot be resolved as sent", func(w *world) {
+		w.wantBounceToPreventResolution(notifier.StateExpired, notifier.ReasonTooLate)
 	}},
 	{"resolving within an hour of the lease's end requires force", func(w *world) {
 		l := w.acceptAndExpirePermit()
@@ -258,4 +256,14 @@ var resolveRows = []row{
 			w.Errorf("got %d words, want 1", n)
 		}
 	}},
+}
+
+// wantBounceToPreventResolution ends a delivery after an attempt that may have arrived, and stores a failure receipt.
+func (w *world) wantBounceToPreventResolution(state notifier.State, reason notifier.Reason) {
+	id := w.acceptPending(sendFirst)
+	w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+	w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: state, Reason: reason})
+	w.storeReceipt(newReceipt(id, "p-1", rejected, refusedBy))
+	_, err := w.resolve(id, true)
+	w.wantConflict("bounced", err, "a receipt reports that the message failed")
 }

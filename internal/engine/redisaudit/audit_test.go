@@ -2,6 +2,7 @@ package redisaudit
 
 import (
 	"context"
+	"crypto/rand"
 	"slices"
 	"strings"
 	"testing"
@@ -122,7 +123,7 @@ func TestAudit_AsANode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			url := open(t)
-			a := newAudit(t, url)
+			a := New(openClient(t, url), rand.Text())
 			wantFaults(t, a)
 			wantIntact(t, a, false)
 			markFilled(t, a)

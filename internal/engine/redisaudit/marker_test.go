@@ -2,6 +2,7 @@ package redisaudit
 
 import (
 	"context"
+	"crypto/rand"
 	"strconv"
 	"sync"
 	"testing"
@@ -149,8 +150,8 @@ func TestLost_IsKeptForALimitedTime(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			url := open(t)
-			a, b := New(openClient(t, url), t.Name()), New(openClient(t, url), t.Name())
+			url, id := open(t), rand.Text()
+			a, b := New(openClient(t, url), id), New(openClient(t, url), id)
 			want := func(a *Audit, lasts, atLeast, atMost time.Duration) {
 				t.Helper()
 				left, err := a.Lost(t.Context(), lasts)
@@ -203,7 +204,7 @@ func TestMark_CompareAndSwap(t *testing.T) {
 func TestMark_ConcurrentSwaps(t *testing.T) {
 	t.Parallel()
 	server := servertest.SharedRedis(t)
-	a := New(openClient(t, server.URL()), t.Name())
+	a := New(openClient(t, server.URL()), rand.Text())
 	wantMark(t, a, "", "0", "0")
 	var all sync.WaitGroup
 	got := make([]string, 20)

@@ -82,7 +82,7 @@ func (s *Standing) Resolve(r *notifier.Resolution, now time.Time) (already bool,
 		return false, stateConflict("sent", "the delivery was already resolved the opposite way, and a resolution is final")
 	case s.State == "":
 		return false, stateConflict("", "the delivery has not ended yet, so it cannot be resolved")
-	case !isResolvable && s.Bounced && r.Sent:
+	case failed && !isResolvable && s.Bounced:
 		return false, stateConflict("", "the outcome is known: a receipt reports that the message failed, so it cannot be resolved as sent")
 	case !isResolvable:
 		return false, stateConflict("", "the outcome is known: a delivery can be resolved as sent only if it is unknown, or is dead or expired after an attempt that may have arrived, and as not sent only if it is unknown, dead, rejected, expired or blocked by a suppression, a cap or the allowlist")

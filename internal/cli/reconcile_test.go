@@ -3,6 +3,8 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -201,5 +203,26 @@ func TestReconcile_NeedsThePausesOnlyToSettle(t *testing.T) {
 	}
 	if _, stderr, code := reader.run(append(args, "-settle")...); code != 1 || !strings.Contains(stderr, "operate") {
 		t.Errorf("-settle: got exit code %d and %q, want an error that names the scope", code, stderr)
+	}
+}
+
+func TestReconcile_ReportsBlockedPauses(t *testing.T) {
+	t.Parallel()
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/pauses" {
+			http.NotFound(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"notifications": [], "next_cursor": ""}`)
+	}))
+	defer proxy.Close()
+	dir := t.TempDir()
+	testkit.WriteFiles(t, dir, map[string]string{"log.csv": "Sid,SentDate,Status\nSM1,2026-12-01T09:00:00Z,delivered\n"})
+	for settle, want := range map[string]int{"-settle=false": 0, "-settle": 1} {
+		_, stderr, code := newCLI(t, nil).run("reconcile", "-server", proxy.URL, "-provider-log", "twilio:"+filepath.Join(dir, "log.csv"), settle)
+		if code != want || !strings.Contains(stderr, "pauses") {
+			t.Errorf("%s: got exit code %d and %q, want %d and a message about the pauses", settle, code, stderr, want)
+		}
 	}
 }

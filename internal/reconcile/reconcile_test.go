@@ -52,6 +52,10 @@ func notification(order notifier.Order, deliveries string) *notifier.Notificatio
 				d.Receipts = []notifier.ReceiptView{{State: notifier.StateRejected}}
 			case "overdue":
 				d.NextAttemptAt = &noon
+			case "unsent":
+				d.Attempts = append(d.Attempts, notifier.AttemptView{Account: d.Account, Outcome: "not_sent"})
+			case "recently_due":
+				d.NextAttemptAt = new(noon.Add(time.Hour))
 			case "future":
 				d.NextAttemptAt = new(time.Now().Add(time.Hour))
 			case "expired":

@@ -2,11 +2,13 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
@@ -56,7 +58,13 @@ func TestNodes_ReadinessFollowsTheLedger(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close(context.Background())
-		if _, err := conn.Exec(t.Context(), sql); err != nil {
+		// Changing a trigger locks the table and each partition, which can deadlock with the node's transactions.
+		testkit.Eventually(t, "the statement avoids a deadlock", func() bool {
+			_, err = conn.Exec(t.Context(), sql)
+			failure, ok := errors.AsType[*pgconn.PgError](err)
+			return !ok || failure.Code != "40P01"
+		})
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

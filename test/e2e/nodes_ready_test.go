@@ -1,14 +1,9 @@
 package e2e
 
 import (
-	"context"
-	"errors"
 	"net/http"
 	"testing"
 	"time"
-
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
@@ -52,22 +47,6 @@ func TestNodes_ReadinessFollowsTheLedger(t *testing.T) {
 		}
 		proxy.Cut()
 	}
-	statement := func(sql string) {
-		conn, err := pgx.Connect(t.Context(), database)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close(context.Background())
-		// Changing a trigger locks the table and each partition, which can deadlock with the node's transactions.
-		testkit.Eventually(t, "the statement avoids a deadlock", func() bool {
-			_, err = conn.Exec(t.Context(), sql)
-			failure, ok := errors.AsType[*pgconn.PgError](err)
-			return !ok || failure.Code != "40P01"
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	for _, f := range []struct {
 		name      string
 		away, end func()
@@ -75,10 +54,10 @@ func TestNodes_ReadinessFollowsTheLedger(t *testing.T) {
 		{"its answers do not come", func() { proxy.Blackhole(true) }, func() { proxy.Blackhole(false) }},
 		{"it refuses connections", func() { refuse(true) }, func() { refuse(false) }},
 		{"its disk is full", func() {
-			statement(`CREATE FUNCTION no_room() RETURNS trigger LANGUAGE plpgsql AS $$
+			execSQL(t, database, `CREATE FUNCTION no_room() RETURNS trigger LANGUAGE plpgsql AS $$
 				BEGIN RAISE EXCEPTION 'could not extend file' USING ERRCODE = '53100'; END $$;
 				CREATE TRIGGER no_room BEFORE INSERT ON notification FOR EACH ROW EXECUTE FUNCTION no_room()`)
-		}, func() { statement(`DROP TRIGGER no_room ON notification`) }},
+		}, func() { execSQL(t, database, `DROP TRIGGER no_room ON notification`) }},
 	} {
 		s.awaitReady(t, http.StatusOK)
 		f.away()

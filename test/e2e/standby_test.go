@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/testkit"
@@ -135,7 +137,13 @@ func execSQL(t *testing.T, url string, statements ...string) {
 	}
 	defer conn.Close(t.Context())
 	for _, statement := range statements {
-		if _, err := conn.Exec(t.Context(), statement); err != nil {
+		// A change to a table locks it and each partition, which can deadlock with a running node's transactions.
+		testkit.Eventually(t, "the statement avoids a deadlock", func() bool {
+			_, err = conn.Exec(t.Context(), statement)
+			failure, ok := errors.AsType[*pgconn.PgError](err)
+			return !ok || failure.Code != "40P01"
+		})
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

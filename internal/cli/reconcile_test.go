@@ -208,21 +208,24 @@ func TestReconcile_NeedsThePausesOnlyToSettle(t *testing.T) {
 
 func TestReconcile_ReportsBlockedPauses(t *testing.T) {
 	t.Parallel()
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/v1/pauses" {
-			http.NotFound(w, r)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, `{"notifications": [], "next_cursor": ""}`)
-	}))
-	defer proxy.Close()
 	dir := t.TempDir()
 	testkit.WriteFiles(t, dir, map[string]string{"log.csv": "Sid,SentDate,Status\nSM1,2026-12-01T09:00:00Z,delivered\n"})
-	for settle, want := range map[string]int{"-settle=false": 0, "-settle": 1} {
-		_, stderr, code := newCLI(t, nil).run("reconcile", "-server", proxy.URL, "-provider-log", "twilio:"+filepath.Join(dir, "log.csv"), settle)
-		if code != want || !strings.Contains(stderr, "pauses") {
-			t.Errorf("%s: got exit code %d and %q, want %d and a message about the pauses", settle, code, stderr, want)
+	for status, cause := range map[int]string{http.StatusNotFound: "returned 404", http.StatusOK: "the response is not a list"} {
+		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			if r.URL.Path == "/v1/pauses" {
+				w.WriteHeader(status)
+				fmt.Fprint(w, "[]")
+				return
+			}
+			fmt.Fprint(w, `{"notifications": [], "next_cursor": ""}`)
+		}))
+		defer proxy.Close()
+		for settle, want := range map[string]int{"-settle=false": 0, "-settle": 1} {
+			_, stderr, code := newCLI(t, nil).run("reconcile", "-server", proxy.URL, "-provider-log", "twilio:"+filepath.Join(dir, "log.csv"), settle)
+			if code != want || !strings.Contains(stderr, "/v1/pauses") || !strings.Contains(stderr, cause) || strings.Contains(stderr, "no response") {
+				t.Errorf("%d, %s: got exit code %d and %q, want %d, the path and %q", status, settle, code, stderr, want, cause)
+			}
 		}
 	}
 }

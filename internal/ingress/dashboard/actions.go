@@ -64,10 +64,9 @@ func availableActions(n *notifier.Notification, d *notifier.DeliveryState, detai
 		}
 	}
 	canResolve := func(sent bool) bool {
-		s := ledger.Standing{State: d.State, Reason: d.Reason, Maybe: d.PossibleEffects, Settled: d.Arrived()}
-		s.Bounced = len(d.Receipts) > 0 && !s.Settled
+		s := ledger.Standing{State: d.State, Reason: d.Reason, Maybe: d.PossibleEffects, Settled: d.Arrived(), Bounced: hasBounced(d)}
 		_, err := s.Resolve(&notifier.Resolution{Sent: sent, Force: true}, time.Time{})
-		return err == nil && !reach.Has(d, notifier.ActNotSent)
+		return err == nil && !reach.Has(d, notifier.ActNotSent) && !reach.Has(d, notifier.ActSent)
 	}
 	failed := d.Redrivable(notifier.OrderSendFirst)
 	if failed {
@@ -84,6 +83,11 @@ func availableActions(n *notifier.Notification, d *notifier.DeliveryState, detai
 		blocker = "" // an unused hop is no failure, so it needs no explanation
 	}
 	return actions, blocker
+}
+
+// hasBounced reports whether the receipts of a finished delivery show that its message failed.
+func hasBounced(d *notifier.DeliveryState) bool {
+	return d.State.Finished() && len(d.Receipts) > 0 && !d.Arrived()
 }
 
 // redriveBlocker explains why the server would reject or suppress a redrive of d even after a resolution.

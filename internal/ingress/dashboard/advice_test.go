@@ -21,6 +21,25 @@ func TestDescribeDeliveryEffects_BesideAnUnknownOutcome(t *testing.T) {
 	}
 }
 
+func TestDescribeDeliveryEffects_DiscountsABounce(t *testing.T) {
+	t.Parallel()
+	bounce := []notifier.ReceiptView{{State: notifier.StateRejected}}
+	for _, tc := range []struct {
+		delivery notifier.DeliveryState
+		want     int
+	}{
+		{notifier.DeliveryState{State: notifier.StateRejected, PossibleEffects: 1, Receipts: bounce}, 0},
+		{notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: 1, Receipts: bounce}, 0},
+		{notifier.DeliveryState{State: notifier.StateExpired, PossibleEffects: 2, Receipts: bounce}, 1},
+		{notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: 1}, 1},
+		{notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: 1, Receipts: []notifier.ReceiptView{{State: notifier.StateDelivered}}}, 1},
+	} {
+		if got := describeDeliveryEffects(&notifier.Notification{}, &tc.delivery); got != describeEffects(tc.want) {
+			t.Errorf("%+v: got %q, want %q", tc.delivery, got, describeEffects(tc.want))
+		}
+	}
+}
+
 func TestAddProblems_LinksOnlyToTheOwnTenant(t *testing.T) {
 	t.Parallel()
 	var who calls.Caller

@@ -28,3 +28,13 @@ func TestAvailableActions_ResolveAsSent(t *testing.T) {
 		}
 	}
 }
+
+func TestAvailableActions_BounceAfterAResolution(t *testing.T) {
+	t.Parallel()
+	d := notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: 1,
+		Acts: []notifier.ActView{{Act: notifier.ActSent}}, Receipts: []notifier.ReceiptView{{State: notifier.StateRejected}}}
+	n := &notifier.Notification{Recipient: "u_1", Order: notifier.OrderSendFirst, Deliveries: []notifier.DeliveryState{d}}
+	if actions, _ := availableActions(n, &d, admin.Details{}, false); !slices.Equal(actions, []action{redrive}) {
+		t.Errorf("got %v, want only a redrive", actions)
+	}
+}

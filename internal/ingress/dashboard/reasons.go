@@ -293,7 +293,7 @@ func (e explanation) advise(effects string) string {
 // describeDeliveryEffects states what may have arrived through d, without denying that n's other deliveries did.
 func describeDeliveryEffects(n *notifier.Notification, d *notifier.DeliveryState) string {
 	effects := d.PossibleEffects
-	if d.State == notifier.StateRejected && len(d.Receipts) > 0 {
+	if hasBounced(d) {
 		effects = max(0, effects-1) // the bounced copy did not arrive
 	}
 	otherMayHaveArrived := slices.ContainsFunc(n.Deliveries, func(other notifier.DeliveryState) bool {

@@ -192,6 +192,14 @@ var resolveRows = []row{
 	{"an expired delivery with a failure receipt cannot be resolved as sent", func(w *world) {
 		w.wantBounceToPreventResolution(notifier.StateExpired, notifier.ReasonTooLate)
 	}},
+	{"an earlier attempt's failure receipt is not why a sent delivery cannot be resolved", func(w *world) {
+		id := w.acceptPending(sendFirst)
+		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+		w.complete(me, w.sentCompletion(w.leaseHold(me)))
+		w.storeReceipt(newReceipt(id, "p-0", rejected, refusedBy))
+		_, err := w.resolve(id, true)
+		w.wantConflict("sent", err, "only if it is unknown")
+	}},
 	{"resolving within an hour of the lease's end requires force", func(w *world) {
 		l := w.acceptAndExpirePermit()
 		w.advanceClock(time.Hour - time.Second)

@@ -32,6 +32,7 @@ func TestDescribeDeliveryEffects_DiscountsABounce(t *testing.T) {
 		{notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: 1, Receipts: bounce}, 0},
 		{notifier.DeliveryState{State: notifier.StateExpired, PossibleEffects: 2, Receipts: bounce}, 1},
 		{notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: 1}, 1},
+		{notifier.DeliveryState{State: notifier.StatePending, PossibleEffects: 1, Receipts: bounce}, 1},
 		{notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: 1, Receipts: []notifier.ReceiptView{{State: notifier.StateDelivered}}}, 1},
 	} {
 		if got := describeDeliveryEffects(&notifier.Notification{}, &tc.delivery); got != describeEffects(tc.want) {
@@ -123,6 +124,18 @@ func TestExplainThrottling(t *testing.T) {
 		got := explainThrottling(notifier.ChannelEmail, response)
 		if got.meaning != want || strings.Contains(got.nextStep, "max_per_second") != (want == limit) {
 			t.Errorf("%q: got %+v, want %q", response, got, want)
+		}
+	}
+}
+
+func TestRewind_ABounceDoesNotRuleOutTheLostSend(t *testing.T) {
+	t.Parallel()
+	for _, state := range []notifier.State{notifier.StateRejected, notifier.StateDead, notifier.StateExpired} {
+		d := &notifier.DeliveryState{State: state, PossibleEffects: 1, Receipts: []notifier.ReceiptView{{State: notifier.StateRejected}}}
+		for _, restored := range []bool{true, false} {
+			if got := (rewind{mayLackSend: restored}).hidesArrival(d); got != restored {
+				t.Errorf("%s, restored %t: got %t", state, restored, got)
+			}
 		}
 	}
 }

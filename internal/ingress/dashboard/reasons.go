@@ -292,10 +292,7 @@ func (e explanation) advise(effects string) string {
 
 // describeDeliveryEffects states what may have arrived through d, without denying that n's other deliveries did.
 func describeDeliveryEffects(n *notifier.Notification, d *notifier.DeliveryState) string {
-	effects := d.PossibleEffects
-	if hasBounced(d) {
-		effects = max(0, effects-1) // the bounced copy did not arrive
-	}
+	effects := countUnbouncedEffects(d)
 	otherMayHaveArrived := slices.ContainsFunc(n.Deliveries, func(other notifier.DeliveryState) bool {
 		return other.ID != d.ID && (other.PossibleEffects > 0 || other.Arrived() || other.Resent())
 	})
@@ -303,6 +300,14 @@ func describeDeliveryEffects(n *notifier.Notification, d *notifier.DeliveryState
 		return "this delivery has not arrived"
 	}
 	return describeEffects(effects)
+}
+
+// countUnbouncedEffects returns how many of d's recorded attempts may have arrived. A bounced one did not.
+func countUnbouncedEffects(d *notifier.DeliveryState) int {
+	if hasBounced(d) {
+		return max(0, d.PossibleEffects-1)
+	}
+	return d.PossibleEffects
 }
 
 func describeEffects(n int) string {

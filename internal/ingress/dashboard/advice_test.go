@@ -130,6 +130,12 @@ func TestExplainThrottling(t *testing.T) {
 
 func TestRewind_ABounceDoesNotRuleOutTheLostSend(t *testing.T) {
 	t.Parallel()
+	for effects, want := range map[int]bool{0: true, 2: false} {
+		d := &notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: effects, Receipts: []notifier.ReceiptView{{State: notifier.StateRejected}}}
+		if got := (rewind{mayLackSend: true}).hidesArrival(d); got != want {
+			t.Errorf("%d possible effects: got %t, want %t", effects, got, want)
+		}
+	}
 	for _, state := range []notifier.State{notifier.StateRejected, notifier.StateDead, notifier.StateExpired} {
 		d := &notifier.DeliveryState{State: state, PossibleEffects: 1, Receipts: []notifier.ReceiptView{{State: notifier.StateRejected}}}
 		for _, restored := range []bool{true, false} {

@@ -3,6 +3,7 @@ package delivery_test
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/notifier/notifier"
@@ -11,38 +12,64 @@ import (
 	"github.com/notifier/notifier/internal/testkit/mailserver"
 )
 
-// heldRefunds blocks the first refund.
-type heldRefunds struct {
+// steppedRefunds blocks each refund until the test decides whether it has an effect.
+type steppedRefunds struct {
 	*caps.Memory
-	held *callBlocker
+	started, finished atomic.Int32
+	takesEffect       chan bool
 }
 
-func (c *heldRefunds) Refund(ctx context.Context, unit, holder string, of []caps.Cap) error {
-	c.held.blockOnce()
+func (c *steppedRefunds) Refund(ctx context.Context, unit, holder string, of []caps.Cap) error {
+	c.started.Add(1)
+	defer c.finished.Add(1)
+	if !<-c.takesEffect {
+		return nil
+	}
 	return c.Memory.Refund(ctx, unit, holder, of)
 }
 
-func TestCaps_RefundPrecedesTheRejection(t *testing.T) {
+// rejectUnderCap has an email rejected under a cap of one, and returns when its first refund is blocked.
+func rejectUnderCap(t *testing.T, order notifier.Order, at mailserver.Stage) (*mailWorld, *steppedRefunds, notifier.ID) {
+	t.Helper()
+	store := &steppedRefunds{Memory: caps.NewMemory(), takesEffect: make(chan bool)}
+	install := func(c *delivery.Config, policies map[string]string) {
+		c.Caps = store
+		policies["note"] = strings.Replace(policies["note"], "claim_first", string(order), 1)
+	}
+	const oneADay = "caps: [{name: daily, limit: 1, window: 24h, then: suppress}]\n"
+	w := startMailWorld(t, newWatchedLedger(t), true, mailserver.Config{}, emailOnly+oneADay, install)
+	t.Cleanup(func() { close(store.takesEffect) })
+	w.server.Hold(at).ReleaseWith("550 5.1.1 No such user")
+	id := w.accept(mailboxRequest("mistyped")).ID
+	waitUntil(t, "the refund starts", func() bool { return store.started.Load() == 1 })
+	return w, store, id
+}
+
+func TestCaps_RefundOfARejection(t *testing.T) {
 	t.Parallel()
 	for _, order := range []notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst} {
-		t.Run(string(order), func(t *testing.T) {
+		for when, stage := range map[string]mailserver.Stage{"before the text": mailserver.Rcpt, "after the text": mailserver.Dot} {
+			t.Run(string(order)+"/precedes a rejection "+when, func(t *testing.T) {
+				t.Parallel()
+				w, store, id := rejectUnderCap(t, order, stage)
+				if state := w.readFirstDeliveryView(id).State; state.Finished() {
+					t.Errorf("got the state %s while the cap still counted the email", state)
+				}
+				store.takesEffect <- true
+				waitUntil(t, "the email is rejected", func() bool { return w.readFirstDeliveryView(id).State == notifier.StateRejected })
+				w.wantEnd(w.accept(mailboxRequest("corrected")).ID, "corrected", notifier.StateSent, 1)
+			})
+		}
+		t.Run(string(order)+"/outlasts a rebuild", func(t *testing.T) {
 			t.Parallel()
-			store := &heldRefunds{Memory: caps.NewMemory(), held: newCallBlocker()}
-			install := func(c *delivery.Config, policies map[string]string) {
-				c.Caps = store
-				policies["note"] = strings.Replace(policies["note"], "claim_first", string(order), 1)
+			w, store, id := rejectUnderCap(t, order, mailserver.Rcpt)
+			store.takesEffect <- false // as if a rebuild had counted the attempt again
+			waitUntil(t, "the refund is repeated", func() bool { return store.started.Load() == 2 })
+			if state := w.readFirstDeliveryView(id).State; state != notifier.StateRejected {
+				t.Errorf("got the state %s at the second refund, want rejected", state)
 			}
-			const oneADay = "caps: [{name: daily, limit: 1, window: 24h, then: suppress}]\n"
-			w := startMailWorld(t, newWatchedLedger(t), true, mailserver.Config{}, emailOnly+oneADay, install)
-			w.server.Hold(mailserver.Rcpt).ReleaseWith("550 5.1.1 No such user")
-			mistyped := w.accept(mailboxRequest("mistyped")).ID
-			<-store.held.reached
-			state := w.readFirstDeliveryView(mistyped).State
-			close(store.held.let)
-			if state.Finished() {
-				t.Errorf("got the state %s while the cap still counted the email", state)
-			}
-			w.wantEnd(mistyped, "mistyped", notifier.StateRejected, 0)
+			store.takesEffect <- true
+			waitUntil(t, "the refund ends", func() bool { return store.finished.Load() == 2 })
 			w.wantEnd(w.accept(mailboxRequest("corrected")).ID, "corrected", notifier.StateSent, 1)
 		})
 	}

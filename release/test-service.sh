@@ -49,7 +49,7 @@ systemctl is-enabled notifier
 typed Package 2
 within 60 ready
 test -s /var/lib/notifier/notifier.db
-for secret in "$config" /etc/notifier/webhook.secret /var/lib/notifier/notifier.db; do
+for secret in "$config" /etc/notifier/{webhook.secret,api.key} /var/lib/notifier/notifier.db; do
 	if as nobody test -r "$secret"; then echo "everybody may read $secret"; false; fi
 done
 test -s /usr/share/bash-completion/completions/notifier
@@ -57,6 +57,13 @@ test -s /usr/share/doc/notifier/deploy/copy-opt-outs.sh
 test -s /usr/share/doc/notifier/examples/claim-trial.sh
 test -s "$(sed -n '1s/.*schema=//p' "$config")"
 gzip --test /usr/share/man/man1/notifier.1.gz
+
+step 'it requires the API key that the installation created'
+if answers 8080 /v1/notifications; then echo 'a request without a key succeeded'; false; fi
+test "$(stat -c %a /etc/notifier/api.key)" = 600
+(cd /etc/notifier && notifier list)
+NOTIFIER_API_KEY=$(cat /etc/notifier/api.key)
+export NOTIFIER_API_KEY
 
 step 'systemctl reload reloads the configuration'
 systemctl reload notifier
@@ -145,6 +152,23 @@ echo 'only: ["${ALLOWED}"]' >>"$config"
 dpkg --install ./*.deb
 if unit_says MainPID "$pid"; then echo 'it was not restarted'; false; fi
 within 30 ready
+rm /etc/notifier/environment
+
+step 'an upgrade of a server without API keys creates none, and leaves it running'
+cp -a /tmp/mine.yaml "$config"
+rm /etc/notifier/{api.key,api_keys.yaml}
+pid=$(systemctl show --property=MainPID --value notifier)
+dpkg --install ./*.deb >/tmp/upgrade.log 2>&1
+grep 'notifier keys new' /tmp/upgrade.log
+grep 'the service was not restarted' /tmp/upgrade.log
+unit_says MainPID "$pid"
+test ! -e /etc/notifier/api.key
+
+step 'an upgrade restarts it without API keys if its environment allows that'
+echo 'NOTIFIER_ALLOW_KEYLESS="1"' >/etc/notifier/environment
+dpkg --install ./*.deb
+if unit_says MainPID "$pid"; then echo 'it was not restarted'; false; fi
+within 30 answers 8080 /v1/notifications
 rm /etc/notifier/environment
 
 step 'purging it leaves the ledger'

@@ -29,7 +29,17 @@ type cli struct {
 func newCLI(t *testing.T, env map[string]string) *cli { return &cli{t, env} }
 
 func (c *cli) newProcess(stdout, stderr io.Writer) *process {
-	return &process{getenv: func(name string) string { return c.env[name] }, stdin: os.Stdin, stdout: stdout, stderr: stderr}
+	_, hasKey := c.env[envKey.name]
+	return &process{getenv: c.getenv, hasKeyVariable: hasKey, stdin: os.Stdin, stdout: stdout, stderr: stderr}
+}
+
+// getenv allows projects without API keys, unless the test sets that variable.
+func (c *cli) getenv(name string) string {
+	value, isSet := c.env[name]
+	if !isSet && name == envKeyless.name {
+		return "1"
+	}
+	return value
 }
 
 func (c *cli) run(args ...string) (stdout, stderr string, code int) {

@@ -137,7 +137,7 @@ func TestNewClient_InvalidPort(t *testing.T) {
 	t.Parallel()
 	for _, server := range []string{"http://127.0.0.1:65536", "https://notify.example.com:99999/path", "http://[::1]:0"} {
 		for flag, variable := range map[string]string{server: "", "": server} {
-			_, err := newClient(flag, func(string) string { return variable })
+			_, err := newClient(flag, &process{getenv: func(string) string { return variable }})
 			if err == nil || !strings.Contains(err.Error(), "-server or NOTIFIER_SERVER: invalid port ") {
 				t.Errorf("-server %q, NOTIFIER_SERVER=%s: got %v, want its port refused", flag, variable, err)
 			}

@@ -26,6 +26,7 @@ func Main(version, commit string) int {
 	// The first signal starts a graceful shutdown. A second one kills the process.
 	context.AfterFunc(ctx, stop)
 	p := &process{getenv: os.Getenv, stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, interactive: isTerminal(os.Stderr), version: version, commit: commit}
+	_, p.hasKeyVariable = os.LookupEnv(envKey.name)
 	return execute(ctx, p, os.Args[1:])
 }
 

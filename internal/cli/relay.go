@@ -50,7 +50,7 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 	if *maxAge <= 0 {
 		return usageErrorf("relay: -max-age must be positive, such as 24h")
 	}
-	cl, err := newClient(*server, p.getenv)
+	cl, err := newClient(*server, p)
 	if err != nil {
 		return err
 	}
@@ -90,12 +90,17 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 func newRelayClient(cfg sdk.Config, regions []string, getenv func(string) string) (c *sdk.Client, names []string, err error) {
 	cfg.Retry = func(error, time.Duration) bool { return false }
 	cfg.Regions = map[string]sdk.Region{}
+	// A region would inherit cfg.APIKey, but the project's api.key is only for the project's own server.
+	hasLocalKey := cfg.APIKey != "" && getenv(envKey.name) == ""
 	for _, region := range regions {
 		name, url, ok := strings.Cut(region, "=")
 		if _, repeated := cfg.Regions[name]; !ok || repeated {
 			return nil, nil, errors.New("-region must be name=URL, once per name, such as eu=https://eu.example.com")
 		}
 		variable := envKey.name + "_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
+		if hasLocalKey && getenv(variable) == "" {
+			return nil, nil, fmt.Errorf("-region %s needs an API key: set %s or %s", name, variable, envKey.name)
+		}
 		cfg.Regions[name] = sdk.Region{URL: url, APIKey: getenv(variable)}
 		names = append(names, name)
 	}

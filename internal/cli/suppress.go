@@ -89,7 +89,7 @@ func (c command) suppress(ctx context.Context, p *process, args []string) error 
 	if *evidence != "" {
 		body["evidence"] = *evidence
 	}
-	cl, err := newClient(*server, p.getenv)
+	cl, err := newClient(*server, p)
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (c command) unsuppress(ctx context.Context, p *process, args []string) erro
 	if *why != "" {
 		path += "?why=" + url.QueryEscape(*why)
 	}
-	cl, err := newClient(*server, p.getenv)
+	cl, err := newClient(*server, p)
 	if err != nil {
 		return err
 	}
@@ -176,7 +176,7 @@ func (c command) suppressions(ctx context.Context, p *process, args []string) er
 	if *ended {
 		query.Set("ended", "true")
 	}
-	cl, err := newClient(*server, p.getenv)
+	cl, err := newClient(*server, p)
 	if err != nil {
 		return err
 	}

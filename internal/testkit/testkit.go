@@ -66,6 +66,9 @@ func WriteFiles(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
+// AllowKeyless is the environment entry with which serve and check accept a project that has no API key.
+const AllowKeyless = "NOTIFIER_ALLOW_KEYLESS=1"
+
 // HashKey returns the hash of an API key as it appears in the configuration.
 func HashKey(key string) string {
 	sum := sha256.Sum256([]byte(key))

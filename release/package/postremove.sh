@@ -8,7 +8,7 @@ remove | 0)
 	;;
 purge)
 	deb-systemd-helper purge notifier.service >/dev/null 2>&1 || true
-	rm -rf /etc/notifier/policies /etc/notifier/templates /etc/notifier/webhook.secret
+	rm -rf /etc/notifier/policies /etc/notifier/templates /etc/notifier/webhook.secret /etc/notifier/api.key /etc/notifier/api_keys.yaml
 	rmdir --ignore-fail-on-non-empty /etc/notifier 2>/dev/null || true
 	[ ! -e /var/lib/notifier ] || echo "notifier: keeping the ledger (the record of sent messages) in /var/lib/notifier"
 	;;

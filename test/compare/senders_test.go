@@ -141,6 +141,7 @@ func runCommand(t *testing.T, name string, args ...string) {
 func (s *sender) start() error {
 	cmd := exec.Command(s.command[0], s.command[1:]...)
 	cmd.Stderr = s.log
+	cmd.Env = append(cmd.Environ(), testkit.AllowKeyless)
 	if err := servertest.Start(cmd); err != nil {
 		return err
 	}

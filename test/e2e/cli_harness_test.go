@@ -17,7 +17,7 @@ const (
 	anyPort    = "127.0.0.1:0"
 )
 
-// cli runs commands of the built binary with env as their entire environment.
+// cli runs commands of the built binary with only env and testkit.AllowKeyless in their environment.
 type cli struct {
 	t   *testing.T
 	env map[string]string
@@ -32,7 +32,7 @@ func (c *cli) run(args ...string) (stdout, stderr string, code int) {
 	defer cancel()
 	var out, errs bytes.Buffer
 	cmd := exec.CommandContext(ctx, bin, args...)
-	cmd.Stdout, cmd.Stderr, cmd.Env = &out, &errs, []string{}
+	cmd.Stdout, cmd.Stderr, cmd.Env = &out, &errs, []string{testkit.AllowKeyless}
 	for name, value := range c.env {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}

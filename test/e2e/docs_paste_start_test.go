@@ -10,7 +10,7 @@ func TestPasteStart_StopsAtFailure(t *testing.T) {
 			{name: "missing secret file", block: "mkdir /etc", setup: setUpProject + setUpPackage, message: "twilio.secret"},
 			{name: "invalid configuration", block: "runuser", setup: invalidConfig, message: "listn"},
 			{name: "no configuration", block: "'^only:'", message: "notifier.yaml"},
-			{name: "existing key file", block: "-name ops", setup: setUpProject + "echo old >ops.secret", message: "ops.secret"},
+			{name: "existing key file", block: "-name shop", setup: setUpProject + "echo old >shop.secret", message: "shop.secret"},
 		},
 		"guides/customer-webhooks.md": {
 			{name: "no temporary directory", block: "mktemp", setup: "echo old >root.secret", prelude: brokenCommand("mktemp") + "cp() { :; }", message: "mktemp failed"},
@@ -26,7 +26,6 @@ func TestPasteStart_Twice(t *testing.T) {
 	t.Parallel()
 	wantPastesRepeatable(t, map[string]repeatedPaste{
 		"application key": {page: "guides/going-live.md", block: "-name shop", message: "shop"},
-		"operator key":    {page: "guides/going-live.md", block: "-name ops", setup: "echo api_keys: >>notifier.yaml", message: "ops"},
 		"production":      {page: "guides/going-live.md", block: "mkdir /etc", setup: setUpPackage + secretFiles, message: "exists"},
 		"event handler":   {page: "guides/password-reset.md", block: "tenants:", prelude: noServers},
 		"password reset":  {page: "guides/password-reset.md", block: "cp -R", prelude: noServers + "EXAMPLE=$EXAMPLES/password-reset"},

@@ -234,7 +234,7 @@ func TestWhatsAppExample_AddedLanguage(t *testing.T) {
 
 	check := exec.CommandContext(t.Context(), s.bin, "check", "-strict")
 	check.Dir = s.dir
-	check.Env = append(whatsAppEnv(), listenVariable+"=127.0.0.1:8080")
+	check.Env = append(whatsAppEnv(), listenVariable+"=127.0.0.1:8080", testkit.AllowKeyless)
 	if out, err := check.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

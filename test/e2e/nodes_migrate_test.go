@@ -24,7 +24,7 @@ func runToExit(bin, dir string, args ...string) (stdout, stderr string, code int
 	var out, errs strings.Builder
 	cmd := exec.Command(bin, append(args, "-config", filepath.Join(dir, configName))...)
 	cmd.Stdout, cmd.Stderr = &out, &errs
-	cmd.Env = append(cmd.Environ(), listenVariable+"=127.0.0.1:0")
+	cmd.Env = append(cmd.Environ(), listenVariable+"=127.0.0.1:0", testkit.AllowKeyless)
 	_ = cmd.Run() // the exit code is in ProcessState
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }

@@ -109,7 +109,7 @@ func (s *server) launch(addr string) {
 	if s.output != nil {
 		cmd.Stdout, cmd.Stderr = s.output, s.output
 	}
-	cmd.Env = append(append(os.Environ(), listenVariable+"="+addr), s.env...)
+	cmd.Env = append(append(os.Environ(), listenVariable+"="+addr, testkit.AllowKeyless), s.env...)
 	start := servertest.Start
 	if s.starter != nil {
 		start, s.starter = s.starter, nil

@@ -10,7 +10,7 @@ has_module() { python3 -c "import $1" 2>/dev/null || /usr/bin/python3 -c "import
 
 # When run as root, install missing tools from Debian, except Go and Node, which are too old there.
 missing=()
-PATH=$PATH:/usr/sbin # for haproxy and nginx
+PATH=$PATH:/usr/sbin # for haproxy
 command -v haproxy >/dev/null || missing+=(haproxy)
 command -v python3 >/dev/null || missing+=(python3)
 command -v php >/dev/null || missing+=(php-cli)
@@ -38,20 +38,11 @@ cp package.json package-lock.json "$cache"
 ./mail_servers.sh "$cache"
 cd "$cache"
 
-# Debian's nginx is unpacked instead of installed, because its package starts a server on port 80.
+# Debian's nginx is too old: since 1.29.7, its requests cannot be told from a local client's.
 if [ ! -x nginx ]; then
-	if command -v nginx >/dev/null; then
-		ln -sfn "$(command -v nginx)" nginx
-	elif command -v apt-get >/dev/null; then
-		rm -rf nginx_*.deb nginx-package
-		download_nginx() { apt-get download -q -o APT::Sandbox::User=root nginx; }
-		{ download_nginx || { apt-get update -q && download_nginx; }; } >&2
-		dpkg --extract nginx_*.deb nginx-package
-		ln -sfn nginx-package/usr/sbin/nginx nginx
-	else
-		echo "make interop needs nginx, which is not on the PATH: install it and try again" >&2
-		exit 1
-	fi
+	command -v micromamba >/dev/null || { echo "make interop needs nginx: install micromamba to fetch it from conda-forge" >&2; exit 1; }
+	micromamba create -q -y -p "$PWD/nginx-env" --override-channels -c conda-forge nginx=1.31.1 >&2
+	ln -sfn nginx-env/sbin/nginx nginx
 fi
 
 readonly mailpit=v1.35.1

@@ -55,10 +55,10 @@ func startProgram(t *testing.T, dir, name string, args ...string) *bufio.Reader 
 	return bufio.NewReader(out)
 }
 
-// nodeEnvironment returns an environment in which Node finds the modules from install.sh.
+// nodeEnvironment returns an environment in which Node finds the modules from install.sh, and a server needs no API key.
 func nodeEnvironment(t *testing.T) []string {
 	t.Helper()
-	return append(os.Environ(), "NODE_PATH="+installedPath(t, "node_modules"))
+	return append(os.Environ(), "NODE_PATH="+installedPath(t, "node_modules"), testkit.AllowKeyless)
 }
 
 // installedPath returns the path of a file that install.sh created.

@@ -85,7 +85,7 @@ func sendThroughKill(t *testing.T, smtpAddr string) notifier.DeliveryState {
 	bin := testkit.Binary(t, "faultpoint")
 	first := exec.CommandContext(t.Context(), bin, "serve", "-migrate", "-config", filepath.Join(dir, "notifier.yaml"))
 	faults := t.TempDir()
-	first.Env = append(os.Environ(), "NOTIFIER_FAULT_DIR="+faults)
+	first.Env = append(os.Environ(), "NOTIFIER_FAULT_DIR="+faults, testkit.AllowKeyless)
 	testkit.WriteFiles(t, faults, map[string]string{"user1.permit.before": "hold"})
 	out, err := first.StdoutPipe()
 	if err == nil {

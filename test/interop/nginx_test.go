@@ -116,14 +116,11 @@ http {
   fastcgi_temp_path fastcgi;
   scgi_temp_path scgi;
   uwsgi_temp_path uwsgi;
-  upstream nodes {
-    server %s;
-    server %s;
-  }
+  %s
   server {
     listen %s;
     client_max_body_size 16m;
-    location / { proxy_pass http://nodes; }
+    %s
   }
 }
 `
@@ -131,10 +128,17 @@ http {
 // startNginx starts a load balancer for nodes, and returns its URL and the path of its error log.
 func startNginx(t *testing.T, nodes [2]string) (url, errorLog string) {
 	t.Helper()
+	const balancer = `upstream nodes { server %s; server %s; }`
+	return startNginxWith(t, fmt.Sprintf(balancer, nodes[0], nodes[1]), "location / { proxy_pass http://nodes; }")
+}
+
+// startNginxWith is like startNginx, but takes the directives for the blocks http and server.
+func startNginxWith(t *testing.T, httpBlock, serverBlock string) (url, errorLog string) {
+	t.Helper()
 	dir := t.TempDir()
 	addr := testkit.FreeAddress(t)
 	errorLog = filepath.Join(dir, "error.log")
-	testkit.WriteFiles(t, dir, map[string]string{"nginx.conf": fmt.Sprintf(nginxConfig, nodes[0], nodes[1], addr)})
+	testkit.WriteFiles(t, dir, map[string]string{"nginx.conf": fmt.Sprintf(nginxConfig, httpBlock, addr, serverBlock)})
 	startProgram(t, dir, installedPath(t, "nginx"), "-p", dir, "-c", "nginx.conf", "-e", errorLog, "-g", "error_log error.log;")
 	testkit.Eventually(t, "nginx is listening", func() bool {
 		conn, err := net.Dial("tcp", addr)

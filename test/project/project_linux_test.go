@@ -66,6 +66,7 @@ func (p *project) command(b *testing.B, args ...string) *exec.Cmd {
 	cmd := exec.Command(testkit.Binary(b), args...)
 	cmd.Dir = p.dir
 	cmd.Env = append(os.Environ(), "GOGC=", "GOMEMLIMIT=") // as in production
+	cmd.Env = append(cmd.Env, testkit.AllowKeyless)
 	return cmd
 }
 

@@ -115,9 +115,6 @@ func (h *handler) serveReadyz(w *recorder, r *http.Request) error {
 
 // optionalCaller returns the caller of an endpoint that needs no API key, or nil if the request has no valid one.
 func (h *handler) optionalCaller(r *http.Request) *calls.Caller {
-	if h.cfg.Ring.CheckProxy(r) != nil {
-		return nil
-	}
 	who, _ := h.cfg.Ring.Authenticate(r.Header.Values("Authorization"), r.Host)
 	return who
 }

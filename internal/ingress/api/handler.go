@@ -262,9 +262,6 @@ func (h *handler) serveNotifications(w *recorder, r *http.Request) error {
 }
 
 func (h *handler) authorize(r *http.Request, needs calls.Permission) (*calls.Caller, error) {
-	if err := h.cfg.Ring.CheckProxy(r); err != nil {
-		return nil, err
-	}
 	who, err := h.cfg.Ring.Authenticate(r.Header.Values("Authorization"), r.Host)
 	if err != nil {
 		return nil, err

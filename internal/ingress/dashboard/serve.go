@@ -112,9 +112,6 @@ func (d *Dashboard) serve(w http.ResponseWriter, r *http.Request, p *page) error
 	if err := d.desk.Ring.CheckHost(r.Host); err != nil {
 		return err
 	}
-	if err := d.desk.Ring.CheckProxy(r); err != nil {
-		return err
-	}
 	if r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodPost {
 		return invalidFieldError("", "The method must be GET, HEAD or POST.")
 	}

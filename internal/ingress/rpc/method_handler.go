@@ -72,9 +72,6 @@ func callerOf(ctx context.Context) *calls.Caller {
 
 func (s *Server) authenticate(ctx context.Context, needs calls.Permission) (*calls.Caller, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
-	if err := s.svc.Ring.CheckForwarding(md.Get); err != nil {
-		return nil, err
-	}
 	who, err := s.svc.Ring.Authenticate(md.Get("authorization"), readAuthority(md))
 	if err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 
 // unavailable is a setting whose environment variable or file is missing on this machine.
 type unavailable struct {
+	doc    *strictyaml.Document
 	path   []any
 	reason string
 }
@@ -26,8 +27,8 @@ func (e *expander) markUnavailable(path []any, reason string) (skipped bool) {
 	if path[0] == "policies" || path[0] == "templates" {
 		return false // there would be nothing to check
 	}
-	if !slices.ContainsFunc(e.unavailable, func(u unavailable) bool { return slices.Equal(u.path, path) }) {
-		e.unavailable = append(e.unavailable, unavailable{path, reason})
+	if !slices.ContainsFunc(e.unavailable, func(u unavailable) bool { return u.doc == e.doc && slices.Equal(u.path, path) }) {
+		e.unavailable = append(e.unavailable, unavailable{e.doc, path, reason})
 	}
 	return e.skipSecrets
 }
@@ -76,7 +77,7 @@ func (c *Settings) skippedSettings() (skipped []strictyaml.Problem) {
 		return nil
 	}
 	for _, u := range c.unavailable {
-		skipped = append(skipped, c.doc.Problem(u.path, "%s, because %s", strictyaml.Path(u.path...), redactSecrets(c.secrets, u.reason)))
+		skipped = append(skipped, u.doc.Problem(u.path, "%s, because %s", strictyaml.Path(u.path...), redactSecrets(c.secrets, u.reason)))
 	}
 	return skipped
 }

@@ -14,7 +14,7 @@ set -euo pipefail
 
 for name in $(compgen -e); do
 	case $name in
-	NOTIFIER_SERVER | NOTIFIER_GRPC | NOTIFIER_API_KEY* | NOTIFIER_KEY_* | NOTIFIER_RELAY_* | DATABASE_URL | \
+	NOTIFIER_SERVER | NOTIFIER_GRPC | NOTIFIER_API_KEY* | NOTIFIER_ALLOW_KEYLESS | NOTIFIER_KEY_* | NOTIFIER_RELAY_* | DATABASE_URL | \
 		PG* | REDIS* | OTEL_* | AWS_* | GOOGLE_* | GCE_*) unset "$name" ;;
 	esac
 done

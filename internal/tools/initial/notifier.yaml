@@ -2,7 +2,7 @@
 # Any string can be ${ENVIRONMENT_VARIABLE} or file:PATH. Paths are relative to
 # this file.
 
-# Without api_keys, only local clients are served. Omit grpc to disable gRPC.
+# Clients need an API key from api_keys.yaml. Omit grpc to disable gRPC.
 listen: {http: "127.0.0.1:8080", grpc: "127.0.0.1:8090"}
 
 # TLS for HTTP and gRPC. Add client_ca_file to require client certificates.
@@ -51,9 +51,3 @@ channels:
   #   main: {provider: twilio, account_sid: AC…, auth_token: "${TWILIO_AUTH_TOKEN}", from: "+15555550100"}
   # webpush:
   #   site: {vapid_private_key: "file:vapid.key", subject: "mailto:ops@example.com"}
-
-# API keys. Clients send "Authorization: Bearer <key>", and sha256 is the key's
-# SHA-256 hash in hex. "notifier keys new" generates a key and its entry.
-# The tenant "default" keeps the suppressions and idempotency keys stored so far.
-# api_keys:
-#   - {name: orders, tenant: default, scopes: [send, read], types: ["order_*"], sha256: …}

@@ -1,6 +1,7 @@
 # Every channel in this configuration delivers to "notifier simulate", so no
 # message reaches a real recipient. Omitted settings use their defaults. Run
 # "notifier init" without -simulated for a configuration with real providers.
+# Clients need no API key while every account has a loopback address.
 
 listen: {http: "127.0.0.1:8080", grpc: "127.0.0.1:8090"}
 public_url: "http://127.0.0.1:8080"   # base URL for delivery receipts and unsubscribe links

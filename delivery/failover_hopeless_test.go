@@ -1,0 +1,65 @@
+package delivery_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/delivery"
+)
+
+// One SMS fails on both accounts at every retry. Its first failures may start a failover, but its later ones must not.
+func TestFailover_HopelessMessage(t *testing.T) {
+	t.Parallel()
+	for name, failure := range map[string]behavior{"500": erroring, "transient rejection": {Result: transientRejection}} {
+		down := false // guarded by the provider's lock
+		provider := func(isMain bool) *replayingProvider {
+			return &replayingProvider{script: func(key string) reaction {
+				if key == "stuck" && (isMain || failure == erroring) || isMain && down {
+					return reaction{behavior: failure, transmitted: true}
+				}
+				if key == "stuck" {
+					return reaction{behavior: rejecting, transmitted: true}
+				}
+				return accepted
+			}}
+		}
+		main, backup := provider(true), provider(false)
+		accounts := func(c *delivery.Config, policies map[string]string) {
+			c.Accounts[notifier.ChannelSMS] = map[string]delivery.Account{
+				"main":   {Channel: main, Breaker: delivery.Breaker{After: 1, Probe: 10 * time.Second}, Failover: c.Accounts[notifier.ChannelSMS]["main"].Failover},
+				"backup": {Channel: backup, Breaker: delivery.Breaker{After: 5, Probe: 10 * time.Second}},
+			}
+			policies["text"] = "order: send_first\nexpires_after: 1h\ndata: {n: {required: true}}\nchannels: [sms]\n" +
+				"retry: {initial: 1s, factor: 1, max: 1s}\n"
+		}
+		runPair(t, name, func(p *providerPair) {
+			sendOthers := func(prefix string, n int) {
+				for i := range n {
+					p.send(pairMessage("text", fmt.Sprint(prefix, i)))
+					p.sleep(3 * time.Second)
+				}
+			}
+			p.send(pairMessage("text", "stuck"))
+			sendOthers("early", 30)
+
+			onMain, onBackup := len(main.requests()), len(backup.requests())
+			sendOthers("late", 40)
+			isStuck := func(r loggedRequest) bool { return r.key == "stuck" }
+			if !slices.ContainsFunc(main.requests()[onMain:], isStuck) {
+				p.t.Fatal("the failing message was not retried")
+			}
+			if moved := len(backup.requests()) - onBackup; moved > 0 {
+				p.t.Errorf("the backup got %d requests, want none", moved)
+			}
+
+			main.mu.Lock()
+			down = true
+			main.mu.Unlock()
+			p.send(pairMessage("text", "first"))
+			p.wantTimeline(p.send(pairMessage("text", "second")), "sent: sent@backup")
+		}, accounts)
+	}
+}

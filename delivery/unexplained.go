@@ -22,12 +22,8 @@ const (
 // and the account has sent another message since the previous rejection, because the cause is then the message or its
 // recipient. sentAt is the account's last send, in ledger time. earlier returns the delivery's recorded attempts.
 func retriesUnexplained(l *notifier.Leased, sentAt time.Time, earlier func() []notifier.AttemptView) bool {
-	hasFallback := l.Terms.GiveUpAfter > 0
-	if hasFallback || reach.AtMostOnce(l.Order, &l.Terms) {
+	if !mayRetryRejection(l) || reach.AtMostOnce(l.Order, &l.Terms) {
 		return false
-	}
-	if next, _ := ledger.Next(l.Terms.Retry, l.Tries+1, l.Maybe, notifier.ReasonNone); next != notifier.StatePending {
-		return false // so that it ends as rejected, not dead
 	}
 	if l.Tries+1 < finalRejection || sentAt.Before(l.ScheduledAt()) {
 		return true // without a read of the ledger
@@ -41,6 +37,14 @@ func retriesUnexplained(l *notifier.Leased, sentAt time.Time, earlier func() []n
 		}
 	}
 	return rejections < finalRejection || !sentAt.After(previous)
+}
+
+// mayRetryRejection reports whether a delivery's terms allow a retry of a permanent rejection. A fallback arrives sooner,
+// and a delivery without attempts left must end as rejected, not dead.
+func mayRetryRejection(l *notifier.Leased) bool {
+	hasFallback := l.Terms.GiveUpAfter > 0
+	next, _ := ledger.Next(l.Terms.Retry, l.Tries+1, l.Maybe, notifier.ReasonNone)
+	return !hasFallback && next == notifier.StatePending
 }
 
 // doubtsRejection applies retriesUnexplained to the attempt that has just ended.

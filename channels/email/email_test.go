@@ -88,6 +88,7 @@ func suiteCases() []channelstest.Case {
 		received, no, localError, greylisted := 0, refused, throttled, throttled
 		localError.AddressOnly, greylisted.AddressOnly, greylisted.Routine = stage != simulate.StageMail, true, true
 		no.Unexplained = true
+		no.MayBeBlanket = stage != simulate.StageDot
 		switch stage {
 		case simulate.StageDot:
 			received, localError = 1, wantResult(notifier.OutcomeUnknown, notifier.ReasonProviderError)

@@ -7,6 +7,7 @@
 //   - call_result.go passes a result to each part, in an order that matters.
 //   - probe.go and step_back.go hold the conditions that read several parts.
 //   - live_check.go, last_retries.go, probe_spacing.go and probe_turns.go hold the state for the rules of package risk.
+//   - blanket_refusals.go holds the evidence that a mail server refuses every recipient.
 //   - view.go assembles the status for operators.
 //
 // # Why a delivery waits

@@ -18,18 +18,19 @@ func TestBlanketRefusal(t *testing.T) {
 	t.Parallel()
 	const sent, rejected, waiting = notifier.StateSent, notifier.StateRejected, notifier.StatePending
 	prohibiting := refusingWith("550 Administrative prohibition")
-	withoutBackup := withEmailAccount("main", func(a *delivery.Account) {
-		a.Failover.To = ""
-		a.Breaker = delivery.Breaker{After: channels.DefaultBreakerAfter, Probe: channels.DefaultBreakerProbe}
-	})
-	withTypes := func(_ *delivery.Config, policies map[string]string) {
+	withoutBackup := func(c *delivery.Config, policies map[string]string) {
+		c.Accounts[notifier.ChannelEmail] = map[string]delivery.Account{"main": {
+			Channel: c.Accounts[notifier.ChannelEmail]["main"].Channel,
+			Breaker: delivery.Breaker{After: channels.DefaultBreakerAfter, Probe: channels.DefaultBreakerProbe},
+		}}
+		delete(policies, "direct") // it names the backup
 		const common = "order: send_first\nexpires_after: 2h\ndata: {n: {required: true}}\n"
 		policies["reset"] = common + "channels: [email]\n"
 		policies["stop"] = common + "channels: [email]\nunknown: stop\n"
 		policies["single"] = common + "channels: [email]\nretry: {max_attempts: 1}\n"
 		policies["route"] = common + "route: first\nchannels: [{channel: email, give_up_after: 1h}, sms]\n"
 	}
-	run := func(name string, test func(*providerPair)) { runPair(t, name, test, withoutBackup, withTypes) }
+	run := func(name string, test func(*providerPair)) { runPair(t, name, test, withoutBackup) }
 	want := func(p *providerPair, state notifier.State, ids ...notifier.ID) {
 		p.t.Helper()
 		for _, id := range ids {

@@ -1,11 +1,10 @@
 package policy_test
 
 import (
-	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/notifier/notifier/policy"
 )
@@ -49,7 +48,8 @@ func TestLoad_ShortSendTimeoutWithShortExpiry(t *testing.T) {
 		"20 minutes":      {"1m", "order: send_first\nexpires_after: 20m", false},
 		"default timeout": {"12m", "order: send_first\nexpires_after: 5m", false},
 		"below a minute":  {"59s", "order: send_first\nexpires_after: 5m", true},
-		"30 minutes":      {"1m", "order: send_first\nexpires_after: 30m", true},
+		"one hour":        {"1m", "order: send_first\nexpires_after: 1h", true},
+		"fitted default":  {"30s", "order: send_first\nexpires_after: 2m", false},
 		"unknown: stop":   {"1m", "order: send_first\nexpires_after: 5m\nunknown: stop", true},
 		"one attempt":     {"1m", "order: send_first\nexpires_after: 5m\nretry: {max_attempts: 1}", true},
 		"one unknown":     {"1m", "order: send_first\nexpires_after: 5m\nretry: {max_unknown: 1}", true},
@@ -82,22 +82,37 @@ func TestLoad_DefaultSendTimeoutWithShortExpiry(t *testing.T) {
 	}
 }
 
-// With the default timeout, a code whose email hangs would expire before its retry.
-func TestShippedLoginCodes_ShortSendTimeout(t *testing.T) {
+func TestLoad_TimeoutsFollowTheLifetime(t *testing.T) {
 	t.Parallel()
-	shortTimeout := regexp.MustCompile(`channel: email, send_timeout: (30s|1m)\b`)
-	for _, path := range []string{
-		"../docs/guides/login-code.md",
-		"../examples/identity-servers/email/policies/identity_email.yaml",
-		"../examples/identity-servers/supabase/policies/supabase_email.yaml",
-		"../internal/tools/initial/plain/policies/login_code.yaml",
+	const s, m = time.Second, time.Minute
+	type timeouts struct{ email, webhook, lease time.Duration }
+	usual := timeouts{12 * m, 30 * s, 2 * m}
+	for name, tc := range map[string]struct {
+		defaults, fields string
+		want             timeouts
+	}{
+		"one day":                 {"", "order: send_first\nexpires_after: 24h", usual},
+		"20 minutes":              {"", "order: send_first\nexpires_after: 20m", timeouts{5 * m, 30 * s, 2 * m}},
+		"five minutes":            {"", "order: send_first\nexpires_after: 5m", timeouts{75 * s, 30 * s, 75 * s}},
+		"30 seconds":              {"", "order: send_first\nexpires_after: 30s", timeouts{10 * s, 10 * s, 20 * s}},
+		"no time to retry":        {"", "order: send_first\nexpires_after: 10s", timeouts{12 * m, 30 * s, 20 * s}},
+		"sign-in type":            {"", "order: send_first\nexpires_after: 5m\n" + codeVariable, timeouts{75 * s, 30 * s, 20 * s}},
+		"own lease":               {"", "order: send_first\nexpires_after: 5m\nlease: 2m", timeouts{75 * s, 30 * s, 2 * m}},
+		"inherited lease":         {"lease: 3m", "order: send_first\nexpires_after: 5m", timeouts{75 * s, 30 * s, 3 * m}},
+		"unknown: lookup":         {"", "order: send_first\nexpires_after: 5m\nunknown: lookup", timeouts{12 * m, 30 * s, 75 * s}},
+		"resend_keyed":            {"", "order: send_first\nexpires_after: 5m\nunknown: resend_keyed", timeouts{12 * m, 30 * s, 75 * s}},
+		"unknown: stop":           {"", "order: send_first\nexpires_after: 5m\nunknown: stop", usual},
+		"one attempt":             {"", "order: send_first\nexpires_after: 5m\nretry: {max_attempts: 1}", usual},
+		"one unknown":             {"retry: {max_unknown: 1}", "order: send_first\nexpires_after: 5m", usual},
+		"claim_first":             {"", "order: claim_first\nexpires_after: 5m", usual},
+		"claim_first with lookup": {"", "order: claim_first\nexpires_after: 5m\nunknown: lookup", usual},
 	} {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
+		p, errs := loadWithDefaults(tc.defaults, "channels: [email, webhook]\n"+tc.fields)
+		if len(errs) > 0 {
+			t.Fatalf("%s: %v", name, errs)
 		}
-		if !shortTimeout.Match(text) {
-			t.Errorf("%s does not shorten the email's send_timeout", path)
+		if got := (timeouts{p.DefaultSendTimeout(usual.email), p.DefaultSendTimeout(usual.webhook), p.Lease}); got != tc.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, tc.want)
 		}
 	}
 }

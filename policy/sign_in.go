@@ -7,9 +7,6 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// signInLease lets another node take over soon after a crash, and still covers a ten-second Postgres switchover.
-const signInLease = 20 * time.Second
-
 // ShortLived reports whether the type has a secret and expires within an hour. Its content is erased once it has
 // expired, and the pause after a restore does not hold it. It does not depend on SignIn.
 func (p *Policy) ShortLived() bool {
@@ -66,7 +63,7 @@ func (p *Policy) resolveSignIn(stated bool) {
 		p.quiet = notifier.QuietHours{}
 	}
 	if p.isSetBySignIn("lease") {
-		p.Lease = signInLease
+		p.Lease = minDefaultLease
 	}
 	// With several secrets, such as an HTML and a text body, one of them may well be blank.
 	if secrets := p.SecretData(); len(secrets) == 1 {

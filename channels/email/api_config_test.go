@@ -33,7 +33,11 @@ func (d *deadlineRecorder) RoundTrip(req *http.Request) (*http.Response, error) 
 // An API replaces the default timeout, but not one that the policy sets.
 func TestAPI_Timeout(t *testing.T) {
 	t.Parallel()
-	for stored, replaced := range map[time.Duration]bool{Kind{}.SendTimeout(): true, 5 * time.Minute: false} {
+	type terms struct {
+		timeout time.Duration
+		fitted  bool
+	}
+	for stored, replaced := range map[terms]bool{{Kind{}.SendTimeout(), false}: true, {5 * time.Minute, true}: true, {5 * time.Minute, false}: false} {
 		cfg := Config{Provider: "resend", APIKey: "key", From: "a@example.com"}
 		cfg.Endpoint = "https://127.0.0.1:1"
 		s, err := New(cfg)
@@ -42,10 +46,12 @@ func TestAPI_Timeout(t *testing.T) {
 		}
 		recorder, d := &deadlineRecorder{}, testDelivery
 		s.transport.(*apiTransport).client.Transport = recorder
-		d.Content, d.Terms.SendTimeout = []byte(`{"subject":"s","text":"t"}`), stored
+		d.Content = []byte(`{"subject":"s","text":"t"}`)
+		d.Terms.SendTimeout = stored.timeout
+		d.Terms.TimeoutFitted = stored.fitted
 		s.Send(t.Context(), &channels.Call{Delivery: &d, Guard: &channels.Guard{}})
 		if recorder.deadline.IsZero() == replaced || time.Until(recorder.deadline) > apiTimeout {
-			t.Errorf("send_timeout %s: got the deadline %s", stored, recorder.deadline)
+			t.Errorf("%+v: got the deadline %s", stored, recorder.deadline)
 		}
 	}
 }

@@ -223,7 +223,9 @@ func (r *Rules) baseDelivery(p *policy.Policy, pc *policy.Channel, req *notifier
 		d.Terms.Unsubscribe = r.PublicURL + notifier.UnsubscribePath
 	}
 	if d.Terms.SendTimeout == 0 {
-		d.Terms.SendTimeout = r.Kinds[pc.Channel].SendTimeout()
+		usual := r.Kinds[pc.Channel].SendTimeout()
+		d.Terms.SendTimeout = p.DefaultSendTimeout(usual)
+		d.Terms.TimeoutFitted = d.Terms.SendTimeout < usual
 	}
 	return d
 }

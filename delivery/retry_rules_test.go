@@ -62,6 +62,30 @@ func TestWaitsForCounter(t *testing.T) {
 	}
 }
 
+func TestWaitsForRoom(t *testing.T) {
+	t.Parallel()
+	const h = time.Hour
+	daily := &notifier.Cap{Then: notifier.CapSuppress, Window: 24 * h}
+	for name, tc := range map[string]struct {
+		fence             int64
+		late, giveUpAfter time.Duration
+		want              bool
+	}{
+		"first lease":                {1, 0, 0, true},
+		"end of a long mailing":      {1, 5 * h, 0, true},
+		"second wait within a tenth": {2, h, 0, true},
+		"second wait beyond a tenth": {2, 2 * h, 0, false},
+		"hop with a fallback":        {1, 0, time.Minute, false},
+	} {
+		l := &notifier.Leased{Fence: tc.fence}
+		l.LeasedAt = l.SendAt.Add(tc.late)
+		l.Terms.GiveUpAfter = tc.giveUpAfter
+		if got := waitsForRoom(l, daily, h, 10*h); got != tc.want {
+			t.Errorf("%s: got %t, want %t", name, got, tc.want)
+		}
+	}
+}
+
 func TestFollowsOnlyCrashes(t *testing.T) {
 	t.Parallel()
 	type attempts = []notifier.AttemptView

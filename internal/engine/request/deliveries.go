@@ -217,6 +217,7 @@ func (r *Rules) baseDelivery(p *policy.Policy, pc *policy.Channel, req *notifier
 		Quiet:      p.QuietHoursIn(req.TimeZone),
 	}
 	d.Terms.TemplateVersion = m.Version
+	d.Terms.SignIn = p.SignIn
 	d.Terms.IgnoreComplaints = p.IgnoreComplaints
 	d.Terms.IgnoreUnsubscribes = p.IgnoreUnsubscribes
 	if HasLink(p, pc.Channel) {

@@ -27,14 +27,14 @@ type TermsKey struct {
 	shortLived                    bool
 	awaitReceipt                  bool
 	templateVersion               string
-	timeoutFitted                 bool
+	timeoutFitted, signIn         bool
 }
 
 // KeyOfTerms returns the TermsKey of t.
 func KeyOfTerms(t *notifier.Terms) TermsKey {
 	return TermsKey{t.Lease, t.SendTimeout, t.Tombstone, t.Unknown, t.RedisDown, t.Retry, t.Unsubscribe, t.IgnoreComplaints, t.Attachments, t.Secret,
 		t.Versioned, t.Fallback, t.Fanout, t.Copy, t.SharesCap, t.Hop, t.KeyRevision, t.Redrives, t.GiveUpAfter, t.KeyWindow, t.Quiet, t.KeyScope, t.Country, t.Segments,
-		t.IgnoreUnsubscribes, t.ShortLived, t.AwaitReceipt, t.TemplateVersion, t.TimeoutFitted}
+		t.IgnoreUnsubscribes, t.ShortLived, t.AwaitReceipt, t.TemplateVersion, t.TimeoutFitted, t.SignIn}
 }
 
 // SecretContent returns the error for a preview of a delivery whose Terms.Secret is set.

@@ -54,6 +54,32 @@ func TestQuietHours_MatchesSearchAroundTransitions(t *testing.T) {
 	}
 }
 
+func TestQuietHours_Deadline(t *testing.T) {
+	t.Parallel()
+	night := notifier.QuietHours{From: 22 * 60, To: 7 * 60, Zone: "Europe/Paris"}
+	skipped := notifier.QuietHours{From: 150, To: 7 * 60, Zone: "Europe/Paris"}
+	for name, tc := range map[string]struct {
+		quiet        notifier.QuietHours
+		expiry, want string
+	}{
+		"no quiet hours":       {notifier.QuietHours{}, "2027-01-10T03:00:00+01:00", "2027-01-10T03:00:00+01:00"},
+		"daytime":              {night, "2027-01-10T07:00:01+01:00", "2027-01-10T07:00:01+01:00"},
+		"start of the period":  {night, "2027-01-09T22:00:00+01:00", "2027-01-09T22:00:00+01:00"},
+		"within the period":    {night, "2027-01-10T03:04:05.6+01:00", "2027-01-09T22:00:00+01:00"},
+		"end of the period":    {night, "2027-01-10T07:00:00+01:00", "2027-01-09T22:00:00+01:00"},
+		"clocks go forward":    {night, "2027-03-28T06:00:00+02:00", "2027-03-27T22:00:00+01:00"},
+		"clocks go back":       {night, "2027-10-31T06:00:00+01:00", "2027-10-30T22:00:00+02:00"},
+		"start is skipped":     {skipped, "2027-03-28T06:00:00+02:00", "2027-03-28T03:00:00+02:00"},
+		"end of the year 2040": {night, "2041-01-01T06:00:00+01:00", "2040-12-31T22:00:00+01:00"},
+	} {
+		expiry, _ := time.Parse(time.RFC3339, tc.expiry)
+		want, err := time.Parse(time.RFC3339, tc.want)
+		if got := tc.quiet.Deadline(expiry); err != nil || !got.Equal(want) {
+			t.Errorf("%s: got %s, %v; want %s", name, got, err, tc.want)
+		}
+	}
+}
+
 // checkAgainstBruteForce checks NextAllowed around a UTC offset change against a minute-by-minute search.
 func checkAgainstBruteForce(t *testing.T, q notifier.QuietHours, transition time.Time) {
 	t.Helper()

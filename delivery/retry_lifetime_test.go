@@ -21,6 +21,21 @@ func TestLastTenth(t *testing.T) {
 		s.wantStates(id, "sent")
 		s.wantCalls("k:shop k:shop k:shop", 9*time.Minute-time.Second)
 	})
+	const quiet = "order: send_first\n" + policy + "quiet_hours: {zone: UTC, from: '00:05', to: "
+	runScenario(t, "quiet hours until the expiry", quiet+"'01:00'}", func(s *scenario) {
+		s.scriptResponses(greylisted, greylisted)
+		id := s.send(noteRequest("k"))
+		time.Sleep(11 * time.Minute)
+		s.wantStates(id, "sent")
+		s.wantCalls("k:shop k:shop k:shop", 4*time.Minute+29*time.Second)
+	})
+	runScenario(t, "quiet hours that end sooner", quiet+"'00:07'}", func(s *scenario) {
+		s.scriptResponses(greylisted, greylisted)
+		id := s.send(noteRequest("k"))
+		time.Sleep(11 * time.Minute)
+		s.wantStates(id, "sent")
+		s.wantCalls("k:shop k:shop k:shop", 9*time.Minute-time.Second)
+	})
 	runScenario(t, "claim_first", "order: claim_first\n"+policy, func(s *scenario) {
 		s.scriptResponses(greylisted, greylisted)
 		id := s.send(noteRequest("k"))

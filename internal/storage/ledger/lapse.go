@@ -48,7 +48,7 @@ type Course struct {
 	Tries, Maybe, Fails int
 	// Cancel is the reason of a requested cancellation, if any.
 	Cancel notifier.Reason
-	// Lapses counts the earlier leases that have expired, and TimeLeft is the time until the delivery expires. Only
+	// Lapses counts the earlier leases that have expired, and TimeLeft is the time until the delivery's Deadline. Only
 	// Lapse reads them, and only if NeedsLapses is true.
 	Lapses   int
 	TimeLeft time.Duration

@@ -93,27 +93,30 @@ type Lapse struct {
 	After time.Duration
 }
 
-// A delivery whose leases keep expiring may be what crashes the process. Without a limit on its unknown outcomes, it backs
-// off after promptLapses, and ends with the expired lease number maxLapses.
-const (
-	promptLapses = 2
-	maxLapses    = 8
-)
+// promptLapses is how many expired leases are retried at once. A delivery whose leases keep expiring may be what crashes
+// the process, so it then backs off, unless max_unknown ends it. No number of expired leases proves that the message
+// is the cause, or that it was ever sent.
+const promptLapses = 2
 
 // NeedsLapses reports whether the ledger must set Lapses and TimeLeft before it calls Lapse.
 func (c *Course) NeedsLapses(t *notifier.Terms) bool {
 	return c.Maybe >= promptLapses && t.Retry.MaxUnknown == 0
 }
 
-// lapseBackoff returns the delay after a delivery's nth expired lease. It is at most half of the time that is left. random,
-// in [0, 1), adds jitter, which separates the delivery from those that were in flight with it.
+// lapseBackoff returns the delay after a delivery's nth expired lease. It doubles each time, even beyond retry.max, so the
+// number of crashes that a message can cause grows only with the logarithm of its lifetime. random, in [0, 1), adds
+// jitter, which separates the delivery from those that were in flight with it.
 func lapseBackoff(r notifier.Retry, n int, timeLeft time.Duration, random float64) time.Duration {
-	if n <= promptLapses {
+	if n <= promptLapses || timeLeft <= 0 {
 		return 0
 	}
-	wait := float64(r.Initial) * math.Pow(r.Factor, float64(n-promptLapses-1))
-	wait = min(wait, float64(r.Max), float64(max(timeLeft, 0)/2))
-	return time.Duration(wait/2 + wait/2*random)
+	left := float64(timeLeft)
+	first := min(4*float64(r.Initial), left/2)
+	wait := math.Ldexp(first*(1+random)/2, n-promptLapses-1)
+	// A delay that would skip most of the remaining time is cut to half of it. Limiting the cut ends that halving after
+	// a few attempts.
+	wait = min(wait, max(left/2, wait/16))
+	return time.Duration(min(wait, left))
 }
 
 // Lapse updates the attempt counters when a lease or permit expires, and returns the
@@ -137,10 +140,6 @@ func (c *Course) Lapse(permitted bool, t *notifier.Terms) Lapse {
 		l.State, l.Reason = notifier.StateUnknown, notifier.ReasonWorkerLost
 	}
 	if !l.Maybe || l.State != notifier.StatePending || t.Retry.MaxUnknown > 0 {
-		return l
-	}
-	if c.Lapses+1 >= maxLapses {
-		l.State, l.Reason = notifier.StateUnknown, notifier.ReasonWorkerLost
 		return l
 	}
 	l.After = lapseBackoff(t.Retry, c.Lapses+1, c.TimeLeft, rand.Float64())

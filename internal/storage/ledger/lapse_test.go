@@ -94,14 +94,14 @@ func TestCourse_RepeatedLapses(t *testing.T) {
 		want       notifier.State
 		waits      bool
 	}{
-		"second":                   {Course{Order: sendFirst, Lapses: 1}, 0, notifier.StatePending, false},
-		"third":                    {Course{Order: sendFirst, Lapses: 2}, 0, notifier.StatePending, true},
-		"seventh":                  {Course{Order: sendFirst, Lapses: 6}, 0, notifier.StatePending, true},
-		"eighth":                   {Course{Order: sendFirst, Lapses: 7}, 0, notifier.StateUnknown, false},
-		"eighth, after throttling": {Course{Order: sendFirst, Lapses: 7, Fails: 30}, 0, notifier.StateUnknown, false},
-		"first, after many 5xx":    {Course{Order: sendFirst, Tries: 9, Maybe: 9, Fails: 9}, 0, notifier.StatePending, false},
-		"eighth with max_unknown":  {Course{Order: sendFirst, Lapses: 7}, 20, notifier.StatePending, false},
-		"eighth, claim_first":      {Course{Order: notifier.OrderClaimFirst, Lapses: 7}, 0, notifier.StatePending, false},
+		"second":                  {Course{Order: sendFirst, Lapses: 1}, 0, notifier.StatePending, false},
+		"third":                   {Course{Order: sendFirst, Lapses: 2}, 0, notifier.StatePending, true},
+		"seventh":                 {Course{Order: sendFirst, Lapses: 6}, 0, notifier.StatePending, true},
+		"eighth":                  {Course{Order: sendFirst, Lapses: 7}, 0, notifier.StatePending, true},
+		"hundredth":               {Course{Order: sendFirst, Lapses: 99}, 0, notifier.StatePending, true},
+		"first, after many 5xx":   {Course{Order: sendFirst, Tries: 9, Maybe: 9, Fails: 9}, 0, notifier.StatePending, false},
+		"eighth with max_unknown": {Course{Order: sendFirst, Lapses: 7}, 20, notifier.StatePending, false},
+		"eighth, claim_first":     {Course{Order: notifier.OrderClaimFirst, Lapses: 7}, 0, notifier.StatePending, false},
 	} {
 		c.course.TimeLeft = time.Hour
 		terms := notifier.Terms{Retry: notifier.Retry{Initial: time.Second, Factor: 2, Max: time.Minute, MaxUnknown: c.maxUnknown}}
@@ -122,15 +122,34 @@ func TestLapseBackoff(t *testing.T) {
 		want     time.Duration
 	}{
 		{2, time.Hour, 1, 0},
-		{3, time.Hour, 1, 4 * s},
-		{3, time.Hour, 0, 2 * s},
-		{4, time.Hour, 1, 16 * s},
-		{7, time.Hour, 1, 100 * s},
+		{3, time.Hour, 1, 16 * s},
+		{3, time.Hour, 0, 8 * s},
+		{4, time.Hour, 1, 32 * s},
+		{7, time.Hour, 1, 256 * s},
+		{3, 10 * s, 1, 5 * s},
 		{7, 60 * s, 1, 30 * s},
+		{9, 60 * s, 1, 60 * s},
+		{5000, time.Hour, 1, time.Hour},
 		{7, -s, 1, 0},
 	} {
 		if got := lapseBackoff(retry, c.n, c.timeLeft, c.random); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+// A message that kills every node that leases it does so about 15 times in a day, and is still tried in its last hours.
+func TestLapseBackoff_LimitsCrashes(t *testing.T) {
+	t.Parallel()
+	retry := notifier.Retry{Initial: 5 * time.Second, Factor: 4, Max: time.Hour}
+	for _, random := range []float64{0, 0.5, 1} {
+		crashes, atLastCrash := 0, time.Duration(0)
+		for left := 24 * time.Hour; left > 0 && crashes < 100; left -= lapseBackoff(retry, crashes, left, random) {
+			crashes++
+			atLastCrash = left
+		}
+		if crashes < 14 || crashes > 19 || atLastCrash > 6*time.Hour {
+			t.Errorf("jitter %v: got %d crashes, the last with %s left", random, crashes, atLastCrash)
 		}
 	}
 }

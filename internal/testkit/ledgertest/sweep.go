@@ -59,15 +59,15 @@ var sweepRows = []row{
 		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
-	{"without max_unknown, expired leases back off from the third, and the eighth ends the delivery", func(w *world) {
+	{"without max_unknown, expired leases back off from the third, and never end the delivery", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		d := &in.Deliveries[0]
-		d.Terms.Retry = notifier.Retry{Initial: time.Second, Factor: 1, Max: time.Second}
+		d.Terms.Retry = notifier.Retry{Initial: 250 * time.Millisecond, Factor: 1, Max: time.Second}
 		w.accept(in)
 		for range 3 { // failures of another kind must not hide the expired leases
 			w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonThrottled, Fail: true})
 		}
-		for n := 1; n < 8; n++ {
+		for n := 1; n <= 9; n++ {
 			l := w.leaseOnlyDue(me)
 			w.sweep(true)
 			w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, n)
@@ -77,11 +77,9 @@ var sweepRows = []row{
 			if early := w.lease(1, me); len(early) != 0 {
 				w.Fatalf("the delivery is due at once after %d expired leases", n)
 			}
-			w.advanceClock(time.Second)
+			w.advanceClock(time.Second << (n - 3))
 		}
-		l := w.leaseOnlyDue(me)
-		w.sweep(true)
-		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 8)
+		w.leaseOnlyDue(me)
 	}},
 	{"an expired lease is swept only once", func(w *world) {
 		w.acceptLeased(sendFirst)

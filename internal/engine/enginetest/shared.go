@@ -33,6 +33,12 @@ func (Shared) Standing(context.Context, string) (ledger.MarkStanding, error) {
 	return ledger.MarkStanding{}, nil
 }
 
+// MarksSince reports that every mark is current.
+func (Shared) MarksSince(context.Context, string) (int64, error) { return 0, nil }
+
+// MarkPrecedes reports that no mark is older than another.
+func (Shared) MarkPrecedes(string, string) bool { return false }
+
 // NewestAcceptedAt reports an empty ledger.
 func (Shared) NewestAcceptedAt(context.Context) (time.Time, error) { return time.Time{}, nil }
 

@@ -28,6 +28,11 @@ type Marker interface {
 	Mark(ctx context.Context, was string) (is string, known bool, err error)
 	// Standing returns the ledger's state in relation to its marks, without issuing one.
 	Standing(ctx context.Context, was string) (MarkStanding, error)
+	// MarksSince returns how many marks the ledger has issued after the given one. It returns 0 for a mark that is empty,
+	// unrecognized or older than the last resume of a ledger_rewound pause.
+	MarksSince(ctx context.Context, was string) (int64, error)
+	// MarkPrecedes reports whether the mark a was issued before b, without such a resume between them.
+	MarkPrecedes(a, b string) bool
 	// NewestAcceptedAt returns when the newest notification was accepted, or zero if there is none.
 	NewestAcceptedAt(ctx context.Context) (time.Time, error)
 	// Used reports whether the ledger retains any accepted notification.

@@ -16,14 +16,17 @@ func TestCheck_OpenChoices(t *testing.T) {
     plain: {smtp: "smtp://127.0.0.1:1", from: a@example.com}
     keyed: {smtp: "smtp://127.0.0.1:1", from: a@example.com, key_header: X-Key, key_window: 24h}
 `
-		day        = "order: send_first\nexpires_after: 24h\n"
-		atMostOnce = "order: claim_first\nexpires_after: 24h\n"
-		plain      = "channels: [{channel: email, account: plain}]\n"
-		secret     = "data: {v: {secret: true}}\n"
-		openCap    = "caps: [{name: c, limit: 3, window: 1h}]\n"
+		day         = "order: send_first\nexpires_after: 24h\n"
+		atMostOnce  = "order: claim_first\nexpires_after: 24h\n"
+		plain       = "channels: [{channel: email, account: plain}]\n"
+		secret      = "data: {v: {secret: true}}\n"
+		hour        = "order: send_first\nexpires_after: 1h\n"
+		oneTimeCode = "data: {a: {secret: true}, v: {code: true}}\n"
+		openCap     = "caps: [{name: c, limit: 3, window: 1h}]\n"
 
-		needsSignIn = "a.yaml:4: data.v: a type with a secret must state sign_in"
-		needsThen   = "a.yaml:4: caps[0].then: required with send_first"
+		needsSignIn     = "a.yaml:4: data.v: a type with a secret must state sign_in"
+		codeNeedsSignIn = "a.yaml:4: data.v: a type with a code must state sign_in"
+		needsThen       = "a.yaml:4: caps[0].then: required with send_first"
 	)
 	for name, tc := range map[string]struct{ defaults, policy, want string }{
 		"secret":                          {"", day + plain + secret, needsSignIn},
@@ -34,7 +37,13 @@ func TestCheck_OpenChoices(t *testing.T) {
 		"secret with an unsubscribe link": {"", day + plain + secret + "unsubscribe: true", ""},
 		"secret with unsubscribe false":   {"", day + plain + secret + "unsubscribe: false", needsSignIn},
 		"secret under claim_first":        {"", atMostOnce + plain + secret, ""},
-		"short-lived code with a cap":     {"", "order: send_first\nexpires_after: 5m\n" + plain + "data: {v: {code: true}}\n" + openCap, ""},
+
+		"short-lived code":               {"", hour + plain + oneTimeCode, codeNeedsSignIn},
+		"code for a day":                 {"", day + plain + oneTimeCode, codeNeedsSignIn},
+		"code under claim_first":         {"", atMostOnce + plain + oneTimeCode, codeNeedsSignIn},
+		"code that ignores unsubscribes": {"", hour + plain + oneTimeCode + "ignore_unsubscribes: true", codeNeedsSignIn},
+		"discount code":                  {"", hour + plain + oneTimeCode + "sign_in: false", ""},
+		"login code with a cap":          {"", hour + plain + oneTimeCode + openCap + "sign_in: true", ""},
 
 		"recipient cap":         {"", day + plain + openCap, needsThen},
 		"address cap":           {"", day + plain + "caps: [{name: c, scope: address, limit: 3, window: 1h}]", needsThen},

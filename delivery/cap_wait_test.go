@@ -29,9 +29,11 @@ func TestCaps_WaitsForRoomWithinATenth(t *testing.T) {
 	} {
 		policy := tc.policy + "caps: [{name: digest, limit: 1, window: 100s, scope: " + tc.scope + "}]"
 		runScenario(t, name, policy, func(s *scenario) {
-			s.wantEnd(s.send(noteRequest("first")), "sent")
+			first, second := noteRequest("first"), noteRequest("second")
+			second.To = first.To
+			s.wantEnd(s.send(first), "sent")
 			time.Sleep(100*time.Second - tc.early)
-			id := s.send(noteRequest("second"))
+			id := s.send(second)
 			if tc.want == capped {
 				s.wantStates(id, capped)
 				return

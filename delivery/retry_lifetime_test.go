@@ -68,7 +68,7 @@ func (s slowFourthClaim) Acquire(ctx context.Context, c claims.Claim, ttl time.D
 
 func TestUntilExpiry_ExpiresDuringAnAttempt(t *testing.T) {
 	t.Parallel()
-	const policy = "order: send_first\nchannels: [apns]\nexpires_after: 30s\nretry: {initial: 100ms, max: 100ms}"
+	const policy = "order: send_first\nchannels: [apns]\nexpires_after: 30s\nlease: 2m\nretry: {initial: 100ms, max: 100ms}"
 	runScenario(t, "three unknown outcomes", policy, func(s *scenario) {
 		s.scriptResponses(respondLost, respondLost, respondLost)
 		s.wantEnd(s.send(noteRequest("k")), "unknown unknowns_used")

@@ -275,11 +275,20 @@ func (s *summarizer) describeFrequencyCaps(d *notifier.DeliveryState) string {
 	}
 	var names []string
 	for _, c := range s.policy.Caps {
-		if c.Then == then && (len(c.On) == 0 || slices.Contains(c.On, d.Channel)) {
+		if (c.Then == then || s.mayAwaitRoom(d, &c)) && (len(c.On) == 0 || slices.Contains(c.On, d.Channel)) {
 			names = append(names, c.Name)
 		}
 	}
 	return strings.Join(names, " or ")
+}
+
+// mayAwaitRoom reports whether a delivery may be waiting briefly for c, a cap that otherwise drops its excess.
+func (s *summarizer) mayAwaitRoom(d *notifier.DeliveryState, c *policy.Cap) bool {
+	if d.Reason != notifier.ReasonCap || d.NextAttemptAt == nil || s.policy.SignIn {
+		return false
+	}
+	rule := notifier.Cap{Then: c.Then, Scope: c.Scope, Window: c.Window}
+	return rule.MaxWait() > 0 && d.NextAttemptAt.Sub(s.now) <= rule.MaxWait()
 }
 
 // sentAt returns when the provider first accepted the message.

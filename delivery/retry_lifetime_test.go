@@ -21,6 +21,21 @@ func TestLastTenth(t *testing.T) {
 		s.wantStates(id, "sent")
 		s.wantCalls("k:shop k:shop k:shop", 9*time.Minute-time.Second)
 	})
+	const quiet = "order: send_first\n" + policy + "quiet_hours: {zone: UTC, from: '00:05', to: "
+	runScenario(t, "quiet hours until the expiry", quiet+"'01:00'}", func(s *scenario) {
+		s.scriptResponses(greylisted, greylisted)
+		id := s.send(noteRequest("k"))
+		time.Sleep(11 * time.Minute)
+		s.wantStates(id, "sent")
+		s.wantCalls("k:shop k:shop k:shop", 4*time.Minute+29*time.Second)
+	})
+	runScenario(t, "quiet hours that end sooner", quiet+"'00:07'}", func(s *scenario) {
+		s.scriptResponses(greylisted, greylisted)
+		id := s.send(noteRequest("k"))
+		time.Sleep(11 * time.Minute)
+		s.wantStates(id, "sent")
+		s.wantCalls("k:shop k:shop k:shop", 9*time.Minute-time.Second)
+	})
 	runScenario(t, "claim_first", "order: claim_first\n"+policy, func(s *scenario) {
 		s.scriptResponses(greylisted, greylisted)
 		id := s.send(noteRequest("k"))
@@ -53,7 +68,7 @@ func (s slowFourthClaim) Acquire(ctx context.Context, c claims.Claim, ttl time.D
 
 func TestUntilExpiry_ExpiresDuringAnAttempt(t *testing.T) {
 	t.Parallel()
-	const policy = "order: send_first\nchannels: [apns]\nexpires_after: 30s\nretry: {initial: 100ms, max: 100ms}"
+	const policy = "order: send_first\nchannels: [apns]\nexpires_after: 30s\nlease: 2m\nretry: {initial: 100ms, max: 100ms}"
 	runScenario(t, "three unknown outcomes", policy, func(s *scenario) {
 		s.scriptResponses(respondLost, respondLost, respondLost)
 		s.wantEnd(s.send(noteRequest("k")), "unknown unknowns_used")

@@ -217,13 +217,16 @@ func (r *Rules) baseDelivery(p *policy.Policy, pc *policy.Channel, req *notifier
 		Quiet:      p.QuietHoursIn(req.TimeZone),
 	}
 	d.Terms.TemplateVersion = m.Version
+	d.Terms.SignIn = p.SignIn
 	d.Terms.IgnoreComplaints = p.IgnoreComplaints
 	d.Terms.IgnoreUnsubscribes = p.IgnoreUnsubscribes
 	if HasLink(p, pc.Channel) {
 		d.Terms.Unsubscribe = r.PublicURL + notifier.UnsubscribePath
 	}
 	if d.Terms.SendTimeout == 0 {
-		d.Terms.SendTimeout = r.Kinds[pc.Channel].SendTimeout()
+		usual := r.Kinds[pc.Channel].SendTimeout()
+		d.Terms.SendTimeout = p.DefaultSendTimeout(usual)
+		d.Terms.TimeoutFitted = d.Terms.SendTimeout < usual
 	}
 	return d
 }

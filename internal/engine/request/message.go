@@ -37,7 +37,7 @@ func (r *Rules) Message(p *policy.Policy, pc *policy.Channel, req *notifier.Requ
 		return Message{}, &notifier.Error{Code: notifier.CodeTemplateFailed, Field: "type",
 			Message: fmt.Sprintf("the type %q has no template %q for %s", p.Type, pc.Template, pc.Channel)}
 	}
-	fields, err := renderTemplate(t, req, markTableCells(req, TemplateData(p, pc.Channel, r.PublicURL, req.Data)))
+	fields, err := renderTemplate(t, req, markTableCells(p, req, TemplateData(p, pc.Channel, r.PublicURL, req.Data)))
 	if err != nil {
 		return Message{}, err
 	}
@@ -45,7 +45,7 @@ func (r *Rules) Message(p *policy.Policy, pc *policy.Channel, req *notifier.Requ
 	if m.Content, err = kind.Prepare(fields); err != nil {
 		return m, withTemplateFile(t.Place(), err)
 	}
-	m.CollapseID, err = pc.CollapseID(req.Data)
+	m.CollapseID, err = pc.CollapseID(markTableCells(p, req, req.Data))
 	return m, err
 }
 
@@ -61,20 +61,6 @@ func renderTemplate(t *templates.Template, req *notifier.Request, data map[strin
 		err = cmp.Or(err, unknownZone)
 	}
 	return nil, err
-}
-
-// markTableCells returns data with the variables named in req.Cells marked as table cells. It does not modify data.
-func markTableCells(req *notifier.Request, data map[string]any) map[string]any {
-	if len(req.Cells) == 0 {
-		return data
-	}
-	data = maps.Clone(data)
-	for _, name := range req.Cells {
-		if text, ok := data[name].(string); ok {
-			data[name] = pure.Cell(text, req.CellLocale)
-		}
-	}
-	return data
 }
 
 // Fields renders a template for a type's channel, without the channel's validation of the result.

@@ -93,6 +93,23 @@ func List(s string) (items []string, ok bool) {
 	}
 }
 
+// ListValue is like List, but returns the value that a JSON request would have. The items of a JSON array keep their
+// types, and those of a Postgres array are strings.
+func ListValue(s string) (items []any, ok bool) {
+	texts, ok := List(s)
+	if ok && strings.HasPrefix(s, "[") {
+		d := json.NewDecoder(strings.NewReader(s))
+		d.UseNumber()
+		err := d.Decode(&items)
+		return items, err == nil
+	}
+	items = make([]any, len(texts))
+	for i, text := range texts {
+		items[i] = text
+	}
+	return items, ok
+}
+
 func parseJSONArray(s string) (items []string, ok bool) {
 	var values []json.RawMessage
 	if json.Unmarshal([]byte(s), &values) != nil {

@@ -21,11 +21,12 @@ var (
 	// Groups of two digits are the Indian style, as in 12,34,567.
 	withDecimalPoint = lazyregexp.New(`^[-+]?(\d+|[1-9]\d{0,2}((,\d{3})+|(_\d{3})+)|[1-9]\d?(,\d\d)+,\d{3})(\.\d+)?$|^[-+]?\d+(\.\d+)?[eE][-+]?\d{1,3}$`)
 	withDecimalComma = lazyregexp.New(`^[-+]?(\d+|[1-9]\d{0,2}((\.\d{3})+|(_\d{3})+))(,\d+)?$|^[-+]?\d+(,\d+)?[eE][-+]?\d{1,3}$`)
+	leadingZeros     = lazyregexp.New(`^(-?)0+(\d)`)
 	fromPoint        = strings.NewReplacer("+", "", "_", "", ",", "")
 	fromComma        = strings.NewReplacer("+", "", "_", "", ".", "", ",", ".")
 )
 
-// Number converts a number such as 1.234,50 to the form 1234.50. locale matters only for an ambiguous number such as
+// Number converts a number such as 1.234,50 to a JSON number, 1234.50. locale matters only for an ambiguous number such as
 // 2.500, which is an error without it.
 func Number(s, locale string) (string, error) {
 	if rounded.MatchString(s) {
@@ -46,9 +47,9 @@ func Number(s, locale string) (string, error) {
 	}
 	switch {
 	case point:
-		return fromPoint.Replace(s), nil
+		return leadingZeros.ReplaceAllString(fromPoint.Replace(s), "$1$2"), nil
 	case comma:
-		return fromComma.Replace(s), nil
+		return leadingZeros.ReplaceAllString(fromComma.Replace(s), "$1$2"), nil
 	}
 	return "", ErrNotNumber
 }

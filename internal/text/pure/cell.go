@@ -6,15 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	texttemplate "text/template"
 
 	"github.com/notifier/notifier/internal/text/cell"
 	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
-// tableCell is untyped text from a table cell. It prints as written, and is parsed only where a template needs a
-// boolean, number, date or list.
+// tableCell is the text of a table cell, which prints as written. An untyped cell is parsed only where a template
+// needs a boolean, number, date or list.
 type tableCell struct {
 	text string
+	// value is the cell's value in its declared type, or nil if it has none.
+	value any
 	// locale determines how numbers and dates are spelled.
 	locale string
 	// fileLocale determines the calendar. It differs from locale in the items of a list.
@@ -31,7 +34,36 @@ func Cell(text, locale string) any {
 	return tableCell{text: text, locale: locale, fileLocale: locale}.templateValue()
 }
 
-// templateValue returns c itself, or its cellItems if it is empty, false or a list.
+// TypedCell is like Cell, for a cell whose type is declared. value is its text as a string, json.Number, bool or []any
+// of those. Conditions, functions and JSON use value. A string is still read in the table's locale where a template
+// formats or orders it as a date or an amount, because JSON has no type for those.
+func TypedCell(text, locale string, value any) any {
+	return tableCell{text: text, value: value, locale: locale, fileLocale: locale}.typedTemplateValue()
+}
+
+// typedTemplateValue returns c itself, or its cellItems if its value is a list or is false in a condition.
+func (c tableCell) typedTemplateValue() any {
+	values, isList := c.value.([]any)
+	if isTrue, _ := texttemplate.IsTrue(basicValue(c.value)); isTrue && !isList {
+		return c
+	}
+	items := make(cellItems, 0, len(values)+1)
+	for _, value := range values {
+		if value != nil {
+			item := tableCell{text: fmt.Sprint(value), value: value, locale: "en", fileLocale: c.fileLocale}
+			items = append(items, item.typedTemplateValue())
+		}
+	}
+	return append(items, c)[:len(items)]
+}
+
+// isConverted reports whether c has a declared type other than string.
+func (c tableCell) isConverted() bool {
+	_, isString := c.value.(string)
+	return c.value != nil && !isString
+}
+
+// templateValue returns an untyped cell itself, or its cellItems if it is empty, false or a list.
 func (c tableCell) templateValue() any {
 	texts, isList := cell.List(c.text)
 	if value, isBool := cell.Bool(c.text); !isList && (value || !isBool) && c.text != "" {
@@ -53,17 +85,41 @@ func asCell(v any) (c tableCell, ok bool) {
 	return c, ok
 }
 
-// cellAsList returns the items of a cell that is a list, and the text of any other cell. It
-// returns other values unchanged.
+// asTextCell is like asCell, but ok is false for a cell that was converted to another type.
+func asTextCell(v any) (c tableCell, ok bool) {
+	c, ok = asCell(v)
+	return c, ok && !c.isConverted()
+}
+
+// cellValue returns the value of a typed cell, and the text of an untyped one. It returns other values unchanged.
+func cellValue(v any) any {
+	c, ok := asCell(v)
+	switch {
+	case !ok:
+		return v
+	case c.value != nil:
+		return c.value
+	}
+	return c.text
+}
+
+// withoutCells applies cellValue to v and to its items, which are cells in a slice of a list.
+func withoutCells(v any) any { return mapItems(cellValue(v), cellValue) }
+
+// cellAsList returns the items of a cell that is a list, and otherwise the result of cellValue.
 func cellAsList(v any) any {
 	c, ok := asCell(v)
 	if !ok {
 		return v
 	}
-	if _, isList := cell.List(c.text); isList {
+	_, isList := c.value.([]any)
+	if c.value == nil {
+		_, isList = cell.List(c.text)
+	}
+	if isList {
 		return []any(v.(cellItems))
 	}
-	return c.text
+	return basicValue(v)
 }
 
 // length replaces text/template's len, which cannot measure a cell.
@@ -78,31 +134,30 @@ func length(v any) (int, error) {
 	}
 }
 
-// cellAsNumber returns a cell as a json.Number, and other values unchanged.
+// cellAsNumber returns a text cell as a json.Number, and otherwise the result of cellValue.
 func cellAsNumber(v any) (any, error) {
-	c, ok := asCell(v)
+	c, ok := asTextCell(v)
 	if !ok {
-		return v, nil
+		return cellValue(v), nil
 	}
 	digits, err := cell.Number(c.text, c.locale)
 	return json.Number(digits), err
 }
 
-// cellAsDate returns a cell as a string with the date in ISO 8601 form, and other values
-// unchanged.
+// cellAsDate returns a text cell as a string with the date in ISO 8601 form, and otherwise the result of cellValue.
 func cellAsDate(v any) (any, error) {
-	if c, ok := asCell(v); ok {
+	if c, ok := asTextCell(v); ok {
 		return cell.Date(c.text, c.locale)
 	}
-	return v, nil
+	return cellValue(v), nil
 }
 
-// comparableValues converts the operands of a comparison to basic types. A table cell takes the type of the other
+// comparableValues converts the operands of a comparison to basic types. A text cell takes the type of the other
 // operand. Compared with a string, a cell is parsed as a number or date only if ordering is true, so that eq .zip
 // "01067" compares the text.
 func comparableValues(a, b any, ordering bool) (_, _ any, err error) {
-	c, isCell := asCell(a)
-	other, bothCells := asCell(b)
+	c, isCell := asTextCell(a)
+	other, bothCells := asTextCell(b)
 	if !isCell && bothCells {
 		b, a, err = comparableValues(b, a, ordering)
 		return a, b, err
@@ -112,14 +167,15 @@ func comparableValues(a, b any, ordering bool) (_, _ any, err error) {
 	}
 	switch text := b.(type) {
 	case bool:
-		if value, ok := cell.Bool(c.text); ok {
+		if value, ok := cell.Bool(c.text); ok && c.value == nil {
 			return value, b, nil
 		}
 	case string:
 		if !bothCells {
 			other = tableCell{text: text, locale: "en"}
 		}
-		if text != c.text && (ordering || bothCells) {
+		bothUntyped := bothCells && c.value == nil && other.value == nil
+		if text != c.text && (ordering || bothUntyped) {
 			return comparableCells(c, other, ordering)
 		}
 	case int, int64, float64, json.Number:

@@ -179,10 +179,11 @@ func joinWith(wrap func(string) string) func(string, any) (string, error) {
 	}
 }
 
-func toJSON(v any) (string, error) { return encodeJSON(normalizeNumbers(basicValue(v))) }
+func toJSON(v any) (string, error) { return encodeJSON(normalizeNumbers(basicValue(withoutCells(v)))) }
 
 // toExactJSON is like toJSON, but keeps every digit of a long decimal.
 func toExactJSON(v any) (string, error) {
+	v = withoutCells(v)
 	if _, isNumber := v.(json.Number); !isNumber {
 		v = basicValue(v)
 	}
@@ -201,6 +202,9 @@ func encodeJSON(v any) (string, error) {
 
 // printValue converts the result of an action for output. source is the action's text, for errors.
 func printValue(source string, v any) (any, error) {
+	if c, ok := asCell(v); ok {
+		return c.text, nil
+	}
 	switch v := v.(type) {
 	case string, bool:
 		return v, nil
@@ -292,18 +296,16 @@ func normalizeExact(v any) any {
 	return normalizeNumbers(v)
 }
 
-// basicValue normalizes a json.Number, and converts TrustedHTML or a cell to a string.
+// basicValue normalizes a json.Number, converts TrustedHTML to a string, and replaces a cell with its cellValue.
 func basicValue(v any) any {
-	if c, ok := asCell(v); ok {
-		return c.text
-	}
-	switch v := v.(type) {
+	switch v := cellValue(v).(type) {
 	case json.Number:
 		return normalizeNumbers(v)
 	case TrustedHTML:
 		return string(v)
+	default:
+		return v
 	}
-	return v
 }
 
 // mapItems copies a list or object, applying f to each item. Other values are unchanged.

@@ -48,7 +48,7 @@ func (f *Formatter) Money(amount, code string, minor bool) (string, error) {
 	if format.Symbol == "" || f.looksLocal(code, format.Symbol) {
 		format.Symbol = code
 	}
-	return locale.formatDecimal(d, locale.MoneyPattern, format), nil
+	return f.punctuate(locale.formatDecimal(d, locale.MoneyPattern, format)), nil
 }
 
 // looksLocal reports whether symbol would make a foreign currency look like the currency of the

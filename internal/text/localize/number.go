@@ -74,7 +74,7 @@ func (f *Formatter) formatNumber(d *apd.Decimal, decimals uint8, trim bool) (str
 		d.Reduce(d)
 	}
 	locale := closestLocale(f.recipient)
-	return locale.formatDecimal(d, locale.NumberPattern, currencyFormat{}), nil
+	return f.punctuate(locale.formatDecimal(d, locale.NumberPattern, currencyFormat{})), nil
 }
 
 // digitsPattern matches the number within a pattern, and captures its integer part.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"text/template/parse"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/rivo/uniseg"
 
@@ -26,6 +27,16 @@ type Locale struct {
 	Text string
 	// TimeZone is an IANA time zone name or a UTC offset. If it is empty, a timestamp keeps its own offset.
 	TimeZone string
+	// IsSMS makes the functions, including truncate, write only punctuation of the GSM alphabet.
+	IsSMS bool
+}
+
+func (l Locale) newFormatter() *localize.Formatter {
+	f := localize.New(l.Recipient, l.Text, l.TimeZone)
+	if l.IsSMS {
+		return f.ForSMS()
+	}
+	return f
 }
 
 // UsesLocale reports whether the template calls a formatting function.
@@ -85,7 +96,9 @@ var formats = map[string]format{
 	"plural": {`plural .count "one" "# item" "other" "# items"`, 3, 99, []string{"1"}, cellAsNumber, nil,
 		func(f *localize.Formatter, args []string) (string, error) { return f.Plural(args[0], args[1:]) }},
 	"truncate": {`truncate 40 .comment`, 2, 2, []string{"1"}, cellAsNumber, nil,
-		func(_ *localize.Formatter, args []string) (string, error) { return truncate(args[0], args[1]) }},
+		func(f *localize.Formatter, args []string) (string, error) {
+			return truncate(args[0], args[1], f.Ellipsis())
+		}},
 }
 
 func argOr(args []string, i int, fallback string) string {
@@ -161,19 +174,27 @@ func (w *walker) bindFormat(c *parse.CommandNode, piped bool) {
 	w.formats = true
 }
 
-// truncate shortens s to limit user-perceived characters, including a final ellipsis.
-func truncate(limit, s string) (string, error) {
+// truncate shortens s to limit user-perceived characters, including a final ellipsis. It omits three dots that
+// would leave no room for text.
+func truncate(limit, s, ellipsis string) (string, error) {
 	n, err := strconv.Atoi(limit)
 	if err != nil || n < 1 {
 		return "", errors.New("the length must be a positive integer")
 	}
-	rest, end, state := s, 0, -1
-	for ; n > 0 && rest != ""; n-- {
-		end = len(s) - len(rest)
-		_, rest, _, state = uniseg.FirstGraphemeClusterInString(rest, state)
-	}
-	if rest == "" {
+	if firstCharacters(s, n) == s {
 		return s, nil
 	}
-	return strings.TrimRightFunc(s[:end], unicode.IsSpace) + "…", nil
+	width := utf8.RuneCountInString(ellipsis)
+	if width > 1 && width >= n {
+		return firstCharacters(s, n), nil
+	}
+	return strings.TrimRightFunc(firstCharacters(s, n-width), unicode.IsSpace) + ellipsis, nil
+}
+
+func firstCharacters(s string, n int) string {
+	rest, state := s, -1
+	for ; n > 0 && rest != ""; n-- {
+		_, rest, _, state = uniseg.FirstGraphemeClusterInString(rest, state)
+	}
+	return s[:len(s)-len(rest)]
 }

@@ -20,7 +20,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/notifier/notifier/internal/text/lazyregexp"
-	"github.com/notifier/notifier/internal/text/localize"
 	"github.com/notifier/notifier/internal/text/nearest"
 )
 
@@ -249,7 +248,7 @@ func (t *Template) renderMarked(locale Locale, budget *Budget, data map[string]a
 	convert := keepLongDecimals
 	if t.formats {
 		convert = normalizeExact
-		seen[formatterKey] = localize.New(locale.Recipient, locale.Text, locale.TimeZone)
+		seen[formatterKey] = locale.newFormatter()
 	}
 	for _, n := range t.names {
 		seen[n] = convert(data[n])

@@ -11,16 +11,18 @@ groups:
             notifier_relay_source_up == 0
               or notifier_relay_server_up == 0
               or notifier_relay_records_up == 0
+              or notifier_relay_retention_up == 0
               or up{app="notifier-relay"} == 0
               or (up == 0 and on (job) (last_over_time(notifier_relay_source_up[1d]) or ALERTS{alertname="NotifierRelayFailing"}))
               or (last_over_time(notifier_relay_source_up[1h]) unless on (job) up))
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.job }}: a relay is down, cannot use its source or the server, or has every new record rejected"
+          summary: "{{ $labels.job }}: a relay is down, cannot use its source or the server, has every new record rejected, or missed deleted records"
           description: >-
-            A relay is down, cannot use its source or the server, or has every new record rejected. Records can expire
-            meanwhile. Read its /statusz, and fix the error in its log. If you replace its API key, restart it.
+            A relay is down, cannot use its source or the server, has every new record rejected, or found that its broker deleted
+            unread records. Records can expire meanwhile. Read its /statusz, and fix the error in its log. If you replace its
+            API key, restart it.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/reference/alerts.md#notifierrelayfailing
 
       # A waiting record is retried at least once a minute.

@@ -56,7 +56,8 @@ func newMetrics(r *Relay) *metrics {
 	sourceUp := newUpGauge("notifier_relay_source_up", "Whether the last attempt to read and acknowledge a batch succeeded.", r.sourceFailing.Load)
 	serverUp := newUpGauge("notifier_relay_server_up", "0 once a server has been unreachable or has rejected the API key for 30 seconds.", r.outages.exceedGrace)
 	recordsUp := newUpGauge("notifier_relay_records_up", "0 while every new record is invalid or rejected.", r.streak.isAlarming)
-	registry.MustRegister(m.records, m.delay, m.sourceErrors, lag, sourceUp, serverUp, recordsUp, buildinfo.NewCollector(r.cfg.Version))
+	retentionUp := newUpGauge("notifier_relay_retention_up", "0 for an hour after the relay finds that a broker has deleted unread records.", r.deletions.isAlarming)
+	registry.MustRegister(m.records, m.delay, m.sourceErrors, lag, sourceUp, serverUp, recordsUp, retentionUp, buildinfo.NewCollector(r.cfg.Version))
 	return m
 }
 

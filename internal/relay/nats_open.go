@@ -45,6 +45,7 @@ func openNATS(ctx context.Context, u *sourceURL, log *slog.Logger) (Source, erro
 		conn.Close()
 		return nil, fmt.Errorf("open stream %s: %w", s.stream, err)
 	}
+	s.watchDeletions(ctx)
 	return s, nil
 }
 

@@ -64,6 +64,8 @@ func (s *memorySource) processBatch(ctx context.Context, forward forwardFunc) er
 
 func (s *memorySource) countLag(context.Context) (int64, error) { return 0, nil }
 
+func (s *memorySource) takeDeleted() int64 { return 0 }
+
 func (s *memorySource) Close() {}
 
 type transportFunc func(*http.Request) (*http.Response, error)

@@ -99,7 +99,7 @@ func TestRead(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := []string{}
-			for _, one := range list.Addresses {
+			for one := range list.Addresses {
 				got = append(got, strings.TrimSpace(strings.Join([]string{string(rune('0' + one.Line)), one.Value}, " ")))
 			}
 			for _, p := range list.Problems {
@@ -157,7 +157,7 @@ func TestRead_AnyText(t *testing.T) {
 			continue
 		}
 		last, lines := 0, strings.Split(b.String(), "\n")
-		for _, one := range list.Addresses {
+		for one := range list.Addresses {
 			// An address in a multi-line cell is reported at the first line of its row.
 			if one.Line < last || one.Line > len(lines) || !strings.Contains(strings.Join(lines[one.Line-1:], "\n"), one.Value) {
 				t.Fatalf("%q: got %+v after line %d", b.String(), one, last)
@@ -200,7 +200,7 @@ func TestRead_NoSilentDrops(t *testing.T) {
 		if err != nil || len(list.Problems) > 0 {
 			continue
 		}
-		got := len(list.Addresses)
+		got := list.Count
 		for _, note := range list.Notes {
 			var line, ignored int
 			if _, err := fmt.Sscanf(note, "f:%d: ignored %d", &line, &ignored); err == nil {

@@ -19,12 +19,12 @@ var (
 )
 
 // addCell adds the addresses in a cell to list, and returns an error for each invalid one.
-func (r *Reader) addCell(list *List, line int, cell string) (errs []error) {
+func (r *Reader) addCell(list *List, cell string) (errs []error) {
 	entries := r.splitCell(cell)
 	for _, entry := range entries {
 		switch err := r.checkAddress(entry); {
 		case err == nil:
-			list.add(line, entry)
+			list.add(entry)
 		case len(entries) > 1:
 			errs = append(errs, fmt.Errorf("%q: %w", entry, err))
 		default:
@@ -59,22 +59,6 @@ func Split(s string) (entries []string) {
 		}
 	}
 	return entries
-}
-
-// isPastedList reports whether text is a list pasted from an email client: one line of
-// addresses, possibly wrapped after its separators.
-func (r *Reader) isPastedList(text string) bool {
-	text = strings.TrimSpace(text)
-	for line := range strings.Lines(text) {
-		trimmed := strings.TrimSpace(line)
-		continues := strings.HasSuffix(trimmed, ",") || strings.HasSuffix(trimmed, ";")
-		if line != text && continues != strings.HasSuffix(line, "\n") {
-			return false
-		}
-	}
-	entries := Split(text)
-	return r.countAddresses(entries) > 1 && GuessChannel(entries[0]) != "" &&
-		!slices.ContainsFunc(entries, func(entry string) bool { return GuessChannel(entry) != GuessChannel(entries[0]) })
 }
 
 // findAddresses returns a cell's addresses, including email addresses within other text.

@@ -27,7 +27,7 @@ func TestRead_ColumnMatchesSeveralFields(t *testing.T) {
 			t.Fatalf("%s: %v", tc.name, err)
 		}
 		var got []string
-		for _, address := range list.Addresses {
+		for address := range list.Addresses {
 			got = append(got, address.Value)
 		}
 		if strings.Join(got, " ") != expandAddresses(tc.want) || len(list.Problems) != tc.problems {

@@ -27,8 +27,8 @@ func TestRead_WarnsAboutSoftBouncesAndMissingPages(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if len(list.Addresses) != 2 || len(list.Problems) > 0 {
-				t.Errorf("got %v and problems %v, want both addresses", list.Addresses, list.Problems)
+			if list.Count != 2 || len(list.Problems) > 0 {
+				t.Errorf("got %d addresses and problems %v, want both addresses", list.Count, list.Problems)
 			}
 			wantCount := 1
 			if tc.want == "" {

@@ -53,7 +53,7 @@ func TestLoad_AwaitReceipt(t *testing.T) {
 			want: "account sms.backup" + noReceipts + "set the account's auth_token"},
 		"gateway without receipts": {sms: "main: {provider: http, definition_file: gateway.yaml, from: Shop}",
 			want: "account sms.main" + noReceipts + "add receipts to the gateway's definition"},
-		"no receipt_secrets": {policy: routed + emailFirst, want: "account email.main" + noReceipts + "set the account's receipt_secrets"},
+		"no receipt_secrets": {policy: routed + emailFirst, want: "account email.main" + noReceipts + "set the account's receipt_secrets or, for SES, receipt_provider and receipt_topics"},
 	} {
 		settings := "channels:\n  sms: {" + cmp.Or(tc.sms, "main: {"+withToken+"}") + "}\n" +
 			"  email: {main: {smtp: 'smtp://mail.example.com', from: a@example.com, " + tc.email + "}}\n" +

@@ -90,6 +90,7 @@ func (g *gateway) parseReceipt(callback string, body []byte) ([]notifier.Receipt
 		return nil, invalidField(string(f.Status), "is required: check receipts.status in the gateway's definition")
 	}
 	r := notifier.Receipt{Delivery: id, State: notifier.StateSent, ProviderID: g.sanitize(f.ID.single(doc))}
+	r.Part = g.sanitize(f.Part.single(doc))
 	status := strings.Join(statuses, ",")
 	switch {
 	case containsAny(f.Failed, statuses):

@@ -47,7 +47,7 @@ func TestGateway_Receipts(t *testing.T) {
 		gateway, query, body string
 		want                 notifier.Receipt
 	}{
-		{"vonage", "&" + ref + "&status=delivered&err-code=0&messageId=A", "", delivered},
+		{"vonage", "&" + ref + "&status=delivered&err-code=0&messageId=A", "", notifier.Receipt{State: notifier.StateDelivered, ProviderStatus: "delivered", Part: "A"}},
 		{"vonage", "?" + ref + "&status=delivered", "", delivered},
 		{"vonage", "", ref + "&a=%zz&status=delivered\n", delivered},
 		{"vonage", "", `{"client-ref":"` + d.ID.String() + `","status":"delivered"}`, delivered},

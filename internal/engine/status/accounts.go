@@ -48,6 +48,8 @@ type Account struct {
 	PollOutage time.Duration
 	// ReceiptsOverdue is true if the provider accepts messages, but polls have stopped finding their receipts.
 	ReceiptsOverdue bool
+	// CallbacksRefused is true if this node keeps refusing the provider's callbacks for real deliveries.
+	CallbacksRefused bool
 	// Backup is the name of the account to which this one can fail over, or "".
 	Backup string
 	// HasParked is true if the backup has set aside a delivery that only this account may send.

@@ -20,6 +20,8 @@ func TestOfQueue_PolledReceipts(t *testing.T) {
 		"failing polls":          {Account{BelongsToSite: true, PollOutage: time.Minute}, "Receipts cannot be fetched for expo.app"},
 		"revoked key":            {Account{BelongsToSite: true, View: rejecting}, "expo.app rejects nearly all messages; last response: InvalidCredentials"},
 		"overdue receipts":       {Account{BelongsToSite: true, ReceiptsOverdue: true}, "Pushes through expo.app have had no receipt"},
+		"refused callbacks":      {Account{BelongsToSite: true, CallbacksRefused: true}, "Receipts for expo.app are being rejected"},
+		"a tenant's callbacks":   {Account{CallbacksRefused: true}, ""},
 		"a tenant's receipts":    {Account{ReceiptsOverdue: true}, ""},
 		"a tenant's own account": {Account{PollOutage: time.Hour, View: rejecting}, ""},
 	} {

@@ -63,6 +63,9 @@ func ofQueue(f facts) (problems []Problem) {
 		if p, found := ofPolledReceipts(id, f.Accounts[id]); found && f.isWatched(id) {
 			problems = append(problems, p)
 		}
+		if f.Accounts[id].CallbacksRefused && f.isWatched(id) {
+			problems = append(problems, refusedCallbacksProblem(id))
+		}
 	}
 	return problems
 }
@@ -211,6 +214,17 @@ func (f facts) stoppedProblem(id AccountID) Problem {
 		p.Remedy = "once the provider works, send any message through the account to release its held retries sooner"
 	}
 	return p
+}
+
+func refusedCallbacksProblem(id AccountID) Problem {
+	const effect = "so failures and opt-outs go unnoticed"
+	return Problem{
+		Subject:   Subject{Account: id},
+		Summary:   fmt.Sprintf("Receipts on %s are being rejected, %s", id.Channel, effect),
+		Detail:    fmt.Sprintf("Receipts for %s are being rejected, %s", id, effect),
+		Remedy:    `search the server log for "receipt rejected"`,
+		AfterSend: true,
+	}
 }
 
 func credentialsProblem(id AccountID) Problem {

@@ -18,7 +18,6 @@ type dropCause string
 const (
 	dropOverflow dropCause = "overflow"
 	dropExpiry   dropCause = "expiry"
-	dropShutdown dropCause = "shutdown"
 )
 
 // drops tracks an account's dropped tickets. Their messages stay sent, even if they failed.

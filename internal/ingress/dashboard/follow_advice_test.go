@@ -138,7 +138,7 @@ func TestAdvice_RedriveAfterTheRepair(t *testing.T) {
 		"webhook unknowns used": {"webhook", sendFirstLine + "retry: {max_unknown: 1}", status(500, ""), "then redrive or resolve", "redrive"},
 		"unknown push":          {"apns", claimFirstLine, simulate.Fault{Kind: simulate.FaultDropReply}, "also redrive it", "resolve"},
 		"wrong topic":           {"apns", claimFirstLine, status(400, "DeviceTokenNotForTopic"), "keep the address, and check the account", "redrive"},
-		"Expo key":              {"expo", sendFirstLine, receipt("InvalidCredentials"), "replace the key at Expo, then redrive", "redrive"},
+		"Expo key":              {"expo", oneAttempt, receipt("InvalidCredentials"), "replace the key at Expo, then redrive", "redrive"},
 		"Expo rate limit":       {"expo", claimFirstLine, receipt("MessageRateExceeded"), "redrive if the push still matters", "resolve"},
 	} {
 		t.Run(name, func(t *testing.T) {

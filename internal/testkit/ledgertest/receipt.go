@@ -1,6 +1,7 @@
 package ledgertest
 
 import (
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -49,7 +50,7 @@ const (
 	noReason  = notifier.ReasonNone
 )
 
-var receiptRows = append([]row{
+var receiptRows = slices.Concat([]row{
 	{"a receipt marks a delivery as delivered, and a later receipt that only says sent does not undo that", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.complete(me, w.sentCompletion(l.Hold()))
@@ -252,4 +253,4 @@ var receiptRows = append([]row{
 			w.Errorf("got %+v, and %d given up; want neither", found, givenUp)
 		}
 	}},
-}, receiptAccountRows...)
+}, receiptAccountRows, ticketRows)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 )
 
@@ -28,6 +29,12 @@ func (p *failingExpo) PollReceipts(ctx context.Context, tickets []string) ([]not
 		}
 	}
 	return receipts, err
+}
+
+// install is an option that sends the type alert through p.
+func (p *failingExpo) install(c *delivery.Config, policies map[string]string) {
+	withExpo(&p.fakeExpo)(c, policies)
+	c.Accounts[notifier.ChannelExpo]["shop"] = delivery.Account{Channel: p}
 }
 
 func (p *failingExpo) arrivals() (n int) {
@@ -57,11 +64,11 @@ func TestExpo_RetryAfterAFailureReceipt(t *testing.T) {
 		outage                     time.Duration
 		pushes, arrived, fallbacks int
 	}{
-		"revoked key":            {alone, revoked, time.Minute, 3, 1, 0},
+		"revoked key":            {alone, revoked, 45 * time.Second, 3, 1, 0},
 		"throttled device":       {alone, notifier.ReasonThrottled, time.Second, 2, 1, 0},
 		"repair near the expiry": {alone, revoked, lifetime * 89 / 100, 7, 1, 0},
 		"no repair":              {alone, revoked, time.Hour, 7, 0, 0},
-		"caps of one":            {capped, revoked, time.Minute, 3, 1, 0},
+		"caps of one":            {capped, revoked, 45 * time.Second, 3, 1, 0},
 		"max_attempts":           {alone + "retry: {max_attempts: 2}\n", revoked, time.Hour, 2, 0, 0},
 		"fallback":               {routed, revoked, time.Second, 1, 0, 1},
 		"claim_first":            {"order: claim_first\nchannels: [expo]\n", revoked, time.Second, 1, 0, 0},
@@ -71,9 +78,7 @@ func TestExpo_RetryAfterAFailureReceipt(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				expo := &failingExpo{reason: tc.reason}
-				w := newWorld(t, withExpo(&expo.fakeExpo), withPolicy("alert", common+tc.policy), func(c *delivery.Config, _ map[string]string) {
-					c.Accounts[notifier.ChannelExpo]["shop"] = delivery.Account{Channel: expo}
-				})
+				w := newWorld(t, expo.install, withPolicy("alert", common+tc.policy))
 				expo.repairedAt = time.Now().Add(tc.outage)
 				w.accept(expoRequest("k"))
 				time.Sleep(min(4*tc.outage+time.Minute, lifetime+time.Minute))
@@ -84,6 +89,55 @@ func TestExpo_RetryAfterAFailureReceipt(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestExpo_RetrySkipsAnOutdatedVersion(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		expo := &failingExpo{reason: notifier.ReasonBadCredentials}
+		w := newWorld(t, expo.install)
+		expo.repairedAt = time.Now().Add(5 * time.Second)
+		update := expoRequest("phone")
+		update.Entity = "order-46"
+		for _, key := range []string{"cooking", "delivered"} {
+			update.Key = key
+			update.Version++
+			w.accept(update)
+			time.Sleep(10 * time.Second)
+		}
+		time.Sleep(time.Minute)
+		if got := expo.arrivals(); got != 1 {
+			t.Errorf("got %d arrivals, want only the newer version", got)
+		}
+	})
+}
+
+// refusingChannel rejects every message.
+type refusingChannel struct{}
+
+func (refusingChannel) Close() error { return nil }
+
+func (refusingChannel) Send(_ context.Context, c *channels.Call) channels.Result {
+	if c.Guard.Pass() != nil {
+		return newResult(notifier.OutcomeNotSent, notifier.ReasonGate)
+	}
+	return newResult(notifier.OutcomeRejected, notifier.ReasonRefused)
+}
+
+func TestExpo_RetryAfterTheFallbackFails(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		expo := &failingExpo{reason: notifier.ReasonBadCredentials}
+		w := newWorld(t, expo.install, withExpoFallback(notifier.ChannelAPNs, 5*time.Minute, time.Hour), func(c *delivery.Config, _ map[string]string) {
+			c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: refusingChannel{}}
+		})
+		expo.repairedAt = time.Now().Add(5 * time.Second)
+		w.accept(expoRequest("k"))
+		time.Sleep(time.Minute)
+		if got := expo.arrivals(); got != 1 {
+			t.Errorf("got %d arrivals, want 1", got)
+		}
+	})
 }
 
 func TestExpo_FallbackAfterARestart(t *testing.T) {

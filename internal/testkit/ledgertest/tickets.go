@@ -13,7 +13,9 @@ func (w *world) scanTickets(s ledger.TicketScan) (all []ledger.Ticket) {
 	w.Helper()
 	for s.Before = ledger.Lowest(1<<48 - 1); !s.Before.IsZero(); {
 		found, next, err := w.l.ScanTickets(w.ctx, s)
-		w.mustSucceed(err)
+		if err != nil {
+			w.Fatal(err)
+		}
 		all = append(all, found...)
 		s.Before = next
 	}
@@ -57,7 +59,9 @@ var ticketRows = []row{
 		w.storeReceipt(newReceipt(l.ID, "p-1", rejected, notifier.ReasonBadCredentials))
 		for _, want := range []int{1, 0} {
 			result, err := w.l.AdvanceRoutes(w.ctx, []notifier.ID{l.ID.Notification}, route.Options{Reopen: true})
-			w.mustSucceed(err)
+			if err != nil {
+				w.Fatal(err)
+			}
 			wantEqual(w, "retries", len(result.Created), want)
 		}
 		w.wantState(notifier.DeliveryID{Notification: l.ID.Notification, Ordinal: 1}, notifier.StatePending, notifier.ReasonBackoff, 0)

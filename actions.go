@@ -133,7 +133,7 @@ func (d *Delivery) CapUnit(n int) string {
 		unit += ":hop" + strconv.Itoa(d.Terms.Hop)
 	}
 	switch {
-	case d.RedriveOf == (DeliveryID{}):
+	case d.RedriveOf == (DeliveryID{}), d.Terms.Redrives == 0 && d.Terms.ReceiptRetries > 0:
 		return unit
 	case d.Terms.Redrives > 0:
 		return unit + ":redrive" + strconv.Itoa(d.Terms.Redrives)

@@ -146,6 +146,9 @@ func creationEvent(n *notifier.Notification, d *notifier.DeliveryState) event {
 		e.At, e.Title, e.Relation, e.Related = cmp.Or(created.At, e.At), "Queued as a redrive", "of", d.RedriveOf
 		if created.By == reach.ByRoute {
 			e.Title, e.Relation = "Queued as a fallback", "after a failure receipt, in place of"
+			if original := &n.Deliveries[d.RedriveOf.Ordinal]; reach.IsTransientFailure(original.State, original.Reason) {
+				e.Title = "Queued as a retry"
+			}
 		}
 	} else if d.Hop > 1 {
 		e.Title = "Queued as a fallback"

@@ -22,6 +22,8 @@ type TermsKey struct {
 	giveUpAfter, keyWindow        time.Duration
 	quiet                         notifier.QuietHours
 	keyScope, country             string
+	receiptRetries                int
+	retriedOrdinal                uint16
 	segments                      int
 	ignoreUnsubscribes            bool
 	shortLived                    bool
@@ -32,7 +34,7 @@ type TermsKey struct {
 // KeyOfTerms returns the TermsKey of t.
 func KeyOfTerms(t *notifier.Terms) TermsKey {
 	return TermsKey{t.Lease, t.SendTimeout, t.Tombstone, t.Unknown, t.RedisDown, t.Retry, t.Unsubscribe, t.IgnoreComplaints, t.Attachments, t.Secret,
-		t.Versioned, t.Fallback, t.Fanout, t.Copy, t.SharesCap, t.Hop, t.KeyRevision, t.Redrives, t.GiveUpAfter, t.KeyWindow, t.Quiet, t.KeyScope, t.Country, t.Segments,
+		t.Versioned, t.Fallback, t.Fanout, t.Copy, t.SharesCap, t.Hop, t.KeyRevision, t.Redrives, t.GiveUpAfter, t.KeyWindow, t.Quiet, t.KeyScope, t.Country, t.ReceiptRetries, t.RetriedOrdinal, t.Segments,
 		t.IgnoreUnsubscribes, t.ShortLived, t.AwaitReceipt, t.TemplateVersion}
 }
 

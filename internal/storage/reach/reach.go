@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// ByRoute is the By value of an automatic redrive, which continues a route after a failure receipt.
+// ByRoute is the By value of an automatic redrive, which continues a route or retries a push after a failure receipt.
 const ByRoute = "(route)"
 
 // State returns a notification's state: pending if any delivery is unfinished, and otherwise
@@ -53,6 +53,12 @@ func LacksReceipt(d *notifier.DeliveryState) bool {
 	}
 	reported, _ := notifier.Settle(notifier.StateUnknown, notifier.ReasonNone, "", d.Receipts)
 	return reported != notifier.StateDelivered
+}
+
+// IsTransientFailure reports whether a receipt with this state and reason proves that nothing arrived, for a cause that
+// can end. Only Expo's receipts have these reasons.
+func IsTransientFailure(state notifier.State, reason notifier.Reason) bool {
+	return state == notifier.StateRejected && (reason == notifier.ReasonBadCredentials || reason == notifier.ReasonThrottled)
 }
 
 // Confirmed reports whether d counts as arrived for its route. Reports use d.Arrived instead, because a message

@@ -51,6 +51,9 @@ func (p mailgun) encode(c *content, call *channels.Call) (*apiRequest, error) {
 	form := multipart.NewWriter(&buffer)
 	_ = form.WriteField("to", m.to)
 	_ = form.WriteField("v:"+deliveryTag, call.Delivery.ID.String())
+	if call.Delivery.Terms.SignIn && c.header(mailgunTrackClicks) == "no" { // the API documents only the field
+		_ = form.WriteField("o:tracking-clicks", "no")
+	}
 	_, _ = form.CreateFormFile("message", "message.eml")
 	head := buffer.Len()
 	_ = form.Close()

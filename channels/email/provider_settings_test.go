@@ -80,6 +80,24 @@ func TestAPI_TranslatesProviderHeaders(t *testing.T) {
 	}
 }
 
+func TestAPI_OnlySignInTypesTurnOffClickTracking(t *testing.T) {
+	t.Parallel()
+	for provider, off := range map[string]string{
+		"sendgrid": `"click_tracking":{"enable":false,"enable_text":false}`,
+		"postmark": `"TrackLinks":"None"`,
+		"mailgun":  "name=\"o:tracking-clicks\"\r\n\r\nno\r\n",
+	} {
+		for _, signIn := range []bool{true, false} {
+			call := callWith(t, map[string]any{})
+			call.Delivery.Terms.Secret = true
+			call.Delivery.Terms.SignIn = signIn
+			if got := requestFor(t, provider, call); strings.Contains(got, off) != signIn {
+				t.Errorf("%s with sign_in %t: got %s", provider, signIn, got)
+			}
+		}
+	}
+}
+
 // An email that names a contact list is never sent without it.
 func TestSES_RequiresTheContactList(t *testing.T) {
 	t.Parallel()

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/policy"
 )
 
 // DefaultTenant is the tenant that stands for the installation itself.
@@ -67,6 +68,25 @@ func (a AccountAccess) Allows(tenant, account string) bool {
 	return tenants == nil || slices.Contains(*tenants, tenant)
 }
 
+// MayName reports whether the tenant's requests may name the account. A customer with its own accounts may name only
+// those, or it could send from the operator's address.
+func (a AccountAccess) MayName(tenant, account string) bool {
+	if tenant == DefaultTenant || a.own[tenant] == nil {
+		return a.Allows(tenant, account)
+	}
+	tenants := a.accounts[account].Tenants
+	return tenants != nil && slices.Contains(*tenants, tenant)
+}
+
+// mayNameAccount reports whether a request for p's type may have the address a. It may always repeat an account of p.
+func (r *Rules) mayNameAccount(p *policy.Policy, tenant string, a *addressEntry) bool {
+	return a.Account == "" || r.Access[a.channel].MayName(tenant, a.Account) || namesAccount(p, a.channel, a.Account)
+}
+
+func namesAccount(p *policy.Policy, ch notifier.Channel, account string) bool {
+	return slices.ContainsFunc(p.Channels, func(c policy.Channel) bool { return c.Channel == ch && c.Account == account })
+}
+
 // BelongsToSite reports whether the account is the installation's own rather than a customer's.
 func (a AccountAccess) BelongsToSite(account string) bool { return a.Allows(DefaultTenant, account) }
 
@@ -114,12 +134,5 @@ func (r *Rules) HasOwnMessages(ch notifier.Channel, account string) bool {
 	if access := r.Access[ch]; !access.isBackup[account] || access.Default("") == account {
 		return true
 	}
-	for _, typ := range r.Policies.Types() {
-		for _, c := range r.Policies.Policy(typ).Channels {
-			if c.Channel == ch && c.Account == account {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.Policies.Types(), func(typ string) bool { return namesAccount(r.Policies.Policy(typ), ch, account) })
 }

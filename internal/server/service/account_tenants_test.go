@@ -132,7 +132,10 @@ func TestTenants_AccountsAreIsolated(t *testing.T) {
 		want[1]++
 		check(way + ", as acme")
 		send("other", way, "")
-		send("acme", way+"/shared", "main")
+		if got := send("acme", way+"/shared", "main"); !strings.Contains(got, "available accounts: acme_mail, acme_spare") {
+			t.Errorf("%s: got %s, want acme confined to its own accounts", way, got)
+		}
+		send("other", way+"/shared", "main")
 		want[0] += 2
 		check(way + ", through the shared account")
 	}

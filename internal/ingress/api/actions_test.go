@@ -239,7 +239,7 @@ func TestActions_Scopes(t *testing.T) {
 		{"send", "POST", "/v1/redrives", `{"filter":{"state":"dead"}}`, 403, notifier.CodeForbidden, "Authorization"},
 		{"some", "DELETE", notification, "", 403, notifier.CodeForbidden, "type"},
 		{"some", "POST", delivery + "/redrive", `{}`, 403, notifier.CodeForbidden, "type"},
-		{"some", "POST", "/v1/redrives", `{"filter":{"state":"dead"}}`, 403, notifier.CodeForbidden, "type"},
+		{"some", "POST", "/v1/redrives", `{"filter":{"state":"dead","type":"order_shipped"}}`, 403, notifier.CodeForbidden, "type"},
 		{"bank", "DELETE", notification, "", 404, notifier.CodeNotFound, "id"},
 		{"bank", "POST", "/v1/cancellations", `{"key":"order-42/shipped"}`, 404, notifier.CodeNotFound, "id"},
 		{"bank", "POST", delivery + "/resolve", `{"sent":true}`, 404, notifier.CodeNotFound, "id"},

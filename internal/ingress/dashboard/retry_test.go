@@ -97,5 +97,5 @@ func TestRetryNow_Access(t *testing.T) {
 	}
 	s.signIn(t).do(t, http.MethodPost, path, url.Values{"form": {form}, "token": {"wrong"}}).wantText(t, http.StatusForbidden)
 	s.signInWith(t, appKey).get(t, waiting).wantText(t, http.StatusOK, "Retrying now requires the support or operate scope.")
-	s.signInWith(t, ordersKey).get(t, waiting).wantText(t, http.StatusOK, "This retries all waiting paid webhooks")
+	s.signInWith(t, ordersKey).get(t, waiting).wantText(t, http.StatusOK, "This retries all waiting webhooks of your API key")
 }

@@ -117,7 +117,7 @@ func (e *repairEnv) retryConcurrently() int {
 			due.Add(got.Redriven)
 		})
 		wg.Go(func() {
-			got, err := service.RedriveAll(e.t.Context(), &notifierv1.RedriveAllRequest{Filter: &notifierv1.Filter{State: "pending", Recipient: "acme"}})
+			got, err := service.RedriveAll(e.t.Context(), &notifierv1.RedriveAllRequest{Filter: &notifierv1.Filter{State: "pending", Recipient: new("acme")}})
 			if err != nil {
 				e.t.Errorf("gRPC: %v", err)
 			}

@@ -15,10 +15,6 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// mustNotBeEmpty is the error for an empty recipient or address in a query or filter. It is probably an application's unset
-// variable, and ignoring it would select everyone. Other empty fields count as omitted.
-const mustNotBeEmpty = "must not be empty or null; check for an unset variable"
-
 // checkQuery returns an error for the alphabetically first query parameter that is not allowed, or is an empty
 // recipient or address.
 func checkQuery(r *http.Request, allowed, unsupported []string) error {
@@ -34,7 +30,7 @@ func checkQuery(r *http.Request, allowed, unsupported []string) error {
 		switch {
 		case slices.Contains(allowed, name):
 			if (name == "recipient" || name == "address") && slices.Contains(q[name], "") {
-				return invalidParameter(name, mustNotBeEmpty)
+				return invalidParameter(name, calls.MustNotBeEmpty)
 			}
 		case slices.Contains(unsupported, name):
 			return &notifier.Error{Code: notifier.CodeUnsupportedField, Field: name, Message: "this endpoint does not support the parameter; nothing was stored"}

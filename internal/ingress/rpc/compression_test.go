@@ -18,7 +18,7 @@ func TestCall_Compressed(t *testing.T) {
 	w := newEngineHarness(t)
 	ctx := metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer nk_all")
 	for size, want := range map[int]codes.Code{1: codes.OK, 1 << 20: codes.ResourceExhausted} {
-		in := &notifierv1.ListRequest{Recipient: string(make([]byte, size))}
+		in := &notifierv1.ListRequest{Recipient: new(string(make([]byte, size)))}
 		_, err := notifierv1.NewNotifierServiceClient(w.conn).List(ctx, in, grpc.UseCompressor(gzip.Name))
 		if got := status.Code(err); got != want {
 			t.Errorf("%d bytes: got %v, want %v", size, err, want)

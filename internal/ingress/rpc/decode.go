@@ -33,6 +33,17 @@ func (r *fieldReader) time(field string, t *timestamppb.Timestamp) time.Time {
 	return at
 }
 
+// nonEmpty converts an optional field of a filter. problem is the error if the field is set but empty.
+func (r *fieldReader) nonEmpty(field string, value *string, problem string) string {
+	if value == nil {
+		return ""
+	}
+	if *value == "" && r.err == nil {
+		r.err = &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: problem}
+	}
+	return *value
+}
+
 // readTime converts an optional timestamp. It validates the year here because the
 // start of year 1 is the zero time.Time and would look unset.
 func readTime(field string, t *timestamppb.Timestamp) (time.Time, error) {

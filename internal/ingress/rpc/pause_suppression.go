@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
@@ -42,8 +43,14 @@ func (s *notifierService) Resume(ctx context.Context, in *notifierv1.ResumeReque
 
 // ListSuppressions lists a page of the tenant's suppressions.
 func (s *notifierService) ListSuppressions(ctx context.Context, in *notifierv1.ListSuppressionsRequest) (*notifierv1.ListSuppressionsResponse, error) {
+	var r fieldReader
+	address := r.nonEmpty("address", in.Address, calls.MustNotBeEmpty)
+	recipient := r.nonEmpty("recipient", in.Recipient, calls.MustNotBeEmpty)
+	if r.err != nil {
+		return nil, r.err
+	}
 	list, next, err := s.svc.Suppressions(ctx, callerOf(ctx), notifier.SuppressionFilter{
-		Address: in.Address, Recipient: in.Recipient, Channel: notifier.Channel(in.Channel), Type: in.Type,
+		Address: address, Recipient: recipient, Channel: notifier.Channel(in.Channel), Type: in.Type,
 		Cause: notifier.SuppressionCause(in.Cause), Before: in.Cursor, Limit: int(in.Limit), Ended: in.Ended,
 	})
 	if err != nil {

@@ -43,14 +43,14 @@ func main() {
 	// Retrieve it by ID and by key, search for it, and cancel it.
 	show(service.Get(ctx, &pb.GetRequest{Name: &pb.GetRequest_Id{Id: id}}))
 	show(service.Get(ctx, &pb.GetRequest{Name: &pb.GetRequest_Key{Key: "order-114/shipped"}}))
-	show(service.List(ctx, &pb.ListRequest{Recipient: "u_42", State: "pending"}))
+	show(service.List(ctx, &pb.ListRequest{Recipient: new("u_42"), State: "pending"}))
 	show(service.Cancel(ctx, &pb.CancelRequest{Name: &pb.CancelRequest_Id{Id: id}, Why: "returned"}))
 	// Preview a bulk resolution and a bulk redrive.
 	show(service.ResolveAll(ctx, &pb.ResolveAllRequest{Filter: &pb.Filter{State: "unknown"}, Everyone: true, Sent: new(bool), DryRun: true}))
 	show(service.RedriveAll(ctx, &pb.RedriveAllRequest{Filter: &pb.Filter{State: "dead"}, Everyone: true, DryRun: true}))
 	// Create, list and remove a suppression.
 	placed := show(service.Suppress(ctx, &pb.SuppressRequest{Recipient: "u_42", Type: "weekly_digest", Cause: "unsubscribe"}))
-	show(service.ListSuppressions(ctx, &pb.ListSuppressionsRequest{Recipient: "u_42"}))
+	show(service.ListSuppressions(ctx, &pb.ListSuppressionsRequest{Recipient: new("u_42")}))
 	show(service.Unsuppress(ctx, &pb.UnsuppressRequest{Id: placed.Suppression.Id, Why: "resubscribed"}))
 	// Create, list and end a pause.
 	paused := show(service.Pause(ctx, &pb.PauseRequest{Type: "weekly_digest", Why: "wrong content"}))

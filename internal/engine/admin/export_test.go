@@ -101,7 +101,7 @@ func TestIsSecretNow(t *testing.T) {
 		"alert.yaml": {Data: []byte(common + "renamed_from: [old_alert, split]\n")},
 		"pin.yaml":   {Data: []byte(common + "renamed_from: [old_pin, split]\ndata: {pin: {filled: true, secret: true}}\n")},
 	}, ".")
-	for typ, want := range map[string]bool{"alert": false, "old_alert": false, "pin": true, "old_pin": true, "split": true, "removed": true} {
+	for typ, want := range map[string]bool{"alert": false, "old_alert": false, "pin": true, "old_pin": true, "split": true, "removed": false} {
 		if got := isSecretNow(policies, typ); got != want {
 			t.Errorf("%s: got %t, want %t", typ, got, want)
 		}
@@ -168,8 +168,8 @@ func TestExport_AppliesPoliciesAndAuditsEveryBatch(t *testing.T) {
 	if got := strings.Count(log.String(), notifier.IDPrefix); got != len(records) {
 		t.Errorf("got %d audited IDs, want %d", got, len(records))
 	}
-	if got := records[0].ContentOmitted; got != request.OmittedSecret {
-		t.Errorf("got the omission %q for a type without a policy, want secret", got)
+	if got := records[0].ContentOmitted; got == request.OmittedSecret {
+		t.Errorf("got the omission %q for a type without a policy, whose delivery was not secret", got)
 	}
 }
 

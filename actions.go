@@ -145,6 +145,8 @@ func (d *Delivery) CapUnit(n int) string {
 type Selection struct {
 	Tenant string
 	Filter
+	// Types is as in Search. An erasure ignores it, and covers all types.
+	Types []string
 	// Cursor is Acted.Next from the previous call, or empty for the first call.
 	Cursor string
 	// DryRun counts the affected deliveries without changing them.

@@ -71,6 +71,9 @@ func (r *Rules) buildDeliveries(p *policy.Policy, req *notifier.Request, in *not
 		first, goodBefore := len(all), good
 		for i := range addresses {
 			a := &addresses[i]
+			if !r.mayNameAccount(p, req.Tenant, a) {
+				return nil, nil, cmp.Or(firstInvalid, r.unknownAccountError(req.Tenant, a.Account, a))
+			}
 			d.Terms.Copy = isCcOrBcc(a.Address)
 			addressErr := r.Kinds[pc.Channel].CheckAddress(a.Address)
 			switch {
@@ -217,6 +220,7 @@ func (r *Rules) baseDelivery(p *policy.Policy, pc *policy.Channel, req *notifier
 		Quiet:      p.QuietHoursIn(req.TimeZone),
 	}
 	d.Terms.TemplateVersion = m.Version
+	d.Terms.SignIn = p.SignIn
 	d.Terms.IgnoreComplaints = p.IgnoreComplaints
 	d.Terms.IgnoreUnsubscribes = p.IgnoreUnsubscribes
 	if HasLink(p, pc.Channel) {
@@ -276,10 +280,10 @@ func (r *Rules) setAddress(d *notifier.Delivery, pc *policy.Channel, a *addressE
 	return nil
 }
 
-// unknownAccountError returns the same error for another tenant's account as for one that does not exist. name is
-// empty if the tenant has no default account.
+// unknownAccountError returns the same error for an account that the tenant may not name as for one that does not exist.
+// name is empty if the tenant has no default account.
 func (r *Rules) unknownAccountError(tenant, name string, a *addressEntry) error {
-	available := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Accounts[a.channel])), func(other string) bool { return !r.Access[a.channel].Allows(tenant, other) })
+	available := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Accounts[a.channel])), func(other string) bool { return !r.Access[a.channel].MayName(tenant, other) })
 	problem := fmt.Sprintf("unknown account %q", name)
 	if name == "" {
 		problem = "this tenant has no default account"

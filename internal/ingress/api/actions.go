@@ -71,12 +71,12 @@ func (b *actionBody) decodeFilter(d *strictjson.Decoder) error {
 			if err := d.IDText(&f.Recipient, request.MaxRecipient); err != nil || f.Recipient != "" {
 				return err
 			}
-			return d.Invalid(mustNotBeEmpty)
+			return d.Invalid(calls.MustNotBeEmpty)
 		case "address":
 			if err := d.Text(&f.Address, calls.MaxSuppressed); err != nil || f.Address != "" {
 				return err
 			}
-			return d.Invalid(mustNotBeEmpty)
+			return d.Invalid(calls.MustNotBeEmpty)
 		case "since":
 			return d.Time(&f.Since)
 		case "until":
@@ -85,7 +85,7 @@ func (b *actionBody) decodeFilter(d *strictjson.Decoder) error {
 			if err := d.Text(&f.Fanout, request.MaxLabel); err != nil || f.Fanout != "" {
 				return err
 			}
-			return d.Invalid("must be a fan-out id; omit the field to match all notifications")
+			return d.Invalid(calls.MustNameFanout)
 		default:
 			return d.UnknownField(name, "type", "channel", "account", "state", "reason", "recipient", "address", "since", "until", "fanout")
 		}

@@ -22,9 +22,6 @@ func (d *Dashboard) retryAddress(v *request, id, why string) (result, error) {
 		return result{}, err
 	}
 	filter := &notifier.Filter{State: notifier.StatePending, Channel: notifier.ChannelWebhook, Address: address}
-	if len(v.who.Types) > 0 {
-		filter.Type = n.Type // such an API key must name one of its types
-	}
 	// Follow the cursor here. Retried webhooks are still pending, so another submission would start with them again.
 	params := &calls.ActionParams{Filter: filter, Why: why}
 	var total notifier.Acted

@@ -25,6 +25,7 @@ type TermsKey struct {
 	segments                      int
 	ignoreUnsubscribes            bool
 	shortLived                    bool
+	signIn                        bool
 	awaitReceipt                  bool
 	templateVersion               string
 }
@@ -33,7 +34,7 @@ type TermsKey struct {
 func KeyOfTerms(t *notifier.Terms) TermsKey {
 	return TermsKey{t.Lease, t.SendTimeout, t.Tombstone, t.Unknown, t.RedisDown, t.Retry, t.Unsubscribe, t.IgnoreComplaints, t.Attachments, t.Secret,
 		t.Versioned, t.Fallback, t.Fanout, t.Copy, t.SharesCap, t.Hop, t.KeyRevision, t.Redrives, t.GiveUpAfter, t.KeyWindow, t.Quiet, t.KeyScope, t.Country, t.Segments,
-		t.IgnoreUnsubscribes, t.ShortLived, t.AwaitReceipt, t.TemplateVersion}
+		t.IgnoreUnsubscribes, t.ShortLived, t.SignIn, t.AwaitReceipt, t.TemplateVersion}
 }
 
 // SecretContent returns the error for a preview of a delivery whose Terms.Secret is set.

@@ -5,6 +5,7 @@ import (
 	"encoding/json/jsontext"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -13,8 +14,7 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// contentIndex holds a message's words in lowercase, each between spaces. The ledger stores only rendered content, so
-// any of them may be the secret.
+// contentIndex holds a message's words in lowercase, each between spaces.
 type contentIndex string
 
 // minPartLen is the length from which a word also matches part of a longer one, as in a truncated quote.
@@ -52,12 +52,14 @@ func indexContent(content notifier.Content) contentIndex {
 		token, err := dec.ReadToken()
 		if err != nil {
 			text.Write(content[dec.InputOffset():]) // empty, unless the content is not JSON
-			return contentIndex(" " + foldWords(text.String()) + " ")
+			return indexText(text.String())
 		}
 		text.WriteString(token.String())
 		text.WriteByte('\n')
 	}
 }
+
+func indexText(text string) contentIndex { return contentIndex(" " + foldWords(text) + " ") }
 
 // foldWords lowercases text, and replaces everything but letters and digits with spaces.
 func foldWords(text string) string {
@@ -75,18 +77,44 @@ func foldWords(text string) string {
 	return string(bytes.TrimSpace(folded))
 }
 
-func (c contentIndex) contains(word string) bool {
+// patternOf returns the substring by which an index matches word.
+func patternOf(word string) string {
 	word = foldWords(word)
 	if len(word) < minPartLen {
-		word = " " + word + " "
+		return " " + word + " "
 	}
-	return strings.Contains(string(c), word)
+	return word
 }
 
-// removeWords removes the words of text that occur in the content.
-func (c contentIndex) removeWords(text string) string {
+func (c contentIndex) contains(word string) bool { return strings.Contains(string(c), patternOf(word)) }
+
+// count returns the number of matches of word. They can overlap, because neighbors share a space.
+func (c contentIndex) count(word string) (n int) {
+	pattern := patternOf(word)
+	for rest := string(c); ; n++ {
+		i := strings.Index(rest, pattern)
+		if i < 0 {
+			return n
+		}
+		rest = rest[i+1:]
+	}
+}
+
+// matchSecrets returns a function that reports whether a word may be part of d's secret. The ledger stores only rendered
+// content, so that is any word of it, unless the template's fixed text accounts for each of the word's occurrences.
+func matchSecrets(d *notifier.Delivery) func(word string) bool {
+	content := indexContent(d.Content)
+	fixed := sync.OnceValue(func() contentIndex { return indexText(d.FixedText) })
+	return func(word string) bool {
+		n := content.count(word)
+		return n > 0 && n != fixed().count(word)
+	}
+}
+
+// removeWords removes the words of text that match.
+func removeWords(text string, matches func(word string) bool) string {
 	return identifier.ReplaceAllStringFunc(text, func(word string) string {
-		if c.contains(word) && !isEssential(word) {
+		if matches(word) && !isEssential(word) {
 			return ellipsis
 		}
 		return word
@@ -94,10 +122,10 @@ func (c contentIndex) removeWords(text string) string {
 }
 
 // keepOtherPlainWords is like removeWords, but also removes whatever could be the content in another encoding.
-func (c contentIndex) keepOtherPlainWords(text string) string {
+func keepOtherPlainWords(text string, matches func(word string) bool) string {
 	words := strings.Fields(text)
 	for i, word := range words {
-		mayBeContent := !plainWord.MatchString(word) || c.contains(word)
+		mayBeContent := !plainWord.MatchString(word) || matches(word)
 		if mayBeContent && !isEssential(word) {
 			words[i] = ellipsis
 		}
@@ -114,7 +142,7 @@ func RemoveQuotedContent(response string, content notifier.Content) string {
 	kept := slices.Clone(words)
 	for i, word := range words {
 		if c.mayBeQuoted(words, i) {
-			kept[i] = c.removeWords(word)
+			kept[i] = removeWords(word, c.contains)
 		}
 	}
 	if slices.Equal(kept, words) {

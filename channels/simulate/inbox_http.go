@@ -1,36 +1,32 @@
 package simulate
 
 import (
-	_ "embed"
 	"fmt"
-	"html/template"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
 
-const (
-	maxInboxWait = 5 * time.Minute
-	// maxPageMessages is the number of messages on the inbox page.
-	maxPageMessages = 50
-)
+const maxInboxWait = 5 * time.Minute
 
 // inboxQuery selects messages. An empty field matches all of them.
 type inboxQuery struct {
 	Address, Type, Delivery string
 	wait                    time.Duration
+	// upTo is the number of a page's newest message, counted from the oldest match. Zero means the newest.
+	upTo int
 }
 
-// parseInboxQuery parses the filters, and wait if canWait is true. An empty value is an error,
+// parseInboxQuery parses the filters, and the parameter named extra, if any. An empty value is an error,
 // because a test with an unset variable would otherwise read another test's messages.
-func parseInboxQuery(values url.Values, canWait bool) (q inboxQuery, err error) {
-	var wait string
+func parseInboxQuery(values url.Values, extra string) (q inboxQuery, err error) {
+	var wait, upTo string
 	fields, allowed := map[string]*string{"address": &q.Address, "type": &q.Type, "delivery": &q.Delivery}, "address, type, delivery"
-	if canWait {
-		fields["wait"], allowed = &wait, allowed+", wait"
+	if extra != "" {
+		fields[extra] = map[string]*string{"wait": &wait, "up_to": &upTo}[extra]
+		allowed += ", " + extra
 	}
 	for name, v := range values {
 		switch {
@@ -46,6 +42,9 @@ func parseInboxQuery(values url.Values, canWait bool) (q inboxQuery, err error) 
 	if q.wait, err = time.ParseDuration(wait); wait != "" && (err != nil || q.wait < 0 || q.wait > maxInboxWait) {
 		return q, fmt.Errorf("invalid wait %q: must be a duration of at most 5m, such as 5s", wait)
 	}
+	if q.upTo, err = strconv.Atoi(upTo); upTo != "" && (err != nil || q.upTo < 1) {
+		return q, fmt.Errorf("invalid up_to %q: must be a positive number", upTo)
+	}
 	return q, nil
 }
 
@@ -58,8 +57,14 @@ func readInboxQuery(w http.ResponseWriter, r *http.Request, isForm bool) (q inbo
 			delete(values, name)
 		}
 	}
+	extra := ""
+	if isForm {
+		extra = "up_to"
+	} else if r.Method != http.MethodDelete {
+		extra = "wait"
+	}
 	if err == nil {
-		q, err = parseInboxQuery(values, !isForm && r.Method != http.MethodDelete)
+		q, err = parseInboxQuery(values, extra)
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
@@ -97,18 +102,16 @@ func (s *Server) getInbox(w http.ResponseWriter, r *http.Request) {
 		entries, dropped, changed = s.journal.inbox.find(q.matches)
 	}
 	w.Header().Set("X-Inbox-Dropped", strconv.Itoa(dropped))
-	messages, _ := decodeLatest(entries, len(entries))
-	writeJSON(w, messages)
+	writeJSON(w, decodeMessages(collapse(entries)))
 }
 
-// decodeLatest collapses entries into messages, and returns the last n with their content.
-func decodeLatest(entries []Entry, n int) (latest []*inboxMessage, total int) {
-	messages, sources := collapse(entries)
-	latest = []*inboxMessage{}
-	for i := max(0, len(messages)-n); i < len(messages); i++ {
-		latest = append(latest, decodeMessage(messages[i], sources[i]))
+// decodeMessages adds the content of their sources to messages.
+func decodeMessages(messages []Message, sources []*Entry) []*inboxMessage {
+	decoded := make([]*inboxMessage, len(messages))
+	for i := range messages {
+		decoded[i] = decodeMessage(messages[i], sources[i])
 	}
-	return latest, len(messages)
+	return decoded
 }
 
 // deleteInbox removes the matching messages from the inbox, but not from the log.
@@ -117,34 +120,4 @@ func (s *Server) deleteInbox(w http.ResponseWriter, r *http.Request) {
 		s.journal.inbox.remove(q.matches)
 		w.WriteHeader(http.StatusNoContent)
 	}
-}
-
-//go:embed inbox.html
-var inboxPage string
-
-// inboxPolicy also applies to the frames with email HTML, so an email can neither run a script nor
-// load anything from the network.
-const inboxPolicy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; form-action 'self'; frame-ancestors 'none'"
-
-func (s *Server) getInboxPage(w http.ResponseWriter, r *http.Request) {
-	q, ok := readInboxQuery(w, r, true)
-	if !ok {
-		return
-	}
-	page, err := template.New("inbox").Parse(inboxPage)
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	entries, dropped, _ := s.journal.inbox.find(q.matches)
-	messages, total := decodeLatest(entries, maxPageMessages)
-	slices.Reverse(messages)
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Content-Security-Policy", inboxPolicy)
-	w.Header().Set("Referrer-Policy", "no-referrer")
-	_ = page.Execute(w, struct { // the client may have disconnected
-		Query          inboxQuery
-		Messages       []*inboxMessage
-		Total, Dropped int
-	}{q, messages, total, dropped})
 }

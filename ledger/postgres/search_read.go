@@ -131,7 +131,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) (e
 		nid     [16]byte
 		lane    int16
 		terms   int32
-		emails  = map[notifier.DeliveryID]int32{} // the terms of each email
+		termsOf = map[notifier.DeliveryID]int32{} // of the deliveries whose terms matter
 		copyOf  *uint16
 		d       notifier.DeliveryState
 		packed  []byte
@@ -151,8 +151,8 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) (e
 			one.EndedAt = timeOrZero(ended)
 			route.ApplyEvidence(&one, message, ledger.ApplicableEvidence(one.Channel, one.State, message, caller, said[one.ID]))
 		}
-		if one.Channel == notifier.ChannelEmail {
-			emails[one.ID] = terms
+		if one.Channel == notifier.ChannelEmail || k.s.Unreached {
+			termsOf[one.ID] = terms
 		}
 		n := of[nid]
 		n.Deliveries, n.Addresses = append(n.Deliveries, one), append(n.Addresses, addressOrZero(packed).Value)
@@ -161,10 +161,11 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) (e
 	for i := range seen {
 		for j := 0; j < len(seen[i].Deliveries) && err == nil; j++ {
 			d := &seen[i].Deliveries[j]
-			if id, ok := emails[d.ID]; ok {
+			if id, ok := termsOf[d.ID]; ok {
 				var t notifier.Terms
 				t, err = k.l.lookups.termsFor(ctx, k.tx, id, "")
 				d.Copy = t.Copy
+				d.AwaitReceipt = t.AwaitReceipt
 			}
 		}
 	}

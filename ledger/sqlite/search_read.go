@@ -68,10 +68,11 @@ func (k *searchReader) readMatching(ctx context.Context, ids []notifier.ID) (see
 func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) error {
 	const (
 		ended = `SELECT o.nid, o.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, o.state, o.reason, o.provider_id, 0, o.finished_at,
-				o.attempt_reason, o.maybe + (o.called AND o.outcome IN ` + ledger.MayHaveArrivedSQL + `), iif(o.called, o.owner, ''), ` + isCopySQL + ` FROM json_each(?) s
+				o.attempt_reason, o.maybe + (o.called AND o.outcome IN ` + ledger.MayHaveArrivedSQL + `), iif(o.called, o.owner, ''), ` + isCopySQL + `,
+				iif(?, ` + awaitsReceiptSQL + `, false) FROM json_each(?) s
 			CROSS JOIN notification n ON n.n = s.value CROSS JOIN outcome o ON o.nid = n.nid CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
 			WHERE ? IN ('', l.channel)`
-		open = `SELECT q.nid, q.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + shownReasonSQL + `, '', due, 0, '', 0, '', ` + isCopySQL + ` FROM json_each(?) s
+		open = `SELECT q.nid, q.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + shownReasonSQL + `, '', due, 0, '', 0, '', ` + isCopySQL + `, false FROM json_each(?) s
 			CROSS JOIN notification n ON n.n = s.value CROSS JOIN queue q ON q.nid = n.nid CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane
 			WHERE ? IN ('', l.channel)`
 	)
@@ -95,7 +96,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 		var address, message string
 		var caller notifier.Owner
 		var due, ended, original int64
-		if err := scan(&nid, &d.ID.Ordinal, &original, &d.Channel, &d.Account, &address, &d.State, &d.Reason, &message, &due, &ended, &d.Cause, &d.PossibleEffects, &caller, &d.Copy); err != nil {
+		if err := scan(&nid, &d.ID.Ordinal, &original, &d.Channel, &d.Account, &address, &d.State, &d.Reason, &message, &due, &ended, &d.Cause, &d.PossibleEffects, &caller, &d.Copy, &d.AwaitReceipt); err != nil {
 			return err
 		}
 		d.ID.Notification, d.NextAttemptAt = idFromBytes(nid), optionalTimeFromMicros(due)
@@ -112,7 +113,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 	if k.s.Unreached {
 		channel = "" // the classification needs all deliveries
 	}
-	if err := k.yielder.queryEachRow(ctx, k.tx, ended, add, numbers, channel); err != nil {
+	if err := k.yielder.queryEachRow(ctx, k.tx, ended, add, k.s.Unreached, numbers, channel); err != nil {
 		return err
 	}
 	return k.yielder.queryEachRow(ctx, k.tx, open, add, k.now, numbers, channel)

@@ -17,6 +17,8 @@ const (
 	termsSQL = `iif(json_valid(t.json), t.json, NULL)`
 	// isCopySQL is Terms.Copy, given a row d of delivery and its row l of lane.
 	isCopySQL = `(l.channel = 'email' AND (SELECT ` + termsSQL + ` ->> '$.copy' FROM terms t WHERE t.id = d.terms) IS 1)`
+	// awaitsReceiptSQL is Terms.AwaitReceipt, given a row d of delivery.
+	awaitsReceiptSQL = `(SELECT ` + termsSQL + ` ->> '$.await_receipt' FROM terms t WHERE t.id = d.terms) IS 1`
 )
 
 func decodeAddress(stored string) (a notifier.Address, err error) {

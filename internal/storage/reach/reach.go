@@ -39,9 +39,12 @@ func State(all []notifier.DeliveryState) notifier.State {
 }
 
 // Unreached reports whether n is a finished send_first notification that is not known to
-// have reached anyone, and that was not declined.
+// have reached anyone, and that was not declined. A delivery that LacksReceipt is not known to have arrived.
 func Unreached(n *notifier.Notification) bool {
-	c := notifier.Classify(n.Order, n.Deliveries...)
+	others := slices.DeleteFunc(slices.Clone(n.Deliveries), func(d notifier.DeliveryState) bool {
+		return d.State.Finished() && LacksReceipt(&d)
+	})
+	c := notifier.Classify(n.Order, others...)
 	return n.Order == notifier.OrderSendFirst && c.Class != notifier.ClassReachable && !c.Stop
 }
 
@@ -55,7 +58,7 @@ func LacksReceipt(d *notifier.DeliveryState) bool {
 	return reported != notifier.StateDelivered
 }
 
-// Confirmed reports whether d counts as arrived for its route. Reports use d.Arrived instead, because a message
+// Confirmed reports whether d counts as arrived for its route. Counts use d.Arrived instead, because a message
 // without a receipt may well have arrived.
 func Confirmed(d *notifier.DeliveryState) bool { return d.Arrived() && !LacksReceipt(d) }
 

@@ -140,6 +140,20 @@ var awaitReceiptRows = []row{
 		w.receiveReceipt(first, notifier.StateDelivered)
 		w.wantRoute(first.Notification, "delivered", hopGaveUp, hopGaveUp)
 	}},
+	{"a route with a failed fallback is unreached until the awaited receipt arrives", func(w *world) {
+		first := w.sendWithoutReceipt(w.awaitingIntent(1, 2))
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.finishHop(badContentCompletion)
+		countUnreached := func() int {
+			filter := notifier.Filter{State: notifier.StateRejected, Unreached: true, Unhandled: true}
+			page, err := w.l.Search(w.ctx, notifier.Search{Tenant: tenant, Filter: filter, Limit: 10})
+			w.noError(err)
+			return len(page.IDs)
+		}
+		wantEqual(w, "unreached without the receipt", countUnreached(), 1)
+		w.receiveReceipt(first, notifier.StateDelivered)
+		wantEqual(w, "unreached with the receipt", countUnreached(), 0)
+	}},
 	{"a late receipt leaves a sent fallback alone", func(w *world) {
 		first := w.sendWithoutReceipt(w.awaitingIntent(1, 2))
 		w.advanceClockAndRoutes(giveUpAfter)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
@@ -30,7 +31,7 @@ func (l *Ledger) FanoutPages(ctx context.Context, tenant, id string) ([]fanout.P
 	var pages []fanout.Page
 	for _, day := range splitIDsBy(ids, idDay) {
 		for part := range slices.Chunk(day, fanout.PageSize) {
-			pages = append(pages, func(ctx context.Context) (map[notifier.State]int, error) {
+			pages = append(pages, func(ctx context.Context) (fanout.Progress, error) {
 				return l.countMembers(ctx, tenant, part)
 			})
 		}
@@ -77,7 +78,7 @@ func (l *Ledger) listMembers(ctx context.Context, tenant, id string) (ids []noti
 }
 
 // countMembers counts members of one day, whose IDs must be sorted.
-func (l *Ledger) countMembers(ctx context.Context, tenant string, ids []notifier.ID) (counts map[notifier.State]int, err error) {
+func (l *Ledger) countMembers(ctx context.Context, tenant string, ids []notifier.ID) (counts fanout.Progress, err error) {
 	err = l.inSearchTransaction(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, now time.Time, _ bool) error {
 		s := newMemberScan(tx, ids)
 		if err := s.read(ctx); err != nil {
@@ -93,7 +94,7 @@ func (l *Ledger) countMembers(ctx context.Context, tenant string, ids []notifier
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("count fan-out members: %w", err)
+		return fanout.Progress{}, fmt.Errorf("count fan-out members: %w", err)
 	}
 	return counts, nil
 }
@@ -135,8 +136,9 @@ func (s *memberScan) read(ctx context.Context) error {
 		// The queue is indexed by lane first, so only the lanes with a row between the page's ends are scanned.
 		unfinished = `WITH used AS MATERIALIZED (SELECT id FROM ` + queuedLanesSQL + ` b WHERE
 				(SELECT nid FROM q WHERE lane = b.id AND nid BETWEEN ($1::uuid[])[1] AND ($2::uuid[])[cardinality($2)] ORDER BY lane, nid LIMIT 1) IS NOT NULL)
-			SELECT ` + packedIDsSQL + runs + `SELECT nid FROM later WHERE` + inRun + `
-				UNION ALL SELECT nid FROM used CROSS JOIN LATERAL (SELECT nid FROM q WHERE lane = used.id AND` + inRun + ` OFFSET 0) q OFFSET 0) d`
+			SELECT ` + packedIDsSQL + `, scheduled, awaits_hop` + runs + `SELECT nid, ` + fanout.WaitSQL + ` FROM later WHERE` + inRun + `
+				UNION ALL SELECT nid, NULL, false FROM used CROSS JOIN LATERAL (SELECT nid FROM q WHERE lane = used.id AND` + inRun + ` OFFSET 0) q OFFSET 0) d
+			GROUP BY 2, 3`
 		outcomes = `SELECT ` + packedIDsSQL + `, ch, state` + runs + `SELECT nid, ch, state FROM outcome WHERE` + inRun + ` OFFSET 0) o GROUP BY 2, 3`
 		evidence = `WITH outcomes AS NOT MATERIALIZED (SELECT * FROM outcome WHERE nid BETWEEN $day),
 				reports AS NOT MATERIALIZED (SELECT * FROM evidence WHERE nid BETWEEN $day)
@@ -147,12 +149,15 @@ func (s *memberScan) read(ctx context.Context) error {
 			WHERE EXISTS (TABLE copy) AND terms = ANY (ARRAY(TABLE copy))`
 	)
 	var (
-		ordinal  uint16
-		state    notifier.State
-		kind     notifier.EvidenceKind
-		detailed bool
+		ordinal   uint16
+		state     notifier.State
+		kind      notifier.EvidenceKind
+		detailed  bool
+		scheduled pgtype.Timestamptz
+		awaitsHop bool
 	)
-	if err := s.forEachMember(ctx, unfinished, s.tally.AddUnfinished); err != nil {
+	addUnfinished := func(member int) { s.tally.AddUnfinished(member, timeOrZero(scheduled), awaitsHop) }
+	if err := s.forEachMember(ctx, unfinished, addUnfinished, &scheduled, &awaitsHop); err != nil {
 		return err
 	}
 	if err := s.forEachMember(ctx, outcomes, func(member int) { s.tally.AddOutcome(member, ordinal, state) }, &ordinal, &state); err != nil {

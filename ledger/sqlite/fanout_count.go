@@ -21,10 +21,10 @@ func (l *Ledger) FanoutPages(ctx context.Context, tenant, id string) ([]fanout.P
 	slices.Sort(numbers)
 	var pages []fanout.Page
 	for part := range slices.Chunk(numbers, fanout.PageSize) {
-		pages = append(pages, func(ctx context.Context) (map[notifier.State]int, error) {
+		pages = append(pages, func(ctx context.Context) (fanout.Progress, error) {
 			counts, err := l.countMembers(ctx, tenant, part)
 			if err != nil {
-				return nil, fmt.Errorf("count fan-out members: %w", err)
+				return fanout.Progress{}, fmt.Errorf("count fan-out members: %w", err)
 			}
 			return counts, nil
 		})
@@ -72,10 +72,10 @@ func (r *timelineReader) scan(query string, each func(row), args ...any) error {
 	}, args...)
 }
 
-func (l *Ledger) countMembers(ctx context.Context, tenant string, numbers []int64) (map[notifier.State]int, error) {
+func (l *Ledger) countMembers(ctx context.Context, tenant string, numbers []int64) (fanout.Progress, error) {
 	s := &memberScan{numbers: numbers, ids: make([]notifier.ID, len(numbers)), tally: fanout.NewTally(len(numbers))}
 	if err := l.inPageSnapshot(ctx, s.read); err != nil {
-		return nil, err
+		return fanout.Progress{}, err
 	}
 	return s.tally.Count(func(members []int) (states []notifier.State, err error) {
 		ids := make([]notifier.ID, len(members))
@@ -156,11 +156,11 @@ func (s *memberScan) seekMember(run memberRun, member *int, n int64) bool {
 }
 
 func (s *memberScan) readUnfinished(r *timelineReader, run memberRun) error {
-	const open = `SELECT ` + parentSQL + ` FROM queue WHERE nid BETWEEN ? AND ? ORDER BY nid`
+	const open = `SELECT ` + parentSQL + `, ` + fanout.WaitSQL + ` FROM queue WHERE nid BETWEEN ? AND ? ORDER BY nid`
 	member := run.first
 	return r.scan(open, func(q row) {
 		if s.seekMember(run, &member, q.int(0)) {
-			s.tally.AddUnfinished(member)
+			s.tally.AddUnfinished(member, q.time(1), q.bool(2))
 		}
 	}, run.firstID, run.lastID)
 }

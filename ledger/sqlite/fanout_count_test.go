@@ -27,9 +27,9 @@ func TestFanoutPages_MoreThanOnePage(t *testing.T) {
 	requireNoError(t, err)
 	pending := 0
 	for _, page := range pages {
-		counts, err := page(t.Context())
+		counted, err := page(t.Context())
 		requireNoError(t, err)
-		pending += counts[notifier.StatePending]
+		pending += counted.Counts[notifier.StatePending]
 	}
 	if len(pages) != 2 || pending != len(intents) {
 		t.Errorf("got %d pending members in %d pages, want %d in 2", pending, len(pages), len(intents))

@@ -16,9 +16,9 @@ import (
 type slowPages struct{ store.Database }
 
 func (slowPages) FanoutPages(context.Context, string, string) ([]fanout.Page, error) {
-	page := func(ctx context.Context) (map[notifier.State]int, error) {
+	page := func(ctx context.Context) (fanout.Progress, error) {
 		time.Sleep(2 * store.Timeout)
-		return map[notifier.State]int{notifier.StateRejected: fanout.PageSize}, ctx.Err()
+		return fanout.Progress{Counts: map[notifier.State]int{notifier.StateRejected: fanout.PageSize}}, ctx.Err()
 	}
 	return []fanout.Page{page, page}, nil
 }

@@ -43,6 +43,26 @@ type Progress struct {
 	Counts     map[notifier.State]int `json:"counts"`
 	// CountedAt is when the count began.
 	CountedAt time.Time `json:"counted_at"`
+	// NextSend is the earliest time for which a delivery is scheduled, or zero. Each upload can have its own send time.
+	NextSend time.Time `json:"-"`
+	// Active is true if an unfinished delivery waits neither for its scheduled time nor for an earlier hop.
+	Active bool `json:"-"`
+}
+
+// Add adds the members of a page to p.
+func (p *Progress) Add(page Progress) {
+	for state, n := range page.Counts {
+		p.Recipients += n
+		p.Counts[state] += n
+	}
+	p.addSendTime(page.NextSend)
+	p.Active = p.Active || page.Active
+}
+
+func (p *Progress) addSendTime(t time.Time) {
+	if !t.IsZero() && (p.NextSend.IsZero() || t.Before(p.NextSend)) {
+		p.NextSend = t
+	}
 }
 
 // ID returns the ID of the fan-out with an idempotency key. Tenants never share an ID.

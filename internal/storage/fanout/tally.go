@@ -16,8 +16,8 @@ const (
 	StepTimeout = time.Minute
 )
 
-// Page counts some of a fan-out's members by their current state.
-type Page func(context.Context) (map[notifier.State]int, error)
+// Page counts some of a fan-out's members by their current state. It sets Counts, NextSend and Active.
+type Page func(context.Context) (Progress, error)
 
 // Tally counts the members of a page from a few columns of their rows, which a ledger adds in any order. Members are
 // identified by their index in the page. A member without rows has been deleted, and is not counted.
@@ -29,6 +29,7 @@ type Tally struct {
 	// empty is the root of all histories. pending and detailed are final: no further row changes them.
 	empty, pending, detailed history
 	hasSeveralOutcomes       bool
+	progress                 Progress
 }
 
 // history is a node in a tree of facts. Members with the same facts, in the same order, share a node.
@@ -54,8 +55,16 @@ func NewTally(members int) *Tally {
 	return t
 }
 
-// AddUnfinished records that a member has a delivery without an outcome.
-func (t *Tally) AddUnfinished(member int) { t.members[member] = &t.pending }
+// WaitSQL selects the last two arguments of AddUnfinished from a row of a queue.
+const WaitSQL = `CASE WHEN reason IN ('scheduled', 'quiet_hours') THEN due END AS scheduled, reason = 'next_channel' AS awaits_hop`
+
+// AddUnfinished records that a member has a delivery without an outcome. scheduled is zero unless the delivery waits for
+// its send time or for the end of quiet hours.
+func (t *Tally) AddUnfinished(member int, scheduled time.Time, awaitsHop bool) {
+	t.members[member] = &t.pending
+	t.progress.addSendTime(scheduled)
+	t.progress.Active = t.progress.Active || scheduled.IsZero() && !awaitsHop
+}
 
 // AddOutcome records the stored outcome of a member's delivery.
 func (t *Tally) AddOutcome(member int, ordinal uint16, state notifier.State) {
@@ -108,9 +117,9 @@ func (t *Tally) addFact(member int, f fact) {
 	t.members[member] = h.later[i]
 }
 
-// Count returns the number of members in each state, and must be called only once. It passes the members that must
+// Count returns the result of a Page, and must be called only once. It passes the members that must
 // be read in full to read, which returns the states of those that still exist.
-func (t *Tally) Count(read func(members []int) ([]notifier.State, error)) (map[notifier.State]int, error) {
+func (t *Tally) Count(read func(members []int) ([]notifier.State, error)) (Progress, error) {
 	const perRead = 2000
 	var detailed []int
 	for i, h := range t.members {
@@ -127,13 +136,14 @@ func (t *Tally) Count(read func(members []int) ([]notifier.State, error)) (map[n
 	for part := range slices.Chunk(detailed, perRead) {
 		states, err := read(part)
 		if err != nil {
-			return nil, err
+			return Progress{}, err
 		}
 		for _, state := range states {
 			counts[state]++
 		}
 	}
-	return counts, nil
+	t.progress.Counts = counts
+	return t.progress, nil
 }
 
 // countLater adds the members of all histories that continue h to counts.

@@ -15,11 +15,11 @@ func TestTally_ReadsEachDetailedMemberOnce(t *testing.T) {
 		tally.AddDetailed(member)
 		want = append(want, member)
 	}
-	counts, err := tally.Count(func(members []int) ([]notifier.State, error) {
+	page, err := tally.Count(func(members []int) ([]notifier.State, error) {
 		got = append(got, members...)
 		return slices.Repeat([]notifier.State{notifier.StateRejected}, len(members)), nil
 	})
-	if err != nil || !slices.Equal(got, want) || counts[notifier.StateRejected] != PageSize {
-		t.Errorf("read %d members, and got %v, %v; want %d rejected", len(got), counts, err, PageSize)
+	if err != nil || !slices.Equal(got, want) || page.Counts[notifier.StateRejected] != PageSize {
+		t.Errorf("read %d members, and got %v, %v; want %d rejected", len(got), page.Counts, err, PageSize)
 	}
 }

@@ -30,15 +30,18 @@ func (w *world) addMember(id, recipient string, deliveries int) notifier.ID {
 
 func (w *world) countFanout(tenant, id string) map[notifier.State]int {
 	w.Helper()
+	return w.readProgress(tenant, id).Counts
+}
+
+func (w *world) readProgress(tenant, id string) fanout.Progress {
+	w.Helper()
 	pages, err := w.l.FanoutPages(w.ctx, tenant, id)
 	w.noError(err)
-	total := map[notifier.State]int{}
+	total := fanout.Progress{Counts: map[notifier.State]int{}}
 	for _, page := range pages {
-		counts, err := page(w.ctx)
+		counted, err := page(w.ctx)
 		w.noError(err)
-		for state, n := range counts {
-			total[state] += n
-		}
+		total.Add(counted)
 	}
 	return total
 }
@@ -271,5 +274,20 @@ var fanoutRows = []row{
 			wantEqual(w, "error", err, nil)
 			wantEqual(w, "search", page.IDs, want)
 		}
+	}},
+	{"a fan-out's next send is the earliest of its members", func(w *world) {
+		f := w.createFanout("staggered", "order_shipped")
+		now := w.clock.Now()
+		for i, delay := range []time.Duration{40 * time.Minute, 10 * time.Minute, 30 * time.Minute} {
+			in := w.routedIntent(sendFirst, 1, 2)
+			in.Key = fanout.MemberKey(f.ID, strconv.Itoa(i))
+			in.SendAt = now.Add(delay)
+			w.accept(in)
+		}
+		got := w.readProgress(tenant, f.ID)
+		wantEqual(w, "next send", got.NextSend, now.Add(10*time.Minute))
+		wantEqual(w, "active while all are scheduled", got.Active, false)
+		w.addMember(f.ID, "due", 1)
+		wantEqual(w, "active with a due member", w.readProgress(tenant, f.ID).Active, true)
 	}},
 }

@@ -31,3 +31,20 @@ func (l *Ledger) CountWaiting(ctx context.Context, channel notifier.Channel, acc
 	}
 	return counts, nil
 }
+
+// CountSlow counts the deliveries whose attempt has been in flight for at least age. It is meant for the delivery engine.
+func (l *Ledger) CountSlow(ctx context.Context, age time.Duration) (counts []waiting.Slow, err error) {
+	const count = `SELECT n.tenant, p.type, l.channel, l.account, count(*), min(s.leased_at) FROM ` + queuedLanesSQL + ` b
+		CROSS JOIN LATERAL (SELECT nid, leased_at FROM q WHERE lane = b.id AND status > 0 AND leased_at <= $1 OFFSET 0) s
+		CROSS JOIN LATERAL (SELECT tenant, policy FROM notification n WHERE n.nid = s.nid OFFSET 0) n
+		JOIN lane l ON l.id = b.id JOIN policy p ON p.id = n.policy GROUP BY 1, 2, 3, 4 ORDER BY 1, 2, 3, 4`
+	err = l.inSearchTransaction(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, now time.Time, _ bool) error {
+		rows, _ := tx.Query(ctx, count, now.Add(-age)) // CollectRows returns the error
+		counts, err = pgx.CollectRows(rows, pgx.RowToStructByPos[waiting.Slow])
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("count the slow attempts: %w", err)
+	}
+	return counts, nil
+}

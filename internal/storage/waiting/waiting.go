@@ -1,5 +1,7 @@
-// Package waiting defines the count of the deliveries that wait for one provider account.
+// Package waiting defines the counts of the deliveries that wait for a provider account.
 package waiting
+
+import "time"
 
 // ReasonsSQL lists the reasons of the pending deliveries that need only a working account, unlike those that are scheduled
 // or paused. It must agree with status.WaitsForProvider.
@@ -9,4 +11,12 @@ const ReasonsSQL = `('due', 'backoff', 'throttled', 'breaker', 'bad_credentials'
 type Count struct {
 	Tenant, Type string
 	Deliveries   int64
+}
+
+// Slow is the number of deliveries of one tenant and type that have long been in flight through one account.
+type Slow struct {
+	Tenant, Type, Channel, Account string
+	Deliveries                     int64
+	// Since is when the oldest of their attempts was leased.
+	Since time.Time
 }

@@ -66,6 +66,7 @@ func listings(l Ledger, id notifier.ID) reads {
 	}
 	return reads{
 		"Addressees":   func(ctx context.Context) error { return errorOf(l.Addressees(ctx, tenant, ids)) },
+		"CountSlow":    func(ctx context.Context) error { return errorOf(l.CountSlow(ctx, time.Minute)) },
 		"CountWaiting": func(ctx context.Context) error { return errorOf(l.CountWaiting(ctx, lane.Channel, lane.Account)) },
 		"CountUsage": func(ctx context.Context) error {
 			return l.CountUsage(ctx, &usage.Query{Tenant: tenant}, notifier.NewID(since, 0, [8]byte{}), id, func(usage.Count) {})

@@ -154,6 +154,19 @@ var readRows = []row{
 			{Tenant: "zoo", Type: "order_shipped", Deliveries: 1},
 		})
 	}},
+	{"only attempts that have long been in flight are slow", func(w *world) {
+		w.accept(w.newIntent("hung", sendFirst, 3))
+		began := w.clock.Now()
+		w.returnLease(me, notifier.Return{Hold: w.lease(3, me)[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour})
+		w.advanceClock(2 * time.Second)
+		w.accept(w.newIntent("recent", sendFirst, 2))
+		w.lease(1, me)
+		got, err := w.l.CountSlow(w.ctx, time.Second)
+		w.noError(err)
+		wantEqual(w, "counts", got, []waiting.Slow{
+			{Tenant: tenant, Type: "order_shipped", Channel: string(lane.Channel), Account: lane.Account, Deliveries: 2, Since: began},
+		})
+	}},
 	{"unknown outcomes are counted by type, with the time of the oldest", func(w *world) {
 		first := w.acceptAndExpirePermit()
 		ended := w.clock.Now()

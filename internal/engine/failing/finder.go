@@ -38,6 +38,9 @@ type Failure struct {
 	Run
 	// Reason is the usual reason of the failed deliveries.
 	Reason notifier.Reason
+	// Untried is true if no delivery can have ended since the latest failure, and none was counted while it still waited.
+	// The cause may then be gone.
+	Untried bool
 }
 
 // Finder finds failing types. The zero value is ready to use, and it is safe for concurrent use.
@@ -74,13 +77,19 @@ func (f *Finder) Find(ctx context.Context, t Tallier, tenant string, policies *p
 			continue
 		}
 		if run, failing := judge(series, key.Channel, p.ExpiresAfter, now); failing {
-			found = append(found, Failure{key, run, usualReason(series, run)})
+			found = append(found, Failure{key, run, usualReason(series, run), isUntried(series, run)})
 		}
 	}
 	slices.SortFunc(found, func(a, b Failure) int {
 		return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Channel, b.Channel))
 	})
 	return found, nil
+}
+
+// isUntried computes Failure.Untried. A success in the interval of the latest failure may have followed that failure.
+func isUntried(series []Counts, run Run) bool {
+	latest := series[len(series)-1]
+	return latest.From.Equal(run.Last) && latest.OK == 0 && run.Delayed == 0
 }
 
 // loadHistory returns a tenant's older counts, from the cache if it is current.

@@ -79,9 +79,21 @@ func TestFind_DescribesTheLatestRun(t *testing.T) {
 	first, last := start.Add(2*time.Hour), start.Add(3*time.Hour)
 	stored.add(first, tally.Failed, notifier.ReasonRefused, 4)
 	stored.add(last, tally.Failed, notifier.ReasonTimeOut, 1)
-	want := []Failure{{Key{testType, notifier.ChannelEmail}, Run{First: first, Last: last, Failed: 5}, notifier.ReasonRefused}}
+	want := []Failure{{Key{testType, notifier.ChannelEmail}, Run{First: first, Last: last, Failed: 5}, notifier.ReasonRefused, true}}
 	if diff := cmp.Diff(want, stored.find(last)); diff != "" {
 		t.Errorf("failures (-want +got):\n%s", diff)
+	}
+}
+
+func TestFind_SuccessSinceTheLatestFailure(t *testing.T) {
+	t.Parallel()
+	for _, after := range []time.Duration{0, time.Minute} {
+		stored := newCounts(t, notifier.ChannelEmail, time.Hour)
+		stored.add(start, tally.Failed, notifier.ReasonRefused, 20)
+		stored.add(start.Add(after), tally.OK, notifier.ReasonNone, 1)
+		if got := stored.find(start.Add(5 * time.Minute)); len(got) != 1 || got[0].Untried {
+			t.Errorf("a success after %s: got %+v, want one failure that is not untried", after, got)
+		}
 	}
 }
 
@@ -93,7 +105,7 @@ func TestFind_SeparatesDelayedAndCapped(t *testing.T) {
 	stored.add(start, tally.Failed, notifier.ReasonTimeOut, 2)
 	stored.add(start, tally.Late, notifier.ReasonCapped, 1)
 	run := Run{First: start, Last: start, Failed: 15, Delayed: 12, Capped: true}
-	want := []Failure{{Key{testType, notifier.ChannelWebPush}, run, notifier.ReasonBreaker}}
+	want := []Failure{{Key{testType, notifier.ChannelWebPush}, run, notifier.ReasonBreaker, false}}
 	if diff := cmp.Diff(want, stored.find(start)); diff != "" {
 		t.Errorf("failures (-want +got):\n%s", diff)
 	}

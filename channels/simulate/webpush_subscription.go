@@ -104,6 +104,9 @@ func (p *pushService) mac(body []byte) []byte {
 // false if this simulator did not issue the token. host is the request's Host header,
 // used to rebuild URLs that point directly at the simulator.
 func (p *pushService) browserForToken(token, host string) (*browser, bool) {
+	if token == sampleToken {
+		return newSampleBrowser()
+	}
 	raw, err := base64.RawURLEncoding.DecodeString(token)
 	if err != nil || len(raw) != pushBodyLen+pushMACLen || !hmac.Equal(raw[pushBodyLen:], p.mac(raw[:pushBodyLen])) {
 		return nil, false
@@ -119,6 +122,18 @@ func (p *pushService) browserForToken(token, host string) (*browser, bool) {
 		return nil, false
 	}
 	return b, true
+}
+
+// sampleToken identifies the subscription in the dashboard's sample requests, which every simulator accepts.
+const sampleToken = "example"
+
+// newSampleBrowser returns the browser of sampleToken. Its keys are those of RFC 8291, section 5.
+func newSampleBrowser() (*browser, bool) {
+	const origin = "https://push.example.com"
+	scalar, _ := base64.RawURLEncoding.DecodeString("q1dXpw3UpT5VOmu_cf_v6ih07Aems3njxI-JWgLcM94") // the constants are valid
+	auth, _ := base64.RawURLEncoding.DecodeString("BTBZMqHH6r4Tts7J_aSIgg")
+	key, err := ecdh.P256().NewPrivateKey(scalar)
+	return &browser{token: sampleToken, endpoint: origin + pushPath + sampleToken, origin: origin, key: key, auth: auth}, err == nil
 }
 
 func (p *pushService) deriveKeys(b *browser, body []byte) (err error) {

@@ -67,6 +67,7 @@ func (e Example) JSON() ([]byte, error) {
 	body := struct {
 		Type        string                                `json:"type"`
 		Recipient   string                                `json:"recipient"`
+		Locale      string                                `json:"locale,omitempty"`
 		To          map[notifier.Channel][]map[string]any `json:"to"`
 		Data        map[string]any                        `json:"data,omitempty"`
 		Entity      string                                `json:"entity,omitempty"`
@@ -74,7 +75,7 @@ func (e Example) JSON() ([]byte, error) {
 		Attachments []notifier.Attachment                 `json:"attachments,omitempty"`
 	}{
 		Type: e.Request.Type, Recipient: e.Request.Recipient, To: map[notifier.Channel][]map[string]any{}, Data: e.Request.Data,
-		Entity: e.Request.Entity, Version: e.Request.Version, Attachments: e.Request.Attachments,
+		Locale: e.Request.Locale, Entity: e.Request.Entity, Version: e.Request.Version, Attachments: e.Request.Attachments,
 	}
 	for ch, addresses := range e.Request.To {
 		for _, a := range addresses {

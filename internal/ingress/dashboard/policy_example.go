@@ -51,16 +51,20 @@ type preview struct {
 // newPolicyExample builds the example for p in a locale.
 func newPolicyExample(p *policy.Policy, rules *requests.Rules, locale, server string, needsKey bool) (*policyExample, error) {
 	example := requests.NewExample(p)
+	e := &policyExample{Missing: example.Missing, Locales: localesOf(p, rules)}
+	key := "example-1/" + p.Type
+	if slices.Contains(e.Locales, locale) {
+		e.Locale = locale
+		example.Request.Locale = locale
+		key += "/" + locale // a different request cannot reuse an idempotency key
+	}
 	body, err := example.JSON()
 	if err != nil {
 		return nil, err
 	}
-	e := &policyExample{Missing: example.Missing, Command: curlCommand(server, p.Type, body, needsKey)}
+	e.Command = curlCommand(server, key, body, needsKey)
 	if e.Variables, err = variablesOf(p); err != nil {
 		return e, err
-	}
-	if e.Locales = localesOf(p, rules); slices.Contains(e.Locales, locale) {
-		e.Locale, example.Request.Locale = locale, locale
 	}
 	for i := range p.Channels {
 		one := renderPreview(rules, p, &p.Channels[i], example.Request)
@@ -138,12 +142,12 @@ func localesOf(p *policy.Policy, rules *requests.Rules) (locales []string) {
 
 // curlCommand returns a shell command that posts a notification. The CLI's environment variable overrides server,
 // because a proxy may not expose the API there.
-func curlCommand(server, typ string, body []byte, needsKey bool) string {
+func curlCommand(server, idempotencyKey string, body []byte, needsKey bool) string {
 	lines := []string{`curl "${NOTIFIER_SERVER:-` + server + `}/v1/notifications"`}
 	if needsKey {
 		lines = append(lines, `-H "Authorization: Bearer $NOTIFIER_API_KEY"`)
 	}
 	quote := func(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
-	lines = append(lines, "-H 'Content-Type: application/json'", "-H "+quote("Idempotency-Key: example-1/"+typ), "-d "+quote(string(body)))
+	lines = append(lines, "-H 'Content-Type: application/json'", "-H "+quote("Idempotency-Key: "+idempotencyKey), "-d "+quote(string(body)))
 	return strings.Join(lines, " \\\n  ")
 }

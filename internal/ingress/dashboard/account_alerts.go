@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -127,7 +128,30 @@ func outageAlert(a notifier.AccountView, waiting string, now time.Time) alert {
 	if response := shownResponse(a); response != "" {
 		text += ". Last response: " + response
 	}
+	if advice := adviseIfIdle(a, now); advice != "" {
+		text = strings.TrimSuffix(text, ".") + ". " + advice
+	}
 	return newAlert(accountSeverity(a), text, "View account", accountPath(a))
+}
+
+// idleAfter is how long an account with a problem must go without a request before its alert reports that. It exceeds the
+// default interval between the probes of a circuit breaker.
+const idleAfter = 20 * time.Second
+
+// adviseIfIdle explains that an account's alert may be out of date, because only a message can show a recovery. It returns
+// "" if messages are being tried, or if a new one would not be tried at once or would prove nothing.
+func adviseIfIdle(a notifier.AccountView, now time.Time) string {
+	holdsMessages := a.Paused || a.FailedOverTo != "" || a.Until.After(now)
+	failsInPart := a.FailingReceivers > 0 || a.State == notifier.AccountPartlyFailing || a.State == accountPartlyDown
+	if holdsMessages || failsInPart || a.TriedAt.IsZero() || now.Sub(a.TriedAt) < idleAfter {
+		return ""
+	}
+	messages := "a message"
+	if a.State == notifier.AccountRejecting {
+		messages = "a few messages"
+	}
+	return fmt.Sprintf("This node's last attempt began %s ago, and nothing has been tried since. If the problem is fixed, send %s through this account to clear this alert",
+		formatRoundedDuration(now.Sub(a.TriedAt)), messages)
 }
 
 // shownResponse returns the account's last response, or "" if nothing remains of it after redaction.

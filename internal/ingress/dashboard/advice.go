@@ -60,6 +60,10 @@ func (c deliveryCard) chooseNextStep() string {
 	step := explain(c.DeliveryState, c.Reason).nextStep
 	isLifted := c.Suppression != nil && c.Suppression.isLifted()
 	switch {
+	case c.isSignIn && !isLifted && c.Reason == notifier.ReasonInvalidAddress && c.Channel == notifier.ChannelEmail:
+		// Removing the address, as for other types, would lock its owner out.
+		return "check the address with the recipient. Correct it in your application or, if it works again, remove its suppression. " +
+			"Then have them request a new code or link"
 	case isLifted && c.Reason == notifier.ReasonInvalidAddress:
 		step = "check that the address works again, then redrive"
 	case isLifted, c.isDismissed() && c.State == notifier.StateUnknown:

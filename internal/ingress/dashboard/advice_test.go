@@ -130,7 +130,7 @@ func TestExplainThrottling(t *testing.T) {
 
 func TestRewind_ABounceDoesNotRuleOutTheLostSend(t *testing.T) {
 	t.Parallel()
-	for effects, want := range map[int]bool{0: true, 2: false} {
+	for effects, want := range map[int]bool{0: true, 2: true} {
 		d := &notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: effects, Receipts: []notifier.ReceiptView{{State: notifier.StateRejected}}}
 		if got := (rewind{mayLackSend: true}).hidesArrival(d); got != want {
 			t.Errorf("%d possible effects: got %t, want %t", effects, got, want)

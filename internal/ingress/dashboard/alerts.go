@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/failing"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/waiting"
 )
 
 // severity orders alerts, most harmful first.
@@ -99,6 +100,7 @@ func (d *Dashboard) collectAlerts(
 	failures := async(func() (typeFailures, error) { return d.loadFailures(v) })
 	loadDay := async(func() (*lastDayExpiries, error) { return d.loadLastDayExpiries(v) })
 	overdue := async(func() ([]alert, error) { return d.overdueAlerts(v) })
+	countSlow := async(func() ([]waiting.Slow, error) { return d.countSlowAttempts(v) })
 	loadQueues := async(func() (accountQueues, error) {
 		reported, _ := problems() // the error is reported below
 		return d.loadAccountQueues(v, d.visibleAccounts(v), reported), nil
@@ -127,12 +129,13 @@ func (d *Dashboard) collectAlerts(
 		all = append(all, failedCheckAlert("The status check did not finish; see the server log"))
 	}
 	late, lateErr := overdue()
-	all = slices.Concat(all, rejections, late, expiries)
+	slow, slowErr := countSlow()
+	all = slices.Concat(all, rejections, late, slowAttemptAlerts(v, slow, queues), expiries)
 	_, queueErr := queue()
 	if errors.Is(queueErr, errStillRunning) { // the queue's panel reports it
 		queueErr = nil
 	}
-	if d.sectionError(v, cmp.Or(queueErr, queuesErr, lateErr)) != "" {
+	if d.sectionError(v, cmp.Or(queueErr, queuesErr, lateErr, slowErr)) != "" {
 		all = append(all, failedCheckAlert("The queue could not be read"))
 	}
 	if errors.Is(groupsErr, errStillRunning) {

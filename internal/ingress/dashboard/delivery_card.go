@@ -166,8 +166,10 @@ func (c deliveryCard) preferredActions() []string {
 	switch {
 	case c.retryable:
 		return []string{"retry"}
-	case !c.hasFailed(), c.routeArrived, c.arrivalHidden:
+	case !c.hasFailed(), c.routeArrived:
 		return nil
+	case c.arrivalHidden:
+		return []string{"suppression"} // any further send may be a duplicate
 	case c.State == notifier.StateUnknown:
 		return []string{"resolve"} // a redrive may be a duplicate
 	case c.Suppression != nil && c.Suppression.isLifted() && !c.IsExpiredSignIn:

@@ -63,6 +63,7 @@ func (o otherCounts) omitFrom(f failing.Failure) failing.Failure {
 	}
 	if o.queues.countsType(f.Channel, f.Type) {
 		f.Delayed = 0
+		f.Untried = false // the waiting deliveries are retried
 	}
 	f.Failed = ended + f.Delayed
 	return f
@@ -83,10 +84,17 @@ func (d *Dashboard) findFailures(v *request, tenant string) ([]failing.Failure, 
 
 func describeFailure(f failing.Failure, scope string, now time.Time) string {
 	last := "just now"
-	if age := now.Sub(f.Last); age >= 2*time.Minute { // the counts are by the minute
+	age := now.Sub(f.Last)
+	isRecent := age < 2*time.Minute // the counts are by the minute
+	if !isRecent {
 		last = formatRoundedDuration(age) + " ago"
 	}
-	text := fmt.Sprintf("%s is failing on %s%s", f.Type, f.Channel, scope)
+	isIdle := f.Untried && !isRecent
+	verb := "is"
+	if isIdle {
+		verb = "was"
+	}
+	text := fmt.Sprintf("%s %s failing on %s%s", f.Type, verb, f.Channel, scope)
 	if f.Failed > 0 {
 		text += fmt.Sprintf(": %s, the latest %s", describeFailureCounts(f.Run, f.Reason), last)
 	} else {
@@ -94,6 +102,12 @@ func describeFailure(f failing.Failure, scope string, now time.Time) string {
 	}
 	if cause := describeFailureCause(f); cause != "" {
 		text += ". Usual reason: " + cause
+	}
+	if isIdle {
+		text += ". Nothing has been tried since"
+	}
+	if f.Untried || !isRecent {
+		text += ". If the problem is fixed, send a few messages of this type to clear this alert"
 	}
 	return text
 }

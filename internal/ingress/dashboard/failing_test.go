@@ -43,3 +43,24 @@ func TestFailingAlert_ListsWhatItCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestFailingAlert_NothingTriedSince(t *testing.T) {
+	t.Parallel()
+	const remedy = ". If the problem is fixed, send a few messages of this type to clear this alert"
+	last := time.Date(2020, 3, 1, 12, 0, 0, 0, time.UTC)
+	for _, tc := range []struct {
+		untried bool
+		age     time.Duration
+		want    string
+	}{
+		{true, 5 * time.Minute, "reset was failing on email, most recently 5 min ago. Nothing has been tried since" + remedy},
+		{true, time.Minute, "reset is failing on email, most recently just now" + remedy},
+		{false, 5 * time.Minute, "reset is failing on email, most recently 5 min ago" + remedy},
+		{false, time.Minute, "reset is failing on email, most recently just now"},
+	} {
+		f := failing.Failure{Key: failing.Key{Type: "reset", Channel: "email"}, Run: failing.Run{Last: last}, Untried: tc.untried}
+		if got := describeFailure(f, "", last.Add(tc.age)); got != tc.want {
+			t.Errorf("got %q, want %q", got, tc.want)
+		}
+	}
+}

@@ -362,6 +362,10 @@ func (i fakeInspector) CountWaiting(ctx context.Context, ch notifier.Channel, ac
 	return i.f.waiting[string(ch)+"."+account], i.f.simulateRead(ctx)
 }
 
+func (fakeInspector) CountSlow(context.Context, time.Duration) ([]waiting.Slow, error) {
+	return nil, nil
+}
+
 type noEventFeed struct{}
 
 func (noEventFeed) Status(context.Context, string) (events.Status, error) {

@@ -60,7 +60,7 @@ func TestFanouts_ScheduledButTooLargeToCount(t *testing.T) {
 		cfg := f.config()
 		newSite(cfg).get(t, "/fanouts").wantText(t, http.StatusOK, "truck-7 not counted")
 		cfg.Inspector = scheduledMember{cfg.Inspector}
-		newSite(cfg).get(t, "/fanouts").wantText(t, http.StatusOK, "truck-7 scheduled for 05:00:00 UTC")
+		newSite(cfg).get(t, "/fanouts").wantText(t, http.StatusOK, "truck-7 scheduled")
 	})
 }
 

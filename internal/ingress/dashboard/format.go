@@ -163,7 +163,7 @@ func stateClass(s notifier.State) string {
 		return "wait"
 	case notifier.StateSent, notifier.StateDelivered:
 		return "good"
-	case notifier.StateUnknown:
+	case notifier.StateUnknown, stateUnconfirmed:
 		return "doubt"
 	case notifier.StateRejected, notifier.StateExpired, notifier.StateDead:
 		return "bad"

@@ -42,9 +42,9 @@ func TestFanout_ShowsWhyItWaits(t *testing.T) {
 		}
 	}
 	page := func(key string) response { return site.get(t, "/fanouts?id="+fanout.ID("default", key)) }
-	site.awaitText(t, "/fanouts", "later scheduled for "+sendAt.Format("2 Jan"), "held paused")
-	page("later").wantText(t, http.StatusOK, "Send time "+sendAt.Format("2 Jan"), "News")
-	page("held").wantText(t, http.StatusOK, "Send time Immediately", "Your statement")
+	site.awaitText(t, "/fanouts", "later scheduled next send "+sendAt.Format("2 Jan"), "held paused")
+	page("later").wantText(t, http.StatusOK, "Next send "+sendAt.Format("2 Jan"), "News")
+	page("held").wantText(t, http.StatusOK, "held paused", "Your statement")
 	page("secret").wantText(t, http.StatusOK, "The content is hidden because it contains secrets (pin).")
 }
 

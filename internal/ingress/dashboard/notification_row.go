@@ -31,6 +31,8 @@ type notificationRow struct {
 type channelState struct {
 	Channel notifier.Channel
 	State   notifier.State
+	// Shown is State as the dashboard displays it.
+	Shown notifier.State
 	// Delivery is the newest delivery in that state, or the newest affected one if there is any.
 	Delivery notifier.DeliveryID
 	// Affected counts the deliveries that put the row in a list of possible duplicates or losses.
@@ -144,14 +146,17 @@ func (r *notificationRow) addDelivery(d *notifier.DeliveryState) {
 	if d.Copy && slices.ContainsFunc(r.Deliveries, func(o notifier.DeliveryState) bool { return o.Channel == d.Channel && !o.Copy }) {
 		return // the channel's state is that of its main recipients
 	}
-	state := channelState{Channel: d.Channel, State: d.State, Delivery: d.ID, reason: d.Reason}
+	state := channelState{Channel: d.Channel, State: d.State, Shown: shownState(d), Delivery: d.ID, reason: d.Reason}
 	i := slices.IndexFunc(r.Channels, func(c channelState) bool { return c.Channel == d.Channel })
 	if i < 0 {
 		r.Channels = append(r.Channels, state)
 		return
 	}
 	c := &r.Channels[i]
+	previous := c.State
 	if c.State = notifier.Summarize(map[notifier.State]int{c.State: 1, d.State: 1}); c.State == d.State {
 		*c = state
+	} else if c.State != previous {
+		c.Shown = c.State
 	}
 }

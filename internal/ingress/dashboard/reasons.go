@@ -180,6 +180,9 @@ func explainOn(channel notifier.Channel, r notifier.Reason) explanation {
 		e.meaning = cmp.Or(webhookReasons[r].meaning, e.meaning)
 		e.nextStep = cmp.Or(webhookReasons[r].nextStep, e.nextStep)
 	}
+	if r == notifier.ReasonForbiddenAddress && (channel == notifier.ChannelEmail || channel == notifier.ChannelSMS) {
+		e.nextStep = "keep the address, and check which recipients the provider allows for the account; then redrive"
+	}
 	if channeltable.Rows[channel].Push {
 		e.nextStep = cmp.Or(pushNextSteps[e.nextStep], e.nextStep)
 	}
@@ -252,7 +255,27 @@ func explain(d *notifier.DeliveryState, r notifier.Reason) explanation {
 	if r == notifier.ReasonInvalidAddress && d.Channel == notifier.ChannelSMS {
 		e.nextStep += ", unless its owner replied STOP"
 	}
+	if r == d.Reason && d.Channel == notifier.ChannelEmail {
+		e.nextStep = cmp.Or(adviseOnMailbox(d), e.nextStep)
+	}
 	return e
+}
+
+// adviseOnMailbox returns the next step for an email that failed for a passing cause at its recipient's server, or "".
+func adviseOnMailbox(d *notifier.DeliveryState) string {
+	ranOut := d.Reason == notifier.ReasonTooLate || d.Reason == notifier.ReasonAttemptsUsed
+	if !ranOut && d.Reason != notifier.ReasonRefused {
+		return ""
+	}
+	response := findLastResponse(d).Text
+	switch {
+	case smtpreply.IsFullMailbox(response):
+		return "the mailbox is full, so keep the address, and have the recipient free up space; then redrive"
+	case ranOut && smtpreply.FindDelayCause(response) == smtpreply.DelayAddress:
+		return "the mail server deferred this address, as in greylisting, and usually accepts a later message. " +
+			"Check that the last response needs no fix, then redrive if the message is still wanted"
+	}
+	return ""
 }
 
 // explainAttempt is like explain, but also considers the attempt's error.

@@ -46,7 +46,7 @@ func newRewind(n *notifier.Notification, d *notifier.DeliveryState, pauses []not
 
 // hidesArrival reports whether d may have arrived, although its record rules that out.
 func (r rewind) hidesArrival(d *notifier.DeliveryState) bool {
-	return r.mayLackSend && countUnbouncedEffects(d) == 0 && !reach.MayHaveArrived(d)
+	return r.mayLackSend && !reach.MayHaveArrived(d)
 }
 
 // recovered reports whether a records the send at recoveredAt.

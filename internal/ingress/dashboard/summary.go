@@ -81,7 +81,7 @@ func (s *summarizer) describeNotification(n *notifier.Notification) string {
 			sent++
 		case !d.State.Finished():
 			open++
-		case reach.PossiblyLost(d), hidden:
+		case reach.PossiblyLost(d), hidden, hasBounced(d) && countUnbouncedEffects(d) > 0:
 			unknown++
 		}
 	}
@@ -100,35 +100,45 @@ func (s *summarizer) describeNotification(n *notifier.Notification) string {
 	return text + caveat
 }
 
-// routeSummary names the steps of a route that were sent, or returns "" if there are none.
+// routeSummary names the steps of a route that were sent or lack their receipt, or returns "" if there are none.
 // Counting addresses instead would present an unused fallback as a failure.
 func routeSummary(deliveries []*notifier.DeliveryState) string {
 	steps := 0
 	for _, d := range deliveries {
 		steps = max(steps, d.Hop)
 	}
-	var sent []string
+	var sent, unconfirmed []string
 	doubt := ""
 	for _, d := range deliveries {
+		step := fmt.Sprintf("%s.%s (step %d of %d)", d.Channel, d.Account, d.Hop, steps)
 		switch {
 		case d.Hop == 0:
 			return ""
 		case d.Copy:
+		case reach.LacksReceipt(d):
+			unconfirmed = append(unconfirmed, step)
 		case d.Arrived():
-			sent = append(sent, fmt.Sprintf("%s.%s (step %d of %d)", d.Channel, d.Account, d.Hop, steps))
+			sent = append(sent, step)
 		case reach.MayHaveArrived(d) && !reach.Has(d, notifier.ActNotSent):
 			doubt = "; another delivery may also have arrived"
 		}
 	}
-	if len(sent) == 0 {
+	var clauses []string
+	if len(sent) > 0 {
+		clauses = append(clauses, "sent by "+strings.Join(slices.Compact(sent), " and "))
+	}
+	if len(unconfirmed) > 0 {
+		clauses = append(clauses, "no receipt confirms that "+strings.Join(slices.Compact(unconfirmed), " or ")+" delivered it")
+	}
+	if len(clauses) == 0 {
 		return ""
 	}
-	return "Sent by " + strings.Join(slices.Compact(sent), " and ") + doubt
+	return capitalize(strings.Join(clauses, "; ")) + doubt
 }
 
 // describeDelivery states whether a delivery was sent, how many times, and why not.
 func (s *summarizer) describeDelivery(d *notifier.DeliveryState) string {
-	if d.State != notifier.StateSending && s.rewinds[d.ID].hidesArrival(d) {
+	if d.State != notifier.StateSending && !d.Resent() && s.rewinds[d.ID].hidesArrival(d) {
 		return s.describeHiddenArrival(d)
 	}
 	switch d.State {
@@ -165,10 +175,10 @@ func (s *summarizer) describeDelivery(d *notifier.DeliveryState) string {
 	if d.Resent() {
 		return "Resent after it failed: " + s.describeReason(d)
 	}
-	if !reach.MayHaveArrived(d) {
+	if !reach.MayHaveArrived(d) && countUnbouncedEffects(d) == 0 {
 		return "Not sent: " + s.describeReason(d)
 	}
-	return capitalize(describeEffects(d.PossibleEffects)) + " and will not be retried: " + s.describeReason(d)
+	return capitalize(describeEffects(countUnbouncedEffects(d))) + " and will not be retried: " + s.describeReason(d)
 }
 
 // describeHiddenArrival describes a delivery whose only send may be missing from a restored ledger.
@@ -202,6 +212,9 @@ func (s *summarizer) describeSent(d *notifier.DeliveryState) string {
 		text = "Sent" + possiblyRepeated
 	case !r.recoveredAt.IsZero():
 		text = "Sent before a restore"
+	}
+	if reach.LacksReceipt(d) {
+		text += ", but no receipt reports it as delivered"
 	}
 	if at := cmp.Or(r.recoveredAt, sentAt(d)); !at.IsZero() {
 		return text + "; accepted by " + channeltable.Rows[d.Channel].Provider + " at " + s.formatTime(at)

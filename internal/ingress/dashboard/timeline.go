@@ -120,6 +120,9 @@ func buildTimeline(n *notifier.Notification, d *notifier.DeliveryState, rewound 
 	}
 	// Sort by whole seconds. Many receipts have no finer timestamp, and would otherwise precede their attempt.
 	slices.SortStableFunc(all[1:], func(a, b event) int { return cmp.Compare(a.At.Unix(), b.At.Unix()) })
+	if reach.LacksReceipt(d) {
+		all = append(all, event{Tone: stateClass(stateUnconfirmed), Title: "No receipt has reported it as delivered"})
+	}
 	return all
 }
 

@@ -50,6 +50,7 @@ type Inspector interface {
 	SearchUnresolved(ctx context.Context, tenant string) (admin.UnresolvedGroups, error)
 	Queue(ctx context.Context) (status.Queue, error)
 	CountWaiting(ctx context.Context, channel notifier.Channel, account string) ([]waiting.Count, error)
+	CountSlow(ctx context.Context, age time.Duration) ([]waiting.Slow, error)
 	CountHeld(ctx context.Context, p *notifier.Pause) (count int, more bool, err error)
 	CancelHeld(ctx context.Context, p *notifier.Pause, cursor string, by notifier.Cancellation) (notifier.Acted, error)
 }
@@ -91,6 +92,7 @@ type Dashboard struct {
 	backlog    cache[[]notifier.Backlog]
 	lanes      cache[status.Queue]
 	waiting    cache[[]waiting.Count]
+	slow       cache[[]waiting.Slow]
 	unresolved cache[admin.UnresolvedGroups]
 
 	// countingWaiting is full while an account's waiting deliveries are counted.

@@ -28,10 +28,12 @@ type fanoutRow struct {
 	States               []stateShare
 	// Error explains why the members were not counted.
 	Error string
-	// Sample is a member, or nil. The members share its send time and templates.
+	// Sample is a member, or nil. The members share its templates.
 	Sample *notifier.Notification
 	// Scheduled and Paused are the causes for which the members wait, if any.
 	Scheduled, Paused bool
+	// NextSend is the next time for which members are scheduled, or zero.
+	NextSend time.Time
 	// IsCancellationOverdue is true if members remain a minute after the cancellation. An error or a restart may have
 	// interrupted it, and scheduled members would then stay pending until their send time.
 	IsCancellationOverdue bool
@@ -55,7 +57,7 @@ func (r fanoutRow) Status() badge {
 	case r.Closed:
 		return badge{"quiet", "closed"}
 	case r.IsFinished():
-		return badge{"good", "finished"}
+		return r.outcome()
 	case r.Scheduled:
 		return badge{"quiet", "scheduled"}
 	case r.Progress == nil:
@@ -66,6 +68,26 @@ func (r fanoutRow) Status() badge {
 		return badge{"doubt", "paused"}
 	}
 	return badge{"wait", "in progress"}
+}
+
+// outcome summarizes a finished fan-out. Every large one has some dead addresses, so up to a tenth of it may fail.
+func (r fanoutRow) outcome() badge {
+	byTone := map[string]int64{}
+	for _, s := range r.States {
+		byTone[stateClass(s.State)] += s.Count
+	}
+	sent, failed, unknown := byTone["good"], byTone["bad"], byTone["doubt"]
+	switch {
+	case sent > 0 && 10*(failed+unknown) <= sent+failed+unknown:
+		return badge{"good", "finished"}
+	case unknown > failed:
+		return badge{"doubt", "possibly lost"}
+	case failed == 0:
+		return badge{"quiet", "nothing sent"}
+	case sent == 0:
+		return badge{"bad", "failed"}
+	}
+	return badge{"doubt", "partly failed"}
 }
 
 // badge is a short text with the CSS class of its tone.
@@ -135,7 +157,11 @@ func (d *Dashboard) loadSample(v *request, row *fanoutRow) {
 		d.reportError(v.Request, err)
 	}
 	if n != nil && n.Type == row.Type {
-		row.Sample, row.Scheduled, row.Paused = n, n.SendAt.After(v.now), paused
+		row.Sample = n
+		row.Paused = paused
+		if row.Progress == nil { // the sample is the only evidence
+			row.Scheduled = n.SendAt.After(v.now)
+		}
 	}
 }
 
@@ -145,6 +171,10 @@ func newFanoutRow(f *fanout.Fanout, now time.Time) fanoutRow {
 		return row
 	}
 	row.Recipients = int64(f.Progress.Recipients)
+	if f.Progress.NextSend.After(now) && f.CancelledAt.IsZero() {
+		row.NextSend = f.Progress.NextSend
+		row.Scheduled = !f.Progress.Active
+	}
 	percent := func(n int64) float64 { return 100 * float64(n) / float64(row.Recipients) }
 	for _, state := range notifier.AllStates() {
 		share := stateShare{State: state, Label: string(state), Count: int64(f.Progress.Counts[state])}

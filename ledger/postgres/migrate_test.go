@@ -16,7 +16,7 @@ import (
 // binary is upgraded.
 func TestOpen_OnTheSchemaOfTheNextRelease(t *testing.T) {
 	t.Parallel()
-	const lastRelease = 15 // the schema version of 0.21.0, which also opens the next one
+	const lastRelease = 15 // the schema version of 0.22.0, which also opens the next one
 	url := privateDatabase(t)
 	var highest int
 	if err := connectDirectly(t, url).QueryRow(t.Context(), `SELECT max(version) FROM schema_version WHERE version < 898`).Scan(&highest); err != nil || highest < lastRelease || highest > lastRelease+1 {

@@ -28,7 +28,7 @@ import (
 )
 
 // lastRelease is the version whose baselines are in testdata/last.
-const lastRelease = "0.21.0"
+const lastRelease = "0.22.0"
 
 // lastFile returns the path of one of the last release's baselines.
 func lastFile(name string) string { return filepath.Join("testdata", "last", name) }
@@ -42,6 +42,8 @@ type release struct {
 	key         string // the API key for the stored ledgers, if they need one
 	// backedUp lists the addresses of the messages that wait in backup.sqlite, if the folder has it.
 	backedUp []string
+	// violation is an invariant that the stored ledgers violate until a server has run on them.
+	violation string
 }
 
 // releases omits the versions that stored no new kind of data.
@@ -62,6 +64,8 @@ var releases = []release{
 	{name: "0.12.0", checkLedger: (*opened).checkDerivedSecrets, outbox: true, key: mainTenant},
 	{name: "0.14.0", checkLedger: (*opened).checkExpoAndLiveActivities, outbox: true, key: mainTenant},
 	{name: "0.15.0", outbox: true, key: mainTenant},
+	{name: "0.22.0", checkLedger: (*opened).checkEncodedFacts, outbox: true, key: mainTenant,
+		violation: "1 deliveries wait for a route that is closed"},
 }
 
 func must(t *testing.T, err error) {

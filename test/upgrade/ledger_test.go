@@ -89,6 +89,10 @@ type recording struct {
 	// Pushes holds the requests that the release sent to APNs and Expo, by the names in IDs, without the fields that
 	// depend on the time of the attempt. It is set only in recordings from 0.14.0 onwards.
 	Pushes map[string]map[string]any
+
+	// Counts holds the statistics of the fx_counted types, by their kind and "type/state/reason". It is set only in
+	// recordings from 0.22.0 onwards.
+	Counts map[string]map[string]int64
 }
 
 // finishedGroups names the groups whose deliveries have all finished and must not change.
@@ -180,8 +184,8 @@ func openLedger(t *testing.T, r release, dir, kind, ledger, claims string, args 
 		db, err := sql.Open(driver, strings.TrimPrefix(ledger, "sqlite:"))
 		must(t, err)
 		_, err = db.Exec(o.renewEventsSQL(o.postgres))
-		if err == nil && o.Failing != nil {
-			_, err = db.Exec(o.renewOutcomesSQL())
+		if err == nil && (o.Failing != nil || o.Counts != nil) {
+			_, err = db.Exec(o.renewTalliesSQL())
 		}
 		must(t, errors.Join(err, db.Close()))
 	}

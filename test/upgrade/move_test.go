@@ -29,14 +29,16 @@ func TestMovedLedger(t *testing.T) {
 			l, err := postgres.Open(t.Context(), database)
 			must(t, err)
 			defer l.Close()
-			checkInvariants := func() {
+			checkInvariants := func(except string) {
 				for _, wrong := range l.Check(t.Context()) {
-					t.Error(wrong)
+					if wrong != except {
+						t.Error(wrong)
+					}
 				}
 			}
-			checkInvariants()
+			checkInvariants(r.violation)
 			r.checkLedger(openLedger(t, r, dir, "sqlite", database, claims))
-			checkInvariants()
+			checkInvariants("")
 		})
 	}
 }

@@ -43,11 +43,11 @@ func (o *opened) checkOutcomeCounts() {
 	})
 }
 
-// renewOutcomesSQL returns a statement that moves the counts of outcomes forward by the age of the recording, because a
-// type is reported as failing for only about a day. All counts are from one quarter, so a moved row collides with no other.
-func (r *recording) renewOutcomesSQL() string {
+// renewTalliesSQL returns statements that move the statistics forward by the age of the recording, because they expire, and
+// a type is reported as failing for only about a day. The rows pass through negative minutes, so that none collide.
+func (r *recording) renewTalliesSQL() string {
 	age := time.Since(time.Unix(r.Recorded, 0)).Truncate(quarter)
-	return fmt.Sprintf(`UPDATE tally SET minute = minute + %d WHERE tenant LIKE '%% (outcomes)'`, int(age.Minutes()))
+	return fmt.Sprintf(`UPDATE tally SET minute = -minute; UPDATE tally SET minute = %d - minute`, int(age.Minutes()))
 }
 
 var failingType = regexp.MustCompile(`(?m)^notifier_type_failing\{.*type="(\w+)"\} 1$`)

@@ -25,8 +25,6 @@ type upgrade struct {
 	previous, current string // binaries
 	// ownerDir is a configuration that connects as the database owner.
 	ownerDir, claims string
-	// unfinished is true if the ledger lacks the rows of "migrate -finish", without which 0.21.0 disables features.
-	unfinished bool
 }
 
 func previousBinary(t *testing.T) string {
@@ -52,46 +50,18 @@ func newUpgrade(t *testing.T) *upgrade {
 	return u
 }
 
-// onBothPostgresLedgers runs test on nodes of the previous release: once on a ledger that the release created, and
-// once on a ledger of the first release that it migrated without -finish.
-func onBothPostgresLedgers(t *testing.T, nodes int, test func(*testing.T, *upgrade)) {
-	for _, name := range []string{"finished", "never finished"} {
-		t.Run(name, func(t *testing.T) {
-			u := newUpgrade(t)
-			u.unfinished = name == "never finished"
-			if u.unfinished {
-				u.createFirstSchema()
-			}
-			u.run(u.previous, "applied", "migrate")
-			for range nodes {
-				u.addNode(u.previous)
-			}
-			if got := logsUnfinishedUpgrade(u.nodes[0]); got != u.unfinished {
-				t.Fatalf("the previous release logs an unfinished upgrade: got %t, want %t", got, u.unfinished)
-			}
-			test(t, u)
-		})
+// startPreviousRelease returns a cluster whose ledger and nodes are from the previous release.
+func startPreviousRelease(t *testing.T, nodes int) *upgrade {
+	t.Helper()
+	u := newUpgrade(t)
+	u.run(u.previous, "applied", "migrate")
+	for range nodes {
+		u.addNode(u.previous)
 	}
+	return u
 }
 
-// createFirstSchema applies and records the nine migrations of 0.1.0, as that release did. Released migrations never change.
-func (u *upgrade) createFirstSchema() {
-	u.t.Helper()
-	files, err := filepath.Glob(repoPath("ledger/postgres/schema/000[1-9]_*.sql"))
-	u.requireNoError(err)
-	args := []string{"--single-transaction", "-c",
-		"CREATE TABLE schema_version (version int PRIMARY KEY, name text NOT NULL, applied_at timestamptz NOT NULL DEFAULT clock_timestamp())"}
-	for i, file := range files {
-		args = append(args, "-f", file, "-c", fmt.Sprintf("INSERT INTO schema_version VALUES (%d, 'schema/%s')", i+1, filepath.Base(file)))
-	}
-	u.psql(args...)
-}
-
-func logsUnfinishedUpgrade(s *server) bool {
-	return strings.Contains(s.readLog(), "upgrade not finished")
-}
-
-// upgradePolicies returns a plain type for each order, and types that 0.21.0 accepts only on a finished ledger.
+// upgradePolicies returns a plain type for each order, one with a tenant cap, and one with a route.
 func upgradePolicies() map[string]string {
 	const (
 		common = "order: send_first\ndata: {text: {required: true}}\nexpires_after: 24h\n"
@@ -99,8 +69,7 @@ func upgradePolicies() map[string]string {
 	)
 	return map[string]string{
 		"claim_first":   quickPolicy(notifier.OrderClaimFirst, 5),
-		"send_first":    quickPolicy(notifier.OrderSendFirst, 5),
-		"keyed":         common + push + "unknown: resend_keyed\n",
+		"send_first":    quickPolicy(notifier.OrderSendFirst, 0) + "caps: [{name: hourly-send, per: [recipient], limit: 5, window: 1h, then: suppress}]\n",
 		"tenant_capped": common + push + "caps: [{name: all, scope: tenant, limit: 100, window: 1h}]\n",
 		"routed":        common + "route: first\nchannels: [{channel: apns, template: note, give_up_after: 10m}, {channel: email, template: note}]\n",
 	}

@@ -6,10 +6,7 @@ import "testing"
 
 // While a node of the previous release runs, either node can handle a STOP or a START, and both obey it.
 func TestUpgrade_OptOuts(t *testing.T) {
-	onBothPostgresLedgers(t, 2, testOptOutsDuringUpgrade)
-}
-
-func testOptOutsDuringUpgrade(t *testing.T, u *upgrade) {
+	u := startPreviousRelease(t, 2)
 	old, current := u.nodes[0], u.nodes[1]
 	c := smsCustomers{t, u.sim}
 	addSMS := func(s *server) {

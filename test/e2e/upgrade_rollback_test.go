@@ -4,9 +4,6 @@ package e2e
 
 import (
 	"encoding/json"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/notifier/notifier"
@@ -16,71 +13,51 @@ import (
 // The rollback in docs/operations/upgrade.md, under load, delivers every message exactly once. The previous release
 // recognizes and sends the notifications that the current one left in the ledger.
 func TestUpgrade_RollBackUnderLoad(t *testing.T) {
-	onBothPostgresLedgers(t, 3, func(t *testing.T, u *upgrade) {
-		f := u.startLoad()
+	u := startPreviousRelease(t, 3)
+	f := u.startLoad()
+	u.awaitTraffic(f)
+	u.migrate()
+	for _, s := range u.nodes {
+		u.replace(s)
 		u.awaitTraffic(f)
-		u.migrate()
-		for _, s := range u.nodes {
-			u.replace(s)
-			u.awaitTraffic(f)
-		}
-		// Nodes apply another node's pause after a delay, so only one node runs while the messages are being held.
-		for _, s := range u.nodes[1:] {
-			s.stop()
-		}
-		held := []heldMessage{
-			holdMessage(t, u.nodes[0], u.message("routed", 1, 0)),
-			holdMessage(t, u.nodes[0], u.message("keyed", 2, 1)),
-		}
-		for _, s := range u.nodes[1:] {
-			s.start()
-		}
+	}
+	// Nodes apply another node's pause after a delay, so only one node runs while the messages are being held.
+	for _, s := range u.nodes[1:] {
+		s.stop()
+	}
+	held := []heldMessage{
+		holdMessage(t, u.nodes[0], u.message("routed", 1, 0)),
+		holdMessage(t, u.nodes[0], u.message("tenant_capped", 2, 1)),
+	}
+	for _, s := range u.nodes[1:] {
+		s.start()
+	}
 
-		for _, s := range u.nodes {
-			restartWithBinary(s, u.previous)
-			u.awaitTraffic(f)
-		}
-		var ids []string
-		for _, m := range held {
-			if !u.unfinished { // otherwise 0.21.0 rejects requests of these types, but must still send the stored ones
-				m.replay(t, u.nodes[0])
-			}
-			m.resume(t, u.nodes[0])
-			ids = append(ids, m.id)
-		}
-		u.checkSentOnce(f, ids)
-	})
+	for _, s := range u.nodes {
+		restartWithBinary(s, u.previous)
+		u.awaitTraffic(f)
+	}
+	var ids []string
+	for _, m := range held {
+		m.replay(t, u.nodes[0])
+		m.resume(t, u.nodes[0])
+		ids = append(ids, m.id)
+	}
+	u.checkSentOnce(f, ids)
 }
 
-// To 0.21.0, a ledger that the current code created looks unfinished. Its own "migrate -finish" repairs that while the
-// current nodes keep sending.
+// The previous release runs on a ledger that the current code created.
 func TestUpgrade_RollBackNewLedger(t *testing.T) {
 	u := newUpgrade(t)
 	u.run(u.current, "applied", "migrate")
 	for range 3 {
 		u.addNode(u.current)
 	}
-	old := newServer(t, u.previous, u.ownerDir)
-	old.start()
-	_, _, err := old.post(u.message("tenant_capped", 1, 0))
-	if err == nil || !strings.Contains(err.Error(), "migrate -finish") || !logsUnfinishedUpgrade(old) {
-		t.Fatalf("got %v, want the error and the log record of an unfinished upgrade", err)
-	}
-	old.stop()
-
 	f := u.startLoad()
 	u.awaitTraffic(f)
-	u.run(u.previous, "upgrade finished", "migrate", "-finish")
-	// The command adds constraints and rows of schema_version, with which a current node must still start and send.
-	fixPoliciesForCheck(u.nodes[0])
-	restartWithBinary(u.nodes[0], u.current)
-	ids := u.sendFeatures(u.nodes[0], 100)
-	u.nodes[0].awaitFinished(ids)
+	var ids []string
 	for i, s := range u.nodes {
 		restartWithBinary(s, u.previous)
-		if logsUnfinishedUpgrade(s) {
-			t.Errorf("node %d logs an unfinished upgrade", i)
-		}
 		ids = append(ids, u.sendFeatures(s, 10*(i+1))...)
 		u.awaitTraffic(f)
 	}
@@ -92,7 +69,6 @@ func TestUpgrade_RollBackSQLite(t *testing.T) {
 	previous := previousBinary(t)
 	s := newServer(t, previous, writeInstallation(t, sim, 0, upgradePolicies()))
 	s.start()
-	fixPoliciesForCheck(s)
 	restartWithBinary(s, testkit.Binary(t))
 	u := upgrade{sim: sim}
 	var held []heldMessage
@@ -135,19 +111,6 @@ func TestUpgrade_AlternateAfterKills(t *testing.T) {
 	}
 	if got := len(sim.Effects()); got != 4 {
 		t.Errorf("got %d provider requests, want 4", got)
-	}
-}
-
-// fixPoliciesForCheck takes the changelog's steps for the policies that the current check rejects. The previous release
-// must accept the result.
-func fixPoliciesForCheck(s *server) {
-	s.t.Helper()
-	steps := strings.NewReplacer("window: 1h}", "window: 1h, then: suppress}", "unknown: resend_keyed", "unknown: stop")
-	for _, typ := range []string{"send_first", "keyed"} {
-		fixed := steps.Replace(upgradePolicies()[typ])
-		if err := os.WriteFile(filepath.Join(s.dir, "policies", typ+".yaml"), []byte(fixed), 0o600); err != nil {
-			s.t.Fatal(err)
-		}
 	}
 }
 

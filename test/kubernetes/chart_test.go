@@ -39,7 +39,6 @@ func TestChart(t *testing.T) {
 		"as with Helm 3":    func(r *release) { testSQLite(r, previous, "--server-side=false") },
 		"previous postgres": func(r *release) { testPostgres(r, previous) },
 		"removed values":    func(r *release) { testRemovedValues(r, previous) },
-		"plain Ingress":     func(r *release) { testPlainIngress(r, previous) },
 		"restore commands":  testRestoreCommands,
 		"volume size":       testVolumeSize,
 		"anti-affinity":     testAntiAffinity,
@@ -131,13 +130,6 @@ func testRemovedValues(r *release, previous string) {
 	}
 	r.upgrade("--set-string=image.tag=3")
 	r.check("deployment/notifier", "{.status.updatedReplicas}", "3")
-}
-
-// The chart of 0.21.0 allowed an Ingress without TLS.
-func testPlainIngress(r *release, previous string) {
-	r.install(previous+"/deploy/helm/notifier", "--set=ingress.enabled=true,ingress.host=api.example")
-	r.rejectUpgrade("set ingress.tlsSecret")
-	r.upgrade("--set=ingress.externalTLS=true")
 }
 
 func testVolumeSize(r *release) {

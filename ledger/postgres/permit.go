@@ -11,17 +11,13 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// permitTag is the value that Permit writes to the column "ended". Without it, a 0.21.0 node would let the permit block
-// an entity's next version until the permit expires, instead of for one lease period. See checkHolders.
-const permitTag = `'gated'`
-
 // Permit authorizes claim-first provider calls (T4). If the caller crashes after the
 // commit, the sweep ends the delivery as unknown and it is never retried. Repeating
 // the request while the permit is valid grants it again, so the caller must ensure
 // that it calls the provider only once.
 func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []notifier.Permit) ([]bool, error) {
 	const (
-		grant = `UPDATE q SET status = 2, permit_fence = fence, ended = ` + permitTag + `, lease_until = ` + sqlNow + ` + $7 * interval '1 microsecond'
+		grant = `UPDATE q SET status = 2, permit_fence = fence, lease_until = ` + sqlNow + ` + $7 * interval '1 microsecond'
 			WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM ` + holdsSQL + ` s CROSS JOIN LATERAL (SELECT q2.ctid FROM q q2
 				WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ch = s.ch AND q2.fence = s.fence AND q2.owner = $6 AND q2.status = 1
 				AND q2.ord = 'claim_first' AND q2.cancel = '' AND q2.expires_at > ` + sqlNow + ` FOR UPDATE) x))

@@ -1,9 +1,7 @@
 package postgres_test
 
 import (
-	"slices"
 	"testing"
-	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
@@ -71,33 +69,5 @@ func TestOpen_IgnoresStoredUpgradeLevels(t *testing.T) {
 			}
 			checkInvariants(t, l)
 		})
-	}
-}
-
-// After a rollback, 0.21.0's "migrate -finish" must not mistake this release's nodes for those that it locks out.
-func TestOpen_ApplicationName(t *testing.T) {
-	t.Parallel()
-	url := privateDatabase(t)
-	openTestLedger(t, url)
-	names := selectStrings(t, url, `SELECT DISTINCT application_name FROM pg_stat_activity
-		WHERE datname = current_database() AND application_name LIKE 'notifier%' ORDER BY 1`)
-	if want := []string{"notifier/5", "notifier/5 read"}; !slices.Equal(names, want) {
-		t.Errorf("got %q, want %q", names, want)
-	}
-}
-
-// Without this value, a 0.21.0 node would let a crashed worker's permit block an entity's next version until it expires.
-func TestPermit_StoresTheTagThatTheLastReleaseReads(t *testing.T) {
-	t.Parallel()
-	d := newSteppedDatabase(t)
-	l := d.openNode()
-	d.must(l.Accept(t.Context(), newIntents("k", 1, notifier.OrderClaimFirst)))
-	leased, err := l.Lease(t.Context(), busyLane, 1, "me")
-	if err != nil || len(leased) != 1 {
-		t.Fatalf("got %d deliveries, %v; want 1", len(leased), err)
-	}
-	d.must(l.Permit(t.Context(), "me", []notifier.Permit{{Hold: leased[0].Hold(), For: time.Hour}}))
-	if got := selectStrings(t, d.url, `SELECT ended FROM q WHERE status = 2`); !slices.Equal(got, []string{"gated"}) {
-		t.Errorf("got the tags %q, want gated", got)
 	}
 }

@@ -11,9 +11,6 @@ func CanonicalAddress(address string) string {
 	return spelling.CanonicalNumber(notifier.Folded(address))
 }
 
-// RecordedAddress returns the spelling under which a recipient's choice at a provider is stored.
-func RecordedAddress(address string) string { return spelling.RecordedNumber(notifier.Folded(address)) }
-
 // SameAddress reports whether a and b are spellings of one address.
 func SameAddress(a, b string) bool { return CanonicalAddress(a) == CanonicalAddress(b) }
 

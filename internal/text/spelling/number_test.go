@@ -37,19 +37,6 @@ func TestOtherNumbers(t *testing.T) {
 	}
 }
 
-// The results are those of release 0.21.0, which does not look for a short Brazilian number under its long form.
-func TestRecordedNumber(t *testing.T) {
-	t.Parallel()
-	for number, want := range map[string]string{
-		"+554188880142": "+554188880142", "+5504188880142": "+554188880142", "+5541988880142": "+5541988880142",
-		"+5215555550100": "+525555550100", "+4407700900123": "+447700900123",
-	} {
-		if got := RecordedNumber(number); got != want {
-			t.Errorf("RecordedNumber(%s) = %s, want %s", number, got, want)
-		}
-	}
-}
-
 func TestNumber_ZeroInParentheses(t *testing.T) {
 	t.Parallel()
 	// stored is the result of release 0.6.0, from which keys derive.

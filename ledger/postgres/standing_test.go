@@ -53,7 +53,7 @@ func TestStanding_MaintenanceIsNotALoad(t *testing.T) {
 	}
 }
 
-// Nodes of 0.21.0 write random positive tokens, also during a rolling upgrade.
+// Ledgers that releases up to 0.21.0 wrote last have random positive tokens.
 func TestStanding_TokenOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	url := pooledDatabase(t)

@@ -15,8 +15,8 @@ const needsLogMark = 0x4e54464c
 // copy of a new ledger's main file would pass for a complete, empty ledger.
 //
 // The next checkpoint removes the mark from the main file, so later copies go undetected. A mark that lasted until Close
-// would detect them, but would also reject a killed server's ledger once another program, such as the sqlite3 shell or
-// an earlier release, has emptied the log.
+// would detect them, but would also reject a killed server's ledger once another program, such as the sqlite3 shell,
+// has emptied the log.
 func markAsNeedingLog(c *conn) error {
 	r, err := c.queryRow(`PRAGMA application_id`)
 	if err != nil {

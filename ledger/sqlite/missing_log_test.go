@@ -64,7 +64,7 @@ func TestMissingLog_RestoreNeedsTheAdvisedCommand(t *testing.T) {
 	}
 }
 
-// The sqlite3 shell and earlier releases copy a killed server's log to the main file, and remove the log.
+// The sqlite3 shell copies a killed server's log to the main file, and removes the log.
 func TestMissingLog_AnotherProgramRemovedTheLog(t *testing.T) {
 	t.Parallel()
 	files := copyRunningLedger(t)

@@ -86,7 +86,7 @@ func (m *Monitor) IsCopyRunning(ctx context.Context) (bool, error) {
 	if err != nil || next == mark {
 		return false, ctx.Err()
 	}
-	// The new mark is this ledger's own after a concurrent resume. Nodes of 0.21.0 also store marks during a pause.
+	// The new mark is this ledger's own after a concurrent resume.
 	return d.isForeign(ctx, next)
 }
 

@@ -226,7 +226,7 @@ func TestIsCopyRunning(t *testing.T) {
 		"new Redis":                   {emptyRedis, false},
 		"unavailable Redis":           {unavailableRedis, false},
 		"Redis fails during the wait": {failingRedis, false},
-		"own node of 0.21.0":          {ownMarksAfter(0), false},
+		"resume just before":          {ownMarksAfter(0), false},
 		"concurrent resume":           {ownMarksAfter(time.Second), false},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -157,8 +157,7 @@ func TestCourse_EndAfterUnknownOutcomes(t *testing.T) {
 	}
 }
 
-// The terms that 0.21.0 stored keep their limits, and terms without limits use the same fields, which that release reads
-// as no limit.
+// Stored terms keep their limits, and a limit of zero means none.
 func TestNext_StoredLimits(t *testing.T) {
 	t.Parallel()
 	for stored, want := range map[string]notifier.State{

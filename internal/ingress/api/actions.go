@@ -81,13 +81,15 @@ func (b *actionBody) decodeFilter(d *strictjson.Decoder) error {
 			return d.Time(&f.Since)
 		case "until":
 			return d.Time(&f.Until)
+		case "ended_until":
+			return d.Time(&f.EndedUntil)
 		case "fanout":
 			if err := d.Text(&f.Fanout, request.MaxLabel); err != nil || f.Fanout != "" {
 				return err
 			}
 			return d.Invalid("must be a fan-out id; omit the field to match all notifications")
 		default:
-			return d.UnknownField(name, "type", "channel", "account", "state", "reason", "recipient", "address", "since", "until", "fanout")
+			return d.UnknownField(name, "type", "channel", "account", "state", "reason", "recipient", "address", "since", "until", "ended_until", "fanout")
 		}
 	})
 	if err != nil {

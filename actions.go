@@ -26,6 +26,9 @@ type Redrive struct {
 	// Bulk is true if a filter selected the delivery. The redrive is then rejected if the
 	// notification was cancelled, or another hop of its route is unfinished or was sent.
 	Bulk bool
+	// IfRevision, if set, rejects the redrive unless the notification still has this revision, which counts its
+	// redrives, its resends and its cancellation.
+	IfRevision *int
 }
 
 // Redriven is the result of a Redrive.

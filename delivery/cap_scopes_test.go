@@ -244,8 +244,8 @@ func TestCapPause_CancelApprovesNothing(t *testing.T) {
 		held, tomorrow := n.sendAndWait("c", true), newRequest("note", "tomorrow")
 		tomorrow.SendAt = time.Now().Add(24 * time.Hour)
 		scheduled, p, admin := n.accept(tomorrow).ID, n.onlyPause(), delivery.NewInspector(n.engine)
-		if count, more, err := admin.CountHeld(ctx, &p); count != 1 || more || err != nil {
-			t.Errorf("got %d, %t, %v; want 1 held delivery", count, more, err)
+		if count, err := admin.CountHeld(ctx, &p); count.Deliveries != 1 || count.More || err != nil {
+			t.Errorf("got %+v, %v; want 1 held delivery", count, err)
 		}
 		for _, want := range []int{1, 0} {
 			if acted, err := admin.CancelHeld(ctx, &p, "", notifier.Cancellation{Reason: notifier.ReasonOperator, By: "ann"}); err != nil || acted.Done != want {

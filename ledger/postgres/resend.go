@@ -22,28 +22,63 @@ func (a *acceptCall) hasResends(which []int) bool {
 	return slices.ContainsFunc(which, func(i int) bool { return a.intents[i].Resend != nil })
 }
 
+// errOutdatedResend rolls back an insert that included an outdated resend.
+var errOutdatedResend = errors.New("the original of a resend has changed")
+
 // insertAndLinkResends is like runInsert, and links the new resends to their originals in the same commit. That needs an
 // explicit transaction, because the accept statement determines the new IDs.
+//
+// If a resend is outdated, it records that as the intent's result and stores nothing. The caller must then insert the
+// intents that are still open.
 func (a *acceptCall) insertAndLinkResends(ctx context.Context, c pooledConn, statement string, args []any) (inserted insertedIntents, err error) {
 	err = pgx.BeginTxFunc(ctx, c.conn, readCommitted, func(tx pgx.Tx) (err error) {
 		if inserted, err = a.runInsert(ctx, tx, statement, args); err != nil {
 			return err
 		}
-		links := new(pgx.Batch)
 		// The keys are sorted and start with the original's ID, so a tenant's rows are locked in the order of an erasure.
-		for _, i := range a.open {
+		for at, i := range a.open {
 			r := a.intents[i].Resend
 			if r == nil || !inserted.stored[i] {
 				continue
 			}
+			outdated, err := a.l.isOutdatedResend(ctx, tx, &a.intents[i])
+			if err != nil {
+				return err
+			}
+			if outdated {
+				a.out[i].Outdated = true
+				a.open = slices.Delete(a.open, at, at+1)
+				return errOutdatedResend
+			}
 			created := notifier.DeliveryID{Notification: inserted.ids[i]}
-			links.Queue(withDayBounds(linkResendSQL, idDay(r.ResendOf.Notification)),
+			_, err = tx.Exec(ctx, withDayBounds(linkResendSQL, idDay(r.ResendOf.Notification)),
 				[16]byte(r.ResendOf.Notification), int32(r.ResendOf.Ordinal), created.String(),
 				[16]byte(created.Notification), r.ResendOf.String(), inserted.at, sanitizeText(r.By), sanitizeText(r.Why))
+			if err != nil {
+				return err
+			}
 		}
-		return tx.SendBatch(ctx, links).Close()
+		return nil
 	})
 	return inserted, err
+}
+
+// isOutdatedResend reports whether in requires a revision that its original no longer has. It takes the same lock as a
+// redrive, so the result holds until tx ends.
+func (l *Ledger) isOutdatedResend(ctx context.Context, tx pgx.Tx, in *notifier.Intent) (bool, error) {
+	if in.ResendIfRevision == nil {
+		return false, nil
+	}
+	id := in.Resend.ResendOf.Notification
+	if err := lockNotifications(ctx, tx, in.Tenant, [][16]byte{id}); err != nil {
+		return false, err
+	}
+	all, err := l.loadNotifications(ctx, tx, in.Tenant, [][16]byte{id}, nil)
+	if err != nil {
+		return false, err
+	}
+	original := all.byID[id] // nil if retention has deleted it
+	return original != nil && original.IsOutdated(in.ResendIfRevision), nil
 }
 
 // readOriginalKey returns the idempotency key of a tenant's resent notification, or "" if there is none of that type.

@@ -53,6 +53,15 @@ func (w *writer) acceptIntent(in *notifier.Intent, contents [][]byte) (notifier.
 	if in.ReplayOnly {
 		return w.recordReplay(in)
 	}
+	outdated, err := w.isOutdatedResend(in)
+	if err != nil {
+		return notifier.Stored{}, fmt.Errorf("read the original of the resend: %w", err)
+	}
+	if outdated {
+		first, err := w.recordReplay(in)
+		first.Outdated = !first.Replayed
+		return first, err
+	}
 	keepUntil := slices.MaxFunc([]time.Time{in.SendAt, in.ExpiresAt, w.now}, time.Time.Compare).Add(in.KeepFor).UnixMicro()
 	n := w.next
 	won, err := w.exec(win, in.Tenant, in.Key, n, keepUntil)

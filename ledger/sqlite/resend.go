@@ -20,6 +20,18 @@ func (w *writer) linkResend(r *notifier.ResendView, created notifier.DeliveryID)
 	return err
 }
 
+// isOutdatedResend reports whether in requires a revision that its original no longer has.
+func (w *writer) isOutdatedResend(in *notifier.Intent) (bool, error) {
+	if in.ResendIfRevision == nil {
+		return false, nil
+	}
+	original, err := w.loadNotification(in.Resend.ResendOf.Notification)
+	if err != nil {
+		return false, err
+	}
+	return original.IsOutdated(in.ResendIfRevision), nil
+}
+
 // readOriginalKey returns the idempotency key of a tenant's resent notification, or "" if there is none of that type.
 func readOriginalKey(ctx context.Context, tx *sql.Tx, tenant, typ string, id notifier.ID) (key string, err error) {
 	const find = `SELECT key FROM notification WHERE n = ` + itsNumber + ` AND tenant = ?2 AND type = ?3`

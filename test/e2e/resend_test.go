@@ -84,7 +84,7 @@ func TestResend(t *testing.T) {
 		resend(1, "resend: never", send(0, "digest", "b", "bob@example.com"), "1")
 
 		bounced := send(3, "receipt", "c", "typo@example.com")
-		resend(3, "suppressed (suppression)", bounced, "1")
+		resend(1, "is still active: remove it first", bounced, "1")
 		resend(1, "(address)", bounced, "2", "-address", "no address")
 		resend(0, "sent", bounced, "2", "-address", "fixed@example.com")
 

@@ -25,6 +25,8 @@ type Resend struct {
 	By, Why string
 	// DryRun validates the request without storing anything.
 	DryRun bool
+	// IfRevision is as in notifier.Redrive.
+	IfRevision *int
 }
 
 // Original is the stored message that a Resend copies.
@@ -59,6 +61,7 @@ func (r *Rules) ResendIntent(o *Original, now, nodeNow time.Time) (notifier.Inte
 	}
 	in.ReplayOnly = false
 	in.Resend = &notifier.ResendView{ResendOf: o.ID, By: o.By, Why: o.Why}
+	in.ResendIfRevision = o.IfRevision
 
 	in.Type = o.Type
 	in.Recipient = o.Recipient

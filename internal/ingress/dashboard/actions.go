@@ -64,7 +64,7 @@ func availableActions(n *notifier.Notification, d *notifier.DeliveryState, detai
 		}
 	}
 	canResolve := func(sent bool) bool {
-		s := ledger.Standing{State: d.State, Reason: d.Reason, Maybe: d.PossibleEffects, Settled: d.Arrived(), Bounced: hasBounced(d)}
+		s := ledger.Standing{State: d.State, Reason: d.Reason, Maybe: d.PossibleEffects, Settled: d.Arrived(), Bounces: d.Bounces()}
 		_, err := s.Resolve(&notifier.Resolution{Sent: sent, Force: true}, time.Time{})
 		return err == nil && !reach.Has(d, notifier.ActNotSent) && !reach.Has(d, notifier.ActSent)
 	}
@@ -111,7 +111,7 @@ func parseAction(value string, form url.Values, now time.Time) (action, *calls.A
 		if a.Value != value {
 			continue
 		}
-		params := &calls.ActionParams{Why: form.Get("why"), Force: form.Get("force") != ""}
+		params := &calls.ActionParams{Why: form.Get("why"), Force: form.Get("force") != "", IfRevision: parseRevision(form)}
 		if a.resolves {
 			params.Sent, params.Redrive = &a.sent, a.Redrives
 		}
@@ -141,24 +141,46 @@ func (d *Dashboard) submitNotification(v *request, form url.Values) (result, err
 		name = form.Get("found")
 	}
 	a, params, err := parseAction(name, form, v.now)
-	switch {
-	case err != nil:
-	case a.resolves:
-		_, err = d.desk.Resolve(v.Context(), v.who, id, params)
-	default:
-		_, _, err = d.desk.Redrive(v.Context(), v.who, id, params)
-	}
-	return result{to: notificationPath + url.PathEscape(v.rest), flash: "Delivery " + a.done + "."}, err
-}
-
-func (d *Dashboard) cancelNotification(v *request, why string) (result, error) {
-	n, err := d.desk.Cancel(v.Context(), v.who, v.rest, &calls.ActionParams{Why: why})
 	if err != nil {
 		return result{}, err
 	}
-	out := result{to: notificationPath + n.ID.String(), flash: "Too late to cancel: all deliveries are in flight or finished."}
-	if c := calls.NewCancelResult(n, false); c.Cancelled > 0 {
-		out.flash = fmt.Sprintf("Cancelled %d of %s.", c.Cancelled, formatDeliveryCount(int64(len(c.Deliveries)), ""))
+	already, err := d.applyAction(v, id, a, params)
+	to := notificationPath + url.PathEscape(v.rest)
+	if already {
+		return alreadyDone(to, "the delivery had been "+a.done+" before"), err
 	}
-	return out, nil
+	return confirmed(to, "Delivery "+a.done+"."), err
+}
+
+// applyAction applies an action to one delivery. already is true if an earlier request has done so.
+func (d *Dashboard) applyAction(v *request, id string, a action, params *calls.ActionParams) (already bool, err error) {
+	if !a.resolves {
+		_, already, err = d.desk.Redrive(v.Context(), v.who, id, params)
+		return already, err
+	}
+	resolved, err := d.desk.Resolve(v.Context(), v.who, id, params)
+	if a.Redrives {
+		return resolved.AlreadyRedriven, err
+	}
+	return resolved.Already, err
+}
+
+func (d *Dashboard) cancelNotification(v *request, why string) (result, error) {
+	before, err := d.desk.Notification(v.Context(), v.who, v.rest)
+	if err != nil {
+		return result{}, err
+	}
+	after, err := d.desk.Cancel(v.Context(), v.who, v.rest, &calls.ActionParams{Why: why})
+	if err != nil {
+		return result{}, err
+	}
+	to := notificationPath + after.ID.String()
+	cancelled := calls.NewCancelResult(after, false).Cancelled - calls.NewCancelResult(before, false).Cancelled
+	switch {
+	case cancelled > 0:
+		return confirmed(to, fmt.Sprintf("Cancelled %d of %s.", cancelled, formatDeliveryCount(int64(len(after.Deliveries)), ""))), nil
+	case reach.Cancelled(before.Deliveries):
+		return alreadyDone(to, "the notification had been cancelled before"), nil
+	}
+	return warned(to, "Too late to cancel: all deliveries are in flight or finished."), nil
 }

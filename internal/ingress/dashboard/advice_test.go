@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"net/url"
 	"strings"
 	"testing"
 
@@ -57,7 +56,7 @@ func TestDescribeBulkResult_ResolvedButNotRedriven(t *testing.T) {
 	t.Parallel()
 	acted := notifier.Acted{Done: 2, Refused: 2, Refusals: []notifier.Refusal{{Detail: "expired"}}}
 	const want = "0 deliveries redriven. 2 rejected: expired. 2 resolved as not sent."
-	if got := describeBulkResult(group{}, resolveAndRedrive, &acted, nil); got != want {
+	if got := describeBulkResult(group{}, resolveAndRedrive, &acted, shownSet{}); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -77,7 +76,7 @@ func TestDescribeBulkResult_SecondClick(t *testing.T) {
 		{redrive, notifier.Acted{Done: 2, Next: "0"}, "2 deliveries redriven. More deliveries remain: submit the form again."},
 		{redrive, notifier.Acted{Skipped: 5}, "Nothing was left to do. 5 skipped because an earlier redrive created them."},
 	} {
-		if got := describeBulkResult(group{}, tc.action, &tc.acted, url.Values{"shown": {"5"}}); got != tc.want {
+		if got := describeBulkResult(group{}, tc.action, &tc.acted, shownSet{Count: 5}); got != tc.want {
 			t.Errorf("%s, %+v: got %q, want %q", tc.action.Value, tc.acted, got, tc.want)
 		}
 	}

@@ -15,11 +15,12 @@ func TestAvailableActions_ResolveAsSent(t *testing.T) {
 		delivery   notifier.DeliveryState
 		bulk, want bool
 	}{
-		"expired after an unknown attempt": {notifier.DeliveryState{State: notifier.StateExpired, PossibleEffects: 1}, false, true},
-		"expired without an attempt":       {notifier.DeliveryState{State: notifier.StateExpired}, false, false},
-		"dead with a failure receipt":      {notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: 1, Receipts: bounce}, false, false},
-		"dead group":                       {notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: 1}, true, false},
-		"unknown group":                    {notifier.DeliveryState{State: notifier.StateUnknown, PossibleEffects: 1}, true, true},
+		"expired after an unknown attempt":       {notifier.DeliveryState{State: notifier.StateExpired, PossibleEffects: 1}, false, true},
+		"expired without an attempt":             {notifier.DeliveryState{State: notifier.StateExpired}, false, false},
+		"dead with a failure receipt":            {notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: 1, Receipts: bounce}, false, false},
+		"dead after two attempts and one bounce": {notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: 2, Receipts: bounce}, false, true},
+		"dead group":                             {notifier.DeliveryState{State: notifier.StateDead, PossibleEffects: 1}, true, false},
+		"unknown group":                          {notifier.DeliveryState{State: notifier.StateUnknown, PossibleEffects: 1}, true, true},
 	} {
 		n := &notifier.Notification{Order: notifier.OrderSendFirst, Deliveries: []notifier.DeliveryState{tc.delivery}}
 		actions, _ := availableActions(n, &n.Deliveries[0], admin.Details{}, tc.bulk)

@@ -57,7 +57,7 @@ func TestBrowser_Resend(t *testing.T) {
 	// Submit the same form again, as after a lost response.
 	evaluate[any](t, o.ctx, `fetch("./`+original.ID.String()+`", {method: "POST", body: new URLSearchParams("`+form+`")})
 		.then((r) => r.text()).then((text) => { window.secondResponse = text; }); null`)
-	uitest.WaitFor(t, o.ctx, `window.secondResponse?.includes("already been resent, so nothing more was sent.")`)
+	uitest.WaitFor(t, o.ctx, `window.secondResponse?.includes("in the meantime, so nothing more was sent")`)
 
 	browse(t, o.ctx, s.url+"/notifications/"+original.ID.String())
 	o.click(".resend summary")

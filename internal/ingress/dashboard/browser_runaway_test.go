@@ -74,6 +74,6 @@ func TestBrowser_Runaway(t *testing.T) {
 	browse(t, o.ctx, s.url+"/pauses")
 	o.click(`#pauses a.button`)
 	o.submit("#release [name=why]", "checked")
-	o.waitForText("Resumed: type overdue, tenant default.")
+	o.waitForText("5 overdue deliveries released. Resumed: type overdue, tenant default.")
 	awaitStates(8, 0)
 }

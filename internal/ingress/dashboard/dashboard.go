@@ -50,7 +50,8 @@ type Inspector interface {
 	SearchUnresolved(ctx context.Context, tenant string) (admin.UnresolvedGroups, error)
 	Queue(ctx context.Context) (status.Queue, error)
 	CountWaiting(ctx context.Context, channel notifier.Channel, account string) ([]waiting.Count, error)
-	CountHeld(ctx context.Context, p *notifier.Pause) (count int, more bool, err error)
+	CountHeld(ctx context.Context, p *notifier.Pause) (admin.Count, error)
+	CountSelected(ctx context.Context, tenant string, f notifier.Filter) (admin.Count, error)
 	CancelHeld(ctx context.Context, p *notifier.Pause, cursor string, by notifier.Cancellation) (notifier.Acted, error)
 }
 

@@ -120,7 +120,7 @@ func TestDoubleSubmit_TwoNodes(t *testing.T) {
 		path := both[0].awaitText(t, "/pauses", "Review").link("Review")
 		page := both[0].awaitText(t, path, "Waiting 5 deliveries")
 		form := both[0].fillForm(t, path, findFormName(t, page, "cancel"), nil)
-		wantTrueCounts(t, both.submitThrice(t, form), "The pause has already ended: an earlier request cancelled")
+		wantTrueCounts(t, both.submitThrice(t, form), "Already cancelled: on-call had cancelled these deliveries")
 	})
 	run("pause", func(t *testing.T, s *shop, both tabs) {
 		both.submitThrice(t, both[0].fillForm(t, "/pauses", "pause", url.Values{"type": {"news"}, "until": {"1h"}}))
@@ -132,7 +132,7 @@ func TestDoubleSubmit_TwoNodes(t *testing.T) {
 		n := s.send("statement", "k", "u_1", emailTo("ann@example.com"))
 		path, id := "/notifications/"+n.ID.String(), n.Deliveries[0].ID.String()
 		open := func(fields url.Values) filledForm { return both[0].fillForm(t, path, "resend "+id, fields) }
-		const warning = "This message has already been resent, so nothing more was sent."
+		const warning = "This message has been resent, redriven or cancelled in the meantime, so nothing more was sent"
 		first, second, corrected := open(nil), open(nil), open(url.Values{"address": {"anna@example.com"}})
 		if all := strings.Join(both.submitThrice(t, first), "\n"); strings.Count(all, "Resend accepted") != 1 || strings.Count(all, warning) != 2 {
 			t.Errorf("want one resend and two warnings: %s", all)
@@ -143,8 +143,8 @@ func TestDoubleSubmit_TwoNodes(t *testing.T) {
 
 		// The form below the warning sends another copy, unless somebody has used the API meanwhile.
 		again := open(nil)
-		if !strings.Contains(warned.Body.String(), again.values.Get("key")) {
-			t.Error("the form below the warning has an outdated key")
+		if !strings.Contains(warned.Body.String(), `-resend" value="`+again.values.Get("revision")+`"`) {
+			t.Error("the form below the warning has an outdated revision")
 		}
 		both[1].submit(t, again).wantText(t, http.StatusOK, "Resend accepted")
 		outdated := open(nil)

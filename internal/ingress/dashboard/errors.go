@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func invalidFieldError(field, message string) error {
@@ -37,13 +38,18 @@ func errorText(e *notifier.Error) string {
 		return "Internal error. See the server log for details."
 	}
 	switch field := strings.TrimPrefix(e.Field, "filter."); field {
-	case "", "id", "path", "Authorization", "Host":
-		return formatSentence(e.Message)
+	case "", "id", "path", "Authorization", "Host", "sent", "force", "expires_at": // no control has such a name
+		return formatSentence(nameControls(e.Message))
 	case "why", "evidence":
 		return formatSentence("note: " + e.Message) // the label of both fields
 	default:
 		return formatSentence(field + ": " + e.Message)
 	}
+}
+
+// nameControls replaces the name of an API parameter in a message with the label of its control.
+func nameControls(message string) string {
+	return strings.Replace(message, ledger.UseForce, "select “Resolve now”", 1)
 }
 
 func httpStatusOf(e *notifier.Error) int {

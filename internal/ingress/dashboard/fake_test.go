@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -200,7 +201,7 @@ func (f *fake) Policies() *policy.Set                { return f.policies }
 
 func (f *fake) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error) {
 	f.record("pause " + p.Type + string(p.Channel) + p.Account + " by " + p.By + ": " + p.Why)
-	p.ID, p.Since = notifier.PausePrefix+"new", time.Now()
+	p.ID, p.Since = notifier.PausePrefix+"new"+strconv.Itoa(len(f.pauses)), time.Now()
 	f.pauses = append(f.pauses, p)
 	return p, nil
 }
@@ -214,7 +215,8 @@ func (f *fake) Resume(_ context.Context, id, by, why string) (notifier.Pause, er
 		return notifier.Pause{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "there is no such pause"}
 	}
 	p := f.pauses[at]
-	f.pauses = slices.Delete(f.pauses, at, at+1)
+	p.EndedBy = by
+	f.pauses = slices.Delete(slices.Clone(f.pauses), at, at+1)
 	return p, nil
 }
 
@@ -352,6 +354,16 @@ func (i fakeInspector) Rules() *request.Rules {
 
 func (i fakeInspector) SearchUnresolved(ctx context.Context, _ string) (admin.UnresolvedGroups, error) {
 	return admin.UnresolvedGroups{Groups: i.f.toSettle}, i.f.simulateRead(ctx)
+}
+
+func (i fakeInspector) CountSelected(_ context.Context, _ string, f notifier.Filter) (c admin.Count, _ error) {
+	for _, g := range i.f.toSettle {
+		if g.Type == f.Type && g.State == f.State && g.Reason == f.Reason && !g.Hour.Before(f.EndedSince) && g.Hour.Before(f.EndedUntil) {
+			c.Deliveries += int(g.Count)
+			c.Latest = f.EndedUntil.Add(-time.Microsecond)
+		}
+	}
+	return c, nil
 }
 
 func (i fakeInspector) Queue(ctx context.Context) (status.Queue, error) {

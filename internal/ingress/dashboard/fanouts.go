@@ -167,20 +167,25 @@ func newFanoutRow(f *fanout.Fanout, now time.Time) fanoutRow {
 // all. The fan-out's page counts every member.
 func (d *Dashboard) cancelFanout(v *request, form url.Values) (result, error) {
 	id := v.URL.Query().Get("id")
+	before, err := d.desk.Fanouts.Find(v.Context(), v.who.Tenant, id)
+	if err != nil {
+		return result{}, err
+	}
 	params := &calls.ActionParams{Filter: &notifier.Filter{Fanout: id}, Why: form.Get("why")}
 	acted, err := d.desk.CancelAll(v.Context(), v.who, params)
 	if err != nil {
 		return result{}, err
 	}
-	out := result{to: link(fanoutsPath, "id", id),
-		flash: "Cancelled the fan-out. Its pending deliveries will not be sent, but those in flight may still arrive."}
+	to := link(fanoutsPath, "id", id)
 	switch {
 	case acted.Next != "":
 		async(func() (struct{}, error) { return struct{}{}, d.finishCancelling(v, params, acted.Next) })
+	case acted.Done == 0 && before != nil && !before.CancelledAt.IsZero():
+		return alreadyDone(to, "the fan-out had been cancelled before"), nil
 	case acted.Done == 0 && d.hadNothingToCancel(v, id):
-		out.flash = "Nothing to cancel: all recipients had finished. The fan-out accepts no further recipients."
+		return warned(to, "Nothing to cancel: all recipients had finished. The fan-out accepts no further recipients."), nil
 	}
-	return out, nil
+	return confirmed(to, "Cancelled the fan-out. Its pending deliveries will not be sent, but those in flight may still arrive."), nil
 }
 
 // finishCancelling cancels the remaining members of a large fan-out. If it fails, a worker cancels each of them when it is due.

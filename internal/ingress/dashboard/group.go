@@ -1,22 +1,24 @@
 package dashboard
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/admin"
 	requests "github.com/notifier/notifier/internal/engine/request"
+	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // groupPage shows a group's newest notifications and the actions that apply to any of them.
 type groupPage struct {
 	group
+	Shown   shownSet
 	Rows    []notificationRow
 	Actions []action
 	// RedriveBlocker explains why a delivery cannot be redriven, if none can.
@@ -43,18 +45,25 @@ func (p *groupPage) NextStep() string {
 func (p *groupPage) SuggestsPause() bool { return severityOf(p.ToSettle) == unresolved && p.Count > 1 }
 
 func (d *Dashboard) showGroup(v *request, g group) (result, error) {
-	filter := g.filter()
-	search := notifier.Search{Filter: *filter, Limit: pageSize}
-	found, err := d.desk.SearchAnyReason(v.Context(), v.who, "", search)
-	for err == nil && len(found.Notifications) == 0 && found.Next != "" { // the search stopped at its row limit
-		found, err = d.desk.SearchAnyReason(v.Context(), v.who, found.Next, search)
+	// g.Count comes from a cache, so it may omit deliveries that an action would change.
+	count, err := d.cfg.Inspector.CountSelected(v.Context(), v.who.Tenant, *g.filter())
+	if err != nil {
+		return result{}, err
 	}
+	if !count.More || int64(count.Deliveries) > g.Count {
+		g.Count = int64(count.Deliveries)
+	}
+	g.More = count.More
+	shown := newShownSet(count, v.now)
+	filter := g.filterShown(shown)
+	search := notifier.Search{Filter: *filter, Limit: pageSize}
+	found, err := d.searchUntilFound(v, search)
 	if err != nil {
 		return result{}, err
 	}
 	ctx, cancel := context.WithTimeout(v.Context(), contentTimeout)
 	defer cancel()
-	body := &groupPage{group: g, Rows: d.notificationRows(v, found.Notifications, search),
+	body := &groupPage{group: g, Shown: shown, Rows: d.notificationRows(v, found.Notifications, search),
 		NeedsForce: g.State == notifier.StateUnknown && v.now.Before(g.End().Add(ledger.SettleAfter))}
 	rewinds := d.loadRewinds(ctx, v, found.Notifications)
 	var available []action
@@ -87,6 +96,15 @@ func (d *Dashboard) showGroup(v *request, g group) (result, error) {
 		body.Actions = slices.DeleteFunc(body.Actions, func(a action) bool { return a.Redrives })
 	}
 	return result{page: "group", title: g.Title(), body: body}, nil
+}
+
+// filterShown selects the group's deliveries, without those that ended after its page was loaded.
+func (g group) filterShown(shown shownSet) *notifier.Filter {
+	f := g.filter()
+	if shown.Until.Before(f.EndedUntil) {
+		f.EndedUntil = shown.Until
+	}
+	return f
 }
 
 // loadRewinds returns the ledger_rewound pauses that can affect any of the notifications, which are sorted newest first.
@@ -122,29 +140,67 @@ func (d *Dashboard) submitGroup(v *request, form url.Values) (result, error) {
 			return result{}, invalidFieldError("", "The form is invalid. Reload the page.")
 		}
 	}
-	params.Filter, params.Everyone = g.filter(), true
+	shown, err := parseShownSet(form)
+	if err != nil {
+		return result{}, err
+	}
+	params.Filter, params.Everyone = g.filterShown(shown), true
+	if err := cmp.Or(v.who.RequireType(g.Type), calls.CheckFilter(params.Filter)); err != nil {
+		return result{}, err
+	}
+	err = shown.check(form, func() (admin.Count, error) {
+		return d.cfg.Inspector.CountSelected(v.Context(), v.who.Tenant, *params.Filter)
+	})
+	if err != nil {
+		return result{}, err
+	}
 	apply := d.desk.RedriveAll
 	if a.resolves {
 		apply = d.desk.ResolveAll
 	}
 	acted, err := apply(v.Context(), v.who, params)
+	if err != nil {
+		return result{}, err
+	}
+	text := describeBulkResult(g, a, &acted, shown)
+	changed := acted.Done+acted.Redriven > 0
+	if !changed && acted.Refused > 0 {
+		return result{}, &notifier.Error{Code: notifier.CodeStateConflict, Message: text}
+	}
+	text += d.describeLaterFailures(v, g, shown)
 	// Redirect to the group's page, which shows the list of groups if this one is now empty.
-	return result{to: link(attentionPath, "group", g.ID()), flash: describeBulkResult(g, a, &acted, form)}, err
+	to := link(attentionPath, "group", g.ID())
+	if !changed || acted.Refused+acted.Skipped > 0 || acted.Next != "" {
+		return warned(to, text), nil
+	}
+	return confirmed(to, text), nil
 }
 
-func describeBulkResult(g group, a action, acted *notifier.Acted, form url.Values) string {
+// describeLaterFailures returns a sentence about the deliveries that joined a group after its page was loaded, or "".
+func (d *Dashboard) describeLaterFailures(v *request, g group, shown shownSet) string {
+	later := g.filter()
+	later.EndedSince = shown.Until
+	count, err := d.cfg.Inspector.CountSelected(v.Context(), v.who.Tenant, *later)
+	if d.sectionError(v, err) != "" || count.Deliveries == 0 {
+		return ""
+	}
+	n := int64(count.Deliveries)
+	return fmt.Sprintf(" %s more failed after the page was loaded, and %s not changed.", formatCount(n), plural(n, "was", "were"))
+}
+
+func describeBulkResult(g group, a action, acted *notifier.Acted, shown shownSet) string {
 	done := acted.Done
-	earlier := acted.Already + countVanished(form, acted)
+	earlier := acted.Already + shown.countVanished(acted)
 	if a == resolveAndRedrive {
 		done = acted.Redriven
-		earlier = max(0, acted.Done+acted.Already-acted.Redriven-acted.Refused) + countVanished(form, acted)
+		earlier = max(0, acted.Done+acted.Already-acted.Redriven-acted.Refused) + shown.countVanished(acted)
 	}
 	text := describeDone(done, earlier, g.Type, a.done)
 	if done == 0 && earlier == 0 && acted.Refused == 0 {
 		text = "Nothing was left to do."
 	}
 	if len(acted.Refusals) > 0 {
-		text += fmt.Sprintf(" %s rejected: %s.", formatCount(int64(acted.Refused)), acted.Refusals[0].Detail)
+		text += fmt.Sprintf(" %s rejected: %s.", formatCount(int64(acted.Refused)), nameControls(acted.Refusals[0].Detail))
 	}
 	if a == resolveAndRedrive && acted.Refused > 0 && acted.Done > acted.Redriven {
 		text += fmt.Sprintf(" %s resolved as not sent.", formatCount(int64(acted.Done)))
@@ -158,20 +214,10 @@ func describeBulkResult(g group, a action, acted *notifier.Acted, form url.Value
 	return text
 }
 
-// countVanished returns how many of the deliveries that a form's page counted were gone when its bulk action looked for
-// them. After a double click, the browser shows only the second response, whose action finds few or none.
-func countVanished(form url.Values, acted *notifier.Acted) int {
-	shown, err := strconv.Atoi(form.Get("shown"))
-	if err != nil || acted.Next != "" {
-		return 0
-	}
-	return max(0, shown-acted.Done-acted.Already-acted.Refused-acted.Skipped)
-}
-
 // describeDone reports the deliveries that a bulk action has changed, and those that an earlier request had handled.
 func describeDone(done, earlier int, typ, participle string) string {
 	if done == 0 && earlier > 0 {
-		return "Already done: an earlier request handled " + formatDeliveryCount(int64(earlier), typ) + "."
+		return alreadyDonePrefix + "an earlier request handled " + formatDeliveryCount(int64(earlier), typ) + "."
 	}
 	text := formatDeliveryCount(int64(done), typ) + " " + participle + "."
 	if earlier > 0 {

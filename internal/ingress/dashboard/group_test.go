@@ -40,7 +40,11 @@ func TestActions_GroupOnService(t *testing.T) {
 	}
 	form := findFormName(t, group, "note")
 	again := url.Values{"act": {"again"}, "why": {"not in their log"}}
-	p.submitForm(t, page, form, again).wantText(t, http.StatusOK, "0 note deliveries redriven. 2 rejected: ")
+	early := p.submitForm(t, page, form, again)
+	early.wantText(t, http.StatusConflict, "0 note deliveries redriven. 2 rejected: ", "wait, or select “Resolve now”.")
+	if !strings.Contains(early.Body.String(), `value="not in their log"`) {
+		t.Error("the rejected form has lost its note")
+	}
 	again.Set("force", "yes")
 	p.submitForm(t, page, form, again).wantText(t, http.StatusOK, "2 note deliveries redriven.")
 	eventually(t, func() bool { return len(s.providers.Effects()) == 5 }, func() string { return "three were sent, and two of them again" })

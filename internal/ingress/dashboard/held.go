@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/text/phrase"
@@ -23,6 +24,7 @@ type heldPage struct {
 	// Waiting is a lower bound if More is true.
 	Waiting  int64
 	More     bool
+	Shown    shownSet
 	Examples []notificationRow
 	// Fanouts holds the fan-outs among the newest waiting notifications.
 	Fanouts []*fanout.Fanout
@@ -60,16 +62,26 @@ func (d *Dashboard) listCaps(v *request, typ string) (rows []capRow, err error) 
 	return rows, err
 }
 
-// findCapPause returns an active pause that a cap has created, or nil.
-func (d *Dashboard) findCapPause(v *request, id string) (*notifier.Pause, error) {
+// findPause returns an active pause, or else an ended one. It returns nil if the caller cannot list the pause.
+func (d *Dashboard) findPause(v *request, id string) (*notifier.Pause, error) {
 	if !v.who.May(calls.ManagePauses) {
 		return nil, nil
 	}
-	all, err := d.desk.Pauses(v.Context(), v.who, false)
-	if i := slices.IndexFunc(all, func(p notifier.Pause) bool { return p.ID == id && p.Cause == notifier.PauseCap }); i >= 0 {
-		return &all[i], nil
+	for _, ended := range []bool{false, true} {
+		all, err := d.desk.Pauses(v.Context(), v.who, ended)
+		if err != nil {
+			return nil, err
+		}
+		if i := slices.IndexFunc(all, func(p notifier.Pause) bool { return p.ID == id }); i >= 0 {
+			return &all[i], nil
+		}
 	}
-	return nil, err
+	return nil, nil
+}
+
+// isHolding reports whether p is an active pause that a cap has created. p may be nil.
+func isHolding(p *notifier.Pause) bool {
+	return p != nil && p.Cause == notifier.PauseCap && p.EndedAt.IsZero()
 }
 
 // checkHeldAccess returns an error unless the caller may read and cancel the deliveries of a cap's pause.
@@ -113,27 +125,59 @@ func (d *Dashboard) loadHeld(v *request, body *heldPage) error {
 			}
 		}
 	}
-	count, more, err := d.cfg.Inspector.CountHeld(v.Context(), body.Pause)
-	body.Waiting, body.More = int64(count), more
+	count, err := d.cfg.Inspector.CountHeld(v.Context(), body.Pause)
+	body.Waiting, body.More = int64(count.Deliveries), count.More
+	body.Shown = newShownSet(count, v.now)
 	return err
 }
 
 // cancelHeld cancels the deliveries of a cap's pause, which ends when none remain.
 func (d *Dashboard) cancelHeld(v *request, id string, form url.Values) (result, error) {
-	p, err := d.findCapPause(v, id)
-	if p == nil {
-		return result{to: pausesPath, flash: "The pause has already ended: an earlier request cancelled or released its deliveries."}, err
+	p, err := d.findPause(v, id)
+	if !isHolding(p) {
+		return reportEndedPause(p), err
 	}
-	if err := cmp.Or(d.checkHeldAccess(v, p), v.who.Require(calls.Cancel), calls.CheckWhy(form.Get("why"))); err != nil {
+	shown, err := parseShownSet(form)
+	if err := cmp.Or(d.checkHeldAccess(v, p), v.who.Require(calls.Cancel), calls.CheckWhy(form.Get("why")), err); err != nil {
+		return result{}, err
+	}
+	if err := shown.check(form, func() (admin.Count, error) { return d.cfg.Inspector.CountHeld(v.Context(), p) }); err != nil {
 		return result{}, err
 	}
 	acted, err := d.cfg.Inspector.CancelHeld(v.Context(), p, v.URL.Query().Get("cursor"),
 		notifier.Cancellation{Reason: notifier.ReasonOperator, By: v.who.Name, Why: form.Get("why")})
-	flash := describeCancelledHeld(acted.Done, countVanished(form, &acted), p.Type)
-	if acted.Next != "" {
-		return result{to: link(pausesPath, "id", id, "cursor", acted.Next), flash: flash + " More deliveries remain: submit the form again."}, err
+	if err != nil {
+		return result{}, err
 	}
-	return result{to: pausesPath, flash: flash + " The pause has ended. While the cap is full, the next delivery pauses the type again."}, err
+	text := describeCancelledHeld(acted.Done, shown.countVanished(&acted), p.Type)
+	if acted.Next != "" {
+		return warned(link(pausesPath, "id", id, "cursor", acted.Next), text+" More deliveries remain: submit the form again."), nil
+	}
+	if ended, _ := d.findPause(v, id); ended != nil && !ended.Declined {
+		return warned(pauseListPath, text+" Meanwhile, "+ended.EndedBy+" released the pause, so others may have been sent."), nil
+	}
+	return confirmed(pauseListPath, text+" The pause has ended. While the cap is full, the next delivery pauses the type again."), nil
+}
+
+// checkRelease returns an error if the pause holds deliveries that the form's page did not show. Otherwise it returns a
+// sentence with their number, or "" if the caller may not count them.
+func (d *Dashboard) checkRelease(v *request, p *notifier.Pause, form url.Values) (string, error) {
+	if d.checkHeldAccess(v, p) != nil {
+		return "", nil
+	}
+	shown, err := parseShownSet(form)
+	if err != nil {
+		return "", err
+	}
+	count, countErr := d.cfg.Inspector.CountHeld(v.Context(), p)
+	if err := shown.check(form, func() (admin.Count, error) { return count, countErr }); err != nil || countErr != nil {
+		return "", err
+	}
+	text := formatDeliveryCount(int64(count.Deliveries), p.Type) + " released. "
+	if count.More {
+		return "Over " + text, nil
+	}
+	return text, nil
 }
 
 // describeCancelledHeld reports the deliveries that a request has cancelled, and those that no longer waited. An earlier

@@ -59,7 +59,7 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 		s.held[delivery.ID] = details.LastRetry && risk.MayBeHeld(delivery)
 		s.rewinds[delivery.ID] = newRewind(n, delivery, details.Rewinds)
 		card := newDeliveryCard(n, delivery, details, s)
-		card.Resend = d.offerResend(ctx, v, n, delivery, details.BlockedBy != "")
+		card.Resend = d.offerResend(ctx, v, n, delivery)
 		card.Advice = card.advise(n, s.held[delivery.ID])
 		card.offerActions(v.who)
 		switch {

@@ -31,8 +31,9 @@ type page struct {
 	HasSession bool
 	// Token is the CSRF token.
 	Token string
-	// Flash confirms an action, and Problem reports an error.
-	Flash, Problem string
+	// Flash reports the result of an action, and Problem an error.
+	Flash   flash
+	Problem string
 	// Warnings report unknown names in the page's filter.
 	Warnings []string
 	Body     any
@@ -43,10 +44,15 @@ type page struct {
 	now  time.Time
 	// submitted is the form that was rejected, if any.
 	submitted url.Values
+	// showsSubmitted is true once the template has rendered that form.
+	showsSubmitted bool
 }
 
 func (p *page) setCaller(d *Dashboard, who *calls.Caller, session string) {
 	p.Who, p.HasSession, p.Token = who, who != nil && session != "", d.csrfToken(session)
+	if p.HasSession {
+		p.Token += "." + d.csrfToken(anySession)
+	}
 }
 
 // May reports whether the user has a permission.
@@ -97,6 +103,7 @@ func (p *page) Form(words ...string) formView {
 	f := formView{Name: strings.Join(words, " "), Token: p.Token}
 	if p.submitted.Get("form") == f.Name {
 		f.Values = p.submitted
+		p.showsSubmitted = true
 	}
 	return f
 }
@@ -154,6 +161,11 @@ func (p *page) write(w http.ResponseWriter, r *http.Request, status int, res res
 	var b bytes.Buffer
 	if err := pages()[res.page].ExecuteTemplate(&b, entry, p); err != nil {
 		return fmt.Errorf("render page %s: %w", res.page, err)
+	}
+	if note := p.submitted.Get("why"); note != "" && !p.showsSubmitted { // the page no longer offers the rejected form
+		p.Warnings = append(p.Warnings, "Your note was: "+note)
+		p.submitted = nil
+		return p.write(w, r, status, res)
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	if res.page == "notification" || res.page == "fanout" || res.page == "policies" { // for email previews

@@ -11,6 +11,9 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
+// pauseListPath has a fragment, because a redirect without one keeps that of the form's page.
+const pauseListPath = pausesPath + "#main"
+
 const pausesNeedOperator = "Listing, creating or resuming pauses requires the operate scope"
 
 // pausesPage shows the pauses, caps and faults that hold up deliveries or events.
@@ -27,7 +30,7 @@ type pausesPage struct {
 
 func (d *Dashboard) showPauses(v *request) (result, error) {
 	if id := v.URL.Query().Get("id"); id != "" {
-		if p, _ := d.findCapPause(v, id); p != nil { // otherwise the list shows the error, or that the pause has ended
+		if p, _ := d.findPause(v, id); isHolding(p) { // otherwise the list shows the error, or that the pause has ended
 			return d.showHeld(v, p)
 		}
 	}
@@ -97,23 +100,60 @@ func (d *Dashboard) submitPause(v *request, form url.Values) (result, error) {
 		return d.cancelHeld(v, id, form)
 	}
 	if id, ok := strings.CutPrefix(form.Get("form"), "resume "); ok {
-		p, err := d.desk.Resume(v.Context(), v.who, id, form.Get("why"), form.Get("force") == "yes")
-		if err != nil {
-			return result{}, err
-		}
-		return result{to: pausesPath, flash: d.describeResume(v, p)}, nil
+		return d.resume(v, id, form)
 	}
 	p, err := parsePause(form, v.now)
 	if err != nil {
 		return result{}, err
 	}
+	active, _ := d.desk.Pauses(v.Context(), v.who, false) // a failed read must not prevent the pause
 	if p, err = d.desk.Pause(v.Context(), v.who, p); err != nil {
 		return result{}, err
 	}
 	if err := d.endDuplicatePauses(v, p); err != nil {
 		d.reportError(v.Request, err) // sending is paused all the same
 	}
-	return result{to: pausesPath, flash: "Paused: " + pauseScope(p) + "."}, nil
+	if slices.ContainsFunc(active, func(earlier notifier.Pause) bool { return earlier.ID == p.ID }) {
+		return alreadyDone(pauseListPath, p.By+" has paused "+pauseScope(p)), nil
+	}
+	return confirmed(pauseListPath, "Paused: "+pauseScope(p)+"."), nil
+}
+
+// resume ends a pause, which releases the deliveries of a cap's pause.
+func (d *Dashboard) resume(v *request, id string, form url.Values) (result, error) {
+	before, err := d.findPause(v, id)
+	if err != nil {
+		return result{}, err
+	}
+	released := ""
+	if isHolding(before) {
+		if released, err = d.checkRelease(v, before, form); err != nil {
+			return result{}, err
+		}
+	}
+	p, err := d.desk.Resume(v.Context(), v.who, id, form.Get("why"), form.Get("force") == "yes")
+	if err != nil {
+		return result{}, err
+	}
+	wasActive := before != nil && before.EndedAt.IsZero()
+	lostRace := p.Declined || p.EndedBy != v.who.Name
+	if !wasActive || lostRace {
+		return reportEndedPause(&p), nil
+	}
+	return confirmed(pauseListPath, released+d.describeResume(v, p)), nil
+}
+
+// reportEndedPause reports how a pause had ended before a form was submitted. p is nil if that is no longer known.
+func reportEndedPause(p *notifier.Pause) result {
+	switch {
+	case p == nil || p.EndedBy == "":
+		return alreadyDone(pauseListPath, "the pause had ended before")
+	case p.Declined:
+		return warned(pauseListPath, "Already cancelled: "+p.EndedBy+" had cancelled these deliveries, so nothing was changed.")
+	case p.Cause == notifier.PauseCap:
+		return warned(pauseListPath, "Already released: "+p.EndedBy+" had released these deliveries, so nothing was changed.")
+	}
+	return alreadyDone(pauseListPath, p.EndedBy+" had ended the pause before")
 }
 
 // endDuplicatePauses handles a form that was submitted twice around the turn of a minute, so that its two pauses end a

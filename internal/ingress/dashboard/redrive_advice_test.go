@@ -49,7 +49,7 @@ func TestAdvice_ExpiredSignIn(t *testing.T) {
 		t.Fatal(err)
 	}
 	form := url.Values{"act": {"redrive"}, "expires": {preselected}, "why": {"repaired"}}
-	site.submitForm(t, path, link.Query().Get("group"), form).wantText(t, http.StatusOK, "0 signup_code deliveries redriven")
+	site.submitForm(t, path, link.Query().Get("group"), form).wantText(t, http.StatusConflict, "0 signup_code deliveries redriven")
 }
 
 func TestAdvice_OptOut(t *testing.T) {

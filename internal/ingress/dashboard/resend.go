@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/notifier/notifier"
@@ -15,17 +14,14 @@ import (
 
 // resendOffer is the resend form of a delivery.
 type resendOffer struct {
-	// Key is the form's idempotency key. See resendKey.
-	Key                               string
 	Allowed, AnyAddress, NeedsAddress bool
 	// Blocker explains why a delivery that arrived or bounced cannot be resent.
 	Blocker string
 }
 
-// offerResend returns the form that the server would accept from the caller. blocked is true if a suppression
-// blocks the original address.
-func (d *Dashboard) offerResend(ctx context.Context, v *request, n *notifier.Notification, delivery *notifier.DeliveryState, blocked bool) resendOffer {
-	offer, p := resendOffer{Key: resendKey(delivery)}, d.policy(n.Type)
+// offerResend returns the form that the server would accept from the caller.
+func (d *Dashboard) offerResend(ctx context.Context, v *request, n *notifier.Notification, delivery *notifier.DeliveryState) resendOffer {
+	offer, p := resendOffer{}, d.policy(n.Type)
 	if !reach.Resendable(delivery) || ctx.Err() != nil {
 		return offer
 	}
@@ -35,7 +31,9 @@ func (d *Dashboard) offerResend(ctx context.Context, v *request, n *notifier.Not
 		}
 		return offer
 	}
-	if _, err := d.desk.Resend(ctx, v.who, delivery.ID.String(), calls.ResendParams{DryRun: true}); err != nil {
+	_, err := d.desk.Resend(ctx, v.who, delivery.ID.String(), calls.ResendParams{DryRun: true})
+	blocked := err != nil && calls.PublicError(err).Details["suppression"] != nil
+	if err != nil && !blocked {
 		offer.Blocker = d.reportError(v.Request, err).Message
 		return offer
 	}
@@ -47,37 +45,17 @@ func (d *Dashboard) offerResend(ctx context.Context, v *request, n *notifier.Not
 	return offer
 }
 
-// resendKey returns the idempotency key of a delivery's next resend. All pages that show the same history have the same
-// key, so only one of them can resend, whichever tab, colleague or node submits it.
-func resendKey(d *notifier.DeliveryState) string {
-	return fmt.Sprintf("dashboard/%s/%d", d.ID, len(d.Resends))
-}
-
-// resendDelivery resends a delivery and opens the new notification. It sends nothing if the delivery was resent after the
-// form was loaded.
+// resendDelivery resends a delivery and opens the new notification.
 func (d *Dashboard) resendDelivery(v *request, id string, form url.Values) (result, error) {
-	n, err := d.desk.Notification(v.Context(), v.who, v.rest)
-	if err != nil {
-		return result{}, err
+	address := strings.TrimSpace(form.Get("address"))
+	if address == "" && form.Get("address") != "" { // an empty address would select the original one
+		return result{}, invalidFieldError("address", "must not consist of spaces")
 	}
-	// A resend through the API has another key, and a key is not kept forever.
-	isOutdated := slices.ContainsFunc(n.Deliveries, func(o notifier.DeliveryState) bool {
-		return o.ID.String() == id && o.Resent() && resendKey(&o) != form.Get("key")
-	})
-	if isOutdated {
-		return result{}, rejectRepeatedResend(form)
-	}
-	accepted, err := d.desk.Resend(v.Context(), v.who, id, calls.ResendParams{Key: form.Get("key"), Address: strings.TrimSpace(form.Get("address")), Why: form.Get("why")})
+	revision := parseRevision(form)
+	accepted, err := d.desk.Resend(v.Context(), v.who, id,
+		calls.ResendParams{Key: fmt.Sprintf("dashboard/%d", *revision), Address: address, Why: form.Get("why"), IfRevision: revision})
 	if accepted.Replayed || err != nil && calls.PublicError(err).Code == notifier.CodeKeyReused {
-		return result{}, rejectRepeatedResend(form)
+		return result{}, reach.OutdatedError()
 	}
-	return result{to: notificationPath + accepted.ID.String(), flash: "Resend accepted as this new notification."}, err
-}
-
-// rejectRepeatedResend returns the warning for an outdated form. It removes the form's key, so that the form is shown again
-// with the current one.
-func rejectRepeatedResend(form url.Values) error {
-	form.Del("key")
-	return &notifier.Error{Code: notifier.CodeStateConflict,
-		Message: "This message has already been resent, so nothing more was sent. Submit the form again only if the recipient needs another copy."}
+	return confirmed(notificationPath+accepted.ID.String(), "Resend accepted as this new notification."), err
 }

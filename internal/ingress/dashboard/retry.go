@@ -37,7 +37,7 @@ func (d *Dashboard) retryAddress(v *request, id, why string) (result, error) {
 		total.Already += acted.Already
 		total.Skipped += acted.Skipped
 		if acted.Next == "" {
-			return result{to: notificationPath + n.ID.String(), flash: describeRetry(&total)}, nil
+			return reportRetry(notificationPath+n.ID.String(), &total), nil
 		}
 		params.Cursor = acted.Next
 	}
@@ -59,9 +59,19 @@ func (d *Dashboard) webhookAddress(v *request, n *notifier.Notification, id stri
 	return details.Address, nil
 }
 
+func reportRetry(to string, acted *notifier.Acted) result {
+	switch text := describeRetry(acted); {
+	case acted.Done > 0:
+		return confirmed(to, text)
+	case acted.Already > 0:
+		return warned(to, alreadyDonePrefix+text)
+	default:
+		return warned(to, text)
+	}
+}
+
 func describeRetry(acted *notifier.Acted) string {
 	var sentences []string
-	// A double click finds the webhooks already due, and should get the same confirmation.
 	if due := int64(acted.Done + acted.Already); due > 0 {
 		sentences = append(sentences,
 			fmt.Sprintf("%s %s due now.", formatCount(due), plural(due, "webhook to this URL is", "webhooks to this URL are")),

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"net/mail"
 	"net/url"
 	"slices"
 	"strings"
@@ -18,6 +19,30 @@ var pushToken = lazyregexp.New(`^(?:[0-9A-Fa-f]{64,}|Expo(?:nent)?PushToken\[.+\
 // resemblesAddress reports whether text may be an email address, a phone number or a URL.
 func resemblesAddress(text string) bool {
 	return addressPattern.MatchString(text) || strings.Contains(text, "://")
+}
+
+// withoutDisplayName returns the address in text such as "Ann <ann@example.com>", which mail programs copy. It returns
+// any other text unchanged.
+func withoutDisplayName(text string) string {
+	// The name is not parsed, because mail programs omit the quotes that a comma in it requires.
+	start := strings.LastIndex(text, "<")
+	if start < 0 {
+		return text
+	}
+	if parsed, err := mail.ParseAddress(text[start:]); err == nil {
+		return parsed.Address
+	}
+	return text
+}
+
+// searchUntilFound returns the first page that has a match, if any. A search can stop at its row limit without one.
+func (d *Dashboard) searchUntilFound(v *request, s notifier.Search) (found calls.SearchResult, err error) {
+	for {
+		found, err = d.desk.SearchAnyReason(v.Context(), v.who, found.Next, s)
+		if err != nil || len(found.Notifications) > 0 || found.Next == "" {
+			return found, err
+		}
+	}
 }
 
 // matches is a page of search results.
@@ -40,7 +65,7 @@ func (d *Dashboard) searchNotifications(v *request, s notifier.Search, cursor st
 	if !mayBeToken && !resemblesAddress(s.Recipient) {
 		return matches{SearchResult: found}, nil
 	}
-	s.Address = s.Recipient
+	s.Address = withoutDisplayName(s.Recipient)
 	s.Recipient = ""
 	more, err := d.desk.Search(v.Context(), v.who, cursor, s)
 	if err == nil {

@@ -3,6 +3,8 @@ package dashboard
 import (
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/notifier/notifier"
 )
@@ -31,6 +33,10 @@ func hidesOrigin(r *http.Request) bool {
 	return r.Header.Get("Sec-Fetch-Site") == "" && (origin == "" || origin == "null")
 }
 
+// anySession replaces the session in the second part of a signed-in user's token. Signing out requires only that part, so
+// that a tab from an earlier session can end the current one.
+const anySession = "any"
+
 func (d *Dashboard) csrfToken(session string) string { return d.signer.sign("form", session) }
 
 // readForm parses a form and verifies its origin and token.
@@ -42,7 +48,8 @@ func (d *Dashboard) readForm(w http.ResponseWriter, r *http.Request, session str
 	if err := r.ParseForm(); err != nil {
 		return nil, &notifier.Error{Code: notifier.CodeInvalid, Message: "The form is invalid or too large. Reload the page and try again."}
 	}
-	if !d.signer.verify(r.PostForm.Get("token"), "form", session) {
+	isValid := func(part string) bool { return d.signer.verify(part, "form", session) }
+	if !slices.ContainsFunc(strings.SplitN(r.PostForm.Get("token"), ".", 2), isValid) {
 		return nil, &notifier.Error{Code: notifier.CodeForbidden, Message: "The form has expired. Reload the page and try again."}
 	}
 	return r.PostForm, nil

@@ -44,9 +44,10 @@ type result struct {
 	// page names the template that renders body.
 	page, title string
 	body        any
-	// to is the path of a redirect, and flash the confirmation to show there.
-	to, flash string
-	preview   string
+	// to is the path of a redirect, and flash the report to show there.
+	to      string
+	flash   flash
+	preview string
 }
 
 // endpoint is a page and the handler of its forms.

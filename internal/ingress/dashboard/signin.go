@@ -95,7 +95,7 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request, p *page, sess
 // cookie stays so that the user can retry.
 func (d *Dashboard) signOut(w http.ResponseWriter, r *http.Request, p *page, session string) error {
 	if r.Method == http.MethodPost && session != "" { // another tab or click may have ended the session
-		if _, err := d.readForm(w, r, session); err != nil {
+		if _, err := d.readForm(w, r, anySession); err != nil {
 			return err
 		}
 		if err := d.revokeSession(r.Context(), session, p.now); err != nil {

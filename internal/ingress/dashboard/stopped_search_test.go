@@ -136,8 +136,8 @@ type heldCounter struct {
 	more  bool
 }
 
-func (c heldCounter) CountHeld(context.Context, *notifier.Pause) (int, bool, error) {
-	return c.count, c.more, nil
+func (c heldCounter) CountHeld(context.Context, *notifier.Pause) (admin.Count, error) {
+	return admin.Count{Deliveries: c.count, More: c.more}, nil
 }
 
 func TestHeld_NoExamples(t *testing.T) {

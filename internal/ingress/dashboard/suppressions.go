@@ -166,7 +166,7 @@ func (d *Dashboard) findSuppressions(v *request, id string, f notifier.Suppressi
 
 func suppressionFilter(q url.Values, recipient string) notifier.SuppressionFilter {
 	return notifier.SuppressionFilter{
-		Address:   q.Get("address"),
+		Address:   withoutDisplayName(q.Get("address")),
 		Recipient: recipient,
 		Channel:   notifier.Channel(q.Get("channel")),
 		Type:      q.Get("type"),
@@ -187,9 +187,7 @@ func backPath(q url.Values) string {
 
 func (d *Dashboard) addOrRemoveSuppression(v *request, form url.Values) (result, error) {
 	if id, ok := strings.CutPrefix(form.Get("form"), "remove "); ok {
-		q := v.URL.Query()
-		_, err := d.desk.Unsuppress(v.Context(), v.who, id, form.Get("why"))
-		return result{to: cmp.Or(backPath(q), linkWithParam(suppressionsPath, q, "cursor", "")), flash: "Suppression removed."}, err
+		return d.removeSuppression(v, id, form.Get("why"))
 	}
 	// Any word is a valid FCM token, so a typo would be stored as one and block nothing.
 	address := strings.TrimSpace(form.Get("address"))
@@ -197,12 +195,45 @@ func (d *Dashboard) addOrRemoveSuppression(v *request, form url.Values) (result,
 		return result{}, invalidFieldError("address",
 			"is not an email address, because it has no @. For a recipient ID, use the next field. For a push token, choose its channel")
 	}
+	recipient := strings.TrimSpace(form.Get("recipient"))
+	// A failed read must not prevent the suppression, whose validation also explains invalid input better.
+	active, _, _ := d.desk.Suppressions(v.Context(), v.who, notifier.SuppressionFilter{Address: address, Recipient: recipient, Limit: pageSize})
 	created, err := d.desk.Suppress(v.Context(), v.who, notifier.Suppression{
-		Address: notifier.Address{Value: address}, Recipient: strings.TrimSpace(form.Get("recipient")),
+		Address: notifier.Address{Value: address}, Recipient: recipient,
 		Channel: notifier.Channel(form.Get("channel")), Type: form.Get("type"), Cause: notifier.CauseOperator, Evidence: form.Get("why")})
-	flash := "Suppression added."
-	if len(d.desk.ListBlockedSecretTypes(created)) > 0 {
-		flash += " It blocks messages with codes or other secrets, which can lock the recipient out."
+	if err != nil {
+		return result{}, err
 	}
-	return result{to: suppressionsPath, flash: flash}, err
+	out := confirmed(suppressionsPath, "Suppression added.")
+	if slices.ContainsFunc(active, func(s notifier.Suppression) bool { return s.ID == created.ID }) {
+		out = alreadyDone(suppressionsPath, "this suppression had been added before")
+	}
+	if recipient != "" && d.isUnusedRecipient(v, recipient) {
+		return warned(suppressionsPath, out.flash.Text+" However, no notification has used this recipient ID, so it may block nothing. "+
+			"To block an email address or a phone number, enter it under Address."), nil
+	}
+	if len(d.desk.ListBlockedSecretTypes(created)) > 0 {
+		out.flash.Text += " It blocks messages with codes or other secrets, which can lock the recipient out."
+	}
+	return out, nil
+}
+
+// isUnusedRecipient reports whether the caller is known to have no notification with a recipient ID.
+func (d *Dashboard) isUnusedRecipient(v *request, recipient string) bool {
+	found, err := d.searchUntilFound(v, notifier.Search{Filter: notifier.Filter{Recipient: recipient, Since: epoch}, Limit: 1})
+	return d.sectionError(v, err) == "" && len(found.Notifications) == 0
+}
+
+func (d *Dashboard) removeSuppression(v *request, id, why string) (result, error) {
+	active, _, err := d.findSuppressions(v, id, notifier.SuppressionFilter{})
+	if err != nil {
+		return result{}, err
+	}
+	ended, err := d.desk.Unsuppress(v.Context(), v.who, id, why)
+	q := v.URL.Query()
+	to := cmp.Or(backPath(q), linkWithParam(suppressionsPath, q, "cursor", ""))
+	if len(active) == 0 {
+		return alreadyDone(to, ended.EndedBy+" had removed the suppression before"), err
+	}
+	return confirmed(to, "Suppression removed."), err
 }

@@ -45,7 +45,7 @@ const (
 )
 
 const everyFilter = `"filter": {"type": "note", "channel": "webhook", "account": "out", "state": "unknown", "reason": "reply_lost", "recipient": "u_1",
-	"address": "https://example.com/a", "since": "2026-01-01T00:00:00Z", "until": "2026-02-01T00:00:00.5Z"}`
+	"address": "https://example.com/a", "since": "2026-01-01T00:00:00Z", "until": "2026-02-01T00:00:00.5Z", "ended_until": "2026-03-01T00:00:00Z"}`
 
 var steps = []step{
 	{"send", "all", postNotification, "Send", sendRequestJSON("note", "a", `, "wait": "30s"`), "", "", ""},

@@ -11,6 +11,9 @@ import (
 // because the provider's response may still arrive. The force option skips the wait.
 const SettleAfter = time.Hour
 
+// UseForce ends the error for a resolution before SettleAfter. The dashboard replaces it with the name of its control.
+const UseForce = "use force"
+
 // Standing is the stored state of a delivery that an operator acts on. Its methods
 // decide which actions are allowed, so that all ledgers apply the same rules.
 type Standing struct {
@@ -20,8 +23,8 @@ type Standing struct {
 	FinishedAt time.Time
 	// Settled is true if later evidence shows that the provider accepted the message.
 	Settled bool
-	// Bounced is true if receipts show that the message failed.
-	Bounced bool
+	// Bounces is the result of notifier.DeliveryState.Bounces.
+	Bounces int
 	// Said is "sent" or "not_sent" if an operator has resolved the delivery, and empty
 	// otherwise.
 	Said string
@@ -42,14 +45,21 @@ type Standing struct {
 // message. If a receipt reports a failure, such as a bounce, the state becomes rejected.
 // providerID is the provider's message ID that was stored with the outcome.
 func (s *Standing) ApplyEvidence(providerID string, evidence []Word) {
-	for i := range evidence {
-		if evidence[i].Kind == notifier.EvidencePerson {
-			s.Said = evidence[i].Outcome.String()
+	d := notifier.DeliveryState{State: s.State, PossibleEffects: s.Maybe, Acts: ActsIn(evidence)}
+	for _, e := range evidence {
+		if e.Kind == notifier.EvidencePerson {
+			s.Said = e.Outcome.String()
+		}
+		if state, ok := e.Kind.Receipt(); ok {
+			d.Receipts = append(d.Receipts, notifier.ReceiptView{At: e.At, State: state, Reason: e.Reason, ProviderID: e.Message})
 		}
 	}
 	byEvidence, _ := Shown(notifier.StateUnknown, notifier.ReasonNone, "", evidence)
 	s.Settled = byEvidence == notifier.StateSent || byEvidence == notifier.StateDelivered
-	s.Bounced = byEvidence == notifier.StateRejected
+	s.Bounces = d.Bounces()
+	if s.Said == notifier.OutcomeSent.String() {
+		s.Settled = d.Arrived() // the resolution may be about an attempt that did not bounce
+	}
 	if state, reason := Shown(s.State, s.Reason, providerID, evidence); state == notifier.StateRejected {
 		s.State, s.Reason = state, reason
 	}
@@ -73,7 +83,7 @@ func (s *Standing) Resolve(r *notifier.Resolution, now time.Time) (already bool,
 	unknown := s.State == notifier.StateUnknown
 	failed := s.State == notifier.StateRejected || s.State == notifier.StateExpired || s.State == notifier.StateDead ||
 		s.State == notifier.StateSuppressed && s.Reason != notifier.ReasonStale && s.Reason != notifier.ReasonGaveUp
-	endedInDoubt := (s.State == notifier.StateExpired || s.State == notifier.StateDead) && s.Maybe > 0 && !s.Bounced
+	endedInDoubt := (s.State == notifier.StateExpired || s.State == notifier.StateDead) && s.Maybe > s.Bounces
 	isResolvable := unknown || endedInDoubt || failed && !r.Sent
 	switch {
 	case s.Said == Said(r.Sent).String():
@@ -82,14 +92,14 @@ func (s *Standing) Resolve(r *notifier.Resolution, now time.Time) (already bool,
 		return false, stateConflict("sent", "the delivery was already resolved the opposite way, and a resolution is final")
 	case s.State == "":
 		return false, stateConflict("", "the delivery has not ended yet, so it cannot be resolved")
-	case failed && !isResolvable && s.Bounced:
+	case failed && !isResolvable && s.Bounces > 0:
 		return false, stateConflict("", "the outcome is known: a receipt reports that the message failed, so it cannot be resolved as sent")
 	case !isResolvable:
 		return false, stateConflict("", "the outcome is known: a delivery can be resolved as sent only if it is unknown, or is dead or expired after an attempt that may have arrived, and as not sent only if it is unknown, dead, rejected, expired or blocked by a suppression, a cap or the allowlist")
 	case s.Settled:
 		return false, stateConflict("", "the outcome has since become known: the provider accepted the message")
 	case unknown && !r.Force && now.Before(s.FinishedAt.Add(SettleAfter)):
-		return false, stateConflict("force", "the attempt ended less than an hour ago and a late result may still be recorded: wait, or use force")
+		return false, stateConflict("force", "the attempt ended less than an hour ago and a late result may still be recorded: wait, or "+UseForce)
 	}
 	return false, nil
 }

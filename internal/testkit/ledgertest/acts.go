@@ -189,6 +189,24 @@ var resolveRows = []row{
 	{"a dead delivery with a failure receipt cannot be resolved as sent", func(w *world) {
 		w.wantBounceToPreventResolution(notifier.StateDead, notifier.ReasonAttemptsUsed)
 	}},
+	{"a dead delivery with fewer failure receipts than unknown attempts can be resolved as sent", func(w *world) {
+		id := w.acceptPending(sendFirst)
+		for range 2 {
+			w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+		}
+		w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
+		w.storeReceipt(newReceipt(id, "p-1", rejected, refusedBy))
+		w.advanceClock(time.Second)
+		_, err := w.resolve(id, true)
+		w.noError(err)
+		wantEqual(w, "notification", w.readNotification(id.Notification).State, notifier.StateSent)
+		_, err = w.redrive(id)
+		w.wantConflict("redrive", err, "become known")
+
+		w.advanceClock(time.Second)
+		w.storeReceipt(newReceipt(id, "p-2", rejected, refusedBy))
+		w.mustRedrive(id)
+	}},
 	{"an expired delivery with a failure receipt cannot be resolved as sent", func(w *world) {
 		w.wantBounceToPreventResolution(notifier.StateExpired, notifier.ReasonTooLate)
 	}},

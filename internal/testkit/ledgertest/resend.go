@@ -61,6 +61,31 @@ var resendRows = []row{
 			wantEqual(w, "rejected", err != nil, bulk)
 		}
 	}},
+	{"a redrive requires its revision", func(w *world) {
+		original := w.acceptBounced(w.newIntent("k", sendFirst, 1))
+		w.accept(w.resendIntent(original))
+		_, err := w.tryRedrive(tenant, notifier.Redrive{ID: original, IfRevision: new(0)})
+		w.wantConflict("after a resend", err, "in the meantime")
+		w.cancel(original)
+		current := reach.Revision(w.readNotification(original.Notification).Deliveries)
+		_, err = w.tryRedrive(tenant, notifier.Redrive{ID: original, IfRevision: &current})
+		w.noError(err)
+	}},
+	{"an outdated resend stores nothing, and spares the rest of its batch", func(w *world) {
+		original := w.acceptBounced(w.newIntent("k", sendFirst, 1))
+		w.mustRedrive(original)
+		in := w.resendIntent(original)
+		in.ResendIfRevision = new(0)
+		got := w.accept(w.newIntent("a", sendFirst, 1), in, in, w.newIntent("z", sendFirst, 1))
+		for i, outdated := range []bool{false, true, true, false} {
+			wantEqual(w, "outdated, without an ID", []bool{got[i].Outdated, got[i].ID.IsZero()}, []bool{outdated, outdated})
+		}
+		wantEqual(w, "resends", len(w.deliveryState(original).Resends), 0)
+
+		in.ResendIfRevision = new(1)
+		w.wantLinked(original, notifier.DeliveryID{Notification: w.accept(in)[0].ID}, "private")
+		wantEqual(w, "a retry is a replay", w.accept(in)[0].Replayed, true)
+	}},
 	{"events have the key at the root of a chain, within the tenant", withFeed(func(w *feedWorld) {
 		original := w.acceptBounced(w.newIntent("k", sendFirst, 1))
 		w.publishAll()

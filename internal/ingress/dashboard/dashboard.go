@@ -51,7 +51,8 @@ type Inspector interface {
 	Queue(ctx context.Context) (status.Queue, error)
 	CountWaiting(ctx context.Context, channel notifier.Channel, account string) ([]waiting.Count, error)
 	CountSlow(ctx context.Context, age time.Duration) ([]waiting.Slow, error)
-	CountHeld(ctx context.Context, p *notifier.Pause) (count int, more bool, err error)
+	CountHeld(ctx context.Context, p *notifier.Pause) (admin.Count, error)
+	CountSelected(ctx context.Context, tenant string, f notifier.Filter) (admin.Count, error)
 	CancelHeld(ctx context.Context, p *notifier.Pause, cursor string, by notifier.Cancellation) (notifier.Acted, error)
 }
 

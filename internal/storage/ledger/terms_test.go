@@ -17,6 +17,8 @@ func TestKeyOfTerms_HasEveryField(t *testing.T) {
 		switch field.Kind() {
 		case reflect.Int, reflect.Int64:
 			field.SetInt(1)
+		case reflect.Uint16:
+			field.SetUint(1)
 		case reflect.Bool:
 			field.SetBool(true)
 		case reflect.String:

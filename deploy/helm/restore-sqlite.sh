@@ -1,6 +1,7 @@
 #!/bin/sh
 # Replaces the SQLite ledger of the release "notifier" with a backup, in kubectl's current context
-# and namespace. The replaced ledger stays on the volume. See docs/operations/kubernetes.md.
+# and namespace. The replaced ledger stays on the volume, under a name that the server recognizes
+# as that of "notifier restore". See docs/operations/kubernetes.md.
 set -eu
 
 [ $# -eq 1 ] || { echo "usage: $0 BACKUP" >&2; exit 2; }
@@ -20,7 +21,8 @@ kubectl exec -i notifier-volume -- sh -ec '
 	umask 077
 	cat >new
 	[ $(wc -c <new) -eq $1 ] || { echo "the upload is incomplete" >&2; exit 1; }
-	saved=$(mktemp -d before-XXXXXX)
+	saved=$(printf "before-restore-%s.%06dZ" "$(date -u +%Y%m%dT%H%M%S)" $(($$ % 1000000)))
+	mkdir "$saved"
 	for file in notifier.db*; do [ ! -e "$file" ] || mv "$file" "$saved"; done
 	mv new notifier.db' sh "$(wc -c <"$backup")" <"$backup"
 

@@ -1,8 +1,11 @@
 package cli
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/notifier/notifier"
 )
@@ -13,6 +16,20 @@ func TestPrintTimeline_ErasedRecipient(t *testing.T) {
 	printTimeline(&out, &notifier.Notification{Key: "k"})
 	if want := "to (erased)  key k"; !strings.Contains(out.String(), want) {
 		t.Errorf("got %q, want it to contain %q", out.String(), want)
+	}
+}
+
+func TestForget_NamesReplacedLedgers(t *testing.T) {
+	t.Parallel()
+	const kept = "before-restore-20270101T000000.000000Z"
+	dir, _ := newSimulatedProject(t)
+	if err := os.CopyFS(dir, fstest.MapFS{kept + "/notifier.db": {}}); err != nil {
+		t.Fatal(err)
+	}
+	s := newCLI(t, nil).serve(filepath.Join(dir, "notifier.yaml"))
+	stdout, stderr, code := newCLI(t, map[string]string{"NOTIFIER_SERVER": s.url}).run("forget", "-recipient", "u_42", "-yes", "-json")
+	if code != 0 || !strings.Contains(stdout, kept) || !strings.Contains(stderr, kept) {
+		t.Errorf("got %d, %q, %q; want 0, and %s in the result and a warning", code, stdout, stderr, kept)
 	}
 }
 

@@ -74,7 +74,7 @@ esac`
 	}
 	block.wantSuccess("")
 	block.run("cat volume/notifier.db* | cmp - copy.db")
-	block.wantOutput("cat volume/before-*/*", "ledger,commits")
+	block.wantOutput("cat volume/before-restore-????????T??????.??????Z/*", "ledger,commits")
 
 	// A replacement for a lost volume has no ledger to save.
 	block.wantSuccess("rm -r volume/*")

@@ -13,5 +13,6 @@ func (s *notifierService) Forget(ctx context.Context, in *notifierv1.ForgetReque
 	if err != nil {
 		return nil, err
 	}
-	return &notifierv1.ForgetResponse{Erased: int32(got.Erased), InFlight: int32(got.InFlight), DryRun: got.DryRun, NextCursor: got.NextCursor}, nil
+	return &notifierv1.ForgetResponse{Erased: int32(got.Erased), InFlight: int32(got.InFlight), DryRun: got.DryRun, NextCursor: got.NextCursor,
+		ReplacedLedgers: got.ReplacedLedgers}, nil
 }

@@ -104,9 +104,12 @@ type ForgetResponse struct {
 	// True if nothing was changed.
 	DryRun bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// Empty when the erasure is complete.
-	NextCursor    string `protobuf:"bytes,4,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	NextCursor string `protobuf:"bytes,4,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
+	// The before-restore directories beside a SQLite ledger, which may still hold the
+	// recipient's data.
+	ReplacedLedgers []string `protobuf:"bytes,5,rep,name=replaced_ledgers,json=replacedLedgers,proto3" json:"replaced_ledgers,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ForgetResponse) Reset() {
@@ -167,6 +170,13 @@ func (x *ForgetResponse) GetNextCursor() string {
 	return ""
 }
 
+func (x *ForgetResponse) GetReplacedLedgers() []string {
+	if x != nil {
+		return x.ReplacedLedgers
+	}
+	return nil
+}
+
 var File_notifier_v1_privacy_proto protoreflect.FileDescriptor
 
 const file_notifier_v1_privacy_proto_rawDesc = "" +
@@ -176,13 +186,14 @@ const file_notifier_v1_privacy_proto_rawDesc = "" +
 	"\trecipient\x18\x01 \x01(\tR\trecipient\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x17\n" +
 	"\adry_run\x18\x03 \x01(\bR\x06dryRun\x12\x12\n" +
-	"\x04home\x18\x04 \x01(\tR\x04home\"\x7f\n" +
+	"\x04home\x18\x04 \x01(\tR\x04home\"\xaa\x01\n" +
 	"\x0eForgetResponse\x12\x16\n" +
 	"\x06erased\x18\x01 \x01(\x05R\x06erased\x12\x1b\n" +
 	"\tin_flight\x18\x02 \x01(\x05R\binFlight\x12\x17\n" +
 	"\adry_run\x18\x03 \x01(\bR\x06dryRun\x12\x1f\n" +
 	"\vnext_cursor\x18\x04 \x01(\tR\n" +
-	"nextCursor2S\n" +
+	"nextCursor\x12)\n" +
+	"\x10replaced_ledgers\x18\x05 \x03(\tR\x0freplacedLedgers2S\n" +
 	"\x0ePrivacyService\x12A\n" +
 	"\x06Forget\x12\x1a.notifier.v1.ForgetRequest\x1a\x1b.notifier.v1.ForgetResponseBBP\x01Z>github.com/notifier/notifier/proto/notifier/v1;notifierv1b\x06proto3"
 

@@ -24,16 +24,17 @@ func TestTenants_ResponsesAreIsolated(t *testing.T) {
 	defer receiver.Close()
 	sim := startSimulator(t)
 	sim.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultReply, Stage: simulate.StageDot, Status: 451, Reason: "4.3.0 cannot scan " + quoted}})
-	n := startNode(t, tenantKeys()+"- {name: ops, tenant: ops, scopes: [metrics, read], sha256: "+testkit.HashKey("ops")+"}\nchannels:\n"+
+	n := startNode(t, tenantKeys()+"- {name: ops, tenant: ops, scopes: [metrics, read], sha256: "+testkit.HashKey("ops")+"}\n"+
+		"- {name: acme_outlet, tenant: acme_outlet, scopes: [send], sha256: "+testkit.HashKey("acme_outlet")+"}\nchannels:\n"+
 		fmt.Sprintf("  webhook:\n    out: {secrets: {default: [%[1]s], acme_key: [%[1]s]}, allow_private: true, breaker: {after: 1}}\n", secret)+
 		"  email:\n"+emailAccount("main", sim, "breaker: {after: 1}")+emailAccount("acme_mail", sim, "tenants: [acme], breaker: {after: 1}"), "email", "webhook")
-	send := func(key, to string) {
-		n.expectResponse(`"id"`, postNotification, notificationJSON("claim_first", key, to), "Authorization", "Bearer acme", "Prefer", "wait=0")
+	send := func(tenant, key, to string) {
+		n.expectResponse(`"id"`, postNotification, notificationJSON("claim_first", key, to), "Authorization", "Bearer "+tenant, "Prefer", "wait=0")
 	}
 	for i := range 5 {
-		send(fmt.Sprint("hook", i), fmt.Sprintf(`"webhook": [{"url": "%s/%d"}]`, receiver.URL, i))
-		for _, account := range []string{"main", "acme_mail"} {
-			send(fmt.Sprint(account, i), strings.Replace(toEmail(account), "ann@", fmt.Sprint("ann", i, "@"), 1))
+		send("acme", fmt.Sprint("hook", i), fmt.Sprintf(`"webhook": [{"url": "%s/%d"}]`, receiver.URL, i))
+		for account, tenant := range map[string]string{"main": "acme_outlet", "acme_mail": "acme"} {
+			send(tenant, fmt.Sprint(account, i), strings.Replace(toEmail(account), "ann@", fmt.Sprint("ann", i, "@"), 1))
 		}
 	}
 	var full string

@@ -9,7 +9,7 @@ import (
 // Degradation explains a degraded component.
 type Degradation struct {
 	Problem, Fix string
-	// Blocking is true if the problem stops deliveries.
+	// Blocking is true if the problem stops deliveries, or soon will.
 	Blocking bool
 }
 
@@ -23,6 +23,7 @@ const rewoundFix = "Before you resume, repeat recent opt-outs, cancellations and
 var degradations = map[string]Degradation{
 	"ledger_rewound":       {"The ledger lost recent commits, so all claim_first types and earlier send_first messages are paused", rewoundFix, true},
 	"ledger_failing":       {"Ledger operations keep failing, so deliveries are delayed or requests fail", "/readyz lists them, and the log has the errors.", true},
+	"ledger_disk":          {"The ledger's disk is nearly full", "Free some space or enlarge the disk, until 5% or 1 GB is free. Never delete the ledger's -wal file.", true},
 	"job_failing":          {"A background job, such as retention, keeps failing", "/readyz names it, and the log has the error.", false},
 	"ledger_grants":        {"The Postgres role lacks privileges, so unsubscribes, receipts or sends may fail", "Run deploy/roles.sql as the database owner.", true},
 	"redis":                {"Redis is unavailable, and some types are waiting for it", "Restore Redis.", true},

@@ -13,11 +13,12 @@ import (
 	"github.com/notifier/notifier/internal/engine/status"
 )
 
-// health combines the engine's readiness with the state of the last reload, the certificate and the log.
+// health combines the engine's readiness with the state of the last reload, the certificate, the log and the disk.
 type health struct {
 	engine          *delivery.Engine
 	monitor         *status.Monitor
 	logins          logins
+	disk            ledgerDisk
 	reloadFailed    atomic.Bool
 	restartRequired atomic.Bool
 	// certificates is nil without TLS, and log is nil without a LogBuffer.
@@ -60,6 +61,9 @@ func (h *health) Ready(ctx context.Context) (degraded []string, err error) {
 	}
 	if h.restartRequired.Load() {
 		degraded = append(degraded, "restart_required")
+	}
+	if h.disk.isNearlyFull() {
+		degraded = append(degraded, "ledger_disk")
 	}
 	if _, failing := h.logStatus(); failing {
 		degraded = append(degraded, "log_failing")

@@ -22,7 +22,8 @@ func (o *opened) checkEncodedFacts() {
 	o.compareEvents("", o.Events)
 	o.compareSearches()
 	for _, name := range []string{"secret_key", "address_key"} {
-		o.compareJSON("search for "+name, []string{o.IDs[name]}, o.searchIDs(fmt.Sprint("key=", o.Requests[name]["key"])))
+		found := o.expectStatus(http.StatusOK, fmt.Sprint("GET /v1/notifications?key=", o.Requests[name]["key"]), "")
+		o.compareJSON("search for "+name, []any{map[string]any{"id": o.IDs[name]}}, found["notifications"])
 	}
 	for name, body := range o.Requests {
 		o.compareJSON("replay of "+name, o.IDs[name], o.sendNotification(http.StatusOK, body))

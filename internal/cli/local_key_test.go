@@ -43,7 +43,7 @@ func TestInit_CreatesAPIKey(t *testing.T) {
 }
 
 // Following the error's advice makes a project without API keys usable.
-func TestServe_RequiresAPIKey(t *testing.T) {
+func TestServe_RejectsProjectWithoutAPIKey(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	config := filepath.Join(dir, configName)

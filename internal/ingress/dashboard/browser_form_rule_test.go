@@ -20,7 +20,7 @@ func TestBrowser_OutdatedForms(t *testing.T) {
 	o := &operator{t: t, ctx: browser.Open(t)}
 	browse(t, o.ctx, s.url+"/")
 	o.submit("#key", apiKey)
-	o.waitForText("Sign out")
+	o.waitForText("No problems detected")
 
 	s.loseReply("seen")
 	browse(t, o.ctx, s.url+colleague.awaitText(t, "/attention", "Review").link("Review"))
@@ -74,7 +74,7 @@ func TestBrowser_PauseAndResumeEndAtTheList(t *testing.T) {
 	browser.Do(t, o.ctx, chromedp.EmulateViewport(390, 600))
 	browse(t, o.ctx, s.url+"/")
 	o.submit("#key", apiKey)
-	o.waitForText("Sign out")
+	o.waitForText("No problems detected")
 	wantListInView := func(report string) {
 		t.Helper()
 		o.waitForText(report)

@@ -191,10 +191,9 @@ var resolveRows = []row{
 	}},
 	{"a dead delivery with fewer failure receipts than unknown attempts can be resolved as sent", func(w *world) {
 		id := w.acceptPending(sendFirst)
-		for range 2 {
-			w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
-		}
-		w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
+		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+		w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed,
+			Called: true, Attempt: notifier.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost}})
 		w.storeReceipt(newReceipt(id, "p-1", rejected, refusedBy))
 		w.advanceClock(time.Second)
 		_, err := w.resolve(id, true)

@@ -26,8 +26,9 @@ var ticketRows = []row{
 	{"a scan for tickets returns the sends of other processes on one channel, with their failure receipts", func(w *world) {
 		since := w.clock.Now().Add(-time.Second)
 		var ids []notifier.DeliveryID
-		for range 3 {
-			l := w.acceptLeased(sendFirst)
+		for _, key := range []string{"a", "b", "c"} {
+			w.accept(w.newIntent(key, sendFirst, 1))
+			l := w.leaseOnlyDue(me)
 			w.complete(me, w.sentCompletion(l.Hold()))
 			ids = append(ids, l.ID)
 			w.advanceClock(time.Second)

@@ -175,11 +175,12 @@ func (d *Dashboard) cancelNotification(v *request, why string) (result, error) {
 		return result{}, err
 	}
 	to := notificationPath + after.ID.String()
-	cancelled := calls.NewCancelResult(after, false).Cancelled - calls.NewCancelResult(before, false).Cancelled
+	earlier := calls.NewCancelResult(before, false).Cancelled
+	cancelled := calls.NewCancelResult(after, false).Cancelled - earlier
 	switch {
 	case cancelled > 0:
 		return confirmed(to, fmt.Sprintf("Cancelled %d of %s.", cancelled, formatDeliveryCount(int64(len(after.Deliveries)), ""))), nil
-	case reach.Cancelled(before.Deliveries):
+	case earlier > 0:
 		return alreadyDone(to, "the notification had been cancelled before"), nil
 	}
 	return warned(to, "Too late to cancel: all deliveries are in flight or finished."), nil

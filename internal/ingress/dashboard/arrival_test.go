@@ -129,6 +129,18 @@ func TestOverview_AttemptsThatHangAfterARecovery(t *testing.T) {
 	}
 }
 
+func TestOverview_SlowAttemptsOfAForbiddenType(t *testing.T) {
+	t.Parallel()
+	allowed := waiting.Slow{Tenant: calls.DefaultTenant, Type: "receipt", Channel: "email", Account: "main", Deliveries: 2, Since: time.Now().Add(-time.Minute)}
+	forbidden := allowed
+	forbidden.Type = "login_code"
+	cfg := configWithKey(newFake(t), calls.Key{Scopes: []calls.Scope{calls.ScopeRead}, Types: []string{"receipt"}})
+	cfg.Inspector = slowAttempts{cfg.Inspector, []waiting.Slow{allowed, forbidden}}
+	s := newSite(cfg)
+	s.submitForm(t, "/", "", url.Values{"key": {apiKey}})
+	s.awaitText(t, "/", "have been in flight").wantText(t, http.StatusOK, "2 email deliveries have been in flight")
+}
+
 func TestOverview_HangThenRecovery(t *testing.T) {
 	testkit.RequireThorough(t) // a hang is reported after half a minute
 	t.Parallel()

@@ -110,7 +110,7 @@ func TestBrowser_TwoTabsAndOutage(t *testing.T) {
 		step(first)
 		step(second)
 	}
-	second.see("second-tab", "This message has already been resent")
+	second.see("second-tab", "so nothing more was sent")
 	eventually(t, func() bool { return s.countEmailsTo("ann") == 2 }, func() string { return "one copy has arrived" })
 
 	_ = s.providers.Close()

@@ -1,17 +1,21 @@
 package dashboard_test
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/engine/admin"
+	"github.com/notifier/notifier/internal/ingress/dashboard"
 )
 
 // withTwoTabs runs a test with two tabs on one SQLite node, and with one tab on each of two Postgres nodes.
@@ -129,6 +133,44 @@ func TestFormRule_GroupDetectsLateBounce(t *testing.T) {
 	s.submit(t, form).wantText(t, http.StatusOK, "redriven.")
 }
 
+// timedOutCounts is an Inspector whose counts are lower bounds that vary.
+type timedOutCounts struct {
+	dashboard.Inspector
+	calls *atomic.Int64
+}
+
+func (i timedOutCounts) CountSelected(_ context.Context, _ string, f notifier.Filter) (admin.Count, error) {
+	return admin.Count{Deliveries: 100 * int(i.calls.Add(1)), More: true, Latest: f.EndedSince}, nil
+}
+
+func TestFormRule_GroupTooLargeToCount(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	hour := time.Now().Add(-3 * time.Hour).Truncate(time.Hour)
+	f.addNotification(notifier.Notification{Type: "receipt", Recipient: "u_1", AcceptedAt: hour},
+		notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateRejected, Reason: notifier.ReasonRefused, EndedAt: hour})
+	f.toSettle = []notifier.ToSettle{{Type: "receipt", Channel: notifier.ChannelEmail, Account: "main",
+		State: notifier.StateRejected, Reason: notifier.ReasonRefused, Hour: hour, Oldest: hour, Count: 1}}
+	cfg := f.config()
+	cfg.Inspector = timedOutCounts{cfg.Inspector, new(atomic.Int64)}
+	s := newSite(cfg)
+	form := s.fillForm(t, s.get(t, "/attention").link("Review"), "", url.Values{"act": {"redrive"}, "why": {"fixed"}})
+	s.submit(t, form).wantText(t, http.StatusOK, "redriven.", "At least")
+}
+
+func TestFormRule_ResolveAndRedriveChecksTheRevision(t *testing.T) {
+	t.Parallel()
+	s := startShop(t)
+	tab := s.signIn(t)
+	n := s.loseReply("a")
+	form := tab.fillDeliveryForm(t, n, "resolve", url.Values{"found": {"again"}, "force": {"yes"}})
+	form.values.Set("revision", "1")
+	tab.submit(t, form).wantText(t, http.StatusConflict, "so nothing more was sent")
+	if got := s.countCopies(n.ID); got != 0 {
+		t.Errorf("got %d copies, want none", got)
+	}
+}
+
 func TestFormRule_RedriveAndResendSendOneCopy(t *testing.T) {
 	withTwoTabs(t, func(t *testing.T, s *shop, both tabs) {
 		open := func(key string) (notifier.ID, [2]filledForm) {
@@ -199,6 +241,20 @@ func TestFormRule_CapPause(t *testing.T) {
 	eventually(t, func() bool { return s.countEmailsTo("overdue") == 5 }, func() string { return "the released emails have arrived" })
 }
 
+// One delivery leaves the pause and another joins it, so the count is unchanged.
+func TestFormRule_CapPauseWithAReplacedDelivery(t *testing.T) {
+	t.Parallel()
+	s := startShop(t)
+	tab := s.signIn(t)
+	s.hold(tab, "overdue-a", 4, 1)
+	leaving := s.enqueue(apiKey, "overdue", "overdue-b")
+	path := s.hold(tab, "", 0, 2)
+	release := tab.fillForm(t, path, findFormName(t, tab.get(t, path), "resume"), nil)
+	tab.submitForm(t, "/notifications/"+leaving.ID.String(), "cancel", nil).wantText(t, http.StatusOK, "Cancelled 1 of 1")
+	s.hold(tab, "overdue-c", 1, 2)
+	tab.submit(t, release).wantText(t, http.StatusConflict, "More deliveries have joined")
+}
+
 func TestFormRule_SecondTabReportsAlreadyDone(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)
@@ -225,6 +281,15 @@ func TestFormRule_SecondTabReportsAlreadyDone(t *testing.T) {
 	s.callAPI(t, apiKey, http.MethodPost, "/v1/fanouts", `{"type": "statement", "key": "d", "recipients": [{"recipient": "d", "to": `+emailTo("d@example.com")+`}]}`, &fanout)
 	submitNamed("/fanouts?id="+fanout.ID, "cancel", "Cancelled the fan-out.")
 	submitNamed("/pauses", "resume", "Resumed: ")
+}
+
+func TestFormRule_SecondCancelOfAMessageInFlight(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	n := f.addNotification(notifier.Notification{Type: "receipt", Recipient: "u_1", AcceptedAt: time.Now()},
+		notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateSending, Acts: []notifier.ActView{{Act: notifier.ActCancel}}})
+	s := newSite(f.config())
+	s.submitForm(t, "/notifications/"+n.ID.String(), "cancel", nil).wantWarning(t, "Too late to cancel")
 }
 
 func TestResolve_ErrorsNameOnlyControlsAndKeepTheNote(t *testing.T) {

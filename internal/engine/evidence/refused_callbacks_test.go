@@ -48,6 +48,15 @@ func TestReceive_RefusedCallbacks(t *testing.T) {
 		}
 		want("no, old and unknown deliveries", false)
 
+		other := account.Key{Channel: key.Channel, Name: "other"}
+		f.Accounts()[other] = account.New(account.Config{MaxInFlight: 1})
+		for i := range 5 {
+			s.recordRefusal(t.Context(), other, f.Unknown(fmt.Sprint("foreign", i)).ID.String(), nil)
+		}
+		if f.Accounts()[other].Alarms.Callbacks.Refused(time.Now()) {
+			t.Error("got an alarm for another account's deliveries")
+		}
+
 		for i := range 4 {
 			url := "/?delivery=" + f.Unknown(fmt.Sprint("new", i)).ID.String()
 			post(url, "")

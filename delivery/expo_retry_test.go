@@ -177,3 +177,21 @@ func TestExpo_FallbackAfterAnotherNodeStops(t *testing.T) {
 		}
 	})
 }
+
+func TestExpo_NoRetryAfterACancellation(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		expo := &failingExpo{reason: notifier.ReasonBadCredentials}
+		w := newWorld(t, expo.install, withPolicy("alert", "order: send_first\nexpires_after: 1h\nchannels: [expo]\ndata: {n: {required: true}}\n"))
+		expo.repairedAt = time.Now().Add(2 * time.Second)
+		id := w.accept(expoRequest("k")).ID
+		time.Sleep(time.Second) // the push is sent, and its receipt is not read yet
+		if _, err := w.engine.Cancel(t.Context(), "default", id, notifier.Cancellation{Reason: notifier.ReasonOperator}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		if got := expo.arrivals(); got != 0 {
+			t.Errorf("got %d arrivals after the cancellation, want none", got)
+		}
+	})
+}

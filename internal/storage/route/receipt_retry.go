@@ -75,8 +75,9 @@ func receiptRetryTime(t *notifier.Terms, start, expires, now time.Time) (due tim
 	if expires.IsZero() {
 		return due, true
 	}
-	if lastTenth := expires.Add(-expires.Sub(start) / 10); now.Before(lastTenth) && due.After(lastTenth) {
+	deadline := t.Quiet.Deadline(expires)
+	if lastTenth := deadline.Add(-deadline.Sub(start) / 10); now.Before(lastTenth) && due.After(lastTenth) {
 		due = lastTenth
 	}
-	return due, due.Before(expires)
+	return due, due.Before(deadline)
 }

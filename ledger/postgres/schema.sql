@@ -333,7 +333,7 @@ CREATE TABLE q (
   fence bigint NOT NULL,                 -- the lease number, which every write of a worker must match
   permit_fence bigint,                   -- the lease that was permitted to call the provider, under claim_first
   owner text NOT NULL,                   -- the process that holds or held the lease, with @ACCOUNT if it called a backup
-  ended text NOT NULL,                   -- how the latest lease ended: 'returned' or 'lapsed'; until then, see levelTag and permitTag
+  ended text NOT NULL,                   -- how the latest lease ended: 'returned' or 'lapsed'; until then, see levelTag
   leased_at timestamptz,
   lease_until timestamptz,
   due timestamptz NOT NULL,              -- the earliest time of the next attempt

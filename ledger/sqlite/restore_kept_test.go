@@ -97,3 +97,14 @@ func TestReplacedLedger_OtherFilesRemain(t *testing.T) {
 		}
 	}
 }
+
+// Locking the link would drop the live ledger's locks.
+func TestReplacedLedger_HardLinkToTheLiveLedgerRemains(t *testing.T) {
+	t.Parallel()
+	r := openAfterRestore(t)
+	kept := filepath.Join(r.keptIn, "notifier.db")
+	requireNoError(t, os.Remove(kept))
+	requireNoError(t, os.Link(r.file.path, kept))
+	r.resume()
+	r.wantKeptAfter(keptAfterResume, true, "a week after the resume")
+}

@@ -149,7 +149,7 @@ var ledgerComments = map[string]map[string]string{
 		"policy":                       "The policy versions that notifications were accepted under.",
 		"q": "Deliveries that are ready for their first attempt or in flight. Pages are half empty and only the key is " +
 			"indexed, so that updates stay on their page (HOT). Do not add an index.",
-		"q.ended":                "how the latest lease ended: 'returned' or 'lapsed'; until then, see levelTag and permitTag",
+		"q.ended":                "how the latest lease ended: 'returned' or 'lapsed'; until then, see levelTag",
 		"q.status":               "0 pending, 1 leased, 2 sending (permitted)",
 		"schema_version":         "Applied migrations.",
 		"schema_version.version": "see migrationVersion; rows from 898, which releases up to 0.21.0 wrote, are ignored",

@@ -63,3 +63,12 @@ func TestMarkTableCells(t *testing.T) {
 		}
 	}
 }
+
+func TestMessage_CollapseIDReadsTypedCells(t *testing.T) {
+	t.Parallel()
+	p := loadClaimFirst(t, `channels: [{channel: apns, template: news, collapse: "{{if .n}}paid{{else}}due{{end}}-{{.n}}"}]`+"\ndata: {n: {type: boolean}}")
+	req := &notifier.Request{Data: map[string]any{"n": "FALSCH"}, Cells: []string{"n"}}
+	if got, err := newTestRules(t).Message(p, &p.Channels[0], req); err != nil || got.CollapseID != "due-FALSCH" {
+		t.Errorf("got the collapse ID %q, %v; want due-FALSCH", got.CollapseID, err)
+	}
+}

@@ -12,6 +12,7 @@ func TestIntent_NamedAccount(t *testing.T) {
 	r := rulesWith(t, map[string]string{
 		"news":   "channels: [email]\n",
 		"pinned": "channels: [{channel: email, account: main, template: news}]\n",
+		"mixed":  "channels: [{channel: email, template: news}, {channel: apns, account: main, template: news}]\n",
 	})
 	uses := map[string]AccountUse{
 		"main": {}, "office": {Tenants: &[]string{DefaultTenant}},
@@ -29,6 +30,7 @@ func TestIntent_NamedAccount(t *testing.T) {
 		"customer names its backup":           {"acme", "news", "spare", "spare"},
 		"policy names the shared account":     {"acme", "pinned", "", "main"},
 		"customer repeats the policy's":       {"acme", "pinned", "main", "main"},
+		"policy names it on another channel":  {"acme", "mixed", "main", ""},
 		"default tenant with its own account": {DefaultTenant, "news", "main", "main"},
 		"tenant without an account":           {"outlet", "news", "main", "main"},
 		"tenant with only a backup":           {"beta", "news", "main", "main"},

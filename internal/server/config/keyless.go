@@ -26,7 +26,7 @@ func (p *Project) RequireAPIKey(getenv func(string) string) {
 	}
 	file, _ := p.KeyList()
 	p.Problems = append(p.Problems, p.doc.Problem(at("api_keys"), `api_keys: the server needs an API key; `+
-		`run "notifier keys new -name admin -scopes send,read,operate,events,export%s", give that key to your applications, `+
+		`run "notifier keys new -name app -scopes send,read,operate,events,export%s", give that key to your applications, `+
 		`and add its entry under api_keys in %s; or, only if no proxy or tunnel can reach the server, set %s=1 in its environment`,
 		p.configFlag(), file, AllowKeylessVariable))
 }

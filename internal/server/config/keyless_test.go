@@ -104,3 +104,15 @@ func TestReload_SimulatedProjectGetsRealAccount(t *testing.T) {
 		t.Errorf("got the keys %s, want none", describeKeys(p))
 	}
 }
+
+// A first key that a failed reload applied ends the exemption, so a later reload can revoke that key.
+func TestWithKeysOf_EndsKeylessMode(t *testing.T) {
+	t.Parallel()
+	p := loadEmailProject(t, map[string]string{FileName: localRelay, "simulate.json": "{}"})
+	p.RequireAPIKey(testEnv)
+	p, _ = p.WithKeysOf(rewrite(t, p, FileName, apiKeys("a tenant: default, scopes: [send]")+localRelay+"unknown: 1\n"))
+	if p == nil {
+		t.Fatal("the failed reload did not apply the first key")
+	}
+	wantUnusable(t, rewrite(t, p, FileName, realRelay), "")
+}

@@ -178,20 +178,65 @@ func TestExpo_FallbackAfterAnotherNodeStops(t *testing.T) {
 	})
 }
 
-func TestExpo_NoRetryAfterACancellation(t *testing.T) {
+func TestExpo_NoRetryAfterTheFallbackIsCancelled(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		expo := &failingExpo{reason: notifier.ReasonBadCredentials}
-		w := newWorld(t, expo.install, withPolicy("alert", "order: send_first\nexpires_after: 1h\nchannels: [expo]\ndata: {n: {required: true}}\n"))
-		expo.repairedAt = time.Now().Add(2 * time.Second)
-		id := w.accept(expoRequest("k")).ID
-		time.Sleep(time.Second) // the push is sent, and its receipt is not read yet
-		if _, err := w.engine.Cancel(t.Context(), "default", id, notifier.Cancellation{Reason: notifier.ReasonOperator}); err != nil {
-			t.Fatal(err)
+		w := newWorld(t, expo.install, withExpoFallback(notifier.ChannelAPNs, 5*time.Minute, time.Hour))
+		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result {
+			return newResult(notifier.OutcomeNotSent, notifier.ReasonUnreachable)
 		}
-		time.Sleep(time.Minute)
+		expo.repairedAt = time.Now().Add(time.Second)
+		req := expoRequest("k")
+		w.accept(req)
+		time.Sleep(20 * time.Second)
+		var signOut notifier.Selection
+		signOut.Tenant = "default"
+		signOut.Recipient = req.Recipient
+		acted, err := w.engine.CancelAll(t.Context(), signOut, notifier.Cancellation{Reason: notifier.ReasonOperator})
+		if err != nil || acted.Done != 1 {
+			t.Fatalf("got %+v and %v, want one cancelled delivery", acted, err)
+		}
+		time.Sleep(10 * time.Minute)
 		if got := expo.arrivals(); got != 0 {
 			t.Errorf("got %d arrivals after the cancellation, want none", got)
 		}
 	})
+}
+
+func TestExpo_SignOutBeforeTheReceiptStopsTheRetry(t *testing.T) {
+	t.Parallel()
+	req := expoRequest("k")
+	token := req.To[notifier.ChannelExpo][0].Value
+	for name, tc := range map[string]struct {
+		address      string
+		dryRun       bool
+		wantArrivals int
+	}{
+		"the device":     {address: token},
+		"another device": {address: "ExponentPushToken[other]", wantArrivals: 1},
+		"dry run":        {address: token, dryRun: true, wantArrivals: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				expo := &failingExpo{reason: notifier.ReasonBadCredentials}
+				w := newWorld(t, expo.install, withPolicy("alert", "order: send_first\nexpires_after: 1h\nchannels: [expo]\ndata: {n: {required: true}}\n"))
+				expo.repairedAt = time.Now().Add(2 * time.Second)
+				w.accept(req)
+				time.Sleep(time.Second) // the push is sent, and its receipt is not read yet
+				signOut := notifier.Selection{Tenant: "default", DryRun: tc.dryRun}
+				signOut.Recipient = req.Recipient
+				signOut.Channel = notifier.ChannelExpo
+				signOut.Address = tc.address
+				acted, err := w.engine.CancelAll(t.Context(), signOut, notifier.Cancellation{Reason: notifier.ReasonOperator})
+				if err != nil || acted.Done+acted.Refused > 0 {
+					t.Fatalf("got %+v and %v, want no counted delivery", acted, err)
+				}
+				time.Sleep(time.Minute)
+				if got := expo.arrivals(); got != tc.wantArrivals {
+					t.Errorf("got %d arrivals, want %d", got, tc.wantArrivals)
+				}
+			})
+		})
+	}
 }

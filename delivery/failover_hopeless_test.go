@@ -44,6 +44,14 @@ func TestFailover_HopelessMessage(t *testing.T) {
 			}
 			p.send(pairMessage("text", "stuck"))
 			sendOthers("early", 30)
+			// Its retries can take several probes in a row, which prolongs the failover that it started.
+			for i, onBackup := 0, -1; onBackup != len(backup.requests()); i++ {
+				if i == 200 {
+					p.t.Fatal("the first failover did not end")
+				}
+				onBackup = len(backup.requests())
+				sendOthers(fmt.Sprint("waiting", i, "/"), 1)
+			}
 
 			onMain, onBackup := len(main.requests()), len(backup.requests())
 			sendOthers("late", 40)

@@ -24,7 +24,7 @@ import (
 	pb "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-const receiptSecret = "a-secret-for-the-receipts"
+const postmarkPassword = "a-secret-for-the-receipts"
 
 // publishedProject is a running project of "init -smtp" with unsubscribe links and receipts.
 type publishedProject struct {
@@ -48,7 +48,7 @@ func startPublishedProject(t *testing.T) *publishedProject {
 	read := func(name string) string { return readText(t, filepath.Join(dir, name)) }
 	p := &publishedProject{grpcAddr: testkit.FreeAddress(t), apiKey: strings.TrimSpace(read("api.key")), providers: providers}
 	config := strings.Replace(read("notifier.yaml"), `"127.0.0.1:8080"`, fmt.Sprintf(`"127.0.0.1:0", grpc: %q`, p.grpcAddr), 1)
-	config += fmt.Sprintf("      ca_file: %q\n      receipt_provider: postmark\n      receipt_secrets: [%s]\n", files.CAFile, receiptSecret)
+	config += fmt.Sprintf("      ca_file: %q\n      receipt_provider: postmark\n      receipt_secrets: [%s]\n", files.CAFile, postmarkPassword)
 	testkit.WriteFiles(t, dir, map[string]string{
 		"notifier.yaml":       config + "public_url: https://notify.example.com\n",
 		"policies/hello.yaml": read("policies/hello.yaml") + "unsubscribe: true\n",
@@ -87,7 +87,7 @@ func TestProxy_VisitorGetsOnlyLinksAndReceipts(t *testing.T) {
 		}
 		delivery := regexp.MustCompile(`"delivery":"([^"]+)"`).FindStringSubmatch(email)[1]
 		receipt := fmt.Sprintf(`{"RecordType": "Delivery", "Recipient": %q, "Metadata": {"delivery": %q}}`, address, delivery)
-		webhook := strings.Replace(proxy, "://", "://postmark:"+receiptSecret+"@", 1) + "/v1/receipts/email.main"
+		webhook := strings.Replace(proxy, "://", "://postmark:"+postmarkPassword+"@", 1) + "/v1/receipts/email.main"
 		if got := requestJSON(t, http.MethodPost, webhook, "application/json", receipt, nil); got/100 != 2 {
 			t.Errorf("%s: got %d for a receipt, want success", name, got)
 		}

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/metadata"
+	grpcmetadata "google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/notifier/notifier/channels/simulate"
@@ -77,7 +77,7 @@ func TestProxy_VisitorGetsOnlyLinksAndReceipts(t *testing.T) {
 				t.Errorf("%s: got %d for %s, want 401", name, got, request)
 			}
 		}
-		if page := fetchPage(t, proxy+"/"); !strings.Contains(page, "<h1>Sign in</h1>") {
+		if page := readPageOfAnyStatus(t, proxy+"/"); !strings.Contains(page, "<h1>Sign in</h1>") {
 			t.Errorf("%s: the dashboard does not ask for an API key:\n%s", name, page)
 		}
 
@@ -94,8 +94,8 @@ func TestProxy_VisitorGetsOnlyLinksAndReceipts(t *testing.T) {
 	}
 }
 
-// fetchPage returns the body of a page, whatever its status.
-func fetchPage(t *testing.T, url string) string {
+// readPageOfAnyStatus returns the body of a page, whatever its status.
+func readPageOfAnyStatus(t *testing.T, url string) string {
 	t.Helper()
 	resp, err := http.Get(url)
 	if err != nil {
@@ -122,7 +122,7 @@ func TestProxy_GRPCNeedsAPIKey(t *testing.T) {
 	if _, err := client.ListPauses(t.Context(), &pb.ListPausesRequest{}); status.Code(err) != codes.Unauthenticated {
 		t.Errorf("without an API key: got %v, want Unauthenticated", err)
 	}
-	withKey := metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer "+p.apiKey)
+	withKey := grpcmetadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer "+p.apiKey)
 	if _, err := client.ListPauses(withKey, &pb.ListPausesRequest{}); err != nil {
 		t.Errorf("with the API key: %v", err)
 	}

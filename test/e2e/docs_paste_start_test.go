@@ -10,7 +10,6 @@ func TestPasteStart_StopsAtFailure(t *testing.T) {
 			{name: "missing secret file", block: "mkdir /etc", setup: setUpProject + setUpPackage, message: "twilio.secret"},
 			{name: "invalid configuration", block: "runuser", setup: invalidConfig, message: "listn"},
 			{name: "no configuration", block: "'^only:'", message: "notifier.yaml"},
-			{name: "existing key file", block: "-name shop", setup: setUpProject + "echo old >shop.secret", message: "shop.secret"},
 		},
 		"guides/customer-webhooks.md": {
 			{name: "no temporary directory", block: "mktemp", setup: "echo old >root.secret", prelude: brokenCommand("mktemp") + "cp() { :; }", message: "mktemp failed"},

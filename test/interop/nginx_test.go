@@ -138,7 +138,11 @@ func startNginxWith(t *testing.T, httpBlock, serverBlock string) (url, errorLog 
 	dir := t.TempDir()
 	addr := testkit.FreeAddress(t)
 	errorLog = filepath.Join(dir, "error.log")
-	testkit.WriteFiles(t, dir, map[string]string{"nginx.conf": fmt.Sprintf(nginxConfig, httpBlock, addr, serverBlock)})
+	config := fmt.Sprintf(nginxConfig, httpBlock, addr, serverBlock)
+	if os.Geteuid() == 0 { // nginx would look up the group nobody, which Debian lacks
+		config = "user root;\n" + config
+	}
+	testkit.WriteFiles(t, dir, map[string]string{"nginx.conf": config})
 	startProgram(t, dir, installedPath(t, "nginx"), "-p", dir, "-c", "nginx.conf", "-e", errorLog, "-g", "error_log error.log;")
 	testkit.Eventually(t, "nginx is listening", func() bool {
 		conn, err := net.Dial("tcp", addr)

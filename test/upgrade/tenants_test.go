@@ -83,7 +83,9 @@ func (o *opened) replayActions() {
 
 // useCallbackURLs posts new receipts for stored SMS, including those that the backup account sent.
 func (o *opened) useCallbackURLs() {
-	o.postPartReceipt("parts_none", 1, "delivered", "0")
+	for part := range 3 {
+		o.postPartReceipt("parts_none", part+1, "delivered", "0")
+	}
 	o.awaitDeliveries(o.IDs["parts_none"], "delivered")
 	o.postPartReceipt("parts_one", 2, "delivered", "0")
 	o.postPartReceipt("parts_one", 3, "failed", "1")

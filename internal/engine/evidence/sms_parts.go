@@ -26,7 +26,8 @@ func (s *Receipts) saveDeliveredPart(ctx context.Context, r *notifier.Receipt) e
 	if err != nil {
 		return fmt.Errorf("find the delivery of a receipt: %w", err)
 	}
-	if isWholeMessage(r.Part, state) {
+	isConfirmed := slices.ContainsFunc(state.Receipts, func(v notifier.ReceiptView) bool { return v.State == notifier.StateDelivered })
+	if isConfirmed || isWholeMessage(r.Part, state) {
 		return s.saveReport(ctx, r, true)
 	}
 	if followsFailedPart(r, state.Receipts) && !sentBySeveralAccounts(state) {

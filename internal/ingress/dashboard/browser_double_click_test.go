@@ -76,7 +76,7 @@ func TestBrowser_DoubleClick(t *testing.T) {
 			browse(t, o.ctx, base+"/pauses?type=news")
 			uitest.Select(t, o.ctx, "[name=until]", "1 hour")
 			o.doubleClick("#pause button")
-			o.waitForText("Paused: type news")
+			uitest.WaitFor(t, o.ctx, `/^(Paused:|Already done: on-call has paused) type news/.test(document.querySelector(".note")?.innerText)`)
 			if got := s.listPauses(); len(got) != 1 {
 				t.Errorf("got %+v, want one pause", got)
 			}

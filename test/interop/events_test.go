@@ -13,6 +13,8 @@ import (
 	"time"
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // eventsApplication completes the guide's Node receiver. It prints its URL, logs each event and response status to
@@ -68,7 +70,7 @@ notifier migrate
 notifier serve &
 notifier send -type hello -recipient Zoë -key hello-1 -to "webhook=$CUSTOMER"
 until [ "$(wc -l <events.log)" -ge 4 ]; do sleep 0.1; done`
-	runShell(t, dir, script, "URL="+url, "CUSTOMER="+customer.URL, "SECRET="+newSecret, "no_proxy=127.0.0.1")
+	runShell(t, dir, script, testkit.AllowKeyless, "URL="+url, "CUSTOMER="+customer.URL, "SECRET="+newSecret, "no_proxy=127.0.0.1")
 
 	const want = "400\n500\nZoë sent\n200\n"
 	if got := readText(t, filepath.Join(dir, "events.log")); got != want {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // The Laravel transport adapts the emails that notifier would reject, and a retried job sends none of them again.
@@ -55,7 +57,7 @@ notifier migrate
 notifier serve &
 php "$EMAILS" "$EXAMPLE/NotifierTransport.php"
 while notifier list | grep -qE 'pending|sending'; do sleep 0.1; done`,
-				"ACCOUNT="+account, "EXAMPLE="+root+"/examples/identity-servers/laravel", "EMAILS="+root+"/test/interop/testdata/laravel_emails.php")
+				testkit.AllowKeyless, "ACCOUNT="+account, "EXAMPLE="+root+"/examples/identity-servers/laravel", "EMAILS="+root+"/test/interop/testdata/laravel_emails.php")
 
 			var inbox []struct {
 				content

@@ -209,8 +209,7 @@ func TestAdvice_SubmitAnHourlyGroupAgain(t *testing.T) {
 	in.send("delivered")
 	in.awaitAdvice("/attention?by=hour", "Review")
 	group := in.site.get(t, "/attention?by=hour").link("Review")
-	page := in.site.get(t, group)
-	form := url.Values{"form": {findFormName(t, page, "note")}, "token": {page.token()}, "act": {"redrive"}, "why": {"repaired"}}
+	form := in.site.fillForm(t, group, "", url.Values{"act": {"redrive"}, "why": {"repaired"}}).values
 	for range 2 {
 		if got := in.site.do(t, http.MethodPost, group, form); got.Code != http.StatusSeeOther {
 			t.Fatalf("got status %d", got.Code)

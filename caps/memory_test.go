@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/caps"
-	"github.com/notifier/notifier/caps/capstest"
+	"github.com/notifier/notifier/internal/testkit/capstest"
 )
 
 func TestMemory(t *testing.T) {

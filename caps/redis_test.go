@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/caps"
-	"github.com/notifier/notifier/caps/capstest"
+	"github.com/notifier/notifier/internal/testkit/capstest"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
 )

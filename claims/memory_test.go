@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/claims"
-	"github.com/notifier/notifier/claims/claimstest"
+	"github.com/notifier/notifier/internal/testkit/claimstest"
 )
 
 func TestMemory(t *testing.T) {

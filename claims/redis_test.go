@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/claims"
-	"github.com/notifier/notifier/claims/claimstest"
+	"github.com/notifier/notifier/internal/testkit/claimstest"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
 )

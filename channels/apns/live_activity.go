@@ -12,8 +12,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
-	"github.com/notifier/notifier/channels/push"
 	"github.com/notifier/notifier/internal/provider/adapter"
+	"github.com/notifier/notifier/internal/provider/push"
 	"github.com/notifier/notifier/internal/provider/pushoptions"
 	"github.com/notifier/notifier/internal/text/strictyaml"
 )

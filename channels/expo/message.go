@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/channels/push"
 	"github.com/notifier/notifier/internal/provider/adapter"
+	"github.com/notifier/notifier/internal/provider/push"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 

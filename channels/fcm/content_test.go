@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/channels/push"
+	"github.com/notifier/notifier/internal/provider/push"
 )
 
 func TestKind_CheckAddress(t *testing.T) {

@@ -1,7 +1,7 @@
 package fcm
 
 import (
-	"github.com/notifier/notifier/channels/push"
+	"github.com/notifier/notifier/internal/provider/push"
 	"github.com/notifier/notifier/internal/provider/pushoptions"
 )
 

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/channels/push"
 	"github.com/notifier/notifier/internal/provider/adapter"
+	"github.com/notifier/notifier/internal/provider/push"
 	"github.com/notifier/notifier/internal/provider/pushoptions"
 )
 

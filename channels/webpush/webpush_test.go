@@ -15,9 +15,9 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
-	"github.com/notifier/notifier/channels/push"
 	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/providertext"
+	"github.com/notifier/notifier/internal/provider/push"
 )
 
 // The keys of the example in RFC 8291 section 5.

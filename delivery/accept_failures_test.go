@@ -11,13 +11,14 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // unstorableKeysLedger is writable, but fails for the idempotency keys "unstorable" and "unsupported".
 type unstorableKeysLedger struct{ *faultyLedger }
 
 func withUnstorableKeys(c *delivery.Config, _ map[string]string) {
-	c.Ledger = unstorableKeysLedger{c.Ledger.(*faultyLedger)}
+	c.Ledger = enginestore.NewHandle(unstorableKeysLedger{c.Ledger.Database().(*faultyLedger)})
 }
 
 func (l unstorableKeysLedger) Accept(ctx context.Context, intents []notifier.Intent) ([]notifier.Stored, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // slowAccepts takes a second to store scheduled notifications, and counts the others that are leased as they are stored.
@@ -35,9 +36,10 @@ func TestAccept_ReservesSlotsWhenItWrites(t *testing.T) {
 		const slots = 3
 		ledger := new(slowAccepts)
 		w := newWorld(t, func(c *delivery.Config, _ map[string]string) {
-			ledger.faultyLedger = c.Ledger.(*faultyLedger)
+			ledger.faultyLedger = c.Ledger.Database().(*faultyLedger)
 			shop := c.Accounts[notifier.ChannelAPNs]["shop"]
-			c.Ledger, shop.MaxInFlight = ledger, slots
+			c.Ledger = enginestore.NewHandle(ledger)
+			shop.MaxInFlight = slots
 			c.Accounts[notifier.ChannelAPNs]["shop"] = shop
 		})
 		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result {

@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
@@ -24,7 +25,8 @@ type interceptedLedger struct {
 }
 
 func (l *interceptedLedger) install(c *delivery.Config, _ map[string]string) {
-	l.faultyLedger, c.Ledger = c.Ledger.(*faultyLedger), l
+	l.faultyLedger = c.Ledger.Database().(*faultyLedger)
+	c.Ledger = enginestore.NewHandle(l)
 }
 
 func (l *interceptedLedger) Search(ctx context.Context, s notifier.Search) (notifier.Page, error) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 func versionedRequest(key string, version int64) notifier.Request {
@@ -63,7 +64,7 @@ func TestEntityVersions(t *testing.T) {
 			s.wantEnd(s.send(versionedRequest("v1", 1)), "sent")
 			s.wantCalls("v1:shop", time.Second)
 		}, func(_ *testing.T, c *delivery.Config) {
-			c.Ledger = &failFirstAdmit{faultyLedger: c.Ledger.(*faultyLedger)}
+			c.Ledger = enginestore.NewHandle(&failFirstAdmit{faultyLedger: c.Ledger.Database().(*faultyLedger)})
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // flakyFiles is a ledger that fails the first three attempts to load attachments.
@@ -34,6 +35,8 @@ func TestAttachments_FailedLoadUsesNoAttempt(t *testing.T) {
 			s.send(req)
 			time.Sleep(10 * time.Second)
 			s.wantCalls("k:main", 3*time.Second)
-		}, func(_ *testing.T, c *delivery.Config) { c.Ledger = &flakyFiles{faultyLedger: c.Ledger.(*faultyLedger)} })
+		}, func(_ *testing.T, c *delivery.Config) {
+			c.Ledger = enginestore.NewHandle(&flakyFiles{faultyLedger: c.Ledger.Database().(*faultyLedger)})
+		})
 	}
 }

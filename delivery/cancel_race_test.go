@@ -14,10 +14,10 @@ import (
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/postgres"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/ledgerdb"
-	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 type checkedLedger interface {
@@ -74,7 +74,7 @@ func startEngine(t *testing.T, l enginestore.Database, sole bool, opts ...option
 	t.Helper()
 	p = &provider{seen: make(chan effect, 2*cancelRaces)}
 	cfg := delivery.Config{
-		Ledger: l, Claims: claims.NewMemory(), Caps: caps.NewMemory(), SoleOwner: sole,
+		Ledger: enginestore.NewHandle(l), Claims: claims.NewMemory(), Caps: caps.NewMemory(), SoleOwner: sole,
 		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: fakeKind{notifier.ChannelAPNs}},
 		Accounts: map[notifier.Channel]map[string]delivery.Account{notifier.ChannelAPNs: {"shop": {Channel: p}}},
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 var errAway = errors.New("the store is away")
@@ -264,7 +265,7 @@ func startSecondEngine(t *testing.T, w *world, s *store) *delivery.Engine {
 	bodies := map[string]string{}
 	maps.Copy(bodies, defaultPolicies)
 	cfg := delivery.Config{
-		Ledger: w.ledger, Claims: &s.claims, Caps: &s.caps, Drain: 5 * time.Second,
+		Ledger: enginestore.NewHandle(w.ledger), Claims: &s.claims, Caps: &s.caps, Drain: 5 * time.Second,
 		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: fakeKind{notifier.ChannelAPNs}},
 		Accounts: map[notifier.Channel]map[string]delivery.Account{notifier.ChannelAPNs: {"shop": {Channel: w.provider}}},
 	}
@@ -299,7 +300,7 @@ func TestTombstone_SurvivesAFailedLeaseCheck(t *testing.T) {
 			t.Fatal(err)
 		}
 		w := newWorld(t, s.installInto, func(c *delivery.Config, _ map[string]string) {
-			c.Ledger = &failingRenew{faultyLedger: c.Ledger.(*faultyLedger)}
+			c.Ledger = enginestore.NewHandle(&failingRenew{faultyLedger: c.Ledger.Database().(*faultyLedger)})
 		})
 		d := w.waitEnded(w.accept(newRequest("alert", "a")).ID)
 		if got, want := w.summarizeEnd(d), (endSummary{notifier.StateSent, "", 1, 0}); got != want {

@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // outcomeOutage is a ledger that stores no outcomes before a given time.
@@ -46,7 +47,7 @@ func TestDrain_UnwritableLedger(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, withSlots(2*tc.inFlight), func(c *delivery.Config, _ map[string]string) {
 					c.Drain = 20 * time.Second
-					c.Ledger = outcomeOutage{c.Ledger.(*faultyLedger), time.Now().Add(tc.outage), tc.hangs}
+					c.Ledger = enginestore.NewHandle(outcomeOutage{c.Ledger.Database().(*faultyLedger), time.Now().Add(tc.outage), tc.hangs})
 				})
 				respond := make(chan struct{})
 				w.provider.answer = func(context.Context, int, *channels.Call) channels.Result {

@@ -12,7 +12,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/ledger/sqlite"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
 func withClock(t *testing.T, now func() time.Time) option {
@@ -26,7 +27,7 @@ func withClock(t *testing.T, now func() time.Time) option {
 				t.Errorf("close: %v", err)
 			}
 		})
-		c.Ledger.(*faultyLedger).Ledger = l
+		c.Ledger.Database().(*faultyLedger).Ledger = l
 	}
 }
 
@@ -105,7 +106,9 @@ func TestExpiry_ByTheLedgersClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const by = 2 * time.Hour
 		w := newWorld(t, withSharedLedger, withClock(t, func() time.Time { return time.Now().Add(-by) }),
-			func(c *delivery.Config, _ map[string]string) { c.Ledger = &laggingLedger{c.Ledger.(*faultyLedger), by} })
+			func(c *delivery.Config, _ map[string]string) {
+				c.Ledger = enginestore.NewHandle(&laggingLedger{c.Ledger.Database().(*faultyLedger), by})
+			})
 		if got := w.waitEnded(w.accept(newRequest("alert", "k")).ID); got.State != notifier.StateSent {
 			t.Errorf("got %s %s, want it sent", got.State, got.Reason)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -434,7 +435,9 @@ func (l slowBackupLeases) Lease(ctx context.Context, lane notifier.Lane, limit i
 // A delivery that the backup has leased after the end of a failover is neither parked nor sent by the backup.
 func TestFailover_EndsDuringALease(t *testing.T) {
 	t.Parallel()
-	slowLeases := func(c *delivery.Config, _ map[string]string) { c.Ledger = slowBackupLeases{c.Ledger.(*faultyLedger)} }
+	slowLeases := func(c *delivery.Config, _ map[string]string) {
+		c.Ledger = enginestore.NewHandle(slowBackupLeases{c.Ledger.Database().(*faultyLedger)})
+	}
 	for _, typ := range []string{"keyed", "send_first"} {
 		runPair(t, typ, func(p *providerPair) {
 			p.accept(pairMessage(typ, "a"))

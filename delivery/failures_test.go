@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // partlyBrokenLedger is writable, but one of its methods fails or hangs while broken is set.
@@ -27,8 +28,8 @@ type partlyBrokenLedger struct {
 }
 
 func (l *partlyBrokenLedger) install(c *delivery.Config, _ map[string]string) {
-	l.Database = c.Ledger
-	c.Ledger = l
+	l.Database = c.Ledger.Database()
+	c.Ledger = enginestore.NewHandle(l)
 }
 
 func (l *partlyBrokenLedger) fault(ctx context.Context, method string) error {

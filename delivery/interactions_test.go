@@ -15,6 +15,7 @@ import (
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // This file contains regression tests for interactions between parts of the engine.
@@ -67,8 +68,8 @@ func TestCaps_AFencedOffAttemptKeepsItsSuccessorsUnit(t *testing.T) {
 		stalled := &stalledPermit{hold: make(chan struct{})}
 		w := newWorld(t, withPolicy("nudge", cappedNudge), withSharedLedger, func(c *delivery.Config, _ map[string]string) {
 			c.Caps = counted
-			stalled.faultyLedger = c.Ledger.(*faultyLedger)
-			c.Ledger = stalled
+			stalled.faultyLedger = c.Ledger.Database().(*faultyLedger)
+			c.Ledger = enginestore.NewHandle(stalled)
 		})
 		first := w.accept(newRequest("nudge", "a"))
 		holder := w.readStored(first.ID).ID.String()
@@ -144,8 +145,8 @@ func TestAccept_HighPriorityDoesNotWaitForOtherCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		held := &heldAccept{committed: make(chan struct{}), hold: make(chan struct{})}
 		w := newWorld(t, withPolicy("code", defaultPolicies["nudge"]+"priority: high\n"), func(c *delivery.Config, _ map[string]string) {
-			held.faultyLedger = c.Ledger.(*faultyLedger)
-			c.Ledger = held
+			held.faultyLedger = c.Ledger.Database().(*faultyLedger)
+			c.Ledger = enginestore.NewHandle(held)
 		})
 		// Delay Accept, so that this goroutine is already waiting on held.committed when the commit happens.
 		time.AfterFunc(time.Millisecond, func() { _, _ = w.engine.Accept(t.Context(), newRequest("nudge", "slow")) })
@@ -167,8 +168,8 @@ func TestAccept_ClientDisconnectStrandsNoLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		held := &heldAccept{committed: make(chan struct{}), hold: make(chan struct{})}
 		w := newWorld(t, func(c *delivery.Config, _ map[string]string) {
-			held.faultyLedger = c.Ledger.(*faultyLedger)
-			c.Ledger = held
+			held.faultyLedger = c.Ledger.Database().(*faultyLedger)
+			c.Ledger = enginestore.NewHandle(held)
 		})
 		ctx, hangUp := context.WithCancel(t.Context())
 		answered := make(chan struct{})
@@ -210,7 +211,7 @@ func TestSendFirst_OneFailedRenewalStartsNoSecondCall(t *testing.T) {
 		w := newWorld(t, withSharedLedger, withPolicy("alert", "order: send_first\nchannels: [{channel: apns, send_timeout: 12s}]\nexpires_after: 1h\n"+
 			"lease: 1500ms\ndata: {n: {required: true}}\nretry: {initial: 10ms, factor: 1, max: 10ms}\n"),
 			func(c *delivery.Config, _ map[string]string) {
-				c.Ledger = &failingRenew{faultyLedger: c.Ledger.(*faultyLedger)}
+				c.Ledger = enginestore.NewHandle(&failingRenew{faultyLedger: c.Ledger.Database().(*faultyLedger)})
 			})
 		w.provider.answer = func(ctx context.Context, _ int, _ *channels.Call) channels.Result {
 			select {
@@ -248,7 +249,7 @@ func TestMetrics_FinalUnknownIsCountedOnce(t *testing.T) {
 			"retry: {initial: 10ms, factor: 1, max: 10ms, max_attempts: 8, max_unknown: 1}\n"),
 			func(c *delivery.Config, _ map[string]string) {
 				c.Registerer = reg
-				c.Ledger = &lossyReturn{faultyLedger: c.Ledger.(*faultyLedger)}
+				c.Ledger = enginestore.NewHandle(&lossyReturn{faultyLedger: c.Ledger.Database().(*faultyLedger)})
 			})
 		w.provider.answer = scriptResults(newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost))
 		w.waitEnded(w.accept(newRequest("alert", "k")).ID)

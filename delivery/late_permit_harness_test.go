@@ -14,9 +14,9 @@ import (
 	"github.com/notifier/notifier/channels/email"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/mailserver"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 const (

@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // offsetClockLedger gives the ledger its own clock, offset from the local one.
@@ -31,9 +32,9 @@ func (l *offsetClockLedger) TimedLanes(ctx context.Context) (map[notifier.Lane]t
 
 func withClockOffset(t *testing.T, off time.Duration) option {
 	return func(c *delivery.Config, p map[string]string) {
-		l := &offsetClockLedger{enginetest.Shared{Database: c.Ledger}, off}
+		l := &offsetClockLedger{enginetest.Shared{Database: c.Ledger.Database()}, off}
 		withClock(t, l.now)(c, p)
-		c.Ledger = l
+		c.Ledger = enginestore.NewHandle(l)
 	}
 }
 

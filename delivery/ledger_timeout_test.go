@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // hangingLedger hangs on the first query of each kind, like a connection to a host that lost
@@ -65,9 +66,9 @@ func TestLedger_HungQueriesTimeOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l *hangingLedger
 		w := newWorld(t, withReceipts, func(c *delivery.Config, _ map[string]string) {
-			ledger, _ := c.Ledger.(*faultyLedger)
+			ledger, _ := c.Ledger.Database().(*faultyLedger)
 			l = &hangingLedger{faultyLedger: ledger, asked: map[string]int{}}
-			c.Ledger = l
+			c.Ledger = enginestore.NewHandle(l)
 		})
 		w.provider.answer = scriptResults(lostReply) // forces a retry, which first checks for receipts
 		if d := w.waitEnded(w.accept(newRequest("alert", "k")).ID); d.State != notifier.StateSent {

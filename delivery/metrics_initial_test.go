@@ -38,7 +38,7 @@ func TestMetrics_FinalStatesStartAtZero(t *testing.T) {
 		},
 	} {
 		reg := prometheus.NewRegistry()
-		if _, err := newEngineWithoutContent(Config{Ledger: emptyLedger{}, Policies: loadPolicy(t, "note", policy), Registerer: reg}); err != nil {
+		if _, err := newEngineWithoutContent(Config{Ledger: store.NewHandle(emptyLedger{}), Policies: loadPolicy(t, "note", policy), Registerer: reg}); err != nil {
 			t.Fatal(err)
 		}
 		families, err := reg.Gather()

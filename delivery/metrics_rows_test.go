@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier/channels/sms"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
@@ -76,7 +77,7 @@ var metricRows = []struct {
 	}},
 	{"notifier_lookalikes_total", "alert", func(t *testing.T, open engineStarter) {
 		w := open(func(c *delivery.Config, _ map[string]string) {
-			c.Ledger = &lostAccept{faultyLedger: c.Ledger.(*faultyLedger)}
+			c.Ledger = enginestore.NewHandle(&lostAccept{faultyLedger: c.Ledger.Database().(*faultyLedger)})
 		})
 		first, again := newRequest("alert", "k"), newRequest("alert", "another key after an error")
 		again.Data = first.Data
@@ -316,7 +317,8 @@ func (u noRenewalLedger) Renew(ctx context.Context, o notifier.Owner, h []notifi
 
 // withExpiringFirstLease makes the first lease of each alert expire after 1.5 seconds.
 func withExpiringFirstLease(c *delivery.Config, policies map[string]string) {
-	c.SoleOwner, c.Ledger = false, noRenewalLedger{c.Ledger.(*faultyLedger)}
+	c.SoleOwner = false
+	c.Ledger = enginestore.NewHandle(noRenewalLedger{c.Ledger.Database().(*faultyLedger)})
 	policies["alert"] = "order: send_first\nchannels: [{channel: apns, send_timeout: 12s}]\nexpires_after: 1h\n" +
 		"lease: 1500ms\ndata: {n: {required: true}}\nretry: {initial: 10ms, factor: 1, max: 10ms}\n"
 }

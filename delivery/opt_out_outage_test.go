@@ -12,6 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // unsubscribeOutage fails the writes of unsubscribes while down is true.
@@ -65,8 +66,8 @@ func TestUnsubscribe_DuringAnOutage(t *testing.T) {
 				l := &unsubscribeOutage{}
 				w := openWorld(t, path, withEmailLinks, func(c *delivery.Config, policies map[string]string) {
 					policies["reset"] = policies["notes"] + "ignore_unsubscribes: true\n"
-					l.faultyLedger = c.Ledger.(*faultyLedger)
-					c.Ledger = l
+					l.faultyLedger = c.Ledger.Database().(*faultyLedger)
+					c.Ledger = enginestore.NewHandle(l)
 				})
 				token := strings.TrimPrefix(w.sendAndReadLink("digest", "k", "ann@example.com"), publicURL+notifier.UnsubscribePath)
 				l.down.Store(true)

@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/request"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // gatedLedger makes each commit of the type "nudge" wait for a value from gate.
@@ -58,7 +59,7 @@ func runGated(t *testing.T, test func(*laggingWorld)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &laggingWorld{gate: make(chan struct{})}
 		w.world = newWorld(t, withPolicy("code", defaultPolicies["alert"]+"priority: high\n"), func(c *delivery.Config, _ map[string]string) {
-			c.Ledger = gatedLedger{c.Ledger.(*faultyLedger), w.gate}
+			c.Ledger = enginestore.NewHandle(gatedLedger{c.Ledger.Database().(*faultyLedger), w.gate})
 			c.Kinds[notifier.ChannelAPNs] = gatedKind{c.Kinds[notifier.ChannelAPNs], &w.slowRenders, w.gate}
 		})
 		test(w)

@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // callBlocker blocks a store or channel call until the test releases it.
@@ -174,7 +175,7 @@ func TestPause_RequeuedAfterResume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newCallBlocker()
 		w := newWorld(t, func(c *delivery.Config, _ map[string]string) {
-			c.Ledger = &lateReturns{c.Ledger.(*faultyLedger), h}
+			c.Ledger = enginestore.NewHandle(&lateReturns{c.Ledger.Database().(*faultyLedger), h})
 		})
 		p := w.pause(notifier.Pause{Type: "nudge"})
 		id := w.accept(newRequest("nudge", "k")).ID

@@ -45,7 +45,7 @@ func TestPoll_FastWhileOthersLeaveWork(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				l := &laneLedger{due: map[notifier.Lane]time.Time{lane: time.Now().Add(c.due)}}
-				e := newIdleEngine(t, Config{Ledger: l, SoleOwner: c.alone}, 4)
+				e := newIdleEngine(t, Config{Ledger: store.NewHandle(l), SoleOwner: c.alone}, 4)
 				for range c.used {
 					if !e.accounts()[shop].Reserve(notifier.PriorityHigh) {
 						t.Fatal("could not reserve a slot on an idle account")
@@ -86,7 +86,7 @@ func TestPoll_DueByTheLedgersClock(t *testing.T) {
 				l := &timedLedger{enginetest.Shared{Database: &laneLedger{due: map[notifier.Lane]time.Time{
 					lane(notifier.PriorityNormal): ledgers, lane(notifier.PriorityBulk): ledgers.Add(10 * time.Second),
 				}}}, off}
-				e := newIdleEngine(t, Config{Ledger: l}, 8)
+				e := newIdleEngine(t, Config{Ledger: store.NewHandle(l)}, 8)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 				defer cancel()
 				e.pollLoop(ctx)

@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // onlyLeases is a shared ledger whose deliveries are all leased whenever the caps are rebuilt.
@@ -23,7 +24,7 @@ func (onlyLeases) SpentWithoutLeases(context.Context, time.Time, func(notifier.S
 func rebuildDuringCall(t *testing.T, losesData bool, outcome notifier.Outcome) *world {
 	s := newSharedStore()
 	w := newWorld(t, withPolicy("alert", cappedAlert), s.installInto, func(c *delivery.Config, _ map[string]string) {
-		c.Ledger = onlyLeases{enginetest.Shared{Database: c.Ledger}}
+		c.Ledger = enginestore.NewHandle(onlyLeases{enginetest.Shared{Database: c.Ledger.Database()}})
 	})
 	w.provider.answer = func(_ context.Context, _ int, c *channels.Call) channels.Result {
 		if c.Delivery.Key != "slow" {

@@ -21,7 +21,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/rates"
 	"github.com/notifier/notifier/internal/provider/channeltable"
-	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/policy"
 )
 

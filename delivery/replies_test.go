@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // unreadableSuppressions is a ledger that fails to list one tenant's suppressions while broken is true.
@@ -20,8 +21,8 @@ type unreadableSuppressions struct {
 }
 
 func (l *unreadableSuppressions) installInto(c *delivery.Config, _ map[string]string) {
-	l.faultyLedger = c.Ledger.(*faultyLedger)
-	c.Ledger = l
+	l.faultyLedger = c.Ledger.Database().(*faultyLedger)
+	c.Ledger = enginestore.NewHandle(l)
 }
 
 func (l *unreadableSuppressions) Suppressions(ctx context.Context, f notifier.SuppressionFilter) ([]notifier.Suppression, error) {

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit/ledgerdb"
-	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/policy"
 )
 

@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // newAlertWorldWithLapses returns a world in which the first attempts lose their leases.
@@ -50,7 +51,7 @@ func TestLapse_CountsAsALikelyLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reg := prometheus.NewRegistry()
 		w := newWorld(t, withRegistry(reg), withExpiringFirstLease, func(c *delivery.Config, _ map[string]string) {
-			c.Ledger = fifthLeaseExpires{c.Ledger.(noRenewalLedger).faultyLedger}
+			c.Ledger = enginestore.NewHandle(fifthLeaseExpires{c.Ledger.Database().(noRenewalLedger).faultyLedger})
 		})
 		w.provider.answer = func(_ context.Context, n int, _ *channels.Call) channels.Result {
 			if n == 5 {

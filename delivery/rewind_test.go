@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // markedLedger wraps the real ledger to simulate lost commits.
@@ -34,8 +35,8 @@ type markedLedger struct {
 }
 
 func (m *markedLedger) installInto(c *delivery.Config, _ map[string]string) {
-	m.Database = c.Ledger
-	c.Ledger = m
+	m.Database = c.Ledger.Database()
+	c.Ledger = enginestore.NewHandle(m)
 }
 
 func (m *markedLedger) Mark(_ context.Context, was string) (string, bool, error) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/route"
 )
 
@@ -163,7 +164,9 @@ func TestRoute_Cost(t *testing.T) {
 			s.t.Errorf("closing %d routes took %d commits", count, commits)
 		}
 	}, func(_ *testing.T, c *delivery.Config) {
-		l.faultyLedger, c.Ledger, c.SoleOwner = c.Ledger.(*faultyLedger), l, false
+		l.faultyLedger = c.Ledger.Database().(*faultyLedger)
+		c.Ledger = enginestore.NewHandle(l)
+		c.SoleOwner = false
 	})
 }
 
@@ -203,8 +206,8 @@ func TestRoute_FailedAdvance(t *testing.T) {
 				time.Sleep(2 * time.Second)
 				s.wantStates(id, tc.end)
 			}, func(_ *testing.T, c *delivery.Config) {
-				l.faultyLedger = c.Ledger.(*faultyLedger)
-				c.Ledger = l
+				l.faultyLedger = c.Ledger.Database().(*faultyLedger)
+				c.Ledger = enginestore.NewHandle(l)
 			})
 		}
 	}

@@ -107,6 +107,6 @@ func TestOptOut_FromAGroupOfACorruptEmail(t *testing.T) {
 			Address: "shipping@example.com", List: "news", Groups: "offers", At: time.Now()})
 		p.wantBlocked("default/link:unsubscribe")
 	}, withPolicy("link", secretPolicy("email, account: main", "24h")), func(c *delivery.Config, _ map[string]string) {
-		c.Ledger = corruptContent{c.Ledger}
+		c.Ledger = enginestore.NewHandle(corruptContent{c.Ledger.Database()})
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // stuckLedger returns many search results but hangs when one of them is read.
@@ -29,7 +30,9 @@ func (stuckLedger) Notification(ctx context.Context, _ string, _ notifier.ID) (*
 func TestCancelAll_LedgerHangs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, func(c *delivery.Config, _ map[string]string) { c.Ledger = stuckLedger{c.Ledger.(*faultyLedger)} })
+		w := newWorld(t, func(c *delivery.Config, _ map[string]string) {
+			c.Ledger = enginestore.NewHandle(stuckLedger{c.Ledger.Database().(*faultyLedger)})
+		})
 		began := time.Now()
 		_, err := w.engine.CancelAll(t.Context(), newSelection(notifier.Filter{Type: "alert"}), notifier.Cancellation{Reason: notifier.ReasonCaller})
 		if took := time.Since(began); err == nil || took >= 30*time.Second {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/action"
 )
 
@@ -63,8 +64,8 @@ func (s *fakeSearchLedger) Search(ctx context.Context, q notifier.Search) (notif
 func newSearchWorld(t *testing.T, alerts, nudges int) (*world, *fakeSearchLedger) {
 	s := &fakeSearchLedger{}
 	w := newWorld(t, func(c *delivery.Config, _ map[string]string) {
-		s.faultyLedger = c.Ledger.(*faultyLedger)
-		c.Ledger = s
+		s.faultyLedger = c.Ledger.Database().(*faultyLedger)
+		c.Ledger = enginestore.NewHandle(s)
 	})
 	w.provider.answer = scriptResults(lostReply)
 	for i := range alerts {

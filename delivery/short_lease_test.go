@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 )
 
 // switchoverLedger fails lease renewals for ten seconds, starting with the first one.
@@ -33,7 +34,7 @@ func TestLoginCodeLease_CoversASlowRequestDuringASwitchover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		code := exampleTiming(t, "login_code") + "channels: [{channel: apns, send_timeout: 1m}]\ndata: {n: {required: true}}\n"
 		w := newWorld(t, withPolicy("code", code), func(c *delivery.Config, _ map[string]string) {
-			c.Ledger = &switchoverLedger{faultyLedger: c.Ledger.(*faultyLedger)}
+			c.Ledger = enginestore.NewHandle(&switchoverLedger{faultyLedger: c.Ledger.Database().(*faultyLedger)})
 		})
 		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result {
 			time.Sleep(50 * time.Second)

@@ -15,9 +15,10 @@ import (
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/rates"
+	enginestore "github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/route"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 // fleet is several engines on one ledger, in virtual time. Each has its own connection to the email provider.
@@ -139,7 +140,7 @@ func (f *fleet) addNode(fault *channels.Result, opts ...option) *fleetNode {
 }
 
 func withoutSamples(c *delivery.Config, _ map[string]string) {
-	c.Ledger = c.Ledger.(sampledLedger).Database
+	c.Ledger = enginestore.NewHandle(c.Ledger.Database().(sampledLedger).Database)
 }
 
 func withoutMainAccount(c *delivery.Config, _ map[string]string) {

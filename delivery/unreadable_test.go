@@ -16,10 +16,10 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/storage/postgres"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit/programs"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 const (

@@ -30,7 +30,7 @@ func withEmailLinks(c *delivery.Config, policies map[string]string) {
 	policies["news"] = digest
 	c.Kinds[notifier.ChannelEmail] = fakeKind{notifier.ChannelEmail}
 	c.Accounts[notifier.ChannelEmail] = map[string]delivery.Account{"main": {Channel: c.Accounts[notifier.ChannelAPNs]["shop"].Channel}}
-	c.PublicURL, c.LinkSecret = publicURL, c.Ledger.(*faultyLedger).LinkSecret()
+	c.PublicURL, c.LinkSecret = publicURL, c.Ledger.Database().(*faultyLedger).LinkSecret()
 }
 
 // sendAndReadLink sends an email and returns its unsubscribe link.

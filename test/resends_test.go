@@ -18,7 +18,7 @@ import (
 
 // One attempt must make exactly one request. These tests forbid the module versions and Go idioms
 // that are known to retry silently. How the current libraries handle a lost response is tested in
-// channels/channelstest, channels/fcm, redisscript and ledger/postgres.
+// channels/channelstest, channels/fcm, redisscript and internal/storage/postgres.
 
 // resendingRange is a range of a module's versions, [from, before), that retries silently.
 type resendingRange struct{ module, from, before, why string }

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/tools/initial"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 // cli runs commands in the test's process.

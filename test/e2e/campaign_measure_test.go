@@ -15,8 +15,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/ledger/postgres"
 )
 
 var campaignSize = flag.Int("campaign", 1_000_000, "the number of scheduled messages in TestMeasureCampaign")

@@ -21,9 +21,9 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/examples"
+	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/ledger/postgres"
 )
 
 // Tenants are numbered by falling size. These have a role.

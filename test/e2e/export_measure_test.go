@@ -20,9 +20,9 @@ import (
 	"github.com/prometheus/procfs"
 
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/ledger/postgres"
 )
 
 var exportRows = flag.Int("export.rows", 300_000, "deliveries in the ledger of TestMeasureExport")

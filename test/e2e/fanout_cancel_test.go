@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 func TestFanout_CommandsAndCancel(t *testing.T) {

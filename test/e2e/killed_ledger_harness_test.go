@@ -9,7 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/ledger/sqlite" // and the driver
+	"github.com/notifier/notifier/internal/storage/sqlite" // and the driver
 )
 
 // openLease is a delivery that was leased or permitted when its server was killed.

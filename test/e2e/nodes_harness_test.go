@@ -13,9 +13,9 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/ledgerdb"
-	"github.com/notifier/notifier/ledger/postgres"
 )
 
 // cluster is a set of nodes that share one Postgres and one Redis.

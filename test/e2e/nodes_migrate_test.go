@@ -37,7 +37,7 @@ func TestMigrate_TwoProcessesAtOnce(t *testing.T) {
 	if _, stderr, code := runToExit(bin, dir, "serve"); code != 1 || !strings.HasSuffix(stderr, "run \"notifier migrate\"\n") {
 		t.Errorf("serve on an empty database: got exit code %d, %q; want 1, and what to run", code, stderr)
 	}
-	migrations, err := filepath.Glob("../../ledger/postgres/schema/*.sql")
+	migrations, err := filepath.Glob("../../internal/storage/postgres/schema/*.sql")
 	if err != nil || len(migrations) == 0 {
 		t.Fatalf("got %d migrations, %v", len(migrations), err)
 	}

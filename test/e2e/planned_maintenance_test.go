@@ -19,9 +19,9 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/client/outbox"
+	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/ledger/postgres"
 )
 
 // Two nodes and a relay go through the procedures of docs/operations/maintenance.md under traffic, with the shipped roles and

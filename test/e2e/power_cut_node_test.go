@@ -13,8 +13,9 @@ import (
 	"github.com/notifier/notifier/channels/webhook"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/ledger/sqlite"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/templates"
 )
@@ -50,7 +51,7 @@ func startInProcess(t *testing.T, ledger *sqlite.Ledger, provider acceptingProvi
 		}
 	}
 	engine, err := delivery.New(delivery.Config{
-		Ledger: ledger, Claims: claims.NewMemory(), Policies: policies, Templates: content,
+		Ledger: store.NewHandle(ledger), Claims: claims.NewMemory(), Policies: policies, Templates: content,
 		Kinds:     map[notifier.Channel]channels.Kind{notifier.ChannelWebhook: webhook.Kind{}},
 		Accounts:  map[notifier.Channel]map[string]delivery.Account{notifier.ChannelWebhook: {"out": {Channel: provider}}},
 		SoleOwner: true,

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 var powerCutSeed = flag.Uint64("power-cut-seed", 1, "selects the cuts of TestPowerCut, and the writes that they lose")

@@ -11,10 +11,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/notifier/notifier/internal/storage/postgres"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/storage/transfer"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 // movedTo names the Postgres tables of the SQLite tables that have another name there.
@@ -73,7 +73,7 @@ func TestMove_CoversTheSchema(t *testing.T) {
 		rows, _ := c.Query(ctx, `SELECT column_name FROM information_schema.columns WHERE table_schema = 'public' AND table_name = $1 AND column_name <> ALL ($2)`, table, copied[table])
 		unfilled, err := pgx.CollectRows(rows, pgx.RowTo[string])
 		if must(t, err); len(unfilled) > 0 {
-			t.Errorf("a move does not fill %v of the Postgres table %s: see ledger/sqlite/export_tables.go", unfilled, table)
+			t.Errorf("a move does not fill %v of the Postgres table %s: see internal/storage/sqlite/export_tables.go", unfilled, table)
 		}
 	}
 
@@ -87,7 +87,7 @@ func TestMove_CoversTheSchema(t *testing.T) {
 		case notMovedByName[name] != "":
 			needed[name] = true
 		default:
-			t.Errorf("a move loses %s: add its table to ledger/sqlite/export_tables.go, or list it as skipped in this test", name)
+			t.Errorf("a move loses %s: add its table to internal/storage/sqlite/export_tables.go, or list it as skipped in this test", name)
 		}
 	}
 	for name := range notMovedByName {

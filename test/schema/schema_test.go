@@ -105,7 +105,7 @@ func writeComment(b *strings.Builder, text string) {
 // compareDump compares a ledger's schema.sql with the text that the migrations give. With -update, it first writes the file.
 func compareDump(t *testing.T, ledger, want string) {
 	t.Helper()
-	file := filepath.Join("../../ledger", ledger, "schema.sql")
+	file := filepath.Join("../../internal/storage", ledger, "schema.sql")
 	if *update {
 		must(t, os.WriteFile(file, []byte(want), 0o644))
 	}

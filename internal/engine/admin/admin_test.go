@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/pause"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
 const tenant = enginetest.Tenant

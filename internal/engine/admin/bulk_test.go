@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/action"
-	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
 // hookedLedger runs a hook before each cancellation.

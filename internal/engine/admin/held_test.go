@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/storage/fanout"
-	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
 // After a restore, operators repeat the cancellations in the audit log. A fan-out that is missing there would resume.

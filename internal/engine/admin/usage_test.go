@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/storage/usage"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 func TestUsage_AfterTheClockIsSetBack(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/enginetest"
-	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
 // flakyClaims fails releases and tombstone writes while err is set.

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/engine/enginetest"
-	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
 // countingLedger numbers its marks, and takes scanTime to list its sends.

@@ -13,8 +13,8 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/feed"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 func mustSucceed(t *testing.T, err error) {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 // cluster is a ledger and a receiver whose nodes poll only when the test calls poll.

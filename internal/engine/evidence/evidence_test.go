@@ -18,7 +18,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/storage/job"
-	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
 // fakeProvider returns a fixed lookup result and a fixed receipt.

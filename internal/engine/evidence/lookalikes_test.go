@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/provider/rotation"
 	"github.com/notifier/notifier/internal/storage/reach"
-	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
 var _ contentLooker = (*sms.Sender)(nil)

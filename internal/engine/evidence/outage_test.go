@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
-	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/policy"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/fanout"
-	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
 // A closed fan-out is neither reopened nor counted. Its members' idempotency keys may have expired,

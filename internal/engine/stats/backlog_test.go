@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/storage/job"
-	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
 // failingBacklog fails to count the backlog while err is set.

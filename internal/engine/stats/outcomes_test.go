@@ -13,8 +13,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/storage/tally"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 func TestCountOutcome(t *testing.T) {

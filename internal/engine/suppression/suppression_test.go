@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
 func newManager(t *testing.T, f *enginetest.Fixture, secret string) *Manager {

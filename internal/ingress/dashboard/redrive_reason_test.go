@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/ledger/postgres"
 )
 
 // confirmOriginalDuringRedrive redrives an unknown delivery during a pause, then

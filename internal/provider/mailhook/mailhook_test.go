@@ -23,9 +23,9 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/provider/mailevent"
+	"github.com/notifier/notifier/internal/storage/postgres"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 // fixture connects a mock provider to a real ledger.

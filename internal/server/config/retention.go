@@ -3,8 +3,8 @@ package config
 import (
 	"time"
 
+	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/text/timestamp"
-	"github.com/notifier/notifier/ledger/postgres"
 )
 
 // checkRetention validates the retention periods. SQLite has no default, so that an upgrade

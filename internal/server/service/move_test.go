@@ -9,10 +9,10 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
+	"github.com/notifier/notifier/internal/storage/postgres"
+	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/ledger/postgres"
-	"github.com/notifier/notifier/ledger/sqlite"
 )
 
 // storeOldSecret returns a SQLite ledger with a cancelled login code of the given age, which has not been erased yet.

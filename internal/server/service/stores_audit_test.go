@@ -17,8 +17,8 @@ import (
 
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
+	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit/servertest"
-	"github.com/notifier/notifier/ledger/postgres"
 )
 
 type logBuffer struct {

@@ -1,5 +1,5 @@
 // Package ledger defines the interface to the durable store of notifications, and the
-// database-independent logic that ledger/sqlite and ledger/postgres share: retry
+// database-independent logic that the packages sqlite and postgres share: retry
 // limits, rules for operator actions, timelines, search and encodings.
 //
 // Both ledgers pass the conformance suite in internal/testkit/ledgertest. Only Postgres, which

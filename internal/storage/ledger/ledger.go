@@ -1,6 +1,6 @@
 package ledger
 
-// Ledger groups the core operations of ledger/sqlite and ledger/postgres. The engine needs more, and lists them all in
+// Ledger groups the core operations of both ledgers. The engine needs more, and lists them all in
 // internal/engine/store.
 type Ledger interface {
 	Accepter

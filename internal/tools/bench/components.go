@@ -34,7 +34,7 @@ var parts = []struct {
 }{
 	{partAPI, []string{module + "internal/ingress/api", module + "internal/ingress/calls", module + "internal/engine/request", module + "internal/ingress/strictjson"}},
 	{partEngine, []string{module + "delivery", module + "internal/engine", module + "claims", module + "caps"}},
-	{partLedger, []string{module + "ledger", module + "internal/storage", "github.com/jackc/pgx"}},
+	{partLedger, []string{module + "internal/storage", "github.com/jackc/pgx"}},
 	{partRedis, []string{module + "redisscript", "github.com/redis/go-redis"}},
 	{partPush, []string{module + "channels", module + "internal/provider/streams", "golang.org/x/net/http2"}},
 	{partGarbage, []string{"runtime.gcBgMarkWorker", "runtime.gcAssistAlloc", "runtime.gcStart", "runtime.gcMarkTermination", "runtime.bgsweep", "runtime.bgscavenge", "runtime.deductSweepCredit"}},

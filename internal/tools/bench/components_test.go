@@ -19,7 +19,7 @@ func TestPartsOf(t *testing.T) {
 		{1, []string{"encoding/json.Marshal", module + "internal/ingress/api.write", "net/http.(*conn).serve"}, partAPI},
 		{2, []string{"syscall.Syscall", "net/http.(*conn).serve"}, partAPI},
 		{4, []string{"runtime.mapaccess1", module + "delivery.(*Engine).Accept", module + "internal/ingress/api.accept", "net/http.(*conn).serve"}, partEngine},
-		{8, []string{"modernc.org/sqlite/lib.Xsqlite3_step", module + "ledger/sqlite.(*conn).exec", module + "delivery.(*batcher[go.shape.*uint8]).flush"}, partLedger},
+		{8, []string{"modernc.org/sqlite/lib.Xsqlite3_step", module + "internal/storage/sqlite.(*conn).exec", module + "delivery.(*batcher[go.shape.*uint8]).flush"}, partLedger},
 		{16, []string{"internal/poll.(*FD).Write", "crypto/tls.(*Conn).Write", "golang.org/x/net/http2.(*ClientConn).roundTrip", "net/http.(*Client).do", module + "channels/apns.(*Sender).Send"}, partPush},
 		{32, []string{"runtime.gcAssistAlloc", "runtime.mallocgc", module + "internal/ingress/api.decode"}, partGarbage},
 		{64, []string{"runtime.futex", "runtime.schedule", "runtime.mcall"}, partScheduler},

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/procfs"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/notifier/notifier/ledger/postgres"
+	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/redisscript"
 )
 

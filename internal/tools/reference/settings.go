@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/channels/expo"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/server/config"
-	"github.com/notifier/notifier/ledger/postgres"
+	"github.com/notifier/notifier/internal/storage/postgres"
 )
 
 func settingsPage(fs.FS) (*page, error) {

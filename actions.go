@@ -31,17 +31,6 @@ type Redrive struct {
 	IfRevision *int
 }
 
-// Redriven is the result of a Redrive.
-type Redriven struct {
-	// ID identifies the new delivery. It is zero if a dry run would have created one.
-	ID DeliveryID
-	// Already is true if the failed delivery had been redriven before, so this request
-	// created nothing.
-	Already bool
-	// Maybe counts the attempts of the old delivery that may have arrived.
-	Maybe int
-}
-
 // ActKind is a kind of operator action on a delivery.
 type ActKind string
 
@@ -84,24 +73,6 @@ func (d *DeliveryState) Resent() bool {
 		}
 	}
 	return false
-}
-
-// Act returns the operator action recorded by evidence of kind k with outcome o. ok is
-// false if k is not an operator action.
-func (k EvidenceKind) Act(o Outcome) (act ActKind, ok bool) {
-	switch k {
-	case EvidenceCancel:
-		return ActCancel, true
-	case EvidenceRedrive:
-		return ActRedrive, true
-	case EvidencePerson:
-		if o == OutcomeSent {
-			return ActSent, true
-		}
-		return ActNotSent, true
-	case EvidenceLate, EvidenceLateUnsent, EvidenceLookup, EvidenceLookupNone, EvidenceComplaint, EvidenceResend, EvidenceResendOf:
-	}
-	return "", false
 }
 
 func (d *DeliveryState) hasAction(act ActKind) bool {

@@ -52,19 +52,3 @@ func TestRedrive_HasSeparateClaimAndCapUnits(t *testing.T) {
 		t.Errorf("got %d claims and %d units of three deliveries, want three each", len(claims), len(units))
 	}
 }
-
-func TestEvidenceKind_Act(t *testing.T) {
-	t.Parallel()
-	for _, tc := range []struct {
-		kind    EvidenceKind
-		outcome Outcome
-		want    ActKind
-	}{
-		{EvidencePerson, OutcomeSent, ActSent}, {EvidencePerson, OutcomeNotSent, ActNotSent}, {EvidenceCancel, OutcomeUnknown, ActCancel},
-		{EvidenceRedrive, OutcomeUnknown, ActRedrive}, {EvidenceLate, OutcomeSent, ""}, {EvidenceComplaint, OutcomeSent, ""}, {"receipt_sent", OutcomeSent, ""},
-	} {
-		if got, ok := tc.kind.Act(tc.outcome); got != tc.want || ok != (tc.want != "") {
-			t.Errorf("%s %s: got %q, %v, want %q", tc.kind, tc.outcome, got, ok, tc.want)
-		}
-	}
-}

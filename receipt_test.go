@@ -55,21 +55,6 @@ func TestSettle(t *testing.T) {
 	}
 }
 
-func TestReceipt_Kinds(t *testing.T) {
-	t.Parallel()
-	for _, r := range []notifier.Receipt{{State: notifier.StateSent}, {State: notifier.StateDelivered}, {State: notifier.StateRejected},
-		{State: notifier.StateDelivered, Complaint: true}} {
-		if s, ok := r.Kind().Receipt(); !ok || s != r.State {
-			t.Errorf("%s: got %s, %v, want %s", r.Kind(), s, ok, r.State)
-		}
-	}
-	for _, k := range []notifier.EvidenceKind{notifier.EvidenceLate, notifier.EvidenceLookup, notifier.EvidenceLookupNone} {
-		if _, ok := k.Receipt(); ok {
-			t.Errorf("%s is no receipt", k)
-		}
-	}
-}
-
 func TestSettle_IgnoresOverriddenReceipts(t *testing.T) {
 	t.Parallel()
 	failed := notifier.ReceiptView{At: time.Unix(2, 0), State: notifier.StateRejected, Overridden: true}

@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // unstorableKeysLedger is writable, but fails for the idempotency keys "unstorable" and "unsupported".
@@ -21,7 +22,7 @@ func withUnstorableKeys(c *delivery.Config, _ map[string]string) {
 	c.Ledger = enginestore.NewHandle(unstorableKeysLedger{c.Ledger.Database().(*faultyLedger)})
 }
 
-func (l unstorableKeysLedger) Accept(ctx context.Context, intents []notifier.Intent) ([]notifier.Stored, error) {
+func (l unstorableKeysLedger) Accept(ctx context.Context, intents []ledger.Intent) ([]ledger.Stored, error) {
 	for i := range intents {
 		switch intents[i].Key {
 		case "unstorable":

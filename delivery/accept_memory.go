@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/attachment"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // A small request can render to megabytes, so memory is limited by rendered size.
@@ -25,7 +25,7 @@ const (
 )
 
 // contentSize returns the stored size of the rendered content. Each delivery stores its own copy.
-func contentSize(in *notifier.Intent) (size int) {
+func contentSize(in *ledger.Intent) (size int) {
 	for i := range in.Deliveries {
 		size += len(in.Deliveries[i].Content)
 	}
@@ -56,7 +56,7 @@ func newRenderBudget(lagging func(time.Duration) <-chan struct{}) *renderBudget 
 //
 // If the budget is full, the content is discarded and rendered again once there is room, so a waiting request holds no
 // content and does not delay small notifications.
-func (b *renderBudget) renderAndReserve(ctx context.Context, in *notifier.Intent, render func() error) (reservation, error) {
+func (b *renderBudget) renderAndReserve(ctx context.Context, in *ledger.Intent, render func() error) (reservation, error) {
 	if err := b.queue.run(ctx, render); err != nil {
 		return reservation{}, err
 	}
@@ -67,7 +67,7 @@ func (b *renderBudget) renderAndReserve(ctx context.Context, in *notifier.Intent
 	if b.pending.TryAcquire(size) {
 		return reservation{b.pending, size}, nil
 	}
-	*in = notifier.Intent{}
+	*in = ledger.Intent{}
 	ctx, cancel := context.WithTimeout(ctx, maxBudgetWait)
 	defer cancel()
 	if b.pending.Acquire(ctx, size) != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestRenderBudget(t *testing.T) {
@@ -14,7 +15,7 @@ func TestRenderBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newRenderBudget(nil)
 		// reserve renders size bytes for each of two addresses. A second render fails with rerenderErr.
-		reserve := func(in *notifier.Intent, size int, rerenderErr error) (reservation, error) {
+		reserve := func(in *ledger.Intent, size int, rerenderErr error) (reservation, error) {
 			var next error
 			return b.renderAndReserve(t.Context(), in, func() (err error) {
 				content := make([]byte, size)
@@ -23,20 +24,20 @@ func TestRenderBudget(t *testing.T) {
 				return err
 			})
 		}
-		all, err := reserve(new(notifier.Intent), maxPendingBytes/2, nil)
+		all, err := reserve(new(ledger.Intent), maxPendingBytes/2, nil)
 		if all.bytes != maxPendingBytes || err != nil {
 			t.Fatalf("reserved %d bytes, %v; want the whole budget", all.bytes, err)
 		}
-		if _, err := reserve(new(notifier.Intent), smallContent/2, nil); err != nil {
+		if _, err := reserve(new(ledger.Intent), smallContent/2, nil); err != nil {
 			t.Errorf("small content with a full budget: %v", err)
 		}
-		if _, err := reserve(new(notifier.Intent), smallContent, nil); store.ErrorCode(err) != notifier.CodeOverloaded {
+		if _, err := reserve(new(ledger.Intent), smallContent, nil); store.ErrorCode(err) != notifier.CodeOverloaded {
 			t.Errorf("large content with a full budget: got %v, want overloaded", err)
 		}
 
-		var waiting notifier.Intent
+		var waiting ledger.Intent
 		go func() {
-			reserved, err := reserve(new(notifier.Intent), smallContent, errors.ErrUnsupported)
+			reserved, err := reserve(new(ledger.Intent), smallContent, errors.ErrUnsupported)
 			defer reserved.release()
 			if !errors.Is(err, errors.ErrUnsupported) {
 				t.Errorf("got %v, want the error of the second render", err)

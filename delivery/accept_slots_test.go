@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // slowAccepts takes a second to store scheduled notifications, and counts the others that are leased as they are stored.
@@ -20,7 +21,7 @@ type slowAccepts struct {
 	leased int
 }
 
-func (l *slowAccepts) Accept(ctx context.Context, intents []notifier.Intent) ([]notifier.Stored, error) {
+func (l *slowAccepts) Accept(ctx context.Context, intents []ledger.Intent) ([]ledger.Stored, error) {
 	for i := range intents {
 		if l.leased += intents[i].Lease.Count; !intents[i].SendAt.IsZero() {
 			time.Sleep(time.Second)

@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 )
 
 func TestAccountViews(t *testing.T) {
@@ -18,10 +19,10 @@ func TestAccountViews(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []notifier.AccountView{
-		{Channel: notifier.ChannelAPNs, Name: "shop", State: notifier.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
-		{Channel: notifier.ChannelEmail, Name: "bulk", State: notifier.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
-		{Channel: notifier.ChannelEmail, Name: "main", State: notifier.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
+	want := []alarm.AccountView{
+		{Channel: notifier.ChannelAPNs, Name: "shop", State: alarm.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
+		{Channel: notifier.ChannelEmail, Name: "bulk", State: alarm.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
+		{Channel: notifier.ChannelEmail, Name: "main", State: alarm.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
 	}
 	if diff := cmp.Diff(want, e.AccountViews()); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)

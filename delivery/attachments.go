@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/filecache"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/corrupt"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 const (
@@ -39,7 +40,7 @@ func (w *work) loadAttachments(ctx context.Context) bool {
 			w.e.log.Warn("delivery postponed: cannot load its attachments", "delivery", w.lease.ID.String(), "err", err)
 			w.e.health.Failures.Record(store.OpAttachments, err)
 		}
-		w.requeue(notifier.Return{Reason: notifier.ReasonBackoff, After: reloadDelay})
+		w.requeue(ledger.Return{Reason: notifier.ReasonBackoff, After: reloadDelay})
 		return false
 	}
 	w.e.health.Failures.Record(store.OpAttachments, nil)

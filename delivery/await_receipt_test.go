@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // receiptChannel adds callbacks to a channel.
@@ -57,7 +58,7 @@ func TestRoute_AwaitReceipt(t *testing.T) {
 	run("delivered receipt repeated after a crash", "", func(s *scenario) {
 		id := s.send(noteRequest("k"))
 		stored := newReceipt(notifier.DeliveryID{Notification: id}, notifier.StateDelivered, "")
-		if _, err := s.ledger.AddEvidence(s.t.Context(), notifier.Owner(stored.ProviderID), stored.Evidence()); err != nil {
+		if _, err := s.ledger.AddEvidence(s.t.Context(), ledger.Owner(stored.ProviderID), ledger.ReceiptEvidence(&stored)); err != nil {
 			s.t.Fatal(err)
 		}
 		s.wantStates(id, "delivered, pending next_channel")

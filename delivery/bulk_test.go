@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 var bulkSize = flag.Int("bulk", 600, "the number of rows in TestBulkActions_AtScale")
@@ -88,19 +89,19 @@ func acceptScheduled(t *testing.T, e *delivery.Engine, n int) time.Duration {
 func storeUnknown(t *testing.T, l checkedLedger, n int) {
 	lane := notifier.Lane{Channel: notifier.ChannelAPNs, Account: "idle", Priority: notifier.PriorityNormal}
 	for first := 0; first < n; first += 200 {
-		var intents []notifier.Intent
+		var intents []ledger.Intent
 		for i := first; i < min(n, first+200); i++ {
-			intents = append(intents, notifier.Intent{Tenant: "default", Key: "lost-" + numberedKey(i), Type: "alert", Order: notifier.OrderSendFirst,
-				Lease:      notifier.FirstLease{Owner: "test", Count: 1},
+			intents = append(intents, ledger.Intent{Tenant: "default", Key: "lost-" + numberedKey(i), Type: "alert", Order: notifier.OrderSendFirst,
+				Lease:      ledger.FirstLease{Owner: "test", Count: 1},
 				Deliveries: []notifier.Delivery{{Lane: lane, EffectKey: numberedKey(i), Content: []byte("{}"), Terms: notifier.Terms{Lease: time.Hour}}}})
 		}
 		stored, err := l.Accept(t.Context(), intents)
 		if err != nil {
 			t.Fatal(err)
 		}
-		var ends []notifier.Completion
+		var ends []ledger.Completion
 		for _, s := range stored {
-			ends = append(ends, notifier.Completion{Hold: s.Leased[0].Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost})
+			ends = append(ends, ledger.Completion{Hold: s.Leased[0].Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost})
 		}
 		if _, err := l.Complete(t.Context(), "test", ends); err != nil {
 			t.Fatal(err)

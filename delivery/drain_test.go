@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // outcomeOutage is a ledger that stores no outcomes before a given time.
@@ -20,7 +21,7 @@ type outcomeOutage struct {
 	hangs bool
 }
 
-func (l outcomeOutage) Complete(ctx context.Context, o notifier.Owner, c []notifier.Completion) ([]notifier.Settled, error) {
+func (l outcomeOutage) Complete(ctx context.Context, o ledger.Owner, c []ledger.Completion) ([]ledger.Settled, error) {
 	if time.Now().After(l.until) {
 		return l.faultyLedger.Complete(ctx, o, c)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
 )
 
@@ -19,7 +20,7 @@ func DryRun(ctx context.Context, e *Engine, req notifier.Request) (*notifier.Not
 	if err != nil {
 		return nil, nil, err
 	}
-	n := newNotification(in, &notifier.Stored{AcceptedAt: e.ledger.Clock.Now().UTC()})
+	n := newNotification(in, &ledger.Stored{AcceptedAt: e.ledger.Clock.Now().UTC()})
 	contents := make([]notifier.Content, len(in.Deliveries))
 	clear(n.Counts)
 	for i := range in.Deliveries {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
 )
 
@@ -20,7 +21,7 @@ func (w *work) stopIfAlreadySent(ctx context.Context) bool {
 	}
 	if e.receipts.Exist(ctx, &l.Delivery) {
 		w.writeTombstone(ctx, notifier.OutcomeSent)
-		w.finish(notifier.Completion{State: notifier.StateSent})
+		w.finish(ledger.Completion{State: notifier.StateSent})
 		return true
 	}
 	lookUp := e.lookups.BeforeRetry
@@ -35,12 +36,12 @@ func (w *work) stopIfAlreadySent(ctx context.Context) bool {
 		writeCtx, cancel := store.WriteContext()
 		defer cancel()
 		e.lookups.SaveResult(writeCtx, l.Hold(), found)
-		w.finish(notifier.Completion{State: notifier.StateSent})
+		w.finish(ledger.Completion{State: notifier.StateSent})
 		return true
 	case found.AskAgain > 0:
 		// Wait at most half the time until expiry, so that the retry can still be sent.
 		w.claim.Release(ctx)
-		w.requeue(notifier.Return{Reason: notifier.ReasonBackoff, After: min(found.AskAgain, l.ExpiresAt.Sub(e.ledger.Clock.Now())/2)})
+		w.requeue(ledger.Return{Reason: notifier.ReasonBackoff, After: min(found.AskAgain, l.ExpiresAt.Sub(e.ledger.Clock.Now())/2)})
 		return true
 	}
 	return false
@@ -60,14 +61,14 @@ func (w *work) stopIfSuperseded(ctx context.Context) bool {
 	all := w.readDeliveries(ctx)
 	if all == nil {
 		w.releaseCapsAndClaim(ctx)
-		w.requeue(notifier.Return{Reason: notifier.ReasonBackoff, After: time.Second})
+		w.requeue(ledger.Return{Reason: notifier.ReasonBackoff, After: time.Second})
 		return true
 	}
 	if !reach.Superseded(l.Order, all, int(l.ID.Ordinal)) && !w.resumeUnsafe(all) {
 		return false
 	}
 	w.releaseCapsAndClaim(ctx)
-	w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonGaveUp})
+	w.finish(ledger.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonGaveUp})
 	return true
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -90,9 +91,9 @@ type laggingLedger struct {
 	by time.Duration
 }
 
-func (b *laggingLedger) Accept(ctx context.Context, in []notifier.Intent) ([]notifier.Stored, error) {
+func (b *laggingLedger) Accept(ctx context.Context, in []ledger.Intent) ([]ledger.Stored, error) {
 	for i := range in {
-		in[i].ExpiresAt, in[i].Lease = in[i].ExpiresAt.Add(-b.by), notifier.FirstLease{}
+		in[i].ExpiresAt, in[i].Lease = in[i].ExpiresAt.Add(-b.by), ledger.FirstLease{}
 		for j := range in[i].Deliveries {
 			in[i].Deliveries[j].ExpiresAt = in[i].Deliveries[j].ExpiresAt.Add(-b.by)
 		}

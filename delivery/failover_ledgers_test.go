@@ -11,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func quickRetries(_ *delivery.Config, policies map[string]string) {
@@ -105,11 +106,11 @@ func TestFailover_CrashDuringBorrowedCall(t *testing.T) {
 			ids[typ] = w.accept(pairMessage(typ, typ)).ID
 		}
 		w.stop()
-		dead := notifier.Owner("dead").Via("backup")
+		dead := ledger.Owner("dead").Via("backup")
 		leased, err := l.Lease(ctx, notifier.Lane{Channel: notifier.ChannelEmail, Account: "main", Priority: notifier.PriorityNormal}, 10, dead)
 		noError(nil, err)
 		for _, d := range leased {
-			noError(l.Permit(ctx, dead, []notifier.Permit{{Hold: d.Hold(), For: time.Minute}}))
+			noError(l.Permit(ctx, dead, []ledger.Permit{{Hold: d.Hold(), For: time.Minute}}))
 			p.log = append(p.log, pairRequest{d.Key, "backup", true})
 		}
 

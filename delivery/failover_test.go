@@ -14,7 +14,9 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -107,7 +109,7 @@ func TestFailover_Rules(t *testing.T) {
 		p.send(pairMessage("send_first", "a"))
 		p.sleep(2 * pairProbe)
 		p.send(pairMessage("claim_first", "b"))
-		if !slices.ContainsFunc(p.engine.AccountViews(), func(v notifier.AccountView) bool { return v.Name == "main" && v.FailedOverTo == "backup" && v.Forced }) {
+		if !slices.ContainsFunc(p.engine.AccountViews(), func(v alarm.AccountView) bool { return v.Name == "main" && v.FailedOverTo == "backup" && v.Forced }) {
 			p.t.Errorf("got %+v, want a forced failover", p.engine.AccountViews())
 		}
 		p.engine.ForceFailover(notifier.ChannelEmail, "main", false)
@@ -424,7 +426,7 @@ func TestNew_RejectsInvalidBackup(t *testing.T) {
 // slowBackupLeases delays the lease queries of a backup.
 type slowBackupLeases struct{ *faultyLedger }
 
-func (l slowBackupLeases) Lease(ctx context.Context, lane notifier.Lane, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
+func (l slowBackupLeases) Lease(ctx context.Context, lane notifier.Lane, limit int, owner ledger.Owner) ([]ledger.Leased, error) {
 	leased, err := l.faultyLedger.Lease(ctx, lane, limit, owner)
 	if _, backup := owner.Split(); backup != "" {
 		time.Sleep(100 * time.Millisecond)

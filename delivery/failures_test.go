@@ -17,6 +17,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // partlyBrokenLedger is writable, but one of its methods fails or hangs while broken is set.
@@ -43,7 +44,7 @@ func (l *partlyBrokenLedger) fault(ctx context.Context, method string) error {
 	return errors.New("lock timeout on db.internal")
 }
 
-func (l *partlyBrokenLedger) Lease(ctx context.Context, lane notifier.Lane, n int, o notifier.Owner) ([]notifier.Leased, error) {
+func (l *partlyBrokenLedger) Lease(ctx context.Context, lane notifier.Lane, n int, o ledger.Owner) ([]ledger.Leased, error) {
 	if err := l.fault(ctx, "Lease "+string(lane.Priority)); err != nil {
 		return nil, err
 	}
@@ -64,21 +65,21 @@ func (l *partlyBrokenLedger) Pauses(ctx context.Context) ([]notifier.Pause, erro
 	return l.Database.Pauses(ctx)
 }
 
-func (l *partlyBrokenLedger) Permit(ctx context.Context, o notifier.Owner, p []notifier.Permit) ([]bool, error) {
+func (l *partlyBrokenLedger) Permit(ctx context.Context, o ledger.Owner, p []ledger.Permit) ([]bool, error) {
 	if err := l.fault(ctx, "Permit"); err != nil {
 		return nil, err
 	}
 	return l.Database.Permit(ctx, o, p)
 }
 
-func (l *partlyBrokenLedger) Complete(ctx context.Context, o notifier.Owner, c []notifier.Completion) ([]notifier.Settled, error) {
+func (l *partlyBrokenLedger) Complete(ctx context.Context, o ledger.Owner, c []ledger.Completion) ([]ledger.Settled, error) {
 	if err := l.fault(ctx, "Complete"); err != nil {
 		return nil, err
 	}
 	return l.Database.Complete(ctx, o, c)
 }
 
-func (l *partlyBrokenLedger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error) {
+func (l *partlyBrokenLedger) Expire(ctx context.Context, limit int) ([]ledger.Swept, error) {
 	if err := l.fault(ctx, "Expire"); err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
@@ -104,7 +105,7 @@ func (o *outage) lost(order string) (keys []string) {
 		if err != nil {
 			o.t.Fatal(err)
 		}
-		if !slices.ContainsFunc(backlog, func(b notifier.Backlog) bool { return b.Count > 0 && !b.State.Finished() }) {
+		if !slices.ContainsFunc(backlog, func(b ledger.Backlog) bool { return b.Count > 0 && !b.State.Finished() }) {
 			break
 		}
 	}

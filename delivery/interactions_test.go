@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // This file contains regression tests for interactions between parts of the engine.
@@ -54,7 +55,7 @@ type stalledPermit struct {
 	hold  chan struct{}
 }
 
-func (s *stalledPermit) Permit(ctx context.Context, o notifier.Owner, p []notifier.Permit) ([]bool, error) {
+func (s *stalledPermit) Permit(ctx context.Context, o ledger.Owner, p []ledger.Permit) ([]bool, error) {
 	if s.calls.Add(1) == 1 {
 		<-s.hold
 	}
@@ -130,7 +131,7 @@ type heldAccept struct {
 	committed, hold chan struct{}
 }
 
-func (h *heldAccept) Accept(ctx context.Context, in []notifier.Intent) ([]notifier.Stored, error) {
+func (h *heldAccept) Accept(ctx context.Context, in []ledger.Intent) ([]ledger.Stored, error) {
 	got, err := h.faultyLedger.Accept(ctx, in)
 	select {
 	case h.committed <- struct{}{}:
@@ -198,7 +199,7 @@ type failingRenew struct {
 	calls atomic.Int64
 }
 
-func (r *failingRenew) Renew(ctx context.Context, o notifier.Owner, h []notifier.Hold) ([]bool, error) {
+func (r *failingRenew) Renew(ctx context.Context, o ledger.Owner, h []ledger.Hold) ([]bool, error) {
 	if r.calls.Add(1) == 1 {
 		return nil, errors.New("transient failure")
 	}
@@ -233,7 +234,7 @@ type lossyReturn struct {
 	lost atomic.Bool
 }
 
-func (l *lossyReturn) Return(ctx context.Context, o notifier.Owner, r []notifier.Return) ([]notifier.Settled, error) {
+func (l *lossyReturn) Return(ctx context.Context, o ledger.Owner, r []ledger.Return) ([]ledger.Settled, error) {
 	got, err := l.faultyLedger.Return(ctx, o, r)
 	if err == nil && !l.lost.Swap(true) {
 		return nil, errors.New("response lost")

@@ -14,6 +14,7 @@ import (
 	"github.com/notifier/notifier/channels/email"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/mailserver"
@@ -111,7 +112,7 @@ type watchedLedger struct {
 	renewals atomic.Int32
 
 	returnsMu sync.Mutex
-	returns   []notifier.Return
+	returns   []ledger.Return
 }
 
 func newWatchedLedger(t *testing.T) *watchedLedger {
@@ -124,12 +125,12 @@ func newWatchedLedger(t *testing.T) *watchedLedger {
 	return &watchedLedger{faultyLedger: &faultyLedger{Ledger: l}}
 }
 
-func (l *watchedLedger) Renew(ctx context.Context, o notifier.Owner, holds []notifier.Hold) ([]bool, error) {
+func (l *watchedLedger) Renew(ctx context.Context, o ledger.Owner, holds []ledger.Hold) ([]bool, error) {
 	defer l.renewals.Add(1)
 	return l.Ledger.Renew(ctx, o, holds)
 }
 
-func (l *watchedLedger) Return(ctx context.Context, o notifier.Owner, back []notifier.Return) ([]notifier.Settled, error) {
+func (l *watchedLedger) Return(ctx context.Context, o ledger.Owner, back []ledger.Return) ([]ledger.Settled, error) {
 	l.returnsMu.Lock()
 	l.returns = append(l.returns, back...)
 	l.returnsMu.Unlock()

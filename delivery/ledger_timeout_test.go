@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // hangingLedger hangs on the first query of each kind, like a connection to a host that lost
@@ -32,7 +33,7 @@ func (s *hangingLedger) hangOnFirstQuery(ctx context.Context, kind string) error
 	return ctx.Err()
 }
 
-func (s *hangingLedger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error) {
+func (s *hangingLedger) Expire(ctx context.Context, limit int) ([]ledger.Swept, error) {
 	if err := s.hangOnFirstQuery(ctx, "expire"); err != nil {
 		return nil, err
 	}

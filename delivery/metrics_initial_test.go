@@ -9,14 +9,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 type emptyLedger struct{ store.Database }
 
-func (emptyLedger) Backlog(context.Context) ([]notifier.Backlog, error)   { return nil, nil }
-func (emptyLedger) Unknowns(context.Context) ([]notifier.Unknowns, error) { return nil, nil }
+func (emptyLedger) Backlog(context.Context) ([]ledger.Backlog, error)   { return nil, nil }
+func (emptyLedger) Unknowns(context.Context) ([]ledger.Unknowns, error) { return nil, nil }
 
 // Series are initialized for the final states and reasons that a policy can produce.
 func TestMetrics_FinalStatesStartAtZero(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // engineStarter starts the engine for a case in metricRows. Call it once, before causing the case's event.
@@ -290,7 +291,7 @@ type lostAccept struct {
 	lost atomic.Bool
 }
 
-func (l *lostAccept) Accept(ctx context.Context, in []notifier.Intent) ([]notifier.Stored, error) {
+func (l *lostAccept) Accept(ctx context.Context, in []ledger.Intent) ([]ledger.Stored, error) {
 	got, err := l.faultyLedger.Accept(ctx, in)
 	if err == nil && !l.lost.Swap(true) {
 		return nil, errors.New("response lost")
@@ -308,7 +309,7 @@ func (gateSkippingChannel) Close() error { return nil }
 // noRenewalLedger is a ledger that never renews a delivery's first lease.
 type noRenewalLedger struct{ *faultyLedger }
 
-func (u noRenewalLedger) Renew(ctx context.Context, o notifier.Owner, h []notifier.Hold) ([]bool, error) {
+func (u noRenewalLedger) Renew(ctx context.Context, o ledger.Owner, h []ledger.Hold) ([]bool, error) {
 	if h[0].Fence == 1 {
 		return nil, errors.New("away")
 	}

@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/batch"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // A failed outcome write is retried for the whole of a ledger outage. It is abandoned at its deadline only if other
@@ -21,13 +21,13 @@ func TestOutcomeWriter_OutlastsAnOutage(t *testing.T) {
 	for _, others := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			back := time.Now().Add(10 * time.Minute)
-			write := func(_ context.Context, in []int) ([]notifier.Settled, error) {
+			write := func(_ context.Context, in []int) ([]ledger.Settled, error) {
 				if time.Now().Before(back) {
 					return nil, errors.New("no")
 				}
-				return make([]notifier.Settled, len(in)), nil
+				return make([]ledger.Settled, len(in)), nil
 			}
-			b := outcomeWriter[int]{Batcher: batch.New(batch.Config[int, notifier.Settled]{MaxSize: 8, Timeout: store.Timeout, Write: write})}
+			b := outcomeWriter[int]{Batcher: batch.New(batch.Config[int, ledger.Settled]{MaxSize: 8, Timeout: store.Timeout, Write: write})}
 			stop := make(chan struct{})
 			var wg sync.WaitGroup
 			wg.Go(func() { b.Run(stop) })

@@ -14,6 +14,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/request"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // gatedLedger makes each commit of the type "nudge" wait for a value from gate.
@@ -22,7 +23,7 @@ type gatedLedger struct {
 	gate chan struct{}
 }
 
-func (l gatedLedger) Accept(ctx context.Context, intents []notifier.Intent) ([]notifier.Stored, error) {
+func (l gatedLedger) Accept(ctx context.Context, intents []ledger.Intent) ([]ledger.Stored, error) {
 	if intents[0].Type == "nudge" {
 		<-l.gate
 	}

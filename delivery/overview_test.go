@@ -13,6 +13,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestToSettle(t *testing.T) {
@@ -26,7 +27,7 @@ func TestToSettle(t *testing.T) {
 		if err != nil || len(got) != 1 {
 			t.Fatalf("got %+v, %v; want one group", got, err)
 		}
-		want := notifier.ToSettle{Type: "nudge", Channel: notifier.ChannelAPNs, Account: "shop", State: notifier.StateUnknown,
+		want := ledger.UnresolvedGroup{Type: "nudge", Channel: notifier.ChannelAPNs, Account: "shop", State: notifier.StateUnknown,
 			Reason: notifier.ReasonReplyLost, Hour: at.Truncate(time.Hour), Count: 1, Oldest: got[0].Oldest}
 		if diff := cmp.Diff(want, got[0]); diff != "" || got[0].Oldest.Before(at) {
 			t.Errorf("to settle (-want +got):\n%s", diff)
@@ -52,7 +53,7 @@ func TestBacklog_CountsDeliveryWaitingForASlot(t *testing.T) {
 		w.accept(newRequest("alert", "second"))
 		time.Sleep(3 * time.Second)
 		got, err := w.engine.Backlog(t.Context())
-		if err != nil || !slices.ContainsFunc(got, func(b notifier.Backlog) bool {
+		if err != nil || !slices.ContainsFunc(got, func(b ledger.Backlog) bool {
 			return b.Reason == notifier.ReasonDue && b.Count == 1 && !b.OldestDue.IsZero()
 		}) {
 			t.Errorf("got %+v, %v; want the second, which has waited for three seconds", got, err)

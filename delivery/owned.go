@@ -4,18 +4,18 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // owned is one item of a batched ledger write, with the owner of its lease.
 type owned[I any] struct {
-	owner notifier.Owner
+	owner ledger.Owner
 	item  I
 }
 
 // writeByOwner calls write once for each owner in a batch, and returns the results in the batch's
 // order. There are several owners only during a failover. After an error, some items may have been written.
-func writeByOwner[I, R any](items []owned[I], write func(notifier.Owner, []I) ([]R, error)) ([]R, error) {
+func writeByOwner[I, R any](items []owned[I], write func(ledger.Owner, []I) ([]R, error)) ([]R, error) {
 	results, group := make([]R, len(items)), make([]I, 0, len(items))
 	for first, head := range items {
 		if slices.ContainsFunc(items[:first], func(o owned[I]) bool { return o.owner == head.owner }) {

@@ -14,6 +14,7 @@ import (
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // callBlocker blocks a store or channel call until the test releases it.
@@ -162,7 +163,7 @@ type lateReturns struct {
 	held *callBlocker
 }
 
-func (l *lateReturns) Return(ctx context.Context, o notifier.Owner, back []notifier.Return) ([]notifier.Settled, error) {
+func (l *lateReturns) Return(ctx context.Context, o ledger.Owner, back []ledger.Return) ([]ledger.Settled, error) {
 	if back[0].Reason == notifier.ReasonPaused {
 		l.held.blockOnce()
 	}
@@ -208,7 +209,7 @@ func TestPause_PostponedByANodeThatDied(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
-		if _, err := w.ledger.Return(ctx, "dead", []notifier.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
+		if _, err := w.ledger.Return(ctx, "dead", []ledger.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
 			t.Fatal(err)
 		}
 		w.stop()

@@ -7,6 +7,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/coord"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // endOrRequeuePaused postpones a paused delivery. If a rewind caused the pause, and the delivery's tombstone has the
@@ -38,5 +39,5 @@ func (w *work) requeuePaused(delay time.Duration) {
 	if delay == 0 {
 		reason = notifier.ReasonDue
 	}
-	w.requeue(notifier.Return{Reason: reason, After: delay})
+	w.requeue(ledger.Return{Reason: reason, After: delay})
 }

@@ -11,12 +11,13 @@ import (
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // onlyLeases is a shared ledger whose deliveries are all leased whenever the caps are rebuilt.
 type onlyLeases struct{ enginetest.Shared }
 
-func (onlyLeases) SpentWithoutLeases(context.Context, time.Time, func(notifier.Spent) error) error {
+func (onlyLeases) SpentWithoutLeases(context.Context, time.Time, func(ledger.Spent) error) error {
 	return nil
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/rates"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/policy"
 )
@@ -307,7 +308,7 @@ func (w *world) awaitEmptyQueue() {
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		if !slices.ContainsFunc(backlog, func(b notifier.Backlog) bool { return b.Count > 0 && !b.State.Finished() }) {
+		if !slices.ContainsFunc(backlog, func(b ledger.Backlog) bool { return b.Count > 0 && !b.State.Finished() }) {
 			return
 		}
 		time.Sleep(30 * time.Second)

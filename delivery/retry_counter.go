@@ -7,13 +7,14 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/risk"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // This file holds the rules for a retry that counts against retry counters instead of its caps. See notifier.Cap.RetryCounter.
 
 // followsOnlyCrashes reports whether an attempt is a retry only because leases have expired. A lease can expire before
 // its caps are checked, so they may never have allowed the message. attempts returns the recorded attempts, or nil.
-func followsOnlyCrashes(l *notifier.Leased, attempts func() []notifier.AttemptView) bool {
+func followsOnlyCrashes(l *ledger.Leased, attempts func() []notifier.AttemptView) bool {
 	switch {
 	case l.Maybe == 0:
 		return false
@@ -37,12 +38,12 @@ func waitsForCounter(t *notifier.Terms, after, timeLeft time.Duration) bool {
 // awaitRetryCounter requeues or ends a retry that the retry counter of c has denied for the period after.
 func (w *work) awaitRetryCounter(ctx context.Context, c *notifier.Cap, after time.Duration) {
 	if !waitsForCounter(&w.lease.Terms, after, w.timeLeftToRetry()) {
-		w.finish(notifier.Completion{State: notifier.StateUnknown, Reason: notifier.ReasonUnknownsUsed})
+		w.finish(ledger.Completion{State: notifier.StateUnknown, Reason: notifier.ReasonUnknownsUsed})
 		return
 	}
 	w.e.stats.RecordCounterWait(&w.lease.Delivery, w.loadedHistory())
 	counter, _ := c.RetryCounter(w.lease.Lane.Channel)
-	w.requeueAndWake(notifier.Return{
+	w.requeueAndWake(ledger.Return{
 		Reason:  notifier.ReasonBackoff,
 		After:   w.e.deferrals.Delay(ctx, &w.capUnits, &counter, after, w.e.ledger.Clock.Now()),
 		Record:  true,

@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // newAlertWorldWithLapses returns a world in which the first attempts lose their leases.
@@ -38,7 +39,7 @@ func TestLapse_RetryTakesAUnitOfTheCap(t *testing.T) {
 // fifthLeaseExpires fails to renew the lease of a delivery's fifth attempt.
 type fifthLeaseExpires struct{ *faultyLedger }
 
-func (l fifthLeaseExpires) Renew(ctx context.Context, o notifier.Owner, holds []notifier.Hold) ([]bool, error) {
+func (l fifthLeaseExpires) Renew(ctx context.Context, o ledger.Owner, holds []ledger.Hold) ([]bool, error) {
 	if holds[0].Fence == 5 {
 		return nil, errors.New("connection reset")
 	}

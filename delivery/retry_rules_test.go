@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestStretchBackoff(t *testing.T) {
@@ -20,7 +21,7 @@ func TestStretchBackoff(t *testing.T) {
 		{10_000, 0, 24 * time.Hour},
 		{10, 20, m},
 	} {
-		l := &notifier.Leased{Tries: tc.attempt - 1}
+		l := &ledger.Leased{Tries: tc.attempt - 1}
 		l.ExpiresAt = l.LeasedAt.Add(24 * time.Hour)
 		l.Terms.Retry = notifier.Retry{Max: m, MaxAttempts: tc.maxAttempts}
 		if got := stretchBackoff(l, m); got != tc.want {
@@ -77,7 +78,7 @@ func TestWaitsForRoom(t *testing.T) {
 		"second wait beyond a tenth": {2, 2 * h, 0, false},
 		"hop with a fallback":        {1, 0, time.Minute, false},
 	} {
-		l := &notifier.Leased{Fence: tc.fence}
+		l := &ledger.Leased{Fence: tc.fence}
 		l.LeasedAt = l.SendAt.Add(tc.late)
 		l.Terms.GiveUpAfter = tc.giveUpAfter
 		if got := waitsForRoom(l, daily, h, 10*h); got != tc.want {
@@ -106,7 +107,7 @@ func TestFollowsOnlyCrashes(t *testing.T) {
 		"crash, and throttled": {attempts{crash, throttled}, false},
 		"timeout, and crash":   {attempts{timeout, crash}, false},
 	} {
-		l := &notifier.Leased{Fence: int64(len(tc.earlier)) + 1}
+		l := &ledger.Leased{Fence: int64(len(tc.earlier)) + 1}
 		for _, a := range tc.earlier {
 			if a.Outcome == "unknown" {
 				l.Maybe++

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestBackoff(t *testing.T) {
@@ -32,7 +33,7 @@ func TestBackoff(t *testing.T) {
 
 func TestRetryDelay_RespectsRetryAfter(t *testing.T) {
 	t.Parallel()
-	l := &notifier.Leased{Delivery: notifier.Delivery{Terms: notifier.Terms{Retry: notifier.Retry{Initial: time.Second, Factor: 2, Max: time.Minute}}}}
+	l := &ledger.Leased{Delivery: notifier.Delivery{Terms: notifier.Terms{Retry: notifier.Retry{Initial: time.Second, Factor: 2, Max: time.Minute}}}}
 	for range 1000 {
 		got := retryDelay(l, 7*time.Second, false)
 		if got < 7*time.Second || got > 7700*time.Millisecond {

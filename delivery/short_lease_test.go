@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // switchoverLedger fails lease renewals for ten seconds, starting with the first one.
@@ -19,7 +20,7 @@ type switchoverLedger struct {
 	recoversAt time.Time
 }
 
-func (l *switchoverLedger) Renew(ctx context.Context, o notifier.Owner, holds []notifier.Hold) ([]bool, error) {
+func (l *switchoverLedger) Renew(ctx context.Context, o ledger.Owner, holds []ledger.Hold) ([]bool, error) {
 	if l.recoversAt.IsZero() {
 		l.recoversAt = time.Now().Add(10 * time.Second)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/status"
 )
 
@@ -142,7 +143,7 @@ func TestStatus_DismissedLiveActivities(t *testing.T) {
 	runWatchedSite(t, "every activity", dismissed, func(s *watchedSite) {
 		s.submit(40, "invoice", "default")
 		s.wantFor(2*time.Minute, "")
-		if view := s.world.engine.AccountViews()[0]; view.State == notifier.AccountRejecting {
+		if view := s.world.engine.AccountViews()[0]; view.State == alarm.AccountRejecting {
 			s.t.Errorf("got %+v, want a healthy account", view)
 		}
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/rates"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit"
@@ -66,7 +67,7 @@ type sampledLedger struct {
 	self  *fleetNode
 }
 
-func (l sampledLedger) SentByOthers(context.Context, notifier.Owner, []string, time.Time, bool) (sent, withRedis map[string]time.Time, err error) {
+func (l sampledLedger) SentByOthers(context.Context, ledger.Owner, []string, time.Time, bool) (sent, withRedis map[string]time.Time, err error) {
 	l.fleet.samples.Add(1)
 	if l.fleet.samplesFail.Load() {
 		return nil, nil, errors.New("statement timeout")

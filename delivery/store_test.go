@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // sharedStore is a fake Redis that can be unavailable, lose its data or be misconfigured.
@@ -462,7 +463,7 @@ func TestStore_LeasedWhileAnotherNodeRebuilds(t *testing.T) {
 			}
 			synctest.Wait()
 			filled := 0
-			err := w.ledger.Spent(t.Context(), time.Now().Add(-time.Hour), func(u notifier.Spent) error {
+			err := w.ledger.Spent(t.Context(), time.Now().Add(-time.Hour), func(u ledger.Spent) error {
 				filled++
 				c := caps.Cap{Name: u.Cap.Name, Key: u.Cap.Key, Slot: u.Cap.Slot, Limit: u.Cap.Limit, Window: u.Cap.Window, Large: scope == "tenant"}
 				return store.Fill(t.Context(), c, u.Unit, u.Holder.String(), u.SpentAt)

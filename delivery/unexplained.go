@@ -21,7 +21,7 @@ const (
 // retriesUnexplained reports whether a rejection that names no cause is retried. It is final once it has been repeated,
 // and the account has sent another message since the previous rejection, because the cause is then the message or its
 // recipient. sentAt is the account's last send, in ledger time. earlier returns the delivery's recorded attempts.
-func retriesUnexplained(l *notifier.Leased, sentAt time.Time, earlier func() []notifier.AttemptView) bool {
+func retriesUnexplained(l *ledger.Leased, sentAt time.Time, earlier func() []notifier.AttemptView) bool {
 	if !mayRetryRejection(l) || reach.AtMostOnce(l.Order, &l.Terms) {
 		return false
 	}
@@ -41,7 +41,7 @@ func retriesUnexplained(l *notifier.Leased, sentAt time.Time, earlier func() []n
 
 // mayRetryRejection reports whether a delivery's terms allow a retry of a permanent rejection. A fallback arrives sooner,
 // and a delivery without attempts left must end as rejected, not dead.
-func mayRetryRejection(l *notifier.Leased) bool {
+func mayRetryRejection(l *ledger.Leased) bool {
 	hasFallback := l.Terms.GiveUpAfter > 0
 	next, _ := ledger.Next(l.Terms.Retry, l.Tries+1, l.Maybe, notifier.ReasonNone)
 	return !hasFallback && next == notifier.StatePending

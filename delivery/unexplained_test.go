@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestRetriesUnexplained(t *testing.T) {
@@ -35,7 +36,7 @@ func TestRetriesUnexplained(t *testing.T) {
 		"last hop":                                   {terms: notifier.Terms{Hop: 2}, want: true},
 		"last attempt":                               {terms: notifier.Terms{Retry: notifier.Retry{MaxAttempts: 2}}, earlier: twice[:1]},
 	} {
-		l := &notifier.Leased{Delivery: notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: due, SendAt: due, Terms: tc.terms}, Tries: len(tc.earlier)}
+		l := &ledger.Leased{Delivery: notifier.Delivery{Order: notifier.OrderSendFirst, AcceptedAt: due, SendAt: due, Terms: tc.terms}, Tries: len(tc.earlier)}
 		var attempts []notifier.AttemptView
 		for i, o := range tc.earlier {
 			attempts = append(attempts, notifier.AttemptView{Outcome: o.String(), FinishedAt: new(due.Add(first + time.Duration(i)*time.Minute))})

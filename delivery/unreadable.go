@@ -6,6 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/corrupt"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // unknownFormatDelay is how long a delivery waits if this node does not know the format of its stored data.
@@ -20,9 +21,9 @@ func (w *work) skipUnreadable(cause error) {
 		w.endOrRequeue(err)
 	case errors.Is(cause, corrupt.Err):
 		w.e.log.Error("delivery cannot be sent: its stored data is corrupt", "delivery", w.lease.ID.String(), "err", cause)
-		w.finish(notifier.Completion{State: notifier.StateDead, Reason: notifier.ReasonBadContent})
+		w.finish(ledger.Completion{State: notifier.StateDead, Reason: notifier.ReasonBadContent})
 	default:
 		w.e.log.Error("delivery postponed: its stored data has an unknown format", "delivery", w.lease.ID.String(), "err", cause)
-		w.requeue(notifier.Return{Reason: notifier.ReasonBackoff, After: unknownFormatDelay})
+		w.requeue(ledger.Return{Reason: notifier.ReasonBackoff, After: unknownFormatDelay})
 	}
 }

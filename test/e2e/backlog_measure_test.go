@@ -18,6 +18,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/servertest"
@@ -146,7 +147,7 @@ func (w *crowdWorld) startSide(name string) *crowdSide {
 }
 
 // leaseSample submits a scheduled notification and leases its delivery, for fillBacklog to copy.
-func (w *crowdWorld) leaseSample(s *crowdSide, typ string) notifier.Leased {
+func (w *crowdWorld) leaseSample(s *crowdSide, typ string) ledger.Leased {
 	w.t.Helper()
 	const ahead = 10 * time.Minute
 	if _, err := s.nodes[0].send(message{Key: typ, Type: typ, Recipient: "u_0", To: addressesFor(w.sim, "apns", 1), Data: map[string]string{"text": "for many"},
@@ -172,11 +173,11 @@ func (w *crowdWorld) leaseSample(s *crowdSide, typ string) notifier.Leased {
 		}
 	}
 	w.t.Fatalf("no delivery of %s waits in the lanes %v", typ, lanes)
-	return notifier.Leased{}
+	return ledger.Leased{}
 }
 
 // fillBacklog stores n due copies of a delivery directly in the ledger.
-func (s *crowdSide) fillBacklog(first notifier.Leased, n int) {
+func (s *crowdSide) fillBacklog(first ledger.Leased, n int) {
 	s.t.Helper()
 	l, err := postgres.Open(s.t.Context(), s.database)
 	if err != nil {
@@ -188,7 +189,7 @@ func (s *crowdSide) fillBacklog(first notifier.Leased, n int) {
 	for range 4 {
 		all.Go(func() {
 			for at := range batches {
-				in := make([]notifier.Intent, min(fillBatch, n-at))
+				in := make([]ledger.Intent, min(fillBatch, n-at))
 				for i := range in {
 					in[i] = copyIntent(first, "bulk", at+i)
 				}
@@ -209,13 +210,13 @@ func (s *crowdSide) fillBacklog(first notifier.Leased, n int) {
 }
 
 // copyIntent returns a copy of first's notification for recipient number n.
-func copyIntent(first notifier.Leased, tenant string, n int) notifier.Intent {
+func copyIntent(first ledger.Leased, tenant string, n int) ledger.Intent {
 	d := first.Delivery
 	d.Key = fmt.Sprintf("%s-%d", first.Type, n)
 	d.Address.Value = fmt.Sprintf("e%063x", n)
 	d.EffectKey = notifier.EffectKey(tenant, d.Key, d.Lane.Channel, d.Address.Value)
 	d.CollapseID = d.EffectKey
-	return notifier.Intent{Tenant: tenant, Key: d.Key, Type: d.Type, Recipient: fmt.Sprintf("u_%d", n), Order: d.Order, PolicyVersion: "sha256:crowd",
+	return ledger.Intent{Tenant: tenant, Key: d.Key, Type: d.Type, Recipient: fmt.Sprintf("u_%d", n), Order: d.Order, PolicyVersion: "sha256:crowd",
 		ExpiresAt: d.ExpiresAt, KeepFor: time.Hour, Deliveries: []notifier.Delivery{d}}
 }
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit"
 )
@@ -69,7 +69,7 @@ func measureBesideCampaign(t *testing.T, state string, statements ...string) {
 }
 
 // scheduleCampaign stores n copies of a delivery that are all due at one time tomorrow.
-func (s *crowdSide) scheduleCampaign(first notifier.Leased, n int) {
+func (s *crowdSide) scheduleCampaign(first ledger.Leased, n int) {
 	s.t.Helper()
 	l, err := postgres.Open(s.t.Context(), s.database)
 	if err != nil {
@@ -79,7 +79,7 @@ func (s *crowdSide) scheduleCampaign(first notifier.Leased, n int) {
 	tomorrow := time.Now().Add(24 * time.Hour)
 	first.ExpiresAt = tomorrow.Add(time.Hour)
 	for at := 0; at < n; at += fillBatch {
-		in := make([]notifier.Intent, min(fillBatch, n-at))
+		in := make([]ledger.Intent, min(fillBatch, n-at))
 		for i := range in {
 			in[i] = copyIntent(first, "bulk", at+i)
 			in[i].SendAt = tomorrow

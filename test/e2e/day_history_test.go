@@ -169,13 +169,13 @@ func (d *day) newReminders(r *rand.Rand, round int, now time.Time) (all []*dayMe
 }
 
 // writeAccepted stores messages and sets their IDs. It returns the deliveries that are due.
-func (d *day) writeAccepted(l dayLedger, rules *request.Rules, messages []*dayMessage, now time.Time) (due []notifier.Leased) {
-	var intents []notifier.Intent
+func (d *day) writeAccepted(l dayLedger, rules *request.Rules, messages []*dayMessage, now time.Time) (due []ledger.Leased) {
+	var intents []ledger.Intent
 	for _, m := range messages {
 		in, _, err := rules.Intent(m.request(), now, now)
 		d.requireNoError(err)
 		if m.SendAt.IsZero() {
-			in.Lease = notifier.FirstLease{Owner: historyOwner, Count: len(in.Deliveries)}
+			in.Lease = ledger.FirstLease{Owner: historyOwner, Count: len(in.Deliveries)}
 		}
 		intents = append(intents, in)
 	}
@@ -189,10 +189,10 @@ func (d *day) writeAccepted(l dayLedger, rules *request.Rules, messages []*dayMe
 }
 
 // pastOutcome returns how a delivery of the history ended. draw is its percentile: the highest 5% have failed.
-func pastOutcome(l *notifier.Leased, draw int, now time.Time) notifier.Completion {
-	called := func(state notifier.State, reason notifier.Reason, outcome notifier.Outcome, status string) notifier.Completion {
-		attempt := notifier.Attempt{StartedAt: now, Outcome: outcome, Reason: reason, ProviderStatus: status}
-		return notifier.Completion{Hold: l.Hold(), State: state, Reason: reason, Called: true, Attempt: attempt}
+func pastOutcome(l *ledger.Leased, draw int, now time.Time) ledger.Completion {
+	called := func(state notifier.State, reason notifier.Reason, outcome notifier.Outcome, status string) ledger.Completion {
+		attempt := ledger.Attempt{StartedAt: now, Outcome: outcome, Reason: reason, ProviderStatus: status}
+		return ledger.Completion{Hold: l.Hold(), State: state, Reason: reason, Called: true, Attempt: attempt}
 	}
 	// Recipients share the webhook hosts, and fallbacks need working numbers.
 	mustStayValid := l.Lane.Channel == notifier.ChannelWebhook || l.Lane.Channel == notifier.ChannelSMS
@@ -200,7 +200,7 @@ func pastOutcome(l *notifier.Leased, draw int, now time.Time) notifier.Completio
 	case draw < 95:
 		return called(notifier.StateSent, notifier.ReasonNone, notifier.OutcomeSent, "200")
 	case draw < 96:
-		return notifier.Completion{Hold: l.Hold(), State: notifier.StateExpired, Reason: notifier.ReasonTooLate}
+		return ledger.Completion{Hold: l.Hold(), State: notifier.StateExpired, Reason: notifier.ReasonTooLate}
 	case draw < 97:
 		return called(notifier.StateUnknown, notifier.ReasonProviderError, notifier.OutcomeUnknown, "500")
 	case draw < 98 || mustStayValid:
@@ -215,9 +215,9 @@ func pastOutcome(l *notifier.Leased, draw int, now time.Time) notifier.Completio
 }
 
 // writeOutcomes ends deliveries of a round, and adds them to the dashboard's totals.
-func (d *day) writeOutcomes(l dayLedger, r *rand.Rand, due []notifier.Leased, round *pastRound) {
-	var permits []notifier.Permit
-	var ends []notifier.Completion
+func (d *day) writeOutcomes(l dayLedger, r *rand.Rand, due []ledger.Leased, round *pastRound) {
+	var permits []ledger.Permit
+	var ends []ledger.Completion
 	counts := map[ledger.TenantTally]int64{}
 	for _, delivery := range due {
 		draw := r.IntN(100)
@@ -227,7 +227,7 @@ func (d *day) writeOutcomes(l dayLedger, r *rand.Rand, due []notifier.Leased, ro
 		end := pastOutcome(&delivery, draw, round.at)
 		ends = append(ends, end)
 		if end.Called && delivery.Order == notifier.OrderClaimFirst {
-			permits = append(permits, notifier.Permit{Hold: delivery.Hold(), For: time.Minute})
+			permits = append(permits, ledger.Permit{Hold: delivery.Hold(), For: time.Minute})
 		}
 		if end.State == notifier.StateSent {
 			round.sent++
@@ -236,7 +236,7 @@ func (d *day) writeOutcomes(l dayLedger, r *rand.Rand, due []notifier.Leased, ro
 			d.past.invalid[tenantAddress{delivery.Tenant, delivery.Address.Value}] = true
 		}
 		for _, state := range []notifier.State{notifier.StatePending, end.State} {
-			tally := notifier.Tally{From: round.at.UTC().Truncate(time.Minute), Type: delivery.Type, Channel: delivery.Lane.Channel, State: state}
+			tally := ledger.Tally{From: round.at.UTC().Truncate(time.Minute), Type: delivery.Type, Channel: delivery.Lane.Channel, State: state}
 			counts[ledger.TenantTally{Tenant: delivery.Tenant, Tally: tally}]++
 		}
 	}

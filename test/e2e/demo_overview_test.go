@@ -14,6 +14,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/failing"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/policy"
@@ -85,7 +86,7 @@ func checkNoTypeCanFail(t *testing.T, events []notifier.Event) {
 			continue
 		}
 		now = now.Add(time.Minute)
-		count := notifier.Tally{From: now, Type: e.Type, Channel: e.Channel, State: tally.Failed, Reason: e.Reason, Count: 1}
+		count := ledger.Tally{From: now, Type: e.Type, Channel: e.Channel, State: tally.Failed, Reason: e.Reason, Count: 1}
 		if e.State == notifier.StateSent {
 			count.State = tally.OK
 		}
@@ -97,8 +98,8 @@ func checkNoTypeCanFail(t *testing.T, events []notifier.Event) {
 }
 
 // storedCounts implements failing.Tallier.
-type storedCounts []notifier.Tally
+type storedCounts []ledger.Tally
 
-func (c storedCounts) Tallies(_ context.Context, _ string, since time.Time, _ time.Duration) ([]notifier.Tally, error) {
-	return slices.DeleteFunc(slices.Clone(c), func(t notifier.Tally) bool { return t.From.Before(since) }), nil
+func (c storedCounts) Tallies(_ context.Context, _ string, since time.Time, _ time.Duration) ([]ledger.Tally, error) {
+	return slices.DeleteFunc(slices.Clone(c), func(t ledger.Tally) bool { return t.From.Before(since) }), nil
 }

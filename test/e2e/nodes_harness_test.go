@@ -13,6 +13,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/ledgerdb"
@@ -105,10 +106,10 @@ func (c *cluster) awaitAllFinished() {
 		c.t.Fatal(err)
 	}
 	defer l.Close()
-	var backlog []notifier.Backlog
+	var backlog []ledger.Backlog
 	if !testkit.Within(testkit.Timeout, func() bool {
 		backlog, err = l.Backlog(c.t.Context())
-		backlog = slices.DeleteFunc(backlog, func(b notifier.Backlog) bool {
+		backlog = slices.DeleteFunc(backlog, func(b ledger.Backlog) bool {
 			return b.State != notifier.StatePending && b.State != notifier.StateSending
 		})
 		return err == nil && len(backlog) == 0

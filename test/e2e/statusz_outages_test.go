@@ -47,7 +47,7 @@ func storeEarlierSuccesses(t *testing.T, database, typ string) {
 	l, err := postgres.Open(t.Context(), database)
 	requireNoError(t, err)
 	defer l.Close()
-	sent := notifier.Tally{From: time.Now().Add(-3 * time.Hour), Type: typ, Channel: notifier.ChannelEmail, State: tally.OK, Count: 100}
+	sent := ledger.Tally{From: time.Now().Add(-3 * time.Hour), Type: typ, Channel: notifier.ChannelEmail, State: tally.OK, Count: 100}
 	counts := []ledger.TenantTally{{Tenant: tally.Outcomes(tally.AllTenants), Tally: sent}}
 	requireNoError(t, l.AddTallies(t.Context(), "earlier-node", 1, counts))
 }

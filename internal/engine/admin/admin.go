@@ -17,6 +17,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Service answers queries and performs operator actions. It is safe for concurrent use.
@@ -33,7 +34,7 @@ type Service struct {
 }
 
 // CapRefunder removes the units of cancelled attempts from the frequency cap counts.
-type CapRefunder interface{ RefundUnused([]notifier.Spent) }
+type CapRefunder interface{ RefundUnused([]ledger.Spent) }
 
 // New returns a Service. rules returns the current policies.
 func New(l *store.Ledger, accounts account.Set, rules func() *request.Rules, pauses *pause.Manager, caps CapRefunder, rec *stats.Recorder, log *slog.Logger) *Service {

@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/pause"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -40,7 +41,7 @@ func TestQueries_ShowPauses(t *testing.T) {
 		t.Errorf("got %s until %v, want paused indefinitely", d.Reason, d.NextAttemptAt)
 	}
 	backlog, err := s.Backlog(t.Context())
-	want := []notifier.Backlog{{Channel: f.Lane.Channel, State: notifier.StatePending, Reason: notifier.ReasonPaused, Count: 1}}
+	want := []ledger.Backlog{{Channel: f.Lane.Channel, State: notifier.StatePending, Reason: notifier.ReasonPaused, Count: 1}}
 	if diff := cmp.Diff(want, backlog); err != nil || diff != "" {
 		t.Errorf("backlog: %v (-want +got):\n%s", err, diff)
 	}

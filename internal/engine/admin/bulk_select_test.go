@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -21,7 +22,7 @@ var byOperator = notifier.Cancellation{Reason: notifier.ReasonOperator, By: "ann
 // so the SMS's ordinal differs from its index in a search by channel.
 func acceptEmailAndSMS(t *testing.T, f *enginetest.Fixture, key string, order notifier.Order, emails int) notifier.ID {
 	t.Helper()
-	in := notifier.Intent{Tenant: tenant, Key: key, Type: enginetest.Type, Order: order, ExpiresAt: time.Now().Add(time.Hour)}
+	in := ledger.Intent{Tenant: tenant, Key: key, Type: enginetest.Type, Order: order, ExpiresAt: time.Now().Add(time.Hour)}
 	for i := range emails + 1 {
 		d := notifier.Delivery{Lane: f.Lane, EffectKey: key + strconv.Itoa(i), Content: []byte("{}"), Terms: notifier.Terms{Lease: time.Minute}}
 		if i < emails {
@@ -29,7 +30,7 @@ func acceptEmailAndSMS(t *testing.T, f *enginetest.Fixture, key string, order no
 		}
 		in.Deliveries = append(in.Deliveries, d)
 	}
-	stored, err := f.Ledger.Accept(t.Context(), []notifier.Intent{in})
+	stored, err := f.Ledger.Accept(t.Context(), []ledger.Intent{in})
 	enginetest.Must(t, err)
 	return stored[0].ID
 }
@@ -40,8 +41,8 @@ func loseSMS(t *testing.T, f *enginetest.Fixture) {
 	leased, err := f.Ledger.Lease(t.Context(), f.Lane, 10, enginetest.Owner)
 	enginetest.Must(t, err)
 	for i := range leased {
-		end := notifier.Completion{Hold: leased[i].Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost}
-		_, err := f.Ledger.Complete(t.Context(), enginetest.Owner, []notifier.Completion{end})
+		end := ledger.Completion{Hold: leased[i].Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost}
+		_, err := f.Ledger.Complete(t.Context(), enginetest.Owner, []ledger.Completion{end})
 		enginetest.Must(t, err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -30,10 +31,10 @@ func TestCancelAll_CountsSendsDuringTheRequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := enginetest.New(t, sqlite.Open)
-		intents := make([]notifier.Intent, 5100) // more than a search reads at a time
+		intents := make([]ledger.Intent, 5100) // more than a search reads at a time
 		for i := range intents {
 			key := strconv.Itoa(i)
-			intents[i] = notifier.Intent{Tenant: tenant, Key: key, Type: enginetest.Type, Order: notifier.OrderSendFirst,
+			intents[i] = ledger.Intent{Tenant: tenant, Key: key, Type: enginetest.Type, Order: notifier.OrderSendFirst,
 				Deliveries: []notifier.Delivery{{Lane: f.Lane, EffectKey: key, Terms: notifier.Terms{Lease: time.Minute}}}}
 		}
 		_, err := f.Ledger.Accept(t.Context(), intents)
@@ -42,7 +43,7 @@ func TestCancelAll_CountsSendsDuringTheRequest(t *testing.T) {
 		f.Ledger = store.New(hookedLedger{f.Ledger.Database.(*sqlite.Ledger), func() {
 			leased, err := f.Ledger.Lease(t.Context(), f.Lane, 1, enginetest.Owner)
 			enginetest.Must(t, err)
-			_, err = f.Ledger.Complete(t.Context(), enginetest.Owner, []notifier.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent}})
+			_, err = f.Ledger.Complete(t.Context(), enginetest.Owner, []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent}})
 			enginetest.Must(t, err)
 			sent++
 			time.Sleep(time.Second)

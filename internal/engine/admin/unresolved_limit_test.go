@@ -8,6 +8,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -17,8 +18,8 @@ type limitedCounter struct {
 	oldest time.Time
 }
 
-func (c limitedCounter) ToSettle(context.Context, string) ([]notifier.ToSettle, error) {
-	return []notifier.ToSettle{{State: notifier.StateUnknown, Count: 1, Oldest: c.oldest, More: true}}, nil
+func (c limitedCounter) ToSettle(context.Context, string) ([]ledger.UnresolvedGroup, error) {
+	return []ledger.UnresolvedGroup{{State: notifier.StateUnknown, Count: 1, Oldest: c.oldest, More: true}}, nil
 }
 
 func TestSearchUnresolved_ReportsTheLimitOfTheLedgersCount(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/engine/clock"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Claim manages the claim of one delivery attempt. It must not be copied after first use.
@@ -26,7 +27,7 @@ type Claim struct {
 
 // NewClaim returns the claim for a leased delivery, without acquiring it. validity points
 // to the period of the attempt's current lease or permit, which limits call timeouts.
-func (c *Client) NewClaim(l *notifier.Leased, owner notifier.Owner, validity *atomic.Pointer[clock.Period]) Claim {
+func (c *Client) NewClaim(l *ledger.Leased, owner ledger.Owner, validity *atomic.Pointer[clock.Period]) Claim {
 	return Claim{
 		client: c, delivery: l.ID, validity: validity,
 		id:       claims.Claim{Key: notifier.ClaimKey(l.EffectKey, l.ID, l.RedriveOf), Fence: l.Fence, Owner: string(owner)},
@@ -127,7 +128,7 @@ func (c *Claim) extendMaxExpiry(ttl time.Duration) {
 
 // WriteSweptTombstone writes an "unknown" tombstone for a delivery whose worker never
 // reported an outcome.
-func (c *Client) WriteSweptTombstone(ctx context.Context, s *notifier.Swept, owner notifier.Owner) {
+func (c *Client) WriteSweptTombstone(ctx context.Context, s *ledger.Swept, owner ledger.Owner) {
 	id := claims.Claim{Key: notifier.ClaimKey(s.EffectKey, s.ID, s.RedriveOf), Fence: s.Fence, Owner: string(owner)}
 	c.writeUnknownTombstone(ctx, id, s.Tombstone)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -54,7 +55,7 @@ func TestClaim_FailedWritesAreRetried(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			backend := &flakyClaims{claims.NewMemory(), errors.New("connection refused")}
 			c := NewClient(backend, nil, false, slog.New(slog.DiscardHandler))
-			l := &notifier.Leased{Fence: 1, Delivery: notifier.Delivery{EffectKey: "effect"}}
+			l := &ledger.Leased{Fence: 1, Delivery: notifier.Delivery{EffectKey: "effect"}}
 			first := c.NewClaim(l, enginetest.Owner, validForAnHour())
 			_, err := first.Acquire(t.Context(), time.Minute)
 			enginetest.Must(t, err)

@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/engine/clock"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
 )
@@ -23,7 +24,7 @@ func TestDeferrals_SharedAcrossNodes(t *testing.T) {
 	var busy, idle Deferrals
 	check := func(node *Deferrals, notification byte, device int, life, want time.Duration) {
 		t.Helper()
-		l := &notifier.Leased{}
+		l := &ledger.Leased{}
 		l.ID.Notification[0], l.ExpiresAt = notification, now.Add(life)
 		for range device {
 			l.ID.Ordinal++

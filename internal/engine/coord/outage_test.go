@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -70,7 +71,7 @@ func runWithOutageFixture(t *testing.T, test func(*testing.T, *outageFixture)) {
 func (f *outageFixture) wantDecision(granted bool, of ...notifier.Cap) *CapUnits {
 	f.t.Helper()
 	f.messages++
-	l := &notifier.Leased{Fence: 1}
+	l := &ledger.Leased{Fence: 1}
 	copy(l.ID.Notification[:], strconv.Itoa(f.messages))
 	l.Order = notifier.OrderSendFirst
 	l.Terms = notifier.Terms{RedisDown: notifier.RedisDownProceed, Caps: of}

@@ -7,10 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -37,7 +37,7 @@ func (l *countingLedger) MarksSince(_ context.Context, mark string) (int64, erro
 
 func (*countingLedger) MarkPrecedes(a, b string) bool { return markNumber(a) < markNumber(b) }
 
-func (l *countingLedger) SpentWithoutLeases(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error {
+func (l *countingLedger) SpentWithoutLeases(ctx context.Context, since time.Time, yield func(ledger.Spent) error) error {
 	time.Sleep(l.scanTime)
 	return l.Spent(ctx, since, yield)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
 )
@@ -23,7 +24,7 @@ type cappedType struct {
 }
 
 func (c cappedType) newUnits(message byte, attempt int) *CapUnits {
-	l := &notifier.Leased{Fence: int64(attempt), Maybe: attempt - 1}
+	l := &ledger.Leased{Fence: int64(attempt), Maybe: attempt - 1}
 	l.ID.Notification[0] = message
 	l.Order = notifier.OrderSendFirst
 	l.Lane.Channel = c.channel

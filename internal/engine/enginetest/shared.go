@@ -55,11 +55,11 @@ func (Shared) Trust(int64) {}
 func (Shared) MissingGrants(context.Context) ([]string, error) { return nil, nil }
 
 // SpentWithoutLeases includes the leased deliveries, like Spent.
-func (s Shared) SpentWithoutLeases(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error {
+func (s Shared) SpentWithoutLeases(ctx context.Context, since time.Time, yield func(ledger.Spent) error) error {
 	return s.Spent(ctx, since, yield)
 }
 
 // SentByOthers reports no sends.
-func (Shared) SentByOthers(context.Context, notifier.Owner, []string, time.Time, bool) (sent, withRedis map[string]time.Time, err error) {
+func (Shared) SentByOthers(context.Context, ledger.Owner, []string, time.Time, bool) (sent, withRedis map[string]time.Time, err error) {
 	return nil, nil, nil
 }

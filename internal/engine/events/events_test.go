@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/feed"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 )
@@ -43,7 +44,7 @@ func newServiceWithEvent(t *testing.T, dir string, hook Webhook) (*Service, *led
 // cancelNotification accepts and cancels a notification, which the feed captures as one change.
 func cancelNotification(t *testing.T, l *sqlite.Ledger, tenant, key string) {
 	t.Helper()
-	stored, err := l.Accept(t.Context(), []notifier.Intent{{Tenant: tenant, Key: key, Type: "note", Order: notifier.OrderSendFirst, KeepFor: time.Hour,
+	stored, err := l.Accept(t.Context(), []ledger.Intent{{Tenant: tenant, Key: key, Type: "note", Order: notifier.OrderSendFirst, KeepFor: time.Hour,
 		Deliveries: []notifier.Delivery{{Lane: notifier.Lane{Channel: notifier.ChannelSMS, Account: "main", Priority: notifier.PriorityNormal}}}}})
 	mustSucceed(t, err)
 	_, err = l.CancelMany(t.Context(), tenant, []notifier.DeliveryID{{Notification: stored[0].ID}}, notifier.Cancellation{Reason: notifier.ReasonCaller})

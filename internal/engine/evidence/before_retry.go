@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/stats"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // BeforeRetry looks up a delivery that is about to be retried after an unknown outcome, if
@@ -20,7 +21,7 @@ import (
 //   - AskAgain is positive: the message was not found, but this provider lists messages
 //     late. The caller should wait and call again. This happens once per unknown outcome.
 //   - The zero value: there is no evidence, so the retry should proceed.
-func (s *Lookups) BeforeRetry(ctx context.Context, l *notifier.Leased, timeout time.Duration) Result {
+func (s *Lookups) BeforeRetry(ctx context.Context, l *ledger.Leased, timeout time.Duration) Result {
 	if l.Terms.Unknown != notifier.UnknownLookup {
 		return Result{}
 	}
@@ -32,7 +33,7 @@ func (s *Lookups) BeforeRetry(ctx context.Context, l *notifier.Leased, timeout t
 }
 
 // lookUpRetry queries the provider. It returns the zero value if the query fails.
-func (s *Lookups) lookUpRetry(ctx context.Context, l *notifier.Leased, timeout time.Duration) Result {
+func (s *Lookups) lookUpRetry(ctx context.Context, l *ledger.Leased, timeout time.Duration) Result {
 	found, err := s.queryProviders(ctx, &l.Delivery, min(lookupTimeout, timeout))
 	if !s.saveFailure(ctx, &l.Delivery, found) {
 		return Result{}
@@ -52,7 +53,7 @@ const heldLookupInterval = 5 * time.Minute
 
 // WhileHeld is like BeforeRetry, for a retry that is not sent yet. It is called at every check of the delivery, so it
 // limits the lookups. It never asks for a postponement, and does not use up the one that BeforeRetry can ask for.
-func (s *Lookups) WhileHeld(ctx context.Context, l *notifier.Leased, timeout time.Duration) Result {
+func (s *Lookups) WhileHeld(ctx context.Context, l *ledger.Leased, timeout time.Duration) Result {
 	if l.Terms.Unknown != notifier.UnknownLookup || s.heldMisses.missedSince(l, time.Now().Add(-heldLookupInterval)) {
 		return Result{}
 	}
@@ -80,13 +81,13 @@ type miss struct {
 }
 
 // follows reports whether m was recorded since t and since the delivery's latest unknown outcome.
-func (m miss) follows(l *notifier.Leased, t time.Time) bool {
+func (m miss) follows(l *ledger.Leased, t time.Time) bool {
 	return m.unknowns == l.Maybe && !m.at.Before(t)
 }
 
 // recordMiss records a "not found" response and reports whether it is the first since the
 // delivery's latest unknown outcome.
-func (r *retryMisses) recordMiss(l *notifier.Leased, now time.Time) (first bool) {
+func (r *retryMisses) recordMiss(l *ledger.Leased, now time.Time) (first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.byDelivery[l.ID].follows(l, now.Add(-retryMissTTL)) {
@@ -98,19 +99,19 @@ func (r *retryMisses) recordMiss(l *notifier.Leased, now time.Time) (first bool)
 }
 
 // missedSince reports whether a lookup since t, and since the delivery's latest unknown outcome, has not found it.
-func (r *retryMisses) missedSince(l *notifier.Leased, t time.Time) bool {
+func (r *retryMisses) missedSince(l *ledger.Leased, t time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.byDelivery[l.ID].follows(l, t)
 }
 
-func (r *retryMisses) store(l *notifier.Leased, now time.Time) {
+func (r *retryMisses) store(l *ledger.Leased, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.storeLocked(l, now)
 }
 
-func (r *retryMisses) storeLocked(l *notifier.Leased, now time.Time) {
+func (r *retryMisses) storeLocked(l *ledger.Leased, now time.Time) {
 	if r.byDelivery == nil {
 		r.byDelivery = map[notifier.DeliveryID]miss{}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -44,7 +45,7 @@ func newSlowNode(t *testing.T, f *enginetest.Fixture, observer Observer) (*Recei
 	return NewReceipts(l, providerMap{}.get, suppressions, stats.New(l, enginetest.Owner, true, f.Log), observer, f.Log), slow
 }
 
-func receiptFor(l *notifier.Leased, state notifier.State) *notifier.Receipt {
+func receiptFor(l *ledger.Leased, state notifier.State) *notifier.Receipt {
 	return &notifier.Receipt{Channel: l.Lane.Channel, Account: l.Lane.Account, Delivery: l.ID, State: state, ProviderID: "SM1"}
 }
 
@@ -97,7 +98,7 @@ func TestStateAfter_AgreesWithTheLedger(t *testing.T) {
 		f := enginetest.New(t, sqlite.Open)
 		node, _ := newSlowNode(t, f, nil)
 		states := []notifier.State{notifier.StateSent, notifier.StateDelivered, notifier.StateRejected}
-		for name, start := range map[string]func(string) *notifier.Leased{"in flight": f.Lease, "unknown": f.Unknown} {
+		for name, start := range map[string]func(string) *ledger.Leased{"in flight": f.Lease, "unknown": f.Unknown} {
 			for n := range 27 {
 				l := start(name + strconv.Itoa(n))
 				sequence := []notifier.State{states[n%3], states[n/3%3], states[n/9]}

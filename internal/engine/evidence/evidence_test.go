@@ -18,6 +18,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/storage/job"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -117,12 +118,12 @@ func TestReceive_CopiesOfTwoAccounts(t *testing.T) {
 	t.Parallel()
 	f := enginetest.New(t, sqlite.Open)
 	l, backup := f.Lease("k"), enginetest.Owner.Via("backup")
-	_, err := f.Ledger.Return(t.Context(), enginetest.Owner, []notifier.Return{{Hold: l.Hold(), Reason: notifier.ReasonBackoff, Try: true, Maybe: true, Record: true}})
+	_, err := f.Ledger.Return(t.Context(), enginetest.Owner, []ledger.Return{{Hold: l.Hold(), Reason: notifier.ReasonBackoff, Try: true, Maybe: true, Record: true}})
 	enginetest.Must(t, err)
 	retry, err := f.Ledger.Lease(t.Context(), f.Lane, 1, backup)
 	enginetest.Must(t, err)
-	_, err = f.Ledger.Complete(t.Context(), backup, []notifier.Completion{{Hold: retry[0].Hold(), State: notifier.StateSent, Called: true,
-		Attempt: notifier.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}}})
+	_, err = f.Ledger.Complete(t.Context(), backup, []ledger.Completion{{Hold: retry[0].Hold(), State: notifier.StateSent, Called: true,
+		Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}}})
 	enginetest.Must(t, err)
 	p := &fakeProvider{}
 	providers := providerMap{account.KeyOf(f.Lane): p, {Channel: f.Lane.Channel, Name: "backup"}: p}

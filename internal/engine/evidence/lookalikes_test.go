@@ -15,6 +15,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/provider/rotation"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
@@ -64,9 +65,9 @@ func TestLookup_IgnoresMessagesOfOtherDeliveries(t *testing.T) {
 			t.Parallel()
 			f := enginetest.New(t, sqlite.Open)
 			other := f.Lease("other")
-			_, err := f.Ledger.Complete(t.Context(), enginetest.Owner, []notifier.Completion{{
+			_, err := f.Ledger.Complete(t.Context(), enginetest.Owner, []ledger.Completion{{
 				Hold: other.Hold(), State: notifier.StateSent, Called: true,
-				Attempt: notifier.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent, ProviderID: "SMother"},
+				Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent, ProviderID: "SMother"},
 			}})
 			enginetest.Must(t, err)
 			key := "k"

@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/suppression"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -53,7 +54,7 @@ func TestSaveReceipt_Parts(t *testing.T) {
 // sendSMS stores a sent SMS.
 func sendSMS(t *testing.T, f *enginetest.Fixture, segments int, messageID string) notifier.DeliveryID {
 	t.Helper()
-	_, err := f.Ledger.Accept(t.Context(), []notifier.Intent{{
+	_, err := f.Ledger.Accept(t.Context(), []ledger.Intent{{
 		Tenant: enginetest.Tenant, Key: "k", Type: enginetest.Type, Recipient: "u_1", Order: notifier.OrderSendFirst,
 		ExpiresAt: time.Now().Add(time.Hour), KeepFor: time.Hour,
 		Deliveries: []notifier.Delivery{{
@@ -64,9 +65,9 @@ func sendSMS(t *testing.T, f *enginetest.Fixture, segments int, messageID string
 	enginetest.Must(t, err)
 	leased, err := f.Ledger.Lease(t.Context(), f.Lane, 1, enginetest.Owner)
 	enginetest.Must(t, err)
-	_, err = f.Ledger.Complete(t.Context(), enginetest.Owner, []notifier.Completion{{
+	_, err = f.Ledger.Complete(t.Context(), enginetest.Owner, []ledger.Completion{{
 		Hold: leased[0].Hold(), State: notifier.StateSent, Called: true,
-		Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent, ProviderID: messageID},
+		Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent, ProviderID: messageID},
 	}})
 	enginetest.Must(t, err)
 	return leased[0].ID

@@ -29,7 +29,7 @@ const (
 //
 // A sole owner needs one pass. Other nodes keep adding the new tickets, because a node can stop after its replacement
 // has started, or never be replaced.
-func (p *Polls) ReloadJob(self notifier.Owner, soleOwner bool) job.Job {
+func (p *Polls) ReloadJob(self ledger.Owner, soleOwner bool) job.Job {
 	r := &ticketReload{polls: p, soleOwner: soleOwner, scan: ledger.TicketScan{Except: self, Rows: reloadPageRows}}
 	return job.Job{Name: "reload of tickets", Interval: reloadInterval, Paced: true, Run: r.readPage}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // markReloaded makes every ticket one that another process has sent.
@@ -75,8 +76,8 @@ func TestReload_LeavesRoomForOwnTickets(t *testing.T) {
 // storeSent stores a message that another process has sent.
 func (w *pollTest) storeSent(ticket string) notifier.DeliveryID {
 	l := w.Lease(ticket)
-	_, err := w.Ledger.Complete(w.t.Context(), enginetest.Owner, []notifier.Completion{{Hold: l.Hold(), State: notifier.StateSent, Called: true,
-		Attempt: notifier.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent, ProviderID: ticket}}})
+	_, err := w.Ledger.Complete(w.t.Context(), enginetest.Owner, []ledger.Completion{{Hold: l.Hold(), State: notifier.StateSent, Called: true,
+		Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent, ProviderID: ticket}}})
 	enginetest.Must(w.t, err)
 	return l.ID
 }

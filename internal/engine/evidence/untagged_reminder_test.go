@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -17,8 +18,8 @@ func TestFindDelivery_Reminder(t *testing.T) {
 		f := enginetest.New(t, sqlite.Open)
 		receipts, l := newLookups(f, &fakeProvider{}).receipts, f.Lease("k")
 		time.Sleep(2 * untaggedWindow)
-		_, err := f.Ledger.Complete(t.Context(), enginetest.Owner, []notifier.Completion{{Hold: l.Hold(), State: notifier.StateSent, Called: true,
-			Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent, ProviderID: "m1"}}})
+		_, err := f.Ledger.Complete(t.Context(), enginetest.Owner, []ledger.Completion{{Hold: l.Hold(), State: notifier.StateSent, Called: true,
+			Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent, ProviderID: "m1"}}})
 		enginetest.Must(t, err)
 		for _, want := range []bool{true, false} {
 			r := notifier.Receipt{Channel: f.Lane.Channel, Account: f.Lane.Account, Address: enginetest.Address, ProviderID: "m1", State: notifier.StateRejected}

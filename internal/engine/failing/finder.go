@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/policy"
 )
@@ -23,7 +24,7 @@ const (
 
 // Tallier reads stored counts, oldest first.
 type Tallier interface {
-	Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]notifier.Tally, error)
+	Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]ledger.Tally, error)
 }
 
 // Key identifies the deliveries of a message type on a channel.
@@ -131,16 +132,16 @@ func readHistory(ctx context.Context, t Tallier, tenant string, until, now time.
 }
 
 // before returns the tallies whose interval starts before end.
-func before(tallies []notifier.Tally, end time.Time) []notifier.Tally {
-	if i := slices.IndexFunc(tallies, func(t notifier.Tally) bool { return !t.From.Before(end) }); i >= 0 {
+func before(tallies []ledger.Tally, end time.Time) []ledger.Tally {
+	if i := slices.IndexFunc(tallies, func(t ledger.Tally) bool { return !t.From.Before(end) }); i >= 0 {
 		return tallies[:i]
 	}
 	return tallies
 }
 
 // toSeries groups tallies by type and channel, and sums each interval.
-func toSeries(tallies []notifier.Tally) map[Key][]Counts {
-	byKey := map[Key][]notifier.Tally{}
+func toSeries(tallies []ledger.Tally) map[Key][]Counts {
+	byKey := map[Key][]ledger.Tally{}
 	for _, t := range tallies {
 		key := Key{t.Type, t.Channel}
 		byKey[key] = append(byKey[key], t)
@@ -156,7 +157,7 @@ func toSeries(tallies []notifier.Tally) map[Key][]Counts {
 	return series
 }
 
-func sumInterval(tallies []notifier.Tally) Counts {
+func sumInterval(tallies []ledger.Tally) Counts {
 	c := Counts{From: tallies[0].From}
 	var mostFailures int64
 	for _, t := range tallies {
@@ -193,7 +194,7 @@ func sumInterval(tallies []notifier.Tally) Counts {
 	return c
 }
 
-func countDelayed(failures notifier.Tally) int64 {
+func countDelayed(failures ledger.Tally) int64 {
 	if !tally.IsWait(failures.Reason) {
 		return 0
 	}
@@ -202,7 +203,7 @@ func countDelayed(failures notifier.Tally) int64 {
 
 // countBounced returns how many of a tally's late failures are failed receipts. Deliveries that expire or run out of
 // attempts have other reasons.
-func countBounced(late notifier.Tally) int64 {
+func countBounced(late ledger.Tally) int64 {
 	if late.Reason != notifier.ReasonRefused {
 		return 0
 	}

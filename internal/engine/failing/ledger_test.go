@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/policy"
 )
@@ -24,7 +25,7 @@ type counts struct {
 	t        *testing.T
 	channel  notifier.Channel
 	policies *policy.Set
-	byStep   map[time.Duration][]notifier.Tally
+	byStep   map[time.Duration][]ledger.Tally
 	finder   Finder
 	// rowsRead is the number of tallies that queries have returned.
 	rowsRead int
@@ -37,7 +38,7 @@ func newCounts(t *testing.T, channel notifier.Channel, lifetime time.Duration) *
 	if p := policies.Policy(testType); p == nil || p.ExpiresAfter != lifetime {
 		t.Fatalf("got the policy %+v, want one that expires after %s", p, lifetime)
 	}
-	return &counts{t: t, channel: channel, policies: policies, byStep: map[time.Duration][]notifier.Tally{}}
+	return &counts{t: t, channel: channel, policies: policies, byStep: map[time.Duration][]ledger.Tally{}}
 }
 
 // add counts n outcomes. It must be called in order of time.
@@ -45,20 +46,20 @@ func (c *counts) add(at time.Time, state notifier.State, reason notifier.Reason,
 	for _, step := range []time.Duration{time.Minute, quarter} {
 		rows, from := c.byStep[step], at.Truncate(step)
 		interval := rows[firstFrom(rows, from):]
-		if i := slices.IndexFunc(interval, func(t notifier.Tally) bool { return t.State == state && t.Reason == reason }); i >= 0 {
+		if i := slices.IndexFunc(interval, func(t ledger.Tally) bool { return t.State == state && t.Reason == reason }); i >= 0 {
 			interval[i].Count += n
 			continue
 		}
-		c.byStep[step] = append(rows, notifier.Tally{From: from, Type: testType, Channel: c.channel, State: state, Reason: reason, Count: n})
+		c.byStep[step] = append(rows, ledger.Tally{From: from, Type: testType, Channel: c.channel, State: state, Reason: reason, Count: n})
 	}
 }
 
-func firstFrom(rows []notifier.Tally, from time.Time) int {
-	i, _ := slices.BinarySearchFunc(rows, from, func(t notifier.Tally, from time.Time) int { return t.From.Compare(from) })
+func firstFrom(rows []ledger.Tally, from time.Time) int {
+	i, _ := slices.BinarySearchFunc(rows, from, func(t ledger.Tally, from time.Time) int { return t.From.Compare(from) })
 	return i
 }
 
-func (c *counts) Tallies(_ context.Context, tenant string, since time.Time, step time.Duration) ([]notifier.Tally, error) {
+func (c *counts) Tallies(_ context.Context, tenant string, since time.Time, step time.Duration) ([]ledger.Tally, error) {
 	if tenant != tally.Outcomes("shop") {
 		return nil, nil
 	}

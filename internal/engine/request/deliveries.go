@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
 	"github.com/notifier/notifier/internal/text/country"
 	"github.com/notifier/notifier/internal/text/spelling"
@@ -28,7 +29,7 @@ const maxContents = 12 << 20
 // An invalid address does not affect the others. It gets a delivery that ends as rejected without a
 // provider request, so that operators can find it. A route skips a channel without a valid address.
 // The request is rejected if no main recipient has one.
-func (r *Rules) buildDeliveries(p *policy.Policy, req *notifier.Request, in *notifier.Intent, now time.Time) (all []notifier.Delivery, ignored []string, err error) {
+func (r *Rules) buildDeliveries(p *policy.Policy, req *notifier.Request, in *ledger.Intent, now time.Time) (all []notifier.Delivery, ignored []string, err error) {
 	var firstInvalid error // the error for the first invalid address
 	size, good := 0, 0
 	hasMain := hasMainAddress(p, req)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // identityFields must be equal in a replay and the original request, or else the two are different requests. For the
@@ -103,8 +104,8 @@ func computeFingerprint(req *notifier.Request) ([32]byte, map[string]string, err
 
 // ReplayIntent returns an intent that looks up the request's idempotency key without storing anything. It
 // needs no policy, because a replay succeeds even if the policy has changed.
-func ReplayIntent(req *notifier.Request) (notifier.Intent, error) {
-	in := notifier.Intent{Tenant: req.Tenant, Key: req.Key, ReplayOnly: true}
+func ReplayIntent(req *notifier.Request) (ledger.Intent, error) {
+	in := ledger.Intent{Tenant: req.Tenant, Key: req.Key, ReplayOnly: true}
 	err := setFingerprint(&in, req)
 	return in, err
 }
@@ -136,7 +137,7 @@ func Compare(now, first map[string]string) (differs, ignored []string) {
 // setFingerprint sets the intent's fingerprints. A null template variable counts as omitted, because some JSON
 // libraries write null where others omit the field. Notifications stored by earlier releases have a fingerprint that
 // distinguishes the two, so that one is also computed.
-func setFingerprint(in *notifier.Intent, req *notifier.Request) (err error) {
+func setFingerprint(in *ledger.Intent, req *notifier.Request) (err error) {
 	lean := *req
 	if data, had := withoutNulls(req.Data); had {
 		lean.Data, _ = data.(map[string]any)

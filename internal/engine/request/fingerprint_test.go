@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // fullRequest returns a request that sets the fingerprinted fields, with data decoded from JSON.
@@ -55,7 +56,7 @@ func TestFingerprint_SpellingDoesNotMatter(t *testing.T) {
 // them still match.
 func TestReplayIntent_Nulls(t *testing.T) {
 	t.Parallel()
-	repeat := func(data string) notifier.Intent {
+	repeat := func(data string) ledger.Intent {
 		req := fullRequest(t, data)
 		in, err := ReplayIntent(&req)
 		if err != nil {

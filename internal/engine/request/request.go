@@ -16,6 +16,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/templates"
 )
@@ -41,7 +42,7 @@ type Rules struct {
 // now is the ledger's time, used for scheduling and expiry. nodeNow is this node's
 // time, used for address timestamps: those are compared with providers' timestamps,
 // and neither comes from the ledger's clock.
-func (r *Rules) Intent(req *notifier.Request, now, nodeNow time.Time) (in notifier.Intent, ignored []string, err error) {
+func (r *Rules) Intent(req *notifier.Request, now, nodeNow time.Time) (in ledger.Intent, ignored []string, err error) {
 	p := r.Policies.Policy(req.Type)
 	if p == nil {
 		return in, nil, NoPolicy(req.Type, r.Policies.Types())

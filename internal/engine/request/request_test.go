@@ -13,6 +13,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/templates"
 )
@@ -297,7 +298,7 @@ func TestIntent_TimeZone(t *testing.T) {
 	t.Parallel()
 	r := newTestRules(t)
 	const tenOClock = "2026-03-14T10:00:00Z"
-	intent := func(typ, zone, at string) (notifier.Intent, []string, error) {
+	intent := func(typ, zone, at string) (ledger.Intent, []string, error) {
 		req := newsRequest()
 		req.Type, req.TimeZone, req.Locale, req.Data["n"] = typ, zone, "en-GB", at
 		return r.Intent(&req, now, now)

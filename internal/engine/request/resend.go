@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
 	"github.com/notifier/notifier/policy"
 )
@@ -48,16 +49,16 @@ func (o *Original) Request() notifier.Request {
 
 // ResendIntent is like Intent for a resend. It copies what depends on the original request: the recipient, account, content,
 // attachments, quiet hours and recipient's caps. The other terms come from the current policy, without a route.
-func (r *Rules) ResendIntent(o *Original, now, nodeNow time.Time) (notifier.Intent, error) {
+func (r *Rules) ResendIntent(o *Original, now, nodeNow time.Time) (ledger.Intent, error) {
 	p := r.Policies.Policy(o.Type)
 	d, err := r.resendDelivery(p, o, now, nodeNow)
 	if err != nil {
-		return notifier.Intent{}, err
+		return ledger.Intent{}, err
 	}
 	req := o.Request()
 	in, err := ReplayIntent(&req)
 	if err != nil {
-		return notifier.Intent{}, err
+		return ledger.Intent{}, err
 	}
 	in.ReplayOnly = false
 	in.Resend = &notifier.ResendView{ResendOf: o.ID, By: o.By, Why: o.Why}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -17,7 +18,7 @@ const (
 
 // setSchedule validates the request's times against the policy and sets in.SendAt and in.ExpiresAt. If the request's
 // expiry is later than the policy allows, the policy's applies and shortened is true.
-func setSchedule(in *notifier.Intent, p *policy.Policy, req *notifier.Request, now time.Time) (shortened bool, err error) {
+func setSchedule(in *ledger.Intent, p *policy.Policy, req *notifier.Request, now time.Time) (shortened bool, err error) {
 	if ahead := max(maxAhead, p.DedupeWindow/2); req.SendAt.After(now.Add(ahead)) {
 		// Keep this wording: the relay matches it.
 		return false, &notifier.Error{Code: notifier.CodeInvalid, Field: "send_at",

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -34,7 +35,7 @@ type keyedAccount struct{ fakeAccount }
 
 func (keyedAccount) KeyWindow() (time.Duration, string) { return time.Hour, "scope" }
 
-func mustIntent(t *testing.T, r *Rules, req notifier.Request) notifier.Intent {
+func mustIntent(t *testing.T, r *Rules, req notifier.Request) ledger.Intent {
 	t.Helper()
 	in, _, err := r.Intent(&req, now, now)
 	if err != nil {

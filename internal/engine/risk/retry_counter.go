@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // A retry that finds a retry counter full waits with notifier.ReasonBackoff. ReasonCap would postpone its route's deadline,
@@ -13,8 +14,8 @@ import (
 const retryCounterPrefix = "retry counter is full: "
 
 // RetryCounterAttempt returns the attempt to record for a retry that the counter of the named cap has denied.
-func RetryCounterAttempt(capName string) notifier.Attempt {
-	return notifier.Attempt{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonGate, ProviderStatus: retryCounterPrefix + capName}
+func RetryCounterAttempt(capName string) ledger.Attempt {
+	return ledger.Attempt{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonGate, ProviderStatus: retryCounterPrefix + capName}
 }
 
 // StoppedByRetryCounter reports whether an attempt made no request because a retry counter was full.

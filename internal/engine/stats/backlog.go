@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/job"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 const (
@@ -29,8 +30,8 @@ var (
 
 // BacklogReader counts unfinished deliveries and those with an unknown outcome.
 type BacklogReader interface {
-	Backlog(ctx context.Context) ([]notifier.Backlog, error)
-	Unknowns(ctx context.Context) ([]notifier.Unknowns, error)
+	Backlog(ctx context.Context) ([]ledger.Backlog, error)
+	Unknowns(ctx context.Context) ([]ledger.Unknowns, error)
 }
 
 // NewBacklogCollector returns a collector that exports r's counts and l's queue delays as
@@ -46,11 +47,11 @@ type backlogCollector struct {
 
 	mu        sync.Mutex
 	refreshed time.Time
-	backlog   []notifier.Backlog
+	backlog   []ledger.Backlog
 	// failingSince is when reading the backlog began to fail, or zero.
 	failingSince time.Time
 	lanes        map[notifier.Lane]time.Time
-	unknowns     []notifier.Unknowns
+	unknowns     []ledger.Unknowns
 }
 
 // Describe implements prometheus.Collector.
@@ -116,7 +117,7 @@ func (c *backlogCollector) countQueue(ctx context.Context) error {
 	}
 	c.backlog = backlog
 	c.failingSince = time.Time{}
-	if !slices.ContainsFunc(backlog, func(b notifier.Backlog) bool { return !b.OldestDue.IsZero() }) {
+	if !slices.ContainsFunc(backlog, func(b ledger.Backlog) bool { return !b.OldestDue.IsZero() }) {
 		c.lanes = nil
 		return nil
 	}

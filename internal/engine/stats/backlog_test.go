@@ -9,9 +9,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/storage/job"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -21,7 +21,7 @@ type failingBacklog struct {
 	err error
 }
 
-func (f *failingBacklog) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
+func (f *failingBacklog) Backlog(ctx context.Context) ([]ledger.Backlog, error) {
 	if f.err != nil {
 		return nil, f.err
 	}

@@ -7,13 +7,14 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/risk"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // A send_first delivery that keeps failing may not end until it expires. This file counts it once in the meantime, for the
 // Prometheus alerts (risk.LikelyLoss) and toward a failing type (risk.CountsAsFailed).
 
 // RecordRetry records a failed attempt that is retried. before and after are the delivery's history without and with it.
-func (r *Recorder) RecordRetry(d *notifier.Delivery, before, after risk.History, a *notifier.Attempt) {
+func (r *Recorder) RecordRetry(d *notifier.Delivery, before, after risk.History, a *ledger.Attempt) {
 	if risk.LikelyLoss(d, before) != notifier.ReasonNone {
 		return
 	}
@@ -52,14 +53,14 @@ func (r *Recorder) countWaitAs(d *notifier.Delivery, state notifier.State) {
 }
 
 // RecordLapsedRetry is like RecordRetry, for a delivery that was requeued because its lease expired.
-func (r *Recorder) RecordLapsedRetry(ctx context.Context, s *notifier.Swept) {
+func (r *Recorder) RecordLapsedRetry(ctx context.Context, s *ledger.Swept) {
 	if d, h, ok := r.loadHistory(ctx, s); ok {
-		r.RecordRetry(d, beforeLapse(h), h, &notifier.Attempt{})
+		r.RecordRetry(d, beforeLapse(h), h, &ledger.Attempt{})
 	}
 }
 
 // loadHistory reads a swept send_first delivery. ok is false for the other order, or if the read fails.
-func (r *Recorder) loadHistory(ctx context.Context, s *notifier.Swept) (d *notifier.Delivery, h risk.History, ok bool) {
+func (r *Recorder) loadHistory(ctx context.Context, s *ledger.Swept) (d *notifier.Delivery, h risk.History, ok bool) {
 	if s.Order != notifier.OrderSendFirst {
 		return nil, h, false
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 const (
@@ -49,7 +49,7 @@ func newLookalikes(capacity int) *lookalikes {
 
 // observeRequest reports whether the same content was requested with a different idempotency key
 // during the last hour. It remembers content that it has not seen in that time.
-func (l *lookalikes) observeRequest(in *notifier.Intent) bool {
+func (l *lookalikes) observeRequest(in *ledger.Intent) bool {
 	const window = uint32(lookalikeWindow / time.Second)
 	content := maphash.String(l.seed, in.Tenant) ^ binary.LittleEndian.Uint64(in.Fingerprint[:]) // Fingerprint is already a hash
 	key := uint32(maphash.String(l.seed, in.Key))

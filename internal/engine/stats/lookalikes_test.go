@@ -5,11 +5,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-func newIntent(tenant, key string, content byte) *notifier.Intent {
-	return &notifier.Intent{Tenant: tenant, Key: key, Fingerprint: [32]byte{content}}
+func newIntent(tenant, key string, content byte) *ledger.Intent {
+	return &ledger.Intent{Tenant: tenant, Key: key, Fingerprint: [32]byte{content}}
 }
 
 func TestLookalikes(t *testing.T) {
@@ -19,7 +19,7 @@ func TestLookalikes(t *testing.T) {
 		for _, step := range []struct {
 			name  string
 			after time.Duration
-			in    *notifier.Intent
+			in    *ledger.Intent
 			want  bool
 		}{
 			{"the first", 0, newIntent("a", "1", 1), false},

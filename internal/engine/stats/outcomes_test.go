@@ -13,6 +13,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
@@ -64,7 +65,7 @@ func TestCountOutcome(t *testing.T) {
 		{"a phone that is off", []End{end(rejected, refused, after(sent, 0), func(e *End) { e.Unreachable = true })}, counts{}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := New(f.Ledger, notifier.Owner(fmt.Sprint("node-", i)), true, slog.New(slog.DiscardHandler))
+			r := New(f.Ledger, ledger.Owner(fmt.Sprint("node-", i)), true, slog.New(slog.DiscardHandler))
 			for _, e := range c.ends {
 				e.Type = c.name
 				r.countOutcome(&e)
@@ -102,7 +103,7 @@ func TestExpiryLog(t *testing.T) {
 		go r.expiryLog.run(ctx)
 		expire := func(n, fails int, paused bool) {
 			for range n {
-				r.RecordExpired(t.Context(), &notifier.Swept{Type: "code", State: notifier.StateExpired, Expiry: notifier.Expiry{Fails: fails}}, paused)
+				r.RecordExpired(t.Context(), &ledger.Swept{Type: "code", State: notifier.StateExpired, Expiry: ledger.Expiry{Fails: fails}}, paused)
 			}
 		}
 		expire(7, 0, true) // withheld on purpose

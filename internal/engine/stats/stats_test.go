@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestRecordAttempt_CountsSegmentsByCountry(t *testing.T) {
@@ -20,7 +21,7 @@ func TestRecordAttempt_CountsSegmentsByCountry(t *testing.T) {
 		"accepted by an earlier release": {},
 	} {
 		r := New(store.New(new(fakeTallier)), "me", false, slog.New(slog.DiscardHandler))
-		l := &notifier.Leased{Delivery: notifier.Delivery{
+		l := &ledger.Leased{Delivery: notifier.Delivery{
 			Type:    "reminder",
 			Lane:    notifier.Lane{Channel: notifier.ChannelSMS, Account: "main"},
 			Address: notifier.Address{Value: "+18765550123"},

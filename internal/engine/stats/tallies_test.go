@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
@@ -20,7 +19,7 @@ type fakeTallier struct {
 	sum       int64
 }
 
-func (s *fakeTallier) AddTallies(_ context.Context, _ notifier.Owner, _ int64, add []ledger.TenantTally) error {
+func (s *fakeTallier) AddTallies(_ context.Context, _ ledger.Owner, _ int64, add []ledger.TenantTally) error {
 	if !s.available {
 		return errors.New("not now")
 	}
@@ -60,7 +59,7 @@ type busyTallier struct {
 	during func()
 }
 
-func (b *busyTallier) AddTallies(ctx context.Context, _ notifier.Owner, _ int64, _ []ledger.TenantTally) error {
+func (b *busyTallier) AddTallies(ctx context.Context, _ ledger.Owner, _ int64, _ []ledger.TenantTally) error {
 	b.during()
 	return ctx.Err()
 }

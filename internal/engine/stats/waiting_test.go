@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
@@ -34,9 +35,9 @@ func TestRecordAttempt_CountsAFailingWebhook(t *testing.T) {
 		"a push":                     {attempt: 5, due: hour, sent: 2 * hour, channel: notifier.ChannelAPNs},
 	} {
 		now := time.Now()
-		r := New(f.Ledger, notifier.Owner(name), true, slog.New(slog.DiscardHandler))
+		r := New(f.Ledger, ledger.Owner(name), true, slog.New(slog.DiscardHandler))
 		r.webhookSends.since = now.Add(-cmp.Or(tc.started, 24*hour))
-		l := &notifier.Leased{LeasedAt: now.Add(-tc.sent)}
+		l := &ledger.Leased{LeasedAt: now.Add(-tc.sent)}
 		l.Tenant = name
 		l.Type = "event"
 		l.Lane.Channel = cmp.Or(tc.channel, notifier.ChannelWebhook)

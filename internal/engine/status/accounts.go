@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 )
 
 // stoppedAfter keeps a brief outage or a rate limit from being reported.
@@ -26,7 +27,7 @@ func (id AccountID) compare(other AccountID) int {
 
 // Account is the state of a provider account on this node.
 type Account struct {
-	View notifier.AccountView
+	View alarm.AccountView
 	// BelongsToSite is false for a tenant's own account, which the default tenant may not use.
 	BelongsToSite bool
 	// Paused is true if a pause covers the whole account.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/failing"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/policy"
 )
@@ -27,7 +27,7 @@ type Source interface {
 	LedgerTime() time.Time
 	// Queue returns the pauses and accounts even after an error.
 	Queue(ctx context.Context) (Queue, error)
-	Backlog(ctx context.Context) ([]notifier.Backlog, error)
+	Backlog(ctx context.Context) ([]ledger.Backlog, error)
 }
 
 // Monitor holds the result of a periodic check of the ledger. Polls and scrapes only read that result, so they cause no

@@ -11,20 +11,21 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/policy"
 )
 
 type fakeSource struct {
 	now      time.Time
-	outcomes []notifier.Tally
+	outcomes []ledger.Tally
 	err      error
 	reads    int
 }
 
-func (s *fakeSource) Tallies(_ context.Context, tenant string, since time.Time, _ time.Duration) ([]notifier.Tally, error) {
+func (s *fakeSource) Tallies(_ context.Context, tenant string, since time.Time, _ time.Duration) ([]ledger.Tally, error) {
 	s.reads++
-	excluded := func(t notifier.Tally) bool { return tenant != tally.Outcomes(tally.AllTenants) || t.From.Before(since) }
+	excluded := func(t ledger.Tally) bool { return tenant != tally.Outcomes(tally.AllTenants) || t.From.Before(since) }
 	return slices.DeleteFunc(slices.Clone(s.outcomes), excluded), s.err
 }
 
@@ -33,7 +34,7 @@ func (s *fakeSource) Queue(context.Context) (Queue, error) {
 	return Queue{}, nil
 }
 
-func (s *fakeSource) Backlog(context.Context) ([]notifier.Backlog, error) {
+func (s *fakeSource) Backlog(context.Context) ([]ledger.Backlog, error) {
 	return nil, errors.New("counted the backlog although no account has stopped")
 }
 
@@ -71,7 +72,7 @@ func TestMonitor(t *testing.T) {
 	check("without traffic")
 
 	const problem = "reset is failing on email: 3 failures, usually with the reason refused"
-	outcome := notifier.Tally{From: source.now, Type: "reset", Channel: notifier.ChannelEmail, State: tally.Failed, Reason: notifier.ReasonRefused, Count: 3}
+	outcome := ledger.Tally{From: source.now, Type: "reset", Channel: notifier.ChannelEmail, State: tally.Failed, Reason: notifier.ReasonRefused, Count: 3}
 	source.outcomes = append(source.outcomes, outcome)
 	check("after three refusals", problem)
 	source.err = errors.New("timeout")
@@ -85,7 +86,7 @@ func TestMonitor(t *testing.T) {
 		t.Errorf("the failure ended without a success:\n%s", &log)
 	}
 
-	source.outcomes = append(source.outcomes, notifier.Tally{From: source.now, Type: "reset", Channel: notifier.ChannelEmail, State: tally.OK, Count: 3})
+	source.outcomes = append(source.outcomes, ledger.Tally{From: source.now, Type: "reset", Channel: notifier.ChannelEmail, State: tally.OK, Count: 3})
 	check("after three successes")
 	for _, line := range []string{`ERROR msg="message type is failing" type=reset channel=email reason=refused count=3`, "no longer reported as failing"} {
 		if strings.Count(log.String(), line) != 1 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 )
 
 // ofPolledReceipts returns the problem, if any, of an account that reports its failures in polled receipts. Its messages
@@ -22,7 +23,7 @@ func ofPolledReceipts(id AccountID, a Account) (p Problem, found bool) {
 		}, true
 	case a.ReceiptsOverdue:
 		return overdueReceiptsProblem(id), true
-	case id.Channel == notifier.ChannelExpo && a.View.State == notifier.AccountRejecting:
+	case id.Channel == notifier.ChannelExpo && a.View.State == alarm.AccountRejecting:
 		return Problem{
 			Subject: Subject{Account: id},
 			Summary: fmt.Sprintf("An account on %s rejects nearly all messages", id.Channel),

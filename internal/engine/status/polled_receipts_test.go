@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 )
 
 func TestOfQueue_PolledReceipts(t *testing.T) {
 	t.Parallel()
-	rejecting := notifier.AccountView{State: notifier.AccountRejecting, LastResponse: "InvalidCredentials"}
+	rejecting := alarm.AccountView{State: alarm.AccountRejecting, LastResponse: "InvalidCredentials"}
 	for name, tc := range map[string]struct {
 		account Account
 		want    string

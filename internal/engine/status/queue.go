@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/policy"
 )
@@ -29,7 +31,7 @@ type facts struct {
 	histories accountHistories
 	policies  *policy.Set
 	// backlog is costly to count, so it is set only if needsBacklog reports true.
-	backlog []notifier.Backlog
+	backlog []ledger.Backlog
 	// now is in ledger time.
 	now time.Time
 }
@@ -141,7 +143,7 @@ func (f facts) backupOf(id AccountID) AccountID { return AccountID{id.Channel, f
 func (f facts) hasWorkingBackup(primary AccountID) bool {
 	id := f.backupOf(primary)
 	backup, exists := f.Accounts[id]
-	return exists && !backup.Paused && !f.histories[id].stopped && backup.View.State != notifier.AccountRejecting
+	return exists && !backup.Paused && !f.histories[id].stopped && backup.View.State != alarm.AccountRejecting
 }
 
 // needsCredentials reports whether an account's next message will wait for new credentials. That is a problem even while
@@ -172,7 +174,7 @@ func (f facts) isIdleBackup(id AccountID) bool {
 // hasUnsent reports whether a delivery on a channel is in flight, or only needs a working account. The ledger does not
 // count them by account.
 func (f facts) hasUnsent(ch notifier.Channel) bool {
-	return slices.ContainsFunc(f.backlog, func(b notifier.Backlog) bool {
+	return slices.ContainsFunc(f.backlog, func(b ledger.Backlog) bool {
 		unsent := b.State == notifier.StateSending || WaitsForProvider(b)
 		return unsent && b.Channel == ch && b.Count > 0
 	})
@@ -180,7 +182,7 @@ func (f facts) hasUnsent(ch notifier.Channel) bool {
 
 // WaitsForProvider reports whether b counts pending deliveries that only need a working account, unlike those that are
 // scheduled or paused.
-func WaitsForProvider(b notifier.Backlog) bool {
+func WaitsForProvider(b ledger.Backlog) bool {
 	switch b.Reason {
 	case notifier.ReasonDue, notifier.ReasonBackoff, notifier.ReasonThrottled, notifier.ReasonBreaker, notifier.ReasonBadCredentials:
 		return b.State == notifier.StatePending

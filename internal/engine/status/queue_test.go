@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestOfQueue(t *testing.T) {
@@ -13,11 +15,11 @@ func TestOfQueue(t *testing.T) {
 	const email = notifier.ChannelEmail
 	now := time.Now()
 	working := Account{BelongsToSite: true}
-	stopped := Account{BelongsToSite: true, Outage: time.Minute, View: notifier.AccountView{LastResponse: "421 Try later"}}
+	stopped := Account{BelongsToSite: true, Outage: time.Minute, View: alarm.AccountView{LastResponse: "421 Try later"}}
 	failing := Account{BelongsToSite: true, Failing: true}
 	revoked := Account{BelongsToSite: true, CredentialsRejected: true, NeedsCredentials: true}
 	parked := Account{BelongsToSite: true, Outage: time.Minute, Backup: "backup", HasParked: true}
-	rejecting := Account{BelongsToSite: true, View: notifier.AccountView{State: notifier.AccountRejecting}}
+	rejecting := Account{BelongsToSite: true, View: alarm.AccountView{State: alarm.AccountRejecting}}
 	with := func(a Account, change func(*Account)) Account {
 		change(&a)
 		return a
@@ -112,7 +114,7 @@ func TestOfQueue(t *testing.T) {
 			histories := accountHistories{}.next(map[AccountID]Account{{email, "main"}: c.earlier}, now.Add(-time.Minute))
 			f := facts{Queue: q, histories: histories.next(q.Accounts, now), now: now}
 			if f.needsBacklog() {
-				f.backlog = []notifier.Backlog{{Channel: email, State: notifier.StatePending, Reason: c.reason, Count: 1}}
+				f.backlog = []ledger.Backlog{{Channel: email, State: notifier.StatePending, Reason: c.reason, Count: 1}}
 			}
 			problems := ofQueue(f)
 			if got := strings.Join(Lines(problems, true), "\n"); !strings.Contains(got, c.want) || c.want == "" && got != "" {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestFailures(t *testing.T) {
@@ -46,7 +46,7 @@ func TestFailures(t *testing.T) {
 func TestFailures_MixedBatch(t *testing.T) {
 	withHealth(t, false, func(t *testing.T, h *Health, _ *fakeProber) {
 		failure := errors.New("lock timeout")
-		lookupFirst := []notifier.Intent{{ReplayOnly: true}, {}}
+		lookupFirst := []ledger.Intent{{ReplayOnly: true}, {}}
 		h.Failures.RecordBatch(lookupFirst, nil, failure)
 		<-time.After(failingAfter)
 		h.Failures.RecordBatch(lookupFirst, nil, failure)
@@ -54,8 +54,8 @@ func TestFailures_MixedBatch(t *testing.T) {
 			t.Errorf("after two failed batches: got %q, want one fault", got)
 		}
 
-		replayFirst := []notifier.Stored{{Replayed: true}, {}}
-		h.Failures.RecordBatch(make([]notifier.Intent, 2), replayFirst, nil)
+		replayFirst := []ledger.Stored{{Replayed: true}, {}}
+		h.Failures.RecordBatch(make([]ledger.Intent, 2), replayFirst, nil)
 		if got := h.Failures.Faults(); len(got) != 0 {
 			t.Errorf("after a stored notification: got %q, want no faults", got)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -20,7 +19,7 @@ type Shared interface {
 	ReadClock(ctx context.Context) (time.Time, error)
 	// SpentWithoutLeases is like Spent, but omits send_first deliveries whose lease is still valid, because they may
 	// never make a call.
-	SpentWithoutLeases(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error
+	SpentWithoutLeases(ctx context.Context, since time.Time, yield func(ledger.Spent) error) error
 	// MissingGrants returns the required privileges that the database role lacks.
 	MissingGrants(ctx context.Context) ([]string, error)
 }
@@ -29,5 +28,5 @@ type Shared interface {
 type SendSampler interface {
 	// SentByOthers returns, by "channel.account", when a process other than self last began a call that sent its message.
 	// It can miss sends. If checkRedis is true, withRedis covers the deliveries that cannot be sent without Redis.
-	SentByOthers(ctx context.Context, self notifier.Owner, accounts []string, since time.Time, checkRedis bool) (sent, withRedis map[string]time.Time, err error)
+	SentByOthers(ctx context.Context, self ledger.Owner, accounts []string, since time.Time, checkRedis bool) (sent, withRedis map[string]time.Time, err error)
 }

@@ -7,14 +7,14 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/request"
-	"github.com/notifier/notifier/internal/storage/reach"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // This file applies a suppression to every name of a renamed type. A stored suppression keeps the name that it was created
 // with, so a wrong renamed_from can be undone by removing it.
 
 // ApplyRenames marks l with the suppressions that the ledger found under other names of its type.
-func (m *Manager) ApplyRenames(l *notifier.Leased) {
+func (m *Manager) ApplyRenames(l *ledger.Leased) {
 	for _, s := range l.OtherTypes {
 		if rules := m.rules(); slices.Contains(rules.Policies.Aliases(l.Type), s.Type) {
 			markUnlessExempt(rules, l, s)
@@ -23,12 +23,12 @@ func (m *Manager) ApplyRenames(l *notifier.Leased) {
 }
 
 // markUnlessExempt marks l with s if s blocks it, under any name of its type.
-func markUnlessExempt(rules *request.Rules, l *notifier.Leased, s notifier.Suppression) {
+func markUnlessExempt(rules *request.Rules, l *ledger.Leased, s notifier.Suppression) {
 	if slices.Contains(rules.Policies.Aliases(l.Type), s.Type) {
 		s.Type = l.Type
 	}
 	if !isExempt(rules, &s, &l.Delivery) {
-		reach.MarkSuppressed(l, &s)
+		ledger.MarkSuppressed(l, &s)
 	}
 }
 

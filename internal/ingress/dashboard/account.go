@@ -4,22 +4,23 @@ import (
 	"slices"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 )
 
 // accountPage shows the state of one provider account.
 type accountPage struct {
-	notifier.AccountView
+	alarm.AccountView
 	PendingPath string
 }
 
-func accountID(a notifier.AccountView) string { return string(a.Channel) + "." + a.Name }
+func accountID(a alarm.AccountView) string { return string(a.Channel) + "." + a.Name }
 
-func accountPath(a notifier.AccountView) string { return link(accountsPath, "id", accountID(a)) }
+func accountPath(a alarm.AccountView) string { return link(accountsPath, "id", accountID(a)) }
 
 func (d *Dashboard) showAccount(v *request) (result, error) {
 	problems, _ := d.statusProblems(v) // the overview reports the error
 	accounts := markPartlyDown(d.visibleAccounts(v), problems)
-	i := slices.IndexFunc(accounts, func(a notifier.AccountView) bool { return accountID(a) == v.URL.Query().Get("id") })
+	i := slices.IndexFunc(accounts, func(a alarm.AccountView) bool { return accountID(a) == v.URL.Query().Get("id") })
 	if i < 0 {
 		return result{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "This node has no such account. The overview lists its accounts."}
 	}

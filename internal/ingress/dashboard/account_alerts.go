@@ -8,15 +8,16 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/failing"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/policy"
 )
 
 // accountAlerts returns one alert for each account that has a problem, starting with the one for which most deliveries wait.
-func accountAlerts(accounts []notifier.AccountView, queues accountQueues, now time.Time) (all []alert) {
-	queueOf := func(a notifier.AccountView) accountQueue { return queues[accountSubject(a.Channel, a.Name).Account] }
-	byWaiting := func(a, b notifier.AccountView) int { return cmp.Compare(queueOf(b).total, queueOf(a).total) }
+func accountAlerts(accounts []alarm.AccountView, queues accountQueues, now time.Time) (all []alert) {
+	queueOf := func(a alarm.AccountView) accountQueue { return queues[accountSubject(a.Channel, a.Name).Account] }
+	byWaiting := func(a, b alarm.AccountView) int { return cmp.Compare(queueOf(b).total, queueOf(a).total) }
 	for _, a := range slices.SortedStableFunc(slices.Values(accounts), byWaiting) {
 		var found []alert
 		if hasOutage(a) {
@@ -32,8 +33,8 @@ func accountAlerts(accounts []notifier.AccountView, queues accountQueues, now ti
 	return all
 }
 
-func hasOutage(a notifier.AccountView) bool {
-	return a.State != notifier.AccountWorking || a.LastResponse != ""
+func hasOutage(a alarm.AccountView) bool {
+	return a.State != alarm.AccountWorking || a.LastResponse != ""
 }
 
 // withEffects collapses other alerts below a, which takes the worst severity among them.
@@ -61,8 +62,8 @@ func (a alert) Victims() string {
 }
 
 // nestFailingTypes moves each alert about a failing type below the outage that explains it, if there is one.
-func nestFailingTypes(alerts []alert, accounts []notifier.AccountView, policyOf func(typ string) *policy.Policy) []alert {
-	findOutage := func(a notifier.AccountView) int {
+func nestFailingTypes(alerts []alert, accounts []alarm.AccountView, policyOf func(typ string) *policy.Policy) []alert {
+	findOutage := func(a alarm.AccountView) int {
 		subject := accountSubject(a.Channel, a.Name)
 		return slices.IndexFunc(alerts, func(o alert) bool { return o.subject == subject && o.severity == outage })
 	}
@@ -74,7 +75,7 @@ func nestFailingTypes(alerts []alert, accounts []notifier.AccountView, policyOf 
 		}
 		used := accountsUsedBy(f.Key, policyOf(f.Type), accounts)
 		// If one of its accounts works, the type may be failing there for another reason.
-		isUnrelated := func(a notifier.AccountView) bool { return findOutage(a) < 0 || !mayExplain(a, f) }
+		isUnrelated := func(a alarm.AccountView) bool { return findOutage(a) < 0 || !mayExplain(a, f) }
 		if len(used) == 0 || slices.ContainsFunc(used, isUnrelated) {
 			continue
 		}
@@ -93,19 +94,19 @@ var outageReasons = []notifier.Reason{
 }
 
 // mayExplain reports whether a's outage can have caused the latest deliveries of f to fail.
-func mayExplain(a notifier.AccountView, f *failing.Failure) bool {
+func mayExplain(a alarm.AccountView, f *failing.Failure) bool {
 	if f.Last.Add(time.Minute).Before(a.Since) { // the counts are by the minute
 		return false
 	}
-	if a.State == notifier.AccountPartlyFailing {
+	if a.State == alarm.AccountPartlyFailing {
 		return f.Reason == notifier.ReasonBadCredentials
 	}
-	return a.State != notifier.AccountRejecting && slices.Contains(outageReasons, f.Reason)
+	return a.State != alarm.AccountRejecting && slices.Contains(outageReasons, f.Reason)
 }
 
 // accountsUsedBy returns the accounts that a type's policy names on a channel or, if it names none, all of the channel's
 // accounts. p may be nil.
-func accountsUsedBy(key failing.Key, p *policy.Policy, accounts []notifier.AccountView) []notifier.AccountView {
+func accountsUsedBy(key failing.Key, p *policy.Policy, accounts []alarm.AccountView) []alarm.AccountView {
 	var named []string
 	if p != nil {
 		for _, c := range p.Channels {
@@ -115,12 +116,12 @@ func accountsUsedBy(key failing.Key, p *policy.Policy, accounts []notifier.Accou
 		}
 	}
 	usesAny := len(named) == 0 || slices.Contains(named, "")
-	return slices.DeleteFunc(slices.Clone(accounts), func(a notifier.AccountView) bool {
+	return slices.DeleteFunc(slices.Clone(accounts), func(a alarm.AccountView) bool {
 		return a.Channel != key.Channel || !usesAny && !slices.Contains(named, a.Name)
 	})
 }
 
-func outageAlert(a notifier.AccountView, waiting string, now time.Time) alert {
+func outageAlert(a alarm.AccountView, waiting string, now time.Time) alert {
 	text := describeOutage(a, now)
 	if waiting != "" {
 		text += ". " + waiting
@@ -140,14 +141,14 @@ const idleAfter = 20 * time.Second
 
 // adviseIfIdle explains that an account's alert may be out of date, because only a message can show a recovery. It returns
 // "" if messages are being tried, or if a new one would not be tried at once or would prove nothing.
-func adviseIfIdle(a notifier.AccountView, now time.Time) string {
+func adviseIfIdle(a alarm.AccountView, now time.Time) string {
 	holdsMessages := a.Paused || a.FailedOverTo != "" || a.Until.After(now)
-	failsInPart := a.FailingReceivers > 0 || a.State == notifier.AccountPartlyFailing || a.State == accountPartlyDown
+	failsInPart := a.FailingReceivers > 0 || a.State == alarm.AccountPartlyFailing || a.State == accountPartlyDown
 	if holdsMessages || failsInPart || a.TriedAt.IsZero() || now.Sub(a.TriedAt) < idleAfter {
 		return ""
 	}
 	messages := "a message"
-	if a.State == notifier.AccountRejecting {
+	if a.State == alarm.AccountRejecting {
 		messages = "a few messages"
 	}
 	return fmt.Sprintf("This node's last attempt began %s ago, and nothing has been tried since. If the problem is fixed, send %s through this account to clear this alert",
@@ -155,16 +156,16 @@ func adviseIfIdle(a notifier.AccountView, now time.Time) string {
 }
 
 // shownResponse returns the account's last response, or "" if nothing remains of it after redaction.
-func shownResponse(a notifier.AccountView) string {
+func shownResponse(a alarm.AccountView) string {
 	if a.LastResponse == phrase.NoStatusCode {
 		return ""
 	}
 	return a.LastResponse
 }
 
-func accountSeverity(a notifier.AccountView) severity {
+func accountSeverity(a alarm.AccountView) severity {
 	switch {
-	case a.FailedOverTo != "" && a.State != notifier.AccountRejecting:
+	case a.FailedOverTo != "" && a.State != alarm.AccountRejecting:
 		return advisory
 	case a.Why == notifier.ReasonThrottled, a.FailingReceivers > 0:
 		return delaying
@@ -172,9 +173,9 @@ func accountSeverity(a notifier.AccountView) severity {
 	return outage
 }
 
-func describeOutage(a notifier.AccountView, now time.Time) string {
+func describeOutage(a alarm.AccountView, now time.Time) string {
 	switch {
-	case a.State == notifier.AccountRejecting:
+	case a.State == alarm.AccountRejecting:
 		return accountID(a) + ": the provider rejects nearly all messages"
 	case a.State == accountPartlyDown:
 		return accountID(a) + ": many requests to the provider fail"
@@ -184,7 +185,7 @@ func describeOutage(a notifier.AccountView, now time.Time) string {
 		return accountID(a) + ": several receivers are failing"
 	}
 	text := accountID(a) + " stopped sending"
-	if a.State == notifier.AccountPartlyFailing {
+	if a.State == alarm.AccountPartlyFailing {
 		text += " some of its deliveries"
 	}
 	if !a.Since.IsZero() {
@@ -197,7 +198,7 @@ func describeOutage(a notifier.AccountView, now time.Time) string {
 	return text
 }
 
-func deferredRetriesAlert(a notifier.AccountView, now time.Time) alert {
+func deferredRetriesAlert(a alarm.AccountView, now time.Time) alert {
 	text := fmt.Sprintf("%s.%s: retries have been waiting for %s, because requests failed. They continue when the provider works reliably again",
 		a.Channel, a.Name, formatRoundedDuration(now.Sub(a.RetriesDeferredSince)))
 	waiting := link(searchPath, "channel", string(a.Channel), "state", string(notifier.StatePending), "reason", string(notifier.ReasonBackoff), "within", "7d")
@@ -207,8 +208,8 @@ func deferredRetriesAlert(a notifier.AccountView, now time.Time) alert {
 }
 
 // accountProblem explains why an account is not working.
-func accountProblem(a notifier.AccountView) string {
-	if a.State == notifier.AccountPartlyFailing {
+func accountProblem(a alarm.AccountView) string {
+	if a.State == alarm.AccountPartlyFailing {
 		return "the provider refuses them until the account's credentials or settings are fixed"
 	}
 	if a.Why == notifier.ReasonNone {

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -24,35 +26,35 @@ func wantAlertPrefixes(t *testing.T, overview response, want ...string) {
 	}
 }
 
-func smsAccount(name string, state notifier.AccountState) notifier.AccountView {
-	return notifier.AccountView{Channel: notifier.ChannelSMS, Name: name, State: state}
+func smsAccount(name string, state alarm.AccountState) alarm.AccountView {
+	return alarm.AccountView{Channel: notifier.ChannelSMS, Name: name, State: state}
 }
 
 // A failover is only advisory, but retries that wait on the same account must stay visible.
 func TestOverview_AccountTakesSeverityOfItsEffects(t *testing.T) {
 	t.Parallel()
 	f, now := newFake(t), time.Now()
-	account := smsAccount("main", notifier.AccountStopped)
+	account := smsAccount("main", alarm.AccountStopped)
 	account.FailedOverTo = "backup"
 	account.RetriesDeferredSince = now
-	f.accounts = []notifier.AccountView{account}
-	f.toSettle = []notifier.ToSettle{{Type: "price_drop", State: notifier.StateUnknown, Count: 2, Hour: now, Oldest: now}}
+	f.accounts = []alarm.AccountView{account}
+	f.toSettle = []ledger.UnresolvedGroup{{Type: "price_drop", State: notifier.StateUnknown, Count: 2, Hour: now, Oldest: now}}
 	wantAlertPrefixes(t, countedOverview(t, f), "doubt: sms.main stopped", "doubt: 2 price_drop")
 }
 
 func TestOverview_NestsTypeBelowItsOwnAccount(t *testing.T) {
 	t.Parallel()
-	stoppedEmail := notifier.AccountView{Channel: notifier.ChannelEmail, Name: "main", State: notifier.AccountStopped}
+	stoppedEmail := alarm.AccountView{Channel: notifier.ChannelEmail, Name: "main", State: alarm.AccountStopped}
 	for name, tc := range map[string]struct {
 		channels string
-		accounts []notifier.AccountView
+		accounts []alarm.AccountView
 		want     []string
 	}{
 		"named account stopped, another works": {"[{channel: sms, account: codes}]",
-			[]notifier.AccountView{smsAccount("main", notifier.AccountWorking), smsAccount("codes", notifier.AccountStopped)},
+			[]alarm.AccountView{smsAccount("main", alarm.AccountWorking), smsAccount("codes", alarm.AccountStopped)},
 			[]string{"bad: sms.codes stopped"}},
 		"another channel stopped": {"[sms]",
-			[]notifier.AccountView{stoppedEmail},
+			[]alarm.AccountView{stoppedEmail},
 			[]string{"bad: email.main stopped", "bad: code is failing on sms"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -84,9 +86,9 @@ func TestOverview_ShowsLossAfterChangeOfGuarantee(t *testing.T) {
 	t.Parallel()
 	f, now := newFake(t), time.Now()
 	for _, name := range []string{"a", "b", "c", "d"} {
-		f.accounts = append(f.accounts, smsAccount(name, notifier.AccountStopped))
+		f.accounts = append(f.accounts, smsAccount(name, alarm.AccountStopped))
 	}
-	f.toSettle = []notifier.ToSettle{{Type: "price_drop", State: notifier.StateExpired, Reason: notifier.ReasonTooLate, Count: 2, Hour: now, Oldest: now}}
+	f.toSettle = []ledger.UnresolvedGroup{{Type: "price_drop", State: notifier.StateExpired, Reason: notifier.ReasonTooLate, Count: 2, Hour: now, Oldest: now}}
 	if visible := countedOverview(t, f).visibleText("section"); !strings.Contains(visible, "2 price_drop deliveries expired") {
 		t.Errorf("the loss is not visible in: %s", visible)
 	}
@@ -95,7 +97,7 @@ func TestOverview_ShowsLossAfterChangeOfGuarantee(t *testing.T) {
 func TestOverview_MergedAlertCoversAllItsGroups(t *testing.T) {
 	t.Parallel()
 	f, now := newFake(t), time.Now()
-	f.toSettle = []notifier.ToSettle{
+	f.toSettle = []ledger.UnresolvedGroup{
 		{Type: "price_drop", State: notifier.StateUnknown, Count: 2, Hour: now, Oldest: now},
 		{Type: "weekly_digest", State: notifier.StateUnknown, Count: 5, Hour: now, Oldest: now, More: true},
 	}
@@ -148,10 +150,10 @@ func TestOverview_ShowsNodeWarningsBesideBrokenAccounts(t *testing.T) {
 	t.Parallel()
 	f, now := newFake(t), time.Now()
 	for _, name := range []string{"a", "b", "c", "d"} {
-		f.accounts = append(f.accounts, smsAccount(name, notifier.AccountStopped))
+		f.accounts = append(f.accounts, smsAccount(name, alarm.AccountStopped))
 	}
 	f.degraded = []string{"reload_failed", "restart_required", "certificate_expiring", "log_failing", "job_failing", "redis_config"}
-	f.toSettle = []notifier.ToSettle{{Type: "price_drop", State: notifier.StateUnknown, Count: 2, Hour: now, Oldest: now}}
+	f.toSettle = []ledger.UnresolvedGroup{{Type: "price_drop", State: notifier.StateUnknown, Count: 2, Hour: now, Oldest: now}}
 	visible := countedOverview(t, f).visibleText("section")
 	for _, component := range f.degraded {
 		if !strings.Contains(visible, status.Explain(component).Problem) {

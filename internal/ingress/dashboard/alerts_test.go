@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/internal/storage/waiting"
 )
@@ -23,10 +25,10 @@ func TestOverview_StoppedAccount(t *testing.T) {
 
 func testStoppedAccount(t *testing.T) {
 	f, now := newFake(t), time.Now()
-	stopped := func(ch notifier.Channel) notifier.AccountView {
-		return notifier.AccountView{Channel: ch, Name: "main", State: notifier.AccountStopped, Why: notifier.ReasonBreaker, LastResponse: "503"}
+	stopped := func(ch notifier.Channel) alarm.AccountView {
+		return alarm.AccountView{Channel: ch, Name: "main", State: alarm.AccountStopped, Why: notifier.ReasonBreaker, LastResponse: "503"}
 	}
-	f.accounts = []notifier.AccountView{stopped(notifier.ChannelEmail), stopped(notifier.ChannelSMS)}
+	f.accounts = []alarm.AccountView{stopped(notifier.ChannelEmail), stopped(notifier.ChannelSMS)}
 	f.waiting = map[string][]waiting.Count{"sms.main": {{Tenant: "default", Type: "login_code", Deliveries: 56}}}
 	for _, ch := range []notifier.Channel{notifier.ChannelEmail, notifier.ChannelSMS} {
 		f.addNotification(notifier.Notification{Type: "login_code", Recipient: "u_" + string(ch), AcceptedAt: now},
@@ -58,13 +60,13 @@ func TestOverview_SortsAlertsByHarm(t *testing.T) {
 	t.Parallel()
 	f, now := newFake(t), time.Now()
 	for i := range 5 {
-		f.accounts = append(f.accounts, notifier.AccountView{Channel: notifier.ChannelEmail, Name: fmt.Sprint("a", i), State: notifier.AccountStalled})
+		f.accounts = append(f.accounts, alarm.AccountView{Channel: notifier.ChannelEmail, Name: fmt.Sprint("a", i), State: alarm.AccountStalled})
 	}
-	f.accounts = append(f.accounts, notifier.AccountView{Channel: notifier.ChannelSMS, Name: "quiet", State: notifier.AccountWorking, RetriesDeferredSince: now})
-	ended := func(n int64, typ string, state notifier.State, reason notifier.Reason) notifier.ToSettle {
-		return notifier.ToSettle{Type: typ, State: state, Reason: reason, Count: n, Hour: now, Oldest: now}
+	f.accounts = append(f.accounts, alarm.AccountView{Channel: notifier.ChannelSMS, Name: "quiet", State: alarm.AccountWorking, RetriesDeferredSince: now})
+	ended := func(n int64, typ string, state notifier.State, reason notifier.Reason) ledger.UnresolvedGroup {
+		return ledger.UnresolvedGroup{Type: typ, State: state, Reason: reason, Count: n, Hour: now, Oldest: now}
 	}
-	f.toSettle = []notifier.ToSettle{
+	f.toSettle = []ledger.UnresolvedGroup{
 		ended(70, "order_shipped", notifier.StateRejected, notifier.ReasonInvalidAddress),
 		ended(60, "order_shipped", notifier.StateSuppressed, notifier.ReasonSuppression),
 		ended(80, "weekly_digest", notifier.StateUnknown, notifier.ReasonReplyLost),
@@ -92,8 +94,8 @@ func TestOverview_FailingReceivers(t *testing.T) {
 		3: "doubt: webhook.main: several receivers are failing. Last response: 503",
 	} {
 		f := newFake(t)
-		f.accounts = []notifier.AccountView{{
-			Channel: notifier.ChannelWebhook, Name: "main", State: notifier.AccountStopped, Why: notifier.ReasonBreaker,
+		f.accounts = []alarm.AccountView{{
+			Channel: notifier.ChannelWebhook, Name: "main", State: alarm.AccountStopped, Why: notifier.ReasonBreaker,
 			LastResponse: "503", FailingReceivers: receivers,
 		}}
 		if got := alertsOf(newSite(f.config()).get(t, "/")); len(got) != 1 || !strings.HasPrefix(got[0], want) {
@@ -105,52 +107,52 @@ func TestOverview_FailingReceivers(t *testing.T) {
 // failingTypes counts ten recent failures of each type on SMS, with the given reason.
 type failingTypes map[string]notifier.Reason
 
-func (f failingTypes) Tallies(_ context.Context, tenant string, _ time.Time, _ time.Duration) (all []notifier.Tally, err error) {
+func (f failingTypes) Tallies(_ context.Context, tenant string, _ time.Time, _ time.Duration) (all []ledger.Tally, err error) {
 	if tenant != tally.Outcomes(calls.DefaultTenant) {
 		return nil, nil
 	}
 	for typ, reason := range f {
-		all = append(all, notifier.Tally{From: time.Now(), Type: typ, Channel: notifier.ChannelSMS, State: tally.Failed, Reason: reason, Count: 10})
+		all = append(all, ledger.Tally{From: time.Now(), Type: typ, Channel: notifier.ChannelSMS, State: tally.Failed, Reason: reason, Count: 10})
 	}
 	return all, nil
 }
 
 func TestOverview_OneAlertPerOutage(t *testing.T) {
 	t.Parallel()
-	account := func(name string, state notifier.AccountState) notifier.AccountView {
-		return notifier.AccountView{Channel: notifier.ChannelSMS, Name: name, State: state}
+	account := func(name string, state alarm.AccountState) alarm.AccountView {
+		return alarm.AccountView{Channel: notifier.ChannelSMS, Name: name, State: state}
 	}
-	stopped := account("main", notifier.AccountStopped)
+	stopped := account("main", alarm.AccountStopped)
 	stopped.RetriesDeferredSince = time.Now()
 	throttled := stopped
 	throttled.Why = notifier.ReasonThrottled
 	later := stopped
 	later.Since = time.Now().Add(5 * time.Minute) // the fake's failures are current
-	partly := account("main", notifier.AccountPartlyFailing)
+	partly := account("main", alarm.AccountPartlyFailing)
 	const (
 		outage  = "bad: sms.main stopped sending"
 		paused  = "bad: price_drop is paused"
 		failing = "bad: login_code is failing on sms"
 	)
 	for name, tc := range map[string]struct {
-		accounts []notifier.AccountView
+		accounts []alarm.AccountView
 		failing  failingTypes
 		want     []string
 		affects  string
 	}{
-		"types that the outage explains": {[]notifier.AccountView{stopped}, failingTypes{"login_code": notifier.ReasonTooLate, "appointment": notifier.ReasonBreaker},
+		"types that the outage explains": {[]alarm.AccountView{stopped}, failingTypes{"login_code": notifier.ReasonTooLate, "appointment": notifier.ReasonBreaker},
 			[]string{outage, paused}, "Affects appointment, login_code and retries"},
-		"rejected content": {[]notifier.AccountView{stopped}, failingTypes{"login_code": notifier.ReasonBadContent},
+		"rejected content": {[]alarm.AccountView{stopped}, failingTypes{"login_code": notifier.ReasonBadContent},
 			[]string{outage, paused, failing}, "Affects retries"},
-		"another account works": {[]notifier.AccountView{stopped, account("other", notifier.AccountWorking)}, failingTypes{"login_code": notifier.ReasonTooLate},
+		"another account works": {[]alarm.AccountView{stopped, account("other", alarm.AccountWorking)}, failingTypes{"login_code": notifier.ReasonTooLate},
 			[]string{outage, paused, failing}, "Affects retries"},
-		"failures before the outage": {[]notifier.AccountView{later}, failingTypes{"login_code": notifier.ReasonTooLate},
+		"failures before the outage": {[]alarm.AccountView{later}, failingTypes{"login_code": notifier.ReasonTooLate},
 			[]string{outage, paused, failing}, "Affects retries"},
-		"a refused sender": {[]notifier.AccountView{partly}, failingTypes{"login_code": notifier.ReasonTooLate, "appointment": notifier.ReasonBadCredentials},
+		"a refused sender": {[]alarm.AccountView{partly}, failingTypes{"login_code": notifier.ReasonTooLate, "appointment": notifier.ReasonBadCredentials},
 			[]string{outage, paused, failing}, "Affects appointment"},
-		"rate limit": {[]notifier.AccountView{throttled}, failingTypes{"login_code": notifier.ReasonTooLate},
+		"rate limit": {[]alarm.AccountView{throttled}, failingTypes{"login_code": notifier.ReasonTooLate},
 			[]string{paused, failing, "doubt: sms.main stopped sending"}, "Affects retries"},
-		"recovered": {[]notifier.AccountView{account("main", notifier.AccountWorking)}, failingTypes{"login_code": notifier.ReasonTooLate},
+		"recovered": {[]alarm.AccountView{account("main", alarm.AccountWorking)}, failingTypes{"login_code": notifier.ReasonTooLate},
 			[]string{paused, failing}, ""},
 	} {
 		f := newFake(t)
@@ -170,7 +172,7 @@ func TestOverview_MergesRoutineAlertsButShowsLosses(t *testing.T) {
 	t.Parallel()
 	f, now := newFake(t), time.Now()
 	add := func(n int64, typ string, state notifier.State, reason notifier.Reason) {
-		f.toSettle = append(f.toSettle, notifier.ToSettle{Type: typ, State: state, Reason: reason, Count: n, Hour: now, Oldest: now})
+		f.toSettle = append(f.toSettle, ledger.UnresolvedGroup{Type: typ, State: state, Reason: reason, Count: n, Hour: now, Oldest: now})
 	}
 	var want []string
 	for i, typ := range []string{"appointment", "login_code", "order_shipped", "receipt", "removed"} {
@@ -201,7 +203,7 @@ func TestOverview_UnusedFallbackIsNotSkipped(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
 	count := func(n int64, state notifier.State, reason notifier.Reason) {
-		f.tallies = append(f.tallies, notifier.Tally{From: time.Now(), Type: "login_code", State: state, Reason: reason, Count: n})
+		f.tallies = append(f.tallies, ledger.Tally{From: time.Now(), Type: "login_code", State: state, Reason: reason, Count: n})
 	}
 	count(126, notifier.StatePending, "")
 	count(63, notifier.StateSent, "")
@@ -216,7 +218,7 @@ func TestOverview_FailedCheckIsNotCollapsed(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
 	for i := range 5 {
-		f.accounts = append(f.accounts, smsAccount(fmt.Sprint("a", i), notifier.AccountStopped))
+		f.accounts = append(f.accounts, smsAccount(fmt.Sprint("a", i), alarm.AccountStopped))
 	}
 	cfg := f.config()
 	cfg.Desk.Backend = unreadablePauses{cfg.Desk.Backend}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/server/config"
@@ -106,17 +107,17 @@ func TestOverview_AttemptsThatHangAfterARecovery(t *testing.T) {
 	foreign.Tenant = "bank"
 	for name, tc := range map[string]struct {
 		slow  waiting.Slow
-		state notifier.AccountState
+		state alarm.AccountState
 		scope calls.Scope
 		want  string
 	}{
-		"working account":               {own, notifier.AccountWorking, calls.ScopeRead, "doubt: 8 email deliveries have been in flight for up to 3 min"},
-		"stalled account":               {own, notifier.AccountStalled, calls.ScopeRead, "bad: email.main stopped sending"},
-		"other tenant":                  {foreign, notifier.AccountWorking, calls.ScopeRead, "good: No problems detected"},
-		"other tenant, for an operator": {foreign, notifier.AccountWorking, calls.ScopeMetrics, "doubt: 8 email deliveries across all tenants"},
+		"working account":               {own, alarm.AccountWorking, calls.ScopeRead, "doubt: 8 email deliveries have been in flight for up to 3 min"},
+		"stalled account":               {own, alarm.AccountStalled, calls.ScopeRead, "bad: email.main stopped sending"},
+		"other tenant":                  {foreign, alarm.AccountWorking, calls.ScopeRead, "good: No problems detected"},
+		"other tenant, for an operator": {foreign, alarm.AccountWorking, calls.ScopeMetrics, "doubt: 8 email deliveries across all tenants"},
 	} {
 		f := newFake(t)
-		f.accounts = []notifier.AccountView{{Channel: "email", Name: "main", State: tc.state}}
+		f.accounts = []alarm.AccountView{{Channel: "email", Name: "main", State: tc.state}}
 		cfg := configWithKey(f, calls.Key{Scopes: []calls.Scope{calls.ScopeRead, tc.scope}})
 		cfg.Inspector = slowAttempts{cfg.Inspector, []waiting.Slow{tc.slow}}
 		s := newSite(cfg)
@@ -161,18 +162,18 @@ func TestOverview_AccountThatWasNotTriedSince(t *testing.T) {
 	earlier := time.Now().Add(-200 * time.Second)
 	const untried = "last attempt began 3 min ago, and nothing has been tried since. If the problem is fixed, send a "
 	for name, tc := range map[string]struct {
-		account notifier.AccountView
+		account alarm.AccountView
 		want    string
 	}{
-		"stalled":     {notifier.AccountView{State: notifier.AccountStalled, TriedAt: earlier}, untried + "message through"},
-		"rejecting":   {notifier.AccountView{State: notifier.AccountRejecting, TriedAt: earlier}, untried + "few messages through"},
-		"still tried": {notifier.AccountView{State: notifier.AccountStalled, TriedAt: time.Now().Add(time.Hour)}, ""},
-		"paused":      {notifier.AccountView{State: notifier.AccountStalled, TriedAt: earlier, Paused: true}, ""},
-		"throttled":   {notifier.AccountView{State: notifier.AccountStopped, TriedAt: earlier, Until: time.Now().Add(time.Hour)}, ""},
+		"stalled":     {alarm.AccountView{State: alarm.AccountStalled, TriedAt: earlier}, untried + "message through"},
+		"rejecting":   {alarm.AccountView{State: alarm.AccountRejecting, TriedAt: earlier}, untried + "few messages through"},
+		"still tried": {alarm.AccountView{State: alarm.AccountStalled, TriedAt: time.Now().Add(time.Hour)}, ""},
+		"paused":      {alarm.AccountView{State: alarm.AccountStalled, TriedAt: earlier, Paused: true}, ""},
+		"throttled":   {alarm.AccountView{State: alarm.AccountStopped, TriedAt: earlier, Until: time.Now().Add(time.Hour)}, ""},
 	} {
 		f := newFake(t)
 		tc.account.Channel = notifier.ChannelEmail
-		f.accounts = []notifier.AccountView{tc.account}
+		f.accounts = []alarm.AccountView{tc.account}
 		got := newSite(f.config()).get(t, "/").text("h1")
 		if !strings.Contains(got, tc.want) || strings.Contains(got, "tried since") != (tc.want != "") {
 			t.Errorf("%s: got %q, want the advice %q", name, got, tc.want)

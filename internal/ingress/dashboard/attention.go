@@ -11,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/admin"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 const groupsPerPage = 25
@@ -28,7 +29,7 @@ const (
 
 // group holds the unresolved deliveries that ended in the same way within one hour or, if it is merged, within several.
 type group struct {
-	notifier.ToSettle
+	ledger.UnresolvedGroup
 	// until is the end of a merged group's last hour, and otherwise zero.
 	until time.Time
 }
@@ -127,12 +128,12 @@ func (d *Dashboard) listGroups(v *request, wait time.Duration, reader readerKind
 	if err != nil {
 		return admin.UnresolvedGroups{}, err
 	}
-	found.Groups = slices.DeleteFunc(slices.Clone(found.Groups), func(g notifier.ToSettle) bool { return v.who.RequireType(g.Type) != nil })
+	found.Groups = slices.DeleteFunc(slices.Clone(found.Groups), func(g ledger.UnresolvedGroup) bool { return v.who.RequireType(g.Type) != nil })
 	return found, nil
 }
 
 // compareUrgency sorts by severity, and then by guarantee.
-func (d *Dashboard) compareUrgency(a, b notifier.ToSettle) int {
+func (d *Dashboard) compareUrgency(a, b ledger.UnresolvedGroup) int {
 	return cmp.Or(cmp.Compare(severityOf(a), severityOf(b)), d.compareGuarantees(a.Type, b.Type))
 }
 
@@ -189,7 +190,7 @@ func (d *Dashboard) showAttention(v *request) (result, error) {
 		}
 	}
 	slices.SortStableFunc(body.Groups, func(a, b group) int {
-		return cmp.Or(d.compareUrgency(a.ToSettle, b.ToSettle), b.End().Compare(a.End()), cmp.Compare(b.Count, a.Count))
+		return cmp.Or(d.compareUrgency(a.UnresolvedGroup, b.UnresolvedGroup), b.End().Compare(a.End()), cmp.Compare(b.Count, a.Count))
 	})
 	start, err := strconv.Atoi(q.Get("cursor"))
 	if err != nil || start < 0 || start >= len(body.Groups) {

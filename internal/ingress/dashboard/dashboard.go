@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/engine/events"
 	"github.com/notifier/notifier/internal/engine/failing"
@@ -19,6 +20,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/waiting"
 	"github.com/notifier/notifier/policy"
 )
@@ -26,13 +28,13 @@ import (
 // Engine provides the data that the pages show beyond the API's calls. delivery.Engine implements it.
 type Engine interface {
 	// Tallies returns a tenant's delivery counts per interval.
-	Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]notifier.Tally, error)
+	Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]ledger.Tally, error)
 	// Content returns a delivery's content. Removed content is a *notifier.Error with CodeNotFound.
 	Content(ctx context.Context, tenant string, id notifier.DeliveryID) (notifier.Content, error)
 	// AccountViews returns the state of this node's provider accounts.
-	AccountViews() []notifier.AccountView
+	AccountViews() []alarm.AccountView
 	// Backlog counts the unfinished deliveries of all tenants.
-	Backlog(ctx context.Context) ([]notifier.Backlog, error)
+	Backlog(ctx context.Context) ([]ledger.Backlog, error)
 	LedgerTime() time.Time
 }
 
@@ -89,8 +91,8 @@ type Dashboard struct {
 	// lastDay holds each tenant's expiries by type.
 	lastDay cache[map[string]int64]
 
-	tallies    cache[[]notifier.Tally]
-	backlog    cache[[]notifier.Backlog]
+	tallies    cache[[]ledger.Tally]
+	backlog    cache[[]ledger.Backlog]
 	lanes      cache[status.Queue]
 	waiting    cache[[]waiting.Count]
 	slow       cache[[]waiting.Slow]

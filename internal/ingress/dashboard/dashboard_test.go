@@ -13,8 +13,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // pagePathsOf returns the pages for which f has data.
@@ -76,11 +78,11 @@ func TestOverview(t *testing.T) {
 		"3 weekly_digest deliveries have an unknown outcome (oldest 12 min) Review", "1,204 order_shipped deliveries ran out of attempts (oldest 3 h)",
 		"Sent 321,600", "Unknown 3", "Failed 1,204", "order_shipped at least once send_first 0 241,200 1,204", "order_shipped 17 0 0 242,404")
 
-	f.accounts[2].State = notifier.AccountWorking
+	f.accounts[2].State = alarm.AccountWorking
 	if got := s.get(t, "/").text("h1"); got != "1,204 order_shipped deliveries ran out of attempts (oldest 3 h)" {
 		t.Errorf("got %q first, want the send_first failures", got)
 	}
-	f.backlog = []notifier.Backlog{{Channel: notifier.ChannelEmail, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 1240, OldestDue: now.Add(-30 * time.Minute)},
+	f.backlog = []ledger.Backlog{{Channel: notifier.ChannelEmail, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 1240, OldestDue: now.Add(-30 * time.Minute)},
 		{Channel: notifier.ChannelAPNs, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 9, OldestDue: now.Add(-time.Second)}}
 	late := f.config()
 	late.Desk.Health = &monitoredFake{fake: f, queue: status.Queue{

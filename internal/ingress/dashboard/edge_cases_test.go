@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/dashboard"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestNotification_UnusualSummaries(t *testing.T) {
@@ -55,7 +56,7 @@ func TestPauses_Unreadable(t *testing.T) {
 
 type unreadableQueue struct{ dashboard.Engine }
 
-func (unreadableQueue) Backlog(context.Context) ([]notifier.Backlog, error) {
+func (unreadableQueue) Backlog(context.Context) ([]ledger.Backlog, error) {
 	return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the ledger is unavailable"}
 }
 

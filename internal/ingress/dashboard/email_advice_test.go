@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/admin"
 )
 
@@ -74,7 +75,7 @@ func TestNextStep_ByLastResponse(t *testing.T) {
 func TestEmailAccount_GetsNoAdviceAboutPush(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	f.accounts = []notifier.AccountView{{Channel: "email", Name: "main", State: notifier.AccountRejecting}}
+	f.accounts = []alarm.AccountView{{Channel: "email", Name: "main", State: alarm.AccountRejecting}}
 	n := f.addNotification(notifier.Notification{Type: "receipt", Recipient: "u_1", AcceptedAt: time.Now()},
 		notifier.DeliveryState{Channel: "email", State: "rejected", Reason: "forbidden_address"})
 	for path, want := range map[string]string{"/accounts?id=email.main": "such as its sender", "/notifications/" + n.ID.String(): "which recipients"} {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
 
@@ -19,28 +20,28 @@ import (
 // last day returns the outcome, or err, so that no type is reported as failing.
 type storedOutcome struct {
 	tenant string
-	count  notifier.Tally
+	count  ledger.Tally
 	err    error
 }
 
-func (o storedOutcome) Tallies(_ context.Context, tenant string, since time.Time, step time.Duration) ([]notifier.Tally, error) {
+func (o storedOutcome) Tallies(_ context.Context, tenant string, since time.Time, step time.Duration) ([]ledger.Tally, error) {
 	if tenant == o.tenant {
 		ordinary := o.count
 		ordinary.State = notifier.StateRejected
 		if ordinary.Reason == notifier.ReasonTooLate {
 			ordinary.State = notifier.StateExpired
 		}
-		return []notifier.Tally{ordinary}, nil
+		return []ledger.Tally{ordinary}, nil
 	}
 	isLastDay := step > time.Minute && time.Since(since) < 25*time.Hour
 	if tenant != tally.Outcomes(o.tenant) || !isLastDay || o.count.From.Before(since) {
 		return nil, nil
 	}
-	return []notifier.Tally{o.count}, o.err
+	return []ledger.Tally{o.count}, o.err
 }
 
 func newExpiries(typ string, ago time.Duration) storedOutcome {
-	count := notifier.Tally{From: time.Now().Add(-ago), Type: typ, Channel: notifier.ChannelEmail, State: tally.Late, Reason: notifier.ReasonTooLate, Count: 2}
+	count := ledger.Tally{From: time.Now().Add(-ago), Type: typ, Channel: notifier.ChannelEmail, State: tally.Late, Reason: notifier.ReasonTooLate, Count: 2}
 	return storedOutcome{tenant: calls.DefaultTenant, count: count}
 }
 
@@ -119,7 +120,7 @@ func TestExpiredDeliveries_RestrictedKey(t *testing.T) {
 func TestExpiredDeliveries_TotalsAgreeAfterPause(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	f.tallies = []notifier.Tally{{From: time.Now(), Type: "price_drop", Channel: notifier.ChannelEmail, State: notifier.StateExpired, Count: 5}}
+	f.tallies = []ledger.Tally{{From: time.Now(), Type: "price_drop", Channel: notifier.ChannelEmail, State: notifier.StateExpired, Count: 5}}
 	if page := newSite(f.config()).get(t, "/").text("main"); strings.Contains(page, "No finished delivery needs attention") {
 		t.Errorf("the totals claim that nothing needs attention: %s", page)
 	}

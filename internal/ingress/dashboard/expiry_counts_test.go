@@ -12,12 +12,13 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // storedOutcomes combines several stored counts.
 type storedOutcomes []storedOutcome
 
-func (all storedOutcomes) Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) (counts []notifier.Tally, err error) {
+func (all storedOutcomes) Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) (counts []ledger.Tally, err error) {
 	for _, o := range all {
 		more, err := o.Tallies(ctx, tenant, since, step)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/failing"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
 
@@ -46,14 +47,14 @@ func (t typeFailures) alerts(v *request, others otherCounts) (all []alert) {
 // otherCounts holds the other counts that the overview shows beside a failing type.
 type otherCounts struct {
 	queues     accountQueues
-	unresolved []notifier.ToSettle
+	unresolved []ledger.UnresolvedGroup
 	expiries   []alert
 }
 
 // omitFrom returns f without the deliveries that another alert counts. The two numbers would differ, because a failure's
 // counts lag behind the ledger, and omit the failures that are routine.
 func (o otherCounts) omitFrom(f failing.Failure) failing.Failure {
-	isSameFailure := func(g notifier.ToSettle) bool {
+	isSameFailure := func(g ledger.UnresolvedGroup) bool {
 		return g.Type == f.Type && g.Channel == f.Channel && g.Reason == f.Reason && g.Hour.Add(time.Hour).After(f.First)
 	}
 	hasExpiryAlert := slices.ContainsFunc(o.expiries, func(a alert) bool { return a.victim == f.Type })

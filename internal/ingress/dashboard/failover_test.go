@@ -6,14 +6,15 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 )
 
 func TestFailover_IsShown(t *testing.T) {
 	t.Parallel()
 	f, now := newFake(t), time.Now()
-	f.accounts = []notifier.AccountView{
-		{Channel: notifier.ChannelEmail, Name: "main", State: notifier.AccountStopped, Why: notifier.ReasonBreaker, FailedOverTo: "spare"},
-		{Channel: notifier.ChannelSMS, Name: "main", State: notifier.AccountWorking, FailedOverTo: "other", Forced: true},
+	f.accounts = []alarm.AccountView{
+		{Channel: notifier.ChannelEmail, Name: "main", State: alarm.AccountStopped, Why: notifier.ReasonBreaker, FailedOverTo: "spare"},
+		{Channel: notifier.ChannelSMS, Name: "main", State: alarm.AccountWorking, FailedOverTo: "other", Forced: true},
 	}
 	n := f.addNotification(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: now},
 		notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateSent, PossibleEffects: 1,
@@ -28,8 +29,8 @@ func TestStalledAccount(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	f := newIncidentFake(t, now)
-	f.accounts = []notifier.AccountView{
-		{Channel: notifier.ChannelEmail, Name: "main", State: notifier.AccountStalled, Since: now.Add(-11 * time.Minute), LastResponse: "421 4.3.2 Service not available"},
+	f.accounts = []alarm.AccountView{
+		{Channel: notifier.ChannelEmail, Name: "main", State: alarm.AccountStalled, Since: now.Add(-11 * time.Minute), LastResponse: "421 4.3.2 Service not available"},
 	}
 	s := newSite(f.config())
 	s.get(t, "/").wantText(t, http.StatusOK, "email.main stopped sending 11 min ago: its requests are failing. Last response: 421 4.3.2 Service not available", "email.main stalled")
@@ -40,8 +41,8 @@ func TestDeferredRetries(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	f := newIncidentFake(t, now)
-	f.accounts = []notifier.AccountView{
-		{Channel: notifier.ChannelWebhook, Name: "out", State: notifier.AccountWorking, RetriesDeferredSince: now.Add(-11 * time.Minute)},
+	f.accounts = []alarm.AccountView{
+		{Channel: notifier.ChannelWebhook, Name: "out", State: alarm.AccountWorking, RetriesDeferredSince: now.Add(-11 * time.Minute)},
 	}
 	newSite(f.config()).get(t, "/").wantText(t, http.StatusOK, "webhook.out: retries have been waiting for 11 min")
 }
@@ -50,8 +51,8 @@ func TestPartlyFailingAccount(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	f := newIncidentFake(t, now)
-	f.accounts = []notifier.AccountView{
-		{Channel: notifier.ChannelFCM, Name: "shop", State: notifier.AccountPartlyFailing, Since: now.Add(-11 * time.Minute), LastResponse: "401 THIRD_PARTY_AUTH_ERROR"},
+	f.accounts = []alarm.AccountView{
+		{Channel: notifier.ChannelFCM, Name: "shop", State: alarm.AccountPartlyFailing, Since: now.Add(-11 * time.Minute), LastResponse: "401 THIRD_PARTY_AUTH_ERROR"},
 	}
 	s := newSite(f.config())
 	s.get(t, "/").wantText(t, http.StatusOK, "fcm.shop stopped sending some of its deliveries 11 min ago: the provider refuses them", "401 THIRD_PARTY_AUTH_ERROR", "fcm.shop partly failing")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/examples"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/engine/events"
 	"github.com/notifier/notifier/internal/engine/failing"
@@ -23,6 +24,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/waiting"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/templates"
@@ -35,15 +37,15 @@ type fake struct {
 	mu            sync.Mutex
 	notifications []*notifier.Notification
 	contents      map[notifier.DeliveryID]notifier.Content
-	tallies       []notifier.Tally
-	toSettle      []notifier.ToSettle
-	accounts      []notifier.AccountView
+	tallies       []ledger.Tally
+	toSettle      []ledger.UnresolvedGroup
+	accounts      []alarm.AccountView
 	pauses        []notifier.Pause
 	resumeErr     error
 	suppressions  []notifier.Suppression
 	fanouts       []fanout.Fanout
 	degraded      []string
-	backlog       []notifier.Backlog
+	backlog       []ledger.Backlog
 	policies      *policy.Set
 	// waiting holds the counts of each account, by CHANNEL.NAME.
 	waiting map[string][]waiting.Count
@@ -177,7 +179,7 @@ func (f *fake) Notifications(ctx context.Context, tenant string, ids []notifier.
 	return all, nil
 }
 
-func (f *fake) Tallies(ctx context.Context, tenant string, _ time.Time, _ time.Duration) ([]notifier.Tally, error) {
+func (f *fake) Tallies(ctx context.Context, tenant string, _ time.Time, _ time.Duration) ([]ledger.Tally, error) {
 	if tenant != calls.DefaultTenant {
 		return nil, nil
 	}
@@ -192,12 +194,12 @@ func (f *fake) Content(ctx context.Context, _ string, id notifier.DeliveryID) (n
 	return nil, &notifier.Error{Code: notifier.CodeNotFound, Message: "there is no content any more"}
 }
 
-func (f *fake) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
+func (f *fake) Backlog(ctx context.Context) ([]ledger.Backlog, error) {
 	return f.backlog, f.simulateRead(ctx)
 }
 
-func (f *fake) AccountViews() []notifier.AccountView { return f.accounts }
-func (f *fake) Policies() *policy.Set                { return f.policies }
+func (f *fake) AccountViews() []alarm.AccountView { return f.accounts }
+func (f *fake) Policies() *policy.Set             { return f.policies }
 
 func (f *fake) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error) {
 	f.record("pause " + p.Type + string(p.Channel) + p.Account + " by " + p.By + ": " + p.Why)
@@ -411,6 +413,6 @@ type talliedEngine struct {
 	source failing.Tallier
 }
 
-func (e talliedEngine) Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]notifier.Tally, error) {
+func (e talliedEngine) Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]ledger.Tally, error) {
 	return e.source.Tallies(ctx, tenant, since, step)
 }

@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 const digestEmail = `{"subject": "Your week", "text": "Three articles.", "from": "Shop <news@example.com>",
@@ -39,16 +41,16 @@ func newIncidentFake(t testing.TB, now time.Time) *fake {
 			Attempts: []notifier.AttemptView{attempt(3*time.Hour, notifier.OutcomeNotSent, notifier.ReasonUnreachable, "")}},
 		notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", Address: "a…m", State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 	hour := now.UTC().Truncate(time.Hour)
-	f.toSettle = []notifier.ToSettle{
+	f.toSettle = []ledger.UnresolvedGroup{
 		{Type: "weekly_digest", Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost,
 			Hour: now.Add(2*time.Second - 12*time.Minute).UTC().Truncate(time.Hour), Count: 3, Oldest: now.Add(-12 * time.Minute)},
 		{Type: "order_shipped", Channel: notifier.ChannelSMS, Account: "main", State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed,
 			Hour: hour.Add(-3 * time.Hour), Count: 1204, Oldest: now.Add(-3 * time.Hour)},
 	}
-	f.accounts = []notifier.AccountView{
-		{Channel: notifier.ChannelAPNs, Name: "shop", State: notifier.AccountWorking},
-		{Channel: notifier.ChannelEmail, Name: "main", State: notifier.AccountWorking, Limit: 3, MaxInFlight: 16},
-		{Channel: notifier.ChannelSMS, Name: "main", State: notifier.AccountStopped, Why: notifier.ReasonBadCredentials, Since: now.Add(-8 * time.Minute)},
+	f.accounts = []alarm.AccountView{
+		{Channel: notifier.ChannelAPNs, Name: "shop", State: alarm.AccountWorking},
+		{Channel: notifier.ChannelEmail, Name: "main", State: alarm.AccountWorking, Limit: 3, MaxInFlight: 16},
+		{Channel: notifier.ChannelSMS, Name: "main", State: alarm.AccountStopped, Why: notifier.ReasonBadCredentials, Since: now.Add(-8 * time.Minute)},
 	}
 	f.fanouts = []fanout.Fanout{{ID: fanout.ID("default", "k"), Key: "truck-7", Type: "order_shipped", CreatedAt: now, ClosesAt: now.Add(time.Hour)}}
 	f.suppressions = []notifier.Suppression{{ID: "sup_1", Address: notifier.Address{Value: "ann@example.com"}, Cause: notifier.CauseComplaint, At: now}}
@@ -57,7 +59,7 @@ func newIncidentFake(t testing.TB, now time.Time) *fake {
 	for i := range 90 {
 		at := now.Add(-time.Duration(i) * 15 * time.Minute)
 		n := int64(900 + 600*(i%7))
-		for _, one := range []notifier.Tally{
+		for _, one := range []ledger.Tally{
 			{Type: "order_shipped", Channel: notifier.ChannelAPNs, State: notifier.StatePending, Count: n},
 			{Type: "order_shipped", Channel: notifier.ChannelAPNs, State: notifier.StateSent, Count: n},
 			{Type: "price_drop", Channel: notifier.ChannelEmail, State: notifier.StateSent, Count: n / 3},
@@ -67,8 +69,8 @@ func newIncidentFake(t testing.TB, now time.Time) *fake {
 		}
 	}
 	f.tallies = append(f.tallies,
-		notifier.Tally{From: now, Type: "weekly_digest", Channel: notifier.ChannelEmail, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Count: 3},
-		notifier.Tally{From: now.Add(-3 * time.Hour), Type: "order_shipped", Channel: notifier.ChannelSMS, State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed, Count: 1204},
-		notifier.Tally{From: now, Type: "order_shipped", Count: 17})
+		ledger.Tally{From: now, Type: "weekly_digest", Channel: notifier.ChannelEmail, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Count: 3},
+		ledger.Tally{From: now.Add(-3 * time.Hour), Type: "order_shipped", Channel: notifier.ChannelSMS, State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed, Count: 1204},
+		ledger.Tally{From: now, Type: "order_shipped", Count: 17})
 	return f
 }

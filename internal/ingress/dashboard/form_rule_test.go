@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/ingress/dashboard"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // withTwoTabs runs a test with two tabs on one SQLite node, and with one tab on each of two Postgres nodes.
@@ -119,7 +120,7 @@ func TestFormRule_GroupDetectsLateBounce(t *testing.T) {
 	hour := time.Now().Add(-3 * time.Hour).Truncate(time.Hour)
 	f.addNotification(notifier.Notification{Type: "receipt", Recipient: "u_1", AcceptedAt: hour},
 		notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateRejected, Reason: notifier.ReasonRefused, EndedAt: hour})
-	f.toSettle = []notifier.ToSettle{{Type: "receipt", Channel: notifier.ChannelEmail, Account: "main",
+	f.toSettle = []ledger.UnresolvedGroup{{Type: "receipt", Channel: notifier.ChannelEmail, Account: "main",
 		State: notifier.StateRejected, Reason: notifier.ReasonRefused, Hour: hour, Oldest: hour, Count: 1}}
 	s := newSite(f.config())
 	form := s.fillForm(t, s.get(t, "/attention").link("Review"), "", url.Values{"act": {"redrive"}, "why": {"fixed"}})
@@ -149,7 +150,7 @@ func TestFormRule_GroupTooLargeToCount(t *testing.T) {
 	hour := time.Now().Add(-3 * time.Hour).Truncate(time.Hour)
 	f.addNotification(notifier.Notification{Type: "receipt", Recipient: "u_1", AcceptedAt: hour},
 		notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateRejected, Reason: notifier.ReasonRefused, EndedAt: hour})
-	f.toSettle = []notifier.ToSettle{{Type: "receipt", Channel: notifier.ChannelEmail, Account: "main",
+	f.toSettle = []ledger.UnresolvedGroup{{Type: "receipt", Channel: notifier.ChannelEmail, Account: "main",
 		State: notifier.StateRejected, Reason: notifier.ReasonRefused, Hour: hour, Oldest: hour, Count: 1}}
 	cfg := f.config()
 	cfg.Inspector = timedOutCounts{cfg.Inspector, new(atomic.Int64)}

@@ -42,7 +42,9 @@ func (p *groupPage) NextStep() string {
 }
 
 // SuggestsPause reports whether the group may show a fault of the whole type, unlike bounces or a single failure.
-func (p *groupPage) SuggestsPause() bool { return severityOf(p.ToSettle) == unresolved && p.Count > 1 }
+func (p *groupPage) SuggestsPause() bool {
+	return severityOf(p.UnresolvedGroup) == unresolved && p.Count > 1
+}
 
 func (d *Dashboard) showGroup(v *request, g group) (result, error) {
 	// g.Count comes from a cache, so it may omit deliveries that an action would change.

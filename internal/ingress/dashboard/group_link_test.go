@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestGroup_ViewAllUsesTheGroupsFilter(t *testing.T) {
@@ -15,11 +16,11 @@ func TestGroup_ViewAllUsesTheGroupsFilter(t *testing.T) {
 	hour := time.Date(2026, 1, 31, 9, 0, 0, 0, time.UTC)
 	now := hour.Add(72 * time.Hour)
 	for name, g := range map[string]group{
-		"unknown":       {ToSettle: notifier.ToSettle{State: notifier.StateUnknown}},
-		"dead":          {ToSettle: notifier.ToSettle{State: notifier.StateDead}},
-		"expired":       {ToSettle: notifier.ToSettle{State: notifier.StateExpired}},
-		"capped":        {ToSettle: notifier.ToSettle{State: notifier.StateSuppressed, Reason: notifier.ReasonCapped}},
-		"several hours": {ToSettle: notifier.ToSettle{State: notifier.StateRejected}, until: hour.Add(5 * time.Hour)},
+		"unknown":       {UnresolvedGroup: ledger.UnresolvedGroup{State: notifier.StateUnknown}},
+		"dead":          {UnresolvedGroup: ledger.UnresolvedGroup{State: notifier.StateDead}},
+		"expired":       {UnresolvedGroup: ledger.UnresolvedGroup{State: notifier.StateExpired}},
+		"capped":        {UnresolvedGroup: ledger.UnresolvedGroup{State: notifier.StateSuppressed, Reason: notifier.ReasonCapped}},
+		"several hours": {UnresolvedGroup: ledger.UnresolvedGroup{State: notifier.StateRejected}, until: hour.Add(5 * time.Hour)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g.Type = "receipt"

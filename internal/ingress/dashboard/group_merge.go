@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // groupKind is the way in which a group's deliveries ended.
@@ -17,10 +18,10 @@ type groupKind struct {
 
 func (g group) kind() groupKind { return groupKind{g.Type, g.Channel, g.Account, g.State, g.Reason} }
 
-func hourlyGroups(counts []notifier.ToSettle) []group {
+func hourlyGroups(counts []ledger.UnresolvedGroup) []group {
 	groups := make([]group, len(counts))
 	for i, c := range counts {
-		groups[i].ToSettle = c
+		groups[i].UnresolvedGroup = c
 	}
 	return groups
 }
@@ -30,7 +31,7 @@ func hourlyGroups(counts []notifier.ToSettle) []group {
 func mergeRoutine(hourly []group) (groups []group) {
 	indexes := map[groupKind]int{}
 	for _, g := range hourly {
-		if i, ok := indexes[g.kind()]; ok && severityOf(g.ToSettle) >= routine {
+		if i, ok := indexes[g.kind()]; ok && severityOf(g.UnresolvedGroup) >= routine {
 			groups[i] = mergeGroups(groups[i], g)
 			continue
 		}

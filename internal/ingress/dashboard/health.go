@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/text/phrase"
@@ -38,7 +39,7 @@ func (d *Dashboard) listDegradations(v *request) (problems []degradation) {
 		problems = append(problems, degradation{Degradation: status.NotReady(cause), stopsNode: true})
 	}
 	for _, component := range d.desk.RedactReadiness(v.who, components) {
-		isComponent := func(a notifier.AccountView) bool { return component == "account:"+accountID(a) }
+		isComponent := func(a alarm.AccountView) bool { return component == "account:"+accountID(a) }
 		if strings.HasSuffix(component, ".*") || slices.ContainsFunc(d.cfg.Engine.AccountViews(), isComponent) {
 			continue
 		}
@@ -74,7 +75,7 @@ func (d *Dashboard) affectsCaller(v *request, p notifier.Pause) bool {
 	if p.Account == "" {
 		return true
 	}
-	isPaused := func(a notifier.AccountView) bool {
+	isPaused := func(a alarm.AccountView) bool {
 		return a.Name == p.Account && (p.Channel == "" || a.Channel == p.Channel)
 	}
 	belongsToOthers := slices.ContainsFunc(d.cfg.Engine.AccountViews(), isPaused) && !slices.ContainsFunc(d.visibleAccounts(v), isPaused)
@@ -83,7 +84,7 @@ func (d *Dashboard) affectsCaller(v *request, p notifier.Pause) bool {
 
 // visibleAccounts omits the accounts of other tenants and the text of providers' responses, unless the caller may read
 // the metrics, which cover all tenants.
-func (d *Dashboard) visibleAccounts(v *request) []notifier.AccountView {
+func (d *Dashboard) visibleAccounts(v *request) []alarm.AccountView {
 	if v.who.May(calls.ReadMetrics) {
 		return d.cfg.Engine.AccountViews()
 	}
@@ -92,5 +93,5 @@ func (d *Dashboard) visibleAccounts(v *request) []notifier.AccountView {
 		accounts[i].LastResponse = phrase.WithoutText(accounts[i].Channel, accounts[i].LastResponse)
 	}
 	access := d.cfg.Inspector.Rules().Access
-	return slices.DeleteFunc(accounts, func(a notifier.AccountView) bool { return !access[a.Channel].Allows(v.who.Tenant, a.Name) })
+	return slices.DeleteFunc(accounts, func(a alarm.AccountView) bool { return !access[a.Channel].Allows(v.who.Tenant, a.Name) })
 }

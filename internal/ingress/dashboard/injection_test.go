@@ -12,7 +12,9 @@ import (
 	"golang.org/x/net/html"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // hostile strings try to break out of an attribute, element, script, header or parameter.
@@ -37,15 +39,15 @@ func newFakeWithText(t *testing.T, text string, now time.Time) *fake {
 	f.addNotification(notifier.Notification{Type: text, Recipient: text, Key: text, AcceptedAt: now}, one)
 	known := f.addNotification(notifier.Notification{Type: "price_drop", Recipient: text, Key: "k", AcceptedAt: now}, one)
 	f.contents[known.Deliveries[0].ID] = notifier.Content(`{"subject": ` + string(quoted) + `, "text": ` + string(quoted) + `, "from": ` + string(quoted) + `}`)
-	f.toSettle = []notifier.ToSettle{{Type: text, Channel: notifier.ChannelEmail, Account: text, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost,
+	f.toSettle = []ledger.UnresolvedGroup{{Type: text, Channel: notifier.ChannelEmail, Account: text, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost,
 		Hour: at.UTC().Truncate(time.Hour), Count: 1, Oldest: at}}
-	f.accounts = []notifier.AccountView{{Channel: notifier.ChannelEmail, Name: text, State: notifier.AccountStopped, Why: notifier.ReasonBreaker, Since: at, LastResponse: text}}
+	f.accounts = []alarm.AccountView{{Channel: notifier.ChannelEmail, Name: text, State: alarm.AccountStopped, Why: notifier.ReasonBreaker, Since: at, LastResponse: text}}
 	f.pauses = []notifier.Pause{{ID: "pau_1", Type: text, Account: text, Tenant: text, Cause: notifier.PauseOperator, By: text, Why: text, Since: at}}
 	f.fanouts = []fanout.Fanout{{ID: fanout.ID("default", "k"), Key: text, Type: text, CancelledAt: now, CancelledBy: text, CancelledWhy: text}}
 	f.suppressions = []notifier.Suppression{{ID: "sup_1", Recipient: text, Type: text, By: text, Evidence: text}}
 	known.Attachments = []notifier.AttachmentView{{Filename: text, ContentType: text}}
 	f.degraded = []string{text, "account:" + text}
-	f.tallies = []notifier.Tally{{From: now, Type: text, Channel: notifier.ChannelEmail, State: notifier.StateSent, Count: 1}}
+	f.tallies = []ledger.Tally{{From: now, Type: text, Channel: notifier.ChannelEmail, State: notifier.StateSent, Count: 1}}
 	return f
 }
 

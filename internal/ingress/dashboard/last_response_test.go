@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestNotification_LeadsWithResponse(t *testing.T) {
@@ -88,10 +90,10 @@ func TestWebhookAdvice_NamesNoProvider(t *testing.T) {
 		n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: now},
 			notifier.DeliveryState{Channel: notifier.ChannelWebhook, State: notifier.StateUnknown, Reason: r, EndedAt: now,
 				Attempts: []notifier.AttemptView{{FinishedAt: &now, Outcome: "unknown", Reason: r}}})
-		f.toSettle = []notifier.ToSettle{{Type: n.Type, Channel: notifier.ChannelWebhook, State: notifier.StateUnknown, Reason: r, Hour: now.Truncate(time.Hour), Count: 1}}
-		f.accounts = []notifier.AccountView{
-			{Channel: notifier.ChannelWebhook, Name: "a", State: notifier.AccountStopped, Why: r},
-			{Channel: notifier.ChannelWebhook, Name: "b", State: notifier.AccountStopped},
+		f.toSettle = []ledger.UnresolvedGroup{{Type: n.Type, Channel: notifier.ChannelWebhook, State: notifier.StateUnknown, Reason: r, Hour: now.Truncate(time.Hour), Count: 1}}
+		f.accounts = []alarm.AccountView{
+			{Channel: notifier.ChannelWebhook, Name: "a", State: alarm.AccountStopped, Why: r},
+			{Channel: notifier.ChannelWebhook, Name: "b", State: alarm.AccountStopped},
 		}
 		s := newSite(f.config())
 		paths := []string{"/notifications/" + n.ID.String(), "/attention", "/pauses"}

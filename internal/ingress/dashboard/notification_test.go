@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 type fixedDetails struct {
@@ -112,7 +113,7 @@ func TestRedrive_OfferedOnlyIfAllowed(t *testing.T) {
 			if tc.nextStep == notifier.StateSuppressed {
 				n.Deliveries[1].Reason = notifier.ReasonGaveUp
 			}
-			f.toSettle = []notifier.ToSettle{{Type: tc.typ, State: state, Hour: now.Truncate(time.Hour), Count: 1}}
+			f.toSettle = []ledger.UnresolvedGroup{{Type: tc.typ, State: state, Hour: now.Truncate(time.Hour), Count: 1}}
 			cfg := f.config()
 			cfg.Inspector = fixedDetails{Inspector: cfg.Inspector, details: admin.Details{ContentRemoved: tc.removed}}
 			s := newSite(cfg)

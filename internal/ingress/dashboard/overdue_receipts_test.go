@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
@@ -21,13 +22,13 @@ func TestOverview_OverdueReceipts(t *testing.T) {
 	own := status.Account{ReceiptsOverdue: true}
 	for name, tc := range map[string]struct {
 		account status.Account
-		state   notifier.AccountState
+		state   alarm.AccountState
 		// reader is the tenant of a key with only the read scope. Otherwise the caller is an operator.
 		reader string
 		want   string
 	}{
 		"the site's account":            {account: site, want: detailed},
-		"an account with another alert": {account: site, state: notifier.AccountPartlyFailing, want: detailed},
+		"an account with another alert": {account: site, state: alarm.AccountPartlyFailing, want: detailed},
 		"the site's reader":             {account: site, reader: "default", want: "bad: Pushes on expo have"},
 		"a customer":                    {account: site, reader: "acme"},
 		"a tenant's account":            {account: own, want: detailed},
@@ -37,8 +38,8 @@ func TestOverview_OverdueReceipts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFake(t)
-			tc.account.View = notifier.AccountView{Channel: notifier.ChannelExpo, Name: "app", State: cmp.Or(tc.state, notifier.AccountWorking)}
-			f.accounts = []notifier.AccountView{tc.account.View}
+			tc.account.View = alarm.AccountView{Channel: notifier.ChannelExpo, Name: "app", State: cmp.Or(tc.state, alarm.AccountWorking)}
+			f.accounts = []alarm.AccountView{tc.account.View}
 			queue := status.Queue{Accounts: map[status.AccountID]status.Account{{Channel: notifier.ChannelExpo, Name: "app"}: tc.account}}
 			key := calls.Key{Name: "user", Tenant: tc.reader, Scopes: []calls.Scope{calls.ScopeRead}, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("key")))}
 			if tc.reader == "" {

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/engine/status"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
 
@@ -36,7 +38,7 @@ type overviewPage struct {
 	Queue      *queueView
 	// IsCountingQueue is true if Queue is nil because its count has not finished.
 	IsCountingQueue bool
-	Accounts        []notifier.AccountView
+	Accounts        []alarm.AccountView
 	// SamplePath links to a sample request, for a dashboard without activity.
 	SamplePath string
 
@@ -137,9 +139,9 @@ func chartRange(p period, now time.Time) (since time.Time, step time.Duration) {
 }
 
 // loadTallies returns the tallies of all of the tenant's types. Callers share the result, and must not modify it.
-func (d *Dashboard) loadTallies(v *request, p period) ([]notifier.Tally, error) {
+func (d *Dashboard) loadTallies(v *request, p period) ([]ledger.Tally, error) {
 	since, step := chartRange(p, v.now)
-	return d.tallies.get(v.Context(), p.Value+" "+v.who.Tenant, func(ctx context.Context) ([]notifier.Tally, error) {
+	return d.tallies.get(v.Context(), p.Value+" "+v.who.Tenant, func(ctx context.Context) ([]ledger.Tally, error) {
 		ordinary, err := d.cfg.Engine.Tallies(ctx, v.who.Tenant, since, step)
 		if err != nil {
 			return nil, err

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/dashboard/staged"
 	"github.com/notifier/notifier/internal/text/phrase"
@@ -198,8 +199,8 @@ var templateFuncs = template.FuncMap{
 	"possibilities": func() []string { return phrase.Strings(notifier.AllPossibilities()) },
 	"causes":        func() []string { return phrase.Strings(notifier.AllSuppressionCauses()) },
 	"meaning":       func(c notifier.Channel, r notifier.Reason) string { return formatSentence(explainOn(c, r).meaning) },
-	"accountCause":  func(a notifier.AccountView) string { return formatSentence(explainAccount(a).meaning) },
-	"accountFix":    func(a notifier.AccountView) string { return formatSentence(explainAccount(a).nextStep) },
+	"accountCause":  func(a alarm.AccountView) string { return formatSentence(explainAccount(a).meaning) },
+	"accountFix":    func(a alarm.AccountView) string { return formatSentence(explainAccount(a).nextStep) },
 	"shownResponse": shownResponse,
 }
 

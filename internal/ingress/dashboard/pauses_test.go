@@ -11,9 +11,11 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/dashboard"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // configWithKey returns a server with an API key of the default tenant, and the other tenant acme.
@@ -104,7 +106,7 @@ func TestOverview_ReportsOnlyPausesThatAffectSupport(t *testing.T) {
 		f.degraded = []string{"paused"}
 		f.pauses = tc.pauses
 		for _, account := range []string{"main", "acme"} {
-			f.accounts = append(f.accounts, notifier.AccountView{Channel: notifier.ChannelSMS, Name: account, State: notifier.AccountWorking})
+			f.accounts = append(f.accounts, alarm.AccountView{Channel: notifier.ChannelSMS, Name: account, State: alarm.AccountWorking})
 		}
 		cfg := configWithKey(f, tc.key)
 		cfg.Inspector = siteAccountsOnly{cfg.Inspector}
@@ -147,7 +149,7 @@ func TestOverview_PauseIsNeitherCollapsedNorTheHeadline(t *testing.T) {
 	f.degraded = []string{"paused"}
 	f.pauses = []notifier.Pause{{Channel: notifier.ChannelEmail, Cause: notifier.PauseOperator}}
 	for _, typ := range f.policies.Types() {
-		f.toSettle = append(f.toSettle, notifier.ToSettle{Type: typ, State: notifier.StateUnknown, Count: 1})
+		f.toSettle = append(f.toSettle, ledger.UnresolvedGroup{Type: typ, State: notifier.StateUnknown, Count: 1})
 	}
 	for want, key := range map[string]calls.Key{"Paused by": {}, "A pause is active": {Scopes: []calls.Scope{calls.ScopeSupport}}} {
 		s := signInToFake(t, f, key)

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // queueView describes the unfinished deliveries of all tenants.
@@ -18,7 +18,7 @@ type queueView struct {
 }
 
 type queueRow struct {
-	notifier.Backlog
+	ledger.Backlog
 	Deliveries int64
 	Path       string
 }

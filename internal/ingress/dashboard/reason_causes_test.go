@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit/servertest"
@@ -124,16 +125,16 @@ func (s *reasonEnv) runEarlierProcesses(t *testing.T, p *config.Project, gateway
 		t.Fatal(err)
 	}
 	defer l.Close()
-	const second notifier.Owner = "the second process"
+	const second ledger.Owner = "the second process"
 	leased, err := l.Lease(t.Context(), notifier.Lane{Channel: notifier.ChannelSMS, Account: "late", Priority: notifier.PriorityNormal}, permits, second)
 	if err != nil {
 		t.Fatal(err)
 	}
-	at := slices.IndexFunc(leased, func(d notifier.Leased) bool { return d.Type == string(notifier.ReasonWorkerLost) })
+	at := slices.IndexFunc(leased, func(d ledger.Leased) bool { return d.Type == string(notifier.ReasonWorkerLost) })
 	if len(leased) != 3 || at < 0 {
 		t.Fatalf("got %d leases, want those of the three that were handed back", len(leased))
 	}
-	if ok, err := l.Permit(t.Context(), second, []notifier.Permit{{Hold: leased[at].Hold(), For: time.Minute}}); err != nil || !ok[0] {
+	if ok, err := l.Permit(t.Context(), second, []ledger.Permit{{Hold: leased[at].Hold(), For: time.Minute}}); err != nil || !ok[0] {
 		t.Fatalf("got no permit: %v, %v", ok, err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/risk"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/provider/smtpreply"
@@ -211,7 +212,7 @@ func explainThrottling(channel notifier.Channel, response string) explanation {
 }
 
 // explainAccount explains why an account has stopped.
-func explainAccount(a notifier.AccountView) explanation {
+func explainAccount(a alarm.AccountView) explanation {
 	if a.Why == notifier.ReasonThrottled {
 		return explainThrottling(a.Channel, shownResponse(a))
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
@@ -31,12 +32,12 @@ func confirmOriginalDuringRedrive(t *testing.T, s *reasonEnv, r *reasonRow) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	late := notifier.Evidence{
-		Hold:    notifier.Hold{ID: original.ID, Fence: original.Attempts[0].Fence},
-		Kind:    notifier.EvidenceLate,
-		Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent},
+	late := ledger.Evidence{
+		Hold:    ledger.Hold{ID: original.ID, Fence: original.Attempts[0].Fence},
+		Kind:    ledger.EvidenceLate,
+		Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent},
 	}
-	if err := l.Witness(t.Context(), "stalled worker", []notifier.Evidence{late}); err != nil {
+	if err := l.Witness(t.Context(), "stalled worker", []ledger.Evidence{late}); err != nil {
 		t.Fatal(err)
 	}
 

@@ -7,16 +7,18 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestRejectingAccount(t *testing.T) {
 	t.Parallel()
 	f, now := newFake(t), time.Now()
 	const response = "400 BadDeviceToken"
-	f.accounts = []notifier.AccountView{
-		{Channel: notifier.ChannelAPNs, Name: "shop", State: notifier.AccountRejecting, Untested: true, Since: now, LastResponse: response},
-		{Channel: notifier.ChannelEmail, Name: "main", State: notifier.AccountWorking, Untested: true},
+	f.accounts = []alarm.AccountView{
+		{Channel: notifier.ChannelAPNs, Name: "shop", State: alarm.AccountRejecting, Untested: true, Since: now, LastResponse: response},
+		{Channel: notifier.ChannelEmail, Name: "main", State: alarm.AccountWorking, Untested: true},
 	}
 	n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: now}, notifier.DeliveryState{
 		Channel: notifier.ChannelAPNs, Account: "shop", State: notifier.StateRejected, Reason: notifier.ReasonForbiddenAddress,
@@ -32,7 +34,7 @@ func TestRejectingAccount_SMSErrorCodeWithoutMetricsScope(t *testing.T) {
 	t.Parallel()
 	const receipt = "undelivered 30034"
 	f := newFake(t)
-	f.accounts = []notifier.AccountView{{Channel: notifier.ChannelSMS, Name: "main", State: notifier.AccountRejecting, LastResponse: receipt}}
+	f.accounts = []alarm.AccountView{{Channel: notifier.ChannelSMS, Name: "main", State: alarm.AccountRejecting, LastResponse: receipt}}
 	s := signInToFake(t, f, calls.Key{Scopes: []calls.Scope{calls.ScopeRead}})
 	s.get(t, "/").wantText(t, http.StatusOK, "Last response: "+receipt)
 }
@@ -40,7 +42,7 @@ func TestRejectingAccount_SMSErrorCodeWithoutMetricsScope(t *testing.T) {
 func TestAllowlistBlocks_RankLast(t *testing.T) {
 	t.Parallel()
 	f, now := newFake(t), time.Now()
-	f.toSettle = []notifier.ToSettle{
+	f.toSettle = []ledger.UnresolvedGroup{
 		{Type: "order_shipped", State: notifier.StateSuppressed, Reason: notifier.ReasonNotAllowed, Count: 50, Hour: now, Oldest: now},
 		{Type: "order_shipped", State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Count: 2, Hour: now, Oldest: now},
 		{Type: "order_shipped", State: notifier.StateRejected, Reason: notifier.ReasonForbiddenAddress, Count: 33, Hour: now, Oldest: now},

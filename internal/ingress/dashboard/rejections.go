@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
 
@@ -37,7 +38,7 @@ func (d *Dashboard) rejectionAlerts(v *request) (all []alert) {
 	if d.sectionError(v, err) != "" {
 		return []alert{failedCheckAlert("Rejected requests could not be counted")}
 	}
-	byType := map[string][]notifier.Tally{}
+	byType := map[string][]ledger.Tally{}
 	for _, t := range tallies {
 		if judgeTally(t) != ignoredRequest && v.who.RequireType(t.Type) == nil {
 			byType[t.Type] = append(byType[t.Type], t)
@@ -80,7 +81,7 @@ const (
 )
 
 // judgeTally returns the result of the requests that t counts.
-func judgeTally(t notifier.Tally) requestResult {
+func judgeTally(t ledger.Tally) requestResult {
 	if t.State == tally.Notifications || t.State == tally.Replays {
 		return storedRequest
 	}
@@ -100,8 +101,8 @@ func judgeTally(t notifier.Tally) requestResult {
 }
 
 // judgeRequests sums the latest of one type's requests, and reports whether most were lost. It sorts tallies.
-func judgeRequests(tallies []notifier.Tally, now time.Time) (latest figures, failing bool) {
-	slices.SortFunc(tallies, func(a, b notifier.Tally) int { return b.From.Compare(a.From) })
+func judgeRequests(tallies []ledger.Tally, now time.Time) (latest figures, failing bool) {
+	slices.SortFunc(tallies, func(a, b ledger.Tally) int { return b.From.Compare(a.From) })
 	recent := false
 	for i, t := range tallies {
 		if latest.Rejected+latest.Notifications >= rejectionSample && t.From.Before(tallies[i-1].From) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
 
@@ -43,8 +44,8 @@ func TestOverview_RejectedRequests(t *testing.T) {
 			for _, m := range c.minutes {
 				from := time.Now().Add(-time.Duration(m.ago) * time.Minute)
 				f.tallies = append(f.tallies,
-					notifier.Tally{From: from, Type: c.typ, State: tally.RejectedRequests, Reason: c.code, Count: m.rejected},
-					notifier.Tally{From: from, Type: c.typ, State: tally.Notifications, Count: m.accepted})
+					ledger.Tally{From: from, Type: c.typ, State: tally.RejectedRequests, Reason: c.code, Count: m.rejected},
+					ledger.Tally{From: from, Type: c.typ, State: tally.Notifications, Count: m.accepted})
 			}
 			newSite(f.config()).get(t, "/?range=7d").wantText(t, http.StatusOK, c.want)
 		})
@@ -54,7 +55,7 @@ func TestOverview_RejectedRequests(t *testing.T) {
 // A rerun stores nothing new, and its invalid rows are rejected again.
 func TestOverview_FanoutRerun(t *testing.T) {
 	t.Parallel()
-	for name, valid := range map[string]notifier.Tally{
+	for name, valid := range map[string]ledger.Tally{
 		"same data":    {State: tally.Replays},
 		"changed data": {State: tally.RejectedRequests, Reason: notifier.Reason(tally.MemberConflict)},
 	} {
@@ -64,7 +65,7 @@ func TestOverview_FanoutRerun(t *testing.T) {
 				valid.From = time.Now()
 				valid.Type = "weekly_digest"
 				valid.Count = count
-				f.tallies = []notifier.Tally{valid, {From: valid.From, Type: valid.Type, State: tally.RejectedRequests, Reason: "no_address", Count: 20}}
+				f.tallies = []ledger.Tally{valid, {From: valid.From, Type: valid.Type, State: tally.RejectedRequests, Reason: "no_address", Count: 20}}
 				newSite(f.config()).get(t, "/").wantText(t, http.StatusOK, want)
 			}
 		})

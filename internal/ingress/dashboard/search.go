@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
@@ -332,7 +333,7 @@ func parseFilter(q url.Values, now time.Time) (f notifier.Filter, scope string, 
 	switch {
 	case q.Get("ended") != "":
 		// This is a group's "View all" link, which must select the same deliveries as group.filter.
-		g := group{ToSettle: notifier.ToSettle{State: f.State}}
+		g := group{UnresolvedGroup: ledger.UnresolvedGroup{State: f.State}}
 		f.Unreached = g.isUnreached()
 		f.Unhandled = true
 		f.EndedSince, f.EndedUntil, err = parseEnded(q.Get("ended"))

@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/ingress/dashboard"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // slowSearch finds seven unknown deliveries after a delay, or fails with err.
@@ -24,7 +25,7 @@ type slowSearch struct {
 func (s slowSearch) SearchUnresolved(ctx context.Context, _ string) (admin.UnresolvedGroups, error) {
 	select {
 	case <-time.After(s.delay):
-		groups := []notifier.ToSettle{{Type: "login_code", State: notifier.StateUnknown, Count: 7, Hour: time.Now(), Oldest: time.Now()}}
+		groups := []ledger.UnresolvedGroup{{Type: "login_code", State: notifier.StateUnknown, Count: 7, Hour: time.Now(), Oldest: time.Now()}}
 		return admin.UnresolvedGroups{Groups: groups}, s.err
 	case <-ctx.Done():
 		return admin.UnresolvedGroups{}, ctx.Err()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
 
@@ -33,7 +34,7 @@ type figures struct {
 	timeToSend     [len(tally.Buckets)]int64
 }
 
-func (f *figures) add(t *notifier.Tally) {
+func (f *figures) add(t *ledger.Tally) {
 	switch t.State {
 	case notifier.StateSending, notifier.StateDelivered: // already counted as created and as sent
 	case tally.Notifications:
@@ -72,7 +73,7 @@ func (f *figures) add(t *notifier.Tally) {
 }
 
 // addWithheld adds a tally of suppressed or cancelled deliveries.
-func (f *figures) addWithheld(t *notifier.Tally) {
+func (f *figures) addWithheld(t *ledger.Tally) {
 	if t.Reason == notifier.ReasonGaveUp {
 		f.BypassedSteps += t.Count
 		return
@@ -162,7 +163,7 @@ type interval struct {
 }
 
 // sumTallies sums the tallies that the caller may access over n intervals.
-func sumTallies(tallies []notifier.Tally, who *calls.Caller, since time.Time, step time.Duration, n int) *statistics {
+func sumTallies(tallies []ledger.Tally, who *calls.Caller, since time.Time, step time.Duration, n int) *statistics {
 	s := &statistics{Step: step, Intervals: make([]interval, n)}
 	byType := map[string]*typeFigures{}
 	for i := range tallies {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
@@ -32,14 +33,14 @@ func concerns(p status.Problem, who *calls.Caller) bool {
 
 // accountPartlyDown is the state that the dashboard shows for an account whose partial outage /statusz reports. It is not
 // AccountPartlyFailing, which means that the account's settings need a fix.
-const accountPartlyDown notifier.AccountState = "many requests fail"
+const accountPartlyDown alarm.AccountState = "many requests fail"
 
 // markPartlyDown returns a copy of accounts in which none counts as working if a problem reports it as partly down.
-func markPartlyDown(accounts []notifier.AccountView, problems []status.Problem) []notifier.AccountView {
+func markPartlyDown(accounts []alarm.AccountView, problems []status.Problem) []alarm.AccountView {
 	marked := slices.Clone(accounts)
 	for i, a := range marked {
 		isReported := func(p status.Problem) bool { return p.PartlyDown && p.Subject == accountSubject(a.Channel, a.Name) }
-		if a.State == notifier.AccountWorking && slices.ContainsFunc(problems, isReported) {
+		if a.State == alarm.AccountWorking && slices.ContainsFunc(problems, isReported) {
 			marked[i].State = accountPartlyDown
 		}
 	}

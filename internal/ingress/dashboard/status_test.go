@@ -14,9 +14,11 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/dashboard"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
 
@@ -61,7 +63,7 @@ func TestOverview_AgreesWithStatusz(t *testing.T) {
 		overdue = "bad: Deliveries of sms.main with high priority are overdue by 10m"
 	)
 	now := time.Now()
-	view := notifier.AccountView{Channel: sms, Name: "main", State: notifier.AccountWorking}
+	view := alarm.AccountView{Channel: sms, Name: "main", State: alarm.AccountWorking}
 	own := &status.Account{View: view}
 	working := &status.Account{View: view, BelongsToSite: true}
 	holding := &status.Account{View: view, BelongsToSite: true, Outage: time.Hour, HoldsRetries: true}
@@ -69,7 +71,7 @@ func TestOverview_AgreesWithStatusz(t *testing.T) {
 	partlyDown := &status.Account{View: holding.View, BelongsToSite: true, HoldsRetries: true, PartlyDown: true}
 	const manyFail = "bad: sms.main: many requests to the provider fail. Held retries are sent automatically after the provider recovers; " +
 		"until then, pause the claim_first types that can wait."
-	throttledView := notifier.AccountView{Channel: sms, Name: "main", State: notifier.AccountStopped, Why: notifier.ReasonThrottled}
+	throttledView := alarm.AccountView{Channel: sms, Name: "main", State: alarm.AccountStopped, Why: notifier.ReasonThrottled}
 	capPause := []notifier.Pause{{ID: "p1", Cause: notifier.PauseCap, Type: "login_code", Tenant: "acme"}}
 	codes := []notifier.Priority{notifier.PriorityHigh}
 	newsletter := []notifier.Priority{notifier.PriorityBulk}
@@ -113,7 +115,7 @@ func TestOverview_AgreesWithStatusz(t *testing.T) {
 			if c.account == nil {
 				f.degraded = []string{"account:sms.main"}
 			} else {
-				f.accounts = []notifier.AccountView{c.account.View}
+				f.accounts = []alarm.AccountView{c.account.View}
 				queue.Accounts = map[status.AccountID]status.Account{{Channel: sms, Name: "main"}: *c.account}
 			}
 			key := calls.Key{Name: "user", Tenant: c.reader, Scopes: []calls.Scope{calls.ScopeRead}, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("key")))}
@@ -134,9 +136,9 @@ func TestOverview_AgreesWithStatusz(t *testing.T) {
 
 func TestAccountState_BesideAPartialOutage(t *testing.T) {
 	t.Parallel()
-	view := notifier.AccountView{Channel: notifier.ChannelSMS, Name: "main", State: notifier.AccountWorking}
+	view := alarm.AccountView{Channel: notifier.ChannelSMS, Name: "main", State: alarm.AccountWorking}
 	f := newFake(t)
-	f.accounts = []notifier.AccountView{view, {Channel: notifier.ChannelSMS, Name: "other", State: notifier.AccountWorking}}
+	f.accounts = []alarm.AccountView{view, {Channel: notifier.ChannelSMS, Name: "other", State: alarm.AccountWorking}}
 	account := status.Account{View: view, BelongsToSite: true, HoldsRetries: true, PartlyDown: true}
 	queue := status.Queue{Accounts: map[status.AccountID]status.Account{{Channel: view.Channel, Name: view.Name}: account}}
 	cfg := f.config()
@@ -146,10 +148,10 @@ func TestAccountState_BesideAPartialOutage(t *testing.T) {
 
 func TestAccountState_WhileRetriesAreHeld(t *testing.T) {
 	t.Parallel()
-	view := notifier.AccountView{Channel: notifier.ChannelSMS, Name: "main", State: notifier.AccountWorking, RetriesDeferredSince: time.Now()}
+	view := alarm.AccountView{Channel: notifier.ChannelSMS, Name: "main", State: alarm.AccountWorking, RetriesDeferredSince: time.Now()}
 	for want, partlyDown := range map[string]bool{"retries waiting": false, "many requests fail": true} {
 		f := newFake(t)
-		f.accounts = []notifier.AccountView{view}
+		f.accounts = []alarm.AccountView{view}
 		account := status.Account{View: view, BelongsToSite: true, HoldsRetries: true, PartlyDown: partlyDown}
 		queue := status.Queue{Accounts: map[status.AccountID]status.Account{{Channel: view.Channel, Name: view.Name}: account}}
 		cfg := f.config()
@@ -167,11 +169,11 @@ func TestAccountState_WhileRetriesAreHeld(t *testing.T) {
 // refusedSenders counts ten login codes whose sender has just been refused.
 type refusedSenders struct{}
 
-func (refusedSenders) Tallies(_ context.Context, tenant string, _ time.Time, _ time.Duration) ([]notifier.Tally, error) {
+func (refusedSenders) Tallies(_ context.Context, tenant string, _ time.Time, _ time.Duration) ([]ledger.Tally, error) {
 	if tenant != tally.Outcomes(calls.DefaultTenant) {
 		return nil, nil
 	}
-	return []notifier.Tally{{
+	return []ledger.Tally{{
 		From: time.Now(), Type: "login_code", Channel: notifier.ChannelEmail, State: tally.Failed, Reason: notifier.ReasonBadCredentials, Count: 10,
 	}}, nil
 }

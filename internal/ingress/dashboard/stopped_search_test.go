@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/dashboard"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // stoppedSearch finds no unresolved deliveries before it stops.
@@ -90,7 +91,7 @@ func TestUnresolved_StoppedQueryMustSelectTheFailure(t *testing.T) {
 		{"only unsubscribes", suppressed, notifier.StateSuppressed, notifier.ReasonSuppression, false},
 	} {
 		f := newFake(t)
-		f.tallies = []notifier.Tally{{From: time.Now(), Type: "receipt", Channel: notifier.ChannelEmail, State: c.state, Reason: c.reason, Count: 1}}
+		f.tallies = []ledger.Tally{{From: time.Now(), Type: "receipt", Channel: notifier.ChannelEmail, State: c.state, Reason: c.reason, Count: 1}}
 		cfg := f.config()
 		cfg.Inspector = stoppedSearch{Inspector: cfg.Inspector, query: c.stopped, at: time.Now().Add(-time.Hour)}
 		if got := newSite(cfg).get(t, "/").text("h1"); strings.Contains(got, "stopped at its limit") != c.wantAlert {
@@ -102,7 +103,7 @@ func TestUnresolved_StoppedQueryMustSelectTheFailure(t *testing.T) {
 func TestUnresolved_StoppedSearchIgnoresInaccessibleTypes(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	f.tallies = []notifier.Tally{{From: time.Now(), Type: "receipt", Channel: notifier.ChannelEmail, State: notifier.StateExpired, Count: 1}}
+	f.tallies = []ledger.Tally{{From: time.Now(), Type: "receipt", Channel: notifier.ChannelEmail, State: notifier.StateExpired, Count: 1}}
 	cfg := f.config(testAPIKeys()...)
 	cfg.Inspector = stoppedSearch{Inspector: cfg.Inspector, query: admin.UnresolvedQuery{State: notifier.StateExpired}, at: time.Now().Add(-time.Hour)}
 	for key, wantAlert := range map[string]bool{"looks": true, "digests": false} {
@@ -117,7 +118,7 @@ func TestUnresolved_StoppedSearchIgnoresInaccessibleTypes(t *testing.T) {
 // unreadableTallies fails every read.
 type unreadableTallies struct{}
 
-func (unreadableTallies) Tallies(context.Context, string, time.Time, time.Duration) ([]notifier.Tally, error) {
+func (unreadableTallies) Tallies(context.Context, string, time.Time, time.Duration) ([]ledger.Tally, error) {
 	return nil, context.DeadlineExceeded
 }
 

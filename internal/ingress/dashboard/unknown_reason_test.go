@@ -8,6 +8,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/admin"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // During a rolling upgrade, a node of the next release can store reasons and causes that this release lacks.
@@ -17,9 +18,9 @@ func TestUnknownReason(t *testing.T) {
 	f, now := newFake(t), time.Now()
 	n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: now},
 		notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateDead, Reason: "added_later", EndedAt: now})
-	f.toSettle = []notifier.ToSettle{{Type: n.Type, Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateDead, Reason: "added_later",
+	f.toSettle = []ledger.UnresolvedGroup{{Type: n.Type, Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateDead, Reason: "added_later",
 		Count: 1, Hour: now.Truncate(time.Hour), Oldest: now}}
-	f.backlog = []notifier.Backlog{{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: "waits_anew", Count: 1}}
+	f.backlog = []ledger.Backlog{{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: "waits_anew", Count: 1}}
 	s := newSite(f.config())
 
 	s.get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, explained, "look up added_later in the manual")

@@ -9,9 +9,10 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/admin"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-func severityOf(g notifier.ToSettle) severity {
+func severityOf(g ledger.UnresolvedGroup) severity {
 	if g.Reason == notifier.ReasonNotAllowed {
 		return intended
 	}
@@ -30,7 +31,7 @@ type unresolvedLine struct {
 
 // lineOf returns the alert that counts g. The claim_first types share their alerts, because that guarantee accepts some
 // losses. A loss of any other type is reported by itself, unless it is routine.
-func (d *Dashboard) lineOf(g notifier.ToSettle) unresolvedLine {
+func (d *Dashboard) lineOf(g ledger.UnresolvedGroup) unresolvedLine {
 	line := unresolvedLine{severity: severityOf(g)}
 	if line.severity != unresolved {
 		return line
@@ -44,20 +45,20 @@ func (d *Dashboard) lineOf(g notifier.ToSettle) unresolvedLine {
 
 // isClaimFirst reports whether g's type is known to be claim_first. Some states are listed only for send_first, even if
 // the policy has changed since.
-func (d *Dashboard) isClaimFirst(g notifier.ToSettle) bool {
+func (d *Dashboard) isClaimFirst(g ledger.UnresolvedGroup) bool {
 	p := d.policy(g.Type)
-	return p != nil && p.Order == notifier.OrderClaimFirst && !group{ToSettle: g}.isUnreached()
+	return p != nil && p.Order == notifier.OrderClaimFirst && !group{UnresolvedGroup: g}.isUnreached()
 }
 
 // unresolvedTotal is the sum of the groups on one line. It has the Type and State of the most urgent group, and no
 // Reason if theirs differ.
 type unresolvedTotal struct {
-	notifier.ToSettle
+	ledger.UnresolvedGroup
 	severity severity
 	byType   map[string]int64
 }
 
-func (t *unresolvedTotal) add(g notifier.ToSettle) {
+func (t *unresolvedTotal) add(g ledger.UnresolvedGroup) {
 	t.byType[g.Type] += g.Count
 	t.Count += g.Count
 	t.More = t.More || g.More
@@ -71,7 +72,7 @@ func (t *unresolvedTotal) add(g notifier.ToSettle) {
 
 // unresolvedAlerts returns the alerts about unresolved deliveries, with those of send_first types first, and then the
 // largest.
-func (d *Dashboard) unresolvedAlerts(groups []notifier.ToSettle, now time.Time) (all []alert) {
+func (d *Dashboard) unresolvedAlerts(groups []ledger.UnresolvedGroup, now time.Time) (all []alert) {
 	var totals []*unresolvedTotal
 	byLine := map[unresolvedLine]*unresolvedTotal{}
 	for _, g := range slices.SortedStableFunc(slices.Values(groups), d.compareUrgency) {
@@ -88,7 +89,7 @@ func (d *Dashboard) unresolvedAlerts(groups []notifier.ToSettle, now time.Time) 
 	})
 	for _, t := range totals {
 		a := t.alert(now)
-		a.pinned = t.severity != intended && !d.isClaimFirst(t.ToSettle)
+		a.pinned = t.severity != intended && !d.isClaimFirst(t.UnresolvedGroup)
 		all = append(all, a)
 	}
 	return all
@@ -106,7 +107,7 @@ func (t *unresolvedTotal) alert(now time.Time) alert {
 		subject = "At least " + subject
 		age = "over " + age
 	}
-	outcome := group{ToSettle: t.ToSettle}.describeOutcome()
+	outcome := group{UnresolvedGroup: t.UnresolvedGroup}.describeOutcome()
 	if t.severity == routine && t.Reason == notifier.ReasonNone {
 		outcome = "had an invalid or suppressed address"
 	}
@@ -144,7 +145,7 @@ func (d *Dashboard) mayHaveMissedFailure(v *request, found admin.UnresolvedGroup
 		return true
 	}
 	since := v.now.Add(-lastDay.length)
-	return slices.ContainsFunc(tallies, func(t notifier.Tally) bool {
+	return slices.ContainsFunc(tallies, func(t ledger.Tally) bool {
 		accessible := v.who.RequireType(t.Type) == nil
 		mayBeSendFirst := !d.hasOrder(t.Type, notifier.OrderClaimFirst)
 		return t.Count > 0 && accessible && mayBeSendFirst && found.MayHaveMissed(t.State, t.Reason, since)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/waiting"
@@ -34,7 +35,7 @@ type accountQueue struct {
 type accountQueues map[status.AccountID]accountQueue
 
 // loadAccountQueues counts the deliveries that wait for each account that has an alert, or that a problem is about.
-func (d *Dashboard) loadAccountQueues(v *request, accounts []notifier.AccountView, problems []status.Problem) accountQueues {
+func (d *Dashboard) loadAccountQueues(v *request, accounts []alarm.AccountView, problems []status.Problem) accountQueues {
 	var ids []status.AccountID
 	for _, a := range accounts {
 		if hasOutage(a) || !a.RetriesDeferredSince.IsZero() {

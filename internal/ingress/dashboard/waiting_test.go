@@ -13,8 +13,10 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/dashboard"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/waiting"
 	"github.com/notifier/notifier/internal/testkit"
 )
@@ -102,7 +104,7 @@ func TestOverview_DoesNotWaitForLongQueue(t *testing.T) {
 	for want, err := range map[string]error{"receipt (300,000 waiting)": nil, "could not be counted": errors.New("timeout")} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFake(t)
-			f.accounts = []notifier.AccountView{smsAccount("main", notifier.AccountStopped)}
+			f.accounts = []alarm.AccountView{smsAccount("main", alarm.AccountStopped)}
 			cfg := f.config()
 			cfg.Inspector = slowQueue{cfg.Inspector, err}
 			s := newSite(cfg)
@@ -133,7 +135,7 @@ func TestOverview_PacesFailedCount(t *testing.T) {
 	for delay, pause := range map[time.Duration]time.Duration{0: 3 * time.Second, 5 * time.Second: 20 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFake(t)
-			f.accounts = []notifier.AccountView{smsAccount("main", notifier.AccountStopped)}
+			f.accounts = []alarm.AccountView{smsAccount("main", alarm.AccountStopped)}
 			cfg := f.config()
 			cfg.Inspector = &failedFirstCount{Inspector: cfg.Inspector, delay: delay}
 			s := newSite(cfg)
@@ -149,21 +151,21 @@ func TestOverview_PacesFailedCount(t *testing.T) {
 // slowBacklog takes a second to summarize the queue.
 type slowBacklog struct{ dashboard.Engine }
 
-func (slowBacklog) Backlog(context.Context) ([]notifier.Backlog, error) {
+func (slowBacklog) Backlog(context.Context) ([]ledger.Backlog, error) {
 	time.Sleep(time.Second)
-	return []notifier.Backlog{{Channel: notifier.ChannelSMS, State: notifier.StatePending, Count: 300_000}}, nil
+	return []ledger.Backlog{{Channel: notifier.ChannelSMS, State: notifier.StatePending, Count: 300_000}}, nil
 }
 
 func TestOverview_WaitsForQueueSummaryExceptInOutage(t *testing.T) {
 	t.Parallel()
 	const counted = "Queue depth 300,000"
-	for state, first := range map[notifier.AccountState]string{
-		notifier.AccountWorking: counted,
-		notifier.AccountStopped: "The queue is still being counted.",
+	for state, first := range map[alarm.AccountState]string{
+		alarm.AccountWorking: counted,
+		alarm.AccountStopped: "The queue is still being counted.",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFake(t)
-			f.accounts = []notifier.AccountView{{Channel: notifier.ChannelSMS, Name: "main", State: state}}
+			f.accounts = []alarm.AccountView{{Channel: notifier.ChannelSMS, Name: "main", State: state}}
 			cfg := f.config()
 			cfg.Engine = slowBacklog{cfg.Engine}
 			cfg.Inspector = slowQueue{Inspector: cfg.Inspector}
@@ -184,7 +186,7 @@ func TestOverview_CountsOneAccountAtATime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t)
-		f.accounts = []notifier.AccountView{smsAccount("main", notifier.AccountStopped), smsAccount("spare", notifier.AccountStopped)}
+		f.accounts = []alarm.AccountView{smsAccount("main", alarm.AccountStopped), smsAccount("spare", alarm.AccountStopped)}
 		cfg := f.config()
 		cfg.Inspector = slowQueue{Inspector: cfg.Inspector}
 		s := newSite(cfg)
@@ -207,7 +209,7 @@ func TestOverview_CountsFailingTypeOnce(t *testing.T) {
 			return newSite(cfg).get(t, "/")
 		}
 		f := newFake(t)
-		f.toSettle = []notifier.ToSettle{{Type: "login_code", Channel: notifier.ChannelSMS, State: notifier.StateRejected,
+		f.toSettle = []ledger.UnresolvedGroup{{Type: "login_code", Channel: notifier.ChannelSMS, State: notifier.StateRejected,
 			Reason: notifier.ReasonRefused, Count: 12, Hour: time.Now(), Oldest: time.Now()}}
 		page := overview(f, notifier.ReasonRefused)
 		page.wantText(t, http.StatusOK, "login_code is failing on sms, most recently just now", "12 login_code deliveries failed")
@@ -215,7 +217,7 @@ func TestOverview_CountsFailingTypeOnce(t *testing.T) {
 		overview(f, notifier.ReasonBadContent).wantText(t, http.StatusOK, "10 deliveries failed")
 
 		f = newFake(t)
-		f.accounts = []notifier.AccountView{smsAccount("main", notifier.AccountStopped)}
+		f.accounts = []alarm.AccountView{smsAccount("main", alarm.AccountStopped)}
 		f.waiting = map[string][]waiting.Count{"sms.main": {{Tenant: calls.DefaultTenant, Type: "login_code", Deliveries: 12}}}
 		page = overview(f, notifier.ReasonBreaker)
 		page.wantText(t, http.StatusOK, "Affects login_code (12 waiting) 12", "login_code is failing on sms")

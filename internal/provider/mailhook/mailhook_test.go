@@ -23,6 +23,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/provider/mailevent"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit/servertest"
@@ -55,13 +56,13 @@ func (f *fixture) post(r request) error {
 
 // storeSentDelivery stores a delivery that the provider accepted as message m1.
 func (f *fixture) storeSentDelivery() notifier.DeliveryID {
-	return f.storeSentAttempt(notifier.Attempt{ProviderID: "m1"})
+	return f.storeSentAttempt(ledger.Attempt{ProviderID: "m1"})
 }
 
-func (f *fixture) storeSentAttempt(attempt notifier.Attempt) notifier.DeliveryID {
+func (f *fixture) storeSentAttempt(attempt ledger.Attempt) notifier.DeliveryID {
 	attempt.StartedAt, attempt.Outcome = time.Now(), notifier.OutcomeSent
 	l := f.Lease(rand.Text())
-	must(f.Ledger.Complete(f.t.Context(), enginetest.Owner, []notifier.Completion{{Hold: l.Hold(), State: notifier.StateSent, Called: true,
+	must(f.Ledger.Complete(f.t.Context(), enginetest.Owner, []ledger.Completion{{Hold: l.Hold(), State: notifier.StateSent, Called: true,
 		Attempt: attempt}}))
 	return l.ID
 }
@@ -168,15 +169,15 @@ func TestReceipts_AnotherAddress(t *testing.T) {
 
 func TestReceipts_MatchByProviderID(t *testing.T) {
 	t.Parallel()
-	forEachLedger(t, func(t *testing.T, ledger *enginetest.Fixture) {
-		f := newFixture(t, ledger, mailevent.SES)
+	forEachLedger(t, func(t *testing.T, db *enginetest.Fixture) {
+		f := newFixture(t, db, mailevent.SES)
 		post := func(kind string, id notifier.DeliveryID, message string) {
 			event := strings.NewReplacer(`"m1"`, `"`+message+`"`, notifier.DeliveryID{}.String(), "").Replace(f.event(kind, id, time.Now()))
 			enginetest.Must(t, f.post(f.sign(event)))
 		}
 		const uuid = "49a3999c-0ce1-4ea6-ab68-afcd6dc2e794"
-		byAttempt, byStatus := f.storeSentAttempt(notifier.Attempt{ProviderID: "m2"}), f.storeSentAttempt(notifier.Attempt{ProviderStatus: "250 " + uuid})
-		byReceipt, other := f.storeSentAttempt(notifier.Attempt{}), f.storeSentDelivery()
+		byAttempt, byStatus := f.storeSentAttempt(ledger.Attempt{ProviderID: "m2"}), f.storeSentAttempt(ledger.Attempt{ProviderStatus: "250 " + uuid})
+		byReceipt, other := f.storeSentAttempt(ledger.Attempt{}), f.storeSentDelivery()
 		post("queued", byReceipt, "m3")
 		post("hard", notifier.DeliveryID{}, "foreign")
 		if got, want := f.summarizeAndUnsuppress(other), "sent() receipts=0 []"; got != want {

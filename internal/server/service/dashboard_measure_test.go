@@ -27,6 +27,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
@@ -53,7 +54,7 @@ func (m *measured) pagePaths(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := slices.MaxFunc(groups, func(a, b notifier.ToSettle) int { return int(a.Count - b.Count) })
+	g := slices.MaxFunc(groups, func(a, b ledger.UnresolvedGroup) int { return int(a.Count - b.Count) })
 	group := url.Values{"type": {g.Type}, "channel": {string(g.Channel)}, "account": {g.Account}, "state": {string(g.State)},
 		"reason": {string(g.Reason)}, "hour": {g.Hour.Format(time.RFC3339)}}
 	some := m.rows * 2 / 3

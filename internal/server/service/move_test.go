@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
@@ -21,7 +22,7 @@ func storeOldSecret(t *testing.T, age time.Duration) (path string, id notifier.D
 	accepted := time.Now().Add(-age)
 	l, err := sqlite.Open(t.Context(), path, sqlite.WithClock(func() time.Time { return accepted }))
 	noError(t, err)
-	stored, err := l.Accept(t.Context(), []notifier.Intent{{
+	stored, err := l.Accept(t.Context(), []ledger.Intent{{
 		Tenant: "default", Key: "k", Type: "code", Recipient: "u_1", Order: notifier.OrderSendFirst, ExpiresAt: accepted.Add(time.Hour), KeepFor: day,
 		Deliveries: []notifier.Delivery{{
 			Lane:    notifier.Lane{Channel: notifier.ChannelSMS, Account: "main", Priority: notifier.PriorityNormal},

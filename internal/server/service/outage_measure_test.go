@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
@@ -74,7 +75,7 @@ func TestMeasureOutage_Postgres(t *testing.T) {
 // count, but not Postgres.
 func measureOutage(t *testing.T, m *measured) {
 	m.receiver.Close()
-	for i := 0; m.engine.AccountViews()[0].State == notifier.AccountWorking; i++ {
+	for i := 0; m.engine.AccountViews()[0].State == alarm.AccountWorking; i++ {
 		m.send(t, fmt.Sprint("outage-", i))
 		time.Sleep(100 * time.Millisecond)
 	}

@@ -30,7 +30,7 @@ func storeOldReminders(t *testing.T, open func(clock func() time.Time) (l ledger
 	defer closeLedger()
 	lane := notifier.Lane{Channel: notifier.ChannelEmail, Account: "main", Priority: notifier.PriorityNormal}
 	for key, due := range map[string]time.Time{"history": clock.Now(), "failed": now.Add(-day), "waiting": now.Add(30 * day)} {
-		_, err := l.Accept(t.Context(), []notifier.Intent{{
+		_, err := l.Accept(t.Context(), []ledger.Intent{{
 			Tenant: "acme", Key: key, Type: "send_first", Recipient: key, Order: notifier.OrderSendFirst, SendAt: due, ExpiresAt: due.Add(2 * day), KeepFor: 7 * day,
 			Deliveries: []notifier.Delivery{{Lane: lane, Address: notifier.Address{Value: key + "@example.com"}, EffectKey: key, Content: []byte(`{}`), Terms: notifier.Terms{Lease: time.Minute}}},
 		}})
@@ -41,7 +41,7 @@ func storeOldReminders(t *testing.T, open func(clock func() time.Time) (l ledger
 		if err != nil || len(leased) != 1 {
 			t.Fatalf("got %d leases, %v; want 1", len(leased), err)
 		}
-		_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: leased[0].Hold(), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}})
+		_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}})
 		noError(t, err)
 		clock.Add(59*day + time.Minute)
 	}

@@ -8,11 +8,12 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Called records a span, from lease to outcome, for an attempt that called the provider. A first attempt is a child
 // of the notification's accept span. A retry starts a new trace.
-func (t *Tracer) Called(l *notifier.Leased, a notifier.Attempt, leased, ended time.Time) {
+func (t *Tracer) Called(l *ledger.Leased, a ledger.Attempt, leased, ended time.Time) {
 	accepted := acceptSpanRef(l.ID.Notification)
 	options := []trace.SpanStartOption{trace.WithTimestamp(leased), trace.WithAttributes(
 		keyID.String(l.ID.Notification.String()), keyDelivery.String(l.ID.String()), keyType.String(l.Type), keyOrder.String(string(l.Order)),

@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // spanRef holds a trace ID and span ID that are derived from a notification's ID, so that any node can refer to a
@@ -22,7 +23,7 @@ type spanRef struct {
 // the last bytes of a trace ID, and notification IDs are not random enough.
 func acceptSpanRef(id notifier.ID) spanRef { return deriveSpanRef(id[:]) }
 
-func attemptSpanRef(h notifier.Hold) spanRef {
+func attemptSpanRef(h ledger.Hold) spanRef {
 	b := binary.BigEndian.AppendUint16(h.ID.Notification[:], h.ID.Ordinal)
 	return deriveSpanRef(binary.BigEndian.AppendUint64(b, uint64(h.Fence)))
 }

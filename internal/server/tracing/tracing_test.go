@@ -18,6 +18,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func newMemoryTracer() (*Tracer, *tracetest.InMemoryExporter) {
@@ -31,8 +32,8 @@ func TestCalled_LaterAttempt(t *testing.T) {
 	t.Parallel()
 	tracer, kept := newMemoryTracer()
 	id := notifier.NewID(time.Now(), 1, [8]byte{1})
-	l := &notifier.Leased{Delivery: notifier.Delivery{ID: notifier.DeliveryID{Notification: id}}, Fence: 2, Tries: 1}
-	tracer.Called(l, notifier.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}, time.Now(), time.Now())
+	l := &ledger.Leased{Delivery: notifier.Delivery{ID: notifier.DeliveryID{Notification: id}}, Fence: 2, Tries: 1}
+	tracer.Called(l, ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}, time.Now(), time.Now())
 	tracer.Received(&notifier.Receipt{Delivery: l.ID}, time.Now(), time.Now())
 
 	var names []string
@@ -143,7 +144,7 @@ func TestClose_HangingCollector(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		tracer := newTracer(slog.New(slog.NewTextHandler(&log, nil)), sdktrace.AlwaysSample(), sdktrace.WithBatcher(new(hangingExporter)))
-		tracer.Called(&notifier.Leased{}, notifier.Attempt{}, time.Now(), time.Now())
+		tracer.Called(&ledger.Leased{}, ledger.Attempt{}, time.Now(), time.Now())
 		tracer.Close()
 		if !strings.Contains(log.String(), "spans dropped at shutdown") {
 			t.Errorf("got the log %q, want a warning", &log)
@@ -182,7 +183,7 @@ func TestSampler_Parent(t *testing.T) {
 				next := accepterFunc(func(notifier.Request) (notifier.Accepted, error) { return notifier.Accepted{Replayed: replayed}, nil })
 				_, _ = tracer.Accepter(next).Accept(ctx, notifier.Request{})
 			}
-			tracer.Called(&notifier.Leased{}, notifier.Attempt{}, time.Now(), time.Now())
+			tracer.Called(&ledger.Leased{}, ledger.Attempt{}, time.Now(), time.Now())
 			var names []string
 			for _, s := range kept.GetSpans() {
 				names = append(names, strings.TrimSpace(s.Name))

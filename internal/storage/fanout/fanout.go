@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 const (
@@ -91,7 +92,7 @@ func KeyRange(id string) (low, high string) { return id + "/", id + "0" }
 
 // MarkCancelled sets Leased.Cancelled on the members of cancelled fan-outs. If there are members, it calls
 // reasonsOf once, which returns a reason for each fan-out.
-func MarkCancelled(leased []notifier.Leased, reasonsOf func(tenants, ids []string) ([]notifier.Reason, error)) error {
+func MarkCancelled(leased []ledger.Leased, reasonsOf func(tenants, ids []string) ([]notifier.Reason, error)) error {
 	var tenants, ids []string
 	for i := range leased {
 		if id, _, _ := strings.Cut(leased[i].Key, "/"); leased[i].Terms.Fanout && !slices.Contains(ids, id) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
 )
 
@@ -85,7 +86,7 @@ const NeedsDetailsSQL = `CASE WHEN e.kind IN ('receipt_delivered', 'receipt_sent
 	ELSE e.outcome = 'sent' OR e.kind LIKE 'receipt%' END`
 
 // AddEvidence records evidence about a member's delivery. needsDetails is its value of NeedsDetailsSQL.
-func (t *Tally) AddEvidence(member int, ordinal uint16, kind notifier.EvidenceKind, needsDetails bool) {
+func (t *Tally) AddEvidence(member int, ordinal uint16, kind ledger.EvidenceKind, needsDetails bool) {
 	if needsDetails {
 		t.AddDetailed(member)
 	} else if state, ok := kind.Receipt(); ok {

@@ -45,7 +45,7 @@ type Change struct {
 	At                    time.Time
 	// Caller is the lease owner of the call that ended the delivery or, if none did, of the last attempt that may have
 	// arrived. If it names a backup account, Number replaces Account.
-	Caller notifier.Owner
+	Caller ledger.Owner
 	// Called is true if a call ended the delivery.
 	Called bool
 	// Result is initially the stored outcome. The function Number updates it from Evidence.
@@ -67,12 +67,12 @@ type Change struct {
 func Number(changes []Change) (events []Change, heads map[string]int64) {
 	heads = map[string]int64{}
 	for _, c := range changes {
-		var caller notifier.Owner
+		var caller ledger.Owner
 		if c.Called {
 			caller = c.Caller
 		}
 		c.State, c.Reason = ledger.Shown(c.State, c.Reason, c.ProviderID, ledger.ApplicableEvidence(c.Channel, c.State, c.ProviderID, caller, c.Evidence))
-		c.Complaint = slices.ContainsFunc(c.Evidence, func(w ledger.Word) bool { return w.Kind == notifier.EvidenceComplaint })
+		c.Complaint = slices.ContainsFunc(c.Evidence, func(w ledger.Word) bool { return w.Kind == ledger.EvidenceComplaint })
 		if c.Result == c.Previous && !c.Unsubscribed {
 			continue
 		}

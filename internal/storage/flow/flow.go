@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 const (
@@ -36,7 +37,7 @@ type Key struct {
 }
 
 // KeyOf returns the flow to which delivery d of the given notification belongs.
-func KeyOf(in *notifier.Intent, d *notifier.Delivery) Key {
+func KeyOf(in *ledger.Intent, d *notifier.Delivery) Key {
 	k := Key{Lane: d.Lane, Tenant: in.Tenant}
 	if d.Terms.Fanout {
 		k.Fanout, _, _ = strings.Cut(in.Key, "/")

@@ -9,7 +9,7 @@ import (
 // Accepted builds delivery i of a newly stored notification without querying the
 // database. The result equals what a later read would return, so times are truncated to
 // microseconds.
-func Accepted(in *notifier.Intent, i int, id notifier.ID, now time.Time) notifier.Delivery {
+func Accepted(in *Intent, i int, id notifier.ID, now time.Time) notifier.Delivery {
 	d := in.Deliveries[i]
 	d.ID = notifier.DeliveryID{Notification: id, Ordinal: uint16(i)}
 	d.Tenant, d.Key, d.Type, d.Recipient, d.Order = in.Tenant, in.Key, in.Type, in.Recipient, in.Order

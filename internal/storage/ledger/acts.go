@@ -47,7 +47,7 @@ type Standing struct {
 func (s *Standing) ApplyEvidence(providerID string, evidence []Word) {
 	d := notifier.DeliveryState{State: s.State, PossibleEffects: s.Maybe, Acts: ActsIn(evidence)}
 	for _, e := range evidence {
-		if e.Kind == notifier.EvidencePerson {
+		if e.Kind == EvidencePerson {
 			s.Said = e.Outcome.String()
 		}
 		if state, ok := e.Kind.Receipt(); ok {

@@ -91,13 +91,13 @@ func decodeCompactCaps(s string) (caps []notifier.Cap, err error) {
 // EachSpent calls yield once for each frequency cap that an attempt counted against, so that lost counters can be
 // rebuilt. caps is the output of EncodeCaps. The unit parameter is the attempt's position among the delivery's
 // attempts that may have reached the recipient. All but the first count against the retry counters.
-func EachSpent(d *notifier.Delivery, caps string, unit int, at time.Time, yield func(notifier.Spent) error) error {
+func EachSpent(d *notifier.Delivery, caps string, unit int, at time.Time, yield func(Spent) error) error {
 	all, err := DecodeCaps(caps)
 	if err != nil && !errors.Is(err, corrupt.Err) { // one row must not prevent the rebuild of all counters
 		return err
 	}
 	for _, c := range all {
-		s := notifier.Spent{Cap: c, Unit: c.Unit(d, unit), Holder: d.ID, SpentAt: at}
+		s := Spent{Cap: c, Unit: c.Unit(d, unit), Holder: d.ID, SpentAt: at}
 		if unit > 1 {
 			s.Cap, _ = c.RetryCounter(d.Lane.Channel)
 		}

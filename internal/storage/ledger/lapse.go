@@ -56,7 +56,7 @@ type Course struct {
 
 // Return updates the attempt counters when a worker requeues a delivery, and returns the
 // delivery's next state (transitions T7 and T7').
-func (c *Course) Return(b *notifier.Return, retry notifier.Retry) (notifier.State, notifier.Reason) {
+func (c *Course) Return(b *Return, retry notifier.Retry) (notifier.State, notifier.Reason) {
 	c.Tries += boolToInt(b.Try)
 	c.Maybe += boolToInt(b.Maybe)
 	c.Fails += boolToInt(b.Fail)
@@ -80,12 +80,12 @@ func (c *Course) Expire(t *notifier.Terms) (notifier.State, notifier.Reason) {
 
 // Recorded reports whether the attempt of a requeued delivery must be stored. An attempt that may have reached the
 // recipient is always stored, because frequency caps are rebuilt from those records.
-func Recorded(b *notifier.Return) bool { return b.Record || b.Maybe }
+func Recorded(b *Return) bool { return b.Record || b.Maybe }
 
 // Lapse describes an attempt whose lease or permit expired, and the delivery's
 // resulting state. Maybe is true if the attempt may have arrived.
 type Lapse struct {
-	Attempt notifier.Attempt
+	Attempt Attempt
 	Maybe   bool
 	State   notifier.State
 	Reason  notifier.Reason
@@ -126,10 +126,10 @@ func lapseBackoff(r notifier.Retry, n int, timeLeft time.Duration, random float6
 func (c *Course) Lapse(permitted bool, t *notifier.Terms) Lapse {
 	if permitted {
 		c.Maybe++
-		lost := notifier.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonWorkerLost}
+		lost := Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonWorkerLost}
 		return Lapse{Attempt: lost, Maybe: true, State: notifier.StateUnknown, Reason: notifier.ReasonWorkerLost}
 	}
-	l := Lapse{Attempt: notifier.Attempt{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonLeaseLapsed}, Maybe: c.Order != notifier.OrderClaimFirst}
+	l := Lapse{Attempt: Attempt{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonLeaseLapsed}, Maybe: c.Order != notifier.OrderClaimFirst}
 	if l.Maybe {
 		l.Attempt.Outcome = notifier.OutcomeUnknown
 	}

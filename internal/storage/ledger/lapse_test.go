@@ -21,19 +21,19 @@ func TestCourse_Lapse(t *testing.T) {
 		after     Course
 	}{
 		"a permit": {Course{Order: claimFirst, Tries: 1}, true, notifier.Terms{},
-			Lapse{notifier.Attempt{Outcome: unknown, Reason: worker}, true, notifier.StateUnknown, worker, 0}, Course{Order: claimFirst, Tries: 1, Maybe: 1}},
+			Lapse{Attempt{Outcome: unknown, Reason: worker}, true, notifier.StateUnknown, worker, 0}, Course{Order: claimFirst, Tries: 1, Maybe: 1}},
 		"claim first without a permit": {Course{Order: claimFirst}, false, notifier.Terms{Unknown: notifier.UnknownStop},
-			Lapse{notifier.Attempt{Outcome: unsent, Reason: lapsed}, false, notifier.StatePending, notifier.ReasonDue, 0}, Course{Order: claimFirst, Tries: 1}},
+			Lapse{Attempt{Outcome: unsent, Reason: lapsed}, false, notifier.StatePending, notifier.ReasonDue, 0}, Course{Order: claimFirst, Tries: 1}},
 		"send first": {Course{Order: sendFirst, Maybe: 1}, false, notifier.Terms{},
-			Lapse{notifier.Attempt{Outcome: unknown, Reason: lapsed}, true, notifier.StatePending, notifier.ReasonDue, 0}, Course{Order: sendFirst, Tries: 1, Maybe: 2}},
+			Lapse{Attempt{Outcome: unknown, Reason: lapsed}, true, notifier.StatePending, notifier.ReasonDue, 0}, Course{Order: sendFirst, Tries: 1, Maybe: 2}},
 		"send first with unknown: stop": {Course{Order: sendFirst}, false, notifier.Terms{Unknown: notifier.UnknownStop},
-			Lapse{notifier.Attempt{Outcome: unknown, Reason: lapsed}, true, notifier.StateUnknown, worker, 0}, Course{Order: sendFirst, Tries: 1, Maybe: 1}},
+			Lapse{Attempt{Outcome: unknown, Reason: lapsed}, true, notifier.StateUnknown, worker, 0}, Course{Order: sendFirst, Tries: 1, Maybe: 1}},
 		"the last attempt": {Course{Order: claimFirst, Tries: 2}, false, notifier.Terms{Retry: notifier.Retry{MaxAttempts: 3}},
-			Lapse{notifier.Attempt{Outcome: unsent, Reason: lapsed}, false, notifier.StateDead, notifier.ReasonAttemptsUsed, 0}, Course{Order: claimFirst, Tries: 3}},
+			Lapse{Attempt{Outcome: unsent, Reason: lapsed}, false, notifier.StateDead, notifier.ReasonAttemptsUsed, 0}, Course{Order: claimFirst, Tries: 3}},
 		"max_unknown reached": {Course{Order: sendFirst, Maybe: 1}, false, notifier.Terms{Retry: notifier.Retry{MaxAttempts: 1, MaxUnknown: 2}},
-			Lapse{notifier.Attempt{Outcome: unknown, Reason: lapsed}, true, notifier.StateUnknown, notifier.ReasonUnknownsUsed, 0}, Course{Order: sendFirst, Tries: 1, Maybe: 2}},
+			Lapse{Attempt{Outcome: unknown, Reason: lapsed}, true, notifier.StateUnknown, notifier.ReasonUnknownsUsed, 0}, Course{Order: sendFirst, Tries: 1, Maybe: 2}},
 		"cancelled meanwhile": {Course{Order: sendFirst, Cancel: notifier.ReasonOperator}, false, notifier.Terms{Unknown: notifier.UnknownStop},
-			Lapse{notifier.Attempt{Outcome: unknown, Reason: lapsed}, true, notifier.StateCancelled, notifier.ReasonOperator, 0},
+			Lapse{Attempt{Outcome: unknown, Reason: lapsed}, true, notifier.StateCancelled, notifier.ReasonOperator, 0},
 			Course{Order: sendFirst, Tries: 1, Maybe: 1, Cancel: notifier.ReasonOperator}},
 	} {
 		if got := c.course.Lapse(c.permitted, &c.terms); got != c.want || c.course != c.after {
@@ -67,16 +67,16 @@ func TestCourse_Return(t *testing.T) {
 	retry := notifier.Retry{MaxAttempts: 2}
 	for name, c := range map[string]struct {
 		course Course
-		back   notifier.Return
+		back   Return
 		state  notifier.State
 		reason notifier.Reason
 		after  Course
 	}{
-		"nothing happened":    {Course{}, notifier.Return{}, notifier.StatePending, notifier.ReasonDue, Course{}},
-		"wait reason is kept": {Course{}, notifier.Return{Reason: notifier.ReasonBreaker, Fail: true}, notifier.StatePending, notifier.ReasonBreaker, Course{Fails: 1}},
-		"the attempts are used up": {Course{Tries: 1}, notifier.Return{Reason: notifier.ReasonBackoff, Try: true, Maybe: true},
+		"nothing happened":    {Course{}, Return{}, notifier.StatePending, notifier.ReasonDue, Course{}},
+		"wait reason is kept": {Course{}, Return{Reason: notifier.ReasonBreaker, Fail: true}, notifier.StatePending, notifier.ReasonBreaker, Course{Fails: 1}},
+		"the attempts are used up": {Course{Tries: 1}, Return{Reason: notifier.ReasonBackoff, Try: true, Maybe: true},
 			notifier.StateDead, notifier.ReasonAttemptsUsed, Course{Tries: 2, Maybe: 1}},
-		"cancelled meanwhile": {Course{Cancel: notifier.ReasonCaller}, notifier.Return{Reason: notifier.ReasonBackoff},
+		"cancelled meanwhile": {Course{Cancel: notifier.ReasonCaller}, Return{Reason: notifier.ReasonBackoff},
 			notifier.StateCancelled, notifier.ReasonCaller, Course{Cancel: notifier.ReasonCaller}},
 	} {
 		if state, reason := c.course.Return(&c.back, retry); state != c.state || reason != c.reason || c.course != c.after {

@@ -52,7 +52,7 @@ func MayBeArriving(order notifier.Order, permitted bool) bool {
 }
 
 // CheckCompletions returns an error if any completion's state is not final.
-func CheckCompletions(done []notifier.Completion) error {
+func CheckCompletions(done []Completion) error {
 	for i := range done {
 		if !done[i].State.Finished() || done[i].State == "" {
 			return fmt.Errorf("complete %v: %q is not a final state", done[i].ID, done[i].State)
@@ -64,9 +64,9 @@ func CheckCompletions(done []notifier.Completion) error {
 // CallOf returns the provider call to store with a delivery's outcome, and whether the message may have reached the
 // recipient. If no call was made, only call.Reason is set, to c.Cause. The provider status of a STOP gets a suffix,
 // which Records.Show removes.
-func CallOf(c *notifier.Completion) (call notifier.Attempt, outcome string, maybe bool) {
+func CallOf(c *Completion) (call Attempt, outcome string, maybe bool) {
 	if !c.Called {
-		return notifier.Attempt{Reason: notifier.Reason(c.Cause)}, "", false
+		return Attempt{Reason: notifier.Reason(c.Cause)}, "", false
 	}
 	if call = c.Attempt; c.Suppress != nil {
 		call.ProviderStatus = reach.MarkStop(call.ProviderStatus, c.Suppress.Cause)

@@ -16,9 +16,9 @@ type Reader interface {
 	// key is retained. Errors are as for Notification.
 	ByKey(ctx context.Context, tenant, key string) (*notifier.Notification, error)
 	// Backlog counts unfinished and unknown deliveries for metrics.
-	Backlog(ctx context.Context) ([]notifier.Backlog, error)
+	Backlog(ctx context.Context) ([]Backlog, error)
 	// Unknowns counts unresolved unknown outcomes by type.
-	Unknowns(ctx context.Context) ([]notifier.Unknowns, error)
+	Unknowns(ctx context.Context) ([]Unknowns, error)
 }
 
 // Contents reads rendered messages.
@@ -36,7 +36,7 @@ type Finder interface {
 	// provider. These have the policy setting "unknown: lookup" and ended as unknown at or
 	// after the given time. Deliveries that were already queried or confirmed as sent are
 	// excluded.
-	Unsettled(ctx context.Context, since time.Time, limit int) ([]notifier.Unsettled, error)
+	Unsettled(ctx context.Context, since time.Time, limit int) ([]Unsettled, error)
 }
 
 // NoSuch returns the error for a resource that does not exist or belongs to another

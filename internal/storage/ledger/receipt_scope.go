@@ -15,7 +15,7 @@ import (
 //
 // state and message are the stored outcome's state and provider ID. caller is the lease owner of the provider call
 // that ended the delivery, or "" if none did.
-func ApplicableEvidence(ch notifier.Channel, state notifier.State, message string, caller notifier.Owner, evidence []Word) []Word {
+func ApplicableEvidence(ch notifier.Channel, state notifier.State, message string, caller Owner, evidence []Word) []Word {
 	if slices.ContainsFunc(evidence, func(w Word) bool { return w.followsFailedPart(ch, evidence) }) {
 		all := evidence
 		evidence = slices.DeleteFunc(slices.Clone(all), func(w Word) bool { return w.followsFailedPart(ch, all) })

@@ -19,7 +19,7 @@ type Sources struct {
 	// Ended selects the deliveries that ended in this state. Said selects the deliveries
 	// that have evidence of these kinds, such as a receipt.
 	Ended notifier.State
-	Said  []notifier.EvidenceKind
+	Said  []EvidenceKind
 	// Parts, if set, replaces the other fields: the search must read the rows of each part.
 	Parts []Sources
 }
@@ -48,9 +48,9 @@ func SourcesOf(s *notifier.Search) Sources {
 	case s.Reason != "":
 		return Sources{Reason: s.Reason}
 	case s.State == notifier.StateDelivered:
-		return Sources{Said: []notifier.EvidenceKind{receiptKind(notifier.StateDelivered), notifier.EvidenceComplaint}}
+		return Sources{Said: []EvidenceKind{receiptKind(notifier.StateDelivered), EvidenceComplaint}}
 	case s.State == notifier.StateRejected:
-		return Sources{Ended: s.State, Said: []notifier.EvidenceKind{receiptKind(notifier.StateRejected)}}
+		return Sources{Ended: s.State, Said: []EvidenceKind{receiptKind(notifier.StateRejected)}}
 	case s.State == notifier.StateSent, s.State == "":
 		return Sources{All: true}
 	}
@@ -79,6 +79,6 @@ func sourcesOfStates(s *notifier.Search) (all Sources) {
 	return all
 }
 
-func receiptKind(s notifier.State) notifier.EvidenceKind {
-	return (&notifier.Receipt{State: s}).Kind()
+func receiptKind(s notifier.State) EvidenceKind {
+	return ReceiptKind(&notifier.Receipt{State: s})
 }

@@ -1,10 +1,6 @@
 package ledger
 
-import (
-	"time"
-
-	"github.com/notifier/notifier"
-)
+import "time"
 
 // The commit that accepts a short-lived secret also schedules its erasure, as a row of the table retention_deferred. The
 // erasure therefore depends on no policy or process, and other notifications cost it nothing.
@@ -19,6 +15,6 @@ const (
 )
 
 // HasShortLivedSecret reports whether an intent's content must be erased once it has expired and finished.
-func HasShortLivedSecret(in *notifier.Intent) bool {
+func HasShortLivedSecret(in *Intent) bool {
 	return len(in.Deliveries) > 0 && in.Deliveries[0].Terms.ShortLived // all deliveries have the same policy
 }

@@ -2,8 +2,10 @@ package ledger
 
 import (
 	"context"
+	"slices"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // Suppressor stores suppressions, the rules that block messages to an address or
@@ -21,4 +23,24 @@ type Suppressor interface {
 	Unsuppress(ctx context.Context, tenant, id, by, why string) (s notifier.Suppression, ended bool, err error)
 	// Suppressions returns up to f.Limit suppressions, newest first.
 	Suppressions(ctx context.Context, f notifier.SuppressionFilter) ([]notifier.Suppression, error)
+}
+
+// MarkSuppressed records s in l if s matches the delivery and outranks any suppression already
+// recorded. Unsubscribes and complaints rank highest, because they can also stop a route.
+// If s differs from the delivery only in its type, it is added to l.OtherTypes.
+func MarkSuppressed(l *Leased, s *notifier.Suppression) {
+	optOuts := []notifier.SuppressionCause{notifier.CauseComplaint, notifier.CauseUnsubscribe}
+	switch {
+	case s.By == reach.ByChoice:
+		l.Replied = true
+	case s.Type != "" && s.Type != l.Type:
+		renamed := *s
+		renamed.Type = l.Type
+		if renamed.Matches(&l.Delivery) {
+			l.OtherTypes = append(l.OtherTypes, *s)
+		}
+	case s.Matches(&l.Delivery) && (l.Suppressed == "" || slices.Index(optOuts, s.Cause) > slices.Index(optOuts, l.Cause)):
+		l.Suppressed = s.ID
+		l.Cause = s.Cause
+	}
 }

@@ -13,18 +13,18 @@ type Tallier interface {
 	// AddTallies adds a batch of events to the per-minute counts. Each process gives its
 	// batches increasing numbers. A batch with the same number as that process's previous
 	// batch is ignored, so retries are safe.
-	AddTallies(ctx context.Context, by notifier.Owner, number int64, add []TenantTally) error
+	AddTallies(ctx context.Context, by Owner, number int64, add []TenantTally) error
 	// Tallies returns a tenant's non-zero counts per interval, oldest first, starting with the
 	// interval that contains the given time. step is the interval length and must be whole
 	// minutes. Counts are retained as long as other records.
-	Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]notifier.Tally, error)
+	Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]Tally, error)
 }
 
 // TenantTally is a count of delivery events together with the tenant that they belong
 // to.
 type TenantTally struct {
 	Tenant string
-	notifier.Tally
+	Tally
 }
 
 // MinuteOf returns t as minutes since the Unix epoch.

@@ -20,7 +20,7 @@ type TicketScan struct {
 	// Since (inclusive) and Until (exclusive) limit the time of the outcome.
 	Since, Until time.Time
 	// Except omits the sends of one process.
-	Except notifier.Owner
+	Except Owner
 	// Before limits the scan to older notifications. Rows must be positive.
 	Before notifier.ID
 	Rows   int

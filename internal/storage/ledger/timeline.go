@@ -54,7 +54,7 @@ func TimelineTerms(stored []byte) notifier.Terms {
 // Learned is one stored piece of evidence about a delivery: a receipt, operator action,
 // late response or provider lookup.
 type Learned struct {
-	Kind notifier.EvidenceKind
+	Kind EvidenceKind
 	// Attempt is the attempt that the evidence is about. Its FinishedAt field holds the time
 	// at which the evidence arrived.
 	Attempt notifier.AttemptView
@@ -104,7 +104,7 @@ func (r Records) At(ordinal int) (*Record, error) {
 func (r Records) Show(n *notifier.Notification) error {
 	n.Deliveries, n.Counts = make([]notifier.DeliveryState, len(r)), make(map[notifier.State]int)
 	for i := range r {
-		t := timeline{of: &r[i], shown: &n.Deliveries[i], last: make(map[attemptKey]notifier.EvidenceKind)}
+		t := timeline{of: &r[i], shown: &n.Deliveries[i], last: make(map[attemptKey]EvidenceKind)}
 		if err := t.build(n.Order); err != nil {
 			return err
 		}
@@ -124,7 +124,7 @@ type timeline struct {
 	applicable []Word
 	// last maps each attempt to the kind of its most recent evidence. Only late responses
 	// and provider lookups are tracked.
-	last map[attemptKey]notifier.EvidenceKind
+	last map[attemptKey]EvidenceKind
 	// stopped is true if the outcome or a receipt reports a STOP.
 	stopped bool
 }
@@ -199,7 +199,7 @@ func (t *timeline) addAttempt(a *notifier.AttemptView, maybe bool) {
 
 // withAccount splits the lease owner that is stored in a.Worker into a process and an account.
 func (t *timeline) withAccount(a notifier.AttemptView) notifier.AttemptView {
-	process, backup := notifier.Owner(a.Worker).Split()
+	process, backup := Owner(a.Worker).Split()
 	a.Worker, a.Account = string(process), cmp.Or(backup, t.shown.Account)
 	return a
 }
@@ -211,16 +211,16 @@ func (t *timeline) addEvidence(l *Learned, w *Word) {
 	if state, ok := l.Kind.Receipt(); ok {
 		if !w.followsFailedPart(t.shown.Channel, t.words) { // clients treat the latest receipt as the result
 			t.shown.Receipts = append(t.shown.Receipts, notifier.ReceiptView{At: w.At, State: state, Reason: a.Reason,
-				Complaint: l.Kind == notifier.EvidenceComplaint, ProviderStatus: t.cutStopMark(a.ProviderStatus), ProviderID: a.ProviderID,
+				Complaint: l.Kind == EvidenceComplaint, ProviderStatus: t.cutStopMark(a.ProviderStatus), ProviderID: a.ProviderID,
 				Overridden: len(t.applicable) < len(t.words) && !slices.Contains(t.applicable, *w)})
 		}
 		return
 	}
-	if l.Kind == notifier.EvidenceLookupNone {
+	if l.Kind == EvidenceLookupNone {
 		t.shown.LookupMiss = new(t.withAccount(a))
 		return
 	}
-	if link, ok := reach.ResendLink(l.Kind, w.Owner); ok {
+	if link, ok := ResendLink(l.Kind, w.Owner); ok {
 		link.At = came
 		link.By = l.By
 		link.Why = l.Why
@@ -239,7 +239,7 @@ func (t *timeline) addEvidence(l *Learned, w *Word) {
 // addEarlierAttempt adds a finished attempt to the timeline. The attempt is excluded from
 // PossibleEffects if its worker later reported that nothing was sent.
 func (t *timeline) addEarlierAttempt(a *Tried) {
-	t.addAttempt(&a.Attempt, a.Maybe && t.last[newAttemptKey(&a.Attempt)] != notifier.EvidenceLateUnsent)
+	t.addAttempt(&a.Attempt, a.Maybe && t.last[newAttemptKey(&a.Attempt)] != EvidenceLateUnsent)
 }
 
 // setOutcome sets the delivery's final state, taking later evidence such as receipts into
@@ -264,11 +264,11 @@ func (t *timeline) setOutcome(end *End) error {
 }
 
 // caller returns the lease owner of the provider call that ended the delivery, or "" if none did.
-func (e *End) caller() notifier.Owner {
+func (e *End) caller() Owner {
 	if !e.Called {
 		return ""
 	}
-	return notifier.Owner(e.Attempt.Worker)
+	return Owner(e.Attempt.Worker)
 }
 
 // cutStopMark returns a stored provider status as the provider reported it, and sets t.stopped if it was a STOP.
@@ -291,7 +291,7 @@ func ActsIn(said []Word) (acts []notifier.ActView) {
 // Word holds the fields of one piece of evidence, such as a receipt, that are needed to
 // compute a delivery's displayed state.
 type Word struct {
-	Kind    notifier.EvidenceKind
+	Kind    EvidenceKind
 	Outcome notifier.Outcome
 	Reason  notifier.Reason
 	// Message is the provider's message ID. At is when the reported event happened or, if
@@ -302,13 +302,13 @@ type Word struct {
 	By string
 	// Owner is the owner under which the evidence is stored. For a receipt, it starts with Message, and may
 	// name the reporting account as [notifier.Owner.Via] does.
-	Owner notifier.Owner
+	Owner Owner
 }
 
 func (w *Word) setFrom(l *Learned) error {
 	a := &l.Attempt
-	*w = Word{Kind: l.Kind, Reason: a.Reason, Message: a.ProviderID, At: cmp.Or(timeOrZero(a.StartedAt), timeOrZero(a.FinishedAt)), Owner: notifier.Owner(a.Worker)}
-	if w.isReceipt() || l.Kind == notifier.EvidenceLookupNone {
+	*w = Word{Kind: l.Kind, Reason: a.Reason, Message: a.ProviderID, At: cmp.Or(timeOrZero(a.StartedAt), timeOrZero(a.FinishedAt)), Owner: Owner(a.Worker)}
+	if w.isReceipt() || l.Kind == EvidenceLookupNone {
 		return nil
 	}
 	return w.Outcome.UnmarshalText([]byte(a.Outcome))
@@ -325,7 +325,7 @@ func Shown(state notifier.State, reason notifier.Reason, message string, said []
 			receipts = append(receipts, notifier.ReceiptView{At: one.At, State: to, Reason: one.Reason, ProviderID: one.Message})
 			continue
 		}
-		e := notifier.Evidence{Kind: one.Kind, Attempt: notifier.Attempt{Outcome: one.Outcome}}
+		e := Evidence{Kind: one.Kind, Attempt: Attempt{Outcome: one.Outcome}}
 		sent = sent || e.Settles()
 	}
 	if state == notifier.StateUnknown && sent {
@@ -346,4 +346,18 @@ func boolToInt(b bool) int {
 		return 1
 	}
 	return 0
+}
+
+// ResendLink decodes the kind and owner of stored evidence. ok is false unless it records a resend.
+func ResendLink(kind EvidenceKind, owner Owner) (link notifier.ResendView, ok bool) {
+	if kind != EvidenceResend && kind != EvidenceResendOf {
+		return link, false
+	}
+	other, err := notifier.ParseDeliveryID(string(owner))
+	if kind == EvidenceResend {
+		link.ResentAs = other
+	} else {
+		link.ResendOf = other
+	}
+	return link, err == nil
 }

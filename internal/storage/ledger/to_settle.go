@@ -13,7 +13,7 @@ type ToSettler interface {
 	// ToSettle returns grouped counts of a tenant's unknown and dead deliveries that have
 	// not been resolved or redriven, newest first. Its cost does not depend on the number of
 	// sent deliveries.
-	ToSettle(ctx context.Context, tenant string) ([]notifier.ToSettle, error)
+	ToSettle(ctx context.Context, tenant string) ([]UnresolvedGroup, error)
 }
 
 // maxToSettle limits the deliveries counted per state, to keep the dashboard
@@ -26,8 +26,8 @@ const maxToSettle = 10_000
 // The group callback runs the database query for one state. It must count a tenant's
 // newest deliveries in that state, up to the given limit. It must skip any delivery that
 // has an evidence row (alias e) matching the given SQL predicate.
-func ToSettle(group func(state notifier.State, handled string, most int) ([]notifier.ToSettle, error)) ([]notifier.ToSettle, error) {
-	var all []notifier.ToSettle
+func ToSettle(group func(state notifier.State, handled string, most int) ([]UnresolvedGroup, error)) ([]UnresolvedGroup, error) {
+	var all []UnresolvedGroup
 	for _, of := range []struct {
 		state   notifier.State
 		handled string
@@ -45,7 +45,7 @@ func ToSettle(group func(state notifier.State, handled string, most int) ([]noti
 		}
 		all = append(all, got...)
 	}
-	slices.SortFunc(all, func(a, b notifier.ToSettle) int {
+	slices.SortFunc(all, func(a, b UnresolvedGroup) int {
 		return cmp.Or(b.Hour.Compare(a.Hour), cmp.Compare(b.Count, a.Count), cmp.Compare(a.Type, b.Type), cmp.Compare(a.Channel, b.Channel),
 			cmp.Compare(a.Account, b.Account), cmp.Compare(a.State, b.State), cmp.Compare(a.Reason, b.Reason))
 	})

@@ -14,13 +14,13 @@ import (
 func TestToSettle_SetsMoreAtLimit(t *testing.T) {
 	t.Parallel()
 	hour := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
-	got, err := ToSettle(func(state notifier.State, _ string, most int) ([]notifier.ToSettle, error) {
+	got, err := ToSettle(func(state notifier.State, _ string, most int) ([]UnresolvedGroup, error) {
 		if state == notifier.StateDead {
-			return []notifier.ToSettle{{Type: "a", Hour: hour, Count: int64(most) - 1}}, nil
+			return []UnresolvedGroup{{Type: "a", Hour: hour, Count: int64(most) - 1}}, nil
 		}
-		return []notifier.ToSettle{{Type: "a", Hour: hour, Count: int64(most) - 1}, {Type: "b", Hour: hour.Add(time.Hour), Count: 1}}, nil
+		return []UnresolvedGroup{{Type: "a", Hour: hour, Count: int64(most) - 1}, {Type: "b", Hour: hour.Add(time.Hour), Count: 1}}, nil
 	})
-	want := []notifier.ToSettle{
+	want := []UnresolvedGroup{
 		{Type: "b", Hour: hour.Add(time.Hour), Count: 1, State: notifier.StateUnknown, More: true},
 		{Type: "a", Hour: hour, Count: 9999, State: notifier.StateDead},
 		{Type: "a", Hour: hour, Count: 9999, State: notifier.StateUnknown, More: true},
@@ -29,7 +29,7 @@ func TestToSettle_SetsMoreAtLimit(t *testing.T) {
 		t.Errorf("%v (-want +got):\n%s", err, diff)
 	}
 	away := errors.New("away")
-	if _, err := ToSettle(func(notifier.State, string, int) ([]notifier.ToSettle, error) { return nil, away }); !errors.Is(err, away) {
+	if _, err := ToSettle(func(notifier.State, string, int) ([]UnresolvedGroup, error) { return nil, away }); !errors.Is(err, away) {
 		t.Errorf("got %v, want %v", err, away)
 	}
 }

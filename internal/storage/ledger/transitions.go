@@ -12,7 +12,7 @@ type Accepter interface {
 	// Accept stores each notification, or returns the existing one if its idempotency key is
 	// already in use (transition T0). Results are in input order. The input may contain the
 	// same key more than once. On success, all the notifications are durable.
-	Accept(ctx context.Context, intents []notifier.Intent) ([]notifier.Stored, error)
+	Accept(ctx context.Context, intents []Intent) ([]Stored, error)
 }
 
 // Leaser assigns deliveries to workers for a limited time (a lease), and records that a
@@ -21,14 +21,14 @@ type Leaser interface {
 	// Lease assigns up to limit due deliveries of a lane to owner, earliest first
 	// (transition T1). Each lease lasts for the delivery's Terms.Lease and increments its
 	// fence. Expired deliveries are skipped; the Expire method ends them.
-	Lease(ctx context.Context, lane notifier.Lane, limit int, owner notifier.Owner) ([]notifier.Leased, error)
+	Lease(ctx context.Context, lane notifier.Lane, limit int, owner Owner) ([]Leased, error)
 	// Renew extends leases to Terms.Lease from now and reports whether owner still
 	// holds each. Permits cannot be renewed.
-	Renew(ctx context.Context, owner notifier.Owner, holds []notifier.Hold) ([]bool, error)
+	Renew(ctx context.Context, owner Owner, holds []Hold) ([]bool, error)
 	// Permit authorizes claim-first provider calls (T4). It grants a permit if owner
 	// holds the lease with that fence and the delivery is neither cancelled nor
 	// expired. Call the provider only if the result is true and the error is nil.
-	Permit(ctx context.Context, owner notifier.Owner, permits []notifier.Permit) ([]bool, error)
+	Permit(ctx context.Context, owner Owner, permits []Permit) ([]bool, error)
 	// Lanes returns each lane that has unfinished deliveries, with its earliest due
 	// time by the ledger's clock. A zero or past time means now.
 	Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error)
@@ -38,13 +38,13 @@ type Leaser interface {
 type Settler interface {
 	// Complete removes deliveries from the queue and records their final outcomes
 	// (T6).
-	Complete(ctx context.Context, owner notifier.Owner, done []notifier.Completion) ([]notifier.Settled, error)
+	Complete(ctx context.Context, owner Owner, done []Completion) ([]Settled, error)
 	// Return requeues leased deliveries (T7, T7'), or ends them if they were cancelled
 	// or have no attempts left.
-	Return(ctx context.Context, owner notifier.Owner, back []notifier.Return) ([]notifier.Settled, error)
+	Return(ctx context.Context, owner Owner, back []Return) ([]Settled, error)
 	// Witness stores evidence about attempts whose outcome is already recorded. It is
 	// idempotent.
-	Witness(ctx context.Context, owner notifier.Owner, evidence []notifier.Evidence) error
+	Witness(ctx context.Context, owner Owner, evidence []Evidence) error
 }
 
 // Sweeper recovers abandoned deliveries and ends expired ones. Sweep and Expire can return deliveries together with an
@@ -56,10 +56,10 @@ type Sweeper interface {
 	//
 	// If all is true, every lease and permit is treated as expired. A process with exclusive
 	// use of the ledger sets it at startup, when no earlier worker can still be running.
-	Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swept, error)
+	Sweep(ctx context.Context, limit int, all bool) ([]Swept, error)
 	// Expire ends up to limit waiting deliveries whose expiry has passed (T10).
-	Expire(ctx context.Context, limit int) ([]notifier.Swept, error)
+	Expire(ctx context.Context, limit int) ([]Swept, error)
 	// Spent calls yield for each send counted against a frequency cap since the given time,
 	// so that lost counters can be rebuilt.
-	Spent(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error
+	Spent(ctx context.Context, since time.Time, yield func(Spent) error) error
 }

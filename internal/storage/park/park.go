@@ -8,7 +8,7 @@ package park
 import (
 	"time"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 const ReasonsSQL = `reason IN ('breaker', 'bad_credentials', 'paused')`
 
 // Delay returns how long a delivery that is requeued now must wait. Parked deliveries keep the order in which they were parked.
-func Delay(r *notifier.Return, now time.Time) time.Duration {
+func Delay(r *ledger.Return, now time.Time) time.Duration {
 	if !r.Park {
 		return r.After
 	}

@@ -23,7 +23,7 @@ import (
 // Accept stores each intent, or returns the notification that already has its
 // idempotency key (T0). It alternates inserts and lookups until every key has a
 // result.
-func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notifier.Stored, error) {
+func (l *Ledger) Accept(ctx context.Context, intents []ledger.Intent) ([]ledger.Stored, error) {
 	for i := range intents {
 		if n := len(intents[i].Deliveries); n > math.MaxInt16 || (n == 0) != intents[i].ReplayOnly {
 			return nil, fmt.Errorf("accept idempotency key %q: the notification has %d deliveries; 1 to %d are allowed", intents[i].Key, n, math.MaxInt16)
@@ -39,7 +39,7 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 	if err != nil {
 		return nil, mapAcceptError(err)
 	}
-	a := acceptCall{l: l, extra: extra, intents: intents, out: make([]notifier.Stored, len(intents))}
+	a := acceptCall{l: l, extra: extra, intents: intents, out: make([]ledger.Stored, len(intents))}
 	a.floor, a.tails = l.ids.nextSuffixes(len(intents))
 	a.collectFirstLeases()
 	for i := range intents {
@@ -92,14 +92,14 @@ func mapAcceptError(err error) error {
 	return fmt.Errorf("accept: %w", err)
 }
 
-func compareIdempotencyKeys(a, b *notifier.Intent) int {
+func compareIdempotencyKeys(a, b *ledger.Intent) int {
 	return cmp.Or(strings.Compare(a.Tenant, b.Tenant), strings.Compare(a.Key, b.Key))
 }
 
 type acceptCall struct {
 	l       *Ledger
-	intents []notifier.Intent
-	out     []notifier.Stored
+	intents []ledger.Intent
+	out     []ledger.Stored
 	extra   *extension // nil for most batches
 	// first lists the deliveries to lease in the same commit. subjects lists the addresses and recipients to check for
 	// them, and held has the active suppressions that were found.
@@ -190,7 +190,7 @@ const acceptQueue = `
 func (a *acceptCall) insertIntents(ctx context.Context, which []int) (stored map[int]bool, err error) {
 	var in intentColumns
 	var de deliveryColumns
-	var owner notifier.Owner
+	var owner ledger.Owner
 	changes := a.l.Changes()
 	for _, i := range which {
 		if a.intents[i].ReplayOnly {
@@ -282,9 +282,9 @@ func (a *acceptCall) runInsert(ctx context.Context, db executor, statement strin
 }
 
 // newResult builds the result for an intent that this call stored, possibly in a round whose response was lost.
-func (a *acceptCall) newResult(i int, nid notifier.ID, now time.Time) (notifier.Stored, error) {
+func (a *acceptCall) newResult(i int, nid notifier.ID, now time.Time) (ledger.Stored, error) {
 	in := &a.intents[i]
-	s := notifier.Stored{ID: nid, Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: now}
+	s := ledger.Stored{ID: nid, Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: now}
 	for ch := range in.Deliveries {
 		if in.Lease.Owner == "" || ch >= in.Lease.Count {
 			break
@@ -298,7 +298,7 @@ func (a *acceptCall) newResult(i int, nid notifier.ID, now time.Time) (notifier.
 			return s, err
 		}
 		a.l.lanes.put(d.ID, lane)
-		s.Leased = append(s.Leased, notifier.Leased{Delivery: d, Fence: 1, LeasedAt: now})
+		s.Leased = append(s.Leased, ledger.Leased{Delivery: d, Fence: 1, LeasedAt: now})
 		a.held.markLeased(&s.Leased[len(s.Leased)-1])
 	}
 	return s, nil
@@ -313,7 +313,7 @@ type intentColumns struct {
 	deliveries                        []int16
 }
 
-func (c *intentColumns) add(ctx context.Context, l *Ledger, i int, tail string, in *notifier.Intent) error {
+func (c *intentColumns) add(ctx context.Context, l *Ledger, i int, tail string, in *ledger.Intent) error {
 	policy, err := l.lookups.policyID(ctx, l.hot, policyRow{in.Type, in.Order, in.PolicyVersion})
 	if err != nil {
 		return err
@@ -338,7 +338,7 @@ type deliveryColumns struct {
 	first                              []bool
 }
 
-func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *notifier.Intent) error {
+func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *ledger.Intent) error {
 	for ch := range in.Deliveries {
 		d := &in.Deliveries[ch]
 		first, queue := in.Lease.Owner != "" && ch < in.Lease.Count, d.Lane
@@ -384,7 +384,7 @@ var errMissing = errors.New("an expected ledger row is missing")
 func (a *acceptCall) cancelFirstLeases(first []bool) {
 	clear(first)
 	for i := range a.intents {
-		a.intents[i].Lease = notifier.FirstLease{}
+		a.intents[i].Lease = ledger.FirstLease{}
 	}
 }
 

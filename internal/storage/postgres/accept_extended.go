@@ -52,7 +52,7 @@ type extension struct {
 }
 
 // buildExtension returns nil if acceptSQL is sufficient for the intents.
-func (l *Ledger) buildExtension(ctx context.Context, intents []notifier.Intent) (x *extension, err error) {
+func (l *Ledger) buildExtension(ctx context.Context, intents []ledger.Intent) (x *extension, err error) {
 	for i := range intents {
 		if !needsExtension(&intents[i]) {
 			continue
@@ -69,7 +69,7 @@ func (l *Ledger) buildExtension(ctx context.Context, intents []notifier.Intent) 
 }
 
 // needsExtension reports whether an intent has attachments, an entity version, a route or quiet hours.
-func needsExtension(in *notifier.Intent) bool {
+func needsExtension(in *ledger.Intent) bool {
 	for i := range in.Deliveries {
 		if t := &in.Deliveries[i].Terms; t.Attachments || t.Versioned || t.Hop > 0 || !t.Quiet.IsZero() {
 			return true
@@ -78,7 +78,7 @@ func needsExtension(in *notifier.Intent) bool {
 	return false
 }
 
-func (x *extension) add(i int, in *notifier.Intent) {
+func (x *extension) add(i int, in *ledger.Intent) {
 	if len(in.Attachments) > 0 {
 		list, data := attachment.Encode(in.Attachments)
 		x.fileIntent, x.fileList, x.fileData = append(x.fileIntent, i), append(x.fileList, list), append(x.fileData, data)
@@ -102,7 +102,7 @@ func (x *extension) add(i int, in *notifier.Intent) {
 }
 
 // isDeferred reports whether a delivery must wait for quiet hours or an earlier hop, and so cannot be leased yet.
-func (x *extension) isDeferred(in *notifier.Intent, ch int) bool {
+func (x *extension) isDeferred(in *ledger.Intent, ch int) bool {
 	d := ledger.Accepted(in, ch, notifier.ID{}, x.now)
 	_, reason := d.FirstDue(x.now)
 	return isDeferral(reason)

@@ -5,25 +5,26 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Each feature that the plain accept statement would drop selects the extended one on its own.
 func TestAccept_ExtendedStatement(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		use    func(*notifier.Intent)
+		use    func(*ledger.Intent)
 		stored string
 	}{
-		"attachments": {func(in *notifier.Intent) {
+		"attachments": {func(in *ledger.Intent) {
 			in.Attachments = []notifier.Attachment{{Filename: "a.txt", Content: []byte("a")}}
 			in.Deliveries[0].Terms.Attachments = true
 		}, `notification WHERE attachment_data IS NOT NULL`},
-		"entity version": {func(in *notifier.Intent) {
+		"entity version": {func(in *ledger.Intent) {
 			in.Version = 7
 			in.Deliveries[0].Terms.Versioned = true
 		}, `entity WHERE version = 7`},
-		"route": {func(in *notifier.Intent) { *in = routedIntents("routed", 1)[0] }, `route`},
-		"quiet hours": {func(in *notifier.Intent) {
+		"route": {func(in *ledger.Intent) { *in = routedIntents("routed", 1)[0] }, `route`},
+		"quiet hours": {func(in *ledger.Intent) {
 			const day = 24 * 60
 			now := time.Now().UTC()
 			minute := now.Hour()*60 + now.Minute()

@@ -27,7 +27,7 @@ func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.
 		for _, n := range all.byID {
 			resolved = append(resolved, n.Plan.Resolve...)
 		}
-		return recordActions(ctx, tx, resolved, notifier.EvidencePerson, ledger.Said(r.Sent), now, r.By, r.Why)
+		return recordActions(ctx, tx, resolved, ledger.EvidencePerson, ledger.Said(r.Sent), now, r.By, r.Why)
 	})
 }
 
@@ -91,7 +91,7 @@ func (l *Ledger) inTransactionWithRetry(ctx context.Context, run func(tx pgx.Tx,
 }
 
 // recordActions records who applied an action to deliveries, and why. The first record is kept.
-func recordActions(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, kind notifier.EvidenceKind, o notifier.Outcome, at time.Time, by, why string, notes ...string) error {
+func recordActions(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, kind ledger.EvidenceKind, o notifier.Outcome, at time.Time, by, why string, notes ...string) error {
 	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, at, person, why)
 		SELECT nid, ch, 0, '', $3, $4, '', '', coalesce(note, ''), $5, $6, $7 FROM unnest($1::uuid[], $2::int[], $8::text[]) AS s(nid, ch, note) ON CONFLICT DO NOTHING`
 	if len(ids) == 0 {

@@ -81,7 +81,7 @@ func (l *Ledger) ReadClock(ctx context.Context) (now time.Time, err error) {
 // count is reused for backlogCacheFactor times as long as it took, up to maxBacklogAge.
 type backlogCache struct {
 	mu   sync.Mutex
-	last []notifier.Backlog
+	last []ledger.Backlog
 	took time.Duration
 	at   time.Time
 	// After a count fails, failure is returned until retryAt.
@@ -120,7 +120,7 @@ const (
 // Backlog counts unfinished deliveries and unresolved unknown outcomes. OldestDue is
 // set only on the entry with each channel's oldest due delivery. Large counts are
 // cached for up to two minutes, but OldestDue is current.
-func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
+func (l *Ledger) Backlog(ctx context.Context) ([]ledger.Backlog, error) {
 	l.backlog.mu.Lock()
 	defer l.backlog.mu.Unlock()
 	if time.Since(l.backlog.at) < min(backlogCacheFactor*l.backlog.took, maxBacklogAge) {
@@ -144,7 +144,7 @@ func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 		return nil, fmt.Errorf("read queue size: %w", err)
 	}
 	// Due deliveries can also be in the later table, as when a campaign has started.
-	if size < longQueue && !slices.ContainsFunc(got, func(b notifier.Backlog) bool { return b.Reason == notifier.ReasonDue && b.Count >= manyDue }) {
+	if size < longQueue && !slices.ContainsFunc(got, func(b ledger.Backlog) bool { return b.Reason == notifier.ReasonDue && b.Count >= manyDue }) {
 		took = 0
 	}
 	l.backlog.last, l.backlog.took, l.backlog.at = got, took, time.Now()
@@ -153,7 +153,7 @@ func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 
 // advanceOldestDue returns a cached count with each OldestDue moved up to the first due delivery in its channel's
 // lanes. Otherwise deliveries that have been sent would appear to wait ever longer.
-func (l *Ledger) advanceOldestDue(ctx context.Context, cached []notifier.Backlog) ([]notifier.Backlog, error) {
+func (l *Ledger) advanceOldestDue(ctx context.Context, cached []ledger.Backlog) ([]ledger.Backlog, error) {
 	lanes, now, err := l.TimedLanes(ctx)
 	if err != nil {
 		return nil, err
@@ -164,7 +164,7 @@ func (l *Ledger) advanceOldestDue(ctx context.Context, cached []notifier.Backlog
 			first[lane.Channel] = due
 		}
 	}
-	var current []notifier.Backlog
+	var current []ledger.Backlog
 	for _, b := range cached {
 		due, waiting := first[b.Channel]
 		if !waiting && b.Reason == notifier.ReasonDue {
@@ -223,7 +223,7 @@ func (l *Ledger) countLanes(ctx context.Context) ([]backlogRow, error) {
 	return all, err
 }
 
-func (l *Ledger) countBacklog(ctx context.Context) ([]notifier.Backlog, error) {
+func (l *Ledger) countBacklog(ctx context.Context) ([]ledger.Backlog, error) {
 	rows, err := l.countLanes(ctx)
 	if err != nil {
 		return nil, err
@@ -238,7 +238,7 @@ func (l *Ledger) countBacklog(ctx context.Context) ([]notifier.Backlog, error) {
 		state   notifier.State
 		reason  notifier.Reason
 	}
-	sums := make(map[key]notifier.Backlog)
+	sums := make(map[key]ledger.Backlog)
 	oldest := make(map[notifier.Channel]key)
 	for _, r := range rows {
 		lane, err := l.lookups.laneFor(ctx, l.urgentReads, r.Lane)
@@ -262,7 +262,7 @@ func (l *Ledger) countBacklog(ctx context.Context) ([]notifier.Backlog, error) {
 			sums[k] = b
 		}
 	}
-	return slices.SortedFunc(maps.Values(sums), func(a, b notifier.Backlog) int {
+	return slices.SortedFunc(maps.Values(sums), func(a, b ledger.Backlog) int {
 		return cmp.Or(cmp.Compare(a.Channel, b.Channel), cmp.Compare(a.State, b.State), cmp.Compare(a.Reason, b.Reason))
 	}), nil
 }
@@ -270,17 +270,17 @@ func (l *Ledger) countBacklog(ctx context.Context) ([]notifier.Backlog, error) {
 // Spent calls yield for each cap unit spent since the given time by an attempt that
 // may have arrived or is in flight. The spend time is the attempt's start, or else the
 // lease's. It stops at the first error from yield and returns it.
-func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error {
+func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(ledger.Spent) error) error {
 	return l.readSpent(ctx, since, true, yield)
 }
 
 // SpentWithoutLeases is like Spent, but omits send_first deliveries whose lease is still valid. It is meant for the
 // delivery engine.
-func (l *Ledger) SpentWithoutLeases(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error {
+func (l *Ledger) SpentWithoutLeases(ctx context.Context, since time.Time, yield func(ledger.Spent) error) error {
 	return l.readSpent(ctx, since, false, yield)
 }
 
-func (l *Ledger) readSpent(ctx context.Context, since time.Time, withLeases bool, yield func(notifier.Spent) error) error {
+func (l *Ledger) readSpent(ctx context.Context, since time.Time, withLeases bool, yield func(ledger.Spent) error) error {
 	const spent = `SELECT s.nid, s.ch, s.unit, s.at, l.channel, d.caps, d.redrive_of, d.send_at, coalesce(t.body, '') FROM (
 			SELECT nid, ch, unit, spent_at AS at FROM outcome WHERE spent_at >= $2
 			UNION ALL SELECT nid, ch, unit, spent_at FROM attempt_end WHERE spent_at >= $2
@@ -320,7 +320,7 @@ func (l *Ledger) readSpent(ctx context.Context, since time.Time, withLeases bool
 }
 
 // eachLeasedUnit calls yield for each cap that the current attempt of a leased delivery counts against.
-func eachLeasedUnit(ctx context.Context, tx pgx.Tx, h *lockedRow, now time.Time, yield func(notifier.Spent) error) error {
+func eachLeasedUnit(ctx context.Context, tx pgx.Tx, h *lockedRow, now time.Time, yield func(ledger.Spent) error) error {
 	const find = `SELECT l.channel, d.caps, d.redrive_of, coalesce(t.body, '')
 		FROM delivery d JOIN lane l ON l.id = d.lane LEFT JOIN terms t ON t.id = d.terms
 		WHERE d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2`

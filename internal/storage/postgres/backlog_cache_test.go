@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
@@ -25,16 +26,16 @@ func TestBacklog_CachedCountHasCurrentOldestDue(t *testing.T) {
 	defer l.Close()
 	lane, start := notifier.Lane{Channel: notifier.ChannelEmail, Account: "main", Priority: notifier.PriorityNormal}, clock.Now()
 	for _, key := range []string{"first", "second"} {
-		if _, err := l.Accept(ctx, []notifier.Intent{{Tenant: "shop", Key: key, Type: "note", Order: notifier.OrderSendFirst, ExpiresAt: start.Add(time.Hour),
+		if _, err := l.Accept(ctx, []ledger.Intent{{Tenant: "shop", Key: key, Type: "note", Order: notifier.OrderSendFirst, ExpiresAt: start.Add(time.Hour),
 			Deliveries: []notifier.Delivery{{Lane: lane, Terms: notifier.Terms{Lease: time.Minute}}}}}); err != nil {
 			t.Fatal(err)
 		}
 		clock.Add(time.Second)
 	}
-	dueSince := func(oldest time.Time) []notifier.Backlog {
-		return []notifier.Backlog{{Channel: lane.Channel, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 2, OldestDue: oldest}}
+	dueSince := func(oldest time.Time) []ledger.Backlog {
+		return []ledger.Backlog{{Channel: lane.Channel, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 2, OldestDue: oldest}}
 	}
-	for i, want := range [][]notifier.Backlog{dueSince(start), dueSince(start.Add(time.Second)), nil} {
+	for i, want := range [][]ledger.Backlog{dueSince(start), dueSince(start.Add(time.Second)), nil} {
 		got, err := l.Backlog(ctx)
 		if err != nil {
 			t.Fatal(err)

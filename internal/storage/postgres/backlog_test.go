@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 )
@@ -71,7 +72,7 @@ func TestSpent_OutlastsTheSessionTimeouts(t *testing.T) {
 	readUnits := func(what string, delay time.Duration) {
 		t.Helper()
 		units := 0
-		err := l.Spent(t.Context(), time.Time{}, func(notifier.Spent) error {
+		err := l.Spent(t.Context(), time.Time{}, func(ledger.Spent) error {
 			units++
 			time.Sleep(delay)
 			return nil
@@ -116,7 +117,7 @@ func TestSpentWithoutLeases(t *testing.T) {
 	wantUnits := func(when string, want int) {
 		t.Helper()
 		units := 0
-		err := l.SpentWithoutLeases(t.Context(), time.Time{}, func(notifier.Spent) error {
+		err := l.SpentWithoutLeases(t.Context(), time.Time{}, func(ledger.Spent) error {
 			units++
 			return nil
 		})

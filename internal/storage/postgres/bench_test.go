@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
@@ -77,13 +78,13 @@ func deliverInBatches(b testing.TB, l *postgres.Ledger, order notifier.Order, pr
 		if err != nil || len(got) != size {
 			b.Fatalf("lease: got %d, %v; want %d", len(got), err, size)
 		}
-		var ends []notifier.Completion
+		var ends []ledger.Completion
 		for from := 0; from < len(got); from += 32 {
-			var permits []notifier.Permit
+			var permits []ledger.Permit
 			for _, d := range got[from:min(from+32, len(got))] {
-				permits = append(permits, notifier.Permit{Hold: d.Hold(), For: time.Minute})
-				ends = append(ends, notifier.Completion{Hold: d.Hold(), State: notifier.StateSent, Called: true,
-					Attempt: notifier.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: notifier.UUID(d.EffectKey)}})
+				permits = append(permits, ledger.Permit{Hold: d.Hold(), For: time.Minute})
+				ends = append(ends, ledger.Completion{Hold: d.Hold(), State: notifier.StateSent, Called: true,
+					Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: notifier.UUID(d.EffectKey)}})
 			}
 			if order != notifier.OrderClaimFirst {
 				continue

@@ -59,7 +59,7 @@ func (l *Ledger) cancelDeliveries(ctx context.Context, tx pgx.Tx, now time.Time,
 	var out []action.Cancelled
 	var changed []notifier.DeliveryID
 	for _, id := range ids {
-		result := action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: s.ended[id]}}
+		result := action.Cancelled{Cancelled: ledger.Cancelled{ID: id, State: s.ended[id]}}
 		switch h := s.rows[id]; {
 		case result.State != "":
 			if by.Whole {
@@ -88,7 +88,7 @@ func (l *Ledger) cancelDeliveries(ctx context.Context, tx pgx.Tx, now time.Time,
 	if err := c.flush(ctx, tx); err != nil || by.By == "" && by.Why == "" && !by.Whole {
 		return out, err
 	}
-	return out, recordActions(ctx, tx, changed, notifier.EvidenceCancel, notifier.OutcomeUnknown, now, by.By, by.Why)
+	return out, recordActions(ctx, tx, changed, ledger.EvidenceCancel, notifier.OutcomeUnknown, now, by.By, by.Why)
 }
 
 // lockedDeliveries holds the states of finished deliveries and the locked rows of unfinished ones.

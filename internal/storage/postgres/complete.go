@@ -43,12 +43,12 @@ const completeInsertSQL = `
 //
 // A claim-first call made without a permit is still recorded, with no permit_fence,
 // and Check reports it.
-func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []notifier.Completion) ([]notifier.Settled, error) {
+func (l *Ledger) Complete(ctx context.Context, owner ledger.Owner, done []ledger.Completion) ([]ledger.Settled, error) {
 	if err := ledger.CheckCompletions(done); err != nil {
 		return nil, err
 	}
-	holds := make([]notifier.Hold, len(done))
-	byHold := make(map[notifier.Hold]*notifier.Completion, len(done))
+	holds := make([]ledger.Hold, len(done))
+	byHold := make(map[ledger.Hold]*ledger.Completion, len(done))
 	for i := range done {
 		holds[i] = done[i].Hold
 		byHold[holds[i]] = &done[i]
@@ -62,7 +62,7 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 		plain, suppressing := completeSQL, completeSuppressSQL
 		for i := range c.nid {
 			id := notifier.DeliveryID{Notification: c.nid[i], Ordinal: uint16(c.ch[i])}
-			end := byHold[notifier.Hold{ID: id, Fence: c.fence[i]}]
+			end := byHold[ledger.Hold{ID: id, Fence: c.fence[i]}]
 			e.add(end)
 			if end.WakeRoute {
 				plain = completeDeleteSQL + completeWakeSQL + completeInsertSQL
@@ -89,16 +89,16 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 // completionVerdicts returns a verdict for each completion. One that was not written is a retry, or its lease was lost.
 // If the caller does still hold the lease, the row changed during the statement, for example by a cancellation, and an
 // error is returned so that the caller retries.
-func (l *Ledger) completionVerdicts(ctx context.Context, owner notifier.Owner, done []notifier.Completion, written []bool) ([]notifier.Settled, error) {
-	out := make([]notifier.Settled, len(done))
-	seen := make(map[notifier.Hold]bool, len(done))
+func (l *Ledger) completionVerdicts(ctx context.Context, owner ledger.Owner, done []ledger.Completion, written []bool) ([]ledger.Settled, error) {
+	out := make([]ledger.Settled, len(done))
+	seen := make(map[ledger.Hold]bool, len(done))
 	for i := range done {
 		c := &done[i]
 		if written[i] {
 			l.lanes.remove(c.ID)
-			out[i] = notifier.Settled{Verdict: notifier.VerdictDone, State: c.State, Reason: c.Reason}
+			out[i] = ledger.Settled{Verdict: ledger.VerdictDone, State: c.State, Reason: c.Reason}
 			if seen[c.Hold] {
-				out[i].Verdict = notifier.VerdictAlready
+				out[i].Verdict = ledger.VerdictAlready
 			}
 			seen[c.Hold] = true
 			continue
@@ -107,7 +107,7 @@ func (l *Ledger) completionVerdicts(ctx context.Context, owner notifier.Owner, d
 		if out[i], err = l.findEarlierOutcome(ctx, l.hot, owner, c.Hold, ledger.ClosedComplete); err != nil {
 			return nil, fmt.Errorf("complete %v: %w", c.ID, err)
 		}
-		if out[i].Verdict != notifier.VerdictFenced {
+		if out[i].Verdict != ledger.VerdictFenced {
 			continue
 		}
 		mine, err := l.holdsLease(ctx, owner, c.Hold)
@@ -124,19 +124,19 @@ func (l *Ledger) completionVerdicts(ctx context.Context, owner notifier.Owner, d
 const holdsLeaseSQL = `SELECT EXISTS (SELECT 1 FROM delivery d` + joinQueueSQL + `
 	WHERE d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2 AND q.fence = $3 AND q.owner = $4 AND q.status IN (1, 2))`
 
-func (l *Ledger) holdsLease(ctx context.Context, owner notifier.Owner, h notifier.Hold) (mine bool, err error) {
+func (l *Ledger) holdsLease(ctx context.Context, owner ledger.Owner, h ledger.Hold) (mine bool, err error) {
 	err = l.hot.QueryRow(ctx, withDayBounds(holdsLeaseSQL, idDay(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner).Scan(&mine)
 	return mine, err
 }
 
 // findEarlierOutcome returns VerdictAlready if an outcome with this owner, fence and kind of write exists,
 // and otherwise VerdictFenced.
-func (l *Ledger) findEarlierOutcome(ctx context.Context, db querier, owner notifier.Owner, h notifier.Hold, closed string) (notifier.Settled, error) {
+func (l *Ledger) findEarlierOutcome(ctx context.Context, db querier, owner ledger.Owner, h ledger.Hold, closed string) (ledger.Settled, error) {
 	const find = `SELECT state, reason FROM outcome WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4 AND closed = $5`
-	s := notifier.Settled{Verdict: notifier.VerdictAlready}
+	s := ledger.Settled{Verdict: ledger.VerdictAlready}
 	switch err := db.QueryRow(ctx, withDayBounds(find, idDay(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner, closed).Scan(&s.State, &s.Reason); {
 	case errors.Is(err, pgx.ErrNoRows):
-		return notifier.Settled{Verdict: notifier.VerdictFenced}, nil
+		return ledger.Settled{Verdict: ledger.VerdictFenced}, nil
 	case err != nil:
 		return s, fmt.Errorf("read the outcome: %w", err)
 	}
@@ -149,7 +149,7 @@ type completionColumns struct {
 	started                                            []*time.Time
 }
 
-func (e *completionColumns) add(c *notifier.Completion) {
+func (e *completionColumns) add(c *ledger.Completion) {
 	a, outcome, arrived := ledger.CallOf(c)
 	e.state, e.reason = append(e.state, string(c.State)), append(e.reason, string(c.Reason))
 	e.outcome, e.attemptReason = append(e.outcome, outcome), append(e.attemptReason, string(a.Reason))

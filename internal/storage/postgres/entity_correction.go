@@ -8,13 +8,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // releaseVersions handles intents that reuse their entity's current version under a new idempotency key. If the
 // notification with that version had no effect, the version is released, so that the accept statement assigns it to the
 // intent.
-func (l *Ledger) releaseVersions(ctx context.Context, intents []notifier.Intent, x *extension) error {
+func (l *Ledger) releaseVersions(ctx context.Context, intents []ledger.Intent, x *extension) error {
 	const equal = `SELECT DISTINCT e.nid FROM unnest($1::bytea[], $2::bigint[], $3::text[], $4::text[]) AS s(digest, version, tenant, key)
 		CROSS JOIN LATERAL (SELECT nid FROM entity f WHERE f.digest = s.digest AND f.version = s.version OFFSET 0) e
 		LEFT JOIN LATERAL (SELECT nid FROM idem f WHERE f.tenant = s.tenant AND f.key = s.key OFFSET 0) i ON true WHERE i.nid IS NULL`

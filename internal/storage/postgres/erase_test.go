@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
@@ -67,14 +68,14 @@ func TestErasure_LimitsItsBatches(t *testing.T) {
 
 func sendAttachment(t *testing.T, l *postgres.Ledger, key string, bytes int) notifier.ID {
 	t.Helper()
-	stored, err := l.Accept(t.Context(), []notifier.Intent{{
+	stored, err := l.Accept(t.Context(), []ledger.Intent{{
 		Tenant: "shop", Key: key, Type: "invoice", Recipient: "ann", Order: notifier.OrderSendFirst, KeepFor: time.Hour,
-		Lease:       notifier.FirstLease{Owner: "me", Count: 1},
+		Lease:       ledger.FirstLease{Owner: "me", Count: 1},
 		Attachments: []notifier.Attachment{{Filename: "invoice.pdf", Content: make([]byte, bytes)}},
 		Deliveries:  []notifier.Delivery{{EffectKey: key, Content: []byte(`{}`), Terms: notifier.Terms{Lease: time.Minute, Attachments: true}}},
 	}})
 	if err == nil {
-		_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateSent}})
+		_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateSent}})
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 )
 
@@ -22,17 +23,17 @@ func captureOutcomes(t *testing.T, l *postgres.Ledger, prefix string, n, tenants
 	intents := newIntents(prefix, n, notifier.OrderSendFirst)
 	for i := range intents {
 		intents[i].Tenant = names[i%tenants]
-		intents[i].Lease = notifier.FirstLease{Owner: "me", Count: 1}
+		intents[i].Lease = ledger.FirstLease{Owner: "me", Count: 1}
 		intents[i].ExpiresAt = time.Time{}
 	}
 	stored, err := l.Accept(t.Context(), intents)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var completions []notifier.Completion
+	var completions []ledger.Completion
 	for _, s := range stored {
 		ids = append(ids, s.Leased[0].ID)
-		completions = append(completions, notifier.Completion{Hold: s.Leased[0].Hold(), State: notifier.StateSent})
+		completions = append(completions, ledger.Completion{Hold: s.Leased[0].Hold(), State: notifier.StateSent})
 	}
 	if _, err := l.Complete(t.Context(), "me", completions); err != nil {
 		t.Fatal(err)

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/job"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // evidenceConnections is the number of connections that AddEvidence may take from sending. Only one of them ever
@@ -54,23 +54,23 @@ type evidenceResult struct{ added, skipped bool }
 
 // evidenceKey is the primary key of the table evidence.
 type evidenceKey struct {
-	notifier.Hold
+	ledger.Hold
 	owner, kind string
 }
 
 type evidenceRow struct {
 	evidenceKey
-	attempt notifier.Attempt
+	attempt ledger.Attempt
 }
 
-func newEvidenceRow(owner notifier.Owner, e *notifier.Evidence) evidenceRow {
+func newEvidenceRow(owner ledger.Owner, e *ledger.Evidence) evidenceRow {
 	return evidenceRow{evidenceKey{e.Hold, sanitizeText(string(owner)), string(e.Kind)}, e.Attempt}
 }
 
 // Witness stores evidence about attempts whose outcome is already recorded. It is
 // idempotent. It retries until ctx ends, because retention or a bulk action can lock a notification for longer than
 // the lock timeout, and a provider may never repeat its report.
-func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []notifier.Evidence) error {
+func (l *Ledger) Witness(ctx context.Context, owner ledger.Owner, evidence []ledger.Evidence) error {
 	if len(evidence) == 0 {
 		return nil
 	}
@@ -87,7 +87,7 @@ func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []n
 
 // AddEvidence is like Witness for one record, and reports whether it was new. Concurrent calls share a commit. It is
 // meant for the delivery engine.
-func (l *Ledger) AddEvidence(ctx context.Context, owner notifier.Owner, e notifier.Evidence) (added bool, err error) {
+func (l *Ledger) AddEvidence(ctx context.Context, owner ledger.Owner, e ledger.Evidence) (added bool, err error) {
 	row := newEvidenceRow(owner, &e)
 	result, err := l.evidence.Do(ctx, row)
 	for failed := 1; result.skipped || isTransactionConflict(err); failed++ {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // CreateFanout stores a fan-out that closes after window, unless its ID exists.
@@ -35,7 +36,7 @@ func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifie
 
 // markCancelled flags the leased deliveries of cancelled fan-outs. It runs after the leases were committed, so it sees
 // every earlier cancellation.
-func (l *Ledger) markCancelled(ctx context.Context, leased []notifier.Leased) error {
+func (l *Ledger) markCancelled(ctx context.Context, leased []ledger.Leased) error {
 	const find = `SELECT coalesce((SELECT cancel_reason FROM fanout WHERE tenant = s.tenant AND id = s.id), '')
 		FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS s(tenant, id, i) ORDER BY i`
 	return fanout.MarkCancelled(leased, func(tenants, ids []string) ([]notifier.Reason, error) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
 )
 
@@ -151,7 +152,7 @@ func (s *memberScan) read(ctx context.Context) error {
 	var (
 		ordinal   uint16
 		state     notifier.State
-		kind      notifier.EvidenceKind
+		kind      ledger.EvidenceKind
 		detailed  bool
 		scheduled pgtype.Timestamptz
 		awaitsHop bool

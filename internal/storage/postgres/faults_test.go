@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 	"github.com/notifier/notifier/internal/testkit/servertest"
@@ -48,7 +49,7 @@ func TestAccept_LostResponseIsNotAReplay(t *testing.T) {
 	t.Parallel()
 	lossy, direct, proxy := openWithProxy(t)
 	in := newIntents("a", 3, notifier.OrderSendFirst)
-	in[0].Lease = notifier.FirstLease{Owner: "me", Count: 1}
+	in[0].Lease = ledger.FirstLease{Owner: "me", Count: 1}
 	held, err := direct.Suppress(t.Context(), notifier.Suppression{Tenant: in[0].Tenant, Address: in[0].Deliveries[0].Address, Cause: notifier.CauseOperator})
 	if err != nil {
 		t.Fatal(err)
@@ -91,7 +92,7 @@ func TestLease_LostReplyAfterTheCommit(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			in[0].Lease = notifier.FirstLease{Owner: "me", Count: 1}
+			in[0].Lease = ledger.FirstLease{Owner: "me", Count: 1}
 			lost := proxy.DropReply(servertest.Contains(request), 1)
 			got, err := lossy.Accept(t.Context(), in)
 			if err != nil {
@@ -121,13 +122,13 @@ func TestPermit_LostReplyIsAnError(t *testing.T) {
 	}
 	lost := proxy.DropReply(servertest.Contains("SET status = 2"), 1)
 	h := leased[0].Hold()
-	if got, err := lossy.Permit(t.Context(), "me", []notifier.Permit{{Hold: h, For: time.Minute}}); err == nil {
+	if got, err := lossy.Permit(t.Context(), "me", []ledger.Permit{{Hold: h, For: time.Minute}}); err == nil {
 		t.Fatalf("got %v and no error, although the answer was lost", got)
 	}
 	<-lost
 	// Returning the permit as unsent requeues the delivery.
-	back, err := lossy.Return(t.Context(), "me", []notifier.Return{{Hold: h, Unsent: true}})
-	if err != nil || back[0].Verdict != notifier.VerdictDone || back[0].State != notifier.StatePending {
+	back, err := lossy.Return(t.Context(), "me", []ledger.Return{{Hold: h, Unsent: true}})
+	if err != nil || back[0].Verdict != ledger.VerdictDone || back[0].State != notifier.StatePending {
 		t.Errorf("return: got %+v, %v; want it due again", back, err)
 	}
 	checkInvariants(t, direct)
@@ -143,23 +144,23 @@ func TestCompleteAndReturn_RetryAfterLostResponse(t *testing.T) {
 	if err != nil || len(leased) != 2 {
 		t.Fatalf("lease: got %d, %v", len(leased), err)
 	}
-	done := []notifier.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent, Called: true,
-		Attempt: notifier.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}}}
+	done := []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent, Called: true,
+		Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}}}
 	lost := proxy.DropReply(servertest.Contains("DELETE FROM q"), 1)
 	if _, err := lossy.Complete(t.Context(), "me", done); err == nil {
 		t.Fatal("complete: got no error, although the answer was lost")
 	}
 	<-lost
-	if got, err := lossy.Complete(t.Context(), "me", done); err != nil || got[0].Verdict != notifier.VerdictAlready {
+	if got, err := lossy.Complete(t.Context(), "me", done); err != nil || got[0].Verdict != ledger.VerdictAlready {
 		t.Errorf("complete again: got %+v, %v; want it done already", got, err)
 	}
-	back := []notifier.Return{{Hold: leased[1].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Maybe: true, Record: true}}
+	back := []ledger.Return{{Hold: leased[1].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Maybe: true, Record: true}}
 	lost = proxy.DropReply(servertest.Contains("commit\x00"), 1)
 	if _, err := lossy.Return(t.Context(), "me", back); err == nil {
 		t.Fatal("return: got no error, although the commit's answer was lost")
 	}
 	<-lost
-	if got, err := lossy.Return(t.Context(), "me", back); err != nil || got[0].Verdict != notifier.VerdictAlready {
+	if got, err := lossy.Return(t.Context(), "me", back); err != nil || got[0].Verdict != ledger.VerdictAlready {
 		t.Errorf("return again: got %+v, %v; want it done already", got, err)
 	}
 	n, err := direct.Notification(t.Context(), "shop", leased[1].ID.Notification)
@@ -297,7 +298,7 @@ func TestRelease_Concurrent(t *testing.T) {
 	if err != nil || len(leased) != 1 {
 		t.Fatalf("lease: got %d, %v", len(leased), err)
 	}
-	if _, err := nodes[0].Return(t.Context(), "me", []notifier.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
+	if _, err := nodes[0].Return(t.Context(), "me", []ledger.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
 		t.Fatal(err)
 	}
 	const n = 6000 // more than a single run can release
@@ -333,7 +334,7 @@ func TestSweep_RequeuesBelowWatermark(t *testing.T) {
 	t.Parallel()
 	clock := ledgertest.NewClock()
 	l := openTestLedger(t, pooledDatabase(t), postgres.WithClock(clock.Now))
-	lease := func() (got []notifier.Leased) {
+	lease := func() (got []ledger.Leased) {
 		t.Helper()
 		got, err := l.Lease(t.Context(), busyLane, 10, "me")
 		if err != nil {
@@ -351,7 +352,7 @@ func TestSweep_RequeuesBelowWatermark(t *testing.T) {
 	}
 	accept("old")
 	old := lease()[0]
-	if _, err := l.Return(t.Context(), "me", []notifier.Return{{Hold: old.Hold(), Reason: notifier.ReasonBackoff, After: 2 * time.Minute}}); err != nil {
+	if _, err := l.Return(t.Context(), "me", []ledger.Return{{Hold: old.Hold(), Reason: notifier.ReasonBackoff, After: 2 * time.Minute}}); err != nil {
 		t.Fatal(err)
 	}
 	clock.Add(time.Minute)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/flow"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // flowCache holds this node's view of the sub-lanes (see package flow). A stale entry only makes leasing less fair.
@@ -140,7 +141,7 @@ func (l *Ledger) assignSublane(ctx context.Context, k flow.Key) (notifier.Lane, 
 
 // leaseFairly leases from a lane and its sub-lanes in turns. It returns fewer than limit
 // deliveries only after a fresh search for due sub-lanes, or with an error.
-func (l *Ledger) leaseFairly(ctx context.Context, lane notifier.Lane, limit int, owner notifier.Owner) (all []leasedRow, err error) {
+func (l *Ledger) leaseFairly(ctx context.Context, lane notifier.Lane, limit int, owner ledger.Owner) (all []leasedRow, err error) {
 	c := &l.flows
 	c.mu.Lock()
 	due := c.turns[lane]

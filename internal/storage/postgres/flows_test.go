@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
@@ -87,7 +88,7 @@ func TestAccept_FullLaneKeepsAssignments(t *testing.T) {
 		intents[i].Deliveries[0].Lane, intents[i].Deliveries[0].Terms.Fanout = lane, true
 	}
 	l := openTestLedger(t, url)
-	for _, batch := range [][]notifier.Intent{intents[:1], intents[1:]} {
+	for _, batch := range [][]ledger.Intent{intents[:1], intents[1:]} {
 		if _, err := l.Accept(t.Context(), batch); err != nil {
 			t.Fatal(err)
 		}

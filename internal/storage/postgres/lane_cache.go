@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // laneCache caches the lanes of deliveries that this process has leased. The queue's primary key
@@ -87,7 +88,7 @@ type holdColumns struct {
 // holdsSQL unnests the arrays of a holdColumns, passed as $2 to $5, into rows.
 const holdsSQL = `(SELECT unnest($2::smallint[]) AS lane, unnest($3::uuid[]) AS nid, unnest($4::int[]) AS ch, unnest($5::bigint[]) AS fence)`
 
-func (c *holdColumns) add(lane int16, h notifier.Hold) {
+func (c *holdColumns) add(lane int16, h ledger.Hold) {
 	c.lane, c.nid = append(c.lane, lane), append(c.nid, h.ID.Notification)
 	c.ch, c.fence = append(c.ch, int32(h.ID.Ordinal)), append(c.fence, h.Fence)
 }

@@ -59,11 +59,11 @@ const leaseSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 // Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences (T1). It
 // alternates between tenants and fan-outs, taking the earliest deliveries of each. It leaves expired deliveries to
 // Expire.
-func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
+func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner ledger.Owner) ([]ledger.Leased, error) {
 	if limit <= 0 {
 		return nil, nil
 	}
-	var out []notifier.Leased
+	var out []ledger.Leased
 	rows, err := l.leaseFairly(ctx, lane, limit, owner)
 	if len(rows) > 0 { // a persistent error of leaseFairly recurs in the next call
 		if out, err = l.readLeased(ctx, lane, rows); err != nil {
@@ -77,7 +77,7 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 }
 
 // leaseRound runs leaseSQL once for all shares of a round, and sets their More fields.
-func (l *Ledger) leaseRound(ctx context.Context, lane notifier.Lane, round []flow.Share, owner notifier.Owner) (all []leasedRow, err error) {
+func (l *Ledger) leaseRound(ctx context.Context, lane notifier.Lane, round []flow.Share, owner ledger.Owner) (all []leasedRow, err error) {
 	conn, err := l.acquireTrustedConn(ctx)
 	if err != nil {
 		return nil, err
@@ -125,7 +125,7 @@ func (l *Ledger) leaseRound(ctx context.Context, lane notifier.Lane, round []flo
 }
 
 // readLeased completes leased queue rows with their deliveries, suppressions and cancellations.
-func (l *Ledger) readLeased(ctx context.Context, lane notifier.Lane, rows []leasedRow) ([]notifier.Leased, error) {
+func (l *Ledger) readLeased(ctx context.Context, lane notifier.Lane, rows []leasedRow) ([]ledger.Leased, error) {
 	ids := make([]notifier.DeliveryID, len(rows))
 	for i := range rows {
 		ids[i] = rows[i].ID
@@ -134,7 +134,7 @@ func (l *Ledger) readLeased(ctx context.Context, lane notifier.Lane, rows []leas
 	if err != nil {
 		return nil, err
 	}
-	out := make([]notifier.Leased, len(rows))
+	out := make([]ledger.Leased, len(rows))
 	for i := range rows {
 		d, f := &out[i], facts[ids[i]]
 		*d = rows[i].withDelivery(f)
@@ -165,14 +165,14 @@ func retryRead[T any](read func() (T, error)) (out T, err error) {
 
 // leasedRow is a row returned by leaseSQL.
 type leasedRow struct {
-	notifier.Leased
+	ledger.Leased
 	lane  int16
 	at    time.Time
 	terms int32
 }
 
 // withDelivery combines the queue row with the delivery's immutable fields.
-func (r *leasedRow) withDelivery(f fact) notifier.Leased {
+func (r *leasedRow) withDelivery(f fact) ledger.Leased {
 	d := r.Leased
 	d.Tenant, d.Key, d.Type, d.Recipient, d.Address, d.Content = f.Tenant, f.Key, f.Type, f.Recipient, f.Address, f.Content
 	d.CollapseID, d.EffectKey, d.RedriveOf, d.SendAt, d.AcceptedAt = f.CollapseID, f.EffectKey, f.RedriveOf, f.SendAt, f.AcceptedAt
@@ -182,7 +182,7 @@ func (r *leasedRow) withDelivery(f fact) notifier.Leased {
 // Renew extends leases to Terms.Lease from now. This includes expired leases that have
 // not been swept, because the fence proves that no other owner has intervened. Permits
 // cannot be renewed.
-func (l *Ledger) Renew(ctx context.Context, owner notifier.Owner, holds []notifier.Hold) ([]bool, error) {
+func (l *Ledger) Renew(ctx context.Context, owner ledger.Owner, holds []ledger.Hold) ([]bool, error) {
 	const renew = `UPDATE q SET lease_until = ` + sqlNow + ` + lease_ms * interval '1 millisecond'
 		WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM ` + holdsSQL + ` s CROSS JOIN LATERAL (SELECT q2.ctid FROM q q2
 			WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ch = s.ch AND q2.fence = s.fence AND q2.owner = $6 AND q2.status = 1 FOR UPDATE) x))
@@ -202,7 +202,7 @@ func (l *Ledger) Renew(ctx context.Context, owner notifier.Owner, holds []notifi
 
 // updateHolds runs a conditional statement over holds, sorted by the queue's primary key. The statement
 // returns the holds that met its condition. The result is in the order of holds.
-func (l *Ledger) updateHolds(ctx context.Context, holds []notifier.Hold, run func(*holdColumns) (pgx.Rows, error)) ([]bool, error) {
+func (l *Ledger) updateHolds(ctx context.Context, holds []ledger.Hold, run func(*holdColumns) (pgx.Rows, error)) ([]bool, error) {
 	ids := make([]notifier.DeliveryID, len(holds))
 	for i, h := range holds {
 		ids[i] = h.ID
@@ -212,7 +212,7 @@ func (l *Ledger) updateHolds(ctx context.Context, holds []notifier.Hold, run fun
 		return nil, err
 	}
 	var c holdColumns
-	held := make(map[notifier.Hold]bool, len(holds))
+	held := make(map[ledger.Hold]bool, len(holds))
 	for _, i := range indexesInKeyOrder(lanes, ids) {
 		if _, said := held[holds[i]]; lanes[i] >= 0 && !said {
 			held[holds[i]] = false
@@ -223,7 +223,7 @@ func (l *Ledger) updateHolds(ctx context.Context, holds []notifier.Hold, run fun
 	if err != nil {
 		return nil, err
 	}
-	var h notifier.Hold
+	var h ledger.Hold
 	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&h.ID.Notification), &h.ID.Ordinal, &h.Fence}, func() error {
 		held[h] = true
 		return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
@@ -19,7 +20,7 @@ func TestLease_SkipsLockedRetry(t *testing.T) {
 	if err != nil || len(leased) != 1 {
 		t.Fatalf("got %d leases, %v; want one", len(leased), err)
 	}
-	if _, err := l.Return(t.Context(), "me", []notifier.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour}}); err != nil {
+	if _, err := l.Return(t.Context(), "me", []ledger.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour}}); err != nil {
 		t.Fatal(err)
 	}
 	conn := connectDirectly(t, url)

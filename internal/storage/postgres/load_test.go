@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 )
 
@@ -59,11 +60,11 @@ func (b *loadGenerator) run(ctx context.Context, t *testing.T, rate int) {
 		}
 	})
 	for i := range b.workers {
-		all.Go(func() { b.runWorker(ctx, t, notifier.Owner(strconv.Itoa(i))) })
+		all.Go(func() { b.runWorker(ctx, t, ledger.Owner(strconv.Itoa(i))) })
 	}
 }
 
-func (b *loadGenerator) runWorker(ctx context.Context, t *testing.T, owner notifier.Owner) {
+func (b *loadGenerator) runWorker(ctx context.Context, t *testing.T, owner ledger.Owner) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		got, err := b.l.Lease(context.Background(), busyLane, 100, owner)
@@ -74,12 +75,12 @@ func (b *loadGenerator) runWorker(ctx context.Context, t *testing.T, owner notif
 		b.mu.Lock()
 		b.leases = append(b.leases, time.Since(began))
 		b.mu.Unlock()
-		var permits []notifier.Permit
-		var ends []notifier.Completion
+		var permits []ledger.Permit
+		var ends []ledger.Completion
 		for _, l := range got {
-			permits = append(permits, notifier.Permit{Hold: l.Hold(), For: time.Minute})
-			ends = append(ends, notifier.Completion{Hold: l.Hold(), State: notifier.StateSent, Called: true,
-				Attempt: notifier.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: "p"}})
+			permits = append(permits, ledger.Permit{Hold: l.Hold(), For: time.Minute})
+			ends = append(ends, ledger.Completion{Hold: l.Hold(), State: notifier.StateSent, Called: true,
+				Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: "p"}})
 		}
 		for len(permits) > 0 {
 			n := min(32, len(permits))

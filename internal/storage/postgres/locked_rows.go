@@ -28,7 +28,7 @@ type lockedRow struct {
 	capped      bool
 	fence       int64
 	permitFence *int64
-	owner       notifier.Owner
+	owner       ledger.Owner
 	ended       string
 	leasedAt    *time.Time
 	terms       int32
@@ -89,7 +89,7 @@ func (c *writeBuffer) flush(ctx context.Context, tx pgx.Tx) error {
 
 // recordAttempt records an attempt that did not finish the delivery. The counters of h already include the attempt, so
 // h.Maybe identifies the attempt's frequency cap unit.
-func (c *writeBuffer) recordAttempt(h *lockedRow, ended string, a notifier.Attempt, maybe bool) {
+func (c *writeBuffer) recordAttempt(h *lockedRow, ended string, a ledger.Attempt, maybe bool) {
 	const insert = `INSERT INTO attempt_end (nid, ch, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id, started_at, finished_at, unit, spent_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)`
 	var spentAt *time.Time

@@ -53,7 +53,7 @@ type sendSample struct {
 // sampledSend is a row of sendsAmongSQL.
 type sampledSend struct {
 	Channel, Account string
-	Owner            notifier.Owner
+	Owner            ledger.Owner
 	Terms            *int32
 	StartedAt        time.Time
 }
@@ -70,7 +70,7 @@ func (s *sampledSend) calledAccount() string {
 // It searches the minute after since. It reads only a sample, which favors the given accounts and improves if it is
 // called repeatedly. If checkRedis is true, withRedis covers the deliveries that cannot be sent without Redis. It is
 // meant for the delivery engine.
-func (l *Ledger) SentByOthers(ctx context.Context, self notifier.Owner, accounts []string, since time.Time, checkRedis bool) (sent, withRedis map[string]time.Time, err error) {
+func (l *Ledger) SentByOthers(ctx context.Context, self ledger.Owner, accounts []string, since time.Time, checkRedis bool) (sent, withRedis map[string]time.Time, err error) {
 	sends, err := l.sampleSends(ctx, self, accounts, since, checkRedis)
 	if err != nil {
 		return nil, nil, fmt.Errorf("sample other nodes' sends: %w", err)
@@ -96,7 +96,7 @@ func (l *Ledger) SentByOthers(ctx context.Context, self notifier.Owner, accounts
 	return sent, withRedis, nil
 }
 
-func (l *Ledger) sampleSends(ctx context.Context, self notifier.Owner, accounts []string, since time.Time, withTerms bool) (sends []sampledSend, err error) {
+func (l *Ledger) sampleSends(ctx context.Context, self ledger.Owner, accounts []string, since time.Time, withTerms bool) (sends []sampledSend, err error) {
 	l.sample.mu.Lock()
 	defer l.sample.mu.Unlock()
 	collect := func(rows pgx.Rows) (err error) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 )
 
@@ -26,7 +27,7 @@ func newSampledLedger(t *testing.T, url string) *sampledLedger {
 	return s
 }
 
-func (s *sampledLedger) enqueue(account string, n int, change func(i int, in *notifier.Intent)) {
+func (s *sampledLedger) enqueue(account string, n int, change func(i int, in *ledger.Intent)) {
 	s.t.Helper()
 	s.now = s.now.Add(10 * time.Millisecond)
 	intents := newIntents(fmt.Sprint(account, s.now.UnixNano()), n, notifier.OrderSendFirst)
@@ -44,23 +45,23 @@ func (s *sampledLedger) enqueue(account string, n int, change func(i int, in *no
 }
 
 // finish ends the next n deliveries of an account with the given call.
-func (s *sampledLedger) finish(account string, n int, owner notifier.Owner, call notifier.Attempt) {
+func (s *sampledLedger) finish(account string, n int, owner ledger.Owner, call ledger.Attempt) {
 	s.t.Helper()
 	leased, err := s.Lease(s.t.Context(), laneOfAccount(account), n, owner)
 	if err != nil || len(leased) != n {
 		s.t.Fatalf("leased %d deliveries, %v; want %d", len(leased), err, n)
 	}
-	var ends []notifier.Completion
+	var ends []ledger.Completion
 	for _, l := range leased {
-		ends = append(ends, notifier.Completion{Hold: l.Hold(), State: notifier.State(call.Outcome.String()), Called: true, Attempt: call})
+		ends = append(ends, ledger.Completion{Hold: l.Hold(), State: notifier.State(call.Outcome.String()), Called: true, Attempt: call})
 	}
 	if _, err := s.Complete(s.t.Context(), owner, ends); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-func (s *sampledLedger) sentCall(age time.Duration) notifier.Attempt {
-	return notifier.Attempt{Outcome: notifier.OutcomeSent, StartedAt: s.now.Add(-age)}
+func (s *sampledLedger) sentCall(age time.Duration) ledger.Attempt {
+	return ledger.Attempt{Outcome: notifier.OutcomeSent, StartedAt: s.now.Add(-age)}
 }
 
 // wantSample checks the accounts in a sample, apart from apns.busy.
@@ -82,7 +83,7 @@ func TestSentByOthers_CountsOnlyEvidence(t *testing.T) {
 	s.finish("quiet", 1, "self@backup", s.sentCall(0))
 	s.finish("quiet", 1, "other", s.sentCall(time.Minute))
 	s.finish("quiet", 1, "other", s.sentCall(-time.Hour)) // the clock has been set back since
-	s.finish("quiet", 1, "other", notifier.Attempt{Outcome: notifier.OutcomeUnknown, StartedAt: s.now})
+	s.finish("quiet", 1, "other", ledger.Attempt{Outcome: notifier.OutcomeUnknown, StartedAt: s.now})
 	s.wantSample("", "")
 
 	s.finish("quiet", 1, "other@backup", s.sentCall(0))
@@ -90,7 +91,7 @@ func TestSentByOthers_CountsOnlyEvidence(t *testing.T) {
 	s.finish("quiet", 1, "other", s.sentCall(0))
 	s.wantSample("apns.backup apns.quiet", "")
 
-	s.enqueue("quiet", 1, func(_ int, in *notifier.Intent) { in.Deliveries[0].Terms.RedisDown = notifier.RedisDownWait })
+	s.enqueue("quiet", 1, func(_ int, in *ledger.Intent) { in.Deliveries[0].Terms.RedisDown = notifier.RedisDownWait })
 	s.finish("quiet", 1, "other", s.sentCall(0))
 	s.wantSample("apns.backup apns.quiet", "apns.quiet")
 }
@@ -102,11 +103,11 @@ func TestSentByOthers_FindsOneSend(t *testing.T) {
 		"a single message": func(s *sampledLedger) { s.enqueue("quiet", 1, nil) },
 		"a campaign that was scheduled two days ago": func(s *sampledLedger) {
 			due := s.now.Add(48 * time.Hour)
-			s.enqueue("quiet", 100, func(_ int, in *notifier.Intent) { in.SendAt = due })
+			s.enqueue("quiet", 100, func(_ int, in *ledger.Intent) { in.SendAt = due })
 			s.now = due
 		},
 		"the backlogs of many tenants": func(s *sampledLedger) {
-			s.enqueue("quiet", 300, func(i int, in *notifier.Intent) { in.Tenant = fmt.Sprint("t", i%100) })
+			s.enqueue("quiet", 300, func(i int, in *ledger.Intent) { in.Tenant = fmt.Sprint("t", i%100) })
 			s.now = s.now.Add(time.Hour)
 		},
 	} {

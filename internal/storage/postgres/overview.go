@@ -14,7 +14,7 @@ import (
 
 // ToSettle returns a tenant's unhandled unknown and dead deliveries in groups, newest
 // first. Its cost does not depend on the number of sent deliveries.
-func (l *Ledger) ToSettle(ctx context.Context, tenant string) (all []notifier.ToSettle, err error) {
+func (l *Ledger) ToSettle(ctx context.Context, tenant string) (all []ledger.UnresolvedGroup, err error) {
 	const (
 		group = `SELECT p.type, l.channel, l.account, s.reason, date_trunc('hour', s.finished_at, 'UTC'), count(*), min(s.finished_at) FROM (
 			SELECT o.lane, o.reason, o.finished_at, n.policy FROM outcome o
@@ -27,10 +27,10 @@ func (l *Ledger) ToSettle(ctx context.Context, tenant string) (all []notifier.To
 		if _, err := tx.Exec(ctx, reusePlansSQL); err != nil {
 			return err
 		}
-		all, err = ledger.ToSettle(func(state notifier.State, handled string, most int) (out []notifier.ToSettle, err error) {
+		all, err = ledger.ToSettle(func(state notifier.State, handled string, most int) (out []ledger.UnresolvedGroup, err error) {
 			rows, _ := tx.Query(ctx, group+handled+newest, pgx.NamedArgs{"tenant": sanitizeText(tenant), "state": state, "most": most,
 				"first": [16]byte{}, "last": maxDeliveryKey.nid}) // ForEachRow returns the error
-			var s notifier.ToSettle
+			var s ledger.UnresolvedGroup
 			_, err = pgx.ForEachRow(rows, []any{&s.Type, &s.Channel, &s.Account, &s.Reason, &s.Hour, &s.Count, &s.Oldest}, func() error {
 				s.Hour, s.Oldest = s.Hour.UTC(), s.Oldest.UTC()
 				out = append(out, s)

@@ -17,7 +17,7 @@ import (
 )
 
 func sentTally(at time.Time, n int64) []ledger.TenantTally {
-	return []ledger.TenantTally{{Tenant: "shop", Tally: notifier.Tally{From: at, Type: "order_shipped", State: notifier.StateSent, Count: n}}}
+	return []ledger.TenantTally{{Tenant: "shop", Tally: ledger.Tally{From: at, Type: "order_shipped", State: notifier.StateSent, Count: n}}}
 }
 
 func sumTallies(t *testing.T, l *postgres.Ledger) (sum int64) {
@@ -48,7 +48,7 @@ func TestTallies_ManyNodes(t *testing.T) {
 		}
 		go func() {
 			for call := range calls {
-				if err := l.AddTallies(t.Context(), notifier.Owner(strconv.Itoa(i)), int64(call+1), all); err != nil {
+				if err := l.AddTallies(t.Context(), ledger.Owner(strconv.Itoa(i)), int64(call+1), all); err != nil {
 					errs <- err
 					return
 				}

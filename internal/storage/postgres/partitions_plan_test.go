@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
@@ -29,7 +30,7 @@ func TestPlans_EmptyPartitions(t *testing.T) {
 	if err != nil || len(leased) != len(in) {
 		t.Fatalf("lease: got %d, %v; want %d", len(leased), err, len(in))
 	}
-	holds := make([]notifier.Hold, len(leased))
+	holds := make([]ledger.Hold, len(leased))
 	ids := make([]notifier.DeliveryID, len(leased))
 	for i := range leased {
 		holds[i], ids[i] = leased[i].Hold(), leased[i].ID

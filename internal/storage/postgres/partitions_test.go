@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 )
 
@@ -48,19 +49,19 @@ func TestPartitions_OtherDaysAreNotOpened(t *testing.T) {
 		do   func() error
 	}{
 		{"permit", func() error {
-			_, err := l.Permit(t.Context(), "me", []notifier.Permit{{Hold: hold, For: time.Minute}})
+			_, err := l.Permit(t.Context(), "me", []ledger.Permit{{Hold: hold, For: time.Minute}})
 			return err
 		}},
 		{"complete", func() error {
-			_, err := l.Complete(t.Context(), "me", []notifier.Completion{{Hold: hold, State: notifier.StateSent, Called: true, Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent}}})
+			_, err := l.Complete(t.Context(), "me", []ledger.Completion{{Hold: hold, State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}}})
 			return err
 		}},
 		{"complete again", func() error {
-			_, err := l.Complete(t.Context(), "me", []notifier.Completion{{Hold: hold, State: notifier.StateSent, Called: true, Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent}}})
+			_, err := l.Complete(t.Context(), "me", []ledger.Completion{{Hold: hold, State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}}})
 			return err
 		}},
 		{"return", func() error {
-			_, err := l.Return(t.Context(), "me", []notifier.Return{{Hold: leased[1].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour, Record: true, Attempt: notifier.Attempt{Outcome: notifier.OutcomeNotSent}}})
+			_, err := l.Return(t.Context(), "me", []ledger.Return{{Hold: leased[1].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour, Record: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeNotSent}}})
 			return err
 		}},
 		{"read", func() error { _, err := l.Notification(t.Context(), "shop", id); return err }},
@@ -83,7 +84,7 @@ func TestPartitions_OtherDaysAreNotOpened(t *testing.T) {
 		{"read a delivery", func() error { _, _, err := l.Delivery(t.Context(), leased[0].ID); return err }},
 		{"read the content", func() error { _, err := l.Content(t.Context(), "shop", leased[0].ID); return err }},
 		{"keep evidence", func() error {
-			return l.Witness(t.Context(), "me", []notifier.Evidence{{Hold: leased[3].Hold(), Kind: notifier.EvidenceLate, Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent}}})
+			return l.Witness(t.Context(), "me", []ledger.Evidence{{Hold: leased[3].Hold(), Kind: ledger.EvidenceLate, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}}})
 		}},
 		{"list lookups", func() error { _, err := l.Unsettled(t.Context(), time.Time{}, 10); return err }},
 		{"match no receipts", func() error { _, _, err := l.KeptReceipts(t.Context(), time.Hour, 10); return err }},

@@ -8,14 +8,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Permit authorizes claim-first provider calls (T4). If the caller crashes after the
 // commit, the sweep ends the delivery as unknown and it is never retried. Repeating
 // the request while the permit is valid grants it again, so the caller must ensure
 // that it calls the provider only once.
-func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []notifier.Permit) ([]bool, error) {
+func (l *Ledger) Permit(ctx context.Context, owner ledger.Owner, permits []ledger.Permit) ([]bool, error) {
 	const (
 		grant = `UPDATE q SET status = 2, permit_fence = fence, lease_until = ` + sqlNow + ` + $7 * interval '1 microsecond'
 			WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM ` + holdsSQL + ` s CROSS JOIN LATERAL (SELECT q2.ctid FROM q q2
@@ -28,7 +28,7 @@ func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []not
 	)
 	out := make([]bool, len(permits))
 	for lasts, which := range groupByDuration(permits) {
-		holds := make([]notifier.Hold, len(which))
+		holds := make([]ledger.Hold, len(which))
 		for n, i := range which {
 			holds[n] = permits[i].Hold
 		}
@@ -60,7 +60,7 @@ func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []not
 }
 
 // groupByDuration groups the indexes of permits by duration. There is usually one group.
-func groupByDuration(permits []notifier.Permit) map[time.Duration][]int {
+func groupByDuration(permits []ledger.Permit) map[time.Duration][]int {
 	groups := make(map[time.Duration][]int)
 	for i := range permits {
 		groups[permits[i].For] = append(groups[permits[i].For], i)

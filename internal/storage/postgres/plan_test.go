@@ -13,17 +13,18 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
 var busyLane = notifier.Lane{Channel: notifier.ChannelAPNs, Account: "shop", Priority: notifier.PriorityNormal}
 
-func newIntents(prefix string, n int, order notifier.Order) []notifier.Intent {
-	out := make([]notifier.Intent, n)
+func newIntents(prefix string, n int, order notifier.Order) []ledger.Intent {
+	out := make([]ledger.Intent, n)
 	for i := range out {
 		key := prefix + "-" + strconv.Itoa(i)
-		out[i] = notifier.Intent{
+		out[i] = ledger.Intent{
 			Tenant: "shop", Key: key, Type: "order_shipped", Recipient: "u_42", Order: order, PolicyVersion: "sha256:1",
 			Fingerprint: [32]byte{1}, Parts: map[string]string{"type": "aa"}, ExpiresAt: time.Now().Add(time.Hour), KeepFor: 24 * time.Hour,
 			Deliveries: []notifier.Delivery{{

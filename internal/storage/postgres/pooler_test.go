@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
@@ -64,7 +65,7 @@ func TestPooler_Modes(t *testing.T) {
 			for _, order := range []notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst} {
 				deliverBatches(t, l, string(order), order)
 			}
-			if err := l.Spent(t.Context(), time.Now().Add(-time.Hour), func(notifier.Spent) error { return nil }); err != nil {
+			if err := l.Spent(t.Context(), time.Now().Add(-time.Hour), func(ledger.Spent) error { return nil }); err != nil {
 				t.Error(err)
 			}
 			if _, _, err := l.TryDrop(t.Context(), 24*time.Hour); err != nil {
@@ -102,13 +103,13 @@ func deliverBatches(t *testing.T, l *postgres.Ledger, prefix string, order notif
 }
 
 // sendAll accepts n deliveries and completes them as sent.
-func sendAll(t *testing.T, l *postgres.Ledger, prefix string, n int, order notifier.Order) []notifier.Leased {
+func sendAll(t *testing.T, l *postgres.Ledger, prefix string, n int, order notifier.Order) []ledger.Leased {
 	t.Helper()
 	return sendIntents(t, l, newIntents(prefix, n, order))
 }
 
 // sendIntents takes notifications from newIntents through all transitions to sent.
-func sendIntents(t *testing.T, l *postgres.Ledger, intents []notifier.Intent) []notifier.Leased {
+func sendIntents(t *testing.T, l *postgres.Ledger, intents []ledger.Intent) []ledger.Leased {
 	t.Helper()
 	n, order := len(intents), intents[0].Order
 	if _, err := l.Accept(t.Context(), intents); err != nil {
@@ -118,11 +119,11 @@ func sendIntents(t *testing.T, l *postgres.Ledger, intents []notifier.Intent) []
 	if err != nil || len(leased) != n {
 		t.Fatalf("lease: got %d, %v; want %d", len(leased), err, n)
 	}
-	var permits []notifier.Permit
-	var ends []notifier.Completion
+	var permits []ledger.Permit
+	var ends []ledger.Completion
 	for _, d := range leased {
-		permits = append(permits, notifier.Permit{Hold: d.Hold(), For: time.Minute})
-		ends = append(ends, notifier.Completion{Hold: d.Hold(), State: notifier.StateSent, Called: true, Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent}})
+		permits = append(permits, ledger.Permit{Hold: d.Hold(), For: time.Minute})
+		ends = append(ends, ledger.Completion{Hold: d.Hold(), State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}})
 	}
 	if order == notifier.OrderClaimFirst {
 		if _, err := l.Permit(t.Context(), "me", permits); err != nil {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/batch"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Ledger is a PostgreSQL ledger. It is safe for concurrent use, and multiple processes
@@ -53,7 +54,7 @@ type Ledger struct {
 	backlog    backlogCache
 	sample     sendSample
 
-	unknownsByType unknownsCache[notifier.Unknowns]
+	unknownsByType unknownsCache[ledger.Unknowns]
 	unknownsByLane unknownsCache[backlogRow]
 	// lapses and expiries track the scans for expired leases and expired deliveries.
 	lapses, expiries tableScan

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
@@ -68,7 +69,7 @@ func TestPlans_ReadsAreCached(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	stored, err := l.Accept(ctx, []notifier.Intent{{Tenant: "shop", Key: "k", Type: "note", Order: notifier.OrderSendFirst,
+	stored, err := l.Accept(ctx, []ledger.Intent{{Tenant: "shop", Key: "k", Type: "note", Order: notifier.OrderSendFirst,
 		Deliveries: []notifier.Delivery{{Lane: notifier.Lane{Channel: notifier.ChannelEmail, Account: "main", Priority: notifier.PriorityNormal}}}}})
 	if err != nil {
 		t.Fatal(err)

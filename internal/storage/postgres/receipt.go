@@ -42,7 +42,7 @@ func (l *Ledger) KeepReceipt(ctx context.Context, r notifier.Receipt) error {
 	if err != nil {
 		return fmt.Errorf("encode a receipt: %w", err)
 	}
-	if _, err := l.hot.Exec(ctx, insert, l.clockArgument(), [16]byte(r.Delivery.Notification), r.Delivery.Ordinal, r.Kind(), r.ProviderID, string(body)); err != nil {
+	if _, err := l.hot.Exec(ctx, insert, l.clockArgument(), [16]byte(r.Delivery.Notification), r.Delivery.Ordinal, ledger.ReceiptKind(&r), r.ProviderID, string(body)); err != nil {
 		return fmt.Errorf("store unmatched receipt: %w", err)
 	}
 	l.commits.Add(1)
@@ -93,7 +93,7 @@ func (l *Ledger) deleteOldReceipts(ctx context.Context, keep time.Duration) (int
 // DropReceipt deletes a stored receipt after it has been processed.
 func (l *Ledger) DropReceipt(ctx context.Context, r notifier.Receipt) error {
 	const drop = `DELETE FROM receipt WHERE nid = $1 AND ch = $2 AND kind = $3 AND message = $4`
-	if _, err := l.hot.Exec(ctx, drop, [16]byte(r.Delivery.Notification), r.Delivery.Ordinal, r.Kind(), sanitizeText(r.ProviderID)); err != nil {
+	if _, err := l.hot.Exec(ctx, drop, [16]byte(r.Delivery.Notification), r.Delivery.Ordinal, ledger.ReceiptKind(&r), sanitizeText(r.ProviderID)); err != nil {
 		return fmt.Errorf("drop a receipt: %w", err)
 	}
 	return nil

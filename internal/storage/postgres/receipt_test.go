@@ -14,18 +14,19 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
-func deliveredEvidence(id notifier.DeliveryID) notifier.Evidence {
-	return (&notifier.Receipt{Delivery: id, State: notifier.StateDelivered, ProviderStatus: "delivered to Ann"}).Evidence()
+func deliveredEvidence(id notifier.DeliveryID) ledger.Evidence {
+	return ledger.ReceiptEvidence(&notifier.Receipt{Delivery: id, State: notifier.StateDelivered, ProviderStatus: "delivered to Ann"})
 }
 
 // markDelivered stores a receipt for each delivery concurrently, and reads it back.
-func markDelivered(t *testing.T, l *postgres.Ledger, sent []notifier.Leased) {
+func markDelivered(t *testing.T, l *postgres.Ledger, sent []ledger.Leased) {
 	var receipts sync.WaitGroup
 	for _, d := range sent {
 		receipts.Go(func() {
@@ -54,9 +55,9 @@ func TestRoundTrips(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var returns []notifier.Return
+	var returns []ledger.Return
 	for _, d := range leased {
-		returns = append(returns, notifier.Return{Hold: d.Hold(), Reason: notifier.ReasonBackoff, Try: true, Record: true})
+		returns = append(returns, ledger.Return{Hold: d.Hold(), Reason: notifier.ReasonBackoff, Try: true, Record: true})
 	}
 	trips := postgres.CountRoundTrips(t, l)
 	for _, tc := range []struct {
@@ -177,7 +178,7 @@ func TestAddEvidence_ManyLockedNotifications(t *testing.T) {
 	}
 
 	receipts.Go(func() { markDelivered(t, l, locked) })
-	for _, unrelated := range [][]notifier.Leased{together, later} {
+	for _, unrelated := range [][]ledger.Leased{together, later} {
 		var stored atomic.Bool
 		receipts.Go(func() {
 			markDelivered(t, l, unrelated)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -144,7 +143,7 @@ func (a *acceptCall) setReplayResult(k existingKey, copies map[[16]byte]original
 		a.out[k.i], err = a.newResult(k.i, k.nid, first.acceptedAt.UTC())
 		return false, err
 	}
-	s := notifier.Stored{ID: k.nid, Replayed: true, AcceptedAt: first.acceptedAt.UTC(), FirstAge: max(0, now.Sub(first.acceptedAt))}
+	s := ledger.Stored{ID: k.nid, Replayed: true, AcceptedAt: first.acceptedAt.UTC(), FirstAge: max(0, now.Sub(first.acceptedAt))}
 	copy(s.Fingerprint[:], first.fingerprint)
 	if s.Parts, err = ledger.DecodeParts(first.parts); err != nil {
 		return false, fmt.Errorf("decode the request field hashes of %v: %w", s.ID, err)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 )
 
@@ -12,12 +13,12 @@ func TestAccept_ResolvesCopiesOfAKeyTogether(t *testing.T) {
 	t.Parallel()
 	l := openTestLedger(t, pooledDatabase(t)+"&pool_max_conns=1")
 	roundTrips := postgres.CountRoundTrips(t, l)
-	accept := func(in notifier.Intent, pairs int) int64 {
+	accept := func(in ledger.Intent, pairs int) int64 {
 		lookup := in
 		lookup.ReplayOnly = true
 		lookup.Deliveries = nil
 		before := roundTrips.Load()
-		stored, err := l.Accept(t.Context(), slices.Repeat([]notifier.Intent{lookup, in}, pairs))
+		stored, err := l.Accept(t.Context(), slices.Repeat([]ledger.Intent{lookup, in}, pairs))
 		if err != nil {
 			t.Fatal(err)
 		}

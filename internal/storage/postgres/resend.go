@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // linkResendSQL stores evidence of a resend on both deliveries. It omits why if the original was erased since it was
@@ -65,7 +66,7 @@ func (a *acceptCall) insertAndLinkResends(ctx context.Context, c pooledConn, sta
 
 // isOutdatedResend reports whether in requires a revision that its original no longer has. It takes the same lock as a
 // redrive, so the result holds until tx ends.
-func (l *Ledger) isOutdatedResend(ctx context.Context, tx pgx.Tx, in *notifier.Intent) (bool, error) {
+func (l *Ledger) isOutdatedResend(ctx context.Context, tx pgx.Tx, in *ledger.Intent) (bool, error) {
 	if in.ResendIfRevision == nil {
 		return false, nil
 	}

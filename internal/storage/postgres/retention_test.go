@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
@@ -78,8 +79,8 @@ func TestAccept_RaceAcrossMidnight(t *testing.T) {
 }
 
 // acceptOnBothNodes accepts the same intents on both nodes at once, and returns how many notifications each created.
-func acceptOnBothNodes(t *testing.T, nodes [2]*postgres.Ledger, in []notifier.Intent) (made [2]int) {
-	var got [2][]notifier.Stored
+func acceptOnBothNodes(t *testing.T, nodes [2]*postgres.Ledger, in []ledger.Intent) (made [2]int) {
+	var got [2][]ledger.Stored
 	var both sync.WaitGroup
 	for i, l := range nodes {
 		both.Go(func() {
@@ -302,9 +303,9 @@ func leaseAndComplete(t *testing.T, l *postgres.Ledger, n int) {
 	if err != nil || len(leased) != n {
 		t.Fatalf("lease: got %d, %v; want %d", len(leased), err, n)
 	}
-	var ends []notifier.Completion
+	var ends []ledger.Completion
 	for _, d := range leased {
-		ends = append(ends, notifier.Completion{Hold: d.Hold(), State: notifier.StateSent, Called: true, Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent}})
+		ends = append(ends, ledger.Completion{Hold: d.Hold(), State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}})
 	}
 	if _, err := l.Complete(t.Context(), "me", ends); err != nil {
 		t.Fatal(err)

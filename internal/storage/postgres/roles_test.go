@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 	"github.com/notifier/notifier/internal/testkit/servertest"
@@ -95,9 +96,9 @@ func TestRoles_ANodeCannotChangeWhatHasHappened(t *testing.T) {
 	if err != nil || len(leased) != 1 {
 		t.Fatalf("lease: got %d, %v", len(leased), err)
 	}
-	done := []notifier.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent, Called: true,
-		Attempt: notifier.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}}}
-	if got, err := l.Complete(t.Context(), "me", done); err != nil || got[0].Verdict != notifier.VerdictDone {
+	done := []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent, Called: true,
+		Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}}}
+	if got, err := l.Complete(t.Context(), "me", done); err != nil || got[0].Verdict != ledger.VerdictDone {
 		t.Fatalf("complete: got %+v, %v", got, err)
 	}
 	c := connectDirectly(t, node)

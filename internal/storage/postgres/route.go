@@ -107,8 +107,8 @@ func (l *Ledger) loadRoutes(ctx context.Context, tx pgx.Tx, nids [][16]byte, reo
 func (l *Ledger) suppressionFinder(ctx context.Context, tx pgx.Tx, all loaded) route.FindSuppression {
 	var stored map[notifier.DeliveryID]fact
 	found := suppressions{}
-	withAddressee := func(d *route.Delivery) *notifier.Leased {
-		probe := &notifier.Leased{Delivery: d.Delivery}
+	withAddressee := func(d *route.Delivery) *ledger.Leased {
+		probe := &ledger.Leased{Delivery: d.Delivery}
 		probe.Recipient, probe.Address = stored[d.ID].Recipient, stored[d.ID].Address
 		return probe
 	}
@@ -242,7 +242,7 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 	if err != nil {
 		return fmt.Errorf("store redrives: %w", err)
 	}
-	return recordActions(ctx, tx, originals, notifier.EvidenceRedrive, notifier.OutcomeUnknown, now, redrives[0].By, why, notes...)
+	return recordActions(ctx, tx, originals, ledger.EvidenceRedrive, notifier.OutcomeUnknown, now, redrives[0].By, why, notes...)
 }
 
 // storeRedriveTerms returns the terms ID of each redrive. It bypasses

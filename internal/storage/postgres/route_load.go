@@ -144,7 +144,7 @@ type deliveryRow struct {
 	Reason                                        notifier.Reason
 	Cause                                         notifier.SuppressionCause
 	ProviderID                                    string
-	Caller                                        notifier.Owner
+	Caller                                        ledger.Owner
 	Maybe                                         int
 	HasUnknown, HasRejected, Unsent               bool
 }

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
 // routedIntents returns send_first intents with two hops.
-func routedIntents(prefix string, n int) []notifier.Intent {
+func routedIntents(prefix string, n int) []ledger.Intent {
 	intents := newIntents(prefix, n, notifier.OrderSendFirst)
 	for i := range intents {
 		hops := slices.Repeat(intents[i].Deliveries, 2)
@@ -78,8 +79,8 @@ func TestAdvanceRoutes_ConcurrentRequeue(t *testing.T) {
 				}
 			}
 			requeue := func() {
-				back := notifier.Return{Hold: leased[0].Hold(), Reason: notifier.ReasonBreaker, After: tc.delay}
-				if _, err := l.Return(ctx, "me", []notifier.Return{back}); err != nil {
+				back := ledger.Return{Hold: leased[0].Hold(), Reason: notifier.ReasonBreaker, After: tc.delay}
+				if _, err := l.Return(ctx, "me", []ledger.Return{back}); err != nil {
 					t.Error(err)
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 	"github.com/notifier/notifier/internal/testkit/servertest"
@@ -139,7 +140,7 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 	}
 }
 
-func intentsWithDistinctRecipients(prefix string, n int) []notifier.Intent {
+func intentsWithDistinctRecipients(prefix string, n int) []ledger.Intent {
 	all := newIntents(prefix, n, notifier.OrderSendFirst)
 	for i := range all {
 		all[i].Recipient = notifier.Child(all[i].Key)[:24]

@@ -136,7 +136,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) (e
 		d       notifier.DeliveryState
 		packed  []byte
 		message string
-		caller  notifier.Owner
+		caller  ledger.Owner
 		due     pgtype.Timestamptz
 		ended   pgtype.Timestamptz
 	)

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 )
@@ -35,12 +36,12 @@ func searchRecipients(t *testing.T, l *postgres.Ledger, f notifier.Filter) (to [
 func acceptAndComplete(t *testing.T, l *postgres.Ledger, who string, s notifier.State) {
 	t.Helper()
 	in := newIntents(who+string(s), 1, notifier.OrderSendFirst)
-	in[0].Recipient, in[0].Lease, in[0].ExpiresAt = who, notifier.FirstLease{Owner: "me", Count: 1}, time.Time{}
+	in[0].Recipient, in[0].Lease, in[0].ExpiresAt = who, ledger.FirstLease{Owner: "me", Count: 1}, time.Time{}
 	stored, err := l.Accept(t.Context(), in)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.Complete(t.Context(), "me", []notifier.Completion{{Hold: stored[0].Leased[0].Hold(), State: s}}); err != nil {
+	if _, err := l.Complete(t.Context(), "me", []ledger.Completion{{Hold: stored[0].Leased[0].Hold(), State: s}}); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -59,7 +59,7 @@ func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier
 func (l *Ledger) insertSuppression(ctx context.Context, db querier, newID string, s notifier.Suppression) (notifier.Suppression, error) {
 	const same = findSuppressionsSQL + ` WHERE s.channel = $2 AND s.type = $3 AND s.cause = $4`
 	var row suppressionColumnArrays
-	row.add(notifier.Hold{}, newID, &s)
+	row.add(ledger.Hold{}, newID, &s)
 	for range suppressTries {
 		got, err := readSuppressions(ctx, db, suppressSQL+` RETURNING `+suppressionColumns, l.suppressArgs(&row)...)
 		if err == nil && len(got) == 0 {
@@ -80,7 +80,7 @@ func (l *Ledger) insertSuppression(ctx context.Context, db querier, newID string
 func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) error {
 	var p suppressionColumnArrays
 	for i := range list {
-		p.add(notifier.Hold{}, l.suppressionID(), &list[i])
+		p.add(ledger.Hold{}, l.suppressionID(), &list[i])
 	}
 	var id, insertedID string
 	var isNew bool
@@ -148,13 +148,13 @@ func readSuppressions(ctx context.Context, db querier, text string, args ...any)
 type suppressions map[string][]notifier.Suppression
 
 // markLeased sets d.Suppressed and d.Cause if a suppression matches.
-func (s suppressions) markLeased(d *notifier.Leased) {
+func (s suppressions) markLeased(d *ledger.Leased) {
 	if len(s) == 0 {
 		return
 	}
 	for _, subject := range d.EverySubject() {
 		for i := range s[subject] {
-			reach.MarkSuppressed(d, &s[subject][i])
+			ledger.MarkSuppressed(d, &s[subject][i])
 		}
 	}
 }
@@ -187,7 +187,7 @@ func suppressionSubjects(of []*notifier.Delivery) []string {
 }
 
 // markSuppressed sets Suppressed on the leased deliveries that match a suppression.
-func (l *Ledger) markSuppressed(ctx context.Context, leased []notifier.Leased) error {
+func (l *Ledger) markSuppressed(ctx context.Context, leased []ledger.Leased) error {
 	of := make([]*notifier.Delivery, len(leased))
 	for i := range leased {
 		of[i] = &leased[i].Delivery
@@ -226,7 +226,7 @@ type suppressionColumnArrays struct {
 	former []string
 }
 
-func (p *suppressionColumnArrays) add(h notifier.Hold, id string, s *notifier.Suppression) {
+func (p *suppressionColumnArrays) add(h ledger.Hold, id string, s *notifier.Suppression) {
 	p.nid, p.ch, p.fence = append(p.nid, h.ID.Notification), append(p.ch, int32(h.ID.Ordinal)), append(p.fence, h.Fence)
 	p.id, p.tenant, p.subject = append(p.id, id), append(p.tenant, s.Tenant), append(p.subject, s.Subject())
 	p.address, p.recipient = append(p.address, sanitizeText(s.Address.Value)), append(p.recipient, sanitizeText(s.Recipient))

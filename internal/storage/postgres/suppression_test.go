@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Earlier releases stored a token's suppression without normalizing its case. Suppress and Complete
@@ -40,8 +41,8 @@ func TestSuppress_TokenKeptInCapitals(t *testing.T) {
 		t.Fatalf("lease: got %d, %v", len(leased), err)
 	}
 	word := dead(small, day.Add(2*time.Hour))
-	_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: leased[0].Hold(), State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress,
-		Called: true, Attempt: notifier.Attempt{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress}, Suppress: &word}})
+	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress,
+		Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress}, Suppress: &word}})
 	if err != nil {
 		t.Fatal(err)
 	}

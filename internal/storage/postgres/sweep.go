@@ -105,8 +105,8 @@ var (
 
 // Sweep recovers up to limit expired leases (T8) and permits (T8'); see
 // [ledger.Course.Lapse]. Nodes can sweep concurrently because each skips locked rows.
-func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swept, error) {
-	var out []notifier.Swept
+func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]ledger.Swept, error) {
+	var out []ledger.Swept
 	var err error
 	if all {
 		out, _, err = l.sweepRows(ctx, limit, (*writeBuffer).recoverLease, expiredLeases.slice, true, pageStart(0), pageStart(math.MaxUint32))
@@ -120,7 +120,7 @@ func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swe
 }
 
 // Expire ends up to limit waiting deliveries whose expiry has passed (T10).
-func (l *Ledger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error) {
+func (l *Ledger) Expire(ctx context.Context, limit int) ([]ledger.Swept, error) {
 	const waiting = `SELECT ` + laterColumns + `
 		FROM (SELECT * FROM later WHERE expires_at <= $1 ORDER BY expires_at LIMIT $2 FOR UPDATE SKIP LOCKED) q`
 	out, _, laterErr := l.sweepRows(ctx, limit, (*writeBuffer).expireDelivery, waiting, false)
@@ -133,7 +133,7 @@ func (l *Ledger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error
 }
 
 // sweepQueue sweeps all of a short queue, or the lane heads and the next slice of a long one.
-func (l *Ledger) sweepQueue(ctx context.Context, s *tableScan, limit int, one sweepFunc, of *sweepQueries) (out []notifier.Swept, err error) {
+func (l *Ledger) sweepQueue(ctx context.Context, s *tableScan, limit int, one sweepFunc, of *sweepQueries) (out []ledger.Swept, err error) {
 	if limit <= 0 {
 		return nil, nil
 	}
@@ -188,7 +188,7 @@ type sweepFunc func(c *writeBuffer, h *lockedRow, t *notifier.Terms) (notifier.S
 // sweepRows locks the rows that the query text selects and calls the sweepFunc on each, in one transaction. $1 is the
 // current time, or infinity if all is set, and $2 is the limit. took is the duration of the query.
 func (l *Ledger) sweepRows(ctx context.Context, limit int, one sweepFunc, text string, all bool, more ...any) (
-	out []notifier.Swept, took time.Duration, err error) {
+	out []ledger.Swept, took time.Duration, err error) {
 	if limit <= 0 {
 		return nil, 0, nil
 	}
@@ -212,9 +212,9 @@ func (l *Ledger) sweepRows(ctx context.Context, limit int, one sweepFunc, text s
 		}
 		for _, h := range found {
 			f := facts[h.id]
-			s := notifier.Swept{Tenant: f.Tenant, Type: f.Type, EffectKey: f.EffectKey, RedriveOf: f.RedriveOf}
+			s := ledger.Swept{Tenant: f.Tenant, Type: f.Type, EffectKey: f.EffectKey, RedriveOf: f.RedriveOf}
 			if h.status == statusPending {
-				s.Expiry = notifier.Expiry{WaitReason: h.waitReason, Tries: h.Tries, Fails: h.Fails, Address: f.Address.Value}
+				s.Expiry = ledger.Expiry{WaitReason: h.waitReason, Tries: h.Tries, Fails: h.Fails, Address: f.Address.Value}
 			}
 			out = append(out, s)
 		}
@@ -232,7 +232,7 @@ func (l *Ledger) sweepRows(ctx context.Context, limit int, one sweepFunc, text s
 	return out, took, nil
 }
 
-func (l *Ledger) sweepRow(ctx context.Context, tx pgx.Tx, c *writeBuffer, s *notifier.Swept, h *lockedRow, one sweepFunc) error {
+func (l *Ledger) sweepRow(ctx context.Context, tx pgx.Tx, c *writeBuffer, s *ledger.Swept, h *lockedRow, one sweepFunc) error {
 	t, err := l.lookups.termsFor(ctx, tx, h.terms, "")
 	if err != nil {
 		return err

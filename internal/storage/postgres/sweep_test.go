@@ -10,6 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/job"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 )
 
@@ -65,7 +66,7 @@ func TestSweep_LongQueue(t *testing.T) {
 				}
 			}
 			looks := 0
-			var got []notifier.Swept
+			var got []ledger.Swept
 			for len(got) == 0 && looks < most {
 				looks++
 				if got, err = l.Sweep(t.Context(), 100, false); err != nil {

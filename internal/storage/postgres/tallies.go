@@ -7,7 +7,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -16,7 +15,7 @@ const tallyRetryWindow = 24 * time.Hour
 
 // AddTallies adds to the per-minute counts. It is safe to retry. All nodes update rows
 // in the same order to avoid deadlocks.
-func (l *Ledger) AddTallies(ctx context.Context, by notifier.Owner, number int64, add []ledger.TenantTally) error {
+func (l *Ledger) AddTallies(ctx context.Context, by ledger.Owner, number int64, add []ledger.TenantTally) error {
 	const (
 		first = `INSERT INTO tally_added AS a (owner, number, at) VALUES ($1, $2, $3)
 			ON CONFLICT (owner) DO UPDATE SET number = excluded.number, at = excluded.at WHERE a.number < excluded.number`
@@ -51,14 +50,14 @@ func (l *Ledger) AddTallies(ctx context.Context, by notifier.Owner, number int64
 
 // Tallies returns a tenant's counts in intervals of step. The result is empty if the
 // node's role cannot read them yet.
-func (l *Ledger) Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) (out []notifier.Tally, err error) {
+func (l *Ledger) Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) (out []ledger.Tally, err error) {
 	const read = `SELECT minute - minute % $1::int, type, channel, state, reason, sum(count)::bigint FROM tally
 		WHERE tenant = $2 AND span = $4 AND minute >= $3 GROUP BY 1, 2, 3, 4, 5 ORDER BY 1, 2, 3, 4, 5`
 	from, minutes, err := ledger.Spans(since, step)
 	if err != nil {
 		return nil, err
 	}
-	var t notifier.Tally
+	var t ledger.Tally
 	var minute int64
 	rows, _ := l.reads.Query(ctx, read, minutes, sanitizeText(tenant), from, ledger.TallySpan(minutes)) // ForEachRow returns the error
 	_, err = pgx.ForEachRow(rows, []any{&minute, &t.Type, &t.Channel, &t.State, &t.Reason, &t.Count}, func() error {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -51,11 +50,11 @@ func (c *unknownsCache[Row]) load(ctx context.Context, db *pool, query string, c
 }
 
 // Unknowns counts unresolved unknown outcomes by type. Large counts can be up to a minute old.
-func (l *Ledger) Unknowns(ctx context.Context) ([]notifier.Unknowns, error) {
+func (l *Ledger) Unknowns(ctx context.Context) ([]ledger.Unknowns, error) {
 	const byType = `SELECT p.type, count(*), min(o.finished_at)
 		FROM outcome o CROSS JOIN LATERAL (SELECT policy FROM notification WHERE nid = o.nid OFFSET 0) n JOIN policy p ON p.id = n.policy
 		WHERE ` + unresolvedSQL + ` GROUP BY 1 ORDER BY 1`
-	all, err := l.unknownsByType.load(ctx, l.urgentReads, byType, func(u notifier.Unknowns) int { return u.Count })
+	all, err := l.unknownsByType.load(ctx, l.urgentReads, byType, func(u ledger.Unknowns) int { return u.Count })
 	if err != nil {
 		return nil, fmt.Errorf("count the unknown outcomes: %w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 )
 
@@ -20,11 +21,11 @@ func TestUnknowns_LargeCountsAreReused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var ends []notifier.Completion
+		var ends []ledger.Completion
 		for _, d := range leased {
-			ends = append(ends, notifier.Completion{
+			ends = append(ends, ledger.Completion{
 				Hold: d.Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true,
-				Attempt: notifier.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost},
+				Attempt: ledger.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost},
 			})
 		}
 		if _, err := l.Complete(t.Context(), "me", ends); err != nil {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // A lease commits before its delivery and suppressions are read. If that read fails, as behind a table lock, no worker
@@ -20,35 +20,35 @@ const (
 )
 
 // returnUnread requeues leased rows without counting an attempt. Those that it cannot return in time are left to the sweep.
-func (l *Ledger) returnUnread(ctx context.Context, owner notifier.Owner, rows []leasedRow) {
+func (l *Ledger) returnUnread(ctx context.Context, owner ledger.Owner, rows []leasedRow) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), returnUnreadTimeout)
 	defer cancel()
-	var back []notifier.Return
+	var back []ledger.Return
 	for i := range rows {
 		r := &rows[i]
 		if t, err := l.lookups.termsFor(ctx, l.hot, r.terms, ""); err == nil && t.Lease > 0 {
 			l.lanes.put(r.ID, r.lane)
-			back = append(back, notifier.Return{Hold: r.Hold(), After: t.Lease})
+			back = append(back, ledger.Return{Hold: r.Hold(), After: t.Lease})
 		}
 	}
 	l.returnWithRetries(ctx, owner, back)
 }
 
 // returnUnread removes the first leases from the results of the given intents, and requeues them like Ledger.returnUnread.
-func (a *acceptCall) returnUnread(ctx context.Context, owner notifier.Owner, intents map[int]bool) {
+func (a *acceptCall) returnUnread(ctx context.Context, owner ledger.Owner, intents map[int]bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), returnUnreadTimeout)
 	defer cancel()
-	var back []notifier.Return
+	var back []ledger.Return
 	for i := range intents {
 		for _, d := range a.out[i].Leased {
-			back = append(back, notifier.Return{Hold: d.Hold(), After: d.Terms.Lease})
+			back = append(back, ledger.Return{Hold: d.Hold(), After: d.Terms.Lease})
 		}
 		a.out[i].Leased = nil
 	}
 	a.l.returnWithRetries(ctx, owner, back)
 }
 
-func (l *Ledger) returnWithRetries(ctx context.Context, owner notifier.Owner, back []notifier.Return) {
+func (l *Ledger) returnWithRetries(ctx context.Context, owner ledger.Owner, back []ledger.Return) {
 	for {
 		if _, err := l.Return(ctx, owner, back); err == nil || ctx.Err() != nil {
 			return

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func wantReturnedUnread(t *testing.T, conn *pgx.Conn, want int) {
@@ -21,7 +22,7 @@ func wantReturnedUnread(t *testing.T, conn *pgx.Conn, want int) {
 
 func TestLease_ReturnsUnreadRows(t *testing.T) {
 	t.Parallel()
-	for table, owner := range map[string]notifier.Owner{"notification": "me", "delivery": "me", "suppression": notifier.Owner("me").Via("backup")} {
+	for table, owner := range map[string]ledger.Owner{"notification": "me", "delivery": "me", "suppression": ledger.Owner("me").Via("backup")} {
 		t.Run(table, func(t *testing.T) {
 			t.Parallel()
 			url := pooledDatabase(t)
@@ -53,7 +54,7 @@ func TestAccept_ReturnsLeasesWithUnreadSuppressions(t *testing.T) {
 	l := openTestLedger(t, url)
 	in := newIntents("a", 2, notifier.OrderSendFirst)
 	for i := range in {
-		in[i].Lease = notifier.FirstLease{Owner: "me", Count: 1}
+		in[i].Lease = ledger.FirstLease{Owner: "me", Count: 1}
 	}
 	blocked := notifier.Suppression{Tenant: in[0].Tenant, Address: in[0].Deliveries[0].Address, Cause: notifier.CauseOperator}
 	if _, err := l.Suppress(t.Context(), blocked); err != nil {

@@ -16,7 +16,7 @@ import (
 
 // Unsettled returns up to limit deliveries with UnknownLookup that ended unknown at or
 // after since and have neither been confirmed as sent nor looked up.
-func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]notifier.Unsettled, error) {
+func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]ledger.Unsettled, error) {
 	const lookedUp = `t.body LIKE '%"unknown":"lookup"%'`
 	const find = `SELECT o.nid, o.ch, o.fence, o.finished_at, o.lane, o.ord, d.terms
 		FROM outcome o CROSS JOIN LATERAL (SELECT terms FROM delivery
@@ -39,12 +39,12 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 	}
 	rows, _ := l.reads.Query(ctx, bounded, since, limit) // ForEachRow returns the error
 	var (
-		out     []notifier.Unsettled
+		out     []ledger.Unsettled
 		ids     []notifier.DeliveryID
 		terms   []int32
 		lanes   []int16
 		nid     [16]byte
-		u       notifier.Unsettled
+		u       ledger.Unsettled
 		lane    int16
 		termsID int32
 	)
@@ -76,5 +76,5 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 		}
 	}
 	// A delivery may have been erased between the two queries. An unreadable one cannot be looked up, and stays unknown.
-	return slices.DeleteFunc(out, func(u notifier.Unsettled) bool { return u.Content == nil }), nil
+	return slices.DeleteFunc(out, func(u ledger.Unsettled) bool { return u.Content == nil }), nil
 }

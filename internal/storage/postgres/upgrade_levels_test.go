@@ -5,6 +5,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
 )
 
@@ -50,8 +51,8 @@ func TestOpen_IgnoresStoredUpgradeLevels(t *testing.T) {
 				if err != nil || len(leased) != 1 || leased[0].Terms.KeyRevision != wantKeyRevision {
 					t.Fatalf("got %+v, %v; want one delivery with the key revision %d", leased, err, wantKeyRevision)
 				}
-				must(l.Complete(ctx, "me", []notifier.Completion{{Hold: leased[0].Hold(), State: notifier.StateRejected,
-					Reason: notifier.ReasonRefused, Called: true, Attempt: notifier.Attempt{Outcome: notifier.OutcomeRejected}}}))
+				must(l.Complete(ctx, "me", []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateRejected,
+					Reason: notifier.ReasonRefused, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeRejected}}}))
 				return leased[0].ID
 			}
 			id := reject(0)

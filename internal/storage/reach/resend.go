@@ -60,20 +60,6 @@ func mayBeMisaddressed(d *notifier.DeliveryState) bool {
 	return d.Cause == notifier.CauseInvalidAddress
 }
 
-// ResendLink decodes the kind and owner of stored evidence. ok is false unless it records a resend.
-func ResendLink(kind notifier.EvidenceKind, owner notifier.Owner) (link notifier.ResendView, ok bool) {
-	if kind != notifier.EvidenceResend && kind != notifier.EvidenceResendOf {
-		return link, false
-	}
-	other, err := notifier.ParseDeliveryID(string(owner))
-	if kind == notifier.EvidenceResend {
-		link.ResentAs = other
-	} else {
-		link.ResendOf = other
-	}
-	return link, err == nil
-}
-
 // Resent reports whether a notification was resent to a main recipient. The resend then shows whether it arrived.
 func Resent(all []notifier.DeliveryState) bool {
 	return slices.ContainsFunc(all, func(d notifier.DeliveryState) bool { return !d.Copy && d.Resent() })

@@ -15,7 +15,7 @@ import (
 
 // Accept stores each intent, or returns the notification that already has its
 // idempotency key (T0). The key, notification and deliveries are committed together.
-func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notifier.Stored, error) {
+func (l *Ledger) Accept(ctx context.Context, intents []ledger.Intent) ([]ledger.Stored, error) {
 	for i := range intents {
 		if n := len(intents[i].Deliveries); n > math.MaxUint16 || (n == 0) != intents[i].ReplayOnly {
 			return nil, fmt.Errorf("accept idempotency key %q: the notification has %d deliveries; 1 to %d are allowed", intents[i].Key, n, math.MaxUint16)
@@ -27,7 +27,7 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 	if len(intents) == 0 {
 		return nil, nil
 	}
-	out, contents := make([]notifier.Stored, len(intents)), make([][][]byte, len(intents))
+	out, contents := make([]ledger.Stored, len(intents)), make([][][]byte, len(intents))
 	for i := range intents {
 		contents[i] = l.codec.compress(intents[i].Deliveries)
 	}
@@ -48,14 +48,14 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 
 // acceptIntent stores one intent. If its idempotency key is still in use, nothing is queued, because the original
 // deliveries may have been sent.
-func (w *writer) acceptIntent(in *notifier.Intent, contents [][]byte) (notifier.Stored, error) {
+func (w *writer) acceptIntent(in *ledger.Intent, contents [][]byte) (ledger.Stored, error) {
 	const win = `INSERT INTO idem (tenant, key, n, keep_until) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING`
 	if in.ReplayOnly {
 		return w.recordReplay(in)
 	}
 	outdated, err := w.isOutdatedResend(in)
 	if err != nil {
-		return notifier.Stored{}, fmt.Errorf("read the original of the resend: %w", err)
+		return ledger.Stored{}, fmt.Errorf("read the original of the resend: %w", err)
 	}
 	if outdated {
 		first, err := w.recordReplay(in)
@@ -66,7 +66,7 @@ func (w *writer) acceptIntent(in *notifier.Intent, contents [][]byte) (notifier.
 	n := w.next
 	won, err := w.exec(win, in.Tenant, in.Key, n, keepUntil)
 	if err != nil {
-		return notifier.Stored{}, fmt.Errorf("insert idempotency key: %w", err)
+		return ledger.Stored{}, fmt.Errorf("insert idempotency key: %w", err)
 	}
 	if won == 0 {
 		if first, err := w.recordReplay(in); err != nil || first.Replayed {
@@ -74,7 +74,7 @@ func (w *writer) acceptIntent(in *notifier.Intent, contents [][]byte) (notifier.
 		}
 		const again = `UPDATE idem SET n = ?, keep_until = ? WHERE tenant = ? AND key = ?`
 		if _, err := w.exec(again, n, keepUntil, in.Tenant, in.Key); err != nil {
-			return notifier.Stored{}, fmt.Errorf("reuse expired idempotency key: %w", err)
+			return ledger.Stored{}, fmt.Errorf("reuse expired idempotency key: %w", err)
 		}
 	}
 	w.next += int64(len(in.Deliveries))
@@ -83,7 +83,7 @@ func (w *writer) acceptIntent(in *notifier.Intent, contents [][]byte) (notifier.
 
 // recordReplay counts a replay and returns the notification that has the intent's idempotency key. The result is zero if
 // the key is unused, or has expired and has no unfinished deliveries.
-func (w *writer) recordReplay(in *notifier.Intent) (notifier.Stored, error) {
+func (w *writer) recordReplay(in *ledger.Intent) (ledger.Stored, error) {
 	const (
 		find = `SELECT i.keep_until, n.n, n.nid, n.fingerprint, n.parts, n.accepted_at
 			FROM idem i LEFT JOIN notification n ON n.n = i.n WHERE i.tenant = ? AND i.key = ?`
@@ -92,41 +92,41 @@ func (w *writer) recordReplay(in *notifier.Intent) (notifier.Stored, error) {
 	)
 	r, err := w.queryRow(find, in.Tenant, in.Key)
 	if err != nil {
-		return notifier.Stored{}, fmt.Errorf("look up idempotency key: %w", err)
+		return ledger.Stored{}, fmt.Errorf("look up idempotency key: %w", err)
 	}
 	if r == nil {
-		return notifier.Stored{}, nil
+		return ledger.Stored{}, nil
 	}
 	if r.bytes(2) == nil {
-		return notifier.Stored{}, fmt.Errorf("find notification by idempotency key: %w", errMissing)
+		return ledger.Stored{}, fmt.Errorf("find notification by idempotency key: %w", errMissing)
 	}
 	if r.int(0) <= toMicros(w.now) {
 		waiting, err := w.queryRow(open, r.bytes(2))
 		if err != nil {
-			return notifier.Stored{}, fmt.Errorf("find unfinished deliveries: %w", err)
+			return ledger.Stored{}, fmt.Errorf("find unfinished deliveries: %w", err)
 		}
 		if waiting == nil {
-			return notifier.Stored{}, nil
+			return ledger.Stored{}, nil
 		}
 	}
-	s := notifier.Stored{ID: idFromBytes(r.bytes(2)), Replayed: true, AcceptedAt: r.time(5)}
+	s := ledger.Stored{ID: idFromBytes(r.bytes(2)), Replayed: true, AcceptedAt: r.time(5)}
 	copy(s.Fingerprint[:], r.bytes(3))
 	if s.Parts, err = ledger.DecodeParts(r.bytes(4)); err != nil {
-		return notifier.Stored{}, fmt.Errorf("decode the request field hashes of %v: %w", s.ID, err)
+		return ledger.Stored{}, fmt.Errorf("decode the request field hashes of %v: %w", s.ID, err)
 	}
 	s.FirstAge = max(0, w.now.Sub(s.AcceptedAt))
 	if in.Repeats(s.Fingerprint) {
 		if _, err := w.exec(count, r.int(1)); err != nil {
-			return notifier.Stored{}, fmt.Errorf("count replay: %w", err)
+			return ledger.Stored{}, fmt.Errorf("count replay: %w", err)
 		}
 	}
 	return s, nil
 }
 
-func (w *writer) insertNotification(in *notifier.Intent, n int64, contents [][]byte) (notifier.Stored, error) {
+func (w *writer) insertNotification(in *ledger.Intent, n int64, contents [][]byte) (ledger.Stored, error) {
 	const insert = `INSERT INTO notification (n, nid, deliveries, tenant, key, type, recipient, ord, policy_version,
 		fingerprint, parts, accepted_at, send_at, expires_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
-	s := notifier.Stored{ID: w.ids.nextID(w.now), Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: w.now}
+	s := ledger.Stored{ID: w.ids.nextID(w.now), Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: w.now}
 	if _, err := w.exec(insert, n, s.ID[:], int64(len(in.Deliveries)), in.Tenant, in.Key, in.Type, in.Recipient,
 		string(in.Order), in.PolicyVersion, in.Fingerprint[:], ledger.EncodeParts(in.Parts),
 		toMicros(w.now), toMicros(in.SendAt), toMicros(in.ExpiresAt)); err != nil {
@@ -177,7 +177,7 @@ func (w *writer) insertNotification(in *notifier.Intent, n int64, contents [][]b
 			return s, err
 		}
 		if leased {
-			s.Leased = append(s.Leased, notifier.Leased{Delivery: d, Fence: 1, LeasedAt: w.now})
+			s.Leased = append(s.Leased, ledger.Leased{Delivery: d, Fence: 1, LeasedAt: w.now})
 			if err := w.markSuppressed(&s.Leased[len(s.Leased)-1], recipient, address); err != nil {
 				return s, err
 			}
@@ -187,7 +187,7 @@ func (w *writer) insertNotification(in *notifier.Intent, n int64, contents [][]b
 }
 
 // enqueueDelivery stores a delivery and its queue row. Leasing it at once saves a commit when a worker is free.
-func (w *writer) enqueueDelivery(d *notifier.Delivery, row int64, due time.Time, reason notifier.Reason, owner notifier.Owner, leased bool) error {
+func (w *writer) enqueueDelivery(d *notifier.Delivery, row int64, due time.Time, reason notifier.Reason, owner ledger.Owner, leased bool) error {
 	const (
 		fact = `INSERT INTO delivery (d, lane, terms, caps, address, content, collapse_id, effect_key, send_at)
 			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`

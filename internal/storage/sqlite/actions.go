@@ -21,7 +21,7 @@ func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.
 			return err
 		}
 		for _, id := range n.Plan.Resolve {
-			if err := w.recordAction(id, notifier.EvidencePerson, ledger.Said(r.Sent), r.By, r.Why, ""); err != nil {
+			if err := w.recordAction(id, ledger.EvidencePerson, ledger.Said(r.Sent), r.By, r.Why, ""); err != nil {
 				return err
 			}
 		}
@@ -64,7 +64,7 @@ func (l *Ledger) applyAction(ctx context.Context, tenant string, ids []notifier.
 }
 
 // recordAction records who applied an action to a delivery, and why. The first record is kept.
-func (w *writer) recordAction(id notifier.DeliveryID, kind notifier.EvidenceKind, o notifier.Outcome, by, why, note string) error {
+func (w *writer) recordAction(id notifier.DeliveryID, kind ledger.EvidenceKind, o notifier.Outcome, by, why, note string) error {
 	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at, person, why)
 		VALUES (?, ?, 0, '', ?, ?, '', '', ?, 0, ?, ?, ?) ON CONFLICT DO NOTHING`
 	_, err := w.exec(insert, id.Notification[:], int64(id.Ordinal), string(kind), o.String(), note, toMicros(w.now), by, why)

@@ -57,7 +57,7 @@ func (l *Ledger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error)
 
 // Backlog counts unfinished deliveries and unresolved unknown outcomes. OldestDue is
 // set only on the entry with each lane's oldest due delivery.
-func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
+func (l *Ledger) Backlog(ctx context.Context) ([]ledger.Backlog, error) {
 	const (
 		lanes   = `SELECT l.id, l.channel FROM json_each(?) s CROSS JOIN lane l ON l.id = s.value`
 		overdue = `SELECT lane, reason, count(*) FROM queue INDEXED BY queue_timed
@@ -142,13 +142,13 @@ func (b *backlog) scanOldest(scan func(...any) error) error {
 	return err
 }
 
-func (b *backlog) sumByChannel(counts map[queueGroup]int64) []notifier.Backlog {
+func (b *backlog) sumByChannel(counts map[queueGroup]int64) []ledger.Backlog {
 	type key struct {
 		channel notifier.Channel
 		state   notifier.State
 		reason  notifier.Reason
 	}
-	sums := make(map[key]notifier.Backlog)
+	sums := make(map[key]ledger.Backlog)
 	for k, n := range counts {
 		if n <= 0 {
 			continue
@@ -161,19 +161,19 @@ func (b *backlog) sumByChannel(counts map[queueGroup]int64) []notifier.Backlog {
 		}
 		sums[x] = s
 	}
-	return slices.SortedFunc(maps.Values(sums), func(a, b notifier.Backlog) int {
+	return slices.SortedFunc(maps.Values(sums), func(a, b ledger.Backlog) int {
 		return cmp.Or(cmp.Compare(a.Channel, b.Channel), cmp.Compare(a.State, b.State), cmp.Compare(a.Reason, b.Reason))
 	})
 }
 
 // Unknowns counts unresolved unknown outcomes by type.
-func (l *Ledger) Unknowns(ctx context.Context) ([]notifier.Unknowns, error) {
+func (l *Ledger) Unknowns(ctx context.Context) ([]ledger.Unknowns, error) {
 	const unknown = `SELECT n.type, count(*), min(o.finished_at) FROM outcome o INDEXED BY outcome_unknown
 		CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + `
 		WHERE o.state = 'unknown' AND NOT EXISTS (SELECT 1 FROM evidence e
 			WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `)
 		GROUP BY 1 ORDER BY 1`
-	return queryAll(ctx, l.reads, "count the unknown outcomes", unknown, func(u *notifier.Unknowns, scan func(...any) error) error {
+	return queryAll(ctx, l.reads, "count the unknown outcomes", unknown, func(u *ledger.Unknowns, scan func(...any) error) error {
 		var oldest int64
 		err := scan(&u.Type, &u.Count, &oldest)
 		u.Oldest = fromMicros(oldest)

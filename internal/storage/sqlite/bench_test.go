@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
@@ -44,19 +45,19 @@ type bench struct {
 // BenchmarkAcceptLeased measures deliveries that are leased at acceptance, as when a worker is free: one commit to
 // accept and lease 50 deliveries, and one to complete them.
 func BenchmarkAcceptLeased(b *testing.B) {
-	benchmarkLifecycle(b, notifier.FirstLease{Owner: "w", Count: 1})
+	benchmarkLifecycle(b, ledger.FirstLease{Owner: "w", Count: 1})
 }
 
 // BenchmarkAcceptLeaseComplete measures the path through the queue, with three commits.
-func BenchmarkAcceptLeaseComplete(b *testing.B) { benchmarkLifecycle(b, notifier.FirstLease{}) }
+func BenchmarkAcceptLeaseComplete(b *testing.B) { benchmarkLifecycle(b, ledger.FirstLease{}) }
 
-func benchmarkLifecycle(tb *testing.B, lease notifier.FirstLease) {
+func benchmarkLifecycle(tb *testing.B, lease ledger.FirstLease) {
 	b := &bench{B: tb, l: benchLedger(tb)}
 	ctx, n := context.Background(), 0
 	b.commits = b.l.Commits()
 	for b.Loop() {
 		b.StopTimer() // exclude building the intents
-		intents := make([]notifier.Intent, benchBatch)
+		intents := make([]ledger.Intent, benchBatch)
 		for i := range intents {
 			intents[i] = benchIntent(n+i, lease)
 		}
@@ -65,7 +66,7 @@ func benchmarkLifecycle(tb *testing.B, lease notifier.FirstLease) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		var leased []notifier.Leased
+		var leased []ledger.Leased
 		for i := range stored {
 			leased = append(leased, stored[i].Leased...)
 		}
@@ -93,9 +94,9 @@ func BenchmarkClaimFirst(tb *testing.B) {
 	ctx, n := context.Background(), 0
 	for b.Loop() {
 		b.StopTimer() // exclude building the intents
-		intents := make([]notifier.Intent, batch)
+		intents := make([]ledger.Intent, batch)
 		for i := range intents {
-			intents[i] = benchIntent(n+i, notifier.FirstLease{Owner: "w", Count: 1})
+			intents[i] = benchIntent(n+i, ledger.FirstLease{Owner: "w", Count: 1})
 			intents[i].Order = notifier.OrderClaimFirst
 		}
 		b.StartTimer()
@@ -103,10 +104,10 @@ func BenchmarkClaimFirst(tb *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		leased, permits := make([]notifier.Leased, batch), make([]notifier.Permit, batch)
+		leased, permits := make([]ledger.Leased, batch), make([]ledger.Permit, batch)
 		for i := range stored {
 			leased[i] = stored[i].Leased[0]
-			permits[i] = notifier.Permit{Hold: leased[i].Hold(), For: time.Minute}
+			permits[i] = ledger.Permit{Hold: leased[i].Hold(), For: time.Minute}
 		}
 		if granted, err := b.l.Permit(ctx, "w", permits); err != nil || slices.Contains(granted, false) {
 			b.Fatal(granted, err)
@@ -124,7 +125,7 @@ func BenchmarkSingle(tb *testing.B) {
 	b := &bench{B: tb, l: benchLedger(tb)}
 	ctx, n := context.Background(), 0
 	for b.Loop() {
-		stored, err := b.l.Accept(ctx, []notifier.Intent{benchIntent(n, notifier.FirstLease{Owner: "w", Count: 1})})
+		stored, err := b.l.Accept(ctx, []ledger.Intent{benchIntent(n, ledger.FirstLease{Owner: "w", Count: 1})})
 		if err != nil {
 			b.Fatal(err)
 		}

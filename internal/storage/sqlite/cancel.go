@@ -58,7 +58,7 @@ func (w *writer) cancelDelivery(tenant string, id notifier.DeliveryID, by *notif
 		if by.Whole {
 			err = w.recordCancellation(id, by)
 		}
-		return &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: notifier.State(r.str(0))}}, err
+		return &action.Cancelled{Cancelled: ledger.Cancelled{ID: id, State: notifier.State(r.str(0))}}, err
 	}
 	if r, err := w.queryRow(theirs, notificationRowNumber(h.d, ch), tenant); err != nil || r == nil {
 		return nil, err
@@ -67,7 +67,7 @@ func (w *writer) cancelDelivery(tenant string, id notifier.DeliveryID, by *notif
 		return nil, err
 	}
 	if h.state == statePending || !ledger.MayBeArriving(h.Order, h.state == stateSending) {
-		result := &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: notifier.StateCancelled}, Ended: true, Maybe: h.Maybe}
+		result := &action.Cancelled{Cancelled: ledger.Cancelled{ID: id, State: notifier.StateCancelled}, Ended: true, Maybe: h.Maybe}
 		if h.capped && h.state == stateLeased {
 			if err := w.eachLeasedUnit(h, result.AddUnused); err != nil {
 				return nil, err
@@ -78,7 +78,7 @@ func (w *writer) cancelDelivery(tenant string, id notifier.DeliveryID, by *notif
 		}
 		return result, w.recordCancellation(id, by)
 	}
-	late := &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, TooLate: true, State: notifier.StateSending}}
+	late := &action.Cancelled{Cancelled: ledger.Cancelled{ID: id, TooLate: true, State: notifier.StateSending}}
 	if n, err := w.exec(flag, string(by.Reason), nid, ch); err != nil || n == 0 {
 		return late, err
 	}
@@ -89,5 +89,5 @@ func (w *writer) recordCancellation(id notifier.DeliveryID, by *notifier.Cancell
 	if by.By == "" && by.Why == "" && !by.Whole {
 		return nil
 	}
-	return w.recordAction(id, notifier.EvidenceCancel, notifier.OutcomeUnknown, by.By, by.Why, "")
+	return w.recordAction(id, ledger.EvidenceCancel, notifier.OutcomeUnknown, by.By, by.Why, "")
 }

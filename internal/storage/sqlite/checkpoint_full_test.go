@@ -10,7 +10,7 @@ import (
 
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestFullDisk_LogIsReusedAfterAStalledReader(t *testing.T) {
@@ -94,7 +94,7 @@ func TestFullDisk_CheckpointsDoNotOverlap(t *testing.T) {
 // acceptAndIdle stores a notification, and waits until the ledger is idle.
 func acceptAndIdle(t *testing.T, l *Ledger, key string) {
 	t.Helper()
-	_, err := l.Accept(t.Context(), []notifier.Intent{newIntent(key)})
+	_, err := l.Accept(t.Context(), []ledger.Intent{newIntent(key)})
 	requireNoError(t, err)
 	synctest.Wait()
 }

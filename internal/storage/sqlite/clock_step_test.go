@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // runAt opens the ledger with its clock at the given time, calls run, and closes it.
@@ -21,10 +22,10 @@ func sendTo(t *testing.T, l *Ledger, recipient string) {
 	t.Helper()
 	in := newIntent(recipient)
 	in.Recipient = recipient
-	in.Lease = notifier.FirstLease{Owner: "me", Count: 1}
-	stored, err := l.Accept(t.Context(), []notifier.Intent{in})
+	in.Lease = ledger.FirstLease{Owner: "me", Count: 1}
+	stored, err := l.Accept(t.Context(), []ledger.Intent{in})
 	requireNoError(t, err)
-	_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateSent}})
+	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateSent}})
 	requireNoError(t, err)
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
@@ -19,7 +20,7 @@ func TestContent_IsCompressedAndReadsBack(t *testing.T) {
 	in := newIntent("k")
 	content := []byte(`{"html":"` + strings.Repeat("<p>Hello</p>", 3000) + `"}`)
 	in.Deliveries[0].Content = content
-	stored, err := l.Accept(t.Context(), []notifier.Intent{in})
+	stored, err := l.Accept(t.Context(), []ledger.Intent{in})
 	requireNoError(t, err)
 	d, err := l.StoredDelivery(t.Context(), in.Tenant, notifier.DeliveryID{Notification: stored[0].ID})
 	requireNoError(t, err)

@@ -5,11 +5,12 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // storeEntityVersion records notification id as the latest update of its entity if it has a higher version. An equal version
 // replaces the current notification only if that one had no effect.
-func (w *writer) storeEntityVersion(in *notifier.Intent, id notifier.ID) error {
+func (w *writer) storeEntityVersion(in *ledger.Intent, id notifier.ID) error {
 	const (
 		upsert = `INSERT INTO entity (digest, version, nid) VALUES (?, ?, ?)
 			ON CONFLICT (digest) DO UPDATE SET version = excluded.version, nid = excluded.nid WHERE excluded.version > entity.version`

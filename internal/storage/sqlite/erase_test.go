@@ -19,18 +19,18 @@ import (
 )
 
 // acceptAndMarkSent accepts intents and ends them as sent, with the address in the provider's response.
-func acceptAndMarkSent(t *testing.T, l *Ledger, intents ...notifier.Intent) (ids []notifier.ID) {
+func acceptAndMarkSent(t *testing.T, l *Ledger, intents ...ledger.Intent) (ids []notifier.ID) {
 	t.Helper()
 	for i := range intents {
-		intents[i].Lease = notifier.FirstLease{Owner: "me", Count: 1}
+		intents[i].Lease = ledger.FirstLease{Owner: "me", Count: 1}
 	}
 	stored, err := l.Accept(t.Context(), intents)
 	requireNoError(t, err)
-	var ends []notifier.Completion
+	var ends []ledger.Completion
 	for _, s := range stored {
 		ids = append(ids, s.ID)
-		ends = append(ends, notifier.Completion{Hold: s.Leased[0].Hold(), State: notifier.StateSent, Called: true,
-			Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent, ProviderStatus: s.Leased[0].Address.Value}})
+		ends = append(ends, ledger.Completion{Hold: s.Leased[0].Hold(), State: notifier.StateSent, Called: true,
+			Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent, ProviderStatus: s.Leased[0].Address.Value}})
 	}
 	_, err = l.Complete(t.Context(), "me", ends)
 	requireNoError(t, err)
@@ -44,7 +44,7 @@ func TestErase_LeavesNoCopiesInTheFiles(t *testing.T) {
 	l, err := Open(t.Context(), path)
 	requireNoError(t, err)
 	defer l.Close()
-	intents := make([]notifier.Intent, 3000)
+	intents := make([]ledger.Intent, 3000)
 	for i := range intents {
 		in := newIntent(strconv.Itoa(i))
 		in.Recipient, in.Deliveries[0].Address.Value = fmt.Sprintf("PRIVATE-r%d.", i), fmt.Sprintf("PRIVATE-a%d.", i)
@@ -161,7 +161,7 @@ func TestExpireRecords_TrimsTheTalliesOfEveryTenant(t *testing.T) {
 	for i := range tenants {
 		for age := range 8 {
 			from := time.Now().Add(-time.Duration(age) * day)
-			tallies = append(tallies, ledger.TenantTally{Tenant: fmt.Sprint("t", i), Tally: notifier.Tally{From: from, Count: 1}})
+			tallies = append(tallies, ledger.TenantTally{Tenant: fmt.Sprint("t", i), Tally: ledger.Tally{From: from, Count: 1}})
 		}
 	}
 	requireNoError(t, l.AddTallies(t.Context(), "me", 1, tallies))
@@ -203,7 +203,7 @@ func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
 			t.Fatalf("got %v, %v, %q, want %v", page.IDs, err, wrong, want)
 		}
 	}
-	keyed := func(key string, window time.Duration) notifier.Intent {
+	keyed := func(key string, window time.Duration) ledger.Intent {
 		in := newIntent(key)
 		in.Recipient, in.KeepFor = "u_1", window
 		in.Attachments = []notifier.Attachment{{Content: make([]byte, retentionBytes+1)}}
@@ -212,13 +212,13 @@ func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
 	after(0)
 	defer func() { requireNoError(t, l.Close()) }()
 	ids := acceptAndMarkSent(t, l, keyed("reused", time.Hour), keyed("long", 5*day))
-	open, err := l.Accept(t.Context(), []notifier.Intent{keyed("open", time.Hour)})
+	open, err := l.Accept(t.Context(), []ledger.Intent{keyed("open", time.Hour)})
 	requireNoError(t, err)
-	requireNoError(t, l.AddTallies(t.Context(), "me", 1, []ledger.TenantTally{{Tenant: "a", Tally: notifier.Tally{From: now}}, {Tenant: "b", Tally: notifier.Tally{From: now}}}))
+	requireNoError(t, l.AddTallies(t.Context(), "me", 1, []ledger.TenantTally{{Tenant: "a", Tally: ledger.Tally{From: now}}, {Tenant: "b", Tally: ledger.Tally{From: now}}}))
 	after(day/2, open[0].ID, ids[1], ids[0])
 	reused := acceptAndMarkSent(t, l, keyed("reused", 4*day))[0]
 	after(3*day, reused, open[0].ID, ids[1])
-	if got, err := l.Accept(t.Context(), []notifier.Intent{keyed("reused", 0), keyed("long", 0)}); err != nil || !got[0].Replayed || !got[1].Replayed {
+	if got, err := l.Accept(t.Context(), []ledger.Intent{keyed("reused", 0), keyed("long", 0)}); err != nil || !got[0].Replayed || !got[1].Replayed {
 		t.Fatalf("got %+v, %v, want two replays", got, err)
 	}
 	after(2*day, open[0].ID)

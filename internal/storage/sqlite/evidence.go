@@ -3,22 +3,22 @@ package sqlite
 import (
 	"context"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Witness stores evidence about attempts whose outcome is already recorded. It is
 // idempotent.
-func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []notifier.Evidence) error {
-	_, err := writeEach(ctx, l, l.ops, owner, evidence, (*writer).insertEvidence, func(e *notifier.Evidence) string { return "store evidence for " + e.ID.String() })
+func (l *Ledger) Witness(ctx context.Context, owner ledger.Owner, evidence []ledger.Evidence) error {
+	_, err := writeEach(ctx, l, l.ops, owner, evidence, (*writer).insertEvidence, func(e *ledger.Evidence) string { return "store evidence for " + e.ID.String() })
 	return err
 }
 
 // AddEvidence is like Witness for one record, and reports whether it was new. It is meant for the delivery engine.
-func (l *Ledger) AddEvidence(ctx context.Context, owner notifier.Owner, e notifier.Evidence) (added bool, err error) {
+func (l *Ledger) AddEvidence(ctx context.Context, owner ledger.Owner, e ledger.Evidence) (added bool, err error) {
 	return writeValue(ctx, l, "store evidence", func(w *writer) (bool, error) { return w.insertEvidence(owner, &e) })
 }
 
-func (w *writer) insertEvidence(owner notifier.Owner, e *notifier.Evidence) (added bool, err error) {
+func (w *writer) insertEvidence(owner ledger.Owner, e *ledger.Evidence) (added bool, err error) {
 	const erased = `(SELECT recipient = '' FROM notification WHERE n = ` + itsNumber + `)`
 	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at)
 		VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, iif(` + erased + `, '', ?8), iif(instr(?9, '://') AND ` + erased + `, '', ?9), ?10, ?11)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // CreateFanout stores a fan-out that closes after window, unless its ID exists.
@@ -30,7 +31,7 @@ func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifie
 	})
 }
 
-func (w *writer) markCancelled(leased []notifier.Leased) error {
+func (w *writer) markCancelled(leased []ledger.Leased) error {
 	const find = `SELECT coalesce((SELECT cancel_reason FROM fanout WHERE tenant = ? AND id = ?), '')`
 	return fanout.MarkCancelled(leased, func(tenants, ids []string) (reasons []notifier.Reason, err error) {
 		for i := 0; i < len(ids) && err == nil; i++ {

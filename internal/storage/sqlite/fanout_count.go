@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // FanoutPages divides a fan-out's current members into pages. The members' keys are hashes, so the pages follow the
@@ -186,7 +187,7 @@ func (s *memberScan) readEvidence(r *timelineReader, run memberRun) error {
 			member++
 		}
 		if bytes.Equal(s.ids[member][:], e.bytes(0)) {
-			s.tally.AddEvidence(member, uint16(e.int(1)), notifier.EvidenceKind(e.str(2)), e.bool(3))
+			s.tally.AddEvidence(member, uint16(e.int(1)), ledger.EvidenceKind(e.str(2)), e.bool(3))
 		}
 	}, run.firstID, run.lastID)
 }

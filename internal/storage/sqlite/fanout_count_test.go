@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
@@ -17,7 +18,7 @@ func TestFanoutPages_MoreThanOnePage(t *testing.T) {
 	requireNoError(t, err)
 	defer l.Close()
 	id := fanout.ID("shop", "campaign")
-	intents := make([]notifier.Intent, fanout.PageSize+1)
+	intents := make([]ledger.Intent, fanout.PageSize+1)
 	for i := range intents {
 		intents[i] = newIntent(fanout.MemberKey(id, fmt.Sprint(i)))
 	}

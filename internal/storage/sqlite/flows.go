@@ -6,6 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/flow"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // flows gives each fan-out or tenant its own queue within a lane, called a sub-lane (see package flow). The assignments
@@ -64,7 +65,7 @@ func (w *writer) assignSublane(k flow.Key) (notifier.Lane, error) {
 }
 
 // leaseFairly leases from a lane and its sub-lanes in turns.
-func (w *writer) leaseFairly(lane notifier.Lane, limit int, owner notifier.Owner) (leased []notifier.Leased, err error) {
+func (w *writer) leaseFairly(lane notifier.Lane, limit int, owner ledger.Owner) (leased []ledger.Leased, err error) {
 	const find = `SELECT l.id FROM lane l WHERE l.channel = ? AND l.account = ? AND l.priority >= ? AND l.priority < ? || '0' AND EXISTS (
 		SELECT 1 FROM queue q INDEXED BY queue_due WHERE q.state = 'pending' AND q.lane = l.id AND q.due <= ?)`
 	var due []int64

@@ -13,11 +13,11 @@ import (
 // Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences (transition
 // T1 in package ledger). Tenants and fan-outs take turns, each with its earliest deliveries. Expired deliveries are
 // left for Expire.
-func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
+func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner ledger.Owner) ([]ledger.Leased, error) {
 	if limit <= 0 {
 		return nil, nil
 	}
-	var out []notifier.Leased
+	var out []ledger.Leased
 	err := l.writeAndWait(ctx, func(w *writer) (err error) {
 		out, err = w.leaseFairly(lane, limit, owner)
 		return err
@@ -34,7 +34,7 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 }
 
 // leaseDue leases up to limit due deliveries from the lane table's row id, which is lane or one of its sub-lanes.
-func (w *writer) leaseDue(lane notifier.Lane, id int64, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
+func (w *writer) leaseDue(lane notifier.Lane, id int64, limit int, owner ledger.Owner) ([]ledger.Leased, error) {
 	const (
 		due = `SELECT q.nid, q.ch, q.fence, q.tries, q.maybe, q.fails, q.expires_at,
 				d.terms, d.caps, d.address, d.content, d.collapse_id, d.effect_key, d.send_at,
@@ -46,7 +46,7 @@ func (w *writer) leaseDue(lane notifier.Lane, id int64, limit int, owner notifie
 				leased_at = ?, lease_until = ? WHERE nid = ? AND ch = ? AND state = 'pending' AND fence = ?`
 	)
 	now := toMicros(w.now)
-	var out []notifier.Leased
+	var out []ledger.Leased
 	var terms []int64
 	var caps []string
 	err := w.forEachRow(due, func(r row) error {
@@ -79,8 +79,8 @@ func (w *writer) leaseDue(lane notifier.Lane, id int64, limit int, owner notifie
 }
 
 // scanLeased decodes a row of the lease query, except for its terms.
-func scanLeased(r row, lane notifier.Lane) notifier.Leased {
-	d := notifier.Leased{
+func scanLeased(r row, lane notifier.Lane) ledger.Leased {
+	d := ledger.Leased{
 		Fence: r.int(2) + 1, Tries: int(r.int(3)), Maybe: int(r.int(4)), Fails: int(r.int(5)),
 		Delivery: notifier.Delivery{
 			ID: deliveryID(r.bytes(0), r.int(1)), Lane: lane, ExpiresAt: r.time(6),
@@ -97,11 +97,11 @@ func scanLeased(r row, lane notifier.Lane) notifier.Leased {
 // Renew extends leases to Terms.Lease from now. This includes expired leases that have
 // not been swept, because the fence proves that no other owner has intervened. Permits
 // cannot be renewed.
-func (l *Ledger) Renew(ctx context.Context, owner notifier.Owner, holds []notifier.Hold) ([]bool, error) {
-	return writeEach(ctx, l, l.ops, owner, holds, (*writer).renewLease, func(h *notifier.Hold) string { return "renew the lease of " + h.ID.String() })
+func (l *Ledger) Renew(ctx context.Context, owner ledger.Owner, holds []ledger.Hold) ([]bool, error) {
+	return writeEach(ctx, l, l.ops, owner, holds, (*writer).renewLease, func(h *ledger.Hold) string { return "renew the lease of " + h.ID.String() })
 }
 
-func (w *writer) renewLease(owner notifier.Owner, h *notifier.Hold) (bool, error) {
+func (w *writer) renewLease(owner ledger.Owner, h *ledger.Hold) (bool, error) {
 	const (
 		mine = `SELECT d.terms FROM queue q CROSS JOIN delivery d ON d.d = q.d
 			WHERE q.nid = ? AND q.ch = ? AND q.fence = ? AND q.owner = ? AND q.state = 'leased'`
@@ -123,11 +123,11 @@ func (w *writer) renewLease(owner notifier.Owner, h *notifier.Hold) (bool, error
 // Permit authorizes claim-first provider calls (transition T4 in package ledger). If the caller crashes after the
 // commit, the sweep ends the delivery as unknown and it is never retried. Repeating the request while the permit is
 // valid grants it again, so the caller must ensure that it calls the provider only once.
-func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []notifier.Permit) ([]bool, error) {
-	return writeEach(ctx, l, l.permits, owner, permits, (*writer).grantPermit, func(p *notifier.Permit) string { return "permit " + p.ID.String() })
+func (l *Ledger) Permit(ctx context.Context, owner ledger.Owner, permits []ledger.Permit) ([]bool, error) {
+	return writeEach(ctx, l, l.permits, owner, permits, (*writer).grantPermit, func(p *ledger.Permit) string { return "permit " + p.ID.String() })
 }
 
-func (w *writer) grantPermit(owner notifier.Owner, p *notifier.Permit) (bool, error) {
+func (w *writer) grantPermit(owner ledger.Owner, p *ledger.Permit) (bool, error) {
 	const (
 		grant = `UPDATE queue SET state = 'sending', permit_fence = fence, lease_until = ?
 			WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND state = 'leased' AND ord = 'claim_first'

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/text/shell"
 )
@@ -20,7 +20,7 @@ func copyRunningLedger(t *testing.T) (files ledgerFiles) {
 	path := testkit.LedgerFile(t, Open)
 	l, err := Open(t.Context(), path)
 	requireNoError(t, err)
-	stored, err := l.Accept(t.Context(), []notifier.Intent{newIntent("late")})
+	stored, err := l.Accept(t.Context(), []ledger.Intent{newIntent("late")})
 	requireNoError(t, err)
 	files.late = stored[0].ID
 	files.main = readFile(t, path)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestOpen_FilesArePrivate(t *testing.T) {
@@ -26,7 +27,7 @@ func TestOpen_FilesArePrivate(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent("k")}); err != nil {
+	if _, err := l.Accept(t.Context(), []ledger.Intent{newIntent("k")}); err != nil {
 		t.Fatal(err)
 	}
 	files, err := os.ReadDir(dir)
@@ -64,7 +65,7 @@ func TestOpen_SpecialCharactersInPath(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent("k")}); err != nil {
+	if _, err := l.Accept(t.Context(), []ledger.Intent{newIntent("k")}); err != nil {
 		t.Error(err)
 	}
 	if _, err := l.ByKey(t.Context(), "shop", "k"); err != nil {
@@ -138,7 +139,7 @@ func TestOpen_Again(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := l.Accept(t.Context(), []notifier.Intent{newIntent(key), newIntent("a")})
+		s, err := l.Accept(t.Context(), []ledger.Intent{newIntent(key), newIntent("a")})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -164,19 +165,19 @@ func TestOpen_Again(t *testing.T) {
 func runAllTransitions(t *testing.T, l *Ledger) {
 	t.Helper()
 	in := newIntent("k")
-	in.Lease = notifier.FirstLease{Owner: "me", Count: 1}
-	s, err := l.Accept(t.Context(), []notifier.Intent{in, in, newIntent("other")})
+	in.Lease = ledger.FirstLease{Owner: "me", Count: 1}
+	s, err := l.Accept(t.Context(), []ledger.Intent{in, in, newIntent("other")})
 	requireNoError(t, err)
 	leased, err := l.Lease(t.Context(), in.Deliveries[0].Lane, 1, "me")
 	requireNoError(t, err)
 	first, second := s[0].Leased[0].Hold(), leased[0].Hold()
-	_, err = l.Renew(t.Context(), "me", []notifier.Hold{first})
+	_, err = l.Renew(t.Context(), "me", []ledger.Hold{first})
 	requireNoError(t, err)
-	_, err = l.Permit(t.Context(), "me", []notifier.Permit{{Hold: first}})
+	_, err = l.Permit(t.Context(), "me", []ledger.Permit{{Hold: first}})
 	requireNoError(t, err)
-	_, err = l.Return(t.Context(), "me", []notifier.Return{{Hold: first, Record: true}, {Hold: first}})
+	_, err = l.Return(t.Context(), "me", []ledger.Return{{Hold: first, Record: true}, {Hold: first}})
 	requireNoError(t, err)
-	_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: second, State: notifier.StateSent}, {Hold: second, State: notifier.StateSent}})
+	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: second, State: notifier.StateSent}, {Hold: second, State: notifier.StateSent}})
 	requireNoError(t, err)
 	_, err = l.CancelMany(t.Context(), "shop", []notifier.DeliveryID{first.ID, second.ID}, notifier.Cancellation{Reason: notifier.ReasonCaller})
 	requireNoError(t, err)
@@ -184,25 +185,25 @@ func runAllTransitions(t *testing.T, l *Ledger) {
 	requireNoError(t, err)
 	_, err = l.Expire(t.Context(), 10)
 	requireNoError(t, err)
-	requireNoError(t, l.Witness(t.Context(), "me", []notifier.Evidence{{Hold: first}}))
+	requireNoError(t, l.Witness(t.Context(), "me", []ledger.Evidence{{Hold: first}}))
 	runOperatorActions(t, l)
 }
 
 // runOperatorActions resolves an unknown delivery, redrives a dead one and cancels the redrive.
-func runOperatorActions(t *testing.T, l *Ledger) notifier.Redriven {
+func runOperatorActions(t *testing.T, l *Ledger) ledger.Redriven {
 	t.Helper()
 	dead := newIntent("dead")
 	dead.Deliveries[0].Content = notifier.Content(`{}`)
-	s, err := l.Accept(t.Context(), []notifier.Intent{dead, newIntent("unknown")})
+	s, err := l.Accept(t.Context(), []ledger.Intent{dead, newIntent("unknown")})
 	requireNoError(t, err)
 	leased, err := l.Lease(t.Context(), newIntent("").Deliveries[0].Lane, 10, "me")
 	requireNoError(t, err)
 	for i := range leased {
-		end := notifier.Completion{Hold: leased[i].Hold(), State: notifier.StateDead}
+		end := ledger.Completion{Hold: leased[i].Hold(), State: notifier.StateDead}
 		if leased[i].ID.Notification == s[1].ID {
 			end.State = notifier.StateUnknown
 		}
-		_, err := l.Complete(t.Context(), "me", []notifier.Completion{end})
+		_, err := l.Complete(t.Context(), "me", []ledger.Completion{end})
 		requireNoError(t, err)
 	}
 	by := notifier.Cancellation{Reason: notifier.ReasonOperator, By: "ann"}
@@ -221,7 +222,7 @@ func TestOpen_MigratesOperatorActions(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "notifier.db")
 	l, err := Open(t.Context(), path)
 	requireNoError(t, err)
-	stored, err := l.Accept(t.Context(), []notifier.Intent{newIntent("a"), newIntent("b")})
+	stored, err := l.Accept(t.Context(), []ledger.Intent{newIntent("a"), newIntent("b")})
 	requireNoError(t, err)
 	before, err := l.Notification(t.Context(), "shop", stored[0].ID)
 	requireNoError(t, err)

@@ -15,7 +15,7 @@ const hourMicros = 3600 * 1_000_000
 
 // ToSettle returns a tenant's unhandled unknown and dead deliveries in groups, newest
 // first. Its cost does not depend on the number of sent deliveries.
-func (l *Ledger) ToSettle(ctx context.Context, tenant string) ([]notifier.ToSettle, error) {
+func (l *Ledger) ToSettle(ctx context.Context, tenant string) ([]ledger.UnresolvedGroup, error) {
 	const (
 		group = `SELECT type, channel, account, reason, finished_at / ?, count(*), min(finished_at) FROM (
 			SELECT n.type, l.channel, l.account, o.reason, o.finished_at FROM outcome o INDEXED BY outcome_state
@@ -23,9 +23,9 @@ func (l *Ledger) ToSettle(ctx context.Context, tenant string) ([]notifier.ToSett
 			WHERE o.state = ? AND o.state <> 'sent' AND n.tenant = ? AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND `
 		newest = `) ORDER BY o.nid DESC LIMIT ?) GROUP BY 1, 2, 3, 4, 5`
 	)
-	all, err := ledger.ToSettle(func(state notifier.State, handled string, most int) (out []notifier.ToSettle, err error) {
+	all, err := ledger.ToSettle(func(state notifier.State, handled string, most int) (out []ledger.UnresolvedGroup, err error) {
 		err = queryEachRow(ctx, l.reads, group+handled+newest, func(scan func(...any) error) error {
-			var s notifier.ToSettle
+			var s ledger.UnresolvedGroup
 			var hour, oldest int64
 			err := scan(&s.Type, &s.Channel, &s.Account, &s.Reason, &hour, &s.Count, &oldest)
 			s.Hour, s.Oldest = fromMicros(hour*hourMicros), fromMicros(oldest)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // A paused delivery is released within a few runs, even if another pause holds many more.
@@ -17,11 +18,11 @@ func TestRelease_BesideALargePause(t *testing.T) {
 	for _, typ := range []string{"digest", "code"} {
 		in := newIntent(typ)
 		in.Type = typ
-		_, err := l.Accept(t.Context(), []notifier.Intent{in})
+		_, err := l.Accept(t.Context(), []ledger.Intent{in})
 		requireNoError(t, err)
 		leased, err := l.Lease(t.Context(), lane, 1, "me")
 		requireNoError(t, err)
-		_, err = l.Return(t.Context(), "me", []notifier.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}})
+		_, err = l.Return(t.Context(), "me", []ledger.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}})
 		requireNoError(t, err)
 		p, err := l.Pause(t.Context(), notifier.Pause{Type: typ})
 		requireNoError(t, err)

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // Probe fails like Accept when the disk is full. max_page_count simulates that, with the same error.
@@ -28,7 +28,7 @@ func TestProbe_FullDisk(t *testing.T) {
 	for i := 0; full == nil && i < 1000; i++ {
 		in := newIntent("k-" + strconv.Itoa(i))
 		in.Deliveries[0].Content = make([]byte, 8<<10)
-		_, full = l.Accept(t.Context(), []notifier.Intent{in})
+		_, full = l.Accept(t.Context(), []ledger.Intent{in})
 	}
 	if full == nil || !strings.Contains(full.Error(), "full") {
 		t.Fatalf("got %v, want that the disk is full", full)
@@ -40,7 +40,7 @@ func TestProbe_FullDisk(t *testing.T) {
 	}
 	grow("1000000")
 	requireNoError(t, l.Probe(t.Context()))
-	_, err := l.Accept(t.Context(), []notifier.Intent{newIntent("after")})
+	_, err := l.Accept(t.Context(), []ledger.Intent{newIntent("after")})
 	requireNoError(t, err)
 	for _, wrong := range append(l.Check(t.Context()), l.CheckQueueCounts(t.Context())...) {
 		t.Errorf("check: %s", wrong)
@@ -95,7 +95,7 @@ func TestProbe_FileMoved(t *testing.T) {
 		requireNoError(t, os.Rename(path, path+".old"))
 		replace()
 		await(name+": no writes", refused)
-		if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent(name)}); err == nil || !strings.Contains(err.Error(), "moved or removed while open; put the file back") {
+		if _, err := l.Accept(t.Context(), []ledger.Intent{newIntent(name)}); err == nil || !strings.Contains(err.Error(), "moved or removed while open; put the file back") {
 			t.Errorf("%s: got %v, want that the ledger was moved", name, err)
 		}
 		requireNoError(t, os.Rename(path+".old", path))

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit/parallel"
 )
@@ -45,16 +46,16 @@ func runChild(path string) error {
 	fmt.Println("open")
 	for i := os.Getpid() * 10_000_000; ; i++ {
 		order := [...]notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst}[i%2]
-		in := benchIntent(i, notifier.FirstLease{Owner: "child", Count: 1})
+		in := benchIntent(i, ledger.FirstLease{Owner: "child", Count: 1})
 		in.Order = order
-		stored, err := l.Accept(ctx, []notifier.Intent{in, benchIntent(1_000_000+i, notifier.FirstLease{})})
+		stored, err := l.Accept(ctx, []ledger.Intent{in, benchIntent(1_000_000+i, ledger.FirstLease{})})
 		if err != nil {
 			return err
 		}
 		fmt.Println("accepted", stored[0].ID, stored[1].ID)
 		leased := stored[0].Leased
 		if order == notifier.OrderClaimFirst {
-			if _, err := l.Permit(ctx, "child", []notifier.Permit{{Hold: leased[0].Hold(), For: time.Minute}}); err != nil {
+			if _, err := l.Permit(ctx, "child", []ledger.Permit{{Hold: leased[0].Hold(), For: time.Minute}}); err != nil {
 				return err
 			}
 		}
@@ -179,7 +180,7 @@ func TestOpen_HardLinkIsTheSameLedger(t *testing.T) {
 	if err := second.Wait(); err == nil || !strings.Contains(stderr.String(), sqlite.ErrLocked.Error()) || !strings.Contains(stderr.String(), link) {
 		t.Errorf("the second process ended with %v and said %q, want that the ledger is in use", err, stderr)
 	}
-	if _, err := l.Accept(t.Context(), []notifier.Intent{benchIntent(1, notifier.FirstLease{})}); err != nil {
+	if _, err := l.Accept(t.Context(), []ledger.Intent{benchIntent(1, ledger.FirstLease{})}); err != nil {
 		t.Error(err)
 	}
 	if err := l.Close(); err != nil {
@@ -286,13 +287,13 @@ func recordAcknowledged(want map[string]notifier.State, line string) {
 var benchLane = notifier.Lane{Channel: notifier.ChannelAPNs, Account: "shop", Priority: notifier.PriorityNormal}
 
 // benchIntent returns a typical push notification, with 300 bytes of content and one cap.
-func benchIntent(i int, lease notifier.FirstLease) notifier.Intent {
+func benchIntent(i int, lease ledger.FirstLease) ledger.Intent {
 	key := fmt.Sprintf("order-%d/shipped", i)
 	parts := map[string]string{}
 	for _, f := range []string{"type", "recipient", "data", "entity", "version", "to", "locale", "time_zone", "send_at", "expires_at"} {
 		parts[f] = notifier.Child(key, f)[:16]
 	}
-	return notifier.Intent{
+	return ledger.Intent{
 		Tenant: "default", Key: key, Type: "order_shipped", Recipient: fmt.Sprintf("u_%d", i), Order: notifier.OrderSendFirst,
 		PolicyVersion: "sha256:" + notifier.Child("policy"), Fingerprint: [32]byte{byte(i), byte(i >> 8)}, Parts: parts,
 		ExpiresAt: time.Now().Add(24 * time.Hour), KeepFor: 168 * time.Hour, Lease: lease,
@@ -309,12 +310,12 @@ func benchIntent(i int, lease notifier.FirstLease) notifier.Intent {
 	}
 }
 
-func sentCompletions(leased []notifier.Leased) []notifier.Completion {
-	done := make([]notifier.Completion, len(leased))
+func sentCompletions(leased []ledger.Leased) []ledger.Completion {
+	done := make([]ledger.Completion, len(leased))
 	for i := range leased {
-		done[i] = notifier.Completion{
+		done[i] = ledger.Completion{
 			Hold: leased[i].Hold(), State: notifier.StateSent, Called: true,
-			Attempt: notifier.Attempt{StartedAt: leased[i].LeasedAt, Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: notifier.UUID(leased[i].EffectKey)},
+			Attempt: ledger.Attempt{StartedAt: leased[i].LeasedAt, Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: notifier.UUID(leased[i].EffectKey)},
 		}
 	}
 	return done

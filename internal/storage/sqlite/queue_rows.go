@@ -61,7 +61,7 @@ func (w *writer) endDelivery(h *queueRow, closed string, state notifier.State, r
 
 // recordAttempt records an attempt that did not finish the delivery. maybe is true if the message may have arrived.
 // h.Maybe, which must already count this attempt, identifies the attempt's unit in frequency caps.
-func (w *writer) recordAttempt(h *queueRow, ended string, a notifier.Attempt, maybe bool) error {
+func (w *writer) recordAttempt(h *queueRow, ended string, a ledger.Attempt, maybe bool) error {
 	const insert = `INSERT INTO attempt (nid, ch, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id,
 		started_at, finished_at, d, unit, spent_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
 	var spentAt any

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // After the migration of the lease index, the sweep recovers earlier leases and permits, and leaves
@@ -17,19 +18,19 @@ func TestOpen_MigratesLeaseIndex(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "notifier.db")
 	l, err := Open(t.Context(), path)
 	requireNoError(t, err)
-	accept := func(key string, leases int) notifier.Stored {
+	accept := func(key string, leases int) ledger.Stored {
 		in := newIntent(key)
-		in.Order, in.Lease = notifier.OrderClaimFirst, notifier.FirstLease{Owner: "me", Count: leases}
-		stored, err := l.Accept(t.Context(), []notifier.Intent{in})
+		in.Order, in.Lease = notifier.OrderClaimFirst, ledger.FirstLease{Owner: "me", Count: leases}
+		stored, err := l.Accept(t.Context(), []ledger.Intent{in})
 		requireNoError(t, err)
 		return stored[0]
 	}
-	giveBack := func(s notifier.Stored, after time.Duration) {
-		_, err := l.Return(t.Context(), "me", []notifier.Return{{Hold: s.Leased[0].Hold(), After: after}})
+	giveBack := func(s ledger.Stored, after time.Duration) {
+		_, err := l.Return(t.Context(), "me", []ledger.Return{{Hold: s.Leased[0].Hold(), After: after}})
 		requireNoError(t, err)
 	}
 	leased, permitted, again := accept("leased", 1), accept("permitted", 1), accept("leased again", 1)
-	_, err = l.Permit(t.Context(), "me", []notifier.Permit{{Hold: permitted.Leased[0].Hold(), For: time.Minute}})
+	_, err = l.Permit(t.Context(), "me", []ledger.Permit{{Hold: permitted.Leased[0].Hold(), For: time.Minute}})
 	requireNoError(t, err)
 	giveBack(again, 0)
 	_, err = l.Lease(t.Context(), newIntent("").Deliveries[0].Lane, 1, "me")

@@ -42,7 +42,7 @@ func (l *Ledger) KeepReceipt(ctx context.Context, r notifier.Receipt) error {
 		return fmt.Errorf("encode a receipt: %w", err)
 	}
 	return l.write(ctx, "store unmatched receipt", func(w *writer) error {
-		_, err := w.exec(insert, r.Delivery.Notification[:], int64(r.Delivery.Ordinal), string(r.Kind()), r.ProviderID, string(body), toMicros(w.now))
+		_, err := w.exec(insert, r.Delivery.Notification[:], int64(r.Delivery.Ordinal), string(ledger.ReceiptKind(&r)), r.ProviderID, string(body), toMicros(w.now))
 		return err
 	})
 }
@@ -74,7 +74,7 @@ func (l *Ledger) KeptReceipts(ctx context.Context, keep time.Duration, limit int
 func (l *Ledger) DropReceipt(ctx context.Context, r notifier.Receipt) error {
 	const drop = `DELETE FROM receipt WHERE nid = ? AND ch = ? AND kind = ? AND message = ?`
 	return l.write(ctx, "drop a receipt", func(w *writer) error {
-		_, err := w.exec(drop, r.Delivery.Notification[:], int64(r.Delivery.Ordinal), string(r.Kind()), r.ProviderID)
+		_, err := w.exec(drop, r.Delivery.Notification[:], int64(r.Delivery.Ordinal), string(ledger.ReceiptKind(&r)), r.ProviderID)
 		return err
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // linkResend stores evidence of a resend on both deliveries. It omits why if the original was erased since it was read,
@@ -21,7 +22,7 @@ func (w *writer) linkResend(r *notifier.ResendView, created notifier.DeliveryID)
 }
 
 // isOutdatedResend reports whether in requires a revision that its original no longer has.
-func (w *writer) isOutdatedResend(in *notifier.Intent) (bool, error) {
+func (w *writer) isOutdatedResend(in *ledger.Intent) (bool, error) {
 	if in.ResendIfRevision == nil {
 		return false, nil
 	}

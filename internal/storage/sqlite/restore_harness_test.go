@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
@@ -33,7 +34,7 @@ func newLedgerFiles(t *testing.T) ledgerFiles {
 	openAndAccept := func(key string) (*Ledger, notifier.ID) {
 		l, err := Open(t.Context(), path)
 		requireNoError(t, err)
-		stored, err := l.Accept(t.Context(), []notifier.Intent{newIntent(key)})
+		stored, err := l.Accept(t.Context(), []ledger.Intent{newIntent(key)})
 		requireNoError(t, err)
 		return l, stored[0].ID
 	}

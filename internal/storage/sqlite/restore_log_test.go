@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit"
 )
 
@@ -24,7 +25,7 @@ func TestRestore_StaleLog(t *testing.T) {
 	for name, write := range map[string]func(t *testing.T, l *Ledger, key string) error{
 		"start": func(t *testing.T, l *Ledger, _ string) error { return l.Probe(t.Context()) },
 		"notification": func(t *testing.T, l *Ledger, key string) error {
-			_, err := l.Accept(t.Context(), []notifier.Intent{newIntent(key)})
+			_, err := l.Accept(t.Context(), []ledger.Intent{newIntent(key)})
 			return err
 		},
 		"opt-out": func(t *testing.T, l *Ledger, key string) error {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestRestore_Copies(t *testing.T) {
@@ -341,7 +341,7 @@ func TestRestore_SnapshotOfARestoredLedger(t *testing.T) {
 	source := writeTempFile(t, files.backup)
 	l, err := Open(t.Context(), source)
 	requireNoError(t, err)
-	stored, err := l.Accept(t.Context(), []notifier.Intent{newIntent("late")})
+	stored, err := l.Accept(t.Context(), []ledger.Intent{newIntent("late")})
 	requireNoError(t, err)
 	files.late = stored[0].ID
 	main := readFile(t, source)

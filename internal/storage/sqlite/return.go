@@ -11,14 +11,14 @@ import (
 // Return requeues leased deliveries and, if Unsent is set, those with a permit (transitions T7 and T7' in package
 // ledger). It ends those that were cancelled or have no attempts left. Returning a permit without Unsent yields
 // VerdictFenced and leaves the delivery to the sweep.
-func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifier.Return) ([]notifier.Settled, error) {
-	return writeEach(ctx, l, l.ops, owner, back, (*writer).returnDelivery, func(r *notifier.Return) string { return "return " + r.ID.String() })
+func (l *Ledger) Return(ctx context.Context, owner ledger.Owner, back []ledger.Return) ([]ledger.Settled, error) {
+	return writeEach(ctx, l, l.ops, owner, back, (*writer).returnDelivery, func(r *ledger.Return) string { return "return " + r.ID.String() })
 }
 
-func (w *writer) returnDelivery(owner notifier.Owner, b *notifier.Return) (notifier.Settled, error) {
+func (w *writer) returnDelivery(owner ledger.Owner, b *ledger.Return) (ledger.Settled, error) {
 	h, err := w.findQueueRow(b.ID)
 	if err != nil {
-		return notifier.Settled{}, err
+		return ledger.Settled{}, err
 	}
 	mine := h != nil && h.fence == b.Fence && h.owner == string(owner)
 	if !mine || h.state != stateLeased && !(h.state == stateSending && b.Unsent) {
@@ -26,35 +26,35 @@ func (w *writer) returnDelivery(owner notifier.Owner, b *notifier.Return) (notif
 	}
 	t, err := w.termsByID(h.terms, "")
 	if err != nil {
-		return notifier.Settled{}, err
+		return ledger.Settled{}, err
 	}
 	state, reason := h.Return(b, t.Retry)
 	if ledger.Recorded(b) {
 		if err := w.recordAttempt(h, ledger.EndedReturned, b.Attempt, b.Maybe); err != nil {
-			return notifier.Settled{}, err
+			return ledger.Settled{}, err
 		}
 	}
 	// A wait can stop the hop's timer, and a failure can start it.
 	if err := w.scheduleRouteAdvance(h); err != nil {
-		return notifier.Settled{}, err
+		return ledger.Settled{}, err
 	}
 	if state == notifier.StatePending {
 		err := w.requeueDelivery(h, ledger.EndedReturned, reason, toMicros(w.now.Add(park.Delay(b, w.now))))
-		return notifier.Settled{Verdict: notifier.VerdictDone, State: state, Reason: reason}, err
+		return ledger.Settled{Verdict: ledger.VerdictDone, State: state, Reason: reason}, err
 	}
 	err = w.endDelivery(h, ledger.ClosedReturn, state, reason)
-	return notifier.Settled{Verdict: notifier.VerdictClosed, State: state, Reason: reason}, err
+	return ledger.Settled{Verdict: ledger.VerdictClosed, State: state, Reason: reason}, err
 }
 
 // findEarlierReturn distinguishes a retried Return (VerdictAlready) from one whose lease was lost
 // (VerdictFenced). h is the delivery's queue row, or nil if it is finished.
-func (w *writer) findEarlierReturn(owner notifier.Owner, b notifier.Hold, h *queueRow) (notifier.Settled, error) {
+func (w *writer) findEarlierReturn(owner ledger.Owner, b ledger.Hold, h *queueRow) (ledger.Settled, error) {
 	const recorded = `SELECT 1 FROM attempt WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND ended = 'returned'`
-	fenced := notifier.Settled{Verdict: notifier.VerdictFenced}
+	fenced := ledger.Settled{Verdict: ledger.VerdictFenced}
 	if h == nil {
 		return w.findEarlierOutcome(owner, b, ledger.ClosedReturn)
 	}
-	already := notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StatePending}
+	already := ledger.Settled{Verdict: ledger.VerdictAlready, State: notifier.StatePending}
 	if h.state != statePending {
 		already.State = notifier.StateSending // it has been leased again
 	}

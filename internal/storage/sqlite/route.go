@@ -75,7 +75,7 @@ func (w *writer) suppressionCause(d *route.Delivery) (notifier.SuppressionCause,
 	if err != nil || r == nil {
 		return "", errOrMissing(err)
 	}
-	probe := notifier.Leased{Delivery: d.Delivery}
+	probe := ledger.Leased{Delivery: d.Delivery}
 	probe.Recipient, probe.Address = r.str(0), addressOrZero(r.str(1))
 	err = w.markSuppressed(&probe, ledger.RecipientEntry(d.Tenant, probe.Recipient), ledger.AddressEntry(d.Tenant, probe.Address.Value))
 	return probe.Cause, err
@@ -130,7 +130,7 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 		d.Unsent = r.int(25) != 0
 		d.View = notifier.DeliveryState{State: notifier.State(r.str(16)), Reason: notifier.Reason(r.str(17)),
 			Cause: notifier.SuppressionCause(r.str(18)), EndedAt: r.time(20), PossibleEffects: int(r.int(21))}
-		evidence[d.ID.Ordinal] = ledger.ApplicableEvidence(d.Lane.Channel, d.View.State, r.str(19), notifier.Owner(r.str(24)), evidence[d.ID.Ordinal])
+		evidence[d.ID.Ordinal] = ledger.ApplicableEvidence(d.Lane.Channel, d.View.State, r.str(19), ledger.Owner(r.str(24)), evidence[d.ID.Ordinal])
 		deliveries, n.rows, terms, providerIDs = append(deliveries, d), append(n.rows, r.int(1)), append(terms, r.int(2)), append(providerIDs, r.str(19))
 		return nil
 	}, id[:], id[:])
@@ -163,7 +163,7 @@ func (w *writer) loadFailures(n *loaded) error {
 	}
 	return w.forEachRow(find, func(r row) error {
 		d := n.Deliveries[r.int(0)]
-		d.Failures = append(d.Failures, route.Failure{Fence: r.int(1), Owner: notifier.Owner(r.str(2)), At: r.time(3)})
+		d.Failures = append(d.Failures, route.Failure{Fence: r.int(1), Owner: ledger.Owner(r.str(2)), At: r.time(3)})
 		return nil
 	}, n.ID[:])
 }
@@ -173,7 +173,7 @@ func (w *writer) readEvidence(id notifier.ID) (map[uint16][]ledger.Word, error) 
 	const find = `SELECT ch, kind, outcome, reason, provider_id, coalesce(nullif(started_at, 0), at), person, owner FROM evidence WHERE nid = ? ORDER BY at`
 	evidence := map[uint16][]ledger.Word{}
 	err := w.forEachRow(find, func(r row) error {
-		e := ledger.Word{Kind: notifier.EvidenceKind(r.str(1)), Reason: notifier.Reason(r.str(3)), Message: r.str(4), At: r.time(5), By: r.str(6), Owner: notifier.Owner(r.str(7))}
+		e := ledger.Word{Kind: ledger.EvidenceKind(r.str(1)), Reason: notifier.Reason(r.str(3)), Message: r.str(4), At: r.time(5), By: r.str(6), Owner: ledger.Owner(r.str(7))}
 		err := e.Outcome.UnmarshalText([]byte(r.str(2)))
 		evidence[uint16(r.int(0))] = append(evidence[uint16(r.int(0))], e)
 		return err
@@ -256,7 +256,7 @@ func (w *writer) storeRedrive(d *route.Delivery, original int64, why string) err
 		return fmt.Errorf("find the delivery's queue: %w", errOrMissing(err))
 	}
 	w.moved[queueGroup{lane.int(0), notifier.StatePending, reason}]++
-	return w.recordAction(d.RedriveOf, notifier.EvidenceRedrive, notifier.OutcomeUnknown, d.By, why, d.RedriveNote())
+	return w.recordAction(d.RedriveOf, ledger.EvidenceRedrive, notifier.OutcomeUnknown, d.By, why, d.RedriveNote())
 }
 
 func (w *writer) storeRoute(id notifier.ID, at route.Position) (err error) {

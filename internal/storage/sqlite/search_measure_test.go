@@ -81,7 +81,7 @@ func newSearchLedger(t *testing.T, rows int) ledgertest.Filled {
 	s := openSkewed(t, -13*time.Hour)
 	first := newIntent("first") // creates the lookup rows that searchFill refers to
 	first.Type = "digest"
-	_, err := s.Accept(t.Context(), []notifier.Intent{first})
+	_, err := s.Accept(t.Context(), []ledger.Intent{first})
 	requireNoError(t, err)
 	s.by.Store(0)
 	began := time.Now()
@@ -144,8 +144,8 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 }
 
 // intentsWithDistinctRecipients returns n intents, each with a different recipient and address.
-func intentsWithDistinctRecipients(prefix string, n int) []notifier.Intent {
-	all := make([]notifier.Intent, n)
+func intentsWithDistinctRecipients(prefix string, n int) []ledger.Intent {
+	all := make([]ledger.Intent, n)
 	for i := range all {
 		all[i] = newIntent(prefix + "-" + strconv.Itoa(i))
 		all[i].Recipient = notifier.Child(all[i].Key)[:24]

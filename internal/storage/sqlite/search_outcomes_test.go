@@ -18,16 +18,16 @@ func TestWindowStart_LimitsTheRows(t *testing.T) {
 	l, err := Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"))
 	requireNoError(t, err)
 	t.Cleanup(func() { requireNoError(t, l.Close()) })
-	intents := make([]notifier.Intent, older+outcomeWindow)
+	intents := make([]ledger.Intent, older+outcomeWindow)
 	for i := range intents {
 		intents[i] = newIntent(fmt.Sprint(i))
-		intents[i].Lease = notifier.FirstLease{Owner: "me", Count: 1}
+		intents[i].Lease = ledger.FirstLease{Owner: "me", Count: 1}
 	}
 	stored, err := l.Accept(t.Context(), intents)
 	requireNoError(t, err)
-	var completions []notifier.Completion
+	var completions []ledger.Completion
 	for _, s := range stored {
-		completions = append(completions, notifier.Completion{Hold: s.Leased[0].Hold(), State: notifier.StateRejected})
+		completions = append(completions, ledger.Completion{Hold: s.Leased[0].Hold(), State: notifier.StateRejected})
 	}
 	_, err = l.Complete(t.Context(), "me", completions)
 	requireNoError(t, err)

@@ -94,7 +94,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 		var nid []byte
 		var d notifier.DeliveryState
 		var address, message string
-		var caller notifier.Owner
+		var caller ledger.Owner
 		var due, ended, original int64
 		if err := scan(&nid, &d.ID.Ordinal, &original, &d.Channel, &d.Account, &address, &d.State, &d.Reason, &message, &due, &ended, &d.Cause, &d.PossibleEffects, &caller, &d.Copy, &d.AwaitReceipt); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // After migration, searches find notifications from before the search indexes.
@@ -16,10 +17,10 @@ func TestOpen_MigratesSearch(t *testing.T) {
 	l, err := Open(t.Context(), path)
 	requireNoError(t, err)
 	in := newIntent("k")
-	in.Recipient, in.Lease = "u_1", notifier.FirstLease{Owner: "me", Count: 1}
-	stored, err := l.Accept(t.Context(), []notifier.Intent{in})
+	in.Recipient, in.Lease = "u_1", ledger.FirstLease{Owner: "me", Count: 1}
+	stored, err := l.Accept(t.Context(), []ledger.Intent{in})
 	requireNoError(t, err)
-	_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateDead}})
+	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateDead}})
 	requireNoError(t, err)
 	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
 		return w.execScript(undoCapPauses + `DROP INDEX outcome_state; DROP INDEX outcome_reason; DROP INDEX evidence_kind; DROP INDEX evidence_reason;
@@ -46,7 +47,7 @@ func TestOpen_IDsIncreaseAcrossRestarts(t *testing.T) {
 	for range 3 {
 		l, err := Open(t.Context(), path, WithClock(func() time.Time { return now }))
 		requireNoError(t, err)
-		stored, err := l.Accept(t.Context(), []notifier.Intent{newIntent(now.String())})
+		stored, err := l.Accept(t.Context(), []ledger.Intent{newIntent(now.String())})
 		requireNoError(t, err)
 		requireNoError(t, l.Close())
 		if id := stored[0].ID; slices.Compare(id[:], last[:]) <= 0 {

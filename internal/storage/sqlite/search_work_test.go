@@ -23,7 +23,7 @@ func TestSearch_WorkInLargeBatches(t *testing.T) {
 	requireNoError(t, err)
 	t.Cleanup(func() { requireNoError(t, l.Close()) })
 	for batch := range batches {
-		intents := make([]notifier.Intent, size)
+		intents := make([]ledger.Intent, size)
 		for i := range intents {
 			in := newIntent(fmt.Sprint(batch, "-", i))
 			in.Recipient = "others"

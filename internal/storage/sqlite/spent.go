@@ -14,7 +14,7 @@ import (
 // Spent calls yield for each send that counts against a frequency cap since the given time: an attempt that may have
 // arrived or is in flight. A send's time is the start of the attempt or, if unknown, of the lease. Spent stops at the
 // first error from yield and returns it.
-func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error {
+func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(ledger.Spent) error) error {
 	const spent = `SELECT s.nid, s.ch, s.unit, s.at, l.channel, d.caps, d.redrive_of + 1, d.send_at, coalesce(t.json, '') FROM (
 			SELECT nid, ch, d, unit, spent_at AS at FROM outcome WHERE spent_at IS NOT NULL AND spent_at >= ?
 			UNION ALL SELECT nid, ch, d, unit, spent_at FROM attempt WHERE spent_at IS NOT NULL AND spent_at >= ?
@@ -45,7 +45,7 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 }
 
 // eachLeasedUnit calls yield for each cap that the current attempt of a leased delivery counts against.
-func (w *writer) eachLeasedUnit(h *queueRow, yield func(notifier.Spent) error) error {
+func (w *writer) eachLeasedUnit(h *queueRow, yield func(ledger.Spent) error) error {
 	const find = `SELECT l.channel, d.caps, d.redrive_of + 1, coalesce(t.json, '')
 		FROM delivery d CROSS JOIN lane l ON l.id = d.lane LEFT JOIN terms t ON t.id = d.terms WHERE d.d = ?`
 	r, err := w.queryRow(find, h.d)

@@ -84,7 +84,7 @@ func scanSuppression(r row) notifier.Suppression {
 
 // markSuppressed sets d.Suppressed and d.Cause if a suppression matches d. names holds the hashes of d's recipient and
 // address. The query is skipped if the in-memory filter rules them out.
-func (w *writer) markSuppressed(d *notifier.Leased, names ...ledger.Entry) error {
+func (w *writer) markSuppressed(d *ledger.Leased, names ...ledger.Entry) error {
 	const find = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.subject = ? AND s.ended_at = 0`
 	if d.Terms.Fanout { // see Suppression.Matches
 		names = append(names, ledger.RecipientEntry(d.Tenant, notifier.Folded(d.Recipient)))
@@ -97,7 +97,7 @@ func (w *writer) markSuppressed(d *notifier.Leased, names ...ledger.Entry) error
 	}
 	for _, subject := range d.EverySubject() {
 		err := w.forEachRow(find, func(r row) error {
-			reach.MarkSuppressed(d, new(scanSuppression(r)))
+			ledger.MarkSuppressed(d, new(scanSuppression(r)))
 			return nil
 		}, subject)
 		if err != nil {

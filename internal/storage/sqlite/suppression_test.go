@@ -25,7 +25,7 @@ func TestSuppressed_TokenKeptInCapitals(t *testing.T) {
 			return err
 		}
 		for _, token := range []string{small, capitals} {
-			d := notifier.Leased{Delivery: notifier.Delivery{Tenant: "shop", Address: notifier.Address{Value: token}}}
+			d := ledger.Leased{Delivery: notifier.Delivery{Tenant: "shop", Address: notifier.Address{Value: token}}}
 			if err := w.markSuppressed(&d, ledger.AddressEntry("shop", token)); d.Suppressed != s.ID || err != nil {
 				t.Errorf("%s: got %q, %v; want %s", token, d.Suppressed, err, s.ID)
 			}

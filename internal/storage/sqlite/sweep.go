@@ -13,7 +13,7 @@ import (
 
 // Sweep recovers up to limit expired leases and permits (transitions T8 and T8' in package ledger); see
 // [ledger.Course.Lapse].
-func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swept, error) {
+func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]ledger.Swept, error) {
 	const lapsed = `SELECT ` + sweptColumns + `
 		FROM queue q INDEXED BY queue_open CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + queueParentSQL + `
 		WHERE ` + isOpen + ` AND q.lease_until <= ? ORDER BY q.lease_until LIMIT ?`
@@ -33,7 +33,7 @@ func (l *Ledger) Housekeeping() []job.Job {
 }
 
 // Expire ends up to limit waiting deliveries whose expiry has passed (transition T10 in package ledger).
-func (l *Ledger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error) {
+func (l *Ledger) Expire(ctx context.Context, limit int) ([]ledger.Swept, error) {
 	const expired = `SELECT ` + sweptColumns + `
 		FROM queue q INDEXED BY queue_expires CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + queueParentSQL + `
 		WHERE q.state = 'pending' AND q.expires_at <= ? ORDER BY q.expires_at LIMIT ?`
@@ -49,11 +49,11 @@ type sweepFunc func(w *writer, h *queueRow, t *notifier.Terms) (notifier.State, 
 
 // sweepRows runs query and calls the sweepFunc on each queue row that it returns, in one transaction. The query's
 // arguments are the current time, or never if all is set, and the limit.
-func (l *Ledger) sweepRows(ctx context.Context, verb, query string, all bool, limit int, one sweepFunc) ([]notifier.Swept, error) {
+func (l *Ledger) sweepRows(ctx context.Context, verb, query string, all bool, limit int, one sweepFunc) ([]ledger.Swept, error) {
 	if limit <= 0 {
 		return nil, nil
 	}
-	return writeValue(ctx, l, verb, func(w *writer) (out []notifier.Swept, err error) {
+	return writeValue(ctx, l, verb, func(w *writer) (out []ledger.Swept, err error) {
 		var rows []queueRow
 		before := toMicros(w.now)
 		if all {
@@ -61,9 +61,9 @@ func (l *Ledger) sweepRows(ctx context.Context, verb, query string, all bool, li
 		}
 		err = w.forEachRow(query, func(r row) error {
 			h := scanQueueRow(r)
-			s := notifier.Swept{Tenant: r.str(17), Type: r.str(18), EffectKey: r.str(19), RedriveOf: originalDeliveryID(h.id, r.int(20))}
+			s := ledger.Swept{Tenant: r.str(17), Type: r.str(18), EffectKey: r.str(19), RedriveOf: originalDeliveryID(h.id, r.int(20))}
 			if h.state == statePending {
-				s.Expiry = notifier.Expiry{WaitReason: notifier.Reason(r.str(21)), Tries: h.Tries, Fails: h.Fails, Address: addressOrZero(r.str(22)).Value}
+				s.Expiry = ledger.Expiry{WaitReason: notifier.Reason(r.str(21)), Tries: h.Tries, Fails: h.Fails, Address: addressOrZero(r.str(22)).Value}
 			}
 			rows = append(rows, h)
 			out = append(out, s)
@@ -81,7 +81,7 @@ func (l *Ledger) sweepRows(ctx context.Context, verb, query string, all bool, li
 	})
 }
 
-func (w *writer) sweepRow(s *notifier.Swept, h *queueRow, one sweepFunc) error {
+func (w *writer) sweepRow(s *ledger.Swept, h *queueRow, one sweepFunc) error {
 	t, err := w.termsByID(h.terms, "")
 	if err != nil {
 		return err

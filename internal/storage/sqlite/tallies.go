@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -12,7 +11,7 @@ import (
 const tallyRetryWindow = 24 * time.Hour
 
 // AddTallies adds to the per-minute counts. It is safe to retry.
-func (l *Ledger) AddTallies(ctx context.Context, by notifier.Owner, number int64, add []ledger.TenantTally) error {
+func (l *Ledger) AddTallies(ctx context.Context, by ledger.Owner, number int64, add []ledger.TenantTally) error {
 	const (
 		first = `INSERT INTO tally_added (owner, number, at) VALUES (?, ?, ?)
 			ON CONFLICT DO UPDATE SET number = excluded.number, at = excluded.at WHERE number < excluded.number`
@@ -40,14 +39,14 @@ func (l *Ledger) AddTallies(ctx context.Context, by notifier.Owner, number int64
 }
 
 // Tallies returns a tenant's counts in intervals of step.
-func (l *Ledger) Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) (out []notifier.Tally, err error) {
+func (l *Ledger) Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) (out []ledger.Tally, err error) {
 	const read = `SELECT minute - minute % ?, type, channel, state, reason, sum(count) FROM tally
 		WHERE tenant = ? AND span = ? AND minute >= ? GROUP BY 1, 2, 3, 4, 5 ORDER BY 1, 2, 3, 4, 5`
 	from, minutes, err := ledger.Spans(since, step)
 	if err != nil {
 		return nil, err
 	}
-	return queryAll(ctx, l.reads, "read delivery statistics", read, func(t *notifier.Tally, scan func(...any) error) error {
+	return queryAll(ctx, l.reads, "read delivery statistics", read, func(t *ledger.Tally, scan func(...any) error) error {
 		var minute int64
 		err := scan(&minute, &t.Type, &t.Channel, &t.State, &t.Reason, &t.Count)
 		t.From = ledger.Minute(minute)

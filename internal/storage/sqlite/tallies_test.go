@@ -17,10 +17,10 @@ func TestOpen_MigratesTallies(t *testing.T) {
 	l, err := Open(t.Context(), path)
 	requireNoError(t, err)
 	in := newIntent("k")
-	in.Lease = notifier.FirstLease{Owner: "me", Count: 1}
-	stored, err := l.Accept(t.Context(), []notifier.Intent{in})
+	in.Lease = ledger.FirstLease{Owner: "me", Count: 1}
+	stored, err := l.Accept(t.Context(), []ledger.Intent{in})
 	requireNoError(t, err)
-	_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateDead}})
+	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateDead}})
 	requireNoError(t, err)
 	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
 		return w.execScript(undoCapPauses + `DROP TABLE tally; DROP TABLE tally_added; PRAGMA user_version = 8`)
@@ -31,7 +31,7 @@ func TestOpen_MigratesTallies(t *testing.T) {
 	for n := range int64(2) {
 		l, err = Open(t.Context(), path)
 		requireNoError(t, err)
-		sent := ledger.TenantTally{Tenant: in.Tenant, Tally: notifier.Tally{From: now, Type: in.Type, State: notifier.StateSent, Count: 1}}
+		sent := ledger.TenantTally{Tenant: in.Tenant, Tally: ledger.Tally{From: now, Type: in.Type, State: notifier.StateSent, Count: 1}}
 		requireNoError(t, l.AddTallies(t.Context(), "me", n+1, []ledger.TenantTally{sent}))
 		if got, err := l.Tallies(t.Context(), in.Tenant, now, time.Hour); err != nil || len(got) != 1 || got[0].Count != n+1 {
 			t.Errorf("got %+v, %v; want %d that were sent", got, err, n+1)

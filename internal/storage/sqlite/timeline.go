@@ -273,7 +273,7 @@ func (r *timelineReader) readEvidence(byID scanKeys[*timeline]) error {
 		if at < 0 {
 			at = len(record.Learned)
 		}
-		learned := ledger.Learned{Attempt: attemptFromRow(e), Kind: notifier.EvidenceKind(e.str(10)), By: e.str(11), Why: e.str(12)}
+		learned := ledger.Learned{Attempt: attemptFromRow(e), Kind: ledger.EvidenceKind(e.str(10)), By: e.str(11), Why: e.str(12)}
 		record.Learned = slices.Insert(record.Learned, at, learned)
 		return nil
 	})

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/corrupt"
 	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/internal/storage/ledger"
@@ -15,7 +14,7 @@ import (
 
 // Unsettled returns up to limit deliveries with UnknownLookup that ended unknown at or
 // after since and have neither been confirmed as sent nor looked up.
-func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]notifier.Unsettled, error) {
+func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]ledger.Unsettled, error) {
 	const find = `SELECT o.nid, o.ch, o.fence, o.finished_at, l.channel, l.account, l.priority, t.json, d.caps, d.address, d.content,
 			d.collapse_id, d.effect_key, d.send_at, n.tenant, n.key, n.type, n.recipient, n.ord, n.accepted_at, d.redrive_of + 1
 		FROM outcome o CROSS JOIN delivery d ON d.d = o.d CROSS JOIN terms t ON t.id = d.terms
@@ -24,10 +23,10 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch
 				AND (e.kind = 'lookup_none' OR ` + ledger.SettledSQL + `))
 		ORDER BY o.finished_at LIMIT ? + 0`
-	var out []notifier.Unsettled
+	var out []ledger.Unsettled
 	err := queryEachRow(ctx, preparedReads{l}, find, func(scan func(...any) error) error {
 		var (
-			u                            notifier.Unsettled
+			u                            ledger.Unsettled
 			nid                          []byte
 			ch                           int64
 			finished, sendAt, acceptedAt int64

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/usage"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 )
@@ -21,13 +22,13 @@ func TestUsage_CountsRemindersUntilRetentionEnds(t *testing.T) {
 	in.SendAt = clock.Now().Add(180 * day)
 	in.ExpiresAt = in.SendAt.Add(day)
 	in.KeepFor = day
-	_, err = l.Accept(t.Context(), []notifier.Intent{in})
+	_, err = l.Accept(t.Context(), []ledger.Intent{in})
 	requireNoError(t, err)
 	clock.Add(180 * day)
 	leased, err := l.Lease(t.Context(), in.Deliveries[0].Lane, 1, "me")
 	requireNoError(t, err)
-	_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent, Called: true,
-		Attempt: notifier.Attempt{StartedAt: clock.Now(), Outcome: notifier.OutcomeSent}}})
+	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent, Called: true,
+		Attempt: ledger.Attempt{StartedAt: clock.Now(), Outcome: notifier.OutcomeSent}}})
 	requireNoError(t, err)
 
 	q := usage.Query{AllTenants: true, Since: in.SendAt, Until: in.ExpiresAt}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // maxGroup limits the operations in one transaction. Each can have hundreds of deliveries, and all
@@ -98,8 +99,8 @@ func writeValue[T any](ctx context.Context, l *Ledger, name string, run func(w *
 
 // writeEach applies a transition to each of an owner's leases in one commit, and returns the results in order. describe
 // returns the prefix for an item's error. Neither function needs to be a closure, which would cost an allocation.
-func writeEach[I, O any](ctx context.Context, l *Ledger, to chan<- *op, owner notifier.Owner, items []I,
-	apply func(*writer, notifier.Owner, *I) (O, error), describe func(*I) string) ([]O, error) {
+func writeEach[I, O any](ctx context.Context, l *Ledger, to chan<- *op, owner ledger.Owner, items []I,
+	apply func(*writer, ledger.Owner, *I) (O, error), describe func(*I) string) ([]O, error) {
 	if len(items) == 0 {
 		return nil, nil
 	}

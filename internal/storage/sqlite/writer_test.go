@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 )
 
@@ -28,8 +29,8 @@ func openTestLedger(t *testing.T) *Ledger {
 	return l
 }
 
-func newIntent(key string) notifier.Intent {
-	return notifier.Intent{
+func newIntent(key string) ledger.Intent {
+	return ledger.Intent{
 		Tenant: "shop", Key: key, Type: "t", Order: notifier.OrderSendFirst, KeepFor: time.Hour,
 		Deliveries: []notifier.Delivery{{Lane: notifier.Lane{Channel: notifier.ChannelEmail, Account: "main", Priority: notifier.PriorityNormal}}},
 	}
@@ -84,7 +85,7 @@ func TestWriter_OperationsThatWaitShareACommit(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range n {
 		all.Go(func() {
-			if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent(strconv.Itoa(i))}); err != nil {
+			if _, err := l.Accept(t.Context(), []ledger.Intent{newIntent(strconv.Itoa(i))}); err != nil {
 				t.Errorf("accept: %v", err)
 			}
 		})
@@ -163,14 +164,14 @@ func TestWriter_OutcomeRowIsUnique(t *testing.T) {
 	t.Parallel()
 	l := openTestLedger(t)
 	in := newIntent("k")
-	in.Lease = notifier.FirstLease{Owner: "me", Count: 1}
-	s, err := l.Accept(t.Context(), []notifier.Intent{in, newIntent("other")})
+	in.Lease = ledger.FirstLease{Owner: "me", Count: 1}
+	s, err := l.Accept(t.Context(), []ledger.Intent{in, newIntent("other")})
 	if err != nil {
 		t.Fatal(err)
 	}
 	h := s[0].Leased[0].Hold()
-	done := notifier.Completion{Hold: h, State: notifier.StateSent}
-	if _, err := l.Complete(t.Context(), "me", []notifier.Completion{done}); err != nil {
+	done := ledger.Completion{Hold: h, State: notifier.StateSent}
+	if _, err := l.Complete(t.Context(), "me", []ledger.Completion{done}); err != nil {
 		t.Fatal(err)
 	}
 	// Insert a queue row for a finished delivery. The outcome table's primary key must reject a second outcome.
@@ -185,7 +186,7 @@ func TestWriter_OutcomeRowIsUnique(t *testing.T) {
 	if wrong := l.Check(t.Context()); len(wrong) == 0 {
 		t.Error("check saw nothing")
 	}
-	if _, err := l.Complete(t.Context(), "me", []notifier.Completion{done}); err == nil || !strings.Contains(err.Error(), "UNIQUE") {
+	if _, err := l.Complete(t.Context(), "me", []ledger.Completion{done}); err == nil || !strings.Contains(err.Error(), "UNIQUE") {
 		t.Errorf("got %v, want the table's key to refuse it", err)
 	}
 }
@@ -197,7 +198,7 @@ func TestWriter_ContextEndsWhileQueued(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	answered := make(chan error, 1)
 	go func() {
-		_, err := l.Accept(ctx, []notifier.Intent{newIntent("k")})
+		_, err := l.Accept(ctx, []ledger.Intent{newIntent("k")})
 		answered <- err
 	}()
 	cancel()
@@ -239,7 +240,7 @@ func TestClose_LaterOperationsAreRefused(t *testing.T) {
 			t.Errorf("close: %v", err)
 		}
 	}
-	if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent("k")}); !errors.Is(err, ErrClosed) {
+	if _, err := l.Accept(t.Context(), []ledger.Intent{newIntent("k")}); !errors.Is(err, ErrClosed) {
 		t.Errorf("got %v, want ErrClosed", err)
 	}
 }
@@ -253,7 +254,7 @@ func TestWriter_EndsATransactionThatWasLeftOpen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent("k")}); err != nil {
+	if _, err := l.Accept(t.Context(), []ledger.Intent{newIntent("k")}); err != nil {
 		t.Error(err)
 	}
 }

@@ -6,11 +6,12 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // addSuppressions adds, for each notification, a recorded STOP with its tenant's suppression, and an import into the
 // tenant whose traffic is measured. Some imports are removed again.
-func (r *run) addSuppressions(intents []notifier.Intent, from int) {
+func (r *run) addSuppressions(intents []ledger.Intent, from int) {
 	var list []notifier.Suppression
 	for i := range intents {
 		number := notifier.Address{Value: fmt.Sprintf("+1212%07d", from+i)}
@@ -38,7 +39,7 @@ func (r *run) sms() notifier.Delivery {
 // stop records a STOP, and blocks an SMS with it. It omits the search for tenants, which has a time limit.
 func (r *run) stop() {
 	r.replies++
-	l := notifier.Leased{Delivery: r.sms()}
+	l := ledger.Leased{Delivery: r.sms()}
 	_, err := r.suppressions.RecordOptOut(r.t.Context(), &notifier.Receipt{Channel: otherLane.Channel, Account: otherLane.Account, Address: l.Address.Value})
 	r.check(err)
 	if _, err := r.suppressions.ApplyReplies(r.t.Context(), &l); err != nil || l.Suppressed == "" {

@@ -7,6 +7,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 const customer = "acme"
@@ -20,7 +21,7 @@ func (r *run) failWebhooks() {
 		intents[i].Order = notifier.OrderSendFirst
 		intents[i].Recipient = customer
 	}
-	r.requeue(r.accept(intents), notifier.Return{Reason: notifier.ReasonBackoff, After: day, Try: true, Fail: true, Record: true})
+	r.requeue(r.accept(intents), ledger.Return{Reason: notifier.ReasonBackoff, After: day, Try: true, Fail: true, Record: true})
 	r.clock.Add(time.Minute)
 }
 

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 var acceptRows = []row{
 	{"a new notification is stored as pending", func(w *world) {
 		in := w.newIntent("k", sendFirst, 2)
 		s := w.accept(in)[0]
-		wantEqual(w, "stored", s, notifier.Stored{ID: s.ID, Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: w.clock.Now()})
+		wantEqual(w, "stored", s, ledger.Stored{ID: s.ID, Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: w.clock.Now()})
 		n := w.readNotification(s.ID)
 		if n.State != notifier.StatePending || n.Counts[notifier.StatePending] != 2 || n.Repeats != 0 {
 			w.Errorf("got %q, %v, %d repeats; want two pending and none", n.State, n.Counts, n.Repeats)
@@ -112,13 +113,13 @@ var acceptRows = []row{
 		}
 	}},
 	{"housekeeping deletes only expired idempotency keys", func(w *world) {
-		var old []notifier.Intent
+		var old []ledger.Intent
 		for i := range 250 {
 			old = append(old, w.newIntent(strconv.Itoa(i), sendFirst, 1))
 		}
 		w.accept(old...)
 		open := w.accept(w.newIntent("open", sendFirst, 1))[0].ID
-		var ends []notifier.Completion
+		var ends []ledger.Completion
 		for _, l := range w.lease(250, me) {
 			ends = append(ends, w.sentCompletion(l.Hold()))
 		}
@@ -140,7 +141,7 @@ var acceptRows = []row{
 		}
 	}},
 	{"a replay-only request with an unknown idempotency key stores nothing", func(w *world) {
-		in := notifier.Intent{Tenant: tenant, Key: "k", Fingerprint: [32]byte{1, 2, 3}, ReplayOnly: true}
+		in := ledger.Intent{Tenant: tenant, Key: "k", Fingerprint: [32]byte{1, 2, 3}, ReplayOnly: true}
 		if s := w.accept(in)[0]; s.Replayed || !s.ID.IsZero() {
 			w.Errorf("got %+v for a key that nobody used, want nothing", s)
 		}
@@ -153,7 +154,7 @@ var acceptRows = []row{
 		}
 	}},
 	{"a notification without deliveries is rejected", func(w *world) {
-		if _, err := w.l.Accept(w.ctx, []notifier.Intent{w.newIntent("k", sendFirst, 0)}); err == nil {
+		if _, err := w.l.Accept(w.ctx, []ledger.Intent{w.newIntent("k", sendFirst, 0)}); err == nil {
 			w.Error("got no error")
 		}
 		if _, err := w.l.ByKey(w.ctx, tenant, "k"); !isNotFound(err) {
@@ -199,11 +200,11 @@ var acceptRows = []row{
 
 func concurrentAccept(w *world) {
 	const copies = 20
-	ids := make([]notifier.Stored, copies)
+	ids := make([]ledger.Stored, copies)
 	var all sync.WaitGroup
 	for i := range copies {
 		all.Go(func() {
-			s, err := w.l.Accept(w.ctx, []notifier.Intent{w.newIntent("k", sendFirst, 1)})
+			s, err := w.l.Accept(w.ctx, []ledger.Intent{w.newIntent("k", sendFirst, 1)})
 			if err != nil {
 				w.Errorf("accept: %v", err)
 				return
@@ -232,7 +233,7 @@ func concurrentAccept(w *world) {
 var acceptLeaseRows = []row{
 	{"Accept leases the requested number of deliveries in the same commit", func(w *world) {
 		in := w.newIntent("k", sendFirst, 3)
-		in.Lease = notifier.FirstLease{Owner: me, Count: 2}
+		in.Lease = ledger.FirstLease{Owner: me, Count: 2}
 		s := w.accept(in)[0]
 		if len(s.Leased) != 2 {
 			w.Fatalf("got %d leased, want 2", len(s.Leased))
@@ -242,22 +243,22 @@ var acceptLeaseRows = []row{
 			want.ID = notifier.DeliveryID{Notification: s.ID, Ordinal: uint16(i)}
 			want.Tenant, want.Key, want.Type, want.Recipient, want.Order = in.Tenant, in.Key, in.Type, in.Recipient, in.Order
 			want.AcceptedAt, want.SendAt, want.ExpiresAt = w.clock.Now(), w.clock.Now(), in.ExpiresAt
-			wantEqual(w, "leased", l, notifier.Leased{Delivery: want, Fence: 1, LeasedAt: w.clock.Now()})
+			wantEqual(w, "leased", l, ledger.Leased{Delivery: want, Fence: 1, LeasedAt: w.clock.Now()})
 		}
 		w.wantState(s.Leased[0].ID, notifier.StateSending, notifier.ReasonNone, 1)
 		if l := w.leaseOnlyDue(you); l.ID.Ordinal != 2 || l.Fence != 1 {
 			w.Errorf("got %+v, want the third under fence 1", l)
 		}
-		if v := w.complete(me, w.sentCompletion(s.Leased[1].Hold())); v.Verdict != notifier.VerdictDone {
+		if v := w.complete(me, w.sentCompletion(s.Leased[1].Hold())); v.Verdict != ledger.VerdictDone {
 			w.Errorf("complete: got %v", v)
 		}
 	}},
 	{"a delivery leased by Accept has the same content when it is leased again", func(w *world) {
 		in := w.newIntent("k", claimFirst, 1)
 		in.Deliveries[0].Content = json.RawMessage(`{"html":"<b>&amp;</b>"}`)
-		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
+		in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 		first := w.accept(in)[0].Leased[0]
-		w.returnLease(me, notifier.Return{Hold: first.Hold()})
+		w.returnLease(me, ledger.Return{Hold: first.Hold()})
 		l := w.leaseOnlyDue(you)
 		wantEqual(w, "delivery", l.Delivery, first.Delivery)
 		if l.Fence != 2 {
@@ -266,26 +267,26 @@ var acceptLeaseRows = []row{
 	}},
 	{"Accept does not lease a scheduled delivery", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
-		in.SendAt, in.Lease = w.clock.Now().Add(time.Minute), notifier.FirstLease{Owner: me, Count: 1}
+		in.SendAt, in.Lease = w.clock.Now().Add(time.Minute), ledger.FirstLease{Owner: me, Count: 1}
 		s := w.accept(in)[0]
 		w.wantNoLeases("scheduled deliveries", s.Leased)
 		w.wantState(notifier.DeliveryID{Notification: s.ID}, notifier.StatePending, notifier.ReasonScheduled, 0)
 	}},
 	{"Accept does not lease an expired delivery", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
-		in.ExpiresAt, in.Lease = w.clock.Now(), notifier.FirstLease{Owner: me, Count: 1}
+		in.ExpiresAt, in.Lease = w.clock.Now(), ledger.FirstLease{Owner: me, Count: 1}
 		w.wantNoLeases("expired deliveries", w.accept(in)[0].Leased)
 		w.wantNoLeases("expired deliveries", w.lease(1, me))
 	}},
 	{"a replayed request leases nothing", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		w.accept(in)
-		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
+		in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 		w.wantNoLeases("deliveries of a repeat", w.accept(in)[0].Leased)
 	}},
 	{"the sweep recovers an expired lease that Accept granted", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
-		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
+		in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 		w.accept(in)
 		w.advanceClock(leaseFor)
 		if got := w.sweep(false); len(got) != 1 || got[0].State != notifier.StatePending {

@@ -8,10 +8,11 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // tryCancel cancels deliveries, and returns the results without the details for the engine.
-func (w *world) tryCancel(tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) (out []notifier.Cancelled, err error) {
+func (w *world) tryCancel(tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) (out []ledger.Cancelled, err error) {
 	results, err := w.l.CancelMany(w.ctx, tenant, ids, by)
 	for _, r := range results {
 		out = append(out, r.Cancelled)
@@ -24,7 +25,7 @@ func (w *world) tryResolve(tenant string, r notifier.Resolution) (already bool, 
 	return result.Already, err
 }
 
-func (w *world) tryRedrive(tenant string, r notifier.Redrive) (notifier.Redriven, error) {
+func (w *world) tryRedrive(tenant string, r notifier.Redrive) (ledger.Redriven, error) {
 	return action.Only(w.l.RedriveMany(w.ctx, tenant, []notifier.DeliveryID{r.ID}, r))
 }
 
@@ -33,7 +34,7 @@ func (w *world) resolve(id notifier.DeliveryID, sent bool) (already bool, err er
 	return w.tryResolve(tenant, notifier.Resolution{ID: id, Sent: sent, By: "ann", Why: "looked"})
 }
 
-func (w *world) redrive(id notifier.DeliveryID) (notifier.Redriven, error) {
+func (w *world) redrive(id notifier.DeliveryID) (ledger.Redriven, error) {
 	w.Helper()
 	return w.tryRedrive(tenant, notifier.Redrive{ID: id, By: "ann", Why: "fixed"})
 }
@@ -58,12 +59,12 @@ func (w *world) wantConflict(what string, err error, words string) {
 }
 
 // acceptExhausted accepts one delivery and lets its leases expire, without a permit, until it is dead.
-func (w *world) acceptExhausted(key string, o notifier.Order) notifier.Leased {
+func (w *world) acceptExhausted(key string, o notifier.Order) ledger.Leased {
 	w.Helper()
 	in := w.newIntent(key, o, 1)
 	in.Deliveries[0].Terms.Retry.MaxUnknown = maxAttempts + 1 // without a limit, repeated unknown outcomes end as unknown
 	w.accept(in)
-	var l notifier.Leased
+	var l ledger.Leased
 	for range maxAttempts {
 		l = w.leaseOnlyDue(me)
 		w.advanceClock(leaseFor)
@@ -101,8 +102,8 @@ var cancelForRows = []row{
 			if err != nil {
 				w.Fatal(err)
 			}
-			late := notifier.Cancelled{ID: wire.ID, TooLate: true, State: notifier.StateSending}
-			wantEqual(w, "cancelled", got, []notifier.Cancelled{{ID: waiting, State: notifier.StateCancelled}, late, late})
+			late := ledger.Cancelled{ID: wire.ID, TooLate: true, State: notifier.StateSending}
+			wantEqual(w, "cancelled", got, []ledger.Cancelled{{ID: waiting, State: notifier.StateCancelled}, late, late})
 			w.advanceClock(time.Second)
 		}
 		w.wantState(waiting, notifier.StateCancelled, notifier.ReasonOperator, 0)
@@ -114,14 +115,14 @@ var cancelForRows = []row{
 	}},
 	{"two concurrent cancellations record one action", func(w *world) {
 		id := w.acceptPending(sendFirst)
-		got, errs := runTwiceConcurrently(func() ([]notifier.Cancelled, error) {
+		got, errs := runTwiceConcurrently(func() ([]ledger.Cancelled, error) {
 			return w.tryCancel(tenant, []notifier.DeliveryID{id}, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
 		})
 		for i := range got {
 			if errs[i] != nil {
 				w.Fatal(errs[i])
 			}
-			wantEqual(w, "cancelled", got[i], []notifier.Cancelled{{ID: id, State: notifier.StateCancelled}})
+			wantEqual(w, "cancelled", got[i], []ledger.Cancelled{{ID: id, State: notifier.StateCancelled}})
 		}
 		if n := len(w.deliveryState(id).Acts); n != 1 {
 			w.Errorf("got %d acts, want 1", n)
@@ -168,13 +169,13 @@ var resolveRows = []row{
 				return notifier.DeliveryID{Notification: w.accept(w.newIntent(key+string(state), sendFirst, 1))[0].ID}
 			}
 			unsent := accept("unsent")
-			w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: state, Reason: reason})
+			w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: state, Reason: reason})
 			_, err := w.resolve(unsent, true)
 			w.wantConflict("unsent", err, "is known")
 
 			id := accept("lost")
-			w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
-			w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: state, Reason: reason})
+			w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+			w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: state, Reason: reason})
 			_, err = w.resolve(id, true)
 			w.noError(err)
 			w.wantState(id, state, reason, 1)
@@ -191,9 +192,9 @@ var resolveRows = []row{
 	}},
 	{"a dead delivery with fewer failure receipts than unknown attempts can be resolved as sent", func(w *world) {
 		id := w.acceptPending(sendFirst)
-		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
-		w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed,
-			Called: true, Attempt: notifier.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost}})
+		w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+		w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed,
+			Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost}})
 		w.storeReceipt(newReceipt(id, "p-1", rejected, refusedBy))
 		w.advanceClock(time.Second)
 		_, err := w.resolve(id, true)
@@ -211,7 +212,7 @@ var resolveRows = []row{
 	}},
 	{"an earlier attempt's failure receipt is not why a sent delivery cannot be resolved", func(w *world) {
 		id := w.acceptPending(sendFirst)
-		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+		w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
 		w.complete(me, w.sentCompletion(w.leaseHold(me)))
 		w.storeReceipt(newReceipt(id, "p-0", rejected, refusedBy))
 		_, err := w.resolve(id, true)
@@ -286,8 +287,8 @@ var resolveRows = []row{
 // wantBounceToPreventResolution ends a delivery after an attempt that may have arrived, and stores a failure receipt.
 func (w *world) wantBounceToPreventResolution(state notifier.State, reason notifier.Reason) {
 	id := w.acceptPending(sendFirst)
-	w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
-	w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: state, Reason: reason})
+	w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+	w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: state, Reason: reason})
 	w.storeReceipt(newReceipt(id, "p-1", rejected, refusedBy))
 	_, err := w.resolve(id, true)
 	w.wantConflict("bounced", err, "a receipt reports that the message failed")

@@ -1,8 +1,11 @@
 package ledgertest
 
-import "github.com/notifier/notifier"
+import (
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
+)
 
-func (w *world) intentWithAttachments(key, content string) notifier.Intent {
+func (w *world) intentWithAttachments(key, content string) ledger.Intent {
 	in := w.newIntent(key, notifier.OrderSendFirst, 1)
 	in.Deliveries[0].Terms.Attachments = true
 	in.Attachments = []notifier.Attachment{
@@ -24,7 +27,7 @@ func (w *world) wantFiles(id notifier.ID, want []notifier.Attachment) {
 
 var attachmentRows = []row{
 	{"each notification of a batch keeps its own attachments", func(w *world) {
-		intents := []notifier.Intent{w.intentWithAttachments("c", "first"), w.newIntent("b", notifier.OrderSendFirst, 1), w.intentWithAttachments("a", "second")}
+		intents := []ledger.Intent{w.intentWithAttachments("c", "first"), w.newIntent("b", notifier.OrderSendFirst, 1), w.intentWithAttachments("a", "second")}
 		stored := w.accept(intents...)
 		for i, in := range intents {
 			w.wantFiles(stored[i].ID, in.Attachments)

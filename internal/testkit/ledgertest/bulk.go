@@ -5,6 +5,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func (w *world) noError(err error) {
@@ -37,15 +38,15 @@ var bulkRows = []row{
 	{"a bulk cancel reports each cancelled delivery once", func(w *world) {
 		id := w.accept(w.newIntent("k", sendFirst, 3))[0].ID
 		leased, due := w.lease(2, me), notifier.DeliveryID{Notification: id, Ordinal: 2}
-		w.returnLease(me, notifier.Return{Hold: leased[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Maybe: true})
+		w.returnLease(me, ledger.Return{Hold: leased[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Maybe: true})
 		ids := []notifier.DeliveryID{due, leased[1].ID, {Notification: id, Ordinal: 9}, leased[0].ID, due}
 		got, err := w.l.CancelMany(w.ctx, tenant, ids, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
 		w.noError(err)
 		wantEqual(w, "results", got, []action.Cancelled{
-			{Cancelled: notifier.Cancelled{ID: due, State: notifier.StateCancelled}, Ended: true},
-			{Cancelled: notifier.Cancelled{ID: leased[1].ID, State: notifier.StateSending, TooLate: true}},
-			{Cancelled: notifier.Cancelled{ID: leased[0].ID, State: notifier.StateCancelled}, Ended: true, Maybe: 1},
-			{Cancelled: notifier.Cancelled{ID: due, State: notifier.StateCancelled}},
+			{Cancelled: ledger.Cancelled{ID: due, State: notifier.StateCancelled}, Ended: true},
+			{Cancelled: ledger.Cancelled{ID: leased[1].ID, State: notifier.StateSending, TooLate: true}},
+			{Cancelled: ledger.Cancelled{ID: leased[0].ID, State: notifier.StateCancelled}, Ended: true, Maybe: 1},
+			{Cancelled: ledger.Cancelled{ID: due, State: notifier.StateCancelled}},
 		})
 	}},
 	{"one bulk action handles sibling, duplicate and ineligible deliveries from two days", func(w *world) {
@@ -61,11 +62,11 @@ var bulkRows = []row{
 		}
 		resolved, err := w.l.ResolveMany(w.ctx, tenant, []notifier.DeliveryID{ids[0], ids[1], ids[2], ids[0]}, notifier.Resolution{By: "ann"})
 		w.noError(err)
-		wantEqual(w, "resolutions", resolved, []action.Result{3: {Redriven: notifier.Redriven{Already: true}}})
+		wantEqual(w, "resolutions", resolved, []action.Result{3: {Redriven: ledger.Redriven{Already: true}}})
 		got := w.redriveMany(append(ids, ids[1], notifier.DeliveryID{})...)
 		wantEqual(w, "ordinals", []uint16{got[0].ID.Ordinal, got[1].ID.Ordinal, got[2].ID.Ordinal}, []uint16{2, 3, 2})
 		w.wantConflict("unresolved", got[3].Err, "first resolve")
-		wantEqual(w, "duplicate", got[4].Redriven, notifier.Redriven{ID: got[1].ID, Already: true})
+		wantEqual(w, "duplicate", got[4].Redriven, ledger.Redriven{ID: got[1].ID, Already: true})
 		wantEqual(w, "not found", isNotFound(got[5].Err), true)
 		leased := w.lease(9, me)
 		wantEqual(w, "leases", len(leased), 3)

@@ -2,21 +2,22 @@ package ledgertest
 
 import (
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 var cancelRows = []row{
 	{"a pending delivery is cancelled immediately", bothOrders(func(w *world, o notifier.Order) {
 		id := notifier.DeliveryID{Notification: w.accept(w.newIntent(string(o), o, 1))[0].ID}
-		wantEqual(w, "cancelled", w.cancel(id), []notifier.Cancelled{{ID: id, State: notifier.StateCancelled}})
+		wantEqual(w, "cancelled", w.cancel(id), []ledger.Cancelled{{ID: id, State: notifier.StateCancelled}})
 		w.wantState(id, notifier.StateCancelled, notifier.ReasonCaller, 0)
 	})},
 	{"a leased claim_first delivery is cancelled if it has no permit yet", func(w *world) {
 		l := w.acceptLeased(claimFirst)
-		wantEqual(w, "cancelled", w.cancel(l.ID), []notifier.Cancelled{{ID: l.ID, State: notifier.StateCancelled}})
-		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		wantEqual(w, "cancelled", w.cancel(l.ID), []ledger.Cancelled{{ID: l.ID, State: notifier.StateCancelled}})
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("complete: got %v, want fenced", v)
 		}
-		if v := w.returnLease(me, transientFailureReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, transientFailureReturn(l.Hold())).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("return: got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 0)
@@ -28,8 +29,8 @@ var cancelRows = []row{
 			if o == claimFirst {
 				w.permit(me, l.Hold())
 			}
-			wantEqual(w, "cancelled", w.cancel(l.ID), []notifier.Cancelled{{ID: l.ID, TooLate: true, State: notifier.StateSending}})
-			if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictDone {
+			wantEqual(w, "cancelled", w.cancel(l.ID), []ledger.Cancelled{{ID: l.ID, TooLate: true, State: notifier.StateSending}})
+			if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != ledger.VerdictDone {
 				w.Errorf("%s: complete: got %v, want done", o, v)
 			}
 			w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
@@ -38,7 +39,7 @@ var cancelRows = []row{
 	{"cancelling a finished delivery does not change its state", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.complete(me, w.sentCompletion(l.Hold()))
-		wantEqual(w, "cancelled", w.cancel(l.ID), []notifier.Cancelled{{ID: l.ID, State: notifier.StateSent}})
+		wantEqual(w, "cancelled", w.cancel(l.ID), []ledger.Cancelled{{ID: l.ID, State: notifier.StateSent}})
 	}},
 	{"cancelling twice returns the same result", func(w *world) {
 		id := w.acceptPending(sendFirst)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // bothOrders runs a test with claim_first and then with send_first, on the same ledger.
@@ -25,7 +26,7 @@ var completeRows = []row{
 		l := w.acceptLeased(sendFirst)
 		c := w.sentCompletion(l.Hold())
 		c.Attempt.ProviderStatus, c.Attempt.ProviderID = invalidText, invalidText
-		if s := w.complete(me, c); s.Verdict != notifier.VerdictDone {
+		if s := w.complete(me, c); s.Verdict != ledger.VerdictDone {
 			w.Errorf("got %+v, want it done", s)
 		}
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
@@ -33,15 +34,15 @@ var completeRows = []row{
 	}},
 	{"a claim_first delivery can finish without a provider call", func(w *world) {
 		l := w.acceptLeased(claimFirst)
-		c := notifier.Completion{Hold: l.Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonWorkerLost}
-		wantEqual(w, "settled", w.complete(me, c), notifier.Settled{Verdict: notifier.VerdictDone, State: c.State, Reason: c.Reason})
+		c := ledger.Completion{Hold: l.Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonWorkerLost}
+		wantEqual(w, "settled", w.complete(me, c), ledger.Settled{Verdict: ledger.VerdictDone, State: c.State, Reason: c.Reason})
 	}},
 	{"a sent delivery is finished and records its attempt", func(w *world) {
 		l := w.acceptPermitted()
 		w.advanceClock(2 * time.Second)
 		c := w.sentCompletion(l.Hold())
 		w.advanceClock(time.Second)
-		wantEqual(w, "settled", w.complete(me, c), notifier.Settled{Verdict: notifier.VerdictDone, State: notifier.StateSent})
+		wantEqual(w, "settled", w.complete(me, c), ledger.Settled{Verdict: ledger.VerdictDone, State: notifier.StateSent})
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		started, finished := c.Attempt.StartedAt, w.clock.Now()
 		wantEqual(w, "attempts", w.deliveryState(l.ID).Attempts, []notifier.AttemptView{{
@@ -51,7 +52,7 @@ var completeRows = []row{
 	}},
 	{"a send_first delivery can be completed without a permit", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictDone {
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != ledger.VerdictDone {
 			w.Errorf("got %v, want done", v)
 		}
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
@@ -60,30 +61,30 @@ var completeRows = []row{
 		l := w.acceptPermitted()
 		w.complete(me, w.sentCompletion(l.Hold()))
 		w.advanceClock(time.Hour)
-		wantEqual(w, "settled", w.complete(me, w.sentCompletion(l.Hold())), notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StateSent})
+		wantEqual(w, "settled", w.complete(me, w.sentCompletion(l.Hold())), ledger.Settled{Verdict: ledger.VerdictAlready, State: notifier.StateSent})
 		if d := w.deliveryState(l.ID); len(d.Attempts) != 1 || d.PossibleEffects != 1 {
 			w.Errorf("got %d attempts and %d effects, want one", len(d.Attempts), d.PossibleEffects)
 		}
 	}},
 	{"a completion that occurs twice in a batch is recorded once", func(w *world) {
 		l := w.acceptPermitted()
-		got, err := w.l.Complete(w.ctx, me, []notifier.Completion{w.sentCompletion(l.Hold()), w.sentCompletion(l.Hold())})
-		if err != nil || got[0].Verdict != notifier.VerdictDone || got[1].Verdict != notifier.VerdictAlready {
+		got, err := w.l.Complete(w.ctx, me, []ledger.Completion{w.sentCompletion(l.Hold()), w.sentCompletion(l.Hold())})
+		if err != nil || got[0].Verdict != ledger.VerdictDone || got[1].Verdict != ledger.VerdictAlready {
 			w.Errorf("got %+v, %v; want done, already", got, err)
 		}
 	}},
 	{"a completion with the wrong owner, fence or delivery ID is rejected", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		for _, c := range []struct {
-			owner notifier.Owner
-			hold  notifier.Hold
+			owner ledger.Owner
+			hold  ledger.Hold
 		}{
 			{you, l.Hold()},
-			{me, notifier.Hold{ID: l.ID, Fence: l.Fence + 1}},
-			{me, notifier.Hold{ID: l.ID, Fence: l.Fence - 1}},
-			{me, notifier.Hold{ID: notifier.DeliveryID{Notification: l.ID.Notification, Ordinal: 7}, Fence: 1}},
+			{me, ledger.Hold{ID: l.ID, Fence: l.Fence + 1}},
+			{me, ledger.Hold{ID: l.ID, Fence: l.Fence - 1}},
+			{me, ledger.Hold{ID: notifier.DeliveryID{Notification: l.ID.Notification, Ordinal: 7}, Fence: 1}},
 		} {
-			if v := w.complete(c.owner, w.sentCompletion(c.hold)).Verdict; v != notifier.VerdictFenced {
+			if v := w.complete(c.owner, w.sentCompletion(c.hold)).Verdict; v != ledger.VerdictFenced {
 				w.Errorf("%s %v: got %v, want fenced", c.owner, c.hold, v)
 			}
 		}
@@ -93,7 +94,7 @@ var completeRows = []row{
 		l := w.acceptPermitted()
 		w.advanceClock(permitFor)
 		w.sweep(false)
-		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
@@ -102,33 +103,33 @@ var completeRows = []row{
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
-		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("waiting again: got %v, want fenced", v)
 		}
 		other := w.leaseOnlyDue(you)
 		w.complete(you, w.sentCompletion(other.Hold()))
-		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("finished: got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 2)
 	}},
 	{"a worker cannot complete a delivery after returning its lease", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, notifier.Return{Hold: l.Hold(), Record: true})
-		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		w.returnLease(me, ledger.Return{Hold: l.Hold(), Record: true})
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 	}},
 	{"an expired lease can be completed until it is swept", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(10 * leaseFor)
-		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictDone {
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != ledger.VerdictDone {
 			w.Errorf("got %v, want done", v)
 		}
 	}},
 	{"a completion without a provider call records no attempt", func(w *world) {
 		l := w.acceptLeased(claimFirst)
-		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
+		w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 		w.wantState(l.ID, notifier.StateSuppressed, notifier.ReasonCapped, 0)
 		if d := w.deliveryState(l.ID); len(d.Attempts) != 0 {
 			w.Errorf("got attempts %+v, want none", d.Attempts)
@@ -140,10 +141,10 @@ var completeRows = []row{
 		for i := range l {
 			w.permit(me, l[i].Hold())
 		}
-		w.complete(me, notifier.Completion{Hold: l[0].Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true,
-			Attempt: notifier.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost}})
-		w.complete(me, notifier.Completion{Hold: l[1].Hold(), State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, Called: true,
-			Attempt: notifier.Attempt{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress, ProviderStatus: "410"}})
+		w.complete(me, ledger.Completion{Hold: l[0].Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true,
+			Attempt: ledger.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost}})
+		w.complete(me, ledger.Completion{Hold: l[1].Hold(), State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, Called: true,
+			Attempt: ledger.Attempt{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress, ProviderStatus: "410"}})
 		w.wantState(l[0].ID, notifier.StateUnknown, notifier.ReasonReplyLost, 1)
 		w.wantState(l[1].ID, notifier.StateRejected, notifier.ReasonInvalidAddress, 0)
 	}},
@@ -151,7 +152,7 @@ var completeRows = []row{
 		w.accept(w.newIntent("k", sendFirst, 2))
 		l := w.lease(2, me)
 		for _, s := range []notifier.State{notifier.StatePending, notifier.StateSending, ""} {
-			if _, err := w.l.Complete(w.ctx, me, []notifier.Completion{w.sentCompletion(l[0].Hold()), {Hold: l[1].Hold(), State: s}}); err == nil {
+			if _, err := w.l.Complete(w.ctx, me, []ledger.Completion{w.sentCompletion(l[0].Hold()), {Hold: l[1].Hold(), State: s}}); err == nil {
 				w.Errorf("state %q: got no error", s)
 			}
 		}
@@ -160,7 +161,7 @@ var completeRows = []row{
 	{"a completion succeeds after the clock moves backward", func(w *world) {
 		l := w.acceptPermitted()
 		w.advanceClock(-time.Hour)
-		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictDone {
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != ledger.VerdictDone {
 			w.Errorf("got %v, want done", v)
 		}
 	}},

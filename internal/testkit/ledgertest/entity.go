@@ -7,15 +7,16 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-func (w *world) versionedIntent(key string, version int64) notifier.Intent {
+func (w *world) versionedIntent(key string, version int64) ledger.Intent {
 	in := w.newIntent(key, sendFirst, 1)
 	in.Entity, in.Version, in.Deliveries[0].Terms.Versioned = [32]byte{42}, version, true
 	return in
 }
 
-func (w *world) wantAdmit(l notifier.Leased, want notifier.Reason) {
+func (w *world) wantAdmit(l ledger.Leased, want notifier.Reason) {
 	w.Helper()
 	for range 2 { // admission is idempotent
 		if got, err := w.l.AdmitAll(w.ctx, []*notifier.Delivery{&l.Delivery}); err != nil || got[0] != want {
@@ -42,7 +43,7 @@ var entityRows = []row{
 	{"a batch admits each delivery independently", func(w *world) {
 		leaseVersion := func(entity byte, version int64, lanes ...notifier.Lane) (all []*notifier.Delivery) {
 			in := w.versionedIntent(strconv.Itoa(int(entity))+"/"+strconv.FormatInt(version, 10), version)
-			in.Entity[0], in.Lease = entity, notifier.FirstLease{Owner: me, Count: len(lanes)}
+			in.Entity[0], in.Lease = entity, ledger.FirstLease{Owner: me, Count: len(lanes)}
 			in.Deliveries = slices.Repeat(in.Deliveries, len(lanes))
 			for i := range lanes {
 				in.Deliveries[i].Lane = lanes[i]
@@ -71,7 +72,7 @@ var entityRows = []row{
 	{"the highest of concurrent versions wins", func(w *world) {
 		var accepts sync.WaitGroup
 		for v := 1; v <= 5; v++ {
-			in := []notifier.Intent{w.versionedIntent(strconv.Itoa(v), int64(v))}
+			in := []ledger.Intent{w.versionedIntent(strconv.Itoa(v), int64(v))}
 			accepts.Go(func() {
 				if _, err := w.l.Accept(w.ctx, in); err != nil {
 					w.Error(err)
@@ -122,7 +123,7 @@ var entityRows = []row{
 		older := w.leaseOnlyDue(me)
 		w.wantAdmit(older, notifier.ReasonNone)
 		w.advanceClock(leaseFor / 2)
-		if granted, err := w.l.Permit(w.ctx, me, []notifier.Permit{{Hold: older.Hold(), For: 10 * leaseFor}}); err != nil || !granted[0] {
+		if granted, err := w.l.Permit(w.ctx, me, []ledger.Permit{{Hold: older.Hold(), For: 10 * leaseFor}}); err != nil || !granted[0] {
 			w.Fatalf("permit: %v, %v", granted, err)
 		}
 		w.accept(w.versionedIntent("b", 2))

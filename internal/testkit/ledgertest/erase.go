@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func (w *world) erase(ids ...notifier.ID) []notifier.ID {
@@ -38,19 +39,19 @@ var erasureRows = []row{
 		in := w.intentWithAttachments("k", "private")
 		in.Recipient, in.Deliveries[0].CollapseID, in.Deliveries[0].Terms.Unknown = "private", "private", notifier.UnknownLookup
 		id := w.accept(in)[0].ID
-		attempt := notifier.Attempt{StartedAt: w.clock.Now(), Reason: notifier.ReasonReplyLost, ProviderStatus: "private", ProviderID: "https://private"}
+		attempt := ledger.Attempt{StartedAt: w.clock.Now(), Reason: notifier.ReasonReplyLost, ProviderStatus: "private", ProviderID: "https://private"}
 		first := w.leaseHold(me)
-		w.returnLease(me, notifier.Return{Hold: first, Reason: notifier.ReasonBackoff, Maybe: true, Attempt: attempt})
-		w.storeEvidence(me, notifier.Evidence{Hold: first, Kind: notifier.EvidenceLate, Attempt: attempt})
+		w.returnLease(me, ledger.Return{Hold: first, Reason: notifier.ReasonBackoff, Maybe: true, Attempt: attempt})
+		w.storeEvidence(me, ledger.Evidence{Hold: first, Kind: ledger.EvidenceLate, Attempt: attempt})
 		h := w.leaseHold(me)
 		wantEqual(w, "unfinished", w.erase(id), []notifier.ID{id})
 		wantEqual(w, "content in flight", w.hasContent(h.ID), true)
-		w.complete(me, notifier.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true, Attempt: attempt})
+		w.complete(me, ledger.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true, Attempt: attempt})
 		_, err := w.tryResolve(tenant, notifier.Resolution{ID: h.ID, Force: true, Why: "private"})
 		w.noError(err)
 
 		wantEqual(w, "unfinished", append(w.erase(id), w.erase(id)...), nil)
-		w.storeEvidence(me, notifier.Evidence{Hold: h, Kind: notifier.EvidenceLate, Attempt: attempt})
+		w.storeEvidence(me, ledger.Evidence{Hold: h, Kind: ledger.EvidenceLate, Attempt: attempt})
 		if shown, err := json.Marshal(w.readNotification(id)); err != nil || strings.Contains(string(shown), "private") {
 			w.Errorf("got %s, %v, want no personal data", shown, err)
 		}

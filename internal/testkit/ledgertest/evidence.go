@@ -4,22 +4,23 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-func lateSentEvidence(l *notifier.Leased, at time.Time) notifier.Evidence {
-	return notifier.Evidence{Hold: l.Hold(), Kind: notifier.EvidenceLate, Attempt: notifier.Attempt{
+func lateSentEvidence(l *ledger.Leased, at time.Time) ledger.Evidence {
+	return ledger.Evidence{Hold: l.Hold(), Kind: ledger.EvidenceLate, Attempt: ledger.Attempt{
 		StartedAt: at, Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: "p-late",
 	}}
 }
 
-func lateUnsentEvidence(l *notifier.Leased) notifier.Evidence {
-	return notifier.Evidence{Hold: l.Hold(), Kind: notifier.EvidenceLateUnsent, Attempt: notifier.Attempt{
+func lateUnsentEvidence(l *ledger.Leased) ledger.Evidence {
+	return ledger.Evidence{Hold: l.Hold(), Kind: ledger.EvidenceLateUnsent, Attempt: ledger.Attempt{
 		Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonGate,
 	}}
 }
 
 // acceptAndExpirePermit accepts a claim_first delivery and lets its permit expire, so that it ends as unknown.
-func (w *world) acceptAndExpirePermit() notifier.Leased {
+func (w *world) acceptAndExpirePermit() ledger.Leased {
 	w.Helper()
 	l := w.acceptPermitted()
 	w.advanceClock(permitFor)

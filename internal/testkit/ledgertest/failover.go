@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // wantAccounts checks the accounts of a delivery's attempts, and the account in the feed's only event.
@@ -23,8 +24,8 @@ func (w *feedWorld) wantAccounts(id notifier.DeliveryID, event string, attempts 
 	}
 }
 
-func (w *feedWorld) loseResponse(owner notifier.Owner) {
-	w.returnLease(owner, notifier.Return{Hold: w.leaseHold(owner), Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Maybe: true, Record: true})
+func (w *feedWorld) loseResponse(owner ledger.Owner) {
+	w.returnLease(owner, ledger.Return{Hold: w.leaseHold(owner), Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Maybe: true, Record: true})
 	w.advanceClock(time.Second)
 }
 
@@ -40,7 +41,7 @@ var failoverRows = []row{
 		w.accept(w.newIntent("k", sendFirst, 1))
 		w.loseResponse(me.Via("backup"))
 		h := w.leaseHold(me)
-		w.complete(me, notifier.Completion{Hold: h, State: notifier.StateSent})
+		w.complete(me, ledger.Completion{Hold: h, State: notifier.StateSent})
 		w.wantAccounts(h.ID, "backup", "backup")
 	})},
 	{"an event does not name a backup account that made no provider call", withFeed(func(w *feedWorld) {
@@ -52,7 +53,7 @@ var failoverRows = []row{
 	{"an event names the backup account after its worker crashed during the call", withFeed(func(w *feedWorld) {
 		w.accept(w.newIntent("k", claimFirst, 1))
 		h := w.leaseHold(me.Via("backup"))
-		_, err := w.l.Permit(w.ctx, me.Via("backup"), []notifier.Permit{{Hold: h, For: time.Second}})
+		_, err := w.l.Permit(w.ctx, me.Via("backup"), []ledger.Permit{{Hold: h, For: time.Second}})
 		w.mustSucceed(err)
 		w.sweep(true)
 		w.wantAccounts(h.ID, "backup", "backup")

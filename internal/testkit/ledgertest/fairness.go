@@ -5,15 +5,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // acceptFlow accepts n notifications of a tenant that are due after delay. If fanoutID is not
 // empty, they are members of that fan-out.
 func (w *world) acceptFlow(tenant, fanoutID string, n int, delay time.Duration) {
 	w.Helper()
-	intents := make([]notifier.Intent, n)
+	intents := make([]ledger.Intent, n)
 	for i := range intents {
 		in := w.newIntent(fmt.Sprint("single/", i, delay), sendFirst, 1)
 		if in.Tenant = tenant; fanoutID != "" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // createFanout creates a fan-out and returns the record that the ledger should hold if the key is new.
@@ -49,7 +50,7 @@ func (w *world) readProgress(tenant, id string) fanout.Progress {
 // generateMembers accepts a batch that mixes the members of some fan-outs, and gives their deliveries random outcomes,
 // receipts and operator actions. It appends the members' IDs to those of their fan-out.
 func (h *history) generateMembers(members map[string][]notifier.ID, fanouts ...string) {
-	intents := make([]notifier.Intent, 12)
+	intents := make([]ledger.Intent, 12)
 	for i := range intents {
 		h.n++
 		in := h.newIntent(fanout.MemberKey(pickRandom(h, fanouts...), strconv.Itoa(h.n)), sendFirst, pickRandom(h, 1, 1, 2, 3))
@@ -63,7 +64,7 @@ func (h *history) generateMembers(members map[string][]notifier.ID, fanouts ...s
 			in.SendAt = h.clock.Now().Add(time.Minute)
 		case 1: // due
 		default:
-			in.Lease = notifier.FirstLease{Owner: me, Count: len(in.Deliveries)}
+			in.Lease = ledger.FirstLease{Owner: me, Count: len(in.Deliveries)}
 		}
 		intents[i] = in
 	}
@@ -114,8 +115,8 @@ func (h *history) generateMemberWithReceipts(fanoutID string) (member notifier.I
 	for range 2 + h.rand.IntN(2) {
 		h.advanceClock(2 * time.Second)
 		r := newReceipt(done.ID, pickRandom(h, "", "p-1", "p-2"), pickRandom(h, notifier.StateSent, delivered, rejected), noReason)
-		reporter := notifier.Owner(r.ProviderID + pickRandom(h, "", "@", "@backup"))
-		h.storeEvidence(reporter, r.Evidence())
+		reporter := ledger.Owner(r.ProviderID + pickRandom(h, "", "@", "@backup"))
+		h.storeEvidence(reporter, ledger.ReceiptEvidence(&r))
 		description += fmt.Sprintf(", %s for %q", r.State, reporter)
 	}
 	return member, description
@@ -173,7 +174,7 @@ var fanoutRows = []row{
 			for _, r := range c.receipts {
 				w.advanceClock(2 * time.Second)
 				stored := newReceipt(id, r.message, r.state, "")
-				w.storeEvidence(notifier.Owner(r.message+r.account), stored.Evidence())
+				w.storeEvidence(ledger.Owner(r.message+r.account), ledger.ReceiptEvidence(&stored))
 			}
 			wantEqual(w, name, w.countFanout(tenant, f.ID), map[notifier.State]int{c.want: 1})
 			wantEqual(w, name+": timeline", w.readNotification(id.Notification).State, c.want)
@@ -205,7 +206,7 @@ var fanoutRows = []row{
 			in.Deliveries[0].Lane.Channel = notifier.ChannelEmail
 			in.Deliveries[1].Lane.Channel = notifier.ChannelEmail
 			in.Deliveries[1].Terms.Copy = isCopy
-			in.Lease = notifier.FirstLease{Owner: me, Count: 2}
+			in.Lease = ledger.FirstLease{Owner: me, Count: 2}
 			leased := w.accept(in)[0].Leased
 			w.complete(me, rejectedCompletion(leased[0].Hold(), refusedBy))
 			w.complete(me, w.sentCompletion(leased[1].Hold()))
@@ -242,7 +243,7 @@ var fanoutRows = []row{
 		got := map[notifier.ID]notifier.Reason{}
 		for _, l := range w.lease(10, me) {
 			if got[l.ID.Notification] = l.Cancelled; l.Cancelled != notifier.ReasonNone {
-				w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateCancelled, Reason: l.Cancelled})
+				w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateCancelled, Reason: l.Cancelled})
 				w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonOperator, 0)
 			}
 		}

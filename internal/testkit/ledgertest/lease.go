@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 var leaseRows = []row{
@@ -18,7 +19,7 @@ var leaseRows = []row{
 		want.ID = notifier.DeliveryID{Notification: s.ID}
 		want.Tenant, want.Key, want.Type, want.Recipient, want.Order = in.Tenant, in.Key, in.Type, in.Recipient, in.Order
 		want.AcceptedAt, want.SendAt, want.ExpiresAt = accepted, accepted, in.ExpiresAt
-		wantEqual(w, "leased", w.leaseOnlyDue(me), notifier.Leased{Delivery: want, Fence: 1, LeasedAt: w.clock.Now()})
+		wantEqual(w, "leased", w.leaseOnlyDue(me), ledger.Leased{Delivery: want, Fence: 1, LeasedAt: w.clock.Now()})
 		d := w.deliveryState(want.ID)
 		if d.State != notifier.StateSending || len(d.Attempts) != 1 || d.Attempts[0].Worker != string(me) || d.Attempts[0].Outcome != "" {
 			w.Errorf("got %+v, want it sending, with an attempt of mine in flight", d)
@@ -93,7 +94,7 @@ var leaseRows = []row{
 	}},
 	{"the fence increases with each lease, including after returns and sweeps", func(w *world) {
 		l := w.acceptLeased(claimFirst)
-		w.returnLease(me, notifier.Return{Hold: l.Hold()})
+		w.returnLease(me, ledger.Return{Hold: l.Hold()})
 		if l = w.leaseOnlyDue(me); l.Fence != 2 {
 			w.Errorf("got fence %d after a return, want 2", l.Fence)
 		}
@@ -114,9 +115,9 @@ var leaseRows = []row{
 	}},
 	{"a lease has the numbers of earlier attempts, unknown outcomes and failures", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, notifier.Return{Hold: l.Hold(), Try: true, Maybe: true, Fail: true, Record: true})
+		w.returnLease(me, ledger.Return{Hold: l.Hold(), Try: true, Maybe: true, Fail: true, Record: true})
 		l = w.leaseOnlyDue(me)
-		w.returnLease(me, notifier.Return{Hold: l.Hold(), Fail: true})
+		w.returnLease(me, ledger.Return{Hold: l.Hold(), Fail: true})
 		if l = w.leaseOnlyDue(me); l.Tries != 1 || l.Maybe != 1 || l.Fails != 2 {
 			w.Errorf("got tries %d, maybe %d, fails %d; want 1, 1, 2", l.Tries, l.Maybe, l.Fails)
 		}
@@ -131,7 +132,7 @@ var leaseRows = []row{
 		for i := range 4 {
 			all.Go(func() {
 				for {
-					got, err := w.l.Lease(w.ctx, lane, 7, notifier.Owner(strconv.Itoa(i)))
+					got, err := w.l.Lease(w.ctx, lane, 7, ledger.Owner(strconv.Itoa(i)))
 					if err != nil {
 						w.Errorf("lease: %v", err)
 					}
@@ -219,7 +220,7 @@ var renewRows = []row{
 	}},
 	{"renewal fails for another owner, another fence or an ended lease", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		if w.renew(you, l.Hold()) || w.renew(me, notifier.Hold{ID: l.ID, Fence: l.Fence + 1}) {
+		if w.renew(you, l.Hold()) || w.renew(me, ledger.Hold{ID: l.ID, Fence: l.Fence + 1}) {
 			w.Error("renewed what is not the caller's")
 		}
 		w.advanceClock(leaseFor)
@@ -228,7 +229,7 @@ var renewRows = []row{
 			w.Error("renewed a swept lease")
 		}
 		l = w.leaseOnlyDue(me)
-		w.returnLease(me, notifier.Return{Hold: l.Hold()})
+		w.returnLease(me, ledger.Return{Hold: l.Hold()})
 		if w.renew(me, l.Hold()) {
 			w.Error("renewed a returned lease")
 		}
@@ -251,7 +252,7 @@ var renewRows = []row{
 	{"a batch of renewals returns a separate result for each lease", func(w *world) {
 		w.accept(w.newIntent("k", sendFirst, 2))
 		l := w.lease(2, me)
-		got, err := w.l.Renew(w.ctx, me, []notifier.Hold{{ID: l[1].ID, Fence: 9}, l[0].Hold(), l[1].Hold()})
+		got, err := w.l.Renew(w.ctx, me, []ledger.Hold{{ID: l[1].ID, Fence: 9}, l[0].Hold(), l[1].Hold()})
 		if err != nil {
 			w.Fatal(err)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/usage"
 )
 
@@ -114,11 +115,11 @@ func urgentReads(l Ledger, id notifier.ID) reads {
 			return errorOf(l.ProviderOptOuts(ctx, notifier.ChannelSMS, "+15555550100"))
 		},
 		"ReturnedUnsent": func(ctx context.Context) error {
-			return errorOf(l.ReturnedUnsent(ctx, me, notifier.Hold{ID: delivery}))
+			return errorOf(l.ReturnedUnsent(ctx, me, ledger.Hold{ID: delivery}))
 		},
 		"RoutesToAdvance": func(ctx context.Context) error { return errorOf(l.RoutesToAdvance(ctx, nil, 1)) },
 		"Spent": func(ctx context.Context) error {
-			return l.Spent(ctx, id.Time(), func(notifier.Spent) error { return nil })
+			return l.Spent(ctx, id.Time(), func(ledger.Spent) error { return nil })
 		},
 		"StoredDelivery": func(ctx context.Context) error { return errorOf(l.StoredDelivery(ctx, tenant, delivery)) },
 		"Unpark":         func(ctx context.Context) error { return errorOf(l.Unpark(ctx, lane, 1)) },

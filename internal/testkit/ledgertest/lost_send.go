@@ -6,6 +6,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func (w *world) pauseAfterRestore() notifier.Pause {
@@ -53,7 +54,7 @@ var lostSendRows = []row{
 	}},
 	{"an earlier attempt keeps its record", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Maybe: true, Record: true})
+		w.returnLease(me, ledger.Return{Hold: l.Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Maybe: true, Record: true})
 		w.pauseAfterRestore()
 		w.recordLostSends(l.ID.Notification, 0)
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 2)

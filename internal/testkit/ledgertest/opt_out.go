@@ -51,7 +51,7 @@ var optOutRows = []row{
 
 				in := w.intentTo(address, address)
 				in.Tenant = "other"
-				in.Lease = notifier.FirstLease{Owner: me, Count: 1}
+				in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 				in.Deliveries[0].Lane.Channel = notifier.ChannelSMS
 				wantEqual(w, address+" has replied", w.accept(in)[0].Leased[0].Replied, true)
 				replies, err := w.l.Suppressions(w.ctx, notifier.SuppressionFilter{Address: reach.CanonicalAddress(address), Limit: 10})
@@ -124,7 +124,7 @@ var optOutRows = []row{
 		w.suppress(notifier.Suppression{Recipient: "u_1"})
 		counts := []ledger.TenantTally{{Tenant: tally.Tenant(tenant)}, {Tenant: tally.Outcomes(tenant)}, {Tenant: tally.Outcomes(tally.AllTenants)}}
 		for i := range counts {
-			counts[i].Tally = notifier.Tally{From: time.Now(), Count: 1}
+			counts[i].Tally = ledger.Tally{From: time.Now(), Count: 1}
 		}
 		wantEqual(w, "error", w.l.AddTallies(w.ctx, me, 1, counts), nil)
 		got, err := w.l.ListTenants(w.ctx)
@@ -142,22 +142,22 @@ var optOutRows = []row{
 	}},
 	{"deliveries and events have the cause of a STOP or a suppression", withFeed(func(w *feedWorld) {
 		var ids []notifier.DeliveryID
-		end := func(key string, completion func(notifier.Hold) notifier.Completion) {
+		end := func(key string, completion func(ledger.Hold) ledger.Completion) {
 			l := w.acceptLeasedTo(key, key)
 			w.complete(me, completion(l.Hold()))
 			ids = append(ids, l.ID)
 			w.advanceClock(time.Second)
 		}
-		end("invalid", func(h notifier.Hold) notifier.Completion {
+		end("invalid", func(h ledger.Hold) ledger.Completion {
 			return w.invalidAddressCompletion(h, "invalid", time.Time{})
 		})
-		end("stop", func(h notifier.Hold) notifier.Completion {
+		end("stop", func(h ledger.Hold) ledger.Completion {
 			c := w.invalidAddressCompletion(h, "stop", time.Time{})
 			c.Suppress.Cause = notifier.CauseStop
 			return c
 		})
-		end("suppressed", func(h notifier.Hold) notifier.Completion {
-			return notifier.Completion{Hold: h, State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: notifier.CauseComplaint}
+		end("suppressed", func(h ledger.Hold) ledger.Completion {
+			return ledger.Completion{Hold: h, State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: notifier.CauseComplaint}
 		})
 		end("receipt", w.sentCompletion)
 		w.publishAll()

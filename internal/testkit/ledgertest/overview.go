@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-func (w *world) wantUnresolvedGroups(want ...notifier.ToSettle) {
+func (w *world) wantUnresolvedGroups(want ...ledger.UnresolvedGroup) {
 	w.Helper()
 	got, err := w.l.ToSettle(w.ctx, tenant)
 	if err != nil {
@@ -17,18 +17,18 @@ func (w *world) wantUnresolvedGroups(want ...notifier.ToSettle) {
 	wantEqual(w, "to settle", got, want)
 }
 
-func (w *world) acceptAndComplete(key string, s notifier.State, r notifier.Reason) notifier.Leased {
+func (w *world) acceptAndComplete(key string, s notifier.State, r notifier.Reason) ledger.Leased {
 	w.Helper()
 	in := w.newIntent(key, sendFirst, 1)
-	in.Lease = notifier.FirstLease{Owner: me, Count: 1}
+	in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 	l := w.accept(in)[0].Leased[0]
-	w.complete(me, notifier.Completion{Hold: l.Hold(), State: s, Reason: r})
+	w.complete(me, ledger.Completion{Hold: l.Hold(), State: s, Reason: r})
 	return l
 }
 
 // unresolvedGroup returns the expected group of n deliveries that ended in the hour of oldest.
-func unresolvedGroup(s notifier.State, r notifier.Reason, oldest time.Time, n int64) notifier.ToSettle {
-	return notifier.ToSettle{Type: "order_shipped", Channel: lane.Channel, Account: lane.Account, State: s, Reason: r,
+func unresolvedGroup(s notifier.State, r notifier.Reason, oldest time.Time, n int64) ledger.UnresolvedGroup {
+	return ledger.UnresolvedGroup{Type: "order_shipped", Channel: lane.Channel, Account: lane.Account, State: s, Reason: r,
 		Hour: oldest.Truncate(time.Hour), Count: n, Oldest: oldest}
 }
 
@@ -56,9 +56,9 @@ var toSettleRows = []row{
 		w.acceptAndComplete("r", notifier.StateRejected, notifier.ReasonRefused)
 		w.acceptPending(sendFirst)
 		other := w.newIntent("other", sendFirst, 1)
-		other.Tenant, other.Lease = "other", notifier.FirstLease{Owner: me, Count: 1}
+		other.Tenant, other.Lease = "other", ledger.FirstLease{Owner: me, Count: 1}
 		l := w.accept(other)[0].Leased[0]
-		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateDead})
+		w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateDead})
 		w.advanceClock(time.Hour)
 		later := w.clock.Now()
 		w.acceptAndComplete("l", notifier.StateUnknown, notifier.ReasonTimeOut)
@@ -66,7 +66,7 @@ var toSettleRows = []row{
 			unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3), unresolvedGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, dead, 1))
 	}},
 	{"resolved deliveries do not need attention", func(w *world) {
-		unknown := func(key string) notifier.Leased {
+		unknown := func(key string) ledger.Leased {
 			return w.acceptAndComplete(key, notifier.StateUnknown, notifier.ReasonTimeOut)
 		}
 		open, at := unknown("open"), w.clock.Now()
@@ -76,8 +76,8 @@ var toSettleRows = []row{
 
 		w.storeReceipt(newReceipt(received.ID, "p-1", delivered, noReason))
 		w.storeEvidence(me, lateSentEvidence(&late, w.clock.Now()))
-		w.storeEvidence(me, lookupEvidence(&found, notifier.EvidenceLookup, notifier.OutcomeSent))
-		w.storeEvidence(me, lookupEvidence(&missing, notifier.EvidenceLookupNone, notifier.OutcomeUnknown)) // leaves the outcome unknown
+		w.storeEvidence(me, lookupEvidence(&found, ledger.EvidenceLookup, notifier.OutcomeSent))
+		w.storeEvidence(me, lookupEvidence(&missing, ledger.EvidenceLookupNone, notifier.OutcomeUnknown)) // leaves the outcome unknown
 		w.advanceClock(ledger.SettleAfter)
 		for id, sent := range map[notifier.DeliveryID]bool{sent.ID: true, not.ID: false} {
 			if _, err := w.resolve(id, sent); err != nil {
@@ -99,7 +99,7 @@ var toSettleRows = []row{
 		w.mustRedrive(old.ID)
 		w.wantUnresolvedGroups()
 		w.advanceClock(time.Minute)
-		w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
+		w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
 		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, at.Add(time.Minute), 1))
 	}},
 }
@@ -107,7 +107,7 @@ var toSettleRows = []row{
 var contentRows = []row{
 	{"LookupMiss has the time of a provider lookup that found nothing", func(w *world) {
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
-		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
+		w.storeEvidence(me, lookupEvidence(&l, ledger.EvidenceLookupNone, notifier.OutcomeUnknown))
 		if miss := w.deliveryState(l.ID).LookupMiss; miss == nil || miss.FinishedAt == nil {
 			w.Errorf("got LookupMiss %+v, want the time of the lookup", miss)
 		}
@@ -135,7 +135,7 @@ var contentRows = []row{
 		want(0, in.Deliveries[0].Content)
 		want(1, in.Deliveries[1].Content)
 		for _, l := range w.lease(2, me) {
-			w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
+			w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
 		}
 		want(1, in.Deliveries[1].Content)
 		id.Ordinal = 1

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // park accepts, leases and parks a delivery that does not expire during the test.
@@ -13,7 +14,7 @@ func (w *world) park(key string) notifier.DeliveryID {
 	in.Deliveries[0].ExpiresAt = in.ExpiresAt
 	w.accept(in)
 	h := w.leaseHold(me)
-	w.returnLease(me, notifier.Return{Hold: h, Reason: notifier.ReasonBreaker, After: time.Second, Park: true})
+	w.returnLease(me, ledger.Return{Hold: h, Reason: notifier.ReasonBreaker, After: time.Second, Park: true})
 	return h.ID
 }
 
@@ -46,7 +47,7 @@ var parkRows = []row{
 	}},
 	{"releasing parked deliveries does not end a backoff with the same due time", func(w *world) {
 		due := *w.deliveryState(w.park("a")).NextAttemptAt
-		w.returnLease(me, notifier.Return{Hold: new(w.acceptLeased(sendFirst)).Hold(), Reason: notifier.ReasonBackoff, After: due.Sub(w.clock.Now())})
+		w.returnLease(me, ledger.Return{Hold: new(w.acceptLeased(sendFirst)).Hold(), Reason: notifier.ReasonBackoff, After: due.Sub(w.clock.Now())})
 		w.wantUnparked(lane, 10, 1)
 	}},
 }

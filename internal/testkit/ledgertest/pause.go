@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // manyDeliveries exceeds the number of paused deliveries that one run of the job releases.
@@ -41,7 +42,7 @@ func (w *world) wantPauses(want ...notifier.Pause) {
 }
 
 // acceptPaused accepts a delivery and returns it to the queue as paused for an hour.
-func (w *world) acceptPaused(in notifier.Intent) notifier.DeliveryID {
+func (w *world) acceptPaused(in ledger.Intent) notifier.DeliveryID {
 	w.Helper()
 	id := notifier.DeliveryID{Notification: w.accept(in)[0].ID}
 	got, err := w.l.Lease(w.ctx, in.Deliveries[0].Lane, 1, me)
@@ -52,9 +53,9 @@ func (w *world) acceptPaused(in notifier.Intent) notifier.DeliveryID {
 	return id
 }
 
-func (w *world) returnAsPaused(h notifier.Hold) {
+func (w *world) returnAsPaused(h ledger.Hold) {
 	w.Helper()
-	w.returnLease(me, notifier.Return{Hold: h, Reason: notifier.ReasonPaused, After: time.Hour})
+	w.returnLease(me, ledger.Return{Hold: h, Reason: notifier.ReasonPaused, After: time.Hour})
 }
 
 func (w *world) wantPaused(id notifier.DeliveryID) {
@@ -67,7 +68,7 @@ func (w *world) wantDue(id notifier.DeliveryID) {
 	w.wantState(id, notifier.StatePending, notifier.ReasonDue, 0)
 }
 
-func (w *world) longLivedIntent(key, typ string) notifier.Intent {
+func (w *world) longLivedIntent(key, typ string) ledger.Intent {
 	in := w.newIntent(key, sendFirst, 1)
 	in.Type, in.ExpiresAt = typ, w.clock.Now().Add(10*expiry)
 	return in
@@ -270,7 +271,7 @@ var pauseRows = []row{
 	{"resuming does not release deliveries that wait for other reasons", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.accept(w.longLivedIntent("k", "digest"))
-		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Hour})
+		w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Hour})
 		w.resume(p.ID)
 		w.sweep(false)
 		w.wantNoLeases("deliveries that a cap holds", w.lease(10, me))
@@ -296,26 +297,26 @@ var pauseRows = []row{
 	{"the backlog counts a paused delivery as paused and not as due", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.acceptPaused(w.longLivedIntent("k", "digest"))
-		want := notifier.Backlog{Channel: lane.Channel, State: notifier.StatePending, Reason: notifier.ReasonPaused, Count: 1}
+		want := ledger.Backlog{Channel: lane.Channel, State: notifier.StatePending, Reason: notifier.ReasonPaused, Count: 1}
 		got, err := w.l.Backlog(w.ctx)
 		if err != nil {
 			w.Fatal(err)
 		}
-		wantEqual(w, "backlog", got, []notifier.Backlog{want})
+		wantEqual(w, "backlog", got, []ledger.Backlog{want})
 		w.resume(p.ID)
 		w.sweep(false)
 		want.Reason, want.OldestDue = notifier.ReasonDue, w.clock.Now()
 		if got, err = w.l.Backlog(w.ctx); err != nil {
 			w.Fatal(err)
 		}
-		wantEqual(w, "backlog", got, []notifier.Backlog{want})
+		wantEqual(w, "backlog", got, []ledger.Backlog{want})
 	}},
 	{"repeated sweeps release a large number of paused deliveries", func(w *world) {
 		p := w.pause(notifier.Pause{Tenant: tenant})
 		w.accept(w.newIntent("k", sendFirst, manyDeliveries))
-		var back []notifier.Return
+		var back []ledger.Return
 		for _, l := range w.lease(manyDeliveries, me) {
-			back = append(back, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonPaused, After: time.Hour})
+			back = append(back, ledger.Return{Hold: l.Hold(), Reason: notifier.ReasonPaused, After: time.Hour})
 		}
 		if _, err := w.l.Return(w.ctx, me, back); err != nil {
 			w.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 var pauseMatchRows = []row{
@@ -20,15 +21,15 @@ var pauseMatchRows = []row{
 }
 
 // matchVariants each change one property that a pause can depend on.
-var matchVariants = map[string]func(*notifier.Intent){
-	"plain":              func(*notifier.Intent) {},
-	"another type":       func(in *notifier.Intent) { in.Type = "code" },
-	"another tenant":     func(in *notifier.Intent) { in.Tenant = "bank" },
-	"another channel":    func(in *notifier.Intent) { in.Deliveries[0].Lane.Channel = notifier.ChannelFCM },
-	"another account":    func(in *notifier.Intent) { in.Deliveries[0].Lane.Account = "other" },
-	"high priority":      func(in *notifier.Intent) { in.Deliveries[0].Lane.Priority = notifier.PriorityHigh },
-	"bulk priority":      func(in *notifier.Intent) { in.Deliveries[0].Lane.Priority = notifier.PriorityBulk },
-	"secret":             func(in *notifier.Intent) { in.Deliveries[0].Terms.Secret = true },
+var matchVariants = map[string]func(*ledger.Intent){
+	"plain":              func(*ledger.Intent) {},
+	"another type":       func(in *ledger.Intent) { in.Type = "code" },
+	"another tenant":     func(in *ledger.Intent) { in.Tenant = "bank" },
+	"another channel":    func(in *ledger.Intent) { in.Deliveries[0].Lane.Channel = notifier.ChannelFCM },
+	"another account":    func(in *ledger.Intent) { in.Deliveries[0].Lane.Account = "other" },
+	"high priority":      func(in *ledger.Intent) { in.Deliveries[0].Lane.Priority = notifier.PriorityHigh },
+	"bulk priority":      func(in *ledger.Intent) { in.Deliveries[0].Lane.Priority = notifier.PriorityBulk },
+	"secret":             func(in *ledger.Intent) { in.Deliveries[0].Terms.Secret = true },
 	"short-lived secret": markShortLived,
 }
 
@@ -52,7 +53,7 @@ func matchRow(name string, p notifier.Pause) row {
 // acceptPausedVariants accepts each of matchVariants in both orders, and requeues the deliveries as paused.
 func (w *world) acceptPausedVariants(prefix string) (paused []notifier.Delivery) {
 	w.Helper()
-	var intents []notifier.Intent
+	var intents []ledger.Intent
 	lanes := map[notifier.Lane]bool{}
 	for name, change := range matchVariants {
 		for _, order := range []notifier.Order{claimFirst, sendFirst} {
@@ -64,13 +65,13 @@ func (w *world) acceptPausedVariants(prefix string) (paused []notifier.Delivery)
 		}
 	}
 	w.accept(intents...)
-	var back []notifier.Return
+	var back []ledger.Return
 	for l := range lanes {
 		leased, err := w.l.Lease(w.ctx, l, len(intents), me)
 		w.noError(err)
 		for _, d := range leased {
 			paused = append(paused, d.Delivery)
-			back = append(back, notifier.Return{Hold: d.Hold(), Reason: notifier.ReasonPaused, After: time.Hour})
+			back = append(back, ledger.Return{Hold: d.Hold(), Reason: notifier.ReasonPaused, After: time.Hour})
 		}
 	}
 	wantEqual(w, "leases", len(paused), len(intents))

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 var permitRows = []row{
@@ -31,7 +32,7 @@ var permitRows = []row{
 	}},
 	{"a permit is denied to another owner or fence", func(w *world) {
 		l := w.acceptLeased(claimFirst)
-		if w.permit(you, l.Hold()) || w.permit(me, notifier.Hold{ID: l.ID, Fence: l.Fence + 1}) || w.permit(me, notifier.Hold{ID: l.ID}) {
+		if w.permit(you, l.Hold()) || w.permit(me, ledger.Hold{ID: l.ID, Fence: l.Fence + 1}) || w.permit(me, ledger.Hold{ID: l.ID}) {
 			w.Error("granted what is not the caller's")
 		}
 		if !w.permit(me, l.Hold()) {
@@ -43,7 +44,7 @@ var permitRows = []row{
 	}},
 	{"a permit is denied for a delivery that is not leased", func(w *world) {
 		id := w.acceptPending(claimFirst)
-		if w.permit(me, notifier.Hold{ID: id}) || w.permit("", notifier.Hold{ID: id}) {
+		if w.permit(me, ledger.Hold{ID: id}) || w.permit("", ledger.Hold{ID: id}) {
 			w.Error("granted without a lease")
 		}
 	}},
@@ -70,12 +71,12 @@ var permitRows = []row{
 	}},
 	{"a permit is denied after the delivery was returned or completed", func(w *world) {
 		l := w.acceptLeased(claimFirst)
-		w.returnLease(me, notifier.Return{Hold: l.Hold()})
+		w.returnLease(me, ledger.Return{Hold: l.Hold()})
 		if w.permit(me, l.Hold()) {
 			w.Error("granted after a return")
 		}
 		l = w.leaseOnlyDue(me)
-		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
+		w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 		if w.permit(me, l.Hold()) {
 			w.Error("granted after the end")
 		}
@@ -114,9 +115,9 @@ var permitRows = []row{
 		w.accept(w.newIntent("k", claimFirst, 3))
 		l := w.lease(3, me)
 		w.cancel(l[1].ID)
-		var ask []notifier.Permit
+		var ask []ledger.Permit
 		for i := range l {
-			ask = append(ask, notifier.Permit{Hold: l[i].Hold(), For: permitFor})
+			ask = append(ask, ledger.Permit{Hold: l[i].Hold(), For: permitFor})
 		}
 		got, err := w.l.Permit(w.ctx, me, ask)
 		if err != nil {

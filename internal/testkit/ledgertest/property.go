@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 var propertyRows = randomTransitionCases(6)
@@ -37,8 +38,8 @@ type chaos struct {
 }
 
 type workerLease struct {
-	notifier.Leased
-	owner     notifier.Owner
+	ledger.Leased
+	owner     ledger.Owner
 	permitted bool
 	called    bool
 	done      bool
@@ -53,8 +54,8 @@ func newChaos(w *world, seed uint64) *chaos {
 
 func (c *chaos) chance(percent int) bool { return c.rand.IntN(100) < percent }
 
-func (c *chaos) randomOwner() notifier.Owner {
-	return [...]notifier.Owner{me, you, "third"}[c.rand.IntN(3)]
+func (c *chaos) randomOwner() ledger.Owner {
+	return [...]ledger.Owner{me, you, "third"}[c.rand.IntN(3)]
 }
 
 func (c *chaos) run(steps int) {
@@ -121,7 +122,7 @@ func (c *chaos) acceptSome() {
 	}
 	in := c.newIntent(strconv.Itoa(c.keys), order, 1+c.rand.IntN(2))
 	if c.chance(30) {
-		in.Lease = notifier.FirstLease{Owner: c.randomOwner(), Count: 1}
+		in.Lease = ledger.FirstLease{Owner: c.randomOwner(), Count: 1}
 	}
 	s := c.accept(in)[0]
 	if s.Replayed {
@@ -134,7 +135,7 @@ func (c *chaos) acceptSome() {
 }
 
 // recordLeases records new leases, and checks that their fences increase.
-func (c *chaos) recordLeases(leased []notifier.Leased, o notifier.Owner) {
+func (c *chaos) recordLeases(leased []ledger.Leased, o ledger.Owner) {
 	for _, l := range leased {
 		if l.Fence <= c.fences[l.ID] {
 			c.Errorf("%v was leased under fence %d after %d", l.ID, l.Fence, c.fences[l.ID])
@@ -163,7 +164,7 @@ func (c *chaos) stepWorker(h *workerLease) {
 		h.done = !granted
 	case !h.called:
 		if c.chance(15) { // the gate stops the request
-			if v := c.returnLease(h.owner, transientFailureReturn(h.Hold())); v.Verdict == notifier.VerdictFenced {
+			if v := c.returnLease(h.owner, transientFailureReturn(h.Hold())); v.Verdict == ledger.VerdictFenced {
 				c.storeEvidence(h.owner, lateUnsentEvidence(&h.Leased))
 			}
 			h.done = true
@@ -182,12 +183,12 @@ func (c *chaos) reportOutcome(h *workerLease) {
 	}
 	h.done = true
 	if h.Order == sendFirst && h.Fence%2 == 0 {
-		if v := c.returnLease(h.owner, lostResponseReturn(h.Hold())); v.Verdict == notifier.VerdictFenced {
-			c.storeEvidence(h.owner, notifier.Evidence{Hold: h.Hold(), Kind: notifier.EvidenceLate})
+		if v := c.returnLease(h.owner, lostResponseReturn(h.Hold())); v.Verdict == ledger.VerdictFenced {
+			c.storeEvidence(h.owner, ledger.Evidence{Hold: h.Hold(), Kind: ledger.EvidenceLate})
 		}
 		return
 	}
-	if v := c.complete(h.owner, c.sentCompletion(h.Hold())); v.Verdict == notifier.VerdictFenced {
+	if v := c.complete(h.owner, c.sentCompletion(h.Hold())); v.Verdict == ledger.VerdictFenced {
 		c.storeEvidence(h.owner, lateSentEvidence(&h.Leased, c.clock.Now()))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/waiting"
 )
 
@@ -17,7 +18,7 @@ var readRows = []row{
 			w.Fatal("no permit")
 		}
 		w.wantState(claim.ID, notifier.StateSending, notifier.ReasonNone, 1)
-		w.returnLease(me, notifier.Return{Hold: claim.Hold(), Unsent: true, Reason: notifier.ReasonBackoff, After: time.Hour})
+		w.returnLease(me, ledger.Return{Hold: claim.Hold(), Unsent: true, Reason: notifier.ReasonBackoff, After: time.Hour})
 		w.wantState(claim.ID, notifier.StatePending, notifier.ReasonBackoff, 0)
 	}},
 	{"a leased send_first delivery counts as possibly delivered", func(w *world) {
@@ -90,13 +91,13 @@ var readRows = []row{
 		id := w.accept(w.newIntent("k", sendFirst, 3))[0].ID
 		l := w.lease(3, me)
 		w.complete(me, w.sentCompletion(l[0].Hold()))
-		w.complete(me, notifier.Completion{Hold: l[1].Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
+		w.complete(me, ledger.Completion{Hold: l[1].Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 		n := w.readNotification(id)
 		wantEqual(w, "counts", n.Counts, map[notifier.State]int{notifier.StateSent: 1, notifier.StateSuppressed: 1, notifier.StateSending: 1})
 		if n.State != notifier.StatePending {
 			w.Errorf("got %q while one is open, want pending", n.State)
 		}
-		w.complete(me, notifier.Completion{Hold: l[2].Hold(), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
+		w.complete(me, ledger.Completion{Hold: l[2].Hold(), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
 		if n := w.readNotification(id); n.State != notifier.StateSent {
 			w.Errorf("got %q, want sent", n.State)
 		}
@@ -111,7 +112,7 @@ var readRows = []row{
 		w.accept(w.newIntent("a", claimFirst, 1), w.newIntent("b", sendFirst, 1), later, mail)
 		l := w.lease(2, me)
 		w.permit(me, l[0].Hold())
-		w.returnLease(me, notifier.Return{Hold: l[1].Hold(), Reason: notifier.ReasonBreaker, After: time.Minute})
+		w.returnLease(me, ledger.Return{Hold: l[1].Hold(), Reason: notifier.ReasonBreaker, After: time.Minute})
 		w.advanceClock(permitFor)
 		w.sweep(false)
 		w.accept(w.newIntent("c", claimFirst, 1))
@@ -120,7 +121,7 @@ var readRows = []row{
 		if err != nil {
 			w.Fatal(err)
 		}
-		wantEqual(w, "backlog", got, []notifier.Backlog{
+		wantEqual(w, "backlog", got, []ledger.Backlog{
 			{Channel: lane.Channel, State: notifier.StatePending, Reason: notifier.ReasonBreaker, Count: 1},
 			{Channel: lane.Channel, State: notifier.StatePending, Reason: notifier.ReasonScheduled, Count: 1},
 			{Channel: lane.Channel, State: notifier.StateSending, Count: 1},
@@ -131,9 +132,9 @@ var readRows = []row{
 	{"the deliveries that wait for an account are counted by tenant and type", func(w *world) {
 		w.accept(w.newIntent("tried", sendFirst, 4))
 		l := w.lease(4, me) // the last one stays in flight
-		w.returnLease(me, notifier.Return{Hold: l[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour})
-		w.returnLease(me, notifier.Return{Hold: l[1].Hold(), Reason: notifier.ReasonQuietHours, After: time.Hour})
-		w.returnLease(me, notifier.Return{Hold: l[2].Hold(), Reason: notifier.ReasonQuietHours, After: time.Second})
+		w.returnLease(me, ledger.Return{Hold: l[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour})
+		w.returnLease(me, ledger.Return{Hold: l[1].Hold(), Reason: notifier.ReasonQuietHours, After: time.Hour})
+		w.returnLease(me, ledger.Return{Hold: l[2].Hold(), Reason: notifier.ReasonQuietHours, After: time.Second})
 		scheduled := w.newIntent("scheduled", sendFirst, 1)
 		scheduled.SendAt = w.clock.Now().Add(time.Minute)
 		code := w.newIntent("code", sendFirst, 2)
@@ -157,7 +158,7 @@ var readRows = []row{
 	{"only attempts that have long been in flight are slow", func(w *world) {
 		w.accept(w.newIntent("hung", sendFirst, 3))
 		began := w.clock.Now()
-		w.returnLease(me, notifier.Return{Hold: w.lease(3, me)[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour})
+		w.returnLease(me, ledger.Return{Hold: w.lease(3, me)[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour})
 		w.advanceClock(2 * time.Second)
 		w.accept(w.newIntent("recent", sendFirst, 2))
 		w.lease(1, me)
@@ -179,7 +180,7 @@ var readRows = []row{
 		if err != nil {
 			w.Fatal(err)
 		}
-		wantEqual(w, "unknowns", got, []notifier.Unknowns{{Type: first.Type, Count: 2, Oldest: ended}})
+		wantEqual(w, "unknowns", got, []ledger.Unknowns{{Type: first.Type, Count: 2, Oldest: ended}})
 	}},
 	{"an unknown outcome that is later confirmed as sent leaves the backlog", func(w *world) {
 		l := w.acceptAndExpirePermit()
@@ -196,8 +197,8 @@ var readRows = []row{
 	{"the backlog counts an elapsed wait as due, except a wait for a circuit breaker", func(w *world) {
 		w.accept(w.newIntent("a", sendFirst, 2))
 		l := w.lease(2, me)
-		w.returnLease(me, notifier.Return{Hold: l[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute})
-		w.returnLease(me, notifier.Return{Hold: l[1].Hold(), Reason: notifier.ReasonBreaker, After: time.Minute})
+		w.returnLease(me, ledger.Return{Hold: l[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute})
+		w.returnLease(me, ledger.Return{Hold: l[1].Hold(), Reason: notifier.ReasonBreaker, After: time.Minute})
 		w.advanceClock(time.Minute)
 		w.wantState(l[0].ID, notifier.StatePending, notifier.ReasonDue, 0)
 		w.wantState(l[1].ID, notifier.StatePending, notifier.ReasonBreaker, 0)

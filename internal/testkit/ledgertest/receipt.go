@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 const keptFor = 72 * time.Hour
@@ -20,7 +21,7 @@ func newReceipt(id notifier.DeliveryID, message string, s notifier.State, r noti
 // storeReceipt stores a receipt as evidence, as the engine does.
 func (w *world) storeReceipt(r notifier.Receipt) {
 	w.Helper()
-	w.storeEvidence(notifier.Owner(r.ProviderID), r.Evidence())
+	w.storeEvidence(ledger.Owner(r.ProviderID), ledger.ReceiptEvidence(&r))
 }
 
 func (w *world) keptReceipts() ([]notifier.Receipt, int) {
@@ -100,7 +101,7 @@ var receiptRows = slices.Concat([]row{
 		for i := range 5 * len(messages) {
 			callbacks.Go(func() {
 				r := newReceipt(l.ID, messages[i%len(messages)], delivered, noReason)
-				isNew, err := w.l.AddEvidence(w.ctx, notifier.Owner(r.ProviderID), r.Evidence())
+				isNew, err := w.l.AddEvidence(w.ctx, ledger.Owner(r.ProviderID), ledger.ReceiptEvidence(&r))
 				if err != nil {
 					w.Error(err)
 				}
@@ -172,7 +173,7 @@ var receiptRows = slices.Concat([]row{
 	}},
 	{"a successful status query to the provider replaces an unknown outcome with a known state", func(w *world) {
 		l := w.acceptAndExpirePermit()
-		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
+		w.storeEvidence(me, lookupEvidence(&l, ledger.EvidenceLookup, notifier.OutcomeSent))
 		w.wantNoUnknownsOrBacklog()
 	}},
 	{"a receipt that arrives before the worker records its outcome takes effect once the outcome is recorded", func(w *world) {
@@ -188,7 +189,7 @@ var receiptRows = slices.Concat([]row{
 	}},
 	{"a receipt does not change a delivery that was never sent", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
+		w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 		w.storeReceipt(newReceipt(l.ID, "p-1", delivered, noReason))
 		w.wantState(l.ID, notifier.StateSuppressed, notifier.ReasonCapped, 0)
 	}},

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
 )
 
@@ -21,14 +22,14 @@ func sentByBackup(message string, want notifier.State, receipts ...accountReceip
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.Deliveries[0].Lane = smsLane
 		w.accept(in)
-		lease := func(owner notifier.Owner) notifier.Hold {
+		lease := func(owner ledger.Owner) ledger.Hold {
 			leased, err := w.l.Lease(w.ctx, smsLane, 1, owner)
 			if w.mustSucceed(err); len(leased) != 1 {
 				w.Fatalf("got %d leases, want 1", len(leased))
 			}
 			return leased[0].Hold()
 		}
-		w.returnLease(me, notifier.Return{Hold: lease(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true, Record: true})
+		w.returnLease(me, ledger.Return{Hold: lease(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true, Record: true})
 		sent := w.sentCompletion(lease(me.Via("backup")))
 		sent.Attempt.ProviderID = message
 		w.complete(me.Via("backup"), sent)
@@ -36,7 +37,7 @@ func sentByBackup(message string, want notifier.State, receipts ...accountReceip
 		for _, r := range receipts {
 			w.advanceClock(time.Millisecond)
 			receipt := newReceipt(sent.ID, r.message, r.state, noReason)
-			w.storeEvidence(notifier.Owner(r.message).Via(r.backup), receipt.Evidence())
+			w.storeEvidence(ledger.Owner(r.message).Via(r.backup), ledger.ReceiptEvidence(&receipt))
 		}
 
 		state := w.deliveryState(sent.ID)
@@ -69,11 +70,11 @@ var receiptAccountRows = []row{
 		sentByBackup("b", rejected, accountReceipt{"backup", "b", rejected}, accountReceipt{"", "", rejected})},
 	{"a dead delivery that the primary account delivered has arrived, although the backup account reports a failure", func(w *world) {
 		id := w.acceptPending(sendFirst)
-		w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
+		w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
 		for _, r := range []accountReceipt{{"", "a", delivered}, {"backup", "", rejected}} {
 			w.advanceClock(time.Second)
 			receipt := newReceipt(id, r.message, r.state, noReason)
-			w.storeEvidence(notifier.Owner(r.message).Via(r.backup), receipt.Evidence())
+			w.storeEvidence(ledger.Owner(r.message).Via(r.backup), ledger.ReceiptEvidence(&receipt))
 		}
 		n := w.readNotification(id.Notification)
 		wantEqual(w, "state", n.State, notifier.StateSent)
@@ -82,9 +83,9 @@ var receiptAccountRows = []row{
 	}},
 	{"a delivery that ended as sent without a call is rejected after a failure receipt from the backup account", func(w *world) {
 		id := w.acceptPending(sendFirst)
-		w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: notifier.StateSent})
+		w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: notifier.StateSent})
 		receipt := newReceipt(id, "", rejected, noReason)
-		w.storeEvidence(notifier.Owner("").Via("backup"), receipt.Evidence())
+		w.storeEvidence(ledger.Owner("").Via("backup"), ledger.ReceiptEvidence(&receipt))
 		wantEqual(w, "state", w.deliveryState(id).State, rejected)
 	}},
 }

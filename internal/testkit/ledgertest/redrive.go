@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // wantCapUnits checks the IDs of the sends that count against frequency caps since the given time.
@@ -20,8 +21,8 @@ func (w *world) wantCapUnits(since time.Time, want ...string) {
 	wantEqual(w, "units", got, want)
 }
 
-func cappedCompletion(h notifier.Hold) notifier.Completion {
-	return notifier.Completion{Hold: h, State: notifier.StateSuppressed, Reason: notifier.ReasonCapped}
+func cappedCompletion(h ledger.Hold) ledger.Completion {
+	return ledger.Completion{Hold: h, State: notifier.StateSuppressed, Reason: notifier.ReasonCapped}
 }
 
 var redriveRows = []row{
@@ -34,7 +35,7 @@ var redriveRows = []row{
 			w.Fatalf("got %v, want the next ordinal, %v", id, want)
 		}
 		w.wantState(id, notifier.StatePending, notifier.ReasonDue, 0)
-		var got notifier.Leased
+		var got ledger.Leased
 		for _, l := range w.lease(10, me) {
 			if l.ID == id {
 				got = l
@@ -73,7 +74,7 @@ var redriveRows = []row{
 	}},
 	{"two concurrent redrives create one delivery", bothOrders(func(w *world, o notifier.Order) {
 		old := w.acceptExhausted(string(o), o)
-		got, errs := runTwiceConcurrently(func() (notifier.Redriven, error) { return w.redrive(old.ID) })
+		got, errs := runTwiceConcurrently(func() (ledger.Redriven, error) { return w.redrive(old.ID) })
 		if errs[0] != nil || errs[1] != nil || got[0].ID != got[1].ID || got[0].Already == got[1].Already {
 			w.Errorf("got %+v, %v; want one delivery, made once", got, errs)
 		}

@@ -4,11 +4,12 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // endChain ends a send_first delivery and each of its redrives with the next function, and returns the key revision
 // of every redrive.
-func (w *world) endChain(ends ...func(*world, notifier.Hold)) (revisions []int) {
+func (w *world) endChain(ends ...func(*world, ledger.Hold)) (revisions []int) {
 	w.Helper()
 	l := w.acceptLeased(sendFirst)
 	for _, end := range ends {
@@ -21,22 +22,22 @@ func (w *world) endChain(ends ...func(*world, notifier.Hold)) (revisions []int) 
 	return revisions
 }
 
-func endRejected(w *world, h notifier.Hold) {
+func endRejected(w *world, h ledger.Hold) {
 	w.complete(me, rejectedCompletion(h, notifier.ReasonRefused))
 }
 
-func endCapped(w *world, h notifier.Hold) { w.complete(me, cappedCompletion(h)) }
+func endCapped(w *world, h ledger.Hold) { w.complete(me, cappedCompletion(h)) }
 
-func endBounced(w *world, h notifier.Hold) {
+func endBounced(w *world, h ledger.Hold) {
 	w.complete(me, w.sentCompletion(h))
 	w.storeReceipt(newReceipt(h.ID, "p-1", notifier.StateRejected, notifier.ReasonRefused))
 }
 
-func endUnknown(w *world, h notifier.Hold) {
-	w.complete(me, notifier.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true})
+func endUnknown(w *world, h ledger.Hold) {
+	w.complete(me, ledger.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true})
 }
 
-func endRejectedAfterCrash(w *world, _ notifier.Hold) {
+func endRejectedAfterCrash(w *world, _ ledger.Hold) {
 	w.advanceClock(leaseFor)
 	w.sweep(false)
 	w.advanceClock(time.Minute)
@@ -44,10 +45,10 @@ func endRejectedAfterCrash(w *world, _ notifier.Hold) {
 }
 
 // expireAfter returns a function that lets a delivery expire after one attempt with the given outcome.
-func expireAfter(outcome notifier.Outcome) func(*world, notifier.Hold) {
-	return func(w *world, h notifier.Hold) {
-		w.returnLease(me, notifier.Return{Hold: h, Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Record: true,
-			Attempt: notifier.Attempt{Outcome: outcome}})
+func expireAfter(outcome notifier.Outcome) func(*world, ledger.Hold) {
+	return func(w *world, h ledger.Hold) {
+		w.returnLease(me, ledger.Return{Hold: h, Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Record: true,
+			Attempt: ledger.Attempt{Outcome: outcome}})
 		w.advanceClock(expiry)
 		w.expire()
 	}
@@ -69,8 +70,8 @@ var redriveKeyRows = []row{
 	{"each hop of a restarted route renews its provider idempotency key independently", func(w *world) {
 		w.accept(w.routedIntent(sendFirst, 1, 2, 3))
 		first := w.finishHop(badContentCompletion)
-		w.finishHop(func(h notifier.Hold) notifier.Completion {
-			return notifier.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true}
+		w.finishHop(func(h ledger.Hold) ledger.Completion {
+			return ledger.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true}
 		})
 		w.finishHop(badContentCompletion)
 		w.noError(w.redriveInBulk(first))

@@ -4,11 +4,12 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // resendIntent returns a resend of a delivery.
-func (w *world) resendIntent(of notifier.DeliveryID) notifier.Intent {
+func (w *world) resendIntent(of notifier.DeliveryID) ledger.Intent {
 	w.advanceClock(time.Second)
 	in := w.newIntent(reach.ResendKey(of, "ticket"), sendFirst, 1)
 	in.Resend = &notifier.ResendView{ResendOf: of, By: "sam", Why: "private"}
@@ -16,7 +17,7 @@ func (w *world) resendIntent(of notifier.DeliveryID) notifier.Intent {
 }
 
 // acceptBounced stores an intent whose delivery has an invalid address.
-func (w *world) acceptBounced(in notifier.Intent) notifier.DeliveryID {
+func (w *world) acceptBounced(in ledger.Intent) notifier.DeliveryID {
 	w.accept(in)
 	h := w.leaseHold(me)
 	w.complete(me, rejectedCompletion(h, notifier.ReasonInvalidAddress))

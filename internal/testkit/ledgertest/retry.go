@@ -7,11 +7,12 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // backOff fails an attempt, and returns the wait that follows.
-func (w *world) backOff(h notifier.Hold) action.Wait {
-	w.returnLease(me, notifier.Return{Hold: h, Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Fail: true})
+func (w *world) backOff(h ledger.Hold) action.Wait {
+	w.returnLease(me, ledger.Return{Hold: h, Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Fail: true})
 	return action.Wait{ID: h.ID, Reason: notifier.ReasonBackoff, Due: w.clock.Now().Add(time.Minute)}
 }
 

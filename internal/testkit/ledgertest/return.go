@@ -4,41 +4,42 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // lostResponseReturn returns the Return for a send_first call whose response was lost.
-func lostResponseReturn(h notifier.Hold) notifier.Return {
-	return notifier.Return{
+func lostResponseReturn(h ledger.Hold) ledger.Return {
+	return ledger.Return{
 		Hold: h, Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Maybe: true, Fail: true, Record: true,
-		Attempt: notifier.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost},
+		Attempt: ledger.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost},
 	}
 }
 
 // transientFailureReturn returns the Return for a call that failed with a transient error and sent nothing.
-func transientFailureReturn(h notifier.Hold) notifier.Return {
-	return notifier.Return{
+func transientFailureReturn(h ledger.Hold) ledger.Return {
+	return ledger.Return{
 		Hold: h, Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Fail: true, Record: true, Unsent: true,
-		Attempt: notifier.Attempt{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable},
+		Attempt: ledger.Attempt{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable},
 	}
 }
 
 var returnRows = []row{
 	{"a failed attempt is recorded even if the provider's response contains invalid text", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		b := notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonBackoff, Maybe: true, Record: true,
-			Attempt: notifier.Attempt{ProviderStatus: invalidText, ProviderID: invalidText}}
-		if s := w.returnLease(me, b); s.Verdict != notifier.VerdictDone {
+		b := ledger.Return{Hold: l.Hold(), Reason: notifier.ReasonBackoff, Maybe: true, Record: true,
+			Attempt: ledger.Attempt{ProviderStatus: invalidText, ProviderID: invalidText}}
+		if s := w.returnLease(me, b); s.Verdict != ledger.VerdictDone {
 			w.Errorf("got %+v, want it done", s)
 		}
-		w.storeEvidence(you, notifier.Evidence{Hold: l.Hold(), Kind: notifier.EvidenceLate, Attempt: b.Attempt})
+		w.storeEvidence(you, ledger.Evidence{Hold: l.Hold(), Kind: ledger.EvidenceLate, Attempt: b.Attempt})
 		if n := len(w.deliveryState(l.ID).Attempts); n != 2 {
 			w.Errorf("got %d attempts, want 2", n)
 		}
 	}},
 	{"returning a lease requeues the delivery with a reason and a due time", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		got := w.returnLease(me, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonThrottled, After: time.Minute})
-		wantEqual(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictDone, State: notifier.StatePending, Reason: notifier.ReasonThrottled})
+		got := w.returnLease(me, ledger.Return{Hold: l.Hold(), Reason: notifier.ReasonThrottled, After: time.Minute})
+		wantEqual(w, "settled", got, ledger.Settled{Verdict: ledger.VerdictDone, State: notifier.StatePending, Reason: notifier.ReasonThrottled})
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonThrottled, 0)
 		if at := w.deliveryState(l.ID).NextAttemptAt; at == nil || !at.Equal(w.clock.Now().Add(time.Minute)) {
 			w.Errorf("next attempt at %v, want in a minute", at)
@@ -58,7 +59,7 @@ var returnRows = []row{
 		finished := w.clock.Now()
 		w.returnLease(me, b)
 		w.advanceClock(time.Second)
-		w.returnLease(you, notifier.Return{Hold: w.leaseHold(you), Reason: notifier.ReasonCap})
+		w.returnLease(you, ledger.Return{Hold: w.leaseHold(you), Reason: notifier.ReasonCap})
 		wantEqual(w, "attempts", w.deliveryState(l.ID).Attempts, []notifier.AttemptView{{
 			Fence: 1, StartedAt: &started, FinishedAt: &finished, Outcome: "not_sent", Reason: notifier.ReasonUnreachable,
 			ProviderStatus: "503", ProviderID: "p", Worker: string(me), Account: lane.Account,
@@ -71,10 +72,10 @@ var returnRows = []row{
 	}},
 	{"a transient rejection uses an attempt but does not count against caps or as possibly delivered", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		no := func(h notifier.Hold) notifier.Return {
+		no := func(h ledger.Hold) ledger.Return {
 			b := transientFailureReturn(h)
 			b.Unsent = false
-			b.Attempt = notifier.Attempt{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonRefused, ProviderStatus: "404"}
+			b.Attempt = ledger.Attempt{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonRefused, ProviderStatus: "404"}
 			return b
 		}
 		w.returnLease(me, no(l.Hold()))
@@ -108,10 +109,10 @@ var returnRows = []row{
 	{"retrying a return is idempotent, even after another worker leased the delivery", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, lostResponseReturn(l.Hold()))
-		wantEqual(w, "settled", w.returnLease(me, lostResponseReturn(l.Hold())), notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StatePending})
+		wantEqual(w, "settled", w.returnLease(me, lostResponseReturn(l.Hold())), ledger.Settled{Verdict: ledger.VerdictAlready, State: notifier.StatePending})
 		w.advanceClock(time.Second)
 		w.leaseOnlyDue(you)
-		if v := w.returnLease(me, lostResponseReturn(l.Hold())).Verdict; v != notifier.VerdictAlready {
+		if v := w.returnLease(me, lostResponseReturn(l.Hold())).Verdict; v != ledger.VerdictAlready {
 			w.Errorf("got %v, want already", v)
 		}
 		if d := w.deliveryState(l.ID); d.PossibleEffects != 2 || len(d.Attempts) != 2 {
@@ -120,8 +121,8 @@ var returnRows = []row{
 	}},
 	{"requeuing a delivery without recording an attempt is idempotent", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, notifier.Return{Hold: l.Hold()})
-		if v := w.returnLease(me, notifier.Return{Hold: l.Hold()}).Verdict; v != notifier.VerdictAlready {
+		w.returnLease(me, ledger.Return{Hold: l.Hold()})
+		if v := w.returnLease(me, ledger.Return{Hold: l.Hold()}).Verdict; v != ledger.VerdictAlready {
 			w.Errorf("got %v, want already", v)
 		}
 	}},
@@ -129,45 +130,45 @@ var returnRows = []row{
 		w.accept(w.newIntent("k", sendFirst, 2))
 		leased := w.lease(2, me)
 		recorded := lostResponseReturn(leased[0].Hold())
-		unrecorded := notifier.Return{Hold: leased[1].Hold(), Reason: notifier.ReasonCap, After: time.Hour}
+		unrecorded := ledger.Return{Hold: leased[1].Hold(), Reason: notifier.ReasonCap, After: time.Hour}
 		w.returnLease(me, recorded)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
 		// Both deliveries have the same fence and owner, but the second one was swept.
-		wantEqual(w, "the returned delivery", w.returnLease(me, recorded).Verdict, notifier.VerdictAlready)
-		wantEqual(w, "the swept delivery", w.returnLease(me, unrecorded).Verdict, notifier.VerdictFenced)
+		wantEqual(w, "the returned delivery", w.returnLease(me, recorded).Verdict, ledger.VerdictAlready)
+		wantEqual(w, "the swept delivery", w.returnLease(me, unrecorded).Verdict, ledger.VerdictFenced)
 	}},
 	{"retrying a return is idempotent while another delivery of its notification waits", func(w *world) {
 		in := w.newIntent("k", sendFirst, 3)
 		in.Deliveries[0].Lane = w.accountLane("other")
 		in.Deliveries[2].Lane = w.accountLane("other")
 		w.accept(in)
-		b := notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Hour}
+		b := ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Hour}
 		others, err := w.l.Lease(w.ctx, w.accountLane("other"), 2, you)
 		wantEqual(w, "error", err, nil)
 		for _, l := range others {
-			w.returnLease(you, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonCap, After: time.Hour})
+			w.returnLease(you, ledger.Return{Hold: l.Hold(), Reason: notifier.ReasonCap, After: time.Hour})
 		}
 		w.returnLease(me, b)
-		wantEqual(w, "retry", w.returnLease(me, b).Verdict, notifier.VerdictAlready)
+		wantEqual(w, "retry", w.returnLease(me, b).Verdict, ledger.VerdictAlready)
 		b.ID = others[0].ID
-		wantEqual(w, "another owner's delivery", w.returnLease(me, b).Verdict, notifier.VerdictFenced)
+		wantEqual(w, "another owner's delivery", w.returnLease(me, b).Verdict, ledger.VerdictFenced)
 	}},
 	{"a return is rejected for another owner, another fence or a swept lease", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		if v := w.returnLease(you, lostResponseReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(you, lostResponseReturn(l.Hold())).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("another's: got %v, want fenced", v)
 		}
-		if v := w.returnLease(me, lostResponseReturn(notifier.Hold{ID: l.ID, Fence: 9})).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, lostResponseReturn(ledger.Hold{ID: l.ID, Fence: 9})).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("another fence: got %v, want fenced", v)
 		}
 		w.advanceClock(leaseFor)
 		w.sweep(false)
-		if v := w.returnLease(me, lostResponseReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, lostResponseReturn(l.Hold())).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("swept: got %v, want fenced", v)
 		}
 		w.leaseOnlyDue(you)
-		if v := w.returnLease(me, lostResponseReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, lostResponseReturn(l.Hold())).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("swept and leased again: got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateSending, notifier.ReasonNone, 2)
@@ -175,7 +176,7 @@ var returnRows = []row{
 	{"a return is rejected after the delivery has finished", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.complete(me, w.sentCompletion(l.Hold()))
-		if v := w.returnLease(me, lostResponseReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, lostResponseReturn(l.Hold())).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 	}},
@@ -183,11 +184,11 @@ var returnRows = []row{
 		l := w.acceptPermitted()
 		b := transientFailureReturn(l.Hold())
 		b.Unsent = false
-		if v := w.returnLease(me, b).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, b).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("without proof: got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateSending, notifier.ReasonNone, 1)
-		if v := w.returnLease(me, transientFailureReturn(l.Hold())).Verdict; v != notifier.VerdictDone {
+		if v := w.returnLease(me, transientFailureReturn(l.Hold())).Verdict; v != ledger.VerdictDone {
 			w.Errorf("with proof: got %v, want done", v)
 		}
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 0)
@@ -203,7 +204,7 @@ var returnRows = []row{
 		l := w.acceptPermitted()
 		w.advanceClock(permitFor)
 		w.sweep(false)
-		if v := w.returnLease(me, transientFailureReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, transientFailureReturn(l.Hold())).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
@@ -215,9 +216,9 @@ var returnRows = []row{
 			w.advanceClock(time.Second)
 			l = w.leaseOnlyDue(me)
 		}
-		want := notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}
+		want := ledger.Settled{Verdict: ledger.VerdictClosed, State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}
 		wantEqual(w, "settled", w.returnLease(me, transientFailureReturn(l.Hold())), want)
-		want.Verdict = notifier.VerdictAlready
+		want.Verdict = ledger.VerdictAlready
 		wantEqual(w, "again", w.returnLease(me, transientFailureReturn(l.Hold())), want)
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)
 		if n := len(w.deliveryState(l.ID).Attempts); n != maxAttempts {
@@ -230,7 +231,7 @@ var returnRows = []row{
 		for range 3 * maxAttempts {
 			b := transientFailureReturn(l.Hold())
 			b.Try = false
-			if v := w.returnLease(me, b).Verdict; v != notifier.VerdictDone {
+			if v := w.returnLease(me, b).Verdict; v != ledger.VerdictDone {
 				w.Fatalf("got %v, want done", v)
 			}
 			w.advanceClock(time.Second)
@@ -244,20 +245,20 @@ var returnRows = []row{
 		w.returnLease(me, lostResponseReturn(w.leaseHold(me)))
 		w.advanceClock(time.Second)
 		got := w.returnLease(me, lostResponseReturn(w.leaseHold(me))) // the third attempt, and the second unknown outcome
-		wantEqual(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateUnknown, Reason: notifier.ReasonUnknownsUsed})
+		wantEqual(w, "settled", got, ledger.Settled{Verdict: ledger.VerdictClosed, State: notifier.StateUnknown, Reason: notifier.ReasonUnknownsUsed})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)
 	}},
 	{"returning a cancelled delivery ends it as cancelled, even if an attempt may have arrived", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.cancel(l.ID)
 		got := w.returnLease(me, lostResponseReturn(l.Hold()))
-		wantEqual(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateCancelled, Reason: notifier.ReasonCaller})
+		wantEqual(w, "settled", got, ledger.Settled{Verdict: ledger.VerdictClosed, State: notifier.StateCancelled, Reason: notifier.ReasonCaller})
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 1)
 	}},
 	{"a cancelled delivery whose permit went unused ends as cancelled and not possibly delivered", func(w *world) {
 		l := w.acceptPermitted()
 		w.cancel(l.ID)
-		if v := w.returnLease(me, transientFailureReturn(l.Hold())); v.Verdict != notifier.VerdictClosed || v.State != notifier.StateCancelled {
+		if v := w.returnLease(me, transientFailureReturn(l.Hold())); v.Verdict != ledger.VerdictClosed || v.State != notifier.StateCancelled {
 			w.Errorf("got %+v, want cancelled", v)
 		}
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 0)

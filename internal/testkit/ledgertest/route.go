@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
 )
 
@@ -15,7 +16,7 @@ const giveUpAfter = 5 * time.Second
 var smsLane = notifier.Lane{Channel: notifier.ChannelSMS, Account: "shop", Priority: notifier.PriorityNormal}
 
 // routedIntent returns an intent with one delivery for each of hops, all in the default lane.
-func (w *world) routedIntent(order notifier.Order, hops ...int) notifier.Intent {
+func (w *world) routedIntent(order notifier.Order, hops ...int) ledger.Intent {
 	in := w.newIntent("routed", order, len(hops))
 	for i, hop := range hops {
 		t := &in.Deliveries[i].Terms
@@ -61,7 +62,7 @@ func (w *world) wantRoute(id notifier.ID, want ...string) {
 }
 
 // leaseAndPermit leases the only due delivery and, under claim_first, obtains its permit.
-func (w *world) leaseAndPermit() notifier.Hold {
+func (w *world) leaseAndPermit() ledger.Hold {
 	w.Helper()
 	l := w.leaseOnlyDue(me)
 	if l.Order == claimFirst && !w.permit(me, l.Hold()) {
@@ -70,9 +71,9 @@ func (w *world) leaseAndPermit() notifier.Hold {
 	return l.Hold()
 }
 
-func rejectedCompletion(h notifier.Hold, reason notifier.Reason) notifier.Completion {
-	return notifier.Completion{Hold: h, State: notifier.StateRejected, Reason: reason, Called: true,
-		Attempt: notifier.Attempt{Outcome: notifier.OutcomeRejected, Reason: reason}}
+func rejectedCompletion(h ledger.Hold, reason notifier.Reason) ledger.Completion {
+	return ledger.Completion{Hold: h, State: notifier.StateRejected, Reason: reason, Called: true,
+		Attempt: ledger.Attempt{Outcome: notifier.OutcomeRejected, Reason: reason}}
 }
 
 const (
@@ -100,13 +101,13 @@ func routeOutcomeRows() (rows []row) {
 	} {
 		first := strings.TrimSuffix(string(c.state)+"/"+string(c.reason), "/")
 		rows = append(rows, row{c.name, func(w *world) {
-			check := func(in notifier.Intent, rule notifier.UnknownRule, want string) {
+			check := func(in ledger.Intent, rule notifier.UnknownRule, want string) {
 				w.Helper()
 				in.Key = fmt.Sprint(in.Order, rule, in.Deliveries[0].Terms.AwaitReceipt)
 				in.Deliveries[0].Terms.Unknown = rule
 				in.Deliveries[1].Lane = smsLane
 				id := w.accept(in)[0].ID
-				w.complete(me, notifier.Completion{Hold: w.leaseAndPermit(), State: c.state, Reason: c.reason})
+				w.complete(me, ledger.Completion{Hold: w.leaseAndPermit(), State: c.state, Reason: c.reason})
 				w.advanceRoute(id, nil)
 				w.wantRoute(id, first, want)
 			}
@@ -155,7 +156,7 @@ var hopRows = []row{
 		id, bulk := w.acceptRoute("k", notifier.PriorityBulk), lane
 		bulk.Priority = notifier.PriorityBulk
 		working := []string{route.AccountName(lane.Channel, lane.Account)}
-		leaseHop := func() notifier.Hold {
+		leaseHop := func() ledger.Hold {
 			leased, err := w.l.Lease(w.ctx, bulk, 1, me)
 			w.noError(err)
 			return leased[0].Hold()
@@ -164,7 +165,7 @@ var hopRows = []row{
 		w.advanceClock(expiry / 4)
 		w.wantToAdvance(working)
 		w.wantToAdvance([]string{}, id)
-		w.returnLease(me, notifier.Return{Hold: leaseHop()})
+		w.returnLease(me, ledger.Return{Hold: leaseHop()})
 		wantEqual(w, "due after a return", w.advanceClockAndRoutes(0), 1)
 		failed := badContentCompletion(leaseHop())
 		failed.WakeRoute = true
@@ -186,7 +187,7 @@ var hopRows = []row{
 		var ids []notifier.ID
 		for _, name := range []string{tenant, "sent", "bounced", "unsubscribed"} {
 			in := w.routedIntent(sendFirst, 1, 2)
-			in.Tenant, in.Lease = name, notifier.FirstLease{Owner: me, Count: 1}
+			in.Tenant, in.Lease = name, ledger.FirstLease{Owner: me, Count: 1}
 			stored := w.accept(in)[0]
 			first := stored.Leased[0]
 			switch ids = append(ids, stored.ID); name {
@@ -213,7 +214,7 @@ var hopRows = []row{
 	}},
 	{"Accept leases only the first hop of a route", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 1, 2)
-		in.Lease = notifier.FirstLease{Owner: me, Count: 3}
+		in.Lease = ledger.FirstLease{Owner: me, Count: 3}
 		stored := w.accept(w.newIntent("plain", sendFirst, 1), in, in)[1]
 		wantEqual(w, "leased", len(stored.Leased), 2)
 		wantEqual(w, "due", w.leaseOnlyDue(me).Key, "plain")
@@ -223,8 +224,8 @@ var hopRows = []row{
 	{"Accept rejects malformed routes", func(w *world) {
 		endless := w.routedIntent(sendFirst, 1, 2)
 		endless.ExpiresAt = time.Time{}
-		for i, in := range []notifier.Intent{endless, w.routedIntent(sendFirst, 2, 1), w.routedIntent(sendFirst, 0, 1), w.routedIntent(sendFirst, 1, 3)} {
-			if _, err := w.l.Accept(w.ctx, []notifier.Intent{in}); err == nil {
+		for i, in := range []ledger.Intent{endless, w.routedIntent(sendFirst, 2, 1), w.routedIntent(sendFirst, 0, 1), w.routedIntent(sendFirst, 1, 3)} {
+			if _, err := w.l.Accept(w.ctx, []ledger.Intent{in}); err == nil {
 				w.Errorf("intent %d was accepted", i)
 			}
 		}
@@ -279,7 +280,7 @@ var hopRows = []row{
 			}
 		}
 		w.advanceRoute(id, nil)
-		w.returnLease(me, notifier.Return{Hold: notifier.Hold{ID: notifier.DeliveryID{Notification: id}, Fence: 2}})
+		w.returnLease(me, ledger.Return{Hold: ledger.Hold{ID: notifier.DeliveryID{Notification: id}, Fence: 2}})
 		w.wantRoute(id, hopGaveUp, "sent")
 	}},
 	{"a late success of an earlier hop ends the hop that is still waiting", func(w *world) {
@@ -295,7 +296,7 @@ var hopRows = []row{
 		h := w.leaseAndPermit()
 		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(id, "sending", hopWaiting)
-		w.returnLease(me, notifier.Return{Hold: h, Unsent: true})
+		w.returnLease(me, ledger.Return{Hold: h, Unsent: true})
 		w.advanceClockAndRoutes(time.Second)
 		w.wantRoute(id, hopGaveUp, hopDue)
 	}},
@@ -322,7 +323,7 @@ var hopRows = []row{
 		in.SendAt = w.clock.Now().Add(time.Minute)
 		id := w.accept(in)[0].ID
 		w.advanceClockAndRoutes(time.Minute)
-		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Second})
+		w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Second})
 		w.advanceClockAndRoutes(0)
 		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(id, hopDue, hopWaiting)
@@ -342,7 +343,7 @@ var hopRows = []row{
 	}},
 	{"quiet hours postpone a hop's first lease and its deadline", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 2)
-		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
+		in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 		in.Deliveries[0].Terms.Quiet = notifier.QuietHours{From: 8 * 60, To: 9*60 + 10, Zone: "UTC"}
 		stored := w.accept(in)[0]
 		w.wantNoLeases("during quiet hours", append(stored.Leased, w.lease(10, me)...))

@@ -4,11 +4,12 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
 )
 
 // awaitingIntent returns a send_first route whose first hop awaits a receipt.
-func (w *world) awaitingIntent(hops ...int) notifier.Intent {
+func (w *world) awaitingIntent(hops ...int) ledger.Intent {
 	in := w.routedIntent(sendFirst, hops...)
 	for i := range in.Deliveries {
 		t := &in.Deliveries[i].Terms
@@ -18,7 +19,7 @@ func (w *world) awaitingIntent(hops ...int) notifier.Intent {
 }
 
 // sendWithoutReceipt accepts a route, sends its first hop, and returns that delivery. No time passes after the send.
-func (w *world) sendWithoutReceipt(in notifier.Intent) notifier.DeliveryID {
+func (w *world) sendWithoutReceipt(in ledger.Intent) notifier.DeliveryID {
 	w.Helper()
 	id := w.accept(in)[0].ID
 	h := w.leaseAndPermit()

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
 )
 
@@ -18,7 +19,7 @@ func (w *world) storeBounceAndReopenRoute(id notifier.DeliveryID) {
 }
 
 // finishHop ends the only due delivery and advances its route.
-func (w *world) finishHop(end func(notifier.Hold) notifier.Completion) notifier.DeliveryID {
+func (w *world) finishHop(end func(ledger.Hold) ledger.Completion) notifier.DeliveryID {
 	w.Helper()
 	h := w.leaseAndPermit()
 	w.advanceClock(time.Millisecond)
@@ -28,23 +29,23 @@ func (w *world) finishHop(end func(notifier.Hold) notifier.Completion) notifier.
 	return h.ID
 }
 
-func badContentCompletion(h notifier.Hold) notifier.Completion {
+func badContentCompletion(h ledger.Hold) ledger.Completion {
 	return rejectedCompletion(h, notifier.ReasonBadContent)
 }
 
-func unsubscribedCompletion(h notifier.Hold) notifier.Completion {
-	return notifier.Completion{Hold: h, State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: notifier.CauseUnsubscribe}
+func unsubscribedCompletion(h ledger.Hold) ledger.Completion {
+	return ledger.Completion{Hold: h, State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: notifier.CauseUnsubscribe}
 }
 
 // bounceAfterLaterHopIsSuppressed runs a route of four hops. While the first waits for a retry and the second is in flight,
 // the third is suppressed with end's reason. The second is then sent, and bounces.
-func (w *world) bounceAfterLaterHopIsSuppressed(end notifier.Completion) notifier.ID {
+func (w *world) bounceAfterLaterHopIsSuppressed(end ledger.Completion) notifier.ID {
 	w.Helper()
 	name := "suppressed/" + string(end.Reason)
 	in := w.routedIntent(sendFirst, 1, 2, 3, 4)
 	in.Key = name
 	id := w.accept(in)[0].ID
-	w.returnLease(me, notifier.Return{Hold: w.leaseAndPermit(), Fail: true, Reason: notifier.ReasonBackoff, After: expiry / 2})
+	w.returnLease(me, ledger.Return{Hold: w.leaseAndPermit(), Fail: true, Reason: notifier.ReasonBackoff, After: expiry / 2})
 	w.advanceClockAndRoutes(giveUpAfter)
 	slow := w.leaseAndPermit()
 	w.advanceClockAndRoutes(giveUpAfter)
@@ -103,14 +104,14 @@ var routeRestartRows = []row{
 	}},
 	{"a bounce resumes the earlier hop that the bounced hop had ended", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
-		w.returnLease(me, notifier.Return{Hold: w.leaseAndPermit(), Fail: true, Reason: notifier.ReasonBackoff, After: time.Minute})
+		w.returnLease(me, ledger.Return{Hold: w.leaseAndPermit(), Fail: true, Reason: notifier.ReasonBackoff, After: time.Minute})
 		w.advanceClockAndRoutes(giveUpAfter)
 		w.storeBounceAndReopenRoute(w.finishHop(w.sentCompletion))
 		w.wantRoute(id, hopGaveUp, hopBounced, hopDue)
 		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 1)
 	}},
 	{"an unsubscribe or a cap on a later hop does not keep a bounce from resuming the first", func(w *world) {
-		for name, end := range map[string]notifier.Completion{
+		for name, end := range map[string]ledger.Completion{
 			"suppressed/suppression": {Reason: notifier.ReasonSuppression, Cause: notifier.CauseUnsubscribe},
 			"suppressed/capped":      {Reason: notifier.ReasonCapped},
 		} {
@@ -120,16 +121,16 @@ var routeRestartRows = []row{
 		}
 	}},
 	{"a bounce resumes no hop if a later one is stale", func(w *world) {
-		id := w.bounceAfterLaterHopIsSuppressed(notifier.Completion{Reason: notifier.ReasonStale})
+		id := w.bounceAfterLaterHopIsSuppressed(ledger.Completion{Reason: notifier.ReasonStale})
 		w.wantRoute(id, hopGaveUp, hopBounced, "suppressed/stale", hopGaveUp)
 	}},
 	{"a bounce resumes the other addresses of an unsubscribed hop", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 1, 2))[0].ID
-		holds := map[int]notifier.Hold{} // by ordinal
+		holds := map[int]ledger.Hold{} // by ordinal
 		for _, l := range w.lease(2, me) {
 			holds[int(l.ID.Ordinal)] = l.Hold()
 		}
-		w.returnLease(me, notifier.Return{Hold: holds[1], Fail: true, Reason: notifier.ReasonBackoff, After: expiry / 2})
+		w.returnLease(me, ledger.Return{Hold: holds[1], Fail: true, Reason: notifier.ReasonBackoff, After: expiry / 2})
 		w.advanceClockAndRoutes(giveUpAfter)
 		fallback := w.leaseAndPermit()
 		w.complete(me, unsubscribedCompletion(holds[0]))
@@ -214,7 +215,7 @@ var routeRestartRows = []row{
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.Deliveries[1].Terms.Copy = true
 		id := w.accept(in)[0].ID
-		w.returnLease(me, notifier.Return{Hold: w.leaseAndPermit(), Reason: notifier.ReasonBackoff, After: time.Minute})
+		w.returnLease(me, ledger.Return{Hold: w.leaseAndPermit(), Reason: notifier.ReasonBackoff, After: time.Minute})
 		w.advanceClockAndRoutes(giveUpAfter)
 		w.finishHop(w.sentCompletion)
 		w.wantRoute(id, "pending/backoff", "sent")
@@ -251,7 +252,7 @@ var routeRestartRows = []row{
 		}
 		w.wantRoute(id, hopExpired, hopExpired, hopExpired, hopDue, hopWaiting, hopDue)
 		for _, l := range w.lease(10, me) {
-			w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateDead})
+			w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateDead})
 		}
 		w.advanceRoute(id, nil)
 		wantEqual(w, "hop", w.finishHop(w.sentCompletion).Ordinal, 4)
@@ -266,7 +267,7 @@ var routeRestartRows = []row{
 		w.mustRedrive(first)
 	}},
 	{"only a redrive by ID resends a route that arrived, was unsubscribed or was cancelled", func(w *world) {
-		for problem, end := range map[string]func(notifier.Hold) notifier.Completion{"was sent": w.sentCompletion, "ended the route": unsubscribedCompletion, "cancelled": w.sentCompletion} {
+		for problem, end := range map[string]func(ledger.Hold) ledger.Completion{"was sent": w.sentCompletion, "ended the route": unsubscribedCompletion, "cancelled": w.sentCompletion} {
 			in := w.routedIntent(sendFirst, 1, 2)
 			in.Key = problem
 			second := notifier.DeliveryID{Notification: w.accept(in)[0].ID, Ordinal: 1}
@@ -281,19 +282,19 @@ var routeRestartRows = []row{
 	}},
 	{"an unsubscribe takes precedence over other suppressions", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, notifier.Return{Hold: l.Hold()})
+		w.returnLease(me, ledger.Return{Hold: l.Hold()})
 		w.suppress(notifier.Suppression{Address: l.Address, Cause: notifier.CauseComplaint})
 		w.suppress(notifier.Suppression{Address: l.Address, Cause: notifier.CauseInvalidAddress})
 		optOut := w.suppress(notifier.Suppression{Recipient: l.Recipient, Cause: notifier.CauseUnsubscribe})
 		l = w.leaseOnlyDue(me)
 		wantEqual(w, "suppression", l.Suppressed, optOut.ID)
-		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: l.Cause})
+		w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: l.Cause})
 		wantEqual(w, "cause", w.deliveryState(l.ID).Cause, notifier.CauseUnsubscribe)
 	}},
 	{"the state and the search for unreached notifications follow the main recipient", func(w *world) {
 		in := w.newIntent("k", sendFirst, 2)
 		email := notifier.Lane{Channel: notifier.ChannelEmail, Account: "shop", Priority: notifier.PriorityNormal}
-		in.Deliveries[1].Lane, in.Lease = email, notifier.FirstLease{Owner: me, Count: 2}
+		in.Deliveries[1].Lane, in.Lease = email, ledger.FirstLease{Owner: me, Count: 2}
 		var want []notifier.ID
 		for _, isCopy := range []bool{false, true} {
 			in.Key, in.Deliveries[1].Terms.Copy = in.Key+"+", isCopy

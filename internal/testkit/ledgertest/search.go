@@ -102,7 +102,7 @@ var searchRows = []row{
 		ids := map[notifier.State]notifier.ID{}
 		for _, s := range []notifier.State{notifier.StateSent, delivered, rejected} {
 			in := w.newIntent(string(s), sendFirst, 1)
-			in.Lease = notifier.FirstLease{Owner: me, Count: 1}
+			in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 			l := w.accept(in)[0].Leased[0]
 			w.complete(me, w.sentCompletion(l.Hold()))
 			ids[s] = l.ID.Notification
@@ -119,16 +119,16 @@ var searchRows = []row{
 	}},
 	{"a wait reason also finds the deliveries that a receipt ended with it", func(w *world) {
 		const reason = notifier.ReasonThrottled
-		lease := func(key string) notifier.Leased {
+		lease := func(key string) ledger.Leased {
 			in := w.newIntent(key, sendFirst, 1)
-			in.Lease = notifier.FirstLease{Owner: me, Count: 1}
+			in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 			return w.accept(in)[0].Leased[0]
 		}
 		ended := lease("ended")
 		w.complete(me, w.sentCompletion(ended.Hold()))
 		w.storeReceipt(newReceipt(ended.ID, "p-1", rejected, reason))
 		waiting := lease("waiting")
-		w.returnLease(me, notifier.Return{Hold: waiting.Hold(), Reason: reason, After: time.Minute})
+		w.returnLease(me, ledger.Return{Hold: waiting.Hold(), Reason: reason, After: time.Minute})
 
 		w.wantFound(notifier.Filter{Reason: reason}, waiting.ID.Notification, ended.ID.Notification)
 		w.wantFound(notifier.Filter{Reason: reason, State: rejected}, ended.ID.Notification)
@@ -195,7 +195,7 @@ var searchRows = []row{
 		}
 	}},
 	{"paging neither skips nor repeats notifications with equal times", func(w *world) {
-		in := make([]notifier.Intent, 20)
+		in := make([]ledger.Intent, 20)
 		for i := range in {
 			in[i] = w.newIntent(strconv.Itoa(i), sendFirst, 1+i%3)
 		}

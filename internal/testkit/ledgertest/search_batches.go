@@ -16,7 +16,7 @@ var largeBatchRows = []row{
 		const size, perRead = 1010, 1000 // see splitFactor in package ledger
 		// The positions count from the newest notification.
 		smsAt := []int{0, perRead - 2, perRead - 1, perRead, perRead + 1, size - 1}
-		batch := make([]notifier.Intent, size)
+		batch := make([]ledger.Intent, size)
 		for i := range batch {
 			batch[i] = w.newIntentTo(strconv.Itoa(i), "u_42")
 			if slices.Contains(smsAt, size-1-i) {
@@ -26,20 +26,20 @@ var largeBatchRows = []row{
 		all := w.acceptBatch(batch)
 		w.advanceClock(indexedAfter)
 		w.sweep(false)
-		sms := selectIDs(batch, all, func(in *notifier.Intent) bool { return in.Deliveries[0].Lane.Channel == notifier.ChannelSMS })
+		sms := selectIDs(batch, all, func(in *ledger.Intent) bool { return in.Deliveries[0].Lane.Channel == notifier.ChannelSMS })
 		for _, limit := range []int{1, 2, 3, 4, 6} {
 			w.wantPages(notifier.Filter{Recipient: "u_42", Channel: notifier.ChannelSMS}, limit, sms)
 		}
 		w.wantPages(notifier.Filter{Address: "u_42@example.com", Channel: notifier.ChannelSMS}, 3, sms)
-		w.wantPages(notifier.Filter{Recipient: "u_42"}, 400, selectIDs(batch, all, func(*notifier.Intent) bool { return true }))
+		w.wantPages(notifier.Filter{Recipient: "u_42"}, 400, selectIDs(batch, all, func(*ledger.Intent) bool { return true }))
 	}},
 	{"paging continues through milliseconds that many recipients, types and tenants share", func(w *world) {
 		// Alternating with a recipient on the same index page gives u_42 more entries per millisecond than a batch takes.
 		neighbor := findPageNeighbor("u_42")
-		var intents []notifier.Intent
+		var intents []ledger.Intent
 		var all []notifier.ID
 		for round := range 3 {
-			batch := make([]notifier.Intent, 140)
+			batch := make([]ledger.Intent, 140)
 			for i := range batch {
 				in := w.newIntentTo(fmt.Sprint(round, "-", i), []string{"u_42", neighbor}[i%2])
 				switch i % 70 {
@@ -60,13 +60,13 @@ var largeBatchRows = []row{
 		}
 		w.advanceClock(indexedAfter)
 		w.sweep(false)
-		for f, matches := range map[notifier.Filter]func(*notifier.Intent) bool{
-			{Recipient: "u_42"}:                                func(in *notifier.Intent) bool { return in.Recipient == "u_42" },
-			{Address: "u_42@example.com"}:                      func(in *notifier.Intent) bool { return in.Recipient == "u_42" || len(in.Deliveries) > 1 },
-			{Recipient: neighbor, Address: "u_42@example.com"}: func(in *notifier.Intent) bool { return len(in.Deliveries) > 1 },
-			{Type: "invoice"}:                                  func(in *notifier.Intent) bool { return in.Type == "invoice" },
-			{Type: "invoice", Address: "u_42@example.com"}:     func(in *notifier.Intent) bool { return in.Type == "invoice" },
-			{Type: "invoice", Recipient: neighbor}:             func(*notifier.Intent) bool { return false },
+		for f, matches := range map[notifier.Filter]func(*ledger.Intent) bool{
+			{Recipient: "u_42"}:                                func(in *ledger.Intent) bool { return in.Recipient == "u_42" },
+			{Address: "u_42@example.com"}:                      func(in *ledger.Intent) bool { return in.Recipient == "u_42" || len(in.Deliveries) > 1 },
+			{Recipient: neighbor, Address: "u_42@example.com"}: func(in *ledger.Intent) bool { return len(in.Deliveries) > 1 },
+			{Type: "invoice"}:                                  func(in *ledger.Intent) bool { return in.Type == "invoice" },
+			{Type: "invoice", Address: "u_42@example.com"}:     func(in *ledger.Intent) bool { return in.Type == "invoice" },
+			{Type: "invoice", Recipient: neighbor}:             func(*ledger.Intent) bool { return false },
 		} {
 			for _, limit := range []int{17, 68, 500} { // u_42 has 68 notifications per millisecond
 				w.wantPages(f, limit, selectIDs(intents, all, matches))
@@ -76,7 +76,7 @@ var largeBatchRows = []row{
 }
 
 // newIntentTo returns an intent with one delivery, to an address that is named after the recipient.
-func (w *world) newIntentTo(key, recipient string) notifier.Intent {
+func (w *world) newIntentTo(key, recipient string) ledger.Intent {
 	in := w.newIntent(key, sendFirst, 1)
 	in.Recipient = recipient
 	in.Deliveries[0].Address = notifier.Address{Value: recipient + "@example.com"}
@@ -84,7 +84,7 @@ func (w *world) newIntentTo(key, recipient string) notifier.Intent {
 }
 
 // acceptBatch returns the ID of each intent.
-func (w *world) acceptBatch(intents []notifier.Intent) (ids []notifier.ID) {
+func (w *world) acceptBatch(intents []ledger.Intent) (ids []notifier.ID) {
 	w.Helper()
 	for _, s := range w.accept(intents...) {
 		ids = append(ids, s.ID)
@@ -103,7 +103,7 @@ func findPageNeighbor(recipient string) string {
 }
 
 // selectIDs returns the IDs of the suite's tenant whose intents match, newest first.
-func selectIDs(intents []notifier.Intent, ids []notifier.ID, matches func(*notifier.Intent) bool) (selected []notifier.ID) {
+func selectIDs(intents []ledger.Intent, ids []notifier.ID, matches func(*ledger.Intent) bool) (selected []notifier.ID) {
 	for i := range intents {
 		if intents[i].Tenant == tenant && matches(&intents[i]) {
 			selected = append(selected, ids[i])

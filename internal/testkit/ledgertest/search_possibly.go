@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
 )
 
@@ -18,13 +19,13 @@ var possibilityRows = []row{
 		}
 		h.add(0)
 		w.finishHop(badContentCompletion)
-		for _, end := range []func(notifier.Hold) notifier.Completion{w.sentCompletion, lostReplyCompletion, badContentCompletion} {
+		for _, end := range []func(ledger.Hold) ledger.Completion{w.sentCompletion, lostReplyCompletion, badContentCompletion} {
 			h.add(0)
 			h.loseReply(0)
 			w.finishHop(end)
 		}
 		h.add(0)
-		w.finishHop(func(hold notifier.Hold) notifier.Completion {
+		w.finishHop(func(hold ledger.Hold) ledger.Completion {
 			c := lostReplyCompletion(hold)
 			c.State = notifier.StateDead
 			c.Reason = notifier.ReasonAttemptsUsed
@@ -41,7 +42,7 @@ var possibilityRows = []row{
 		h := newDoubtHistory(w)
 		h.add(1, 2)
 		w.finishHop(w.sentCompletion)
-		for _, first := range []func(notifier.Hold) notifier.Completion{badContentCompletion, lostReplyCompletion} {
+		for _, first := range []func(ledger.Hold) ledger.Completion{badContentCompletion, lostReplyCompletion} {
 			h.add(1, 2)
 			w.finishHop(first)
 			w.finishHop(w.sentCompletion)
@@ -54,7 +55,7 @@ var possibilityRows = []row{
 	}},
 	{"redrives", func(w *world) {
 		h := newDoubtHistory(w)
-		redrive := func(first func(notifier.Hold) notifier.Completion) (original notifier.DeliveryID) {
+		redrive := func(first func(ledger.Hold) ledger.Completion) (original notifier.DeliveryID) {
 			h.add(0)
 			original = w.finishHop(first)
 			if err := w.redriveInBulk(original); err != nil {
@@ -101,9 +102,9 @@ var possibilityRows = []row{
 	}},
 }
 
-func lostReplyCompletion(h notifier.Hold) notifier.Completion {
-	return notifier.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true,
-		Attempt: notifier.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost}}
+func lostReplyCompletion(h ledger.Hold) ledger.Completion {
+	return ledger.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true,
+		Attempt: ledger.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost}}
 }
 
 // doubtHistory compares a ledger's candidates with the rule for possible duplicates and losses.
@@ -126,7 +127,7 @@ func (h *doubtHistory) add(hops ...int) {
 // loseReply gives the only due delivery an unknown outcome, and schedules its retry.
 func (h *doubtHistory) loseReply(after time.Duration) {
 	c := lostReplyCompletion(h.leaseHold(me))
-	h.returnLease(me, notifier.Return{Hold: c.Hold, Reason: notifier.ReasonBackoff, After: after, Try: true, Maybe: true, Record: true, Attempt: c.Attempt})
+	h.returnLease(me, ledger.Return{Hold: c.Hold, Reason: notifier.ReasonBackoff, After: after, Try: true, Maybe: true, Record: true, Attempt: c.Attempt})
 }
 
 // wantCandidates checks that the rule marks count notifications, and that a search returns only those. A ledger may

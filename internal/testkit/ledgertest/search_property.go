@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 var searchPropertyRows = randomSearchCases(3)
@@ -72,7 +73,7 @@ func (h *history) generateNotifications(n int) {
 		if h.rand.IntN(8) == 0 {
 			in.SendAt = h.clock.Now().Add(time.Minute)
 		} else if h.rand.IntN(4) > 0 {
-			in.Lease = notifier.FirstLease{Owner: me, Count: 1 + h.rand.IntN(len(in.Deliveries))}
+			in.Lease = ledger.FirstLease{Owner: me, Count: 1 + h.rand.IntN(len(in.Deliveries))}
 		}
 		s := h.accept(in)[0]
 		h.addresses[s.ID], h.times = whole, append(h.times, s.AcceptedAt)
@@ -91,13 +92,13 @@ func (h *history) generateNotifications(n int) {
 	}
 }
 
-func (h *history) endRandomly(l *notifier.Leased) {
-	done := notifier.Completion{Hold: l.Hold()}
+func (h *history) endRandomly(l *ledger.Leased) {
+	done := ledger.Completion{Hold: l.Hold()}
 	switch h.rand.IntN(7) {
 	case 0:
 		return // stays in flight
 	case 1:
-		h.returnLease(me, notifier.Return{Hold: l.Hold(), Reason: pickRandom(h, notifier.ReasonBackoff, notifier.ReasonBreaker), After: time.Minute})
+		h.returnLease(me, ledger.Return{Hold: l.Hold(), Reason: pickRandom(h, notifier.ReasonBackoff, notifier.ReasonBreaker), After: time.Minute})
 		return
 	case 2:
 		done.State, done.Reason = rejected, pickRandom(h, refusedBy, notifier.ReasonInvalidAddress)

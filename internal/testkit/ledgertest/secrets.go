@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-func markShortLived(in *notifier.Intent) {
+func markShortLived(in *ledger.Intent) {
 	for i := range in.Deliveries {
 		in.Deliveries[i].Terms.Secret = true
 		in.Deliveries[i].Terms.ShortLived = true
@@ -62,7 +62,7 @@ var secretRows = []row{
 	{"an erasure that does not fit in a batch is left for the next one", func(w *world) {
 		const oversized = 17 << 20 // more than either ledger erases in one commit
 		kept := map[notifier.DeliveryID]bool{}
-		for _, in := range []notifier.Intent{w.intentWithAttachments("large", strings.Repeat("x", oversized)), w.newIntent("small", sendFirst, 1)} {
+		for _, in := range []ledger.Intent{w.intentWithAttachments("large", strings.Repeat("x", oversized)), w.newIntent("small", sendFirst, 1)} {
 			markShortLived(&in)
 			w.accept(in)
 			h := w.leaseHold(me)

@@ -7,23 +7,24 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // spentUnit returns the frequency cap usage expected for the nth attempt that may have been delivered.
-func spentUnit(l *notifier.Leased, n int, at time.Time) notifier.Spent {
+func spentUnit(l *ledger.Leased, n int, at time.Time) ledger.Spent {
 	counter := l.Terms.Caps[0]
 	if n > 1 {
 		counter, _ = counter.RetryCounter(l.Lane.Channel)
 	}
-	return notifier.Spent{
+	return ledger.Spent{
 		Cap: counter, Unit: notifier.CapUnit(l.ID.Notification, l.Lane.Channel, n), Holder: l.ID, SpentAt: at,
 	}
 }
 
-func (w *world) wantCapUsage(since time.Time, want ...notifier.Spent) {
+func (w *world) wantCapUsage(since time.Time, want ...ledger.Spent) {
 	w.Helper()
 	got := w.listSpent(since)
-	slices.SortFunc(got, func(a, b notifier.Spent) int {
+	slices.SortFunc(got, func(a, b ledger.Spent) int {
 		if d := a.SpentAt.Compare(b.SpentAt); d != 0 {
 			return d
 		}
@@ -77,8 +78,8 @@ var spentRows = []row{
 		w.sweep(false)
 		l = w.leaseOnlyDue(me)
 		w.permit(me, l.Hold())
-		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateRejected, Reason: notifier.ReasonRefused, Called: true,
-			Attempt: notifier.Attempt{Outcome: notifier.OutcomeRejected}})
+		w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateRejected, Reason: notifier.ReasonRefused, Called: true,
+			Attempt: ledger.Attempt{Outcome: notifier.OutcomeRejected}})
 		w.wantCapUsage(time.Time{})
 	}},
 	{"a delivery counts once against each of its frequency caps", func(w *world) {
@@ -111,7 +112,7 @@ var spentRows = []row{
 			w.complete(me, w.sentCompletion(l.Hold()))
 		}
 		stop, calls := errors.New("stop"), 0
-		err := w.l.Spent(w.ctx, time.Time{}, func(notifier.Spent) error {
+		err := w.l.Spent(w.ctx, time.Time{}, func(ledger.Spent) error {
 			calls++
 			return stop
 		})

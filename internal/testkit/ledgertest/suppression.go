@@ -6,6 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/addressee"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // suppress stores a suppression, by default for the suite's tenant and with CauseOperator.
@@ -48,7 +49,7 @@ func (w *world) wantSuppressions(f notifier.SuppressionFilter, want ...notifier.
 	wantEqual(w, "suppressions", got, want)
 }
 
-func (w *world) intentTo(key, address string) notifier.Intent {
+func (w *world) intentTo(key, address string) ledger.Intent {
 	in := w.newIntent(key, sendFirst, 1)
 	in.Deliveries[0].Address = notifier.Address{Value: address}
 	return in
@@ -56,10 +57,10 @@ func (w *world) intentTo(key, address string) notifier.Intent {
 
 // wantSuppressedBy checks that in's delivery is blocked by the suppression with ID want, or by none if want is empty.
 // It tests both ways to lease a delivery: Accept and Lease.
-func (w *world) wantSuppressedBy(in notifier.Intent, want string) {
+func (w *world) wantSuppressedBy(in ledger.Intent, want string) {
 	w.Helper()
 	first := in
-	first.Key, first.Lease = in.Key+"/first", notifier.FirstLease{Owner: me, Count: 1}
+	first.Key, first.Lease = in.Key+"/first", ledger.FirstLease{Owner: me, Count: 1}
 	if got := w.accept(first)[0].Leased; len(got) != 1 || got[0].Suppressed != want {
 		w.Errorf("%s, leased with its acceptance: got %q of %d, want %q", in.Key, suppressedBy(got), len(got), want)
 	}
@@ -70,7 +71,7 @@ func (w *world) wantSuppressedBy(in notifier.Intent, want string) {
 	}
 }
 
-func suppressedBy(leased []notifier.Leased) string {
+func suppressedBy(leased []ledger.Leased) string {
 	if len(leased) == 0 {
 		return ""
 	}
@@ -78,17 +79,17 @@ func suppressedBy(leased []notifier.Leased) string {
 }
 
 // invalidAddressCompletion returns the completion of a delivery whose address the provider reported as invalid.
-func (w *world) invalidAddressCompletion(h notifier.Hold, address string, since time.Time) notifier.Completion {
-	return notifier.Completion{Hold: h, State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, Called: true,
-		Attempt: notifier.Attempt{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress, ProviderStatus: "410"},
+func (w *world) invalidAddressCompletion(h ledger.Hold, address string, since time.Time) ledger.Completion {
+	return ledger.Completion{Hold: h, State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, Called: true,
+		Attempt: ledger.Attempt{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress, ProviderStatus: "410"},
 		Suppress: &notifier.Suppression{Tenant: tenant, Address: notifier.Address{Value: address}, Channel: lane.Channel,
 			Cause: notifier.CauseInvalidAddress, Evidence: "410 " + invalidText, By: notifier.ByProvider, Since: since}}
 }
 
-func (w *world) acceptLeasedTo(key, address string) notifier.Leased {
+func (w *world) acceptLeasedTo(key, address string) ledger.Leased {
 	w.Helper()
 	in := w.intentTo(key, address)
-	in.Lease = notifier.FirstLease{Owner: me, Count: 1}
+	in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 	return w.accept(in)[0].Leased[0]
 }
 
@@ -253,7 +254,7 @@ var suppressionRows = []row{
 		l := w.acceptLeasedTo("k", "a")
 		died := w.clock.Now().Add(-time.Hour)
 		c := w.invalidAddressCompletion(l.Hold(), "a", died)
-		if v := w.complete(me, c).Verdict; v != notifier.VerdictDone {
+		if v := w.complete(me, c).Verdict; v != ledger.VerdictDone {
 			w.Errorf("got %v, want done", v)
 		}
 		w.wantState(l.ID, notifier.StateRejected, notifier.ReasonInvalidAddress, 0)
@@ -265,14 +266,14 @@ var suppressionRows = []row{
 		w.wantSuppressedBy(w.intentTo("next", "a"), got[0].ID)
 		// Retrying the completion must not restore the suppression.
 		w.unsuppress(got[0].ID)
-		if v := w.complete(me, c).Verdict; v != notifier.VerdictAlready {
+		if v := w.complete(me, c).Verdict; v != ledger.VerdictAlready {
 			w.Errorf("again: got %v, want already", v)
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{})
 	}},
 	{"an invalid address reported by a worker that does not hold the lease is not blocked", func(w *world) {
 		l := w.acceptLeasedTo("k", "a")
-		if v := w.complete(you, w.invalidAddressCompletion(l.Hold(), "a", time.Time{})).Verdict; v != notifier.VerdictFenced {
+		if v := w.complete(you, w.invalidAddressCompletion(l.Hold(), "a", time.Time{})).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{})
@@ -280,13 +281,13 @@ var suppressionRows = []row{
 	{"two reports of the same invalid address in one batch create one suppression, with the later time", func(w *world) {
 		a, b, c := w.acceptLeasedTo("a", "x"), w.acceptLeasedTo("b", "x"), w.acceptLeasedTo("c", "y")
 		later := w.clock.Now().Add(-time.Minute)
-		got, err := w.l.Complete(w.ctx, me, []notifier.Completion{
+		got, err := w.l.Complete(w.ctx, me, []ledger.Completion{
 			w.invalidAddressCompletion(a.Hold(), "x", later), w.sentCompletion(c.Hold()), w.invalidAddressCompletion(b.Hold(), "x", later.Add(-time.Hour))})
 		if err != nil {
 			w.Fatal(err)
 		}
 		for i, s := range got {
-			if s.Verdict != notifier.VerdictDone {
+			if s.Verdict != ledger.VerdictDone {
 				w.Errorf("%d: got %v, want done", i, s.Verdict)
 			}
 		}
@@ -300,7 +301,7 @@ var suppressionRows = []row{
 		w.advanceClock(time.Hour)
 		in := w.intentTo("registered", "a")
 		in.Deliveries[0].Address.RegisteredAt = w.clock.Now()
-		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
+		in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 		l := w.accept(in)[0].Leased[0]
 		w.advanceClock(time.Minute)
 		w.complete(me, w.invalidAddressCompletion(l.Hold(), "a", w.clock.Now()))
@@ -316,7 +317,7 @@ var suppressionRows = []row{
 // wantExemptOnlyFrom checks that ignore exempts a delivery only from the suppressions with one cause that name no type.
 func (w *world) wantExemptOnlyFrom(ignored notifier.SuppressionCause, ignore func(*notifier.Terms)) {
 	address := notifier.Address{Value: "a@example.com"}
-	exempt := func(key string) notifier.Intent {
+	exempt := func(key string) ledger.Intent {
 		in := w.intentTo(key, address.Value)
 		ignore(&in.Deliveries[0].Terms)
 		return in

@@ -5,11 +5,12 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // sweptResult returns the expected sweep result for a delivery. maybe counts its attempts that may have arrived.
-func sweptResult(l *notifier.Leased, state notifier.State, reason notifier.Reason, maybe int) notifier.Swept {
-	return notifier.Swept{
+func sweptResult(l *ledger.Leased, state notifier.State, reason notifier.Reason, maybe int) ledger.Swept {
+	return ledger.Swept{
 		ID: l.ID, Tenant: l.Tenant, Type: l.Type, Order: l.Order, Lane: l.Lane, Fence: l.Fence, EffectKey: l.EffectKey,
 		Tombstone: l.Terms.Tombstone, State: state, Reason: reason, Maybe: maybe,
 	}
@@ -26,7 +27,7 @@ var sweepRows = []row{
 	{"an expired claim_first lease without a permit is requeued as not sent", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.advanceClock(leaseFor)
-		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StatePending, notifier.ReasonDue, 0)})
+		wantEqual(w, "swept", w.sweep(false), []ledger.Swept{sweptResult(&l, notifier.StatePending, notifier.ReasonDue, 0)})
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 0)
 		at := w.clock.Now()
 		wantEqual(w, "attempts", w.deliveryState(l.ID).Attempts, []notifier.AttemptView{{
@@ -41,7 +42,7 @@ var sweepRows = []row{
 		w.advanceClock(leaseFor)
 		want := sweptResult(&l, notifier.StatePending, notifier.ReasonDue, 1)
 		want.Repeats = true
-		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{want})
+		wantEqual(w, "swept", w.sweep(false), []ledger.Swept{want})
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 1)
 		if got := w.deliveryState(l.ID).Attempts; len(got) != 1 || got[0].Outcome != "unknown" || got[0].Reason != notifier.ReasonLeaseLapsed {
 			w.Errorf("got %+v, want one unknown attempt, lease_lapsed", got)
@@ -56,7 +57,7 @@ var sweepRows = []row{
 		w.accept(in)
 		l := w.leaseOnlyDue(me)
 		w.advanceClock(leaseFor)
-		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
+		wantEqual(w, "swept", w.sweep(false), []ledger.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
 	{"without max_unknown, expired leases back off from the third, and never end the delivery", func(w *world) {
@@ -65,7 +66,7 @@ var sweepRows = []row{
 		d.Terms.Retry = notifier.Retry{Initial: 250 * time.Millisecond, Factor: 1, Max: time.Second}
 		w.accept(in)
 		for range 3 { // failures of another kind must not hide the expired leases
-			w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonThrottled, Fail: true})
+			w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonThrottled, Fail: true})
 		}
 		for n := 1; n <= 9; n++ {
 			l := w.leaseOnlyDue(me)
@@ -90,27 +91,27 @@ var sweepRows = []row{
 		}
 	}},
 	{"a claim_first delivery ends as dead when expired leases use up max_attempts", func(w *world) {
-		var l notifier.Leased
+		var l ledger.Leased
 		w.acceptPending(claimFirst)
-		var got []notifier.Swept
+		var got []ledger.Swept
 		for range maxAttempts {
 			l = w.leaseOnlyDue(me)
 			w.advanceClock(leaseFor)
 			got = w.sweep(false)
 		}
-		wantEqual(w, "swept", got, []notifier.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)})
+		wantEqual(w, "swept", got, []ledger.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)})
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)
 	}},
 	{"a send_first delivery ends as unknown when expired leases use up max_unknown", func(w *world) {
-		var l notifier.Leased
+		var l ledger.Leased
 		w.acceptPending(sendFirst)
-		var got []notifier.Swept
+		var got []ledger.Swept
 		for range maxUnknown {
 			l = w.leaseOnlyDue(me)
 			w.advanceClock(leaseFor)
 			got = w.sweep(false)
 		}
-		wantEqual(w, "swept", got, []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)})
+		wantEqual(w, "swept", got, []ledger.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)
 	}},
 	{"a send_first delivery ends as dead when expired leases use up max_attempts", func(w *world) {
@@ -121,13 +122,13 @@ var sweepRows = []row{
 			l = w.leaseOnlyDue(me)
 		}
 		w.advanceClock(leaseFor)
-		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 1)})
+		wantEqual(w, "swept", w.sweep(false), []ledger.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 1)})
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 1)
 	}},
 	{"an expired permit ends the delivery as unknown, and it is never retried", func(w *world) {
 		l := w.acceptPermitted()
 		w.advanceClock(permitFor)
-		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
+		wantEqual(w, "swept", w.sweep(false), []ledger.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 		if got := w.deliveryState(l.ID).Attempts; len(got) != 1 || got[0].Outcome != "unknown" || got[0].Reason != notifier.ReasonWorkerLost {
 			w.Errorf("got %+v, want one unknown attempt, worker_lost", got)
@@ -140,7 +141,7 @@ var sweepRows = []row{
 		l := w.acceptLeased(sendFirst)
 		w.cancel(l.ID)
 		w.advanceClock(leaseFor)
-		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateCancelled, notifier.ReasonCaller, 1)})
+		wantEqual(w, "swept", w.sweep(false), []ledger.Swept{sweptResult(&l, notifier.StateCancelled, notifier.ReasonCaller, 1)})
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 1)
 	}},
 	{"an expired permit ends as unknown even if the delivery was cancelled", func(w *world) {
@@ -224,7 +225,7 @@ var expireRows = []row{
 	}},
 	{"a delivery that is due after its expiry also expires", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonCap, After: 2 * expiry})
+		w.returnLease(me, ledger.Return{Hold: l.Hold(), Reason: notifier.ReasonCap, After: 2 * expiry})
 		w.advanceClock(expiry)
 		if got := w.expire(); len(got) != 1 {
 			w.Errorf("expired %d, want 1", len(got))
@@ -234,13 +235,13 @@ var expireRows = []row{
 		for after, want := range map[time.Duration]notifier.Reason{2 * expiry: notifier.ReasonCap, expiry / 2: notifier.ReasonNone} {
 			w.accept(w.newIntent(after.String(), sendFirst, 1))
 			l := w.leaseOnlyDue(me)
-			w.returnLease(me, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonCap, After: after, Fail: true})
+			w.returnLease(me, ledger.Return{Hold: l.Hold(), Reason: notifier.ReasonCap, After: after, Fail: true})
 			w.advanceClock(expiry)
 			got := w.expire()
 			if len(got) != 1 {
 				w.Fatalf("expired %d, want 1", len(got))
 			}
-			wantEqual(w, "expiry", got[0].Expiry, notifier.Expiry{WaitReason: want, Fails: 1, Address: l.Address.Value})
+			wantEqual(w, "expiry", got[0].Expiry, ledger.Expiry{WaitReason: want, Fails: 1, Address: l.Address.Value})
 		}
 	}},
 	{"leased deliveries do not expire", bothOrders(func(w *world, o notifier.Order) {
@@ -250,7 +251,7 @@ var expireRows = []row{
 		if got := w.expire(); len(got) != 0 {
 			w.Errorf("expired %+v, want none", got)
 		}
-		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateExpired, Reason: notifier.ReasonTooLate})
+		w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateExpired, Reason: notifier.ReasonTooLate})
 	})},
 	{"an expired delivery still reports earlier attempts that may have arrived", func(w *world) {
 		l := w.acceptLeased(sendFirst)

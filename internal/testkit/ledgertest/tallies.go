@@ -7,12 +7,12 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-func newTally(at time.Time, s notifier.State, r notifier.Reason, n int64) notifier.Tally {
-	return notifier.Tally{From: at, Type: "order_shipped", Channel: lane.Channel, State: s, Reason: r, Count: n}
+func newTally(at time.Time, s notifier.State, r notifier.Reason, n int64) ledger.Tally {
+	return ledger.Tally{From: at, Type: "order_shipped", Channel: lane.Channel, State: s, Reason: r, Count: n}
 }
 
 // addTallies stores a process's numbered batch of counts for the default tenant.
-func (w *world) addTallies(by notifier.Owner, number int64, add ...notifier.Tally) {
+func (w *world) addTallies(by ledger.Owner, number int64, add ...ledger.Tally) {
 	w.Helper()
 	of := make([]ledger.TenantTally, len(add))
 	for i := range add {
@@ -23,7 +23,7 @@ func (w *world) addTallies(by notifier.Owner, number int64, add ...notifier.Tall
 	}
 }
 
-func (w *world) wantTallies(since time.Time, step time.Duration, want ...notifier.Tally) {
+func (w *world) wantTallies(since time.Time, step time.Duration, want ...ledger.Tally) {
 	w.Helper()
 	got, err := w.l.Tallies(w.ctx, tenant, since, step)
 	if err != nil {
@@ -35,7 +35,7 @@ func (w *world) wantTallies(since time.Time, step time.Duration, want ...notifie
 var tallyRows = []row{
 	{"counts of several processes are summed by minute and hour", func(w *world) {
 		at := w.clock.Now().Truncate(time.Hour)
-		repeat := notifier.Tally{From: at, Type: "order_shipped", Count: 2}
+		repeat := ledger.Tally{From: at, Type: "order_shipped", Count: 2}
 		w.addTallies(me, 1, newTally(at.Add(59*time.Second), notifier.StatePending, "", 3), newTally(at, notifier.StatePending, "", 1), repeat)
 		w.addTallies(you, 1, newTally(at, notifier.StatePending, "", 10), newTally(at.Add(time.Minute), notifier.StateUnknown, notifier.ReasonTimeOut, 1))
 		w.addTallies(me, 2, newTally(at.Add(time.Minute), notifier.StateUnknown, notifier.ReasonReplyLost, 1), newTally(at.Add(time.Hour), notifier.StateSent, "", 7))

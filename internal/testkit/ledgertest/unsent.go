@@ -1,8 +1,8 @@
 package ledgertest
 
-import "github.com/notifier/notifier"
+import "github.com/notifier/notifier/internal/storage/ledger"
 
-func (w *world) wantReturnedUnsent(owner notifier.Owner, h notifier.Hold, want bool) {
+func (w *world) wantReturnedUnsent(owner ledger.Owner, h ledger.Hold, want bool) {
 	w.Helper()
 	if got, err := w.l.ReturnedUnsent(w.ctx, owner, h); err != nil || got != want {
 		w.Errorf("ReturnedUnsent(%s, fence %d) = %t, %v; want %t", owner, h.Fence, got, err, want)
@@ -17,7 +17,7 @@ var unsentRows = []row{
 		w.returnLease(me, transientFailureReturn(h))
 		w.wantReturnedUnsent(me, h, true)
 		w.wantReturnedUnsent(you, h, false)
-		w.wantReturnedUnsent(me, notifier.Hold{ID: h.ID, Fence: h.Fence + 1}, false)
+		w.wantReturnedUnsent(me, ledger.Hold{ID: h.ID, Fence: h.Fence + 1}, false)
 		h.ID.Ordinal++
 		w.wantReturnedUnsent(me, h, false)
 	}},

@@ -4,9 +4,10 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-func (w *world) listUnsettled(since time.Time) []notifier.Unsettled {
+func (w *world) listUnsettled(since time.Time) []ledger.Unsettled {
 	w.Helper()
 	got, err := w.l.Unsettled(w.ctx, since, 10)
 	if err != nil {
@@ -16,7 +17,7 @@ func (w *world) listUnsettled(since time.Time) []notifier.Unsettled {
 }
 
 // acceptAndExpirePermitWithRule accepts a claim_first delivery with the given rule for unknown outcomes, and lets its permit expire.
-func (w *world) acceptAndExpirePermitWithRule(rule notifier.UnknownRule) notifier.Leased {
+func (w *world) acceptAndExpirePermitWithRule(rule notifier.UnknownRule) ledger.Leased {
 	w.Helper()
 	in := w.newIntent("k", claimFirst, 1)
 	in.Deliveries[0].Terms.Unknown = rule
@@ -30,8 +31,8 @@ func (w *world) acceptAndExpirePermitWithRule(rule notifier.UnknownRule) notifie
 	return l
 }
 
-func lookupEvidence(l *notifier.Leased, kind notifier.EvidenceKind, o notifier.Outcome) notifier.Evidence {
-	return notifier.Evidence{Hold: l.Hold(), Kind: kind, Attempt: notifier.Attempt{Outcome: o, ProviderID: "p-1"}}
+func lookupEvidence(l *ledger.Leased, kind ledger.EvidenceKind, o notifier.Outcome) ledger.Evidence {
+	return ledger.Evidence{Hold: l.Hold(), Kind: kind, Attempt: ledger.Attempt{Outcome: o, ProviderID: "p-1"}}
 }
 
 var unsettledRows = []row{
@@ -42,7 +43,7 @@ var unsettledRows = []row{
 		if len(got) != 1 {
 			w.Fatalf("got %d, want 1", len(got))
 		}
-		want := notifier.Unsettled{Delivery: l.Delivery, Fence: l.Fence, FinishedAt: at}
+		want := ledger.Unsettled{Delivery: l.Delivery, Fence: l.Fence, FinishedAt: at}
 		want.ExpiresAt = got[0].ExpiresAt // lookups do not use it
 		wantEqual(w, "unsettled", got[0], want)
 		if n := len(w.listUnsettled(at.Add(time.Microsecond))); n != 0 {
@@ -57,7 +58,7 @@ var unsettledRows = []row{
 	}},
 	{"a successful lookup marks the delivery as sent", func(w *world) {
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
-		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
+		w.storeEvidence(me, lookupEvidence(&l, ledger.EvidenceLookup, notifier.OutcomeSent))
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		if n := len(w.listUnsettled(time.Time{})); n != 0 {
 			w.Errorf("got %d, want none", n)
@@ -66,7 +67,7 @@ var unsettledRows = []row{
 	{"a lookup without a result is not repeated", func(w *world) {
 		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		before := len(w.deliveryState(l.ID).Attempts)
-		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
+		w.storeEvidence(me, lookupEvidence(&l, ledger.EvidenceLookupNone, notifier.OutcomeUnknown))
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 		if n := len(w.listUnsettled(time.Time{})); n != 0 {
 			w.Errorf("got %d, want none", n)

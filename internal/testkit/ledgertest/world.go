@@ -11,13 +11,14 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 const (
 	tenant = "shop"
 	// me and you are the owner IDs of two processes.
-	me  = notifier.Owner("me")
-	you = notifier.Owner("you")
+	me  = ledger.Owner("me")
+	you = ledger.Owner("you")
 
 	claimFirst = notifier.OrderClaimFirst
 	sendFirst  = notifier.OrderSendFirst
@@ -49,8 +50,8 @@ func newWorld(t *testing.T, open Open) *world {
 func (w *world) advanceClock(d time.Duration) { w.clock.Add(d) }
 
 // newIntent returns a complete intent with n deliveries in one lane.
-func (w *world) newIntent(key string, order notifier.Order, n int) notifier.Intent {
-	in := notifier.Intent{
+func (w *world) newIntent(key string, order notifier.Order, n int) ledger.Intent {
+	in := ledger.Intent{
 		Tenant: tenant, Key: key, Type: "order_shipped", Recipient: "u_42", Order: order, PolicyVersion: "sha256:1",
 		Fingerprint: [32]byte{1, 2, 3}, Parts: map[string]string{"type": "aa", "to": "bb"},
 		ExpiresAt: w.clock.Now().Add(expiry), KeepFor: keepFor,
@@ -72,7 +73,7 @@ func (w *world) newIntent(key string, order notifier.Order, n int) notifier.Inte
 	return in
 }
 
-func (w *world) accept(intents ...notifier.Intent) []notifier.Stored {
+func (w *world) accept(intents ...ledger.Intent) []ledger.Stored {
 	w.Helper()
 	got, err := w.l.Accept(w.ctx, intents)
 	if err != nil {
@@ -90,7 +91,7 @@ func (w *world) acceptPending(order notifier.Order) notifier.DeliveryID {
 	return notifier.DeliveryID{Notification: w.accept(w.newIntent("k", order, 1))[0].ID}
 }
 
-func (w *world) lease(limit int, owner notifier.Owner) []notifier.Leased {
+func (w *world) lease(limit int, owner ledger.Owner) []ledger.Leased {
 	w.Helper()
 	got, err := w.l.Lease(w.ctx, lane, limit, owner)
 	if err != nil {
@@ -99,7 +100,7 @@ func (w *world) lease(limit int, owner notifier.Owner) []notifier.Leased {
 	return got
 }
 
-func (w *world) leaseOnlyDue(owner notifier.Owner) notifier.Leased {
+func (w *world) leaseOnlyDue(owner ledger.Owner) ledger.Leased {
 	w.Helper()
 	got := w.lease(10, owner)
 	if len(got) != 1 {
@@ -109,22 +110,22 @@ func (w *world) leaseOnlyDue(owner notifier.Owner) notifier.Leased {
 }
 
 // leaseHold leases the only delivery that is due, and returns its Hold.
-func (w *world) leaseHold(owner notifier.Owner) notifier.Hold {
+func (w *world) leaseHold(owner ledger.Owner) ledger.Hold {
 	w.Helper()
 	l := w.leaseOnlyDue(owner)
 	return l.Hold()
 }
 
 // acceptLeased accepts one delivery and leases it to me.
-func (w *world) acceptLeased(order notifier.Order) notifier.Leased {
+func (w *world) acceptLeased(order notifier.Order) ledger.Leased {
 	w.Helper()
 	w.acceptPending(order)
 	return w.leaseOnlyDue(me)
 }
 
-func (w *world) permit(owner notifier.Owner, h notifier.Hold) bool {
+func (w *world) permit(owner ledger.Owner, h ledger.Hold) bool {
 	w.Helper()
-	got, err := w.l.Permit(w.ctx, owner, []notifier.Permit{{Hold: h, For: permitFor}})
+	got, err := w.l.Permit(w.ctx, owner, []ledger.Permit{{Hold: h, For: permitFor}})
 	if err != nil {
 		w.Fatalf("permit: %v", err)
 	}
@@ -132,7 +133,7 @@ func (w *world) permit(owner notifier.Owner, h notifier.Hold) bool {
 }
 
 // acceptPermitted accepts and leases one claim_first delivery, and obtains its permit.
-func (w *world) acceptPermitted() notifier.Leased {
+func (w *world) acceptPermitted() ledger.Leased {
 	w.Helper()
 	l := w.acceptLeased(claimFirst)
 	if !w.permit(me, l.Hold()) {
@@ -141,33 +142,33 @@ func (w *world) acceptPermitted() notifier.Leased {
 	return l
 }
 
-func (w *world) renew(owner notifier.Owner, h notifier.Hold) bool {
+func (w *world) renew(owner ledger.Owner, h ledger.Hold) bool {
 	w.Helper()
-	got, err := w.l.Renew(w.ctx, owner, []notifier.Hold{h})
+	got, err := w.l.Renew(w.ctx, owner, []ledger.Hold{h})
 	if err != nil {
 		w.Fatalf("renew: %v", err)
 	}
 	return got[0]
 }
 
-func (w *world) sentCompletion(h notifier.Hold) notifier.Completion {
-	return notifier.Completion{Hold: h, State: notifier.StateSent, Called: true, Attempt: notifier.Attempt{
+func (w *world) sentCompletion(h ledger.Hold) ledger.Completion {
+	return ledger.Completion{Hold: h, State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{
 		StartedAt: w.clock.Now(), Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: "p-1",
 	}}
 }
 
-func (w *world) complete(owner notifier.Owner, c notifier.Completion) notifier.Settled {
+func (w *world) complete(owner ledger.Owner, c ledger.Completion) ledger.Settled {
 	w.Helper()
-	got, err := w.l.Complete(w.ctx, owner, []notifier.Completion{c})
+	got, err := w.l.Complete(w.ctx, owner, []ledger.Completion{c})
 	if err != nil {
 		w.Fatalf("complete: %v", err)
 	}
 	return got[0]
 }
 
-func (w *world) returnLease(owner notifier.Owner, b notifier.Return) notifier.Settled {
+func (w *world) returnLease(owner ledger.Owner, b ledger.Return) ledger.Settled {
 	w.Helper()
-	got, err := w.l.Return(w.ctx, owner, []notifier.Return{b})
+	got, err := w.l.Return(w.ctx, owner, []ledger.Return{b})
 	if err != nil {
 		w.Fatalf("return: %v", err)
 	}
@@ -175,7 +176,7 @@ func (w *world) returnLease(owner notifier.Owner, b notifier.Return) notifier.Se
 }
 
 // sweep recovers leases and runs the housekeeping jobs, as a node does all the time.
-func (w *world) sweep(all bool) []notifier.Swept {
+func (w *world) sweep(all bool) []ledger.Swept {
 	w.Helper()
 	got, err := w.l.Sweep(w.ctx, 100, all)
 	if err != nil {
@@ -185,7 +186,7 @@ func (w *world) sweep(all bool) []notifier.Swept {
 	return got
 }
 
-func (w *world) expire() []notifier.Swept {
+func (w *world) expire() []ledger.Swept {
 	w.Helper()
 	got, err := w.l.Expire(w.ctx, 100)
 	if err != nil {
@@ -194,7 +195,7 @@ func (w *world) expire() []notifier.Swept {
 	return got
 }
 
-func (w *world) cancel(ids ...notifier.DeliveryID) []notifier.Cancelled {
+func (w *world) cancel(ids ...notifier.DeliveryID) []ledger.Cancelled {
 	w.Helper()
 	got, err := w.tryCancel(tenant, ids, notifier.Cancellation{Reason: notifier.ReasonCaller})
 	if err != nil {
@@ -203,17 +204,17 @@ func (w *world) cancel(ids ...notifier.DeliveryID) []notifier.Cancelled {
 	return got
 }
 
-func (w *world) storeEvidence(owner notifier.Owner, e notifier.Evidence) {
+func (w *world) storeEvidence(owner ledger.Owner, e ledger.Evidence) {
 	w.Helper()
-	if err := w.l.Witness(w.ctx, owner, []notifier.Evidence{e}); err != nil {
+	if err := w.l.Witness(w.ctx, owner, []ledger.Evidence{e}); err != nil {
 		w.Fatalf("witness: %v", err)
 	}
 }
 
-func (w *world) listSpent(since time.Time) []notifier.Spent {
+func (w *world) listSpent(since time.Time) []ledger.Spent {
 	w.Helper()
-	var got []notifier.Spent
-	err := w.l.Spent(w.ctx, since, func(s notifier.Spent) error {
+	var got []ledger.Spent
+	err := w.l.Spent(w.ctx, since, func(s ledger.Spent) error {
 		got = append(got, s)
 		return nil
 	})
@@ -246,7 +247,7 @@ func (w *world) wantState(id notifier.DeliveryID, state notifier.State, reason n
 	}
 }
 
-func (w *world) wantNoLeases(what string, got []notifier.Leased) {
+func (w *world) wantNoLeases(what string, got []ledger.Leased) {
 	w.Helper()
 	if len(got) != 0 {
 		w.Errorf("leased %d %s, want none", len(got), what)

@@ -22,7 +22,7 @@ func TestPrepareReload_StartsLookups(t *testing.T) {
 		added := &lookupProvider{provider: w.provider, answer: func(int64) (channels.Found, error) { return channels.Found{Sent: true}, nil }}
 		req := newRequest("nudge", "k")
 		cfg.Accounts[notifier.ChannelAPNs]["own"] = delivery.Account{Channel: added, Tenants: &[]string{req.Tenant}}
-		commit, err := delivery.PrepareReload(t.Context(), w.engine, cfg.Policies, cfg.Templates, cfg.Accounts)
+		commit, err := delivery.PrepareReload(t.Context(), w.engine.Engine, cfg.Policies, cfg.Templates, cfg.Accounts)
 		if err != nil {
 			t.Fatal(err)
 		}

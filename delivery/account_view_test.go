@@ -24,10 +24,10 @@ func TestAccountViews(t *testing.T) {
 		{Channel: notifier.ChannelEmail, Name: "bulk", State: alarm.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
 		{Channel: notifier.ChannelEmail, Name: "main", State: alarm.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
 	}
-	if diff := cmp.Diff(want, e.AccountViews()); diff != "" {
+	if diff := cmp.Diff(want, e.Operations().AccountViews()); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
-	if e.Policies() != set {
+	if e.Operations().Policies() != set {
 		t.Error("Policies does not return the configured set")
 	}
 }

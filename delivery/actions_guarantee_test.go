@@ -94,7 +94,7 @@ func TestDefaultTimeRange_IncludesUnfinishedDeliveries(t *testing.T) {
 		w = openWorld(t, w.path)
 		w.waitEnded(w.accept(newRequest("nudge", "new")).ID)
 
-		desk := &calls.Service{Config: calls.Config{Backend: engineBackend{Engine: w.engine}}}
+		desk := &calls.Service{Config: calls.Config{Backend: w.engine}}
 		who := &calls.Caller{Tenant: "default"}
 		for _, tc := range []struct {
 			filter notifier.Filter
@@ -221,12 +221,3 @@ func TestRedrive_LateReceiptForTheOriginal(t *testing.T) {
 		}
 	}
 }
-
-// engineBackend has the methods of calls.Backend that the engine implements. The others panic.
-type engineBackend struct {
-	*delivery.Engine
-	unimplemented
-}
-
-// unimplemented embeds the interface one level deeper, so that the engine's methods take precedence.
-type unimplemented struct{ calls.Backend }

@@ -178,7 +178,7 @@ func (o *randomOperator) acceptNotifications() {
 func (o *randomOperator) actWhilePaused(choice uint64) {
 	o.acceptNotifications()
 	o.waitAllFinished()
-	p, err := o.engine.Pause(o.t.Context(), notifier.Pause{Channel: notifier.ChannelAPNs, Cause: notifier.PauseOperator, By: "operator"})
+	p, err := o.engine.Pause(notifier.Pause{Channel: notifier.ChannelAPNs, Cause: notifier.PauseOperator, By: "operator"})
 	o.requireNoErrorButConflict(err)
 	o.runBulkAction(o.randomSelection(choice), func(s notifier.Selection) (notifier.Acted, error) {
 		return o.engine.ResolveAll(o.t.Context(), s, notifier.Resolution{Force: true}, &notifier.Redrive{})
@@ -188,7 +188,7 @@ func (o *randomOperator) actWhilePaused(choice uint64) {
 	if o.rand.IntN(3) == 0 {
 		o.cancel(o.rand.Uint64())
 	}
-	_, err = o.engine.Resume(o.t.Context(), p.ID, "operator", "")
+	_, err = o.engine.Resume(p.ID, "operator", "")
 	o.requireNoErrorButConflict(err)
 }
 

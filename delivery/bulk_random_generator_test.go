@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/storage/fanout"
 )
 
@@ -94,7 +93,7 @@ func (w *twins) acceptRandomFanout() {
 		member := w.addressTo(shared, recipient)
 		seed := w.rand.Uint64()
 		for _, shared.Tenant = range twinTenants {
-			f, err := delivery.NewFanouts(w.engine).Open(w.t.Context(), &shared, func() bool { return true })
+			f, err := w.engine.Fanouts.Open(w.t.Context(), &shared, func() bool { return true })
 			w.require(err)
 			member.Tenant = f.Tenant
 			member.Key = fanout.MemberKey(f.ID, recipient)

@@ -94,7 +94,7 @@ func (w *twins) isIdle(tenant string, id notifier.ID) bool {
 	case before.State != notifier.StatePending, before.Deliveries[0].Hop == 0:
 		return true
 	}
-	advanced := delivery.AdvanceRoute(ctx, w.engine, id)
+	advanced := delivery.AdvanceRoute(ctx, w.engine.Engine, id)
 	after, err := w.store.Notification(ctx, tenant, id)
 	w.require(err)
 	return advanced && describeStates(after) == describeStates(before)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -56,7 +55,7 @@ func TestBulkActions_AtScale(t *testing.T) {
 					addresses[i] = fmt.Sprintf("user%d@example.com", got.Done+i)
 				}
 				var rejected map[int]string
-				if rejected, err = e.SuppressAll(ctx, notifier.Suppression{Tenant: "default"}, append(addresses, "")); len(rejected) != 1 {
+				if rejected, err = e.SuppressAll(notifier.Suppression{Tenant: "default"}, append(addresses, "")); len(rejected) != 1 {
 					t.Errorf("rejected %v, want only the empty address", rejected)
 				}
 				got.Done += len(addresses)
@@ -67,7 +66,7 @@ func TestBulkActions_AtScale(t *testing.T) {
 }
 
 // acceptScheduled accepts n scheduled notifications, 100 at a time, and returns how long that took.
-func acceptScheduled(t *testing.T, e *delivery.Engine, n int) time.Duration {
+func acceptScheduled(t *testing.T, e *testEngine, n int) time.Duration {
 	var callers sync.WaitGroup
 	began := time.Now()
 	for first := range 100 {

@@ -70,7 +70,7 @@ func onPostgres(t *testing.T, test ledgerTest) {
 }
 
 // startEngine runs an engine on l. stop shuts it down and waits for its provider calls.
-func startEngine(t *testing.T, l enginestore.Database, sole bool, opts ...option) (e *delivery.Engine, p *provider, stop func()) {
+func startEngine(t *testing.T, l enginestore.Database, sole bool, opts ...option) (e *testEngine, p *provider, stop func()) {
 	t.Helper()
 	p = &provider{seen: make(chan effect, 2*cancelRaces)}
 	cfg := delivery.Config{
@@ -83,7 +83,7 @@ func startEngine(t *testing.T, l enginestore.Database, sole bool, opts ...option
 		o(&cfg, policies)
 	}
 	cfg.Policies, cfg.Templates = loadPoliciesAndTemplates(t, policies)
-	e, err := delivery.New(cfg)
+	e, err := newEngine(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +153,7 @@ func raceCancellations(t *testing.T, l checkedLedger, sole bool) {
 
 // checkCancelMatchesOutcome compares the state that Cancel returned with the final state and the provider's
 // log.
-func checkCancelMatchesOutcome(t *testing.T, e *delivery.Engine, p *provider, told *notifier.DeliveryState) {
+func checkCancelMatchesOutcome(t *testing.T, e *testEngine, p *provider, told *notifier.DeliveryState) {
 	t.Helper()
 	n, err := e.Notification(context.Background(), "default", told.ID.Notification)
 	if err != nil {

@@ -217,7 +217,7 @@ func TestCapPause_ResumeApprovesOnlyDueDeliveries(t *testing.T) {
 		n.awaitCounts(n.accept(newRequest("nudge", "another type")).ID, notifier.StateSent, 1)
 		p := n.onlyPause()
 		for range 2 {
-			if _, err := n.engine.Resume(t.Context(), p.ID, "ann", "intended"); err != nil {
+			if _, err := n.engine.Resume(p.ID, "ann", "intended"); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -243,7 +243,7 @@ func TestCapPause_CancelApprovesNothing(t *testing.T) {
 		n.sendAndWait("b", false)
 		held, tomorrow := n.sendAndWait("c", true), newRequest("note", "tomorrow")
 		tomorrow.SendAt = time.Now().Add(24 * time.Hour)
-		scheduled, p, admin := n.accept(tomorrow).ID, n.onlyPause(), delivery.NewInspector(n.engine)
+		scheduled, p, admin := n.accept(tomorrow).ID, n.onlyPause(), n.engine
 		if count, err := admin.CountHeld(ctx, &p); count.Deliveries != 1 || count.More || err != nil {
 			t.Errorf("got %+v, %v; want 1 held delivery", count, err)
 		}
@@ -254,7 +254,7 @@ func TestCapPause_CancelApprovesNothing(t *testing.T) {
 		}
 		n.awaitCounts(held, notifier.StateCancelled, 1)
 		n.awaitCounts(scheduled, notifier.StatePending, 1)
-		if _, err := n.engine.Resume(ctx, p.ID, "bob", "a stale page"); err != nil {
+		if _, err := n.engine.Resume(p.ID, "bob", "a stale page"); err != nil {
 			t.Fatal(err)
 		}
 		n.restart()
@@ -268,7 +268,7 @@ func TestCapPause_Schedules(t *testing.T) {
 	t.Parallel()
 	const policy = "order: send_first\nexpires_after: 1h\nchannels: [{channel: apns}]\ncaps: [{name: runaway, scope: tenant, limit: 1, window: 1h, then: pause}]\n"
 	resume := func(s *scenario) {
-		if _, err := s.engine.Resume(s.t.Context(), (&capNode{world: s.world}).onlyPause().ID, "ann", ""); err != nil {
+		if _, err := s.engine.Resume((&capNode{world: s.world}).onlyPause().ID, "ann", ""); err != nil {
 			s.t.Fatal(err)
 		}
 	}

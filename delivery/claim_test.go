@@ -224,7 +224,7 @@ func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore()
 		first := newWorld(t, s.installInto)
-		engines := []*delivery.Engine{first.engine, startSecondEngine(t, first, s)}
+		engines := []*testEngine{first.engine, startSecondEngine(t, first, s)}
 		const n = 60
 		ids := make([]notifier.ID, n)
 		var mu sync.Mutex
@@ -260,7 +260,7 @@ func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {
 
 // startSecondEngine starts another engine that shares the world's ledger, store and provider. It stops
 // before the world does.
-func startSecondEngine(t *testing.T, w *world, s *store) *delivery.Engine {
+func startSecondEngine(t *testing.T, w *world, s *store) *testEngine {
 	t.Helper()
 	bodies := map[string]string{}
 	maps.Copy(bodies, defaultPolicies)
@@ -270,7 +270,7 @@ func startSecondEngine(t *testing.T, w *world, s *store) *delivery.Engine {
 		Accounts: map[notifier.Channel]map[string]delivery.Account{notifier.ChannelAPNs: {"shop": {Channel: w.provider}}},
 	}
 	cfg.Policies, cfg.Templates = loadPoliciesAndTemplates(t, bodies)
-	e, err := delivery.New(cfg)
+	e, err := newEngine(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -53,9 +53,8 @@ func (e *Engine) degradedParts() (names []string) {
 	return names
 }
 
-// Faults explains the components that Ready reports as degraded. It describes each unsafe setting, missing
-// privilege and failing ledger operation, and gives the last response of each degraded account.
-func (e *Engine) Faults() (faults []string) {
+// Faults implements operations.Node.
+func (e node) Faults() (faults []string) {
 	add := func(part string, descriptions []string) {
 		for _, fault := range descriptions {
 			faults = append(faults, part+": "+fault)

@@ -122,7 +122,7 @@ func TestFailover_CrashDuringBorrowedCall(t *testing.T) {
 		for _, typ := range []string{"claim_first", "send_first"} {
 			w.postReceipt("email.backup", newReceipt(notifier.DeliveryID{Notification: ids[typ]}, notifier.StateDelivered, ""))
 		}
-		noError(w.engine.Resume(ctx, pause.ID, "ann", ""))
+		noError(w.engine.Resume(pause.ID, "ann", ""))
 		for typ, want := range map[string]string{
 			"claim_first": "delivered: unknown@backup", "claim_first_lookup": "sent: unknown@backup sent@backup",
 			"send_first": "delivered: unknown@backup", "send_first_lookup": "sent: unknown@backup sent@backup",

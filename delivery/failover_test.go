@@ -353,7 +353,7 @@ func TestFailover_ParksTiedDeliveries(t *testing.T) {
 		pause := p.pause(notifier.Pause{Account: "backup", Type: "send_first"})
 		ids := acceptAll(p, "send_first")
 		p.sleep(10 * time.Minute)
-		if _, err := p.engine.Resume(p.t.Context(), pause.ID, "ann", ""); err != nil {
+		if _, err := p.engine.Resume(pause.ID, "ann", ""); err != nil {
 			p.t.Fatal(err)
 		}
 		p.sleep(3 * time.Second)

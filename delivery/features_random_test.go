@@ -399,7 +399,7 @@ func (m *featureMix) postReceipts() (outstanding bool) {
 func (m *featureMix) resumeCapPauses() {
 	pauses, err := m.engine.Pauses(m.t.Context())
 	for i := 0; i < len(pauses) && err == nil; i++ {
-		_, err = m.engine.Resume(m.t.Context(), pauses[i].ID, "operator", "")
+		_, err = m.engine.Resume(pauses[i].ID, "operator", "")
 		m.resumes++
 	}
 	if err != nil {

@@ -67,7 +67,7 @@ func TestPause_PostponesByLedgerClock(t *testing.T) {
 	w := newWorld(t, withSharedLedger, withLongLivedType, withClockOffset(t, -behind))
 	end := time.Now().Add(-behind / 4)
 	waitUntil(t, "the node has read the ledger's clock and accepts the pause", func() bool {
-		_, err := w.engine.Pause(t.Context(), notifier.Pause{Type: "lasting", Why: "a test", Until: end})
+		_, err := w.engine.Pause(notifier.Pause{Type: "lasting", Why: "a test", Until: end})
 		return err == nil
 	})
 	id := w.accept(newRequest("lasting", "k")).ID

@@ -68,7 +68,7 @@ var metricRows = []struct {
 	{"notifier_fingerprint_mismatches_total", "alert", reuseKey("alert")},
 	{"notifier_fingerprint_mismatches_total", "unknown", reuseKey("of no policy")},
 	{"notifier_rejected_requests_total", "template_failed", func(_ *testing.T, open engineStarter) {
-		delivery.RecordRejection(open().engine, "default", "orders", "nudge", &notifier.Error{Code: notifier.CodeTemplateFailed})
+		open().engine.RecordRejection("default", "orders", "nudge", &notifier.Error{Code: notifier.CodeTemplateFailed})
 	}},
 	{"notifier_lookalikes_total", "nudge", func(_ *testing.T, open engineStarter) {
 		w, first, again := open(), newRequest("nudge", "k"), newRequest("nudge", "a key for each retry")

@@ -71,7 +71,7 @@ func TestUnsubscribe_DuringAnOutage(t *testing.T) {
 				})
 				token := strings.TrimPrefix(w.sendAndReadLink("digest", "k", "ann@example.com"), publicURL+notifier.UnsubscribePath)
 				l.down.Store(true)
-				_, err := w.engine.Unsubscribe(t.Context(), token, "one click")
+				_, err := w.engine.Unsubscribe(token, "one click")
 				if e, ok := errors.AsType[*notifier.Error](err); !ok || e.Code != notifier.CodeLedgerUnavailable {
 					t.Errorf("got %v, want ledger_unavailable", err)
 				}

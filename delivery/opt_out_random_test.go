@@ -342,9 +342,9 @@ func (m *replyModel) addByOperator() {
 	s := notifier.Suppression{Tenant: scope.tenant, Channel: notifier.ChannelSMS, Type: scope.typ, Cause: notifier.CauseStop, By: "ann"}
 	var err error
 	if s.Address.Value = pickOne(m.rand, modelNumbers[scope.number]); m.rand.IntN(2) == 0 {
-		_, err = m.engine.Suppress(m.t.Context(), s)
+		_, err = m.engine.Suppress(s)
 	} else {
-		_, err = m.engine.SuppressAll(m.t.Context(), s, []string{s.Address.Value})
+		_, err = m.engine.SuppressAll(s, []string{s.Address.Value})
 	}
 	m.check(err)
 	m.byPerson[scope] = true
@@ -359,7 +359,7 @@ func (m *replyModel) removeByOperator() {
 	for _, s := range active {
 		scope.typ = s.Type
 		m.notef("remove %v", scope)
-		_, err := m.engine.Unsuppress(m.t.Context(), s.Tenant, s.ID, "ann", "asked")
+		_, err := m.engine.Unsuppress(s.Tenant, s.ID, "ann", "asked")
 		m.check(err)
 		m.removals[scope], m.byPerson[scope] = m.step, false
 		m.refused[scope] = false

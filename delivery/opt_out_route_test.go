@@ -105,7 +105,7 @@ func TestOptOut_Route(t *testing.T) {
 				p.t.Fatal(err)
 			}
 			for hop, want := range []notifier.SuppressionCause{"", notifier.CauseStop} {
-				details, err := delivery.NewInspector(p.engine).Inspect(p.t.Context(), "default", &n.Deliveries[hop])
+				details, err := p.engine.Inspect(p.t.Context(), "default", &n.Deliveries[hop])
 				if err != nil || details.Cause != want {
 					p.t.Errorf("hop %d: the dashboard gets the cause %q and %v, want %q", hop+1, details.Cause, err, want)
 				}

@@ -283,7 +283,7 @@ func TestOptOut_Senders(t *testing.T) {
 				s := p.suppress(notifier.Suppression{Recipient: "u_1", Cause: cause, By: "ann"})
 				id := p.send(pairMessage("text_code", string(cause)))
 				p.wantTimeline(id, "suppressed suppression:")
-				if _, err := p.engine.Unsuppress(p.t.Context(), "default", s.ID, "ann", "asked"); err != nil {
+				if _, err := p.engine.Unsuppress("default", s.ID, "ann", "asked"); err != nil {
 					p.t.Fatal(err)
 				}
 				redrive := notifier.Redrive{ID: notifier.DeliveryID{Notification: id}, By: "ann", Why: "asked"}

@@ -23,7 +23,7 @@ func TestToSettle(t *testing.T) {
 		w.provider.answer = scriptResults(newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost))
 		at := time.Now().UTC()
 		d := w.waitEnded(w.accept(newRequest("nudge", "k")).ID)
-		got, err := w.engine.ToSettle(t.Context(), "default")
+		got, err := w.engine.Unresolved(t.Context(), "default")
 		if err != nil || len(got) != 1 {
 			t.Fatalf("got %+v, %v; want one group", got, err)
 		}
@@ -35,7 +35,7 @@ func TestToSettle(t *testing.T) {
 		if _, _, err := w.engine.Resolve(t.Context(), "default", notifier.Resolution{ID: d.ID, Sent: true, Force: true}); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := w.engine.ToSettle(t.Context(), "default"); err != nil || len(got) != 0 {
+		if got, err := w.engine.Unresolved(t.Context(), "default"); err != nil || len(got) != 0 {
 			t.Errorf("got %+v, %v; want nothing left", got, err)
 		}
 	})

@@ -205,7 +205,7 @@ func TestPause_PostponedByANodeThatDied(t *testing.T) {
 		if err != nil || len(leased) != 1 {
 			t.Fatalf("got %d leases, %v", len(leased), err)
 		}
-		if _, err := w.engine.Resume(ctx, pause.ID, "ann", ""); err != nil {
+		if _, err := w.engine.Resume(pause.ID, "ann", ""); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)

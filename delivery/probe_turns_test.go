@@ -71,7 +71,7 @@ func TestProbeTurns_FailingCampaign(t *testing.T) {
 					r.submit("code")
 				}
 
-				pause, err := engine.Pause(t.Context(), notifier.Pause{Type: "campaign", Cause: notifier.PauseOperator, By: "operator"})
+				pause, err := engine.Pause(notifier.Pause{Type: "campaign", Cause: notifier.PauseOperator, By: "operator"})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -80,7 +80,7 @@ func TestProbeTurns_FailingCampaign(t *testing.T) {
 					r.submit("code")
 				}
 				r.repairMessages()
-				if _, err := engine.Resume(t.Context(), pause.ID, "operator", ""); err != nil {
+				if _, err := engine.Resume(pause.ID, "operator", ""); err != nil {
 					t.Fatal(err)
 				}
 				r.node(0).awaitEmptyQueue()

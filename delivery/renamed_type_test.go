@@ -30,7 +30,7 @@ func (w *world) unsuppressType(typ string) {
 		w.t.Fatalf("got %v, %v; want suppressions of %s", list, err, typ)
 	}
 	for _, s := range list {
-		if _, err := w.engine.Unsuppress(w.t.Context(), "default", s.ID, "ann", "asked"); err != nil {
+		if _, err := w.engine.Unsuppress("default", s.ID, "ann", "asked"); err != nil {
 			w.t.Fatal(err)
 		}
 	}
@@ -44,7 +44,7 @@ func TestRenamedType_OldLink(t *testing.T) {
 		token := strings.TrimPrefix(w.sendAndReadLink("digest", "k", "ann@example.com"), publicURL+notifier.UnsubscribePath)
 		w.stop()
 		w = openWorld(t, path, withEmailLinks, renamed("digest", "weekly"))
-		if _, err := w.engine.Unsubscribe(t.Context(), token, "one click"); err != nil {
+		if _, err := w.engine.Unsubscribe(token, "one click"); err != nil {
 			t.Fatal(err)
 		}
 		want := func(req notifier.Request, state notifier.State) {

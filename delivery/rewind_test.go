@@ -296,14 +296,14 @@ func TestCheckResume(t *testing.T) {
 			s := newSharedStore()
 			w := newWorld(t, s.installInto, (&markedLedger{}).installInto) // whose marks all count as another copy's
 			id := w.pause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: cause}).ID
-			err := delivery.CheckResume(t.Context(), w.engine, id)
+			err := w.engine.CheckResume(t.Context(), id)
 			problem, ok := errors.AsType[*notifier.Error](err)
 			conflict := ok && problem.Code == notifier.CodeStateConflict
 			if conflict != (cause == notifier.PauseRewound) || !conflict && err != nil {
 				t.Errorf("%s: got %v", cause, err)
 			}
 			w.resume(id)
-			if err := delivery.CheckResume(t.Context(), w.engine, id); err != nil {
+			if err := w.engine.CheckResume(t.Context(), id); err != nil {
 				t.Errorf("%s, once it has ended: got %v", cause, err)
 			}
 		})

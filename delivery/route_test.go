@@ -276,7 +276,7 @@ func TestRoute_UnreachedNeedsAttention(t *testing.T) {
 		ctx := s.t.Context()
 		wantGroups := func(want string) {
 			s.t.Helper()
-			groups, err := s.engine.ToSettle(ctx, "default")
+			groups, err := s.engine.Unresolved(ctx, "default")
 			got := ""
 			for _, g := range groups {
 				got += fmt.Sprintf("%d %s %s;", g.Count, g.Channel, g.Reason)
@@ -285,8 +285,8 @@ func TestRoute_UnreachedNeedsAttention(t *testing.T) {
 				s.t.Errorf("groups: got %q, %v; want %q", got, err, want)
 			}
 		}
-		blocker, err := s.engine.Suppress(ctx, notifier.Suppression{Tenant: "default", Recipient: "u_1", Cause: notifier.CauseOperator})
-		if _, optOutErr := s.engine.Suppress(ctx, notifier.Suppression{Tenant: "default", Recipient: "u_2", Cause: notifier.CauseUnsubscribe}); err != nil || optOutErr != nil {
+		blocker, err := s.engine.Suppress(notifier.Suppression{Tenant: "default", Recipient: "u_1", Cause: notifier.CauseOperator})
+		if _, optOutErr := s.engine.Suppress(notifier.Suppression{Tenant: "default", Recipient: "u_2", Cause: notifier.CauseUnsubscribe}); err != nil || optOutErr != nil {
 			s.t.Fatal(err, optOutErr)
 		}
 		id, declined := s.send(noteRequest("k")), noteRequest("declined")
@@ -301,7 +301,7 @@ func TestRoute_UnreachedNeedsAttention(t *testing.T) {
 		if _, err := s.engine.RedriveAll(ctx, newSelection(notifier.Filter{State: notifier.StateSuppressed}), notifier.Redrive{}); err == nil {
 			s.t.Error("a bulk redrive of suppressed deliveries was accepted without a reason")
 		}
-		if _, err := s.engine.Unsuppress(ctx, "default", blocker.ID, "ann", ""); err != nil {
+		if _, err := s.engine.Unsuppress("default", blocker.ID, "ann", ""); err != nil {
 			s.t.Fatal(err)
 		}
 		acted, err := s.engine.RedriveAll(ctx, newSelection(notifier.Filter{Reason: notifier.ReasonSuppression}), notifier.Redrive{})

@@ -27,7 +27,3 @@ func (e *Engine) awaitStartup(ctx context.Context) {
 	case <-ctx.Done():
 	}
 }
-
-// RejectUntilReady makes e.Accept return CodeOverloaded during startup instead of waiting. The server uses it, so that
-// its clients can turn to another node.
-func RejectUntilReady(e *Engine) { e.startup.end() }

@@ -175,7 +175,7 @@ func TestStatus_RejectedCredentials(t *testing.T) {
 	runWatchedSite(t, "until a reload", rejection, func(s *watchedSite) {
 		expireCode(s)
 		s.wantFor(status.Interval, pushKeyRevoked)
-		commit, err := delivery.PrepareReload(s.t.Context(), s.world.engine, s.cfg.Policies, s.cfg.Templates, s.cfg.Accounts)
+		commit, err := delivery.PrepareReload(s.t.Context(), s.world.engine.Engine, s.cfg.Policies, s.cfg.Templates, s.cfg.Accounts)
 		if err != nil {
 			s.t.Fatal(err)
 		}

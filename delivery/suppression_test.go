@@ -21,7 +21,7 @@ import (
 func (w *world) suppress(s notifier.Suppression) notifier.Suppression {
 	w.t.Helper()
 	s.Tenant = "default"
-	got, err := w.engine.Suppress(w.t.Context(), s)
+	got, err := w.engine.Suppress(s)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -30,7 +30,7 @@ func (w *world) suppress(s notifier.Suppression) notifier.Suppression {
 
 func (w *world) unsuppress(id string) {
 	w.t.Helper()
-	if _, err := w.engine.Unsuppress(w.t.Context(), "default", id, "ann", "a mistake"); err != nil {
+	if _, err := w.engine.Unsuppress("default", id, "ann", "a mistake"); err != nil {
 		w.t.Fatal(err)
 	}
 }
@@ -272,7 +272,7 @@ func TestSuppressFromReceipt(t *testing.T) {
 		say := func(cause notifier.SuppressionCause, since time.Time) {
 			t.Helper()
 			for range 2 { // receipts can be duplicated
-				if err := delivery.SuppressFromReceipt(t.Context(), w.engine, d, cause, "a receipt", since); err != nil {
+				if err := delivery.SuppressFromReceipt(t.Context(), w.engine.Engine, d, cause, "a receipt", since); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -319,7 +319,7 @@ func TestSuppress_Invalid(t *testing.T) {
 			"no such channel":                 {notifier.Suppression{Address: address, Channel: "pigeon"}, notifier.CodeInvalid, "channel"},
 			"no such type":                    {notifier.Suppression{Address: address, Type: "none"}, notifier.CodeUnknownType, "type"},
 		} {
-			_, err := w.engine.Suppress(t.Context(), tc.s)
+			_, err := w.engine.Suppress(tc.s)
 			var own *notifier.Error
 			if !errors.As(err, &own) || own.Code != tc.code || own.Field != tc.field {
 				t.Errorf("%s: got %v, want %s for field %s", name, err, tc.code, tc.field)

@@ -127,7 +127,7 @@ func testUnreadable(t *testing.T, open func() (checkedLedger, func()), damage fu
 	l, closeLedger = open()
 	t.Cleanup(closeLedger)
 	w = p.startOn(t, l, true, configure)
-	if _, err := w.engine.Resume(ctx, pause.ID, "ann", ""); err != nil {
+	if _, err := w.engine.Resume(pause.ID, "ann", ""); err != nil {
 		t.Fatal(err)
 	}
 	for _, d := range damages {

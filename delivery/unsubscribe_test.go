@@ -79,7 +79,7 @@ func TestUnsubscribe(t *testing.T) {
 		w = openWorld(t, path, withEmailLinks, func(_ *delivery.Config, policies map[string]string) { delete(policies, "digest") })
 		var first notifier.Suppression
 		for range 3 {
-			s, err := w.engine.Unsubscribe(t.Context(), sealed, "by hand")
+			s, err := w.engine.Unsubscribe(sealed, "by hand")
 			if err != nil || first.ID != "" && s.ID != first.ID {
 				t.Fatalf("got %+v, %v, want the first: %+v", s, err, first)
 			}
@@ -134,7 +134,7 @@ func TestUnsubscribe_Forged(t *testing.T) {
 			forged = append(forged, string(swapped))
 		}
 		for _, link := range forged {
-			_, err := w.engine.Unsubscribe(t.Context(), link, "")
+			_, err := w.engine.Unsubscribe(link, "")
 			var own *notifier.Error
 			if !errors.As(err, &own) || own.Code != notifier.CodeNotFound {
 				t.Errorf("%q: got %v, want it not found", link, err)

@@ -48,7 +48,7 @@ func TestStoredFormat(t *testing.T) {
 
 	var got []storedText
 	for _, tenant := range []string{"", "shop"} {
-		list, err := m.List(t.Context(), notifier.SuppressionFilter{Tenant: tenant, Limit: 100})
+		list, err := m.Suppressions(t.Context(), notifier.SuppressionFilter{Tenant: tenant, Limit: 100})
 		enginetest.Must(t, err)
 		for _, s := range slices.Backward(list) {
 			got = append(got, textOf(s))

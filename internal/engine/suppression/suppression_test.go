@@ -23,36 +23,36 @@ func newManager(t *testing.T, f *enginetest.Fixture, secret string) *Manager {
 	return m
 }
 
-func TestAddAndRemove(t *testing.T) {
+func TestSuppressAndUnsuppress(t *testing.T) {
 	t.Parallel()
 	f := enginetest.New(t, sqlite.Open)
 	m := newManager(t, f, "")
 	s := notifier.Suppression{Tenant: enginetest.Tenant}
-	if _, err := m.Add(s); store.ErrorCode(err) != notifier.CodeInvalid {
+	if _, err := m.Suppress(s); store.ErrorCode(err) != notifier.CodeInvalid {
 		t.Errorf("without an address: got %v, want invalid", err)
 	}
 	s.Address.Value = enginetest.Address
-	added, err := m.Add(s)
+	added, err := m.Suppress(s)
 	enginetest.Must(t, err)
 	if got := f.Lease("during").Suppressed; got != added.ID || added.Cause != notifier.CauseOperator {
 		t.Errorf("got suppression %q with cause %s, want %q by an operator", got, added.Cause, added.ID)
 	}
-	_, err = m.Remove(enginetest.Tenant, added.ID, "ann", "added by mistake")
+	_, err = m.Unsuppress(enginetest.Tenant, added.ID, "ann", "added by mistake")
 	enginetest.Must(t, err)
 	if got := f.Lease("after").Suppressed; got != "" {
 		t.Errorf("still suppressed by %s", got)
 	}
 }
 
-func TestAdd_EmailAddressWithoutAt(t *testing.T) {
+func TestSuppress_EmailAddressWithoutAt(t *testing.T) {
 	t.Parallel()
 	m := newManager(t, enginetest.New(t, sqlite.Open), "")
 	s := notifier.Suppression{Tenant: enginetest.Tenant, Address: notifier.Address{Value: "zedexample.com"}}
-	if _, err := m.Add(s); store.ErrorCode(err) != notifier.CodeInvalid || !strings.Contains(err.Error(), "no @") {
+	if _, err := m.Suppress(s); store.ErrorCode(err) != notifier.CodeInvalid || !strings.Contains(err.Error(), "no @") {
 		t.Errorf("got %v, want an error that names the missing @", err)
 	}
 	s.Channel = notifier.ChannelFCM
-	if _, err := m.Add(s); err != nil {
+	if _, err := m.Suppress(s); err != nil {
 		t.Errorf("with a channel: %v", err)
 	}
 }
@@ -100,7 +100,7 @@ func TestLink(t *testing.T) {
 		t.Errorf("got %+v, want an unsubscribe for the delivery's address and type", s)
 	}
 	for secret, bad := range map[string]string{"secret": token[4:], "another secret": token, "": token} {
-		if _, err := newManager(t, f, secret).ParseToken(bad); store.ErrorCode(err) != notifier.CodeNotFound {
+		if _, err := newManager(t, f, secret).Unsubscription(bad); store.ErrorCode(err) != notifier.CodeNotFound {
 			t.Errorf("secret %q, token %s: got %v, want not_found", secret, bad, err)
 		}
 	}

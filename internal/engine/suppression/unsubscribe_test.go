@@ -61,14 +61,14 @@ func TestUnsubscribe_LateWriteYieldsToALaterRemoval(t *testing.T) {
 			click()
 			s, err := other.Unsubscribe(token, "one click")
 			enginetest.Must(t, err)
-			_, err = other.Remove(s.Tenant, s.ID, "ann", "resubscribed")
+			_, err = other.Unsuppress(s.Tenant, s.ID, "ann", "resubscribed")
 			enginetest.Must(t, err)
 			if clicksAgain {
 				click()
 			}
 			time.Sleep(time.Minute)
 			enginetest.Must(t, cutOff.Unstored.Flush(t.Context(), enginetest.Address))
-			if list, err := other.List(t.Context(), notifier.SuppressionFilter{Tenant: s.Tenant, Limit: 10}); len(list) != want || err != nil {
+			if list, err := other.Suppressions(t.Context(), notifier.SuppressionFilter{Tenant: s.Tenant, Limit: 10}); len(list) != want || err != nil {
 				t.Errorf("second click %t: got %v, %v; want %d suppressions", clicksAgain, list, err, want)
 			}
 		})

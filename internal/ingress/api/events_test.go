@@ -12,7 +12,7 @@ import (
 )
 
 // echoFeed is a fake event feed that returns its arguments in the next cursor, so that tests can check them.
-type echoFeed struct{ calls.Backend }
+type echoFeed struct{}
 
 func (echoFeed) Events(_ context.Context, tenant, cursor string, limit int) (notifier.EventPage, error) {
 	return notifier.EventPage{NextCursor: fmt.Sprint(tenant, "/", cursor, "/", limit), Events: []notifier.Event{
@@ -24,7 +24,7 @@ func (echoFeed) Events(_ context.Context, tenant, cursor string, limit int) (not
 func TestEvents(t *testing.T) {
 	t.Parallel()
 	s := newTestAPI(func(c *Config) {
-		c.Backend = echoFeed{c.Backend}
+		c.Feed = echoFeed{}
 		c.Ring = calls.NewKeyring([]calls.Key{secretKey("orders", "shop", []calls.Scope{calls.ScopeEvents}, "order_*"), secretKey("rest", "shop", []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate})})
 	})
 	body := s.doRequest("GET", "/v1/events?cursor=latest", "", bearerHeader("orders")...).Body.String()

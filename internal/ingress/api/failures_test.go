@@ -15,7 +15,7 @@ type failingLinks struct {
 	err error
 }
 
-func (l failingLinks) Unsubscribe(context.Context, string, string) (notifier.Suppression, error) {
+func (l failingLinks) Unsubscribe(string, string) (notifier.Suppression, error) {
 	return notifier.Suppression{}, l.err
 }
 

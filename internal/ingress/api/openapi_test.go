@@ -181,7 +181,8 @@ func TestOpenAPI_Scopes(t *testing.T) {
 	scopes := []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate, calls.ScopeEvents, calls.ScopeMetrics, calls.ScopeSupport, calls.ScopeExport, "none"}
 	placeholders := strings.NewReplacer("fanouts/{id}", "fanouts/fan_"+strings.Repeat("0", 32), "{", "", "}", "")
 	s := newTestAPI(withKeys, func(c *Config) {
-		c.Backend = &fakeActions{Backend: &fakePauser{Backend: &fakeSuppressor{Backend: echoFeed{capsFake{c.Backend}}}}}
+		c.Backend = &fakeActions{Backend: &fakePauser{Backend: &fakeSuppressor{Backend: capsFake{c.Backend}}}}
+		c.Feed = echoFeed{}
 		c.Receiver = &fakeReceiver{}
 		c.Links = &fakeUnsubscriber{}
 		var keys []calls.Key

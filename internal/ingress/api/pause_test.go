@@ -28,7 +28,7 @@ type fakePauser struct {
 	since time.Time
 }
 
-func (b *fakePauser) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error) {
+func (b *fakePauser) Pause(p notifier.Pause) (notifier.Pause, error) {
 	if b.err != nil {
 		return notifier.Pause{}, b.err
 	}
@@ -45,7 +45,7 @@ func (b *fakePauser) Pause(_ context.Context, p notifier.Pause) (notifier.Pause,
 
 func (b *fakePauser) CheckResume(context.Context, string) error { return b.conflict }
 
-func (b *fakePauser) Resume(_ context.Context, id, by, why string) (notifier.Pause, error) {
+func (b *fakePauser) Resume(id, by, why string) (notifier.Pause, error) {
 	b.by, b.why = by, why
 	for _, p := range b.list {
 		if p.ID == id {

@@ -26,7 +26,7 @@ type fakeSuppressor struct {
 	lastFilter notifier.SuppressionFilter // of the last Suppressions call
 }
 
-func (b *fakeSuppressor) Suppress(_ context.Context, s notifier.Suppression) (notifier.Suppression, error) {
+func (b *fakeSuppressor) Suppress(s notifier.Suppression) (notifier.Suppression, error) {
 	if b.err != nil {
 		return notifier.Suppression{}, b.err
 	}
@@ -45,7 +45,7 @@ func (b *fakeSuppressor) Suppress(_ context.Context, s notifier.Suppression) (no
 	return s, nil
 }
 
-func (b *fakeSuppressor) Unsuppress(_ context.Context, tenant, id, by, why string) (notifier.Suppression, error) {
+func (b *fakeSuppressor) Unsuppress(tenant, id, by, why string) (notifier.Suppression, error) {
 	b.by, b.why = by, why
 	for _, s := range b.list {
 		if s.ID == id && s.Tenant == tenant {

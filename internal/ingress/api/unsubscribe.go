@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -18,7 +17,7 @@ type Unsubscriber interface {
 	// Unsubscription returns the suppression that a link would create, without storing it.
 	Unsubscription(link string) (notifier.Suppression, error)
 	// Unsubscribe stores the suppression. how is the unsubscribe method, kept as evidence. It is idempotent.
-	Unsubscribe(ctx context.Context, link, how string) (notifier.Suppression, error)
+	Unsubscribe(link, how string) (notifier.Suppression, error)
 	// UnsubscribePage returns the wording of the link's page for an Accept-Language header.
 	UnsubscribePage(acceptLanguage string) unsubscribepage.Page
 }
@@ -46,7 +45,7 @@ func (h *handler) serveUnsubscribe(w *recorder, r *http.Request) error {
 		var how string
 		if how, err = h.readUnsubscribeMethod(w, r); err == nil {
 			v = viewDone
-			s, err = h.cfg.Links.Unsubscribe(r.Context(), link, how)
+			s, err = h.cfg.Links.Unsubscribe(link, how)
 		}
 	} else {
 		s, err = h.cfg.Links.Unsubscription(link)

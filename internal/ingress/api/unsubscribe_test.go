@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"net/http/httptest"
@@ -28,7 +27,7 @@ func (b *fakeUnsubscriber) Unsubscription(link string) (notifier.Suppression, er
 	return notifier.Suppression{Address: notifier.Address{Value: "ann@example.com"}, Type: "churn_risk"}, nil
 }
 
-func (b *fakeUnsubscriber) Unsubscribe(_ context.Context, link, how string) (notifier.Suppression, error) {
+func (b *fakeUnsubscriber) Unsubscribe(link, how string) (notifier.Suppression, error) {
 	s, err := b.Unsubscription(link)
 	if err == nil && b.err == nil {
 		b.done = append(b.done, how)

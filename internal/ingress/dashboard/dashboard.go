@@ -25,7 +25,7 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// Engine provides the data that the pages show beyond the API's calls. delivery.Engine implements it.
+// Engine provides the data that the pages show beyond the API's calls. operations.Service implements it.
 type Engine interface {
 	// Tallies returns a tenant's delivery counts per interval.
 	Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]ledger.Tally, error)
@@ -43,7 +43,7 @@ type EventFeed interface {
 	Status(ctx context.Context, tenant string) (events.Status, error)
 }
 
-// Inspector provides addresses, subjects, Message-IDs, previews and counts. See delivery.NewInspector.
+// Inspector provides addresses, subjects, Message-IDs, previews and counts. operations.Service implements it.
 type Inspector interface {
 	Inspect(ctx context.Context, tenant string, d *notifier.DeliveryState) (admin.Details, error)
 	Preview(ctx context.Context, tenant, typ string, id notifier.DeliveryID) (address string, c notifier.Content, err error)

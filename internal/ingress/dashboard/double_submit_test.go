@@ -195,12 +195,9 @@ type abortedClick struct {
 	abort func()
 }
 
-func (a abortedClick) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, error) {
+func (a abortedClick) CheckResume(ctx context.Context, _ string) error {
 	a.abort()
-	if err := ctx.Err(); err != nil {
-		return p, err
-	}
-	return a.Backend.Pause(ctx, p)
+	return ctx.Err()
 }
 
 func TestForm_ActionOutlivesAbortedRequest(t *testing.T) {
@@ -208,15 +205,16 @@ func TestForm_ActionOutlivesAbortedRequest(t *testing.T) {
 	ctx, abort := context.WithCancel(t.Context())
 	defer abort()
 	f := newFake(t)
+	f.pauses = []notifier.Pause{{ID: "pau_1", Type: "receipt", Tenant: "default"}}
 	cfg := f.config()
 	cfg.Desk.Backend = abortedClick{cfg.Desk.Backend, abort}
 	s := newSite(cfg)
-	form := s.fillForm(t, "/pauses", "pause", url.Values{"type": {"receipt"}})
-	r := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://localhost/pauses", strings.NewReader(form.values.Encode()))
+	form := s.fillForm(t, "/pauses", "resume pau_1", nil)
+	r := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://localhost"+form.action, strings.NewReader(form.values.Encode()))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	s.ServeHTTP(httptest.NewRecorder(), r)
-	if len(f.pauses) != 1 {
-		t.Errorf("got %+v, want one pause", f.pauses)
+	if ctx.Err() == nil || len(f.pauses) != 0 {
+		t.Errorf("got %+v and the request's error %v, want the pause resumed after the abort", f.pauses, ctx.Err())
 	}
 }
 

@@ -201,7 +201,7 @@ func (f *fake) Backlog(ctx context.Context) ([]ledger.Backlog, error) {
 func (f *fake) AccountViews() []alarm.AccountView { return f.accounts }
 func (f *fake) Policies() *policy.Set             { return f.policies }
 
-func (f *fake) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error) {
+func (f *fake) Pause(p notifier.Pause) (notifier.Pause, error) {
 	f.record("pause " + p.Type + string(p.Channel) + p.Account + " by " + p.By + ": " + p.Why)
 	p.ID, p.Since = notifier.PausePrefix+"new"+strconv.Itoa(len(f.pauses)), time.Now()
 	f.pauses = append(f.pauses, p)
@@ -210,7 +210,7 @@ func (f *fake) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error
 
 func (f *fake) CheckResume(context.Context, string) error { return f.resumeErr }
 
-func (f *fake) Resume(_ context.Context, id, by, why string) (notifier.Pause, error) {
+func (f *fake) Resume(id, by, why string) (notifier.Pause, error) {
 	f.record("resume " + id + " by " + by + ": " + why)
 	at := slices.IndexFunc(f.pauses, func(p notifier.Pause) bool { return p.ID == id })
 	if at < 0 {

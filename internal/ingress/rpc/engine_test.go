@@ -18,7 +18,7 @@ import (
 	"github.com/notifier/notifier/channels/webhook"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/internal/engine/request"
+	"github.com/notifier/notifier/internal/engine/operations"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/ledger/sqlite"
@@ -42,41 +42,17 @@ var files = fstest.MapFS{
 }
 
 // engineBackend completes an engine to a backend, for a server without an event feed.
-type engineBackend struct{ *delivery.Engine }
-
-func (e engineBackend) DryRun(ctx context.Context, req notifier.Request) (*notifier.Notification, []notifier.Content, error) {
-	return delivery.DryRun(ctx, e.Engine, req)
-}
-
-func (e engineBackend) Replay(req notifier.Request, ifNew error) (notifier.Accepted, error) {
-	return delivery.Replay(e.Engine, req, ifNew)
-}
-
-func (e engineBackend) CheckResume(ctx context.Context, id string) error {
-	return delivery.CheckResume(ctx, e.Engine, id)
-}
-
-func (e engineBackend) HasTenant(ctx context.Context, tenant string) (bool, error) {
-	return delivery.HasTenant(ctx, e.Engine, tenant)
-}
-
-func (e engineBackend) Export(ctx context.Context, tenant, by string, ids []notifier.ID) ([]request.Record, int, error) {
-	return delivery.NewInspector(e.Engine).Export(ctx, tenant, by, ids)
-}
-
-func (e engineBackend) RecordView(tenant, by string, ids []notifier.ID) {
-	delivery.NewInspector(e.Engine).RecordView(tenant, by, ids)
+type engineBackend struct {
+	*delivery.Engine
+	*operations.Service
 }
 
 func (engineBackend) Events(context.Context, string, string, int) (notifier.EventPage, error) {
 	return notifier.EventPage{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "the tenant has no event feed"}
 }
 
-func (engineBackend) RecordRejection(_, _, _ string, _ *notifier.Error)              {}
-func (engineBackend) DescribeUnknownAccount(string, notifier.Channel, string) string { return "" }
-func (engineBackend) DescribeInvalidAddress(notifier.Channel, string) string         { return "" }
-func (engineBackend) Problems(context.Context) ([]status.Problem, error)             { return nil, nil }
-func (engineBackend) AllowsAccount(string, notifier.Channel, string) bool            { return true }
+func (engineBackend) Problems(context.Context) ([]status.Problem, error)  { return nil, nil }
+func (engineBackend) AllowsAccount(string, notifier.Channel, string) bool { return true }
 
 func newEngine(t *testing.T) engineBackend {
 	t.Helper()
@@ -113,7 +89,7 @@ func newEngine(t *testing.T) engineBackend {
 	defer tick.Stop()
 	for {
 		if _, err := engine.Ready(ctx); err == nil {
-			return engineBackend{engine}
+			return engineBackend{engine, engine.Operations()}
 		}
 		<-tick.C
 	}

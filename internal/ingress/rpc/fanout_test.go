@@ -10,7 +10,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/fanout"
 )
@@ -24,7 +23,7 @@ func (anyFanout) Find(_ context.Context, _, id string) (*fanout.Fanout, error) {
 
 func fanoutsOf(in backend) calls.Fanouts {
 	if e, ok := in.(engineBackend); ok {
-		return delivery.NewFanouts(e.Engine)
+		return e.Fanouts
 	}
 	return anyFanout{}
 }
@@ -105,7 +104,7 @@ func TestFanouts(t *testing.T) {
 func TestFanouts_LateMembers(t *testing.T) {
 	t.Parallel()
 	e, ctx := newEngine(t), t.Context()
-	service := delivery.NewFanouts(e.Engine)
+	service := e.Fanouts
 	req := notifier.Request{Tenant: "shop", Key: "k", Type: "note", Data: map[string]any{"text": "x"}}
 	f, err := service.Open(ctx, &req, func() bool { return true })
 	if err != nil {

@@ -123,7 +123,7 @@ func (*recordingBackend) RecordRejection(_, _, _ string, _ *notifier.Error)     
 func (*recordingBackend) DescribeUnknownAccount(string, notifier.Channel, string) string { return "" }
 func (*recordingBackend) DescribeInvalidAddress(notifier.Channel, string) string         { return "" }
 
-func (f *recordingBackend) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error) {
+func (f *recordingBackend) Pause(p notifier.Pause) (notifier.Pause, error) {
 	f.recordArguments(p)
 	return newPopulated[notifier.Pause](), nil
 }
@@ -133,7 +133,7 @@ func (f *recordingBackend) CheckResume(_ context.Context, id string) error {
 	return nil
 }
 
-func (f *recordingBackend) Resume(_ context.Context, id, by, why string) (notifier.Pause, error) {
+func (f *recordingBackend) Resume(id, by, why string) (notifier.Pause, error) {
 	f.recordArguments(id, by, why)
 	return newPopulated[notifier.Pause](), nil
 }
@@ -147,7 +147,7 @@ func (f *recordingBackend) PausesEnded(context.Context, time.Time) ([]notifier.P
 	return newPopulated[[]notifier.Pause](), nil
 }
 
-func (f *recordingBackend) Suppress(_ context.Context, s notifier.Suppression) (notifier.Suppression, error) {
+func (f *recordingBackend) Suppress(s notifier.Suppression) (notifier.Suppression, error) {
 	f.recordArguments(s)
 	created := newPopulated[notifier.Suppression]()
 	created.Type = "reset"
@@ -162,7 +162,7 @@ func (*recordingBackend) Policies() *policy.Set {
 	return set
 }
 
-func (f *recordingBackend) Unsuppress(_ context.Context, tenant, id, by, why string) (notifier.Suppression, error) {
+func (f *recordingBackend) Unsuppress(tenant, id, by, why string) (notifier.Suppression, error) {
 	f.recordArguments(tenant, id, by, why)
 	return newPopulated[notifier.Suppression](), nil
 }

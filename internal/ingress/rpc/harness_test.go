@@ -84,10 +84,11 @@ type backend interface {
 	calls.Accepter
 	calls.Backend
 	calls.Health
+	calls.Feed
 }
 
 func newConfig(in backend, reg prometheus.Registerer) calls.Config {
-	return calls.Config{Accepter: in, Backend: in, Health: in, Fanouts: fanoutsOf(in), Regions: regions,
+	return calls.Config{Accepter: in, Backend: in, Health: in, Feed: in, Fanouts: fanoutsOf(in), Regions: regions,
 		Ring: calls.NewKeyring(keys), Limits: calls.NewLimits(), Registerer: reg, Log: slog.New(slog.DiscardHandler)}
 }
 

@@ -23,7 +23,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/server/config"
@@ -50,7 +49,7 @@ const cachedPages = 6
 
 // pagePaths returns the pages to measure. The first cachedPages of them use cached counts.
 func (m *measured) pagePaths(t *testing.T) []string {
-	groups, err := m.engine.ToSettle(t.Context(), calls.DefaultTenant)
+	groups, err := m.ops.Unresolved(t.Context(), calls.DefaultTenant)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,7 +190,7 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	ctx, stop := context.WithCancel(context.Background())
 	ready, ended := make(chan struct{}), make(chan error, 1)
 	go func() { ended <- s.Run(ctx, func() { close(ready) }) }()
-	b := &backend{Engine: s.engine, accepter: s.engine, fanouts: delivery.NewFanouts(s.engine), limits: calls.NewLimits(), health: s.health, events: s.events,
+	b := &apis{ops: s.ops, accepter: s.engine, limits: calls.NewLimits(), health: s.health, events: s.events,
 		sessions: s.stores.ledger, metrics: prometheus.NewRegistry(), secret: s.stores.ledger.LinkSecret(), log: log}
 	desk := calls.NewService(b.apiConfig(p.Settings, calls.NewKeyring(nil), nil).Config)
 	m := &measured{Service: s, pages: b.newDashboard(desk, p.Settings), rows: rows,

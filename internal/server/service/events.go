@@ -5,7 +5,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/events"
 	"github.com/notifier/notifier/internal/server/config"
 )
@@ -22,9 +21,4 @@ func eventWebhooks(tenants map[string]config.Tenant) map[string]events.Webhook {
 		}
 	}
 	return feeds
-}
-
-// Events serves the event feed to the HTTP and gRPC APIs.
-func (b *backend) Events(ctx context.Context, tenant, cursor string, limit int) (notifier.EventPage, error) {
-	return b.events.Events(ctx, tenant, cursor, limit)
 }

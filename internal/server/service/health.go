@@ -10,12 +10,14 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/operations"
 	"github.com/notifier/notifier/internal/engine/status"
 )
 
 // health combines the engine's readiness with the state of the last reload, the certificate, the log and the disk.
 type health struct {
 	engine          *delivery.Engine
+	ops             *operations.Service
 	monitor         *status.Monitor
 	logins          logins
 	disk            ledgerDisk
@@ -77,7 +79,7 @@ func (h *health) Ready(ctx context.Context) (degraded []string, err error) {
 // Faults implements calls.Health. It omits the cause of a failed reload, which may
 // quote the configuration: /readyz requires no API key.
 func (h *health) Faults() []string {
-	faults := h.engine.Faults()
+	faults := h.ops.Faults()
 	if part, expiry := h.certificates.checkExpiry(); part != "" {
 		faults = append(faults, part+": valid until "+expiry.UTC().Format(time.RFC3339))
 	}
@@ -86,7 +88,7 @@ func (h *health) Faults() []string {
 
 // AllowsAccount implements calls.Health.
 func (h *health) AllowsAccount(tenant string, channel notifier.Channel, account string) bool {
-	return delivery.NewInspector(h.engine).Rules().Access[channel].Allows(tenant, account)
+	return h.ops.Rules().Access[channel].Allows(tenant, account)
 }
 
 // RecordReload reports the result of a reload in /readyz and the metrics, until the

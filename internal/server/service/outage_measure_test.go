@@ -75,7 +75,7 @@ func TestMeasureOutage_Postgres(t *testing.T) {
 // count, but not Postgres.
 func measureOutage(t *testing.T, m *measured) {
 	m.receiver.Close()
-	for i := 0; m.engine.AccountViews()[0].State == alarm.AccountWorking; i++ {
+	for i := 0; m.ops.AccountViews()[0].State == alarm.AccountWorking; i++ {
 		m.send(t, fmt.Sprint("outage-", i))
 		time.Sleep(100 * time.Millisecond)
 	}

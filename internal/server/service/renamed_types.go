@@ -21,7 +21,7 @@ type suppressionLister interface {
 // because the new name inherits them only through renamed_from.
 // It can take a minute, and may run during later reloads.
 func (s *Service) WarnOfRenamedTypes(ctx context.Context, added, removed []string) {
-	check := renameCheck{suppressions: s.engine, tenants: s.listeners.ring.Tenants(), log: s.log}
+	check := renameCheck{suppressions: s.ops, tenants: s.listeners.ring.Tenants(), log: s.log}
 	check.run(ctx, added, removed)
 }
 

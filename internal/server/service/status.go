@@ -4,20 +4,12 @@ import (
 	"context"
 	"time"
 
-	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/storage/job"
 )
 
 // statusTimeout limits one status check, which can consist of several queries.
 const statusTimeout = 30 * time.Second
-
-// statusSource implements status.Source.
-type statusSource struct{ *delivery.Engine }
-
-func (s statusSource) Queue(ctx context.Context) (status.Queue, error) {
-	return delivery.NewInspector(s.Engine).Queue(ctx)
-}
 
 // Problems implements calls.Health.
 func (h *health) Problems(ctx context.Context) ([]status.Problem, error) {
@@ -32,7 +24,7 @@ func (s *Service) runStatusChecks(ctx context.Context, started <-chan struct{}) 
 	case <-ctx.Done():
 		return
 	}
-	delivery.RunJobs(ctx, s.engine, job.Job{
+	s.ops.RunJobs(ctx, job.Job{
 		Name: "status check", Interval: status.Interval, Timeout: statusTimeout, Run: job.SingleBatch(s.health.monitor.Check),
 	})
 }

@@ -89,7 +89,7 @@ func measureUsage(t *testing.T, m *measured) {
 	began, parts := time.Now(), 0
 	busy := m.sendWhile(t, "busy", func() {
 		for ; parts == 0 || q.Cursor != ""; parts++ {
-			part, err := m.engine.Usage(t.Context(), q)
+			part, err := m.ops.Usage(t.Context(), q)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -112,7 +112,7 @@ func measureUsage(t *testing.T, m *measured) {
 	began = time.Now()
 	for q.Since = began; q.Until.Before(began) || q.Cursor != ""; {
 		q.Until = began.Add(time.Hour)
-		part, err := m.engine.Usage(t.Context(), q)
+		part, err := m.ops.Usage(t.Context(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +131,7 @@ func (m *measured) sendWhile(t *testing.T, name string, work func()) string {
 		for tick := time.Tick(acceptEvery); ; <-tick {
 			key, began := fmt.Sprint(name, len(took)), time.Now()
 			m.send(t, key)
-			n, err := m.engine.ByKey(t.Context(), calls.DefaultTenant, key)
+			n, err := m.ops.ByKey(t.Context(), calls.DefaultTenant, key)
 			if err == nil {
 				err = m.engine.Wait(t.Context(), calls.DefaultTenant, n.ID)
 			}

@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-func TestSettle(t *testing.T) {
+func TestApplyReceipts(t *testing.T) {
 	t.Parallel()
 	const (
 		sent, delivered, rejected, unknown = notifier.StateSent, notifier.StateDelivered, notifier.StateRejected, notifier.StateUnknown
@@ -49,24 +49,24 @@ func TestSettle(t *testing.T) {
 		"dead stays dead":      {notifier.StateDead, "", []notifier.ReceiptView{at(1, "a", delivered, "")}, notifier.StateDead, notifier.ReasonReplyLost},
 		"expired stays as was": {notifier.StateExpired, "", []notifier.ReceiptView{at(1, "a", sent, "")}, notifier.StateExpired, notifier.ReasonReplyLost},
 	} {
-		if state, reason := notifier.Settle(tc.state, notifier.ReasonReplyLost, tc.message, tc.receipts); state != tc.want || reason != tc.reason {
+		if state, reason := notifier.ApplyReceipts(tc.state, notifier.ReasonReplyLost, tc.message, tc.receipts); state != tc.want || reason != tc.reason {
 			t.Errorf("%s: got %s %q, want %s %q", name, state, reason, tc.want, tc.reason)
 		}
 	}
 }
 
-func TestSettle_IgnoresOverriddenReceipts(t *testing.T) {
+func TestApplyReceipts_IgnoresOverriddenReceipts(t *testing.T) {
 	t.Parallel()
 	failed := notifier.ReceiptView{At: time.Unix(2, 0), State: notifier.StateRejected, Overridden: true}
 	delivered := notifier.ReceiptView{At: time.Unix(1, 0), State: notifier.StateDelivered}
 	receipts := []notifier.ReceiptView{failed, delivered}
-	if got, _ := notifier.Settle(notifier.StateUnknown, "", "", receipts); got != notifier.StateDelivered {
+	if got, _ := notifier.ApplyReceipts(notifier.StateUnknown, "", "", receipts); got != notifier.StateDelivered {
 		t.Errorf("got %s, want delivered", got)
 	}
 	if receipts[0] != failed || receipts[1] != delivered {
 		t.Errorf("Settle changed its argument to %+v", receipts)
 	}
-	if got, _ := notifier.Settle(notifier.StateSent, "", "", receipts[:1]); got != notifier.StateSent {
+	if got, _ := notifier.ApplyReceipts(notifier.StateSent, "", "", receipts[:1]); got != notifier.StateSent {
 		t.Errorf("with only an overridden receipt: got %s, want sent", got)
 	}
 }

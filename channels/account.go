@@ -113,8 +113,8 @@ type FieldError struct {
 // Error returns the field and the message.
 func (e *FieldError) Error() string { return e.Field + ": " + e.Message }
 
-// Wrong returns a FieldError for field with a formatted message.
-func Wrong(field, format string, args ...any) *FieldError {
+// FieldErrorf returns a FieldError for field with a formatted message.
+func FieldErrorf(field, format string, args ...any) *FieldError {
 	return &FieldError{Field: field, Message: fmt.Sprintf(format, args...)}
 }
 
@@ -124,23 +124,23 @@ func (c AccountConfig) Validate() []*FieldError {
 	var wrong []*FieldError
 	if c.Proxy != "" {
 		if _, err := tunnel.New(c.Proxy, nil); err != nil {
-			wrong = append(wrong, Wrong("proxy", "%v", err))
+			wrong = append(wrong, FieldErrorf("proxy", "%v", err))
 		}
 	}
 	if c.MaxInFlight < 0 {
-		wrong = append(wrong, Wrong("max_in_flight", "%d is negative: must be at least 1, or omitted for the default", c.MaxInFlight))
+		wrong = append(wrong, FieldErrorf("max_in_flight", "%d is negative: must be at least 1, or omitted for the default", c.MaxInFlight))
 	}
 	if r := c.MaxPerSecond; r != nil && !(*r >= minPerSecond && *r <= maxPerSecond) {
-		wrong = append(wrong, Wrong("max_per_second", "invalid rate limit %v: must be between %v and %d requests per second, or omitted for no limit", *r, minPerSecond, maxPerSecond))
+		wrong = append(wrong, FieldErrorf("max_per_second", "invalid rate limit %v: must be between %v and %d requests per second, or omitted for no limit", *r, minPerSecond, maxPerSecond))
 	}
 	if r := c.RetryBudget; r != nil && !(*r > 0 && *r <= 1) {
-		wrong = append(wrong, Wrong("retry_budget", "invalid ratio %v: must be greater than 0 and at most 1 (0.1 allows one retry per ten first attempts)", *r))
+		wrong = append(wrong, FieldErrorf("retry_budget", "invalid ratio %v: must be greater than 0 and at most 1 (0.1 allows one retry per ten first attempts)", *r))
 	}
 	if n := c.Breaker.After; n != nil && (*n < 1 || *n > maxBreakerAfter) {
-		wrong = append(wrong, Wrong("breaker.after", "invalid attempt count %d: must be between 1 and %d", *n, maxBreakerAfter))
+		wrong = append(wrong, FieldErrorf("breaker.after", "invalid attempt count %d: must be between 1 and %d", *n, maxBreakerAfter))
 	}
 	if d := c.Breaker.Probe; d != nil && (*d < minBreakerProbe || *d > maxBreakerProbe) {
-		wrong = append(wrong, Wrong("breaker.probe", "invalid interval %s: must be between %s and %s", *d, minBreakerProbe, maxBreakerProbe))
+		wrong = append(wrong, FieldErrorf("breaker.probe", "invalid interval %s: must be between %s and %s", *d, minBreakerProbe, maxBreakerProbe))
 	}
 	return wrong
 }
@@ -156,13 +156,13 @@ func (c AccountConfig) CheckEndpoint(allowPlain bool) *FieldError {
 	plain := err == nil && u.Scheme == "http"
 	switch {
 	case err != nil:
-		return Wrong("endpoint", "%v", err)
+		return FieldErrorf("endpoint", "%v", err)
 	case plain && !allowPlain:
-		return Wrong("endpoint", "must use https for this channel")
+		return FieldErrorf("endpoint", "must use https for this channel")
 	case plain && !c.AllowPrivate:
-		return Wrong("endpoint", "must use https unless the account sets allow_private: true")
+		return FieldErrorf("endpoint", "must use https unless the account sets allow_private: true")
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
-		return Wrong("endpoint", "must not contain credentials, a query or a fragment: expected https://host:port/path")
+		return FieldErrorf("endpoint", "must not contain credentials, a query or a fragment: expected https://host:port/path")
 	}
 	return nil
 }

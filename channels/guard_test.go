@@ -20,14 +20,14 @@ func TestGuard_OneWay(t *testing.T) {
 	if err := open.Pass(); !errors.Is(err, ErrGate) {
 		t.Errorf("a second pass gave %v, want ErrGate", err)
 	}
-	refused := &Guard{Look: func() error { return no }}
+	refused := &Guard{BeforeSend: func() error { return no }}
 	if err := refused.Pass(); !errors.Is(err, ErrGate) || !errors.Is(err, no) {
 		t.Errorf("got %v, want both errors", err)
 	}
 	if !refused.ProveUnsent() {
 		t.Error("a refused request was not proved unsent")
 	}
-	closed := &Guard{Look: func() error { return nil }}
+	closed := &Guard{BeforeSend: func() error { return nil }}
 	for range 2 {
 		if !closed.ProveUnsent() {
 			t.Error("a request that never passed was not proved unsent")

@@ -47,7 +47,7 @@ func TestNewClient_MoreCallsThanStreams(t *testing.T) {
 				defer cancel()
 				g := &Guard{}
 				if i%3 == 1 {
-					g.Look = func() error { return errors.New("too late") }
+					g.BeforeSend = func() error { return errors.New("too late") }
 				}
 				err := sendRequest(ctx, t, c, g, s.URL, "{}", nil)
 				if refused := i%3 == 1; refused != errors.Is(err, ErrGate) || refused != (err != nil) {

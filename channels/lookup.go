@@ -12,9 +12,9 @@ import (
 // lookups.
 var ErrNoLookup = errors.New("the account does not support message lookup")
 
-// Looker is implemented by a Channel that can query its provider to resolve an
+// MessageFinder is implemented by a Channel that can query its provider to resolve an
 // unknown outcome.
-type Looker interface {
+type MessageFinder interface {
 	// Lookup queries the provider for a message sent for delivery d by an attempt that
 	// started no earlier than since. Finding nothing does not prove that nothing was sent.
 	// An error means that the query failed. If the error is ErrNoLookup, retrying will not

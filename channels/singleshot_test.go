@@ -196,7 +196,7 @@ func TestSingleShot_Gate(t *testing.T) {
 	for _, p := range []Protocol{HTTP1, HTTP2} {
 		for _, body := range []string{"{}", ""} {
 			s, c := startServer(t, p, respondOK)
-			g := &Guard{Look: func() error { return no }}
+			g := &Guard{BeforeSend: func() error { return no }}
 			err := sendRequest(t.Context(), t, c, g, s.URL, body, nil)
 			if !errors.Is(err, ErrGate) || !errors.Is(err, no) {
 				t.Errorf("HTTP/%d, body %q: got %v, want the gate's error", p, body, err)
@@ -224,7 +224,7 @@ func TestSingleShot_GateStopsTheHeaders(t *testing.T) {
 		for _, blocked := range []bool{true, false, true, false} {
 			g := &Guard{}
 			if blocked {
-				g.Look = func() error { return errors.New("paused") }
+				g.BeforeSend = func() error { return errors.New("paused") }
 			}
 			err := sendRequest(t.Context(), t, c, g, s.URL, "{}", nil)
 			if blocked != (err != nil) || blocked && (!errors.Is(err, ErrGate) || TransportResult(err, g).Reason != notifier.ReasonGate) {
@@ -249,7 +249,7 @@ func TestSingleShot_GuardSparesOtherStreams(t *testing.T) {
 		wg.Go(func() {
 			g := &Guard{}
 			if i%2 == 1 {
-				g.Look = func() error { return errors.New("too late") }
+				g.BeforeSend = func() error { return errors.New("too late") }
 			}
 			err := sendRequest(t.Context(), t, c, g, s.URL, "{}", nil)
 			if refused := i%2 == 1; refused != errors.Is(err, ErrGate) || refused != (err != nil) {

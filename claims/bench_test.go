@@ -16,7 +16,7 @@ import (
 )
 
 // BenchmarkRedis_Delivery measures the round trips and Redis CPU time per delivery with 100 in flight. A delivery makes
-// four calls: acquire, spend caps (simulated by another claim), renew and settle. wait is the mean latency of the
+// four calls: acquire, spend caps (simulated by another claim), renew and write the tombstone. wait is the mean latency of the
 // ledger and the provider.
 func BenchmarkRedis_Delivery(b *testing.B) {
 	for _, wait := range []time.Duration{0, time.Millisecond, 5 * time.Millisecond, 25 * time.Millisecond} {
@@ -70,8 +70,8 @@ func simulateDelivery(tb testing.TB, s *claims.Redis, key string, wait time.Dura
 	}
 	pause() // the ledger commits the permit
 	pause() // the provider responds
-	if err := s.Settle(tb.Context(), c, "sent", 10*time.Second); err != nil {
-		tb.Errorf("settle: %v", err)
+	if err := s.WriteTombstone(tb.Context(), c, "sent", 10*time.Second); err != nil {
+		tb.Errorf("write tombstone: %v", err)
 	}
 }
 

@@ -109,7 +109,7 @@ func (c Claim) validateWithTTL(ttl time.Duration) error {
 	return nil
 }
 
-func (c Claim) validateSettle(outcome string, ttl time.Duration) error {
+func (c Claim) validateTombstone(outcome string, ttl time.Duration) error {
 	if err := c.validateWithTTL(ttl); err != nil {
 		return err
 	}

@@ -1,7 +1,7 @@
 -- Shared prelude that reads and writes entries in these formats:
 --
 --   claim      c<fence> <owner>
---   tombstone  d<fence> <settled, ms in base 36> <outcome length>:<outcome><owner>
+--   tombstone  d<fence> <written, ms in base 36> <outcome length>:<outcome><owner>
 --
 -- Base 36 keeps a typical tombstone within 44 bytes, the limit of Redis's compact
 -- string encoding.
@@ -37,11 +37,11 @@ end
 local function parse(key, v)
   local fence, owner = string.match(v, '^c(%d+) (.*)$')
   if fence then return {fence = fence, owner = owner} end
-  local settled, size, rest
-  fence, settled, size, rest = string.match(v, '^d(%d+) (%w+) (%d+):(.*)$')
+  local written, size, rest
+  fence, written, size, rest = string.match(v, '^d(%d+) (%w+) (%d+):(.*)$')
   if not fence then error('the claim ' .. key .. ' has an unknown format') end
   return {
-    fence = fence, settled = tonumber(settled, 36),
+    fence = fence, written = tonumber(written, 36),
     outcome = string.sub(rest, 1, tonumber(size)), owner = string.sub(rest, size + 1),
   }
 end
@@ -76,5 +76,5 @@ local function refuse(status, e)
 end
 
 local function done(e)
-  return {DONE, e.fence, e.owner, redis.call('PTTL', KEYS[1]), e.outcome, now() - e.settled}
+  return {DONE, e.fence, e.owner, redis.call('PTTL', KEYS[1]), e.outcome, now() - e.written}
 end

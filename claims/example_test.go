@@ -24,7 +24,7 @@ func ExampleMemory() {
 	fmt.Println(a.Status, a.By, err)
 
 	// The message was sent. For the next 15 minutes, Acquire returns that outcome.
-	if err := m.Settle(ctx, first, "sent", 15*time.Minute); err != nil {
+	if err := m.WriteTombstone(ctx, first, "sent", 15*time.Minute); err != nil {
 		fmt.Println(err)
 	}
 	a, err = m.Acquire(ctx, second, time.Minute)
@@ -103,7 +103,7 @@ func ExampleMemory_AcquireNext() {
 	write("by worker-a, which is late", slow.Fence)
 
 	c := claims.Claim{Key: "order-42", Fence: quick.Fence, Owner: "worker-b/attempt-1"}
-	if err := m.Settle(ctx, c, "shipped", 15*time.Minute); err != nil {
+	if err := m.WriteTombstone(ctx, c, "shipped", 15*time.Minute); err != nil {
 		fmt.Println(err)
 	}
 	late, err := m.AcquireNext(ctx, "order-42", "worker-a/attempt-2", time.Minute)

@@ -34,13 +34,13 @@ type digest [2]uint64
 
 // entry is a claim, or a tombstone once outcome is set.
 type entry struct {
-	key     digest
-	fence   int64
-	owner   unique.Handle[string]
-	ends    time.Duration
-	outcome unique.Handle[string]
-	settled time.Duration
-	at      int // index in the byEnd heap
+	key       digest
+	fence     int64
+	owner     unique.Handle[string]
+	ends      time.Duration
+	outcome   unique.Handle[string]
+	writtenAt time.Duration
+	at        int // index in the byEnd heap
 }
 
 // dropsPerCall is the maximum number of expired entries that one call to the store
@@ -82,7 +82,7 @@ func (m *Memory) Acquire(ctx context.Context, c Claim, ttl time.Duration) (Answe
 
 // AcquireNext is like Acquire but generates the fence, for programs that have no ledger
 // to issue one. The fence is higher than all earlier fences and at least the current
-// Unix time in microseconds. Pass Answer.Fence to Renew, Release and Settle. The status
+// Unix time in microseconds. Pass Answer.Fence to Renew, Release and WriteTombstone. The status
 // is StatusGranted, StatusHeld or StatusDone.
 //
 // A second call with the same owner is treated as a retry and gets the same claim, so
@@ -146,16 +146,16 @@ func (m *Memory) Release(ctx context.Context, c Claim) error {
 	return nil
 }
 
-// Settle replaces the claim with a tombstone that stores the outcome for ttl. Call it
+// WriteTombstone replaces the claim with a tombstone that stores the outcome for ttl. Call it
 // whenever the message may have been sent, even after losing the claim. If a newer
 // attempt holds the claim, that attempt loses it and its next Renew fails.
 //
 // If a tombstone already exists, the outcome with the higher fence is kept, or the new
 // outcome if the fences are equal. The later of the two expiry times applies. Repeating
 // a call does not reset the tombstone's age.
-func (m *Memory) Settle(ctx context.Context, c Claim, outcome string, ttl time.Duration) error {
-	if err := cmp.Or(c.validateSettle(outcome, ttl), ctx.Err()); err != nil {
-		return fmt.Errorf("settle: %w", err)
+func (m *Memory) WriteTombstone(ctx context.Context, c Claim, outcome string, ttl time.Duration) error {
+	if err := cmp.Or(c.validateTombstone(outcome, ttl), ctx.Err()); err != nil {
+		return fmt.Errorf("write tombstone: %w", err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -166,7 +166,7 @@ func (m *Memory) Settle(ctx context.Context, c Claim, outcome string, ttl time.D
 	}
 	word := unique.Make(outcome)
 	if !e.isTombstone() || c.Fence > e.fence || c.Fence == e.fence && word != e.outcome {
-		e.fence, e.owner, e.outcome, e.settled = c.Fence, unique.Make(c.Owner), word, now
+		e.fence, e.owner, e.outcome, e.writtenAt = c.Fence, unique.Make(c.Owner), word, now
 	}
 	m.extendExpiry(e, now+ttl)
 	return nil
@@ -235,7 +235,7 @@ func (m *Memory) digestOf(key string) digest {
 func (e *entry) toAnswer(status Status, now time.Duration) Answer {
 	a := Answer{Status: status, By: e.owner.Value(), Fence: e.fence, Left: e.ends - now}
 	if e.isTombstone() {
-		a.Outcome, a.Age = e.outcome.Value(), now-e.settled
+		a.Outcome, a.Age = e.outcome.Value(), now-e.writtenAt
 	}
 	return a
 }

@@ -24,7 +24,7 @@ func TestMemory_EvictsExpiredEntries(t *testing.T) {
 			var err error
 			switch i % 3 {
 			case 0:
-				err = m.Settle(t.Context(), c, "sent", tombstone*time.Second)
+				err = m.WriteTombstone(t.Context(), c, "sent", tombstone*time.Second)
 			case 1:
 				err = m.Release(t.Context(), c)
 			}
@@ -91,7 +91,7 @@ func TestMemory_BytesPerClaim(t *testing.T) {
 		if _, err := m.Acquire(t.Context(), c, time.Hour); err != nil {
 			t.Fatal(err)
 		}
-		if err := m.Settle(t.Context(), c, "sent", time.Hour); err != nil {
+		if err := m.WriteTombstone(t.Context(), c, "sent", time.Hour); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -118,7 +118,7 @@ func BenchmarkMemory(b *testing.B) {
 		if _, err := m.Acquire(b.Context(), c, time.Millisecond); err != nil {
 			b.Fatal(err)
 		}
-		if err := m.Settle(b.Context(), c, "sent", 10*time.Millisecond); err != nil {
+		if err := m.WriteTombstone(b.Context(), c, "sent", 10*time.Millisecond); err != nil {
 			b.Fatal(err)
 		}
 	}

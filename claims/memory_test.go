@@ -61,7 +61,7 @@ func TestMemory_Tombstone(t *testing.T) {
 			t.Fatalf("got %+v, %v, want the claim", a, err)
 		}
 		expect("claimed", claims.Answer{})
-		if err := m.Settle(t.Context(), c, "sent", 3*time.Minute); err != nil {
+		if err := m.WriteTombstone(t.Context(), c, "sent", 3*time.Minute); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)

@@ -35,7 +35,7 @@ func TestRedis_StoredForms(t *testing.T) {
 		if err := server.Client().Set(t.Context(), keys[0], c.stored, 5*time.Hour).Err(); err != nil {
 			t.Fatal(err)
 		}
-		settleStep(newClaim(2, "b"), "sent")(t, s)
+		tombstoneStep(newClaim(2, "b"), "sent")(t, s)
 		got, err := s.Acquire(t.Context(), newClaim(11, "z"), time.Hour)
 		if left := got.Left.Round(time.Minute); err != nil || left != 5*time.Hour {
 			t.Errorf("%s: %v are left, %v, want what there was", name, left, err)

@@ -47,7 +47,7 @@ func TestRedis_BytesPerClaim(t *testing.T) {
 			return err
 		})
 		perClaim := (usedMemory(t, c.nodes) - empty) / n
-		forEachClaim(t, n, func(ctx context.Context, c claims.Claim) error { return s.Settle(ctx, c, "sent", time.Hour) })
+		forEachClaim(t, n, func(ctx context.Context, c claims.Claim) error { return s.WriteTombstone(ctx, c, "sent", time.Hour) })
 		perTombstone := (usedMemory(t, c.nodes) - empty) / n
 		t.Logf("%s: %.0f bytes per claim, %.0f per tombstone", name, perClaim, perTombstone)
 		if perClaim > c.most || perTombstone > c.most {

@@ -111,8 +111,8 @@ func (s retryingStore) Release(ctx context.Context, c claims.Claim) error {
 	return retryUnreachable(func() error { return s.Redis.Release(ctx, c) })
 }
 
-func (s retryingStore) Settle(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
-	return retryUnreachable(func() error { return s.Redis.Settle(ctx, c, outcome, ttl) })
+func (s retryingStore) WriteTombstone(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
+	return retryUnreachable(func() error { return s.Redis.WriteTombstone(ctx, c, outcome, ttl) })
 }
 
 // retryUnreachable retries call for up to a minute while Redis is unreachable.
@@ -183,16 +183,16 @@ func lossCases() map[string][]step {
 		"acquire":       {acquireStep(first)},
 		"acquire held":  {acquireStep(first), acquireStep(second)},
 		"acquire stale": {acquireStep(second), acquireStep(first)},
-		"acquire done":  {settleStep(first, "sent"), acquireStep(second)},
+		"acquire done":  {tombstoneStep(first, "sent"), acquireStep(second)},
 		"next":          {acquireNextStep("a")},
 		"next held":     {acquireStep(first), acquireNextStep("b")},
 		"renew":         {acquireStep(first), renewStep(first)},
 		"renew lost":    {acquireStep(second), renewStep(first)},
 		"release":       {acquireStep(first), releaseStep(first)},
 		"release other": {acquireStep(second), releaseStep(first)},
-		"settle":        {acquireStep(first), settleStep(first, "sent")},
-		"settle over":   {settleStep(first, "unknown"), settleStep(second, "sent")},
-		"settle under":  {settleStep(second, "sent"), settleStep(first, "unknown")},
+		"settle":        {acquireStep(first), tombstoneStep(first, "sent")},
+		"settle over":   {tombstoneStep(first, "unknown"), tombstoneStep(second, "sent")},
+		"settle under":  {tombstoneStep(second, "sent"), tombstoneStep(first, "unknown")},
 	}
 }
 
@@ -252,10 +252,10 @@ func releaseStep(c claims.Claim) step {
 	}
 }
 
-func settleStep(c claims.Claim, outcome string) step {
+func tombstoneStep(c claims.Claim, outcome string) step {
 	return func(t *testing.T, s *claims.Redis) any {
 		t.Helper()
-		if err := s.Settle(t.Context(), c, outcome, 3*time.Hour); err != nil {
+		if err := s.WriteTombstone(t.Context(), c, outcome, 3*time.Hour); err != nil {
 			t.Error(err)
 		}
 		return nil
@@ -267,7 +267,7 @@ func TestRedis_Keys(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewRedis(t)
 	s := claims.NewRedis(newRunner(t, server.URL()), "ledger")
-	for _, do := range []step{acquireStep(newClaim(1, "a")), renewStep(newClaim(1, "a")), settleStep(newClaim(1, "a"), "sent")} {
+	for _, do := range []step{acquireStep(newClaim(1, "a")), renewStep(newClaim(1, "a")), tombstoneStep(newClaim(1, "a"), "sent")} {
 		do(t, s)
 	}
 	if _, err := s.AcquireNext(t.Context(), "another", "a", time.Hour); err != nil {
@@ -329,7 +329,7 @@ func TestRedis_Unreachable(t *testing.T) {
 	_, next := s.AcquireNext(t.Context(), "effect", "b", time.Hour)
 	_, renewed := s.Renew(t.Context(), newClaim(1, "a"), time.Hour)
 	for _, err := range []error{
-		acquired, next, renewed, s.Release(t.Context(), newClaim(1, "a")), s.Settle(t.Context(), newClaim(1, "a"), "sent", time.Hour),
+		acquired, next, renewed, s.Release(t.Context(), newClaim(1, "a")), s.WriteTombstone(t.Context(), newClaim(1, "a"), "sent", time.Hour),
 	} {
 		if !errors.Is(err, redisscript.ErrUnreachable) {
 			t.Errorf("got %v, want %v", err, redisscript.ErrUnreachable)

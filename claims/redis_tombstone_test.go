@@ -33,7 +33,7 @@ func TestRedis_TombstoneWhenFull(t *testing.T) {
 	server := servertest.NewRedis(t)
 	s := retryingStore{claims.NewRedis(newRunner(t, server.AsNode(t, conf)), "ledger")}
 	c := newClaim(1, "a")
-	if err := s.Settle(t.Context(), c, "sent", time.Hour); err != nil {
+	if err := s.WriteTombstone(t.Context(), c, "sent", time.Hour); err != nil {
 		t.Fatal(err)
 	}
 	if err := server.Client().ConfigSet(t.Context(), "maxmemory", "1").Err(); err != nil {
@@ -59,7 +59,7 @@ func checkTombstoneLookups(t *testing.T, url string) {
 		if got := readTombstone(t, s, c.Key); got != (claims.Answer{}) {
 			t.Fatalf("claimed key: got %+v, want no tombstone", got)
 		}
-		if err := s.Settle(t.Context(), c, "sent", time.Hour); err != nil {
+		if err := s.WriteTombstone(t.Context(), c, "sent", time.Hour); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(2 * time.Millisecond)

@@ -94,7 +94,7 @@ func TestDefaultTimeRange_IncludesUnfinishedDeliveries(t *testing.T) {
 		w = openWorld(t, w.path)
 		w.waitEnded(w.accept(newRequest("nudge", "new")).ID)
 
-		desk := &calls.Service{Config: calls.Config{Backend: w.engine}}
+		service := &calls.Service{Config: calls.Config{Backend: w.engine}}
 		who := &calls.Caller{Tenant: "default"}
 		for _, tc := range []struct {
 			filter notifier.Filter
@@ -110,7 +110,7 @@ func TestDefaultTimeRange_IncludesUnfinishedDeliveries(t *testing.T) {
 			for _, limit := range []int{1, 10} {
 				var keys []string
 				for cursor, more := "", true; more && len(keys) < 9; more = cursor != "" {
-					page, err := desk.Search(t.Context(), who, cursor, notifier.Search{Filter: tc.filter, Limit: limit})
+					page, err := service.Search(t.Context(), who, cursor, notifier.Search{Filter: tc.filter, Limit: limit})
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -124,7 +124,7 @@ func TestDefaultTimeRange_IncludesUnfinishedDeliveries(t *testing.T) {
 				}
 			}
 		}
-		got, err := desk.CancelAll(t.Context(), who, &calls.ActionParams{Filter: &notifier.Filter{Recipient: "u_1"}})
+		got, err := service.CancelAll(t.Context(), who, &calls.ActionParams{Filter: &notifier.Filter{Recipient: "u_1"}})
 		w.wantActed(got, err, notifier.Acted{Done: 1})
 	})
 }

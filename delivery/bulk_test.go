@@ -100,7 +100,7 @@ func storeUnknown(t *testing.T, l checkedLedger, n int) {
 		}
 		var ends []ledger.Completion
 		for _, s := range stored {
-			ends = append(ends, ledger.Completion{Hold: s.Leased[0].Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost})
+			ends = append(ends, ledger.Completion{LeaseID: s.Leased[0].LeaseID(), State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost})
 		}
 		if _, err := l.Complete(t.Context(), "test", ends); err != nil {
 			t.Fatal(err)

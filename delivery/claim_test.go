@@ -39,11 +39,11 @@ func (a *awayClaims) Acquire(ctx context.Context, c claims.Claim, ttl time.Durat
 	return a.Memory.Acquire(ctx, c, ttl)
 }
 
-func (a *awayClaims) Settle(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
+func (a *awayClaims) WriteTombstone(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
 	if a.away.Load() {
 		return errAway
 	}
-	return a.Memory.Settle(ctx, c, outcome, ttl)
+	return a.Memory.WriteTombstone(ctx, c, outcome, ttl)
 }
 
 type awayCaps struct {
@@ -174,7 +174,7 @@ func TestTombstone_EndsDeliveryThatLedgerLost(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					s := newStore()
 					gone := claims.Claim{Key: effectKey("a"), Fence: 7, Owner: "of-before"}
-					if err := s.claims.Settle(t.Context(), gone, outcome.String(), time.Hour); err != nil {
+					if err := s.claims.WriteTombstone(t.Context(), gone, outcome.String(), time.Hour); err != nil {
 						t.Fatal(err)
 					}
 					w := newWorld(t, s.installInto)
@@ -296,7 +296,7 @@ func TestTombstone_SurvivesAFailedLeaseCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore()
 		gone := claims.Claim{Key: effectKey("a"), Fence: 7, Owner: "earlier"}
-		if err := s.claims.Settle(t.Context(), gone, notifier.OutcomeSent.String(), time.Minute); err != nil {
+		if err := s.claims.WriteTombstone(t.Context(), gone, notifier.OutcomeSent.String(), time.Minute); err != nil {
 			t.Fatal(err)
 		}
 		w := newWorld(t, s.installInto, func(c *delivery.Config, _ map[string]string) {

@@ -21,7 +21,7 @@ type outcomeOutage struct {
 	hangs bool
 }
 
-func (l outcomeOutage) Complete(ctx context.Context, o ledger.Owner, c []ledger.Completion) ([]ledger.Settled, error) {
+func (l outcomeOutage) Complete(ctx context.Context, o ledger.Owner, c []ledger.Completion) ([]ledger.WriteResult, error) {
 	if time.Now().After(l.until) {
 		return l.faultyLedger.Complete(ctx, o, c)
 	}

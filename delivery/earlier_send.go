@@ -35,7 +35,7 @@ func (w *work) stopIfAlreadySent(ctx context.Context) bool {
 		// Store the evidence first, because it explains why the delivery counts as sent.
 		writeCtx, cancel := store.WriteContext()
 		defer cancel()
-		e.lookups.SaveResult(writeCtx, l.Hold(), found)
+		e.lookups.SaveResult(writeCtx, l.LeaseID(), found)
 		w.finish(ledger.Completion{State: notifier.StateSent})
 		return true
 	case found.AskAgain > 0:

@@ -110,7 +110,7 @@ func TestFailover_CrashDuringBorrowedCall(t *testing.T) {
 		leased, err := l.Lease(ctx, notifier.Lane{Channel: notifier.ChannelEmail, Account: "main", Priority: notifier.PriorityNormal}, 10, dead)
 		noError(nil, err)
 		for _, d := range leased {
-			noError(l.Permit(ctx, dead, []ledger.Permit{{Hold: d.Hold(), For: time.Minute}}))
+			noError(l.Permit(ctx, dead, []ledger.Permit{{LeaseID: d.LeaseID(), For: time.Minute}}))
 			p.log = append(p.log, pairRequest{d.Key, "backup", true})
 		}
 

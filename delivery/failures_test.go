@@ -72,7 +72,7 @@ func (l *partlyBrokenLedger) Permit(ctx context.Context, o ledger.Owner, p []led
 	return l.Database.Permit(ctx, o, p)
 }
 
-func (l *partlyBrokenLedger) Complete(ctx context.Context, o ledger.Owner, c []ledger.Completion) ([]ledger.Settled, error) {
+func (l *partlyBrokenLedger) Complete(ctx context.Context, o ledger.Owner, c []ledger.Completion) ([]ledger.WriteResult, error) {
 	if err := l.fault(ctx, "Complete"); err != nil {
 		return nil, err
 	}

@@ -199,7 +199,7 @@ type failingRenew struct {
 	calls atomic.Int64
 }
 
-func (r *failingRenew) Renew(ctx context.Context, o ledger.Owner, h []ledger.Hold) ([]bool, error) {
+func (r *failingRenew) Renew(ctx context.Context, o ledger.Owner, h []ledger.LeaseID) ([]bool, error) {
 	if r.calls.Add(1) == 1 {
 		return nil, errors.New("transient failure")
 	}
@@ -234,7 +234,7 @@ type lossyReturn struct {
 	lost atomic.Bool
 }
 
-func (l *lossyReturn) Return(ctx context.Context, o ledger.Owner, r []ledger.Return) ([]ledger.Settled, error) {
+func (l *lossyReturn) Return(ctx context.Context, o ledger.Owner, r []ledger.Return) ([]ledger.WriteResult, error) {
 	got, err := l.faultyLedger.Return(ctx, o, r)
 	if err == nil && !l.lost.Swap(true) {
 		return nil, errors.New("response lost")

@@ -125,12 +125,12 @@ func newWatchedLedger(t *testing.T) *watchedLedger {
 	return &watchedLedger{faultyLedger: &faultyLedger{Ledger: l}}
 }
 
-func (l *watchedLedger) Renew(ctx context.Context, o ledger.Owner, holds []ledger.Hold) ([]bool, error) {
+func (l *watchedLedger) Renew(ctx context.Context, o ledger.Owner, holds []ledger.LeaseID) ([]bool, error) {
 	defer l.renewals.Add(1)
 	return l.Ledger.Renew(ctx, o, holds)
 }
 
-func (l *watchedLedger) Return(ctx context.Context, o ledger.Owner, back []ledger.Return) ([]ledger.Settled, error) {
+func (l *watchedLedger) Return(ctx context.Context, o ledger.Owner, back []ledger.Return) ([]ledger.WriteResult, error) {
 	l.returnsMu.Lock()
 	l.returns = append(l.returns, back...)
 	l.returnsMu.Unlock()

@@ -143,7 +143,7 @@ func TestLookup_Unsupported(t *testing.T) {
 		id := w.accept(newRequest("nudge", "k")).ID
 		w.waitEnded(id)
 		waitUntil(t, "no lookup is pending", func() bool {
-			open, err := w.ledger.Unsettled(t.Context(), time.Now().Add(-time.Hour), 10)
+			open, err := w.ledger.LookupCandidates(t.Context(), time.Now().Add(-time.Hour), 10)
 			if err != nil {
 				t.Fatal(err)
 			}

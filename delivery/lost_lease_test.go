@@ -55,7 +55,7 @@ func TestTombstone_AfterUnknownOutcome(t *testing.T) {
 			s.scriptResponses(respondLost)
 			id := s.send(newRequest("note", "k"))
 			writer := claims.Claim{Key: effectKey("k"), Fence: tc.fence, Owner: "other"}
-			if err := tombstones.Settle(s.t.Context(), writer, notifier.OutcomeSent.String(), time.Hour); err != nil {
+			if err := tombstones.WriteTombstone(s.t.Context(), writer, notifier.OutcomeSent.String(), time.Hour); err != nil {
 				s.t.Fatal(err)
 			}
 			s.wantEnd(id, "sent")
@@ -84,7 +84,7 @@ func TestClaimFirst_TombstoneAppearsDuringPermit(t *testing.T) {
 		w := newWorld(t, s.installInto)
 		w.ledger.setFaults(func() error {
 			writer := claims.Claim{Key: effectKey("a"), Fence: 7, Owner: "other"}
-			return s.claims.Settle(t.Context(), writer, notifier.OutcomeSent.String(), time.Hour)
+			return s.claims.WriteTombstone(t.Context(), writer, notifier.OutcomeSent.String(), time.Hour)
 		}, nil)
 		d := w.waitEnded(w.accept(newRequest("nudge", "a")).ID)
 		if diff := cmp.Diff(endSummary{notifier.StateSent, "", 1, 0}, w.summarizeEnd(d)); diff != "" {

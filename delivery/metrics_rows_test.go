@@ -258,7 +258,7 @@ func replayRequest(_ *testing.T, open engineStarter) {
 // seedUnrecordedAttempt puts an attempt in the claim store that the ledger has no record of.
 func seedUnrecordedAttempt(t *testing.T, open engineStarter) {
 	s := newStore()
-	if err := s.claims.Settle(t.Context(), claims.Claim{Key: effectKey("k"), Fence: 7, Owner: "of-before"}, "sent", time.Hour); err != nil {
+	if err := s.claims.WriteTombstone(t.Context(), claims.Claim{Key: effectKey("k"), Fence: 7, Owner: "of-before"}, "sent", time.Hour); err != nil {
 		t.Error(err)
 	}
 	open(s.installInto).accept(newRequest("nudge", "k"))
@@ -309,7 +309,7 @@ func (gateSkippingChannel) Close() error { return nil }
 // noRenewalLedger is a ledger that never renews a delivery's first lease.
 type noRenewalLedger struct{ *faultyLedger }
 
-func (u noRenewalLedger) Renew(ctx context.Context, o ledger.Owner, h []ledger.Hold) ([]bool, error) {
+func (u noRenewalLedger) Renew(ctx context.Context, o ledger.Owner, h []ledger.LeaseID) ([]bool, error) {
 	if h[0].Fence == 1 {
 		return nil, errors.New("away")
 	}

@@ -92,7 +92,7 @@ func (e node) RecordRejection(tenant, apiKey, typ string, err *notifier.Error) {
 }
 
 func (e node) CheckResume(ctx context.Context, id string) error {
-	if e.cfg.Store == nil || e.ledger.Shared == nil {
+	if e.cfg.RedisMonitor == nil || e.ledger.Shared == nil {
 		return nil
 	}
 	if paused, err := e.pauses.IsActiveRewind(ctx, id); err != nil || !paused {

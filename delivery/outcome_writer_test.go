@@ -21,13 +21,13 @@ func TestOutcomeWriter_OutlastsAnOutage(t *testing.T) {
 	for _, others := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			back := time.Now().Add(10 * time.Minute)
-			write := func(_ context.Context, in []int) ([]ledger.Settled, error) {
+			write := func(_ context.Context, in []int) ([]ledger.WriteResult, error) {
 				if time.Now().Before(back) {
 					return nil, errors.New("no")
 				}
-				return make([]ledger.Settled, len(in)), nil
+				return make([]ledger.WriteResult, len(in)), nil
 			}
-			b := outcomeWriter[int]{Batcher: batch.New(batch.Config[int, ledger.Settled]{MaxSize: 8, Timeout: store.Timeout, Write: write})}
+			b := outcomeWriter[int]{Batcher: batch.New(batch.Config[int, ledger.WriteResult]{MaxSize: 8, Timeout: store.Timeout, Write: write})}
 			stop := make(chan struct{})
 			var wg sync.WaitGroup
 			wg.Go(func() { b.Run(stop) })

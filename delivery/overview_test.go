@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-func TestToSettle(t *testing.T) {
+func TestUnresolved(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)

@@ -163,7 +163,7 @@ type lateReturns struct {
 	held *callBlocker
 }
 
-func (l *lateReturns) Return(ctx context.Context, o ledger.Owner, back []ledger.Return) ([]ledger.Settled, error) {
+func (l *lateReturns) Return(ctx context.Context, o ledger.Owner, back []ledger.Return) ([]ledger.WriteResult, error) {
 	if back[0].Reason == notifier.ReasonPaused {
 		l.held.blockOnce()
 	}
@@ -209,7 +209,7 @@ func TestPause_PostponedByANodeThatDied(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
-		if _, err := w.ledger.Return(ctx, "dead", []ledger.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
+		if _, err := w.ledger.Return(ctx, "dead", []ledger.Return{{LeaseID: leased[0].LeaseID(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
 			t.Fatal(err)
 		}
 		w.stop()

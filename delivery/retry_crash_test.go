@@ -39,7 +39,7 @@ func TestLapse_RetryTakesAUnitOfTheCap(t *testing.T) {
 // fifthLeaseExpires fails to renew the lease of a delivery's fifth attempt.
 type fifthLeaseExpires struct{ *faultyLedger }
 
-func (l fifthLeaseExpires) Renew(ctx context.Context, o ledger.Owner, holds []ledger.Hold) ([]bool, error) {
+func (l fifthLeaseExpires) Renew(ctx context.Context, o ledger.Owner, holds []ledger.LeaseID) ([]bool, error) {
 	if holds[0].Fence == 5 {
 		return nil, errors.New("connection reset")
 	}

@@ -59,7 +59,7 @@ func runRewindScenario(t *testing.T, name, policy string, test func(*rewindScena
 				policies["note"] = policy + "expires_after: 1h\ndata: {n: {required: true}}\n"
 				policies["alert"] += "priority: high\n"
 				c.Claims = s.redis
-				c.Store = store
+				c.RedisMonitor = store
 				c.SoleOwner = false
 				c.Log = log
 				c.Kinds[notifier.ChannelEmail] = fakeKind{notifier.ChannelEmail}

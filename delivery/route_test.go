@@ -112,7 +112,7 @@ func TestRoute(t *testing.T) {
 		pause := s.pause(notifier.Pause{Type: "note", Why: "a test"})
 		receipt := newReceipt(notifier.DeliveryID{Notification: id, Ordinal: 1}, notifier.StateDelivered, "")
 		_, _, err := s.engine.Resolve(s.t.Context(), "default", notifier.Resolution{ID: receipt.Delivery, Force: true})
-		err = errors.Join(err, s.redriveFirst(id), s.ledger.Witness(s.t.Context(), "m-1", []ledger.Evidence{ledger.ReceiptEvidence(&receipt)}))
+		err = errors.Join(err, s.redriveFirst(id), s.ledger.AddEvidenceMany(s.t.Context(), "m-1", []ledger.Evidence{ledger.ReceiptEvidence(&receipt)}))
 		if err != nil {
 			s.t.Fatal(err)
 		}

@@ -20,7 +20,7 @@ type switchoverLedger struct {
 	recoversAt time.Time
 }
 
-func (l *switchoverLedger) Renew(ctx context.Context, o ledger.Owner, holds []ledger.Hold) ([]bool, error) {
+func (l *switchoverLedger) Renew(ctx context.Context, o ledger.Owner, holds []ledger.LeaseID) ([]bool, error) {
 	if l.recoversAt.IsZero() {
 		l.recoversAt = time.Now().Add(10 * time.Second)
 	}

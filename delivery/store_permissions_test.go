@@ -59,7 +59,7 @@ func TestStore_RefusedCalls(t *testing.T) {
 			w := newWorld(t, withPolicy("alert", cappedAlert), withPolicy("waiter", cappedWaiter), s.installInto,
 				withLimits(func(a *delivery.Account) { a.MaxPerSecond = 100 }), func(c *delivery.Config, _ map[string]string) {
 					c.Claims, c.Caps, c.Rates = claims.NewRedis(run, "ledger"), caps.NewRedis(run, "ledger"), rates.NewRedis(run, "ledger")
-					c.Store, c.Log = refusingStore{s, run}, slog.New(slog.NewTextHandler(&log, nil))
+					c.RedisMonitor, c.Log = refusingStore{s, run}, slog.New(slog.NewTextHandler(&log, nil))
 				})
 			w.wantSent("alert", "a")
 			waits := w.accept(newRequest("waiter", "b")).ID

@@ -48,7 +48,7 @@ func newSharedStore() *sharedStore {
 }
 
 func (s *sharedStore) installInto(c *delivery.Config, _ map[string]string) {
-	c.Claims, c.Caps, c.Store, c.SoleOwner, c.Registerer = sharedClaims{s}, sharedCaps{s}, s, false, s.reg
+	c.Claims, c.Caps, c.RedisMonitor, c.SoleOwner, c.Registerer = sharedClaims{s}, sharedCaps{s}, s, false, s.reg
 }
 
 func (s *sharedStore) withLock(change func()) {

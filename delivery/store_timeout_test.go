@@ -59,11 +59,11 @@ func (s hangingClaims) Release(ctx context.Context, c claims.Claim) error {
 	return s.claims.Release(ctx, c)
 }
 
-func (s hangingClaims) Settle(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
+func (s hangingClaims) WriteTombstone(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
 	if err := s.maybeHang(ctx, "settle"); err != nil {
 		return err
 	}
-	return s.claims.Settle(ctx, c, outcome, ttl)
+	return s.claims.WriteTombstone(ctx, c, outcome, ttl)
 }
 
 func (s hangingClaims) Tombstone(ctx context.Context, key string) (claims.Answer, error) {

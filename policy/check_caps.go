@@ -113,7 +113,7 @@ func (c *checker) checkCapVariables(i int, written fileCap) {
 		case slices.Contains(written.Per[:j], name):
 			c.addError(path, "%q is listed twice", name)
 		case name == perRecipient:
-		case !declared && c.ToldMissing(name):
+		case !declared && c.ReportedUndeclared(name):
 		case !declared:
 			c.undeclared[name] = true
 			c.addError(path, "%q is not declared under data; allowed: %s", name, phrase.List(append([]string{perRecipient}, c.variableNames()...)))

@@ -8,7 +8,7 @@ import (
 	"text/template/parse"
 
 	"github.com/notifier/notifier/internal/text/lazyregexp"
-	"github.com/notifier/notifier/internal/text/pure"
+	"github.com/notifier/notifier/internal/text/safetemplate"
 )
 
 // Layouts and partials are expanded into one text before it is parsed. Escaping and
@@ -17,7 +17,7 @@ import (
 const (
 	// maxSource limits the size of a field after expansion, and maxIncludes the number of
 	// files expanded into it.
-	maxSource   = pure.MaxOutput
+	maxSource   = safetemplate.MaxOutput
 	maxIncludes = 1000
 )
 
@@ -225,10 +225,10 @@ func (c *composer) checkSyntax() *sourceError {
 
 // locateError returns the origin of an error in the expanded text. Malformed HTML is reported without a line, so
 // locateError looks for a source that is malformed by itself.
-func (c *composer) locateError(err *pure.Error, form pure.Form) position {
+func (c *composer) locateError(err *safetemplate.Error, form safetemplate.Form) position {
 	if err.Line == 1 && len(c.sources) > 1 {
 		for _, s := range slices.Backward(c.sources) {
-			if _, own := pure.Parse(wholeAction.ReplaceAllString(s.text, ""), form); own != nil {
+			if _, own := safetemplate.Parse(wholeAction.ReplaceAllString(s.text, ""), form); own != nil {
 				return s.at(1)
 			}
 		}

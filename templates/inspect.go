@@ -7,15 +7,15 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/text/pure"
+	"github.com/notifier/notifier/internal/text/safetemplate"
 	"github.com/notifier/notifier/internal/text/strictyaml"
 )
 
-// Inspect compares the template with samples of its data, like pure.Template.Inspect. It returns the gaps by file,
+// Inspect compares the template with samples of its data, like safetemplate.Template.Inspect. It returns the gaps by file,
 // which is the template's own file or one of its layouts, partials and HTML files.
-func (t *Template) Inspect(samples ...map[string]any) map[string][]pure.Gap {
-	gaps := map[string][]pure.Gap{}
-	locale := pure.Locale{Recipient: foldLocale(t.Locale), Text: t.language}
+func (t *Template) Inspect(samples ...map[string]any) map[string][]safetemplate.Gap {
+	gaps := map[string][]safetemplate.Gap{}
+	locale := safetemplate.Locale{Recipient: foldLocale(t.Locale), Text: t.language}
 	for _, f := range t.fields {
 		for _, l := range leavesOf(f.node) {
 			for _, gap := range l.template.Inspect(locale, samples...) {

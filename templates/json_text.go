@@ -10,7 +10,7 @@ import (
 var action = lazyregexp.New(`(?s)\{\{-?.*?-?\}\}`)
 
 // isJSONText reports whether template s is a JSON document written inside a string. It can miss a document that has
-// {{if}} branches, but pure.JSONText still protects the values in those.
+// {{if}} branches, but safetemplate.JSONText still protects the values in those.
 func isJSONText(s string) bool {
 	s = strings.TrimSpace(s)
 	if !strings.HasPrefix(s, "[") && (!strings.HasPrefix(s, "{") || strings.HasPrefix(s, "{{")) || !strings.Contains(s, `"`) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/text/lazyregexp"
-	"github.com/notifier/notifier/internal/text/pure"
+	"github.com/notifier/notifier/internal/text/safetemplate"
 	"github.com/notifier/notifier/internal/text/spelling"
 	"github.com/notifier/notifier/internal/text/strictyaml"
 )
@@ -15,7 +15,7 @@ import (
 const replyToField = "reply_to"
 
 // checkConstantMailbox validates a from or reply_to without actions. t is v after parsing.
-func (p *parser) checkConstantMailbox(rule channeltable.TemplateField, t *pure.Template, v strictyaml.Text) {
+func (p *parser) checkConstantMailbox(rule channeltable.TemplateField, t *safetemplate.Template, v strictyaml.Text) {
 	path := []any{rule.Name}
 	isInvalid := func(s string) bool { return !isMailbox(s) || spelling.SeveralMailboxes(s) }
 	if rule.Name != replyToField {
@@ -24,7 +24,7 @@ func (p *parser) checkConstantMailbox(rule channeltable.TemplateField, t *pure.T
 		}
 		return
 	}
-	switch addresses, err := t.RenderAddresses(pure.Locale{}, pure.NewBudget(), nil); {
+	switch addresses, err := t.RenderAddresses(safetemplate.Locale{}, safetemplate.NewBudget(), nil); {
 	case err != nil:
 		p.addError(v.LineAt(1), path, "%v", err)
 	case len(addresses) == 0 || slices.ContainsFunc(addresses, isInvalid):

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/text/pure"
+	"github.com/notifier/notifier/internal/text/safetemplate"
 )
 
 // A push field that is a number or a boolean can be optional, and can come from a string or a table cell.
@@ -27,22 +27,22 @@ func TestRender_TypedPushFields(t *testing.T) {
 		// want is a part of the result's JSON, or of the error. The channels omit an empty option.
 		want string
 	}{
-		{badge, []any{12, "12", " 12 ", "12.0", pure.Cell("12", "")}, `"badge":12,`},
-		{badge, []any{0, "0", pure.Cell("0", "")}, `"badge":0,`},
-		{badge, []any{nil, "", " ", pure.Cell("", "")}, `{"title":"Hi"}`},
+		{badge, []any{12, "12", " 12 ", "12.0", safetemplate.Cell("12", "")}, `"badge":12,`},
+		{badge, []any{0, "0", safetemplate.Cell("0", "")}, `"badge":0,`},
+		{badge, []any{nil, "", " ", safetemplate.Cell("", "")}, `{"title":"Hi"}`},
 		{badge, []any{"+1", "-1", "1.5", "1.000", "99+", "99999999999999999999", true, []any{1}}, "must be a non-negative integer"},
-		{sticky, []any{true, "true", 1, pure.Cell("t", "")}, `"sticky":true`},
-		{sticky, []any{false, "false", 0, pure.Cell("FALSE", "")}, `"sticky":false`},
+		{sticky, []any{true, "true", 1, safetemplate.Cell("t", "")}, `"sticky":true`},
+		{sticky, []any{false, "false", 0, safetemplate.Cell("FALSE", "")}, `"sticky":false`},
 		{sticky, []any{nil, "", " "}, `"sticky":""`},
 		{sticky, []any{"maybe", 2}, "must be true or false"},
 		{mutable, []any{"1", "true"}, `"mutable-content":true`},
 		{mutable, []any{nil}, `"mutable-content":""`},
-		{volume, []any{0.125, "0.125", pure.Cell("0,125", "de")}, `"volume":0.125`},
+		{volume, []any{0.125, "0.125", safetemplate.Cell("0,125", "de")}, `"volume":0.125`},
 		{volume, []any{nil}, `"volume":""`},
 		{volume, []any{"1.5", "NaN", "loud"}, "from 0 to 1"},
 		{score, []any{50, "50"}, `"relevance-score":50`},
 		{score, []any{nil}, `"relevance-score":""`},
-		{score, []any{"-1", "Inf", "1e999", pure.Cell("1.000", "de")}, "not negative"},
+		{score, []any{"-1", "Inf", "1e999", safetemplate.Cell("1.000", "de")}, "not negative"},
 		{appState, []any{"5"}, `{"n":"5"}`},
 		{appState, []any{nil}, `{"n":null}`},
 	} {

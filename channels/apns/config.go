@@ -46,24 +46,24 @@ func (c Config) Validate() []*channels.FieldError {
 	wrong := adapter.ValidateAccount(c.AccountConfig, false, "")
 	switch {
 	case c.KeyFile == "" && c.Key == "":
-		wrong = append(wrong, channels.Wrong("key_file", "is required: set key_file to the path of the AuthKey .p8 file, or key to its content"))
+		wrong = append(wrong, channels.FieldErrorf("key_file", "is required: set key_file to the path of the AuthKey .p8 file, or key to its content"))
 	case c.KeyFile != "" && c.Key != "":
-		wrong = append(wrong, channels.Wrong("key", "cannot be combined with key_file"))
+		wrong = append(wrong, channels.FieldErrorf("key", "cannot be combined with key_file"))
 	}
 	// Apple's IDs for signing keys and for developer accounts (teams) have ten characters.
 	// https://developer.apple.com/documentation/usernotifications/establishing-a-token-based-connection-to-apns
 	id := regexp.MustCompile(`^[A-Z0-9]{10}$`)
 	if !id.MatchString(c.KeyID) {
-		wrong = append(wrong, channels.Wrong("key_id", "invalid key ID %q: must be 10 characters from A-Z and 0-9", c.KeyID))
+		wrong = append(wrong, channels.FieldErrorf("key_id", "invalid key ID %q: must be 10 characters from A-Z and 0-9", c.KeyID))
 	}
 	if !id.MatchString(c.TeamID) {
-		wrong = append(wrong, channels.Wrong("team_id", "invalid team ID %q: must be 10 characters from A-Z and 0-9", c.TeamID))
+		wrong = append(wrong, channels.FieldErrorf("team_id", "invalid team ID %q: must be 10 characters from A-Z and 0-9", c.TeamID))
 	}
 	if e := c.checkTopic(); e != nil {
 		wrong = append(wrong, e)
 	}
 	if c.Environment != production && c.Environment != sandbox {
-		wrong = append(wrong, channels.Wrong("environment", "invalid environment %q: must be production or sandbox", c.Environment))
+		wrong = append(wrong, channels.FieldErrorf("environment", "invalid environment %q: must be production or sandbox", c.Environment))
 	}
 	return wrong
 }

@@ -54,9 +54,9 @@ func parseErrorBody(body []byte) errorBody {
 	if len(body) == 0 {
 		return errorBody{}
 	}
-	var said errorBody
-	if err := json.Unmarshal(body, &said); err != nil {
+	var response errorBody
+	if err := json.Unmarshal(body, &response); err != nil {
 		return errorBody{}
 	}
-	return said
+	return response
 }

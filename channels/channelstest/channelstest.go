@@ -175,7 +175,7 @@ func (b *harness) sendAttempt(d *notifier.Delivery, fence int64, timeout time.Du
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	g := &channels.Guard{Look: look}
+	g := &channels.Guard{BeforeSend: look}
 	r := b.sender.Send(ctx, &channels.Call{Delivery: d, Fence: fence, Guard: g})
 	if g.HiddenResend() {
 		b.t.Errorf("fence %d: the channel attempted a second request", fence)

@@ -80,14 +80,14 @@ func (s *Subject) testBlockedConcurrently(t *testing.T) {
 	}
 }
 
-// testSinglePreSendCheck verifies that the channel runs the pre-send check (Guard.Look) exactly
+// testSinglePreSendCheck verifies that the channel runs the pre-send check (Guard.BeforeSend) exactly
 // once per attempt.
 func (s *Subject) testSinglePreSendCheck(t *testing.T) {
 	b := s.newHarness(t)
 	var looks atomic.Int32
 	got := b.sendAttempt(b.newDelivery(1), 1, 0, func() error { looks.Add(1); return nil })
 	if got.Outcome != notifier.OutcomeSent || looks.Load() != 1 {
-		t.Errorf("got %+v after %d calls to Look, want sent after 1", got, looks.Load())
+		t.Errorf("got %+v after %d calls to BeforeSend, want sent after 1", got, looks.Load())
 	}
 }
 

@@ -40,13 +40,13 @@ var (
 
 func (c Config) checkAWS() (wrong []*channels.FieldError) {
 	if !awsRegion.MatchString(c.Region) {
-		wrong = append(wrong, channels.Wrong("region", "must be an AWS region, such as eu-west-1"))
+		wrong = append(wrong, channels.FieldErrorf("region", "must be an AWS region, such as eu-west-1"))
 	}
 	switch a := c.AWS; {
 	case a == nil:
-		wrong = append(wrong, channels.Wrong("aws", "must have access_key_id and secret_access_key, or from_environment: true"))
+		wrong = append(wrong, channels.FieldErrorf("aws", "must have access_key_id and secret_access_key, or from_environment: true"))
 	case a.FromEnvironment && *a != AWSConfig{FromEnvironment: true}:
-		wrong = append(wrong, channels.Wrong("aws.from_environment", "cannot be combined with other aws fields"))
+		wrong = append(wrong, channels.FieldErrorf("aws.from_environment", "cannot be combined with other aws fields"))
 	case !a.FromEnvironment:
 		wrong = append(wrong, checkCredential("aws.access_key_id", a.AccessKeyID)...)
 		wrong = append(wrong, checkCredential("aws.secret_access_key", a.SecretAccessKey)...)

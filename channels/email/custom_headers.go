@@ -35,13 +35,13 @@ func parseHeader(field, s, place string) (h customHeader, wrong *channels.FieldE
 	}
 	switch {
 	case !channeltable.HeaderName.MatchString(h.name):
-		return h, channels.Wrong(field, "invalid header %q: use a name such as X-Mail-Id, or a name and value such as \"X-Mail-Id: mail-%s\"", s, place)
+		return h, channels.FieldErrorf(field, "invalid header %q: use a name such as X-Mail-Id, or a name and value such as \"X-Mail-Id: mail-%s\"", s, place)
 	case slices.Contains(channeltable.ReservedHeaders, strings.ToLower(h.name)):
-		return h, channels.Wrong(field, "header %s is reserved; use another name, such as X-Mail-Id", h.name)
+		return h, channels.FieldErrorf(field, "header %s is reserved; use another name, such as X-Mail-Id", h.name)
 	case strings.Count(h.text, place) != 1:
-		return h, channels.Wrong(field, "the value of %s must contain %s exactly once", h.name, place)
+		return h, channels.FieldErrorf(field, "the value of %s must contain %s exactly once", h.name, place)
 	case len(h.text) > maxLink || !isASCII(h.text) || describeInvalidHeaderText(h.text) != "" || strings.Contains(h.text, "  "):
-		return h, channels.Wrong(field, "the value of %s must be one line of at most %d ASCII characters, without consecutive spaces", h.name, maxLink)
+		return h, channels.FieldErrorf(field, "the value of %s must be one line of at most %d ASCII characters, without consecutive spaces", h.name, maxLink)
 	}
 	return h, nil
 }
@@ -55,7 +55,7 @@ func (c Config) parseCustomHeaders() (id, key customHeader, wrong []*channels.Fi
 		}
 	}
 	if len(wrong) == 0 && id.name != "" && strings.EqualFold(id.name, key.name) {
-		wrong = append(wrong, channels.Wrong("key_header", "%s is already used by id_header; use a different name", key.name))
+		wrong = append(wrong, channels.FieldErrorf("key_header", "%s is already used by id_header; use a different name", key.name))
 	}
 	return id, key, wrong
 }

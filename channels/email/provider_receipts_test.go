@@ -88,7 +88,7 @@ func TestReceiptProvider_BounceWithAnotherMessageID(t *testing.T) {
 		t.Fatalf("got %v and %v, want one receipt", receipts, err)
 	}
 	views := []notifier.ReceiptView{{State: receipts[0].State, ProviderID: receipts[0].ProviderID}}
-	if state, _ := notifier.Settle(notifier.StateSent, "", result.ProviderID, views); state != notifier.StateRejected {
+	if state, _ := notifier.ApplyReceipts(notifier.StateSent, "", result.ProviderID, views); state != notifier.StateRejected {
 		t.Errorf("got %s, want rejected", state)
 	}
 }

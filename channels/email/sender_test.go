@@ -51,7 +51,7 @@ func sendAttempt(t *testing.T, s *email.Sender, d *notifier.Delivery, timeout ti
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
-	return s.Send(ctx, &channels.Call{Delivery: d, Fence: 1, Guard: &channels.Guard{Look: look}})
+	return s.Send(ctx, &channels.Call{Delivery: d, Fence: 1, Guard: &channels.Guard{BeforeSend: look}})
 }
 
 // If the server disconnects during an email that exceeds the socket buffers, the email's end was provably not sent.

@@ -17,7 +17,7 @@ type Config struct {
 func (c Config) Validate() []*channels.FieldError {
 	wrong := adapter.ValidateAccount(c.AccountConfig, false, "the channel adds "+sendPath)
 	if !adapter.IsVisibleASCII(c.AccessToken) {
-		wrong = append(wrong, channels.Wrong("access_token", "must be printable ASCII without spaces"))
+		wrong = append(wrong, channels.FieldErrorf("access_token", "must be printable ASCII without spaces"))
 	}
 	return wrong
 }

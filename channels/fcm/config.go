@@ -37,19 +37,19 @@ func (c Config) Validate() []*channels.FieldError {
 	wrong := adapter.ValidateAccount(c.AccountConfig, false, "")
 	switch {
 	case !c.FromEnvironment && c.CredentialsFile == "" && c.Credentials == "":
-		wrong = append(wrong, channels.Wrong("credentials_file", "is required: set credentials_file to the path of a service account's JSON key file or a federation file, "+
+		wrong = append(wrong, channels.FieldErrorf("credentials_file", "is required: set credentials_file to the path of a service account's JSON key file or a federation file, "+
 			"or credentials to its content; on Google Cloud, set from_environment: true instead"))
 	case c.Credentials != "" && c.CredentialsFile != "":
-		wrong = append(wrong, channels.Wrong("credentials", "cannot be combined with credentials_file"))
+		wrong = append(wrong, channels.FieldErrorf("credentials", "cannot be combined with credentials_file"))
 	case c.FromEnvironment && c.Credentials != "":
-		wrong = append(wrong, channels.Wrong("from_environment", "cannot be combined with credentials"))
+		wrong = append(wrong, channels.FieldErrorf("from_environment", "cannot be combined with credentials"))
 	case c.FromEnvironment && c.CredentialsFile != "":
-		wrong = append(wrong, channels.Wrong("from_environment", "cannot be combined with credentials_file"))
+		wrong = append(wrong, channels.FieldErrorf("from_environment", "cannot be combined with credentials_file"))
 	case c.FromEnvironment && c.ProjectID == "":
-		wrong = append(wrong, channels.Wrong("project_id", "is required with from_environment: the ID of the Firebase project, such as my-shop-1a2b3"))
+		wrong = append(wrong, channels.FieldErrorf("project_id", "is required with from_environment: the ID of the Firebase project, such as my-shop-1a2b3"))
 	}
 	if c.ProjectID != "" && !projectID.MatchString(c.ProjectID) {
-		wrong = append(wrong, channels.Wrong("project_id", "invalid project ID %q: use an ID such as my-shop-1a2b3, or omit it to use the key file's project", c.ProjectID))
+		wrong = append(wrong, channels.FieldErrorf("project_id", "invalid project ID %q: use an ID such as my-shop-1a2b3, or omit it to use the key file's project", c.ProjectID))
 	}
 	return wrong
 }

@@ -163,7 +163,7 @@ func (r *reply) errorCode() string {
 func (r *reply) isPerTargetQuota() bool {
 	for _, d := range r.Error.Details {
 		for _, v := range d.Exceeded {
-			if said := strings.ToLower(v.Subject + " " + v.Description); strings.Contains(said, "device") || strings.Contains(said, "topic") {
+			if text := strings.ToLower(v.Subject + " " + v.Description); strings.Contains(text, "device") || strings.Contains(text, "topic") {
 				return true
 			}
 		}

@@ -32,7 +32,7 @@ func (c *smtpConn) handleAuth(arg string) error {
 		return c.reply("504 5.5.4 Unrecognized authentication type; supported: PLAIN, LOGIN, XOAUTH2")
 	}
 	files := &c.s.srv.files
-	said, err := c.readCredentials(mech, first)
+	credentials, err := c.readCredentials(mech, first)
 	switch {
 	case errors.Is(err, errNotBase64):
 		return c.reply("501 5.5.2 Not base64")
@@ -45,7 +45,7 @@ func (c *smtpConn) handleAuth(arg string) error {
 		return c.replyFault(f)
 	}
 	want := files.SMTPUser + "\x00" + files.SMTPPassword
-	if subtle.ConstantTimeCompare([]byte(said), []byte(want)) == 0 {
+	if subtle.ConstantTimeCompare([]byte(credentials), []byte(want)) == 0 {
 		if mech == authXOAuth2 {
 			// When an XOAUTH2 login fails, the server first sends the error details and waits for
 			// an empty response. Only then does it reply 535.
@@ -80,8 +80,8 @@ func (c *smtpConn) readCredentials(mech, first string) (string, error) {
 	}
 	// PLAIN sends three NUL-separated fields: an optional identity to act as, the user and
 	// the password (RFC 4616). Skip the first.
-	_, said, _ := strings.Cut(answer, "\x00")
-	return said, nil
+	_, credentials, _ := strings.Cut(answer, "\x00")
+	return credentials, nil
 }
 
 // sendChallenge sends an AUTH challenge and returns the decoded response.

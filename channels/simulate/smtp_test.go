@@ -159,12 +159,12 @@ func dialAndSend(s *Server) (step string, err error) {
 }
 
 func smtpReplyCode(err error) int {
-	var said *textproto.Error
+	var credentials *textproto.Error
 	switch {
 	case err == nil:
 		return 0
-	case errors.As(err, &said):
-		return said.Code
+	case errors.As(err, &credentials):
+		return credentials.Code
 	default:
 		return -1
 	}

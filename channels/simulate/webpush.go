@@ -144,9 +144,9 @@ func isTopic(s string) bool {
 func (e *Entry) setPayloadFields(text []byte) {
 	sum := sha256.Sum256(text)
 	e.BodyHash = hex.EncodeToString(sum[:])
-	var said struct{ ID, Title string }
-	if json.Unmarshal(text, &said) == nil {
-		e.EffectKey, e.Title = said.ID, said.Title
+	var response struct{ ID, Title string }
+	if json.Unmarshal(text, &response) == nil {
+		e.EffectKey, e.Title = response.ID, response.Title
 	}
 }
 

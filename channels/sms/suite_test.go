@@ -14,11 +14,11 @@ import (
 )
 
 var (
-	_ channels.Kind        = sms.Kind{}
-	_ channels.Channel     = (*sms.Sender)(nil)
-	_ channels.Receiver    = (*sms.Sender)(nil)
-	_ channels.Looker      = (*sms.Sender)(nil)
-	_ channels.LiveChecker = (*sms.Sender)(nil)
+	_ channels.Kind          = sms.Kind{}
+	_ channels.Channel       = (*sms.Sender)(nil)
+	_ channels.Receiver      = (*sms.Sender)(nil)
+	_ channels.MessageFinder = (*sms.Sender)(nil)
+	_ channels.LiveChecker   = (*sms.Sender)(nil)
 )
 
 func simulatedAccount(s *simulate.Server) sms.Config {

@@ -65,7 +65,7 @@ func (c Config) Validate() []*channels.FieldError {
 		wrong = append(wrong, e)
 	}
 	if c.KeyWindow < 0 {
-		wrong = append(wrong, channels.Wrong("key_window", "%s is negative: use the time for which receivers remember idempotency keys, such as 24h", c.KeyWindow))
+		wrong = append(wrong, channels.FieldErrorf("key_window", "%s is negative: use the time for which receivers remember idempotency keys, such as 24h", c.KeyWindow))
 	}
 	for i, status := range c.FinalStatuses {
 		if e := validateFinalStatus(fmt.Sprintf("final_statuses[%d]", i), status); e != nil {
@@ -83,15 +83,15 @@ func (c Config) validateLookupURL() *channels.FieldError {
 	u, err := serverurl.ParseHTTP(strings.ReplaceAll(c.LookupURL, idPlace, "id"))
 	switch {
 	case errors.Is(err, serverurl.ErrNotHTTP):
-		return channels.Wrong("lookup_url", "is not a URL: expected https://host/path/%s", idPlace)
+		return channels.FieldErrorf("lookup_url", "is not a URL: expected https://host/path/%s", idPlace)
 	case err != nil:
-		return channels.Wrong("lookup_url", "%v", err)
+		return channels.FieldErrorf("lookup_url", "%v", err)
 	case !strings.Contains(c.LookupURL, idPlace):
-		return channels.Wrong("lookup_url", "has no ID placeholder: expected https://host/path/%s", idPlace)
+		return channels.FieldErrorf("lookup_url", "has no ID placeholder: expected https://host/path/%s", idPlace)
 	case u.User != nil || u.Fragment != "":
-		return channels.Wrong("lookup_url", "must not contain credentials or a fragment")
+		return channels.FieldErrorf("lookup_url", "must not contain credentials or a fragment")
 	case u.Scheme == "http" && !c.AllowPrivate:
-		return channels.Wrong("lookup_url", "must use https unless the account sets allow_private: true")
+		return channels.FieldErrorf("lookup_url", "must use https unless the account sets allow_private: true")
 	}
 	return nil
 }

@@ -43,7 +43,9 @@ func originOf(u *url.URL) string {
 func (c Config) headersByOrigin() (map[string]http.Header, []*channels.FieldError) {
 	byOrigin := map[string]http.Header{}
 	var wrong []*channels.FieldError
-	fail := func(format string, args ...any) { wrong = append(wrong, channels.Wrong("headers", format, args...)) }
+	fail := func(format string, args ...any) {
+		wrong = append(wrong, channels.FieldErrorf("headers", format, args...))
+	}
 	for _, key := range slices.Sorted(maps.Keys(c.Headers)) {
 		u, err := serverurl.ParseHTTP(spelling.URL(key))
 		if errors.Is(err, serverurl.ErrNotHTTP) {

@@ -34,17 +34,17 @@ func (c Config) parseSecrets() (keyring, []*channels.FieldError) {
 	k := keyring{listed: map[string][][]byte{}, roots: map[string][][]byte{}}
 	var wrong []*channels.FieldError
 	if len(c.Secrets[defaultSecret]) == 0 {
-		wrong = append(wrong, channels.Wrong("secrets.default", "is required: a list of whsec_… secrets for addresses that do not specify one"))
+		wrong = append(wrong, channels.FieldErrorf("secrets.default", "is required: a list of whsec_… secrets for addresses that do not specify one"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Secrets)) {
 		if len(c.Secrets[name]) == 0 && name != defaultSecret {
-			wrong = append(wrong, channels.Wrong("secrets."+name, "must contain at least one secret"))
+			wrong = append(wrong, channels.FieldErrorf("secrets."+name, "must contain at least one secret"))
 		}
 		group, isGroup := strings.CutSuffix(name, groupSuffix)
 		for i, secret := range c.Secrets[name] {
 			switch key, err := channels.WebhookKey(secret); {
 			case err != nil:
-				wrong = append(wrong, channels.Wrong(fmt.Sprintf("secrets.%s[%d]", name, i), "%v", err))
+				wrong = append(wrong, channels.FieldErrorf(fmt.Sprintf("secrets.%s[%d]", name, i), "%v", err))
 			case isGroup:
 				k.roots[group] = append(k.roots[group], key)
 			default:
@@ -54,7 +54,7 @@ func (c Config) parseSecrets() (keyring, []*channels.FieldError) {
 	}
 	for _, group := range slices.Sorted(maps.Keys(k.roots)) {
 		if slices.ContainsFunc(k.roots[group], k.isListedKey) {
-			wrong = append(wrong, channels.Wrong("secrets."+group+groupSuffix,
+			wrong = append(wrong, channels.FieldErrorf("secrets."+group+groupSuffix,
 				"a root is also listed as a signing secret, whose receivers could derive every secret of the group: generate a separate root"))
 		}
 	}

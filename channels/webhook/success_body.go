@@ -29,7 +29,7 @@ func (c Config) parseSuccessBody() (successField, *channels.FieldError) {
 			}
 		}
 	}
-	return successField{}, channels.Wrong("success_body", `must be a JSON object with one string, number or boolean field, such as '{"ok": true}'`)
+	return successField{}, channels.FieldErrorf("success_body", `must be a JSON object with one string, number or boolean field, such as '{"ok": true}'`)
 }
 
 // classify returns the outcome of a 2xx response. It stops reading at the field, because a response that quotes a long

@@ -36,12 +36,12 @@ var errKey = errors.New("is not a VAPID private key: must be 32 bytes in base64u
 func (c Config) Validate() []*channels.FieldError {
 	wrong := adapter.ValidateAccount(c.AccountConfig, true, "the path comes from each subscription")
 	if c.VAPIDPrivateKey == "" {
-		wrong = append(wrong, channels.Wrong("vapid_private_key", "is required: 32 bytes in base64url, such as file:vapid.key"))
+		wrong = append(wrong, channels.FieldErrorf("vapid_private_key", "is required: 32 bytes in base64url, such as file:vapid.key"))
 	} else if _, err := c.loadKey(); err != nil {
-		wrong = append(wrong, channels.Wrong("vapid_private_key", "%v", err))
+		wrong = append(wrong, channels.FieldErrorf("vapid_private_key", "%v", err))
 	}
 	if !isValidContactURL(c.Subject) {
-		wrong = append(wrong, channels.Wrong("subject", "must be a contact URL such as mailto:ops@example.com or https://example.com"))
+		wrong = append(wrong, channels.FieldErrorf("subject", "must be a contact URL such as mailto:ops@example.com or https://example.com"))
 	}
 	return wrong
 }
@@ -59,7 +59,7 @@ func (c Config) Doubts() []*channels.FieldError {
 	top := host[strings.LastIndexByte(host, '.')+1:]
 	switch _, err := netip.ParseAddr(host); {
 	case err == nil, slices.Contains([]string{"localhost", "invalid", "test", "local", "internal"}, top), strings.HasSuffix(host, ".home.arpa"):
-		return []*channels.FieldError{channels.Wrong("subject", "%q is not on a public domain, so Apple rejects every push and other services may too: use a public email address or URL", c.Subject)}
+		return []*channels.FieldError{channels.FieldErrorf("subject", "%q is not on a public domain, so Apple rejects every push and other services may too: use a public email address or URL", c.Subject)}
 	}
 	return nil
 }

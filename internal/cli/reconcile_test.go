@@ -193,7 +193,7 @@ func TestReconcile_SettleStopsAtLeasedEmailOnlyDuringPause(t *testing.T) {
 	settle("after the pause", 0)
 }
 
-func TestReconcile_NeedsThePausesOnlyToSettle(t *testing.T) {
+func TestReconcile_NeedsThePausesOnlyUnresolved(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	testkit.WriteFiles(t, dir, map[string]string{"log.csv": "Sid,SentDate,Status\nSM1,2026-12-01T09:00:00Z,delivered\n"})

@@ -23,7 +23,7 @@ const (
 )
 
 var (
-	chaosSteps  = [...]string{"accept", "lease", "claim", "caps", "permit", "call", "settle", "complete"}
+	chaosSteps  = [...]string{"accept", "lease", "claim", "caps", "permit", "call", "tombstone", "complete"}
 	chaosFaults = [...]string{chaosKilledBefore, chaosKilledAfter, chaosPaused, chaosProviderLost, chaosRedisLost, chaosPostgresLost,
 		chaosCommitLost, chaosRedisFlushed, chaosRedisEmpty, chaosRedisFailover, chaosPostgresKilled}
 )
@@ -105,7 +105,7 @@ func whyImpossible(order notifier.Order, step, fault string) string {
 	switch {
 	case fault == chaosProviderLost && !isOneOf("call"):
 		return "only the call contacts the provider"
-	case fault == chaosRedisLost && !isOneOf("claim", "caps", "permit", "settle"):
+	case fault == chaosRedisLost && !isOneOf("claim", "caps", "permit", "tombstone"):
 		return "this step does not use Redis"
 	case fault == chaosPostgresLost && !isOneOf("accept", "lease", "permit", "complete"):
 		return "this step does not use Postgres"

@@ -88,9 +88,9 @@ var crashMatrix = func() []crashCell {
 		{order: cf, step: "complete", fault: killedBefore, effects: 1, state: unknown, reason: worker, possible: 1, timeline: permitLapsed},
 		{order: cf, step: "complete", fault: killedAfter, effects: 1, state: sent, reason: none, possible: 1, timeline: once},
 		{order: cf, step: "complete", fault: replyLost, effects: 1, state: unknown, reason: worker, possible: 1, timeline: permitLapsed},
-		{order: cf, step: "settle", fault: killedBefore, effects: 1, state: sent, reason: none, possible: 1, timeline: once},
-		{order: cf, step: "settle", fault: killedAfter, effects: 1, state: sent, reason: none, possible: 1, timeline: once},
-		{order: cf, step: "settle", fault: replyLost, effects: 1, state: unknown, reason: lost, possible: 1, timeline: lostOnce},
+		{order: cf, step: "tombstone", fault: killedBefore, effects: 1, state: sent, reason: none, possible: 1, timeline: once},
+		{order: cf, step: "tombstone", fault: killedAfter, effects: 1, state: sent, reason: none, possible: 1, timeline: once},
+		{order: cf, step: "tombstone", fault: replyLost, effects: 1, state: unknown, reason: lost, possible: 1, timeline: lostOnce},
 		{order: cf, step: "advance", fault: killedBefore, effects: 1, state: sent, reason: none, possible: 1, timeline: fellBack},
 		{order: cf, step: "advance", fault: killedAfter, effects: 1, state: sent, reason: none, possible: 1, timeline: fellBack},
 		{order: cf, step: "advance", fault: replyLost, effects: 1, state: unknown, reason: lost, possible: 1, timeline: lostOnce},
@@ -126,10 +126,10 @@ var crashMatrix = func() []crashCell {
 		{order: sf, step: "complete", fault: replyLost, effects: 2, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
 		// send_first writes the tombstone before the outcome, and an in-process tombstone dies with the
 		// process.
-		{order: sf, step: "settle", fault: killedBefore, effects: 2, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
-		{order: sf, step: "settle", fault: killedAfter, effects: 2, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
+		{order: sf, step: "tombstone", fault: killedBefore, effects: 2, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
+		{order: sf, step: "tombstone", fault: killedAfter, effects: 2, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
 		// No tombstone is written after a lost response, so the kill at this step hits the retry.
-		{order: sf, step: "settle", fault: replyLost, effects: 3, state: sent, reason: none, possible: 3,
+		{order: sf, step: "tombstone", fault: replyLost, effects: 3, state: sent, reason: none, possible: 3,
 			timeline: []string{"1 unknown reply_lost", "2 unknown lease_lapsed", "3 sent"}},
 		{order: sf, step: "advance", fault: killedBefore, effects: 1, state: sent, reason: none, possible: 1, timeline: fellBack},
 		{order: sf, step: "advance", fault: killedAfter, effects: 1, state: sent, reason: none, possible: 1, timeline: fellBack},

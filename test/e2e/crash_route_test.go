@@ -55,7 +55,7 @@ func (f pushFailure) reachesFaultPointFirst(order notifier.Order, point string) 
 		return false
 	case "route", "permit":
 		return order == notifier.OrderClaimFirst
-	case "settle":
+	case "tombstone":
 		return order == notifier.OrderSendFirst || f.name != "refuse"
 	}
 	return point != "lease.before" || f.name != "breaker"

@@ -201,16 +201,16 @@ func (c *crashCell) observedRow(entries []simulate.Entry, notes []notifier.Notif
 		got.possible += d.PossibleEffects
 		for i, a := range d.Attempts {
 			got.state, got.reason = d.State, d.Reason
-			got.timeline = append(got.timeline, strings.TrimSpace(fmt.Sprintf("%d %s %s", fenceWithoutHolds(d.Attempts, i), a.Outcome, a.Reason)))
+			got.timeline = append(got.timeline, strings.TrimSpace(fmt.Sprintf("%d %s %s", fenceWithoutLeases(d.Attempts, i), a.Outcome, a.Reason)))
 		}
 	}
 	return got
 }
 
-// fenceWithoutHolds returns the fence that the ith attempt would have had if it had not been held. The attempt after two
+// fenceWithoutLeases returns the fence that the ith attempt would have had if it had not been held. The attempt after two
 // unknown outcomes is the last that the rows' cap allows, so a restarted node holds it until the node has run for
 // retry.max. Each check of the hold uses a fence, and their number depends on how fast the node starts.
-func fenceWithoutHolds(attempts []notifier.AttemptView, i int) int64 {
+func fenceWithoutLeases(attempts []notifier.AttemptView, i int) int64 {
 	unknown := notifier.OutcomeUnknown.String()
 	if i == 2 && attempts[0].Outcome == unknown && attempts[1].Outcome == unknown {
 		return min(attempts[i].Fence, attempts[1].Fence+1)

@@ -192,7 +192,7 @@ func (d *day) writeAccepted(l dayLedger, rules *request.Rules, messages []*dayMe
 func pastOutcome(l *ledger.Leased, draw int, now time.Time) ledger.Completion {
 	called := func(state notifier.State, reason notifier.Reason, outcome notifier.Outcome, status string) ledger.Completion {
 		attempt := ledger.Attempt{StartedAt: now, Outcome: outcome, Reason: reason, ProviderStatus: status}
-		return ledger.Completion{Hold: l.Hold(), State: state, Reason: reason, Called: true, Attempt: attempt}
+		return ledger.Completion{LeaseID: l.LeaseID(), State: state, Reason: reason, Called: true, Attempt: attempt}
 	}
 	// Recipients share the webhook hosts, and fallbacks need working numbers.
 	mustStayValid := l.Lane.Channel == notifier.ChannelWebhook || l.Lane.Channel == notifier.ChannelSMS
@@ -200,7 +200,7 @@ func pastOutcome(l *ledger.Leased, draw int, now time.Time) ledger.Completion {
 	case draw < 95:
 		return called(notifier.StateSent, notifier.ReasonNone, notifier.OutcomeSent, "200")
 	case draw < 96:
-		return ledger.Completion{Hold: l.Hold(), State: notifier.StateExpired, Reason: notifier.ReasonTooLate}
+		return ledger.Completion{LeaseID: l.LeaseID(), State: notifier.StateExpired, Reason: notifier.ReasonTooLate}
 	case draw < 97:
 		return called(notifier.StateUnknown, notifier.ReasonProviderError, notifier.OutcomeUnknown, "500")
 	case draw < 98 || mustStayValid:
@@ -227,7 +227,7 @@ func (d *day) writeOutcomes(l dayLedger, r *rand.Rand, due []ledger.Leased, roun
 		end := pastOutcome(&delivery, draw, round.at)
 		ends = append(ends, end)
 		if end.Called && delivery.Order == notifier.OrderClaimFirst {
-			permits = append(permits, ledger.Permit{Hold: delivery.Hold(), For: time.Minute})
+			permits = append(permits, ledger.Permit{LeaseID: delivery.LeaseID(), For: time.Minute})
 		}
 		if end.State == notifier.StateSent {
 			round.sent++

@@ -96,7 +96,7 @@ func TestRedis_RoundNumbers(t *testing.T) {
 		check("acquire the next fence", err)
 	}
 	for _, ttl := range []time.Duration{3 * round, 4 * round} {
-		check("settle", store.Settle(ctx, claim, "sent", ttl))
+		check("settle", store.WriteTombstone(ctx, claim, "sent", ttl))
 	}
 
 	_, err = rates.NewRedis(runner, "round").Take(ctx, rates.Pace{Key: "slow", Every: round / 4, Ahead: round / 2}, 1)

@@ -67,7 +67,7 @@ var sharedComments = map[string]string{
 	"evidence":                "Receipts, lookups, late responses and operator actions. They are combined with the outcome on read, and never change it.",
 	"evidence.fence":          "the lease that it concerns, or 0 for receipts and operator actions",
 	"evidence.owner":          "the lease's owner, or the provider's message ID in a receipt",
-	"evidence.kind":           "see notifier.EvidenceKind",
+	"evidence.kind":           "see ledger.EvidenceKind",
 	"evidence.person":         "the API key of an operator action",
 	"fanout":                  "Fan-outs. The members are the rows of idem whose key starts with the id. Rows are never deleted, so a late rerun is rejected.",
 	"fanout.closes_at":        "no recipients can be added afterwards",

@@ -41,7 +41,7 @@ func loseSMS(t *testing.T, f *enginetest.Fixture) {
 	leased, err := f.Ledger.Lease(t.Context(), f.Lane, 10, enginetest.Owner)
 	enginetest.Must(t, err)
 	for i := range leased {
-		end := ledger.Completion{Hold: leased[i].Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost}
+		end := ledger.Completion{LeaseID: leased[i].LeaseID(), State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost}
 		_, err := f.Ledger.Complete(t.Context(), enginetest.Owner, []ledger.Completion{end})
 		enginetest.Must(t, err)
 	}

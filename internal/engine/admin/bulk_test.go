@@ -43,7 +43,7 @@ func TestCancelAll_CountsSendsDuringTheRequest(t *testing.T) {
 		f.Ledger = store.New(hookedLedger{f.Ledger.Database.(*sqlite.Ledger), func() {
 			leased, err := f.Ledger.Lease(t.Context(), f.Lane, 1, enginetest.Owner)
 			enginetest.Must(t, err)
-			_, err = f.Ledger.Complete(t.Context(), enginetest.Owner, []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent}})
+			_, err = f.Ledger.Complete(t.Context(), enginetest.Owner, []ledger.Completion{{LeaseID: leased[0].LeaseID(), State: notifier.StateSent}})
 			enginetest.Must(t, err)
 			sent++
 			time.Sleep(time.Second)

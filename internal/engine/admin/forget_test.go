@@ -30,7 +30,7 @@ func TestForget(t *testing.T) {
 	forget(notifier.Selection{Tenant: "other"}, notifier.Acted{})
 	forget(notifier.Selection{Tenant: tenant, DryRun: true}, notifier.Acted{Done: 3})
 	forget(notifier.Selection{Tenant: tenant}, notifier.Acted{Done: 2, Refused: 1, Next: "0"})
-	_, err := f.Ledger.Return(t.Context(), enginetest.Owner, []ledger.Return{{Hold: inFlight.Hold(), Reason: notifier.ReasonBackoff}})
+	_, err := f.Ledger.Return(t.Context(), enginetest.Owner, []ledger.Return{{LeaseID: inFlight.LeaseID(), Reason: notifier.ReasonBackoff}})
 	enginetest.Must(t, err)
 	forget(notifier.Selection{Tenant: tenant, Cursor: "0"}, notifier.Acted{Done: 1})
 	for _, id := range []notifier.DeliveryID{pending, inFlight.ID} {

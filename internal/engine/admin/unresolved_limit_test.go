@@ -18,7 +18,7 @@ type limitedCounter struct {
 	oldest time.Time
 }
 
-func (c limitedCounter) ToSettle(context.Context, string) ([]ledger.UnresolvedGroup, error) {
+func (c limitedCounter) Unresolved(context.Context, string) ([]ledger.UnresolvedGroup, error) {
 	return []ledger.UnresolvedGroup{{State: notifier.StateUnknown, Count: 1, Oldest: c.oldest, More: true}}, nil
 }
 

@@ -108,7 +108,7 @@ func (c *Claim) WriteTombstone(ctx context.Context, o notifier.Outcome, ttl time
 func (c *Claim) writeOrQueueTombstone(ctx context.Context, id claims.Claim, o notifier.Outcome, ttl time.Duration) {
 	ctx, cancel := c.client.withLeaseTimeout(ctx, bestEffortTimeout, c.validity)
 	defer cancel()
-	err := c.client.claims.Settle(ctx, id, o.String(), c.limitTTL(ttl))
+	err := c.client.claims.WriteTombstone(ctx, id, o.String(), c.limitTTL(ttl))
 	c.client.recordBestEffort("failed to write tombstone", c.delivery, err)
 	if err != nil {
 		c.client.pending.add(id, o.String(), c.limitTTL(ttl))

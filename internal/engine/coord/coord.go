@@ -28,7 +28,7 @@ type Claims interface {
 	Acquire(ctx context.Context, c claims.Claim, ttl time.Duration) (claims.Answer, error)
 	Renew(ctx context.Context, c claims.Claim, ttl time.Duration) (bool, error)
 	Release(ctx context.Context, c claims.Claim) error
-	Settle(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error
+	WriteTombstone(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error
 	Tombstone(ctx context.Context, key string) (claims.Answer, error)
 }
 

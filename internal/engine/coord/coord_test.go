@@ -34,11 +34,11 @@ func (f *flakyClaims) Release(ctx context.Context, c claims.Claim) error {
 	return f.Claims.Release(ctx, c)
 }
 
-func (f *flakyClaims) Settle(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
+func (f *flakyClaims) WriteTombstone(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
 	if f.err != nil {
 		return f.err
 	}
-	return f.Claims.Settle(ctx, c, outcome, ttl)
+	return f.Claims.WriteTombstone(ctx, c, outcome, ttl)
 }
 
 func validForAnHour() *atomic.Pointer[clock.Period] {

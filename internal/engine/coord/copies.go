@@ -32,7 +32,7 @@ const (
 	originalStopped               // Redis has the original's last mark
 )
 
-// step is what a node does next about its ledger's standing.
+// step is what a node does next about the state of its ledger's marks.
 type step int
 
 const (
@@ -51,7 +51,7 @@ const (
 
 // decideStep decides whether a ledger pauses because it was loaded from a dump, and whether its marks go to Redis. A
 // complete dump whose original has stopped is a planned move, and does not pause.
-func decideStep(s ledger.MarkStanding, redis redisEvidence) step {
+func decideStep(s ledger.MarkState, redis redisEvidence) step {
 	switch {
 	case s.Paused && s.Loaded:
 		return acknowledgeLoad
@@ -95,11 +95,11 @@ func (d *rewindDetector) isForeign(ctx context.Context, mark string) (bool, erro
 	if mark == "" {
 		return false, nil
 	}
-	standing, err := d.readStanding(ctx, mark)
+	state, err := d.readMarkState(ctx, mark)
 	if err != nil {
 		return false, store.ReadError(err)
 	}
-	return !standing.IssuedMark, nil
+	return !state.IssuedMark, nil
 }
 
 // awaitHeartbeat returns the mark that replaces the given one in Redis, or the given one after heartbeatWait.

@@ -20,21 +20,21 @@ func TestDecideStep(t *testing.T) {
 	t.Parallel()
 	anyEvidence := []redisEvidence{redisNotRead, noMark, originalRunning, originalStopped}
 	for name, tc := range map[string]struct {
-		standing ledger.MarkStanding
+		standing ledger.MarkState
 		redis    []redisEvidence
 		want     step
 	}{
-		"production, whatever else runs":    {ledger.MarkStanding{}, anyEvidence, checkAndShareMark},
-		"failover that lost commits":        {ledger.MarkStanding{LacksMark: true}, anyEvidence, checkAndShareMark},
-		"paused after that failover":        {ledger.MarkStanding{LacksMark: true, Paused: true}, anyEvidence, checkMarkOnly},
-		"paused copy with the newest mark":  {ledger.MarkStanding{Paused: true}, anyEvidence, checkMarkOnly},
-		"dump, before Redis is read":        {ledger.MarkStanding{Loaded: true}, []redisEvidence{redisNotRead}, readRedis},
-		"dump with a new Redis":             {ledger.MarkStanding{Loaded: true}, []redisEvidence{noMark}, pauseUnverified},
-		"dump beside its running original":  {ledger.MarkStanding{Loaded: true}, []redisEvidence{originalRunning}, pauseCopy},
-		"complete dump of a stopped ledger": {ledger.MarkStanding{Loaded: true}, []redisEvidence{originalStopped}, checkAndShareMark},
-		"dump older than the mark":          {ledger.MarkStanding{Loaded: true, LacksMark: true}, anyEvidence, checkMarkOnly},
-		"dump started with -restored":       {ledger.MarkStanding{Loaded: true, Paused: true}, anyEvidence, acknowledgeLoad},
-		"older dump that is already paused": {ledger.MarkStanding{Loaded: true, LacksMark: true, Paused: true}, anyEvidence, acknowledgeLoad},
+		"production, whatever else runs":    {ledger.MarkState{}, anyEvidence, checkAndShareMark},
+		"failover that lost commits":        {ledger.MarkState{LacksMark: true}, anyEvidence, checkAndShareMark},
+		"paused after that failover":        {ledger.MarkState{LacksMark: true, Paused: true}, anyEvidence, checkMarkOnly},
+		"paused copy with the newest mark":  {ledger.MarkState{Paused: true}, anyEvidence, checkMarkOnly},
+		"dump, before Redis is read":        {ledger.MarkState{Loaded: true}, []redisEvidence{redisNotRead}, readRedis},
+		"dump with a new Redis":             {ledger.MarkState{Loaded: true}, []redisEvidence{noMark}, pauseUnverified},
+		"dump beside its running original":  {ledger.MarkState{Loaded: true}, []redisEvidence{originalRunning}, pauseCopy},
+		"complete dump of a stopped ledger": {ledger.MarkState{Loaded: true}, []redisEvidence{originalStopped}, checkAndShareMark},
+		"dump older than the mark":          {ledger.MarkState{Loaded: true, LacksMark: true}, anyEvidence, checkMarkOnly},
+		"dump started with -restored":       {ledger.MarkState{Loaded: true, Paused: true}, anyEvidence, acknowledgeLoad},
+		"older dump that is already paused": {ledger.MarkState{Loaded: true, LacksMark: true, Paused: true}, anyEvidence, acknowledgeLoad},
 	} {
 		for _, redis := range tc.redis {
 			if got := decideStep(tc.standing, redis); got != tc.want {
@@ -47,12 +47,12 @@ func TestDecideStep(t *testing.T) {
 // dumpedLedger recognizes every mark, and always issues a new one.
 type dumpedLedger struct {
 	enginetest.Shared
-	standing ledger.MarkStanding
+	standing ledger.MarkState
 	marks    int
 	causes   []string
 }
 
-func (l *dumpedLedger) Standing(_ context.Context, mark string) (ledger.MarkStanding, error) {
+func (l *dumpedLedger) MarkState(_ context.Context, mark string) (ledger.MarkState, error) {
 	s := l.standing
 	s.IssuedMark = isOwn(mark)
 	return s, nil
@@ -157,7 +157,7 @@ func TestDump_PausesOnceOrNotAtAll(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				l, server := &dumpedLedger{standing: ledger.MarkStanding{Loaded: true}}, &contestedServer{others: tc.others}
+				l, server := &dumpedLedger{standing: ledger.MarkState{Loaded: true}}, &contestedServer{others: tc.others}
 				node := newDumpNode(l, server)
 				node.checkRepeatedly(t)
 				if tc.wantCause != "" {
@@ -180,7 +180,7 @@ func TestDump_PausesOnceOrNotAtAll(t *testing.T) {
 func TestDump_HeartbeatOfItsOwnFirstNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l := &dumpedLedger{standing: ledger.MarkStanding{Loaded: true}}
+		l := &dumpedLedger{standing: ledger.MarkState{Loaded: true}}
 		server := &contestedServer{others: func(s *fakeServer, elapsed time.Duration) error {
 			if elapsed > time.Second {
 				s.mark, _, _ = l.Mark(t.Context(), "")
@@ -197,7 +197,7 @@ func TestDump_HeartbeatOfItsOwnFirstNode(t *testing.T) {
 func TestDump_SecondNodeLoadsThePauseBeforeItLeases(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l, server := &dumpedLedger{standing: ledger.MarkStanding{Loaded: true}}, &fakeServer{}
+		l, server := &dumpedLedger{standing: ledger.MarkState{Loaded: true}}, &fakeServer{}
 		second := newDumpNode(l, server)
 		newDumpNode(l, server).checkRepeatedly(t)
 		enginetest.Must(t, second.checkForRewind(t.Context()))

@@ -87,7 +87,7 @@ func (c *Client) retryWrite(ctx context.Context, id claims.Claim) bool {
 	if ttl := time.Until(w.expires); w.outcome == "" {
 		err = c.claims.Release(ctx, id)
 	} else if ttl > 0 {
-		err = c.claims.Settle(ctx, id, w.outcome, ttl)
+		err = c.claims.WriteTombstone(ctx, id, w.outcome, ttl)
 	}
 	if !isLate(err) {
 		c.recordResult(err)

@@ -28,9 +28,9 @@ func (Shared) ReadClock(context.Context) (time.Time, error) { return time.Now(),
 // Mark recognizes every mark.
 func (Shared) Mark(_ context.Context, was string) (string, bool, error) { return was, true, nil }
 
-// Standing reports a ledger in normal service.
-func (Shared) Standing(context.Context, string) (ledger.MarkStanding, error) {
-	return ledger.MarkStanding{}, nil
+// MarkState reports a ledger in normal service.
+func (Shared) MarkState(context.Context, string) (ledger.MarkState, error) {
+	return ledger.MarkState{}, nil
 }
 
 // MarksSince reports that every mark is current.

@@ -118,11 +118,11 @@ func TestReceive_CopiesOfTwoAccounts(t *testing.T) {
 	t.Parallel()
 	f := enginetest.New(t, sqlite.Open)
 	l, backup := f.Lease("k"), enginetest.Owner.Via("backup")
-	_, err := f.Ledger.Return(t.Context(), enginetest.Owner, []ledger.Return{{Hold: l.Hold(), Reason: notifier.ReasonBackoff, Try: true, Maybe: true, Record: true}})
+	_, err := f.Ledger.Return(t.Context(), enginetest.Owner, []ledger.Return{{LeaseID: l.LeaseID(), Reason: notifier.ReasonBackoff, Try: true, Maybe: true, Record: true}})
 	enginetest.Must(t, err)
 	retry, err := f.Ledger.Lease(t.Context(), f.Lane, 1, backup)
 	enginetest.Must(t, err)
-	_, err = f.Ledger.Complete(t.Context(), backup, []ledger.Completion{{Hold: retry[0].Hold(), State: notifier.StateSent, Called: true,
+	_, err = f.Ledger.Complete(t.Context(), backup, []ledger.Completion{{LeaseID: retry[0].LeaseID(), State: notifier.StateSent, Called: true,
 		Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}}})
 	enginetest.Must(t, err)
 	p := &fakeProvider{}

@@ -20,7 +20,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
-var _ contentLooker = (*sms.Sender)(nil)
+var _ contentFinder = (*sms.Sender)(nil)
 
 // twilioListing returns a Twilio account that lists identical messages with the given IDs, wrapped as the server does.
 func twilioListing(t *testing.T, ids []string, created time.Time) channels.Channel {
@@ -66,7 +66,7 @@ func TestLookup_IgnoresMessagesOfOtherDeliveries(t *testing.T) {
 			f := enginetest.New(t, sqlite.Open)
 			other := f.Lease("other")
 			_, err := f.Ledger.Complete(t.Context(), enginetest.Owner, []ledger.Completion{{
-				Hold: other.Hold(), State: notifier.StateSent, Called: true,
+				LeaseID: other.LeaseID(), State: notifier.StateSent, Called: true,
 				Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent, ProviderID: "SMother"},
 			}})
 			enginetest.Must(t, err)

@@ -66,7 +66,7 @@ func sendSMS(t *testing.T, f *enginetest.Fixture, segments int, messageID string
 	leased, err := f.Ledger.Lease(t.Context(), f.Lane, 1, enginetest.Owner)
 	enginetest.Must(t, err)
 	_, err = f.Ledger.Complete(t.Context(), enginetest.Owner, []ledger.Completion{{
-		Hold: leased[0].Hold(), State: notifier.StateSent, Called: true,
+		LeaseID: leased[0].LeaseID(), State: notifier.StateSent, Called: true,
 		Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent, ProviderID: messageID},
 	}})
 	enginetest.Must(t, err)

@@ -76,7 +76,7 @@ func TestReload_LeavesRoomForOwnTickets(t *testing.T) {
 // storeSent stores a message that another process has sent.
 func (w *pollTest) storeSent(ticket string) notifier.DeliveryID {
 	l := w.Lease(ticket)
-	_, err := w.Ledger.Complete(w.t.Context(), enginetest.Owner, []ledger.Completion{{Hold: l.Hold(), State: notifier.StateSent, Called: true,
+	_, err := w.Ledger.Complete(w.t.Context(), enginetest.Owner, []ledger.Completion{{LeaseID: l.LeaseID(), State: notifier.StateSent, Called: true,
 		Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent, ProviderID: ticket}}})
 	enginetest.Must(w.t, err)
 	return l.ID

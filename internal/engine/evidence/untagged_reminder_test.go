@@ -18,7 +18,7 @@ func TestFindDelivery_Reminder(t *testing.T) {
 		f := enginetest.New(t, sqlite.Open)
 		receipts, l := newLookups(f, &fakeProvider{}).receipts, f.Lease("k")
 		time.Sleep(2 * untaggedWindow)
-		_, err := f.Ledger.Complete(t.Context(), enginetest.Owner, []ledger.Completion{{Hold: l.Hold(), State: notifier.StateSent, Called: true,
+		_, err := f.Ledger.Complete(t.Context(), enginetest.Owner, []ledger.Completion{{LeaseID: l.LeaseID(), State: notifier.StateSent, Called: true,
 			Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent, ProviderID: "m1"}}})
 		enginetest.Must(t, err)
 		for _, want := range []bool{true, false} {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/cell"
-	"github.com/notifier/notifier/internal/text/pure"
+	"github.com/notifier/notifier/internal/text/safetemplate"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -67,9 +67,9 @@ func markTableCells(p *policy.Policy, req *notifier.Request, data map[string]any
 		}
 		typ := p.Data[name].Type
 		if value, err := convertCell(text, req.CellLocale, typ); typ != "" && err == nil {
-			data[name] = pure.TypedCell(text, req.CellLocale, value)
+			data[name] = safetemplate.TypedCell(text, req.CellLocale, value)
 		} else {
-			data[name] = pure.Cell(text, req.CellLocale)
+			data[name] = safetemplate.Cell(text, req.CellLocale)
 		}
 	}
 	return data

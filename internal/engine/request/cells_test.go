@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/text/pure"
+	"github.com/notifier/notifier/internal/text/safetemplate"
 )
 
 func TestMarkTableCells(t *testing.T) {
@@ -12,38 +12,38 @@ func TestMarkTableCells(t *testing.T) {
 	const condition = `{{if .v}}yes{{else}}no{{end}}`
 	for _, tc := range []struct {
 		typ, text      string
-		form           pure.Form
+		form           safetemplate.Form
 		template, want string
 	}{
-		{"number", "2.500", pure.JSON, `{{.v}}`, `2500`},
-		{"number", "0,00", pure.JSON, `{{.v | default nil}}`, `0`},
-		{"number", "-001,23456789012345678", pure.JSON, `{{.v}}`, `-1.23456789012345678`},
-		{"number", "1.234,50", pure.Text, `{{.v}}`, `1.234,50`},
-		{"number", "1.234,50", pure.HTML, `<b>{{.v | default 0}} {{with .v}}{{.}}{{end}}</b>`, `<b>1.234,50 1.234,50</b>`},
-		{"number", "1.234,50", pure.Text, `{{money .v "USD"}} {{json .v}} {{printf "%v %.2f" .v .v}} {{gt .v 999}}`, `$1,234.50 1234.5 1234.5 1234.50 true`},
-		{"number", "0,00", pure.Text, condition + ` {{.v}} {{eq .v 0}} {{eq .v false}}`, `no 0,00 true false`},
-		{"number", "9", pure.Text, `{{eq .v .untyped}} {{eq .untyped .v}}`, `true true`},
-		{"boolean", "FALSCH", pure.JSON, `{{.v}}`, `false`},
-		{"boolean", "1", pure.JSON, `{{.v}}`, `true`},
-		{"boolean", "FALSCH", pure.Text, condition + ` {{.v}} {{eq .v false}} {{printf "%t" .v}}`, `no FALSCH true false`},
-		{"string", "NO", pure.Text, condition + ` {{eq .v false}} {{eq .v "NO"}}`, `yes false true`},
-		{"string", "0", pure.JSON, `{{.v}}`, `"0"`},
-		{"string", "", pure.Text, condition + ` {{.v | default "none"}}`, `no none`},
-		{"string", "9", pure.Text, `{{eq .v .untyped}}`, `false`},
-		{"string", "{}", pure.Text, condition + ` {{len .v}}`, `yes 2`},
-		{"string", "01067", pure.Text, `{{.v}} {{json .v}}`, `01067 "01067"`},
-		{"string", "03.04.2026", pure.Text, `{{date .v "long"}} {{gt .v "2026-04-01"}}`, `April 3, 2026 true`},
-		{"string", "2.500", pure.Text, `{{money .v "USD"}} {{gt .v 9}}`, `$2,500.00 true`},
-		{"list", `{a,"b c"}`, pure.JSON, `{{.v}}`, `["a","b c"]`},
-		{"list", `[1.5, true, null, "2"]`, pure.JSON, `{{.v}}`, `[1.5,true,null,"2"]`},
-		{"list", `[1, 2]`, pure.JSON, `{{slice .v 1}}`, `[2]`},
-		{"list", `{}`, pure.JSON, `{{.v}}`, `[]`},
-		{"list", `{}`, pure.Text, condition + ` {{.v | default "none"}}`, `no none`},
-		{"list", `{NO,SE}`, pure.Text, `{{.v}} {{range .v}}{{if .}}<{{.}}>{{end}}{{end}} {{join "+" .v}} {{len .v}}`, `{NO,SE} <NO><SE> NO+SE 2`},
-		{"list", `[2.500, 0]`, pure.Text, `{{range .v}}{{if .}}{{.}} {{money . "USD"}}{{end}}{{end}}`, `2.500 $2.50`},
-		{"", "NO", pure.Text, condition, `no`},
-		{"", "2.500", pure.JSON, `{{.v}}`, `"2.500"`},
-		{"", "{a,b}", pure.JSON, `{{slice .v 1}}`, `["b"]`},
+		{"number", "2.500", safetemplate.JSON, `{{.v}}`, `2500`},
+		{"number", "0,00", safetemplate.JSON, `{{.v | default nil}}`, `0`},
+		{"number", "-001,23456789012345678", safetemplate.JSON, `{{.v}}`, `-1.23456789012345678`},
+		{"number", "1.234,50", safetemplate.Text, `{{.v}}`, `1.234,50`},
+		{"number", "1.234,50", safetemplate.HTML, `<b>{{.v | default 0}} {{with .v}}{{.}}{{end}}</b>`, `<b>1.234,50 1.234,50</b>`},
+		{"number", "1.234,50", safetemplate.Text, `{{money .v "USD"}} {{json .v}} {{printf "%v %.2f" .v .v}} {{gt .v 999}}`, `$1,234.50 1234.5 1234.5 1234.50 true`},
+		{"number", "0,00", safetemplate.Text, condition + ` {{.v}} {{eq .v 0}} {{eq .v false}}`, `no 0,00 true false`},
+		{"number", "9", safetemplate.Text, `{{eq .v .untyped}} {{eq .untyped .v}}`, `true true`},
+		{"boolean", "FALSCH", safetemplate.JSON, `{{.v}}`, `false`},
+		{"boolean", "1", safetemplate.JSON, `{{.v}}`, `true`},
+		{"boolean", "FALSCH", safetemplate.Text, condition + ` {{.v}} {{eq .v false}} {{printf "%t" .v}}`, `no FALSCH true false`},
+		{"string", "NO", safetemplate.Text, condition + ` {{eq .v false}} {{eq .v "NO"}}`, `yes false true`},
+		{"string", "0", safetemplate.JSON, `{{.v}}`, `"0"`},
+		{"string", "", safetemplate.Text, condition + ` {{.v | default "none"}}`, `no none`},
+		{"string", "9", safetemplate.Text, `{{eq .v .untyped}}`, `false`},
+		{"string", "{}", safetemplate.Text, condition + ` {{len .v}}`, `yes 2`},
+		{"string", "01067", safetemplate.Text, `{{.v}} {{json .v}}`, `01067 "01067"`},
+		{"string", "03.04.2026", safetemplate.Text, `{{date .v "long"}} {{gt .v "2026-04-01"}}`, `April 3, 2026 true`},
+		{"string", "2.500", safetemplate.Text, `{{money .v "USD"}} {{gt .v 9}}`, `$2,500.00 true`},
+		{"list", `{a,"b c"}`, safetemplate.JSON, `{{.v}}`, `["a","b c"]`},
+		{"list", `[1.5, true, null, "2"]`, safetemplate.JSON, `{{.v}}`, `[1.5,true,null,"2"]`},
+		{"list", `[1, 2]`, safetemplate.JSON, `{{slice .v 1}}`, `[2]`},
+		{"list", `{}`, safetemplate.JSON, `{{.v}}`, `[]`},
+		{"list", `{}`, safetemplate.Text, condition + ` {{.v | default "none"}}`, `no none`},
+		{"list", `{NO,SE}`, safetemplate.Text, `{{.v}} {{range .v}}{{if .}}<{{.}}>{{end}}{{end}} {{join "+" .v}} {{len .v}}`, `{NO,SE} <NO><SE> NO+SE 2`},
+		{"list", `[2.500, 0]`, safetemplate.Text, `{{range .v}}{{if .}}{{.}} {{money . "USD"}}{{end}}{{end}}`, `2.500 $2.50`},
+		{"", "NO", safetemplate.Text, condition, `no`},
+		{"", "2.500", safetemplate.JSON, `{{.v}}`, `"2.500"`},
+		{"", "{a,b}", safetemplate.JSON, `{{slice .v 1}}`, `["b"]`},
 	} {
 		declaration := "{}"
 		if tc.typ != "" {
@@ -51,7 +51,7 @@ func TestMarkTableCells(t *testing.T) {
 		}
 		p := loadClaimFirst(t, "channels: [sms]\ndata: {untyped: {}, v: "+declaration+"}")
 		req := &notifier.Request{Data: map[string]any{"v": tc.text, "untyped": "9,00"}, Cells: []string{"v", "untyped"}, CellLocale: "de-DE"}
-		template, err := pure.Parse(tc.template, tc.form)
+		template, err := safetemplate.Parse(tc.template, tc.form)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
-	"github.com/notifier/notifier/internal/text/pure"
+	"github.com/notifier/notifier/internal/text/safetemplate"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/templates"
 )
@@ -81,7 +81,7 @@ func TemplateData(p *policy.Policy, ch notifier.Channel, publicURL string, data 
 				page = fillUnsubscribeLinks(page, link)
 			}
 			data = maps.Clone(data)
-			data[name] = pure.TrustedHTML(page)
+			data[name] = safetemplate.TrustedHTML(page)
 		}
 	}
 	if !HasLink(p, ch) {

@@ -249,7 +249,7 @@ func TestIntent_UnusualAddresses(t *testing.T) {
 		want    []notifier.Address
 		ignored []string
 	}{
-		{"one mailbox, two names", to{email: {{Value: "ann@a.b", Name: "Ann"}, {Value: "Ann@a.b ", Name: "Witness"}, {Value: "bob@a.b"}}},
+		{"one mailbox, two names", to{email: {{Value: "ann@a.b", Name: "Ann"}, {Value: "Ann@a.b ", Name: "AddEvidenceMany"}, {Value: "bob@a.b"}}},
 			[]notifier.Address{{Value: "ann@a.b", Name: "Ann"}, {Value: "bob@a.b"}}, []string{"to.email[1]"}},
 		{"one mailbox in two spellings", to{email: {{Value: "ann@bücher.example"}, {Value: "ann@xn--bcher-kva.example"}}},
 			[]notifier.Address{{Value: "ann@bücher.example"}}, nil},

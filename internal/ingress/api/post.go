@@ -78,7 +78,7 @@ func (h *handler) applyWait(w http.ResponseWriter, r *http.Request, who *calls.C
 	if !ok {
 		return
 	}
-	held := h.svc.Hold(r.Context(), who, acc, d, func() {
+	held := h.svc.AwaitResult(r.Context(), who, acc, d, func() {
 		// Extend the server's write timeout to cover the wait. SetWriteDeadline fails only in tests that have
 		// no connection.
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(d + waitGrace))

@@ -64,7 +64,7 @@ func availableActions(n *notifier.Notification, d *notifier.DeliveryState, detai
 		}
 	}
 	canResolve := func(sent bool) bool {
-		s := ledger.Standing{State: d.State, Reason: d.Reason, Maybe: d.PossibleEffects, Settled: d.Arrived(), Bounces: d.Bounces()}
+		s := ledger.ActionTarget{State: d.State, Reason: d.Reason, Maybe: d.PossibleEffects, Confirmed: d.Arrived(), Bounces: d.Bounces()}
 		_, err := s.Resolve(&notifier.Resolution{Sent: sent, Force: true}, time.Time{})
 		return err == nil && !reach.Has(d, notifier.ActNotSent) && !reach.Has(d, notifier.ActSent)
 	}
@@ -155,10 +155,10 @@ func (d *Dashboard) submitNotification(v *request, form url.Values) (result, err
 // applyAction applies an action to one delivery. already is true if an earlier request has done so.
 func (d *Dashboard) applyAction(v *request, id string, a action, params *calls.ActionParams) (already bool, err error) {
 	if !a.resolves {
-		_, already, err = d.desk.Redrive(v.Context(), v.who, id, params)
+		_, already, err = d.calls.Redrive(v.Context(), v.who, id, params)
 		return already, err
 	}
-	resolved, err := d.desk.Resolve(v.Context(), v.who, id, params)
+	resolved, err := d.calls.Resolve(v.Context(), v.who, id, params)
 	if a.Redrives {
 		return resolved.AlreadyRedriven, err
 	}
@@ -166,11 +166,11 @@ func (d *Dashboard) applyAction(v *request, id string, a action, params *calls.A
 }
 
 func (d *Dashboard) cancelNotification(v *request, why string) (result, error) {
-	before, err := d.desk.Notification(v.Context(), v.who, v.rest)
+	before, err := d.calls.Notification(v.Context(), v.who, v.rest)
 	if err != nil {
 		return result{}, err
 	}
-	after, err := d.desk.Cancel(v.Context(), v.who, v.rest, &calls.ActionParams{Why: why})
+	after, err := d.calls.Cancel(v.Context(), v.who, v.rest, &calls.ActionParams{Why: why})
 	if err != nil {
 		return result{}, err
 	}

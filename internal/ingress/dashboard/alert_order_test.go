@@ -38,7 +38,7 @@ func TestOverview_AccountTakesSeverityOfItsEffects(t *testing.T) {
 	account.FailedOverTo = "backup"
 	account.RetriesDeferredSince = now
 	f.accounts = []alarm.AccountView{account}
-	f.toSettle = []ledger.UnresolvedGroup{{Type: "price_drop", State: notifier.StateUnknown, Count: 2, Hour: now, Oldest: now}}
+	f.unresolved = []ledger.UnresolvedGroup{{Type: "price_drop", State: notifier.StateUnknown, Count: 2, Hour: now, Oldest: now}}
 	wantAlertPrefixes(t, countedOverview(t, f), "doubt: sms.main stopped", "doubt: 2 price_drop")
 }
 
@@ -88,7 +88,7 @@ func TestOverview_ShowsLossAfterChangeOfGuarantee(t *testing.T) {
 	for _, name := range []string{"a", "b", "c", "d"} {
 		f.accounts = append(f.accounts, smsAccount(name, alarm.AccountStopped))
 	}
-	f.toSettle = []ledger.UnresolvedGroup{{Type: "price_drop", State: notifier.StateExpired, Reason: notifier.ReasonTooLate, Count: 2, Hour: now, Oldest: now}}
+	f.unresolved = []ledger.UnresolvedGroup{{Type: "price_drop", State: notifier.StateExpired, Reason: notifier.ReasonTooLate, Count: 2, Hour: now, Oldest: now}}
 	if visible := countedOverview(t, f).visibleText("section"); !strings.Contains(visible, "2 price_drop deliveries expired") {
 		t.Errorf("the loss is not visible in: %s", visible)
 	}
@@ -97,7 +97,7 @@ func TestOverview_ShowsLossAfterChangeOfGuarantee(t *testing.T) {
 func TestOverview_MergedAlertCoversAllItsGroups(t *testing.T) {
 	t.Parallel()
 	f, now := newFake(t), time.Now()
-	f.toSettle = []ledger.UnresolvedGroup{
+	f.unresolved = []ledger.UnresolvedGroup{
 		{Type: "price_drop", State: notifier.StateUnknown, Count: 2, Hour: now, Oldest: now},
 		{Type: "weekly_digest", State: notifier.StateUnknown, Count: 5, Hour: now, Oldest: now, More: true},
 	}
@@ -130,7 +130,7 @@ func TestOverview_OutagesOutrankCapPause(t *testing.T) {
 		f := newFake(t)
 		f.pauses = []notifier.Pause{{ID: "pau_1", Type: "price_drop", Tenant: "default", Cause: notifier.PauseCap}}
 		cfg := f.config()
-		cfg.Desk.Health = health
+		cfg.Calls.Health = health
 		if got := alertsOf(newSite(cfg).get(t, "/")); len(got) != 2 || !strings.HasPrefix(got[1], "bad: price_drop is paused") {
 			t.Errorf("%s: got the alerts %q, want the pause as the second of two", name, got)
 		}
@@ -142,7 +142,7 @@ func TestOverview_ReportsUnreadablePauseToSupport(t *testing.T) {
 	f := newFake(t)
 	f.degraded = []string{"paused"}
 	cfg := configWithKey(f, calls.Key{Scopes: []calls.Scope{calls.ScopeSupport}})
-	cfg.Desk.Backend = unreadablePauses{f}
+	cfg.Calls.Backend = unreadablePauses{f}
 	newSite(cfg).submitForm(t, "/", "", url.Values{"key": {apiKey}}).wantText(t, http.StatusOK, "A pause is active")
 }
 
@@ -153,7 +153,7 @@ func TestOverview_ShowsNodeWarningsBesideBrokenAccounts(t *testing.T) {
 		f.accounts = append(f.accounts, smsAccount(name, alarm.AccountStopped))
 	}
 	f.degraded = []string{"reload_failed", "restart_required", "certificate_expiring", "log_failing", "job_failing", "redis_config"}
-	f.toSettle = []ledger.UnresolvedGroup{{Type: "price_drop", State: notifier.StateUnknown, Count: 2, Hour: now, Oldest: now}}
+	f.unresolved = []ledger.UnresolvedGroup{{Type: "price_drop", State: notifier.StateUnknown, Count: 2, Hour: now, Oldest: now}}
 	visible := countedOverview(t, f).visibleText("section")
 	for _, component := range f.degraded {
 		if !strings.Contains(visible, status.Explain(component).Problem) {

@@ -153,7 +153,7 @@ func (d *Dashboard) pauseAlerts(v *request) (all []alert) {
 	if !v.who.May(calls.ManagePauses) {
 		return nil
 	}
-	pauses, err := d.desk.Pauses(v.Context(), v.who, false)
+	pauses, err := d.calls.Pauses(v.Context(), v.who, false)
 	if d.sectionError(v, err) != "" {
 		return []alert{failedCheckAlert("Pauses could not be read")}
 	}

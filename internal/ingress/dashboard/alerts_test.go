@@ -66,7 +66,7 @@ func TestOverview_SortsAlertsByHarm(t *testing.T) {
 	ended := func(n int64, typ string, state notifier.State, reason notifier.Reason) ledger.UnresolvedGroup {
 		return ledger.UnresolvedGroup{Type: typ, State: state, Reason: reason, Count: n, Hour: now, Oldest: now}
 	}
-	f.toSettle = []ledger.UnresolvedGroup{
+	f.unresolved = []ledger.UnresolvedGroup{
 		ended(70, "order_shipped", notifier.StateRejected, notifier.ReasonInvalidAddress),
 		ended(60, "order_shipped", notifier.StateSuppressed, notifier.ReasonSuppression),
 		ended(80, "weekly_digest", notifier.StateUnknown, notifier.ReasonReplyLost),
@@ -172,7 +172,7 @@ func TestOverview_MergesRoutineAlertsButShowsLosses(t *testing.T) {
 	t.Parallel()
 	f, now := newFake(t), time.Now()
 	add := func(n int64, typ string, state notifier.State, reason notifier.Reason) {
-		f.toSettle = append(f.toSettle, ledger.UnresolvedGroup{Type: typ, State: state, Reason: reason, Count: n, Hour: now, Oldest: now})
+		f.unresolved = append(f.unresolved, ledger.UnresolvedGroup{Type: typ, State: state, Reason: reason, Count: n, Hour: now, Oldest: now})
 	}
 	var want []string
 	for i, typ := range []string{"appointment", "login_code", "order_shipped", "receipt", "removed"} {
@@ -221,7 +221,7 @@ func TestOverview_FailedCheckIsNotCollapsed(t *testing.T) {
 		f.accounts = append(f.accounts, smsAccount(fmt.Sprint("a", i), alarm.AccountStopped))
 	}
 	cfg := f.config()
-	cfg.Desk.Backend = unreadablePauses{cfg.Desk.Backend}
+	cfg.Calls.Backend = unreadablePauses{cfg.Calls.Backend}
 	if got := newSite(cfg).get(t, "/").visibleText("section"); !strings.Contains(got, "Pauses could not be read") {
 		t.Errorf("the failed check is not visible in: %s", got)
 	}

@@ -217,7 +217,7 @@ func TestFanouts_OutcomeWhenFinished(t *testing.T) {
 		"good: finished":       {"sent": 50, "delivered": 45, "rejected": 5, "suppressed": 30},
 	} {
 		cfg := newIncidentFake(t, time.Now()).config()
-		cfg.Desk.Fanouts = countedFanouts{cfg.Desk.Fanouts, counts}
+		cfg.Calls.Fanouts = countedFanouts{cfg.Calls.Fanouts, counts}
 		if got := badgesOf(newSite(cfg).get(t, "/fanouts"))[0]; got != want {
 			t.Errorf("%v: got %q, want %q", counts, got, want)
 		}

@@ -30,7 +30,7 @@ func TestOverview_CountAfterAStoppedSearchIsALowerBound(t *testing.T) {
 	} {
 		f := newIncidentFake(t, now)
 		cfg := f.config()
-		cfg.Inspector = fixedSearchResult{Inspector: cfg.Inspector, found: admin.UnresolvedGroups{Groups: f.toSettle, StoppedAt: stoppedAt}}
+		cfg.Inspector = fixedSearchResult{Inspector: cfg.Inspector, found: admin.UnresolvedGroups{Groups: f.unresolved, StoppedAt: stoppedAt}}
 		if got := count.FindString(newSite(cfg).get(t, "/?range=24h").text("main")); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

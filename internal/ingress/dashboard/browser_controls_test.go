@@ -36,8 +36,8 @@ func checkLongValues(t *testing.T, ctx context.Context) {
 	f.suppressions[0].Recipient = long
 	f.suppressions[0].Type = long
 	f.suppressions[0].Evidence = long + long
-	f.toSettle[0].Type = long
-	f.toSettle[0].Account = long
+	f.unresolved[0].Type = long
+	f.unresolved[0].Account = long
 	f.fanouts[0].Key = long
 	f.notifications[0].Type = long
 	s := httptest.NewServer(dashboard.New(f.config()))

@@ -60,8 +60,8 @@ type Inspector interface {
 
 // Config holds a dashboard's dependencies.
 type Config struct {
-	// Desk authorizes and performs API calls.
-	Desk      *calls.Service
+	// Calls authorizes and performs API calls.
+	Calls     *calls.Service
 	Engine    Engine
 	Inspector Inspector
 	Events    EventFeed
@@ -79,7 +79,7 @@ type Config struct {
 // Dashboard serves the pages.
 type Dashboard struct {
 	cfg    Config
-	desk   *calls.Service
+	calls  *calls.Service
 	signer signer
 	log    *slog.Logger
 	assets map[string]asset
@@ -104,7 +104,7 @@ type Dashboard struct {
 
 // New returns a dashboard.
 func New(cfg Config) *Dashboard {
-	d := &Dashboard{cfg: cfg, desk: cfg.Desk, signer: newSigner(cfg.Secret), log: cfg.Log, assets: readAssets()}
+	d := &Dashboard{cfg: cfg, calls: cfg.Calls, signer: newSigner(cfg.Secret), log: cfg.Log, assets: readAssets()}
 	d.unresolved.timeout = countTimeout
 	d.waiting.pacesFailures = true
 	d.countingWaiting = make(chan struct{}, 1)
@@ -114,7 +114,7 @@ func New(cfg Config) *Dashboard {
 func (d *Dashboard) now() time.Time { return d.cfg.Engine.LedgerTime() }
 
 // policies returns the active policies.
-func (d *Dashboard) policies() *policy.Set { return d.desk.Backend.Policies() }
+func (d *Dashboard) policies() *policy.Set { return d.calls.Backend.Policies() }
 
 // policy returns a type's policy, or nil.
 func (d *Dashboard) policy(name string) *policy.Policy { return d.policies().Policy(name) }

@@ -85,7 +85,7 @@ func TestOverview(t *testing.T) {
 	f.backlog = []ledger.Backlog{{Channel: notifier.ChannelEmail, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 1240, OldestDue: now.Add(-30 * time.Minute)},
 		{Channel: notifier.ChannelAPNs, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 9, OldestDue: now.Add(-time.Second)}}
 	late := f.config()
-	late.Desk.Health = &monitoredFake{fake: f, queue: status.Queue{
+	late.Calls.Health = &monitoredFake{fake: f, queue: status.Queue{
 		Lanes:    map[notifier.Lane]time.Time{{Channel: notifier.ChannelEmail, Account: "main", Priority: notifier.PriorityHigh}: now.Add(-30 * time.Minute)},
 		Accounts: map[status.AccountID]status.Account{{Channel: notifier.ChannelEmail, Name: "main"}: {BelongsToSite: true}},
 	}}

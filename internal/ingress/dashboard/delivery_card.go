@@ -102,7 +102,7 @@ func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, detail
 			c.redrivable = true
 		}
 	}
-	if until := d.EndedAt.Add(ledger.SettleAfter); d.State == notifier.StateUnknown && until.After(s.now) {
+	if until := d.EndedAt.Add(ledger.ResolveAfter); d.State == notifier.StateUnknown && until.After(s.now) {
 		c.ForceUntil = until
 	}
 	return c

@@ -207,7 +207,7 @@ func TestForm_ActionOutlivesAbortedRequest(t *testing.T) {
 	f := newFake(t)
 	f.pauses = []notifier.Pause{{ID: "pau_1", Type: "receipt", Tenant: "default"}}
 	cfg := f.config()
-	cfg.Desk.Backend = abortedClick{cfg.Desk.Backend, abort}
+	cfg.Calls.Backend = abortedClick{cfg.Calls.Backend, abort}
 	s := newSite(cfg)
 	form := s.fillForm(t, "/pauses", "resume pau_1", nil)
 	r := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://localhost"+form.action, strings.NewReader(form.values.Encode()))

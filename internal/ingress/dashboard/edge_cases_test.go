@@ -42,7 +42,7 @@ func (unreadablePauses) Pauses(context.Context) ([]notifier.Pause, error) {
 func TestPauses_Unreadable(t *testing.T) {
 	t.Parallel()
 	cfg := newFake(t).config()
-	cfg.Desk.Backend = unreadablePauses{cfg.Desk.Backend}
+	cfg.Calls.Backend = unreadablePauses{cfg.Calls.Backend}
 	s := newSite(cfg)
 	if got := s.get(t, "/").text("h1"); got != "Pauses could not be read" {
 		t.Errorf("got %q", got)
@@ -73,7 +73,7 @@ func TestBacklog_Unreadable(t *testing.T) {
 func TestAttention_TruncatedCounts(t *testing.T) {
 	t.Parallel()
 	f := newIncidentFake(t, time.Now())
-	f.toSettle[1].More = true
+	f.unresolved[1].More = true
 	s := newSite(f.config())
 	s.get(t, "/").wantText(t, http.StatusOK, "At least 1,204 order_shipped deliveries ran out of attempts (oldest over 3 h)")
 	s.get(t, "/attention").wantText(t, http.StatusOK, "order_shipped dead ≥ 1,204", "weekly_digest unknown 3")
@@ -82,7 +82,7 @@ func TestAttention_TruncatedCounts(t *testing.T) {
 func TestAttention_Pages(t *testing.T) {
 	t.Parallel()
 	f := newIncidentFake(t, time.Now())
-	f.toSettle = slices.Repeat(f.toSettle, 15)
+	f.unresolved = slices.Repeat(f.unresolved, 15)
 	s := newSite(f.config())
 	for path, want := range map[string]int{"/attention": 25, s.get(t, "/attention").link("Older"): 5, "/attention?cursor=30": 25, "/attention?cursor=-1": 25} {
 		if got := s.get(t, path).countRows(); got != want {

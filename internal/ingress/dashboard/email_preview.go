@@ -30,7 +30,7 @@ func splitPreviewPath(rest string) (id, ordinal string, ok bool) {
 // emailPreview returns a stored email's sanitized HTML, with its URLs masked.
 func (d *Dashboard) emailPreview(v *request, id, ordinal string) (result, error) {
 	notFound := &notifier.Error{Code: notifier.CodeNotFound, Message: "email not found"}
-	n, err := d.desk.Notification(v.Context(), v.who, id)
+	n, err := d.calls.Notification(v.Context(), v.who, id)
 	if err != nil {
 		return result{}, err
 	}

@@ -19,7 +19,7 @@ func (d *Dashboard) reportError(r *http.Request, err error) *notifier.Error {
 	e := calls.PublicError(err)
 	if calls.IsServerError(e.Code) && r.Context().Err() == nil {
 		d.log.LogAttrs(r.Context(), calls.LogLevel(e.Code), "dashboard request failed", slog.String("code", string(e.Code)), slog.Any("error", err))
-		d.desk.RecordFailure(calls.SourceDashboard, err)
+		d.calls.RecordFailure(calls.SourceDashboard, err)
 	}
 	return e
 }

@@ -38,7 +38,7 @@ type fake struct {
 	notifications []*notifier.Notification
 	contents      map[notifier.DeliveryID]notifier.Content
 	tallies       []ledger.Tally
-	toSettle      []ledger.UnresolvedGroup
+	unresolved    []ledger.UnresolvedGroup
 	accounts      []alarm.AccountView
 	pauses        []notifier.Pause
 	resumeErr     error
@@ -355,11 +355,11 @@ func (i fakeInspector) Rules() *request.Rules {
 }
 
 func (i fakeInspector) SearchUnresolved(ctx context.Context, _ string) (admin.UnresolvedGroups, error) {
-	return admin.UnresolvedGroups{Groups: i.f.toSettle}, i.f.simulateRead(ctx)
+	return admin.UnresolvedGroups{Groups: i.f.unresolved}, i.f.simulateRead(ctx)
 }
 
 func (i fakeInspector) CountSelected(_ context.Context, _ string, f notifier.Filter) (c admin.Count, _ error) {
-	for _, g := range i.f.toSettle {
+	for _, g := range i.f.unresolved {
 		if g.Type == f.Type && g.State == f.State && g.Reason == f.Reason && !g.Hour.Before(f.EndedSince) && g.Hour.Before(f.EndedUntil) {
 			c.Deliveries += int(g.Count)
 			c.Latest = f.EndedUntil.Add(-time.Microsecond)
@@ -401,9 +401,9 @@ func (s *fakeSessions) RevokeSession(_ context.Context, digest [32]byte, _ time.
 
 func (f *fake) config(keys ...calls.Key) dashboard.Config {
 	log := slog.New(slog.DiscardHandler)
-	desk := calls.NewService(calls.Config{Backend: f, Health: f, Fanouts: fakeFanouts{f: f},
+	service := calls.NewService(calls.Config{Backend: f, Health: f, Fanouts: fakeFanouts{f: f},
 		Ring: calls.NewKeyring(keys), Limits: calls.NewLimits(), Registerer: prometheus.NewRegistry(), Log: log})
-	return dashboard.Config{Desk: desk, Engine: f, Inspector: fakeInspector{f: f}, Events: noEventFeed{}, Sessions: &fakeSessions{},
+	return dashboard.Config{Calls: service, Engine: f, Inspector: fakeInspector{f: f}, Events: noEventFeed{}, Sessions: &fakeSessions{},
 		Secret: []byte("the same on all nodes"), Log: log}
 }
 

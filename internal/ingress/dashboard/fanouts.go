@@ -111,13 +111,13 @@ func (d *Dashboard) showFanouts(v *request) (result, error) {
 	if id := v.URL.Query().Get("id"); id != "" {
 		return d.showFanout(v, id)
 	}
-	recent, err := d.desk.RecentFanouts(v.Context(), v.who, pageSize)
+	recent, err := d.calls.RecentFanouts(v.Context(), v.who, pageSize)
 	body := &fanoutsPage{Error: d.sectionError(v, err)}
 	ctx, cancel := context.WithTimeout(v.Context(), countBudget)
 	defer cancel()
 	for _, f := range recent {
 		if ctx.Err() == nil {
-			f.Progress, _ = d.desk.Fanouts.Progress(ctx, &f) // the fan-out's own page reports errors
+			f.Progress, _ = d.calls.Fanouts.Progress(ctx, &f) // the fan-out's own page reports errors
 		}
 		row := newFanoutRow(&f, v.now)
 		row.cancelledTooLate = d.wasCancelledTooLate(ctx, v, row)
@@ -131,7 +131,7 @@ func (d *Dashboard) showFanouts(v *request) (result, error) {
 
 // showFanout shows a fan-out even if counting fails, so that it can still be cancelled.
 func (d *Dashboard) showFanout(v *request, id string) (result, error) {
-	f, err := d.desk.Fanout(v.Context(), v.who, id)
+	f, err := d.calls.Fanout(v.Context(), v.who, id)
 	if f == nil {
 		return result{}, err
 	}
@@ -197,12 +197,12 @@ func newFanoutRow(f *fanout.Fanout, now time.Time) fanoutRow {
 // all. The fan-out's page counts every member.
 func (d *Dashboard) cancelFanout(v *request, form url.Values) (result, error) {
 	id := v.URL.Query().Get("id")
-	before, err := d.desk.Fanouts.Find(v.Context(), v.who.Tenant, id)
+	before, err := d.calls.Fanouts.Find(v.Context(), v.who.Tenant, id)
 	if err != nil {
 		return result{}, err
 	}
 	params := &calls.ActionParams{Filter: &notifier.Filter{Fanout: id}, Why: form.Get("why")}
-	acted, err := d.desk.CancelAll(v.Context(), v.who, params)
+	acted, err := d.calls.CancelAll(v.Context(), v.who, params)
 	if err != nil {
 		return result{}, err
 	}
@@ -221,7 +221,7 @@ func (d *Dashboard) cancelFanout(v *request, form url.Values) (result, error) {
 // finishCancelling cancels the remaining members of a large fan-out. If it fails, a worker cancels each of them when it is due.
 func (d *Dashboard) finishCancelling(v *request, params *calls.ActionParams, cursor string) error {
 	for params.Cursor = cursor; params.Cursor != ""; {
-		acted, err := d.desk.CancelAll(v.Context(), v.who, params)
+		acted, err := d.calls.CancelAll(v.Context(), v.who, params)
 		if err != nil {
 			return d.reportError(v.Request, err)
 		}
@@ -232,7 +232,7 @@ func (d *Dashboard) finishCancelling(v *request, params *calls.ActionParams, cur
 
 // hadNothingToCancel reports whether all members of a fan-out are known to have finished without being cancelled.
 func (d *Dashboard) hadNothingToCancel(v *request, id string) bool {
-	f, err := d.desk.Fanout(v.Context(), v.who, id)
+	f, err := d.calls.Fanout(v.Context(), v.who, id)
 	return err == nil && d.wasCancelledTooLate(v.Context(), v, newFanoutRow(f, v.now))
 }
 
@@ -243,6 +243,6 @@ func (d *Dashboard) wasCancelledTooLate(ctx context.Context, v *request, row fan
 		return false
 	}
 	search := notifier.Search{Filter: notifier.Filter{Fanout: row.ID, State: notifier.StateCancelled}, Limit: 1}
-	found, err := d.desk.Search(ctx, v.who, "", search)
+	found, err := d.calls.Search(ctx, v.who, "", search)
 	return err == nil && len(found.Notifications) == 0 && found.Next == ""
 }

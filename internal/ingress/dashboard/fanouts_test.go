@@ -81,8 +81,8 @@ func TestFanout_CancelLarge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newIncidentFake(t, time.Now())
 		cfg := f.config()
-		backend := &largeFanout{Backend: cfg.Desk.Backend}
-		cfg.Desk.Backend = backend
+		backend := &largeFanout{Backend: cfg.Calls.Backend}
+		cfg.Calls.Backend = backend
 		page := newSite(cfg).submitForm(t, "/fanouts?id="+f.fanouts[0].ID, "cancel", nil)
 		page.wantText(t, http.StatusOK, "truck-7 cancelling", "cancelling 400")
 		wantNoText(t, page, "Cancel fan-out", "Finish cancelling", "pending 400")
@@ -105,13 +105,13 @@ func TestFanout_FinishInterruptedCancellation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newIncidentFake(t, time.Now())
 		cfg, path := f.config(), "/fanouts?id="+f.fanouts[0].ID
-		cfg.Desk.Backend = failedCancellation{cfg.Desk.Backend}
+		cfg.Calls.Backend = failedCancellation{cfg.Calls.Backend}
 		newSite(cfg).submitForm(t, path, "cancel", nil).wantText(t, http.StatusServiceUnavailable, "truck-7 cancelling", "Finish cancelling")
 
 		time.Sleep(2 * time.Minute)
 		cfg = f.config()
-		backend := &largeFanout{Backend: cfg.Desk.Backend}
-		cfg.Desk.Backend = backend
+		backend := &largeFanout{Backend: cfg.Calls.Backend}
+		cfg.Calls.Backend = backend
 		newSite(cfg).submitForm(t, path, "cancel", nil).wantText(t, http.StatusOK, "Cancelled the fan-out.")
 		time.Sleep(time.Minute)
 		if got := backend.calls.Load(); got != 3 {

@@ -41,7 +41,7 @@ func newIncidentFake(t testing.TB, now time.Time) *fake {
 			Attempts: []notifier.AttemptView{attempt(3*time.Hour, notifier.OutcomeNotSent, notifier.ReasonUnreachable, "")}},
 		notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", Address: "a…m", State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 	hour := now.UTC().Truncate(time.Hour)
-	f.toSettle = []ledger.UnresolvedGroup{
+	f.unresolved = []ledger.UnresolvedGroup{
 		{Type: "weekly_digest", Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost,
 			Hour: now.Add(2*time.Second - 12*time.Minute).UTC().Truncate(time.Hour), Count: 3, Oldest: now.Add(-12 * time.Minute)},
 		{Type: "order_shipped", Channel: notifier.ChannelSMS, Account: "main", State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed,

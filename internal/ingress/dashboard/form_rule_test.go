@@ -120,11 +120,11 @@ func TestFormRule_GroupDetectsLateBounce(t *testing.T) {
 	hour := time.Now().Add(-3 * time.Hour).Truncate(time.Hour)
 	f.addNotification(notifier.Notification{Type: "receipt", Recipient: "u_1", AcceptedAt: hour},
 		notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateRejected, Reason: notifier.ReasonRefused, EndedAt: hour})
-	f.toSettle = []ledger.UnresolvedGroup{{Type: "receipt", Channel: notifier.ChannelEmail, Account: "main",
+	f.unresolved = []ledger.UnresolvedGroup{{Type: "receipt", Channel: notifier.ChannelEmail, Account: "main",
 		State: notifier.StateRejected, Reason: notifier.ReasonRefused, Hour: hour, Oldest: hour, Count: 1}}
 	s := newSite(f.config())
 	form := s.fillForm(t, s.get(t, "/attention").link("Review"), "", url.Values{"act": {"redrive"}, "why": {"fixed"}})
-	f.toSettle[0].Count++
+	f.unresolved[0].Count++
 
 	s.submit(t, form).wantText(t, http.StatusConflict, "nothing was changed", "2 receipt deliveries failed", "Proceed even if more deliveries join")
 	if got := f.recordedActions(); len(got) > 0 {
@@ -150,7 +150,7 @@ func TestFormRule_GroupTooLargeToCount(t *testing.T) {
 	hour := time.Now().Add(-3 * time.Hour).Truncate(time.Hour)
 	f.addNotification(notifier.Notification{Type: "receipt", Recipient: "u_1", AcceptedAt: hour},
 		notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateRejected, Reason: notifier.ReasonRefused, EndedAt: hour})
-	f.toSettle = []ledger.UnresolvedGroup{{Type: "receipt", Channel: notifier.ChannelEmail, Account: "main",
+	f.unresolved = []ledger.UnresolvedGroup{{Type: "receipt", Channel: notifier.ChannelEmail, Account: "main",
 		State: notifier.StateRejected, Reason: notifier.ReasonRefused, Hour: hour, Oldest: hour, Count: 1}}
 	cfg := f.config()
 	cfg.Inspector = timedOutCounts{cfg.Inspector, new(atomic.Int64)}

@@ -66,7 +66,7 @@ func (d *Dashboard) showGroup(v *request, g group) (result, error) {
 	ctx, cancel := context.WithTimeout(v.Context(), contentTimeout)
 	defer cancel()
 	body := &groupPage{group: g, Shown: shown, Rows: d.notificationRows(v, found.Notifications, search),
-		NeedsForce: g.State == notifier.StateUnknown && v.now.Before(g.End().Add(ledger.SettleAfter))}
+		NeedsForce: g.State == notifier.StateUnknown && v.now.Before(g.End().Add(ledger.ResolveAfter))}
 	rewinds := d.loadRewinds(ctx, v, found.Notifications)
 	var available []action
 	for _, n := range found.Notifications {
@@ -156,9 +156,9 @@ func (d *Dashboard) submitGroup(v *request, form url.Values) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	apply := d.desk.RedriveAll
+	apply := d.calls.RedriveAll
 	if a.resolves {
-		apply = d.desk.ResolveAll
+		apply = d.calls.ResolveAll
 	}
 	acted, err := apply(v.Context(), v.who, params)
 	if err != nil {

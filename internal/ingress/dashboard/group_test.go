@@ -59,7 +59,7 @@ func TestAttention_MergesRoutineFailures(t *testing.T) {
 		at := now.Add(-time.Duration(hoursAgo) * time.Hour)
 		f.addNotification(notifier.Notification{Type: "receipt", Recipient: "u_1", AcceptedAt: at},
 			notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateRejected, Reason: reason, EndedAt: at})
-		f.toSettle = append(f.toSettle, ledger.UnresolvedGroup{Type: "receipt", Channel: notifier.ChannelEmail, Account: "main",
+		f.unresolved = append(f.unresolved, ledger.UnresolvedGroup{Type: "receipt", Channel: notifier.ChannelEmail, Account: "main",
 			State: notifier.StateRejected, Reason: reason, Hour: at.Truncate(time.Hour), Oldest: at, Count: 1})
 	}
 	for _, hoursAgo := range []int{4, 150, 30} {

@@ -33,12 +33,12 @@ func explainComponent(component string) degradation {
 // listDegradations returns this node's problems. It omits account and pause problems if the caller may see those in
 // detail, or if they affect only others.
 func (d *Dashboard) listDegradations(v *request) (problems []degradation) {
-	components, err := d.desk.Ready(v.Context())
+	components, err := d.calls.Ready(v.Context())
 	if err != nil {
 		cause := strings.TrimSuffix(d.reportError(v.Request, err).Message, ".")
 		problems = append(problems, degradation{Degradation: status.NotReady(cause), stopsNode: true})
 	}
-	for _, component := range d.desk.RedactReadiness(v.who, components) {
+	for _, component := range d.calls.RedactReadiness(v.who, components) {
 		isComponent := func(a alarm.AccountView) bool { return component == "account:"+accountID(a) }
 		if strings.HasSuffix(component, ".*") || slices.ContainsFunc(d.cfg.Engine.AccountViews(), isComponent) {
 			continue
@@ -57,7 +57,7 @@ func (d *Dashboard) pausesAffectOnlyOthers(v *request) bool {
 	if v.who.May(calls.ReadMetrics) {
 		return false
 	}
-	pauses, err := d.desk.Backend.Pauses(v.Context())
+	pauses, err := d.calls.Backend.Pauses(v.Context())
 	if d.sectionError(v, err) != "" {
 		return false
 	}

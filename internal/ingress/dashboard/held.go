@@ -54,7 +54,7 @@ func (c capRow) Length() string {
 
 // listCaps returns the use of the country and tenant caps of a type, or of all types.
 func (d *Dashboard) listCaps(v *request, typ string) (rows []capRow, err error) {
-	usage, err := d.desk.CapUsage(v.Context(), v.who, notifier.CapQuery{Type: typ})
+	usage, err := d.calls.CapUsage(v.Context(), v.who, notifier.CapQuery{Type: typ})
 	for _, u := range usage {
 		window, _ := time.ParseDuration(u.Window)
 		rows = append(rows, capRow{u, int64(*u.Count), int64(u.Limit), figurePath("state", sentStates, typ, v.now.Add(-window))})
@@ -68,7 +68,7 @@ func (d *Dashboard) findPause(v *request, id string) (*notifier.Pause, error) {
 		return nil, nil
 	}
 	for _, ended := range []bool{false, true} {
-		all, err := d.desk.Pauses(v.Context(), v.who, ended)
+		all, err := d.calls.Pauses(v.Context(), v.who, ended)
 		if err != nil {
 			return nil, err
 		}
@@ -116,7 +116,7 @@ func (d *Dashboard) loadHeld(v *request, body *heldPage) error {
 	for _, n := range found.Notifications {
 		if id := fanoutOf(n.Key); !seen[id] {
 			seen[id] = true
-			f, err := d.desk.Fanouts.Find(v.Context(), v.who.Tenant, id)
+			f, err := d.calls.Fanouts.Find(v.Context(), v.who.Tenant, id)
 			if err != nil {
 				return err
 			}

@@ -39,7 +39,7 @@ func newFakeWithText(t *testing.T, text string, now time.Time) *fake {
 	f.addNotification(notifier.Notification{Type: text, Recipient: text, Key: text, AcceptedAt: now}, one)
 	known := f.addNotification(notifier.Notification{Type: "price_drop", Recipient: text, Key: "k", AcceptedAt: now}, one)
 	f.contents[known.Deliveries[0].ID] = notifier.Content(`{"subject": ` + string(quoted) + `, "text": ` + string(quoted) + `, "from": ` + string(quoted) + `}`)
-	f.toSettle = []ledger.UnresolvedGroup{{Type: text, Channel: notifier.ChannelEmail, Account: text, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost,
+	f.unresolved = []ledger.UnresolvedGroup{{Type: text, Channel: notifier.ChannelEmail, Account: text, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost,
 		Hour: at.UTC().Truncate(time.Hour), Count: 1, Oldest: at}}
 	f.accounts = []alarm.AccountView{{Channel: notifier.ChannelEmail, Name: text, State: alarm.AccountStopped, Why: notifier.ReasonBreaker, Since: at, LastResponse: text}}
 	f.pauses = []notifier.Pause{{ID: "pau_1", Type: text, Account: text, Tenant: text, Cause: notifier.PauseOperator, By: text, Why: text, Since: at}}

@@ -90,7 +90,7 @@ func TestWebhookAdvice_NamesNoProvider(t *testing.T) {
 		n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: now},
 			notifier.DeliveryState{Channel: notifier.ChannelWebhook, State: notifier.StateUnknown, Reason: r, EndedAt: now,
 				Attempts: []notifier.AttemptView{{FinishedAt: &now, Outcome: "unknown", Reason: r}}})
-		f.toSettle = []ledger.UnresolvedGroup{{Type: n.Type, Channel: notifier.ChannelWebhook, State: notifier.StateUnknown, Reason: r, Hour: now.Truncate(time.Hour), Count: 1}}
+		f.unresolved = []ledger.UnresolvedGroup{{Type: n.Type, Channel: notifier.ChannelWebhook, State: notifier.StateUnknown, Reason: r, Hour: now.Truncate(time.Hour), Count: 1}}
 		f.accounts = []alarm.AccountView{
 			{Channel: notifier.ChannelWebhook, Name: "a", State: alarm.AccountStopped, Why: r},
 			{Channel: notifier.ChannelWebhook, Name: "b", State: alarm.AccountStopped},

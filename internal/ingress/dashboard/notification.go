@@ -43,7 +43,7 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 	if _, err := notifier.ParseDeliveryID(v.rest); err == nil {
 		return result{to: pagePathForID(v.rest)}, nil
 	}
-	n, err := d.desk.Notification(v.Context(), v.who, v.rest)
+	n, err := d.calls.Notification(v.Context(), v.who, v.rest)
 	if err != nil {
 		return result{}, err
 	}

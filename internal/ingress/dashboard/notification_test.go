@@ -113,7 +113,7 @@ func TestRedrive_OfferedOnlyIfAllowed(t *testing.T) {
 			if tc.nextStep == notifier.StateSuppressed {
 				n.Deliveries[1].Reason = notifier.ReasonGaveUp
 			}
-			f.toSettle = []ledger.UnresolvedGroup{{Type: tc.typ, State: state, Hour: now.Truncate(time.Hour), Count: 1}}
+			f.unresolved = []ledger.UnresolvedGroup{{Type: tc.typ, State: state, Hour: now.Truncate(time.Hour), Count: 1}}
 			cfg := f.config()
 			cfg.Inspector = fixedDetails{Inspector: cfg.Inspector, details: admin.Details{ContentRemoved: tc.removed}}
 			s := newSite(cfg)

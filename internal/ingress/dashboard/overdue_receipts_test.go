@@ -48,7 +48,7 @@ func TestOverview_OverdueReceipts(t *testing.T) {
 			}
 			cfg := f.config(key)
 			cfg.Inspector = laneInspector{Inspector: cfg.Inspector, queue: queue}
-			cfg.Desk.Health = &monitoredFake{fake: f, queue: queue}
+			cfg.Calls.Health = &monitoredFake{fake: f, queue: queue}
 			got := alertsOf(newSite(cfg).submitForm(t, "/", "", url.Values{"key": {"key"}}))
 			got = slices.DeleteFunc(got, func(alert string) bool { return !strings.Contains(alert, "no receipt") })
 			if len(got) != min(len(tc.want), 1) {

@@ -27,7 +27,7 @@ type pauseForm struct {
 func (d *Dashboard) newPauseForm(v *request) pauseForm {
 	form := pauseForm{Tenants: []string{v.who.Tenant}, Types: d.allowedTypes(v.who), Durations: pauseDurations}
 	if !v.who.TenantOnly {
-		form.Tenants = d.desk.Ring.Tenants()
+		form.Tenants = d.calls.Ring.Tenants()
 	}
 	if typ := v.URL.Query().Get("type"); slices.Contains(form.Types, typ) {
 		form.Type = typ

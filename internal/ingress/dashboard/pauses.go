@@ -38,7 +38,7 @@ func (d *Dashboard) showPauses(v *request) (result, error) {
 	body := &pausesPage{Problems: d.listDegradations(v), Form: d.newPauseForm(v), PausesError: pausesNeedOperator + "."}
 	var err error
 	if v.who.May(calls.ManagePauses) {
-		body.Pauses, err = d.desk.Pauses(v.Context(), v.who, false)
+		body.Pauses, err = d.calls.Pauses(v.Context(), v.who, false)
 		body.PausesError = d.sectionError(v, err)
 	}
 	body.Caps, err = d.listCaps(v, "")
@@ -106,8 +106,8 @@ func (d *Dashboard) submitPause(v *request, form url.Values) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	active, _ := d.desk.Pauses(v.Context(), v.who, false) // a failed read must not prevent the pause
-	if p, err = d.desk.Pause(v.Context(), v.who, p); err != nil {
+	active, _ := d.calls.Pauses(v.Context(), v.who, false) // a failed read must not prevent the pause
+	if p, err = d.calls.Pause(v.Context(), v.who, p); err != nil {
 		return result{}, err
 	}
 	if err := d.endDuplicatePauses(v, p); err != nil {
@@ -131,7 +131,7 @@ func (d *Dashboard) resume(v *request, id string, form url.Values) (result, erro
 			return result{}, err
 		}
 	}
-	p, err := d.desk.Resume(v.Context(), v.who, id, form.Get("why"), form.Get("force") == "yes")
+	p, err := d.calls.Resume(v.Context(), v.who, id, form.Get("why"), form.Get("force") == "yes")
 	if err != nil {
 		return result{}, err
 	}
@@ -162,7 +162,7 @@ func (d *Dashboard) endDuplicatePauses(v *request, p notifier.Pause) error {
 	if p.Until.IsZero() {
 		return nil
 	}
-	active, err := d.desk.Pauses(v.Context(), v.who, false)
+	active, err := d.calls.Pauses(v.Context(), v.who, false)
 	if err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func (d *Dashboard) endDuplicatePauses(v *request, p notifier.Pause) error {
 			return isSameRequest(later, p) && later.Until.Equal(earlier.Until.Add(time.Minute))
 		}
 		if isSameRequest(earlier, p) && slices.ContainsFunc(active, isRepeat) {
-			if _, err := d.desk.Resume(v.Context(), v.who, earlier.ID, "the form was submitted twice", false); err != nil {
+			if _, err := d.calls.Resume(v.Context(), v.who, earlier.ID, "the form was submitted twice", false); err != nil {
 				return err
 			}
 		}
@@ -207,7 +207,7 @@ func compareScopes(outer, inner notifier.Pause) (some, all bool) {
 // describeResume confirms the end of a pause, and names another that still holds its deliveries.
 func (d *Dashboard) describeResume(v *request, ended notifier.Pause) string {
 	resumed := "Resumed: " + pauseScope(ended) + "."
-	active, err := d.desk.Pauses(v.Context(), v.who, false)
+	active, err := d.calls.Pauses(v.Context(), v.who, false)
 	if d.sectionError(v, err) != "" {
 		return resumed + " Other pauses could not be read, and may still apply."
 	}

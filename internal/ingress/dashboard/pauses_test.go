@@ -149,7 +149,7 @@ func TestOverview_PauseIsNeitherCollapsedNorTheHeadline(t *testing.T) {
 	f.degraded = []string{"paused"}
 	f.pauses = []notifier.Pause{{Channel: notifier.ChannelEmail, Cause: notifier.PauseOperator}}
 	for _, typ := range f.policies.Types() {
-		f.toSettle = append(f.toSettle, ledger.UnresolvedGroup{Type: typ, State: notifier.StateUnknown, Count: 1})
+		f.unresolved = append(f.unresolved, ledger.UnresolvedGroup{Type: typ, State: notifier.StateUnknown, Count: 1})
 	}
 	for want, key := range map[string]calls.Key{"Paused by": {}, "A pause is active": {Scopes: []calls.Scope{calls.ScopeSupport}}} {
 		s := signInToFake(t, f, key)

@@ -58,7 +58,7 @@ func (d *Dashboard) showPolicies(v *request) (result, error) {
 		}
 	}
 	if body.Selected != nil {
-		_, anonymousErr := d.desk.Ring.Authenticate(nil, v.Host)
+		_, anonymousErr := d.calls.Ring.Authenticate(nil, v.Host)
 		var err error
 		if body.Example, err = newPolicyExample(body.Selected.Policy, d.cfg.Inspector.Rules(), q.Get("locale"), d.apiURL(v), anonymousErr != nil); err != nil {
 			return result{}, err

@@ -134,7 +134,7 @@ func (s *reasonEnv) runEarlierProcesses(t *testing.T, p *config.Project, gateway
 	if len(leased) != 3 || at < 0 {
 		t.Fatalf("got %d leases, want those of the three that were handed back", len(leased))
 	}
-	if ok, err := l.Permit(t.Context(), second, []ledger.Permit{{Hold: leased[at].Hold(), For: time.Minute}}); err != nil || !ok[0] {
+	if ok, err := l.Permit(t.Context(), second, []ledger.Permit{{LeaseID: leased[at].LeaseID(), For: time.Minute}}); err != nil || !ok[0] {
 		t.Fatalf("got no permit: %v, %v", ok, err)
 	}
 }

@@ -37,7 +37,7 @@ func (d *Dashboard) searchedRecipient(v *request, q url.Values, field string) (s
 		q.Del(recipientOf)
 		return q.Get(field), nil
 	}
-	n, err := d.desk.Notification(v.Context(), v.who, q.Get(recipientOf))
+	n, err := d.calls.Notification(v.Context(), v.who, q.Get(recipientOf))
 	if err != nil {
 		return "", err
 	}

@@ -33,11 +33,11 @@ func confirmOriginalDuringRedrive(t *testing.T, s *reasonEnv, r *reasonRow) {
 	}
 	defer l.Close()
 	late := ledger.Evidence{
-		Hold:    ledger.Hold{ID: original.ID, Fence: original.Attempts[0].Fence},
+		LeaseID: ledger.LeaseID{ID: original.ID, Fence: original.Attempts[0].Fence},
 		Kind:    ledger.EvidenceLate,
 		Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent},
 	}
-	if err := l.Witness(t.Context(), "stalled worker", []ledger.Evidence{late}); err != nil {
+	if err := l.AddEvidenceMany(t.Context(), "stalled worker", []ledger.Evidence{late}); err != nil {
 		t.Fatal(err)
 	}
 

@@ -42,7 +42,7 @@ func TestRejectingAccount_SMSErrorCodeWithoutMetricsScope(t *testing.T) {
 func TestAllowlistBlocks_RankLast(t *testing.T) {
 	t.Parallel()
 	f, now := newFake(t), time.Now()
-	f.toSettle = []ledger.UnresolvedGroup{
+	f.unresolved = []ledger.UnresolvedGroup{
 		{Type: "order_shipped", State: notifier.StateSuppressed, Reason: notifier.ReasonNotAllowed, Count: 50, Hour: now, Oldest: now},
 		{Type: "order_shipped", State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Count: 2, Hour: now, Oldest: now},
 		{Type: "order_shipped", State: notifier.StateRejected, Reason: notifier.ReasonForbiddenAddress, Count: 33, Hour: now, Oldest: now},

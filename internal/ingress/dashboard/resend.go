@@ -31,7 +31,7 @@ func (d *Dashboard) offerResend(ctx context.Context, v *request, n *notifier.Not
 		}
 		return offer
 	}
-	_, err := d.desk.Resend(ctx, v.who, delivery.ID.String(), calls.ResendParams{DryRun: true})
+	_, err := d.calls.Resend(ctx, v.who, delivery.ID.String(), calls.ResendParams{DryRun: true})
 	blocked := err != nil && calls.PublicError(err).Details["suppression"] != nil
 	if err != nil && !blocked {
 		offer.Blocker = d.reportError(v.Request, err).Message
@@ -52,7 +52,7 @@ func (d *Dashboard) resendDelivery(v *request, id string, form url.Values) (resu
 		return result{}, invalidFieldError("address", "must not consist of spaces")
 	}
 	revision := parseRevision(form)
-	accepted, err := d.desk.Resend(v.Context(), v.who, id,
+	accepted, err := d.calls.Resend(v.Context(), v.who, id,
 		calls.ResendParams{Key: fmt.Sprintf("dashboard/%d", *revision), Address: address, Why: form.Get("why"), IfRevision: revision})
 	if accepted.Replayed || err != nil && calls.PublicError(err).Code == notifier.CodeKeyReused {
 		return result{}, reach.OutdatedError()

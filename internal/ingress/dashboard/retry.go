@@ -13,7 +13,7 @@ import (
 // retryAddress ends the backoff of the waiting webhooks that share the URL of the delivery id. The form names a
 // delivery because pages never contain a complete URL.
 func (d *Dashboard) retryAddress(v *request, id, why string) (result, error) {
-	n, err := d.desk.Notification(v.Context(), v.who, v.rest)
+	n, err := d.calls.Notification(v.Context(), v.who, v.rest)
 	if err != nil {
 		return result{}, err
 	}
@@ -26,7 +26,7 @@ func (d *Dashboard) retryAddress(v *request, id, why string) (result, error) {
 	params := &calls.ActionParams{Filter: filter, Why: why}
 	var total notifier.Acted
 	for {
-		acted, err := d.desk.RedriveAll(v.Context(), v.who, params)
+		acted, err := d.calls.RedriveAll(v.Context(), v.who, params)
 		if err != nil {
 			return result{}, err
 		}

@@ -40,7 +40,7 @@ func TestRetryNow_SelectsOneURL(t *testing.T) {
 	redriver := &pagedRedriver{fake: f}
 	cfg := f.config()
 	inspector := &fixedDetails{Inspector: cfg.Inspector, details: admin.Details{Address: address}}
-	cfg.Desk.Backend = redriver
+	cfg.Calls.Backend = redriver
 	cfg.Inspector = inspector
 	s := newSite(cfg)
 	path := "/notifications/" + n.ID.String()

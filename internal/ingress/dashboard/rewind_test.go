@@ -141,7 +141,7 @@ func TestGroup_WarnsOfDuplicatesAfterRewind(t *testing.T) {
 	// The newest row was scheduled for after the restore, so it cannot have arrived.
 	f.addNotification(notifier.Notification{Type: "price_drop", Recipient: "u_2", AcceptedAt: ended.Add(-30 * time.Minute), SendAt: ended},
 		expired)
-	f.toSettle = []ledger.UnresolvedGroup{{Type: "price_drop", Channel: "apns", Account: "shop", State: "expired", Reason: "too_late",
+	f.unresolved = []ledger.UnresolvedGroup{{Type: "price_drop", Channel: "apns", Account: "shop", State: "expired", Reason: "too_late",
 		Hour: ended.Truncate(time.Hour), Oldest: ended, Count: 2}}
 	s := newRestoredSite(f, ended.Add(-time.Minute))
 	s.get(t, s.get(t, "/attention").link("Review")).wantText(t, http.StatusOK, "may cause duplicates")

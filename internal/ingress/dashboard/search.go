@@ -206,7 +206,7 @@ func (v *request) trimmedQuery() url.Values {
 func (d *Dashboard) filterWarnings(v *request) (sentences []string) {
 	q := v.trimmedQuery()
 	filter := &notifier.Filter{Type: q.Get("type"), Channel: notifier.Channel(q.Get("channel")), Account: q.Get("account")}
-	for _, warning := range d.desk.FilterWarnings(v.who, filter) {
+	for _, warning := range d.calls.FilterWarnings(v.who, filter) {
 		sentences = append(sentences, formatSentence(warning))
 	}
 	return sentences

@@ -60,8 +60,8 @@ func TestSearch_Address(t *testing.T) {
 		"matches beyond the cursor": {searches{recipient: notifier.Page{IDs: ids[:2], Next: ids[1]}, address: notifier.Page{IDs: ids[2:]}}, 2, true},
 	} {
 		cfg := f.config()
-		c.searches.Backend = cfg.Desk.Backend
-		cfg.Desk.Backend = c.searches
+		c.searches.Backend = cfg.Calls.Backend
+		cfg.Calls.Backend = c.searches
 		w := newSite(cfg).get(t, "/notifications?q=ann%40example.com")
 		w.wantText(t, http.StatusOK)
 		if got := strings.Contains(w.text("main"), "have not been searched yet"); got != c.more {

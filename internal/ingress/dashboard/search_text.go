@@ -38,7 +38,7 @@ func withoutDisplayName(text string) string {
 // searchUntilFound returns the first page that has a match, if any. A search can stop at its row limit without one.
 func (d *Dashboard) searchUntilFound(v *request, s notifier.Search) (found calls.SearchResult, err error) {
 	for {
-		found, err = d.desk.SearchAnyReason(v.Context(), v.who, found.Next, s)
+		found, err = d.calls.SearchAnyReason(v.Context(), v.who, found.Next, s)
 		if err != nil || len(found.Notifications) > 0 || found.Next == "" {
 			return found, err
 		}
@@ -56,7 +56,7 @@ type matches struct {
 // recipient does, because a search by address must scan the notifications that are not indexed yet.
 func (d *Dashboard) searchNotifications(v *request, s notifier.Search, cursor string) (matches, error) {
 	s.Limit = pageSize
-	found, err := d.desk.Search(v.Context(), v.who, cursor, s)
+	found, err := d.calls.Search(v.Context(), v.who, cursor, s)
 	if err != nil || s.Address != "" {
 		return matches{SearchResult: found}, err
 	}
@@ -67,7 +67,7 @@ func (d *Dashboard) searchNotifications(v *request, s notifier.Search, cursor st
 	}
 	s.Address = withoutDisplayName(s.Recipient)
 	s.Recipient = ""
-	more, err := d.desk.Search(v.Context(), v.who, cursor, s)
+	more, err := d.calls.Search(v.Context(), v.who, cursor, s)
 	if err == nil {
 		return matches{SearchResult: mergePages(found, more)}, nil
 	}
@@ -105,10 +105,10 @@ func (d *Dashboard) findByKey(v *request, q url.Values) (found keyMatches, err e
 	if q.Get("cursor") != "" || notifier.CheckKey(key) != nil {
 		return found, nil
 	}
-	if found.notification, err = d.desk.ByKey(v.Context(), v.who, key); err != nil {
+	if found.notification, err = d.calls.ByKey(v.Context(), v.who, key); err != nil {
 		return found, err
 	}
-	f, err := d.desk.FanoutByKey(v.Context(), v.who, key)
+	f, err := d.calls.FanoutByKey(v.Context(), v.who, key)
 	if f != nil {
 		found.fanoutPath = link(fanoutsPath, "id", f.ID)
 	}

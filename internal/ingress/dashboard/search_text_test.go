@@ -31,7 +31,7 @@ func TestSearch_FailedAddressSearch(t *testing.T) {
 	n := f.addNotification(notifier.Notification{Type: "receipt", Recipient: "u_1", AcceptedAt: time.Now()},
 		notifier.DeliveryState{Channel: notifier.ChannelEmail, State: notifier.StateSent})
 	cfg := f.config()
-	cfg.Desk.Backend = failingAddressSearch{f, n.ID}
+	cfg.Calls.Backend = failingAddressSearch{f, n.ID}
 	s := newSite(cfg)
 	if page := s.get(t, "/notifications?q=ann@example.com"); page.Code < http.StatusInternalServerError {
 		t.Errorf("an email address: got status %d, want an error instead of partial results", page.Code)

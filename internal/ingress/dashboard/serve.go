@@ -110,7 +110,7 @@ func (d *Dashboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (d *Dashboard) serve(w http.ResponseWriter, r *http.Request, p *page) error {
-	if err := d.desk.Ring.CheckHost(r.Host); err != nil {
+	if err := d.calls.Ring.CheckHost(r.Host); err != nil {
 		return err
 	}
 	if r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodPost {
@@ -149,7 +149,7 @@ func (d *Dashboard) renderPage(w http.ResponseWriter, v *request, e *endpoint, p
 	if err != nil {
 		return err
 	}
-	d.desk.RecordView(v.who, v.viewed)
+	d.calls.RecordView(v.who, v.viewed)
 	switch {
 	case res.to != "":
 		redirect(w, v.Request, res.to)

@@ -81,7 +81,7 @@ func keyHash(sum [sha256.Size]byte) string { return hex.EncodeToString(sum[:]) }
 // must sign in, and the session is empty on a server that requires no API key. If the
 // revocation check fails, signedIn returns the session and an error, but no caller.
 func (d *Dashboard) signedIn(r *http.Request, now time.Time) (who *calls.Caller, session string, err error) {
-	if who, err := d.desk.Ring.Authenticate(nil, r.Host); err == nil {
+	if who, err := d.calls.Ring.Authenticate(nil, r.Host); err == nil {
 		return who, "", nil
 	}
 	c, err := r.Cookie(d.cookieName())

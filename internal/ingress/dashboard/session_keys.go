@@ -39,10 +39,10 @@ func (k *sessionKeys) store(session string, sum [sha256.Size]byte) {
 // invalid or the key has been removed.
 func (d *Dashboard) findSessionCaller(session string) *calls.Caller {
 	if known, ok := d.sessionKeys.load(session); ok {
-		return d.desk.Ring.FindCaller(func(sum [sha256.Size]byte) bool { return sum == known })
+		return d.calls.Ring.FindCaller(func(sum [sha256.Size]byte) bool { return sum == known })
 	}
 	payload, mac, _ := strings.Cut(session, ".")
-	return d.desk.Ring.FindCaller(func(sum [sha256.Size]byte) bool {
+	return d.calls.Ring.FindCaller(func(sum [sha256.Size]byte) bool {
 		valid := d.signer.verify(mac, "session", payload, keyHash(sum))
 		if valid {
 			d.sessionKeys.store(session, sum)

@@ -59,7 +59,7 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request, p *page, sess
 		return p.write(w, r, http.StatusOK, prompt)
 	}
 	key := strings.TrimSpace(form.Get("key"))
-	who, err := d.desk.Ring.Authenticate([]string{"Bearer " + key}, r.Host)
+	who, err := d.calls.Ring.Authenticate([]string{"Bearer " + key}, r.Host)
 	if err == nil {
 		err = who.Require(calls.Read)
 	}

@@ -111,7 +111,7 @@ func TestSession(t *testing.T) {
 		s.get(t, "/").wantText(t, http.StatusUnauthorized, "Sign in")
 
 		s.submitForm(t, "/", "", url.Values{"key": {"looks"}}).wantText(t, http.StatusOK, "No problems detected")
-		cfg.Desk.Ring.Replace(testAPIKeys()[1:])
+		cfg.Calls.Ring.Replace(testAPIKeys()[1:])
 		s.get(t, "/").wantText(t, http.StatusUnauthorized, "Sign in")
 	})
 }

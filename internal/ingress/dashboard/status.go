@@ -15,7 +15,7 @@ import (
 
 // statusProblems returns the problems of /statusz that concern the caller, except the degraded components.
 func (d *Dashboard) statusProblems(v *request) ([]status.Problem, error) {
-	problems, err := d.desk.AwaitProblems(v.Context())
+	problems, err := d.calls.AwaitProblems(v.Context())
 	return slices.DeleteFunc(slices.Clone(problems), func(p status.Problem) bool { return !concerns(p, v.who) }), err
 }
 

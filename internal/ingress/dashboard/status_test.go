@@ -125,7 +125,7 @@ func TestOverview_AgreesWithStatusz(t *testing.T) {
 			}
 			cfg := f.config(key)
 			cfg.Inspector = laneInspector{Inspector: cfg.Inspector, queue: queue}
-			cfg.Desk.Health = &monitoredFake{f, queue, c.err}
+			cfg.Calls.Health = &monitoredFake{f, queue, c.err}
 			got := alertsOf(newSite(cfg).submitForm(t, "/", "", url.Values{"key": {"key"}}))
 			if len(got) != 1 || !strings.Contains(got[0], c.want) {
 				t.Errorf("got %q, want only %q", got, c.want)
@@ -142,7 +142,7 @@ func TestAccountState_BesideAPartialOutage(t *testing.T) {
 	account := status.Account{View: view, BelongsToSite: true, HoldsRetries: true, PartlyDown: true}
 	queue := status.Queue{Accounts: map[status.AccountID]status.Account{{Channel: view.Channel, Name: view.Name}: account}}
 	cfg := f.config()
-	cfg.Desk.Health = &monitoredFake{fake: f, queue: queue}
+	cfg.Calls.Health = &monitoredFake{fake: f, queue: queue}
 	newSite(cfg).get(t, "/accounts?id=sms.other").wantText(t, http.StatusOK, "working")
 }
 
@@ -155,7 +155,7 @@ func TestAccountState_WhileRetriesAreHeld(t *testing.T) {
 		account := status.Account{View: view, BelongsToSite: true, HoldsRetries: true, PartlyDown: partlyDown}
 		queue := status.Queue{Accounts: map[status.AccountID]status.Account{{Channel: view.Channel, Name: view.Name}: account}}
 		cfg := f.config()
-		cfg.Desk.Health = &monitoredFake{fake: f, queue: queue}
+		cfg.Calls.Health = &monitoredFake{fake: f, queue: queue}
 		s := newSite(cfg)
 		for _, path := range []string{"/", "/accounts?id=sms.main"} {
 			page := s.get(t, path).text("main")

@@ -113,7 +113,7 @@ func (d *Dashboard) showSuppressions(v *request) (result, error) {
 	list, next, err := d.findSuppressions(v, q.Get("id"), filter)
 	body.Pager, body.Error = newPager(suppressionsPath, q, next), d.sectionError(v, err)
 	if err == nil && q.Get("address") != "" && q.Get("cursor") == "" {
-		byRecipient, complete, err := d.desk.RecipientSuppressions(v.Context(), v.who, filter)
+		byRecipient, complete, err := d.calls.RecipientSuppressions(v.Context(), v.who, filter)
 		body.MayLackRecipients = d.sectionError(v, err) != "" || !complete
 		list = slices.Concat(byRecipient, list)
 	}
@@ -154,13 +154,13 @@ func blocks(s notifier.Suppression, channel notifier.Channel, typ string, polici
 
 func (d *Dashboard) findSuppressions(v *request, id string, f notifier.SuppressionFilter) (list []notifier.Suppression, next string, err error) {
 	if id == "" {
-		return d.desk.Suppressions(v.Context(), v.who, f)
+		return d.calls.Suppressions(v.Context(), v.who, f)
 	}
 	if !strings.HasPrefix(id, notifier.SuppressionPrefix) {
 		return nil, "", nil
 	}
 	// There is no lookup by ID, so list the newest active suppression whose ID is at most id.
-	list, _, err = d.desk.Suppressions(v.Context(), v.who, notifier.SuppressionFilter{Before: id + "0", Limit: 1})
+	list, _, err = d.calls.Suppressions(v.Context(), v.who, notifier.SuppressionFilter{Before: id + "0", Limit: 1})
 	return slices.DeleteFunc(list, func(s notifier.Suppression) bool { return s.ID != id }), "", err
 }
 
@@ -197,8 +197,8 @@ func (d *Dashboard) addOrRemoveSuppression(v *request, form url.Values) (result,
 	}
 	recipient := strings.TrimSpace(form.Get("recipient"))
 	// A failed read must not prevent the suppression, whose validation also explains invalid input better.
-	active, _, _ := d.desk.Suppressions(v.Context(), v.who, notifier.SuppressionFilter{Address: address, Recipient: recipient, Limit: pageSize})
-	created, err := d.desk.Suppress(v.Context(), v.who, notifier.Suppression{
+	active, _, _ := d.calls.Suppressions(v.Context(), v.who, notifier.SuppressionFilter{Address: address, Recipient: recipient, Limit: pageSize})
+	created, err := d.calls.Suppress(v.Context(), v.who, notifier.Suppression{
 		Address: notifier.Address{Value: address}, Recipient: recipient,
 		Channel: notifier.Channel(form.Get("channel")), Type: form.Get("type"), Cause: notifier.CauseOperator, Evidence: form.Get("why")})
 	if err != nil {
@@ -212,7 +212,7 @@ func (d *Dashboard) addOrRemoveSuppression(v *request, form url.Values) (result,
 		return warned(suppressionsPath, out.flash.Text+" However, no notification has used this recipient ID, so it may block nothing. "+
 			"To block an email address or a phone number, enter it under Address."), nil
 	}
-	if len(d.desk.ListBlockedSecretTypes(created)) > 0 {
+	if len(d.calls.ListBlockedSecretTypes(created)) > 0 {
 		out.flash.Text += " It blocks messages with codes or other secrets, which can lock the recipient out."
 	}
 	return out, nil
@@ -229,7 +229,7 @@ func (d *Dashboard) removeSuppression(v *request, id, why string) (result, error
 	if err != nil {
 		return result{}, err
 	}
-	ended, err := d.desk.Unsuppress(v.Context(), v.who, id, why)
+	ended, err := d.calls.Unsuppress(v.Context(), v.who, id, why)
 	q := v.URL.Query()
 	to := cmp.Or(backPath(q), linkWithParam(suppressionsPath, q, "cursor", ""))
 	if len(active) == 0 {

@@ -18,7 +18,7 @@ func TestUnknownReason(t *testing.T) {
 	f, now := newFake(t), time.Now()
 	n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: now},
 		notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateDead, Reason: "added_later", EndedAt: now})
-	f.toSettle = []ledger.UnresolvedGroup{{Type: n.Type, Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateDead, Reason: "added_later",
+	f.unresolved = []ledger.UnresolvedGroup{{Type: n.Type, Channel: notifier.ChannelEmail, Account: "main", State: notifier.StateDead, Reason: "added_later",
 		Count: 1, Hour: now.Truncate(time.Hour), Oldest: now}}
 	f.backlog = []ledger.Backlog{{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: "waits_anew", Count: 1}}
 	s := newSite(f.config())

@@ -62,7 +62,7 @@ func TestViews_AreAudited(t *testing.T) {
 	secret, removed := add("login_code", "", notifier.ChannelSMS), add("order_shipped", "", notifier.ChannelEmail)
 	f.fanouts = []fanout.Fanout{{ID: fanout.ID(calls.DefaultTenant, "k"), Key: "k", Type: "order_shipped"}}
 	cfg, recorder := f.config(), &viewRecorder{Backend: f}
-	cfg.Desk.Backend, cfg.Inspector = recorder, contentInspector{cfg.Inspector, f}
+	cfg.Calls.Backend, cfg.Inspector = recorder, contentInspector{cfg.Inspector, f}
 	s := newSite(cfg)
 	for path, want := range map[string][][]notifier.ID{
 		"/notifications/" + email.String():             {{email}},

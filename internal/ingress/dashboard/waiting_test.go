@@ -209,7 +209,7 @@ func TestOverview_CountsFailingTypeOnce(t *testing.T) {
 			return newSite(cfg).get(t, "/")
 		}
 		f := newFake(t)
-		f.toSettle = []ledger.UnresolvedGroup{{Type: "login_code", Channel: notifier.ChannelSMS, State: notifier.StateRejected,
+		f.unresolved = []ledger.UnresolvedGroup{{Type: "login_code", Channel: notifier.ChannelSMS, State: notifier.StateRejected,
 			Reason: notifier.ReasonRefused, Count: 12, Hour: time.Now(), Oldest: time.Now()}}
 		page := overview(f, notifier.ReasonRefused)
 		page.wantText(t, http.StatusOK, "login_code is failing on sms, most recently just now", "12 login_code deliveries failed")

@@ -23,7 +23,7 @@ func ValidateAccount(c channels.AccountConfig, allowPlain bool, pathAdvice strin
 		wrong = append(wrong, e)
 	}
 	if u, err := url.Parse(c.Endpoint); pathAdvice != "" && err == nil && strings.Trim(u.Path, "/") != "" {
-		wrong = append(wrong, channels.Wrong("endpoint", "must not contain a path: %s", pathAdvice))
+		wrong = append(wrong, channels.FieldErrorf("endpoint", "must not contain a path: %s", pathAdvice))
 	}
 	return wrong
 }

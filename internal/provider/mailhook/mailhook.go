@@ -57,7 +57,7 @@ func New(c Config, transport http.RoundTripper) (*Receiver, []*channels.FieldErr
 		topics := parseList(&errs, "receipt_topics", "the ARN of the SNS topic", c.Topics, parseTopic)
 		r.verifier = &sns{topics: topics, transport: transport, download: make(chan struct{}, 1)}
 		if len(c.Secrets) > 0 {
-			errs = append(errs, channels.Wrong(secrets, "is not used with ses, whose events are authenticated by receipt_topics; remove it"))
+			errs = append(errs, channels.FieldErrorf(secrets, "is not used with ses, whose events are authenticated by receipt_topics; remove it"))
 		}
 	case mailevent.SendGrid:
 		r.verifier = sendGrid(parseList(&errs, secrets, "the webhook's verification key", c.Secrets, parseSendGridKey))
@@ -68,7 +68,7 @@ func New(c Config, transport http.RoundTripper) (*Receiver, []*channels.FieldErr
 	case mailevent.Resend:
 		r.verifier = resend(parseList(&errs, secrets, "the webhook's signing secret", c.Secrets, channels.WebhookKey))
 	default:
-		errs = append(errs, channels.Wrong("receipt_provider", "invalid value %q: must be one of %s", c.Provider, strings.Join(mailevent.Names(), ", ")))
+		errs = append(errs, channels.FieldErrorf("receipt_provider", "invalid value %q: must be one of %s", c.Provider, strings.Join(mailevent.Names(), ", ")))
 	}
 	if len(errs) > 0 {
 		return nil, errs
@@ -79,13 +79,13 @@ func New(c Config, transport http.RoundTripper) (*Receiver, []*channels.FieldErr
 // parseList parses the values of a required setting and appends any errors to errs.
 func parseList[T any](errs *[]*channels.FieldError, field, description string, values []string, parse func(string) (T, error)) []T {
 	if len(values) == 0 {
-		*errs = append(*errs, channels.Wrong(field, "is required with this receipt_provider: list %s", description))
+		*errs = append(*errs, channels.FieldErrorf(field, "is required with this receipt_provider: list %s", description))
 	}
 	parsed := make([]T, len(values))
 	for i, value := range values {
 		var err error
 		if parsed[i], err = parse(strings.TrimSpace(value)); err != nil {
-			*errs = append(*errs, channels.Wrong(fmt.Sprintf("%s[%d]", field, i), "%v", err))
+			*errs = append(*errs, channels.FieldErrorf(fmt.Sprintf("%s[%d]", field, i), "%v", err))
 		}
 	}
 	return parsed

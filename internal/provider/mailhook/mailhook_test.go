@@ -62,7 +62,7 @@ func (f *fixture) storeSentDelivery() notifier.DeliveryID {
 func (f *fixture) storeSentAttempt(attempt ledger.Attempt) notifier.DeliveryID {
 	attempt.StartedAt, attempt.Outcome = time.Now(), notifier.OutcomeSent
 	l := f.Lease(rand.Text())
-	must(f.Ledger.Complete(f.t.Context(), enginetest.Owner, []ledger.Completion{{Hold: l.Hold(), State: notifier.StateSent, Called: true,
+	must(f.Ledger.Complete(f.t.Context(), enginetest.Owner, []ledger.Completion{{LeaseID: l.LeaseID(), State: notifier.StateSent, Called: true,
 		Attempt: attempt}}))
 	return l.ID
 }

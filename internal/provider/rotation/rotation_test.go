@@ -80,7 +80,7 @@ func TestWrap_BuiltInSenders(t *testing.T) {
 		}
 		wrapper := Wrap(sender)
 		for _, optional := range []reflect.Type{
-			reflect.TypeFor[channels.Looker](), reflect.TypeFor[channels.Receiver](), reflect.TypeFor[adapter.ReceiptPoller](),
+			reflect.TypeFor[channels.MessageFinder](), reflect.TypeFor[channels.Receiver](), reflect.TypeFor[adapter.ReceiptPoller](),
 		} {
 			if got, want := reflect.TypeOf(wrapper).Implements(optional), reflect.TypeOf(sender).Implements(optional); got != want {
 				t.Errorf("%s: the wrapper implements %v: got %t, want %t", name, optional, got, want)

@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/notifier/notifier/internal/text/pure"
+	"github.com/notifier/notifier/internal/text/safetemplate"
 )
 
 // disk is a file system that records each path it reads. Unlike os.DirFS, it accepts absolute
@@ -28,7 +28,7 @@ func (d disk) Stat(name string) (fs.FileInfo, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		d.read.add(name, fileState{})
-	case err != nil || !info.Mode().IsRegular() || info.Size() > pure.MaxOutput:
+	case err != nil || !info.Mode().IsRegular() || info.Size() > safetemplate.MaxOutput:
 		d.read.record(name)
 		return os.Stat(name)
 	}

@@ -68,7 +68,7 @@ func TestWatcher_WithoutStamps(t *testing.T) {
 		w := NewWatcher(p)
 		w.readStamp = func(string) (stamp, bool) { return stamp{}, false }
 		expectPolls(t, w, false)
-		time.Sleep(settleTime)
+		time.Sleep(stableAfter)
 		expectPolls(t, w, false, false)
 		overwrite(t, filepath.Join(dir, "email.html"), "lemon")
 		expectPolls(t, w, false, true)
@@ -84,7 +84,7 @@ func TestWatcher_TransientReadError(t *testing.T) {
 		w := NewWatcher(p)
 		w.readStamp = func(string) (stamp, bool) { return stamp{inode: 1}, true }
 		expectPolls(t, w, false)
-		time.Sleep(settleTime)
+		time.Sleep(stableAfter)
 		hideErr := os.Rename(p.Source, hidden)
 		expectPolls(t, w, false)
 		if err := errors.Join(hideErr, os.Rename(hidden, p.Source)); err != nil {

@@ -16,7 +16,7 @@ func (c *crossChecker) checkUnusedVariables(p *policy.Policy) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Data)) {
 		switch missing := renamed[name]; {
-		case read[name], missing != "" && p.ToldMissing(missing):
+		case read[name], missing != "" && p.ReportedUndeclared(missing):
 		case missing != "":
 			c.found = append(c.found, p.Problem(at("data", name), "data.%s: declared but unused, while %q is used but not declared; check for a typo", name, missing))
 		default:

@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	// settleTime exceeds the resolution of file times, which is two seconds at worst. A second write within one tick
+	// stableAfter exceeds the resolution of file times, which is two seconds at worst. A second write within one tick
 	// leaves a file's stamp unchanged, so a stamp identifies the content only once it has been observed for this long.
 	// The file's own times cannot show its age, because a file server has another clock.
-	settleTime = 2500 * time.Millisecond
+	stableAfter = 2500 * time.Millisecond
 	// rereadInterval limits how long a stamp is trusted, because network file systems cache metadata.
 	rereadInterval = time.Minute
 )
@@ -72,10 +72,10 @@ func (w *Watcher) refresh(f *watchedFile, now time.Time) {
 		f.stamp = s
 		f.stampedAt = time.Now() // not the start of the poll, which can precede the write
 	}
-	isSettled := f.readAt.Sub(f.stampedAt) >= settleTime
+	isStable := f.readAt.Sub(f.stampedAt) >= stableAfter
 	// Reading an existing file can fail for a transient reason, such as a lack of file descriptors.
 	wasUnreadable := f.polled == Digest{} && s != stamp{}
-	if isSettled && !wasUnreadable && now.Sub(f.readAt) < rereadInterval {
+	if isStable && !wasUnreadable && now.Sub(f.readAt) < rereadInterval {
 		return
 	}
 	f.readAt = now

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/text/pure"
+	"github.com/notifier/notifier/internal/text/safetemplate"
 )
 
 // The files are laid out and updated as in a Kubernetes volume.
@@ -138,7 +138,7 @@ func TestWatcher_SettledFiles(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := NewWatcher(p)
 				expectPolls(t, w, false)
-				time.Sleep(settleTime)
+				time.Sleep(stableAfter)
 				expectPolls(t, w, false, false)
 				if !p.files.isCurrent() {
 					t.Error("isCurrent() = false before the change")
@@ -181,7 +181,7 @@ func TestWatcher_OversizedFileShrinks(t *testing.T) {
 	t.Parallel()
 	p, dir := newNoteProject(t)
 	file := filepath.Join(dir, "email.html")
-	overwrite(t, file, strings.Repeat("a", pure.MaxOutput+1))
+	overwrite(t, file, strings.Repeat("a", safetemplate.MaxOutput+1))
 	next, _, err := p.Reload(testEnv)
 	if err != nil || next.Errors() == 0 {
 		t.Fatalf("Reload returned %v and no problem with the file's size", err)

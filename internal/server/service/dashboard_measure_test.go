@@ -192,8 +192,8 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	go func() { ended <- s.Run(ctx, func() { close(ready) }) }()
 	b := &apis{ops: s.ops, accepter: s.engine, limits: calls.NewLimits(), health: s.health, events: s.events,
 		sessions: s.stores.ledger, metrics: prometheus.NewRegistry(), secret: s.stores.ledger.LinkSecret(), log: log}
-	desk := calls.NewService(b.apiConfig(p.Settings, calls.NewKeyring(nil), nil).Config)
-	m := &measured{Service: s, pages: b.newDashboard(desk, p.Settings), rows: rows,
+	service := calls.NewService(b.apiConfig(p.Settings, calls.NewKeyring(nil), nil).Config)
+	m := &measured{Service: s, pages: b.newDashboard(service, p.Settings), rows: rows,
 		receiver: httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })),
 		end: sync.OnceFunc(func() {
 			stop()
@@ -216,27 +216,27 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	}
 	m.send(t, "first")
 	if rows > 0 {
-		m.addFanoutAndSuppressions(t, desk)
+		m.addFanoutAndSuppressions(t, service)
 	}
 	return m
 }
 
 // addFanoutAndSuppressions adds a fan-out and suppressions of the same size to either ledger, because the time to
 // count a fan-out depends on its size.
-func (m *measured) addFanoutAndSuppressions(t *testing.T, desk *calls.Service) {
+func (m *measured) addFanoutAndSuppressions(t *testing.T, service *calls.Service) {
 	const size = 100
-	who, err := desk.Ring.Authenticate(nil, "localhost")
+	who, err := service.Ring.Authenticate(nil, "localhost")
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.fanout, _, err = desk.SendFanout(t.Context(), who, &calls.FanoutCall{
+	m.fanout, _, err = service.SendFanout(t.Context(), who, &calls.FanoutCall{
 		Shared: notifier.Request{Key: "launch", Type: "note", Data: map[string]any{"text": "hello"}}, Count: size,
 		Decode: func(i int) calls.Item {
 			return calls.Item{Request: notifier.Request{Recipient: fmt.Sprint("member_", i),
 				To: map[notifier.Channel][]notifier.Address{notifier.ChannelWebhook: {{Value: m.receiver.URL}}}}}
 		}})
 	for i := 0; i < size && err == nil; i++ {
-		_, err = desk.Suppress(t.Context(), who, notifier.Suppression{Recipient: fmt.Sprint("blocked_", i)})
+		_, err = service.Suppress(t.Context(), who, notifier.Suppression{Recipient: fmt.Sprint("blocked_", i)})
 	}
 	if err != nil || m.fanout == "" {
 		t.Fatalf("got fan-out %q, error %v", m.fanout, err)

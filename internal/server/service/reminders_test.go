@@ -41,7 +41,7 @@ func storeOldReminders(t *testing.T, open func(clock func() time.Time) (l ledger
 		if err != nil || len(leased) != 1 {
 			t.Fatalf("got %d leases, %v; want 1", len(leased), err)
 		}
-		_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}})
+		_, err = l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: leased[0].LeaseID(), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}})
 		noError(t, err)
 		clock.Add(59*day + time.Minute)
 	}

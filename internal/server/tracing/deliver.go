@@ -21,7 +21,7 @@ func (t *Tracer) Called(l *ledger.Leased, a ledger.Attempt, leased, ended time.T
 		keyOutcome.String(a.Outcome.String()), keyReason.String(string(a.Reason)))}
 	ctx := t.contextWithParent(accepted)
 	if l.Tries > 0 || l.Fails > 0 {
-		ctx = attemptSpanRef(l.Hold()).asRoot(context.Background())
+		ctx = attemptSpanRef(l.LeaseID()).asRoot(context.Background())
 		options = append(options, trace.WithLinks(accepted.link()))
 	}
 	ctx, whole := t.tracer.Start(ctx, "attempt", options...)

@@ -23,7 +23,7 @@ type spanRef struct {
 // the last bytes of a trace ID, and notification IDs are not random enough.
 func acceptSpanRef(id notifier.ID) spanRef { return deriveSpanRef(id[:]) }
 
-func attemptSpanRef(h ledger.Hold) spanRef {
+func attemptSpanRef(h ledger.LeaseID) spanRef {
 	b := binary.BigEndian.AppendUint16(h.ID.Notification[:], h.ID.Ordinal)
 	return deriveSpanRef(binary.BigEndian.AppendUint64(b, uint64(h.Fence)))
 }

@@ -13,7 +13,7 @@ import (
 // erased content.
 func PredictRedrive(n *notifier.Notification, i int, r *notifier.Redrive, now time.Time) error {
 	d := &n.Deliveries[i]
-	resolved := ledger.Standing{Order: n.Order, State: d.State, Reason: d.Reason, Said: notifier.OutcomeNotSent.String(), ExpiresAt: n.ExpiresAt}
+	resolved := ledger.ActionTarget{Order: n.Order, State: d.State, Reason: d.Reason, Resolution: notifier.OutcomeNotSent.String(), ExpiresAt: n.ExpiresAt}
 	if _, err := resolved.Redrive(r, now); err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ const maxUnindexed = 100
 
 // FindSenders searches for s.Address since s.Since in one pass for all tenants and spellings, newest first. It stops
 // after half of the time that ctx has left, so that the caller can still use the result.
-func FindSenders(ctx context.Context, s *notifier.Search, tenants []string, l ledger.Looker) (found Senders, err error) {
+func FindSenders(ctx context.Context, s *notifier.Search, tenants []string, l ledger.SearchSnapshot) (found Senders, err error) {
 	deadline, limited := ctx.Deadline()
 	stop := time.Now().Add(time.Until(deadline) / 2)
 	continues := func(in ledger.Range) bool {

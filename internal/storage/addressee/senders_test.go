@@ -12,7 +12,7 @@ import (
 
 // index is a ledger whose notifications are all in the search index. Its segments are oldest first.
 type index struct {
-	ledger.Looker
+	ledger.SearchSnapshot
 	segments []ledger.Stretch
 }
 

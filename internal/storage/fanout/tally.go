@@ -169,7 +169,7 @@ func (h *history) deliveries() (all []notifier.DeliveryState) {
 		}
 	}
 	for ordinal, stored := range outcomes {
-		state, _ := notifier.Settle(stored, notifier.ReasonNone, "", receipts[ordinal])
+		state, _ := notifier.ApplyReceipts(stored, notifier.ReasonNone, "", receipts[ordinal])
 		all = append(all, notifier.DeliveryState{State: state, Receipts: receipts[ordinal]})
 	}
 	return all

@@ -51,7 +51,7 @@ type Change struct {
 	// Result is initially the stored outcome. The function Number updates it from Evidence.
 	Result
 	ProviderID string
-	Evidence   []ledger.Word
+	Evidence   []ledger.EvidenceSummary
 	// Previous is the result in the delivery's last event, or zero if no event is retained.
 	Previous Result
 	// Unsubscribed is true if the change is an unsubscribe, which needs an event even if the result is the same.
@@ -72,7 +72,7 @@ func Number(changes []Change) (events []Change, heads map[string]int64) {
 			caller = c.Caller
 		}
 		c.State, c.Reason = ledger.Shown(c.State, c.Reason, c.ProviderID, ledger.ApplicableEvidence(c.Channel, c.State, c.ProviderID, caller, c.Evidence))
-		c.Complaint = slices.ContainsFunc(c.Evidence, func(w ledger.Word) bool { return w.Kind == ledger.EvidenceComplaint })
+		c.Complaint = slices.ContainsFunc(c.Evidence, func(w ledger.EvidenceSummary) bool { return w.Kind == ledger.EvidenceComplaint })
 		if c.Result == c.Previous && !c.Unsubscribed {
 			continue
 		}

@@ -7,27 +7,27 @@ import (
 	"github.com/notifier/notifier/internal/storage/reach"
 )
 
-// SettleAfter is how long an operator must wait before resolving an unknown outcome,
+// ResolveAfter is how long an operator must wait before resolving an unknown outcome,
 // because the provider's response may still arrive. The force option skips the wait.
-const SettleAfter = time.Hour
+const ResolveAfter = time.Hour
 
-// UseForce ends the error for a resolution before SettleAfter. The dashboard replaces it with the name of its control.
+// UseForce ends the error for a resolution before ResolveAfter. The dashboard replaces it with the name of its control.
 const UseForce = "use force"
 
-// Standing is the stored state of a delivery that an operator acts on. Its methods
+// ActionTarget is the stored state of a delivery that an operator acts on. Its methods
 // decide which actions are allowed, so that all ledgers apply the same rules.
-type Standing struct {
+type ActionTarget struct {
 	Order notifier.Order
 	// State and FinishedAt describe the outcome. They are zero for an unfinished delivery.
 	State      notifier.State
 	FinishedAt time.Time
-	// Settled is true if later evidence shows that the provider accepted the message.
-	Settled bool
+	// Confirmed is true if later evidence shows that the provider accepted the message.
+	Confirmed bool
 	// Bounces is the result of notifier.DeliveryState.Bounces.
 	Bounces int
-	// Said is "sent" or "not_sent" if an operator has resolved the delivery, and empty
+	// Resolution is "sent" or "not_sent" if an operator has resolved the delivery, and empty
 	// otherwise.
-	Said string
+	Resolution string
 	// NoContent is true if retention has removed the content.
 	NoContent bool
 	// ExpiresAt is when the notification expires. Zero means never.
@@ -44,29 +44,29 @@ type Standing struct {
 // first. It records any operator resolution and whether the provider accepted the
 // message. If a receipt reports a failure, such as a bounce, the state becomes rejected.
 // providerID is the provider's message ID that was stored with the outcome.
-func (s *Standing) ApplyEvidence(providerID string, evidence []Word) {
+func (s *ActionTarget) ApplyEvidence(providerID string, evidence []EvidenceSummary) {
 	d := notifier.DeliveryState{State: s.State, PossibleEffects: s.Maybe, Acts: ActsIn(evidence)}
 	for _, e := range evidence {
 		if e.Kind == EvidencePerson {
-			s.Said = e.Outcome.String()
+			s.Resolution = e.Outcome.String()
 		}
 		if state, ok := e.Kind.Receipt(); ok {
 			d.Receipts = append(d.Receipts, notifier.ReceiptView{At: e.At, State: state, Reason: e.Reason, ProviderID: e.Message})
 		}
 	}
 	byEvidence, _ := Shown(notifier.StateUnknown, notifier.ReasonNone, "", evidence)
-	s.Settled = byEvidence == notifier.StateSent || byEvidence == notifier.StateDelivered
+	s.Confirmed = byEvidence == notifier.StateSent || byEvidence == notifier.StateDelivered
 	s.Bounces = d.Bounces()
-	if s.Said == notifier.OutcomeSent.String() {
-		s.Settled = d.Arrived() // the resolution may be about an attempt that did not bounce
+	if s.Resolution == notifier.OutcomeSent.String() {
+		s.Confirmed = d.Arrived() // the resolution may be about an attempt that did not bounce
 	}
 	if state, reason := Shown(s.State, s.Reason, providerID, evidence); state == notifier.StateRejected {
 		s.State, s.Reason = state, reason
 	}
 }
 
-// Said returns the outcome that is stored for a manual resolution.
-func Said(sent bool) notifier.Outcome {
+// ResolutionOutcome returns the outcome that is stored for a manual resolution.
+func ResolutionOutcome(sent bool) notifier.Outcome {
 	if sent {
 		return notifier.OutcomeSent
 	}
@@ -79,16 +79,16 @@ func stateConflict(field, message string) error {
 
 // Resolve checks whether the resolution is allowed. already is true if the same
 // resolution is already stored.
-func (s *Standing) Resolve(r *notifier.Resolution, now time.Time) (already bool, err error) {
+func (s *ActionTarget) Resolve(r *notifier.Resolution, now time.Time) (already bool, err error) {
 	unknown := s.State == notifier.StateUnknown
 	failed := s.State == notifier.StateRejected || s.State == notifier.StateExpired || s.State == notifier.StateDead ||
 		s.State == notifier.StateSuppressed && s.Reason != notifier.ReasonStale && s.Reason != notifier.ReasonGaveUp
 	endedInDoubt := (s.State == notifier.StateExpired || s.State == notifier.StateDead) && s.Maybe > s.Bounces
 	isResolvable := unknown || endedInDoubt || failed && !r.Sent
 	switch {
-	case s.Said == Said(r.Sent).String():
+	case s.Resolution == ResolutionOutcome(r.Sent).String():
 		return true, nil
-	case s.Said != "":
+	case s.Resolution != "":
 		return false, stateConflict("sent", "the delivery was already resolved the opposite way, and a resolution is final")
 	case s.State == "":
 		return false, stateConflict("", "the delivery has not ended yet, so it cannot be resolved")
@@ -96,16 +96,16 @@ func (s *Standing) Resolve(r *notifier.Resolution, now time.Time) (already bool,
 		return false, stateConflict("", "the outcome is known: a receipt reports that the message failed, so it cannot be resolved as sent")
 	case !isResolvable:
 		return false, stateConflict("", "the outcome is known: a delivery can be resolved as sent only if it is unknown, or is dead or expired after an attempt that may have arrived, and as not sent only if it is unknown, dead, rejected, expired or blocked by a suppression, a cap or the allowlist")
-	case s.Settled:
+	case s.Confirmed:
 		return false, stateConflict("", "the outcome has since become known: the provider accepted the message")
-	case unknown && !r.Force && now.Before(s.FinishedAt.Add(SettleAfter)):
+	case unknown && !r.Force && now.Before(s.FinishedAt.Add(ResolveAfter)):
 		return false, stateConflict("force", "the attempt ended less than an hour ago and a late result may still be recorded: wait, or "+UseForce)
 	}
 	return false, nil
 }
 
 // Redrive checks whether the redrive is allowed, and returns the expiry of the new delivery.
-func (s *Standing) Redrive(r *notifier.Redrive, now time.Time) (expires time.Time, err error) {
+func (s *ActionTarget) Redrive(r *notifier.Redrive, now time.Time) (expires time.Time, err error) {
 	expires = s.ExpiresAt
 	if !r.ExpiresAt.IsZero() {
 		expires = r.ExpiresAt
@@ -119,13 +119,13 @@ func (s *Standing) Redrive(r *notifier.Redrive, now time.Time) (expires time.Tim
 		err = stateConflict("", "the delivery has not ended yet, so it cannot be redriven")
 	case !d.Redrivable(notifier.OrderSendFirst):
 		err = stateConflict("", "only suppressed, expired, rejected, dead or unknown deliveries can be redriven, and not stale ones")
-	case s.Settled:
+	case s.Confirmed:
 		err = stateConflict("", "the outcome has since become known: the provider accepted the message")
 	case s.NoContent:
 		err = stateConflict("", "the content has been removed by retention.content, because it held an expired secret, or because the recipient was forgotten: send a new notification")
 	case s.State == notifier.StateDead && s.Reason == notifier.ReasonBadContent:
 		err = stateConflict("", "the stored message is corrupt: send a new notification")
-	case !d.Redrivable(s.Order) && s.Said != notifier.OutcomeNotSent.String():
+	case !d.Redrivable(s.Order) && s.Resolution != notifier.OutcomeNotSent.String():
 		err = stateConflict("", "the message may have arrived, and claim_first never sends twice: first resolve the delivery as not sent, but only if it did not arrive")
 	case !expires.IsZero() && !expires.After(now) && !r.ExpiresAt.IsZero():
 		err = &notifier.Error{Code: notifier.CodeInvalid, Field: "expires_at", Message: "must be in the future"}

@@ -15,9 +15,9 @@ type Attempt struct {
 	ProviderID     string
 }
 
-// Completion records a delivery's final outcome (transition T6 in package ledger).
+// Completion records a delivery's final outcome.
 type Completion struct {
-	Hold
+	LeaseID
 	State  notifier.State
 	Reason notifier.Reason
 	// Cause is the suppression's cause if Reason is ReasonSuppression, and CapScope.Cause if it is ReasonCapped.
@@ -35,10 +35,9 @@ type Completion struct {
 	WakeRoute bool
 }
 
-// Return releases a lease and requeues the delivery (transition T7 in package ledger, or T7'
-// if Unsent is set).
+// Return releases a lease and requeues the delivery. A delivery with a permit also needs Unsent.
 type Return struct {
-	Hold
+	LeaseID
 	// Reason explains why the requeued delivery is waiting. The reason that the attempt
 	// ended is in Attempt.Reason.
 	Reason notifier.Reason
@@ -74,9 +73,9 @@ const (
 	VerdictFenced
 )
 
-// Settled is the ledger's response when a worker ends a delivery (Completion) or
+// WriteResult is the ledger's response when a worker ends a delivery (Completion) or
 // requeues it (Return).
-type Settled struct {
+type WriteResult struct {
 	Verdict Verdict
 	// State and Reason describe the delivery after the write. They do not apply if the
 	// caller had lost its lease (VerdictFenced).

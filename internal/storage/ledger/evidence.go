@@ -10,13 +10,13 @@ import (
 // Evidence is additional information about a delivery, such as a late response or a
 // receipt. It is stored beside the outcome and never modifies it.
 type Evidence struct {
-	Hold
+	LeaseID
 	Kind    EvidenceKind
 	Attempt Attempt
 }
 
-// Settles reports whether e resolves an unknown outcome as sent.
-func (e Evidence) Settles() bool {
+// ProvesSent reports whether e resolves an unknown outcome as sent.
+func (e Evidence) ProvesSent() bool {
 	return (e.Kind == EvidenceLate || e.Kind == EvidenceLookup || e.Kind == EvidencePerson) && e.Attempt.Outcome == notifier.OutcomeSent
 }
 
@@ -63,7 +63,7 @@ func ReceiptKind(r *notifier.Receipt) EvidenceKind {
 // stored under the ID of the worker that reported it. A receipt belongs to no worker's
 // attempt, so it is stored under the provider's message ID.
 func ReceiptEvidence(r *notifier.Receipt) Evidence {
-	e := Evidence{Hold: Hold{ID: r.Delivery}, Kind: ReceiptKind(r), Attempt: Attempt{StartedAt: r.At,
+	e := Evidence{LeaseID: LeaseID{ID: r.Delivery}, Kind: ReceiptKind(r), Attempt: Attempt{StartedAt: r.At,
 		Outcome: notifier.OutcomeSent, Reason: r.Reason, ProviderStatus: r.ProviderStatus, ProviderID: r.ProviderID}}
 	if r.State == notifier.StateRejected {
 		e.Attempt.Outcome = notifier.OutcomeRejected
@@ -99,9 +99,9 @@ func (k EvidenceKind) Act(o notifier.Outcome) (act notifier.ActKind, ok bool) {
 	return "", false
 }
 
-// Unsettled is a delivery with an unknown outcome, for which the provider has not yet
+// LookupCandidate is a delivery with an unknown outcome, for which the provider has not yet
 // been queried to find out whether it received the message.
-type Unsettled struct {
+type LookupCandidate struct {
 	notifier.Delivery
 	// Fence identifies the final attempt.
 	Fence      int64

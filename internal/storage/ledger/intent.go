@@ -7,7 +7,7 @@ import (
 )
 
 // Intent is a validated, rendered notification that is ready to be stored by the ledger's
-// Accept method (transition T0).
+// Accept method.
 type Intent struct {
 	Tenant        string
 	Key           string

@@ -44,7 +44,7 @@ func staysUnknown(retry notifier.Retry, maybe int) bool {
 type Course struct {
 	Order notifier.Order
 	// Tries, Maybe and Fails count attempts made, attempts that may have arrived, and failed
-	// attempts. See notifier.Leased.
+	// attempts. See Leased.
 	Tries, Maybe, Fails int
 	// Cancel is the reason of a requested cancellation, if any.
 	Cancel notifier.Reason
@@ -55,7 +55,7 @@ type Course struct {
 }
 
 // Return updates the attempt counters when a worker requeues a delivery, and returns the
-// delivery's next state (transitions T7 and T7').
+// delivery's next state.
 func (c *Course) Return(b *Return, retry notifier.Retry) (notifier.State, notifier.Reason) {
 	c.Tries += boolToInt(b.Try)
 	c.Maybe += boolToInt(b.Maybe)
@@ -67,7 +67,7 @@ func (c *Course) Return(b *Return, retry notifier.Retry) (notifier.State, notifi
 	return state, reason
 }
 
-// Expire returns the outcome of a delivery that expired while waiting (T10).
+// Expire returns the outcome of a delivery that expired while waiting.
 func (c *Course) Expire(t *notifier.Terms) (notifier.State, notifier.Reason) {
 	if t.Unknown == notifier.UnknownResendKeyed && c.Maybe > 0 {
 		return notifier.StateUnknown, notifier.ReasonReplyLost
@@ -120,7 +120,7 @@ func lapseBackoff(r notifier.Retry, n int, timeLeft time.Duration, random float6
 }
 
 // Lapse updates the attempt counters when a lease or permit expires, and returns the
-// delivery's next state (transitions T8 and T8'). An expired permit always ends the
+// delivery's next state. An expired permit always ends the
 // delivery as unknown. If only a lease expired, a send_first message may have been sent.
 // A claim_first message was not sent, because that requires a permit.
 func (c *Course) Lapse(permitted bool, t *notifier.Terms) Lapse {

@@ -20,8 +20,8 @@ func (o Owner) Split() (process Owner, account string) {
 	return Owner(id), account
 }
 
-// Hold identifies a lease by its delivery and fence.
-type Hold struct {
+// LeaseID identifies a lease by its delivery and fence.
+type LeaseID struct {
 	ID    notifier.DeliveryID
 	Fence int64
 }
@@ -56,13 +56,12 @@ type Leased struct {
 	Unreadable error
 }
 
-// Hold returns the lease's identifier.
-func (l *Leased) Hold() Hold { return Hold{ID: l.ID, Fence: l.Fence} }
+// LeaseID returns the lease's identifier.
+func (l *Leased) LeaseID() LeaseID { return LeaseID{ID: l.ID, Fence: l.Fence} }
 
-// Permit is a worker's request for authorization to send one claim_first message
-// (transition T4 in package ledger). The For field is how long the permit lasts. If it
+// Permit is a worker's request for authorization to send one claim_first message. The For field is how long the permit lasts. If it
 // expires before a result is recorded, the delivery ends as unknown.
 type Permit struct {
-	Hold
+	LeaseID
 	For time.Duration
 }

@@ -5,7 +5,7 @@ package ledger
 type Ledger interface {
 	Accepter
 	Leaser
-	Settler
+	ResultWriter
 	Sweeper
 	Pauser
 	Suppressor

@@ -32,11 +32,11 @@ type Contents interface {
 // Finder finds deliveries with an unknown outcome that a query to the provider could
 // resolve.
 type Finder interface {
-	// Unsettled returns up to limit deliveries whose status should be queried from the
+	// LookupCandidates returns up to limit deliveries whose status should be queried from the
 	// provider. These have the policy setting "unknown: lookup" and ended as unknown at or
 	// after the given time. Deliveries that were already queried or confirmed as sent are
 	// excluded.
-	Unsettled(ctx context.Context, since time.Time, limit int) ([]Unsettled, error)
+	LookupCandidates(ctx context.Context, since time.Time, limit int) ([]LookupCandidate, error)
 }
 
 // NoSuch returns the error for a resource that does not exist or belongs to another

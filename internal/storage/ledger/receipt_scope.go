@@ -15,17 +15,17 @@ import (
 //
 // state and message are the stored outcome's state and provider ID. caller is the lease owner of the provider call
 // that ended the delivery, or "" if none did.
-func ApplicableEvidence(ch notifier.Channel, state notifier.State, message string, caller Owner, evidence []Word) []Word {
-	if slices.ContainsFunc(evidence, func(w Word) bool { return w.followsFailedPart(ch, evidence) }) {
+func ApplicableEvidence(ch notifier.Channel, state notifier.State, message string, caller Owner, evidence []EvidenceSummary) []EvidenceSummary {
+	if slices.ContainsFunc(evidence, func(w EvidenceSummary) bool { return w.followsFailedPart(ch, evidence) }) {
 		all := evidence
-		evidence = slices.DeleteFunc(slices.Clone(all), func(w Word) bool { return w.followsFailedPart(ch, all) })
+		evidence = slices.DeleteFunc(slices.Clone(all), func(w EvidenceSummary) bool { return w.followsFailedPart(ch, all) })
 	}
-	if !slices.ContainsFunc(evidence, Word.isFailure) {
+	if !slices.ContainsFunc(evidence, EvidenceSummary.isFailure) {
 		return evidence
 	}
 	// After a failover, each account that was called may have sent a copy.
 	_, sender := caller.Split()
-	byAccount := map[string][]Word{}
+	byAccount := map[string][]EvidenceSummary{}
 	if state == notifier.StateSent && caller != "" {
 		byAccount[sender] = nil
 	}
@@ -49,37 +49,37 @@ func ApplicableEvidence(ch notifier.Channel, state notifier.State, message strin
 	if len(failed) == len(byAccount) {
 		return evidence
 	}
-	return slices.DeleteFunc(slices.Clone(evidence), func(w Word) bool {
+	return slices.DeleteFunc(slices.Clone(evidence), func(w EvidenceSummary) bool {
 		account, known := w.reporter()
 		return known && slices.Contains(failed, account)
 	})
 }
 
-func (w Word) isReceipt() bool {
+func (w EvidenceSummary) isReceipt() bool {
 	_, ok := w.Kind.Receipt()
 	return ok
 }
 
-func (w Word) isFailure() bool {
+func (w EvidenceSummary) isFailure() bool {
 	state, ok := w.Kind.Receipt()
 	return ok && state == notifier.StateRejected
 }
 
 // reporter returns the backup account that sent a receipt, or "" for the delivery's own account. The account is not
 // known if the channel had only one, or if an earlier release stored the receipt.
-func (w Word) reporter() (backup string, known bool) {
+func (w EvidenceSummary) reporter() (backup string, known bool) {
 	_, backup, known = strings.Cut(strings.TrimPrefix(string(w.Owner), w.Message), "@")
 	return backup, known && w.isReceipt()
 }
 
 // followsFailedPart reports whether w confirms a part of an SMS after another part has failed. The receipts of
 // separate parts have no message ID.
-func (w Word) followsFailedPart(ch notifier.Channel, evidence []Word) bool {
+func (w EvidenceSummary) followsFailedPart(ch notifier.Channel, evidence []EvidenceSummary) bool {
 	if state, ok := w.Kind.Receipt(); ch != notifier.ChannelSMS || !ok || state != notifier.StateDelivered || w.Message != "" {
 		return false
 	}
 	account, _ := w.reporter()
-	return slices.ContainsFunc(evidence, func(other Word) bool {
+	return slices.ContainsFunc(evidence, func(other EvidenceSummary) bool {
 		otherAccount, _ := other.reporter()
 		return other.isFailure() && other.Message == "" && otherAccount == account && other.At.Before(w.At)
 	})

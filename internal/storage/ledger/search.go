@@ -52,8 +52,8 @@ type Seen struct {
 	Addresses []string
 }
 
-// Looker gives Search access to one snapshot of a ledger.
-type Looker interface {
+// SearchSnapshot gives Search access to one snapshot of a ledger.
+type SearchSnapshot interface {
 	// Older scans up to n notifications that may match the search's state and reason.
 	Older(ctx context.Context, in Range, n int) (Older, error)
 	// Pages reads one hash bucket (page), selected by number, from each of up to n search
@@ -101,7 +101,7 @@ func Lowest(ms int64) (id notifier.ID) {
 
 // searchRange returns the IDs that a search must read. While IDs are ahead of the clock, s.Until does not limit them.
 // Once the clock has caught up, a search omits the IDs dated after s.Until, even if they were accepted before it.
-func searchRange(ctx context.Context, s *notifier.Search, l Looker) (Range, error) {
+func searchRange(ctx context.Context, s *notifier.Search, l SearchSnapshot) (Range, error) {
 	in := Range{To: s.Before}
 	if in.To.IsZero() {
 		in.To = Lowest(1<<48 - 1)
@@ -133,7 +133,7 @@ func compareIDs(a, b notifier.ID) int { return slices.Compare(a[:], b[:]) }
 
 // Search returns a page of matching notifications. One call reads at most about 50,000
 // rows.
-func Search(ctx context.Context, s *notifier.Search, l Looker) (page notifier.Page, err error) {
+func Search(ctx context.Context, s *notifier.Search, l SearchSnapshot) (page notifier.Page, err error) {
 	s.Since, s.Until = ceilMicros(s.Since), ceilMicros(s.Until)
 	in, err := searchRange(ctx, s, l)
 	if err != nil {
@@ -202,7 +202,7 @@ func maskCursor(next notifier.ID, found []notifier.ID) notifier.ID {
 }
 
 // filterCandidates returns the IDs that match s, newest first, and the number of rows read.
-func filterCandidates(ctx context.Context, s *notifier.Search, l Looker, ids []notifier.ID) (found []notifier.ID, rows int, err error) {
+func filterCandidates(ctx context.Context, s *notifier.Search, l SearchSnapshot, ids []notifier.ID) (found []notifier.ID, rows int, err error) {
 	if len(ids) == 0 {
 		return nil, 0, nil
 	}

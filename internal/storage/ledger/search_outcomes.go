@@ -6,7 +6,7 @@ import (
 )
 
 // outcomeSearch finds the candidates of a search by Possibility, one window of outcomes at a time.
-type outcomeSearch struct{ Looker }
+type outcomeSearch struct{ SearchSnapshot }
 
 // Older returns up to n candidates from the newest window of a range.
 func (o outcomeSearch) Older(ctx context.Context, in Range, n int) (Older, error) {

@@ -10,7 +10,7 @@ import (
 )
 
 // emptyWindows has a window for each millisecond, which takes 100 ms to scan and has no candidate.
-type emptyWindows struct{ Looker }
+type emptyWindows struct{ SearchSnapshot }
 
 func (emptyWindows) WindowStart(_ context.Context, _, to notifier.ID) (notifier.ID, error) {
 	return Lowest(to.Time().UnixMilli() - 1), nil

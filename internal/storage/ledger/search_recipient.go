@@ -19,7 +19,7 @@ const (
 // indexSearch finds notifications by recipient or address. It uses the search index (see
 // directory.go) and scans the ranges that the index does not cover.
 type indexSearch struct {
-	Looker
+	SearchSnapshot
 	entry Entry
 	// others holds the entries of a phone number's other spellings.
 	others []Entry
@@ -44,7 +44,7 @@ func filtersOnlyOnEntry(s *notifier.Search) bool {
 	return s.Filter == plain && len(s.States) == 0 && len(s.Types) == 0
 }
 
-func newIndexSearch(ctx context.Context, s *notifier.Search, l Looker) (Looker, error) {
+func newIndexSearch(ctx context.Context, s *notifier.Search, l SearchSnapshot) (SearchSnapshot, error) {
 	entry := RecipientEntry(s.Tenant, s.Recipient)
 	var others []Entry
 	if s.Recipient == "" {
@@ -55,10 +55,10 @@ func newIndexSearch(ctx context.Context, s *notifier.Search, l Looker) (Looker, 
 	}
 	from, to, err := l.Listed(ctx)
 	search := &indexSearch{
-		Looker: l, entry: entry, others: others, listed: Range{Lowest(from), Lowest(to)},
+		SearchSnapshot: l, entry: entry, others: others, listed: Range{Lowest(from), Lowest(to)},
 		pageEntries: entriesForPage(s), expectsMatches: filtersOnlyOnEntry(s),
 	}
-	return &batchSplitter{Looker: search}, err
+	return &batchSplitter{SearchSnapshot: search}, err
 }
 
 // Older returns the next batch of candidates, newest first. It uses the search index for the
@@ -68,7 +68,7 @@ func (d *indexSearch) Older(ctx context.Context, in Range, n int) (Older, error)
 		return d.scanBackTo(ctx, d.listed.To, in, n)
 	}
 	if compareIDs(in.To, d.listed.From) <= 0 {
-		return d.Looker.Older(ctx, in, n)
+		return d.SearchSnapshot.Older(ctx, in, n)
 	}
 	if d.expectsMatches {
 		// The batch size has grown during the scan of unindexed notifications, which rarely match.
@@ -82,7 +82,7 @@ func (d *indexSearch) Older(ctx context.Context, in Range, n int) (Older, error)
 
 // scanBackTo scans the part of a range that starts at from, without the search index. The search then continues at from.
 func (d *indexSearch) scanBackTo(ctx context.Context, from notifier.ID, in Range, n int) (Older, error) {
-	out, err := d.Looker.Older(ctx, Range{laterID(in.From, from), in.To}, n)
+	out, err := d.SearchSnapshot.Older(ctx, Range{laterID(in.From, from), in.To}, n)
 	out.Next = cmp.Or(out.Next, from)
 	return out, err
 }
@@ -101,7 +101,7 @@ func (d *indexSearch) lookUpSpellings(ctx context.Context, in Range, n int) (Old
 		return out, err
 	}
 	for _, entry := range d.others {
-		other := indexSearch{Looker: d.Looker, entry: entry, pageEntries: d.pageEntries}
+		other := indexSearch{SearchSnapshot: d.SearchSnapshot, entry: entry, pageEntries: d.pageEntries}
 		more, err := other.lookUpIndex(ctx, in, n)
 		if err != nil {
 			return Older{}, err

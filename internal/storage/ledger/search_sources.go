@@ -16,10 +16,10 @@ type Sources struct {
 	// Reason, if set, selects the deliveries that ended with this reason in a state other
 	// than sent, or that have evidence with this reason.
 	Reason notifier.Reason
-	// Ended selects the deliveries that ended in this state. Said selects the deliveries
+	// Ended selects the deliveries that ended in this state. EvidenceKinds selects the deliveries
 	// that have evidence of these kinds, such as a receipt.
-	Ended notifier.State
-	Said  []EvidenceKind
+	Ended         notifier.State
+	EvidenceKinds []EvidenceKind
 	// Parts, if set, replaces the other fields: the search must read the rows of each part.
 	Parts []Sources
 }
@@ -48,9 +48,9 @@ func SourcesOf(s *notifier.Search) Sources {
 	case s.Reason != "":
 		return Sources{Reason: s.Reason}
 	case s.State == notifier.StateDelivered:
-		return Sources{Said: []EvidenceKind{receiptKind(notifier.StateDelivered), EvidenceComplaint}}
+		return Sources{EvidenceKinds: []EvidenceKind{receiptKind(notifier.StateDelivered), EvidenceComplaint}}
 	case s.State == notifier.StateRejected:
-		return Sources{Ended: s.State, Said: []EvidenceKind{receiptKind(notifier.StateRejected)}}
+		return Sources{Ended: s.State, EvidenceKinds: []EvidenceKind{receiptKind(notifier.StateRejected)}}
 	case s.State == notifier.StateSent, s.State == "":
 		return Sources{All: true}
 	}

@@ -14,7 +14,7 @@ const splitFactor = 20
 // batchSplitter returns an oversized batch in parts, newest first, so that a search stops reading candidates when its
 // page is full. Such batches come from the search index, where one entry can stand for thousands of notifications.
 type batchSplitter struct {
-	Looker
+	SearchSnapshot
 	// rest is the part of the current batch that has not been returned yet.
 	rest Older
 }
@@ -23,7 +23,7 @@ type batchSplitter struct {
 // the previous call.
 func (b *batchSplitter) Older(ctx context.Context, in Range, n int) (Older, error) {
 	if len(b.rest.IDs) == 0 {
-		batch, err := b.Looker.Older(ctx, in, n)
+		batch, err := b.SearchSnapshot.Older(ctx, in, n)
 		if err != nil {
 			return Older{}, err
 		}

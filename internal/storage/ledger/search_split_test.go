@@ -8,22 +8,22 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// oversizedLooker returns its whole range as one batch.
-type oversizedLooker struct{ *fakeLooker }
+// oversizedSnapshot returns its whole range as one batch.
+type oversizedSnapshot struct{ *fakeSnapshot }
 
-func (m oversizedLooker) Older(ctx context.Context, in Range, _ int) (Older, error) {
-	return m.fakeLooker.Older(ctx, in, m.n+1)
+func (m oversizedSnapshot) Older(ctx context.Context, in Range, _ int) (Older, error) {
+	return m.fakeSnapshot.Older(ctx, in, m.n+1)
 }
 
 // A page can end after any part of a batch. The next page has a new splitter, and only the cursor to continue from.
 func TestBatchSplitter_CursorSkipsNothing(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{splitFactor, splitFactor + 1, 3*splitFactor + 7} {
-		m := oversizedLooker{&fakeLooker{n: n}}
+		m := oversizedSnapshot{&fakeSnapshot{n: n}}
 		var got, want []notifier.ID
 		in := Range{To: m.idAt(n)}
 		for !in.To.IsZero() && len(got) <= n {
-			part, err := (&batchSplitter{Looker: m}).Older(t.Context(), in, 1)
+			part, err := (&batchSplitter{SearchSnapshot: m}).Older(t.Context(), in, 1)
 			if err != nil || len(part.IDs) > splitFactor {
 				t.Fatalf("got %d IDs and %v, want at most %d", len(part.IDs), err, splitFactor)
 			}

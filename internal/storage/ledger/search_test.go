@@ -9,10 +9,10 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// fakeLooker holds n notifications for one recipient, one millisecond apart. The search index
+// fakeSnapshot holds n notifications for one recipient, one millisecond apart. The search index
 // covers the positions [unlisted, listed).
-type fakeLooker struct {
-	Looker
+type fakeSnapshot struct {
+	SearchSnapshot
 	n, unlisted, listed int
 
 	fits func(i int) bool
@@ -23,9 +23,9 @@ type fakeLooker struct {
 	stretch int
 }
 
-func (m *fakeLooker) idAt(i int) notifier.ID { return Lowest(int64(1000 + i)) }
+func (m *fakeSnapshot) idAt(i int) notifier.ID { return Lowest(int64(1000 + i)) }
 
-func (m *fakeLooker) Older(_ context.Context, in Range, n int) (out Older, err error) {
+func (m *fakeSnapshot) Older(_ context.Context, in Range, n int) (out Older, err error) {
 	for i := min(m.n, int(in.To.Time().UnixMilli())-1000) - 1; i >= 0 && compareIDs(m.idAt(i), in.From) >= 0; i-- {
 		if out.Rows == n {
 			out.Next = m.idAt(i + 1)
@@ -37,16 +37,16 @@ func (m *fakeLooker) Older(_ context.Context, in Range, n int) (out Older, err e
 	return out, nil
 }
 
-func (m *fakeLooker) HasFutureIDs(context.Context) (bool, error) { return false, nil }
+func (m *fakeSnapshot) HasFutureIDs(context.Context) (bool, error) { return false, nil }
 
-func (m *fakeLooker) Listed(context.Context) (from, to int64, err error) {
+func (m *fakeSnapshot) Listed(context.Context) (from, to int64, err error) {
 	if m.listed == 0 {
 		return 0, 0, nil
 	}
 	return int64(1000 + m.unlisted), int64(1000 + m.listed), nil
 }
 
-func (m *fakeLooker) Pages(_ context.Context, number int, in Range, n int) (pages []Page, err error) {
+func (m *fakeSnapshot) Pages(_ context.Context, number int, in Range, n int) (pages []Page, err error) {
 	size := max(10, m.stretch)
 	for from := (m.listed - 1) / size * size; from >= 0 && len(pages) < n; from -= size {
 		s := Stretch{From: int64(1000 + from), To: int64(1000 + min(from+size, m.listed))}
@@ -67,14 +67,14 @@ func (m *fakeLooker) Pages(_ context.Context, number int, in Range, n int) (page
 	return pages, nil
 }
 
-func (m *fakeLooker) Accepted(_ context.Context, at []int64) (ids []notifier.ID, scanned int, err error) {
+func (m *fakeSnapshot) Accepted(_ context.Context, at []int64) (ids []notifier.ID, scanned int, err error) {
 	for _, ms := range at {
 		ids = append(ids, Lowest(ms))
 	}
 	return ids, len(ids), nil
 }
 
-func (m *fakeLooker) Read(_ context.Context, ids []notifier.ID) (seen []Seen, err error) {
+func (m *fakeSnapshot) Read(_ context.Context, ids []notifier.ID) (seen []Seen, err error) {
 	for _, id := range ids {
 		if m.fits(int(id.Time().UnixMilli()) - 1000) {
 			seen = append(seen, Seen{Notification: notifier.Notification{ID: id}})
@@ -89,7 +89,7 @@ func matchNone(int) bool { return false }
 // A search without matches stops at the row limit, and the next page continues from there.
 func TestSearch_StopsAtRowLimit(t *testing.T) {
 	t.Parallel()
-	m := &fakeLooker{n: 2*searchRows + searchRows/2, fits: matchNone}
+	m := &fakeSnapshot{n: 2*searchRows + searchRows/2, fits: matchNone}
 	s, pages := notifier.Search{Limit: 50}, 0
 	for pages == 0 || !s.Before.IsZero() {
 		m.looked = 0
@@ -111,7 +111,7 @@ func TestSearch_StopsAtRowLimit(t *testing.T) {
 // A search may stop at another tenant's notification, so a cursor must not reveal an ID that is not in the results.
 func TestSearch_CursorHidesOtherTenantsIDs(t *testing.T) {
 	t.Parallel()
-	m := &fakeLooker{n: searchRows + searchRows/2, fits: matchNone}
+	m := &fakeSnapshot{n: searchRows + searchRows/2, fits: matchNone}
 	page, err := Search(t.Context(), &notifier.Search{Limit: 50}, m)
 	if err != nil || page.Next.IsZero() {
 		t.Fatalf("got %v, %v; want a page that is not the last", page, err)
@@ -136,7 +136,7 @@ func TestSearch_PaginatesByRecipient(t *testing.T) {
 	const n = 160
 	for _, listed := range [][2]int{{0, 0}, {0, 1}, {0, 77}, {0, n}, {30, 77}, {77, n}} {
 		for _, limit := range []int{1, 7, 49, 50, 51, n - 1, n, n + 1} {
-			m := &fakeLooker{n: n, unlisted: listed[0], listed: listed[1], fits: matchAll}
+			m := &fakeSnapshot{n: n, unlisted: listed[0], listed: listed[1], fits: matchAll}
 			s := notifier.Search{Tenant: "shop", Filter: notifier.Filter{Recipient: "u_1"}, Limit: limit}
 			var got, want []notifier.ID
 			for {
@@ -171,7 +171,7 @@ func TestSearch_PaginatesByType(t *testing.T) {
 	} {
 		for _, listed := range [][2]int{{0, 0}, {0, n - 30}, {0, n}, {300, n - size}} {
 			for _, limit := range []int{1, 7, 50, n} {
-				m := &fakeLooker{n: n, unlisted: listed[0], listed: listed[1], stretch: size, fits: typed, typed: typed}
+				m := &fakeSnapshot{n: n, unlisted: listed[0], listed: listed[1], stretch: size, fits: typed, typed: typed}
 				s := notifier.Search{Tenant: "shop", Filter: notifier.Filter{Type: "digest"}, Limit: limit}
 				var got, want []notifier.ID
 				for pages := 0; pages == 0 || !s.Before.IsZero(); pages++ {
@@ -197,17 +197,17 @@ func TestSearch_PaginatesByType(t *testing.T) {
 	}
 }
 
-// crowdedLooker is a fakeLooker whose notifications each share their millisecond with those of other recipients.
-type crowdedLooker struct {
-	*fakeLooker
+// crowdedSnapshot is a fakeSnapshot whose notifications each share their millisecond with those of other recipients.
+type crowdedSnapshot struct {
+	*fakeSnapshot
 	scanned int
 }
 
 const crowdSize = 1000
 
-func (m *crowdedLooker) Accepted(ctx context.Context, at []int64) ([]notifier.ID, int, error) {
+func (m *crowdedSnapshot) Accepted(ctx context.Context, at []int64) ([]notifier.ID, int, error) {
 	m.scanned += crowdSize * len(at)
-	ids, _, err := m.fakeLooker.Accepted(ctx, at)
+	ids, _, err := m.fakeSnapshot.Accepted(ctx, at)
 	return ids, crowdSize * len(at), err
 }
 
@@ -226,7 +226,7 @@ func TestSearch_LimitsScanOfCrowdedMilliseconds(t *testing.T) {
 		"recipient and type":    {notifier.Filter{Recipient: "u_1", Type: "digest"}, 100, 50, 2, minScanStep},
 	} {
 		fits := func(i int) bool { return i < listed && i%c.every == 0 }
-		m := &crowdedLooker{fakeLooker: &fakeLooker{n: listed + unlisted, listed: listed, stretch: 500, fits: fits}}
+		m := &crowdedSnapshot{fakeSnapshot: &fakeSnapshot{n: listed + unlisted, listed: listed, stretch: 500, fits: fits}}
 		s := notifier.Search{Tenant: "shop", Filter: c.filter, Limit: c.limit}
 		var got, want []notifier.ID
 		for pages := 0; pages == 0 || !s.Before.IsZero(); pages++ {

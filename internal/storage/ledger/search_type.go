@@ -74,10 +74,10 @@ func (p *Page) requiresScan(e Entry) bool {
 // scans elsewhere.
 type typeSearch struct{ indexSearch }
 
-func newTypeSearch(ctx context.Context, s *notifier.Search, l Looker) (Looker, error) {
+func newTypeSearch(ctx context.Context, s *notifier.Search, l SearchSnapshot) (SearchSnapshot, error) {
 	from, to, err := l.Listed(ctx)
-	search := &typeSearch{indexSearch{Looker: l, entry: typeEntry(s.Tenant, s.Type), listed: Range{Lowest(from), Lowest(to)}, pageEntries: entriesForPage(s)}}
-	return &batchSplitter{Looker: search}, err
+	search := &typeSearch{indexSearch{SearchSnapshot: l, entry: typeEntry(s.Tenant, s.Type), listed: Range{Lowest(from), Lowest(to)}, pageEntries: entriesForPage(s)}}
+	return &batchSplitter{SearchSnapshot: search}, err
 }
 
 // Older returns the next batch of candidates, newest first. It uses the search index for the

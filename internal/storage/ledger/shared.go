@@ -26,8 +26,8 @@ type Marker interface {
 	// check. The mark changes only if this process has made another commit or a successful Probe. known is also
 	// false if the ledger finds that it has lost a later commit of this process.
 	Mark(ctx context.Context, was string) (is string, known bool, err error)
-	// Standing returns the ledger's state in relation to its marks, without issuing one.
-	Standing(ctx context.Context, was string) (MarkStanding, error)
+	// MarkState returns the ledger's state in relation to its marks, without issuing one.
+	MarkState(ctx context.Context, was string) (MarkState, error)
 	// MarksSince returns how many marks the ledger has issued after the given one. It returns 0 for a mark that is empty,
 	// unrecognized or older than the last resume of a ledger_rewound pause.
 	MarksSince(ctx context.Context, was string) (int64, error)
@@ -44,8 +44,8 @@ type Marker interface {
 	Trust(changes int64)
 }
 
-// MarkStanding shows whether a ledger may be a restored backup or a copy.
-type MarkStanding struct {
+// MarkState shows whether a ledger may be a restored backup or a copy.
+type MarkState struct {
 	// Loaded is true if the ledger was loaded from a dump, and has issued no mark since.
 	Loaded bool
 	// LacksMark is true if the ledger does not recognize the given mark.

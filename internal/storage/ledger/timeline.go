@@ -22,8 +22,8 @@ type Record struct {
 	// Delivery must have ID, Lane, Address, CollapseID, RedriveOf and the result of TimelineTerms set. An SMS
 	// without Terms.Segments must also have Content.
 	Delivery notifier.Delivery
-	// Learned lists the delivery's evidence in order of arrival.
-	Learned []Learned
+	// Evidence lists the delivery's evidence in order of arrival.
+	Evidence []EvidenceEntry
 	// Tried lists finished attempts that did not end the delivery.
 	Tried []Tried
 	// Exactly one of End, Wait and Lease is set.
@@ -51,9 +51,9 @@ func TimelineTerms(stored []byte) notifier.Terms {
 		AwaitReceipt: t.AwaitReceipt, TemplateVersion: t.TemplateVersion}
 }
 
-// Learned is one stored piece of evidence about a delivery: a receipt, operator action,
+// EvidenceEntry is one stored piece of evidence about a delivery: a receipt, operator action,
 // late response or provider lookup.
-type Learned struct {
+type EvidenceEntry struct {
 	Kind EvidenceKind
 	// Attempt is the attempt that the evidence is about. Its FinishedAt field holds the time
 	// at which the evidence arrived.
@@ -118,10 +118,10 @@ func (r Records) Show(n *notifier.Notification) error {
 type timeline struct {
 	of    *Record
 	shown *notifier.DeliveryState
-	// words holds the fields of each element of of.Learned that determine the state.
-	words []Word
+	// summaries holds the fields of each element of of.Evidence that determine the state.
+	summaries []EvidenceSummary
 	// applicable holds the words from which the outcome follows. See ApplicableEvidence.
-	applicable []Word
+	applicable []EvidenceSummary
 	// last maps each attempt to the kind of its most recent evidence. Only late responses
 	// and provider lookups are tracked.
 	last map[attemptKey]EvidenceKind
@@ -149,18 +149,18 @@ func (t *timeline) build(order notifier.Order) error {
 	if t.shown.Segments == 0 {
 		t.shown.Segments = notifier.Segments(d.Lane.Channel, d.Content)
 	}
-	t.words = make([]Word, len(t.of.Learned))
-	for i := range t.of.Learned {
-		if err := t.words[i].setFrom(&t.of.Learned[i]); err != nil {
+	t.summaries = make([]EvidenceSummary, len(t.of.Evidence))
+	for i := range t.of.Evidence {
+		if err := t.summaries[i].setFrom(&t.of.Evidence[i]); err != nil {
 			return err
 		}
 	}
-	t.applicable = t.words
+	t.applicable = t.summaries
 	if end := t.of.End; end != nil {
-		t.applicable = ApplicableEvidence(t.shown.Channel, end.State, end.Attempt.ProviderID, end.caller(), t.words)
+		t.applicable = ApplicableEvidence(t.shown.Channel, end.State, end.Attempt.ProviderID, end.caller(), t.summaries)
 	}
-	for i := range t.of.Learned {
-		t.addEvidence(&t.of.Learned[i], &t.words[i])
+	for i := range t.of.Evidence {
+		t.addEvidence(&t.of.Evidence[i], &t.summaries[i])
 	}
 	for i := range t.of.Tried {
 		t.addEarlierAttempt(&t.of.Tried[i])
@@ -206,13 +206,13 @@ func (t *timeline) withAccount(a notifier.AttemptView) notifier.AttemptView {
 
 // addEvidence adds a receipt, operator action, late response or provider lookup result to
 // the delivery's timeline.
-func (t *timeline) addEvidence(l *Learned, w *Word) {
+func (t *timeline) addEvidence(l *EvidenceEntry, w *EvidenceSummary) {
 	a, came := l.Attempt, timeOrZero(l.Attempt.FinishedAt)
 	if state, ok := l.Kind.Receipt(); ok {
-		if !w.followsFailedPart(t.shown.Channel, t.words) { // clients treat the latest receipt as the result
+		if !w.followsFailedPart(t.shown.Channel, t.summaries) { // clients treat the latest receipt as the result
 			t.shown.Receipts = append(t.shown.Receipts, notifier.ReceiptView{At: w.At, State: state, Reason: a.Reason,
 				Complaint: l.Kind == EvidenceComplaint, ProviderStatus: t.cutStopMark(a.ProviderStatus), ProviderID: a.ProviderID,
-				Overridden: len(t.applicable) < len(t.words) && !slices.Contains(t.applicable, *w)})
+				Overridden: len(t.applicable) < len(t.summaries) && !slices.Contains(t.applicable, *w)})
 		}
 		return
 	}
@@ -279,18 +279,18 @@ func (t *timeline) cutStopMark(stored string) string {
 }
 
 // ActsIn returns the operator actions in a delivery's evidence, without Why.
-func ActsIn(said []Word) (acts []notifier.ActView) {
-	for i := range said {
-		if act, ok := said[i].Kind.Act(said[i].Outcome); ok {
-			acts = append(acts, notifier.ActView{Act: act, At: said[i].At, By: said[i].By})
+func ActsIn(evidence []EvidenceSummary) (acts []notifier.ActView) {
+	for i := range evidence {
+		if act, ok := evidence[i].Kind.Act(evidence[i].Outcome); ok {
+			acts = append(acts, notifier.ActView{Act: act, At: evidence[i].At, By: evidence[i].By})
 		}
 	}
 	return acts
 }
 
-// Word holds the fields of one piece of evidence, such as a receipt, that are needed to
+// EvidenceSummary holds the fields of one piece of evidence, such as a receipt, that are needed to
 // compute a delivery's displayed state.
-type Word struct {
+type EvidenceSummary struct {
 	Kind    EvidenceKind
 	Outcome notifier.Outcome
 	Reason  notifier.Reason
@@ -301,13 +301,13 @@ type Word struct {
 	// By identifies the operator who performed an action.
 	By string
 	// Owner is the owner under which the evidence is stored. For a receipt, it starts with Message, and may
-	// name the reporting account as [notifier.Owner.Via] does.
+	// name the reporting account as [Owner.Via] does.
 	Owner Owner
 }
 
-func (w *Word) setFrom(l *Learned) error {
+func (w *EvidenceSummary) setFrom(l *EvidenceEntry) error {
 	a := &l.Attempt
-	*w = Word{Kind: l.Kind, Reason: a.Reason, Message: a.ProviderID, At: cmp.Or(timeOrZero(a.StartedAt), timeOrZero(a.FinishedAt)), Owner: Owner(a.Worker)}
+	*w = EvidenceSummary{Kind: l.Kind, Reason: a.Reason, Message: a.ProviderID, At: cmp.Or(timeOrZero(a.StartedAt), timeOrZero(a.FinishedAt)), Owner: Owner(a.Worker)}
 	if w.isReceipt() || l.Kind == EvidenceLookupNone {
 		return nil
 	}
@@ -316,22 +316,22 @@ func (w *Word) setFrom(l *Learned) error {
 
 // Shown applies evidence, in order of arrival, to a stored outcome and returns the
 // state and reason to display. message is the provider's message ID in the outcome.
-func Shown(state notifier.State, reason notifier.Reason, message string, said []Word) (notifier.State, notifier.Reason) {
+func Shown(state notifier.State, reason notifier.Reason, message string, evidence []EvidenceSummary) (notifier.State, notifier.Reason) {
 	var receipts []notifier.ReceiptView
 	sent := false
-	for i := range said {
-		one := &said[i]
+	for i := range evidence {
+		one := &evidence[i]
 		if to, ok := one.Kind.Receipt(); ok {
 			receipts = append(receipts, notifier.ReceiptView{At: one.At, State: to, Reason: one.Reason, ProviderID: one.Message})
 			continue
 		}
 		e := Evidence{Kind: one.Kind, Attempt: Attempt{Outcome: one.Outcome}}
-		sent = sent || e.Settles()
+		sent = sent || e.ProvesSent()
 	}
 	if state == notifier.StateUnknown && sent {
 		state, reason = notifier.StateSent, notifier.ReasonNone
 	}
-	return notifier.Settle(state, reason, message, receipts)
+	return notifier.ApplyReceipts(state, reason, message, receipts)
 }
 
 func timeOrZero(t *time.Time) time.Time {

@@ -23,15 +23,15 @@ func newAttempt(fence int64, outcome notifier.Outcome) notifier.AttemptView {
 	return notifier.AttemptView{Fence: fence, Worker: "w1", Outcome: outcome.String(), ProviderID: "m1", StartedAt: minutesAfterNoon(int(fence)), FinishedAt: minutesAfterNoon(int(fence) + 1)}
 }
 
-func newEvidence(kind EvidenceKind, a notifier.AttemptView) Learned {
-	return Learned{Kind: kind, Attempt: a}
+func newEvidence(kind EvidenceKind, a notifier.AttemptView) EvidenceEntry {
+	return EvidenceEntry{Kind: kind, Attempt: a}
 }
 
-func operatorEvidence(kind EvidenceKind, o notifier.Outcome) Learned {
-	return Learned{Kind: kind, Attempt: notifier.AttemptView{Outcome: o.String(), FinishedAt: minutesAfterNoon(30)}, By: "ann", Why: "looked"}
+func operatorEvidence(kind EvidenceKind, o notifier.Outcome) EvidenceEntry {
+	return EvidenceEntry{Kind: kind, Attempt: notifier.AttemptView{Outcome: o.String(), FinishedAt: minutesAfterNoon(30)}, By: "ann", Why: "looked"}
 }
 
-func receiptEvidence(s notifier.State, reason notifier.Reason) Learned {
+func receiptEvidence(s notifier.State, reason notifier.Reason) EvidenceEntry {
 	kind := ReceiptKind(&notifier.Receipt{State: s})
 	return newEvidence(kind, notifier.AttemptView{Worker: "m1", ProviderID: "m1", Outcome: notifier.OutcomeUnknown.String(), Reason: reason, FinishedAt: minutesAfterNoon(20)})
 }
@@ -69,35 +69,35 @@ func TestRecords_Show(t *testing.T) {
 			state: notifier.StateExpired, reason: notifier.ReasonTooLate},
 		"unknown": {record: Record{End: lost, Tried: swept},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, effects: 1, attempts: "1unknown"},
-		"unknown, late response says sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{newEvidence(EvidenceLate, newAttempt(1, sent))}},
+		"unknown, late response says sent": {record: Record{End: lost, Tried: swept, Evidence: []EvidenceEntry{newEvidence(EvidenceLate, newAttempt(1, sent))}},
 			state: notifier.StateSent, effects: 1, attempts: "1unknown 1sent*"},
-		"unknown, found by lookup": {record: Record{End: lost, Tried: swept, Learned: []Learned{newEvidence(EvidenceLookup, newAttempt(1, sent))}},
+		"unknown, found by lookup": {record: Record{End: lost, Tried: swept, Evidence: []EvidenceEntry{newEvidence(EvidenceLookup, newAttempt(1, sent))}},
 			state: notifier.StateSent, effects: 1, attempts: "1unknown 1sent*"},
 		"unknown, found by lookup, then a late unknown response": {
-			record: Record{End: lost, Tried: swept, Learned: []Learned{newEvidence(EvidenceLookup, newAttempt(1, sent)), newEvidence(EvidenceLate, newAttempt(1, unknown))}},
+			record: Record{End: lost, Tried: swept, Evidence: []EvidenceEntry{newEvidence(EvidenceLookup, newAttempt(1, sent)), newEvidence(EvidenceLate, newAttempt(1, unknown))}},
 			state:  notifier.StateSent, effects: 1, attempts: "1unknown 1sent* 1unknown*"},
-		"unknown, worker reports nothing sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{newEvidence(EvidenceLateUnsent, newAttempt(1, unsent))}},
+		"unknown, worker reports nothing sent": {record: Record{End: lost, Tried: swept, Evidence: []EvidenceEntry{newEvidence(EvidenceLateUnsent, newAttempt(1, unsent))}},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, attempts: "1unknown 1not_sent*"},
-		"unknown, and refused late": {record: Record{End: lost, Tried: swept, Learned: []Learned{newEvidence(EvidenceLate, newAttempt(1, notifier.OutcomeRejected))}},
+		"unknown, and refused late": {record: Record{End: lost, Tried: swept, Evidence: []EvidenceEntry{newEvidence(EvidenceLate, newAttempt(1, notifier.OutcomeRejected))}},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, effects: 1, attempts: "1unknown 1rejected*"},
 		"dead, late response says sent": {
-			record: Record{End: &End{State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}, Tried: swept, Learned: []Learned{newEvidence(EvidenceLate, newAttempt(1, sent))}},
+			record: Record{End: &End{State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}, Tried: swept, Evidence: []EvidenceEntry{newEvidence(EvidenceLate, newAttempt(1, sent))}},
 			state:  notifier.StateDead, reason: notifier.ReasonAttemptsUsed, effects: 1, attempts: "1unknown 1sent*"},
-		"unknown, resolved as sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{operatorEvidence(EvidencePerson, sent)}},
+		"unknown, resolved as sent": {record: Record{End: lost, Tried: swept, Evidence: []EvidenceEntry{operatorEvidence(EvidencePerson, sent)}},
 			state: notifier.StateSent, effects: 1, attempts: "1unknown"},
-		"unknown, resolved as not sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{operatorEvidence(EvidencePerson, unsent)}},
+		"unknown, resolved as not sent": {record: Record{End: lost, Tried: swept, Evidence: []EvidenceEntry{operatorEvidence(EvidencePerson, unsent)}},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, effects: 1, attempts: "1unknown"},
-		"unknown, redriven": {record: Record{End: lost, Tried: swept, Learned: []Learned{operatorEvidence(EvidenceRedrive, unknown)}},
+		"unknown, redriven": {record: Record{End: lost, Tried: swept, Evidence: []EvidenceEntry{operatorEvidence(EvidenceRedrive, unknown)}},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, effects: 1, attempts: "1unknown"},
 		"cancelled by an operator": {
-			record: Record{End: &End{State: notifier.StateCancelled, Reason: notifier.ReasonOperator}, Learned: []Learned{operatorEvidence(EvidenceCancel, unknown)}},
+			record: Record{End: &End{State: notifier.StateCancelled, Reason: notifier.ReasonOperator}, Evidence: []EvidenceEntry{operatorEvidence(EvidenceCancel, unknown)}},
 			state:  notifier.StateCancelled, reason: notifier.ReasonOperator},
-		"sent, and delivered by receipt": {record: Record{End: ended(notifier.StateSent, "", sent), Learned: []Learned{receiptEvidence(notifier.StateDelivered, "")}},
+		"sent, and delivered by receipt": {record: Record{End: ended(notifier.StateSent, "", sent), Evidence: []EvidenceEntry{receiptEvidence(notifier.StateDelivered, "")}},
 			state: notifier.StateDelivered, effects: 1, attempts: "2sent"},
 		"unknown, and rejected by receipt": {
-			record: Record{End: lost, Tried: swept, Learned: []Learned{receiptEvidence(notifier.StateRejected, notifier.ReasonInvalidAddress)}},
+			record: Record{End: lost, Tried: swept, Evidence: []EvidenceEntry{receiptEvidence(notifier.StateRejected, notifier.ReasonInvalidAddress)}},
 			state:  notifier.StateRejected, reason: notifier.ReasonInvalidAddress, effects: 1, attempts: "1unknown"},
-		"a receipt came before the outcome": {record: Record{Lease: &Lease{Attempt: notifier.AttemptView{Fence: 1}}, Learned: []Learned{receiptEvidence(notifier.StateDelivered, "")}},
+		"a receipt came before the outcome": {record: Record{Lease: &Lease{Attempt: notifier.AttemptView{Fence: 1}}, Evidence: []EvidenceEntry{receiptEvidence(notifier.StateDelivered, "")}},
 			state: notifier.StateSending, effects: 1, attempts: "1"},
 	} {
 		n := notifier.Notification{Order: c.order}
@@ -134,8 +134,8 @@ func TestRecords_ShowCopiesEveryField(t *testing.T) {
 		{
 			Delivery: notifier.Delivery{ID: id, Lane: notifier.Lane{Channel: notifier.ChannelSMS, Account: "main"}, Address: notifier.Address{Value: "+15555550100"},
 				CollapseID: "order-42", Content: json.RawMessage(`{"segments":3}`), RedriveOf: notifier.DeliveryID{Ordinal: 7}},
-			Learned: []Learned{delivered, complaint, operatorEvidence(EvidenceRedrive, notifier.OutcomeUnknown)},
-			End:     &End{State: notifier.StateSent, Called: true, Attempt: newAttempt(1, notifier.OutcomeSent)},
+			Evidence: []EvidenceEntry{delivered, complaint, operatorEvidence(EvidenceRedrive, notifier.OutcomeUnknown)},
+			End:      &End{State: notifier.StateSent, Called: true, Attempt: newAttempt(1, notifier.OutcomeSent)},
 		},
 	}.Show(&n)
 	sent := newAttempt(1, notifier.OutcomeSent)

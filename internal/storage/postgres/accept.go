@@ -21,7 +21,7 @@ import (
 )
 
 // Accept stores each intent, or returns the notification that already has its
-// idempotency key (T0). It alternates inserts and lookups until every key has a
+// idempotency key. It alternates inserts and lookups until every key has a
 // result.
 func (l *Ledger) Accept(ctx context.Context, intents []ledger.Intent) ([]ledger.Stored, error) {
 	for i := range intents {

@@ -27,7 +27,7 @@ func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.
 		for _, n := range all.byID {
 			resolved = append(resolved, n.Plan.Resolve...)
 		}
-		return recordActions(ctx, tx, resolved, ledger.EvidencePerson, ledger.Said(r.Sent), now, r.By, r.Why)
+		return recordActions(ctx, tx, resolved, ledger.EvidencePerson, ledger.ResolutionOutcome(r.Sent), now, r.By, r.Why)
 	})
 }
 

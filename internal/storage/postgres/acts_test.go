@@ -49,7 +49,7 @@ func TestMigrate_FromBeforeOperatorActions(t *testing.T) {
 		t.Fatalf("lease: got %d, %v", len(leased), err)
 	}
 	for i := range leased {
-		if _, err := l.Complete(t.Context(), "me", []ledger.Completion{{Hold: leased[i].Hold(), State: notifier.StateDead}}); err != nil {
+		if _, err := l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: leased[i].LeaseID(), State: notifier.StateDead}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -82,8 +82,8 @@ func deliverInBatches(b testing.TB, l *postgres.Ledger, order notifier.Order, pr
 		for from := 0; from < len(got); from += 32 {
 			var permits []ledger.Permit
 			for _, d := range got[from:min(from+32, len(got))] {
-				permits = append(permits, ledger.Permit{Hold: d.Hold(), For: time.Minute})
-				ends = append(ends, ledger.Completion{Hold: d.Hold(), State: notifier.StateSent, Called: true,
+				permits = append(permits, ledger.Permit{LeaseID: d.LeaseID(), For: time.Minute})
+				ends = append(ends, ledger.Completion{LeaseID: d.LeaseID(), State: notifier.StateSent, Called: true,
 					Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: notifier.UUID(d.EffectKey)}})
 			}
 			if order != notifier.OrderClaimFirst {

@@ -38,38 +38,38 @@ const completeInsertSQL = `
 	FROM d JOIN s USING (nid, ch, fence) CROSS JOIN t
 	RETURNING nid, ch, fence`
 
-// Complete removes deliveries from the queue and records their final outcomes (T6). A
+// Complete removes deliveries from the queue and records their final outcomes. A
 // retry returns VerdictAlready.
 //
 // A claim-first call made without a permit is still recorded, with no permit_fence,
 // and Check reports it.
-func (l *Ledger) Complete(ctx context.Context, owner ledger.Owner, done []ledger.Completion) ([]ledger.Settled, error) {
+func (l *Ledger) Complete(ctx context.Context, owner ledger.Owner, done []ledger.Completion) ([]ledger.WriteResult, error) {
 	if err := ledger.CheckCompletions(done); err != nil {
 		return nil, err
 	}
-	holds := make([]ledger.Hold, len(done))
-	byHold := make(map[ledger.Hold]*ledger.Completion, len(done))
+	leases := make([]ledger.LeaseID, len(done))
+	byLease := make(map[ledger.LeaseID]*ledger.Completion, len(done))
 	for i := range done {
-		holds[i] = done[i].Hold
-		byHold[holds[i]] = &done[i]
+		leases[i] = done[i].LeaseID
+		byLease[leases[i]] = &done[i]
 	}
 	if len(done) == 0 {
 		return nil, nil
 	}
-	written, err := l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
+	written, err := l.updateLeases(ctx, leases, func(c *leaseColumns) (pgx.Rows, error) {
 		var e completionColumns
 		var p suppressionColumnArrays
 		plain, suppressing := completeSQL, completeSuppressSQL
 		for i := range c.nid {
 			id := notifier.DeliveryID{Notification: c.nid[i], Ordinal: uint16(c.ch[i])}
-			end := byHold[ledger.Hold{ID: id, Fence: c.fence[i]}]
+			end := byLease[ledger.LeaseID{ID: id, Fence: c.fence[i]}]
 			e.add(end)
 			if end.WakeRoute {
 				plain = completeDeleteSQL + completeWakeSQL + completeInsertSQL
 				suppressing = completeDeleteSQL + completeWakeSQL + completeSuppressionsSQL + completeInsertSQL
 			}
 			if end.Suppress != nil {
-				p.add(end.Hold, l.suppressionID(), end.Suppress)
+				p.add(end.LeaseID, l.suppressionID(), end.Suppress)
 			}
 		}
 		args := []any{l.clockArgument(), c.lane, c.nid, c.ch, c.fence, owner,
@@ -89,28 +89,28 @@ func (l *Ledger) Complete(ctx context.Context, owner ledger.Owner, done []ledger
 // completionVerdicts returns a verdict for each completion. One that was not written is a retry, or its lease was lost.
 // If the caller does still hold the lease, the row changed during the statement, for example by a cancellation, and an
 // error is returned so that the caller retries.
-func (l *Ledger) completionVerdicts(ctx context.Context, owner ledger.Owner, done []ledger.Completion, written []bool) ([]ledger.Settled, error) {
-	out := make([]ledger.Settled, len(done))
-	seen := make(map[ledger.Hold]bool, len(done))
+func (l *Ledger) completionVerdicts(ctx context.Context, owner ledger.Owner, done []ledger.Completion, written []bool) ([]ledger.WriteResult, error) {
+	out := make([]ledger.WriteResult, len(done))
+	seen := make(map[ledger.LeaseID]bool, len(done))
 	for i := range done {
 		c := &done[i]
 		if written[i] {
 			l.lanes.remove(c.ID)
-			out[i] = ledger.Settled{Verdict: ledger.VerdictDone, State: c.State, Reason: c.Reason}
-			if seen[c.Hold] {
+			out[i] = ledger.WriteResult{Verdict: ledger.VerdictDone, State: c.State, Reason: c.Reason}
+			if seen[c.LeaseID] {
 				out[i].Verdict = ledger.VerdictAlready
 			}
-			seen[c.Hold] = true
+			seen[c.LeaseID] = true
 			continue
 		}
 		var err error
-		if out[i], err = l.findEarlierOutcome(ctx, l.hot, owner, c.Hold, ledger.ClosedComplete); err != nil {
+		if out[i], err = l.findEarlierOutcome(ctx, l.hot, owner, c.LeaseID, ledger.ClosedComplete); err != nil {
 			return nil, fmt.Errorf("complete %v: %w", c.ID, err)
 		}
 		if out[i].Verdict != ledger.VerdictFenced {
 			continue
 		}
-		mine, err := l.holdsLease(ctx, owner, c.Hold)
+		mine, err := l.holdsLease(ctx, owner, c.LeaseID)
 		if err != nil {
 			return nil, fmt.Errorf("complete %v: %w", c.ID, err)
 		}
@@ -124,19 +124,19 @@ func (l *Ledger) completionVerdicts(ctx context.Context, owner ledger.Owner, don
 const holdsLeaseSQL = `SELECT EXISTS (SELECT 1 FROM delivery d` + joinQueueSQL + `
 	WHERE d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2 AND q.fence = $3 AND q.owner = $4 AND q.status IN (1, 2))`
 
-func (l *Ledger) holdsLease(ctx context.Context, owner ledger.Owner, h ledger.Hold) (mine bool, err error) {
+func (l *Ledger) holdsLease(ctx context.Context, owner ledger.Owner, h ledger.LeaseID) (mine bool, err error) {
 	err = l.hot.QueryRow(ctx, withDayBounds(holdsLeaseSQL, idDay(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner).Scan(&mine)
 	return mine, err
 }
 
 // findEarlierOutcome returns VerdictAlready if an outcome with this owner, fence and kind of write exists,
 // and otherwise VerdictFenced.
-func (l *Ledger) findEarlierOutcome(ctx context.Context, db querier, owner ledger.Owner, h ledger.Hold, closed string) (ledger.Settled, error) {
+func (l *Ledger) findEarlierOutcome(ctx context.Context, db querier, owner ledger.Owner, h ledger.LeaseID, closed string) (ledger.WriteResult, error) {
 	const find = `SELECT state, reason FROM outcome WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4 AND closed = $5`
-	s := ledger.Settled{Verdict: ledger.VerdictAlready}
+	s := ledger.WriteResult{Verdict: ledger.VerdictAlready}
 	switch err := db.QueryRow(ctx, withDayBounds(find, idDay(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner, closed).Scan(&s.State, &s.Reason); {
 	case errors.Is(err, pgx.ErrNoRows):
-		return ledger.Settled{Verdict: ledger.VerdictFenced}, nil
+		return ledger.WriteResult{Verdict: ledger.VerdictFenced}, nil
 	case err != nil:
 		return s, fmt.Errorf("read the outcome: %w", err)
 	}

@@ -75,7 +75,7 @@ func sendAttachment(t *testing.T, l *postgres.Ledger, key string, bytes int) not
 		Deliveries:  []notifier.Delivery{{EffectKey: key, Content: []byte(`{}`), Terms: notifier.Terms{Lease: time.Minute, Attachments: true}}},
 	}})
 	if err == nil {
-		_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateSent}})
+		_, err = l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: stored[0].Leased[0].LeaseID(), State: notifier.StateSent}})
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -33,7 +33,7 @@ func captureOutcomes(t *testing.T, l *postgres.Ledger, prefix string, n, tenants
 	var completions []ledger.Completion
 	for _, s := range stored {
 		ids = append(ids, s.Leased[0].ID)
-		completions = append(completions, ledger.Completion{Hold: s.Leased[0].Hold(), State: notifier.StateSent})
+		completions = append(completions, ledger.Completion{LeaseID: s.Leased[0].LeaseID(), State: notifier.StateSent})
 	}
 	if _, err := l.Complete(t.Context(), "me", completions); err != nil {
 		t.Fatal(err)

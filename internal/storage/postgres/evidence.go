@@ -54,7 +54,7 @@ type evidenceResult struct{ added, skipped bool }
 
 // evidenceKey is the primary key of the table evidence.
 type evidenceKey struct {
-	ledger.Hold
+	ledger.LeaseID
 	owner, kind string
 }
 
@@ -64,13 +64,13 @@ type evidenceRow struct {
 }
 
 func newEvidenceRow(owner ledger.Owner, e *ledger.Evidence) evidenceRow {
-	return evidenceRow{evidenceKey{e.Hold, sanitizeText(string(owner)), string(e.Kind)}, e.Attempt}
+	return evidenceRow{evidenceKey{e.LeaseID, sanitizeText(string(owner)), string(e.Kind)}, e.Attempt}
 }
 
-// Witness stores evidence about attempts whose outcome is already recorded. It is
+// AddEvidenceMany stores evidence about attempts whose outcome is already recorded. It is
 // idempotent. It retries until ctx ends, because retention or a bulk action can lock a notification for longer than
 // the lock timeout, and a provider may never repeat its report.
-func (l *Ledger) Witness(ctx context.Context, owner ledger.Owner, evidence []ledger.Evidence) error {
+func (l *Ledger) AddEvidenceMany(ctx context.Context, owner ledger.Owner, evidence []ledger.Evidence) error {
 	if len(evidence) == 0 {
 		return nil
 	}
@@ -85,7 +85,7 @@ func (l *Ledger) Witness(ctx context.Context, owner ledger.Owner, evidence []led
 	return err
 }
 
-// AddEvidence is like Witness for one record, and reports whether it was new. Concurrent calls share a commit. It is
+// AddEvidence is like AddEvidenceMany for one record, and reports whether it was new. Concurrent calls share a commit. It is
 // meant for the delivery engine.
 func (l *Ledger) AddEvidence(ctx context.Context, owner ledger.Owner, e ledger.Evidence) (added bool, err error) {
 	row := newEvidenceRow(owner, &e)
@@ -183,13 +183,13 @@ func splitEvidenceByDay(rows []evidenceRow) (days []evidenceColumns) {
 // evidenceColumns holds the arguments of insertEvidenceSQL.
 type evidenceColumns struct {
 	day int64
-	holdColumns
+	leaseColumns
 	owner, kind, outcome, reason, status, providerID []string
 	started                                          []*time.Time
 }
 
 func (c *evidenceColumns) add(r *evidenceRow) {
-	c.holdColumns.add(0, r.Hold) // evidence has no lane
+	c.leaseColumns.add(0, r.LeaseID) // evidence has no lane
 	c.owner = append(c.owner, r.owner)
 	c.kind = append(c.kind, r.kind)
 	c.outcome = append(c.outcome, r.attempt.Outcome.String())

@@ -121,13 +121,13 @@ func TestPermit_LostReplyIsAnError(t *testing.T) {
 		t.Fatalf("lease: got %d, %v", len(leased), err)
 	}
 	lost := proxy.DropReply(servertest.Contains("SET status = 2"), 1)
-	h := leased[0].Hold()
-	if got, err := lossy.Permit(t.Context(), "me", []ledger.Permit{{Hold: h, For: time.Minute}}); err == nil {
+	h := leased[0].LeaseID()
+	if got, err := lossy.Permit(t.Context(), "me", []ledger.Permit{{LeaseID: h, For: time.Minute}}); err == nil {
 		t.Fatalf("got %v and no error, although the answer was lost", got)
 	}
 	<-lost
 	// Returning the permit as unsent requeues the delivery.
-	back, err := lossy.Return(t.Context(), "me", []ledger.Return{{Hold: h, Unsent: true}})
+	back, err := lossy.Return(t.Context(), "me", []ledger.Return{{LeaseID: h, Unsent: true}})
 	if err != nil || back[0].Verdict != ledger.VerdictDone || back[0].State != notifier.StatePending {
 		t.Errorf("return: got %+v, %v; want it due again", back, err)
 	}
@@ -144,7 +144,7 @@ func TestCompleteAndReturn_RetryAfterLostResponse(t *testing.T) {
 	if err != nil || len(leased) != 2 {
 		t.Fatalf("lease: got %d, %v", len(leased), err)
 	}
-	done := []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent, Called: true,
+	done := []ledger.Completion{{LeaseID: leased[0].LeaseID(), State: notifier.StateSent, Called: true,
 		Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}}}
 	lost := proxy.DropReply(servertest.Contains("DELETE FROM q"), 1)
 	if _, err := lossy.Complete(t.Context(), "me", done); err == nil {
@@ -154,7 +154,7 @@ func TestCompleteAndReturn_RetryAfterLostResponse(t *testing.T) {
 	if got, err := lossy.Complete(t.Context(), "me", done); err != nil || got[0].Verdict != ledger.VerdictAlready {
 		t.Errorf("complete again: got %+v, %v; want it done already", got, err)
 	}
-	back := []ledger.Return{{Hold: leased[1].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Maybe: true, Record: true}}
+	back := []ledger.Return{{LeaseID: leased[1].LeaseID(), Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Maybe: true, Record: true}}
 	lost = proxy.DropReply(servertest.Contains("commit\x00"), 1)
 	if _, err := lossy.Return(t.Context(), "me", back); err == nil {
 		t.Fatal("return: got no error, although the commit's answer was lost")
@@ -298,7 +298,7 @@ func TestRelease_Concurrent(t *testing.T) {
 	if err != nil || len(leased) != 1 {
 		t.Fatalf("lease: got %d, %v", len(leased), err)
 	}
-	if _, err := nodes[0].Return(t.Context(), "me", []ledger.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
+	if _, err := nodes[0].Return(t.Context(), "me", []ledger.Return{{LeaseID: leased[0].LeaseID(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
 		t.Fatal(err)
 	}
 	const n = 6000 // more than a single run can release
@@ -352,7 +352,7 @@ func TestSweep_RequeuesBelowWatermark(t *testing.T) {
 	}
 	accept("old")
 	old := lease()[0]
-	if _, err := l.Return(t.Context(), "me", []ledger.Return{{Hold: old.Hold(), Reason: notifier.ReasonBackoff, After: 2 * time.Minute}}); err != nil {
+	if _, err := l.Return(t.Context(), "me", []ledger.Return{{LeaseID: old.LeaseID(), Reason: notifier.ReasonBackoff, After: 2 * time.Minute}}); err != nil {
 		t.Fatal(err)
 	}
 	clock.Add(time.Minute)

@@ -92,16 +92,16 @@ func (m *importer) whileEmpty(ctx context.Context, do func(pgx.Tx) error) error 
 		if _, err := tx.Exec(ctx, lock); err != nil {
 			return fmt.Errorf("lock the ledger, which only its owner can do: %w", err)
 		}
-		var id, next, holds string
-		switch err := tx.QueryRow(ctx, inspect, m.source.ID()).Scan(&id, &next, &holds); {
+		var id, next, leases string
+		switch err := tx.QueryRow(ctx, inspect, m.source.ID()).Scan(&id, &next, &leases); {
 		case err != nil:
 			return fmt.Errorf("check whether the ledger is empty: %w", err)
 		case m.move.LedgerID == id:
 			return errImported
 		case m.move.Finished || cmp.Or(m.move.LedgerID, next) != next:
 			return fmt.Errorf("%w; if that database was lost or recreated, move a backup instead", m.move.Err())
-		case holds != "":
-			return fmt.Errorf("the ledger at %s already has %s: move into a new database", m.Destination, holds)
+		case leases != "":
+			return fmt.Errorf("the ledger at %s already has %s: move into a new database", m.Destination, leases)
 		}
 		m.move = transfer.Move{Destination: m.Destination, LedgerID: next}
 		if err := m.awaitNoNodes(ctx, tx); err != nil {

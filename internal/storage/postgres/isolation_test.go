@@ -53,7 +53,7 @@ func TestIsolation_WhateverTheDefault(t *testing.T) {
 				t.Errorf("got %d pauses, %v; want one for identical requests", len(pauses), err)
 			}
 			sent := sendAll(t, l, "a", 2, notifier.OrderClaimFirst)
-			if err := l.Witness(ctx, "me", []ledger.Evidence{{Hold: sent[0].Hold(), Kind: "late"}}); err != nil {
+			if err := l.AddEvidenceMany(ctx, "me", []ledger.Evidence{{LeaseID: sent[0].LeaseID(), Kind: "late"}}); err != nil {
 				t.Error(err)
 			}
 			writes := map[string]func() error{

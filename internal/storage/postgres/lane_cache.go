@@ -11,7 +11,7 @@ import (
 )
 
 // laneCache caches the lanes of deliveries that this process has leased. The queue's primary key
-// starts with the lane, but a Hold does not include it. Entries can be evicted at any time, because a
+// starts with the lane, but a LeaseID does not include it. Entries can be evicted at any time, because a
 // miss is looked up.
 type laneCache struct {
 	mu sync.Mutex
@@ -77,18 +77,18 @@ func (l *Ledger) findLanes(ctx context.Context, db querier, ids []notifier.Deliv
 	return out, nil
 }
 
-// holdColumns holds leases as one array per column. Callers add them in primary key order to avoid deadlocks.
-type holdColumns struct {
+// leaseColumns holds leases as one array per column. Callers add them in primary key order to avoid deadlocks.
+type leaseColumns struct {
 	lane  []int16
 	nid   [][16]byte
 	ch    []int32
 	fence []int64
 }
 
-// holdsSQL unnests the arrays of a holdColumns, passed as $2 to $5, into rows.
-const holdsSQL = `(SELECT unnest($2::smallint[]) AS lane, unnest($3::uuid[]) AS nid, unnest($4::int[]) AS ch, unnest($5::bigint[]) AS fence)`
+// leaseIDsSQL unnests the arrays of a holdColumns, passed as $2 to $5, into rows.
+const leaseIDsSQL = `(SELECT unnest($2::smallint[]) AS lane, unnest($3::uuid[]) AS nid, unnest($4::int[]) AS ch, unnest($5::bigint[]) AS fence)`
 
-func (c *holdColumns) add(lane int16, h ledger.Hold) {
+func (c *leaseColumns) add(lane int16, h ledger.LeaseID) {
 	c.lane, c.nid = append(c.lane, lane), append(c.nid, h.ID.Notification)
 	c.ch, c.fence = append(c.ch, int32(h.ID.Ordinal)), append(c.fence, h.Fence)
 }

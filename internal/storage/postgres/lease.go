@@ -23,7 +23,7 @@ import (
 // reject an empty value and 'level2' to 'level4'. No migration creates them, so new ledgers lack them.
 const levelTag = `'level5'`
 
-// leaseSQL leases from q and later in one statement (T1, T1b), for each lane in $2, from its watermark in $3 and up to
+// leaseSQL leases from q and later in one statement, for each lane in $2, from its watermark in $3 and up to
 // its limit in $4. Rows of later that are due before the head of q go first, and the others once q is empty.
 //
 // Besides the leases, it returns one row with fence 0 per lane. That row has the ID of the lane's first pending row in
@@ -56,7 +56,7 @@ const leaseSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 			(SELECT due FROM later WHERE lane = s.lane AND due <= t.now AND expires_at > t.now ORDER BY lane, due LIMIT 1) IS NOT NULL
 		FROM s, t) x`
 
-// Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences (T1). It
+// Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences. It
 // alternates between tenants and fan-outs, taking the earliest deliveries of each. It leaves expired deliveries to
 // Expire.
 func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner ledger.Owner) ([]ledger.Leased, error) {
@@ -182,15 +182,15 @@ func (r *leasedRow) withDelivery(f fact) ledger.Leased {
 // Renew extends leases to Terms.Lease from now. This includes expired leases that have
 // not been swept, because the fence proves that no other owner has intervened. Permits
 // cannot be renewed.
-func (l *Ledger) Renew(ctx context.Context, owner ledger.Owner, holds []ledger.Hold) ([]bool, error) {
+func (l *Ledger) Renew(ctx context.Context, owner ledger.Owner, leases []ledger.LeaseID) ([]bool, error) {
 	const renew = `UPDATE q SET lease_until = ` + sqlNow + ` + lease_ms * interval '1 millisecond'
-		WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM ` + holdsSQL + ` s CROSS JOIN LATERAL (SELECT q2.ctid FROM q q2
+		WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM ` + leaseIDsSQL + ` s CROSS JOIN LATERAL (SELECT q2.ctid FROM q q2
 			WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ch = s.ch AND q2.fence = s.fence AND q2.owner = $6 AND q2.status = 1 FOR UPDATE) x))
 		RETURNING nid, ch, fence`
-	if len(holds) == 0 {
+	if len(leases) == 0 {
 		return nil, nil
 	}
-	got, err := l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
+	got, err := l.updateLeases(ctx, leases, func(c *leaseColumns) (pgx.Rows, error) {
 		return l.hot.Query(ctx, renew, l.clockArgument(), c.lane, c.nid, c.ch, c.fence, owner)
 	})
 	if err != nil {
@@ -200,30 +200,30 @@ func (l *Ledger) Renew(ctx context.Context, owner ledger.Owner, holds []ledger.H
 	return got, nil
 }
 
-// updateHolds runs a conditional statement over holds, sorted by the queue's primary key. The statement
-// returns the holds that met its condition. The result is in the order of holds.
-func (l *Ledger) updateHolds(ctx context.Context, holds []ledger.Hold, run func(*holdColumns) (pgx.Rows, error)) ([]bool, error) {
-	ids := make([]notifier.DeliveryID, len(holds))
-	for i, h := range holds {
+// updateLeases runs a conditional statement over leases, sorted by the queue's primary key. The statement
+// returns the leases that met its condition. The result is in the order of leases.
+func (l *Ledger) updateLeases(ctx context.Context, leases []ledger.LeaseID, run func(*leaseColumns) (pgx.Rows, error)) ([]bool, error) {
+	ids := make([]notifier.DeliveryID, len(leases))
+	for i, h := range leases {
 		ids[i] = h.ID
 	}
 	lanes, err := l.findLanes(ctx, l.hot, ids)
 	if err != nil {
 		return nil, err
 	}
-	var c holdColumns
-	held := make(map[ledger.Hold]bool, len(holds))
+	var c leaseColumns
+	held := make(map[ledger.LeaseID]bool, len(leases))
 	for _, i := range indexesInKeyOrder(lanes, ids) {
-		if _, said := held[holds[i]]; lanes[i] >= 0 && !said {
-			held[holds[i]] = false
-			c.add(lanes[i], holds[i])
+		if _, seen := held[leases[i]]; lanes[i] >= 0 && !seen {
+			held[leases[i]] = false
+			c.add(lanes[i], leases[i])
 		}
 	}
 	rows, err := run(&c)
 	if err != nil {
 		return nil, err
 	}
-	var h ledger.Hold
+	var h ledger.LeaseID
 	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&h.ID.Notification), &h.ID.Ordinal, &h.Fence}, func() error {
 		held[h] = true
 		return nil
@@ -231,8 +231,8 @@ func (l *Ledger) updateHolds(ctx context.Context, holds []ledger.Hold, run func(
 	if err != nil {
 		return nil, err
 	}
-	out := make([]bool, len(holds))
-	for i, h := range holds {
+	out := make([]bool, len(leases))
+	for i, h := range leases {
 		out[i] = held[h]
 	}
 	return out, nil

@@ -20,7 +20,7 @@ func TestLease_SkipsLockedRetry(t *testing.T) {
 	if err != nil || len(leased) != 1 {
 		t.Fatalf("got %d leases, %v; want one", len(leased), err)
 	}
-	if _, err := l.Return(t.Context(), "me", []ledger.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour}}); err != nil {
+	if _, err := l.Return(t.Context(), "me", []ledger.Return{{LeaseID: leased[0].LeaseID(), Reason: notifier.ReasonBackoff, After: time.Hour}}); err != nil {
 		t.Fatal(err)
 	}
 	conn := connectDirectly(t, url)

@@ -78,8 +78,8 @@ func (b *loadGenerator) runWorker(ctx context.Context, t *testing.T, owner ledge
 		var permits []ledger.Permit
 		var ends []ledger.Completion
 		for _, l := range got {
-			permits = append(permits, ledger.Permit{Hold: l.Hold(), For: time.Minute})
-			ends = append(ends, ledger.Completion{Hold: l.Hold(), State: notifier.StateSent, Called: true,
+			permits = append(permits, ledger.Permit{LeaseID: l.LeaseID(), For: time.Minute})
+			ends = append(ends, ledger.Completion{LeaseID: l.LeaseID(), State: notifier.StateSent, Called: true,
 				Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: "p"}})
 		}
 		for len(permits) > 0 {

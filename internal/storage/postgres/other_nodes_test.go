@@ -53,7 +53,7 @@ func (s *sampledLedger) finish(account string, n int, owner ledger.Owner, call l
 	}
 	var ends []ledger.Completion
 	for _, l := range leased {
-		ends = append(ends, ledger.Completion{Hold: l.Hold(), State: notifier.State(call.Outcome.String()), Called: true, Attempt: call})
+		ends = append(ends, ledger.Completion{LeaseID: l.LeaseID(), State: notifier.State(call.Outcome.String()), Called: true, Attempt: call})
 	}
 	if _, err := s.Complete(s.t.Context(), owner, ends); err != nil {
 		s.t.Fatal(err)

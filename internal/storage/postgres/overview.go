@@ -12,9 +12,9 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// ToSettle returns a tenant's unhandled unknown and dead deliveries in groups, newest
+// Unresolved returns a tenant's unhandled unknown and dead deliveries in groups, newest
 // first. Its cost does not depend on the number of sent deliveries.
-func (l *Ledger) ToSettle(ctx context.Context, tenant string) (all []ledger.UnresolvedGroup, err error) {
+func (l *Ledger) Unresolved(ctx context.Context, tenant string) (all []ledger.UnresolvedGroup, err error) {
 	const (
 		group = `SELECT p.type, l.channel, l.account, s.reason, date_trunc('hour', s.finished_at, 'UTC'), count(*), min(s.finished_at) FROM (
 			SELECT o.lane, o.reason, o.finished_at, n.policy FROM outcome o
@@ -27,7 +27,7 @@ func (l *Ledger) ToSettle(ctx context.Context, tenant string) (all []ledger.Unre
 		if _, err := tx.Exec(ctx, reusePlansSQL); err != nil {
 			return err
 		}
-		all, err = ledger.ToSettle(func(state notifier.State, handled string, most int) (out []ledger.UnresolvedGroup, err error) {
+		all, err = ledger.CollectUnresolved(func(state notifier.State, handled string, most int) (out []ledger.UnresolvedGroup, err error) {
 			rows, _ := tx.Query(ctx, group+handled+newest, pgx.NamedArgs{"tenant": sanitizeText(tenant), "state": state, "most": most,
 				"first": [16]byte{}, "last": maxDeliveryKey.nid}) // ForEachRow returns the error
 			var s ledger.UnresolvedGroup

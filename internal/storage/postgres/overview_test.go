@@ -84,7 +84,7 @@ func TestMigrate_Tallies(t *testing.T) {
 	if err := l.AddTallies(t.Context(), "me", 1, sentTally(time.Now(), 3)); err != nil || sumTallies(t, l) != 3 {
 		t.Errorf("got %d, %v; want 3", sumTallies(t, l), err)
 	}
-	if got, err := l.ToSettle(t.Context(), "shop"); err != nil || len(got) == 0 || got[0].State != notifier.StateDead {
+	if got, err := l.Unresolved(t.Context(), "shop"); err != nil || len(got) == 0 || got[0].State != notifier.StateDead {
 		t.Errorf("got %+v, %v; want what had ended dead before", got, err)
 	}
 }
@@ -136,8 +136,8 @@ func TestTallies_EndWithTheRecords(t *testing.T) {
 	}
 }
 
-// ToSettle uses its index even if statistics show empty tables, and counts only the newest 10,000 deliveries.
-func TestPlans_ToSettleWithEmptyStatistics(t *testing.T) {
+// Unresolved uses its index even if statistics show empty tables, and counts only the newest 10,000 deliveries.
+func TestPlans_UnresolvedWithEmptyStatistics(t *testing.T) {
 	testkit.RequireThorough(t)
 	t.Parallel()
 	url := privateDatabase(t)
@@ -163,7 +163,7 @@ func TestPlans_ToSettleWithEmptyStatistics(t *testing.T) {
 		return slices.DeleteFunc(strings.Split(log, " plan:"), func(plan string) bool { return !strings.Contains(plan, "date_trunc('hour'") })
 	}
 	before := len(plans())
-	got, err := l.ToSettle(t.Context(), "shop")
+	got, err := l.Unresolved(t.Context(), "shop")
 	if err != nil || len(got) != 1 || got[0].Count != 50 || got[0].More {
 		t.Errorf("got %+v, %v; want one group of 50", got, err)
 	}
@@ -181,7 +181,7 @@ func TestPlans_ToSettleWithEmptyStatistics(t *testing.T) {
 	if _, err := c.Exec(t.Context(), `UPDATE outcome SET state = 'dead' WHERE state = 'sent'`); err != nil {
 		t.Fatal(err)
 	}
-	got, err = l.ToSettle(t.Context(), "shop")
+	got, err = l.Unresolved(t.Context(), "shop")
 	if err != nil || len(got) != 2 || got[0].Count != 10_000 || !got[0].More || got[1].Count != 50 || got[1].More {
 		t.Errorf("got %+v, %v; want the newest 10,000 that died, and that there are more", got, err)
 	}

@@ -30,12 +30,12 @@ func TestPlans_EmptyPartitions(t *testing.T) {
 	if err != nil || len(leased) != len(in) {
 		t.Fatalf("lease: got %d, %v; want %d", len(leased), err, len(in))
 	}
-	holds := make([]ledger.Hold, len(leased))
+	leases := make([]ledger.LeaseID, len(leased))
 	ids := make([]notifier.DeliveryID, len(leased))
 	for i := range leased {
-		holds[i], ids[i] = leased[i].Hold(), leased[i].ID
+		leases[i], ids[i] = leased[i].LeaseID(), leased[i].ID
 	}
-	if _, err := other.Renew(t.Context(), "me", holds); err != nil { // this node has not cached the lanes
+	if _, err := other.Renew(t.Context(), "me", leases); err != nil { // this node has not cached the lanes
 		t.Fatal(err)
 	}
 	if _, err := other.CancelMany(t.Context(), "shop", ids, notifier.Cancellation{Reason: notifier.ReasonCaller}); err != nil {

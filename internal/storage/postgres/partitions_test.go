@@ -43,25 +43,25 @@ func TestPartitions_OtherDaysAreNotOpened(t *testing.T) {
 	if err != nil || len(leased) != 4 {
 		t.Fatalf("lease: got %d, %v", len(leased), err)
 	}
-	hold, id := leased[0].Hold(), stored[0].ID
+	hold, id := leased[0].LeaseID(), stored[0].ID
 	for _, c := range []struct {
 		name string
 		do   func() error
 	}{
 		{"permit", func() error {
-			_, err := l.Permit(t.Context(), "me", []ledger.Permit{{Hold: hold, For: time.Minute}})
+			_, err := l.Permit(t.Context(), "me", []ledger.Permit{{LeaseID: hold, For: time.Minute}})
 			return err
 		}},
 		{"complete", func() error {
-			_, err := l.Complete(t.Context(), "me", []ledger.Completion{{Hold: hold, State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}}})
+			_, err := l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: hold, State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}}})
 			return err
 		}},
 		{"complete again", func() error {
-			_, err := l.Complete(t.Context(), "me", []ledger.Completion{{Hold: hold, State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}}})
+			_, err := l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: hold, State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}}})
 			return err
 		}},
 		{"return", func() error {
-			_, err := l.Return(t.Context(), "me", []ledger.Return{{Hold: leased[1].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour, Record: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeNotSent}}})
+			_, err := l.Return(t.Context(), "me", []ledger.Return{{LeaseID: leased[1].LeaseID(), Reason: notifier.ReasonBackoff, After: time.Hour, Record: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeNotSent}}})
 			return err
 		}},
 		{"read", func() error { _, err := l.Notification(t.Context(), "shop", id); return err }},
@@ -84,9 +84,9 @@ func TestPartitions_OtherDaysAreNotOpened(t *testing.T) {
 		{"read a delivery", func() error { _, _, err := l.Delivery(t.Context(), leased[0].ID); return err }},
 		{"read the content", func() error { _, err := l.Content(t.Context(), "shop", leased[0].ID); return err }},
 		{"keep evidence", func() error {
-			return l.Witness(t.Context(), "me", []ledger.Evidence{{Hold: leased[3].Hold(), Kind: ledger.EvidenceLate, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}}})
+			return l.AddEvidenceMany(t.Context(), "me", []ledger.Evidence{{LeaseID: leased[3].LeaseID(), Kind: ledger.EvidenceLate, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}}})
 		}},
-		{"list lookups", func() error { _, err := l.Unsettled(t.Context(), time.Time{}, 10); return err }},
+		{"list lookups", func() error { _, err := l.LookupCandidates(t.Context(), time.Time{}, 10); return err }},
 		{"match no receipts", func() error { _, _, err := l.KeptReceipts(t.Context(), time.Hour, 10); return err }},
 		{"keep a receipt", func() error {
 			return l.KeepReceipt(t.Context(), notifier.Receipt{Delivery: leased[0].ID, State: notifier.StateDelivered})

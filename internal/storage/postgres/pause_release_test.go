@@ -21,7 +21,7 @@ func TestRelease_BehindManyWaitingRows(t *testing.T) {
 	if err != nil || len(leased) != 1 {
 		t.Fatalf("lease: got %d, %v", len(leased), err)
 	}
-	if _, err := l.Return(t.Context(), "me", []ledger.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
+	if _, err := l.Return(t.Context(), "me", []ledger.Return{{LeaseID: leased[0].LeaseID(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
 		t.Fatal(err)
 	}
 	p, err := l.Pause(t.Context(), notifier.Pause{Order: notifier.OrderClaimFirst})

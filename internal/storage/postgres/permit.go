@@ -11,32 +11,32 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// Permit authorizes claim-first provider calls (T4). If the caller crashes after the
+// Permit authorizes claim-first provider calls. If the caller crashes after the
 // commit, the sweep ends the delivery as unknown and it is never retried. Repeating
 // the request while the permit is valid grants it again, so the caller must ensure
 // that it calls the provider only once.
 func (l *Ledger) Permit(ctx context.Context, owner ledger.Owner, permits []ledger.Permit) ([]bool, error) {
 	const (
 		grant = `UPDATE q SET status = 2, permit_fence = fence, lease_until = ` + sqlNow + ` + $7 * interval '1 microsecond'
-			WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM ` + holdsSQL + ` s CROSS JOIN LATERAL (SELECT q2.ctid FROM q q2
+			WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM ` + leaseIDsSQL + ` s CROSS JOIN LATERAL (SELECT q2.ctid FROM q q2
 				WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ch = s.ch AND q2.fence = s.fence AND q2.owner = $6 AND q2.status = 1
 				AND q2.ord = 'claim_first' AND q2.cancel = '' AND q2.expires_at > ` + sqlNow + ` FOR UPDATE) x))
 			RETURNING nid, ch, fence`
-		granted = `SELECT x.nid, x.ch, x.fence FROM ` + holdsSQL + ` s CROSS JOIN LATERAL (SELECT * FROM q q2
+		granted = `SELECT x.nid, x.ch, x.fence FROM ` + leaseIDsSQL + ` s CROSS JOIN LATERAL (SELECT * FROM q q2
 				WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ch = s.ch AND q2.permit_fence = s.fence AND q2.owner = $6 AND q2.status = 2
 				AND q2.cancel = '' AND q2.expires_at > ` + sqlNow + ` AND q2.lease_until > ` + sqlNow + ` OFFSET 0) x`
 	)
 	out := make([]bool, len(permits))
 	for lasts, which := range groupByDuration(permits) {
-		holds := make([]ledger.Hold, len(which))
+		leases := make([]ledger.LeaseID, len(which))
 		for n, i := range which {
-			holds[n] = permits[i].Hold
+			leases[n] = permits[i].LeaseID
 		}
 		conn, err := l.acquireTrustedConn(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("permit: %w", err)
 		}
-		got, err := l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
+		got, err := l.updateLeases(ctx, leases, func(c *leaseColumns) (pgx.Rows, error) {
 			return conn.Query(ctx, grant, l.clockArgument(), c.lane, c.nid, c.ch, c.fence, owner, lasts.Microseconds())
 		})
 		conn.Release()
@@ -45,7 +45,7 @@ func (l *Ledger) Permit(ctx context.Context, owner ledger.Owner, permits []ledge
 		}
 		l.commits.Add(1)
 		if slices.Contains(got, false) { // an earlier call may have granted the others
-			got, err = l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
+			got, err = l.updateLeases(ctx, leases, func(c *leaseColumns) (pgx.Rows, error) {
 				return l.hot.Query(ctx, granted, l.clockArgument(), c.lane, c.nid, c.ch, c.fence, owner)
 			})
 			if err != nil {

@@ -122,8 +122,8 @@ func sendIntents(t *testing.T, l *postgres.Ledger, intents []ledger.Intent) []le
 	var permits []ledger.Permit
 	var ends []ledger.Completion
 	for _, d := range leased {
-		permits = append(permits, ledger.Permit{Hold: d.Hold(), For: time.Minute})
-		ends = append(ends, ledger.Completion{Hold: d.Hold(), State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}})
+		permits = append(permits, ledger.Permit{LeaseID: d.LeaseID(), For: time.Minute})
+		ends = append(ends, ledger.Completion{LeaseID: d.LeaseID(), State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}})
 	}
 	if order == notifier.OrderClaimFirst {
 		if _, err := l.Permit(t.Context(), "me", permits); err != nil {

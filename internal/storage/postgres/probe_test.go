@@ -35,11 +35,11 @@ func TestProbe_FailsLikeAccept(t *testing.T) {
 				t.Fatal(err)
 			}
 			execSQL(t, owner, c.refuse)
-			var said *pgconn.PgError
-			if _, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderSendFirst)); !errors.As(err, &said) || said.Code != c.state {
+			var evidence *pgconn.PgError
+			if _, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderSendFirst)); !errors.As(err, &evidence) || evidence.Code != c.state {
 				t.Errorf("accept: got %v, want %s", err, c.state)
 			}
-			if err := l.Probe(t.Context()); !errors.As(err, &said) || said.Code != c.state {
+			if err := l.Probe(t.Context()); !errors.As(err, &evidence) || evidence.Code != c.state {
 				t.Errorf("probe: got %v, want %s", err, c.state)
 			}
 			execSQL(t, owner, c.allow)

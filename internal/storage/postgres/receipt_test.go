@@ -57,7 +57,7 @@ func TestRoundTrips(t *testing.T) {
 	}
 	var returns []ledger.Return
 	for _, d := range leased {
-		returns = append(returns, ledger.Return{Hold: d.Hold(), Reason: notifier.ReasonBackoff, Try: true, Record: true})
+		returns = append(returns, ledger.Return{LeaseID: d.LeaseID(), Reason: notifier.ReasonBackoff, Try: true, Record: true})
 	}
 	trips := postgres.CountRoundTrips(t, l)
 	for _, tc := range []struct {

@@ -305,7 +305,7 @@ func leaseAndComplete(t *testing.T, l *postgres.Ledger, n int) {
 	}
 	var ends []ledger.Completion
 	for _, d := range leased {
-		ends = append(ends, ledger.Completion{Hold: d.Hold(), State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}})
+		ends = append(ends, ledger.Completion{LeaseID: d.LeaseID(), State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}})
 	}
 	if _, err := l.Complete(t.Context(), "me", ends); err != nil {
 		t.Fatal(err)

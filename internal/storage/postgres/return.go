@@ -17,17 +17,17 @@ import (
 const lockSQL = `SELECT ` + heldColumns + ` FROM unnest($1::smallint[], $2::uuid[], $3::int[]) AS s(lane, nid, ch)
 	CROSS JOIN LATERAL (SELECT * FROM q WHERE q.lane = s.lane AND q.nid = s.nid AND q.ch = s.ch FOR UPDATE) q`
 
-// Return requeues leased deliveries (T7) and, with Unsent, permitted ones (T7'). It
+// Return requeues leased deliveries and, with Unsent, permitted ones. It
 // ends those that were cancelled or have no attempts left. Returning a permit without
 // Unsent yields VerdictFenced and leaves the delivery to the sweep.
 //
 // Return commits a new conditional write, so success confirms the row's state, also on
 // a synchronous standby, even if the result of Permit was uncertain.
-func (l *Ledger) Return(ctx context.Context, owner ledger.Owner, back []ledger.Return) ([]ledger.Settled, error) {
+func (l *Ledger) Return(ctx context.Context, owner ledger.Owner, back []ledger.Return) ([]ledger.WriteResult, error) {
 	if len(back) == 0 {
 		return nil, nil
 	}
-	out := make([]ledger.Settled, len(back))
+	out := make([]ledger.WriteResult, len(back))
 	err := l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
 		ids := make([]notifier.DeliveryID, len(back))
 		for i := range back {
@@ -66,10 +66,10 @@ func (l *Ledger) lockQueueRows(ctx context.Context, tx pgx.Tx, ids []notifier.De
 	if err != nil {
 		return nil, err
 	}
-	var c holdColumns
+	var c leaseColumns
 	for _, i := range indexesInKeyOrder(lanes, ids) {
 		if lanes[i] >= 0 {
-			c.add(lanes[i], ledger.Hold{ID: ids[i]})
+			c.add(lanes[i], ledger.LeaseID{ID: ids[i]})
 		}
 	}
 	rows, _ := tx.Query(ctx, lockSQL, c.lane, c.nid, c.ch) // scanLockedRows returns the error
@@ -77,14 +77,14 @@ func (l *Ledger) lockQueueRows(ctx context.Context, tx pgx.Tx, ids []notifier.De
 	return out, scanLockedRows(rows, func(h *lockedRow) { out[h.id] = h })
 }
 
-func (l *Ledger) returnDelivery(ctx context.Context, tx pgx.Tx, c *writeBuffer, owner ledger.Owner, b *ledger.Return, h *lockedRow) (ledger.Settled, error) {
+func (l *Ledger) returnDelivery(ctx context.Context, tx pgx.Tx, c *writeBuffer, owner ledger.Owner, b *ledger.Return, h *lockedRow) (ledger.WriteResult, error) {
 	mine := h != nil && h.fence == b.Fence && h.owner == owner
 	if !mine || h.status != statusLeased && (h.status != statusSending || !b.Unsent) {
-		return l.findEarlierReturn(ctx, tx, owner, b.Hold, h)
+		return l.findEarlierReturn(ctx, tx, owner, b.LeaseID, h)
 	}
 	t, err := l.lookups.termsFor(ctx, tx, h.terms, "")
 	if err != nil {
-		return ledger.Settled{}, err
+		return ledger.WriteResult{}, err
 	}
 	state, reason := h.Return(b, t.Retry)
 	c.wakeRoute(h, &t) // a wait can stop the hop's timer, and a failure can start it
@@ -93,20 +93,20 @@ func (l *Ledger) returnDelivery(ctx context.Context, tx pgx.Tx, c *writeBuffer, 
 	}
 	if state != notifier.StatePending {
 		c.endDelivery(h, ledger.ClosedReturn, state, reason)
-		return ledger.Settled{Verdict: ledger.VerdictClosed, State: state, Reason: reason}, nil
+		return ledger.WriteResult{Verdict: ledger.VerdictClosed, State: state, Reason: reason}, nil
 	}
 	c.requeueDelivery(h, ledger.EndedReturned, reason, park.Delay(b, c.now))
-	return ledger.Settled{Verdict: ledger.VerdictDone, State: state, Reason: reason}, nil
+	return ledger.WriteResult{Verdict: ledger.VerdictDone, State: state, Reason: reason}, nil
 }
 
 // findEarlierReturn distinguishes a retried Return (VerdictAlready) from one whose lease was lost
 // (VerdictFenced). h is the delivery's row in q, or nil.
-func (l *Ledger) findEarlierReturn(ctx context.Context, tx pgx.Tx, owner ledger.Owner, b ledger.Hold, h *lockedRow) (ledger.Settled, error) {
+func (l *Ledger) findEarlierReturn(ctx context.Context, tx pgx.Tx, owner ledger.Owner, b ledger.LeaseID, h *lockedRow) (ledger.WriteResult, error) {
 	const (
 		waiting  = `SELECT fence, owner, ended FROM later WHERE nid = $1 AND ch = $2`
 		recorded = `SELECT EXISTS (SELECT 1 FROM attempt_end WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4 AND ended = 'returned')`
 	)
-	fenced := ledger.Settled{Verdict: ledger.VerdictFenced}
+	fenced := ledger.WriteResult{Verdict: ledger.VerdictFenced}
 	nid, ch := [16]byte(b.ID.Notification), b.ID.Ordinal
 	if h == nil {
 		h = new(lockedRow)
@@ -117,7 +117,7 @@ func (l *Ledger) findEarlierReturn(ctx context.Context, tx pgx.Tx, owner ledger.
 			return fenced, err
 		}
 	}
-	already := ledger.Settled{Verdict: ledger.VerdictAlready, State: notifier.StatePending}
+	already := ledger.WriteResult{Verdict: ledger.VerdictAlready, State: notifier.StatePending}
 	if h.status != statusPending {
 		already.State = notifier.StateSending // it has been leased again
 	}

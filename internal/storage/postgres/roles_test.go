@@ -96,7 +96,7 @@ func TestRoles_ANodeCannotChangeWhatHasHappened(t *testing.T) {
 	if err != nil || len(leased) != 1 {
 		t.Fatalf("lease: got %d, %v", len(leased), err)
 	}
-	done := []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent, Called: true,
+	done := []ledger.Completion{{LeaseID: leased[0].LeaseID(), State: notifier.StateSent, Called: true,
 		Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}}}
 	if got, err := l.Complete(t.Context(), "me", done); err != nil || got[0].Verdict != ledger.VerdictDone {
 		t.Fatalf("complete: got %+v, %v", got, err)

@@ -85,7 +85,7 @@ func (l *Ledger) loadNotifications(ctx context.Context, tx pgx.Tx, tenant string
 			if all.byID[r.ID] == nil {
 				all.byID[r.ID] = &route.Notification{ID: r.ID, ExpiresAt: timeOrZero(r.NotificationExpiry), Position: positions[r.ID]}
 			}
-			var own []ledger.Word
+			var own []ledger.EvidenceSummary
 			if r.HasEvidence {
 				own, evidence = evidence[0], evidence[1:]
 			}
@@ -225,7 +225,7 @@ func (l *Ledger) decodeDelivery(ctx context.Context, tx pgx.Tx, r *deliveryRow, 
 
 // readEvidence returns the evidence about each delivery, oldest first. The deliveries must be
 // of one day.
-func readEvidence(ctx context.Context, tx pgx.Tx, ids ...notifier.DeliveryID) ([][]ledger.Word, error) {
+func readEvidence(ctx context.Context, tx pgx.Tx, ids ...notifier.DeliveryID) ([][]ledger.EvidenceSummary, error) {
 	const find = `SELECT s.i - 1, e.kind, e.outcome, e.reason, e.provider_id, coalesce(e.started_at, e.at), e.person, e.owner
 		FROM unnest($1::uuid[], $2::int[]) WITH ORDINALITY AS s(nid, ch, i)
 		CROSS JOIN LATERAL (SELECT * FROM evidence f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) e ORDER BY e.at`
@@ -234,9 +234,9 @@ func readEvidence(ctx context.Context, tx pgx.Tx, ids ...notifier.DeliveryID) ([
 	}
 	nids, chs := splitIDs(ids)
 	rows, _ := tx.Query(ctx, withDayBounds(find, idDay(nids[0])), nids, chs) // ForEachRow returns the error
-	all := make([][]ledger.Word, len(ids))
+	all := make([][]ledger.EvidenceSummary, len(ids))
 	var i int
-	var e ledger.Word
+	var e ledger.EvidenceSummary
 	var outcome string
 	_, err := pgx.ForEachRow(rows, []any{&i, &e.Kind, &outcome, &e.Reason, &e.Message, &e.At, &e.By, &e.Owner}, func() error {
 		err := e.Outcome.UnmarshalText([]byte(outcome))

@@ -79,7 +79,7 @@ func TestAdvanceRoutes_ConcurrentRequeue(t *testing.T) {
 				}
 			}
 			requeue := func() {
-				back := ledger.Return{Hold: leased[0].Hold(), Reason: notifier.ReasonBreaker, After: tc.delay}
+				back := ledger.Return{LeaseID: leased[0].LeaseID(), Reason: notifier.ReasonBreaker, After: tc.delay}
 				if _, err := l.Return(ctx, "me", []ledger.Return{back}); err != nil {
 					t.Error(err)
 				}

@@ -143,7 +143,7 @@ const (
 		ORDER BY q.lane DESC, q.nid DESC LIMIT @n) q WHERE @lanes::smallint[] IS NULL OR l.id = ANY (@lanes))`
 	olderEnded = `(SELECT nid, finished_at >= @endedSince AS fits FROM outcome WHERE (state, nid) >= (@ended::text, @from::uuid) AND (state, nid) < (@ended::text, @to::uuid)
 		AND state <> 'sent' AND nid >= @from AND nid < @to ORDER BY state DESC, nid DESC LIMIT @n)`
-	olderEvidence = `(SELECT e.nid, true AS fits FROM unnest(@said::text[]) s(kind) CROSS JOIN LATERAL (SELECT nid FROM evidence e
+	olderEvidence = `(SELECT e.nid, true AS fits FROM unnest(@kinds::text[]) s(kind) CROSS JOIN LATERAL (SELECT nid FROM evidence e
 		WHERE (e.kind, e.nid) >= (s.kind, @from::uuid) AND (e.kind, e.nid) < (s.kind, @to::uuid) AND e.nid >= @from AND e.nid < @to
 		ORDER BY e.kind DESC, e.nid DESC LIMIT @n) e)`
 	olderReason = `(SELECT nid, finished_at >= @endedSince AS fits FROM outcome WHERE (reason, nid) >= (@reason::text, @from::uuid) AND (reason, nid) < (@reason::text, @to::uuid)
@@ -179,7 +179,7 @@ func newestFirst(a, b notifier.ID) int { return slices.Compare(b[:], a[:]) }
 
 func (k *searchReader) listCandidates(ctx context.Context, source ledger.Sources, in ledger.Range, n int) (out ledger.Older, err error) {
 	args := pgx.NamedArgs{"from": [16]byte(in.From), "to": [16]byte(in.To), "n": n, "waiting": source.Waiting, "sending": source.Sending, "lanes": k.lanes,
-		"reason": source.Reason, "ended": source.Ended, "said": source.Said, "tenant": k.s.Tenant, "recipient": k.s.Recipient, "policies": k.policies}
+		"reason": source.Reason, "ended": source.Ended, "kinds": source.EvidenceKinds, "tenant": k.s.Tenant, "recipient": k.s.Recipient, "policies": k.policies}
 	args["endedSince"] = cmp.Or(k.s.EndedSince, k.s.ActiveSince)
 	var parts string
 	switch {
@@ -195,7 +195,7 @@ func (k *searchReader) listCandidates(ctx context.Context, source ledger.Sources
 		parts = olderQueued
 	case source.Reason != "":
 		parts = olderReason
-	case source.Said == nil:
+	case source.EvidenceKinds == nil:
 		parts = olderEnded
 	case source.Ended == "":
 		parts = olderEvidence

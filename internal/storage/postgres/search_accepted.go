@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/reach"
 )
 
-// Accepted implements ledger.Looker.
+// Accepted implements ledger.SearchSnapshot.
 func (k *searchReader) Accepted(ctx context.Context, at []int64) (ids []notifier.ID, scanned int, err error) {
 	const find = `SELECT count(*), array_agg(nid) FILTER (WHERE ` + notificationFitsSQL + `)
 		FROM unnest(@from::uuid[], @to::uuid[]) s(low, high) CROSS JOIN LATERAL (SELECT nid, tenant, recipient, policy FROM notification n

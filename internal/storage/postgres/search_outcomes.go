@@ -20,7 +20,7 @@ const (
 	outcomeWindowSpan = 14 * 24 * time.Hour
 )
 
-// WindowStart implements ledger.Looker.
+// WindowStart implements ledger.SearchSnapshot.
 func (k *searchReader) WindowStart(ctx context.Context, from, to notifier.ID) (notifier.ID, error) {
 	newest, err := k.newestOutcome(ctx, from, to)
 	if err != nil || newest.IsZero() {
@@ -50,7 +50,7 @@ func (k *searchReader) nthNewestOutcome(ctx context.Context, from, to notifier.I
 	return nid.Bytes, err
 }
 
-// ScanWindow implements ledger.Looker.
+// ScanWindow implements ledger.SearchSnapshot.
 func (k *searchReader) ScanWindow(ctx context.Context, from, to notifier.ID, n int) (ids []notifier.ID, err error) {
 	const follows = `(SELECT d.redrive_of IS NOT NULL OR (SELECT ` + hopSQL + ` FROM terms t WHERE t.id = d.terms) > 1
 		FROM delivery d WHERE d.nid = o.nid AND d.nid >= @from AND d.nid < @to AND d.ch = o.ch)`

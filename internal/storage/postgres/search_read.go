@@ -115,10 +115,10 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) (e
 		of[seen[i].ID], ids[i] = &seen[i], seen[i].ID
 	}
 	statement := searchDeliveries + noStates
-	said := map[notifier.DeliveryID][]ledger.Word{}
+	evidence := map[notifier.DeliveryID][]ledger.EvidenceSummary{}
 	if ledger.WantsState(k.s) {
 		statement = searchDeliveries + states
-		if said, err = k.readEvidence(ctx, ids); err != nil {
+		if evidence, err = k.readEvidence(ctx, ids); err != nil {
 			return err
 		}
 	}
@@ -149,7 +149,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) (e
 		one.RedriveOf = originalDeliveryID(one.ID, copyOf)
 		if one.State.Finished() {
 			one.EndedAt = timeOrZero(ended)
-			route.ApplyEvidence(&one, message, ledger.ApplicableEvidence(one.Channel, one.State, message, caller, said[one.ID]))
+			route.ApplyEvidence(&one, message, ledger.ApplicableEvidence(one.Channel, one.State, message, caller, evidence[one.ID]))
 		}
 		if one.Channel == notifier.ChannelEmail || k.s.Unreached {
 			termsOf[one.ID] = terms
@@ -173,7 +173,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) (e
 }
 
 // readEvidence reads the evidence about the notifications' deliveries, such as receipts and resolutions.
-func (k *searchReader) readEvidence(ctx context.Context, ids []notifier.ID) (map[notifier.DeliveryID][]ledger.Word, error) {
+func (k *searchReader) readEvidence(ctx context.Context, ids []notifier.ID) (map[notifier.DeliveryID][]ledger.EvidenceSummary, error) {
 	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner, e.person FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
 			SELECT * FROM evidence e WHERE e.nid = s.nid AND e.nid >= @low AND e.nid <= @high OFFSET 0) e
 		WHERE e.kind <> 'lookup_none' ORDER BY e.at`
@@ -181,12 +181,12 @@ func (k *searchReader) readEvidence(ctx context.Context, ids []notifier.ID) (map
 	var (
 		nid     [16]byte
 		id      notifier.DeliveryID
-		one     ledger.Word
+		one     ledger.EvidenceSummary
 		outcome string
 		started pgtype.Timestamptz
 		at      time.Time
 	)
-	all := make(map[notifier.DeliveryID][]ledger.Word)
+	all := make(map[notifier.DeliveryID][]ledger.EvidenceSummary)
 	_, err := pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &one.Kind, &outcome, &one.Reason, &one.Message, &started, &at, &one.Owner, &one.By}, func() error {
 		id.Notification, one.At = nid, cmp.Or(timeOrZero(started), at.UTC())
 		all[id] = append(all[id], one)

@@ -41,7 +41,7 @@ func acceptAndComplete(t *testing.T, l *postgres.Ledger, who string, s notifier.
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.Complete(t.Context(), "me", []ledger.Completion{{Hold: stored[0].Leased[0].Hold(), State: s}}); err != nil {
+	if _, err := l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: stored[0].Leased[0].LeaseID(), State: s}}); err != nil {
 		t.Fatal(err)
 	}
 }

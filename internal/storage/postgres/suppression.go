@@ -59,7 +59,7 @@ func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier
 func (l *Ledger) insertSuppression(ctx context.Context, db querier, newID string, s notifier.Suppression) (notifier.Suppression, error) {
 	const same = findSuppressionsSQL + ` WHERE s.channel = $2 AND s.type = $3 AND s.cause = $4`
 	var row suppressionColumnArrays
-	row.add(ledger.Hold{}, newID, &s)
+	row.add(ledger.LeaseID{}, newID, &s)
 	for range suppressTries {
 		got, err := readSuppressions(ctx, db, suppressSQL+` RETURNING `+suppressionColumns, l.suppressArgs(&row)...)
 		if err == nil && len(got) == 0 {
@@ -80,7 +80,7 @@ func (l *Ledger) insertSuppression(ctx context.Context, db querier, newID string
 func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) error {
 	var p suppressionColumnArrays
 	for i := range list {
-		p.add(ledger.Hold{}, l.suppressionID(), &list[i])
+		p.add(ledger.LeaseID{}, l.suppressionID(), &list[i])
 	}
 	var id, insertedID string
 	var isNew bool
@@ -226,7 +226,7 @@ type suppressionColumnArrays struct {
 	former []string
 }
 
-func (p *suppressionColumnArrays) add(h ledger.Hold, id string, s *notifier.Suppression) {
+func (p *suppressionColumnArrays) add(h ledger.LeaseID, id string, s *notifier.Suppression) {
 	p.nid, p.ch, p.fence = append(p.nid, h.ID.Notification), append(p.ch, int32(h.ID.Ordinal)), append(p.fence, h.Fence)
 	p.id, p.tenant, p.subject = append(p.id, id), append(p.tenant, s.Tenant), append(p.subject, s.Subject())
 	p.address, p.recipient = append(p.address, sanitizeText(s.Address.Value)), append(p.recipient, sanitizeText(s.Recipient))

@@ -41,7 +41,7 @@ func TestSuppress_TokenKeptInCapitals(t *testing.T) {
 		t.Fatalf("lease: got %d, %v", len(leased), err)
 	}
 	word := dead(small, day.Add(2*time.Hour))
-	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress,
+	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: leased[0].LeaseID(), State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress,
 		Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress}, Suppress: &word}})
 	if err != nil {
 		t.Fatal(err)

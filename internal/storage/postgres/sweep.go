@@ -103,7 +103,7 @@ var (
 	expiredDeliveries = newSweepQueries(`status = 0 AND expires_at <= $1`, `expires_at`)
 )
 
-// Sweep recovers up to limit expired leases (T8) and permits (T8'); see
+// Sweep recovers up to limit expired leases and permits; see
 // [ledger.Course.Lapse]. Nodes can sweep concurrently because each skips locked rows.
 func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]ledger.Swept, error) {
 	var out []ledger.Swept
@@ -119,7 +119,7 @@ func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]ledger.Swept
 	return out, nil
 }
 
-// Expire ends up to limit waiting deliveries whose expiry has passed (T10).
+// Expire ends up to limit waiting deliveries whose expiry has passed.
 func (l *Ledger) Expire(ctx context.Context, limit int) ([]ledger.Swept, error) {
 	const waiting = `SELECT ` + laterColumns + `
 		FROM (SELECT * FROM later WHERE expires_at <= $1 ORDER BY expires_at LIMIT $2 FOR UPDATE SKIP LOCKED) q`
@@ -245,7 +245,7 @@ func (l *Ledger) sweepRow(ctx context.Context, tx pgx.Tx, c *writeBuffer, s *led
 			return err
 		}
 	}
-	var evidence []ledger.Word
+	var evidence []ledger.EvidenceSummary
 	if h.status == statusPending && h.Maybe > 0 {
 		all, err := readEvidence(ctx, tx, h.id)
 		if err != nil {

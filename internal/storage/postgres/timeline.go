@@ -212,10 +212,10 @@ func (t *timelineReader) readEvidence() {
 	// kind and nid, and then read all of that index for each ID.
 	const late = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, at, kind, person, why
 		FROM (SELECT * FROM evidence WHERE nid = s.id AND nid BETWEEN $day ORDER BY ch, fence OFFSET 0) e ORDER BY at`
-	var l ledger.Learned
+	var l ledger.EvidenceEntry
 	t.forEachAttempt(late, []any{&l.Kind, &l.By, &l.Why}, func(r *ledger.Record, a notifier.AttemptView) {
 		l.Attempt = a
-		r.Learned = append(r.Learned, l)
+		r.Evidence = append(r.Evidence, l)
 	})
 }
 

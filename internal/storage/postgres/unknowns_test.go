@@ -24,7 +24,7 @@ func TestUnknowns_LargeCountsAreReused(t *testing.T) {
 		var ends []ledger.Completion
 		for _, d := range leased {
 			ends = append(ends, ledger.Completion{
-				Hold: d.Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true,
+				LeaseID: d.LeaseID(), State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true,
 				Attempt: ledger.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost},
 			})
 		}

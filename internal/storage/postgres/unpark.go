@@ -9,7 +9,7 @@ import (
 )
 
 // Unpark makes up to limit parked deliveries of a lane due, and returns their number. It takes those that have waited
-// longest in each sub-lane. See notifier.Return.Park. It is meant for the delivery engine.
+// longest in each sub-lane. See ledger.Return.Park. It is meant for the delivery engine.
 func (l *Ledger) Unpark(ctx context.Context, lane notifier.Lane, limit int) (int, error) {
 	const unpark = `UPDATE later SET reason = 'due', due = $1 WHERE ctid = ANY (ARRAY (
 		SELECT r.ctid FROM unnest($2::timestamptz[]) w(start) CROSS JOIN lane l

@@ -9,7 +9,7 @@ import (
 
 // A lease commits before its delivery and suppressions are read. If that read fails, as behind a table lock, no worker
 // gets the delivery. The sweep would still count an attempt, which may be the only one, so the ledger returns the lease
-// itself (T7).
+// itself.
 //
 // Each delivery waits as long as its lease, because an unreadable one that was due at once would keep blocking its lane.
 // The return must not run in the background: after a failover, a later lease can have the same fence.
@@ -28,7 +28,7 @@ func (l *Ledger) returnUnread(ctx context.Context, owner ledger.Owner, rows []le
 		r := &rows[i]
 		if t, err := l.lookups.termsFor(ctx, l.hot, r.terms, ""); err == nil && t.Lease > 0 {
 			l.lanes.put(r.ID, r.lane)
-			back = append(back, ledger.Return{Hold: r.Hold(), After: t.Lease})
+			back = append(back, ledger.Return{LeaseID: r.LeaseID(), After: t.Lease})
 		}
 	}
 	l.returnWithRetries(ctx, owner, back)
@@ -41,7 +41,7 @@ func (a *acceptCall) returnUnread(ctx context.Context, owner ledger.Owner, inten
 	var back []ledger.Return
 	for i := range intents {
 		for _, d := range a.out[i].Leased {
-			back = append(back, ledger.Return{Hold: d.Hold(), After: d.Terms.Lease})
+			back = append(back, ledger.Return{LeaseID: d.LeaseID(), After: d.Terms.Lease})
 		}
 		a.out[i].Leased = nil
 	}

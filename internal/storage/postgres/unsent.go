@@ -9,7 +9,7 @@ import (
 
 // ReturnedUnsent reports whether owner itself recorded the attempt h as not sent when it
 // requeued the delivery. An attempt that the sweep ended does not count.
-func (l *Ledger) ReturnedUnsent(ctx context.Context, owner ledger.Owner, h ledger.Hold) (unsent bool, err error) {
+func (l *Ledger) ReturnedUnsent(ctx context.Context, owner ledger.Owner, h ledger.LeaseID) (unsent bool, err error) {
 	const find = `SELECT EXISTS (SELECT 1 FROM attempt_end WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4
 		AND ended = 'returned' AND outcome = 'not_sent')`
 	id := h.ID.Notification

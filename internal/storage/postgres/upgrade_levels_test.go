@@ -51,7 +51,7 @@ func TestOpen_IgnoresStoredUpgradeLevels(t *testing.T) {
 				if err != nil || len(leased) != 1 || leased[0].Terms.KeyRevision != wantKeyRevision {
 					t.Fatalf("got %+v, %v; want one delivery with the key revision %d", leased, err, wantKeyRevision)
 				}
-				must(l.Complete(ctx, "me", []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateRejected,
+				must(l.Complete(ctx, "me", []ledger.Completion{{LeaseID: leased[0].LeaseID(), State: notifier.StateRejected,
 					Reason: notifier.ReasonRefused, Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeRejected}}}))
 				return leased[0].ID
 			}

@@ -54,7 +54,7 @@ func LacksReceipt(d *notifier.DeliveryState) bool {
 	if !d.AwaitReceipt || !d.Arrived() || Has(d, notifier.ActSent) {
 		return false
 	}
-	reported, _ := notifier.Settle(notifier.StateUnknown, notifier.ReasonNone, "", d.Receipts)
+	reported, _ := notifier.ApplyReceipts(notifier.StateUnknown, notifier.ReasonNone, "", d.Receipts)
 	return reported != notifier.StateDelivered
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // Accept stores each intent, or returns the notification that already has its
-// idempotency key (T0). The key, notification and deliveries are committed together.
+// idempotency key. The key, notification and deliveries are committed together.
 func (l *Ledger) Accept(ctx context.Context, intents []ledger.Intent) ([]ledger.Stored, error) {
 	for i := range intents {
 		if n := len(intents[i].Deliveries); n > math.MaxUint16 || (n == 0) != intents[i].ReplayOnly {

@@ -21,7 +21,7 @@ func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.
 			return err
 		}
 		for _, id := range n.Plan.Resolve {
-			if err := w.recordAction(id, ledger.EvidencePerson, ledger.Said(r.Sent), r.By, r.Why, ""); err != nil {
+			if err := w.recordAction(id, ledger.EvidencePerson, ledger.ResolutionOutcome(r.Sent), r.By, r.Why, ""); err != nil {
 				return err
 			}
 		}

@@ -107,7 +107,7 @@ func BenchmarkClaimFirst(tb *testing.B) {
 		leased, permits := make([]ledger.Leased, batch), make([]ledger.Permit, batch)
 		for i := range stored {
 			leased[i] = stored[i].Leased[0]
-			permits[i] = ledger.Permit{Hold: leased[i].Hold(), For: time.Minute}
+			permits[i] = ledger.Permit{LeaseID: leased[i].LeaseID(), For: time.Minute}
 		}
 		if granted, err := b.l.Permit(ctx, "w", permits); err != nil || slices.Contains(granted, false) {
 			b.Fatal(granted, err)

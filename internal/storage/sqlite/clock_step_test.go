@@ -25,7 +25,7 @@ func sendTo(t *testing.T, l *Ledger, recipient string) {
 	in.Lease = ledger.FirstLease{Owner: "me", Count: 1}
 	stored, err := l.Accept(t.Context(), []ledger.Intent{in})
 	requireNoError(t, err)
-	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateSent}})
+	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: stored[0].Leased[0].LeaseID(), State: notifier.StateSent}})
 	requireNoError(t, err)
 }
 

@@ -9,18 +9,18 @@ import (
 	"github.com/notifier/notifier/internal/storage/route"
 )
 
-// Complete removes deliveries from the queue and records their final outcomes (transition T6 in package ledger). A
+// Complete removes deliveries from the queue and records their final outcomes. A
 // retry returns VerdictAlready.
 //
 // A claim-first call made without a permit is still recorded, with no permit_fence, and Check reports it.
-func (l *Ledger) Complete(ctx context.Context, owner ledger.Owner, done []ledger.Completion) ([]ledger.Settled, error) {
+func (l *Ledger) Complete(ctx context.Context, owner ledger.Owner, done []ledger.Completion) ([]ledger.WriteResult, error) {
 	if err := ledger.CheckCompletions(done); err != nil {
 		return nil, err
 	}
 	return writeEach(ctx, l, l.ops, owner, done, (*writer).completeDelivery, func(c *ledger.Completion) string { return "complete " + c.ID.String() })
 }
 
-func (w *writer) completeDelivery(owner ledger.Owner, c *ledger.Completion) (ledger.Settled, error) {
+func (w *writer) completeDelivery(owner ledger.Owner, c *ledger.Completion) (ledger.WriteResult, error) {
 	// The statement avoids SQL functions: because they can fail, SQLite would journal every page that it changes.
 	const finish = `INSERT OR ROLLBACK INTO outcome (nid, ch, d, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe,
 			finished_at, called, outcome, attempt_reason, provider_status, provider_id, started_at, unit, spent_at)
@@ -33,29 +33,29 @@ func (w *writer) completeDelivery(owner ledger.Owner, c *ledger.Completion) (led
 	n, err := w.exec(finish, string(c.State), string(c.Reason), toMicros(w.now), c.Called, outcome, string(a.Reason),
 		a.ProviderStatus, a.ProviderID, started, arrived, arrived, started, started, nid, ch, c.Fence, string(owner))
 	if err != nil {
-		return ledger.Settled{}, fmt.Errorf("write the outcome: %w", err)
+		return ledger.WriteResult{}, fmt.Errorf("write the outcome: %w", err)
 	}
 	if n == 0 {
-		return w.findEarlierOutcome(owner, c.Hold, ledger.ClosedComplete)
+		return w.findEarlierOutcome(owner, c.LeaseID, ledger.ClosedComplete)
 	}
 	lane, err := w.leasedLane(c.ID)
 	if err != nil {
-		return ledger.Settled{}, err
+		return ledger.WriteResult{}, err
 	}
 	if err := w.deleteQueueRow(c.ID, queueGroup{lane, notifier.StateSending, notifier.ReasonNone}); err != nil {
-		return ledger.Settled{}, err
+		return ledger.WriteResult{}, err
 	}
 	if c.WakeRoute {
 		if err := w.wakeRoute(c.ID.Notification, route.WakeDelay); err != nil {
-			return ledger.Settled{}, fmt.Errorf("wake the route: %w", err)
+			return ledger.WriteResult{}, fmt.Errorf("wake the route: %w", err)
 		}
 	}
 	if c.Suppress != nil {
 		if _, err := w.insertSuppression(*c.Suppress); err != nil {
-			return ledger.Settled{}, fmt.Errorf("suppress: %w", err)
+			return ledger.WriteResult{}, fmt.Errorf("suppress: %w", err)
 		}
 	}
-	return ledger.Settled{Verdict: ledger.VerdictDone, State: c.State, Reason: c.Reason}, nil
+	return ledger.WriteResult{Verdict: ledger.VerdictDone, State: c.State, Reason: c.Reason}, nil
 }
 
 func (w *writer) deleteQueueRow(id notifier.DeliveryID, counted queueGroup) error {
@@ -84,14 +84,14 @@ func (w *writer) leasedLane(id notifier.DeliveryID) (int64, error) {
 
 // findEarlierOutcome distinguishes a retried write from one whose lease was lost. It returns VerdictAlready if the
 // stored outcome has the same owner, fence and closed column, and otherwise VerdictFenced.
-func (w *writer) findEarlierOutcome(owner ledger.Owner, h ledger.Hold, closed string) (ledger.Settled, error) {
+func (w *writer) findEarlierOutcome(owner ledger.Owner, h ledger.LeaseID, closed string) (ledger.WriteResult, error) {
 	const find = `SELECT state, reason FROM outcome WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND closed = ?`
 	r, err := w.queryRow(find, h.ID.Notification[:], int64(h.ID.Ordinal), h.Fence, string(owner), closed)
 	if err != nil {
-		return ledger.Settled{}, fmt.Errorf("read the outcome: %w", err)
+		return ledger.WriteResult{}, fmt.Errorf("read the outcome: %w", err)
 	}
 	if r == nil {
-		return ledger.Settled{Verdict: ledger.VerdictFenced}, nil
+		return ledger.WriteResult{Verdict: ledger.VerdictFenced}, nil
 	}
-	return ledger.Settled{Verdict: ledger.VerdictAlready, State: notifier.State(r.str(0)), Reason: notifier.Reason(r.str(1))}, nil
+	return ledger.WriteResult{Verdict: ledger.VerdictAlready, State: notifier.State(r.str(0)), Reason: notifier.Reason(r.str(1))}, nil
 }

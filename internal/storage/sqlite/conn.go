@@ -251,8 +251,8 @@ func (c *conn) resultError(rc int32) error {
 	}
 	general := libc.GoString(sqlite3.Xsqlite3_errstr(c.tls, rc))
 	if c.db != 0 {
-		if said := libc.GoString(sqlite3.Xsqlite3_errmsg(c.tls, c.db)); said != general {
-			return &connError{code: rc, message: general + ": " + said}
+		if detail := libc.GoString(sqlite3.Xsqlite3_errmsg(c.tls, c.db)); detail != general {
+			return &connError{code: rc, message: general + ": " + detail}
 		}
 	}
 	return &connError{code: rc, message: general}

@@ -29,7 +29,7 @@ func acceptAndMarkSent(t *testing.T, l *Ledger, intents ...ledger.Intent) (ids [
 	var ends []ledger.Completion
 	for _, s := range stored {
 		ids = append(ids, s.ID)
-		ends = append(ends, ledger.Completion{Hold: s.Leased[0].Hold(), State: notifier.StateSent, Called: true,
+		ends = append(ends, ledger.Completion{LeaseID: s.Leased[0].LeaseID(), State: notifier.StateSent, Called: true,
 			Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent, ProviderStatus: s.Leased[0].Address.Value}})
 	}
 	_, err = l.Complete(t.Context(), "me", ends)

@@ -95,12 +95,12 @@ func (w *writer) readChanges(source string, args ...any) (changes []feed.Change,
 			LEFT JOIN event e ON e.tenant = n.tenant AND e.seq = (SELECT max(seq) FROM event WHERE nid = s.nid AND ch = s.ch)
 			ORDER BY s.at`
 	)
-	words := map[notifier.DeliveryID][]ledger.Word{}
+	summaries := map[notifier.DeliveryID][]ledger.EvidenceSummary{}
 	err = w.forEachRow(evidence, func(r row) error {
-		word := ledger.Word{Kind: ledger.EvidenceKind(r.str(2)), Reason: notifier.Reason(r.str(4)), Message: r.str(5),
+		summary := ledger.EvidenceSummary{Kind: ledger.EvidenceKind(r.str(2)), Reason: notifier.Reason(r.str(4)), Message: r.str(5),
 			At: fromMicros(cmp.Or(r.int(6), r.int(7))), Owner: ledger.Owner(r.str(8))}
-		err := word.Outcome.UnmarshalText([]byte(r.str(3)))
-		words[scanDeliveryID(r)] = append(words[scanDeliveryID(r)], word)
+		err := summary.Outcome.UnmarshalText([]byte(r.str(3)))
+		summaries[scanDeliveryID(r)] = append(summaries[scanDeliveryID(r)], summary)
 		return err
 	}, args...)
 	if err != nil {
@@ -110,7 +110,7 @@ func (w *writer) readChanges(source string, args ...any) (changes []feed.Change,
 		changes = append(changes, feed.Change{
 			Delivery: scanDeliveryID(r), At: r.time(2), Tenant: r.str(3), Type: r.str(4), Channel: notifier.Channel(r.str(5)), Account: r.str(6),
 			Result:     feed.Result{State: notifier.State(r.str(7)), Reason: notifier.Reason(r.str(8))},
-			ProviderID: r.str(9), Evidence: words[scanDeliveryID(r)], Head: r.int(10), Caller: ledger.Owner(r.str(14)), Called: r.int(15) != 0,
+			ProviderID: r.str(9), Evidence: summaries[scanDeliveryID(r)], Head: r.int(10), Caller: ledger.Owner(r.str(14)), Called: r.int(15) != 0,
 			Previous: feed.Result{State: notifier.State(r.str(11)), Reason: notifier.Reason(r.str(12)), Complaint: r.int(13) != 0},
 		})
 		return nil

@@ -6,14 +6,14 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// Witness stores evidence about attempts whose outcome is already recorded. It is
+// AddEvidenceMany stores evidence about attempts whose outcome is already recorded. It is
 // idempotent.
-func (l *Ledger) Witness(ctx context.Context, owner ledger.Owner, evidence []ledger.Evidence) error {
+func (l *Ledger) AddEvidenceMany(ctx context.Context, owner ledger.Owner, evidence []ledger.Evidence) error {
 	_, err := writeEach(ctx, l, l.ops, owner, evidence, (*writer).insertEvidence, func(e *ledger.Evidence) string { return "store evidence for " + e.ID.String() })
 	return err
 }
 
-// AddEvidence is like Witness for one record, and reports whether it was new. It is meant for the delivery engine.
+// AddEvidence is like AddEvidenceMany for one record, and reports whether it was new. It is meant for the delivery engine.
 func (l *Ledger) AddEvidence(ctx context.Context, owner ledger.Owner, e ledger.Evidence) (added bool, err error) {
 	return writeValue(ctx, l, "store evidence", func(w *writer) (bool, error) { return w.insertEvidence(owner, &e) })
 }

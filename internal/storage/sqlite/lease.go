@@ -10,8 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences (transition
-// T1 in package ledger). Tenants and fan-outs take turns, each with its earliest deliveries. Expired deliveries are
+// Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences. Tenants and fan-outs take turns, each with its earliest deliveries. Expired deliveries are
 // left for Expire.
 func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner ledger.Owner) ([]ledger.Leased, error) {
 	if limit <= 0 {
@@ -97,11 +96,11 @@ func scanLeased(r row, lane notifier.Lane) ledger.Leased {
 // Renew extends leases to Terms.Lease from now. This includes expired leases that have
 // not been swept, because the fence proves that no other owner has intervened. Permits
 // cannot be renewed.
-func (l *Ledger) Renew(ctx context.Context, owner ledger.Owner, holds []ledger.Hold) ([]bool, error) {
-	return writeEach(ctx, l, l.ops, owner, holds, (*writer).renewLease, func(h *ledger.Hold) string { return "renew the lease of " + h.ID.String() })
+func (l *Ledger) Renew(ctx context.Context, owner ledger.Owner, leases []ledger.LeaseID) ([]bool, error) {
+	return writeEach(ctx, l, l.ops, owner, leases, (*writer).renewLease, func(h *ledger.LeaseID) string { return "renew the lease of " + h.ID.String() })
 }
 
-func (w *writer) renewLease(owner ledger.Owner, h *ledger.Hold) (bool, error) {
+func (w *writer) renewLease(owner ledger.Owner, h *ledger.LeaseID) (bool, error) {
 	const (
 		mine = `SELECT d.terms FROM queue q CROSS JOIN delivery d ON d.d = q.d
 			WHERE q.nid = ? AND q.ch = ? AND q.fence = ? AND q.owner = ? AND q.state = 'leased'`
@@ -120,7 +119,7 @@ func (w *writer) renewLease(owner ledger.Owner, h *ledger.Hold) (bool, error) {
 	return n == 1, err
 }
 
-// Permit authorizes claim-first provider calls (transition T4 in package ledger). If the caller crashes after the
+// Permit authorizes claim-first provider calls. If the caller crashes after the
 // commit, the sweep ends the delivery as unknown and it is never retried. Repeating the request while the permit is
 // valid grants it again, so the caller must ensure that it calls the provider only once.
 func (l *Ledger) Permit(ctx context.Context, owner ledger.Owner, permits []ledger.Permit) ([]bool, error) {

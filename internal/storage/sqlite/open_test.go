@@ -170,14 +170,14 @@ func runAllTransitions(t *testing.T, l *Ledger) {
 	requireNoError(t, err)
 	leased, err := l.Lease(t.Context(), in.Deliveries[0].Lane, 1, "me")
 	requireNoError(t, err)
-	first, second := s[0].Leased[0].Hold(), leased[0].Hold()
-	_, err = l.Renew(t.Context(), "me", []ledger.Hold{first})
+	first, second := s[0].Leased[0].LeaseID(), leased[0].LeaseID()
+	_, err = l.Renew(t.Context(), "me", []ledger.LeaseID{first})
 	requireNoError(t, err)
-	_, err = l.Permit(t.Context(), "me", []ledger.Permit{{Hold: first}})
+	_, err = l.Permit(t.Context(), "me", []ledger.Permit{{LeaseID: first}})
 	requireNoError(t, err)
-	_, err = l.Return(t.Context(), "me", []ledger.Return{{Hold: first, Record: true}, {Hold: first}})
+	_, err = l.Return(t.Context(), "me", []ledger.Return{{LeaseID: first, Record: true}, {LeaseID: first}})
 	requireNoError(t, err)
-	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: second, State: notifier.StateSent}, {Hold: second, State: notifier.StateSent}})
+	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: second, State: notifier.StateSent}, {LeaseID: second, State: notifier.StateSent}})
 	requireNoError(t, err)
 	_, err = l.CancelMany(t.Context(), "shop", []notifier.DeliveryID{first.ID, second.ID}, notifier.Cancellation{Reason: notifier.ReasonCaller})
 	requireNoError(t, err)
@@ -185,7 +185,7 @@ func runAllTransitions(t *testing.T, l *Ledger) {
 	requireNoError(t, err)
 	_, err = l.Expire(t.Context(), 10)
 	requireNoError(t, err)
-	requireNoError(t, l.Witness(t.Context(), "me", []ledger.Evidence{{Hold: first}}))
+	requireNoError(t, l.AddEvidenceMany(t.Context(), "me", []ledger.Evidence{{LeaseID: first}}))
 	runOperatorActions(t, l)
 }
 
@@ -199,7 +199,7 @@ func runOperatorActions(t *testing.T, l *Ledger) ledger.Redriven {
 	leased, err := l.Lease(t.Context(), newIntent("").Deliveries[0].Lane, 10, "me")
 	requireNoError(t, err)
 	for i := range leased {
-		end := ledger.Completion{Hold: leased[i].Hold(), State: notifier.StateDead}
+		end := ledger.Completion{LeaseID: leased[i].LeaseID(), State: notifier.StateDead}
 		if leased[i].ID.Notification == s[1].ID {
 			end.State = notifier.StateUnknown
 		}

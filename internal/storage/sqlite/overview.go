@@ -13,9 +13,9 @@ import (
 
 const hourMicros = 3600 * 1_000_000
 
-// ToSettle returns a tenant's unhandled unknown and dead deliveries in groups, newest
+// Unresolved returns a tenant's unhandled unknown and dead deliveries in groups, newest
 // first. Its cost does not depend on the number of sent deliveries.
-func (l *Ledger) ToSettle(ctx context.Context, tenant string) ([]ledger.UnresolvedGroup, error) {
+func (l *Ledger) Unresolved(ctx context.Context, tenant string) ([]ledger.UnresolvedGroup, error) {
 	const (
 		group = `SELECT type, channel, account, reason, finished_at / ?, count(*), min(finished_at) FROM (
 			SELECT n.type, l.channel, l.account, o.reason, o.finished_at FROM outcome o INDEXED BY outcome_state
@@ -23,7 +23,7 @@ func (l *Ledger) ToSettle(ctx context.Context, tenant string) ([]ledger.Unresolv
 			WHERE o.state = ? AND o.state <> 'sent' AND n.tenant = ? AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND `
 		newest = `) ORDER BY o.nid DESC LIMIT ?) GROUP BY 1, 2, 3, 4, 5`
 	)
-	all, err := ledger.ToSettle(func(state notifier.State, handled string, most int) (out []ledger.UnresolvedGroup, err error) {
+	all, err := ledger.CollectUnresolved(func(state notifier.State, handled string, most int) (out []ledger.UnresolvedGroup, err error) {
 		err = queryEachRow(ctx, l.reads, group+handled+newest, func(scan func(...any) error) error {
 			var s ledger.UnresolvedGroup
 			var hour, oldest int64

@@ -22,7 +22,7 @@ func TestRelease_BesideALargePause(t *testing.T) {
 		requireNoError(t, err)
 		leased, err := l.Lease(t.Context(), lane, 1, "me")
 		requireNoError(t, err)
-		_, err = l.Return(t.Context(), "me", []ledger.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}})
+		_, err = l.Return(t.Context(), "me", []ledger.Return{{LeaseID: leased[0].LeaseID(), Reason: notifier.ReasonPaused, After: time.Hour}})
 		requireNoError(t, err)
 		p, err := l.Pause(t.Context(), notifier.Pause{Type: typ})
 		requireNoError(t, err)

@@ -55,7 +55,7 @@ func runChild(path string) error {
 		fmt.Println("accepted", stored[0].ID, stored[1].ID)
 		leased := stored[0].Leased
 		if order == notifier.OrderClaimFirst {
-			if _, err := l.Permit(ctx, "child", []ledger.Permit{{Hold: leased[0].Hold(), For: time.Minute}}); err != nil {
+			if _, err := l.Permit(ctx, "child", []ledger.Permit{{LeaseID: leased[0].LeaseID(), For: time.Minute}}); err != nil {
 				return err
 			}
 		}
@@ -314,7 +314,7 @@ func sentCompletions(leased []ledger.Leased) []ledger.Completion {
 	done := make([]ledger.Completion, len(leased))
 	for i := range leased {
 		done[i] = ledger.Completion{
-			Hold: leased[i].Hold(), State: notifier.StateSent, Called: true,
+			LeaseID: leased[i].LeaseID(), State: notifier.StateSent, Called: true,
 			Attempt: ledger.Attempt{StartedAt: leased[i].LeasedAt, Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: notifier.UUID(leased[i].EffectKey)},
 		}
 	}

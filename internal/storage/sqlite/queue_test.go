@@ -26,11 +26,11 @@ func TestOpen_MigratesLeaseIndex(t *testing.T) {
 		return stored[0]
 	}
 	giveBack := func(s ledger.Stored, after time.Duration) {
-		_, err := l.Return(t.Context(), "me", []ledger.Return{{Hold: s.Leased[0].Hold(), After: after}})
+		_, err := l.Return(t.Context(), "me", []ledger.Return{{LeaseID: s.Leased[0].LeaseID(), After: after}})
 		requireNoError(t, err)
 	}
 	leased, permitted, again := accept("leased", 1), accept("permitted", 1), accept("leased again", 1)
-	_, err = l.Permit(t.Context(), "me", []ledger.Permit{{Hold: permitted.Leased[0].Hold(), For: time.Minute}})
+	_, err = l.Permit(t.Context(), "me", []ledger.Permit{{LeaseID: permitted.Leased[0].LeaseID(), For: time.Minute}})
 	requireNoError(t, err)
 	giveBack(again, 0)
 	_, err = l.Lease(t.Context(), newIntent("").Deliveries[0].Lane, 1, "me")

@@ -8,53 +8,52 @@ import (
 	"github.com/notifier/notifier/internal/storage/park"
 )
 
-// Return requeues leased deliveries and, if Unsent is set, those with a permit (transitions T7 and T7' in package
-// ledger). It ends those that were cancelled or have no attempts left. Returning a permit without Unsent yields
+// Return requeues leased deliveries and, if Unsent is set, those with a permit. It ends those that were cancelled or have no attempts left. Returning a permit without Unsent yields
 // VerdictFenced and leaves the delivery to the sweep.
-func (l *Ledger) Return(ctx context.Context, owner ledger.Owner, back []ledger.Return) ([]ledger.Settled, error) {
+func (l *Ledger) Return(ctx context.Context, owner ledger.Owner, back []ledger.Return) ([]ledger.WriteResult, error) {
 	return writeEach(ctx, l, l.ops, owner, back, (*writer).returnDelivery, func(r *ledger.Return) string { return "return " + r.ID.String() })
 }
 
-func (w *writer) returnDelivery(owner ledger.Owner, b *ledger.Return) (ledger.Settled, error) {
+func (w *writer) returnDelivery(owner ledger.Owner, b *ledger.Return) (ledger.WriteResult, error) {
 	h, err := w.findQueueRow(b.ID)
 	if err != nil {
-		return ledger.Settled{}, err
+		return ledger.WriteResult{}, err
 	}
 	mine := h != nil && h.fence == b.Fence && h.owner == string(owner)
 	if !mine || h.state != stateLeased && !(h.state == stateSending && b.Unsent) {
-		return w.findEarlierReturn(owner, b.Hold, h)
+		return w.findEarlierReturn(owner, b.LeaseID, h)
 	}
 	t, err := w.termsByID(h.terms, "")
 	if err != nil {
-		return ledger.Settled{}, err
+		return ledger.WriteResult{}, err
 	}
 	state, reason := h.Return(b, t.Retry)
 	if ledger.Recorded(b) {
 		if err := w.recordAttempt(h, ledger.EndedReturned, b.Attempt, b.Maybe); err != nil {
-			return ledger.Settled{}, err
+			return ledger.WriteResult{}, err
 		}
 	}
 	// A wait can stop the hop's timer, and a failure can start it.
 	if err := w.scheduleRouteAdvance(h); err != nil {
-		return ledger.Settled{}, err
+		return ledger.WriteResult{}, err
 	}
 	if state == notifier.StatePending {
 		err := w.requeueDelivery(h, ledger.EndedReturned, reason, toMicros(w.now.Add(park.Delay(b, w.now))))
-		return ledger.Settled{Verdict: ledger.VerdictDone, State: state, Reason: reason}, err
+		return ledger.WriteResult{Verdict: ledger.VerdictDone, State: state, Reason: reason}, err
 	}
 	err = w.endDelivery(h, ledger.ClosedReturn, state, reason)
-	return ledger.Settled{Verdict: ledger.VerdictClosed, State: state, Reason: reason}, err
+	return ledger.WriteResult{Verdict: ledger.VerdictClosed, State: state, Reason: reason}, err
 }
 
 // findEarlierReturn distinguishes a retried Return (VerdictAlready) from one whose lease was lost
 // (VerdictFenced). h is the delivery's queue row, or nil if it is finished.
-func (w *writer) findEarlierReturn(owner ledger.Owner, b ledger.Hold, h *queueRow) (ledger.Settled, error) {
+func (w *writer) findEarlierReturn(owner ledger.Owner, b ledger.LeaseID, h *queueRow) (ledger.WriteResult, error) {
 	const recorded = `SELECT 1 FROM attempt WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND ended = 'returned'`
-	fenced := ledger.Settled{Verdict: ledger.VerdictFenced}
+	fenced := ledger.WriteResult{Verdict: ledger.VerdictFenced}
 	if h == nil {
 		return w.findEarlierOutcome(owner, b, ledger.ClosedReturn)
 	}
-	already := ledger.Settled{Verdict: ledger.VerdictAlready, State: notifier.StatePending}
+	already := ledger.WriteResult{Verdict: ledger.VerdictAlready, State: notifier.StatePending}
 	if h.state != statePending {
 		already.State = notifier.StateSending // it has been leased again
 	}

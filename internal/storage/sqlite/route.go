@@ -169,11 +169,11 @@ func (w *writer) loadFailures(n *loaded) error {
 }
 
 // readEvidence returns the evidence about a notification's deliveries by ordinal, oldest first.
-func (w *writer) readEvidence(id notifier.ID) (map[uint16][]ledger.Word, error) {
+func (w *writer) readEvidence(id notifier.ID) (map[uint16][]ledger.EvidenceSummary, error) {
 	const find = `SELECT ch, kind, outcome, reason, provider_id, coalesce(nullif(started_at, 0), at), person, owner FROM evidence WHERE nid = ? ORDER BY at`
-	evidence := map[uint16][]ledger.Word{}
+	evidence := map[uint16][]ledger.EvidenceSummary{}
 	err := w.forEachRow(find, func(r row) error {
-		e := ledger.Word{Kind: ledger.EvidenceKind(r.str(1)), Reason: notifier.Reason(r.str(3)), Message: r.str(4), At: r.time(5), By: r.str(6), Owner: ledger.Owner(r.str(7))}
+		e := ledger.EvidenceSummary{Kind: ledger.EvidenceKind(r.str(1)), Reason: notifier.Reason(r.str(3)), Message: r.str(4), At: r.time(5), By: r.str(6), Owner: ledger.Owner(r.str(7))}
 		err := e.Outcome.UnmarshalText([]byte(r.str(2)))
 		evidence[uint16(r.int(0))] = append(evidence[uint16(r.int(0))], e)
 		return err

@@ -146,7 +146,7 @@ func (k *searchReader) listCandidates(ctx context.Context, in ledger.Range, n in
 		case source.Ended != "":
 			add(olderEnded, source.Ended, from, to)
 		}
-		for _, kind := range source.Said {
+		for _, kind := range source.EvidenceKinds {
 			add(olderEvidence, kind, from, to)
 		}
 	}

@@ -25,7 +25,7 @@ const (
 	inMillisecondSQL = `nid >= unhex(printf('%012x', s.value)) AND nid < unhex(printf('%012x', s.value + 1))`
 )
 
-// Accepted implements ledger.Looker.
+// Accepted implements ledger.SearchSnapshot.
 func (k *searchReader) Accepted(ctx context.Context, at []int64) (ids []notifier.ID, scanned int, err error) {
 	milliseconds, err := json.Marshal(at)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 // outcomeWindow is the number of outcomes that one query scans. A query that returns no row cannot yield.
 const outcomeWindow = 2000
 
-// WindowStart implements ledger.Looker.
+// WindowStart implements ledger.SearchSnapshot.
 func (k *searchReader) WindowStart(ctx context.Context, from, to notifier.ID) (start notifier.ID, err error) {
 	const find = `SELECT nid FROM outcome WHERE nid >= ? AND nid < ? ORDER BY nid DESC LIMIT 1 OFFSET ?`
 	err = k.yielder.queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
@@ -24,7 +24,7 @@ func (k *searchReader) WindowStart(ctx context.Context, from, to notifier.ID) (s
 	return start, err
 }
 
-// ScanWindow implements ledger.Looker.
+// ScanWindow implements ledger.SearchSnapshot.
 func (k *searchReader) ScanWindow(ctx context.Context, from, to notifier.ID, n int) (ids []notifier.ID, err error) {
 	const follows = `(SELECT d.redrive_of IS NOT NULL OR (SELECT ` + termsSQL + ` ->> '$.hop' FROM terms t WHERE t.id = d.terms) > 1
 		FROM delivery d WHERE d.d = o.d)`

@@ -27,7 +27,7 @@ func TestWindowStart_LimitsTheRows(t *testing.T) {
 	requireNoError(t, err)
 	var completions []ledger.Completion
 	for _, s := range stored {
-		completions = append(completions, ledger.Completion{Hold: s.Leased[0].Hold(), State: notifier.StateRejected})
+		completions = append(completions, ledger.Completion{LeaseID: s.Leased[0].LeaseID(), State: notifier.StateRejected})
 	}
 	_, err = l.Complete(t.Context(), "me", completions)
 	requireNoError(t, err)

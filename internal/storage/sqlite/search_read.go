@@ -84,9 +84,9 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 	if err != nil {
 		return err
 	}
-	said := map[notifier.DeliveryID][]ledger.Word{}
+	evidence := map[notifier.DeliveryID][]ledger.EvidenceSummary{}
 	if ledger.WantsState(k.s) {
-		if said, err = k.readEvidence(ctx, numbers); err != nil {
+		if evidence, err = k.readEvidence(ctx, numbers); err != nil {
 			return err
 		}
 	}
@@ -103,7 +103,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 		d.RedriveOf = originalDeliveryID(d.ID, original)
 		if d.State.Finished() {
 			d.EndedAt = fromMicros(ended)
-			route.ApplyEvidence(&d, message, ledger.ApplicableEvidence(d.Channel, d.State, message, caller, said[d.ID]))
+			route.ApplyEvidence(&d, message, ledger.ApplicableEvidence(d.Channel, d.State, message, caller, evidence[d.ID]))
 		}
 		n := of[d.ID.Notification]
 		n.Deliveries, n.Addresses = append(n.Deliveries, d), append(n.Addresses, address)
@@ -120,15 +120,15 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 }
 
 // readEvidence reads the evidence about the notifications' deliveries, such as receipts and resolutions.
-func (k *searchReader) readEvidence(ctx context.Context, numbers string) (map[notifier.DeliveryID][]ledger.Word, error) {
+func (k *searchReader) readEvidence(ctx context.Context, numbers string) (map[notifier.DeliveryID][]ledger.EvidenceSummary, error) {
 	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner, e.person FROM json_each(?) s
 		CROSS JOIN notification n ON n.n = s.value CROSS JOIN evidence e ON e.nid = n.nid WHERE e.kind <> 'lookup_none' ORDER BY e.at`
-	all := make(map[notifier.DeliveryID][]ledger.Word)
+	all := make(map[notifier.DeliveryID][]ledger.EvidenceSummary)
 	err := k.yielder.queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
 		var (
 			nid         []byte
 			id          notifier.DeliveryID
-			one         ledger.Word
+			one         ledger.EvidenceSummary
 			outcome     string
 			started, at int64
 		)

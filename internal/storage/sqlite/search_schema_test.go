@@ -20,7 +20,7 @@ func TestOpen_MigratesSearch(t *testing.T) {
 	in.Recipient, in.Lease = "u_1", ledger.FirstLease{Owner: "me", Count: 1}
 	stored, err := l.Accept(t.Context(), []ledger.Intent{in})
 	requireNoError(t, err)
-	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateDead}})
+	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: stored[0].Leased[0].LeaseID(), State: notifier.StateDead}})
 	requireNoError(t, err)
 	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
 		return w.execScript(undoCapPauses + `DROP INDEX outcome_state; DROP INDEX outcome_reason; DROP INDEX evidence_kind; DROP INDEX evidence_reason;

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/route"
 )
 
-// Sweep recovers up to limit expired leases and permits (transitions T8 and T8' in package ledger); see
+// Sweep recovers up to limit expired leases and permits; see
 // [ledger.Course.Lapse].
 func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]ledger.Swept, error) {
 	const lapsed = `SELECT ` + sweptColumns + `
@@ -32,7 +32,7 @@ func (l *Ledger) Housekeeping() []job.Job {
 	}
 }
 
-// Expire ends up to limit waiting deliveries whose expiry has passed (transition T10 in package ledger).
+// Expire ends up to limit waiting deliveries whose expiry has passed.
 func (l *Ledger) Expire(ctx context.Context, limit int) ([]ledger.Swept, error) {
 	const expired = `SELECT ` + sweptColumns + `
 		FROM queue q INDEXED BY queue_expires CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + queueParentSQL + `

@@ -20,7 +20,7 @@ func TestOpen_MigratesTallies(t *testing.T) {
 	in.Lease = ledger.FirstLease{Owner: "me", Count: 1}
 	stored, err := l.Accept(t.Context(), []ledger.Intent{in})
 	requireNoError(t, err)
-	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateDead}})
+	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: stored[0].Leased[0].LeaseID(), State: notifier.StateDead}})
 	requireNoError(t, err)
 	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
 		return w.execScript(undoCapPauses + `DROP TABLE tally; DROP TABLE tally_added; PRAGMA user_version = 8`)
@@ -36,7 +36,7 @@ func TestOpen_MigratesTallies(t *testing.T) {
 		if got, err := l.Tallies(t.Context(), in.Tenant, now, time.Hour); err != nil || len(got) != 1 || got[0].Count != n+1 {
 			t.Errorf("got %+v, %v; want %d that were sent", got, err, n+1)
 		}
-		if got, err := l.ToSettle(t.Context(), in.Tenant); err != nil || len(got) != 1 || got[0].Count != 1 {
+		if got, err := l.Unresolved(t.Context(), in.Tenant); err != nil || len(got) != 1 || got[0].Count != 1 {
 			t.Errorf("got %+v, %v; want the one that died before", got, err)
 		}
 		requireNoError(t, l.Close())

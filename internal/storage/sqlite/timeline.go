@@ -267,14 +267,14 @@ func (r *timelineReader) readEvidence(byID scanKeys[*timeline]) error {
 			return fmt.Errorf("%v: %w", t.id, err)
 		}
 		// The rows are in the order of the primary key, but a record lists them in order of arrival.
-		at := slices.IndexFunc(record.Learned, func(l ledger.Learned) bool {
+		at := slices.IndexFunc(record.Evidence, func(l ledger.EvidenceEntry) bool {
 			return l.Attempt.FinishedAt != nil && l.Attempt.FinishedAt.After(e.time(9))
 		})
 		if at < 0 {
-			at = len(record.Learned)
+			at = len(record.Evidence)
 		}
-		learned := ledger.Learned{Attempt: attemptFromRow(e), Kind: ledger.EvidenceKind(e.str(10)), By: e.str(11), Why: e.str(12)}
-		record.Learned = slices.Insert(record.Learned, at, learned)
+		learned := ledger.EvidenceEntry{Attempt: attemptFromRow(e), Kind: ledger.EvidenceKind(e.str(10)), By: e.str(11), Why: e.str(12)}
+		record.Evidence = slices.Insert(record.Evidence, at, learned)
 		return nil
 	})
 }

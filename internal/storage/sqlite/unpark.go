@@ -9,7 +9,7 @@ import (
 )
 
 // Unpark makes up to limit parked deliveries of a lane due, and returns their number. It takes those that have waited
-// longest in each sub-lane. See notifier.Return.Park. It is meant for the delivery engine.
+// longest in each sub-lane. See ledger.Return.Park. It is meant for the delivery engine.
 func (l *Ledger) Unpark(ctx context.Context, lane notifier.Lane, limit int) (n int, err error) {
 	const (
 		find = `SELECT q.nid, q.ch, q.lane, q.reason FROM lane l CROSS JOIN queue q INDEXED BY queue_due

@@ -27,7 +27,7 @@ func TestUsage_CountsRemindersUntilRetentionEnds(t *testing.T) {
 	clock.Add(180 * day)
 	leased, err := l.Lease(t.Context(), in.Deliveries[0].Lane, 1, "me")
 	requireNoError(t, err)
-	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{Hold: leased[0].Hold(), State: notifier.StateSent, Called: true,
+	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: leased[0].LeaseID(), State: notifier.StateSent, Called: true,
 		Attempt: ledger.Attempt{StartedAt: clock.Now(), Outcome: notifier.OutcomeSent}}})
 	requireNoError(t, err)
 

@@ -169,8 +169,8 @@ func TestWriter_OutcomeRowIsUnique(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := s[0].Leased[0].Hold()
-	done := ledger.Completion{Hold: h, State: notifier.StateSent}
+	h := s[0].Leased[0].LeaseID()
+	done := ledger.Completion{LeaseID: h, State: notifier.StateSent}
 	if _, err := l.Complete(t.Context(), "me", []ledger.Completion{done}); err != nil {
 		t.Fatal(err)
 	}

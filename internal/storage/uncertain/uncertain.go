@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// CandidatesSQL returns the clauses of a ledger.Looker's ScanWindow query that follow its columns, in both ledgers' dialects. The
+// CandidatesSQL returns the clauses of a ledger.SearchSnapshot's ScanWindow query that follow its columns, in both ledgers' dialects. The
 // parameters are @from, @to, @endedSince and @n. followsSQL is true if the row o of outcome belongs to a redrive, or to a
 // route's second or later hop.
 func CandidatesSQL(p notifier.Possibility, followsSQL string) string {

@@ -16,7 +16,7 @@ type Claims interface {
 	AcquireNext(ctx context.Context, key, owner string, ttl time.Duration) (claims.Answer, error)
 	Renew(ctx context.Context, c claims.Claim, ttl time.Duration) (bool, error)
 	Release(ctx context.Context, c claims.Claim) error
-	Settle(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error
+	WriteTombstone(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error
 }
 
 // Subject is an initially empty store under test.
@@ -66,15 +66,15 @@ var rules = [...]struct {
 	{"Release_FreesAtOnce", releaseFreesAtOnce},
 	{"Release_OnlyTheHolder", releaseOnlyTheHolder},
 	{"Release_NeverATombstone", releaseKeepsTombstone},
-	{"Settle_BlocksAllAttempts", settleBlocksAllAttempts},
-	{"Settle_Expires", settleExpires},
-	{"Settle_Absent", settleWithoutClaimWritesTombstone},
-	{"Settle_ForDeadOwner", settleForDeadOwner},
-	{"Settle_OlderFenceOverNewerClaim", settleOlderFenceOverNewerClaim},
-	{"Settle_NewerFenceWins", settleNewerFenceWins},
-	{"Settle_RetryKeepsAge", settleRetryKeepsAge},
-	{"Settle_LaterOutcomeWins", settleLaterOutcomeWins},
-	{"Settle_NeverShortens", settleNeverShortens},
+	{"WriteTombstone_BlocksAllAttempts", writeTombstoneBlocksAllAttempts},
+	{"WriteTombstone_Expires", writeTombstoneExpires},
+	{"WriteTombstone_Absent", writeTombstoneWithoutClaim},
+	{"WriteTombstone_ForDeadOwner", writeTombstoneForDeadOwner},
+	{"WriteTombstone_OlderFenceOverNewerClaim", writeTombstoneOlderFenceOverNewerClaim},
+	{"WriteTombstone_NewerFenceWins", writeTombstoneNewerFenceWins},
+	{"WriteTombstone_RetryKeepsAge", writeTombstoneRetryKeepsAge},
+	{"WriteTombstone_LaterOutcomeWins", writeTombstoneLaterOutcomeWins},
+	{"WriteTombstone_NeverShortens", writeTombstoneNeverShortens},
 	{"Random_AgreesWithTheModel", randomAgreesWithTheModel},
 	{"AcquireNext_FenceIncreases", nextFenceIncreases},
 	{"AcquireNext_RetryIsGranted", nextRetryIsGranted},
@@ -156,9 +156,9 @@ func (s *script) mustRelease(c claims.Claim) {
 	}
 }
 
-func (s *script) mustSettle(c claims.Claim, outcome string, ttl time.Duration) {
+func (s *script) mustWriteTombstone(c claims.Claim, outcome string, ttl time.Duration) {
 	s.Helper()
-	if err := s.Claims.Settle(s.Context(), c, outcome, ttl); err != nil {
+	if err := s.Claims.WriteTombstone(s.Context(), c, outcome, ttl); err != nil {
 		s.Fatalf("settle %+v: %v", c, err)
 	}
 }

@@ -62,7 +62,7 @@ func nextIsBlocked(s *script) {
 		s.Fatalf("got %+v, want it held by %+v", a, c)
 	}
 	s.wantNear("left", a.Left, 50*second, -s.Beside(), 0)
-	s.mustSettle(c, "sent", 50*second)
+	s.mustWriteTombstone(c, "sent", 50*second)
 	for _, owner := range []string{"a", "b"} {
 		a := s.mustAcquireNext(owner, 90*second)
 		if a.Status != claims.StatusDone || a.By != "a" || a.Fence != c.Fence || a.Outcome != "sent" {

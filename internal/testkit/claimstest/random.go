@@ -93,7 +93,7 @@ func (s *script) randomStep(m model, verb int, c claims.Claim, outcome string) {
 			delete(m, c.Key)
 		}
 	case 4:
-		s.mustSettle(c, outcome, ttl)
+		s.mustWriteTombstone(c, outcome, ttl)
 		m.settle(c, outcome)
 	}
 }

@@ -113,7 +113,7 @@ func renewFailsWithoutClaim(s *script) {
 	s.Pass(second)
 	s.wantRenew(newClaim(1, "a"), 50*second, false)
 	s.wantGranted(newClaim(2, "b"), second) // the renewals did not create a claim
-	s.mustSettle(newClaim(2, "b"), "sent", 50*second)
+	s.mustWriteTombstone(newClaim(2, "b"), "sent", 50*second)
 	s.wantRenew(newClaim(2, "b"), 500*second, false)
 	s.wantTombstone(newClaim(3, "a"), newClaim(2, "b"), "sent", 0, 50*second)
 }
@@ -137,14 +137,14 @@ func releaseOnlyTheHolder(s *script) {
 
 func releaseKeepsTombstone(s *script) {
 	s.wantGranted(newClaim(1, "a"), 50*second)
-	s.mustSettle(newClaim(1, "a"), "sent", 50*second)
+	s.mustWriteTombstone(newClaim(1, "a"), "sent", 50*second)
 	s.mustRelease(newClaim(1, "a"))
 	s.wantTombstone(newClaim(2, "b"), newClaim(1, "a"), "sent", 0, 50*second)
 }
 
-func settleBlocksAllAttempts(s *script) {
+func writeTombstoneBlocksAllAttempts(s *script) {
 	s.wantGranted(newClaim(2, "a"), 50*second)
-	s.mustSettle(newClaim(2, "a"), "sent", 90*second)
+	s.mustWriteTombstone(newClaim(2, "a"), "sent", 90*second)
 	s.Pass(second)
 	// The tombstone blocks a newer fence, a fence reissued after a restore, another owner of the same fence,
 	// and its own writer.
@@ -153,66 +153,66 @@ func settleBlocksAllAttempts(s *script) {
 	}
 }
 
-func settleExpires(s *script) {
+func writeTombstoneExpires(s *script) {
 	s.wantGranted(newClaim(1, "a"), second/2)
-	s.mustSettle(newClaim(1, "a"), "sent", second)
+	s.mustWriteTombstone(newClaim(1, "a"), "sent", second)
 	s.Pass(second)
 	s.wantGranted(newClaim(2, "b"), second)
 }
 
-func settleWithoutClaimWritesTombstone(s *script) {
-	s.mustSettle(newClaim(1, "a"), "sent", 50*second)
+func writeTombstoneWithoutClaim(s *script) {
+	s.mustWriteTombstone(newClaim(1, "a"), "sent", 50*second)
 	s.wantTombstone(newClaim(2, "b"), newClaim(1, "a"), "sent", 0, 50*second)
 }
 
 // The sweep can replace a dead owner's claim with a tombstone.
-func settleForDeadOwner(s *script) {
+func writeTombstoneForDeadOwner(s *script) {
 	s.wantGranted(newClaim(3, "a"), 50*second)
-	s.mustSettle(newClaim(3, "sweeper"), "unknown", 90*second)
+	s.mustWriteTombstone(newClaim(3, "sweeper"), "unknown", 90*second)
 	s.wantRenew(newClaim(3, "a"), 50*second, false)
 	s.wantTombstone(newClaim(4, "b"), newClaim(3, "sweeper"), "unknown", 0, 90*second)
 }
 
 // An attempt that lost its lease reports success late. Its tombstone must stop the newer attempt from sending
 // a duplicate.
-func settleOlderFenceOverNewerClaim(s *script) {
+func writeTombstoneOlderFenceOverNewerClaim(s *script) {
 	s.wantGranted(newClaim(1, "a"), second)
 	s.Pass(second)
 	s.wantGranted(newClaim(2, "b"), 90*second)
-	s.mustSettle(newClaim(1, "a"), "sent", 50*second)
+	s.mustWriteTombstone(newClaim(1, "a"), "sent", 50*second)
 	s.wantRenew(newClaim(2, "b"), 90*second, false)
 	s.mustRelease(newClaim(2, "b"))
 	s.wantTombstone(newClaim(3, "c"), newClaim(1, "a"), "sent", 0, 90*second)
 }
 
-func settleNewerFenceWins(s *script) {
-	s.mustSettle(newClaim(2, "a"), "unknown", 50*second)
-	s.mustSettle(newClaim(3, "b"), "sent", 50*second)
+func writeTombstoneNewerFenceWins(s *script) {
+	s.mustWriteTombstone(newClaim(2, "a"), "unknown", 50*second)
+	s.mustWriteTombstone(newClaim(3, "b"), "sent", 50*second)
 	s.wantTombstone(newClaim(4, "c"), newClaim(3, "b"), "sent", 0, 50*second)
-	s.mustSettle(newClaim(2, "a"), "unknown", 90*second)
+	s.mustWriteTombstone(newClaim(2, "a"), "unknown", 90*second)
 	s.wantTombstone(newClaim(4, "c"), newClaim(3, "b"), "sent", 0, 90*second)
 }
 
-func settleRetryKeepsAge(s *script) {
-	s.mustSettle(newClaim(1, "a"), "sent", 50*second)
+func writeTombstoneRetryKeepsAge(s *script) {
+	s.mustWriteTombstone(newClaim(1, "a"), "sent", 50*second)
 	s.Pass(2 * second)
-	s.mustSettle(newClaim(1, "a"), "sent", 50*second)
+	s.mustWriteTombstone(newClaim(1, "a"), "sent", 50*second)
 	s.wantTombstone(newClaim(2, "b"), newClaim(1, "a"), "sent", 2*second, 50*second)
 }
 
-func settleLaterOutcomeWins(s *script) {
-	s.mustSettle(newClaim(1, "sweeper"), "unknown", 50*second)
+func writeTombstoneLaterOutcomeWins(s *script) {
+	s.mustWriteTombstone(newClaim(1, "sweeper"), "unknown", 50*second)
 	s.Pass(second)
-	s.mustSettle(newClaim(1, "a"), "sent", 50*second)
+	s.mustWriteTombstone(newClaim(1, "a"), "sent", 50*second)
 	s.wantTombstone(newClaim(2, "b"), newClaim(1, "a"), "sent", 0, 50*second)
 }
 
-func settleNeverShortens(s *script) {
+func writeTombstoneNeverShortens(s *script) {
 	s.wantGranted(newClaim(1, "a"), 90*second)
-	s.mustSettle(newClaim(1, "a"), "sent", 10*second)
+	s.mustWriteTombstone(newClaim(1, "a"), "sent", 10*second)
 	s.wantTombstone(newClaim(2, "b"), newClaim(1, "a"), "sent", 0, 90*second)
-	s.mustSettle(newClaim(1, "a"), "sent", 120*second)
-	s.mustSettle(newClaim(1, "a"), "sent", 10*second)
+	s.mustWriteTombstone(newClaim(1, "a"), "sent", 120*second)
+	s.mustWriteTombstone(newClaim(1, "a"), "sent", 10*second)
 	s.wantTombstone(newClaim(2, "b"), newClaim(1, "a"), "sent", 0, 120*second)
 }
 
@@ -225,7 +225,7 @@ func (s *script) callAll(ctx context.Context, c claims.Claim, outcome string, tt
 		"acquire": acquire,
 		"next":    next,
 		"renew":   renew,
-		"settle":  s.Claims.Settle(ctx, c, outcome, ttl),
+		"settle":  s.Claims.WriteTombstone(ctx, c, outcome, ttl),
 		"release": s.Claims.Release(ctx, c),
 	}
 }
@@ -243,7 +243,7 @@ func rejectsInvalidArguments(s *script) {
 			s.Errorf("%s for no time: got no error", method)
 		}
 	}
-	if s.Claims.Settle(s.Context(), newClaim(1, "a"), "", second) == nil {
+	if s.Claims.WriteTombstone(s.Context(), newClaim(1, "a"), "", second) == nil {
 		s.Error("settle without an outcome: got no error")
 	}
 	s.wantGranted(newClaim(1, "b"), second) // the invalid calls stored nothing

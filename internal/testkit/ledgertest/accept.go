@@ -75,7 +75,7 @@ var acceptRows = []row{
 	{"concurrent requests with one idempotency key create one notification", concurrentAccept},
 	{"the idempotency key of a finished notification is still recognized", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		if s := w.accept(w.newIntent("k", sendFirst, 1))[0]; !s.Replayed || s.ID != l.ID.Notification {
 			w.Errorf("got %+v, want a repeat", s)
 		}
@@ -121,7 +121,7 @@ var acceptRows = []row{
 		open := w.accept(w.newIntent("open", sendFirst, 1))[0].ID
 		var ends []ledger.Completion
 		for _, l := range w.lease(250, me) {
-			ends = append(ends, w.sentCompletion(l.Hold()))
+			ends = append(ends, w.sentCompletion(l.LeaseID()))
 		}
 		if _, err := w.l.Complete(w.ctx, me, ends); err != nil {
 			w.Fatal(err)
@@ -249,7 +249,7 @@ var acceptLeaseRows = []row{
 		if l := w.leaseOnlyDue(you); l.ID.Ordinal != 2 || l.Fence != 1 {
 			w.Errorf("got %+v, want the third under fence 1", l)
 		}
-		if v := w.complete(me, w.sentCompletion(s.Leased[1].Hold())); v.Verdict != ledger.VerdictDone {
+		if v := w.complete(me, w.sentCompletion(s.Leased[1].LeaseID())); v.Verdict != ledger.VerdictDone {
 			w.Errorf("complete: got %v", v)
 		}
 	}},
@@ -258,7 +258,7 @@ var acceptLeaseRows = []row{
 		in.Deliveries[0].Content = json.RawMessage(`{"html":"<b>&amp;</b>"}`)
 		in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 		first := w.accept(in)[0].Leased[0]
-		w.returnLease(me, ledger.Return{Hold: first.Hold()})
+		w.returnLease(me, ledger.Return{LeaseID: first.LeaseID()})
 		l := w.leaseOnlyDue(you)
 		wantEqual(w, "delivery", l.Delivery, first.Delivery)
 		if l.Fence != 2 {

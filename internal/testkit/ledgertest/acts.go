@@ -107,7 +107,7 @@ var cancelForRows = []row{
 			w.advanceClock(time.Second)
 		}
 		w.wantState(waiting, notifier.StateCancelled, notifier.ReasonOperator, 0)
-		w.returnLease(me, transientFailureReturn(wire.Hold()))
+		w.returnLease(me, transientFailureReturn(wire.LeaseID()))
 		w.wantState(wire.ID, notifier.StateCancelled, notifier.ReasonOperator, 0)
 		for _, id := range []notifier.DeliveryID{waiting, wire.ID} {
 			wantEqual(w, "acts", w.deliveryState(id).Acts, []notifier.ActView{newActView(at, notifier.ActCancel, "a slip")})
@@ -169,13 +169,13 @@ var resolveRows = []row{
 				return notifier.DeliveryID{Notification: w.accept(w.newIntent(key+string(state), sendFirst, 1))[0].ID}
 			}
 			unsent := accept("unsent")
-			w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: state, Reason: reason})
+			w.complete(me, ledger.Completion{LeaseID: w.leaseID(me), State: state, Reason: reason})
 			_, err := w.resolve(unsent, true)
 			w.wantConflict("unsent", err, "is known")
 
 			id := accept("lost")
-			w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
-			w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: state, Reason: reason})
+			w.returnLease(me, ledger.Return{LeaseID: w.leaseID(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+			w.complete(me, ledger.Completion{LeaseID: w.leaseID(me), State: state, Reason: reason})
 			_, err = w.resolve(id, true)
 			w.noError(err)
 			w.wantState(id, state, reason, 1)
@@ -192,8 +192,8 @@ var resolveRows = []row{
 	}},
 	{"a dead delivery with fewer failure receipts than unknown attempts can be resolved as sent", func(w *world) {
 		id := w.acceptPending(sendFirst)
-		w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
-		w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed,
+		w.returnLease(me, ledger.Return{LeaseID: w.leaseID(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+		w.complete(me, ledger.Completion{LeaseID: w.leaseID(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed,
 			Called: true, Attempt: ledger.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost}})
 		w.storeReceipt(newReceipt(id, "p-1", rejected, refusedBy))
 		w.advanceClock(time.Second)
@@ -212,8 +212,8 @@ var resolveRows = []row{
 	}},
 	{"an earlier attempt's failure receipt is not why a sent delivery cannot be resolved", func(w *world) {
 		id := w.acceptPending(sendFirst)
-		w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
-		w.complete(me, w.sentCompletion(w.leaseHold(me)))
+		w.returnLease(me, ledger.Return{LeaseID: w.leaseID(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+		w.complete(me, w.sentCompletion(w.leaseID(me)))
 		w.storeReceipt(newReceipt(id, "p-0", rejected, refusedBy))
 		_, err := w.resolve(id, true)
 		w.wantConflict("sent", err, "only if it is unknown")
@@ -238,14 +238,14 @@ var resolveRows = []row{
 		_, err := w.resolve(id, true)
 		w.wantConflict("pending", err, "not ended")
 		l := w.leaseOnlyDue(me)
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		w.advanceClock(time.Hour)
 		_, err = w.resolve(id, true)
 		w.wantConflict("sent", err, "is known")
 		in := w.newIntent("late", claimFirst, 1)
 		w.accept(in)
 		lost := w.leaseOnlyDue(me)
-		w.permit(me, lost.Hold())
+		w.permit(me, lost.LeaseID())
 		w.advanceClock(time.Hour)
 		w.sweep(false)
 		w.storeReceipt(newReceipt(lost.ID, "p-1", delivered, noReason))
@@ -287,8 +287,8 @@ var resolveRows = []row{
 // wantBounceToPreventResolution ends a delivery after an attempt that may have arrived, and stores a failure receipt.
 func (w *world) wantBounceToPreventResolution(state notifier.State, reason notifier.Reason) {
 	id := w.acceptPending(sendFirst)
-	w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
-	w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: state, Reason: reason})
+	w.returnLease(me, ledger.Return{LeaseID: w.leaseID(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true})
+	w.complete(me, ledger.Completion{LeaseID: w.leaseID(me), State: state, Reason: reason})
 	w.storeReceipt(newReceipt(id, "p-1", rejected, refusedBy))
 	_, err := w.resolve(id, true)
 	w.wantConflict("bounced", err, "a receipt reports that the message failed")

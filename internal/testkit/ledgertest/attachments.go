@@ -52,7 +52,7 @@ var attachmentRows = []row{
 		id := w.accept(in)[0].ID
 		for _, l := range w.lease(3, me) {
 			w.wantFiles(id, in.Attachments) // an unfinished copy still needs them
-			w.complete(me, w.sentCompletion(l.Hold()))
+			w.complete(me, w.sentCompletion(l.LeaseID()))
 			w.erase(id)
 		}
 		w.wantFiles(id, nil)
@@ -67,7 +67,7 @@ var attachmentRows = []row{
 		large := w.accept(w.intentWithAttachments("large", string(make([]byte, 5<<20))))[0].ID
 		small := w.accept(w.intentWithAttachments("small", "private"))[0].ID
 		for _, l := range w.lease(2, me) {
-			w.complete(me, w.sentCompletion(l.Hold()))
+			w.complete(me, w.sentCompletion(l.LeaseID()))
 		}
 		waiting := w.accept(w.intentWithAttachments("waiting", "private"))[0].ID
 		wantEqual(w, "unfinished", w.erase(large, waiting, small), []notifier.ID{waiting})

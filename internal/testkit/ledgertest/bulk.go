@@ -38,7 +38,7 @@ var bulkRows = []row{
 	{"a bulk cancel reports each cancelled delivery once", func(w *world) {
 		id := w.accept(w.newIntent("k", sendFirst, 3))[0].ID
 		leased, due := w.lease(2, me), notifier.DeliveryID{Notification: id, Ordinal: 2}
-		w.returnLease(me, ledger.Return{Hold: leased[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Maybe: true})
+		w.returnLease(me, ledger.Return{LeaseID: leased[0].LeaseID(), Reason: notifier.ReasonBackoff, After: time.Minute, Maybe: true})
 		ids := []notifier.DeliveryID{due, leased[1].ID, {Notification: id, Ordinal: 9}, leased[0].ID, due}
 		got, err := w.l.CancelMany(w.ctx, tenant, ids, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
 		w.noError(err)
@@ -54,8 +54,8 @@ var bulkRows = []row{
 		for _, key := range []string{"a", "b"} {
 			w.accept(w.newIntent(key, claimFirst, 2))
 			for _, l := range w.lease(2, me) {
-				w.permit(me, l.Hold())
-				w.complete(me, rejectedCompletion(l.Hold(), notifier.ReasonRefused))
+				w.permit(me, l.LeaseID())
+				w.complete(me, rejectedCompletion(l.LeaseID(), notifier.ReasonRefused))
 				ids = append(ids, l.ID)
 			}
 			w.advanceClock(24 * time.Hour)

@@ -14,10 +14,10 @@ var cancelRows = []row{
 	{"a leased claim_first delivery is cancelled if it has no permit yet", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		wantEqual(w, "cancelled", w.cancel(l.ID), []ledger.Cancelled{{ID: l.ID, State: notifier.StateCancelled}})
-		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != ledger.VerdictFenced {
+		if v := w.complete(me, w.sentCompletion(l.LeaseID())).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("complete: got %v, want fenced", v)
 		}
-		if v := w.returnLease(me, transientFailureReturn(l.Hold())).Verdict; v != ledger.VerdictFenced {
+		if v := w.returnLease(me, transientFailureReturn(l.LeaseID())).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("return: got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 0)
@@ -27,10 +27,10 @@ var cancelRows = []row{
 			w.accept(w.newIntent(string(o), o, 1))
 			l := w.leaseOnlyDue(me)
 			if o == claimFirst {
-				w.permit(me, l.Hold())
+				w.permit(me, l.LeaseID())
 			}
 			wantEqual(w, "cancelled", w.cancel(l.ID), []ledger.Cancelled{{ID: l.ID, TooLate: true, State: notifier.StateSending}})
-			if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != ledger.VerdictDone {
+			if v := w.complete(me, w.sentCompletion(l.LeaseID())).Verdict; v != ledger.VerdictDone {
 				w.Errorf("%s: complete: got %v, want done", o, v)
 			}
 			w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
@@ -38,7 +38,7 @@ var cancelRows = []row{
 	}},
 	{"cancelling a finished delivery does not change its state", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		wantEqual(w, "cancelled", w.cancel(l.ID), []ledger.Cancelled{{ID: l.ID, State: notifier.StateSent}})
 	}},
 	{"cancelling twice returns the same result", func(w *world) {
@@ -52,7 +52,7 @@ var cancelRows = []row{
 		if _, err := w.tryCancel(tenant, []notifier.DeliveryID{l.ID}, notifier.Cancellation{Reason: notifier.ReasonOperator}); err != nil {
 			w.Fatal(err)
 		}
-		w.returnLease(me, transientFailureReturn(l.Hold()))
+		w.returnLease(me, transientFailureReturn(l.LeaseID()))
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 0)
 	}},
 	{"cancelling another tenant's or a nonexistent delivery has no effect", func(w *world) {
@@ -74,7 +74,7 @@ var cancelRows = []row{
 	}},
 	{"a cancelled delivery still reports an earlier attempt that may have arrived", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, lostResponseReturn(l.Hold()))
+		w.returnLease(me, lostResponseReturn(l.LeaseID()))
 		w.cancel(l.ID)
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 1)
 	}},

@@ -89,7 +89,7 @@ var entityRows = []row{
 	}},
 	{"an entity's version is remembered after its idempotency key expires", func(w *world) {
 		w.accept(w.versionedIntent("a", 2))
-		w.complete(me, w.sentCompletion(w.leaseHold(me)))
+		w.complete(me, w.sentCompletion(w.leaseID(me)))
 		w.advanceClock(keepFor + 2*expiry)
 		w.sweep(false)
 		w.accept(w.versionedIntent("a", 2), w.versionedIntent("b", 1))
@@ -123,7 +123,7 @@ var entityRows = []row{
 		older := w.leaseOnlyDue(me)
 		w.wantAdmit(older, notifier.ReasonNone)
 		w.advanceClock(leaseFor / 2)
-		if granted, err := w.l.Permit(w.ctx, me, []ledger.Permit{{Hold: older.Hold(), For: 10 * leaseFor}}); err != nil || !granted[0] {
+		if granted, err := w.l.Permit(w.ctx, me, []ledger.Permit{{LeaseID: older.LeaseID(), For: 10 * leaseFor}}); err != nil || !granted[0] {
 			w.Fatalf("permit: %v, %v", granted, err)
 		}
 		w.accept(w.versionedIntent("b", 2))
@@ -135,7 +135,7 @@ var entityRows = []row{
 	}},
 	{"the redrive of a superseded version is stale", func(w *world) {
 		w.accept(w.versionedIntent("a", 1))
-		h := w.leaseHold(me)
+		h := w.leaseID(me)
 		w.complete(me, rejectedCompletion(h, notifier.ReasonBadContent))
 		w.accept(w.versionedIntent("b", 2))
 		w.mustRedrive(h.ID)

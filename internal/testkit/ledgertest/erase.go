@@ -29,7 +29,7 @@ func (w *world) hasContent(id notifier.DeliveryID) bool {
 // acceptRejected stores a rejected delivery, which can be redriven.
 func (w *world) acceptRejected(key string) notifier.DeliveryID {
 	w.accept(w.intentWithAttachments(key, "receipt"))
-	h := w.leaseHold(me)
+	h := w.leaseID(me)
 	w.complete(me, rejectedCompletion(h, notifier.ReasonBadContent))
 	return h.ID
 }
@@ -40,18 +40,18 @@ var erasureRows = []row{
 		in.Recipient, in.Deliveries[0].CollapseID, in.Deliveries[0].Terms.Unknown = "private", "private", notifier.UnknownLookup
 		id := w.accept(in)[0].ID
 		attempt := ledger.Attempt{StartedAt: w.clock.Now(), Reason: notifier.ReasonReplyLost, ProviderStatus: "private", ProviderID: "https://private"}
-		first := w.leaseHold(me)
-		w.returnLease(me, ledger.Return{Hold: first, Reason: notifier.ReasonBackoff, Maybe: true, Attempt: attempt})
-		w.storeEvidence(me, ledger.Evidence{Hold: first, Kind: ledger.EvidenceLate, Attempt: attempt})
-		h := w.leaseHold(me)
+		first := w.leaseID(me)
+		w.returnLease(me, ledger.Return{LeaseID: first, Reason: notifier.ReasonBackoff, Maybe: true, Attempt: attempt})
+		w.storeEvidence(me, ledger.Evidence{LeaseID: first, Kind: ledger.EvidenceLate, Attempt: attempt})
+		h := w.leaseID(me)
 		wantEqual(w, "unfinished", w.erase(id), []notifier.ID{id})
 		wantEqual(w, "content in flight", w.hasContent(h.ID), true)
-		w.complete(me, ledger.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true, Attempt: attempt})
+		w.complete(me, ledger.Completion{LeaseID: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true, Attempt: attempt})
 		_, err := w.tryResolve(tenant, notifier.Resolution{ID: h.ID, Force: true, Why: "private"})
 		w.noError(err)
 
 		wantEqual(w, "unfinished", append(w.erase(id), w.erase(id)...), nil)
-		w.storeEvidence(me, ledger.Evidence{Hold: h, Kind: ledger.EvidenceLate, Attempt: attempt})
+		w.storeEvidence(me, ledger.Evidence{LeaseID: h, Kind: ledger.EvidenceLate, Attempt: attempt})
 		if shown, err := json.Marshal(w.readNotification(id)); err != nil || strings.Contains(string(shown), "private") {
 			w.Errorf("got %s, %v, want no personal data", shown, err)
 		}
@@ -60,7 +60,7 @@ var erasureRows = []row{
 		wantEqual(w, "address", d.Address, notifier.Address{})
 		w.wantState(h.ID, notifier.StateUnknown, notifier.ReasonReplyLost, 2)
 		w.wantFiles(id, nil)
-		lookups, err := w.l.Unsettled(w.ctx, w.clock.Now().Add(-time.Hour), 9)
+		lookups, err := w.l.LookupCandidates(w.ctx, w.clock.Now().Add(-time.Hour), 9)
 		w.noError(err)
 		wantEqual(w, "lookups", len(lookups), 0)
 		_, err = w.redrive(h.ID)

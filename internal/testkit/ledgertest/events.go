@@ -37,7 +37,7 @@ func (w *feedWorld) sendNotifications(tenant string, n int) {
 		in := w.newIntent(fmt.Sprint("k", w.keys), sendFirst, 1)
 		in.Tenant = tenant
 		w.accept(in)
-		w.complete(me, w.sentCompletion(w.leaseHold(me)))
+		w.complete(me, w.sentCompletion(w.leaseID(me)))
 	}
 }
 
@@ -125,7 +125,7 @@ func (w *feedWorld) unsubscribe(tenant string, id notifier.DeliveryID) string {
 var eventRows = []row{
 	{"an unsubscribe produces one event, and later events of the delivery are marked unsubscribed", withFeed(func(w *feedWorld) {
 		l := w.acceptLeased(sendFirst)
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		w.wantEvents("", "1 sent")
 		w.advanceClock(time.Second)
 		first := w.unsubscribe(tenant, l.ID)
@@ -152,7 +152,7 @@ var eventRows = []row{
 		l := w.acceptLeased(sendFirst)
 		w.unsubscribe(tenant, l.ID)
 		w.wantEvents("")
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		w.wantEvents("", "1 sent", "2 sent unsubscribed")
 	})},
 	{"an unsubscribe is reported once even after retention deleted its delivery", withFeed(func(w *feedWorld) {
@@ -171,7 +171,7 @@ var eventRows = []row{
 	{"an event includes the address only if the address is invalid", withFeed(func(w *feedWorld) {
 		l := w.acceptLeased(sendFirst)
 		w.wantEvents("")
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		sent := notifier.Event{Sequence: 1, At: w.clock.Now(), Notification: l.ID.Notification, Delivery: l.ID, Type: "order_shipped",
 			Channel: lane.Channel, Account: lane.Account, State: notifier.StateSent, Key: "k", Recipient: "u_42"}
 		w.advanceClock(time.Second)
@@ -188,7 +188,7 @@ var eventRows = []row{
 		r := newReceipt(l.ID, "p-1", delivered, noReason)
 		w.storeReceipt(r)
 		w.wantEvents("")
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		w.wantEvents("", "1 delivered")
 		w.storeReceipt(newReceipt(l.ID, "p-1", notifier.StateSent, noReason))
 		w.wantEvents("", "1 delivered")
@@ -296,7 +296,7 @@ var eventRows = []row{
 		w.wantEvents("", "1 sent")
 		w.advanceClock(-2 * time.Hour)
 		w.mustSucceed(w.l.RegisterFeeds(w.ctx, []string{tenant}))
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		w.unsubscribe(tenant, l.ID)
 		wantEqual(w.world, "unpublished", w.feedStatus().Unpublished, true)
 		w.wantEvents("", "1 sent", "2 sent", "3 sent unsubscribed")

@@ -8,13 +8,13 @@ import (
 )
 
 func lateSentEvidence(l *ledger.Leased, at time.Time) ledger.Evidence {
-	return ledger.Evidence{Hold: l.Hold(), Kind: ledger.EvidenceLate, Attempt: ledger.Attempt{
+	return ledger.Evidence{LeaseID: l.LeaseID(), Kind: ledger.EvidenceLate, Attempt: ledger.Attempt{
 		StartedAt: at, Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: "p-late",
 	}}
 }
 
 func lateUnsentEvidence(l *ledger.Leased) ledger.Evidence {
-	return ledger.Evidence{Hold: l.Hold(), Kind: ledger.EvidenceLateUnsent, Attempt: ledger.Attempt{
+	return ledger.Evidence{LeaseID: l.LeaseID(), Kind: ledger.EvidenceLateUnsent, Attempt: ledger.Attempt{
 		Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonGate,
 	}}
 }
@@ -65,7 +65,7 @@ var evidenceRows = []row{
 		w.storeEvidence(me, lateSentEvidence(&l, w.clock.Now()))
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 1)
 		next := w.leaseOnlyDue(you)
-		w.complete(you, w.sentCompletion(next.Hold()))
+		w.complete(you, w.sentCompletion(next.LeaseID()))
 		w.storeEvidence(me, lateSentEvidence(&l, w.clock.Now()))
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 2)
 		late := 0
@@ -90,7 +90,7 @@ var evidenceRows = []row{
 		w.advanceClock(leaseFor)
 		w.sweep(false)
 		next := w.leaseOnlyDue(you)
-		w.returnLease(you, transientFailureReturn(next.Hold()))
+		w.returnLease(you, transientFailureReturn(next.LeaseID()))
 		w.advanceClock(time.Second)
 		w.storeEvidence(me, lateSentEvidence(&l, w.clock.Now()))
 		w.leaseOnlyDue(me)

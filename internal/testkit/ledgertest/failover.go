@@ -25,7 +25,7 @@ func (w *feedWorld) wantAccounts(id notifier.DeliveryID, event string, attempts 
 }
 
 func (w *feedWorld) loseResponse(owner ledger.Owner) {
-	w.returnLease(owner, ledger.Return{Hold: w.leaseHold(owner), Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Maybe: true, Record: true})
+	w.returnLease(owner, ledger.Return{LeaseID: w.leaseID(owner), Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Maybe: true, Record: true})
 	w.advanceClock(time.Second)
 }
 
@@ -33,27 +33,27 @@ var failoverRows = []row{
 	{"an event names the account that made the final provider call", withFeed(func(w *feedWorld) {
 		w.accept(w.newIntent("k", sendFirst, 1))
 		w.loseResponse(me)
-		h := w.leaseHold(me.Via("backup"))
+		h := w.leaseID(me.Via("backup"))
 		w.complete(me.Via("backup"), w.sentCompletion(h))
 		w.wantAccounts(h.ID, "backup", lane.Account, "backup")
 	})},
 	{"without a final provider call, an event names the account that may have sent the message", withFeed(func(w *feedWorld) {
 		w.accept(w.newIntent("k", sendFirst, 1))
 		w.loseResponse(me.Via("backup"))
-		h := w.leaseHold(me)
-		w.complete(me, ledger.Completion{Hold: h, State: notifier.StateSent})
+		h := w.leaseID(me)
+		w.complete(me, ledger.Completion{LeaseID: h, State: notifier.StateSent})
 		w.wantAccounts(h.ID, "backup", "backup")
 	})},
 	{"an event does not name a backup account that made no provider call", withFeed(func(w *feedWorld) {
 		w.accept(w.newIntent("k", sendFirst, 1))
-		h := w.leaseHold(me.Via("backup"))
+		h := w.leaseID(me.Via("backup"))
 		w.complete(me.Via("backup"), cappedCompletion(h))
 		w.wantAccounts(h.ID, lane.Account)
 	})},
 	{"an event names the backup account after its worker crashed during the call", withFeed(func(w *feedWorld) {
 		w.accept(w.newIntent("k", claimFirst, 1))
-		h := w.leaseHold(me.Via("backup"))
-		_, err := w.l.Permit(w.ctx, me.Via("backup"), []ledger.Permit{{Hold: h, For: time.Second}})
+		h := w.leaseID(me.Via("backup"))
+		_, err := w.l.Permit(w.ctx, me.Via("backup"), []ledger.Permit{{LeaseID: h, For: time.Second}})
 		w.mustSucceed(err)
 		w.sweep(true)
 		w.wantAccounts(h.ID, "backup", "backup")

@@ -103,7 +103,7 @@ func (h *history) generateMemberWithReceipts(fanoutID string) (member notifier.I
 	owner := pickRandom(h, me, me.Via("backup"))
 	leased, err := h.l.Lease(h.ctx, in.Deliveries[0].Lane, 1, owner)
 	h.noError(err)
-	done := h.sentCompletion(leased[0].Hold())
+	done := h.sentCompletion(leased[0].LeaseID())
 	done.Attempt.ProviderID = pickRandom(h, "", "p-1")
 	done.State = pickRandom(h, notifier.StateSent, notifier.StateUnknown, notifier.StateDead, rejected)
 	if done.State != notifier.StateSent {
@@ -170,7 +170,7 @@ var fanoutRows = []row{
 		} {
 			f := w.createFanout(name, "digest")
 			id := notifier.DeliveryID{Notification: w.addMember(f.ID, "ann", 1)}
-			w.complete(me, w.sentCompletion(w.leaseHold(me)))
+			w.complete(me, w.sentCompletion(w.leaseID(me)))
 			for _, r := range c.receipts {
 				w.advanceClock(2 * time.Second)
 				stored := newReceipt(id, r.message, r.state, "")
@@ -192,10 +192,10 @@ var fanoutRows = []row{
 		f := w.createFanout("a", "digest")
 		for _, recipient := range []string{"ann", "bob"} {
 			id := notifier.DeliveryID{Notification: w.addMember(f.ID, recipient, 1)}
-			w.complete(me, rejectedCompletion(w.leaseHold(me), refusedBy))
+			w.complete(me, rejectedCompletion(w.leaseID(me), refusedBy))
 			_, err := w.redrive(id)
 			w.noError(err)
-			w.complete(me, w.sentCompletion(w.leaseHold(me)))
+			w.complete(me, w.sentCompletion(w.leaseID(me)))
 		}
 		wantEqual(w, "counts", w.countFanout(tenant, f.ID), map[notifier.State]int{notifier.StateSent: 2})
 	}},
@@ -208,8 +208,8 @@ var fanoutRows = []row{
 			in.Deliveries[1].Terms.Copy = isCopy
 			in.Lease = ledger.FirstLease{Owner: me, Count: 2}
 			leased := w.accept(in)[0].Leased
-			w.complete(me, rejectedCompletion(leased[0].Hold(), refusedBy))
-			w.complete(me, w.sentCompletion(leased[1].Hold()))
+			w.complete(me, rejectedCompletion(leased[0].LeaseID(), refusedBy))
+			w.complete(me, w.sentCompletion(leased[1].LeaseID()))
 		}
 		wantEqual(w, "counts", w.countFanout(tenant, f.ID), map[notifier.State]int{notifier.StateRejected: 1, notifier.StateSent: 1})
 	}},
@@ -243,7 +243,7 @@ var fanoutRows = []row{
 		got := map[notifier.ID]notifier.Reason{}
 		for _, l := range w.lease(10, me) {
 			if got[l.ID.Notification] = l.Cancelled; l.Cancelled != notifier.ReasonNone {
-				w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateCancelled, Reason: l.Cancelled})
+				w.complete(me, ledger.Completion{LeaseID: l.LeaseID(), State: notifier.StateCancelled, Reason: l.Cancelled})
 				w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonOperator, 0)
 			}
 		}
@@ -252,7 +252,7 @@ var fanoutRows = []row{
 	{"a fan-out's counts and searches include only its own notifications", func(w *world) {
 		f := w.createFanout("a", "digest")
 		sent := w.addMember(f.ID, "ann", 1)
-		w.complete(me, w.sentCompletion(w.leaseHold(me)))
+		w.complete(me, w.sentCompletion(w.leaseID(me)))
 		cancelled, pending := w.addMember(f.ID, "bob", 1), w.addMember(f.ID, "cy", 2)
 		w.cancel(notifier.DeliveryID{Notification: cancelled}, notifier.DeliveryID{Notification: pending})
 		w.addMember(w.createFanout("b", "digest").ID, "ann", 1)

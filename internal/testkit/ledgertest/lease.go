@@ -94,7 +94,7 @@ var leaseRows = []row{
 	}},
 	{"the fence increases with each lease, including after returns and sweeps", func(w *world) {
 		l := w.acceptLeased(claimFirst)
-		w.returnLease(me, ledger.Return{Hold: l.Hold()})
+		w.returnLease(me, ledger.Return{LeaseID: l.LeaseID()})
 		if l = w.leaseOnlyDue(me); l.Fence != 2 {
 			w.Errorf("got fence %d after a return, want 2", l.Fence)
 		}
@@ -115,9 +115,9 @@ var leaseRows = []row{
 	}},
 	{"a lease has the numbers of earlier attempts, unknown outcomes and failures", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, ledger.Return{Hold: l.Hold(), Try: true, Maybe: true, Fail: true, Record: true})
+		w.returnLease(me, ledger.Return{LeaseID: l.LeaseID(), Try: true, Maybe: true, Fail: true, Record: true})
 		l = w.leaseOnlyDue(me)
-		w.returnLease(me, ledger.Return{Hold: l.Hold(), Fail: true})
+		w.returnLease(me, ledger.Return{LeaseID: l.LeaseID(), Fail: true})
 		if l = w.leaseOnlyDue(me); l.Tries != 1 || l.Maybe != 1 || l.Fails != 2 {
 			w.Errorf("got tries %d, maybe %d, fails %d; want 1, 1, 2", l.Tries, l.Maybe, l.Fails)
 		}
@@ -185,7 +185,7 @@ var leaseRows = []row{
 	}},
 	{"Lanes omits lanes without unfinished deliveries", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		if got, err := w.l.Lanes(w.ctx); err != nil || len(got) != 0 {
 			w.Errorf("got %v, %v; want none", got, err)
 		}
@@ -196,7 +196,7 @@ var renewRows = []row{
 	{"renewing extends the lease", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor - time.Second)
-		if !w.renew(me, l.Hold()) {
+		if !w.renew(me, l.LeaseID()) {
 			w.Error("refused")
 		}
 		w.advanceClock(leaseFor - time.Second)
@@ -211,7 +211,7 @@ var renewRows = []row{
 	{"an expired lease can be renewed until it is swept", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(2 * leaseFor)
-		if !w.renew(me, l.Hold()) {
+		if !w.renew(me, l.LeaseID()) {
 			w.Error("refused")
 		}
 		if got := w.sweep(false); len(got) != 0 {
@@ -220,28 +220,28 @@ var renewRows = []row{
 	}},
 	{"renewal fails for another owner, another fence or an ended lease", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		if w.renew(you, l.Hold()) || w.renew(me, ledger.Hold{ID: l.ID, Fence: l.Fence + 1}) {
+		if w.renew(you, l.LeaseID()) || w.renew(me, ledger.LeaseID{ID: l.ID, Fence: l.Fence + 1}) {
 			w.Error("renewed what is not the caller's")
 		}
 		w.advanceClock(leaseFor)
 		w.sweep(false)
-		if w.renew(me, l.Hold()) {
+		if w.renew(me, l.LeaseID()) {
 			w.Error("renewed a swept lease")
 		}
 		l = w.leaseOnlyDue(me)
-		w.returnLease(me, ledger.Return{Hold: l.Hold()})
-		if w.renew(me, l.Hold()) {
+		w.returnLease(me, ledger.Return{LeaseID: l.LeaseID()})
+		if w.renew(me, l.LeaseID()) {
 			w.Error("renewed a returned lease")
 		}
 		l = w.leaseOnlyDue(me)
-		w.complete(me, w.sentCompletion(l.Hold()))
-		if w.renew(me, l.Hold()) {
+		w.complete(me, w.sentCompletion(l.LeaseID()))
+		if w.renew(me, l.LeaseID()) {
 			w.Error("renewed a finished delivery's lease")
 		}
 	}},
 	{"a lease cannot be renewed once it has a permit", func(w *world) {
 		l := w.acceptPermitted()
-		if w.renew(me, l.Hold()) {
+		if w.renew(me, l.LeaseID()) {
 			w.Error("renewed a permit")
 		}
 		w.advanceClock(permitFor)
@@ -252,7 +252,7 @@ var renewRows = []row{
 	{"a batch of renewals returns a separate result for each lease", func(w *world) {
 		w.accept(w.newIntent("k", sendFirst, 2))
 		l := w.lease(2, me)
-		got, err := w.l.Renew(w.ctx, me, []ledger.Hold{{ID: l[1].ID, Fence: 9}, l[0].Hold(), l[1].Hold()})
+		got, err := w.l.Renew(w.ctx, me, []ledger.LeaseID{{ID: l[1].ID, Fence: 9}, l[0].LeaseID(), l[1].LeaseID()})
 		if err != nil {
 			w.Fatal(err)
 		}

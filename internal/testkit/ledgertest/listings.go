@@ -82,8 +82,8 @@ func listings(l Ledger, id notifier.ID) reads {
 		"Search": func(ctx context.Context) error {
 			return errorOf(l.Search(ctx, notifier.Search{Tenant: tenant, Limit: 1}))
 		},
-		"Tallies":  func(ctx context.Context) error { return errorOf(l.Tallies(ctx, tenant, since, time.Minute)) },
-		"ToSettle": func(ctx context.Context) error { return errorOf(l.ToSettle(ctx, tenant)) },
+		"Tallies":    func(ctx context.Context) error { return errorOf(l.Tallies(ctx, tenant, since, time.Minute)) },
+		"Unresolved": func(ctx context.Context) error { return errorOf(l.Unresolved(ctx, tenant)) },
 		"Transcripts": func(ctx context.Context) error {
 			_, _, err := l.Transcripts(ctx, tenant, ids, 1)
 			return err
@@ -115,7 +115,7 @@ func urgentReads(l Ledger, id notifier.ID) reads {
 			return errorOf(l.ProviderOptOuts(ctx, notifier.ChannelSMS, "+15555550100"))
 		},
 		"ReturnedUnsent": func(ctx context.Context) error {
-			return errorOf(l.ReturnedUnsent(ctx, me, ledger.Hold{ID: delivery}))
+			return errorOf(l.ReturnedUnsent(ctx, me, ledger.LeaseID{ID: delivery}))
 		},
 		"RoutesToAdvance": func(ctx context.Context) error { return errorOf(l.RoutesToAdvance(ctx, nil, 1)) },
 		"Spent": func(ctx context.Context) error {

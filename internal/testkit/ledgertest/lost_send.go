@@ -54,7 +54,7 @@ var lostSendRows = []row{
 	}},
 	{"an earlier attempt keeps its record", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, ledger.Return{Hold: l.Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Maybe: true, Record: true})
+		w.returnLease(me, ledger.Return{LeaseID: l.LeaseID(), Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Maybe: true, Record: true})
 		w.pauseAfterRestore()
 		w.recordLostSends(l.ID.Notification, 0)
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 2)
@@ -63,7 +63,7 @@ var lostSendRows = []row{
 		l := w.acceptLeased(claimFirst)
 		w.pauseAfterRestore()
 		w.recordLostSends(l.ID.Notification, 0)
-		wantEqual(w, "permit", w.permit(me, l.Hold()), false)
+		wantEqual(w, "permit", w.permit(me, l.LeaseID()), false)
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 	}},
 	{"a delivery in flight cannot be resolved", func(w *world) {

@@ -142,22 +142,22 @@ var optOutRows = []row{
 	}},
 	{"deliveries and events have the cause of a STOP or a suppression", withFeed(func(w *feedWorld) {
 		var ids []notifier.DeliveryID
-		end := func(key string, completion func(ledger.Hold) ledger.Completion) {
+		end := func(key string, completion func(ledger.LeaseID) ledger.Completion) {
 			l := w.acceptLeasedTo(key, key)
-			w.complete(me, completion(l.Hold()))
+			w.complete(me, completion(l.LeaseID()))
 			ids = append(ids, l.ID)
 			w.advanceClock(time.Second)
 		}
-		end("invalid", func(h ledger.Hold) ledger.Completion {
+		end("invalid", func(h ledger.LeaseID) ledger.Completion {
 			return w.invalidAddressCompletion(h, "invalid", time.Time{})
 		})
-		end("stop", func(h ledger.Hold) ledger.Completion {
+		end("stop", func(h ledger.LeaseID) ledger.Completion {
 			c := w.invalidAddressCompletion(h, "stop", time.Time{})
 			c.Suppress.Cause = notifier.CauseStop
 			return c
 		})
-		end("suppressed", func(h ledger.Hold) ledger.Completion {
-			return ledger.Completion{Hold: h, State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: notifier.CauseComplaint}
+		end("suppressed", func(h ledger.LeaseID) ledger.Completion {
+			return ledger.Completion{LeaseID: h, State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: notifier.CauseComplaint}
 		})
 		end("receipt", w.sentCompletion)
 		w.publishAll()

@@ -10,7 +10,7 @@ import (
 
 func (w *world) wantUnresolvedGroups(want ...ledger.UnresolvedGroup) {
 	w.Helper()
-	got, err := w.l.ToSettle(w.ctx, tenant)
+	got, err := w.l.Unresolved(w.ctx, tenant)
 	if err != nil {
 		w.Fatalf("to settle: %v", err)
 	}
@@ -22,7 +22,7 @@ func (w *world) acceptAndComplete(key string, s notifier.State, r notifier.Reaso
 	in := w.newIntent(key, sendFirst, 1)
 	in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 	l := w.accept(in)[0].Leased[0]
-	w.complete(me, ledger.Completion{Hold: l.Hold(), State: s, Reason: r})
+	w.complete(me, ledger.Completion{LeaseID: l.LeaseID(), State: s, Reason: r})
 	return l
 }
 
@@ -32,7 +32,7 @@ func unresolvedGroup(s notifier.State, r notifier.Reason, oldest time.Time, n in
 		Hour: oldest.Truncate(time.Hour), Count: n, Oldest: oldest}
 }
 
-var toSettleRows = []row{
+var unresolvedRows = []row{
 	{"a dead delivery resolved as not sent no longer needs attention and can still be redriven", func(w *world) {
 		dead := w.acceptAndComplete("k", notifier.StateDead, notifier.ReasonAttemptsUsed)
 		if _, err := w.resolve(dead.ID, true); err == nil {
@@ -58,7 +58,7 @@ var toSettleRows = []row{
 		other := w.newIntent("other", sendFirst, 1)
 		other.Tenant, other.Lease = "other", ledger.FirstLease{Owner: me, Count: 1}
 		l := w.accept(other)[0].Leased[0]
-		w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateDead})
+		w.complete(me, ledger.Completion{LeaseID: l.LeaseID(), State: notifier.StateDead})
 		w.advanceClock(time.Hour)
 		later := w.clock.Now()
 		w.acceptAndComplete("l", notifier.StateUnknown, notifier.ReasonTimeOut)
@@ -78,7 +78,7 @@ var toSettleRows = []row{
 		w.storeEvidence(me, lateSentEvidence(&late, w.clock.Now()))
 		w.storeEvidence(me, lookupEvidence(&found, ledger.EvidenceLookup, notifier.OutcomeSent))
 		w.storeEvidence(me, lookupEvidence(&missing, ledger.EvidenceLookupNone, notifier.OutcomeUnknown)) // leaves the outcome unknown
-		w.advanceClock(ledger.SettleAfter)
+		w.advanceClock(ledger.ResolveAfter)
 		for id, sent := range map[notifier.DeliveryID]bool{sent.ID: true, not.ID: false} {
 			if _, err := w.resolve(id, sent); err != nil {
 				w.Fatal(err)
@@ -99,7 +99,7 @@ var toSettleRows = []row{
 		w.mustRedrive(old.ID)
 		w.wantUnresolvedGroups()
 		w.advanceClock(time.Minute)
-		w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
+		w.complete(me, ledger.Completion{LeaseID: w.leaseID(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
 		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, at.Add(time.Minute), 1))
 	}},
 }
@@ -135,7 +135,7 @@ var contentRows = []row{
 		want(0, in.Deliveries[0].Content)
 		want(1, in.Deliveries[1].Content)
 		for _, l := range w.lease(2, me) {
-			w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
+			w.complete(me, ledger.Completion{LeaseID: l.LeaseID(), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
 		}
 		want(1, in.Deliveries[1].Content)
 		id.Ordinal = 1

@@ -13,8 +13,8 @@ func (w *world) park(key string) notifier.DeliveryID {
 	in.ExpiresAt = w.clock.Now().Add(24 * time.Hour)
 	in.Deliveries[0].ExpiresAt = in.ExpiresAt
 	w.accept(in)
-	h := w.leaseHold(me)
-	w.returnLease(me, ledger.Return{Hold: h, Reason: notifier.ReasonBreaker, After: time.Second, Park: true})
+	h := w.leaseID(me)
+	w.returnLease(me, ledger.Return{LeaseID: h, Reason: notifier.ReasonBreaker, After: time.Second, Park: true})
 	return h.ID
 }
 
@@ -36,18 +36,18 @@ var parkRows = []row{
 		w.wantUnparked(notifier.Lane{Channel: lane.Channel, Account: "other", Priority: lane.Priority}, 10, 0)
 		for _, want := range []notifier.DeliveryID{first, second, third} {
 			w.wantUnparked(lane, 1, 1)
-			wantEqual(w, "unparked delivery", w.leaseHold(me).ID, want)
+			wantEqual(w, "unparked delivery", w.leaseID(me).ID, want)
 		}
 		w.wantUnparked(lane, 10, 0)
 	}},
 	{"a parked delivery is due within two hours even if it is not released", func(w *world) {
 		id := w.park("a")
 		w.advanceClock(2 * time.Hour)
-		wantEqual(w, "leased delivery", w.leaseHold(me).ID, id)
+		wantEqual(w, "leased delivery", w.leaseID(me).ID, id)
 	}},
 	{"releasing parked deliveries does not end a backoff with the same due time", func(w *world) {
 		due := *w.deliveryState(w.park("a")).NextAttemptAt
-		w.returnLease(me, ledger.Return{Hold: new(w.acceptLeased(sendFirst)).Hold(), Reason: notifier.ReasonBackoff, After: due.Sub(w.clock.Now())})
+		w.returnLease(me, ledger.Return{LeaseID: new(w.acceptLeased(sendFirst)).LeaseID(), Reason: notifier.ReasonBackoff, After: due.Sub(w.clock.Now())})
 		w.wantUnparked(lane, 10, 1)
 	}},
 }

@@ -49,13 +49,13 @@ func (w *world) acceptPaused(in ledger.Intent) notifier.DeliveryID {
 	if err != nil || len(got) != 1 {
 		w.Fatalf("lease: got %d, %v; want 1", len(got), err)
 	}
-	w.returnAsPaused(got[0].Hold())
+	w.returnAsPaused(got[0].LeaseID())
 	return id
 }
 
-func (w *world) returnAsPaused(h ledger.Hold) {
+func (w *world) returnAsPaused(h ledger.LeaseID) {
 	w.Helper()
-	w.returnLease(me, ledger.Return{Hold: h, Reason: notifier.ReasonPaused, After: time.Hour})
+	w.returnLease(me, ledger.Return{LeaseID: h, Reason: notifier.ReasonPaused, After: time.Hour})
 }
 
 func (w *world) wantPaused(id notifier.DeliveryID) {
@@ -224,7 +224,7 @@ var pauseRows = []row{
 		released := w.acceptPaused(in)
 		held, err := w.l.Lease(w.ctx, other, 1, me)
 		wantEqual(w, "error", err, nil)
-		w.returnAsPaused(held[0].Hold())
+		w.returnAsPaused(held[0].LeaseID())
 		w.resume(resumed.ID)
 		w.sweep(false)
 		w.wantDue(released)
@@ -247,7 +247,7 @@ var pauseRows = []row{
 		l := w.leaseOnlyDue(me)
 		w.resume(p.ID)
 		w.sweep(false)
-		w.returnAsPaused(l.Hold())
+		w.returnAsPaused(l.LeaseID())
 		w.sweep(false)
 		w.wantPaused(l.ID)
 		w.resume(p.ID)
@@ -271,7 +271,7 @@ var pauseRows = []row{
 	{"resuming does not release deliveries that wait for other reasons", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.accept(w.longLivedIntent("k", "digest"))
-		w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Hour})
+		w.returnLease(me, ledger.Return{LeaseID: w.leaseID(me), Reason: notifier.ReasonCap, After: time.Hour})
 		w.resume(p.ID)
 		w.sweep(false)
 		w.wantNoLeases("deliveries that a cap holds", w.lease(10, me))
@@ -316,7 +316,7 @@ var pauseRows = []row{
 		w.accept(w.newIntent("k", sendFirst, manyDeliveries))
 		var back []ledger.Return
 		for _, l := range w.lease(manyDeliveries, me) {
-			back = append(back, ledger.Return{Hold: l.Hold(), Reason: notifier.ReasonPaused, After: time.Hour})
+			back = append(back, ledger.Return{LeaseID: l.LeaseID(), Reason: notifier.ReasonPaused, After: time.Hour})
 		}
 		if _, err := w.l.Return(w.ctx, me, back); err != nil {
 			w.Fatal(err)

@@ -71,7 +71,7 @@ func (w *world) acceptPausedVariants(prefix string) (paused []notifier.Delivery)
 		w.noError(err)
 		for _, d := range leased {
 			paused = append(paused, d.Delivery)
-			back = append(back, ledger.Return{Hold: d.Hold(), Reason: notifier.ReasonPaused, After: time.Hour})
+			back = append(back, ledger.Return{LeaseID: d.LeaseID(), Reason: notifier.ReasonPaused, After: time.Hour})
 		}
 	}
 	wantEqual(w, "leases", len(paused), len(intents))

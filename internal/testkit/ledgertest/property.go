@@ -152,11 +152,11 @@ func (c *chaos) stepWorker(h *workerLease) {
 		c.reportOutcome(h) // retries the write
 	case h.Order == claimFirst && !h.permitted:
 		if c.chance(20) {
-			c.returnLease(h.owner, transientFailureReturn(h.Hold()))
+			c.returnLease(h.owner, transientFailureReturn(h.LeaseID()))
 			h.done = true
 			return
 		}
-		granted := c.permit(h.owner, h.Hold())
+		granted := c.permit(h.owner, h.LeaseID())
 		if c.chance(10) {
 			return // the response is lost, so the provider is not called
 		}
@@ -164,7 +164,7 @@ func (c *chaos) stepWorker(h *workerLease) {
 		h.done = !granted
 	case !h.called:
 		if c.chance(15) { // the gate stops the request
-			if v := c.returnLease(h.owner, transientFailureReturn(h.Hold())); v.Verdict == ledger.VerdictFenced {
+			if v := c.returnLease(h.owner, transientFailureReturn(h.LeaseID())); v.Verdict == ledger.VerdictFenced {
 				c.storeEvidence(h.owner, lateUnsentEvidence(&h.Leased))
 			}
 			h.done = true
@@ -183,12 +183,12 @@ func (c *chaos) reportOutcome(h *workerLease) {
 	}
 	h.done = true
 	if h.Order == sendFirst && h.Fence%2 == 0 {
-		if v := c.returnLease(h.owner, lostResponseReturn(h.Hold())); v.Verdict == ledger.VerdictFenced {
-			c.storeEvidence(h.owner, ledger.Evidence{Hold: h.Hold(), Kind: ledger.EvidenceLate})
+		if v := c.returnLease(h.owner, lostResponseReturn(h.LeaseID())); v.Verdict == ledger.VerdictFenced {
+			c.storeEvidence(h.owner, ledger.Evidence{LeaseID: h.LeaseID(), Kind: ledger.EvidenceLate})
 		}
 		return
 	}
-	if v := c.complete(h.owner, c.sentCompletion(h.Hold())); v.Verdict == ledger.VerdictFenced {
+	if v := c.complete(h.owner, c.sentCompletion(h.LeaseID())); v.Verdict == ledger.VerdictFenced {
 		c.storeEvidence(h.owner, lateSentEvidence(&h.Leased, c.clock.Now()))
 	}
 }

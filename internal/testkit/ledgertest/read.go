@@ -14,17 +14,17 @@ var readRows = []row{
 	{"a claim_first provider call in flight counts as possibly delivered", func(w *world) {
 		claim := w.acceptLeased(claimFirst)
 		w.wantState(claim.ID, notifier.StateSending, notifier.ReasonNone, 0) // no call is possible without a permit
-		if !w.permit(me, claim.Hold()) {
+		if !w.permit(me, claim.LeaseID()) {
 			w.Fatal("no permit")
 		}
 		w.wantState(claim.ID, notifier.StateSending, notifier.ReasonNone, 1)
-		w.returnLease(me, ledger.Return{Hold: claim.Hold(), Unsent: true, Reason: notifier.ReasonBackoff, After: time.Hour})
+		w.returnLease(me, ledger.Return{LeaseID: claim.LeaseID(), Unsent: true, Reason: notifier.ReasonBackoff, After: time.Hour})
 		w.wantState(claim.ID, notifier.StatePending, notifier.ReasonBackoff, 0)
 	}},
 	{"a leased send_first delivery counts as possibly delivered", func(w *world) {
 		send := w.acceptLeased(sendFirst)
 		w.wantState(send.ID, notifier.StateSending, notifier.ReasonNone, 1)
-		w.complete(me, w.sentCompletion(send.Hold()))
+		w.complete(me, w.sentCompletion(send.LeaseID()))
 		w.wantState(send.ID, notifier.StateSent, notifier.ReasonNone, 1)
 	}},
 	{"a notification is returned as it was accepted, with redacted addresses", func(w *world) {
@@ -90,14 +90,14 @@ var readRows = []row{
 	{"a notification is pending until all deliveries finish, and then has their best state", func(w *world) {
 		id := w.accept(w.newIntent("k", sendFirst, 3))[0].ID
 		l := w.lease(3, me)
-		w.complete(me, w.sentCompletion(l[0].Hold()))
-		w.complete(me, ledger.Completion{Hold: l[1].Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
+		w.complete(me, w.sentCompletion(l[0].LeaseID()))
+		w.complete(me, ledger.Completion{LeaseID: l[1].LeaseID(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 		n := w.readNotification(id)
 		wantEqual(w, "counts", n.Counts, map[notifier.State]int{notifier.StateSent: 1, notifier.StateSuppressed: 1, notifier.StateSending: 1})
 		if n.State != notifier.StatePending {
 			w.Errorf("got %q while one is open, want pending", n.State)
 		}
-		w.complete(me, ledger.Completion{Hold: l[2].Hold(), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
+		w.complete(me, ledger.Completion{LeaseID: l[2].LeaseID(), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
 		if n := w.readNotification(id); n.State != notifier.StateSent {
 			w.Errorf("got %q, want sent", n.State)
 		}
@@ -111,8 +111,8 @@ var readRows = []row{
 		mail.Deliveries[0].Lane, mail.Deliveries[1].Lane = email, email
 		w.accept(w.newIntent("a", claimFirst, 1), w.newIntent("b", sendFirst, 1), later, mail)
 		l := w.lease(2, me)
-		w.permit(me, l[0].Hold())
-		w.returnLease(me, ledger.Return{Hold: l[1].Hold(), Reason: notifier.ReasonBreaker, After: time.Minute})
+		w.permit(me, l[0].LeaseID())
+		w.returnLease(me, ledger.Return{LeaseID: l[1].LeaseID(), Reason: notifier.ReasonBreaker, After: time.Minute})
 		w.advanceClock(permitFor)
 		w.sweep(false)
 		w.accept(w.newIntent("c", claimFirst, 1))
@@ -132,9 +132,9 @@ var readRows = []row{
 	{"the deliveries that wait for an account are counted by tenant and type", func(w *world) {
 		w.accept(w.newIntent("tried", sendFirst, 4))
 		l := w.lease(4, me) // the last one stays in flight
-		w.returnLease(me, ledger.Return{Hold: l[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour})
-		w.returnLease(me, ledger.Return{Hold: l[1].Hold(), Reason: notifier.ReasonQuietHours, After: time.Hour})
-		w.returnLease(me, ledger.Return{Hold: l[2].Hold(), Reason: notifier.ReasonQuietHours, After: time.Second})
+		w.returnLease(me, ledger.Return{LeaseID: l[0].LeaseID(), Reason: notifier.ReasonBackoff, After: time.Hour})
+		w.returnLease(me, ledger.Return{LeaseID: l[1].LeaseID(), Reason: notifier.ReasonQuietHours, After: time.Hour})
+		w.returnLease(me, ledger.Return{LeaseID: l[2].LeaseID(), Reason: notifier.ReasonQuietHours, After: time.Second})
 		scheduled := w.newIntent("scheduled", sendFirst, 1)
 		scheduled.SendAt = w.clock.Now().Add(time.Minute)
 		code := w.newIntent("code", sendFirst, 2)
@@ -158,7 +158,7 @@ var readRows = []row{
 	{"only attempts that have long been in flight are slow", func(w *world) {
 		w.accept(w.newIntent("hung", sendFirst, 3))
 		began := w.clock.Now()
-		w.returnLease(me, ledger.Return{Hold: w.lease(3, me)[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Hour})
+		w.returnLease(me, ledger.Return{LeaseID: w.lease(3, me)[0].LeaseID(), Reason: notifier.ReasonBackoff, After: time.Hour})
 		w.advanceClock(2 * time.Second)
 		w.accept(w.newIntent("recent", sendFirst, 2))
 		w.lease(1, me)
@@ -173,7 +173,7 @@ var readRows = []row{
 		ended := w.clock.Now()
 		w.advanceClock(time.Minute)
 		w.accept(w.newIntent("second", claimFirst, 1))
-		w.permit(me, w.lease(1, me)[0].Hold())
+		w.permit(me, w.lease(1, me)[0].LeaseID())
 		w.advanceClock(permitFor)
 		w.sweep(false)
 		got, err := w.l.Unknowns(w.ctx)
@@ -197,8 +197,8 @@ var readRows = []row{
 	{"the backlog counts an elapsed wait as due, except a wait for a circuit breaker", func(w *world) {
 		w.accept(w.newIntent("a", sendFirst, 2))
 		l := w.lease(2, me)
-		w.returnLease(me, ledger.Return{Hold: l[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute})
-		w.returnLease(me, ledger.Return{Hold: l[1].Hold(), Reason: notifier.ReasonBreaker, After: time.Minute})
+		w.returnLease(me, ledger.Return{LeaseID: l[0].LeaseID(), Reason: notifier.ReasonBackoff, After: time.Minute})
+		w.returnLease(me, ledger.Return{LeaseID: l[1].LeaseID(), Reason: notifier.ReasonBreaker, After: time.Minute})
 		w.advanceClock(time.Minute)
 		w.wantState(l[0].ID, notifier.StatePending, notifier.ReasonDue, 0)
 		w.wantState(l[1].ID, notifier.StatePending, notifier.ReasonBreaker, 0)

@@ -54,7 +54,7 @@ const (
 var receiptRows = slices.Concat([]row{
 	{"a receipt marks a delivery as delivered, and a later receipt that only says sent does not undo that", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		attempts := len(w.deliveryState(l.ID).Attempts)
 		w.advanceClock(time.Second)
 		at := w.clock.Now()
@@ -77,14 +77,14 @@ var receiptRows = slices.Concat([]row{
 	}},
 	{"a failure receipt changes a sent delivery to rejected", func(w *world) {
 		l := w.acceptLeased(claimFirst)
-		w.permit(me, l.Hold())
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.permit(me, l.LeaseID())
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		w.storeReceipt(newReceipt(l.ID, "p-1", rejected, notifier.ReasonInvalidAddress))
 		w.wantState(l.ID, rejected, notifier.ReasonInvalidAddress, 1)
 	}},
 	{"a duplicate receipt is stored once", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		for range 3 {
 			w.storeReceipt(newReceipt(l.ID, invalidText, delivered, noReason)) // even with an invalid message ID
 			w.advanceClock(time.Second)
@@ -143,7 +143,7 @@ var receiptRows = slices.Concat([]row{
 	}},
 	{"receipts are ordered by the provider's time", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		bounced, arrived := newReceipt(l.ID, "", rejected, refusedBy), newReceipt(l.ID, "", delivered, noReason)
 		bounced.At, arrived.At = w.clock.Now().Add(2*time.Second), w.clock.Now().Add(time.Second)
 		w.storeReceipt(bounced)
@@ -159,14 +159,14 @@ var receiptRows = slices.Concat([]row{
 			in.Deliveries[0].Terms.Unknown = notifier.UnknownLookup
 			w.accept(in)
 			l := w.leaseOnlyDue(me)
-			w.permit(me, l.Hold())
+			w.permit(me, l.LeaseID())
 			w.advanceClock(permitFor)
 			w.sweep(false)
 			w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 			w.storeReceipt(newReceipt(l.ID, "p-1", tc.says, tc.reason))
 			w.wantState(l.ID, tc.says, tc.reason, 1)
 			w.wantNoUnknownsOrBacklog()
-			if n := len(w.listUnsettled(time.Time{})); n != 0 {
+			if n := len(w.listLookupCandidates(time.Time{})); n != 0 {
 				w.Errorf("%s: got %d to ask the provider about, want none", tc.says, n)
 			}
 		}
@@ -189,7 +189,7 @@ var receiptRows = slices.Concat([]row{
 	}},
 	{"a receipt does not change a delivery that was never sent", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
+		w.complete(me, ledger.Completion{LeaseID: l.LeaseID(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 		w.storeReceipt(newReceipt(l.ID, "p-1", delivered, noReason))
 		w.wantState(l.ID, notifier.StateSuppressed, notifier.ReasonCapped, 0)
 	}},

@@ -22,14 +22,14 @@ func sentByBackup(message string, want notifier.State, receipts ...accountReceip
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.Deliveries[0].Lane = smsLane
 		w.accept(in)
-		lease := func(owner ledger.Owner) ledger.Hold {
+		lease := func(owner ledger.Owner) ledger.LeaseID {
 			leased, err := w.l.Lease(w.ctx, smsLane, 1, owner)
 			if w.mustSucceed(err); len(leased) != 1 {
 				w.Fatalf("got %d leases, want 1", len(leased))
 			}
-			return leased[0].Hold()
+			return leased[0].LeaseID()
 		}
-		w.returnLease(me, ledger.Return{Hold: lease(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true, Record: true})
+		w.returnLease(me, ledger.Return{LeaseID: lease(me), Reason: notifier.ReasonBackoff, Try: true, Maybe: true, Record: true})
 		sent := w.sentCompletion(lease(me.Via("backup")))
 		sent.Attempt.ProviderID = message
 		w.complete(me.Via("backup"), sent)
@@ -70,7 +70,7 @@ var receiptAccountRows = []row{
 		sentByBackup("b", rejected, accountReceipt{"backup", "b", rejected}, accountReceipt{"", "", rejected})},
 	{"a dead delivery that the primary account delivered has arrived, although the backup account reports a failure", func(w *world) {
 		id := w.acceptPending(sendFirst)
-		w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
+		w.complete(me, ledger.Completion{LeaseID: w.leaseID(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
 		for _, r := range []accountReceipt{{"", "a", delivered}, {"backup", "", rejected}} {
 			w.advanceClock(time.Second)
 			receipt := newReceipt(id, r.message, r.state, noReason)
@@ -83,7 +83,7 @@ var receiptAccountRows = []row{
 	}},
 	{"a delivery that ended as sent without a call is rejected after a failure receipt from the backup account", func(w *world) {
 		id := w.acceptPending(sendFirst)
-		w.complete(me, ledger.Completion{Hold: w.leaseHold(me), State: notifier.StateSent})
+		w.complete(me, ledger.Completion{LeaseID: w.leaseID(me), State: notifier.StateSent})
 		receipt := newReceipt(id, "", rejected, noReason)
 		w.storeEvidence(ledger.Owner("").Via("backup"), ledger.ReceiptEvidence(&receipt))
 		wantEqual(w, "state", w.deliveryState(id).State, rejected)

@@ -21,8 +21,8 @@ func (w *world) wantCapUnits(since time.Time, want ...string) {
 	wantEqual(w, "units", got, want)
 }
 
-func cappedCompletion(h ledger.Hold) ledger.Completion {
-	return ledger.Completion{Hold: h, State: notifier.StateSuppressed, Reason: notifier.ReasonCapped}
+func cappedCompletion(h ledger.LeaseID) ledger.Completion {
+	return ledger.Completion{LeaseID: h, State: notifier.StateSuppressed, Reason: notifier.ReasonCapped}
 }
 
 var redriveRows = []row{
@@ -41,17 +41,17 @@ var redriveRows = []row{
 				got = l
 				continue
 			}
-			w.complete(me, cappedCompletion(l.Hold()))
+			w.complete(me, cappedCompletion(l.LeaseID()))
 		}
 		want := old
 		want.ID, want.RedriveOf, want.SendAt, want.LeasedAt = id, old.ID, at, at
 		want.Fence, want.Tries, want.Maybe, want.Fails = 1, 0, 0, 0
 		want.Terms.Redrives = min(got.Terms.Redrives, 1) // a ledger need not count them
 		wantEqual(w, "the new delivery", got, want)
-		if o == claimFirst && !w.permit(me, got.Hold()) {
+		if o == claimFirst && !w.permit(me, got.LeaseID()) {
 			w.Fatal("the permit was refused")
 		}
-		w.complete(me, w.sentCompletion(got.Hold()))
+		w.complete(me, w.sentCompletion(got.LeaseID()))
 		n := w.readNotification(id.Notification)
 		wantEqual(w, "counts", n.Counts, map[notifier.State]int{notifier.StateDead: 1, notifier.StateSent: 1})
 		if n.State != notifier.StateSent || n.Deliveries[1].RedriveOf != old.ID || n.Deliveries[0].RedriveOf != (notifier.DeliveryID{}) {
@@ -79,14 +79,14 @@ var redriveRows = []row{
 			w.Errorf("got %+v, %v; want one delivery, made once", got, errs)
 		}
 		l := w.leaseOnlyDue(me)
-		w.complete(me, cappedCompletion(l.Hold()))
+		w.complete(me, cappedCompletion(l.LeaseID()))
 	})},
 	{"a delivery created by a redrive can be redriven", func(w *world) {
 		in := w.newIntent("k", sendFirst, 2)
 		w.accept(in)
 		for range 3 {
 			for _, l := range w.lease(10, me) {
-				w.returnLease(me, lostResponseReturn(l.Hold()))
+				w.returnLease(me, lostResponseReturn(l.LeaseID()))
 			}
 			w.advanceClock(time.Minute)
 		}
@@ -95,7 +95,7 @@ var redriveRows = []row{
 		second := w.mustRedrive(first)
 		for range maxUnknown {
 			l := w.leaseOnlyDue(me)
-			w.returnLease(me, lostResponseReturn(l.Hold()))
+			w.returnLease(me, lostResponseReturn(l.LeaseID()))
 			w.advanceClock(time.Minute)
 		}
 		third := w.mustRedrive(second)
@@ -107,7 +107,7 @@ var redriveRows = []row{
 		if l.EffectKey != in.Deliveries[1].EffectKey || l.RedriveOf != second {
 			w.Errorf("got the effect key %s of %v, want that of the first delivery", l.EffectKey, l.RedriveOf)
 		}
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		if _, _, err := w.l.Delivery(w.ctx, third); err != nil {
 			w.Errorf("read it by its id: %v", err)
 		}
@@ -121,7 +121,7 @@ var redriveRows = []row{
 			w.Fatal(err)
 		}
 		w.mustRedrive(l.ID)
-		if d := w.leaseOnlyDue(me); !w.permit(me, d.Hold()) {
+		if d := w.leaseOnlyDue(me); !w.permit(me, d.LeaseID()) {
 			w.Error("the permit was refused")
 		}
 	}},
@@ -130,7 +130,7 @@ var redriveRows = []row{
 		_, err := w.redrive(id)
 		w.wantConflict("pending", err, "not ended")
 		l := w.leaseOnlyDue(me)
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		_, err = w.redrive(id)
 		w.wantConflict("sent", err, "dead or unknown")
 	}},
@@ -144,7 +144,7 @@ var redriveRows = []row{
 			w.Fatal(err)
 		}
 		l := w.leaseOnlyDue(me)
-		w.complete(me, cappedCompletion(l.Hold()))
+		w.complete(me, cappedCompletion(l.LeaseID()))
 	})},
 	{"redriving a rejected claim_first delivery requires proof of not sending or a resolution", bothOrders(func(w *world, o notifier.Order) {
 		for _, tc := range []struct {
@@ -154,9 +154,9 @@ var redriveRows = []row{
 			w.accept(w.newIntent(string(o)+string(tc.reason), o, 1))
 			l := w.leaseOnlyDue(me)
 			if o == claimFirst {
-				w.permit(me, l.Hold())
+				w.permit(me, l.LeaseID())
 			}
-			end := w.sentCompletion(l.Hold())
+			end := w.sentCompletion(l.LeaseID())
 			if tc.bounced {
 				w.storeReceipt(newReceipt(l.ID, end.Attempt.ProviderID, rejected, tc.reason))
 			} else {
@@ -218,7 +218,7 @@ var redriveRows = []row{
 		in.Deliveries[0].Terms.Retry.MaxUnknown = 1
 		w.accept(in)
 		l := w.leaseOnlyDue(me)
-		w.returnLease(me, lostResponseReturn(l.Hold()))
+		w.returnLease(me, lostResponseReturn(l.LeaseID()))
 		_, err := w.redrive(l.ID)
 		w.wantConflict("no content", err, "content has been removed")
 	}},
@@ -226,7 +226,7 @@ var redriveRows = []row{
 		l := w.acceptLeased(sendFirst)
 		since := w.clock.Now()
 		for range maxUnknown {
-			w.returnLease(me, lostResponseReturn(l.Hold()))
+			w.returnLease(me, lostResponseReturn(l.LeaseID()))
 			w.advanceClock(time.Minute)
 			if got := w.lease(1, me); len(got) == 1 {
 				l = got[0]
@@ -236,7 +236,7 @@ var redriveRows = []row{
 		unit := func(n int) string { return notifier.CapUnit(l.ID.Notification, lane.Channel, n) }
 		w.mustRedrive(l.ID)
 		again := w.leaseOnlyDue(me)
-		w.complete(me, w.sentCompletion(again.Hold()))
+		w.complete(me, w.sentCompletion(again.LeaseID()))
 		w.wantCapUnits(since, unit(1), again.CapUnit(1), unit(2))
 		if again.CapUnit(1) == unit(1) {
 			w.Errorf("the unit of a new delivery is %s, which the first has taken", unit(1))
@@ -247,10 +247,10 @@ var redriveRows = []row{
 		in.Deliveries[0].Terms.Retry.MaxUnknown = 1
 		w.accept(in)
 		l := w.leaseOnlyDue(me)
-		w.returnLease(me, lostResponseReturn(l.Hold()))
+		w.returnLease(me, lostResponseReturn(l.LeaseID()))
 		id := w.mustRedrive(l.ID)
 		again := w.leaseOnlyDue(me)
-		w.complete(me, w.sentCompletion(again.Hold()))
+		w.complete(me, w.sentCompletion(again.LeaseID()))
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, 1)
 		w.storeReceipt(newReceipt(id, "p-1", delivered, noReason))
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, 1)

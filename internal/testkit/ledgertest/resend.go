@@ -19,7 +19,7 @@ func (w *world) resendIntent(of notifier.DeliveryID) ledger.Intent {
 // acceptBounced stores an intent whose delivery has an invalid address.
 func (w *world) acceptBounced(in ledger.Intent) notifier.DeliveryID {
 	w.accept(in)
-	h := w.leaseHold(me)
+	h := w.leaseID(me)
 	w.complete(me, rejectedCompletion(h, notifier.ReasonInvalidAddress))
 	return h.ID
 }

@@ -11,8 +11,8 @@ import (
 )
 
 // backOff fails an attempt, and returns the wait that follows.
-func (w *world) backOff(h ledger.Hold) action.Wait {
-	w.returnLease(me, ledger.Return{Hold: h, Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Fail: true})
+func (w *world) backOff(h ledger.LeaseID) action.Wait {
+	w.returnLease(me, ledger.Return{LeaseID: h, Reason: notifier.ReasonBackoff, After: time.Minute, Try: true, Fail: true})
 	return action.Wait{ID: h.ID, Reason: notifier.ReasonBackoff, Due: w.clock.Now().Add(time.Minute)}
 }
 
@@ -27,7 +27,7 @@ func (w *world) wantWaitEnded(what string, wait action.Wait, want bool) {
 var retryRows = []row{
 	{"a wait ends once, and the delivery keeps its counters and expiry", func(w *world) {
 		first := w.acceptLeased(sendFirst)
-		wait := w.backOff(first.Hold())
+		wait := w.backOff(first.LeaseID())
 		w.advanceClock(time.Second)
 		w.wantWaitEnded("another reason", action.Wait{ID: wait.ID, Reason: notifier.ReasonThrottled, Due: wait.Due}, false)
 		w.wantWaitEnded("waiting", wait, true)
@@ -36,7 +36,7 @@ var retryRows = []row{
 		wantEqual(w, "tries and failures", []int{second.Tries, second.Fails}, []int{1, 1})
 		wantEqual(w, "expiry", second.ExpiresAt, first.ExpiresAt)
 		w.wantWaitEnded("in flight", wait, false)
-		next := w.backOff(second.Hold())
+		next := w.backOff(second.LeaseID())
 		w.wantWaitEnded("failed again", wait, false)
 		w.wantNoLeases("after a delayed request", w.lease(10, me))
 		w.cancel(wait.ID)
@@ -51,7 +51,7 @@ var retryRows = []row{
 				in.Tenant = q.Tenant
 			}
 			id := w.accept(in)[0].ID
-			w.backOff(w.leaseHold(me))
+			w.backOff(w.leaseID(me))
 			w.advanceClock(time.Second)
 			if in.Tenant == q.Tenant {
 				want = slices.Insert(want, 0, id)

@@ -62,17 +62,17 @@ func (w *world) wantRoute(id notifier.ID, want ...string) {
 }
 
 // leaseAndPermit leases the only due delivery and, under claim_first, obtains its permit.
-func (w *world) leaseAndPermit() ledger.Hold {
+func (w *world) leaseAndPermit() ledger.LeaseID {
 	w.Helper()
 	l := w.leaseOnlyDue(me)
-	if l.Order == claimFirst && !w.permit(me, l.Hold()) {
+	if l.Order == claimFirst && !w.permit(me, l.LeaseID()) {
 		w.Fatal("the permit was denied")
 	}
-	return l.Hold()
+	return l.LeaseID()
 }
 
-func rejectedCompletion(h ledger.Hold, reason notifier.Reason) ledger.Completion {
-	return ledger.Completion{Hold: h, State: notifier.StateRejected, Reason: reason, Called: true,
+func rejectedCompletion(h ledger.LeaseID, reason notifier.Reason) ledger.Completion {
+	return ledger.Completion{LeaseID: h, State: notifier.StateRejected, Reason: reason, Called: true,
 		Attempt: ledger.Attempt{Outcome: notifier.OutcomeRejected, Reason: reason}}
 }
 
@@ -107,7 +107,7 @@ func routeOutcomeRows() (rows []row) {
 				in.Deliveries[0].Terms.Unknown = rule
 				in.Deliveries[1].Lane = smsLane
 				id := w.accept(in)[0].ID
-				w.complete(me, ledger.Completion{Hold: w.leaseAndPermit(), State: c.state, Reason: c.reason})
+				w.complete(me, ledger.Completion{LeaseID: w.leaseAndPermit(), State: c.state, Reason: c.reason})
 				w.advanceRoute(id, nil)
 				w.wantRoute(id, first, want)
 			}
@@ -156,16 +156,16 @@ var hopRows = []row{
 		id, bulk := w.acceptRoute("k", notifier.PriorityBulk), lane
 		bulk.Priority = notifier.PriorityBulk
 		working := []string{route.AccountName(lane.Channel, lane.Account)}
-		leaseHop := func() ledger.Hold {
+		leaseHop := func() ledger.LeaseID {
 			leased, err := w.l.Lease(w.ctx, bulk, 1, me)
 			w.noError(err)
-			return leased[0].Hold()
+			return leased[0].LeaseID()
 		}
 		wantEqual(w, "due at the deadline", w.advanceClockAndRoutes(giveUpAfter), 1)
 		w.advanceClock(expiry / 4)
 		w.wantToAdvance(working)
 		w.wantToAdvance([]string{}, id)
-		w.returnLease(me, ledger.Return{Hold: leaseHop()})
+		w.returnLease(me, ledger.Return{LeaseID: leaseHop()})
 		wantEqual(w, "due after a return", w.advanceClockAndRoutes(0), 1)
 		failed := badContentCompletion(leaseHop())
 		failed.WakeRoute = true
@@ -177,7 +177,7 @@ var hopRows = []row{
 	{"an outcome that suppresses its address makes the route due", func(w *world) {
 		id := w.acceptRoute("k", lane.Priority)
 		leased := w.leaseOnlyDue(me)
-		invalid := w.invalidAddressCompletion(leased.Hold(), "removed-device", w.clock.Now())
+		invalid := w.invalidAddressCompletion(leased.LeaseID(), "removed-device", w.clock.Now())
 		invalid.WakeRoute = true
 		w.complete(me, invalid) // the worker crashes before it advances the route
 		wantEqual(w, "due after the outcome", w.advanceClockAndRoutes(route.WakeDelay), 1)
@@ -195,7 +195,7 @@ var hopRows = []row{
 				w.storeReceipt(newReceipt(first.ID, "p-1", notifier.StateRejected, notifier.ReasonRefused))
 				fallthrough
 			case "sent":
-				w.complete(me, w.sentCompletion(first.Hold()))
+				w.complete(me, w.sentCompletion(first.LeaseID()))
 			case "unsubscribed":
 				_, err := w.l.Suppress(w.ctx, notifier.Suppression{Tenant: name, Address: first.Address, Cause: notifier.CauseUnsubscribe})
 				w.noError(err)
@@ -232,7 +232,7 @@ var hopRows = []row{
 	}},
 	{"each deadline starts the next hop, and the last hop expires", func(w *world) {
 		id := w.accept(w.routedIntent(claimFirst, 1, 2, 3))[0].ID
-		h := w.leaseHold(me)
+		h := w.leaseID(me)
 		wantEqual(w, "due before the deadline", w.advanceClockAndRoutes(giveUpAfter-time.Millisecond), 0)
 		w.advanceClockAndRoutes(time.Millisecond)
 		w.wantRoute(id, hopGaveUp, hopDue, hopWaiting)
@@ -255,7 +255,7 @@ var hopRows = []row{
 		id := w.accept(w.routedIntent(sendFirst, 1, 1, 2))[0].ID
 		for _, l := range w.lease(10, me) {
 			wantEqual(w, "advance with an open address", w.advanceRoute(id, nil), route.Result{})
-			w.complete(me, rejectedCompletion(l.Hold(), notifier.ReasonInvalidAddress))
+			w.complete(me, rejectedCompletion(l.LeaseID(), notifier.ReasonInvalidAddress))
 		}
 		got, errs := runTwiceConcurrently(func() (route.Result, error) {
 			return w.l.AdvanceRoutes(w.ctx, []notifier.ID{id}, route.Options{})
@@ -276,11 +276,11 @@ var hopRows = []row{
 		w.wantRoute(id, hopDue, hopDue)
 		for _, l := range w.lease(2, me) {
 			if l.ID == second.ID {
-				w.complete(me, w.sentCompletion(l.Hold()))
+				w.complete(me, w.sentCompletion(l.LeaseID()))
 			}
 		}
 		w.advanceRoute(id, nil)
-		w.returnLease(me, ledger.Return{Hold: ledger.Hold{ID: notifier.DeliveryID{Notification: id}, Fence: 2}})
+		w.returnLease(me, ledger.Return{LeaseID: ledger.LeaseID{ID: notifier.DeliveryID{Notification: id}, Fence: 2}})
 		w.wantRoute(id, hopGaveUp, "sent")
 	}},
 	{"a late success of an earlier hop ends the hop that is still waiting", func(w *world) {
@@ -296,7 +296,7 @@ var hopRows = []row{
 		h := w.leaseAndPermit()
 		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(id, "sending", hopWaiting)
-		w.returnLease(me, ledger.Return{Hold: h, Unsent: true})
+		w.returnLease(me, ledger.Return{LeaseID: h, Unsent: true})
 		w.advanceClockAndRoutes(time.Second)
 		w.wantRoute(id, hopGaveUp, hopDue)
 	}},
@@ -323,7 +323,7 @@ var hopRows = []row{
 		in.SendAt = w.clock.Now().Add(time.Minute)
 		id := w.accept(in)[0].ID
 		w.advanceClockAndRoutes(time.Minute)
-		w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Second})
+		w.returnLease(me, ledger.Return{LeaseID: w.leaseID(me), Reason: notifier.ReasonCap, After: time.Second})
 		w.advanceClockAndRoutes(0)
 		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(id, hopDue, hopWaiting)

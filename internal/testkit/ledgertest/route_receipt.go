@@ -94,7 +94,7 @@ var awaitReceiptRows = []row{
 	{"a hop with two addresses waits until one is delivered", func(w *world) {
 		id := w.accept(w.awaitingIntent(1, 1, 2))[0].ID
 		for _, l := range w.lease(2, me) {
-			w.complete(me, w.sentCompletion(l.Hold()))
+			w.complete(me, w.sentCompletion(l.LeaseID()))
 		}
 		w.storeBounceAndReopenRoute(notifier.DeliveryID{Notification: id})
 		w.wantRoute(id, hopBounced, "sent", hopWaiting)
@@ -105,7 +105,7 @@ var awaitReceiptRows = []row{
 		id := w.accept(w.awaitingIntent(1, 1, 2))[0].ID
 		for _, l := range w.lease(2, me) {
 			w.advanceClock(time.Second)
-			w.complete(me, w.sentCompletion(l.Hold()))
+			w.complete(me, w.sentCompletion(l.LeaseID()))
 		}
 		w.advanceClockAndRoutes(giveUpAfter - time.Millisecond)
 		w.wantRoute(id, "sent", "sent", hopWaiting)
@@ -118,9 +118,9 @@ var awaitReceiptRows = []row{
 		id := w.accept(in)[0].ID
 		for _, l := range w.lease(2, me) {
 			if l.Terms.Copy {
-				w.complete(me, w.sentCompletion(l.Hold()))
+				w.complete(me, w.sentCompletion(l.LeaseID()))
 			} else {
-				w.complete(me, badContentCompletion(l.Hold()))
+				w.complete(me, badContentCompletion(l.LeaseID()))
 			}
 		}
 		w.advanceRoute(id, nil)
@@ -247,7 +247,7 @@ var awaitReceiptRows = []row{
 		w.advanceClockAndRoutes(0)
 		l := w.leaseOnlyDue(me)
 		wantEqual(w, "content of the fallback", l.Content, in.Deliveries[1].Content)
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		w.wantKeptAfter(expiry, map[notifier.DeliveryID]bool{first: false, fallback: false})
 	}},
 }

@@ -19,7 +19,7 @@ func (w *world) storeBounceAndReopenRoute(id notifier.DeliveryID) {
 }
 
 // finishHop ends the only due delivery and advances its route.
-func (w *world) finishHop(end func(ledger.Hold) ledger.Completion) notifier.DeliveryID {
+func (w *world) finishHop(end func(ledger.LeaseID) ledger.Completion) notifier.DeliveryID {
 	w.Helper()
 	h := w.leaseAndPermit()
 	w.advanceClock(time.Millisecond)
@@ -29,12 +29,12 @@ func (w *world) finishHop(end func(ledger.Hold) ledger.Completion) notifier.Deli
 	return h.ID
 }
 
-func badContentCompletion(h ledger.Hold) ledger.Completion {
+func badContentCompletion(h ledger.LeaseID) ledger.Completion {
 	return rejectedCompletion(h, notifier.ReasonBadContent)
 }
 
-func unsubscribedCompletion(h ledger.Hold) ledger.Completion {
-	return ledger.Completion{Hold: h, State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: notifier.CauseUnsubscribe}
+func unsubscribedCompletion(h ledger.LeaseID) ledger.Completion {
+	return ledger.Completion{LeaseID: h, State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: notifier.CauseUnsubscribe}
 }
 
 // bounceAfterLaterHopIsSuppressed runs a route of four hops. While the first waits for a retry and the second is in flight,
@@ -45,11 +45,11 @@ func (w *world) bounceAfterLaterHopIsSuppressed(end ledger.Completion) notifier.
 	in := w.routedIntent(sendFirst, 1, 2, 3, 4)
 	in.Key = name
 	id := w.accept(in)[0].ID
-	w.returnLease(me, ledger.Return{Hold: w.leaseAndPermit(), Fail: true, Reason: notifier.ReasonBackoff, After: expiry / 2})
+	w.returnLease(me, ledger.Return{LeaseID: w.leaseAndPermit(), Fail: true, Reason: notifier.ReasonBackoff, After: expiry / 2})
 	w.advanceClockAndRoutes(giveUpAfter)
 	slow := w.leaseAndPermit()
 	w.advanceClockAndRoutes(giveUpAfter)
-	end.Hold = w.leaseHold(me)
+	end.LeaseID = w.leaseID(me)
 	end.State = notifier.StateSuppressed
 	w.complete(me, end)
 	w.advanceRoute(id, nil)
@@ -88,7 +88,7 @@ var routeRestartRows = []row{
 	}},
 	{"a delivery with a receipt does not expire", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, lostResponseReturn(l.Hold()))
+		w.returnLease(me, lostResponseReturn(l.LeaseID()))
 		w.storeReceipt(newReceipt(l.ID, "p-1", notifier.StateDelivered, ""))
 		w.advanceClock(expiry)
 		w.expire()
@@ -104,7 +104,7 @@ var routeRestartRows = []row{
 	}},
 	{"a bounce resumes the earlier hop that the bounced hop had ended", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
-		w.returnLease(me, ledger.Return{Hold: w.leaseAndPermit(), Fail: true, Reason: notifier.ReasonBackoff, After: time.Minute})
+		w.returnLease(me, ledger.Return{LeaseID: w.leaseAndPermit(), Fail: true, Reason: notifier.ReasonBackoff, After: time.Minute})
 		w.advanceClockAndRoutes(giveUpAfter)
 		w.storeBounceAndReopenRoute(w.finishHop(w.sentCompletion))
 		w.wantRoute(id, hopGaveUp, hopBounced, hopDue)
@@ -126,11 +126,11 @@ var routeRestartRows = []row{
 	}},
 	{"a bounce resumes the other addresses of an unsubscribed hop", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 1, 2))[0].ID
-		holds := map[int]ledger.Hold{} // by ordinal
+		holds := map[int]ledger.LeaseID{} // by ordinal
 		for _, l := range w.lease(2, me) {
-			holds[int(l.ID.Ordinal)] = l.Hold()
+			holds[int(l.ID.Ordinal)] = l.LeaseID()
 		}
-		w.returnLease(me, ledger.Return{Hold: holds[1], Fail: true, Reason: notifier.ReasonBackoff, After: expiry / 2})
+		w.returnLease(me, ledger.Return{LeaseID: holds[1], Fail: true, Reason: notifier.ReasonBackoff, After: expiry / 2})
 		w.advanceClockAndRoutes(giveUpAfter)
 		fallback := w.leaseAndPermit()
 		w.complete(me, unsubscribedCompletion(holds[0]))
@@ -215,7 +215,7 @@ var routeRestartRows = []row{
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.Deliveries[1].Terms.Copy = true
 		id := w.accept(in)[0].ID
-		w.returnLease(me, ledger.Return{Hold: w.leaseAndPermit(), Reason: notifier.ReasonBackoff, After: time.Minute})
+		w.returnLease(me, ledger.Return{LeaseID: w.leaseAndPermit(), Reason: notifier.ReasonBackoff, After: time.Minute})
 		w.advanceClockAndRoutes(giveUpAfter)
 		w.finishHop(w.sentCompletion)
 		w.wantRoute(id, "pending/backoff", "sent")
@@ -252,7 +252,7 @@ var routeRestartRows = []row{
 		}
 		w.wantRoute(id, hopExpired, hopExpired, hopExpired, hopDue, hopWaiting, hopDue)
 		for _, l := range w.lease(10, me) {
-			w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateDead})
+			w.complete(me, ledger.Completion{LeaseID: l.LeaseID(), State: notifier.StateDead})
 		}
 		w.advanceRoute(id, nil)
 		wantEqual(w, "hop", w.finishHop(w.sentCompletion).Ordinal, 4)
@@ -267,7 +267,7 @@ var routeRestartRows = []row{
 		w.mustRedrive(first)
 	}},
 	{"only a redrive by ID resends a route that arrived, was unsubscribed or was cancelled", func(w *world) {
-		for problem, end := range map[string]func(ledger.Hold) ledger.Completion{"was sent": w.sentCompletion, "ended the route": unsubscribedCompletion, "cancelled": w.sentCompletion} {
+		for problem, end := range map[string]func(ledger.LeaseID) ledger.Completion{"was sent": w.sentCompletion, "ended the route": unsubscribedCompletion, "cancelled": w.sentCompletion} {
 			in := w.routedIntent(sendFirst, 1, 2)
 			in.Key = problem
 			second := notifier.DeliveryID{Notification: w.accept(in)[0].ID, Ordinal: 1}
@@ -282,13 +282,13 @@ var routeRestartRows = []row{
 	}},
 	{"an unsubscribe takes precedence over other suppressions", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, ledger.Return{Hold: l.Hold()})
+		w.returnLease(me, ledger.Return{LeaseID: l.LeaseID()})
 		w.suppress(notifier.Suppression{Address: l.Address, Cause: notifier.CauseComplaint})
 		w.suppress(notifier.Suppression{Address: l.Address, Cause: notifier.CauseInvalidAddress})
 		optOut := w.suppress(notifier.Suppression{Recipient: l.Recipient, Cause: notifier.CauseUnsubscribe})
 		l = w.leaseOnlyDue(me)
 		wantEqual(w, "suppression", l.Suppressed, optOut.ID)
-		w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: l.Cause})
+		w.complete(me, ledger.Completion{LeaseID: l.LeaseID(), State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: l.Cause})
 		wantEqual(w, "cause", w.deliveryState(l.ID).Cause, notifier.CauseUnsubscribe)
 	}},
 	{"the state and the search for unreached notifications follow the main recipient", func(w *world) {
@@ -299,8 +299,8 @@ var routeRestartRows = []row{
 		for _, isCopy := range []bool{false, true} {
 			in.Key, in.Deliveries[1].Terms.Copy = in.Key+"+", isCopy
 			stored := w.accept(in)[0]
-			w.complete(me, badContentCompletion(stored.Leased[0].Hold()))
-			w.complete(me, w.sentCompletion(stored.Leased[1].Hold()))
+			w.complete(me, badContentCompletion(stored.Leased[0].LeaseID()))
+			w.complete(me, w.sentCompletion(stored.Leased[1].LeaseID()))
 			if wantEqual(w, "rejected", w.readNotification(stored.ID).State == notifier.StateRejected, isCopy); isCopy {
 				want = append(want, stored.ID)
 			}
@@ -322,7 +322,7 @@ var routeRestartRows = []row{
 	}},
 	{"an entity version that may have arrived cannot be corrected", func(w *world) {
 		w.accept(w.versionedIntent("wrong", 3))
-		w.returnLease(me, lostResponseReturn(w.leaseHold(me)))
+		w.returnLease(me, lostResponseReturn(w.leaseID(me)))
 		w.cancel(notifier.DeliveryID{Notification: w.readByKey("wrong").ID})
 		w.accept(w.versionedIntent("right", 3))
 		w.wantAllStaleExcept(1, "")

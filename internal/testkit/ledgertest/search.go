@@ -104,7 +104,7 @@ var searchRows = []row{
 			in := w.newIntent(string(s), sendFirst, 1)
 			in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 			l := w.accept(in)[0].Leased[0]
-			w.complete(me, w.sentCompletion(l.Hold()))
+			w.complete(me, w.sentCompletion(l.LeaseID()))
 			ids[s] = l.ID.Notification
 			if s != notifier.StateSent {
 				w.wantFound(notifier.Filter{State: s})
@@ -125,10 +125,10 @@ var searchRows = []row{
 			return w.accept(in)[0].Leased[0]
 		}
 		ended := lease("ended")
-		w.complete(me, w.sentCompletion(ended.Hold()))
+		w.complete(me, w.sentCompletion(ended.LeaseID()))
 		w.storeReceipt(newReceipt(ended.ID, "p-1", rejected, reason))
 		waiting := lease("waiting")
-		w.returnLease(me, ledger.Return{Hold: waiting.Hold(), Reason: reason, After: time.Minute})
+		w.returnLease(me, ledger.Return{LeaseID: waiting.LeaseID(), Reason: reason, After: time.Minute})
 
 		w.wantFound(notifier.Filter{Reason: reason}, waiting.ID.Notification, ended.ID.Notification)
 		w.wantFound(notifier.Filter{Reason: reason, State: rejected}, ended.ID.Notification)
@@ -174,7 +174,7 @@ var searchRows = []row{
 			return w.acceptAndComplete(key, notifier.StateUnknown, notifier.ReasonTimeOut).ID
 		}
 		open, not, again := unknown("open"), unknown("not"), unknown("again")
-		w.advanceClock(ledger.SettleAfter)
+		w.advanceClock(ledger.ResolveAfter)
 		if _, err := w.resolve(not, false); err != nil {
 			w.Fatal(err)
 		}

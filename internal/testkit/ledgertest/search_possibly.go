@@ -15,17 +15,17 @@ var possibilityRows = []row{
 		h := newDoubtHistory(w)
 		h.add(0, 0) // two addresses, each sent once
 		for _, l := range w.lease(2, me) {
-			w.complete(me, w.sentCompletion(l.Hold()))
+			w.complete(me, w.sentCompletion(l.LeaseID()))
 		}
 		h.add(0)
 		w.finishHop(badContentCompletion)
-		for _, end := range []func(ledger.Hold) ledger.Completion{w.sentCompletion, lostReplyCompletion, badContentCompletion} {
+		for _, end := range []func(ledger.LeaseID) ledger.Completion{w.sentCompletion, lostReplyCompletion, badContentCompletion} {
 			h.add(0)
 			h.loseReply(0)
 			w.finishHop(end)
 		}
 		h.add(0)
-		w.finishHop(func(hold ledger.Hold) ledger.Completion {
+		w.finishHop(func(hold ledger.LeaseID) ledger.Completion {
 			c := lostReplyCompletion(hold)
 			c.State = notifier.StateDead
 			c.Reason = notifier.ReasonAttemptsUsed
@@ -42,7 +42,7 @@ var possibilityRows = []row{
 		h := newDoubtHistory(w)
 		h.add(1, 2)
 		w.finishHop(w.sentCompletion)
-		for _, first := range []func(ledger.Hold) ledger.Completion{badContentCompletion, lostReplyCompletion} {
+		for _, first := range []func(ledger.LeaseID) ledger.Completion{badContentCompletion, lostReplyCompletion} {
 			h.add(1, 2)
 			w.finishHop(first)
 			w.finishHop(w.sentCompletion)
@@ -50,12 +50,12 @@ var possibilityRows = []row{
 		h.add(1, 2) // the first hop is still waiting for its retry
 		h.loseReply(2 * giveUpAfter)
 		w.advanceClockAndRoutes(giveUpAfter)
-		w.complete(me, w.sentCompletion(w.leaseHold(me)))
+		w.complete(me, w.sentCompletion(w.leaseID(me)))
 		h.wantCandidates(notifier.PossiblyDuplicated, 2)
 	}},
 	{"redrives", func(w *world) {
 		h := newDoubtHistory(w)
-		redrive := func(first func(ledger.Hold) ledger.Completion) (original notifier.DeliveryID) {
+		redrive := func(first func(ledger.LeaseID) ledger.Completion) (original notifier.DeliveryID) {
 			h.add(0)
 			original = w.finishHop(first)
 			if err := w.redriveInBulk(original); err != nil {
@@ -82,7 +82,7 @@ var possibilityRows = []row{
 				h.add(0)
 			}
 			for _, l := range w.lease(each, me) {
-				w.complete(me, lostReplyCompletion(l.Hold()))
+				w.complete(me, lostReplyCompletion(l.LeaseID()))
 			}
 		}
 		h.wantCandidates(notifier.PossiblyLost, 2*each)
@@ -95,15 +95,15 @@ var possibilityRows = []row{
 		w.finishHop(lostReplyCompletion)
 		h.add(make([]int, each)...)
 		for _, l := range w.lease(each, me) {
-			w.complete(me, lostReplyCompletion(l.Hold()))
+			w.complete(me, lostReplyCompletion(l.LeaseID()))
 		}
 		wantEqual(w, "of one type", w.searchAllPages(notifier.Search{Possibly: notifier.PossiblyLost, Types: []string{"digest"}, Limit: 1}), []notifier.ID{id})
 		wantEqual(w, "of another tenant", w.searchAllPages(notifier.Search{Possibly: notifier.PossiblyLost, Tenant: "other", Limit: 500}), nil)
 	}},
 }
 
-func lostReplyCompletion(h ledger.Hold) ledger.Completion {
-	return ledger.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true,
+func lostReplyCompletion(h ledger.LeaseID) ledger.Completion {
+	return ledger.Completion{LeaseID: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true,
 		Attempt: ledger.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost}}
 }
 
@@ -126,8 +126,8 @@ func (h *doubtHistory) add(hops ...int) {
 
 // loseReply gives the only due delivery an unknown outcome, and schedules its retry.
 func (h *doubtHistory) loseReply(after time.Duration) {
-	c := lostReplyCompletion(h.leaseHold(me))
-	h.returnLease(me, ledger.Return{Hold: c.Hold, Reason: notifier.ReasonBackoff, After: after, Try: true, Maybe: true, Record: true, Attempt: c.Attempt})
+	c := lostReplyCompletion(h.leaseID(me))
+	h.returnLease(me, ledger.Return{LeaseID: c.LeaseID, Reason: notifier.ReasonBackoff, After: after, Try: true, Maybe: true, Record: true, Attempt: c.Attempt})
 }
 
 // wantCandidates checks that the rule marks count notifications, and that a search returns only those. A ledger may

@@ -93,12 +93,12 @@ func (h *history) generateNotifications(n int) {
 }
 
 func (h *history) endRandomly(l *ledger.Leased) {
-	done := ledger.Completion{Hold: l.Hold()}
+	done := ledger.Completion{LeaseID: l.LeaseID()}
 	switch h.rand.IntN(7) {
 	case 0:
 		return // stays in flight
 	case 1:
-		h.returnLease(me, ledger.Return{Hold: l.Hold(), Reason: pickRandom(h, notifier.ReasonBackoff, notifier.ReasonBreaker), After: time.Minute})
+		h.returnLease(me, ledger.Return{LeaseID: l.LeaseID(), Reason: pickRandom(h, notifier.ReasonBackoff, notifier.ReasonBreaker), After: time.Minute})
 		return
 	case 2:
 		done.State, done.Reason = rejected, pickRandom(h, refusedBy, notifier.ReasonInvalidAddress)
@@ -107,7 +107,7 @@ func (h *history) endRandomly(l *ledger.Leased) {
 	case 4:
 		done.State, done.Reason, done.Called = notifier.StateUnknown, notifier.ReasonReplyLost, true
 	default:
-		done = h.sentCompletion(l.Hold())
+		done = h.sentCompletion(l.LeaseID())
 	}
 	h.complete(me, done)
 	for range h.rand.IntN(3) {

@@ -34,7 +34,7 @@ var secretRows = []row{
 		statement.Deliveries[0].Terms.Secret = true
 		stored := w.accept(statement, code, code)
 		for _, l := range w.lease(9, me) {
-			w.complete(me, w.sentCompletion(l.Hold()))
+			w.complete(me, w.sentCompletion(l.LeaseID()))
 		}
 		other := notifier.DeliveryID{Notification: stored[0].ID}
 		first, second := notifier.DeliveryID{Notification: stored[1].ID}, notifier.DeliveryID{Notification: stored[1].ID, Ordinal: 1}
@@ -48,7 +48,7 @@ var secretRows = []row{
 		in := w.intentWithAttachments("k", "ticket")
 		markShortLived(&in)
 		w.accept(in)
-		h := w.leaseHold(me)
+		h := w.leaseID(me)
 		w.complete(me, rejectedCompletion(h, notifier.ReasonBadContent))
 		redrive := w.mustRedrive(h.ID)
 		w.wantKeptAfter(expiry, map[notifier.DeliveryID]bool{h.ID: true, redrive: true})
@@ -65,7 +65,7 @@ var secretRows = []row{
 		for _, in := range []ledger.Intent{w.intentWithAttachments("large", strings.Repeat("x", oversized)), w.newIntent("small", sendFirst, 1)} {
 			markShortLived(&in)
 			w.accept(in)
-			h := w.leaseHold(me)
+			h := w.leaseID(me)
 			w.complete(me, w.sentCompletion(h))
 			kept[h.ID] = false
 			w.advanceClock(time.Second)
@@ -81,7 +81,7 @@ var secretRows = []row{
 		in.ExpiresAt = in.SendAt.Add(expiry)
 		id := notifier.DeliveryID{Notification: w.accept(in)[0].ID}
 		w.wantKeptAfter(lead, map[notifier.DeliveryID]bool{id: true})
-		w.complete(me, w.sentCompletion(w.leaseHold(me)))
+		w.complete(me, w.sentCompletion(w.leaseID(me)))
 		w.advanceClock(expiry)
 		_, err := w.l.ExpireContent(w.ctx, 2*expiry)
 		w.noError(err)

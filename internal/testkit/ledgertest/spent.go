@@ -39,15 +39,15 @@ var spentRows = []row{
 		first := w.clock.Now()
 		w.advanceClock(time.Second)
 		started := w.clock.Now()
-		b := lostResponseReturn(l.Hold())
+		b := lostResponseReturn(l.LeaseID())
 		b.Attempt.StartedAt = started
 		w.returnLease(me, b)
 		w.advanceClock(time.Second)
-		w.returnLease(me, transientFailureReturn(w.leaseHold(me))) // spends no unit
+		w.returnLease(me, transientFailureReturn(w.leaseID(me))) // spends no unit
 		w.advanceClock(time.Second)
 		l = w.leaseOnlyDue(me)
 		w.advanceClock(time.Second)
-		c := w.sentCompletion(l.Hold())
+		c := w.sentCompletion(l.LeaseID())
 		w.complete(me, c)
 		w.wantCapUsage(first, spentUnit(&l, 1, started), spentUnit(&l, 2, c.Attempt.StartedAt))
 		w.wantCapUsage(started.Add(time.Microsecond), spentUnit(&l, 2, c.Attempt.StartedAt))
@@ -57,7 +57,7 @@ var spentRows = []row{
 		w.accept(w.newIntent("s", sendFirst, 1), w.newIntent("c", claimFirst, 1))
 		l := w.lease(2, me)
 		at := w.clock.Now()
-		w.permit(me, l[1].Hold())
+		w.permit(me, l[1].LeaseID())
 		w.advanceClock(leaseFor)
 		w.sweep(false)
 		w.wantCapUsage(at, spentUnit(&l[0], 1, at), spentUnit(&l[1], 1, at))
@@ -69,7 +69,7 @@ var spentRows = []row{
 	{"a leased claim_first delivery counts against frequency caps only once it has a permit", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		w.wantCapUsage(w.clock.Now()) // counting it before the permit would let it bypass a full cap later
-		w.permit(me, l.Hold())
+		w.permit(me, l.LeaseID())
 		w.wantCapUsage(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
 	}},
 	{"an attempt that provably sent nothing does not count against frequency caps", func(w *world) {
@@ -77,8 +77,8 @@ var spentRows = []row{
 		w.advanceClock(leaseFor)
 		w.sweep(false)
 		l = w.leaseOnlyDue(me)
-		w.permit(me, l.Hold())
-		w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateRejected, Reason: notifier.ReasonRefused, Called: true,
+		w.permit(me, l.LeaseID())
+		w.complete(me, ledger.Completion{LeaseID: l.LeaseID(), State: notifier.StateRejected, Reason: notifier.ReasonRefused, Called: true,
 			Attempt: ledger.Attempt{Outcome: notifier.OutcomeRejected}})
 		w.wantCapUsage(time.Time{})
 	}},
@@ -89,7 +89,7 @@ var spentRows = []row{
 		two.Deliveries[0].Terms.Caps = append(two.Deliveries[0].Terms.Caps, second)
 		w.accept(free, two)
 		for _, l := range w.lease(2, me) {
-			w.complete(me, w.sentCompletion(l.Hold()))
+			w.complete(me, w.sentCompletion(l.LeaseID()))
 		}
 		got := w.listSpent(time.Time{})
 		if len(got) != 2 || got[0].Cap == got[1].Cap || got[0].Unit != got[1].Unit {
@@ -99,7 +99,7 @@ var spentRows = []row{
 	{"deliveries to several addresses of one channel count as one frequency cap unit", func(w *world) {
 		w.accept(w.newIntent("k", sendFirst, 2))
 		for _, l := range w.lease(2, me) {
-			w.complete(me, w.sentCompletion(l.Hold()))
+			w.complete(me, w.sentCompletion(l.LeaseID()))
 		}
 		got := w.listSpent(time.Time{})
 		if len(got) != 2 || got[0].Unit != got[1].Unit || got[0].Holder == got[1].Holder {
@@ -109,7 +109,7 @@ var spentRows = []row{
 	{"an error from the callback stops the listing of cap usage", func(w *world) {
 		w.accept(w.newIntent("k", sendFirst, 2))
 		for _, l := range w.lease(2, me) {
-			w.complete(me, w.sentCompletion(l.Hold()))
+			w.complete(me, w.sentCompletion(l.LeaseID()))
 		}
 		stop, calls := errors.New("stop"), 0
 		err := w.l.Spent(w.ctx, time.Time{}, func(ledger.Spent) error {

@@ -79,8 +79,8 @@ func suppressedBy(leased []ledger.Leased) string {
 }
 
 // invalidAddressCompletion returns the completion of a delivery whose address the provider reported as invalid.
-func (w *world) invalidAddressCompletion(h ledger.Hold, address string, since time.Time) ledger.Completion {
-	return ledger.Completion{Hold: h, State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, Called: true,
+func (w *world) invalidAddressCompletion(h ledger.LeaseID, address string, since time.Time) ledger.Completion {
+	return ledger.Completion{LeaseID: h, State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, Called: true,
 		Attempt: ledger.Attempt{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress, ProviderStatus: "410"},
 		Suppress: &notifier.Suppression{Tenant: tenant, Address: notifier.Address{Value: address}, Channel: lane.Channel,
 			Cause: notifier.CauseInvalidAddress, Evidence: "410 " + invalidText, By: notifier.ByProvider, Since: since}}
@@ -96,7 +96,7 @@ func (w *world) acceptLeasedTo(key, address string) ledger.Leased {
 var suppressionRows = []row{
 	{"the recipient and address of each delivery of a notification can be listed", func(w *world) {
 		finished := w.acceptLeasedTo("finished", "ann")
-		w.complete(me, w.sentCompletion(finished.Hold()))
+		w.complete(me, w.sentCompletion(finished.LeaseID()))
 		pending := w.acceptLeasedTo("pending", "bob")
 		want := func(tenant string, id notifier.ID, want ...addressee.Addressee) {
 			w.Helper()
@@ -253,7 +253,7 @@ var suppressionRows = []row{
 	{"recording that an address is invalid blocks it, and recording the same outcome again adds no suppression", func(w *world) {
 		l := w.acceptLeasedTo("k", "a")
 		died := w.clock.Now().Add(-time.Hour)
-		c := w.invalidAddressCompletion(l.Hold(), "a", died)
+		c := w.invalidAddressCompletion(l.LeaseID(), "a", died)
 		if v := w.complete(me, c).Verdict; v != ledger.VerdictDone {
 			w.Errorf("got %v, want done", v)
 		}
@@ -273,7 +273,7 @@ var suppressionRows = []row{
 	}},
 	{"an invalid address reported by a worker that does not hold the lease is not blocked", func(w *world) {
 		l := w.acceptLeasedTo("k", "a")
-		if v := w.complete(you, w.invalidAddressCompletion(l.Hold(), "a", time.Time{})).Verdict; v != ledger.VerdictFenced {
+		if v := w.complete(you, w.invalidAddressCompletion(l.LeaseID(), "a", time.Time{})).Verdict; v != ledger.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{})
@@ -282,7 +282,7 @@ var suppressionRows = []row{
 		a, b, c := w.acceptLeasedTo("a", "x"), w.acceptLeasedTo("b", "x"), w.acceptLeasedTo("c", "y")
 		later := w.clock.Now().Add(-time.Minute)
 		got, err := w.l.Complete(w.ctx, me, []ledger.Completion{
-			w.invalidAddressCompletion(a.Hold(), "x", later), w.sentCompletion(c.Hold()), w.invalidAddressCompletion(b.Hold(), "x", later.Add(-time.Hour))})
+			w.invalidAddressCompletion(a.LeaseID(), "x", later), w.sentCompletion(c.LeaseID()), w.invalidAddressCompletion(b.LeaseID(), "x", later.Add(-time.Hour))})
 		if err != nil {
 			w.Fatal(err)
 		}
@@ -304,7 +304,7 @@ var suppressionRows = []row{
 		in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 		l := w.accept(in)[0].Leased[0]
 		w.advanceClock(time.Minute)
-		w.complete(me, w.invalidAddressCompletion(l.Hold(), "a", w.clock.Now()))
+		w.complete(me, w.invalidAddressCompletion(l.LeaseID(), "a", w.clock.Now()))
 		again := w.intentTo("again", "a")
 		again.Deliveries[0].Address.RegisteredAt = in.Deliveries[0].Address.RegisteredAt
 		w.wantSuppressedBy(again, first.ID)

@@ -66,7 +66,7 @@ var sweepRows = []row{
 		d.Terms.Retry = notifier.Retry{Initial: 250 * time.Millisecond, Factor: 1, Max: time.Second}
 		w.accept(in)
 		for range 3 { // failures of another kind must not hide the expired leases
-			w.returnLease(me, ledger.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonThrottled, Fail: true})
+			w.returnLease(me, ledger.Return{LeaseID: w.leaseID(me), Reason: notifier.ReasonThrottled, Fail: true})
 		}
 		for n := 1; n <= 9; n++ {
 			l := w.leaseOnlyDue(me)
@@ -117,7 +117,7 @@ var sweepRows = []row{
 	{"a send_first delivery ends as dead when expired leases use up max_attempts", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		for range maxAttempts - 1 {
-			w.returnLease(me, transientFailureReturn(l.Hold()))
+			w.returnLease(me, transientFailureReturn(l.LeaseID()))
 			w.advanceClock(time.Second)
 			l = w.leaseOnlyDue(me)
 		}
@@ -154,7 +154,7 @@ var sweepRows = []row{
 	{"the sweep at startup ends all leases, including those that have not expired", func(w *world) {
 		w.accept(w.newIntent("c", claimFirst, 2), w.newIntent("s", sendFirst, 1))
 		l := w.lease(3, me)
-		w.permit(me, l[1].Hold())
+		w.permit(me, l[1].LeaseID())
 		got := w.sweep(true)
 		states := map[notifier.DeliveryID]notifier.State{}
 		for _, s := range got {
@@ -225,7 +225,7 @@ var expireRows = []row{
 	}},
 	{"a delivery that is due after its expiry also expires", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, ledger.Return{Hold: l.Hold(), Reason: notifier.ReasonCap, After: 2 * expiry})
+		w.returnLease(me, ledger.Return{LeaseID: l.LeaseID(), Reason: notifier.ReasonCap, After: 2 * expiry})
 		w.advanceClock(expiry)
 		if got := w.expire(); len(got) != 1 {
 			w.Errorf("expired %d, want 1", len(got))
@@ -235,7 +235,7 @@ var expireRows = []row{
 		for after, want := range map[time.Duration]notifier.Reason{2 * expiry: notifier.ReasonCap, expiry / 2: notifier.ReasonNone} {
 			w.accept(w.newIntent(after.String(), sendFirst, 1))
 			l := w.leaseOnlyDue(me)
-			w.returnLease(me, ledger.Return{Hold: l.Hold(), Reason: notifier.ReasonCap, After: after, Fail: true})
+			w.returnLease(me, ledger.Return{LeaseID: l.LeaseID(), Reason: notifier.ReasonCap, After: after, Fail: true})
 			w.advanceClock(expiry)
 			got := w.expire()
 			if len(got) != 1 {
@@ -251,11 +251,11 @@ var expireRows = []row{
 		if got := w.expire(); len(got) != 0 {
 			w.Errorf("expired %+v, want none", got)
 		}
-		w.complete(me, ledger.Completion{Hold: l.Hold(), State: notifier.StateExpired, Reason: notifier.ReasonTooLate})
+		w.complete(me, ledger.Completion{LeaseID: l.LeaseID(), State: notifier.StateExpired, Reason: notifier.ReasonTooLate})
 	})},
 	{"an expired delivery still reports earlier attempts that may have arrived", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, lostResponseReturn(l.Hold()))
+		w.returnLease(me, lostResponseReturn(l.LeaseID()))
 		w.advanceClock(expiry)
 		if got := w.expire(); len(got) != 1 || got[0].Maybe != 1 {
 			w.Errorf("got %+v, want one of which an attempt may have arrived", got)

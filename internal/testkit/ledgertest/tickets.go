@@ -29,7 +29,7 @@ var ticketRows = []row{
 		for _, key := range []string{"a", "b", "c"} {
 			w.accept(w.newIntent(key, sendFirst, 1))
 			l := w.leaseOnlyDue(me)
-			w.complete(me, w.sentCompletion(l.Hold()))
+			w.complete(me, w.sentCompletion(l.LeaseID()))
 			ids = append(ids, l.ID)
 			w.advanceClock(time.Second)
 		}
@@ -56,7 +56,7 @@ var ticketRows = []row{
 	}},
 	{"a receipt with a transient failure creates one delayed retry", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		w.storeReceipt(newReceipt(l.ID, "p-1", rejected, notifier.ReasonBadCredentials))
 		for _, want := range []int{1, 0} {
 			result, err := w.l.AdvanceRoutes(w.ctx, []notifier.ID{l.ID.Notification}, route.Options{Reopen: true})

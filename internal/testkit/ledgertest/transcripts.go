@@ -30,7 +30,7 @@ var transcriptRows = []row{
 		in.Deliveries[1].Terms.Secret, in.Deliveries[1].Terms.TemplateVersion = true, "second"
 		id := w.accept(in)[0].ID
 		for _, l := range w.lease(2, me) {
-			w.complete(me, rejectedCompletion(l.Hold(), notifier.ReasonBadContent))
+			w.complete(me, rejectedCompletion(l.LeaseID(), notifier.ReasonBadContent))
 		}
 		w.mustRedrive(notifier.DeliveryID{Notification: id})
 		found, _ := w.readTranscripts(1, id)
@@ -81,7 +81,7 @@ var transcriptRows = []row{
 	}},
 	{"a transcript lists receipts in order of arrival", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.complete(me, w.sentCompletion(l.Hold()))
+		w.complete(me, w.sentCompletion(l.LeaseID()))
 		want := []notifier.State{notifier.StateSent, delivered}
 		for _, state := range want {
 			w.advanceClock(time.Second)
@@ -89,7 +89,7 @@ var transcriptRows = []row{
 		}
 		found, _ := w.readTranscripts(1, l.ID.Notification)
 		var times []time.Time
-		for _, learned := range found[0].Records[0].Learned {
+		for _, learned := range found[0].Records[0].Evidence {
 			times = append(times, *learned.Attempt.FinishedAt)
 		}
 		wantEqual(w, "receipts", len(times), len(want))
@@ -106,7 +106,7 @@ var transcriptRows = []row{
 	}},
 	{"an erased notification's transcript has no address, content or attachments", func(w *world) {
 		id := w.accept(w.intentWithAttachments("k", "private"))[0].ID
-		w.complete(me, w.sentCompletion(w.leaseHold(me)))
+		w.complete(me, w.sentCompletion(w.leaseID(me)))
 		w.erase(id)
 		found, _ := w.readTranscripts(1, id)
 		wantEqual(w, "size", found[0].Size(), 0)

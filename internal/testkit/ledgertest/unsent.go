@@ -2,7 +2,7 @@ package ledgertest
 
 import "github.com/notifier/notifier/internal/storage/ledger"
 
-func (w *world) wantReturnedUnsent(owner ledger.Owner, h ledger.Hold, want bool) {
+func (w *world) wantReturnedUnsent(owner ledger.Owner, h ledger.LeaseID, want bool) {
 	w.Helper()
 	if got, err := w.l.ReturnedUnsent(w.ctx, owner, h); err != nil || got != want {
 		w.Errorf("ReturnedUnsent(%s, fence %d) = %t, %v; want %t", owner, h.Fence, got, err, want)
@@ -12,12 +12,12 @@ func (w *world) wantReturnedUnsent(owner ledger.Owner, h ledger.Hold, want bool)
 var unsentRows = []row{
 	{"proof of not sending applies only to the exact delivery, fence and owner", func(w *world) {
 		l := w.acceptPermitted()
-		h := l.Hold()
+		h := l.LeaseID()
 		w.wantReturnedUnsent(me, h, false)
 		w.returnLease(me, transientFailureReturn(h))
 		w.wantReturnedUnsent(me, h, true)
 		w.wantReturnedUnsent(you, h, false)
-		w.wantReturnedUnsent(me, ledger.Hold{ID: h.ID, Fence: h.Fence + 1}, false)
+		w.wantReturnedUnsent(me, ledger.LeaseID{ID: h.ID, Fence: h.Fence + 1}, false)
 		h.ID.Ordinal++
 		w.wantReturnedUnsent(me, h, false)
 	}},
@@ -25,13 +25,13 @@ var unsentRows = []row{
 		l := w.acceptLeased(claimFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
-		w.wantReturnedUnsent(me, l.Hold(), false)
-		w.returnLease(me, transientFailureReturn(w.leaseHold(me)))
-		w.wantReturnedUnsent(me, l.Hold(), false)
+		w.wantReturnedUnsent(me, l.LeaseID(), false)
+		w.returnLease(me, transientFailureReturn(w.leaseID(me)))
+		w.wantReturnedUnsent(me, l.LeaseID(), false)
 	}},
 	{"an unknown outcome is not proof that nothing was sent", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, lostResponseReturn(l.Hold()))
-		w.wantReturnedUnsent(me, l.Hold(), false)
+		w.returnLease(me, lostResponseReturn(l.LeaseID()))
+		w.wantReturnedUnsent(me, l.LeaseID(), false)
 	}},
 }

@@ -34,13 +34,13 @@ func (w *world) acceptSMS(owner, key, country string, segments int) {
 	w.accept(in)
 }
 
-func (w *world) leaseSMS(owner ledger.Owner) ledger.Hold {
+func (w *world) leaseSMS(owner ledger.Owner) ledger.LeaseID {
 	w.Helper()
 	leased, err := w.l.Lease(w.ctx, smsLane, 1, owner)
 	if err != nil || len(leased) != 1 {
 		w.Fatalf("lease: got %d deliveries, %v; want one", len(leased), err)
 	}
-	return leased[0].Hold()
+	return leased[0].LeaseID()
 }
 
 func smsGroup(owner, account, country string) usage.Group {
@@ -53,15 +53,15 @@ var usageRows = []row{
 		w.acceptSMS(tenant, "retried", "DE", 3)
 		lost := w.leaseSMS(me)
 		w.sweep(true)
-		w.storeEvidence(me, ledger.Evidence{Hold: lost, Kind: ledger.EvidenceLate, Attempt: w.sentCompletion(lost).Attempt})
-		w.returnLease(me, ledger.Return{Hold: w.leaseSMS(me), Record: true, Unsent: true, Attempt: ledger.Attempt{StartedAt: w.clock.Now(), Outcome: notifier.OutcomeNotSent}})
+		w.storeEvidence(me, ledger.Evidence{LeaseID: lost, Kind: ledger.EvidenceLate, Attempt: w.sentCompletion(lost).Attempt})
+		w.returnLease(me, ledger.Return{LeaseID: w.leaseSMS(me), Record: true, Unsent: true, Attempt: ledger.Attempt{StartedAt: w.clock.Now(), Outcome: notifier.OutcomeNotSent}})
 		w.complete(me.Via("spare"), w.sentCompletion(w.leaseSMS(me.Via("spare"))))
 		w.acceptSMS(tenant, "rejected", "DE", 3)
 		w.complete(me, rejectedCompletion(w.leaseSMS(me), notifier.ReasonBadContent))
 		w.acceptSMS("bank", "old", "", 0)
 		w.complete(me, w.sentCompletion(w.leaseSMS(me)))
 		w.acceptSMS(tenant, "unfinished", "FR", 1)
-		w.returnLease(me, ledger.Return{Hold: w.leaseSMS(me), Try: true, Maybe: true, After: time.Minute, Attempt: ledger.Attempt{StartedAt: w.clock.Now()}})
+		w.returnLease(me, ledger.Return{LeaseID: w.leaseSMS(me), Try: true, Maybe: true, After: time.Minute, Attempt: ledger.Attempt{StartedAt: w.clock.Now()}})
 		w.erase(lost.ID.Notification)
 
 		bank := usage.Row{Group: smsGroup("bank", smsLane.Account, ""), Accepted: 1, Unmeasured: 1}

@@ -109,11 +109,11 @@ func (w *world) leaseOnlyDue(owner ledger.Owner) ledger.Leased {
 	return got[0]
 }
 
-// leaseHold leases the only delivery that is due, and returns its Hold.
-func (w *world) leaseHold(owner ledger.Owner) ledger.Hold {
+// leaseID leases the only delivery that is due, and returns its Hold.
+func (w *world) leaseID(owner ledger.Owner) ledger.LeaseID {
 	w.Helper()
 	l := w.leaseOnlyDue(owner)
-	return l.Hold()
+	return l.LeaseID()
 }
 
 // acceptLeased accepts one delivery and leases it to me.
@@ -123,9 +123,9 @@ func (w *world) acceptLeased(order notifier.Order) ledger.Leased {
 	return w.leaseOnlyDue(me)
 }
 
-func (w *world) permit(owner ledger.Owner, h ledger.Hold) bool {
+func (w *world) permit(owner ledger.Owner, h ledger.LeaseID) bool {
 	w.Helper()
-	got, err := w.l.Permit(w.ctx, owner, []ledger.Permit{{Hold: h, For: permitFor}})
+	got, err := w.l.Permit(w.ctx, owner, []ledger.Permit{{LeaseID: h, For: permitFor}})
 	if err != nil {
 		w.Fatalf("permit: %v", err)
 	}
@@ -136,28 +136,28 @@ func (w *world) permit(owner ledger.Owner, h ledger.Hold) bool {
 func (w *world) acceptPermitted() ledger.Leased {
 	w.Helper()
 	l := w.acceptLeased(claimFirst)
-	if !w.permit(me, l.Hold()) {
+	if !w.permit(me, l.LeaseID()) {
 		w.Fatal("the permit was refused")
 	}
 	return l
 }
 
-func (w *world) renew(owner ledger.Owner, h ledger.Hold) bool {
+func (w *world) renew(owner ledger.Owner, h ledger.LeaseID) bool {
 	w.Helper()
-	got, err := w.l.Renew(w.ctx, owner, []ledger.Hold{h})
+	got, err := w.l.Renew(w.ctx, owner, []ledger.LeaseID{h})
 	if err != nil {
 		w.Fatalf("renew: %v", err)
 	}
 	return got[0]
 }
 
-func (w *world) sentCompletion(h ledger.Hold) ledger.Completion {
-	return ledger.Completion{Hold: h, State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{
+func (w *world) sentCompletion(h ledger.LeaseID) ledger.Completion {
+	return ledger.Completion{LeaseID: h, State: notifier.StateSent, Called: true, Attempt: ledger.Attempt{
 		StartedAt: w.clock.Now(), Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: "p-1",
 	}}
 }
 
-func (w *world) complete(owner ledger.Owner, c ledger.Completion) ledger.Settled {
+func (w *world) complete(owner ledger.Owner, c ledger.Completion) ledger.WriteResult {
 	w.Helper()
 	got, err := w.l.Complete(w.ctx, owner, []ledger.Completion{c})
 	if err != nil {
@@ -166,7 +166,7 @@ func (w *world) complete(owner ledger.Owner, c ledger.Completion) ledger.Settled
 	return got[0]
 }
 
-func (w *world) returnLease(owner ledger.Owner, b ledger.Return) ledger.Settled {
+func (w *world) returnLease(owner ledger.Owner, b ledger.Return) ledger.WriteResult {
 	w.Helper()
 	got, err := w.l.Return(w.ctx, owner, []ledger.Return{b})
 	if err != nil {
@@ -206,7 +206,7 @@ func (w *world) cancel(ids ...notifier.DeliveryID) []ledger.Cancelled {
 
 func (w *world) storeEvidence(owner ledger.Owner, e ledger.Evidence) {
 	w.Helper()
-	if err := w.l.Witness(w.ctx, owner, []ledger.Evidence{e}); err != nil {
+	if err := w.l.AddEvidenceMany(w.ctx, owner, []ledger.Evidence{e}); err != nil {
 		w.Fatalf("witness: %v", err)
 	}
 }

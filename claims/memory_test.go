@@ -65,7 +65,7 @@ func TestMemory_Tombstone(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		expect("settled", claims.Answer{Status: claims.StatusDone, Fence: 1, By: "a", Outcome: "sent", Age: time.Minute, Left: 2 * time.Minute})
+		expect("with a tombstone", claims.Answer{Status: claims.StatusDone, Fence: 1, By: "a", Outcome: "sent", Age: time.Minute, Left: 2 * time.Minute})
 		time.Sleep(2 * time.Minute)
 		expect("expired", claims.Answer{})
 	})

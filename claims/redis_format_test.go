@@ -15,7 +15,7 @@ func TestRedis_StoredForms(t *testing.T) {
 	server := servertest.SharedRedis(t)
 	for name, c := range map[string]struct {
 		stored string
-		want   claims.Answer // after b settles fence 2 as sent
+		want   claims.Answer // after b writes a tombstone for fence 2
 	}{
 		"a claim of ours":         {"c2 b", claims.Answer{Status: claims.StatusDone, Fence: 2, By: "b", Outcome: "sent"}},
 		"an older claim":          {"c1 a", claims.Answer{Status: claims.StatusDone, Fence: 2, By: "b", Outcome: "sent"}},

@@ -180,19 +180,19 @@ func TestRedis_LostReplyOfEach(t *testing.T) {
 func lossCases() map[string][]step {
 	first, second := newClaim(1, "a"), newClaim(2, "b")
 	return map[string][]step{
-		"acquire":       {acquireStep(first)},
-		"acquire held":  {acquireStep(first), acquireStep(second)},
-		"acquire stale": {acquireStep(second), acquireStep(first)},
-		"acquire done":  {tombstoneStep(first, "sent"), acquireStep(second)},
-		"next":          {acquireNextStep("a")},
-		"next held":     {acquireStep(first), acquireNextStep("b")},
-		"renew":         {acquireStep(first), renewStep(first)},
-		"renew lost":    {acquireStep(second), renewStep(first)},
-		"release":       {acquireStep(first), releaseStep(first)},
-		"release other": {acquireStep(second), releaseStep(first)},
-		"settle":        {acquireStep(first), tombstoneStep(first, "sent")},
-		"settle over":   {tombstoneStep(first, "unknown"), tombstoneStep(second, "sent")},
-		"settle under":  {tombstoneStep(second, "sent"), tombstoneStep(first, "unknown")},
+		"acquire":         {acquireStep(first)},
+		"acquire held":    {acquireStep(first), acquireStep(second)},
+		"acquire stale":   {acquireStep(second), acquireStep(first)},
+		"acquire done":    {tombstoneStep(first, "sent"), acquireStep(second)},
+		"next":            {acquireNextStep("a")},
+		"next held":       {acquireStep(first), acquireNextStep("b")},
+		"renew":           {acquireStep(first), renewStep(first)},
+		"renew lost":      {acquireStep(second), renewStep(first)},
+		"release":         {acquireStep(first), releaseStep(first)},
+		"release other":   {acquireStep(second), releaseStep(first)},
+		"write tombstone": {acquireStep(first), tombstoneStep(first, "sent")},
+		"newer tombstone": {tombstoneStep(first, "unknown"), tombstoneStep(second, "sent")},
+		"older tombstone": {tombstoneStep(second, "sent"), tombstoneStep(first, "unknown")},
 	}
 }
 

@@ -44,7 +44,7 @@ func TestRedis_TombstoneWhenFull(t *testing.T) {
 	}
 }
 
-// checkTombstoneLookups reads keys that are free, claimed and settled. It uses enough keys to reach every shard.
+// checkTombstoneLookups reads keys that are free, are claimed or have a tombstone. It uses enough keys to reach every shard.
 func checkTombstoneLookups(t *testing.T, url string) {
 	t.Helper()
 	s := retryingStore{claims.NewRedis(newRunner(t, url), rand.Text())}
@@ -66,7 +66,7 @@ func checkTombstoneLookups(t *testing.T, url string) {
 		got := readTombstone(t, s, c.Key)
 		want := claims.Answer{Status: claims.StatusDone, By: c.Owner, Fence: c.Fence, Outcome: "sent", Age: got.Age, Left: got.Left}
 		if got != want || got.Age <= 0 || got.Left >= time.Hour {
-			t.Fatalf("settled key: got %+v, want its tombstone, aged and not extended", got)
+			t.Fatalf("key with a tombstone: got %+v, want its tombstone, aged and not extended", got)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func TestUnresolved(t *testing.T) {
 		want := ledger.UnresolvedGroup{Type: "nudge", Channel: notifier.ChannelAPNs, Account: "shop", State: notifier.StateUnknown,
 			Reason: notifier.ReasonReplyLost, Hour: at.Truncate(time.Hour), Count: 1, Oldest: got[0].Oldest}
 		if diff := cmp.Diff(want, got[0]); diff != "" || got[0].Oldest.Before(at) {
-			t.Errorf("to settle (-want +got):\n%s", diff)
+			t.Errorf("unresolved (-want +got):\n%s", diff)
 		}
 		if _, _, err := w.engine.Resolve(t.Context(), "default", notifier.Resolution{ID: d.ID, Sent: true, Force: true}); err != nil {
 			t.Fatal(err)

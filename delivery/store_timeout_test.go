@@ -60,7 +60,7 @@ func (s hangingClaims) Release(ctx context.Context, c claims.Claim) error {
 }
 
 func (s hangingClaims) WriteTombstone(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
-	if err := s.maybeHang(ctx, "settle"); err != nil {
+	if err := s.maybeHang(ctx, "write tombstone"); err != nil {
 		return err
 	}
 	return s.claims.WriteTombstone(ctx, c, outcome, ttl)
@@ -111,7 +111,7 @@ const cappedOnce = "order: send_first\nexpires_after: 1h\nchannels: [{channel: a
 func TestSendFirst_TheStoreFallsSilent(t *testing.T) {
 	t.Parallel()
 	for _, lease := range []time.Duration{500 * time.Millisecond, time.Second, 4 * time.Second} {
-		for _, from := range []string{"acquire", "spend", "renew", "settle", "refund"} {
+		for _, from := range []string{"acquire", "spend", "renew", "write tombstone", "refund"} {
 			t.Run(lease.String()+", "+from, func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {

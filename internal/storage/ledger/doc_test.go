@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
-type transition struct{ number, method, changes string }
+type transition struct{ method, changes string }
 
 func parseTransitions(t *testing.T, file string, row *regexp.Regexp) (all []transition) {
 	t.Helper()
@@ -20,7 +20,7 @@ func parseTransitions(t *testing.T, file string, row *regexp.Regexp) (all []tran
 		t.Fatal(err)
 	}
 	for _, m := range row.FindAllStringSubmatch(string(text), -1) {
-		all = append(all, transition{m[1], strings.ToLower(m[2]), strings.ReplaceAll(m[3], "`", "")})
+		all = append(all, transition{m[1], strings.ReplaceAll(m[2], "`", "")})
 	}
 	return all
 }
@@ -29,8 +29,8 @@ func parseTransitions(t *testing.T, file string, row *regexp.Regexp) (all []tran
 // method.
 func TestTransitions_MatchDocs(t *testing.T) {
 	t.Parallel()
-	got := parseTransitions(t, "doc.go", regexp.MustCompile(`(?m)^//\t(T[0-9]+'?) +(\w+) +(.+?)  `))
-	want := parseTransitions(t, "../../../ARCHITECTURE.md", regexp.MustCompile(`(?m)^\| \*\*(T[0-9]+'?)\*\* (\w+) \| (.+?) \|`))
+	got := parseTransitions(t, "doc.go", regexp.MustCompile(`(?m)^//\t([A-Z]\w+) +(.+?→.+?)  `))
+	want := parseTransitions(t, "../../../ARCHITECTURE.md", regexp.MustCompile(`(?m)^\| (\w+) \| ([^|]+→[^|]+) \|`))
 	if len(want) == 0 || !slices.Equal(got, want) {
 		t.Errorf("the package comment has\n%q\nbut ARCHITECTURE.md has\n%q", got, want)
 	}
@@ -38,11 +38,11 @@ func TestTransitions_MatchDocs(t *testing.T) {
 	methods := map[string]bool{}
 	for method := range database.Methods() {
 		// Operator actions, such as CancelMany, take a batch.
-		methods[strings.ToLower(strings.TrimSuffix(method.Name, "Many"))] = true
+		methods[strings.TrimSuffix(method.Name, "Many")] = true
 	}
 	for _, one := range got {
 		if !methods[one.method] {
-			t.Errorf("%s: a ledger has no method %q", one.number, one.method)
+			t.Errorf("a ledger has no method %q", one.method)
 		}
 	}
 }

@@ -18,8 +18,8 @@ type Accepter interface {
 // Leaser assigns deliveries to workers for a limited time (a lease), and records that a
 // claim_first message is about to be sent (a permit).
 type Leaser interface {
-	// Lease assigns up to limit due deliveries of a lane to owner, earliest first. Each lease lasts for the delivery's Terms.Lease and increments its
-	// fence. Expired deliveries are skipped; the Expire method ends them.
+	// Lease assigns up to limit due deliveries of a lane to owner, earliest first. Each lease lasts for the delivery's
+	// Terms.Lease and increments its fence. Expired deliveries are skipped; the Expire method ends them.
 	Lease(ctx context.Context, lane notifier.Lane, limit int, owner Owner) ([]Leased, error)
 	// Renew extends leases to Terms.Lease from now and reports whether owner still
 	// holds each. Permits cannot be renewed.
@@ -48,8 +48,8 @@ type ResultWriter interface {
 // Sweeper recovers abandoned deliveries and ends expired ones. Sweep and Expire can return deliveries together with an
 // error. The caller must handle both, because no later call reports those deliveries.
 type Sweeper interface {
-	// Sweep recovers up to limit deliveries whose lease or permit has expired. After an expired lease, the delivery is requeued, or ended if it has no
-	// attempts left. After an expired permit, it ends as unknown.
+	// Sweep recovers up to limit deliveries whose lease or permit has expired. After an expired lease, the delivery is
+	// requeued, or ended if it has no attempts left. After an expired permit, it ends as unknown.
 	//
 	// If all is true, every lease and permit is treated as expired. A process with exclusive
 	// use of the ledger sets it at startup, when no earlier worker can still be running.

@@ -15,8 +15,8 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// CancelMany ends pending deliveries and claim-first deliveries that have no permit yet. It flags in-flight deliveries so that they are not retried. Results are in
-// input order and omit IDs that do not belong to the tenant.
+// CancelMany ends pending deliveries and claim-first deliveries that have no permit yet. It flags in-flight deliveries
+// so that they are not retried. Results are in input order and omit IDs that do not belong to the tenant.
 func (l *Ledger) CancelMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]action.Cancelled, error) {
 	if by.Reason == notifier.ReasonNone {
 		return nil, fmt.Errorf("cancel: a reason is required")

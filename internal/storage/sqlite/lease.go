@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences. Tenants and fan-outs take turns, each with its earliest deliveries. Expired deliveries are
-// left for Expire.
+// Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences. Tenants and
+// fan-outs take turns, each with its earliest deliveries. Expired deliveries are left for Expire.
 func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner ledger.Owner) ([]ledger.Leased, error) {
 	if limit <= 0 {
 		return nil, nil

@@ -8,8 +8,8 @@ import (
 	"github.com/notifier/notifier/internal/storage/park"
 )
 
-// Return requeues leased deliveries and, if Unsent is set, those with a permit. It ends those that were cancelled or have no attempts left. Returning a permit without Unsent yields
-// VerdictFenced and leaves the delivery to the sweep.
+// Return requeues leased deliveries and, if Unsent is set, those with a permit. It ends those that were cancelled or
+// have no attempts left. Returning a permit without Unsent yields VerdictFenced and leaves the delivery to the sweep.
 func (l *Ledger) Return(ctx context.Context, owner ledger.Owner, back []ledger.Return) ([]ledger.WriteResult, error) {
 	return writeEach(ctx, l, l.ops, owner, back, (*writer).returnDelivery, func(r *ledger.Return) string { return "return " + r.ID.String() })
 }

@@ -159,6 +159,6 @@ func (s *script) mustRelease(c claims.Claim) {
 func (s *script) mustWriteTombstone(c claims.Claim, outcome string, ttl time.Duration) {
 	s.Helper()
 	if err := s.Claims.WriteTombstone(s.Context(), c, outcome, ttl); err != nil {
-		s.Fatalf("settle %+v: %v", c, err)
+		s.Fatalf("write tombstone %+v: %v", c, err)
 	}
 }

@@ -37,7 +37,7 @@ func (m model) isHeldBy(c claims.Claim) bool {
 	return m[c.Key] == held{fence: c.Fence, owner: c.Owner}
 }
 
-func (m model) settle(c claims.Claim, outcome string) {
+func (m model) writeTombstone(c claims.Claim, outcome string) {
 	if h := m[c.Key]; h.outcome == "" || c.Fence > h.fence || c.Fence == h.fence && outcome != h.outcome {
 		m[c.Key] = held{fence: c.Fence, owner: c.Owner, outcome: outcome}
 	}
@@ -94,6 +94,6 @@ func (s *script) randomStep(m model, verb int, c claims.Claim, outcome string) {
 		}
 	case 4:
 		s.mustWriteTombstone(c, outcome, ttl)
-		m.settle(c, outcome)
+		m.writeTombstone(c, outcome)
 	}
 }

@@ -222,11 +222,11 @@ func (s *script) callAll(ctx context.Context, c claims.Claim, outcome string, tt
 	_, next := s.AcquireNext(ctx, c.Key, c.Owner, ttl)
 	_, renew := s.Claims.Renew(ctx, c, ttl)
 	return map[string]error{
-		"acquire": acquire,
-		"next":    next,
-		"renew":   renew,
-		"settle":  s.Claims.WriteTombstone(ctx, c, outcome, ttl),
-		"release": s.Claims.Release(ctx, c),
+		"acquire":         acquire,
+		"next":            next,
+		"renew":           renew,
+		"write tombstone": s.Claims.WriteTombstone(ctx, c, outcome, ttl),
+		"release":         s.Claims.Release(ctx, c),
 	}
 }
 
@@ -244,7 +244,7 @@ func rejectsInvalidArguments(s *script) {
 		}
 	}
 	if s.Claims.WriteTombstone(s.Context(), newClaim(1, "a"), "", second) == nil {
-		s.Error("settle without an outcome: got no error")
+		s.Error("tombstone without an outcome: got no error")
 	}
 	s.wantGranted(newClaim(1, "b"), second) // the invalid calls stored nothing
 }

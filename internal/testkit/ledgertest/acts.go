@@ -226,7 +226,7 @@ var resolveRows = []row{
 		for _, dry := range []bool{true, false} {
 			r := notifier.Resolution{ID: l.ID, By: "ann", Force: true, DryRun: dry}
 			if already, err := w.tryResolve(tenant, r); err != nil || already {
-				w.Errorf("by force: got already %v, %v; want it settled", already, err)
+				w.Errorf("by force: got already %v, %v; want it resolved", already, err)
 			}
 			if n := len(w.deliveryState(l.ID).Acts); (n == 0) != dry {
 				w.Errorf("got %d acts after a dry run %v", n, dry)

@@ -35,14 +35,14 @@ var completeRows = []row{
 	{"a claim_first delivery can finish without a provider call", func(w *world) {
 		l := w.acceptLeased(claimFirst)
 		c := ledger.Completion{LeaseID: l.LeaseID(), State: notifier.StateUnknown, Reason: notifier.ReasonWorkerLost}
-		wantEqual(w, "settled", w.complete(me, c), ledger.WriteResult{Verdict: ledger.VerdictDone, State: c.State, Reason: c.Reason})
+		wantEqual(w, "result", w.complete(me, c), ledger.WriteResult{Verdict: ledger.VerdictDone, State: c.State, Reason: c.Reason})
 	}},
 	{"a sent delivery is finished and records its attempt", func(w *world) {
 		l := w.acceptPermitted()
 		w.advanceClock(2 * time.Second)
 		c := w.sentCompletion(l.LeaseID())
 		w.advanceClock(time.Second)
-		wantEqual(w, "settled", w.complete(me, c), ledger.WriteResult{Verdict: ledger.VerdictDone, State: notifier.StateSent})
+		wantEqual(w, "result", w.complete(me, c), ledger.WriteResult{Verdict: ledger.VerdictDone, State: notifier.StateSent})
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		started, finished := c.Attempt.StartedAt, w.clock.Now()
 		wantEqual(w, "attempts", w.deliveryState(l.ID).Attempts, []notifier.AttemptView{{
@@ -61,7 +61,7 @@ var completeRows = []row{
 		l := w.acceptPermitted()
 		w.complete(me, w.sentCompletion(l.LeaseID()))
 		w.advanceClock(time.Hour)
-		wantEqual(w, "settled", w.complete(me, w.sentCompletion(l.LeaseID())), ledger.WriteResult{Verdict: ledger.VerdictAlready, State: notifier.StateSent})
+		wantEqual(w, "result", w.complete(me, w.sentCompletion(l.LeaseID())), ledger.WriteResult{Verdict: ledger.VerdictAlready, State: notifier.StateSent})
 		if d := w.deliveryState(l.ID); len(d.Attempts) != 1 || d.PossibleEffects != 1 {
 			w.Errorf("got %d attempts and %d effects, want one", len(d.Attempts), d.PossibleEffects)
 		}

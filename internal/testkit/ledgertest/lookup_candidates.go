@@ -11,7 +11,7 @@ func (w *world) listLookupCandidates(since time.Time) []ledger.LookupCandidate {
 	w.Helper()
 	got, err := w.l.LookupCandidates(w.ctx, since, 10)
 	if err != nil {
-		w.Fatalf("unsettled: %v", err)
+		w.Fatalf("lookup candidates: %v", err)
 	}
 	return got
 }
@@ -45,7 +45,7 @@ var lookupCandidateRows = []row{
 		}
 		want := ledger.LookupCandidate{Delivery: l.Delivery, Fence: l.Fence, FinishedAt: at}
 		want.ExpiresAt = got[0].ExpiresAt // lookups do not use it
-		wantEqual(w, "unsettled", got[0], want)
+		wantEqual(w, "lookup candidates", got[0], want)
 		if n := len(w.listLookupCandidates(at.Add(time.Microsecond))); n != 0 {
 			w.Errorf("got %d that ended before, want none", n)
 		}

@@ -12,9 +12,9 @@ func (w *world) wantUnresolvedGroups(want ...ledger.UnresolvedGroup) {
 	w.Helper()
 	got, err := w.l.Unresolved(w.ctx, tenant)
 	if err != nil {
-		w.Fatalf("to settle: %v", err)
+		w.Fatalf("unresolved: %v", err)
 	}
-	wantEqual(w, "to settle", got, want)
+	wantEqual(w, "unresolved", got, want)
 }
 
 func (w *world) acceptAndComplete(key string, s notifier.State, r notifier.Reason) ledger.Leased {

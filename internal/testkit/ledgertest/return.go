@@ -39,7 +39,7 @@ var returnRows = []row{
 	{"returning a lease requeues the delivery with a reason and a due time", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		got := w.returnLease(me, ledger.Return{LeaseID: l.LeaseID(), Reason: notifier.ReasonThrottled, After: time.Minute})
-		wantEqual(w, "settled", got, ledger.WriteResult{Verdict: ledger.VerdictDone, State: notifier.StatePending, Reason: notifier.ReasonThrottled})
+		wantEqual(w, "result", got, ledger.WriteResult{Verdict: ledger.VerdictDone, State: notifier.StatePending, Reason: notifier.ReasonThrottled})
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonThrottled, 0)
 		if at := w.deliveryState(l.ID).NextAttemptAt; at == nil || !at.Equal(w.clock.Now().Add(time.Minute)) {
 			w.Errorf("next attempt at %v, want in a minute", at)
@@ -109,7 +109,7 @@ var returnRows = []row{
 	{"retrying a return is idempotent, even after another worker leased the delivery", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.returnLease(me, lostResponseReturn(l.LeaseID()))
-		wantEqual(w, "settled", w.returnLease(me, lostResponseReturn(l.LeaseID())), ledger.WriteResult{Verdict: ledger.VerdictAlready, State: notifier.StatePending})
+		wantEqual(w, "result", w.returnLease(me, lostResponseReturn(l.LeaseID())), ledger.WriteResult{Verdict: ledger.VerdictAlready, State: notifier.StatePending})
 		w.advanceClock(time.Second)
 		w.leaseOnlyDue(you)
 		if v := w.returnLease(me, lostResponseReturn(l.LeaseID())).Verdict; v != ledger.VerdictAlready {
@@ -217,7 +217,7 @@ var returnRows = []row{
 			l = w.leaseOnlyDue(me)
 		}
 		want := ledger.WriteResult{Verdict: ledger.VerdictClosed, State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}
-		wantEqual(w, "settled", w.returnLease(me, transientFailureReturn(l.LeaseID())), want)
+		wantEqual(w, "result", w.returnLease(me, transientFailureReturn(l.LeaseID())), want)
 		want.Verdict = ledger.VerdictAlready
 		wantEqual(w, "again", w.returnLease(me, transientFailureReturn(l.LeaseID())), want)
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)
@@ -245,14 +245,14 @@ var returnRows = []row{
 		w.returnLease(me, lostResponseReturn(w.leaseID(me)))
 		w.advanceClock(time.Second)
 		got := w.returnLease(me, lostResponseReturn(w.leaseID(me))) // the third attempt, and the second unknown outcome
-		wantEqual(w, "settled", got, ledger.WriteResult{Verdict: ledger.VerdictClosed, State: notifier.StateUnknown, Reason: notifier.ReasonUnknownsUsed})
+		wantEqual(w, "result", got, ledger.WriteResult{Verdict: ledger.VerdictClosed, State: notifier.StateUnknown, Reason: notifier.ReasonUnknownsUsed})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)
 	}},
 	{"returning a cancelled delivery ends it as cancelled, even if an attempt may have arrived", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.cancel(l.ID)
 		got := w.returnLease(me, lostResponseReturn(l.LeaseID()))
-		wantEqual(w, "settled", got, ledger.WriteResult{Verdict: ledger.VerdictClosed, State: notifier.StateCancelled, Reason: notifier.ReasonCaller})
+		wantEqual(w, "result", got, ledger.WriteResult{Verdict: ledger.VerdictClosed, State: notifier.StateCancelled, Reason: notifier.ReasonCaller})
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 1)
 	}},
 	{"a cancelled delivery whose permit went unused ends as cancelled and not possibly delivered", func(w *world) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/reach"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 	"github.com/notifier/notifier/internal/text/lazyregexp"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
@@ -100,9 +101,8 @@ func hasCertificateError(a *notifier.AttemptView) bool {
 	return a.Reason == notifier.ReasonUnreachable && certificateError.MatchString(a.ProviderStatus)
 }
 
-// failureReasons are the reasons that a delivery has because its requests failed.
+// failureReasons are the reasons with which a delivery ends because its requests failed.
 var failureReasons = []notifier.Reason{
-	notifier.ReasonBackoff, notifier.ReasonThrottled, notifier.ReasonBreaker, notifier.ReasonBadCredentials,
 	notifier.ReasonProviderError, notifier.ReasonUnknownsUsed, notifier.ReasonAttemptsUsed, notifier.ReasonTooLate,
 	notifier.ReasonInvalidAddress, notifier.ReasonForbiddenAddress, notifier.ReasonBadContent, notifier.ReasonRefused,
 }
@@ -111,7 +111,8 @@ var failureReasons = []notifier.Reason{
 // "" for other channels, or if a later event matters more, such as a pause, a cancellation or a resolution.
 func failureHeadline(d *notifier.DeliveryState) string {
 	handled := d.Resent() || reach.Has(d, notifier.ActNotSent)
-	if d.Channel != notifier.ChannelWebhook || handled || !slices.Contains(failureReasons, d.Reason) {
+	failed := waitreason.Failure.Has(d.Reason) || slices.Contains(failureReasons, d.Reason)
+	if d.Channel != notifier.ChannelWebhook || handled || !failed {
 		return ""
 	}
 	return findLastResponse(d).failure

@@ -8,6 +8,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 )
 
 const (
@@ -57,7 +58,7 @@ func NewTally(members int) *Tally {
 }
 
 // WaitSQL selects the last two arguments of AddUnfinished from a row of a queue.
-const WaitSQL = `CASE WHEN reason IN ('scheduled', 'quiet_hours') THEN due END AS scheduled, reason = 'next_channel' AS awaits_hop`
+var WaitSQL = `CASE WHEN reason IN ` + waitreason.Scheduled.SQL() + ` THEN due END AS scheduled, reason = 'next_channel' AS awaits_hop`
 
 // AddUnfinished records that a member has a delivery without an outcome. scheduled is zero unless the delivery waits for
 // its send time or for the end of quiet hours.

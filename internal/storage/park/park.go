@@ -18,10 +18,6 @@ const (
 	Window = 900 * time.Millisecond
 )
 
-// ReasonsSQL matches the reasons of parked deliveries. A delivery that has such a reason and is due in a window by
-// coincidence can be unparked too, because its attempt checks the circuit breaker and the pauses again.
-const ReasonsSQL = `reason IN ('breaker', 'bad_credentials', 'paused')`
-
 // Delay returns how long a delivery that is requeued now must wait. Parked deliveries keep the order in which they were parked.
 func Delay(r *ledger.Return, now time.Time) time.Duration {
 	if !r.Park {

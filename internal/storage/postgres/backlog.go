@@ -20,7 +20,7 @@ import (
 
 // waitReason is the SQL for why a row of the later table is waiting at time $1. A delivery that was only waiting for a
 // certain time counts as due once that time has passed.
-const waitReason = `CASE WHEN due <= $1 AND ` + ledger.ClockReasonsSQL + ` THEN 'due' ELSE reason END`
+var waitReason = `CASE WHEN due <= $1 AND ` + isTimedSQL + ` THEN 'due' ELSE reason END`
 
 // queuedLanesSQL and waitingLanesSQL list the IDs of the lanes that have rows in q and in later. They skip through an
 // index, one lookup per lane, so lanes that are no longer in use cost nothing.
@@ -181,15 +181,13 @@ func (l *Ledger) advanceOldestDue(ctx context.Context, cached []ledger.Backlog) 
 // countLanes counts the unfinished deliveries of each lane. It reuses the count of distant deliveries if that is recent and they
 // still occupy the same lanes, so a campaign that was just scheduled, cancelled or resumed shows at once.
 func (l *Ledger) countLanes(ctx context.Context) ([]backlogRow, error) {
-	const (
-		distantLanes = `SELECT id FROM ` + waitingLanesSQL + ` b WHERE (SELECT due FROM later WHERE lane = b.id ORDER BY lane DESC, due DESC LIMIT 1) > $1 ORDER BY id`
-		count        = `SELECT lane, CASE status WHEN 0 THEN 'pending' ELSE 'sending' END, CASE status WHEN 0 THEN 'due' ELSE '' END,
-				count(*), CASE status WHEN 0 THEN min(due) END, false FROM q GROUP BY lane, status
-			UNION ALL SELECT b.id, 'pending', r.*, false FROM ` + waitingLanesSQL + ` b CROSS JOIN LATERAL (
-				SELECT ` + waitReason + `, count(*), min(due) FILTER (WHERE due <= $1) FROM later WHERE lane = b.id AND due <= $2 GROUP BY 1) r
-			UNION ALL SELECT lane, 'pending', reason, count(*), NULL, true FROM later WHERE $3 AND due > $2 GROUP BY 1, 3
-			ORDER BY 1`
-	)
+	const distantLanes = `SELECT id FROM ` + waitingLanesSQL + ` b WHERE (SELECT due FROM later WHERE lane = b.id ORDER BY lane DESC, due DESC LIMIT 1) > $1 ORDER BY id`
+	count := `SELECT lane, CASE status WHEN 0 THEN 'pending' ELSE 'sending' END, CASE status WHEN 0 THEN 'due' ELSE '' END,
+			count(*), CASE status WHEN 0 THEN min(due) END, false FROM q GROUP BY lane, status
+		UNION ALL SELECT b.id, 'pending', r.*, false FROM ` + waitingLanesSQL + ` b CROSS JOIN LATERAL (
+			SELECT ` + waitReason + `, count(*), min(due) FILTER (WHERE due <= $1) FROM later WHERE lane = b.id AND due <= $2 GROUP BY 1) r
+		UNION ALL SELECT lane, 'pending', reason, count(*), NULL, true FROM later WHERE $3 AND due > $2 GROUP BY 1, 3
+		ORDER BY 1`
 	c := &l.backlog
 	now, err := l.readNow(ctx)
 	if err != nil {

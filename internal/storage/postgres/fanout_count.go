@@ -132,14 +132,8 @@ func newMemberScan(tx pgx.Tx, ids []notifier.ID) *memberScan {
 
 func (s *memberScan) read(ctx context.Context) error {
 	const (
-		runs  = ` FROM unnest($1::uuid[], $2::uuid[]) r(first, last) CROSS JOIN LATERAL (`
-		inRun = ` nid BETWEEN r.first AND r.last AND nid BETWEEN $day`
-		// The queue is indexed by lane first, so only the lanes with a row between the page's ends are scanned.
-		unfinished = `WITH used AS MATERIALIZED (SELECT id FROM ` + queuedLanesSQL + ` b WHERE
-				(SELECT nid FROM q WHERE lane = b.id AND nid BETWEEN ($1::uuid[])[1] AND ($2::uuid[])[cardinality($2)] ORDER BY lane, nid LIMIT 1) IS NOT NULL)
-			SELECT ` + packedIDsSQL + `, scheduled, awaits_hop` + runs + `SELECT nid, ` + fanout.WaitSQL + ` FROM later WHERE` + inRun + `
-				UNION ALL SELECT nid, NULL, false FROM used CROSS JOIN LATERAL (SELECT nid FROM q WHERE lane = used.id AND` + inRun + ` OFFSET 0) q OFFSET 0) d
-			GROUP BY 2, 3`
+		runs     = ` FROM unnest($1::uuid[], $2::uuid[]) r(first, last) CROSS JOIN LATERAL (`
+		inRun    = ` nid BETWEEN r.first AND r.last AND nid BETWEEN $day`
 		outcomes = `SELECT ` + packedIDsSQL + `, ch, state` + runs + `SELECT nid, ch, state FROM outcome WHERE` + inRun + ` OFFSET 0) o GROUP BY 2, 3`
 		evidence = `WITH outcomes AS NOT MATERIALIZED (SELECT * FROM outcome WHERE nid BETWEEN $day),
 				reports AS NOT MATERIALIZED (SELECT * FROM evidence WHERE nid BETWEEN $day)
@@ -149,6 +143,12 @@ func (s *memberScan) read(ctx context.Context) error {
 			SELECT ` + packedIDsSQL + runs + `SELECT nid, terms FROM delivery WHERE` + inRun + ` OFFSET 0) d
 			WHERE EXISTS (TABLE copy) AND terms = ANY (ARRAY(TABLE copy))`
 	)
+	// The queue is indexed by lane first, so only the lanes with a row between the page's ends are scanned.
+	unfinished := `WITH used AS MATERIALIZED (SELECT id FROM ` + queuedLanesSQL + ` b WHERE
+			(SELECT nid FROM q WHERE lane = b.id AND nid BETWEEN ($1::uuid[])[1] AND ($2::uuid[])[cardinality($2)] ORDER BY lane, nid LIMIT 1) IS NOT NULL)
+		SELECT ` + packedIDsSQL + `, scheduled, awaits_hop` + runs + `SELECT nid, ` + fanout.WaitSQL + ` FROM later WHERE` + inRun + `
+			UNION ALL SELECT nid, NULL, false FROM used CROSS JOIN LATERAL (SELECT nid FROM q WHERE lane = used.id AND` + inRun + ` OFFSET 0) q OFFSET 0) d
+		GROUP BY 2, 3`
 	var (
 		ordinal   uint16
 		state     notifier.State

@@ -90,18 +90,19 @@ const (
 	searchFacts      = ` FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (SELECT nid, ch, redrive_of, lane, address, terms FROM delivery d
 			WHERE d.nid = s.nid AND d.nid >= @low AND d.nid <= @high AND (@lanes::smallint[] IS NULL OR d.lane = ANY (@lanes)) OFFSET 0) d`
 	noStates = `'', '', '', NULL::timestamptz, NULL::timestamptz, '', 0, ''` + searchFacts
-	// Most deliveries are finished, so the queue is read only for those without an outcome.
-	states = `coalesce(o.state, q.state, w.state, ''), coalesce(o.reason, q.reason, w.reason, ''), coalesce(o.provider_id, ''), coalesce(q.due, w.due), o.finished_at,
-			coalesce(o.attempt_reason, ''), coalesce(o.maybe + (o.called AND o.outcome IN ` + ledger.MayHaveArrivedSQL + `)::int, 0),
-			CASE WHEN o.called THEN o.owner ELSE '' END` + searchFacts + `
-		LEFT JOIN LATERAL (SELECT * FROM outcome o
-			WHERE o.nid = d.nid AND o.ch = d.ch AND o.nid >= @low AND o.nid <= @high OFFSET 0) o ON true
-		LEFT JOIN LATERAL (SELECT CASE q.status WHEN 0 THEN 'pending' ELSE 'sending' END AS state, CASE q.status WHEN 0 THEN 'due' ELSE '' END AS reason, q.due
-			FROM q WHERE o.state IS NULL AND q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q ON true
-		LEFT JOIN LATERAL (SELECT 'pending' AS state, CASE WHEN r.due <= @now AND ` + ledger.ClockReasonsSQL + ` THEN 'due'
-				WHEN ` + supersededSQL + ` THEN 'stale' ELSE reason END AS reason, r.due
-			FROM later r WHERE o.state IS NULL AND r.nid = d.nid AND r.ch = d.ch OFFSET 0) w ON true`
 )
+
+// Most deliveries are finished, so the queue is read only for those without an outcome.
+var states = `coalesce(o.state, q.state, w.state, ''), coalesce(o.reason, q.reason, w.reason, ''), coalesce(o.provider_id, ''), coalesce(q.due, w.due), o.finished_at,
+		coalesce(o.attempt_reason, ''), coalesce(o.maybe + (o.called AND o.outcome IN ` + ledger.MayHaveArrivedSQL + `)::int, 0),
+		CASE WHEN o.called THEN o.owner ELSE '' END` + searchFacts + `
+	LEFT JOIN LATERAL (SELECT * FROM outcome o
+		WHERE o.nid = d.nid AND o.ch = d.ch AND o.nid >= @low AND o.nid <= @high OFFSET 0) o ON true
+	LEFT JOIN LATERAL (SELECT CASE q.status WHEN 0 THEN 'pending' ELSE 'sending' END AS state, CASE q.status WHEN 0 THEN 'due' ELSE '' END AS reason, q.due
+		FROM q WHERE o.state IS NULL AND q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q ON true
+	LEFT JOIN LATERAL (SELECT 'pending' AS state, CASE WHEN r.due <= @now AND ` + isTimedSQL + ` THEN 'due'
+			WHEN ` + supersededSQL + ` THEN 'stale' ELSE reason END AS reason, r.due
+		FROM later r WHERE o.state IS NULL AND r.nid = d.nid AND r.ch = d.ch OFFSET 0) w ON true`
 
 // addDeliveries adds the deliveries in the searched lanes to seen.
 func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) (err error) {

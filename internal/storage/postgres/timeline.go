@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/attachment"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 )
 
 // timeline holds the stored rows of one notification.
@@ -237,13 +238,16 @@ func (t *timelineReader) readOutcomes() {
 	})
 }
 
+// isTimedSQL is true if a row of later waits only for its due time.
+var isTimedSQL = `reason IN ` + waitreason.Timed.SQL()
+
 // supersededSQL is true if the row r of later waits for its due time, when AdmitAll will find it stale.
-const supersededSQL = ledger.ClockReasonsSQL + ` AND (SELECT t.body LIKE '%"versioned":true%' FROM terms t WHERE t.id = r.terms)
+var supersededSQL = isTimedSQL + ` AND (SELECT t.body LIKE '%"versioned":true%' FROM terms t WHERE t.id = r.terms)
 	AND (SELECT true FROM entity e WHERE e.nid = r.nid) IS NULL`
 
 // readWaiting reads the deliveries' rows in the later table.
 func (t *timelineReader) readWaiting() {
-	const wait = `SELECT ch, due, CASE WHEN due <= coalesce($2::timestamptz, statement_timestamp()) AND ` + ledger.ClockReasonsSQL + ` THEN 'due'
+	wait := `SELECT ch, due, CASE WHEN due <= coalesce($2::timestamptz, statement_timestamp()) AND ` + isTimedSQL + ` THEN 'due'
 		WHEN ` + supersededSQL + ` THEN 'stale' ELSE reason END FROM later r WHERE nid = s.id`
 	var ch int
 	var due time.Time

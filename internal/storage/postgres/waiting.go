@@ -9,15 +9,16 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/waiting"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 )
 
 // CountWaiting counts the deliveries that wait for an account, sorted by tenant and type. It is meant for the delivery
 // engine.
 func (l *Ledger) CountWaiting(ctx context.Context, channel notifier.Channel, account string) (counts []waiting.Count, err error) {
-	const count = `SELECT c.tenant, p.type, sum(c.deliveries)::bigint FROM (
+	count := `SELECT c.tenant, p.type, sum(c.deliveries)::bigint FROM (
 			SELECT n.tenant, n.policy, count(*) AS deliveries FROM lane l
 			CROSS JOIN LATERAL (SELECT nid FROM q WHERE lane = l.id
-				UNION ALL SELECT nid FROM later WHERE lane = l.id AND ` + waitReason + ` IN ` + waiting.ReasonsSQL + ` OFFSET 0) w
+				UNION ALL SELECT nid FROM later WHERE lane = l.id AND ` + waitReason + ` IN ` + waitreason.NeedsAccount.SQL() + ` OFFSET 0) w
 			CROSS JOIN LATERAL (SELECT tenant, policy FROM notification n WHERE n.nid = w.nid OFFSET 0) n
 			WHERE l.channel = $2 AND l.account = $3 GROUP BY 1, 2
 		) c JOIN policy p ON p.id = c.policy GROUP BY 1, 2 ORDER BY 1, 2`

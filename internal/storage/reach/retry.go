@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 )
 
 // RetryCooldown is how long after an attempt an operator cannot request another, so that a repeated request does not
@@ -49,8 +50,7 @@ func isPendingWebhook(order notifier.Order, d *notifier.DeliveryState) bool {
 
 // isBackingOff reports whether d waits after a failed attempt, for the policy's delay or the receiver's Retry-After.
 func isBackingOff(d *notifier.DeliveryState) bool {
-	failed := d.Reason == notifier.ReasonBackoff || d.Reason == notifier.ReasonThrottled || d.Reason == notifier.ReasonBadCredentials
-	return failed && len(d.Attempts) > 0
+	return waitreason.RetryNow.Has(d.Reason) && len(d.Attempts) > 0
 }
 
 func triedAfter(d *notifier.DeliveryState, t time.Time) bool {

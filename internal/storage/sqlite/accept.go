@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 )
 
 // Accept stores each intent, or returns the notification that already has its
@@ -222,7 +223,7 @@ func (w *writer) enqueueDelivery(d *notifier.Delivery, row int64, due time.Time,
 		owner = ""
 	}
 	_, err = w.exec(queue, d.ID.Notification[:], int64(d.ID.Ordinal), row, lane, string(d.Order), caps != "",
-		state, string(reason), ledger.WaitsForClock(reason), fence, string(owner), leasedAt, until, toMicros(due), toMicrosOrNever(d.ExpiresAt))
+		state, string(reason), waitreason.Timed.Has(reason), fence, string(owner), leasedAt, until, toMicros(due), toMicrosOrNever(d.ExpiresAt))
 	if err != nil {
 		return fmt.Errorf("queue a delivery: %w", err)
 	}

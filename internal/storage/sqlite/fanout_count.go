@@ -157,7 +157,7 @@ func (s *memberScan) seekMember(run memberRun, member *int, n int64) bool {
 }
 
 func (s *memberScan) readUnfinished(r *timelineReader, run memberRun) error {
-	const open = `SELECT ` + parentSQL + `, ` + fanout.WaitSQL + ` FROM queue WHERE nid BETWEEN ? AND ? ORDER BY nid`
+	open := `SELECT ` + parentSQL + `, ` + fanout.WaitSQL + ` FROM queue WHERE nid BETWEEN ? AND ? ORDER BY nid`
 	member := run.first
 	return r.scan(open, func(q row) {
 		if s.seekMember(run, &member, q.int(0)) {

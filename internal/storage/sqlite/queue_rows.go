@@ -5,6 +5,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 )
 
 // queueRow is a queue row, with the columns needed to end or requeue it.
@@ -83,7 +84,7 @@ func (w *writer) recordAttempt(h *queueRow, ended string, a ledger.Attempt, mayb
 func (w *writer) requeueDelivery(h *queueRow, ended string, reason notifier.Reason, due int64) error {
 	const back = `UPDATE queue SET state = 'pending', reason = ?, timed = ?, permit_fence = NULL, ended = ?, due = ?, tries = ?, maybe = ?, fails = ?
 		WHERE nid = ? AND ch = ?`
-	n, err := w.exec(back, string(reason), ledger.WaitsForClock(reason), ended, due, int64(h.Tries), int64(h.Maybe), int64(h.Fails),
+	n, err := w.exec(back, string(reason), waitreason.Timed.Has(reason), ended, due, int64(h.Tries), int64(h.Maybe), int64(h.Fails),
 		h.id.Notification[:], int64(h.id.Ordinal))
 	if err != nil || n != 1 {
 		return fmt.Errorf("requeue: %w", errOrMissing(err))

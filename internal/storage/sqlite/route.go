@@ -11,6 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/route"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 )
 
 // routesToAdvanceSQL finds the accounts that routes are queued for with one index lookup each.
@@ -247,7 +248,7 @@ func (w *writer) storeRedrive(d *route.Delivery, original int64, why string) err
 	if n, err := w.exec(insert, row, terms, toMicros(d.SendAt), of, original); err != nil || n != 1 {
 		return fmt.Errorf("store the new delivery: %w", errOrMissing(err))
 	}
-	n, err := w.exec(queue, d.ID.Notification[:], ch, string(d.Order), string(reason), ledger.WaitsForClock(reason), toMicros(d.Due), toMicrosOrNever(d.ExpiresAt), row)
+	n, err := w.exec(queue, d.ID.Notification[:], ch, string(d.Order), string(reason), waitreason.Timed.Has(reason), toMicros(d.Due), toMicrosOrNever(d.ExpiresAt), row)
 	if err != nil || n != 1 {
 		return fmt.Errorf("queue the new delivery: %w", errOrMissing(err))
 	}

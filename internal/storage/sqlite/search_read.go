@@ -66,16 +66,14 @@ func (k *searchReader) readMatching(ctx context.Context, ids []notifier.ID) (see
 
 // addDeliveries adds the deliveries on the searched channel to seen.
 func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) error {
-	const (
-		ended = `SELECT o.nid, o.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, o.state, o.reason, o.provider_id, 0, o.finished_at,
-				o.attempt_reason, o.maybe + (o.called AND o.outcome IN ` + ledger.MayHaveArrivedSQL + `), iif(o.called, o.owner, ''), ` + isCopySQL + `,
-				iif(?, ` + awaitsReceiptSQL + `, false) FROM json_each(?) s
-			CROSS JOIN notification n ON n.n = s.value CROSS JOIN outcome o ON o.nid = n.nid CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
-			WHERE ? IN ('', l.channel)`
-		open = `SELECT q.nid, q.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + shownReasonSQL + `, '', due, 0, '', 0, '', ` + isCopySQL + `, false FROM json_each(?) s
-			CROSS JOIN notification n ON n.n = s.value CROSS JOIN queue q ON q.nid = n.nid CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane
-			WHERE ? IN ('', l.channel)`
-	)
+	const ended = `SELECT o.nid, o.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, o.state, o.reason, o.provider_id, 0, o.finished_at,
+			o.attempt_reason, o.maybe + (o.called AND o.outcome IN ` + ledger.MayHaveArrivedSQL + `), iif(o.called, o.owner, ''), ` + isCopySQL + `,
+			iif(?, ` + awaitsReceiptSQL + `, false) FROM json_each(?) s
+		CROSS JOIN notification n ON n.n = s.value CROSS JOIN outcome o ON o.nid = n.nid CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
+		WHERE ? IN ('', l.channel)`
+	open := `SELECT q.nid, q.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + shownReasonSQL + `, '', due, 0, '', 0, '', ` + isCopySQL + `, false FROM json_each(?) s
+		CROSS JOIN notification n ON n.n = s.value CROSS JOIN queue q ON q.nid = n.nid CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane
+		WHERE ? IN ('', l.channel)`
 	of, ids := make(map[notifier.ID]*ledger.Seen, len(seen)), make([]notifier.ID, len(seen))
 	for i := range seen {
 		of[seen[i].ID], ids[i] = &seen[i], seen[i].ID

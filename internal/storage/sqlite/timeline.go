@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/attachment"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 )
 
 // timeline holds the stored rows of one notification.
@@ -130,12 +131,12 @@ func (r *timelineReader) readOutcomes(byID scanKeys[*timeline]) error {
 // shownReasonSQL is like waitReason for the row q of queue, but is stale if AdmitAll will find the delivery superseded once it is due.
 // Entities are never deleted, so a ledger without one has no versioned delivery. Searching the terms first is much faster
 // than parsing them for each row.
-const shownReasonSQL = `CASE WHEN timed AND due <= ? THEN 'due' WHEN EXISTS (SELECT 1 FROM entity) AND ` + ledger.ClockReasonsSQL + `
+var shownReasonSQL = `CASE WHEN timed AND due <= ? THEN 'due' WHEN EXISTS (SELECT 1 FROM entity) AND reason IN ` + waitreason.Timed.SQL() + `
 	AND (SELECT ` + termsSQL + ` ->> '$.versioned' FROM delivery v CROSS JOIN terms t ON t.id = v.terms WHERE v.d = q.d AND instr(t.json, '"versioned"'))
 	AND NOT EXISTS (SELECT 1 FROM entity e WHERE e.nid = q.nid) THEN 'stale' ELSE reason END`
 
 func (r *timelineReader) readQueued(byID scanKeys[*timeline]) error {
-	const open = `SELECT nid, ch, d, fence, owner, state, ` + shownReasonSQL + `, due, leased_at FROM queue q WHERE nid BETWEEN ? AND ? ORDER BY nid, ch`
+	open := `SELECT nid, ch, d, fence, owner, state, ` + shownReasonSQL + `, due, leased_at FROM queue q WHERE nid BETWEEN ? AND ? ORDER BY nid, ch`
 	return byID.forEachRow(r, open, func(t *timeline, q row) error {
 		record, err := t.addRecord(q.int(1), q.int(2))
 		if err != nil {

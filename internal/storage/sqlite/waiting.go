@@ -6,14 +6,15 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/waiting"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 )
 
 // CountWaiting counts the deliveries that wait for an account, sorted by tenant and type. It is meant for the delivery
 // engine.
 func (l *Ledger) CountWaiting(ctx context.Context, channel notifier.Channel, account string) ([]waiting.Count, error) {
-	const count = `WITH lanes AS (SELECT id FROM lane WHERE channel = ? AND account = ?)
+	count := `WITH lanes AS (SELECT id FROM lane WHERE channel = ? AND account = ?)
 		SELECT n.tenant, n.type, count(*) FROM (
-			SELECT d, ch FROM queue INDEXED BY queue_due WHERE state = 'pending' AND lane IN lanes AND ` + waitReason + ` IN ` + waiting.ReasonsSQL + `
+			SELECT d, ch FROM queue INDEXED BY queue_due WHERE state = 'pending' AND lane IN lanes AND ` + waitReason + ` IN ` + waitreason.NeedsAccount.SQL() + `
 			UNION ALL SELECT d, ch FROM queue INDEXED BY queue_open WHERE ` + isOpen + ` AND state <> 'pending' AND lane IN lanes
 		) q CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` GROUP BY 1, 2 ORDER BY 1, 2`
 	return queryAll(ctx, l.reads, "count the waiting deliveries", count, func(c *waiting.Count, scan func(...any) error) error {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 )
 
 const outcomesSuffix = " (outcomes)"
@@ -25,9 +26,7 @@ const (
 )
 
 // IsWait reports whether the failures that are stored with a reason were counted while their deliveries still waited.
-func IsWait(r notifier.Reason) bool {
-	return r == notifier.ReasonBadCredentials || r == notifier.ReasonBreaker || r == notifier.ReasonBackoff
-}
+func IsWait(r notifier.Reason) bool { return waitreason.Tallied.Has(r) }
 
 // IsDerived reports whether name is a result of Tenant or Outcomes, rather than the name of a tenant.
 func IsDerived(name string) bool {

@@ -35,6 +35,7 @@ func TestClaim_RetryNoticesLateRelease(t *testing.T) {
 			c.Claims = lateRelease{s.claims.Memory, time.Now().Add(time.Second)}
 		})
 		id := w.accept(newRequest("nudge", "a")).ID
+		waitUntil(t, "it waits for the claim", func() bool { return w.readFirstDeliveryView(id).Reason == notifier.ReasonClaimHeld })
 		time.Sleep(time.Minute)
 		d := w.waitEnded(id)
 		if diff := cmp.Diff(endSummary{notifier.StateSent, "", 1, 1}, w.summarizeEnd(d)); diff != "" {

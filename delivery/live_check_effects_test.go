@@ -64,7 +64,7 @@ func TestLiveCheck_RefundsCapsAfterRateLimit(t *testing.T) {
 		synctest.Wait()
 		stopped := heldRun{r, r.submit("hourly", toAnn)}
 		r.sleepUntil(4 * time.Second)
-		stopped.wantState(notifier.StatePending, notifier.ReasonBackoff)
+		stopped.wantState(notifier.StatePending, notifier.ReasonLiveCheck)
 		next := heldRun{r, r.submit("hourly", toAnn)}
 		r.sleepUntil(7 * time.Second)
 		next.wantState(notifier.StateSent, notifier.ReasonNone)

@@ -24,7 +24,7 @@ import (
 
 const (
 	deadThenSent = "dead bad_content, sent"
-	stillWaiting = "pending backoff, pending next_channel"
+	stillWaiting = "pending ledger_error, pending next_channel"
 )
 
 // damages lists statements that damage the first hop of a route. ROW selects its row of delivery.

@@ -12,7 +12,6 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/internal/engine/risk"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
 
@@ -144,7 +143,7 @@ func TestRetryCounter_BoundsAStormAcrossADataLoss(t *testing.T) {
 		id := w.accept(newRequest("alert", "k")).ID
 		time.Sleep(time.Minute)
 		d := w.readFirstDeliveryView(id)
-		if !risk.AwaitsRetryCounter(&d) || d.Reason != notifier.ReasonBackoff || w.provider.requestCount() != 3 {
+		if d.Reason != notifier.ReasonRetryCounter || w.provider.requestCount() != 3 {
 			t.Fatalf("got %+v after %d requests, want a wait for the retry counter after 3", d, w.provider.requestCount())
 		}
 		s.loseData()
@@ -190,7 +189,7 @@ func TestRetryCounter_Full(t *testing.T) {
 		s.scriptResponses(respondLost, respondLost)
 		id := s.send(noteRequest("k"))
 		time.Sleep(10 * time.Second)
-		s.wantStates(id, "pending backoff")
+		s.wantStates(id, "pending retry_counter")
 		s.wantEnd(s.send(noteRequest("next")), "sent")
 		s.wantEnd(id, "sent")
 	})

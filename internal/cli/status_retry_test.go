@@ -10,28 +10,27 @@ import (
 	"github.com/notifier/notifier"
 )
 
-func TestStatus_ExplainsHeldRetry(t *testing.T) {
+func TestStatus_ExplainsWaits(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		name     string
-		channel  notifier.Channel
-		reason   notifier.Reason
-		unknowns int
-		held     bool
-	}{
-		{"two unknown outcomes", notifier.ChannelSMS, notifier.ReasonBackoff, 2, true},
-		{"open circuit breaker", notifier.ChannelEmail, notifier.ReasonBreaker, 2, true},
-		{"first retry", notifier.ChannelSMS, notifier.ReasonBackoff, 1, false},
-		{"pause", notifier.ChannelSMS, notifier.ReasonPaused, 2, false},
-		{"webhook", notifier.ChannelWebhook, notifier.ReasonBackoff, 4, false},
+	for reason, want := range map[notifier.Reason]struct{ next, advice string }{
+		notifier.ReasonBackoff:      {"next attempt", ""},
+		notifier.ReasonPaused:       {"next attempt", ""},
+		notifier.ReasonBreaker:      {"next attempt", "until the provider or receiver works again"},
+		notifier.ReasonLiveCheck:    {"next check", "passes a live check"},
+		notifier.ReasonRetryHeld:    {"next check", "held while the provider fails"},
+		notifier.ReasonRetryBudget:  {"next attempt", "retry_budget limits retries"},
+		notifier.ReasonRetryCounter: {"next attempt", "allows no more retries"},
+		notifier.ReasonLedgerError:  {"next attempt", "check the server's log"},
 	} {
 		var out strings.Builder
-		printDelivery(&out, &notifier.DeliveryState{Channel: c.channel, State: notifier.StatePending, Reason: c.reason,
-			PossibleEffects: c.unknowns, NextAttemptAt: new(time.Now())}, "")
-		for text, want := range map[string]bool{"next check": c.held, "held while the provider fails": c.held, "next attempt": !c.held} {
-			if got := strings.Contains(out.String(), text); got != want {
-				t.Errorf("%s: got %q, want %q in it: %t", c.name, &out, text, want)
-			}
+		printDelivery(&out, &notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: reason,
+			PossibleEffects: 2, NextAttemptAt: new(time.Now())}, "")
+		lines := strings.SplitN(strings.TrimSpace(out.String()), "\n", 3)
+		if !strings.Contains(lines[0], "pending ("+string(reason)+")") || !strings.Contains(lines[0], want.next) {
+			t.Errorf("%s: got %q, want the reason and %q", reason, lines[0], want.next)
+		}
+		if advice := strings.Join(lines[2:], ""); !strings.Contains(advice, want.advice) || want.advice == "" && advice != "" {
+			t.Errorf("%s: got the advice %q, want %q", reason, advice, want.advice)
 		}
 	}
 }
@@ -50,7 +49,7 @@ func TestStatus_ExplainsWaitForRetryCounter(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	printDelivery(&out, &notifier.DeliveryState{
-		Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: notifier.ReasonBackoff, PossibleEffects: 3, NextAttemptAt: new(time.Now()),
+		Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: notifier.ReasonRetryCounter, PossibleEffects: 3, NextAttemptAt: new(time.Now()),
 		Attempts: []notifier.AttemptView{{Outcome: "not_sent", Reason: notifier.ReasonGate, ProviderStatus: "retry counter is full: hourly"}},
 	}, "")
 	for text, want := range map[string]bool{"allows no more retries": true, "hourly": true, "next attempt": true, "held": false} {

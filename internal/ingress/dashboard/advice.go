@@ -10,15 +10,13 @@ import (
 
 // This file chooses the next step for a delivery. Keep it consistent with docs/guides/support.md.
 
-// advise returns the card's Advice. held is true if the delivery's last retry may wait for the provider.
-func (c deliveryCard) advise(n *notifier.Notification, held bool) string {
+// advise returns the card's Advice.
+func (c deliveryCard) advise(n *notifier.Notification) string {
 	switch {
 	case c.isReplaced(): // the card links to the new delivery
 		return ""
 	case c.isUnusedStep(): // the usual text says that nothing arrived, but another step may have been sent
 		return ""
-	case held:
-		return lastRetryAdvice
 	case c.Arrived() && !isErased(n):
 		return c.adviseAfterArrival()
 	case c.State == notifier.StateSending:

@@ -86,6 +86,9 @@ func TestWebhookAdvice_NamesNoProvider(t *testing.T) {
 	blame := regexp.MustCompile(`(?i).{0,40}(the provider|your network).{0,40}`)
 	now := time.Now()
 	for _, r := range slices.Concat(notifier.AllWaitReasons(), notifier.AllEndReasons(), notifier.AllAttemptReasons()) {
+		if r == notifier.ReasonLiveCheck || r == notifier.ReasonRetryHeld {
+			continue // a webhook account has no live check, and holds no retries
+		}
 		f := newFake(t)
 		n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: now},
 			notifier.DeliveryState{Channel: notifier.ChannelWebhook, State: notifier.StateUnknown, Reason: r, EndedAt: now,

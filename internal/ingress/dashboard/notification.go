@@ -10,7 +10,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/admin"
-	"github.com/notifier/notifier/internal/engine/risk"
 	"github.com/notifier/notifier/internal/storage/fanout"
 )
 
@@ -47,7 +46,7 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	s := &summarizer{now: v.now, policy: d.policy(n.Type), held: map[notifier.DeliveryID]bool{}, rewinds: map[notifier.DeliveryID]rewind{}}
+	s := &summarizer{now: v.now, policy: d.policy(n.Type), rewinds: map[notifier.DeliveryID]rewind{}}
 	body := &notificationPage{Notification: n, Expired: isExpired(n, v.now), Erased: isErased(n),
 		Identifiers: []identifier{{"ID", n.ID.String()}}}
 	ctx, cancel := context.WithTimeout(v.Context(), contentTimeout)
@@ -56,11 +55,10 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 		delivery := &n.Deliveries[i]
 		body.Cancellable = body.Cancellable || !delivery.State.Finished()
 		details := d.loadDetails(ctx, v, delivery)
-		s.held[delivery.ID] = details.LastRetry && risk.MayBeHeld(delivery)
 		s.rewinds[delivery.ID] = newRewind(n, delivery, details.Rewinds)
 		card := newDeliveryCard(n, delivery, details, s)
 		card.Resend = d.offerResend(ctx, v, n, delivery)
-		card.Advice = card.advise(n, s.held[delivery.ID])
+		card.Advice = card.advise(n)
 		card.offerActions(v.who)
 		switch {
 		case details.ContentRemoved || body.Erased:

@@ -28,29 +28,18 @@ func (d fixedDetails) Inspect(context.Context, string, *notifier.DeliveryState) 
 	return d.details, nil
 }
 
-func TestNotification_ExplainsLastRetry(t *testing.T) {
+func TestNotification_ExplainsHeldRetry(t *testing.T) {
 	t.Parallel()
-	for _, tc := range []struct {
-		reason          notifier.Reason
-		lastRetry, want bool
-	}{
-		{notifier.ReasonBackoff, true, true},
-		{notifier.ReasonBreaker, true, true},
-		{notifier.ReasonPaused, true, false},
-		{notifier.ReasonBackoff, false, false},
-	} {
+	for reason, held := range map[notifier.Reason]bool{notifier.ReasonRetryHeld: true, notifier.ReasonBackoff: false, notifier.ReasonPaused: false} {
 		f := newFake(t)
 		n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: time.Now()},
-			notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: tc.reason, PossibleEffects: 2,
+			notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: reason, PossibleEffects: 2,
 				NextAttemptAt: new(time.Now().Add(time.Hour))})
-		cfg := f.config()
-		cfg.Inspector = fixedDetails{Inspector: cfg.Inspector, details: admin.Details{LastRetry: tc.lastRetry}}
-		page := newSite(cfg).get(t, "/notifications/"+n.ID.String()).Body.String()
-		if got := strings.Contains(page, "This retry is held"); got != tc.want {
-			t.Errorf("%s, last retry %t: got explanation %t, want %t", tc.reason, tc.lastRetry, got, tc.want)
-		}
-		if strings.Contains(page, "next check at") != tc.want || strings.Contains(page, "next attempt at") == tc.want {
-			t.Errorf("%s, last retry %t: want a next check instead of a next attempt: %t", tc.reason, tc.lastRetry, tc.want)
+		page := newSite(f.config()).get(t, "/notifications/"+n.ID.String()).Body.String()
+		for text, want := range map[string]bool{"retry is held": held, "to release it": held, "next check at": held, "next attempt at": !held} {
+			if got := strings.Contains(page, text); got != want {
+				t.Errorf("%s: %q is on the page: got %t, want %t", reason, text, got, want)
+			}
 		}
 	}
 }
@@ -60,11 +49,9 @@ func TestNotification_ExplainsWaitForRetryCounter(t *testing.T) {
 	f := newFake(t)
 	stopped := notifier.AttemptView{Outcome: "not_sent", Reason: notifier.ReasonGate, ProviderStatus: "retry counter is full: hourly"}
 	n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: time.Now()},
-		notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: notifier.ReasonBackoff, PossibleEffects: 3,
+		notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: notifier.ReasonRetryCounter, PossibleEffects: 3,
 			NextAttemptAt: new(time.Now().Add(time.Hour)), Attempts: []notifier.AttemptView{stopped}})
-	cfg := f.config()
-	cfg.Inspector = fixedDetails{Inspector: cfg.Inspector, details: admin.Details{LastRetry: true}}
-	page := newSite(cfg).get(t, "/notifications/"+n.ID.String()).Body.String()
+	page := newSite(f.config()).get(t, "/notifications/"+n.ID.String()).Body.String()
 	for text, want := range map[string]bool{"allows no more retries": true, "next attempt at": true, "Attempt postponed": true, "is held": false} {
 		if got := strings.Contains(page, text); got != want {
 			t.Errorf("%q is on the page: got %t, want %t", text, got, want)
@@ -77,7 +64,7 @@ func TestNotification_ExplainsLiveCheck(t *testing.T) {
 	f := newFake(t)
 	stopped := notifier.AttemptView{Outcome: "not_sent", Reason: notifier.ReasonGate, ProviderStatus: "live check: 503"}
 	n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: time.Now()},
-		notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: notifier.ReasonBackoff, Attempts: []notifier.AttemptView{stopped}})
+		notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: notifier.ReasonLiveCheck, Attempts: []notifier.AttemptView{stopped}})
 	newSite(f.config()).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "for the provider to pass a live check", "Attempt postponed", "live check: 503")
 }
 

@@ -1,6 +1,7 @@
 package dashboard_test
 
 import (
+	"database/sql"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -49,15 +50,48 @@ func sendSMS(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.send(t, s.running, r, message{number: "+4930123456"}).waitForReason(t, r)
 }
 
+func sendSecondSMS(t *testing.T, s *reasonEnv, r *reasonRow) {
+	s.send(t, s.running, r, message{key: string(r.reason) + "/first", number: "+4930123456"}).waitUntil(t, "the first has ended", hasEnded)
+	sendSMS(t, s, r)
+}
+
+// sendManySMS causes more retries than the retry budget allows in a minute.
+func sendManySMS(t *testing.T, s *reasonEnv, r *reasonRow) {
+	n := s.send(t, s.running, r, message{number: "+4930123456", copies: 90})
+	eventually(t, func() bool {
+		var now notifier.Notification
+		s.callAPI(t, apiKey, http.MethodGet, "/v1/notifications/"+n.id, "", &now)
+		waiting := slices.DeleteFunc(now.Deliveries, func(d notifier.DeliveryState) bool { return d.Reason != r.reason })
+		return len(waiting) > 20
+	}, func() string { return "many retries wait for the budget" })
+}
+
+// storeUnknownFormat changes the address of a paused delivery to one that only a later release could read.
+func storeUnknownFormat(t *testing.T, s *reasonEnv, r *reasonRow) {
+	pause := s.pause(t, r)
+	n := s.send(t, s.running, r, message{})
+	db, err := sql.Open("sqlite", "file:"+filepath.Join(s.dir, "notifier.db")+"?_pragma=busy_timeout(60000)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	if _, err := db.Exec(`UPDATE delivery SET address = '{"value":["a"]}' WHERE d = (SELECT n FROM notification WHERE key = ?)`, string(r.reason)); err != nil {
+		t.Fatal(err)
+	}
+	s.callAPI(t, apiKey, http.MethodDelete, "/v1/pauses/"+pause.ID+"?why=a+test", "", &struct{}{})
+	n.waitForReason(t, r)
+}
+
 func sendToUntrustedServer(t *testing.T, s *reasonEnv, r *reasonRow) {
 	stranger := s.newStalledReceiver(t)
 	stranger.open()
 	s.send(t, s.running, r, message{url: stranger.URL}).waitForReason(t, r)
 }
 
-func (s *reasonEnv) pause(t *testing.T, r *reasonRow) {
+func (s *reasonEnv) pause(t *testing.T, r *reasonRow) (p notifier.Pause) {
 	t.Helper()
-	s.callAPI(t, apiKey, http.MethodPost, "/v1/pauses", `{"type": "`+string(r.reason)+`", "why": "a test"}`, &notifier.Pause{})
+	s.callAPI(t, apiKey, http.MethodPost, "/v1/pauses", `{"type": "`+string(r.reason)+`", "why": "a test"}`, &p)
+	return p
 }
 
 func sendWhilePaused(t *testing.T, s *reasonEnv, r *reasonRow) {

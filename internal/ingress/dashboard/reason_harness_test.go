@@ -57,12 +57,16 @@ func newReasonEnv(t *testing.T) *reasonEnv {
 		"slow": "allow_private: true, max_per_second: 0.01", "broken": "allow_private: true, breaker: {after: 1, probe: 1h}",
 		"pair": "allow_private: true, max_in_flight: 2, ca_file: " + s.providers.CAFile(),
 		"late": "allow_private: true, max_in_flight: 256, breaker: {after: 1000}, ca_file: " + s.providers.CAFile(), "strict": "allow_private: false", "direct": "allow_private: true",
+		"capped": "allow_private: true",
 	} {
 		s.config += fmt.Sprintf("    %s: {secrets: {default: [%q]}, %s}\n", name, s.providers.Files().WebhookSecret, more)
 	}
 	gateway, twilio := s.newStalledReceiver(t), s.providers.Files()
-	s.config = strings.Replace(s.config, "  sms:\n", fmt.Sprintf("  sms:\n    late: {provider: twilio, account_sid: %s, auth_token: %q, from: '+15555550100', endpoint: %q, "+
-		"allow_private: true, max_in_flight: 256, breaker: {after: 1000}, ca_file: %s}\n", twilio.TwilioAccountSID, twilio.TwilioAuthToken, gateway.URL, s.providers.CAFile()), 1)
+	failing := startFailingTwilio(t)
+	for name, endpoint := range map[string]string{"late": gateway.URL, "down": failing + "/down", "failing": failing, "overloaded": failing} {
+		s.config = strings.Replace(s.config, "  sms:\n", fmt.Sprintf("  sms:\n    %s: {provider: twilio, account_sid: %s, auth_token: %q, from: '+15555550100', endpoint: %q, "+
+			"allow_private: true, max_in_flight: 256, breaker: {after: 1000, probe: 1m}, ca_file: %s}\n", name, twilio.TwilioAccountSID, twilio.TwilioAuthToken, endpoint, s.providers.CAFile()), 1)
+	}
 	s.config += "api_keys:\n" + apiKeyConfigLine("on-call", apiKey, "send, read, operate") + apiKeyConfigLine("shop", appKey, "send, read")
 	s.config += "only: [sms, 'http://127.0.0.1:*', 'https://127.0.0.1:*']\n"
 	files := fstest.MapFS{config.FileName: {Data: []byte(s.config)},
@@ -88,11 +92,23 @@ func newReasonEnv(t *testing.T) *reasonEnv {
 	return s
 }
 
+// startFailingTwilio returns the URL of a server that fails every send. Its live check fails only under the path /down.
+func startFailingTwilio(t *testing.T) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost || strings.HasPrefix(r.URL.Path, "/down/") {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+		fmt.Fprint(w, "{}")
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
 // policyFile returns the policy for the test case's message type. Its delays outlast the test.
 func (r *reasonRow) policyFile() string {
 	text := "order: " + string(cmp.Or(r.order, notifier.OrderClaimFirst)) + "\n" + r.policy + "\n"
 	for _, line := range []string{"channels: [{channel: webhook, template: note, account: " + cmp.Or(r.account, "out") + "}]", "retry: {initial: 1h}", "expires_after: 24h"} {
-		if field, _, _ := strings.Cut(line, ":"); !strings.HasPrefix(r.policy, field+":") {
+		if field, _, _ := strings.Cut(line, ":"); !strings.Contains("\n"+r.policy, "\n"+field+":") {
 			text += line + "\n"
 		}
 	}

@@ -42,9 +42,9 @@ const (
 	checkAccount = "keep the address, and check the account: its environment, topic or project for push, or allow_private for a private URL; then redrive"
 )
 
-const lastRetryAdvice = "This retry is held while the provider fails, and is sent before it expires. " +
-	"If all requests failed and the provider works again, send any message through this account to release it. " +
-	"If only some requests fail, it can wait for hours, and is sent automatically within about 20 minutes of the recovery."
+const awaitRelease = "it is sent when the provider works again, or shortly before it expires. " +
+	"If all requests failed and the provider has recovered, send any message through this account to release it. " +
+	"If only some requests fail, it can wait for hours, and is sent within about 20 minutes of the recovery"
 
 // reasons explains every reason, for the dashboard and for docs/reference/reasons.md.
 var reasons = map[notifier.Reason]explanation{
@@ -52,6 +52,12 @@ var reasons = map[notifier.Reason]explanation{
 	notifier.ReasonDue:            {"waiting for a free slot", "if this persists, check that a node is running and that the account's limits are high enough"},
 	notifier.ReasonScheduled:      {"scheduled for later", automatic},
 	notifier.ReasonBackoff:        {"backing off after a failed attempt", "see the last attempt for the error"},
+	notifier.ReasonLiveCheck:      {"waiting for the provider to pass a live check", "it is sent automatically if the provider recovers before it expires"},
+	notifier.ReasonRetryHeld:      {"this retry is held while the provider fails", awaitRelease},
+	notifier.ReasonRetryBudget:    {"many requests fail, so the account's retry_budget limits retries", "it is retried automatically, and new messages are not affected"},
+	notifier.ReasonRetryCounter:   {"its frequency cap allows no more retries for now", "it is retried automatically, and new messages are not affected"},
+	notifier.ReasonLedgerError:    {"the node could not read the delivery's data from the ledger", "if this persists, check the node's log and the database"},
+	notifier.ReasonClaimHeld:      {"another attempt holds the claim", automatic},
 	notifier.ReasonThrottled:      {"the provider is rate limiting requests", "if this happens often, lower the account's max_per_second"},
 	notifier.ReasonBreaker:        {"the provider is unavailable", awaitProvider},
 	notifier.ReasonBadCredentials: {"the provider rejects the account's credentials", "fix the account's key, password or sender"},
@@ -87,13 +93,12 @@ var reasons = map[notifier.Reason]explanation{
 	notifier.ReasonGate:          {"stopped just before the request was written", automatic},
 	notifier.ReasonLeaseLapsed:   {"a notifier node crashed or stalled while it held the lease", "check the node's log, memory and host"},
 	notifier.ReasonDrain:         {"the node was shutting down", automatic},
-	notifier.ReasonClaimHeld:     {"another attempt holds the claim", automatic},
 	notifier.ReasonLedgerRewound: {"the restored ledger may be missing an attempt", checkLogSinceBackup},
 }
 
 // reasonNotes completes a reason's meaning in the manual, which has no delivery from which to select a special case.
 var reasonNotes = map[notifier.Reason]string{
-	notifier.ReasonBackoff:        "The delivery can also be waiting for a live check, a held retry or the retry budget.",
+	notifier.ReasonLiveCheck:      "A live check is a request without a message.",
 	notifier.ReasonThrottled:      "Every temporary SMTP error has this reason too.",
 	notifier.ReasonBreaker:        "For webhooks and Web Push, only one host or URL may be failing.",
 	notifier.ReasonReplyLost:      "A delivery also ends this way if its keyed resend failed.",
@@ -239,12 +244,6 @@ func explain(d *notifier.DeliveryState, r notifier.Reason) explanation {
 	}
 	if r == notifier.ReasonGaveUp && d.Hop > 0 {
 		return explanation{"the route skipped or left this step", "check the notification's other deliveries"}
-	}
-	if r == d.Reason && risk.AwaitsRetryCounter(d) {
-		return explanation{"its frequency cap allows no more retries for now", "it is retried automatically, and new messages are not affected"}
-	}
-	if r == d.Reason && risk.AwaitsLiveCheck(d) {
-		return explanation{"waiting for the provider to pass a live check", "it is sent automatically if the provider recovers before it expires"}
 	}
 	if r == notifier.ReasonThrottled {
 		return explainThrottling(d.Channel, lastThrottlingResponse(d))

@@ -33,7 +33,7 @@ func TestNotification_EveryReason(t *testing.T) {
 		}
 	}
 	now := time.Now()
-	for _, r := range notifier.AllAttemptReasons() {
+	for _, r := range append(notifier.AllAttemptReasons(), notifier.ReasonClaimHeld) {
 		n := f.addNotification(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: now},
 			notifier.DeliveryState{Channel: notifier.ChannelAPNs, Account: "shop", State: notifier.StatePending, Reason: notifier.ReasonBackoff,
 				Attempts: []notifier.AttemptView{{StartedAt: &now, FinishedAt: &now, Outcome: "not_sent", Reason: r}}})

@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/storage/reach"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -18,8 +19,6 @@ type summarizer struct {
 	now time.Time
 	// policy is nil if the type no longer has one.
 	policy *policy.Policy
-	// held contains the deliveries whose last retry may wait for the provider.
-	held map[notifier.DeliveryID]bool
 	// rewinds has the effect of lost commits on each delivery.
 	rewinds map[notifier.DeliveryID]rewind
 }
@@ -262,7 +261,7 @@ func (s *summarizer) describeReason(d *notifier.DeliveryState) string {
 		return "blocked because " + causes[d.Cause]
 	}
 	why, next := explain(d, d.Reason).meaning, ", next attempt at "
-	if s.held[d.ID] {
+	if waitreason.Rechecked.Has(d.Reason) {
 		next = ", next check at "
 	}
 	if d.Reason == notifier.ReasonCap || d.Reason == notifier.ReasonCapped {

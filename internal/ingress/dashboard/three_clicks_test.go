@@ -38,10 +38,17 @@ const (
 	checkLog  = "ask the receiver's owner to search their log for the webhook-id, then resolve the delivery."
 	automatic = "sending continues automatically."
 	noAction  = "no action is needed."
+	retried   = "it is retried automatically, and new messages are not affected."
 )
 
 // lateSMS selects an account whose connections can be held, and its permits with them.
 const lateSMS = "channels: [{channel: sms, template: note, account: late}]"
+
+const quickRetries = "retry: {initial: 10ms, max: 10ms}\n"
+
+func smsThrough(account string) string {
+	return "channels: [{channel: sms, template: note, account: " + account + "}]"
+}
 
 var reasonRows = []reasonRow{
 	// Reasons of pending deliveries.
@@ -50,6 +57,17 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonScheduled, cause: scheduleForTomorrow, advice: noEffect + automatic},
 	{reason: notifier.ReasonBackoff, cause: sendAndWaitForReason, order: notifier.OrderSendFirst, fault: simulate.Fault{Kind: simulate.FaultDropReply},
 		advice: oneEffect + "if the attempts keep failing, send the error to the receiver's owner."},
+	{reason: notifier.ReasonLiveCheck, cause: sendSecondSMS, policy: smsThrough("down"),
+		advice: noEffect + "it is sent automatically if the provider recovers before it expires."},
+	{reason: notifier.ReasonRetryHeld, cause: sendSMS, order: notifier.OrderSendFirst, policy: quickRetries + smsThrough("failing"),
+		advice: "is sent within about 20 minutes of the recovery."},
+	{reason: notifier.ReasonRetryBudget, cause: sendManySMS, order: notifier.OrderSendFirst, policy: quickRetries + smsThrough("overloaded"),
+		advice: oneEffect + retried},
+	{reason: notifier.ReasonRetryCounter, cause: sendAndWaitForReason, order: notifier.OrderSendFirst, account: "capped", fault: simulate.Fault{Kind: simulate.FaultDropReply},
+		policy: quickRetries + "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h}]", advice: retried},
+	{reason: notifier.ReasonLedgerError, cause: storeUnknownFormat, advice: noEffect + "if this persists, check the node's log and the database."},
+	{reason: notifier.ReasonClaimHeld, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "1"}, cause: sendAgainstHeldClaim,
+		advice: noEffect + automatic},
 	{reason: notifier.ReasonThrottled, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "3600"},
 		advice: noEffect + "if this happens often, lower the account's max_per_second."},
 	{reason: notifier.ReasonBreaker, account: "broken", fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusInternalServerError}, cause: sendSecondNotification,
@@ -102,8 +120,6 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonGate, account: "late", cause: pauseDuringHandshake, advice: notSent + automatic},
 	{reason: notifier.ReasonLeaseLapsed, policy: lateSMS, cause: waitForReasonFromEarlierProcess, advice: notSent + "check the node's log, memory and host."},
 	{reason: notifier.ReasonDrain, policy: lateSMS, cause: waitForReasonFromEarlierProcess, advice: notSent + automatic},
-	{reason: notifier.ReasonClaimHeld, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "1"}, cause: sendAgainstHeldClaim,
-		advice: notSent + automatic},
 	{reason: notifier.ReasonLedgerRewound, cause: waitForReasonFromEarlierProcess, advice: "This attempt may be a duplicate; check the receiver's log for messages sent since the backup."},
 }
 

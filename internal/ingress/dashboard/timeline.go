@@ -203,7 +203,7 @@ func attemptEvent(d *notifier.DeliveryState, a *notifier.AttemptView) event {
 		e.Title += " (late response)"
 	}
 	summarized := d.State == notifier.StateRejected && a.Reason == d.Reason
-	if slices.Contains(notifier.AllAttemptReasons(), a.Reason) {
+	if a.Reason == notifier.ReasonClaimHeld || slices.Contains(notifier.AllAttemptReasons(), a.Reason) {
 		explained := explainAttempt(d, a)
 		e.Advice = formatSentence(explained.meaning) + " " + explained.advise(effects)
 	} else if a.Reason != notifier.ReasonNone && !summarized {

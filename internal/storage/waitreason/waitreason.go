@@ -40,6 +40,8 @@ const (
 	Postpones
 	// StopsRoute means that a route stops the hop's timer, because the wait has no known end.
 	StopsRoute
+	// Rechecked means that the due time is that of a check, after which the delivery may wait again.
+	Rechecked
 )
 
 // retry holds the columns of a delivery that waits for its next attempt.
@@ -49,6 +51,12 @@ var table = map[notifier.Reason]Column{
 	notifier.ReasonDue:            Ready | NeedsAccount,
 	notifier.ReasonScheduled:      Timed | Scheduled | Withheld | Postpones,
 	notifier.ReasonBackoff:        retry,
+	notifier.ReasonLiveCheck:      retry | Rechecked,
+	notifier.ReasonRetryHeld:      retry | Rechecked,
+	notifier.ReasonRetryBudget:    retry,
+	notifier.ReasonRetryCounter:   retry, // unlike cap, it must neither postpone a fallback nor hide an expiry
+	notifier.ReasonLedgerError:    retry,
+	notifier.ReasonClaimHeld:      retry,
 	notifier.ReasonThrottled:      Timed | NeedsAccount | Failure | RetryNow | Blocked,
 	notifier.ReasonBreaker:        Ready | NeedsAccount | Failure | Tallied | Parked | Blocked,
 	notifier.ReasonBadCredentials: Ready | NeedsAccount | Failure | RetryNow | Tallied | Parked | Blocked,

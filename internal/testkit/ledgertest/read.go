@@ -129,6 +129,28 @@ var readRows = []row{
 			{Channel: email.Channel, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 2, OldestDue: now},
 		})
 	}},
+	{"a retry that waits for any reason counts as waiting for its account, and is due on time", func(w *world) {
+		reasons := []notifier.Reason{notifier.ReasonBackoff, notifier.ReasonLiveCheck, notifier.ReasonRetryHeld, notifier.ReasonRetryBudget,
+			notifier.ReasonRetryCounter, notifier.ReasonLedgerError, notifier.ReasonClaimHeld}
+		w.accept(w.newIntent("k", sendFirst, len(reasons)))
+		leased := w.lease(len(reasons), me)
+		for i, reason := range reasons {
+			w.returnLease(me, ledger.Return{LeaseID: leased[i].LeaseID(), Reason: reason, After: time.Minute})
+			w.wantState(leased[i].ID, notifier.StatePending, reason, 0)
+			found := w.searchAllPages(notifier.Search{Filter: notifier.Filter{Reason: reason}, Limit: 5})
+			wantEqual(w, "found by "+string(reason), found, []notifier.ID{leased[i].ID.Notification})
+		}
+		counts, err := w.l.CountWaiting(w.ctx, lane.Channel, lane.Account)
+		if err != nil {
+			w.Fatal(err)
+		}
+		wantEqual(w, "counts", counts, []waiting.Count{{Tenant: tenant, Type: "order_shipped", Deliveries: int64(len(reasons))}})
+		w.advanceClock(time.Minute)
+		for _, l := range leased {
+			w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 0)
+		}
+		wantEqual(w, "leases", len(w.lease(len(reasons), me)), len(reasons))
+	}},
 	{"the deliveries that wait for an account are counted by tenant and type", func(w *world) {
 		w.accept(w.newIntent("tried", sendFirst, 4))
 		l := w.lease(4, me) // the last one stays in flight

@@ -3,8 +3,6 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -193,39 +191,12 @@ func TestReconcile_SettleStopsAtLeasedEmailOnlyDuringPause(t *testing.T) {
 	settle("after the pause", 0)
 }
 
-func TestReconcile_NeedsThePausesOnlyUnresolved(t *testing.T) {
+func TestReconcile_ComparesWithAReadOnlyKey(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	testkit.WriteFiles(t, dir, map[string]string{"log.csv": "Sid,SentDate,Status\nSM1,2026-12-01T09:00:00Z,delivered\n"})
 	reader, args := serveWithKeys(t)("blog"), []string{"reconcile", "-provider-log", "twilio:" + filepath.Join(dir, "log.csv")}
 	if stdout, stderr, code := reader.run(args...); code != 0 || stderr != "" || !strings.Contains(stdout, "provider log: 1 record") {
 		t.Errorf("got exit code %d, %q and\n%swant a comparison with the log", code, stderr, stdout)
-	}
-	if _, stderr, code := reader.run(append(args, "-settle")...); code != 1 || !strings.Contains(stderr, "operate") {
-		t.Errorf("-settle: got exit code %d and %q, want an error that names the scope", code, stderr)
-	}
-}
-
-func TestReconcile_ReportsBlockedPauses(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	testkit.WriteFiles(t, dir, map[string]string{"log.csv": "Sid,SentDate,Status\nSM1,2026-12-01T09:00:00Z,delivered\n"})
-	for status, cause := range map[int]string{http.StatusNotFound: "returned 404", http.StatusOK: "the response is not a list"} {
-		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			if r.URL.Path == "/v1/pauses" {
-				w.WriteHeader(status)
-				fmt.Fprint(w, "[]")
-				return
-			}
-			fmt.Fprint(w, `{"notifications": [], "next_cursor": ""}`)
-		}))
-		defer proxy.Close()
-		for settle, want := range map[string]int{"-settle=false": 0, "-settle": 1} {
-			_, stderr, code := newCLI(t, nil).run("reconcile", "-server", proxy.URL, "-provider-log", "twilio:"+filepath.Join(dir, "log.csv"), settle)
-			if code != want || !strings.Contains(stderr, "/v1/pauses") || !strings.Contains(stderr, cause) || strings.Contains(stderr, "no response") {
-				t.Errorf("%d, %s: got exit code %d and %q, want %d, the path and %q", status, settle, code, stderr, want, cause)
-			}
-		}
 	}
 }

@@ -52,12 +52,13 @@ func notification(order notifier.Order, deliveries string) *notifier.Notificatio
 				d.Receipts = []notifier.ReceiptView{{State: notifier.StateRejected}}
 			case "overdue":
 				d.NextAttemptAt = &noon
-			case "unsent":
-				d.Attempts = append(d.Attempts, notifier.AttemptView{Account: d.Account, Outcome: "not_sent"})
-			case "recently_due":
-				d.NextAttemptAt = new(noon.Add(time.Hour))
 			case "future":
 				d.NextAttemptAt = new(time.Now().Add(time.Hour))
+			case "held":
+				d.Paused = true
+			case "paused":
+				d.Reason = notifier.ReasonPaused
+				d.Paused = true
 			case "expired":
 				n.ExpiresAt = noon
 			case "before_log":

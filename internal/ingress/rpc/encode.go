@@ -74,6 +74,7 @@ func encodeDelivery(d *notifier.DeliveryState) *notifierv1.Delivery {
 		NextAttemptAt:   encodeOptionalTime(d.NextAttemptAt),
 		CollapseId:      d.CollapseID,
 		Hop:             int32(d.Hop),
+		Paused:          d.Paused,
 		AwaitReceipt:    d.AwaitReceipt,
 		Segments:        int32(d.Segments),
 		Attempts:        encodeList(d.Attempts, encodeAttempt),

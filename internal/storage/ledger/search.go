@@ -228,7 +228,7 @@ func matchesSearch(s *notifier.Search, n *Seen) (found bool) {
 	if s.Unreached && s.Unhandled && reach.Resent(n.Deliveries) {
 		return false
 	}
-	if s.Show != nil && slices.ContainsFunc(n.Deliveries, func(d notifier.DeliveryState) bool { return d.State == notifier.StatePending }) {
+	if s.Show != nil && slices.ContainsFunc(n.Deliveries, func(d notifier.DeliveryState) bool { return !d.State.Finished() }) {
 		s.Show(&n.Notification)
 	}
 	for i := range n.Deliveries {

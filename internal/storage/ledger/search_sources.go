@@ -60,10 +60,11 @@ func SourcesOf(s *notifier.Search) Sources {
 // sourcesOfWaitReason adds the finished deliveries to the waiting ones, because a receipt can end a delivery with a
 // reason such as bad_credentials.
 func sourcesOfWaitReason(s *notifier.Search) Sources {
+	unfinished := Sources{Waiting: true, Sending: s.Reason == notifier.ReasonPaused}
 	if s.Unfinished {
-		return Sources{Waiting: true}
+		return unfinished
 	}
-	return Sources{Parts: []Sources{{Waiting: true}, {Reason: s.Reason}}}
+	return Sources{Parts: []Sources{unfinished, {Reason: s.Reason}}}
 }
 
 // sourcesOfStates returns one part per state, unless one of them needs a full scan anyway.

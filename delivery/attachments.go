@@ -36,11 +36,13 @@ func (w *work) loadAttachments(ctx context.Context) bool {
 		return false
 	}
 	if err != nil {
+		reason := notifier.ReasonDue
 		if !errors.Is(err, filecache.ErrFull) {
+			reason = notifier.ReasonLedgerError
 			w.e.log.Warn("delivery postponed: cannot load its attachments", "delivery", w.lease.ID.String(), "err", err)
 			w.e.health.Failures.Record(store.OpAttachments, err)
 		}
-		w.requeue(ledger.Return{Reason: notifier.ReasonBackoff, After: reloadDelay})
+		w.requeue(ledger.Return{Reason: reason, After: reloadDelay})
 		return false
 	}
 	w.e.health.Failures.Record(store.OpAttachments, nil)

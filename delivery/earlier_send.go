@@ -61,7 +61,7 @@ func (w *work) stopIfSuperseded(ctx context.Context) bool {
 	all := w.readDeliveries(ctx)
 	if all == nil {
 		w.releaseCapsAndClaim(ctx)
-		w.requeue(ledger.Return{Reason: notifier.ReasonBackoff, After: time.Second})
+		w.requeue(ledger.Return{Reason: notifier.ReasonLedgerError, After: time.Second})
 		return true
 	}
 	if !reach.Superseded(l.Order, all, int(l.ID.Ordinal)) && !w.resumeUnsafe(all) {

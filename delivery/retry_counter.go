@@ -44,7 +44,7 @@ func (w *work) awaitRetryCounter(ctx context.Context, c *notifier.Cap, after tim
 	w.e.stats.RecordCounterWait(&w.lease.Delivery, w.loadedHistory())
 	counter, _ := c.RetryCounter(w.lease.Lane.Channel)
 	w.requeueAndWake(ledger.Return{
-		Reason:  notifier.ReasonBackoff,
+		Reason:  notifier.ReasonRetryCounter,
 		After:   w.e.deferrals.Delay(ctx, &w.capUnits, &counter, after, w.e.ledger.Clock.Now()),
 		Record:  true,
 		Attempt: risk.RetryCounterAttempt(c.Name),

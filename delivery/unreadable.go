@@ -24,6 +24,6 @@ func (w *work) skipUnreadable(cause error) {
 		w.finish(ledger.Completion{State: notifier.StateDead, Reason: notifier.ReasonBadContent})
 	default:
 		w.e.log.Error("delivery postponed: its stored data has an unknown format", "delivery", w.lease.ID.String(), "err", cause)
-		w.requeue(ledger.Return{Reason: notifier.ReasonBackoff, After: unknownFormatDelay})
+		w.requeue(ledger.Return{Reason: notifier.ReasonLedgerError, After: unknownFormatDelay})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/policy"
 )
@@ -183,12 +184,7 @@ func (f facts) hasUnsent(ch notifier.Channel) bool {
 // WaitsForProvider reports whether b counts pending deliveries that only need a working account, unlike those that are
 // scheduled or paused.
 func WaitsForProvider(b ledger.Backlog) bool {
-	switch b.Reason {
-	case notifier.ReasonDue, notifier.ReasonBackoff, notifier.ReasonThrottled, notifier.ReasonBreaker, notifier.ReasonBadCredentials:
-		return b.State == notifier.StatePending
-	default:
-		return false
-	}
+	return b.State == notifier.StatePending && waitreason.NeedsAccount.Has(b.Reason)
 }
 
 func unconfiguredProblem(id AccountID) Problem {

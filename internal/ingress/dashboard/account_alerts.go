@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/failing"
+	"github.com/notifier/notifier/internal/storage/waitreason"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/policy"
 )
@@ -86,9 +87,8 @@ func nestFailingTypes(alerts []alert, accounts []alarm.AccountView, policyOf fun
 	return alerts
 }
 
-// outageReasons are the reasons with which deliveries wait or end while their account is down.
+// outageReasons are the reasons with which deliveries end while their account is down.
 var outageReasons = []notifier.Reason{
-	notifier.ReasonBackoff, notifier.ReasonThrottled, notifier.ReasonBreaker, notifier.ReasonBadCredentials,
 	notifier.ReasonReplyLost, notifier.ReasonTimeOut, notifier.ReasonProviderError,
 	notifier.ReasonUnknownsUsed, notifier.ReasonAttemptsUsed, notifier.ReasonTooLate, notifier.ReasonCapped,
 }
@@ -101,7 +101,7 @@ func mayExplain(a alarm.AccountView, f *failing.Failure) bool {
 	if a.State == alarm.AccountPartlyFailing {
 		return f.Reason == notifier.ReasonBadCredentials
 	}
-	return a.State != alarm.AccountRejecting && slices.Contains(outageReasons, f.Reason)
+	return a.State != alarm.AccountRejecting && (waitreason.Failure.Has(f.Reason) || slices.Contains(outageReasons, f.Reason))
 }
 
 // accountsUsedBy returns the accounts that a type's policy names on a channel or, if it names none, all of the channel's

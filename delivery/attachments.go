@@ -9,7 +9,6 @@ import (
 	"github.com/notifier/notifier/internal/engine/filecache"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/corrupt"
-	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 const (
@@ -17,37 +16,32 @@ const (
 	// from the others, at most largeAcceptBatch at a time.
 	maxSharedFiles   = 64 << 10
 	largeAcceptBatch = 4
-	// reloadDelay is how long a delivery waits after its attachments could not be loaded.
-	reloadDelay = time.Second
+	// fullCacheDelay is how long a delivery waits while the attachments of other attempts fill the cache.
+	fullCacheDelay = time.Second
 )
 
-// loadAttachments loads the delivery's files, if any, and reports whether the attempt may
-// continue. It runs before the claim and the permit, so a failure only returns the lease and
-// uses up no attempt. If the files were erased, the channel rejects the email.
-func (w *work) loadAttachments(ctx context.Context) bool {
+// loadAttachments loads the delivery's files, if any. It runs before the claim and the permit, so a failure only returns
+// the lease and uses up no attempt. If the files were erased, the channel rejects the email.
+func (w *work) loadAttachments(ctx context.Context) *stop {
 	if !w.lease.Terms.Attachments {
-		return true
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(store.Timeout, w.timeLeft()/2))
 	defer cancel()
 	files, err := w.e.files.Open(ctx, w.lease.ID.Notification)
-	if errors.Is(err, corrupt.Err) {
-		w.skipUnreadable(err)
-		return false
+	switch {
+	case errors.Is(err, corrupt.Err):
+		return w.stopForUnreadable(ctx, err)
+	case errors.Is(err, filecache.ErrFull):
+		return requeueAfter(fullCacheDelay, notifier.ReasonDue)
 	}
+	w.e.health.Failures.Record(store.OpAttachments, err)
 	if err != nil {
-		reason := notifier.ReasonDue
-		if !errors.Is(err, filecache.ErrFull) {
-			reason = notifier.ReasonLedgerError
-			w.e.log.Warn("delivery postponed: cannot load its attachments", "delivery", w.lease.ID.String(), "err", err)
-			w.e.health.Failures.Record(store.OpAttachments, err)
-		}
-		w.requeue(ledger.Return{Reason: reason, After: reloadDelay})
-		return false
+		w.e.log.Warn("delivery postponed: cannot load its attachments", "delivery", w.lease.ID.String(), "err", err)
+		return requeueForLedger()
 	}
-	w.e.health.Failures.Record(store.OpAttachments, nil)
 	w.attachments = &files
-	return true
+	return nil
 }
 
 func (w *work) releaseAttachments() {

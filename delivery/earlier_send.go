@@ -2,27 +2,23 @@ package delivery
 
 import (
 	"context"
-	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // stopIfAlreadySent checks, before a send_first retry, whether an earlier attempt with an unknown
 // outcome was in fact sent. It looks for a receipt and, if the policy allows, queries the
-// provider. It returns true if it ended the delivery as sent, or postponed it to query the
-// provider again. If nothing is found or the check fails, the retry goes ahead.
-func (w *work) stopIfAlreadySent(ctx context.Context) bool {
+// provider, which can postpone the retry once. If nothing is found or the check fails, the retry goes ahead.
+func (w *work) stopIfAlreadySent(ctx context.Context) *stop {
 	e, l := w.e, w.lease
 	if l.Maybe == 0 {
-		return false
+		return nil
 	}
 	if e.receipts.Exist(ctx, &l.Delivery) {
 		w.writeTombstone(ctx, notifier.OutcomeSent)
-		w.finish(ledger.Completion{State: notifier.StateSent})
-		return true
+		return finishAs(notifier.StateSent, notifier.ReasonNone).with(keepClaim)
 	}
 	lookUp := e.lookups.BeforeRetry
 	if w.heldFor > 0 {
@@ -32,56 +28,67 @@ func (w *work) stopIfAlreadySent(ctx context.Context) bool {
 	switch found := lookUp(ctx, l, w.timeLeft()/2); {
 	case found.Sent:
 		w.writeTombstone(ctx, notifier.OutcomeSent)
-		// Store the evidence first, because it explains why the delivery counts as sent.
+		// Store the evidence before the outcome, because it explains why the delivery counts as sent.
 		writeCtx, cancel := store.WriteContext()
 		defer cancel()
 		e.lookups.SaveResult(writeCtx, l.LeaseID(), found)
-		w.finish(ledger.Completion{State: notifier.StateSent})
-		return true
+		return finishAs(notifier.StateSent, notifier.ReasonNone).with(keepClaim)
 	case found.AskAgain > 0:
-		// Wait at most half the time until expiry, so that the retry can still be sent.
-		w.claim.Release(ctx)
-		w.requeue(ledger.Return{Reason: notifier.ReasonBackoff, After: min(found.AskAgain, l.ExpiresAt.Sub(e.ledger.Clock.Now())/2)})
-		return true
+		// Extend the backoff by at most half the time until expiry, so that the retry can still be sent.
+		return requeueAfter(min(found.AskAgain, l.ExpiresAt.Sub(e.ledger.Clock.Now())/2), notifier.ReasonBackoff)
 	}
-	return false
+	return nil
+}
+
+// stopIfOtherHopSent stops a claim_first route if a tombstone shows that another of its hops (channels) may have been
+// sent. If the ledger has lost that record, this delivery ends as unknown.
+func (w *work) stopIfOtherHopSent(ctx context.Context) *stop {
+	if w.lease.Terms.Hop == 0 {
+		return nil
+	}
+	var all []notifier.DeliveryState
+	if w.lease.RedriveOf != (notifier.DeliveryID{}) {
+		if all = w.readDeliveries(ctx); all == nil {
+			return requeueForLedger()
+		}
+	}
+	w.faultPoint(routeBefore)
+	other, err := w.claim.FindOtherHop(ctx, &w.lease.Delivery, all)
+	w.faultPoint(routeAfter)
+	switch {
+	case err != nil && !w.proceedsWithoutRedis():
+		return w.requeueForRedis(err)
+	case other == nil:
+		return nil
+	case all != nil && reach.Superseded(w.lease.Order, all, int(w.lease.ID.Ordinal)): // the ledger has the other hop
+		return finishAs(notifier.StateSuppressed, notifier.ReasonGaveUp)
+	}
+	return afterRelease(func() *stop {
+		if s := w.confirmLease(); s != nil {
+			return s // the route may simply have moved on without this worker
+		}
+		w.recordDuplicate(other)
+		w.e.log.Warn("route stopped by a tombstone; another hop's outcome was missing from the ledger", "delivery", w.lease.ID.String(),
+			"hop", other.Fence, "outcome", other.Outcome, "age", other.Age)
+		return finish(w.lostAttemptCompletion(other.Age))
+	})
 }
 
 // stopIfSuperseded stops a redrive or a hop if the original delivery or another hop has reached
-// the recipient, or if a resumed hop could be a duplicate. When it returns true, the claim, cap units
-// and lease are released.
-func (w *work) stopIfSuperseded(ctx context.Context) bool {
+// the recipient, or if a resumed hop could be a duplicate.
+func (w *work) stopIfSuperseded(ctx context.Context) *stop {
 	l := w.lease
 	// Several hops of a send_first route can be active at once. When one is sent, the others are ended, but a crash can
 	// delay that.
 	hasRivals := l.Order == notifier.OrderSendFirst && (l.Terms.Hop > 1 || l.Terms.Hop == 1 && l.Fence > 1)
 	if !hasRivals && l.RedriveOf == (notifier.DeliveryID{}) {
-		return false
-	}
-	all := w.readDeliveries(ctx)
-	if all == nil {
-		w.releaseCapsAndClaim(ctx)
-		w.requeue(ledger.Return{Reason: notifier.ReasonLedgerError, After: time.Second})
-		return true
-	}
-	if !reach.Superseded(l.Order, all, int(l.ID.Ordinal)) && !w.resumeUnsafe(all) {
-		return false
-	}
-	w.releaseCapsAndClaim(ctx)
-	w.finish(ledger.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonGaveUp})
-	return true
-}
-
-// readDeliveries returns all deliveries of the attempt's notification. If it returns nil, the ledger is unavailable and
-// the caller must requeue the delivery.
-func (w *work) readDeliveries(ctx context.Context) []notifier.DeliveryState {
-	ctx, cancel := context.WithTimeout(ctx, min(store.Timeout, w.timeLeft()/2))
-	defer cancel()
-	n, err := w.e.ledger.Notification(ctx, w.lease.Tenant, w.lease.ID.Notification)
-	w.e.health.Failures.Record(store.OpNotification, err)
-	if err != nil {
-		w.e.log.Warn("delivery postponed: cannot read its notification", "delivery", w.lease.ID.String(), "err", err)
 		return nil
 	}
-	return n.Deliveries
+	switch all := w.readDeliveries(ctx); {
+	case all == nil:
+		return requeueForLedger()
+	case reach.Superseded(l.Order, all, int(l.ID.Ordinal)), w.resumeUnsafe(all):
+		return finishAs(notifier.StateSuppressed, notifier.ReasonGaveUp)
+	}
+	return nil
 }

@@ -35,15 +35,14 @@ func waitsForCounter(t *notifier.Terms, after, timeLeft time.Duration) bool {
 	return after < timeLeft && t.GiveUpAfter == 0
 }
 
-// awaitRetryCounter requeues or ends a retry that the retry counter of c has denied for the period after.
-func (w *work) awaitRetryCounter(ctx context.Context, c *notifier.Cap, after time.Duration) {
+// stopForRetryCounter requeues or ends a retry that the retry counter of c has denied for the period after.
+func (w *work) stopForRetryCounter(ctx context.Context, c *notifier.Cap, after time.Duration) *stop {
 	if !waitsForCounter(&w.lease.Terms, after, w.timeLeftToRetry()) {
-		w.finish(ledger.Completion{State: notifier.StateUnknown, Reason: notifier.ReasonUnknownsUsed})
-		return
+		return finishAs(notifier.StateUnknown, notifier.ReasonUnknownsUsed)
 	}
 	w.e.stats.RecordCounterWait(&w.lease.Delivery, w.loadedHistory())
 	counter, _ := c.RetryCounter(w.lease.Lane.Channel)
-	w.requeueAndWake(ledger.Return{
+	return w.requeueAndWake(ledger.Return{
 		Reason:  notifier.ReasonRetryCounter,
 		After:   w.e.deferrals.Delay(ctx, &w.capUnits, &counter, after, w.e.ledger.Clock.Now()),
 		Record:  true,

@@ -1,0 +1,85 @@
+package delivery
+
+import (
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/engine/account/call"
+	"github.com/notifier/notifier/internal/engine/risk"
+	"github.com/notifier/notifier/internal/engine/stats"
+	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/reach"
+)
+
+// callResult is the result of an attempt's provider call. Its methods, here and in retry.go and rejection.go, decide how
+// the attempt ends.
+type callResult struct {
+	channels.Result
+	w *work
+	// record is the call's entry in the delivery's timeline.
+	record ledger.Attempt
+	// suppression, if not nil, is stored with the outcome because the provider reported
+	// an invalid address or an opt-out.
+	suppression *notifier.Suppression
+	// countsTowardStall is true if the call failed in a way that stalls the account if it continues.
+	countsTowardStall bool
+}
+
+// finish ends the delivery with the result of the call.
+func (res *callResult) finish(s notifier.State, r notifier.Reason) *stop {
+	return finish(ledger.Completion{State: s, Reason: r, Called: true, Attempt: res.record, Suppress: res.suppression})
+}
+
+// updateAccount feeds a call's result to the account's circuit breakers and throttle, and
+// logs state changes. The account clears res.Again if an immediate retry is not allowed.
+func (w *work) updateAccount(res *channels.Result) (countsTowardStall bool) {
+	c := call.Call{
+		Delivery: w.lease.ID, Lane: w.lease.Lane.Priority, Began: w.call.start, First: w.lease.Tries == 0, Probe: w.probe.granted,
+		FailedBefore: w.failedOnBackup || w.primary == nil && w.lease.Fails > 0,
+		Transmitted:  w.call.gatePass.Load() != nil || w.call.guard.Answer() != nil,
+		Webhook:      w.lease.Lane.Channel == notifier.ChannelWebhook, Risk: w.risk,
+	}
+	if res.Outcome != notifier.OutcomeSent {
+		c.Additional = risk.IsAdditionalRetry(&w.lease.Delivery, w.history())
+		c.Last = w.endedBy() != risk.NoLimit && !c.Additional
+		c.SentSinceDue = w.sentSinceDue()
+		c.Cooldown = risk.HasCooldown(&w.lease.Delivery)
+		c.Address = reach.CanonicalAddress(w.lease.Address.Value)
+		c.Response = stats.RedactLater(res.ProviderStatus, &w.lease.Delivery)
+	}
+	w.spaceRiskyProbes(res)
+	v := w.account.RecordResult(c, res, &w.visit)
+	w.probe.conclusive = !v.Inconclusive
+	log := w.account.log
+	response := func() string { return stats.RedactResponse(res.ProviderStatus, &w.lease.Delivery) }
+	if v.Throttled > 0 {
+		log.Warn("account throttled by provider", "for", v.Throttled.Round(time.Millisecond), "answer", response())
+	}
+	switch {
+	case v.Opened != notifier.ReasonNone:
+		log.Warn("circuit breaker opened", "reason", string(v.Opened), "answer", response())
+	case v.Closed:
+		log.Info("circuit breaker closed")
+	}
+	switch {
+	case v.Receiver.OriginOpened != notifier.ReasonNone:
+		log.Warn("circuit breaker for a receiver opened", "receiver", w.visit.Origin, "reason", string(v.Receiver.OriginOpened), "last_failure", string(res.Reason), "answer", response())
+	case v.Receiver.URLOpened: // the delivery identifies the URL, which can contain a secret
+		log.Warn("circuit breaker for a URL opened", "receiver", w.visit.Origin, "delivery", w.lease.ID.String(), "answer", response())
+	case v.Receiver.OriginClosed:
+		log.Info("circuit breaker for a receiver closed", "receiver", w.visit.Origin)
+	}
+	return v.CountsTowardStall
+}
+
+// spaceRiskyProbes updates the primary's count of deliveries between probes that can lose their message.
+func (w *work) spaceRiskyProbes(res *channels.Result) {
+	switch {
+	case w.mayResend() || res.Outcome == notifier.OutcomeNotSent:
+	case w.primary != nil:
+		w.primary.Failover.RecordSparedProbe()
+	case w.probe.granted && (res.Outcome == notifier.OutcomeUnknown || res.NotFinal):
+		w.account.Failover.RecordLostProbe()
+	}
+}

@@ -22,31 +22,31 @@ const (
 
 // loadAttachments loads the delivery's files, if any. It runs before the claim and the permit, so a failure only returns
 // the lease and uses up no attempt. If the files were erased, the channel rejects the email.
-func (w *work) loadAttachments(ctx context.Context) *stop {
-	if !w.lease.Terms.Attachments {
+func (at *attempt) loadAttachments(ctx context.Context) *stop {
+	if !at.lease.Terms.Attachments {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(store.Timeout, w.timeLeft()/2))
+	ctx, cancel := context.WithTimeout(ctx, min(store.Timeout, at.timeLeft()/2))
 	defer cancel()
-	files, err := w.e.files.Open(ctx, w.lease.ID.Notification)
+	files, err := at.e.files.Open(ctx, at.lease.ID.Notification)
 	switch {
 	case errors.Is(err, corrupt.Err):
-		return w.stopForUnreadable(ctx, err)
+		return at.stopForUnreadable(ctx, err)
 	case errors.Is(err, filecache.ErrFull):
 		return requeueAfter(fullCacheDelay, notifier.ReasonDue)
 	}
-	w.e.health.Failures.Record(store.OpAttachments, err)
+	at.e.health.Failures.Record(store.OpAttachments, err)
 	if err != nil {
-		w.e.log.Warn("delivery postponed: cannot load its attachments", "delivery", w.lease.ID.String(), "err", err)
+		at.e.log.Warn("delivery postponed: cannot load its attachments", "delivery", at.lease.ID.String(), "err", err)
 		return requeueForLedger()
 	}
-	w.attachments = &files
+	at.attachments = &files
 	return nil
 }
 
-func (w *work) releaseAttachments() {
-	if w.attachments != nil {
-		w.attachments = nil
-		w.e.files.Release(w.lease.ID.Notification)
+func (at *attempt) releaseAttachments() {
+	if at.attachments != nil {
+		at.attachments = nil
+		at.e.files.Release(at.lease.ID.Notification)
 	}
 }

@@ -11,23 +11,23 @@ import (
 // stopIfAlreadySent checks, before a send_first retry, whether an earlier attempt with an unknown
 // outcome was in fact sent. It looks for a receipt and, if the policy allows, queries the
 // provider, which can postpone the retry once. If nothing is found or the check fails, the retry goes ahead.
-func (w *work) stopIfAlreadySent(ctx context.Context) *stop {
-	e, l := w.e, w.lease
+func (at *attempt) stopIfAlreadySent(ctx context.Context) *stop {
+	e, l := at.e, at.lease
 	if l.Maybe == 0 {
 		return nil
 	}
 	if e.receipts.Exist(ctx, &l.Delivery) {
-		w.writeTombstone(ctx, notifier.OutcomeSent)
+		at.writeTombstone(ctx, notifier.OutcomeSent)
 		return finishAs(notifier.StateSent, notifier.ReasonNone).with(keepClaim)
 	}
 	lookUp := e.lookups.BeforeRetry
-	if w.heldFor > 0 {
+	if at.heldFor > 0 {
 		lookUp = e.lookups.WhileHeld
 	}
 	// Leave half of the remaining lease for the send itself.
-	switch found := lookUp(ctx, l, w.timeLeft()/2); {
+	switch found := lookUp(ctx, l, at.timeLeft()/2); {
 	case found.Sent:
-		w.writeTombstone(ctx, notifier.OutcomeSent)
+		at.writeTombstone(ctx, notifier.OutcomeSent)
 		// Store the evidence before the outcome, because it explains why the delivery counts as sent.
 		writeCtx, cancel := store.WriteContext()
 		defer cancel()
@@ -42,52 +42,52 @@ func (w *work) stopIfAlreadySent(ctx context.Context) *stop {
 
 // stopIfOtherHopSent stops a claim_first route if a tombstone shows that another of its hops (channels) may have been
 // sent. If the ledger has lost that record, this delivery ends as unknown.
-func (w *work) stopIfOtherHopSent(ctx context.Context) *stop {
-	if w.lease.Terms.Hop == 0 {
+func (at *attempt) stopIfOtherHopSent(ctx context.Context) *stop {
+	if at.lease.Terms.Hop == 0 {
 		return nil
 	}
 	var all []notifier.DeliveryState
-	if w.lease.RedriveOf != (notifier.DeliveryID{}) {
-		if all = w.readDeliveries(ctx); all == nil {
+	if at.lease.RedriveOf != (notifier.DeliveryID{}) {
+		if all = at.readDeliveries(ctx); all == nil {
 			return requeueForLedger()
 		}
 	}
-	w.faultPoint(routeBefore)
-	other, err := w.claim.FindOtherHop(ctx, &w.lease.Delivery, all)
-	w.faultPoint(routeAfter)
+	at.faultPoint(routeBefore)
+	other, err := at.claim.FindOtherHop(ctx, &at.lease.Delivery, all)
+	at.faultPoint(routeAfter)
 	switch {
-	case err != nil && !w.proceedsWithoutRedis():
-		return w.requeueForRedis(err)
+	case err != nil && !at.proceedsWithoutRedis():
+		return at.requeueForRedis(err)
 	case other == nil:
 		return nil
-	case all != nil && reach.Superseded(w.lease.Order, all, int(w.lease.ID.Ordinal)): // the ledger has the other hop
+	case all != nil && reach.Superseded(at.lease.Order, all, int(at.lease.ID.Ordinal)): // the ledger has the other hop
 		return finishAs(notifier.StateSuppressed, notifier.ReasonGaveUp)
 	}
 	return afterRelease(func() *stop {
-		if s := w.confirmLease(); s != nil {
+		if s := at.confirmLease(); s != nil {
 			return s // the route may simply have moved on without this worker
 		}
-		w.recordDuplicate(other)
-		w.e.log.Warn("route stopped by a tombstone; another hop's outcome was missing from the ledger", "delivery", w.lease.ID.String(),
+		at.recordDuplicate(other)
+		at.e.log.Warn("route stopped by a tombstone; another hop's outcome was missing from the ledger", "delivery", at.lease.ID.String(),
 			"hop", other.Fence, "outcome", other.Outcome, "age", other.Age)
-		return finish(w.lostAttemptCompletion(other.Age))
+		return finish(at.lostAttemptCompletion(other.Age))
 	})
 }
 
 // stopIfSuperseded stops a redrive or a hop if the original delivery or another hop has reached
 // the recipient, or if a resumed hop could be a duplicate.
-func (w *work) stopIfSuperseded(ctx context.Context) *stop {
-	l := w.lease
+func (at *attempt) stopIfSuperseded(ctx context.Context) *stop {
+	l := at.lease
 	// Several hops of a send_first route can be active at once. When one is sent, the others are ended, but a crash can
 	// delay that.
 	hasRivals := l.Order == notifier.OrderSendFirst && (l.Terms.Hop > 1 || l.Terms.Hop == 1 && l.Fence > 1)
 	if !hasRivals && l.RedriveOf == (notifier.DeliveryID{}) {
 		return nil
 	}
-	switch all := w.readDeliveries(ctx); {
+	switch all := at.readDeliveries(ctx); {
 	case all == nil:
 		return requeueForLedger()
-	case reach.Superseded(l.Order, all, int(l.ID.Ordinal)), w.resumeUnsafe(all):
+	case reach.Superseded(l.Order, all, int(l.ID.Ordinal)), at.resumeUnsafe(all):
 		return finishAs(notifier.StateSuppressed, notifier.ReasonGaveUp)
 	}
 	return nil

@@ -13,8 +13,8 @@ func TestExpectsPermitSoon(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := &liveAccount{permitWindow: make(chan struct{}, 1)}
-		e := &Engine{permits: batch.New(batch.Config[*work, bool]{MaxSize: 1})}
-		first, next := &work{e: e, account: a}, &work{e: e, account: a}
+		e := &Engine{permits: batch.New(batch.Config[*attempt, bool]{MaxSize: 1})}
+		first, next := &attempt{e: e, account: a}, &attempt{e: e, account: a}
 		if !next.expectsPermitSoon() {
 			t.Error("empty window: got false")
 		}

@@ -12,7 +12,7 @@ import (
 
 // candidate is an attempt that was leased in the search for a probe, and has not started yet.
 type candidate struct {
-	*work
+	*attempt
 	// onBackup is set once backupWouldSend has read it.
 	onBackup failover.BackupRecord
 }

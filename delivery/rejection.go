@@ -14,9 +14,9 @@ import (
 // message was transmitted, as by an SMTP server at RCPT, the attempt is stored as not sent. That proof allows a fallback
 // or a redrive.
 func (res *callResult) finishRejected() *stop {
-	l := res.w.lease
+	l := res.at.lease
 	s := res.finish(notifier.StateRejected, res.Reason)
-	refusedUnsent := res.Reason == notifier.ReasonRefused && res.w.call.guard.ProvedUnsent()
+	refusedUnsent := res.Reason == notifier.ReasonRefused && res.at.call.guard.ProvedUnsent()
 	if refusedUnsent && reach.AtMostOnce(l.Order, &l.Terms) {
 		s.completion.Attempt.Outcome = notifier.OutcomeNotSent
 	}
@@ -27,12 +27,12 @@ func (res *callResult) finishRejected() *stop {
 
 // isBackupRejection reports whether the rejection may only reflect a backup's settings, such as its permitted countries.
 func (res *callResult) isBackupRejection() bool {
-	return res.w.primary != nil && res.Outcome == notifier.OutcomeRejected && res.Cause == ""
+	return res.at.primary != nil && res.Outcome == notifier.OutcomeRejected && res.Cause == ""
 }
 
 // leaveToPrimary requeues a send_first delivery that the backup has rejected. This does not count towards max_attempts.
 func (res *callResult) leaveToPrimary() *stop {
-	check := backupCheck{ld: &res.w.leasedDelivery, obstacle: errPrimaryOnly}
+	check := backupCheck{ld: &res.at.leasedDelivery, obstacle: errPrimaryOnly}
 	r := check.waitForPrimary(failover.Park)
 	r.Fail, r.Record, r.Attempt = true, true, res.record
 	return requeue(r)
@@ -41,10 +41,10 @@ func (res *callResult) leaveToPrimary() *stop {
 // isDoubtfulRejection reports whether a rejection that names no cause, such as a bare 554, is retried. It may come from
 // a relay that rejects everything for a while.
 func (res *callResult) isDoubtfulRejection() bool {
-	w := res.w
-	sentAt := w.lease.LeasedAt.Add(w.account.Health.LastSentAt().Sub(w.initialLease.Start.Time()))
+	at := res.at
+	sentAt := at.lease.LeasedAt.Add(at.account.Health.LastSentAt().Sub(at.initialLease.Start.Time()))
 	// If the attempts cannot be read, the delivery is retried, and its next rejection decides.
-	return res.Unexplained && retriesUnexplained(w.lease, sentAt, w.loadAttempts)
+	return res.Unexplained && retriesUnexplained(at.lease, sentAt, at.loadAttempts)
 }
 
 // finalRejection is the number of the first rejection without a cause that can be final.
@@ -85,19 +85,19 @@ func mayRetryRejection(l *ledger.Leased) bool {
 //
 // The server has not received the message, so even a policy with "unknown: stop" can retry it.
 func (res *callResult) isBlanketRefusal() bool {
-	w := res.w
-	if !res.MayBeBlanket || !mayRetryRejection(w.lease) || w.sentSinceDue() {
+	at := res.at
+	if !res.MayBeBlanket || !mayRetryRejection(at.lease) || at.sentSinceDue() {
 		return false
 	}
-	evidence := w.account.BlanketRefusals
-	if evidence.HadOutageSince(w.dueSince()) || evidence.RefusesAlike(res.ProviderStatus, time.Now()) {
+	evidence := at.account.BlanketRefusals
+	if evidence.HadOutageSince(at.dueSince()) || evidence.RefusesAlike(res.ProviderStatus, time.Now()) {
 		return true
 	}
-	if w.lease.Fails == 0 {
+	if at.lease.Fails == 0 {
 		return false
 	}
 	// The recorded attempts survive a restart, and are the same on every node.
-	attempts := w.loadAttempts()
+	attempts := at.loadAttempts()
 	if attempts == nil {
 		return true // the next refusal decides
 	}

@@ -16,7 +16,7 @@ import (
 // the attempt ends.
 type callResult struct {
 	channels.Result
-	w *work
+	at *attempt
 	// record is the call's entry in the delivery's timeline.
 	record ledger.Attempt
 	// suppression, if not nil, is stored with the outcome because the provider reported
@@ -33,26 +33,26 @@ func (res *callResult) finish(s notifier.State, r notifier.Reason) *stop {
 
 // updateAccount feeds a call's result to the account's circuit breakers and throttle, and
 // logs state changes. The account clears res.Again if an immediate retry is not allowed.
-func (w *work) updateAccount(res *channels.Result) (countsTowardStall bool) {
+func (at *attempt) updateAccount(res *channels.Result) (countsTowardStall bool) {
 	c := call.Call{
-		Delivery: w.lease.ID, Lane: w.lease.Lane.Priority, Began: w.call.start, First: w.lease.Tries == 0, Probe: w.probe.granted,
-		FailedBefore: w.failedOnBackup || w.primary == nil && w.lease.Fails > 0,
-		Transmitted:  w.call.gatePass.Load() != nil || w.call.guard.Answer() != nil,
-		Webhook:      w.lease.Lane.Channel == notifier.ChannelWebhook, Risk: w.risk,
+		Delivery: at.lease.ID, Lane: at.lease.Lane.Priority, Began: at.call.start, First: at.lease.Tries == 0, Probe: at.probe.granted,
+		FailedBefore: at.failedOnBackup || at.primary == nil && at.lease.Fails > 0,
+		Transmitted:  at.call.gatePass.Load() != nil || at.call.guard.Answer() != nil,
+		Webhook:      at.lease.Lane.Channel == notifier.ChannelWebhook, Risk: at.risk,
 	}
 	if res.Outcome != notifier.OutcomeSent {
-		c.Additional = risk.IsAdditionalRetry(&w.lease.Delivery, w.history())
-		c.Last = w.endedBy() != risk.NoLimit && !c.Additional
-		c.SentSinceDue = w.sentSinceDue()
-		c.Cooldown = risk.HasCooldown(&w.lease.Delivery)
-		c.Address = reach.CanonicalAddress(w.lease.Address.Value)
-		c.Response = stats.RedactLater(res.ProviderStatus, &w.lease.Delivery)
+		c.Additional = risk.IsAdditionalRetry(&at.lease.Delivery, at.history())
+		c.Last = at.endedBy() != risk.NoLimit && !c.Additional
+		c.SentSinceDue = at.sentSinceDue()
+		c.Cooldown = risk.HasCooldown(&at.lease.Delivery)
+		c.Address = reach.CanonicalAddress(at.lease.Address.Value)
+		c.Response = stats.RedactLater(res.ProviderStatus, &at.lease.Delivery)
 	}
-	w.spaceRiskyProbes(res)
-	v := w.account.RecordResult(c, res, &w.visit)
-	w.probe.conclusive = !v.Inconclusive
-	log := w.account.log
-	response := func() string { return stats.RedactResponse(res.ProviderStatus, &w.lease.Delivery) }
+	at.spaceRiskyProbes(res)
+	v := at.account.RecordResult(c, res, &at.visit)
+	at.probe.conclusive = !v.Inconclusive
+	log := at.account.log
+	response := func() string { return stats.RedactResponse(res.ProviderStatus, &at.lease.Delivery) }
 	if v.Throttled > 0 {
 		log.Warn("account throttled by provider", "for", v.Throttled.Round(time.Millisecond), "answer", response())
 	}
@@ -64,22 +64,22 @@ func (w *work) updateAccount(res *channels.Result) (countsTowardStall bool) {
 	}
 	switch {
 	case v.Receiver.OriginOpened != notifier.ReasonNone:
-		log.Warn("circuit breaker for a receiver opened", "receiver", w.visit.Origin, "reason", string(v.Receiver.OriginOpened), "last_failure", string(res.Reason), "answer", response())
+		log.Warn("circuit breaker for a receiver opened", "receiver", at.visit.Origin, "reason", string(v.Receiver.OriginOpened), "last_failure", string(res.Reason), "answer", response())
 	case v.Receiver.URLOpened: // the delivery identifies the URL, which can contain a secret
-		log.Warn("circuit breaker for a URL opened", "receiver", w.visit.Origin, "delivery", w.lease.ID.String(), "answer", response())
+		log.Warn("circuit breaker for a URL opened", "receiver", at.visit.Origin, "delivery", at.lease.ID.String(), "answer", response())
 	case v.Receiver.OriginClosed:
-		log.Info("circuit breaker for a receiver closed", "receiver", w.visit.Origin)
+		log.Info("circuit breaker for a receiver closed", "receiver", at.visit.Origin)
 	}
 	return v.CountsTowardStall
 }
 
 // spaceRiskyProbes updates the primary's count of deliveries between probes that can lose their message.
-func (w *work) spaceRiskyProbes(res *channels.Result) {
+func (at *attempt) spaceRiskyProbes(res *channels.Result) {
 	switch {
-	case w.mayResend() || res.Outcome == notifier.OutcomeNotSent:
-	case w.primary != nil:
-		w.primary.Failover.RecordSparedProbe()
-	case w.probe.granted && (res.Outcome == notifier.OutcomeUnknown || res.NotFinal):
-		w.account.Failover.RecordLostProbe()
+	case at.mayResend() || res.Outcome == notifier.OutcomeNotSent:
+	case at.primary != nil:
+		at.primary.Failover.RecordSparedProbe()
+	case at.probe.granted && (res.Outcome == notifier.OutcomeUnknown || res.NotFinal):
+		at.account.Failover.RecordLostProbe()
 	}
 }

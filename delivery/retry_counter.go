@@ -36,15 +36,15 @@ func waitsForCounter(t *notifier.Terms, after, timeLeft time.Duration) bool {
 }
 
 // stopForRetryCounter requeues or ends a retry that the retry counter of c has denied for the period after.
-func (w *work) stopForRetryCounter(ctx context.Context, c *notifier.Cap, after time.Duration) *stop {
-	if !waitsForCounter(&w.lease.Terms, after, w.timeLeftToRetry()) {
+func (at *attempt) stopForRetryCounter(ctx context.Context, c *notifier.Cap, after time.Duration) *stop {
+	if !waitsForCounter(&at.lease.Terms, after, at.timeLeftToRetry()) {
 		return finishAs(notifier.StateUnknown, notifier.ReasonUnknownsUsed)
 	}
-	w.e.stats.RecordCounterWait(&w.lease.Delivery, w.loadedHistory())
-	counter, _ := c.RetryCounter(w.lease.Lane.Channel)
-	return w.requeueAndWake(ledger.Return{
+	at.e.stats.RecordCounterWait(&at.lease.Delivery, at.loadedHistory())
+	counter, _ := c.RetryCounter(at.lease.Lane.Channel)
+	return at.requeueAndWake(ledger.Return{
 		Reason:  notifier.ReasonRetryCounter,
-		After:   w.e.deferrals.Delay(ctx, &w.capUnits, &counter, after, w.e.ledger.Clock.Now()),
+		After:   at.e.deferrals.Delay(ctx, &at.capUnits, &counter, after, at.e.ledger.Clock.Now()),
 		Record:  true,
 		Attempt: risk.RetryCounterAttempt(c.Name),
 	})

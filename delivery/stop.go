@@ -9,7 +9,7 @@ import (
 )
 
 // stop describes how an attempt ends. A step of an attempt returns nil to let it continue, and otherwise a stop. Only
-// [work.end] acts on a stop, so a step releases nothing and writes no outcome.
+// [attempt.end] acts on a stop, so a step releases nothing and writes no outcome.
 type stop struct {
 	// completion moves the delivery to a final state, and requeue schedules another attempt. At most one is set. If
 	// neither is, the attempt has lost its lease and writes nothing.
@@ -23,7 +23,7 @@ type stop struct {
 	exceptions exception
 }
 
-// An exception changes what [work.end] releases. Without one, it assumes that nothing was sent: it refunds the caps and
+// An exception changes what [attempt.end] releases. Without one, it assumes that nothing was sent: it refunds the caps and
 // releases the claim, both before the write, so that the next attempt finds them free.
 type exception uint8
 
@@ -79,39 +79,39 @@ func runSteps(ctx context.Context, steps ...func(context.Context) *stop) *stop {
 }
 
 // end releases what the attempt holds and writes its outcome. It is called once per attempt.
-func (w *work) end(ctx context.Context, s *stop) {
+func (at *attempt) end(ctx context.Context, s *stop) {
 	// The refund comes first, because a claim_first attempt needs its claim for it.
 	if !s.has(keepCaps) {
-		w.capUnits.Refund(ctx, &w.claim)
+		at.capUnits.Refund(ctx, &at.claim)
 	}
-	if w.mayHoldClaim && !s.has(keepClaim|releaseClaimLast) {
-		w.claim.Release(ctx)
+	if at.mayHoldClaim && !s.has(keepClaim|releaseClaimLast) {
+		at.claim.Release(ctx)
 	}
 	// Crash here: the lease or permit expires, and the sweep requeues or ends the delivery.
-	w.writeOutcome(s)
+	at.writeOutcome(s)
 	if s.has(refundAgain) {
-		w.capUnits.Refund(ctx, &w.claim)
+		at.capUnits.Refund(ctx, &at.claim)
 	}
 	if s.has(releaseClaimLast) {
-		w.claim.Release(ctx)
+		at.claim.Release(ctx)
 	}
 	// Until the write, a crash could lose the message of an unused permit.
-	w.leavePermitWindow()
+	at.leavePermitWindow()
 }
 
-func (w *work) writeOutcome(s *stop) {
+func (at *attempt) writeOutcome(s *stop) {
 	for s.decide != nil {
 		s = s.decide()
 	}
-	if w.call.began() {
-		w.faultPoint(completeBefore)
-		defer w.faultPoint(completeAfter)
+	if at.call.began() {
+		at.faultPoint(completeBefore)
+		defer at.faultPoint(completeAfter)
 	}
 	switch {
 	case s.completion != nil:
-		w.writeCompletion(*s.completion)
+		at.writeCompletion(*s.completion)
 	case s.requeue != nil:
-		w.writeReturn(*s.requeue)
+		at.writeReturn(*s.requeue)
 	}
 	if s.afterWrite != nil {
 		s.afterWrite()

@@ -15,8 +15,8 @@ import (
 	"github.com/notifier/notifier/internal/text/spelling"
 )
 
-// work is the state of one delivery attempt, from its lease to its recorded outcome.
-type work struct {
+// attempt is the state of one delivery attempt, from its lease to its recorded outcome.
+type attempt struct {
 	leasedDelivery
 	// owner holds the lease and the claim.
 	owner    ledger.Owner
@@ -51,62 +51,62 @@ type work struct {
 	call   callState
 }
 
-// newWork returns the attempt for a lease. leaseStart is when the lease was requested.
-func newWork(e *Engine, a *liveAccount, l *ledger.Leased, leaseStart clock.Reading) *work {
-	w := &work{e: e, account: a, lease: l, called: l, owner: e.owner, initialLease: clock.Period{Start: leaseStart, Length: l.Terms.Lease}}
+// newAttempt returns the attempt for a lease. leaseStart is when the lease was requested.
+func newAttempt(e *Engine, a *liveAccount, l *ledger.Leased, leaseStart clock.Reading) *attempt {
+	at := &attempt{e: e, account: a, lease: l, called: l, owner: e.owner, initialLease: clock.Period{Start: leaseStart, Length: l.Terms.Lease}}
 	if l.Lane.Account != a.key.Name {
-		w.primary, w.called, w.owner = e.accounts()[account.KeyOf(l.Lane)], sentThrough(l, a), e.owner.Via(a.key.Name)
+		at.primary, at.called, at.owner = e.accounts()[account.KeyOf(l.Lane)], sentThrough(l, a), e.owner.Via(a.key.Name)
 	}
-	w.validity.Store(&w.initialLease)
-	w.claim = e.coord.NewClaim(l, w.owner, &w.validity)
-	w.capUnits = e.coord.NewCapUnits(l, &w.validity)
+	at.validity.Store(&at.initialLease)
+	at.claim = e.coord.NewClaim(l, at.owner, &at.validity)
+	at.capUnits = e.coord.NewCapUnits(l, &at.validity)
 	if account.HasManyOrigins(l.Lane.Channel) {
-		w.visit.Origin = spelling.Origin(l.Address.Value)
-		w.visit.URL = l.Address.Value
-		w.visit.First = l.Tries == 0
-		w.visit.OnlyAttempt = risk.Of(&l.Delivery, risk.History{}, l.LeasedAt) == risk.OnlyAttempt
+		at.visit.Origin = spelling.Origin(l.Address.Value)
+		at.visit.URL = l.Address.Value
+		at.visit.First = l.Tries == 0
+		at.visit.OnlyAttempt = risk.Of(&l.Delivery, risk.History{}, l.LeasedAt) == risk.OnlyAttempt
 	}
-	return w
+	return at
 }
 
 // startAttempt runs an attempt in the background. The caller must have reserved room for it in
 // the account's concurrency limit.
-func (e *Engine) startAttempt(w *work) {
+func (e *Engine) startAttempt(at *attempt) {
 	e.inFlight.Add(1)
 	e.workers.Go(func() {
-		w.run()
+		at.run()
 		e.inFlight.Done()
 	})
 }
 
 // run makes the attempt and then frees its place in the account's concurrency limit.
-func (w *work) run() {
-	l := w.lease
-	defer w.account.EndAttempt(l.Lane.Priority, &w.visit)
-	w.ticket = w.account.TakeTicket(l.Lane.Priority)
-	defer w.ticket.Discard()
-	defer w.probe.end(w.account)
-	defer w.releaseAttachments()
-	if account.HasManyOrigins(w.account.key.Channel) {
-		w.account.Receivers.WaitForAdmission(&w.visit, w.timeLeft()/2)
+func (at *attempt) run() {
+	l := at.lease
+	defer at.account.EndAttempt(l.Lane.Priority, &at.visit)
+	at.ticket = at.account.TakeTicket(l.Lane.Priority)
+	defer at.ticket.Discard()
+	defer at.probe.end(at.account)
+	defer at.releaseAttachments()
+	if account.HasManyOrigins(at.account.key.Channel) {
+		at.account.Receivers.WaitForAdmission(&at.visit, at.timeLeft()/2)
 	}
 	// Do not use Run's context: an attempt must finish cleanly during shutdown. Only the
 	// provider call is cancelled if draining times out.
 	ctx := context.Background()
-	switch s := runSteps(ctx, w.stopIfUnreadable, w.applyReplies); {
+	switch s := runSteps(ctx, at.stopIfUnreadable, at.applyReplies); {
 	case s != nil:
-		w.end(ctx, s)
+		at.end(ctx, s)
 	case l.Order == notifier.OrderClaimFirst:
-		w.claimFirst(ctx)
+		at.claimFirst(ctx)
 	case l.Order == notifier.OrderSendFirst:
-		w.sendFirst(ctx)
+		at.sendFirst(ctx)
 	default:
-		w.e.log.Error("unknown order", "delivery", l.ID.String(), "order", string(l.Order))
+		at.e.log.Error("unknown order", "delivery", l.ID.String(), "order", string(l.Order))
 	}
 	// Crash here: the outcome is recorded, and its commit has made the route due, so the sweep advances it.
-	if w.ended && l.Terms.Hop > 0 {
-		w.e.routes.HopEnded(ctx, &l.Delivery)
+	if at.ended && l.Terms.Hop > 0 {
+		at.e.routes.HopEnded(ctx, &l.Delivery)
 	}
 }
 
-func (w *work) faultPoint(s step) { faultPoint(s, &w.lease.Delivery) }
+func (at *attempt) faultPoint(s step) { faultPoint(s, &at.lease.Delivery) }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account/alarm"
+	"github.com/notifier/notifier/internal/engine/account/breaker"
 )
 
 func TestAccountViews(t *testing.T) {
@@ -20,9 +21,9 @@ func TestAccountViews(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []alarm.AccountView{
-		{Channel: notifier.ChannelAPNs, Name: "shop", State: alarm.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
-		{Channel: notifier.ChannelEmail, Name: "bulk", State: alarm.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
-		{Channel: notifier.ChannelEmail, Name: "main", State: alarm.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1},
+		{Channel: notifier.ChannelAPNs, Name: "shop", State: alarm.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1, BelongsToSite: true, ProbeInterval: breaker.DefaultProbeEvery},
+		{Channel: notifier.ChannelEmail, Name: "bulk", State: alarm.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1, BelongsToSite: true, ProbeInterval: breaker.DefaultProbeEvery},
+		{Channel: notifier.ChannelEmail, Name: "main", State: alarm.AccountWorking, Untested: true, Limit: 1, MaxInFlight: 1, BelongsToSite: true, ProbeInterval: breaker.DefaultProbeEvery},
 	}
 	if diff := cmp.Diff(want, e.Operations().AccountViews()); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)

@@ -38,11 +38,7 @@ func (w statusWatcher) reports(prefix string) bool {
 	if err := w.monitor.Check(w.t.Context()); err != nil {
 		w.t.Fatal(err)
 	}
-	problems, err := w.monitor.Problems(w.t.Context())
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	return slices.ContainsFunc(status.Lines(problems, true), func(line string) bool { return strings.HasPrefix(line, prefix) })
+	return slices.ContainsFunc(status.Lines(status.Alarms(w.monitor.Problems())), func(line string) bool { return strings.HasPrefix(line, prefix) })
 }
 
 // The provider fails for one campaign. The operator follows the runbook: pause the type, repair it and resume.

@@ -159,7 +159,7 @@ func TestStatus_BlockedURL(t *testing.T) {
 		}
 		watcher.wantFor(50*time.Second, "A message type is failing on webhook")
 		const want = "7 failures and 20 delayed deliveries, usually with the reason breaker"
-		if problems, _ := watcher.monitor.Problems(t.Context()); !strings.HasSuffix(problems[0].Detail, want) {
+		if problems := watcher.monitor.Problems(); !strings.HasSuffix(problems[0].Detail, want) {
 			t.Errorf("got %q, want %q", problems[0].Detail, want)
 		}
 		time.Sleep(30 * time.Second)

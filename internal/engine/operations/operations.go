@@ -21,6 +21,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/fanouts"
 	"github.com/notifier/notifier/internal/engine/pause"
 	"github.com/notifier/notifier/internal/engine/request"
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/storage/job"
@@ -68,9 +69,10 @@ type Node interface {
 	// is running with the same Redis. That check can take three seconds. Resume does not make it.
 	CheckResume(ctx context.Context, id string) error
 
-	// Faults explains the components that Engine.Ready reports as degraded. It describes each unsafe setting, missing
-	// privilege and failing ledger operation, and gives the last response of each degraded account.
-	Faults() []string
+	// CheckReady returns a *notifier.Error if the engine is draining or cannot accept notifications.
+	CheckReady() error
+	// Problems returns the problems of Redis, the ledger, the pauses and the accounts. It makes no query.
+	Problems() []status.Problem
 	// Owner returns the random ID under which this process holds leases. The API shows it as the worker of each attempt.
 	Owner() ledger.Owner
 	// Unwritten returns the number of outcomes whose ledger write failed and is being retried.

@@ -34,42 +34,40 @@ type Source interface {
 // queries, however many there are. It is safe for concurrent use.
 type Monitor struct {
 	source   Source
-	log      *slog.Logger
+	log      Log
 	finder   failing.Finder
 	accounts accountHistories
+	// failures is kept from the previous check if the counts cannot be read.
+	failures []failing.Failure
 
-	latest atomic.Pointer[result]
+	latest atomic.Pointer[[]Problem]
 	// checked is closed when the first check has ended.
 	checked     chan struct{}
 	markChecked func()
 }
 
-type result struct {
-	// failures is kept from the previous check if the counts could not be read.
-	failures  []failing.Failure
-	blockages []Problem
-	err       error
-}
-
 // NewMonitor returns a Monitor that has not checked yet.
 func NewMonitor(source Source, log *slog.Logger) *Monitor {
-	m := &Monitor{source: source, log: log, checked: make(chan struct{})}
+	m := &Monitor{source: source, log: Log{Logger: log}, checked: make(chan struct{})}
 	m.markChecked = sync.OnceFunc(func() { close(m.checked) })
-	m.latest.Store(&result{})
+	m.latest.Store(&[]Problem{New(CheckFailed, Subject{})})
 	return m
 }
 
 // Check updates the result, and logs the types that have started or stopped failing. It must not be called concurrently.
 func (m *Monitor) Check(ctx context.Context) error {
-	previous := m.latest.Load().failures
 	failures, findErr := m.finder.Find(ctx, m.source, tally.AllTenants, m.source.Policies(), m.source.LedgerTime())
-	if findErr != nil {
-		failures = previous
+	if findErr == nil {
+		m.failures = failures
 	}
-	m.logChanges(previous, failures)
 	f, queueErr := m.gatherFacts(ctx)
+	problems := slices.Concat(ofFailures(m.failures, f.now), ofQueue(f), ofPauses(f.Pauses), ofTenantAccounts(f.Queue, f.policies, f.now))
 	err := errors.Join(findErr, queueErr)
-	m.latest.Store(&result{failures, append(ofQueue(f), ofPauses(f.Pauses)...), err})
+	if err != nil {
+		problems = append(problems, New(CheckFailed, Subject{}))
+	}
+	m.log.Update(problems, f.now)
+	m.latest.Store(&problems)
 	m.markChecked()
 	return err
 }
@@ -86,34 +84,17 @@ func (m *Monitor) gatherFacts(ctx context.Context) (facts, error) {
 	return f, err
 }
 
-func (m *Monitor) logChanges(previous, current []failing.Failure) {
-	for _, f := range current {
-		if !contains(previous, f.Key) {
-			m.log.Error("message type is failing", "type", f.Type, "channel", string(f.Channel), "reason", string(f.Reason), "count", f.Failed)
-		}
-	}
-	for _, f := range previous {
-		if !contains(current, f.Key) {
-			m.log.Info("message type is no longer reported as failing", "type", f.Type, "channel", string(f.Channel))
-		}
-	}
-}
-
-func contains(failures []failing.Failure, key failing.Key) bool {
-	return slices.ContainsFunc(failures, func(f failing.Failure) bool { return f.Key == key })
-}
-
-// Problems returns the problems that the latest check found. It waits for the first check until ctx is done. After an
-// error, the list may be incomplete.
-func (m *Monitor) Problems(ctx context.Context) ([]Problem, error) {
+// AwaitCheck waits until the first check has ended, or ctx is done.
+func (m *Monitor) AwaitCheck(ctx context.Context) {
 	select {
 	case <-m.checked:
 	case <-ctx.Done():
-		return nil, ctx.Err()
 	}
-	r := m.latest.Load()
-	return append(ofFailures(r.failures, m.source.LedgerTime()), r.blockages...), r.err
 }
+
+// Problems returns the problems that the latest check found. They include CheckFailed if that check had an error, or if
+// none has ended.
+func (m *Monitor) Problems() []Problem { return slices.Clone(*m.latest.Load()) }
 
 var typeFailingDesc = prometheus.NewDesc("notifier_type_failing",
 	"1 while a message type is failing on a channel, judged over all tenants and nodes.", []string{"type", "channel"}, nil)
@@ -130,8 +111,10 @@ func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 			values[failing.Key{Type: typ, Channel: c.Channel}] = 0
 		}
 	}
-	for _, f := range m.latest.Load().failures {
-		values[f.Key] = 1
+	for _, p := range m.Problems() {
+		if p.Kind == TypeFailing {
+			values[p.Subject.Type] = 1
+		}
 	}
 	for key, value := range values {
 		ch <- prometheus.MustNewConstMetric(typeFailingDesc, prometheus.GaugeValue, value, key.Type, string(key.Channel))

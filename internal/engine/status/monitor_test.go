@@ -56,9 +56,11 @@ func TestMonitor(t *testing.T) {
 			t.Fatalf("%s: got %v, want %v", step, err, source.err)
 		}
 		reads := source.reads
-		problems, err := m.Problems(t.Context())
-		if got := Lines(problems, true); !slices.Equal(got, want) || !errors.Is(err, source.err) {
-			t.Errorf("%s: got %q, %v; want %q, %v", step, got, err, want, source.err)
+		if source.err != nil {
+			want = append(want, CheckFailed.Summary)
+		}
+		if got := Lines(Alarms(m.Problems())); !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", step, got, want)
 		}
 		if source.reads != reads {
 			t.Errorf("%s: a poll read the ledger", step)
@@ -66,10 +68,10 @@ func TestMonitor(t *testing.T) {
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := m.Problems(ended); err == nil {
-		t.Error("got a result before the first check")
-	}
+	m.AwaitCheck(ended)
+	wantKinds(t, m.Problems(), CheckFailed)
 	check("without traffic")
+	m.AwaitCheck(t.Context())
 
 	const problem = "reset is failing on email: 3 failures, usually with the reason refused"
 	outcome := ledger.Tally{From: source.now, Type: "reset", Channel: notifier.ChannelEmail, State: tally.Failed, Reason: notifier.ReasonRefused, Count: 3}
@@ -91,25 +93,6 @@ func TestMonitor(t *testing.T) {
 	for _, line := range []string{`ERROR msg="message type is failing" type=reset channel=email reason=refused count=3`, "no longer reported as failing"} {
 		if strings.Count(log.String(), line) != 1 {
 			t.Errorf("got the log %s, want %q once", &log, line)
-		}
-	}
-}
-
-func TestLines(t *testing.T) {
-	t.Parallel()
-	problems := OfComponents([]string{"paused", "job_failing", "account:email.main", "redis_config", "redis"})
-	problems = append(problems, ofPauses([]notifier.Pause{
-		{Cause: notifier.PauseOperator, Type: "news"},
-		{Cause: notifier.PauseCap, Type: "digest", Tenant: "acme"},
-		{Cause: notifier.PauseCap, Type: "digest", Tenant: "globex"},
-	})...)
-	const redis = "Redis is unavailable, and some types are waiting for it"
-	for detailed, want := range map[bool][]string{
-		false: {redis, "A frequency cap has paused a message type"},
-		true:  {redis + " (redis)", "A frequency cap has paused digest for tenant acme", "A frequency cap has paused digest for tenant globex"},
-	} {
-		if got := Lines(problems, detailed); !slices.Equal(got, want) {
-			t.Errorf("detailed %t: got %q, want %q", detailed, got, want)
 		}
 	}
 }

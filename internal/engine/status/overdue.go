@@ -2,9 +2,12 @@ package status
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/policy"
 )
@@ -52,15 +55,23 @@ func typesOn(ch notifier.Channel, policies *policy.Set) (types []*policy.Policy)
 	return types
 }
 
-// Overdue returns the overdue lanes of the accounts that include selects, for a caller whom no Monitor serves. It omits
-// those that wait for a paused or stopped account. policies may be nil.
-func Overdue(q Queue, include func(Account) bool, policies *policy.Set, now time.Time) (problems []Problem) {
+// ofTenantAccounts returns the overdue lanes and receipts of tenants' own accounts, which ofQueue omits. It judges only
+// the current state, and omits the lanes that wait for a paused or stopped account. policies may be nil.
+func ofTenantAccounts(q Queue, policies *policy.Set, now time.Time) (problems []Problem) {
 	f := facts{Queue: q, histories: accountHistories{}.next(q.Accounts, now), policies: policies, now: now}
 	for _, lane := range f.sortedLanes() {
-		a, configured := f.Accounts[accountOf(lane)]
-		if configured && include(a) && !f.isHeldUp(lane) && f.isOverdue(lane) {
+		a, configured := f.Accounts[account.KeyOf(lane)]
+		if configured && !a.BelongsToSite && !f.isHeldUp(lane) && f.isOverdue(lane) {
 			problems = append(problems, f.overdueProblem(lane))
 		}
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(f.Accounts), compareKeys) {
+		if a := f.Accounts[id]; a.ReceiptsStopped && !a.BelongsToSite && !a.Paused {
+			problems = append(problems, newAccountProblem(ReceiptsStopped, id))
+		}
+	}
+	for i := range problems {
+		problems[i].Level = Blocking
 	}
 	return problems
 }
@@ -75,16 +86,14 @@ func (f facts) waited(lane notifier.Lane) time.Duration {
 	if !f.isDue(lane) {
 		return 0
 	}
-	pausedAt := f.histories[accountOf(lane)].pausedAt
+	pausedAt := f.histories[account.KeyOf(lane)].pausedAt
 	return min(f.now.Sub(f.Lanes[lane]), f.now.Sub(pausedAt))
 }
 
 func (f facts) overdueProblem(lane notifier.Lane) Problem {
-	id := accountOf(lane)
 	waited := phrase.Duration(f.waited(lane).Truncate(time.Minute))
-	return Problem{
-		Subject: Subject{Lane: lane},
-		Summary: fmt.Sprintf("Deliveries on %s are overdue", lane.Channel),
-		Detail:  fmt.Sprintf("Deliveries of %s with %s priority are overdue by %s", id, lane.Priority, waited),
-	}
+	p := New(LaneOverdue, Subject{Lane: lane})
+	p.Since = f.Lanes[lane]
+	p.Detail = fmt.Sprintf("Deliveries of %s with %s priority are overdue by %s", account.KeyOf(lane), lane.Priority, waited)
+	return p
 }

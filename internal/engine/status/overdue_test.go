@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -45,13 +47,38 @@ func TestOfQueue_OverdueLimit(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			lane := notifier.Lane{Channel: notifier.ChannelSMS, Account: "main", Priority: c.priority}
 			f := facts{policies: loadPolicies(t, "channels: [sms], expires_after: 24h", c.otherType), now: now}
-			f.Accounts = map[AccountID]Account{accountOf(lane): {BelongsToSite: true}}
+			f.Accounts = map[account.Key]alarm.AccountView{account.KeyOf(lane): {BelongsToSite: true}}
 			for waited, want := range map[time.Duration]int{c.limit - time.Second: 0, c.limit: 1} {
 				f.Lanes = map[notifier.Lane]time.Time{lane: now.Add(-waited)}
 				if got := ofQueue(f); len(got) != want {
 					t.Errorf("after %s: got %+v, want %d problems", waited, got, want)
 				}
 			}
+		})
+	}
+}
+
+func TestOfTenantAccounts(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	lane := notifier.Lane{Channel: smsMain.Channel, Account: smsMain.Name, Priority: notifier.PriorityHigh}
+	for name, tc := range map[string]struct {
+		view   alarm.AccountView
+		waited time.Duration
+		want   []*Kind
+	}{
+		"working":            {waited: time.Minute},
+		"overdue deliveries": {waited: time.Hour, want: []*Kind{LaneOverdue}},
+		"overdue receipts":   {view: alarm.AccountView{ReceiptsStopped: true}, want: []*Kind{ReceiptsStopped}},
+		"stopped":            {view: alarm.AccountView{Outage: time.Hour}, waited: time.Hour},
+		"paused":             {view: alarm.AccountView{ReceiptsStopped: true, Paused: true}, waited: time.Hour},
+		"the site's account": {view: alarm.AccountView{ReceiptsStopped: true, BelongsToSite: true}, waited: time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			q := Queue{Lanes: map[notifier.Lane]time.Time{lane: now.Add(-tc.waited)}, Accounts: map[account.Key]alarm.AccountView{smsMain: tc.view}}
+			got := ofTenantAccounts(q, nil, now)
+			wantKinds(t, got, tc.want...)
+			wantKinds(t, Alarms(got))
 		})
 	}
 }

@@ -1,8 +1,10 @@
 package status
 
 import (
-	"fmt"
 	"time"
+
+	"github.com/notifier/notifier/internal/engine/account"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 )
 
 // A partial outage is reported once every check of a period has found it, and until no check of a shorter period has.
@@ -11,9 +13,6 @@ const (
 	partialAlarmAfter, partialAlarmIntervals = 15 * time.Minute, 90
 	partialClearAfter, partialClearIntervals = time.Minute, 6
 )
-
-const partialOutageRemedy = "held retries are sent automatically after the provider recovers; " +
-	"until then, pause the claim_first types that can wait"
 
 // partialOutageHistory is what successive checks show about the holds of a partial outage.
 //
@@ -26,7 +25,7 @@ type partialOutageHistory struct {
 }
 
 // next returns the history after one more check.
-func (h partialOutageHistory) next(a Account, now time.Time) partialOutageHistory {
+func (h partialOutageHistory) next(a alarm.AccountView, now time.Time) partialOutageHistory {
 	if !a.PartlyDown {
 		h.since = time.Time{}
 		if now.Sub(h.seenAt) >= min(partialClearIntervals*a.ProbeInterval, partialClearAfter) {
@@ -47,19 +46,13 @@ func (h partialOutageHistory) next(a Account, now time.Time) partialOutageHistor
 // hasLastingPartialOutage reports whether an operator must be told that many of an account's requests fail. The holds
 // prevent the losses that would otherwise make its types fail. A backup is no reason to stay silent unless the failover
 // is forced, because scattered failures may never open the circuit breaker.
-func (f facts) hasLastingPartialOutage(id AccountID) bool {
-	isBypassed := f.Accounts[id].View.Forced && f.hasWorkingBackup(id)
+func (f facts) hasLastingPartialOutage(id account.Key) bool {
+	isBypassed := f.Accounts[id].Forced && f.hasWorkingBackup(id)
 	return f.histories[id].partialOutage.lasting && f.isWatched(id) && !isBypassed
 }
 
-func (f facts) partialOutageProblem(id AccountID) Problem {
-	p := Problem{
-		Subject:    Subject{Account: id},
-		Summary:    fmt.Sprintf("Retries on %s are waiting, because many requests to a provider fail", id.Channel),
-		Detail:     fmt.Sprintf("Retries are waiting for %s, because many requests to its provider fail", id),
-		Remedy:     partialOutageRemedy,
-		PartlyDown: true,
-	}
+func (f facts) partialOutageProblem(id account.Key) Problem {
+	p := newAccountProblem(PartialOutage, id)
 	backup := f.backupOf(id)
 	backupIsPartlyDown := f.Accounts[backup].PartlyDown || f.histories[backup].partialOutage.lasting
 	if f.hasWorkingBackup(id) && !backupIsPartlyDown {

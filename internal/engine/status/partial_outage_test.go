@@ -4,14 +4,17 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/notifier/notifier/internal/engine/account"
+	"github.com/notifier/notifier/internal/engine/account/alarm"
 )
 
 func TestPartialOutageProblem_AdvisesNoFailingBackup(t *testing.T) {
 	t.Parallel()
-	primary, backup := AccountID{Name: "main"}, AccountID{Name: "backup"}
+	primary, backup := account.Key{Name: "main"}, account.Key{Name: "backup"}
 	var f facts
-	f.Accounts = map[AccountID]Account{primary: {PartlyDown: true, Backup: backup.Name}, backup: {PartlyDown: true}}
-	if got := f.partialOutageProblem(primary).Remedy; got != partialOutageRemedy {
+	f.Accounts = map[account.Key]alarm.AccountView{primary: {PartlyDown: true, Backup: backup.Name}, backup: {PartlyDown: true}}
+	if got := f.partialOutageProblem(primary).Remedy; got != PartialOutage.Remedy {
 		t.Errorf("got %q, want no advice to fail over", got)
 	}
 }
@@ -42,7 +45,7 @@ func TestPartialOutageHistory(t *testing.T) {
 		now := time.Now()
 		for _, check := range tc.checks {
 			now = now.Add(Interval)
-			h = h.next(Account{PartlyDown: check == 'x', ProbeInterval: tc.probe}, now)
+			h = h.next(alarm.AccountView{PartlyDown: check == 'x', ProbeInterval: tc.probe}, now)
 		}
 		if h.lasting != tc.want {
 			t.Errorf("%s: got %t, want %t", name, h.lasting, tc.want)

@@ -2,12 +2,12 @@ package status
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/text/phrase"
@@ -21,7 +21,7 @@ const retryHorizon = 2*time.Hour + time.Minute
 type Queue struct {
 	// Lanes holds the earliest due time of each lane that has unfinished deliveries.
 	Lanes    map[notifier.Lane]time.Time
-	Accounts map[AccountID]Account
+	Accounts map[account.Key]alarm.AccountView
 	Pauses   []notifier.Pause
 }
 
@@ -36,28 +36,31 @@ type facts struct {
 	now time.Time
 }
 
-// ofQueue returns the problems that keep deliveries waiting, or will.
+// ofQueue returns the critical problems that keep deliveries waiting, or will.
 func ofQueue(f facts) (problems []Problem) {
-	heldUp := map[AccountID]bool{}
+	heldUp := map[account.Key]bool{}
+	reportHeldUp := func(p Problem) {
+		if !heldUp[p.Subject.Account] { // an account has several lanes
+			problems = append(problems, p)
+		}
+		heldUp[p.Subject.Account] = true
+	}
 	for _, lane := range f.sortedLanes() {
-		id := accountOf(lane)
+		id := account.KeyOf(lane)
 		_, configured := f.Accounts[id]
 		switch {
 		case !configured && f.isDue(lane):
-			problems = append(problems, unconfiguredProblem(id))
+			reportHeldUp(newAccountProblem(WaitingForMissingAccount, id))
 		case !f.isWatched(id):
 		case f.isHeldUp(lane):
-			if !heldUp[id] {
-				problems = append(problems, f.stoppedProblem(id))
-			}
-			heldUp[id] = true
+			reportHeldUp(f.stoppedProblem(id))
 		case f.isOverdue(lane):
 			problems = append(problems, f.overdueProblem(lane))
 		}
 	}
-	for _, id := range slices.SortedFunc(maps.Keys(f.Accounts), AccountID.compare) {
+	for _, id := range slices.SortedFunc(maps.Keys(f.Accounts), compareKeys) {
 		if !heldUp[id] && f.needsCredentials(id) {
-			problems = append(problems, credentialsProblem(id))
+			problems = append(problems, newAccountProblem(CredentialsRejected, id))
 		}
 		if !heldUp[id] && f.hasLastingPartialOutage(id) {
 			problems = append(problems, f.partialOutageProblem(id))
@@ -66,7 +69,7 @@ func ofQueue(f facts) (problems []Problem) {
 			problems = append(problems, p)
 		}
 		if f.Accounts[id].CallbacksRefused && f.isWatched(id) {
-			problems = append(problems, refusedCallbacksProblem(id))
+			problems = append(problems, newAccountProblem(CallbacksRefused, id))
 		}
 	}
 	return problems
@@ -75,7 +78,7 @@ func ofQueue(f facts) (problems []Problem) {
 // needsBacklog reports whether the result of ofQueue depends on f.backlog.
 func (f facts) needsBacklog() bool {
 	for lane := range f.Lanes {
-		if f.isWatched(accountOf(lane)) && f.impactOn(lane) == possibleImpact {
+		if f.isWatched(account.KeyOf(lane)) && f.impactOn(lane) == possibleImpact {
 			return true
 		}
 	}
@@ -84,12 +87,12 @@ func (f facts) needsBacklog() bool {
 
 func (f facts) sortedLanes() []notifier.Lane {
 	return slices.SortedFunc(maps.Keys(f.Lanes), func(a, b notifier.Lane) int {
-		return cmp.Or(accountOf(a).compare(accountOf(b)), cmp.Compare(a.Priority, b.Priority))
+		return cmp.Or(compareKeys(account.KeyOf(a), account.KeyOf(b)), cmp.Compare(a.Priority, b.Priority))
 	})
 }
 
 // isWatched reports whether the status covers an account.
-func (f facts) isWatched(id AccountID) bool {
+func (f facts) isWatched(id account.Key) bool {
 	a := f.Accounts[id]
 	return a.BelongsToSite && !a.Paused
 }
@@ -109,7 +112,7 @@ const (
 // impactOn judges a lane by its due time. An idle account can stay stopped without harm, even if it has reminders for
 // tomorrow.
 func (f facts) impactOn(lane notifier.Lane) impact {
-	id := accountOf(lane)
+	id := account.KeyOf(lane)
 	if f.sendsItself(id) || f.Lanes[lane].After(f.now.Add(retryHorizon)) {
 		return noImpact
 	}
@@ -134,21 +137,23 @@ func (f facts) isHeldUp(lane notifier.Lane) bool {
 }
 
 // sendsItself reports whether an account has neither stopped nor been forced to fail over.
-func (f facts) sendsItself(id AccountID) bool {
-	return !f.histories[id].stopped && !f.Accounts[id].View.Forced
+func (f facts) sendsItself(id account.Key) bool {
+	return !f.histories[id].stopped && !f.Accounts[id].Forced
 }
 
-func (f facts) backupOf(id AccountID) AccountID { return AccountID{id.Channel, f.Accounts[id].Backup} }
+func (f facts) backupOf(id account.Key) account.Key {
+	return account.Key{Channel: id.Channel, Name: f.Accounts[id].Backup}
+}
 
-func (f facts) hasWorkingBackup(primary AccountID) bool {
+func (f facts) hasWorkingBackup(primary account.Key) bool {
 	id := f.backupOf(primary)
 	backup, exists := f.Accounts[id]
-	return exists && !backup.Paused && !f.histories[id].stopped && backup.View.State != alarm.AccountRejecting
+	return exists && !backup.Paused && !f.histories[id].stopped && backup.State != alarm.AccountRejecting
 }
 
 // needsCredentials reports whether an account's next message will wait for new credentials. That is a problem even while
 // nothing waits, because each login code that expires would otherwise look like a recovery.
-func (f facts) needsCredentials(id AccountID) bool {
+func (f facts) needsCredentials(id account.Key) bool {
 	if !f.Accounts[id].NeedsCredentials || !f.isWatched(id) {
 		return false
 	}
@@ -157,7 +162,7 @@ func (f facts) needsCredentials(id AccountID) bool {
 
 // isIdleBackup reports whether an account backs up some of the site's accounts, of which none needs it. No message may
 // then come to show that it works again.
-func (f facts) isIdleBackup(id AccountID) bool {
+func (f facts) isIdleBackup(id account.Key) bool {
 	isBackup := false
 	for primary, a := range f.Accounts {
 		if !a.BelongsToSite || f.backupOf(primary) != id {
@@ -191,49 +196,17 @@ func WaitsForProvider(b ledger.Backlog) bool {
 	}
 }
 
-func unconfiguredProblem(id AccountID) Problem {
-	return Problem{
-		Subject: Subject{Account: id},
-		Summary: fmt.Sprintf("Deliveries on %s are waiting for an account that is not configured on this node", id.Channel),
-		Detail:  fmt.Sprintf("Deliveries are waiting for %s, which is not configured on this node", id),
-	}
-}
-
-func (f facts) stoppedProblem(id AccountID) Problem {
-	p := Problem{
-		Subject: Subject{Account: id},
-		Summary: fmt.Sprintf("Deliveries on %s are waiting for an account that has stopped sending", id.Channel),
-		Detail:  fmt.Sprintf("Deliveries are waiting for %s, which has stopped sending", id),
-	}
-	if response := f.Accounts[id].View.LastResponse; response != "" {
+func (f facts) stoppedProblem(id account.Key) Problem {
+	p := newAccountProblem(WaitingForStoppedAccount, id)
+	if response := f.Accounts[id].LastResponse; response != "" {
 		p.Detail += "; last response: " + phrase.Printable(response)
 	}
 	backup := f.backupOf(id)
 	switch {
 	case f.Accounts[id].PartlyDown, f.Accounts[backup].PartlyDown:
-		p.Remedy = partialOutageRemedy
+		p.Remedy = PartialOutage.Remedy
 	case f.Accounts[id].HoldsRetries, f.Accounts[backup].HoldsRetries:
 		p.Remedy = "once the provider works, send any message through the account to release its held retries sooner"
 	}
 	return p
-}
-
-func refusedCallbacksProblem(id AccountID) Problem {
-	const effect = "so failures and opt-outs go unnoticed"
-	return Problem{
-		Subject:   Subject{Account: id},
-		Summary:   fmt.Sprintf("Receipts on %s are being rejected, %s", id.Channel, effect),
-		Detail:    fmt.Sprintf("Receipts for %s are being rejected, %s", id, effect),
-		Remedy:    `search the server log for "receipt rejected"`,
-		AfterSend: true,
-	}
-}
-
-func credentialsProblem(id AccountID) Problem {
-	return Problem{
-		Subject: Subject{Account: id},
-		Summary: fmt.Sprintf("A provider rejects the credentials of an account on %s", id.Channel),
-		Detail:  fmt.Sprintf("The provider rejects the credentials of %s", id),
-		Remedy:  "fix the credentials, then reload or send a message",
-	}
 }

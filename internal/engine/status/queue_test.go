@@ -1,11 +1,13 @@
 package status
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
@@ -13,37 +15,38 @@ import (
 func TestOfQueue(t *testing.T) {
 	t.Parallel()
 	const email = notifier.ChannelEmail
+	mainKey, backupKey := account.Key{Channel: email, Name: "main"}, account.Key{Channel: email, Name: "backup"}
 	now := time.Now()
-	working := Account{BelongsToSite: true}
-	stopped := Account{BelongsToSite: true, Outage: time.Minute, View: alarm.AccountView{LastResponse: "421 Try later"}}
-	failing := Account{BelongsToSite: true, Failing: true}
-	revoked := Account{BelongsToSite: true, CredentialsRejected: true, NeedsCredentials: true}
-	parked := Account{BelongsToSite: true, Outage: time.Minute, Backup: "backup", HasParked: true}
-	rejecting := Account{BelongsToSite: true, View: alarm.AccountView{State: alarm.AccountRejecting}}
-	with := func(a Account, change func(*Account)) Account {
+	working := alarm.AccountView{BelongsToSite: true}
+	stopped := alarm.AccountView{BelongsToSite: true, Outage: time.Minute, LastResponse: "421 Try later"}
+	failing := alarm.AccountView{BelongsToSite: true, Failing: true}
+	revoked := alarm.AccountView{BelongsToSite: true, CredentialsRejected: true, NeedsCredentials: true}
+	parked := alarm.AccountView{BelongsToSite: true, Outage: time.Minute, Backup: "backup", HasParked: true}
+	rejecting := alarm.AccountView{BelongsToSite: true, State: alarm.AccountRejecting}
+	with := func(a alarm.AccountView, change func(*alarm.AccountView)) alarm.AccountView {
 		change(&a)
 		return a
 	}
-	hasBackup := func(a *Account) { a.Backup = "backup" }
-	forced := with(working, func(a *Account) {
+	hasBackup := func(a *alarm.AccountView) { a.Backup = "backup" }
+	forced := with(working, func(a *alarm.AccountView) {
 		a.Backup = "backup"
-		a.View.Forced = true
+		a.Forced = true
 	})
-	paused := func(a *Account) { a.Paused = true }
-	holding := func(a *Account) { a.HoldsRetries = true }
+	paused := func(a *alarm.AccountView) { a.Paused = true }
+	holding := func(a *alarm.AccountView) { a.HoldsRetries = true }
 	// Without a probe interval, one check makes a partial outage last.
-	partlyDown := with(working, func(a *Account) {
+	partlyDown := with(working, func(a *alarm.AccountView) {
 		a.HoldsRetries = true
 		a.PartlyDown = true
 	})
-	const manyFail = "email.main, because many requests to its provider fail; " + partialOutageRemedy
+	manyFail := "email.main, because many requests to its provider fail; " + PartialOutage.Remedy
 	const idle = 20 * time.Hour
 	const hasStopped, overdue = "email.main, which has stopped sending", "email.main with normal priority are overdue by 30m"
 	for _, c := range []struct {
 		name         string
-		main, backup Account
+		main, backup alarm.AccountView
 		// earlier is the state of main a minute ago.
-		earlier Account
+		earlier alarm.AccountView
 		// account and priority are those of the lane, if not main and normal.
 		account  string
 		priority notifier.Priority
@@ -60,7 +63,7 @@ func TestOfQueue(t *testing.T) {
 		{name: "stopped with a retry", main: stopped, dueIn: 5 * time.Minute, reason: notifier.ReasonBackoff, want: hasStopped},
 		{name: "stopped with a reminder", main: stopped, dueIn: 5 * time.Minute, reason: notifier.ReasonScheduled},
 		{name: "stopped beside another account's retry", main: stopped, dueIn: 20 * time.Hour, reason: notifier.ReasonBackoff},
-		{name: "stopped briefly", main: Account{BelongsToSite: true, Outage: 10 * time.Second}},
+		{name: "stopped briefly", main: alarm.AccountView{BelongsToSite: true, Outage: 10 * time.Second}},
 		{name: "one failure", main: failing},
 		{name: "an outage that has lapsed", earlier: stopped, main: failing, dueIn: time.Minute, reason: notifier.ReasonBackoff, want: hasStopped},
 		{name: "an outage that has ended", earlier: stopped, main: working, dueIn: time.Minute, reason: notifier.ReasonBackoff},
@@ -68,27 +71,27 @@ func TestOfQueue(t *testing.T) {
 		{name: "parked", main: parked, backup: working, dueIn: 2 * time.Hour, reason: notifier.ReasonBreaker, want: hasStopped},
 		{name: "no longer parked", main: parked, backup: working, dueIn: time.Minute, reason: notifier.ReasonScheduled},
 		{name: "a backup that rejects everything", main: with(stopped, hasBackup), backup: rejecting, dueIn: 2 * time.Hour, reason: notifier.ReasonBreaker, want: hasStopped},
-		{name: "rejected credentials", main: with(working, func(a *Account) { a.CredentialsRejected = true }), want: hasStopped},
+		{name: "rejected credentials", main: with(working, func(a *alarm.AccountView) { a.CredentialsRejected = true }), want: hasStopped},
 		{name: "idle with rejected credentials", main: revoked, dueIn: idle, want: "credentials of email.main; fix the credentials"},
 		{name: "waiting for rejected credentials", main: revoked, want: hasStopped},
 		{name: "paused with rejected credentials", main: with(revoked, paused)},
-		{name: "a tenant's rejected credentials", main: with(revoked, func(a *Account) { a.BelongsToSite = false })},
+		{name: "a tenant's rejected credentials", main: with(revoked, func(a *alarm.AccountView) { a.BelongsToSite = false })},
 		{name: "rejected credentials and a working backup", main: with(revoked, hasBackup), backup: working},
 		{name: "an idle backup's rejected credentials", main: with(working, hasBackup), backup: revoked},
 		{name: "a needed backup's rejected credentials", main: with(stopped, hasBackup), backup: revoked, dueIn: idle, want: "credentials of email.backup"},
-		{name: "rejected credentials of the site's account that backs up a tenant's", main: Account{Backup: "backup"}, backup: revoked, want: "credentials of email.backup"},
+		{name: "rejected credentials of the site's account that backs up a tenant's", main: alarm.AccountView{Backup: "backup"}, backup: revoked, want: "credentials of email.backup"},
 		{name: "a held retry", earlier: stopped, main: with(failing, holding), want: hasStopped + "; once the provider works, send any message"},
 		{name: "a held retry without an outage", main: with(working, holding)},
 		{name: "partly down", main: partlyDown, want: manyFail},
-		{name: "partly down and stopped", main: with(partlyDown, func(a *Account) { a.Outage = time.Minute }), want: hasStopped + "; " + partialOutageRemedy},
+		{name: "partly down and stopped", main: with(partlyDown, func(a *alarm.AccountView) { a.Outage = time.Minute }), want: hasStopped + "; " + PartialOutage.Remedy},
 		{name: "partly down and paused", main: with(partlyDown, paused)},
 		{name: "partly down with an unused backup", main: with(partlyDown, hasBackup), backup: working, want: manyFail + ", or set failover.force"},
-		{name: "partly down and forced to a working backup", main: with(forced, func(a *Account) { a.PartlyDown = true }), backup: working},
-		{name: "stopped, with a paused backup that is partly down", main: with(stopped, hasBackup), backup: with(partlyDown, paused), want: partialOutageRemedy},
+		{name: "partly down and forced to a working backup", main: with(forced, func(a *alarm.AccountView) { a.PartlyDown = true }), backup: working},
+		{name: "stopped, with a paused backup that is partly down", main: with(stopped, hasBackup), backup: with(partlyDown, paused), want: PartialOutage.Remedy},
 		{name: "partly down with a stopped backup", main: with(partlyDown, hasBackup), backup: stopped, want: manyFail},
 		{name: "forced to a backup that is partly down", main: forced, backup: partlyDown, want: "email.backup, because many requests"},
-		{name: "a tenant's account that is partly down", main: with(partlyDown, func(a *Account) { a.BelongsToSite = false })},
-		{name: "a tenant's own account", main: with(stopped, func(a *Account) { a.BelongsToSite = false }), dueIn: -time.Hour},
+		{name: "a tenant's account that is partly down", main: with(partlyDown, func(a *alarm.AccountView) { a.BelongsToSite = false })},
+		{name: "a tenant's own account", main: with(stopped, func(a *alarm.AccountView) { a.BelongsToSite = false }), dueIn: -time.Hour},
 		{name: "a working backup", main: with(stopped, hasBackup), backup: working},
 		{name: "a slow backup", main: with(stopped, hasBackup), backup: working, dueIn: -30 * time.Minute, want: overdue},
 		{name: "a stopped backup", main: with(stopped, hasBackup), backup: stopped, want: hasStopped},
@@ -109,23 +112,45 @@ func TestOfQueue(t *testing.T) {
 			}
 			q := Queue{
 				Lanes:    map[notifier.Lane]time.Time{lane: now.Add(c.dueIn)},
-				Accounts: map[AccountID]Account{{email, "main"}: c.main, {email, "backup"}: c.backup},
+				Accounts: map[account.Key]alarm.AccountView{mainKey: c.main, backupKey: c.backup},
 			}
-			histories := accountHistories{}.next(map[AccountID]Account{{email, "main"}: c.earlier}, now.Add(-time.Minute))
+			histories := accountHistories{}.next(map[account.Key]alarm.AccountView{mainKey: c.earlier}, now.Add(-time.Minute))
 			f := facts{Queue: q, histories: histories.next(q.Accounts, now), now: now}
 			if f.needsBacklog() {
 				f.backlog = []ledger.Backlog{{Channel: email, State: notifier.StatePending, Reason: c.reason, Count: 1}}
 			}
 			problems := ofQueue(f)
-			if got := strings.Join(Lines(problems, true), "\n"); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			if got := strings.Join(Lines(problems), "\n"); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			if len(problems) > 1 {
 				t.Errorf("got several problems: %+v", problems)
 			}
-			if public := strings.Join(Lines(problems, false), "\n"); strings.Contains(public, lane.Account) || strings.ContainsAny(public, "0123456789") {
+			if public := strings.Join(publicLines(problems), "\n"); strings.Contains(public, lane.Account) || strings.ContainsAny(public, "0123456789") {
 				t.Errorf("the summary %q has an account or a number", public)
 			}
 		})
 	}
+}
+
+// publicLines returns the lines that a caller without an API key sees.
+func publicLines(problems []Problem) []string {
+	problems = slices.Clone(problems)
+	for i := range problems {
+		problems[i].Detail = ""
+	}
+	return Lines(problems)
+}
+
+func TestOfQueue_ReportsAnAccountOnceForAllItsLanes(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	q := Queue{Lanes: map[notifier.Lane]time.Time{}, Accounts: map[account.Key]alarm.AccountView{smsMain: {BelongsToSite: true, Outage: time.Minute}}}
+	for _, name := range []string{"main", "removed"} {
+		for _, priority := range []notifier.Priority{notifier.PriorityHigh, notifier.PriorityBulk} {
+			q.Lanes[notifier.Lane{Channel: notifier.ChannelSMS, Account: name, Priority: priority}] = now
+		}
+	}
+	got := ofQueue(facts{Queue: q, histories: accountHistories{}.next(q.Accounts, now), now: now})
+	wantKinds(t, got, WaitingForStoppedAccount, WaitingForMissingAccount)
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -39,7 +40,7 @@ type fakeEngine struct {
 	acceptPanic                  any
 	hang                         chan struct{} // Accept blocks until it is closed
 	began                        chan struct{} // if not nil, Accept signals here before it blocks
-	degraded                     []string
+	problems                     []status.Problem
 	ignored                      []string
 	waited                       error // the result of the last WaitResult
 	last                         notifier.Request
@@ -143,9 +144,9 @@ func (f *fakeEngine) WaitResult(ctx context.Context, tenant string, id notifier.
 	return f.Notification(ctx, tenant, id)
 }
 
-func (f *fakeEngine) Ready(context.Context) ([]string, error)           { return f.degraded, f.readyErr }
-func (*fakeEngine) Faults() []string                                    { return nil }
-func (*fakeEngine) Problems(context.Context) ([]status.Problem, error)  { return nil, nil }
+func (f *fakeEngine) CheckReady() error                                 { return f.readyErr }
+func (f *fakeEngine) Problems() []status.Problem                        { return slices.Clone(f.problems) }
+func (*fakeEngine) AwaitCheck(context.Context)                          {}
 func (*fakeEngine) AllowsAccount(string, notifier.Channel, string) bool { return true }
 
 func (f *fakeEngine) Policies() *policy.Set                                        { return f.policies }

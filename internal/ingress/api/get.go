@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
@@ -105,12 +106,11 @@ type readiness struct {
 
 // serveReadyz reports whether the server can accept notifications.
 func (h *handler) serveReadyz(w *recorder, r *http.Request) error {
-	degraded, err := h.svc.Ready(r.Context())
-	if err != nil {
+	if err := h.svc.CheckReady(); err != nil {
 		return err
 	}
-	who := h.optionalCaller(r)
-	return writeJSON(w, http.StatusOK, &readiness{Status: "ready", Degraded: h.svc.RedactReadiness(who, degraded), Faults: h.svc.RedactReadiness(who, h.svc.Health.Faults())})
+	degraded, faults := status.FormatReadiness(h.svc.Problems(h.optionalCaller(r)))
+	return writeJSON(w, http.StatusOK, &readiness{Status: "ready", Degraded: degraded, Faults: faults})
 }
 
 // optionalCaller returns the caller of an endpoint that needs no API key, or nil if the request has no valid one.

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
+	"github.com/notifier/notifier/internal/engine/status"
 )
 
 func TestGet_Rejected(t *testing.T) {
@@ -100,7 +102,7 @@ func TestHealth(t *testing.T) {
 	if w := s.doRequest("GET", "/readyz", ""); w.Code != http.StatusOK || w.Body.String() != `{"status":"ready","degraded":[]}` {
 		t.Errorf("readyz: got %d %s", w.Code, w.Body)
 	}
-	s.degraded = []string{"account:apns.shop"}
+	s.problems = []status.Problem{status.New(status.AccountDegraded, status.Subject{Account: account.Key{Channel: "apns", Name: "shop"}})}
 	if w := s.doRequest("GET", "/readyz", ""); w.Code != http.StatusOK || w.Body.String() != `{"status":"ready","degraded":["account:apns.shop"]}` {
 		t.Errorf("readyz, degraded: got %d %s", w.Code, w.Body)
 	}

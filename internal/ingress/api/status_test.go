@@ -12,21 +12,25 @@ import (
 
 type fakeMonitor struct {
 	calls.Health
-	degraded           []string
-	problems           []status.Problem
-	readyErr, checkErr error
+	kinds    []*status.Kind
+	readyErr error
 }
 
-func (m fakeMonitor) Ready(context.Context) ([]string, error) { return m.degraded, m.readyErr }
+func (m fakeMonitor) CheckReady() error { return m.readyErr }
 
-func (m fakeMonitor) Problems(context.Context) ([]status.Problem, error) {
-	return m.problems, m.checkErr
+func (fakeMonitor) AwaitCheck(context.Context) {}
+
+func (m fakeMonitor) Problems() (problems []status.Problem) {
+	for _, kind := range m.kinds {
+		problems = append(problems, status.New(kind, status.Subject{}))
+	}
+	return problems
 }
 
 func TestStatusz(t *testing.T) {
 	t.Parallel()
 	const unfinished = "The status check did not finish; see the server log\n"
-	problems := []status.Problem{{Summary: "one"}, {Summary: "two"}}
+	one, two := &status.Kind{Level: status.Critical, Summary: "one"}, &status.Kind{Level: status.Critical, Summary: "two"}
 	secret := errors.New("secret path")
 	for _, c := range []struct {
 		name    string
@@ -35,14 +39,14 @@ func TestStatusz(t *testing.T) {
 		body    string
 	}{
 		{"healthy", fakeMonitor{}, http.StatusOK, "ok\n"},
-		{"a pause", fakeMonitor{degraded: []string{"paused"}}, http.StatusOK, "ok\n"},
-		{"two problems", fakeMonitor{problems: problems}, http.StatusFailedDependency, "one\ntwo\n"},
-		{"no Redis", fakeMonitor{degraded: []string{"redis"}}, http.StatusFailedDependency,
+		{"a pause", fakeMonitor{kinds: []*status.Kind{status.Paused}}, http.StatusOK, "ok\n"},
+		{"two problems", fakeMonitor{kinds: []*status.Kind{one, two}}, http.StatusFailedDependency, "one\ntwo\n"},
+		{"no Redis", fakeMonitor{kinds: []*status.Kind{status.RedisDown}}, http.StatusFailedDependency,
 			"Redis is unavailable, and some types are waiting for it (redis)\n"},
-		{"not ready", fakeMonitor{readyErr: secret}, http.StatusFailedDependency,
+		{"not ready", fakeMonitor{kinds: []*status.Kind{one, status.CheckFailed}, readyErr: secret}, http.StatusFailedDependency,
 			"Not accepting notifications: the server cannot accept notifications right now\n"},
-		{"a failed check", fakeMonitor{checkErr: secret}, http.StatusServiceUnavailable, unfinished},
-		{"a failed check with problems", fakeMonitor{problems: problems, checkErr: secret}, http.StatusFailedDependency, "one\ntwo\n" + unfinished},
+		{"a failed check", fakeMonitor{kinds: []*status.Kind{status.CheckFailed}}, http.StatusServiceUnavailable, unfinished},
+		{"a failed check with problems", fakeMonitor{kinds: []*status.Kind{one, two, status.CheckFailed}}, http.StatusFailedDependency, "one\ntwo\n" + unfinished},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := newTestAPI(func(cfg *Config) { cfg.Health = c.monitor })

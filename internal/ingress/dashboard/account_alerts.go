@@ -15,26 +15,22 @@ import (
 )
 
 // accountAlerts returns one alert for each account that has a problem, starting with the one for which most deliveries wait.
-func accountAlerts(accounts []alarm.AccountView, queues accountQueues, now time.Time) (all []alert) {
-	queueOf := func(a alarm.AccountView) accountQueue { return queues[accountSubject(a.Channel, a.Name).Account] }
-	byWaiting := func(a, b alarm.AccountView) int { return cmp.Compare(queueOf(b).total, queueOf(a).total) }
+func accountAlerts(accounts []accountStatus, queues accountQueues, now time.Time) (all []alert) {
+	queueOf := func(a accountStatus) accountQueue { return queues[a.subject().Account] }
+	byWaiting := func(a, b accountStatus) int { return cmp.Compare(queueOf(b).total, queueOf(a).total) }
 	for _, a := range slices.SortedStableFunc(slices.Values(accounts), byWaiting) {
 		var found []alert
-		if hasOutage(a) {
+		if a.HasOutage {
 			found = append(found, outageAlert(a, queueOf(a).describe(), now))
 		}
-		if !a.RetriesDeferredSince.IsZero() {
+		if a.DeferredRetries != nil {
 			found = append(found, deferredRetriesAlert(a, now))
 		}
 		if len(found) > 0 {
-			all = append(all, found[0].withEffects(found[1:]...).about(accountSubject(a.Channel, a.Name)))
+			all = append(all, found[0].withEffects(found[1:]...).about(a.subject()))
 		}
 	}
 	return all
-}
-
-func hasOutage(a alarm.AccountView) bool {
-	return a.State != alarm.AccountWorking || a.LastResponse != ""
 }
 
 // withEffects collapses other alerts below a, which takes the worst severity among them.
@@ -62,9 +58,9 @@ func (a alert) Victims() string {
 }
 
 // nestFailingTypes moves each alert about a failing type below the outage that explains it, if there is one.
-func nestFailingTypes(alerts []alert, accounts []alarm.AccountView, policyOf func(typ string) *policy.Policy) []alert {
-	findOutage := func(a alarm.AccountView) int {
-		subject := accountSubject(a.Channel, a.Name)
+func nestFailingTypes(alerts []alert, accounts []accountStatus, policyOf func(typ string) *policy.Policy) []alert {
+	findOutage := func(a accountStatus) int {
+		subject := a.subject()
 		return slices.IndexFunc(alerts, func(o alert) bool { return o.subject == subject && o.severity == outage })
 	}
 	// The backward order keeps the nested alerts in their order, and the remaining indexes valid.
@@ -75,7 +71,7 @@ func nestFailingTypes(alerts []alert, accounts []alarm.AccountView, policyOf fun
 		}
 		used := accountsUsedBy(f.Key, policyOf(f.Type), accounts)
 		// If one of its accounts works, the type may be failing there for another reason.
-		isUnrelated := func(a alarm.AccountView) bool { return findOutage(a) < 0 || !mayExplain(a, f) }
+		isUnrelated := func(a accountStatus) bool { return findOutage(a) < 0 || !mayExplain(a, f) }
 		if len(used) == 0 || slices.ContainsFunc(used, isUnrelated) {
 			continue
 		}
@@ -94,7 +90,7 @@ var outageReasons = []notifier.Reason{
 }
 
 // mayExplain reports whether a's outage can have caused the latest deliveries of f to fail.
-func mayExplain(a alarm.AccountView, f *failing.Failure) bool {
+func mayExplain(a accountStatus, f *failing.Failure) bool {
 	if f.Last.Add(time.Minute).Before(a.Since) { // the counts are by the minute
 		return false
 	}
@@ -106,7 +102,7 @@ func mayExplain(a alarm.AccountView, f *failing.Failure) bool {
 
 // accountsUsedBy returns the accounts that a type's policy names on a channel or, if it names none, all of the channel's
 // accounts. p may be nil.
-func accountsUsedBy(key failing.Key, p *policy.Policy, accounts []alarm.AccountView) []alarm.AccountView {
+func accountsUsedBy(key failing.Key, p *policy.Policy, accounts []accountStatus) []accountStatus {
 	var named []string
 	if p != nil {
 		for _, c := range p.Channels {
@@ -116,17 +112,17 @@ func accountsUsedBy(key failing.Key, p *policy.Policy, accounts []alarm.AccountV
 		}
 	}
 	usesAny := len(named) == 0 || slices.Contains(named, "")
-	return slices.DeleteFunc(slices.Clone(accounts), func(a alarm.AccountView) bool {
+	return slices.DeleteFunc(slices.Clone(accounts), func(a accountStatus) bool {
 		return a.Channel != key.Channel || !usesAny && !slices.Contains(named, a.Name)
 	})
 }
 
-func outageAlert(a alarm.AccountView, waiting string, now time.Time) alert {
+func outageAlert(a accountStatus, waiting string, now time.Time) alert {
 	text := describeOutage(a, now)
 	if waiting != "" {
 		text += ". " + waiting
 	}
-	if response := shownResponse(a); response != "" {
+	if response := shownResponse(a.AccountView); response != "" {
 		text += ". Last response: " + response
 	}
 	if advice := adviseIfIdle(a, now); advice != "" {
@@ -141,9 +137,9 @@ const idleAfter = 20 * time.Second
 
 // adviseIfIdle explains that an account's alert may be out of date, because only a message can show a recovery. It returns
 // "" if messages are being tried, or if a new one would not be tried at once or would prove nothing.
-func adviseIfIdle(a alarm.AccountView, now time.Time) string {
+func adviseIfIdle(a accountStatus, now time.Time) string {
 	holdsMessages := a.Paused || a.FailedOverTo != "" || a.Until.After(now)
-	failsInPart := a.FailingReceivers > 0 || a.State == alarm.AccountPartlyFailing || a.State == accountPartlyDown
+	failsInPart := a.FailingReceivers > 0 || a.State == alarm.AccountPartlyFailing || a.PartialOutage
 	if holdsMessages || failsInPart || a.TriedAt.IsZero() || now.Sub(a.TriedAt) < idleAfter {
 		return ""
 	}
@@ -163,7 +159,7 @@ func shownResponse(a alarm.AccountView) string {
 	return a.LastResponse
 }
 
-func accountSeverity(a alarm.AccountView) severity {
+func accountSeverity(a accountStatus) severity {
 	switch {
 	case a.FailedOverTo != "" && a.State != alarm.AccountRejecting:
 		return advisory
@@ -173,11 +169,11 @@ func accountSeverity(a alarm.AccountView) severity {
 	return outage
 }
 
-func describeOutage(a alarm.AccountView, now time.Time) string {
+func describeOutage(a accountStatus, now time.Time) string {
 	switch {
 	case a.State == alarm.AccountRejecting:
 		return accountID(a) + ": the provider rejects nearly all messages"
-	case a.State == accountPartlyDown:
+	case a.PartialOutage:
 		return accountID(a) + ": many requests to the provider fail"
 	case a.FailingReceivers == 1:
 		return accountID(a) + ": a receiver is failing"
@@ -198,9 +194,9 @@ func describeOutage(a alarm.AccountView, now time.Time) string {
 	return text
 }
 
-func deferredRetriesAlert(a alarm.AccountView, now time.Time) alert {
+func deferredRetriesAlert(a accountStatus, now time.Time) alert {
 	text := fmt.Sprintf("%s.%s: retries have been waiting for %s, because requests failed. They continue when the provider works reliably again",
-		a.Channel, a.Name, formatRoundedDuration(now.Sub(a.RetriesDeferredSince)))
+		a.Channel, a.Name, formatRoundedDuration(now.Sub(a.DeferredRetries.Since)))
 	waiting := link(searchPath, "channel", string(a.Channel), "state", string(notifier.StatePending), "reason", string(notifier.ReasonBackoff), "within", "7d")
 	retries := newAlert(delaying, text, "View deliveries", waiting)
 	retries.victim = "retries"
@@ -208,12 +204,12 @@ func deferredRetriesAlert(a alarm.AccountView, now time.Time) alert {
 }
 
 // accountProblem explains why an account is not working.
-func accountProblem(a alarm.AccountView) string {
+func accountProblem(a accountStatus) string {
 	if a.State == alarm.AccountPartlyFailing {
 		return "the provider refuses them until the account's credentials or settings are fixed"
 	}
 	if a.Why == notifier.ReasonNone {
 		return "its requests are failing"
 	}
-	return explainAccount(a).meaning
+	return explainAccount(a.AccountView).meaning
 }

@@ -1,7 +1,6 @@
 package dashboard_test
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"net/url"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
@@ -110,7 +110,7 @@ func TestOverview_MergedAlertCoversAllItsGroups(t *testing.T) {
 
 type unreadyNode struct{ calls.Health }
 
-func (unreadyNode) Ready(context.Context) ([]string, error) { return nil, errors.New("disk full") }
+func (unreadyNode) CheckReady() error { return errors.New("disk full") }
 
 // fixedProblems is a ready node whose /statusz reports these problems.
 type fixedProblems struct {
@@ -118,11 +118,11 @@ type fixedProblems struct {
 	problems []status.Problem
 }
 
-func (p fixedProblems) Problems(context.Context) ([]status.Problem, error) { return p.problems, nil }
+func (p fixedProblems) Problems() []status.Problem { return slices.Clone(p.problems) }
 
 func TestOverview_OutagesOutrankCapPause(t *testing.T) {
 	t.Parallel()
-	stalled := status.Problem{Subject: status.Subject{Account: status.AccountID{Channel: notifier.ChannelSMS, Name: "main"}}}
+	stalled := status.New(status.WaitingForStoppedAccount, status.Subject{Account: account.Key{Channel: notifier.ChannelSMS, Name: "main"}})
 	for name, health := range map[string]calls.Health{
 		"node is not ready":           unreadyNode{&fake{}},
 		"/statusz reports an account": fixedProblems{&fake{}, []status.Problem{stalled}},
@@ -140,7 +140,7 @@ func TestOverview_OutagesOutrankCapPause(t *testing.T) {
 func TestOverview_ReportsUnreadablePauseToSupport(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	f.degraded = []string{"paused"}
+	f.degraded = degradations(status.Paused)
 	cfg := configWithKey(f, calls.Key{Scopes: []calls.Scope{calls.ScopeSupport}})
 	cfg.Calls.Backend = unreadablePauses{f}
 	newSite(cfg).submitForm(t, "/", "", url.Values{"key": {apiKey}}).wantText(t, http.StatusOK, "A pause is active")
@@ -152,12 +152,12 @@ func TestOverview_ShowsNodeWarningsBesideBrokenAccounts(t *testing.T) {
 	for _, name := range []string{"a", "b", "c", "d"} {
 		f.accounts = append(f.accounts, smsAccount(name, alarm.AccountStopped))
 	}
-	f.degraded = []string{"reload_failed", "restart_required", "certificate_expiring", "log_failing", "job_failing", "redis_config"}
+	f.degraded = degradations(status.ReloadFailed, status.RestartRequired, status.CertificateExpiring, status.LogFailing, status.JobFailing, status.RedisConfig)
 	f.unresolved = []ledger.UnresolvedGroup{{Type: "price_drop", State: notifier.StateUnknown, Count: 2, Hour: now, Oldest: now}}
 	visible := countedOverview(t, f).visibleText("section")
-	for _, component := range f.degraded {
-		if !strings.Contains(visible, status.Explain(component).Problem) {
-			t.Errorf("%s is not visible in: %s", component, visible)
+	for _, p := range f.degraded {
+		if !strings.Contains(visible, p.Summary) {
+			t.Errorf("%s is not visible in: %s", p.Component(), visible)
 		}
 	}
 	if strings.Contains(visible, "2 price_drop deliveries") {

@@ -95,22 +95,16 @@ func failedCheckAlert(text string) alert { return healthAlert(false, text) }
 // collectAlerts returns the current problems, most harmful first. A failed query is a problem too,
 // so an empty result means that every check has finished.
 func (d *Dashboard) collectAlerts(
-	v *request, queue func() (*queueView, error), groups func() (admin.UnresolvedGroups, error), problems func() ([]status.Problem, error),
+	v *request, problems []status.Problem, accounts []accountStatus, queue func() (*queueView, error), groups func() (admin.UnresolvedGroups, error),
 ) []alert {
-	failures := async(func() (typeFailures, error) { return d.loadFailures(v) })
+	failures := async(func() ([]failing.Failure, error) { return d.findFailures(v) })
 	loadDay := async(func() (*lastDayExpiries, error) { return d.loadLastDayExpiries(v) })
-	overdue := async(func() ([]alert, error) { return d.overdueAlerts(v) })
 	countSlow := async(func() ([]waiting.Slow, error) { return d.countSlowAttempts(v) })
-	loadQueues := async(func() (accountQueues, error) {
-		reported, _ := problems() // the error is reported below
-		return d.loadAccountQueues(v, d.visibleAccounts(v), reported), nil
-	})
+	loadQueues := async(func() (accountQueues, error) { return d.loadAccountQueues(v, accounts, problems), nil })
 	all := d.pauseAlerts(v)
-	for _, p := range d.listDegradations(v) {
+	for _, p := range d.listDegradations(v, problems) {
 		all = append(all, degradationAlert(p))
 	}
-	reported, statusErr := problems()
-	accounts := markPartlyDown(d.visibleAccounts(v), reported)
 	queues, queuesErr := loadQueues()
 	all = append(all, accountAlerts(accounts, queues, v.now)...)
 	rejections := d.rejectionAlerts(v)
@@ -121,21 +115,17 @@ func (d *Dashboard) collectAlerts(
 	}
 	found, groupsErr := groups()
 	expiries := d.expiryAlerts(day)
-	all = append(all, failingTypes.alerts(v, otherCounts{queues, found.Groups, expiries})...)
-	all = addProblems(all, reported, v.who)
+	all = append(all, failingTypeAlerts(v, failingTypes, problems, otherCounts{queues, found.Groups, expiries})...)
+	all = addProblems(all, problems, v.who)
 	all = nestFailingTypes(all, accounts, d.policy)
 	nestWaitingTypes(all, queues)
-	if statusErr != nil { // the check logs its error
-		all = append(all, failedCheckAlert("The status check did not finish; see the server log"))
-	}
-	late, lateErr := overdue()
 	slow, slowErr := countSlow()
-	all = slices.Concat(all, rejections, late, slowAttemptAlerts(v, slow, queues), expiries)
+	all = slices.Concat(all, rejections, slowAttemptAlerts(v, slow, queues), expiries)
 	_, queueErr := queue()
 	if errors.Is(queueErr, errStillRunning) { // the queue's panel reports it
 		queueErr = nil
 	}
-	if d.sectionError(v, cmp.Or(queueErr, queuesErr, lateErr, slowErr)) != "" {
+	if d.sectionError(v, cmp.Or(queueErr, queuesErr, slowErr)) != "" {
 		all = append(all, failedCheckAlert("The queue could not be read"))
 	}
 	if errors.Is(groupsErr, errStillRunning) {
@@ -191,11 +181,13 @@ func operatorPauseAlert(v *request, p notifier.Pause) alert {
 }
 
 func degradationAlert(p degradation) alert {
-	a := healthAlert(p.Blocking, p.Problem).about(p.subject)
-	if p.isPause {
+	a := healthAlert(p.Blocks(), p.Title())
+	switch p.Kind {
+	case status.Paused: // the caller may not list the pauses
 		return a.withoutLink(pausesNeedOperator)
-	}
-	if p.stopsNode {
+	case status.AccountMissing:
+		return a.about(p.Subject)
+	case status.NotReady:
 		a.severity = outage
 	}
 	return a

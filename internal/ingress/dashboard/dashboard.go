@@ -17,7 +17,6 @@ import (
 	"github.com/notifier/notifier/internal/engine/events"
 	"github.com/notifier/notifier/internal/engine/failing"
 	requests "github.com/notifier/notifier/internal/engine/request"
-	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/storage/ledger"
@@ -50,7 +49,6 @@ type Inspector interface {
 	SampleMember(ctx context.Context, f *fanout.Fanout) (n *notifier.Notification, paused bool, err error)
 	Rules() *requests.Rules
 	SearchUnresolved(ctx context.Context, tenant string) (admin.UnresolvedGroups, error)
-	Queue(ctx context.Context) (status.Queue, error)
 	CountWaiting(ctx context.Context, channel notifier.Channel, account string) ([]waiting.Count, error)
 	CountSlow(ctx context.Context, age time.Duration) ([]waiting.Slow, error)
 	CountHeld(ctx context.Context, p *notifier.Pause) (admin.Count, error)
@@ -93,7 +91,6 @@ type Dashboard struct {
 
 	tallies    cache[[]ledger.Tally]
 	backlog    cache[[]ledger.Backlog]
-	lanes      cache[status.Queue]
 	waiting    cache[[]waiting.Count]
 	slow       cache[[]waiting.Slow]
 	unresolved cache[admin.UnresolvedGroups]

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
@@ -87,7 +88,7 @@ func TestOverview(t *testing.T) {
 	late := f.config()
 	late.Calls.Health = &monitoredFake{fake: f, queue: status.Queue{
 		Lanes:    map[notifier.Lane]time.Time{{Channel: notifier.ChannelEmail, Account: "main", Priority: notifier.PriorityHigh}: now.Add(-30 * time.Minute)},
-		Accounts: map[status.AccountID]status.Account{{Channel: notifier.ChannelEmail, Name: "main"}: {BelongsToSite: true}},
+		Accounts: map[account.Key]alarm.AccountView{{Channel: notifier.ChannelEmail, Name: "main"}: {BelongsToSite: true}},
 	}}
 	if got := newSite(late).get(t, "/").text("h1"); !strings.HasPrefix(got, "Deliveries of email.main with high priority are overdue by 30m") {
 		t.Errorf("got %q first, want the overdue deliveries", got)

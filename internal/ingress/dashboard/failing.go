@@ -9,36 +9,23 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/failing"
 	"github.com/notifier/notifier/internal/engine/status"
-	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/ledger"
-	"github.com/notifier/notifier/internal/storage/tally"
 )
 
-// typeFailures holds the tenant's failing types. For a caller who may read the metrics, overall holds the types that are
-// failing over all tenants, because /statusz and Prometheus report those.
-type typeFailures struct{ own, overall []failing.Failure }
-
-func (d *Dashboard) loadFailures(v *request) (found typeFailures, err error) {
-	found.own, err = d.findFailures(v, v.who.Tenant)
-	if err == nil && v.who.May(calls.ReadMetrics) {
-		found.overall, err = d.findFailures(v, tally.AllTenants)
-	}
-	return found, err
-}
-
-// alerts returns one alert for each failing type that the caller may see.
-func (t typeFailures) alerts(v *request, others otherCounts) (all []alert) {
+// failingTypeAlerts returns one alert for each of the tenant's own failing types that the caller may see, and for each
+// other type that is failing over all tenants.
+func failingTypeAlerts(v *request, own []failing.Failure, problems []status.Problem, others otherCounts) (all []alert) {
 	var shown []failing.Key
-	for _, f := range t.own {
+	for _, f := range own {
 		if v.who.RequireType(f.Type) == nil {
 			shown = append(shown, f.Key)
 			all = append(all, failureAlert(f, describeFailure(others.omitFrom(f), "", v.now), "View deliveries", failurePath(f)))
 		}
 	}
-	for _, f := range t.overall {
-		if !slices.Contains(shown, f.Key) {
-			text := describeFailure(f, " across all tenants", v.now) + ". The server log names the tenants."
-			all = append(all, failureAlert(f, text, "View policies", policiesPath))
+	for _, p := range problems {
+		if p.Kind == status.TypeFailing && !slices.Contains(shown, p.Subject.Type) {
+			text := describeFailure(*p.Failure, " across all tenants", v.now) + ". The server log names the tenants."
+			all = append(all, failureAlert(*p.Failure, text, "View policies", policiesPath))
 		}
 	}
 	return all
@@ -77,9 +64,10 @@ func failureAlert(f failing.Failure, text, action, path string) alert {
 	return a
 }
 
-func (d *Dashboard) findFailures(v *request, tenant string) ([]failing.Failure, error) {
-	return d.failures.get(v.Context(), tenant, func(ctx context.Context) ([]failing.Failure, error) {
-		return d.finder.Find(ctx, d.cfg.Engine, tenant, d.policies(), v.now)
+// findFailures returns the failing types of the caller's tenant.
+func (d *Dashboard) findFailures(v *request) ([]failing.Failure, error) {
+	return d.failures.get(v.Context(), v.who.Tenant, func(ctx context.Context) ([]failing.Failure, error) {
+		return d.finder.Find(ctx, d.cfg.Engine, v.who.Tenant, d.policies(), v.now)
 	})
 }
 

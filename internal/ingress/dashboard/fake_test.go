@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/examples"
+	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/engine/events"
@@ -44,7 +46,7 @@ type fake struct {
 	resumeErr     error
 	suppressions  []notifier.Suppression
 	fanouts       []fanout.Fanout
-	degraded      []string
+	degraded      []status.Problem
 	backlog       []ledger.Backlog
 	policies      *policy.Set
 	// waiting holds the counts of each account, by CHANNEL.NAME.
@@ -148,9 +150,23 @@ func (f *fake) simulateRead(ctx context.Context) error {
 	}
 }
 
-func (f *fake) Ready(context.Context) ([]string, error)           { return f.degraded, f.broken }
-func (*fake) Faults() []string                                    { return nil }
-func (*fake) Problems(context.Context) ([]status.Problem, error)  { return nil, nil }
+func degradations(kinds ...*status.Kind) (problems []status.Problem) {
+	for _, kind := range kinds {
+		problems = append(problems, status.New(kind, status.Subject{}))
+	}
+	return problems
+}
+
+func (f *fake) Problems() []status.Problem {
+	views := map[account.Key]alarm.AccountView{}
+	for _, v := range f.accounts {
+		views[account.Key{Channel: v.Channel, Name: v.Name}] = v
+	}
+	return slices.Concat(f.degraded, status.OfAccounts(maps.All(views)))
+}
+
+func (f *fake) CheckReady() error                                 { return f.broken }
+func (*fake) AwaitCheck(context.Context)                          {}
 func (*fake) AllowsAccount(string, notifier.Channel, string) bool { return true }
 func (*fake) LedgerTime() time.Time                               { return time.Now() }
 
@@ -366,10 +382,6 @@ func (i fakeInspector) CountSelected(_ context.Context, _ string, f notifier.Fil
 		}
 	}
 	return c, nil
-}
-
-func (i fakeInspector) Queue(ctx context.Context) (status.Queue, error) {
-	return status.Queue{}, i.f.simulateRead(ctx)
 }
 
 func (i fakeInspector) CountWaiting(ctx context.Context, ch notifier.Channel, account string) ([]waiting.Count, error) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account/alarm"
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
@@ -54,7 +55,7 @@ func newIncidentFake(t testing.TB, now time.Time) *fake {
 	}
 	f.fanouts = []fanout.Fanout{{ID: fanout.ID("default", "k"), Key: "truck-7", Type: "order_shipped", CreatedAt: now, ClosesAt: now.Add(time.Hour)}}
 	f.suppressions = []notifier.Suppression{{ID: "sup_1", Address: notifier.Address{Value: "ann@example.com"}, Cause: notifier.CauseComplaint, At: now}}
-	f.degraded = []string{"paused", "account:sms.main", "redis_config"}
+	f.degraded = degradations(status.Paused, status.RedisConfig)
 	f.pauses = []notifier.Pause{{ID: notifier.PausePrefix + "a1", Type: "price_drop", Cause: notifier.PauseOperator, By: "ann", Why: "wrong prices", Since: now.Add(-40 * time.Minute)}}
 	for i := range 90 {
 		at := now.Add(-time.Duration(i) * 15 * time.Minute)

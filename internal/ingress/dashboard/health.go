@@ -8,47 +8,61 @@ import (
 	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-type degradation struct {
-	status.Degradation
-	// subject is set for an account that is not configured.
-	subject status.Subject
-	// isPause is true for the pauses that the caller may not list.
-	isPause bool
-	// stopsNode is true if the node accepts no notifications.
-	stopsNode bool
+// awaitProblems returns the node's problems that concern the caller.
+func (d *Dashboard) awaitProblems(v *request) []status.Problem {
+	return selectConcerning(d.calls.AwaitProblems(v.Context(), v.who), v.who)
 }
 
-func explainComponent(component string) degradation {
-	explained := degradation{Degradation: status.Explain(component), isPause: component == "paused"}
-	if id, ok := strings.CutPrefix(component, "account:"); ok {
-		channel, name, _ := strings.Cut(id, ".")
-		explained.subject = accountSubject(notifier.Channel(channel), name)
-	}
-	return explained
+func selectConcerning(problems []status.Problem, who *calls.Caller) []status.Problem {
+	return slices.DeleteFunc(problems, func(p status.Problem) bool { return !concerns(p, who) })
 }
 
-// listDegradations returns this node's problems. It omits account and pause problems if the caller may see those in
-// detail, or if they affect only others.
-func (d *Dashboard) listDegradations(v *request) (problems []degradation) {
-	components, err := d.calls.Ready(v.Context())
-	if err != nil {
-		cause := strings.TrimSuffix(d.reportError(v.Request, err).Message, ".")
-		problems = append(problems, degradation{Degradation: status.NotReady(cause), stopsNode: true})
+func concerns(p status.Problem, who *calls.Caller) bool {
+	switch {
+	case who.May(calls.ReadMetrics), p.IsNodeWide():
+		return true
+	case p.Level == status.Warning, p.Kind == status.AccountMissing: // the state of an account
+		return p.Subject.Account.Name != calls.HiddenAccount
+	case p.Level != status.Critical, p.Kind == status.TypeFailing:
+		return false // it may be another tenant's, and findFailures finds the caller's own failing types
+	case p.Tenant != "":
+		return p.Tenant == who.Tenant
 	}
-	for _, component := range d.calls.RedactReadiness(v.who, components) {
-		isComponent := func(a alarm.AccountView) bool { return component == "account:"+accountID(a) }
-		if strings.HasSuffix(component, ".*") || slices.ContainsFunc(d.cfg.Engine.AccountViews(), isComponent) {
+	return who.Tenant == calls.DefaultTenant // the other problems are about the site's accounts
+}
+
+// degradation is a problem that /readyz reports.
+type degradation struct{ status.Problem }
+
+// Title describes the problem.
+func (p degradation) Title() string {
+	if p.IsNodeWide() {
+		return strings.TrimSuffix(p.Summary, ".")
+	}
+	return p.Subject.Account.String() + ": " + p.Summary
+}
+
+// Blocks reports whether the problem stops deliveries, or soon will.
+func (p degradation) Blocks() bool { return p.Level >= status.Blocking }
+
+// listDegradations omits the problems of accounts and pauses if the caller may see those in detail, and a pause that
+// affects only others.
+func (d *Dashboard) listDegradations(v *request, problems []status.Problem) (listed []degradation) {
+	for _, p := range status.Degradations(problems) {
+		if p.Kind == status.AccountDegraded {
 			continue
 		}
-		if component == "paused" && (v.who.May(calls.ManagePauses) || d.pausesAffectOnlyOthers(v)) {
+		if p.Kind == status.Paused && (v.who.May(calls.ManagePauses) || d.pausesAffectOnlyOthers(v)) {
 			continue
 		}
-		problems = append(problems, explainComponent(component))
+		if p.Err != nil {
+			d.reportError(v.Request, p.Err)
+		}
+		listed = append(listed, degradation{p})
 	}
-	return problems
+	return listed
 }
 
 // pausesAffectOnlyOthers reports whether every active pause is known to leave the caller's deliveries alone. It reports
@@ -80,18 +94,4 @@ func (d *Dashboard) affectsCaller(v *request, p notifier.Pause) bool {
 	}
 	belongsToOthers := slices.ContainsFunc(d.cfg.Engine.AccountViews(), isPaused) && !slices.ContainsFunc(d.visibleAccounts(v), isPaused)
 	return !belongsToOthers
-}
-
-// visibleAccounts omits the accounts of other tenants and the text of providers' responses, unless the caller may read
-// the metrics, which cover all tenants.
-func (d *Dashboard) visibleAccounts(v *request) []alarm.AccountView {
-	if v.who.May(calls.ReadMetrics) {
-		return d.cfg.Engine.AccountViews()
-	}
-	accounts := slices.Clone(d.cfg.Engine.AccountViews())
-	for i := range accounts {
-		accounts[i].LastResponse = phrase.WithoutText(accounts[i].Channel, accounts[i].LastResponse)
-	}
-	access := d.cfg.Inspector.Rules().Access
-	return slices.DeleteFunc(accounts, func(a alarm.AccountView) bool { return !access[a.Channel].Allows(v.who.Tenant, a.Name) })
 }

@@ -12,7 +12,9 @@ import (
 	"golang.org/x/net/html"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/account/alarm"
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
@@ -46,7 +48,7 @@ func newFakeWithText(t *testing.T, text string, now time.Time) *fake {
 	f.fanouts = []fanout.Fanout{{ID: fanout.ID("default", "k"), Key: text, Type: text, CancelledAt: now, CancelledBy: text, CancelledWhy: text}}
 	f.suppressions = []notifier.Suppression{{ID: "sup_1", Recipient: text, Type: text, By: text, Evidence: text}}
 	known.Attachments = []notifier.AttachmentView{{Filename: text, ContentType: text}}
-	f.degraded = []string{text, "account:" + text}
+	f.degraded = []status.Problem{status.New(status.AccountMissing, status.Subject{Account: account.Key{Channel: notifier.ChannelSMS, Name: text}})}
 	f.tallies = []ledger.Tally{{From: now, Type: text, Channel: notifier.ChannelEmail, State: notifier.StateSent, Count: 1}}
 	return f
 }

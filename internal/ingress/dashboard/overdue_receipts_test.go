@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
@@ -18,10 +19,10 @@ import (
 func TestOverview_OverdueReceipts(t *testing.T) {
 	t.Parallel()
 	const detailed = "bad: Pushes through expo.app have had no receipt for 30 minutes"
-	site := status.Account{BelongsToSite: true, ReceiptsOverdue: true}
-	own := status.Account{ReceiptsOverdue: true}
+	site := alarm.AccountView{BelongsToSite: true, ReceiptsStopped: true}
+	own := alarm.AccountView{ReceiptsStopped: true}
 	for name, tc := range map[string]struct {
-		account status.Account
+		account alarm.AccountView
 		state   alarm.AccountState
 		// reader is the tenant of a key with only the read scope. Otherwise the caller is an operator.
 		reader string
@@ -33,21 +34,21 @@ func TestOverview_OverdueReceipts(t *testing.T) {
 		"a customer":                    {account: site, reader: "acme"},
 		"a tenant's account":            {account: own, want: detailed},
 		"another tenant's account":      {account: own, reader: "default"},
-		"a tenant's paused account":     {account: status.Account{ReceiptsOverdue: true, Paused: true}},
+		"a tenant's paused account":     {account: alarm.AccountView{ReceiptsStopped: true, Paused: true}},
 		"a tenant's working account":    {},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFake(t)
-			tc.account.View = alarm.AccountView{Channel: notifier.ChannelExpo, Name: "app", State: cmp.Or(tc.state, alarm.AccountWorking)}
-			f.accounts = []alarm.AccountView{tc.account.View}
-			queue := status.Queue{Accounts: map[status.AccountID]status.Account{{Channel: notifier.ChannelExpo, Name: "app"}: tc.account}}
+			tc.account.Channel, tc.account.Name = notifier.ChannelExpo, "app"
+			tc.account.State = cmp.Or(tc.state, alarm.AccountWorking)
+			f.accounts = []alarm.AccountView{tc.account}
+			queue := status.Queue{Accounts: map[account.Key]alarm.AccountView{{Channel: notifier.ChannelExpo, Name: "app"}: tc.account}}
 			key := calls.Key{Name: "user", Tenant: tc.reader, Scopes: []calls.Scope{calls.ScopeRead}, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("key")))}
 			if tc.reader == "" {
 				key.Tenant = calls.DefaultTenant
 				key.Scopes = append(key.Scopes, calls.ScopeOperate)
 			}
 			cfg := f.config(key)
-			cfg.Inspector = laneInspector{Inspector: cfg.Inspector, queue: queue}
 			cfg.Calls.Health = &monitoredFake{fake: f, queue: queue}
 			got := alertsOf(newSite(cfg).submitForm(t, "/", "", url.Values{"key": {"key"}}))
 			got = slices.DeleteFunc(got, func(alert string) bool { return !strings.Contains(alert, "no receipt") })

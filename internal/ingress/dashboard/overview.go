@@ -8,9 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/admin"
-	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
@@ -38,7 +36,7 @@ type overviewPage struct {
 	Queue      *queueView
 	// IsCountingQueue is true if Queue is nil because its count has not finished.
 	IsCountingQueue bool
-	Accounts        []alarm.AccountView
+	Accounts        []accountStatus
 	// SamplePath links to a sample request, for a dashboard without activity.
 	SamplePath string
 
@@ -94,13 +92,12 @@ func (d *Dashboard) showOverview(v *request) (result, error) {
 		return result{}, err
 	}
 	stats := async(func() (*statistics, error) { return d.loadStatistics(v, selected) })
-	queue := async(func() (*queueView, error) { return d.loadQueue(v) })
 	groups := async(func() (admin.UnresolvedGroups, error) { return d.listGroups(v, overviewCountWait, passiveReader) })
-	problems := async(func() ([]status.Problem, error) { return d.statusProblems(v) })
+	problems := d.awaitProblems(v)
+	queue := async(func() (*queueView, error) { return d.loadQueue(v, problems) })
 	body := &overviewPage{Range: selected, Ranges: overviewRanges, SamplePath: d.sampleRequestPath(v), groups: groups}
-	body.Alerts, body.MoreAlerts = collapseAlerts(d.collectAlerts(v, queue, groups, problems))
-	reported, _ := problems() // collectAlerts reports the error
-	body.Accounts = markPartlyDown(d.visibleAccounts(v), reported)
+	body.Accounts = d.listAccounts(v, problems)
+	body.Alerts, body.MoreAlerts = collapseAlerts(d.collectAlerts(v, problems, body.Accounts, queue, groups))
 	body.Queue, err = queue() // collectAlerts reports a failure
 	body.IsCountingQueue = errors.Is(err, errStillRunning)
 	body.Stats, err = stats()

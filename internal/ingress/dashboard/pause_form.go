@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
 )
 
 var pauseDurations = []period{{"1h", "1 hour", time.Hour}, {"4h", "4 hours", 4 * time.Hour}, {"24h", "24 hours", 24 * time.Hour}}
@@ -33,7 +34,7 @@ func (d *Dashboard) newPauseForm(v *request) pauseForm {
 		form.Type = typ
 	}
 	for _, a := range d.visibleAccounts(v) {
-		form.Accounts = append(form.Accounts, accountID(a))
+		form.Accounts = append(form.Accounts, account.Key{Channel: a.Channel, Name: a.Name}.String())
 	}
 	return form
 }

@@ -35,7 +35,8 @@ func (d *Dashboard) showPauses(v *request) (result, error) {
 		}
 	}
 	feed := async(func() (*events.Status, error) { return d.eventStatus(v) })
-	body := &pausesPage{Problems: d.listDegradations(v), Form: d.newPauseForm(v), PausesError: pausesNeedOperator + "."}
+	problems := selectConcerning(d.calls.Problems(v.who), v.who)
+	body := &pausesPage{Problems: d.listDegradations(v, problems), Form: d.newPauseForm(v), PausesError: pausesNeedOperator + "."}
 	var err error
 	if v.who.May(calls.ManagePauses) {
 		body.Pauses, err = d.calls.Pauses(v.Context(), v.who, false)

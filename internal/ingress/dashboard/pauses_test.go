@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/request"
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/storage/ledger"
@@ -103,7 +104,7 @@ func TestOverview_ReportsOnlyPausesThatAffectSupport(t *testing.T) {
 		"account of another node":     {support, []notifier.Pause{{Account: "new"}}, true},
 	} {
 		f := newFake(t)
-		f.degraded = []string{"paused"}
+		f.degraded = degradations(status.Paused)
 		f.pauses = tc.pauses
 		for _, account := range []string{"main", "acme"} {
 			f.accounts = append(f.accounts, alarm.AccountView{Channel: notifier.ChannelSMS, Name: account, State: alarm.AccountWorking})
@@ -120,7 +121,7 @@ func TestOverview_ReportsOnlyPausesThatAffectSupport(t *testing.T) {
 func TestPause_OffersOnlyPermittedActions(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	f.degraded = []string{"paused"}
+	f.degraded = degradations(status.Paused)
 	f.pauses = []notifier.Pause{
 		{ID: "pau_1", Channel: notifier.ChannelEmail, Cause: notifier.PauseOperator},
 		{ID: "pau_2", Type: "receipt", Tenant: "acme", Cause: notifier.PauseCap},
@@ -146,7 +147,7 @@ func TestPause_OffersOnlyPermittedActions(t *testing.T) {
 func TestOverview_PauseIsNeitherCollapsedNorTheHeadline(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	f.degraded = []string{"paused"}
+	f.degraded = degradations(status.Paused)
 	f.pauses = []notifier.Pause{{Channel: notifier.ChannelEmail, Cause: notifier.PauseOperator}}
 	for _, typ := range f.policies.Types() {
 		f.unresolved = append(f.unresolved, ledger.UnresolvedGroup{Type: typ, State: notifier.StateUnknown, Count: 1})

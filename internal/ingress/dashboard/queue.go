@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
@@ -25,12 +26,12 @@ type queueRow struct {
 
 // loadQueue returns the queue summary. It covers all tenants, so it is nil unless the caller may read metrics.
 // In an outage, the queue can be long and the alerts are urgent, so it may return errStillRunning instead of waiting.
-func (d *Dashboard) loadQueue(v *request) (*queueView, error) {
+func (d *Dashboard) loadQueue(v *request, problems []status.Problem) (*queueView, error) {
 	if !v.who.May(calls.ReadMetrics) {
 		return nil, nil
 	}
 	var deadline <-chan time.Time
-	if slices.ContainsFunc(d.visibleAccounts(v), hasOutage) {
+	if slices.ContainsFunc(problems, isOutage) {
 		deadline = time.After(waitingCountWait)
 	}
 	backlog, err := d.backlog.getUntil(v.Context(), deadline, activeReader, "", d.cfg.Engine.Backlog)

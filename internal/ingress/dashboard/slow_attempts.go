@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/waiting"
 )
@@ -36,7 +37,7 @@ func slowAttemptAlerts(v *request, counts []waiting.Slow, queues accountQueues) 
 		var age time.Duration
 		scope := ""
 		for _, c := range counts {
-			_, isCounted := queues[accountSubject(channel, c.Account).Account]
+			_, isCounted := queues[account.Key{Channel: channel, Name: c.Account}]
 			isOwn := c.Tenant == v.who.Tenant && v.who.RequireType(c.Type) == nil
 			isVisible := isOwn || v.who.May(calls.ReadMetrics)
 			if c.Channel != string(channel) || isCounted || !isVisible {

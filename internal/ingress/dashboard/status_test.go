@@ -1,6 +1,7 @@
 package dashboard_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -14,10 +15,10 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/account/alarm"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
@@ -31,18 +32,11 @@ type monitoredFake struct {
 
 func (m *monitoredFake) Queue(context.Context) (status.Queue, error) { return m.queue, m.queueErr }
 
-func (m *monitoredFake) Problems(ctx context.Context) ([]status.Problem, error) {
+func (m *monitoredFake) Problems() []status.Problem {
 	monitor := status.NewMonitor(m, slog.New(slog.DiscardHandler))
-	_ = monitor.Check(ctx) // Problems returns the error
-	return monitor.Problems(ctx)
+	_ = monitor.Check(context.Background()) // Problems reports the error
+	return slices.Concat(m.fake.Problems(), monitor.Problems())
 }
-
-type laneInspector struct {
-	dashboard.Inspector
-	queue status.Queue
-}
-
-func (i laneInspector) Queue(context.Context) (status.Queue, error) { return i.queue, nil }
 
 // alertsOf returns the overview's alerts, each as its tone and text.
 func alertsOf(overview response) (alerts []string) {
@@ -63,22 +57,21 @@ func TestOverview_AgreesWithStatusz(t *testing.T) {
 		overdue = "bad: Deliveries of sms.main with high priority are overdue by 10m"
 	)
 	now := time.Now()
-	view := alarm.AccountView{Channel: sms, Name: "main", State: alarm.AccountWorking}
-	own := &status.Account{View: view}
-	working := &status.Account{View: view, BelongsToSite: true}
-	holding := &status.Account{View: view, BelongsToSite: true, Outage: time.Hour, HoldsRetries: true}
-	holding.View.RetriesDeferredSince = now.Add(-time.Hour)
-	partlyDown := &status.Account{View: holding.View, BelongsToSite: true, HoldsRetries: true, PartlyDown: true}
+	own := &alarm.AccountView{}
+	working := &alarm.AccountView{BelongsToSite: true}
+	holding := &alarm.AccountView{BelongsToSite: true, Outage: time.Hour, HoldsRetries: true, RetriesDeferredSince: now.Add(-time.Hour)}
+	partlyDown := &alarm.AccountView{BelongsToSite: true, HoldsRetries: true, PartlyDown: true, RetriesDeferredSince: now.Add(-time.Hour)}
 	const manyFail = "bad: sms.main: many requests to the provider fail. Held retries are sent automatically after the provider recovers; " +
 		"until then, pause the claim_first types that can wait."
-	throttledView := alarm.AccountView{Channel: sms, Name: "main", State: alarm.AccountStopped, Why: notifier.ReasonThrottled}
+	throttled := &alarm.AccountView{State: alarm.AccountStopped, Why: notifier.ReasonThrottled, Outage: time.Hour}
+	overQuota := &alarm.AccountView{State: alarm.AccountStopped, Why: notifier.ReasonThrottled, Outage: time.Hour, BelongsToSite: true}
 	capPause := []notifier.Pause{{ID: "p1", Cause: notifier.PauseCap, Type: "login_code", Tenant: "acme"}}
 	codes := []notifier.Priority{notifier.PriorityHigh}
 	newsletter := []notifier.Priority{notifier.PriorityBulk}
 	both := slices.Concat(codes, newsletter)
 	for _, c := range []struct {
 		name    string
-		account *status.Account
+		account *alarm.AccountView
 		// late lists the lanes that have been due for ten minutes.
 		late   []notifier.Priority
 		pauses []notifier.Pause
@@ -93,9 +86,9 @@ func TestOverview_AgreesWithStatusz(t *testing.T) {
 		{name: "a newsletter", account: working, late: newsletter, want: healthy},
 		{name: "a tenant's overdue account", account: own, late: both, want: overdue},
 		{name: "another tenant's overdue account", account: own, late: codes, reader: "default", want: healthy},
-		{name: "a tenant's paused account", account: &status.Account{View: view, Paused: true}, late: codes, want: healthy},
-		{name: "a tenant's throttled account", account: &status.Account{View: throttledView, Outage: time.Hour}, late: codes, want: "doubt: sms.main stopped"},
-		{name: "a daily quota", account: &status.Account{View: throttledView, BelongsToSite: true, Outage: time.Hour}, late: both, want: "bad: sms.main stopped"},
+		{name: "a tenant's paused account", account: &alarm.AccountView{Paused: true}, late: codes, want: healthy},
+		{name: "a tenant's throttled account", account: throttled, late: codes, want: "doubt: sms.main stopped"},
+		{name: "a daily quota", account: overQuota, late: both, want: "bad: sms.main stopped"},
 		{name: "held retries", account: holding, late: both, want: "again. Once the provider works, send any message through the account to release its held retries sooner. View"},
 		{name: "a partial outage", account: partlyDown, want: manyFail},
 		{name: "a partial outage for the site's reader", account: partlyDown, reader: "default", want: manyFail},
@@ -112,11 +105,15 @@ func TestOverview_AgreesWithStatusz(t *testing.T) {
 			for _, priority := range c.late {
 				queue.Lanes[notifier.Lane{Channel: sms, Account: "main", Priority: priority}] = time.Now().Add(-10 * time.Minute)
 			}
+			main := account.Key{Channel: sms, Name: "main"}
 			if c.account == nil {
-				f.degraded = []string{"account:sms.main"}
+				f.degraded = []status.Problem{status.New(status.AccountMissing, status.Subject{Account: main})}
 			} else {
-				f.accounts = []alarm.AccountView{c.account.View}
-				queue.Accounts = map[status.AccountID]status.Account{{Channel: sms, Name: "main"}: *c.account}
+				view := *c.account
+				view.Channel, view.Name = main.Channel, main.Name
+				view.State = cmp.Or(view.State, alarm.AccountWorking)
+				f.accounts = []alarm.AccountView{view}
+				queue.Accounts = map[account.Key]alarm.AccountView{main: view}
 			}
 			key := calls.Key{Name: "user", Tenant: c.reader, Scopes: []calls.Scope{calls.ScopeRead}, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("key")))}
 			if c.reader == "" {
@@ -124,7 +121,6 @@ func TestOverview_AgreesWithStatusz(t *testing.T) {
 				key.Scopes = append(key.Scopes, calls.ScopeOperate)
 			}
 			cfg := f.config(key)
-			cfg.Inspector = laneInspector{Inspector: cfg.Inspector, queue: queue}
 			cfg.Calls.Health = &monitoredFake{f, queue, c.err}
 			got := alertsOf(newSite(cfg).submitForm(t, "/", "", url.Values{"key": {"key"}}))
 			if len(got) != 1 || !strings.Contains(got[0], c.want) {
@@ -139,8 +135,8 @@ func TestAccountState_BesideAPartialOutage(t *testing.T) {
 	view := alarm.AccountView{Channel: notifier.ChannelSMS, Name: "main", State: alarm.AccountWorking}
 	f := newFake(t)
 	f.accounts = []alarm.AccountView{view, {Channel: notifier.ChannelSMS, Name: "other", State: alarm.AccountWorking}}
-	account := status.Account{View: view, BelongsToSite: true, HoldsRetries: true, PartlyDown: true}
-	queue := status.Queue{Accounts: map[status.AccountID]status.Account{{Channel: view.Channel, Name: view.Name}: account}}
+	judged := alarm.AccountView{BelongsToSite: true, HoldsRetries: true, PartlyDown: true}
+	queue := status.Queue{Accounts: map[account.Key]alarm.AccountView{{Channel: view.Channel, Name: view.Name}: judged}}
 	cfg := f.config()
 	cfg.Calls.Health = &monitoredFake{fake: f, queue: queue}
 	newSite(cfg).get(t, "/accounts?id=sms.other").wantText(t, http.StatusOK, "working")
@@ -152,8 +148,8 @@ func TestAccountState_WhileRetriesAreHeld(t *testing.T) {
 	for want, partlyDown := range map[string]bool{"retries waiting": false, "many requests fail": true} {
 		f := newFake(t)
 		f.accounts = []alarm.AccountView{view}
-		account := status.Account{View: view, BelongsToSite: true, HoldsRetries: true, PartlyDown: partlyDown}
-		queue := status.Queue{Accounts: map[status.AccountID]status.Account{{Channel: view.Channel, Name: view.Name}: account}}
+		judged := alarm.AccountView{BelongsToSite: true, HoldsRetries: true, PartlyDown: partlyDown}
+		queue := status.Queue{Accounts: map[account.Key]alarm.AccountView{{Channel: view.Channel, Name: view.Name}: judged}}
 		cfg := f.config()
 		cfg.Calls.Health = &monitoredFake{fake: f, queue: queue}
 		s := newSite(cfg)
@@ -188,5 +184,20 @@ func TestOverview_RefusedSender(t *testing.T) {
 	}
 	if got := overview.link("View deliveries"); !strings.Contains(got, "pending") {
 		t.Errorf("the link %q omits the waiting deliveries", got)
+	}
+}
+
+// Without details, the problems of two accounts look the same.
+func TestOverview_ShowsEqualSummariesOnce(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	for _, name := range []string{"a", "b"} {
+		f.degraded = append(f.degraded, status.New(status.CallbacksRefused, status.Subject{Account: account.Key{Channel: notifier.ChannelSMS, Name: name}}))
+	}
+	for scope, want := range map[calls.Scope]int{calls.ScopeRead: 1, calls.ScopeOperate: 2} {
+		s := signInToFake(t, f, calls.Key{Scopes: []calls.Scope{calls.ScopeRead, scope}})
+		if got := alertsOf(s.get(t, "/")); len(got) != want {
+			t.Errorf("with the scope %s: got %q, want %d alerts", scope, got, want)
+		}
 	}
 }

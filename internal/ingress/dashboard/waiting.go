@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/account/alarm"
+	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/waiting"
@@ -32,18 +32,20 @@ type accountQueue struct {
 }
 
 // accountQueues holds the queues of the accounts that have a problem.
-type accountQueues map[status.AccountID]accountQueue
+type accountQueues map[account.Key]accountQueue
 
-// loadAccountQueues counts the deliveries that wait for each account that has an alert, or that a problem is about.
-func (d *Dashboard) loadAccountQueues(v *request, accounts []alarm.AccountView, problems []status.Problem) accountQueues {
-	var ids []status.AccountID
+// loadAccountQueues counts the deliveries that wait for each account that has an alert, or a critical problem.
+func (d *Dashboard) loadAccountQueues(v *request, accounts []accountStatus, problems []status.Problem) accountQueues {
+	var ids []account.Key
 	for _, a := range accounts {
-		if hasOutage(a) || !a.RetriesDeferredSince.IsZero() {
-			ids = append(ids, accountSubject(a.Channel, a.Name).Account)
+		if a.HasOutage || a.DeferredRetries != nil {
+			ids = append(ids, a.subject().Account)
 		}
 	}
 	for _, p := range problems {
-		if id := p.Subject.Account; id != (status.AccountID{}) && !p.AfterSend && !slices.Contains(ids, id) {
+		id := p.Subject.Account
+		holdsUp := p.Level == status.Critical && !p.Kind.AfterSend
+		if holdsUp && id != (account.Key{}) && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}
@@ -56,7 +58,7 @@ func (d *Dashboard) loadAccountQueues(v *request, accounts []alarm.AccountView, 
 }
 
 // loadAccountQueue returns the caller's part of a count that all tenants share, because it reads the account's whole queue.
-func (d *Dashboard) loadAccountQueue(v *request, id status.AccountID, deadline <-chan time.Time) (q accountQueue) {
+func (d *Dashboard) loadAccountQueue(v *request, id account.Key, deadline <-chan time.Time) (q accountQueue) {
 	counts, err := d.waiting.getUntil(v.Context(), deadline, passiveReader, id.String(), func(ctx context.Context) ([]waiting.Count, error) {
 		return d.countWaiting(ctx, id)
 	})
@@ -82,7 +84,7 @@ func (d *Dashboard) loadAccountQueue(v *request, id status.AccountID, deadline <
 
 // countWaiting counts one account's queue at a time. SQLite has two connections for reads, and API requests and the
 // attachments of emails need one.
-func (d *Dashboard) countWaiting(ctx context.Context, id status.AccountID) ([]waiting.Count, error) {
+func (d *Dashboard) countWaiting(ctx context.Context, id account.Key) ([]waiting.Count, error) {
 	select {
 	case d.countingWaiting <- struct{}{}:
 		defer func() { <-d.countingWaiting }()

@@ -19,7 +19,6 @@ import (
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/operations"
-	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/ledger/sqlite"
 	"github.com/notifier/notifier/policy"
@@ -51,7 +50,7 @@ func (engineBackend) Events(context.Context, string, string, int) (notifier.Even
 	return notifier.EventPage{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "the tenant has no event feed"}
 }
 
-func (engineBackend) Problems(context.Context) ([]status.Problem, error)  { return nil, nil }
+func (engineBackend) AwaitCheck(context.Context)                          {}
 func (engineBackend) AllowsAccount(string, notifier.Channel, string) bool { return true }
 
 func newEngine(t *testing.T) engineBackend {

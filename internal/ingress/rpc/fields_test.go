@@ -118,7 +118,7 @@ func (f *recordingBackend) Notifications(ctx context.Context, tenant string, ids
 	return all, nil
 }
 
-func (*recordingBackend) Ready(context.Context) ([]string, error)                        { return nil, nil }
+func (*recordingBackend) CheckReady() error                                              { return nil }
 func (*recordingBackend) RecordRejection(_, _, _ string, _ *notifier.Error)              {}
 func (*recordingBackend) DescribeUnknownAccount(string, notifier.Channel, string) string { return "" }
 func (*recordingBackend) DescribeInvalidAddress(notifier.Channel, string) string         { return "" }

@@ -34,15 +34,15 @@ func newHealth(svc *calls.Service, server *grpc.Server) *health {
 }
 
 // Check returns the current status, not the one cached for Watch.
-func (h *health) Check(ctx context.Context, in *grpc_health_v1.HealthCheckRequest) (*grpc_health_v1.HealthCheckResponse, error) {
+func (h *health) Check(_ context.Context, in *grpc_health_v1.HealthCheckRequest) (*grpc_health_v1.HealthCheckResponse, error) {
 	if !slices.Contains(h.names, in.Service) {
 		return nil, status.Error(codes.NotFound, "unknown service")
 	}
-	return &grpc_health_v1.HealthCheckResponse{Status: h.currentStatus(ctx)}, nil
+	return &grpc_health_v1.HealthCheckResponse{Status: h.currentStatus()}, nil
 }
 
-func (h *health) currentStatus(ctx context.Context) grpc_health_v1.HealthCheckResponse_ServingStatus {
-	if _, err := h.svc.Ready(ctx); err != nil {
+func (h *health) currentStatus() grpc_health_v1.HealthCheckResponse_ServingStatus {
+	if h.svc.CheckReady() != nil {
 		return grpc_health_v1.HealthCheckResponse_NOT_SERVING
 	}
 	return grpc_health_v1.HealthCheckResponse_SERVING
@@ -58,7 +58,7 @@ func (h *health) setStatus(s grpc_health_v1.HealthCheckResponse_ServingStatus) {
 func (h *health) refreshUntil(end <-chan struct{}) {
 	again := time.Tick(healthInterval)
 	for {
-		h.setStatus(h.currentStatus(context.Background()))
+		h.setStatus(h.currentStatus())
 		select {
 		case <-again:
 		case <-end:

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/server/config"
 )
 
@@ -114,17 +115,17 @@ func (c *certificates) expiry() (first time.Time) {
 	return first
 }
 
-// checkExpiry returns the degraded component that /readyz reports, or "". c is nil if the server does not use TLS.
-func (c *certificates) checkExpiry() (part string, expiry time.Time) {
+// checkExpiry returns the kind of the certificate's problem, or nil. c is nil if the server does not use TLS.
+func (c *certificates) checkExpiry() (kind *status.Kind, expiry time.Time) {
 	if c == nil {
-		return "", expiry
+		return nil, expiry
 	}
 	expiry = c.expiry()
 	switch left := time.Until(expiry); {
 	case left < 0:
-		part = "certificate_expired"
+		kind = status.CertificateExpired
 	case left < expiryNotice:
-		part = "certificate_expiring"
+		kind = status.CertificateExpiring
 	}
-	return part, expiry
+	return kind, expiry
 }

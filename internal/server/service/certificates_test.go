@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/server/config"
 )
 
@@ -109,16 +110,16 @@ func TestCertificates_ExpiryAndRenewal(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		wantAfter := func(wait time.Duration, want string) {
+		wantAfter := func(wait time.Duration, want *status.Kind) {
 			t.Helper()
 			time.Sleep(wait)
 			if got, expiry := c.checkExpiry(); got != want {
-				t.Errorf("got %q with %v left, want %q", got, time.Until(expiry), want)
+				t.Errorf("got %v with %v left, want %v", got, time.Until(expiry), want)
 			}
 		}
-		wantAfter(day, "")
-		wantAfter(time.Second, "certificate_expiring")
-		wantAfter(14*day, "certificate_expired")
+		wantAfter(day, nil)
+		wantAfter(time.Second, status.CertificateExpiring)
+		wantAfter(14*day, status.CertificateExpired)
 
 		writeChain(t, files, 90*day)
 		key, err := os.ReadFile(files.KeyFile)
@@ -132,10 +133,10 @@ func TestCertificates_ExpiryAndRenewal(t *testing.T) {
 			}
 		}
 		replaceKey(bytes.ToLower(key))
-		wantAfter(0, "certificate_expired")
-		wantAfter(certificateRetry, "certificate_expired")
+		wantAfter(0, status.CertificateExpired)
+		wantAfter(certificateRetry, status.CertificateExpired)
 		replaceKey(key)
-		wantAfter(certificateRetry, "")
+		wantAfter(certificateRetry, nil)
 		if n := strings.Count(log.String(), "TLS reload failed"); n != 1 {
 			t.Errorf("got %d warnings, want 1", n)
 		}

@@ -9,14 +9,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/operations"
 	"github.com/notifier/notifier/internal/engine/status"
 )
 
-// health combines the engine's readiness with the state of the last reload, the certificate, the log and the disk.
+// health implements calls.Health.
 type health struct {
-	engine          *delivery.Engine
 	ops             *operations.Service
 	monitor         *status.Monitor
 	logins          logins
@@ -47,44 +45,37 @@ func (h *health) logStatus() (dropped LogLines, failing bool) {
 	return h.log.Status()
 }
 
-// reloadIncomplete reports whether the last reload failed, entirely or in part.
-func (h *health) reloadIncomplete() bool { return h.reloadFailed.Load() || h.logins.pending() }
+// CheckReady implements calls.Health.
+func (h *health) CheckReady() error { return h.ops.CheckReady() }
 
-// Ready implements calls.Health. A failed reload degrades the node but leaves it ready,
-// because the settings that it could not replace are still active.
-func (h *health) Ready(ctx context.Context) (degraded []string, err error) {
-	degraded, err = h.engine.Ready(ctx)
-	if err != nil {
-		return degraded, err
-	}
-	degraded = slices.Clip(degraded)
-	if h.reloadIncomplete() {
-		degraded = append(degraded, "reload_failed")
-	}
-	if h.restartRequired.Load() {
-		degraded = append(degraded, "restart_required")
-	}
-	if h.disk.isNearlyFull() {
-		degraded = append(degraded, "ledger_disk")
-	}
-	if _, failing := h.logStatus(); failing {
-		degraded = append(degraded, "log_failing")
-	}
-	if part, _ := h.certificates.checkExpiry(); part != "" {
-		degraded = append(degraded, part)
-	}
-	return degraded, nil
+// Problems implements calls.Health. It joins all of the node's problems in one list.
+func (h *health) Problems() []status.Problem {
+	return slices.Concat(h.ops.Problems(), h.listServerProblems(), h.monitor.Problems())
 }
 
-// Faults implements calls.Health. It omits the cause of a failed reload, which may
-// quote the configuration: /readyz requires no API key.
-func (h *health) Faults() []string {
-	faults := h.ops.Faults()
-	if part, expiry := h.certificates.checkExpiry(); part != "" {
-		faults = append(faults, part+": valid until "+expiry.UTC().Format(time.RFC3339))
+// listServerProblems returns the problems of the last reload, the disk, the log and the certificate. A failed reload
+// leaves the node ready, because the settings that it could not replace are still active. Its cause is omitted,
+// because it may quote the configuration, and /readyz requires no API key.
+func (h *health) listServerProblems() (problems []status.Problem) {
+	add := func(kind *status.Kind, degraded bool, faults ...string) {
+		if degraded {
+			p := status.New(kind, status.Subject{})
+			p.Faults = faults
+			problems = append(problems, p)
+		}
 	}
-	return faults
+	add(status.ReloadFailed, h.reloadFailed.Load() || h.logins.pending())
+	add(status.RestartRequired, h.restartRequired.Load())
+	add(status.LedgerDisk, h.disk.isNearlyFull())
+	_, logFailing := h.logStatus()
+	add(status.LogFailing, logFailing)
+	kind, expiry := h.certificates.checkExpiry()
+	add(kind, kind != nil, "valid until "+expiry.UTC().Format(time.RFC3339))
+	return problems
 }
+
+// AwaitCheck implements calls.Health.
+func (h *health) AwaitCheck(ctx context.Context) { h.monitor.AwaitCheck(ctx) }
 
 // AllowsAccount implements calls.Health.
 func (h *health) AllowsAccount(tenant string, channel notifier.Channel, account string) bool {
@@ -109,20 +100,22 @@ func (s *Service) registerHealth(reg prometheus.Registerer) {
 			return 0
 		}))
 	}
+	has := func(kind *status.Kind) bool {
+		return status.NewIndex(s.health.listServerProblems()).Has(kind, status.Subject{})
+	}
 	flag("notifier_config_last_reload_successful", "0 if the last configuration reload failed, entirely or in part, otherwise 1.",
-		func() bool { return !s.health.reloadIncomplete() })
+		func() bool { return !has(status.ReloadFailed) })
 	flag("notifier_config_restart_required", "1 if a reload found changes that require a restart, otherwise 0.",
-		s.health.restartRequired.Load)
+		func() bool { return has(status.RestartRequired) })
 	flag("notifier_log_failing", "1 while the log is stalled or drops lines, otherwise 0.",
-		func() bool { _, failing := s.health.logStatus(); return failing })
+		func() bool { return has(status.LogFailing) })
 	flag("notifier_ready", "1 if this node accepts notifications, 0 while /readyz returns 503.", func() bool {
 		select {
 		case <-s.listeners.draining:
 			return false
 		default:
+			return s.ops.CheckReady() == nil
 		}
-		_, err := s.engine.Ready(context.Background())
-		return err == nil
 	})
 	for _, kind := range []string{"audit", "other"} {
 		reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{

@@ -11,11 +11,6 @@ import (
 // statusTimeout limits one status check, which can consist of several queries.
 const statusTimeout = 30 * time.Second
 
-// Problems implements calls.Health.
-func (h *health) Problems(ctx context.Context) ([]status.Problem, error) {
-	return h.monitor.Problems(ctx)
-}
-
 // runStatusChecks checks the status periodically until ctx is done. It starts once started is closed, because the check needs
 // the engine's pauses and the ledger's time.
 func (s *Service) runStatusChecks(ctx context.Context, started <-chan struct{}) {

@@ -65,12 +65,13 @@ func addDegradedComponents(p *page) {
 	p.text("`/readyz` lists these values under `degraded`, with details under `faults`. The value `account:NAME` usually " +
 		"means that the account has stopped sending or rejects nearly all messages, so first read its last response.")
 	var rows [][]string
-	for _, component := range status.Components() {
+	for _, kind := range status.ListDegradations() {
+		component, text := kind.Component, kind.Summary+". "+kind.Remedy
 		if strings.HasSuffix(component, ":") {
 			component += "NAME"
+			text = "NAME: " + text
 		}
-		d := status.Explain(component)
-		rows = append(rows, []string{code(component), annotationMarkdown(d.Problem + ". " + d.Fix)})
+		rows = append(rows, []string{code(component), annotationMarkdown(text)})
 	}
 	p.table([]string{"Value", "Meaning and action"}, rows)
 }

@@ -1,0 +1,59 @@
+package status
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/failing"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+// failureLifetime is how long after its last failed delivery a failing type is critical.
+const failureLifetime = time.Hour
+
+// ofFailures returns a problem for each failing type.
+func ofFailures(failures []failing.Failure, now time.Time) (problems []Problem) {
+	for _, f := range failures {
+		p := New(TypeFailing, Subject{Type: f.Key})
+		p.Since, p.Failure = f.First, &f
+		p.Detail = fmt.Sprintf("%s is failing on %s: %s, usually with the reason %s", f.Type, f.Channel, describeCounts(f.Run), f.Reason)
+		if now.Sub(f.Last) > failureLifetime {
+			p.Level = Blocking
+		}
+		problems = append(problems, p)
+	}
+	return problems
+}
+
+func describeCounts(r failing.Run) string {
+	failed := phrase.Count(int(r.Ended()), "failure")
+	delayed := phrase.Count(int(r.Delayed), "delayed delivery")
+	switch {
+	case r.Delayed == 0:
+		return failed
+	case r.Ended() == 0:
+		return delayed
+	}
+	return failed + " and " + delayed
+}
+
+// ofPauses returns a problem for each active pause that no operator has asked for.
+func ofPauses(pauses []notifier.Pause) (problems []Problem) {
+	for _, pause := range pauses {
+		add := func(kind *Kind, detail string) {
+			p := New(kind, Subject{PauseID: pause.ID})
+			p.Since = pause.Since
+			p.Tenant = pause.Tenant
+			p.Detail = detail
+			problems = append(problems, p)
+		}
+		if pause.Cause == notifier.PauseCap {
+			add(PausedByCap, fmt.Sprintf("A frequency cap has paused %s for tenant %s", pause.Type, pause.Tenant))
+		}
+		if IsRenamePause(pause) {
+			add(PausedForRename, pause.Type+" is paused because it may be a renamed type")
+		}
+	}
+	return problems
+}

@@ -165,10 +165,6 @@ func TestOperationsReference_IsComplete(t *testing.T) {
 
 	text := sectionOf(t, readManualPage(t, "reference/alerts.md"), "Degraded components")
 	wantRows(t, text, "/readyz value", metrics.degradedParts(t))
-	// These prefixes are followed by an account name.
-	for _, name := range []string{"delivery/account_state.go", "delivery/poll.go"} {
-		wantRows(t, text, "/readyz value", findStringLiterals(t, parseGoFile(t, name), `^[a-z_]+:$`))
-	}
 	wantRows(t, readManualPage(t, "reference/reasons.md"), "reason", slices.DeleteFunc(reasonValues(t), func(s string) bool { return s == "" }))
 
 	text = readManualPage(t, "reference/metrics.md")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -13,8 +14,9 @@ import (
 // [Database].
 type Shared interface {
 	ledger.Marker
-	ledger.Timekeeper
 	SendSampler
+	// TimedLanes is like Lanes but also returns the ledger's current time.
+	TimedLanes(ctx context.Context) (lanes map[notifier.Lane]time.Time, now time.Time, err error)
 	// ReadClock returns the ledger's time without listing the lanes, which can time out.
 	ReadClock(ctx context.Context) (time.Time, error)
 	// SpentWithoutLeases is like Spent, but omits send_first deliveries whose lease is still valid, because they may

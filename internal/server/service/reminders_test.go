@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
@@ -22,7 +23,7 @@ const day = 24 * time.Hour
 
 // storeOldReminders stores three notifications that were accepted 60 days ago, each with its key as the recipient:
 // "history" failed at once, "failed" did so yesterday, and "waiting" is due in 30 days.
-func storeOldReminders(t *testing.T, open func(clock func() time.Time) (l ledger.Ledger, closeLedger func())) {
+func storeOldReminders(t *testing.T, open func(clock func() time.Time) (l store.Database, closeLedger func())) {
 	t.Helper()
 	clock, now := ledgertest.NewClock(), time.Now()
 	clock.Add(now.Add(-60 * day).Sub(clock.Now()))
@@ -52,7 +53,7 @@ func TestReminders(t *testing.T) {
 	for name, prepare := range map[string]func(*testing.T) (settings string){
 		"sqlite": func(t *testing.T) string {
 			path := filepath.Join(t.TempDir(), "ledger.db")
-			storeOldReminders(t, func(clock func() time.Time) (ledger.Ledger, func()) {
+			storeOldReminders(t, func(clock func() time.Time) (store.Database, func()) {
 				l, err := sqlite.Open(t.Context(), path, sqlite.WithClock(clock))
 				noError(t, err)
 				return l, func() { noError(t, l.Close()) }
@@ -61,7 +62,7 @@ func TestReminders(t *testing.T) {
 		},
 		"postgres": func(t *testing.T) string {
 			url, settings := newMigratedStores(t)
-			storeOldReminders(t, func(clock func() time.Time) (ledger.Ledger, func()) {
+			storeOldReminders(t, func(clock func() time.Time) (store.Database, func()) {
 				l, err := postgres.Open(t.Context(), url, postgres.WithClock(clock))
 				noError(t, err)
 				return l, l.Close

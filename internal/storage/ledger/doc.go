@@ -1,9 +1,9 @@
-// Package ledger defines the interface to the durable store of notifications, and the
+// Package ledger defines the types of the durable store of notifications, and the
 // database-independent logic that the packages sqlite and postgres share: retry
 // limits, rules for operator actions, timelines, search and encodings.
 //
-// Both ledgers pass the conformance suite in internal/testkit/ledgertest. Only Postgres, which
-// several nodes share, implements [Timekeeper] and [Marker].
+// Database in internal/engine/store lists the methods of both ledgers, which pass the conformance suite in
+// internal/testkit/ledgertest. Only Postgres, which several nodes share, implements [Marker].
 //
 // # Transitions
 //

@@ -1,33 +1,6 @@
 package ledger
 
-import (
-	"context"
-	"time"
-
-	"github.com/notifier/notifier"
-)
-
-// Pauser stores pauses, the rules that temporarily stop sending. The ledger does not
-// enforce them when it grants leases. Instead, the engine skips paused lanes and
-// requeues any paused delivery that it has leased.
-type Pauser interface {
-	// Pause creates a pause and sets its ID and Since. If an identical pause is
-	// active, it returns that one, so retries and concurrent calls are safe.
-	Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, error)
-	// Resume ends a pause and records who did so and why. It is idempotent, and ended is
-	// true only for the call that ended the pause. An unknown id returns a *notifier.Error
-	// with CodeNotFound.
-	//
-	// A housekeeping job then makes the paused deliveries due. A node that has not yet
-	// seen the pause end may still requeue a delivery as paused. Calling Resume again makes
-	// the job look for such deliveries.
-	Resume(ctx context.Context, id, by, why string) (p notifier.Pause, ended bool, err error)
-	// Pauses returns the active pauses, oldest first.
-	Pauses(ctx context.Context) ([]notifier.Pause, error)
-	// PausesEnded returns a limited number of pauses that ended since the given time,
-	// newest first.
-	PausesEnded(ctx context.Context, since time.Time) ([]notifier.Pause, error)
-}
+import "time"
 
 // PauseEnd returns when a pause expired or was resumed, whichever came first, or zero
 // if it is active.

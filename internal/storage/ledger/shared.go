@@ -3,15 +3,7 @@ package ledger
 import (
 	"context"
 	"time"
-
-	"github.com/notifier/notifier"
 )
-
-// Timekeeper reports the clock of a ledger that several nodes share. SQLite uses the process's clock instead.
-type Timekeeper interface {
-	// TimedLanes is like Lanes but also returns the ledger's current time.
-	TimedLanes(ctx context.Context) (lanes map[notifier.Lane]time.Time, now time.Time, err error)
-}
 
 // Marker detects that the ledger has lost commits, for example after a restore. The
 // ledger issues a mark, a string that identifies a recent commit. The caller stores the

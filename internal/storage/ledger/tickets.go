@@ -1,18 +1,10 @@
 package ledger
 
 import (
-	"context"
 	"time"
 
 	"github.com/notifier/notifier"
 )
-
-// TicketScanner finds the sent messages whose receipts must be polled.
-type TicketScanner interface {
-	// ScanTickets reads about s.Rows outcomes of all tenants, and returns the matching ones, newest notification first.
-	// next is s.Before for the following page, or zero after the last.
-	ScanTickets(ctx context.Context, s TicketScan) (found []Ticket, next notifier.ID, err error)
-}
 
 // TicketScan selects the deliveries on a channel that were sent with a provider ID.
 type TicketScan struct {

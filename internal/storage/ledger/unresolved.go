@@ -2,26 +2,17 @@ package ledger
 
 import (
 	"cmp"
-	"context"
 	"slices"
 
 	"github.com/notifier/notifier"
 )
-
-// UnresolvedLister finds deliveries that need an operator's attention.
-type UnresolvedLister interface {
-	// Unresolved returns grouped counts of a tenant's unknown and dead deliveries that have
-	// not been resolved or redriven, newest first. Its cost does not depend on the number of
-	// sent deliveries.
-	Unresolved(ctx context.Context, tenant string) ([]UnresolvedGroup, error)
-}
 
 // maxUnresolved limits the deliveries counted per state, to keep the dashboard
 // responsive.
 const maxUnresolved = 10_000
 
 // CollectUnresolved returns grouped counts of the unknown and dead deliveries that need an
-// operator's attention. Ledgers use it to implement UnresolvedLister.
+// operator's attention. Ledgers use it to implement Unresolved.
 //
 // The group callback runs the database query for one state. It must count a tenant's
 // newest deliveries in that state, up to the given limit. It must skip any delivery that

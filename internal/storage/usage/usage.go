@@ -5,7 +5,6 @@ package usage
 
 import (
 	"cmp"
-	"context"
 	"maps"
 	"slices"
 	"time"
@@ -25,15 +24,6 @@ type Query struct {
 	Cursor string
 	// Retention is how long the ledger keeps records, or zero if it keeps them forever.
 	Retention time.Duration
-}
-
-// Ledger is a ledger that reports usage.
-type Ledger interface {
-	// UsagePageEnd returns the ID before which a page that starts at from has at most limit outcomes and as many other
-	// attempts. It returns to if the range has no more than that.
-	UsagePageEnd(ctx context.Context, from, to notifier.ID, limit int) (notifier.ID, error)
-	// CountUsage calls add with the counts of the notifications in [from, to). It ignores q.Types.
-	CountUsage(ctx context.Context, q *Query, from, to notifier.ID, add func(Count)) error
 }
 
 // Group holds the fields by which the report is grouped.

@@ -133,3 +133,6 @@ func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bo
 	}
 	return more, nil
 }
+
+// Scrub does nothing, because only the Postgres server can rewrite its files.
+func (l *Ledger) Scrub(context.Context) error { return nil }

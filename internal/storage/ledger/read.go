@@ -7,8 +7,3 @@ import "github.com/notifier/notifier"
 func NoSuch(what string) error {
 	return &notifier.Error{Code: notifier.CodeNotFound, Message: "there is no such " + what}
 }
-
-// NoContent returns the error for a delivery whose content has been removed.
-func NoContent() error {
-	return &notifier.Error{Code: notifier.CodeNotFound, Message: "the content of this delivery has been removed"}
-}

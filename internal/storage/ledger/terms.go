@@ -39,8 +39,3 @@ func KeyOfTerms(t *notifier.Terms) TermsKey {
 		t.ReceiptRetries, t.RetriedOrdinal, t.Segments,
 		t.IgnoreUnsubscribes, t.ShortLived, t.AwaitReceipt, t.TemplateVersion, t.TimeoutFitted, t.SignIn}
 }
-
-// SecretContent returns the error for a preview of a delivery whose Terms.Secret is set.
-func SecretContent() error {
-	return &notifier.Error{Code: notifier.CodeForbidden, Message: "the content is hidden because its policy declared secret data when the notification was accepted"}
-}

@@ -46,20 +46,6 @@ func (l *Ledger) Unresolved(ctx context.Context, tenant string) (all []ledger.Un
 	return all, nil
 }
 
-// Content returns the rendered content of a tenant's delivery, unless it is secret.
-func (l *Ledger) Content(ctx context.Context, tenant string, id notifier.DeliveryID) (notifier.Content, error) {
-	d, err := l.StoredDelivery(ctx, tenant, id)
-	switch {
-	case err != nil:
-		return nil, err
-	case d.Content == nil:
-		return nil, ledger.NoContent()
-	case d.Terms.Secret:
-		return nil, ledger.SecretContent()
-	}
-	return d.Content, nil
-}
-
 // StoredDelivery returns the address, effect key, terms and content of a tenant's delivery,
 // even if they are secret. It is meant for the delivery engine.
 func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error) {

@@ -82,7 +82,7 @@ func TestPartitions_OtherDaysAreNotOpened(t *testing.T) {
 			return err
 		}},
 		{"read a delivery", func() error { _, _, err := l.Delivery(t.Context(), leased[0].ID); return err }},
-		{"read the content", func() error { _, err := l.Content(t.Context(), "shop", leased[0].ID); return err }},
+		{"read the content", func() error { _, err := l.StoredDelivery(t.Context(), "shop", leased[0].ID); return err }},
 		{"keep evidence", func() error {
 			return l.AddEvidenceMany(t.Context(), "me", []ledger.Evidence{{LeaseID: leased[3].LeaseID(), Kind: ledger.EvidenceLate, Attempt: ledger.Attempt{Outcome: notifier.OutcomeSent}}})
 		}},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -19,7 +20,7 @@ func (w *world) erase(ids ...notifier.ID) []notifier.ID {
 
 func (w *world) hasContent(id notifier.DeliveryID) bool {
 	w.Helper()
-	_, err := w.l.Content(w.ctx, tenant, id)
+	_, err := store.New(w.l).Content(w.ctx, tenant, id)
 	if !isNotFound(err) {
 		w.noError(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
@@ -127,7 +128,7 @@ var contentRows = []row{
 		id := notifier.DeliveryID{Notification: w.accept(in)[0].ID}
 		want := func(ordinal uint16, content notifier.Content) {
 			w.Helper()
-			got, err := w.l.Content(w.ctx, tenant, notifier.DeliveryID{Notification: id.Notification, Ordinal: ordinal})
+			got, err := store.New(w.l).Content(w.ctx, tenant, notifier.DeliveryID{Notification: id.Notification, Ordinal: ordinal})
 			if err != nil || string(got) != string(content) {
 				w.Errorf("content of %d: got %s, %v; want %s", ordinal, got, err, content)
 			}
@@ -147,7 +148,7 @@ var contentRows = []row{
 			tenant string
 			id     notifier.DeliveryID
 		}{{"other", id}, {invalidText, id}, {tenant, notifier.DeliveryID{Notification: id.Notification, Ordinal: 1}}, {tenant, notifier.DeliveryID{Notification: notifier.ID{1}}}} {
-			if got, err := w.l.Content(w.ctx, c.tenant, c.id); !isNotFound(err) {
+			if got, err := store.New(w.l).Content(w.ctx, c.tenant, c.id); !isNotFound(err) {
 				w.Errorf("%v of %q: got %s, %v; want it not found", c.id, c.tenant, got, err)
 			}
 		}

@@ -22,7 +22,7 @@ type admission struct {
 	Holder *[16]byte
 }
 
-// AdmitAll decides which versioned deliveries may be attempted, in at most three statements. It is meant for the delivery engine.
+// AdmitAll decides which versioned deliveries may be attempted, in at most three statements.
 //
 // It holds no lock between statements, so a stalled node cannot block Accept. None is needed: once the entity row names
 // this notification, the previous version is never admitted again, and the next statement sees every lease under which

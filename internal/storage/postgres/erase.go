@@ -50,7 +50,7 @@ func countWithinErasureBytes(ctx context.Context, tx pgx.Tx, nids [][16]byte) (n
 }
 
 // Erase removes the recipient, addresses, content and provider responses of finished
-// notifications, and returns the unfinished ones. It is meant for the delivery engine.
+// notifications, and returns the unfinished ones.
 func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error) {
 	for len(ids) > 0 {
 		visited, kept, err := l.eraseBatch(ctx, toNIDs(ids[:min(len(ids), l.erasures.size())]))

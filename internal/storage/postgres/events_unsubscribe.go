@@ -12,8 +12,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/feed"
 )
 
-// Unsubscribe is like Suppress, but in the same commit also records the unsubscribe for the tenant's event feed. It is
-// meant for the delivery engine.
+// Unsubscribe is like Suppress, but in the same commit also records the unsubscribe for the tenant's event feed.
 func (l *Ledger) Unsubscribe(ctx context.Context, s notifier.Suppression, id notifier.DeliveryID) (saved notifier.Suppression, err error) {
 	const record = `INSERT INTO unsubscription (nid, ch, suppression, tenant, type, at)
 		SELECT $1, $2, $3, tenant, $5, $6 FROM event_feed WHERE tenant = $4 AND active_until > $6 ON CONFLICT DO NOTHING`

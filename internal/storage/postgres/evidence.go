@@ -85,8 +85,7 @@ func (l *Ledger) AddEvidenceMany(ctx context.Context, owner ledger.Owner, eviden
 	return err
 }
 
-// AddEvidence is like AddEvidenceMany for one record, and reports whether it was new. Concurrent calls share a commit. It is
-// meant for the delivery engine.
+// AddEvidence is like AddEvidenceMany for one record, and reports whether it was new. Concurrent calls share a commit.
 func (l *Ledger) AddEvidence(ctx context.Context, owner ledger.Owner, e ledger.Evidence) (added bool, err error) {
 	row := newEvidenceRow(owner, &e)
 	result, err := l.evidence.Do(ctx, row)

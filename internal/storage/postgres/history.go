@@ -13,7 +13,7 @@ import (
 )
 
 // UsedTypes returns the types that the statistics show as used since a time, in any tenant. Each maps to a time just after
-// its last email, or to the zero time if it sent none. It is meant for the server.
+// its last email, or to the zero time if it sent none.
 func (l *Ledger) UsedTypes(ctx context.Context, since time.Time) (map[string]time.Time, error) {
 	const read = `SELECT type, max(minute + span) FILTER (WHERE channel = 'email') FROM tally
 		WHERE tenant = $1 AND span = $2 AND minute >= $3 GROUP BY type`
@@ -32,7 +32,7 @@ func (l *Ledger) UsedTypes(ctx context.Context, since time.Time) (map[string]tim
 }
 
 // LastEmailHasLink reports whether the last email of a type that was accepted in a period has an unsubscribe link. It reads
-// notifications backwards from the period's end, because no index covers their type. It is meant for the server.
+// notifications backwards from the period's end, because no index covers their type.
 func (l *Ledger) LastEmailHasLink(ctx context.Context, typ string, from, to time.Time) (hasLink bool, err error) {
 	const (
 		emails = ` FROM delivery d JOIN lane ON lane.id = d.lane JOIN terms t ON t.id = d.terms WHERE d.nid = n.nid AND lane.channel = 'email'`
@@ -49,8 +49,7 @@ func (l *Ledger) LastEmailHasLink(ctx context.Context, typ string, from, to time
 	return hasLink, err
 }
 
-// SuppressedTypes returns the types that any suppression names, active or not. It reads all suppressions. It is meant for
-// the server.
+// SuppressedTypes returns the types that any suppression names, active or not. It reads all suppressions.
 func (l *Ledger) SuppressedTypes(ctx context.Context) ([]string, error) {
 	rows, _ := l.urgentReads.Query(ctx, `SELECT DISTINCT type FROM suppression WHERE tenant <> '' AND type <> ''`) // CollectRows returns the error
 	return pgx.CollectRows(rows, pgx.RowTo[string])

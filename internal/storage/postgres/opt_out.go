@@ -11,7 +11,7 @@ const optOutKeySQL = `(CASE WHEN address COLLATE "C" ~ '[^-0-9A-Za-z@+_.() ]' TH
 	WHEN channel = 'sms' THEN right(translate(address, ' -.()', ''), 6) ELSE lower(trim(address) COLLATE "C") END)`
 
 // ProviderOptOuts returns the active opt-outs that providers have reported for an address, in all tenants, and possibly
-// some for other addresses. It is meant for the delivery engine.
+// some for other addresses.
 func (l *Ledger) ProviderOptOuts(ctx context.Context, ch notifier.Channel, address string) ([]notifier.Suppression, error) {
 	// The ORDER BY forces the index, as in activeBySubject.
 	const from = `(SELECT '' UNION SELECT ` + optOutKeySQL + ` FROM (VALUES ($1::text, $2::text)) AS given(channel, address)) AS wanted(key)
@@ -20,8 +20,7 @@ func (l *Ledger) ProviderOptOuts(ctx context.Context, ch notifier.Channel, addre
 	return listSuppressions(ctx, l.urgentReads, from, ch, sanitizeText(address))
 }
 
-// EndProviderOptOut ends a suppression unless a person has taken it over, and reports whether it did. It is meant for
-// the delivery engine.
+// EndProviderOptOut ends a suppression unless a person has taken it over, and reports whether it did.
 func (l *Ledger) EndProviderOptOut(ctx context.Context, id, why string) (ended bool, err error) {
 	// The conditions are opaque to the planner, so that it uses the primary key and not a partial index.
 	const end = `UPDATE suppression SET ended_at = ` + sqlNow + `, ended_by = placed_by, ended_why = $3
@@ -34,13 +33,13 @@ func (l *Ledger) EndProviderOptOut(ctx context.Context, id, why string) (ended b
 	return tag.RowsAffected() > 0, nil
 }
 
-// HasChoice reports whether RecordChoice was called with digest. It is meant for the delivery engine.
+// HasChoice reports whether RecordChoice was called with digest.
 func (l *Ledger) HasChoice(ctx context.Context, digest string) (found bool, err error) {
 	err = l.urgentReads.QueryRow(ctx, `SELECT EXISTS (SELECT 1 FROM choice WHERE digest = $1)`, digest).Scan(&found)
 	return found, err
 }
 
-// RecordChoice records that a provider's report of an opt-out or opt-in was applied. It is meant for the delivery engine.
+// RecordChoice records that a provider's report of an opt-out or opt-in was applied.
 func (l *Ledger) RecordChoice(ctx context.Context, digest string) error {
 	if _, err := l.hot.Exec(ctx, `INSERT INTO choice (digest) VALUES ($1) ON CONFLICT DO NOTHING`, digest); err != nil {
 		return err

@@ -68,8 +68,7 @@ func (s *sampledSend) calledAccount() string {
 
 // SentByOthers returns, by "channel.account", when a process other than self last began a call that sent its message.
 // It searches the minute after since. It reads only a sample, which favors the given accounts and improves if it is
-// called repeatedly. If checkRedis is true, withRedis covers the deliveries that cannot be sent without Redis. It is
-// meant for the delivery engine.
+// called repeatedly. If checkRedis is true, withRedis covers the deliveries that cannot be sent without Redis.
 func (l *Ledger) SentByOthers(ctx context.Context, self ledger.Owner, accounts []string, since time.Time, checkRedis bool) (sent, withRedis map[string]time.Time, err error) {
 	sends, err := l.sampleSends(ctx, self, accounts, since, checkRedis)
 	if err != nil {

@@ -47,7 +47,7 @@ func (l *Ledger) Unresolved(ctx context.Context, tenant string) (all []ledger.Un
 }
 
 // StoredDelivery returns the address, effect key, terms and content of a tenant's delivery,
-// even if they are secret. It is meant for the delivery engine.
+// even if they are secret.
 func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error) {
 	const find = `SELECT d.address, d.effect_key, d.content, d.terms, d.caps FROM notification n JOIN delivery d ON d.nid = n.nid WHERE n.nid = $1 AND n.nid BETWEEN $day AND d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2 AND n.tenant = $3`
 	var address, effectKey, c []byte

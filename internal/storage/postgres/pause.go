@@ -96,7 +96,7 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 }
 
 // RescheduleResumed makes releasePaused look again for the deliveries of a resumed pause. It does nothing to any other
-// pause. It is meant for the delivery engine.
+// pause.
 func (l *Ledger) RescheduleResumed(ctx context.Context, id string) error {
 	const again = `UPDATE pause SET released = false WHERE id = $1 AND resumed_at IS NOT NULL`
 	return l.inTransaction(ctx, func(tx pgx.Tx, _ time.Time) error {
@@ -123,8 +123,7 @@ func (l *Ledger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
 	return l.listPauses(ctx, l.hot, list)
 }
 
-// RewindResumedAt returns when a notifier.PauseRewound was last resumed, or zero if none was. It is meant for the
-// delivery engine.
+// RewindResumedAt returns when a notifier.PauseRewound was last resumed, or zero if none was.
 func (l *Ledger) RewindResumedAt(ctx context.Context) (time.Time, error) {
 	const last = `SELECT ` + pauseColumns + ` FROM pause p WHERE p.cause = 'ledger_rewound' AND p.resumed_at IS NOT NULL
 		ORDER BY p.resumed_at DESC LIMIT 1`
@@ -147,7 +146,7 @@ func (l *Ledger) listPauses(ctx context.Context, db querier, list string, args .
 	return out, nil
 }
 
-// DeclinePause ends an active pause without approving its deliveries. It is meant for the delivery engine.
+// DeclinePause ends an active pause without approving its deliveries.
 func (l *Ledger) DeclinePause(ctx context.Context, id, by, why string) error {
 	const end = `UPDATE pause p SET declined = true, resumed_at = $1, resumed_by = $3, resume_why = $4 WHERE p.id = $2 AND ` + pauseActiveSQL
 	return l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
@@ -156,7 +155,7 @@ func (l *Ledger) DeclinePause(ctx context.Context, id, by, why string) error {
 	})
 }
 
-// Approvals returns the last resumed cap pause of each tenant and type. It is meant for the delivery engine.
+// Approvals returns the last resumed cap pause of each tenant and type.
 func (l *Ledger) Approvals(ctx context.Context) ([]notifier.Pause, error) {
 	const list = `SELECT DISTINCT ON (p.tenant, p.type) ` + pauseColumns + ` FROM pause p
 		WHERE p.cause = 'cap' AND NOT p.declined AND p.resumed_at IS NOT NULL ORDER BY p.tenant DESC, p.type DESC, p.resumed_at DESC`

@@ -9,8 +9,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// PauseOnce creates a pause of an order with the given ID, unless an active or ended pause has that ID. It is meant for
-// the server.
+// PauseOnce creates a pause of an order with the given ID, unless an active or ended pause has that ID.
 func (l *Ledger) PauseOnce(ctx context.Context, p notifier.Pause) error {
 	const insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since)
 		VALUES ($2, $7, '', '', '', $3, $4, $5, $6, ` + sqlNow + `) ON CONFLICT (id) DO NOTHING`
@@ -19,7 +18,7 @@ func (l *Ledger) PauseOnce(ctx context.Context, p notifier.Pause) error {
 	return err
 }
 
-// NewestAcceptedAt returns when the newest notification was accepted, or zero if there is none. It is meant for the server.
+// NewestAcceptedAt returns when the newest notification was accepted, or zero if there is none.
 func (l *Ledger) NewestAcceptedAt(ctx context.Context) (time.Time, error) {
 	var at pgtype.Timestamptz
 	err := l.urgentReads.QueryRow(ctx, `SELECT (SELECT accepted_at FROM notification ORDER BY nid DESC LIMIT 1)`).Scan(&at)

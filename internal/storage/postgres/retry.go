@@ -12,8 +12,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/action"
 )
 
-// EndWaits makes the deliveries that are still in the given waits due, and returns their IDs. It is meant for the
-// delivery engine.
+// EndWaits makes the deliveries that are still in the given waits due, and returns their IDs.
 func (l *Ledger) EndWaits(ctx context.Context, waits []action.Wait) ([]notifier.DeliveryID, error) {
 	// IS NOT DISTINCT FROM keeps the planner from choosing the index of due times.
 	const end = `UPDATE later SET reason = 'due', due = $1 WHERE nid = $2 AND ch = $3 AND reason = $4 AND due IS NOT DISTINCT FROM $5`

@@ -26,7 +26,7 @@ const routesToAdvanceSQL = `WITH RECURSIVE account (name) AS ((SELECT queued_for
 	LIMIT $2`
 
 // RoutesToAdvance returns up to limit routes that are due, and then those that are queued for an account that is not in
-// working, unless that is nil. It is meant for the delivery engine.
+// working, unless that is nil.
 func (l *Ledger) RoutesToAdvance(ctx context.Context, working []string, limit int) (ids []notifier.ID, err error) {
 	rows, _ := l.hot.Query(ctx, routesToAdvanceSQL, l.clockArgument(), max(limit, 0), working) // ForEachRow returns the error
 	var nid [16]byte

@@ -22,7 +22,6 @@ func (l *Ledger) Search(ctx context.Context, s notifier.Search) (page notifier.P
 }
 
 // SearchRetries is like Search for the pending deliveries of s.Channel, but may omit those that were never requeued.
-// It is meant for the delivery engine.
 func (l *Ledger) SearchRetries(ctx context.Context, s notifier.Search) (notifier.Page, error) {
 	return l.search(ctx, s, true)
 }

@@ -75,8 +75,7 @@ func (l *Ledger) insertSuppression(ctx context.Context, db querier, newID string
 	return notifier.Suppression{}, errSuppressionRemoved
 }
 
-// SuppressMany is like calling Suppress for each entry, in one commit. It is meant for the
-// delivery engine.
+// SuppressMany is like calling Suppress for each entry, in one commit.
 func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) error {
 	var p suppressionColumnArrays
 	for i := range list {

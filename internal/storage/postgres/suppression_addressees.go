@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/addressee"
 )
 
-// Addressees returns the addressee of each delivery of a tenant's notifications. It is meant for the delivery engine.
+// Addressees returns the addressee of each delivery of a tenant's notifications.
 func (l *Ledger) Addressees(ctx context.Context, tenant string, ids []notifier.ID) (out []addressee.Addressee, err error) {
 	for day, nids := range groupNIDsByDay(toNIDs(ids)) {
 		found, err := l.readAddressees(ctx, tenant, day, nids)

@@ -43,7 +43,7 @@ func (l *Ledger) HasTenant(ctx context.Context, tenant string) (found bool, err 
 }
 
 // TenantsSendingTo returns the tenants that may have a notification to an address since the given time, and the recent
-// notifications to it, whose tenants it does not list. It is meant for the delivery engine.
+// notifications to it, whose tenants it does not list.
 func (l *Ledger) TenantsSendingTo(ctx context.Context, address string, since time.Time) (found addressee.Senders, err error) {
 	found.Tenants, err = l.ListTenants(ctx)
 	if err != nil || len(found.Tenants) < 2 {

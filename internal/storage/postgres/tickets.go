@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// ScanTickets returns a page of the messages whose receipts must be polled. It is meant for the delivery engine.
+// ScanTickets returns a page of the messages whose receipts must be polled.
 func (l *Ledger) ScanTickets(ctx context.Context, s ledger.TicketScan) (found []ledger.Ticket, next notifier.ID, err error) {
 	const (
 		pageEnd = `SELECT nid FROM outcome WHERE nid < $1 ORDER BY nid DESC LIMIT 1 OFFSET $2`

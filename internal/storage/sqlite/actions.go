@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/route"
 )
 
-// ResolveMany resolves deliveries in one commit. It is meant for the delivery engine.
+// ResolveMany resolves deliveries in one commit.
 func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Resolution) ([]action.Result, error) {
 	plan, err := route.Resolve(ctx, &r, l.Pauses)
 	if err != nil {
@@ -29,7 +29,7 @@ func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.
 	})
 }
 
-// RedriveMany redrives deliveries in one commit. It is meant for the delivery engine.
+// RedriveMany redrives deliveries in one commit.
 func (l *Ledger) RedriveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Redrive) ([]action.Result, error) {
 	return l.applyAction(ctx, tenant, ids, route.Redrive(&r), r.DryRun, func(w *writer, n *loaded) error { return w.storePlan(n, r.Why) })
 }

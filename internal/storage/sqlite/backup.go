@@ -117,8 +117,7 @@ func (w *writer) pauseIfBackup() error {
 	return setApplicationID(w.conn, 0)
 }
 
-// PauseOnce creates a pause of an order with the given ID, unless an active or ended pause has that ID. It is meant for
-// the server.
+// PauseOnce creates a pause of an order with the given ID, unless an active or ended pause has that ID.
 func (l *Ledger) PauseOnce(ctx context.Context, p notifier.Pause) error {
 	return l.writeAndWait(ctx, func(w *writer) error { return w.pauseOnce(p) })
 }
@@ -132,7 +131,7 @@ func (w *writer) pauseOnce(p notifier.Pause) error {
 
 const newestSQL = `SELECT nid FROM notification WHERE n = (SELECT max(n) FROM notification)`
 
-// NewestAcceptedAt returns when the newest notification was accepted, or zero if there is none. It is meant for the server.
+// NewestAcceptedAt returns when the newest notification was accepted, or zero if there is none.
 func (l *Ledger) NewestAcceptedAt(ctx context.Context) (at time.Time, err error) {
 	err = queryEachRow(ctx, l.reads, newestSQL, func(scan func(...any) error) error {
 		var nid []byte

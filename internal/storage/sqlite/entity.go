@@ -31,7 +31,7 @@ func (w *writer) storeEntityVersion(in *ledger.Intent, id notifier.ID) error {
 	return err
 }
 
-// AdmitAll decides which versioned deliveries may be attempted. It is meant for the delivery engine.
+// AdmitAll decides which versioned deliveries may be attempted.
 func (l *Ledger) AdmitAll(ctx context.Context, all []*notifier.Delivery) ([]notifier.Reason, error) {
 	reasons := make([]notifier.Reason, len(all))
 	err := l.writeAndWait(ctx, func(w *writer) (err error) {

@@ -20,7 +20,7 @@ const (
 )
 
 // Erase removes the recipient, addresses, content and provider responses of finished
-// notifications, and returns the unfinished ones. It is meant for the delivery engine.
+// notifications, and returns the unfinished ones.
 func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error) {
 	for len(ids) > 0 {
 		var kept, rest []notifier.ID
@@ -103,8 +103,7 @@ const (
 )
 
 // Scrub empties the write-ahead log, which holds copies of erased data. It retries until no
-// reader needs the log or ctx ends, unless that reader is Litestream, which never finishes. It is
-// meant for the delivery engine.
+// reader needs the log or ctx ends, unless that reader is Litestream, which never finishes.
 func (l *Ledger) Scrub(ctx context.Context) error {
 	var pace scrubPace
 	for wait := time.Duration(0); ; {

@@ -13,7 +13,7 @@ func (l *Ledger) AddEvidenceMany(ctx context.Context, owner ledger.Owner, eviden
 	return err
 }
 
-// AddEvidence is like AddEvidenceMany for one record, and reports whether it was new. It is meant for the delivery engine.
+// AddEvidence is like AddEvidenceMany for one record, and reports whether it was new.
 func (l *Ledger) AddEvidence(ctx context.Context, owner ledger.Owner, e ledger.Evidence) (added bool, err error) {
 	return writeValue(ctx, l, "store evidence", func(w *writer) (bool, error) { return w.insertEvidence(owner, &e) })
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // UsedTypes returns the types that the statistics show as used since a time, in any tenant. Each maps to a time just after
-// its last email, or to the zero time if it sent none. It is meant for the server.
+// its last email, or to the zero time if it sent none.
 func (l *Ledger) UsedTypes(ctx context.Context, since time.Time) (map[string]time.Time, error) {
 	const read = `SELECT type, max(minute + span) FILTER (WHERE channel = 'email') FROM tally
 		WHERE tenant = ? AND span = ? AND minute >= ? GROUP BY type`
@@ -30,7 +30,7 @@ func (l *Ledger) UsedTypes(ctx context.Context, since time.Time) (map[string]tim
 }
 
 // LastEmailHasLink reports whether the last email of a type that was accepted in a period has an unsubscribe link. It reads
-// finished deliveries backwards from the period's end, because no index covers their type. It is meant for the server.
+// finished deliveries backwards from the period's end, because no index covers their type.
 func (l *Ledger) LastEmailHasLink(ctx context.Context, typ string, from, to time.Time) (hasLink bool, err error) {
 	const find = `SELECT t.json LIKE '%"unsubscribe":%' FROM outcome o CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + `
 		CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane ON lane.id = d.lane CROSS JOIN terms t ON t.id = d.terms
@@ -44,8 +44,7 @@ func (l *Ledger) LastEmailHasLink(ctx context.Context, typ string, from, to time
 	return hasLink, err
 }
 
-// SuppressedTypes returns the types that any suppression names, active or not. It reads all suppressions. It is meant for
-// the server.
+// SuppressedTypes returns the types that any suppression names, active or not. It reads all suppressions.
 func (l *Ledger) SuppressedTypes(ctx context.Context) ([]string, error) {
 	const read = `SELECT DISTINCT type FROM suppression WHERE tenant <> '' AND type <> ''`
 	return queryAll(ctx, l.reads, "list the suppressed types", read, func(typ *string, scan func(...any) error) error { return scan(typ) })

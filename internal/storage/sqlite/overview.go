@@ -41,7 +41,7 @@ func (l *Ledger) Unresolved(ctx context.Context, tenant string) ([]ledger.Unreso
 }
 
 // StoredDelivery returns the address, effect key, terms and content of a tenant's delivery,
-// even if they are secret. It is meant for the delivery engine.
+// even if they are secret.
 func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error) {
 	const find = `SELECT d.address, d.effect_key, d.content, d.caps, t.json FROM (SELECT d, ch FROM queue WHERE nid = ? AND ch = ? UNION ALL SELECT d, ch FROM outcome WHERE nid = ? AND ch = ?) q
 		CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` CROSS JOIN delivery d ON d.d = q.d CROSS JOIN terms t ON t.id = d.terms WHERE n.tenant = ?`

@@ -89,7 +89,7 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 }
 
 // RescheduleResumed makes releasePaused look again for the deliveries of a resumed pause. It does nothing to any other
-// pause. It is meant for the delivery engine.
+// pause.
 func (l *Ledger) RescheduleResumed(ctx context.Context, id string) error {
 	const again = `UPDATE pause SET released = 0 WHERE id = ? AND resumed_at <> 0`
 	return l.writeAndWait(ctx, func(w *writer) error {
@@ -124,8 +124,7 @@ func (l *Ledger) PausesEnded(ctx context.Context, since time.Time) (out []notifi
 	return out, nil
 }
 
-// RewindResumedAt returns when a notifier.PauseRewound was last resumed, or zero if none was. It is meant for the
-// delivery engine.
+// RewindResumedAt returns when a notifier.PauseRewound was last resumed, or zero if none was.
 func (l *Ledger) RewindResumedAt(ctx context.Context) (time.Time, error) {
 	const last = `SELECT ` + pauseColumns + ` FROM pause p WHERE p.cause = 'ledger_rewound' AND p.resumed_at > 0
 		ORDER BY p.resumed_at DESC LIMIT 1`
@@ -157,7 +156,7 @@ func queryPauses(c *conn, now time.Time, list string, args ...any) (out []notifi
 	return out, err
 }
 
-// DeclinePause ends an active pause without approving its deliveries. It is meant for the delivery engine.
+// DeclinePause ends an active pause without approving its deliveries.
 func (l *Ledger) DeclinePause(ctx context.Context, id, by, why string) error {
 	const end = `UPDATE pause AS p SET declined = 1, resumed_at = ?, resumed_by = ?, resume_why = ? WHERE p.id = ? AND ` + pauseActiveSQL
 	return l.writeAndWait(ctx, func(w *writer) error {
@@ -166,7 +165,7 @@ func (l *Ledger) DeclinePause(ctx context.Context, id, by, why string) error {
 	})
 }
 
-// Approvals returns the last resumed cap pause of each tenant and type. It is meant for the delivery engine.
+// Approvals returns the last resumed cap pause of each tenant and type.
 func (l *Ledger) Approvals(ctx context.Context) ([]notifier.Pause, error) {
 	// The columns come from the row with the maximum.
 	return l.listPauses(ctx, `SELECT `+pauseColumns+` FROM pause p WHERE cause = 'cap' AND NOT declined GROUP BY tenant, type HAVING max(resumed_at) > 0`)

@@ -8,8 +8,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/action"
 )
 
-// EndWaits makes the deliveries that are still in the given waits due, and returns their IDs. It is meant for the
-// delivery engine.
+// EndWaits makes the deliveries that are still in the given waits due, and returns their IDs.
 func (l *Ledger) EndWaits(ctx context.Context, waits []action.Wait) ([]notifier.DeliveryID, error) {
 	const (
 		find = `SELECT lane FROM queue WHERE nid = ? AND ch = ? AND state = 'pending' AND reason = ? AND due = ?`

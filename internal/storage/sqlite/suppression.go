@@ -22,8 +22,7 @@ func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier
 	})
 }
 
-// SuppressMany is like calling Suppress for each entry, in one commit. It is meant for the
-// delivery engine.
+// SuppressMany is like calling Suppress for each entry, in one commit.
 func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) error {
 	return l.writeAndWait(ctx, func(w *writer) error {
 		for i := range list {

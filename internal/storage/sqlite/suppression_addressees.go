@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/addressee"
 )
 
-// Addressees returns the addressee of each delivery of a tenant's notifications. It is meant for the delivery engine.
+// Addressees returns the addressee of each delivery of a tenant's notifications.
 func (l *Ledger) Addressees(ctx context.Context, tenant string, ids []notifier.ID) (out []addressee.Addressee, err error) {
 	const find = `SELECT x.nid, x.ch, n.type, n.recipient, ` + addressValueSQL + `, ` + isCopySQL + `
 		FROM (SELECT o.nid, o.ch, o.d, ` + outcomeParentSQL + ` AS n FROM json_each(?1) s CROSS JOIN outcome o ON o.nid = unhex(s.value)

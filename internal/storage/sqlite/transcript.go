@@ -14,7 +14,7 @@ import (
 const smallContent = 2048
 
 // Transcripts is like Notifications, but adds the content and attachments, even if they are secret. It stops after the
-// notification that brings their size to maxBytes, and read counts the IDs up to there. It is meant for the delivery engine.
+// notification that brings their size to maxBytes, and read counts the IDs up to there.
 func (l *Ledger) Transcripts(ctx context.Context, tenant string, ids []notifier.ID, maxBytes int) (found []ledger.Transcript, read int, err error) {
 	timelines := newTimelines(ids)
 	found = make([]ledger.Transcript, 0, len(ids))

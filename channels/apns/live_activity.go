@@ -58,14 +58,14 @@ func prepareActivity(m *push.Message, fields map[string]any) (notifier.Content, 
 	aps := m.Options[pushoptions.LiveActivity]
 	set := slices.DeleteFunc(slices.Sorted(maps.Keys(fields)), func(name string) bool { return fields[name] == nil || fields[name] == "" })
 	if problem := pushoptions.CheckLiveActivity(aps, set); problem != nil {
-		return nil, push.Failed(strictyaml.Path(problem.Path...), problem.Message, nil)
+		return nil, adapter.TemplateError(strictyaml.Path(problem.Path...), problem.Message, nil)
 	}
 	if m.Title != "" || m.Body != "" {
 		aps["alert"] = activityAlert{Title: m.Title, Body: m.Body, Sound: m.Sound}
 	}
 	encoded, err := push.Encode(aps)
 	if err != nil {
-		return nil, push.Failed(pushoptions.LiveActivity, "cannot encode the payload as JSON", err)
+		return nil, adapter.TemplateError(pushoptions.LiveActivity, "cannot encode the payload as JSON", err)
 	}
 	a := activity{aps: encoded}
 	if size := len(a.payload(time.Unix(pushoptions.MaxUnixTime, 0))); size > maxPayloadBytes {

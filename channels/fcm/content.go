@@ -101,7 +101,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	}
 	size, err := p.encodedSize()
 	if err != nil {
-		return nil, push.Failed("data", "cannot encode the payload as JSON", err)
+		return nil, adapter.TemplateError("data", "cannot encode the payload as JSON", err)
 	}
 	if size > maxPayloadBytes {
 		return nil, adapter.TooLarge(notifier.ChannelFCM, "fcm payload", size, maxPayloadBytes)
@@ -132,11 +132,11 @@ func (p *payload) encodedSize() (int, error) {
 // meant to be displayed, such as one with an image, but has no title or body.
 func checkMessage(m *push.Message, fields map[string]any) error {
 	if u, err := url.ParseRequestURI(m.Image); m.Image != "" && (err != nil || u.Host == "") {
-		return push.Failed("image", "must be an absolute URL such as https://example.com/image.png", nil)
+		return adapter.TemplateError("image", "must be an absolute URL such as https://example.com/image.png", nil)
 	}
 	silent, err := m.Silent(fields, "title", "body", "subtitle", "image", "sound", pushoptions.APNs, pushoptions.Android, pushoptions.WebPush)
 	if err == nil && silent && m.Badge == nil && len(m.Data) == 0 {
-		err = push.Failed("body", "the push notification is empty: set title, body, badge or data", nil)
+		err = adapter.TemplateError("body", "the push notification is empty: set title, body, badge or data", nil)
 	}
 	return err
 }
@@ -191,15 +191,15 @@ func stringData(m *push.Message) (map[string]string, error) {
 		case value == nil:
 			continue
 		case key == "url" && m.URL != "":
-			return nil, push.Failed(field, "conflicts with the url field, which is sent as data.url: remove one of them", nil)
+			return nil, adapter.TemplateError(field, "conflicts with the url field, which is sent as data.url: remove one of them", nil)
 		case key == "" || isReservedKey(key):
-			return nil, push.Failed(field, "is an empty or reserved key: the reserved keys are from, message_type, collapse_key, google*, gcm* and "+idField, nil)
+			return nil, adapter.TemplateError(field, "is an empty or reserved key: the reserved keys are from, message_type, collapse_key, google*, gcm* and "+idField, nil)
 		}
 		text, ok := value.(string)
 		if !ok {
 			b, err := push.Encode(value)
 			if err != nil {
-				return nil, push.Failed(field, "cannot be encoded as JSON", err)
+				return nil, adapter.TemplateError(field, "cannot be encoded as JSON", err)
 			}
 			text = string(b)
 		}

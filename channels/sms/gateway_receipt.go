@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/text/lazyregexp"
 )
 
@@ -87,7 +88,7 @@ func (g *gateway) parseReceipt(callback string, body []byte) ([]notifier.Receipt
 	}
 	statuses, codes := f.Status.present(doc), f.Code.present(doc)
 	if len(statuses) == 0 {
-		return nil, invalidField(string(f.Status), "is required: check receipts.status in the gateway's definition")
+		return nil, adapter.InvalidField(string(f.Status), "is required: check receipts.status in the gateway's definition")
 	}
 	r := notifier.Receipt{Delivery: id, State: notifier.StateSent, ProviderID: g.sanitize(f.ID.single(doc))}
 	r.Part = g.sanitize(f.Part.single(doc))

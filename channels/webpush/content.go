@@ -47,7 +47,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	}
 	content, err := push.EncodeWith(message{m.Badge, m.Body, m.Data, m.Image, m.Subtitle, m.Title, m.URL}, m.Options[pushoptions.WebPush])
 	if err != nil {
-		return nil, push.Failed("data", "cannot encode the payload as JSON", err)
+		return nil, adapter.TemplateError("data", "cannot encode the payload as JSON", err)
 	}
 	if size := len(content) + idsBytes; size > maxPlaintext {
 		return nil, adapter.TooLarge(notifier.ChannelWebPush, "webpush message", size, maxPlaintext)
@@ -102,7 +102,7 @@ type message struct {
 func checkMessage(m *push.Message, fields map[string]any) error {
 	silent, err := m.Silent(fields, "title", "body", "subtitle", "image", pushoptions.WebPush)
 	if err == nil && silent && m.Badge == nil && len(m.Data) == 0 {
-		err = push.Failed("body", "the push notification is empty: set title, body, badge or data", nil)
+		err = adapter.TemplateError("body", "the push notification is empty: set title, body, badge or data", nil)
 	}
 	return err
 }

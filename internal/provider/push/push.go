@@ -36,22 +36,22 @@ func Read(fields map[string]any) (*Message, error) {
 			continue
 		case dst != nil:
 			if *dst, ok = value.(string); !ok {
-				return nil, Failed(name, fmt.Sprintf("must be a string, got %T", value), nil)
+				return nil, adapter.TemplateError(name, fmt.Sprintf("must be a string, got %T", value), nil)
 			}
 		case name == "badge":
 			if m.Badge, ok = parseBadgeCount(value); !ok {
-				return nil, Failed(name, fmt.Sprintf("must be a non-negative 32-bit integer, got %v", value), nil)
+				return nil, adapter.TemplateError(name, fmt.Sprintf("must be a non-negative 32-bit integer, got %v", value), nil)
 			}
 		case name == "data":
 			if m.Data, ok = value.(map[string]any); !ok {
-				return nil, Failed(name, fmt.Sprintf("must be a mapping, got %T", value), nil)
+				return nil, adapter.TemplateError(name, fmt.Sprintf("must be a mapping, got %T", value), nil)
 			}
 		case pushoptions.All.Field(name) != nil:
 			if err := m.readOptions(name, value); err != nil {
 				return nil, err
 			}
 		default:
-			return nil, Failed(name, "unknown push field: must be one of title, body, subtitle, sound, badge, image, url, data, apns, android, webpush, fcm_options", nil)
+			return nil, adapter.TemplateError(name, "unknown push field: must be one of title, body, subtitle, sound, badge, image, url, data, apns, android, webpush, fcm_options", nil)
 		}
 	}
 	return m, nil
@@ -60,7 +60,7 @@ func Read(fields map[string]any) (*Message, error) {
 func (m *Message) readOptions(group string, value any) error {
 	checked, problem := pushoptions.All.Field(group).Check(value)
 	if problem != nil {
-		return Failed(strictyaml.Path(append([]any{group}, problem.Path...)...), problem.Message, nil)
+		return adapter.TemplateError(strictyaml.Path(append([]any{group}, problem.Path...)...), problem.Message, nil)
 	}
 	if options, ok := checked.(map[string]any); ok {
 		if m.Options == nil {
@@ -109,7 +109,7 @@ func (m *Message) Silent(fields map[string]any, names ...string) (bool, error) {
 	}
 	for _, name := range names {
 		if fields[name] != nil {
-			return true, Failed(name, "title and body are both empty: a visible notification needs at least one", nil)
+			return true, adapter.TemplateError(name, "title and body are both empty: a visible notification needs at least one", nil)
 		}
 	}
 	return true, nil
@@ -130,9 +130,4 @@ func EncodeWith(v any, options map[string]any, path ...string) ([]byte, error) {
 	}
 	p.Merge(options, path...)
 	return Encode(p)
-}
-
-// Failed returns a *notifier.Error with CodeTemplateFailed for field.
-func Failed(field, message string, err error) error {
-	return adapter.TemplateError(field, message, err)
 }

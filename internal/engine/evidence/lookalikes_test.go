@@ -14,13 +14,14 @@ import (
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/stats"
+	"github.com/notifier/notifier/internal/provider/adapter"
 	"github.com/notifier/notifier/internal/provider/rotation"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/reach"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
-var _ contentFinder = (*sms.Sender)(nil)
+var _ adapter.ContentFinder = (*sms.Sender)(nil)
 
 // twilioListing returns a Twilio account that lists identical messages with the given IDs, wrapped as the server does.
 func twilioListing(t *testing.T, ids []string, created time.Time) channels.Channel {

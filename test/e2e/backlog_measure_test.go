@@ -260,7 +260,7 @@ func (w *crowdWorld) measureRound(s *crowdSide, round int) {
 	w.t.Helper()
 	s.eachNode(func(node *server) { node.start() })
 	defer s.eachNode(func(node *server) { node.stop() })
-	f := &flood{c: s.cluster, to: func(n int) map[string][]map[string]string { return addressesFor(w.sim, "apns", n) }, stop: make(chan struct{})}
+	f := newFlood(s.cluster, w.sim, "apns")
 	w.n += 1_000_000
 	f.start("urgent", urgentEvery, w.n)
 	// Scrape the metrics, as monitoring would. The first count of a long queue is slow and is cached

@@ -31,7 +31,7 @@ type sendResult struct {
 }
 
 // sendHTTP sends a request once. retry reports whether the server was unavailable.
-func (s *server) sendHTTP(m *notifierv1.SendRequest) (c sendResult, again bool, err error) {
+func sendHTTP(s *server, m *notifierv1.SendRequest) (c sendResult, again bool, err error) {
 	body, err := toHTTPBody(m)
 	if err != nil {
 		return c, false, err
@@ -112,7 +112,7 @@ func TestSend_FiftyConcurrentCopies(t *testing.T) {
 				{Url: fmt.Sprintf("%s/hooks/%d/a", sim.HTTPURL(), n)}, {Url: fmt.Sprintf("%s/hooks/%d/b", sim.HTTPURL(), n)}}}}
 		other := proto.CloneOf(first)
 		d.change(other)
-		ids = append(ids, c.sendCopies(t, d.name, [2]*notifierv1.SendRequest{first, other}, services, d.ignored, d.code))
+		ids = append(ids, sendCopies(t, c, d.name, [2]*notifierv1.SendRequest{first, other}, services, d.ignored, d.code))
 	}
 	if t.Failed() {
 		return
@@ -134,7 +134,7 @@ func TestSend_FiftyConcurrentCopies(t *testing.T) {
 }
 
 // sendCopies sends the copies concurrently, checks the responses and returns the notification ID.
-func (c *cluster) sendCopies(t *testing.T, name string, of [2]*notifierv1.SendRequest, services []notifierv1.NotifierServiceClient, ignored []string, code notifier.Code) string {
+func sendCopies(t *testing.T, c *cluster, name string, of [2]*notifierv1.SendRequest, services []notifierv1.NotifierServiceClient, ignored []string, code notifier.Code) string {
 	t.Helper()
 	var got [50]sendResult
 	var all sync.WaitGroup
@@ -144,7 +144,7 @@ func (c *cluster) sendCopies(t *testing.T, name string, of [2]*notifierv1.SendRe
 			if !testkit.Within(testkit.Timeout, func() (done bool) {
 				again, err := false, error(nil)
 				if i/2%2 == 0 {
-					got[i], again, err = c.nodes[node].sendHTTP(m)
+					got[i], again, err = sendHTTP(c.nodes[node], m)
 				} else {
 					got[i], again, err = sendGRPC(t.Context(), services[node], m)
 				}

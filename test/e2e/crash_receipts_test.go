@@ -104,7 +104,7 @@ func testReceiptBatchCrash(t *testing.T, ledger, point string) {
 	if got := len(testkit.Suppressions(t, s.url(), "channel=email&limit=100")); got != bounces+complaints {
 		t.Errorf("got %d suppressions, want %d", got, bounces+complaints)
 	}
-	s.wantEachEventOnce(finished)
+	wantEachEventOnce(s, finished)
 }
 
 // folderWithEventLedger returns the installation in dir, or a copy that uses Postgres and captures events.
@@ -123,7 +123,7 @@ func folderWithEventLedger(t *testing.T, dir, ledger string) string {
 }
 
 // wantEachEventOnce waits until the feed has the final state of every delivery, and checks that no event is repeated.
-func (s *server) wantEachEventOnce(finished []notifier.Notification) {
+func wantEachEventOnce(s *server, finished []notifier.Notification) {
 	var events []notifier.Event
 	var cursor string
 	for _, n := range finished {

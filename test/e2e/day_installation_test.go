@@ -118,7 +118,7 @@ func newDay(t *testing.T, ledger string, seed uint64, livedIn bool) *day {
 		_, err := postgres.Migrate(t.Context(), d.database)
 		d.requireNoError(err)
 		d.redis = servertest.NewRedis(t)
-		for range proveNodes {
+		for range 3 {
 			folders = append(folders, nodeFolder(t, dir, d.database, d.redis.URL()))
 		}
 	} else {

@@ -192,9 +192,7 @@ func (d *day) restartEachNode() {
 	d.restartedAt = time.Now()
 	d.mu.Unlock()
 	for _, s := range d.nodes {
-		s.mu.Lock()
-		s.base = ""
-		s.mu.Unlock()
+		s.markDown()
 		s.stop()
 		s.start()
 		writeTargets(d.t, d.targets, d.nodes)

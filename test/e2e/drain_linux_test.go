@@ -25,7 +25,7 @@ func TestServe_RespondsWhileDraining(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
 	s := newServer(t, testkit.Binary(t), writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))
-	closeTerminal := s.attachTerminal()
+	closeTerminal := attachTerminal(s)
 	// If the tests run under nohup, children inherit an ignored SIGHUP unless the parent handles it.
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
@@ -66,7 +66,7 @@ func TestServe_RespondsWhileDraining(t *testing.T) {
 
 	// Under nohup, a node keeps running when its terminal closes.
 	sim.SetFaults(nil)
-	closeTerminal = s.attachTerminal()
+	closeTerminal = attachTerminal(s)
 	s.wrapper, s.output = "nohup", nil
 	s.start()
 	for _, n := range s.awaitFinished([]string{id, stored}) {
@@ -90,7 +90,7 @@ func TestServe_RespondsWhileDraining(t *testing.T) {
 
 // attachTerminal makes the next start use a new pseudo-terminal, whose output is copied to the
 // server's log until it is closed.
-func (s *server) attachTerminal() (closeTerminal func()) {
+func attachTerminal(s *server) (closeTerminal func()) {
 	s.t.Helper()
 	log, err := os.OpenFile(filepath.Join(s.dir, "serve.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -49,9 +49,8 @@ func TestCustomerWebhooksExample_Burst(t *testing.T) {
 	if took := time.Since(began); took < 2*time.Second {
 		t.Errorf("%d events were sent in %s, want at most 20 a second", events, took)
 	}
-	receiver.mu.Lock()
-	defer receiver.mu.Unlock()
-	if len(requests) != events || len(receiver.log) != events+failing {
-		t.Errorf("got %d events in %d requests, want %d in %d", len(requests), len(receiver.log), events, events+failing)
+	log := receiver.takeLog()
+	if len(requests) != events || len(log) != events+failing {
+		t.Errorf("got %d events in %d requests, want %d in %d", len(requests), len(log), events, events+failing)
 	}
 }

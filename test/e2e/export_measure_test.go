@@ -245,8 +245,7 @@ func (w *exportWorld) measure() {
 // measureCodes sends login codes before, during and after an export of half the ledger.
 func (w *exportWorld) measureCodes() {
 	const idleTime = 2 * time.Second
-	f := &flood{c: &cluster{nodes: []*server{w.server}}, to: func(n int) map[string][]map[string]string { return addressesFor(w.sim, "apns", n) },
-		stop: make(chan struct{})}
+	f := newFlood(&cluster{nodes: []*server{w.server}}, w.sim, "apns")
 	f.start("code", 20*time.Millisecond, 1)
 	<-time.After(idleTime)
 	during := span{from: time.Now()}

@@ -22,16 +22,23 @@ func byScale[T any](little, full T) T {
 
 // flood is a load generator that sends messages to each node in turn until it is stopped.
 type flood struct {
-	c     *cluster
-	to    func(n int) map[string][]map[string]string
-	stop  chan struct{}
-	ended sync.WaitGroup
+	c       *cluster
+	sim     *simulate.Server
+	channel string
+	stop    chan struct{}
+	ended   sync.WaitGroup
 
 	mu   sync.Mutex
 	sent []floodMessage
 	err  error
 }
 
+// newFlood returns a flood whose messages go to the simulator's addresses on one channel.
+func newFlood(c *cluster, sim *simulate.Server, channel string) *flood {
+	return &flood{c: c, sim: sim, channel: channel, stop: make(chan struct{})}
+}
+
+// floodMessage is a message that a node accepted.
 type floodMessage struct {
 	typ, id string
 	// n is the recipient number, which determines the address.
@@ -54,7 +61,7 @@ func (f *flood) start(typ string, every time.Duration, base int) {
 				return
 			}
 			calls.Go(func() {
-				m := message{Key: fmt.Sprintf("%s-%d", typ, n), Type: typ, Recipient: recipientOf(typ, n), To: f.to(n),
+				m := message{Key: fmt.Sprintf("%s-%d", typ, n), Type: typ, Recipient: recipientOf(typ, n), To: addressesFor(f.sim, f.channel, n),
 					Data: map[string]string{"text": "under load"}}
 				at := time.Now()
 				id, err := f.c.nodes[n%len(f.c.nodes)].sendWithFailover(f.c.nodes, m)

@@ -126,7 +126,7 @@ func checkBothProtocolsServed(t *testing.T, s *server, service notifierv1.Notifi
 		if _, again, err := sendGRPC(t.Context(), service, m); err != nil || again {
 			t.Errorf("%s, by gRPC: got %v, again %v, want it accepted", when, err, again)
 		}
-		if got, again, err := s.sendHTTP(m); err != nil || again || !got.replayed {
+		if got, again, err := sendHTTP(s, m); err != nil || again || !got.replayed {
 			t.Errorf("%s, by HTTP: got %+v, %v, want a replay", when, got, err)
 		}
 	}

@@ -80,8 +80,8 @@ func collectMetrics(t *testing.T) metricSet {
 	for name, labels := range registeredMetrics(t).labels {
 		m.all[name] = setOf(labels...)
 	}
-	s.scrapeLabels(m.all)
-	for name := range s.scrapeLabels(map[string]nameSet{}) {
+	scrapeLabels(s, m.all)
+	for name := range scrapeLabels(s, map[string]nameSet{}) {
 		m.atStart[name] = true
 	}
 	for range 2 {
@@ -91,8 +91,8 @@ func collectMetrics(t *testing.T) metricSet {
 		}
 		s.awaitFinished([]string{id})
 	}
-	s.scrapeLabels(m.all)
-	(&server{t: t, base: launchRelay(t, relaytest.NewKafka(t, nil).URL(), s.url()).url}).scrapeLabels(m.all)
+	scrapeLabels(s, m.all)
+	scrapeLabels(&server{t: t, base: launchRelay(t, relaytest.NewKafka(t, nil).URL(), s.url()).url}, m.all)
 	m.all["up"] = nameSet{}
 	m.all["notifier_certificate_expiry_timestamp_seconds"] = nameSet{} // requires TLS; see TestServe_ReportsExpiringCertificate
 	for _, labels := range m.all {
@@ -103,7 +103,7 @@ func collectMetrics(t *testing.T) metricSet {
 }
 
 // scrapeLabels adds the metrics and labels that /metrics currently has to all, and returns all.
-func (s *server) scrapeLabels(all map[string]nameSet) map[string]nameSet {
+func scrapeLabels(s *server, all map[string]nameSet) map[string]nameSet {
 	s.t.Helper()
 	for line := range strings.Lines(s.metrics()) {
 		if strings.HasPrefix(line, "#") {

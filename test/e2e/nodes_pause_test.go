@@ -33,7 +33,7 @@ func TestNodes_PauseOfOneType(t *testing.T) {
 	dir := writeInstallation(t, sim, 0, policies)
 	database := ledgerDatabase(t)
 	c := newCluster(t, testkit.Binary(t), dir, chaosNodes, database, database, servertest.SharedRedis(t).URL())
-	f := &flood{c: c, to: func(n int) map[string][]map[string]string { return addressesFor(sim, "apns", n) }, stop: make(chan struct{})}
+	f := newFlood(c, sim, "apns")
 	f.start("held", every, 1_000_000)
 	f.start("brief", 100*time.Millisecond, 2_000_000)
 	f.start("open", every, 3_000_000)
@@ -64,8 +64,8 @@ func TestNodes_PauseOfOneType(t *testing.T) {
 	}
 	c.awaitAllFinished()
 	entries := sim.Effects()
-	f.checkNothingSentWhilePaused(t, entries, silent)
-	c.checkFlood(t, f, entries)
+	checkNothingSentWhilePaused(t, f, entries, silent)
+	checkFlood(t, c, f, entries)
 	var heldWas, heldIs, openWas, openIs, sentWas, sentIs []time.Duration
 	for i := range free {
 		heldWas, heldIs = append(heldWas, acceptP99(f.sentDuring("held", free[i]))), append(heldIs, acceptP99(f.sentDuring("held", paused[i])))
@@ -81,7 +81,7 @@ func TestNodes_PauseOfOneType(t *testing.T) {
 // checkNothingSentWhilePaused checks that no message of a paused type reached the provider during a pause. Without the
 // measure tag, it considers only messages submitted after every node had loaded the pause, because an earlier
 // request can be slow.
-func (f *flood) checkNothingSentWhilePaused(t *testing.T, entries []simulate.Entry, silent []span) {
+func checkNothingSentWhilePaused(t *testing.T, f *flood, entries []simulate.Entry, silent []span) {
 	t.Helper()
 	sentAt := map[int]time.Time{}
 	for _, s := range f.sent {
@@ -102,7 +102,7 @@ func messageTypeOfAddress(address string) string {
 }
 
 // checkFlood checks against the providers' log that every generated message was sent once or expired unsent.
-func (c *cluster) checkFlood(t *testing.T, f *flood, entries []simulate.Entry) {
+func checkFlood(t *testing.T, c *cluster, f *flood, entries []simulate.Entry) {
 	t.Helper()
 	var ids []string
 	for _, s := range f.sent {

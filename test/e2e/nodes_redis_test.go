@@ -55,7 +55,7 @@ func TestNodes_RedisDeadForTenLeases(t *testing.T) {
 	<-time.After(2 * time.Second)
 	f.end(t)
 	c.awaitAllFinished()
-	c.checkSendsDuringRedisOutages(t, f, sim.Effects(), away)
+	checkSendsDuringRedisOutages(t, c, f, sim.Effects(), away)
 	var was, is []time.Duration
 	for i, a := range away {
 		was, is = append(was, acceptP99(f.sentDuring("", before[i]))), append(is, acceptP99(f.sentDuring("", span{a.seen, a.back})))
@@ -91,7 +91,7 @@ func TestNodes_RedisDeadAtStart(t *testing.T) {
 	}
 	c.awaitAllFinished()
 	c.awaitHealthy(t)
-	c.checkSendsDuringRedisOutages(t, f, sim.Effects(), []redisOutage{{killed: began, seen: seen, back: back, whole: time.Now()}})
+	checkSendsDuringRedisOutages(t, c, f, sim.Effects(), []redisOutage{{killed: began, seen: seen, back: back, whole: time.Now()}})
 	c.checkLedger()
 }
 
@@ -107,7 +107,7 @@ func startRedisOutageCluster(t *testing.T, sim *simulate.Server, redis *serverte
 	dir := writeInstallation(t, sim, 0, policies)
 	database := ledgerDatabase(t)
 	c := newCluster(t, testkit.Binary(t), dir, chaosNodes, database, database, redis.URL())
-	return c, &flood{c: c, to: func(n int) map[string][]map[string]string { return addressesFor(sim, "apns", n) }, stop: make(chan struct{})}
+	return c, newFlood(c, sim, "apns")
 }
 
 // readDegradedComponents returns the degraded components in /readyz, and whether the node is ready.
@@ -147,7 +147,7 @@ func (c *cluster) awaitHealthy(t *testing.T) {
 
 // checkSendsDuringRedisOutages checks in the providers' log that send_first continued and claim_first waited during the outages,
 // and that frequency caps were exceeded by no more than allowed.
-func (c *cluster) checkSendsDuringRedisOutages(t *testing.T, f *flood, entries []simulate.Entry, away []redisOutage) {
+func checkSendsDuringRedisOutages(t *testing.T, c *cluster, f *flood, entries []simulate.Entry, away []redisOutage) {
 	t.Helper()
 	var ids []string
 	for _, s := range f.sent {

@@ -18,7 +18,7 @@ func TestNodes_RollingRestart(t *testing.T) {
 	database := ledgerDatabase(t)
 	c := newCluster(t, testkit.Binary(t), dir, chaosNodes, database, database, servertest.SharedRedis(t).URL())
 	every, rounds := byScale(100*time.Millisecond, 20*time.Millisecond), byScale(1, 2)
-	f := &flood{c: c, to: func(n int) map[string][]map[string]string { return addressesFor(sim, "apns", n) }, stop: make(chan struct{})}
+	f := newFlood(c, sim, "apns")
 	f.start("claim_first", every, 1_000_000)
 	f.start("send_first", every, 2_000_000)
 	for range rounds {

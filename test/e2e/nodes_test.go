@@ -33,7 +33,7 @@ func TestNodes_EveryRequestTwiceAtOnce(t *testing.T) {
 	for range 12 {
 		all.Go(func() {
 			for i := range work {
-				ids[i] = c.postTwice(t, message{Key: fmt.Sprintf("k-%d", i), Type: []string{"note", "digest"}[i%2], Recipient: fmt.Sprintf("u_%d", i/4),
+				ids[i] = postTwice(t, c, message{Key: fmt.Sprintf("k-%d", i), Type: []string{"note", "digest"}[i%2], Recipient: fmt.Sprintf("u_%d", i/4),
 					To: addressesFor(sim, "apns", i), Data: map[string]string{"text": "hello"}}, i)
 			}
 		})
@@ -70,7 +70,7 @@ func TestNodes_EveryRequestTwiceAtOnce(t *testing.T) {
 }
 
 // postTwice sends a message to two nodes at once. One must return 202 and the other 200, with the same ID.
-func (c *cluster) postTwice(t *testing.T, m message, i int) string {
+func postTwice(t *testing.T, c *cluster, m message, i int) string {
 	var ids [2]string
 	var statuses [2]int
 	var all sync.WaitGroup

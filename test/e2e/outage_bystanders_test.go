@@ -41,9 +41,7 @@ func (w *outageWorld) measureBystanders(calm *outageWorld) (b bystanders) {
 }
 
 func (w *outageWorld) startBystanders() *flood {
-	f := &flood{c: w.cluster, stop: make(chan struct{}), to: func(n int) map[string][]map[string]string {
-		return addressesFor(w.sim, "fcm", n)
-	}}
+	f := newFlood(w.cluster, w.sim, "fcm")
 	w.n += 1_000_000 // reserve a range of recipient numbers
 	f.start("other", w.every, w.n)
 	return f

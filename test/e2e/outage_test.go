@@ -266,7 +266,7 @@ func (w *outageWorld) awaitBreakersOpen(why notifier.Reason) {
 	w.t.Helper()
 	newest := w.ids["bulk"][len(w.ids["bulk"])-1]
 	for _, s := range w.nodes {
-		testkit.Eventually(w.t, "a node says that the account is degraded", s.isBreakerOpen)
+		testkit.Eventually(w.t, "a node says that the account is degraded", func() bool { return isBreakerOpen(s) })
 		testkit.Eventually(w.t, "it shows what a delivery waits for", func() bool {
 			n, ok := s.getNotification(newest)
 			return ok && n.Deliveries[0].State == notifier.StatePending && n.Deliveries[0].Reason == why
@@ -280,7 +280,7 @@ func (w *outageWorld) awaitBreakersClosed() {
 		// A breaker stays open until the node has a delivery to probe with.
 		at := 1_000_000 + i
 		testkit.Eventually(w.t, "the breaker is closed", func() bool {
-			if !s.isBreakerOpen() {
+			if !isBreakerOpen(s) {
 				return true
 			}
 			if id, err := s.send(message{Key: fmt.Sprint("probe-", at), Type: "send", Recipient: "u_probe", To: addressesFor(w.sim, "apns", at), Data: map[string]string{"text": "hello"}}); err == nil {
@@ -313,7 +313,7 @@ func (w *outageWorld) awaitBacklogSent() {
 }
 
 // isBreakerOpen reports whether the node lists the APNs account as degraded.
-func (s *server) isBreakerOpen() bool {
+func isBreakerOpen(s *server) bool {
 	parts, ready := s.readDegradedComponents()
 	return ready && slices.Contains(parts, "account:apns.shop")
 }

@@ -44,12 +44,18 @@ func startLoggingReceiver(t *testing.T, handle func(w http.ResponseWriter, h htt
 // wantLog checks and clears the log.
 func (r *loggingReceiver) wantLog(t *testing.T, want ...string) {
 	t.Helper()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if diff := cmp.Diff(want, r.log); diff != "" {
+	if diff := cmp.Diff(want, r.takeLog()); diff != "" {
 		t.Errorf("the receiver's log (-want +got):\n%s", diff)
 	}
+}
+
+// takeLog returns the log, and clears it.
+func (r *loggingReceiver) takeLog() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	log := r.log
 	r.log = nil
+	return log
 }
 
 // newServerWithFiles returns a server for a project that lacks only a listen address.
@@ -168,9 +174,7 @@ func TestRecipes_Debounce(t *testing.T) {
 			return
 		}
 		s.awaitFinished(ids)
-		receiver.mu.Lock()
-		receiver.log = nil
-		receiver.mu.Unlock()
+		receiver.takeLog()
 	}
 }
 

@@ -59,7 +59,7 @@ func TestReload_FailureStillAppliesAPIKeys(t *testing.T) {
 					t.Errorf("the session of the API key that %s: got\n%s", key, page)
 				}
 			}
-			s.wantReloadState(t, "with the new API key", "reload_failed", "notifier_config_last_reload_successful 0", true)
+			wantReloadState(t, s, "with the new API key", "reload_failed", "notifier_config_last_reload_successful 0", true)
 		})
 	}
 }

@@ -232,7 +232,7 @@ func TestReload_RemovedKeysAndTypes(t *testing.T) {
 }
 
 // wantReloadState checks that the node is ready, and whether it reports a degraded component and a metric's sample.
-func (s *server) wantReloadState(t *testing.T, when, component, sample string, want bool) {
+func wantReloadState(t *testing.T, s *server, when, component, sample string, want bool) {
 	t.Helper()
 	for path, marker := range map[string]string{"/readyz": `"` + component + `"`, "/metrics": "\n" + sample + "\n"} {
 		res, err := s.client.Get(s.url() + path)
@@ -254,7 +254,7 @@ func TestReload_RestartRequiredIsReported(t *testing.T) {
 	reload := func(when string, want bool) {
 		t.Helper()
 		s.reload(t)
-		s.wantReloadState(t, when, "restart_required", "notifier_config_restart_required 1", want)
+		wantReloadState(t, s, when, "restart_required", "notifier_config_restart_required 1", want)
 	}
 	const change = "\nretention: {content: 48h}"
 	reload("without changes", false)
@@ -271,7 +271,7 @@ func TestReload_FailureIsReported(t *testing.T) {
 	s, _ := startReloadServer(t)
 	wantFailed := func(when string, want bool) {
 		t.Helper()
-		s.wantReloadState(t, when, "reload_failed", "notifier_config_last_reload_successful 0", want)
+		wantReloadState(t, s, when, "reload_failed", "notifier_config_last_reload_successful 0", want)
 	}
 	renameAndReload := func(from, to string) {
 		t.Helper()

@@ -96,11 +96,7 @@ func (e *repairEnv) ageAttempts() {
 
 // takeWebhookIDs returns the receiver's sorted log, and clears it.
 func (e *repairEnv) takeWebhookIDs() []string {
-	e.receiver.mu.Lock()
-	defer e.receiver.mu.Unlock()
-	ids := slices.Sorted(slices.Values(e.receiver.log))
-	e.receiver.log = nil
-	return ids
+	return slices.Sorted(slices.Values(e.receiver.takeLog()))
 }
 
 // retryConcurrently retries several times at once, over HTTP and gRPC, and returns the number of webhooks made due.

@@ -176,9 +176,14 @@ func (s *server) awaitDeath() {
 	if got := s.cmd.ProcessState.String(); got != "signal: killed" {
 		s.t.Fatalf("the server ended with %q, want its own SIGKILL\n%s", got, s.logTail())
 	}
+	s.markDown()
+}
+
+// markDown empties the server's URL until the next start, so that no request is sent to it.
+func (s *server) markDown() {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.base = ""
-	s.mu.Unlock()
 }
 
 func (s *server) url() string {

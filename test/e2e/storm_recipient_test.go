@@ -27,7 +27,7 @@ func TestStorm_OneRecipient(t *testing.T) {
 	c := newCluster(t, testkit.Binary(t), dir, chaosNodes, database, database, redis.URL())
 	c.awaitHealthy(t)
 
-	f := &flood{c: c, to: func(n int) map[string][]map[string]string { return addressesFor(sim, "apns", n) }, stop: make(chan struct{})}
+	f := newFlood(c, sim, "apns")
 	f.start("capped", 20*time.Millisecond, firstCapped)
 	f.start("other", 200*time.Millisecond, firstOther)
 	awaitProgress := func() {

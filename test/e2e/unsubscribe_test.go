@@ -66,7 +66,7 @@ func readEmailLog(t *testing.T, log string) (mails []simulate.Entry) {
 
 // requestUnsubscribeLink requests a link as a mailbox provider would: through the proxy at
 // public_url, without an API key or cookies.
-func (s *server) requestUnsubscribeLink(method, link, body string) (status int, page string) {
+func requestUnsubscribeLink(s *server, method, link, body string) (status int, page string) {
 	s.t.Helper()
 	path, ok := strings.CutPrefix(link, "https://notify.example.com/mail")
 	if !ok {
@@ -150,7 +150,7 @@ func TestServe_OneClickUnsubscribe(t *testing.T) {
 
 	// GET and HEAD requests, such as those of link scanners, do not unsubscribe.
 	for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodGet} {
-		if status, page := s.requestUnsubscribeLink(method, link, ""); status != http.StatusOK || method == http.MethodGet && !strings.Contains(page, "Unsubscribe</button>") {
+		if status, page := requestUnsubscribeLink(s, method, link, ""); status != http.StatusOK || method == http.MethodGet && !strings.Contains(page, "Unsubscribe</button>") {
 			t.Errorf("%s: got %d, %s", method, status, page)
 		}
 	}
@@ -163,7 +163,7 @@ func TestServe_OneClickUnsubscribe(t *testing.T) {
 	for range 3 {
 		s.kill()
 		s.start()
-		if status, page := s.requestUnsubscribeLink(http.MethodPost, link, "List-Unsubscribe=One-Click"); status != http.StatusOK {
+		if status, page := requestUnsubscribeLink(s, http.MethodPost, link, "List-Unsubscribe=One-Click"); status != http.StatusOK {
 			t.Errorf("got %d, %s", status, page)
 		}
 	}
@@ -193,7 +193,7 @@ func TestServe_OneClickUnsubscribe(t *testing.T) {
 	}
 
 	// A truncated link gets an error page.
-	if status, page := s.requestUnsubscribeLink(http.MethodPost, link[:len(link)-5], "List-Unsubscribe=One-Click"); status != http.StatusNotFound || !strings.Contains(page, "is not valid") {
+	if status, page := requestUnsubscribeLink(s, http.MethodPost, link[:len(link)-5], "List-Unsubscribe=One-Click"); status != http.StatusNotFound || !strings.Contains(page, "is not valid") {
 		t.Errorf("cut off: got %d, %s", status, page)
 	}
 	mails = readEmailLog(t, log)

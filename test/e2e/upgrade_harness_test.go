@@ -146,7 +146,7 @@ func (u *upgrade) sendFeatures(s *server, n int) (ids []string) {
 
 // startLoad sends notifications of both orders to all nodes.
 func (u *upgrade) startLoad() *flood {
-	f := &flood{c: u.cluster, to: func(n int) map[string][]map[string]string { return addressesFor(u.sim, "apns", n) }, stop: make(chan struct{})}
+	f := newFlood(u.cluster, u.sim, "apns")
 	f.start("claim_first", 20*time.Millisecond, 1_000_000)
 	f.start("send_first", 20*time.Millisecond, 2_000_000)
 	return f

@@ -15,7 +15,7 @@ const fakeList = `notifier() { echo "$*" >"$ARGUMENTS"; printf %s "$EXPORT"; ech
 
 const exportHeader = "delivery,notification,recipient,key\n"
 
-// intentsRun is the input of examples/reconcile/intents.sh. test/e2e also runs the script against a server.
+// intentsRun is the input of examples/reconcile/intents.sh. test/manual also runs the script against a server.
 type intentsRun struct {
 	keys   string
 	export string

@@ -176,6 +176,9 @@ func TestResends_Source(t *testing.T) {
 		if name == "internal/testkit/servertest" {
 			return fs.SkipDir // its Redis client only inspects test servers
 		}
+		if name == "internal/testkit/e2e" {
+			return fs.SkipDir // it only calls test servers
+		}
 		if entry.IsDir() {
 			return skipIgnoredDir(name, entry)
 		}

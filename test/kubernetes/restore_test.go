@@ -10,7 +10,7 @@ import (
 )
 
 // testRestoreCommands runs the manual's commands for a SQLite restore, and runs them again after a failed upload. No
-// container runs here, so TestPaste_KubernetesRestore in test/e2e covers the upload itself.
+// container runs here, so TestPaste_KubernetesRestore in test/manual covers the upload itself.
 func testRestoreCommands(r *release) {
 	page, err := os.ReadFile(root + "/docs/operations/kubernetes.md")
 	if err != nil {

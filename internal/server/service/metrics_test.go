@@ -46,10 +46,10 @@ func TestMetrics_EachMoves(t *testing.T) {
 		t.Errorf("notifier_build_info is %v, want 1", began["notifier_build_info"])
 	}
 	delete(began, "notifier_build_info")                    // constant
-	delete(began, "notifier_ready")                         // covered by TestNodes_ReadinessFollowsTheLedger in test/e2e
-	delete(began, "notifier_config_last_reload_successful") // see TestReload_FailureIsReported in e2e
-	delete(began, "notifier_config_restart_required")       // see TestReload_RestartRequiredIsReported in e2e
-	delete(began, "notifier_log_lines_dropped_total")       // see TestLog_ReaderStalls in e2e
+	delete(began, "notifier_ready")                         // covered by TestNodes_ReadinessFollowsTheLedger in test/crash
+	delete(began, "notifier_config_last_reload_successful") // see TestReload_FailureIsReported in test/features
+	delete(began, "notifier_config_restart_required")       // see TestReload_RestartRequiredIsReported in test/features
+	delete(began, "notifier_log_lines_dropped_total")       // see TestLog_ReaderStalls in test/features
 	delete(began, "notifier_log_failing")                   // likewise
 	delete(began, "notifier_type_failing")                  // see TestFailingType_WhoSeesIt
 	rows := []string{"notifier_ledger_commits_total", "notifier_rate_limited_total"}

@@ -1,0 +1,295 @@
+package manual
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/e2e"
+)
+
+const (
+	backupPage  = "operations/backup.md"
+	restorePage = "operations/restore.md"
+)
+
+// restoreDrill takes an installation through the loss and the restore of its ledger.
+type restoreDrill struct{ runbook }
+
+func newRestoreDrill(t *testing.T) restoreDrill {
+	d := restoreDrill{newRunbook(t)}
+	const email = "subject: News\ntext: Hello\n"
+	testkit.WriteFiles(t, d.dir, map[string]string{
+		"policies/news.yaml":         "order: claim_first\nunsubscribe: true\nchannels: [email, sms]\n",
+		"policies/alert.yaml":        "order: claim_first\nroute: first\nexpires_after: 1h\nchannels: [{channel: email, give_up_after: 20m}, sms]\n",
+		"templates/news/email.yaml":  email,
+		"templates/alert/email.yaml": email,
+		"templates/news/sms.yaml":    "text: Hello\n",
+		"templates/alert/sms.yaml":   "text: Hello\n",
+	})
+	return d
+}
+
+// paste returns a block with the given commands.
+func (r runbook) paste(commands string) pastedBlock { return pastedBlock{runbook: r, text: commands} }
+
+func (d restoreDrill) send(typ, key, name, flags string) {
+	d.t.Helper()
+	d.run(fmt.Sprintf("notifier send -type %s -key %s/%s -recipient %[3]s -to email=%[3]s@example.com %s", typ, key, name, flags))
+}
+
+// awaitSent waits until no unfinished delivery matches the filter.
+func (d restoreDrill) awaitSent(filter string) {
+	d.t.Helper()
+	testkit.Eventually(d.t, "the deliveries have finished", func() bool {
+		return !strings.Contains(d.run("notifier list -state pending,sending "+filter), "ntf_")
+	})
+}
+
+func (d restoreDrill) unsubscribe(name string) {
+	d.t.Helper()
+	email := d.run("curl -s 'http://127.0.0.1:2080/_simulate/inbox?address=" + name + "@example.com'")
+	path := regexp.MustCompile(`/unsubscribe/[\w-]+`).FindString(email)
+	d.run("curl -d List-Unsubscribe=One-Click http://127.0.0.1:8080" + path)
+}
+
+func (d restoreDrill) resumeChannel(channel string) {
+	d.t.Helper()
+	d.run("notifier resume $(notifier pauses | grep 'channel " + channel + "' | cut -d' ' -f1)")
+}
+
+// providerLog returns the number of messages to each address, and the address of each delivery.
+func (d restoreDrill) providerLog() (counts map[string]int, addresses map[string]string) {
+	d.t.Helper()
+	counts, addresses = map[string]int{}, map[string]string{}
+	for line := range strings.Lines(d.run("cat provider.log")) {
+		var effect struct{ Address, Delivery string }
+		e2e.RequireNoError(d.t, json.Unmarshal([]byte(line), &effect))
+		counts[effect.Address]++
+		addresses[effect.Delivery] = effect.Address
+	}
+	return counts, addresses
+}
+
+// cronJob returns the page's scheduled command that contains text, and a counter of its heartbeats.
+func (d restoreDrill) cronJob(text string) (pastedBlock, *atomic.Int32) {
+	d.t.Helper()
+	var heartbeats atomic.Int32
+	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { heartbeats.Add(1) }))
+	d.t.Cleanup(service.Close)
+	line := regexp.MustCompile(`(?m)^0 3 \* \* \* (.*` + text + `.*)$`).FindStringSubmatch(e2e.ReadManualPage(d.t, backupPage))
+	if line == nil {
+		d.t.Fatalf("the page has no crontab line with %q", text)
+	}
+	d.export("HEARTBEAT_URL", service.URL)
+	d.run("mkdir backups")
+	command := strings.NewReplacer(
+		"/var/backups/notifier", "backups",
+		"/usr/bin/", "",
+		"/etc/notifier/", "../",
+		"postgres://notifier_owner@db.internal/notifier", `"$OWNER_URL"`,
+		"https://heartbeat.example.com", "$HEARTBEAT_URL",
+		`\%`, "%",
+		"curl -f", "curl -q -f", // the terminal's .curlrc conflicts with -f
+	).Replace(line[1])
+	return d.paste(command), &heartbeats
+}
+
+// runAround sends messages before and after backUp, and then calls loseAndRestore, which must start a node on the backup.
+// It follows the page's steps to resume, and checks that everyone got each of their messages once.
+func (d restoreDrill) runAround(backUp, loseAndRestore func()) {
+	const catPhone, danPhone = "+12025550101", "+12025550102"
+	d.startNode()
+	d.send("news", "first", "ann", "")
+	d.awaitSent("")
+	d.unsubscribe("ann")
+	d.run("notifier pause -channel email -why backlog")
+	d.run("notifier pause -channel sms -why backlog")
+	d.send("news", "second", "ann", "")
+	d.send("news", "second", "bob", "")
+	d.send("news", "second", "cat", "-to sms="+catPhone)
+	d.send("alert", "second", "dan", "-to sms="+danPhone)
+	backUp()
+
+	d.resumeChannel("email")
+	d.awaitSent("-channel email")
+	d.unsubscribe("bob")
+	d.stopNode()
+	serverLog := d.node().log()
+	loseAndRestore()
+	d.resumeChannel("email")
+	d.resumeChannel("sms")
+
+	_, addresses := d.providerLog()
+	settle := d.findPastedBlock(restorePage, "-settle").text
+	d.paste(strings.Replace(settle, " -settle", "", 1)).wantFailure("", "already arrived: 3\n\n3 violations")
+	d.follow(restorePage, "held", "settle")
+	d.wantOutput(settle, "already arrived: 0\n\n0 violations")
+	d.wantOutput("curl -s http://127.0.0.1:8080/metrics | grep 'type=\"alert\"'", `reason="gave_up",state="suppressed",type="alert"} 1`)
+
+	unsubscribes := regexp.MustCompile(`action=suppress .*delivery=(dlv_\w+)`).FindAllStringSubmatch(serverLog, -1)
+	if len(unsubscribes) != 2 {
+		d.t.Fatalf("the log identifies %d unsubscribes, want 2:\n%s", len(unsubscribes), serverLog)
+	}
+	sinceBackup := unsubscribes[1][1]
+	d.wantOutput("notifier status "+sinceBackup, " to bob ")
+	d.run("notifier suppress -address " + addresses[sinceBackup] + " -channel email -type news -cause unsubscribe")
+
+	d.follow(restorePage, "resume")
+	for _, name := range []string{"ann", "bob", "eve"} {
+		d.send("news", "third", name, "")
+	}
+	d.awaitSent("")
+	d.wantOutput(settle, "\n0 violations")
+	got, _ := d.providerLog()
+	want := map[string]int{"ann@example.com": 1, "bob@example.com": 1, "cat@example.com": 1, catPhone: 1, "dan@example.com": 1, "eve@example.com": 1}
+	if diff := cmp.Diff(want, got); diff != "" {
+		d.t.Errorf("messages in the provider's log (-want +got):\n%s", diff)
+	}
+}
+
+// TestBackupPage_LostLedger follows the page through a good backup, failed backups, the loss of the ledger, failed
+// restores, a good restore and the resume.
+func TestBackupPage_LostLedger(t *testing.T) {
+	e2e.RequireFullRun(t)
+	t.Parallel()
+	t.Run("sqlite", testLostSQLiteLedger)
+	t.Run("postgres", testLostPostgresLedger)
+	t.Run("point-in-time recovery", testPointInTimeRecovery)
+	t.Run("failover", testFailoverToLaggingStandby)
+}
+
+func testLostSQLiteLedger(t *testing.T) {
+	t.Parallel()
+	d := newRestoreDrill(t)
+	nightly, heartbeats := d.cronJob("notifier backup")
+	restore := d.findPastedBlock(restorePage, "notifier restore")
+	backUp := func() {
+		// Cron lacks the service's environment.
+		d.run(`cp notifier.yaml original.yaml && sed 's/^public_url:.*/public_url: ${PUBLIC_URL}/' original.yaml >notifier.yaml`)
+		nightly.wantSuccess("")
+		d.run("mv original.yaml notifier.yaml && cp backups/*.db copy.db")
+		restore.wantFailure("", "stop the server")
+	}
+	d.runAround(backUp, func() {
+		d.run("rm notifier.db* copy.db")
+		nightly.wantFailure("", "no such file")
+		restore.wantFailure("", "no such file")
+		d.run("touch copy.db")
+		restore.wantFailure("", "the copy is empty")
+		d.run("cp backups/*.db copy.db")
+		restore.wantSuccess("")
+		d.startNode()
+	})
+	if got := heartbeats.Load(); got != 1 {
+		t.Errorf("got %d heartbeats, want one for the good backup", got)
+	}
+}
+
+func testLostPostgresLedger(t *testing.T) {
+	t.Parallel()
+	d, lost, redis := newPostgresDrill(t)
+	nightly, heartbeats := d.cronJob("pg_dump")
+	dump := d.findPastedBlock(backupPage, "pg_dump")
+	restore := d.findPastedBlock(restorePage, "ledger.dump")
+	backUp := func() {
+		d.follow(backupPage, "dump", "dump")
+		nightly.wantSuccess("")
+	}
+	d.runAround(backUp, func() {
+		const listChecksums = "cksum ledger.dump $(ls backups/* | grep -v new.dump)"
+		checksums := d.run(listChecksums)
+		e2e.RequireNoError(t, lost.Kill())
+		e2e.RequireNoError(t, redis.Flush()) // its tombstones would prevent the duplicates
+		dump.wantFailure("", "pg_dump: error")
+		nightly.wantFailure("", "pg_dump: error")
+		dump.wantFailure("unset OWNER_URL", "OWNER_URL")
+
+		const noLedger = `"suppression" not found`
+		d.useNewPostgres()
+		dump.wantFailure("", noLedger)
+		nightly.wantFailure("", noLedger)
+		d.wantOutput(listChecksums, checksums)
+
+		for _, name := range []string{"OWNER_URL", "NODE_PASSWORD", "DEPLOY"} {
+			restore.wantFailure("unset "+name, name)
+		}
+		d.run("mv ledger.dump good.dump")
+		dump.wantFailure("", noLedger) // the first dump is checked too
+		d.run("touch ledger.dump")
+		restore.wantFailure("", "too short")
+		d.run("mv new.dump ledger.dump")
+		restore.wantFailure("", noLedger)
+		d.run("mv good.dump ledger.dump")
+		d.follow(restorePage, "restore", "start") // fails unless the database is still empty
+		restore.wantFailure("", "already exists")
+	})
+	if got := heartbeats.Load(); got != 1 {
+		t.Errorf("got %d heartbeats, want one for the good backup", got)
+	}
+}
+
+// A restore holds the scheduled emails, so the one that was cancelled after the backup can be cancelled again.
+func TestRestorePage_RepeatsCancellation(t *testing.T) {
+	t.Parallel()
+	r := newRunbook(t)
+	r.startNode()
+	due := time.Now().Add(20 * time.Second).UTC().Format(time.RFC3339)
+	for _, name := range []string{"ann", "bob"} {
+		r.run(fmt.Sprintf("notifier send -type order_shipped -recipient %s -key %[1]s -to email=%[1]s@example.com "+
+			"-data order_id=42 -data carrier=DHL -send-at %s", name, due))
+	}
+	r.follow(backupPage, "backup")
+	r.run("notifier cancel -key ann")
+	r.stopNode()
+
+	r.run("mv nightly.db copy.db")
+	r.follow(restorePage, "sqlite")
+	r.startNode()
+	testkit.Eventually(t, "Ann's email is due and held", func() bool {
+		return strings.Contains(r.run("notifier list -reason paused"), " ann ")
+	})
+	r.run("notifier cancel -key ann")
+	r.follow(restorePage, "resume")
+	r.wantOutput("curl -s 'http://127.0.0.1:2080/_simulate/inbox?wait=1m'", "bob@example.com")
+	r.stopNode() // finishes any request in flight
+	if inbox := r.run("curl -s http://127.0.0.1:2080/_simulate/inbox"); strings.Count(inbox, `"address"`) != 1 {
+		t.Errorf("got the inbox %s, want only Bob's email", inbox)
+	}
+}
+
+func TestRestored_ReportsAnEmptyLedger(t *testing.T) {
+	e2e.RequireFullRun(t)
+	t.Parallel()
+	r := newRunbook(t)
+	for _, token := range []string{"empty", "filled"} {
+		r.run("notifier serve -restored-token " + token + " &")
+		pause := r.run(`notifier pauses | grep '"` + token + `"'`)
+		if got := strings.Contains(pause, "has no notifications"); got != (token == "empty") {
+			t.Errorf("with the ledger %s, got the pause %s", token, pause)
+		}
+		r.sendOnce("ann")
+		r.stopNode()
+	}
+}
+
+func TestReconcilePage_StopsWithoutItsInput(t *testing.T) {
+	e2e.RequireFullRun(t)
+	t.Parallel()
+	const page = "operations/reconcile.md"
+	r := newRunbook(t)
+	r.export("PGHOST", r.dir)
+	r.startNode()
+	r.run("touch provider.jsonl") // an earlier download, which has no violations
+	r.findPastedBlock(page, "provider.jsonl").wantFailure(brokenCommand("curl"), "curl failed")
+	r.findPastedBlock(page, "keys.txt").wantFailure("", "DATABASE_URL")
+}

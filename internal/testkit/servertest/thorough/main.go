@@ -37,7 +37,8 @@ type selection struct {
 	tests []string
 }
 
-// A symbol names a function, method or variable. A package and its external tests have the same pkg.
+// A symbol names a function, method or variable. A package and its external tests have the same pkg. An exported
+// method also has a symbol without a pkg, because a call in another package does not name the method's package.
 type symbol struct{ pkg, name string }
 
 // A declaration is a symbol and the directory that declares it.
@@ -105,6 +106,9 @@ func (g graph) addPackage(dir string) error {
 			for _, id := range names {
 				g.addUses(declaration{symbol{pkg.Name, id.Name}, dir}, node)
 			}
+			if fn, ok := node.(*ast.FuncDecl); ok && fn.Recv != nil && fn.Name.IsExported() {
+				g.addUses(declaration{symbol{"", fn.Name.Name}, dir}, node)
+			}
 			return len(names) == 0
 		})
 	}
@@ -129,6 +133,8 @@ func (g graph) addUses(user declaration, source ast.Node) {
 			used := symbol{user.pkg, node.Name}
 			g[used] = append(g[used], user)
 		case *ast.SelectorExpr:
+			method := symbol{"", node.Sel.Name}
+			g[method] = append(g[method], user)
 			if pkg, ok := node.X.(*ast.Ident); ok {
 				used := symbol{pkg.Name, node.Sel.Name}
 				g[used] = append(g[used], user)

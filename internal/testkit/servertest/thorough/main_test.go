@@ -16,7 +16,7 @@ func TestFindTests(t *testing.T) {
 	t.Chdir(t.TempDir())
 	testkit.WriteFiles(t, ".", map[string]string{
 		"testkit/size.go": `package testkit; func Size() bool { return Thorough() }`,
-		"suite/suite.go":  `package suite; func Run() { testkit.Size() }`,
+		"suite/suite.go":  `package suite; func Run() { testkit.Size() }; func (Server) Load() { testkit.Size() }`,
 		"large/helpers_test.go": `package large
 			var rounds = testkit.Size()
 			func (fixture) fill() { print(rounds) }`,
@@ -26,8 +26,11 @@ func TestFindTests(t *testing.T) {
 			func TestVariable() { print(rounds) }
 			func TestMethod() { newFixture().fill() }
 			func TestUnrelated() { file.Size() }`,
-		"external/external_test.go": `package external_test; func TestSuite() { suite.Run() }; func TestDirect() {}`,
-		"small/small_test.go":       `package small; func TestSameName() { print(rounds) }`,
+		"external/external_test.go": `package external_test
+			func TestSuite() { suite.Run() }
+			func TestImportedMethod() { server.Load() }
+			func TestDirect() {}`,
+		"small/small_test.go": `package small; func TestSameName() { print(rounds) }`,
 	})
 	got, err := findTests([]string{"small", "large", "external", "suite", "testkit", "large"})
 	if err != nil {
@@ -35,7 +38,7 @@ func TestFindTests(t *testing.T) {
 	}
 	want := []selection{
 		{"large", []string{"TestDirect", "TestMethod", "TestSubtest", "TestVariable"}},
-		{"external", []string{"TestSuite"}},
+		{"external", []string{"TestImportedMethod", "TestSuite"}},
 	}
 	if diff := cmp.Diff(want, got, cmp.AllowUnexported(selection{})); diff != "" {
 		t.Errorf("selections (-want +got):\n%s", diff)

@@ -51,7 +51,7 @@ func (c *chaosCell) countLost() int {
 func (c *chaosCell) countDuplicates() int { return max(0, c.effects-1) }
 
 func (c *chaosCell) String() string {
-	row := fmt.Sprintf("%-11s %-8s %-30s →", c.order, c.step, c.fault)
+	row := fmt.Sprintf("%-11s %-9s %-30s →", c.order, c.step, c.fault)
 	if c.none != "" {
 		return row + " n/a: " + c.none
 	}
@@ -70,10 +70,10 @@ var chaosExceptions = map[string]chaosCell{
 	"claim_first call provider reply lost":   {effects: 1, state: notifier.StateUnknown},
 	"claim_first call paused past its lease": {effects: 0, state: notifier.StateUnknown},
 	// send_first resends, because nothing records the first send.
-	"send_first call killed after":            {effects: 2, state: notifier.StateSent},
-	"send_first settle killed before":         {effects: 2, state: notifier.StateSent},
-	"send_first call provider reply lost":     {effects: 2, state: notifier.StateSent},
-	"send_first settle paused past its lease": {effects: 2, state: notifier.StateSent},
+	"send_first call killed after":               {effects: 2, state: notifier.StateSent},
+	"send_first tombstone killed before":         {effects: 2, state: notifier.StateSent},
+	"send_first call provider reply lost":        {effects: 2, state: notifier.StateSent},
+	"send_first tombstone paused past its lease": {effects: 2, state: notifier.StateSent},
 }
 
 // chaosCells returns the whole matrix, including the impossible cells.

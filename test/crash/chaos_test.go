@@ -36,7 +36,7 @@ func arenas() int { return e2e.SampleOrAll(1, 4) }
 // chaosSample maps the faults of "make test" to the order and step at which they are injected. It must kill a node
 // under each order.
 var chaosSample = map[string]string{
-	chaosKilledBefore:   "send_first settle",
+	chaosKilledBefore:   "send_first tombstone",
 	chaosKilledAfter:    "claim_first call",
 	chaosPostgresLost:   "claim_first permit",
 	chaosRedisFlushed:   "claim_first caps",

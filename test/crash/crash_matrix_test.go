@@ -150,7 +150,7 @@ func (c *crashCell) faultPoint() string {
 }
 
 func (c *crashCell) String() string {
-	row := fmt.Sprintf("%-11s %-8s %-13s →", c.order, c.step, c.fault)
+	row := fmt.Sprintf("%-11s %-9s %-13s →", c.order, c.step, c.fault)
 	if c.none != "" {
 		return row + " n/a: " + c.none
 	}

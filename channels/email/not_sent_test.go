@@ -16,7 +16,7 @@ import (
 var vagueSeed = flag.Uint64("vague.seed", 1, "the seed of TestNotSent_NeedsProof")
 
 // proofByCode returns why a reply to the final dot shows by its codes alone that the email was not sent, or "". The
-// replies whose text names a cause are listed in reply_text_test.go.
+// replies whose text names a cause are listed in replies_test.go.
 func proofByCode(reply *smtp.SMTPError) string {
 	enhanced := formatEnhancedCode(reply.EnhancedCode)
 	switch {

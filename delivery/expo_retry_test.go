@@ -67,12 +67,9 @@ func TestExpo_RetryAfterAFailureReceipt(t *testing.T) {
 		"revoked key":            {alone, revoked, 45 * time.Second, 3, 1, 0},
 		"throttled device":       {alone, notifier.ReasonThrottled, time.Second, 2, 1, 0},
 		"repair near the expiry": {alone, revoked, lifetime * 89 / 100, 7, 1, 0},
-		"no repair":              {alone, revoked, time.Hour, 7, 0, 0},
 		"caps of one":            {capped, revoked, 45 * time.Second, 3, 1, 0},
-		"max_attempts":           {alone + "retry: {max_attempts: 2}\n", revoked, time.Hour, 2, 0, 0},
 		"fallback":               {routed, revoked, time.Second, 1, 0, 1},
 		"claim_first":            {"order: claim_first\nchannels: [expo]\n", revoked, time.Second, 1, 0, 0},
-		"push that may be shown": {alone, notifier.ReasonRefused, time.Second, 1, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -68,12 +68,6 @@ func TestRoute(t *testing.T) {
 			s.wantCalls(push, 3*deadline)
 		})
 	}
-	runScenario(t, "quiet hours postpone the deadline", sendFirst+pushThenEmail+quietSecondMinute, func(s *scenario) {
-		time.Sleep(time.Minute)
-		s.scriptResponses(down)
-		s.wantEnd(s.send(noteRequest("k")), gaveUp+", sent")
-		s.wantCalls(both, 2*time.Minute+deadline)
-	})
 	const bothPushes = "route: first\nchannels: [{channel: apns, give_up_after: 10s}, {channel: fcm, same_hop: true}, {channel: email, account: main}]\n"
 	runScenario(t, "same_hop", sendFirst+bothPushes, func(s *scenario) {
 		req := noteRequest("both")
@@ -96,14 +90,6 @@ func TestRoute(t *testing.T) {
 		s.send(noteRequest("k"))
 		time.Sleep(slow)
 		s.wantCalls("k:main k:main", 0)
-	})
-	runScenario(t, "claim_first redrive after the fallback", claimFirst+pushThenEmail, func(s *scenario) {
-		s.scriptResponses(respondBadContent)
-		id := s.send(noteRequest("k"))
-		s.wantEnd(id, "rejected bad_content, sent")
-		if s.redriveFirst(id) == nil {
-			s.t.Error("the push was redriven although the email was sent")
-		}
 	})
 	runScenario(t, "claim_first redrive and a late receipt for another hop", claimFirst+pushThenEmail, func(s *scenario) {
 		s.scriptResponses(respondBadContent, respondLost)

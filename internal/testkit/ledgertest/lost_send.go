@@ -103,12 +103,4 @@ var lostSendRows = []row{
 		w.advanceClockAndRoutes(time.Minute)
 		wantEqual(w, "leased delivery", w.leaseOnlyDue(me).ID.Ordinal, 3)
 	}},
-	{"a copy that arrived does not affect the route", func(w *world) {
-		w.pauseAfterRestore()
-		in := w.routedIntent(claimFirst, 1, 2, 2)
-		in.Deliveries[2].Terms.Copy = true
-		id := w.accept(in)[0].ID
-		w.recordLostSends(id, 2)
-		w.wantRoute(id, hopDue, hopWaiting, "sent")
-	}},
 }

@@ -82,7 +82,8 @@ const (
 	hopGaveUp  = "suppressed/gave_up"
 )
 
-// routeOutcomeRows returns a test case for each outcome of a route's first hop, to check whether the second starts.
+// routeOutcomeRows checks that a ledger loads the outcome and the terms that decide whether a route's second hop starts.
+// Package route tests every outcome.
 func routeOutcomeRows() (rows []row) {
 	for _, c := range []struct {
 		name                    string
@@ -92,11 +93,7 @@ func routeOutcomeRows() (rows []row) {
 	}{
 		{"no fallback follows a successful send, unless its hop awaits a receipt", notifier.StateSent, "", hopGaveUp, hopGaveUp},
 		{"no fallback follows a message that a frequency cap dropped", notifier.StateSuppressed, notifier.ReasonCapped, hopGaveUp, hopGaveUp},
-		{"no fallback follows a message that a newer version replaced", notifier.StateSuppressed, notifier.ReasonStale, hopGaveUp, hopGaveUp},
-		{"the fallback starts if the first address is on the suppression list", notifier.StateSuppressed, notifier.ReasonSuppression, hopDue, hopDue},
-		{"the fallback starts if the provider reports the first address as invalid", notifier.StateRejected, notifier.ReasonInvalidAddress, hopDue, hopDue},
 		{"after a rejection that does not rule out delivery, the fallback starts only if the policy allows duplicates", notifier.StateRejected, notifier.ReasonRefused, hopGaveUp, hopDue},
-		{"after the provider's response is lost, the fallback starts only if the policy allows duplicates", notifier.StateUnknown, notifier.ReasonReplyLost, hopGaveUp, hopDue},
 		{"the fallback starts if an earlier release recorded the timeout of the first channel as a cancellation", notifier.StateCancelled, notifier.ReasonGaveUp, hopDue, hopDue},
 	} {
 		first := strings.TrimSuffix(string(c.state)+"/"+string(c.reason), "/")
@@ -244,13 +241,6 @@ var hopRows = []row{
 		w.advanceClockAndRoutes(0)
 		wantEqual(w, "open routes", w.advanceClockAndRoutes(expiry), 0)
 	}},
-	{"a hop's deadline is at most half the notification's remaining lifetime", func(w *world) {
-		in := w.routedIntent(sendFirst, 1, 2)
-		in.ExpiresAt = w.clock.Now().Add(giveUpAfter)
-		id := w.accept(in)[0].ID
-		w.advanceClockAndRoutes(giveUpAfter / 2)
-		w.wantRoute(id, hopDue, hopDue)
-	}},
 	{"the next hop starts once, after all addresses have failed", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 1, 2))[0].ID
 		for _, l := range w.lease(10, me) {
@@ -282,14 +272,6 @@ var hopRows = []row{
 		w.advanceRoute(id, nil)
 		w.returnLease(me, ledger.Return{LeaseID: ledger.LeaseID{ID: notifier.DeliveryID{Notification: id}, Fence: 2}})
 		w.wantRoute(id, hopGaveUp, "sent")
-	}},
-	{"a late success of an earlier hop ends the hop that is still waiting", func(w *world) {
-		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
-		h := w.leaseAndPermit()
-		w.advanceClockAndRoutes(giveUpAfter)
-		w.complete(me, w.sentCompletion(h))
-		wantEqual(w, "ended", len(w.advanceRoute(id, nil).Ended), 1)
-		w.wantRoute(id, "sent", hopGaveUp)
 	}},
 	{"claim_first waits for a call in flight and proceeds if nothing was sent", func(w *world) {
 		id := w.accept(w.routedIntent(claimFirst, 1, 2))[0].ID

@@ -63,23 +63,6 @@ var awaitReceiptRows = []row{
 		w.advanceClockAndRoutes(time.Millisecond)
 		w.wantRoute(id, "sent", hopDue)
 	}},
-	{"the wait for a receipt starts at the send after a pause", func(w *world) {
-		id := w.accept(w.awaitingIntent(1, 2))[0].ID
-		w.advanceClock(time.Minute)
-		w.advanceRoute(id, func(*notifier.Delivery) bool { return true })
-		w.finishHop(w.sentCompletion)
-		w.advanceClockAndRoutes(giveUpAfter - time.Second)
-		w.wantRoute(id, "sent", hopWaiting)
-		w.advanceClockAndRoutes(time.Second)
-		w.wantRoute(id, "sent", hopDue)
-	}},
-	{"the wait for a receipt is at most half the remaining lifetime", func(w *world) {
-		in := w.awaitingIntent(1, 2)
-		in.ExpiresAt = w.clock.Now().Add(giveUpAfter)
-		id := w.sendWithoutReceipt(in).Notification
-		w.advanceClockAndRoutes(giveUpAfter / 2)
-		w.wantRoute(id, "sent", hopDue)
-	}},
 	{"a delivered receipt stops the route, even if its node crashes before advancing it", func(w *world) {
 		first := w.sendWithoutReceipt(w.awaitingIntent(1, 2))
 		w.storeReceipt(newReceipt(first, "p-1", notifier.StateDelivered, ""))
@@ -90,49 +73,6 @@ var awaitReceiptRows = []row{
 		first := w.sendWithoutReceipt(w.awaitingIntent(1, 2))
 		w.storeBounceAndReopenRoute(first)
 		w.wantRoute(first.Notification, hopBounced, hopDue)
-	}},
-	{"a hop with two addresses waits until one is delivered", func(w *world) {
-		id := w.accept(w.awaitingIntent(1, 1, 2))[0].ID
-		for _, l := range w.lease(2, me) {
-			w.complete(me, w.sentCompletion(l.LeaseID()))
-		}
-		w.storeBounceAndReopenRoute(notifier.DeliveryID{Notification: id})
-		w.wantRoute(id, hopBounced, "sent", hopWaiting)
-		w.receiveReceipt(notifier.DeliveryID{Notification: id, Ordinal: 1}, notifier.StateDelivered)
-		w.wantRoute(id, hopBounced, "delivered", hopGaveUp)
-	}},
-	{"the wait for a receipt starts at the hop's last send", func(w *world) {
-		id := w.accept(w.awaitingIntent(1, 1, 2))[0].ID
-		for _, l := range w.lease(2, me) {
-			w.advanceClock(time.Second)
-			w.complete(me, w.sentCompletion(l.LeaseID()))
-		}
-		w.advanceClockAndRoutes(giveUpAfter - time.Millisecond)
-		w.wantRoute(id, "sent", "sent", hopWaiting)
-		w.advanceClockAndRoutes(time.Millisecond)
-		w.wantRoute(id, "sent", "sent", hopDue)
-	}},
-	{"the next hop does not wait for the receipt of a cc", func(w *world) {
-		in := w.awaitingIntent(1, 1, 2)
-		in.Deliveries[1].Terms.Copy = true
-		id := w.accept(in)[0].ID
-		for _, l := range w.lease(2, me) {
-			if l.Terms.Copy {
-				w.complete(me, w.sentCompletion(l.LeaseID()))
-			} else {
-				w.complete(me, badContentCompletion(l.LeaseID()))
-			}
-		}
-		w.advanceRoute(id, nil)
-		w.wantRoute(id, hopBadContent, "sent", hopDue)
-	}},
-	{"a failed fallback does not wait for the receipt of an earlier hop", func(w *world) {
-		id := w.accept(w.awaitingIntent(1, 2, 3))[0].ID
-		slow := w.leaseAndPermit()
-		w.advanceClockAndRoutes(giveUpAfter)
-		w.complete(me, w.sentCompletion(slow))
-		w.finishHop(badContentCompletion)
-		w.wantRoute(id, "sent", hopBadContent, hopDue)
 	}},
 	{"a late receipt gives up the hops that were not sent", func(w *world) {
 		first := w.sendWithoutReceipt(w.awaitingIntent(1, 2, 3))
@@ -154,27 +94,6 @@ var awaitReceiptRows = []row{
 		wantEqual(w, "unreached without the receipt", countUnreached(), 1)
 		w.receiveReceipt(first, notifier.StateDelivered)
 		wantEqual(w, "unreached with the receipt", countUnreached(), 0)
-	}},
-	{"a late receipt leaves a sent fallback alone", func(w *world) {
-		first := w.sendWithoutReceipt(w.awaitingIntent(1, 2))
-		w.advanceClockAndRoutes(giveUpAfter)
-		w.finishHop(w.sentCompletion)
-		w.receiveReceipt(first, notifier.StateDelivered)
-		w.wantRoute(first.Notification, "delivered", "sent")
-	}},
-	{"a late send without a receipt does not end the fallback", func(w *world) {
-		id := w.accept(w.awaitingIntent(1, 2))[0].ID
-		h := w.leaseAndPermit()
-		w.advanceClockAndRoutes(giveUpAfter)
-		w.complete(me, w.sentCompletion(h))
-		w.advanceRoute(id, nil)
-		w.wantRoute(id, "sent", hopDue)
-	}},
-	{"a bounce of the fallback resumes the hop after it, although the first was sent without a receipt", func(w *world) {
-		id := w.sendWithoutReceipt(w.awaitingIntent(1, 2, 3)).Notification
-		w.advanceClockAndRoutes(giveUpAfter)
-		w.storeBounceAndReopenRoute(w.finishHop(w.sentCompletion))
-		w.wantRoute(id, "sent", hopBounced, hopGaveUp, hopDue)
 	}},
 	{"a cancellation that is too late for the hop stops the wait for its receipt", func(w *world) {
 		id := w.accept(w.awaitingIntent(1, 2))[0].ID

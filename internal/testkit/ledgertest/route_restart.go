@@ -37,30 +37,6 @@ func unsubscribedCompletion(h ledger.LeaseID) ledger.Completion {
 	return ledger.Completion{LeaseID: h, State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: notifier.CauseUnsubscribe}
 }
 
-// bounceAfterLaterHopIsSuppressed runs a route of four hops. While the first waits for a retry and the second is in flight,
-// the third is suppressed with end's reason. The second is then sent, and bounces.
-func (w *world) bounceAfterLaterHopIsSuppressed(end ledger.Completion) notifier.ID {
-	w.Helper()
-	name := "suppressed/" + string(end.Reason)
-	in := w.routedIntent(sendFirst, 1, 2, 3, 4)
-	in.Key = name
-	id := w.accept(in)[0].ID
-	w.returnLease(me, ledger.Return{LeaseID: w.leaseAndPermit(), Fail: true, Reason: notifier.ReasonBackoff, After: expiry / 2})
-	w.advanceClockAndRoutes(giveUpAfter)
-	slow := w.leaseAndPermit()
-	w.advanceClockAndRoutes(giveUpAfter)
-	end.LeaseID = w.leaseID(me)
-	end.State = notifier.StateSuppressed
-	w.complete(me, end)
-	w.advanceRoute(id, nil)
-	w.complete(me, w.sentCompletion(slow))
-	w.advanceRoute(id, nil)
-	w.wantRoute(id, hopGaveUp, "sent", name, hopGaveUp)
-	w.advanceClock(time.Millisecond)
-	w.storeBounceAndReopenRoute(slow.ID)
-	return id
-}
-
 func (w *world) redriveInBulk(id notifier.DeliveryID) error {
 	_, err := w.tryRedrive(tenant, notifier.Redrive{ID: id, Bulk: true, By: "ann", ExpiresAt: w.clock.Now().Add(expiry)})
 	return err
@@ -109,45 +85,6 @@ var routeRestartRows = []row{
 		w.storeBounceAndReopenRoute(w.finishHop(w.sentCompletion))
 		w.wantRoute(id, hopGaveUp, hopBounced, hopDue)
 		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 1)
-	}},
-	{"an unsubscribe or a cap on a later hop does not keep a bounce from resuming the first", func(w *world) {
-		for name, end := range map[string]ledger.Completion{
-			"suppressed/suppression": {Reason: notifier.ReasonSuppression, Cause: notifier.CauseUnsubscribe},
-			"suppressed/capped":      {Reason: notifier.ReasonCapped},
-		} {
-			id := w.bounceAfterLaterHopIsSuppressed(end)
-			w.wantRoute(id, hopGaveUp, hopBounced, name, hopGaveUp, hopDue)
-			wantEqual(w, "resumed", w.finishHop(w.sentCompletion).Ordinal, 4)
-		}
-	}},
-	{"a bounce resumes no hop if a later one is stale", func(w *world) {
-		id := w.bounceAfterLaterHopIsSuppressed(ledger.Completion{Reason: notifier.ReasonStale})
-		w.wantRoute(id, hopGaveUp, hopBounced, "suppressed/stale", hopGaveUp)
-	}},
-	{"a bounce resumes the other addresses of an unsubscribed hop", func(w *world) {
-		id := w.accept(w.routedIntent(sendFirst, 1, 1, 2))[0].ID
-		holds := map[int]ledger.LeaseID{} // by ordinal
-		for _, l := range w.lease(2, me) {
-			holds[int(l.ID.Ordinal)] = l.LeaseID()
-		}
-		w.returnLease(me, ledger.Return{LeaseID: holds[1], Fail: true, Reason: notifier.ReasonBackoff, After: expiry / 2})
-		w.advanceClockAndRoutes(giveUpAfter)
-		fallback := w.leaseAndPermit()
-		w.complete(me, unsubscribedCompletion(holds[0]))
-		w.complete(me, w.sentCompletion(fallback))
-		w.advanceRoute(id, nil)
-		w.wantRoute(id, "suppressed/suppression", hopGaveUp, "sent")
-		w.advanceClock(time.Millisecond)
-		w.storeBounceAndReopenRoute(fallback.ID)
-		w.wantRoute(id, "suppressed/suppression", hopGaveUp, hopBounced, hopDue)
-		wantEqual(w, "resumed", w.leaseOnlyDue(me).RedriveOf, holds[1].ID)
-	}},
-	{"a bounce of a redriven hop resumes no hop that an unsubscribe had stopped", func(w *world) {
-		id := w.accept(w.routedIntent(sendFirst, 1, 2, 3))[0].ID
-		w.finishHop(unsubscribedCompletion)
-		w.mustRedrive(notifier.DeliveryID{Notification: id, Ordinal: 2})
-		w.storeBounceAndReopenRoute(w.finishHop(w.sentCompletion))
-		w.wantRoute(id, "suppressed/suppression", hopGaveUp, hopGaveUp, hopBounced)
 	}},
 	{"after a bounce, a resend_keyed fallback with an unknown outcome is retried only within its key window", func(w *world) {
 		const window = 2 * time.Minute

@@ -2,7 +2,6 @@ package delivery_test
 
 import (
 	"context"
-	"errors"
 	"strconv"
 	"strings"
 	"sync"
@@ -14,43 +13,35 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
-
-func wantCode(t *testing.T, err error, code notifier.Code, field string) *notifier.Error {
-	t.Helper()
-	var e *notifier.Error
-	if !errors.As(err, &e) || e.Code != code || e.Field != field {
-		t.Fatalf("got the error %v, want %s at %q", err, code, field)
-	}
-	return e
-}
 
 func TestAccept_RepeatsMakeNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		first := w.accept(newRequest("nudge", "k"))
+		w := deliverytest.NewWorld(t)
+		first := w.Accept(deliverytest.NewRequest("nudge", "k"))
 		for range 4 {
-			if got := w.accept(newRequest("nudge", "k")); got.ID != first.ID || !got.Replayed || len(got.Ignored) > 0 {
+			if got := w.Accept(deliverytest.NewRequest("nudge", "k")); got.ID != first.ID || !got.Replayed || len(got.Ignored) > 0 {
 				t.Errorf("got %+v, want a replay of %s", got, first.ID)
 			}
 		}
 		var wg sync.WaitGroup
 		for range 20 {
 			wg.Go(func() {
-				got, err := w.engine.Accept(t.Context(), newRequest("nudge", "at once"))
+				got, err := w.Engine.Accept(t.Context(), deliverytest.NewRequest("nudge", "at once"))
 				if err != nil {
 					t.Error(err)
 				}
-				w.waitEnded(got.ID)
+				w.WaitEnded(got.ID)
 			})
 		}
 		wg.Wait()
-		w.waitEnded(first.ID)
-		if got := w.provider.requestCount(); got != 2 {
+		w.WaitEnded(first.ID)
+		if got := w.Provider.RequestCount(); got != 2 {
 			t.Errorf("got %d requests for two keys, want 2", got)
 		}
-		n, err := w.ledger.Notification(t.Context(), "default", first.ID)
+		n, err := w.Ledger.Notification(t.Context(), "default", first.ID)
 		if err != nil || n.Repeats != 4 {
 			t.Errorf("got %d repeats, %v, want 4", n.Repeats, err)
 		}
@@ -60,12 +51,12 @@ func TestAccept_RepeatsMakeNothing(t *testing.T) {
 func TestAccept_ReusedKeyDifferentRequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		first := w.accept(newRequest("nudge", "k"))
-		other := newRequest("alert", "k")
+		w := deliverytest.NewWorld(t)
+		first := w.Accept(deliverytest.NewRequest("nudge", "k"))
+		other := deliverytest.NewRequest("alert", "k")
 		other.Data["n"] = "something else"
-		_, err := w.engine.Accept(t.Context(), other)
-		e := wantCode(t, err, notifier.CodeKeyReused, "key")
+		_, err := w.Engine.Accept(t.Context(), other)
+		e := deliverytest.WantCode(t, err, notifier.CodeKeyReused, "key")
 		if d := cmp.Diff(map[string]any{"differs": []string{"data", "type"}, "id": first.ID.String()}, e.Details); d != "" {
 			t.Errorf("details (-want +got):\n%s", d)
 		}
@@ -75,12 +66,12 @@ func TestAccept_ReusedKeyDifferentRequest(t *testing.T) {
 func TestAccept_ReplayKeepsFirstAddressAndSchedule(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		first := w.accept(newRequest("nudge", "k"))
-		again := newRequest("nudge", "k")
+		w := deliverytest.NewWorld(t)
+		first := w.Accept(deliverytest.NewRequest("nudge", "k"))
+		again := deliverytest.NewRequest("nudge", "k")
 		again.To = map[notifier.Channel][]notifier.Address{notifier.ChannelAPNs: {{Value: "another"}}}
 		again.SendAt = time.Now().Add(time.Hour)
-		got := w.accept(again)
+		got := w.Accept(again)
 		if want := (notifier.Accepted{ID: first.ID, Replayed: true, Ignored: []string{"send_at", "to"}}); !cmp.Equal(got, want) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
@@ -90,34 +81,36 @@ func TestAccept_ReplayKeepsFirstAddressAndSchedule(t *testing.T) {
 func TestAccept_ReplaySucceedsAfterPolicyChange(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		req := newRequest("nudge", "k")
+		w := deliverytest.NewWorld(t)
+		req := deliverytest.NewRequest("nudge", "k")
 		req.ExpiresAt = time.Now().Add(300 * time.Millisecond)
-		first := w.accept(req)
-		w.waitEnded(first.ID)
-		waitUntil(t, "the expiry", func() bool { return time.Now().After(req.ExpiresAt) })
-		if got := w.accept(req); got.ID != first.ID || !got.Replayed {
+		first := w.Accept(req)
+		w.WaitEnded(first.ID)
+		deliverytest.WaitUntil(t, "the expiry", func() bool { return time.Now().After(req.ExpiresAt) })
+		if got := w.Accept(req); got.ID != first.ID || !got.Replayed {
 			t.Errorf("after the expiry: got %+v, want a replay", got)
 		}
-		w.stop()
+		w.Stop()
 		// The policy now requires another variable. New requests must have it; replays need
 		// not.
-		w = openWorld(t, w.path, withPolicy("nudge", defaultPolicies["nudge"][:len(defaultPolicies["nudge"])-len("data: {n: {required: true}}\nretry: {initial: 10ms, factor: 1, max: 10ms}\n")]+
-			"data: {n: {required: true}, more: {required: true}}\n"))
-		if got := w.accept(req); got.ID != first.ID || !got.Replayed {
+		w = deliverytest.OpenWorld(t, w.Path,
+			deliverytest.WithPolicy("nudge",
+				deliverytest.DefaultPolicies["nudge"][:len(deliverytest.DefaultPolicies["nudge"])-len("data: {n: {required: true}}\nretry: {initial: 10ms, factor: 1, max: 10ms}\n")]+
+					"data: {n: {required: true}, more: {required: true}}\n"))
+		if got := w.Accept(req); got.ID != first.ID || !got.Replayed {
 			t.Errorf("under a stricter policy: got %+v, want a replay", got)
 		}
-		_, err := w.engine.Accept(t.Context(), newRequest("nudge", "new"))
-		wantCode(t, err, notifier.CodeDataMissing, "data.more")
+		_, err := w.Engine.Accept(t.Context(), deliverytest.NewRequest("nudge", "new"))
+		deliverytest.WantCode(t, err, notifier.CodeDataMissing, "data.more")
 		req.Data["n"] = "changed"
-		_, err = w.engine.Accept(t.Context(), req)
-		wantCode(t, err, notifier.CodeKeyReused, "key")
+		_, err = w.Engine.Accept(t.Context(), req)
+		deliverytest.WantCode(t, err, notifier.CodeKeyReused, "key")
 	})
 }
 
 func TestAccept_Invalid(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := deliverytest.NewWorld(t)
 	for _, tc := range []struct {
 		name   string
 		change func(*notifier.Request)
@@ -144,12 +137,12 @@ func TestAccept_Invalid(t *testing.T) {
 		{"too far ahead", func(r *notifier.Request) { r.SendAt = time.Now().Add(401 * 24 * time.Hour) }, notifier.CodeInvalid, "send_at"},
 		{"expired", func(r *notifier.Request) { r.ExpiresAt = time.Now().Add(-time.Second) }, notifier.CodeInvalid, "expires_at"},
 	} {
-		req := newRequest("nudge", "refused")
+		req := deliverytest.NewRequest("nudge", "refused")
 		tc.change(&req)
-		_, err := w.engine.Accept(t.Context(), req)
-		t.Run(tc.name, func(t *testing.T) { wantCode(t, err, tc.code, tc.field) })
+		_, err := w.Engine.Accept(t.Context(), req)
+		t.Run(tc.name, func(t *testing.T) { deliverytest.WantCode(t, err, tc.code, tc.field) })
 	}
-	if got := w.accept(newRequest("nudge", "refused")); got.Replayed {
+	if got := w.Accept(deliverytest.NewRequest("nudge", "refused")); got.Replayed {
 		t.Error("the key of a refused request is not free")
 	}
 }
@@ -158,15 +151,15 @@ func TestAccept_Invalid(t *testing.T) {
 func TestAccept_OneMailboxInTwoSpellings(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		req := newRequest("nudge", "k")
+		w := deliverytest.NewWorld(t)
+		req := deliverytest.NewRequest("nudge", "k")
 		req.To[notifier.ChannelAPNs] = []notifier.Address{{Value: "Ann@example.com"}, {Value: "bob@example.com"}, {Value: "ann@EXAMPLE.com"}}
-		got := w.accept(req)
-		if err := w.engine.Wait(t.Context(), "default", got.ID); err != nil {
+		got := w.Accept(req)
+		if err := w.Engine.Wait(t.Context(), "default", got.ID); err != nil {
 			t.Fatal(err)
 		}
-		if len(got.Fresh.Deliveries) != 2 || w.provider.requestCount() != 2 {
-			t.Errorf("got %d deliveries and %d requests, want 2 and 2", len(got.Fresh.Deliveries), w.provider.requestCount())
+		if len(got.Fresh.Deliveries) != 2 || w.Provider.RequestCount() != 2 {
+			t.Errorf("got %d deliveries and %d requests, want 2 and 2", len(got.Fresh.Deliveries), w.Provider.RequestCount())
 		}
 	})
 }
@@ -176,23 +169,23 @@ func TestAccept_OneMailboxInTwoSpellings(t *testing.T) {
 func TestAccept_OneTokenInTwoSpellings(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := deliverytest.NewWorld(t)
 		capitals := strings.Repeat("0A", 32)
 		registered := time.Now().Add(-time.Hour).Round(time.Microsecond)
-		req := newRequest("nudge", "k")
+		req := deliverytest.NewRequest("nudge", "k")
 		req.To[notifier.ChannelAPNs] = []notifier.Address{
 			{Value: capitals, RegisteredAt: registered.Add(-time.Hour)}, {Value: strings.ToLower(capitals), RegisteredAt: registered},
 			{Value: "fcm:0A"}, {Value: "fcm:0a"},
 		}
 		var mu sync.Mutex
 		calls := map[string]*notifier.Delivery{}
-		w.provider.answer = func(_ context.Context, _ int, c *channels.Call) channels.Result {
+		w.Provider.Answer = func(_ context.Context, _ int, c *channels.Call) channels.Result {
 			mu.Lock()
 			defer mu.Unlock()
 			calls[c.Delivery.Address.Value] = c.Delivery
 			return channels.Result{Outcome: notifier.OutcomeSent}
 		}
-		if err := w.engine.Wait(t.Context(), "default", w.accept(req).ID); err != nil {
+		if err := w.Engine.Wait(t.Context(), "default", w.Accept(req).ID); err != nil {
 			t.Fatal(err)
 		}
 		mu.Lock()
@@ -213,19 +206,19 @@ func TestAccept_OneTokenInTwoSpellings(t *testing.T) {
 func TestAccept_SendAtAndUnusedChannels(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		req := newRequest("nudge", "k")
+		w := deliverytest.NewWorld(t)
+		req := deliverytest.NewRequest("nudge", "k")
 		req.To[notifier.ChannelWebhook] = []notifier.Address{{Value: "https://example.com"}}
 		req.To[notifier.ChannelAPNs] = append(req.To[notifier.ChannelAPNs], req.To[notifier.ChannelAPNs][0])
 		req.SendAt = time.Now().Add(400 * time.Millisecond)
-		got := w.accept(req)
+		got := w.Accept(req)
 		if d := cmp.Diff([]string{"to.webhook"}, got.Ignored); d != "" {
 			t.Errorf("ignored (-want +got):\n%s", d)
 		}
-		if d := w.readStored(got.ID); d.State != notifier.StatePending || d.Reason != notifier.ReasonScheduled {
+		if d := w.ReadStored(got.ID); d.State != notifier.StatePending || d.Reason != notifier.ReasonScheduled {
 			t.Errorf("got %s %s, want pending scheduled", d.State, d.Reason)
 		}
-		w.waitEnded(got.ID)
+		w.WaitEnded(got.ID)
 		if time.Now().Before(req.SendAt) {
 			t.Error("sent before send_at")
 		}
@@ -235,13 +228,13 @@ func TestAccept_SendAtAndUnusedChannels(t *testing.T) {
 func TestAccept_FreshMatchesStored(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		req := newRequest("nudge", "k")
+		w := deliverytest.NewWorld(t)
+		req := deliverytest.NewRequest("nudge", "k")
 		req.SendAt = time.Now().Add(time.Hour).Round(time.Microsecond)
 		req.ExpiresAt = req.SendAt.Add(time.Hour)
 		req.To[notifier.ChannelAPNs] = append(req.To[notifier.ChannelAPNs], notifier.Address{Value: "a second phone of the same person"})
-		got := w.accept(req)
-		read, err := w.ledger.Notification(t.Context(), "default", got.ID)
+		got := w.Accept(req)
+		read, err := w.Ledger.Notification(t.Context(), "default", got.ID)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -256,7 +249,7 @@ func TestAccept_FreshMatchesStored(t *testing.T) {
 func TestAccept_ExpiryBeyondPolicy(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := deliverytest.NewWorld(t)
 		for name, c := range map[string]struct {
 			ahead time.Duration
 			want  time.Duration
@@ -265,14 +258,14 @@ func TestAccept_ExpiryBeyondPolicy(t *testing.T) {
 			"sooner": {30 * time.Minute, 30 * time.Minute, nil},
 			"later":  {90 * time.Minute, time.Hour, []string{"expires_at"}}, // expires_after: 1h
 		} {
-			req := newRequest("alert", name)
+			req := deliverytest.NewRequest("alert", name)
 			req.SendAt = time.Now().Add(10 * time.Minute)
 			req.ExpiresAt = req.SendAt.Add(c.ahead)
-			got := w.accept(req)
+			got := w.Accept(req)
 			if !cmp.Equal(got.Ignored, c.says) {
 				t.Errorf("%s: got ignored %q, want %q", name, got.Ignored, c.says)
 			}
-			n, err := w.ledger.Notification(t.Context(), "default", got.ID)
+			n, err := w.Ledger.Notification(t.Context(), "default", got.ID)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -286,12 +279,12 @@ func TestAccept_ExpiryBeyondPolicy(t *testing.T) {
 func TestAccept_BlankRecipient(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := deliverytest.NewWorld(t)
 		for _, who := range []string{"", " ", "\u00a0\u2003"} {
-			req := newRequest("alert", "k")
+			req := deliverytest.NewRequest("alert", "k")
 			req.Recipient = who
-			_, err := w.engine.Accept(t.Context(), req)
-			wantCode(t, err, notifier.CodeInvalid, "recipient")
+			_, err := w.Engine.Accept(t.Context(), req)
+			deliverytest.WantCode(t, err, notifier.CodeInvalid, "recipient")
 		}
 	})
 }

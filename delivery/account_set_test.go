@@ -7,6 +7,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
 
 // An account that a reload adds gets lookups, although no account supported them at startup.
@@ -14,22 +15,23 @@ func TestPrepareReload_StartsLookups(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var cfg *delivery.Config
-		w := newWorld(t, withPolicy("nudge", lookupNudge), func(c *delivery.Config, _ map[string]string) {
+		w := deliverytest.NewWorld(t, deliverytest.WithPolicy("nudge", lookupNudge), func(c *delivery.Config, _ map[string]string) {
 			cfg = c
 			delivery.LookSoon(c)
 		})
-		w.provider.answer = scriptResults(lostReply)
-		added := &lookupProvider{provider: w.provider, answer: func(int64) (channels.Found, error) { return channels.Found{Sent: true}, nil }}
-		req := newRequest("nudge", "k")
+		w.Provider.Answer = deliverytest.ScriptResults(deliverytest.LostReply)
+		added := &lookupProvider{Provider: w.Provider, answer: func(int64) (channels.Found, error) { return channels.Found{Sent: true}, nil }}
+		req := deliverytest.NewRequest("nudge", "k")
 		cfg.Accounts[notifier.ChannelAPNs]["own"] = delivery.Account{Channel: added, Tenants: &[]string{req.Tenant}}
-		commit, err := delivery.PrepareReload(t.Context(), w.engine.Engine, cfg.Policies, cfg.Templates, cfg.Accounts)
+		commit, err := delivery.PrepareReload(t.Context(), w.Engine.Engine, cfg.Policies, cfg.Templates, cfg.Accounts)
 		if err != nil {
 			t.Fatal(err)
 		}
 		commit()
-		id := w.accept(req).ID
-		waitUntil(t, "the lookup has found the message", func() bool {
-			return w.summarizeEnd(w.readStored(id)) == endSummary{notifier.StateSent, "", 1, 1} && added.lookupCount.Load() == 1
+		id := w.Accept(req).ID
+		deliverytest.WaitUntil(t, "the lookup has found the message", func() bool {
+			return w.SummarizeEnd(w.ReadStored(id)) == deliverytest.EndSummary{State: notifier.StateSent,
+				Possible: 1, Requests: 1} && added.lookupCount.Load() == 1
 		})
 	})
 }

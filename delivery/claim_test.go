@@ -2,86 +2,20 @@ package delivery_test
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
-)
-
-var errAway = errors.New("the store is away")
-
-// awayClaims and awayCaps wrap real claims and caps to simulate an outage.
-type awayClaims struct {
-	*claims.Memory
-	away *atomic.Bool
-	// acquired counts the Acquire calls during the outage.
-	acquired atomic.Int64
-}
-
-func (a *awayClaims) Acquire(ctx context.Context, c claims.Claim, ttl time.Duration) (claims.Answer, error) {
-	if a.away.Load() {
-		a.acquired.Add(1)
-		return claims.Answer{}, errAway
-	}
-	return a.Memory.Acquire(ctx, c, ttl)
-}
-
-func (a *awayClaims) WriteTombstone(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
-	if a.away.Load() {
-		return errAway
-	}
-	return a.Memory.WriteTombstone(ctx, c, outcome, ttl)
-}
-
-type awayCaps struct {
-	*caps.Memory
-	away *atomic.Bool
-}
-
-func (a *awayCaps) Spend(ctx context.Context, unit, holder string, of []caps.Cap) (caps.Decision, error) {
-	if a.away.Load() {
-		return caps.Decision{}, errAway
-	}
-	return a.Memory.Spend(ctx, unit, holder, of)
-}
-
-// store holds claims and caps that can be made unavailable.
-type store struct {
-	claims awayClaims
-	caps   awayCaps
-	away   atomic.Bool
-	reg    *prometheus.Registry
-}
-
-func newStore() *store {
-	s := &store{reg: prometheus.NewRegistry()}
-	s.claims.Memory, s.claims.away = claims.NewMemory(), &s.away
-	s.caps.Memory, s.caps.away = caps.NewMemory(), &s.away
-	return s
-}
-
-func (s *store) installInto(c *delivery.Config, _ map[string]string) {
-	c.Claims, c.Caps, c.SoleOwner, c.Registerer = &s.claims, &s.caps, false, s.reg
-}
-
-const (
-	cappedAlert = "order: send_first\nexpires_after: 1h\nchannels: [{channel: apns}]\nlease: 10s\ndata: {n: {required: true}}\n" +
-		"caps: [{name: one, per: [recipient], limit: 1, window: 1h, then: suppress}]\n"
-	cappedWaiter = cappedAlert + "redis_down: wait\n"
-	daringNudge  = "order: claim_first\nchannels: [{channel: apns}]\nlease: 10s\ndata: {n: {required: true}}\nredis_down: proceed\n"
+	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
 
 func TestStoreUnavailable_ProceedOrWait(t *testing.T) {
@@ -90,27 +24,27 @@ func TestStoreUnavailable_ProceedOrWait(t *testing.T) {
 		name, typ, policy string
 		proceeds          bool
 	}{
-		{"claim-first waits", "nudge", defaultPolicies["nudge"], false},
-		{"claim-first proceeds when its policy says so", "nudge", daringNudge, true},
-		{"send-first proceeds", "alert", cappedAlert, true},
-		{"send-first waits when its policy says so", "alert", cappedWaiter, false},
+		{"claim-first waits", "nudge", deliverytest.DefaultPolicies["nudge"], false},
+		{"claim-first proceeds when its policy says so", "nudge", deliverytest.DaringNudge, true},
+		{"send-first proceeds", "alert", deliverytest.CappedAlert, true},
+		{"send-first waits when its policy says so", "alert", deliverytest.CappedWaiter, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				s := newStore()
-				s.away.Store(true)
-				w := newWorld(t, withPolicy(c.typ, c.policy), s.installInto)
-				id := w.accept(newRequest(c.typ, "a")).ID
+				s := deliverytest.NewFlakyStore()
+				s.Away.Store(true)
+				w := deliverytest.NewWorld(t, deliverytest.WithPolicy(c.typ, c.policy), s.InstallInto)
+				id := w.Accept(deliverytest.NewRequest(c.typ, "a")).ID
 				if !c.proceeds {
-					waitUntil(t, "it waits", func() bool { return w.readStored(id).Reason == notifier.ReasonRedisDown })
-					if n := w.provider.requestCount(); n != 0 {
+					deliverytest.WaitUntil(t, "it waits", func() bool { return w.ReadStored(id).Reason == notifier.ReasonRedisDown })
+					if n := w.Provider.RequestCount(); n != 0 {
 						t.Fatalf("got %d requests while the store is away, want 0", n)
 					}
-					s.away.Store(false)
+					s.Away.Store(false)
 				}
-				d := w.waitEnded(id)
-				if diff := cmp.Diff(endSummary{notifier.StateSent, "", 1, 1}, w.summarizeEnd(d)); diff != "" {
+				d := w.WaitEnded(id)
+				if diff := cmp.Diff(deliverytest.EndSummary{State: notifier.StateSent, Possible: 1, Requests: 1}, w.SummarizeEnd(d)); diff != "" {
 					t.Errorf("(-want +got)\n%s", diff)
 				}
 				if n := len(d.Attempts); n != 1 {
@@ -124,62 +58,35 @@ func TestStoreUnavailable_ProceedOrWait(t *testing.T) {
 func TestStoreUnavailable_UncountedAttemptsMetric(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := newStore()
-		s.away.Store(true)
-		w := newWorld(t, withPolicy("alert", cappedAlert), s.installInto)
-		w.wantSent("alert", "a")
-		w.wantCapped("b") // by the node's own count
-		if got := sumCounterByLabel(t, s.reg, "notifier_caps_uncounted_total", "one"); got != 1 {
+		s := deliverytest.NewFlakyStore()
+		s.Away.Store(true)
+		w := deliverytest.NewWorld(t, deliverytest.WithPolicy("alert", deliverytest.CappedAlert), s.InstallInto)
+		w.WantSent("alert", "a")
+		w.WantCapped("b") // by the node's own count
+		if got := deliverytest.SumCounterByLabel(t, s.Reg, "notifier_caps_uncounted_total", "one"); got != 1 {
 			t.Errorf("got %v uncounted attempts of the cap, want 1", got)
 		}
 	})
 }
 
-// sumCounterByLabel sums the series of a counter that have the given label value.
-func sumCounterByLabel(t *testing.T, reg *prometheus.Registry, name, label string) (sum float64) {
-	t.Helper()
-	families, err := reg.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range families {
-		if f.GetName() != name {
-			continue
-		}
-		for _, m := range f.GetMetric() {
-			for _, l := range m.GetLabel() {
-				if l.GetValue() == label {
-					sum += m.GetCounter().GetValue()
-				}
-			}
-		}
-	}
-	return sum
-}
-
-// effectKey returns the key under which the only delivery of a request is claimed.
-func effectKey(key string) string {
-	return notifier.EffectKey("default", key, notifier.ChannelAPNs, "token-of-"+key)
-}
-
 func TestTombstone_EndsDeliveryThatLedgerLost(t *testing.T) {
 	t.Parallel()
 	for _, typ := range []string{"alert", "nudge"} {
-		for outcome, want := range map[notifier.Outcome]endSummary{
-			notifier.OutcomeSent:    {notifier.StateSent, "", 1, 0},
-			notifier.OutcomeUnknown: {notifier.StateUnknown, notifier.ReasonWorkerLost, 1, 0},
+		for outcome, want := range map[notifier.Outcome]deliverytest.EndSummary{
+			notifier.OutcomeSent:    {State: notifier.StateSent, Reason: "", Possible: 1, Requests: 0},
+			notifier.OutcomeUnknown: {State: notifier.StateUnknown, Reason: notifier.ReasonWorkerLost, Possible: 1, Requests: 0},
 		} {
 			t.Run(typ+" "+outcome.String(), func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
-					s := newStore()
-					gone := claims.Claim{Key: effectKey("a"), Fence: 7, Owner: "of-before"}
-					if err := s.claims.WriteTombstone(t.Context(), gone, outcome.String(), time.Hour); err != nil {
+					s := deliverytest.NewFlakyStore()
+					gone := claims.Claim{Key: deliverytest.EffectKey("a"), Fence: 7, Owner: "of-before"}
+					if err := s.Claims.WriteTombstone(t.Context(), gone, outcome.String(), time.Hour); err != nil {
 						t.Fatal(err)
 					}
-					w := newWorld(t, s.installInto)
-					d := w.waitEnded(w.accept(newRequest(typ, "a")).ID)
-					if diff := cmp.Diff(want, w.summarizeEnd(d)); diff != "" {
+					w := deliverytest.NewWorld(t, s.InstallInto)
+					d := w.WaitEnded(w.Accept(deliverytest.NewRequest(typ, "a")).ID)
+					if diff := cmp.Diff(want, w.SummarizeEnd(d)); diff != "" {
 						t.Errorf("(-want +got)\n%s", diff)
 					}
 					if len(d.Attempts) != 1 || d.Attempts[0].Reason != notifier.ReasonLedgerRewound {
@@ -194,21 +101,21 @@ func TestTombstone_EndsDeliveryThatLedgerLost(t *testing.T) {
 func TestClaim_NewerThanLedgerPostponesDelivery(t *testing.T) {
 	t.Parallel()
 	for name, ahead := range map[string]claims.Claim{
-		"a newer fence":               {Key: effectKey("a"), Fence: 9, Owner: "of-before"},
-		"the same fence, other owner": {Key: effectKey("a"), Fence: 1, Owner: "of-before"},
+		"a newer fence":               {Key: deliverytest.EffectKey("a"), Fence: 9, Owner: "of-before"},
+		"the same fence, other owner": {Key: deliverytest.EffectKey("a"), Fence: 1, Owner: "of-before"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				s := newStore()
-				if _, err := s.claims.Acquire(t.Context(), ahead, 1500*time.Millisecond); err != nil {
+				s := deliverytest.NewFlakyStore()
+				if _, err := s.Claims.Acquire(t.Context(), ahead, 1500*time.Millisecond); err != nil {
 					t.Fatal(err)
 				}
-				w := newWorld(t, s.installInto)
+				w := deliverytest.NewWorld(t, s.InstallInto)
 				began := time.Now()
-				id := w.accept(newRequest("nudge", "a")).ID
-				d := w.waitEnded(id)
-				if diff := cmp.Diff(endSummary{notifier.StateSent, "", 1, 1}, w.summarizeEnd(d)); diff != "" {
+				id := w.Accept(deliverytest.NewRequest("nudge", "a")).ID
+				d := w.WaitEnded(id)
+				if diff := cmp.Diff(deliverytest.EndSummary{State: notifier.StateSent, Possible: 1, Requests: 1}, w.SummarizeEnd(d)); diff != "" {
 					t.Errorf("(-want +got)\n%s", diff)
 				}
 				if waited := time.Since(began); waited < time.Second {
@@ -222,9 +129,9 @@ func TestClaim_NewerThanLedgerPostponesDelivery(t *testing.T) {
 func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := newStore()
-		first := newWorld(t, s.installInto)
-		engines := []*testEngine{first.engine, startSecondEngine(t, first, s)}
+		s := deliverytest.NewFlakyStore()
+		first := deliverytest.NewWorld(t, s.InstallInto)
+		engines := []*deliverytest.Engine{first.Engine, startSecondEngine(t, first, s)}
 		const n = 60
 		ids := make([]notifier.ID, n)
 		var mu sync.Mutex
@@ -233,7 +140,7 @@ func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {
 			typ := []string{"alert", "nudge"}[i%2]
 			for _, e := range engines {
 				all.Go(func() {
-					got, err := e.Accept(t.Context(), newRequest(typ, numberedKey(i)))
+					got, err := e.Accept(t.Context(), deliverytest.NewRequest(typ, deliverytest.NumberedKey(i)))
 					if err != nil {
 						t.Error(err)
 					}
@@ -248,11 +155,11 @@ func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {
 			all.Wait()
 		}
 		for i, id := range ids {
-			if d := first.waitEnded(id); d.State != notifier.StateSent {
+			if d := first.WaitEnded(id); d.State != notifier.StateSent {
 				t.Errorf("notification %d: got %s %s, want sent", i, d.State, d.Reason)
 			}
 		}
-		if got := first.provider.requestCount(); got != n {
+		if got := first.Provider.RequestCount(); got != n {
 			t.Errorf("got %d requests, want %d", got, n)
 		}
 	})
@@ -260,17 +167,17 @@ func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {
 
 // startSecondEngine starts another engine that shares the world's ledger, store and provider. It stops
 // before the world does.
-func startSecondEngine(t *testing.T, w *world, s *store) *testEngine {
+func startSecondEngine(t *testing.T, w *deliverytest.World, s *deliverytest.FlakyStore) *deliverytest.Engine {
 	t.Helper()
 	bodies := map[string]string{}
-	maps.Copy(bodies, defaultPolicies)
+	maps.Copy(bodies, deliverytest.DefaultPolicies)
 	cfg := delivery.Config{
-		Ledger: enginestore.NewHandle(w.ledger), Claims: &s.claims, Caps: &s.caps, Drain: 5 * time.Second,
-		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: fakeKind{notifier.ChannelAPNs}},
-		Accounts: map[notifier.Channel]map[string]delivery.Account{notifier.ChannelAPNs: {"shop": {Channel: w.provider}}},
+		Ledger: enginestore.NewHandle(w.Ledger), Claims: &s.Claims, Caps: &s.Caps, Drain: 5 * time.Second,
+		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: deliverytest.FakeKind{Name: notifier.ChannelAPNs}},
+		Accounts: map[notifier.Channel]map[string]delivery.Account{notifier.ChannelAPNs: {"shop": {Channel: w.Provider}}},
 	}
-	cfg.Policies, cfg.Templates = loadPoliciesAndTemplates(t, bodies)
-	e, err := newEngine(cfg)
+	cfg.Policies, cfg.Templates = deliverytest.LoadPoliciesAndTemplates(t, bodies)
+	e, err := deliverytest.NewEngine(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -283,10 +190,10 @@ func startSecondEngine(t *testing.T, w *world, s *store) *testEngine {
 			t.Errorf("run: %v", err)
 		}
 	})
-	stopFirst := w.stop
-	w.stop = func() { stop(); stopFirst() }
+	stopFirst := w.Stop
+	w.Stop = func() { stop(); stopFirst() }
 	t.Cleanup(stop)
-	waitUntil(t, "ready", func() bool { _, err := e.Ready(ctx); return err == nil })
+	deliverytest.WaitUntil(t, "ready", func() bool { _, err := e.Ready(ctx); return err == nil })
 	return e
 }
 
@@ -294,16 +201,16 @@ func startSecondEngine(t *testing.T, w *world, s *store) *testEngine {
 func TestTombstone_SurvivesAFailedLeaseCheck(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := newStore()
-		gone := claims.Claim{Key: effectKey("a"), Fence: 7, Owner: "earlier"}
-		if err := s.claims.WriteTombstone(t.Context(), gone, notifier.OutcomeSent.String(), time.Minute); err != nil {
+		s := deliverytest.NewFlakyStore()
+		gone := claims.Claim{Key: deliverytest.EffectKey("a"), Fence: 7, Owner: "earlier"}
+		if err := s.Claims.WriteTombstone(t.Context(), gone, notifier.OutcomeSent.String(), time.Minute); err != nil {
 			t.Fatal(err)
 		}
-		w := newWorld(t, s.installInto, func(c *delivery.Config, _ map[string]string) {
-			c.Ledger = enginestore.NewHandle(&failingRenew{faultyLedger: c.Ledger.Database().(*faultyLedger)})
+		w := deliverytest.NewWorld(t, s.InstallInto, func(c *delivery.Config, _ map[string]string) {
+			c.Ledger = enginestore.NewHandle(&deliverytest.FailingRenew{FaultyLedger: c.Ledger.Database().(*deliverytest.FaultyLedger)})
 		})
-		d := w.waitEnded(w.accept(newRequest("alert", "a")).ID)
-		if got, want := w.summarizeEnd(d), (endSummary{notifier.StateSent, "", 1, 0}); got != want {
+		d := w.WaitEnded(w.Accept(deliverytest.NewRequest("alert", "a")).ID)
+		if got, want := w.SummarizeEnd(d), (deliverytest.EndSummary{State: notifier.StateSent, Possible: 1, Requests: 0}); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	})

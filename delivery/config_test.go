@@ -7,13 +7,14 @@ import (
 	"github.com/notifier/notifier/caps"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/testkit/deliverytest"
 	"github.com/notifier/notifier/policy"
 )
 
 func TestConfig_MissingDependency(t *testing.T) {
 	t.Parallel()
 	const capped = "order: claim_first\nchannels: [apns]\ndata: {n: {required: true}}\ncaps: [{name: daily, limit: 1, window: 24h}]"
-	policies, templates := loadPoliciesAndTemplates(t, map[string]string{"digest": capped})
+	policies, templates := deliverytest.LoadPoliciesAndTemplates(t, map[string]string{"digest": capped})
 	for field, remove := range map[string]func(*delivery.Config){
 		"Policies":  func(c *delivery.Config) { c.Policies = nil },
 		"Templates": func(c *delivery.Config) { c.Templates = nil },

@@ -12,18 +12,19 @@ import (
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
 
 // outcomeOutage is a ledger that stores no outcomes before a given time.
 type outcomeOutage struct {
-	*faultyLedger
+	*deliverytest.FaultyLedger
 	until time.Time
 	hangs bool
 }
 
 func (l outcomeOutage) Complete(ctx context.Context, o ledger.Owner, c []ledger.Completion) ([]ledger.WriteResult, error) {
 	if time.Now().After(l.until) {
-		return l.faultyLedger.Complete(ctx, o, c)
+		return l.FaultyLedger.Complete(ctx, o, c)
 	}
 	if l.hangs {
 		<-ctx.Done()
@@ -46,29 +47,29 @@ func TestDrain_UnwritableLedger(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, withSlots(2*tc.inFlight), func(c *delivery.Config, _ map[string]string) {
+				w := deliverytest.NewWorld(t, deliverytest.WithSlots(2*tc.inFlight), func(c *delivery.Config, _ map[string]string) {
 					c.Drain = 20 * time.Second
-					c.Ledger = enginestore.NewHandle(outcomeOutage{c.Ledger.Database().(*faultyLedger), time.Now().Add(tc.outage), tc.hangs})
+					c.Ledger = enginestore.NewHandle(outcomeOutage{c.Ledger.Database().(*deliverytest.FaultyLedger), time.Now().Add(tc.outage), tc.hangs})
 				})
 				respond := make(chan struct{})
-				w.provider.answer = func(context.Context, int, *channels.Call) channels.Result {
+				w.Provider.Answer = func(context.Context, int, *channels.Call) channels.Result {
 					<-respond
 					return channels.Result{Outcome: notifier.OutcomeSent}
 				}
 				var last notifier.ID
 				for i := range tc.inFlight {
-					last = w.accept(newRequest("nudge", numberedKey(i))).ID
+					last = w.Accept(deliverytest.NewRequest("nudge", deliverytest.NumberedKey(i))).ID
 				}
-				waitUntil(t, "every call is in flight", func() bool { return w.provider.requestCount() == tc.inFlight })
+				deliverytest.WaitUntil(t, "every call is in flight", func() bool { return w.Provider.RequestCount() == tc.inFlight })
 				close(respond)
 
 				began := time.Now()
-				w.stop()
+				w.Stop()
 				if took := time.Since(began); took > tc.limit {
 					t.Errorf("the shutdown took %s on the fake clock, want at most %s", took, tc.limit)
 				}
-				next := openWorld(t, w.path)
-				if got := next.summarizeEnd(next.waitEnded(last)); got.State != tc.want || got.Requests != 0 {
+				next := deliverytest.OpenWorld(t, w.Path)
+				if got := next.SummarizeEnd(next.WaitEnded(last)); got.State != tc.want || got.Requests != 0 {
 					t.Errorf("got %+v after a restart, want %s without another request", got, tc.want)
 				}
 			})

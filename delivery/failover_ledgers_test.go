@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
 
 func quickRetries(_ *delivery.Config, policies map[string]string) {
@@ -24,39 +25,41 @@ func quickRetries(_ *delivery.Config, policies map[string]string) {
 // guarantees, and the timelines must name the account of every request.
 func TestFailover_FlappingPrimary(t *testing.T) {
 	t.Parallel()
-	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
-		p, random := newProviderPair(), rand.New(rand.NewPCG(*featuresSeed, 0))
-		quickProbes := withEmailAccount("main", func(a *delivery.Account) { a.Breaker.Probe = 50 * time.Millisecond })
-		nodes := []*world{p.startOn(t, l, sole, quickRetries, quickProbes)}
+	deliverytest.OnBothLedgers(t, func(t *testing.T, l deliverytest.CheckedLedger, sole bool) {
+		p, random := deliverytest.NewProviderPair(), rand.New(rand.NewPCG(*deliverytest.FeaturesSeed, 0))
+		quickProbes := deliverytest.WithEmailAccount("main", func(a *delivery.Account) { a.Breaker.Probe = 50 * time.Millisecond })
+		nodes := []*deliverytest.World{p.StartOn(t, l, sole, quickRetries, quickProbes)}
 		if !sole {
-			nodes = append(nodes, p.startOn(t, l, sole, quickRetries, quickProbes))
+			nodes = append(nodes, p.StartOn(t, l, sole, quickRetries, quickProbes))
 		}
 		ids := map[string]notifier.ID{}
 		for i := range 150 {
 			node := nodes[random.IntN(len(nodes))]
 			if i%10 == 0 {
-				p.main.set([]behavior{working, unreachable, erroring, losingReply}[random.IntN(4)])
-				node.engine.ForceFailover(notifier.ChannelEmail, "main", random.IntN(5) == 0)
+				p.Main.Set([]deliverytest.Behavior{deliverytest.Working, deliverytest.Unreachable,
+					deliverytest.Erroring, deliverytest.LosingReply}[random.IntN(4)])
+				node.Engine.ForceFailover(notifier.ChannelEmail, "main", random.IntN(5) == 0)
 			}
-			ids[numberedKey(i)] = node.accept(pairMessage([]string{"claim_first", "send_first", "direct"}[i%3], numberedKey(i))).ID
+			ids[deliverytest.NumberedKey(i)] = node.Accept(deliverytest.PairMessage([]string{"claim_first", "send_first", "direct"}[i%3],
+				deliverytest.NumberedKey(i))).ID
 			time.Sleep(4 * time.Millisecond)
 		}
-		p.main.set(unreachable) // the backup must finish on its own
+		p.Main.Set(deliverytest.Unreachable) // the backup must finish on its own
 		for key, id := range ids {
-			waitUntil(t, key+" ends", func() bool {
-				state := nodes[0].timeline(id)
+			deliverytest.WaitUntil(t, key+" ends", func() bool {
+				state := nodes[0].Timeline(id)
 				return !strings.HasPrefix(state, "pending") && !strings.HasPrefix(state, "sending")
 			})
 		}
 		for _, node := range nodes {
-			node.stop()
+			node.Stop()
 		}
 		for key, id := range ids {
 			n, err := l.Notification(t.Context(), "default", id)
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkAgainstLog(t, n, slices.DeleteFunc(p.requests(), func(r pairRequest) bool { return r.key != key }))
+			checkAgainstLog(t, n, slices.DeleteFunc(p.Requests(), func(r deliverytest.PairRequest) bool { return r.Key != key }))
 		}
 		for _, problem := range l.Check(t.Context()) {
 			t.Errorf("ledger invariant: %s", problem)
@@ -64,12 +67,12 @@ func TestFailover_FlappingPrimary(t *testing.T) {
 	})
 }
 
-func checkAgainstLog(t *testing.T, n *notifier.Notification, requests []pairRequest) {
+func checkAgainstLog(t *testing.T, n *notifier.Notification, requests []deliverytest.PairRequest) {
 	t.Helper()
 	var logged, shown []string
 	arrived := 0
 	for _, r := range requests {
-		if logged = append(logged, r.account); r.arrived {
+		if logged = append(logged, r.Account); r.Arrived {
 			arrived++
 		}
 	}
@@ -91,48 +94,48 @@ func checkAgainstLog(t *testing.T, n *notifier.Notification, requests []pairRequ
 // A node dies during borrowed calls. Its successor has no failover in progress, yet uses the backup's evidence.
 func TestFailover_CrashDuringBorrowedCall(t *testing.T) {
 	t.Parallel()
-	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
-		p, ctx := newProviderPair(), t.Context()
+	deliverytest.OnBothLedgers(t, func(t *testing.T, l deliverytest.CheckedLedger, sole bool) {
+		p, ctx := deliverytest.NewProviderPair(), t.Context()
 		noError := func(_ any, err error) {
 			t.Helper()
 			if err != nil {
 				t.Fatal(err)
 			}
 		}
-		w := p.startOn(t, l, sole, quickRetries)
-		pause := w.pause(notifier.Pause{Channel: notifier.ChannelEmail})
+		w := p.StartOn(t, l, sole, quickRetries)
+		pause := w.Pause(notifier.Pause{Channel: notifier.ChannelEmail})
 		ids := map[string]notifier.ID{}
 		for _, typ := range []string{"claim_first", "send_first", "claim_first_lookup", "send_first_lookup"} {
-			ids[typ] = w.accept(pairMessage(typ, typ)).ID
+			ids[typ] = w.Accept(deliverytest.PairMessage(typ, typ)).ID
 		}
-		w.stop()
+		w.Stop()
 		dead := ledger.Owner("dead").Via("backup")
 		leased, err := l.Lease(ctx, notifier.Lane{Channel: notifier.ChannelEmail, Account: "main", Priority: notifier.PriorityNormal}, 10, dead)
 		noError(nil, err)
 		for _, d := range leased {
 			noError(l.Permit(ctx, dead, []ledger.Permit{{LeaseID: d.LeaseID(), For: time.Minute}}))
-			p.log = append(p.log, pairRequest{d.Key, "backup", true})
+			p.Log = append(p.Log, deliverytest.PairRequest{Key: d.Key, Account: "backup", Arrived: true})
 		}
 
 		var log bytes.Buffer
-		w = p.startOn(t, l, true, quickRetries, func(c *delivery.Config, _ map[string]string) { // a sole owner sweeps all leases
+		w = p.StartOn(t, l, true, quickRetries, func(c *delivery.Config, _ map[string]string) { // a sole owner sweeps all leases
 			delivery.LookSoon(c)
 			c.Log = slog.New(slog.NewTextHandler(&log, nil))
 		})
 		for _, typ := range []string{"claim_first", "send_first"} {
-			w.postReceipt("email.backup", newReceipt(notifier.DeliveryID{Notification: ids[typ]}, notifier.StateDelivered, ""))
+			w.PostReceipt("email.backup", deliverytest.NewReceipt(notifier.DeliveryID{Notification: ids[typ]}, notifier.StateDelivered, ""))
 		}
-		noError(w.engine.Resume(pause.ID, "ann", ""))
+		noError(w.Engine.Resume(pause.ID, "ann", ""))
 		for typ, want := range map[string]string{
 			"claim_first": "delivered: unknown@backup", "claim_first_lookup": "sent: unknown@backup sent@backup",
 			"send_first": "delivered: unknown@backup", "send_first_lookup": "sent: unknown@backup sent@backup",
 		} {
-			waitUntil(t, typ+" is "+want, func() bool { return w.timeline(ids[typ]) == want })
+			deliverytest.WaitUntil(t, typ+" is "+want, func() bool { return w.Timeline(ids[typ]) == want })
 		}
-		if got := p.requests(); len(got) != len(ids) {
+		if got := p.Requests(); len(got) != len(ids) {
 			t.Errorf("got %v, want only the requests of the dead node", got)
 		}
-		w.stop()
+		w.Stop()
 		if want := "reason=worker_lost type=claim_first tenant=default channel=email account=backup"; !strings.Contains(log.String(), want) {
 			t.Errorf("got the log %s, want %q", &log, want)
 		}
@@ -141,21 +144,21 @@ func TestFailover_CrashDuringBorrowedCall(t *testing.T) {
 
 func TestFailover_Receipts(t *testing.T) {
 	t.Parallel()
-	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
-		w := newProviderPair().startOn(t, l, sole)
+	deliverytest.OnBothLedgers(t, func(t *testing.T, l deliverytest.CheckedLedger, sole bool) {
+		w := deliverytest.NewProviderPair().StartOn(t, l, sole)
 		send := func(key, want string) notifier.ID {
-			id := w.accept(pairMessage("claim_first", key)).ID
-			waitUntil(t, want, func() bool { return w.timeline(id) == want })
+			id := w.Accept(deliverytest.PairMessage("claim_first", key)).ID
+			deliverytest.WaitUntil(t, want, func() bool { return w.Timeline(id) == want })
 			return id
 		}
 		own := send("own", "sent: sent@main")
-		w.engine.ForceFailover(notifier.ChannelEmail, "main", true)
+		w.Engine.ForceFailover(notifier.ChannelEmail, "main", true)
 		borrowed := send("borrowed", "sent: sent@backup")
-		w.postReceipt("email.backup", newReceipt(notifier.DeliveryID{Notification: own}, notifier.StateDelivered, ""))
+		w.PostReceipt("email.backup", deliverytest.NewReceipt(notifier.DeliveryID{Notification: own}, notifier.StateDelivered, ""))
 		for _, address := range []string{"own@example.com", "borrowed@example.com"} {
-			w.postReceipt("email.backup", notifier.Receipt{Address: address, ProviderID: "m-1", State: notifier.StateDelivered})
+			w.PostReceipt("email.backup", notifier.Receipt{Address: address, ProviderID: "m-1", State: notifier.StateDelivered})
 		}
-		w.wantTimeline(own, "sent: sent@main")
-		w.wantTimeline(borrowed, "delivered: sent@backup")
+		w.WantTimeline(own, "sent: sent@main")
+		w.WantTimeline(borrowed, "delivered: sent@backup")
 	})
 }

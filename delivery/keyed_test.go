@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
 
 const keyedEmail = "unknown: resend_keyed\nchannels: [{channel: email, account: main}]\n"
@@ -16,51 +17,56 @@ func TestKeyedResend(t *testing.T) {
 	const once, twice = "k:main", "k:main k:main"
 	for name, tc := range map[string]struct {
 		policy     string
-		responses  []response
+		responses  []deliverytest.Response
 		end, calls string
 	}{
-		"confirmed":                  {policy, []response{respondLost}, "sent", twice},
-		"first attempt rejected":     {policy, []response{respondRefused}, "rejected refused", once},
-		"resend rejected":            {policy, []response{respondLost, respondRefused}, unknown, twice},
-		"attempts used":              {policy, []response{respondLost, respondTransient, respondTransient}, unknown, twice + " k:main"},
-		"half the window has passed": {policy, []response{respondLost.after(10 * time.Second)}, unknown, once},
-		"outage":                     {policy, []response{respondLost, respondRetryAfter(25 * time.Second)}, unknown, twice},
-		"window closes at the gate":  {policy, []response{respondLost, respondOK.connectingFor(10 * time.Second)}, unknown, once},
-		"expires while waiting":      {base + "expires_after: 1m\n", []response{respondLost, respondRetryAfter(time.Hour)}, unknown, twice},
-		"capped":                     {policy + onePerHour, []response{respondLost, respondLost}, "unknown unknowns_used", twice},
+		"confirmed":              {policy, []deliverytest.Response{deliverytest.RespondLost}, "sent", twice},
+		"first attempt rejected": {policy, []deliverytest.Response{deliverytest.RespondRefused}, "rejected refused", once},
+		"resend rejected":        {policy, []deliverytest.Response{deliverytest.RespondLost, deliverytest.RespondRefused}, unknown, twice},
+		"attempts used": {policy,
+			[]deliverytest.Response{deliverytest.RespondLost, deliverytest.RespondTransient, deliverytest.RespondTransient}, unknown, twice + " k:main"},
+		"half the window has passed": {policy, []deliverytest.Response{deliverytest.RespondLost.After(10 * time.Second)}, unknown, once},
+		"outage": {policy,
+			[]deliverytest.Response{deliverytest.RespondLost, deliverytest.RespondRetryAfter(25 * time.Second)}, unknown, twice},
+		"window closes at the gate": {policy,
+			[]deliverytest.Response{deliverytest.RespondLost, deliverytest.RespondOK.ConnectingFor(10 * time.Second)}, unknown, once},
+		"expires while waiting": {base + "expires_after: 1m\n",
+			[]deliverytest.Response{deliverytest.RespondLost, deliverytest.RespondRetryAfter(time.Hour)}, unknown, twice},
+		"capped": {policy + deliverytest.OnePerHour,
+			[]deliverytest.Response{deliverytest.RespondLost, deliverytest.RespondLost}, "unknown unknowns_used", twice},
 	} {
-		runScenario(t, name, tc.policy, func(s *scenario) {
-			s.scriptResponses(tc.responses...)
-			s.wantEnd(s.send(noteRequest("k")), tc.end)
-			s.wantCalls(tc.calls, 0)
+		deliverytest.RunScenario(t, name, tc.policy, func(s *deliverytest.Scenario) {
+			s.ScriptResponses(tc.responses...)
+			s.WantEnd(s.Submit(deliverytest.NoteRequest("k")), tc.end)
+			s.WantCalls(tc.calls, 0)
 		})
 	}
-	for name, change := range map[string]func(*scenario){
-		"account changed": func(s *scenario) { s.scope = "another server" },
-		"window removed":  func(s *scenario) { s.window = 0 },
+	for name, change := range map[string]func(*deliverytest.Scenario){
+		"account changed": func(s *deliverytest.Scenario) { s.Scope = "another server" },
+		"window removed":  func(s *deliverytest.Scenario) { s.Window = 0 },
 	} {
-		runScenario(t, name, policy, func(s *scenario) {
-			s.scriptResponses(respondLost)
-			id := s.send(noteRequest("k"))
-			s.withLock(func() { change(s) })
-			s.wantEnd(id, unknown)
-			s.wantCalls(once, 0)
+		deliverytest.RunScenario(t, name, policy, func(s *deliverytest.Scenario) {
+			s.ScriptResponses(deliverytest.RespondLost)
+			id := s.Submit(deliverytest.NoteRequest("k"))
+			s.WithLock(func() { change(s) })
+			s.WantEnd(id, unknown)
+			s.WantCalls(once, 0)
 		})
 	}
-	runScenario(t, "no window", policy, func(s *scenario) {
-		s.withLock(func() { s.window = 0 })
-		s.scriptResponses(respondLost)
-		s.wantStates(s.send(noteRequest("k")), unknown)
+	deliverytest.RunScenario(t, "no window", policy, func(s *deliverytest.Scenario) {
+		s.WithLock(func() { s.Window = 0 })
+		s.ScriptResponses(deliverytest.RespondLost)
+		s.WantStates(s.Submit(deliverytest.NoteRequest("k")), unknown)
 	})
-	runScenario(t, "unsent attempts are retried after the window", policy, func(s *scenario) {
-		s.scriptResponses(respondRetryAfter(15 * time.Second))
-		s.wantEnd(s.send(noteRequest("k")), "sent")
+	deliverytest.RunScenario(t, "unsent attempts are retried after the window", policy, func(s *deliverytest.Scenario) {
+		s.ScriptResponses(deliverytest.RespondRetryAfter(15 * time.Second))
+		s.WantEnd(s.Submit(deliverytest.NoteRequest("k")), "sent")
 	})
-	runScenario(t, "the window starts after quiet hours", policy+quietSecondMinute, func(s *scenario) {
+	deliverytest.RunScenario(t, "the window starts after quiet hours", policy+deliverytest.QuietSecondMinute, func(s *deliverytest.Scenario) {
 		time.Sleep(time.Minute)
-		s.scriptResponses(respondLost)
-		s.wantEnd(s.send(noteRequest("k")), "sent")
-		s.wantCalls(twice, 2*time.Minute)
+		s.ScriptResponses(deliverytest.RespondLost)
+		s.WantEnd(s.Submit(deliverytest.NoteRequest("k")), "sent")
+		s.WantCalls(twice, 2*time.Minute)
 	})
 }
 
@@ -83,12 +89,12 @@ func TestKeyedResend_Suppressed(t *testing.T) {
 		"unsubscribe without a route":         {base + keyedEmail, notifier.CauseUnsubscribe, "", "unknown reply_lost"},
 		"operator's suppression":              {routed, notifier.CauseOperator, "", "unknown reply_lost, sent"},
 	} {
-		runScenario(t, name, tc.policy, func(s *scenario) {
-			s.scriptResponses(respondLost)
-			id := s.send(noteRequest("k"))
-			s.suppress(notifier.Suppression{Address: notifier.Address{Value: "ann@example.com"}, Channel: notifier.ChannelEmail, Cause: tc.cause})
-			s.withLock(func() { s.scope = tc.scope })
-			s.wantEnd(id, tc.end)
+		deliverytest.RunScenario(t, name, tc.policy, func(s *deliverytest.Scenario) {
+			s.ScriptResponses(deliverytest.RespondLost)
+			id := s.Submit(deliverytest.NoteRequest("k"))
+			s.Suppress(notifier.Suppression{Address: notifier.Address{Value: "ann@example.com"}, Channel: notifier.ChannelEmail, Cause: tc.cause})
+			s.WithLock(func() { s.Scope = tc.scope })
+			s.WantEnd(id, tc.end)
 		})
 	}
 }

@@ -10,13 +10,14 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
 
 // startRunInDoubt returns one second after a reminder has met the outage.
-func startRunInDoubt(t *testing.T, o quietOutage) *quietRun {
-	r := startQuietRun(t, o)
-	r.submit("reminder/lost")
-	r.sleepUntil(time.Second)
+func startRunInDoubt(t *testing.T, o deliverytest.QuietOutage) *deliverytest.QuietRun {
+	r := deliverytest.StartQuietRun(t, o)
+	r.Submit("reminder/lost")
+	r.SleepUntil(time.Second)
 	return r
 }
 
@@ -26,10 +27,11 @@ func TestLiveCheck_OnlyNewestVersionIsSent(t *testing.T) {
 		t.Run(typ, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				r := startRunInDoubt(t, quietOutage{check: failsWithSends, phases: failFor(time.Minute, result500)})
+				r := startRunInDoubt(t,
+					deliverytest.QuietOutage{Check: deliverytest.FailsWithSends, Phases: deliverytest.FailFor(time.Minute, deliverytest.Result500)})
 				submit := func(version int64) heldRun {
 					time.Sleep(5 * time.Second)
-					id := r.submit(fmt.Sprint(typ, "/", version), func(req *notifier.Request) {
+					id := r.Submit(fmt.Sprint(typ, "/", version), func(req *notifier.Request) {
 						req.Recipient = "ann"
 						req.Entity = "order-1"
 						req.Version = version
@@ -40,7 +42,7 @@ func TestLiveCheck_OnlyNewestVersionIsSent(t *testing.T) {
 				oldest := submit(1)
 				newest := submit(3)
 				late := submit(2)
-				r.sleepUntil(2 * time.Minute)
+				r.SleepUntil(2 * time.Minute)
 				oldest.wantState(notifier.StateSuppressed, notifier.ReasonStale)
 				late.wantState(notifier.StateSuppressed, notifier.ReasonStale)
 				newest.wantState(notifier.StateSent, notifier.ReasonNone)
@@ -56,17 +58,19 @@ func TestLiveCheck_OnlyNewestVersionIsSent(t *testing.T) {
 func TestLiveCheck_RefundsCapsAfterRateLimit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		policies := quietPolicies(t)
+		policies := deliverytest.QuietPolicies(t)
 		policies["hourly"] = policies["reminder"] + "caps: [{name: once, per: [recipient], limit: 1, window: 1h}]\n"
-		r := startQuietRun(t, quietOutage{check: failsWithSends, phases: failFor(3*time.Second, result500), maxPerSecond: 2, policies: policies})
+		r := deliverytest.StartQuietRun(t,
+			deliverytest.QuietOutage{Check: deliverytest.FailsWithSends,
+				Phases: deliverytest.FailFor(3*time.Second, deliverytest.Result500), MaxPerSecond: 2, Policies: policies})
 		toAnn := func(req *notifier.Request) { req.Recipient = "ann" }
-		r.submit("reminder/lost")
+		r.Submit("reminder/lost")
 		synctest.Wait()
-		stopped := heldRun{r, r.submit("hourly", toAnn)}
-		r.sleepUntil(4 * time.Second)
+		stopped := heldRun{r, r.Submit("hourly", toAnn)}
+		r.SleepUntil(4 * time.Second)
 		stopped.wantState(notifier.StatePending, notifier.ReasonLiveCheck)
-		next := heldRun{r, r.submit("hourly", toAnn)}
-		r.sleepUntil(7 * time.Second)
+		next := heldRun{r, r.Submit("hourly", toAnn)}
+		r.SleepUntil(7 * time.Second)
 		next.wantState(notifier.StateSent, notifier.ReasonNone)
 	})
 }
@@ -76,18 +80,19 @@ func TestLiveCheck_FailureAfterASendStartsNoFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		failsSlowly := func(channels.Result) channels.Result {
 			time.Sleep(20 * time.Second)
-			return result500
+			return deliverytest.Result500
 		}
-		r := startRunInDoubt(t, quietOutage{check: failsSlowly, phases: failFor(time.Second, result500), hasBackup: true})
-		r.sleepUntil(15 * time.Second)
-		r.submit("reminder") // starts the check
-		r.sleepUntil(30 * time.Second)
-		r.submit("alert") // ignores the check, and closes the circuit breaker
-		r.sleepUntil(37 * time.Second)
-		if n := r.checks.Load(); n != 1 {
+		r := startRunInDoubt(t,
+			deliverytest.QuietOutage{Check: failsSlowly, Phases: deliverytest.FailFor(time.Second, deliverytest.Result500), HasBackup: true})
+		r.SleepUntil(15 * time.Second)
+		r.Submit("reminder") // starts the check
+		r.SleepUntil(30 * time.Second)
+		r.Submit("alert") // ignores the check, and closes the circuit breaker
+		r.SleepUntil(37 * time.Second)
+		if n := r.Checks.Load(); n != 1 {
 			t.Fatalf("got %d checks, want 1", n)
 		}
-		if d := r.submitAndRead("reminder"); len(d.Attempts) != 1 || d.Attempts[0].Account != "main" {
+		if d := submitAndRead(r, "reminder"); len(d.Attempts) != 1 || d.Attempts[0].Account != "main" {
 			t.Errorf("got %+v, want one send through main", d)
 		}
 	})
@@ -96,10 +101,12 @@ func TestLiveCheck_FailureAfterASendStartsNoFailover(t *testing.T) {
 func TestLiveCheck_DoesNotDelayShutdown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := startRunInDoubt(t, quietOutage{check: alwaysReturns(lostReply), phases: failFor(time.Second, result500)})
-		r.submitAndRead("reminder")
+		r := startRunInDoubt(t,
+			deliverytest.QuietOutage{Check: deliverytest.AlwaysReturns(deliverytest.LostReply),
+				Phases: deliverytest.FailFor(time.Second, deliverytest.Result500)})
+		submitAndRead(r, "reminder")
 		began := time.Now()
-		r.node(0).stop()
+		r.Node(0).Stop()
 		if took := time.Since(began); took >= time.Second {
 			t.Errorf("the shutdown waited %s for a check that hangs", took)
 		}
@@ -110,14 +117,15 @@ func TestLiveCheck_DoesNotDelayShutdown(t *testing.T) {
 func TestLiveCheck_FailuresCountAsAttempts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := startQuietRun(t, quietOutage{check: failsWithSends, phases: failFor(time.Hour, result500)})
+		r := deliverytest.StartQuietRun(t,
+			deliverytest.QuietOutage{Check: deliverytest.FailsWithSends, Phases: deliverytest.FailFor(time.Hour, deliverytest.Result500)})
 		registry := prometheus.NewRegistry()
-		r.node(0).stop()
-		r.running[0] = newWorld(t, r.shared, r.withAccounts(true), withRegistry(registry))
-		r.submitAndRead("reminder/lost")
-		r.submitAndRead("reminder")
-		if got, _ := readMetric(t, registry, "notifier_attempts_total", "unreachable"); got != 1 {
-			t.Errorf("got %v unreachable attempts after %d checks, want 1", got, r.checks.Load())
+		r.Node(0).Stop()
+		r.Running[0] = deliverytest.NewWorld(t, r.Shared, r.WithAccounts(true), deliverytest.WithRegistry(registry))
+		submitAndRead(r, "reminder/lost")
+		submitAndRead(r, "reminder")
+		if got, _ := deliverytest.ReadMetric(t, registry, "notifier_attempts_total", "unreachable"); got != 1 {
+			t.Errorf("got %v unreachable attempts after %d checks, want 1", got, r.Checks.Load())
 		}
 	})
 }
@@ -125,11 +133,12 @@ func TestLiveCheck_FailuresCountAsAttempts(t *testing.T) {
 func TestLiveCheck_NotAfterFailureOfOneAddress(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		failure := result500
+		failure := deliverytest.Result500
 		failure.AddressOnly = true
-		r := startRunInDoubt(t, quietOutage{check: alwaysReturns(result500), phases: failFor(time.Second, failure)})
-		if d := r.submitAndRead("reminder"); d.State != notifier.StateSent || r.checks.Load() > 0 {
-			t.Errorf("the delivery is %s after %d checks, want it sent without a check", d.State, r.checks.Load())
+		r := startRunInDoubt(t,
+			deliverytest.QuietOutage{Check: deliverytest.AlwaysReturns(deliverytest.Result500), Phases: deliverytest.FailFor(time.Second, failure)})
+		if d := submitAndRead(r, "reminder"); d.State != notifier.StateSent || r.Checks.Load() > 0 {
+			t.Errorf("the delivery is %s after %d checks, want it sent without a check", d.State, r.Checks.Load())
 		}
 	})
 }

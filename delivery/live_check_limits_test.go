@@ -9,15 +9,14 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
 
-var checkPassed = channels.Result{Outcome: notifier.OutcomeSent}
-
-func runQuietCases(t *testing.T, cases []quietCase) {
+func runQuietCases(t *testing.T, cases []deliverytest.QuietCase) {
 	for _, tc := range cases {
-		t.Run(tc.name, func(t *testing.T) {
+		t.Run(tc.Name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, tc.check)
+			synctest.Test(t, tc.Run)
 		})
 	}
 }
@@ -28,7 +27,7 @@ func passesEverySecondTime() func(channels.Result) channels.Result {
 	return func(send channels.Result) channels.Result {
 		passes = !passes
 		if passes {
-			return checkPassed
+			return deliverytest.CheckPassed
 		}
 		return send
 	}
@@ -37,41 +36,50 @@ func passesEverySecondTime() func(channels.Result) channels.Result {
 func TestLiveCheck_SpacesProbesOnlyAfterAPassingCheck(t *testing.T) {
 	t.Parallel()
 	const outage = 10 * time.Minute
-	runQuietCases(t, []quietCase{
-		{"check passes at times", quietOutage{check: passesEverySecondTime(), phases: failFor(outage, result500),
-			traffic: []messageStream{sendEvery("reminder", 15*time.Second, 0, outage), sendAt("reminder/later", outage+5*time.Minute, 3)}},
-			map[string]arrivalLimits{"reminder": {10, 5 * time.Minute}, "reminder/later": {0, time.Second}}},
-		{"probe that ignored a failing check", quietOutage{check: failsWithSends, phases: failFor(6*time.Minute, result500),
-			traffic: []messageStream{sendAt("reminder", 0, 1), sendAt("reminder/kept", time.Minute, 1), sendAt("short_reminder", 4*time.Minute, 1)}},
-			map[string]arrivalLimits{"reminder/kept": {0, 45 * time.Second}}},
+	runQuietCases(t, []deliverytest.QuietCase{
+		{Name: "check passes at times",
+			QuietOutage: deliverytest.QuietOutage{Check: passesEverySecondTime(), Phases: deliverytest.FailFor(outage, deliverytest.Result500),
+				Traffic: []deliverytest.MessageStream{deliverytest.SendEvery("reminder", 15*time.Second, 0, outage),
+					deliverytest.SendAt("reminder/later", outage+5*time.Minute, 3)}},
+			Want: map[string]deliverytest.ArrivalLimits{"reminder": {Lost: 10, Delay: 5 * time.Minute}, "reminder/later": {Lost: 0, Delay: time.Second}}},
+		{Name: "probe that ignored a failing check",
+			QuietOutage: deliverytest.QuietOutage{Check: deliverytest.FailsWithSends, Phases: deliverytest.FailFor(6*time.Minute, deliverytest.Result500),
+				Traffic: []deliverytest.MessageStream{deliverytest.SendAt("reminder", 0, 1),
+					deliverytest.SendAt("reminder/kept", time.Minute, 1), deliverytest.SendAt("short_reminder", 4*time.Minute, 1)}},
+			Want: map[string]deliverytest.ArrivalLimits{"reminder/kept": {Lost: 0, Delay: 45 * time.Second}}},
 	})
 }
 
 func TestLiveCheck_WaitDoublesWithEachLoss(t *testing.T) {
 	t.Parallel()
 	const outage = 15 * time.Minute
-	urgent := sendEvery("urgent", time.Minute, 0, outage)
+	urgent := deliverytest.SendEvery("urgent", time.Minute, 0, outage)
 	// Virtual time starts at midnight.
 	passesOnlyAfterOutage := func(channels.Result) channels.Result {
 		if minute := time.Now().UTC().Minute(); minute >= 15 && minute < 17 {
-			return checkPassed
+			return deliverytest.CheckPassed
 		}
-		return result500
+		return deliverytest.Result500
 	}
-	outageThenOneFailure := []faultPhase{
-		{until: outage, result: result500},
-		{until: 17 * time.Minute, result: channels.Result{Outcome: notifier.OutcomeSent}},
-		{until: 18 * time.Minute, result: result500, times: 1},
+	outageThenOneFailure := []deliverytest.FaultPhase{
+		{Until: outage, Result: deliverytest.Result500},
+		{Until: 17 * time.Minute, Result: channels.Result{Outcome: notifier.OutcomeSent}},
+		{Until: 18 * time.Minute, Result: deliverytest.Result500, Times: 1},
 	}
-	cases := []quietCase{
+	cases := []deliverytest.QuietCase{
 		// The first message is lost, and then one after 3, 6 and 12 minutes.
-		{"total outage", quietOutage{check: failsWithSends, phases: failFor(outage, result500), traffic: []messageStream{urgent}},
-			map[string]arrivalLimits{"urgent": {4, 45 * time.Second}}},
-		{"check stays down after an outage", quietOutage{check: alwaysReturns(result500), phases: failFor(outage, result500), traffic: []messageStream{urgent}},
-			map[string]arrivalLimits{"urgent": {4, outage}}},
-		{"single failure after a recovery", quietOutage{check: passesOnlyAfterOutage, phases: outageThenOneFailure,
-			traffic: []messageStream{urgent, sendAt("reminder", 17*time.Minute, 1), sendAt("urgent/later", 18*time.Minute, 1)}},
-			map[string]arrivalLimits{"urgent/later": {0, 200 * time.Second}}},
+		{Name: "total outage",
+			QuietOutage: deliverytest.QuietOutage{Check: deliverytest.FailsWithSends,
+				Phases: deliverytest.FailFor(outage, deliverytest.Result500), Traffic: []deliverytest.MessageStream{urgent}},
+			Want: map[string]deliverytest.ArrivalLimits{"urgent": {Lost: 4, Delay: 45 * time.Second}}},
+		{Name: "check stays down after an outage",
+			QuietOutage: deliverytest.QuietOutage{Check: deliverytest.AlwaysReturns(deliverytest.Result500),
+				Phases: deliverytest.FailFor(outage, deliverytest.Result500), Traffic: []deliverytest.MessageStream{urgent}},
+			Want: map[string]deliverytest.ArrivalLimits{"urgent": {Lost: 4, Delay: outage}}},
+		{Name: "single failure after a recovery", QuietOutage: deliverytest.QuietOutage{Check: passesOnlyAfterOutage, Phases: outageThenOneFailure,
+			Traffic: []deliverytest.MessageStream{urgent, deliverytest.SendAt("reminder", 17*time.Minute, 1),
+				deliverytest.SendAt("urgent/later", 18*time.Minute, 1)}},
+			Want: map[string]deliverytest.ArrivalLimits{"urgent/later": {Lost: 0, Delay: 200 * time.Second}}},
 	}
 	runQuietCases(t, testkit.Size(cases[:1], cases))
 }
@@ -80,27 +88,28 @@ func TestLiveCheck_WaitDoublesWithEachLoss(t *testing.T) {
 func TestLiveCheck_OneRetryIgnoresTheCheckAfterARestart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := startQuietRun(t, quietOutage{check: failsWithSends, phases: failFor(time.Hour, result500), maxInFlight: 40})
+		r := deliverytest.StartQuietRun(t,
+			deliverytest.QuietOutage{Check: deliverytest.FailsWithSends, Phases: deliverytest.FailFor(time.Hour, deliverytest.Result500), MaxInFlight: 40})
 		for range 30 {
-			r.submit("alert")
+			r.Submit("alert")
 		}
-		r.sleepUntil(40 * time.Second)
-		r.node(0).stop()
-		before := r.countRequests()
-		r.maxInFlight = 5
-		r.running[0] = r.startNode(true)
-		r.sleepUntil(90 * time.Second)
-		if got := r.countRequests() - before; got != 1 {
+		r.SleepUntil(40 * time.Second)
+		r.Node(0).Stop()
+		before := countRequests(r)
+		r.MaxInFlight = 5
+		r.Running[0] = r.StartNode(true)
+		r.SleepUntil(90 * time.Second)
+		if got := countRequests(r) - before; got != 1 {
 			t.Errorf("got %d requests after the restart, want 1", got)
 		}
 	})
 }
 
-func (r *quietRun) countRequests() (n int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, m := range r.messages {
-		n += m.requests
+func countRequests(r *deliverytest.QuietRun) (n int) {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	for _, m := range r.Messages {
+		n += m.Requests
 	}
 	return n
 }
@@ -109,18 +118,22 @@ func (r *quietRun) countRequests() (n int) {
 func TestLiveCheck_MessageBehindABacklog(t *testing.T) {
 	t.Parallel()
 	const outage = 55 * time.Second // it ends before the backlog's own age overrides the check
-	policies := quietPolicies(t)
+	policies := deliverytest.QuietPolicies(t)
 	policies["short_reminder"] = strings.Replace(policies["short_reminder"], "2m", "45s", 1)
-	behindBacklog := func(name string, check func(channels.Result) channels.Result, faultLasts time.Duration) quietOutage {
-		return quietOutage{check: check, phases: failFor(faultLasts, result500), policies: policies, maxInFlight: 10,
-			traffic: []messageStream{sendAt("reminder", 0, 1), sendAt("reminder/backlog", 5*time.Second, 60), sendAt(name, 10*time.Second, 1)}}
+	behindBacklog := func(name string, check func(channels.Result) channels.Result, faultLasts time.Duration) deliverytest.QuietOutage {
+		return deliverytest.QuietOutage{Check: check, Phases: deliverytest.FailFor(faultLasts, deliverytest.Result500), Policies: policies, MaxInFlight: 10,
+			Traffic: []deliverytest.MessageStream{deliverytest.SendAt("reminder", 0, 1),
+				deliverytest.SendAt("reminder/backlog", 5*time.Second, 60), deliverytest.SendAt(name, 10*time.Second, 1)}}
 	}
-	runQuietCases(t, []quietCase{
-		{"short lifetime while only the check is down", behindBacklog("short_reminder", alwaysReturns(result500), 3*time.Second),
-			map[string]arrivalLimits{"short_reminder": {0, 30 * time.Second}, "reminder/backlog": {0, 45 * time.Second}}},
-		{"long lifetime in an outage", behindBacklog("reminder/behind", failsWithSends, outage),
-			map[string]arrivalLimits{"reminder/behind": {0, 45 * time.Second}, "reminder/backlog": {0, 45 * time.Second}}},
-		{"short lifetime in an outage", behindBacklog("short_reminder", failsWithSends, outage),
-			map[string]arrivalLimits{"reminder/backlog": {1, 45 * time.Second}}},
+	runQuietCases(t, []deliverytest.QuietCase{
+		{Name: "short lifetime while only the check is down",
+			QuietOutage: behindBacklog("short_reminder", deliverytest.AlwaysReturns(deliverytest.Result500), 3*time.Second),
+			Want: map[string]deliverytest.ArrivalLimits{"short_reminder": {Lost: 0, Delay: 30 * time.Second},
+				"reminder/backlog": {Lost: 0, Delay: 45 * time.Second}}},
+		{Name: "long lifetime in an outage", QuietOutage: behindBacklog("reminder/behind", deliverytest.FailsWithSends, outage),
+			Want: map[string]deliverytest.ArrivalLimits{"reminder/behind": {Lost: 0, Delay: 45 * time.Second},
+				"reminder/backlog": {Lost: 0, Delay: 45 * time.Second}}},
+		{Name: "short lifetime in an outage", QuietOutage: behindBacklog("short_reminder", deliverytest.FailsWithSends, outage),
+			Want: map[string]deliverytest.ArrivalLimits{"reminder/backlog": {Lost: 1, Delay: 45 * time.Second}}},
 	})
 }

@@ -14,10 +14,11 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
 
 type lookupProvider struct {
-	*provider
+	*deliverytest.Provider
 	lookupCount atomic.Int64
 	answer      func(n int64) (channels.Found, error)
 }
@@ -32,16 +33,14 @@ const (
 	lookupNudge = "order: claim_first\nchannels: [{channel: apns}]\nlease: 10s\nunknown: lookup\ndata: {n: {required: true}}\n"
 )
 
-func withLookups(a *lookupProvider) option {
+func withLookups(a *lookupProvider) deliverytest.Option {
 	return func(c *delivery.Config, p map[string]string) {
 		p["alert"], p["nudge"] = lookupAlert, lookupNudge
-		a.provider, _ = c.Accounts[notifier.ChannelAPNs]["shop"].Channel.(*provider)
+		a.Provider, _ = c.Accounts[notifier.ChannelAPNs]["shop"].Channel.(*deliverytest.Provider)
 		c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: a}
 		delivery.LookSoon(c)
 	}
 }
-
-var lostReply = newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost)
 
 func TestLookup(t *testing.T) {
 	t.Parallel()
@@ -60,40 +59,45 @@ func TestLookup(t *testing.T) {
 		name, typ string
 		answer    func(int64) (channels.Found, error)
 		lost      int
-		want      endSummary
+		want      deliverytest.EndSummary
 		questions int64 // minimum number of lookups
 	}{
-		{"claim first, found", "nudge", has, 1, endSummary{notifier.StateSent, "", 1, 1}, 1},
+		{"claim first, found", "nudge", has, 1, deliverytest.EndSummary{State: notifier.StateSent, Possible: 1, Requests: 1}, 1},
 		{"claim first, found by the second lookup", "nudge", func(n int64) (channels.Found, error) { return channels.Found{Sent: n == 2}, nil }, 1,
-			endSummary{notifier.StateSent, "", 1, 1}, 2},
-		{"claim first, not found: no retry", "nudge", hasNot, 1, endSummary{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 2},
-		{"claim first, lookup fails: lookup is retried", "nudge", silent, 1, endSummary{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 5},
-		{"send first, found: no retry", "alert", has, 1, endSummary{notifier.StateSent, "", 1, 1}, 1},
-		{"claim first, found undelivered: no retry", "nudge", failed, 1, endSummary{notifier.StateRejected, notifier.ReasonRefused, 1, 1}, 1},
-		{"send first, found undelivered: no retry", "alert", failed, 1, endSummary{notifier.StateRejected, notifier.ReasonRefused, 1, 1}, 1},
-		{"send first, not found: retried", "alert", hasNot, 1, endSummary{notifier.StateSent, "", 2, 2}, 1},
-		{"send first, lookup fails: retried", "alert", silent, 1, endSummary{notifier.StateSent, "", 2, 2}, 1},
+			deliverytest.EndSummary{State: notifier.StateSent, Possible: 1, Requests: 1}, 2},
+		{"claim first, not found: no retry", "nudge", hasNot, 1,
+			deliverytest.EndSummary{State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Possible: 1, Requests: 1}, 2},
+		{"claim first, lookup fails: lookup is retried", "nudge", silent, 1,
+			deliverytest.EndSummary{State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Possible: 1, Requests: 1}, 5},
+		{"send first, found: no retry", "alert", has, 1, deliverytest.EndSummary{State: notifier.StateSent, Possible: 1, Requests: 1}, 1},
+		{"claim first, found undelivered: no retry", "nudge", failed, 1,
+			deliverytest.EndSummary{State: notifier.StateRejected, Reason: notifier.ReasonRefused, Possible: 1, Requests: 1}, 1},
+		{"send first, found undelivered: no retry", "alert", failed, 1,
+			deliverytest.EndSummary{State: notifier.StateRejected, Reason: notifier.ReasonRefused, Possible: 1, Requests: 1}, 1},
+		{"send first, not found: retried", "alert", hasNot, 1, deliverytest.EndSummary{State: notifier.StateSent, Possible: 2, Requests: 2}, 1},
+		{"send first, lookup fails: retried", "alert", silent, 1, deliverytest.EndSummary{State: notifier.StateSent, Possible: 2, Requests: 2}, 1},
 		{"send first, found after max_unknown", "alert", func(n int64) (channels.Found, error) { return channels.Found{Sent: n > 1}, nil }, 2,
-			endSummary{notifier.StateSent, "", 2, 2}, 2},
-		{"send first, listed late: no retry", "alert", late(2), 1, endSummary{notifier.StateSent, "", 1, 1}, 2},
-		{"send first, never listed: retried", "alert", late(0), 1, endSummary{notifier.StateSent, "", 2, 2}, 2},
-		{"claim first, listed late", "nudge", late(3), 1, endSummary{notifier.StateSent, "", 1, 1}, 3},
-		{"claim first, never listed: three lookups", "nudge", late(4), 1, endSummary{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 3},
+			deliverytest.EndSummary{State: notifier.StateSent, Possible: 2, Requests: 2}, 2},
+		{"send first, listed late: no retry", "alert", late(2), 1, deliverytest.EndSummary{State: notifier.StateSent, Possible: 1, Requests: 1}, 2},
+		{"send first, never listed: retried", "alert", late(0), 1, deliverytest.EndSummary{State: notifier.StateSent, Possible: 2, Requests: 2}, 2},
+		{"claim first, listed late", "nudge", late(3), 1, deliverytest.EndSummary{State: notifier.StateSent, Possible: 1, Requests: 1}, 3},
+		{"claim first, never listed: three lookups", "nudge", late(4), 1,
+			deliverytest.EndSummary{State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Possible: 1, Requests: 1}, 3},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				a := &lookupProvider{answer: tc.answer}
-				w := newWorld(t, withLookups(a))
+				w := deliverytest.NewWorld(t, withLookups(a))
 				var answers []channels.Result
 				for range tc.lost {
-					answers = append(answers, lostReply)
+					answers = append(answers, deliverytest.LostReply)
 				}
-				w.provider.answer = scriptResults(answers...)
-				id := w.accept(newRequest(tc.typ, "k")).ID
-				w.waitEnded(id)
-				waitUntil(t, "the lookups were made", func() bool { return a.lookupCount.Load() >= tc.questions })
-				waitUntil(t, "the expected final state", func() bool { return w.summarizeEnd(w.readStored(id)) == tc.want })
+				w.Provider.Answer = deliverytest.ScriptResults(answers...)
+				id := w.Accept(deliverytest.NewRequest(tc.typ, "k")).ID
+				w.WaitEnded(id)
+				deliverytest.WaitUntil(t, "the lookups were made", func() bool { return a.lookupCount.Load() >= tc.questions })
+				deliverytest.WaitUntil(t, "the expected final state", func() bool { return w.SummarizeEnd(w.ReadStored(id)) == tc.want })
 			})
 		})
 	}
@@ -104,26 +108,26 @@ func TestLookup_AfterARestart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "notifier.db")
-		w := openWorld(t, path, withPolicy("nudge", lookupNudge)) // this provider has no lookups
-		w.provider.answer = scriptResults(lostReply)
-		id := w.accept(newRequest("nudge", "k")).ID
-		if got := w.waitEnded(id); got.State != notifier.StateUnknown {
+		w := deliverytest.OpenWorld(t, path, deliverytest.WithPolicy("nudge", lookupNudge)) // this provider has no lookups
+		w.Provider.Answer = deliverytest.ScriptResults(deliverytest.LostReply)
+		id := w.Accept(deliverytest.NewRequest("nudge", "k")).ID
+		if got := w.WaitEnded(id); got.State != notifier.StateUnknown {
 			t.Fatalf("got %s, want unknown", got.State)
 		}
-		w.stop()
+		w.Stop()
 
 		none := &lookupProvider{answer: func(int64) (channels.Found, error) { return channels.Found{}, nil }}
-		w = openWorld(t, path, withLookups(none))
-		waitUntil(t, "two lookups were made", func() bool { return none.lookupCount.Load() == 2 })
-		w.stop()
+		w = deliverytest.OpenWorld(t, path, withLookups(none))
+		deliverytest.WaitUntil(t, "two lookups were made", func() bool { return none.lookupCount.Load() == 2 })
+		w.Stop()
 		later := &lookupProvider{answer: func(int64) (channels.Found, error) { return channels.Found{Sent: true}, nil }}
-		w = openWorld(t, path, withLookups(later))
-		other := w.accept(newRequest("nudge", "other"))
-		w.waitEnded(other.ID)
+		w = deliverytest.OpenWorld(t, path, withLookups(later))
+		other := w.Accept(deliverytest.NewRequest("nudge", "other"))
+		w.WaitEnded(other.ID)
 		if n := later.lookupCount.Load(); n != 0 {
 			t.Errorf("got %d lookups for a delivery whose lookups were complete", n)
 		}
-		if got := w.readStored(id); got.State != notifier.StateUnknown {
+		if got := w.ReadStored(id); got.State != notifier.StateUnknown {
 			t.Errorf("got %s, want unknown", got.State)
 		}
 	})
@@ -134,22 +138,22 @@ func TestLookup_Unsupported(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := &lookupProvider{answer: func(int64) (channels.Found, error) { return channels.Found{Sent: true}, nil }}
-		w := newWorld(t, withLookups(a), func(c *delivery.Config, p map[string]string) {
-			c.Accounts[notifier.ChannelAPNs]["mute"] = delivery.Account{Channel: a.provider}
+		w := deliverytest.NewWorld(t, withLookups(a), func(c *delivery.Config, p map[string]string) {
+			c.Accounts[notifier.ChannelAPNs]["mute"] = delivery.Account{Channel: a.Provider}
 			p["alert"] = strings.Replace(lookupAlert, "{channel: apns}", "{channel: apns, account: shop}", 1)
 			p["nudge"] = strings.Replace(lookupNudge, "{channel: apns}", "{channel: apns, account: mute}", 1)
 		})
-		w.provider.answer = scriptResults(lostReply)
-		id := w.accept(newRequest("nudge", "k")).ID
-		w.waitEnded(id)
-		waitUntil(t, "no lookup is pending", func() bool {
-			open, err := w.ledger.LookupCandidates(t.Context(), time.Now().Add(-time.Hour), 10)
+		w.Provider.Answer = deliverytest.ScriptResults(deliverytest.LostReply)
+		id := w.Accept(deliverytest.NewRequest("nudge", "k")).ID
+		w.WaitEnded(id)
+		deliverytest.WaitUntil(t, "no lookup is pending", func() bool {
+			open, err := w.Ledger.LookupCandidates(t.Context(), time.Now().Add(-time.Hour), 10)
 			if err != nil {
 				t.Fatal(err)
 			}
 			return len(open) == 0
 		})
-		if got := w.readStored(id); got.State != notifier.StateUnknown || a.lookupCount.Load() != 0 {
+		if got := w.ReadStored(id); got.State != notifier.StateUnknown || a.lookupCount.Load() != 0 {
 			t.Errorf("got %s after %d lookups on another account, want unknown after none", got.State, a.lookupCount.Load())
 		}
 	})
@@ -167,23 +171,23 @@ func TestLookup_OneProviderUnresponsive(t *testing.T) {
 			return channels.Found{}, errors.New("503")
 		}}
 		well := &lookupProvider{answer: func(int64) (channels.Found, error) { return channels.Found{Sent: true}, nil }}
-		w := newWorld(t, withLookups(dead), func(c *delivery.Config, _ map[string]string) {
-			well.provider = dead.provider
+		w := deliverytest.NewWorld(t, withLookups(dead), func(c *delivery.Config, _ map[string]string) {
+			well.Provider = dead.Provider
 			c.Accounts[notifier.ChannelAPNs]["well"] = delivery.Account{Channel: well}
 		})
-		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result { return lostReply }
+		w.Provider.Answer = func(context.Context, int, *channels.Call) channels.Result { return deliverytest.LostReply }
 		send := func(key, account string) notifier.ID {
-			req := newRequest("nudge", key)
+			req := deliverytest.NewRequest("nudge", key)
 			req.To[notifier.ChannelAPNs][0].Account = account
-			id := w.accept(req).ID
-			w.waitEnded(id)
+			id := w.Accept(req).ID
+			w.WaitEnded(id)
 			return id
 		}
 		for i := range 250 {
 			send(strconv.Itoa(i), "shop")
 		}
 		id := send("other", "well")
-		waitUntil(t, "the other provider's lookup succeeded", func() bool { return w.readStored(id).State == notifier.StateSent })
+		deliverytest.WaitUntil(t, "the other provider's lookup succeeded", func() bool { return w.ReadStored(id).State == notifier.StateSent })
 	})
 }
 
@@ -193,11 +197,12 @@ func TestLookup_ListsLate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := &lookupProvider{answer: func(int64) (channels.Found, error) { return channels.Found{AskAgain: time.Hour}, nil }}
-		w := newWorld(t, withLookups(a), func(_ *delivery.Config, p map[string]string) {
+		w := deliverytest.NewWorld(t, withLookups(a), func(_ *delivery.Config, p map[string]string) {
 			p["alert"] = strings.NewReplacer("max_unknown: 2", "max_unknown: 3", "expires_after: 1h", "expires_after: 20s").Replace(lookupAlert)
 		})
-		w.provider.answer = scriptResults(lostReply, lostReply)
-		if got := w.summarizeEnd(w.waitEnded(w.accept(newRequest("alert", "k")).ID)); got != (endSummary{notifier.StateSent, "", 3, 3}) {
+		w.Provider.Answer = deliverytest.ScriptResults(deliverytest.LostReply, deliverytest.LostReply)
+		want := deliverytest.EndSummary{State: notifier.StateSent, Possible: 3, Requests: 3}
+		if got := w.SummarizeEnd(w.WaitEnded(w.Accept(deliverytest.NewRequest("alert", "k")).ID)); got != want {
 			t.Errorf("got %+v, want it sent with the third attempt, before it expires", got)
 		}
 		if n := a.lookupCount.Load(); n != 4 {
@@ -206,7 +211,7 @@ func TestLookup_ListsLate(t *testing.T) {
 	})
 }
 
-type hangingLookups struct{ *provider }
+type hangingLookups struct{ *deliverytest.Provider }
 
 func (hangingLookups) Lookup(ctx context.Context, _ *notifier.Delivery, _ time.Time) (channels.Found, error) {
 	<-ctx.Done()
@@ -217,12 +222,14 @@ func (hangingLookups) Lookup(ctx context.Context, _ *notifier.Delivery, _ time.T
 func TestLookup_HangsBeforeRetry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, withPolicy("alert", strings.Replace(lookupAlert, "lease: 10s", "lease: 1s", 1)), func(c *delivery.Config, _ map[string]string) {
-			p, _ := c.Accounts[notifier.ChannelAPNs]["shop"].Channel.(*provider)
-			c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: hangingLookups{p}}
-		})
-		w.provider.answer = scriptResults(lostReply)
-		if got := w.summarizeEnd(w.waitEnded(w.accept(newRequest("alert", "k")).ID)); got != (endSummary{notifier.StateSent, "", 2, 2}) {
+		w := deliverytest.NewWorld(t, deliverytest.WithPolicy("alert", strings.Replace(lookupAlert, "lease: 10s", "lease: 1s", 1)),
+			func(c *delivery.Config, _ map[string]string) {
+				p, _ := c.Accounts[notifier.ChannelAPNs]["shop"].Channel.(*deliverytest.Provider)
+				c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: hangingLookups{p}}
+			})
+		w.Provider.Answer = deliverytest.ScriptResults(deliverytest.LostReply)
+		want := deliverytest.EndSummary{State: notifier.StateSent, Possible: 2, Requests: 2}
+		if got := w.SummarizeEnd(w.WaitEnded(w.Accept(deliverytest.NewRequest("alert", "k")).ID)); got != want {
 			t.Errorf("got %+v, want it sent with the second attempt", got)
 		}
 	})

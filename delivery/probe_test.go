@@ -8,22 +8,23 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
 
-// probeWorld is a receiverWorld whose account's circuit breaker has been opened by the tenant "agency".
-type probeWorld struct{ *receiverWorld }
+// probeWorld is a deliverytest.ReceiverWorld whose account's circuit breaker has been opened by the tenant "agency".
+type probeWorld struct{ *deliverytest.ReceiverWorld }
 
 // newProbeWorld returns a probeWorld in which the host "flaky" works, but has failed once.
 func newProbeWorld(t *testing.T) probeWorld {
 	t.Helper()
-	urgent := strings.Replace(manyRetriesPolicy, "apns", "webpush", 1) + "priority: high\n"
-	w := probeWorld{newReceiverWorld(t, 32, 5, withPolicy("urgent", urgent))}
-	w.setResponse("flaky", &lostReply)
-	w.waitEnded(w.sendTo("digest", "flaky"))
-	w.setResponse("flaky", nil)
+	urgent := strings.Replace(deliverytest.ManyRetriesPolicy, "apns", "webpush", 1) + "priority: high\n"
+	w := probeWorld{deliverytest.NewReceiverWorld(t, 32, 5, deliverytest.WithPolicy("urgent", urgent))}
+	w.SetResponse("flaky", &deliverytest.LostReply)
+	w.WaitEnded(w.SendTo("digest", "flaky"))
+	w.SetResponse("flaky", nil)
 	w.sendToDeadHosts("agency", "digest", 4, 4)
 	synctest.Wait()
-	if len(w.listDegraded()) == 0 {
+	if len(w.ListDegraded()) == 0 {
 		t.Fatal("the account's circuit breaker is closed")
 	}
 	return w
@@ -32,12 +33,12 @@ func newProbeWorld(t *testing.T) probeWorld {
 func (w probeWorld) sendToDeadHosts(tenant, typ string, hosts, messages int) {
 	for i := range messages {
 		host := fmt.Sprintf("%s-%s-%d", tenant, typ, i%hosts)
-		w.setResponse(host, &lostReply)
-		w.last++
-		req := newRequest(typ, numberedKey(w.last))
+		w.SetResponse(host, &deliverytest.LostReply)
+		w.Last++
+		req := deliverytest.NewRequest(typ, deliverytest.NumberedKey(w.Last))
 		req.Tenant = tenant
 		req.To = map[notifier.Channel][]notifier.Address{notifier.ChannelWebPush: {{Value: "https://" + host + "/"}}}
-		w.accept(req)
+		w.Accept(req)
 	}
 }
 
@@ -66,9 +67,9 @@ func TestProbes_FindAWorkingHost(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newProbeWorld(t)
 				w.sendToDeadHosts(tc.deadTenant, tc.deadType, tc.deadHosts, tc.backlog)
-				id := w.sendTo(tc.typ, tc.host)
+				id := w.SendTo(tc.typ, tc.host)
 				w.awaitProbes(tc.probes)
-				if d := w.readStored(id); d.State != notifier.StateSent {
+				if d := w.ReadStored(id); d.State != notifier.StateSent {
 					t.Errorf("the message is %s after %d probes, want sent", d.State, tc.probes)
 				}
 			})
@@ -86,10 +87,10 @@ func TestProbes_LimitClaimFirstLosses(t *testing.T) {
 		for i := range probes {
 			w.sendToDeadHosts(fmt.Sprint("shop", i), "digest", 1, 1)
 		}
-		before := w.provider.requestCount()
+		before := w.Provider.RequestCount()
 		w.awaitProbes(probes)
-		calls := w.provider.requestCount() - before
-		lost := calls - w.finishedCalls("agency-order-0") - w.finishedCalls("agency-order-1")
+		calls := w.Provider.RequestCount() - before
+		lost := calls - w.FinishedCalls("agency-order-0") - w.FinishedCalls("agency-order-1")
 		if calls != probes || lost > probes/2 {
 			t.Errorf("%d calls lost %d messages, want %d calls that lose at most half", calls, lost, probes)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/rates"
 	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/internal/testkit/deliverytest"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 	"github.com/notifier/notifier/redisscript"
 )
@@ -26,18 +27,19 @@ func TestRate_TwoEnginesTogether(t *testing.T) {
 		backlog   = 40 // waiting deliveries per engine
 		each      = 60 // calls that each engine must make while the other has a backlog
 	)
-	client, err := redisscript.Open(servertest.SharedRedis(t).AsNode(t, redisConf))
+	client, err := redisscript.Open(servertest.SharedRedis(t).AsNode(t, deliverytest.RepoPath(t, "deploy/redis.conf")))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer client.Close()
 	calls := make(chan int, 2*backlog)
-	var ws []*world
+	var ws []*deliverytest.World
 	for i := range 2 {
-		w := newWorld(t, withLimits(func(a *delivery.Account) { a.MaxPerSecond = perSecond }), func(c *delivery.Config, _ map[string]string) {
-			c.Rates = rates.NewRedis(redisscript.NewRunner(client), t.Name())
-		})
-		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result {
+		w := deliverytest.NewWorld(t, deliverytest.WithLimits(func(a *delivery.Account) { a.MaxPerSecond = perSecond }),
+			func(c *delivery.Config, _ map[string]string) {
+				c.Rates = rates.NewRedis(redisscript.NewRunner(client), t.Name())
+			})
+		w.Provider.Answer = func(context.Context, int, *channels.Call) channels.Result {
 			calls <- i
 			return channels.Result{Outcome: notifier.OutcomeSent}
 		}
@@ -46,7 +48,7 @@ func TestRate_TwoEnginesTogether(t *testing.T) {
 	began := time.Now()
 	var ids [2][]notifier.ID
 	addDelivery := func(i int) {
-		ids[i] = append(ids[i], ws[i].accept(newRequest("nudge", numberedKey(len(ids[i])))).ID)
+		ids[i] = append(ids[i], ws[i].Accept(deliverytest.NewRequest("nudge", deliverytest.NumberedKey(len(ids[i])))).ID)
 	}
 	for range backlog {
 		addDelivery(0)
@@ -74,7 +76,7 @@ func TestRate_TwoEnginesTogether(t *testing.T) {
 	}
 	for i := range ws {
 		for _, id := range ids[i] {
-			if d := ws[i].waitEnded(id); d.State != notifier.StateSent || len(d.Attempts) != 1 {
+			if d := ws[i].WaitEnded(id); d.State != notifier.StateSent || len(d.Attempts) != 1 {
 				t.Errorf("%s ended %s after %d attempts, want sent after one", d.ID, d.State, len(d.Attempts))
 			}
 		}
@@ -87,14 +89,14 @@ func TestRate_WithoutAStore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const messages = 5
-		w := newWorld(t, withRate(1, nil))
+		w := deliverytest.NewWorld(t, withRate(1, nil))
 		began := time.Now()
 		var ids []notifier.ID
 		for i := range messages {
-			ids = append(ids, w.accept(newRequest("nudge", numberedKey(i))).ID)
+			ids = append(ids, w.Accept(deliverytest.NewRequest("nudge", deliverytest.NumberedKey(i))).ID)
 		}
 		for _, id := range ids {
-			if d := w.waitEnded(id); d.State != notifier.StateSent {
+			if d := w.WaitEnded(id); d.State != notifier.StateSent {
 				t.Errorf("%s ended as %s, want sent", id, d.State)
 			}
 		}
@@ -104,9 +106,9 @@ func TestRate_WithoutAStore(t *testing.T) {
 	})
 }
 
-func withRate(perSecond float64, store delivery.Rates) option {
+func withRate(perSecond float64, store delivery.Rates) deliverytest.Option {
 	return func(c *delivery.Config, policies map[string]string) {
-		withLimits(func(a *delivery.Account) { a.MaxPerSecond = perSecond })(c, policies)
+		deliverytest.WithLimits(func(a *delivery.Account) { a.MaxPerSecond = perSecond })(c, policies)
 		c.Rates = store
 	}
 }
@@ -117,22 +119,23 @@ func TestRate_CappedDeliveriesSpendNoTokens(t *testing.T) {
 	const capped = "\nexpires_after: 1h\nchannels: [email]\ndata: {n: {required: true}}\ncaps: [{name: one, limit: 1, window: 1h}]\n"
 	for _, order := range []string{"claim_first", "send_first"} {
 		for _, name := range []string{"main", "backup"} {
-			opts := []option{withPolicy("capped", "order: "+order+capped), withEmailAccount(name, func(a *delivery.Account) { a.MaxPerSecond = 1 })}
+			opts := []deliverytest.Option{deliverytest.WithPolicy("capped", "order: "+order+capped),
+				deliverytest.WithEmailAccount(name, func(a *delivery.Account) { a.MaxPerSecond = 1 })}
 			if name == "backup" {
-				opts = append(opts, forced)
+				opts = append(opts, deliverytest.Forced)
 			}
-			runPair(t, order+" through "+name, func(p *providerPair) {
+			deliverytest.RunPair(t, order+" through "+name, func(p *deliverytest.ProviderPair) {
 				for i := range 33 {
-					req := pairMessage("capped", numberedKey(i))
+					req := deliverytest.PairMessage("capped", deliverytest.NumberedKey(i))
 					if i >= 30 {
 						req.Recipient = req.Key
 					}
-					p.accept(req)
+					p.Accept(req)
 				}
 				for second := 1; second <= 4; second++ {
-					p.sleep(time.Second)
-					if got := p.requests(); len(got) != second {
-						p.t.Fatalf("after %d s: got the requests %v, want one per second", second, got)
+					p.Sleep(time.Second)
+					if got := p.Requests(); len(got) != second {
+						p.T.Fatalf("after %d s: got the requests %v, want one per second", second, got)
 					}
 				}
 			}, opts...)
@@ -148,27 +151,27 @@ func TestRate_WaitEndsWithoutToken(t *testing.T) {
 			t.Run(order+" "+cause, func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
-					s := newStore()
-					policy := withPolicy("alert", strings.Replace(cappedAlert, "send_first", order, 1))
+					s := deliverytest.NewFlakyStore()
+					policy := deliverytest.WithPolicy("alert", strings.Replace(deliverytest.CappedAlert, "send_first", order, 1))
 					limit := withRate(0.05, rates.NewMemory())
-					newWorld(t, limit).wantSent("nudge", "takes-the-token")
-					w := newWorld(t, policy, limit, s.installInto)
-					id := w.accept(newRequest("alert", "a")).ID
+					deliverytest.NewWorld(t, limit).WantSent("nudge", "takes-the-token")
+					w := deliverytest.NewWorld(t, policy, limit, s.InstallInto)
+					id := w.Accept(deliverytest.NewRequest("alert", "a")).ID
 					time.Sleep(time.Second)
 					if cause == "shutdown" {
 						start := time.Now()
-						w.stop()
+						w.Stop()
 						if waited := time.Since(start); waited > time.Second {
 							t.Errorf("the shutdown waited %v of fake time for a token", waited)
 						}
 					} else {
 						time.Sleep(5 * time.Second)
-						if d := w.readStored(id); d.State != notifier.StatePending || len(d.Attempts) != 0 {
+						if d := w.ReadStored(id); d.State != notifier.StatePending || len(d.Attempts) != 0 {
 							t.Errorf("got %s with the attempts %+v, want pending with none", d.State, d.Attempts)
 						}
 					}
-					sharedCaps := func(c *delivery.Config, _ map[string]string) { c.Caps = &s.caps }
-					newWorld(t, policy, sharedCaps).wantSent("alert", "needs-the-refund")
+					sharedCaps := func(c *delivery.Config, _ map[string]string) { c.Caps = &s.Caps }
+					deliverytest.NewWorld(t, policy, sharedCaps).WantSent("alert", "needs-the-refund")
 				})
 			})
 		}

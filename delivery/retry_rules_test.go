@@ -121,3 +121,26 @@ func TestFollowsOnlyCrashes(t *testing.T) {
 		}
 	}
 }
+
+func TestOutageBackoffLimit(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		initial, age time.Duration
+		fails        int
+		want         time.Duration
+		wantReached  bool
+	}{
+		"first failure":                   {initial: time.Minute, want: time.Minute},
+		"first failure with a long delay": {initial: 5 * time.Minute, want: 5 * time.Minute},
+		"backoff below the limit":         {initial: 10 * time.Second, fails: 2, want: time.Minute},
+		"backoff that jitter could lower": {initial: 10 * time.Second, fails: 3, want: time.Minute, wantReached: true},
+		"old delivery":                    {initial: 10 * time.Second, age: 80 * time.Minute, fails: 7, want: 10 * time.Minute, wantReached: true},
+	} {
+		l := &ledger.Leased{LeasedAt: time.Now(), Fails: tc.fails}
+		l.SendAt = l.LeasedAt.Add(-tc.age)
+		l.Terms.Retry = notifier.Retry{Initial: tc.initial, Factor: 2, Max: time.Hour}
+		if got, reached := outageBackoffLimit(l); got != tc.want || reached != tc.wantReached {
+			t.Errorf("%s: got %s, %t; want %s, %t", name, got, reached, tc.want, tc.wantReached)
+		}
+	}
+}

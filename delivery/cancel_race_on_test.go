@@ -1,6 +1,0 @@
-//go:build measure
-
-package delivery_test
-
-// cancelRaces is explained in cancel_race_off_test.go.
-const cancelRaces = 10_000

@@ -69,7 +69,7 @@ func sendManySMS(t *testing.T, s *reasonEnv, r *reasonRow) {
 // storeUnknownFormat changes the address of a paused delivery to one that only a later release could read.
 func storeUnknownFormat(t *testing.T, s *reasonEnv, r *reasonRow) {
 	pause := s.pause(t, r)
-	n := s.send(t, s.running, r, message{})
+	n := s.send(t, s.running, r, message{number: "+4930123456"})
 	db, err := sql.Open("sqlite", "file:"+filepath.Join(s.dir, "notifier.db")+"?_pragma=busy_timeout(60000)")
 	if err != nil {
 		t.Fatal(err)

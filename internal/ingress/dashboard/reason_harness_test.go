@@ -62,8 +62,8 @@ func newReasonEnv(t *testing.T) *reasonEnv {
 		s.config += fmt.Sprintf("    %s: {secrets: {default: [%q]}, %s}\n", name, s.providers.Files().WebhookSecret, more)
 	}
 	gateway, twilio := s.newStalledReceiver(t), s.providers.Files()
-	failing := startFailingTwilio(t)
-	for name, endpoint := range map[string]string{"late": gateway.URL, "down": failing + "/down", "failing": failing, "overloaded": failing} {
+	failing := startFailingTwilio(t, http.StatusNotFound) // only a server error fails a live check
+	for name, endpoint := range map[string]string{"late": gateway.URL, "down": startFailingTwilio(t, http.StatusInternalServerError), "failing": failing, "overloaded": failing} {
 		s.config = strings.Replace(s.config, "  sms:\n", fmt.Sprintf("  sms:\n    %s: {provider: twilio, account_sid: %s, auth_token: %q, from: '+15555550100', endpoint: %q, "+
 			"allow_private: true, max_in_flight: 256, breaker: {after: 1000, probe: 1m}, ca_file: %s}\n", name, twilio.TwilioAccountSID, twilio.TwilioAuthToken, endpoint, s.providers.CAFile()), 1)
 	}
@@ -92,13 +92,14 @@ func newReasonEnv(t *testing.T) *reasonEnv {
 	return s
 }
 
-// startFailingTwilio returns the URL of a server that fails every send. Its live check fails only under the path /down.
-func startFailingTwilio(t *testing.T) string {
+// startFailingTwilio returns the URL of a server that fails every send, and responds to live checks and lookups with checkStatus.
+func startFailingTwilio(t *testing.T, checkStatus int) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPost || strings.HasPrefix(r.URL.Path, "/down/") {
-			w.WriteHeader(http.StatusInternalServerError)
+		status := checkStatus
+		if r.Method == http.MethodPost {
+			status = http.StatusInternalServerError
 		}
-		fmt.Fprint(w, "{}")
+		w.WriteHeader(status)
 	}))
 	t.Cleanup(server.Close)
 	return server.URL

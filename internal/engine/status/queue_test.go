@@ -61,6 +61,7 @@ func TestOfQueue(t *testing.T) {
 		{name: "stopped with a due delivery", main: stopped, want: hasStopped + "; last response: 421 Try later"},
 		{name: "stopped with a campaign", main: stopped, priority: notifier.PriorityBulk, want: hasStopped},
 		{name: "stopped with a retry", main: stopped, dueIn: 5 * time.Minute, reason: notifier.ReasonBackoff, want: hasStopped},
+		{name: "stopped with a retry that awaits a live check", main: stopped, dueIn: 5 * time.Minute, reason: notifier.ReasonLiveCheck, want: hasStopped},
 		{name: "stopped with a reminder", main: stopped, dueIn: 5 * time.Minute, reason: notifier.ReasonScheduled},
 		{name: "stopped beside another account's retry", main: stopped, dueIn: 20 * time.Hour, reason: notifier.ReasonBackoff},
 		{name: "stopped briefly", main: alarm.AccountView{BelongsToSite: true, Outage: 10 * time.Second}},

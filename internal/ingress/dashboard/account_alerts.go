@@ -197,7 +197,11 @@ func describeOutage(a accountStatus, now time.Time) string {
 func deferredRetriesAlert(a accountStatus, now time.Time) alert {
 	text := fmt.Sprintf("%s.%s: retries have been waiting for %s, because requests failed. They continue when the provider works reliably again",
 		a.Channel, a.Name, formatRoundedDuration(now.Sub(a.DeferredRetries.Since)))
-	waiting := link(searchPath, "channel", string(a.Channel), "state", string(notifier.StatePending), "reason", string(notifier.ReasonBackoff), "within", "7d")
+	reason := notifier.ReasonRetryBudget
+	if a.HoldsRetries {
+		reason = notifier.ReasonRetryHeld
+	}
+	waiting := link(searchPath, "channel", string(a.Channel), "state", string(notifier.StatePending), "reason", string(reason), "within", "7d")
 	retries := newAlert(delaying, text, "View deliveries", waiting)
 	retries.victim = "retries"
 	return retries

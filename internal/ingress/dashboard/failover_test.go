@@ -2,6 +2,7 @@ package dashboard_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,6 +46,12 @@ func TestDeferredRetries(t *testing.T) {
 		{Channel: notifier.ChannelWebhook, Name: "out", State: alarm.AccountWorking, RetriesDeferredSince: now.Add(-11 * time.Minute)},
 	}
 	newSite(f.config()).get(t, "/").wantText(t, http.StatusOK, "webhook.out: retries have been waiting for 11 min")
+	for want, holds := range map[string]bool{"reason=retry_budget": false, "reason=retry_held": true} {
+		f.accounts[0].HoldsRetries = holds
+		if page := newSite(f.config()).get(t, "/").Body.String(); !strings.Contains(page, want) {
+			t.Errorf("the overview has no link with %s", want)
+		}
+	}
 }
 
 func TestPartlyFailingAccount(t *testing.T) {

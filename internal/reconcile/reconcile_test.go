@@ -59,6 +59,8 @@ func notification(order notifier.Order, deliveries string) *notifier.Notificatio
 			case "paused":
 				d.Reason = notifier.ReasonPaused
 				d.Paused = true
+			case "paused_by_old_server":
+				d.Reason = notifier.ReasonPaused
 			case "expired":
 				n.ExpiresAt = noon
 			case "before_log":

@@ -42,7 +42,7 @@ func (at *attempt) checkDelivery() *stop {
 		return finishAs(notifier.StateCancelled, l.Cancelled)
 	case l.Suppressed != "":
 		return at.stopForSuppression(now)
-	case !at.e.cfg.allows(&l.Delivery):
+	case !hasUnreadableAddress(l) && !at.e.cfg.allows(&l.Delivery):
 		return finishAs(notifier.StateSuppressed, notifier.ReasonNotAllowed)
 	case at.isPaused(&l.Delivery):
 		return afterRelease(at.stopForPause)
@@ -97,6 +97,9 @@ func requeuePaused(delay time.Duration) *stop {
 
 // unknownFormatDelay is how long a delivery waits if this node does not know the format of its stored data.
 const unknownFormatDelay = time.Minute
+
+// hasUnreadableAddress reports whether the allowlist cannot judge a delivery. stopIfUnreadable prevents its call.
+func hasUnreadableAddress(l *ledger.Leased) bool { return l.Unreadable != nil && l.Address.Value == "" }
 
 func (at *attempt) stopIfUnreadable(ctx context.Context) *stop {
 	if at.lease.Unreadable == nil {

@@ -100,6 +100,8 @@ func testUnreadable(t *testing.T, open func() (deliverytest.CheckedLedger, func(
 	p, ctx := deliverytest.NewProviderPair(), t.Context()
 	configure := func(c *delivery.Config, policies map[string]string) {
 		c.Log = slog.New(slog.NewTextHandler(&log, nil))
+		// Like any allowlist, this one lacks the empty address, which stands for an unreadable one.
+		c.Allow = func(_ notifier.Channel, a notifier.Address) bool { return a.Value != "" }
 		for i, d := range damages { // each type has its own terms
 			policies[d.name] = fmt.Sprintf("order: %s\nlease: %dm\nexpires_after: 1h\nroute: first\nattachments: {max_bytes: 9}\ndata: {n: {required: true}}\n"+
 				"channels: [{channel: email, give_up_after: 20m}, {channel: sms}]\n", []string{"claim_first", "send_first"}[i%2], 2+i)

@@ -105,8 +105,9 @@ func (c scriptedChannel) Send(_ context.Context, call *channels.Call) channels.R
 	return channels.Result{Outcome: c.outcome}
 }
 
-// What a crash leaves behind depends on the order of an attempt's releases and writes.
-func TestEnd_OrderOfReleasesAndWrites(t *testing.T) {
+// What a crash leaves behind depends on the order of an attempt's releases and writes. A trace without "release" keeps
+// its claim, as that of a rejected claim_first message does.
+func TestEnd_ReleasesOrKeepsClaimAndCapsWhenSentRejectedOrUnsent(t *testing.T) {
 	t.Parallel()
 	const claimFirst, sendFirst = notifier.OrderClaimFirst, notifier.OrderSendFirst
 	for _, tc := range []struct {

@@ -17,7 +17,7 @@ func wantKinds(t *testing.T, problems []Problem, want ...*Kind) {
 	}
 }
 
-func TestAlarmsAndDegradations(t *testing.T) {
+func TestProblems_WhichFailStatuszOrDegradeReadyz(t *testing.T) {
 	t.Parallel()
 	problems := []Problem{
 		New(RedisDown, Subject{}), New(Paused, Subject{}), newAccountProblem(AccountMissing, smsMain),

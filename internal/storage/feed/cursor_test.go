@@ -17,7 +17,7 @@ func TestPositionString(t *testing.T) {
 	}
 }
 
-func TestSeek_Cursor(t *testing.T) {
+func TestSeek_ValidOrExpiredCursor(t *testing.T) {
 	t.Parallel()
 	event := func(sequence int64) Position { return Position{Sequence: sequence, Tag: 100 + sequence} }
 	retained := Bounds{Trimmed: event(2), Head: 5}

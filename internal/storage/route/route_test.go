@@ -341,7 +341,7 @@ func TestResendDeadline(t *testing.T) {
 }
 
 // A deliberate wait postpones a hop's deadline or stops its timer. A wait for a failing provider does not.
-func TestScheduleNextCheck_WaitReasons(t *testing.T) {
+func TestScheduleNextCheck_WaitReasonAndRouteTimer(t *testing.T) {
 	t.Parallel()
 	const now, postponed, stopped, lastHop = time.Minute, "hop 1 until 11m0s", "hop 1, check at 1m15s", "hop 2 until 1h0m0s"
 	waiting := func(reason notifier.Reason, until time.Duration) deliveries {

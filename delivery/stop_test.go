@@ -20,9 +20,10 @@ import (
 
 // attemptScript sets the responses that an attempt gets, and records its releases and writes.
 type attemptScript struct {
-	// obstacle, if set, stops the attempt before its call.
+	// obstacle, if set, is a fault that the attempt meets.
 	obstacle string
 	outcome  notifier.Outcome
+	terms    notifier.Terms
 	trace    []string
 }
 
@@ -35,6 +36,12 @@ type scriptedLedger struct {
 
 func (l scriptedLedger) Permit(context.Context, ledger.Owner, []ledger.Permit) ([]bool, error) {
 	return []bool{l.obstacle != "permit denied"}, nil
+}
+
+func (l scriptedLedger) Renew(context.Context, ledger.Owner, []ledger.LeaseID) ([]bool, error) {
+	time.Sleep(2 * time.Second)
+	l.record("renew")
+	return []bool{l.obstacle != "sent by the next lease"}, nil
 }
 
 func (l scriptedLedger) Complete(_ context.Context, _ ledger.Owner, c []ledger.Completion) ([]ledger.WriteResult, error) {
@@ -53,6 +60,12 @@ type scriptedClaims struct {
 }
 
 func (c scriptedClaims) Acquire(context.Context, claims.Claim, time.Duration) (claims.Answer, error) {
+	switch c.obstacle {
+	case "claims unavailable":
+		return claims.Answer{}, errors.New("unavailable")
+	case "sent by the next lease":
+		return claims.Answer{Status: claims.StatusDone, Outcome: notifier.OutcomeSent.String()}, nil
+	}
 	return claims.Answer{Status: claims.StatusGranted}, nil
 }
 
@@ -102,6 +115,9 @@ func (c scriptedChannel) Send(_ context.Context, call *channels.Call) channels.R
 	if call.Guard.Pass() != nil {
 		c.record("gate closed")
 	}
+	if c.obstacle == "response during a renewal" {
+		time.Sleep(21 * time.Second) // the renewal starts after a third of the lease
+	}
 	return channels.Result{Outcome: c.outcome}
 }
 
@@ -114,6 +130,7 @@ func TestEnd_ReleasesOrKeepsClaimAndCapsWhenSentRejectedOrUnsent(t *testing.T) {
 		order    notifier.Order
 		obstacle string
 		outcome  notifier.Outcome
+		terms    notifier.Terms
 		want     string
 	}{
 		{order: claimFirst, outcome: notifier.OutcomeSent, want: "end:sent tombstone"},
@@ -124,6 +141,12 @@ func TestEnd_ReleasesOrKeepsClaimAndCapsWhenSentRejectedOrUnsent(t *testing.T) {
 		{order: sendFirst, outcome: notifier.OutcomeUnknown, want: "release requeue:backoff"},
 		{order: sendFirst, outcome: notifier.OutcomeRejected, want: "refund end:rejected refund release"},
 		{order: sendFirst, outcome: notifier.OutcomeNotSent, want: "refund release requeue:backoff"},
+		{order: sendFirst, outcome: notifier.OutcomeUnknown, terms: notifier.Terms{Unknown: notifier.UnknownStop}, want: "release end:unknown"},
+		// Redis may have granted the claim despite the error.
+		{order: sendFirst, obstacle: "claims unavailable", outcome: notifier.OutcomeUnknown,
+			terms: notifier.Terms{RedisDown: notifier.RedisDownProceed}, want: "release requeue:backoff"},
+		{order: sendFirst, obstacle: "response during a renewal", outcome: notifier.OutcomeSent, want: "renew tombstone end:sent"},
+		{order: sendFirst, obstacle: "sent by the next lease", want: "renew"},
 		{order: claimFirst, obstacle: "draining", want: "requeue:due"},
 		{order: claimFirst, obstacle: "cap full", want: "refund release end:suppressed"},
 		{order: claimFirst, obstacle: "caps unavailable", want: "release requeue:redis_down"},
@@ -132,7 +155,7 @@ func TestEnd_ReleasesOrKeepsClaimAndCapsWhenSentRejectedOrUnsent(t *testing.T) {
 		t.Run(string(tc.order)+"/"+cmp.Or(tc.obstacle, tc.outcome.String()), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				script := &attemptScript{obstacle: tc.obstacle, outcome: tc.outcome}
+				script := &attemptScript{obstacle: tc.obstacle, outcome: tc.outcome, terms: tc.terms}
 				runScriptedAttempt(t, tc.order, script)
 				if got := strings.Join(script.trace, " "); got != tc.want {
 					t.Errorf("got %q, want %q", got, tc.want)
@@ -158,7 +181,9 @@ func runScriptedAttempt(t *testing.T, order notifier.Order, script *attemptScrip
 	l := newLeasedDelivery(time.Minute, time.Hour)
 	l.Order = order
 	l.Lane = notifier.Lane{Channel: shop.Channel, Account: shop.Name, Priority: notifier.PriorityNormal}
-	l.Terms.SendTimeout = time.Second
+	l.Terms.SendTimeout = 30 * time.Second
+	l.Terms.Unknown = script.terms.Unknown
+	l.Terms.RedisDown = script.terms.RedisDown
 	l.Terms.Caps = []notifier.Cap{
 		{Name: "narrow", Slot: "a", Limit: 1, Window: time.Hour, Scope: notifier.ScopeRecipient, Then: notifier.CapSuppress},
 		{Name: "wide", Slot: "b", Limit: 1, Window: time.Hour, Scope: notifier.ScopeRecipient, Then: notifier.CapSuppress},

@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/sqlite"
 	"github.com/notifier/notifier/internal/testkit/ledgerdb"
 	"github.com/notifier/notifier/internal/testkit/servertest"
+	"github.com/notifier/notifier/policy"
 )
 
 func TestMain(m *testing.M) { servertest.Main(m) }
@@ -143,6 +144,21 @@ func TestPause_DoesNotHoldOtherDeliveries(t *testing.T) {
 				t.Errorf("%s, %s: got paused %t and the reason %q", name, key, d.Paused, d.Reason)
 			}
 		}
+	}
+}
+
+// Otherwise "cancel -reason paused" after a restore would cancel the login codes that are being sent.
+func TestPause_DoesNotHoldAShortLivedSecretAfterARestore(t *testing.T) {
+	t.Parallel()
+	f := newSQLiteFixture(t)
+	s := newService(f)
+	f.Accept("due")
+	_, err := s.pauses.Pause(restorePause)
+	enginetest.Must(t, err)
+	p := f.Rules().Policies.Policy(enginetest.Type)
+	p.Data = map[string]policy.Datum{"code": {Secret: true}}
+	if d := readByKey(t, s, "due"); d.Paused {
+		t.Error("the pause holds the delivery")
 	}
 }
 

@@ -112,6 +112,6 @@ func compareDump(t *testing.T, ledger, want string) {
 	got, err := os.ReadFile(file)
 	must(t, err)
 	if diff := cmp.Diff(string(got), want); diff != "" {
-		t.Errorf("ledger/%s/schema.sql is out of date: run \"go test ./test/schema -update\" (-file +migrations):\n%s", ledger, diff)
+		t.Errorf("internal/storage/%s/schema.sql is out of date: run \"go test ./test/schema -update\" (-file +migrations):\n%s", ledger, diff)
 	}
 }

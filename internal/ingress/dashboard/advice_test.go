@@ -45,7 +45,9 @@ func TestAddProblems_LinksOnlyToTheOwnTenant(t *testing.T) {
 	var who calls.Caller
 	who.Tenant = "acme"
 	for tenant, want := range map[string]bool{"": true, "acme": true, "globex": false} {
-		alerts := addProblems(nil, []status.Problem{{Tenant: tenant}}, &who)
+		problem := status.New(status.LaneOverdue, status.Subject{Lane: notifier.Lane{Channel: notifier.ChannelSMS, Account: "main"}})
+		problem.Tenant = tenant
+		alerts := addProblems(nil, []status.Problem{problem}, &who)
 		if got := alerts[0].Path != ""; got != want {
 			t.Errorf("tenant %q: got a link: %t, want %t", tenant, got, want)
 		}

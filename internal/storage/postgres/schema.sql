@@ -117,7 +117,7 @@ CREATE TABLE evidence (
   ch integer NOT NULL,                   -- the delivery's ordinal within its notification
   fence bigint NOT NULL,                 -- the lease that it concerns, or 0 for receipts and operator actions
   owner text NOT NULL,                   -- the lease's owner, or the provider's message ID in a receipt
-  kind text NOT NULL,                    -- see notifier.EvidenceKind
+  kind text NOT NULL,                    -- see ledger.EvidenceKind
   outcome text NOT NULL,
   reason text NOT NULL,
   provider_status text NOT NULL,

@@ -117,7 +117,7 @@ CREATE TABLE evidence (
   ch INTEGER NOT NULL,                   -- the delivery's ordinal within its notification
   fence INTEGER NOT NULL,                -- the lease that it concerns, or 0 for receipts and operator actions
   owner TEXT NOT NULL,                   -- the lease's owner, or the provider's message ID in a receipt
-  kind TEXT NOT NULL,                    -- see notifier.EvidenceKind
+  kind TEXT NOT NULL,                    -- see ledger.EvidenceKind
   outcome TEXT NOT NULL,
   reason TEXT NOT NULL,
   provider_status TEXT NOT NULL,

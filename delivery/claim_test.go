@@ -39,7 +39,7 @@ func TestStoreUnavailable_ProceedOrWait(t *testing.T) {
 				if !c.proceeds {
 					deliverytest.WaitUntil(t, "it waits", func() bool { return w.ReadStored(id).Reason == notifier.ReasonRedisDown })
 					if n := w.Provider.RequestCount(); n != 0 {
-						t.Fatalf("got %d requests while the store is away, want 0", n)
+						t.Fatalf("got %d requests while the store is unavailable, want 0", n)
 					}
 					s.Away.Store(false)
 				}

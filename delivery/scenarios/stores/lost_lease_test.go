@@ -100,7 +100,7 @@ func TestSendFirst_UnwrittenOutcomeExtendsTombstone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := deliverytest.NewFlakyStore()
 		w := deliverytest.NewWorld(t, deliverytest.WithPolicy("alert", deliverytest.DefaultPolicies["alert"]+"tombstone: 20s\n"), s.InstallInto)
-		w.Ledger.SetFaults(nil, func() error { return deliverytest.ErrAway })
+		w.Ledger.SetFaults(nil, func() error { return deliverytest.ErrUnavailable })
 		id := w.Accept(deliverytest.NewRequest("alert", "a")).ID
 		time.Sleep(time.Minute)
 		ans, err := s.Claims.Acquire(t.Context(), claims.Claim{Key: deliverytest.EffectKey("a"), Fence: 9, Owner: "other"}, time.Second)

@@ -71,7 +71,7 @@ func TestClaimFirst_FailedPermitsLeaveWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const messages = 40 // more than fit in the window
 		w := deliverytest.NewWorld(t)
-		w.Ledger.SetFaults(func() error { return deliverytest.ErrAway }, nil)
+		w.Ledger.SetFaults(func() error { return deliverytest.ErrUnavailable }, nil)
 		ids := make([]notifier.ID, messages)
 		for i := range ids {
 			ids[i] = w.Accept(deliverytest.NewRequest("nudge", deliverytest.NumberedKey(i))).ID

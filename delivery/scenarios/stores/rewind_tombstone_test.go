@@ -30,7 +30,7 @@ type readableClaims struct {
 func (c *readableClaims) Tombstone(ctx context.Context, key string) (claims.Answer, error) {
 	c.lookups.Add(1)
 	if c.failing.Load() {
-		return claims.Answer{}, deliverytest.ErrAway
+		return claims.Answer{}, deliverytest.ErrUnavailable
 	}
 	if _, err := c.CapsIfAvailable(); err != nil {
 		<-ctx.Done()

@@ -252,7 +252,7 @@ func TestLedgerAudit_ReportsFaults(t *testing.T) {
 		if got := w.Engine.Faults(); len(got) != 1 || got[0] != "ledger_config: fsync: set it on" {
 			t.Errorf("got the faults %q, want one, prefixed with ledger_config", got)
 		}
-		set(nil, deliverytest.ErrAway)
+		set(nil, deliverytest.ErrUnavailable)
 		time.Sleep(5 * time.Minute)
 		awaitDegraded(w, s.Reg, "ledger_config")
 		set(nil, nil)

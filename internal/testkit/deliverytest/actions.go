@@ -22,7 +22,7 @@ func (w *World) Resume(id string) {
 
 // Redrive redrives a delivery as an operator would, and returns the engine's results.
 func (w *World) Redrive(id notifier.DeliveryID) (*notifier.DeliveryState, bool, error) {
-	return w.Engine.Redrive(w.T.Context(), "default", notifier.Redrive{ID: id, By: "ann", Why: "mended"})
+	return w.Engine.Redrive(w.T.Context(), "default", notifier.Redrive{ID: id, By: "ann", Why: "provider fixed"})
 }
 
 // Suppress creates a suppression and returns it as stored.

@@ -13,8 +13,8 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// ErrAway is the error of a store that is unavailable.
-var ErrAway = errors.New("the store is away")
+// ErrUnavailable is the error of a store that is unavailable.
+var ErrUnavailable = errors.New("the store is unavailable")
 
 // FlakyStore holds claims and caps that are unavailable while Away is true. Unlike a SharedStore, it is not monitored.
 type FlakyStore struct {
@@ -48,14 +48,14 @@ type AwayClaims struct {
 func (a *AwayClaims) Acquire(ctx context.Context, c claims.Claim, ttl time.Duration) (claims.Answer, error) {
 	if a.away.Load() {
 		a.acquired.Add(1)
-		return claims.Answer{}, ErrAway
+		return claims.Answer{}, ErrUnavailable
 	}
 	return a.Memory.Acquire(ctx, c, ttl)
 }
 
 func (a *AwayClaims) WriteTombstone(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
 	if a.away.Load() {
-		return ErrAway
+		return ErrUnavailable
 	}
 	return a.Memory.WriteTombstone(ctx, c, outcome, ttl)
 }
@@ -68,7 +68,7 @@ type AwayCaps struct {
 
 func (a *AwayCaps) Spend(ctx context.Context, unit, holder string, of []caps.Cap) (caps.Decision, error) {
 	if a.away.Load() {
-		return caps.Decision{}, ErrAway
+		return caps.Decision{}, ErrUnavailable
 	}
 	return a.Memory.Spend(ctx, unit, holder, of)
 }

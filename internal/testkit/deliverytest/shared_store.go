@@ -59,12 +59,12 @@ func (s *SharedStore) LoseData() {
 	s.WithLock(func() { s.caps, s.HasData, s.LostUntil = caps.NewMemory(), false, time.Time{} })
 }
 
-// CapsIfAvailable returns the store's caps, or ErrAway during an outage.
+// CapsIfAvailable returns the store's caps, or ErrUnavailable during an outage.
 func (s *SharedStore) CapsIfAvailable() (*caps.Memory, error) {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
 	if s.Away {
-		return nil, ErrAway
+		return nil, ErrUnavailable
 	}
 	return s.caps, nil
 }
@@ -74,7 +74,7 @@ func (s *SharedStore) Audit(context.Context) ([]string, error) {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
 	if s.Mute {
-		err = ErrAway
+		err = ErrUnavailable
 	}
 	return slices.Clone(s.Faults), err
 }
@@ -102,7 +102,7 @@ func (s *SharedStore) Filled(ctx context.Context) error {
 	defer s.Mu.Unlock()
 	if s.Refuse > 0 {
 		s.Refuse--
-		return ErrAway
+		return ErrUnavailable
 	}
 	s.HasData, s.Fills = true, s.Fills+1
 	return nil

@@ -134,13 +134,20 @@ func TestPause_SpendsNoCap(t *testing.T) {
 type lateReturns struct {
 	*deliverytest.FaultyLedger
 	held *deliverytest.CallBlocker
+	// requeued is set once such a write has committed. Polling the delivery could miss that, because housekeeping may
+	// release it at the same instant.
+	requeued atomic.Bool
 }
 
 func (l *lateReturns) Return(ctx context.Context, o ledger.Owner, back []ledger.Return) ([]ledger.WriteResult, error) {
 	if back[0].Reason == notifier.ReasonPaused {
 		l.held.BlockOnce()
 	}
-	return l.FaultyLedger.Return(ctx, o, back)
+	results, err := l.FaultyLedger.Return(ctx, o, back)
+	if err == nil && results[0].Reason == notifier.ReasonPaused {
+		l.requeued.Store(true)
+	}
+	return results, err
 }
 
 // A delivery that is requeued as paused just after the pause ended is still sent.
@@ -148,8 +155,10 @@ func TestPause_RequeuedAfterResume(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := deliverytest.NewCallBlocker()
+		late := &lateReturns{held: h}
 		w := deliverytest.NewWorld(t, func(c *delivery.Config, _ map[string]string) {
-			c.Ledger = enginestore.NewHandle(&lateReturns{c.Ledger.Database().(*deliverytest.FaultyLedger), h})
+			late.FaultyLedger = c.Ledger.Database().(*deliverytest.FaultyLedger)
+			c.Ledger = enginestore.NewHandle(late)
 		})
 		p := w.Pause(notifier.Pause{Type: "nudge"})
 		id := w.Accept(deliverytest.NewRequest("nudge", "k")).ID
@@ -160,7 +169,7 @@ func TestPause_RequeuedAfterResume(t *testing.T) {
 			t.Fatalf("got %+v, %v; want nothing swept", swept, err)
 		}
 		close(h.Let)
-		w.WaitPaused(id)
+		deliverytest.WaitUntil(t, "the delivery is requeued as paused", late.requeued.Load)
 		if d := w.WaitEnded(id); d.State != notifier.StateSent {
 			t.Errorf("got %s, want sent", d.State)
 		}

@@ -31,6 +31,8 @@ type attempt struct {
 	ended bool
 	// repliesApplied is true once applyReplies has run.
 	repliesApplied bool
+	// awaitsRename is true if the recipient suppressed a type that the delivery's may have replaced.
+	awaitsRename bool
 	// mayHoldClaim is true once the claim is acquired, or the attempt has continued without a response from Redis.
 	mayHoldClaim bool
 	// counted is true once the frequency caps have allowed the attempt.

@@ -143,7 +143,8 @@ func (ld *leasedDelivery) readAttemptsWithin(timeout time.Duration) []notifier.A
 
 // wasCall reports whether an attempt that ended for reason r has a result from the provider or the network.
 func wasCall(r notifier.Reason) bool {
-	return !slices.Contains([]notifier.Reason{notifier.ReasonGate, notifier.ReasonDrain, notifier.ReasonClaimHeld, notifier.ReasonLeaseLapsed, notifier.ReasonLedgerRewound}, r)
+	return !slices.Contains([]notifier.Reason{notifier.ReasonGate, notifier.ReasonLiveCheck, notifier.ReasonRetryCounter, notifier.ReasonDrain,
+		notifier.ReasonClaimHeld, notifier.ReasonLeaseLapsed, notifier.ReasonLedgerRewound}, r)
 }
 
 // readDeliveries returns all deliveries of the attempt's notification. If it returns nil, the ledger is unavailable and

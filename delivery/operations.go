@@ -19,7 +19,7 @@ import (
 func (e *Engine) Operations() *operations.Service {
 	return &operations.Service{
 		Node: node{e}, Receiver: e.receipts, Admin: e.admin, PauseManager: e.pauses, SuppressionManager: e.suppressions,
-		Fanouts: fanouts.New(e.ledger, e.rules.Load, e.log), Ledger: e.ledger, Caps: e.coord,
+		Fanouts: fanouts.New(e.ledger, e.rules.Load, e.log), Ledger: e.ledger, Caps: e.coord, Names: e.names,
 	}
 }
 

@@ -48,10 +48,18 @@ func (at *attempt) checkDelivery() *stop {
 		return afterRelease(at.stopForPause)
 	case at.e.pauses.Stale(now):
 		return requeueNow()
+	case at.awaitsRename:
+		return requeueAfter(renameRecheckDelay(at.ledgerTime(now).Sub(l.AcceptedAt)), notifier.ReasonPossibleRename)
 	case at.quietDelay() > 0:
 		return requeueAfter(at.quietDelay(), notifier.ReasonQuietHours)
 	}
 	return nil
+}
+
+// renameRecheckDelay returns how long a delivery of some age waits before it checks again whether its type was renamed.
+// The delay grows, because a mailing can leave thousands waiting for days.
+func renameRecheckDelay(age time.Duration) time.Duration {
+	return min(max(age/10, 5*time.Second), 10*time.Minute)
 }
 
 // stopForSuppression ends a suppressed delivery. A restore brings back suppressions that were removed after the backup,
@@ -132,13 +140,12 @@ func (at *attempt) applyReplies(ctx context.Context) *stop {
 		return nil
 	}
 	at.repliesApplied = true
-	at.e.suppressions.ApplyRenames(at.lease)
-	if !at.e.suppressions.NeedsReplies(at.lease) {
+	if len(at.lease.OtherTypes) == 0 && !at.e.suppressions.NeedsReplies(at.lease) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(store.Timeout, at.timeLeft()/4))
 	defer cancel()
-	switch outdated, err := at.e.suppressions.ApplyReplies(ctx, at.lease); {
+	switch outdated, err := at.readChoices(ctx); {
 	case err != nil:
 		at.e.log.Warn("delivery postponed: cannot check the recipient's opt-outs", "delivery", at.lease.ID.String(), "err", err)
 		return requeueForLedger()
@@ -146,4 +153,17 @@ func (at *attempt) applyReplies(ctx context.Context) *stop {
 		return requeueNow()
 	}
 	return nil
+}
+
+// readChoices makes the reads of applyReplies.
+func (at *attempt) readChoices(ctx context.Context) (outdated bool, err error) {
+	if len(at.lease.OtherTypes) > 0 {
+		if at.awaitsRename, err = at.e.suppressions.ApplyRenames(ctx, at.lease); err != nil {
+			return false, err
+		}
+	}
+	if !at.e.suppressions.NeedsReplies(at.lease) {
+		return false, nil
+	}
+	return at.e.suppressions.ApplyReplies(ctx, at.lease)
 }

@@ -28,7 +28,11 @@ type callResult struct {
 
 // finish ends the delivery with the result of the call.
 func (res *callResult) finish(s notifier.State, r notifier.Reason) *stop {
-	return finish(ledger.Completion{State: s, Reason: r, Called: true, Attempt: res.record, Suppress: res.suppression})
+	c := ledger.Completion{State: s, Reason: r, Called: true, Attempt: res.record, Suppress: res.suppression}
+	if res.Outcome == notifier.OutcomeInvalidAddress && res.Cause == notifier.CauseStop {
+		c.Cause = notifier.CauseStop
+	}
+	return finish(c)
 }
 
 // updateAccount feeds a call's result to the account's circuit breakers and throttle, and

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -8,6 +9,9 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/claims"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/typename"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/templates"
 )
@@ -25,6 +29,7 @@ func loadPolicy(t *testing.T, name, body string) *policy.Set {
 
 // newEngineWithoutContent returns an engine for a test that sends nothing.
 func newEngineWithoutContent(cfg Config) (*Engine, error) {
+	cfg.Ledger = store.NewHandle(namesLedger{})
 	cfg.Claims = claims.NewMemory()
 	cfg.Templates = new(templates.Set)
 	return New(cfg)
@@ -69,4 +74,15 @@ func TestAdopt(t *testing.T) {
 		t.Fatal(err)
 	}
 	want("fifth", "second", "30m0s")
+}
+
+// namesLedger is a ledger that has only the methods that a reload calls.
+type namesLedger struct{ store.Database }
+
+func (namesLedger) RecordNames(context.Context, typename.Config, []ledger.AccountSender) error {
+	return nil
+}
+
+func (namesLedger) TypeHistory(context.Context) (typename.History, error) {
+	return typename.NewHistory(), nil
 }

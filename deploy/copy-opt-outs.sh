@@ -33,19 +33,25 @@ new=$(psql -XAt "${NEW_OWNER_URL:?}" -c 'SELECT name FROM region')
 
 rows=$(mktemp)
 trap 'rm "$rows"' EXIT
-# An opt-out at a provider has no tenant, and its type names the account.
-account="channel || '.' || substring(type FROM 'via account ([^ ,]+)')"
-psql -X -P pager=off "$FORMER_OWNER_URL" -c "SELECT DISTINCT $account AS accounts_not_copied FROM suppression
-	WHERE tenant = '' AND $account <> ALL ('{$accounts}')"
-psql -X "$FORMER_OWNER_URL" >"$rows" -c "COPY (SELECT * FROM suppression
-	WHERE (tenant = '$tenant' OR tenant = '' AND $account = ANY ('{$accounts}')) AND ($people)) TO STDOUT"
+# An opt-out at a provider belongs to an account instead of a tenant.
+account="channel || '.' || account"
+psql -X -P pager=off "$FORMER_OWNER_URL" -c "SELECT DISTINCT $account AS accounts_not_copied FROM consent
+	WHERE $account <> ALL ('{$accounts}')"
+psql -X "$FORMER_OWNER_URL" >"$rows" -c "COPY (
+	SELECT NULL::consent, s FROM suppression s WHERE tenant = '$tenant' AND ($people)
+	UNION ALL SELECT c, NULL FROM consent c, (SELECT '' AS recipient) nobody WHERE $account = ANY ('{$accounts}') AND ($people)) TO STDOUT"
 
 same="(s.subject, s.channel, s.type, s.cause) = (c.subject, c.channel, c.type, c.cause) AND c.ended_at IS NULL"
-psql -X "$NEW_OWNER_URL" <"$rows" -c "CREATE TEMPORARY TABLE copied (LIKE suppression) ON COMMIT DROP;
-	COPY copied FROM STDIN;
+psql -X "$NEW_OWNER_URL" <"$rows" -c "CREATE TEMPORARY TABLE dumped (c consent, s suppression) ON COMMIT DROP;
+	COPY dumped FROM STDIN;
+	-- Keep the latest reply.
+	INSERT INTO consent SELECT (c).* FROM dumped WHERE (c).subject IS NOT NULL
+		ON CONFLICT ON CONSTRAINT consent_pkey DO UPDATE SET status = excluded.status, chosen_at = excluded.chosen_at, stored_at = excluded.stored_at
+		WHERE excluded.chosen_at > consent.chosen_at;
+	CREATE TEMPORARY TABLE copied ON COMMIT DROP AS SELECT (s).* FROM dumped WHERE (s).id IS NOT NULL;
 	-- Skip suppressions that have since been removed in the new home.
 	DELETE FROM copied c USING suppression s WHERE $same AND s.ended_at > c.at;
-	-- Keep the latest reply, and the latest report of an invalid address.
-	UPDATE suppression s SET since = c.since, at = c.at, evidence = c.evidence, placed_by = c.placed_by FROM copied c
-		WHERE $same AND s.ended_at IS NULL AND c.since > s.since AND (s.tenant = '' OR s.cause = 'invalid_address');
+	-- Keep the latest report of an invalid address.
+	UPDATE suppression s SET since = c.since, at = c.at, evidence = c.evidence, placed_by = c.placed_by, nid = c.nid, ordinal = c.ordinal
+		FROM copied c WHERE $same AND s.ended_at IS NULL AND c.since > s.since AND s.cause = 'invalid_address';
 	INSERT INTO suppression SELECT * FROM copied ON CONFLICT DO NOTHING"

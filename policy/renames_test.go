@@ -44,15 +44,6 @@ func TestAliases(t *testing.T) {
 	}
 }
 
-func TestForgottenBy(t *testing.T) {
-	t.Parallel()
-	before, _ := loadRenamed(map[string]string{"b": "a", "kept": "", "removed": ""})
-	after, _ := loadRenamed(map[string]string{"c": "b", "kept": ""})
-	if got, want := before.ForgottenBy(after), []string{"a", "removed"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
 func TestRenamedFrom_Invalid(t *testing.T) {
 	t.Parallel()
 	for want, renames := range map[string]map[string]string{

@@ -63,8 +63,8 @@ func TestReceipts_ReplyWordsAndSenders(t *testing.T) {
 		{service, own, service, "STOP", "Cancel", "all"},
 		{service, own, service, "", "Stop", "all"},
 		{service, "rcs:shop_agent", service, "START", "Start", "start"},
-		{service, own, otherService, "", "Stop", ""},
-		{own, "+15005550007", "", "", "Start", ""},
+		{service, own, otherService, "", "Stop", "other sender " + own + otherService},
+		{own, "+15005550007", "", "", "Start", "other sender +15005550007"},
 		{"12345", "12345", "", "", "Stop", "all"},
 		{"Shop", own, "", "", "Stop", "all"},
 	} {
@@ -79,6 +79,8 @@ func TestReceipts_ReplyWordsAndSenders(t *testing.T) {
 		switch {
 		case len(receipts) == 0 || receipts[0].Address != from:
 			got = ""
+		case receipts[0].OtherNumber+receipts[0].OtherService != "":
+			got = "other sender " + receipts[0].OtherNumber + receipts[0].OtherService
 		case receipts[0].OptIn:
 			got = "start"
 		case receipts[0].BackupsOnly:

@@ -60,6 +60,7 @@ func exitStatuses() []Entry {
 		{"1", "failure; the error is printed to standard error"},
 		{"2", "usage error, or reconcile -settle found that a waiting delivery may be in Postfix's queue"},
 		{"3", "a check failed, or the notification was not sent within -wait"},
+		{"75", "migrate changed nothing, because all nodes must stop first"},
 		{"78", "serve -supervised found a configuration error, so a restart does not help"},
 	}
 }

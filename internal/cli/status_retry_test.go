@@ -50,7 +50,7 @@ func TestStatus_ExplainsWaitForRetryCounter(t *testing.T) {
 	var out strings.Builder
 	printDelivery(&out, &notifier.DeliveryState{
 		Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: notifier.ReasonRetryCounter, PossibleEffects: 3, NextAttemptAt: new(time.Now()),
-		Attempts: []notifier.AttemptView{{Outcome: "not_sent", Reason: notifier.ReasonGate, ProviderStatus: "retry counter is full: hourly"}},
+		Attempts: []notifier.AttemptView{{Outcome: "not_sent", Reason: notifier.ReasonRetryCounter, ProviderStatus: "retry counter is full: hourly"}},
 	}, "")
 	for text, want := range map[string]bool{"allows no more retries": true, "hourly": true, "next attempt": true, "held": false} {
 		if got := strings.Contains(out.String(), text); got != want {

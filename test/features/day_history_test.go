@@ -14,6 +14,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/engine/names"
 	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
@@ -258,7 +259,8 @@ func (d *day) writeOutcomes(l dayLedger, r *rand.Rand, due []ledger.Leased, roun
 // numbers have also replied STOP.
 func (d *day) writeSuppressions(l *store.Ledger, rules *request.Rules) {
 	ctx := d.t.Context()
-	manager, err := suppression.New(l, nil, func() *request.Rules { return rules }, []byte(daySecret + daySecret + daySecret + daySecret)[:32], slog.New(slog.DiscardHandler))
+	registry := names.New(l, func() *request.Rules { return rules }, slog.New(slog.DiscardHandler))
+	manager, err := suppression.New(l, nil, registry, []byte(daySecret + daySecret + daySecret + daySecret)[:32], slog.New(slog.DiscardHandler))
 	d.RequireNoError(err)
 	_, err = manager.RecordOptOut(ctx, &notifier.Receipt{Channel: notifier.ChannelSMS, Account: e2e.PrimaryAccount, Address: "+12025550100", OptOut: true})
 	d.RequireNoError(err)

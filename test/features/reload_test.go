@@ -53,25 +53,6 @@ func newReloadServer(t *testing.T, sim *simulate.Server) *e2e.Server {
 	return s
 }
 
-func TestReload_WarnsOfRenamedType(t *testing.T) {
-	t.Parallel()
-	s, _ := startReloadServer(t)
-	res, err := s.Client.Post(s.URL()+"/v1/suppressions", "application/json", strings.NewReader(`{"recipient": "u_1", "type": "note", "cause": "unsubscribe"}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = res.Body.Close()
-	if err := os.Rename(filepath.Join(s.Dir, "policies/note.yaml"), filepath.Join(s.Dir, "policies/memo.yaml")); err != nil {
-		t.Fatal(err)
-	}
-	if logged := s.Reload(t); !strings.Contains(logged, "configuration reloaded") {
-		t.Fatalf("the reload failed: %s", logged)
-	}
-	testkit.Eventually(t, "the server warns of the opt-out", func() bool {
-		return strings.Contains(s.ReadLog(), "a removed type has unsubscribes")
-	})
-}
-
 // A reload activates a new type without failing any request.
 func TestReload_UnderLoad(t *testing.T) {
 	t.Parallel()

@@ -146,6 +146,6 @@ func expirePostgresLeases(t *testing.T, dir string) {
 	config, err := os.ReadFile(filepath.Join(dir, e2e.ConfigName))
 	e2e.RequireNoError(t, err)
 	if url := regexp.MustCompile(`postgres://[^\s"]+`).Find(config); url != nil {
-		e2e.ExecSQL(t, string(url), `UPDATE q SET lease_until = now() WHERE lease_until IS NOT NULL`)
+		e2e.ExecSQL(t, string(url), `UPDATE queue SET lease_until = now() WHERE lease_until IS NOT NULL`)
 	}
 }

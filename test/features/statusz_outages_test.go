@@ -48,8 +48,8 @@ func storeEarlierSuccesses(t *testing.T, database, typ string) {
 	l, err := postgres.Open(t.Context(), database)
 	e2e.RequireNoError(t, err)
 	defer l.Close()
-	sent := ledger.Tally{From: time.Now().Add(-3 * time.Hour), Type: typ, Channel: notifier.ChannelEmail, State: tally.OK, Count: 100}
-	counts := []ledger.TenantTally{{Tenant: tally.Outcomes(tally.AllTenants), Tally: sent}}
+	sent := ledger.Tally{From: time.Now().Add(-3 * time.Hour), Type: typ, Channel: notifier.ChannelEmail, Metric: tally.OK, Count: 100}
+	counts := []ledger.TenantTally{{Tenant: tally.AllTenants, Tally: sent}}
 	e2e.RequireNoError(t, l.AddTallies(t.Context(), "earlier-node", 1, counts))
 }
 

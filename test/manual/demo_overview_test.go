@@ -86,9 +86,9 @@ func checkNoTypeCanFail(t *testing.T, events []notifier.Event) {
 			continue
 		}
 		now = now.Add(time.Minute)
-		count := ledger.Tally{From: now, Type: e.Type, Channel: e.Channel, State: tally.Failed, Reason: e.Reason, Count: 1}
+		count := ledger.Tally{From: now, Type: e.Type, Channel: e.Channel, Metric: tally.Failed, Reason: e.Reason, Count: 1}
 		if e.State == notifier.StateSent {
-			count.State = tally.OK
+			count.Metric = tally.OK
 		}
 		counts = append(counts, count)
 		if found, err := new(failing.Finder).Find(t.Context(), counts, tally.AllTenants, policies, now); err != nil || len(found) > 0 {
@@ -100,6 +100,6 @@ func checkNoTypeCanFail(t *testing.T, events []notifier.Event) {
 // storedCounts implements failing.Tallier.
 type storedCounts []ledger.Tally
 
-func (c storedCounts) Tallies(_ context.Context, _ string, since time.Time, _ time.Duration) ([]ledger.Tally, error) {
+func (c storedCounts) Tallies(_ context.Context, _ tally.Series, since time.Time, _ time.Duration) ([]ledger.Tally, error) {
 	return slices.DeleteFunc(slices.Clone(c), func(t ledger.Tally) bool { return t.From.Before(since) }), nil
 }

@@ -124,11 +124,12 @@ func TestDeploy_ANodeRunsUnderItsRole(t *testing.T) {
 	if _, stderr, code := e2e.RunToExit(bin, owner, "migrate"); code != 0 {
 		t.Errorf("migrate as a node where there is nothing to do: got exit code %d, %s", code, stderr)
 	}
-	older := exec.Command(servertest.Program(t, "psql"), string(ledger[0]), "-v", "ON_ERROR_STOP=1", "-c", "DELETE FROM schema_version WHERE version = (SELECT max(version) FROM schema_version)")
+	older := exec.Command(servertest.Program(t, "psql"), string(ledger[0]), "-v", "ON_ERROR_STOP=1", "-c",
+		"DELETE FROM schema_version WHERE version = (SELECT max(version) FROM schema_version); ALTER TABLE queue RENAME TO q")
 	if out, err := older.CombinedOutput(); err != nil {
 		t.Fatalf("take the schema back: %v\n%s", err, out)
 	}
-	if _, stderr, code := e2e.RunToExit(bin, owner, "migrate"); code != 1 || !strings.Contains(stderr, "42501") {
+	if _, stderr, code := e2e.RunToExit(bin, owner, "migrate"); code != 1 || !strings.Contains(stderr, "only the role that owns") {
 		t.Errorf("migrate as a node: got exit code %d, %s; want a permission error", code, stderr)
 	}
 }

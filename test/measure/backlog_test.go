@@ -245,7 +245,7 @@ func (s *crowdSide) checkBacklogs(size crowdSize) {
 	}
 	defer conn.Close(context.Background())
 	const left = `SELECT count(*) FILTER (WHERE l.account = 'gone'), count(*) FILTER (WHERE l.priority = 'bulk')
-		FROM (SELECT lane FROM q UNION ALL SELECT lane FROM later) w JOIN lane l ON l.id = w.lane`
+		FROM (SELECT lane FROM queue UNION ALL SELECT lane FROM later) w JOIN lane l ON l.id = w.lane`
 	var dead, bulk int
 	if err := conn.QueryRow(s.T.Context(), left).Scan(&dead, &bulk); err != nil {
 		s.T.Fatal(err)

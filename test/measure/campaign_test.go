@@ -29,7 +29,7 @@ func TestMeasureCampaign(t *testing.T) { measureBesideCampaign(t, "scheduled") }
 // The same holds for messages that a cap has paused.
 func TestMeasureHeld(t *testing.T) {
 	measureBesideCampaign(t, "held", `UPDATE later SET reason = 'paused', due = now() + interval '1 hour'`,
-		`INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since) VALUES ('pau_1', 'newsletter', '', '', 'bulk', '', 'cap', '', '', now())`)
+		`INSERT INTO pause (id, type, channel, account, tenant, send_order, cause, why, placed_by, since) VALUES ('pau_1', 'newsletter', '', '', 'bulk', '', 'cap', '', '', now())`)
 }
 
 // measureBesideCampaign runs the statements after it has stored the campaign.

@@ -46,11 +46,11 @@ const (
 			SELECT i, ms * 1000 AS at, unhex(printf('%012x70008%015x', ms, i)) AS id, lower(hex(randomblob(32))) AS hash
 			FROM (SELECT i, %begin + (i - 2) / %batch * %batch * %time / %rows AS ms FROM i);
 		INSERT INTO idem SELECT tenant, %key, i, keep_until FROM copy, (SELECT * FROM idem LIMIT 1);
-		INSERT INTO notification SELECT i, id, 1, tenant, %key, type, 'u_' || i, ord, policy_version, fingerprint, parts, at, 0, expires_at, 0
+		INSERT INTO notification SELECT i, id, 1, tenant, %key, type, 'u_' || i, send_order, policy_version, fingerprint, parts, at, 0, expires_at, 0
 			FROM copy, (SELECT * FROM notification LIMIT 1);
 		INSERT INTO delivery SELECT i, lane, terms, caps, replace(address, 'r1@', 'r' || i || '@'), content, collapse_id, effect_key, at, NULL
 			FROM copy, (SELECT * FROM delivery LIMIT 1);
-		INSERT INTO outcome SELECT id, 0, i, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe, at + 9000, called, outcome, attempt_reason,
+		INSERT INTO outcome SELECT id, 0, i, send_order, state, reason, fence, permit_fence, owner, closed, tries, maybe, at + 9000, called, outcome, attempt_reason,
 			provider_status, provider_id, at + 1000, unit, spent_at FROM copy, (SELECT * FROM outcome LIMIT 1);
 		DELETE FROM idem WHERE n = 1; DELETE FROM notification WHERE n = 1; DELETE FROM delivery WHERE d = 1; DELETE FROM outcome WHERE d = 1;
 		DELETE FROM directory; INSERT INTO directory VALUES (0, 0, %begin + %time, x''); COMMIT`
@@ -62,9 +62,9 @@ const (
 		INSERT INTO idem (tenant, key, nid, keep_until) SELECT tenant, %key, id, keep_until FROM copy, idem;
 		INSERT INTO notification (nid, accepted_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
 			SELECT id, at, expires_at, policy, 1, tenant, %key, 'u_' || i, sha256(uuid_send(id)), parts FROM copy, notification;
-		INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, effect_key)
+		INSERT INTO delivery (nid, send_at, ordinal, terms, lane, caps, address, content, effect_key)
 			SELECT id, at, 0, terms, lane, caps, convert_to('tr' || i || '@example.com', 'UTF8'), content, 'x'::bytea || sha256(uuid_send(id) || 'e') FROM copy, delivery;
-		INSERT INTO outcome SELECT id, 0, lane, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe, at, called, outcome, attempt_reason,
+		INSERT INTO outcome SELECT id, 0, lane, send_order, state, reason, fence, permit_fence, owner, closed, tries, maybe, at, called, outcome, attempt_reason,
 			provider_status, provider_id, at, unit, spent_at FROM copy, outcome;
 		DELETE FROM idem WHERE nid IN (TABLE original); DELETE FROM notification WHERE nid IN (TABLE original);
 		DELETE FROM delivery WHERE nid IN (TABLE original); DELETE FROM outcome WHERE nid IN (TABLE original);

@@ -27,7 +27,7 @@ func TestMeasureStorage(t *testing.T) {
 	}{
 		{name: "idempotency keys", query: `SELECT pg_total_relation_size('idem')`},
 		{name: "records", query: `SELECT sum(pg_total_relation_size(oid))::bigint FROM pg_class
-			WHERE relkind = 'r' AND relnamespace = 'public'::regnamespace AND relname NOT IN ('idem', 'q', 'later')`},
+			WHERE relkind = 'r' AND relnamespace = 'public'::regnamespace AND relname NOT IN ('idem', 'queue', 'later')`},
 		{name: "WAL", query: `SELECT (pg_current_wal_insert_lsn() - '0/0')::bigint`},
 	}
 	for i := range sizes {

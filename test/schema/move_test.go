@@ -18,29 +18,28 @@ import (
 )
 
 // movedTo names the Postgres tables of the SQLite tables that have another name there.
-var movedTo = map[string]string{"attempt": "attempt_end", "queue": "q later", "attachment": "notification"}
+var movedTo = map[string]string{"attempt": "attempt_end", "queue": "queue later", "attachment": "notification"}
 
 // notMovedByName explains each SQLite table or column that a move skips or renames.
 var notMovedByName = map[string]string{
-	"directory":              "skipped: the sweep rebuilds the search index",
-	"meta":                   "skipped: the moved ledger has a new ID",
-	"probe":                  "skipped: only the health check writes it",
-	"retention_cursor":       "skipped: retention starts again from the oldest notification",
-	"retention_deferred.job": "skipped: only the rows for secrets are copied",
-	"queue.timed":            "skipped: it follows from the reason",
+	"directory":        "skipped: the sweep rebuilds the search index",
+	"meta":             "skipped: the moved ledger has a new ID",
+	"probe":            "skipped: only the health check writes it",
+	"retention_cursor": "skipped: retention starts again from the oldest notification",
+	"queue.timed":      "skipped: it follows from the reason",
 
 	"attachment.data":             "notification.attachment_data",
 	"attachment.list":             "notification.attachments",
-	"attempt.d":                   "nid and ch",
-	"delivery.d":                  "nid and ch",
+	"attempt.d":                   "nid and ordinal",
+	"delivery.d":                  "nid and ordinal",
 	"idem.n":                      "nid",
 	"notification.n":              "nid",
-	"notification.ord":            "policy.ord",
+	"notification.send_order":     "policy.send_order",
 	"notification.policy_version": "policy.version",
 	"notification.type":           "policy.type",
-	"outcome.d":                   "nid and ch",
-	"queue.d":                     "nid and ch",
-	"queue.state":                 "q.status, or a row in later",
+	"outcome.d":                   "nid and ordinal",
+	"queue.d":                     "nid and ordinal",
+	"queue.state":                 "queue.status, or a row in later",
 	"terms.json":                  "terms.body",
 }
 

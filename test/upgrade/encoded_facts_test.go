@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/internal/testkit"
 )
@@ -232,24 +234,40 @@ func (o *opened) checkSecretsAreErasedOnTime() {
 // compareCounts compares each kind of statistics with the recorded one. The server must have stopped.
 func (o *opened) compareCounts() {
 	l := o.openTallies()
-	got := map[string]map[string]int64{}
-	for kind, tenant := range map[string]string{
-		"states":                  mainTenant,
-		"supplementary":           tally.Tenant(mainTenant),
+	got := map[string]map[string]int64{"states": {}, "supplementary": {}, "outcomes": {}, "outcomes of all tenants": {}}
+	for kind, series := range map[string]tally.Series{
+		"supplementary":           tally.Activity(mainTenant),
 		"outcomes":                tally.Outcomes(mainTenant),
 		"outcomes of all tenants": tally.Outcomes(tally.AllTenants),
 	} {
-		counts, err := l.Tallies(o.Context(), tenant, time.Now().Add(-2*time.Hour), quarter)
+		counts, err := l.Tallies(o.Context(), series, time.Now().Add(-2*time.Hour), quarter)
 		must(o.T, err)
-		got[kind] = map[string]int64{}
 		for _, c := range counts {
+			sums := got[kind]
+			if c.Metric == tally.Deliveries || c.Metric == tally.Replays {
+				sums = got["states"]
+			}
 			if strings.HasPrefix(c.Type, "fx_counted") {
-				got[kind][fmt.Sprintf("%s/%s/%s", c.Type, c.State, c.Reason)] += c.Count
+				sums[recordedName(c)] += c.Count
 			}
 		}
-		maps.DeleteFunc(got[kind], func(_ string, count int64) bool { return count == 0 })
+	}
+	for _, sums := range got {
+		maps.DeleteFunc(sums, func(_ string, count int64) bool { return count == 0 })
 	}
 	if diff := cmp.Diff(o.Counts, got); diff != "" {
 		o.Errorf("statistics (-want +got):\n%s", diff)
 	}
+}
+
+// recordedName returns a count's key in recording.Counts, which has the form in which 0.22.0 stored it.
+func recordedName(c ledger.Tally) string {
+	state, reason := c.Metric.String(), string(c.Reason)
+	if c.Metric == tally.Deliveries || c.Metric == tally.Corrections || c.Metric == tally.Replays {
+		state = string(c.State)
+	}
+	if c.Metric == tally.TimeToSend {
+		reason = tally.Buckets[slices.Index(tally.Buckets[:], c.Above)+1].String()
+	}
+	return c.Type + "/" + state + "/" + reason
 }

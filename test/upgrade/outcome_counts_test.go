@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/failing"
 	"github.com/notifier/notifier/internal/storage/postgres"
 	"github.com/notifier/notifier/internal/storage/sqlite"
@@ -70,7 +69,7 @@ func (o *opened) compareFailingTypes() {
 	}
 }
 
-type outcomeTotals map[notifier.State]int64
+type outcomeTotals map[tally.Metric]int64
 
 // compareOutcomeTotals checks each tenant's counts, by the minute and by the quarter. The server must have stopped.
 func (o *opened) compareOutcomeTotals(byTenant map[string]outcomeTotals) {
@@ -81,7 +80,7 @@ func (o *opened) compareOutcomeTotals(byTenant map[string]outcomeTotals) {
 			must(o.T, err)
 			got := outcomeTotals{}
 			for _, c := range counts {
-				got[c.State] += c.Count
+				got[c.Metric] += c.Count
 			}
 			if !maps.Equal(got, want) {
 				o.Errorf("outcomes of tenant %q in intervals of %s: got %v, want %v", tenant, step, got, want)

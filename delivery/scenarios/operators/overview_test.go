@@ -14,6 +14,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
 
@@ -91,10 +92,10 @@ func TestOverview_InvalidQueries(t *testing.T) {
 		for step, since := range map[time.Duration]time.Time{
 			0: time.Now(), time.Second: time.Now(), 90 * time.Second: time.Now(), time.Minute: time.Now().AddDate(0, 0, -8), time.Hour: {},
 		} {
-			_, err := w.Engine.Tallies(t.Context(), "default", since, step)
+			_, err := w.Engine.Tallies(t.Context(), tally.Activity("default"), since, step)
 			wantField(t, err, notifier.CodeInvalid, "step")
 		}
-		if _, err := w.Engine.Tallies(t.Context(), "default", time.Now().AddDate(0, 0, -7), time.Minute); err != nil {
+		if _, err := w.Engine.Tallies(t.Context(), tally.Activity("default"), time.Now().AddDate(0, 0, -7), time.Minute); err != nil {
 			t.Errorf("a week by minutes: %v", err)
 		}
 	})

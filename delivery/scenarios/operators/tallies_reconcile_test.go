@@ -95,16 +95,16 @@ func reconciledCounts(r *reconcile.Row) comparedCounts {
 }
 
 func correctedCounts(w *deliverytest.World) comparedCounts {
-	s := map[notifier.State]int{}
-	for _, tenant := range []string{"default", tally.Tenant("default")} {
-		tallies, err := w.Ledger.Tallies(w.T.Context(), tenant, time.Time{}, time.Hour)
-		if err != nil {
-			w.T.Fatal(err)
-		}
-		for _, t := range tallies {
-			s[t.State] += int(t.Count)
-		}
+	tallies, err := w.Ledger.Tallies(w.T.Context(), tally.Activity("default"), time.Time{}, time.Hour)
+	if err != nil {
+		w.T.Fatal(err)
 	}
-	return comparedCounts{s[tally.Notifications], s[notifier.StatePending], s[notifier.StateSent], s[notifier.StateUnknown],
-		s[tally.ResolvedNotSent], s[notifier.StateRejected], s[notifier.StateDead], s[tally.PossiblyDuplicated], s[tally.PossiblyLost]}
+	s := map[notifier.State]int{}
+	m := map[tally.Metric]int{}
+	for _, t := range tallies {
+		s[t.State] += int(t.Count)
+		m[t.Metric] += int(t.Count)
+	}
+	return comparedCounts{m[tally.Notifications], s[notifier.StatePending], s[notifier.StateSent], s[notifier.StateUnknown],
+		m[tally.ResolvedNotSent], s[notifier.StateRejected], s[notifier.StateDead], m[tally.PossiblyDuplicated], m[tally.PossiblyLost]}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -18,17 +19,22 @@ import (
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
 
+// sumTallies sums the counts of deliveries and replays.
 func sumTallies(w *deliverytest.World) map[ledger.Tally]int64 {
 	w.T.Helper()
-	got, err := w.Ledger.Tallies(w.T.Context(), "default", time.Time{}, time.Minute)
+	got, err := w.Ledger.Tallies(w.T.Context(), tally.Activity("default"), time.Time{}, time.Minute)
 	if err != nil {
 		w.T.Fatal(err)
 	}
 	sums := map[ledger.Tally]int64{}
 	for _, t := range got {
+		if t.Metric != tally.Deliveries && t.Metric != tally.Replays {
+			continue
+		}
 		n := t.Count
 		t.From, t.Count = time.Time{}, 0
 		sums[t] += n
@@ -75,7 +81,7 @@ func TestTallies(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
 		want := map[ledger.Tally]int64{
-			alertTally(notifier.StatePending, ""): 6, alertTally(notifier.StateSent, ""): 3, {Type: "alert"}: 2,
+			alertTally(notifier.StatePending, ""): 6, alertTally(notifier.StateSent, ""): 3, {Type: "alert", Metric: tally.Replays}: 2,
 			alertTally(notifier.StateRejected, notifier.ReasonRefused): 1, alertTally(notifier.StateCancelled, notifier.ReasonCaller): 1,
 			alertTally(notifier.StateExpired, notifier.ReasonTooLate): 1,
 		}
@@ -94,8 +100,8 @@ func TestTallies_ReadTriggersFlush(t *testing.T) {
 		began := time.Now()
 		w.WaitEnded(w.Accept(deliverytest.NewRequest("alert", "a")).ID)
 		deliverytest.WaitUntil(t, "it is counted", func() bool {
-			got, err := w.Engine.Tallies(t.Context(), "default", began, time.Minute)
-			return err == nil && len(got) == 2
+			got, err := w.Engine.Tallies(t.Context(), tally.Activity("default"), began, time.Minute)
+			return err == nil && slices.ContainsFunc(got, func(c ledger.Tally) bool { return c.State == notifier.StateSent })
 		})
 		if took := time.Since(began); took > 2*time.Second {
 			t.Errorf("counting took %s, want about a second", took)

@@ -24,7 +24,7 @@ func countFailures(w *deliverytest.World) (n int64) {
 		w.T.Fatal(err)
 	}
 	for _, row := range stored {
-		if row.State != tally.OK {
+		if row.Metric != tally.OK {
 			n += row.Count
 		}
 	}

@@ -60,6 +60,12 @@ func sendEach(p *deliverytest.ProviderPair, prefix string, types ...string) {
 	}
 }
 
+// sentTo returns a reply that a number other than the account's received.
+func sentTo(number string, reply notifier.Receipt) notifier.Receipt {
+	reply.OtherNumber = number
+	return reply
+}
+
 func TestOptOut_Senders(t *testing.T) {
 	t.Parallel()
 	const usual, spare = "+15005550006", "+15005550007"
@@ -127,6 +133,37 @@ func TestOptOut_Senders(t *testing.T) {
 			p.PostReceipt("sms.main", startReply("2"))
 			sendEach(p, "next-", "text")
 			p.WantLog("next-text:main")
+		},
+		"a STOP to an account's former number applies to the account": func(p *deliverytest.ProviderPair) {
+			restartWith(p, smsAccount{name: "main", from: usual})
+			restartWith(p, smsAccount{name: "main", from: spare})
+			p.PostReceipt("sms.main", sentTo(usual, stopReply("1")))
+			sendEach(p, "", "text")
+			p.WantLog("")
+			p.PostReceipt("sms.main", sentTo(usual, startReply("2")))
+			sendEach(p, "next-", "text")
+			p.WantLog("next-text:main")
+		},
+		"a START to a former number does not end a STOP to the current one": func(p *deliverytest.ProviderPair) {
+			restartWith(p, smsAccount{name: "main", from: usual})
+			restartWith(p, smsAccount{name: "main", from: spare})
+			p.PostReceipt("sms.main", stopReply("1"))
+			p.PostReceipt("sms.main", sentTo(usual, startReply("2")))
+			sendEach(p, "", "text")
+			p.WantLog("")
+		},
+		"a STOP to a number that the account never had is ignored": func(p *deliverytest.ProviderPair) {
+			restartWith(p, smsAccount{name: "main", from: usual})
+			p.PostReceipt("sms.main", sentTo(spare, stopReply("1")))
+			sendEach(p, "", "text")
+			p.WantLog("text:main")
+		},
+		"a former number belongs to the account that has it now": func(p *deliverytest.ProviderPair) {
+			restartWith(p, smsAccount{name: "main", from: spare})
+			restartWith(p, smsAccount{name: "main", from: usual}, marketing)
+			p.PostReceipt("sms.main", sentTo(spare, stopReply("1")))
+			sendEach(p, "", "text")
+			p.WantLog("text:main")
 		},
 		"a STOP outlasts a new name and number, except for short-lived secrets": func(p *deliverytest.ProviderPair) {
 			restartWith(p, smsAccount{name: "main", from: usual})

@@ -133,7 +133,7 @@ func TestOptOut_Stop(t *testing.T) {
 			stored := notifier.DeliveryID{Notification: p.Submit(deliverytest.PairMessage("text", "a"))}
 			for typ, id := range map[string]notifier.DeliveryID{"text": stored, "text2": {Notification: notifier.ID{1}}} {
 				p.Suppress(notifier.Suppression{Address: notifier.Address{Value: phone}, Channel: notifier.ChannelSMS, Type: typ, Cause: notifier.CauseStop,
-					By: notifier.ByProvider, Evidence: "400 21610; " + id.String() + ", attempt 1"})
+					By: notifier.ByProvider, Evidence: "400 21610; " + id.String() + ", attempt 1", Origin: notifier.SuppressionOrigin{Delivery: id, Refusal: true}})
 			}
 			p.PostReceipt("sms.backup", startReply("1"))
 			wantBlocked(p, "default/text2:stop default/text:stop")
@@ -166,7 +166,7 @@ func TestOptOut_Stop(t *testing.T) {
 			p.Sleep(time.Second)
 			p.PostReceipt("sms.main", startReply("1"))
 			p.Suppress(notifier.Suppression{Address: notifier.Address{Value: phone}, Channel: notifier.ChannelSMS, Type: "text", Cause: notifier.CauseStop,
-				By: notifier.ByProvider, Evidence: "400 21610, via account main", Since: began})
+				By: notifier.ByProvider, Since: began, Origin: notifier.SuppressionOrigin{Account: "main", Refusal: true}})
 			p.WantTimeline(p.Submit(deliverytest.PairMessage("text", "a")), "sent: sent@main")
 			wantBlocked(p, "")
 		},
@@ -320,7 +320,7 @@ func TestOptOut_Unsubscribe(t *testing.T) {
 		"an earlier release's suppression has the topic of its email": func(p *deliverytest.ProviderPair) {
 			for typ, topic := range map[string]string{"claim_first": "shipping", "send_first": "offers"} {
 				p.Suppress(notifier.Suppression{Address: notifier.Address{Value: ann}, Channel: notifier.ChannelEmail, Type: typ, Cause: notifier.CauseUnsubscribe,
-					By: notifier.ByProvider, Evidence: "Subscription; " + send(p, typ, topic).String() + ", via account main, list news"})
+					By: notifier.ByProvider, Origin: notifier.SuppressionOrigin{Delivery: send(p, typ, topic), Account: "main", List: "news"}})
 			}
 			p.PostReceipt("email.main", notifier.Receipt{OptIn: true, Address: ann, List: "news", Groups: "shipping", At: time.Now().Add(time.Second)})
 			wantBlocked(p, "default/send_first:unsubscribe")

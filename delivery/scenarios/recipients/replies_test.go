@@ -11,10 +11,12 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
 	enginestore "github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/testkit/deliverytest"
 )
 
-// unreadableSuppressions is a ledger that fails to list one tenant's suppressions while broken is true.
+// unreadableSuppressions is a ledger that fails to list one tenant's suppressions while broken is true. Without
+// a tenant, it fails to list consents.
 type unreadableSuppressions struct {
 	*deliverytest.FaultyLedger
 	tenant string
@@ -31,6 +33,13 @@ func (l *unreadableSuppressions) Suppressions(ctx context.Context, f notifier.Su
 		return nil, errors.New("connection reset")
 	}
 	return l.FaultyLedger.Suppressions(ctx, f)
+}
+
+func (l *unreadableSuppressions) Consents(ctx context.Context, ch notifier.Channel, address string) ([]ledger.Consent, error) {
+	if l.broken.Load() && l.tenant == "" {
+		return nil, errors.New("connection reset")
+	}
+	return l.FaultyLedger.Consents(ctx, ch, address)
 }
 
 func TestOptOut_FailedReadPostponesTheSMS(t *testing.T) {

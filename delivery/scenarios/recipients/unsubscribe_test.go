@@ -95,7 +95,10 @@ func TestUnsubscribe(t *testing.T) {
 			t.Errorf("got the evidence %q", got.Evidence)
 		}
 		want := notifier.Suppression{ID: got.ID, Tenant: "default", Address: notifier.Address{Value: "ann@example.com"}, Channel: notifier.ChannelEmail, Type: "digest",
-			Cause: notifier.CauseUnsubscribe, Evidence: got.Evidence, By: notifier.ByRecipient, At: got.At, Since: got.At}
+			Cause: notifier.CauseUnsubscribe, Evidence: got.Evidence, By: notifier.ByRecipient, At: got.At, Since: got.At, Origin: notifier.SuppressionOrigin{Delivery: got.Origin.Delivery}}
+		if !strings.Contains(got.Evidence, got.Origin.Delivery.String()) {
+			t.Errorf("got the origin %s, want the delivery in %q", got.Origin.Delivery, got.Evidence)
+		}
 		if d := cmp.Diff(want, got); d != "" {
 			t.Errorf("(-want +got):\n%s", d)
 		}

@@ -89,7 +89,7 @@ func TestUnreadable_Postgres(t *testing.T) {
 		}
 		return l, l.Close
 	}, func(key, _, statement string) error {
-		_, err := conn.Exec(t.Context(), strings.Replace(statement, "ROW", "ch = 0 AND nid = (SELECT nid FROM notification WHERE key = '"+key+"')", 1))
+		_, err := conn.Exec(t.Context(), strings.Replace(statement, "ROW", "ordinal = 0 AND nid = (SELECT nid FROM notification WHERE key = '"+key+"')", 1))
 		return err
 	})
 }

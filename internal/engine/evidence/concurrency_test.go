@@ -11,6 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/names"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
@@ -40,7 +41,7 @@ func (l *slowLedger) Suppress(ctx context.Context, s notifier.Suppression) (noti
 func newSlowNode(t *testing.T, f *enginetest.Fixture, observer Observer) (*Receipts, *slowLedger) {
 	slow := &slowLedger{Ledger: f.Ledger.Database.(*sqlite.Ledger)}
 	l := store.New(slow)
-	suppressions, err := suppression.New(l, f.Accounts, f.Rules, nil, f.Log)
+	suppressions, err := suppression.New(l, f.Accounts, names.New(l, f.Rules, f.Log), nil, f.Log)
 	enginetest.Must(t, err)
 	return NewReceipts(l, providerMap{}.get, suppressions, stats.New(l, enginetest.Owner, true, f.Log), observer, f.Log), slow
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/names"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
@@ -90,7 +91,7 @@ func TestReceive_Bounce(t *testing.T) {
 	f := enginetest.New(t, sqlite.Open)
 	d := &f.Unknown("k").Delivery
 	p := &fakeProvider{receipt: notifier.Receipt{Delivery: d.ID, State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, ProviderID: "SM1"}}
-	suppressions, err := suppression.New(f.Ledger, f.Accounts, f.Rules, nil, f.Log)
+	suppressions, err := suppression.New(f.Ledger, f.Accounts, names.New(f.Ledger, f.Rules, f.Log), nil, f.Log)
 	enginetest.Must(t, err)
 	providers := providerMap{account.KeyOf(f.Lane): p, {Channel: f.Lane.Channel, Name: "other"}: p}
 	s := NewReceipts(f.Ledger, providers.get, suppressions, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
@@ -127,7 +128,7 @@ func TestReceive_CopiesOfTwoAccounts(t *testing.T) {
 	enginetest.Must(t, err)
 	p := &fakeProvider{}
 	providers := providerMap{account.KeyOf(f.Lane): p, {Channel: f.Lane.Channel, Name: "backup"}: p}
-	suppressions, err := suppression.New(f.Ledger, f.Accounts, f.Rules, nil, f.Log)
+	suppressions, err := suppression.New(f.Ledger, f.Accounts, names.New(f.Ledger, f.Rules, f.Log), nil, f.Log)
 	enginetest.Must(t, err)
 	s := NewReceipts(f.Ledger, providers.get, suppressions, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
 	for _, step := range []struct {

@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/names"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/storage/sqlite"
@@ -20,7 +21,7 @@ func TestReceive_RefusedCallbacks(t *testing.T) {
 		f := enginetest.New(t, sqlite.Open)
 		key := account.KeyOf(f.Lane)
 		provider := &fakeProvider{rejection: &notifier.Error{Code: notifier.CodeUnauthenticated}}
-		suppressions, err := suppression.New(f.Ledger, f.Accounts, f.Rules, nil, f.Log)
+		suppressions, err := suppression.New(f.Ledger, f.Accounts, names.New(f.Ledger, f.Rules, f.Log), nil, f.Log)
 		enginetest.Must(t, err)
 		s := NewReceipts(f.Ledger, providerMap{key: provider}.get, suppressions, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
 		s.Accounts = f.Accounts

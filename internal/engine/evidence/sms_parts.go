@@ -9,10 +9,6 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
-// partDelivered is the status of the receipt that is stored for one part of a long SMS. That receipt has the state sent
-// and the part's ID, so no reader takes it for the delivery of the message.
-const partDelivered = "one part delivered"
-
 // saveDeliveredPart stores the confirmation r of one part of an SMS, and confirms the message once no part is missing.
 // It counts the parts after storing its own, so one of several concurrent calls finds them all, on any node. After a
 // crash between the two writes, the provider repeats the callback.
@@ -36,7 +32,8 @@ func (s *Receipts) saveDeliveredPart(ctx context.Context, r *notifier.Receipt) e
 	part := *r
 	part.State = notifier.StateSent
 	part.ProviderID = r.Part
-	part.ProviderStatus = partDelivered
+	part.PartDelivered = true
+	part.ProviderStatus = "one part delivered"
 	if err := s.saveReport(ctx, &part, false); err != nil {
 		return err
 	}
@@ -57,7 +54,7 @@ func isWholeMessage(part string, d *notifier.DeliveryState) bool {
 func countDeliveredParts(receipts []notifier.ReceiptView) int {
 	parts := map[string]bool{}
 	for _, r := range receipts {
-		if r.ProviderStatus == partDelivered {
+		if r.PartDelivered {
 			parts[r.ProviderID] = true
 		}
 	}

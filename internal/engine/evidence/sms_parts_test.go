@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/names"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/suppression"
 	"github.com/notifier/notifier/internal/storage/ledger"
@@ -36,7 +37,7 @@ func TestSaveReceipt_Parts(t *testing.T) {
 			t.Parallel()
 			f := enginetest.New(t, sqlite.Open)
 			id := sendSMS(t, f, tc.segments, tc.messageID)
-			suppressions, err := suppression.New(f.Ledger, f.Accounts, f.Rules, nil, f.Log)
+			suppressions, err := suppression.New(f.Ledger, f.Accounts, names.New(f.Ledger, f.Rules, f.Log), nil, f.Log)
 			enginetest.Must(t, err)
 			s := NewReceipts(f.Ledger, providerMap{}.get, suppressions, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)
 			for receipt := range strings.FieldsSeq(tc.receipts) {

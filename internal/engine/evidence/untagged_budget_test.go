@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/names"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
@@ -36,7 +37,7 @@ func postWithSlowSearches(t *testing.T, f *enginetest.Fixture, wait func(), rece
 	var text strings.Builder
 	log := slog.New(slog.NewTextHandler(&text, nil))
 	l := store.New(slowSearchLedger{f.Ledger.Database.(*sqlite.Ledger), wait})
-	suppressions, err := suppression.New(l, f.Accounts, f.Rules, nil, log)
+	suppressions, err := suppression.New(l, f.Accounts, names.New(l, f.Rules, f.Log), nil, log)
 	enginetest.Must(t, err)
 	p := queuedCallbacks{next: make(chan []notifier.Receipt, 1)}
 	p.next <- receipts

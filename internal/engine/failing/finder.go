@@ -24,7 +24,7 @@ const (
 
 // Tallier reads stored counts, oldest first.
 type Tallier interface {
-	Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]ledger.Tally, error)
+	Tallies(ctx context.Context, series tally.Series, since time.Time, step time.Duration) ([]ledger.Tally, error)
 }
 
 // Key identifies the deliveries of a message type on a channel.
@@ -161,7 +161,7 @@ func sumInterval(tallies []ledger.Tally) Counts {
 	c := Counts{From: tallies[0].From}
 	var mostFailures int64
 	for _, t := range tallies {
-		switch t.State {
+		switch t.Metric {
 		case tally.OK:
 			c.OK += t.Count
 			continue
@@ -179,9 +179,9 @@ func sumInterval(tallies []ledger.Tally) Counts {
 			c.LateRoutine += t.Count
 			c.BouncedRoutine += countBounced(t)
 			c.LateDelayedRoutine += countDelayed(t)
-		case notifier.StatePending, notifier.StateSending, notifier.StateSent, notifier.StateDelivered, notifier.StateRejected,
-			notifier.StateUnknown, notifier.StateSuppressed, notifier.StateExpired, notifier.StateDead, notifier.StateCancelled:
-			continue // outcomes are never stored under a delivery's state
+		case tally.Deliveries, tally.Corrections, tally.Notifications, tally.Replays, tally.KeyConflicts, tally.RejectedRequests,
+			tally.ResolvedNotSent, tally.PossiblyDuplicated, tally.PossiblyLost, tally.TimeToSend:
+			continue // these belong to another series
 		}
 		c.Capped = c.Capped || t.Reason == notifier.ReasonCapped
 		if t.Count > mostFailures {

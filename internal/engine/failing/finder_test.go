@@ -14,7 +14,7 @@ func TestFind(t *testing.T) {
 	t.Parallel()
 	type outcomes struct {
 		at    time.Duration
-		state notifier.State
+		state tally.Metric
 		n     int64
 	}
 	const (

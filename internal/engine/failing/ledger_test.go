@@ -2,6 +2,7 @@ package failing
 
 import (
 	"context"
+	"math"
 	"slices"
 	"testing"
 	"testing/fstest"
@@ -42,15 +43,15 @@ func newCounts(t *testing.T, channel notifier.Channel, lifetime time.Duration) *
 }
 
 // add counts n outcomes. It must be called in order of time.
-func (c *counts) add(at time.Time, state notifier.State, reason notifier.Reason, n int64) {
+func (c *counts) add(at time.Time, state tally.Metric, reason notifier.Reason, n int64) {
 	for _, step := range []time.Duration{time.Minute, quarter} {
 		rows, from := c.byStep[step], at.Truncate(step)
 		interval := rows[firstFrom(rows, from):]
-		if i := slices.IndexFunc(interval, func(t ledger.Tally) bool { return t.State == state && t.Reason == reason }); i >= 0 {
+		if i := slices.IndexFunc(interval, func(t ledger.Tally) bool { return t.Metric == state && t.Reason == reason }); i >= 0 {
 			interval[i].Count += n
 			continue
 		}
-		c.byStep[step] = append(rows, ledger.Tally{From: from, Type: testType, Channel: c.channel, State: state, Reason: reason, Count: n})
+		c.byStep[step] = append(rows, ledger.Tally{From: from, Type: testType, Channel: c.channel, Metric: state, Reason: reason, Count: n})
 	}
 }
 
@@ -59,8 +60,8 @@ func firstFrom(rows []ledger.Tally, from time.Time) int {
 	return i
 }
 
-func (c *counts) Tallies(_ context.Context, tenant string, since time.Time, step time.Duration) ([]ledger.Tally, error) {
-	if tenant != tally.Outcomes("shop") {
+func (c *counts) Tallies(_ context.Context, series tally.Series, since time.Time, step time.Duration) ([]ledger.Tally, error) {
+	if series != tally.Outcomes("shop") {
 		return nil, nil
 	}
 	rows := c.byStep[step]
@@ -79,9 +80,9 @@ func (c *counts) find(now time.Time) []Failure {
 }
 
 // bounced is the outcome of a failed receipt, for addOutcome.
-const bounced notifier.State = "bounced"
+const bounced tally.Metric = math.MaxUint8
 
-func (c *counts) addOutcome(at time.Time, outcome notifier.State, n int64) {
+func (c *counts) addOutcome(at time.Time, outcome tally.Metric, n int64) {
 	if outcome == bounced {
 		c.add(at, tally.Late, notifier.ReasonRefused, n)
 		return

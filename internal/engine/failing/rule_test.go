@@ -31,7 +31,7 @@ type site struct {
 
 type event struct {
 	at    time.Time
-	state notifier.State
+	state tally.Metric
 }
 
 func (s *site) send(at time.Time, p shares) {
@@ -173,7 +173,7 @@ func TestRule_TotalRefusal(t *testing.T) {
 				s.sendSteadily(start.Add(lookback), shares{refused: 0.02})
 				stored := newCounts(t, notifier.ChannelEmail, s.lifetime)
 				at := s.storeFirstWeek(stored)
-				isFailingAfter := func(state notifier.State) bool {
+				isFailingAfter := func(state tally.Metric) bool {
 					at = s.nextArrival(at)
 					stored.add(at, state, notifier.ReasonNone, 1)
 					return len(stored.find(at)) > 0

@@ -19,6 +19,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/engine/coord"
 	"github.com/notifier/notifier/internal/engine/fanouts"
+	"github.com/notifier/notifier/internal/engine/names"
 	"github.com/notifier/notifier/internal/engine/pause"
 	"github.com/notifier/notifier/internal/engine/request"
 	"github.com/notifier/notifier/internal/engine/status"
@@ -41,6 +42,7 @@ type Service struct {
 	Fanouts *fanouts.Service
 	Ledger  *store.Ledger
 	Caps    *coord.Client
+	Names   *names.Registry
 }
 
 // These aliases give the embedded components distinct field names.
@@ -91,6 +93,14 @@ type Receiver interface {
 
 // Policies returns the policies that currently apply to new requests.
 func (s *Service) Policies() *policy.Set { return s.Rules().Policies }
+
+// PossibleRenames returns, by type, the removed types that it may have replaced without declaring it.
+func (s *Service) PossibleRenames(ctx context.Context) (map[string][]string, error) {
+	return store.Query(ctx, func(ctx context.Context) (map[string][]string, error) {
+		err := s.Names.Refresh(ctx, "")
+		return s.Names.PossibleRenames(), err
+	})
+}
 
 // LedgerTime returns the current time on the ledger's clock, which all timestamps of a notification refer to.
 func (s *Service) LedgerTime() time.Time { return s.Ledger.Clock.Now() }

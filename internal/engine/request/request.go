@@ -67,6 +67,7 @@ func (r *Rules) Intent(req *notifier.Request, now, nodeNow time.Time) (in ledger
 		return in, nil, err
 	}
 	in.Tenant, in.Key, in.Type, in.Recipient = req.Tenant, req.Key, req.Type, req.Recipient
+	_, in.Label = SecretInKey(p, req)
 	in.Order, in.PolicyVersion, in.KeepFor = p.Order, p.Version, p.DedupeWindow
 	if closes := req.FanoutClosesAt; !closes.IsZero() {
 		if !now.Before(closes) {

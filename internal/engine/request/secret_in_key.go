@@ -2,6 +2,7 @@ package request
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -15,28 +16,64 @@ const minExposedSecret = 12
 // minExposedCode is that length for a code that is a whole word of the key. A UUID has words of four digits.
 const minExposedCode = 6
 
-// SecretInKey returns the name of a secret variable that the request's idempotency key exposes, or "".
-func SecretInKey(p *policy.Policy, req *notifier.Request) string {
-	for name, d := range p.Data {
+// hiddenSecret replaces a secret in a label.
+const hiddenSecret = "[secret]"
+
+// SecretInKey returns the name of a secret variable that the request's idempotency key exposes, and the key without any
+// secret. Both are empty if it exposes none.
+func SecretInKey(p *policy.Policy, req *notifier.Request) (name, label string) {
+	var exposed []string
+	for variable, d := range p.Data {
 		if !d.Secret {
 			continue
 		}
-		if value, ok := req.Data[name].(string); ok && keyExposes(req, value) {
-			return name
+		before := len(exposed)
+		if value, ok := req.Data[variable].(string); ok {
+			exposed = append(exposed, findExposedParts(req, value)...)
 		}
-		if d.Code && keyHasCode(req.Key, fmt.Sprint(req.Data[name])) { // a code can be a JSON number
-			return name
+		if d.Code {
+			exposed = append(exposed, findExposedCode(req.Key, fmt.Sprint(req.Data[variable]))...) // a code can be a JSON number
+		}
+		if len(exposed) > before {
+			name = variable
 		}
 	}
-	return ""
+	if name == "" {
+		return "", ""
+	}
+	return name, cutSecrets(req.Key, exposed)
 }
 
-// keyHasCode reports whether a one-time code is a whole word of the key, as in "login/u_42/481516".
-func keyHasCode(key, code string) bool {
-	if len(code) < minExposedCode || !strings.Contains(key, code) {
-		return false
+// cutSecrets replaces each stretch of key that any of the secrets covers. Secrets can overlap.
+func cutSecrets(key string, secrets []string) string {
+	covered := make([]bool, len(key))
+	for _, secret := range secrets {
+		for at := range len(key) {
+			if strings.HasPrefix(key[at:], secret) {
+				copy(covered[at:], slices.Repeat([]bool{true}, len(secret)))
+			}
+		}
 	}
-	return strings.Contains(delimitWords(key), delimitWords(code)) // a code such as WDJB-MJHT has several words
+	var label strings.Builder
+	for i := range len(key) {
+		if !covered[i] {
+			label.WriteByte(key[i])
+		} else if i == 0 || !covered[i-1] {
+			label.WriteString(hiddenSecret)
+		}
+	}
+	return label.String()
+}
+
+// findExposedCode returns a one-time code if it is a whole word of the key, as in "login/u_42/481516".
+func findExposedCode(key, code string) []string {
+	if len(code) < minExposedCode || !strings.Contains(key, code) {
+		return nil
+	}
+	if !strings.Contains(delimitWords(key), delimitWords(code)) { // a code such as WDJB-MJHT has several words
+		return nil
+	}
+	return []string{code}
 }
 
 // delimitWords returns the runs of letters and digits in s, with a space before and after each.
@@ -45,8 +82,8 @@ func delimitWords(s string) string {
 	return " " + strings.Join(words, " ") + " "
 }
 
-// keyExposes reports whether the key contains a secret or, if that is a link, a part of it that resembles a token.
-func keyExposes(req *notifier.Request, secret string) bool {
+// findExposedParts returns a secret that the key contains or, if that is a link, its parts there that resemble a token.
+func findExposedParts(req *notifier.Request, secret string) (exposed []string) {
 	inKey := func(s string) bool { return len(s) >= minExposedSecret && strings.Contains(req.Key, s) }
 	// A secret can be a whole HTML email, for which strings.FieldsFunc takes longer than rendering does.
 	for rest := secret; rest != ""; {
@@ -57,8 +94,11 @@ func keyExposes(req *notifier.Request, secret string) bool {
 		part := rest[:end]
 		rest = rest[min(end+1, len(rest)):]
 		if inKey(part) && part != req.Recipient && strings.ContainsFunc(part, unicode.IsDigit) {
-			return true
+			exposed = append(exposed, part)
 		}
 	}
-	return inKey(secret)
+	if inKey(secret) {
+		exposed = append(exposed, secret)
+	}
+	return exposed
 }

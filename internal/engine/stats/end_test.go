@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/storage/sqlite"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // A late receipt changes the state in the dashboard's counts, but does not add to the metric of possible sends.
@@ -40,10 +41,12 @@ func TestRecordEnd(t *testing.T) {
 			t.Errorf("got log %q, want one line without the address", got)
 		}
 		got := map[string]float64{}
-		stored, err := f.Ledger.Tallies(t.Context(), d.Tenant, time.Now().Add(-time.Hour), time.Minute)
+		stored, err := f.Ledger.Tallies(t.Context(), tally.Activity(d.Tenant), time.Now().Add(-time.Hour), time.Minute)
 		enginetest.Must(t, err)
-		for _, tally := range stored {
-			got[string(tally.State)] += float64(tally.Count)
+		for _, count := range stored {
+			if count.Metric == tally.Deliveries {
+				got[string(count.State)] += float64(count.Count)
+			}
 		}
 		families, err := reg.Gather()
 		enginetest.Must(t, err)

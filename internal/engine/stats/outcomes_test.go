@@ -20,7 +20,7 @@ import (
 
 func TestCountOutcome(t *testing.T) {
 	t.Parallel()
-	type counts = map[notifier.State]int64
+	type counts = map[tally.Metric]int64
 	end := func(state notifier.State, reason notifier.Reason, changes ...func(*End)) End {
 		e := End{Tenant: "shop", Type: "code", State: state, Reason: reason, Address: notifier.Address{Value: "+15555550100"}}
 		for _, change := range changes {
@@ -79,9 +79,9 @@ func TestCountOutcome(t *testing.T) {
 					if row.Type != c.name {
 						continue
 					}
-					got[row.State] += row.Count
-					if got[row.State] == 0 {
-						delete(got, row.State)
+					got[row.Metric] += row.Count
+					if got[row.Metric] == 0 {
+						delete(got, row.Metric)
 					}
 				}
 				if diff := cmp.Diff(c.want, got); diff != "" {

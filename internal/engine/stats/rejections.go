@@ -53,7 +53,7 @@ func (r *Recorder) RecordRejection(e Rejection) {
 		code = tally.MemberConflict
 	}
 	if e.Tenant != "" {
-		r.tallies.add(tallyKey{supplementary: true, tenant: e.Tenant, typ: e.TypeLabel, state: tally.RejectedRequests, reason: notifier.Reason(code)})
+		r.tallies.add(tallyKey{tenant: e.Tenant, typ: e.TypeLabel, metric: tally.RejectedRequests, reason: notifier.Reason(code)})
 	}
 	if count := r.rejectionLog.take(rejectionKey{e.TypeLabel, e.Err.Code}, time.Now()); count > 0 {
 		r.log.Warn("request rejected", slog.String("type", shortenName(e.Type)), slog.String("code", string(e.Err.Code)),

@@ -15,13 +15,13 @@ func (r *Recorder) WarnSecretInKey(p *policy.Policy, req *notifier.Request) {
 	if p == nil {
 		return
 	}
-	name := request.SecretInKey(p, req)
+	name, _ := request.SecretInKey(p, req)
 	if name == "" {
 		return
 	}
 	// Every rejection has a code, so this entry is separate from theirs.
 	if count := r.rejectionLog.take(rejectionKey{typeLabel: p.Type}, time.Now()); count > 0 {
-		r.log.Warn("idempotency key contains a secret variable, which every API key with the read scope can see; use a random ID instead",
+		r.log.Warn("idempotency key contains a secret variable, which the event feed and the ledger keep in full; use a random ID instead",
 			slog.String("type", p.Type), slog.String("field", "data."+name), slog.String("tenant", req.Tenant), slog.Int("count", count))
 	}
 }

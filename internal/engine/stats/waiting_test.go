@@ -56,7 +56,7 @@ func TestRecordAttempt_CountsAFailingWebhook(t *testing.T) {
 		enginetest.Must(t, err)
 		var got int64
 		for _, row := range stored {
-			if row.State == tally.Failed && tally.IsWait(row.Reason) {
+			if row.Metric == tally.Failed && tally.IsWait(row.Reason) {
 				got += row.Count
 			}
 		}

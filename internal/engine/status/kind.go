@@ -77,10 +77,10 @@ var (
 		Level: Critical, Summary: "A message type is failing on {channel}",
 		logStart: "message type is failing", logEnd: "message type is no longer reported as failing",
 	}
-	PausedByCap     = &Kind{Level: Critical, Summary: "A frequency cap has paused a message type"}
-	PausedForRename = &Kind{
+	PausedByCap    = &Kind{Level: Critical, Summary: "A frequency cap has paused a message type"}
+	PossibleRename = &Kind{
 		Level:   Critical,
-		Summary: "A new message type is paused because it may be a renamed one",
-		Remedy:  "if it is, set renamed_from in its policy; then resume it",
+		Summary: "Messages are waiting because their type may have been renamed",
+		Remedy:  "set renamed_from in the new type's policy, to [] if it replaces nothing",
 	}
 )

@@ -28,6 +28,7 @@ type Source interface {
 	// Queue returns the pauses and accounts even after an error.
 	Queue(ctx context.Context) (Queue, error)
 	Backlog(ctx context.Context) ([]ledger.Backlog, error)
+	PossibleRenames(ctx context.Context) (map[string][]string, error)
 }
 
 // Monitor holds the result of a periodic check of the ledger. Polls and scrapes only read that result, so they cause no
@@ -61,7 +62,7 @@ func (m *Monitor) Check(ctx context.Context) error {
 		m.failures = failures
 	}
 	f, queueErr := m.gatherFacts(ctx)
-	problems := slices.Concat(ofFailures(m.failures, f.now), ofQueue(f), ofPauses(f.Pauses), ofTenantAccounts(f.Queue, f.policies, f.now))
+	problems := slices.Concat(ofFailures(m.failures, f.now), ofQueue(f), ofPauses(f.Pauses), ofRenames(f), ofTenantAccounts(f.Queue, f.policies, f.now))
 	err := errors.Join(findErr, queueErr)
 	if err != nil {
 		problems = append(problems, New(CheckFailed, Subject{}))
@@ -78,6 +79,9 @@ func (m *Monitor) gatherFacts(ctx context.Context) (facts, error) {
 	now := m.source.LedgerTime()
 	m.accounts = m.accounts.next(queue.Accounts, now)
 	f := facts{Queue: queue, histories: m.accounts, policies: m.source.Policies(), now: now}
+	if err == nil {
+		f.possibleRenames, err = m.source.PossibleRenames(ctx)
+	}
 	if err == nil && f.needsBacklog() {
 		f.backlog, err = m.source.Backlog(ctx)
 	}

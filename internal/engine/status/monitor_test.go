@@ -23,9 +23,9 @@ type fakeSource struct {
 	reads    int
 }
 
-func (s *fakeSource) Tallies(_ context.Context, tenant string, since time.Time, _ time.Duration) ([]ledger.Tally, error) {
+func (s *fakeSource) Tallies(_ context.Context, series tally.Series, since time.Time, _ time.Duration) ([]ledger.Tally, error) {
 	s.reads++
-	excluded := func(t ledger.Tally) bool { return tenant != tally.Outcomes(tally.AllTenants) || t.From.Before(since) }
+	excluded := func(t ledger.Tally) bool { return series != tally.Outcomes(tally.AllTenants) || t.From.Before(since) }
 	return slices.DeleteFunc(slices.Clone(s.outcomes), excluded), s.err
 }
 
@@ -37,6 +37,8 @@ func (s *fakeSource) Queue(context.Context) (Queue, error) {
 func (s *fakeSource) Backlog(context.Context) ([]ledger.Backlog, error) {
 	return nil, errors.New("counted the backlog although no account has stopped")
 }
+
+func (s *fakeSource) PossibleRenames(context.Context) (map[string][]string, error) { return nil, nil }
 
 func (s *fakeSource) LedgerTime() time.Time { return s.now }
 
@@ -74,7 +76,7 @@ func TestMonitor(t *testing.T) {
 	m.AwaitCheck(t.Context())
 
 	const problem = "reset is failing on email: 3 failures, usually with the reason refused"
-	outcome := ledger.Tally{From: source.now, Type: "reset", Channel: notifier.ChannelEmail, State: tally.Failed, Reason: notifier.ReasonRefused, Count: 3}
+	outcome := ledger.Tally{From: source.now, Type: "reset", Channel: notifier.ChannelEmail, Metric: tally.Failed, Reason: notifier.ReasonRefused, Count: 3}
 	source.outcomes = append(source.outcomes, outcome)
 	check("after three refusals", problem)
 	source.err = errors.New("timeout")
@@ -88,7 +90,7 @@ func TestMonitor(t *testing.T) {
 		t.Errorf("the failure ended without a success:\n%s", &log)
 	}
 
-	source.outcomes = append(source.outcomes, ledger.Tally{From: source.now, Type: "reset", Channel: notifier.ChannelEmail, State: tally.OK, Count: 3})
+	source.outcomes = append(source.outcomes, ledger.Tally{From: source.now, Type: "reset", Channel: notifier.ChannelEmail, Metric: tally.OK, Count: 3})
 	check("after three successes")
 	for _, line := range []string{`ERROR msg="message type is failing" type=reset channel=email reason=refused count=3`, "no longer reported as failing"} {
 		if strings.Count(log.String(), line) != 1 {

@@ -31,6 +31,8 @@ type facts struct {
 	Queue
 	histories accountHistories
 	policies  *policy.Set
+	// possibleRenames holds the removed types that each type may have replaced.
+	possibleRenames map[string][]string
 	// backlog is costly to count, so it is set only if needsBacklog reports true.
 	backlog []ledger.Backlog
 	// now is in ledger time.
@@ -83,7 +85,7 @@ func (f facts) needsBacklog() bool {
 			return true
 		}
 	}
-	return false
+	return len(f.possibleRenames) > 0 && len(f.Lanes) > 0
 }
 
 func (f facts) sortedLanes() []notifier.Lane {

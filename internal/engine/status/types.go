@@ -2,10 +2,14 @@ package status
 
 import (
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/failing"
+	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -41,19 +45,29 @@ func describeCounts(r failing.Run) string {
 // ofPauses returns a problem for each active pause that no operator has asked for.
 func ofPauses(pauses []notifier.Pause) (problems []Problem) {
 	for _, pause := range pauses {
-		add := func(kind *Kind, detail string) {
-			p := New(kind, Subject{PauseID: pause.ID})
-			p.Since = pause.Since
-			p.Tenant = pause.Tenant
-			p.Detail = detail
-			problems = append(problems, p)
+		if pause.Cause != notifier.PauseCap {
+			continue
 		}
-		if pause.Cause == notifier.PauseCap {
-			add(PausedByCap, fmt.Sprintf("A frequency cap has paused %s for tenant %s", pause.Type, pause.Tenant))
-		}
-		if IsRenamePause(pause) {
-			add(PausedForRename, pause.Type+" is paused because it may be a renamed type")
-		}
+		p := New(PausedByCap, Subject{PauseID: pause.ID})
+		p.Since = pause.Since
+		p.Tenant = pause.Tenant
+		p.Detail = fmt.Sprintf("A frequency cap has paused %s for tenant %s", pause.Type, pause.Tenant)
+		problems = append(problems, p)
 	}
 	return problems
+}
+
+// ofRenames returns a problem if deliveries wait for an operator to state whether their type was renamed.
+func ofRenames(f facts) []Problem {
+	isWaiting := func(b ledger.Backlog) bool { return b.Reason == notifier.ReasonPossibleRename && b.Count > 0 }
+	if len(f.possibleRenames) == 0 || !slices.ContainsFunc(f.backlog, isWaiting) {
+		return nil
+	}
+	var renames []string
+	for _, typ := range slices.Sorted(maps.Keys(f.possibleRenames)) {
+		renames = append(renames, typ+" may replace "+strings.Join(f.possibleRenames[typ], " or "))
+	}
+	p := New(PossibleRename, Subject{})
+	p.Detail = "Messages are waiting for people who suppressed a removed type: " + strings.Join(renames, ", ")
+	return []Problem{p}
 }

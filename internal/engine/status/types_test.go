@@ -1,11 +1,13 @@
 package status
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/failing"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 func TestOfFailures_IsCriticalForAnHour(t *testing.T) {
@@ -25,10 +27,23 @@ func TestOfPauses(t *testing.T) {
 		{ID: "1", Cause: notifier.PauseOperator, Type: "news"},
 		{ID: "2", Cause: notifier.PauseRewound},
 		{ID: "3", Cause: notifier.PauseCap, Type: "digest", Tenant: "acme"},
-		RenamePause("receipt", []string{"invoice"}),
 	})
-	wantKinds(t, got, PausedByCap, PausedForRename)
-	if got[0].Tenant != "acme" || got[1].Tenant != "" {
-		t.Errorf("got the tenants %q and %q, want acme and none", got[0].Tenant, got[1].Tenant)
+	wantKinds(t, got, PausedByCap)
+	if got[0].Tenant != "acme" {
+		t.Errorf("got the tenant %q, want acme", got[0].Tenant)
 	}
+}
+
+func TestOfRenames(t *testing.T) {
+	t.Parallel()
+	possible := map[string][]string{"weekly": {"digest", "offer"}}
+	waiting := []ledger.Backlog{{State: notifier.StatePending, Reason: notifier.ReasonPossibleRename, Count: 1}}
+	got := ofRenames(facts{possibleRenames: possible, backlog: waiting})
+	wantKinds(t, got, PossibleRename)
+	if want := "weekly may replace digest or offer"; !strings.HasSuffix(got[0].Detail, want) {
+		t.Errorf("got %q, want it to end with %q", got[0].Detail, want)
+	}
+	// Nothing waits, or the policy has stated renamed_from since.
+	wantKinds(t, ofRenames(facts{possibleRenames: possible, backlog: []ledger.Backlog{{Reason: notifier.ReasonDue, Count: 1}}}))
+	wantKinds(t, ofRenames(facts{backlog: waiting}))
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 var (
@@ -30,10 +32,10 @@ func checkDecisions(t *testing.T, sms bool, cases []decisionCase) {
 	t.Helper()
 	names := []string{allow: "allow", holdBackup: "hold the backup", block: "block"}
 	for _, tc := range cases {
-		tc.out.kind = cmp.Or(tc.out.kind, optedOut)
+		tc.out.kind = cmp.Or(tc.out.kind, ledger.OptOut)
 		tc.out.chosenAt = chosenAt
 		tc.out.storedAt = chosenAt
-		tc.in.kind = optedIn
+		tc.in.kind = ledger.OptIn
 		tc.in.chosenAt = cmp.Or(tc.in.chosenAt, justAfter)
 		tc.msg.sms = sms
 		tc.msg.typ = "offer"
@@ -48,20 +50,20 @@ func checkDecisions(t *testing.T, sms bool, cases []decisionCase) {
 func TestDecide_SMS(t *testing.T) {
 	t.Parallel()
 	stop := Choice{via: viaMain}
-	informal := Choice{kind: optedOutExceptCodes, via: viaMain}
+	informal := Choice{kind: ledger.OptOutExceptCodes, via: viaMain}
 	code := message{code: true}
 	renamed := source{account: "former", sender: viaMain.sender}
-	refusal := Choice{listed: true, typ: "offer", via: viaMain}
+	refusal := Choice{listed: true, refusal: true, typ: "offer", via: viaMain}
 	firstHop := message{code: true, hopsSoFar: []source{viaMain, viaBackup}, laterHops: []source{viaOther, viaBackup, renamed}}
 	fallback := message{code: true, earlierHops: []source{viaOther}}
-	listedReply := func(via source) Choice { return Choice{listed: true, typ: "offer", via: via, delivery: "ntf_1.0"} }
+	listedReply := func(via source) Choice { return Choice{listed: true, typ: "offer", via: via} }
 	checkDecisions(t, true, []decisionCase{
 		{name: "STOP", out: stop, want: block},
 		{name: "STOP, code", out: stop, msg: code, want: block},
 		{name: "STOP to another number", out: Choice{via: viaOther}, want: allow},
 		{name: "STOP to the same number under another name", out: Choice{via: renamed}, want: block},
 		{name: "STOP to the account's former number", out: Choice{via: source{account: "main", sender: "+15005550001"}}, want: block},
-		{name: "only a START", out: Choice{kind: optedIn, via: viaMain}, want: allow},
+		{name: "only a START", out: Choice{kind: ledger.OptIn, via: viaMain}, want: allow},
 		{name: "later START", out: stop, in: Choice{via: viaMain}, want: allow},
 		{name: "earlier START", out: stop, in: Choice{via: viaMain, chosenAt: justBefore}, want: block},
 		{name: "START to the backup", out: stop, in: Choice{via: viaBackup}, want: block},
@@ -70,14 +72,14 @@ func TestDecide_SMS(t *testing.T) {
 		{name: "STOP to the backup that sent the type", out: Choice{via: viaBackup}, msg: message{prompted: true, code: true}, want: block},
 		{name: "STOP to a standby", out: Choice{via: viaBackup}, msg: message{standby: true}, want: block},
 		{name: "STOP to a standby, code", out: Choice{via: viaBackup}, msg: message{standby: true, code: true}, want: holdBackup},
-		{name: "ambiguous reply to a standby", out: Choice{kind: optedOutOfBackups, via: viaBackup}, msg: message{standby: true}, want: holdBackup},
+		{name: "ambiguous reply to a standby", out: Choice{kind: ledger.OptOutOfBackups, via: viaBackup}, msg: message{standby: true}, want: holdBackup},
 
 		{name: "refusal", out: refusal, want: block},
 		{name: "refusal, code", out: refusal, msg: code, want: holdBackup},
-		{name: "refusal by the backup, code", out: Choice{listed: true, typ: "offer", via: viaBackup}, msg: code, want: allow},
+		{name: "refusal by the backup, code", out: Choice{listed: true, refusal: true, typ: "offer", via: viaBackup}, msg: code, want: allow},
 		{name: "refusal, code, backup with the same number", out: refusal, msg: message{backup: renamed, code: true}, want: holdBackup},
-		{name: "refusal without an account, code", out: Choice{listed: true, typ: "offer"}, msg: code, want: holdBackup},
-		{name: "listed reply, code", out: Choice{listed: true, typ: "offer", via: viaMain, delivery: "ntf_1.0"}, msg: code, want: block},
+		{name: "refusal without an account, code", out: Choice{listed: true, refusal: true, typ: "offer"}, msg: code, want: holdBackup},
+		{name: "listed reply, code", out: Choice{listed: true, typ: "offer", via: viaMain}, msg: code, want: block},
 		{name: "added by a person, code", out: Choice{listed: true, byPerson: true}, msg: code, want: block},
 		{name: "informal reply", out: informal, want: block},
 		{name: "informal reply, code", out: informal, msg: code, want: allow},
@@ -92,10 +94,10 @@ func TestDecide_SMS(t *testing.T) {
 		{name: "STOP to an earlier hop", out: Choice{via: viaOther}, msg: fallback, want: block},
 		{name: "STOP and START to an earlier hop", out: Choice{via: viaOther}, in: Choice{via: viaOther}, msg: fallback, want: allow},
 		{name: "STOP to an earlier hop, START to this one", out: Choice{via: viaOther}, in: Choice{via: viaMain}, msg: fallback, want: block},
-		{name: "informal reply to an earlier hop, code", out: Choice{kind: optedOutExceptCodes, via: viaOther}, msg: fallback, want: allow},
-		{name: "ambiguous reply to an earlier hop", out: Choice{kind: optedOutOfBackups, via: viaOther}, msg: fallback, want: allow},
+		{name: "informal reply to an earlier hop, code", out: Choice{kind: ledger.OptOutExceptCodes, via: viaOther}, msg: fallback, want: allow},
+		{name: "ambiguous reply to an earlier hop", out: Choice{kind: ledger.OptOutOfBackups, via: viaOther}, msg: fallback, want: allow},
 
-		{name: "ambiguous reply", out: Choice{kind: optedOutOfBackups, via: viaMain}, msg: message{prompted: true}, want: holdBackup},
+		{name: "ambiguous reply", out: Choice{kind: ledger.OptOutOfBackups, via: viaMain}, msg: message{prompted: true}, want: holdBackup},
 		{name: "listed for this type", out: Choice{listed: true, typ: "offer", via: viaOther}, want: block},
 		{name: "listed for another type", out: Choice{listed: true, typ: "news", via: viaMain}, want: holdBackup},
 		{name: "listed, later START", out: Choice{listed: true, typ: "offer", via: viaMain}, in: Choice{via: viaMain}, want: allow},

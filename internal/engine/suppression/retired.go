@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/request"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // This file keeps a STOP in effect after its source is retired: no account has its name or its number any longer.
@@ -17,7 +18,7 @@ import (
 
 // isRetiredStop reports whether c is a STOP to a retired source.
 func isRetiredStop(rules *request.Rules, c *Choice) bool {
-	if c.kind == optedIn || c.via.account == "" || optOutCause(c.channel) != notifier.CauseStop {
+	if c.kind == ledger.OptIn || c.via.account == "" || optOutCause(c.channel) != notifier.CauseStop {
 		return false
 	}
 	if _, exists := rules.Accounts[c.channel][c.via.account]; exists {
@@ -36,14 +37,15 @@ func isRetiredStop(rules *request.Rules, c *Choice) bool {
 func (m *Manager) inheritStops(ctx context.Context, all records, d *notifier.Delivery) (inherited records, err error) {
 	rules := m.rules()
 	mayApply := func(c *Choice) bool { return isRetiredStop(rules, c) && !all.revoke(c) }
-	if isCode(rules, d) || d.Terms.ShortLived || !slices.ContainsFunc(all, mayApply) {
+	record := slices.IndexFunc(all, mayApply)
+	if isCode(rules, d) || d.Terms.ShortLived || record < 0 {
 		return nil, nil
 	}
 	active, err := listActive(ctx, m.ledger, d, notifier.CauseStop)
 	for i := range active {
-		if c := describeChoice(rules, &active[i]); !c.isRefusal() && mayApply(c) {
+		if c := describeChoice(rules, &active[i]); !c.refusal && mayApply(c) {
 			inherited = append(inherited, &Choice{
-				kind: optedOutExceptCodes, channel: c.channel, address: c.address, status: c.status,
+				kind: ledger.OptOutExceptCodes, channel: c.channel, address: c.address, status: all[record].status,
 				via: describeSource(rules, c.channel, d.Lane.Account), chosenAt: c.chosenAt, storedAt: c.storedAt,
 			})
 		}

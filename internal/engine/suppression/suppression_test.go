@@ -12,13 +12,14 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/enginetest"
+	"github.com/notifier/notifier/internal/engine/names"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/sqlite"
 )
 
 func newManager(t *testing.T, f *enginetest.Fixture, secret string) *Manager {
 	t.Helper()
-	m, err := New(f.Ledger, f.Accounts, f.Rules, []byte(secret), f.Log)
+	m, err := New(f.Ledger, f.Accounts, names.New(f.Ledger, f.Rules, f.Log), []byte(secret), f.Log)
 	enginetest.Must(t, err)
 	return m
 }

@@ -37,7 +37,7 @@ func onBothLedgers(t *testing.T, test func(*testing.T, *config.Project)) {
 			})
 			if ledger == "postgres" {
 				p.LedgerFile, p.Ledger, p.Claims = "", servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).URL()
-				if _, err := service.Migrate(t.Context(), p.Settings); err != nil {
+				if _, err := service.Migrate(t.Context(), p.Settings, func(string) {}); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -107,12 +107,12 @@ func TestOverview_FailingReceivers(t *testing.T) {
 // failingTypes counts ten recent failures of each type on SMS, with the given reason.
 type failingTypes map[string]notifier.Reason
 
-func (f failingTypes) Tallies(_ context.Context, tenant string, _ time.Time, _ time.Duration) (all []ledger.Tally, err error) {
-	if tenant != tally.Outcomes(calls.DefaultTenant) {
+func (f failingTypes) Tallies(_ context.Context, series tally.Series, _ time.Time, _ time.Duration) (all []ledger.Tally, err error) {
+	if series != tally.Outcomes(calls.DefaultTenant) {
 		return nil, nil
 	}
 	for typ, reason := range f {
-		all = append(all, ledger.Tally{From: time.Now(), Type: typ, Channel: notifier.ChannelSMS, State: tally.Failed, Reason: reason, Count: 10})
+		all = append(all, ledger.Tally{From: time.Now(), Type: typ, Channel: notifier.ChannelSMS, Metric: tally.Failed, Reason: reason, Count: 10})
 	}
 	return all, nil
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/internal/storage/waiting"
 	"github.com/notifier/notifier/policy"
 )
@@ -27,7 +28,7 @@ import (
 // Engine provides the data that the pages show beyond the API's calls. operations.Service implements it.
 type Engine interface {
 	// Tallies returns a tenant's delivery counts per interval.
-	Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]ledger.Tally, error)
+	Tallies(ctx context.Context, series tally.Series, since time.Time, step time.Duration) ([]ledger.Tally, error)
 	// Content returns a delivery's content. Removed content is a *notifier.Error with CodeNotFound.
 	Content(ctx context.Context, tenant string, id notifier.DeliveryID) (notifier.Content, error)
 	// AccountViews returns the state of this node's provider accounts.

@@ -24,9 +24,10 @@ type storedOutcome struct {
 	err    error
 }
 
-func (o storedOutcome) Tallies(_ context.Context, tenant string, since time.Time, step time.Duration) ([]ledger.Tally, error) {
-	if tenant == o.tenant {
+func (o storedOutcome) Tallies(_ context.Context, series tally.Series, since time.Time, step time.Duration) ([]ledger.Tally, error) {
+	if series == tally.Activity(o.tenant) {
 		ordinary := o.count
+		ordinary.Metric = tally.Deliveries
 		ordinary.State = notifier.StateRejected
 		if ordinary.Reason == notifier.ReasonTooLate {
 			ordinary.State = notifier.StateExpired
@@ -34,14 +35,14 @@ func (o storedOutcome) Tallies(_ context.Context, tenant string, since time.Time
 		return []ledger.Tally{ordinary}, nil
 	}
 	isLastDay := step > time.Minute && time.Since(since) < 25*time.Hour
-	if tenant != tally.Outcomes(o.tenant) || !isLastDay || o.count.From.Before(since) {
+	if series != tally.Outcomes(o.tenant) || !isLastDay || o.count.From.Before(since) {
 		return nil, nil
 	}
 	return []ledger.Tally{o.count}, o.err
 }
 
 func newExpiries(typ string, ago time.Duration) storedOutcome {
-	count := ledger.Tally{From: time.Now().Add(-ago), Type: typ, Channel: notifier.ChannelEmail, State: tally.Late, Reason: notifier.ReasonTooLate, Count: 2}
+	count := ledger.Tally{From: time.Now().Add(-ago), Type: typ, Channel: notifier.ChannelEmail, Metric: tally.Late, Reason: notifier.ReasonTooLate, Count: 2}
 	return storedOutcome{tenant: calls.DefaultTenant, count: count}
 }
 

@@ -13,14 +13,15 @@ import (
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // storedOutcomes combines several stored counts.
 type storedOutcomes []storedOutcome
 
-func (all storedOutcomes) Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) (counts []ledger.Tally, err error) {
+func (all storedOutcomes) Tallies(ctx context.Context, series tally.Series, since time.Time, step time.Duration) (counts []ledger.Tally, err error) {
 	for _, o := range all {
-		more, err := o.Tallies(ctx, tenant, since, step)
+		more, err := o.Tallies(ctx, series, since, step)
 		if err != nil {
 			return nil, err
 		}

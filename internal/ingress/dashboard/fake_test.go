@@ -27,6 +27,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/internal/storage/waiting"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/templates"
@@ -195,8 +196,8 @@ func (f *fake) Notifications(ctx context.Context, tenant string, ids []notifier.
 	return all, nil
 }
 
-func (f *fake) Tallies(ctx context.Context, tenant string, _ time.Time, _ time.Duration) ([]ledger.Tally, error) {
-	if tenant != calls.DefaultTenant {
+func (f *fake) Tallies(ctx context.Context, series tally.Series, _ time.Time, _ time.Duration) ([]ledger.Tally, error) {
+	if series != tally.Activity(calls.DefaultTenant) {
 		return nil, nil
 	}
 	return f.tallies, f.simulateRead(ctx)
@@ -425,6 +426,6 @@ type talliedEngine struct {
 	source failing.Tallier
 }
 
-func (e talliedEngine) Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]ledger.Tally, error) {
-	return e.source.Tallies(ctx, tenant, since, step)
+func (e talliedEngine) Tallies(ctx context.Context, series tally.Series, since time.Time, step time.Duration) ([]ledger.Tally, error) {
+	return e.source.Tallies(ctx, series, since, step)
 }

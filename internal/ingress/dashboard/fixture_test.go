@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/status"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 const digestEmail = `{"subject": "Your week", "text": "Three articles.", "from": "Shop <news@example.com>",
@@ -72,6 +73,6 @@ func newIncidentFake(t testing.TB, now time.Time) *fake {
 	f.tallies = append(f.tallies,
 		ledger.Tally{From: now, Type: "weekly_digest", Channel: notifier.ChannelEmail, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Count: 3},
 		ledger.Tally{From: now.Add(-3 * time.Hour), Type: "order_shipped", Channel: notifier.ChannelSMS, State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed, Count: 1204},
-		ledger.Tally{From: now, Type: "order_shipped", Count: 17})
+		ledger.Tally{From: now, Type: "order_shipped", Metric: tally.Replays, Count: 17})
 	return f
 }

@@ -47,7 +47,7 @@ func TestNotification_ExplainsHeldRetry(t *testing.T) {
 func TestNotification_ExplainsWaitForRetryCounter(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	stopped := notifier.AttemptView{Outcome: "not_sent", Reason: notifier.ReasonGate, ProviderStatus: "retry counter is full: hourly"}
+	stopped := notifier.AttemptView{Outcome: "not_sent", Reason: notifier.ReasonRetryCounter, ProviderStatus: "retry counter is full: hourly"}
 	n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: time.Now()},
 		notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: notifier.ReasonRetryCounter, PossibleEffects: 3,
 			NextAttemptAt: new(time.Now().Add(time.Hour)), Attempts: []notifier.AttemptView{stopped}})
@@ -62,7 +62,7 @@ func TestNotification_ExplainsWaitForRetryCounter(t *testing.T) {
 func TestNotification_ExplainsLiveCheck(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	stopped := notifier.AttemptView{Outcome: "not_sent", Reason: notifier.ReasonGate, ProviderStatus: "live check: 503"}
+	stopped := notifier.AttemptView{Outcome: "not_sent", Reason: notifier.ReasonLiveCheck, ProviderStatus: "live check: 503"}
 	n := f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_1", AcceptedAt: time.Now()},
 		notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StatePending, Reason: notifier.ReasonLiveCheck, Attempts: []notifier.AttemptView{stopped}})
 	newSite(f.config()).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "for the provider to pass a live check", "Attempt postponed", "live check: 503")

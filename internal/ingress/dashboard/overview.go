@@ -139,12 +139,7 @@ func chartRange(p period, now time.Time) (since time.Time, step time.Duration) {
 func (d *Dashboard) loadTallies(v *request, p period) ([]ledger.Tally, error) {
 	since, step := chartRange(p, v.now)
 	return d.tallies.get(v.Context(), p.Value+" "+v.who.Tenant, func(ctx context.Context) ([]ledger.Tally, error) {
-		ordinary, err := d.cfg.Engine.Tallies(ctx, v.who.Tenant, since, step)
-		if err != nil {
-			return nil, err
-		}
-		supplementary, err := d.cfg.Engine.Tallies(ctx, tally.Tenant(v.who.Tenant), since, step)
-		return slices.Concat(ordinary, supplementary), err
+		return d.cfg.Engine.Tallies(ctx, tally.Activity(v.who.Tenant), since, step)
 	})
 }
 

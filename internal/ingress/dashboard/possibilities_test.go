@@ -69,7 +69,7 @@ func TestPossibilities_AreListedAndExplained(t *testing.T) {
 func TestOverview_FigureOfTypeLinksToType(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	f.tallies = []ledger.Tally{{From: time.Now(), Type: "login_code", State: tally.PossiblyDuplicated, Count: 7}}
+	f.tallies = []ledger.Tally{{From: time.Now(), Type: "login_code", Metric: tally.PossiblyDuplicated, Count: 7}}
 	row := findDescendants(newSite(f.config()).get(t, "/").findElements("tbody")[0], "a")
 	link := attr(row[len(row)-1], "href")
 	for _, want := range []string{"type=login_code", "possibly=duplicated", "within=all", "ended_since="} {

@@ -70,16 +70,29 @@ func sendManySMS(t *testing.T, s *reasonEnv, r *reasonRow) {
 func storeUnknownFormat(t *testing.T, s *reasonEnv, r *reasonRow) {
 	pause := s.pause(t, r)
 	n := s.send(t, s.running, r, message{number: "+4930123456"})
+	s.execSQL(t, `UPDATE delivery SET address = '{"value":["a"]}' WHERE d = (SELECT n FROM notification WHERE key = ?)`, string(r.reason))
+	s.callAPI(t, apiKey, http.MethodDelete, "/v1/pauses/"+pause.ID+"?why=a+test", "", &struct{}{})
+	n.waitForReason(t, r)
+}
+
+func (s *reasonEnv) execSQL(t *testing.T, statement string, args ...any) {
+	t.Helper()
 	db, err := sql.Open("sqlite", "file:"+filepath.Join(s.dir, "notifier.db")+"?_pragma=busy_timeout(60000)")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	if _, err := db.Exec(`UPDATE delivery SET address = '{"value":["a"]}' WHERE d = (SELECT n FROM notification WHERE key = ?)`, string(r.reason)); err != nil {
+	if _, err := db.Exec(statement, args...); err != nil {
 		t.Fatal(err)
 	}
-	s.callAPI(t, apiKey, http.MethodDelete, "/v1/pauses/"+pause.ID+"?why=a+test", "", &struct{}{})
-	n.waitForReason(t, r)
+}
+
+// sendAfterPossibleRename stores a possible rename as another node would, because a reload would affect the other rows.
+func sendAfterPossibleRename(t *testing.T, s *reasonEnv, r *reasonRow) {
+	s.callAPI(t, apiKey, http.MethodPost, "/v1/suppressions", `{"recipient": "`+string(r.reason)+`", "type": "due"}`, &notifier.Suppression{})
+	s.execSQL(t, `INSERT INTO type_rename (type, former, declared) VALUES (?, 'due', false)`, string(r.reason))
+	time.Sleep(time.Second) // the node's copy of the renames expires
+	sendAndWaitForReason(t, s, r)
 }
 
 func sendToUntrustedServer(t *testing.T, s *reasonEnv, r *reasonRow) {
@@ -196,7 +209,7 @@ func (s *reasonEnv) startNode(t *testing.T, redis *servertest.Redis) (*running, 
 	text := strings.Replace(s.config, "ledger: sqlite:notifier.db", "ledger: "+servertest.SharedPostgres(t).Database(t)+"\nclaims: "+redis.URL(), 1)
 	name := filepath.Base(t.Name()) + ".yaml"
 	p := loadProject(t, s.dir, name, fstest.MapFS{name: {Data: []byte(text)}})
-	if _, err := service.Migrate(t.Context(), p.Settings); err != nil {
+	if _, err := service.Migrate(t.Context(), p.Settings, func(string) {}); err != nil {
 		t.Fatal(err)
 	}
 	return startService(t, p, service.Options{}), p

@@ -67,6 +67,7 @@ var reasons = map[notifier.Reason]explanation{
 	notifier.ReasonRedisDown:      {"Redis is unavailable", "restore Redis"},
 	notifier.ReasonEntityBusy:     {"an older version of the same entity is in flight", automatic},
 	notifier.ReasonNextChannel:    {"an earlier step of the route is tried first", automatic},
+	notifier.ReasonPossibleRename: {"the recipient suppressed a removed type that this one may replace", "set renamed_from in the type's policy, to [] if it replaces nothing"},
 	// Unknown outcomes.
 	notifier.ReasonReplyLost:     {"the connection closed before the response arrived", checkLog},
 	notifier.ReasonTimeOut:       {"the request timed out", checkLog},

@@ -82,10 +82,10 @@ const (
 
 // judgeTally returns the result of the requests that t counts.
 func judgeTally(t ledger.Tally) requestResult {
-	if t.State == tally.Notifications || t.State == tally.Replays {
+	if t.Metric == tally.Notifications || t.Metric == tally.Replays {
 		return storedRequest
 	}
-	if t.State != tally.RejectedRequests {
+	if t.Metric != tally.RejectedRequests {
 		return ignoredRequest
 	}
 	switch notifier.Code(t.Reason) {

@@ -44,8 +44,8 @@ func TestOverview_RejectedRequests(t *testing.T) {
 			for _, m := range c.minutes {
 				from := time.Now().Add(-time.Duration(m.ago) * time.Minute)
 				f.tallies = append(f.tallies,
-					ledger.Tally{From: from, Type: c.typ, State: tally.RejectedRequests, Reason: c.code, Count: m.rejected},
-					ledger.Tally{From: from, Type: c.typ, State: tally.Notifications, Count: m.accepted})
+					ledger.Tally{From: from, Type: c.typ, Metric: tally.RejectedRequests, Reason: c.code, Count: m.rejected},
+					ledger.Tally{From: from, Type: c.typ, Metric: tally.Notifications, Count: m.accepted})
 			}
 			newSite(f.config()).get(t, "/?range=7d").wantText(t, http.StatusOK, c.want)
 		})
@@ -56,8 +56,8 @@ func TestOverview_RejectedRequests(t *testing.T) {
 func TestOverview_FanoutRerun(t *testing.T) {
 	t.Parallel()
 	for name, valid := range map[string]ledger.Tally{
-		"same data":    {State: tally.Replays},
-		"changed data": {State: tally.RejectedRequests, Reason: notifier.Reason(tally.MemberConflict)},
+		"same data":    {Metric: tally.Replays},
+		"changed data": {Metric: tally.RejectedRequests, Reason: notifier.Reason(tally.MemberConflict)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for count, want := range map[int64]string{80: "No problems detected", 5: "20 of the last 25 requests"} {
@@ -65,7 +65,7 @@ func TestOverview_FanoutRerun(t *testing.T) {
 				valid.From = time.Now()
 				valid.Type = "weekly_digest"
 				valid.Count = count
-				f.tallies = []ledger.Tally{valid, {From: valid.From, Type: valid.Type, State: tally.RejectedRequests, Reason: "no_address", Count: 20}}
+				f.tallies = []ledger.Tally{valid, {From: valid.From, Type: valid.Type, Metric: tally.RejectedRequests, Reason: "no_address", Count: 20}}
 				newSite(f.config()).get(t, "/").wantText(t, http.StatusOK, want)
 			}
 		})

@@ -35,8 +35,9 @@ type figures struct {
 }
 
 func (f *figures) add(t *ledger.Tally) {
-	switch t.State {
-	case notifier.StateSending, notifier.StateDelivered: // already counted as created and as sent
+	switch t.Metric {
+	case tally.Deliveries, tally.Corrections:
+		f.addDeliveries(t)
 	case tally.Notifications:
 		f.Notifications += t.Count
 	case tally.Replays:
@@ -48,6 +49,23 @@ func (f *figures) add(t *ledger.Tally) {
 		f.rejectedByCode[t.Reason] += t.Count
 	case tally.KeyConflicts:
 		f.KeyConflicts += t.Count
+	case tally.ResolvedNotSent:
+		f.Failed += t.Count
+	case tally.PossiblyDuplicated:
+		f.PossiblyDuplicated += t.Count
+	case tally.PossiblyLost:
+		f.PossiblyLost += t.Count
+	case tally.TimeToSend:
+		if i := slices.Index(tally.Buckets[:], t.Above); i >= 0 {
+			f.timeToSend[i] += t.Count
+		}
+	case tally.OK, tally.Failed, tally.Routine, tally.Late, tally.LateRoutine: // these belong to another series
+	}
+}
+
+func (f *figures) addDeliveries(t *ledger.Tally) {
+	switch t.State {
+	case notifier.StateSending, notifier.StateDelivered: // already counted as created and as sent
 	case notifier.StatePending:
 		f.Created += t.Count
 	case notifier.StateSent:
@@ -57,18 +75,10 @@ func (f *figures) add(t *ledger.Tally) {
 	case notifier.StateExpired:
 		f.Failed += t.Count
 		f.Expired += t.Count
-	case notifier.StateRejected, notifier.StateDead, tally.ResolvedNotSent:
+	case notifier.StateRejected, notifier.StateDead:
 		f.Failed += t.Count
 	case notifier.StateSuppressed, notifier.StateCancelled:
 		f.addWithheld(t)
-	case tally.PossiblyDuplicated:
-		f.PossiblyDuplicated += t.Count
-	case tally.PossiblyLost:
-		f.PossiblyLost += t.Count
-	case tally.TimeToSend:
-		if i := slices.IndexFunc(tally.Buckets[:], func(b tally.Bucket) bool { return b.Name == t.Reason }); i >= 0 {
-			f.timeToSend[i] += t.Count
-		}
 	}
 }
 
@@ -137,9 +147,9 @@ func bucketLabel(i int) string {
 	case -1:
 		return "–"
 	case len(tally.Buckets) - 1:
-		return "> " + formatDuration(tally.Buckets[i-1].Limit)
+		return "> " + formatDuration(tally.Buckets[i])
 	}
-	return "≤ " + formatDuration(tally.Buckets[i].Limit)
+	return "≤ " + formatDuration(tally.Buckets[i+1])
 }
 
 // statistics holds the figures of a time range in total, by type and by interval.

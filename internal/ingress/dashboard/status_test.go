@@ -165,12 +165,12 @@ func TestAccountState_WhileRetriesAreHeld(t *testing.T) {
 // refusedSenders counts ten login codes whose sender has just been refused.
 type refusedSenders struct{}
 
-func (refusedSenders) Tallies(_ context.Context, tenant string, _ time.Time, _ time.Duration) ([]ledger.Tally, error) {
-	if tenant != tally.Outcomes(calls.DefaultTenant) {
+func (refusedSenders) Tallies(_ context.Context, series tally.Series, _ time.Time, _ time.Duration) ([]ledger.Tally, error) {
+	if series != tally.Outcomes(calls.DefaultTenant) {
 		return nil, nil
 	}
 	return []ledger.Tally{{
-		From: time.Now(), Type: "login_code", Channel: notifier.ChannelEmail, State: tally.Failed, Reason: notifier.ReasonBadCredentials, Count: 10,
+		From: time.Now(), Type: "login_code", Channel: notifier.ChannelEmail, Metric: tally.Failed, Reason: notifier.ReasonBadCredentials, Count: 10,
 	}}, nil
 }
 
@@ -201,3 +201,5 @@ func TestOverview_ShowsEqualSummariesOnce(t *testing.T) {
 		}
 	}
 }
+
+func (*monitoredFake) PossibleRenames(context.Context) (map[string][]string, error) { return nil, nil }

@@ -14,6 +14,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/dashboard"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // stoppedSearch finds no unresolved deliveries before it stops.
@@ -118,7 +119,7 @@ func TestUnresolved_StoppedSearchIgnoresInaccessibleTypes(t *testing.T) {
 // unreadableTallies fails every read.
 type unreadableTallies struct{}
 
-func (unreadableTallies) Tallies(context.Context, string, time.Time, time.Duration) ([]ledger.Tally, error) {
+func (unreadableTallies) Tallies(context.Context, tally.Series, time.Time, time.Duration) ([]ledger.Tally, error) {
 	return nil, context.DeadlineExceeded
 }
 

@@ -48,7 +48,7 @@ func startShopNodes(t *testing.T) (nodes []*shop) {
 	p.LedgerFile = ""
 	p.Ledger = servertest.SharedPostgres(t).Database(t)
 	p.Claims = servertest.SharedRedis(t).URL()
-	if _, err := service.Migrate(t.Context(), p.Settings); err != nil {
+	if _, err := service.Migrate(t.Context(), p.Settings, func(string) {}); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {

@@ -57,7 +57,7 @@ func TestTimeToSend(t *testing.T) {
 	t.Parallel()
 	var f figures
 	for d, n := range map[time.Duration]int64{10 * time.Millisecond: 50, 300 * time.Millisecond: 45, 2 * time.Hour: 5} {
-		f.add(&ledger.Tally{State: tally.TimeToSend, Reason: tally.BucketOf(d), Count: n})
+		f.add(&ledger.Tally{Metric: tally.TimeToSend, Above: tally.BucketOf(d), Count: n})
 	}
 	for percent, want := range map[int64]string{50: "≤ 10 ms", 95: "≤ 1 s", 96: "> 1 h"} {
 		if got := f.TimeToSend(percent); got != want {

@@ -83,6 +83,7 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonEntityBusy, account: "pair", cause: sendWhileOlderVersionInFlight, advice: noEffect + automatic},
 	{reason: notifier.ReasonNextChannel, cause: sendBehindPausedStep, advice: noEffect + automatic,
 		policy: "channels: [{channel: webhook, template: note, account: out, give_up_after: 1h}, {channel: sms, template: note, account: main}]\nroute: first"},
+	{reason: notifier.ReasonPossibleRename, cause: sendAfterPossibleRename, advice: noEffect + "set renamed_from in the type's policy, to [] if it replaces nothing."},
 
 	// Unknown outcomes.
 	{reason: notifier.ReasonReplyLost, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultDropReply}, advice: oneEffect + checkLog},

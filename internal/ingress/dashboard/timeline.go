@@ -55,7 +55,7 @@ var actionTitles = map[notifier.ActKind]string{
 
 // internalReasons are the attempt failures that notifier itself causes, rather than the provider.
 var internalReasons = []notifier.Reason{notifier.ReasonWorkerLost, notifier.ReasonLeaseLapsed, notifier.ReasonGate, notifier.ReasonDrain,
-	notifier.ReasonClaimHeld, notifier.ReasonLedgerRewound, notifier.ReasonRedisDown, notifier.ReasonPaused}
+	notifier.ReasonLiveCheck, notifier.ReasonRetryCounter, notifier.ReasonClaimHeld, notifier.ReasonLedgerRewound, notifier.ReasonRedisDown, notifier.ReasonPaused}
 
 // failedInternally reports whether notifier itself ended an attempt. A provider can forbid an address too, and the
 // attempt then has its status code.

@@ -19,6 +19,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/engine/evidence"
+	"github.com/notifier/notifier/internal/engine/names"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
@@ -46,7 +47,7 @@ func newFixture(t *testing.T, f *enginetest.Fixture, name mailevent.Provider) *f
 			*Receiver
 		}{Receiver: p.Receiver}}
 	}
-	suppressions := must(suppression.New(f.Ledger, f.Accounts, f.Rules, nil, f.Log))
+	suppressions := must(suppression.New(f.Ledger, f.Accounts, names.New(f.Ledger, f.Rules, f.Log), nil, f.Log))
 	return &fixture{f, p, t, evidence.NewReceipts(f.Ledger, providers, suppressions, stats.New(f.Ledger, enginetest.Owner, true, f.Log), nil, f.Log)}
 }
 

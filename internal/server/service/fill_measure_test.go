@@ -14,7 +14,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier/internal/storage/ledger"
-	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // filledTime is the period over which the generated notifications were accepted.
@@ -86,13 +85,13 @@ func (f *filler) insertIndexPages(t *testing.T, s *ledger.Stretch) {
 }
 
 // insertTallies inserts the per-minute counts that the engine would have written.
-var insertTallies = `INSERT INTO tally (tenant, span, minute, type, channel, state, reason, count)
-	SELECT tenant, span, minute - minute % span, type, 'webhook', state, reason, sum(n) FROM (
-		SELECT 'default' AS tenant, minute, type, state, reason, count(*) AS n FROM filled GROUP BY 2, 3, 4, 5
-		UNION ALL SELECT 'default', minute, type, 'pending', '', count(*) FROM filled GROUP BY 2, 3
-		UNION ALL SELECT '` + tally.Tenant("default") + `', minute, type, kind, bucket, count(*) FROM filled
-			CROSS JOIN (SELECT 'notifications' AS kind, '' AS bucket UNION ALL SELECT 'time_to_send', '10ms') k GROUP BY 2, 3, 4, 5) s
-	CROSS JOIN (SELECT 1 AS span UNION ALL SELECT 15) l GROUP BY 1, 2, 3, 4, 6, 7`
+const insertTallies = `INSERT INTO tally (tenant, series, span, minute, type, channel, metric, state, reason, above_ms, count)
+	SELECT 'default', 'activity', span, minute - minute % span, type, 'webhook', metric, state, reason, 0, sum(n) FROM (
+		SELECT minute, type, 'deliveries' AS metric, state, reason, count(*) AS n FROM filled GROUP BY 1, 2, 4, 5
+		UNION ALL SELECT minute, type, 'deliveries', 'pending', '', count(*) FROM filled GROUP BY 1, 2
+		UNION ALL SELECT minute, type, metric, '', '', count(*) FROM filled
+			CROSS JOIN (SELECT 'notifications' AS metric UNION ALL SELECT 'time_to_send') k GROUP BY 1, 2, 3) s
+	CROSS JOIN (SELECT 1 AS span UNION ALL SELECT 15) l GROUP BY 3, 4, 5, 7, 8, 9`
 
 // fillSQLite replaces the notifications in a SQLite ledger with rows generated ones, which copy the lane and policy
 // terms of the first.
@@ -138,16 +137,16 @@ func fillPostgres(t *testing.T, url string, rows int) {
 	f := filler{rows: rows, now: time.Now(), blob: `'\x%x'`, texts: []string{
 		`TRUNCATE notification, delivery, q, later, outcome, directory, idem`,
 		`SELECT make_partitions(current_date - 1, current_date)`,
-		`INSERT INTO policy (type, ord, version) SELECT 'note_' || i, 'send_first', 'sha256:1' FROM generate_series(0, 7) i UNION ALL SELECT 'digest', 'send_first', 'sha256:1' ON CONFLICT DO NOTHING`,
+		`INSERT INTO policy (type, send_order, version) SELECT 'note_' || i, 'send_first', 'sha256:1' FROM generate_series(0, 7) i UNION ALL SELECT 'digest', 'send_first', 'sha256:1' ON CONFLICT DO NOTHING`,
 		`CREATE TEMPORARY TABLE filled AS SELECT i, to_timestamp(ms / 1000.0) AS at, ms / 60000 AS minute,
 				(lpad(to_hex(ms), 12, '0') || '70008' || lpad(to_hex(i), 15, '0'))::uuid AS nid, %type AS type, state, %reason AS reason
 			FROM (SELECT i, %begin + i * %time / %rows AS ms, %state AS state FROM generate_series(0::bigint, %rows - 1) i) i`,
 		`INSERT INTO idem (tenant, key, nid, keep_until) SELECT 'default', 'filled-' || i, nid, at + interval '72 hours' FROM filled`,
 		`INSERT INTO notification (nid, accepted_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
 			SELECT nid, at, p.id, 1, 'default', 'filled-' || i, 'u_' || i, sha256('x'), '\x00' FROM filled JOIN policy p USING (type)`,
-		`INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, effect_key)
+		`INSERT INTO delivery (nid, send_at, ordinal, terms, lane, caps, address, content, effect_key)
 			SELECT nid, at, 0, 1, 1, '', convert_to('thttps://example.com/u_' || i, 'UTF8'), '{"text":"Your order left"}', '\x7431' FROM filled`,
-		`INSERT INTO outcome (nid, ch, lane, ord, state, reason, fence, owner, closed, tries, maybe, finished_at, called, outcome, attempt_reason,
+		`INSERT INTO outcome (nid, ordinal, lane, send_order, state, reason, fence, owner, closed, tries, maybe, finished_at, called, outcome, attempt_reason,
 				provider_status, provider_id, started_at, unit)
 			SELECT nid, 0, 1, 'send_first', state, reason, 1, 'me', 'complete', 0, 0, at, true, CASE state WHEN 'dead' THEN 'not_sent' ELSE state END, '', '200', 'p', at, 1 FROM filled`,
 		insertTallies, `DROP TABLE filled`,

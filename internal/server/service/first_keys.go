@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
+
+// firstKeysTimeout limits how long checkFirstKeys may delay a start or reload.
+const firstKeysTimeout = 3 * time.Second
 
 var errLeavesOptOuts = errors.New("api_keys: no key belongs to the tenant default, whose suppressions do not apply to other tenants, " +
 	"so recipients who opted out would get messages again; set \"tenant: default\" in your application's key or, " +
@@ -25,7 +29,7 @@ func (s *Service) checkFirstKeys(ctx context.Context, keys []calls.Key) error {
 		return nil
 	}
 	slices.Sort(tenants)
-	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, firstKeysTimeout)
 	defer cancel()
 	switch leaves, err := s.leavesOptOuts(ctx, slices.Compact(tenants)); {
 	case err != nil:

@@ -37,7 +37,7 @@ func TestMeasureOutage_SQLite(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const requeue = `INSERT INTO queue SELECT nid, ch, d, 1, ord, 0, 'pending', 'backoff', 1, 1, NULL, 'me', 'returned', 0, 0,
+	const requeue = `INSERT INTO queue SELECT nid, ordinal, d, 1, send_order, 0, 'pending', 'backoff', 1, 1, NULL, 'me', 'returned', 0, 0,
 		(unixepoch() + 3600) * 1000000, (unixepoch() + 7200) * 1000000, 0, 0, 1, '' FROM outcome; DELETE FROM outcome`
 	if _, err := db.ExecContext(t.Context(), requeue); err != nil {
 		t.Fatal(err)
@@ -61,7 +61,7 @@ func TestMeasureOutage_Postgres(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close(context.Background())
-	const requeue = `INSERT INTO later SELECT lane, nid, ch, ord, false, 'backoff', 1, 'me', 'returned', now(),
+	const requeue = `INSERT INTO later SELECT lane, nid, ordinal, send_order, false, 'backoff', 1, 'me', 'returned', now(),
 		now() + interval '1 hour', now() + interval '2 hours', 30000, 1, 0, 0, 1, '' FROM outcome; TRUNCATE outcome`
 	for _, statement := range []string{requeue, `VACUUM (ANALYZE) later`} {
 		if _, err := c.Exec(t.Context(), statement); err != nil {

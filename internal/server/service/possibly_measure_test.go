@@ -30,8 +30,8 @@ func plantDuplicatesSQL(attempts, moreColumns string) string {
 	return fmt.Sprintf(`UPDATE outcome SET maybe = 1, tries = 1, fence = 2 WHERE nid IN (
 			SELECT nid FROM (SELECT nid, row_number() OVER (ORDER BY nid) - 1 AS i, count(*) OVER () AS total FROM outcome WHERE state = 'sent') sent
 			WHERE i %% (total / %[1]d) = 0 ORDER BY i LIMIT %[1]d);
-		INSERT INTO %[2]s (nid, ch, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id, started_at, finished_at, unit%[3]s)
-			SELECT nid, ch, 1, owner, 'returned', 'unknown', 'reply_lost', true, '', '', started_at, finished_at, unit%[3]s
+		INSERT INTO %[2]s (nid, ordinal, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id, started_at, finished_at, unit%[3]s)
+			SELECT nid, ordinal, 1, owner, 'returned', 'unknown', 'reply_lost', true, '', '', started_at, finished_at, unit%[3]s
 			FROM outcome WHERE maybe = 1`, plantedDuplicates, attempts, moreColumns)
 }
 

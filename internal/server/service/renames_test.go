@@ -105,74 +105,85 @@ func (m *mailer) unsubscribe(typ string, headers ...string) string {
 	return regexp.MustCompile(`sup_\w+`).FindString(m.expectResponse("sup_", "POST /v1/suppressions", body, headers...))
 }
 
-// wantPaused checks which type is paused, if any, and returns the ID of the pause.
-func (m *mailer) wantPaused(typ string) string {
+// wantHeld sends an email to ann, and checks that it waits for renamed_from.
+func (m *mailer) wantHeld(typ, key string) {
 	m.t.Helper()
-	body := m.expectResponse(typ, "GET /v1/pauses", "")
-	ids := regexp.MustCompile(`pau_\w+`).FindAllString(body, -1)
-	if len(ids) != len(strings.Fields(typ)) || typ != "" && !strings.Contains(body, `"type":"`+typ+`"`) {
-		m.t.Fatalf("got %s, want only %q to be paused", body, typ)
-	}
-	return strings.Join(ids, "")
+	m.expectResponse(`"reason":"possible_rename"`, postNotification, notificationJSON(typ, key, toEmail("")), "Prefer", "wait=1")
 }
 
-func TestRename_PausesAnUndeclaredSuccessor(t *testing.T) {
+func TestRename_HoldsMessagesUntilItIsDeclared(t *testing.T) {
 	t.Parallel()
 	onEachLedger(t, func(m *mailer) {
-		m.restart(emailTypes{"digest": withLinks, "news": withLinks, "yearly": withLinks})
-		m.mail("digest", "a", "sent")
-		m.mail("news", "b", "sent")
+		m.restart(emailTypes{"digest": withLinks, "news": withLinks})
 		m.unsubscribe("digest")
-		m.unsubscribe("yearly")
 
-		types := emailTypes{"weekly": withLinks, "news": withLinks, "yearly": withLinks, "invoice": ""}
+		types := emailTypes{"weekly": withLinks, "news": withLinks, "invoice": "", "code": "sign_in: true\nexpires_after: 10m\ndata: {code: {code: true}}\n"}
 		m.restart(types)
-		pause := m.wantPaused("weekly")
-		m.expectResponse("if weekly replaces digest, add the former name to renamed_from", "GET /v1/pauses", "")
-		m.expectResponse("may be a renamed", "GET /statusz", "")
+		m.wantHeld("weekly", "a")
+		m.wantHeld("invoice", "b")
 		m.mail("news", "c", "sent")
-		m.mail("invoice", "d", "sent")
-		m.expectResponse("pending", postNotification, notificationJSON("weekly", "held", toEmail("")), "Prefer", "wait=1")
+		withCode := strings.Replace(notificationJSON("code", "d", toEmail("")), "{", `{"data": {"code": "123456"}, `, 1)
+		m.expectResponse(`"counts":{"sent":1}`, postNotification, withCode)
+		toBob := strings.ReplaceAll(notificationJSON("weekly", "e", toEmail("")), "ann", "bob")
+		m.expectResponse(`"counts":{"sent":1}`, postNotification, toBob)
+		m.restart(types)
+		m.expectResponse("may have been renamed", "GET /statusz", "")
 
 		types["weekly"] += "renamed_from: [digest]\n"
+		types["invoice"] += "renamed_from: []\n"
 		noError(m.t, m.tryReload(types))
-		m.expectResponse(pause, "DELETE /v1/pauses/"+pause, "")
-		m.mail("weekly", "held", "suppressed")
+		m.mail("weekly", "a", "suppressed")
+		m.mail("invoice", "b", "sent")
 		m.restart(types)
 		m.expectResponse("ok", "GET /statusz", "")
 	})
 }
 
-func TestRename_PausesOnceAtAReload(t *testing.T) {
+func TestRename_HoldEndsWhenTheTypeReturns(t *testing.T) {
 	t.Parallel()
 	onEachLedger(t, func(m *mailer) {
 		m.restart(emailTypes{"advent": withLinks})
-		m.mail("advent", "a", "sent")
+		m.unsubscribe("advent")
 		noError(m.t, m.tryReload(emailTypes{"offers": withLinks}))
-		m.expectResponse("pending", postNotification, notificationJSON("offers", "held", toEmail("")), "Prefer", "wait=1")
-		pause := m.wantPaused("offers")
-		m.expectResponse(pause, "DELETE /v1/pauses/"+pause, "")
-		m.mail("offers", "held", "sent")
-
-		m.restart(emailTypes{"offers": withLinks, "unused": withLinks})
-		pause = m.wantPaused("unused")
-		m.expectResponse(pause, "DELETE /v1/pauses/"+pause, "")
-		m.restart(emailTypes{"offers": withLinks, "unused": withLinks})
-		m.wantPaused("")
+		m.wantHeld("offers", "a")
+		noError(m.t, m.tryReload(emailTypes{"offers": withLinks, "advent": withLinks}))
+		m.mail("offers", "a", "sent")
+		m.mail("advent", "b", "suppressed")
 	})
 }
 
-func TestRename_PausesNothingAfterHarmlessChanges(t *testing.T) {
+func TestRename_HoldsNothingAfterHarmlessChanges(t *testing.T) {
 	t.Parallel()
 	onEachLedger(t, func(m *mailer) {
 		m.restart(emailTypes{"digest": withLinks, "bill": "", "draft": withLinks})
-		m.mail("bill", "a", "sent")
-		m.mail("digest", "b", "sent")
-		types := emailTypes{"weekly": withLinks + "renamed_from: [digest]\n", "offers": withLinks}
+		m.unsubscribe("digest")
+		m.unsubscribe("draft")
+		types := emailTypes{"weekly": withLinks + "renamed_from: [digest]\n", "offers": withLinks, "draft": withLinks}
 		noError(m.t, m.tryReload(types))
-		m.wantPaused("")
+		m.mail("offers", "a", "sent")
+
+		// One change removes a type, and a later one adds another.
+		delete(types, "draft")
 		m.restart(types)
-		m.wantPaused("")
+		types["tips"] = withLinks
+		m.restart(types)
+		m.mail("tips", "b", "sent")
+		m.expectResponse("ok", "GET /statusz", "")
+	})
+}
+
+func TestRename_AppliesAfterARollback(t *testing.T) {
+	t.Parallel()
+	onEachLedger(t, func(m *mailer) {
+		m.restart(emailTypes{"digest": withLinks})
+		m.restart(emailTypes{"weekly": withLinks + "renamed_from: [digest]\n"})
+		m.unsubscribe("weekly")
+		m.restart(emailTypes{"digest": withLinks})
+		m.mail("digest", "a", "suppressed")
+
+		m.restart(emailTypes{"digest": withLinks, "weekly": withLinks + "renamed_from: []\n"})
+		m.mail("digest", "b", "sent")
+		m.mail("weekly", "c", "suppressed")
 	})
 }
 

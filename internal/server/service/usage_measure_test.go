@@ -66,12 +66,12 @@ func TestMeasureUsage_Postgres(t *testing.T) {
 	}
 	_, err = c.Exec(t.Context(), monthOfMessages(`TRUNCATE notification, delivery, q, later, outcome, directory, idem;
 		SELECT make_partitions(current_date - 32, current_date);
-		INSERT INTO policy (type, ord, version) SELECT 'note_' || i, 'send_first', 'sha256:1' FROM generate_series(0, 2) i;
+		INSERT INTO policy (type, send_order, version) SELECT 'note_' || i, 'send_first', 'sha256:1' FROM generate_series(0, 2) i;
 		CREATE TEMPORARY TABLE filled AS SELECT i, to_timestamp(ms / 1000.0) AS at, (lpad(to_hex(ms), 12, '0') || '70008' || lpad(to_hex(i), 15, '0'))::uuid AS nid
 			FROM (SELECT i, %begin + i * %time / %rows AS ms FROM generate_series(1::bigint, %rows) i) i;
 		INSERT INTO notification (nid, accepted_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
 			SELECT nid, at, (SELECT max(id) FROM policy) - i % 3, 1, 't' || (i % 2000), 'k' || i, 'u', sha256('x'), '\x00' FROM filled;
-		INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, effect_key)
+		INSERT INTO delivery (nid, send_at, ordinal, terms, lane, caps, address, content, effect_key)
 			SELECT nid, at, 0, 1, 1, '', 'thttps://example.com/', '{"text":"Your order left"}', 't1' FROM filled;
 		INSERT INTO outcome SELECT nid, 0, 1, 'send_first', 'sent', '', 2, NULL, 'me', 'complete', 0, 0, at, true, 'sent', '', '200', 'p', at, 1, NULL FROM filled;
 		INSERT INTO attempt_end SELECT nid, 0, 1, 'me', 'returned', 'unknown', 'time_out', true, '', '', at, at, 1, NULL FROM filled WHERE i % 50 = 0;

@@ -78,12 +78,12 @@ func (t *Tally) AddOutcome(member int, ordinal uint16, state notifier.State) {
 // That is a late report of a send, and any failure but the usual one: a failure of the delivery's only message, from its
 // own account, and with no other receipt than "sent". The statement must define outcomes and reports as the tables
 // outcome and evidence, or as the partitions that contain e.
-const NeedsDetailsSQL = `CASE WHEN e.kind IN ('receipt_delivered', 'receipt_sent', 'receipt_complained') THEN false
+const NeedsDetailsSQL = `CASE WHEN e.kind IN ('receipt_delivered', 'receipt_sent', 'receipt_part', 'receipt_complained') THEN false
 	WHEN e.kind = 'receipt_rejected' THEN e.owner NOT IN (e.provider_id, e.provider_id || '@')
-		OR (SELECT count(*) FROM outcomes o WHERE o.nid = e.nid AND o.ch = e.ch
+		OR (SELECT count(*) FROM outcomes o WHERE o.nid = e.nid AND o.ordinal = e.ordinal
 			AND e.provider_id IN ('', o.provider_id) AND o.owner NOT LIKE '%@%') = 0
-		OR (SELECT count(*) FROM reports x WHERE x.nid = e.nid AND x.ch = e.ch
-			AND (x.kind NOT IN (e.kind, 'receipt_sent') OR x.owner <> e.owner OR x.provider_id <> e.provider_id)) > 0
+		OR (SELECT count(*) FROM reports x WHERE x.nid = e.nid AND x.ordinal = e.ordinal
+			AND (x.kind NOT IN (e.kind, 'receipt_sent', 'receipt_part') OR x.owner <> e.owner OR x.provider_id <> e.provider_id)) > 0
 	ELSE e.outcome = 'sent' OR e.kind LIKE 'receipt%' END`
 
 // AddEvidence records evidence about a member's delivery. needsDetails is its value of NeedsDetailsSQL.

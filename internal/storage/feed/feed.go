@@ -12,7 +12,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
-	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // Retention is how long events are kept. Events that await a webhook are kept longer.
@@ -22,11 +21,11 @@ import (
 const Retention = 7 * 24 * time.Hour
 
 // CauseSQL + CauseEndSQL is the cause of an event e whose delivery has the outcome o. Further conditions on its evidence
-// v can go between the two. The cause is joined on read, because an earlier release may have published the event.
+// v can go between the two.
 const (
-	CauseSQL = `CASE WHEN e.state = 'suppressed' AND NOT o.called THEN o.attempt_reason
-		WHEN e.reason = 'invalid_address' AND (o.provider_status LIKE '%` + reach.StopMark + `' OR EXISTS (
-			SELECT 1 FROM evidence v WHERE v.provider_status LIKE '%` + reach.StopMark + `' AND v.nid = o.nid AND v.ch = o.ch`
+	CauseSQL = `CASE WHEN e.state = 'suppressed' AND NOT o.called THEN o.cause
+		WHEN e.reason = 'invalid_address' AND (o.cause = 'stop' OR EXISTS (
+			SELECT 1 FROM evidence v WHERE v.cause = 'stop' AND v.nid = o.nid AND v.ordinal = o.ordinal`
 	CauseEndSQL = `)) THEN 'stop' ELSE '' END`
 )
 

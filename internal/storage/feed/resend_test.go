@@ -16,6 +16,12 @@ func chainKey(n byte) string {
 	return reach.ResendKey(notifier.DeliveryID{Notification: notifier.ID{n}}, "again")
 }
 
+func newEvent(key, typ string) notifier.Event {
+	e := notifier.Event{Type: typ}
+	SetKey(&e, key, false)
+	return e
+}
+
 func TestLinkResends_OriginalKey(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -32,7 +38,7 @@ func TestLinkResends_OriginalKey(t *testing.T) {
 		{"original deleted or of another type", 2, "alert", "", 1},
 	} {
 		reads := -1 // the second event needs one
-		events := []notifier.Event{{Key: "other"}, {Key: chainKey(1), Type: "receipt"}, {Key: chainKey(c.resends), Type: c.typ}}
+		events := []notifier.Event{newEvent("other", ""), newEvent(chainKey(1), "receipt"), newEvent(chainKey(c.resends), c.typ)}
 		err := LinkResends(events, func(typ string, id notifier.ID) (string, error) {
 			reads++
 			if typ != "receipt" {
@@ -53,7 +59,7 @@ func TestLinkResends_OriginalKey(t *testing.T) {
 func TestLinkResends_FailedQuery(t *testing.T) {
 	t.Parallel()
 	failure := errors.New("connection lost")
-	err := LinkResends([]notifier.Event{{Key: chainKey(1)}}, func(string, notifier.ID) (string, error) { return "", failure })
+	err := LinkResends([]notifier.Event{newEvent(chainKey(1), "")}, func(string, notifier.ID) (string, error) { return "", failure })
 	if !errors.Is(err, failure) {
 		t.Errorf("got %v, want %v", err, failure)
 	}

@@ -21,6 +21,7 @@ type Completion struct {
 	State  notifier.State
 	Reason notifier.Reason
 	// Cause is the suppression's cause if Reason is ReasonSuppression, and CapScope.Cause if it is ReasonCapped.
+	// It is CauseStop if the provider refused the call because of a STOP.
 	Cause notifier.SuppressionCause
 	// Called is true if a request was made to the provider, and Attempt then describes it.
 	// It is false if the delivery ended without a request, for example because it expired.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // Backlog counts the deliveries with a given channel, state and reason.
@@ -41,16 +42,15 @@ type Tally struct {
 	// From is the start of the interval, in UTC.
 	From time.Time
 	Type string
-	// Channel is empty in counts of requests that repeated an idempotency key, because those
-	// create no delivery.
+	// Channel is empty in counts of requests.
 	Channel notifier.Channel
-	// State identifies the event counted: StatePending for an accepted delivery, the final
-	// state for a finished delivery, or empty for a prevented duplicate. If evidence later
-	// changes a delivery's state, it is also counted under the new state. The old state's
-	// count is reduced only if that state was unknown.
+	Metric  tally.Metric
+	// State is set for tally.Deliveries and tally.Corrections.
 	State  notifier.State
 	Reason notifier.Reason
-	Count  int64
+	// Above is the bucket of tally.TimeToSend. See tally.Buckets.
+	Above time.Duration
+	Count int64
 }
 
 // UnresolvedGroup is a group of deliveries that have not been resolved or redriven. They are unknown

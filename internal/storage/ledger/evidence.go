@@ -13,6 +13,8 @@ type Evidence struct {
 	LeaseID
 	Kind    EvidenceKind
 	Attempt Attempt
+	// Cause is CauseStop for a receipt that reports a STOP.
+	Cause notifier.SuppressionCause
 }
 
 // ProvesSent reports whether e resolves an unknown outcome as sent.
@@ -36,6 +38,8 @@ const (
 	// EvidenceComplaint is a receipt that reports a spam complaint. See Receipt.Kind
 	// for other receipts.
 	EvidenceComplaint EvidenceKind = "receipt_complained"
+	// EvidencePart is a receipt with Receipt.PartDelivered.
+	EvidencePart EvidenceKind = "receipt_part"
 	// EvidencePerson, EvidenceCancel and EvidenceRedrive record a manual resolution, a
 	// cancellation and a redrive. A delivery has at most one of each.
 	EvidencePerson  EvidenceKind = "person"
@@ -51,10 +55,13 @@ const (
 const receiptPrefix = "receipt_"
 
 // ReceiptKind returns the [EvidenceKind] under which the ledger stores the receipt. It depends only
-// on State and Complaint.
+// on State, Complaint and PartDelivered.
 func ReceiptKind(r *notifier.Receipt) EvidenceKind {
 	if r.Complaint {
 		return EvidenceComplaint
+	}
+	if r.PartDelivered {
+		return EvidencePart
 	}
 	return EvidenceKind(receiptPrefix + string(r.State))
 }
@@ -68,6 +75,9 @@ func ReceiptEvidence(r *notifier.Receipt) Evidence {
 	if r.State == notifier.StateRejected {
 		e.Attempt.Outcome = notifier.OutcomeRejected
 	}
+	if r.Cause == notifier.CauseStop {
+		e.Cause = r.Cause
+	}
 	return e
 }
 
@@ -77,6 +87,9 @@ func (k EvidenceKind) Receipt() (s notifier.State, ok bool) {
 	word, ok := strings.CutPrefix(string(k), receiptPrefix)
 	if k == EvidenceComplaint {
 		return notifier.StateDelivered, true
+	}
+	if k == EvidencePart {
+		return notifier.StateSent, true
 	}
 	return notifier.State(word), ok
 }
@@ -94,7 +107,7 @@ func (k EvidenceKind) Act(o notifier.Outcome) (act notifier.ActKind, ok bool) {
 			return notifier.ActSent, true
 		}
 		return notifier.ActNotSent, true
-	case EvidenceLate, EvidenceLateUnsent, EvidenceLookup, EvidenceLookupNone, EvidenceComplaint, EvidenceResend, EvidenceResendOf:
+	case EvidenceLate, EvidenceLateUnsent, EvidenceLookup, EvidenceLookupNone, EvidenceComplaint, EvidencePart, EvidenceResend, EvidenceResendOf:
 	}
 	return "", false
 }

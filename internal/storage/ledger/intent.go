@@ -15,6 +15,8 @@ type Intent struct {
 	Recipient     string
 	Order         notifier.Order
 	PolicyVersion string
+	// Label is shown to readers instead of Key. It is empty unless Key contains a secret.
+	Label string
 	// Fingerprint is a hash of the request's type, recipient, data, entity and version. It
 	// distinguishes a retry from a different request that reuses the idempotency key.
 	Fingerprint [32]byte

@@ -45,7 +45,7 @@ type Leased struct {
 	// leased, if any, and Cause is its cause. If several match, an opt-out takes precedence.
 	Suppressed string
 	Cause      notifier.SuppressionCause
-	// Replied is true if the number of an SMS has ever replied STOP or START. The engine then checks those replies.
+	// Replied is true if the number of an SMS has a Consent. The engine then checks its replies.
 	Replied bool
 	// OtherTypes holds the suppressions that would match if they named the delivery's type. The engine checks them
 	// for renamed types.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // These values are stored with a delivery's outcome to record which ledger operation
@@ -62,14 +61,10 @@ func CheckCompletions(done []Completion) error {
 }
 
 // CallOf returns the provider call to store with a delivery's outcome, and whether the message may have reached the
-// recipient. If no call was made, only call.Reason is set, to c.Cause. The provider status of a STOP gets a suffix,
-// which Records.Show removes.
+// recipient. All are zero if no call was made.
 func CallOf(c *Completion) (call Attempt, outcome string, maybe bool) {
 	if !c.Called {
-		return Attempt{Reason: notifier.Reason(c.Cause)}, "", false
+		return Attempt{}, "", false
 	}
-	if call = c.Attempt; c.Suppress != nil {
-		call.ProviderStatus = reach.MarkStop(call.ProviderStatus, c.Suppress.Cause)
-	}
-	return call, c.Attempt.Outcome.String(), MayHaveArrived(c.Attempt.Outcome)
+	return c.Attempt, c.Attempt.Outcome.String(), MayHaveArrived(c.Attempt.Outcome)
 }

@@ -20,5 +20,5 @@ func PauseMatchesSQL(policy, shortLivedSQL string) string {
 	const highPriority = `l.priority = 'high' OR l.priority LIKE 'high/%'` // a sub-lane has a suffix
 	holdsAfterRestore := `p.cause = 'ledger_rewound' AND n.accepted_at < p.since AND NOT (` + highPriority + ` OR ` + shortLivedSQL + `)`
 	return `p.type IN ('', ` + policy + `.type) AND p.channel IN ('', l.channel) AND p.account IN ('', l.account)
-		AND p.tenant IN ('', n.tenant) AND (p.ord IN ('', ` + policy + `.ord) OR ` + holdsAfterRestore + `)`
+		AND p.tenant IN ('', n.tenant) AND (p.send_order IN ('', ` + policy + `.send_order) OR ` + holdsAfterRestore + `)`
 }

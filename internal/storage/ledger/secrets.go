@@ -9,9 +9,6 @@ const (
 	SecretInterval = 5 * time.Second
 	// SecretRetry postpones the erasure of a notification that is unfinished at its expiry, such as one in flight or redriven.
 	SecretRetry = 30 * time.Second
-	// SecretOffset is added to the time of an erasure in Postgres, whose retention_deferred has no column for the job. It
-	// keeps these rows beyond the range that content retention reads.
-	SecretOffset = 200 * 365 * 24 * time.Hour
 )
 
 // HasShortLivedSecret reports whether an intent's content must be erased once it has expired and finished.

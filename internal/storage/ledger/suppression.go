@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/storage/reach"
 )
 
 // MarkSuppressed records s in l if s matches the delivery and outranks any suppression already
@@ -13,8 +12,6 @@ import (
 func MarkSuppressed(l *Leased, s *notifier.Suppression) {
 	optOuts := []notifier.SuppressionCause{notifier.CauseComplaint, notifier.CauseUnsubscribe}
 	switch {
-	case s.By == reach.ByChoice:
-		l.Replied = true
 	case s.Type != "" && s.Type != l.Type:
 		renamed := *s
 		renamed.Type = l.Type

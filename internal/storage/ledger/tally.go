@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // Tallier stores per-minute event counts so that reports need not scan deliveries.
@@ -14,10 +15,10 @@ type Tallier interface {
 	// batches increasing numbers. A batch with the same number as that process's previous
 	// batch is ignored, so retries are safe.
 	AddTallies(ctx context.Context, by Owner, number int64, add []TenantTally) error
-	// Tallies returns a tenant's non-zero counts per interval, oldest first, starting with the
+	// Tallies returns a series' non-zero counts per interval, oldest first, starting with the
 	// interval that contains the given time. step is the interval length and must be whole
 	// minutes. Counts are retained as long as other records.
-	Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]Tally, error)
+	Tallies(ctx context.Context, series tally.Series, since time.Time, step time.Duration) ([]Tally, error)
 }
 
 // TenantTally is a count of delivery events together with the tenant that they belong
@@ -57,3 +58,18 @@ func TallySpan(minutes int64) int64 {
 	}
 	return TallySpans[0]
 }
+
+// AppendTally completes t from the columns minute, metric and above_ms, and appends it. It skips a metric that only a
+// later release knows.
+func AppendTally(all []Tally, t Tally, minute int64, metric string, aboveMillis int64) []Tally {
+	var known bool
+	if t.Metric, known = tally.ParseMetric(metric); !known {
+		return all
+	}
+	t.From = Minute(minute)
+	t.Above = time.Duration(aboveMillis) * time.Millisecond
+	return append(all, t)
+}
+
+// HasDeliveriesSQL selects the rows of tally that show a tenant to have notifications. A rejected request creates none.
+const HasDeliveriesSQL = `series = 'activity' AND metric = 'deliveries'`

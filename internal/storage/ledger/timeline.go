@@ -5,7 +5,6 @@ import (
 	"encoding/json/v2"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -58,6 +57,8 @@ type EvidenceEntry struct {
 	// Attempt is the attempt that the evidence is about. Its FinishedAt field holds the time
 	// at which the evidence arrived.
 	Attempt notifier.AttemptView
+	// Cause is as in Evidence.
+	Cause notifier.SuppressionCause
 	// By and Why are set for operator actions.
 	By, Why string
 }
@@ -74,6 +75,7 @@ type Tried struct {
 type End struct {
 	State   notifier.State
 	Reason  notifier.Reason
+	Cause   notifier.SuppressionCause
 	Called  bool
 	Attempt notifier.AttemptView
 }
@@ -100,6 +102,12 @@ func (r Records) At(ordinal int) (*Record, error) {
 	return &r[ordinal], nil
 }
 
+// SetLabel replaces n.Key with a stored label.
+func SetLabel(n *notifier.Notification, label string) {
+	n.HiddenKey = n.Key
+	n.Key = label
+}
+
 // Show sets n's Deliveries, Counts, State and ResendOf. n.Order and n.Key must be set.
 func (r Records) Show(n *notifier.Notification) error {
 	n.Deliveries, n.Counts = make([]notifier.DeliveryState, len(r)), make(map[notifier.State]int)
@@ -110,7 +118,7 @@ func (r Records) Show(n *notifier.Notification) error {
 		}
 		n.Counts[n.Deliveries[i].State]++
 	}
-	n.State, n.ResendOf = reach.State(n.Deliveries), reach.ResendOf(n.Key)
+	n.State, n.ResendOf = reach.State(n.Deliveries), reach.ResendOf(reach.WholeKey(n))
 	return nil
 }
 
@@ -209,9 +217,10 @@ func (t *timeline) withAccount(a notifier.AttemptView) notifier.AttemptView {
 func (t *timeline) addEvidence(l *EvidenceEntry, w *EvidenceSummary) {
 	a, came := l.Attempt, timeOrZero(l.Attempt.FinishedAt)
 	if state, ok := l.Kind.Receipt(); ok {
+		t.stopped = t.stopped || l.Cause == notifier.CauseStop
 		if !w.followsFailedPart(t.shown.Channel, t.summaries) { // clients treat the latest receipt as the result
 			t.shown.Receipts = append(t.shown.Receipts, notifier.ReceiptView{At: w.At, State: state, Reason: a.Reason,
-				Complaint: l.Kind == EvidenceComplaint, ProviderStatus: t.cutStopMark(a.ProviderStatus), ProviderID: a.ProviderID,
+				Complaint: l.Kind == EvidenceComplaint, PartDelivered: l.Kind == EvidencePart, ProviderStatus: a.ProviderStatus, ProviderID: a.ProviderID,
 				Overridden: len(t.applicable) < len(t.summaries) && !slices.Contains(t.applicable, *w)})
 		}
 		return
@@ -248,18 +257,15 @@ func (t *timeline) setOutcome(end *End) error {
 	t.shown.State, t.shown.Reason = Shown(end.State, end.Reason, end.Attempt.ProviderID, t.applicable)
 	t.shown.EndedAt = timeOrZero(end.Attempt.FinishedAt)
 	if !end.Called {
-		if end.Reason == notifier.ReasonSuppression || end.Reason == notifier.ReasonCapped {
-			t.shown.Cause = notifier.SuppressionCause(end.Attempt.Reason) // see CallOf
-		}
+		t.shown.Cause = end.Cause
 		return nil
 	}
 	var how notifier.Outcome
 	if err := how.UnmarshalText([]byte(end.Attempt.Outcome)); err != nil {
 		return err
 	}
-	call := end.Attempt
-	call.ProviderStatus = t.cutStopMark(call.ProviderStatus)
-	t.addAttempt(&call, MayHaveArrived(how))
+	t.stopped = t.stopped || end.Cause == notifier.CauseStop
+	t.addAttempt(&end.Attempt, MayHaveArrived(how))
 	return nil
 }
 
@@ -269,13 +275,6 @@ func (e *End) caller() Owner {
 		return ""
 	}
 	return Owner(e.Attempt.Worker)
-}
-
-// cutStopMark returns a stored provider status as the provider reported it, and sets t.stopped if it was a STOP.
-func (t *timeline) cutStopMark(stored string) string {
-	status, marked := strings.CutSuffix(stored, reach.StopMark)
-	t.stopped = t.stopped || marked
-	return status
 }
 
 // ActsIn returns the operator actions in a delivery's evidence, without Why.
@@ -298,6 +297,8 @@ type EvidenceSummary struct {
 	// that is unknown, when the report arrived.
 	Message string
 	At      time.Time
+	// ExpiresAt is when the route of a redrive expires, if the evidence records one.
+	ExpiresAt time.Time
 	// By identifies the operator who performed an action.
 	By string
 	// Owner is the owner under which the evidence is stored. For a receipt, it starts with Message, and may

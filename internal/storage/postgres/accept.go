@@ -103,9 +103,10 @@ type acceptCall struct {
 	extra   *extension // nil for most batches
 	// first lists the deliveries to lease in the same commit. subjects lists the addresses and recipients to check for
 	// them, and held has the active suppressions that were found.
-	first    []*notifier.Delivery
-	subjects []string
-	held     suppressions
+	first         []*notifier.Delivery
+	subjects      []string
+	replySubjects []string
+	held          suppressions
 
 	floor int64
 	tails []string
@@ -141,7 +142,7 @@ func (a *acceptCall) haveSameKey(i, j int) bool {
 // acceptSQL stores idempotency keys, notifications, deliveries and queue rows in one statement. Only
 // newly inserted keys get queue rows, because an existing key's deliveries may have been sent. Keys
 // are inserted in argument order to avoid deadlocks. IDs take their timestamp from the statement. The
-// last column reports whether any subject of a leased delivery has a suppression, which is rare.
+// last column reports whether any subject of a leased delivery has a suppression or a consent, which is rare.
 //
 // Like the other frequent statements, it unnests arrays in a select list. In FROM, Postgres would
 // first copy each one to a tuple store.
@@ -150,41 +151,42 @@ const acceptSQL = acceptFacts + `
 	y AS NOT MATERIALIZED (SELECT * FROM x),` + acceptQueue
 
 // acceptColumns are copied from the CTE w (see acceptFacts) to the notification table.
-const acceptColumns = `nid, send_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts`
+const acceptColumns = `nid, send_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts, label`
 
 // acceptFacts starts the accept statement. It inserts the idempotency keys and deliveries, and defines the CTEs w (the
 // new notifications) and x (their deliveries).
 const acceptFacts = `WITH s AS MATERIALIZED (
 		SELECT a.*, ((SELECT lpad(to_hex(greatest((extract(epoch FROM ` + sqlNow + `) * 1000)::bigint, $2)), 12, '0')) || a.tail)::uuid AS nid
 		FROM (SELECT unnest($3::int[]) AS idx, unnest($4::text[]) AS tail, unnest($5::text[]) AS tenant, unnest($6::text[]) AS key,
-			unnest($7::text[]) AS recipient, unnest($8::text[]) AS ord, unnest($9::int[]) AS policy, unnest($10::bytea[]) AS fingerprint,
+			unnest($7::text[]) AS recipient, unnest($8::text[]) AS send_order, unnest($9::int[]) AS policy, unnest($10::bytea[]) AS fingerprint,
 			unnest($11::bytea[]) AS parts, unnest($12::timestamptz[]) AS send_at, unnest($13::timestamptz[]) AS expires_at,
-			unnest($14::bigint[]) AS keep_us, unnest($15::smallint[]) AS deliveries) a),
+			unnest($14::bigint[]) AS keep_us, unnest($15::smallint[]) AS deliveries, unnest($31::text[]) AS label) a),
 	i AS (INSERT INTO idem (tenant, key, nid, keep_until)
 		SELECT tenant, key, nid, greatest(` + sqlNow + `, send_at, expires_at) + keep_us * interval '1 microsecond'
 		FROM s ON CONFLICT DO NOTHING RETURNING nid),
 	w AS MATERIALIZED (SELECT s.* FROM s JOIN i ON i.nid = s.nid),
 	x AS MATERIALIZED (
-		SELECT d.*, w.nid, w.ord, CASE WHEN w.send_at > ` + sqlNow + ` THEN w.send_at ELSE ` + sqlNow + ` END AS due,
+		SELECT d.*, w.nid, w.send_order, CASE WHEN w.send_at > ` + sqlNow + ` THEN w.send_at ELSE ` + sqlNow + ` END AS due,
 			d.first AND NOT coalesce(w.send_at > ` + sqlNow + `, false) AND d.expires_at > ` + sqlNow + ` AS leased
-		FROM (SELECT unnest($16::int[]) AS idx, unnest($17::int[]) AS ch, unnest($18::smallint[]) AS lane, unnest($19::int[]) AS terms,
+		FROM (SELECT unnest($16::int[]) AS idx, unnest($17::int[]) AS ordinal, unnest($18::smallint[]) AS lane, unnest($19::int[]) AS terms,
 			unnest($20::text[]) AS caps, unnest($21::bytea[]) AS address, unnest($22::bytea[]) AS content, unnest($23::bytea[]) AS collapse_id,
 			unnest($24::bytea[]) AS effect_key, unnest($25::timestamptz[]) AS expires_at, unnest($26::int[]) AS lease_ms, unnest($27::bool[]) AS first) d
 		JOIN w ON w.idx = d.idx),
-	d AS (INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, collapse_id, effect_key)
-		SELECT nid, due, ch, terms, lane, caps, address, content, collapse_id, effect_key FROM x),`
+	d AS (INSERT INTO delivery (nid, send_at, ordinal, terms, lane, caps, address, content, collapse_id, effect_key)
+		SELECT nid, due, ordinal, terms, lane, caps, address, content, collapse_id, effect_key FROM x),`
 
 // acceptQueue ends the accept statement. It queues the deliveries in the CTE y.
 const acceptQueue = `
-	h AS (INSERT INTO q (lane, nid, ch, ord, status, capped, fence, owner, ended, leased_at, lease_until, due, expires_at, lease_ms, terms,
+	h AS (INSERT INTO queue (lane, nid, ordinal, send_order, status, capped, fence, owner, ended, leased_at, lease_until, due, expires_at, lease_ms, terms,
 			tries, maybe, fails, cancel)
-		SELECT lane, nid, ch, ord, leased::int, caps <> '', leased::int, CASE WHEN leased THEN $28 ELSE '' END, ` + levelTag + `,
+		SELECT lane, nid, ordinal, send_order, leased::int, caps <> '', leased::int, CASE WHEN leased THEN $28 ELSE '' END, '',
 			CASE WHEN leased THEN ` + sqlNow + ` END, CASE WHEN leased THEN ` + sqlNow + ` + lease_ms * interval '1 millisecond' END,
 			due, expires_at, lease_ms, terms, 0, 0, 0, '' FROM y WHERE due <= ` + sqlNow + `),
-	r AS (INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
-		SELECT lane, nid, ch, ord, caps <> '', 'scheduled', 0, '', '', due, expires_at, lease_ms, terms, 0, 0, 0, ''
+	r AS (INSERT INTO later (lane, nid, ordinal, send_order, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
+		SELECT lane, nid, ordinal, send_order, caps <> '', 'scheduled', 0, '', '', due, expires_at, lease_ms, terms, 0, 0, 0, ''
 		FROM y WHERE due > ` + sqlNow + `)
-	SELECT idx, nid, ` + sqlNow + `, (SELECT EXISTS (SELECT 1 FROM unnest($29::text[])` + activeBySubject + `)) FROM w`
+	SELECT idx, nid, ` + sqlNow + `, (SELECT EXISTS (SELECT 1 FROM unnest($29::text[])` + activeBySubject + `)
+		OR EXISTS (SELECT 1 FROM unnest($30::text[])` + withConsent + `)) FROM w`
 
 // insertIntents stores the intents whose idempotency keys are unused, and returns their indexes.
 func (a *acceptCall) insertIntents(ctx context.Context, which []int) (stored map[int]bool, err error) {
@@ -223,7 +225,8 @@ func (a *acceptCall) insertIntents(ctx context.Context, which []int) (stored map
 	}
 	statement, args := acceptSQL, []any{a.l.clockArgument(), a.floor, in.idx, in.tail, in.tenant, in.key, in.recipient, in.ord,
 		in.policy, in.fingerprint, in.parts, in.sendAt, in.expiresAt, in.keep, in.deliveries,
-		de.idx, de.ch, de.lane, de.terms, de.caps, de.address, de.content, de.collapse, de.effect, de.expiresAt, de.lease, de.first, owner, a.subjects}
+		de.idx, de.ch, de.lane, de.terms, de.caps, de.address, de.content, de.collapse, de.effect, de.expiresAt, de.lease, de.first, owner,
+		a.subjects, a.replySubjects, in.label}
 	if a.extra != nil {
 		statement, args = acceptExtendedSQL, append(args, a.extra.args()...)
 	}
@@ -311,12 +314,18 @@ type intentColumns struct {
 	sendAt, expiresAt                 []*time.Time
 	keep                              []int64
 	deliveries                        []int16
+	// label ends with the last intent that has one. The statement pads it with NULL.
+	label []*string
 }
 
 func (c *intentColumns) add(ctx context.Context, l *Ledger, i int, tail string, in *ledger.Intent) error {
 	policy, err := l.lookups.policyID(ctx, l.hot, policyRow{in.Type, in.Order, in.PolicyVersion})
 	if err != nil {
 		return err
+	}
+	if in.Label != "" {
+		c.label = append(c.label, make([]*string, len(c.idx)-len(c.label))...)
+		c.label = append(c.label, &in.Label)
 	}
 	c.idx = append(c.idx, int32(i))
 	c.tail = append(c.tail, tail)
@@ -401,6 +410,7 @@ func (a *acceptCall) collectFirstLeases() {
 		}
 	}
 	a.subjects = suppressionSubjects(a.first)
+	a.replySubjects = replySubjects(a.first)
 }
 
 // findSuppressions loads the suppressions for the deliveries leased by this call. If that fails, none may be

@@ -16,18 +16,18 @@ import (
 const acceptExtendedSQL = acceptFacts + `
 	n AS (INSERT INTO notification (accepted_at, ` + acceptColumns + `, attachments, attachment_data)
 		SELECT ` + sqlNow + `, ` + acceptColumns + `,
-			($40::bytea[])[array_position($39::int[], idx)], ($41::bytea[])[array_position($39::int[], idx)] FROM w),
+			($42::bytea[])[array_position($41::int[], idx)], ($43::bytea[])[array_position($41::int[], idx)] FROM w),
 	deferred AS MATERIALIZED (SELECT x.*, f.until, f.reason FROM x
-		LEFT JOIN unnest($30::int[], $31::int[], $32::timestamptz[], $33::text[]) AS f(idx, ch, until, reason) USING (idx, ch)),
-	waits AS (INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
-		SELECT lane, nid, ch, ord, caps <> '', reason, 0, '', '', until, expires_at, lease_ms, terms, 0, 0, 0, '' FROM deferred WHERE until IS NOT NULL),
+		LEFT JOIN unnest($32::int[], $33::int[], $34::timestamptz[], $35::text[]) AS f(idx, ordinal, until, reason) USING (idx, ordinal)),
+	waits AS (INSERT INTO later (lane, nid, ordinal, send_order, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
+		SELECT lane, nid, ordinal, send_order, caps <> '', reason, 0, '', '', until, expires_at, lease_ms, terms, 0, 0, 0, '' FROM deferred WHERE until IS NOT NULL),
 	entities AS (INSERT INTO entity (digest, version, nid)
-		SELECT DISTINCT ON (e.digest) e.digest, e.version, w.nid FROM unnest($34::int[], $35::bytea[], $36::bigint[]) AS e(idx, digest, version)
+		SELECT DISTINCT ON (e.digest) e.digest, e.version, w.nid FROM unnest($36::int[], $37::bytea[], $38::bigint[]) AS e(idx, digest, version)
 			JOIN w USING (idx) ORDER BY e.digest, e.version DESC, e.idx
 		ON CONFLICT (digest) DO UPDATE SET version = excluded.version, nid = excluded.nid WHERE excluded.version > entity.version),
 	routes AS (INSERT INTO route (nid, hop, deadline, due, priority)
 		SELECT w.nid, 1, o.deadline, o.deadline, o.priority
-		FROM unnest($37::int[], $38::timestamptz[], $42::text[]) AS o(idx, deadline, priority) JOIN w USING (idx)),
+		FROM unnest($39::int[], $40::timestamptz[], $44::text[]) AS o(idx, deadline, priority) JOIN w USING (idx)),
 	y AS NOT MATERIALIZED (SELECT * FROM deferred WHERE until IS NULL),` + acceptQueue
 
 // extension holds the additional arguments of acceptExtendedSQL, by column. It is computed once per Accept, so that a

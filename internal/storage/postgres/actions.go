@@ -90,15 +90,17 @@ func (l *Ledger) inTransactionWithRetry(ctx context.Context, run func(tx pgx.Tx,
 	return err
 }
 
-// recordActions records who applied an action to deliveries, and why. The first record is kept.
-func recordActions(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, kind ledger.EvidenceKind, o notifier.Outcome, at time.Time, by, why string, notes ...string) error {
-	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, at, person, why)
-		SELECT nid, ch, 0, '', $3, $4, '', '', coalesce(note, ''), $5, $6, $7 FROM unnest($1::uuid[], $2::int[], $8::text[]) AS s(nid, ch, note) ON CONFLICT DO NOTHING`
+// recordActions records who applied an action to deliveries, and why. The first record is kept. A redrive
+// has an expiry for each delivery.
+func recordActions(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, kind ledger.EvidenceKind, o notifier.Outcome, at time.Time, by, why string, expiries ...*time.Time) error {
+	const insert = `INSERT INTO evidence (nid, ordinal, fence, owner, kind, outcome, reason, provider_status, provider_id, expires_at, at, person, why)
+		SELECT nid, ordinal, 0, '', $3, $4, '', '', '', expires_at, $5, $6, $7 FROM unnest($1::uuid[], $2::int[], $8::timestamptz[])
+		AS s(nid, ordinal, expires_at) ON CONFLICT DO NOTHING`
 	if len(ids) == 0 {
 		return nil
 	}
 	nids, chs := splitIDs(ids)
-	if _, err := tx.Exec(ctx, insert, nids, chs, kind, o.String(), at, sanitizeText(by), sanitizeText(why), notes); err != nil {
+	if _, err := tx.Exec(ctx, insert, nids, chs, kind, o.String(), at, sanitizeText(by), sanitizeText(why), expiries); err != nil {
 		return fmt.Errorf("record operator action: %w", err)
 	}
 	return nil

@@ -22,11 +22,11 @@ import (
 // certain time counts as due once that time has passed.
 var waitReason = `CASE WHEN due <= $1 AND ` + isTimedSQL + ` THEN 'due' ELSE reason END`
 
-// queuedLanesSQL and waitingLanesSQL list the IDs of the lanes that have rows in q and in later. They skip through an
+// queuedLanesSQL and waitingLanesSQL list the IDs of the lanes that have rows in queue and in later. They skip through an
 // index, one lookup per lane, so lanes that are no longer in use cost nothing.
 const (
-	queuedLanesSQL = `(WITH RECURSIVE b (id) AS ((SELECT lane FROM q ORDER BY lane LIMIT 1)
-		UNION ALL SELECT (SELECT lane FROM q WHERE lane > b.id ORDER BY lane LIMIT 1) FROM b WHERE id IS NOT NULL) SELECT id FROM b WHERE id IS NOT NULL)`
+	queuedLanesSQL = `(WITH RECURSIVE b (id) AS ((SELECT lane FROM queue ORDER BY lane LIMIT 1)
+		UNION ALL SELECT (SELECT lane FROM queue WHERE lane > b.id ORDER BY lane LIMIT 1) FROM b WHERE id IS NOT NULL) SELECT id FROM b WHERE id IS NOT NULL)`
 	waitingLanesSQL = `(WITH RECURSIVE b (id) AS ((SELECT lane FROM later ORDER BY lane LIMIT 1)
 		UNION ALL SELECT (SELECT lane FROM later WHERE lane > b.id ORDER BY lane LIMIT 1) FROM b WHERE id IS NOT NULL) SELECT id FROM b WHERE id IS NOT NULL)`
 )
@@ -41,15 +41,15 @@ func (l *Ledger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error)
 // TimedLanes is like Lanes but also returns the ledger's current time.
 func (l *Ledger) TimedLanes(ctx context.Context) (lanes map[notifier.Lane]time.Time, now time.Time, err error) {
 	// Without lanes, the query returns one row with a null due time, so that the caller still gets the current time.
-	// A pending row of q is due even if the clock was set back after its acceptance.
+	// A pending row of queue is due even if the clock was set back after its acceptance.
 	const list = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now)
 		SELECT t.now, coalesce(w.channel, ''), coalesce(w.account, ''), coalesce(w.priority, ''), w.due
 		FROM t LEFT JOIN LATERAL (SELECT l.channel, l.account, l.priority,
 				coalesce(least(h.due, r.due), greatest(o.until, t.now) + interval '1 second') AS due
 			FROM (` + queuedLanesSQL + ` UNION ` + waitingLanesSQL + `) b CROSS JOIN LATERAL (SELECT * FROM lane WHERE id = b.id OFFSET 0) l
-			LEFT JOIN LATERAL (SELECT least(due, t.now) AS due FROM q WHERE q.lane = l.id AND q.status = 0 AND q.expires_at > t.now ORDER BY q.lane, q.nid, q.ch LIMIT 1) h ON true
+			LEFT JOIN LATERAL (SELECT least(due, t.now) AS due FROM queue q WHERE q.lane = l.id AND q.status = 0 AND q.expires_at > t.now ORDER BY q.lane, q.nid, q.ordinal LIMIT 1) h ON true
 			LEFT JOIN LATERAL (SELECT due FROM later WHERE later.lane = l.id AND later.expires_at > t.now ORDER BY later.due LIMIT 1) r ON true
-			LEFT JOIN LATERAL (SELECT min(lease_until) AS until FROM q WHERE h.due IS NULL AND r.due IS NULL AND q.lane = l.id AND q.status IN (1, 2)) o ON true
+			LEFT JOIN LATERAL (SELECT min(lease_until) AS until FROM queue q WHERE h.due IS NULL AND r.due IS NULL AND q.lane = l.id AND q.status IN (1, 2)) o ON true
 			WHERE coalesce(h.due, r.due, o.until) IS NOT NULL) w ON true`
 	rows, _ := l.hot.Query(ctx, list, l.clockArgument()) // ForEachRow returns the error
 	lanes = make(map[notifier.Lane]time.Time)
@@ -70,7 +70,7 @@ func (l *Ledger) TimedLanes(ctx context.Context) (lanes map[notifier.Lane]time.T
 // ReadClock returns the ledger's current time. Unlike TimedLanes, it is not slowed by rows that vacuum cannot remove.
 func (l *Ledger) ReadClock(ctx context.Context) (now time.Time, err error) {
 	// The subquery reads no rows. It keeps a node from starting if its role may not read the queue.
-	const read = `SELECT ` + sqlNow + ` WHERE NOT EXISTS (SELECT FROM q, later, lane LIMIT 0)`
+	const read = `SELECT ` + sqlNow + ` WHERE NOT EXISTS (SELECT FROM queue, later, lane LIMIT 0)`
 	if err := l.hot.QueryRow(ctx, read, l.clockArgument()).Scan(&now); err != nil {
 		return time.Time{}, fmt.Errorf("read the clock: %w", err)
 	}
@@ -140,7 +140,7 @@ func (l *Ledger) Backlog(ctx context.Context) ([]ledger.Backlog, error) {
 		return nil, l.backlog.failure
 	}
 	var size int64
-	if err := l.urgentReads.QueryRow(ctx, `SELECT pg_relation_size('q')`).Scan(&size); err != nil {
+	if err := l.urgentReads.QueryRow(ctx, `SELECT pg_relation_size('queue')`).Scan(&size); err != nil {
 		return nil, fmt.Errorf("read queue size: %w", err)
 	}
 	// Due deliveries can also be in the later table, as when a campaign has started.
@@ -183,7 +183,7 @@ func (l *Ledger) advanceOldestDue(ctx context.Context, cached []ledger.Backlog) 
 func (l *Ledger) countLanes(ctx context.Context) ([]backlogRow, error) {
 	const distantLanes = `SELECT id FROM ` + waitingLanesSQL + ` b WHERE (SELECT due FROM later WHERE lane = b.id ORDER BY lane DESC, due DESC LIMIT 1) > $1 ORDER BY id`
 	count := `SELECT lane, CASE status WHEN 0 THEN 'pending' ELSE 'sending' END, CASE status WHEN 0 THEN 'due' ELSE '' END,
-			count(*), CASE status WHEN 0 THEN min(due) END, false FROM q GROUP BY lane, status
+			count(*), CASE status WHEN 0 THEN min(due) END, false FROM queue GROUP BY lane, status
 		UNION ALL SELECT b.id, 'pending', r.*, false FROM ` + waitingLanesSQL + ` b CROSS JOIN LATERAL (
 			SELECT ` + waitReason + `, count(*), min(due) FILTER (WHERE due <= $1) FROM later WHERE lane = b.id AND due <= $2 GROUP BY 1) r
 		UNION ALL SELECT lane, 'pending', reason, count(*), NULL, true FROM later WHERE $3 AND due > $2 GROUP BY 1, 3
@@ -279,12 +279,12 @@ func (l *Ledger) SpentWithoutLeases(ctx context.Context, since time.Time, yield 
 }
 
 func (l *Ledger) readSpent(ctx context.Context, since time.Time, withLeases bool, yield func(ledger.Spent) error) error {
-	const spent = `SELECT s.nid, s.ch, s.unit, s.at, l.channel, d.caps, d.redrive_of, d.send_at, coalesce(t.body, '') FROM (
-			SELECT nid, ch, unit, spent_at AS at FROM outcome WHERE spent_at >= $2
-			UNION ALL SELECT nid, ch, unit, spent_at FROM attempt_end WHERE spent_at >= $2
-			UNION ALL SELECT nid, ch, maybe + 1, leased_at FROM q WHERE capped AND leased_at >= $2
-				AND (status = 2 OR status = 1 AND ord <> 'claim_first' AND ($3 OR lease_until <= ` + sqlNow + `))
-		) s CROSS JOIN LATERAL (SELECT lane, terms, caps, redrive_of, send_at FROM delivery WHERE nid = s.nid AND ch = s.ch OFFSET 0) d
+	const spent = `SELECT s.nid, s.ordinal, s.unit, s.at, l.channel, d.caps, d.redrive_of, d.send_at, coalesce(t.body, '') FROM (
+			SELECT nid, ordinal, unit, spent_at AS at FROM outcome WHERE spent_at >= $2
+			UNION ALL SELECT nid, ordinal, unit, spent_at FROM attempt_end WHERE spent_at >= $2
+			UNION ALL SELECT nid, ordinal, maybe + 1, leased_at FROM queue WHERE capped AND leased_at >= $2
+				AND (status = 2 OR status = 1 AND send_order <> 'claim_first' AND ($3 OR lease_until <= ` + sqlNow + `))
+		) s CROSS JOIN LATERAL (SELECT lane, terms, caps, redrive_of, send_at FROM delivery WHERE nid = s.nid AND ordinal = s.ordinal OFFSET 0) d
 		JOIN lane l ON l.id = d.lane LEFT JOIN terms t ON t.id = d.terms`
 	var (
 		nid        [16]byte
@@ -321,7 +321,7 @@ func (l *Ledger) readSpent(ctx context.Context, since time.Time, withLeases bool
 func eachLeasedUnit(ctx context.Context, tx pgx.Tx, h *lockedRow, now time.Time, yield func(ledger.Spent) error) error {
 	const find = `SELECT l.channel, d.caps, d.redrive_of, coalesce(t.body, '')
 		FROM delivery d JOIN lane l ON l.id = d.lane LEFT JOIN terms t ON t.id = d.terms
-		WHERE d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2`
+		WHERE d.nid = $1 AND d.nid BETWEEN $day AND d.ordinal = $2`
 	var (
 		caps, terms string
 		of          *uint16

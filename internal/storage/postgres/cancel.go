@@ -36,7 +36,7 @@ func (l *Ledger) CancelMany(ctx context.Context, tenant string, ids []notifier.D
 }
 
 func (l *Ledger) cancelDeliveries(ctx context.Context, tx pgx.Tx, now time.Time, tenant string, ids []notifier.DeliveryID, by *notifier.Cancellation) ([]action.Cancelled, error) {
-	const flag = `UPDATE q SET cancel = $4 WHERE lane = $1 AND nid = $2 AND ch = $3`
+	const flag = `UPDATE queue SET cancel = $4 WHERE lane = $1 AND nid = $2 AND ordinal = $3`
 	if by.Whole { // serialize with a route that resumes after a bounce
 		nids, _ := splitIDs(ids)
 		if err := lockNotifications(ctx, tx, tenant, nids); err != nil {
@@ -100,10 +100,10 @@ type lockedDeliveries struct {
 const maxLockRounds = 20
 
 // lockUnfinished locks the tenant's unfinished deliveries among ids. Between two statements, a delivery can finish or
-// move between the tables later and q, so it retries until it has found each one.
+// move between the tables later and queue, so it retries until it has found each one.
 //
-// It locks the rows in later first, so that no lease can move them to q meanwhile. Otherwise a retry would lock rows of
-// q out of key order, and could deadlock with a batch of outcomes.
+// It locks the rows in later first, so that no lease can move them to queue meanwhile. Otherwise a retry would lock rows of
+// queue out of key order, and could deadlock with a batch of outcomes.
 func (l *Ledger) lockUnfinished(ctx context.Context, tx pgx.Tx, tenant string, ids []notifier.DeliveryID) (lockedDeliveries, error) {
 	s := lockedDeliveries{ended: make(map[notifier.DeliveryID]notifier.State), rows: make(map[notifier.DeliveryID]*lockedRow, len(ids))}
 	isLocked := func(id notifier.DeliveryID) bool { return s.rows[id] != nil }
@@ -131,10 +131,10 @@ func (l *Ledger) lockUnfinished(ctx context.Context, tx pgx.Tx, tenant string, i
 // findUnfinished returns the tenant's unfinished deliveries among ids, sorted, and adds the
 // states of the finished ones to ended.
 func findUnfinished(ctx context.Context, tx pgx.Tx, tenant string, ids []notifier.DeliveryID, ended map[notifier.DeliveryID]notifier.State) (open []notifier.DeliveryID, err error) {
-	const find = `SELECT d.nid, d.ch, coalesce(o.state, '') FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
+	const find = `SELECT d.nid, d.ordinal, coalesce(o.state, '') FROM unnest($1::uuid[], $2::int[]) AS s(nid, ordinal)
 		CROSS JOIN LATERAL (SELECT FROM notification f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.tenant = $3 OFFSET 0) n
-		CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) d
-		LEFT JOIN LATERAL (SELECT * FROM outcome f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) o ON true`
+		CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ordinal = s.ordinal OFFSET 0) d
+		LEFT JOIN LATERAL (SELECT * FROM outcome f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ordinal = s.ordinal OFFSET 0) o ON true`
 	for day, its := range groupByDay(ids) {
 		nids, chs := splitIDs(its)
 		rows, _ := tx.Query(ctx, withDayBounds(find, day), nids, chs, tenant) // ForEachRow returns the error
@@ -174,8 +174,8 @@ func splitIDs(ids []notifier.DeliveryID) (nids [][16]byte, chs []int32) {
 
 // lockWaitingRows locks the deliveries' rows in the later table and adds them to into.
 func lockWaitingRows(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, into map[notifier.DeliveryID]*lockedRow) error {
-	const lock = `SELECT ` + laterColumns + ` FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
-		CROSS JOIN LATERAL (SELECT * FROM later WHERE later.nid = s.nid AND later.ch = s.ch FOR UPDATE) q`
+	const lock = `SELECT ` + laterColumns + ` FROM unnest($1::uuid[], $2::int[]) AS s(nid, ordinal)
+		CROSS JOIN LATERAL (SELECT * FROM later WHERE later.nid = s.nid AND later.ordinal = s.ordinal FOR UPDATE) q`
 	nids, chs := splitIDs(ids)
 	rows, _ := tx.Query(ctx, lock, nids, chs) // scanLockedRows returns the error
 	return scanLockedRows(rows, func(h *lockedRow) { into[h.id] = h })

@@ -21,22 +21,22 @@ const (
 )
 
 const completeDeleteSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
-	s AS MATERIALIZED (SELECT unnest($2::smallint[]) AS lane, unnest($3::uuid[]) AS nid, unnest($4::int[]) AS ch, unnest($5::bigint[]) AS fence,
+	s AS MATERIALIZED (SELECT unnest($2::smallint[]) AS lane, unnest($3::uuid[]) AS nid, unnest($4::int[]) AS ordinal, unnest($5::bigint[]) AS fence,
 		unnest($7::text[]) AS state, unnest($8::text[]) AS reason, unnest($9::bool[]) AS called, unnest($10::text[]) AS outcome,
 		unnest($11::text[]) AS attempt_reason, unnest($12::text[]) AS provider_status, unnest($13::text[]) AS provider_id,
-		unnest($14::timestamptz[]) AS started_at, unnest($15::bool[]) AS arrived),
-	d AS (DELETE FROM q WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM s CROSS JOIN LATERAL (SELECT q2.ctid FROM q q2
-			WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ch = s.ch AND q2.fence = s.fence AND q2.owner = $6 AND q2.status IN (1, 2) FOR UPDATE) x))
+		unnest($14::timestamptz[]) AS started_at, unnest($15::bool[]) AS arrived, unnest($16::text[]) AS cause),
+	d AS (DELETE FROM queue WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM s CROSS JOIN LATERAL (SELECT q2.ctid FROM queue q2
+			WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ordinal = s.ordinal AND q2.fence = s.fence AND q2.owner = $6 AND q2.status IN (1, 2) FOR UPDATE) x))
 		RETURNING *)`
 
 const completeInsertSQL = `
-	INSERT INTO outcome (nid, ch, lane, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe, finished_at, called, outcome,
-		attempt_reason, provider_status, provider_id, started_at, unit, spent_at)
-	SELECT d.nid, d.ch, d.lane, d.ord, s.state, s.reason, d.fence, d.permit_fence, d.owner, 'complete', d.tries, d.maybe, t.now, s.called, s.outcome,
-		s.attempt_reason, s.provider_status, s.provider_id, s.started_at, d.maybe + s.arrived::int,
+	INSERT INTO outcome (nid, ordinal, lane, send_order, state, reason, fence, permit_fence, owner, closed, tries, maybe, finished_at, called, outcome,
+		cause, attempt_reason, provider_status, provider_id, started_at, unit, spent_at)
+	SELECT d.nid, d.ordinal, d.lane, d.send_order, s.state, s.reason, d.fence, d.permit_fence, d.owner, 'complete', d.tries, d.maybe, t.now, s.called, s.outcome,
+		s.cause, s.attempt_reason, s.provider_status, s.provider_id, s.started_at, d.maybe + s.arrived::int,
 		CASE WHEN d.capped AND s.arrived THEN coalesce(s.started_at, d.leased_at) END
-	FROM d JOIN s USING (nid, ch, fence) CROSS JOIN t
-	RETURNING nid, ch, fence`
+	FROM d JOIN s USING (nid, ordinal, fence) CROSS JOIN t
+	RETURNING nid, ordinal, fence`
 
 // Complete removes deliveries from the queue and records their final outcomes. A
 // retry returns VerdictAlready.
@@ -59,6 +59,7 @@ func (l *Ledger) Complete(ctx context.Context, owner ledger.Owner, done []ledger
 	written, err := l.updateLeases(ctx, leases, func(c *leaseColumns) (pgx.Rows, error) {
 		var e completionColumns
 		var p suppressionColumnArrays
+		var places []int32
 		plain, suppressing := completeSQL, completeSuppressSQL
 		for i := range c.nid {
 			id := notifier.DeliveryID{Notification: c.nid[i], Ordinal: uint16(c.ch[i])}
@@ -69,15 +70,16 @@ func (l *Ledger) Complete(ctx context.Context, owner ledger.Owner, done []ledger
 				suppressing = completeDeleteSQL + completeWakeSQL + completeSuppressionsSQL + completeInsertSQL
 			}
 			if end.Suppress != nil {
-				p.add(end.LeaseID, l.suppressionID(), end.Suppress)
+				places = append(places, int32(i+1))
+				p.add(l.suppressionID(), end.Suppress)
 			}
 		}
 		args := []any{l.clockArgument(), c.lane, c.nid, c.ch, c.fence, owner,
-			e.state, e.reason, e.called, e.outcome, e.attemptReason, e.status, e.ref, e.started, e.arrived}
-		if len(p.id) == 0 {
+			e.state, e.reason, e.called, e.outcome, e.attemptReason, e.status, e.ref, e.started, e.arrived, e.cause}
+		if len(places) == 0 {
 			return l.hot.Query(ctx, plain, args...)
 		}
-		return l.hot.Query(ctx, suppressing, append(args, p.args()...)...)
+		return l.hot.Query(ctx, suppressing, p.args(append(args, places)...)...)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("complete: %w", err)
@@ -122,7 +124,7 @@ func (l *Ledger) completionVerdicts(ctx context.Context, owner ledger.Owner, don
 }
 
 const holdsLeaseSQL = `SELECT EXISTS (SELECT 1 FROM delivery d` + joinQueueSQL + `
-	WHERE d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2 AND q.fence = $3 AND q.owner = $4 AND q.status IN (1, 2))`
+	WHERE d.nid = $1 AND d.nid BETWEEN $day AND d.ordinal = $2 AND q.fence = $3 AND q.owner = $4 AND q.status IN (1, 2))`
 
 func (l *Ledger) holdsLease(ctx context.Context, owner ledger.Owner, h ledger.LeaseID) (mine bool, err error) {
 	err = l.hot.QueryRow(ctx, withDayBounds(holdsLeaseSQL, idDay(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner).Scan(&mine)
@@ -132,7 +134,7 @@ func (l *Ledger) holdsLease(ctx context.Context, owner ledger.Owner, h ledger.Le
 // findEarlierOutcome returns VerdictAlready if an outcome with this owner, fence and kind of write exists,
 // and otherwise VerdictFenced.
 func (l *Ledger) findEarlierOutcome(ctx context.Context, db querier, owner ledger.Owner, h ledger.LeaseID, closed string) (ledger.WriteResult, error) {
-	const find = `SELECT state, reason FROM outcome WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4 AND closed = $5`
+	const find = `SELECT state, reason FROM outcome WHERE nid = $1 AND nid BETWEEN $day AND ordinal = $2 AND fence = $3 AND owner = $4 AND closed = $5`
 	s := ledger.WriteResult{Verdict: ledger.VerdictAlready}
 	switch err := db.QueryRow(ctx, withDayBounds(find, idDay(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner, closed).Scan(&s.State, &s.Reason); {
 	case errors.Is(err, pgx.ErrNoRows):
@@ -144,9 +146,9 @@ func (l *Ledger) findEarlierOutcome(ctx context.Context, db querier, owner ledge
 }
 
 type completionColumns struct {
-	state, reason, outcome, attemptReason, status, ref []string
-	called, arrived                                    []bool
-	started                                            []*time.Time
+	state, reason, cause, outcome, attemptReason, status, ref []string
+	called, arrived                                           []bool
+	started                                                   []*time.Time
 }
 
 func (e *completionColumns) add(c *ledger.Completion) {
@@ -155,6 +157,7 @@ func (e *completionColumns) add(c *ledger.Completion) {
 	e.outcome, e.attemptReason = append(e.outcome, outcome), append(e.attemptReason, string(a.Reason))
 	e.status, e.ref = append(e.status, sanitizeText(a.ProviderStatus)), append(e.ref, sanitizeText(a.ProviderID))
 	e.called, e.arrived = append(e.called, c.Called), append(e.arrived, arrived)
+	e.cause = append(e.cause, string(c.Cause))
 	e.started = append(e.started, zeroToNull(a.StartedAt))
 }
 

@@ -15,10 +15,10 @@ import (
 
 // deliveriesSQL reads the immutable fields of one day's deliveries. It is a separate statement because a
 // join from the queue would open every day's partitions.
-const deliveriesSQL = `SELECT d.nid, d.ch, d.caps, d.address, CASE WHEN $3 THEN d.content END, d.collapse_id, d.effect_key, d.send_at, d.redrive_of,
+const deliveriesSQL = `SELECT d.nid, d.ordinal, d.caps, d.address, CASE WHEN $3 THEN d.content END, d.collapse_id, d.effect_key, d.send_at, d.redrive_of,
 		n.tenant, n.key, n.policy, n.recipient, n.accepted_at
-	FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
-	CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.ch = s.ch AND f.nid BETWEEN $day OFFSET 0) d
+	FROM unnest($1::uuid[], $2::int[]) AS s(nid, ordinal)
+	CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.ordinal = s.ordinal AND f.nid BETWEEN $day OFFSET 0) d
 	CROSS JOIN LATERAL (SELECT * FROM notification g WHERE g.nid = s.nid AND g.nid BETWEEN $day OFFSET 0) n`
 
 // readDeliveries reads the immutable fields of deliveries, which must exist. It sets Type, but not Terms or Content.

@@ -54,7 +54,7 @@ func (l *Ledger) AdmitAll(ctx context.Context, all []*notifier.Delivery) ([]noti
 // because the worker starts no request after that.
 func (l *Ledger) checkHolders(ctx context.Context, newest []admission, reasons []notifier.Reason) error {
 	const leased = `SELECT s.i FROM unnest($2::int[], $3::uuid[], $4::text[]) AS s(i, nid, channel) CROSS JOIN LATERAL (SELECT FROM lane l
-		CROSS JOIN LATERAL (SELECT FROM q WHERE q.lane = l.id AND q.nid = s.nid AND q.status <> 0
+		CROSS JOIN LATERAL (SELECT FROM queue q WHERE q.lane = l.id AND q.nid = s.nid AND q.status <> 0
 			AND NOT (q.status = 2 AND q.leased_at + q.lease_ms * interval '1 millisecond' <= ` + sqlNow + `)
 			OFFSET 0) q WHERE l.channel = s.channel LIMIT 1) busy`
 	var indexes []int

@@ -49,7 +49,7 @@ func countWithinErasureBytes(ctx context.Context, tx pgx.Tx, nids [][16]byte) (n
 	return n, err
 }
 
-// Erase removes the recipient, addresses, content and provider responses of finished
+// Erase hides the idempotency key and removes the recipient, addresses, content and provider responses of finished
 // notifications, and returns the unfinished ones.
 func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error) {
 	for len(ids) > 0 {
@@ -89,12 +89,12 @@ func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bo
 		visit = `WITH fresh AS MATERIALIZED (SELECT nid FROM notification WHERE nid > $1 AND nid < $2 ORDER BY nid LIMIT $4),
 			advanced AS (UPDATE retention_cursor SET nid = newest.nid FROM (SELECT nid FROM fresh ORDER BY nid DESC LIMIT 1) newest),
 			due AS (DELETE FROM retention_deferred WHERE ctid = ANY (ARRAY(
-				SELECT ctid FROM retention_deferred WHERE since <= $3 ORDER BY since LIMIT $4)) RETURNING nid)
+				SELECT ctid FROM retention_deferred WHERE job = 'content' AND since <= $3 ORDER BY since LIMIT $4)) RETURNING nid)
 			SELECT ARRAY(SELECT nid FROM due UNION ALL SELECT nid FROM fresh)`
 		// After a rewind, the cursor can revisit a notification that is already deferred.
-		erase    = `INSERT INTO retention_deferred (since, nid) SELECT least(ended_at, $3), kept FROM erase_notifications($1, $2, false) ON CONFLICT DO NOTHING`
+		erase    = `INSERT INTO retention_deferred (job, since, nid) SELECT 'content', least(ended_at, $3), kept FROM erase_notifications($1, $2, false) ON CONFLICT DO NOTHING`
 		rewind   = `UPDATE retention_cursor SET nid = $1`
-		postpone = `INSERT INTO retention_deferred (since, nid) SELECT $2, unnest($1::uuid[]) ON CONFLICT DO NOTHING`
+		postpone = `INSERT INTO retention_deferred (job, since, nid) SELECT 'content', $2, unnest($1::uuid[]) ON CONFLICT DO NOTHING`
 	)
 	size := l.erasures.size()
 	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) error {

@@ -15,6 +15,7 @@ const (
 	lockUnavailable    = "55P03"
 	queryCanceled      = "57014"
 	undefinedTable     = "42P01"
+	duplicateTable     = "42P07"
 	sequenceExhausted  = "2200H"
 	permissionDenied   = "42501"
 	dataCorrupted      = "XX001"

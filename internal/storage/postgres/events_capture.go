@@ -20,7 +20,7 @@ func CaptureEvents(ctx context.Context, url string, enable bool) (err error) {
 		// the event_inbox table only while a feed is active, because nothing else would remove them.
 		install = `CREATE OR REPLACE FUNCTION capture_%[1]s() RETURNS trigger LANGUAGE plpgsql
 			SECURITY DEFINER SET search_path = %[3]s, pg_temp AS $$ BEGIN
-				INSERT INTO event_inbox (nid, ch, at) SELECT nid, ch, %[2]s FROM added
+				INSERT INTO event_inbox (nid, ordinal, at) SELECT nid, ordinal, %[2]s FROM added
 					WHERE %[2]s < (SELECT max(active_until) FROM event_feed);
 				RETURN NULL;
 			END $$;
@@ -54,7 +54,7 @@ func CaptureEvents(ctx context.Context, url string, enable bool) (err error) {
 		if enable {
 			statements = fmt.Sprintf(install, table.name, table.time, namespace)
 		}
-		if err := execWithLockRetry(ctx, c, statements); err != nil {
+		if err := inTransactionWithLock(ctx, c, statements, nil); err != nil {
 			return fmt.Errorf("change the event trigger on %s: %w", table.name, err)
 		}
 	}

@@ -28,7 +28,7 @@ func (l *Ledger) withPublisherLock(ctx context.Context, do func(tx pgx.Tx, now t
 // PublishEvents turns up to limit rows of the event_inbox table, and as many unsubscribes, into events. It returns the
 // number of rows consumed.
 func (l *Ledger) PublishEvents(ctx context.Context, limit int) (consumed int, err error) {
-	const take = `DELETE FROM event_inbox WHERE id = ANY (ARRAY(SELECT id FROM event_inbox ORDER BY id LIMIT $1)) RETURNING nid, ch, at`
+	const take = `DELETE FROM event_inbox WHERE id = ANY (ARRAY(SELECT id FROM event_inbox ORDER BY id LIMIT $1)) RETURNING nid, ordinal, at`
 	err = l.withPublisherLock(ctx, func(tx pgx.Tx, now time.Time) error {
 		rows, _ := tx.Query(ctx, take, limit) // ForEachRow returns the error
 		var id notifier.DeliveryID
@@ -70,17 +70,17 @@ func (l *Ledger) PublishEvents(ctx context.Context, limit int) (consumed int, er
 
 // readChanges reads those deliveries of one day that are finished and belong to an active feed.
 func readChanges(ctx context.Context, tx pgx.Tx, now time.Time, day int64, ids []notifier.DeliveryID) ([]feed.Change, error) {
-	const outcomes = `SELECT s.nid, s.ch, n.tenant, p.type, l.channel, l.account, o.state, o.reason, o.provider_id, f.head,
+	const outcomes = `SELECT s.nid, s.ordinal, n.tenant, p.type, l.channel, l.account, o.state, o.reason, o.provider_id, f.head,
 				coalesce(e.state, ''), coalesce(e.reason, ''), coalesce(e.complaint, false),
 				CASE WHEN o.called THEN o.owner WHEN o.maybe = 0 THEN '' ELSE coalesce((SELECT owner FROM attempt_end
-					WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day AND maybe ORDER BY fence DESC LIMIT 1), '') END, o.called
-			FROM unnest($1::uuid[], $2::int[]) s(nid, ch)
+					WHERE nid = s.nid AND ordinal = s.ordinal AND nid BETWEEN $day AND maybe ORDER BY fence DESC LIMIT 1), '') END, o.called
+			FROM unnest($1::uuid[], $2::int[]) s(nid, ordinal)
 			CROSS JOIN LATERAL (SELECT tenant, policy FROM notification WHERE nid = s.nid AND nid BETWEEN $day OFFSET 0) n
 			CROSS JOIN LATERAL (SELECT head FROM event_feed WHERE tenant = n.tenant AND active_until > $3 OFFSET 0) f
-			CROSS JOIN LATERAL (SELECT lane, state, reason, provider_id, called, owner, maybe FROM outcome WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day OFFSET 0) o
+			CROSS JOIN LATERAL (SELECT lane, state, reason, provider_id, called, owner, maybe FROM outcome WHERE nid = s.nid AND ordinal = s.ordinal AND nid BETWEEN $day OFFSET 0) o
 			CROSS JOIN LATERAL (SELECT type FROM policy WHERE id = n.policy OFFSET 0) p
 			CROSS JOIN LATERAL (SELECT channel, account FROM lane WHERE id = o.lane OFFSET 0) l
-			LEFT JOIN LATERAL (SELECT state, reason, complaint FROM event WHERE nid = s.nid AND ch = s.ch ORDER BY seq DESC LIMIT 1) e ON true`
+			LEFT JOIN LATERAL (SELECT state, reason, complaint FROM event WHERE nid = s.nid AND ordinal = s.ordinal ORDER BY seq DESC LIMIT 1) e ON true`
 	nids, ordinals := splitIDs(ids)
 	rows, _ := tx.Query(ctx, withDayBounds(outcomes, day), nids, ordinals, now) // CollectRows returns the error
 	changes, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (c feed.Change, err error) {
@@ -104,7 +104,7 @@ func readChanges(ctx context.Context, tx pgx.Tx, now time.Time, day int64, ids [
 
 // appendEvents stores and returns the events for changes.
 func appendEvents(ctx context.Context, tx pgx.Tx, now time.Time, changes []feed.Change) ([]feed.Change, error) {
-	const insert = `INSERT INTO event (published_at, seq, tag, at, nid, ch, complaint, tenant, type, channel, account, state, reason)
+	const insert = `INSERT INTO event (published_at, seq, tag, at, nid, ordinal, complaint, tenant, type, channel, account, state, reason)
 		SELECT $1, * FROM unnest($2::bigint[], $3::bigint[], $4::timestamptz[], $5::uuid[], $6::int[], $7::boolean[],
 			$8::text[], $9::text[], $10::text[], $11::text[], $12::text[], $13::text[])`
 	events, heads := feed.Number(changes)

@@ -16,8 +16,8 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 	const (
 		bounds = `SELECT trimmed, trimmed_tag, head FROM event_feed WHERE tenant = $1`
 		tagOf  = `SELECT tag FROM event WHERE tenant = $1 AND seq = $2`
-		list   = `SELECT seq, tag, at, nid, ch, type, channel, account, state, reason, complaint,
-				EXISTS (SELECT 1 FROM unsubscription u WHERE u.nid = e.nid AND u.ch = e.ch AND u.seq <= e.seq OFFSET 0) FROM event e
+		list   = `SELECT seq, tag, at, nid, ordinal, type, channel, account, state, reason, complaint,
+				EXISTS (SELECT 1 FROM unsubscription u WHERE u.nid = e.nid AND u.ordinal = e.ordinal AND u.seq <= e.seq OFFSET 0) FROM event e
 			WHERE tenant = $1 AND seq > $2 AND seq <= $3 ORDER BY seq`
 	)
 	err = pgx.BeginTxFunc(ctx, l.reads, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
@@ -62,12 +62,12 @@ func scanEvent(row pgx.CollectableRow) (e notifier.Event, err error) {
 // joinRecipients fills in each event's idempotency key, recipient, cause and any invalid or unsubscribed address, if its
 // notification still exists.
 func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) error {
-	const join = `SELECT e.i - 1, n.key, n.recipient,
-			CASE WHEN e.shown THEN (SELECT address FROM delivery WHERE nid = e.nid AND ch = e.ch AND nid BETWEEN $day) END,
+	const join = `SELECT e.i - 1, n.key, ` + feed.ErasedSQL + `, n.recipient,
+			CASE WHEN e.shown THEN (SELECT address FROM delivery WHERE nid = e.nid AND ordinal = e.ordinal AND nid BETWEEN $day) END,
 			coalesce((SELECT ` + feed.CauseSQL + ` AND v.nid BETWEEN $day OFFSET 0` + feed.CauseEndSQL + ` FROM outcome o
-				WHERE (e.shown OR e.state = 'suppressed') AND o.nid = e.nid AND o.ch = e.ch AND o.nid BETWEEN $day), '')
-		FROM unnest($1::uuid[], $2::int[], $3::boolean[], $4::text[], $5::text[]) WITH ORDINALITY e(nid, ch, shown, state, reason, i)
-		CROSS JOIN LATERAL (SELECT key, recipient FROM notification WHERE nid = e.nid AND nid BETWEEN $day OFFSET 0) n`
+				WHERE (e.shown OR e.state = 'suppressed') AND o.nid = e.nid AND o.ordinal = e.ordinal AND o.nid BETWEEN $day), '')
+		FROM unnest($1::uuid[], $2::int[], $3::boolean[], $4::text[], $5::text[]) WITH ORDINALITY e(nid, ordinal, shown, state, reason, i)
+		CROSS JOIN LATERAL (SELECT key, label, recipient FROM notification WHERE nid = e.nid AND nid BETWEEN $day OFFSET 0) n`
 	days := map[int64][]*notifier.Event{}
 	for i := range events {
 		day := idDay(events[i].Notification)
@@ -84,11 +84,13 @@ func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) err
 		var (
 			i              int
 			key, recipient string
+			erased         bool
 			packed         []byte
 			cause          notifier.SuppressionCause
 		)
-		_, err := pgx.ForEachRow(rows, []any{&i, &key, &recipient, &packed, &cause}, func() error {
-			events[i].Key, events[i].Recipient, events[i].Address, events[i].Cause = key, recipient, addressOrZero(packed).Value, cause
+		_, err := pgx.ForEachRow(rows, []any{&i, &key, &erased, &recipient, &packed, &cause}, func() error {
+			feed.SetKey(events[i], key, erased)
+			events[i].Recipient, events[i].Address, events[i].Cause = recipient, addressOrZero(packed).Value, cause
 			return nil
 		})
 		if err != nil {

@@ -1,7 +1,6 @@
 package postgres_test
 
 import (
-	"os"
 	"testing"
 
 	"github.com/notifier/notifier"
@@ -57,18 +56,14 @@ func TestUnsubscribe_Atomic(t *testing.T) {
 	}
 	s := notifier.Suppression{Tenant: "shop", Address: notifier.Address{Value: "ann@example.com"}, Cause: notifier.CauseUnsubscribe}
 	id := notifier.DeliveryID{Notification: notifier.ID{1}}
-	execSQL(t, owner, `DROP TABLE unsubscription`)
+	execSQL(t, owner, `ALTER TABLE unsubscription RENAME TO unavailable`)
 	if _, err := l.Unsubscribe(t.Context(), s, id); err == nil {
 		t.Fatal("the unsubscribe succeeded without its table")
 	}
 	if list, err := l.Suppressions(t.Context(), notifier.SuppressionFilter{Tenant: "shop", Limit: 1}); err != nil || len(list) != 0 {
 		t.Fatalf("got %+v, %v; want no suppression without an event", list, err)
 	}
-	migration, err := os.ReadFile("schema/0021_unsubscriptions.sql")
-	if err != nil {
-		t.Fatal(err)
-	}
-	execSQL(t, owner, string(migration))
+	execSQL(t, owner, `ALTER TABLE unavailable RENAME TO unsubscription`)
 	if _, err := l.Unsubscribe(t.Context(), s, id); err != nil {
 		t.Fatal(err)
 	}

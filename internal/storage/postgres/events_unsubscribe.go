@@ -14,7 +14,7 @@ import (
 
 // Unsubscribe is like Suppress, but in the same commit also records the unsubscribe for the tenant's event feed.
 func (l *Ledger) Unsubscribe(ctx context.Context, s notifier.Suppression, id notifier.DeliveryID) (saved notifier.Suppression, err error) {
-	const record = `INSERT INTO unsubscription (nid, ch, suppression, tenant, type, at)
+	const record = `INSERT INTO unsubscription (nid, ordinal, suppression, tenant, type, at)
 		SELECT $1, $2, $3, tenant, $5, $6 FROM event_feed WHERE tenant = $4 AND active_until > $6 ON CONFLICT DO NOTHING`
 	newID := l.suppressionID()
 	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) (err error) {
@@ -38,8 +38,8 @@ const unpublishedUnsubscribesSQL = ` FROM unsubscription u JOIN event_feed f USI
 // publishUnsubscribes appends events for up to limit unsubscribes, and returns their number.
 func publishUnsubscribes(ctx context.Context, tx pgx.Tx, now time.Time, limit int) (int, error) {
 	const (
-		list = `SELECT u.nid, u.ch, u.tenant, u.type, u.at, f.head` + unpublishedUnsubscribesSQL + ` AND f.active_until > $1 ORDER BY u.at LIMIT $2`
-		mark = `UPDATE unsubscription SET seq = $3 WHERE nid = $1 AND ch = $2 AND seq IS NULL`
+		list = `SELECT u.nid, u.ordinal, u.tenant, u.type, u.at, f.head` + unpublishedUnsubscribesSQL + ` AND f.active_until > $1 ORDER BY u.at LIMIT $2`
+		mark = `UPDATE unsubscription SET seq = $3 WHERE nid = $1 AND ordinal = $2 AND seq IS NULL`
 	)
 	rows, _ := tx.Query(ctx, list, now, limit) // CollectRows returns the error
 	pending, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (c feed.Change, err error) {
@@ -79,9 +79,9 @@ func publishUnsubscribes(ctx context.Context, tx pgx.Tx, now time.Time, limit in
 
 // findWithoutOutcome returns those deliveries of one day that exist but have no outcome yet.
 func findWithoutOutcome(ctx context.Context, tx pgx.Tx, day int64, ids []notifier.DeliveryID) ([]notifier.DeliveryID, error) {
-	const find = `SELECT s.nid, s.ch FROM unnest($1::uuid[], $2::int[]) s(nid, ch)
-		WHERE EXISTS (SELECT 1 FROM delivery WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day OFFSET 0)
-			AND NOT EXISTS (SELECT 1 FROM outcome WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day OFFSET 0)`
+	const find = `SELECT s.nid, s.ordinal FROM unnest($1::uuid[], $2::int[]) s(nid, ordinal)
+		WHERE EXISTS (SELECT 1 FROM delivery WHERE nid = s.nid AND ordinal = s.ordinal AND nid BETWEEN $day OFFSET 0)
+			AND NOT EXISTS (SELECT 1 FROM outcome WHERE nid = s.nid AND ordinal = s.ordinal AND nid BETWEEN $day OFFSET 0)`
 	nids, ordinals := splitIDs(ids)
 	rows, _ := tx.Query(ctx, withDayBounds(find, day), nids, ordinals) // CollectRows returns the error
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (id notifier.DeliveryID, err error) {

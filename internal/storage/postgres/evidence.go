@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/job"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
@@ -33,20 +34,21 @@ const (
 			n.erased IS NULL AND (SELECT nid FROM notification WHERE nid = s.nid AND nid BETWEEN $day) IS NOT NULL AS skipped
 		FROM ` + evidenceArgumentsSQL + ` LEFT JOIN LATERAL (` + lockForEvidenceSQL + ` SKIP LOCKED) n ON true), ` + storeEvidenceSQL
 
-	evidenceArgumentsSQL = `unnest($2::uuid[], $3::int[], $4::bigint[], $5::text[], $6::text[], $7::text[], $8::text[], $9::text[], $10::text[], $11::timestamptz[])
-		AS s(nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at)`
+	evidenceArgumentsSQL = `unnest($2::uuid[], $3::int[], $4::bigint[], $5::text[], $6::text[], $7::text[], $8::text[], $9::text[], $10::text[], $11::timestamptz[],
+		$12::text[])
+		AS s(nid, ordinal, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, cause)`
 	lockForEvidenceSQL = `SELECT recipient = '' AS erased FROM notification WHERE nid = s.nid AND nid BETWEEN $day FOR SHARE`
 	storeEvidenceSQL   = `added AS (
-			INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at)
-			SELECT nid, ch, fence, owner, kind, outcome, reason,
+			INSERT INTO evidence (nid, ordinal, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, cause, at)
+			SELECT nid, ordinal, fence, owner, kind, outcome, reason,
 				CASE WHEN erased THEN '' ELSE provider_status END,
 				CASE WHEN erased AND provider_id LIKE '%://%' THEN '' ELSE provider_id END,
-				started_at, coalesce($1::timestamptz, clock_timestamp())
+				started_at, cause, coalesce($1::timestamptz, clock_timestamp())
 			FROM r WHERE NOT skipped
 			ON CONFLICT DO NOTHING
-			RETURNING nid, ch, fence, owner, kind)
-		SELECT nid, ch, fence, owner, kind, false FROM added
-		UNION ALL SELECT nid, ch, fence, owner, kind, true FROM r WHERE skipped`
+			RETURNING nid, ordinal, fence, owner, kind)
+		SELECT nid, ordinal, fence, owner, kind, false FROM added
+		UNION ALL SELECT nid, ordinal, fence, owner, kind, true FROM r WHERE skipped`
 )
 
 // evidenceResult is the result of inserting one row. Neither field is set for a duplicate.
@@ -61,10 +63,11 @@ type evidenceKey struct {
 type evidenceRow struct {
 	evidenceKey
 	attempt ledger.Attempt
+	cause   notifier.SuppressionCause
 }
 
 func newEvidenceRow(owner ledger.Owner, e *ledger.Evidence) evidenceRow {
-	return evidenceRow{evidenceKey{e.LeaseID, sanitizeText(string(owner)), string(e.Kind)}, e.Attempt}
+	return evidenceRow{evidenceKey{e.LeaseID, sanitizeText(string(owner)), string(e.Kind)}, e.Attempt, e.Cause}
 }
 
 // AddEvidenceMany stores evidence about attempts whose outcome is already recorded. It is
@@ -148,7 +151,7 @@ func (l *Ledger) insertEvidence(ctx context.Context, statement string, rows []ev
 	statements := new(pgx.Batch)
 	for _, c := range splitEvidenceByDay(rows) {
 		statements.Queue(withDayBounds(statement, c.day), l.clockArgument(),
-			c.nid, c.ch, c.fence, c.owner, c.kind, c.outcome, c.reason, c.status, c.providerID, c.started).Query(scanKeys)
+			c.nid, c.ch, c.fence, c.owner, c.kind, c.outcome, c.reason, c.status, c.providerID, c.started, c.cause).Query(scanKeys)
 	}
 	if err := l.hot.SendBatch(ctx, statements).Close(); err != nil {
 		return nil, fmt.Errorf("store evidence: %w", err)
@@ -183,8 +186,8 @@ func splitEvidenceByDay(rows []evidenceRow) (days []evidenceColumns) {
 type evidenceColumns struct {
 	day int64
 	leaseColumns
-	owner, kind, outcome, reason, status, providerID []string
-	started                                          []*time.Time
+	owner, kind, outcome, reason, status, providerID, cause []string
+	started                                                 []*time.Time
 }
 
 func (c *evidenceColumns) add(r *evidenceRow) {
@@ -195,5 +198,6 @@ func (c *evidenceColumns) add(r *evidenceRow) {
 	c.reason = append(c.reason, string(r.attempt.Reason))
 	c.status = append(c.status, sanitizeText(r.attempt.ProviderStatus))
 	c.providerID = append(c.providerID, sanitizeText(r.attempt.ProviderID))
+	c.cause = append(c.cause, string(r.cause))
 	c.started = append(c.started, zeroToNull(r.attempt.StartedAt))
 }

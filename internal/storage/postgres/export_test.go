@@ -3,7 +3,10 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"strings"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // OpenWithPoolsOf is like Open, but uses the connections of owner, and none of its other state. Close only owner.
@@ -30,4 +33,24 @@ func reusePool(p *pool) *pool {
 func TokenCheckSQL(transaction int64, xmin uint32) string {
 	token := strings.NewReplacer("$5", "$1", "pg_current_xact_id()", fmt.Sprintf("'%d'::xid8", transaction)).Replace(newTokenSQL)
 	return fmt.Sprintf(`SELECT m.recent[1], %s FROM (SELECT ARRAY[%s] AS recent, '%d'::xid AS xmin) m`, isLoadedSQL, token, xmin)
+}
+
+// OldestNode is the schema version of the oldest release that can run on this release's schema.
+const OldestNode = oldestNode
+
+// MigrateTo applies the first n migrations to an empty database.
+func MigrateTo(ctx context.Context, c *pgx.Conn, n int) error {
+	names, err := fs.Glob(schema, "schema/*.sql")
+	if err != nil {
+		return err
+	}
+	if _, err := c.Exec(ctx, versionTable); err != nil {
+		return err
+	}
+	for i, name := range names[:n] {
+		if err := applyMigration(ctx, c, i+1, name, func(string) {}); err != nil {
+			return err
+		}
+	}
+	return nil
 }

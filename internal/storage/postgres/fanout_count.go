@@ -134,20 +134,20 @@ func (s *memberScan) read(ctx context.Context) error {
 	const (
 		runs     = ` FROM unnest($1::uuid[], $2::uuid[]) r(first, last) CROSS JOIN LATERAL (`
 		inRun    = ` nid BETWEEN r.first AND r.last AND nid BETWEEN $day`
-		outcomes = `SELECT ` + packedIDsSQL + `, ch, state` + runs + `SELECT nid, ch, state FROM outcome WHERE` + inRun + ` OFFSET 0) o GROUP BY 2, 3`
+		outcomes = `SELECT ` + packedIDsSQL + `, ordinal, state` + runs + `SELECT nid, ordinal, state FROM outcome WHERE` + inRun + ` OFFSET 0) o GROUP BY 2, 3`
 		evidence = `WITH outcomes AS NOT MATERIALIZED (SELECT * FROM outcome WHERE nid BETWEEN $day),
 				reports AS NOT MATERIALIZED (SELECT * FROM evidence WHERE nid BETWEEN $day)
-			SELECT ` + packedIDsSQL + `, ch, kind, detailed` + runs + `
-				SELECT nid, ch, kind, ` + fanout.NeedsDetailsSQL + ` AS detailed FROM reports e WHERE` + inRun + ` OFFSET 0) e GROUP BY 2, 3, 4`
+			SELECT ` + packedIDsSQL + `, ordinal, kind, detailed` + runs + `
+				SELECT nid, ordinal, kind, ` + fanout.NeedsDetailsSQL + ` AS detailed FROM reports e WHERE` + inRun + ` OFFSET 0) e GROUP BY 2, 3, 4`
 		copies = `WITH copy AS MATERIALIZED (SELECT id FROM terms WHERE body LIKE '%"copy":true%')
 			SELECT ` + packedIDsSQL + runs + `SELECT nid, terms FROM delivery WHERE` + inRun + ` OFFSET 0) d
 			WHERE EXISTS (TABLE copy) AND terms = ANY (ARRAY(TABLE copy))`
 	)
 	// The queue is indexed by lane first, so only the lanes with a row between the page's ends are scanned.
 	unfinished := `WITH used AS MATERIALIZED (SELECT id FROM ` + queuedLanesSQL + ` b WHERE
-			(SELECT nid FROM q WHERE lane = b.id AND nid BETWEEN ($1::uuid[])[1] AND ($2::uuid[])[cardinality($2)] ORDER BY lane, nid LIMIT 1) IS NOT NULL)
+			(SELECT nid FROM queue WHERE lane = b.id AND nid BETWEEN ($1::uuid[])[1] AND ($2::uuid[])[cardinality($2)] ORDER BY lane, nid LIMIT 1) IS NOT NULL)
 		SELECT ` + packedIDsSQL + `, scheduled, awaits_hop` + runs + `SELECT nid, ` + fanout.WaitSQL + ` FROM later WHERE` + inRun + `
-			UNION ALL SELECT nid, NULL, false FROM used CROSS JOIN LATERAL (SELECT nid FROM q WHERE lane = used.id AND` + inRun + ` OFFSET 0) q OFFSET 0) d
+			UNION ALL SELECT nid, NULL, false FROM used CROSS JOIN LATERAL (SELECT nid FROM queue WHERE lane = used.id AND` + inRun + ` OFFSET 0) q OFFSET 0) d
 		GROUP BY 2, 3`
 	var (
 		ordinal   uint16

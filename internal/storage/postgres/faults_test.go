@@ -146,7 +146,7 @@ func TestCompleteAndReturn_RetryAfterLostResponse(t *testing.T) {
 	}
 	done := []ledger.Completion{{LeaseID: leased[0].LeaseID(), State: notifier.StateSent, Called: true,
 		Attempt: ledger.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}}}
-	lost := proxy.DropReply(servertest.Contains("DELETE FROM q"), 1)
+	lost := proxy.DropReply(servertest.Contains("DELETE FROM queue"), 1)
 	if _, err := lossy.Complete(t.Context(), "me", done); err == nil {
 		t.Fatal("complete: got no error, although the answer was lost")
 	}
@@ -305,9 +305,9 @@ func TestRelease_Concurrent(t *testing.T) {
 	execSQL(t, url, `CREATE TEMPORARY TABLE more AS SELECT nid AS old, (left(nid::text, 24) || lpad(to_hex(i), 12, '0'))::uuid AS nid FROM later, generate_series(2, 6000) AS i;
 		INSERT INTO notification (nid, accepted_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
 			SELECT m.nid, accepted_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts FROM notification n JOIN more m ON m.old = n.nid;
-		INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, effect_key)
-			SELECT m.nid, send_at, ch, terms, lane, caps, address, content, effect_key FROM delivery d JOIN more m ON m.old = d.nid;
-		INSERT INTO later SELECT lane, m.nid, ch, ord, capped, reason, fence, owner, ended, leased_at, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel
+		INSERT INTO delivery (nid, send_at, ordinal, terms, lane, caps, address, content, effect_key)
+			SELECT m.nid, send_at, ordinal, terms, lane, caps, address, content, effect_key FROM delivery d JOIN more m ON m.old = d.nid;
+		INSERT INTO later SELECT lane, m.nid, ordinal, send_order, capped, reason, fence, owner, ended, leased_at, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel
 			FROM later l JOIN more m ON m.old = l.nid`)
 	if _, _, err := nodes[0].Resume(t.Context(), pause.ID, "ann", ""); err != nil {
 		t.Fatal(err)

@@ -35,14 +35,14 @@ func (c *writeBuffer) endDelivery(h *lockedRow, closed string, state notifier.St
 func (e *endings) flush(batch *pgx.Batch, now time.Time) {
 	const finish = `WITH s AS MATERIALIZED (SELECT * FROM unnest($1::smallint[], $2::uuid[], $3::int[], $4::boolean[], $5::text[], $6::text[], $7::text[],
 				$8::bigint[], $9::bigint[], $10::text[], $11::text[], $12::int[], $13::int[])
-			AS s(lane, nid, ch, waits, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe)),
-		ready AS (DELETE FROM q WHERE ctid = ANY (ARRAY(
-			SELECT (SELECT f.ctid FROM q f WHERE f.lane = s.lane AND f.nid = s.nid AND f.ch = s.ch) FROM s WHERE NOT s.waits)) RETURNING 1),
+			AS s(lane, nid, ordinal, waits, send_order, state, reason, fence, permit_fence, owner, closed, tries, maybe)),
+		ready AS (DELETE FROM queue WHERE ctid = ANY (ARRAY(
+			SELECT (SELECT f.ctid FROM queue f WHERE f.lane = s.lane AND f.nid = s.nid AND f.ordinal = s.ordinal) FROM s WHERE NOT s.waits)) RETURNING 1),
 		waiting AS (DELETE FROM later WHERE ctid = ANY (ARRAY(
-			SELECT (SELECT f.ctid FROM later f WHERE f.nid = s.nid AND f.ch = s.ch) FROM s WHERE s.waits)) RETURNING 1),
-		o AS (INSERT INTO outcome (nid, ch, lane, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe, finished_at, called, outcome,
+			SELECT (SELECT f.ctid FROM later f WHERE f.nid = s.nid AND f.ordinal = s.ordinal) FROM s WHERE s.waits)) RETURNING 1),
+		o AS (INSERT INTO outcome (nid, ordinal, lane, send_order, state, reason, fence, permit_fence, owner, closed, tries, maybe, finished_at, called, outcome,
 				attempt_reason, provider_status, provider_id, unit)
-			SELECT nid, ch, lane, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe, $14, false, '', '', '', '', 0 FROM s)
+			SELECT nid, ordinal, lane, send_order, state, reason, fence, permit_fence, owner, closed, tries, maybe, $14, false, '', '', '', '', 0 FROM s)
 		SELECT 1 WHERE (SELECT count(*) FROM ready) + (SELECT count(*) FROM waiting) = cardinality($2)`
 	if len(e.nid) > 0 {
 		batch.Queue(finish, e.lane, e.nid, e.ch, e.later, e.order, e.state, e.reason, e.fence, e.permitFence, e.owner, e.closed, e.tries, e.maybe, now)

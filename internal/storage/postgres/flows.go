@@ -113,7 +113,7 @@ func (l *Ledger) assignSublane(ctx context.Context, k flow.Key) (notifier.Lane, 
 	const assign = `WITH sub AS MATERIALIZED (SELECT l.id, l.priority, f.name, f.seen FROM lane l LEFT JOIN flow f ON f.lane = l.id
 			WHERE l.channel = $1 AND l.account = $2 AND starts_with(l.priority, $3 || '/')),
 		pick AS (SELECT id FROM sub WHERE name = $4 OR coalesce(seen < clock_timestamp() - $5::interval, true)
-			AND (SELECT lane FROM q WHERE q.lane = sub.id ORDER BY lane, nid LIMIT 1) IS NULL
+			AND (SELECT lane FROM queue q WHERE q.lane = sub.id ORDER BY lane, nid LIMIT 1) IS NULL
 			AND (SELECT lane FROM later WHERE later.lane = sub.id ORDER BY lane, due LIMIT 1) IS NULL
 			ORDER BY name IS NOT DISTINCT FROM $4 DESC, id LIMIT 1),
 		taken AS (INSERT INTO flow SELECT id, $4, clock_timestamp() FROM pick ON CONFLICT (lane) DO UPDATE SET name = excluded.name, seen = excluded.seen
@@ -173,8 +173,8 @@ func (l *Ledger) findDueLanes(ctx context.Context, lane notifier.Lane, due *dueL
 	const find = `SELECT l.id FROM lane l LEFT JOIN unnest($6::smallint[], $7::uuid[]) w(id, low) ON w.id = l.id
 		LEFT JOIN LATERAL (SELECT due FROM later WHERE later.lane = l.id ORDER BY later.lane, later.due LIMIT 1) r ON true
 		WHERE l.channel = $2 AND l.account = $3 AND split_part(l.priority, '/', 1) = $4 AND (l.id = ANY ($5::bigint[]) OR r.due <= ` + sqlNow + `
-			OR (SELECT true FROM q WHERE q.lane = l.id AND q.nid >= coalesce(w.low, '00000000000000000000000000000000') AND q.status = 0
-				ORDER BY q.lane, q.nid, q.ch LIMIT 1)) ORDER BY l.id`
+			OR (SELECT true FROM queue q WHERE q.lane = l.id AND q.nid >= coalesce(w.low, '00000000000000000000000000000000') AND q.status = 0
+				ORDER BY q.lane, q.nid, q.ordinal LIMIT 1)) ORDER BY l.id`
 	began := time.Now()
 	var marked []int16
 	var lows [][16]byte

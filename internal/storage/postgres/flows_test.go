@@ -93,7 +93,7 @@ func TestAccept_FullLaneKeepsAssignments(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const split = `SELECT count(*) FROM (SELECT FROM q JOIN notification USING (nid) GROUP BY tenant HAVING min(lane) <> max(lane)) s`
+	const split = `SELECT count(*) FROM (SELECT FROM queue JOIN notification USING (nid) GROUP BY tenant HAVING min(lane) <> max(lane)) s`
 	var tenants int
 	if err := connectDirectly(t, url).QueryRow(t.Context(), split).Scan(&tenants); err != nil || tenants > 0 {
 		t.Errorf("%d tenants use more than one sub-lane, %v", tenants, err)

@@ -9,8 +9,10 @@ import (
 // table, its table privileges and its updatable columns.
 // TestMissingGrants_MatchRolesSQL fails if this list and the script differ.
 const nodeTablesSQL = `WITH tables (name, privileges, columns) AS (VALUES
+		('account_sender', 'SELECT INSERT', ''),
 		('attempt_end', 'SELECT INSERT', ''),
 		('choice', 'SELECT INSERT', ''),
+		('consent', 'SELECT INSERT', 'status chosen_at stored_at'),
 		('delivery', 'SELECT INSERT', ''),
 		('directory', 'SELECT INSERT DELETE', ''),
 		('entity', 'SELECT INSERT', 'version nid holders'),
@@ -31,7 +33,7 @@ const nodeTablesSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('outcome', 'SELECT INSERT', ''),
 		('pause', 'SELECT INSERT', 'resumed_at resumed_by resume_why released declined'),
 		('policy', 'SELECT INSERT', ''),
-		('q', 'SELECT INSERT UPDATE DELETE', ''),
+		('queue', 'SELECT INSERT UPDATE DELETE', ''),
 		('receipt', 'SELECT INSERT DELETE', ''),
 		('region', 'SELECT INSERT', ''),
 		('retention_cursor', 'SELECT', 'nid'),
@@ -39,10 +41,12 @@ const nodeTablesSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('revoked_session', 'SELECT INSERT DELETE', ''),
 		('route', 'SELECT INSERT DELETE', 'hop deadline due priority queued_for'),
 		('schema_version', 'SELECT', ''),
-		('suppression', 'SELECT INSERT', 'since evidence placed_by at ended_at ended_by ended_why'),
+		('suppression', 'SELECT INSERT', 'since evidence placed_by at ended_at ended_by ended_why nid ordinal account sender list topic refusal spares_codes'),
 		('tally', 'SELECT INSERT DELETE', 'count'),
 		('tally_added', 'SELECT INSERT DELETE', 'number at'),
 		('terms', 'SELECT INSERT', ''),
+		('type_name', 'SELECT INSERT', 'configured'),
+		('type_rename', 'SELECT INSERT DELETE', ''),
 		('unsubscription', 'SELECT INSERT', 'seq'))`
 
 // missingGrantsSQL lists the privileges that deploy/roles.sql grants to notifier_node and the current role lacks.

@@ -23,7 +23,7 @@ const (
 )
 
 // scansByDesign matches the count of the queue, the search for expired keys, and the checks before a day is dropped.
-var scansByDesign = regexp.MustCompile(`FROM q GROUP BY|i\.ctid >=|SELECT \(max\(finished_at|FROM idem WHERE nid`)
+var scansByDesign = regexp.MustCompile(`FROM queue GROUP BY|i\.ctid >=|SELECT \(max\(finished_at|FROM idem WHERE nid`)
 
 // checkPlansWhileAging checks every statement that an aging ledger runs, including those inside functions. It counts rows
 // instead of pages, because a join can compare millions of rows in memory.
@@ -44,7 +44,7 @@ func checkPlansWhileAging(t *testing.T) {
 	// The planner's estimate for a lookup grows with the number of partitions.
 	exec(fmt.Sprintf(`SELECT make_partitions(date '%s' - 1, date '%[1]s' + 30)`, clock.Now().UTC().Format(time.DateOnly)))
 	growth.Age(t, openTestLedger(t, url, postgres.WithClock(clock.Now)), clock, func(age string, work func()) {
-		exec(`VACUUM q`)
+		exec(`VACUUM queue`)
 		exec(`SELECT brin_summarize_new_values(c.oid) FROM pg_class c JOIN pg_am a ON a.oid = c.relam WHERE a.amname = 'brin' AND c.relkind = 'i'`)
 		// Like autovacuum, skip the parents of partitions. The empty partitions stand in for quiet days.
 		exec(`DO $$ DECLARE t regclass; BEGIN
@@ -114,7 +114,7 @@ func (c *planCost) add(p *loggedPlan) {
 	if p.Table != "" && strings.HasSuffix(p.Type, "Scan") {
 		c.examined += p.produced()
 	}
-	if p.Type == "Seq Scan" && (p.Table == "q" || p.Table == "later") {
+	if p.Type == "Seq Scan" && (p.Table == "queue" || p.Table == "later") {
 		c.queueScans += p.Loops
 	}
 	for i := range p.Plans {

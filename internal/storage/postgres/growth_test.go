@@ -24,7 +24,7 @@ func TestGrowth(t *testing.T) {
 					unnest(ARRAY['notification', 'delivery', 'outcome', 'attempt_end', 'evidence']) AS base WHERE day <> '2026-12-01' LOOP
 					EXECUTE format('CREATE VIEW %I AS SELECT', name);
 				END LOOP; END $$`
-		tables  = ` q, later, lane, flow, route, idem, notification, delivery, outcome, attempt_end, directory, suppression`
+		tables  = ` queue, later, lane, flow, route, idem, notification, delivery, outcome, attempt_end, directory, suppression`
 		buffers = `WITH s AS (SELECT shared_blks_hit + shared_blks_read AS n, calls, query FROM pg_stat_statements WHERE query NOT LIKE '%pg_stat_statements%')
 			SELECT coalesce(sum(n), 0)::int, coalesce(string_agg(format('%s in %s calls: %s', n, calls, left(query, 100)), e'\n' ORDER BY n DESC), ''),
 				pg_stat_statements_reset() IS NULL FROM s`

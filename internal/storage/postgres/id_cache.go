@@ -122,8 +122,8 @@ type policyRow struct {
 
 func (w *idCache) policyID(ctx context.Context, db *pool, p policyRow) (id int32, err error) {
 	const (
-		insert = `INSERT INTO policy (type, ord, version) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`
-		find   = `SELECT id FROM policy WHERE type = $1 AND ord = $2 AND version = $3`
+		insert = `INSERT INTO policy (type, send_order, version) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`
+		find   = `SELECT id FROM policy WHERE type = $1 AND send_order = $2 AND version = $3`
 	)
 	w.mu.Lock()
 	id, ok := w.policies[p]
@@ -141,7 +141,7 @@ func (w *idCache) policyID(ctx context.Context, db *pool, p policyRow) (id int32
 }
 
 func (w *idCache) policyFor(ctx context.Context, db querier, id int32) (policyRow, error) {
-	const find = `SELECT type, ord, version FROM policy WHERE id = $1`
+	const find = `SELECT type, send_order, version FROM policy WHERE id = $1`
 	w.mu.Lock()
 	p, ok := w.policiesOf[id]
 	w.mu.Unlock()

@@ -21,7 +21,7 @@ func TestAccept_AfterLookupRowsAreLost(t *testing.T) {
 	if _, err := l.Accept(t.Context(), newIntents("lost", 1, notifier.OrderSendFirst)); err != nil {
 		t.Fatal(err)
 	}
-	execSQL(t, url, `TRUNCATE q, flow, lane, terms, policy`)
+	execSQL(t, url, `TRUNCATE queue, flow, lane, terms, policy`)
 	if err := server.Restart(); err != nil {
 		t.Fatal(err)
 	}

@@ -79,14 +79,12 @@ type importer struct {
 func (m *importer) whileEmpty(ctx context.Context, do func(pgx.Tx) error) error {
 	const (
 		// The lock also waits for the commit of an import that was killed.
-		lock = `SELECT set_config(name, '0', true) FROM pg_settings
-				WHERE name IN ('statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout');
-			SET LOCAL synchronous_commit = on; LOCK TABLE link_secret IN EXCLUSIVE MODE`
+		lock = withoutTimeoutsSQL + `; SET LOCAL synchronous_commit = on; LOCK TABLE link_secret IN EXCLUSIVE MODE`
 		// The moved ledger gets a new ID, because Redis may hold counts for either old one. Deriving it from both ties
 		// an interrupted move to its destination.
 		inspect = `SELECT ledger_id::text, md5(ledger_id::text || $1::text)::uuid::text, concat_ws(', ',
-			(SELECT 'notifications' FROM notification LIMIT 1), (SELECT 'suppressions' FROM suppression LIMIT 1), (SELECT 'pauses' FROM pause LIMIT 1),
-			(SELECT 'fan-outs' FROM fanout LIMIT 1), (SELECT 'entity versions' FROM entity LIMIT 1), (SELECT 'events' FROM event LIMIT 1)) FROM meta`
+			(SELECT 'notifications' FROM notification LIMIT 1), (SELECT 'suppressions' FROM suppression LIMIT 1), (SELECT 'opt-outs' FROM consent LIMIT 1),
+			(SELECT 'pauses' FROM pause LIMIT 1), (SELECT 'fan-outs' FROM fanout LIMIT 1), (SELECT 'entity versions' FROM entity LIMIT 1), (SELECT 'events' FROM event LIMIT 1)) FROM meta`
 	)
 	return pgx.BeginTxFunc(ctx, m.conn, readCommitted, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, lock); err != nil {

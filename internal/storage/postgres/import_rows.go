@@ -118,8 +118,6 @@ func (c *importedColumn) convert(table string, value any) any {
 			return repackAddress(v)
 		case table == "delivery" && c.Type == pgtype.ByteaOID:
 			return packString(v)
-		case table == "later" && c.Name == "ended" && v == "", table == "q" && c.Name == "ended":
-			return strings.Trim(levelTag, "'")
 		}
 		return sanitizeText(v)
 	}

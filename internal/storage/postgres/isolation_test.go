@@ -19,7 +19,7 @@ func TestIsolation_WhateverTheDefault(t *testing.T) {
 		END $$;
 		CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'failed at commit'; END $$;
 		DO $$ DECLARE name text; BEGIN
-			FOREACH name IN ARRAY ARRAY['idem', 'lane', 'q', 'outcome', 'evidence', 'pause', 'mark', 'receipt'] LOOP
+			FOREACH name IN ARRAY ARRAY['idem', 'lane', 'queue', 'outcome', 'evidence', 'pause', 'mark', 'receipt'] LOOP
 				EXECUTE format('CREATE TRIGGER require_level BEFORE INSERT OR UPDATE OR DELETE ON %I EXECUTE FUNCTION require_level()', name);
 			END LOOP;
 			EXECUTE format('ALTER DATABASE %I SET default_transaction_isolation = %L', current_database(), 'LEVEL');

@@ -40,8 +40,8 @@ func (m *laneCache) remove(id notifier.DeliveryID) {
 
 // findLanes returns the lanes of ids, with -1 for deliveries that do not exist.
 func (l *Ledger) findLanes(ctx context.Context, db querier, ids []notifier.DeliveryID) ([]int16, error) {
-	const find = `SELECT d.nid, d.ch, d.lane FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
-		CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.ch = s.ch AND f.nid BETWEEN $day OFFSET 0) d`
+	const find = `SELECT d.nid, d.ordinal, d.lane FROM unnest($1::uuid[], $2::int[]) AS s(nid, ordinal)
+		CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.ordinal = s.ordinal AND f.nid BETWEEN $day OFFSET 0) d`
 	out := make([]int16, len(ids))
 	var unknown []notifier.DeliveryID
 	l.lanes.mu.Lock()
@@ -86,7 +86,7 @@ type leaseColumns struct {
 }
 
 // leaseIDsSQL unnests the arrays of a holdColumns, passed as $2 to $5, into rows.
-const leaseIDsSQL = `(SELECT unnest($2::smallint[]) AS lane, unnest($3::uuid[]) AS nid, unnest($4::int[]) AS ch, unnest($5::bigint[]) AS fence)`
+const leaseIDsSQL = `(SELECT unnest($2::smallint[]) AS lane, unnest($3::uuid[]) AS nid, unnest($4::int[]) AS ordinal, unnest($5::bigint[]) AS fence)`
 
 func (c *leaseColumns) add(lane int16, h ledger.LeaseID) {
 	c.lane, c.nid = append(c.lane, lane), append(c.nid, h.ID.Notification)

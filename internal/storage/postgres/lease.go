@@ -18,16 +18,11 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// levelTag is the value that leases and redrives write to the column "ended", which has no meaning until a lease ends.
-// Ledgers that releases up to 0.21.0 created or finished have the constraints upgrade_this_node on q and later, which
-// reject an empty value and 'level2' to 'level4'. No migration creates them, so new ledgers lack them.
-const levelTag = `'level5'`
-
-// leaseSQL leases from q and later in one statement, for each lane in $2, from its watermark in $3 and up to
-// its limit in $4. Rows of later that are due before the head of q go first, and the others once q is empty.
+// leaseSQL leases from queue and later in one statement, for each lane in $2, from its watermark in $3 and up to
+// its limit in $4. Rows of later that are due before the head of queue go first, and the others once queue is empty.
 //
 // Besides the leases, it returns one row with fence 0 per lane. That row has the ID of the lane's first pending row in
-// q, or zero, and whether later had due rows.
+// queue, or zero, and whether later had due rows.
 //
 // ctid = ANY (ARRAY (…)) evaluates the locking subquery once, regardless of the planner's estimates. A
 // join could run it once per row and lock far more rows than the limit. The last column orders by later_due
@@ -37,20 +32,20 @@ const leaseSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 			WHERE lane = a.lane AND due <= (SELECT now FROM t) AND due < coalesce(head.due, 'infinity') AND expires_at > (SELECT now FROM t)
 			ORDER BY lane, due LIMIT a.n FOR UPDATE SKIP LOCKED) AS waiting
 		FROM (SELECT unnest($2::smallint[]) AS lane, unnest($3::uuid[]) AS low, unnest($4::int[]) AS n) a
-		LEFT JOIN LATERAL (SELECT due, nid FROM q WHERE lane = a.lane AND status = 0 AND nid >= a.low AND expires_at > (SELECT now FROM t)
-			ORDER BY lane, nid, ch LIMIT 1) head ON true),
+		LEFT JOIN LATERAL (SELECT due, nid FROM queue WHERE lane = a.lane AND status = 0 AND nid >= a.low AND expires_at > (SELECT now FROM t)
+			ORDER BY lane, nid, ordinal LIMIT 1) head ON true),
 	l AS (DELETE FROM later WHERE ctid = ANY (ARRAY (SELECT unnest(waiting) FROM s)) RETURNING *),
-	h AS (INSERT INTO q (lane, nid, ch, ord, status, capped, fence, owner, ended, leased_at, lease_until, due, expires_at, lease_ms, terms,
+	h AS (INSERT INTO queue (lane, nid, ordinal, send_order, status, capped, fence, owner, ended, leased_at, lease_until, due, expires_at, lease_ms, terms,
 			tries, maybe, fails, cancel)
-		SELECT lane, nid, ch, ord, 1, capped, fence + 1, $5, ` + levelTag + `, now, now + lease_ms * interval '1 millisecond', due, expires_at, lease_ms, terms, tries, maybe, fails, cancel
+		SELECT lane, nid, ordinal, send_order, 1, capped, fence + 1, $5, '', now, now + lease_ms * interval '1 millisecond', due, expires_at, lease_ms, terms, tries, maybe, fails, cancel
 		FROM l, t
-		RETURNING lane, nid, ch, ord, fence, expires_at, due, terms, tries, maybe, fails, false),
-	u AS (UPDATE q SET status = 1, fence = fence + 1, permit_fence = NULL, owner = $5, ended = ` + levelTag + `,
+		RETURNING lane, nid, ordinal, send_order, fence, expires_at, due, terms, tries, maybe, fails, false),
+	u AS (UPDATE queue SET status = 1, fence = fence + 1, permit_fence = NULL, owner = $5, ended = '',
 			leased_at = (SELECT now FROM t), lease_until = (SELECT now FROM t) + lease_ms * interval '1 millisecond'
-		WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM s CROSS JOIN LATERAL (SELECT ctid FROM q
+		WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM s CROSS JOIN LATERAL (SELECT ctid FROM queue
 			WHERE lane = s.lane AND status = 0 AND nid >= s.low AND expires_at > (SELECT now FROM t)
-			ORDER BY lane, nid, ch LIMIT s.n - cardinality(s.waiting) FOR UPDATE SKIP LOCKED) x))
-		RETURNING lane, nid, ch, ord, fence, expires_at, due, terms, tries, maybe, fails, false)
+			ORDER BY lane, nid, ordinal LIMIT s.n - cardinality(s.waiting) FOR UPDATE SKIP LOCKED) x))
+		RETURNING lane, nid, ordinal, send_order, fence, expires_at, due, terms, tries, maybe, fails, false)
 	SELECT *, (SELECT now FROM t) FROM (SELECT * FROM h UNION ALL SELECT * FROM u
 		UNION ALL SELECT lane, coalesce(head, '00000000000000000000000000000000'), 0, '', 0, t.now, t.now, 0, 0, 0, 0,
 			(SELECT due FROM later WHERE lane = s.lane AND due <= t.now AND expires_at > t.now ORDER BY lane, due LIMIT 1) IS NOT NULL
@@ -183,10 +178,10 @@ func (r *leasedRow) withDelivery(f fact) ledger.Leased {
 // not been swept, because the fence proves that no other owner has intervened. Permits
 // cannot be renewed.
 func (l *Ledger) Renew(ctx context.Context, owner ledger.Owner, leases []ledger.LeaseID) ([]bool, error) {
-	const renew = `UPDATE q SET lease_until = ` + sqlNow + ` + lease_ms * interval '1 millisecond'
-		WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM ` + leaseIDsSQL + ` s CROSS JOIN LATERAL (SELECT q2.ctid FROM q q2
-			WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ch = s.ch AND q2.fence = s.fence AND q2.owner = $6 AND q2.status = 1 FOR UPDATE) x))
-		RETURNING nid, ch, fence`
+	const renew = `UPDATE queue SET lease_until = ` + sqlNow + ` + lease_ms * interval '1 millisecond'
+		WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM ` + leaseIDsSQL + ` s CROSS JOIN LATERAL (SELECT q2.ctid FROM queue q2
+			WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ordinal = s.ordinal AND q2.fence = s.fence AND q2.owner = $6 AND q2.status = 1 FOR UPDATE) x))
+		RETURNING nid, ordinal, fence`
 	if len(leases) == 0 {
 		return nil, nil
 	}

@@ -18,7 +18,7 @@ const (
 	statusSending = 2
 )
 
-// lockedRow is a locked row of q or later, with the columns needed to end or requeue it.
+// lockedRow is a locked row of queue or later, with the columns needed to end or requeue it.
 type lockedRow struct {
 	ledger.Course
 	id          notifier.DeliveryID
@@ -37,14 +37,14 @@ type lockedRow struct {
 }
 
 const (
-	heldColumns  = `q.lane, q.nid, q.ch, q.ord, q.status, false, q.capped, q.fence, q.permit_fence, q.owner, q.ended, q.leased_at, q.terms, q.tries, q.maybe, q.fails, q.cancel, ''`
-	laterColumns = `q.lane, q.nid, q.ch, q.ord, 0::smallint, true, q.capped, q.fence, NULL::bigint, q.owner, q.ended, q.leased_at, q.terms, q.tries, q.maybe, q.fails, q.cancel,
+	heldColumns  = `q.lane, q.nid, q.ordinal, q.send_order, q.status, false, q.capped, q.fence, q.permit_fence, q.owner, q.ended, q.leased_at, q.terms, q.tries, q.maybe, q.fails, q.cancel, ''`
+	laterColumns = `q.lane, q.nid, q.ordinal, q.send_order, 0::smallint, true, q.capped, q.fence, NULL::bigint, q.owner, q.ended, q.leased_at, q.terms, q.tries, q.maybe, q.fails, q.cancel,
 		CASE WHEN q.due >= q.expires_at THEN q.reason ELSE '' END`
 )
 
-// joinQueueSQL joins each delivery d to its row in q. OFFSET 0 forces a lookup by the full key; a plain join
+// joinQueueSQL joins each delivery d to its row in queue. OFFSET 0 forces a lookup by the full key; a plain join
 // might scan the queue for the notification ID.
-const joinQueueSQL = ` CROSS JOIN LATERAL (SELECT * FROM q WHERE q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q`
+const joinQueueSQL = ` CROSS JOIN LATERAL (SELECT * FROM queue q WHERE q.lane = d.lane AND q.nid = d.nid AND q.ordinal = d.ordinal OFFSET 0) q`
 
 // scanLockedRows scans rows that select heldColumns or laterColumns, and passes a copy of every row to each. The copies
 // share nothing, because the driver allocates a new value for each pointer that it scans.
@@ -90,7 +90,7 @@ func (c *writeBuffer) flush(ctx context.Context, tx pgx.Tx) error {
 // recordAttempt records an attempt that did not finish the delivery. The counters of h already include the attempt, so
 // h.Maybe identifies the attempt's frequency cap unit.
 func (c *writeBuffer) recordAttempt(h *lockedRow, ended string, a ledger.Attempt, maybe bool) {
-	const insert = `INSERT INTO attempt_end (nid, ch, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id, started_at, finished_at, unit, spent_at)
+	const insert = `INSERT INTO attempt_end (nid, ordinal, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id, started_at, finished_at, unit, spent_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)`
 	var spentAt *time.Time
 	if maybe && h.capped {
@@ -102,13 +102,13 @@ func (c *writeBuffer) recordAttempt(h *lockedRow, ended string, a ledger.Attempt
 		zeroToNull(a.StartedAt), c.now, h.Maybe, spentAt)
 }
 
-// requeueDelivery moves a delivery to the later table, even if it is due now: in q, an old ID would be below
+// requeueDelivery moves a delivery to the later table, even if it is due now: in queue, an old ID would be below
 // the watermark, where leases do not look. It keeps the fence and owner, so that a retried Return is
 // recognized.
 func (c *writeBuffer) requeueDelivery(h *lockedRow, ended string, reason notifier.Reason, after time.Duration) {
-	const wait = `WITH d AS (DELETE FROM q WHERE lane = $1 AND nid = $2 AND ch = $3 RETURNING *)
-			INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, leased_at, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
-			SELECT lane, nid, ch, ord, capped, $9, fence, owner, $4, leased_at, $5, expires_at, lease_ms, terms, $6, $7, $8, cancel FROM d`
+	const wait = `WITH d AS (DELETE FROM queue WHERE lane = $1 AND nid = $2 AND ordinal = $3 RETURNING *)
+			INSERT INTO later (lane, nid, ordinal, send_order, capped, reason, fence, owner, ended, leased_at, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
+			SELECT lane, nid, ordinal, send_order, capped, $9, fence, owner, $4, leased_at, $5, expires_at, lease_ms, terms, $6, $7, $8, cancel FROM d`
 	c.l.lanes.remove(h.id)
 	c.batch.Queue(wait, h.lane, [16]byte(h.id.Notification), h.id.Ordinal, ended, c.now.Add(after), h.Tries, h.Maybe, h.Fails, reason)
 }

@@ -18,11 +18,11 @@ import (
 // after since and have neither been confirmed as sent nor looked up.
 func (l *Ledger) LookupCandidates(ctx context.Context, since time.Time, limit int) ([]ledger.LookupCandidate, error) {
 	const lookedUp = `t.body LIKE '%"unknown":"lookup"%'`
-	const find = `SELECT o.nid, o.ch, o.fence, o.finished_at, o.lane, o.ord, d.terms
+	const find = `SELECT o.nid, o.ordinal, o.fence, o.finished_at, o.lane, o.send_order, d.terms
 		FROM outcome o CROSS JOIN LATERAL (SELECT terms FROM delivery
-			WHERE nid = o.nid AND ch = o.ch AND nid BETWEEN $day AND content IS NOT NULL OFFSET 0) d JOIN terms t ON t.id = d.terms
+			WHERE nid = o.nid AND ordinal = o.ordinal AND nid BETWEEN $day AND content IS NOT NULL OFFSET 0) d JOIN terms t ON t.id = d.terms
 		WHERE o.state = 'unknown' AND o.finished_at >= $1 AND o.nid BETWEEN $day AND ` + lookedUp + `
-			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND e.nid BETWEEN $day
+			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ordinal = o.ordinal AND e.nid BETWEEN $day
 				AND (e.kind = 'lookup_none' OR ` + ledger.ResolvesUnknownSQL + `) OFFSET 0)
 		ORDER BY o.finished_at LIMIT $2`
 	var used bool

@@ -27,9 +27,9 @@ var fillSQL = []string{
 	`INSERT INTO idem (tenant, key, nid, keep_until) SELECT 'shop', 'filled-' || i, nid, at + interval '72 hours' FROM filled`,
 	`INSERT INTO notification (nid, accepted_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
 		SELECT nid, at, 1, 1, 'shop', 'filled-' || i, 'u_' || i, sha256('x'), '\x00' FROM filled`,
-	`INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, effect_key)
+	`INSERT INTO delivery (nid, send_at, ordinal, terms, lane, caps, address, content, effect_key)
 		SELECT nid, at, 0, 1, 1, '', '\x7431', '{"title":"Your order left"}', '\x7431' FROM filled`,
-	`INSERT INTO outcome (nid, ch, lane, ord, state, reason, fence, owner, closed, tries, maybe, finished_at, called, outcome, attempt_reason,
+	`INSERT INTO outcome (nid, ordinal, lane, send_order, state, reason, fence, owner, closed, tries, maybe, finished_at, called, outcome, attempt_reason,
 			provider_status, provider_id, started_at, unit)
 		SELECT nid, 0, 1, 'send_first', 'sent', '', 1, 'me', 'complete', 0, 0, at, true, 'sent', '', '200', 'p', at, 1 FROM filled`,
 	`DROP TABLE filled`,
@@ -160,7 +160,7 @@ func TestMeasure_EmptyStatistics(t *testing.T) {
 	var all sync.WaitGroup
 	all.Go(func() {
 		for ctx.Err() == nil {
-			if _, err := other.Exec(context.Background(), `ANALYZE q`); err != nil {
+			if _, err := other.Exec(context.Background(), `ANALYZE queue`); err != nil {
 				t.Error(err)
 			}
 			select {

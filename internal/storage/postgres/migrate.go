@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/notifier/notifier/internal/storage/convert"
 	"github.com/notifier/notifier/internal/storage/deadclient"
 )
 
@@ -20,23 +20,9 @@ var schema embed.FS
 // ErrSchema reports that the database schema is incompatible with this release.
 var ErrSchema = errors.New("incompatible ledger schema")
 
-// releases lists the number of migrations in each release.
-var releases = []int{9, 12, 19, 21, 25, 26, 28}
-
-// migrationVersion returns the version under which the nth migration is recorded.
-//
-// A release runs on its own schema and the next release's, so that migration can precede a rolling
-// upgrade. It identifies a schema by its highest version, so each release must raise that by exactly
-// one. A release's first migration gets the next version, and the others get negative ones.
-func migrationVersion(n int) int {
-	if n <= releases[0] {
-		return n
-	}
-	if i := slices.Index(releases, n-1); i >= 0 {
-		return releases[0] + i + 1
-	}
-	return -n
-}
+// oldestNode is the schema version of the oldest release that can run on this release's schema. Each migration records
+// it. It is normally the last release's version, so that the migration can precede a rolling upgrade.
+const oldestNode = 29
 
 const versionTable = `CREATE TABLE IF NOT EXISTS schema_version (
 	version int PRIMARY KEY, name text NOT NULL, applied_at timestamptz NOT NULL DEFAULT clock_timestamp())`
@@ -45,9 +31,16 @@ const versionTable = `CREATE TABLE IF NOT EXISTS schema_version (
 // names. It then revokes the access of PUBLIC and of Supabase's public roles, and creates missing
 // indexes on existing tables. Concurrent calls are serialized.
 //
+// Migrate fails if a node runs that could not use the new schema.
+//
 // Like Open, it accepts the next release's schema, so that a deployment that always migrates can restart or roll back
 // during an upgrade. It then changes nothing, because missing indexes are the newer release's to build.
 func Migrate(ctx context.Context, url string) (applied []string, err error) {
+	return MigrateWithProgress(ctx, url, func(string) {})
+}
+
+// MigrateWithProgress is like Migrate, and calls progress with the name of each step that changes an existing ledger.
+func MigrateWithProgress(ctx context.Context, url string, progress func(step string)) (applied []string, err error) {
 	c, err := connectForMigration(ctx, url)
 	if err != nil {
 		return nil, err
@@ -62,7 +55,7 @@ func Migrate(ctx context.Context, url string) (applied []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	seen, _, err := readSchemaVersion(ctx, c)
+	seen, err := readSchemaVersion(ctx, c)
 	switch {
 	case err != nil:
 		return nil, err
@@ -71,12 +64,21 @@ func Migrate(ctx context.Context, url string) (applied []string, err error) {
 	case seen == len(names):
 		return nil, completeSchema(ctx, c) // needs no privileges unless something is missing
 	}
+	if seen == 0 {
+		progress = func(string) {}
+	}
+	if seen > 0 && seen < oldestNode {
+		progress("checking that no node is running")
+		if err := requireStoppedNodes(ctx, c); err != nil {
+			return nil, err
+		}
+	}
 	if _, err := c.Exec(ctx, versionTable); err != nil {
 		return nil, fmt.Errorf("create schema version table: %w", err)
 	}
 	for i, name := range names[seen:] {
-		if err := applyMigration(ctx, c, seen+i+1, name); err != nil {
-			return applied, fmt.Errorf("apply migration %s: %w", name, err)
+		if err := applyMigration(ctx, c, seen+i+1, name, progress); err != nil {
+			return applied, fmt.Errorf("apply migration %s: %w", name, withMigrationAdvice(err))
 		}
 		applied = append(applied, name)
 	}
@@ -128,31 +130,64 @@ func lockMigrations(ctx context.Context, url string) (_ *pgx.Conn, err error) {
 	}
 }
 
-func applyMigration(ctx context.Context, c *pgx.Conn, n int, name string) error {
+// applyMigration runs the nth migration in one transaction, so that an interrupted one changes nothing.
+func applyMigration(ctx context.Context, c *pgx.Conn, n int, name string, progress func(step string)) error {
 	text, err := schema.ReadFile(name)
 	if err != nil {
 		return err
 	}
 	return pgx.BeginFunc(ctx, c, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, string(text)); err != nil {
+		if _, err := tx.Exec(ctx, withoutTimeoutsSQL); err != nil {
 			return err
 		}
-		_, err := tx.Exec(ctx, `INSERT INTO schema_version (version, name) VALUES ($1, $2)`, migrationVersion(n), name)
+		for _, step := range convert.Steps(string(text)) {
+			if step.Name != "" {
+				progress(step.Name)
+			}
+			if err := applyStep(ctx, tx, step); err != nil {
+				return err
+			}
+		}
+		if _, err := tx.Exec(ctx, `INSERT INTO schema_version (version, name) VALUES ($1, $2)`, n, name); err != nil || n < oldestNode {
+			return err
+		}
+		_, err := tx.Exec(ctx, `UPDATE schema_version SET oldest_node = $2 WHERE version = $1`, n, oldestNode)
 		return err
 	})
 }
 
-// readSchemaVersion returns the number of applied migrations and their highest version. It ignores the rows from
-// version 898, which existing ledgers have because releases up to 0.21.0 recorded a finished upgrade with them.
-func readSchemaVersion(ctx context.Context, db querier) (seen, highest int, err error) {
-	err = db.QueryRow(ctx, `SELECT count(*), coalesce(max(version), 0) FROM schema_version WHERE version < 898`).Scan(&seen, &highest)
+// withoutTimeoutsSQL lifts the limits that a role or a managed service may set, for the current transaction.
+const withoutTimeoutsSQL = `SELECT set_config(name, '0', true) FROM pg_settings
+	WHERE name IN ('statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout')`
+
+func applyStep(ctx context.Context, tx pgx.Tx, step convert.Step) error {
+	if _, err := tx.Exec(ctx, step.SQL); err != nil || step.Name != convert.SuppressionsStep {
+		return err
+	}
+	return convertSuppressions(ctx, tx)
+}
+
+func withMigrationAdvice(err error) error {
+	switch sqlState(err) {
+	case outOfMemory:
+		return fmt.Errorf("%w; the migration locks every day's partitions: raise max_locks_per_transaction to 512 or more, restart Postgres and rerun the command", err)
+	case duplicateTable:
+		return fmt.Errorf("%w; the ledger needs that name in its schema: move the other table to another schema, and rerun the command", err)
+	}
+	return err
+}
+
+// readSchemaVersion returns the number of applied migrations. It counts them by name, because a ledger that has not been
+// migrated yet has other rows and versions.
+func readSchemaVersion(ctx context.Context, db querier) (seen int, err error) {
+	err = db.QueryRow(ctx, `SELECT count(*) FROM schema_version WHERE name LIKE 'schema/%'`).Scan(&seen)
 	if sqlState(err) == undefinedTable {
-		return 0, 0, nil
+		return 0, nil
 	}
 	if err != nil {
-		return 0, 0, fmt.Errorf("read the schema's version: %w", err)
+		return 0, fmt.Errorf("read the schema's version: %w", err)
 	}
-	return seen, highest, nil
+	return seen, nil
 }
 
 // checkSchema rejects a schema on which a node cannot start.
@@ -163,23 +198,24 @@ func checkSchema(ctx context.Context, db querier) error {
 	return checkSchemaVersion(ctx, db)
 }
 
-// checkSchemaVersion rejects a schema that is older than this release's, or newer than the next release's.
+// checkSchemaVersion rejects a schema that is older than this release's, or on which this release may not run.
 func checkSchemaVersion(ctx context.Context, db querier) error {
 	names, err := fs.Glob(schema, "schema/*.sql")
 	if err != nil {
 		return err
 	}
-	own := 0
-	for i := range names {
-		own = max(own, migrationVersion(i+1))
-	}
-	seen, highest, err := readSchemaVersion(ctx, db)
+	seen, err := readSchemaVersion(ctx, db)
 	switch {
-	case err != nil:
+	case err != nil || seen == len(names):
 		return err
 	case seen < len(names):
 		return fmt.Errorf(`%w: it is at version %d and this notifier needs %d: run "notifier migrate"`, ErrSchema, seen, len(names))
-	case highest > own+1:
+	}
+	var oldest int
+	if err := db.QueryRow(ctx, `SELECT max(oldest_node) FROM schema_version`).Scan(&oldest); err != nil {
+		return fmt.Errorf("read the schema's version: %w", err)
+	}
+	if oldest > len(names) {
 		return schemaTooNewError(seen, len(names))
 	}
 	return nil
@@ -191,7 +227,7 @@ func checkSchemaIsNotNewer(ctx context.Context, db querier) error {
 	if err != nil {
 		return err
 	}
-	seen, _, err := readSchemaVersion(ctx, db)
+	seen, err := readSchemaVersion(ctx, db)
 	if err == nil && seen > len(names) {
 		return schemaTooNewError(seen, len(names))
 	}
@@ -202,13 +238,15 @@ func schemaTooNewError(have, own int) error {
 	return fmt.Errorf("%w: a newer release has migrated it from version %d to %d: upgrade notifier to that release", ErrSchema, own, have)
 }
 
-// execWithLockRetry runs statements that need an exclusive lock. It waits only briefly at a time,
-// because all nodes queue up behind a waiting lock.
-func execWithLockRetry(ctx context.Context, c *pgx.Conn, statements string) error {
+// inTransactionWithLock runs statements that need an exclusive lock, and then calls then, if it is set, in the same
+// transaction. It waits only briefly at a time, because all nodes queue up behind a waiting lock.
+func inTransactionWithLock(ctx context.Context, c *pgx.Conn, statements string, then func(pgx.Tx) error) error {
 	for range 60 {
 		err := pgx.BeginFunc(ctx, c, func(tx pgx.Tx) error {
-			_, err := tx.Exec(ctx, `SET LOCAL lock_timeout = '250ms'; `+statements)
-			return err
+			if _, err := tx.Exec(ctx, `SET LOCAL lock_timeout = '250ms'; `+statements); err != nil || then == nil {
+				return err
+			}
+			return then(tx)
 		})
 		if !isTransactionConflict(err) {
 			return err

@@ -22,23 +22,23 @@ const maxWatchedDays = 4
 const (
 	// queueFrontsSQL lists a few deliveries per lane of the accounts in $3, which a node other than $2 is sending or may
 	// send next.
-	queueFrontsSQL = `SELECT DISTINCT f.nid, f.ch FROM (SELECT b.id FROM (` + queuedLanesSQL + ` UNION ` + waitingLanesSQL + `) b
+	queueFrontsSQL = `SELECT DISTINCT f.nid, f.ordinal FROM (SELECT b.id FROM (` + queuedLanesSQL + ` UNION ` + waitingLanesSQL + `) b
 			WHERE (SELECT channel || '.' || account FROM lane WHERE id = b.id) = ANY ($3::text[]) ORDER BY random() LIMIT 128) l
 		CROSS JOIN LATERAL (
-			(SELECT nid, ch FROM q WHERE lane = l.id AND (status = 0 OR split_part(owner, '@', 1) <> $2) ORDER BY lane, nid, ch LIMIT 2)
-			UNION ALL (SELECT nid, ch FROM q WHERE lane = l.id AND status = 0 ORDER BY lane, nid, ch LIMIT 2)
-			UNION ALL (SELECT nid, ch FROM later WHERE lane = l.id AND due <= ` + sqlNow + ` ORDER BY lane, due LIMIT 2)) f`
+			(SELECT nid, ordinal FROM queue WHERE lane = l.id AND (status = 0 OR split_part(owner, '@', 1) <> $2) ORDER BY lane, nid, ordinal LIMIT 2)
+			UNION ALL (SELECT nid, ordinal FROM queue WHERE lane = l.id AND status = 0 ORDER BY lane, nid, ordinal LIMIT 2)
+			UNION ALL (SELECT nid, ordinal FROM later WHERE lane = l.id AND due <= ` + sqlNow + ` ORDER BY lane, due LIMIT 2)) f`
 
 	newestOutcomesSQL  = `SELECT * FROM outcome WHERE nid BETWEEN $day AND nid BETWEEN $5 AND $6 ORDER BY nid DESC LIMIT 1500`
-	watchedOutcomesSQL = `SELECT x.* FROM unnest($5::uuid[], $6::int[]) s(nid, ch)
-		CROSS JOIN LATERAL (SELECT * FROM outcome WHERE nid = s.nid AND nid BETWEEN $day AND ch = s.ch OFFSET 0) x`
+	watchedOutcomesSQL = `SELECT x.* FROM unnest($5::uuid[], $6::int[]) s(nid, ordinal)
+		CROSS JOIN LATERAL (SELECT * FROM outcome WHERE nid = s.nid AND nid BETWEEN $day AND ordinal = s.ordinal OFFSET 0) x`
 )
 
 // sendsAmongSQL returns a statement that summarizes the sends among outcomes. Sends from the future are left over from
 // before the clock was set back.
 func sendsAmongSQL(outcomes string) string {
 	return `SELECT l.channel, l.account, g.owner, g.terms, g.at FROM (SELECT lane, owner,
-				CASE WHEN $4 THEN (SELECT terms FROM delivery WHERE nid = o.nid AND nid BETWEEN $day AND ch = o.ch) END AS terms, max(started_at) AS at
+				CASE WHEN $4 THEN (SELECT terms FROM delivery WHERE nid = o.nid AND nid BETWEEN $day AND ordinal = o.ordinal) END AS terms, max(started_at) AS at
 			FROM (` + outcomes + `) o
 			WHERE outcome = 'sent' AND started_at > $3 AND started_at <= ` + sqlNow + ` AND split_part(owner, '@', 1) <> $2 GROUP BY 1, 2, 3) g
 		CROSS JOIN LATERAL (SELECT * FROM lane WHERE id = g.lane OFFSET 0) l`

@@ -20,7 +20,7 @@ func (l *Ledger) Unresolved(ctx context.Context, tenant string) (all []ledger.Un
 			SELECT o.lane, o.reason, o.finished_at, n.policy FROM outcome o
 				CROSS JOIN LATERAL (SELECT tenant, policy FROM notification n WHERE n.nid = o.nid OFFSET 0) n
 			WHERE (o.state, o.nid) >= (@state::text, @first::uuid) AND (o.state, o.nid) <= (@state::text, @last::uuid) AND o.state <> 'sent'
-				AND n.tenant = @tenant AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND `
+				AND n.tenant = @tenant AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ordinal = o.ordinal AND `
 		newest = ` OFFSET 0) ORDER BY o.state DESC, o.nid DESC LIMIT @most) s JOIN lane l ON l.id = s.lane JOIN policy p ON p.id = s.policy GROUP BY 1, 2, 3, 4, 5`
 	)
 	err = l.inSearchTransaction(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, _ time.Time, _ bool) error {
@@ -49,7 +49,7 @@ func (l *Ledger) Unresolved(ctx context.Context, tenant string) (all []ledger.Un
 // StoredDelivery returns the address, effect key, terms and content of a tenant's delivery,
 // even if they are secret.
 func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error) {
-	const find = `SELECT d.address, d.effect_key, d.content, d.terms, d.caps FROM notification n JOIN delivery d ON d.nid = n.nid WHERE n.nid = $1 AND n.nid BETWEEN $day AND d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2 AND n.tenant = $3`
+	const find = `SELECT d.address, d.effect_key, d.content, d.terms, d.caps FROM notification n JOIN delivery d ON d.nid = n.nid WHERE n.nid = $1 AND n.nid BETWEEN $day AND d.nid = $1 AND d.nid BETWEEN $day AND d.ordinal = $2 AND n.tenant = $3`
 	var address, effectKey, c []byte
 	var caps string
 	var termsID int32

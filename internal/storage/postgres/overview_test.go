@@ -1,7 +1,6 @@
 package postgres_test
 
 import (
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
 	"github.com/notifier/notifier/internal/storage/postgres"
+	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 	"github.com/notifier/notifier/internal/testkit/servertest"
@@ -22,7 +22,7 @@ func sentTally(at time.Time, n int64) []ledger.TenantTally {
 
 func sumTallies(t *testing.T, l *postgres.Ledger) (sum int64) {
 	t.Helper()
-	got, err := l.Tallies(t.Context(), "shop", time.Time{}, time.Minute)
+	got, err := l.Tallies(t.Context(), tally.Activity("shop"), time.Time{}, time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,29 +63,6 @@ func TestTallies_ManyNodes(t *testing.T) {
 	}
 	if got := sumTallies(t, openTestLedger(t, url)); got != nodes*calls*kinds {
 		t.Errorf("got %d, want %d", got, nodes*calls*kinds)
-	}
-}
-
-// Migrating a ledger from before tallies adds them and keeps its data.
-func TestMigrate_Tallies(t *testing.T) {
-	t.Parallel()
-	url := privateDatabase(t)
-	l := openTestLedger(t, url)
-	acceptAndComplete(t, l, "ann", notifier.StateDead)
-	execSQL(t, url, `DROP TABLE tally, tally_added, revoked_session; DELETE FROM schema_version WHERE name >= 'schema/0012'`)
-	acceptAndComplete(t, l, "bob", notifier.StateDead) // before the tables of tallies existed
-	all, err := filepath.Glob("schema/*.sql")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if applied, err := postgres.Migrate(t.Context(), url); err != nil || !slices.Equal(applied, all[11:]) {
-		t.Fatalf("got %q, %v; want every migration from the twelfth", applied, err)
-	}
-	if err := l.AddTallies(t.Context(), "me", 1, sentTally(time.Now(), 3)); err != nil || sumTallies(t, l) != 3 {
-		t.Errorf("got %d, %v; want 3", sumTallies(t, l), err)
-	}
-	if got, err := l.Unresolved(t.Context(), "shop"); err != nil || len(got) == 0 || got[0].State != notifier.StateDead {
-		t.Errorf("got %+v, %v; want what had ended dead before", got, err)
 	}
 }
 

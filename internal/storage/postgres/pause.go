@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.ord, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why, p.first_expiry, p.declined`
+const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.send_order, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why, p.first_expiry, p.declined`
 
 // pauseActiveSQL matches the pauses p that are active at time $1. A pause that releasePaused has marked stays
 // ended, even if the clock is set back.
@@ -24,8 +24,8 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 	const (
 		turn = `SELECT pg_advisory_xact_lock(hashtextextended('notifier pauses', 0))`
 		same = `SELECT ` + pauseColumns + ` FROM pause p WHERE p.type = $2 AND p.channel = $3 AND p.account = $4 AND p.tenant = $5
-			AND p.ord = $6 AND p.cause = $7 AND p.until IS NOT DISTINCT FROM $8 AND ` + pauseActiveSQL + ` ORDER BY p.since, p.id LIMIT 1`
-		insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since, until, first_expiry)
+			AND p.send_order = $6 AND p.cause = $7 AND p.until IS NOT DISTINCT FROM $8 AND ` + pauseActiveSQL + ` ORDER BY p.since, p.id LIMIT 1`
+		insert = `INSERT INTO pause (id, type, channel, account, tenant, send_order, cause, why, placed_by, since, until, first_expiry)
 			VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)`
 	)
 	err := l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {

@@ -11,9 +11,9 @@ import (
 
 // PauseOnce creates a pause of an order with the given ID, unless an active or ended pause has that ID.
 func (l *Ledger) PauseOnce(ctx context.Context, p notifier.Pause) error {
-	const insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since)
-		VALUES ($2, $7, '', '', '', $3, $4, $5, $6, ` + sqlNow + `) ON CONFLICT (id) DO NOTHING`
-	tag, err := l.hot.Exec(ctx, insert, l.clockArgument(), p.ID, p.Order, p.Cause, p.Why, p.By, p.Type)
+	const insert = `INSERT INTO pause (id, type, channel, account, tenant, send_order, cause, why, placed_by, since)
+		VALUES ($2, '', '', '', '', $3, $4, $5, $6, ` + sqlNow + `) ON CONFLICT (id) DO NOTHING`
+	tag, err := l.hot.Exec(ctx, insert, l.clockArgument(), p.ID, p.Order, p.Cause, p.Why, p.By)
 	l.commits.Add(tag.RowsAffected())
 	return err
 }

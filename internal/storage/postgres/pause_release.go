@@ -80,7 +80,7 @@ func (l *Ledger) releasePaused(ctx context.Context) error {
 var releaseSQL = `UPDATE later SET reason = 'due', due = $1 WHERE ctid = ANY (ARRAY (
 	SELECT d.ctid FROM later d JOIN lane l ON l.id = d.lane
 		CROSS JOIN LATERAL (SELECT * FROM notification f WHERE f.nid = d.nid OFFSET 0) n JOIN policy w ON w.id = n.policy
-	WHERE (d.nid, d.ch) > ($3, $4) AND (d.nid, d.ch) <= ($5, $6) AND d.reason = 'paused' AND d.due > $1
+	WHERE (d.nid, d.ordinal) > ($3, $4) AND (d.nid, d.ordinal) <= ($5, $6) AND d.reason = 'paused' AND d.due > $1
 		AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + ` AND ` + ledger.PauseMatchesSQL("w", isShortLivedSQL) + `)
 	LIMIT $2 FOR UPDATE OF d))`
 
@@ -89,7 +89,7 @@ var releaseSQL = `UPDATE later SET reason = 'due', due = $1 WHERE ctid = ANY (AR
 func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (rest bool, err error) {
 	const (
 		turn = `SELECT pg_try_advisory_xact_lock(hashtextextended('notifier release', 0))`
-		end  = `SELECT r.nid, r.ch FROM later r WHERE (r.nid, r.ch) > ($1, $2) ORDER BY r.nid, r.ch OFFSET $3 LIMIT 1`
+		end  = `SELECT r.nid, r.ordinal FROM later r WHERE (r.nid, r.ordinal) > ($1, $2) ORDER BY r.nid, r.ordinal OFFSET $3 LIMIT 1`
 		done = `UPDATE pause SET released = true WHERE (id, xmin::text) IN (SELECT * FROM unnest($1::text[], $2::text[]))`
 	)
 	to, last := maxDeliveryKey, false

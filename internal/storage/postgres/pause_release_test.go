@@ -28,7 +28,7 @@ func TestRelease_BehindManyWaitingRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	execSQL(t, url, `INSERT INTO later SELECT lane, ('0' || lpad(to_hex(i), 31, '0'))::uuid, ch, ord, capped, reason, fence, owner, ended, leased_at, due, expires_at,
+	execSQL(t, url, `INSERT INTO later SELECT lane, ('0' || lpad(to_hex(i), 31, '0'))::uuid, ordinal, send_order, capped, reason, fence, owner, ended, leased_at, due, expires_at,
 		lease_ms, terms, tries, maybe, fails, cancel FROM later, generate_series(1, 25000) AS i`)
 	if _, _, err := l.Resume(t.Context(), p.ID, "ann", ""); err != nil {
 		t.Fatal(err)

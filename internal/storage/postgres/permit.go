@@ -17,13 +17,13 @@ import (
 // that it calls the provider only once.
 func (l *Ledger) Permit(ctx context.Context, owner ledger.Owner, permits []ledger.Permit) ([]bool, error) {
 	const (
-		grant = `UPDATE q SET status = 2, permit_fence = fence, lease_until = ` + sqlNow + ` + $7 * interval '1 microsecond'
-			WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM ` + leaseIDsSQL + ` s CROSS JOIN LATERAL (SELECT q2.ctid FROM q q2
-				WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ch = s.ch AND q2.fence = s.fence AND q2.owner = $6 AND q2.status = 1
-				AND q2.ord = 'claim_first' AND q2.cancel = '' AND q2.expires_at > ` + sqlNow + ` FOR UPDATE) x))
-			RETURNING nid, ch, fence`
-		granted = `SELECT x.nid, x.ch, x.fence FROM ` + leaseIDsSQL + ` s CROSS JOIN LATERAL (SELECT * FROM q q2
-				WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ch = s.ch AND q2.permit_fence = s.fence AND q2.owner = $6 AND q2.status = 2
+		grant = `UPDATE queue SET status = 2, permit_fence = fence, lease_until = ` + sqlNow + ` + $7 * interval '1 microsecond'
+			WHERE ctid = ANY (ARRAY (SELECT x.ctid FROM ` + leaseIDsSQL + ` s CROSS JOIN LATERAL (SELECT q2.ctid FROM queue q2
+				WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ordinal = s.ordinal AND q2.fence = s.fence AND q2.owner = $6 AND q2.status = 1
+				AND q2.send_order = 'claim_first' AND q2.cancel = '' AND q2.expires_at > ` + sqlNow + ` FOR UPDATE) x))
+			RETURNING nid, ordinal, fence`
+		granted = `SELECT x.nid, x.ordinal, x.fence FROM ` + leaseIDsSQL + ` s CROSS JOIN LATERAL (SELECT * FROM queue q2
+				WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ordinal = s.ordinal AND q2.permit_fence = s.fence AND q2.owner = $6 AND q2.status = 2
 				AND q2.cancel = '' AND q2.expires_at > ` + sqlNow + ` AND q2.lease_until > ` + sqlNow + ` OFFSET 0) x`
 	)
 	out := make([]bool, len(permits))

@@ -56,7 +56,7 @@ func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 	holdTransaction(t, url)
 	other := connectDirectly(t, url)
 	writes := regexp.MustCompile(`(INSERT INTO|UPDATE|DELETE FROM) q `)
-	plans := func() []string { // of statements that write to q
+	plans := func() []string { // of statements that write to queue
 		t.Helper()
 		log, err := servertest.SharedPostgres(t).Log()
 		if err != nil {
@@ -66,7 +66,7 @@ func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 	}
 	deliver := func(prefix string, n int) {
 		t.Helper()
-		if _, err := other.Exec(t.Context(), `ANALYZE q`); err != nil { // the queue is empty here
+		if _, err := other.Exec(t.Context(), `ANALYZE queue`); err != nil { // the queue is empty here
 			t.Fatal(err)
 		}
 		sendAll(t, l, prefix, n, notifier.OrderClaimFirst)
@@ -76,7 +76,7 @@ func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 	}
 	hot := plans()
 	for _, plan := range hot {
-		if strings.Contains(plan, "Seq Scan on q") || strings.Contains(plan, "Seq Scan on later") {
+		if strings.Contains(plan, "Seq Scan on queue") || strings.Contains(plan, "Seq Scan on later") {
 			t.Fatalf("a statement reads the whole queue:\n%s", plan)
 		}
 	}
@@ -119,7 +119,7 @@ func holdTransaction(t *testing.T, url string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := tx.Exec(t.Context(), `SELECT count(*) FROM q`); err != nil {
+	if _, err := tx.Exec(t.Context(), `SELECT count(*) FROM queue`); err != nil {
 		t.Fatal(err)
 	}
 }

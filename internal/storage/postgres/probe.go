@@ -15,7 +15,7 @@ const probeSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 	i AS (INSERT INTO idem (tenant, key, nid, keep_until) SELECT '', $2, nid, now FROM s),
 	n AS (INSERT INTO notification (nid, accepted_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
 		SELECT nid, now, 0, 1, '', $2, '', '', '' FROM s)
-	INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, effect_key) SELECT nid, now, 0, 0, 0, '', '', '' FROM s`
+	INSERT INTO delivery (nid, send_at, ordinal, terms, lane, caps, address, effect_key) SELECT nid, now, 0, 0, 0, '', '', '' FROM s`
 
 // Probe checks that the server accepts and acknowledges writes. It inserts a
 // notification, undoes the insert and commits, which still waits for the WAL and any

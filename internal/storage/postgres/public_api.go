@@ -41,7 +41,7 @@ const closingStatementsSQL = publicGrantsSQL + `,
 		WHERE c.oid = 'notification'::regclass AND (a.privilege_type = 'INSERT' OR a.grantee = c.relowner) AND a.grantee NOT IN (SELECT oid FROM public_roles)),
 	nodes AS (SELECT r.oid, r.rolname FROM pg_roles r
 		WHERE (r.oid IN (TABLE writers) OR r.rolcanlogin AND NOT EXISTS (SELECT FROM writers w WHERE pg_has_role(r.oid, w.oid, 'USAGE')))
-			AND has_table_privilege(r.oid, 'notification', 'INSERT') AND has_table_privilege(r.oid, 'q', 'DELETE')
+			AND has_table_privilege(r.oid, 'notification', 'INSERT') AND has_table_privilege(r.oid, 'queue', 'DELETE')
 			AND r.oid NOT IN (SELECT oid FROM public_roles) AND r.oid <> (SELECT relowner FROM pg_class WHERE oid = 'notification'::regclass))
 	SELECT statement FROM (
 		SELECT 1, format('GRANT %s ON %s TO %I', string_agg(DISTINCT g.privilege_type, ', '), g.object, n.rolname) FROM public_grants g, nodes n

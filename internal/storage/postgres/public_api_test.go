@@ -85,7 +85,7 @@ func TestMigrate_RevokesPublicAccess(t *testing.T) {
 	})
 	for name, c := range map[string]struct{ statements, login string }{
 		"not the owner":             {`GRANT ALL ON ALL TABLES IN SCHEMA public TO app`, "app"},
-		"the next release's schema": {`INSERT INTO schema_version (version, name) SELECT max(version) + 1, 'next' FROM schema_version WHERE version < 898`, ""},
+		"the next release's schema": {`INSERT INTO schema_version (version, name) SELECT max(version) + 1, 'schema/next.sql' FROM schema_version`, ""},
 	} {
 		t.Run(name+" changes nothing", func(t *testing.T) {
 			const state = `SELECT concat(relname, relacl) FROM pg_class WHERE relnamespace = 'public'::regnamespace

@@ -51,7 +51,7 @@ func TestPlans_QueueIsReadByKey(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		plan := strings.Join(lines, "\n")
-		if !strings.Contains(plan, "Index Cond: ((lane = d") || strings.Contains(plan, "Seq Scan on q") {
+		if !strings.Contains(plan, "Index Cond: ((lane = d") || strings.Contains(plan, "Seq Scan on queue") {
 			t.Errorf("%s: does not look up the queue by its key:\n%s", name, plan)
 		}
 	}

@@ -36,7 +36,7 @@ func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifie
 
 // KeepReceipt stores a receipt whose delivery was not found. It is idempotent.
 func (l *Ledger) KeepReceipt(ctx context.Context, r notifier.Receipt) error {
-	const insert = `INSERT INTO receipt (nid, ch, kind, message, body, at) SELECT $2, $3, $4, $5, $6, ` + sqlNow + ` ON CONFLICT DO NOTHING`
+	const insert = `INSERT INTO receipt (nid, ordinal, kind, message, body, at) SELECT $2, $3, $4, $5, $6, ` + sqlNow + ` ON CONFLICT DO NOTHING`
 	r.ProviderStatus, r.ProviderID = sanitizeText(r.ProviderStatus), sanitizeText(r.ProviderID)
 	body, err := json.Marshal(r)
 	if err != nil {
@@ -59,7 +59,7 @@ func (l *Ledger) KeptReceipts(ctx context.Context, keep time.Duration, limit int
 
 func (l *Ledger) matchReceipts(ctx context.Context, limit int) (found []notifier.Receipt, err error) {
 	const match = `SELECT r.body FROM receipt r
-		WHERE EXISTS (SELECT 1 FROM delivery d WHERE d.nid = r.nid AND d.nid BETWEEN $day AND d.ch = r.ch OFFSET 0) ORDER BY r.at LIMIT $1`
+		WHERE EXISTS (SELECT 1 FROM delivery d WHERE d.nid = r.nid AND d.nid BETWEEN $day AND d.ordinal = r.ordinal OFFSET 0) ORDER BY r.at LIMIT $1`
 	bounded, err := l.limitToDays(ctx, match, `SELECT nid FROM receipt`)
 	if err != nil {
 		return nil, fmt.Errorf("find unmatched receipts: %w", err)
@@ -92,7 +92,7 @@ func (l *Ledger) deleteOldReceipts(ctx context.Context, keep time.Duration) (int
 
 // DropReceipt deletes a stored receipt after it has been processed.
 func (l *Ledger) DropReceipt(ctx context.Context, r notifier.Receipt) error {
-	const drop = `DELETE FROM receipt WHERE nid = $1 AND ch = $2 AND kind = $3 AND message = $4`
+	const drop = `DELETE FROM receipt WHERE nid = $1 AND ordinal = $2 AND kind = $3 AND message = $4`
 	if _, err := l.hot.Exec(ctx, drop, [16]byte(r.Delivery.Notification), r.Delivery.Ordinal, ledger.ReceiptKind(&r), sanitizeText(r.ProviderID)); err != nil {
 		return fmt.Errorf("drop a receipt: %w", err)
 	}

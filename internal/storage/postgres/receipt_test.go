@@ -258,7 +258,7 @@ func TestPlans_ReceiptsOnAnalyzedEmptyPartitions(t *testing.T) {
 	server := servertest.NewPostgres(t, "session_preload_libraries=auto_explain", "autovacuum=off")
 	url := createMigratedDatabase(t, server)
 	sender := openTestLedger(t, url)
-	execSQL(t, url, `ANALYZE notification, delivery, outcome, attempt_end, evidence, q, later`)
+	execSQL(t, url, `ANALYZE notification, delivery, outcome, attempt_end, evidence, queue, later`)
 	l := openTestLedger(t, url+"&pool_max_conns=1&auto_explain.log_min_duration=0")
 	var missing notifier.DeliveryID
 	binary.BigEndian.PutUint64(missing.Notification[:], uint64(time.Now().UnixMilli())<<16)
@@ -280,7 +280,7 @@ func TestPlans_ReceiptsOnAnalyzedEmptyPartitions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	scans := regexp.MustCompile(`.*Scan.* on (?:[a-z_]+_\d{8}|q|later) .*\n.*`).FindAllString(log, -1)
+	scans := regexp.MustCompile(`.*Scan.* on (?:[a-z_]+_\d{8}|queue|later) .*\n.*`).FindAllString(log, -1)
 	for _, scan := range scans {
 		if !strings.Contains(scan, "_pkey on") || !strings.Contains(scan, "nid = ") {
 			t.Errorf("a statement does not read by key:\n%s", scan)

@@ -19,7 +19,7 @@ const (
 	recentWriteKept = 5 * time.Second
 )
 
-// recentWrites remembers the last notifications and suppressions that this process has stored. They can be newer than
+// recentWrites remembers the last notifications, suppressions and consents that this process has stored. They can be newer than
 // every mark, so a failover can lose them and keep the marks.
 //
 // Comparing WAL positions or transaction IDs instead would not work: Aurora has no WAL positions, and a new primary
@@ -39,10 +39,13 @@ type recentWrite struct {
 	recordedAt time.Time
 }
 
-// writtenRow identifies either a notification or a suppression.
+// writtenRow identifies a notification, a suppression or a consent.
 type writtenRow struct {
 	notification notifier.ID
 	suppression  string
+	// consent is the subject of a choice that was made at chosenAt.
+	consent  string
+	chosenAt time.Time
 }
 
 // isChecked requires r.mu.
@@ -121,12 +124,17 @@ func (l *Ledger) hasRecentWrites(ctx context.Context, since mark) (bool, error) 
 func (l *Ledger) hasRow(ctx context.Context, row writtenRow, since mark) (found bool, err error) {
 	const (
 		findSuppression = `SELECT ` + rewindResumedSQL + ` > $1::bigint OR EXISTS (SELECT 1 FROM suppression WHERE id = $2)`
+		findConsent     = `SELECT ` + rewindResumedSQL + ` > $1::bigint OR EXISTS (SELECT 1 FROM consent WHERE subject = $2 AND chosen_at >= $3)`
 		// Retention can delete a notification while this process is disconnected, but not before it is a day old.
 		findNotification = `SELECT ` + rewindResumedSQL + ` > $2::bigint OR EXISTS (SELECT 1 FROM notification WHERE nid = $3 AND nid BETWEEN $day)
 			OR $4::timestamptz < ` + sqlNow + ` - interval '12 hours'`
 	)
 	if row.suppression != "" {
 		err = l.hot.QueryRow(ctx, findSuppression, since.resumed, row.suppression).Scan(&found)
+		return found, err
+	}
+	if row.consent != "" {
+		err = l.hot.QueryRow(ctx, findConsent, since.resumed, row.consent, row.chosenAt).Scan(&found)
 		return found, err
 	}
 	id := row.notification

@@ -8,15 +8,16 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/feed"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // linkResendSQL stores evidence of a resend on both deliveries. It omits why if the original was erased since it was
 // read, and stores nothing if it was deleted. The lock serializes it with both. The outcome not_sent keeps the rows
 // from counting as sends.
-const linkResendSQL = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, at, person, why)
-	SELECT link.nid, link.ch, 0, link.owner, link.kind, 'not_sent', '', '', '', $6, $7, CASE WHEN original.erased THEN '' ELSE $8 END
-	FROM (VALUES ($1::uuid, $2::int, $3::text, 'resend'), ($4::uuid, 0, $5::text, 'resend_of')) AS link(nid, ch, owner, kind),
+const linkResendSQL = `INSERT INTO evidence (nid, ordinal, fence, owner, kind, outcome, reason, provider_status, provider_id, at, person, why)
+	SELECT link.nid, link.ordinal, 0, link.owner, link.kind, 'not_sent', '', '', '', $6, $7, CASE WHEN original.erased THEN '' ELSE $8 END
+	FROM (VALUES ($1::uuid, $2::int, $3::text, 'resend'), ($4::uuid, 0, $5::text, 'resend_of')) AS link(nid, ordinal, owner, kind),
 		(SELECT recipient = '' AS erased FROM notification WHERE nid = $1 AND nid BETWEEN $day FOR SHARE) original`
 
 func (a *acceptCall) hasResends(which []int) bool {
@@ -82,10 +83,12 @@ func (l *Ledger) isOutdatedResend(ctx context.Context, tx pgx.Tx, in *ledger.Int
 	return original != nil && original.IsOutdated(in.ResendIfRevision), nil
 }
 
-// readOriginalKey returns the idempotency key of a tenant's resent notification, or "" if there is none of that type.
+// readOriginalKey returns the idempotency key of a tenant's resent notification, or "" if there is none of that type, or it
+// was erased.
 func readOriginalKey(ctx context.Context, tx pgx.Tx, tenant, typ string, id notifier.ID) (key string, err error) {
 	// It has no day bounds, because an application can put any ID in a key, and each day would prepare a statement.
-	const find = `SELECT n.key FROM notification n JOIN policy p ON p.id = n.policy WHERE n.nid = $1 AND n.tenant = $2 AND p.type = $3`
+	const find = `SELECT n.key FROM notification n JOIN policy p ON p.id = n.policy WHERE n.nid = $1 AND n.tenant = $2 AND p.type = $3
+		AND NOT ` + feed.ErasedSQL
 	err = tx.QueryRow(ctx, find, [16]byte(id), tenant, typ).Scan(&key)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return "", nil

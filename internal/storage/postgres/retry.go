@@ -15,7 +15,7 @@ import (
 // EndWaits makes the deliveries that are still in the given waits due, and returns their IDs.
 func (l *Ledger) EndWaits(ctx context.Context, waits []action.Wait) ([]notifier.DeliveryID, error) {
 	// IS NOT DISTINCT FROM keeps the planner from choosing the index of due times.
-	const end = `UPDATE later SET reason = 'due', due = $1 WHERE nid = $2 AND ch = $3 AND reason = $4 AND due IS NOT DISTINCT FROM $5`
+	const end = `UPDATE later SET reason = 'due', due = $1 WHERE nid = $2 AND ordinal = $3 AND reason = $4 AND due IS NOT DISTINCT FROM $5`
 	var ended []notifier.DeliveryID
 	err := l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) error {
 		ended = nil

@@ -14,8 +14,8 @@ import (
 )
 
 // lockSQL locks queue rows by their key.
-const lockSQL = `SELECT ` + heldColumns + ` FROM unnest($1::smallint[], $2::uuid[], $3::int[]) AS s(lane, nid, ch)
-	CROSS JOIN LATERAL (SELECT * FROM q WHERE q.lane = s.lane AND q.nid = s.nid AND q.ch = s.ch FOR UPDATE) q`
+const lockSQL = `SELECT ` + heldColumns + ` FROM unnest($1::smallint[], $2::uuid[], $3::int[]) AS s(lane, nid, ordinal)
+	CROSS JOIN LATERAL (SELECT * FROM queue q WHERE q.lane = s.lane AND q.nid = s.nid AND q.ordinal = s.ordinal FOR UPDATE) q`
 
 // Return requeues leased deliveries and, with Unsent, permitted ones. It
 // ends those that were cancelled or have no attempts left. Returning a permit without
@@ -100,11 +100,11 @@ func (l *Ledger) returnDelivery(ctx context.Context, tx pgx.Tx, c *writeBuffer, 
 }
 
 // findEarlierReturn distinguishes a retried Return (VerdictAlready) from one whose lease was lost
-// (VerdictFenced). h is the delivery's row in q, or nil.
+// (VerdictFenced). h is the delivery's row in queue, or nil.
 func (l *Ledger) findEarlierReturn(ctx context.Context, tx pgx.Tx, owner ledger.Owner, b ledger.LeaseID, h *lockedRow) (ledger.WriteResult, error) {
 	const (
-		waiting  = `SELECT fence, owner, ended FROM later WHERE nid = $1 AND ch = $2`
-		recorded = `SELECT EXISTS (SELECT 1 FROM attempt_end WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4 AND ended = 'returned')`
+		waiting  = `SELECT fence, owner, ended FROM later WHERE nid = $1 AND ordinal = $2`
+		recorded = `SELECT EXISTS (SELECT 1 FROM attempt_end WHERE nid = $1 AND nid BETWEEN $day AND ordinal = $2 AND fence = $3 AND owner = $4 AND ended = 'returned')`
 	)
 	fenced := ledger.WriteResult{Verdict: ledger.VerdictFenced}
 	nid, ch := [16]byte(b.ID.Notification), b.ID.Ordinal

@@ -112,7 +112,7 @@ func TestRoles_ANodeCannotChangeWhatHasHappened(t *testing.T) {
 		`UPDATE meta SET ledger_id = gen_random_uuid()`, `UPDATE schema_version SET version = 99`, `DELETE FROM pause`,
 		`UPDATE receipt SET body = ''`,
 		`DELETE FROM suppression`, `UPDATE suppression SET subject = ''`,
-		`CREATE TABLE mine (a int)`, `CREATE SCHEMA mine`, `DROP TABLE evidence`, `ALTER TABLE q ADD x int`,
+		`CREATE TABLE mine (a int)`, `CREATE SCHEMA mine`, `DROP TABLE evidence`, `ALTER TABLE queue ADD x int`,
 		`DELETE FROM outcome_` + time.Now().UTC().Format("20060102"),
 	} {
 		if _, err := c.Exec(t.Context(), statement); !isPermissionDenied(err) {
@@ -216,9 +216,9 @@ func TestRoles_NodeCannotDropLivePartitions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	execSQL(t, owner, `DELETE FROM q; DELETE FROM idem WHERE key LIKE 'new%'`)
-	execSQL(t, owner, `INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
-		SELECT lane, nid, ch, 'send_first', false, 'scheduled', 0, '', '', now(), now(), 1, terms, 0, 0, 0, '' FROM delivery WHERE nid = '`+formatUUID(waiting[0].ID)+`'`)
+	execSQL(t, owner, `DELETE FROM queue; DELETE FROM idem WHERE key LIKE 'new%'`)
+	execSQL(t, owner, `INSERT INTO later (lane, nid, ordinal, send_order, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
+		SELECT lane, nid, ordinal, 'send_first', false, 'scheduled', 0, '', '', now(), now(), 1, terms, 0, 0, 0, '' FROM delivery WHERE nid = '`+formatUUID(waiting[0].ID)+`'`)
 	c := connectDirectly(t, node)
 	for range 5 * 40 { // each call drops one of a day's five tables
 		if _, err := c.Exec(t.Context(), `SELECT drop_partitions('2999-01-01')`); err != nil {

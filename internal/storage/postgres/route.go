@@ -106,7 +106,7 @@ func (l *Ledger) loadRoutes(ctx context.Context, tx pgx.Tx, nids [][16]byte, reo
 // suppressionFinder returns a route.FindSuppression whose first call reads the suppressions of all started hops.
 func (l *Ledger) suppressionFinder(ctx context.Context, tx pgx.Tx, all loaded) route.FindSuppression {
 	var stored map[notifier.DeliveryID]fact
-	found := suppressions{}
+	found := suppressions{bySubject: map[string][]notifier.Suppression{}}
 	withAddressee := func(d *route.Delivery) *ledger.Leased {
 		probe := &ledger.Leased{Delivery: d.Delivery}
 		probe.Recipient, probe.Address = stored[d.ID].Recipient, stored[d.ID].Address
@@ -125,7 +125,7 @@ func (l *Ledger) suppressionFinder(ctx context.Context, tx pgx.Tx, all loaded) r
 		}
 		rows, err := readSuppressions(ctx, tx, findSuppressionsSQL, subjects)
 		for _, s := range rows {
-			found[s.subject] = append(found[s.subject], s.Suppression)
+			found.bySubject[s.subject] = append(found.bySubject[s.subject], s.Suppression)
 		}
 		return err
 	})
@@ -140,8 +140,8 @@ func (l *Ledger) suppressionFinder(ctx context.Context, tx pgx.Tx, all loaded) r
 // storePlans writes the planned changes, except resolutions. why is stored with each redrive.
 func (l *Ledger) storePlans(ctx context.Context, tx pgx.Tx, all loaded, now time.Time, why string) error {
 	const (
-		flag  = `UPDATE q SET cancel = 'gave_up' WHERE lane = $1 AND nid = $2 AND ch = $3`
-		start = `UPDATE later SET reason = $3, due = $4, ended = ` + levelTag + ` WHERE nid = $1 AND ch = $2`
+		flag  = `UPDATE queue SET cancel = 'gave_up' WHERE lane = $1 AND nid = $2 AND ordinal = $3`
+		start = `UPDATE later SET reason = $3, due = $4, ended = '' WHERE nid = $1 AND ordinal = $2`
 		// writeBuffer.flush expects one row.
 		store = `WITH stored AS (INSERT INTO route (nid, hop, deadline, due, priority, queued_for)
 			SELECT nid, hop, deadline, due, priority, nullif(queued_for, '')
@@ -205,16 +205,16 @@ func (c *writeBuffer) recordLostAttempt(h *lockedRow) {
 }
 
 // storeRedrives stores redrives that share a day and an operator. Even those that are due go into the later table,
-// because in q their old IDs would be below the watermark, where leases do not look.
+// because in queue their old IDs would be below the watermark, where leases do not look.
 func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, now time.Time, why string) error {
-	const insert = `WITH s AS MATERIALIZED (SELECT d.*, s.next, s.ord, s.reason, s.due, s.expires_at, s.lease_ms, s.new_terms
+	const insert = `WITH s AS MATERIALIZED (SELECT d.*, s.next, s.send_order, s.reason, s.due, s.expires_at, s.lease_ms, s.new_terms
 			FROM unnest($1::uuid[], $2::int[], $3::int[], $4::text[], $5::text[], $6::timestamptz[], $7::timestamptz[], $8::int[], $10::int[])
-				AS s(nid, ch, next, ord, reason, due, expires_at, lease_ms, new_terms)
-			CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) d),
-		d AS (INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, collapse_id, effect_key, redrive_of)
-			SELECT nid, $9, next, new_terms, lane, caps, address, content, collapse_id, effect_key, ch FROM s)
-		INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
-		SELECT lane, nid, next, ord, caps <> '', reason, 0, '', ` + levelTag + `, due, expires_at, lease_ms, new_terms, 0, 0, 0, '' FROM s`
+				AS s(nid, ordinal, next, send_order, reason, due, expires_at, lease_ms, new_terms)
+			CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ordinal = s.ordinal OFFSET 0) d),
+		d AS (INSERT INTO delivery (nid, send_at, ordinal, terms, lane, caps, address, content, collapse_id, effect_key, redrive_of)
+			SELECT nid, $9, next, new_terms, lane, caps, address, content, collapse_id, effect_key, ordinal FROM s)
+		INSERT INTO later (lane, nid, ordinal, send_order, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
+		SELECT lane, nid, next, send_order, caps <> '', reason, 0, '', '', due, expires_at, lease_ms, new_terms, 0, 0, 0, '' FROM s`
 	if len(redrives) == 0 {
 		return nil
 	}
@@ -222,12 +222,13 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 		originals        []notifier.DeliveryID
 		ordinals, leases []int64
 		orders, reasons  []string
-		notes            []string
+		routeExpiries    []*time.Time
 		due, expiries    []pgtype.Timestamptz
 	)
 	for _, d := range redrives {
 		originals, ordinals = append(originals, d.RedriveOf), append(ordinals, int64(d.ID.Ordinal))
-		orders, reasons, notes = append(orders, string(d.Order)), append(reasons, string(d.View.Reason)), append(notes, d.RedriveNote())
+		orders, reasons = append(orders, string(d.Order)), append(reasons, string(d.View.Reason))
+		routeExpiries = append(routeExpiries, zeroToNull(d.RouteExpiry()))
 		due, expiries, leases = append(due, zeroToInfinity(d.Due)), append(expiries, zeroToInfinity(d.ExpiresAt)), append(leases, d.Terms.Lease.Milliseconds())
 	}
 	terms, err := storeRedriveTerms(ctx, tx, redrives)
@@ -242,7 +243,7 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 	if err != nil {
 		return fmt.Errorf("store redrives: %w", err)
 	}
-	return recordActions(ctx, tx, originals, ledger.EvidenceRedrive, notifier.OutcomeUnknown, now, redrives[0].By, why, notes...)
+	return recordActions(ctx, tx, originals, ledger.EvidenceRedrive, notifier.OutcomeUnknown, now, redrives[0].By, why, routeExpiries...)
 }
 
 // storeRedriveTerms returns the terms ID of each redrive. It bypasses

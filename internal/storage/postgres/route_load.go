@@ -97,8 +97,8 @@ func (l *Ledger) loadNotifications(ctx context.Context, tx pgx.Tx, tenant string
 
 // loadFailures sets the Failures of the deliveries that need them.
 func (all loaded) loadFailures(ctx context.Context, tx pgx.Tx) error {
-	const find = `SELECT a.nid, a.ch, a.fence, a.owner, a.finished_at FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
-		CROSS JOIN LATERAL (SELECT * FROM attempt_end f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch AND ` + route.FailureSQL + ` OFFSET 0) a
+	const find = `SELECT a.nid, a.ordinal, a.fence, a.owner, a.finished_at FROM unnest($1::uuid[], $2::int[]) AS s(nid, ordinal)
+		CROSS JOIN LATERAL (SELECT * FROM attempt_end f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ordinal = s.ordinal AND ` + route.FailureSQL + ` OFFSET 0) a
 		ORDER BY a.fence`
 	for day, ids := range groupByDay(all.findDeliveries((*route.Delivery).NeedsFailures)) {
 		nids, chs := splitIDs(ids)
@@ -159,23 +159,23 @@ func (r *deliveryRow) id() notifier.DeliveryID {
 // Due is set only if it is in the future once the rows are locked. The transaction's time is too early to judge that, because
 // a delivery may have been requeued without a delay since then.
 func (l *Ledger) lockDeliveries(ctx context.Context, tx pgx.Tx, tenant string, nids [][16]byte, queued map[notifier.DeliveryID]*lockedRow) ([]deliveryRow, error) {
-	const list = `SELECT d.nid, d.ch, d.redrive_of, n.tenant, n.policy, d.terms, d.lane, d.effect_key, d.content IS NULL, e.ch IS NOT NULL,
+	const list = `SELECT d.nid, d.ordinal, d.redrive_of, n.tenant, n.policy, d.terms, d.lane, d.effect_key, d.content IS NULL, e.ordinal IS NOT NULL,
 			n.expires_at, d.send_at, CASE WHEN r.due > ` + sqlNow + ` THEN r.due END, coalesce(r.expires_at, q.expires_at), o.finished_at,
-			coalesce(o.state, ''), coalesce(o.reason, r.reason, ''), coalesce(o.attempt_reason, ''), coalesce(o.provider_id, ''),
+			coalesce(o.state, ''), coalesce(o.reason, r.reason, ''), coalesce(o.cause, ''), coalesce(o.provider_id, ''),
 			CASE WHEN o.called THEN o.owner ELSE '' END,
 			coalesce(o.maybe + (o.called AND o.outcome IN ` + ledger.MayHaveArrivedSQL + `)::int, 0),
 			coalesce(o.maybe > 0 OR o.called AND o.outcome = 'unknown', false),
 			coalesce(o.called AND o.outcome IN ('rejected', 'invalid_address') OR o.tries > 0 AND EXISTS (SELECT 1 FROM attempt_end f
-				WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = d.ch AND f.outcome = 'rejected' OFFSET 0), false),
+				WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ordinal = d.ordinal AND f.outcome = 'rejected' OFFSET 0), false),
 			coalesce(o.called AND o.outcome = 'not_sent', false)
 		FROM (SELECT DISTINCT unnest((SELECT $2::uuid[]))) s(nid)
 		CROSS JOIN LATERAL (SELECT * FROM notification f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND $3 IN ('', f.tenant) OFFSET 0) n
 		CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.nid BETWEEN $day OFFSET 0) d
-		LEFT JOIN LATERAL (SELECT * FROM outcome f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = d.ch OFFSET 0) o ON true
-		LEFT JOIN LATERAL (SELECT ch FROM evidence f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = d.ch LIMIT 1) e ON true
-		LEFT JOIN LATERAL (SELECT * FROM later f WHERE o.state IS NULL AND f.nid = s.nid AND f.ch = d.ch OFFSET 0) r ON true
-		LEFT JOIN LATERAL (SELECT * FROM q f WHERE o.state IS NULL AND f.lane = d.lane AND f.nid = s.nid AND f.ch = d.ch OFFSET 0) q ON true
-		ORDER BY d.nid, d.ch`
+		LEFT JOIN LATERAL (SELECT * FROM outcome f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ordinal = d.ordinal OFFSET 0) o ON true
+		LEFT JOIN LATERAL (SELECT ordinal FROM evidence f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ordinal = d.ordinal LIMIT 1) e ON true
+		LEFT JOIN LATERAL (SELECT * FROM later f WHERE o.state IS NULL AND f.nid = s.nid AND f.ordinal = d.ordinal OFFSET 0) r ON true
+		LEFT JOIN LATERAL (SELECT * FROM queue f WHERE o.state IS NULL AND f.lane = d.lane AND f.nid = s.nid AND f.ordinal = d.ordinal OFFSET 0) q ON true
+		ORDER BY d.nid, d.ordinal`
 	// A delivery can change until it is locked, so read again after taking locks. See lockUnfinished for their order.
 	for range maxLockRounds {
 		rows, err := queryRows[deliveryRow](ctx, tx, withDayBounds(list, idDay(nids[0])), l.clockArgument(), nids, tenant)
@@ -226,9 +226,9 @@ func (l *Ledger) decodeDelivery(ctx context.Context, tx pgx.Tx, r *deliveryRow, 
 // readEvidence returns the evidence about each delivery, oldest first. The deliveries must be
 // of one day.
 func readEvidence(ctx context.Context, tx pgx.Tx, ids ...notifier.DeliveryID) ([][]ledger.EvidenceSummary, error) {
-	const find = `SELECT s.i - 1, e.kind, e.outcome, e.reason, e.provider_id, coalesce(e.started_at, e.at), e.person, e.owner
-		FROM unnest($1::uuid[], $2::int[]) WITH ORDINALITY AS s(nid, ch, i)
-		CROSS JOIN LATERAL (SELECT * FROM evidence f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) e ORDER BY e.at`
+	const find = `SELECT s.i - 1, e.kind, e.outcome, e.reason, e.provider_id, coalesce(e.started_at, e.at), e.person, e.owner, e.expires_at
+		FROM unnest($1::uuid[], $2::int[]) WITH ORDINALITY AS s(nid, ordinal, i)
+		CROSS JOIN LATERAL (SELECT * FROM evidence f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ordinal = s.ordinal OFFSET 0) e ORDER BY e.at`
 	if len(ids) == 0 {
 		return nil, nil
 	}
@@ -238,7 +238,9 @@ func readEvidence(ctx context.Context, tx pgx.Tx, ids ...notifier.DeliveryID) ([
 	var i int
 	var e ledger.EvidenceSummary
 	var outcome string
-	_, err := pgx.ForEachRow(rows, []any{&i, &e.Kind, &outcome, &e.Reason, &e.Message, &e.At, &e.By, &e.Owner}, func() error {
+	var expires pgtype.Timestamptz
+	_, err := pgx.ForEachRow(rows, []any{&i, &e.Kind, &outcome, &e.Reason, &e.Message, &e.At, &e.By, &e.Owner, &expires}, func() error {
+		e.ExpiresAt = timeOrZero(expires)
 		err := e.Outcome.UnmarshalText([]byte(outcome))
 		all[i] = append(all[i], e)
 		return err

@@ -27,17 +27,17 @@ func TestAudit_RowSecurity(t *testing.T) {
 	owner := privateDatabase(t)
 	execSQL(t, owner, `CREATE TABLE orders (id int);
 		ALTER TABLE orders ENABLE ROW LEVEL SECURITY;
-		ALTER TABLE q ENABLE ROW LEVEL SECURITY;
+		ALTER TABLE queue ENABLE ROW LEVEL SECURITY;
 		ALTER TABLE suppression ENABLE ROW LEVEL SECURITY`)
 	if got := auditRowSecurity(t, openTestLedger(t, owner)); got != "" {
 		t.Errorf("the owner is exempt, but got %q", got)
 	}
 	node := openTestLedger(t, nodeRoleURL(t, owner))
-	if got := auditRowSecurity(t, node); !strings.Contains(got, "every row of q, suppression, so") {
+	if got := auditRowSecurity(t, node); !strings.Contains(got, "every row of queue, suppression, so") {
 		t.Errorf("without policies: got %q, want only the ledger's two tables", got)
 	}
 
-	execSQL(t, owner, `ALTER TABLE q DISABLE ROW LEVEL SECURITY`)
+	execSQL(t, owner, `ALTER TABLE queue DISABLE ROW LEVEL SECURITY`)
 	for policy, warns := range map[string]bool{
 		"USING (true)":                    false,
 		"FOR SELECT USING (true)":         false,

@@ -4,10 +4,18 @@
 -- Partitioned tables have one partition per day, because notification IDs begin with a timestamp. There are no foreign
 -- keys, because their checks would lock rows that many transactions need.
 
+-- The numbers and messaging services that each account has had, so that a STOP to a former one still applies.
+CREATE TABLE account_sender (
+  channel text NOT NULL,
+  account text NOT NULL,
+  sender text NOT NULL,                  -- a number or messaging service of the account
+  PRIMARY KEY (channel, account, sender)
+);
+
 -- Attempts that did not finish their delivery, including expired leases and permits. The last attempt is in outcome.
 CREATE TABLE attempt_end (
   nid uuid NOT NULL,                     -- the notification's ID
-  ch integer NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal integer NOT NULL,              -- the delivery's ordinal within its notification
   fence bigint NOT NULL,                 -- the lease number, which every write of a worker must match
   owner text NOT NULL,                   -- the process that holds or held the lease, with @ACCOUNT if it called a backup
   ended text NOT NULL,                   -- how the lease ended: 'returned' or 'lapsed' (expired)
@@ -20,7 +28,7 @@ CREATE TABLE attempt_end (
   finished_at timestamptz NOT NULL,
   unit integer NOT NULL,                 -- the number of the frequency cap unit that the attempt spent
   spent_at timestamptz,                  -- when the attempt counted against frequency caps, if it may have arrived
-  PRIMARY KEY (nid, ch, fence)
+  PRIMARY KEY (nid, ordinal, fence)
 ) PARTITION BY RANGE (nid);
 CREATE INDEX attempt_end_spent ON attempt_end USING brin (spent_at) WITH (pages_per_range='32', autosummarize='on');
 
@@ -30,11 +38,29 @@ CREATE TABLE choice (
   PRIMARY KEY (digest)
 );
 
+-- The opt-outs and opt-ins that providers reported. An opt-out is in effect unless an opt-in is later. Rows are never
+-- deleted.
+CREATE TABLE consent (
+  subject text COLLATE "C" NOT NULL,     -- a digest of the address, the same for all of its spellings
+  address text NOT NULL,
+  channel text NOT NULL,
+  kind text NOT NULL,                    -- see ledger.ConsentKind
+  account text NOT NULL,
+  sender text NOT NULL,                  -- a number or messaging service of the account
+  list text NOT NULL,                    -- the provider's stream, group or contact list
+  topic text NOT NULL,                   -- the part of the list that an opt-in rejoins
+  tenant text NOT NULL,                  -- limits an opt-in
+  status text NOT NULL,                  -- the provider's description of an opt-out
+  chosen_at timestamptz NOT NULL,
+  stored_at timestamptz NOT NULL,
+  PRIMARY KEY (subject, channel, kind, account, sender, list, topic, tenant)
+);
+
 -- One message to one address, as accepted. Only erasure and retention change a row.
 CREATE TABLE delivery (
   nid uuid NOT NULL,                     -- the notification's ID
   send_at timestamptz NOT NULL,
-  ch integer NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal integer NOT NULL,              -- the delivery's ordinal within its notification
   terms integer NOT NULL,                -- terms.id
   lane smallint NOT NULL,                -- lane.id
   caps text NOT NULL,                    -- the frequency caps, as JSON
@@ -43,7 +69,7 @@ CREATE TABLE delivery (
   collapse_id bytea,                     -- packed like address; NULL if it equals effect_key
   effect_key bytea NOT NULL,             -- identifies the message in claims and in providers' idempotency keys
   redrive_of integer,                    -- the ordinal of the delivery that this one redrives
-  PRIMARY KEY (nid, ch)
+  PRIMARY KEY (nid, ordinal)
 ) PARTITION BY RANGE (nid);
 
 -- The search index of recipients and addresses. It is written in bulk, because a SQL index would slow down every
@@ -73,7 +99,7 @@ CREATE TABLE event (
   at timestamptz NOT NULL,
   published_at timestamptz NOT NULL,
   nid uuid NOT NULL,                     -- the notification's ID
-  ch integer NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal integer NOT NULL,              -- the delivery's ordinal within its notification
   complaint boolean NOT NULL,
   tenant text NOT NULL,
   type text NOT NULL,
@@ -83,7 +109,7 @@ CREATE TABLE event (
   reason text NOT NULL,
   PRIMARY KEY (tenant, seq)
 ) WITH (autovacuum_vacuum_scale_factor=0.02);
-CREATE INDEX event_delivery ON event (nid, ch);
+CREATE INDEX event_delivery ON event (nid, ordinal);
 
 -- The position of each tenant's event feed and of its webhook.
 CREATE TABLE event_feed (
@@ -105,7 +131,7 @@ CREATE TABLE event_feed (
 CREATE TABLE event_inbox (
   id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
   nid uuid NOT NULL,                     -- the notification's ID
-  ch integer NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal integer NOT NULL,              -- the delivery's ordinal within its notification
   at timestamptz NOT NULL,
   PRIMARY KEY (id)
 ) WITH (autovacuum_vacuum_scale_factor=0, autovacuum_vacuum_threshold=20000, autovacuum_vacuum_cost_delay=0, vacuum_truncate=off);
@@ -114,7 +140,7 @@ CREATE TABLE event_inbox (
 -- it.
 CREATE TABLE evidence (
   nid uuid NOT NULL,                     -- the notification's ID
-  ch integer NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal integer NOT NULL,              -- the delivery's ordinal within its notification
   fence bigint NOT NULL,                 -- the lease that it concerns, or 0 for receipts and operator actions
   owner text NOT NULL,                   -- the lease's owner, or the provider's message ID in a receipt
   kind text NOT NULL,                    -- see ledger.EvidenceKind
@@ -126,7 +152,9 @@ CREATE TABLE evidence (
   at timestamptz NOT NULL,
   person text NOT NULL DEFAULT ''::text, -- the API key of an operator action
   why text NOT NULL DEFAULT ''::text,
-  PRIMARY KEY (nid, ch, fence, owner, kind)
+  cause text NOT NULL DEFAULT ''::text,  -- 'stop' if a receipt reports a STOP
+  expires_at timestamptz,                -- for a redrive, when its route expires
+  PRIMARY KEY (nid, ordinal, fence, owner, kind)
 ) PARTITION BY RANGE (nid);
 CREATE INDEX evidence_kind ON evidence (kind, nid);
 CREATE INDEX evidence_reason ON evidence (reason, nid) WHERE reason <> ''::text;
@@ -186,17 +214,17 @@ CREATE TABLE lane (
   UNIQUE (channel, account, priority)
 );
 
--- Deliveries that are scheduled, held back or waiting for a retry. A row moves to q only when it is leased.
+-- Deliveries that are scheduled, held back or waiting for a retry. A row moves to queue only when it is leased.
 CREATE TABLE later (
   lane smallint NOT NULL,                -- lane.id
   nid uuid NOT NULL,                     -- the notification's ID
-  ch integer NOT NULL,                   -- the delivery's ordinal within its notification
-  ord text NOT NULL,                     -- the order: claim_first or send_first
+  ordinal integer NOT NULL,              -- the delivery's ordinal within its notification
+  send_order text NOT NULL,              -- the order: claim_first or send_first
   capped boolean NOT NULL,               -- whether the delivery has frequency caps
   reason text NOT NULL,                  -- why the delivery is waiting
   fence bigint NOT NULL,                 -- the lease number, which every write of a worker must match
   owner text NOT NULL,                   -- the process that holds or held the lease, with @ACCOUNT if it called a backup
-  ended text NOT NULL,                   -- as in q
+  ended text NOT NULL,                   -- as in queue
   leased_at timestamptz,
   due timestamptz NOT NULL,              -- the earliest time of the next attempt
   expires_at timestamptz NOT NULL,
@@ -206,7 +234,7 @@ CREATE TABLE later (
   maybe integer NOT NULL,                -- the number of attempts that may have reached the recipient
   fails integer NOT NULL,                -- failed attempts, which determine the backoff
   cancel text NOT NULL,                  -- the reason of a requested cancellation, or ''
-  PRIMARY KEY (nid, ch)
+  PRIMARY KEY (nid, ordinal)
 ) WITH (autovacuum_vacuum_scale_factor=0.02, autovacuum_vacuum_cost_delay=0);
 CREATE INDEX later_due ON later (lane, due);
 CREATE INDEX later_expires ON later (expires_at);
@@ -253,15 +281,16 @@ CREATE TABLE notification (
   parts bytea NOT NULL,                  -- a hash per request field, to name the fields that differ in a conflict
   attachments bytea,                     -- a JSON list of names, types and sizes
   attachment_data bytea,                 -- the concatenated files
+  label text,                            -- if not NULL, what readers see of the key: it lacks a secret, and is empty after an erasure
   PRIMARY KEY (nid)
 ) PARTITION BY RANGE (nid);
 
 -- The final state of each finished delivery, with its last attempt. The primary key prevents a second outcome.
 CREATE TABLE outcome (
   nid uuid NOT NULL,                     -- the notification's ID
-  ch integer NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal integer NOT NULL,              -- the delivery's ordinal within its notification
   lane smallint NOT NULL,                -- lane.id
-  ord text NOT NULL,                     -- the order: claim_first or send_first
+  send_order text NOT NULL,              -- the order: claim_first or send_first
   state text NOT NULL,
   reason text NOT NULL,
   fence bigint NOT NULL,                 -- the lease number, which every write of a worker must match
@@ -279,21 +308,22 @@ CREATE TABLE outcome (
   started_at timestamptz,
   unit integer NOT NULL,                 -- the number of the frequency cap unit that the attempt spent
   spent_at timestamptz,                  -- when the attempt counted against frequency caps, if it may have arrived
-  PRIMARY KEY (nid, ch)
+  cause text NOT NULL DEFAULT ''::text,  -- the cause of the suppression, the scope of the cap, or 'stop' if the provider refused after a STOP
+  PRIMARY KEY (nid, ordinal)
 ) PARTITION BY RANGE (nid);
 CREATE INDEX outcome_reason ON outcome (reason, nid) WHERE state <> 'sent'::text;
 CREATE INDEX outcome_spent ON outcome USING brin (spent_at) WITH (pages_per_range='32', autosummarize='on');
 CREATE INDEX outcome_state ON outcome (state, nid) WHERE state <> 'sent'::text;
-CREATE INDEX outcome_unknown ON outcome (nid, ch) WHERE state = 'unknown'::text;
+CREATE INDEX outcome_unknown ON outcome (nid, ordinal) WHERE state = 'unknown'::text;
 
--- Current and ended pauses. An empty type, channel, account, tenant or ord matches everything.
+-- Current and ended pauses. An empty type, channel, account, tenant or send_order matches everything.
 CREATE TABLE pause (
   id text NOT NULL,
   type text NOT NULL,
   channel text NOT NULL,
   account text NOT NULL,
   tenant text NOT NULL,
-  ord text NOT NULL,                     -- the order: claim_first or send_first
+  send_order text NOT NULL,              -- the order: claim_first or send_first
   cause text NOT NULL,
   why text NOT NULL,
   placed_by text NOT NULL,               -- the creator, such as an API key's name
@@ -315,25 +345,25 @@ CREATE INDEX pause_rewound ON pause (resumed_at) WHERE cause = 'ledger_rewound':
 CREATE TABLE policy (
   id integer NOT NULL GENERATED ALWAYS AS IDENTITY,
   type text NOT NULL,
-  ord text NOT NULL,                     -- the order: claim_first or send_first
+  send_order text NOT NULL,              -- the order: claim_first or send_first
   version text NOT NULL,
   PRIMARY KEY (id),
-  UNIQUE (type, ord, version)
+  UNIQUE (type, send_order, version)
 );
 
 -- Deliveries that are ready for their first attempt or in flight. Pages are half empty and only the key is indexed, so
 -- that updates stay on their page (HOT). Do not add an index.
-CREATE TABLE q (
+CREATE TABLE queue (
   lane smallint NOT NULL,                -- lane.id
   nid uuid NOT NULL,                     -- the notification's ID
-  ch integer NOT NULL,                   -- the delivery's ordinal within its notification
-  ord text NOT NULL,                     -- the order: claim_first or send_first
+  ordinal integer NOT NULL,              -- the delivery's ordinal within its notification
+  send_order text NOT NULL,              -- the order: claim_first or send_first
   status smallint NOT NULL,              -- 0 pending, 1 leased, 2 sending (permitted)
   capped boolean NOT NULL,               -- whether the delivery has frequency caps
   fence bigint NOT NULL,                 -- the lease number, which every write of a worker must match
   permit_fence bigint,                   -- the lease that was permitted to call the provider, under claim_first
   owner text NOT NULL,                   -- the process that holds or held the lease, with @ACCOUNT if it called a backup
-  ended text NOT NULL,                   -- how the latest lease ended: 'returned' or 'lapsed'; until then, see levelTag
+  ended text NOT NULL,                   -- how the latest lease ended: 'returned' or 'lapsed'; '' until then
   leased_at timestamptz,
   lease_until timestamptz,
   due timestamptz NOT NULL,              -- the earliest time of the next attempt
@@ -344,18 +374,18 @@ CREATE TABLE q (
   maybe integer NOT NULL,                -- the number of attempts that may have reached the recipient
   fails integer NOT NULL,                -- failed attempts, which determine the backoff
   cancel text NOT NULL,                  -- the reason of a requested cancellation, or ''
-  PRIMARY KEY (lane, nid, ch)
+  PRIMARY KEY (lane, nid, ordinal)
 ) WITH (fillfactor=50, autovacuum_vacuum_scale_factor=0, autovacuum_vacuum_threshold=20000, autovacuum_vacuum_cost_delay=0, autovacuum_vacuum_insert_scale_factor=0, autovacuum_vacuum_insert_threshold=200000);
 
 -- Receipts for deliveries that the ledger does not have, kept for a few days. Other receipts are in evidence.
 CREATE TABLE receipt (
   nid uuid NOT NULL,                     -- the notification's ID
-  ch integer NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal integer NOT NULL,              -- the delivery's ordinal within its notification
   kind text NOT NULL,
   message text NOT NULL,                 -- the provider's message ID
   body text NOT NULL,
   at timestamptz NOT NULL,
-  PRIMARY KEY (nid, ch, kind, message)
+  PRIMARY KEY (nid, ordinal, kind, message)
 );
 
 -- The ledger's home region, recorded by the first node that has one.
@@ -379,7 +409,8 @@ CREATE TABLE retention_cursor (
 CREATE TABLE retention_deferred (
   since timestamptz NOT NULL,
   nid uuid NOT NULL,                     -- the notification's ID
-  PRIMARY KEY (since, nid)
+  job text NOT NULL DEFAULT 'content'::text, -- 'content' or 'secrets'
+  PRIMARY KEY (job, since, nid)
 );
 
 -- Dashboard sessions that were signed out, until their cookies expire.
@@ -405,9 +436,10 @@ CREATE INDEX route_queued ON route (queued_for) WHERE queued_for IS NOT NULL;
 
 -- Applied migrations.
 CREATE TABLE schema_version (
-  version integer NOT NULL,              -- see migrationVersion; rows from 898, which releases up to 0.21.0 wrote, are ignored
+  version integer NOT NULL,
   name text NOT NULL,
   applied_at timestamptz NOT NULL DEFAULT clock_timestamp(),
+  oldest_node integer NOT NULL DEFAULT 0, -- the schema version of the oldest release that can run after this migration
   PRIMARY KEY (version)
 );
 
@@ -428,6 +460,14 @@ CREATE TABLE suppression (
   ended_at timestamptz,
   ended_by text NOT NULL DEFAULT ''::text,
   ended_why text NOT NULL DEFAULT ''::text,
+  nid uuid,                              -- with ordinal, the delivery that caused an automatic suppression
+  ordinal integer NOT NULL DEFAULT 0,    -- the delivery's ordinal within its notification
+  account text NOT NULL,                 -- the account that reported an opt-out
+  sender text NOT NULL DEFAULT ''::text, -- a number or messaging service of the account
+  list text NOT NULL DEFAULT ''::text,   -- the provider's stream, group or contact list
+  topic text NOT NULL DEFAULT ''::text,  -- the part of the list that an opt-in rejoins
+  refusal boolean NOT NULL DEFAULT false, -- whether a STOP is known only because the provider refused an SMS
+  spares_codes boolean NOT NULL DEFAULT false, -- whether an informal STOP lets one-time codes through
   PRIMARY KEY (id)
 );
 CREATE INDEX suppression_ended ON suppression (tenant, id) WHERE ended_at IS NOT NULL;
@@ -441,17 +481,20 @@ CASE
 END), since) WHERE ended_at IS NULL AND placed_by = 'provider'::text AND (cause = ANY (ARRAY['stop'::text, 'unsubscribe'::text]));
 CREATE UNIQUE INDEX suppression_in_force ON suppression (subject, channel, type, cause) WHERE ended_at IS NULL;
 
--- The dashboard's counts of accepted, replayed and finished notifications and deliveries.
+-- Counts of requests and deliveries, for the dashboard and for detecting a failing type.
 CREATE TABLE tally (
-  tenant text COLLATE "C" NOT NULL,
+  tenant text COLLATE "C" NOT NULL,      -- '' for the sum over all tenants, which only the series outcomes has
+  series text COLLATE "C" NOT NULL,      -- 'activity' or 'outcomes'
   span smallint NOT NULL,                -- the number of minutes that the row covers: 1 or 15
   minute integer NOT NULL,               -- the first of them, in minutes since 1970 (UTC)
   type text COLLATE "C" NOT NULL,
   channel text COLLATE "C" NOT NULL,
+  metric text COLLATE "C" NOT NULL,      -- see tally.Metric
   state text COLLATE "C" NOT NULL,
   reason text COLLATE "C" NOT NULL,
+  above_ms integer NOT NULL,             -- the lower limit of a histogram's bucket
   count bigint NOT NULL,
-  PRIMARY KEY (tenant, span, minute, type, channel, state, reason)
+  PRIMARY KEY (tenant, series, span, minute, type, channel, metric, state, reason, above_ms)
 );
 
 -- The last batch that each process added to tally, so that a retry is not counted twice.
@@ -471,16 +514,31 @@ CREATE TABLE terms (
   UNIQUE (body)
 );
 
+-- The message types that the ledger has run with.
+CREATE TABLE type_name (
+  name text NOT NULL,
+  configured boolean NOT NULL,           -- whether the latest configuration has the type
+  PRIMARY KEY (name)
+);
+
+-- The former names of types, whose suppressions apply in both directions.
+CREATE TABLE type_rename (
+  type text NOT NULL,
+  former text NOT NULL,
+  declared boolean NOT NULL,             -- false if the type only appeared when the former name disappeared
+  PRIMARY KEY (type, former)
+);
+
 -- Unsubscribes for the event feed, stored in the same commit as their suppression.
 CREATE TABLE unsubscription (
   nid uuid NOT NULL,                     -- the notification's ID
-  ch integer NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal integer NOT NULL,              -- the delivery's ordinal within its notification
   suppression text COLLATE "C" NOT NULL,
   tenant text NOT NULL,
   type text NOT NULL,
   at timestamptz NOT NULL,
   seq bigint,                            -- the event that reported it, or NULL until then
-  PRIMARY KEY (nid, ch, suppression)
+  PRIMARY KEY (nid, ordinal, suppression)
 );
 CREATE INDEX unsubscription_unpublished ON unsubscription (at) WHERE seq IS NULL;
 
@@ -500,7 +558,7 @@ CREATE OR REPLACE FUNCTION public.day_in_use(day date)
  STABLE STRICT
 AS $function$
   SELECT EXISTS (SELECT 1 FROM lane l WHERE
-      (SELECT q.nid FROM q WHERE q.lane = l.id AND q.nid >= day_bound(day) AND q.nid < day_bound(day + 1) LIMIT 1) IS NOT NULL)
+      (SELECT q.nid FROM queue q WHERE q.lane = l.id AND q.nid >= day_bound(day) AND q.nid < day_bound(day + 1) LIMIT 1) IS NOT NULL)
     OR EXISTS (SELECT 1 FROM later WHERE nid >= day_bound(day) AND nid < day_bound(day + 1))
     OR EXISTS (SELECT 1 FROM idem WHERE nid >= day_bound(day) AND nid < day_bound(day + 1))
 $function$;
@@ -667,7 +725,7 @@ BEGIN
   IF NOT personal THEN
     RETURN;
   END IF;
-  UPDATE notification SET recipient = '' WHERE nid = ANY (finished);
+  UPDATE notification SET recipient = '', label = '' WHERE nid = ANY (finished);
   UPDATE delivery SET address = 't', collapse_id = 't' WHERE nid = ANY (finished); -- packed empty text
   -- Receipts are matched by provider_id, so it stays unless it is a URL, which may contain the address.
   UPDATE outcome SET provider_status = '', provider_id = regexp_replace(provider_id, '.*://.*', '') WHERE nid = ANY (finished);

@@ -137,7 +137,7 @@ const (
 		FROM (SELECT nid, tenant, recipient, policy FROM notification WHERE nid >= @from AND nid < @to ORDER BY nid DESC LIMIT @n) n`
 	olderWaiting = `(SELECT nid, true AS fits FROM later WHERE nid >= @from AND nid < @to ORDER BY nid DESC LIMIT @n)`
 	olderQueued  = `(SELECT q.nid, CASE q.status WHEN 0 THEN @waiting::boolean ELSE @sending::boolean END AS fits
-		FROM ` + queuedLanesSQL + ` l CROSS JOIN LATERAL (SELECT nid, status FROM q
+		FROM ` + queuedLanesSQL + ` l CROSS JOIN LATERAL (SELECT nid, status FROM queue q
 		WHERE (q.lane, q.nid) >= (l.id, @from::uuid) AND (q.lane, q.nid) < (l.id, @to::uuid)
 		ORDER BY q.lane DESC, q.nid DESC LIMIT @n) q WHERE @lanes::smallint[] IS NULL OR l.id = ANY (@lanes))`
 	olderEnded = `(SELECT nid, finished_at >= @endedSince AS fits FROM outcome WHERE (state, nid) >= (@ended::text, @from::uuid) AND (state, nid) < (@ended::text, @to::uuid)

@@ -33,8 +33,8 @@ func (k *searchReader) Accepted(ctx context.Context, at []int64) (ids []notifier
 // filterAcceptedByAddress is FilterAccepted for a search by address, which scans the delivery table. SQL cannot compare
 // the spellings of an address.
 func (k *searchReader) filterAcceptedByAddress(ctx context.Context, args pgx.NamedArgs) (ids []notifier.ID, scanned int, err error) {
-	const find = `SELECT d.nid, d.ch, d.address FROM unnest(@from::uuid[], @to::uuid[]) s(low, high) CROSS JOIN LATERAL (
-		SELECT nid, ch, address FROM delivery d WHERE d.nid >= s.low AND d.nid < s.high AND d.nid >= @first AND d.nid < @last OFFSET 0) d`
+	const find = `SELECT d.nid, d.ordinal, d.address FROM unnest(@from::uuid[], @to::uuid[]) s(low, high) CROSS JOIN LATERAL (
+		SELECT nid, ordinal, address FROM delivery d WHERE d.nid >= s.low AND d.nid < s.high AND d.nid >= @first AND d.nid < @last OFFSET 0) d`
 	rows, _ := k.tx.Query(ctx, find, args) // ForEachRow returns the error
 	var nid [16]byte
 	var ordinal int32

@@ -22,13 +22,13 @@ var searchFillSQL = []string{
 	fillSQL[0],
 	`INSERT INTO notification (nid, accepted_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
 		SELECT nid, at, 1, 1, 'shop', 'filled-' || i, 'u_' || i, sha256('x'), '\x00' FROM filled`,
-	`INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, effect_key)
+	`INSERT INTO delivery (nid, send_at, ordinal, terms, lane, caps, address, content, effect_key)
 		SELECT nid, at, 0, 1, 1, '', convert_to('tu_' || i || '@example.com', 'UTF8'), '{"title":"Your order left"}', '\x7431' FROM filled`,
-	`INSERT INTO outcome (nid, ch, lane, ord, state, reason, fence, owner, closed, tries, maybe, finished_at, called, outcome, attempt_reason,
+	`INSERT INTO outcome (nid, ordinal, lane, send_order, state, reason, fence, owner, closed, tries, maybe, finished_at, called, outcome, attempt_reason,
 			provider_status, provider_id, started_at, unit)
 		SELECT nid, 0, 1, 'send_first', CASE i % 1000 WHEN 0 THEN 'rejected' WHEN 1 THEN 'unknown' ELSE 'sent' END,
 			CASE i % 1000 WHEN 0 THEN 'refused' WHEN 1 THEN 'reply_lost' ELSE '' END, 1, 'me', 'complete', 0, 0, at, true, 'sent', '', '200', 'p', at, 1 FROM filled`,
-	`INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, at)
+	`INSERT INTO evidence (nid, ordinal, fence, owner, kind, outcome, reason, provider_status, provider_id, at)
 		SELECT nid, 0, 0, 'p', CASE i % 1000 WHEN 2 THEN 'receipt_delivered' ELSE 'receipt_rejected' END, 'sent',
 			CASE i % 1000 WHEN 2 THEN '' ELSE 'invalid_address' END, '', 'p', at FROM filled WHERE i % 1000 IN (2, 3)`,
 	`DROP TABLE filled`,

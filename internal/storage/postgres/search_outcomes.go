@@ -53,7 +53,7 @@ func (k *searchReader) nthNewestOutcome(ctx context.Context, from, to notifier.I
 // ScanWindow implements ledger.SearchSnapshot.
 func (k *searchReader) ScanWindow(ctx context.Context, from, to notifier.ID, n int) (ids []notifier.ID, err error) {
 	const follows = `(SELECT d.redrive_of IS NOT NULL OR (SELECT ` + hopSQL + ` FROM terms t WHERE t.id = d.terms) > 1
-		FROM delivery d WHERE d.nid = o.nid AND d.nid >= @from AND d.nid < @to AND d.ch = o.ch)`
+		FROM delivery d WHERE d.nid = o.nid AND d.nid >= @from AND d.nid < @to AND d.ordinal = o.ordinal)`
 	args := pgx.NamedArgs{"from": [16]byte(from), "to": [16]byte(to), "endedSince": cmp.Or(k.s.EndedSince, k.s.ActiveSince), "n": n}
 	rows, _ := k.tx.Query(ctx, `SELECT o.nid`+uncertain.CandidatesSQL(k.s.Possibly, follows), args) // ForEachRow returns the error
 	var nid [16]byte

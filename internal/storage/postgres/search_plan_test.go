@@ -14,15 +14,15 @@ import (
 // searchRowsSQL copies the only notification 50,000 times in various states, while statistics still
 // show empty tables.
 var searchRowsSQL = []string{
-	`ANALYZE notification, delivery, outcome, evidence, later, q`,
+	`ANALYZE notification, delivery, outcome, evidence, later, queue`,
 	`CREATE TEMPORARY TABLE many AS SELECT i, (overlay(n.nid::text placing lpad(to_hex(i), 8, '0') from 25 for 8))::uuid AS nid
 		FROM (SELECT nid FROM notification) n, generate_series(1, 50000) AS i`,
 	`INSERT INTO notification SELECT m.nid, accepted_at, send_at, expires_at, policy, repeats, deliveries, tenant, key || i, recipient, fingerprint, parts FROM notification, many m`,
-	`INSERT INTO delivery SELECT m.nid, send_at, ch, terms, lane, caps, address, NULL, collapse_id, effect_key FROM delivery, many m`,
-	`INSERT INTO outcome (nid, ch, lane, ord, state, reason, fence, owner, closed, tries, maybe, finished_at, called, outcome, attempt_reason, provider_status, provider_id, unit)
+	`INSERT INTO delivery SELECT m.nid, send_at, ordinal, terms, lane, caps, address, NULL, collapse_id, effect_key FROM delivery, many m`,
+	`INSERT INTO outcome (nid, ordinal, lane, send_order, state, reason, fence, owner, closed, tries, maybe, finished_at, called, outcome, attempt_reason, provider_status, provider_id, unit)
 		SELECT nid, 0, 1, 'send_first', CASE i % 1000 WHEN 0 THEN 'rejected' ELSE 'sent' END, CASE i % 1000 WHEN 0 THEN 'refused' ELSE '' END,
 			1, 'me', 'complete', 0, 0, now(), true, 'sent', '', '200', 'p', 1 FROM many`,
-	`INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, at)
+	`INSERT INTO evidence (nid, ordinal, fence, owner, kind, outcome, reason, provider_status, provider_id, at)
 		SELECT nid, 0, 0, 'p', CASE i % 1000 WHEN 1 THEN 'receipt_rejected' ELSE 'receipt_sent' END, 'sent', '', '', 'p', now() FROM many`,
 	`DROP TABLE many`,
 }

@@ -86,23 +86,23 @@ func (k *searchReader) argsForIDs(ids []notifier.ID) pgx.NamedArgs {
 }
 
 const (
-	searchDeliveries = `SELECT d.nid, d.ch, d.redrive_of, d.lane, d.address, d.terms, `
-	searchFacts      = ` FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (SELECT nid, ch, redrive_of, lane, address, terms FROM delivery d
+	searchDeliveries = `SELECT d.nid, d.ordinal, d.redrive_of, d.lane, d.address, d.terms, `
+	searchFacts      = ` FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (SELECT nid, ordinal, redrive_of, lane, address, terms FROM delivery d
 			WHERE d.nid = s.nid AND d.nid >= @low AND d.nid <= @high AND (@lanes::smallint[] IS NULL OR d.lane = ANY (@lanes)) OFFSET 0) d`
 	noStates = `'', '', '', NULL::timestamptz, NULL::timestamptz, '', 0, ''` + searchFacts
 )
 
 // Most deliveries are finished, so the queue is read only for those without an outcome.
 var states = `coalesce(o.state, q.state, w.state, ''), coalesce(o.reason, q.reason, w.reason, ''), coalesce(o.provider_id, ''), coalesce(q.due, w.due), o.finished_at,
-		coalesce(o.attempt_reason, ''), coalesce(o.maybe + (o.called AND o.outcome IN ` + ledger.MayHaveArrivedSQL + `)::int, 0),
+		coalesce(o.cause, ''), coalesce(o.maybe + (o.called AND o.outcome IN ` + ledger.MayHaveArrivedSQL + `)::int, 0),
 		CASE WHEN o.called THEN o.owner ELSE '' END` + searchFacts + `
 	LEFT JOIN LATERAL (SELECT * FROM outcome o
-		WHERE o.nid = d.nid AND o.ch = d.ch AND o.nid >= @low AND o.nid <= @high OFFSET 0) o ON true
+		WHERE o.nid = d.nid AND o.ordinal = d.ordinal AND o.nid >= @low AND o.nid <= @high OFFSET 0) o ON true
 	LEFT JOIN LATERAL (SELECT CASE q.status WHEN 0 THEN 'pending' ELSE 'sending' END AS state, CASE q.status WHEN 0 THEN 'due' ELSE '' END AS reason, q.due
-		FROM q WHERE o.state IS NULL AND q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q ON true
+		FROM queue q WHERE o.state IS NULL AND q.lane = d.lane AND q.nid = d.nid AND q.ordinal = d.ordinal OFFSET 0) q ON true
 	LEFT JOIN LATERAL (SELECT 'pending' AS state, CASE WHEN r.due <= @now AND ` + isTimedSQL + ` THEN 'due'
 			WHEN ` + supersededSQL + ` THEN 'stale' ELSE reason END AS reason, r.due
-		FROM later r WHERE o.state IS NULL AND r.nid = d.nid AND r.ch = d.ch OFFSET 0) w ON true`
+		FROM later r WHERE o.state IS NULL AND r.nid = d.nid AND r.ordinal = d.ordinal OFFSET 0) w ON true`
 
 // addDeliveries adds the deliveries in the searched lanes to seen.
 func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) (err error) {
@@ -175,7 +175,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) (e
 
 // readEvidence reads the evidence about the notifications' deliveries, such as receipts and resolutions.
 func (k *searchReader) readEvidence(ctx context.Context, ids []notifier.ID) (map[notifier.DeliveryID][]ledger.EvidenceSummary, error) {
-	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner, e.person FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
+	const find = `SELECT e.nid, e.ordinal, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner, e.person FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
 			SELECT * FROM evidence e WHERE e.nid = s.nid AND e.nid >= @low AND e.nid <= @high OFFSET 0) e
 		WHERE e.kind <> 'lookup_none' ORDER BY e.at`
 	rows, _ := k.tx.Query(ctx, find, k.argsForIDs(ids)) // ForEachRow returns the error

@@ -13,10 +13,6 @@ import (
 	"github.com/notifier/notifier/internal/testkit/ledgertest"
 )
 
-// revertSearchSchemaSQL reverts the search migration and those after it.
-const revertSearchSchemaSQL = `DROP INDEX outcome_state, outcome_reason, evidence_kind, evidence_reason; DROP TABLE directory, tally, tally_added;
-	DELETE FROM schema_version WHERE name >= 'schema/0011'`
-
 func searchRecipients(t *testing.T, l *postgres.Ledger, f notifier.Filter) (to []string) {
 	t.Helper()
 	page, err := l.Search(t.Context(), notifier.Search{Tenant: "shop", Filter: f, Limit: 100})
@@ -54,7 +50,7 @@ func TestMigrate_IndexesExistingPartitions(t *testing.T) {
 	l := openTestLedger(t, url)
 	acceptAndComplete(t, l, "ann", notifier.StateDead)
 	acceptAndComplete(t, l, "bob", notifier.StateSent)
-	execSQL(t, url, revertSearchSchemaSQL)
+	execSQL(t, url, `DROP INDEX outcome_state, outcome_reason, evidence_kind, evidence_reason`)
 	// Simulate the index that an interrupted migration leaves.
 	day := time.Now().UTC().Format("20060102")
 	execSQL(t, url, `CREATE INDEX outcome_`+day+`_outcome_state ON outcome_`+day+` (state)`)

@@ -18,8 +18,8 @@ const isShortLivedSQL = `(SELECT t.body LIKE '%"short_lived":true%' FROM terms t
 // the intents that it stores. A batch without any keeps its statement.
 func (a *acceptCall) scheduleErasures(statement string, args []any) (string, []any) {
 	const schedule = `
-	erasures AS (INSERT INTO retention_deferred (since, nid)
-		SELECT coalesce(expires_at, ` + sqlNow + `) + $%d::bigint * interval '1 millisecond', nid FROM w WHERE idx = ANY ($%d::int[])),`
+	erasures AS (INSERT INTO retention_deferred (job, since, nid)
+		SELECT 'secrets', coalesce(expires_at, ` + sqlNow + `), nid FROM w WHERE idx = ANY ($%d::int[])),`
 	var secrets []int
 	for i := range a.intents {
 		if ledger.HasShortLivedSecret(&a.intents[i]) {
@@ -29,16 +29,16 @@ func (a *acceptCall) scheduleErasures(statement string, args []any) (string, []a
 	if len(secrets) == 0 {
 		return statement, args
 	}
-	statement = acceptFacts + fmt.Sprintf(schedule, len(args)+1, len(args)+2) + strings.TrimPrefix(statement, acceptFacts)
-	return statement, append(args, ledger.SecretOffset.Milliseconds(), secrets)
+	statement = acceptFacts + fmt.Sprintf(schedule, len(args)+1) + strings.TrimPrefix(statement, acceptFacts)
+	return statement, append(args, secrets)
 }
 
 // eraseSecrets erases the content of a batch of short-lived secrets that have expired and finished. If none is due, it
 // costs one index lookup. If nodes call it concurrently, only one does the work.
 func (l *Ledger) eraseSecrets(ctx context.Context) (more bool, err error) {
-	const first = `SELECT (SELECT min(since) FROM retention_deferred WHERE since >= $2) <= ` + sqlNow + ` + $3::bigint * interval '1 millisecond' IS TRUE`
+	const first = `SELECT (SELECT min(since) FROM retention_deferred WHERE job = 'secrets') <= ` + sqlNow + ` IS TRUE`
 	var due bool
-	err = l.hot.QueryRow(ctx, first, l.clockArgument(), epoch.Add(ledger.SecretOffset), ledger.SecretOffset.Milliseconds()).Scan(&due)
+	err = l.hot.QueryRow(ctx, first, l.clockArgument()).Scan(&due)
 	if err == nil && due {
 		err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) (err error) {
 			more, err = eraseDueSecrets(ctx, tx, now, l.erasures.size())
@@ -57,18 +57,17 @@ func eraseDueSecrets(ctx context.Context, tx pgx.Tx, now time.Time, size int) (m
 	const (
 		turn = `SELECT pg_try_advisory_xact_lock(hashtextextended('notifier secrets', 0))`
 		take = `WITH due AS (DELETE FROM retention_deferred WHERE ctid = ANY (ARRAY(
-			SELECT ctid FROM retention_deferred WHERE since BETWEEN $1 AND $2 ORDER BY since LIMIT $3)) RETURNING nid)
+			SELECT ctid FROM retention_deferred WHERE job = 'secrets' AND since <= $1 ORDER BY since LIMIT $2)) RETURNING nid)
 			SELECT ARRAY(SELECT nid FROM due)`
-		erase    = `INSERT INTO retention_deferred (since, nid) SELECT $2, kept FROM erase_notifications($1, 'infinity', false) ON CONFLICT DO NOTHING`
-		postpone = `INSERT INTO retention_deferred (since, nid) SELECT $2, unnest($1::uuid[]) ON CONFLICT DO NOTHING`
+		erase    = `INSERT INTO retention_deferred (job, since, nid) SELECT 'secrets', $2, kept FROM erase_notifications($1, 'infinity', false) ON CONFLICT DO NOTHING`
+		postpone = `INSERT INTO retention_deferred (job, since, nid) SELECT 'secrets', $2, unnest($1::uuid[]) ON CONFLICT DO NOTHING`
 	)
 	var mine bool
 	if err := tx.QueryRow(ctx, turn).Scan(&mine); err != nil || !mine {
 		return false, err
 	}
 	var nids [][16]byte
-	cutoff := now.Add(ledger.SecretOffset)
-	if err := tx.QueryRow(ctx, take, epoch.Add(ledger.SecretOffset), cutoff, size).Scan(&nids); err != nil || len(nids) == 0 {
+	if err := tx.QueryRow(ctx, take, now, size).Scan(&nids); err != nil || len(nids) == 0 {
 		return false, err
 	}
 	fitting, err := countWithinErasureBytes(ctx, tx, nids)
@@ -76,7 +75,7 @@ func eraseDueSecrets(ctx context.Context, tx pgx.Tx, now time.Time, size int) (m
 		return false, err
 	}
 	statements := new(pgx.Batch)
-	statements.Queue(erase, nids[:fitting], cutoff.Add(ledger.SecretRetry))
-	statements.Queue(postpone, nids[fitting:], cutoff)
+	statements.Queue(erase, nids[:fitting], now.Add(ledger.SecretRetry))
+	statements.Queue(postpone, nids[fitting:], now)
 	return len(nids) >= size || fitting < len(nids), tx.SendBatch(ctx, statements).Close()
 }

@@ -38,8 +38,6 @@ func runConformanceCases(t *testing.T, selected func(name string) bool) {
 	pool := databasePool{make: func(t *testing.T) string {
 		url := createMigratedDatabase(t, servertest.SharedPostgres(t))
 		captureEvents(t, url, true)
-		// Most existing ledgers have these constraints, which every transition must satisfy.
-		execSQL(t, url, upgradeConstraintsSQL)
 		// Empty placeholder tables keep nodes from creating partitions that the suite never uses.
 		execSQL(t, url, `SELECT make_partitions('2026-11-30', '2026-12-03');
 			DO $$ DECLARE name text; BEGIN
@@ -130,11 +128,12 @@ func (p *databasePool) take(t *testing.T) string {
 }
 
 func (p *databasePool) release(t *testing.T, c *pgx.Conn) {
-	// Truncate q, because sweeps scan a physically large queue only in slices, even if it is empty.
-	const empty = `TRUNCATE q; DELETE FROM fanout; DELETE FROM entity; DELETE FROM route;
+	// Truncate queue, because sweeps scan a physically large queue only in slices, even if it is empty.
+	const empty = `TRUNCATE queue; DELETE FROM fanout; DELETE FROM entity; DELETE FROM route;
 		DELETE FROM retention_deferred; UPDATE retention_cursor SET nid = DEFAULT;
 		DELETE FROM region; DELETE FROM idem; DELETE FROM notification; DELETE FROM delivery; DELETE FROM later; DELETE FROM outcome; DELETE FROM attempt_end;
 		DELETE FROM event; DELETE FROM event_inbox; DELETE FROM event_feed; DELETE FROM unsubscription; DELETE FROM choice;
+		DELETE FROM consent; DELETE FROM type_name; DELETE FROM type_rename; DELETE FROM account_sender;
 		DELETE FROM evidence; DELETE FROM receipt; DELETE FROM directory; DELETE FROM tally; DELETE FROM tally_added; DELETE FROM revoked_session; DELETE FROM pause; DELETE FROM suppression; UPDATE mark SET n = 0, recent = '{}'`
 	if t.Failed() {
 		return // do not reuse a database in an unknown state

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -16,11 +15,13 @@ import (
 )
 
 const suppressionColumns = `s.id, s.tenant, s.subject, s.address, s.recipient, s.channel, s.type, s.cause, s.evidence, s.placed_by, s.at, s.since,
-	s.ended_at, s.ended_by, s.ended_why`
+	s.ended_at, s.ended_by, s.ended_why, s.nid, s.ordinal, s.account, s.sender, s.list, s.topic, s.refusal, s.spares_codes`
 
 // onSuppressionConflictSQL handles an insert that conflicts with an active suppression.
 const onSuppressionConflictSQL = ` ON CONFLICT (subject, channel, type, cause) WHERE ended_at IS NULL
-	DO UPDATE SET since = excluded.since, evidence = excluded.evidence, placed_by = excluded.placed_by, at = excluded.at
+	DO UPDATE SET since = excluded.since, evidence = excluded.evidence, placed_by = excluded.placed_by, at = excluded.at,
+			nid = excluded.nid, ordinal = excluded.ordinal, account = excluded.account, sender = excluded.sender, list = excluded.list,
+			topic = excluded.topic, refusal = excluded.refusal, spares_codes = excluded.spares_codes
 		WHERE ` + reach.ReplacesSQL
 
 // activeBySubject is an SQL fragment that joins a set of subjects to their active suppressions, as s. The ORDER BY
@@ -28,11 +29,6 @@ const onSuppressionConflictSQL = ` ON CONFLICT (subject, channel, type, cause) W
 // suppression.
 const activeBySubject = ` AS wanted(name) CROSS JOIN LATERAL (SELECT * FROM suppression s WHERE s.subject = wanted.name AND s.ended_at IS NULL
 	ORDER BY s.channel, s.type, s.cause OFFSET 0) s`
-
-// formerSubjectSQL is the subject under which an earlier release stored the suppression x, if
-// any. Inserting x under that subject makes it conflict with the existing row.
-const formerSubjectSQL = `(SELECT s.subject FROM unnest(string_to_array(x.former, ' '))` + activeBySubject + `
-	WHERE s.channel = x.channel AND s.type = x.type AND s.cause = x.cause LIMIT 1)`
 
 // suppressTries limits the retries when the conflicting suppression is removed between the insert and the read.
 const suppressTries = 3
@@ -59,11 +55,11 @@ func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier
 func (l *Ledger) insertSuppression(ctx context.Context, db querier, newID string, s notifier.Suppression) (notifier.Suppression, error) {
 	const same = findSuppressionsSQL + ` WHERE s.channel = $2 AND s.type = $3 AND s.cause = $4`
 	var row suppressionColumnArrays
-	row.add(ledger.LeaseID{}, newID, &s)
+	row.add(newID, &s)
 	for range suppressTries {
-		got, err := readSuppressions(ctx, db, suppressSQL+` RETURNING `+suppressionColumns, l.suppressArgs(&row)...)
+		got, err := readSuppressions(ctx, db, suppressSQL+` RETURNING `+suppressionColumns, row.args(l.clockArgument())...)
 		if err == nil && len(got) == 0 {
-			got, err = readSuppressions(ctx, db, same, append(s.FormerSubjects(), s.Subject()), s.Channel, s.Type, s.Cause)
+			got, err = readSuppressions(ctx, db, same, []string{s.Subject()}, s.Channel, s.Type, s.Cause)
 		}
 		if err != nil {
 			return notifier.Suppression{}, err
@@ -79,11 +75,11 @@ func (l *Ledger) insertSuppression(ctx context.Context, db querier, newID string
 func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) error {
 	var p suppressionColumnArrays
 	for i := range list {
-		p.add(ledger.LeaseID{}, l.suppressionID(), &list[i])
+		p.add(l.suppressionID(), &list[i])
 	}
 	var id, insertedID string
 	var isNew bool
-	rows, _ := l.hot.Query(ctx, suppressSQL+` RETURNING s.id, s.id = ANY ($2)`, l.suppressArgs(&p)...) // ForEachRow returns the error
+	rows, _ := l.hot.Query(ctx, suppressSQL+` RETURNING s.id, s.id = ANY ($2)`, p.args(l.clockArgument())...) // ForEachRow returns the error
 	_, err := pgx.ForEachRow(rows, []any{&id, &isNew}, func() error {
 		if isNew {
 			insertedID = id
@@ -98,20 +94,6 @@ func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) 
 		l.recordWrite(writtenRow{suppression: insertedID})
 	}
 	return nil
-}
-
-// suppressSQL inserts in key order, so that concurrent statements cannot deadlock.
-const suppressSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
-	x AS MATERIALIZED (SELECT x.*, coalesce(` + formerSubjectSQL + `, x.current) AS subject
-		FROM unnest($2::text[], $3::text[], $4::text[], $5::text[], $6::text[], $7::text[], $8::text[], $9::text[], $10::text[], $11::text[], $12::timestamptz[], $13::text[])
-		AS x(id, tenant, current, address, recipient, channel, type, cause, evidence, placed_by, since, former))
-	INSERT INTO suppression AS s (id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, at, since)
-	SELECT DISTINCT ON (x.subject, x.channel, x.type, x.cause)
-		x.id, x.tenant, x.subject, x.address, x.recipient, x.channel, x.type, x.cause, x.evidence, x.placed_by, t.now, coalesce(x.since, t.now)
-	FROM x CROSS JOIN t ORDER BY x.subject, x.channel, x.type, x.cause, x.since DESC` + onSuppressionConflictSQL
-
-func (l *Ledger) suppressArgs(p *suppressionColumnArrays) []any {
-	return []any{l.clockArgument(), p.id, p.tenant, p.subject, p.address, p.recipient, p.channel, p.typ, p.cause, p.evidence, p.placedBy, p.since, p.former}
 }
 
 // suppressionID generates a time-ordered ID from the node's clock. Clock skew affects only the order
@@ -134,8 +116,11 @@ func readSuppressions(ctx context.Context, db querier, text string, args ...any)
 	var s suppressionRow
 	var at, since time.Time
 	var ended pgtype.Timestamptz
+	var nid pgtype.UUID
+	o := &s.Origin
 	_, err = pgx.ForEachRow(rows, []any{&s.ID, &s.Tenant, &s.subject, &s.Address.Value, &s.Recipient, &s.Channel, &s.Type, &s.Cause, &s.Evidence, &s.By,
-		&at, &since, &ended, &s.EndedBy, &s.EndedWhy}, func() error {
+		&at, &since, &ended, &s.EndedBy, &s.EndedWhy, &nid, &o.Delivery.Ordinal, &o.Account, &o.Sender, &o.List, &o.Topic, &o.Refusal, &o.SparesCodes}, func() error {
+		o.Delivery.Notification = nid.Bytes
 		s.At, s.Since, s.EndedAt = at.UTC(), since.UTC(), timeOrZero(ended)
 		out = append(out, s)
 		return nil
@@ -143,35 +128,42 @@ func readSuppressions(ctx context.Context, db querier, text string, args ...any)
 	return out, err
 }
 
-// suppressions holds active suppressions by subject.
-type suppressions map[string][]notifier.Suppression
+// suppressions holds active suppressions, and the consent subjects of the numbers that have replied.
+type suppressions struct {
+	bySubject map[string][]notifier.Suppression
+	replied   map[string]bool
+}
 
-// markLeased sets d.Suppressed and d.Cause if a suppression matches.
+// markLeased sets d.Replied, and d.Suppressed and d.Cause if a suppression matches.
 func (s suppressions) markLeased(d *ledger.Leased) {
-	if len(s) == 0 {
+	d.Replied = len(s.replied) > 0 && d.Lane.Channel == notifier.ChannelSMS && s.replied[ledger.ConsentSubject(d.Address.Value)]
+	if len(s.bySubject) == 0 {
 		return
 	}
 	for _, subject := range d.EverySubject() {
-		for i := range s[subject] {
-			ledger.MarkSuppressed(d, &s[subject][i])
+		for i := range s.bySubject[subject] {
+			ledger.MarkSuppressed(d, &s.bySubject[subject][i])
 		}
 	}
 }
 
 const findSuppressionsSQL = `SELECT ` + suppressionColumns + ` FROM (SELECT DISTINCT unnest($1::text[]))` + activeBySubject
 
-// findSuppressions reads the active suppressions for all subjects of the deliveries in one statement.
+// findSuppressions reads the active suppressions for all subjects of the deliveries, and which numbers have replied.
 func (l *Ledger) findSuppressions(ctx context.Context, of []*notifier.Delivery) (suppressions, error) {
 	if len(of) == 0 {
-		return nil, nil
+		return suppressions{}, nil
 	}
 	got, err := readSuppressions(ctx, l.hot, findSuppressionsSQL, suppressionSubjects(of))
 	if err != nil {
-		return nil, fmt.Errorf("look up suppressions: %w", err)
+		return suppressions{}, fmt.Errorf("look up suppressions: %w", err)
 	}
-	found := make(suppressions, len(got))
+	found := suppressions{bySubject: make(map[string][]notifier.Suppression, len(got))}
 	for _, s := range got {
-		found[s.subject] = append(found[s.subject], s.Suppression)
+		found.bySubject[s.subject] = append(found.bySubject[s.subject], s.Suppression)
+	}
+	if found.replied, err = findReplies(ctx, l.hot, of); err != nil {
+		return suppressions{}, fmt.Errorf("look up replies: %w", err)
 	}
 	return found, nil
 }
@@ -199,43 +191,6 @@ func (l *Ledger) markSuppressed(ctx context.Context, leased []ledger.Leased) err
 		found.markLeased(&leased[i])
 	}
 	return nil
-}
-
-// completeSuppressionsSQL inserts the suppressions of those completions that were not fenced. A batch may
-// contain an address twice.
-const completeSuppressionsSQL = `,
-	x AS MATERIALIZED (SELECT x.nid, x.ch, x.fence, x.id, x.tenant, x.address, x.recipient, x.channel, x.type, x.cause, x.evidence, x.placed_by, x.since,
-			coalesce(` + formerSubjectSQL + `, x.subject) AS subject
-		FROM unnest($16::uuid[], $17::int[], $18::bigint[], $19::text[], $20::text[], $21::text[], $22::text[], $23::text[],
-			$24::text[], $25::text[], $26::text[], $27::text[], $28::text[], $29::timestamptz[], $30::text[])
-		AS x(nid, ch, fence, id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, since, former)),
-	p AS (INSERT INTO suppression AS s (id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, at, since)
-		SELECT DISTINCT ON (x.subject, x.channel, x.type, x.cause)
-			x.id, x.tenant, x.subject, x.address, x.recipient, x.channel, x.type, x.cause, x.evidence, x.placed_by, t.now, coalesce(x.since, t.now)
-		FROM x JOIN d USING (nid, ch, fence) CROSS JOIN t
-		ORDER BY x.subject, x.channel, x.type, x.cause, x.since DESC` + onSuppressionConflictSQL + `)`
-
-type suppressionColumnArrays struct {
-	nid                                                                              [][16]byte
-	ch                                                                               []int32
-	fence                                                                            []int64
-	id, tenant, subject, address, recipient, channel, typ, cause, evidence, placedBy []string
-	since                                                                            []*time.Time
-	// former has the subjects that earlier releases used, separated by spaces.
-	former []string
-}
-
-func (p *suppressionColumnArrays) add(h ledger.LeaseID, id string, s *notifier.Suppression) {
-	p.nid, p.ch, p.fence = append(p.nid, h.ID.Notification), append(p.ch, int32(h.ID.Ordinal)), append(p.fence, h.Fence)
-	p.id, p.tenant, p.subject = append(p.id, id), append(p.tenant, s.Tenant), append(p.subject, s.Subject())
-	p.address, p.recipient = append(p.address, sanitizeText(s.Address.Value)), append(p.recipient, sanitizeText(s.Recipient))
-	p.channel, p.typ, p.cause = append(p.channel, string(s.Channel)), append(p.typ, s.Type), append(p.cause, string(s.Cause))
-	p.evidence, p.placedBy, p.since = append(p.evidence, sanitizeText(s.Evidence)), append(p.placedBy, s.By), append(p.since, zeroToNull(s.Since))
-	p.former = append(p.former, strings.Join(s.FormerSubjects(), " "))
-}
-
-func (p *suppressionColumnArrays) args() []any {
-	return []any{p.nid, p.ch, p.fence, p.id, p.tenant, p.subject, p.address, p.recipient, p.channel, p.typ, p.cause, p.evidence, p.placedBy, p.since, p.former}
 }
 
 // Unsuppress ends a tenant's suppression and records who did so and why. It is

@@ -21,9 +21,9 @@ func (l *Ledger) Addressees(ctx context.Context, tenant string, ids []notifier.I
 }
 
 func (l *Ledger) readAddressees(ctx context.Context, tenant string, day int64, nids [][16]byte) ([]addressee.Addressee, error) {
-	const find = `SELECT s.nid, d.ch, n.recipient, d.address, n.policy, d.terms FROM unnest($1::uuid[]) s(nid)
+	const find = `SELECT s.nid, d.ordinal, n.recipient, d.address, n.policy, d.terms FROM unnest($1::uuid[]) s(nid)
 		CROSS JOIN LATERAL (SELECT tenant, recipient, policy FROM notification WHERE nid = s.nid AND nid BETWEEN $day OFFSET 0) n
-		CROSS JOIN LATERAL (SELECT ch, address, terms FROM delivery WHERE nid = s.nid AND nid BETWEEN $day OFFSET 0) d WHERE n.tenant = $2`
+		CROSS JOIN LATERAL (SELECT ordinal, address, terms FROM delivery WHERE nid = s.nid AND nid BETWEEN $day OFFSET 0) d WHERE n.tenant = $2`
 	rows, err := queryRows[struct {
 		ID            [16]byte
 		Ordinal       uint16

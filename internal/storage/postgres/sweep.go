@@ -82,19 +82,19 @@ func (s *tableScan) advanceTo(page uint32) {
 	s.page = page
 }
 
-// sweepQueries holds three queries that lock the rows of q that meet a condition: in the whole table, at the
+// sweepQueries holds three queries that lock the rows of queue that meet a condition: in the whole table, at the
 // lane heads, and in a range of pages.
 type sweepQueries struct{ whole, heads, slice string }
 
 func newSweepQueries(guard, order string) sweepQueries {
 	const locked = ` LIMIT $2 FOR UPDATE SKIP LOCKED) q`
 	return sweepQueries{
-		whole: `SELECT ` + heldColumns + ` FROM (SELECT * FROM q WHERE ` + guard + ` ORDER BY ` + order + locked,
-		heads: `SELECT ` + heldColumns + ` FROM (SELECT * FROM q WHERE ctid = ANY (ARRAY (
-			SELECT h.place FROM ` + queuedLanesSQL + ` l CROSS JOIN LATERAL (SELECT ctid AS place, status, lease_until, expires_at FROM q
-				WHERE q.lane = l.id ORDER BY q.lane, q.nid, q.ch LIMIT ` + strconv.Itoa(headRows) + `) h WHERE ` + guard + `))
+		whole: `SELECT ` + heldColumns + ` FROM (SELECT * FROM queue q WHERE ` + guard + ` ORDER BY ` + order + locked,
+		heads: `SELECT ` + heldColumns + ` FROM (SELECT * FROM queue q WHERE ctid = ANY (ARRAY (
+			SELECT h.place FROM ` + queuedLanesSQL + ` l CROSS JOIN LATERAL (SELECT ctid AS place, status, lease_until, expires_at FROM queue q
+				WHERE q.lane = l.id ORDER BY q.lane, q.nid, q.ordinal LIMIT ` + strconv.Itoa(headRows) + `) h WHERE ` + guard + `))
 			AND ` + guard + ` ORDER BY ` + order + locked,
-		slice: `SELECT ` + heldColumns + ` FROM (SELECT * FROM q WHERE ctid >= $3 AND ctid < $4 AND ` + guard + ` ORDER BY ` + order + locked,
+		slice: `SELECT ` + heldColumns + ` FROM (SELECT * FROM queue q WHERE ctid >= $3 AND ctid < $4 AND ` + guard + ` ORDER BY ` + order + locked,
 	}
 }
 
@@ -137,7 +137,7 @@ func (l *Ledger) sweepQueue(ctx context.Context, s *tableScan, limit int, one sw
 	if limit <= 0 {
 		return nil, nil
 	}
-	pages, err := l.countPages(ctx, "q")
+	pages, err := l.countPages(ctx, "queue")
 	if err != nil {
 		return nil, err
 	}
@@ -267,8 +267,8 @@ func (l *Ledger) sweepRow(ctx context.Context, tx pgx.Tx, c *writeBuffer, s *led
 
 // readLapses sets h.Lapses and h.TimeLeft.
 func readLapses(ctx context.Context, tx pgx.Tx, h *lockedRow, t *notifier.Terms, now time.Time) error {
-	const read = `SELECT (SELECT count(*) FROM attempt_end a WHERE a.nid = $1 AND a.nid BETWEEN $day AND a.ch = $2 AND a.ended = 'lapsed'), expires_at
-		FROM q WHERE lane = $3 AND nid = $1 AND ch = $2`
+	const read = `SELECT (SELECT count(*) FROM attempt_end a WHERE a.nid = $1 AND a.nid BETWEEN $day AND a.ordinal = $2 AND a.ended = 'lapsed'), expires_at
+		FROM queue WHERE lane = $3 AND nid = $1 AND ordinal = $2`
 	var expiresAt time.Time
 	row := tx.QueryRow(ctx, withDayBounds(read, idDay(h.id.Notification)), [16]byte(h.id.Notification), h.id.Ordinal, h.lane)
 	if err := row.Scan(&h.Lapses, &expiresAt); err != nil {

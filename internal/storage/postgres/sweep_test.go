@@ -20,12 +20,12 @@ func TestSweep_LongQueue(t *testing.T) {
 	t.Parallel()
 	const (
 		// The other rows sort before or after the leased one, which is stored on the last page.
-		fill = `INSERT INTO q (lane, nid, ch, ord, status, capped, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
-			SELECT lane, ($1 || lpad(to_hex(i), 31, '0'))::uuid, ch, ord, 0, capped, 0, '', '', due, expires_at, lease_ms, terms, 0, 0, 0, ''
-			FROM q, generate_series(1, 3000) AS i`
-		lapse = `WITH d AS (DELETE FROM q WHERE nid = $1 RETURNING *)
-			INSERT INTO q (lane, nid, ch, ord, status, capped, fence, owner, ended, leased_at, lease_until, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
-			SELECT lane, nid, ch, ord, 1, capped, 1, 'dead', ended, now(), now() - interval '1 second', due, expires_at, lease_ms, terms, 0, 0, 0, '' FROM d`
+		fill = `INSERT INTO queue (lane, nid, ordinal, send_order, status, capped, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
+			SELECT lane, ($1 || lpad(to_hex(i), 31, '0'))::uuid, ordinal, send_order, 0, capped, 0, '', '', due, expires_at, lease_ms, terms, 0, 0, 0, ''
+			FROM queue, generate_series(1, 3000) AS i`
+		lapse = `WITH d AS (DELETE FROM queue WHERE nid = $1 RETURNING *)
+			INSERT INTO queue (lane, nid, ordinal, send_order, status, capped, fence, owner, ended, leased_at, lease_until, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
+			SELECT lane, nid, ordinal, send_order, 1, capped, 1, 'dead', ended, now(), now() - interval '1 second', due, expires_at, lease_ms, terms, 0, 0, 0, '' FROM d`
 	)
 	for name, c := range map[string]struct {
 		others string
@@ -49,7 +49,7 @@ func TestSweep_LongQueue(t *testing.T) {
 			}
 			defer conn.Close(context.Background())
 			// With four rows per page, the queue is as large as one with ten times the rows.
-			if _, err := conn.Exec(t.Context(), `ALTER TABLE q SET (fillfactor = 10)`); err != nil {
+			if _, err := conn.Exec(t.Context(), `ALTER TABLE queue SET (fillfactor = 10)`); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := conn.Exec(t.Context(), fill, c.others); err != nil {
@@ -61,7 +61,7 @@ func TestSweep_LongQueue(t *testing.T) {
 			most := 1
 			if c.slices {
 				// Even on a slow machine, a sweep scans at least 64 pages.
-				if err := conn.QueryRow(t.Context(), `SELECT 1 + pg_relation_size('q') / 8192 / 64`).Scan(&most); err != nil {
+				if err := conn.QueryRow(t.Context(), `SELECT 1 + pg_relation_size('queue') / 8192 / 64`).Scan(&most); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -88,10 +88,10 @@ func TestSweep_MarksASlowQueue(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
 	openTestLedger(t, url) // creates the partitions without a short timeout
-	execSQL(t, url, `ALTER TABLE q SET (fillfactor = 10);
-		INSERT INTO q (lane, nid, ch, ord, status, capped, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
+	execSQL(t, url, `ALTER TABLE queue SET (fillfactor = 10);
+		INSERT INTO queue (lane, nid, ordinal, send_order, status, capped, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
 		SELECT 1, gen_random_uuid(), 0, '', 0, false, 0, '', '', now(), 'infinity', 0, 0, 0, 0, 0, '' FROM generate_series(1, 3000)`)
-	execSQL(t, url, `BEGIN; LOCK TABLE q IN EXCLUSIVE MODE`) // blocks the scan, but not the reading of the table's size
+	execSQL(t, url, `BEGIN; LOCK TABLE queue IN EXCLUSIVE MODE`) // blocks the scan, but not the reading of the table's size
 	for timeouts, slow := range map[string]bool{
 		"&statement_timeout=2s&lock_timeout=0":    true,
 		"&statement_timeout=0&lock_timeout=100ms": false,
@@ -116,7 +116,7 @@ func TestExpire_ReturnsDeliveriesWithAnError(t *testing.T) {
 	in := newIntents("k", 1, notifier.OrderSendFirst)
 	in[0].SendAt = d.now().Add(time.Minute)
 	d.must(l.Accept(t.Context(), in))
-	execSQL(t, url, `REVOKE EXECUTE ON FUNCTION pg_relation_size(regclass) FROM PUBLIC`) // only the sweep of q calls it
+	execSQL(t, url, `REVOKE EXECUTE ON FUNCTION pg_relation_size(regclass) FROM PUBLIC`) // only the sweep of queue calls it
 	d.setClock(2 * time.Hour)
 	if ended, err := l.Expire(t.Context(), 10); len(ended) != 1 || err == nil {
 		t.Errorf("got %d deliveries, %v; want the scheduled delivery and an error", len(ended), err)

@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -11,7 +10,6 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/addressee"
 	"github.com/notifier/notifier/internal/storage/ledger"
-	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // ListTenants returns the tenants that have notifications (see HasTenant) or active suppressions.
@@ -19,7 +17,7 @@ func (l *Ledger) ListTenants(ctx context.Context) (tenants []string, err error) 
 	// The recursion reads one index entry per table and tenant. DISTINCT would read every row.
 	const list = `WITH RECURSIVE t(tenant) AS (SELECT '' COLLATE "C" UNION ALL SELECT (SELECT min(tenant) FROM (
 				SELECT min(i.tenant) AS tenant FROM idem i WHERE i.tenant > t.tenant
-				UNION ALL SELECT min(y.tenant) FROM tally y WHERE y.tenant > t.tenant
+				UNION ALL SELECT min(y.tenant) FROM tally y WHERE y.tenant > t.tenant AND ` + ledger.HasDeliveriesSQL + `
 				UNION ALL SELECT min(s.tenant) FROM suppression s WHERE s.tenant > t.tenant AND s.ended_at IS NULL) candidates)
 			FROM t WHERE t.tenant IS NOT NULL)
 		SELECT tenant FROM t WHERE tenant <> ''`
@@ -28,14 +26,14 @@ func (l *Ledger) ListTenants(ctx context.Context) (tenants []string, err error) 
 	if err != nil {
 		return nil, fmt.Errorf("list tenants: %w", err)
 	}
-	return slices.DeleteFunc(tenants, tally.IsDerived), nil
+	return tenants, nil
 }
 
 // HasTenant reports whether the ledger holds notifications of a tenant. The notification table has no index by tenant,
 // so it reads idempotency keys, which cover recent and unfinished notifications, and tallies, which are kept as long as
 // older notifications.
 func (l *Ledger) HasTenant(ctx context.Context, tenant string) (found bool, err error) {
-	const find = `SELECT EXISTS (SELECT 1 FROM idem WHERE tenant = $1) OR EXISTS (SELECT 1 FROM tally WHERE tenant = $1)`
+	const find = `SELECT EXISTS (SELECT 1 FROM idem WHERE tenant = $1) OR EXISTS (SELECT 1 FROM tally WHERE tenant = $1 AND ` + ledger.HasDeliveriesSQL + `)`
 	if err := l.urgentReads.QueryRow(ctx, find, sanitizeText(tenant)).Scan(&found); err != nil {
 		return false, fmt.Errorf("look for notifications of tenant %q: %w", tenant, err)
 	}

@@ -14,11 +14,11 @@ import (
 func (l *Ledger) ScanTickets(ctx context.Context, s ledger.TicketScan) (found []ledger.Ticket, next notifier.ID, err error) {
 	const (
 		pageEnd = `SELECT nid FROM outcome WHERE nid < $1 ORDER BY nid DESC LIMIT 1 OFFSET $2`
-		find    = `SELECT o.nid, o.ch, l.account, d.address, o.provider_id, o.finished_at, coalesce(t.body, ''), coalesce(e.reason, '')
-			FROM (SELECT nid, ch, lane, provider_id, finished_at FROM outcome WHERE nid >= $1 AND nid < $2 AND finished_at >= $3 AND finished_at < $4
+		find    = `SELECT o.nid, o.ordinal, l.account, d.address, o.provider_id, o.finished_at, coalesce(t.body, ''), coalesce(e.reason, '')
+			FROM (SELECT nid, ordinal, lane, provider_id, finished_at FROM outcome WHERE nid >= $1 AND nid < $2 AND finished_at >= $3 AND finished_at < $4
 				AND state = 'sent' AND provider_id <> '' AND owner <> $5 AND lane IN (SELECT id FROM lane WHERE channel = $6) OFFSET 0) o
-			CROSS JOIN LATERAL (SELECT address, terms FROM delivery WHERE nid = o.nid AND ch = o.ch OFFSET 0) d
-			LEFT JOIN LATERAL (SELECT reason FROM evidence WHERE nid = o.nid AND ch = o.ch AND kind = 'receipt_rejected' LIMIT 1) e ON true
+			CROSS JOIN LATERAL (SELECT address, terms FROM delivery WHERE nid = o.nid AND ordinal = o.ordinal OFFSET 0) d
+			LEFT JOIN LATERAL (SELECT reason FROM evidence WHERE nid = o.nid AND ordinal = o.ordinal AND kind = 'receipt_rejected' LIMIT 1) e ON true
 			JOIN lane l ON l.id = o.lane LEFT JOIN terms t ON t.id = d.terms ORDER BY o.nid DESC`
 	)
 	ends, err := queryRows[struct{ ID [16]byte }](ctx, l.reads, pageEnd, [16]byte(s.Before), s.Rows-1)

@@ -113,19 +113,23 @@ func (t *timelineReader) readUnfinished() {
 }
 
 func (t *timelineReader) readNotifications() {
-	const find = `SELECT n.tenant, n.key, p.type, n.recipient, p.ord, p.version, n.accepted_at, n.send_at, n.expires_at, n.repeats, n.attachments,
-			coalesce(octet_length(n.attachment_data), 0)
+	const find = `SELECT n.tenant, n.key, p.type, n.recipient, p.send_order, p.version, n.accepted_at, n.send_at, n.expires_at, n.repeats, n.attachments,
+			coalesce(octet_length(n.attachment_data), 0), n.label
 		FROM notification n JOIN policy p ON p.id = n.policy
 		WHERE n.nid = s.id AND n.nid BETWEEN $day`
 	var n notifier.Notification
 	var files []byte
 	var fileBytes int
+	var label pgtype.Text
 	var accepted, sendAt, expiresAt pgtype.Timestamptz
-	columns := []any{&n.Tenant, &n.Key, &n.Type, &n.Recipient, &n.Order, &n.PolicyVersion, &accepted, &sendAt, &expiresAt, &n.Repeats, &files, &fileBytes}
+	columns := []any{&n.Tenant, &n.Key, &n.Type, &n.Recipient, &n.Order, &n.PolicyVersion, &accepted, &sendAt, &expiresAt, &n.Repeats, &files, &fileBytes, &label}
 	t.forEachRow(find, columns, func() error {
 		n.Attachments = attachment.List(files)
 		n.ID, n.AcceptedAt, n.SendAt, n.ExpiresAt = t.id, timeOrZero(accepted), timeOrZero(sendAt), timeOrZero(expiresAt)
 		t.current.notification = new(n)
+		if label.Valid {
+			ledger.SetLabel(t.current.notification, label.String)
+		}
 		t.current.hasFiles = len(files) > 0
 		t.current.size += fileBytes
 		return nil
@@ -164,7 +168,7 @@ func (t *timelineReader) readDeliveries() {
 			CASE WHEN l.channel = 'sms' OR octet_length(d.content) <= $2::int THEN d.content END, d.redrive_of,
 			coalesce(octet_length(d.content), 0), (SELECT t.body FROM terms t WHERE t.id = d.terms)
 		FROM delivery d JOIN lane l ON l.id = d.lane
-		WHERE d.nid = s.id AND d.nid BETWEEN $day ORDER BY d.ch`
+		WHERE d.nid = s.id AND d.nid BETWEEN $day ORDER BY d.ordinal`
 	var lane notifier.Lane
 	var address, collapse, effect, content, body []byte
 	var of *uint16
@@ -211,18 +215,18 @@ func (t *timelineReader) forEachAttempt(text string, more []any, add func(*ledge
 func (t *timelineReader) readEvidence() {
 	// The inner ORDER BY makes the planner use the primary key. For an empty partition, it would choose the index on
 	// kind and nid, and then read all of that index for each ID.
-	const late = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, at, kind, person, why
-		FROM (SELECT * FROM evidence WHERE nid = s.id AND nid BETWEEN $day ORDER BY ch, fence OFFSET 0) e ORDER BY at`
+	const late = `SELECT ordinal, fence, owner, outcome, reason, provider_status, provider_id, started_at, at, kind, cause, person, why
+		FROM (SELECT * FROM evidence WHERE nid = s.id AND nid BETWEEN $day ORDER BY ordinal, fence OFFSET 0) e ORDER BY at`
 	var l ledger.EvidenceEntry
-	t.forEachAttempt(late, []any{&l.Kind, &l.By, &l.Why}, func(r *ledger.Record, a notifier.AttemptView) {
+	t.forEachAttempt(late, []any{&l.Kind, &l.Cause, &l.By, &l.Why}, func(r *ledger.Record, a notifier.AttemptView) {
 		l.Attempt = a
 		r.Evidence = append(r.Evidence, l)
 	})
 }
 
 func (t *timelineReader) readEarlierAttempts() {
-	const ends = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, finished_at, maybe
-		FROM attempt_end WHERE nid = s.id AND nid BETWEEN $day ORDER BY ch, fence`
+	const ends = `SELECT ordinal, fence, owner, outcome, reason, provider_status, provider_id, started_at, finished_at, maybe
+		FROM attempt_end WHERE nid = s.id AND nid BETWEEN $day ORDER BY ordinal, fence`
 	var maybe bool
 	t.forEachAttempt(ends, []any{&maybe}, func(r *ledger.Record, a notifier.AttemptView) {
 		r.Tried = append(r.Tried, ledger.Tried{Attempt: a, Maybe: maybe})
@@ -230,11 +234,11 @@ func (t *timelineReader) readEarlierAttempts() {
 }
 
 func (t *timelineReader) readOutcomes() {
-	const ends = `SELECT ch, fence, owner, outcome, attempt_reason, provider_status, provider_id, started_at, finished_at, state, reason, called
+	const ends = `SELECT ordinal, fence, owner, outcome, attempt_reason, provider_status, provider_id, started_at, finished_at, state, reason, cause, called
 		FROM outcome WHERE nid = s.id AND nid BETWEEN $day`
 	var end ledger.End
-	t.forEachAttempt(ends, []any{&end.State, &end.Reason, &end.Called}, func(r *ledger.Record, a notifier.AttemptView) {
-		r.End = &ledger.End{State: end.State, Reason: end.Reason, Called: end.Called, Attempt: a}
+	t.forEachAttempt(ends, []any{&end.State, &end.Reason, &end.Cause, &end.Called}, func(r *ledger.Record, a notifier.AttemptView) {
+		r.End = &ledger.End{State: end.State, Reason: end.Reason, Cause: end.Cause, Called: end.Called, Attempt: a}
 	})
 }
 
@@ -247,7 +251,7 @@ var supersededSQL = isTimedSQL + ` AND (SELECT t.body LIKE '%"versioned":true%' 
 
 // readWaiting reads the deliveries' rows in the later table.
 func (t *timelineReader) readWaiting() {
-	wait := `SELECT ch, due, CASE WHEN due <= coalesce($2::timestamptz, statement_timestamp()) AND ` + isTimedSQL + ` THEN 'due'
+	wait := `SELECT ordinal, due, CASE WHEN due <= coalesce($2::timestamptz, statement_timestamp()) AND ` + isTimedSQL + ` THEN 'due'
 		WHEN ` + supersededSQL + ` THEN 'stale' ELSE reason END FROM later r WHERE nid = s.id`
 	var ch int
 	var due time.Time
@@ -265,11 +269,11 @@ func (t *timelineReader) readWaiting() {
 
 // readQueued reads the deliveries that are due or in flight.
 //
-// OFFSET 0 keeps the planner from starting with q, where it would scan the whole primary key for the
+// OFFSET 0 keeps the planner from starting with queue, where it would scan the whole primary key for the
 // notification ID, because the key starts with the lane.
 func (t *timelineReader) readQueued() {
-	const open = `SELECT q.* FROM delivery d CROSS JOIN LATERAL (SELECT q.ch, q.fence, q.owner, q.status, q.due, q.leased_at FROM q
-		WHERE q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q WHERE d.nid = s.id AND d.nid BETWEEN $day`
+	const open = `SELECT q.* FROM delivery d CROSS JOIN LATERAL (SELECT q.ordinal, q.fence, q.owner, q.status, q.due, q.leased_at FROM queue q
+		WHERE q.lane = d.lane AND q.nid = d.nid AND q.ordinal = d.ordinal OFFSET 0) q WHERE d.nid = s.id AND d.nid BETWEEN $day`
 	var (
 		ch       int
 		a        notifier.AttemptView

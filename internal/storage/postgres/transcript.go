@@ -53,7 +53,7 @@ func (l *Ledger) Transcripts(ctx context.Context, tenant string, ids []notifier.
 }
 
 func (t *timelineReader) readContents() {
-	const find = `SELECT d.ch, d.content FROM delivery d WHERE d.nid = s.id AND d.nid BETWEEN $day`
+	const find = `SELECT d.ordinal, d.content FROM delivery d WHERE d.nid = s.id AND d.nid BETWEEN $day`
 	var ch int
 	var content []byte
 	t.forEachRow(find, []any{&ch, &content}, func() error {

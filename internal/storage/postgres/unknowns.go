@@ -18,7 +18,7 @@ const manyUnknowns = 1000
 
 // unresolvedSQL is true if outcome o is unknown and still needs an operator's attention. Without OFFSET 0, the
 // planner reads every receipt.
-const unresolvedSQL = `o.state = 'unknown' AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + ` OFFSET 0)`
+const unresolvedSQL = `o.state = 'unknown' AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ordinal = o.ordinal AND ` + ledger.HandledSQL + ` OFFSET 0)`
 
 // unknownsCache holds the last count of unknown outcomes, if it was large.
 type unknownsCache[Row any] struct {

@@ -10,7 +10,7 @@ import (
 // ReturnedUnsent reports whether owner itself recorded the attempt h as not sent when it
 // requeued the delivery. An attempt that the sweep ended does not count.
 func (l *Ledger) ReturnedUnsent(ctx context.Context, owner ledger.Owner, h ledger.LeaseID) (unsent bool, err error) {
-	const find = `SELECT EXISTS (SELECT 1 FROM attempt_end WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4
+	const find = `SELECT EXISTS (SELECT 1 FROM attempt_end WHERE nid = $1 AND nid BETWEEN $day AND ordinal = $2 AND fence = $3 AND owner = $4
 		AND ended = 'returned' AND outcome = 'not_sent')`
 	id := h.ID.Notification
 	if err := l.hot.QueryRow(ctx, withDayBounds(find, idDay(id)), [16]byte(id), h.ID.Ordinal, h.Fence, owner).Scan(&unsent); err != nil {

@@ -30,7 +30,7 @@ func (l *Ledger) UsagePageEnd(ctx context.Context, from, to notifier.ID, limit i
 // CountUsage calls add with the attempts that may have arrived, of the notifications in [from, to).
 func (l *Ledger) CountUsage(ctx context.Context, q *usage.Query, from, to notifier.ID, add func(usage.Count)) error {
 	const (
-		attempts = `SELECT nid, ch, owner, outcome = 'sent' AS accepted FROM `
+		attempts = `SELECT nid, ordinal, owner, outcome = 'sent' AS accepted FROM `
 		inPage   = ` AND nid >= $1 AND nid < $2`
 		inRange  = inPage + ` AND coalesce(started_at, finished_at) >= $3 AND coalesce(started_at, finished_at) < $4`
 		// OFFSET 0 forces index lookups, which cost nothing in the pages before the range.
@@ -40,7 +40,7 @@ func (l *Ledger) CountUsage(ctx context.Context, q *usage.Query, from, to notifi
 				FROM (` + attempts + `outcome WHERE called AND outcome IN ` + ledger.MayHaveArrivedSQL + `` + inRange + `
 					UNION ALL ` + attempts + `attempt_end WHERE maybe` + inRange + `) a
 				CROSS JOIN LATERAL (SELECT tenant, policy FROM notification WHERE nid = a.nid` + inPage + ` AND ($5 OR tenant = $6) OFFSET 0) n
-				CROSS JOIN LATERAL (SELECT lane, terms FROM delivery WHERE nid = a.nid AND ch = a.ch` + inPage + ` OFFSET 0) d
+				CROSS JOIN LATERAL (SELECT lane, terms FROM delivery WHERE nid = a.nid AND ordinal = a.ordinal` + inPage + ` OFFSET 0) d
 				GROUP BY 1, 2, 3, 4, 5, 6) g
 			CROSS JOIN LATERAL (SELECT type FROM policy WHERE id = g.policy OFFSET 0) p
 			CROSS JOIN LATERAL (SELECT channel, account FROM lane WHERE id = g.lane OFFSET 0) l

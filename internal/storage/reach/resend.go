@@ -1,6 +1,7 @@
 package reach
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -24,6 +25,9 @@ func ResendOf(key string) (of notifier.DeliveryID) {
 	}
 	return of
 }
+
+// WholeKey returns the idempotency key of n, which only its sender and the event feed may see.
+func WholeKey(n *notifier.Notification) string { return cmp.Or(n.HiddenKey, n.Key) }
 
 // Resendable reports whether d's channel and state allow a resend.
 func Resendable(d *notifier.DeliveryState) bool { return CheckResend(d) == nil }

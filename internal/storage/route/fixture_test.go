@@ -189,7 +189,7 @@ func (all deliveries) load() *Notification {
 		describe(s)
 		lastHop = max(lastHop, s.Terms.Hop)
 		if s.RedriveOf != (notifier.DeliveryID{}) {
-			withEvidence(ledger.EvidenceSummary{Kind: ledger.EvidenceRedrive, At: s.SendAt, Message: s.RedriveNote()})(&rows[s.RedriveOf.Ordinal])
+			withEvidence(ledger.EvidenceSummary{Kind: ledger.EvidenceRedrive, At: s.SendAt, ExpiresAt: s.RouteExpiry()})(&rows[s.RedriveOf.Ordinal])
 		}
 	}
 	for i := range rows {

@@ -46,15 +46,15 @@ func TestSetQueued(t *testing.T) {
 	}
 }
 
-func TestRedriveNote_RestoresTheExpiry(t *testing.T) {
+func TestRouteExpiry_IsRestored(t *testing.T) {
 	t.Parallel()
 	redrive := Delivery{Delivery: notifier.Delivery{ExpiresAt: at(3 * time.Hour)}}
-	for note, want := range map[string]time.Duration{redrive.RedriveNote(): 3 * time.Hour, "": time.Hour} { // earlier releases stored no note
-		n := deliveries{combine(expired, withEvidence(ledger.EvidenceSummary{Kind: ledger.EvidenceRedrive, Message: note}), cancelledTooLate)}.load()
+	for stored, want := range map[time.Time]time.Duration{redrive.RouteExpiry(): 3 * time.Hour, {}: time.Hour} { // early releases stored none
+		n := deliveries{combine(expired, withEvidence(ledger.EvidenceSummary{Kind: ledger.EvidenceRedrive, ExpiresAt: stored}), cancelledTooLate)}.load()
 		redrive.RedriveOf = n.Deliveries[0].ID
 		n.Add(&redrive, "", nil)
 		if got := elapsed(n.expiryOf(&redrive)); got != want {
-			t.Errorf("note %q: got the expiry %v, want %v", note, got, want)
+			t.Errorf("stored %v: got the expiry %v, want %v", stored, got, want)
 		}
 	}
 }

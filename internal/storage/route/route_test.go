@@ -180,14 +180,6 @@ func TestStartNextHop(t *testing.T) {
 	})
 }
 
-func TestLastStartedHop_ReplacesAMissingPosition(t *testing.T) {
-	t.Parallel()
-	runAdvanceCases(t, Options{}, []advanceCase{
-		{"middle hop", deliveries{hop(1, invalid), hop(2, due), hop(3)}, closed, time.Minute, "", "hop 2 until 2m0s"},
-		{"last hop", deliveries{hop(1, invalid), hop(2, due)}, closed, time.Minute, "", "hop 2, check at 1h0m0s"},
-	})
-}
-
 // await_receipt makes the next hop wait for give_up_after from the send, unless a receipt decides earlier.
 func TestReceiptDeadline_AwaitReceipt(t *testing.T) {
 	t.Parallel()
@@ -335,7 +327,7 @@ func TestResendDeadline(t *testing.T) {
 
 	n := route(keyed(window), maybeArrived).load()
 	n.resumeAfterBounce(at(time.Minute))
-	if got, want := n.Plan.Create[0].RedriveNote(), "2027-01-09T13:00:00Z"; got != want {
+	if got, want := n.Plan.Create[0].RouteExpiry().UTC().Format(time.RFC3339), "2027-01-09T13:00:00Z"; got != want {
 		t.Errorf("the redrive records the expiry %s, want the route's, %s", got, want)
 	}
 }

@@ -125,12 +125,16 @@ func (w *writer) recordReplay(in *ledger.Intent) (ledger.Stored, error) {
 }
 
 func (w *writer) insertNotification(in *ledger.Intent, n int64, contents [][]byte) (ledger.Stored, error) {
-	const insert = `INSERT INTO notification (n, nid, deliveries, tenant, key, type, recipient, ord, policy_version,
-		fingerprint, parts, accepted_at, send_at, expires_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
+	const insert = `INSERT INTO notification (n, nid, deliveries, tenant, key, type, recipient, send_order, policy_version,
+		fingerprint, parts, accepted_at, send_at, expires_at, label) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
+	var label any
+	if in.Label != "" {
+		label = in.Label
+	}
 	s := ledger.Stored{ID: w.ids.nextID(w.now), Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: w.now}
 	if _, err := w.exec(insert, n, s.ID[:], int64(len(in.Deliveries)), in.Tenant, in.Key, in.Type, in.Recipient,
 		string(in.Order), in.PolicyVersion, in.Fingerprint[:], ledger.EncodeParts(in.Parts),
-		toMicros(w.now), toMicros(in.SendAt), toMicros(in.ExpiresAt)); err != nil {
+		toMicros(w.now), toMicros(in.SendAt), toMicros(in.ExpiresAt), label); err != nil {
 		return s, fmt.Errorf("store the notification: %w", err)
 	}
 	if len(in.Attachments) > 0 {
@@ -192,7 +196,7 @@ func (w *writer) enqueueDelivery(d *notifier.Delivery, row int64, due time.Time,
 	const (
 		fact = `INSERT INTO delivery (d, lane, terms, caps, address, content, collapse_id, effect_key, send_at)
 			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`
-		queue = `INSERT INTO queue (nid, ch, d, lane, ord, capped, state, reason, timed, fence, owner, ended, leased_at, lease_until,
+		queue = `INSERT INTO queue (nid, ordinal, d, lane, send_order, capped, state, reason, timed, fence, owner, ended, leased_at, lease_until,
 			due, expires_at, tries, maybe, fails, cancel) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', ?, ?, ?, ?, 0, 0, 0, '')`
 	)
 	lane, err := w.findOrCreateLaneID(d.Lane)

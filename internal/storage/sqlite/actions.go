@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
@@ -21,7 +22,7 @@ func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.
 			return err
 		}
 		for _, id := range n.Plan.Resolve {
-			if err := w.recordAction(id, ledger.EvidencePerson, ledger.ResolutionOutcome(r.Sent), r.By, r.Why, ""); err != nil {
+			if err := w.recordAction(id, ledger.EvidencePerson, ledger.ResolutionOutcome(r.Sent), r.By, r.Why, time.Time{}); err != nil {
 				return err
 			}
 		}
@@ -63,11 +64,11 @@ func (l *Ledger) applyAction(ctx context.Context, tenant string, ids []notifier.
 	return out, nil
 }
 
-// recordAction records who applied an action to a delivery, and why. The first record is kept.
-func (w *writer) recordAction(id notifier.DeliveryID, kind ledger.EvidenceKind, o notifier.Outcome, by, why, note string) error {
-	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at, person, why)
-		VALUES (?, ?, 0, '', ?, ?, '', '', ?, 0, ?, ?, ?) ON CONFLICT DO NOTHING`
-	_, err := w.exec(insert, id.Notification[:], int64(id.Ordinal), string(kind), o.String(), note, toMicros(w.now), by, why)
+// recordAction records who applied an action to a delivery, and why. The first record is kept. expires is set for a redrive.
+func (w *writer) recordAction(id notifier.DeliveryID, kind ledger.EvidenceKind, o notifier.Outcome, by, why string, expires time.Time) error {
+	const insert = `INSERT INTO evidence (nid, ordinal, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, expires_at, at, person, why)
+		VALUES (?, ?, 0, '', ?, ?, '', '', '', 0, ?, ?, ?, ?) ON CONFLICT DO NOTHING`
+	_, err := w.exec(insert, id.Notification[:], int64(id.Ordinal), string(kind), o.String(), toMicros(expires), toMicros(w.now), by, why)
 	if err != nil {
 		return fmt.Errorf("record operator action: %w", err)
 	}

@@ -62,13 +62,13 @@ func (l *Ledger) Backlog(ctx context.Context) ([]ledger.Backlog, error) {
 		lanes   = `SELECT l.id, l.channel FROM json_each(?) s CROSS JOIN lane l ON l.id = s.value`
 		overdue = `SELECT lane, reason, count(*) FROM queue INDEXED BY queue_timed
 			WHERE timed AND due <= ? GROUP BY lane, reason`
-		oldest = `SELECT l.id, q.due, ` + waitReason + ` FROM ` + pendingLanesSQL + ` CROSS JOIN queue q ON (q.nid, q.ch) = (
-				SELECT f.nid, f.ch FROM queue f WHERE f.state = 'pending' AND f.lane = l.id ORDER BY f.due LIMIT 1)
+		oldest = `SELECT l.id, q.due, ` + waitReason + ` FROM ` + pendingLanesSQL + ` CROSS JOIN queue q ON (q.nid, q.ordinal) = (
+				SELECT f.nid, f.ordinal FROM queue f WHERE f.state = 'pending' AND f.lane = l.id ORDER BY f.due LIMIT 1)
 			WHERE q.due <= ?`
 		unknown = `SELECT l.id, o.reason, count(*) FROM outcome o INDEXED BY outcome_unknown
 			CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
 			WHERE o.state = 'unknown' AND NOT EXISTS (SELECT 1 FROM evidence e
-				WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `)
+				WHERE e.nid = o.nid AND e.ordinal = o.ordinal AND ` + ledger.HandledSQL + `)
 			GROUP BY 1, 2`
 	)
 	counts, err := l.queued.currentCounts(ctx)
@@ -171,7 +171,7 @@ func (l *Ledger) Unknowns(ctx context.Context) ([]ledger.Unknowns, error) {
 	const unknown = `SELECT n.type, count(*), min(o.finished_at) FROM outcome o INDEXED BY outcome_unknown
 		CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + `
 		WHERE o.state = 'unknown' AND NOT EXISTS (SELECT 1 FROM evidence e
-			WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `)
+			WHERE e.nid = o.nid AND e.ordinal = o.ordinal AND ` + ledger.HandledSQL + `)
 		GROUP BY 1 ORDER BY 1`
 	return queryAll(ctx, l.reads, "count the unknown outcomes", unknown, func(u *ledger.Unknowns, scan func(...any) error) error {
 		var oldest int64

@@ -123,9 +123,9 @@ func (l *Ledger) PauseOnce(ctx context.Context, p notifier.Pause) error {
 }
 
 func (w *writer) pauseOnce(p notifier.Pause) error {
-	const insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since, until, resumed_at, released)
-		VALUES (?, ?, '', '', '', ?, ?, ?, ?, ?, 0, 0, 0) ON CONFLICT (id) DO NOTHING`
-	_, err := w.exec(insert, p.ID, p.Type, string(p.Order), string(p.Cause), p.Why, p.By, toMicros(w.now))
+	const insert = `INSERT INTO pause (id, type, channel, account, tenant, send_order, cause, why, placed_by, since, until, resumed_at, released)
+		VALUES (?, '', '', '', '', ?, ?, ?, ?, ?, 0, 0, 0) ON CONFLICT (id) DO NOTHING`
+	_, err := w.exec(insert, p.ID, string(p.Order), string(p.Cause), p.Why, p.By, toMicros(w.now))
 	return err
 }
 

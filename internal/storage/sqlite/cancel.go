@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/action"
@@ -42,8 +43,8 @@ func (l *Ledger) CancelMany(ctx context.Context, tenant string, ids []notifier.D
 func (w *writer) cancelDelivery(tenant string, id notifier.DeliveryID, by *notifier.Cancellation) (*action.Cancelled, error) {
 	const (
 		theirs = `SELECT 1 FROM notification WHERE n = ? AND tenant = ?`
-		ended  = `SELECT o.state FROM outcome o CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + ` WHERE o.nid = ? AND o.ch = ? AND n.tenant = ?`
-		flag   = `UPDATE queue SET cancel = ? WHERE nid = ? AND ch = ? AND cancel IN ('', 'gave_up')`
+		ended  = `SELECT o.state FROM outcome o CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + ` WHERE o.nid = ? AND o.ordinal = ? AND n.tenant = ?`
+		flag   = `UPDATE queue SET cancel = ? WHERE nid = ? AND ordinal = ? AND cancel IN ('', 'gave_up')`
 	)
 	nid, ch := id.Notification[:], int64(id.Ordinal)
 	h, err := w.findQueueRow(id)
@@ -89,5 +90,5 @@ func (w *writer) recordCancellation(id notifier.DeliveryID, by *notifier.Cancell
 	if by.By == "" && by.Why == "" && !by.Whole {
 		return nil
 	}
-	return w.recordAction(id, ledger.EvidenceCancel, notifier.OutcomeUnknown, by.By, by.Why, "")
+	return w.recordAction(id, ledger.EvidenceCancel, notifier.OutcomeUnknown, by.By, by.Why, time.Time{})
 }

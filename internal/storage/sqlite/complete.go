@@ -22,15 +22,15 @@ func (l *Ledger) Complete(ctx context.Context, owner ledger.Owner, done []ledger
 
 func (w *writer) completeDelivery(owner ledger.Owner, c *ledger.Completion) (ledger.WriteResult, error) {
 	// The statement avoids SQL functions: because they can fail, SQLite would journal every page that it changes.
-	const finish = `INSERT OR ROLLBACK INTO outcome (nid, ch, d, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe,
-			finished_at, called, outcome, attempt_reason, provider_status, provider_id, started_at, unit, spent_at)
-		SELECT nid, ch, d, ord, ?, ?, fence, permit_fence, owner, 'complete', tries, maybe,
-			?, ?, ?, ?, ?, ?, ?, maybe + ?, CASE WHEN capped AND ? THEN CASE ? WHEN 0 THEN leased_at ELSE ? END END
-		FROM queue WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND state <> 'pending'`
+	const finish = `INSERT OR ROLLBACK INTO outcome (nid, ordinal, d, send_order, state, reason, fence, permit_fence, owner, closed, tries, maybe,
+			finished_at, called, outcome, cause, attempt_reason, provider_status, provider_id, started_at, unit, spent_at)
+		SELECT nid, ordinal, d, send_order, ?, ?, fence, permit_fence, owner, 'complete', tries, maybe,
+			?, ?, ?, ?, ?, ?, ?, ?, maybe + ?, CASE WHEN capped AND ? THEN CASE ? WHEN 0 THEN leased_at ELSE ? END END
+		FROM queue WHERE nid = ? AND ordinal = ? AND fence = ? AND owner = ? AND state <> 'pending'`
 	a, outcome, arrived := ledger.CallOf(c)
 	started := toMicros(a.StartedAt)
 	nid, ch := c.ID.Notification[:], int64(c.ID.Ordinal)
-	n, err := w.exec(finish, string(c.State), string(c.Reason), toMicros(w.now), c.Called, outcome, string(a.Reason),
+	n, err := w.exec(finish, string(c.State), string(c.Reason), toMicros(w.now), c.Called, outcome, string(c.Cause), string(a.Reason),
 		a.ProviderStatus, a.ProviderID, started, arrived, arrived, started, started, nid, ch, c.Fence, string(owner))
 	if err != nil {
 		return ledger.WriteResult{}, fmt.Errorf("write the outcome: %w", err)
@@ -59,7 +59,7 @@ func (w *writer) completeDelivery(owner ledger.Owner, c *ledger.Completion) (led
 }
 
 func (w *writer) deleteQueueRow(id notifier.DeliveryID, counted queueGroup) error {
-	const out = `DELETE FROM queue WHERE nid = ? AND ch = ?`
+	const out = `DELETE FROM queue WHERE nid = ? AND ordinal = ?`
 	n, err := w.exec(out, id.Notification[:], int64(id.Ordinal))
 	if err != nil || n != 1 {
 		return fmt.Errorf("dequeue: %w", errOrMissing(err))
@@ -71,7 +71,7 @@ func (w *writer) deleteQueueRow(id notifier.DeliveryID, counted queueGroup) erro
 
 // leasedLane returns a leased delivery's lane, from the cache if this process leased it.
 func (w *writer) leasedLane(id notifier.DeliveryID) (int64, error) {
-	const find = `SELECT lane FROM queue WHERE nid = ? AND ch = ?`
+	const find = `SELECT lane FROM queue WHERE nid = ? AND ordinal = ?`
 	if lane, ok := w.leases[id]; ok {
 		return lane, nil
 	}
@@ -85,7 +85,7 @@ func (w *writer) leasedLane(id notifier.DeliveryID) (int64, error) {
 // findEarlierOutcome distinguishes a retried write from one whose lease was lost. It returns VerdictAlready if the
 // stored outcome has the same owner, fence and closed column, and otherwise VerdictFenced.
 func (w *writer) findEarlierOutcome(owner ledger.Owner, h ledger.LeaseID, closed string) (ledger.WriteResult, error) {
-	const find = `SELECT state, reason FROM outcome WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND closed = ?`
+	const find = `SELECT state, reason FROM outcome WHERE nid = ? AND ordinal = ? AND fence = ? AND owner = ? AND closed = ?`
 	r, err := w.queryRow(find, h.ID.Notification[:], int64(h.ID.Ordinal), h.Fence, string(owner), closed)
 	if err != nil {
 		return ledger.WriteResult{}, fmt.Errorf("read the outcome: %w", err)

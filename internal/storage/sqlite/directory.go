@@ -72,8 +72,8 @@ const directoryRangeSQL = `SELECT (SELECT since FROM directory WHERE page = 0 OR
 
 // numberSQL selects the row number of the first notification at or after an ID, or a default. Row
 // numbers increase with IDs, but only queue and outcome are indexed by ID.
-const numberSQL = `SELECT min(coalesce((SELECT ` + parentSQL + ` FROM queue WHERE nid >= ? ORDER BY nid, ch LIMIT 1), ?),
-	coalesce((SELECT ` + parentSQL + ` FROM outcome WHERE nid >= ? ORDER BY nid, ch LIMIT 1), ?))`
+const numberSQL = `SELECT min(coalesce((SELECT ` + parentSQL + ` FROM queue WHERE nid >= ? ORDER BY nid, ordinal LIMIT 1), ?),
+	coalesce((SELECT ` + parentSQL + ` FROM outcome WHERE nid >= ? ORDER BY nid, ordinal LIMIT 1), ?))`
 
 // loadDirectoryBuffer rebuilds the buffered segment of the search index from the notifications that follow the last
 // stored segment. Notifications that predate the index are not added; searches scan them.

@@ -19,7 +19,7 @@ const (
 	noProviderText = `provider_status = '', provider_id = iif(instr(provider_id, '://'), '', provider_id)`
 )
 
-// Erase removes the recipient, addresses, content and provider responses of finished
+// Erase hides the idempotency key and removes the recipient, addresses, content and provider responses of finished
 // notifications, and returns the unfinished ones.
 func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error) {
 	for len(ids) > 0 {
@@ -67,7 +67,7 @@ func (w *writer) eraseNotification(id notifier.ID) error {
 		return err
 	}
 	return w.execForNotification(id,
-		`UPDATE notification SET recipient = '' WHERE n = `+itsNumber,
+		`UPDATE notification SET recipient = '', label = '' WHERE n = `+itsNumber,
 		`UPDATE delivery SET address = '{"value":""}', collapse_id = '' WHERE d IN `+itsDeliveries,
 		`UPDATE outcome SET `+noProviderText+` WHERE nid = ?1`,
 		`UPDATE attempt SET `+noProviderText+` WHERE nid = ?1`,

@@ -14,9 +14,9 @@ import (
 func (l *Ledger) RegisterFeeds(ctx context.Context, tenants []string) error {
 	const (
 		triggers = `CREATE TEMP TRIGGER IF NOT EXISTS capture_outcome AFTER INSERT ON main.outcome BEGIN
-				INSERT INTO event_inbox (nid, ch, at) VALUES (new.nid, new.ch, new.finished_at); END;
+				INSERT INTO event_inbox (nid, ordinal, at) VALUES (new.nid, new.ordinal, new.finished_at); END;
 			CREATE TEMP TRIGGER IF NOT EXISTS capture_evidence AFTER INSERT ON main.evidence BEGIN
-				INSERT INTO event_inbox (nid, ch, at) VALUES (new.nid, new.ch, new.at); END`
+				INSERT INTO event_inbox (nid, ordinal, at) VALUES (new.nid, new.ordinal, new.at); END`
 		register = `INSERT INTO event_feed (tenant, active_until) VALUES (?, ?) ON CONFLICT DO UPDATE SET active_until = excluded.active_until`
 	)
 	return l.write(ctx, "register event feeds", func(w *writer) error {
@@ -56,7 +56,7 @@ func (l *Ledger) PublishEvents(ctx context.Context, limit int) (consumed int, er
 // appendEvents stores and returns the events for changes.
 func (w *writer) appendEvents(changes []feed.Change) ([]feed.Change, error) {
 	const (
-		insert = `INSERT INTO event (tenant, seq, tag, at, published_at, nid, ch, type, channel, account, state, reason, complaint)
+		insert = `INSERT INTO event (tenant, seq, tag, at, published_at, nid, ordinal, type, channel, account, state, reason, complaint)
 			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
 		advance = `UPDATE event_feed SET head = ? WHERE tenant = ?`
 	)
@@ -84,15 +84,15 @@ func scanDeliveryID(r row) notifier.DeliveryID {
 // source is a query with the columns nid, ch and at, and args are its arguments.
 func (w *writer) readChanges(source string, args ...any) (changes []feed.Change, err error) {
 	var (
-		inbox    = ` FROM (SELECT nid, ch, max(at) AS at FROM (` + source + `) GROUP BY nid, ch) s`
-		evidence = `SELECT s.nid, s.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner` + inbox + `
-			CROSS JOIN evidence e ON e.nid = s.nid AND e.ch = s.ch WHERE e.kind <> 'lookup_none' ORDER BY e.at`
-		outcomes = `SELECT s.nid, s.ch, s.at, n.tenant, n.type, l.channel, l.account, o.state, o.reason, o.provider_id, f.head, e.state, e.reason, e.complaint,
-				CASE WHEN o.called THEN o.owner ELSE (SELECT owner FROM attempt WHERE nid = s.nid AND ch = s.ch AND maybe ORDER BY fence DESC LIMIT 1) END, o.called` + inbox + `
-			CROSS JOIN outcome o ON o.nid = s.nid AND o.ch = s.ch CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + `
+		inbox    = ` FROM (SELECT nid, ordinal, max(at) AS at FROM (` + source + `) GROUP BY nid, ordinal) s`
+		evidence = `SELECT s.nid, s.ordinal, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner` + inbox + `
+			CROSS JOIN evidence e ON e.nid = s.nid AND e.ordinal = s.ordinal WHERE e.kind <> 'lookup_none' ORDER BY e.at`
+		outcomes = `SELECT s.nid, s.ordinal, s.at, n.tenant, n.type, l.channel, l.account, o.state, o.reason, o.provider_id, f.head, e.state, e.reason, e.complaint,
+				CASE WHEN o.called THEN o.owner ELSE (SELECT owner FROM attempt WHERE nid = s.nid AND ordinal = s.ordinal AND maybe ORDER BY fence DESC LIMIT 1) END, o.called` + inbox + `
+			CROSS JOIN outcome o ON o.nid = s.nid AND o.ordinal = s.ordinal CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + `
 			CROSS JOIN event_feed f ON f.tenant = n.tenant AND f.active_until > ?
 			CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
-			LEFT JOIN event e ON e.tenant = n.tenant AND e.seq = (SELECT max(seq) FROM event WHERE nid = s.nid AND ch = s.ch)
+			LEFT JOIN event e ON e.tenant = n.tenant AND e.seq = (SELECT max(seq) FROM event WHERE nid = s.nid AND ordinal = s.ordinal)
 			ORDER BY s.at`
 	)
 	summaries := map[notifier.DeliveryID][]ledger.EvidenceSummary{}

@@ -13,15 +13,15 @@ import (
 // Events returns up to limit events of a registered tenant that follow cursor.
 func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (page notifier.EventPage, err error) {
 	const (
-		unsubscribed = `EXISTS (SELECT 1 FROM unsubscription u WHERE u.nid = e.nid AND u.ch = e.ch AND u.seq <= e.seq)`
+		unsubscribed = `EXISTS (SELECT 1 FROM unsubscription u WHERE u.nid = e.nid AND u.ordinal = e.ordinal AND u.seq <= e.seq)`
 
 		bounds = `SELECT trimmed, trimmed_tag, head FROM event_feed WHERE tenant = ?`
 		tagOf  = `SELECT tag FROM event WHERE tenant = ? AND seq = ?`
-		list   = `SELECT e.seq, e.tag, e.at, e.nid, e.ch, e.type, e.channel, e.account, e.state, e.reason, e.complaint, ` + unsubscribed + `,
-				coalesce(n.key, ''), coalesce(n.recipient, ''),
+		list   = `SELECT e.seq, e.tag, e.at, e.nid, e.ordinal, e.type, e.channel, e.account, e.state, e.reason, e.complaint, ` + unsubscribed + `,
+				coalesce(n.key, ''), ` + feed.ErasedSQL + `, coalesce(n.recipient, ''),
 				coalesce(CASE WHEN e.reason = 'invalid_address' OR ` + unsubscribed + ` THEN (SELECT ` + addressValueSQL + ` FROM delivery d WHERE d.d = o.d) END, ''),
 				` + feed.CauseSQL + feed.CauseEndSQL + `
-			FROM event e LEFT JOIN outcome o ON o.nid = e.nid AND o.ch = e.ch LEFT JOIN notification n ON n.n = ` + outcomeParentSQL + `
+			FROM event e LEFT JOIN outcome o ON o.nid = e.nid AND o.ordinal = e.ordinal LEFT JOIN notification n ON n.n = ` + outcomeParentSQL + `
 			WHERE e.tenant = ? AND e.seq > ? ORDER BY e.seq LIMIT ?`
 	)
 	tx, err := l.reads.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
@@ -47,17 +47,20 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 	var events []notifier.Event
 	err = queryEachRow(ctx, tx, list, func(scan func(...any) error) error {
 		var (
-			e   notifier.Event
-			p   feed.Position
-			at  int64
-			nid []byte
+			e      notifier.Event
+			p      feed.Position
+			at     int64
+			nid    []byte
+			key    string
+			erased bool
 		)
 		if err := scan(&p.Sequence, &p.Tag, &at, &nid, &e.Delivery.Ordinal, &e.Type, &e.Channel, &e.Account, &e.State, &e.Reason, &e.Complaint,
-			&e.Unsubscribed, &e.Key, &e.Recipient, &e.Address, &e.Cause); err != nil {
+			&e.Unsubscribed, &key, &erased, &e.Recipient, &e.Address, &e.Cause); err != nil {
 			return err
 		}
 		e.ID, e.Sequence, e.At = p.String(), p.Sequence, fromMicros(at)
 		e.Notification, e.Delivery.Notification = idFromBytes(nid), idFromBytes(nid)
+		feed.SetKey(&e, key, erased)
 		events = append(events, e)
 		return nil
 	}, tenant, after.Sequence, limit)

@@ -20,11 +20,11 @@ func (l *Ledger) AddEvidence(ctx context.Context, owner ledger.Owner, e ledger.E
 
 func (w *writer) insertEvidence(owner ledger.Owner, e *ledger.Evidence) (added bool, err error) {
 	const erased = `(SELECT recipient = '' FROM notification WHERE n = ` + itsNumber + `)`
-	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at)
-		VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, iif(` + erased + `, '', ?8), iif(instr(?9, '://') AND ` + erased + `, '', ?9), ?10, ?11)
+	const insert = `INSERT INTO evidence (nid, ordinal, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at, cause)
+		VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, iif(` + erased + `, '', ?8), iif(instr(?9, '://') AND ` + erased + `, '', ?9), ?10, ?11, ?12)
 		ON CONFLICT DO NOTHING`
 	n, err := w.exec(insert, e.ID.Notification[:], int64(e.ID.Ordinal), e.Fence, string(owner), string(e.Kind),
 		e.Attempt.Outcome.String(), string(e.Attempt.Reason), e.Attempt.ProviderStatus, e.Attempt.ProviderID,
-		toMicros(e.Attempt.StartedAt), toMicros(w.now))
+		toMicros(e.Attempt.StartedAt), toMicros(w.now), string(e.Cause))
 	return n > 0, err
 }

@@ -167,7 +167,7 @@ func (s *memberScan) readUnfinished(r *timelineReader, run memberRun) error {
 }
 
 func (s *memberScan) readOutcomes(r *timelineReader, run memberRun) error {
-	const ends = `SELECT nid, ch, d, state FROM outcome WHERE nid BETWEEN ? AND ? ORDER BY nid`
+	const ends = `SELECT nid, ordinal, d, state FROM outcome WHERE nid BETWEEN ? AND ? ORDER BY nid`
 	member := run.first
 	return r.scan(ends, func(o row) {
 		if s.seekMember(run, &member, notificationRowNumber(o.int(2), o.int(1))) {
@@ -180,7 +180,7 @@ func (s *memberScan) readOutcomes(r *timelineReader, run memberRun) error {
 // readEvidence must follow readOutcomes, which sets the IDs.
 func (s *memberScan) readEvidence(r *timelineReader, run memberRun) error {
 	const late = `WITH outcomes AS NOT MATERIALIZED (SELECT * FROM outcome), reports AS NOT MATERIALIZED (SELECT * FROM evidence)
-		SELECT nid, ch, kind, ` + fanout.NeedsDetailsSQL + ` FROM reports e WHERE nid BETWEEN ? AND ? ORDER BY nid`
+		SELECT nid, ordinal, kind, ` + fanout.NeedsDetailsSQL + ` FROM reports e WHERE nid BETWEEN ? AND ? ORDER BY nid`
 	member := run.first
 	return r.scan(late, func(e row) {
 		for member < run.last && bytes.Compare(s.ids[member][:], e.bytes(0)) < 0 {

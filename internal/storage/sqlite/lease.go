@@ -35,14 +35,14 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 // leaseDue leases up to limit due deliveries from the lane table's row id, which is lane or one of its sub-lanes.
 func (w *writer) leaseDue(lane notifier.Lane, id int64, limit int, owner ledger.Owner) ([]ledger.Leased, error) {
 	const (
-		due = `SELECT q.nid, q.ch, q.fence, q.tries, q.maybe, q.fails, q.expires_at,
+		due = `SELECT q.nid, q.ordinal, q.fence, q.tries, q.maybe, q.fails, q.expires_at,
 				d.terms, d.caps, d.address, d.content, d.collapse_id, d.effect_key, d.send_at,
-				n.tenant, n.key, n.type, n.recipient, n.ord, n.accepted_at, q.reason, d.redrive_of + 1
+				n.tenant, n.key, n.type, n.recipient, n.send_order, n.accepted_at, q.reason, d.redrive_of + 1
 			FROM queue q INDEXED BY queue_due CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + queueParentSQL + `
 			WHERE q.state = 'pending' AND q.lane = ? AND q.due <= ? AND q.expires_at > ?
-			ORDER BY q.due, q.nid, q.ch LIMIT ?`
+			ORDER BY q.due, q.nid, q.ordinal LIMIT ?`
 		take = `UPDATE queue SET state = 'leased', reason = '', timed = 0, fence = fence + 1, permit_fence = NULL, owner = ?, ended = '',
-				leased_at = ?, lease_until = ? WHERE nid = ? AND ch = ? AND state = 'pending' AND fence = ?`
+				leased_at = ?, lease_until = ? WHERE nid = ? AND ordinal = ? AND state = 'pending' AND fence = ?`
 	)
 	now := toMicros(w.now)
 	var out []ledger.Leased
@@ -103,8 +103,8 @@ func (l *Ledger) Renew(ctx context.Context, owner ledger.Owner, leases []ledger.
 func (w *writer) renewLease(owner ledger.Owner, h *ledger.LeaseID) (bool, error) {
 	const (
 		mine = `SELECT d.terms FROM queue q CROSS JOIN delivery d ON d.d = q.d
-			WHERE q.nid = ? AND q.ch = ? AND q.fence = ? AND q.owner = ? AND q.state = 'leased'`
-		extend = `UPDATE queue SET lease_until = ? WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND state = 'leased'`
+			WHERE q.nid = ? AND q.ordinal = ? AND q.fence = ? AND q.owner = ? AND q.state = 'leased'`
+		extend = `UPDATE queue SET lease_until = ? WHERE nid = ? AND ordinal = ? AND fence = ? AND owner = ? AND state = 'leased'`
 	)
 	nid, ch := h.ID.Notification[:], int64(h.ID.Ordinal)
 	r, err := w.queryRow(mine, nid, ch, h.Fence, string(owner))
@@ -129,9 +129,9 @@ func (l *Ledger) Permit(ctx context.Context, owner ledger.Owner, permits []ledge
 func (w *writer) grantPermit(owner ledger.Owner, p *ledger.Permit) (bool, error) {
 	const (
 		grant = `UPDATE queue SET state = 'sending', permit_fence = fence, lease_until = ?
-			WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND state = 'leased' AND ord = 'claim_first'
+			WHERE nid = ? AND ordinal = ? AND fence = ? AND owner = ? AND state = 'leased' AND send_order = 'claim_first'
 			AND cancel = '' AND expires_at > ?`
-		granted = `SELECT 1 FROM queue WHERE nid = ? AND ch = ? AND permit_fence = ? AND owner = ? AND state = 'sending'
+		granted = `SELECT 1 FROM queue WHERE nid = ? AND ordinal = ? AND permit_fence = ? AND owner = ? AND state = 'sending'
 			AND cancel = '' AND expires_at > ? AND lease_until > ?`
 	)
 	nid, ch, now := p.ID.Notification[:], int64(p.ID.Ordinal), toMicros(w.now)

@@ -15,12 +15,12 @@ import (
 // LookupCandidates returns up to limit deliveries with UnknownLookup that ended unknown at or
 // after since and have neither been confirmed as sent nor looked up.
 func (l *Ledger) LookupCandidates(ctx context.Context, since time.Time, limit int) ([]ledger.LookupCandidate, error) {
-	const find = `SELECT o.nid, o.ch, o.fence, o.finished_at, l.channel, l.account, l.priority, t.json, d.caps, d.address, d.content,
-			d.collapse_id, d.effect_key, d.send_at, n.tenant, n.key, n.type, n.recipient, n.ord, n.accepted_at, d.redrive_of + 1
+	const find = `SELECT o.nid, o.ordinal, o.fence, o.finished_at, l.channel, l.account, l.priority, t.json, d.caps, d.address, d.content,
+			d.collapse_id, d.effect_key, d.send_at, n.tenant, n.key, n.type, n.recipient, n.send_order, n.accepted_at, d.redrive_of + 1
 		FROM outcome o CROSS JOIN delivery d ON d.d = o.d CROSS JOIN terms t ON t.id = d.terms
 			CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + ` CROSS JOIN lane l ON l.id = d.lane
 		WHERE o.state = 'unknown' AND o.finished_at >= ? AND ` + termsSQL + ` ->> '$.unknown' = 'lookup' AND d.content IS NOT NULL
-			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch
+			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ordinal = o.ordinal
 				AND (e.kind = 'lookup_none' OR ` + ledger.ResolvesUnknownSQL + `))
 		ORDER BY o.finished_at LIMIT ? + 0`
 	var out []ledger.LookupCandidate

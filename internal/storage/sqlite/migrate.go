@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"strconv"
 	"time"
 
+	"github.com/notifier/notifier/internal/storage/convert"
 	"github.com/notifier/notifier/internal/storage/transfer"
 )
 
@@ -51,14 +53,7 @@ func migrate(ctx context.Context, c *conn, now time.Time, export bool) (id strin
 		return "", newerSchemaError(seen, len(names))
 	}
 	for _, name := range names[seen:] {
-		if err := ctx.Err(); err != nil {
-			return "", err
-		}
-		text, err := schema.ReadFile(name)
-		if err != nil {
-			return "", err
-		}
-		if err := c.execScript(string(text)); err != nil {
+		if err := applyMigration(ctx, c, name, seen > 0); err != nil {
 			return "", fmt.Errorf("apply migration %s: %w", name, err)
 		}
 	}
@@ -70,6 +65,60 @@ func migrate(ctx context.Context, c *conn, now time.Time, export bool) (id strin
 	}
 	_, err = c.exec("COMMIT")
 	return id, err
+}
+
+// applyMigration runs a migration's steps, and logs them if the ledger is not new.
+func applyMigration(ctx context.Context, c *conn, name string, hasData bool) error {
+	text, err := schema.ReadFile(name)
+	if err != nil {
+		return err
+	}
+	for _, step := range convert.Steps(string(text)) {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if hasData && step.Name != "" {
+			slog.Info("migrating the ledger", "step", step.Name)
+		}
+		err := c.execScript(step.SQL)
+		if err == nil && step.Name == convert.SuppressionsStep {
+			err = convertSuppressions(c)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// convertSuppressions applies convert.Suppressions to every row.
+func convertSuppressions(c *conn) error {
+	const (
+		read   = `SELECT ` + suppressionColumns + `, s.subject FROM suppression s WHERE id > ? ORDER BY id LIMIT ?`
+		update = `UPDATE suppression SET (` + originColumns + `, subject) = (` + originValues + `, ?) WHERE id = ?`
+	)
+	for after := ""; ; {
+		var rows []convert.Row
+		err := c.forEachRow(read, func(r row) error {
+			rows = append(rows, convert.Row{Suppression: scanSuppression(r), StoredSubject: r.str(len(r) - 1)})
+			return nil
+		}, after, int64(convert.PageSize))
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+		changed, consents := convert.Suppressions(rows)
+		for _, s := range changed {
+			if _, err := c.exec(update, append(originArgs(&s.Origin), s.Subject(), s.ID)...); err != nil {
+				return err
+			}
+		}
+		for i := range consents {
+			if err := c.insertConsent(&consents[i]); err != nil {
+				return err
+			}
+		}
+		after = rows[len(rows)-1].ID
+	}
 }
 
 func newerSchemaError(version, supported int) error {

@@ -227,15 +227,9 @@ func TestOpen_MigratesOperatorActions(t *testing.T) {
 	before, err := l.Notification(t.Context(), "shop", stored[0].ID)
 	requireNoError(t, err)
 	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
-		for _, undo := range []string{`DROP INDEX outcome_state`, `DROP INDEX outcome_reason`, `DROP INDEX evidence_kind`, `DROP INDEX evidence_reason`,
-			`DROP TABLE directory`, `DROP TABLE tally`, `DROP TABLE tally_added`, `ALTER TABLE delivery DROP COLUMN redrive_of`, `ALTER TABLE evidence DROP COLUMN person`,
-			`ALTER TABLE evidence DROP COLUMN why`, `DROP INDEX pause_approved`,
-			`ALTER TABLE pause DROP COLUMN first_expiry`, `ALTER TABLE pause DROP COLUMN declined`, `PRAGMA user_version = 6`} {
-			if _, err := w.exec(undo); err != nil {
-				return err
-			}
-		}
-		return nil
+		return w.execScript(undoLaterMigrations + `DROP INDEX outcome_state; DROP INDEX outcome_reason; DROP INDEX evidence_kind;
+			DROP INDEX evidence_reason; DROP TABLE directory; DROP TABLE tally; DROP TABLE tally_added; ALTER TABLE delivery DROP redrive_of;
+			ALTER TABLE evidence DROP person; ALTER TABLE evidence DROP why; PRAGMA user_version = 6`)
 	}))
 	requireNoError(t, l.Close())
 	l, err = Open(t.Context(), path)
@@ -309,5 +303,18 @@ func (w *writer) queryWithNulls(text string, each func(row)) error {
 	}, args...)
 }
 
-// undoCapPauses reverts a later migration that cannot be applied twice.
-const undoCapPauses = `DROP INDEX pause_approved; ALTER TABLE pause DROP COLUMN first_expiry; ALTER TABLE pause DROP COLUMN declined; `
+// undoLaterMigrations reverts the migrations that cannot be applied twice.
+const undoLaterMigrations = undoFormat + `DROP INDEX pause_approved; ALTER TABLE pause DROP first_expiry; ALTER TABLE pause DROP declined; `
+
+// undoFormat reverts 0024_format.sql.
+const undoFormat = `
+	ALTER TABLE attempt RENAME ordinal TO ch; ALTER TABLE event RENAME ordinal TO ch; ALTER TABLE event_inbox RENAME ordinal TO ch;
+	ALTER TABLE evidence RENAME ordinal TO ch; ALTER TABLE outcome RENAME ordinal TO ch; ALTER TABLE queue RENAME ordinal TO ch;
+	ALTER TABLE receipt RENAME ordinal TO ch; ALTER TABLE unsubscription RENAME ordinal TO ch;
+	ALTER TABLE notification RENAME send_order TO ord; ALTER TABLE outcome RENAME send_order TO ord;
+	ALTER TABLE pause RENAME send_order TO ord; ALTER TABLE queue RENAME send_order TO ord;
+	ALTER TABLE notification DROP label; ALTER TABLE outcome DROP cause; ALTER TABLE evidence DROP cause; ALTER TABLE evidence DROP expires_at;
+	ALTER TABLE suppression DROP nid; ALTER TABLE suppression DROP ordinal; ALTER TABLE suppression DROP account;
+	ALTER TABLE suppression DROP sender; ALTER TABLE suppression DROP list; ALTER TABLE suppression DROP topic;
+	ALTER TABLE suppression DROP refusal; ALTER TABLE suppression DROP spares_codes;
+	DROP TABLE consent; DROP TABLE type_name; DROP TABLE type_rename; DROP TABLE account_sender; `

@@ -20,7 +20,7 @@ func (l *Ledger) Unresolved(ctx context.Context, tenant string) ([]ledger.Unreso
 		group = `SELECT type, channel, account, reason, finished_at / ?, count(*), min(finished_at) FROM (
 			SELECT n.type, l.channel, l.account, o.reason, o.finished_at FROM outcome o INDEXED BY outcome_state
 				CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + ` CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
-			WHERE o.state = ? AND o.state <> 'sent' AND n.tenant = ? AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND `
+			WHERE o.state = ? AND o.state <> 'sent' AND n.tenant = ? AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ordinal = o.ordinal AND `
 		newest = `) ORDER BY o.nid DESC LIMIT ?) GROUP BY 1, 2, 3, 4, 5`
 	)
 	all, err := ledger.CollectUnresolved(func(state notifier.State, handled string, most int) (out []ledger.UnresolvedGroup, err error) {
@@ -43,7 +43,7 @@ func (l *Ledger) Unresolved(ctx context.Context, tenant string) ([]ledger.Unreso
 // StoredDelivery returns the address, effect key, terms and content of a tenant's delivery,
 // even if they are secret.
 func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error) {
-	const find = `SELECT d.address, d.effect_key, d.content, d.caps, t.json FROM (SELECT d, ch FROM queue WHERE nid = ? AND ch = ? UNION ALL SELECT d, ch FROM outcome WHERE nid = ? AND ch = ?) q
+	const find = `SELECT d.address, d.effect_key, d.content, d.caps, t.json FROM (SELECT d, ordinal FROM queue WHERE nid = ? AND ordinal = ? UNION ALL SELECT d, ordinal FROM outcome WHERE nid = ? AND ordinal = ?) q
 		CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` CROSS JOIN delivery d ON d.d = q.d CROSS JOIN terms t ON t.id = d.terms WHERE n.tenant = ?`
 	var address, effectKey, c, encodedTerms []byte
 	var caps string

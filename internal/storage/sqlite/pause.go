@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.ord, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why, p.first_expiry, p.declined`
+const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.send_order, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why, p.first_expiry, p.declined`
 
 // pauseActiveSQL matches the pauses p that are active at a given time. A pause that releasePaused has marked
 // stays ended, even if the clock is set back.
@@ -26,8 +26,8 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 func (w *writer) insertPause(p notifier.Pause) (notifier.Pause, error) {
 	const (
 		same = `SELECT ` + pauseColumns + ` FROM pause p WHERE p.type = ? AND p.channel = ? AND p.account = ? AND p.tenant = ?
-			AND p.ord = ? AND p.cause = ? AND p.until = ? AND ` + pauseActiveSQL + ` ORDER BY p.since, p.id LIMIT 1`
-		insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since, until, first_expiry, resumed_at, released)
+			AND p.send_order = ? AND p.cause = ? AND p.until = ? AND ` + pauseActiveSQL + ` ORDER BY p.since, p.id LIMIT 1`
+		insert = `INSERT INTO pause (id, type, channel, account, tenant, send_order, cause, why, placed_by, since, until, first_expiry, resumed_at, released)
 			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 0, 0)`
 	)
 	channel, order, cause, until := string(p.Channel), string(p.Order), string(p.Cause), toMicros(p.Until)

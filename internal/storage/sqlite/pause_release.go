@@ -74,13 +74,13 @@ func (l *Ledger) releasePaused(ctx context.Context) error {
 func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bool, err error) {
 	const (
 		paused     = `queue q INDEXED BY queue_paused`
-		within     = `q.timed AND q.reason = 'paused' AND (q.nid, q.ch) > (?, ?)`
-		end        = `SELECT q.nid, q.ch FROM ` + paused + ` WHERE ` + within + ` ORDER BY q.nid, q.ch LIMIT 1 OFFSET ?`
+		within     = `q.timed AND q.reason = 'paused' AND (q.nid, q.ordinal) > (?, ?)`
+		end        = `SELECT q.nid, q.ordinal FROM ` + paused + ` WHERE ` + within + ` ORDER BY q.nid, q.ordinal LIMIT 1 OFFSET ?`
 		shortLived = `(SELECT ` + isShortLivedSQL + ` FROM delivery d WHERE d.d = q.d)`
 	)
-	find := `SELECT q.nid, q.ch, q.lane
+	find := `SELECT q.nid, q.ordinal, q.lane
 		FROM ` + paused + ` CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` CROSS JOIN lane l ON l.id = q.lane
-		WHERE ` + within + ` AND (q.nid, q.ch) <= (?, ?) AND q.due > ?
+		WHERE ` + within + ` AND (q.nid, q.ordinal) <= (?, ?) AND q.due > ?
 			AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + ` AND ` + ledger.PauseMatchesSQL("n", shortLived) + `)
 		LIMIT ?`
 	nid, ch, last := []byte{0xff}, int64(0), true
@@ -121,7 +121,7 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bo
 
 // releaseDeliveries releases the given deliveries, if they are still paused.
 func (w *writer) releaseDeliveries(free []releasable) error {
-	const due = `UPDATE queue SET reason = 'due', timed = 0, due = ? WHERE nid = ? AND ch = ? AND state = 'pending' AND timed AND reason = 'paused'`
+	const due = `UPDATE queue SET reason = 'due', timed = 0, due = ? WHERE nid = ? AND ordinal = ? AND state = 'pending' AND timed AND reason = 'paused'`
 	for _, f := range free {
 		n, err := w.exec(due, toMicros(w.now), f.nid, f.ch)
 		if err != nil {

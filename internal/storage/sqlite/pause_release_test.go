@@ -31,9 +31,9 @@ func TestRelease_BesideALargePause(t *testing.T) {
 	// Add 30,000 deliveries of the first type, which all sort before the second.
 	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
 		_, err := w.exec(`WITH RECURSIVE i(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM i WHERE n < 30000)
-			INSERT INTO queue SELECT CAST(printf('%016d', i.n) AS BLOB), q.ch, q.d, q.lane, q.ord, q.capped, q.state, q.reason, q.timed, q.fence, q.permit_fence,
+			INSERT INTO queue SELECT CAST(printf('%016d', i.n) AS BLOB), q.ordinal, q.d, q.lane, q.send_order, q.capped, q.state, q.reason, q.timed, q.fence, q.permit_fence,
 				q.owner, q.ended, q.leased_at, q.lease_until, q.due, q.expires_at, q.tries, q.maybe, q.fails, q.cancel
-			FROM i CROSS JOIN queue q WHERE q.nid = ? AND q.ch = ?`, ids[0].Notification[:], int64(ids[0].Ordinal))
+			FROM i CROSS JOIN queue q WHERE q.nid = ? AND q.ordinal = ?`, ids[0].Notification[:], int64(ids[0].Ordinal))
 		return err
 	}))
 	waits := func() (n int64) {

@@ -24,7 +24,7 @@ type queueRow struct {
 	terms    int64
 }
 
-const queueRowColumns = `q.nid, q.ch, q.d, q.lane, q.ord, q.capped, q.state, q.fence, q.owner, q.ended, q.leased_at,
+const queueRowColumns = `q.nid, q.ordinal, q.d, q.lane, q.send_order, q.capped, q.state, q.fence, q.owner, q.ended, q.leased_at,
 	q.tries, q.maybe, q.fails, q.cancel, d.terms, q.reason`
 
 func scanQueueRow(r row) queueRow {
@@ -37,7 +37,7 @@ func scanQueueRow(r row) queueRow {
 
 // findQueueRow returns a delivery's queue row, or nil if the delivery is finished or does not exist.
 func (w *writer) findQueueRow(id notifier.DeliveryID) (*queueRow, error) {
-	const find = `SELECT ` + queueRowColumns + ` FROM queue q CROSS JOIN delivery d ON d.d = q.d WHERE q.nid = ? AND q.ch = ?`
+	const find = `SELECT ` + queueRowColumns + ` FROM queue q CROSS JOIN delivery d ON d.d = q.d WHERE q.nid = ? AND q.ordinal = ?`
 	r, err := w.queryRow(find, id.Notification[:], int64(id.Ordinal))
 	if err != nil || r == nil {
 		return nil, err
@@ -48,10 +48,10 @@ func (w *writer) findQueueRow(id notifier.DeliveryID) (*queueRow, error) {
 
 // endDelivery replaces a queue row with an outcome that involved no provider call.
 func (w *writer) endDelivery(h *queueRow, closed string, state notifier.State, reason notifier.Reason) error {
-	const insert = `INSERT OR ROLLBACK INTO outcome (nid, ch, d, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe,
+	const insert = `INSERT OR ROLLBACK INTO outcome (nid, ordinal, d, send_order, state, reason, fence, permit_fence, owner, closed, tries, maybe,
 			finished_at, called, outcome, attempt_reason, provider_status, provider_id, started_at, unit)
-		SELECT nid, ch, d, ord, ?, ?, fence, permit_fence, owner, ?, ?, ?, ?, 0, '', '', '', '', 0, 0
-		FROM queue WHERE nid = ? AND ch = ?`
+		SELECT nid, ordinal, d, send_order, ?, ?, fence, permit_fence, owner, ?, ?, ?, ?, 0, '', '', '', '', 0, 0
+		FROM queue WHERE nid = ? AND ordinal = ?`
 	n, err := w.exec(insert, string(state), string(reason), closed, int64(h.Tries), int64(h.Maybe), toMicros(w.now),
 		h.id.Notification[:], int64(h.id.Ordinal))
 	if err != nil || n != 1 {
@@ -63,7 +63,7 @@ func (w *writer) endDelivery(h *queueRow, closed string, state notifier.State, r
 // recordAttempt records an attempt that did not finish the delivery. maybe is true if the message may have arrived.
 // h.Maybe, which must already count this attempt, identifies the attempt's unit in frequency caps.
 func (w *writer) recordAttempt(h *queueRow, ended string, a ledger.Attempt, maybe bool) error {
-	const insert = `INSERT INTO attempt (nid, ch, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id,
+	const insert = `INSERT INTO attempt (nid, ordinal, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id,
 		started_at, finished_at, d, unit, spent_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
 	var spentAt any
 	if maybe && h.capped {
@@ -83,7 +83,7 @@ func (w *writer) recordAttempt(h *queueRow, ended string, a ledger.Attempt, mayb
 // requeueDelivery makes a delivery pending. It keeps the fence and owner, so that a retried Return is recognized.
 func (w *writer) requeueDelivery(h *queueRow, ended string, reason notifier.Reason, due int64) error {
 	const back = `UPDATE queue SET state = 'pending', reason = ?, timed = ?, permit_fence = NULL, ended = ?, due = ?, tries = ?, maybe = ?, fails = ?
-		WHERE nid = ? AND ch = ?`
+		WHERE nid = ? AND ordinal = ?`
 	n, err := w.exec(back, string(reason), waitreason.Timed.Has(reason), ended, due, int64(h.Tries), int64(h.Maybe), int64(h.Fails),
 		h.id.Notification[:], int64(h.id.Ordinal))
 	if err != nil || n != 1 {

@@ -36,7 +36,7 @@ func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifie
 
 // KeepReceipt stores a receipt whose delivery was not found. It is idempotent.
 func (l *Ledger) KeepReceipt(ctx context.Context, r notifier.Receipt) error {
-	const insert = `INSERT INTO receipt (nid, ch, kind, message, body, at) VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`
+	const insert = `INSERT INTO receipt (nid, ordinal, kind, message, body, at) VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`
 	body, err := json.Marshal(r)
 	if err != nil {
 		return fmt.Errorf("encode a receipt: %w", err)
@@ -51,8 +51,8 @@ func (l *Ledger) KeepReceipt(ctx context.Context, r notifier.Receipt) error {
 // deletes receipts older than keep and returns their count. If one step fails, the other's result is still valid.
 func (l *Ledger) KeptReceipts(ctx context.Context, keep time.Duration, limit int) (found []notifier.Receipt, givenUp int, err error) {
 	const (
-		match = `SELECT r.body FROM receipt r WHERE EXISTS (SELECT 1 FROM queue q WHERE q.nid = r.nid AND q.ch = r.ch)
-			OR EXISTS (SELECT 1 FROM outcome o WHERE o.nid = r.nid AND o.ch = r.ch) ORDER BY r.at LIMIT ?`
+		match = `SELECT r.body FROM receipt r WHERE EXISTS (SELECT 1 FROM queue q WHERE q.nid = r.nid AND q.ordinal = r.ordinal)
+			OR EXISTS (SELECT 1 FROM outcome o WHERE o.nid = r.nid AND o.ordinal = r.ordinal) ORDER BY r.at LIMIT ?`
 		old = `DELETE FROM receipt WHERE at <= ?`
 	)
 	found, matchErr := writeValue(ctx, l, "match receipts to deliveries", func(w *writer) (found []notifier.Receipt, err error) {
@@ -72,7 +72,7 @@ func (l *Ledger) KeptReceipts(ctx context.Context, keep time.Duration, limit int
 
 // DropReceipt deletes a stored receipt after it has been processed.
 func (l *Ledger) DropReceipt(ctx context.Context, r notifier.Receipt) error {
-	const drop = `DELETE FROM receipt WHERE nid = ? AND ch = ? AND kind = ? AND message = ?`
+	const drop = `DELETE FROM receipt WHERE nid = ? AND ordinal = ? AND kind = ? AND message = ?`
 	return l.write(ctx, "drop a receipt", func(w *writer) error {
 		_, err := w.exec(drop, r.Delivery.Notification[:], int64(r.Delivery.Ordinal), string(ledger.ReceiptKind(&r)), r.ProviderID)
 		return err

@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/job"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // These limit how many notifications a retention job visits per commit, separately for first visits and revisits.
@@ -191,8 +192,8 @@ func (w *writer) trimTallies(cutoff time.Time) (more bool, err error) {
 		maxTenants = 50
 		maxRows    = 250
 		next       = `SELECT tenant FROM tally WHERE tenant >= ? ORDER BY tenant LIMIT 1`
-		key        = `tenant, span, minute, type, channel, state, reason`
-		trim       = `DELETE FROM tally WHERE (` + key + `) IN (SELECT ` + key + ` FROM tally WHERE tenant = ? AND span = ? AND minute < ? LIMIT ?)`
+		trim       = `DELETE FROM tally WHERE (` + tallyKey + `) IN (SELECT ` + tallyKey + ` FROM tally
+			WHERE tenant = ? AND series IN (?, ?) AND span = ? AND minute < ? LIMIT ?)`
 	)
 	remaining := int64(maxRows)
 	for range maxTenants {
@@ -203,7 +204,7 @@ func (w *writer) trimTallies(cutoff time.Time) (more bool, err error) {
 		}
 		tenant := r.str(0)
 		for _, span := range ledger.TallySpans {
-			deleted, err := w.exec(trim, tenant, span, ledger.MinuteOf(cutoff)-span, remaining)
+			deleted, err := w.exec(trim, tenant, tally.Activity(tenant).Name, tally.Outcomes(tenant).Name, span, ledger.MinuteOf(cutoff)-span, remaining)
 			remaining -= deleted
 			if err != nil || remaining == 0 {
 				return true, err

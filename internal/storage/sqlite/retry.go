@@ -11,8 +11,8 @@ import (
 // EndWaits makes the deliveries that are still in the given waits due, and returns their IDs.
 func (l *Ledger) EndWaits(ctx context.Context, waits []action.Wait) ([]notifier.DeliveryID, error) {
 	const (
-		find = `SELECT lane FROM queue WHERE nid = ? AND ch = ? AND state = 'pending' AND reason = ? AND due = ?`
-		end  = `UPDATE queue SET reason = 'due', timed = 0, due = ? WHERE nid = ? AND ch = ?`
+		find = `SELECT lane FROM queue WHERE nid = ? AND ordinal = ? AND state = 'pending' AND reason = ? AND due = ?`
+		end  = `UPDATE queue SET reason = 'due', timed = 0, due = ? WHERE nid = ? AND ordinal = ?`
 	)
 	var ended []notifier.DeliveryID
 	err := l.writeAndWait(ctx, func(w *writer) error {

@@ -48,7 +48,7 @@ func (w *writer) returnDelivery(owner ledger.Owner, b *ledger.Return) (ledger.Wr
 // findEarlierReturn distinguishes a retried Return (VerdictAlready) from one whose lease was lost
 // (VerdictFenced). h is the delivery's queue row, or nil if it is finished.
 func (w *writer) findEarlierReturn(owner ledger.Owner, b ledger.LeaseID, h *queueRow) (ledger.WriteResult, error) {
-	const recorded = `SELECT 1 FROM attempt WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND ended = 'returned'`
+	const recorded = `SELECT 1 FROM attempt WHERE nid = ? AND ordinal = ? AND fence = ? AND owner = ? AND ended = 'returned'`
 	fenced := ledger.WriteResult{Verdict: ledger.VerdictFenced}
 	if h == nil {
 		return w.findEarlierOutcome(owner, b, ledger.ClosedReturn)

@@ -71,7 +71,7 @@ func (w *writer) advanceRoute(id notifier.ID, o route.Options, result *route.Res
 // suppressionCause implements route.FindSuppression.
 func (w *writer) suppressionCause(d *route.Delivery) (notifier.SuppressionCause, error) {
 	const find = `SELECT n.recipient, d.address FROM queue q CROSS JOIN delivery d ON d.d = q.d
-		CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` WHERE q.nid = ? AND q.ch = ?`
+		CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` WHERE q.nid = ? AND q.ordinal = ?`
 	r, err := w.queryRow(find, d.ID.Notification[:], int64(d.ID.Ordinal))
 	if err != nil || r == nil {
 		return "", errOrMissing(err)
@@ -95,13 +95,13 @@ type loaded struct {
 func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 	const (
 		position = `SELECT hop, deadline, due, priority, coalesce(queued_for, '') FROM route WHERE nid = ?`
-		columns  = `SELECT q.ch, q.d, d.terms, d.effect_key, d.send_at, d.redrive_of + 1, l.channel, l.account, l.priority, n.tenant, n.type, n.ord,
+		columns  = `SELECT q.ordinal, q.d, d.terms, d.effect_key, d.send_at, d.redrive_of + 1, l.channel, l.account, l.priority, n.tenant, n.type, n.send_order,
 			n.expires_at, d.content IS NULL, `
 		joins = ` q CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` WHERE q.nid = ?`
 		list  = columns + `q.due, q.expires_at, 'pending', q.reason, '', '', 0, 0, 0, 0, '', 0 FROM queue` + joins + ` UNION ALL ` + columns + `0, 0, q.state, q.reason,
-			q.attempt_reason, q.provider_id, q.finished_at, q.maybe + (q.called AND q.outcome IN ` + ledger.MayHaveArrivedSQL + `),
+			q.cause, q.provider_id, q.finished_at, q.maybe + (q.called AND q.outcome IN ` + ledger.MayHaveArrivedSQL + `),
 			q.maybe > 0 OR q.called AND q.outcome = 'unknown', q.called AND q.outcome IN ('rejected', 'invalid_address') OR
-			q.tries > 0 AND EXISTS (SELECT 1 FROM attempt a WHERE a.nid = q.nid AND a.ch = q.ch AND a.outcome = 'rejected'),
+			q.tries > 0 AND EXISTS (SELECT 1 FROM attempt a WHERE a.nid = q.nid AND a.ordinal = q.ordinal AND a.outcome = 'rejected'),
 			iif(q.called, q.owner, ''), q.called AND q.outcome = 'not_sent' FROM outcome` + joins + ` ORDER BY 1`
 	)
 	n := &loaded{Notification: route.Notification{ID: id}}
@@ -158,7 +158,7 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 
 // loadFailures sets the Failures of the deliveries that need them.
 func (w *writer) loadFailures(n *loaded) error {
-	const find = `SELECT ch, fence, owner, finished_at FROM attempt WHERE nid = ? AND ` + route.FailureSQL + ` ORDER BY ch, fence`
+	const find = `SELECT ordinal, fence, owner, finished_at FROM attempt WHERE nid = ? AND ` + route.FailureSQL + ` ORDER BY ordinal, fence`
 	if !slices.ContainsFunc(n.Deliveries, (*route.Delivery).NeedsFailures) {
 		return nil
 	}
@@ -171,10 +171,11 @@ func (w *writer) loadFailures(n *loaded) error {
 
 // readEvidence returns the evidence about a notification's deliveries by ordinal, oldest first.
 func (w *writer) readEvidence(id notifier.ID) (map[uint16][]ledger.EvidenceSummary, error) {
-	const find = `SELECT ch, kind, outcome, reason, provider_id, coalesce(nullif(started_at, 0), at), person, owner FROM evidence WHERE nid = ? ORDER BY at`
+	const find = `SELECT ordinal, kind, outcome, reason, provider_id, coalesce(nullif(started_at, 0), at), person, owner, expires_at FROM evidence WHERE nid = ? ORDER BY at`
 	evidence := map[uint16][]ledger.EvidenceSummary{}
 	err := w.forEachRow(find, func(r row) error {
-		e := ledger.EvidenceSummary{Kind: ledger.EvidenceKind(r.str(1)), Reason: notifier.Reason(r.str(3)), Message: r.str(4), At: r.time(5), By: r.str(6), Owner: ledger.Owner(r.str(7))}
+		e := ledger.EvidenceSummary{Kind: ledger.EvidenceKind(r.str(1)), Reason: notifier.Reason(r.str(3)), Message: r.str(4), At: r.time(5), By: r.str(6), Owner: ledger.Owner(r.str(7)),
+			ExpiresAt: r.time(8)}
 		err := e.Outcome.UnmarshalText([]byte(r.str(2)))
 		evidence[uint16(r.int(0))] = append(evidence[uint16(r.int(0))], e)
 		return err
@@ -187,7 +188,7 @@ func (w *writer) readEvidence(id notifier.ID) (map[uint16][]ledger.EvidenceSumma
 
 // storePlan writes the planned changes, except resolutions. why is stored with each redrive.
 func (w *writer) storePlan(n *loaded, why string) error {
-	const flag = `UPDATE queue SET cancel = 'gave_up' WHERE nid = ? AND ch = ?`
+	const flag = `UPDATE queue SET cancel = 'gave_up' WHERE nid = ? AND ordinal = ?`
 	for _, id := range n.Plan.LostSends {
 		if err := w.recordLostAttempt(n.queued[id.Ordinal]); err != nil {
 			return err
@@ -221,7 +222,7 @@ func (w *writer) storePlan(n *loaded, why string) error {
 
 // recordLostAttempt adds a route.LostAttempt to a delivery that is about to end.
 func (w *writer) recordLostAttempt(h *queueRow) error {
-	const raiseFence = `UPDATE queue SET fence = ? WHERE nid = ? AND ch = ?`
+	const raiseFence = `UPDATE queue SET fence = ? WHERE nid = ? AND ordinal = ?`
 	h.fence++
 	h.Maybe++
 	if _, err := w.exec(raiseFence, h.fence, h.id.Notification[:], int64(h.id.Ordinal)); err != nil {
@@ -235,7 +236,7 @@ func (w *writer) storeRedrive(d *route.Delivery, original int64, why string) err
 	const (
 		insert = `INSERT INTO delivery (d, lane, terms, caps, address, content, collapse_id, effect_key, send_at, redrive_of)
 			SELECT ?, lane, ?, caps, address, content, collapse_id, effect_key, ?, ? FROM delivery WHERE d = ?`
-		queue = `INSERT INTO queue (nid, ch, d, lane, ord, capped, state, reason, timed, fence, owner, ended, leased_at, lease_until,
+		queue = `INSERT INTO queue (nid, ordinal, d, lane, send_order, capped, state, reason, timed, fence, owner, ended, leased_at, lease_until,
 				due, expires_at, tries, maybe, fails, cancel)
 			SELECT ?, ?, d, lane, ?, caps <> '', 'pending', ?, ?, 0, '', '', 0, 0, ?, ?, 0, 0, 0, '' FROM delivery WHERE d = ?`
 	)
@@ -257,7 +258,7 @@ func (w *writer) storeRedrive(d *route.Delivery, original int64, why string) err
 		return fmt.Errorf("find the delivery's queue: %w", errOrMissing(err))
 	}
 	w.moved[queueGroup{lane.int(0), notifier.StatePending, reason}]++
-	return w.recordAction(d.RedriveOf, ledger.EvidenceRedrive, notifier.OutcomeUnknown, d.By, why, d.RedriveNote())
+	return w.recordAction(d.RedriveOf, ledger.EvidenceRedrive, notifier.OutcomeUnknown, d.By, why, d.RouteExpiry())
 }
 
 func (w *writer) storeRoute(id notifier.ID, at route.Position) (err error) {

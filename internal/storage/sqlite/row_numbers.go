@@ -9,10 +9,10 @@ const redrivenStep = 1 << 40
 // These SQL expressions compute the row number (notification.n) of the notification that owns queue row q or outcome
 // row o.
 const (
-	queueParentSQL   = `((q.d - q.ch) & 1099511627775)`
-	outcomeParentSQL = `((o.d - o.ch) & 1099511627775)`
+	queueParentSQL   = `((q.d - q.ordinal) & 1099511627775)`
+	outcomeParentSQL = `((o.d - o.ordinal) & 1099511627775)`
 	// parentSQL computes notification.n in a statement that reads only queue or only outcome.
-	parentSQL = `((d - ch) & 1099511627775)`
+	parentSQL = `((d - ordinal) & 1099511627775)`
 )
 
 // notificationRowNumber returns notification.n for the delivery with row number d and ordinal ch.

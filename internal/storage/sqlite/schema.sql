@@ -3,6 +3,14 @@
 -- This is the result of the migrations in schema/, for reference. Its comments are in test/schema/comments_test.go.
 -- Times are microseconds since 1970 (UTC), and 0 means that a time is not set. Booleans are 0 or 1.
 
+-- The numbers and messaging services that each account has had, so that a STOP to a former one still applies.
+CREATE TABLE account_sender (
+  channel TEXT NOT NULL,
+  account TEXT NOT NULL,
+  sender TEXT NOT NULL,                  -- a number or messaging service of the account
+  PRIMARY KEY (channel, account, sender)
+) WITHOUT ROWID;
+
 -- The files of a notification. They are separate because counting a replay rewrites the notification's row.
 CREATE TABLE attachment (
   nid BLOB PRIMARY KEY,                  -- the notification's ID
@@ -13,7 +21,7 @@ CREATE TABLE attachment (
 -- Attempts that did not finish their delivery, including expired leases and permits. The last attempt is in outcome.
 CREATE TABLE attempt (
   nid BLOB NOT NULL,                     -- the notification's ID
-  ch INTEGER NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal INTEGER NOT NULL,              -- the delivery's ordinal within its notification
   fence INTEGER NOT NULL,                -- the lease number, which every write of a worker must match
   owner TEXT NOT NULL,                   -- the process that holds or held the lease, with @ACCOUNT if it called a backup
   ended TEXT NOT NULL,                   -- how the lease ended: 'returned' or 'lapsed' (expired)
@@ -27,7 +35,7 @@ CREATE TABLE attempt (
   d INTEGER NOT NULL,                    -- delivery.d
   unit INTEGER NOT NULL,                 -- the number of the frequency cap unit that the attempt spent
   spent_at INTEGER,                      -- when the attempt counted against frequency caps, if it may have arrived
-  PRIMARY KEY (nid, ch, fence)
+  PRIMARY KEY (nid, ordinal, fence)
 ) WITHOUT ROWID;
 CREATE INDEX attempt_spent ON attempt (spent_at) WHERE spent_at IS NOT NULL;
 
@@ -36,9 +44,27 @@ CREATE TABLE choice (
   digest TEXT PRIMARY KEY
 ) WITHOUT ROWID;
 
+-- The opt-outs and opt-ins that providers reported. An opt-out is in effect unless an opt-in is later. Rows are never
+-- deleted.
+CREATE TABLE consent (
+  subject TEXT NOT NULL,                 -- a digest of the address, the same for all of its spellings
+  address TEXT NOT NULL,
+  channel TEXT NOT NULL,
+  kind TEXT NOT NULL,                    -- see ledger.ConsentKind
+  account TEXT NOT NULL,
+  sender TEXT NOT NULL,                  -- a number or messaging service of the account
+  list TEXT NOT NULL,                    -- the provider's stream, group or contact list
+  topic TEXT NOT NULL,                   -- the part of the list that an opt-in rejoins
+  tenant TEXT NOT NULL,                  -- limits an opt-in
+  status TEXT NOT NULL,                  -- the provider's description of an opt-out
+  chosen_at INTEGER NOT NULL,
+  stored_at INTEGER NOT NULL,
+  PRIMARY KEY (subject, channel, kind, account, sender, list, topic, tenant)
+) WITHOUT ROWID;
+
 -- One message to one address, as accepted. Only erasure and retention change a row.
 CREATE TABLE delivery (
-  d INTEGER PRIMARY KEY,                 -- notification.n + ch, minus ch * 2^40 for a redrive
+  d INTEGER PRIMARY KEY,                 -- notification.n + ordinal, minus ordinal * 2^40 for a redrive
   lane INTEGER NOT NULL,                 -- lane.id
   terms INTEGER NOT NULL,                -- terms.id
   caps TEXT NOT NULL,                    -- the frequency caps, as JSON
@@ -76,7 +102,7 @@ CREATE TABLE event (
   at INTEGER NOT NULL,
   published_at INTEGER NOT NULL,
   nid BLOB NOT NULL,                     -- the notification's ID
-  ch INTEGER NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal INTEGER NOT NULL,              -- the delivery's ordinal within its notification
   type TEXT NOT NULL,
   channel TEXT NOT NULL,
   account TEXT NOT NULL,
@@ -85,7 +111,7 @@ CREATE TABLE event (
   complaint INTEGER NOT NULL,
   PRIMARY KEY (tenant, seq)
 ) WITHOUT ROWID;
-CREATE INDEX event_delivery ON event (nid, ch);
+CREATE INDEX event_delivery ON event (nid, ordinal);
 
 -- The position of each tenant's event feed and of its webhook.
 CREATE TABLE event_feed (
@@ -106,7 +132,7 @@ CREATE TABLE event_feed (
 CREATE TABLE event_inbox (
   id INTEGER PRIMARY KEY,
   nid BLOB NOT NULL,                     -- the notification's ID
-  ch INTEGER NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal INTEGER NOT NULL,              -- the delivery's ordinal within its notification
   at INTEGER NOT NULL
 );
 
@@ -114,7 +140,7 @@ CREATE TABLE event_inbox (
 -- it.
 CREATE TABLE evidence (
   nid BLOB NOT NULL,                     -- the notification's ID
-  ch INTEGER NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal INTEGER NOT NULL,              -- the delivery's ordinal within its notification
   fence INTEGER NOT NULL,                -- the lease that it concerns, or 0 for receipts and operator actions
   owner TEXT NOT NULL,                   -- the lease's owner, or the provider's message ID in a receipt
   kind TEXT NOT NULL,                    -- see ledger.EvidenceKind
@@ -126,7 +152,9 @@ CREATE TABLE evidence (
   at INTEGER NOT NULL,
   person TEXT NOT NULL DEFAULT '',       -- the API key of an operator action
   why TEXT NOT NULL DEFAULT '',
-  PRIMARY KEY (nid, ch, fence, owner, kind)
+  cause TEXT NOT NULL DEFAULT '',        -- 'stop' if a receipt reports a STOP
+  expires_at INTEGER NOT NULL DEFAULT 0, -- for a redrive, when its route expires
+  PRIMARY KEY (nid, ordinal, fence, owner, kind)
 ) WITHOUT ROWID;
 CREATE INDEX evidence_kind ON evidence (kind, nid);
 CREATE INDEX evidence_reason ON evidence (reason, nid) WHERE reason <> '';
@@ -189,22 +217,23 @@ CREATE TABLE notification (
   key TEXT NOT NULL,                     -- the idempotency key
   type TEXT NOT NULL,
   recipient TEXT NOT NULL,
-  ord TEXT NOT NULL,                     -- the order: claim_first or send_first
+  send_order TEXT NOT NULL,              -- the order: claim_first or send_first
   policy_version TEXT NOT NULL,
   fingerprint BLOB NOT NULL,             -- a hash of the request, to recognize replays
   parts BLOB NOT NULL,                   -- a hash per request field, to name the fields that differ in a conflict
   accepted_at INTEGER NOT NULL,
   send_at INTEGER NOT NULL,
   expires_at INTEGER NOT NULL,
-  repeats INTEGER NOT NULL DEFAULT 0     -- the number of replays
+  repeats INTEGER NOT NULL DEFAULT 0,    -- the number of replays
+  label TEXT                             -- if not NULL, what readers see of the key: it lacks a secret, and is empty after an erasure
 );
 
 -- The final state of each finished delivery, with its last attempt. The primary key prevents a second outcome.
 CREATE TABLE outcome (
   nid BLOB NOT NULL,                     -- the notification's ID
-  ch INTEGER NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal INTEGER NOT NULL,              -- the delivery's ordinal within its notification
   d INTEGER NOT NULL,                    -- delivery.d
-  ord TEXT NOT NULL,                     -- the order: claim_first or send_first
+  send_order TEXT NOT NULL,              -- the order: claim_first or send_first
   state TEXT NOT NULL,
   reason TEXT NOT NULL,
   fence INTEGER NOT NULL,                -- the lease number, which every write of a worker must match
@@ -222,21 +251,22 @@ CREATE TABLE outcome (
   started_at INTEGER NOT NULL,
   unit INTEGER NOT NULL,                 -- the number of the frequency cap unit that the attempt spent
   spent_at INTEGER,                      -- when the attempt counted against frequency caps, if it may have arrived
-  PRIMARY KEY (nid, ch)
+  cause TEXT NOT NULL DEFAULT '',        -- the cause of the suppression, the scope of the cap, or 'stop' if the provider refused after a STOP
+  PRIMARY KEY (nid, ordinal)
 ) WITHOUT ROWID;
 CREATE INDEX outcome_reason ON outcome (reason, nid, d) WHERE state <> 'sent';
 CREATE INDEX outcome_spent ON outcome (spent_at) WHERE spent_at IS NOT NULL;
 CREATE INDEX outcome_state ON outcome (state, nid, d) WHERE state <> 'sent';
-CREATE INDEX outcome_unknown ON outcome (nid, ch) WHERE state = 'unknown';
+CREATE INDEX outcome_unknown ON outcome (nid, ordinal) WHERE state = 'unknown';
 
--- Current and ended pauses. An empty type, channel, account, tenant or ord matches everything.
+-- Current and ended pauses. An empty type, channel, account, tenant or send_order matches everything.
 CREATE TABLE pause (
   id TEXT PRIMARY KEY,
   type TEXT NOT NULL,
   channel TEXT NOT NULL,
   account TEXT NOT NULL,
   tenant TEXT NOT NULL,
-  ord TEXT NOT NULL,                     -- the order: claim_first or send_first
+  send_order TEXT NOT NULL,              -- the order: claim_first or send_first
   cause TEXT NOT NULL,
   why TEXT NOT NULL,
   placed_by TEXT NOT NULL,               -- the creator, such as an API key's name
@@ -261,10 +291,10 @@ CREATE TABLE probe (
 -- Unfinished deliveries.
 CREATE TABLE queue (
   nid BLOB NOT NULL,                     -- the notification's ID
-  ch INTEGER NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal INTEGER NOT NULL,              -- the delivery's ordinal within its notification
   d INTEGER NOT NULL,                    -- delivery.d
   lane INTEGER NOT NULL,                 -- lane.id
-  ord TEXT NOT NULL,                     -- the order: claim_first or send_first
+  send_order TEXT NOT NULL,              -- the order: claim_first or send_first
   capped INTEGER NOT NULL,               -- whether the delivery has frequency caps
   state TEXT NOT NULL,                   -- pending, leased or sending (permitted)
   reason TEXT NOT NULL,                  -- why a pending delivery is waiting
@@ -281,23 +311,23 @@ CREATE TABLE queue (
   maybe INTEGER NOT NULL,                -- the number of attempts that may have reached the recipient
   fails INTEGER NOT NULL,                -- failed attempts, which determine the backoff
   cancel TEXT NOT NULL,                  -- the reason of a requested cancellation, or ''
-  PRIMARY KEY (nid, ch)
+  PRIMARY KEY (nid, ordinal)
 ) WITHOUT ROWID;
 CREATE INDEX queue_due ON queue (lane, due) WHERE state = 'pending';
 CREATE INDEX queue_expires ON queue (expires_at) WHERE state = 'pending';
-CREATE INDEX queue_open ON queue (nid, ch) WHERE fence > 0 AND ended = '';
-CREATE INDEX queue_paused ON queue (nid, ch) WHERE timed AND reason = 'paused';
+CREATE INDEX queue_open ON queue (nid, ordinal) WHERE fence > 0 AND ended = '';
+CREATE INDEX queue_paused ON queue (nid, ordinal) WHERE timed AND reason = 'paused';
 CREATE INDEX queue_timed ON queue (due, lane, reason, timed) WHERE timed;
 
 -- Receipts for deliveries that the ledger does not have, kept for a few days. Other receipts are in evidence.
 CREATE TABLE receipt (
   nid BLOB NOT NULL,                     -- the notification's ID
-  ch INTEGER NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal INTEGER NOT NULL,              -- the delivery's ordinal within its notification
   kind TEXT NOT NULL,
   message TEXT NOT NULL,                 -- the provider's message ID
   body TEXT NOT NULL,
   at INTEGER NOT NULL,
-  PRIMARY KEY (nid, ch, kind, message)
+  PRIMARY KEY (nid, ordinal, kind, message)
 ) WITHOUT ROWID;
 
 -- The ledger's home region, recorded by the first node that has one.
@@ -355,7 +385,15 @@ CREATE TABLE suppression (
   since INTEGER NOT NULL,                -- when the address became invalid, or else the same as at
   ended_at INTEGER NOT NULL DEFAULT 0,
   ended_by TEXT NOT NULL DEFAULT '',
-  ended_why TEXT NOT NULL DEFAULT ''
+  ended_why TEXT NOT NULL DEFAULT '',
+  nid BLOB,                              -- with ordinal, the delivery that caused an automatic suppression
+  ordinal INTEGER NOT NULL DEFAULT 0,    -- the delivery's ordinal within its notification
+  account TEXT NOT NULL DEFAULT '',      -- the account that reported an opt-out
+  sender TEXT NOT NULL DEFAULT '',       -- a number or messaging service of the account
+  list TEXT NOT NULL DEFAULT '',         -- the provider's stream, group or contact list
+  topic TEXT NOT NULL DEFAULT '',        -- the part of the list that an opt-in rejoins
+  refusal INTEGER NOT NULL DEFAULT 0,    -- whether a STOP is known only because the provider refused an SMS
+  spares_codes INTEGER NOT NULL DEFAULT 0 -- whether an informal STOP lets one-time codes through
 ) WITHOUT ROWID;
 CREATE INDEX suppression_ended ON suppression (tenant, id) WHERE ended_at <> 0;
 CREATE INDEX suppression_ended_subject ON suppression (subject) WHERE ended_at <> 0;
@@ -363,17 +401,20 @@ CREATE UNIQUE INDEX suppression_in_force ON suppression (subject, channel, type,
 CREATE INDEX suppression_listed ON suppression (tenant, id) WHERE ended_at = 0;
 CREATE INDEX suppression_opt_out ON suppression ( iif(address GLOB '*[^-0-9A-Za-z@+_.() ]*', '', iif(channel = 'sms', substr(replace(replace(replace(replace(replace(address, ' ', ''), '-', ''), '.', ''), '(', ''), ')', ''), -6), lower(trim(address))))) WHERE ended_at = 0 AND placed_by = 'provider' AND cause IN ('stop', 'unsubscribe');
 
--- The dashboard's counts of accepted, replayed and finished notifications and deliveries.
+-- Counts of requests and deliveries, for the dashboard and for detecting a failing type.
 CREATE TABLE tally (
-  tenant TEXT NOT NULL,
+  tenant TEXT NOT NULL,                  -- '' for the sum over all tenants, which only the series outcomes has
+  series TEXT NOT NULL,                  -- 'activity' or 'outcomes'
   span INTEGER NOT NULL,                 -- the number of minutes that the row covers: 1 or 15
   minute INTEGER NOT NULL,               -- the first of them, in minutes since 1970 (UTC)
   type TEXT NOT NULL,
   channel TEXT NOT NULL,
+  metric TEXT NOT NULL,                  -- see tally.Metric
   state TEXT NOT NULL,
   reason TEXT NOT NULL,
+  above_ms INTEGER NOT NULL,             -- the lower limit of a histogram's bucket
   count INTEGER NOT NULL,
-  PRIMARY KEY (tenant, span, minute, type, channel, state, reason)
+  PRIMARY KEY (tenant, series, span, minute, type, channel, metric, state, reason, above_ms)
 ) WITHOUT ROWID;
 
 -- The last batch that each process added to tally, so that a retry is not counted twice.
@@ -390,15 +431,29 @@ CREATE TABLE terms (
   json TEXT NOT NULL UNIQUE
 );
 
+-- The message types that the ledger has run with.
+CREATE TABLE type_name (
+  name TEXT PRIMARY KEY,
+  configured INTEGER NOT NULL            -- whether the latest configuration has the type
+) WITHOUT ROWID;
+
+-- The former names of types, whose suppressions apply in both directions.
+CREATE TABLE type_rename (
+  type TEXT NOT NULL,
+  former TEXT NOT NULL,
+  declared INTEGER NOT NULL,             -- false if the type only appeared when the former name disappeared
+  PRIMARY KEY (type, former)
+) WITHOUT ROWID;
+
 -- Unsubscribes for the event feed, stored in the same commit as their suppression.
 CREATE TABLE unsubscription (
   nid BLOB NOT NULL,                     -- the notification's ID
-  ch INTEGER NOT NULL,                   -- the delivery's ordinal within its notification
+  ordinal INTEGER NOT NULL,              -- the delivery's ordinal within its notification
   suppression TEXT NOT NULL,
   tenant TEXT NOT NULL,
   type TEXT NOT NULL,
   at INTEGER NOT NULL,
   seq INTEGER,                           -- the event that reported it, or NULL until then
-  PRIMARY KEY (nid, ch, suppression)
+  PRIMARY KEY (nid, ordinal, suppression)
 ) WITHOUT ROWID;
 CREATE INDEX unsubscription_unpublished ON unsubscription (at) WHERE seq IS NULL;

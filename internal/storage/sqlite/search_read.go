@@ -45,7 +45,7 @@ func (k *searchReader) splitVerified(ids []notifier.ID) (seen []ledger.Seen, res
 
 // readMatching is like Read, but omits the deliveries.
 func (k *searchReader) readMatching(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
-	const find = `SELECT n.nid, n.type, n.ord, n.key FROM json_each(?) s CROSS JOIN notification n ON n.n = s.value
+	const find = `SELECT n.nid, n.type, n.send_order, n.key FROM json_each(?) s CROSS JOIN notification n ON n.n = s.value
 		WHERE n.tenant = ? AND ? IN ('', n.recipient) AND n.accepted_at >= ? AND n.accepted_at < ?
 			AND (? = '' OR instr(n.key, ? || '/') = 1)`
 	numbers, err := k.rowNumbersJSON(ids)
@@ -66,12 +66,12 @@ func (k *searchReader) readMatching(ctx context.Context, ids []notifier.ID) (see
 
 // addDeliveries adds the deliveries on the searched channel to seen.
 func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) error {
-	const ended = `SELECT o.nid, o.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, o.state, o.reason, o.provider_id, 0, o.finished_at,
-			o.attempt_reason, o.maybe + (o.called AND o.outcome IN ` + ledger.MayHaveArrivedSQL + `), iif(o.called, o.owner, ''), ` + isCopySQL + `,
+	const ended = `SELECT o.nid, o.ordinal, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, o.state, o.reason, o.provider_id, 0, o.finished_at,
+			o.cause, o.maybe + (o.called AND o.outcome IN ` + ledger.MayHaveArrivedSQL + `), iif(o.called, o.owner, ''), ` + isCopySQL + `,
 			iif(?, ` + awaitsReceiptSQL + `, false) FROM json_each(?) s
 		CROSS JOIN notification n ON n.n = s.value CROSS JOIN outcome o ON o.nid = n.nid CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
 		WHERE ? IN ('', l.channel)`
-	open := `SELECT q.nid, q.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + shownReasonSQL + `, '', due, 0, '', 0, '', ` + isCopySQL + `, false FROM json_each(?) s
+	open := `SELECT q.nid, q.ordinal, coalesce(d.redrive_of + 1, 0), l.channel, l.account, ` + addressValueSQL + `, CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + shownReasonSQL + `, '', due, 0, '', 0, '', ` + isCopySQL + `, false FROM json_each(?) s
 		CROSS JOIN notification n ON n.n = s.value CROSS JOIN queue q ON q.nid = n.nid CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane
 		WHERE ? IN ('', l.channel)`
 	of, ids := make(map[notifier.ID]*ledger.Seen, len(seen)), make([]notifier.ID, len(seen))
@@ -119,7 +119,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 
 // readEvidence reads the evidence about the notifications' deliveries, such as receipts and resolutions.
 func (k *searchReader) readEvidence(ctx context.Context, numbers string) (map[notifier.DeliveryID][]ledger.EvidenceSummary, error) {
-	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner, e.person FROM json_each(?) s
+	const find = `SELECT e.nid, e.ordinal, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at, e.owner, e.person FROM json_each(?) s
 		CROSS JOIN notification n ON n.n = s.value CROSS JOIN evidence e ON e.nid = n.nid WHERE e.kind <> 'lookup_none' ORDER BY e.at`
 	all := make(map[notifier.DeliveryID][]ledger.EvidenceSummary)
 	err := k.yielder.queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {

@@ -15,11 +15,11 @@ import (
 // arrived or is in flight. A send's time is the start of the attempt or, if unknown, of the lease. Spent stops at the
 // first error from yield and returns it.
 func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(ledger.Spent) error) error {
-	const spent = `SELECT s.nid, s.ch, s.unit, s.at, l.channel, d.caps, d.redrive_of + 1, d.send_at, coalesce(t.json, '') FROM (
-			SELECT nid, ch, d, unit, spent_at AS at FROM outcome WHERE spent_at IS NOT NULL AND spent_at >= ?
-			UNION ALL SELECT nid, ch, d, unit, spent_at FROM attempt WHERE spent_at IS NOT NULL AND spent_at >= ?
-			UNION ALL SELECT nid, ch, d, maybe + 1, leased_at FROM queue WHERE capped AND leased_at >= ?
-				AND (state = 'sending' OR state = 'leased' AND ord <> 'claim_first')
+	const spent = `SELECT s.nid, s.ordinal, s.unit, s.at, l.channel, d.caps, d.redrive_of + 1, d.send_at, coalesce(t.json, '') FROM (
+			SELECT nid, ordinal, d, unit, spent_at AS at FROM outcome WHERE spent_at IS NOT NULL AND spent_at >= ?
+			UNION ALL SELECT nid, ordinal, d, unit, spent_at FROM attempt WHERE spent_at IS NOT NULL AND spent_at >= ?
+			UNION ALL SELECT nid, ordinal, d, maybe + 1, leased_at FROM queue WHERE capped AND leased_at >= ?
+				AND (state = 'sending' OR state = 'leased' AND send_order <> 'claim_first')
 		) s CROSS JOIN delivery d ON d.d = s.d CROSS JOIN lane l ON l.id = d.lane LEFT JOIN terms t ON t.id = d.terms`
 	from, terms := toMicros(since), corrupt.TermsCache{}
 	err := queryEachRow(ctx, l.urgentReads, spent, func(scan func(...any) error) error {

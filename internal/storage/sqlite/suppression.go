@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/notifier/notifier"
@@ -11,7 +12,7 @@ import (
 )
 
 const suppressionColumns = `s.id, s.tenant, s.address, s.recipient, s.channel, s.type, s.cause, s.evidence, s.placed_by, s.at, s.since,
-	s.ended_at, s.ended_by, s.ended_why`
+	s.ended_at, s.ended_by, s.ended_why, s.nid, s.ordinal, s.account, s.sender, s.list, s.topic, s.refusal, s.spares_codes`
 
 // Suppress creates a suppression and sets its ID, At and, if zero, Since. If one with
 // the same subject, channel, type and cause is active, it returns that one. A later
@@ -38,9 +39,10 @@ func (w *writer) insertSuppression(s notifier.Suppression) (notifier.Suppression
 	const (
 		same = `SELECT ` + suppressionColumns + ` FROM suppression s
 			WHERE s.subject = ? AND s.channel = ? AND s.type = ? AND s.cause = ? AND s.ended_at = 0`
-		insert = `INSERT INTO suppression (id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, at, since)
-			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
-		replace = `UPDATE suppression AS s SET since = excluded.since, evidence = ?, placed_by = excluded.placed_by, at = ?
+		insert = `INSERT INTO suppression (id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, at, since, ` + originColumns + `)
+			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ` + originValues + `)`
+		replace = `UPDATE suppression AS s SET since = excluded.since, evidence = ?, placed_by = excluded.placed_by, at = ?,
+				(` + originColumns + `) = (` + originValues + `)
 			FROM (SELECT ? AS since, ? AS placed_by) AS excluded WHERE s.id = ? AND ` + reach.ReplacesSQL
 	)
 	subject, channel, cause := s.Subject(), string(s.Channel), string(s.Cause)
@@ -49,28 +51,40 @@ func (w *writer) insertSuppression(s notifier.Suppression) (notifier.Suppression
 	}
 	s.Since = fromMicros(toMicros(s.Since))
 	s.Address = notifier.Address{Value: s.Address.Value}
-	var r row
-	for _, placed := range append([]string{subject}, s.FormerSubjects()...) {
-		var err error
-		if r, err = w.queryRow(same, placed, channel, s.Type, cause); err != nil {
-			return s, fmt.Errorf("check for an existing entry: %w", err)
-		}
-		if r != nil {
-			break
-		}
+	r, err := w.queryRow(same, subject, channel, s.Type, cause)
+	if err != nil {
+		return s, fmt.Errorf("check for an existing entry: %w", err)
 	}
+	origin := originArgs(&s.Origin)
 	if r == nil {
 		s.ID = notifier.SuppressionID(w.ids.nextID(w.now))
 		w.suppressions.add(s.Tenant, s.Recipient, s.Address.Value)
-		_, err := w.exec(insert, s.ID, s.Tenant, subject, s.Address.Value, s.Recipient, channel, s.Type, cause, s.Evidence, s.By, toMicros(s.At), toMicros(s.Since))
+		args := []any{s.ID, s.Tenant, subject, s.Address.Value, s.Recipient, channel, s.Type, cause, s.Evidence, s.By, toMicros(s.At), toMicros(s.Since)}
+		_, err := w.exec(insert, append(args, origin...)...)
 		return s, err
 	}
 	first := scanSuppression(r)
-	n, err := w.exec(replace, s.Evidence, toMicros(s.At), toMicros(s.Since), s.By, first.ID)
+	n, err := w.exec(replace, slices.Concat([]any{s.Evidence, toMicros(s.At)}, origin, []any{toMicros(s.Since), s.By, first.ID})...)
 	if n > 0 {
-		first.Since, first.Evidence, first.By, first.At = s.Since, s.Evidence, s.By, s.At
+		s.ID = first.ID
+		s.Address = first.Address
+		return s, err
 	}
 	return first, err
+}
+
+// originValues has a parameter for each of originColumns, which originArgs supplies.
+const (
+	originColumns = `nid, ordinal, account, sender, list, topic, refusal, spares_codes`
+	originValues  = `?, ?, ?, ?, ?, ?, ?, ?`
+)
+
+func originArgs(o *notifier.SuppressionOrigin) []any {
+	var nid any
+	if !o.Delivery.Notification.IsZero() {
+		nid = o.Delivery.Notification[:]
+	}
+	return []any{nid, int64(o.Delivery.Ordinal), o.Account, o.Sender, o.List, o.Topic, o.Refusal, o.SparesCodes}
 }
 
 func scanSuppression(r row) notifier.Suppression {
@@ -78,6 +92,10 @@ func scanSuppression(r row) notifier.Suppression {
 		ID: r.str(0), Tenant: r.str(1), Address: notifier.Address{Value: r.str(2)}, Recipient: r.str(3), Channel: notifier.Channel(r.str(4)),
 		Type: r.str(5), Cause: notifier.SuppressionCause(r.str(6)), Evidence: r.str(7), By: r.str(8), At: r.time(9), Since: r.time(10),
 		EndedAt: r.time(11), EndedBy: r.str(12), EndedWhy: r.str(13),
+		Origin: notifier.SuppressionOrigin{
+			Delivery: deliveryID(r.bytes(14), r.int(15)), Account: r.str(16), Sender: r.str(17), List: r.str(18), Topic: r.str(19),
+			Refusal: r.bool(20), SparesCodes: r.bool(21),
+		},
 	}
 }
 
@@ -88,8 +106,8 @@ func (w *writer) markSuppressed(d *ledger.Leased, names ...ledger.Entry) error {
 	if d.Terms.Fanout { // see Suppression.Matches
 		names = append(names, ledger.RecipientEntry(d.Tenant, notifier.Folded(d.Recipient)))
 	}
-	if d.Lane.Channel == notifier.ChannelSMS { // see Leased.Replied
-		names = append(names, ledger.AddressEntry("", d.Address.Value))
+	if err := w.markReplied(d); err != nil {
+		return fmt.Errorf("look up replies: %w", err)
 	}
 	if w.suppressions.excludesAll(names...) {
 		return nil
@@ -168,7 +186,11 @@ func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter)
 func listSuppressions(ctx context.Context, db querier, index, where string, args ...any) (out []notifier.Suppression, err error) {
 	return queryAll(ctx, db, "list the suppressions", `SELECT `+suppressionColumns+` FROM suppression s INDEXED BY `+index+` WHERE `+where, func(s *notifier.Suppression, scan func(...any) error) error {
 		var at, since, ended int64
-		err := scan(&s.ID, &s.Tenant, &s.Address.Value, &s.Recipient, &s.Channel, &s.Type, &s.Cause, &s.Evidence, &s.By, &at, &since, &ended, &s.EndedBy, &s.EndedWhy)
+		var nid []byte
+		o := &s.Origin
+		err := scan(&s.ID, &s.Tenant, &s.Address.Value, &s.Recipient, &s.Channel, &s.Type, &s.Cause, &s.Evidence, &s.By, &at, &since, &ended, &s.EndedBy, &s.EndedWhy,
+			&nid, &o.Delivery.Ordinal, &o.Account, &o.Sender, &o.List, &o.Topic, &o.Refusal, &o.SparesCodes)
+		o.Delivery.Notification = idFromBytes(nid)
 		s.At, s.Since, s.EndedAt = fromMicros(at), fromMicros(since), fromMicros(ended)
 		return err
 	}, args...)

@@ -12,9 +12,9 @@ import (
 
 // Addressees returns the addressee of each delivery of a tenant's notifications.
 func (l *Ledger) Addressees(ctx context.Context, tenant string, ids []notifier.ID) (out []addressee.Addressee, err error) {
-	const find = `SELECT x.nid, x.ch, n.type, n.recipient, ` + addressValueSQL + `, ` + isCopySQL + `
-		FROM (SELECT o.nid, o.ch, o.d, ` + outcomeParentSQL + ` AS n FROM json_each(?1) s CROSS JOIN outcome o ON o.nid = unhex(s.value)
-			UNION ALL SELECT q.nid, q.ch, q.d, ` + queueParentSQL + ` FROM json_each(?1) s CROSS JOIN queue q ON q.nid = unhex(s.value)) x
+	const find = `SELECT x.nid, x.ordinal, n.type, n.recipient, ` + addressValueSQL + `, ` + isCopySQL + `
+		FROM (SELECT o.nid, o.ordinal, o.d, ` + outcomeParentSQL + ` AS n FROM json_each(?1) s CROSS JOIN outcome o ON o.nid = unhex(s.value)
+			UNION ALL SELECT q.nid, q.ordinal, q.d, ` + queueParentSQL + ` FROM json_each(?1) s CROSS JOIN queue q ON q.nid = unhex(s.value)) x
 		CROSS JOIN notification n ON n.n = x.n CROSS JOIN delivery d ON d.d = x.d CROSS JOIN lane l ON l.id = d.lane WHERE n.tenant = ?2`
 	wanted := make([]string, len(ids))
 	for i, id := range ids {

@@ -24,7 +24,8 @@ type suppressionFilter struct {
 // startLoading loads the existing suppressions in the background, once the channel after is closed. The writer adds new
 // ones. If loading fails, every delivery is looked up in the database.
 func (s *suppressionFilter) startLoading(db *sql.DB, after <-chan struct{}) {
-	const all = `SELECT tenant, recipient, address FROM suppression NOT INDEXED WHERE ended_at = 0`
+	const all = `SELECT tenant, recipient, address FROM suppression NOT INDEXED WHERE ended_at = 0
+		UNION ALL SELECT '', '', address FROM consent WHERE channel = 'sms'`
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop, s.loaded = stop, make(chan struct{})
 	go func() {
@@ -55,6 +56,13 @@ func (s *suppressionFilter) add(tenant, recipient, address string) {
 	for _, other := range spelling.OtherNumbers(notifier.Folded(address)) {
 		s.set(ledger.AddressEntry(tenant, other))
 	}
+}
+
+// addConsent sets the bits of an address that has a consent, which belongs to no tenant.
+func (s *suppressionFilter) addConsent(address string) { s.add("", "", address) }
+
+func (s *suppressionFilter) excludesConsent(address string) bool {
+	return s.excludesAll(ledger.AddressEntry("", address))
 }
 
 func (s *suppressionFilter) set(name ledger.Entry) {

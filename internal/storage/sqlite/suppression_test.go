@@ -10,38 +10,38 @@ import (
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// Earlier releases stored a token's suppression without normalizing its case. It still matches either case.
-func TestSuppressed_TokenKeptInCapitals(t *testing.T) {
+// Earlier releases stored a token's suppression without normalizing its case. After the migration, it matches either case,
+// and two spellings of one token leave one active suppression.
+func TestMigrate_TokenKeptInCapitals(t *testing.T) {
 	t.Parallel()
-	l := openTestLedger(t)
-	small := strings.Repeat("0a", 32)
-	capitals := strings.ToUpper(small)
-	s, err := l.Suppress(t.Context(), notifier.Suppression{Tenant: "shop", Address: notifier.Address{Value: capitals}, Cause: notifier.CauseOperator})
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = l.writeAndWait(t.Context(), func(w *writer) error {
-		if _, err := w.exec(`UPDATE suppression SET subject = ?`, notifier.Child("shop", "address", capitals)); err != nil {
+	path := filepath.Join(t.TempDir(), "notifier.db")
+	l, err := Open(t.Context(), path)
+	requireNoError(t, err)
+	alone, twice := strings.Repeat("0a", 32), strings.Repeat("0b", 32)
+	suppress := func(token string) {
+		s, err := l.Suppress(t.Context(), notifier.Suppression{Tenant: "shop", Address: notifier.Address{Value: token}, Cause: notifier.CauseOperator})
+		requireNoError(t, err)
+		requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
+			_, err := w.exec(`UPDATE suppression SET subject = ? WHERE id = ?`, notifier.Child("shop", "address", token), s.ID)
 			return err
-		}
-		for _, token := range []string{small, capitals} {
-			d := ledger.Leased{Delivery: notifier.Delivery{Tenant: "shop", Address: notifier.Address{Value: token}}}
-			if err := w.markSuppressed(&d, ledger.AddressEntry("shop", token)); d.Suppressed != s.ID || err != nil {
-				t.Errorf("%s: got %q, %v; want %s", token, d.Suppressed, err, s.ID)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
+		}))
 	}
-	again, err := l.Suppress(t.Context(), notifier.Suppression{Tenant: "shop", Address: notifier.Address{Value: small}, Cause: notifier.CauseOperator})
-	if err != nil || again.ID != s.ID {
-		t.Errorf("placed again: got %s, %v; want the first, %s", again.ID, err, s.ID)
-	}
-	list, err := l.Suppressions(t.Context(), notifier.SuppressionFilter{Tenant: "shop", Address: small, Limit: 10})
-	if err != nil || len(list) != 1 || list[0].ID != s.ID {
-		t.Errorf("listed: got %+v, %v; want the one", list, err)
+	suppress(strings.ToUpper(alone))
+	suppress(strings.ToUpper(twice))
+	suppress(twice)
+	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
+		return w.execScript(undoFormat + `PRAGMA user_version = 23`)
+	}))
+	requireNoError(t, l.Close())
+
+	l, err = Open(t.Context(), path)
+	requireNoError(t, err)
+	defer l.Close()
+	for _, token := range []string{alone, strings.ToUpper(alone), twice} {
+		list, err := l.Suppressions(t.Context(), notifier.SuppressionFilter{Tenant: "shop", Address: token, Limit: 10})
+		if err != nil || len(list) != 1 {
+			t.Errorf("%s: got %+v, %v; want one", token, list, err)
+		}
 	}
 }
 

@@ -115,7 +115,7 @@ func (w *writer) recoverLease(h *queueRow, t *notifier.Terms) (notifier.State, n
 
 // readLapses sets h.Lapses and h.TimeLeft.
 func (w *writer) readLapses(h *queueRow, t *notifier.Terms) error {
-	const read = `SELECT (SELECT count(*) FROM attempt WHERE nid = ? AND ch = ? AND ended = 'lapsed'), expires_at FROM queue WHERE d = ?`
+	const read = `SELECT (SELECT count(*) FROM attempt WHERE nid = ? AND ordinal = ? AND ended = 'lapsed'), expires_at FROM queue WHERE d = ?`
 	r, err := w.queryRow(read, h.id.Notification[:], int64(h.id.Ordinal), h.d)
 	if err != nil || r == nil {
 		return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // A ledger whose schema predates the per-minute counts (tallies) starts counting after migration, and still lists its
@@ -23,7 +24,7 @@ func TestOpen_MigratesTallies(t *testing.T) {
 	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: stored[0].Leased[0].LeaseID(), State: notifier.StateDead}})
 	requireNoError(t, err)
 	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
-		return w.execScript(undoCapPauses + `DROP TABLE tally; DROP TABLE tally_added; PRAGMA user_version = 8`)
+		return w.execScript(undoLaterMigrations + `DROP TABLE tally; DROP TABLE tally_added; PRAGMA user_version = 8`)
 	}))
 	requireNoError(t, l.Close())
 
@@ -33,7 +34,7 @@ func TestOpen_MigratesTallies(t *testing.T) {
 		requireNoError(t, err)
 		sent := ledger.TenantTally{Tenant: in.Tenant, Tally: ledger.Tally{From: now, Type: in.Type, State: notifier.StateSent, Count: 1}}
 		requireNoError(t, l.AddTallies(t.Context(), "me", n+1, []ledger.TenantTally{sent}))
-		if got, err := l.Tallies(t.Context(), in.Tenant, now, time.Hour); err != nil || len(got) != 1 || got[0].Count != n+1 {
+		if got, err := l.Tallies(t.Context(), tally.Activity(in.Tenant), now, time.Hour); err != nil || len(got) != 1 || got[0].Count != n+1 {
 			t.Errorf("got %+v, %v; want %d that were sent", got, err, n+1)
 		}
 		if got, err := l.Unresolved(t.Context(), in.Tenant); err != nil || len(got) != 1 || got[0].Count != 1 {

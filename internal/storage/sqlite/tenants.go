@@ -5,13 +5,11 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/addressee"
 	"github.com/notifier/notifier/internal/storage/ledger"
-	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // ListTenants returns the tenants that have notifications (see HasTenant) or active suppressions.
@@ -19,7 +17,7 @@ func (l *Ledger) ListTenants(ctx context.Context) (tenants []string, err error) 
 	// The recursion reads one index entry per table and tenant. DISTINCT would read every row.
 	const list = `WITH RECURSIVE t(tenant) AS (SELECT '' UNION ALL SELECT (SELECT min(tenant) FROM (
 				SELECT min(i.tenant) AS tenant FROM idem i WHERE i.tenant > t.tenant
-				UNION ALL SELECT min(y.tenant) FROM tally y WHERE y.tenant > t.tenant
+				UNION ALL SELECT min(y.tenant) FROM tally y WHERE y.tenant > t.tenant AND ` + ledger.HasDeliveriesSQL + `
 				UNION ALL SELECT min(s.tenant) FROM suppression s WHERE s.tenant > t.tenant AND s.ended_at = 0) candidates)
 			FROM t WHERE t.tenant IS NOT NULL)
 		SELECT tenant FROM t WHERE tenant <> ''`
@@ -30,14 +28,14 @@ func (l *Ledger) ListTenants(ctx context.Context) (tenants []string, err error) 
 	if err != nil {
 		return nil, fmt.Errorf("list tenants: %w", err)
 	}
-	return slices.DeleteFunc(tenants, tally.IsDerived), nil
+	return tenants, nil
 }
 
 // HasTenant reports whether the ledger holds notifications of a tenant. The notification table
 // has no index by tenant, so it reads two tables that do: idempotency keys cover recent and
 // unfinished notifications, and tallies are kept as long as the records of older ones.
 func (l *Ledger) HasTenant(ctx context.Context, tenant string) (found bool, err error) {
-	const find = `SELECT EXISTS (SELECT 1 FROM idem WHERE tenant = ?1) OR EXISTS (SELECT 1 FROM tally WHERE tenant = ?1)`
+	const find = `SELECT EXISTS (SELECT 1 FROM idem WHERE tenant = ?1) OR EXISTS (SELECT 1 FROM tally WHERE tenant = ?1 AND ` + ledger.HasDeliveriesSQL + `)`
 	if err := l.urgentReads.QueryRowContext(ctx, find, tenant).Scan(&found); err != nil {
 		return false, fmt.Errorf("look for notifications of tenant %q: %w", tenant, err)
 	}

@@ -12,8 +12,8 @@ import (
 func (l *Ledger) ScanTickets(ctx context.Context, s ledger.TicketScan) (found []ledger.Ticket, next notifier.ID, err error) {
 	const (
 		pageEnd = `SELECT nid FROM outcome WHERE nid < ? ORDER BY nid DESC LIMIT 1 OFFSET ?`
-		find    = `SELECT o.nid, o.ch, l.account, d.address, o.provider_id, o.finished_at, coalesce(t.json, ''),
-				coalesce((SELECT min(reason) FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND +e.kind = 'receipt_rejected'), '')
+		find    = `SELECT o.nid, o.ordinal, l.account, d.address, o.provider_id, o.finished_at, coalesce(t.json, ''),
+				coalesce((SELECT min(reason) FROM evidence e WHERE e.nid = o.nid AND e.ordinal = o.ordinal AND +e.kind = 'receipt_rejected'), '')
 			FROM outcome o CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane LEFT JOIN terms t ON t.id = d.terms
 			WHERE o.nid >= ? AND o.nid < ? AND o.finished_at >= ? AND o.finished_at < ? AND o.state = 'sent' AND o.provider_id <> ''
 				AND o.owner <> ? AND l.channel = ? ORDER BY o.nid DESC`

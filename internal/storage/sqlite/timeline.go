@@ -116,14 +116,15 @@ func attemptFromRow(r row) notifier.AttemptView {
 }
 
 func (r *timelineReader) readOutcomes(byID scanKeys[*timeline]) error {
-	const ends = `SELECT nid, ch, fence, owner, outcome, attempt_reason, provider_status, provider_id, started_at, finished_at, state, reason, called, d
-		FROM outcome WHERE nid BETWEEN ? AND ? ORDER BY nid, ch`
+	const ends = `SELECT nid, ordinal, fence, owner, outcome, attempt_reason, provider_status, provider_id, started_at, finished_at, state, reason, called, d, cause
+		FROM outcome WHERE nid BETWEEN ? AND ? ORDER BY nid, ordinal`
 	return byID.forEachRow(r, ends, func(t *timeline, o row) error {
 		record, err := t.addRecord(o.int(1), o.int(13))
 		if err != nil {
 			return err
 		}
-		record.End = &ledger.End{Attempt: attemptFromRow(o), State: notifier.State(o.str(10)), Reason: notifier.Reason(o.str(11)), Called: o.bool(12)}
+		record.End = &ledger.End{Attempt: attemptFromRow(o), State: notifier.State(o.str(10)), Reason: notifier.Reason(o.str(11)), Called: o.bool(12),
+			Cause: notifier.SuppressionCause(o.str(14))}
 		return nil
 	})
 }
@@ -136,7 +137,7 @@ var shownReasonSQL = `CASE WHEN timed AND due <= ? THEN 'due' WHEN EXISTS (SELEC
 	AND NOT EXISTS (SELECT 1 FROM entity e WHERE e.nid = q.nid) THEN 'stale' ELSE reason END`
 
 func (r *timelineReader) readQueued(byID scanKeys[*timeline]) error {
-	open := `SELECT nid, ch, d, fence, owner, state, ` + shownReasonSQL + `, due, leased_at FROM queue q WHERE nid BETWEEN ? AND ? ORDER BY nid, ch`
+	open := `SELECT nid, ordinal, d, fence, owner, state, ` + shownReasonSQL + `, due, leased_at FROM queue q WHERE nid BETWEEN ? AND ? ORDER BY nid, ordinal`
 	return byID.forEachRow(r, open, func(t *timeline, q row) error {
 		record, err := t.addRecord(q.int(1), q.int(2))
 		if err != nil {
@@ -155,12 +156,15 @@ func (r *timelineReader) readQueued(byID scanKeys[*timeline]) error {
 
 // readNotifications returns the deliveries of the notifications that it found.
 func (r *timelineReader) readNotifications(timelines []*timeline) (deliveries []*deliveryRow, err error) {
-	const find = `SELECT n, deliveries, tenant, key, type, recipient, ord, policy_version, accepted_at, send_at, expires_at, repeats
+	const find = `SELECT n, deliveries, tenant, key, type, recipient, send_order, policy_version, accepted_at, send_at, expires_at, repeats, label IS NOT NULL, label
 		FROM notification WHERE n BETWEEN ? AND ? ORDER BY n`
 	err = scanByNumber(timelines, func(t *timeline) int64 { return t.number }).forEachRow(r, find, func(t *timeline, n row) error {
 		t.notification = &notifier.Notification{
 			ID: t.id, Tenant: n.str(2), Key: n.str(3), Type: n.str(4), Recipient: n.str(5), Order: notifier.Order(n.str(6)), PolicyVersion: n.str(7),
 			AcceptedAt: n.time(8), SendAt: n.time(9), ExpiresAt: n.time(10), Repeats: int(n.int(11)),
+		}
+		if n.bool(12) {
+			ledger.SetLabel(t.notification, n.str(13))
 		}
 		t.rows = make([]deliveryRow, len(t.records))
 		for i := range t.records {
@@ -260,8 +264,8 @@ func (r *timelineReader) readAttachmentLists(byID scanKeys[*timeline]) error {
 }
 
 func (r *timelineReader) readEvidence(byID scanKeys[*timeline]) error {
-	const late = `SELECT nid, ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, at, kind, person, why
-		FROM evidence WHERE nid BETWEEN ? AND ? ORDER BY nid, ch, fence, owner, kind`
+	const late = `SELECT nid, ordinal, fence, owner, outcome, reason, provider_status, provider_id, started_at, at, kind, person, why, cause
+		FROM evidence WHERE nid BETWEEN ? AND ? ORDER BY nid, ordinal, fence, owner, kind`
 	return byID.forEachRow(r, late, func(t *timeline, e row) error {
 		record, err := t.records.At(int(e.int(1)))
 		if err != nil {
@@ -274,15 +278,16 @@ func (r *timelineReader) readEvidence(byID scanKeys[*timeline]) error {
 		if at < 0 {
 			at = len(record.Evidence)
 		}
-		learned := ledger.EvidenceEntry{Attempt: attemptFromRow(e), Kind: ledger.EvidenceKind(e.str(10)), By: e.str(11), Why: e.str(12)}
+		learned := ledger.EvidenceEntry{Attempt: attemptFromRow(e), Kind: ledger.EvidenceKind(e.str(10)), By: e.str(11), Why: e.str(12),
+			Cause: notifier.SuppressionCause(e.str(13))}
 		record.Evidence = slices.Insert(record.Evidence, at, learned)
 		return nil
 	})
 }
 
 func (r *timelineReader) readEarlierAttempts(byID scanKeys[*timeline]) error {
-	const ends = `SELECT nid, ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, finished_at, maybe
-		FROM attempt WHERE nid BETWEEN ? AND ? ORDER BY nid, ch, fence`
+	const ends = `SELECT nid, ordinal, fence, owner, outcome, reason, provider_status, provider_id, started_at, finished_at, maybe
+		FROM attempt WHERE nid BETWEEN ? AND ? ORDER BY nid, ordinal, fence`
 	return byID.forEachRow(r, ends, func(t *timeline, a row) error {
 		record, err := t.records.At(int(a.int(1)))
 		if err != nil {

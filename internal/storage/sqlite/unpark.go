@@ -12,10 +12,10 @@ import (
 // Unpark makes up to limit parked deliveries of a lane due, and returns their number. It takes those that have waited
 // longest in each sub-lane. See ledger.Return.Park. It is meant for the delivery engine.
 func (l *Ledger) Unpark(ctx context.Context, lane notifier.Lane, limit int) (n int, err error) {
-	find := `SELECT q.nid, q.ch, q.lane, q.reason FROM lane l CROSS JOIN queue q INDEXED BY queue_due
+	find := `SELECT q.nid, q.ordinal, q.lane, q.reason FROM lane l CROSS JOIN queue q INDEXED BY queue_due
 		WHERE l.channel = ? AND l.account = ? AND l.priority >= ? AND l.priority < ? || '0'
 			AND q.state = 'pending' AND q.lane = l.id AND q.due BETWEEN ? AND ? AND q.reason IN ` + waitreason.Parked.SQL() + ` LIMIT ? + 0`
-	const unpark = `UPDATE queue SET reason = 'due', timed = 0, due = ? WHERE nid = ? AND ch = ? AND state = 'pending' AND reason = ?`
+	const unpark = `UPDATE queue SET reason = 'due', timed = 0, due = ? WHERE nid = ? AND ordinal = ? AND state = 'pending' AND reason = ?`
 	type parked struct {
 		releasable
 		reason string

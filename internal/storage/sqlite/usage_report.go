@@ -25,7 +25,7 @@ func (l *Ledger) UsagePageEnd(ctx context.Context, from, to notifier.ID, limit i
 // CountUsage calls add with the attempts that may have arrived, of the notifications in [from, to).
 func (l *Ledger) CountUsage(ctx context.Context, q *usage.Query, from, to notifier.ID, add func(usage.Count)) error {
 	const (
-		attempts = `SELECT d, ch, owner, outcome = 'sent' AS accepted FROM `
+		attempts = `SELECT d, ordinal, owner, outcome = 'sent' AS accepted FROM `
 		inRange  = ` AND nid >= ?1 AND nid < ?2 AND iif(started_at, started_at, finished_at) BETWEEN ?3 AND ?4 - 1`
 		count    = `SELECT g.tenant, g.type, l.channel, l.account, coalesce(` + termsSQL + ` ->> '$.country', ''), g.backup, g.accepted,
 				coalesce(` + termsSQL + ` ->> '$.segments', 0), g.attempts

@@ -176,7 +176,7 @@ func TestWriter_OutcomeRowIsUnique(t *testing.T) {
 	}
 	// Insert a queue row for a finished delivery. The outcome table's primary key must reject a second outcome.
 	err = l.writeAndWait(t.Context(), func(w *writer) error {
-		_, err := w.exec(`INSERT INTO queue SELECT o.nid, o.ch, o.d, q.lane, q.ord, 0, 'leased', '', 0, 1, NULL, 'me', '', 0, 0, 0, q.expires_at, 0, 0, 0, ''
+		_, err := w.exec(`INSERT INTO queue SELECT o.nid, o.ordinal, o.d, q.lane, q.send_order, 0, 'leased', '', 0, 1, NULL, 'me', '', 0, 0, 0, q.expires_at, 0, 0, 0, ''
 			FROM outcome o, queue q`)
 		return err
 	})

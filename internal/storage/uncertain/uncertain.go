@@ -18,11 +18,11 @@ func CandidatesSQL(p notifier.Possibility, followsSQL string) string {
 	condition := `o.state <> 'sent' AND ` + hasEffectSQL("o")
 	if p == notifier.PossiblyDuplicated {
 		// This counts the earlier deliveries that cannot have arrived, because an unfinished one has no row to check.
-		earlierMayHaveArrived := `o.ch > (SELECT count(*) FROM outcome earlier
-			WHERE earlier.nid = o.nid AND earlier.nid >= @from AND earlier.nid < @to AND earlier.ch < o.ch
+		earlierMayHaveArrived := `o.ordinal > (SELECT count(*) FROM outcome earlier
+			WHERE earlier.nid = o.nid AND earlier.nid >= @from AND earlier.nid < @to AND earlier.ordinal < o.ordinal
 				AND NOT ` + mayHaveArrivedSQL("earlier") + `)`
 		condition = `o.maybe > 1 OR o.maybe = 1 AND ` + lastCallSQL("o") + `
-			OR o.ch > 0 AND ` + mayHaveArrivedSQL("o") + ` AND ` + followsSQL + ` AND ` + earlierMayHaveArrived
+			OR o.ordinal > 0 AND ` + mayHaveArrivedSQL("o") + ` AND ` + followsSQL + ` AND ` + earlierMayHaveArrived
 	}
 	return ` FROM outcome o WHERE o.nid >= @from AND o.nid < @to AND o.finished_at >= @endedSince AND (` + condition + `)
 		ORDER BY o.nid DESC LIMIT @n`
@@ -42,5 +42,5 @@ func hasEffectSQL(row string) string {
 // mayHaveArrivedSQL is like hasEffectSQL, but also allows for later evidence, such as a receipt.
 func mayHaveArrivedSQL(row string) string {
 	return fmt.Sprintf(`(%[2]s OR EXISTS (SELECT 1 FROM evidence e
-		WHERE e.nid = %[1]s.nid AND e.nid >= @from AND e.nid < @to AND e.ch = %[1]s.ch AND e.kind NOT IN ('redrive', 'cancel')))`, row, hasEffectSQL(row))
+		WHERE e.nid = %[1]s.nid AND e.nid >= @from AND e.nid < @to AND e.ordinal = %[1]s.ordinal AND e.kind NOT IN ('redrive', 'cancel')))`, row, hasEffectSQL(row))
 }

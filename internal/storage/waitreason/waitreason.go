@@ -66,6 +66,7 @@ var table = map[notifier.Reason]Column{
 	notifier.ReasonRedisDown:      Timed | StopsRoute,
 	notifier.ReasonEntityBusy:     0,
 	notifier.ReasonNextChannel:    Withheld,
+	notifier.ReasonPossibleRename: Timed | Withheld | Postpones | StopsRoute | Rechecked,
 }
 
 // Has reports whether r has the property c. It is false for a reason that is not in the table.

@@ -30,7 +30,7 @@ func ReadOpenLeases(t testing.TB, path string) []OpenLease {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	rows, err := db.QueryContext(context.Background(), `SELECT nid, ch, fence, ord, state = 'sending' FROM queue WHERE state <> 'pending'`)
+	rows, err := db.QueryContext(context.Background(), `SELECT nid, ordinal, fence, send_order, state = 'sending' FROM queue WHERE state <> 'pending'`)
 	if err != nil {
 		t.Fatalf("read the dead ledger: %v", err)
 	}

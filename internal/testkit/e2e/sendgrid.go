@@ -34,6 +34,7 @@ type SendGridEvent struct {
 	MessageID string              `json:"sg_message_id"`
 	Timestamp int64               `json:"timestamp"`
 	Status    string              `json:"status,omitempty"`
+	Group     string              `json:"asm_group_id,omitempty"`
 }
 
 // AddSendGridWebhook makes the email account of an installation accept SendGrid's events.

@@ -50,6 +50,14 @@ func (c SMSCustomers) Reply(s *Server, customer int, text, sid string) {
 // ReplyThrough is like Reply, for a server with a public_url, which the signature covers.
 func (c SMSCustomers) ReplyThrough(publicURL string, s *Server, customer int, text, sid string) {
 	c.Helper()
+	if status := c.PostReply(publicURL, s, customer, text, sid); status != http.StatusOK {
+		c.Fatalf("%s: got status %d", text, status)
+	}
+}
+
+// PostReply is like ReplyThrough, but returns the response's status instead of checking it.
+func (c SMSCustomers) PostReply(publicURL string, s *Server, customer int, text, sid string) (status int) {
+	c.Helper()
 	const path = "/v1/receipts/sms.main"
 	if sid == "" {
 		sid = rand.Text()
@@ -64,9 +72,8 @@ func (c SMSCustomers) ReplyThrough(publicURL string, s *Server, customer int, te
 	if err != nil {
 		c.Fatal(err)
 	}
-	if res.Body.Close(); res.StatusCode != http.StatusOK {
-		c.Fatalf("%s: got %s", text, res.Status)
-	}
+	defer res.Body.Close()
+	return res.StatusCode
 }
 
 // WantSMS sends an SMS through each server, and checks in the provider's log whether it was sent.

@@ -92,6 +92,7 @@ func Run(t *testing.T, open Open) {
 		{"pause matching", pauseMatchRows},
 		{"suppression", suppressionRows},
 		{"opt-outs reported by providers", optOutRows},
+		{"consent", consentRows},
 		{"late reports", evidenceRows},
 		{"lookups", lookupCandidateRows},
 		{"receipt", receiptRows},

@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/internal/storage/usage"
 )
 
@@ -82,7 +83,9 @@ func listings(l Ledger, id notifier.ID) reads {
 		"Search": func(ctx context.Context) error {
 			return errorOf(l.Search(ctx, notifier.Search{Tenant: tenant, Limit: 1}))
 		},
-		"Tallies":    func(ctx context.Context) error { return errorOf(l.Tallies(ctx, tenant, since, time.Minute)) },
+		"Tallies": func(ctx context.Context) error {
+			return errorOf(l.Tallies(ctx, tally.Activity(tenant), since, time.Minute))
+		},
 		"Unresolved": func(ctx context.Context) error { return errorOf(l.Unresolved(ctx, tenant)) },
 		"Transcripts": func(ctx context.Context) error {
 			_, _, err := l.Transcripts(ctx, tenant, ids, 1)

@@ -10,7 +10,6 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/storage/ledger"
-	"github.com/notifier/notifier/internal/storage/reach"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
 
@@ -29,8 +28,8 @@ var optOutRows = []row{
 			w.wantSuppressions(notifier.SuppressionFilter{Address: stored}, stop, invalid)
 		}
 	}},
-	{"suppressions and replies under the keys of release 0.6.0 match every spelling", func(w *world) {
-		// That release stored a suppression of written under folded, and a reply from it under canonical.
+	{"suppressions and replies match every spelling of a number", func(w *world) {
+		// Release 0.6.0 stored a suppression of written under folded, and a reply from it as canonical.
 		for _, n := range []struct{ written, folded, canonical, international string }{
 			{"+225 (0)1 23 45 67 89", "+225123456789", "+225123456789", "+2250123456789"},
 			{"+375 8 029 491 19 11", "+37580294911911", "+37580294911911", "+375294911911"},
@@ -43,8 +42,8 @@ var optOutRows = []row{
 		} {
 			stop := w.suppress(notifier.Suppression{Address: notifier.Address{Value: n.written}, Cause: notifier.CauseStop})
 			wantEqual(w, "key of the suppression", stop.Subject(), notifier.Child(tenant, "address", n.folded))
-			reply, err := w.l.Suppress(w.ctx, notifier.Suppression{Address: notifier.Address{Value: n.canonical}, Channel: notifier.ChannelSMS, Cause: "opt_out", By: reach.ByChoice})
-			wantEqual(w, "key of the reply", []any{reply.Subject(), err}, []any{notifier.Child("", "address", n.canonical), nil})
+			reply := ledger.Consent{Kind: ledger.OptOut, Channel: notifier.ChannelSMS, Address: n.canonical, ChosenAt: w.clock.Now()}
+			w.addConsents(reply)
 			for _, address := range []string{n.written, n.international} {
 				w.wantSuppressedBy(w.intentTo(address, address), stop.ID)
 				w.wantSuppressions(notifier.SuppressionFilter{Address: address}, stop)
@@ -54,7 +53,7 @@ var optOutRows = []row{
 				in.Lease = ledger.FirstLease{Owner: me, Count: 1}
 				in.Deliveries[0].Lane.Channel = notifier.ChannelSMS
 				wantEqual(w, address+" has replied", w.accept(in)[0].Leased[0].Replied, true)
-				replies, err := w.l.Suppressions(w.ctx, notifier.SuppressionFilter{Address: reach.CanonicalAddress(address), Limit: 10})
+				replies, err := w.l.Consents(w.ctx, notifier.ChannelSMS, address)
 				wantEqual(w, "replies from "+address, []any{len(replies), err}, []any{1, nil})
 			}
 		}
@@ -118,13 +117,13 @@ var optOutRows = []row{
 		w.wantSuppressions(notifier.SuppressionFilter{Ended: true, Recipient: "u_1"}, first)
 		w.wantSuppressions(notifier.SuppressionFilter{Ended: true, Tenant: "other"})
 	}},
-	{"a tenant with only a suppression is listed, but not the derived names of counts", func(w *world) {
+	{"a tenant with only a suppression is listed, but not one with only rejected requests", func(w *world) {
 		w.accept(w.intentTo("k", "a"))
 		w.suppress(notifier.Suppression{Tenant: "a-quiet-one", Recipient: "u_1"})
 		w.suppress(notifier.Suppression{Recipient: "u_1"})
-		counts := []ledger.TenantTally{{Tenant: tally.Tenant(tenant)}, {Tenant: tally.Outcomes(tenant)}, {Tenant: tally.Outcomes(tally.AllTenants)}}
-		for i := range counts {
-			counts[i].Tally = ledger.Tally{From: time.Now(), Count: 1}
+		var counts []ledger.TenantTally
+		for name, metric := range map[string]tally.Metric{tenant: tally.Deliveries, "rejected": tally.RejectedRequests, tally.AllTenants: tally.OK} {
+			counts = append(counts, ledger.TenantTally{Tenant: name, Tally: ledger.Tally{From: time.Now(), Metric: metric, Count: 1}})
 		}
 		wantEqual(w, "error", w.l.AddTallies(w.ctx, me, 1, counts), nil)
 		got, err := w.l.ListTenants(w.ctx)
@@ -153,6 +152,7 @@ var optOutRows = []row{
 		})
 		end("stop", func(h ledger.LeaseID) ledger.Completion {
 			c := w.invalidAddressCompletion(h, "stop", time.Time{})
+			c.Cause = notifier.CauseStop
 			c.Suppress.Cause = notifier.CauseStop
 			return c
 		})
@@ -162,7 +162,7 @@ var optOutRows = []row{
 		end("receipt", w.sentCompletion)
 		w.publishAll()
 		r := newReceipt(ids[3], "p-1", notifier.StateRejected, notifier.ReasonInvalidAddress)
-		r.ProviderStatus += reach.StopMark
+		r.Cause = notifier.CauseStop
 		w.storeReceipt(r)
 
 		var inDeliveries, inEvents []notifier.SuppressionCause

@@ -5,6 +5,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 func newTally(at time.Time, s notifier.State, r notifier.Reason, n int64) ledger.Tally {
@@ -25,7 +26,7 @@ func (w *world) addTallies(by ledger.Owner, number int64, add ...ledger.Tally) {
 
 func (w *world) wantTallies(since time.Time, step time.Duration, want ...ledger.Tally) {
 	w.Helper()
-	got, err := w.l.Tallies(w.ctx, tenant, since, step)
+	got, err := w.l.Tallies(w.ctx, tally.Activity(tenant), since, step)
 	if err != nil {
 		w.Fatalf("tallies: %v", err)
 	}
@@ -75,7 +76,7 @@ var tallyRows = []row{
 	}},
 	{"a query's step must be a positive number of whole minutes", func(w *world) {
 		for _, step := range []time.Duration{0, -time.Minute, time.Second, 90 * time.Second} {
-			_, err := w.l.Tallies(w.ctx, tenant, w.clock.Now(), step)
+			_, err := w.l.Tallies(w.ctx, tally.Activity(tenant), w.clock.Now(), step)
 			if e, ok := err.(*notifier.Error); !ok || e.Code != notifier.CodeInvalid || e.Field != "step" {
 				w.Errorf("%s: got %v, want it refused by name", step, err)
 			}

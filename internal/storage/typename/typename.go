@@ -1,0 +1,145 @@
+// Package typename holds what a ledger remembers about the names of message types, and the rule by which a configuration
+// changes it. Suppressions name a type, so they must follow a rename on every node, and after a rollback.
+package typename
+
+import (
+	"maps"
+	"slices"
+)
+
+// Rename is a type and a name that it had, or may have had.
+type Rename struct{ Type, Former string }
+
+// History is what a ledger has stored.
+type History struct {
+	// Types holds each name that the ledger has run with. The value is true if the latest configuration has the type.
+	Types map[string]bool
+	// Renames is true for a rename that a policy has declared, and false for a possible one: the same change added the type
+	// and removed the former name.
+	Renames map[Rename]bool
+}
+
+// NewHistory returns an empty History.
+func NewHistory() History { return History{Types: map[string]bool{}, Renames: map[Rename]bool{}} }
+
+// Policy is what a configuration states about a type.
+type Policy struct {
+	RenamedFrom []string
+	// Stated is true if the policy has renamed_from, even an empty one.
+	Stated bool
+	SignIn bool
+}
+
+// Config holds the policies of a configuration by type.
+type Config map[string]Policy
+
+// Apply returns the history after a node has started with c, or reloaded it. It is idempotent.
+func (h History) Apply(c Config) History {
+	next := History{Types: maps.Clone(h.Types), Renames: maps.Clone(h.Renames)}
+	maps.DeleteFunc(next.Renames, c.ends)
+	for typ, p := range c {
+		for _, former := range p.RenamedFrom {
+			next.Renames[Rename{typ, former}] = true
+		}
+	}
+	var lost []string
+	for name, configured := range h.Types {
+		if _, kept := c[name]; configured && !kept {
+			next.Types[name] = false
+			lost = append(lost, next.listLostNames(name, c)...)
+		}
+	}
+	for typ := range c {
+		next.Types[typ] = true
+		if h.Types[typ] {
+			continue
+		}
+		for _, former := range lost {
+			r := Rename{typ, former}
+			if _, known := next.Renames[r]; !known && !c.ends(r, false) {
+				next.Renames[r] = false
+			}
+		}
+	}
+	return next
+}
+
+// ends reports whether c removes a rename from the history. A configuration that lacks the renamed type removes nothing,
+// because it may belong to a node that has not been updated, or to a rollback.
+func (c Config) ends(r Rename, declared bool) bool {
+	p, configured := c[r.Type]
+	if declared {
+		return p.Stated && !slices.Contains(p.RenamedFrom, r.Former)
+	}
+	_, returned := c[r.Former]
+	return p.Stated || p.SignIn || configured && returned
+}
+
+// listLostNames returns a removed type and its own former names, unless a declared rename links the type to one that c has.
+func (h History) listLostNames(removed string, c Config) []string {
+	names := []string{removed}
+	for r, declared := range h.Renames {
+		_, hasType := c[r.Type]
+		_, hasFormer := c[r.Former]
+		if declared && (r.Former == removed && hasType || r.Type == removed && hasFormer) {
+			return nil
+		}
+		if r.Type == removed {
+			names = append(names, r.Former)
+		}
+	}
+	return names
+}
+
+// FormerNames returns the former names of each type: the declared ones if declared is true, and otherwise the possible ones.
+func (h History) FormerNames(declared bool) map[string][]string {
+	names := map[string][]string{}
+	for r, isDeclared := range h.Renames {
+		if isDeclared == declared {
+			names[r.Type] = append(names[r.Type], r.Former)
+		}
+	}
+	for _, list := range names {
+		slices.Sort(list)
+	}
+	return names
+}
+
+// Changes lists the writes that turn one History into another.
+type Changes struct {
+	// Types and Added hold the rows to insert or replace. Removed comes first, and includes the renames that Added replaces.
+	Types   map[string]bool
+	Removed []Rename
+	Added   map[Rename]bool
+}
+
+// ChangesTo returns the writes that turn h into next.
+func (h History) ChangesTo(next History) Changes {
+	return Changes{
+		Types:   subtract(next.Types, h.Types),
+		Removed: slices.Collect(maps.Keys(subtract(h.Renames, next.Renames))),
+		Added:   subtract(next.Renames, h.Renames),
+	}
+}
+
+// subtract returns the entries of a that b lacks, or has with another value.
+func subtract[K comparable](a, b map[K]bool) map[K]bool {
+	rest := maps.Clone(a)
+	maps.DeleteFunc(rest, func(key K, value bool) bool {
+		other, found := b[key]
+		return found && other == value
+	})
+	return rest
+}
+
+// ReadSQL selects the arguments of History.AddRow.
+const ReadSQL = `SELECT name, '', configured FROM type_name UNION ALL SELECT type, former, declared FROM type_rename`
+
+// AddRow adds a result of ReadSQL.
+func (h History) AddRow(name, former string, value bool) {
+	if former == "" {
+		h.Types[name] = value
+	} else {
+		h.Renames[Rename{name, former}] = value
+	}
+}

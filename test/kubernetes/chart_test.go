@@ -38,6 +38,7 @@ func TestChart(t *testing.T) {
 		"previous sqlite":   func(r *release) { testSQLite(r, previous) },
 		"as with Helm 3":    func(r *release) { testSQLite(r, previous, "--server-side=false") },
 		"previous postgres": func(r *release) { testPostgres(r, previous) },
+		"Helm 3 postgres":   func(r *release) { testPostgres(r, previous, "--server-side=false") },
 		"removed values":    func(r *release) { testRemovedValues(r, previous) },
 		"restore commands":  testRestoreCommands,
 		"volume size":       testVolumeSize,
@@ -95,11 +96,14 @@ func testSQLite(r *release, from string, flags ...string) {
 }
 
 // testPostgres installs the chart of the source tree from with a restricted role, upgrades it and rolls it back.
-func testPostgres(r *release, from string) {
+func testPostgres(r *release, from string, flags ...string) {
 	const server = "deployment/notifier"
-	r.install(from+"/deploy/helm/notifier", postgres, extras, "--set=postgres.ownerSecret=owner")
+	r.install(from+"/deploy/helm/notifier", append(flags, postgres, extras, "--set=postgres.ownerSecret=owner")...)
+	if from != root {
+		r.checkStopsNodes(server, flags)
+	}
 	r.upgrade("--set-string=image.tag=2,restored=monday")
-	r.check(server, "{.status.updatedReplicas} {.spec.strategy.rollingUpdate.maxUnavailable}", "3 0")
+	r.check(server, "{.status.updatedReplicas} {.spec.strategy.rollingUpdate.maxUnavailable}{.spec.template.spec.initContainers}", "3 0")
 	r.check(server, serverArgs, restoredArgs)
 	r.checkPodTemplates("Deployment/notifier", "Deployment/notifier-relay-outbox", "Job/notifier-check", "Job/notifier-migrate")
 	roles, err := os.ReadFile(filepath.Join(root, "deploy", "roles.sql"))
@@ -110,6 +114,14 @@ func testPostgres(r *release, from string) {
 		r.t.Error("the migration job does not apply the current deploy/roles.sql")
 	}
 	r.run("helm", "rollback", "notifier", "1", "--wait")
+}
+
+// checkStopsNodes upgrades from a release that cannot run on the new schema. No job may migrate while its pods run.
+func (r *release) checkStopsNodes(server string, flags []string) {
+	r.upgrade(append(flags, "--set-string=image.tag=stopped")...)
+	r.check(server, "{.status.readyReplicas} {.spec.strategy.type} {.spec.template.spec.initContainers[0].args[0]}", "3 Recreate migrate")
+	r.check(server, "{.spec.template.spec.initContainers[0].env[0].valueFrom.secretKeyRef.name}", "owner")
+	r.checkPodTemplates("Deployment/notifier", "Deployment/notifier-relay-outbox", "Job/notifier-check")
 }
 
 // The values that Helm stored with the chart of 0.21.0 include postgres.finishUpgrade and postgres.rolesSQL, even if the

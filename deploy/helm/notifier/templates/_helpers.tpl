@@ -75,6 +75,7 @@ affinity: {{ toJson $affinity }}
 {{- define "notifier.strategy" -}}
 {{- $exclusive := ((.affinity).podAntiAffinity).requiredDuringSchedulingIgnoredDuringExecution -}}
 strategy:
+  type: RollingUpdate
   rollingUpdate:
     maxSurge: 1
     maxUnavailable: {{ kindIs "invalid" .maxUnavailable | ternary (empty $exclusive | ternary 0 1) .maxUnavailable }}
@@ -179,4 +180,42 @@ tcpSocket: {port: http}
 httpGet: {port: http, path: {{ .path }}, scheme: {{ if (.tls).cert_file }}HTTPS{{ else }}HTTP{{ end }}}
 {{- end }}
 timeoutSeconds: 5
+{{- end }}
+
+{{/* The oldest schema version whose nodes can run beside this chart's image. See oldestNode in the Postgres ledger. */}}
+{{- define "notifier.oldestNode" }}29{{ end }}
+
+{{/* "true" if the installed pods cannot run on the new schema, so that all of them must stop before the migration. */}}
+{{- define "notifier.mustStopNodes" -}}
+{{- if eq .Values.mode "postgres" }}
+  {{- with lookup "apps/v1" "Deployment" .Release.Namespace (include "notifier.name" .) }}
+    {{- if lt (dig "metadata" "annotations" "notifier/oldest-node" "0" . | int) (include "notifier.oldestNode" $ | int) }}true{{ end }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The configuration of "notifier migrate". */}}
+{{- define "notifier.migrateConfig" -}}
+ledger: ${LEDGER_URL}
+claims: ${REDIS_URL}
+{{- end }}
+
+{{/* The arguments of "notifier migrate". */}}
+{{- define "notifier.migrateArgs" -}}
+{{- $events := false }}
+{{- range .Values.config.tenants }}
+  {{- $events = or $events (hasKey (default dict .) "events") }}
+{{- end -}}
+[migrate, -config, /etc/notifier/notifier.yaml{{ if $events }}, -events{{ end }}]
+{{- end }}
+
+{{/* The environment of a container that connects as the ledger's owner. */}}
+{{- define "notifier.ownerEnv" -}}
+{{- $pg := .Values.postgres -}}
+env:
+  - {name: LEDGER_URL, valueFrom: {secretKeyRef: {name: {{ $pg.ownerSecret | default $pg.secret | quote }}, key: ledger-url}}}
+  - {name: REDIS_URL, valueFrom: {secretKeyRef: {name: {{ quote $pg.secret }}, key: redis-url}}}
+  {{- range .Values.env }}
+  - {{ toJson . }}
+  {{- end }}
 {{- end }}

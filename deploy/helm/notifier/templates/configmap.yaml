@@ -26,3 +26,7 @@ metadata:
   labels: {{ include "notifier.labels" . }}
 data:
   {{- include "notifier.configData" . | nindent 2 }}
+  {{- if eq .Values.mode "postgres" }}
+  migrate.yaml: |
+    {{- include "notifier.migrateConfig" . | nindent 4 }}
+  {{- end }}

@@ -207,7 +207,7 @@ func beginUncommittedBounce(t *testing.T, database string, id notifier.ID) (comm
 		}
 	}
 	run(`BEGIN; SET LOCAL idle_in_transaction_session_timeout = 0`)
-	run(`INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, at)
+	run(`INSERT INTO evidence (nid, ordinal, fence, owner, kind, outcome, reason, provider_status, provider_id, at)
 		VALUES ($1, 0, 0, '', 'receipt_rejected', 'rejected', 'invalid_address', '', '', now())`, [16]byte(id))
 	return func() { run(`COMMIT`) }
 }

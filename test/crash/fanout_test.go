@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit/e2e"
 )
 
-const queueIsEmpty = "NOT EXISTS (SELECT FROM q) AND NOT EXISTS (SELECT FROM later)"
+const queueIsEmpty = "NOT EXISTS (SELECT FROM queue) AND NOT EXISTS (SELECT FROM later)"
 
 // Nodes and the command are killed at random points of the upload. After a final rerun,
 // each recipient has one notification, and the provider received none twice.

@@ -269,17 +269,17 @@ func TestMove_AtScale(t *testing.T) {
 // seedLedgerSQL copies a ledger's only notification until there are %[1]d, spread over the next %[2]d days.
 const seedLedgerSQL = `PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -20000; BEGIN;
 	WITH RECURSIVE i(n) AS (SELECT 2 UNION ALL SELECT n + 1 FROM i WHERE n < %[1]d)
-	INSERT INTO notification (n, nid, deliveries, tenant, key, type, recipient, ord, policy_version, fingerprint, parts, accepted_at, send_at, expires_at)
-		SELECT i.n, unhex(printf('%%012x', accepted_at / 1000 + i.n * 86400000 * %[2]d / %[1]d) || hex(randomblob(10))), 1, tenant, 'order-' || i.n, type, 'u_' || i.n, ord,
+	INSERT INTO notification (n, nid, deliveries, tenant, key, type, recipient, send_order, policy_version, fingerprint, parts, accepted_at, send_at, expires_at)
+		SELECT i.n, unhex(printf('%%012x', accepted_at / 1000 + i.n * 86400000 * %[2]d / %[1]d) || hex(randomblob(10))), 1, tenant, 'order-' || i.n, type, 'u_' || i.n, send_order,
 			policy_version, fingerprint, parts, accepted_at, send_at, expires_at FROM i, (SELECT * FROM notification LIMIT 1);
 	INSERT INTO idem (tenant, key, n, keep_until) SELECT tenant, key, n, expires_at FROM notification WHERE n > 1;
 	INSERT INTO delivery (d, lane, terms, caps, address, content, collapse_id, effect_key, send_at)
 		SELECT n, lane, terms, caps, address, content, collapse_id, effect_key, d.send_at FROM notification, (SELECT * FROM delivery LIMIT 1) d WHERE n > 1;
-	INSERT INTO outcome (nid, ch, d, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe, finished_at, called, outcome, attempt_reason,
+	INSERT INTO outcome (nid, ordinal, d, send_order, state, reason, fence, permit_fence, owner, closed, tries, maybe, finished_at, called, outcome, attempt_reason,
 			provider_status, provider_id, started_at, unit, spent_at)
-		SELECT x.nid, 0, n, o.ord, state, reason, fence, permit_fence, owner, closed, tries, maybe, finished_at, called, outcome, attempt_reason,
+		SELECT x.nid, 0, n, o.send_order, state, reason, fence, permit_fence, owner, closed, tries, maybe, finished_at, called, outcome, attempt_reason,
 			provider_status, provider_id, started_at, unit, spent_at FROM notification x, (SELECT * FROM outcome LIMIT 1) o WHERE n > 1 AND n %% 10 > 0;
-	INSERT INTO queue (nid, ch, d, lane, ord, capped, state, reason, timed, fence, owner, ended, leased_at, lease_until, due, expires_at, tries, maybe, fails, cancel)
-		SELECT nid, 0, n, (SELECT lane FROM delivery LIMIT 1), ord, 1, 'pending', 'scheduled', 1, 0, '', '', 0, 0, expires_at - 1, expires_at, 0, 0, 0, ''
+	INSERT INTO queue (nid, ordinal, d, lane, send_order, capped, state, reason, timed, fence, owner, ended, leased_at, lease_until, due, expires_at, tries, maybe, fails, cancel)
+		SELECT nid, 0, n, (SELECT lane FROM delivery LIMIT 1), send_order, 1, 'pending', 'scheduled', 1, 0, '', '', 0, 0, expires_at - 1, expires_at, 0, 0, 0, ''
 		FROM notification WHERE n %% 10 = 0;
 	COMMIT`

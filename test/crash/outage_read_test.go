@@ -78,7 +78,7 @@ func (r *bulkReader) forEachRow(text string, into []any, row func(*notifier.Noti
 func (r *bulkReader) readNotificationRows() {
 	var order notifier.Order
 	var accepted, expires time.Time
-	r.forEachRow(`SELECT n.nid, p.ord, n.accepted_at, n.expires_at FROM notification n JOIN policy p ON p.id = n.policy`, []any{&order, &accepted, &expires},
+	r.forEachRow(`SELECT n.nid, p.send_order, n.accepted_at, n.expires_at FROM notification n JOIN policy p ON p.id = n.policy`, []any{&order, &accepted, &expires},
 		func(n *notifier.Notification, _ *notifier.DeliveryState) {
 			n.Order, n.AcceptedAt, n.ExpiresAt = order, accepted, expires
 		})

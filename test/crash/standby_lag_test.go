@@ -140,7 +140,7 @@ func (s *laggingSite) promoteStandby() {
 // the ledger, because the API reports a due delivery as paused even before its lookup.
 func (s *laggingSite) awaitHeldOrFinished() {
 	s.t.Helper()
-	const unchecked = `SELECT (SELECT count(*) FROM q) + (SELECT count(*) FROM later WHERE due < now() + interval '30 minutes')`
+	const unchecked = `SELECT (SELECT count(*) FROM queue) + (SELECT count(*) FROM later WHERE due < now() + interval '30 minutes')`
 	testkit.Eventually(s.t, "every delivery is held or has finished", func() bool { return e2e.QueryNumber(s.t, s.standby.URL(), unchecked) == 0 })
 }
 

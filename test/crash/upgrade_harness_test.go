@@ -3,6 +3,7 @@
 package crash
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/url"
 	"os"
@@ -62,6 +63,19 @@ func startPreviousRelease(t *testing.T, nodes int) *upgrade {
 	return u
 }
 
+// startOneNode starts the previous release on a new "sqlite" or "postgres" ledger.
+func startOneNode(t *testing.T, ledger string) (*upgrade, *e2e.Server) {
+	t.Helper()
+	if ledger == "postgres" {
+		u := startPreviousRelease(t, 1)
+		return u, u.Nodes[0]
+	}
+	u := &upgrade{sim: e2e.StartProviders(t), previous: previousBinary(t), current: testkit.Binary(t)}
+	s := e2e.NewServer(t, u.previous, e2e.WriteInstallation(t, u.sim, 0, upgradePolicies()))
+	s.Start()
+	return u, s
+}
+
 // upgradePolicies returns a plain type for each order, one with a tenant cap, and one with a route.
 func upgradePolicies() map[string]string {
 	const (
@@ -102,20 +116,19 @@ func (u *upgrade) psql(args ...string) {
 	}
 }
 
-// migrate applies the current migrations, if there are any, and creates the restricted role.
+// migrate applies the current migrations, and creates the restricted role.
 func (u *upgrade) migrate() {
 	u.T.Helper()
 	u.run(u.current, "", "migrate")
 	u.psql("-f", filepath.Join(e2e.DeployDir, "roles.sql"), "-f", filepath.Join(e2e.DeployDir, "node.sql"))
 }
 
-// replace restarts a node with the current binary and the restricted role.
-func (u *upgrade) replace(s *e2e.Server) {
+// startCurrent starts a stopped node with the current binary and the restricted role.
+func (u *upgrade) startCurrent(s *e2e.Server) {
 	u.T.Helper()
 	asNode, err := url.Parse(u.Database)
 	u.RequireNoError(err)
 	asNode.User = url.UserPassword("node", "test")
-	s.Stop()
 	s.Bin = u.current
 	s.Dir = e2e.NodeFolder(u.T, e2e.WriteInstallation(u.T, u.sim, 0, upgradePolicies()), asNode.String(), u.claims)
 	u.T.Cleanup(s.Kill) // before the new directory is removed
@@ -183,4 +196,41 @@ func (u *upgrade) checkSentOnce(f *e2e.Flood, ids []string) {
 		t.Error("messages were lost or duplicated")
 	}
 	u.CheckLedger()
+}
+
+// heldMessage is an accepted message whose type is paused.
+type heldMessage struct {
+	e2e.Message
+	id    string
+	pause string
+}
+
+func holdMessage(t *testing.T, s *e2e.Server, m e2e.Message) heldMessage {
+	t.Helper()
+	out := s.WantCommand(t, 0, "", "pause", "-type", m.Type, "-why", "test", "-json")
+	var pause struct{ ID string }
+	e2e.RequireNoError(t, json.Unmarshal([]byte(out), &pause))
+	id := s.MustSend(m, false)
+	testkit.Eventually(t, m.Key+" is held", func() bool {
+		n, ok := s.GetNotification(id)
+		return ok && n.Deliveries[0].Reason == notifier.ReasonPaused
+	})
+	return heldMessage{Message: m, id: id, pause: pause.ID}
+}
+
+// replay checks that s recognizes the message's idempotency key.
+func (m heldMessage) replay(t *testing.T, s *e2e.Server) {
+	t.Helper()
+	if id := s.MustSend(m.Message, false); id != m.id {
+		t.Errorf("replay of %s: got %s, want %s", m.Key, id, m.id)
+	}
+}
+
+// resume ends the pause, and checks that the message is sent.
+func (m heldMessage) resume(t *testing.T, s *e2e.Server) {
+	t.Helper()
+	s.WantCommand(t, 0, "", "resume", m.pause, "-why", "test")
+	if n := s.AwaitFinished([]string{m.id})[0]; n.State != notifier.StateSent {
+		t.Errorf("%s: got %s, want sent", m.Key, n.State)
+	}
 }

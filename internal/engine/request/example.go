@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
@@ -38,28 +37,12 @@ func NewExample(p *policy.Policy) Example {
 	e := Example{Request: req}
 	for name, d := range p.Data {
 		if d.Required && req.Data[name] == nil {
-			req.Data[name] = placeholder(strings.ToUpper(name), d.Type)
+			req.Data[name] = p.Shape(name).Placeholder(name)
 			e.Missing = append(e.Missing, name)
 		}
 	}
 	slices.Sort(e.Missing)
 	return e
-}
-
-// placeholder returns a value for a required variable that has no example.
-func placeholder(text string, t policy.DataType) any {
-	switch t {
-	case policy.TypeNumber:
-		return json.Number("1")
-	case policy.TypeBoolean:
-		return true
-	case policy.TypeList:
-		return []any{text}
-	case policy.TypeObject:
-		return map[string]any{text: text}
-	case policy.TypeString:
-	}
-	return text
 }
 
 // JSON returns the request as an indented body for POST /v1/notifications.

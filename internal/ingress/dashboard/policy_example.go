@@ -97,35 +97,46 @@ func renderPreview(rules *requests.Rules, p *policy.Policy, c *policy.Channel, r
 }
 
 func variablesOf(p *policy.Policy) (all []variable, err error) {
-	examples := p.Examples()
 	for _, name := range slices.Sorted(maps.Keys(p.Data)) {
-		v, d := variable{Name: name}, p.Data[name]
-		for _, rule := range []struct {
+		d, shape := p.Data[name], p.Shape(name)
+		var marks []string
+		for _, mark := range []struct {
 			name string
 			set  bool
-		}{
-			{"optional", !d.Required && !d.Filled}, {"required", d.Required && !d.Filled}, {"filled", d.Filled},
-			{"secret", d.Secret}, {"code", d.Code}, {"delta", d.Delta}, {"trusted_html", d.TrustedHTML},
-		} {
-			if rule.set {
-				v.Rules = append(v.Rules, rule.name)
+		}{{"secret", d.Secret}, {"code", d.Code}, {"delta", d.Delta}, {"trusted_html", d.TrustedHTML}} {
+			if mark.set {
+				marks = append(marks, mark.name)
 			}
 		}
-		if allowed := p.OneOf(name); allowed != nil {
-			v.Rules = append(v.Rules, "one of: "+strings.Join(allowed, " | "))
-		} else if d.Type != "" {
-			v.Rules = append(v.Rules, string(d.Type))
-		}
-		if value, ok := examples[name]; ok {
+		rows := describeShape(name, shape, marks...)
+		if shape.Example != nil {
 			var text strings.Builder
 			enc := json.NewEncoder(&text)
 			enc.SetEscapeHTML(false) // the template escapes it
-			err = cmp.Or(err, enc.Encode(value))
-			v.Example = strings.TrimSpace(text.String())
+			err = cmp.Or(err, enc.Encode(shape.Example))
+			rows[0].Example = strings.TrimSpace(text.String())
 		}
-		all = append(all, v)
+		all = append(all, rows...)
 	}
 	return all, err
+}
+
+// describeShape returns a row for the value at path, followed by those of its fields and items.
+func describeShape(path string, s policy.Shape, marks ...string) []variable {
+	v := variable{Name: path, Rules: append([]string{s.Presence()}, marks...)}
+	if s.OneOf != nil {
+		v.Rules = append(v.Rules, "one of: "+strings.Join(s.OneOf, " | "))
+	} else if s.Type != "" {
+		v.Rules = append(v.Rules, string(s.Type))
+	}
+	rows := []variable{v}
+	for _, name := range s.FieldNames() {
+		rows = append(rows, describeShape(path+"."+name, s.Fields[name])...)
+	}
+	if s.Items != nil {
+		rows = append(rows, describeShape(path+"[]", *s.Items)...)
+	}
+	return rows
 }
 
 // localesOf returns the locales into which any of a type's templates is translated, sorted.

@@ -21,7 +21,7 @@ func (a allowedValue) applyTo(data map[string]any) map[string]any {
 // allowedValues returns every value that a one_of of the variables lists.
 func (e *exampleChecker) allowedValues(variables []string) (all []allowedValue) {
 	for _, name := range variables {
-		for _, value := range e.policy.OneOf(name) {
+		for _, value := range e.policy.Shape(name).OneOf {
 			all = append(all, allowedValue{name, value})
 		}
 	}

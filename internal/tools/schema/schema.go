@@ -1,6 +1,6 @@
 // Package schema generates JSON Schemas for policies, templates and the configuration,
 // so that editors can complete and validate them. "make generate" writes the reference
-// pages from the same schemas.
+// pages from the same schemas. The package also describes a project's requests in TypeScript.
 //
 // Field names and types come from the Go types that the loaders decode into. Rules that
 // involve several fields or files are left to the loaders.
@@ -18,6 +18,7 @@ import (
 
 	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/text/strictyaml"
+	"github.com/notifier/notifier/policy"
 )
 
 // draft7 is the JSON Schema version with the widest editor support.
@@ -84,6 +85,8 @@ func (f format) schemaForType(t reflect.Type) *jsonschema.Schema {
 					Extras: map[string]any{"patternErrorMessage": "Expected a duration such as 20s, 12m or 168h."}}
 			case reflect.TypeFor[strictyaml.Text]():
 				return &jsonschema.Schema{Type: "string"}
+			case reflect.TypeFor[policy.Shape]():
+				return &jsonschema.Schema{Ref: "#/$defs/" + shapeDefinition, Type: "object"}
 			}
 			return nil
 		},

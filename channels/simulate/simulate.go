@@ -247,6 +247,9 @@ func (s *Server) SMTPAddr() string { return s.smtpL.Addr().String() }
 // endpoints.
 func (s *Server) HTTPURL() string { return "http://" + s.httpL.Addr().String() }
 
+// ServeHTTP serves the endpoints of HTTPURL, so that another server can offer those under /_simulate/.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.web.Handler.ServeHTTP(w, r) }
+
 // CAFile returns the path of the CA certificate that clients must trust.
 func (s *Server) CAFile() string { return s.files.CAFile }
 

@@ -44,8 +44,9 @@ func (c *smtpConn) handleAuth(arg string) error {
 	if f := c.takeFault(StageAuth, "", ""); f != nil {
 		return c.replyFault(f)
 	}
-	want := files.SMTPUser + "\x00" + files.SMTPPassword
-	if subtle.ConstantTimeCompare([]byte(credentials), []byte(want)) == 0 {
+	// Several accounts can share the login, and stay distinct in Entry.Account, as USER+NAME.
+	login, password, _ := strings.Cut(credentials, "\x00")
+	if user, _, _ := strings.Cut(login, "+"); user != files.SMTPUser || subtle.ConstantTimeCompare([]byte(password), []byte(files.SMTPPassword)) == 0 {
 		if mech == authXOAuth2 {
 			// When an XOAUTH2 login fails, the server first sends the error details and waits for
 			// an empty response. Only then does it reply 535.
@@ -55,7 +56,7 @@ func (c *smtpConn) handleAuth(arg string) error {
 		}
 		return c.reply("535 5.7.8 Authentication credentials invalid")
 	}
-	c.user = files.SMTPUser
+	c.user = login
 	return c.reply("235 2.7.0 Authentication successful")
 }
 

@@ -33,7 +33,7 @@ func (c *Settings) readKeysFile(e *expander) (problems []strictyaml.Problem) {
 	}
 	name := filepath.Join(filepath.Dir(c.Source), KeysFileName)
 	src, err := disk{read: c.files}.ReadFile(name)
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) && c.simulation != nil {
 		return nil
 	}
 	if err != nil {

@@ -140,6 +140,9 @@ type Acted struct {
 	// Redriven is the number of changed deliveries that this call also resent as new
 	// deliveries.
 	Redriven int
+	// Replaced is the number of cancelled deliveries whose notification had replaced an unsent version of its entity.
+	// That version is not sent either.
+	Replaced int
 	// Refused counts deliveries for which the action is not allowed. Refusals has the
 	// reasons.
 	Refused  int

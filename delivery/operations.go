@@ -37,10 +37,14 @@ func (e node) DryRun(ctx context.Context, req notifier.Request) (*notifier.Notif
 	}
 	n := newNotification(in, &ledger.Stored{AcceptedAt: e.ledger.Clock.Now().UTC()})
 	contents := make([]notifier.Content, len(in.Deliveries))
+	n.Cancel = in.IsCancellation()
 	clear(n.Counts)
 	for i := range in.Deliveries {
 		d := &n.Deliveries[i]
-		if !e.cfg.allows(&in.Deliveries[i]) {
+		switch {
+		case n.Cancel:
+			d.State, d.Reason, d.NextAttemptAt = notifier.StateCancelled, notifier.ReasonCaller, nil
+		case !e.cfg.allows(&in.Deliveries[i]):
 			d.State, d.Reason, d.NextAttemptAt = notifier.StateSuppressed, notifier.ReasonNotAllowed, nil
 		}
 		n.Counts[d.State]++

@@ -57,6 +57,7 @@ func (a *action) printCancelled(got *response, err error) error {
 	}
 	var n struct {
 		ID         string
+		Replaced   int
 		Deliveries []struct {
 			ID, Channel, Address, Result string
 			State                        notifier.State
@@ -77,6 +78,9 @@ func (a *action) printCancelled(got *response, err error) error {
 		}
 		fmt.Fprintf(a.p.stdout, "%s  %s  %s  %s%s  %s that may have arrived\n", phrase.Printable(d.ID), phrase.Printable(d.Channel), phrase.Printable(d.Address), word,
 			phrase.WithReason(phrase.Printable(string(d.State)), d.Reason), phrase.Count(d.PossibleEffects, "request"))
+	}
+	if n.Replaced > 0 {
+		fmt.Fprintln(a.p.stdout, describeReplaced(n.Replaced))
 	}
 	return nil
 }

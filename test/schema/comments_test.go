@@ -51,6 +51,7 @@ var sharedComments = map[string]string{
 	"entity":                  "The newest version of each entity. Rows are never deleted, so a stale version is recognized however late it arrives.",
 	"entity.digest":           "identifies the entity",
 	"entity.nid":              "the notification with the newest version",
+	"entity.replaced":         "the versions and IDs of the last ten notifications that lost against another version",
 	"entity.holders":          "by channel, the notification that was last admitted on it",
 	"event":                   "The event feed. Events contain no personal data: the key, recipient and address are joined on read.",
 	"event.seq":               "numbers the tenant's events from 1, without gaps",

@@ -15,8 +15,11 @@ const maxEntity = 255
 // VersionRange describes the valid values of a request's version.
 const VersionRange = "must be an integer between 1 and 9223372036854775807"
 
-// checkEntity validates entity and version, which must be set together.
+// checkEntity validates entity and version, which must be set together, and a cancellation of them.
 func checkEntity(req *notifier.Request) error {
+	if err := checkCancellation(req); err != nil {
+		return err
+	}
 	if req.Entity == "" && req.Version == 0 {
 		return nil
 	}

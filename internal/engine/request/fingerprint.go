@@ -18,7 +18,7 @@ import (
 
 // identityFields must be equal in a replay and the original request, or else the two are different requests. For the
 // other fields, such as addresses and times, the original value applies.
-var identityFields = [...]string{"type", "recipient", "data", "entity", "version"}
+var identityFields = [...]string{"type", "recipient", "data", "entity", "version", "cancel"}
 
 // digester hashes the fields of a request. Empty fields are omitted.
 type digester struct {
@@ -88,6 +88,9 @@ func computeFingerprint(req *notifier.Request) ([32]byte, map[string]string, err
 	d.addText("entity", req.Entity)
 	if req.Version != 0 {
 		d.addText("version", strconv.FormatInt(req.Version, 10))
+	}
+	if req.Cancel {
+		d.addText("cancel", "true")
 	}
 	if len(req.To) > 0 {
 		d.addJSON("to", req.To)

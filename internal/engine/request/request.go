@@ -54,6 +54,9 @@ func (r *Rules) Intent(req *notifier.Request, now, nodeNow time.Time) (in ledger
 	if err := cmp.Or(checkEntity(req), CheckAttachments(p, req.Attachments)); err != nil {
 		return in, nil, err
 	}
+	if req.Cancel {
+		return r.cancellationIntent(p, req, now)
+	}
 	// Devices report zones such as Etc/Unknown. That is an error only if the type needs a time zone.
 	unknownZone := checkTimeZone(req.TimeZone)
 	if unknownZone != nil && p.QuietHours != nil {

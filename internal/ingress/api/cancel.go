@@ -36,7 +36,7 @@ func (h *handler) cancelOne(w *recorder, r *http.Request, who *calls.Caller, id 
 	if err != nil {
 		return err
 	}
-	return writeJSON(w, http.StatusOK, calls.NewCancelResult(n, o.DryRun))
+	return writeJSON(w, http.StatusOK, h.svc.DescribeCancel(r.Context(), who, n, o.DryRun))
 }
 
 // serveCancellations serves POST /v1/cancellations, by key or by filter.
@@ -56,7 +56,8 @@ func (h *handler) serveCancellations(w *recorder, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, &struct {
 		Cancelled  int    `json:"cancelled"`
 		TooLate    int    `json:"too_late"`
+		Replaced   int    `json:"replaced,omitzero"`
 		DryRun     bool   `json:"dry_run,omitzero"`
 		NextCursor string `json:"next_cursor"`
-	}{got.Done, got.Refused, o.DryRun, got.Next})
+	}{got.Done, got.Refused, got.Replaced, o.DryRun, got.Next})
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/strictjson"
 )
 
-const allowedFields = "type, recipient, to, data, locale, send_at, expires_at, created_at, entity, version, time_zone, home, attachments, key"
+const allowedFields = "type, recipient, to, data, locale, send_at, expires_at, created_at, entity, version, cancel, time_zone, home, attachments, key"
 
 // sendBody is the decoded body of a send request. The request has no tenant yet.
 type sendBody struct {
@@ -70,6 +70,8 @@ func (p *sendBody) decodeField(d *strictjson.Decoder, name string) error {
 		return d.ID(&p.req.Entity)
 	case "version":
 		return p.decodeVersion(d)
+	case "cancel":
+		return p.decodeCancel(d)
 	case "attachments":
 		return p.decodeAttachments(d)
 	case "home":
@@ -105,6 +107,13 @@ func (p *sendBody) decodeVersion(d *strictjson.Decoder) error {
 		return d.Invalid(request.VersionRange)
 	}
 	return nil
+}
+
+func (p *sendBody) decodeCancel(d *strictjson.Decoder) error {
+	if d.Null() {
+		return nil
+	}
+	return d.Bool(&p.req.Cancel)
 }
 
 func (p *sendBody) decodeData(d *strictjson.Decoder) (err error) {

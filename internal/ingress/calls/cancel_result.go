@@ -1,12 +1,17 @@
 package calls
 
-import "github.com/notifier/notifier"
+import (
+	"context"
+
+	"github.com/notifier/notifier"
+)
 
 // CancelResult is the result of cancelling one notification.
 type CancelResult struct {
 	ID         notifier.ID         `json:"id"`
 	Cancelled  int                 `json:"cancelled"`
 	TooLate    int                 `json:"too_late"`
+	Replaced   int                 `json:"replaced,omitzero"`
 	Deliveries []CancelledDelivery `json:"deliveries"`
 	DryRun     bool                `json:"dry_run,omitzero"`
 }
@@ -37,5 +42,21 @@ func NewCancelResult(n *notifier.Notification, dryRun bool) *CancelResult {
 		}
 		c.Deliveries = append(c.Deliveries, one)
 	}
+	return c
+}
+
+// DescribeCancel is like NewCancelResult, but also sets Replaced as in notifier.Acted.
+func (svc *Service) DescribeCancel(ctx context.Context, who *Caller, n *notifier.Notification, dryRun bool) *CancelResult {
+	c := NewCancelResult(n, dryRun)
+	if n.Cancel { // stopping the earlier versions is its purpose
+		return c
+	}
+	var cancelled []notifier.DeliveryID
+	for _, d := range c.Deliveries {
+		if d.Result == "cancelled" {
+			cancelled = append(cancelled, d.ID)
+		}
+	}
+	c.Replaced = svc.Backend.CountReplacing(ctx, who.Tenant, cancelled)
 	return c
 }

@@ -176,8 +176,11 @@ func (d *Dashboard) cancelNotification(v *request, why string) (result, error) {
 	}
 	to := notificationPath + after.ID.String()
 	earlier := calls.NewCancelResult(before, false).Cancelled
-	cancelled := calls.NewCancelResult(after, false).Cancelled - earlier
+	now := d.calls.DescribeCancel(v.Context(), v.who, after, false)
+	cancelled := now.Cancelled - earlier
 	switch {
+	case cancelled > 0 && now.Replaced > 0:
+		return warned(to, "Cancelled. This notification replaced an earlier version, which will not be sent either."), nil
 	case cancelled > 0:
 		return confirmed(to, fmt.Sprintf("Cancelled %d of %s.", cancelled, formatDeliveryCount(int64(len(after.Deliveries)), ""))), nil
 	case earlier > 0:

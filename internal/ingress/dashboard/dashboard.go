@@ -47,6 +47,7 @@ type Inspector interface {
 	Inspect(ctx context.Context, tenant string, d *notifier.DeliveryState) (admin.Details, error)
 	Preview(ctx context.Context, tenant, typ string, id notifier.DeliveryID) (address string, c notifier.Content, err error)
 	SampleMember(ctx context.Context, f *fanout.Fanout) (n *notifier.Notification, paused bool, err error)
+	Versions(ctx context.Context, n *notifier.Notification) ([]admin.Version, error)
 	Rules() *requests.Rules
 	SearchUnresolved(ctx context.Context, tenant string) (admin.UnresolvedGroups, error)
 	CountWaiting(ctx context.Context, channel notifier.Channel, account string) ([]waiting.Count, error)

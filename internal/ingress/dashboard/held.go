@@ -150,6 +150,9 @@ func (d *Dashboard) cancelHeld(v *request, id string, form url.Values) (result, 
 		return result{}, err
 	}
 	text := describeCancelledHeld(acted.Done, shown.countVanished(&acted), p.Type)
+	if acted.Replaced > 0 {
+		text += " " + formatCount(int64(acted.Replaced)) + " of these replaced earlier versions, which will not be sent."
+	}
 	if acted.Next != "" {
 		return warned(link(pausesPath, "id", id, "cursor", acted.Next), text+" More deliveries remain: submit the form again."), nil
 	}

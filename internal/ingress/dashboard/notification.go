@@ -21,6 +21,7 @@ type notificationPage struct {
 	// Expired is true if a redrive needs a new expiry.
 	Expired, Erased, Cancellable bool
 	Cards                        []deliveryCard
+	Versions                     []versionRow
 	JSON                         string
 }
 
@@ -72,7 +73,11 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 	}
 	body.Summary = s.describeNotification(n)
 	body.Failure = sharedFailure(n)
+	body.Versions = d.loadVersions(ctx, v, n)
 	body.JSON, err = maskedJSON(*n, body.Cards)
+	if n.Cancel {
+		body.Cards = nil // its delivery has no address or content
+	}
 	arrangeCards(body.Cards)
 	return result{page: "notification", title: cmp.Or(body.Failure, body.Summary), body: body}, err
 }

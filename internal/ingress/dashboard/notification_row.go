@@ -80,7 +80,10 @@ func (d *Dashboard) notificationRows(v *request, notifications []*notifier.Notif
 			row.addDelivery(&n.Deliveries[i])
 		}
 		row.markAffected(&s)
-		if shown := representativeDelivery(n, s); shown != nil && !isErased(n) && ctx.Err() == nil {
+		if n.Cancel {
+			row.Subject = capitalize(reach.DescribeCancellation(n))
+		}
+		if shown := representativeDelivery(n, s); shown != nil && !n.Cancel && !isErased(n) && ctx.Err() == nil {
 			address, content, err := d.cfg.Inspector.Preview(ctx, v.who.Tenant, n.Type, shown.ID)
 			if err != nil && ctx.Err() == nil {
 				d.reportError(v.Request, err)

@@ -79,7 +79,7 @@ var reasons = map[notifier.Reason]explanation{
 	notifier.ReasonBadContent:       {"the content is too large or invalid for this channel", "fix the template and send a new notification"},
 	notifier.ReasonRefused:          {"the provider rejected the message", "read the provider's response, and check the account and template if many are rejected"},
 	notifier.ReasonCapped:           {"a frequency cap is reached", "if the message was wanted, redrive it once the cap has room"},
-	notifier.ReasonStale:            {"a newer or equal version of the same entity was accepted", noAction},
+	notifier.ReasonStale:            {"a newer or equal version of the same entity was accepted, which may be a cancellation", noAction},
 	notifier.ReasonSuppression:      {"the address or recipient is suppressed", "if the cause is gone, remove the block, then redrive"},
 	notifier.ReasonGaveUp:           {"the original delivery arrived, so this redrive was not needed", noAction},
 	notifier.ReasonNotAllowed:       {"the address is not on the allowlist", noAction},

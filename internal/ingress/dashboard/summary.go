@@ -56,6 +56,9 @@ func sharedFailure(n *notifier.Notification) string {
 
 // describeNotification summarizes the current deliveries.
 func (s *summarizer) describeNotification(n *notifier.Notification) string {
+	if n.Cancel {
+		return capitalize(reach.DescribeCancellation(n))
+	}
 	current, before := currentDeliveries(n)
 	if len(current) == 1 {
 		all := *current[0]

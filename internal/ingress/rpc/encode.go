@@ -47,6 +47,7 @@ func encodeNotification(n *notifier.Notification) *notifierv1.Notification {
 		SendAt:        encodeTime(n.SendAt),
 		ExpiresAt:     encodeTime(n.ExpiresAt),
 		Repeats:       int32(n.Repeats),
+		Cancel:        n.Cancel,
 		Attachments:   encodeAttachments(n.Attachments),
 		Deliveries:    encodeList(n.Deliveries, encodeDelivery),
 	}

@@ -15,7 +15,7 @@ type Intent struct {
 	Recipient     string
 	Order         notifier.Order
 	PolicyVersion string
-	// Fingerprint is a hash of the request's type, recipient, data, entity and version. It
+	// Fingerprint is a hash of the request's type, recipient, data, entity, version and cancel. It
 	// distinguishes a retry from a different request that reuses the idempotency key.
 	Fingerprint [32]byte
 	// FormerFingerprint is the fingerprint that older releases stored for this request, or zero if it
@@ -48,6 +48,12 @@ type Intent struct {
 	Resend *notifier.ResendView
 	// ResendIfRevision is like Redrive.IfRevision, for the original of Resend. See Stored.Outdated.
 	ResendIfRevision *int
+}
+
+// IsCancellation reports whether the intent only stops versions of its entity. It then has one delivery and no Lease.
+// The ledger stores that delivery as finished: cancelled by the caller, or stale if the entity has a higher version.
+func (in *Intent) IsCancellation() bool {
+	return len(in.Deliveries) > 0 && in.Deliveries[0].Terms.Cancellation
 }
 
 // Repeats reports whether this request has the same content as the first request with

@@ -30,6 +30,7 @@ type TermsKey struct {
 	awaitReceipt                  bool
 	templateVersion               string
 	timeoutFitted, signIn         bool
+	cancellation                  bool
 }
 
 // KeyOfTerms returns the TermsKey of t.
@@ -37,5 +38,5 @@ func KeyOfTerms(t *notifier.Terms) TermsKey {
 	return TermsKey{t.Lease, t.SendTimeout, t.Tombstone, t.Unknown, t.RedisDown, t.Retry, t.Unsubscribe, t.IgnoreComplaints, t.Attachments, t.Secret,
 		t.Versioned, t.Fallback, t.Fanout, t.Copy, t.SharesCap, t.Hop, t.KeyRevision, t.Redrives, t.GiveUpAfter, t.KeyWindow, t.Quiet, t.KeyScope, t.Country,
 		t.ReceiptRetries, t.RetriedOrdinal, t.Segments,
-		t.IgnoreUnsubscribes, t.ShortLived, t.AwaitReceipt, t.TemplateVersion, t.TimeoutFitted, t.SignIn}
+		t.IgnoreUnsubscribes, t.ShortLived, t.AwaitReceipt, t.TemplateVersion, t.TimeoutFitted, t.SignIn, t.Cancellation}
 }

@@ -42,13 +42,14 @@ func TimelineTerms(stored []byte) notifier.Terms {
 		Secret          bool   `json:"secret"`
 		Attachments     bool   `json:"attachments"`
 		AwaitReceipt    bool   `json:"await_receipt"`
+		Cancellation    bool   `json:"cancellation"`
 		TemplateVersion string `json:"template_version"`
 	}
 	if json.Unmarshal(stored, &t) != nil {
 		return notifier.Terms{Secret: true}
 	}
 	return notifier.Terms{Hop: t.Hop, Segments: t.Segments, Copy: t.Copy, Secret: t.Secret, Attachments: t.Attachments,
-		AwaitReceipt: t.AwaitReceipt, TemplateVersion: t.TemplateVersion}
+		AwaitReceipt: t.AwaitReceipt, Cancellation: t.Cancellation, TemplateVersion: t.TemplateVersion}
 }
 
 // EvidenceEntry is one stored piece of evidence about a delivery: a receipt, operator action,
@@ -100,7 +101,7 @@ func (r Records) At(ordinal int) (*Record, error) {
 	return &r[ordinal], nil
 }
 
-// Show sets n's Deliveries, Counts, State and ResendOf. n.Order and n.Key must be set.
+// Show sets n's Deliveries, Counts, State, Cancel and ResendOf. n.Order and n.Key must be set.
 func (r Records) Show(n *notifier.Notification) error {
 	n.Deliveries, n.Counts = make([]notifier.DeliveryState, len(r)), make(map[notifier.State]int)
 	for i := range r {
@@ -109,6 +110,7 @@ func (r Records) Show(n *notifier.Notification) error {
 			return err
 		}
 		n.Counts[n.Deliveries[i].State]++
+		n.Cancel = r[i].Delivery.Terms.Cancellation
 	}
 	n.State, n.ResendOf = reach.State(n.Deliveries), reach.ResendOf(n.Key)
 	return nil

@@ -12,7 +12,8 @@ import (
 
 // acceptExtendedSQL is acceptSQL for batches with attachments, deferrals, entity versions or
 // routes. Entities are written after all keys and in digest order, which avoids deadlocks,
-// and once each, because a statement cannot update a row twice.
+// and once each, because a statement cannot update a row twice. A cancellation gets its outcome
+// instead of a queue row.
 const acceptExtendedSQL = acceptFacts + `
 	n AS (INSERT INTO notification (accepted_at, ` + acceptColumns + `, attachments, attachment_data)
 		SELECT ` + sqlNow + `, ` + acceptColumns + `,
@@ -21,14 +22,31 @@ const acceptExtendedSQL = acceptFacts + `
 		LEFT JOIN unnest($30::int[], $31::int[], $32::timestamptz[], $33::text[]) AS f(idx, ch, until, reason) USING (idx, ch)),
 	waits AS (INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
 		SELECT lane, nid, ch, ord, caps <> '', reason, 0, '', '', until, expires_at, lease_ms, terms, 0, 0, 0, '' FROM deferred WHERE until IS NOT NULL),
-	entities AS (INSERT INTO entity (digest, version, nid)
-		SELECT DISTINCT ON (e.digest) e.digest, e.version, w.nid FROM unnest($34::int[], $35::bytea[], $36::bigint[]) AS e(idx, digest, version)
-			JOIN w USING (idx) ORDER BY e.digest, e.version DESC, e.idx
-		ON CONFLICT (digest) DO UPDATE SET version = excluded.version, nid = excluded.nid WHERE excluded.version > entity.version),
+	versions AS MATERIALIZED (SELECT e.*, w.nid, row_number() OVER (PARTITION BY e.digest ORDER BY e.version DESC, e.cancels DESC, e.idx) = 1 AS newest
+		FROM unnest($34::int[], $35::bytea[], $36::bigint[], $43::boolean[]) AS e(idx, digest, version, cancels) JOIN w USING (idx)),
+	entities AS (INSERT INTO entity (digest, version, nid, replaced)
+		SELECT digest, max(version), (array_agg(nid) FILTER (WHERE newest))[1],
+			substr(coalesce(string_agg(int8send(version) || uuid_send(nid), ''::bytea ORDER BY version DESC) FILTER (WHERE NOT newest), ''), 1, $44::int)
+		FROM versions GROUP BY digest ORDER BY digest
+		ON CONFLICT (digest) DO UPDATE SET version = greatest(excluded.version, entity.version),
+			nid = CASE WHEN ` + supersedesSQL + ` THEN excluded.nid ELSE entity.nid END,
+			replaced = substr(CASE WHEN ` + supersedesSQL + ` THEN int8send(entity.version) || uuid_send(entity.nid)
+				ELSE int8send(excluded.version) || uuid_send(excluded.nid) END || excluded.replaced || entity.replaced, 1, $44::int)
+		RETURNING digest, version),
+	cancellations AS (INSERT INTO outcome (nid, ch, lane, ord, state, reason, fence, owner, closed, tries, maybe, finished_at, called, outcome,
+			attempt_reason, provider_status, provider_id, unit)
+		SELECT x.nid, x.ch, x.lane, x.ord, CASE WHEN v.version = e.version THEN 'cancelled' ELSE 'suppressed' END,
+			CASE WHEN v.version = e.version THEN 'caller' ELSE 'stale' END, 0, '', 'cancel', 0, 0, ` + sqlNow + `, false, '', '', '', '', 0
+		FROM versions v JOIN entities e USING (digest) JOIN x USING (idx) WHERE v.cancels),
 	routes AS (INSERT INTO route (nid, hop, deadline, due, priority)
 		SELECT w.nid, 1, o.deadline, o.deadline, o.priority
 		FROM unnest($37::int[], $38::timestamptz[], $42::text[]) AS o(idx, deadline, priority) JOIN w USING (idx)),
-	y AS NOT MATERIALIZED (SELECT * FROM deferred WHERE until IS NULL),` + acceptQueue
+	y AS NOT MATERIALIZED (SELECT * FROM deferred WHERE until IS NULL AND idx NOT IN (SELECT idx FROM versions WHERE cancels)),` + acceptQueue
+
+// supersedesSQL is true if the batch's newest version of an entity takes the place of the stored one. For other
+// notifications with an equal version, see releaseVersions.
+const supersedesSQL = `(excluded.version > entity.version
+	OR excluded.version = entity.version AND excluded.nid IN (SELECT nid FROM versions WHERE cancels))`
 
 // extension holds the additional arguments of acceptExtendedSQL, by column. It is computed once per Accept, so that a
 // retry uses the same values as an earlier insert whose response was lost.
@@ -42,6 +60,7 @@ type extension struct {
 	entityIntent  []int
 	entityDigest  [][]byte
 	entityVersion []int64
+	entityCancels []bool
 
 	routeIntent   []int
 	routeDeadline []time.Time
@@ -86,6 +105,7 @@ func (x *extension) add(i int, in *ledger.Intent) {
 	if in.Version > 0 {
 		x.entityIntent = append(x.entityIntent, i)
 		x.entityDigest, x.entityVersion = append(x.entityDigest, in.Entity[:]), append(x.entityVersion, in.Version)
+		x.entityCancels = append(x.entityCancels, in.IsCancellation())
 	}
 	for ch := range in.Deliveries {
 		d := ledger.Accepted(in, ch, notifier.ID{}, x.now)
@@ -115,5 +135,6 @@ func isDeferral(r notifier.Reason) bool {
 
 func (x *extension) args() []any {
 	return []any{x.waitIntent, x.waitOrdinal, x.waitUntil, x.waitReason,
-		x.entityIntent, x.entityDigest, x.entityVersion, x.routeIntent, x.routeDeadline, x.fileIntent, x.fileList, x.fileData, x.routePriority}
+		x.entityIntent, x.entityDigest, x.entityVersion, x.routeIntent, x.routeDeadline, x.fileIntent, x.fileList, x.fileData, x.routePriority,
+		x.entityCancels, ledger.MaxReplacedBytes}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
 // admission is a delivery whose notification is its entity's newest.
@@ -106,4 +107,21 @@ func (l *Ledger) holdEntities(ctx context.Context, free []admission, reasons []n
 	}
 	l.commits.Add(1)
 	return nil
+}
+
+// EntityVersions returns the recent versions of each entity whose newest notification is among ids.
+func (l *Ledger) EntityVersions(ctx context.Context, ids []notifier.ID) (all [][]ledger.EntityVersion, err error) {
+	const find = `SELECT e.version, e.nid, e.replaced FROM unnest($1::uuid[]) AS s(nid)
+		CROSS JOIN LATERAL (SELECT * FROM entity f WHERE f.nid = s.nid OFFSET 0) e`
+	rows, _ := l.reads.Query(ctx, find, toNIDs(ids)) // ForEachRow returns the error
+	var newest ledger.EntityVersion
+	var replaced []byte
+	_, err = pgx.ForEachRow(rows, []any{&newest.Version, (*[16]byte)(&newest.ID), &replaced}, func() error {
+		all = append(all, ledger.EntityVersions(newest, replaced))
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read entity versions: %w", err)
+	}
+	return all, nil
 }

@@ -39,7 +39,8 @@ func (l *Ledger) releaseVersions(ctx context.Context, intents []ledger.Intent, x
 // releaseVersion decrements the entity's version and detaches it from the notification holder, if holder had no effect.
 // Later redrives of holder are stale, and locking holder prevents a concurrent one.
 func (l *Ledger) releaseVersion(ctx context.Context, holder [16]byte) error {
-	const release = `UPDATE entity SET version = version - 1, nid = $2 WHERE nid = $1`
+	const release = `UPDATE entity SET version = version - 1, nid = $2,
+		replaced = substr(int8send(version) || uuid_send(nid) || replaced, 1, $3::int) WHERE nid = $1`
 	nids := [][16]byte{holder}
 	return l.inTransactionWithRetry(ctx, func(tx pgx.Tx, _ time.Time) error {
 		if err := lockNotifications(ctx, tx, "", nids); err != nil {
@@ -51,7 +52,7 @@ func (l *Ledger) releaseVersion(ctx context.Context, holder [16]byte) error {
 		}
 		var unused [16]byte
 		rand.Read(unused[:])
-		_, err = tx.Exec(ctx, release, holder, unused)
+		_, err = tx.Exec(ctx, release, holder, unused, ledger.MaxReplacedBytes)
 		return err
 	})
 }

@@ -13,7 +13,7 @@ const nodeTablesSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('choice', 'SELECT INSERT', ''),
 		('delivery', 'SELECT INSERT', ''),
 		('directory', 'SELECT INSERT DELETE', ''),
-		('entity', 'SELECT INSERT', 'version nid holders'),
+		('entity', 'SELECT INSERT', 'version nid holders replaced'),
 		('event', 'SELECT INSERT DELETE', ''),
 		('event_feed', 'SELECT INSERT UPDATE', ''),
 		('event_inbox', 'SELECT DELETE', ''),

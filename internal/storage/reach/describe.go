@@ -96,3 +96,11 @@ func countedAsSent(d *notifier.DeliveryState) bool {
 	counts := func(r notifier.ReceiptView) bool { return !d.AwaitReceipt || r.State == notifier.StateDelivered }
 	return Confirmed(d) || slices.ContainsFunc(d.Receipts, counts)
 }
+
+// DescribeCancellation describes the effect of a notification whose Cancel is true.
+func DescribeCancellation(n *notifier.Notification) string {
+	if n.State == notifier.StateCancelled {
+		return "cancellation: stops this and all lower versions"
+	}
+	return "cancellation without effect: the entity has a higher version"
+}

@@ -127,3 +127,16 @@ func Action(d *notifier.DeliveryState, kind notifier.ActKind) notifier.ActView {
 
 // Has reports whether an action of the given kind was applied to d.
 func Has(d *notifier.DeliveryState, kind notifier.ActKind) bool { return Action(d, kind).Act == kind }
+
+// WasReplacedUnsent reports whether a newer version, accepted at the given time, kept n from being sent.
+func WasReplacedUnsent(n *notifier.Notification, at time.Time) bool {
+	wasWaiting := false
+	for i := range n.Deliveries {
+		d := &n.Deliveries[i]
+		if d.Arrived() || d.PossibleEffects > 0 {
+			return false
+		}
+		wasWaiting = wasWaiting || !d.State.Finished() || !d.EndedAt.Before(at)
+	}
+	return wasWaiting && !n.Cancel
+}

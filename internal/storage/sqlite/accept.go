@@ -148,11 +148,6 @@ func (w *writer) insertNotification(in *ledger.Intent, n int64, contents [][]byt
 			return s, fmt.Errorf("link the resend: %w", err)
 		}
 	}
-	if in.Version > 0 {
-		if err := w.storeEntityVersion(in, s.ID); err != nil {
-			return s, fmt.Errorf("store the entity version: %w", err)
-		}
-	}
 	w.directory.startNotification(s.ID)
 	w.directory.open.AddType(s.ID, in.Tenant, in.Type)
 	recipient := ledger.RecipientEntry(in.Tenant, in.Recipient)
@@ -183,6 +178,16 @@ func (w *writer) insertNotification(in *ledger.Intent, n int64, contents [][]byt
 				return s, err
 			}
 		}
+	}
+	if in.Version == 0 {
+		return s, nil
+	}
+	isNewest, err := w.storeEntityVersion(in, s.ID)
+	if err == nil && in.IsCancellation() {
+		err = w.endCancellation(s.ID, isNewest)
+	}
+	if err != nil {
+		return s, fmt.Errorf("store the entity version: %w", err)
 	}
 	return s, nil
 }

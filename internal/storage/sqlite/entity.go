@@ -2,33 +2,78 @@ package sqlite
 
 import (
 	"context"
+	"encoding/hex"
+	"encoding/json"
 	"fmt"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/ledger"
 )
 
-// storeEntityVersion records notification id as the latest update of its entity if it has a higher version. An equal version
-// replaces the current notification only if that one had no effect.
-func (w *writer) storeEntityVersion(in *ledger.Intent, id notifier.ID) error {
+// storeEntityVersion records notification id as the latest update of its entity if it takes the place of the current one,
+// and reports whether it did. The other of the two is listed as replaced.
+func (w *writer) storeEntityVersion(in *ledger.Intent, id notifier.ID) (isNewest bool, err error) {
 	const (
-		upsert = `INSERT INTO entity (digest, version, nid) VALUES (?, ?, ?)
-			ON CONFLICT (digest) DO UPDATE SET version = excluded.version, nid = excluded.nid WHERE excluded.version > entity.version`
-		equal   = `SELECT nid FROM entity WHERE digest = ? AND version = ?`
-		replace = `UPDATE entity SET nid = ? WHERE digest = ?`
+		insert = `INSERT INTO entity (digest, version, nid) VALUES (?, ?, ?) ON CONFLICT (digest) DO NOTHING`
+		find   = `SELECT version, nid, replaced FROM entity WHERE digest = ?`
+		update = `UPDATE entity SET version = ?, nid = ?, replaced = ? WHERE digest = ?`
 	)
-	if changed, err := w.exec(upsert, in.Entity[:], in.Version, id[:]); err != nil || changed > 0 {
+	if inserted, err := w.exec(insert, in.Entity[:], in.Version, id[:]); err != nil || inserted > 0 {
+		return true, err
+	}
+	r, err := w.queryRow(find, in.Entity[:])
+	if r == nil {
+		return false, errOrMissing(err)
+	}
+	newest := ledger.EntityVersion{Version: r.int(0), ID: idFromBytes(r.bytes(1))}
+	replaced := ledger.EntityVersion{Version: in.Version, ID: id}
+	if isNewest, err = w.supersedes(in, newest); err != nil {
+		return false, err
+	}
+	if isNewest {
+		newest, replaced = replaced, newest
+	}
+	_, err = w.exec(update, newest.Version, newest.ID[:], ledger.AddReplaced(r.bytes(2), replaced), in.Entity[:])
+	return isNewest, err
+}
+
+// supersedes reports whether an intent takes the place of its entity's current notification. With an equal version, it
+// does so only if it is a cancellation, or if the current notification had no effect.
+func (w *writer) supersedes(in *ledger.Intent, current ledger.EntityVersion) (bool, error) {
+	if in.Version != current.Version || in.IsCancellation() {
+		return in.Version >= current.Version, nil
+	}
+	holder, err := w.loadNotification(current.ID)
+	return err == nil && holder.Correctable(), err
+}
+
+// endCancellation ends the delivery of a cancellation that this commit has queued.
+func (w *writer) endCancellation(id notifier.ID, isNewest bool) error {
+	h, err := w.findQueueRow(notifier.DeliveryID{Notification: id})
+	if h == nil {
+		return errOrMissing(err)
+	}
+	if isNewest {
+		return w.endDelivery(h, ledger.ClosedCancel, notifier.StateCancelled, notifier.ReasonCaller)
+	}
+	return w.endDelivery(h, ledger.ClosedCancel, notifier.StateSuppressed, notifier.ReasonStale)
+}
+
+// EntityVersions returns the recent versions of each entity whose newest notification is among ids.
+func (l *Ledger) EntityVersions(ctx context.Context, ids []notifier.ID) ([][]ledger.EntityVersion, error) {
+	const find = `SELECT e.version, e.nid, e.replaced FROM json_each(?) s CROSS JOIN entity e ON e.nid = unhex(s.value)`
+	wanted := make([]string, len(ids))
+	for i, id := range ids {
+		wanted[i] = hex.EncodeToString(id[:])
+	}
+	list, _ := json.Marshal(wanted) // strings always encode
+	return queryAll(ctx, l.reads, "read entity versions", find, func(all *[]ledger.EntityVersion, scan func(...any) error) error {
+		var version int64
+		var nid, replaced []byte
+		err := scan(&version, &nid, &replaced)
+		*all = ledger.EntityVersions(ledger.EntityVersion{Version: version, ID: idFromBytes(nid)}, replaced)
 		return err
-	}
-	r, err := w.queryRow(equal, in.Entity[:], in.Version)
-	if err != nil || r == nil {
-		return err
-	}
-	holder, err := w.loadNotification(idFromBytes(r.bytes(0)))
-	if err == nil && holder.Correctable() {
-		_, err = w.exec(replace, id[:], in.Entity[:])
-	}
-	return err
+	}, string(list))
 }
 
 // AdmitAll decides which versioned deliveries may be attempted.

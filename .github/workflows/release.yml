@@ -36,6 +36,12 @@ jobs:
           go-version: '1.27'
           check-latest: true # the latest patch, not the one in go.mod or the runner's cache
           cache: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: '26'
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: make release
       - name: Install the .deb and check its version
         run: |

@@ -17,6 +17,7 @@ type jsonSchema struct {
 	Type        typeNames
 	Format      string
 	Enum        []string
+	Const       *string
 	Default     string
 	Required    []string
 	Properties  members[jsonSchema]

@@ -1,4 +1,5 @@
-// Reference writes the generated pages of docs/reference from their definitions. "make generate" runs it.
+// Reference writes the generated pages of docs/reference and the wire types of the packages in sdk/ from their
+// definitions. "make generate" runs it.
 package main
 
 //go:generate go run . ../../..
@@ -39,6 +40,15 @@ func run(args []string) error {
 			return err
 		}
 		if err := os.WriteFile(filepath.Join(root, pageDir, p.name), []byte(p.String()), 0o644); err != nil {
+			return err
+		}
+	}
+	for _, l := range languages() {
+		text, err := l.wireTypes(os.DirFS(root))
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(root, l.file), []byte(text), 0o644); err != nil {
 			return err
 		}
 	}

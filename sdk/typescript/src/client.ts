@@ -49,7 +49,7 @@ export class Notifier<M extends MessageTypes = MessageTypes> {
 
   /** Sends any number of messages. Each is stored or fails on its own, so check every result. */
   async sendBatch(items: Iterable<BatchItem<M>>, options: CallOptions = {}): Promise<BatchResult[]> {
-    return sendBatch(this.#transport, [...items], this.#transport.deadline(options));
+    return sendBatch(this.#transport, [...items] as AnyRequest[], this.#transport.deadline(options));
   }
 
   /** Returns the outbox of a transaction on your own database. It makes no request to the server. */
@@ -103,7 +103,12 @@ export class Notifier<M extends MessageTypes = MessageTypes> {
   async *followEvents(cursor = "", { signal }: Pick<CallOptions, "signal"> = {}): AsyncGenerator<Wire.EventPage> {
     try {
       for (;;) {
-        const request = { method: "GET", path: "/v1/events", query: { cursor, limit: 1000 }, expect: "events" } as const;
+        const request = {
+          method: "GET",
+          path: "/v1/events",
+          query: { cursor, limit: 1000 },
+          expect: "events",
+        } as const;
         const page = await this.#call<Wire.EventPage>(request, { signal, timeout: Number.POSITIVE_INFINITY });
         if (page.next_cursor !== cursor) yield page;
         cursor = page.next_cursor;

@@ -146,5 +146,5 @@ function parseObject(text: string): object {
 
 function parseRetryAfter(header: string): number {
   const delay = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - Date.now();
-  return delay > 0 ? delay : 0;
+  return Number.isNaN(delay) ? 0 : Math.max(0, delay);
 }

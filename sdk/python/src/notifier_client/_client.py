@@ -8,7 +8,16 @@ from urllib.parse import quote, urlencode
 from . import wire
 from ._batch import Stored, send_batch
 from ._errors import NotifierError, invalid
-from ._message import BatchCancellation, BatchMessage, Cancellation, Message, check_key, encode, encode_json, format_time
+from ._message import (
+    BatchCancellation,
+    BatchMessage,
+    Cancellation,
+    Message,
+    check_key,
+    encode,
+    encode_json,
+    format_time,
+)
 from ._outbox import Cursor, Outbox
 from ._retry import Deadline
 from ._transport import Request, Transport
@@ -82,7 +91,9 @@ class Notifier:
     def get_by_key(self, key: str) -> wire.Notification | None:
         """Return the notification with an idempotency key, or None if there is none."""
         check_key(key)
-        page: wire.NotificationPage = self._call(Request("GET", f"/v1/notifications?{_query(key=key)}", "notifications"))
+        page: wire.NotificationPage = self._call(
+            Request("GET", f"/v1/notifications?{_query(key=key)}", "notifications")
+        )
         return next(iter(page["notifications"]), None)
 
     def search(self, **filter: Unpack[wire.Filter]) -> Iterator[wire.Notification]:
@@ -93,10 +104,12 @@ class Notifier:
     def cancel_by_key(self, key: str) -> wire.Cancellation:
         """Cancel the unfinished deliveries of a notification that the server has already stored."""
         check_key(key)
-        return cast(wire.Cancellation, self._call(Request("POST", "/v1/cancellations", "id", encode_json({"key": key}))))
+        return cast(
+            wire.Cancellation, self._call(Request("POST", "/v1/cancellations", "id", encode_json({"key": key})))
+        )
 
     def cancel_matching(self, **filter: Unpack[wire.Filter]) -> wire.CancellationCounts:
-        """Cancel the unfinished deliveries that match a filter, which must have a recipient, an address or a fan-out."""
+        """Cancel the unfinished deliveries that match a filter, which needs a recipient, an address or a fan-out."""
         total = wire.CancellationCounts(cancelled=0, too_late=0, replaced=0, next_cursor="")
         for page in self._pages("POST", "/v1/cancellations", {"filter": _check_filter(filter)}):
             total["cancelled"] += page["cancelled"]

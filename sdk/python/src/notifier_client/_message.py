@@ -72,7 +72,9 @@ _KEY = re.compile(r"[!-~]([ -~]{0,253}[!-~])?")
 def check_key(key: object) -> None:
     if not key:
         detail = "the idempotency key is required"
-        raise RejectedError(wire.Problem(status=400, title="Bad Request", code="key_required", field="key", detail=detail))
+        raise RejectedError(
+            wire.Problem(status=400, title="Bad Request", code="key_required", field="key", detail=detail)
+        )
     if not isinstance(key, str) or not _KEY.fullmatch(key):
         raise invalid("key", "must be 1 to 255 printable ASCII characters, with no leading or trailing space")
 

@@ -1,0 +1,2 @@
+subject: Your login code
+text: "{{.code}} is your login code."

@@ -1,0 +1,1 @@
+text: "{{.code}} is your login code."

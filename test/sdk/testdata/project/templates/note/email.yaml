@@ -1,0 +1,2 @@
+subject: Note
+text: Hello {{.name}}

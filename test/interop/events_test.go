@@ -3,6 +3,7 @@
 package interop
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -45,10 +46,12 @@ func TestEvents_NodeReceiver(t *testing.T) {
 	_, example, _ := strings.Cut(readText(t, "../../docs/guides/events.md"), "```js\n")
 	example, _, _ = strings.Cut(example, "```")
 	dir := t.TempDir()
-	// Imports ignore NODE_PATH.
-	if err := os.Symlink(installedPath(t, "node_modules"), filepath.Join(dir, "node_modules")); err != nil {
+	// The package's source stands in for the installed package, which test/sdk covers. Imports ignore NODE_PATH.
+	if err := errors.Join(os.CopyFS(filepath.Join(dir, "src"), os.DirFS("../../sdk/typescript/src")),
+		os.Symlink(installedPath(t, "node_modules"), filepath.Join(dir, "node_modules"))); err != nil {
 		t.Fatal(err)
 	}
+	testkit.WriteFiles(t, dir, map[string]string{"package.json": `{"name": "@notifier/client", "type": "module", "exports": "./src/index.ts"}`})
 	out := startProgram(t, dir, "env", "EVENTS_SECRET="+newSecret, "node", "--input-type=module", "-e", example+eventsApplication)
 	var url string
 	if _, err := fmt.Fscanln(out, &url); err != nil {

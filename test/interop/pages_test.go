@@ -17,11 +17,11 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// program matches a code block in the manual that is marked with a file name: <!-- interop:send.py -->.
+// program matches a code block in the manual that is marked with a file name: <!-- interop:send.go -->.
 var program = regexp.MustCompile("(?s)<!-- interop:(\\S+) -->\n```[a-z]+\n(.*?\n)```\n")
 
 // runners maps file extensions to the commands that run them.
-var runners = map[string][]string{".py": {"python3"}, ".mjs": {"node"}, ".java": {"java"}, ".go": {"go", "run"}}
+var runners = map[string][]string{".py": {"python3"}, ".java": {"java"}, ".go": {"go", "run"}}
 
 // Each program in docs/guides/clients.md and examples/clients sends one message, even when
 // run twice. testdata/calls.py exercises the other endpoints.
@@ -30,8 +30,8 @@ func TestPages_Callers(t *testing.T) {
 	dir := t.TempDir()
 	names, others := extractPrograms(t, "guides/clients.md", dir), copyPrograms(t, dir, "calls.py")
 	names = append(names, copyExamples(t, "clients", dir)...)
-	if len(names) < len(runners) {
-		t.Fatalf("got the programs %v, want one for each of %v", names, runners)
+	if len(names) < 2 {
+		t.Fatalf("got the programs %v, want one in Go and one in Java", names)
 	}
 	url, providers := startInstallation(t)
 	for _, name := range names {

@@ -103,6 +103,10 @@ func TestPages_AreIntroduced(t *testing.T) {
 		if found && !strings.Contains(intro, "quick-start.md") {
 			t.Errorf("docs/%s does not state that its commands need the quick start", name)
 		}
+		intro, _, found = strings.Cut(e2e.ReadManualPage(t, name), "\n<!-- test:server -->")
+		if found && !strings.Contains(intro, "quick-start.md#run-a-server") {
+			t.Errorf("docs/%s does not state that its commands need the quick start's server", name)
+		}
 	}
 }
 
@@ -110,7 +114,7 @@ func TestPages_AreIntroduced(t *testing.T) {
 // needing them is not a reason.
 func TestPages_EveryBlockIsRun(t *testing.T) {
 	t.Parallel()
-	anywhere := regexp.MustCompile(`^(quick-start|request|nodes|live|page|backup|outbox|packages|none: .{10,})$`)
+	anywhere := regexp.MustCompile(`^(quick-start|start-server|request|nodes|live|page|server|backup|outbox|packages|none: .{10,})$`)
 	needsStore := regexp.MustCompile(`(?i)^none: .*(postgres|redis)`)
 	steps := map[string][]string{
 		"nodes.md":            {"claim-trial", "create-database", "owner-config", "migrate"},
@@ -201,6 +205,8 @@ func TestREADME_FirstMessage(t *testing.T) {
 	if seen := term.runCommands(t, markedCommands(t, e2e.RepoPath("README.md"), "request")); !strings.Contains(seen["-i"], `"state":"sent"`) {
 		t.Errorf("curl printed %s, want a notification that is sent", seen["-i"])
 	}
+	term.stopJob(t, term.jobs[0].cmd)
+	term.runCommands(t, markedCommands(t, e2e.RepoPath("docs", "guides/quick-start.md"), "start-server"))
 	term.runCommands(t, []string{reloadCommand, stopCommand})
 }
 
@@ -210,16 +216,24 @@ func TestREADME_FirstMessageOnOtherPorts(t *testing.T) {
 	wantSent(t, newHostTerminal(t).runCommands(t, markedCommands(t, e2e.RepoPath("docs", "guides/quick-start.md"), "quick-start")))
 }
 
-// startInstallation starts the server and simulator that the manual's examples assume, and returns a terminal in
-// their directory.
+// startQuickStart runs the quick start, and returns a terminal in its directory.
+func startQuickStart(t *testing.T) *terminal {
+	t.Helper()
+	term := newTerminal(t)
+	term.runCommands(t, markedCommands(t, e2e.RepoPath("docs", "guides/quick-start.md"), "quick-start"))
+	return term
+}
+
+// startInstallation starts the quick start's server and simulator, and returns a terminal in their directory.
 func startInstallation(t *testing.T) *terminal {
 	t.Helper()
 	term := newTerminal(t)
-	term.runCommands(t, []string{
-		"notifier init -simulated .", "notifier simulate -dir . &", "notifier serve &", "SERVER_PID=$!",
+	term.runCommands(t, slices.Concat(
+		[]string{"notifier init -simulated ."},
+		markedCommands(t, e2e.RepoPath("docs", "guides/quick-start.md"), "start-server"),
 		// Wait for the simulator, because a page's first command might not.
-		"curl -s --retry 60 --retry-delay 1 --retry-connrefused http://127.0.0.1:2080/_simulate/inbox",
-	})
+		[]string{"curl -s --retry 60 --retry-delay 1 --retry-connrefused http://127.0.0.1:2080/_simulate/inbox"},
+	))
 	return term
 }
 
@@ -230,21 +244,19 @@ var sampledPages = []string{"actions.md", "api.md"}
 // the output that the page shows.
 func TestManual(t *testing.T) {
 	t.Parallel()
-	for _, page := range listDocs(t) {
-		if !slices.ContainsFunc(readShellExamples(t, page), func(b shellExample) bool { return b.mark == "page" }) {
-			continue
-		}
-		t.Run(filepath.Base(page), func(t *testing.T) {
-			if !slices.Contains(sampledPages, filepath.Base(page)) {
-				e2e.RequireFullRun(t)
+	for mark, start := range map[string]func(*testing.T) *terminal{"page": startQuickStart, "server": startInstallation} {
+		for _, page := range listDocs(t) {
+			if !slices.ContainsFunc(readShellExamples(t, page), func(b shellExample) bool { return b.mark == mark }) {
+				continue
 			}
-			t.Parallel()
-			term := startInstallation(t)
-			term.runCommands(t, slices.DeleteFunc(markedCommands(t, e2e.RepoPath("docs", "guides/quick-start.md"), "quick-start"), func(line string) bool {
-				return !strings.HasPrefix(line, "notifier send")
-			}))
-			term.runExamples(t, markedExamples(t, page, "page"))
-		})
+			t.Run(filepath.Base(page)+"/"+mark, func(t *testing.T) {
+				if !slices.Contains(sampledPages, filepath.Base(page)) {
+					e2e.RequireFullRun(t)
+				}
+				t.Parallel()
+				start(t).runExamples(t, markedExamples(t, page, mark))
+			})
+		}
 	}
 }
 
@@ -255,7 +267,7 @@ func TestChannelPages(t *testing.T) {
 	if err != nil || len(pages) < 5 {
 		t.Fatalf("the pages are %v, %v, want those of the channels", pages, err)
 	}
-	term := startInstallation(t)
+	term := startQuickStart(t)
 	for _, page := range pages {
 		t.Run(filepath.Base(filepath.Dir(page)), func(t *testing.T) {
 			if seen := term.runCommands(t, markedCommands(t, page, "page")); !strings.Contains(seen["send"], `"state":"sent"`) {
@@ -291,7 +303,7 @@ func TestOutboxPage(t *testing.T) {
 	t.Parallel()
 	term := newHostTerminal(t)
 	term.env = append(term.env, "DATABASE_URL="+servertest.SharedPostgres(t).Database(t))
-	term.runCommands(t, []string{"notifier init -simulated .", "notifier simulate -dir . &", "notifier serve &"})
+	term.runCommands(t, []string{"notifier init -simulated .", "notifier dev &"})
 	term.runExamples(t, markedExamples(t, e2e.RepoPath("docs", "guides/outbox.md"), "outbox"))
 }
 

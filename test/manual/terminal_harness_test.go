@@ -139,6 +139,10 @@ func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string
 		if term.ports != nil {
 			// Replace the ports before adding the flags, whose ports may start with a default port.
 			line = strings.Replace(term.ports.Replace(line), "notifier simulate", "notifier simulate"+term.simulators, 1)
+			if line == "notifier dev &" {
+				_, port, _ := strings.Cut(term.ports.Replace(initial.HTTPAddress), ":")
+				line = "notifier dev -port " + port + " &"
+			}
 		}
 		ctx, background := term.t.Context(), strings.HasSuffix(line, " &")
 		if !background {

@@ -129,7 +129,7 @@ func TestClients_Faults(t *testing.T) {
 		"proxy's HTML, status 403": {name: "Ann", faults: []fault{proxyPage(403)}, want: "not stored", requests: 1},
 		"proxy's HTML, status 200": {name: "Ann", faults: []fault{proxyPage(200)}, want: "maybe stored", requests: 1},
 		"replay":                   {earlier: "Ann", name: "Ann", want: "replayed", requests: 1, emails: 1},
-		"reused key":               {earlier: "Bob", name: "Ann", want: "rejected: key_reused data", requests: 1, emails: 1},
+		"reused key":               {earlier: "Bob", name: "Ann", want: "rejected: key_reused key", requests: 1, emails: 1},
 		"blank variable":           {name: " ", want: "rejected: data_missing data.name", requests: 1},
 	}
 	senders := map[string]sender{"go": sendWithGo}

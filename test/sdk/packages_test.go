@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -101,6 +102,32 @@ func BenchmarkSend(b *testing.B) {
 				b.ResetTimer()
 				run(b, l.script(b, server, "loop", mode, strconv.Itoa(b.N)))
 			})
+		}
+	}
+}
+
+// The manual's programs send their message in the quick start, and the TypeScript one passes the compiler.
+func TestManual_Programs(t *testing.T) {
+	t.Parallel()
+	page := e2e.ReadManualPage(t, "guides/clients.md")
+	for _, l := range languages {
+		_, program, _ := strings.Cut(page, "<!-- sdk:manual"+l.extension+" -->\n```")
+		_, program, _ = strings.Cut(program, "\n")
+		program, _, _ = strings.Cut(program, "```")
+		testkit.WriteFiles(t, l.dir, map[string]string{"manual" + l.extension: program})
+		project := t.TempDir()
+		run(t, exec.Command(testkit.Binary(t), "init", "-simulated", project))
+		config := filepath.Join(project, e2e.ConfigName)
+		cmd := exec.CommandContext(t.Context(), testkit.Binary(t), "dev", "-port", "0", "-config", config, "--", l.interpreter, "manual"+l.extension)
+		cmd.Dir = l.dir
+		if out := run(t, cmd); !strings.HasPrefix(out, "ntf_") {
+			t.Errorf("%s printed %q, want an ID", l.name, out)
+		}
+		if l.extension == ".ts" {
+			testkit.WriteFiles(t, l.dir, map[string]string{"messages.ts": run(t, exec.Command(testkit.Binary(t), "schema", "-ts", "-config", config))})
+			tools := e2e.RepoPath("sdk", "typescript", "node_modules")
+			run(t, exec.Command(filepath.Join(tools, ".bin", "tsc"), "--noEmit", "--strict", "--module", "nodenext", "--allowImportingTsExtensions",
+				"--typeRoots", filepath.Join(tools, "@types"), "--types", "node", filepath.Join(l.dir, "manual.ts")))
 		}
 	}
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // TestFeatures_Random combines routes, await_receipt, recipient, address and tenant caps, suppressions, receipts, copies,
-// versions, erased secrets, rate limits, failover, restarts and operator actions.
+// versions and their cancellations, erased secrets, rate limits, pauses, failover, restarts and operator actions.
 // It judges each notification by the provider's log.
 // The seed fixes the notifications and actions, but not how they interleave with attempts.
 func TestFeatures_Random(t *testing.T) {
@@ -36,11 +36,15 @@ func TestFeatures_Random(t *testing.T) {
 		for i := range 40 {
 			m.submit(m.randomReceiptCase(i))
 		}
+		versioned := m.submitVersionedCases()
 		// The faults last longer than two hop deadlines, so that every route tries all its channels.
 		for step := range 40 {
 			m.postReceipts()
 			if p := m.plots[m.rand.IntN(len(m.plots))]; step%4 == 0 {
 				m.cancel(p)
+			}
+			if step%2 == 0 {
+				m.cancelVersion(versioned[m.rand.IntN(len(versioned))])
 			}
 			if step == 15 {
 				m.restart()
@@ -57,6 +61,11 @@ func TestFeatures_Random(t *testing.T) {
 			m.checkDelivered(p)
 		}
 		m.awaitErasure()
+		for _, p := range versioned {
+			if m.notification(p.id).State == notifier.StateRejected {
+				m.cancelVersion(p) // its redrive must not be sent
+			}
+		}
 		m.redriveFailures()
 		for _, p := range m.plots {
 			m.checkNothingExtra(p)
@@ -106,10 +115,12 @@ type mixCase struct {
 	fates      [3]fate
 	hops       [3]int
 	bcc, fixes bool
-	id         notifier.ID
-	cancelled  bool
-	submitted  time.Time
-	requests   []mixRequest
+	// version is that of the entity mixEntity, or 0.
+	version   int64
+	id        notifier.ID
+	cancelled bool
+	submitted time.Time
+	requests  []mixRequest
 	// forbidden holds checks for later provider requests. Each returns why a request is forbidden, or "".
 	forbidden []func(mixRequest) string
 }
@@ -281,6 +292,9 @@ func (m *featureMix) submit(p *mixCase) {
 	}
 	if p.bcc {
 		req.To[notifier.ChannelEmail] = append(req.To[notifier.ChannelEmail], notifier.Address{Value: "archive@example.com", Role: notifier.RoleBcc})
+	}
+	if p.version > 0 {
+		req.Entity, req.Version = mixEntity, p.version
 	}
 	if p.fixes { // the notification corrects a cancelled one with the same version
 		req.Entity, req.Version = "order", 1

@@ -21,13 +21,12 @@ function inHours(hours: number): Date {
   return new Date(Date.now() + hours * HOUR);
 }
 
-/** Waits until the relay has forwarded a message, and the message has finished. */
-async function finalState(key: string): Promise<string> {
+/** Waits until the relay has forwarded a reminder, and a higher version has stopped it. */
+async function awaitStale(key: string): Promise<void> {
   for (const end = Date.now() + wait; Date.now() < end; await sleep(50)) {
-    const state = (await notifier.getByKey(key))?.state ?? "pending";
-    if (state !== "pending" && state !== "sending") return state;
+    if ((await notifier.getByKey(key))?.deliveries[0]?.reason === "stale") return;
   }
-  assert.fail(`${key} has not finished`);
+  assert.fail(`${key} is not stale`);
 }
 
 test("a login code arrives by SMS", async () => {
@@ -41,8 +40,7 @@ test("a moved booking gets only the new reminder", async () => {
   const customer = newCustomer();
   const id = await book(db, customer, "haircut", inHours(72));
   await move(db, id, inHours(20));
-  assert.equal(await finalState(`booking/${id}/1`), "suppressed");
-  assert.equal(await finalState(`booking/${id}/2`), "sent");
+  await awaitStale(`booking/${id}/1`);
   const titles = (await readInbox({ address: customer.email, wait })).map((email) => email.title);
   assert.deepEqual(titles, ["Your haircut is coming up"]);
 });
@@ -52,8 +50,8 @@ test("a moved and cancelled booking gets no reminder", async () => {
   const id = await book(db, customer, "shave", inHours(72));
   await move(db, id, inHours(96));
   await cancel(db, id);
-  assert.equal(await finalState(`booking/${id}/1`), "suppressed");
-  assert.equal(await finalState(`booking/${id}/2`), "suppressed");
+  await awaitStale(`booking/${id}/1`);
+  await awaitStale(`booking/${id}/2`);
   assert.deepEqual(await readInbox({ address: customer.email }), []);
 });
 

@@ -27,6 +27,8 @@ type fakeActions struct {
 	calls      int
 }
 
+func (*fakeActions) CountReplacing(context.Context, string, []notifier.DeliveryID) int { return 0 }
+
 func (d *fakeActions) Cancel(ctx context.Context, tenant string, id notifier.ID, by notifier.Cancellation) (*notifier.Notification, error) {
 	d.calls++
 	d.by = by

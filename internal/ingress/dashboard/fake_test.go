@@ -250,6 +250,8 @@ func (f *fake) Cancel(ctx context.Context, tenant string, id notifier.ID, by not
 	return f.Notification(ctx, tenant, id)
 }
 
+func (*fake) CountReplacing(context.Context, string, []notifier.DeliveryID) int { return 0 }
+
 func (f *fake) CancelAll(context.Context, notifier.Selection, notifier.Cancellation) (a notifier.Acted, err error) {
 	return a, nil
 }
@@ -356,6 +358,10 @@ type fakeInspector struct {
 
 func (fakeInspector) Inspect(context.Context, string, *notifier.DeliveryState) (admin.Details, error) {
 	return admin.Details{}, nil
+}
+
+func (fakeInspector) Versions(context.Context, *notifier.Notification) ([]admin.Version, error) {
+	return nil, nil
 }
 
 func (fakeInspector) Preview(context.Context, string, string, notifier.DeliveryID) (string, notifier.Content, error) {

@@ -80,7 +80,8 @@ func (f *recordingBackend) Notification(_ context.Context, tenant string, id not
 	f.recordArguments(tenant, id)
 	n := newPopulated[notifier.Notification]()
 	n.Deliveries[0].State, n.Deliveries[1].State = notifier.StateCancelled, notifier.StateDead
-	n.Ignored = nil // only Send sets it
+	n.Ignored = nil         // only Send sets it
+	n.Cancel = !id.IsZero() // a cancel by key then reports replaced versions
 	return &n, nil
 }
 
@@ -181,6 +182,8 @@ func (f *recordingBackend) Cancel(ctx context.Context, tenant string, id notifie
 	return f.Notification(ctx, tenant, id)
 }
 
+func (*recordingBackend) CountReplacing(context.Context, string, []notifier.DeliveryID) int { return 1 }
+
 func (f *recordingBackend) CancelAll(_ context.Context, s notifier.Selection, by notifier.Cancellation) (notifier.Acted, error) {
 	f.recordArguments(s, by)
 	return newPopulated[notifier.Acted](), nil
@@ -222,7 +225,7 @@ var someDelivery = notifier.DeliveryID{Ordinal: 1}.String()
 // fullSteps lists calls that together set every request field.
 var fullSteps = []step{
 	{http: postNotification, rpc: "Send", body: `{"key": "k", "type": "t", "recipient": "r", "to": ` + everyAddress + `, "data": {"a": [1, {"b": 1.50}]}, "locale": "fr-CA",
-		"entity": "order-42", "version": 7, "home": "eu", "time_zone": "Asia/Tokyo",
+		"entity": "order-42", "version": 7, "cancel": true, "home": "eu", "time_zone": "Asia/Tokyo",
 		"attachments": [{"filename": "logo.png", "content_type": "image/png", "content_id": "logo", "content": "AP8="}],
 		"send_at": "2026-01-01T00:00:00Z", "expires_at": "2026-01-02T00:00:00Z", "created_at": "2025-12-31T00:00:00Z", "wait": "1s"}`},
 	{http: "GET /v1/notifications/ntf_06h9hrqpa9o014uteiee3vrtmk", rpc: "Get", in: `{"id": "ntf_06h9hrqpa9o014uteiee3vrtmk"}`},

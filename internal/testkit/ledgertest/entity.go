@@ -39,7 +39,59 @@ func (w *world) wantAllStaleExcept(n int, key string) {
 	}
 }
 
+func (w *world) cancellationIntent(key string, version int64) ledger.Intent {
+	in := w.versionedIntent(key, version)
+	in.Deliveries[0].Address = notifier.Address{}
+	in.Deliveries[0].Terms.Cancellation = true
+	return in
+}
+
+// wantCancellation checks that a cancellation has ended in the given state, without an effect.
+func (w *world) wantCancellation(s ledger.Stored, state notifier.State, reason notifier.Reason) {
+	w.Helper()
+	w.wantState(notifier.DeliveryID{Notification: s.ID}, state, reason, 0)
+	wantEqual(w, "cancel", w.readNotification(s.ID).Cancel, true)
+}
+
 var entityRows = []row{
+	{"a cancellation stops its own and lower versions, within and across batches", func(w *world) {
+		w.accept(w.versionedIntent("a", 1))
+		stored := w.accept(w.versionedIntent("b", 3), w.cancellationIntent("c", 3), w.versionedIntent("d", 3))
+		w.accept(w.versionedIntent("e", 2), w.versionedIntent("f", 3))
+		w.wantCancellation(stored[1], notifier.StateCancelled, notifier.ReasonCaller)
+		w.wantAllStaleExcept(5, "")
+	}},
+	{"a cancellation stops an equal version from an earlier batch", func(w *world) {
+		w.accept(w.versionedIntent("a", 1))
+		w.wantCancellation(w.accept(w.cancellationIntent("b", 1))[0], notifier.StateCancelled, notifier.ReasonCaller)
+		w.wantCancellation(w.accept(w.cancellationIntent("c", 1))[0], notifier.StateCancelled, notifier.ReasonCaller)
+		w.wantAllStaleExcept(1, "")
+	}},
+	{"a cancellation leaves a higher version alone", func(w *world) {
+		early := w.accept(w.cancellationIntent("a", 1))[0]
+		w.accept(w.versionedIntent("b", 3))
+		w.wantCancellation(early, notifier.StateCancelled, notifier.ReasonCaller)
+		w.wantCancellation(w.accept(w.cancellationIntent("c", 2))[0], notifier.StateSuppressed, notifier.ReasonStale)
+		w.wantAllStaleExcept(1, "b")
+	}},
+	{"a cancellation that reuses an idempotency key stops nothing", func(w *world) {
+		w.accept(w.versionedIntent("a", 1))
+		w.accept(w.cancellationIntent("a", 2))
+		w.wantAllStaleExcept(1, "a")
+	}},
+	{"an entity lists its recent versions from the newest down", func(w *world) {
+		var want []ledger.EntityVersion
+		for v := int64(1); v <= 14; v += 2 {
+			key := strconv.FormatInt(v, 10)
+			stored := w.accept(w.versionedIntent(key+"+1", v+1), w.versionedIntent(key, v))
+			want = slices.Insert(want, 0, ledger.EntityVersion{Version: v + 1, ID: stored[0].ID}, ledger.EntityVersion{Version: v, ID: stored[1].ID})
+		}
+		got, err := w.l.EntityVersions(w.ctx, []notifier.ID{want[0].ID, want[1].ID})
+		w.noError(err)
+		wantEqual(w, "entities", len(got), 1)
+		wantEqual(w, "listed versions", len(got[0]), 11)
+		wantEqual(w, "newest versions", got[0][:10], want[:10])
+	}},
 	{"a batch admits each delivery independently", func(w *world) {
 		leaseVersion := func(entity byte, version int64, lanes ...notifier.Lane) (all []*notifier.Delivery) {
 			in := w.versionedIntent(strconv.Itoa(int(entity))+"/"+strconv.FormatInt(version, 10), version)

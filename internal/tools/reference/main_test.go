@@ -24,3 +24,20 @@ func TestPages_AreUpToDate(t *testing.T) {
 		}
 	}
 }
+
+func TestWireTypes_AreUpToDate(t *testing.T) {
+	const root = "../../.."
+	for _, l := range languages() {
+		generated, err := l.wireTypes(os.DirFS(root))
+		if err != nil {
+			t.Fatal(err)
+		}
+		committed, err := os.ReadFile(filepath.Join(root, l.file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if diff := cmp.Diff(string(committed), generated); diff != "" {
+			t.Errorf("%s is out of date; run \"make generate\" (-committed +generated):\n%s", l.file, diff)
+		}
+	}
+}

@@ -44,9 +44,13 @@ class ClientTest(unittest.TestCase):
         self.recipient = str(uuid4())
         self.address = f"{self.recipient}@example.com"
 
-    def await_state(self, key: str, state: str) -> None:
+    def await_outcome(self, key: str, outcome: str) -> None:
+        """Wait until a notification has a state, or its delivery a reason."""
         end = time.monotonic() + WAIT
-        while (found := self.notifier.get_by_key(key)) is None or found["state"] != state:
+        while True:
+            found = self.notifier.get_by_key(key)
+            if found and outcome in (found["state"], found["deliveries"][0]["reason"]):
+                return
             self.assertLess(time.monotonic(), end, found)
             time.sleep(0.05)
 
@@ -61,7 +65,7 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(email["text"].strip(), "Hello Zoë 🎉")
         self.assertEqual(email["attachments"], ["a.bin"])
         self.assertEqual(self.notifier.get(accepted["id"])["attachments"][0]["size"], 2)
-        self.await_state(message["key"], "sent")
+        self.await_outcome(message["key"], "sent")
         self.assertIsNone(self.notifier.get_by_key("unknown"))
 
     def test_cancellation_stops_lower_versions_in_either_order(self) -> None:
@@ -69,9 +73,9 @@ class ClientTest(unittest.TestCase):
         key = str(uuid4())
         cancellation = self.notifier.cancel("note", key=key, recipient=self.recipient, entity="booking-77", version=3)
         self.assertEqual(cancellation["state"], "cancelled")
-        self.assertEqual(self.notifier.get(early["id"])["state"], "suppressed")
-        self.assertEqual(self.notifier.send("note", **new_version(self.recipient, 2))["state"], "suppressed")
-        self.assertEqual(self.notifier.send("note", **new_version(self.recipient, 4))["state"], "pending")
+        self.await_outcome(early["key"], "stale")
+        self.await_outcome(self.notifier.send("note", **new_version(self.recipient, 2))["key"], "stale")
+        self.await_outcome(self.notifier.send("note", **new_version(self.recipient, 4))["key"], "scheduled")
 
     def test_long_batch_keeps_its_order_and_fails_only_invalid_items(self) -> None:
         items: list[BatchMessage] = [{"type": "note", **new_message(self.recipient, LATER)} for _ in range(1003)]
@@ -115,8 +119,8 @@ class ClientTest(unittest.TestCase):
             outbox.send("note", **committed)
             with self.assertRaisesRegex(RejectedError, "request_too_large"):
                 outbox.send("note", key="large", recipient=self.recipient, to={}, data={"name": "n" * (256 << 10)})
-        self.await_state(cancelled["key"], "suppressed")
-        self.await_state(committed["key"], "sent")
+        self.await_outcome(cancelled["key"], "stale")
+        self.await_outcome(committed["key"], "sent")
         self.assertIsNone(self.notifier.get_by_key(rolled_back["key"]))
         self.assertEqual([email["text"].strip() for email in read_inbox(address=self.address)], ["Hello 100% 'Ann'"])
 

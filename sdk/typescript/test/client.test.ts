@@ -35,9 +35,11 @@ test("a cancellation stops lower versions in either order", async () => {
   const send = (version: bigint) => notifier.send("note", { ...newMessage(recipient), entity, version, send_at });
   const early = await send(version - 2n);
   assert.equal((await notifier.cancel("note", { key: randomUUID(), recipient, entity, version })).state, "cancelled");
-  assert.equal((await notifier.get(early.id)).state, "suppressed");
-  assert.equal((await send(version - 1n)).state, "suppressed");
-  assert.equal((await send(version + 1n)).state, "pending");
+  const all = [early, await send(version - 1n)];
+  const reasons = () => Promise.all(all.map(async ({ id }) => (await notifier.get(id)).deliveries[0]?.reason));
+  assert.deepEqual(await reasons(), ["stale", "stale"]);
+  all.push(await send(version + 1n));
+  assert.deepEqual(await reasons(), ["stale", "stale", "scheduled"]);
 });
 
 test("a long batch keeps its order, and fails only its invalid items", async () => {

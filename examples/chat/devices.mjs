@@ -10,7 +10,8 @@
 // rejects nearly everything stops reporting tokens as dead. uninstall({}) clears the faults.
 import { randomBytes } from "node:crypto";
 
-const simulator = "http://127.0.0.1:2080/_simulate";
+// notifier dev sets NOTIFIER_SERVER. For a separate simulator, set SIMULATOR_URL.
+const simulator = `${process.env.SIMULATOR_URL ?? process.env.NOTIFIER_SERVER ?? "http://127.0.0.1:8080"}/_simulate`;
 const addressOf = (device) => device.token ?? device.endpoint;
 
 // The result is a request's "to". Tokens can be invented, but a browser's subscription cannot.

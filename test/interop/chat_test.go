@@ -51,7 +51,7 @@ func TestPages_ChatAndCleanup(t *testing.T) {
 		"node chat_app.mjs",
 		"node chat_app.mjs",
 	}, "\n")
-	out := runShell(t, dir, script, "NOTIFIER_SERVER=http://"+server)
+	out := runShell(t, dir, script, "NOTIFIER_SERVER=http://"+server, "SIMULATOR_URL="+providers.HTTPURL())
 	if strings.Count(out, "chat passed\n") != 2 {
 		t.Errorf("want two passing runs:\n%s", out)
 	}

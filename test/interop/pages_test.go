@@ -21,7 +21,7 @@ import (
 var program = regexp.MustCompile("(?s)<!-- interop:(\\S+) -->\n```[a-z]+\n(.*?\n)```\n")
 
 // runners maps file extensions to the commands that run them.
-var runners = map[string][]string{".py": {"python3"}, ".java": {"java"}, ".go": {"go", "run"}}
+var runners = map[string][]string{".py": {"python3"}, ".mjs": {"node"}, ".java": {"java"}, ".go": {"go", "run"}}
 
 // Each program in docs/guides/clients.md and examples/clients sends one message, even when
 // run twice. testdata/calls.py exercises the other endpoints.

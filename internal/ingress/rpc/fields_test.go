@@ -225,9 +225,10 @@ var someDelivery = notifier.DeliveryID{Ordinal: 1}.String()
 // fullSteps lists calls that together set every request field.
 var fullSteps = []step{
 	{http: postNotification, rpc: "Send", body: `{"key": "k", "type": "t", "recipient": "r", "to": ` + everyAddress + `, "data": {"a": [1, {"b": 1.50}]}, "locale": "fr-CA",
-		"entity": "order-42", "version": 7, "cancel": true, "home": "eu", "time_zone": "Asia/Tokyo",
+		"entity": "order-42", "version": 7, "home": "eu", "time_zone": "Asia/Tokyo",
 		"attachments": [{"filename": "logo.png", "content_type": "image/png", "content_id": "logo", "content": "AP8="}],
 		"send_at": "2026-01-01T00:00:00Z", "expires_at": "2026-01-02T00:00:00Z", "created_at": "2025-12-31T00:00:00Z", "wait": "1s"}`},
+	{http: postNotification, rpc: "Send", body: `{"key": "k", "type": "t", "recipient": "r", "entity": "order-42", "version": 8, "cancel": true}`},
 	{http: "GET /v1/notifications/ntf_06h9hrqpa9o014uteiee3vrtmk", rpc: "Get", in: `{"id": "ntf_06h9hrqpa9o014uteiee3vrtmk"}`},
 	{http: "GET /v1/notifications?key=k", rpc: "Get", in: `{"key": "k"}`},
 	{http: "GET /v1/notifications?fanout=fan_0123456789abcdef0123456789abcdef", rpc: "List", in: `{"fanout": "fan_0123456789abcdef0123456789abcdef"}`},

@@ -62,6 +62,7 @@ CREATE TABLE entity (
   version bigint NOT NULL,
   nid uuid NOT NULL,                     -- the notification with the newest version
   holders jsonb NOT NULL DEFAULT '{}'::jsonb, -- by channel, the notification that was last admitted on it
+  replaced bytea NOT NULL DEFAULT '\x'::bytea, -- the versions and IDs of the last ten notifications that lost against another version
   PRIMARY KEY (digest),
   UNIQUE (nid)
 );

@@ -230,7 +230,7 @@ func TestOpen_MigratesOperatorActions(t *testing.T) {
 		for _, undo := range []string{`DROP INDEX outcome_state`, `DROP INDEX outcome_reason`, `DROP INDEX evidence_kind`, `DROP INDEX evidence_reason`,
 			`DROP TABLE directory`, `DROP TABLE tally`, `DROP TABLE tally_added`, `ALTER TABLE delivery DROP COLUMN redrive_of`, `ALTER TABLE evidence DROP COLUMN person`,
 			`ALTER TABLE evidence DROP COLUMN why`, `DROP INDEX pause_approved`,
-			`ALTER TABLE pause DROP COLUMN first_expiry`, `ALTER TABLE pause DROP COLUMN declined`, `PRAGMA user_version = 6`} {
+			`ALTER TABLE pause DROP COLUMN first_expiry`, `ALTER TABLE pause DROP COLUMN declined`, undoReplacedVersions, `PRAGMA user_version = 6`} {
 			if _, err := w.exec(undo); err != nil {
 				return err
 			}
@@ -311,3 +311,6 @@ func (w *writer) queryWithNulls(text string, each func(row)) error {
 
 // undoCapPauses reverts a later migration that cannot be applied twice.
 const undoCapPauses = `DROP INDEX pause_approved; ALTER TABLE pause DROP COLUMN first_expiry; ALTER TABLE pause DROP COLUMN declined; `
+
+// undoReplacedVersions reverts another such migration.
+const undoReplacedVersions = `ALTER TABLE entity DROP COLUMN replaced;`

@@ -38,7 +38,7 @@ func TestOpen_MigratesLeaseIndex(t *testing.T) {
 	giveBack(accept("returned", 1), time.Hour)
 	accept("waiting", 0)
 	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
-		return w.execScript(undoCapPauses + `DROP INDEX queue_open; CREATE INDEX queue_open ON queue (lease_until) WHERE state <> 'pending'; PRAGMA user_version = 9`)
+		return w.execScript(undoCapPauses + undoReplacedVersions + `DROP INDEX queue_open; CREATE INDEX queue_open ON queue (lease_until) WHERE state <> 'pending'; PRAGMA user_version = 9`)
 	}))
 	requireNoError(t, l.Close())
 

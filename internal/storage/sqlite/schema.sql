@@ -65,7 +65,8 @@ CREATE TABLE entity (
   digest BLOB PRIMARY KEY,               -- identifies the entity
   version INTEGER NOT NULL,
   nid BLOB NOT NULL UNIQUE,              -- the notification with the newest version
-  holders TEXT NOT NULL DEFAULT '{}'     -- by channel, the notification that was last admitted on it
+  holders TEXT NOT NULL DEFAULT '{}',    -- by channel, the notification that was last admitted on it
+  replaced BLOB NOT NULL DEFAULT x''     -- the versions and IDs of the last ten notifications that lost against another version
 ) WITHOUT ROWID;
 
 -- The event feed. Events contain no personal data: the key, recipient and address are joined on read.

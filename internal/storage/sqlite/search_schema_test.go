@@ -23,7 +23,7 @@ func TestOpen_MigratesSearch(t *testing.T) {
 	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: stored[0].Leased[0].LeaseID(), State: notifier.StateDead}})
 	requireNoError(t, err)
 	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
-		return w.execScript(undoCapPauses + `DROP INDEX outcome_state; DROP INDEX outcome_reason; DROP INDEX evidence_kind; DROP INDEX evidence_reason;
+		return w.execScript(undoCapPauses + undoReplacedVersions + `DROP INDEX outcome_state; DROP INDEX outcome_reason; DROP INDEX evidence_kind; DROP INDEX evidence_reason;
 			DROP TABLE directory; DROP TABLE tally; DROP TABLE tally_added; PRAGMA user_version = 7`)
 	}))
 	requireNoError(t, l.Close())

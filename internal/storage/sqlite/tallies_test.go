@@ -23,7 +23,7 @@ func TestOpen_MigratesTallies(t *testing.T) {
 	_, err = l.Complete(t.Context(), "me", []ledger.Completion{{LeaseID: stored[0].Leased[0].LeaseID(), State: notifier.StateDead}})
 	requireNoError(t, err)
 	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
-		return w.execScript(undoCapPauses + `DROP TABLE tally; DROP TABLE tally_added; PRAGMA user_version = 8`)
+		return w.execScript(undoCapPauses + undoReplacedVersions + `DROP TABLE tally; DROP TABLE tally_added; PRAGMA user_version = 8`)
 	}))
 	requireNoError(t, l.Close())
 

@@ -13,7 +13,7 @@ func TestTypeScript(t *testing.T) {
 	t.Parallel()
 	policies, problems := policy.Load(fstest.MapFS{
 		"policies/bare.yaml": {Data: []byte("order: claim_first\nchannels: [sms]\n")},
-		"policies/order.paid.yaml": {Data: []byte(`order: claim_first
+		"policies/order_paid.yaml": {Data: []byte(`order: claim_first
 description: "Ends a comment */ early,\non two lines"
 channels: [email, apns]
 require_entity: true
@@ -37,7 +37,7 @@ export type Messages = {
     attachments: "forbidden";
   };
   /** Ends a comment *\/ early, on two lines */
-  "order.paid": {
+  "order_paid": {
     data: {
       "anything": NonNullable<unknown>;
       "lines": ReadonlyArray<{

@@ -3,21 +3,23 @@ package relay
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier/internal/relay/relaytest"
 )
 
-func TestPostgres_OldCancellationIsForwarded(t *testing.T) {
+// The server gets no deadline for a cancellation. Only a broker, which cannot skip a record, stops retrying a rejected one.
+func TestRecord_CancellationHasNoDeadline(t *testing.T) {
 	t.Parallel()
-	db := relaytest.NewPostgres(t)
-	_, err := db.Pool.Exec(t.Context(), `INSERT INTO notifier_outbox (message, created_at) VALUES
-		('{"key":"message"}', now() - interval '1 year'), ('{"key":"cancellation","cancel":true}', now() - interval '1 year')`)
-	check(t, err)
-	server := newStubServer(t)
-	source, _ := server.startRelay(db.URL())
-	server.awaitAccepted("cancellation")
-	awaitNoLag(t, source)
-	server.wantNoAttempt("message")
+	now := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
+	for _, holdable := range []bool{true, false} {
+		r := record{body: []byte(`{"key":"k","cancel":true}`), created: now.AddDate(-1, 0, 0), holdable: holdable}
+		m, err := r.toMessage(now, Config{MaxAge: time.Hour})
+		check(t, err)
+		if body := string(m.fields.encode()); strings.Contains(body, "expires_at") || m.expires.After(now) != holdable {
+			t.Errorf("holdable %t: got %s, retried until %v", holdable, body, m.expires)
+		}
+	}
 }
 
 // A URL is rejected before any connection, so the hosts under .invalid are never resolved.

@@ -83,7 +83,7 @@ func TestCancellation_ThroughPauseAndRestart(t *testing.T) {
 			t.Errorf("emails went to %v, want only higher and rebooked", got)
 		}
 		for _, id := range []notifier.ID{stopped.ID, cancellation.ID} {
-			page := s.ReadPage("/ui/notifications/" + id.String())
+			page := s.ReadPage("/notifications/" + id.String())
 			if !strings.Contains(page, "Version 1") || !strings.Contains(page, "Version 2") {
 				t.Errorf("the page of %s does not list both versions:\n%s", id, page)
 			}

@@ -16,18 +16,19 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/internal/relay/relaytest"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/testkit/e2e"
 	"github.com/notifier/notifier/internal/testkit/servertest"
 )
 
-// productionConfig points every provider, store and monitor to REAL, and needs secrets that are not set.
+// productionConfig points every provider and store to REAL, and needs secrets that are not set.
 const productionConfig = `
 listen: {http: "REAL", grpc: "REAL"}
 public_url: "https://REAL"
 ledger: "postgres://notifier:${DB_PASSWORD}@REAL/notifier"
 claims: "redis://REAL"
-heartbeat_url: "http://REAL/heartbeat"
+only: ["*@staging.example"]
 channels:
   apns: {shop: {key_file: missing.p8, key_id: "${KEY_ID}", team_id: TEAM000001, topic: com.example.shop, endpoint: "https://REAL", allow_private: true}}
   fcm: {shop: {credentials_file: missing.json, endpoint: "https://REAL", allow_private: true}}
@@ -193,5 +194,25 @@ func TestDev_WrapsACommand(t *testing.T) {
 		if left, _ := os.ReadDir(temporary); len(left) > 0 {
 			t.Errorf("%q left %v behind", tc.args, left)
 		}
+	}
+}
+
+// A cancellation stops a row that precedes it in the outbox, even if both are due and the cancellation is old.
+func TestDev_RelaysTheOutbox(t *testing.T) {
+	t.Parallel()
+	dir, _, _ := newProductionProject(t)
+	db := relaytest.NewPostgres(t)
+	_, err := db.Pool.Exec(t.Context(), `INSERT INTO notifier_outbox (message, created_at) VALUES
+		('{"key": "stopped", "type": "note", "recipient": "u_1", "entity": "e", "version": 1, "to": {"sms": "+14155550121"}}', now()),
+		('{"key": "cancel", "type": "note", "recipient": "u_1", "entity": "e", "version": 2, "cancel": true}', now() - interval '1 year'),
+		('{"key": "kept", "type": "note", "recipient": "u_2", "entity": "e", "version": 1, "to": {"sms": "+14155550122"}}', now())`)
+	e2e.RequireNoError(t, err)
+	c, url := startDev(t, devCommand(t, dir, "-outbox", db.URL()), "")
+	testkit.Eventually(t, "the cancelled message has ended", func() bool {
+		n, err := c.GetByKey(t.Context(), "stopped")
+		return err == nil && n.State.Finished()
+	})
+	if len(readInbox(t, url, "wait=1m&address=%2B14155550122")) != 1 || len(readInbox(t, url, "")) != 1 {
+		t.Errorf("got %v, want only the SMS of u_2", readInbox(t, url, ""))
 	}
 }

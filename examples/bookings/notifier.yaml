@@ -1,4 +1,4 @@
-# The production settings. "notifier dev" replaces the accounts, and reads none of their secrets.
+# "notifier dev" replaces these accounts, and reads none of their secrets. "notifier serve" also needs an API key.
 ledger: sqlite:notifier.db
 channels:
   email:

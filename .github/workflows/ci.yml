@@ -24,7 +24,7 @@ jobs:
           persist-credentials: false
       # The checkout belongs to the runner's user, not the container's.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # For "make interop". Debian 12 has only Node 18, and no Redis 6.2 or Valkey.
+      # For "make lint", "make sdk" and "make interop". Debian 12 has only Node 18, and no Redis 6.2 or Valkey.
       - uses: actions/setup-node@v4
         with:
           node-version: '26'

@@ -47,6 +47,7 @@ var sharedComments = map[string]string{
 	"*.sender":                 "a number or messaging service of the account",
 	"*.list":                   "the provider's stream, group or contact list",
 	"*.topic":                  "the part of the list that an opt-in rejoins",
+	"entity.replaced":          "the versions and IDs of the last ten notifications that lost against another version",
 	"evidence.cause":           "'stop' if a receipt reports a STOP",
 	"evidence.expires_at":      "for a redrive, when its route expires",
 	"notification.label":       "if not NULL, what readers see of the key: it lacks a secret, and is empty after an erasure",

@@ -15,7 +15,7 @@ const nodeTablesSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('consent', 'SELECT INSERT', 'status chosen_at stored_at'),
 		('delivery', 'SELECT INSERT', ''),
 		('directory', 'SELECT INSERT DELETE', ''),
-		('entity', 'SELECT INSERT', 'version nid holders'),
+		('entity', 'SELECT INSERT', 'version nid holders replaced'),
 		('event', 'SELECT INSERT DELETE', ''),
 		('event_feed', 'SELECT INSERT UPDATE', ''),
 		('event_inbox', 'SELECT DELETE', ''),

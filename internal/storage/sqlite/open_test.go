@@ -317,4 +317,4 @@ const undoFormat = `
 	ALTER TABLE suppression DROP nid; ALTER TABLE suppression DROP ordinal; ALTER TABLE suppression DROP account;
 	ALTER TABLE suppression DROP sender; ALTER TABLE suppression DROP list; ALTER TABLE suppression DROP topic;
 	ALTER TABLE suppression DROP refusal; ALTER TABLE suppression DROP spares_codes;
-	DROP TABLE consent; DROP TABLE type_name; DROP TABLE type_rename; DROP TABLE account_sender; `
+	ALTER TABLE entity DROP replaced; DROP TABLE consent; DROP TABLE type_name; DROP TABLE type_rename; DROP TABLE account_sender; `

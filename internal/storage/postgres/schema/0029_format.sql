@@ -21,6 +21,7 @@ ALTER TABLE policy RENAME ord TO send_order;
 ALTER TABLE queue RENAME ord TO send_order;
 ALTER TABLE policy RENAME CONSTRAINT policy_type_ord_version_key TO policy_type_send_order_version_key;
 ALTER TABLE notification ADD label text;
+ALTER TABLE entity ADD replaced bytea NOT NULL DEFAULT '';
 
 -- Editing the stored definitions keeps each function's settings. The last two exist only with the event feed.
 DO $$
@@ -191,6 +192,7 @@ BEGIN
     CONTINUE WHEN NOT writes;
     EXECUTE 'GRANT INSERT ON account_sender TO ' || name;
     EXECUTE 'GRANT INSERT, UPDATE (status, chosen_at, stored_at) ON consent TO ' || name;
+    EXECUTE 'GRANT UPDATE (replaced) ON entity TO ' || name;
     EXECUTE 'GRANT UPDATE (nid, ordinal, account, sender, list, topic, refusal, spares_codes) ON suppression TO ' || name;
     EXECUTE 'GRANT INSERT, UPDATE (count), DELETE ON tally TO ' || name;
     EXECUTE 'GRANT INSERT, UPDATE (configured) ON type_name TO ' || name;

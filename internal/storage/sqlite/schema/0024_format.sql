@@ -14,6 +14,7 @@ ALTER TABLE outcome RENAME ord TO send_order;
 ALTER TABLE pause RENAME ord TO send_order;
 ALTER TABLE queue RENAME ord TO send_order;
 ALTER TABLE notification ADD label TEXT;
+ALTER TABLE entity ADD replaced BLOB NOT NULL DEFAULT x'';
 
 -- Step: converting the causes of outcomes
 ALTER TABLE outcome ADD cause TEXT NOT NULL DEFAULT '';

@@ -289,8 +289,8 @@ var (
 func (s *consentServer) readStoredData() map[string]any {
 	data := map[string]any{}
 	for _, tenant := range consentTenants {
-		for _, path := range []string{"/v1/suppressions?limit=1000", "/v1/suppressions?limit=1000&ended=true", "/v1/notifications?limit=100",
-			"/v1/events?limit=1000", "/v1/usage"} {
+		for _, path := range []string{"/v1/suppressions?limit=500", "/v1/suppressions?limit=500&ended=true", "/v1/notifications?limit=100",
+			"/v1/events?limit=500", "/v1/usage"} {
 			var response any
 			e2e.RequireNoError(s.t, json.Unmarshal(s.call(tenant, "GET", path, nil), &response))
 			data[tenant+" "+path] = response

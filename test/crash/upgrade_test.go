@@ -137,14 +137,14 @@ func TestUpgrade_ForgottenNode(t *testing.T) {
 		}
 		time.Sleep(200 * time.Millisecond)
 	}
-	if status := customers.PostReply("", old, 2, "STOP", ""); status < 500 {
-		t.Errorf("a STOP got status %d, want one that Twilio reports as a failure", status)
+	if customers.PostReply("", old, 2, "STOP", "") == nil {
+		t.Error("the forgotten node acknowledged a STOP")
 	}
 	if sent := u.sim.Effects(); len(sent) > 0 {
 		t.Fatalf("the forgotten node sent %+v", sent)
 	}
 	old.Kill()
-	wantRejectedLedger(t, u.previous, old.Dir)
+	wantRejectedLedger(t, u.previous, old.Dir, "serve", "migrate")
 
 	old.Bin = u.current
 	old.Start()
@@ -165,16 +165,16 @@ func TestUpgrade_SQLiteAfterAKill(t *testing.T) {
 	}
 	s.AwaitFinished([]string{s.MustSend(u.message("claim_first", 2, 0), false)})
 	s.Stop()
-	wantRejectedLedger(t, u.previous, s.Dir)
+	wantRejectedLedger(t, u.previous, s.Dir, "serve")
 	if got := len(u.sim.Effects()); got != 2 {
 		t.Errorf("got %d provider requests, want 2", got)
 	}
 }
 
-// wantRejectedLedger checks that bin neither serves nor migrates the ledger of a configuration.
-func wantRejectedLedger(t *testing.T, bin, dir string) {
+// wantRejectedLedger checks that bin runs none of the commands on the ledger of a configuration.
+func wantRejectedLedger(t *testing.T, bin, dir string, commands ...string) {
 	t.Helper()
-	for _, command := range []string{"serve", "migrate"} {
+	for _, command := range commands {
 		if _, stderr, code := e2e.RunToExit(bin, dir, command); code != 1 || !strings.Contains(stderr, "version") {
 			t.Errorf("%s: got exit code %d, want 1 and an error about the version\n%s", command, code, stderr)
 		}

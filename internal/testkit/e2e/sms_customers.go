@@ -50,13 +50,13 @@ func (c SMSCustomers) Reply(s *Server, customer int, text, sid string) {
 // ReplyThrough is like Reply, for a server with a public_url, which the signature covers.
 func (c SMSCustomers) ReplyThrough(publicURL string, s *Server, customer int, text, sid string) {
 	c.Helper()
-	if status := c.PostReply(publicURL, s, customer, text, sid); status != http.StatusOK {
-		c.Fatalf("%s: got status %d", text, status)
+	if err := c.PostReply(publicURL, s, customer, text, sid); err != nil {
+		c.Fatalf("%s: %v", text, err)
 	}
 }
 
-// PostReply is like ReplyThrough, but returns the response's status instead of checking it.
-func (c SMSCustomers) PostReply(publicURL string, s *Server, customer int, text, sid string) (status int) {
+// PostReply is like ReplyThrough, but returns an error unless the reply was acknowledged.
+func (c SMSCustomers) PostReply(publicURL string, s *Server, customer int, text, sid string) error {
 	c.Helper()
 	const path = "/v1/receipts/sms.main"
 	if sid == "" {
@@ -70,10 +70,13 @@ func (c SMSCustomers) PostReply(publicURL string, s *Server, customer int, text,
 	req.Header.Set("X-Twilio-Signature", simulate.TwilioSignature(c.Sim.Files().TwilioAuthToken, publicURL+path, form))
 	res, err := testkit.Client.Do(req)
 	if err != nil {
-		c.Fatal(err)
+		return err
 	}
 	defer res.Body.Close()
-	return res.StatusCode
+	if res.StatusCode != http.StatusOK {
+		return fmt.Errorf("got %s", res.Status)
+	}
+	return nil
 }
 
 // WantSMS sends an SMS through each server, and checks in the provider's log whether it was sent.

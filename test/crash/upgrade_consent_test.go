@@ -9,6 +9,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/http/cookiejar"
 	"net/url"
 	"os"
 	"regexp"
@@ -81,6 +82,7 @@ type consentServer struct {
 	sendGrid *e2e.SendGridWebhook
 	database string // empty for SQLite
 	claims   string
+	began    time.Time
 	// emails holds the sent emails, which provider events refer to.
 	emails []notifier.Notification
 	// requests numbers the idempotency keys and replies.
@@ -88,7 +90,7 @@ type consentServer struct {
 }
 
 func startConsentServer(t *testing.T, ledger string) *consentServer {
-	s := &consentServer{t: t, sim: e2e.StartProviders(t)}
+	s := &consentServer{t: t, sim: e2e.StartProviders(t), began: time.Now()}
 	policies := map[string]string{}
 	for _, typ := range consentTypes {
 		policies[typ.name] = fmt.Sprintf("order: claim_first\nchannels: [{channel: %s, account: %s, template: note}]\n%s", typ.channel, typ.account, typ.settings)
@@ -123,6 +125,13 @@ func startConsentServer(t *testing.T, ledger string) *consentServer {
 // migrateCopy starts the current code on a copy of the ledger.
 func (s *consentServer) migrateCopy() *consentServer {
 	t := s.t
+	// An event gets its ID when it is published, so the copy must have none that is still to be published.
+	for _, tenant := range consentTenants {
+		last := s.send(tenant, 0, people).ID.String()
+		testkit.Eventually(t, "all events are published", func() bool {
+			return bytes.Contains(s.call(tenant, "GET", "/v1/events?limit=500", nil), []byte(last))
+		})
+	}
 	s.Stop()
 	dir := t.TempDir()
 	e2e.RequireNoError(t, os.CopyFS(dir, os.DirFS(s.Dir)))
@@ -282,21 +291,38 @@ func (s *consentServer) sendToEveryone() map[string]any {
 
 var (
 	typesSection = regexp.MustCompile(`(?s)<section id="types".*?</section>`)
+	formToken    = regexp.MustCompile(`name="token" value="([^"]+)"`)
 	numberCell   = regexp.MustCompile(`>([\d,]+)(?:</a>)?</td>`)
 )
+
+// readOverview signs in to the dashboard, and returns its first page.
+func (s *consentServer) readOverview(tenant string) []byte {
+	jar, _ := cookiejar.New(nil) // never fails
+	browser := &http.Client{Transport: testkit.Client.Transport, Jar: jar}
+	read := func(res *http.Response, err error) []byte {
+		e2e.RequireNoError(s.t, err)
+		defer res.Body.Close()
+		page, err := io.ReadAll(res.Body)
+		e2e.RequireNoError(s.t, err)
+		return page
+	}
+	token := formToken.FindSubmatch(read(browser.Get(s.URL() + "/sign-in")))[1]
+	return read(browser.PostForm(s.URL()+"/sign-in", url.Values{"token": {string(token)}, "key": {tenant}}))
+}
 
 // readStoredData returns each tenant's lists, events, usage and statistics.
 func (s *consentServer) readStoredData() map[string]any {
 	data := map[string]any{}
+	period := url.Values{"since": {s.began.Add(-time.Hour).Format(time.RFC3339)}, "until": {s.began.Add(time.Hour).Format(time.RFC3339)}}.Encode()
 	for _, tenant := range consentTenants {
-		for _, path := range []string{"/v1/suppressions?limit=500", "/v1/suppressions?limit=500&ended=true", "/v1/notifications?limit=100",
-			"/v1/events?limit=500", "/v1/usage"} {
+		for _, path := range []string{"/v1/suppressions?limit=500", "/v1/suppressions?limit=500&ended=true", "/v1/notifications?limit=100&" + period,
+			"/v1/events?limit=500", "/v1/usage?" + period} {
 			var response any
 			e2e.RequireNoError(s.t, json.Unmarshal(s.call(tenant, "GET", path, nil), &response))
 			data[tenant+" "+path] = response
 		}
 		var counts []string
-		for _, cell := range numberCell.FindAllSubmatch(typesSection.Find(s.call(tenant, "GET", "/", nil)), -1) {
+		for _, cell := range numberCell.FindAllSubmatch(typesSection.Find(s.readOverview(tenant)), -1) {
 			counts = append(counts, string(cell[1]))
 		}
 		if len(counts) < len(consentTypes) {

@@ -29,7 +29,6 @@ func loadPolicy(t *testing.T, name, body string) *policy.Set {
 
 // newEngineWithoutContent returns an engine for a test that sends nothing.
 func newEngineWithoutContent(cfg Config) (*Engine, error) {
-	cfg.Ledger = store.NewHandle(namesLedger{})
 	cfg.Claims = claims.NewMemory()
 	cfg.Templates = new(templates.Set)
 	return New(cfg)
@@ -38,7 +37,7 @@ func newEngineWithoutContent(cfg Config) (*Engine, error) {
 func TestAdopt(t *testing.T) {
 	t.Parallel()
 	const body = "order: send_first\nexpires_after: 1h\nchannels: [{channel: email}]\ntombstone: "
-	e, err := newEngineWithoutContent(Config{Policies: loadPolicy(t, "first", body+"20m\n"), PublicURL: "https://notify.example.com",
+	e, err := newEngineWithoutContent(Config{Ledger: store.NewHandle(namesLedger{}), Policies: loadPolicy(t, "first", body+"20m\n"), PublicURL: "https://notify.example.com",
 		Accounts: map[notifier.Channel]map[string]Account{notifier.ChannelEmail: {"main": {}}}})
 	if err != nil {
 		t.Fatal(err)

@@ -132,7 +132,7 @@ func TestOptOut_Stop(t *testing.T) {
 		"an earlier release's suppression belongs to the account of its delivery": func(p *deliverytest.ProviderPair) {
 			stored := notifier.DeliveryID{Notification: p.Submit(deliverytest.PairMessage("text", "a"))}
 			for typ, id := range map[string]notifier.DeliveryID{"text": stored, "text2": {Notification: notifier.ID{1}}} {
-				p.Suppress(notifier.Suppression{Address: notifier.Address{Value: phone}, Channel: notifier.ChannelSMS, Type: typ, Cause: notifier.CauseStop,
+				storeSuppression(p, notifier.Suppression{Address: notifier.Address{Value: phone}, Channel: notifier.ChannelSMS, Type: typ, Cause: notifier.CauseStop,
 					By: notifier.ByProvider, Evidence: "400 21610; " + id.String() + ", attempt 1", Origin: notifier.SuppressionOrigin{Delivery: id, Refusal: true}})
 			}
 			p.PostReceipt("sms.backup", startReply("1"))
@@ -165,7 +165,7 @@ func TestOptOut_Stop(t *testing.T) {
 			began := time.Now()
 			p.Sleep(time.Second)
 			p.PostReceipt("sms.main", startReply("1"))
-			p.Suppress(notifier.Suppression{Address: notifier.Address{Value: phone}, Channel: notifier.ChannelSMS, Type: "text", Cause: notifier.CauseStop,
+			storeSuppression(p, notifier.Suppression{Address: notifier.Address{Value: phone}, Channel: notifier.ChannelSMS, Type: "text", Cause: notifier.CauseStop,
 				By: notifier.ByProvider, Since: began, Origin: notifier.SuppressionOrigin{Account: "main", Refusal: true}})
 			p.WantTimeline(p.Submit(deliverytest.PairMessage("text", "a")), "sent: sent@main")
 			wantBlocked(p, "")
@@ -319,7 +319,7 @@ func TestOptOut_Unsubscribe(t *testing.T) {
 		},
 		"an earlier release's suppression has the topic of its email": func(p *deliverytest.ProviderPair) {
 			for typ, topic := range map[string]string{"claim_first": "shipping", "send_first": "offers"} {
-				p.Suppress(notifier.Suppression{Address: notifier.Address{Value: ann}, Channel: notifier.ChannelEmail, Type: typ, Cause: notifier.CauseUnsubscribe,
+				storeSuppression(p, notifier.Suppression{Address: notifier.Address{Value: ann}, Channel: notifier.ChannelEmail, Type: typ, Cause: notifier.CauseUnsubscribe,
 					By: notifier.ByProvider, Origin: notifier.SuppressionOrigin{Delivery: send(p, typ, topic), Account: "main", List: "news"}})
 			}
 			p.PostReceipt("email.main", notifier.Receipt{OptIn: true, Address: ann, List: "news", Groups: "shipping", At: time.Now().Add(time.Second)})
@@ -403,4 +403,13 @@ func TestAuditLog(t *testing.T) {
 			p.T.Errorf("the log contains an address:\n%s", &log)
 		}
 	}, func(c *delivery.Config, _ map[string]string) { c.Log = slog.New(slog.NewJSONHandler(&log, nil)) })
+}
+
+// storeSuppression writes to the ledger, because the engine does not let its callers set an origin.
+func storeSuppression(p *deliverytest.ProviderPair, s notifier.Suppression) {
+	p.T.Helper()
+	s.Tenant = "default"
+	if _, err := p.Ledger.Suppress(p.T.Context(), s); err != nil {
+		p.T.Fatal(err)
+	}
 }

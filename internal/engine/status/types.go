@@ -68,6 +68,6 @@ func ofRenames(f facts) []Problem {
 		renames = append(renames, typ+" may replace "+strings.Join(f.possibleRenames[typ], " or "))
 	}
 	p := New(PossibleRename, Subject{})
-	p.Detail = "Messages are waiting for people who suppressed a removed type: " + strings.Join(renames, ", ")
+	p.Detail = p.Summary + ": " + strings.Join(renames, ", ")
 	return []Problem{p}
 }

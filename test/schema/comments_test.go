@@ -62,6 +62,7 @@ var sharedComments = map[string]string{
 	"tally.metric":             "see tally.Metric",
 	"tally.above_ms":           "the lower limit of a histogram's bucket",
 	"type_name":                "The message types that the ledger has run with.",
+	"type_name.estimated":      "true if configured is only inferred from the statistics, until a node has started",
 	"type_name.configured":     "whether the latest configuration has the type",
 	"type_rename":              "The former names of types, whose suppressions apply in both directions.",
 	"type_rename.declared":     "false if the type only appeared when the former name disappeared",

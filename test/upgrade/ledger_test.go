@@ -172,26 +172,38 @@ func openLedger(t *testing.T, r release, dir, kind, ledger, claims string, args 
 	t.Helper()
 	o := &opened{T: t, release: r, provider: newProvider(t, dir), ledger: ledger, claims: claims, postgres: !strings.HasPrefix(ledger, "sqlite:")}
 	o.moved = o.postgres && kind == "sqlite"
-	b, err := os.ReadFile(r.file(kind + ".json"))
-	if err == nil {
-		err = json.Unmarshal(b, &o.recording)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	if o.Events != nil {
-		driver := map[bool]string{false: "sqlite", true: "pgx"}[o.postgres]
-		db, err := sql.Open(driver, strings.TrimPrefix(ledger, "sqlite:"))
-		must(t, err)
-		_, err = db.Exec(o.renewEventsSQL(o.postgres))
-		if err == nil && (o.Failing != nil || o.Counts != nil) {
-			_, err = db.Exec(o.renewTalliesSQL())
-		}
-		must(t, errors.Join(err, db.Close()))
+	o.recording = r.readRecording(t, kind)
+	if !o.moved {
+		o.renew(t, ledger)
 	}
 	o.service = startServer(t, dir, ledgerEnv(o.provider, ledger, claims), args...)
 	o.key = r.key
 	return o
+}
+
+func (r release) readRecording(t *testing.T, kind string) (rec recording) {
+	t.Helper()
+	b, err := os.ReadFile(r.file(kind + ".json"))
+	must(t, err)
+	must(t, json.Unmarshal(b, &rec))
+	return rec
+}
+
+// renew makes a ledger's events and statistics as recent as they were at the recording. It must precede the migration, which
+// omits old statistics.
+func (r *recording) renew(t *testing.T, ledger string) {
+	t.Helper()
+	if r.Events == nil {
+		return
+	}
+	file, isSQLite := strings.CutPrefix(ledger, "sqlite:")
+	db, err := sql.Open(map[bool]string{true: "sqlite", false: "pgx"}[isSQLite], file)
+	must(t, err)
+	_, err = db.Exec(r.renewEventsSQL(!isSQLite))
+	if err == nil && (r.Failing != nil || r.Counts != nil) {
+		_, err = db.Exec(r.renewTalliesSQL())
+	}
+	must(t, errors.Join(err, db.Close()))
 }
 
 // ledgerEnv returns the variables that the releases' configurations refer to.

@@ -22,6 +22,8 @@ func TestMovedLedger(t *testing.T) {
 			dir, database, claims := r.copySQLite(t), servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).URL()
 			config := filepath.Join(dir, "notifier.yaml")
 			disableRetention(t, config)
+			recorded := r.readRecording(t, "sqlite")
+			recorded.renew(t, "sqlite:"+filepath.Join(dir, "ledger.db"))
 			move := notifierCommand(t, ledgerEnv(newProvider(t, dir), database, claims), "migrate", "-config", config, "-from", "sqlite:"+filepath.Join(dir, "ledger.db"))
 			if out, err := move.CombinedOutput(); err != nil {
 				t.Fatalf("move: %v\n%s", err, out)

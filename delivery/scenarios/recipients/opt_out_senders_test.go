@@ -152,6 +152,26 @@ func TestOptOut_Senders(t *testing.T) {
 			sendEach(p, "", "text")
 			p.WantLog("")
 		},
+		"a START to a former number applies if the STOP to the current one has ended": func(p *deliverytest.ProviderPair) {
+			restartWith(p, smsAccount{name: "main", from: usual})
+			restartWith(p, smsAccount{name: "main", from: spare})
+			p.PostReceipt("sms.main", stopReply("1"))
+			p.PostReceipt("sms.main", startReply("2"))
+			p.PostReceipt("sms.main", sentTo(usual, stopReply("3")))
+			p.PostReceipt("sms.main", sentTo(usual, startReply("4")))
+			sendEach(p, "", "text")
+			p.WantLog("text:main")
+		},
+		"a STOP to an account's former messaging service applies to the account": func(p *deliverytest.ProviderPair) {
+			const service = "MG0000000000000000000000000000000A"
+			restartWith(p, smsAccount{name: "main", from: service})
+			restartWith(p, smsAccount{name: "main", from: spare})
+			reply := sentTo(usual, stopReply("1"))
+			reply.OtherService = "MG0000000000000000000000000000000a"
+			p.PostReceipt("sms.main", reply)
+			sendEach(p, "", "text")
+			p.WantLog("")
+		},
 		"a STOP to a number that the account never had is ignored": func(p *deliverytest.ProviderPair) {
 			restartWith(p, smsAccount{name: "main", from: usual})
 			p.PostReceipt("sms.main", sentTo(spare, stopReply("1")))

@@ -71,7 +71,7 @@ func namesOf(rules *request.Rules) *names {
 	n := &names{types: typename.Config{}, senders: map[ledger.AccountSender]bool{}}
 	for _, typ := range rules.Policies.Types() {
 		p := rules.Policies.Policy(typ)
-		n.types[typ] = typename.Policy{RenamedFrom: p.RenamedFrom, Stated: p.StatesRenames(), SignIn: p.SignIn}
+		n.types[typ] = typename.Policy{RenamedFrom: p.RenamedFrom, Stated: p.StatesRenames(), SignIn: p.SignIn, Links: p.Unsubscribe}
 	}
 	for ch, accounts := range rules.Accounts {
 		for name, account := range accounts {
@@ -157,8 +157,20 @@ func (r *Registry) writeAndRead(ctx context.Context) error {
 		s.declared = &declared
 	}
 	r.latest.Store(s)
-	r.recorded.Store(wanted)
+	if r.recorded.Swap(wanted) != wanted {
+		r.warnOfRememberedRenames(wanted.types, *s.declared)
+	}
 	return nil
+}
+
+// warnOfRememberedRenames logs the renames that still apply to a type whose policy no longer has renamed_from.
+func (r *Registry) warnOfRememberedRenames(types typename.Config, declared map[string][]string) {
+	for typ, former := range declared {
+		if p, configured := types[typ]; configured && !p.Stated {
+			r.log.Warn("type still shares the suppressions of its former names: to end that, set renamed_from: [] in its policy",
+				"type", typ, "former", former)
+		}
+	}
 }
 
 // Rules returns the node's active rules, whose policies also have the declared renames that the ledger remembers.

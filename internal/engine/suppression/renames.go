@@ -12,7 +12,7 @@ import (
 )
 
 // This file applies a suppression to every name of a renamed type. A stored suppression keeps the name that it was created
-// with, so a wrong renamed_from can be undone by removing it.
+// with, so a wrong renamed_from can be undone by removing the name from the list.
 
 // ApplyRenames marks l with the suppressions that the ledger found under other names of its type. mustWait is true if one
 // belongs to a removed type that l's may have replaced without declaring it.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
@@ -185,6 +186,26 @@ func TestRename_AppliesAfterARollback(t *testing.T) {
 		m.mail("digest", "b", "sent")
 		m.mail("weekly", "c", "suppressed")
 	})
+}
+
+// In a blue-green deploy, the old node keeps running, and learns of the rename only from the ledger.
+func TestRename_ReachesANodeThatIsRunning(t *testing.T) {
+	t.Parallel()
+	_, stores := newMigratedStores(t)
+	settings := anyPorts + "public_url: https://notify.example.com\nchannels:\n  email:\n" + emailAccount("main", startSimulator(t), "") + stores
+	start := func(types emailTypes) *mailer {
+		m := &mailer{node: node{t: t, dir: t.TempDir()}, settings: settings, stop: func() {}}
+		m.restart(types)
+		return m
+	}
+	blue := start(emailTypes{"digest": withLinks})
+	defer blue.stop()
+	blue.mail("digest", "a", "sent")
+	green := start(emailTypes{"weekly": withLinks + "renamed_from: [digest]\n"})
+	green.unsubscribe("weekly")
+	green.stop()
+	time.Sleep(time.Second) // how long a node may miss a rename
+	blue.mail("digest", "b", "suppressed")
 }
 
 func TestRename_KeyOfTheNewNameManagesOldSuppressions(t *testing.T) {

@@ -45,7 +45,7 @@ const nodeTablesSQL = `WITH tables (name, privileges, columns) AS (VALUES
 		('tally', 'SELECT INSERT DELETE', 'count'),
 		('tally_added', 'SELECT INSERT DELETE', 'number at'),
 		('terms', 'SELECT INSERT', ''),
-		('type_name', 'SELECT INSERT', 'configured'),
+		('type_name', 'SELECT INSERT', 'configured estimated'),
 		('type_rename', 'SELECT INSERT DELETE', ''),
 		('unsubscription', 'SELECT INSERT', 'seq'))`
 

@@ -85,6 +85,15 @@ func MigrateWithProgress(ctx context.Context, url string, progress func(step str
 	return applied, completeSchema(ctx, c)
 }
 
+// CheckConnection connects as Migrate does, and changes nothing.
+func CheckConnection(ctx context.Context, url string) error {
+	c, err := connectForMigration(ctx, url)
+	if err != nil {
+		return err
+	}
+	return c.Close(ctx)
+}
+
 // completeSchema makes the changes that no migration contains. Both steps are idempotent.
 func completeSchema(ctx context.Context, c *pgx.Conn) error {
 	if err := revokePublicAccess(ctx, c); err != nil {

@@ -20,10 +20,10 @@ func (l *Ledger) TypeHistory(ctx context.Context) (typename.History, error) {
 func readTypeHistory(ctx context.Context, db querier) (typename.History, error) {
 	h := typename.NewHistory()
 	var name, former string
-	var value bool
+	var value, estimated bool
 	rows, _ := db.Query(ctx, typename.ReadSQL) // ForEachRow returns the error
-	_, err := pgx.ForEachRow(rows, []any{&name, &former, &value}, func() error {
-		h.AddRow(name, former, value)
+	_, err := pgx.ForEachRow(rows, []any{&name, &former, &value, &estimated}, func() error {
+		h.AddRow(name, former, value, estimated)
 		return nil
 	})
 	if err != nil {
@@ -35,8 +35,9 @@ func readTypeHistory(ctx context.Context, db querier) (typename.History, error) 
 // RecordNames applies a configuration to the TypeHistory, and adds its senders, in one commit. It is idempotent.
 func (l *Ledger) RecordNames(ctx context.Context, types typename.Config, senders []ledger.AccountSender) error {
 	const (
-		turn         = `SELECT pg_advisory_xact_lock(hashtextextended('notifier names', 0))`
-		setType      = `INSERT INTO type_name (name, configured) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET configured = excluded.configured`
+		turn    = `SELECT pg_advisory_xact_lock(hashtextextended('notifier names', 0))`
+		setType = `INSERT INTO type_name (name, configured) VALUES ($1, $2)
+			ON CONFLICT (name) DO UPDATE SET configured = excluded.configured, estimated = false`
 		removeRename = `DELETE FROM type_rename WHERE type = $1 AND former = $2`
 		addRename    = `INSERT INTO type_rename (type, former, declared) VALUES ($1, $2, $3)`
 		addSender    = `INSERT INTO account_sender (channel, account, sender) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`

@@ -519,6 +519,7 @@ CREATE TABLE terms (
 CREATE TABLE type_name (
   name text NOT NULL,
   configured boolean NOT NULL,           -- whether the latest configuration has the type
+  estimated boolean NOT NULL DEFAULT false, -- true if configured is only inferred from the statistics, until a node has started
   PRIMARY KEY (name)
 );
 

@@ -14,9 +14,9 @@ func (l *Ledger) TypeHistory(ctx context.Context) (typename.History, error) {
 	h := typename.NewHistory()
 	err := queryEachRow(ctx, l.urgentReads, typename.ReadSQL, func(scan func(...any) error) error {
 		var name, former string
-		var value bool
-		err := scan(&name, &former, &value)
-		h.AddRow(name, former, value)
+		var value, estimated bool
+		err := scan(&name, &former, &value, &estimated)
+		h.AddRow(name, former, value, estimated)
 		return err
 	})
 	if err != nil {
@@ -31,7 +31,7 @@ func (l *Ledger) RecordNames(ctx context.Context, types typename.Config, senders
 	return l.write(ctx, "record the names of types and senders", func(w *writer) error {
 		h := typename.NewHistory()
 		err := w.forEachRow(typename.ReadSQL, func(r row) error {
-			h.AddRow(r.str(0), r.str(1), r.bool(2))
+			h.AddRow(r.str(0), r.str(1), r.bool(2), r.bool(3))
 			return nil
 		})
 		if err != nil {

@@ -435,7 +435,8 @@ CREATE TABLE terms (
 -- The message types that the ledger has run with.
 CREATE TABLE type_name (
   name TEXT PRIMARY KEY,
-  configured INTEGER NOT NULL            -- whether the latest configuration has the type
+  configured INTEGER NOT NULL,           -- whether the latest configuration has the type
+  estimated INTEGER NOT NULL DEFAULT 0   -- true if configured is only inferred from the statistics, until a node has started
 ) WITHOUT ROWID;
 
 -- The former names of types, whose suppressions apply in both directions.

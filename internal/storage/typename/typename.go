@@ -17,6 +17,9 @@ type History struct {
 	// Renames is true for a rename that a policy has declared, and false for a possible one: the same change added the type
 	// and removed the former name.
 	Renames map[Rename]bool
+	// Estimated is true from the migration that added the history until the next start. Types then holds the types that were
+	// used, so one that appears to be removed or added may have been so for weeks.
+	Estimated bool
 }
 
 // NewHistory returns an empty History.
@@ -28,6 +31,8 @@ type Policy struct {
 	// Stated is true if the policy has renamed_from, even an empty one.
 	Stated bool
 	SignIn bool
+	// Links is true if the type's emails have unsubscribe links.
+	Links bool
 }
 
 // Config holds the policies of a configuration by type.
@@ -36,7 +41,14 @@ type Config map[string]Policy
 // Apply returns the history after a node has started with c, or reloaded it. It is idempotent.
 func (h History) Apply(c Config) History {
 	next := History{Types: maps.Clone(h.Types), Renames: maps.Clone(h.Renames)}
-	maps.DeleteFunc(next.Renames, c.ends)
+	for r, declared := range h.Renames {
+		switch {
+		case declared && c.withdraws(r):
+			next.withdraw(r, c)
+		case !declared && h.settles(r, c):
+			delete(next.Renames, r)
+		}
+	}
 	for typ, p := range c {
 		for _, former := range p.RenamedFrom {
 			next.Renames[Rename{typ, former}] = true
@@ -49,14 +61,15 @@ func (h History) Apply(c Config) History {
 			lost = append(lost, next.listLostNames(name, c)...)
 		}
 	}
-	for typ := range c {
+	for typ, p := range c {
 		next.Types[typ] = true
-		if h.Types[typ] {
+		// After an estimate, a rarely used type looks new. Only a mailing may wait for that, and not a password reset.
+		if h.Types[typ] || h.Estimated && !p.Links {
 			continue
 		}
 		for _, former := range lost {
 			r := Rename{typ, former}
-			if _, known := next.Renames[r]; !known && !c.ends(r, false) {
+			if _, known := next.Renames[r]; !known && !h.settles(r, c) {
 				next.Renames[r] = false
 			}
 		}
@@ -64,15 +77,30 @@ func (h History) Apply(c Config) History {
 	return next
 }
 
-// ends reports whether c removes a rename from the history. A configuration that lacks the renamed type removes nothing,
+// withdraws reports whether c removes a declared rename. A configuration that lacks the renamed type removes nothing,
 // because it may belong to a node that has not been updated, or to a rollback.
-func (c Config) ends(r Rename, declared bool) bool {
-	p, configured := c[r.Type]
-	if declared {
-		return p.Stated && !slices.Contains(p.RenamedFrom, r.Former)
+func (c Config) withdraws(r Rename) bool {
+	p := c[r.Type]
+	return p.Stated && !slices.Contains(p.RenamedFrom, r.Former)
+}
+
+// withdraw removes a declared rename, also from the type's other former names, which have no policy that could do so.
+func (h History) withdraw(r Rename, c Config) {
+	delete(h.Renames, r)
+	for _, former := range c[r.Type].RenamedFrom {
+		if _, configured := c[former]; !configured {
+			delete(h.Renames, Rename{former, r.Former})
+		}
 	}
+}
+
+// settles reports whether c shows if a possible rename is one. A renamed_from that the removed type also had does not,
+// because it comes along when a policy file is renamed again.
+func (h History) settles(r Rename, c Config) bool {
+	p, configured := c[r.Type]
 	_, returned := c[r.Former]
-	return p.Stated || p.SignIn || configured && returned
+	isInherited := slices.ContainsFunc(p.RenamedFrom, func(name string) bool { return h.Renames[Rename{r.Former, name}] })
+	return p.Stated && !isInherited || p.SignIn || configured && returned
 }
 
 // listLostNames returns a removed type and its own former names, unless a declared rename links the type to one that c has.
@@ -115,6 +143,9 @@ type Changes struct {
 
 // ChangesTo returns the writes that turn h into next.
 func (h History) ChangesTo(next History) Changes {
+	if h.Estimated {
+		h.Types = nil // every row gets a certain value
+	}
 	return Changes{
 		Types:   subtract(next.Types, h.Types),
 		Removed: slices.Collect(maps.Keys(subtract(h.Renames, next.Renames))),
@@ -133,10 +164,11 @@ func subtract[K comparable](a, b map[K]bool) map[K]bool {
 }
 
 // ReadSQL selects the arguments of History.AddRow.
-const ReadSQL = `SELECT name, '', configured FROM type_name UNION ALL SELECT type, former, declared FROM type_rename`
+const ReadSQL = `SELECT name, '', configured, estimated FROM type_name UNION ALL SELECT type, former, declared, false FROM type_rename`
 
 // AddRow adds a result of ReadSQL.
-func (h History) AddRow(name, former string, value bool) {
+func (h *History) AddRow(name, former string, value, estimated bool) {
+	h.Estimated = h.Estimated || estimated
 	if former == "" {
 		h.Types[name] = value
 	} else {

@@ -50,6 +50,10 @@ func TestApply(t *testing.T) {
 		{"declared, then rolled back", "digest | weekly<digest | digest", "weekly<digest"},
 		{"declared, then the field is deleted", "digest | weekly<digest | weekly", "weekly<digest"},
 		{"declared, then withdrawn", "digest offer | weekly<digest,offer | weekly<offer", "weekly<offer"},
+		{"withdrawn after two renames", "offer | bill<offer | invoice<bill,offer | invoice<bill", "invoice<bill"},
+		{"second rename that lists only the last name", "offer | bill<offer | invoice<bill", "bill<offer invoice<bill"},
+		{"second rename with the first one's field", "digest | weekly<digest | news<digest", "news<digest news?weekly weekly<digest"},
+		{"second rename, then declared", "digest | weekly<digest | news<digest | news<digest,weekly", "news<digest news<weekly weekly<digest"},
 		{"declared, then replaced", "digest | weekly<digest | news", "news?digest news?weekly weekly<digest"},
 	} {
 		h := NewHistory()

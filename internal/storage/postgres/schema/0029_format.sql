@@ -156,7 +156,8 @@ DROP TABLE old_tally;
 -- Step: recording the names of types and senders
 CREATE TABLE type_name (
   name       text PRIMARY KEY,
-  configured boolean NOT NULL
+  configured boolean NOT NULL,
+  estimated  boolean NOT NULL DEFAULT false
 );
 CREATE TABLE type_rename (
   type     text NOT NULL,
@@ -171,8 +172,8 @@ CREATE TABLE account_sender (
   PRIMARY KEY (channel, account, sender)
 );
 -- A type counts as configured if it was used in the last five weeks, so that a rename in the same deploy is noticed.
-INSERT INTO type_name (name, configured)
-  SELECT type, max(minute) > extract(epoch FROM now()) / 60 - 35 * 24 * 60 FROM tally WHERE metric = 'deliveries' AND type <> '' GROUP BY type;
+INSERT INTO type_name (name, configured, estimated)
+  SELECT type, max(minute) > extract(epoch FROM now()) / 60 - 35 * 24 * 60, true FROM tally WHERE metric = 'deliveries' AND type <> '' GROUP BY type;
 INSERT INTO account_sender (channel, account, sender)
   SELECT channel, account, sender FROM consent WHERE sender <> '' UNION SELECT channel, account, sender FROM suppression WHERE sender <> '';
 
@@ -195,7 +196,7 @@ BEGIN
     EXECUTE 'GRANT UPDATE (replaced) ON entity TO ' || name;
     EXECUTE 'GRANT UPDATE (nid, ordinal, account, sender, list, topic, refusal, spares_codes) ON suppression TO ' || name;
     EXECUTE 'GRANT INSERT, UPDATE (count), DELETE ON tally TO ' || name;
-    EXECUTE 'GRANT INSERT, UPDATE (configured) ON type_name TO ' || name;
+    EXECUTE 'GRANT INSERT, UPDATE (configured, estimated) ON type_name TO ' || name;
     EXECUTE 'GRANT INSERT, DELETE ON type_rename TO ' || name;
   END LOOP;
 END $$;

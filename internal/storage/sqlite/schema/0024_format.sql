@@ -118,7 +118,8 @@ PRAGMA secure_delete = ON;
 -- Step: recording the names of types and senders
 CREATE TABLE type_name (
   name       TEXT PRIMARY KEY,
-  configured INTEGER NOT NULL
+  configured INTEGER NOT NULL,
+  estimated  INTEGER NOT NULL DEFAULT 0
 ) WITHOUT ROWID;
 CREATE TABLE type_rename (
   type     TEXT NOT NULL,
@@ -133,7 +134,7 @@ CREATE TABLE account_sender (
   PRIMARY KEY (channel, account, sender)
 ) WITHOUT ROWID;
 -- A type counts as configured if it was used in the last five weeks, so that a rename in the same deploy is noticed.
-INSERT INTO type_name (name, configured)
-  SELECT type, max(minute) > unixepoch() / 60 - 35 * 24 * 60 FROM tally WHERE metric = 'deliveries' AND type <> '' GROUP BY type;
+INSERT INTO type_name (name, configured, estimated)
+  SELECT type, max(minute) > unixepoch() / 60 - 35 * 24 * 60, true FROM tally WHERE metric = 'deliveries' AND type <> '' GROUP BY type;
 INSERT INTO account_sender (channel, account, sender)
   SELECT channel, account, sender FROM consent WHERE sender <> '' UNION SELECT channel, account, sender FROM suppression WHERE sender <> '';

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/relay/relaytest"
 )
 
@@ -39,4 +40,38 @@ func TestOpenLocalOutbox_RejectsOtherHosts(t *testing.T) {
 	source, err := OpenLocalOutbox(t.Context(), relaytest.NewPostgres(t).URL(), discardLogger())
 	check(t, err)
 	source.Close()
+}
+
+// A message waits for its own cancellation. Other messages do not.
+func TestSendMessages_WaitsForItsCancellation(t *testing.T) {
+	t.Parallel()
+	s := newStubServer(t)
+	c, err := client.New(client.Config{URL: s.url, Retry: func(error, time.Duration) bool { return false }})
+	check(t, err)
+	r := &Relay{client: c}
+	send := func() (messages []*message) {
+		for _, body := range []string{
+			`{"key": "stopped", "recipient": "u_1", "entity": "e", "version": 1}`,
+			`{"key": "cancel", "recipient": "u_1", "entity": "e", "version": 2, "cancel": true}`,
+			`{"key": "higher", "recipient": "u_1", "entity": "e", "version": 3}`,
+			`{"key": "other", "recipient": "u_2", "entity": "e", "version": 1}`,
+		} {
+			fields, err := parseObject([]byte(body))
+			check(t, err)
+			messages = append(messages, &message{fields: fields})
+		}
+		r.sendMessages(t.Context(), messages)
+		return messages
+	}
+
+	s.setError("cancel", `{"status": 429, "code": "rate_limited"}`)
+	if send()[0].result.Err == nil {
+		t.Error("the stopped message has no error, so it would not be retried")
+	}
+	s.wantNoAttempt("stopped")
+	s.awaitAccepted("higher", "other")
+
+	s.setError("cancel", "")
+	send()
+	s.awaitAccepted("cancel", "stopped")
 }

@@ -54,6 +54,9 @@ func TestCancellation_ThroughPauseAndRestart(t *testing.T) {
 
 		stopped := r.send("before", "1")
 		cancellation := r.cancel(0, "before", "2")
+		if want := `"action":"cancel","tenant":"default","target":"` + stopped.ID.String(); !strings.Contains(s.ReadLog(), want) {
+			t.Errorf("the log lacks %s, which a restore needs", want)
+		}
 		r.cancel(0, "after", "2")
 		r.cancel(0, "rebooked", "1")
 		ids := []string{stopped.ID.String(), r.send("after", "2").ID.String(), r.send("rebooked", "2").ID.String(), r.send("higher", "5").ID.String()}

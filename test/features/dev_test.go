@@ -1,6 +1,8 @@
 package features
 
 import (
+	"crypto/ecdh"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -214,5 +216,66 @@ func TestDev_RelaysTheOutbox(t *testing.T) {
 	})
 	if len(readInbox(t, url, "wait=1m&address=%2B14155550122")) != 1 || len(readInbox(t, url, "")) != 1 {
 		t.Errorf("got %v, want only the SMS of u_2", readInbox(t, url, ""))
+	}
+}
+
+func TestDev_WebPushReachesNoRealService(t *testing.T) {
+	t.Parallel()
+	dir, address, connections := newProductionProject(t)
+	e2e.ReplaceInConfig(t, dir, "  expo:", `  webpush: {site: {vapid_private_key: "${VAPID_KEY}", subject: "mailto:ops@example.com"}}`+"\n  expo:")
+	testkit.WriteFiles(t, dir, map[string]string{"policies/note.yaml": "order: claim_first\nchannels: [webpush]\n"})
+	c, _ := startDev(t, devCommand(t, dir), "")
+	browser, err := ecdh.P256().GenerateKey(nil)
+	e2e.RequireNoError(t, err)
+	encode := base64.RawURLEncoding.EncodeToString
+	keys := notifier.PushKeys{P256dh: encode(browser.PublicKey().Bytes()), Auth: encode([]byte("16 bytes of auth"))}
+	to := client.To{WebPush: []client.Subscription{{Endpoint: "https://" + address + "/browser", Keys: keys}}}
+	accepted, err := c.Send(t.Context(), client.Message{Key: "k", Type: "note", Recipient: "u_1", To: to})
+	e2e.RequireNoError(t, err)
+	testkit.Eventually(t, "the push is attempted", func() bool {
+		n, err := c.Get(t.Context(), accepted.ID)
+		e2e.RequireNoError(t, err)
+		return connections.Load() > 0 || n.State.Finished()
+	})
+	if n := connections.Load(); n > 0 {
+		t.Errorf("the real push service got %d connections", n)
+	}
+}
+
+// The server gets no message, so it has no event to post in either case.
+func TestDev_DropsARemoteEventWebhookThatHasItsSecret(t *testing.T) {
+	t.Parallel()
+	dir, _, _ := newProductionProject(t)
+	cmd := devCommand(t, dir, "--", "true")
+	cmd.Env = append(cmd.Env, "EVENTS_SECRET=whsec_"+base64.StdEncoding.EncodeToString([]byte("a secret of at least 24 bytes")))
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "events are not posted") {
+		t.Errorf("got %v, want a warning that events are not posted:\n%s", err, out)
+	}
+}
+
+func TestDev_DataDirectoryLeavesTheProjectsLedgerAlone(t *testing.T) {
+	t.Parallel()
+	dir, _, _ := newProductionProject(t)
+	const content = "the project's own ledger"
+	testkit.WriteFiles(t, dir, map[string]string{"notifier.db": content})
+	out, err := devCommand(t, dir, "-data", ".", "--", "true").CombinedOutput()
+	if got, _ := os.ReadFile(filepath.Join(dir, "notifier.db")); err != nil || string(got) != content {
+		t.Errorf("got %v, and %d bytes in notifier.db:\n%s", err, len(got), out)
+	}
+}
+
+func TestDev_UnknownKeyHasTheOnlyTenant(t *testing.T) {
+	t.Parallel()
+	dir, _, _ := newProductionProject(t)
+	const known = "a-key-of-the-shop"
+	e2e.ReplaceInConfig(t, dir, "channels:", "api_keys: [{name: shop, sha256: "+testkit.HashKey(known)+", tenant: shop, scopes: [read]}]\nchannels:")
+	e2e.ReplaceInConfig(t, dir, "tenants: {default:", "tenants: {shop:")
+	anonymous, url := startDev(t, devCommand(t, dir), "")
+	_, err := anonymous.Send(t.Context(), client.Message{Key: "k", Type: "note", Recipient: "u_1", To: client.To{SMS: []client.Phone{{Number: "+14155550123"}}}})
+	e2e.RequireNoError(t, err)
+	shop, err := client.New(client.Config{URL: url, APIKey: known})
+	e2e.RequireNoError(t, err)
+	if _, err := shop.GetByKey(t.Context(), "k"); err != nil {
+		t.Errorf("the tenant shop cannot read the notification: %v", err)
 	}
 }

@@ -66,6 +66,9 @@ func TestAppendRecords_OmitsContentAndHashes(t *testing.T) {
 		"erased": {func(t *ledger.Transcript, d *notifier.Delivery) {
 			t.Notification.Recipient, *d = "", notifier.Delivery{}
 		}, false, request.OmittedErased},
+		"cancellation": {func(_ *ledger.Transcript, d *notifier.Delivery) {
+			*d = notifier.Delivery{Terms: notifier.Terms{Cancellation: true}}
+		}, false, request.OmittedCancellation},
 		"truncated content":  {func(_ *ledger.Transcript, d *notifier.Delivery) { d.Content = d.Content[:3] }, false, request.OmittedDamaged},
 		"unreadable address": {func(_ *ledger.Transcript, d *notifier.Delivery) { d.Address.Value = "" }, false, request.OmittedDamaged},
 		"unreadable file":    {func(t *ledger.Transcript, _ *notifier.Delivery) { t.Damaged = true }, false, request.OmittedDamaged},

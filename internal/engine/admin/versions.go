@@ -2,7 +2,9 @@ package admin
 
 import (
 	"context"
+	"log/slog"
 	"slices"
+	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/stats"
@@ -22,7 +24,29 @@ func (s *Service) RecordCancellation(ctx context.Context, in *ledger.Intent, sto
 		end.Reason = n.Deliveries[0].Reason
 	}
 	s.stats.RecordEnd(&end)
+	s.auditStoppedVersions(context.WithoutCancel(ctx), in.Tenant, stored.ID)
 	return n
+}
+
+// auditStoppedVersions logs a cancel of each unfinished notification that a cancellation has stopped, so that an operator
+// can repeat it after a restore.
+func (s *Service) auditStoppedVersions(ctx context.Context, tenant string, cancellation notifier.ID) {
+	entities, err := s.loadVersions(ctx, tenant, []notifier.ID{cancellation})
+	if err != nil {
+		s.log.Warn("cannot list the notifications that a cancellation stopped for the audit log", "id", cancellation, "err", err)
+	}
+	for _, v := range slices.Concat(entities...) {
+		var channels []string
+		for _, d := range v.Deliveries {
+			if !d.State.Finished() && !slices.Contains(channels, string(d.Channel)) {
+				channels = append(channels, string(d.Channel))
+			}
+		}
+		if len(channels) > 0 {
+			audit := stats.Action{Name: "cancel", Tenant: tenant, Target: v.ID.String(), By: cancellation.String()}
+			audit.Log(s.log, slog.String("reason", string(notifier.ReasonStale)), slog.String("channels", strings.Join(channels, ",")))
+		}
+	}
 }
 
 // CountReplacing counts the deliveries whose notification has replaced an unsent version of its entity. The deliveries

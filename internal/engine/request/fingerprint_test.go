@@ -123,6 +123,7 @@ func TestFingerprint_CoversIdentityFields(t *testing.T) {
 		{"data", func(r *notifier.Request) { r.Data = map[string]any{"a": "1"} }},
 		{"entity", func(r *notifier.Request) { r.Entity = "x" }},
 		{"version", func(r *notifier.Request) { r.Version = 4 }},
+		{"cancel", func(r *notifier.Request) { r.Cancel = true }},
 		{"to", func(r *notifier.Request) { r.To = map[notifier.Channel][]notifier.Address{"email": {{Value: "x"}}} }},
 		{"locale", func(r *notifier.Request) { r.Locale = "fr" }},
 		{"time_zone", func(r *notifier.Request) { r.TimeZone = "UTC" }},

@@ -34,10 +34,11 @@ type Omission string
 
 // The reasons for omitting content.
 const (
-	OmittedSecret  Omission = "secret"
-	OmittedExpired Omission = "expired"
-	OmittedErased  Omission = "erased"
-	OmittedDamaged Omission = "damaged"
+	OmittedSecret       Omission = "secret"
+	OmittedExpired      Omission = "expired"
+	OmittedErased       Omission = "erased"
+	OmittedDamaged      Omission = "damaged"
+	OmittedCancellation Omission = "cancellation"
 )
 
 // RecordedFile identifies an attachment without its content.

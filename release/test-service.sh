@@ -135,6 +135,19 @@ within 30 ready
 cmp "$config" /tmp/mine.yaml
 test ! -e /etc/notifier/policies/weekly_digest.yaml
 
+step 'an upgrade from the last release stops it, migrates Postgres and starts it'
+systemctl stop notifier
+install notifier-previous /usr/bin/notifier
+sed -i 's|@/postgres?|@/template1?|' "$config" # another empty database
+as notifier notifier migrate -config "$config"
+systemctl start notifier
+within 30 ready
+dpkg --install ./*.deb >/tmp/upgrade.log 2>&1
+grep 'stop all nodes' /tmp/upgrade.log
+grep 'applied .*format' /tmp/upgrade.log
+within 30 ready
+cp -a /tmp/mine.yaml "$config"
+
 step 'an upgrade skips the restart if check fails'
 pid=$(systemctl show --property=MainPID --value notifier)
 echo 'only: []' >>"$config"

@@ -37,6 +37,8 @@ type Subject struct {
 	Lane    notifier.Lane
 	Type    failing.Key
 	PauseID string
+	// Reason is that of the waiting deliveries.
+	Reason notifier.Reason
 }
 
 // Channel returns the subject's channel, or "".

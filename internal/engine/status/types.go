@@ -67,7 +67,7 @@ func ofRenames(f facts) []Problem {
 	for _, typ := range slices.Sorted(maps.Keys(f.possibleRenames)) {
 		renames = append(renames, typ+" may replace "+strings.Join(f.possibleRenames[typ], " or "))
 	}
-	p := New(PossibleRename, Subject{})
+	p := New(PossibleRename, Subject{Reason: notifier.ReasonPossibleRename})
 	p.Detail = p.Summary + ": " + strings.Join(renames, ", ")
 	return []Problem{p}
 }

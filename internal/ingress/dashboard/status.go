@@ -52,7 +52,7 @@ func problemAlert(p status.Problem, who *calls.Caller) alert {
 	if p.Kind.AfterSend {
 		state = notifier.StateSent
 	}
-	affected := link(searchPath, "channel", string(p.Subject.Channel()), "state", string(state), "within", "7d")
+	affected := link(searchPath, "channel", string(p.Subject.Channel()), "state", string(state), "reason", string(p.Subject.Reason), "within", "7d")
 	a := newAlert(severityOfProblem(p), p.Line(), "View "+string(state), affected)
 	if p.Tenant != "" && p.Tenant != who.Tenant {
 		return a.withoutLink("Its deliveries are visible only to an API key of that tenant")

@@ -128,7 +128,8 @@ func TestRename_HoldsMessagesUntilItIsDeclared(t *testing.T) {
 		toBob := strings.ReplaceAll(notificationJSON("weekly", "e", toEmail("")), "ann", "bob")
 		m.expectResponse(`"counts":{"sent":1}`, postNotification, toBob)
 		m.restart(types)
-		m.expectResponse("may have been renamed", "GET /statusz", "")
+		m.expectResponse("weekly may replace digest; set renamed_from", "GET /statusz", "")
+		m.expectResponse("weekly may replace digest; set renamed_from", "GET /", "")
 
 		types["weekly"] += "renamed_from: [digest]\n"
 		types["invoice"] += "renamed_from: []\n"

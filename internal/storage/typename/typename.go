@@ -84,11 +84,12 @@ func (c Config) withdraws(r Rename) bool {
 	return p.Stated && !slices.Contains(p.RenamedFrom, r.Former)
 }
 
-// withdraw removes a declared rename, also from the type's other former names, which have no policy that could do so.
+// withdraw removes a declared rename, also from the type's other former names, which have no policy that could do so. A name
+// that c newly lists keeps its own former names: replacing [a] with [b] continues a chain of renames.
 func (h History) withdraw(r Rename, c Config) {
 	delete(h.Renames, r)
 	for _, former := range c[r.Type].RenamedFrom {
-		if _, configured := c[former]; !configured {
+		if _, configured := c[former]; !configured && h.Renames[Rename{r.Type, former}] {
 			delete(h.Renames, Rename{former, r.Former})
 		}
 	}

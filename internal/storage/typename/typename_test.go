@@ -53,6 +53,7 @@ func TestApply(t *testing.T) {
 		{"withdrawn after two renames", "offer | bill<offer | invoice<bill,offer | invoice<bill", "invoice<bill"},
 		{"second rename that lists only the last name", "offer | bill<offer | invoice<bill", "bill<offer invoice<bill"},
 		{"second rename with the first one's field", "digest | weekly<digest | news<digest", "news<digest news?weekly weekly<digest"},
+		{"second rename, then only its name", "digest | weekly<digest | news<digest | news<weekly", "news<weekly weekly<digest"},
 		{"second rename, then declared", "digest | weekly<digest | news<digest | news<digest,weekly", "news<digest news<weekly weekly<digest"},
 		{"declared, then replaced", "digest | weekly<digest | news", "news?digest news?weekly weekly<digest"},
 	} {

@@ -142,9 +142,11 @@ sed -i 's|@/postgres?|@/template1?|' "$config" # another empty database
 as notifier notifier migrate -config "$config"
 systemctl start notifier
 within 30 ready
-dpkg --install ./*.deb >/tmp/upgrade.log 2>&1
-grep 'stop all nodes' /tmp/upgrade.log
-grep 'applied .*format' /tmp/upgrade.log
+pid=$(systemctl show --property=MainPID --value notifier)
+dpkg --install ./*.deb
+within 20 sh -c 'journalctl --no-pager -t notifier | grep -q "applied .*format"'
+journalctl --no-pager -t notifier | grep 'stop all nodes'
+if unit_says MainPID "$pid"; then echo 'it was not restarted'; false; fi
 within 30 ready
 cp -a /tmp/mine.yaml "$config"
 

@@ -144,7 +144,9 @@ func (n *node) checkMovedReminder() {
 	}
 	b := newPageClient(n.t, n.URL())
 	b.signIn("acme")
-	if _, page := b.get("/notifications/" + old.ID.String()); !strings.Contains(page, "Will not be sent: a newer") || strings.Contains(page, "next attempt") {
+	_, page := b.get("/notifications/" + old.ID.String())
+	page = regexp.MustCompile(`(?s)<section id="versions".*?</section>`).ReplaceAllString(page, "") // it describes the newer version too
+	if !strings.Contains(page, "Will not be sent: a newer") || strings.Contains(page, "next attempt") {
 		n.t.Errorf("the page does not say that the version will not be sent:\n%s", page)
 	}
 }

@@ -111,7 +111,7 @@ func TestRegionsPage_CopiesOnlySelectedOptOuts(t *testing.T) {
 	m.reply(m.eu, 101, "STOP")
 	wantRows := func(want int64) {
 		t.Helper()
-		if got := e2e.QueryNumber(t, m.usDatabase, "SELECT count(*) FROM suppression"); got != want {
+		if got := e2e.QueryNumber(t, m.usDatabase, "SELECT (SELECT count(*) FROM suppression) + (SELECT count(*) FROM consent)"); got != want {
 			t.Fatalf("got %d rows in the new home, want %d", got, want)
 		}
 	}

@@ -55,7 +55,7 @@ func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 	l := openTestLedger(t, url)
 	holdTransaction(t, url)
 	other := connectDirectly(t, url)
-	writes := regexp.MustCompile(`(INSERT INTO|UPDATE|DELETE FROM) q `)
+	writes := regexp.MustCompile(`(INSERT INTO|UPDATE|DELETE FROM) queue `)
 	plans := func() []string { // of statements that write to queue
 		t.Helper()
 		log, err := servertest.SharedPostgres(t).Log()

@@ -264,22 +264,26 @@ func (d *day) writeSuppressions(l *store.Ledger, rules *request.Rules) {
 	d.RequireNoError(err)
 	_, err = manager.RecordOptOut(ctx, &notifier.Receipt{Channel: notifier.ChannelSMS, Account: e2e.PrimaryAccount, Address: "+12025550100", OptOut: true})
 	d.RequireNoError(err)
-	records, err := l.Suppressions(ctx, notifier.SuppressionFilter{Address: "+12025550100", Limit: 1})
+	records, err := l.Consents(ctx, notifier.ChannelSMS, "+12025550100")
 	d.RequireNoError(err)
 	stop := records[0]
 	var all []notifier.Suppression
+	var replies []ledger.Consent
 	for n := dayScale.history; n < dayScale.history+dayScale.suppressions; n++ {
 		s := notifier.Suppression{Tenant: d.tenantOfPerson(n), Address: notifier.Address{Value: mailboxOf(n)}, Channel: notifier.ChannelEmail, Cause: notifier.CauseUnsubscribe, By: "import"}
 		if n%2 == 1 {
 			s.Address.Value, s.Channel, s.Cause = numberOf(n), notifier.ChannelSMS, notifier.CauseStop
 		}
 		if all = append(all, s); n%8 == 1 {
-			stop.ID, stop.Address = "", s.Address
-			all = append(all, stop)
+			stop.Address = s.Address.Value
+			replies = append(replies, stop)
 		}
 	}
 	for batch := range slices.Chunk(all, 1000) {
 		d.RequireNoError(l.SuppressMany(ctx, batch))
+	}
+	for batch := range slices.Chunk(replies, 1000) {
+		d.RequireNoError(l.AddConsents(ctx, batch))
 	}
 }
 
